@@ -51,6 +51,8 @@ type journal struct {
 	failed  error  // of the file; no call begins while there is one
 	stop    chan struct{}
 	stopped sync.WaitGroup
+
+	finishing chan struct{} // closed when the calls of the process before are handed to the recorder
 }
 
 // entry is a call that has begun and not ended.
@@ -102,7 +104,9 @@ func (j *journal) finish(ask func(e client.Event, answer string) bool) {
 	if len(left) > 0 {
 		j.log.Info("finishing calls that the gateway before could not", "calls", len(left))
 	}
+	j.finishing = make(chan struct{})
 	j.stopped.Go(func() {
+		defer close(j.finishing)
 		for _, e := range left {
 			if e.Settled || e.Answer == "" || !ask(e.last(), e.Answer) {
 				j.Settle(e.last())
@@ -332,6 +336,10 @@ func (j *journal) apply(l line) {
 
 // close sends what there is. What cannot be sent stays for the next start.
 func (j *journal) close(ctx context.Context) error {
+	select {
+	case <-j.finishing:
+	case <-ctx.Done():
+	}
 	err := j.recorder.Close(ctx)
 	close(j.stop)
 	j.stopped.Wait()

@@ -2,9 +2,10 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"context"
+	"crypto/sha256"
 	"fmt"
-	"io"
 	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
@@ -70,56 +71,65 @@ func (r *gatewayRig) startGateway() {
 	})
 }
 
-// ask makes a chat with an order to the company, and hangs up after so many events; 0: never.
-func (r *gatewayRig) ask(order string, stream bool, leave int) (status int) {
-	ctx, cancel := context.WithCancel(r.t.Context())
-	defer cancel()
-	body := fmt.Sprintf(`{"model":"m","stream":%t,"messages":[{"role":"user","content":"%s [[demo %s]]"}]}`, stream, marker, order)
-	q, _ := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+r.addr+"/v1/chat/completions", strings.NewReader(body))
-	q.Header.Set("Authorization", "Bearer "+r.key.Secret)
-	a, err := r.http.Do(q)
-	if err != nil {
-		return 0
-	}
-	defer a.Body.Close()
-	if leave == 0 {
-		io.Copy(io.Discard, a.Body) // one that breaks off is wanted, too
-		return a.StatusCode
-	}
-	for lines := bufio.NewScanner(a.Body); leave > 0 && lines.Scan(); {
-		if strings.HasPrefix(lines.Text(), "data:") {
-			leave--
-		}
-	}
-	return a.StatusCode
+// chat is one call as its client saw it.
+type chat struct {
+	body   string
+	status int // 0: no answer came
 }
 
-// lines returns the ledger by the id of the answer at the company, and the lines that know of none.
-func (r *gatewayRig) lines() (known map[string]client.LedgerLine, unknown []client.LedgerLine) {
+// ask makes the n-th chat with an order to the company, and hangs up after so many events; 0: never.
+func (r *gatewayRig) ask(n int64, order string, stream bool, leave int) (c chat) {
+	ctx, cancel := context.WithCancel(r.t.Context())
+	defer cancel()
+	options := ""
+	if stream { // with its usage, so that the company gets the very same body
+		options = `"stream":true,"stream_options":{"include_usage":true},`
+	}
+	c = chat{body: fmt.Sprintf(`{"model":"m",%s"messages":[{"role":"user","content":"%s %d [[demo %s]]"}]}`, options, marker, n, order)}
+	q, _ := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+r.addr+"/v1/chat/completions", strings.NewReader(c.body))
+	q.Header.Set("Authorization", "Bearer "+r.key.Secret)
+	q.Header.Set("Bursar-Metadata", fmt.Sprint("chat=", n))
+	a, err := r.http.Do(q)
+	if err != nil {
+		return c
+	}
+	defer a.Body.Close()
+	c.status = a.StatusCode
+	for lines, events := bufio.NewScanner(a.Body), 0; (leave == 0 || events < leave) && lines.Scan(); {
+		if strings.HasPrefix(lines.Text(), "data:") {
+			events++
+		}
+	}
+	return c
+}
+
+// lines returns the ledger's lines that charge something, by the number of their chat.
+func (r *gatewayRig) lines() map[string]client.LedgerLine {
 	r.t.Helper()
-	known = map[string]client.LedgerLine{}
+	all := map[string]client.LedgerLine{}
 	for after := ""; ; {
 		var page client.List[client.LedgerLine]
 		if err := r.get(0, "/v1/accounts/acme/ledger?limit=1000&after="+after, &page); err != nil {
 			r.t.Fatal(err)
 		}
 		for _, l := range page.Items {
-			id := l.Metadata["answer"]
-			if _, twice := known[id]; twice {
-				r.t.Errorf("the answer %s is charged twice", id)
+			if l.Usage["requests"] == 0 {
+				continue
 			}
-			if id == "" {
-				unknown = append(unknown, l)
-			} else {
-				known[id] = l
+			n := cmp.Or(l.Metadata["chat"], l.EventID)
+			if _, twice := all[n]; twice {
+				r.t.Errorf("chat %s is charged twice", n)
 			}
+			all[n] = l
 		}
 		if page.Next == nil {
-			return known, unknown
+			return all
 		}
 		after = *page.Next
 	}
 }
+
+const gatewayCallers = 8
 
 // Clients hang up, streams break, the company refuses, and the gateway is killed again and again. The ledger has every call that
 // the company bills, once, and to the token where the company has told it.
@@ -130,10 +140,11 @@ func TestGatewayBooksAreTheCompanysWhateverDies(t *testing.T) {
 	}
 	r := newGatewayRig(t, 1)
 	var made, kills atomic.Int64
+	chats := make([]chat, calls)
 	var callers sync.WaitGroup
-	for range 8 {
+	for range gatewayCallers {
 		callers.Go(func() {
-			for made.Add(1) <= int64(calls) {
+			for i := made.Add(1) - 1; i < int64(calls); i = made.Add(1) - 1 {
 				order, leave := fmt.Sprintf("out=%d rate=300", 20+rand.IntN(80)), 0
 				switch n := rand.IntN(100); {
 				case n < 10:
@@ -143,7 +154,7 @@ func TestGatewayBooksAreTheCompanysWhateverDies(t *testing.T) {
 				case n < 20:
 					order += " status=429"
 				}
-				if r.ask(order, leave > 0 || rand.IntN(2) == 0, leave) == 0 {
+				if chats[i] = r.ask(i, order, leave > 0 || rand.IntN(2) == 0, leave); chats[i].status == 0 {
 					time.Sleep(100 * time.Millisecond) // the gateway is being started anew
 				}
 			}
@@ -164,37 +175,49 @@ func TestGatewayBooksAreTheCompanysWhateverDies(t *testing.T) {
 	if code := r.process.stop(syscall.SIGTERM, time.Minute); code != exitDone {
 		t.Errorf("the gateway ended with code %d\n%s", code, r.process.tail())
 	}
-	r.compare(kills.Load())
+	r.compare(chats, kills.Load())
 	r.findMarker()
 }
 
-// compare holds the ledger to the company's books.
-func (r *gatewayRig) compare(kills int64) {
+// compare holds the ledger to the company's books, chat by chat.
+//
+// The journal has a call before it goes out. A gateway that is killed in between, or before it has read a
+// refusal, cannot know that the call cost nothing. So a chat that got no answer may be charged what it held.
+func (r *gatewayRig) compare(chats []chat, kills int64) {
 	r.t.Helper()
-	r.company.Billed(10 * time.Second)
-	known, unknown := r.lines()
-	var told, counted, off, without int
+	r.company.Billed(time.Minute)
+	bills := map[[sha256.Size]byte]demo.Usage{}
 	for _, c := range r.company.Calls() {
-		if c.Usage.Requests == 0 {
-			continue
-		}
-		l, ok := known[c.ID]
-		switch u := l.Usage; {
-		case !ok:
-			without++
+		bills[c.Body] = c.Usage
+	}
+	lines, by, off, unbilled := r.lines(), map[string]int{}, int64(0), int64(0)
+	for n, c := range chats {
+		bill := bills[sha256.Sum256([]byte(c.body))]
+		l, booked := lines[fmt.Sprint(n)]
+		delete(lines, fmt.Sprint(n))
+		by[l.Basis]++
+		in, out, ok := l.Usage["input_tokens"], l.Usage["output_tokens"], true
+		switch {
+		case !booked:
+			ok = bill.Requests == 0
+		case bill.Requests == 0:
+			ok = l.Basis == client.BasisHeld && c.status == 0
+			unbilled++
 		case l.Basis == client.BasisTold:
-			told++
-			if u["input_tokens"] != c.Usage.Input || u["output_tokens"] != c.Usage.Output {
-				r.t.Errorf("told: the ledger has %v, the company bills %+v", u, c.Usage)
-			}
-		default:
-			counted++
-			off += int(max(u["output_tokens"]-c.Usage.Output, c.Usage.Output-u["output_tokens"]))
+			ok = in == bill.Input && out == bill.Output
+		case l.Basis == client.BasisCounted: // of what had come, which is no more than was made
+			ok = out <= bill.Output
+			off += bill.Output - out
+		}
+		if !ok {
+			r.t.Errorf("chat %d, answered %d: the ledger has %v (%s), the company bills %+v", n, c.status, l.Usage, l.Basis, bill)
 		}
 	}
-	r.t.Logf("%d kills: %d calls told, %d counted with %d tokens off in all, %d held, of %d whose answers the gateway never saw", kills, told, counted, off, len(unknown), without)
-	if len(unknown) != without || told == 0 || counted == 0 || off > 40*counted {
-		r.t.Errorf("the company bills %d calls that no line names, and %d lines name none", without, len(unknown))
+	unbilled += int64(len(lines)) // killed between check and journal: the node has charged the hold when it expired
+	r.t.Logf("%d kills: %d told, %d counted with %d tokens too few in all, %d held; %d lines that the company does not bill",
+		kills, by[client.BasisTold], by[client.BasisCounted], off, by[client.BasisHeld], unbilled)
+	if by[client.BasisTold] == 0 || unbilled > kills*gatewayCallers {
+		r.t.Errorf("want calls that are told, and no more lines without a bill than calls were under way at the kills")
 	}
 }
 
@@ -239,7 +262,7 @@ func TestNodeServesAGatewayOfItsOwn(t *testing.T) {
 	}
 	c.start(0)
 	c.waitReady(0)
-	if known, unknown := r.lines(); len(known) != 1 || len(unknown) != 0 {
-		t.Errorf("the ledger has %v and %v", known, unknown)
+	if lines := r.lines(); len(lines) != 1 {
+		t.Errorf("the ledger has %v", lines)
 	}
 }
