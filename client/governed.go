@@ -66,9 +66,15 @@ func (t *Transport) Admit(ctx context.Context, r *provider.Request, who CheckReq
 		g.decision = d
 		return g, err
 	}
+	if r.Endpoint.Media() {
+		var err error
+		if g.guess.inTokens, err = t.billedInTokens(ctx, r); err != nil {
+			return nil, err
+		}
+	}
 	g.hold = newHold(r, g.guess, holdAll)
 	who.Usage = g.hold.amounts()
-	if err := t.affordable(ctx, who, who.Usage); err != nil {
+	if err := t.affordable(ctx, r.Endpoint, who, who.Usage); err != nil {
 		return nil, err
 	}
 	who.OnExpiry = &OnExpiry{EventID: NewEventID()} // if this machine is lost, what is held counts
@@ -140,7 +146,7 @@ func (g *Governed) As(ctx context.Context, model string) error {
 	}
 	who := g.asked
 	who.Model = model
-	if err := g.t.affordable(ctx, who, g.hold.amounts()); err != nil {
+	if err := g.t.affordable(ctx, g.request.Endpoint, who, g.hold.amounts()); err != nil {
 		return err
 	}
 	who.Usage = Usage{"requests": 0}
@@ -212,6 +218,7 @@ func (g *Governed) Send(base http.RoundTripper, out *http.Request, model string)
 	out = out.Clone(ctx)
 	out.Body, out.ContentLength = io.NopCloser(bytes.NewReader(body)), int64(len(body))
 	out.GetBody = func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(body)), nil }
+	out.Header.Set("Content-Type", g.request.ContentType())
 	out.Header.Del("Accept-Encoding") // the transport asks for gzip itself, and undoes it
 	g.again = askAgainFor(g.request, base, out)
 	resp, err := base.RoundTrip(out)
@@ -233,6 +240,11 @@ func (g *Governed) Send(base http.RoundTripper, out *http.Request, model string)
 		resp.Body = newGovernedStream(g, resp.Body)
 		resp.ContentLength = -1
 		resp.Header.Del("Content-Length")
+		return resp, nil
+	}
+	if g.request.Endpoint.AnswersWithSound() { // it has nothing to read, and is played while it comes
+		g.settle(&provider.Answer{}, 0)
+		g.quote(resp, "", g.hold.amounts())
 		return resp, nil
 	}
 	return resp, g.readWhole(resp)
@@ -264,20 +276,19 @@ func (g *Governed) readWhole(resp *http.Response) error {
 	}
 	a := provider.ReadAnswer(g.request, body)
 	g.settle(a, 0)
-	g.quote(resp, a)
+	if a.Told || g.request.Endpoint.Media() {
+		g.quote(resp, a.Tier, g.soFar(a))
+	}
 	resp.Body, resp.ContentLength = io.NopCloser(bytes.NewReader(body)), int64(len(body))
 	resp.Header.Set("Content-Length", strconv.Itoa(len(body)))
 	return nil
 }
 
 // quote puts what an answer costs into its header, as long as Bursar says so at once.
-func (g *Governed) quote(resp *http.Response, a *provider.Answer) {
-	if !a.Told {
-		return
-	}
+func (g *Governed) quote(resp *http.Response, tier string, used Usage) {
 	ctx, cancel := context.WithTimeout(context.Background(), quoteTimeout)
 	defer cancel()
-	q, err := g.t.Client.Quote(ctx, QuoteRequest{Model: g.event.Model, ServiceTier: tierOf(a.Tier), Usage: a.Usage.Amounts()})
+	q, err := g.t.Client.Quote(ctx, QuoteRequest{Model: g.event.Model, ServiceTier: tierOf(tier), Usage: used})
 	if err == nil && q.Priced {
 		resp.Header.Set(HeaderCost, Dollars(q.USD))
 	}
@@ -330,6 +341,9 @@ func (g *Governed) takeAgain(a *provider.Answer) (again func(id string) (*provid
 // counted returns what an answer has used that has not told it, with so many tokens of text. The input is an estimate unless
 // it was told, and so is what a model thinks without saying it.
 func (g *Governed) counted(a *provider.Answer, text int64) provider.Usage {
+	if g.request.Endpoint.Media() && !a.Failed {
+		return g.request.MediaUsage(g.guess.inTokens, a) // what was begun is billed
+	}
 	u := a.Usage
 	if u.Input == 0 {
 		u.Input = int64(float64(g.request.Input+g.request.Past) * g.guess.inputRatio / inputReserve)
@@ -337,9 +351,6 @@ func (g *Governed) counted(a *provider.Answer, text int64) provider.Usage {
 	if u.Output = text; text > 0 {
 		u.Reasoning = g.guess.reasoning
 		u.Output += u.Reasoning
-	}
-	if u.Images == 0 && !a.Failed {
-		u.Images = g.request.Images // a picture that was begun is billed
 	}
 	return u
 }

@@ -43,6 +43,7 @@ type guess struct {
 	whole      int64   // nearly all calls take less
 	reasoning  int64   // hidden, of a call
 	rate       float64 // tokens a second
+	inTokens   bool    // pictures and sound are billed by the token, not by the piece
 }
 
 func (h *habits) of(model string) guess {

@@ -26,14 +26,18 @@ type hold struct {
 	input  int64
 	output int64 // tokens held so far
 	limit  int64 // the most output tokens that can come; 0: unknown
-	images int64 // to be made
+	media  Usage // of a call for pictures or sound, in place of the others; it does not grow
 }
 
 // newHold returns what a call holds at its beginning. If all is set, nobody can stop its answer, so
 // it holds the most that the answer can be.
 func newHold(r *provider.Request, g guess, all bool) hold {
-	h := hold{input: int64(float64(r.Input+r.Past) * g.inputRatio), limit: r.Limit, images: r.Images}
+	if r.Endpoint.Media() {
+		return hold{media: r.MediaUsage(g.inTokens, nil).Amounts()}
+	}
+	h := hold{input: int64(float64(r.Input+r.Past) * g.inputRatio), limit: r.Limit}
 	switch {
+	case r.Endpoint.InputOnly():
 	case all && r.Limit == 0:
 		h.output = usualLimit * r.Choices
 	case all:
@@ -62,11 +66,10 @@ func (h *hold) begin(r *provider.Request, g guess) bool {
 
 // amounts returns the hold by capability.
 func (h *hold) amounts() Usage {
-	u := Usage{"requests": 1, "input_tokens": h.input, "output_tokens": h.output}
-	if h.images > 0 {
-		u["output_images"] = h.images
+	if h.media != nil {
+		return h.media
 	}
-	return u
+	return Usage{"requests": 1, "input_tokens": h.input, "output_tokens": h.output}
 }
 
 // next returns how many more tokens the hold needs after made tokens, at rate tokens a second.
@@ -77,7 +80,7 @@ func (h *hold) next(made int64, rate float64) (add int64, inTime bool) {
 	if made > limit+limit/4+minNotice { // made is an estimate; so much more means that the provider ignores the limit
 		limit = 0
 	}
-	if left >= 2*notice || limit > 0 && h.output >= limit {
+	if h.media != nil || left >= 2*notice || limit > 0 && h.output >= limit {
 		return 0, true
 	}
 	add = max(minGrowth, 2*notice) + max(0, notice-left)

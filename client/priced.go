@@ -5,6 +5,8 @@ import (
 	"errors"
 	"sync"
 	"time"
+
+	"github.com/bursar-dev/bursar/client/provider"
 )
 
 // The hazard: a model without a price uses nothing of a budget in dollars, so such a budget would never
@@ -39,8 +41,9 @@ func (p *priced) keep(model string) {
 
 // affordable returns why the budgets in dollars cannot judge a call, or nil. held is what the call is
 // going to hold. Errors: as Transport.Admit.
-func (t *Transport) affordable(ctx context.Context, who CheckRequest, held Usage) error {
-	if who.Model == "" || t.priced.has(who.Model) {
+func (t *Transport) affordable(ctx context.Context, e *provider.Endpoint, who CheckRequest, held Usage) error {
+	use := e.Path + " " + who.Model // a price for text says nothing about sound
+	if who.Model == "" || t.priced.has(use) {
 		return nil
 	}
 	q, err := t.Client.Quote(ctx, QuoteRequest{Model: who.Model, ServiceTier: who.ServiceTier, Usage: held})
@@ -50,7 +53,7 @@ func (t *Transport) affordable(ctx context.Context, who CheckRequest, held Usage
 	case err != nil:
 		return nil // the check will say what is wrong with the call
 	case q.Priced || q.USD > 0:
-		t.priced.keep(who.Model)
+		t.priced.keep(use)
 		return nil
 	}
 	who.Usage, who.Explain = Usage{"requests": 0, "usd": 0}, true // takes nothing, and shows which budgets there are
@@ -64,4 +67,16 @@ func (t *Transport) affordable(ctx context.Context, who CheckRequest, held Usage
 		}
 	}
 	return nil
+}
+
+// billedInTokens reports whether the price book bills a call for pictures or sound by the token, and not
+// by the piece. Errors: as Transport.Admit.
+func (t *Transport) billedInTokens(ctx context.Context, r *provider.Request) (bool, error) {
+	for _, inTokens := range []bool{false, true} {
+		q, err := t.Client.Quote(ctx, QuoteRequest{Model: r.Model, Usage: r.MediaUsage(inTokens, nil).Amounts()})
+		if err != nil || q.USD > 0 {
+			return inTokens, err
+		}
+	}
+	return false, nil
 }

@@ -87,7 +87,7 @@ func (t *Transport) RoundTrip(req *http.Request) (*http.Response, error) {
 	if err != nil {
 		return nil, err
 	}
-	r, err := provider.Read(e, body)
+	r, err := provider.ReadAs(e, req.Header.Get("Content-Type"), body)
 	if err != nil {
 		return Refused(req, e.Dialect, err), nil
 	}

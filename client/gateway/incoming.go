@@ -51,7 +51,7 @@ func (g *Gateway) readRequest(w http.ResponseWriter, r *http.Request, e *provide
 		err = badBody(secretInRequest)
 	}
 	if err == nil {
-		request, err = provider.Read(e, body)
+		request, err = provider.ReadAs(e, r.Header.Get("Content-Type"), body)
 	}
 	return request, done, err
 }

@@ -120,7 +120,7 @@ func (n *node) serve(w http.ResponseWriter, r *http.Request) {
 	case r.URL.Path == "/v1/quote":
 		var q client.QuoteRequest
 		read.Decode(&q)
-		if answer = (client.Quote{USD: 1500 * tokens(q.Usage), Priced: true}); q.Model == n.unpriced {
+		if answer = (client.Quote{USD: 1500 * (tokens(q.Usage) + q.Usage["output_images"]), Priced: true}); q.Model == n.unpriced {
 			answer = client.Quote{}
 		}
 	case strings.HasSuffix(id, "/extend"):

@@ -39,7 +39,6 @@ func outgoing(ctx context.Context, in *http.Request, to route) (*http.Request, e
 			out.Header[name] = values
 		}
 	}
-	out.Header.Set("Content-Type", "application/json") // it has been read as that; curl calls it a form
 	if to.Credential != "" {
 		if to.Kind == KindAnthropic {
 			out.Header.Set("X-Api-Key", to.Credential)

@@ -25,6 +25,8 @@ type Answer struct {
 	made int64  // tokens of the output, roughly
 	text []byte // of the output, the first maxText bytes
 	rest int64  // tokens after that, roughly
+
+	heard int64 // milliseconds that it takes to say a transcript
 }
 
 // Made returns roughly how many output tokens have come.
@@ -81,9 +83,11 @@ func ReadAnswer(r *Request, body []byte) *Answer {
 	case !isNull(usage) && r.Endpoint.Dialect == Anthropic:
 		a.Usage, a.Told = anthropicUsage(usage, Usage{}), true
 	case !isNull(usage):
-		a.Usage, a.Told = openAIUsage(usage), true
+		a.Usage, a.Told = r.Endpoint.usage(usage), true
 		a.countSearches(member(body, "output"))
-	case r.Images > 0: // a model that is billed by the picture tells nothing else
+	case r.Endpoint.kind == transcript:
+		a.readTranscript(body)
+	case r.Endpoint.kind == images: // a model that is billed by the picture tells nothing else
 		_ = elements(member(body, "data"), func([]byte) bool { a.Usage.Images++; return true })
 		a.Told = true
 	default:

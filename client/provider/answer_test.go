@@ -21,7 +21,10 @@ func TestUsageOfAnswersInOnePiece(t *testing.T) {
 		{messagesPath, `{"usage":{"input_tokens":10,"cache_read_input_tokens":100,"cache_creation_input_tokens":50,"cache_creation":{"ephemeral_5m_input_tokens":20,"ephemeral_1h_input_tokens":30},"output_tokens":7,"server_tool_use":{"web_search_requests":2}}}`,
 			Usage{Input: 160, Cached: 100, CacheCreation: 50, CacheCreation1h: 30, Output: 7, Searches: 2}, true},
 		{"/v1/embeddings", `{"usage":{"prompt_tokens":9,"total_tokens":9}}`, Usage{Input: 9}, true},
-		{"/v1/images/generations", `{"usage":{"input_tokens":12,"input_tokens_details":{"image_tokens":2,"text_tokens":10},"output_tokens":4096}}`, Usage{Input: 12, InputImage: 2, Output: 4096}, true},
+		{"/v1/images/generations", `{"usage":{"input_tokens":12,"input_tokens_details":{"image_tokens":2,"text_tokens":10},"output_tokens":4096}}`, Usage{Input: 12, InputImage: 2, Output: 4096, OutputImage: 4096}, true},
+		{"/v1/audio/transcriptions", `{"text":"x","usage":{"type":"duration","seconds":8.47}}`, Usage{Millis: 8470}, true},
+		{"/v1/audio/transcriptions", `{"text":"x","usage":{"type":"tokens","input_tokens":14,"input_token_details":{"audio_tokens":10},"output_tokens":45}}`, Usage{Input: 14, InputAudio: 10, Output: 45}, true},
+		{"/v1/audio/translations", `{"text":"x","duration":2.5}`, Usage{Millis: 2500}, true},
 		{"/v1/images/generations", `{"data":[{"url":"x"},{"url":"y"}]}`, Usage{Images: 2}, true},
 		// A told zero is told.
 		{chatPath, `{"usage":{"prompt_tokens":0,"completion_tokens":0}}`, Usage{}, true},

@@ -19,5 +19,6 @@
 // anew with each event, so the last number counts and nothing is summed.
 //
 // Files: endpoint.go (paths) · request.go (what is asked) · estimate.go (tokens of a text, roughly) · answer.go
-// (an answer in one piece) · stream.go, event.go (one in events) · usage.go · refusal.go · scan.go (JSON)
+// (an answer in one piece) · stream.go, event.go (one in events) · form.go (uploads) · media.go (pictures and sound) ·
+// usage.go · refusal.go · scan.go (JSON)
 package provider

@@ -24,6 +24,7 @@ type Endpoint struct {
 	Dialect Dialect
 	Free    bool // costs nothing: judged, but not charged
 	kind    kind
+	uploads bool // its body may be a form
 }
 
 type kind int
@@ -35,6 +36,8 @@ const (
 	embeddings
 	moderations
 	images
+	speech
+	transcript
 	messages
 	countTokens
 )
@@ -46,6 +49,11 @@ var endpoints = []*Endpoint{
 	{Path: "/v1/embeddings", kind: embeddings},
 	{Path: "/v1/moderations", kind: moderations, Free: true},
 	{Path: "/v1/images/generations", kind: images},
+	{Path: "/v1/images/edits", kind: images, uploads: true},
+	{Path: "/v1/images/variations", kind: images, uploads: true},
+	{Path: "/v1/audio/speech", kind: speech},
+	{Path: "/v1/audio/transcriptions", kind: transcript, uploads: true},
+	{Path: "/v1/audio/translations", kind: transcript, uploads: true},
 	{Path: "/v1/messages", Dialect: Anthropic, kind: messages},
 	{Path: "/v1/messages/count_tokens", Dialect: Anthropic, kind: countTokens, Free: true},
 }
@@ -60,6 +68,9 @@ func Find(path string) *Endpoint {
 	}
 	return nil
 }
+
+// InputOnly reports whether a call is billed for its input alone.
+func (e *Endpoint) InputOnly() bool { return e.kind == embeddings }
 
 // tellsUsageOnDemand reports whether a stream has its usage only if that is asked for.
 func (e *Endpoint) tellsUsageOnDemand() bool { return e.kind == chat || e.kind == completions }

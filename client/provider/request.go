@@ -6,10 +6,14 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"unicode/utf8"
 )
 
 // maxNames bounds the names at the top level of a body. The companies know some 50.
 const maxNames = 128
+
+// maxChoices bounds the answers of one call, so that their tokens together cannot overflow.
+const maxChoices = 512
 
 // Request is what the body of a call asks for.
 type Request struct {
@@ -20,7 +24,6 @@ type Request struct {
 	Input    int64 // tokens of it, roughly
 	Limit    int64 // most output tokens, of all choices together; 0: the client has set no limit
 	Choices  int64
-	Images   int64  // that are to be made
 	Previous string // the response or conversation that this one continues; its tokens are billed again
 	Past     int64  // how many tokens those are, if that is known
 	// Background: the answer comes at once and without usage; the response goes on at the provider.
@@ -29,6 +32,8 @@ type Request struct {
 	HideUsage bool
 
 	body       []byte
+	boundary   string // of a form; empty: the body is JSON
+	media      media
 	asked      string // the model as it was sent
 	forgotten  bool   // store is false
 	modelValue span   // of the body
@@ -54,7 +59,7 @@ func refuse(param, format string, a ...any) error {
 	return &BodyError{Param: param, Message: fmt.Sprintf(format, a...)}
 }
 
-// Read reads the body of a call of e. The request keeps the body, which must not change. The error is a *BodyError.
+// Read reads the JSON body of a call of e. The request keeps the body, which must not change. The error is a *BodyError.
 func Read(e *Endpoint, body []byte) (*Request, error) {
 	if !json.Valid(body) || body[space(body, 0)] != '{' {
 		return nil, refuse("", "The body is not a JSON object.")
@@ -62,6 +67,15 @@ func Read(e *Endpoint, body []byte) (*Request, error) {
 	r := &Request{Endpoint: e, Choices: 1, body: body}
 	if err := r.readFields(body); err != nil {
 		return nil, err
+	}
+	return r.complete()
+}
+
+// complete checks the parameters together, once all are read.
+func (r *Request) complete() (*Request, error) {
+	e := r.Endpoint
+	if r.Choices > maxChoices {
+		return nil, refuse("n", "The call asks for %d answers. Ask for at most %d.", r.Choices, maxChoices)
 	}
 	if r.Model == "" && e.kind != moderations {
 		return nil, refuse("model", "Missing required parameter: 'model'.")
@@ -74,9 +88,6 @@ func Read(e *Endpoint, body []byte) (*Request, error) {
 	}
 	r.HideUsage = r.Stream && e.tellsUsageOnDemand() && (r.include.empty() || !isTrue(r.part(r.include)))
 	r.Limit *= r.Choices
-	if e.kind == images {
-		r.Images = r.Choices
-	}
 	return r, nil
 }
 
@@ -123,8 +134,17 @@ func (r *Request) readField(name string, value []byte) error {
 		r.Background = isTrue(value)
 	case "store":
 		r.forgotten = string(value) == "false"
+	case "stream_format":
+		r.Stream = r.Stream || r.Endpoint.kind == speech && unquote(value) == "sse"
+	case "quality":
+		r.media.quality = unquote(value)
+	case "images":
+		_ = elements(value, func([]byte) bool { r.media.pictures++; return true })
 	case "messages", "system", "tools", "input", "instructions", "prompt", "functions", "response_format", "text", "suffix":
 		r.Input += estimateInput(value)
+		if name == "input" && r.Endpoint.kind == speech {
+			r.media.characters = int64(utf8.RuneCountInString(unquote(value)))
+		}
 	}
 	return nil
 }
@@ -197,7 +217,10 @@ func (r *Request) Body(model string) []byte {
 	}
 	var edits []edit
 	if model != r.asked && !r.modelValue.empty() {
-		name, _ := json.Marshal(model) // a string does not fail
+		name := []byte(model)
+		if r.boundary == "" {
+			name, _ = json.Marshal(model) // a string does not fail
+		}
 		edits = append(edits, edit{r.modelValue, string(name)})
 	}
 	const ask = `"include_usage":true`

@@ -35,7 +35,7 @@ func (s *Stream) Pass(event []byte) []byte {
 	return event
 }
 
-// chunk reads an event of a chat or completion.
+// chunk reads an event of a chat, a completion, a picture or a sound.
 func (s *Stream) chunk(event, d []byte) []byte {
 	s.describe(d)
 	var choices, usage []byte
@@ -62,7 +62,7 @@ func (s *Stream) chunk(event, d []byte) []byte {
 		return true
 	})
 	if !isNull(usage) {
-		s.Usage, s.Told, s.Final = openAIUsage(usage), true, ended // some servers tell it with each piece
+		s.Usage, s.Told, s.Final = s.request.Endpoint.usage(usage), true, ended // some servers tell it with each piece
 	}
 	switch {
 	case !s.request.HideUsage || usage == nil:

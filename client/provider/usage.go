@@ -13,6 +13,8 @@ type Usage struct {
 	OutputAudio     int64
 	OutputImage     int64
 	Images          int64 // made, where they are billed by the piece
+	Characters      int64 // spoken, where they are billed by the piece
+	Millis          int64 // of a recording, where it is billed by its duration
 	Searches        int64 // of the web, by the provider
 }
 
@@ -29,6 +31,7 @@ func (u Usage) Amounts() map[string]int64 {
 		{"output_tokens", u.Output}, {"reasoning_tokens", u.Reasoning},
 		{"output_audio_tokens", u.OutputAudio}, {"output_image_tokens", u.OutputImage},
 		{"output_images", u.Images}, {"search_queries", u.Searches},
+		{"input_characters", u.Characters}, {"input_seconds", u.Millis},
 	} {
 		if a.amount > 0 {
 			m[a.name] = a.amount

@@ -14,6 +14,6 @@
 // Each word of an answer is one token of OpenAI's vocabularies, and an event holds one to three of them, so a gateway that
 // has to count a broken answer can be held to the number.
 //
-// Files: provider.go (requests) · order.go (orders, and the making of answers) · chat.go, responses.go, messages.go · books.go ·
+// Files: provider.go (requests) · order.go (orders, and the making of answers) · chat.go, responses.go, messages.go, media.go · books.go ·
 // transport.go (calls without a port)
 package demo

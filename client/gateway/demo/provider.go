@@ -71,7 +71,7 @@ func (p *Provider) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		x.get()
 		return
 	}
-	if err := json.Unmarshal(x.raw, &x.body); err != nil || x.body == nil {
+	if err := x.readBody(); err != nil || x.body == nil {
 		x.refuse(http.StatusBadRequest, "invalid_request_error", "We could not parse the JSON body of your request.")
 		return
 	}
@@ -142,6 +142,14 @@ func (x *exchange) post() {
 		x.write(object{"input_tokens": x.order.in})
 	case "/v1/embeddings":
 		x.embed()
+	case "/v1/images/generations":
+		x.media(stream, "image_generation.completed", picture())
+	case "/v1/images/edits", "/v1/images/variations":
+		x.media(stream, "image_edit.completed", picture())
+	case "/v1/audio/transcriptions", "/v1/audio/translations":
+		x.media(stream, "transcript.text.done", object{"text": say(0, x.order.out)})
+	case "/v1/audio/speech":
+		x.speak()
 	case "/v1/moderations":
 		x.write(object{"id": newID("modr-"), "model": x.call.Model, "results": []any{object{"flagged": false, "categories": object{}, "category_scores": object{}}}})
 	default:

@@ -13,6 +13,8 @@ say('js.chat', r.choices[0].message.content, r.usage.prompt_tokens, r.usage.comp
 let said = ''
 for await (const c of await openai.chat.completions.create({ model: 'demo', messages, stream: true })) said += c.choices[0].delta.content ?? ''
 say('js.chat.stream', said)
+const t = await openai.audio.transcriptions.create({ model: 'demo', file: new File([new Uint8Array(5000)], 'talk.mp3') })
+say('js.transcription', t.text, t.usage.input_tokens, t.usage.output_tokens)
 
 const anthropic = new (await load('@anthropic-ai/sdk'))()
 const m = await anthropic.messages.stream({ model: 'demo', max_tokens: 99, messages }).finalMessage()

@@ -28,6 +28,10 @@ with o.responses.stream(model="demo", input=ask[0]["content"], previous_response
     s.until_done()
     r = s.get_final_response()
     say("responses.stream", r.output_text, (r.usage.input_tokens, r.usage.output_tokens))
+r = o.audio.transcriptions.create(model="demo", file=("talk.mp3", bytes(5000)))
+say("transcription", r.text, (r.usage.input_tokens, r.usage.output_tokens))
+r = o.images.edit(model="demo", prompt="Brighter.", image=[("a.png", b"a"), ("b.png", b"b")])
+print("images.edit", r.usage.input_tokens, r.usage.output_tokens)
 assert "demo" in [m.id for m in o.models.list()]
 
 r = a.messages.create(model="demo", max_tokens=99, messages=ask)

@@ -1,0 +1,129 @@
+package provider
+
+import (
+	"bytes"
+	"encoding/binary"
+	"encoding/json"
+	"math"
+	"unicode/utf8"
+)
+
+// Some models for pictures and sound are billed by the piece: a picture, a second, a character. Others are
+// billed by the token. A request does not say which, so it has an estimate in either measure.
+
+// What the estimates assume. They decide what a call holds, and what it is charged if it tells no usage.
+const (
+	soundBytesASecond  = 16_000 // of a compressed recording: 128 kbit/s
+	soundTokensASecond = 21     // the price map's gpt-4o-mini-tts: its price of a second by that of a token
+	charactersASecond  = 15     // of speech
+	textTokensASecond  = 4      // of its transcript
+
+	pictureTokensLow    = 500
+	pictureTokensMedium = 1_600
+	pictureTokensHigh   = 6_300
+)
+
+// media is what a request says about pictures and sound.
+type media struct {
+	pictures   int64 // that are sent along
+	quality    string
+	characters int64 // that are to be spoken
+	millis     int64 // of the recording that is sent
+}
+
+// Media reports whether the endpoint makes pictures or sound, or listens to sound.
+func (e *Endpoint) Media() bool { return e.kind == images || e.kind == speech || e.kind == transcript }
+
+// AnswersWithSound reports whether an answer without events is a recording, which tells no usage.
+func (e *Endpoint) AnswersWithSound() bool { return e.kind == speech }
+
+// MediaUsage estimates what a call for pictures or sound uses, in tokens or by the piece. a is what has
+// come of its answer; nil: nothing.
+func (r *Request) MediaUsage(inTokens bool, a *Answer) Usage {
+	m := r.media
+	if a != nil {
+		m.millis = max(m.millis, a.heard)
+	}
+	switch kind := r.Endpoint.kind; {
+	case kind == images && inTokens:
+		sent, made := m.pictures*mediaTokens, r.Choices*pictureTokens(m.quality)
+		return Usage{Input: r.Input + sent, InputImage: sent, Output: made, OutputImage: made}
+	case kind == images:
+		return Usage{Images: r.Choices}
+	case kind == speech && inTokens:
+		made := m.characters * soundTokensASecond / charactersASecond
+		return Usage{Input: r.Input, Output: made, OutputAudio: made}
+	case kind == speech:
+		return Usage{Characters: m.characters}
+	case inTokens:
+		sent := m.millis * soundTokensASecond / 1000
+		return Usage{Input: r.Input + sent, InputAudio: sent, Output: m.millis * textTokensASecond / 1000}
+	}
+	return Usage{Millis: m.millis}
+}
+
+func pictureTokens(quality string) int64 {
+	switch quality {
+	case "low":
+		return pictureTokensLow
+	case "medium":
+		return pictureTokensMedium
+	}
+	return pictureTokensHigh
+}
+
+// playTime returns how many milliseconds a recording lasts, in whole seconds as they are billed. A WAV
+// file says its bytes a second. Other formats are judged by their size.
+func playTime(sound []byte) int64 {
+	const wavHeader, wavRateAt = 44, 28
+	size, rate := int64(len(sound)), int64(soundBytesASecond)
+	if size >= wavHeader && string(sound[:4]) == "RIFF" && string(sound[8:16]) == "WAVEfmt " {
+		size, rate = size-wavHeader, max(1, int64(binary.LittleEndian.Uint32(sound[wavRateAt:])))
+	}
+	return max(1, (size+rate-1)/rate) * 1000
+}
+
+// readTranscript reads a transcript without a usage object. The verbose one tells the recording's
+// duration. Of the others, the words show how long it was at least, however well it was compressed.
+func (a *Answer) readTranscript(body []byte) {
+	if a.Usage.Millis = millis(member(body, "duration")); a.Usage.Millis > 0 {
+		a.Told = true
+		return
+	}
+	if text := member(body, "text"); text != nil {
+		body = []byte(unquote(text))
+	}
+	var spoken int64
+	for line := range bytes.Lines(body) {
+		if !bytes.Contains(line, []byte(" --> ")) { // the times of a subtitle
+			spoken += int64(utf8.RuneCount(bytes.TrimSpace(line)))
+		}
+	}
+	a.heard = spoken / charactersASecond * 1000
+}
+
+// millis returns a JSON number of seconds in milliseconds; of any other value 0.
+func millis(value []byte) int64 {
+	const most = 1e9 // seconds
+	var seconds float64
+	if json.Unmarshal(value, &seconds) != nil || seconds < 0 || seconds > most {
+		return 0
+	}
+	return int64(math.Round(seconds * 1000))
+}
+
+// usage reads the usage object of an answer in OpenAI's dialect. Models for pictures and speech call
+// their output plain tokens, but the price book has them as tokens of pictures and of sound.
+func (e *Endpoint) usage(b []byte) Usage {
+	u := openAIUsage(b)
+	switch {
+	case e.kind == images && u.OutputImage == 0:
+		u.OutputImage = u.Output
+	case e.kind == speech && u.OutputAudio == 0:
+		u.OutputAudio = u.Output
+	case e.kind == transcript:
+		u.Millis = millis(member(b, "seconds"))
+		u.InputAudio = max(u.InputAudio, integer(at(b, "input_token_details", "audio_tokens")))
+	}
+	return u
+}
