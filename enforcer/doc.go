@@ -58,5 +58,6 @@
 //	server.go, endpoints.go, auth.go, problem.go, metrics.go
 //	parse*.go, value.go       bodies to calls and events; parse_plain.go reads the usual check
 //	encode*.go                decisions to JSON or msgpack
+//	for_gateways.go           providers and stored responses, as gateways ask for them
 //	deadline.go, linger.go    connections
 package enforcer

@@ -123,7 +123,7 @@ func (s *server) limits(h *fasthttp.RequestHeader) fasthttp.RequestConfig {
 		uri = uri[:i]
 	}
 	switch string(uri) {
-	case pathIngest, pathChecks:
+	case pathIngest, pathChecks, pathPutResponses:
 		c.MaxRequestBodySize = maxListBodyBytes
 	}
 	return c
@@ -257,6 +257,14 @@ func (s *server) route(ctx *fasthttp.RequestCtx) *problem {
 		return s.post(ctx, account, at, (*server).ingest, queryAck)
 	case pathQuote:
 		return s.post(ctx, account, at, (*server).quote)
+	case pathSetup:
+		return s.post(ctx, account, at, (*server).setup)
+	case pathChain:
+		return s.post(ctx, account, at, (*server).chain)
+	case pathResponses:
+		return s.post(ctx, account, at, (*server).responses)
+	case pathPutResponses:
+		return s.post(ctx, account, at, (*server).putResponses)
 	}
 	if rest, ok := bytes.CutPrefix(path, []byte(pathReservations)); ok {
 		if id, verb, ok := bytes.Cut(rest, []byte("/")); ok {

@@ -17,6 +17,7 @@ const (
 	catalogFresh   = 5 * time.Minute  // how long a provider's list of models counts
 	catalogTimeout = 10 * time.Second // to get one
 	maxCatalog     = 4 << 20          // bytes
+	maxCatalogs    = 100_000          // lists that are kept
 )
 
 // catalog keeps what providers say that they have.
@@ -74,7 +75,7 @@ func (g *Gateway) listed(r *http.Request, p *Provider) []string {
 	}
 	g.catalog.mu.Lock()
 	defer g.catalog.mu.Unlock()
-	if g.catalog.lists == nil || len(g.catalog.lists) > maxOwners {
+	if g.catalog.lists == nil || len(g.catalog.lists) > maxCatalogs {
 		g.catalog.lists = map[string]*catalogList{}
 	}
 	g.catalog.lists[key] = &catalogList{models, time.Now().Add(catalogFresh)}

@@ -19,5 +19,6 @@
 // # What it keeps
 //
 // It keeps no prompt and no answer: they are in memory while a call runs. The journal has ids,
-// amounts and times. Only a sink that asks for content gets any (sink.go).
+// amounts and times. Only a sink that asks for content gets any (sink.go). The cluster keeps which
+// account made which stored response (responses.go).
 package gateway

@@ -47,7 +47,7 @@ type Gateway struct {
 	outbound  http.RoundTripper
 	demo      *demo.Provider
 	journal   *journal
-	owners    *owners
+	responses *responses
 	known     identities
 	catalog   catalog
 	metrics   *metrics
@@ -68,9 +68,7 @@ func New(o Options) (*Gateway, error) {
 	if g.journal, err = openJournal(o.Dir, o.Client, o.Logger); err != nil {
 		return nil, err
 	}
-	if g.owners, err = openOwners(o.Dir); err != nil {
-		return nil, fmt.Errorf("reading the makers of responses: %w", err)
-	}
+	g.responses = newResponses(o.Client, o.Logger)
 	g.transport = &client.Transport{Client: o.Client, Journal: witness{g.journal, g}, Count: count}
 	g.teller = newTeller(g.outbound, g.metrics, o.Logger)
 	g.journal.finish(g.resume)
@@ -80,7 +78,7 @@ func New(o Options) (*Gateway, error) {
 // resume asks a provider what a call of an earlier gateway has cost. It returns false if that
 // provider keeps no answers.
 func (g *Gateway) resume(e client.Event, answer string) bool {
-	if !strings.HasPrefix(answer, "resp_") {
+	if !strings.HasPrefix(answer, "resp_") || g.refresh(context.Background(), e.Account) != nil {
 		return false
 	}
 	for _, p := range g.opts.Providers.Providers(e.Account) {
@@ -101,7 +99,7 @@ func (g *Gateway) resume(e client.Event, answer string) bool {
 
 // Close waits until every call that has ended is recorded. Shut the server down first.
 func (g *Gateway) Close(ctx context.Context) error {
-	err := errors.Join(g.journal.close(ctx), g.owners.close())
+	err := errors.Join(g.journal.close(ctx), g.responses.close(ctx))
 	g.teller.close(ctx)
 	return err
 }
@@ -144,8 +142,12 @@ func (g *Gateway) call(w http.ResponseWriter, r *http.Request, e *provider.Endpo
 		return
 	}
 	if request.Previous != "" {
-		before, ok := g.owners.of(request.Previous, who.Account)
-		if !ok {
+		before, err := g.responses.of(r.Context(), who.Account, request.Previous)
+		if err != nil {
+			g.answer(w, client.Refused(r, e.Dialect, err))
+			return
+		}
+		if before == nil {
 			g.refuse(w, r, e.Dialect, provider.NotFound, "previous_response_id", "Previous response with id '"+request.Previous+"' not found.")
 			return
 		}

@@ -286,6 +286,7 @@ func TestResponseBelongsToWhoeverMadeIt(t *testing.T) {
 	if status, _, body := r.post("/v1/responses", next); status != 200 {
 		t.Errorf("its maker goes on with %d %s", status, body)
 	}
+	r.post("/v1/embeddings", `{"model":"m","input":"x"}`, "Authorization", "Bearer globex", headerMetadata, "answer="+made.ID)
 	if status, _, _ := r.do(get, "Authorization", "Bearer globex"); status != 404 {
 		t.Errorf("another account gets %d", status)
 	}

@@ -56,7 +56,7 @@ func (g *Gateway) identify(r *http.Request) (client.CheckRequest, error) {
 		g.known.keep(who.Key, id)
 	}
 	who.Account, who.KeyID = id.account, id.key
-	return who, nil
+	return who, g.refresh(r.Context(), who.Account)
 }
 
 // ask asks Bursar for the account of a key, if the key is good. It checks a call that uses nothing.

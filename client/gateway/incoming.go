@@ -115,6 +115,9 @@ func metadata(r *http.Request) (map[string]string, error) {
 		if !ok || name == "" {
 			return nil, badBody("%s: %q is not name=value.", headerMetadata, pair)
 		}
+		if name == "answer" { // it says who may read a stored response
+			return nil, badBody("%s: the name answer is the gateway's own. Choose another.", headerMetadata)
+		}
 		m[name] = value
 	}
 	return m, nil

@@ -128,11 +128,11 @@ func (e *entry) last() client.Event {
 	return event
 }
 
-// event returns a call that has not ended.
-func (j *journal) event(id string) (client.Event, bool) {
+// unanswered returns a call whose answer has not told its id yet.
+func (j *journal) unanswered(id string) (client.Event, bool) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	if e := j.calls[id]; e != nil {
+	if e := j.calls[id]; e != nil && e.Answer == "" {
 		return e.Event, true
 	}
 	return client.Event{}, false

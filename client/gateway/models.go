@@ -25,15 +25,18 @@ func (g *Gateway) response(w http.ResponseWriter, r *http.Request, id string) {
 	if err == nil {
 		_, err = g.ask(r.Context(), who.Key) // the key must still be good
 	}
-	made, ok := g.owners.of(id, who.Account)
-	if err == nil && ok {
+	var made *client.StoredResponse
+	if err == nil {
+		made, err = g.responses.of(r.Context(), who.Account, id)
+	}
+	if made != nil {
 		err = g.mayRead(r.Context(), who, made.Model)
 	}
 	if err != nil {
 		g.answer(w, client.Refused(r, provider.OpenAI, err))
 		return
 	}
-	if ok {
+	if made != nil {
 		for _, p := range g.opts.Providers.Providers(who.Account) {
 			if p.is(made.Provider, made.Scope) {
 				g.fetch(w, r, route{Provider: &p})

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -23,6 +24,7 @@ type node struct {
 	holds  map[string]int64
 	most   int64 // that used and held were together
 	ledger map[string]client.Event
+	stored []client.StoredResponse
 	blocks string // a model that the policy refuses
 	bars   string // an address that the policy refuses
 	away   bool   // 503 to everything
@@ -117,6 +119,16 @@ func (n *node) serve(w http.ResponseWriter, r *http.Request) {
 		var in client.IngestRequest
 		read.Decode(&in)
 		answer = n.ingest(in.Events)
+	case r.URL.Path == "/v1/gateway/put-responses":
+		var in client.List[client.StoredResponse]
+		read.Decode(&in)
+		n.stored = append(in.Items, n.stored...)
+	case r.URL.Path == "/v1/gateway/responses":
+		var q client.GatewayQuery
+		read.Decode(&q)
+		answer = client.List[client.StoredResponse]{Items: slices.DeleteFunc(slices.Clone(n.stored), func(r client.StoredResponse) bool {
+			return r.Account != q.Account || r.ID != q.IDs[0]
+		})}
 	case r.URL.Path == "/v1/quote":
 		var q client.QuoteRequest
 		read.Decode(&q)

@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"net/url"
@@ -54,6 +55,19 @@ type Providers interface {
 	// Providers returns the account's own providers, then the cluster's. It is called for every
 	// call, so it must answer from memory. The result must not change afterwards.
 	Providers(account string) []Provider
+}
+
+// Refresher is implemented by Providers that have to ask somebody.
+type Refresher interface {
+	// Refresh is called before Providers. If it fails, the call is refused.
+	Refresh(ctx context.Context, account string) error
+}
+
+func (g *Gateway) refresh(ctx context.Context, account string) error {
+	if r, ok := g.opts.Providers.(Refresher); ok {
+		return r.Refresh(ctx, account)
+	}
+	return nil
 }
 
 // Fixed is a list of providers that all accounts share.

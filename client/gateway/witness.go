@@ -14,10 +14,10 @@ type witness struct {
 
 // Progress implements client.Journal.
 func (w witness) Progress(id string, used client.Usage, answer string) {
-	w.journal.Progress(id, used, answer)
-	if e, ok := w.journal.event(id); ok {
+	if e, ok := w.journal.unanswered(id); ok { // once: each report is a write of the cluster
 		w.made(e, answer, used)
 	}
+	w.journal.Progress(id, used, answer)
 }
 
 // Settle implements client.Journal.
@@ -30,7 +30,7 @@ func (w witness) Settle(e client.Event) {
 
 func (w witness) made(e client.Event, answer string, used client.Usage) {
 	if strings.HasPrefix(answer, "resp_") {
-		w.g.owners.made(owner{
+		w.g.responses.made(client.StoredResponse{
 			ID: answer, Account: e.Account, Provider: e.Metadata["provider"], Scope: e.Metadata["provider_scope"],
 			Model: e.Model, Tokens: used["input_tokens"] + used["output_tokens"],
 		})

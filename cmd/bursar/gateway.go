@@ -23,15 +23,17 @@ import (
 	"github.com/bursar-dev/bursar/client/outbound"
 	"github.com/bursar-dev/bursar/cmd/bursar/ctl"
 	"github.com/bursar-dev/bursar/cmd/bursar/node"
+	"github.com/bursar-dev/bursar/internal/vault"
 )
 
 // gatewayCmd is `bursar gateway`.
 type gatewayCmd struct {
-	Endpoint    []string      `help:"Data plane of a node; several for several nodes." env:"BURSAR_ENDPOINT" default:"http://127.0.0.1:7070" placeholder:"URL"`
-	GatewayAddr string        `help:"Where AI clients call. Plain HTTP; put a load balancer with TLS before it." default:"127.0.0.1:7060"`
-	MetricsAddr string        `help:"Serve metrics at /metrics there. Default: not at all." placeholder:"HOST:PORT"`
-	DataDir     string        `help:"Where calls under way are kept, so that a crash neither loses nor doubles one; a gateway's alone. Default: bursar/gateway in the user's cache directory." placeholder:"DIR" type:"path"`
-	StopTimeout time.Duration `help:"How long answers under way may take to end at SIGTERM." default:"1m"`
+	Endpoint      []string      `help:"Data plane of a node; several for several nodes." env:"BURSAR_ENDPOINT" default:"http://127.0.0.1:7070" placeholder:"URL"`
+	GatewayAddr   string        `help:"Where AI clients call. Plain HTTP; put a load balancer with TLS before it." default:"127.0.0.1:7060"`
+	MetricsAddr   string        `help:"Serve metrics at /metrics there. Default: not at all." placeholder:"HOST:PORT"`
+	DataDir       string        `help:"Where calls under way are kept, so that a crash neither loses nor doubles one; a gateway's alone. Default: bursar/gateway in the user's cache directory." placeholder:"DIR" type:"path"`
+	StopTimeout   time.Duration `help:"How long answers under way may take to end at SIGTERM." default:"1m"`
+	MasterKeyFile string        `help:"The nodes' master key. With it the gateway also uses the providers and sinks that the cluster keeps; its token must be for all accounts." placeholder:"FILE" type:"path"`
 	providerFlags
 	ctl.TokenFlags
 }
@@ -109,6 +111,16 @@ func (c *gatewayCmd) Run(ctx context.Context, root *cli) error {
 	defer lock.Close()
 	if f, ok := options.Providers.(*gateway.File); ok {
 		defer f.Close()
+	}
+	if c.MasterKeyFile != "" {
+		master, err := vault.ReadMasterKey(c.MasterKeyFile)
+		if err != nil {
+			return ctl.UsageError{Err: fmt.Errorf("--master-key-file: %w", err)}
+		}
+		remote := &node.RemoteProviders{Client: options.Client, Master: master, Also: options.Providers, Log: log}
+		options.Providers, options.Sinks = remote, remote
+	} else {
+		log.Info("the providers and sinks that the cluster keeps are not used: that takes --master-key-file")
 	}
 	s, err := node.StartGateway("--gateway-addr", c.GatewayAddr, options)
 	if err != nil {

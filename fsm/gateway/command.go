@@ -12,12 +12,13 @@ const (
 	MaxSinks     = 20
 )
 
-// Command changes one provider or one sink. Exactly one field is set.
+// Command changes one provider or one sink, or adds responses. Exactly one field is set.
 type Command struct {
-	PutProvider    *Provider `msgpack:"pp,omitempty"` // without Sealed it keeps the credential that it has, if the server stays
-	DeleteProvider *Name     `msgpack:"dp,omitempty"`
-	PutSink        *Sink     `msgpack:"ps,omitempty"` // without Sealed it keeps the headers that it has, if the server stays
-	DeleteSink     *Name     `msgpack:"ds,omitempty"`
+	PutProvider    *Provider  `msgpack:"pp,omitempty"` // without Sealed it keeps the credential that it has, if the server stays
+	DeleteProvider *Name      `msgpack:"dp,omitempty"`
+	PutSink        *Sink      `msgpack:"ps,omitempty"` // without Sealed it keeps the headers that it has, if the server stays
+	DeleteSink     *Name      `msgpack:"ds,omitempty"`
+	PutResponses   []Response `msgpack:"pr,omitempty"`
 }
 
 // Name names a provider or a sink.
@@ -66,6 +67,8 @@ func (s *State) Plan(v *fsm.View, command []byte) (fsm.Plan, *fsm.Error) {
 				k.Sealed, k.Headers = old.Sealed, old.Headers
 			}
 		}, k, s, rowSink, "sink")
+	case c.PutResponses != nil:
+		return s.responses.plan(v, c.PutResponses)
 	case c.DeleteProvider != nil:
 		return remove(s.providers, place{c.DeleteProvider.Account, c.DeleteProvider.ID}, s, rowProvider, "provider")
 	case c.DeleteSink != nil:

@@ -54,11 +54,17 @@ type place struct{ account, id string }
 type State struct {
 	providers map[place]*Provider
 	sinks     map[place]*Sink
-	changes   uint64 // since this state was loaded
+	responses responses
+	changes   uint64 // of providers and sinks, since this state was loaded
 }
 
 // New returns the module before its first command.
-func New() *State { return &State{providers: map[place]*Provider{}, sinks: map[place]*Sink{}} }
+func New() *State {
+	return &State{
+		providers: map[place]*Provider{}, sinks: map[place]*Sink{},
+		responses: responses{most: maxResponses, known: map[place]*Response{}, order: map[string][]string{}},
+	}
+}
 
 // Of returns the module as of a view, or nil if the machine was opened without it.
 func Of(v *fsm.View) *State {
@@ -66,7 +72,7 @@ func Of(v *fsm.View) *State {
 	return s
 }
 
-// Changes counts the changes of this state. With the same State and the same count nothing has changed.
+// Changes counts the changes of providers and sinks. With the same State and the same count nothing has changed.
 func (s *State) Changes() uint64 { return s.changes }
 
 // Provider returns a provider, or nil.
@@ -100,6 +106,7 @@ func sorted[T any](all map[place]*T, account string, id func(*T) string) []*T {
 const (
 	rowProvider = "p" // account NUL id: Provider
 	rowSink     = "s" // account NUL id: Sink
+	rowResponse = "r" // account NUL id: Response
 )
 
 func (at place) row(kind string) string { return kind + at.account + "\x00" + at.id }
@@ -110,5 +117,6 @@ func (*State) Load(r fsm.ModuleReader) (fsm.Module, error) {
 	return s, errors.Join(
 		fsm.EachRow(r, rowProvider, func(_ string, p *Provider) { s.providers[place{p.Account, p.ID}] = p }),
 		fsm.EachRow(r, rowSink, func(_ string, k *Sink) { s.sinks[place{k.Account, k.ID}] = k }),
+		s.responses.load(r),
 	)
 }

@@ -1,0 +1,83 @@
+package client
+
+import (
+	"context"
+	"encoding/json"
+	"net/http"
+)
+
+// These calls of the data plane are for gateways. Applications do not need them. They are always JSON.
+
+// GatewayQuery names what a gateway asks about.
+type GatewayQuery struct {
+	Account string   `json:"account"`
+	IDs     []string `json:"ids,omitempty"` // at most 100
+}
+
+// GatewaySetup has the providers and sinks of an account. Only the master key opens their secrets.
+type GatewaySetup struct {
+	Providers []SealedProvider `json:"providers"` // the account's own, then the cluster's
+	Sinks     []SealedSink     `json:"sinks"`
+	Keyset    []byte           `json:"keyset,omitempty"`  // wrapped under the master key
+	Cluster   string           `json:"cluster,omitempty"` // that the keyset was made for
+}
+
+// SealedProvider is a provider with its credential encrypted.
+type SealedProvider struct {
+	Provider
+	Account string `json:"account,omitempty"` // empty: of the whole cluster
+	Sealed  []byte `json:"sealed,omitempty"`
+}
+
+// SealedSink is a sink with its headers encrypted.
+type SealedSink struct {
+	Sink
+	Sealed []byte `json:"sealed,omitempty"`
+}
+
+// StoredResponse says which account made a response, and which provider stores it.
+type StoredResponse struct {
+	ID       string `json:"id"`
+	Account  string `json:"account"`
+	Provider string `json:"provider"`
+	Scope    string `json:"scope"` // of the provider
+	Model    string `json:"model"`
+	Tokens   int64  `json:"tokens"` // that it adds to the input of the next response
+}
+
+// GatewaySetup returns the providers and sinks of an account. It needs a token for all accounts.
+func (c *Client) GatewaySetup(ctx context.Context, account string) (out GatewaySetup, err error) {
+	err = c.forGateway(ctx, "setup", GatewayQuery{Account: account}, &out)
+	return out, err
+}
+
+// Chain returns ids and all entities above them. Each stands before what is above it.
+func (c *Client) Chain(ctx context.Context, account string, ids []string) ([]string, error) {
+	var out List[string]
+	err := c.forGateway(ctx, "chain", GatewayQuery{account, ids}, &out)
+	return out.Items, err
+}
+
+// PutResponses tells the cluster of 1 to 100 responses, whose fields have at most 256 bytes each.
+func (c *Client) PutResponses(ctx context.Context, all []StoredResponse) error {
+	return c.forGateway(ctx, "put-responses", List[StoredResponse]{Items: all}, &struct{}{})
+}
+
+// Responses returns those of the responses that the account has made, as far as the answering node knows.
+func (c *Client) Responses(ctx context.Context, account string, ids ...string) ([]StoredResponse, error) {
+	var out List[StoredResponse]
+	err := c.forGateway(ctx, "responses", GatewayQuery{account, ids}, &out)
+	return out.Items, err
+}
+
+func (c *Client) forGateway(ctx context.Context, what string, in, out any) error {
+	body, err := json.Marshal(in)
+	if err != nil {
+		return err
+	}
+	return c.caller.do(ctx, &request{
+		method: http.MethodPost, path: "/v1/gateway/" + what, body: body, contentType: typeJSON, accept: JSON.accept(),
+		safety: repeatable, tryTimeout: c.opts.TryTimeout, timeout: c.opts.Timeout,
+		read: func(a *answer) error { return json.Unmarshal(a.body, out) },
+	})
+}

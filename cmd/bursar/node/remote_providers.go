@@ -1,0 +1,92 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/client/gateway"
+	"github.com/bursar-dev/bursar/internal/vault"
+)
+
+// setupFor is how long a gateway beside the nodes goes by what it has been told.
+const setupFor = time.Second
+
+// RemoteProviders are the providers and sinks of the cluster, for a gateway beside the nodes. It asks the
+// data plane, and decrypts their secrets itself.
+type RemoteProviders struct {
+	Client *client.Client
+	Master *vault.MasterKey
+	Also   gateway.Providers // asked last: those of the command line
+	Log    *slog.Logger
+
+	accounts sync.Map // account → toldSetup; only accounts whose keys have called
+}
+
+type toldSetup struct {
+	setup
+	at  time.Time
+	err error
+}
+
+func (r *RemoteProviders) told(account string) toldSetup {
+	known, _ := r.accounts.Load(account)
+	t, _ := known.(toldSetup)
+	return t
+}
+
+// Refresh implements gateway.Refresher. If it fails, the account's calls are refused: they must not go to
+// another provider than the one that the account has chosen.
+func (r *RemoteProviders) Refresh(ctx context.Context, account string) error {
+	if t := r.told(account); time.Since(t.at) < setupFor {
+		return t.err
+	}
+	t := toldSetup{at: time.Now()}
+	if t.setup, t.err = r.ask(context.WithoutCancel(ctx), account); t.err != nil { // other calls get the outcome, too
+		r.Log.Error("the cluster's providers cannot be read: calls are refused", "account", account, "error", t.err)
+		t.setup, t.err = r.told(account).setup, client.ErrUnavailable // calls under way keep theirs
+	}
+	r.accounts.Store(account, t)
+	return t.err
+}
+
+func (r *RemoteProviders) ask(ctx context.Context, account string) (setup, error) {
+	sealed, err := r.Client.GatewaySetup(ctx, account)
+	if err != nil {
+		return setup{}, err
+	}
+	keyset := sync.OnceValues(func() (*vault.Keyset, error) { return r.Master.Open(sealed.Keyset, sealed.Cluster) })
+	return openSetup(account, sealed, func(secret []byte, account, field string) (string, error) {
+		if len(secret) == 0 {
+			return "", nil
+		}
+		k, err := keyset()
+		if err != nil {
+			return "", fmt.Errorf("--master-key-file: %w", err)
+		}
+		return k.Open(secret, account, field)
+	})
+}
+
+// Providers implements gateway.Providers.
+func (r *RemoteProviders) Providers(account string) []gateway.Provider {
+	return r.told(account).providersAnd(r.Also, account)
+}
+
+// Sinks implements gateway.Sinks.
+func (r *RemoteProviders) Sinks(account string) []gateway.Sink {
+	return r.told(account).sinksAnd(r.Also, account)
+}
+
+// Chain implements gateway.Tree. If the cluster does not answer, a sink for an entity misses the call.
+func (r *RemoteProviders) Chain(account string, ids []string) []string {
+	ctx, cancel := context.WithTimeout(context.Background(), setupFor)
+	defer cancel()
+	if chain, err := r.Client.Chain(ctx, account, ids); err == nil {
+		return chain
+	}
+	return ids
+}

@@ -1,0 +1,65 @@
+package node
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/client/gateway"
+	stored "github.com/bursar-dev/bursar/fsm/gateway"
+)
+
+// setup has the providers and sinks that the cluster keeps for an account. Their secrets are decrypted,
+// and in memory only.
+type setup struct {
+	providers []gateway.Provider
+	sinks     []gateway.Sink
+}
+
+// openSetup decrypts a setup. What cannot be decrypted is left out, and the error names it.
+func openSetup(account string, sealed client.GatewaySetup, open func(secret []byte, account, field string) (string, error)) (s setup, failed error) {
+	for _, p := range sealed.Providers {
+		credential, err := open(p.Sealed, p.Account, stored.CredentialField(p.ID))
+		if err != nil {
+			failed = errors.Join(failed, fmt.Errorf("provider %s: %w", p.ID, err))
+			continue
+		}
+		s.providers = append(s.providers, gateway.Provider{
+			ID: p.ID, Kind: p.Kind, BaseURL: p.BaseURL, Credential: credential, Models: p.Models, Aliases: p.Aliases,
+			Priority: p.Priority, OnHangup: p.OnHangup, Own: p.Account != "",
+		})
+	}
+	for _, k := range sealed.Sinks {
+		headers := map[string]string{}
+		text, err := open(k.Sealed, account, stored.HeadersField(k.ID))
+		if err == nil && text != "" {
+			err = json.Unmarshal([]byte(text), &headers)
+		}
+		if err != nil {
+			failed = errors.Join(failed, fmt.Errorf("sink %s: %w", k.ID, err))
+		} else if *k.Sample > 0 { // the gateway takes 0 for all
+			s.sinks = append(s.sinks, gateway.Sink{
+				ID: k.ID, Account: account, Type: k.Type, URL: k.URL, Headers: headers, Entity: *k.Entity, Sample: *k.Sample, Content: !*k.Privacy,
+			})
+		}
+	}
+	return s, failed
+}
+
+// providersAnd returns the setup's providers, and after them those of the command line.
+func (s setup) providersAnd(also gateway.Providers, account string) []gateway.Provider {
+	if also == nil {
+		return s.providers
+	}
+	return slices.Concat(s.providers, also.Providers(account))
+}
+
+// sinksAnd returns the setup's sinks, and after them those of the command line.
+func (s setup) sinksAnd(also gateway.Providers, account string) []gateway.Sink {
+	if more, ok := also.(gateway.Sinks); ok {
+		return slices.Concat(s.sinks, more.Sinks(account))
+	}
+	return s.sinks
+}

@@ -1,0 +1,151 @@
+package enforcer
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/gateway"
+	"github.com/bursar-dev/bursar/fsm/vault"
+)
+
+// A gateway has a service token and the data plane's address, and nothing else. Here it learns what all
+// gateways have in common. No check takes these paths, so they use encoding/json.
+const (
+	pathSetup        = "/v1/gateway/setup"
+	pathChain        = "/v1/gateway/chain"
+	pathResponses    = "/v1/gateway/responses"
+	pathPutResponses = "/v1/gateway/put-responses"
+
+	maxQueryIDs = 100
+)
+
+func (s *server) setup(r *request) *problem {
+	if r.account != "" {
+		return newProblem(codeForbidden, "providers are told only to a token for all accounts")
+	}
+	return s.query(r, func(v *fsm.View, q client.GatewayQuery) any { return GatewaySetup(v, q.Account) })
+}
+
+func (s *server) chain(r *request) *problem {
+	return s.query(r, func(v *fsm.View, q client.GatewayQuery) any {
+		return client.List[string]{Items: Chain(v, q.Account, q.IDs)}
+	})
+}
+
+func (s *server) responses(r *request) *problem {
+	return s.query(r, func(v *fsm.View, q client.GatewayQuery) any {
+		found := []client.StoredResponse{}
+		for _, id := range q.IDs {
+			if x := gateway.Of(v).Response(q.Account, id); x != nil && (!x.ByAccount || r.account != "") {
+				found = append(found, client.StoredResponse{ID: x.ID, Account: x.Account, Provider: x.Provider, Scope: x.Scope, Model: x.Model, Tokens: x.Tokens})
+			}
+		}
+		return client.List[client.StoredResponse]{Items: found}
+	})
+}
+
+// query answers from this node's replica, as long as the node may decide by it.
+func (s *server) query(r *request, read func(*fsm.View, client.GatewayQuery) any) *problem {
+	var q client.GatewayQuery
+	if p := r.readJSON(&q); p != nil {
+		return p
+	}
+	if len(q.IDs) > maxQueryIDs {
+		return invalidFields([]fsm.FieldError{{Field: "ids", Message: fmt.Sprintf("has more than %d items", maxQueryIDs)}})
+	}
+	if err := s.e.Ready(); err != nil {
+		return s.problem(err, "")
+	}
+	var found any
+	s.e.m.View(func(v *fsm.View) {
+		if r.covers([]byte(q.Account)) && v.Account(q.Account) != nil {
+			found = read(v, q)
+		}
+	})
+	if found == nil {
+		return errNotCovered
+	}
+	return r.sendJSON(found)
+}
+
+func (s *server) putResponses(r *request) *problem {
+	var in client.List[client.StoredResponse]
+	if p := r.readJSON(&in); p != nil {
+		return p
+	}
+	var all []gateway.Response
+	for _, x := range in.Items {
+		if !r.covers([]byte(x.Account)) {
+			return errNotCovered
+		}
+		all = append(all, gateway.Response{ID: x.ID, Account: x.Account, Provider: x.Provider, Scope: x.Scope, Model: x.Model, Tokens: x.Tokens, ByAccount: r.account != ""})
+	}
+	if err := gateway.CheckResponses(all); err != nil {
+		return invalidFields(err.Fields)
+	}
+	propose := s.e.propose.Load()
+	if propose == nil {
+		return s.problem(ErrUnavailable, "")
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), proposeWait)
+	defer cancel()
+	err := (*propose)(ctx, gateway.Body(gateway.Command{PutResponses: all}))
+	if rejected, ok := errors.AsType[*fsm.Error](err); ok && rejected.Code == fsm.CodeNotFound {
+		return errNotCovered
+	}
+	if err != nil {
+		return newProblem(codeUnavailable, err.Error())
+	}
+	return r.sendJSON(struct{}{})
+}
+
+func (r *request) readJSON(into any) *problem {
+	d := json.NewDecoder(bytes.NewReader(r.ctx.Request.Body()))
+	d.DisallowUnknownFields()
+	return r.wrong(d.Decode(into))
+}
+
+func (r *request) sendJSON(v any) *problem {
+	r.ctx.SetContentType(typeJSON)
+	if err := json.NewEncoder(r.ctx).Encode(v); err != nil {
+		return problemOf(err, "")
+	}
+	return nil
+}
+
+// GatewaySetup returns the providers and sinks of an account, with their secrets sealed.
+func GatewaySetup(v *fsm.View, account string) (out client.GatewaySetup) {
+	s := gateway.Of(v)
+	for _, p := range append(s.Providers(account), s.Providers("")...) {
+		out.Providers = append(out.Providers, client.SealedProvider{Account: p.Account, Sealed: p.Sealed, Provider: client.Provider{
+			ID: p.ID, Kind: p.Kind, BaseURL: p.BaseURL, Models: p.Models, Aliases: p.Aliases, Priority: int(p.Priority), OnHangup: p.OnHangup,
+		}})
+	}
+	for _, k := range s.Sinks(account) {
+		out.Sinks = append(out.Sinks, client.SealedSink{Sealed: k.Sealed, Sink: client.Sink{
+			ID: k.ID, Type: k.Type, URL: k.URL, Entity: new(k.Entity), Sample: new(float64(k.Sample) / 1e6), Privacy: new(!k.Content),
+		}})
+	}
+	if k := vault.Of(v); k != nil {
+		settings, _ := v.Settings()
+		out.Keyset, out.Cluster = k.Wrapped, cmp.Or(k.Cluster, settings.ClusterID)
+	}
+	return out
+}
+
+// Chain returns ids and all entities above them. Each stands before what is above it.
+func Chain(v *fsm.View, account string, ids []string) (chain []string) {
+	for _, id := range ids {
+		chain = append(chain, id)
+		for e := v.Entity(account, id); e != nil && e.Parent != ""; e = v.Entity(account, e.Parent) {
+			chain = append(chain, e.Parent)
+		}
+	}
+	return chain
+}

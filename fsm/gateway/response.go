@@ -1,0 +1,117 @@
+package gateway
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/bursar-dev/bursar/fsm"
+)
+
+// A provider stores responses under its credential, which accounts share. So the gateways have to know
+// which account made which response, and a client's next call may reach any of them.
+//
+// Invariant: each response is once in the order of its account, and there are at most `most` in all. The
+// account that has the most forgets its oldest, so a busy account cannot push a quiet one's out.
+
+// Limits of responses.
+const (
+	maxResponses       = 200_000 // of the cluster
+	maxResponsesAtOnce = 100     // of a command
+	maxResponseField   = 256     // bytes
+)
+
+// Response is a response that a provider stores. It has none of its content.
+type Response struct {
+	Account  string `msgpack:"a"`
+	ID       string `msgpack:"i"`
+	Provider string `msgpack:"p"`
+	Scope    string `msgpack:"s"` // of the provider
+	Model    string `msgpack:"m"`
+	Tokens   int64  `msgpack:"t"` // that it adds to the input of the next
+	// ByAccount: a token of this account alone has reported it. The account might claim another's
+	// response, so the gateways that serve all accounts do not believe it.
+	ByAccount bool   `msgpack:"b,omitempty"`
+	Seq       uint64 `msgpack:"n"` // its place in the order of its account
+}
+
+type responses struct {
+	most  int
+	known map[place]*Response
+	order map[string][]string // ids by account, the oldest first
+}
+
+// Response returns a response that an account has made, or nil.
+func (s *State) Response(account, id string) *Response { return s.responses.known[place{account, id}] }
+
+// CheckResponses returns what is wrong with the responses of a command, so that it need not reach the log.
+func CheckResponses(all []Response) *fsm.Error {
+	var f fsm.Faults
+	if len(all) == 0 || len(all) > maxResponsesAtOnce {
+		f.Add("items", "has %d items; send 1 to %d", len(all), maxResponsesAtOnce)
+	}
+	if slices.ContainsFunc(all, func(r Response) bool {
+		return r.ID == "" || r.Tokens < 0 || max(len(r.Account), len(r.ID), len(r.Provider), len(r.Scope), len(r.Model)) > maxResponseField
+	}) {
+		f.Add("items", "each needs an id, tokens that are not negative, and fields of at most %d bytes", maxResponseField)
+	}
+	return f.Err()
+}
+
+func (rs *responses) plan(v *fsm.View, all []Response) (fsm.Plan, *fsm.Error) {
+	if err := CheckResponses(all); err != nil {
+		return fsm.Plan{}, err
+	}
+	if slices.ContainsFunc(all, func(r Response) bool { return v.Account(r.Account) == nil }) {
+		return fsm.Plan{}, &fsm.Error{Code: fsm.CodeNotFound, Message: "there is no such account"}
+	}
+	return fsm.Plan{Do: func(t *fsm.Txn) {
+		for _, r := range all {
+			rs.put(t, r)
+		}
+	}}, nil
+}
+
+func (rs *responses) put(t *fsm.Txn, r Response) {
+	at, order := place{r.Account, r.ID}, rs.order[r.Account]
+	if old := rs.known[at]; old != nil {
+		r.Seq = old.Seq
+	} else {
+		if r.Seq = 0; len(order) > 0 {
+			r.Seq = rs.known[place{r.Account, order[len(order)-1]}].Seq + 1
+		}
+		rs.order[r.Account] = append(order, r.ID)
+	}
+	rs.known[at] = &r
+	t.Put(at.row(rowResponse), &r)
+	if len(rs.known) > rs.most {
+		rs.forgetOne(t)
+	}
+}
+
+func (rs *responses) forgetOne(t *fsm.Txn) {
+	var busiest string
+	var order []string
+	for account, ids := range rs.order { // the name decides a tie, so the map's order does not matter
+		if cmp.Or(len(ids)-len(order), strings.Compare(account, busiest)) > 0 {
+			busiest, order = account, ids
+		}
+	}
+	at := place{busiest, order[0]}
+	if rs.order[busiest] = order[1:]; len(order) == 1 {
+		delete(rs.order, busiest)
+	}
+	delete(rs.known, at)
+	t.Delete(at.row(rowResponse))
+}
+
+func (rs *responses) load(from fsm.ModuleReader) error {
+	var all []*Response
+	err := fsm.EachRow(from, rowResponse, func(_ string, r *Response) { all = append(all, r) })
+	slices.SortFunc(all, func(a, b *Response) int { return cmp.Compare(a.Seq, b.Seq) })
+	for _, r := range all {
+		rs.known[place{r.Account, r.ID}] = r
+		rs.order[r.Account] = append(rs.order[r.Account], r.ID)
+	}
+	return err
+}
