@@ -29,6 +29,7 @@ type Budget struct {
 	Limit     int64     `msgpack:"l"`           // with Raised and Carried; see ceiling
 	Raised    int64     `msgpack:"r,omitempty"` // sum of the raises that count in the period
 	Carried   int64     `msgpack:"o,omitempty"` // from the period before; negative: a debt
+	Allowed   int64     `msgpack:"a,omitempty"` // what was used within the limit when its raises changed: no debt
 	Open      bool      `msgpack:"p,omitempty"` // Carried is still to be fixed; see carry.go
 	Unlimited bool      `msgpack:"u,omitempty"`
 	Leased    bool      `msgpack:"x,omitempty"` // copy of Assignment.Leased

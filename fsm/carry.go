@@ -49,11 +49,11 @@ func carryOver(left, most int64, debt bool) int64 {
 }
 
 // left returns what the budget has left without its raises, which end with their time. It is negative
-// if more was used than the limit allowed with them.
+// if more was used than the limit allowed with them, those that have ended included.
 func (b *Budget) left() int64 {
 	allowed, own := b.Limit, satSub(b.Limit, b.Raised)
 	if b.Used > allowed {
-		return satSub(allowed, b.Used)
+		return min(0, satSub(max(allowed, b.Allowed), b.Used))
 	}
 	return max(0, satSub(min(allowed, own), b.Used))
 }

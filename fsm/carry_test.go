@@ -49,6 +49,28 @@ func TestWhatIsLeftOfAPeriodIsOnTopOfTheNext(t *testing.T) {
 	}
 }
 
+func TestWhatARaiseHasAllowedIsNoDebt(t *testing.T) {
+	for _, c := range []struct{ during, after, carried int64 }{{140, 0, 0}, {170, 0, -20}, {140, 5, -5}, {60, 50, -10}, {60, 0, 40}} {
+		r := newRig(t)
+		a := r.assign(100, carrying(1000, true), func(a *Assignment) { a.Cadence.Every = EveryDay })
+		first := r.period(a)
+		r.raise(a, 50, second)
+		r.must(settle(1, r.event("e1", first, c.during, 0, 1)))
+		r.now += second
+		r.must(Tick{})
+		r.wantLimit(first, 100, 0)
+		if c.after > 0 {
+			r.must(settle(1, r.event("e2", first, c.after, 0, 1)))
+		}
+		r.reopen()
+		r.now += 24 * 60 * minute
+		r.must(Tick{})
+		if b := r.budget(r.period(a)); b.Carried != c.carried {
+			t.Errorf("%d used of 100 + 50, and %d after the raise: %d carried over, want %d", c.during, c.after, b.Carried, c.carried)
+		}
+	}
+}
+
 // A node whose clock is ahead uses the next period while others still spend of this one.
 func TestNothingIsCarriedOverBeforeThePeriodHasBegunByTheLog(t *testing.T) {
 	for _, debt := range []bool{false, true} {

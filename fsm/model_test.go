@@ -70,7 +70,7 @@ func (m *model) carried(num uint64, start int64, back int) int64 {
 	case b.open:
 		left = a.limit + m.carried(num, before, back-1) - b.used
 	case b.used > b.limit:
-		left = b.limit - b.used
+		left = min(0, max(b.limit, b.allowed)-b.used)
 	default: // what is raised is not passed on
 		left = max(0, min(b.limit, b.limit-b.raised)-b.used)
 	}
@@ -119,7 +119,8 @@ type modelBudget struct {
 	limit   int64 // with what is raised, and never below 0
 	raised  int64
 	carried int64
-	open    bool // what is carried into it is still to be decided
+	allowed int64 // used within the limit before a raise began or ended
+	open    bool  // what is carried into it is still to be decided
 	hard    bool
 	used    int64             // what was settled
 	avg     int64             // running mean of line sizes
@@ -392,8 +393,11 @@ func (m *model) endRaise(num uint64, id string, at int64, leader NodeNum) {
 // period that is over keeps the raises that ended with it.
 func (m *model) raiseBy(num uint64, g modelRaise, amount, over int64) {
 	for k, b := range m.budgets {
-		if _, end := m.assignments[num].cadence.Period(k.Start); k.Assignment == num && end > over && k.Start < g.until {
-			b.raised += amount
+		if _, end := m.assignments[num].cadence.Period(k.Start); k.Assignment == num && end > over {
+			b.allowed = max(b.allowed, min(b.used, b.limit))
+			if k.Start < g.until {
+				b.raised += amount
+			}
 		}
 	}
 }
@@ -553,7 +557,7 @@ func (m *model) forfeit(name string, charge bool) {
 
 // budget returns b in the state machine's form.
 func (b *modelBudget) budget(k BudgetKey) Budget {
-	out := Budget{Key: k, Limit: b.limit, Raised: b.raised, Carried: b.carried, Open: b.open, Leased: b.hard, Used: b.used, Avg: b.avg, Holder: b.holder, Gen: b.gen}
+	out := Budget{Key: k, Limit: b.limit, Raised: b.raised, Carried: b.carried, Allowed: b.allowed, Open: b.open, Leased: b.hard, Used: b.used, Avg: b.avg, Holder: b.holder, Gen: b.gen}
 	for _, n := range slices.Sorted(maps.Keys(b.lease)) {
 		if b.lease[n] != 0 {
 			out.Leases = append(out.Leases, Lease{n, b.lease[n]})

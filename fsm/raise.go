@@ -216,6 +216,7 @@ func (t *txn) changeRaises(r *record, raises []Raise, over int64) {
 	t.storeAssignment(next)
 	for _, b := range t.budgetsOf(r) {
 		if t.s.cached(b.Key).end > over {
+			b.Allowed = max(b.Allowed, min(b.Used, b.Limit))
 			// Only what changes now: a period that is over keeps the raises that ended with it.
 			b.Raised = satAdd(b.Raised, satSub(raisedIn(raises, b.Key.Start), raisedIn(was, b.Key.Start)))
 			b.adopt(next, t.roster)
