@@ -196,6 +196,22 @@ var bugs = []bug{
 		test:   "TestErrorsMeanTheSameOnBothSides",
 	},
 	{
+		name:   "seeds: an open budget is asked again at once",
+		breaks: "a call of a period that has not begun by the log's time makes 5,000 log entries a second",
+		file:   "enforcer/want.go",
+		old:    "if n.open && n.barren && n.urgent {",
+		new:    "if false {",
+		test:   "TestAsksAreForWhatWaitsAndForWhatIsLow",
+	},
+	{
+		name:   "raises: what an ended raise had allowed is a debt",
+		breaks: "the next period pays for what was approved",
+		file:   "fsm/carry.go",
+		old:    "max(allowed, b.Allowed)",
+		new:    "allowed",
+		test:   "TestWhatARaiseHasAllowedIsNoDebt",
+	},
+	{
 		name:   "seeds: an ask that was granted nothing is repeated at once",
 		breaks: "a small budget whose first calls are long makes 3,000 log entries a second",
 		file:   "enforcer/want.go",
