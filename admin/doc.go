@@ -13,6 +13,7 @@
 //	one handler           one file for each resource, such as accounts.go or ledger.go
 //	problem.go            every error
 //	refused.go            refused writes, on their way to the audit trail
+//	action.go             what the audit trail calls a route
 //
 // Whatever is done is on the audit trail, because the command that does it writes the entry. What changes
 // nothing, an export or a secret that is shown, calls api.note before its answer begins.

@@ -157,17 +157,6 @@ func (a *api) refusedWrite(ctx context.Context, rt *route, who identity, p *prob
 	}
 }
 
-// action returns what the audit trail calls the route's writes: put-entities is entity.put.
-func (rt *route) action() string {
-	verb, noun, _ := strings.Cut(rt.id, "-")
-	if stem, ok := strings.CutSuffix(noun, "ies"); ok {
-		noun = stem + "y"
-	} else if noun != "prices" {
-		noun = strings.TrimSuffix(noun, "s")
-	}
-	return strings.ReplaceAll(noun, "-", "_") + "." + verb
-}
-
 // sender returns the address and the program that a request came from.
 func sender(r *http.Request) (ip, agent string) {
 	ip, _, err := net.SplitHostPort(r.RemoteAddr)

@@ -1,0 +1,39 @@
+package admin
+
+import "strings"
+
+// action returns what the audit trail calls the route's writes, whether they are done or refused. So one
+// filter finds both. It follows from the operation's id: put-entities is entity.put.
+func (rt *route) action() string {
+	if action, ok := irregularActions[rt.id]; ok {
+		return action
+	}
+	verb, noun, _ := strings.Cut(strings.Replace(rt.id, "-my-", "-", 1), "-")
+	if stem, ok := strings.CutSuffix(noun, "ies"); ok {
+		noun = stem + "y"
+	}
+	return strings.ReplaceAll(strings.TrimSuffix(noun, "s"), "-", "_") + "." + verb
+}
+
+// irregularActions has the operations whose action does not follow from their id.
+var irregularActions = map[string]string{
+	"adjust-event":            "ledger.adjust",
+	"confirm-totp":            "totp.create",
+	"delete-account-provider": "provider.delete",
+	"end-my-session":          "session.delete",
+	"end-my-sessions":         "session.delete",
+	"finish-my-passkey":       "passkey.create",
+	"mark-exported":           "ledger.exported",
+	"put-account-provider":    "provider.put",
+	"put-invoice-settings":    "invoice.put",
+	"put-member-roles":        "member.roles",
+	"put-policy-bindings":     "policy.bind",
+	"put-prices":              "prices.put",
+	"put-retention":           "ledger.retention",
+	"replay-delivery":         "channel.replay",
+	"reprice-events":          "ledger.reprice",
+	"rotate-directory":        "directory.put",
+	"rotate-keyset":           "keyset.put",
+	"sign-out":                "session.delete",
+	"sign-out-member":         "member.sign_out",
+}
