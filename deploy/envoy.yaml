@@ -14,6 +14,7 @@ static_resources:
         typed_config:
           "@type": type.googleapis.com/envoy.extensions.filters.network.http_connection_manager.v3.HttpConnectionManager
           stat_prefix: ingress
+          use_remote_address: true  # or a caller could name its own address in X-Forwarded-For
           route_config:
             virtual_hosts:
             - name: models
