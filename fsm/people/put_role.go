@@ -98,7 +98,8 @@ func (s *State) mayWriteRole(v *fsm.View, by *Rights, r *Role, before []Permissi
 			return forbidden("the role would allow %s, which you do not hold at %q yourself", p, r.Account)
 		}
 	}
-	for _, m := range s.in(r.Account).members {
+	for _, id := range s.MemberIDs(r.Account) { // in order, so that every replica names the same entity
+		m := s.Member(r.Account, id)
 		for _, g := range m.Grants {
 			if g.Role == r.ID && !s.MayGive(v, by, m.ID, r, g.Entity) {
 				return forbidden("members hold the role at %q, where you may not give as much; make another role", g.Entity)

@@ -1,7 +1,9 @@
 package people
 
 import (
+	"cmp"
 	"errors"
+	"slices"
 
 	"github.com/bursar-dev/bursar/fsm"
 )
@@ -20,7 +22,7 @@ type State struct {
 
 	accounts    map[string]*account
 	ids         map[string]*Member // members of all accounts by id
-	memberships map[string][]place // members by person, in the order in which they were made
+	memberships map[string][]place // members by person, in the order of their accounts, which a restart keeps
 	invitations map[[32]byte]place // members by the digest of their invitation
 
 	sessions map[[32]byte]*Session
@@ -130,7 +132,8 @@ func (s *State) keepMember(m *Member) {
 	a, at := s.into(m.Account), place{m.Account, m.ID}
 	old := a.members[m.ID]
 	if old == nil {
-		s.memberships[m.Person] = append(s.memberships[m.Person], at)
+		i, _ := slices.BinarySearchFunc(s.memberships[m.Person], at, func(a, b place) int { return cmp.Compare(a.account, b.account) })
+		s.memberships[m.Person] = slices.Insert(s.memberships[m.Person], i, at)
 	} else if old.Invitation != nil {
 		delete(s.invitations, old.Invitation.Digest)
 	}
