@@ -163,6 +163,7 @@ func personalToken(v *fsm.View, secret string) (who identity, ok bool) {
 	}
 	who = personAs(v, person, t.CreatedAt, t.Factors)
 	who.rights = slices.DeleteFunc(who.rights, func(r *people.Rights) bool { return r.Account != t.Account })
+	who.shut = nil
 	for _, r := range who.rights {
 		r.Only = append([]people.Permission{}, t.Permissions...)
 	}
@@ -173,6 +174,9 @@ func personalToken(v *fsm.View, secret string) (who identity, ok bool) {
 func personAs(v *fsm.View, p *people.Person, since int64, factors []string) identity {
 	who := identity{person: p, actor: fsm.Actor{Type: "member", ID: p.ID}}
 	for _, m := range people.Of(v).Memberships(p.ID, since) {
+		if in := people.VouchedIn(factors); in != "" && in != m.Account {
+			continue // an identity provider does not learn which other accounts the person has
+		}
 		if !people.Of(v).OpensTo(m, factors) {
 			who.shut = append(who.shut, m.Account)
 			continue

@@ -69,3 +69,23 @@ func (d *door) token(account, factor string) MakeToken {
 		Digest: digest(id), ID: id, Person: "per_1", Factors: []string{factor}, Account: account, Permissions: []Permission{"ledger:read"}, ExpiresAt: d.now + 1000,
 	}}
 }
+
+func TestAnAccountDoesNotWatchSomebodyByNamingHerEmail(t *testing.T) {
+	d := newDoor(t)
+	d.inviteAda("inviter")
+	d.provider("evil", "idp", "https://evil.test", Auditor)
+	in := d.vouch("evil", "s", "ada@acme.test")
+	d.must(Body(in))
+	for _, c := range []struct {
+		command Command
+		want    string
+	}{
+		{d.signIn(2, FactorPassword), "acme"},
+		{CountFailures{Failures: []Failure{{"per_1", "203.0.113.7", 1}}}, "acme"},
+		{EndSessions{Owner: "per_1", ID: in.Session.ID}, "evil"},
+	} {
+		if got := d.told(c.command); !slices.Equal(got, []string{c.want}) {
+			t.Errorf("%T is on the trails of %v, want %s alone", c.command, got, c.want)
+		}
+	}
+}

@@ -88,11 +88,25 @@ func (s *State) storePerson(t *fsm.Txn, p *Person) {
 	t.Put(rowPerson+p.ID, p)
 }
 
-// audit writes what a person did about himself to the trail of each of his accounts.
-func (s *State) audit(t *fsm.Txn, p *Person, action string, to any) {
-	for _, at := range s.memberships[p.ID] {
-		if m := s.Member(at.account, at.id); !m.Removed {
-			t.Audit(action, at.account, at.id, nil, to)
+// ownMembers returns the members that a person has become by himself. Any account can invite any email, or
+// have its provider vouch for it. Such an account must not learn when and from where the person signs in.
+func (s *State) ownMembers(person string) (own []*Member) {
+	for _, at := range s.memberships[person] {
+		if m := s.Member(at.account, at.id); m.Joined && !m.Vouched {
+			own = append(own, m)
 		}
+	}
+	return own
+}
+
+// audit writes what a person did about himself to the trail of each account that he has joined by himself.
+// Without such an account, it is on the cluster's trail alone.
+func (s *State) audit(t *fsm.Txn, p *Person, action string, to any) {
+	own := s.ownMembers(p.ID)
+	for _, m := range own {
+		t.Audit(action, m.Account, m.ID, nil, to)
+	}
+	if len(own) == 0 {
+		t.Audit(action, "", p.ID, nil, to)
 	}
 }

@@ -57,6 +57,16 @@ func Himself(factors []string) bool {
 	return !slices.ContainsFunc(factors, func(f string) bool { return strings.HasPrefix(f, FactorOIDC) })
 }
 
+// VouchedIn returns the account whose identity provider has signed somebody in, or "".
+func VouchedIn(factors []string) string {
+	for _, f := range factors {
+		if name, ok := strings.CutPrefix(f, FactorOIDC); ok {
+			return name[:max(0, strings.LastIndexByte(name, '/'))]
+		}
+	}
+	return ""
+}
+
 // RequireSignIn sets what an account requires.
 type RequireSignIn struct {
 	Account string   `msgpack:"a"`

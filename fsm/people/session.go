@@ -165,7 +165,9 @@ func (c EndSessions) plan(s *State, v *fsm.View) (p fsm.Plan, err *fsm.Error) {
 	p.Do = func(t *fsm.Txn) {
 		for _, x := range over {
 			s.end(t, c.Owner, x.Digest)
-			if person := s.persons[x.Person]; person != nil {
+			if m := s.memberOf(VouchedIn(x.Factors), x.Person); m != nil {
+				t.Audit("session.delete", m.Account, m.ID, nil, sessionDocument{ID: x.ID})
+			} else if person := s.persons[x.Person]; person != nil {
 				s.audit(t, person, "session.delete", sessionDocument{ID: x.ID})
 			}
 		}

@@ -215,10 +215,12 @@ func (CountFailures) kind() kind { return kindCountFailures }
 func (c CountFailures) plan(s *State, _ *fsm.View) (plan fsm.Plan, err *fsm.Error) {
 	plan.Do = func(t *fsm.Txn) {
 		for _, f := range c.Failures {
-			for _, at := range s.memberships[f.Person] {
-				if m := s.Member(at.account, at.id); !m.Removed {
-					t.Refuse("session.fail", at.account, at.id, "bad_credentials", uint64(f.Count), failureDocument{f.Count, f.IP})
-				}
+			own := s.ownMembers(f.Person)
+			for _, m := range own {
+				t.Refuse("session.fail", m.Account, m.ID, "bad_credentials", uint64(f.Count), failureDocument{f.Count, f.IP})
+			}
+			if len(own) == 0 {
+				c.Unknown += f.Count
 			}
 		}
 		if c.Unknown > 0 {
