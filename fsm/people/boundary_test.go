@@ -89,3 +89,56 @@ func TestAnAccountDoesNotWatchSomebodyByNamingHerEmail(t *testing.T) {
 		}
 	}
 }
+
+func TestAnIdentityProviderFillsNothingOfAPerson(t *testing.T) {
+	d := newDoor(t)
+	for n := range 3 * MaxProviders {
+		d.provider("evil", "idp", fmt.Sprint("https://evil.test/", n), Auditor)
+		d.must(Body(d.vouch("evil", "s", "ada@acme.test")))
+	}
+	if n := len(d.state().Person("per_1").Identities); n != 1 {
+		t.Errorf("one provider has left %d identities", n)
+	}
+	if d.apply(Body(d.vouch("evil", fmt.Sprintf("%0256d", 0), "bob@acme.test"))) == nil {
+		t.Error("a subject of 256 bytes is stored")
+	}
+	for range MaxTokens {
+		d.must(Body(d.token("evil", "oidc:evil/idp")))
+	}
+	if d.apply(Body(d.token("evil", "oidc:evil/idp"))) == nil {
+		t.Errorf("more than %d tokens in one account", MaxTokens)
+	}
+	if err := d.apply(Body(d.token("acme", FactorPassword))); err != nil {
+		t.Errorf("a token for her own account: %v", err)
+	}
+	d.now += 2000
+	d.must(Body(d.token("acme", FactorPassword)))
+	if n := len(d.state().tokens); n != 1 {
+		t.Errorf("%d rows of tokens, of which one has not expired", n)
+	}
+}
+
+// An issuer may let each of its clients choose what the email claim says.
+func TestOneAccountDoesNotSayWhomASubjectMeansInAnother(t *testing.T) {
+	d := newDoor(t)
+	d.provider("acme", "idp", "https://shared.test", Auditor)
+	d.provider("evil", "idp", "https://shared.test", Auditor)
+	d.must(Body(d.vouch("evil", "eve", "ada@acme.test")))
+	if d.apply(Body(d.vouch("acme", "eve", "eve@evil.test"))) == nil {
+		t.Error("eve is signed in to acme, as its owner")
+	}
+	d.must(Body(d.vouch("acme", "ada", "ada@acme.test")))
+}
+
+func TestAnEmailThatHasChangedHandsIsInvitedAnew(t *testing.T) {
+	d := newDoor(t)
+	d.provider("acme", "idp", "https://okta.test", Auditor)
+	first := d.vouch("acme", "first", "bob@acme.test")
+	d.must(Body(first))
+	d.must(Body(RemoveMember{By: Cluster, Account: "acme", Member: first.Member}))
+	d.must(Body(invite(Cluster, "bob")))
+	d.must(Body(d.vouch("acme", "second", "bob@acme.test")))
+	if d.apply(Body(d.vouch("acme", "first", "bob@acme.test"))) == nil {
+		t.Error("the one who had the email before still signs in")
+	}
+}

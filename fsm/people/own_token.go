@@ -44,8 +44,9 @@ func (c MakeToken) plan(s *State, v *fsm.View) (plan fsm.Plan, err *fsm.Error) {
 			return plan, forbidden("a token can do no more than you: none of your roles in account %q gives %s", x.Account, permission)
 		}
 	}
-	if len(s.Tokens(x.Person, v.Now())) >= MaxTokens {
-		return plan, conflict("you have %d tokens, which is as many as there can be; delete one", MaxTokens)
+	here := slices.DeleteFunc(s.Tokens(x.Person, v.Now()), func(o *Token) bool { return o.Account != x.Account })
+	if len(here) >= MaxTokens {
+		return plan, conflict("you have %d tokens for account %q, which is as many as there can be; delete one", MaxTokens, x.Account)
 	}
 	if x.Digest == [32]byte{} || s.tokens[x.Digest] != nil {
 		return plan, conflict("the token has no secret of its own; send the request again")
@@ -53,6 +54,11 @@ func (c MakeToken) plan(s *State, v *fsm.View) (plan fsm.Plan, err *fsm.Error) {
 	x.Epoch, x.CreatedAt = p.Epoch, v.Now()
 	x.Permissions = slices.Compact(slices.Sorted(slices.Values(x.Permissions)))
 	plan.Do = func(t *fsm.Txn) {
+		for _, old := range s.Tokens(x.Person, 0) { // as of time 0, none has expired
+			if old.ExpiresAt != 0 && old.ExpiresAt <= x.CreatedAt {
+				s.end(t, x.Person, old.Digest)
+			}
+		}
 		s.keepToken(&x)
 		t.Put(rowToken+string(x.Digest[:]), x)
 		t.Audit("token.create", x.Account, x.ID, nil, x.document())

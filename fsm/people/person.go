@@ -16,13 +16,13 @@ type Person struct {
 	CreatedAt int64  `msgpack:"c"` // Unix milliseconds
 	UpdatedAt int64  `msgpack:"u"`
 
-	Password   string     `msgpack:"p"` // argon2id in PHC form; empty: none
-	Short      bool       `msgpack:"s"` // the password is good only with a second factor
-	TOTP       *TOTP      `msgpack:"t"` // nil: none
-	Recovery   [][32]byte `msgpack:"r"` // digests of the recovery codes that are left
-	Passkeys   []Passkey  `msgpack:"k"`
-	Identities []Identity `msgpack:"o"`
-	Devices    []Device   `msgpack:"d"` // browsers in which the person has signed in, the latest last
+	Password   string            `msgpack:"p"` // argon2id in PHC form; empty: none
+	Short      bool              `msgpack:"s"` // the password is good only with a second factor
+	TOTP       *TOTP             `msgpack:"t"` // nil: none
+	Recovery   [][32]byte        `msgpack:"r"` // digests of the recovery codes that are left
+	Passkeys   []Passkey         `msgpack:"k"`
+	Identities []AccountIdentity `msgpack:"o"` // for each account, at most as many as it can have providers
+	Devices    []Device          `msgpack:"d"` // browsers in which the person has signed in, the latest last
 
 	Reset *Invitation `msgpack:"w"` // by which the person chooses another password; nil: none
 }
@@ -30,7 +30,7 @@ type Person struct {
 // Limits of a person.
 const (
 	MaxSessions = 20 // the oldest ends
-	MaxTokens   = 50
+	MaxTokens   = 50 // in each account
 	MaxPasskeys = 20
 	MaxDevices  = 20 // the one forgotten first has signed in least recently
 )
@@ -52,6 +52,14 @@ type Passkey struct {
 
 // Identity is a person as another company knows him. An email is no identity: it can change hands.
 type Identity struct {
+	Issuer  string `msgpack:"i"`
+	Subject string `msgpack:"s"`
+}
+
+// AccountIdentity is an Identity as one account knows it. Two accounts may have the same issuer, and neither
+// decides for the other whom a subject means.
+type AccountIdentity struct {
+	Account string `msgpack:"a"`
 	Issuer  string `msgpack:"i"`
 	Subject string `msgpack:"s"`
 }

@@ -38,6 +38,8 @@ const (
 	MaxProviders  = 10 // of an account
 	MaxDomains    = 50
 	MaxGroupRoles = 200
+
+	MaxSubjectBytes = 255 // OpenID Connect Core, section 2
 )
 
 // Provider returns an identity provider, or nil.
@@ -244,7 +246,11 @@ func (c SignInOIDC) plan(s *State, v *fsm.View) (plan fsm.Plan, err *fsm.Error) 
 // identified returns the person whom a provider means. An email decides only the first time, because it
 // can change hands.
 func (s *State) identified(v *fsm.View, provider *Provider, c *SignInOIDC) (*Person, *fsm.Error) {
-	old := s.persons[s.identities[c.Identity]]
+	if len(c.Identity.Subject) > MaxSubjectBytes {
+		return nil, forbidden("identity provider %q names you by more than %d bytes, which OpenID Connect does not allow", provider.ID, MaxSubjectBytes)
+	}
+	id := AccountIdentity{c.Account, c.Identity.Issuer, c.Identity.Subject}
+	old := s.persons[s.identities[id]]
 	if old == nil {
 		if c.Email == "" || !validEmail(c.Email) || !provider.Vouches(c.Email) {
 			return nil, forbidden("identity provider %q does not vouch for an email of its domains; its admin can say which domains it has, and whether emails are verified", provider.ID)
@@ -256,17 +262,32 @@ func (s *State) identified(v *fsm.View, provider *Provider, c *SignInOIDC) (*Per
 			return nil, conflict("the id is taken; sign in again")
 		}
 		old = &Person{ID: c.Person, Email: c.Email, Name: c.Name, CreatedAt: v.Now()}
+		var f fsm.Faults
+		if f.Name("name", old.Name); f.Err() != nil {
+			old.Name = ""
+		}
 	}
 	p := *old
 	p.UpdatedAt = v.Now()
-	if slices.Contains(p.Identities, c.Identity) {
+	if slices.Contains(p.Identities, id) {
 		return &p, nil
 	}
-	if slices.ContainsFunc(p.Identities, func(i Identity) bool { return i.Issuer == c.Identity.Issuer }) {
+	p.Identities = s.identitiesLeft(&p, c.Account)
+	if slices.ContainsFunc(p.Identities, func(i AccountIdentity) bool { return i.Account == id.Account && i.Issuer == id.Issuer }) {
 		return nil, forbidden("%s belongs to somebody else at identity provider %q; an admin can remove that member and invite you", c.Email, provider.ID)
 	}
-	p.Identities = append(slices.Clone(p.Identities), c.Identity)
+	p.Identities = append(p.Identities, id)
 	return &p, nil
+}
+
+// identitiesLeft returns a person's identities without those that an account has no use for: those of an
+// issuer that it has no more, and all of them if it has invited the email anew.
+func (s *State) identitiesLeft(p *Person, account string) []AccountIdentity {
+	m, providers := s.memberOf(account, p.ID), s.Providers(account)
+	anew := m != nil && m.Status == Invited
+	return slices.DeleteFunc(slices.Clone(p.Identities), func(i AccountIdentity) bool {
+		return i.Account == account && (anew || !slices.ContainsFunc(providers, func(x *Provider) bool { return x.Issuer == i.Issuer }))
+	})
 }
 
 // admitted returns the person's member, with the roles of his groups.

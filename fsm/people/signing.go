@@ -9,16 +9,16 @@ import (
 
 // signing is what the state knows of signing in, besides persons and their sessions.
 type signing struct {
-	identities map[Identity]string // persons
-	resets     map[[32]byte]string // persons who may choose another password, by the digest of the link's secret
-	spent      map[[32]byte]int64  // ceremonies that are over, and when they would have ended
+	identities map[AccountIdentity]string // persons
+	resets     map[[32]byte]string        // persons who may choose another password, by the digest of the link's secret
+	spent      map[[32]byte]int64         // ceremonies that are over, and when they would have ended
 	endings    endings
 	providers  map[place]*Provider
 	rules      map[string]Require // by account
 }
 
 func newSigning() signing {
-	return signing{identities: map[Identity]string{}, resets: map[[32]byte]string{}, spent: map[[32]byte]int64{}, providers: map[place]*Provider{}, rules: map[string]Require{}}
+	return signing{identities: map[AccountIdentity]string{}, resets: map[[32]byte]string{}, spent: map[[32]byte]int64{}, providers: map[place]*Provider{}, rules: map[string]Require{}}
 }
 
 // The rows of signing in.
