@@ -142,3 +142,34 @@ func TestAnEmailThatHasChangedHandsIsInvitedAnew(t *testing.T) {
 		t.Error("the one who had the email before still signs in")
 	}
 }
+
+func TestWhatAProviderOpenedEndsWithIt(t *testing.T) {
+	for _, end := range []Command{
+		DeleteProvider{Account: "acme", ID: "idp"},
+		PutProvider{By: Cluster, Provider: Provider{Account: "acme", ID: "idp", Issuer: "https://another.test"}},
+	} {
+		d := newDoor(t)
+		d.provider("acme", "idp", "https://stolen.test", Auditor)
+		d.must(Body(d.vouch("acme", "s", "ada@acme.test")))
+		d.must(Body(d.token("acme", "oidc:acme/idp")))
+		d.must(Body(end))
+		if sessions, tokens := d.state().Sessions("per_1", d.now), d.state().Tokens("per_1", d.now); len(sessions) != 1 || len(tokens) != 0 {
+			t.Errorf("%T leaves %d sessions and %d tokens, want the session of her password alone", end, len(sessions), len(tokens))
+		}
+	}
+}
+
+func TestDeletingAProviderLeavesAnOwnerWhoCanSignIn(t *testing.T) {
+	d := newDoor(t)
+	d.provider("globex", "idp", "https://okta.test", Owner)
+	d.provider("globex", "next", "https://entra.test", Owner)
+	d.must(Body(d.vouch("globex", "b", "bob@acme.test")))
+	d.must(Body(d.vouch("globex", "c", "cleo@acme.test")))
+	d.must(Body(DeleteProvider{Account: "globex", ID: "idp"}))
+	if n := d.state().in("globex").owners; n != 1 {
+		t.Errorf("%d of two owners are left, want 1", n)
+	}
+	if err := d.apply(Body(DeleteProvider{Account: "globex", ID: "next"})); err == nil || err.Code != fsm.CodeConflict {
+		t.Errorf("deleting the owner's only way in: %v", err)
+	}
+}

@@ -28,5 +28,6 @@
 //	who may do what                    judge.go, permission.go, role.go
 //	who belongs to an account          member.go, invite.go, change_member.go, put_role.go
 //	who signs in, and with what        person.go, factor.go, session.go, own_token.go, expiry.go
-//	signing in, also from elsewhere    signin.go, reset.go, provider.go, require.go
+//	signing in, also from elsewhere    signin.go, reset.go, provider.go, signin_oidc.go, require.go
+//	what a company's directory says    scim.go, scim_command.go
 package people

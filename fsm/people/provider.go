@@ -67,6 +67,9 @@ func (s *State) Providers(account string) (out []*Provider) {
 // Source is the Source of the grants that follow the provider's groups.
 func (p *Provider) Source() string { return FactorOIDC + p.ID }
 
+// factor is the factor of the sessions that the provider begins.
+func (p *Provider) factor() string { return FactorOIDC + p.Account + "/" + p.ID }
+
 // Vouches reports whether the provider may say whose an email is.
 func (p *Provider) Vouches(email string) bool {
 	return slices.Contains(p.Domains, email[strings.LastIndexByte(email, '@')+1:])
@@ -126,6 +129,9 @@ func (c PutProvider) plan(s *State, v *fsm.View) (plan fsm.Plan, err *fsm.Error)
 		return plan, conflict("account %q has %d identity providers, which is as many as there can be", p.Account, MaxProviders)
 	}
 	plan.Do = func(t *fsm.Txn) {
+		if old != nil && old.Issuer != p.Issuer {
+			s.endVouched(t, old, v.Now())
+		}
 		s.providers[place{p.Account, p.ID}] = &p
 		t.Put(rowProvider+p.Account+"\x00"+p.ID, p)
 		t.Audit("identity_provider.put", p.Account, p.ID, from, p.document())
@@ -133,7 +139,7 @@ func (c PutProvider) plan(s *State, v *fsm.View) (plan fsm.Plan, err *fsm.Error)
 	return plan, nil
 }
 
-// DeleteProvider deletes an identity provider. The roles that its groups gave go with it.
+// DeleteProvider deletes an identity provider. Its sessions, and the roles that its groups gave, go with it.
 type DeleteProvider struct {
 	Account string `msgpack:"a"`
 	ID      string `msgpack:"i"`
@@ -149,22 +155,49 @@ func (c DeleteProvider) plan(s *State, v *fsm.View) (plan fsm.Plan, err *fsm.Err
 	if s.rules[c.Account] == RequireOIDC && len(s.Providers(c.Account)) == 1 {
 		return plan, conflict("account %q takes only people who sign in by an identity provider, and this is its last one; lift that first", c.Account)
 	}
-	var changed []*Member
-	for _, m := range s.in(c.Account).members {
-		if next := s.follow(v, m, old, nil); !slices.Equal(next.Grants, m.Grants) {
-			changed = append(changed, next)
-		}
+	if len(s.Providers(c.Account)) == 1 && s.ownersNeedProvider(c.Account) {
+		return plan, conflict("the owners of account %q sign in by this identity provider alone; invite an owner with a password first", c.Account)
 	}
-	slices.SortFunc(changed, func(a, b *Member) int { return cmp.Compare(a.ID, b.ID) })
 	plan.Do = func(t *fsm.Txn) {
-		for _, m := range changed {
-			s.storeMember(t, m, "member.roles")
+		for _, id := range s.MemberIDs(c.Account) { // one after the other, so that the last owner is known as such
+			m := s.Member(c.Account, id)
+			if next := s.follow(v, m, old, nil); !slices.Equal(next.Grants, m.Grants) {
+				s.storeMember(t, next, "member.roles")
+			}
 		}
+		s.endVouched(t, old, v.Now())
 		delete(s.providers, place{c.Account, c.ID})
 		t.Delete(rowProvider + c.Account + "\x00" + c.ID)
 		t.Audit("identity_provider.delete", c.Account, c.ID, old.document(), nil)
 	}
 	return plan, nil
+}
+
+// ownersNeedProvider reports whether an account has owners, and none of them enters without an identity provider.
+func (s *State) ownersNeedProvider(account string) bool {
+	for _, m := range s.in(account).members {
+		if m.owns() && !m.Vouched {
+			return false
+		}
+	}
+	return s.in(account).owners > 0
+}
+
+// endVouched ends the sessions that a provider has begun, and the personal tokens that they have made.
+func (s *State) endVouched(t *fsm.Txn, p *Provider, now int64) {
+	for _, id := range s.MemberIDs(p.Account) {
+		person := s.Member(p.Account, id).Person
+		for _, x := range s.Sessions(person, now) {
+			if slices.Contains(x.Factors, p.factor()) {
+				s.end(t, person, x.Digest)
+			}
+		}
+		for _, x := range s.Tokens(person, now) {
+			if slices.Contains(x.Factors, p.factor()) {
+				s.end(t, person, x.Digest)
+			}
+		}
+	}
 }
 
 // follow returns a member with the roles that his groups at a provider give him.
@@ -190,133 +223,6 @@ func (s *State) followGroups(v *fsm.View, m *Member, source string, rules []Grou
 		x.Grants = append(x.Grants, Grant{Role: Owner, Entity: m.Account, Source: source})
 	}
 	return &x, kept
-}
-
-// SignInOIDC begins a session of somebody for whom an identity provider vouches. It may make him a member.
-type SignInOIDC struct {
-	Account  string   `msgpack:"a"`
-	Provider string   `msgpack:"p"`
-	Identity Identity `msgpack:"i"`
-	Email    string   `msgpack:"e"` // in lower case; empty: the provider does not say that it is his
-	Name     string   `msgpack:"n"`
-	Groups   []string `msgpack:"g"`
-	Told     bool     `msgpack:"t"` // the provider has said which groups, be it none
-	Ceremony Ceremony `msgpack:"c"`
-	Session  Session  `msgpack:"s"`
-	Person   string   `msgpack:"r"` // id of somebody new
-	Member   string   `msgpack:"m"`
-}
-
-func (SignInOIDC) kind() kind { return kindSignInOIDC }
-
-func (c SignInOIDC) plan(s *State, v *fsm.View) (plan fsm.Plan, err *fsm.Error) {
-	provider := s.Provider(c.Account, c.Provider)
-	if provider == nil || provider.Issuer != c.Identity.Issuer {
-		return plan, forbidden("the identity provider has changed meanwhile; begin again")
-	}
-	x := c.Session
-	x.CreatedAt = v.Now()
-	if err = s.checkCeremony(v, &c.Ceremony); err == nil {
-		err = s.checkSession(&x, v.Now())
-	}
-	if err != nil {
-		return plan, err
-	}
-	p, err := s.identified(v, provider, &c)
-	if err != nil {
-		return plan, err
-	}
-	m, err := s.admitted(v, provider, p, &c)
-	if err != nil {
-		return plan, err
-	}
-	plan.Do = func(t *fsm.Txn) {
-		s.storePerson(t, p)
-		if old := s.Member(m.Account, m.ID); old == nil || old.Status != m.Status || !slices.Equal(old.Grants, m.Grants) {
-			s.storeMember(t, m, "member.follow")
-		}
-		s.spend(t, &c.Ceremony)
-		x.Person, x.Epoch, x.Factors = p.ID, p.Epoch, []string{FactorOIDC + c.Account + "/" + c.Provider}
-		s.begin(t, &x, x.CreatedAt)
-		t.Audit("session.create", c.Account, m.ID, nil, sessionDocument{x.ID, x.Factors, x.Agent})
-	}
-	return plan, nil
-}
-
-// identified returns the person whom a provider means. An email decides only the first time, because it
-// can change hands.
-func (s *State) identified(v *fsm.View, provider *Provider, c *SignInOIDC) (*Person, *fsm.Error) {
-	if len(c.Identity.Subject) > MaxSubjectBytes {
-		return nil, forbidden("identity provider %q names you by more than %d bytes, which OpenID Connect does not allow", provider.ID, MaxSubjectBytes)
-	}
-	id := AccountIdentity{c.Account, c.Identity.Issuer, c.Identity.Subject}
-	old := s.persons[s.identities[id]]
-	if old == nil {
-		if c.Email == "" || !validEmail(c.Email) || !provider.Vouches(c.Email) {
-			return nil, forbidden("identity provider %q does not vouch for an email of its domains; its admin can say which domains it has, and whether emails are verified", provider.ID)
-		}
-		old = s.PersonByEmail(c.Email)
-	}
-	if old == nil {
-		if s.persons[c.Person] != nil {
-			return nil, conflict("the id is taken; sign in again")
-		}
-		old = &Person{ID: c.Person, Email: c.Email, Name: c.Name, CreatedAt: v.Now()}
-		var f fsm.Faults
-		if f.Name("name", old.Name); f.Err() != nil {
-			old.Name = ""
-		}
-	}
-	p := *old
-	p.UpdatedAt = v.Now()
-	if slices.Contains(p.Identities, id) {
-		return &p, nil
-	}
-	p.Identities = s.identitiesLeft(&p, c.Account)
-	if slices.ContainsFunc(p.Identities, func(i AccountIdentity) bool { return i.Account == id.Account && i.Issuer == id.Issuer }) {
-		return nil, forbidden("%s belongs to somebody else at identity provider %q; an admin can remove that member and invite you", c.Email, provider.ID)
-	}
-	p.Identities = append(p.Identities, id)
-	return &p, nil
-}
-
-// identitiesLeft returns a person's identities without those that an account has no use for: those of an
-// issuer that it has no more, and all of them if it has invited the email anew.
-func (s *State) identitiesLeft(p *Person, account string) []AccountIdentity {
-	m, providers := s.memberOf(account, p.ID), s.Providers(account)
-	anew := m != nil && m.Status == Invited
-	return slices.DeleteFunc(slices.Clone(p.Identities), func(i AccountIdentity) bool {
-		return i.Account == account && (anew || !slices.ContainsFunc(providers, func(x *Provider) bool { return x.Issuer == i.Issuer }))
-	})
-}
-
-// admitted returns the person's member, with the roles of his groups.
-func (s *State) admitted(v *fsm.View, provider *Provider, p *Person, c *SignInOIDC) (*Member, *fsm.Error) {
-	m := s.memberOf(c.Account, p.ID)
-	switch {
-	case m == nil && s.Member(c.Account, c.Member) != nil:
-		return nil, conflict("the id is taken; sign in again")
-	case m == nil && len(s.in(c.Account).members) >= MaxMembers:
-		return nil, conflict("account %q has had %d members, which is as many as it can have", c.Account, MaxMembers)
-	case m == nil:
-		m = s.follow(v, &Member{ID: c.Member, Account: c.Account, Person: p.ID, Status: Active, Joined: true, Vouched: true, CreatedAt: v.Now()}, provider, c.Groups)
-		if len(m.Grants) == 0 {
-			return nil, forbidden("you are no member of account %q, and none of your groups gives you a role there; ask for an invitation", c.Account)
-		}
-		return m, nil
-	case m.Removed || m.Status == Suspended:
-		return nil, forbidden("you are no member of account %q any more; ask for an invitation", c.Account)
-	case m.Status == Invited:
-		var err *fsm.Error
-		if m, err = s.Accept(v, m); err != nil {
-			return nil, err
-		}
-		m.Vouched = true
-	}
-	if c.Told {
-		m = s.follow(v, m, provider, c.Groups)
-	}
-	return m, nil
 }
 
 type providerDocument struct {

@@ -1,0 +1,134 @@
+package people
+
+import (
+	"slices"
+
+	"github.com/bursar-dev/bursar/fsm"
+)
+
+// SignInOIDC begins a session of somebody for whom an identity provider vouches. It may make him a member.
+type SignInOIDC struct {
+	Account  string   `msgpack:"a"`
+	Provider string   `msgpack:"p"`
+	Identity Identity `msgpack:"i"`
+	Email    string   `msgpack:"e"` // in lower case; empty: the provider does not say that it is his
+	Name     string   `msgpack:"n"`
+	Groups   []string `msgpack:"g"`
+	Told     bool     `msgpack:"t"` // the provider has said which groups, be it none
+	Ceremony Ceremony `msgpack:"c"`
+	Session  Session  `msgpack:"s"`
+	Person   string   `msgpack:"r"` // id of somebody new
+	Member   string   `msgpack:"m"`
+}
+
+func (SignInOIDC) kind() kind { return kindSignInOIDC }
+
+func (c SignInOIDC) plan(s *State, v *fsm.View) (plan fsm.Plan, err *fsm.Error) {
+	provider := s.Provider(c.Account, c.Provider)
+	if provider == nil || provider.Issuer != c.Identity.Issuer {
+		return plan, forbidden("the identity provider has changed meanwhile; begin again")
+	}
+	x := c.Session
+	x.CreatedAt = v.Now()
+	if err = s.checkCeremony(v, &c.Ceremony); err == nil {
+		err = s.checkSession(&x, v.Now())
+	}
+	if err != nil {
+		return plan, err
+	}
+	p, err := s.identified(v, provider, &c)
+	if err != nil {
+		return plan, err
+	}
+	m, err := s.admitted(v, provider, p, &c)
+	if err != nil {
+		return plan, err
+	}
+	plan.Do = func(t *fsm.Txn) {
+		s.storePerson(t, p)
+		if old := s.Member(m.Account, m.ID); old == nil || old.Status != m.Status || !slices.Equal(old.Grants, m.Grants) {
+			s.storeMember(t, m, "member.follow")
+		}
+		s.spend(t, &c.Ceremony)
+		x.Person, x.Epoch, x.Factors = p.ID, p.Epoch, []string{provider.factor()}
+		s.begin(t, &x, x.CreatedAt)
+		t.Audit("session.create", c.Account, m.ID, nil, sessionDocument{x.ID, x.Factors, x.Agent})
+	}
+	return plan, nil
+}
+
+// identified returns the person whom a provider means. An email decides only the first time, because it
+// can change hands.
+func (s *State) identified(v *fsm.View, provider *Provider, c *SignInOIDC) (*Person, *fsm.Error) {
+	if len(c.Identity.Subject) > MaxSubjectBytes {
+		return nil, forbidden("identity provider %q names you by more than %d bytes, which OpenID Connect does not allow", provider.ID, MaxSubjectBytes)
+	}
+	id := AccountIdentity{c.Account, c.Identity.Issuer, c.Identity.Subject}
+	old := s.persons[s.identities[id]]
+	if old == nil {
+		if c.Email == "" || !validEmail(c.Email) || !provider.Vouches(c.Email) {
+			return nil, forbidden("identity provider %q does not vouch for an email of its domains; its admin can say which domains it has, and whether emails are verified", provider.ID)
+		}
+		old = s.PersonByEmail(c.Email)
+	}
+	if old == nil {
+		if s.persons[c.Person] != nil {
+			return nil, conflict("the id is taken; sign in again")
+		}
+		old = &Person{ID: c.Person, Email: c.Email, Name: c.Name, CreatedAt: v.Now()}
+		var f fsm.Faults
+		if f.Name("name", old.Name); f.Err() != nil {
+			old.Name = ""
+		}
+	}
+	p := *old
+	p.UpdatedAt = v.Now()
+	if slices.Contains(p.Identities, id) {
+		return &p, nil
+	}
+	p.Identities = s.identitiesLeft(&p, c.Account)
+	if slices.ContainsFunc(p.Identities, func(i AccountIdentity) bool { return i.Account == id.Account && i.Issuer == id.Issuer }) {
+		return nil, forbidden("%s belongs to somebody else at identity provider %q; an admin can remove that member and invite you", c.Email, provider.ID)
+	}
+	p.Identities = append(p.Identities, id)
+	return &p, nil
+}
+
+// identitiesLeft returns a person's identities without those that an account has no use for: those of an
+// issuer that it has no more, and all of them if it has invited the email anew.
+func (s *State) identitiesLeft(p *Person, account string) []AccountIdentity {
+	m, providers := s.memberOf(account, p.ID), s.Providers(account)
+	anew := m != nil && m.Status == Invited
+	return slices.DeleteFunc(slices.Clone(p.Identities), func(i AccountIdentity) bool {
+		return i.Account == account && (anew || !slices.ContainsFunc(providers, func(x *Provider) bool { return x.Issuer == i.Issuer }))
+	})
+}
+
+// admitted returns the person's member, with the roles of his groups.
+func (s *State) admitted(v *fsm.View, provider *Provider, p *Person, c *SignInOIDC) (*Member, *fsm.Error) {
+	m := s.memberOf(c.Account, p.ID)
+	switch {
+	case m == nil && s.Member(c.Account, c.Member) != nil:
+		return nil, conflict("the id is taken; sign in again")
+	case m == nil && len(s.in(c.Account).members) >= MaxMembers:
+		return nil, conflict("account %q has had %d members, which is as many as it can have", c.Account, MaxMembers)
+	case m == nil:
+		m = s.follow(v, &Member{ID: c.Member, Account: c.Account, Person: p.ID, Status: Active, Joined: true, Vouched: true, CreatedAt: v.Now()}, provider, c.Groups)
+		if len(m.Grants) == 0 {
+			return nil, forbidden("you are no member of account %q, and none of your groups gives you a role there; ask for an invitation", c.Account)
+		}
+		return m, nil
+	case m.Removed || m.Status == Suspended:
+		return nil, forbidden("you are no member of account %q any more; ask for an invitation", c.Account)
+	case m.Status == Invited:
+		var err *fsm.Error
+		if m, err = s.Accept(v, m); err != nil {
+			return nil, err
+		}
+		m.Vouched = true
+	}
+	if c.Told {
+		m = s.follow(v, m, provider, c.Groups)
+	}
+	return m, nil
+}
