@@ -32,17 +32,23 @@ func (a *api) myRoutes() {
 		summary: "End a token of my own, on every node when the call returns", reach: ofAny, needs: anyMember}, a.deleteMyToken)
 }
 
-// me returns the session that asks, and its person. What a person signs in with is his own affair: neither
-// a token of his nor an identity provider, which others run, may change it.
-func me(ctx context.Context) (*people.Session, *people.Person, error) {
+// mySession returns the session that asks, and its person.
+func mySession(ctx context.Context) (*people.Session, *people.Person, error) {
 	who := whoAsks(ctx)
-	switch {
-	case who.person == nil || who.session == nil:
+	if who.person == nil || who.session == nil {
 		return nil, nil, forbidden("this is for people who are signed in, and not for tokens: POST /v1/session")
-	case !people.Himself(who.session.Factors):
-		return nil, nil, forbidden("an identity provider has signed you in, and speaks for you in its account only; sign in with your password or a passkey")
 	}
 	return who.session, who.person, nil
+}
+
+// me is mySession for what a person signs in with. That is his own affair: neither a token of his nor an
+// identity provider, which others run, may change it.
+func me(ctx context.Context) (*people.Session, *people.Person, error) {
+	session, p, err := mySession(ctx)
+	if err == nil && !people.Himself(session.Factors) {
+		return nil, nil, forbidden("an identity provider has signed you in, and speaks for you in its account only; sign in with your password or a passkey")
+	}
+	return session, p, err
 }
 
 type putPasswordInput struct{ Body client.NewPassword }
@@ -102,7 +108,7 @@ func (a *api) passwordRule(p *people.Person, account string) password.Rule {
 }
 
 func (a *api) listSessions(ctx context.Context, _ *nothing) (*answer[client.List[client.Session]], error) {
-	own, p, err := me(ctx)
+	own, p, err := mySession(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -110,6 +116,9 @@ func (a *api) listSessions(ctx context.Context, _ *nothing) (*answer[client.List
 	index, _ := a.view(func(v *fsm.View) error { all = people.Of(v).Sessions(p.ID, now()); return nil })
 	out := client.List[client.Session]{Items: []client.Session{}}
 	for _, x := range all {
+		if !people.Reaches(people.VouchedIn(own.Factors), x.Factors) {
+			continue
+		}
 		out.Items = append(out.Items, client.Session{
 			ID: x.ID, Factors: orNone(x.Factors), IP: x.IP, Agent: x.Agent, Current: x.ID == own.ID, CreatedAt: moment(x.CreatedAt), ExpiresAt: moment(x.ExpiresAt),
 		})
@@ -128,9 +137,9 @@ func (a *api) endSession(ctx context.Context, in *mineInput) (*done, error) {
 func (a *api) endSessions(ctx context.Context, _ *nothing) (*done, error) { return a.endMine(ctx, "") }
 
 func (a *api) endMine(ctx context.Context, id string) (*done, error) {
-	_, p, err := me(ctx)
+	own, p, err := mySession(ctx)
 	if err == nil {
-		err = a.propose(as(ctx, p), people.Body(people.EndSessions{Owner: p.ID, ID: id}))
+		err = a.propose(as(ctx, p), people.Body(people.EndSessions{Owner: p.ID, ID: id, In: people.VouchedIn(own.Factors)}))
 	}
 	if err != nil {
 		return nil, err
@@ -170,7 +179,7 @@ func (a *api) createMyToken(ctx context.Context, in *createMyTokenInput) (*answe
 }
 
 func (a *api) listMyTokens(ctx context.Context, _ *nothing) (*answer[client.List[client.PersonalToken]], error) {
-	_, p, err := me(ctx)
+	own, p, err := mySession(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -178,6 +187,9 @@ func (a *api) listMyTokens(ctx context.Context, _ *nothing) (*answer[client.List
 	index, _ := a.view(func(v *fsm.View) error { all = people.Of(v).Tokens(p.ID, now()); return nil })
 	out := client.List[client.PersonalToken]{Items: []client.PersonalToken{}}
 	for _, x := range all {
+		if !people.Reaches(people.VouchedIn(own.Factors), x.Factors) {
+			continue
+		}
 		out.Items = append(out.Items, wireMyToken(x))
 	}
 	return &answer[client.List[client.PersonalToken]]{Index: index, Body: out}, nil
@@ -192,9 +204,9 @@ func wireMyToken(x *people.Token) client.PersonalToken {
 }
 
 func (a *api) deleteMyToken(ctx context.Context, in *mineInput) (*done, error) {
-	_, p, err := me(ctx)
+	own, p, err := mySession(ctx)
 	if err == nil {
-		err = a.propose(as(ctx, p), people.Body(people.DropToken{Person: p.ID, ID: in.ID}))
+		err = a.propose(as(ctx, p), people.Body(people.DropToken{Person: p.ID, ID: in.ID, In: people.VouchedIn(own.Factors)}))
 	}
 	if err != nil {
 		return nil, err

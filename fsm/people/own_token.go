@@ -70,13 +70,14 @@ func (c MakeToken) plan(s *State, v *fsm.View) (plan fsm.Plan, err *fsm.Error) {
 type DropToken struct {
 	Person string `msgpack:"p"`
 	ID     string `msgpack:"i"`
+	In     string `msgpack:"n,omitempty"` // as in Reaches
 }
 
 func (DropToken) kind() kind { return kindDropToken }
 
 func (c DropToken) plan(s *State, v *fsm.View) (plan fsm.Plan, err *fsm.Error) {
 	all := s.Tokens(c.Person, v.Now())
-	at := slices.IndexFunc(all, func(x *Token) bool { return x.ID == c.ID })
+	at := slices.IndexFunc(all, func(x *Token) bool { return x.ID == c.ID && Reaches(c.In, x.Factors) })
 	if at < 0 {
 		return plan, notFound("you have no token %q", c.ID)
 	}

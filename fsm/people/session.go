@@ -144,10 +144,16 @@ func (s *State) renew(t *fsm.Txn, p *Person, keep [32]byte) {
 	}
 }
 
+// Reaches reports whether a person may see and end a session or a token of his that has these factors. in is
+// the account whose identity provider has signed him in, or empty. A provider reaches only what that
+// account's providers have begun.
+func Reaches(in string, factors []string) bool { return in == "" || in == VouchedIn(factors) }
+
 // EndSessions ends one session of a person or of an access token, or all of them.
 type EndSessions struct {
-	Owner string `msgpack:"o"` // a person or an access token
-	ID    string `msgpack:"i"` // empty: all
+	Owner string `msgpack:"o"`           // a person or an access token
+	ID    string `msgpack:"i"`           // empty: all
+	In    string `msgpack:"n,omitempty"` // as in Reaches
 }
 
 func (EndSessions) kind() kind { return kindEndSessions }
@@ -155,7 +161,7 @@ func (EndSessions) kind() kind { return kindEndSessions }
 func (c EndSessions) plan(s *State, v *fsm.View) (p fsm.Plan, err *fsm.Error) {
 	var over []*Session
 	for _, x := range s.Sessions(c.Owner, v.Now()) {
-		if c.ID == "" || x.ID == c.ID {
+		if (c.ID == "" || x.ID == c.ID) && Reaches(c.In, x.Factors) {
 			over = append(over, x)
 		}
 	}
