@@ -67,3 +67,15 @@ func TestAProvidersSessionSeesAndEndsOnlyWhatTheProviderBegan(t *testing.T) {
 	wantStatus(t, "its session", vouched.do(0, "GET", "/v1/me", ""), 401)
 	wantStatus(t, "her session", ada.do(0, "GET", "/v1/me", ""), 200)
 }
+
+func TestAClerkTakesNoRolesByWayOfGroups(t *testing.T) {
+	f := newFront(t)
+	f.must("PUT", "/v1/accounts/acme/roles/clerk", `{"tier":"account","permissions":["member:write","account:write"]}`)
+	clerk := f.browser()
+	clerk.must(0, "POST", "/v1/invitations/accept", fmt.Sprintf(`{"token":%q,"password":%q}`, f.invite("clerk@acme.test", "clerk", "acme"), goodPassword))
+	f.vouchedOwner("acme", "ada@acme.test")
+	f.must("PUT", "/v1/accounts/acme/scim", `{"roles":[{"group":"admins","role":"owner","entity":"acme"}]}`)
+	wantStatus(t, "changing what groups give", clerk.do(0, "PUT", "/v1/accounts/acme/scim", `{"roles":[]}`), 403)
+	wantStatus(t, "deleting the directory", clerk.do(0, "DELETE", "/v1/accounts/acme/scim", ""), 403)
+	wantStatus(t, "deleting the provider", clerk.do(0, "DELETE", "/v1/accounts/acme/identity-providers/idp", ""), 403)
+}

@@ -63,6 +63,9 @@ func (a *api) changeDirectory(ctx context.Context, c people.PutDirectory, secret
 }
 
 func (a *api) deleteDirectory(ctx context.Context, in *accountInput) (*done, error) {
+	if err := a.allowOwner(ctx, in.Account); err != nil {
+		return nil, err
+	}
 	if err := a.propose(ctx, people.Body(people.DeleteDirectory{Account: in.Account})); err != nil {
 		return nil, err
 	}

@@ -112,6 +112,9 @@ func wrongIssuer(issuer string) string {
 }
 
 func (a *api) deleteIdentityProvider(ctx context.Context, in *keyInput) (*done, error) {
+	if err := a.allowOwner(ctx, in.Account); err != nil {
+		return nil, err
+	}
 	if err := a.propose(ctx, people.Body(people.DeleteProvider{Account: in.Account, ID: in.ID})); err != nil {
 		return nil, err
 	}

@@ -188,6 +188,18 @@ func (a *api) allowBelow(ctx context.Context, account string, needs people.Permi
 	return err
 }
 
+// allowOwner refuses the caller unless he may do all that an owner of the account may.
+func (a *api) allowOwner(ctx context.Context, account string) (err error) {
+	if who := whoAsks(ctx); who.token == nil { // the guard has judged a token's role
+		a.machine.View(func(v *fsm.View) {
+			if !people.Of(v).Rules(v, who.in(account)) {
+				err = forbidden("this can take roles from every member, so it needs all that an owner may do")
+			}
+		})
+	}
+	return err
+}
+
 // sees returns whether the caller may read something of an entity. It is nil if he may read all of the
 // account. Call it inside a view.
 func sees(ctx context.Context, v *fsm.View, account string, needs people.Permission) func(entity string) bool {

@@ -116,6 +116,11 @@ func (s *State) MayGive(v *fsm.View, by *Rights, to string, role *Role, entity s
 	})
 }
 
+// Rules reports whether somebody may do all that an owner may.
+func (s *State) Rules(v *fsm.View, r *Rights) bool {
+	return s.MayGive(v, r, "", s.Role(r.Account, Owner), r.Account)
+}
+
 // holdsEverywhere reports whether a permission is held at every tier of the account.
 func (s *State) holdsEverywhere(r *Rights, p Permission) bool {
 	return r.Within == "" && (r.Only == nil || slices.Contains(r.Only, p)) && slices.ContainsFunc(r.Grants, func(g Grant) bool {

@@ -110,7 +110,7 @@ func (c PutProvider) plan(s *State, v *fsm.View) (plan fsm.Plan, err *fsm.Error)
 		return plan, notFound("no account %q", p.Account)
 	}
 	by := s.rights(v, p.Account, c.By)
-	if !s.MayGive(v, by, "", s.Role(p.Account, Owner), p.Account) {
+	if !s.Rules(v, by) {
 		return plan, forbidden("whoever chooses an identity provider can sign in as anybody of account %q, so it takes all that an owner may do", p.Account)
 	}
 	var f fsm.Faults
