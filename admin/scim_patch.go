@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/elimity-com/scim"
@@ -167,6 +168,7 @@ func changeMembers(c *people.PutGroup, op string, ids []string, only filter.Expr
 	case ids == nil: // all of them
 		c.All, c.Add, c.Remove = true, nil, nil
 	default:
+		c.Add = slices.DeleteFunc(c.Add, func(id string) bool { return slices.Contains(ids, id) }) // the later operation counts
 		c.Remove = append(c.Remove, ids...)
 	}
 	return nil

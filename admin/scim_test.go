@@ -317,3 +317,32 @@ func FuzzSCIMPatch(f *testing.F) {
 		}
 	})
 }
+
+func TestADirectoryBringsBackNothingThatWasTaken(t *testing.T) {
+	d := newDirectory(t, `{"group":"Finance","role":"auditor","entity":"acme"}`)
+	group := "/Groups/" + d.do(201, "POST", "/Groups", `{"schemas":["urn:ietf:params:scim:schemas:core:2.0:Group"],"displayName":"Finance"}`).json["id"].(string)
+	id := d.must("POST", "/v1/accounts/acme/members", `{"email":"ada@acme.test","roles":[]}`).json["id"].(string)
+	const nightly = `{"op":"replace","value":{"active":true}}`
+	add := `{"op":"add","path":"members","value":[{"value":"` + id + `"}]}`
+
+	d.activate(id)
+	d.must("POST", "/v1/accounts/acme/members/"+id+"/suspend", "")
+	d.patch("/Users/"+id, nightly)
+	if status, _ := d.member(id); status != "suspended" {
+		t.Errorf("people suspended her before the directory's first word of her, and she is %s", status)
+	}
+
+	d.patch(group, add+`,{"op":"remove","path":"members","value":[{"value":"`+id+`"}]}`)
+	if _, roles := d.member(id); roles != "" {
+		t.Errorf("added and removed in one patch, she has %q", roles)
+	}
+
+	d.patch(group, add)
+	d.must("DELETE", "/v1/accounts/acme/members/"+id, "")
+	d.patch(group, `{"op":"remove","path":"members"}`)
+	d.must("POST", "/v1/accounts/acme/members", `{"email":"ada@acme.test","roles":[]}`)
+	d.patch("/Users/"+id, nightly)
+	if _, roles := d.member(id); roles != "" {
+		t.Errorf("removed and invited again, she has %q by a group that she has left", roles)
+	}
+}

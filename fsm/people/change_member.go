@@ -79,7 +79,7 @@ func (s *State) present(account, id string) (*Member, *fsm.Error) {
 
 // change plans a changed member, unless nothing has changed.
 func (s *State) change(v *fsm.View, old, next *Member, action string) (p fsm.Plan, err *fsm.Error) {
-	if old.Status == next.Status && old.Removed == next.Removed && old.SignedOutAt == next.SignedOutAt && slices.Equal(old.Grants, next.Grants) {
+	if old.Status == next.Status && old.Barred == next.Barred && old.Removed == next.Removed && old.SignedOutAt == next.SignedOutAt && slices.Equal(old.Grants, next.Grants) {
 		return p, nil
 	}
 	if err := s.checkOwner(old, next); err != nil {
@@ -112,9 +112,10 @@ func (c SetStatus) plan(s *State, v *fsm.View) (p fsm.Plan, err *fsm.Error) {
 		return p, conflict("member %q has not accepted the invitation yet; remove him to end it", c.Member)
 	}
 	next, action := *old, "member.resume"
+	next.Barred = c.Suspended
 	if next.Status = Active; c.Suspended {
 		next.Status, next.SignedOutAt, action = Suspended, v.Now(), "member.suspend"
-		if old.Status == Suspended {
+		if old.Barred {
 			return p, nil
 		}
 	} else if !old.Joined {

@@ -26,11 +26,12 @@ type Member struct {
 	Status      Status      `msgpack:"s"`
 	Removed     bool        `msgpack:"x"` // not listed any more, and without roles
 	Grants      []Grant     `msgpack:"g"`
-	Invitation  *Invitation `msgpack:"v"` // nil: accepted, or none
-	Joined      bool        `msgpack:"j"` // he has accepted an invitation, or come by an identity provider, since he was last made a member
-	Vouched     bool        `msgpack:"w"` // an identity provider has made him a member: only those of the account open it
-	SignedOutAt int64       `msgpack:"o"` // sessions and personal tokens that are not newer do not open the account
-	CreatedAt   int64       `msgpack:"c"` // Unix milliseconds
+	Invitation  *Invitation `msgpack:"v"`           // nil: accepted, or none
+	Joined      bool        `msgpack:"j"`           // he has accepted an invitation, or come by an identity provider, since he was last made a member
+	Vouched     bool        `msgpack:"w"`           // an identity provider has made him a member: only those of the account open it
+	Barred      bool        `msgpack:"b,omitempty"` // people have suspended him, so no directory lets him in again
+	SignedOutAt int64       `msgpack:"o"`           // sessions and personal tokens that are not newer do not open the account
+	CreatedAt   int64       `msgpack:"c"`           // Unix milliseconds
 	UpdatedAt   int64       `msgpack:"u"`
 }
 
@@ -181,6 +182,10 @@ func (s *State) storeMember(t *fsm.Txn, m *Member, action string) {
 	if old := s.Member(m.Account, m.ID); old != nil {
 		from = old.document()
 		m.UpdatedAt = max(m.UpdatedAt, old.UpdatedAt+1) // each form has another; see ActorBasis
+	}
+	if m.Removed {
+		m.Barred = false
+		s.dropListed(t, m.Account, m.ID)
 	}
 	s.keepMember(m)
 	t.Put(memberRow(m.Account, m.ID), m)

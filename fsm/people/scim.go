@@ -199,12 +199,7 @@ func (s *State) keepGroup(g *Group) { s.intoListing(g.Account).groups[g.ID] = g 
 
 func (s *State) keepListed(x *Listed) {
 	l := s.intoListing(x.Account)
-	if old := l.members[x.Member]; old != nil {
-		delete(l.names, strings.ToLower(old.UserName))
-		for _, id := range old.Groups {
-			delete(l.in[id], x.Member)
-		}
-	}
+	l.forget(x.Member)
 	for _, id := range x.Groups {
 		if l.in[id] == nil {
 			l.in[id] = map[string]bool{}
@@ -214,13 +209,35 @@ func (s *State) keepListed(x *Listed) {
 	l.members[x.Member], l.names[strings.ToLower(x.UserName)] = x, x.Member
 }
 
+// forget takes a member out of the listing, and reports whether he was in it.
+func (l *listing) forget(member string) bool {
+	old := l.members[member]
+	if old == nil {
+		return false
+	}
+	delete(l.members, member)
+	delete(l.names, strings.ToLower(old.UserName))
+	for _, id := range old.Groups {
+		delete(l.in[id], member)
+	}
+	return true
+}
+
+// dropListed forgets what the directory said of a member who is removed. The directory cannot take him out of
+// a group any more, so his groups must not count if he is invited again.
+func (s *State) dropListed(t *fsm.Txn, account, member string) {
+	if s.listing(account).forget(member) {
+		t.Delete(rowListed + account + "\x00" + member)
+	}
+}
+
 func (s *State) storeListed(t *fsm.Txn, x *Listed) {
 	s.keepListed(x)
 	t.Put(rowListed+x.Account+"\x00"+x.Member, x)
 }
 
 // comply brings a member to what the directory says of him. back says that he was gone and has come back. Only
-// that ends a suspension, because people suspend members, too.
+// that ends a suspension, and never one by people.
 func (s *State) comply(t *fsm.Txn, v *fsm.View, account, id string, back bool) {
 	old, x, d := s.Member(account, id), s.listing(account).members[id], s.Directory(account)
 	if old == nil || old.Removed || x == nil || d == nil {
@@ -239,7 +256,7 @@ func (s *State) comply(t *fsm.Txn, v *fsm.View, account, id string, back bool) {
 	switch {
 	case !x.Active && old.Status != Suspended:
 		next.Status, next.Invitation, next.SignedOutAt, action = Suspended, nil, v.Now(), "member.suspend"
-	case back && old.Status == Suspended:
+	case back && old.Status == Suspended && !old.Barred:
 		next.Status, action = Active, "member.resume"
 		if !old.Joined {
 			next.Status = Invited // that he has a password proves nothing: another account may have chosen it
