@@ -1,13 +1,18 @@
 package admin
 
 import (
+	"context"
 	"fmt"
+	"log/slog"
+	"net"
 	"net/http"
 	"net/url"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/internal/mail"
 )
 
 // wantStatus fails a test unless a reply has a status.
@@ -78,4 +83,61 @@ func TestAClerkTakesNoRolesByWayOfGroups(t *testing.T) {
 	wantStatus(t, "changing what groups give", clerk.do(0, "PUT", "/v1/accounts/acme/scim", `{"roles":[]}`), 403)
 	wantStatus(t, "deleting the directory", clerk.do(0, "DELETE", "/v1/accounts/acme/scim", ""), 403)
 	wantStatus(t, "deleting the provider", clerk.do(0, "DELETE", "/v1/accounts/acme/identity-providers/idp", ""), 403)
+}
+
+// Without a mail server, whoever invites has the link. He must not get what is meant for the email later.
+func TestWhoeverHasSeenALinkGainsNothingByIt(t *testing.T) {
+	f := newFront(t)
+	const members, accept, audit = "/v1/accounts/acme/members", "/v1/invitations/accept", "/v1/accounts/acme/audit"
+	f.must("PUT", "/v1/accounts/acme/roles/clerk", `{"tier":"account","permissions":["member:read","member:write"]}`)
+	clerk := f.browser()
+	clerk.must(0, "POST", accept, fmt.Sprintf(`{"token":%q,"password":%q}`, f.invite("clerk@acme.test", "clerk", "acme"), goodPassword))
+	invite := func(name string) reply {
+		return clerk.must(0, "POST", members, `{"email":"`+name+`@acme.test","roles":[]}`)
+	}
+
+	ada := invite("ada")
+	f.must("PUT", members+"/"+ada.json["id"].(string)+"/roles", `{"roles":[{"role":"owner","entity":"acme"}]}`)
+	wantStatus(t, "his link, after she was made an owner", f.browser().do(0, "POST", accept, acceptance(ada)), 409)
+
+	asBob := f.browser()
+	asBob.must(0, "POST", accept, acceptance(invite("bob")))
+	f.vouchedOwner("acme", "bob@acme.test").must(0, "GET", audit, "")
+	asBob.must(0, "POST", "/v1/session", credentialsOf("bob@acme.test", goodPassword, ""))
+	wantStatus(t, "his password, after a provider made bob an owner", asBob.do(0, "GET", audit, ""), 403)
+
+	asCleo, cleo := f.browser(), invite("cleo")
+	asCleo.must(0, "POST", accept, acceptance(cleo))
+	d := &scimClient{f.plane, f.must("PUT", "/v1/accounts/acme/scim", `{"roles":[{"group":"admins","role":"owner","entity":"acme"}]}`).json["token"].(string)}
+	d.do(201, "POST", "/Groups", `{"schemas":["urn:ietf:params:scim:schemas:core:2.0:Group"],"displayName":"admins","members":[{"value":"`+cleo.json["id"].(string)+`"}]}`)
+	wantStatus(t, "his session, after a directory made cleo an owner", asCleo.do(0, "GET", audit, ""), 401)
+	if status, _ := d.member(cleo.json["id"].(string)); status != "invited" {
+		t.Errorf("cleo is %s, want invited", status)
+	}
+}
+
+func TestACallerWhoHangsUpDoesNotStopTheMailWithALink(t *testing.T) {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	var called atomic.Bool
+	go func() {
+		if c, err := l.Accept(); err == nil {
+			called.Store(true)
+			l.Close()
+			c.Close()
+		}
+	}()
+	sender, err := mail.New("smtp://"+l.Addr().String(), "bursar@acme.test")
+	if err != nil {
+		t.Fatal(err)
+	}
+	ctx, hangUp := context.WithCancel(t.Context())
+	hangUp()
+	a := &api{outside: Outside{Mail: sender}, log: slog.New(slog.DiscardHandler)}
+	if a.mailLink(ctx, mail.Message{To: "ada@acme.test"}, "not sent"); !called.Load() {
+		t.Error("the mail server was not tried, so the caller gets the link")
+	}
 }

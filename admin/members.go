@@ -58,7 +58,7 @@ func (a *api) inviteMember(ctx context.Context, in *inviteMemberInput) (*answer[
 	invite := people.Invite{
 		By: who.by(in.Account), Account: in.Account, Member: "mem_" + ulid.Make().String(), Grants: domainGrants(in.Body.Roles),
 		Person:     people.Person{ID: "per_" + ulid.Make().String(), Email: in.Body.Email, Name: in.Body.Name},
-		Invitation: people.Invitation{Digest: digest, ExpiresAt: ends.UnixMilli()},
+		Invitation: people.Invitation{Digest: digest, ExpiresAt: ends.UnixMilli(), Shown: !a.outside.Mail.Delivers()},
 	}
 	if err := a.propose(ctx, people.Body(invite)); err != nil {
 		return nil, err
@@ -100,7 +100,8 @@ func (a *api) mailInvitation(ctx context.Context, account string, m *client.Memb
 // mailLink sends a mail with a link, and reports whether it is on its way. Whoever has the link becomes the person
 // it is for, so nobody else gets it if a mail can be sent. failed and about are for the log if it cannot.
 func (a *api) mailLink(ctx context.Context, m mail.Message, failed string, about ...any) bool {
-	err := a.outside.Mail.Send(ctx, m)
+	// A caller can end the context by closing his half of the connection, and still read the answer.
+	err := a.outside.Mail.Send(context.WithoutCancel(ctx), m)
 	if err != nil && !errors.Is(err, mail.ErrNoServer) {
 		a.log.WarnContext(ctx, failed, append(about, "err", err)...)
 	}

@@ -29,6 +29,7 @@ type Member struct {
 	Invitation  *Invitation `msgpack:"v"`           // nil: accepted, or none
 	Joined      bool        `msgpack:"j"`           // he has accepted an invitation, or come by an identity provider, since he was last made a member
 	Vouched     bool        `msgpack:"w"`           // an identity provider has made him a member: only those of the account open it
+	Unproven    bool        `msgpack:"n,omitempty"` // somebody less than an owner saw his link, and may have accepted in his place
 	Barred      bool        `msgpack:"b,omitempty"` // people have suspended him, so no directory lets him in again
 	SignedOutAt int64       `msgpack:"o"`           // sessions and personal tokens that are not newer do not open the account
 	CreatedAt   int64       `msgpack:"c"`           // Unix milliseconds
@@ -53,6 +54,7 @@ type Invitation struct {
 	Digest    [32]byte `msgpack:"d"` // SHA-256 of the secret
 	By        string   `msgpack:"b"` // who invited: a member or a token
 	ExpiresAt int64    `msgpack:"x"`
+	Shown     bool     `msgpack:"s,omitempty"` // By gets the link, because the cluster sends no mail
 }
 
 // Member returns a member, or nil. One who was removed is returned.
@@ -153,6 +155,7 @@ func (s *State) rights(v *fsm.View, account string, by By) *Rights {
 func (s *State) Accept(v *fsm.View, m *Member) (*Member, *fsm.Error) {
 	next := *m
 	next.Status, next.Invitation, next.Joined, next.Vouched, next.UpdatedAt = Active, nil, true, false, v.Now()
+	next.Unproven = false
 	next.Grants = slices.DeleteFunc(slices.Clone(m.Grants), func(g Grant) bool {
 		role := s.Role(m.Account, g.Role)
 		return g.Source == "" && (role == nil || !s.MayGive(v, s.rights(v, m.Account, By{ID: g.By}), m.ID, role, g.Entity))
@@ -161,6 +164,26 @@ func (s *State) Accept(v *fsm.View, m *Member) (*Member, *fsm.Error) {
 		return nil, conflict("the invitation gives nothing any more, because the one who sent it has lost the right to; ask for another")
 	}
 	return &next, nil
+}
+
+// acceptLink is Accept for somebody who shows the link. If the one who invited has seen the link, it gives no
+// more than he may give now.
+func (s *State) acceptLink(v *fsm.View, m *Member) (*Member, *fsm.Error) {
+	next, err := s.Accept(v, m)
+	if err != nil || !m.Invitation.Shown {
+		return next, err
+	}
+	by := s.rights(v, m.Account, By{ID: m.Invitation.By})
+	if slices.ContainsFunc(next.Grants, func(g Grant) bool { return s.mayTake(v, by, g) != nil }) {
+		return nil, conflict("the invitation has roles that the one who sent it may not give; ask for another")
+	}
+	next.Unproven = !s.Rules(v, by)
+	return next, nil
+}
+
+// needsProof reports whether groups give a new role to a member who may not be the person whom they mean.
+func (m *Member) needsProof(next *Member) bool {
+	return m.Unproven && !m.owns() && slices.ContainsFunc(next.Grants, func(g Grant) bool { return !slices.ContainsFunc(m.Grants, g.same) })
 }
 
 // owns reports whether the member is one of those whom an account always has one of.

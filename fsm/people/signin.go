@@ -169,7 +169,7 @@ func (c AcceptInvitation) plan(s *State, v *fsm.View) (plan fsm.Plan, err *fsm.E
 	}
 	next := m
 	if m != nil {
-		if next, err = s.Accept(v, m); err != nil {
+		if next, err = s.acceptLink(v, m); err != nil {
 			return plan, err
 		}
 	}

@@ -127,8 +127,12 @@ func (s *State) admitted(v *fsm.View, provider *Provider, p *Person, c *SignInOI
 		}
 		m.Vouched = true
 	}
-	if c.Told {
-		m = s.follow(v, m, provider, c.Groups)
+	if !c.Told {
+		return m, nil
 	}
-	return m, nil
+	next := s.follow(v, m, provider, c.Groups)
+	if m.needsProof(next) { // from now on only the provider lets him in, beginning with this session
+		next.Vouched, next.Unproven, next.SignedOutAt = true, false, max(m.SignedOutAt, v.Now()-1)
+	}
+	return next, nil
 }
