@@ -141,3 +141,40 @@ func TestACallerWhoHangsUpDoesNotStopTheMailWithALink(t *testing.T) {
 		t.Error("the mail server was not tried, so the caller gets the link")
 	}
 }
+
+func TestWhatAMemberHandsOutEndsWithHisRightToIt(t *testing.T) {
+	f := newFront(t)
+	ada := f.join("ada@acme.test")
+	id := f.must("GET", "/v1/accounts/acme/members", "").items("id")[0]
+	f.vouchedOwner("acme", "bob@acme.test")
+	const embeds, view = "/v1/accounts/acme/embeds", `{"entity":"acme","permissions":["key:read","key:write"]}`
+	const access = `{"name":"x","role":"admin","account":"acme"}`
+	secret := func(r reply) string { return r.json["token"].(string) }
+	ends := func(what string, end func(), tokens ...string) {
+		t.Helper()
+		for _, token := range tokens {
+			wantStatus(t, "before "+what, f.call(token, "GET", "/v1/accounts/acme/keys", ""), 200)
+		}
+		end()
+		for _, token := range tokens {
+			wantStatus(t, "after "+what, f.call(token, "GET", "/v1/accounts/acme/keys", ""), 401)
+		}
+	}
+
+	own := ada.must(0, "POST", "/v1/me/tokens", `{"name":"x","account":"acme","permissions":["key:read","key:write"]}`)
+	ends("the end of her token", func() { ada.must(0, "DELETE", "/v1/me/tokens/"+own.json["id"].(string), "") },
+		secret(f.call(secret(own), "POST", embeds, view)))
+	ends("her new password", func() {
+		ada.must(0, "PUT", "/v1/me/password", `{"old":"`+goodPassword+`","new":"another good password"}`)
+	},
+		secret(ada.must(0, "POST", embeds, view)))
+
+	first, page := secret(ada.must(0, "POST", "/v1/tokens", access)), secret(ada.must(0, "POST", embeds, view))
+	ends("her removal", func() {
+		f.cluster.setPropose(func() {
+			f.cluster.setPropose(nil)
+			f.apply(people.Body(people.RemoveMember{By: people.Cluster, Account: "acme", Member: id}))
+		})
+		wantStatus(t, "a write of her view that was under way", f.call(page, "POST", "/v1/accounts/acme/keys", `{"name":"x","entity":"acme"}`), 409)
+	}, first, secret(f.call(first, "POST", "/v1/tokens", access)), secret(f.call(first, "POST", embeds, view)))
+}

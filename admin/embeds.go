@@ -45,6 +45,12 @@ func (a *api) createEmbed(ctx context.Context, in *createEmbedInput) (*answer[cl
 		Digest: digest, ID: "emb_" + ulid.Make().String(), Account: in.Account, Entity: x.Entity,
 		By: rights.ID, ExpiresAt: cmp.Or(x.TTL, embedTTL.Milliseconds()),
 	}
+	if who.person != nil {
+		token.Epoch = who.person.Epoch
+	}
+	if who.own != nil {
+		token.Personal = &who.own.Digest
+	}
 	for _, p := range x.Permissions {
 		token.Only = append(token.Only, people.Permission(p))
 	}
@@ -100,5 +106,5 @@ func embedToken(v *fsm.View, secret string) (who identity, ok bool) {
 	if rights == nil {
 		return who, false
 	}
-	return identity{rights: []*people.Rights{rights}, actor: fsm.Actor{Type: "embed", ID: rights.ID, Name: token.ID}}, true
+	return identity{rights: []*people.Rights{rights}, actor: fsm.Actor{Type: fsm.ActorEmbed, ID: rights.ID, Name: token.ID}}, true
 }

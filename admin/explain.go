@@ -85,6 +85,9 @@ func (a *api) explain(ctx context.Context, in *explainInput) (*answer[client.Exp
 		}
 		slices.Reverse(path)
 		out.Body = explainToken(token, in.Account, q.Action, path)
+		if people.Of(v).Backed(v, token) == nil {
+			out.Body.Allowed, out.Body.Role.OK, out.Body.Role.Held = false, false, []client.HeldRole{}
+		}
 		return nil
 	})
 	return &out, err

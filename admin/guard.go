@@ -143,12 +143,12 @@ func byDigest(v *fsm.View, digest [32]byte) (who identity, ok bool) {
 	if t == nil || subtle.ConstantTimeCompare(t.Digest[:], digest[:]) != 1 {
 		return who, false
 	}
-	return byToken(t)
+	return byToken(v, t)
 }
 
-// byToken returns an access token as a caller, unless it is nil or has expired.
-func byToken(t *fsm.Token) (who identity, ok bool) {
-	if t == nil || t.ExpiresAt != 0 && t.ExpiresAt <= now() {
+// byToken returns an access token as a caller, unless it is nil, has expired, or its maker has lost the right to it.
+func byToken(v *fsm.View, t *fsm.Token) (who identity, ok bool) {
+	if people.Of(v).Backed(v, t) == nil || t.ExpiresAt != 0 && t.ExpiresAt <= now() {
 		return who, false
 	}
 	found := *t
@@ -163,7 +163,7 @@ func personalToken(v *fsm.View, secret string) (who identity, ok bool) {
 	}
 	who = personAs(v, person, t.CreatedAt, t.Factors)
 	who.rights = slices.DeleteFunc(who.rights, func(r *people.Rights) bool { return r.Account != t.Account })
-	who.shut = nil
+	who.own, who.shut = t, nil
 	for _, r := range who.rights {
 		r.Only = append([]people.Permission{}, t.Permissions...)
 	}
@@ -198,7 +198,7 @@ func (a *api) signedIn(r *http.Request) (who identity, ok bool, err error) {
 	}
 	a.machine.View(func(v *fsm.View) {
 		if session.Token != "" {
-			who, ok = byToken(v.Token(session.Token))
+			who, ok = byToken(v, v.Token(session.Token))
 			return
 		}
 		who = personAs(v, person, session.CreatedAt, session.Factors)

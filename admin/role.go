@@ -32,6 +32,7 @@ type identity struct {
 	rights  []*people.Rights // of another caller, one for each account that he reaches
 	person  *people.Person   // who is signed in, or whose personal token it is; may be nil
 	session *people.Session  // by which he is signed in; may be nil
+	own     *people.Token    // the personal token that asks; may be nil
 	key     *access.Key      // that asks for itself; nil: another caller
 	shut    []string         // accounts of the person that take another way to sign in
 
@@ -57,7 +58,9 @@ func (i *identity) in(account string) *people.Rights {
 }
 
 // is reports whether the caller is a member himself, and not a view that he has made for others.
-func (i *identity) is(member string) bool { return i.actor.ID == member && i.actor.Type != "embed" }
+func (i *identity) is(member string) bool {
+	return i.actor.ID == member && i.actor.Type != fsm.ActorEmbed
+}
 
 // by returns the caller as a command about people names him. Applying the command judges him.
 func (i *identity) by(account string) people.By {

@@ -70,6 +70,11 @@ func (a *api) createToken(ctx context.Context, in *createTokenInput) (*answer[cl
 	}
 	secret, digest := NewToken()
 	token.Digest = digest
+	if who := whoAsks(ctx); who.token != nil {
+		token.Member = who.token.Member
+	} else if who.person != nil {
+		token.Member = who.in(token.Account).ID
+	}
 	if err := a.propose(actingIn(ctx, token.Account), fsm.PutToken{Token: token}); err != nil {
 		return nil, err
 	}
@@ -107,16 +112,10 @@ func (a *api) mayHandOut(ctx context.Context, t *fsm.Token) error {
 	if err := a.allow(ctx, t.Account, "token:write", t.Account); err != nil || t.Role == fsm.RoleService {
 		return err
 	}
-	role, ok := people.Owner, false
-	if t.Role == fsm.RoleAuditor {
-		role = people.Auditor
-	}
-	a.machine.View(func(v *fsm.View) {
-		s := people.Of(v)
-		ok = s.MayGive(v, rights, "", s.Role(t.Account, role), t.Account)
-	})
+	ok := false
+	a.machine.View(func(v *fsm.View) { ok = people.Of(v).MayHandOut(v, rights, t.Role) })
 	if !ok {
-		return forbidden("a token with role %s may do as much as %s of the account, and you may not give that", t.Role, role)
+		return forbidden("a token with role %s may do more in the account than you may give", t.Role)
 	}
 	return nil
 }

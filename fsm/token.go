@@ -20,4 +20,5 @@ type Token struct {
 	Digest    [32]byte `msgpack:"digest"`            // SHA-256 of the secret
 	ExpiresAt int64    `msgpack:"expires_at,omitempty"`
 	CreatedAt int64    `msgpack:"created_at"`
+	Member    string   `msgpack:"member,omitempty"` // who made it, himself or by a token of his; empty: no member
 }

@@ -40,6 +40,9 @@ type Token struct {
 	By        string              `msgpack:"b"` // the member or the access token that made it
 	ExpiresAt int64               `msgpack:"x"`
 	CreatedAt int64               `msgpack:"c"`
+
+	Epoch    uint64    `msgpack:"p,omitempty"` // of the person who made it; a new password ends it
+	Personal *[32]byte `msgpack:"t,omitempty"` // digest of the personal token that made it, with which it ends
 }
 
 // Rights returns what a token allows now: what its maker may, narrowed. It returns nil if the token has
@@ -50,12 +53,17 @@ func (k *Token) Rights(v *fsm.View, now int64) *people.Rights {
 	}
 	var r *people.Rights
 	if m := people.Of(v).Member(k.Account, k.By); m != nil {
-		if k.CreatedAt <= m.SignedOutAt {
+		if k.CreatedAt <= m.SignedOutAt || k.Epoch != people.Of(v).Person(m.Person).Epoch {
 			return nil
+		}
+		if k.Personal != nil {
+			if t, _ := people.Of(v).TokenOf(*k.Personal, now); t == nil {
+				return nil
+			}
 		}
 		r = m.Rights()
 	} else {
-		r = people.TokenRights(v.Token(k.By), k.Account, now)
+		r = people.TokenRights(people.Of(v).Backed(v, v.Token(k.By)), k.Account, now)
 	}
 	if r == nil || len(r.Grants) == 0 {
 		return nil

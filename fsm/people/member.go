@@ -123,6 +123,26 @@ func TokenRights(t *fsm.Token, account string, now int64) *Rights {
 	return &Rights{Account: account, ID: t.ID, Grants: []Grant{{Role: role, Entity: account}}}
 }
 
+// MayHandOut reports whether somebody may give all that an access token with a role does on the control plane.
+func (s *State) MayHandOut(v *fsm.View, by *Rights, role fsm.Role) bool {
+	if role == fsm.RoleAuditor {
+		return s.MayGive(v, by, "", s.Role(by.Account, Auditor), by.Account)
+	}
+	return s.Rules(v, by)
+}
+
+// Backed returns an access token, or nil if a member has made it who could not make it now. A service token
+// stays good, as API keys do.
+func (s *State) Backed(v *fsm.View, t *fsm.Token) *fsm.Token {
+	if t == nil || t.Member == "" || t.Role == fsm.RoleService {
+		return t
+	}
+	if m := s.Member(t.Account, t.Member); m == nil || !s.MayHandOut(v, m.Rights(), t.Role) {
+		return nil
+	}
+	return t
+}
+
 // By is who asks for a command: a member or an access token of the cluster. Applying the command judges
 // it by the rights of that moment.
 type By struct {
@@ -139,7 +159,7 @@ func (s *State) rights(v *fsm.View, account string, by By) *Rights {
 	if by.ID == Cluster.ID {
 		return &Rights{Account: account, Grants: []Grant{{Role: Owner, Entity: account}}}
 	}
-	r := TokenRights(v.Token(by.ID), account, v.Now())
+	r := TokenRights(s.Backed(v, v.Token(by.ID)), account, v.Now())
 	if m := s.Member(account, by.ID); m != nil {
 		r = m.Rights()
 	}
