@@ -24,7 +24,7 @@ const TokenPrefix = "be_"
 const (
 	MinTTL     = int64(60_000)     // milliseconds
 	MaxTTL     = int64(86_400_000) // milliseconds
-	MaxTokens  = 100_000           // live ones, in the whole cluster
+	MaxTokens  = 100_000           // live ones of an account
 	MaxOrigins = 100               // of an account
 
 	sweepPerToken = 4 // expired tokens that making one deletes
@@ -77,11 +77,14 @@ func (k *Token) Rights(v *fsm.View, now int64) *people.Rights {
 type State struct {
 	tokens  map[[32]byte]*Token
 	expiry  expiry
+	count   map[string]int      // of tokens, by account
 	origins map[string][]string // by account
 }
 
 // New returns the module before its first command.
-func New() *State { return &State{tokens: map[[32]byte]*Token{}, origins: map[string][]string{}} }
+func New() *State {
+	return &State{tokens: map[[32]byte]*Token{}, count: map[string]int{}, origins: map[string][]string{}}
+}
 
 // Of returns the module as of a view, or nil if the machine was opened without it.
 func Of(v *fsm.View) *State {
@@ -151,6 +154,7 @@ func (*State) Load(r fsm.ModuleReader) (fsm.Module, error) {
 
 func (s *State) add(k *Token) {
 	s.tokens[k.Digest] = k
+	s.count[k.Account]++
 	heap.Push(&s.expiry, k)
 }
 
@@ -203,8 +207,8 @@ func (s *State) make(v *fsm.View, k *Token) (fsm.Plan, *fsm.Error) {
 	if err := f.Err(); err != nil {
 		return fsm.Plan{}, err
 	}
-	if len(s.tokens) >= MaxTokens && s.expiry[0].ExpiresAt > v.Now() {
-		return fsm.Plan{}, &fsm.Error{Code: fsm.CodeConflict, Message: fmt.Sprintf("there are %d live tokens of embedded views, and more are not possible; give them shorter lives", MaxTokens)}
+	if s.count[k.Account] >= MaxTokens && s.expiry[0].ExpiresAt > v.Now() {
+		return fsm.Plan{}, &fsm.Error{Code: fsm.CodeConflict, Message: fmt.Sprintf("the account has %d live tokens of embedded views, and more are not possible; give them shorter lives", MaxTokens)}
 	}
 	k.CreatedAt, k.ExpiresAt = v.Now(), v.Now()+k.ExpiresAt
 	return fsm.Plan{Do: func(t *fsm.Txn) {
@@ -214,6 +218,9 @@ func (s *State) make(v *fsm.View, k *Token) (fsm.Plan, *fsm.Error) {
 			}
 			gone := heap.Pop(&s.expiry).(*Token)
 			delete(s.tokens, gone.Digest)
+			if s.count[gone.Account]--; s.count[gone.Account] == 0 {
+				delete(s.count, gone.Account)
+			}
 			t.Delete(rowToken + string(gone.Digest[:]))
 		}
 		s.add(k)
