@@ -62,7 +62,7 @@ func (a *api) prove(ctx context.Context, shown attempt, then func(*people.Person
 	p := a.personByEmail(email)
 	queue, key := a.strangers, guess.KeyOf("email", email)
 	if device := b.device(); p != nil && p.Knows(device) {
-		queue, key = a.known, guess.KeyOf("device", hex.EncodeToString(device[:]))
+		queue, key = a.known, guess.KeyOf("device", p.ID+hex.EncodeToString(device[:])) // people may share a browser
 	}
 	matches := false
 	err := a.guess(ctx, queue, key, func() {

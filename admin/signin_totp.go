@@ -110,10 +110,11 @@ func (a *api) deleteTOTP(ctx context.Context, in *codeInput) (*done, error) {
 	return &done{Index: a.applied()}, nil
 }
 
-// guessCode is proveCode for somebody who is signed in. Guesses are counted for his session.
+// guessCode is proveCode for somebody who is signed in. Guesses are counted for his session. They are
+// counted apart from those at the password, because a right guess forgives the wrong ones before it.
 func (a *api) guessCode(ctx context.Context, p *people.Person, code string, proof *people.Proof) error {
 	session := whoAsks(ctx).session
-	key := guess.KeyOf("session", hex.EncodeToString(session.Digest[:]))
+	key := guess.KeyOf("code", hex.EncodeToString(session.Digest[:]))
 	if err := a.takeGuess(ctx, key); err != nil {
 		return err
 	}
