@@ -273,3 +273,13 @@ func FuzzCommand(f *testing.F) {
 
 func forbids(err *fsm.Error) bool   { return err != nil && err.Code == fsm.CodeForbid }
 func conflicts(err *fsm.Error) bool { return err != nil && err.Code == fsm.CodeConflict }
+
+func TestARoleThatNobodyHoldsChangesItsTier(t *testing.T) {
+	r := newRig(t)
+	for _, tier := range []string{TierOrg, TierProject} {
+		r.must(Body(PutRole{By: byRoot, Role: Role{Account: "acme", ID: "keeper", Tier: tier, Permissions: []Permission{"key:read"}}}))
+		if got := r.state().Role("acme", "keeper").Tier; got != tier {
+			t.Errorf("the tier is %s, want %s", got, tier)
+		}
+	}
+}

@@ -34,7 +34,7 @@ func (c PutRole) plan(s *State, v *fsm.View) (p fsm.Plan, err *fsm.Error) {
 	r.Permissions = slices.Compact(r.Permissions)
 	var before []Permission
 	if old != nil {
-		if before = old.Permissions; old.Name == r.Name && slices.Equal(before, r.Permissions) {
+		if before = old.Permissions; old.Name == r.Name && old.Tier == r.Tier && slices.Equal(before, r.Permissions) {
 			return p, nil
 		}
 	}
