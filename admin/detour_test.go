@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/bursar-dev/bursar/cluster/guess"
+	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/internal/mail"
 )
@@ -218,5 +219,18 @@ func TestEachSecretHasItsOwnCountOfGuesses(t *testing.T) {
 	)
 	if err != nil || len(right.keys) != 4 {
 		t.Errorf("%d counts for two people's sign-ins in one browser, and a session's password and code; want 4: %v", len(right.keys), err)
+	}
+}
+
+// Somebody who finds a key may try to revoke it by its secret. Nothing is ever taken off the trail.
+func TestARefusedWritePutsNoSecretOnTheTrail(t *testing.T) {
+	key, _ := newSecret()
+	token, _ := NewToken()
+	for _, secret := range []string{key, token} {
+		s := denials{writing: true} // so that the refusal waits
+		s.add(fsm.Actor{}, fsm.Note{Target: secret, Reason: mayNot("key:write", secret).Error()})
+		if n := s.waiting[0].note; strings.Contains(n.Target+n.Reason, secret[3:]) {
+			t.Errorf("target %q, reason %q", n.Target, n.Reason)
+		}
 	}
 }

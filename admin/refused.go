@@ -53,8 +53,8 @@ func (x *denial) equals(y *denial) bool {
 // have to be written before, which may take long.
 func (s *denials) add(actor fsm.Actor, note fsm.Note) <-chan struct{} {
 	actor.Basis = 0 // he was refused, whatever has become of him since
-	note.Count, note.Reason = 1, cut(note.Reason, fsm.MaxRefusalBytes)
-	note.Target = cut(note.Target, fsm.MaxIDBytes)
+	note.Count, note.Reason = 1, cut(withoutSecrets(note.Reason), fsm.MaxRefusalBytes)
+	note.Target = cut(withoutSecrets(note.Target), fsm.MaxIDBytes)
 	x := &denial{actor, note, make(chan struct{})}
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -4,6 +4,7 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/base64"
+	"regexp"
 )
 
 // secretPrefix marks an access token, so that scanners find one that leaked.
@@ -27,3 +28,9 @@ func newOpaque(prefix string) (secret string, digest [32]byte) {
 // TokenDigest returns the digest under which a secret is stored. Secrets are long and random, so no
 // dictionary helps to guess one, and a plain hash is enough.
 func TokenDigest(secret string) [32]byte { return sha256.Sum256([]byte(secret)) }
+
+// issued matches the secrets that people may send by mistake where an id belongs.
+var issued = regexp.MustCompile(`\b(bk|bt|be|inv)_[0-9A-Za-z_-]{43,}`)
+
+// withoutSecrets returns a text with only the prefix of each secret in it.
+func withoutSecrets(text string) string { return issued.ReplaceAllString(text, "${1}_"+hidden) }
