@@ -234,3 +234,36 @@ func TestARefusedWritePutsNoSecretOnTheTrail(t *testing.T) {
 		}
 	}
 }
+
+func TestAPolicyThatIsBoundNowhereBelongsWhereItWasMade(t *testing.T) {
+	w := newWalk(t)
+	search, zebra := holding(people.ProjectAdmin, "search"), holding(people.ProjectAdmin, "zebra")
+	key := "keys/" + w.must("POST", "/v1/accounts/acme/keys", `{"name":"x","entity":"search"}`).json["id"].(string)
+	for i, c := range []struct {
+		who, method, path, body string
+		want                    int
+	}{
+		{zebra, "PUT", "policies/draft", `{"concurrent":1}`, 200},
+		{w.root, "PUT", "policies/draft", `{"concurrent":2}`, 200},
+		{search, "GET", "policies/draft", "", 403},
+		{search, "PUT", "policies/draft", `{}`, 403},
+		{search, "PUT", "policies/draft/bindings", `{"entities":["search"]}`, 403},
+		{search, "POST", "keys", `{"name":"x","entity":"search","policies":["draft"]}`, 403},
+		{search, "PUT", key, `{"policies":["draft"]}`, 403},
+		{search, "DELETE", "policies/draft", "", 403},
+		{zebra, "DELETE", "policies/draft", "", 204},
+
+		// Every project may use a policy of the account. None makes it its own that way.
+		{w.root, "PUT", "policies/common", `{"concurrent":1}`, 200},
+		{search, "PUT", "policies/common", `{}`, 403},
+		{search, "PUT", "policies/common/bindings", `{"entities":["search"]}`, 200},
+		{search, "POST", "keys", `{"name":"x","entity":"search","policies":["common"]}`, 200},
+		{search, "PUT", key, `{"policies":["common"]}`, 200},
+		{search, "PUT", "policies/common", `{}`, 403},
+		{zebra, "GET", "policies/common", "", 200},
+
+		{zebra, "PUT", "policies/zebra-policy", `{}`, 200}, // the account has bound it to his project alone
+	} {
+		wantStatus(t, fmt.Sprint(i, " ", c.method, " ", c.path), w.call(c.who, c.method, "/v1/accounts/acme/"+c.path, c.body), c.want)
+	}
+}

@@ -80,6 +80,10 @@ func (a *api) createKey(ctx context.Context, in *createKeyInput) (*answer[client
 			return nil, err
 		}
 	}
+	var err error
+	if make.Borrowed, err = a.borrowed(ctx, in.Account, x.Policies...); err != nil {
+		return nil, err
+	}
 	if make.Policies = x.Policies; x.ExpiresAt != nil {
 		make.Key.ExpiresAt = expiryOf(*x.ExpiresAt)
 	}
@@ -165,6 +169,9 @@ func (a *api) putKey(ctx context.Context, in *putKeyInput) (*answer[client.Key],
 	}
 	if _, ok := given["policies"]; ok {
 		if err := a.allow(ctx, in.Account, "policy:write", in.ID); err != nil {
+			return nil, err
+		}
+		if change.Borrowed, err = a.borrowed(ctx, in.Account, x.Policies...); err != nil {
 			return nil, err
 		}
 		change.Policies = &x.Policies

@@ -10,7 +10,6 @@ import (
 	"github.com/bursar-dev/bursar/enforcer/policy"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
-	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/price"
 )
 
@@ -72,25 +71,6 @@ func (a *api) getPolicy(ctx context.Context, in *policyInput) (*answer[client.Po
 	return out, err
 }
 
-// policyMet reports whether a caller may read a policy: one that counts for his part of the account, or is
-// not bound to anything yet.
-func policyMet(v *fsm.View, rights *people.Rights, p *access.Policy) bool {
-	bound := access.Of(v).Bindings(p.Account, p.ID)
-	return p.Default || len(bound) == 0 || slices.ContainsFunc(bound, func(id string) bool { return people.Of(v).Meets(v, rights, "policy:read", id) })
-}
-
-// allowPolicy judges a write of a policy, which concerns everything that it is bound to.
-func (a *api) allowPolicy(ctx context.Context, account, id string, isDefault bool) error {
-	var bound []string
-	a.machine.View(func(v *fsm.View) {
-		bound = append(bound, access.Of(v).Bindings(account, id)...)
-		if p := access.Of(v).Policy(account, id); isDefault || p != nil && p.Default {
-			bound = append(bound, account)
-		}
-	})
-	return a.allow(ctx, account, "policy:write", bound...)
-}
-
 type putPolicyInput struct {
 	Account string `path:"account"`
 	ID      string `path:"id"`
@@ -109,7 +89,7 @@ func (a *api) putPolicy(ctx context.Context, in *putPolicyInput) (*answer[client
 		return nil, err
 	}
 	var before *access.Policy
-	a.machine.View(func(v *fsm.View) { before = access.Of(v).Default(in.Account) })
+	a.machine.View(func(v *fsm.View) { before, p.Home = access.Of(v).Default(in.Account), policyHome(ctx, v, in.Account) })
 	if err := a.propose(ctx, access.Body(access.PutPolicy{Policy: *p, Seed: newSeed()})); err != nil {
 		return nil, err
 	}
@@ -184,17 +164,26 @@ func (a *api) putBindings(ctx context.Context, in *putBindingsInput) (*answer[cl
 	if err := a.allow(ctx, in.Account, "policy:write", changed...); err != nil {
 		return nil, err
 	}
-	err := a.propose(ctx, access.Body(access.BindPolicy{Account: in.Account, ID: in.ID, Keys: in.Body.Keys, Entities: in.Body.Entities, Seed: newSeed()}))
+	borrowed, err := a.borrowed(ctx, in.Account, in.ID)
 	if err != nil {
 		return nil, err
 	}
-	return a.getBindings(ctx, &policyInput{Account: in.Account, ID: in.ID})
+	err = a.propose(ctx, access.Body(access.BindPolicy{Account: in.Account, ID: in.ID, Keys: in.Body.Keys, Entities: in.Body.Entities, Borrowed: borrowed, Seed: newSeed()}))
+	if err != nil {
+		return nil, err
+	}
+	return a.readBindings(ctx, &policyInput{Account: in.Account, ID: in.ID})
 }
 
 func (a *api) getBindings(ctx context.Context, in *policyInput) (*answer[client.Bindings], error) {
 	if _, err := a.getPolicy(ctx, in); err != nil {
 		return nil, err
 	}
+	return a.readBindings(ctx, in)
+}
+
+// readBindings returns those of a policy's bindings that the caller may read.
+func (a *api) readBindings(ctx context.Context, in *policyInput) (*answer[client.Bindings], error) {
 	out := answer[client.Bindings]{Body: client.Bindings{Keys: []string{}, Entities: []string{}}}
 	out.Index, _ = a.view(func(v *fsm.View) error {
 		s, may := access.Of(v), sees(ctx, v, in.Account, "policy:read")

@@ -14,6 +14,7 @@ type BindPolicy struct {
 	Keys     []string `msgpack:"k,omitempty"`
 	Entities []string `msgpack:"e,omitempty"`
 	Seed     Seed     `msgpack:"s"`
+	Borrowed []string `msgpack:"w,omitempty"` // policies whose new bindings are borrowed; see Binding
 }
 
 func (BindPolicy) kind() kind { return kindBindPolicy }
@@ -46,7 +47,7 @@ func (c BindPolicy) plan(s *State, v *fsm.View) (plan fsm.Plan, err *fsm.Error) 
 	if err := f.Err(); err != nil {
 		return plan, err
 	}
-	b := binder{s: s, v: v, spread: spread{s: s, v: v, seed: c.Seed, plan: &plan}}
+	b := binder{s: s, v: v, borrowed: c.Borrowed, spread: spread{s: s, v: v, seed: c.Seed, plan: &plan}}
 	for _, e := range s.Bindings(c.Account, c.ID) {
 		if !want[e] {
 			b.unbind(p, e)
@@ -80,6 +81,7 @@ type binder struct {
 	spread  spread
 	changes []func(t *fsm.Txn)
 
+	borrowed       []string // policies
 	bound, unbound []string // entities
 }
 
@@ -95,7 +97,7 @@ func (b *binder) room(p *Policy, entity string) *fsm.Error {
 }
 
 func (b *binder) bind(p *Policy, entity string) {
-	x := Binding{Policy: p.ID, Entity: entity, Since: b.v.Now()}
+	x := Binding{Policy: p.ID, Entity: entity, Since: b.v.Now(), Borrowed: slices.Contains(b.borrowed, p.ID)}
 	if _, found := b.s.findBinding(p.Account, x); found {
 		return
 	}

@@ -14,6 +14,7 @@ type ChangeKey struct {
 	Seed    Seed             `msgpack:"s"`
 
 	Policies *[]string `msgpack:"p,omitempty"` // all policies that are bound to the key from now on
+	Borrowed []string  `msgpack:"w,omitempty"` // policies whose new bindings are borrowed; see Binding
 }
 
 func (ChangeKey) kind() kind { return kindChangeKey }
@@ -43,7 +44,7 @@ func (c ChangeKey) plan(s *State, v *fsm.View) (p fsm.Plan, err *fsm.Error) {
 		return p, err
 	}
 	p = fsm.Plan{Account: k.Account, List: "budgets", Assignments: c.Seed.budgets(v.Now(), k.ID, c.Budgets)}
-	b := binder{s: s, v: v, spread: spread{s: s, v: v, seed: c.Seed, plan: &p}}
+	b := binder{s: s, v: v, borrowed: c.Borrowed, spread: spread{s: s, v: v, seed: c.Seed, plan: &p}}
 	if c.Policies != nil {
 		if err := b.rebind(k.Account, k.ID, *c.Policies); err != nil {
 			return p, err

@@ -22,6 +22,7 @@ type MakeKey struct {
 	Seed    Seed             `msgpack:"s"`
 
 	Policies []string `msgpack:"p,omitempty"` // bound to it
+	Borrowed []string `msgpack:"w,omitempty"` // policies whose new bindings are borrowed; see Binding
 }
 
 func (MakeKey) kind() kind { return kindMakeKey }
@@ -60,7 +61,7 @@ func (c MakeKey) plan(s *State, v *fsm.View) (p fsm.Plan, err *fsm.Error) {
 	k.CreatedAt, k.UpdatedAt = v.Now(), v.Now()
 	p = fsm.Plan{Account: k.Account, List: "budgets", Entities: []fsm.Entity{{ID: k.ID, Type: fsm.TypeKey, Parent: k.Entity, Name: k.Name}}}
 	p.Assignments = c.Seed.budgets(v.Now(), k.ID, c.Budgets)
-	b := binder{s: s, v: v, spread: spread{s: s, v: v, seed: c.Seed, plan: &p}}
+	b := binder{s: s, v: v, borrowed: c.Borrowed, spread: spread{s: s, v: v, seed: c.Seed, plan: &p}}
 	if err := b.rebind(k.Account, k.ID, c.Policies); err != nil {
 		return p, err
 	}

@@ -26,6 +26,9 @@ type Policy struct {
 	Concurrent int64            `msgpack:"concurrent,omitempty"` // live reservations; 0: no cap
 	Budgets    []fsm.Assignment `msgpack:"budgets,omitempty"`    // assignments for each entity that it is bound to; without entity and id
 
+	// Home has the entities at which its maker could write policies. Empty: the account. It never changes.
+	Home []string `msgpack:"home,omitempty"`
+
 	Version   uint64 `msgpack:"version"` // log index of the last change
 	CreatedAt int64  `msgpack:"created_at"`
 	UpdatedAt int64  `msgpack:"updated_at"`
@@ -68,6 +71,8 @@ type Binding struct {
 	Policy string `msgpack:"p"`
 	Entity string `msgpack:"e"`
 	Since  int64  `msgpack:"s"`
+
+	Borrowed bool `msgpack:"b,omitempty"` // whoever bound the policy could not change it, and does not gain that by binding
 }
 
 // Policy returns a policy by its id, or nil.
@@ -98,6 +103,16 @@ func (s *State) Default(account string) *Policy {
 // Bindings returns the entities that a policy is bound to, in ascending order.
 func (s *State) Bindings(account, policy string) []string {
 	return slices.Sorted(maps.Keys(s.bindings[fsm.EntityID{Account: account, ID: policy}]))
+}
+
+// AtHome reports whether a policy still belongs to its Home: nobody who could change it has bound it.
+func (s *State) AtHome(p *Policy) bool {
+	for entity := range s.bindings[fsm.EntityID{Account: p.Account, ID: p.ID}] {
+		if at, _ := s.findBinding(p.Account, Binding{Policy: p.ID, Entity: entity}); !s.Bound(p.Account, entity)[at].Borrowed {
+			return false
+		}
+	}
+	return !p.Default
 }
 
 // targets returns the entities that have a policy's budgets: those that it is bound to, and the

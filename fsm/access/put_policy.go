@@ -37,7 +37,7 @@ func (c PutPolicy) plan(s *State, v *fsm.View) (plan fsm.Plan, err *fsm.Error) {
 	}
 	old := s.Policy(p.Account, p.ID)
 	if p.CreatedAt = v.Now(); old != nil {
-		p.CreatedAt = old.CreatedAt
+		p.CreatedAt, p.Home = old.CreatedAt, old.Home
 	} else if n := s.policyCount[p.Account]; n >= MaxPolicies {
 		e := conflict("account %q has %d policies, which is as many as an account can have; delete one that is bound to nothing", p.Account, n)
 		e.Numbers = map[string]int64{"limit": MaxPolicies}
