@@ -11,6 +11,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/people"
 )
 
 // Bounds of a simulation.
@@ -65,6 +66,7 @@ func (a *api) simulate(ctx context.Context, in *simulateInput) (*answer[client.S
 		if err != nil {
 			return nil, err
 		}
+		a.nameKeysMembers(in.Account, lines)
 		for i := range lines {
 			if lines[i].Kind == fsm.KindUsage {
 				replay.Call(&lines[i].Event)
@@ -81,6 +83,18 @@ func (a *api) simulate(ctx context.Context, in *simulateInput) (*answer[client.S
 		out.Items = append(out.Items, wireSimulated(&refused[i]))
 	}
 	return &answer[client.Simulated]{Index: index, Body: out}, nil
+}
+
+// nameKeysMembers gives the lines of a member's own key his email, because policies take them for his.
+func (a *api) nameKeysMembers(account string, lines []fsm.Line) {
+	a.machine.View(func(v *fsm.View) {
+		for i := range lines {
+			e := &lines[i].Event
+			if key := access.Of(v).Key(account, e.Key); key != nil && key.Member != "" {
+				e.Member = people.Of(v).Email(account, key.Member)
+			}
+		}
+	})
 }
 
 func wireSimulated(x *whatif.Refused) client.SimulatedRefusal {

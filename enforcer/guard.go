@@ -10,6 +10,7 @@ import (
 	"github.com/bursar-dev/bursar/enforcer/policy"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/people"
 )
 
 // guard has everything at one level that may refuse a call before any budget is asked. Most levels
@@ -17,6 +18,7 @@ import (
 type guard struct {
 	archived bool
 	key      *access.Key // nil: the entity is no key
+	member   []byte      // email of the member whose own key it is; empty: nobody's
 	bound    []*bound    // ascending by policy
 	floor    *bound      // the account's default policy; only at the root
 }
@@ -49,6 +51,9 @@ type rulesRef struct{ now atomic.Pointer[rules] }
 func (e *Enforcer) guardOf(v *fsm.View, c *catalog, en *fsm.Entity) *guard {
 	s := access.Of(v)
 	g := &guard{archived: en.Archived, key: s.Key(en.Account, en.ID)}
+	if g.key != nil {
+		g.member = []byte(people.Of(v).Email(en.Account, g.key.Member))
+	}
 	for _, b := range s.Bound(en.Account, en.ID) {
 		per := access.PerBinding
 		if g.key != nil {
@@ -155,10 +160,19 @@ func (e *Enforcer) judge(c *Call, d *Decision, sc *scratch, now int64) (by int, 
 
 var partCodes = map[policy.Parts]Code{policy.Models: CodeModelBlocked, policy.IPs: CodeIPBlocked, policy.Members: CodeMemberBlocked}
 
+// member returns whom policies take a call for. A member's own key stands for him, whomever the call names.
+// The path begins with the key, if the call has one.
+func (sc *scratch) member(named []byte) []byte {
+	if g := sc.path[0].guard; g != nil && len(g.member) > 0 {
+		return g.member
+	}
+	return named
+}
+
 // facts fills in the facts that policies look at.
 func (e *Enforcer) facts(c *Call, sc *scratch, now int64) error {
 	sc.facts = policy.Facts{IP: c.IP}
-	sc.text = policy.FoldInto(sc.text[:0], c.Member)
+	sc.text = policy.FoldInto(sc.text[:0], sc.member(c.Member))
 	member := len(sc.text)
 	sc.text = policy.FoldInto(sc.text, c.Model)
 	if len(c.Model) > 0 {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/price"
 )
 
@@ -189,5 +190,44 @@ func TestNamesThatAreMadeUpShareARateLimit(t *testing.T) {
 		if a := n.post("/v1/check", `{"account":"acme","entities":["`+step.entity+`"]}`); a.code() != step.want {
 			t.Errorf("call %d, of %s: %s, want %s", i, step.entity, a.text, step.want)
 		}
+	}
+}
+
+func TestAMembersOwnKeyStandsForHimWhomeverTheCallNames(t *testing.T) {
+	n := newSoloNode(t)
+	n.commit(people.Body(people.Invite{
+		By: people.Cluster, Account: "acme", Member: "mem_eve", Person: people.Person{ID: "per_eve", Email: "eve@acme.test"},
+		Invitation: people.Invitation{Digest: [32]byte{1}, ExpiresAt: fsm.Forever},
+	}))
+	secret, digest := testSecret(1)
+	n.commit(access.Body(access.MakeKey{Key: access.Key{ID: "key_1", Account: "acme", Entity: "alice", Member: "mem_eve", Secrets: []access.Secret{{Digest: digest}}}}))
+	check := func(member, want string) {
+		t.Helper()
+		if a := n.post("/v1/check", fmt.Sprintf(`{"key":%q,"member":%q}`, secret, member)); a.code() != want {
+			t.Errorf("eve's key names %s: %s, want %s", member, a.text, want)
+		}
+	}
+	n.policies(map[string][]string{"p": {"team"}}, access.Policy{ID: "p", Members: access.Lists{Block: []string{"eve@*"}}})
+	check("ada@acme.test", "member_blocked")
+
+	n.policies(nil, access.Policy{ID: "p", Members: access.Lists{Allow: []string{"eve@*"}}})
+	call, d := &Call{Key: []byte(secret), Usage: oneRequest}, new(Decision)
+	n.decides(t, call, d)
+	if allocs := testing.AllocsPerRun(10_000, func() { n.decides(t, call, d) }); allocs != 0 && !raceEnabled {
+		t.Errorf("%v allocations", allocs)
+	}
+
+	n.policies(nil, access.Policy{ID: "p", RateLimits: []access.RateLimit{
+		{Capability: fsm.CapRequests, Limit: 1, Every: "day", Per: access.PerMember},
+		{Capability: fsm.CapTokens, Limit: 1000, Every: "day", Per: access.PerMember},
+	}})
+	check("ada@acme.test", "ok")
+	check("bob@acme.test", "rate_limited")
+
+	usage := []fsm.Quantity{{Capability: fsm.CapTokens, Amount: 1}}
+	byKey := n.e.limitsUsed(&fsm.Event{Account: "acme", Key: "key_1", Member: "ada@acme.test", Usage: usage})
+	byName := n.e.limitsUsed(&fsm.Event{Account: "acme", Entities: []string{"alice"}, Member: "eve@acme.test", Usage: usage})
+	if byKey[0].Pool != byName[0].Pool {
+		t.Error("the tokens of eve's key are not taken from her limit")
 	}
 }

@@ -1,6 +1,7 @@
 package enforcer
 
 import (
+	"cmp"
 	"sync/atomic"
 
 	"github.com/bursar-dev/bursar/enforcer/policy"
@@ -102,8 +103,8 @@ func (e *Enforcer) countLimits(c *Call, sc *scratch) error {
 				}
 				return tooManyLimits()
 			}
-			if l.per == access.PerMember && len(c.Member) > 0 && sc.facts.Member == "" {
-				sc.text = policy.FoldInto(sc.text[:0], c.Member)
+			if l.per == access.PerMember && len(sc.member(c.Member)) > 0 && sc.facts.Member == "" {
+				sc.text = policy.FoldInto(sc.text[:0], sc.member(c.Member))
 				sc.facts.Member = view(sc.text)
 			}
 			if claim.Pool = l.pool(e, b, sc, sc.facts.Member); claim.Pool == nil {
@@ -150,7 +151,7 @@ func (e *Enforcer) limitsUsed(ev *fsm.Event) (used []rate.Claim) {
 				if q.Capability != l.rule.Capability || q.Amount == 0 {
 					continue
 				}
-				if pool := l.pool(e, b, sc, policy.Fold(ev.Member)); pool != nil {
+				if pool := l.pool(e, b, sc, policy.Fold(cmp.Or(view(sc.member(nil)), ev.Member))); pool != nil {
 					used = append(used, rate.Claim{Pool: pool, Amount: q.Amount})
 				}
 			}

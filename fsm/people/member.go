@@ -60,6 +60,14 @@ type Invitation struct {
 // Member returns a member, or nil. One who was removed is returned.
 func (s *State) Member(account, id string) *Member { return s.in(account).members[id] }
 
+// Email returns a member's email, which never changes, or "" if there is no such member.
+func (s *State) Email(account, member string) string {
+	if m := s.Member(account, member); m != nil {
+		return s.Person(m.Person).Email
+	}
+	return ""
+}
+
 // Invited returns the member whose invitation has the digest, or nil.
 func (s *State) Invited(digest [32]byte) *Member {
 	at := s.invitations[digest]
