@@ -354,3 +354,24 @@ func TestAPersonGetsOneMailAMinute(t *testing.T) {
 type writer func([]byte)
 
 func (w writer) Write(b []byte) (int, error) { w(b); return len(b), nil }
+
+func TestOneAccountsAlertsDoNotPushAnothersOutOfAMail(t *testing.T) {
+	r := &run{Deliverer: New(Config{Machine: newRig(t).m, Wire: func(a *fsm.Alert) client.Alert { return client.Alert{Event: a.Event, Target: a.Target} }})}
+	l := &letter{to: "ada@acme.test"}
+	add := func(account, target string) {
+		l.about = append(l.about, &notice.Delivery{Account: account, Alert: fsm.Alert{Seq: uint64(len(l.about) + 1), Event: fsm.EventKeyCreated, Target: target}})
+	}
+	for range 2 * maxMailAlerts {
+		add("abacus", strings.Repeat("noise", 500))
+	}
+	add("acme", "key_that_matters")
+	text := r.compose(l).Text
+	for _, want := range []string{"acme: ", "key_that_matters", "and 51 more", "account abacus and of acme"} {
+		if !strings.Contains(text, want) {
+			t.Errorf("the mail lacks %q", want)
+		}
+	}
+	if len(text) > 64<<10 {
+		t.Errorf("a mail of %d bytes is not sent", len(text))
+	}
+}

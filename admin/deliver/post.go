@@ -15,6 +15,9 @@ import (
 // maxMailAlerts is how many alerts one mail lists. It says how many more there are.
 const maxMailAlerts = 50
 
+// maxLineBytes bounds an alert in a mail, so that no account's alerts make the mail too large to be sent.
+const maxLineBytes = 1000
+
 // letter is what one person is to be told.
 type letter struct {
 	to    string
@@ -74,9 +77,16 @@ func (r *run) compose(l *letter) mail.Message {
 	about := slices.CompactFunc(slices.Clone(l.about), func(a, b *notice.Delivery) bool { // two channels may have told him of one alert
 		return a.Account == b.Account && a.Alert.Seq == b.Alert.Seq && a.Alert.Seq != 0
 	})
+	about, accounts := inTurns(about)
 	for i, d := range about {
 		alert := r.Wire(&d.Alert)
 		line := sentence(&alert, r.names(&d.Alert))
+		if len(accounts) > 1 {
+			line = d.Account + ": " + line
+		}
+		if len(line) > maxLineBytes {
+			line = strings.ToValidUTF8(line[:maxLineBytes], "") + "…"
+		}
 		if i == 0 {
 			subject = line
 		}
@@ -92,8 +102,22 @@ func (r *run) compose(l *letter) mail.Message {
 	if r.PublicURL != "" {
 		fmt.Fprintf(&text, "Have a look, or give more: %s/console/\n", r.PublicURL)
 	}
-	fmt.Fprintf(&text, "You get this because a channel of account %s has your address.\n", l.about[0].Account)
+	fmt.Fprintf(&text, "You get this because a channel of account %s has your address.\n", strings.Join(accounts[:min(len(accounts), maxMailAlerts)], " and of "))
 	return mail.Message{To: l.to, Subject: subject, Text: text.String()}
+}
+
+// inTurns takes deliveries that are sorted by account. It returns the first of each account, then the second
+// of each, and so on. So one account's alerts do not push another's out of a mail.
+func inTurns(about []*notice.Delivery) (ordered []*notice.Delivery, accounts []string) {
+	turn := map[*notice.Delivery]int{}
+	for i, d := range about {
+		if i > 0 && about[i-1].Account == d.Account {
+			turn[d] = turn[about[i-1]] + 1
+		} else {
+			accounts = append(accounts, d.Account)
+		}
+	}
+	return slices.SortedStableFunc(slices.Values(about), func(a, b *notice.Delivery) int { return cmp.Compare(turn[a], turn[b]) }), accounts
 }
 
 // names looks up what people call the things in an alert.
