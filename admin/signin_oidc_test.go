@@ -138,6 +138,8 @@ func TestNoGroupsAndNotSayingAreTwoThings(t *testing.T) {
 
 func FuzzWhatABrowserBringsBack(f *testing.F) {
 	a := &api{outside: Outside{PublicURL: "https://bursar.test"}}
+	ours := regexp.MustCompile(`^https://bursar\.test($|[/?#])`)
+	f.Add("", "//bursar.test?x")
 	f.Add("AAAA", "/console/")
 	f.Add("", "//evil.test")
 	f.Add("%%%", "https:evil.test")
@@ -146,7 +148,7 @@ func FuzzWhatABrowserBringsBack(f *testing.F) {
 		if _, err := a.readCeremony(cookie, ceremonyOIDC, &v); err == nil {
 			t.Errorf("%q is a ceremony", cookie)
 		}
-		if to, err := a.returnTo(back); err == nil && !strings.HasPrefix(to, "https://bursar.test/") && to != "https://bursar.test" {
+		if to, err := a.returnTo(back); err == nil && !ours.MatchString(to) {
 			t.Errorf("%q leads to %q", back, to)
 		}
 	})

@@ -288,7 +288,7 @@ func TestACodeWorksOnceOnWhateverNode(t *testing.T) {
 	if r := ada.do(1, "POST", "/v1/me/totp/confirm", `{"code":"000000"}`); r.status != 400 {
 		t.Errorf("a wrong first code: %d %s", r.status, r.body)
 	}
-	first := code(-30 * time.Second)
+	first := code(0) // it stays good if the next step begins meanwhile
 	confirmed := ada.must(1, "POST", "/v1/me/totp/confirm", `{"code":"`+first+`"}`)
 	recovery := confirmed.json["recovery_codes"].([]any)
 
@@ -298,7 +298,7 @@ func TestACodeWorksOnceOnWhateverNode(t *testing.T) {
 	if r := f.browser().do(0, "POST", "/v1/session", credentialsOf("ada@acme.test", goodPassword, first)); r.status != 401 {
 		t.Errorf("the code that turned codes on: %d %s", r.status, r.body)
 	}
-	if n := ada.atOnce("POST", "/v1/session", credentialsOf("ada@acme.test", goodPassword, code(0))); n != 1 {
+	if n := ada.atOnce("POST", "/v1/session", credentialsOf("ada@acme.test", goodPassword, code(30*time.Second))); n != 1 {
 		t.Errorf("one code signed in %d times", n)
 	}
 	bob := f.browser()
