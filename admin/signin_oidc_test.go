@@ -21,7 +21,7 @@ var loginForm = regexp.MustCompile(`name="id" value="([^"]+)"`)
 
 // newIdentityProvider starts a provider that speaks OpenID Connect as the standard says. It knows
 // test-user@zitadel.ch, whose password is verysecure.
-func newIdentityProvider(t *testing.T, redirect string) (issuer string) {
+func newIdentityProvider(t testing.TB, redirect string) (issuer string) {
 	t.Helper()
 	var h http.Handler
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { h.ServeHTTP(w, r) }))
@@ -150,6 +150,40 @@ func FuzzWhatABrowserBringsBack(f *testing.F) {
 		}
 		if to, err := a.returnTo(back); err == nil && !ours.MatchString(to) {
 			t.Errorf("%q leads to %q", back, to)
+		}
+	})
+}
+
+// A sign-in has begun at a real provider. The callback gets its cookie with some bits turned, and any query.
+// Nobody has signed in at the provider, so nobody is signed in here.
+func FuzzACallbackWithoutASignInOpensNothing(f *testing.F) {
+	const begin = "/v1/session/oidc/acme/idp"
+	front := newFront(f)
+	issuer := newIdentityProvider(f, "http://localhost:7080"+begin+"/callback")
+	front.must("PUT", "/v1/accounts/acme/identity-providers/idp", fmt.Sprintf(`{"issuer":%q,"client_id":"bursar","client_secret":"the client's secret","domains":["acme.test"]}`, issuer))
+	begun := front.browser().do(0, "GET", begin, "")
+	to, err := url.Parse(begun.header.Get("Location"))
+	if err != nil {
+		f.Fatal(err)
+	}
+	cookie, err := http.ParseSetCookie(begun.header.Get("Set-Cookie"))
+	if err != nil {
+		f.Fatal(err)
+	}
+	f.Add("state=STATE&code=x", uint16(0), byte(0))
+	f.Add("state=STATE&code=x", uint16(40), byte(1))
+	f.Add("state=STATE&error=<script>&error_description=%3Cscript%3E", uint16(0), byte(0))
+	f.Add("state=&state=STATE;code=%", uint16(0), byte(0))
+	f.Fuzz(func(t *testing.T, query string, at uint16, bits byte) {
+		value := []byte(cookie.Value)
+		value[int(at)%len(value)] ^= bits
+		r, w := httptest.NewRequest("GET", begin+"/callback", nil), httptest.NewRecorder()
+		r.URL.RawQuery = strings.ReplaceAll(query, "STATE", to.Query().Get("state"))
+		r.Header.Set("Cookie", cookie.Name+"="+string(value))
+		front.nodes[1].Config.Handler.ServeHTTP(w, r)
+		cookies := strings.Join(w.Header()["Set-Cookie"], "\n")
+		if w.Code < 400 || w.Code == http.StatusInternalServerError || strings.Contains(cookies, cookieSession+"=") || strings.Contains(w.Body.String(), "<script") {
+			t.Errorf("%q: %d, cookies %q\n%s", query, w.Code, cookies, w.Body)
 		}
 	})
 }

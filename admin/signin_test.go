@@ -31,7 +31,7 @@ type front struct {
 	nodes []*httptest.Server
 }
 
-func newFront(t *testing.T) *front {
+func newFront(t testing.TB) *front {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "master")
 	if err := os.WriteFile(path, vault.NewMasterKey(), 0o600); err != nil {

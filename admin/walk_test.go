@@ -219,16 +219,19 @@ func TestNobodyReachesWhatIsNotHis(t *testing.T) {
 	operations := w.operations(t)
 	admin := people.Rights{Account: "acme", Grants: []people.Grant{{Role: people.ProjectAdmin, Entity: "search"}}}
 	view := people.Rights{Account: "acme", Grants: []people.Grant{{Role: people.Owner, Entity: "acme"}}, Only: []people.Permission{"ledger:read", "assignment:read", "entity:read"}, Within: "search"}
+	everything, _ := json.Marshal(people.Permissions)
 	callers := map[string]string{
-		"another account's owner":    caller(people.Rights{Account: "globex", Grants: []people.Grant{{Role: people.Owner, Entity: "globex"}}}),
-		"another account's token":    w.token(fsm.RoleAdmin, "globex"),
-		"another project's admin":    caller(admin),
-		"another org's admin":        caller(people.Rights{Account: "acme", Grants: []people.Grant{{Role: people.OrgAdmin, Entity: "sales"}}}),
-		"a member without a role":    caller(people.Rights{Account: "acme"}),
-		"somebody who makes budgets": caller(people.Rights{Account: "acme", Grants: admin.Grants, Only: []people.Permission{"assignment:write", "assignment:read"}}),
-		"an embedded view":           caller(view),
-		"nobody":                     "",
-		"a stranger":                 "bt_stranger",
+		"another account's owner":       caller(people.Rights{Account: "globex", Grants: []people.Grant{{Role: people.Owner, Entity: "globex"}}}),
+		"another account's token":       w.token(fsm.RoleAdmin, "globex"),
+		"another project's admin":       caller(admin),
+		"another org's admin":           caller(people.Rights{Account: "acme", Grants: []people.Grant{{Role: people.OrgAdmin, Entity: "sales"}}}),
+		"an ordinary member":            holding(people.Ordinary, "search"),
+		"a view that may do everything": w.must("POST", "/v1/accounts/acme/embeds", `{"entity":"search","permissions":`+string(everything)+`}`).json["token"].(string),
+		"a member without a role":       caller(people.Rights{Account: "acme"}),
+		"somebody who makes budgets":    caller(people.Rights{Account: "acme", Grants: admin.Grants, Only: []people.Permission{"assignment:write", "assignment:read"}}),
+		"an embedded view":              caller(view),
+		"nobody":                        "",
+		"a stranger":                    "bt_stranger",
 	}
 	wellFormed := 0
 	for _, op := range operations {
