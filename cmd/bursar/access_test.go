@@ -165,6 +165,11 @@ func TestNoSecretIsFoundAnywhere(t *testing.T) {
 			look(fmt.Sprintf("node %d's %s", i+1, path), answer)
 		}
 	}
+	status, backup, err := c.do(t.Context(), http.MethodPost, c.adminURLs()[0]+"/v1/cluster/backup", nil)
+	if err != nil || status != http.StatusOK || !strings.Contains(string(backup), hint) {
+		t.Fatalf("a backup of %d bytes, which must have a key's hint: %d, %v", len(backup), status, err)
+	}
+	look("a backup", backup)
 	c.stopAll()
 	files := 0
 	err = filepath.WalkDir(c.dir, func(path string, entry fs.DirEntry, err error) error {

@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"path"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -110,11 +112,22 @@ func (c *testCluster) secretsOfPeople() []string {
 		c.t.Error("a recovery code signs in twice")
 	}
 	time.Sleep(1100 * time.Millisecond) // until the failure is in the audit trail
+	account := c.adminURLs()[0] + "/v1/accounts/" + testAccount
+	var directory client.Directory
+	must(c.call(http.MethodPut, account+"/scim", map[string]any{"roles": []any{}}, &directory))
+	var view client.Embed
+	must(c.call(http.MethodPost, account+"/embeds", map[string]any{"entity": "team", "permissions": []string{"key:read"}}, &view))
+	var hook client.Channel
+	must(c.call(http.MethodPut, account+"/channels/hook", map[string]any{"type": "webhook", "url": "https://hook.invalid", "events": []string{"statement.*"}}, &hook))
+	var reset client.Invitation
+	must(c.call(http.MethodPost, c.adminURLs()[0]+"/v1/persons/reset", client.Reset{Email: adaEmail}, &reset))
+	seen.values = append(seen.values, directory.Token, view.Token, hook.Secret, path.Base(reset.Link))
 	return append(append(seen.values, invitation, adaPassword, offer.Secret, token.Token, clientSecret), codes.RecoveryCodes...)
 }
 
 // A sign-out is asked for on one node and looked for on the others the moment the call returns, while the
-// nodes are busy and leadership moves. BURSAR_LONG=1: a thousand times.
+// nodes are busy and leadership moves. BURSAR_LONG=1: a thousand times, and ten times the leader is killed
+// between the sign-out and the question.
 func TestASignOutIsKnownEverywhereWhenTheCallReturns(t *testing.T) {
 	notShort(t)
 	times := 150
@@ -130,7 +143,10 @@ func TestASignOutIsKnownEverywhereWhenTheCallReturns(t *testing.T) {
 	for i := range 6 {
 		busy.Go(func() {
 			for ctx.Err() == nil {
-				_, _, _ = c.do(ctx, http.MethodPost, "http://"+c.nodes[i%3].http+"/v1/check", client.CheckRequest{Account: testAccount, Entities: []string{"team-user"}, ReserveTTLMS: 1000})
+				_, _, err := c.do(ctx, http.MethodPost, "http://"+c.nodes[i%3].http+"/v1/check", client.CheckRequest{Account: testAccount, Entities: []string{"team-user"}, ReserveTTLMS: 1000})
+				if err != nil {
+					time.Sleep(time.Millisecond) // the node is down
+				}
 			}
 		})
 	}
@@ -156,29 +172,45 @@ func TestASignOutIsKnownEverywhereWhenTheCallReturns(t *testing.T) {
 		resp.Body.Close()
 		return resp.StatusCode
 	}
-	stale := 0
+	stale, kills := 0, 0
 	for n := range times {
 		session := cookie(n % 3)
-		for i := range c.nodes {
-			if got := ask(i, http.MethodGet, "/v1/accounts/"+testAccount+"?consistency=stale", session); got != http.StatusOK {
-				t.Fatalf("%d: signed in on node %d, node %d says %d", n, n%3+1, i+1, got)
+		expect := func(what string, dead, want int) {
+			for i := range c.nodes {
+				if i == dead {
+					continue
+				}
+				if got := ask(i, http.MethodGet, "/v1/accounts/"+testAccount+"?consistency=stale", session); got != want {
+					stale++
+					t.Errorf("%d: after %s, node %d answers %d, want %d", n, what, i+1, got, want)
+				}
 			}
 		}
-		by := (n + 1) % 3
-		if got := ask(by, http.MethodDelete, "/v1/session", session); got != http.StatusNoContent {
+		expect("signing in", -1, http.StatusOK)
+		dead := -1
+		if long() && n%100 == 25 {
+			dead = c.leader()
+		}
+		if got := ask((n+1)%3, http.MethodDelete, "/v1/session", session); got != http.StatusNoContent {
 			t.Fatalf("signing out: %d", got)
 		}
-		for i := range c.nodes {
-			if got := ask(i, http.MethodGet, "/v1/accounts/"+testAccount+"?consistency=stale", session); got != http.StatusUnauthorized {
-				stale++
-				t.Errorf("%d: signed out on node %d, node %d says %d", n, by+1, i+1, got)
+		if dead >= 0 {
+			c.nodes[dead].kill()
+			kills++
+		}
+		expect("signing out", dead, http.StatusUnauthorized)
+		if dead >= 0 {
+			c.start(dead)
+			for i := range c.nodes {
+				c.waitReady(i)
 			}
+			expect("the return of a node", -1, http.StatusUnauthorized)
 		}
 		if n%50 == 49 {
 			_ = c.call(http.MethodPost, "http://"+c.nodes[0].admin+"/v1/cluster/transfer-leadership", nil, nil) // it may lead nowhere
 		}
 	}
-	t.Logf("%d sign-outs, %d stale answers", times, stale)
+	t.Logf("%d sign-outs, %d killed leaders, %d stale answers", times, kills, stale)
 }
 
 func TestGuessesAreCountedOverAllNodes(t *testing.T) {
@@ -211,5 +243,49 @@ func TestGuessesAreCountedOverAllNodes(t *testing.T) {
 	}
 	if err := ada.SetPassword(t.Context(), client.NewPassword{Old: adaPassword, New: "another password of ada's"}); err != nil {
 		t.Errorf("ada, who is signed in: %v", err)
+	}
+}
+
+// A measurement, under BURSAR_LONG=1: it logs the rate of checks while people sign in as fast as the nodes hash,
+// as a part of the rate without them. Rounds come in pairs, so that other work on the machine weighs on both.
+func TestChecksGoOnWhilePeopleSignIn(t *testing.T) {
+	if !long() {
+		t.Skip("a measurement; set BURSAR_LONG=1")
+	}
+	const pairs, round = 9, 2 * time.Second
+	c := startCluster(t, 3, forPeople(t))
+	c.makeTeam("team", 1<<40)
+	c.joinAda()
+	var signIns atomic.Int64
+	checks := func(signingIn bool) float64 {
+		var n atomic.Int64
+		var all sync.WaitGroup
+		end := time.Now().Add(round)
+		repeat := func(count *atomic.Int64, url string, body any) {
+			all.Go(func() {
+				for time.Now().Before(end) {
+					if c.call(http.MethodPost, url, body, nil) == nil {
+						count.Add(1)
+					}
+				}
+			})
+		}
+		for i := range 6 {
+			repeat(&n, "http://"+c.nodes[i%3].http+"/v1/check", client.CheckRequest{Account: testAccount, Entities: []string{"team-user"}})
+			if signingIn && i < 3 {
+				repeat(&signIns, c.adminURLs()[i]+"/v1/session", client.SignIn{Email: adaEmail, Password: adaPassword})
+			}
+		}
+		all.Wait()
+		return float64(n.Load())
+	}
+	var parts []float64
+	for range pairs {
+		parts = append(parts, checks(true)/checks(false))
+	}
+	slices.Sort(parts)
+	t.Logf("%.2f (%.2f to %.2f) of the checks, with %d sign-ins in %v", parts[pairs/2], parts[0], parts[pairs-1], signIns.Load(), pairs*round)
+	if signIns.Load() == 0 {
+		t.Error("nobody signed in")
 	}
 }
