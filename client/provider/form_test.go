@@ -65,6 +65,7 @@ func TestAFormThatCanBeReadInTwoWaysIsRefused(t *testing.T) {
 // If the standard library can read a form that was taken, it finds the same model, once.
 func FuzzForm(f *testing.F) {
 	f.Add(modelPart + part(`name="image[]"; filename="a"`, "x") + formEnd)
+	f.Add(modelPart + formEnd)
 	for _, body := range ambiguousForms {
 		f.Add(body)
 	}

@@ -91,6 +91,10 @@ func (r *Request) complete() (*Request, error) {
 	return r, nil
 }
 
+// decisive are the parameters that decide how a call is counted, or whose response it continues. A provider
+// that ignores the case of names must not find one that was overlooked here.
+var decisive = []string{"model", "service_tier", "stream", "stream_options", "n", "best_of", "previous_response_id", "conversation", "background"}
+
 func (r *Request) readFields(body []byte) (err error) {
 	var names []string
 	_ = members(body, func(raw, value []byte) bool { // the body is valid
@@ -104,6 +108,10 @@ func (r *Request) readFields(body []byte) (err error) {
 		}
 		if names = append(names, name); len(names) > maxNames {
 			err = refuse("", "The body has more than %d parameters.", maxNames)
+			return false
+		}
+		if i := slices.IndexFunc(decisive, func(known string) bool { return known != name && strings.EqualFold(known, name) }); i >= 0 {
+			err = refuse(name, "The body has %q at its top level, which some parsers read as %q and others ignore. Send it as %[2]q.", name, decisive[i])
 			return false
 		}
 		err = r.readField(name, value)
@@ -185,6 +193,9 @@ func onlyID(object []byte) (id []byte) {
 
 // readOptions looks for include_usage, which must be there once, too.
 func (r *Request) readOptions() (err error) {
+	if r.part(r.options)[0] != '{' {
+		return refuse("stream_options", "stream_options is not an object. Send an object, or leave it out.")
+	}
 	_ = members(r.part(r.options), func(raw, value []byte) bool {
 		name := unquote(bytes.Join([][]byte{{'"'}, raw, {'"'}}, nil))
 		if !strings.EqualFold(name, "include_usage") {

@@ -51,6 +51,9 @@ func TestBodiesThatParsersReadDifferentlyAreRefused(t *testing.T) {
 		{chatPath, `{"model":"a","\u017ftream":true,"stream":false}`, `at its top level`},
 		{chatPath, `{"model":"a","stream":true,"stream_options":{"include_usage":true,"include_usage":false}}`, `include_usage twice`},
 		{chatPath, `{"model":"a","stream":true,"stream_options":{"Include_usage":true}}`, `capital letters`},
+		{chatPath, `{"model":"a","stream":true,"Stream_options":{"include_usage":false}}`, `Send it as "stream_options"`},
+		{responsesPath, `{"model":"a","Previous_response_id":"resp_1"}`, `Send it as "previous_response_id"`},
+		{chatPath, `{"model":"a","stream":true,"stream_options":0}`, `is not an object`},
 		{chatPath, `{"model":"a"`, `not a JSON object`},
 		{chatPath, `{"model":"a"} {}`, `not a JSON object`},
 		{chatPath, `["model"]`, `not a JSON object`},
@@ -122,7 +125,7 @@ func TestWhatACallContinuesIsReadAsTheProviderReadsIt(t *testing.T) {
 
 // Whatever a valid body is, the one that goes out is valid, and the provider reads the model that was judged.
 func FuzzRead(f *testing.F) {
-	for _, s := range []string{`{"model":"m","stream":true}`, `{"stream":true,"stream_options":{"include_usage":false},"model":"m"}`, `{"model":"m","stream":true,"stream_options":{}}`, `{"model":{"a":"}"},"n":1e9}`} {
+	for _, s := range []string{`{"model":"m","stream":true}`, `{"stream":true,"stream_options":{"include_usage":false},"model":"m"}`, `{"model":"m","stream":true,"stream_options":{}}`, `{"model":{"a":"}"},"n":1e9}`, `{"model":"m","stream":true,"stream_options":{"Include_usage":false}}`} {
 		f.Add([]byte(s))
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {

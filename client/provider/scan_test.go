@@ -8,7 +8,7 @@ import (
 
 // What is valid JSON is read as encoding/json reads it, and nothing else breaks the scanner.
 func FuzzMembers(f *testing.F) {
-	for _, s := range []string{`{}`, `{"a":1}`, ` { "a" : [1,{"b":"\\\""}] , "c":null}`, `{"a":"}","b":{"c":"]"}}`, `{"a":`, `{"a":1,}`, `[1, [2], "x"]`, "{\"\\u0061\":true}", `{"a" 1}`} {
+	for _, s := range []string{`{}`, `{"a":1}`, ` { "a" : [1,{"b":"\\\""}] , "c":null}`, `{"a":"}","b":{"c":"]"}}`, `{"a":`, `{"a":1,}`, `[1, [2], "x"]`, "{\"\\u0061\":true}", `{"a" 1}`, "{\"\xff\":1}"} {
 		f.Add([]byte(s))
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
@@ -51,6 +51,7 @@ func FuzzEvents(f *testing.F) {
 	f.Add([]byte("data: 1\n\ndata: 2\n\n"), uint8(3))
 	f.Add([]byte("event: a\r\ndata: 1\r\n\r\n: ping\r\n\r\n"), uint8(1))
 	f.Add([]byte("data: 1\r\rdata"), uint8(7))
+	f.Add([]byte("data: 1\r\n\r\n\n\r\r\n\n"), uint8(0))
 	f.Fuzz(func(t *testing.T, b []byte, size uint8) {
 		step := int(size%16) + 1
 		cut := func(step int) (events [][]byte, rest []byte) {
