@@ -38,6 +38,7 @@ func FuzzPeerRequest(f *testing.F) {
 		}
 		f.Add(uint16(2), uint8(method), body)
 	}
+	f.Add(uint16(2), uint8(MethodKeepRates), []byte("\x91\xdd\xff\xff\xff\xff")) // four billion copies, it says
 	n := newSoloNode(f)
 	n.commit(fsm.AdmitNode{Name: "n2", Addr: "y"})
 	n.commit(fsm.BootNode{Node: 2, Boot: 1})
