@@ -295,6 +295,7 @@ func FuzzSCIMPatch(f *testing.F) {
 		`{"op":"replace","value":{"active":false}}`, `{"op":"Replace","path":"active","value":"False"}`, `{"op":"remove","path":"members[value eq \"mem_1\"]"}`,
 		`{"op":"Remove","path":"members","value":[{"value":"mem_1"}]}`, `{"op":"Add","path":"emails[type eq \"work\"].value","value":"b@acme.test"}`,
 		`{"op":"replace","value":{"name.familyName":"X","members":[1,null,{"value":{}}],"emails":[[]]}}`, `{"op":"remove","path":"members[not (value eq 1)]"}`,
+		`null`, `{"op":"add","path":"members"}`, `{"op":"add","path":"name.","value":null}`,
 	} {
 		f.Add(op)
 	}
