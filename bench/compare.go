@@ -135,7 +135,7 @@ func (c *Comparison) measure(ctx context.Context, t *contender, workers []loadWo
 	if t.record {
 		m.PerSecond *= float64(c.Batch)
 	}
-	if m.Errors == q.Count {
+	if m.Errors > 0 && m.Errors == q.Count { // a machine that stands still makes no call at all
 		return m, errors.Join(errors.New("no call succeeded"), *example.Load())
 	}
 	return m, nil

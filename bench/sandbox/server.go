@@ -5,12 +5,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"net"
 	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -118,14 +120,28 @@ func (t *tail) String() string {
 	return string(bytes.TrimSpace(t.end))
 }
 
-// FreeAddr returns a host:port of loopback where nothing listens. Another program may take it before it is used.
-func FreeAddr() (string, error) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		return "", err
+// Servers get ports below those that the kernel hands out. It may give the same one twice, or give it to
+// somebody else before the server listens.
+const (
+	firstPort = 10_000
+	portCount = 5_000
+)
+
+var (
+	portOffset = rand.Int64N(portCount) // so that two programs begin at different ports
+	portsTried atomic.Int64
+)
+
+// FreeAddr returns a host:port of loopback where nothing listens, another one each time.
+func FreeAddr() (addr string, err error) {
+	for range portCount {
+		addr = fmt.Sprint("127.0.0.1:", firstPort+(portOffset+portsTried.Add(1))%portCount)
+		var l net.Listener
+		if l, err = net.Listen("tcp", addr); err == nil {
+			return addr, l.Close()
+		}
 	}
-	defer l.Close()
-	return l.Addr().String(), nil
+	return "", err
 }
 
 // StartProgram starts any program that serves HTTP on loopback. command gets a
