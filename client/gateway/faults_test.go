@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"context"
 	"fmt"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -29,7 +30,7 @@ func (r *rig) leave(path, body string, after int) {
 	defer cancel()
 	q, _ := http.NewRequestWithContext(ctx, http.MethodPost, r.url+path, strings.NewReader(body))
 	q.Header.Set("Authorization", "Bearer acme")
-	a, err := http.DefaultClient.Do(q)
+	a, err := r.http.Do(q)
 	if err != nil {
 		r.Fatal(err)
 	}
@@ -43,33 +44,35 @@ func (r *rig) leave(path, body string, after int) {
 
 // A company that goes on is read to its end; one that stops is told to, and what came until then is counted.
 func TestClientThatLeavesIsCharged(t *testing.T) {
-	for _, finish := range []bool{true, false} {
-		r := newRig(t, 0, demo.Options{Finish: finish}, func(p *Provider) {
+	inVirtualTime(t, func(t *testing.T, on network) {
+		for _, finish := range []bool{true, false} {
+			r := newRigOn(t, on, 0, demo.Options{Finish: finish}, func(p *Provider) {
+				if finish {
+					p.OnHangup = OnHangupFinish
+				}
+			})
+			r.leave("/v1/chat/completions", chat("out=200 rate=500"), 10)
+			r.leave("/v1/messages", `{"max_tokens":999,`+chat("out=200 rate=500")[1:], 10)
+			r.leave("/v1/responses", `{"model":"m","stream":true,"input":"[[demo out=200 rate=500]]"}`, 10)
 			if finish {
-				p.OnHangup = OnHangupFinish
+				r.equal(3)
+				continue
 			}
-		})
-		r.leave("/v1/chat/completions", chat("out=200 rate=500"), 10)
-		r.leave("/v1/messages", `{"max_tokens":999,`+chat("out=200 rate=500")[1:], 10)
-		r.leave("/v1/responses", `{"model":"m","stream":true,"input":"[[demo out=200 rate=500]]"}`, 10)
-		if finish {
-			r.equal(3)
-			continue
-		}
-		var booked, billed int64
-		for _, e := range r.node.lines(t, 3) {
-			booked += e.Usage["output_tokens"]
-			if exact := strings.HasPrefix(e.Metadata["answer"], "resp_"); exact != (e.Basis == client.BasisTold) {
-				t.Errorf("%+v", e) // a response that is kept can be asked what it has cost
+			var booked, billed int64
+			for _, e := range r.node.lines(t, 3) {
+				booked += e.Usage["output_tokens"]
+				if exact := strings.HasPrefix(e.Metadata["answer"], "resp_"); exact != (e.Basis == client.BasisTold) {
+					t.Errorf("%+v", e) // a response that is kept can be asked what it has cost
+				}
+			}
+			for _, u := range r.company.Billed(5 * time.Second) {
+				billed += u.Output
+			}
+			if billed < 30 || billed > 300 || booked > billed || booked < billed-3*10 {
+				t.Errorf("three calls that were left early: the ledger has %d tokens, the company bills %d", booked, billed)
 			}
 		}
-		for _, u := range r.company.Billed(5 * time.Second) {
-			billed += u.Output
-		}
-		if billed < 30 || billed > 300 || booked > billed || booked < billed-3*10 {
-			t.Errorf("three calls that were left early: the ledger has %d tokens, the company bills %d", booked, billed)
-		}
-	}
+	})
 }
 
 func TestBrokenAnswersAreCounted(t *testing.T) {
@@ -135,14 +138,13 @@ func TestErrorOfACompanyCostsNothingAndPasses(t *testing.T) {
 }
 
 func TestAnotherProviderIsTriedOnlyIfTheFirstDidNothing(t *testing.T) {
-	second, url := company(t, demo.Options{})
-	gone := httptest.NewServer(nil)
-	gone.Close()
+	second, url := company(t, ports{}, demo.Options{})
+	const gone = "http://127.0.0.1:1" // a port that is given to no other test
 	r := newRig(t, 0, demo.Options{}, nil)
 	first := r.gateway.opts.Providers.(Fixed)[0]
 	first.Aliases = map[string]string{"m": "first-model"}
 	spare := Provider{ID: "spare", Kind: KindOpenAI, BaseURL: url + "/v1", Credential: companyKey, Priority: 2, Aliases: map[string]string{"m": "spare-model"}}
-	dead := Provider{ID: "dead", Kind: KindOpenAI, BaseURL: gone.URL + "/v1", Priority: -1}
+	dead := Provider{ID: "dead", Kind: KindOpenAI, BaseURL: gone + "/v1", Priority: -1}
 	r.open(t.TempDir(), Fixed{spare, first, dead})
 	for i, c := range []struct{ order, want string }{{"out=5", "open"}, {"status=429", "429"}, {"status=503", "503"}, {"status=500", "500"}} {
 		status, h, body := r.post("/v1/chat/completions", chat(c.order))
@@ -163,40 +165,43 @@ func TestAnotherProviderIsTriedOnlyIfTheFirstDidNothing(t *testing.T) {
 
 // A stream takes more room as it goes, and ends while what the company still makes is covered.
 func TestHardBudgetEndsAStream(t *testing.T) {
-	for _, c := range []struct{ path, body, want string }{
-		{"/v1/chat/completions", chat("out=5000 rate=400"), `data: {"error":{"message":"The answer ends here. The budget of team-a`},
-		{"/v1/messages", `{"max_tokens":9999,` + chat("out=5000 rate=400")[1:], "event: error\ndata: {\"type\":\"error\""},
-	} {
-		r := newRig(t, 1000, demo.Options{}, nil)
-		_, _, body := r.post(c.path, c.body)
-		if !strings.Contains(body, c.want) || strings.Contains(body, "[DONE]") {
-			t.Errorf("%s ends with …%s", c.path, body[max(0, len(body)-500):])
+	inVirtualTime(t, func(t *testing.T, on network) {
+		for _, c := range []struct{ path, body, want string }{
+			{"/v1/chat/completions", chat("out=5000 rate=400"), `data: {"error":{"message":"The answer ends here. The budget of team-a`},
+			{"/v1/messages", `{"max_tokens":9999,` + chat("out=5000 rate=400")[1:], "event: error\ndata: {\"type\":\"error\""},
+		} {
+			r := newRigOn(t, on, 1000, demo.Options{}, nil)
+			_, _, body := r.post(c.path, c.body)
+			if !strings.Contains(body, c.want) || strings.Contains(body, "[DONE]") {
+				t.Errorf("%s ends with …%s", c.path, body[max(0, len(body)-500):])
+			}
+			made := r.company.Billed(5 * time.Second)["m"]
+			if total := made.Input + made.Output; total > 1000 || total < 700 {
+				t.Errorf("the company has made %d tokens on a budget of 1000", total)
+			}
 		}
-		made := r.company.Billed(5 * time.Second)["m"]
-		if total := made.Input + made.Output; total > 1000 || total < 700 {
-			t.Errorf("the company has made %d tokens on a budget of 1000", total)
-		}
-	}
+	})
 }
 
 // Some servers tell the usage with each piece of a stream. It still takes more room as it goes.
 func TestHardBudgetEndsAStreamThatTellsItsUsageAllTheTime(t *testing.T) {
-	r := newRig(t, 1000, demo.Options{}, nil)
-	var made atomic.Int64
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
-		w.Header().Set("Content-Type", "text/event-stream")
-		for q.Context().Err() == nil && made.Load() < 3000 {
-			fmt.Fprintf(w, "data: {\"choices\":[{\"delta\":{\"content\":\"%s\"}}],\"usage\":{\"prompt_tokens\":5,\"completion_tokens\":%d}}\n\n", strings.Repeat(" word", 10), made.Add(10))
-			http.NewResponseController(w).Flush()
-			time.Sleep(10 * time.Millisecond)
+	inVirtualTime(t, func(t *testing.T, on network) {
+		r := newRigOn(t, on, 1000, demo.Options{}, nil)
+		var made atomic.Int64
+		url := on.serve(t, http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
+			w.Header().Set("Content-Type", "text/event-stream")
+			for q.Context().Err() == nil && made.Load() < 3000 {
+				fmt.Fprintf(w, "data: {\"choices\":[{\"delta\":{\"content\":\"%s\"}}],\"usage\":{\"prompt_tokens\":5,\"completion_tokens\":%d}}\n\n", strings.Repeat(" word", 10), made.Add(10))
+				http.NewResponseController(w).Flush()
+				time.Sleep(10 * time.Millisecond)
+			}
+		}))
+		r.open(t.TempDir(), Fixed{{ID: "often", Kind: KindOpenAI, BaseURL: url}})
+		_, _, body := r.post("/v1/chat/completions", chat(""))
+		if !strings.Contains(body, "The answer ends here. The budget of team-a") || made.Load() > 1000 {
+			t.Errorf("%d tokens were made on a budget of 1000; the stream ends with …%s", made.Load(), body[max(0, len(body)-300):])
 		}
-	}))
-	defer server.Close()
-	r.open(t.TempDir(), Fixed{{ID: "often", Kind: KindOpenAI, BaseURL: server.URL}})
-	_, _, body := r.post("/v1/chat/completions", chat(""))
-	if !strings.Contains(body, "The answer ends here. The budget of team-a") || made.Load() > 1000 {
-		t.Errorf("%d tokens were made on a budget of 1000; the stream ends with …%s", made.Load(), body[max(0, len(body)-300):])
-	}
+	})
 }
 
 // A budget that is smaller than a first hold is not closed to short answers.
@@ -208,72 +213,77 @@ func TestSmallBudgetAdmitsShortStreams(t *testing.T) {
 }
 
 func TestManyStreamsShareABudgetForTen(t *testing.T) {
-	const each, streams = 215, 64 // tokens of a call; calls
-	r := newRig(t, 10*each, demo.Options{}, nil)
-	var whole, refused, cut atomic.Int64
-	var all sync.WaitGroup
-	for range streams {
-		all.Go(func() {
-			switch status, _, body := r.post("/v1/chat/completions", chat("out=200 rate=400")); {
-			case strings.Contains(body, "[DONE]"):
-				whole.Add(1)
-			case status == 200:
-				cut.Add(1)
-			default:
-				refused.Add(1)
-			}
-		})
-	}
-	all.Wait()
-	var billed int64
-	for _, u := range r.company.Billed(5 * time.Second) {
-		billed += u.Input + u.Output
-	}
-	t.Logf("%d whole, %d cut, %d refused; %d tokens made and at most %d held on a budget of %d", whole.Load(), cut.Load(), refused.Load(), billed, r.node.most, r.node.limit)
-	// The last of the room goes to streams that end at the limit.
-	if billed > r.node.limit || r.node.most > r.node.limit || whole.Load() < 9 {
-		t.Errorf("%d tokens were made on a budget of %d, in %d whole answers", billed, r.node.limit, whole.Load())
-	}
+	inVirtualTime(t, func(t *testing.T, on network) {
+		const each, streams = 215, 64 // tokens of a call; calls
+		r := newRigOn(t, on, 10*each, demo.Options{}, nil)
+		var whole, refused, cut atomic.Int64
+		var all sync.WaitGroup
+		for range streams {
+			all.Go(func() {
+				switch status, _, body := r.post("/v1/chat/completions", chat("out=200 rate=400")); {
+				case strings.Contains(body, "[DONE]"):
+					whole.Add(1)
+				case status == 200:
+					cut.Add(1)
+				default:
+					refused.Add(1)
+				}
+			})
+		}
+		all.Wait()
+		var billed int64
+		for _, u := range r.company.Billed(5 * time.Second) {
+			billed += u.Input + u.Output
+		}
+		t.Logf("%d whole, %d cut, %d refused; %d tokens made and at most %d held on a budget of %d", whole.Load(), cut.Load(), refused.Load(), billed, r.node.peak(), r.node.limit)
+		// The last of the room goes to streams that end at the limit.
+		if billed > r.node.limit || r.node.peak() > r.node.limit || whole.Load() < 9 {
+			t.Errorf("%d tokens were made on a budget of %d, in %d whole answers", billed, r.node.limit, whole.Load())
+		}
+	})
 }
 
 // A gateway that is killed leaves a journal. The next one finishes what is in it, and what had got through counts once.
 func TestNextGatewayFinishesWhatACrashLeft(t *testing.T) {
-	r := newRig(t, 0, demo.Options{}, nil)
-	dir, crashed := r.gateway.opts.Dir, t.TempDir()
-	r.post("/v1/chat/completions", chat("out=10"))
-	r.node.lines(t, 1)
-	ctx, hangUp := context.WithCancel(t.Context())
-	defer hangUp()
-	q, _ := http.NewRequestWithContext(ctx, http.MethodPost, r.url+"/v1/chat/completions", strings.NewReader(chat("out=400 rate=100")))
-	q.Header.Set("Authorization", "Bearer acme")
-	a, err := http.DefaultClient.Do(q)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer a.Body.Close()
-	time.Sleep(time.Second)
-	left, err := os.ReadFile(filepath.Join(dir, journalFile)) // as kill -9 would leave it
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, secret := range []string{"demo out", "Bearer", companyKey} {
-		if strings.Contains(string(left), secret) {
-			t.Errorf("the journal has %q", secret)
+	inVirtualTime(t, func(t *testing.T, on network) {
+		r := newRigOn(t, on, 0, demo.Options{}, nil)
+		dir, crashed := r.gateway.opts.Dir, t.TempDir()
+		r.post("/v1/chat/completions", chat("out=10"))
+		r.node.lines(t, 1)
+		ctx, hangUp := context.WithCancel(t.Context())
+		defer hangUp()
+		q, _ := http.NewRequestWithContext(ctx, http.MethodPost, r.url+"/v1/chat/completions", strings.NewReader(chat("out=400 rate=100")))
+		q.Header.Set("Authorization", "Bearer acme")
+		a, err := r.http.Do(q)
+		if err != nil {
+			t.Fatal(err)
 		}
-	}
-	torn := append(left, `{"begin":{"id":"torn`...)
-	if err := os.WriteFile(filepath.Join(crashed, journalFile), torn, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	first := r.node
-	r.node = newNode(t, 0) // the crashed gateway's own end must not be seen
-	r.open(crashed, r.gateway.opts.Providers)
-	e := r.node.lines(t, 1)
-	id := a.Header.Get(client.HeaderEvent)
-	if len(e) != 1 || e[0].ID != id || e[0].Basis != client.BasisCounted || e[0].Usage["output_tokens"] < 50 || e[0].Usage["output_tokens"] > 110 {
-		t.Errorf("after about a second at 100 tokens each: %+v", e)
-	}
-	if first.line(id).ID != "" {
-		t.Error("the first gateway has recorded a call that still runs")
-	}
+		defer a.Body.Close()
+		go io.Copy(io.Discard, a.Body)
+		time.Sleep(time.Second + journalFlush/10)                 // just after the journal has been written
+		left, err := os.ReadFile(filepath.Join(dir, journalFile)) // as kill -9 would leave it
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, secret := range []string{"demo out", "Bearer", companyKey} {
+			if strings.Contains(string(left), secret) {
+				t.Errorf("the journal has %q", secret)
+			}
+		}
+		torn := append(left, `{"begin":{"id":"torn`...)
+		if err := os.WriteFile(filepath.Join(crashed, journalFile), torn, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		first := r.node
+		r.node = newNode(t, on, 0) // the crashed gateway's own end must not be seen
+		r.open(crashed, r.gateway.opts.Providers)
+		e := r.node.lines(t, 1)
+		id := a.Header.Get(client.HeaderEvent)
+		if len(e) != 1 || e[0].ID != id || e[0].Basis != client.BasisCounted || e[0].Usage["output_tokens"] < 50 || e[0].Usage["output_tokens"] > 110 {
+			t.Errorf("after about a second at 100 tokens each: %+v", e)
+		}
+		if first.line(id).ID != "" {
+			t.Error("the first gateway has recorded a call that still runs")
+		}
+	})
 }

@@ -26,6 +26,8 @@ import (
 // rig is a gateway between a node and a company, each on a port of its own.
 type rig struct {
 	*testing.T
+	on      network
+	http    *http.Client
 	url     string
 	node    *node
 	company *demo.Provider
@@ -37,17 +39,19 @@ const companyKey = "sk-company"
 var loopback = outbound.Addresses{netip.MustParsePrefix("127.0.0.0/8")}
 
 // company starts a provider that takes orders, and returns where it is.
-func company(t *testing.T, o demo.Options) (*demo.Provider, string) {
+func company(t *testing.T, on network, o demo.Options) (*demo.Provider, string) {
 	o.Orders, o.Key = true, companyKey
 	p := demo.New(o)
-	s := httptest.NewServer(p)
-	t.Cleanup(s.Close)
-	return p, s.URL
+	return p, on.serve(t, p)
 }
 
 // newRig starts all three. change may change what the gateway knows of the company.
 func newRig(t *testing.T, limit int64, o demo.Options, change func(p *Provider)) *rig {
-	p, url := company(t, o)
+	return newRigOn(t, ports{}, limit, o, change)
+}
+
+func newRigOn(t *testing.T, on network, limit int64, o demo.Options, change func(p *Provider)) *rig {
+	p, url := company(t, on, o)
 	both := Fixed{
 		{ID: "open", Kind: KindOpenAI, BaseURL: url + "/v1", Credential: companyKey},
 		{ID: "claude", Kind: KindAnthropic, BaseURL: url, Credential: companyKey},
@@ -56,14 +60,16 @@ func newRig(t *testing.T, limit int64, o demo.Options, change func(p *Provider))
 		change(&both[0])
 		change(&both[1])
 	}
-	r := &rig{T: t, node: newNode(t, limit), company: p}
+	transport := &http.Transport{MaxIdleConnsPerHost: 64}
+	on.join(transport)
+	r := &rig{T: t, on: on, http: &http.Client{Transport: transport}, node: newNode(t, on, limit), company: p}
 	r.open(t.TempDir(), both)
 	return r
 }
 
 func (r *rig) open(dir string, providers Providers) {
 	r.Helper()
-	c, err := client.New(client.Options{Endpoints: []string{r.node.URL}, Token: "bt_test"})
+	c, err := client.New(client.Options{Endpoints: []string{r.node.url}, Token: "bt_test", HTTPClient: r.http})
 	if err != nil {
 		r.Fatal(err)
 	}
@@ -73,9 +79,9 @@ func (r *rig) open(dir string, providers Providers) {
 	if err != nil {
 		r.Fatal(err)
 	}
-	s := httptest.NewServer(g)
-	r.gateway, r.url = g, s.URL
-	r.Cleanup(func() { s.Close(); g.Close(context.Background()); c.Close() })
+	r.on.join(g.outbound.(*http.Transport))
+	r.Cleanup(func() { g.Close(context.Background()); c.Close() })
+	r.gateway, r.url = g, r.on.serve(r.T, g)
 }
 
 // post sends a body and returns status, header and answer. Pairs of more are headers.
@@ -94,7 +100,7 @@ func (r *rig) do(q *http.Request, more ...string) (int, http.Header, string) {
 	for i := 0; i < len(more); i += 2 {
 		q.Header.Set(more[i], more[i+1])
 	}
-	a, err := http.DefaultClient.Do(q)
+	a, err := r.http.Do(q)
 	if err != nil {
 		r.Fatal(err)
 	}
@@ -132,37 +138,39 @@ const (
 )
 
 func TestEveryCallIsInTheLedgerToTheToken(t *testing.T) {
-	r := newRig(t, 0, demo.Options{}, nil)
-	calls := []struct{ path, body string }{
-		{"/v1/chat/completions", `{"model":"m",` + ask + `}`},
-		{"/v1/chat/completions", `{"model":"m","stream":true,` + ask + `}`},
-		{"/v1/chat/completions", `{"model":"m","stream":true,"stream_options":{"include_usage":true},` + ask + `}`},
-		{"/v1/completions", `{"model":"m","stream":true,"prompt":"x"}`},
-		{"/v1/responses", `{"model":"m","input":"x"}`},
-		{"/v1/responses", `{"model":"m","stream":true,"input":"x"}`},
-		{"/v1/responses", `{"model":"m","background":true,"input":"x [[demo out=30 rate=200]]"}`},
-		{"/v1/embeddings", `{"model":"m","input":["x","y"]}`},
-		{"/v1/messages", `{"model":"m","max_tokens":99,` + askClaude + `}`},
-		{"/v1/messages", `{"model":"m","max_tokens":9,"stream":true,` + askClaude + `}`},
-	}
-	for _, c := range calls {
-		status, h, body := r.post(c.path, c.body)
-		whole := !strings.Contains(c.body, `"stream":true`) && !strings.Contains(c.body, "background")
-		if status != 200 || h.Get(client.HeaderEvent) == "" || whole != strings.HasPrefix(h.Get(client.HeaderCost), "0.000") {
-			t.Errorf("%s %s: %d %v %s", c.path, c.body, status, h, body)
+	inVirtualTime(t, func(t *testing.T, on network) { // an answer tells its cost only if the node says it at once
+		r := newRigOn(t, on, 0, demo.Options{}, nil)
+		calls := []struct{ path, body string }{
+			{"/v1/chat/completions", `{"model":"m",` + ask + `}`},
+			{"/v1/chat/completions", `{"model":"m","stream":true,` + ask + `}`},
+			{"/v1/chat/completions", `{"model":"m","stream":true,"stream_options":{"include_usage":true},` + ask + `}`},
+			{"/v1/completions", `{"model":"m","stream":true,"prompt":"x"}`},
+			{"/v1/responses", `{"model":"m","input":"x"}`},
+			{"/v1/responses", `{"model":"m","stream":true,"input":"x"}`},
+			{"/v1/responses", `{"model":"m","background":true,"input":"x [[demo out=30 rate=200]]"}`},
+			{"/v1/embeddings", `{"model":"m","input":["x","y"]}`},
+			{"/v1/messages", `{"model":"m","max_tokens":99,` + askClaude + `}`},
+			{"/v1/messages", `{"model":"m","max_tokens":9,"stream":true,` + askClaude + `}`},
 		}
-	}
-	for _, free := range []string{"/v1/moderations", "/v1/messages/count_tokens"} {
-		if status, h, body := r.post(free, `{"model":"m","input":"x"}`); status != 200 || h.Get(client.HeaderEvent) != "" {
-			t.Errorf("%s: %d %v %s", free, status, h, body)
+		for _, c := range calls {
+			status, h, body := r.post(c.path, c.body)
+			whole := !strings.Contains(c.body, `"stream":true`) && !strings.Contains(c.body, "background")
+			if status != 200 || h.Get(client.HeaderEvent) == "" || whole != strings.HasPrefix(h.Get(client.HeaderCost), "0.000") {
+				t.Errorf("%s %s: %d %v %s", c.path, c.body, status, h, body)
+			}
 		}
-	}
-	r.equal(len(calls))
-	for _, e := range r.node.ledger {
-		if e.Basis != client.BasisTold {
-			t.Errorf("%+v", e)
+		for _, free := range []string{"/v1/moderations", "/v1/messages/count_tokens"} {
+			if status, h, body := r.post(free, `{"model":"m","input":"x"}`); status != 200 || h.Get(client.HeaderEvent) != "" {
+				t.Errorf("%s: %d %v %s", free, status, h, body)
+			}
 		}
-	}
+		r.equal(len(calls))
+		for _, e := range r.node.lines(t, len(calls)) {
+			if e.Basis != client.BasisTold {
+				t.Errorf("%+v", e)
+			}
+		}
+	})
 }
 
 func TestRequestArrivesAsItWasSentAndNothingElseDoes(t *testing.T) {
@@ -306,7 +314,7 @@ func TestResponseBelongsToWhoeverMadeIt(t *testing.T) {
 
 func TestResponseStaysWithItsProvider(t *testing.T) {
 	r := newRig(t, 0, demo.Options{}, func(p *Provider) { p.Models = []string{"m"} })
-	_, url := company(t, demo.Options{})
+	_, url := company(t, ports{}, demo.Options{})
 	r.open(t.TempDir(), append(r.gateway.opts.Providers.(Fixed), Provider{ID: "other", Kind: KindOpenAI, BaseURL: url + "/v1", Credential: companyKey, Models: []string{"n"}}))
 	_, _, body := r.post("/v1/responses", `{"model":"m","input":"x"}`)
 	var made struct{ ID string }

@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
-	"net/http/httptest"
 	"slices"
 	"strings"
 	"sync"
@@ -17,7 +16,7 @@ import (
 // node is a data plane in a box: one budget of tokens for everybody, and a ledger. Of the real one it has what the gateway
 // relies on: a hold is taken whole or not at all, an id counts once, and a refusal has its numbers.
 type node struct {
-	*httptest.Server
+	url    string
 	mu     sync.Mutex
 	limit  int64 // tokens; 0: there is no budget
 	used   int64
@@ -34,10 +33,9 @@ type node struct {
 	full     bool   // a policy wants whole answers held
 }
 
-func newNode(t *testing.T, limit int64) *node {
+func newNode(t *testing.T, on network, limit int64) *node {
 	n := &node{limit: limit, holds: map[string]int64{}, ledger: map[string]client.Event{}}
-	n.Server = httptest.NewServer(http.HandlerFunc(n.serve))
-	t.Cleanup(n.Close)
+	n.url = on.serve(t, http.HandlerFunc(n.serve))
 	return n
 }
 
@@ -190,4 +188,11 @@ func (n *node) line(id string) client.Event {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.ledger[id]
+}
+
+// peak returns the most that was used and held together.
+func (n *node) peak() int64 {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.most
 }

@@ -32,7 +32,7 @@ func TestAPolicyMayWantAWholeAnswerHeld(t *testing.T) {
 		if status, _, body := r.post("/v1/chat/completions", `{"model":"m","max_tokens":9000,`+ask+`}`); status != 200 {
 			t.Fatalf("%d %s", status, body)
 		}
-		if held := r.node.most; held >= 9000 != full {
+		if held := r.node.peak(); held >= 9000 != full {
 			t.Errorf("full %v: at most %d tokens were held for an answer of up to 9000", full, held)
 		}
 		r.node.limit = 8000 // more than such answers take

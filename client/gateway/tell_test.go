@@ -15,14 +15,13 @@ import (
 )
 
 // listener is a sink that keeps what it hears.
-func listener(t *testing.T) (url string, heard chan string) {
+func listener(t *testing.T, on network) (url string, heard chan string) {
 	heard = make(chan string, 100)
-	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	url = on.serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		b, _ := io.ReadAll(r.Body)
 		heard <- r.Header.Get("X-Token") + string(b)
 	}))
-	t.Cleanup(s.Close)
-	return s.URL, heard
+	return url, heard
 }
 
 type theseSinks []Sink
@@ -36,8 +35,8 @@ func (sinksWithTree) Chain(_ string, ids []string) []string { return append(ids,
 
 func TestSinkOfATeamHearsOfItsPeoplesKeys(t *testing.T) {
 	r := newRig(t, 0, demo.Options{}, nil)
-	url, heard := listener(t)
-	none, nothing := listener(t)
+	url, heard := listener(t, r.on)
+	none, nothing := listener(t, r.on)
 	r.gateway.opts.Sinks = sinksWithTree{theseSinks{{ID: "a", Type: SinkHTTP, URL: url, Entity: "team-a"}, {ID: "b", Type: SinkHTTP, URL: none, Entity: "team-b"}}}
 	r.post("/v1/chat/completions", chat("out=5"))
 	select {
@@ -54,49 +53,51 @@ func TestSinkOfATeamHearsOfItsPeoplesKeys(t *testing.T) {
 }
 
 func TestSinksHearWhatTheyMay(t *testing.T) {
-	r := newRig(t, 0, demo.Options{}, nil)
-	plain, private := listener(t)
-	open, content := listener(t)
-	traces, otlp := listener(t)
-	none, nothing := listener(t)
-	r.gateway.opts.Sinks = theseSinks{
-		{ID: "private", Type: SinkHTTP, URL: plain, Headers: map[string]string{"X-Token": "secret"}},
-		{ID: "content", Type: SinkHTTP, URL: open, Content: true},
-		{ID: "traces", Type: SinkOTLP, URL: traces},
-		{ID: "other", Type: SinkHTTP, URL: none, Entity: "somebody-else"},
-	}
-	r.post("/v1/chat/completions", chat("out=5"))
-	r.post("/v1/chat/completions", chat("status=500"))
-	next := func(from chan string) string {
-		t.Helper()
-		select {
-		case s := <-from:
-			return s
-		case <-time.After(10 * time.Second):
-			t.Fatal("a sink hears nothing")
-			return ""
+	inVirtualTime(t, func(t *testing.T, on network) { // both calls are told in one batch
+		r := newRigOn(t, on, 0, demo.Options{}, nil)
+		plain, private := listener(t, on)
+		open, content := listener(t, on)
+		traces, otlp := listener(t, on)
+		none, nothing := listener(t, on)
+		r.gateway.opts.Sinks = theseSinks{
+			{ID: "private", Type: SinkHTTP, URL: plain, Headers: map[string]string{"X-Token": "secret"}},
+			{ID: "content", Type: SinkHTTP, URL: open, Content: true},
+			{ID: "traces", Type: SinkOTLP, URL: traces},
+			{ID: "other", Type: SinkHTTP, URL: none, Entity: "somebody-else"},
 		}
-	}
-	said := next(private)
-	var calls []Told
-	if err := json.Unmarshal([]byte(strings.TrimPrefix(said, "secret")), &calls); err != nil || len(calls) != 2 {
-		t.Fatalf("%s: %v", said, err)
-	}
-	if c := calls[0]; c.Status != 200 || c.Usage["output_tokens"] != 5 || c.Key != "key_acme" || c.Provider != "open" || calls[1].Status != 500 {
-		t.Errorf("%s", said)
-	}
-	if strings.Contains(said, "demo out") || strings.Contains(said, "answer comes") {
-		t.Errorf("a private sink hears %s", said)
-	}
-	if said := next(content); !strings.Contains(said, "demo out=5") || !strings.Contains(said, "answer comes") {
-		t.Errorf("one that may hear all hears %s", said)
-	}
-	if said := next(otlp); !strings.Contains(said, `{"key":"gen_ai.usage.output_tokens","value":{"intValue":"5"}}`) || strings.Contains(said, "answer comes") {
-		t.Errorf("one of traces hears %s", said)
-	}
-	if len(nothing) > 0 {
-		t.Error("a sink hears of calls that are not its own")
-	}
+		r.post("/v1/chat/completions", chat("out=5"))
+		r.post("/v1/chat/completions", chat("status=500"))
+		next := func(from chan string) string {
+			t.Helper()
+			select {
+			case s := <-from:
+				return s
+			case <-time.After(10 * time.Second):
+				t.Fatal("a sink hears nothing")
+				return ""
+			}
+		}
+		said := next(private)
+		var calls []Told
+		if err := json.Unmarshal([]byte(strings.TrimPrefix(said, "secret")), &calls); err != nil || len(calls) != 2 {
+			t.Fatalf("%s: %v", said, err)
+		}
+		if c := calls[0]; c.Status != 200 || c.Usage["output_tokens"] != 5 || c.Key != "key_acme" || c.Provider != "open" || calls[1].Status != 500 {
+			t.Errorf("%s", said)
+		}
+		if strings.Contains(said, "demo out") || strings.Contains(said, "answer comes") {
+			t.Errorf("a private sink hears %s", said)
+		}
+		if said := next(content); !strings.Contains(said, "demo out=5") || !strings.Contains(said, "answer comes") {
+			t.Errorf("one that may hear all hears %s", said)
+		}
+		if said := next(otlp); !strings.Contains(said, `{"key":"gen_ai.usage.output_tokens","value":{"intValue":"5"}}`) || strings.Contains(said, "answer comes") {
+			t.Errorf("one of traces hears %s", said)
+		}
+		if len(nothing) > 0 {
+			t.Error("a sink hears of calls that are not its own")
+		}
+	})
 }
 
 func TestSlowSinkCostsCallsNothing(t *testing.T) {
