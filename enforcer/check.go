@@ -178,7 +178,7 @@ func (e *Enforcer) decideLater(ctx context.Context, c *Call, d *Decision, sc *sc
 	for {
 		v, t, p := sc.worst(reserve)
 		if p.byHearsay && !e.heardLately() {
-			return ErrUnavailable
+			return errLeaderless
 		}
 		switch v {
 		case fits:

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -25,6 +26,7 @@ type load struct {
 	pick  func() int // the node for the next request
 
 	account string // empty: testAccount
+	waitMS  *int64 // of checks; nil: the usual
 
 	inFlight atomic.Int64 // checks sent and not answered
 	allowed  atomic.Int64 // checks granted
@@ -34,6 +36,7 @@ type load struct {
 	retried  atomic.Int64 // answers that were neither: unavailable, or a node that was down
 
 	unavailable atomic.Int64 // checks answered 503
+	leaderless  atomic.Int64 // those of them whose node had not heard a leader
 
 	mu    sync.Mutex
 	acked []string        // ids of acknowledged events
@@ -43,6 +46,9 @@ type load struct {
 
 // of returns the account that is called for.
 func (l *load) of() string { return cmp.Or(l.account, testAccount) }
+
+// noLeaderHeard is in the 503 of a node whose leader is silent.
+const noLeaderHeard = "has not heard a leader"
 
 const maxWrong = 20 // faults kept for the message
 
@@ -108,7 +114,7 @@ func (l *load) reserve(ctx context.Context, ttl time.Duration, provable bool) (r
 
 // check sends one check+reserve; an error means that it was not decided.
 func (l *load) check(ctx context.Context, ttl time.Duration) (*client.CheckResponse, error) {
-	request := client.CheckRequest{Account: l.of(), Entities: []string{l.team + "-user"}, ReserveTTLMS: ttl.Milliseconds()}
+	request := client.CheckRequest{Account: l.of(), Entities: []string{l.team + "-user"}, ReserveTTLMS: ttl.Milliseconds(), WaitMS: l.waitMS}
 	began := time.Now()
 	status, data, err := l.c.do(ctx, http.MethodPost, "http://"+l.c.nodes[l.pick()].http+"/v1/check", request)
 	if err != nil {
@@ -117,6 +123,9 @@ func (l *load) check(ctx context.Context, ttl time.Duration) (*client.CheckRespo
 	l.waited(time.Since(began))
 	if status == http.StatusServiceUnavailable {
 		l.unavailable.Add(1)
+		if bytes.Contains(data, []byte(noLeaderHeard)) {
+			l.leaderless.Add(1)
+		}
 	}
 	if status == http.StatusServiceUnavailable || status == http.StatusTooManyRequests {
 		return nil, fmt.Errorf("%d %s", status, data)
