@@ -2,6 +2,7 @@ package enforcer
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
@@ -42,30 +43,34 @@ func TestALeaseMayBeTooSmallUntilTheLogHasBeenAppliedAgain(t *testing.T) {
 		if caughtUp && invariants.Enabled {
 			continue // that build panics where the node would take itself out of service
 		}
-		n := newSoloNode(t)
-		if a := n.post("/v1/check", `{"account":"acme","entities":["alice"],"usage":{"tokens":600},"reserve_ttl_ms":60000}`); a.json["allowed"] != true {
-			t.Fatal(a.text)
-		}
-		if !caughtUp {
-			n.e.opened = n.e.now() + time.Hour.Milliseconds() // nothing that was committed since is applied yet
-		}
-		n.e.book.each(func(s *slot) {
-			if s.limit.Load() != 1000 {
-				return
+		inSim(t, func(t *testing.T) {
+			n := newSoloNode(t)
+			if a := n.post("/v1/check", `{"account":"acme","entities":["alice"],"usage":{"tokens":600},"reserve_ttl_ms":60000}`); a.json["allowed"] != true {
+				t.Fatal(a.text)
 			}
-			s.mu.Lock()
-			defer s.mu.Unlock()
-			b := s.b
-			b.Leases = []fsm.Lease{{Node: n.e.c.Node, Amount: 100}}
-			s.setBudget(b, s.index+1, n.e.roster.Load())
-			s.rebase(0)
-			n.e.changed(s)
-			if avail := s.avail.Load(); avail > 0 {
-				t.Errorf("%d are given out beside what is held", avail)
+			time.Sleep(tick)
+			synctest.Wait() // the node has heard the leader, and reads nothing of what is changed here
+			if !caughtUp {
+				n.e.opened = n.e.now() + time.Hour.Milliseconds() // nothing that was committed since is applied yet
+			}
+			n.e.book.each(func(s *slot) {
+				if s.limit.Load() != 1000 {
+					return
+				}
+				s.mu.Lock()
+				defer s.mu.Unlock()
+				b := s.b
+				b.Leases = []fsm.Lease{{Node: n.e.c.Node, Amount: 100}}
+				s.setBudget(b, s.index+1, n.e.roster.Load())
+				s.rebase(0)
+				n.e.changed(s)
+				if avail := s.avail.Load(); avail > 0 {
+					t.Errorf("%d are given out beside what is held", avail)
+				}
+			})
+			if broken := n.e.broken.Load(); broken != caughtUp {
+				t.Errorf("caught up: %v, out of service: %v", caughtUp, broken)
 			}
 		})
-		if broken := n.e.broken.Load(); broken != caughtUp {
-			t.Errorf("caught up: %v, out of service: %v", caughtUp, broken)
-		}
 	}
 }

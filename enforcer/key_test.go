@@ -104,8 +104,9 @@ func TestUsageOfAKeyIsChargedToItWhateverBecameOfIt(t *testing.T) {
 	first, _ := testSecret(1)
 	foreign, _ := testSecret(2)
 	second, digest := testSecret(3)
+	at := time.Now().UTC().Truncate(time.Hour).Format(time.RFC3339) // once: a repeat is the same event in the next hour, too
 	event := func(token, id, rest string) response {
-		return n.do("POST", "/v1/ingest", token, fmt.Sprintf(`{"events":[{"id":%q,"at":%q,%s}]}`, id, time.Now().UTC().Truncate(time.Hour).Format(time.RFC3339), rest))
+		return n.do("POST", "/v1/ingest", token, fmt.Sprintf(`{"events":[{"id":%q,"at":%q,%s}]}`, id, at, rest))
 	}
 	if a := event(tokenAcme, "e1", `"key":"`+first+`"`); a.json["accepted"] != 1.0 {
 		t.Fatalf("%s", a.text)

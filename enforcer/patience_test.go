@@ -3,6 +3,7 @@ package enforcer
 import (
 	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/bursar-dev/bursar/enforcer/hold"
@@ -32,6 +33,7 @@ func TestANodeWithoutALeaderSaysSoonThatItCannotKnow(t *testing.T) {
 }
 
 // waiting is a node on which half of a budget of 1000 tokens is undecided, so that a check for more than that waits.
+// It needs virtual time: on a busy machine, the node gives back what nobody uses, and checks lose their patience.
 func waiting(t *testing.T) (n *soloNode, check func(*Call) (*Decision, error), decide func()) {
 	n = newSoloNode(t)
 	check = func(c *Call) (*Decision, error) {
@@ -39,19 +41,18 @@ func waiting(t *testing.T) (n *soloNode, check func(*Call) (*Decision, error), d
 		return d, n.e.Check(t.Context(), c, d)
 	}
 	all := fsm.Quantity{Capability: fsm.CapTokens, Amount: 1000}
-	var s *slot
-	for s == nil || s.avail.Load() < 500 { // on a busy machine, the node may have given back what nobody uses
-		d, err := check(callFor([]string{"alice"}, 60_000, all))
-		id, _ := hold.ParseID(d.Reservation[:d.ReservationN])
-		if _, released := n.e.release(t.Context(), id, ""); err != nil || !d.Allowed || released != nil {
-			t.Fatalf("%+v, %v, %v", d, err, released)
-		}
-		n.e.book.each(func(other *slot) {
-			if other.limit.Load() == 1000 {
-				s = other
-			}
-		})
+	d, err := check(callFor([]string{"alice"}, 60_000, all))
+	id, _ := hold.ParseID(d.Reservation[:d.ReservationN])
+	if _, released := n.e.release(t.Context(), id, ""); err != nil || !d.Allowed || released != nil {
+		t.Fatalf("%+v, %v, %v", d, err, released)
 	}
+	synctest.Wait()
+	var s *slot
+	n.e.book.each(func(other *slot) {
+		if other.limit.Load() == 1000 {
+			s = other
+		}
+	})
 	s.undecide(500)
 	if _, ok := s.take(500); !ok {
 		t.Fatalf("%d of 1000 are there", s.avail.Load())
@@ -63,60 +64,68 @@ func waiting(t *testing.T) (n *soloNode, check func(*Call) (*Decision, error), d
 }
 
 func TestACheckWaitsAsLongAsItsCallerSays(t *testing.T) {
-	_, check, decide := waiting(t)
-	tokens := fsm.Quantity{Capability: fsm.CapTokens, Amount: 600}
-	for _, wait := range []int64{NoWait, 20} {
-		c := callFor([]string{"alice"}, 60_000, tokens)
-		c.Wait = wait
-		if _, err := check(c); !errors.Is(err, errUndecided) {
-			t.Errorf("wait %d: %v, want %v", wait, err, errUndecided)
+	inSim(t, func(t *testing.T) {
+		_, check, decide := waiting(t)
+		tokens := fsm.Quantity{Capability: fsm.CapTokens, Amount: 600}
+		for _, wait := range []int64{NoWait, 20} {
+			c := callFor([]string{"alice"}, 60_000, tokens)
+			c.Wait = wait
+			if _, err := check(c); !errors.Is(err, errUndecided) {
+				t.Errorf("wait %d: %v, want %v", wait, err, errUndecided)
+			}
 		}
-	}
-	time.AfterFunc(100*time.Millisecond, decide)
-	if d, err := check(callFor([]string{"alice"}, 60_000, tokens)); err != nil || !d.Allowed {
-		t.Errorf("decided within a second: %+v, %v", d, err)
-	}
+		time.AfterFunc(100*time.Millisecond, decide)
+		if d, err := check(callFor([]string{"alice"}, 60_000, tokens)); err != nil || !d.Allowed {
+			t.Errorf("decided within a second: %+v, %v", d, err)
+		}
+	})
 }
 
 // Who is told that an account is frozen, or a key revoked, is told that nobody gets in any more.
 func TestACheckThatWaitedIsDecidedByWhatHoldsThen(t *testing.T) {
-	n, check, decide := waiting(t)
-	time.AfterFunc(50*time.Millisecond, func() {
-		n.commit(fsm.FreezeAccount{ID: "acme", Frozen: true})
-		decide()
+	inSim(t, func(t *testing.T) {
+		n, check, decide := waiting(t)
+		time.AfterFunc(50*time.Millisecond, func() {
+			n.commit(fsm.FreezeAccount{ID: "acme", Frozen: true})
+			decide()
+		})
+		d, err := check(callFor([]string{"alice"}, 60_000, fsm.Quantity{Capability: fsm.CapTokens, Amount: 600}))
+		if err != nil || d.Code != CodeAccountFrozen {
+			t.Errorf("%s, %v, want %s", d.Code, err, CodeAccountFrozen)
+		}
 	})
-	d, err := check(callFor([]string{"alice"}, 60_000, fsm.Quantity{Capability: fsm.CapTokens, Amount: 600}))
-	if err != nil || d.Code != CodeAccountFrozen {
-		t.Errorf("%s, %v, want %s", d.Code, err, CodeAccountFrozen)
-	}
 }
 
 // A hold of an API key that grows is looked at once more in the same way: the key still counts.
 func TestAHoldThatWaitedToGrowIsStillThatOfItsKey(t *testing.T) {
-	n, check, decide := waiting(t)
-	n.commit(makeKey("acme", "alice", "key_1", 1))
-	secret, _ := testSecret(1)
-	d, err := check(&Call{Key: []byte(secret), Usage: []Usage{{Capability: []byte(fsm.CapTokens), Amount: 1}}, ReserveTTL: 60_000})
-	if err != nil || !d.Allowed {
-		t.Fatalf("%s, %v", d.Code, err)
-	}
-	id, _ := hold.ParseID(d.Reservation[:d.ReservationN])
-	time.AfterFunc(50*time.Millisecond, func() {
-		n.commit(fsm.PutEntities{Account: "acme", Items: []fsm.Entity{{ID: "alice", Type: "user", Name: "another"}}})
-		decide()
+	inSim(t, func(t *testing.T) {
+		n, check, decide := waiting(t)
+		n.commit(makeKey("acme", "alice", "key_1", 1))
+		secret, _ := testSecret(1)
+		d, err := check(&Call{Key: []byte(secret), Usage: []Usage{{Capability: []byte(fsm.CapTokens), Amount: 1}}, ReserveTTL: 60_000})
+		if err != nil || !d.Allowed {
+			t.Fatalf("%s, %v", d.Code, err)
+		}
+		id, _ := hold.ParseID(d.Reservation[:d.ReservationN])
+		time.AfterFunc(50*time.Millisecond, func() {
+			n.commit(fsm.PutEntities{Account: "acme", Items: []fsm.Entity{{ID: "alice", Type: "user", Name: "another"}}})
+			decide()
+		})
+		reply, err := n.e.extend(t.Context(), id, &ExtendRequest{TTLMS: 60_000, Add: []fsm.Quantity{toks(600)}})
+		if err != nil || reply.ExpiresAt == 0 {
+			t.Errorf("%+v %s, %v, want it to grow", reply, reply.Refusal, err)
+		}
 	})
-	reply, err := n.e.extend(t.Context(), id, &ExtendRequest{TTLMS: 60_000, Add: []fsm.Quantity{toks(600)}})
-	if err != nil || reply.ExpiresAt == 0 {
-		t.Errorf("%+v %s, %v, want it to grow", reply, reply.Refusal, err)
-	}
 }
 
 func TestANodeThatStopsKeepsNobodyWaiting(t *testing.T) {
-	n, check, _ := waiting(t)
-	time.AfterFunc(50*time.Millisecond, func() { _ = n.e.Drain(t.Context()) })
-	c := callFor([]string{"alice"}, 60_000, fsm.Quantity{Capability: fsm.CapTokens, Amount: 600})
-	c.Wait = MaxWait.Milliseconds()
-	if _, err := check(c); !errors.Is(err, errDraining) {
-		t.Errorf("%v, want %v", err, errDraining)
-	}
+	inSim(t, func(t *testing.T) {
+		n, check, _ := waiting(t)
+		time.AfterFunc(50*time.Millisecond, func() { _ = n.e.Drain(t.Context()) })
+		c := callFor([]string{"alice"}, 60_000, fsm.Quantity{Capability: fsm.CapTokens, Amount: 600})
+		c.Wait = MaxWait.Milliseconds()
+		if _, err := check(c); !errors.Is(err, errDraining) {
+			t.Errorf("%v, want %v", err, errDraining)
+		}
+	})
 }

@@ -81,29 +81,31 @@ func (c *crowd) call(nd *simNode) bool {
 
 // There is room for one of those who wait. The others are told that it is taken, and not by the end of their patience.
 func TestTheLastRoomIsTakenBeforeAllWhoWait(t *testing.T) {
-	n, check, decide := waiting(t)
-	var all sync.WaitGroup
-	var allowed, refused atomic.Int64
-	for range 8 {
-		all.Go(func() {
-			d, err := check(callFor([]string{"alice"}, 60_000, fsm.Quantity{Capability: fsm.CapTokens, Amount: 600}))
-			switch {
-			case err != nil:
-				t.Error(err)
-			case d.Allowed:
-				allowed.Add(1)
-			default:
-				refused.Add(1)
-			}
-		})
-	}
-	for n.e.waiting.Load() < 8 {
-		time.Sleep(time.Millisecond)
-	}
-	time.Sleep(10 * time.Millisecond) // from being counted into the queue
-	decide()
-	all.Wait()
-	if allowed.Load() != 1 || refused.Load() != 7 {
-		t.Errorf("%d allowed and %d refused, want 1 and 7", allowed.Load(), refused.Load())
-	}
+	inSim(t, func(t *testing.T) {
+		n, check, decide := waiting(t)
+		var all sync.WaitGroup
+		var allowed, refused atomic.Int64
+		for range 8 {
+			all.Go(func() {
+				d, err := check(callFor([]string{"alice"}, 60_000, fsm.Quantity{Capability: fsm.CapTokens, Amount: 600}))
+				switch {
+				case err != nil:
+					t.Error(err)
+				case d.Allowed:
+					allowed.Add(1)
+				default:
+					refused.Add(1)
+				}
+			})
+		}
+		for n.e.waiting.Load() < 8 {
+			time.Sleep(time.Millisecond)
+		}
+		time.Sleep(10 * time.Millisecond) // from being counted into the queue
+		decide()
+		all.Wait()
+		if allowed.Load() != 1 || refused.Load() != 7 {
+			t.Errorf("%d allowed and %d refused, want 1 and 7", allowed.Load(), refused.Load())
+		}
+	})
 }
