@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"io"
 	"io/fs"
@@ -40,14 +39,8 @@ func TestWhatIsTakenAwayIsGoneEverywhereWhenTheCallReturns(t *testing.T) {
 	}
 	// code is what a node answers a check.
 	code := func(i int, body client.CheckRequest) string {
-		status, answer, err := c.do(t.Context(), http.MethodPost, "http://"+c.nodes[i].http+"/v1/check", body)
 		var d client.CheckResponse
-		if err == nil && status == http.StatusOK {
-			err = json.Unmarshal(answer, &d)
-		}
-		if err != nil || status != http.StatusOK {
-			t.Fatalf("node %d: %d %s, %v", i+1, status, answer, err)
-		}
+		c.decided(i, "/v1/check", body, &d)
 		return string(d.Code)
 	}
 	ctx, stop := context.WithCancel(t.Context())

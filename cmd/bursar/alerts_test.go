@@ -244,9 +244,13 @@ func TestTheDocumentedReceiverVerifiesSignatures(t *testing.T) {
 		}
 		return d
 	}
-	if d := test(); d.State != "delivered" || !strings.Contains(out.String(), d.ID+" channel.test acme") {
-		t.Errorf("%+v\n%s", d, out)
-	}
+	first := test()
+	eventually(t, callTimeout, func() error { // what it prints comes through a pipe
+		if first.State != "delivered" || !strings.Contains(out.String(), first.ID+" channel.test acme") {
+			return fmt.Errorf("%+v\n%s", first, out)
+		}
+		return nil
+	})
 	if err := c.call(http.MethodPost, path+"/rotate", client.Rotation{}, &channel); err != nil {
 		t.Fatal(err)
 	}

@@ -225,6 +225,25 @@ func (c *testCluster) call(method, url string, body, answer any) error {
 	return json.Unmarshal(data, answer)
 }
 
+// decided posts to node i's data plane, and again as long as the node says that it cannot know, as between
+// two leaders. It has done nothing then. The first other answer counts.
+func (c *testCluster) decided(i int, path string, body, answer any) {
+	c.t.Helper()
+	eventually(c.t, readyWithin, func() error {
+		status, data, err := c.do(c.t.Context(), http.MethodPost, "http://"+c.nodes[i].http+path, body)
+		if status == http.StatusServiceUnavailable {
+			return fmt.Errorf("%s%s: %s", c.nodes[i].name, path, data)
+		}
+		if err == nil && answer != nil {
+			err = json.Unmarshal(data, answer)
+		}
+		if err != nil || status/100 != 2 {
+			c.t.Fatalf("%s%s: %d %s, %v", c.nodes[i].name, path, status, data, err)
+		}
+		return nil
+	})
+}
+
 // get reads from node i's control plane.
 func (c *testCluster) get(i int, path string, answer any) error {
 	return c.call(http.MethodGet, "http://"+c.nodes[i].admin+path, nil, answer)

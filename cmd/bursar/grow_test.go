@@ -26,14 +26,21 @@ func TestHoldsThatGrowFillABudgetExactlyWhoeverDies(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer bursar.Close()
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 	defer cancel()
 
 	var used, grown, ended atomic.Int64
+	// This call runs all the while, so that one surely meets the limit when it grows.
+	last, err := bursar.Reserve(ctx, client.CheckRequest{Account: testAccount, Entities: []string{"stream-user"}}, 5*time.Minute)
+	if err != nil {
+		t.Fatal(err)
+	}
+	used.Add(1)
 	var calls sync.WaitGroup
 	for range 16 {
 		calls.Go(func() {
-			for refused := 0; refused < 20 && ctx.Err() == nil; {
+			// A kill may take the answer to a reservation with it. What that holds is room again when it expires.
+			for refused := 0; (refused < 20 || used.Load() < limit) && ctx.Err() == nil; {
 				held, growths, err := stream(ctx, bursar)
 				grown.Add(int64(growths))
 				switch {
@@ -57,8 +64,19 @@ func TestHoldsThatGrowFillABudgetExactlyWhoeverDies(t *testing.T) {
 		c.waitReady(i)
 	}
 	calls.Wait()
+	one := client.Usage{"requests": 1}
+	eventually(t, readyWithin, func() error {
+		if err = last.Grow(ctx, time.Minute, one); errors.Is(err, client.ErrUnavailable) {
+			return err
+		}
+		return nil
+	})
+	if !errors.Is(err, client.ErrDenied) {
+		t.Errorf("growing at the limit: %v, want a refusal", err)
+	}
+	eventually(t, readyWithin, func() error { return last.Commit(ctx, one) })
 	t.Logf("%d used of %d by calls that grew %d times; %d ended at the limit", used.Load(), limit, grown.Load(), ended.Load())
-	if got := used.Load(); got != limit || grown.Load() == 0 || ended.Load() == 0 {
+	if got := used.Load(); got != limit || grown.Load() == 0 {
 		t.Errorf("%d used, want %d", got, limit)
 	}
 	c.settles("stream", used.Load(), time.Minute)

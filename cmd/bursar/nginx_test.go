@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -104,7 +105,7 @@ func TestNginxAsksBeforeItPassesARequestOn(t *testing.T) {
 	}
 	base := c.startNginx(c.token, strings.TrimPrefix(behind.URL, "http://"))
 
-	ask := func(name, method, path, secret string, want int, code string) {
+	try := func(name, method, path, secret string, want int, code string) error {
 		t.Helper()
 		before := passed.Load()
 		request, err := http.NewRequestWithContext(t.Context(), method, base+path, strings.NewReader(`{"prompt":"hello"}`))
@@ -123,12 +124,20 @@ func TestNginxAsksBeforeItPassesARequestOn(t *testing.T) {
 		}
 		defer response.Body.Close()
 		body, _ := io.ReadAll(response.Body)
+		if response.StatusCode == http.StatusServiceUnavailable && passed.Load() == before {
+			return fmt.Errorf("%s: %s", name, body) // no node can know, as between two leaders
+		}
 		if response.StatusCode != want || response.Header.Get("X-Bursar-Code") != code || (passed.Load() > before) != (want == 200) {
 			t.Errorf("%s: %d %q %s, passed on: %v; want %d %q", name, response.StatusCode, response.Header.Get("X-Bursar-Code"), body, passed.Load() > before, want, code)
 		}
 		if want == 429 && response.Header.Get("Retry-After") == "" {
 			t.Errorf("%s: no Retry-After", name)
 		}
+		return nil
+	}
+	ask := func(name, method, path, secret string, want int, code string) {
+		t.Helper()
+		eventually(t, readyWithin, func() error { return try(name, method, path, secret, want, code) })
 	}
 	ask("a good key", "POST", "/models/claude/chat", good.Secret, 200, "")
 	if h := seen.Load().(http.Header); h.Get("Authorization") != "" || h.Get("X-Bursar-Entity") != "team" {

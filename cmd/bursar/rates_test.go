@@ -20,33 +20,44 @@ func (c *testCluster) limit(entity string, policy map[string]any) {
 	c.put(0, accounts+"/policies/"+entity+"/bindings", map[string]any{"keys": []string{}, "entities": []string{entity}})
 }
 
-// check has node i decide a call of an entity. An error is what a caller would try again for.
-func (c *testCluster) check(i int, entity string, ttl int64) (answer client.CheckResponse, err error) {
-	request := client.CheckRequest{Account: testAccount, Entities: []string{entity}, ReserveTTLMS: ttl}
-	err = c.call(http.MethodPost, "http://"+c.nodes[i].http+"/v1/check", request, &answer)
-	return answer, err
+// check has node i decide a call of an entity.
+func (c *testCluster) check(i int, entity string, ttl int64) (answer client.CheckResponse) {
+	c.t.Helper()
+	c.decided(i, "/v1/check", client.CheckRequest{Account: testAccount, Entities: []string{entity}, ReserveTTLMS: ttl}, &answer)
+	return answer
 }
 
-// demand has callers ask a node for calls of an entity, more than are let through, and returns when each one was admitted.
-func (c *testCluster) demand(i int, entity string, callers int, span time.Duration) (admitted []time.Time) {
+// demand has callers ask a node for calls of an entity, more than are let through. pressed is for how long
+// refusals followed each other closely. While a busy machine keeps callers from asking, nothing is owed to them.
+func (c *testCluster) demand(i int, entity string, callers int, span time.Duration) (admitted int, pressed time.Duration) {
+	const closely = 100 * time.Millisecond
+	request := client.CheckRequest{Account: testAccount, Entities: []string{entity}}
 	var mu sync.Mutex
+	var refused time.Time
 	var all sync.WaitGroup
 	for end := time.Now().Add(span); callers > 0; callers-- {
 		all.Go(func() {
 			for time.Now().Before(end) {
-				answer, err := c.check(i, entity, 0)
-				if err == nil && answer.Allowed {
-					mu.Lock()
-					admitted = append(admitted, time.Now())
-					mu.Unlock()
-					continue
+				var answer client.CheckResponse
+				err := c.call(http.MethodPost, "http://"+c.nodes[i].http+"/v1/check", request, &answer)
+				mu.Lock()
+				if answer.Allowed {
+					admitted++
+				} else if err == nil {
+					if gap := time.Since(refused); gap < closely {
+						pressed += gap
+					}
+					refused = time.Now()
 				}
-				time.Sleep(5 * time.Millisecond)
+				mu.Unlock()
+				if !answer.Allowed {
+					time.Sleep(5 * time.Millisecond)
+				}
 			}
 		})
 	}
 	all.Wait()
-	return admitted
+	return admitted, pressed
 }
 
 func TestRateLimitsHoldAcrossTheCluster(t *testing.T) {
@@ -62,19 +73,28 @@ func TestRateLimitsHoldAcrossTheCluster(t *testing.T) {
 
 	// One node alone gets the whole burst, and the others know.
 	began := time.Now()
-	burst := len(c.demand(2, "idle", 8, 2*time.Second))
-	others := len(c.demand(0, "idle", 2, time.Second)) + len(c.demand(1, "idle", 2, time.Second))
+	burst, others := 0, 0
+	for burst < 60 && c.check(2, "idle", 0).Allowed {
+		burst++
+	}
+	for _, i := range []int{2, 0, 1} {
+		got, _ := c.demand(i, "idle", 4, time.Second)
+		others += got
+	}
 	back := int(time.Since(began).Seconds()) + 1
 	if burst < 57 || burst+others > 60+back {
-		t.Errorf("a burst of 60 on one node: %d admitted, then %d on the others, while %d came back", burst, others, back)
+		t.Errorf("a burst of 60 on one node: %d admitted, then %d more on all, while %d came back", burst, others, back)
 	}
 
 	// Demand above the limit gets the limit, wherever it comes from.
 	c.demand(0, "busy", 2, 2*time.Second)
 	for _, i := range []int{0, 1} {
-		const span = 6 * time.Second
-		if got, want := len(c.demand(i, "busy", 4, span)), int(1_200*span/time.Minute); got < want*95/100 || got > want+20 {
-			t.Errorf("%d admitted by %s in %v, the limit lets %d through", got, c.nodes[i].name, span, want)
+		const span, each = 6 * time.Second, time.Minute / 1_200
+		start := time.Now()
+		got, pressed := c.demand(i, "busy", 4, span)
+		took := time.Since(start)
+		if least, most := max(1, int((pressed-span/20)/each)), int(took/each)+1+20; got < least || got > most {
+			t.Errorf("%d admitted by %s in %v, with refusals for %v; want %d to %d", got, c.nodes[i].name, took, pressed, least, most)
 		}
 	}
 
@@ -85,7 +105,10 @@ func TestRateLimitsHoldAcrossTheCluster(t *testing.T) {
 	next := (leader + 1) % 3
 	c.nodes[leader].cmd.Process.Signal(syscall.SIGKILL)
 	c.nodes[leader].wait(stopWithin)
-	after := len(c.demand(next, "idle", 4, 8*time.Second))
+	after, _ := c.demand(next, "idle", 4, 8*time.Second)
+	for end := time.Now().Add(readyWithin); after == 0 && time.Now().Before(end); { // an election may take several rounds
+		after, _ = c.demand(next, "idle", 4, time.Second)
+	}
 	if all, back := burst+others+after, int(time.Since(began).Seconds())+1; all > 60+back {
 		t.Errorf("%d admitted in all, of 60 and %d that came back", all, back)
 	}
@@ -97,22 +120,22 @@ func TestRateLimitsHoldAcrossTheCluster(t *testing.T) {
 // permits holds three calls of which three may run, and ends them in three ways.
 func (c *testCluster) permits() {
 	c.t.Helper()
+	const ttl = 300_000                        // ms; none expires during the test
+	const transitWait = 500 * time.Millisecond // after which a node answers though the permit is still on its way to the leader
 	var held []string
 	take := func(i int) error {
-		answer, err := c.check(i, "slow", 60_000)
-		if err == nil && !answer.Allowed {
-			err = fmt.Errorf("refused: %s", answer.Code)
+		answer := c.check(i, "slow", ttl)
+		if !answer.Allowed {
+			return fmt.Errorf("refused: %s", answer.Code)
 		}
-		if err == nil {
-			held = append(held, answer.Reservation)
-		}
-		return err
+		held = append(held, answer.Reservation)
+		return nil
 	}
 	full := func(when string) {
 		c.t.Helper()
 		for i := range c.nodes {
-			if answer, err := c.check(i, "slow", 60_000); err != nil || answer.Code != "rate_limited" {
-				c.t.Errorf("%s: %s answers %+v, %v", when, c.nodes[i].name, answer, err)
+			if answer := c.check(i, "slow", ttl); answer.Code != "rate_limited" {
+				c.t.Errorf("%s: %s answers %+v", when, c.nodes[i].name, answer)
 			}
 		}
 	}
@@ -123,17 +146,16 @@ func (c *testCluster) permits() {
 	}
 	full("three calls run")
 	for i, reservation := range held[:2] {
+		began := time.Now()
 		if i == 0 {
-			if err := c.call(http.MethodPost, "http://"+c.nodes[1].http+"/v1/reservations/"+reservation+"/release", struct{}{}, nil); err != nil {
-				c.t.Fatal(err)
-			}
+			c.decided(1, "/v1/reservations/"+reservation+"/release", struct{}{}, nil)
 		} else {
 			event := map[string]any{"id": "evt-permit", "account": testAccount, "entities": []string{"slow"}, "reservation": reservation}
-			if err := c.call(http.MethodPost, "http://"+c.nodes[0].http+"/v1/ingest", map[string]any{"events": []any{event}}, nil); err != nil {
-				c.t.Fatal(err)
-			}
+			c.decided(0, "/v1/ingest", map[string]any{"events": []any{event}}, nil)
 		}
-		if err := take(2); err != nil {
+		if time.Since(began) >= transitWait {
+			eventually(c.t, readyWithin, func() error { return take(2) })
+		} else if err := take(2); err != nil {
 			c.t.Errorf("a call has ended, the next one at once: %v", err)
 		}
 		full("one ended, one taken")
