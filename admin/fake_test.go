@@ -109,7 +109,7 @@ func (c *fakeCluster) setFail(err error) {
 func (c *fakeCluster) Guess(_ context.Context, r guess.Request) (guess.Answer, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.guesses.Do(time.Duration(time.Now().UnixNano()), r), c.fail
+	return c.guesses.Do(0, r), c.fail // its clock stands still, so no lock ends while a slow machine guesses
 }
 
 func (c *fakeCluster) Status() cluster.Status {

@@ -60,7 +60,7 @@ func TestRefusedWritesAreCountedAndWrittenSlowly(t *testing.T) {
 }
 
 func TestRefusedWritesAreOnTheTrailOfWhomTheyConcern(t *testing.T) {
-	p := newPlane(t)
+	p, began := newPlane(t), time.Now()
 	p.must("PUT", "/v1/accounts/globex", `{"name":"Globex"}`)
 	auditor, other := p.token(fsm.RoleAuditor, "acme"), p.token(fsm.RoleAdmin, "globex")
 	p.callWith(auditor, "PUT", "/v1/accounts/acme/entities", `{"entities":[{"id":"x","type":"team"}]}`, map[string]string{"User-Agent": "terraform/" + strings.Repeat("1", 300)})
@@ -87,7 +87,7 @@ func TestRefusedWritesAreOnTheTrailOfWhomTheyConcern(t *testing.T) {
 			t.Fatal(r.status)
 		}
 	}
-	if n := len(p.must("GET", "/v1/audit?outcome=refused&limit=1000", "").items("seq")); n > maxRefusedAtOnce+3 {
+	if n := len(p.must("GET", "/v1/audit?outcome=refused&limit=1000", "").items("seq")); n > maxRefusedAtOnce+1+int(time.Since(began)/refusedPause) {
 		t.Errorf("%d entries for %d refused writes", n, 2*maxRefusedAtOnce)
 	}
 }

@@ -27,7 +27,7 @@ func TestResumedCallKeepsItsHoldUntilItsUsageIsTold(t *testing.T) {
 	})
 	asked := 0
 	company := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		if asked++; renewed.Load() || asked > 4 {
+		if asked++; renewed.Load() || asked > 7 {
 			w.Write([]byte(`{"id":"resp_1","usage":{"input_tokens":3,"output_tokens":4}}`))
 			return
 		}

@@ -335,7 +335,9 @@ func TestAPersonGetsOneMailAMinute(t *testing.T) {
 	}
 	stop := r.lead(mail.Printer(writer(func(b []byte) { mu.Lock(); defer mu.Unlock(); sent.Write(b) })))
 	r.eventually("both have a mail", func() bool { return strings.Contains(mails(), "ada@") && strings.Contains(mails(), "bob@") })
-	time.Sleep(3 * lookEvery)
+	r.eventually("the log knows it", func() bool {
+		return !slices.ContainsFunc(r.deliveries("people"), func(d notice.Delivery) bool { return d.State != notice.Delivered })
+	})
 	r.alert("key_3")
 	stop()
 	r.lead(mail.Printer(writer(func(b []byte) { mu.Lock(); defer mu.Unlock(); sent.Write(b) }))) // the next leader keeps the minute, too
