@@ -76,6 +76,7 @@ type api struct {
 	backups  chan struct{} // the same for backups
 	verifies chan struct{} // the same for verifications
 	drafts   chan struct{} // the same for statements that are being added up
+	minutes  chan struct{} // one for each reading of lines for sums by minute
 
 	statements chan struct{} // the same for statements until their last byte is sent
 
@@ -100,6 +101,7 @@ func build(c Config) (*api, *http.ServeMux) {
 		backups:  make(chan struct{}, maxBackups),
 		verifies: make(chan struct{}, maxVerifications),
 		drafts:   make(chan struct{}, maxDrafts),
+		minutes:  make(chan struct{}, maxMinuteReaders),
 
 		statements: make(chan struct{}, maxStatements),
 
@@ -149,6 +151,7 @@ func build(c Config) (*api, *http.ServeMux) {
 	a.refusalRoutes()
 	a.askRoutes()
 	a.simulationRoutes()
+	a.reconciliationRoutes()
 	a.roleRoutes()
 	a.memberRoutes()
 	a.explainRoutes()

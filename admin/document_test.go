@@ -99,6 +99,7 @@ var contract = []string{
 	"GET /v1/accounts/{account}/channels/{id}/deliveries",
 	"POST /v1/accounts/{account}/channels/{id}/deliveries/{delivery}/replay",
 	"POST /v1/accounts/{account}/simulations",
+	"POST /v1/accounts/{account}/reconciliations",
 	"POST /v1/accounts/{account}/explain",
 	"GET /v1/accounts/{account}/balances",
 	"GET /v1/accounts/{account}/tree",

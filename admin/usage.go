@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"math"
 	"net/http"
@@ -19,7 +20,7 @@ func (a *api) usageRoutes() {
 type sumUsageInput struct {
 	Account    string    `path:"account"`
 	GroupBy    []string  `query:"group_by" enum:"entity,entity_type,key,member,model,capability" doc:"one of entity, entity_type, key and member, with or without model and capability; nothing: the account's total. Events without a member or a key are in no group by it, and entities that were never provisioned in none by type"`
-	Bucket     string    `query:"bucket" enum:"hour,day,month" default:"day" doc:"in the account's time zone"`
+	Bucket     string    `query:"bucket" enum:"minute,hour,day,month" default:"day" doc:"in the account's time zone. Minutes are added up from at most 250,000 lines of at most 25 hours; without from, of the last hour"`
 	From       time.Time `query:"from" doc:"only buckets that begin at or after this time"`
 	To         time.Time `query:"to" doc:"only buckets that begin before this time"`
 	Entity     string    `query:"entity" doc:"only events charged to this entity; grouped by entity: only it and what hangs below it"`
@@ -31,12 +32,15 @@ type sumUsageInput struct {
 	After      string    `query:"after" doc:"next of the page before, of the same query; a page may be short and have a next"`
 }
 
-func (a *api) sumUsage(_ context.Context, in *sumUsageInput) (*answer[client.List[client.UsageSum]], error) {
+func (a *api) sumUsage(ctx context.Context, in *sumUsageInput) (*answer[client.List[client.UsageSum]], error) {
 	from, to, err := span(in.From, in.To)
 	if err != nil {
 		return nil, err
 	}
-	if in.To.IsZero() {
+	byMinute := fsm.Bucket(in.Bucket) == fsm.BucketMinute
+	if byMinute {
+		from, to = minuteSpan(from, to)
+	} else if in.To.IsZero() {
 		to = math.MaxInt64
 	}
 	index, err := a.view(func(v *fsm.View) error { return mustHaveAccount(v, in.Account) })
@@ -50,12 +54,51 @@ func (a *api) sumUsage(_ context.Context, in *sumUsageInput) (*answer[client.Lis
 	for _, d := range in.GroupBy {
 		q.GroupBy = append(q.GroupBy, fsm.Dimension(d))
 	}
-	rows, next, err := a.machine.Usage(in.Account, q)
+	source := a.storedUsage(in.Account)
+	if byMinute {
+		if source, err = a.minuteUsage(ctx, in.Account, q); err != nil {
+			return nil, err
+		}
+	}
+	rows, next, err := source(q)
 	if err != nil {
 		return nil, err
 	}
 	wire := func(r *fsm.UsageRow) client.UsageSum { return wireUsage(r, q.GroupBy) }
 	return &answer[client.List[client.UsageSum]]{Index: index, Body: listOf(rows, next, wire)}, nil
+}
+
+// usageSource returns a page of an account's sums.
+type usageSource func(fsm.UsageQuery) (rows []fsm.UsageRow, next string, err error)
+
+// storedUsage returns the source of hours, days and months.
+func (a *api) storedUsage(account string) usageSource {
+	return func(q fsm.UsageQuery) ([]fsm.UsageRow, string, error) { return a.machine.Usage(account, q) }
+}
+
+// maxMinuteReaders is how many requests read lines for sums by minute at once. Others wait.
+const maxMinuteReaders = 2
+
+// minuteUsage returns a source of minutes; see fsm.Machine.Minutes.
+func (a *api) minuteUsage(ctx context.Context, account string, q fsm.UsageQuery, others ...fsm.UsageQuery) (usageSource, error) {
+	select {
+	case a.minutes <- struct{}{}:
+		defer func() { <-a.minutes }()
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+	minutes, err := a.machine.Minutes(ctx, account, q, others...)
+	if err != nil {
+		return nil, err
+	}
+	return minutes.Usage, nil
+}
+
+// minuteSpan fills in the ends that a request has left out. The span then ends with the present
+// minute and lasts an hour.
+func minuteSpan(from, to int64) (int64, int64) {
+	to = cmp.Or(to, time.Now().Truncate(time.Minute).Add(time.Minute).UnixMilli())
+	return cmp.Or(from, to-time.Hour.Milliseconds()), to
 }
 
 // wireUsage converts a sum for the wire. A group of events without a model has null there.

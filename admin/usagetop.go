@@ -25,7 +25,7 @@ type topUsageInput struct {
 	Account    string    `path:"account"`
 	GroupBy    string    `query:"group_by" enum:"entity,entity_type,key,member,model" default:"model"`
 	Capability string    `query:"capability" default:"usd" doc:"by which groups are ranked, and of which the series is"`
-	Bucket     string    `query:"bucket" enum:"none,hour,day,month" default:"none" doc:"of the series, in the account's time zone"`
+	Bucket     string    `query:"bucket" enum:"none,minute,hour,day,month" default:"none" doc:"of the series, in the account's time zone. With minute, from and to select whole minutes, within the bounds of …/usage"`
 	From       time.Time `query:"from" doc:"whole hours that begin at or after this time"`
 	To         time.Time `query:"to" doc:"whole hours that begin before this time"`
 	Entity     string    `query:"entity" doc:"as in …/usage"`
@@ -40,28 +40,30 @@ func (a *api) topUsage(ctx context.Context, in *topUsageInput) (*answer[client.T
 	if err != nil {
 		return nil, err
 	}
-	r := &ranking{machine: a.machine, account: in.Account, capability: in.Capability, by: fsm.Dimension(in.GroupBy), groups: map[string]*client.TopItem{},
+	r := &ranking{capability: in.Capability, by: fsm.Dimension(in.GroupBy), groups: map[string]*client.TopItem{},
 		query: fsm.UsageQuery{Entity: in.Entity, EntityType: in.EntityType, Member: in.Member, Model: in.Model, Limit: fsm.MaxPage}}
-	zone := ""
 	out := &answer[client.Top]{}
-	out.Index, err = a.view(func(v *fsm.View) error {
-		if x := v.Account(in.Account); x != nil {
-			zone = x.Zone()
-		}
-		return mustHaveAccount(v, in.Account)
-	})
-	if err != nil {
+	if r.zone, out.Index, err = a.accountZone(in.Account); err != nil {
 		return nil, err
 	}
-	if to == 0 {
-		_, to = fsm.Cadence{Every: fsm.EveryMonth, Timezone: zone}.Period(time.Now().Add(24 * time.Hour).UnixMilli())
+	if fsm.Bucket(in.Bucket) == fsm.BucketMinute {
+		q := r.grouped()
+		q.From, q.To = minuteSpan(from, to)
+		r.spans = []usageSpan{{fsm.BucketMinute, q.From, q.To}}
+		if r.source, err = a.minuteUsage(ctx, in.Account, q, r.whole()); err != nil {
+			return nil, err
+		}
+	} else {
+		if to == 0 {
+			_, to = fsm.Cadence{Every: fsm.EveryMonth, Timezone: r.zone}.Period(time.Now().Add(24 * time.Hour).UnixMilli())
+		}
+		r.spans, r.source = usageSpans(from, to, r.zone), a.storedUsage(in.Account)
 	}
-	r.spans = usageSpans(from, to, zone)
 	if err := r.rank(ctx, in.Limit); err != nil {
 		return nil, err
 	}
 	if in.Bucket != "none" {
-		if err := r.course(ctx, fsm.Bucket(in.Bucket), from, to); err != nil {
+		if err := r.course(ctx, fsm.Bucket(in.Bucket)); err != nil {
 			return nil, err
 		}
 	}
@@ -74,6 +76,17 @@ func (a *api) topUsage(ctx context.Context, in *topUsageInput) (*answer[client.T
 	})
 	out.Body = r.top
 	return out, nil
+}
+
+// accountZone returns the time zone of an account, and the log index at which it was read.
+func (a *api) accountZone(account string) (zone string, index uint64, err error) {
+	index, err = a.view(func(v *fsm.View) error {
+		if x := v.Account(account); x != nil {
+			zone = x.Zone()
+		}
+		return mustHaveAccount(v, account)
+	})
+	return zone, index, err
 }
 
 // usageSpan is a span of time in whole buckets of one length: those that begin in [from, to).
@@ -120,8 +133,8 @@ func usageSpans(from, to int64, zone string) (spans []usageSpan) {
 
 // ranking finds the groups that have used most.
 type ranking struct {
-	machine    *fsm.Machine
-	account    string
+	source     usageSource
+	zone       string
 	capability string
 	by         fsm.Dimension
 	query      fsm.UsageQuery // its filters
@@ -130,12 +143,12 @@ type ranking struct {
 	top        client.Top
 }
 
-// sum calls f for every row of a query over the spans.
-func (r *ranking) sum(ctx context.Context, spans []usageSpan, q fsm.UsageQuery, f func(*fsm.UsageRow) error) error {
+// each calls f for every row of a query over the spans.
+func (source usageSource) each(ctx context.Context, spans []usageSpan, q fsm.UsageQuery, f func(*fsm.UsageRow) error) error {
 	for _, s := range spans {
 		q.Bucket, q.From, q.To, q.After = s.bucket, s.from, s.to, ""
 		for {
-			rows, next, err := r.machine.Usage(r.account, q)
+			rows, next, err := source(q)
 			if err != nil {
 				return err
 			}
@@ -157,9 +170,7 @@ func (r *ranking) sum(ctx context.Context, spans []usageSpan, q fsm.UsageQuery, 
 
 // rank adds up every group and the total, and keeps the first of them.
 func (r *ranking) rank(ctx context.Context, limit int) error {
-	q := r.query
-	q.GroupBy = []fsm.Dimension{r.by}
-	err := r.sum(ctx, r.spans, q, func(row *fsm.UsageRow) error {
+	err := r.source.each(ctx, r.spans, r.grouped(), func(row *fsm.UsageRow) error {
 		id := cmp.Or(row.Entity, row.EntityType, row.Key, row.Member, row.Model)
 		g := r.groups[id]
 		if g == nil {
@@ -175,7 +186,7 @@ func (r *ranking) rank(ctx context.Context, limit int) error {
 		return err
 	}
 	r.top.Total.Usage = map[string]int64{}
-	if err := r.sum(ctx, r.spans, r.whole(), func(row *fsm.UsageRow) error { return addUsage(&r.top.Total, row) }); err != nil {
+	if err := r.source.each(ctx, r.spans, r.whole(), func(row *fsm.UsageRow) error { return addUsage(&r.top.Total, row) }); err != nil {
 		return err
 	}
 	items := make([]client.TopItem, 0, len(r.groups))
@@ -202,10 +213,21 @@ func (r *ranking) rank(ctx context.Context, limit int) error {
 }
 
 // course adds what the items, and all groups together, have used of the capability in each bucket.
-func (r *ranking) course(ctx context.Context, bucket fsm.Bucket, from, to int64) error {
+// The first and the last bucket have only their part of the span, so the series adds up to the total.
+func (r *ranking) course(ctx context.Context, bucket fsm.Bucket) error {
+	spans := slices.Clone(r.spans)
+	for i := range spans {
+		if bucket == fsm.BucketHour || spans[i].bucket == fsm.BucketMonth { // no row may be longer than a bucket
+			spans[i].bucket = bucket
+		}
+	}
+	every := map[fsm.Bucket]fsm.Every{fsm.BucketDay: fsm.EveryDay, fsm.BucketMonth: fsm.EveryMonth}
 	at := map[int64]*client.TopBucket{}
 	read := func(q fsm.UsageQuery, into func(*client.TopBucket) *int64) error {
-		return r.sum(ctx, []usageSpan{{bucket, from, to}}, q, func(row *fsm.UsageRow) error {
+		return r.source.each(ctx, spans, q, func(row *fsm.UsageRow) error {
+			if length, ok := every[bucket]; ok {
+				row.Bucket, _ = fsm.Cadence{Every: length, Timezone: r.zone}.Period(row.Bucket)
+			}
 			b := at[row.Bucket]
 			if b == nil {
 				b = &client.TopBucket{Bucket: moment(row.Bucket), Amounts: make([]int64, len(r.top.Items))}
@@ -213,7 +235,7 @@ func (r *ranking) course(ctx context.Context, bucket fsm.Bucket, from, to int64)
 			}
 			for _, u := range row.Usage {
 				if u.Capability == r.capability {
-					*into(b) = u.Amount
+					*into(b) += u.Amount
 				}
 			}
 			return nil
@@ -240,6 +262,13 @@ func (r *ranking) course(ctx context.Context, bucket fsm.Bucket, from, to int64)
 	}
 	slices.SortFunc(r.top.Series, func(a, b client.TopBucket) int { return a.Bucket.Compare(b.Bucket) })
 	return nil
+}
+
+// grouped returns the query of all groups.
+func (r *ranking) grouped() fsm.UsageQuery {
+	q := r.query
+	q.GroupBy = []fsm.Dimension{r.by}
+	return q
 }
 
 // whole returns the query of everything that the groups are part of.

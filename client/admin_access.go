@@ -119,6 +119,11 @@ func (a *Admin) Ask(ctx context.Context, account string, t Trial) (CheckResponse
 	return write[CheckResponse](ctx, a, http.MethodPost, accountPath(account)+"/check", repeatable, t)
 }
 
+// Reconcile compares a provider's bill with the ledger. Nothing changes.
+func (a *Admin) Reconcile(ctx context.Context, account string, b Bill) (Reconciliation, error) {
+	return write[Reconciliation](ctx, a, http.MethodPost, accountPath(account)+"/reconciliations", repeatable, b)
+}
+
 // Simulate replays the ledger's calls against budgets and policies that are only proposed. Nothing changes.
 func (a *Admin) Simulate(ctx context.Context, account string, s Simulation) (Simulated, error) {
 	return write[Simulated](ctx, a, http.MethodPost, accountPath(account)+"/simulations", repeatable, s)

@@ -95,7 +95,7 @@ func (a *Admin) Ledger(ctx context.Context, account string, f LedgerFilter) iter
 
 // UsageFilter selects what Usage sums. Zero fields match all.
 type UsageFilter struct {
-	Bucket     string    // hour, day (if empty) or month, in the account's time zone
+	Bucket     string    // minute, hour, day (if empty) or month, in the account's time zone
 	GroupBy    []string  // one of entity, entity_type, key and member; model; capability
 	From, To   time.Time // start of the buckets; To is exclusive
 	Entity     string    // the entity; grouped by entity, also everything below it

@@ -21,7 +21,7 @@ type TopItem struct {
 	Events int64            `json:"events"`
 }
 
-// TopBucket is what the items of a Top used of the capability in an hour, day or month.
+// TopBucket is what the items of a Top used of the capability in a minute, hour, day or month.
 type TopBucket struct {
 	Bucket  time.Time `json:"bucket"`
 	Amounts []int64   `json:"amounts" nullable:"false" doc:"one for each item, in their order"`

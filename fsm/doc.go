@@ -44,6 +44,7 @@
 //	chain.go                  the hash of each line
 //	ledger_index.go, ledger_query.go        finding lines
 //	rollup.go, rollup_write.go, usage.go    sums
+//	usage_minute.go                         sums by minute, which are not stored
 //	correct.go, reprice.go    corrections
 //	retain.go                 dropping old lines
 //	unattributed.go           events of unknown entities

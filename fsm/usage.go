@@ -75,6 +75,14 @@ type usageScan struct {
 // CodeConflict for a sum beyond int64.
 func (m *Machine) Usage(account string, q UsageQuery) (rows []UsageRow, next string, err error) {
 	s := &usageScan{m: m, account: account, q: &q}
+	for _, b := range buckets {
+		if b.bucket == q.Bucket {
+			s.bucket = b.code
+		}
+	}
+	if s.bucket == 0 {
+		return nil, "", invalid("bucket", "is %q; choose hour, day or month", q.Bucket)
+	}
 	if err := s.plan(); err != nil {
 		return nil, "", err
 	}
@@ -101,14 +109,6 @@ func (m *Machine) Usage(account string, q UsageQuery) (rows []UsageRow, next str
 // plan decides which rows answer the query.
 func (s *usageScan) plan() error {
 	q := s.q
-	for _, b := range buckets {
-		if b.bucket == q.Bucket {
-			s.bucket = b.code
-		}
-	}
-	if s.bucket == 0 {
-		return invalid("bucket", "is %q; choose hour, day or month", q.Bucket)
-	}
 	by := func(d Dimension) bool { return slices.Contains(q.GroupBy, d) }
 	for _, d := range q.GroupBy {
 		if !slices.Contains([]Dimension{ByEntity, ByEntityType, ByKey, ByMember, ByModel, ByCapability}, d) {

@@ -32,6 +32,12 @@ type Options struct {
 	Units func(capability string) (decimals int, err error)
 }
 
+// Options.Shift and Options.Comma, by the names that the command line and the API have for them.
+var (
+	Shifts = map[string]int{"usd": 0, "cent": 2, "micro": 6, "nano": 9}
+	Commas = map[string]rune{"comma": ',', "semicolon": ';', "tab": '\t'}
+)
+
 // Equal selects the rows with a value in a column.
 type Equal struct{ Column, Value string }
 

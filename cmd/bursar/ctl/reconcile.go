@@ -107,9 +107,6 @@ type readBill struct {
 	Rows   int    `json:"rows"`
 }
 
-// costShift is the number of decimals between a --cost-unit and a dollar.
-var costShift = map[string]int{"usd": 0, "cent": 2, "micro": 6, "nano": 9}
-
 // prepare reads the flags.
 func (c *reconcileCmd) prepare() (*comparison, error) {
 	zone, err := period.Location(c.Timezone)
@@ -118,8 +115,8 @@ func (c *reconcileCmd) prepare() (*comparison, error) {
 	}
 	days := bill.Calendar{Zone: zone, Day: fsm.Cadence{Every: fsm.EveryDay, Timezone: c.Timezone}.Period}
 	rc := &comparison{cmd: c, read: bill.Options{
-		Days: days, Shift: costShift[c.CostUnit],
-		Comma: map[string]rune{"comma": ',', "semicolon": ';', "tab": '\t'}[c.Delimiter],
+		Days: days, Shift: bill.Shifts[c.CostUnit],
+		Comma: bill.Commas[c.Delimiter],
 	}}
 	rc.sheet.Days = days
 	rc.sheet.Names.Only = c.Only

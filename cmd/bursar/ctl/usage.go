@@ -16,7 +16,7 @@ import (
 type usageCmd struct {
 	Account    string   `arg:"" help:"Id of the account."`
 	By         []string `aliases:"group-by" help:"Group by: one of entity, entity_type, key and member, and model and capability." enum:"entity,entity_type,key,member,model,capability" placeholder:"DIMENSION"`
-	Every      string   `aliases:"bucket" help:"Sum by hour, day or month, in the account's time zone." enum:"hour,day,month" default:"day"`
+	Every      string   `aliases:"bucket" help:"Sum by minute, hour, day or month, in the account's time zone. Minutes: the last hour, or up to 25 hours with --from." enum:"minute,hour,day,month" default:"day"`
 	Entity     string   `help:"Only what was charged to this entity; by entity: it and what hangs below it." placeholder:"ID"`
 	EntityType string   `help:"Only of entities of this type." placeholder:"TYPE"`
 	Member     string   `help:"Only of this member."`

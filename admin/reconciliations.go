@@ -1,0 +1,173 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/http"
+	"strings"
+
+	"github.com/bursar-dev/bursar/admin/bill"
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/period"
+)
+
+// maxBillDifferences bounds the items of an answer.
+const maxBillDifferences = 1_000
+
+func (a *api) reconciliationRoutes() {
+	handle(a, route{method: http.MethodPost, path: "/v1/accounts/{account}/reconciliations", id: "reconcile", tag: "ledger", reads: true,
+		summary: "Compare a provider's bill with the ledger, by day and model; nothing is stored", reach: ofAccount, needs: "ledger:read"}, a.reconcile)
+}
+
+type reconcileInput struct {
+	Account string `path:"account"`
+	Body    client.Bill
+}
+
+// billComparison is the work of one request.
+type billComparison struct {
+	read     bill.Options
+	sheet    bill.Sheet
+	allowed  bill.Tolerance
+	decimals map[string]int // of the capabilities that the bill has
+}
+
+func (a *api) reconcile(ctx context.Context, in *reconcileInput) (*answer[client.Reconciliation], error) {
+	select {
+	case a.drafts <- struct{}{}: // a statement costs the same kind of work
+		defer func() { <-a.drafts }()
+	default:
+		return nil, newProblem(http.StatusTooManyRequests, codeOverloaded, "this node is adding up %d things already", maxDrafts)
+	}
+	zone, index, err := a.accountZone(in.Account)
+	if err != nil {
+		return nil, err
+	}
+	c, err := newBillComparison(&in.Body)
+	if err != nil {
+		return nil, err
+	}
+	c.read.Units = func(id string) (_ int, err error) {
+		a.machine.View(func(v *fsm.View) {
+			if known := v.Capability(id); known != nil {
+				c.decimals[id] = int(known.Decimals)
+			} else {
+				err = fmt.Errorf("%q is not a capability", id)
+			}
+		})
+		return c.decimals[id], err
+	}
+	mapping, err := bill.Read(strings.NewReader(in.Body.CSV), &c.read, c.sheet.Bill)
+	if err != nil {
+		return nil, invalidField("csv", "cannot be read: %v", err)
+	}
+	if err := a.addLedger(ctx, c, in.Account, zone); err != nil {
+		return nil, err
+	}
+	return &answer[client.Reconciliation]{Index: index, Body: c.wire(mapping.Format)}, nil
+}
+
+// newBillComparison reads everything of a request but the file.
+func newBillComparison(b *client.Bill) (*billComparison, error) {
+	name := cmp.Or(b.Timezone, "UTC")
+	zone, err := period.Location(name)
+	if err != nil {
+		return nil, invalidField("timezone", "is wrong: %v", err)
+	}
+	days := bill.Calendar{Zone: zone, Day: fsm.Cadence{Every: fsm.EveryDay, Timezone: name}.Period}
+	c := &billComparison{
+		read:     bill.Options{Days: days, Shift: bill.Shifts[b.CostUnit], Comma: bill.Commas[b.Delimiter]},
+		sheet:    bill.Sheet{Days: days, Names: bill.Names{Only: b.Only}},
+		decimals: map[string]int{},
+	}
+	if len(b.Map) > 0 {
+		if c.read.Map, err = bill.ParseMapping(b.Map); err != nil {
+			return nil, invalidField("map", "is wrong: %v", err)
+		}
+	}
+	if b.DateFormat != "" {
+		if c.read.Layout, err = bill.DateLayout(b.DateFormat); err != nil {
+			return nil, invalidField("date_format", "is wrong: %v", err)
+		}
+	}
+	for _, text := range b.Aliases {
+		alias, err := bill.ParseAlias(text)
+		if err != nil {
+			return nil, invalidField("aliases", "are wrong: %v", err)
+		}
+		c.sheet.Names.Aliases = append(c.sheet.Names.Aliases, alias)
+	}
+	if c.allowed.Cost, err = bill.ParseAmount(cmp.Or(b.Tolerance, "0"), 0); err != nil || c.allowed.Cost.Sign() < 0 {
+		return nil, invalidField("tolerance", "must be a number of dollars, as 0.01")
+	}
+	return c, nil
+}
+
+// addLedger adds our side, hour by hour. If a day of the provider begins within an hour of the
+// account, that hour is added minute by minute.
+func (a *api) addLedger(ctx context.Context, c *billComparison, account, zone string) error {
+	from, to, ok := c.sheet.Span()
+	if !ok {
+		return invalidField("csv", "has no rows")
+	}
+	hours := fsm.Cadence{Every: fsm.EveryHour, Timezone: zone}
+	from, _ = hours.Period(from)
+	q := fsm.UsageQuery{GroupBy: []fsm.Dimension{fsm.ByModel}, Limit: fsm.MaxPage}
+	split := int64(0) // start of the hour that was split last
+	return a.storedUsage(account).each(ctx, []usageSpan{{fsm.BucketHour, from, to}}, q, func(row *fsm.UsageRow) error {
+		start, end := hours.Period(row.Bucket)
+		if _, dayEnds := c.sheet.Days.Day(start); end <= dayEnds {
+			return c.add(row)
+		}
+		if start == split {
+			return nil
+		}
+		split = start
+		minutes, err := a.minuteUsage(ctx, account, fsm.UsageQuery{From: start, To: end})
+		if err != nil {
+			return err
+		}
+		return minutes.each(ctx, []usageSpan{{fsm.BucketMinute, start, end}}, q, c.add)
+	})
+}
+
+func (c *billComparison) add(row *fsm.UsageRow) error {
+	for _, u := range row.Usage {
+		if err := c.sheet.Ours(row.Bucket, row.Model, u.Capability, u.Amount, c.decimals[u.Capability]); err != nil {
+			return invalidField("csv", "is too large: %v", err)
+		}
+	}
+	return nil
+}
+
+func (c *billComparison) wire(format string) client.Reconciliation {
+	amounts := func(capability string, ours, theirs, difference *bill.Amount) client.BillAmounts {
+		return client.BillAmounts{Capability: capability, Ours: ours.Text(0), Theirs: theirs.Text(0), Difference: difference.Text(0)}
+	}
+	lines, totals := c.sheet.Lines(&c.allowed)
+	out := client.Reconciliation{Format: format, Compared: len(lines), LeftOut: c.sheet.LeftOut().Rows, Items: []client.BillDifference{}}
+	for i := range totals {
+		t := &totals[i]
+		out.Beyond += t.Beyond
+		out.Totals = append(out.Totals, amounts(t.Capability, &t.Ours, &t.Theirs, &t.Difference))
+	}
+	for i := range lines {
+		l := &lines[i]
+		if l.Within || len(out.Items) == maxBillDifferences {
+			continue
+		}
+		item := client.BillDifference{
+			Day: c.sheet.Days.Label(l.Day), From: moment(l.Day), To: moment(l.End), Model: l.Model, OurModels: orNone(l.OurNames),
+			Amounts: amounts(l.Capability, &l.Ours, &l.Theirs, &l.Difference),
+		}
+		if l.OnlyOurs {
+			item.Only = "ours"
+		} else if l.OnlyTheirs {
+			item.Only = "theirs"
+		}
+		out.Items = append(out.Items, item)
+	}
+	return out
+}

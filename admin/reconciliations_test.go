@@ -1,0 +1,52 @@
+package admin
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/bursar-dev/bursar/client"
+)
+
+func TestABillIsComparedByTheProvidersDays(t *testing.T) {
+	p := newPlane(t)
+	p.company()
+	begins := pastMidnight().Add(-330 * time.Minute) // midnight in India lies within an hour of the account
+	p.usedAt(begins.Add(-time.Second), "a", 1)
+	p.usedAt(begins, "a", 20)
+	p.usedAt(begins.Add(5*time.Hour), "a", 300)
+	p.usedAt(begins, "b", 7)
+	day := pastMidnight().Format(time.DateOnly)
+	csv := fmt.Sprintf("Day;Model;N\n%[1]s;a-2026;320\n%[1]s;b;9\n%[1]s;c;5\n", day)
+	var got client.Reconciliation
+	decode(t, p.must("POST", "/v1/accounts/acme/reconciliations",
+		fmt.Sprintf(`{"csv":%q,"delimiter":"semicolon","map":["date=Day","model=Model","tokens=N"],"aliases":["a-*=a"],"timezone":"Asia/Kolkata"}`, csv)), &got)
+	tokens := func(ours, theirs, difference string) client.BillAmounts {
+		return client.BillAmounts{Capability: "tokens", Ours: ours, Theirs: theirs, Difference: difference}
+	}
+	ends := begins.Add(24 * time.Hour)
+	want := client.Reconciliation{Format: "columns", Compared: 3, Beyond: 2, Totals: []client.BillAmounts{tokens("327", "334", "-7")}, Items: []client.BillDifference{
+		{Day: day, From: begins, To: ends, Model: "b", OurModels: []string{"b"}, Amounts: tokens("7", "9", "-2")},
+		{Day: day, From: begins, To: ends, Model: "c", OurModels: []string{}, Only: "theirs", Amounts: tokens("0", "5", "-5")},
+	}}
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Errorf("(-want +got)\n%s", diff)
+	}
+}
+
+func TestABillThatCannotBeReadSaysWhy(t *testing.T) {
+	p := newPlane(t)
+	for body, want := range map[string]string{
+		`{"csv":"d,c\n2026-01-01,x\n","map":["date=d","cost=c"]}`:  "line 2",
+		`{"csv":"d,c\n2026-01-01,1\n","map":["date=d","beans=c"]}`: "not a capability",
+		`{"csv":"d,c\n","map":["date=d","cost=c"]}`:                "no rows",
+		`{"csv":"d,c\n","tolerance":"-1"}`:                         "tolerance",
+	} {
+		if r := p.call(p.root, "POST", "/v1/accounts/acme/reconciliations", body); r.status != 400 || !strings.Contains(string(r.body), want) {
+			t.Errorf("%s: %d %s, want 400 with %q", body, r.status, r.body, want)
+		}
+	}
+}

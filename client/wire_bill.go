@@ -1,0 +1,46 @@
+package client
+
+import "time"
+
+// Bill is the body of POST …/reconciliations: a provider's CSV export, and how to read it.
+type Bill struct {
+	CSV        string   `json:"csv" doc:"the text of the file"`
+	Map        []string `json:"map,omitempty" maxItems:"20" doc:"KEY=COLUMN, where KEY is date, model, cost, currency, end or a capability; default: OpenAI's costs or usage export"`
+	Delimiter  string   `json:"delimiter,omitempty" enum:"comma,semicolon,tab" doc:"default: comma"`
+	DateFormat string   `json:"date_format,omitempty" doc:"of dates that are not ISO 8601, as DD.MM.YYYY"`
+	CostUnit   string   `json:"cost_unit,omitempty" enum:"usd,cent,micro,nano" doc:"default: usd"`
+	Timezone   string   `json:"timezone,omitempty" doc:"of the provider's days; default: UTC"`
+	Aliases    []string `json:"aliases,omitempty" maxItems:"100" doc:"PATTERN=NAME: models that match are compared under one name"`
+	Only       []string `json:"only,omitempty" maxItems:"100" doc:"patterns of the models to compare; default: all"`
+	Tolerance  string   `json:"tolerance,omitempty" doc:"dollars by which a day's model may differ, as 0.01; default: 0"`
+}
+
+// Reconciliation says where a bill and the ledger differ.
+type Reconciliation struct {
+	Format   string           `json:"format" doc:"as which the file was read"`
+	Compared int              `json:"compared" doc:"combinations of day, model and capability"`
+	Beyond   int              `json:"beyond_tolerance" doc:"how many of them differ"`
+	LeftOut  int              `json:"left_out" doc:"rows of the bill whose models were not compared"`
+	Items    []BillDifference `json:"items" nullable:"false" doc:"the first 1,000 that differ, by day and model"`
+	Totals   []BillAmounts    `json:"totals" nullable:"false" doc:"of everything that was compared"`
+}
+
+// BillAmounts are exact decimals in whole units of a capability. They are text, because a bill may
+// have more decimals than the ledger.
+type BillAmounts struct {
+	Capability string `json:"capability"`
+	Ours       string `json:"ours"`
+	Theirs     string `json:"theirs"`
+	Difference string `json:"difference" doc:"ours minus theirs"`
+}
+
+// BillDifference is one model on one day of the provider.
+type BillDifference struct {
+	Day       string      `json:"day"`
+	From      time.Time   `json:"from"`
+	To        time.Time   `json:"to"`
+	Model     string      `json:"model" doc:"after aliases"`
+	OurModels []string    `json:"our_models" nullable:"false" doc:"its names in the ledger on that day"`
+	Only      string      `json:"only,omitempty" enum:"ours,theirs" doc:"the other side has nothing of it"`
+	Amounts   BillAmounts `json:"amounts"`
+}
