@@ -177,6 +177,9 @@ func memberSeen(ctx context.Context, v *fsm.View, m *people.Member) (x client.Me
 	if m.Invitation != nil {
 		x.Invitation = &client.Invitation{ExpiresAt: moment(m.Invitation.ExpiresAt)}
 	}
+	if m.Joined {
+		x.Person = m.Person
+	}
 	return x, true
 }
 

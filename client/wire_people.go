@@ -43,6 +43,7 @@ type Member struct {
 	ID         string      `json:"id,omitempty" readOnly:"true"`
 	Email      string      `json:"email" required:"false"`
 	Name       string      `json:"name" required:"false"`
+	Person     string      `json:"person,omitempty" readOnly:"true" doc:"the id that the audit trail has for the member as an actor; absent until the invitation is accepted"`
 	Status     string      `json:"status,omitempty" enum:"invited,active,suspended" readOnly:"true"`
 	Roles      []HeldRole  `json:"roles" required:"false" nullable:"false" maxItems:"1000" doc:"those that the caller may see"`
 	Invitation *Invitation `json:"invitation,omitempty" readOnly:"true" doc:"as long as it has not been accepted"`
