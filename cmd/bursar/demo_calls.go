@@ -31,9 +31,9 @@ type demoCaller struct {
 // alice and her agent make no calls after the first day. What they have left is for the commands
 // that `dev` prints.
 var demoCallers = []demoCaller{
-	{entity: "alice", calls: 24, model: "gpt-4o", input: 9_000, output: 700, cached: 40, onlyBefore: true},
-	{entity: "triage-agent", calls: 30, model: "gpt-4o-mini", input: 14_000, output: 300, cached: 60, onlyBefore: true},
-	{entity: "bob", calls: 20, model: "claude-sonnet-4-5", input: 16_000, output: 1_900, onlyBefore: true},
+	{entity: "alice", calls: 24, model: "gpt-4o", input: 2_500, output: 700, cached: 40, onlyBefore: true},
+	{entity: "triage-agent", calls: 30, model: "gpt-4o-mini", input: 1_500, output: 300, cached: 60, onlyBefore: true},
+	{entity: "bob", calls: 22, model: "claude-sonnet-4-5", input: 16_000, output: 1_900, onlyBefore: true},
 	{entity: "carol", calls: 18, model: "gpt-4.1", input: 30_000, output: 1_500, cached: 20},
 	{entity: "index-agent", calls: 26, model: "gpt-4o-mini", input: 60_000, output: 900},
 	{entity: "editor", calls: 22, model: "claude-sonnet-4-5", input: 12_000, output: 2_400, cached: 30},

@@ -83,7 +83,7 @@ func demoAssignments(since time.Time) client.Assignments {
 		budget("writing", "usd", 48*demoDollar, "month", "hard"),
 		budget("reports", "usd", 90*demoDollar, "month", "soft"),
 		budget("support", "tokens", 2_000_000, "day", "hard"),
-		budget("platform", "tokens", 1_000_000, "day", "soft"),
+		budget("platform", "tokens", 2_400_000, "day", "soft"),
 		bob,
 		budget("alice", "tokens", 200_000, "day", "hard"),
 		budget("alice", "requests", 100, "minute", "hard"),
