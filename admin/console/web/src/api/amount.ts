@@ -52,6 +52,10 @@ export function brief(capability: string, amount: Amount): string {
 /** For charts only, which draw doubles. */
 export const toUnits = (capability: string, amount: Amount) => Number(amount) / 10 ** decimalsOf(capability);
 
+/** Dollars on a chart. A minute may cost less than a cent. */
+export const dollars = (v: number) =>
+  `$${v.toLocaleString("en", Number.isInteger(v) || v >= 1000 ? { maximumFractionDigits: 0 } : Math.abs(v) < 0.1 ? { maximumSignificantDigits: 2 } : { minimumFractionDigits: 2, maximumFractionDigits: 2 })}`;
+
 /** What a person types, in whole units: "250", "1,200.50". Undefined: not an amount of this capability. */
 export function parseAmount(capability: string, text: string): bigint | undefined {
   const decimals = decimalsOf(capability);

@@ -32,7 +32,7 @@ export function useChange<I, O>(change: (input: I, account: string) => Promise<O
   });
 }
 
-export const useAccounts = () => useQuery({ queryKey: ["accounts"], queryFn: () => take(api.GET("/v1/accounts", { params: { query: { limit: 1000 } } })), ...slow });
+export const useAccounts = (waiting = false) => useQuery({ queryKey: ["accounts"], queryFn: () => take(api.GET("/v1/accounts", { params: { query: { limit: 1000 } } })), ...slow, refetchInterval: waiting && live });
 
 /** The account in the address; its zone is the one that days and months begin in. */
 export function useAccount() {

@@ -34,7 +34,8 @@ export const codes: Record<string, string> = {
 /** Why, in half a sentence. */
 export function reason(r: Refusal): string {
   const d = r.denied_by;
-  if (d) return `${d.entity} has ${show(d.capability, BigInt(Math.max(0, Number(d.limit) - Number(d.used) - Number(d.reserved))))} left of ${show(d.capability, d.limit)} ${every(d.cadence)}`;
+  const left = d ? BigInt(d.limit) - BigInt(d.used) - BigInt(d.reserved) : 0n;
+  if (d) return `${d.entity} has ${show(d.capability, left > 0n ? left : 0n)} left of ${show(d.capability, d.limit)} ${every(d.cadence)}`;
   if (r.policy) return `policy ${r.policy}${r.bound_to ? ` of ${r.bound_to}` : ""}`;
   return r.detail ?? "";
 }

@@ -5,9 +5,10 @@ export const ranges = {
   last_month: "Last month", "30d": "Last 30 days", "90d": "Last 90 days",
 } as const;
 export type RangeName = keyof typeof ranges;
-export type Span = { name: string; from: Date; to?: Date; label: string; bucket: "hour" | "day" | "month" };
+export type Bucket = "minute" | "hour" | "day" | "month";
+export type Span = { name: string; from: Date; to?: Date; label: string; bucket: Bucket };
 
-const hour = 3_600_000;
+const minute = 60_000, hour = 3_600_000;
 
 type Parts = Record<"year" | "month" | "day" | "hour" | "minute" | "second", number>;
 const formats = new Map<string, Intl.DateTimeFormat>();
@@ -31,10 +32,10 @@ function midnight(year: number, month: number, day: number, zone: string): Date 
     const p = partsOf(new Date(at), zone);
     at += wanted - Date.UTC(p.year, p.month - 1, p.day, p.hour, p.minute, p.second);
   }
-  return new Date(at);
+  return new Date(partsOf(new Date(at), zone).hour === 23 ? at + hour : at); // where the clock skips midnight, the day begins at one
 }
 
-/** What a range means now. A custom one is "2026-12-01..2026-12-14", the last day included. */
+/** What a range means now. A custom one is "2026-12-01..2026-12-14", the last day included, or what `between` returns. */
 export function span(name: string, zone: string, now = new Date()): Span {
   return { name, ...spanOf(name, zone, now) };
 }
@@ -45,7 +46,7 @@ function spanOf(name: string, zone: string, now: Date): Omit<Span, "name"> {
   const wholeHour = Math.floor(now.getTime() / hour) * hour;
   const label = ranges[name as RangeName];
   switch (name) {
-    case "hour": return { from: new Date(now.getTime() - hour), label, bucket: "hour" };
+    case "hour": return { from: new Date((Math.floor(now.getTime() / minute) - 59) * minute), label, bucket: "minute" };
     case "day": return { from: new Date(wholeHour - 23 * hour), label, bucket: "hour" };
     case "today": return { from: day(0), label, bucket: "hour" };
     case "yesterday": return { from: day(-1), to: day(0), label, bucket: "hour" };
@@ -54,6 +55,12 @@ function spanOf(name: string, zone: string, now: Date): Omit<Span, "name"> {
     case "90d": return { from: day(-89), label, bucket: "day" };
     case "last_month": return { from: midnight(y, m - 1, 1, zone), to: midnight(y, m, 1, zone), label, bucket: "day" };
   }
+  const [begin, end] = /^(.+Z)\.\.(.+Z)?$/.exec(name)?.slice(1).map((t) => (Date.parse(t) >= 0 ? new Date(t) : undefined)) ?? [];
+  if (begin) {
+    const hours = ((end ?? now).getTime() - begin.getTime()) / hour;
+    const at = (t: Date) => `${shortDate(t, zone)}, ${hourMinute(t, zone)}`;
+    return { from: begin, to: end, label: end ? `${at(begin)} – ${hours <= 1 ? hourMinute(end, zone) : at(end)}` : `Since ${at(begin)}`, bucket: hours <= 1 ? "minute" : hours <= 48 ? "hour" : hours <= 2400 ? "day" : "month" };
+  }
   const custom = /^(\d{4})-(\d\d)-(\d\d)\.\.(\d{4})-(\d\d)-(\d\d)$/.exec(name)?.slice(1).map(Number) as [number, number, number, number, number, number] | undefined;
   if (!custom) return { from: midnight(y, m, 1, zone), label: ranges.month, bucket: "day" };
   const from = midnight(custom[0], custom[1], custom[2], zone);
@@ -61,6 +68,25 @@ function spanOf(name: string, zone: string, now: Date): Omit<Span, "name"> {
   const days = (to.getTime() - from.getTime()) / (24 * hour);
   const one = date(from, zone), last = date(new Date(to.getTime() - 1), zone);
   return { from, to, label: one === last ? one : `${one} – ${last}`, bucket: days <= 2 ? "hour" : days <= 100 ? "day" : "month" };
+}
+
+/** Names the range from one moment to another, or until now: "2026-12-24T10:00Z..2026-12-24T11:00Z". */
+export const between = (from: Date | string, to?: Date | string) => [from, to].map((t) => (t ? new Date(t).toISOString().replace(/(:00)?\.000Z/, "Z") : "")).join("..");
+
+/** The steps in which a span can be drawn. The node adds up minutes for 25 hours at most. */
+export function bucketsFor(s: Span): Bucket[] {
+  if (s.bucket === "minute") return ["minute"]; // it need not begin with an hour
+  const hours = ((s.to?.getTime() ?? Date.now()) - s.from.getTime()) / hour;
+  return (["minute", "hour", "day", "month"] as const).slice(hours <= 25 ? 0 : hours <= 2400 ? 1 : hours <= 2400 * 24 ? 2 : 3);
+}
+
+/** The start and the end of the bucket that contains a moment. */
+export function bucketAt(at: Date, bucket: Bucket, zone: string): [Date, Date] {
+  const p = partsOf(at, zone);
+  if (bucket === "month") return [midnight(p.year, p.month, 1, zone), midnight(p.year, p.month + 1, 1, zone)];
+  if (bucket === "day") return [midnight(p.year, p.month, p.day, zone), midnight(p.year, p.month, p.day + 1, zone)];
+  const start = (Math.floor(at.getTime() / minute) - (bucket === "hour" ? p.minute : 0)) * minute;
+  return [new Date(start), new Date(start + (bucket === "hour" ? hour : minute))];
 }
 
 /** The day of a moment, as an address names it. */

@@ -43,7 +43,8 @@ export default function Chart({ label, height, times, series, format, kind = "ba
       tooltip: { trigger: "axis", confine: true, axisPointer: { type: "shadow", shadowStyle: { opacity: 0.25 } }, formatter: tip(format), className: "tip-box", backgroundColor: "transparent", borderWidth: 0, padding: 0, extraCssText: "" },
       xAxis: { type: "category", data: times, axisTick: { show: false }, axisLine: { lineStyle: { color: line } }, axisLabel: { color: text, hideOverlap: true, fontSize: 11 } },
       yAxis: { type: "value", max: marks && ((v: { max: number }) => Math.max(v.max, ...marks.map((m) => m.value)) * 1.06), axisLabel: { color: text, formatter: format, fontSize: 11, showMaxLabel: !marks }, splitNumber: 4, splitLine: { lineStyle: { color: line } } },
-      series: series.map((s) => ({
+      series: series.map((s, i) => ({
+        id: String(i), // without one, a series is replaced and grows from zero at every refresh
         type: kind, name: s.name, data: s.values, color: s.colour, stack: kind === "bar" ? "all" : undefined, barMaxWidth: 34, barCategoryGap: "28%",
         showSymbol: false, emphasis: { focus: "series" }, blur: { itemStyle: { opacity: 0.35 } }, cursor: onPick ? "pointer" : "default",
         areaStyle: kind === "line" ? { opacity: 0.12 } : undefined, step: kind === "line" ? "end" : undefined,

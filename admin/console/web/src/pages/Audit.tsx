@@ -6,7 +6,7 @@ import { useAddress } from "../address";
 import { show } from "../api/amount";
 import { api, take, type Problem, type Schemas } from "../api/client";
 import { useMe } from "../api/me";
-import { live, useAccount, useChange } from "../api/queries";
+import { live, useAccount, useAsk, useChange } from "../api/queries";
 import { moment, periodOf } from "../api/time";
 import { Beside } from "../parts/Beside";
 import { noun } from "../parts/BudgetCells";
@@ -32,6 +32,10 @@ export function Audit() {
     select: (d) => d.pages.flatMap((p) => p.items), refetchInterval: live * 3,
   });
   const verify = useChange(() => (query.all === "yes" ? take(api.GET("/v1/audit/verify")) : take(api.GET("/v1/accounts/{account}/audit/verify", { params: { path: { account } } }))));
+  // The trail has only the ids of people. The list of members has their names.
+  const members = useAsk(["members"], (a) => take(api.GET("/v1/accounts/{account}/members", { params: { path: { account: a }, query: { limit: 1000 } } })), { enabled: me.sees("members"), refetchInterval: false });
+  const names = new Map(members.data?.items.flatMap((m) => [m.id, m.person].map((id) => [id, m.email] as const)));
+  const named = (id: string) => names.get(id) || id;
   const open = trail.data?.find((e) => String(e.seq) === query.entry);
   return (
     <div className="page fill">
@@ -41,6 +45,7 @@ export function Audit() {
         <RangePicker standard="30d" />
         <Button variant="default" leftSection={<IconShieldCheck size={15} />} loading={verify.isPending} onClick={() => verify.mutate(undefined)}>Verify</Button>
       </Head>
+      {query.actor && <div className="chips"><Button size="compact-xs" variant="light" onClick={() => set({ actor: undefined })}>Only by {named(query.actor)} ×</Button></div>}
       <Failure error={verify.error} />
       {verify.data && (
         <Alert role="status" mb="sm" p="sm" variant="light" color={verify.data.valid ? "teal" : "red"} withCloseButton closeButtonLabel="Close" onClose={() => verify.reset()}>
@@ -48,13 +53,13 @@ export function Audit() {
         </Alert>
       )}
       <div className={open ? "split open" : "split"}>
-        <Grid label="Changes" rows={trail.data} error={trail.error} columns={columnsOf(zone)} id={(e) => String(e.seq)} more={() => { if (trail.hasNextPage && !trail.isFetching) void trail.fetchNextPage(); }}
+        <Grid label="Changes" rows={trail.data} error={trail.error} columns={columnsOf(zone, named)} id={(e) => String(e.seq)} more={() => { if (trail.hasNextPage && !trail.isFetching) void trail.fetchNextPage(); }}
           selected={(e) => e === open} onSelect={(e) => set({ entry: e ? String(e.seq) : undefined }, { replace: !!query.entry })} empty="Nothing was changed in this time" />
         {open && (
-          <Beside title={open.action} sub={`${moment(open.at, zone)}, by ${open.actor.name || open.actor.id}`} close={() => set({ entry: undefined })}>
+          <Beside title={open.action} sub={`${moment(open.at, zone)}, by ${open.actor.name || named(open.actor.id)}`} close={() => set({ entry: undefined })}>
             <dl className="parts">
               <div><dt>What</dt><dd>{open.target}</dd></div>
-              <div><dt>Who</dt><dd><Button variant="subtle" size="compact-xs" onClick={() => set({ actor: open.actor.id })}>{open.actor.type} {open.actor.name || open.actor.id}</Button></dd></div>
+              <div><dt>Who</dt><dd><Button variant="subtle" size="compact-xs" onClick={() => set({ actor: open.actor.id })}>{open.actor.type} {open.actor.name || named(open.actor.id)}</Button></dd></div>
               {open.ip && <div><dt>From</dt><dd>{open.ip}</dd></div>}
             </dl>
             <Difference from={open.from} to={open.to} />
@@ -67,11 +72,11 @@ export function Audit() {
   );
 }
 
-const columnsOf = (zone: string): Column<Entry>[] => [
+const columnsOf = (zone: string, named: (id: string) => string): Column<Entry>[] => [
   { name: "Time", width: "8.6rem", cell: (e) => moment(e.at, zone) },
-  { name: "Who", width: "minmax(6rem, 1fr)", mid: true, cell: (e) => <b className="who">{e.actor.name || e.actor.id}</b> },
+  { name: "Who", width: "minmax(6rem, 1fr)", mid: true, cell: (e) => <b className="who">{e.actor.name || named(e.actor.id)}</b> },
   { name: "Did", width: "minmax(5.5rem, 1fr)", cell: (e) => e.action },
-  { name: "To", width: "minmax(5.5rem, 1.4fr)", cell: subject },
+  { name: "To", width: "minmax(5.5rem, 1.4fr)", cell: (e) => named(subject(e)) },
   { name: "Change", width: "minmax(9rem, 2.6fr)", wide: true, cell: (e) => <span className="dim">{changes(e.from, e.to).slice(0, 3).map(([k, a, b]) => (a === undefined ? `${k} ${b}` : `${k} ${a} → ${b ?? "gone"}`)).join(", ")}</span> },
 ];
 
@@ -89,7 +94,7 @@ function changes(from: unknown, to: unknown): [string, string | undefined, strin
   const a = (from ?? {}) as Record<string, unknown>, b = (to ?? {}) as Record<string, unknown>;
   if (typeof a !== "object" || typeof b !== "object") return [["", flat(from), flat(to)]];
   const capability = String(b.capability ?? a.capability ?? "");
-  const say = (k: string, v: unknown) => (k === "limit" && capability && (typeof v === "number" || typeof v === "bigint") ? show(capability, v) : k === "cadence" && v ? periodOf(v as { every: string }) : flat(v));
+  const say = (k: string, v: unknown) => ((k === "limit" || k === "amount") && capability && (typeof v === "number" || typeof v === "bigint") ? show(capability, v) : k === "cadence" && v ? periodOf(v as { every: string }) : flat(v));
   return [...new Set([...Object.keys(a), ...Object.keys(b)])].map((k): [string, string | undefined, string | undefined] => [k, say(k, a[k]), say(k, b[k])])
     .filter(([k, x, y]) => x !== y && !["updated_at", "created_at", "id", "account", "num"].includes(k));
 }

@@ -12,6 +12,7 @@ import { BudgetCells } from "../parts/BudgetCells";
 import { BudgetTree } from "../parts/BudgetTree";
 import { Head } from "../parts/Card";
 import { EntityPanel } from "../parts/EntityPanel";
+import { FirstStep } from "../parts/FirstStep";
 import { Grid, type Column } from "../parts/Grid";
 import { NewBudget } from "../parts/NewBudget";
 import { place } from "../place";
@@ -40,7 +41,8 @@ export function Budgets() {
       </Head>
       <div className={query.entity ? "split open" : "split"}>
         {flat ? <Flat select={select} />
-          : <BudgetTree account={account} roots={roots} capability={query.capability} open={open} selected={query.entity} onOpen={(o) => set({ open: o.join(",") }, { replace: true })} onSelect={select} />}
+          : <BudgetTree account={account} roots={roots} capability={query.capability} open={open} selected={query.entity} onOpen={(o) => set({ open: o.join(",") }, { replace: true })} onSelect={select}
+            empty={!place.root && me.holds("assignment:write") && <div className="empty"><b>No budgets yet</b><span>Begin with one for the whole account. Open its row to add projects, teams and people below it.</span><FirstStep to="budget" /></div>} />}
         {query.entity && <EntityPanel key={query.entity} id={query.entity} close={() => select(undefined)} />}
       </div>
       {query.new === "budget" && <NewBudget entity={query.entity} close={() => set({ new: undefined }, { replace: true })} />}

@@ -2,13 +2,14 @@
 import { Badge, Button, Group, Menu, Modal, Radio, Stack, Text } from "@mantine/core";
 import { IconDots } from "@tabler/icons-react";
 import { useState } from "react";
+import { To } from "../address";
 import { api, take, type Schemas } from "../api/client";
 import { useMe } from "../api/me";
 import { useAsk, useChange } from "../api/queries";
-import { fromNow } from "../api/time";
+import { every, fromNow } from "../api/time";
 import { Amount } from "../parts/Amount";
 import { noun } from "../parts/BudgetCells";
-import { Head } from "../parts/Card";
+import { Card, Head } from "../parts/Card";
 import { Failure, Waiting } from "../parts/Say";
 import { Same } from "../parts/Same";
 
@@ -34,7 +35,7 @@ export function Cluster() {
       {data && (
         <>
           <div className="tiles">
-            <section className="tile" aria-label="Health"><h2>Health</h2><strong>{data.leader ? (count("dead") ? "One is missing" : "All well") : "No leader"}</strong><span className="note">{spare > 0 ? `${spare} more may fail` : spare === 0 ? "None may fail now" : "It decides nothing new"}</span></section>
+            <section className="tile" aria-label="Health"><h2>Health</h2><strong>{data.leader ? (count("dead") > 1 ? `${count("dead")} are missing` : count("dead") ? "One is missing" : "All well") : "No leader"}</strong><span className="note">{spare > 0 ? `${spare} more may fail` : spare === 0 ? "None may fail now" : "It decides nothing new"}</span></section>
             <section className="tile" aria-label="Leader"><h2>Leader</h2><strong>{data.leader ?? "none"}</strong><span className="note">term {String(data.term)}</span></section>
             <section className="tile" aria-label="Log"><h2>Log</h2><strong>{Number(data.commit).toLocaleString("en")}</strong><span className="note">entries committed</span></section>
             <section className="tile" aria-label="In doubt"><h2>In doubt</h2><strong>{doubtful.length ? `${doubtful.length} ${doubtful.length === 1 ? "node" : "nodes"}` : "Nothing"}</strong><span className="note">{doubtful.length ? "holds amounts that nobody else may spend" : "Every amount is accounted for"}</span></section>
@@ -48,9 +49,35 @@ export function Cluster() {
             </div>
             {members.filter((m) => why[m.status]).map((m) => <Text key={m.id} size="sm" mt="sm"><b>{m.id}</b> {why[m.status]}</Text>)}
           </section>
+          <Leases nodes={members.map((m) => m.id)} />
         </>
       )}
     </div>
+  );
+}
+
+const fullest = 100; // budgets whose leases are looked at
+
+/** What each node may grant of this account's budgets without asking the leader. */
+function Leases({ nodes }: { nodes: string[] }) {
+  const { data, error } = useAsk(["leases"], (account) => take(api.GET("/v1/accounts/{account}/tree", { params: { path: { account }, query: { sort_by: "utilization", order: "desc", limit: fullest } } })));
+  const rows = data?.items.filter((b) => Object.values(b.leased).some(Boolean));
+  return (
+    <Card title="Leases" note={`what each node may grant by itself, of this account’s ${data?.next ? `${fullest} fullest ` : ""}budgets`}>
+      <Failure error={error} />
+      {rows?.length === 0 && <Text size="sm" c="dimmed">None. A node takes a lease when it is asked for a call.</Text>}
+      {!!rows?.length && (
+        <div className="table-scroll"><table>
+          <thead><tr><th scope="col">Budget</th>{nodes.map((n) => <th key={n} scope="col">{n}</th>)}</tr></thead>
+          <tbody>{rows.map((b) => (
+            <tr key={b.assignment}>
+              <th scope="row"><To plain page="budgets" q={{ entity: b.id }}>{b.name || b.id}</To> <small>{noun(b.capability)} {every(b.cadence)}</small></th>
+              {nodes.map((n) => <td key={n}><Amount capability={b.capability} value={b.leased[n]} /></td>)}
+            </tr>
+          ))}</tbody>
+        </table></div>
+      )}
+    </Card>
   );
 }
 

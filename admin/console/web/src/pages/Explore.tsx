@@ -1,68 +1,99 @@
-// Any metric by any group over any time, as a chart and as a table: the first of them, and the rest.
-import { Button, SegmentedControl, Select } from "@mantine/core";
+// Any metric by one or two groups over any time, as a chart and as a table: the first of them, and the rest.
+import { Button, Select } from "@mantine/core";
 import { IconDownload } from "@tabler/icons-react";
-import { useMemo } from "react";
-import { To, useAddress } from "../address";
-import { brief, decimalsOf, exact, nameOf, type Amount as Value } from "../api/amount";
+import { Fragment, useMemo, type ReactNode } from "react";
+import { tidy, To, useAddress, type Query } from "../address";
+import { brief, decimalsOf, dollars, nameOf, typed } from "../api/amount";
 import { useAccount, useAsk, useCapabilities } from "../api/queries";
-import type { Span } from "../api/time";
-import { nameOfItem, toChart, top, type Top, type TopItem } from "../api/top";
+import { bucketsFor } from "../api/time";
+import { nameOfItem, toChart, top, topQuery, type Top, type TopItem, type TopQuery } from "../api/top";
 import { Chart } from "../charts";
 import { Amount } from "../parts/Amount";
 import { Head } from "../parts/Card";
 import { EntityFilter } from "../parts/EntityFilter";
-import { RangePicker, useSpan } from "../parts/RangePicker";
+import { RangePicker, useSpan, useZoom } from "../parts/RangePicker";
 import { Failure, Waiting } from "../parts/Say";
-import { quote, Same } from "../parts/Same";
+import { flags, quote, Same } from "../parts/Same";
 import { useTypes } from "../parts/useTypes";
 
-const buckets = [{ value: "hour", label: "Hours" }, { value: "day", label: "Days" }, { value: "month", label: "Months" }];
+const steps = { minute: "Minutes", hour: "Hours", day: "Days", month: "Months" };
+const none = "none named";
+
+/** A group is one of the API's own, or a type of entity. */
+const grouping = (by: string): TopQuery => (by === "model" || by === "member" || by === "key" || by === "entity_type" ? { by } : { by: "entity", type: by });
+
+/** The filter that selects one item of a group. */
+const only = (by: string, id?: string | null): Query => (id ? { [by === "model" || by === "member" ? by : by === "entity_type" ? "type" : "entity"]: id } : {});
 
 export function Explore() {
   const { query, set } = useAddress();
   const { id: account, zone } = useAccount();
-  const types = useTypes();
   const capabilities = useCapabilities();
-  const span = useSpan("30d");
+  const span = useSpan("30d", "minute");
+  const levels = [...useTypes().map((t) => ({ value: t.id, label: t.name || t.id })), { value: "key", label: "Key" }];
+  const groups = [{ value: "model", label: "Model" }, ...levels, { value: "member", label: "Member" }, { value: "entity_type", label: "Level" }];
   const by = query.by ?? "model";
+  // The node has sums of each group by model, and of an entity by what hangs below it.
+  const level = levels.findIndex((l) => l.value === by);
+  const seconds = by === "model" ? groups.slice(1) : [groups[0]!, ...(level < 0 ? [] : levels.slice(level + 1))];
+  const then = seconds.find((g) => g.value === query.then)?.value;
   const capability = query.metric ?? "usd";
-  const bucket = (query.bucket ?? span.bucket) as Span["bucket"];
+  const bucket = bucketsFor(span).find((b) => b === query.bucket) ?? span.bucket;
   const limit = Number(query.top) || 8;
-  const plain = ["model", "member", "key", "entity_type"].includes(by);
-  const ask = { by: (plain ? by : "entity") as "model", type: plain ? undefined : by, capability, limit, series: true, bucket, entity: query.entity, model: query.model };
-  const { data, error } = useAsk(["explore", by, capability, bucket, limit, query.entity, query.model, span.name, span.from], (a) => top(a, span, ask));
-  const chart = useMemo(() => data && toChart(data, span, zone, capability, "none named", bucket), [data, span, zone, capability, bucket]);
-  const format = useMemo(() => (v: number) => (capability === "usd" ? `$${v.toLocaleString("en", { maximumFractionDigits: v >= 10 || Number.isInteger(v) ? 0 : 2 })}` : brief(capability, BigInt(Math.round(v * 10 ** decimalsOf(capability))))), [capability]);
-  const drill = (i: TopItem) => ({ page: "ledger", q: { range: span.name, entity: query.entity, model: query.model, ...(i.id && (by === "model" ? { model: i.id } : by === "member" ? { member: i.id } : by === "key" ? { entity: i.id } : plain ? {} : { entity: i.id })) } });
-  const groups = [{ value: "model", label: "Model" }, ...types.map((t) => ({ value: t.id, label: t.name || t.id })), { value: "key", label: "Key" }, { value: "member", label: "Member" }, { value: "entity_type", label: "Level" }];
+  const filter = { entity: query.entity, model: query.model };
+  const ask: TopQuery = { ...grouping(by), ...filter, capability, limit, series: true, bucket };
+  const { data, error } = useAsk(["explore", ask, then, span.name, span.from], async (a) => {
+    const first = await top(a, span, ask);
+    const parts = await Promise.all(first.items.map((i) => (then && i.id ? top(a, span, { ...grouping(then), ...filter, ...only(by, i.id), capability, limit }) : undefined)));
+    return { ...first, parts };
+  });
+  const chart = useMemo(() => data && toChart(data, span, zone, capability, none, bucket), [data, span, zone, capability, bucket]);
+  const zoom = useZoom(chart?.buckets, bucket);
+  const format = useMemo(() => (capability === "usd" ? dollars : (v: number) => brief(capability, BigInt(Math.round(v * 10 ** decimalsOf(capability))))), [capability]);
+  /** The address of the lines behind a row. The ledger has no filter by level. */
+  const lines = (q: Query) => (q.type ? undefined : { range: span.name, ...filter, ...q });
+  const call = topQuery(span, ask);
   return (
     <div className="page">
       <Head title="Explore">
         <EntityFilter />
-        <Select size="xs" w={150} aria-label="Metric" value={capability} allowDeselect={false} onChange={(v) => set({ metric: v === "usd" ? undefined : v! })} data={capabilities.map((c) => ({ value: c.id, label: nameOf(c.id) }))} />
+        <Select size="xs" w={130} aria-label="Metric" value={capability} allowDeselect={false} onChange={(v) => set({ metric: v === "usd" ? undefined : v! })} data={capabilities.map((c) => ({ value: c.id, label: nameOf(c.id) }))} />
         <Select size="xs" w={140} aria-label="Group" value={by} allowDeselect={false} onChange={(v) => set({ by: v === "model" ? undefined : v! })} data={groups.map((g) => ({ ...g, label: `By ${g.label.toLowerCase()}` }))} />
-        <SegmentedControl size="xs" aria-label="Steps" value={bucket} onChange={(v) => set({ bucket: v === span.bucket ? undefined : v })} data={buckets} />
+        <Select size="xs" w={165} aria-label="Then by" placeholder="Then by…" clearable value={then ?? null} onChange={(v) => set({ then: v ?? undefined })} data={seconds.map((g) => ({ ...g, label: `Then by ${g.label.toLowerCase()}` }))} />
+        <Select size="xs" w={100} aria-label="Steps" value={bucket} allowDeselect={false} onChange={(v) => set({ bucket: v === span.bucket ? undefined : v! })}
+          data={Object.entries(steps).map(([value, label]) => ({ value, label, disabled: !bucketsFor(span).some((b) => b === value) }))} />
         <RangePicker standard="30d" />
       </Head>
+      {query.model && <div className="chips"><Button size="compact-xs" variant="light" onClick={() => set({ model: undefined })}>Model {query.model} ×</Button></div>}
       <Failure error={error} />
       {!data && !error && <section className="card"><Waiting rows={12} /></section>}
       {data && chart && (
         <>
-          <section className="card" aria-label="Chart"><Chart label={`${nameOf(capability)} by ${by}, ${span.label}`} height={300} times={chart.times} series={chart.series} format={format} /></section>
+          <section className="card" aria-label="Chart">
+            {data.groups ? <Chart label={`${nameOf(capability)} by ${by}, ${span.label}`} height={300} times={chart.times} series={chart.series} format={format} onPick={zoom} />
+              : <div className="nothing">No call of this time fits. Choose a longer time or another group.</div>}
+          </section>
           <section className="card explore-table" aria-label="Table">
             <table>
               <thead><tr><th scope="col">{groups.find((g) => g.value === by)?.label}</th><th scope="col">{nameOf(capability)}</th><th scope="col">Share</th><th scope="col">Calls</th><th scope="col">Tokens</th></tr></thead>
               <tbody>
-                {data.items.map((i, n) => <Row key={i.id} item={i} colour={chart.series[n]?.colour} total={data.total} capability={capability} name={<To plain {...drill(i)}>{nameOfItem(i, "none named")}</To>} />)}
-                {data.groups > data.items.length && (
-                  <Row item={data.rest} colour={chart.series[data.items.length]?.colour} total={data.total} capability={capability} name={<>{data.groups - data.items.length} others {limit < 50 && <Button size="compact-xs" variant="subtle" onClick={() => set({ top: "50" })}>Show up to 50</Button>}</>} />
-                )}
+                {data.items.map((i, n) => (
+                  <Fragment key={i.id}>
+                    <Row item={i} colour={chart.series[n]?.colour} total={data.total} capability={capability} lines={i.id ? lines(only(by, i.id)) : undefined} />
+                    {then && withRest(data.parts[n]).map((p, at) => <Row key={at} part item={p} total={data.total} capability={capability} lines={p.id ? lines({ ...only(by, i.id), ...only(then, p.id) }) : undefined} />)}
+                  </Fragment>
+                ))}
+                {withRest(data).slice(data.items.length).map((rest) => (
+                  <Row key="rest" item={rest} colour={chart.series[data.items.length]?.colour} total={data.total} capability={capability}>
+                    {limit < 50 && data.groups > limit && <Button size="compact-xs" variant="subtle" ml={6} onClick={() => set({ top: "50" })}>Show up to 50</Button>}
+                  </Row>
+                ))}
               </tbody>
-              <tfoot><Row item={data.total} total={data.total} capability={capability} name="Everything" /></tfoot>
+              <tfoot><Row item={{ ...data.total, name: "Everything" }} total={data.total} capability={capability} lines={lines({})} /></tfoot>
             </table>
-            <Button mt="sm" variant="default" leftSection={<IconDownload size={15} />} onClick={() => saveTable(data, by, capability, account)}>Save as CSV</Button>
-            <Same cli={`usage ${quote(account)} --by ${plain ? by : "entity"}${plain ? "" : ` --entity-type ${by}`} --every ${bucket} --from ${span.from.toISOString()}`}
-              call={{ method: "GET", path: `/v1/accounts/${account}/usage/top?group_by=${plain ? by : `entity&entity_type=${by}`}&capability=${capability}&bucket=${bucket}&limit=${limit}&from=${span.from.toISOString()}` }} />
+            <Button mt="sm" variant="default" leftSection={<IconDownload size={15} />} onClick={() => saveTable(data, by, then, capability, account)}>Save as CSV</Button>
+            <Same cli={`usage ${quote(account)}${flags({ by: call.group_by, "entity-type": call.entity_type, ...filter, every: bucket, from: call.from, to: call.to })}`}
+              call={{ method: "GET", path: `/v1/accounts/${account}/usage/top?${new URLSearchParams(tidy({ ...call, limit: String(limit) }))}` }} />
           </section>
         </>
       )}
@@ -70,27 +101,36 @@ export function Explore() {
   );
 }
 
-function Row({ item, colour, total, capability, name }: { item: TopItem; colour?: string; total: TopItem; capability: string; name: React.ReactNode }) {
+/** The items of a ranking, and one more for what they leave of the total. */
+function withRest(t?: Top): TopItem[] {
+  if (!t) return [];
+  const left = t.groups - t.items.length;
+  return left || t.rest.events ? [...t.items, { ...t.rest, name: left ? `${left} others` : "Others" }] : t.items;
+}
+
+type RowProps = { item: TopItem; total: TopItem; capability: string; colour?: string; part?: boolean; lines?: Query; children?: ReactNode };
+
+function Row({ item, total, capability, colour, part, lines, children }: RowProps) {
   const value = item.usage[capability] ?? 0, whole = Number(total.usage[capability] ?? 0);
+  const opens = (what: ReactNode, tabIndex?: number) => (lines ? <To plain page="ledger" q={lines} tabIndex={tabIndex}>{what}</To> : what);
   return (
-    <tr>
-      <th scope="row">{colour && <i style={{ background: colour }} />}{name}</th>
-      <td><Amount capability={capability} value={value} /></td>
+    <tr className={part ? "part" : undefined}>
+      <th scope="row">{colour && <i style={{ background: colour }} />}{opens(nameOfItem(item, none))}{children}</th>
+      <td>{opens(<Amount capability={capability} value={value} />, -1)}</td>
       <td>{whole ? `${((Number(value) / whole) * 100).toFixed(1)} %` : "–"}</td>
-      <td><Amount capability="requests" value={item.events} /></td>
-      <td><Amount short capability="tokens" value={item.usage.tokens ?? 0} /></td>
+      <td>{opens(<Amount capability="requests" value={item.events} />, -1)}</td>
+      <td>{opens(<Amount short capability="tokens" value={item.usage.tokens ?? 0} />, -1)}</td>
     </tr>
   );
 }
 
-/** What the table shows, with every digit. */
-function saveTable(data: Top, by: string, capability: string, account: string) {
-  const cell = (v: string) => (/[",\n]/.test(v) ? `"${v.replaceAll('"', '""')}"` : v);
-  const plain = (c: string, v: Value | undefined) => exact(c, v ?? 0).replaceAll(",", "");
-  const line = (id: string, i: TopItem) => [id, i.name, plain(capability, i.usage[capability]), String(i.events)].map(cell).join(",");
-  const text = [`${by},name,${capability},calls`, ...data.items.map((i) => line(i.id ?? "", i)), ...(data.groups > data.items.length ? [line("others", data.rest)] : [])].join("\n");
+/** What the table shows, with every digit. A name that a spreadsheet would run gets an apostrophe before it. */
+function saveTable(data: Top & { parts: (Top | undefined)[] }, by: string, then: string | undefined, capability: string, account: string) {
+  const cell = (v?: string | null) => `"${(v ?? "").replace(/^[=+\-@\t\r]/, "'$&").replaceAll('"', '""')}"`;
+  const line = (i: TopItem, p: TopItem) => [cell(i.id), cell(i.name), ...(then ? [cell(p === i ? "" : p.id ?? p.name)] : []), typed(capability, p.usage[capability] ?? 0).replace("−", "-"), p.events].join();
+  const rows = withRest(data).flatMap((i, n) => (data.parts[n]?.groups ? withRest(data.parts[n]) : [i]).map((p) => line(i, p)));
   const link = document.createElement("a");
-  link.href = URL.createObjectURL(new Blob([text + "\n"], { type: "text/csv" }));
+  link.href = URL.createObjectURL(new Blob([[`${by},name,${then ? `${then},` : ""}${capability},calls`, ...rows, ""].join("\n")], { type: "text/csv" }));
   link.download = `${account}-${capability}-by-${by}.csv`;
   link.click();
   setTimeout(() => URL.revokeObjectURL(link.href), 60_000);

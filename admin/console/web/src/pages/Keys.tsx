@@ -15,13 +15,14 @@ import { BudgetCard } from "../parts/BudgetCard";
 import { Head } from "../parts/Card";
 import { EntityField } from "../parts/EntityField";
 import { EntityFilter } from "../parts/EntityFilter";
+import { FirstStep } from "../parts/FirstStep";
 import { Grid, type Column } from "../parts/Grid";
 import { useSpan } from "../parts/RangePicker";
 import { Failure } from "../parts/Say";
 import { Copyable, quote, Same } from "../parts/Same";
 
 type Key = Schemas["Key"];
-type Used = Key & { usd?: number; calls: number };
+type Used = Key & { usd?: number; calls?: number };
 
 const colours: Record<string, string> = { active: "teal", disabled: "orange", expired: "gray", revoked: "red" };
 export const Status = ({ of }: { of?: string }) => <Badge size="sm" variant="light" color={colours[of ?? ""] ?? "gray"}>{of}</Badge>;
@@ -31,12 +32,24 @@ export function Keys() {
   const me = useMe();
   const { zone } = useAccount();
   const span = useSpan();
-  const keys = useAsk(["keys", query.entity], (account) => take(api.GET("/v1/accounts/{account}/keys", { params: { path: { account }, query: { entity: query.entity, limit: 1000 } } })));
+  const [pages, setPages] = useState(1); // that have been scrolled to
+  const keys = useAsk(["keys", query.entity, pages], async (account) => {
+    const items: Key[] = [];
+    for (let n = 1, after: string | undefined; ; n++) {
+      const page = await take(api.GET("/v1/accounts/{account}/keys", { params: { path: { account }, query: { entity: query.entity, limit: 1000, after } } }));
+      items.push(...page.items);
+      if (!page.next || n === pages) return { items, more: !!page.next };
+      after = page.next;
+    }
+  });
   const usage = useAsk(["top", "key", span.from], (a) => top(a, span, { by: "key", limit: 50 }));
   const of = new Map(usage.data?.items.map((i) => [i.id, i]));
-  const rows: Used[] | undefined = keys.data?.items.map((k) => ({ ...k, usd: of.get(k.id!)?.usage.usd, calls: of.get(k.id!)?.events ?? 0 }))
+  const unranked = usage.data && usage.data.groups === of.size ? 0 : undefined; // what a key beyond the first 50 has used is not known here
+  const rows: Used[] | undefined = keys.data?.items.map((k) => ({ ...k, usd: of.get(k.id!)?.usage.usd ?? unranked, calls: of.get(k.id!)?.events ?? unranked }))
     .sort((a, b) => Number(b.status === "active") - Number(a.status === "active") || (b.last_used_at ?? b.created_at ?? "").localeCompare(a.last_used_at ?? a.created_at ?? ""));
-  const open = rows?.find((k) => k.id === query.key);
+  const listed = rows?.find((k) => k.id === query.key);
+  const far = useAsk(["key", query.key], (account) => take(api.GET("/v1/accounts/{account}/keys/{id}", { params: { path: { account, id: query.key! } } })), { enabled: !!query.key && !listed && !!keys.data?.more, placeholderData: undefined });
+  const open = listed ?? far.data;
   return (
     <div className="page fill">
       <Head title="Keys">
@@ -45,11 +58,12 @@ export function Keys() {
       </Head>
       <div className={open ? "split open" : "split"}>
         <Grid label="Keys" rows={rows} error={keys.error} columns={columnsOf(zone)} id={(k) => k.id!} selected={(k) => k.id === query.key} onSelect={(k) => set({ key: k?.id }, { replace: !!query.key })}
+          more={keys.data?.more && !keys.isPlaceholderData ? () => setPages(pages + 1) : undefined}
           empty={query.entity ? "Nobody here has a key" : (
             <div className="empty">
               <b>No keys yet</b>
               <span>A key stands for a person, an agent or a job: whoever calls with it is charged to its entity, and it has budgets of its own.</span>
-              {me.can("key:write") && <Button onClick={() => set({ new: "key" })}>New key</Button>}
+              {me.can("key:write") && <><Button onClick={() => set({ new: "key" })}>New key</Button><FirstStep to="key" /></>}
             </div>
           )} />
         {open && <KeyPanel key={open.id} of={open} close={() => set({ key: undefined })} />}
@@ -65,24 +79,26 @@ const columnsOf = (zone: string): Column<Used>[] => [
   { name: "Status", width: "6.2rem", cell: (k) => <Status of={k.status} /> },
   { name: "Last used", width: "8rem", wide: true, cell: (k) => (k.last_used_at ? <span title={moment(k.last_used_at, zone)}>{fromNow(k.last_used_at)}</span> : <span className="dim">never</span>) },
   { name: "Calls", width: "5rem", right: true, wide: true, cell: (k) => <Amount capability="requests" value={k.calls} /> },
-  { name: "This month", width: "6.5rem", right: true, cell: (k) => <Amount capability="usd" value={k.usd ?? 0} /> },
+  { name: "This month", width: "6.5rem", right: true, cell: (k) => <Amount capability="usd" value={k.usd} /> },
 ];
 
 type Doing = "rotate" | "revoke" | undefined;
 
-function KeyPanel({ of: k, close }: { of: Used; close: () => void }) {
+function KeyPanel({ of: key, close }: { of: Key; close: () => void }) {
   const { id: account, zone } = useAccount();
+  const span = useSpan();
+  const total = useAsk(["top", "of key", key.id, span.from], (a) => top(a, span, { by: "model", entity: key.id, limit: 1 })).data?.total;
+  const k: Used = { ...key, ...(total && { usd: total.usage.usd ?? 0, calls: total.events }) };
   const may = useMay("key:write", k.id);
   const [doing, setDoing] = useState<Doing>();
   const own = useAsk(["family", "chain", k.id], (a) => take(api.GET("/v1/accounts/{account}/entities/{id}/chain", { params: { path: { account: a, id: k.id! } } })));
   const pause = useChange((off: boolean, a) => take(api.POST(off ? "/v1/accounts/{account}/keys/{id}/disable" : "/v1/accounts/{account}/keys/{id}/enable", { params: { path: { account: a, id: k.id! } } })));
-  const { set } = useAddress();
   const ended = k.status === "revoked";
   return (
     <Beside title={k.name} sub={<code>{k.id}</code>} close={close}>
       <Group gap={8}><Status of={k.status} /><Text size="sm">for <To page="budgets" q={{ entity: k.entity }}>{k.entity}</To></Text></Group>
       <Group gap="lg" className="facts">
-        <div><small>Spent this month</small><b><To plain page="ledger" q={{ entity: k.id, range: "month" }}><Amount capability="usd" value={k.usd ?? 0} /></To></b></div>
+        <div><small>Spent this month</small><b><To plain page="ledger" q={{ entity: k.id, range: "month" }}><Amount capability="usd" value={k.usd} /></To></b></div>
         <div><small>Calls</small><b><To plain page="ledger" q={{ entity: k.id, range: "month" }}><Amount capability="requests" value={k.calls} /></To></b></div>
         <div><small>Last used</small><b>{k.last_used_at ? fromNow(k.last_used_at) : "never"}</b></div>
       </Group>
@@ -202,7 +218,7 @@ function Revoke({ of: k, close }: { of: Used; close: () => void }) {
         ) : (
           <>
             <Text size="sm">
-              {k.last_used_at ? <>It was last used <b>{fromNow(k.last_used_at)}</b>, for {k.calls.toLocaleString("en")} calls this month. </> : <>It has never been used. </>}
+              {k.last_used_at ? <>It was last used <b>{fromNow(k.last_used_at)}</b>{k.calls !== undefined && `, for ${k.calls.toLocaleString("en")} calls this month`}. </> : <>It has never been used. </>}
               Every call with it is refused once you revoke it, on every node, for good. Calls under way still settle, and what it spent stays in the ledger.
             </Text>
             <Failure error={revoke.error} />

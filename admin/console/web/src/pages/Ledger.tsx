@@ -5,16 +5,16 @@ import { useMemo, useState } from "react";
 import { To, useAddress } from "../address";
 import { download, type Problem } from "../api/client";
 import { useLines, type LineFilter } from "../api/lines";
-import { useAccount, useAsk, whoOf, type Line } from "../api/queries";
+import { ledger, useAccount, useAsk, whoOf, type Line } from "../api/queries";
 import { moment } from "../api/time";
 import { top } from "../api/top";
 import { Amount } from "../parts/Amount";
 import { Head } from "../parts/Card";
 import { EntityFilter } from "../parts/EntityFilter";
+import { FirstStep } from "../parts/FirstStep";
 import { Grid, type Column } from "../parts/Grid";
 import { LinePanel } from "../parts/LinePanel";
 import { RangePicker, useSpan } from "../parts/RangePicker";
-import { Copyable } from "../parts/Same";
 import { Failure } from "../parts/Say";
 
 const kinds: Record<string, string> = { unpriced: "Without a price", unattributed: "Of nobody known" };
@@ -30,7 +30,11 @@ export function Ledger() {
   }), [query.event, query.entity, query.key, query.model, query.member, query.capability, query.flag, span]);
   const { lines, error, more, looking } = useLines(filter, !span.to && !query.event);
   const models = useAsk(["models", span.name, span.from], (a) => top(a, span, { by: "model", limit: 50 }), { refetchInterval: false });
-  const open = query.line ? lines?.find((l) => String(l.seq) === query.line) : query.event ? lines?.at(-1) : undefined;
+  // A colleague's link may name a line that is far down the list by now.
+  const named = (l: Line) => String(l.seq) === query.line;
+  const listed = lines?.find(named);
+  const far = useAsk(["line", query.line], (a) => ledger(a, { entity: query.entity, after: String(Number(query.line) + 1), limit: 1 }), { enabled: Number(query.line) > 0 && !!lines && !listed, refetchInterval: false });
+  const open = query.line ? listed ?? far.data?.items.find(named) : query.event ? lines?.at(-1) : undefined;
   const columns = useMemo(() => columnsOf(zone), [zone]);
   return (
     <div className="page fill">
@@ -47,11 +51,11 @@ export function Ledger() {
         )}
         <Export account={account} filter={filter} />
       </Head>
-      {query.key && <div className="chips"><Button size="compact-xs" variant="light" onClick={() => set({ key: undefined })}>Key {query.key} ×</Button></div>}
+      {(["key", "member", "capability"] as const).map((name) => query[name] && <div key={name} className="chips"><Button size="compact-xs" variant="light" onClick={() => set({ [name]: undefined })}>Only {name} {query[name]} ×</Button></div>)}
       <div className={open ? "split open" : "split"}>
         <Grid label="Calls" rows={lines} error={error} columns={columns} id={(l) => String(l.seq)} more={more}
           selected={(l) => l.seq === open?.seq} onSelect={(l) => set({ line: l ? String(l.seq) : undefined }, { replace: !!query.line })}
-          empty={looking ? "Looking through the ledger…" : <NoCalls account={account} filtered={Object.keys(query).length > 0} />} />
+          empty={looking ? "Looking through the ledger…" : <NoCalls filtered={Object.keys(query).length > 0} />} />
         {open && <LinePanel key={open.event_id} line={open} close={() => set({ line: undefined, event: undefined })} />}
       </div>
     </div>
@@ -74,9 +78,9 @@ export function Flags({ line: l }: { line: Line }) {
   return <>{all.filter(([is]) => is).map(([, text, colour]) => <Badge key={text} size="xs" variant="light" color={colour} ml={6}>{text}</Badge>)}</>;
 }
 
-function NoCalls({ account, filtered }: { account: string; filtered: boolean }) {
+function NoCalls({ filtered }: { filtered: boolean }) {
   if (filtered) return <>No call fits. <To page="ledger">Show all</To></>;
-  return <div className="empty"><span>No call has been recorded yet. By hand:</span><Copyable text={`bursar ingest ${account} somebody --usage requests=1,input_tokens=800,output_tokens=400 --model gpt-4o`} /></div>;
+  return <div className="empty"><span>No call has been recorded yet.</span><FirstStep to="call" /></div>;
 }
 
 /** The lines that the page shows, all of them, as a file. */

@@ -12,6 +12,7 @@ import { Beside } from "../parts/Beside";
 import { Head } from "../parts/Card";
 import { Confirm } from "../parts/Confirm";
 import { Explain } from "../parts/Explain";
+import { FirstStep } from "../parts/FirstStep";
 import { Grid, type Column } from "../parts/Grid";
 import { GiveRole, Invite } from "../parts/Invite";
 import { Roles } from "../parts/Roles";
@@ -48,6 +49,7 @@ export function Members() {
                 <b>No members yet</b>
                 <span>People sign in with their email and see what their roles show them: an organisation admin his projects, a team lead his budgets, everybody his own keys. Access tokens go on to work beside them.</span>
                 {invite}
+                {invite && <FirstStep to="member" />}
               </div>
             )} />
           {open && <MemberPanel key={open.id} of={open} close={() => set({ member: undefined })} />}

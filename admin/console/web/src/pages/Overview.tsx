@@ -1,43 +1,32 @@
 // What is spent, by whom, on what, at what pace; what will run out and when; what needs a decision.
 import { Group, SegmentedControl, Text } from "@mantine/core";
 import { IconArrowDownRight, IconArrowUpRight, IconCircleCheck } from "@tabler/icons-react";
-import { useCallback, useMemo, type ReactNode } from "react";
+import { useMemo, type ReactNode } from "react";
 import { To, useAddress } from "../address";
+import { dollars, toUnits } from "../api/amount";
 import { api, take } from "../api/client";
 import { useMe } from "../api/me";
 import { ledger, useAccount, useAsk } from "../api/queries";
-import { every, isoDay, periodOf, type Span } from "../api/time";
+import { every, periodOf, type Span } from "../api/time";
 import { reason, useRefusals } from "../api/refusals";
 import { nameOfItem, toChart, top, type Top } from "../api/top";
 import { Chart } from "../charts";
 import { Amount } from "../parts/Amount";
 import { Card, Head } from "../parts/Card";
+import { FirstStep } from "../parts/FirstStep";
 import { forecast } from "../parts/forecast";
 import { Bar } from "../parts/Bar";
-import { RangePicker, useSpan } from "../parts/RangePicker";
+import { RangePicker, useSpan, useZoom } from "../parts/RangePicker";
 import { Empty, Failure, Waiting } from "../parts/Say";
-import { Copyable } from "../parts/Same";
 import { useTypes } from "../parts/useTypes";
 
-const dollars = (v: number) => {
-  const places = Number.isInteger(v) || v >= 1000 ? 0 : v < 0.1 ? 3 : 2;
-  return `$${v.toLocaleString("en", { maximumFractionDigits: places, minimumFractionDigits: places })}`;
-};
-
 export function Overview() {
-  const { query, set } = useAddress();
+  const { query } = useAddress();
   const { zone } = useAccount();
-  const span = useSpan();
+  const span = useSpan("month", "minute");
   const models = useAsk(["top", "model", span.name, span.from], (a) => top(a, span, { by: "model", series: true, limit: 6 }));
   const chart = useMemo(() => models.data && toChart(models.data, span, zone, "usd", "No model"), [models.data, span, zone]);
-
-  // A click on a day shows its hours, and on an hour its calls.
-  const pick = useCallback((i: number) => {
-    const at = chart?.buckets[i];
-    if (!at) return;
-    const day = isoDay(at, zone);
-    set({ range: span.bucket === "hour" ? span.name : `${day}..${day}` });
-  }, [chart, set, span, zone]);
+  const pick = useZoom(chart?.buckets, span.bucket);
 
   const total = models.data?.total;
   if (total && Number(total.events) === 0 && !query.range) return <Page range><First /></Page>;
@@ -45,14 +34,14 @@ export function Overview() {
     <Page range>
       <Failure error={models.error} />
       <div className="tiles">
-        <Tile name="Spend" note={<Change span={span} now={total?.usage.usd} />}><To plain page="ledger" q={{ range: query.range ?? "month" }}><Amount short capability="usd" value={total?.usage.usd ?? 0} /></To></Tile>
-        <Tile name="Calls"><To plain page="ledger" q={{ range: query.range ?? "month" }}><Amount short capability="requests" value={total?.events ?? 0} /></To></Tile>
-        <Tile name="Tokens" note={<Cached usage={total?.usage} />}><Amount short capability="tokens" value={total?.usage.tokens ?? 0} /></Tile>
-        <Tile name="A call costs"><Amount capability="usd" value={total && Number(total.events) ? BigInt(total.usage.usd ?? 0) / BigInt(total.events) : 0} /></Tile>
+        <Tile name="Spend" span={span} note={<Change span={span} now={total?.usage.usd} />}><Amount short capability="usd" value={total && (total.usage.usd ?? 0)} /></Tile>
+        <Tile name="Calls" span={span}><Amount short capability="requests" value={total?.events} /></Tile>
+        <Tile name="Tokens" span={span} note={<Cached usage={total?.usage} />}><Amount short capability="tokens" value={total && (total.usage.tokens ?? 0)} /></Tile>
+        <Tile name="A call costs" span={span} note="on average"><Amount capability="usd" value={total?.events ? BigInt(total.usage.usd ?? 0) / BigInt(total.events) : undefined} /></Tile>
       </div>
       <div className="overview">
         <Card title="Spend by model" wide>
-          {chart ? <Chart label={`Spend by model, ${span.label}`} height={232} times={chart.times} series={chart.series} format={dollars} onPick={pick} /> : <Waiting rows={9} />}
+          {chart ? <Chart label={`Spend by model, ${span.label}`} height={232} times={chart.times} series={chart.series} format={dollars} onPick={pick} /> : !models.error && <Waiting rows={9} />}
           {chart && <ul className="legend">{chart.series.map((s) => <li key={s.name}><i style={{ background: s.colour }} />{s.name}</li>)}</ul>}
         </Card>
         <Spenders span={span} />
@@ -67,8 +56,8 @@ const Page = ({ children, range }: { children: ReactNode; range?: boolean }) => 
   <div className="page"><Head title="Overview">{range && <RangePicker />}</Head>{children}</div>
 );
 
-function Tile({ name, note, children }: { name: string; note?: ReactNode; children: ReactNode }) {
-  return <section className="tile" aria-label={name}><h2>{name}</h2><strong>{children}</strong><span className="note">{note}</span></section>;
+function Tile({ name, span, note, children }: { name: string; span: Span; note?: ReactNode; children: ReactNode }) {
+  return <section className="tile" aria-label={name}><h2>{name}</h2><strong><To plain page="ledger" q={{ range: span.name }}>{children}</To></strong><span className="note">{note}</span></section>;
 }
 
 /** Against as much time just before. */
@@ -78,11 +67,14 @@ function Change({ span, now }: { span: Span; now?: number }) {
   const was = useAsk(["before", span.name, span.from], (a) => top(a, before, { by: "model", limit: 1, series: true, bucket: "day" }), { refetchInterval: 60_000 });
   const base = Number(was.data?.total.usage.usd ?? 0);
   const first = was.data?.series[0]?.bucket;
-  if (!base || now === undefined || !first || new Date(first).getTime() > before.from.getTime() + 2 * 86_400_000) return null; // not recorded all along
-  const percent = Math.round((Number(now) / base - 1) * 100);
   const days = Math.round(length / 86_400_000);
+  if (!base || now === undefined || !first || new Date(first).getTime() > before.from.getTime() + 2 * 86_400_000) { // not recorded all along
+    return now && days > 1 ? <>about {dollars(toUnits("usd", now) / (length / 86_400_000))} a day</> : null;
+  }
+  const percent = Math.round((Number(now) / base - 1) * 100);
+  const hours = Math.round(length / 3_600_000);
   const Icon = percent >= 0 ? IconArrowUpRight : IconArrowDownRight;
-  return <><Icon size={14} aria-hidden /> {Math.abs(percent)} % {percent >= 0 ? "more" : "less"} than the {days > 1 ? `${days} days` : "day"} before</>;
+  return <><Icon size={14} aria-hidden /> {Math.abs(percent)} % {percent >= 0 ? "more" : "less"} than the {days > 1 ? `${days} days` : hours >= 23 ? "day" : hours > 1 ? `${hours} hours` : "hour"} before</>;
 }
 
 function Cached({ usage }: { usage?: Record<string, number> }) {
@@ -101,7 +93,7 @@ function Spenders({ span }: { span: Span }) {
     <Card title="Who spent most"
       tools={types.length > 1 && <SegmentedControl size="xs" aria-label="Level" value={who} onChange={(v) => set({ who: v }, { replace: true })} data={types.slice(-4).map((t) => ({ value: t.id, label: t.name || t.id }))} />}>
       <Failure error={error} />
-      {!data && !error && <Waiting />}
+      {who === undefined ? <Text size="sm" c="dimmed">Entities of the tree are ranked here.</Text> : !data && !error && <Waiting />}
       {data && (
         <ol className="ranking">
           {data.items.map((i) => (
@@ -163,11 +155,14 @@ function Decisions({ span }: { span: Span }) {
   const strange = useAsk(["unattributed", span.name, span.from], (account) => take(api.GET("/v1/accounts/{account}/unattributed", { params: { path: { account }, query: range } })), whole);
   const unpriced = useAsk(["unpriced", span.name, span.from], (account) => ledger(account, { ...range, unpriced: true, limit: 100 }), slow);
   const rejected = useAsk(["rejected"], (account) => take(api.GET("/v1/accounts/{account}/rejected", { params: { path: { account } } })), whole);
+  const requests = useAsk(["requests"], (account) => take(api.GET("/v1/accounts/{account}/requests", { params: { path: { account }, query: { limit: 1000 } } })), { enabled: me.sees("requests") });
+  const pending = requests.data?.items.filter((r) => r.state === "pending") ?? [];
   const { refused } = useRefusals();
   const free = unpriced.data?.items ?? [];
   const models = [...new Set(free.map((l) => l.model ?? "no model"))];
   const lost = Object.values(rejected.data?.codes ?? {}).reduce((n, c) => n + Number(c), 0);
   const all: { n: string; what: string; why: string; page: string; q: Record<string, string> }[] = [];
+  if (pending.length) all.push({ n: String(pending.length), what: `${pending.length === 1 ? "request" : "requests"} for more`, why: `${pending[0]!.entity}: ${pending[0]!.reason || "no reason given"}`, page: "requests", q: { request: pending[0]!.id! } });
   for (const r of refused?.filter((r) => !r.observed).slice(0, 3) ?? []) {
     all.push({ n: `${r.times.length}×`, what: `${r.entities.join(", ") || r.key} refused`, why: reason(r), page: "refusals", q: { refusal: r.id } });
   }
@@ -188,11 +183,10 @@ function Decisions({ span }: { span: Span }) {
 
 /** What to do before there is anything to see. */
 function First() {
-  const { id } = useAccount();
   return (
     <Empty title="No call has been recorded this month">
-      <Text size="sm" c="dimmed" maw="34rem">Calls appear here within seconds. An application asks before each one whether it may be spent, and says afterwards what it used. By hand:</Text>
-      <Copyable text={`bursar ingest ${id} somebody --usage requests=1,input_tokens=800,output_tokens=400 --model gpt-4o`} />
+      <Text size="sm" c="dimmed" maw="34rem">Calls appear here within seconds. An application asks before each one whether it may be spent, and says afterwards what it used.</Text>
+      <FirstStep to="call" />
     </Empty>
   );
 }

@@ -13,9 +13,11 @@ import { Head } from "../parts/Card";
 import { Confirm } from "../parts/Confirm";
 import { EntityField } from "../parts/EntityField";
 import { EntityFilter } from "../parts/EntityFilter";
+import { FirstStep } from "../parts/FirstStep";
 import { Grid, type Column } from "../parts/Grid";
+import { Replay } from "../parts/Replay";
 import { Failure, Waiting } from "../parts/Say";
-import { quote, Same } from "../parts/Same";
+import { flags, quote, Same } from "../parts/Same";
 
 type Policy = Schemas["Policy"];
 type Rate = NonNullable<Policy["rate_limits"]>[number];
@@ -50,7 +52,7 @@ export function Policies() {
             <div className="empty">
               <b>No policies yet</b>
               <span>A policy says which models may be called, from where, how fast and how many at once. It holds for the keys and entities that it is bound to, and for all below them.</span>
-              {me.can("policy:write") && <Button onClick={() => set({ new: "policy" })}>New policy</Button>}
+              {me.can("policy:write") && <><Button onClick={() => set({ new: "policy" })}>New policy</Button><FirstStep to="policy" /></>}
             </div>
           )} />
         {open && <PolicyPanel key={open.id} of={open} close={() => set({ policy: undefined })} />}
@@ -99,13 +101,14 @@ function PolicyPanel({ of: p, close }: { of: Policy; close: () => void }) {
           <Group gap={8} align="end"><EntityField size="xs" flex={1} label="Bind to" placeholder="An entity or a key" value={who} onChange={setWho} /><Button type="submit" variant="light" loading={bind.isPending} disabled={!who}>Bind</Button></Group>
         </form>
       )}
+      {bound.data && <Replay id={p.id!} policy={p} bindings={bound.data} />}
       {me.can("policy:write") && (
         <Group gap={8}>
           <Button variant="default" onClick={() => setEditing(true)}>Edit</Button>
           <Button variant="light" color="red" leftSection={<IconTrash size={14} />} onClick={() => setDeleting(true)}>Delete</Button>
         </Group>
       )}
-      {editing && <PolicyForm of={p} close={() => setEditing(false)} />}
+      {editing && <PolicyForm of={p} bindings={bound.data} close={() => setEditing(false)} />}
       {deleting && (
         <Confirm title={`Delete “${p.name || p.id}”?`} action="Delete" close={() => setDeleting(false)} change={remove} same={{ cli: `policy delete ${quote(account)} ${p.id}`, call: { method: "DELETE", path: `/v1/accounts/${account}/policies/${p.id}` } }}>
           <ul className="says">
@@ -114,7 +117,7 @@ function PolicyPanel({ of: p, close }: { of: Policy; close: () => void }) {
           </ul>
         </Confirm>
       )}
-      <Same call={{ method: "GET", path: `/v1/accounts/${account}/policies/${p.id}` }} />
+      <Same cli={`policy get ${quote(account)} ${p.id}`} call={{ method: "GET", path: `/v1/accounts/${account}/policies/${p.id}` }} />
     </Beside>
   );
 }
@@ -123,7 +126,7 @@ const plural = (n: number, one: string, many = `${one}s`) => `${n} ${n === 1 ? o
 
 const idOf = (name: string) => name.trim().toLowerCase().replace(/[^a-z0-9]+/g, "-").replace(/^-|-$/g, "");
 
-function PolicyForm({ of: p, close }: { of?: Policy; close: () => void }) {
+function PolicyForm({ of: p, bindings, close }: { of?: Policy; bindings?: Schemas["Bindings"]; close: () => void }) {
   const { id: account } = useAccount();
   const { set } = useAddress();
   const [name, setName] = useState(p?.name ?? "");
@@ -137,8 +140,8 @@ function PolicyForm({ of: p, close }: { of?: Policy; close: () => void }) {
   const id = p?.id ?? idOf(name);
   const wrong = rates.some((r) => parseAmount(r.capability, r.text) === undefined);
   const body: Policy = {
-    name, mode, models: { allow, block }, ips: { ...p?.ips, allow: ips }, members: p?.members, budgets: p?.budgets ?? [], default: everybody, concurrent: Number(concurrent) || null,
-    rate_limits: rates.map(({ text, ...r }) => ({ ...r, limit: (parseAmount(r.capability, text) ?? 0n) as unknown as number, burst: undefined })),
+    name, mode, holds: p?.holds, models: { allow, block }, ips: { ...p?.ips, allow: ips }, members: p?.members, budgets: p?.budgets ?? [], default: everybody, concurrent: Number(concurrent) || null,
+    rate_limits: rates.map(({ text, ...r }) => ({ ...r, limit: (parseAmount(r.capability, text) ?? 0n) as unknown as number, burst: r.burst === r.limit ? undefined : r.burst })), // the usual burst follows the limit
   };
   const save = useChange((_: void, a) => take(api.PUT("/v1/accounts/{account}/policies/{id}", { params: { path: { account: a, id } }, body })), () => { set({ new: undefined, policy: id }, { replace: true }); close(); });
   const change = (i: number, to: Partial<(typeof rates)[number]>) => setRates(rates.map((r, at) => (at === i ? { ...r, ...to } : r)));
@@ -158,7 +161,7 @@ function PolicyForm({ of: p, close }: { of?: Policy; close: () => void }) {
             {rates.map((r, i) => (
               <Group key={i} gap={8} mb={6} wrap="nowrap">
                 <TextInput size="xs" aria-label="Rate" value={r.text} onChange={(e) => change(i, { text: e.currentTarget.value })} error={parseAmount(r.capability, r.text) === undefined} flex={1} />
-                <Select size="xs" aria-label="Of" w={110} value={r.capability} allowDeselect={false} onChange={(v) => change(i, { capability: v as Rate["capability"] })} data={[{ value: "requests", label: "requests" }, { value: "tokens", label: "tokens" }, { value: "usd", label: "dollars" }]} />
+                <Select size="xs" aria-label="Of" w={110} value={r.capability} allowDeselect={false} onChange={(v) => change(i, { capability: v as Rate["capability"], burst: undefined })} data={[{ value: "requests", label: "requests" }, { value: "tokens", label: "tokens" }, { value: "usd", label: "dollars" }]} />
                 <Select size="xs" aria-label="Each" w={120} value={r.every} allowDeselect={false} onChange={(v) => change(i, { every: v as Rate["every"] })} data={["second", "minute", "hour", "day"].map((e) => ({ value: e, label: `a ${e}`.replace("a h", "an h") }))} />
                 <Button variant="subtle" color="gray" size="compact-xs" aria-label="Remove this rate limit" onClick={() => setRates(rates.filter((_, at) => at !== i))}>×</Button>
               </Group>
@@ -166,13 +169,24 @@ function PolicyForm({ of: p, close }: { of?: Policy; close: () => void }) {
           </div>
           <NumberInput label="Calls at once" placeholder="any number" min={1} value={concurrent} onChange={setConcurrent} />
           <Checkbox label="For everybody in the account" checked={everybody} onChange={(e) => setEverybody(e.currentTarget.checked)} />
+          {!wrong && <Replay id={id || "new"} policy={body} bindings={bindings} />}
           <Failure error={save.error} />
           <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" loading={save.isPending} disabled={!id || wrong}>{p ? "Save" : "Create"}</Button></Group>
-          <Same call={{ method: "PUT", path: `/v1/accounts/${account}/policies/${id || "ID"}`, body }} />
+          <Same cli={command(account, id || "ID", body)} call={{ method: "PUT", path: `/v1/accounts/${account}/policies/${id || "ID"}`, body }} />
         </Stack>
       </form>
     </Modal>
   );
+}
+
+/** The command that sets a policy. It is left out where flags might not say all of it. */
+function command(account: string, id: string, p: Policy): string | undefined {
+  if (p.budgets?.length || p.rate_limits?.some((r) => r.per)) return undefined;
+  return `policy set ${quote(account)} ${quote(id)}${flags({
+    name: p.name, "allow-model": p.models?.allow, "block-model": p.models?.block, "allow-ip": p.ips?.allow, "block-ip": p.ips?.block, "allow-member": p.members?.allow, "deny-member": p.members?.deny,
+    rate: p.rate_limits?.map((r) => `${r.capability}=${typed(r.capability, r.limit)}/${r.every}${r.burst ? `,${typed(r.capability, r.burst)}` : ""}`),
+    concurrent: p.concurrent, observe: p.mode === "observe", "full-holds": !!p.holds, default: p.default,
+  })}`;
 }
 
 const partNames = { models: "Models", ips: "Addresses", members: "People", rate_limits: "Rates", concurrent: "At once", budgets: "Budgets" } as const;

@@ -9,6 +9,7 @@ import { answering, useProviders, type Provider } from "../api/providers";
 import { useAccount, useChange } from "../api/queries";
 import { Card, Head } from "../parts/Card";
 import { Confirm } from "../parts/Confirm";
+import { FirstStep } from "../parts/FirstStep";
 import { ProviderForm } from "../parts/ProviderForm";
 import { Empty, Failure, Waiting } from "../parts/Say";
 import { Copyable, quote } from "../parts/Same";
@@ -34,6 +35,7 @@ export function Providers() {
             <Empty title="No provider yet">
               <Text size="sm" c="dimmed" maw="36rem">With the credential of an AI company here, applications call the gateway with keys of Bursar: each call is held to its budgets, and stands in the ledger with its cost.{mayBeMore ? " The operator of the cluster may have set up some for everybody." : ""}</Text>
               {add}
+              {add && <FirstStep to="provider" />}
             </Empty>
           )}
           {!!items?.length && (
@@ -58,7 +60,7 @@ export function Providers() {
           )}
           {!!items?.length && <Which all={items} />}
         </Card>
-        <Sinks />
+        {me.holds("content:read") && <Sinks />}
         <Use />
       </div>
       {(editing || query.new === "provider") && <ProviderForm of={editing} close={close} />}

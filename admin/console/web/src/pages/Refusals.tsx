@@ -1,7 +1,7 @@
 // Why was this refused? With the proof, the chain, and what ends it.
 import { Alert, Badge, Button, SegmentedControl, Select, Text, TextInput } from "@mantine/core";
 import { IconCheck, IconShieldCheck } from "@tabler/icons-react";
-import { useMemo, useState } from "react";
+import { useMemo, useState, type ReactNode } from "react";
 import { To, useAddress } from "../address";
 import { show, typed } from "../api/amount";
 import { api, take } from "../api/client";
@@ -61,6 +61,20 @@ function RefusalPanel({ of: r, close }: { of: Refused; close: () => void }) {
   const needs = full && BigInt(full.used) + BigInt(full.reserved) + BigInt(d!.requested);
   const [lasts, setLasts] = useState(true);
   const name = r.entities.join(", ") || r.key || "Somebody";
+  // Once the limit is raised far enough, the form makes way. It would only propose the next raise.
+  const raised = full && (full.limit == null || (full.limit > d!.limit && full.limit >= needs!));
+  const remedy = raised ? <Text size="sm" mb={8}>The limit of <To page="budgets" q={{ entity: full.entity }}>{full.entity}</To> is <b>{full.limit == null ? "lifted" : show(full.capability, full.limit)}</b> now.</Text> : (
+    <>
+      {d && !may && me.can("request:write") && <section className="budget" aria-label="Ask for more"><h3>Ask for more</h3>{full ? <RaiseForm budget={full} needs={needs} /> : <Ask refusal={d} />}</section>}
+      {full && may && (
+        <section className="budget" aria-label={`Raise the limit of ${full.entity}`}>
+          <h3>Raise the limit of {full.entity}</h3>
+          <SegmentedControl size="xs" fullWidth mt={8} aria-label="How long" value={lasts ? "good" : "while"} onChange={(v) => setLasts(v === "good")} data={[{ value: "good", label: "For good" }, { value: "while", label: "For a while" }]} />
+          {lasts ? <LimitForm key={String(full.limit)} budget={full} needs={needs} /> : <RaiseForm budget={full} needs={needs} />}
+        </section>
+      )}
+    </>
+  );
   return (
     <Beside title={`${codes[r.code] ?? r.code}: ${name}`} sub={`${r.times.length === 1 ? "Once" : `${r.times.length} times`}, last ${fromNow(r.at)}`} close={close}>
       <Text size="sm">
@@ -84,15 +98,7 @@ function RefusalPanel({ of: r, close }: { of: Refused; close: () => void }) {
           </tbody>
         </table>
       )}
-      {["ip_blocked", "member_blocked", "key_unknown"].includes(r.code) ? null : <Now refusal={r} names={new Map(chain.data?.items.map((k) => [k.id, k.name || k.id]))} />}
-      {d && !may && me.can("request:write") && <section className="budget" aria-label="Ask for more"><h3>Ask for more</h3>{full ? <RaiseForm budget={full} needs={needs} /> : <Ask refusal={d} />}</section>}
-      {full && may && (
-        <section className="budget" aria-label={`Raise the limit of ${full.entity}`}>
-          <h3>Raise the limit of {full.entity}</h3>
-          <SegmentedControl size="xs" fullWidth mt={8} aria-label="How long" value={lasts ? "good" : "while"} onChange={(v) => setLasts(v === "good")} data={[{ value: "good", label: "For good" }, { value: "while", label: "For a while" }]} />
-          {lasts ? <LimitForm key={String(full.limit)} budget={full} needs={needs} /> : <RaiseForm budget={full} needs={needs} />}
-        </section>
-      )}
+      {["ip_blocked", "member_blocked", "key_unknown"].includes(r.code) ? null : <Now refusal={r} names={new Map(chain.data?.items.map((k) => [k.id, k.name || k.id]))}>{remedy}</Now>}
       <Failure error={chain.error} />
       <details className="proof"><summary>When</summary>{r.times.slice(0, 50).map((t) => <div key={t} className="note">{moment(t, zone)}</div>)}</details>
     </Beside>
@@ -114,7 +120,7 @@ function Ask({ refusal }: { refusal: NonNullable<Refused["denied_by"]> }) {
 }
 
 /** The same call, asked again: would it pass now? Nothing is held, and no rate limit counts it. */
-function Now({ refusal: r, names }: { refusal: Refused; names: Map<string, string> }) {
+function Now({ refusal: r, names, children }: { refusal: Refused; names: Map<string, string>; children: ReactNode }) {
   const { id: account } = useAccount();
   const body = { entities: [...new Set([r.key, ...r.entities])].filter((e): e is string => !!e), usage: r.requested, model: r.model ?? undefined };
   const again = useAsk(["check", body], (a) => take(api.POST("/v1/accounts/{account}/check", { params: { path: { account: a } }, body })));
@@ -128,6 +134,7 @@ function Now({ refusal: r, names }: { refusal: Refused; names: Map<string, strin
       {d && (d.allowed
         ? <Alert role="status" my={8} p="xs" color="teal" variant="light" icon={<IconCheck size={16} />}>It would pass now.</Alert>
         : <Alert role="status" my={8} p="xs" color="red" variant="light">It would be refused again: {d.denied_by ? <>{nameOf(d.denied_by.entity)} has no room for {show(d.denied_by.capability, d.denied_by.requested)}</> : d.detail || codes[d.code] || d.code}{d.code === "rate_limited" && d.retry_after_ms ? <>. There is room again {fromNow(new Date(Date.now() + Number(d.retry_after_ms)))}</> : ""}.</Alert>)}
+      {children}
       {!!d?.chain?.length && (
         <ul className="chain" aria-label="Every budget that it meets">
           {d.chain.map((b) => (

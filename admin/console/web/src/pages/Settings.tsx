@@ -2,20 +2,28 @@
 import { Tabs } from "@mantine/core";
 import type { ComponentType } from "react";
 import { useAddress } from "../address";
+import { useMe } from "../api/me";
 import { Head } from "../parts/Card";
+import { Sinks } from "../parts/Sinks";
 import { Account } from "./settings/Account";
+import { Invoice } from "./settings/Invoice";
 import { Prices } from "./settings/Prices";
 import { Rejected } from "./settings/Rejected";
 import { Retention } from "./settings/Retention";
 import { SignInSettings } from "./settings/SignIn";
 import { Tokens } from "./settings/Tokens";
 
-const parts: [string, string, ComponentType][] = [
-  ["account", "Account", Account], ["sign-in", "Sign-in", SignInSettings], ["tokens", "Tokens", Tokens], ["retention", "Retention", Retention], ["prices", "Prices", Prices], ["rejected", "Rejected events", Rejected],
+/** Each part with the permission that reading it needs. */
+const all: [string, string, ComponentType, string][] = [
+  ["account", "Account", Account, "account:read"], ["sign-in", "Sign-in", SignInSettings, "account:read"], ["tokens", "Tokens", Tokens, "token:read"],
+  ["retention", "Retention", Retention, "ledger:read"], ["invoice", "Invoice", Invoice, "statement:read"], ["sinks", "Sinks", Sinks, "content:read"],
+  ["prices", "Prices", Prices, "account:read"], ["rejected", "Rejected events", Rejected, "ledger:read"],
 ];
 
 export function Settings() {
   const { query, set } = useAddress();
+  const me = useMe();
+  const parts = all.filter(([id, , , needs]) => id === "account" || me.holds(needs));
   return (
     <div className="page">
       <Head title="Settings" />

@@ -8,6 +8,7 @@ import { useMe } from "../api/me";
 import { useAccount, useAsk, useChange } from "../api/queries";
 import { date, isoDay, monthName, monthsUntil } from "../api/time";
 import { Amount } from "../parts/Amount";
+import { Bill } from "../parts/Bill";
 import { Head } from "../parts/Card";
 import { Failure, Waiting } from "../parts/Say";
 import { quote, Same } from "../parts/Same";
@@ -25,7 +26,7 @@ export function Statements() {
   const finals = useAsk(["statements"], (a) => take(api.GET("/v1/accounts/{account}/statements", { params: { path: { account: a } } })), { refetchInterval: 30_000 });
   const final = finals.data?.items.find((s) => s.id === month);
   const rows = query.rows;
-  const { data, error, isFetching } = useAsk(["statement", month, !!final, rows], async (a) => (await (final
+  const { data, error } = useAsk(["statement", month, !!final, rows], async (a) => (await (final
     ? take(api.GET("/v1/accounts/{account}/statements/{id}", { params: { path: { account: a, id: month }, query: { format: "json" } } }))
     : take(api.GET("/v1/accounts/{account}/statements/preview", { params: { path: { account: a }, query: { month, format: "json", entity_type: rows } } })))) as Statement,
   { enabled: finals.isSuccess, refetchInterval: final ? false : 15_000 });
@@ -43,15 +44,16 @@ export function Statements() {
         <Button variant="default" leftSection={<IconTable size={15} />} onClick={() => save("csv", "text/csv")}>CSV</Button>
         {me.can("statement:finalize") && !final && month < now && <Button leftSection={<IconLock size={15} />} onClick={() => setClosing(true)}>Finalize</Button>}
       </Head>
-      <Failure error={error ?? problem} />
-      {!data && !error && <section className="card"><Waiting rows={10} /></section>}
-      {data && <Sheet of={data} month={month} busy={isFetching} />}
+      <Failure error={error ?? finals.error ?? problem} />
+      {me.holds("ledger:read") && <Bill />}
+      {!data && !error && !finals.error && <section className="card"><Waiting rows={10} /></section>}
+      {data && <Sheet of={data} month={month} />}
       {closing && data && <Finalize of={data} month={month} close={() => setClosing(false)} />}
     </div>
   );
 }
 
-function Sheet({ of: s, month }: { of: Statement; month: string; busy: boolean }) {
+function Sheet({ of: s, month }: { of: Statement; month: string }) {
   const { zone } = useAccount();
   const money = s.invoice.capability;
   const total = s.totals.find((t) => t.capability === money);
@@ -88,7 +90,7 @@ function Sheet({ of: s, month }: { of: Statement; month: string; busy: boolean }
               ))}
             </tbody>
           )}
-          <tfoot><tr><th scope="row" colSpan={4}>Total</th><td><Amount capability={money} value={total?.total ?? 0} /></td></tr></tfoot>
+          <tfoot><tr><th scope="row" colSpan={4}>Total</th><td><To plain page="ledger" q={{ range }}><Amount capability={money} value={total?.total ?? 0} /></To></td></tr></tfoot>
         </table>
       </div>
       <Text size="xs" c="dimmed" mt="sm">

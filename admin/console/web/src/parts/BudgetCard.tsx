@@ -7,15 +7,16 @@ import { decimalsOf, parseAmount, roundUp, show, typed } from "../api/amount";
 import { api, take } from "../api/client";
 import { useMay } from "../api/me";
 import { useAccount, useAsk, useChange, type Balance } from "../api/queries";
-import { every, fromNow, moment } from "../api/time";
+import { between, every, fromNow, moment } from "../api/time";
 import { Amount } from "./Amount";
 import { Bar } from "./Bar";
 import { noun } from "./BudgetCells";
 import { Confirm, Held } from "./Confirm";
+import { SameBudget } from "./SameBudget";
 import { forecast } from "./forecast";
 import { RaiseForm, Raises } from "./RaiseForm";
 import { Failure } from "./Say";
-import { quote, Same } from "./Same";
+import { quote } from "./Same";
 import { WhatIf } from "./WhatIf";
 
 export function BudgetCard({ budget: b }: { budget: Balance }) {
@@ -45,7 +46,7 @@ export function BudgetCard({ budget: b }: { budget: Balance }) {
       </header>
       <Bar budget={b} big />
       <dl className="parts">
-        <div><dt><i className="used" />Used</dt><dd><To plain page="ledger" q={{ entity: b.entity, range: "month" }}><Amount capability={b.capability} value={b.used} /></To></dd></div>
+        <div><dt><i className="used" />Used</dt><dd><To plain page="ledger" q={{ entity: b.entity, range: between(new Date(Math.max(0, Date.parse(b.period_start) || 0))) }}><Amount capability={b.capability} value={b.used} /></To></dd></div>
         {Number(b.reserved) > 0 && <div><dt><i className="held" />Held for calls under way</dt><dd><Amount capability={b.capability} value={b.reserved} /></dd></div>}
         {Number(b.in_doubt) > 0 && <div><dt><i className="doubt" />In doubt</dt><dd><To plain page="cluster"><Amount capability={b.capability} value={b.in_doubt} /></To></dd></div>}
         <div><dt><i className="free" />Free</dt><dd>{b.available == null ? "no limit" : <Amount capability={b.capability} value={b.available} />}</dd></div>
@@ -84,7 +85,6 @@ function Delete({ budget: b, name, close }: { budget: Balance; name: string; clo
 
 /** The new limit, what it means for what is used already, and the same as a command. With needs, it proposes one that has room for so much. */
 export function LimitForm({ budget: b, needs, close }: { budget: Balance; needs?: bigint; close?: () => void }) {
-  const { id: account } = useAccount();
   const onTop = BigInt(b.raised ?? 0) + BigInt(b.carried ?? 0); // for a while; the limit itself is what is changed here
   const now = BigInt(b.limit ?? 0) - onTop;
   const taken = BigInt(b.used) + BigInt(b.reserved) + BigInt(b.in_doubt);
@@ -98,8 +98,6 @@ export function LimitForm({ budget: b, needs, close }: { budget: Balance; needs?
     return take(api.PUT("/v1/accounts/{account}/assignments", { params: { path: { account } }, body: { assignments: [{ ...data, limit: to as unknown as number }] } }));
   }, close);
   const submit = (e: FormEvent) => { e.preventDefault(); if (limit !== undefined) save.mutate(limit); };
-  const cadence = typeof b.cadence === "string" ? { every: b.cadence } : b.cadence as { every: string; timezone?: string; anchor?: string };
-  const cli = `assignment set ${quote(account)} ${quote(b.entity)} ${b.capability} ${typed(b.capability, limit ?? now)} --every ${cadence.every}${cadence.timezone && cadence.timezone !== "UTC" ? ` --timezone ${cadence.timezone}` : ""}${cadence.anchor ? ` --anchor ${cadence.anchor}` : ""}${b.enforcement === "soft" ? " --soft" : ""}${b.scope.length ? ` --scope ${b.scope.join(",")}` : ""}`;
   return (
     <form className="limit" onSubmit={submit} onKeyDown={(e) => { if (e.key === "Escape" && close) { e.stopPropagation(); close(); } }}>
       <TextInput label="New limit" value={text} onChange={(e) => setText(e.currentTarget.value)} autoFocus={!needs} leftSection={b.capability === "usd" ? "$" : undefined} inputMode="decimal"
@@ -115,7 +113,7 @@ export function LimitForm({ budget: b, needs, close }: { budget: Balance; needs?
       {limit !== undefined && limit !== now && b.enforcement === "hard" && <WhatIf of={{ entity: b.entity, capability: b.capability, cadence: b.cadence, scope: b.scope, limit, since: b.period_start }} />}
       <Failure error={save.error} />
       <Group gap={8} mt={10}><Button type="submit" loading={save.isPending} disabled={limit === undefined || limit === now}>Save</Button>{close && <Button variant="default" onClick={close}>Cancel</Button>}</Group>
-      <Same cli={cli} call={{ method: "PUT", path: `/v1/accounts/${account}/assignments`, body: { assignments: [{ entity: b.entity, capability: b.capability, limit: limit ?? now, cadence: b.cadence, enforcement: b.enforcement, scope: b.scope.length ? b.scope : undefined }] } }} />
+      <SameBudget id={b.assignment} change={{ limit: (limit ?? now) as unknown as number }} />
     </form>
   );
 }

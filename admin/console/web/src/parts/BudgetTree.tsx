@@ -3,7 +3,7 @@
 import { Text } from "@mantine/core";
 import { useQueries } from "@tanstack/react-query";
 import { defaultRangeExtractor, useVirtualizer } from "@tanstack/react-virtual";
-import { useCallback, useEffect, useMemo, useRef, useState, type KeyboardEvent } from "react";
+import { useCallback, useEffect, useMemo, useRef, useState, type KeyboardEvent, type ReactNode } from "react";
 import { api, take, type Problem, type Schemas } from "../api/client";
 import { live, type Balance, type Kin } from "../api/queries";
 import { BudgetCells } from "./BudgetCells";
@@ -12,7 +12,7 @@ import { Amount } from "./Amount";
 import { Failure, Waiting } from "./Say";
 
 type Props = {
-  account: string; roots: string[]; capability?: string; open: string[]; selected?: string;
+  account: string; roots: string[]; capability?: string; open: string[]; selected?: string; empty?: ReactNode;
   onOpen: (open: string[]) => void; onSelect: (id: string | undefined) => void;
 };
 type Row = { kin: Kin; level: number } | { more: string; after: string; level: number };
@@ -25,7 +25,7 @@ const pageSize = 250;
 export const tightest = (budgets: Balance[], capability?: string) =>
   budgets.filter((b) => !capability || b.capability === capability).sort((a, b) => fullness(b) - fullness(a))[0];
 
-export function BudgetTree({ account, roots, capability, open, selected, onOpen, onSelect }: Props) {
+export function BudgetTree({ account, roots, capability, open, selected, empty, onOpen, onSelect }: Props) {
   const [pages, setPages] = useState<Record<string, string[]>>({}); // cursors of the pages that have been in view, by parent
   const [seen, setSeen] = useState<string>(""); // which of them are in view now
   const wanted = useMemo(() => [
@@ -169,6 +169,7 @@ export function BudgetTree({ account, roots, capability, open, selected, onOpen,
             );
           })}
         </div>
+        {empty && rows.length === 1 && rows.every((r) => "kin" in r && !r.kin.children && !r.kin.budgets.length) && <div role="row"><div role="gridcell" className="nothing">{empty}</div></div>}
       </div>
     </div>
   );

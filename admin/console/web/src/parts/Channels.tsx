@@ -10,6 +10,7 @@ import { fromNow, moment } from "../api/time";
 import { Beside } from "./Beside";
 import { Confirm } from "./Confirm";
 import { EntityField } from "./EntityField";
+import { FirstStep } from "./FirstStep";
 import { Grid, type Column } from "./Grid";
 import { Failure, Waiting } from "./Say";
 import { Copyable, quote, Same } from "./Same";
@@ -28,7 +29,7 @@ export function Channels() {
     <>
       <div className={open ? "split open" : "split"}>
         <Grid label="Channels" rows={data?.items} error={error} columns={columns} id={(c) => c.id!} selected={(c) => c === open} onSelect={(c) => set({ channel: c?.id }, { replace: !!query.channel })}
-          empty={<div className="empty"><b>Nobody is told yet</b><span>A channel is a webhook, Slack or people’s mail. It hears of what you choose, for the whole account or for one team.</span>{me.can("alert:write") && <Button onClick={() => set({ new: "channel" })}>New channel</Button>}</div>} />
+          empty={<div className="empty"><b>Nobody is told yet</b><span>A channel is a webhook, Slack or people’s mail. It hears of what you choose, for the whole account or for one team.</span>{me.can("alert:write") && <><Button onClick={() => set({ new: "channel" })}>New channel</Button><FirstStep to="channel" /></>}</div>} />
         {open && <ChannelPanel key={open.id} of={open} close={() => set({ channel: undefined })} />}
       </div>
       {query.new === "channel" && <ChannelForm close={(id) => set({ new: undefined, channel: id }, { replace: true })} />}

@@ -8,6 +8,7 @@ import { useAccount, useAsk, useChange, type Balance } from "../api/queries";
 import { hourMinute, shortDate } from "../api/time";
 import { top } from "../api/top";
 import { Chart } from "../charts";
+import { SameBudget } from "./SameBudget";
 import { Failure, Waiting } from "./Say";
 
 const day = 86_400_000;
@@ -57,6 +58,7 @@ function Thresholds({ budget: b, now }: { budget: Balance; now: string[] }) {
     <form onSubmit={(e) => { e.preventDefault(); save.mutate(); }}>
       <Group gap={8} align="end" mt={8}><TagsInput size="xs" flex={1} label="Tell people at so many percent" value={text} onChange={setText} error={wrong ? "Whole numbers, as 80" : undefined} /><Button type="submit" variant="light" loading={save.isPending} disabled={wrong || text.join() === now.join()}>Save</Button></Group>
       <Failure error={save.error} />
+      {!wrong && text.join() !== now.join() && <SameBudget id={b.assignment} change={{ alert_thresholds: text.map(Number).sort((x, y) => x - y) }} />}
     </form>
   );
 }

@@ -6,7 +6,7 @@ import { useAccount, useAsk } from "../api/queries";
 import { nameOfRole, permissions, useRoles } from "../api/roles";
 import { EntityField } from "./EntityField";
 import { Failure } from "./Say";
-import { Same } from "./Same";
+import { quote, Same } from "./Same";
 
 export function Explain({ member, name }: { member: string; name: string }) {
   const { id: account } = useAccount();
@@ -34,7 +34,7 @@ export function Explain({ member, name }: { member: string; name: string }) {
           )}
         </Alert>
       )}
-      {data && <Same call={{ method: "POST", path: `/v1/accounts/${account}/explain`, body }} />}
+      {data && <Same cli={`member explain ${quote(account)} ${member} ${action} ${quote(asked)}`} call={{ method: "POST", path: `/v1/accounts/${account}/explain`, body }} />}
     </div>
   );
 }

@@ -38,7 +38,7 @@ export function Grid<T>({ label, columns, rows: given, id, error, empty, selecte
     if (was !== undefined && was !== top) {
       const shift = rows.findIndex((r) => id(r) === was);
       if (shift > 0) {
-        if (box.current!.scrollTop > 0) box.current!.scrollTop += shift * height;
+        if (box.current!.scrollTop > 0 || rows.some((r) => selected?.(r))) box.current!.scrollTop += shift * height;
         setCurrent((c) => (c > 0 || box.current!.contains(document.activeElement) ? c + shift : c));
       }
     }

@@ -1,18 +1,30 @@
 import { Button, Group, Menu, TextInput } from "@mantine/core";
 import { IconCalendar, IconChevronDown } from "@tabler/icons-react";
-import { useMemo, useState } from "react";
+import { useCallback, useMemo, useState } from "react";
 import { useAddress } from "../address";
 import { useAccount } from "../api/queries";
-import { isoDay, ranges, span, type Span } from "../api/time";
+import { between, bucketAt, isoDay, ranges, span, type Bucket, type Span } from "../api/time";
 
-/** The span of time in the address. It moves on with the clock, an hour at a time. */
-export function useSpan(standard = "month"): Span {
+/** The span of time in the address. It moves on with the clock, a step at a time. A list begins anew with each step. */
+export function useSpan(standard = "month", step: "hour" | "minute" = "hour"): Span {
   const { query } = useAddress();
   const { zone } = useAccount();
   const name = query.range ?? standard;
-  const hour = Math.floor(Date.now() / 3_600_000);
+  const tick = Math.floor(Date.now() / (step === "hour" ? 3_600_000 : 60_000));
   // eslint-disable-next-line react-hooks/exhaustive-deps
-  return useMemo(() => span(name, zone), [name, zone, hour]);
+  return useMemo(() => span(name, zone), [name, zone, tick]);
+}
+
+/** A click on a bar opens it: a month shows its days, a day its hours, an hour its minutes, and a minute its calls. */
+export function useZoom(starts: Date[] | undefined, bucket: Bucket) {
+  const { query: { entity, model }, set, go } = useAddress();
+  const { zone } = useAccount();
+  return useCallback((i: number) => {
+    if (!starts?.[i]) return;
+    const [from, to] = bucketAt(starts[i], bucket, zone);
+    if (bucket === "minute") go("ledger", { range: between(from, to), entity, model });
+    else set({ bucket: undefined, range: bucket === "hour" ? between(from, to) : `${isoDay(from, zone)}..${isoDay(new Date(to.getTime() - 1), zone)}` });
+  }, [starts, bucket, zone, entity, model, set, go]);
 }
 
 export function RangePicker({ standard = "month" }: { standard?: string }) {

@@ -4,22 +4,29 @@ import { useState } from "react";
 import { node } from "../api/client";
 import { toJSON } from "../api/amount";
 
-type Call = { method: string; path: string; body?: unknown };
+type Call = { method: string; path: string; body?: unknown; data?: boolean };
 
 /** A word as a shell takes it. */
 export const quote = (word: string) => (/^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replace(/'/g, `'\\''`)}'`);
 
-const curl = ({ method, path, body }: Call) =>
-  `curl -s ${method === "GET" ? "" : `-X ${method} `}${quote(node + path)} -H "Authorization: Bearer $BURSAR_TOKEN"${body === undefined ? "" : ` -d ${quote(toJSON(body))}`}`;
+/** Flags of a command. A list repeats its flag, true is the flag alone, and what is empty is left out. */
+export const flags = (all: Record<string, string | string[] | number | boolean | null | undefined>) =>
+  Object.entries(all).flatMap(([name, values]) => [values].flat().filter(Boolean).map((v) => ` --${name}${v === true ? "" : ` ${quote(String(v))}`}`)).join("");
+
+/** The data plane has a port of its own. This is the usual one. */
+const dataPlane = `${location.protocol}//${location.hostname}:7070`;
+
+const curl = ({ method, path, body, data }: Call) =>
+  `curl -s ${method === "GET" ? "" : `-X ${method} `}${quote((data ? dataPlane : node) + path)} -H "Authorization: Bearer $BURSAR_TOKEN"${body === undefined ? "" : ` -d ${quote(toJSON(body))}`}`;
 
 /** The same as a form does, for a shell: as a command of bursar, and as the call of the API. */
-export function Same({ cli, call }: { cli?: string; call: Call }) {
+export function Same({ cli, call, title = "The same from a shell" }: { cli?: string; call: Call; title?: string }) {
   const [as, setAs] = useState(cli ? "bursar" : "curl");
-  const text = as === "bursar" ? `bursar ${cli}` : curl(call);
+  const text = cli && as === "bursar" ? `bursar ${cli}` : curl(call);
   return (
     <div className="same">
       <div className="same-head">
-        <span>The same from a shell</span>
+        <span>{title}</span>
         {cli && <SegmentedControl size="xs" aria-label="As" value={as} onChange={setAs} data={["bursar", "curl"]} />}
       </div>
       <Copyable text={text} />

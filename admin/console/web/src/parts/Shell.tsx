@@ -2,17 +2,17 @@ import { ActionIcon, AppShell, Badge, Burger, Group, Kbd, Menu, Modal, NavLink, 
 import { useDisclosure, useHotkeys } from "@mantine/hooks";
 import { spotlight } from "@mantine/spotlight";
 import { IconCheck, IconKeyboard, IconLogout, IconMoon, IconSearch, IconSelector, IconSun, IconUserCircle } from "@tabler/icons-react";
-import { Link, Outlet } from "@tanstack/react-router";
+import { Link, Outlet, useRouter } from "@tanstack/react-router";
 import { useEffect, useRef } from "react";
 import { useAddress } from "../address";
 import { session } from "../api/client";
 import { useMe } from "../api/me";
 import { useAccount, useAccounts, useCapabilities } from "../api/queries";
 import { pages, type PageEntry } from "../pages";
+import { FirstStep } from "./FirstStep";
 import { Mark } from "./Mark";
 import { Palette } from "./Palette";
 import { Empty } from "./Say";
-import { Copyable } from "./Same";
 
 export function Shell() {
   const [menu, { toggle, close }] = useDisclosure();
@@ -53,13 +53,16 @@ export function Shell() {
 export function Page() {
   const { page, account } = useAddress();
   const { missing, id } = useAccount();
-  const accounts = useAccounts();
+  const accounts = useAccounts(missing || !id); // somebody may be making it in a shell
   const found = pages.find((p) => p.id === page);
-  if (accounts.isSuccess && !id) {
+  const first = accounts.data?.items[0]?.id;
+  const router = useRouter();
+  useEffect(() => { if (!id && first) void router.invalidate(); }, [id, first, router]); // the router leads to the first account
+  if (accounts.isSuccess && !id && !first) {
     return (
       <Empty title="There is no account yet">
         <Text size="sm" c="dimmed">An account is a tenant: a company, a customer, or all of yours.</Text>
-        <Copyable text="bursar account create acme Acme" />
+        <FirstStep to="account" />
       </Empty>
     );
   }

@@ -9,7 +9,7 @@ import { Card } from "../../parts/Card";
 import { Confirm } from "../../parts/Confirm";
 import { EntityField } from "../../parts/EntityField";
 import { Failure, Waiting } from "../../parts/Say";
-import { Copyable, quote, Same } from "../../parts/Same";
+import { Copyable, flags, quote, Same } from "../../parts/Same";
 
 type Provider = Schemas["IdentityProvider"];
 type GroupRole = Schemas["GroupRole"];
@@ -67,7 +67,7 @@ function Providers() {
         </div>
       ))}</Stack>
       {editing && <ProviderForm of={editing === "new" ? undefined : editing} close={() => setEditing(undefined)} />}
-      {deleting && <Confirm title={`Delete the sign-in “${deleting.id}”?`} action="Delete" close={() => setDeleting(undefined)} change={remove} same={{ call: { method: "DELETE", path: `/v1/accounts/${account}/identity-providers/${deleting.id}` } }}>Nobody comes in by it any more{deleting.roles?.length ? <>, and the roles that its <b>{deleting.roles.length} {deleting.roles.length === 1 ? "group" : "groups"}</b> gave are taken away</> : ""}. Who has a password or a passkey keeps them.</Confirm>}
+      {deleting && <Confirm title={`Delete the sign-in “${deleting.id}”?`} action="Delete" close={() => setDeleting(undefined)} change={remove} same={{ cli: `identity-provider delete ${quote(account)} ${deleting.id}`, call: { method: "DELETE", path: `/v1/accounts/${account}/identity-providers/${deleting.id}` } }}>Nobody comes in by it any more{deleting.roles?.length ? <>, and the roles that its <b>{deleting.roles.length} {deleting.roles.length === 1 ? "group" : "groups"}</b> gave are taken away</> : ""}. Who has a password or a passkey keeps them.</Confirm>}
     </Card>
   );
 }
@@ -113,7 +113,8 @@ function ProviderForm({ of: p, close }: { of?: Provider; close: () => void }) {
           </div>
           <Failure error={save.error} />
           <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" loading={save.isPending} disabled={!id || !issuer || !client}>{p ? "Save" : "Create"}</Button></Group>
-          <Same call={{ method: "PUT", path: `/v1/accounts/${quote(account)}/identity-providers/${id || "ID"}`, body: { ...body, client_secret: secret ? "…" : undefined } }} />
+          <Same cli={`identity-provider set ${quote(account)} ${quote(id || "ID")}${flags({ issuer, "client-id": client, "secret-file": secret && "-", domain: domains, "groups-claim": claim, group: groups.map((g) => `${g.group}=${g.role}=${g.entity}`) })}`}
+            call={{ method: "PUT", path: `/v1/accounts/${quote(account)}/identity-providers/${id || "ID"}`, body: { ...body, client_secret: secret ? "…" : undefined } }} />
         </Stack>
       </form>
     </Modal>

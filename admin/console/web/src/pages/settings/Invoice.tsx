@@ -1,0 +1,59 @@
+// What the next statements say as invoices: the parties, the numbers and the due date.
+import { Button, Fieldset, Group, NumberInput, SimpleGrid, Stack, Text, Textarea, TextInput } from "@mantine/core";
+import { useState } from "react";
+import { toJSON } from "../../api/amount";
+import { api, take, type Schemas } from "../../api/client";
+import { useMe } from "../../api/me";
+import { useAccount, useAsk, useChange } from "../../api/queries";
+import { Box } from "../../parts/Card";
+import { quote, Same } from "../../parts/Same";
+import { Failure, Waiting } from "../../parts/Say";
+
+type Settings = Schemas["InvoiceSettings"];
+
+export function Invoice() {
+  const { id: account } = useAccount();
+  const may = useMe().holds("statement:write");
+  const { data, error } = useAsk(["invoice"], (a) => take(api.GET("/v1/accounts/{account}/invoice", { params: { path: { account: a } } })), { refetchInterval: false });
+  const [changes, setChanges] = useState<Settings>({});
+  const s: Settings = { ...data, ...changes };
+  // The next number is left out, because a month may be finalized while the form is open.
+  const body = { ...s, updated_at: undefined, numbers: s.numbers && { ...s.numbers, next: undefined } };
+  const save = useChange((_: void, a) => take(api.PUT("/v1/accounts/{account}/invoice", { params: { path: { account: a } }, body })));
+  const change = (to: Settings) => { save.reset(); setChanges({ ...changes, ...to }); };
+  if (!data) return <Box>{error ? <Failure error={error} /> : <Waiting rows={6} />}</Box>;
+  return (
+    <Box>
+      <form onSubmit={(e) => { e.preventDefault(); save.mutate(); }}>
+        <Stack gap="sm">
+          <Text size="sm">This stands on the next statements. Those that are final stay as they are.</Text>
+          <SimpleGrid cols={{ base: 1, sm: 2 }}>
+            <Party legend="Seller" of={s.seller} may={may} change={(seller) => change({ seller })} />
+            <Party legend="Buyer" of={s.buyer} may={may} change={(buyer) => change({ buyer })} />
+            <TextInput label="Numbers begin with" placeholder={s.numbers ? "" : "not numbered"} readOnly={!may} value={s.numbers?.prefix ?? ""}
+              onChange={({ currentTarget: { value } }) => change({ numbers: value || data.numbers ? { digits: 4, ...data.numbers, prefix: value } : undefined })} />
+            <NumberInput label="Days until it is due" placeholder="no due date" min={0} max={3650} allowDecimal={false} hideControls readOnly={!may} value={s.due_days || ""} onChange={(v) => change({ due_days: Number(v) })} />
+          </SimpleGrid>
+          <TextInput label="Note on tax" readOnly={!may} value={s.tax_note ?? ""} onChange={(e) => change({ tax_note: e.currentTarget.value })} />
+          <Failure error={save.error} />
+          {may && <Group><Button type="submit" loading={save.isPending} disabled={!Object.keys(changes).length}>Save</Button>{save.isSuccess && <Text size="sm" role="status">Saved.</Text>}</Group>}
+          <Same cli={`statement settings ${quote(account)} - <<< ${quote(toJSON(body))}`} call={{ method: "PUT", path: `/v1/accounts/${account}/invoice`, body }} />
+        </Stack>
+      </form>
+    </Box>
+  );
+}
+
+function Party({ legend, of: p = {}, may, change }: { legend: string; of?: Schemas["Party"]; may: boolean; change: (to: Schemas["Party"]) => void }) {
+  const field = (label: string, name: "name" | "tax_id" | "contact") => <TextInput size="xs" label={label} readOnly={!may} value={p[name] ?? ""} onChange={(e) => change({ ...p, [name]: e.currentTarget.value })} />;
+  return (
+    <Fieldset legend={legend} bg="transparent">
+      <Stack gap={6}>
+        {field("Name", "name")}
+        <Textarea size="xs" label="Address" rows={3} readOnly={!may} defaultValue={p.address?.join("\n")} onChange={(e) => change({ ...p, address: e.currentTarget.value.split("\n").filter(Boolean) })} />
+        {field("Tax number", "tax_id")}
+        {field("Contact", "contact")}
+      </Stack>
+    </Fieldset>
+  );
+}

@@ -1,0 +1,117 @@
+// A provider's bill is dropped in and compared with the ledger. The node compares and stores nothing.
+import { Alert, Button, FileButton, Select, TagsInput, Text, TextInput } from "@mantine/core";
+import { useDebouncedValue } from "@mantine/hooks";
+import { IconFileUpload } from "@tabler/icons-react";
+import { useState } from "react";
+import { To } from "../address";
+import { api, take, type Schemas } from "../api/client";
+import { useAccount, useAsk } from "../api/queries";
+import { between } from "../api/time";
+import { noun } from "./BudgetCells";
+import { Card } from "./Card";
+import { Copyable, flags, quote, Same } from "./Same";
+import { Failure, Waiting } from "./Say";
+
+const maxBillBytes = 3 << 20; // as JSON it must fit into a request of 4 MiB
+const delimiters = { comma: ",", semicolon: ";", tab: "\t" } as const;
+const columnHints = { date: /date|day|time/i, model: /model|item|sku/i, cost: /cost|amount|usd|charge/i };
+const zones = [...new Set(["UTC", ...Intl.supportedValuesOf("timeZone")])];
+
+type Dropped = { name: string; at: number; csv?: string }; // without csv, the file is too large
+
+export function Bill() {
+  const { id: account } = useAccount();
+  const [file, setFile] = useState<Dropped>();
+  const [over, setOver] = useState(false);
+  const read = async (f?: File | null) => { if (f) setFile({ name: f.name, at: Date.now(), csv: f.size > maxBillBytes ? undefined : await f.text() }); };
+  return (
+    <div className="sheet bill" data-over={over || undefined} onDragOver={(e) => { e.preventDefault(); setOver(true); }} onDragLeave={() => setOver(false)}
+      onDrop={(e) => { e.preventDefault(); setOver(false); void read(e.dataTransfer.files[0]); }}>
+      <Card title="The provider’s bill" note={file?.name ?? "Drop its CSV export here to see where it differs from the ledger."}
+        tools={<>
+          {file && <Button variant="subtle" mr={8} onClick={() => setFile(undefined)}>Close</Button>}
+          <FileButton key={file?.at} accept=".csv,.tsv,text/csv" onChange={(f) => void read(f)}>{(props) => <Button {...props} variant="default" leftSection={<IconFileUpload size={15} />}>Choose a file</Button>}</FileButton>
+        </>}>
+        {file && (file.csv === undefined
+          ? <><Text size="sm" role="alert" mb="xs">This file has more than 3 MB. The command takes a bill of any size:</Text><Copyable text={`bursar reconcile ${quote(account)} --provider-csv ${quote(file.name)}`} /></>
+          : <Comparison key={file.at} {...file} csv={file.csv} />)}
+      </Card>
+    </div>
+  );
+}
+
+/** Reads the first row. The node knows OpenAI's exports by their columns. */
+function headerOf(csv: string) {
+  const row = csv.split(/\r?\n/, 1)[0]!;
+  const delimiter = (["comma", "semicolon", "tab"] as const).reduce((a, b) => (row.split(delimiters[b]).length > row.split(delimiters[a]).length ? b : a));
+  const columns = [...new Set(row.split(delimiters[delimiter]).map((c) => c.trim().replace(/^"|"$/g, "")).filter(Boolean))];
+  return { delimiter, columns, known: columns.includes("start_time") && columns.includes("end_time") && (columns.includes("amount_value") || columns.includes("input_tokens")) };
+}
+
+function Comparison({ name, at, csv }: Required<Dropped>) {
+  const { id: account } = useAccount();
+  const [{ delimiter, columns, known }] = useState(() => headerOf(csv));
+  const [map, setMap] = useState<Record<string, string | null>>(() => (known ? {} : Object.fromEntries(Object.entries(columnHints).map(([key, hint]) => [key, columns.find((c) => hint.test(c)) ?? null]))));
+  const [dates, setDates] = useState<string | null>(null);
+  const [timezone, setTimezone] = useState("UTC");
+  const [aliases, setAliases] = useState<string[]>([]);
+  const [only, setOnly] = useState<string[]>([]);
+  const [typed, setTyped] = useState("0.01");
+  const [tolerance] = useDebouncedValue(typed, 400);
+  const how = { map: Object.entries(map).flatMap(([key, column]) => (column ? [`${key}=${column}`] : [])), delimiter, date_format: dates ?? undefined, timezone, aliases, only, tolerance };
+  const ready = known || !!(map.date && map.cost);
+  const { data, error } = useAsk(["bill", at, how], (a) => take(api.POST("/v1/accounts/{account}/reconciliations", { params: { path: { account: a } }, body: { csv, ...how } })),
+    { enabled: ready, refetchInterval: false, refetchOnWindowFocus: false, placeholderData: undefined });
+  return (
+    <>
+      <div className="fields">
+        {Object.keys(map).map((key) => <Select key={key} size="xs" label={`Column of the ${key}`} data={columns} value={map[key]} onChange={(v) => setMap({ ...map, [key]: v })} />)}
+        {!known && <Select size="xs" label="Form of dates" placeholder="YYYY-MM-DD" data={["DD.MM.YYYY", "DD/MM/YYYY", "MM/DD/YYYY"]} value={dates} onChange={setDates} />}
+        <TagsInput size="xs" label="Only these models" placeholder="gpt-*" value={only} onChange={setOnly} />
+        <TagsInput size="xs" label="Other names of a model" placeholder="gpt-4o-2024*=gpt-4o" value={aliases} onChange={setAliases} />
+        <Select size="xs" label="Its days begin in" searchable limit={20} allowDeselect={false} data={zones} value={timezone} onChange={(v) => setTimezone(v!)} />
+        <TextInput size="xs" label="Ignore differences up to" leftSection="$" inputMode="decimal" value={typed} onChange={(e) => setTyped(e.currentTarget.value)} />
+      </div>
+      <Failure error={error} />
+      {!ready && <Text size="sm" role="status">Choose the columns that hold the date and the cost.</Text>}
+      {ready && !data && !error && <Waiting rows={4} />}
+      {data && <Differences of={data} />}
+      <Same cli={`reconcile ${quote(account)}${flags({ "provider-csv": name, map: how.map.join(), delimiter: delimiter !== "comma" && delimiter, "date-format": dates, timezone: timezone !== "UTC" && timezone, alias: aliases, only, tolerance })}`}
+        call={{ method: "POST", path: `/v1/accounts/${account}/reconciliations`, body: { csv: "…", ...how } }} />
+    </>
+  );
+}
+
+function Differences({ of: r }: { of: Schemas["Reconciliation"] }) {
+  return (
+    <>
+      <Alert role="status" p="xs" variant="light" color={r.beyond_tolerance ? "orange" : "teal"}>
+        {r.beyond_tolerance ? `${r.beyond_tolerance} of ${r.compared} daily sums ${r.beyond_tolerance === 1 ? "differs" : "differ"}.` : r.compared ? "The bill agrees with the ledger." : "Nothing was compared."}
+        {r.items.length < r.beyond_tolerance && ` The first ${r.items.length} are listed.`}{r.left_out > 0 && ` Rows of the bill that were left out: ${r.left_out}.`}
+      </Alert>
+      <div className="table-scroll">
+        <table aria-label="Differences">
+          <thead><tr><th scope="col">Day</th><th scope="col" className="text">Model</th><th scope="col">Ledger</th><th scope="col">Bill</th><th scope="col">Ledger − bill</th></tr></thead>
+          <tbody>
+            {r.items.map(({ amounts: a, ...d }) => (
+              <tr key={`${d.day} ${d.model} ${a.capability}`}>
+                <th scope="row">{d.day}</th>
+                <td className="text">{d.model || "none named"} <small>{a.capability !== "usd" && noun(a.capability)} {d.only && (d.only === "ours" ? "not on the bill" : "not in the ledger")}</small></td>
+                <td><To plain page="ledger" q={{ range: between(d.from, d.to), model: d.our_models.length > 1 ? undefined : d.our_models[0] ?? d.model }}>{decimal(a, "ours")}</To></td>
+                <td>{decimal(a, "theirs")}</td><td className="warm">{decimal(a, "difference")}</td>
+              </tr>
+            ))}
+          </tbody>
+          <tfoot>{r.totals.map((a) => <tr key={a.capability}><th scope="row" colSpan={2}>All {noun(a.capability)} compared</th><td>{decimal(a, "ours")}</td><td>{decimal(a, "theirs")}</td><td>{decimal(a, "difference")}</td></tr>)}</tfoot>
+        </table>
+      </div>
+    </>
+  );
+}
+
+/** Shows every digit of an amount that the node sends as text. */
+function decimal(a: Schemas["BillAmounts"], side: "ours" | "theirs" | "difference") {
+  const [whole = "0", digits = ""] = a[side].replace("-", "").split(".");
+  const money = a.capability === "usd", fraction = money ? digits.padEnd(2, "0") : digits;
+  return <data value={a[side]}>{a[side].startsWith("-") && "−"}{money && "$"}{BigInt(whole).toLocaleString("en")}{fraction && `.${fraction}`}</data>;
+}

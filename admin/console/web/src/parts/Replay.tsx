@@ -1,0 +1,36 @@
+// Whom a policy would have refused: the calls of the last 30 days are replayed against it.
+import { Button, Text } from "@mantine/core";
+import { To } from "../address";
+import { toJSON } from "../api/amount";
+import { api, take, type Schemas } from "../api/client";
+import { useMe } from "../api/me";
+import { useAsk } from "../api/queries";
+import { Amount } from "./Amount";
+import { noun } from "./BudgetCells";
+import { Failure } from "./Say";
+
+const named = 8; // of those refused
+
+/** A policy that is bound to nobody is replayed as if it held for everybody. One that observes is replayed as if it were enforced. */
+export function Replay({ id, policy, bindings = {} }: { id: string; policy: Schemas["Policy"]; bindings?: Schemas["Bindings"] }) {
+  const me = useMe();
+  const unbound = !policy.default && !bindings.keys?.length && !bindings.entities?.length;
+  const proposed = { id, bindings, policy: { ...policy, mode: "enforce" as const, default: policy.default || unbound } };
+  const { data, error, isFetching, refetch } = useAsk(["replay", toJSON(proposed)], (account) => take(api.POST("/v1/accounts/{account}/simulations", { params: { path: { account } }, body: { policies: [proposed] } })),
+    { enabled: false, placeholderData: undefined });
+  if (!me.holds("ledger:read")) return null;
+  return (
+    <section aria-label="Replay">
+      <div className="section"><h3>Whom it would have refused</h3><Button variant="light" size="compact-xs" loading={isFetching} onClick={() => void refetch()}>Replay 30 days</Button></div>
+      <Failure error={error} />
+      {data && <Text size="sm" role="status" my={6}>{unbound ? "If it held for everybody, it" : "It"} would have refused <b>{data.refused.toLocaleString("en")}</b> of {data.calls.toLocaleString("en")} calls.</Text>}
+      <dl className="parts">
+        {data?.items.slice(0, named).map((i, n) => (
+          <div key={n}><dt><To plain page="ledger" q={{ entity: i.entity }}>{i.entity}</To>{i.by.capability && <small>too many {noun(i.by.capability)}</small>}</dt><dd>{i.refused.toLocaleString("en")}×, worth <Amount capability="usd" value={i.usd} /></dd></div>
+        ))}
+      </dl>
+      {data && data.items.length > named && <div className="note">and {data.items.length - named} more</div>}
+      {data?.warnings.map((w) => <div key={w} className="note">{w}</div>)}
+    </section>
+  );
+}

@@ -1,0 +1,19 @@
+import { typed } from "../api/amount";
+import { api, take, type Schemas } from "../api/client";
+import { useAccount, useAsk } from "../api/queries";
+import { flags, quote, Same } from "./Same";
+
+/** A change of a budget, for a shell. Both ways replace the whole budget, so they repeat what stays. */
+export function SameBudget({ id, change }: { id: string; change: Partial<Schemas["Assignment"]> }) {
+  const { id: account } = useAccount();
+  const { data } = useAsk(["assignment", id], (a) => take(api.GET("/v1/accounts/{account}/assignments/{id}", { params: { path: { account: a, id } } })), { refetchInterval: false });
+  if (!data) return null;
+  const b = { ...data, ...change, id: undefined, created_at: undefined, updated_at: undefined, backfill: undefined };
+  const cadence = (typeof b.cadence === "string" ? { every: b.cadence } : b.cadence) as { every: string; timezone?: string; anchor?: string };
+  const rest = flags({
+    every: cadence.every, timezone: cadence.timezone !== "UTC" && cadence.timezone, anchor: cadence.anchor, soft: b.enforcement === "soft", mode: b.mode !== "cap" && b.mode, scope: b.scope?.join(),
+    "alert-thresholds": b.alert_thresholds?.join(), "carry-over": b.carry_over && typed(b.capability, b.carry_over.max), debt: b.carry_over?.debt,
+  });
+  return <Same cli={`assignment set ${quote(account)} ${quote(b.entity)} ${b.capability} ${b.limit == null ? "unlimited" : typed(b.capability, b.limit)}${rest}`}
+    call={{ method: "PUT", path: `/v1/accounts/${account}/assignments`, body: { assignments: [b] } }} />;
+}
