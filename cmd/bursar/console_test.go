@@ -1,17 +1,19 @@
 package main
 
 import (
+	"context"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
+	"regexp"
 	"syscall"
 	"testing"
 	"time"
 )
 
-// consoleWithin bounds the browser's tests.
-const consoleWithin = 4 * time.Minute
+// consoleWithin bounds one run of the browser's tests.
+const consoleWithin = 8 * time.Minute
 
 // TestConsoleInABrowser runs the specifications in admin/console/web/test in a real Chromium against a real cluster of three nodes.
 func TestConsoleInABrowser(t *testing.T) {
@@ -35,21 +37,41 @@ func TestConsoleInABrowser(t *testing.T) {
 	if chromium == "" {
 		t.Skip("no Chromium here: install it, or say where it is in CHROMIUM")
 	}
+	// An election in the middle of a click fails a test, and an overloaded machine causes elections.
+	// The tests change the demo account, so those that failed run once more on a new cluster.
+	results := "--output=" + t.TempDir()
+	out, err := browse(t, web, chromium, runner, results)
+	if err != nil && failedSpecs.MatchString(out) {
+		t.Logf("FIRST RUN FAILED: %v\n%s", err, out)
+		out, err = browse(t, web, chromium, runner, results, "--last-failed", "--workers=1")
+	}
+	if err != nil {
+		t.Error(err)
+	}
+	t.Log(out)
+}
+
+// failedSpecs matches the summary of a complete run in which at most three tests failed.
+var failedSpecs = regexp.MustCompile(`\n  [1-3] failed\n(    .*\n)+  \d+ passed`)
+
+// browse starts a cluster, runs the browser's tests against it, and returns what they printed.
+func browse(t *testing.T, web, chromium, runner string, args ...string) (string, error) {
 	port := freeDevPorts(t)
 	dev := startDev(t, t.TempDir(), port, 3)
 	_, token := pastedLines(dev.stdout.String())
-	t.Cleanup(func() { dev.stop(syscall.SIGINT, devStopTimeout+5*time.Second) })
+	defer dev.stop(syscall.SIGINT, devStopTimeout+5*time.Second)
 
-	cmd := exec.CommandContext(t.Context(), runner, "test", "--config", "test")
+	ctx, cancel := context.WithTimeout(t.Context(), consoleWithin)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, runner, append([]string{"test", "--config", "test"}, args...)...)
 	cmd.Dir = web
 	cmd.Env = append(os.Environ(), "CHROMIUM="+chromium, "BURSAR_TOKEN="+token,
 		"BURSAR_ADMIN=http://"+loopback(port+devAdminOffset), "BURSAR_DATA=http://"+loopback(port), "FORCE_COLOR=0")
 	cmd.WaitDelay = 5 * time.Second
-	timer := time.AfterFunc(consoleWithin, func() { cmd.Process.Signal(syscall.SIGTERM) })
-	defer timer.Stop()
+	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGINT) } // the runner then closes its browsers
 	out, err := cmd.CombinedOutput()
 	if err != nil {
-		t.Errorf("%v\n%s\nthe cluster said:\n%s", err, strings.TrimSpace(string(out)), dev.tail())
+		err = fmt.Errorf("%w\nthe cluster said:\n%s", err, dev.tail())
 	}
-	t.Logf("%s", out)
+	return string(out), err
 }

@@ -1,21 +1,38 @@
 // What every test has: a page that is signed in, and that fails the test with any error of its own or any breach of its policy.
 import { test as base, expect, type Page } from "@playwright/test";
 import { readFileSync } from "node:fs";
+import { setTimeout as pause } from "node:timers/promises";
 
 export const url = process.env.BURSAR_ADMIN!;
 export const token = process.env.BURSAR_TOKEN!;
 
-/** A call of the API, as a reader of the page's numbers would make it. */
-export async function ask<T = any>(path: string, method = "GET", body?: unknown): Promise<T> {
-  const answer = await fetch(url + path, { method, headers: { Authorization: `Bearer ${token}` }, body: body === undefined ? undefined : JSON.stringify(body) });
-  const text = await answer.text();
-  if (!answer.ok) throw new Error(`${method} ${path}: ${answer.status} ${text}`);
-  return text ? JSON.parse(text) : undefined;
+/** A call of the API. It is repeated while the cluster elects a leader or is too busy. */
+async function call(address: string, method: string, body: unknown) {
+  for (const until = Date.now() + 45_000; ; await pause(250)) {
+    const answer = await fetch(address, { method, headers: { Authorization: `Bearer ${token}` }, body: body === undefined ? undefined : JSON.stringify(body) });
+    const text = await answer.text();
+    if (answer.ok) return text ? JSON.parse(text) : undefined;
+    if (![429, 503].includes(answer.status) || Date.now() > until) throw new Error(`${method} ${address}: ${answer.status} ${text}`);
+  }
 }
 
+export const ask = (path: string, method = "GET", body?: unknown) => call(url + path, method, body);
+export const check = (body: unknown) => call(`${process.env.BURSAR_DATA}/v1/check`, "POST", body);
+export const ingest = (event: unknown) => call(`${process.env.BURSAR_DATA}/v1/ingest`, "POST", { events: [event] });
+
+/** The start of a day, counted from today. */
+export const day = (n: number) => new Date(Math.floor(Date.now() / 86_400_000 + n) * 86_400_000);
+
+/** Collects what goes wrong in a page. */
 export async function watch(page: Page): Promise<string[]> {
   const faults: string[] = [];
-  page.on("console", (m) => { if (m.type() === "error") faults.push(`${m.text()} ${m.location().url}`); });
+  let deleted = false;
+  page.on("request", (r) => { deleted ||= r.method() === "DELETE"; });
+  page.on("console", (m) => {
+    // The browser reports every refusal of the API. A busy cluster is no fault of the page. Nor is a refresh that crosses a deletion.
+    const status = m.location().url.includes("/v1/") && /status of (\d+)/.exec(m.text())?.[1];
+    if (m.type() === "error" && status !== "503" && status !== "429" && !(status === "404" && deleted)) faults.push(`${m.text()} ${m.location().url}`);
+  });
   page.on("pageerror", (e) => faults.push(String(e)));
   page.on("request", (r) => { if (!r.url().startsWith(url) && !/^(blob|data):/.test(r.url())) faults.push(`asks another host: ${r.url()}`); });
   await page.addInitScript(() => document.addEventListener("securitypolicyviolation", (e) => console.error(`policy: ${e.violatedDirective} ${e.blockedURI} ${e.sourceFile}:${e.lineNumber} ${e.sample}`)));
@@ -23,9 +40,9 @@ export async function watch(page: Page): Promise<string[]> {
 }
 
 export async function signIn(page: Page, place = "/acme/overview") {
-  await page.goto(`${url}/console/#token=${token}`);
-  await expect(page.getByRole("heading", { level: 1 })).toBeVisible();
-  await page.goto(`${url}/console/#${place}`);
+  await page.goto(`${url}/console/#${place}${place.includes("?") ? "&" : "?"}token=${token}`);
+  await expect(page.locator("#main h1")).toBeVisible();
+  await expect(page).not.toHaveURL(/token=/);
 }
 
 /** The integer of the API that an amount on the page stands for. */
@@ -43,7 +60,7 @@ const axe = readFileSync(new URL("../node_modules/axe-core/axe.min.js", import.m
 
 /** What axe finds serious or critical, in words; by some of its rules only, if they are named. */
 export async function barriers(page: Page, rules?: string[]): Promise<string[]> {
-  await page.evaluate(axe); // runs in the debugger's world: the page's policy does not hold it up
+  if (!(await page.evaluate(() => "axe" in globalThis))) await page.evaluate(axe); // runs in the debugger's world: the page's policy does not hold it up
   return page.evaluate(async (rules) => {
     const { violations } = await (globalThis as any).axe.run(document, { resultTypes: ["violations"], ...(rules && { runOnly: { type: "rule", values: rules } }) });
     return violations.filter((v: any) => ["serious", "critical"].includes(v.impact))

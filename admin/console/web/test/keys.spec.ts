@@ -1,4 +1,4 @@
-import { ask, expect, test } from "./console";
+import { ask, check, expect, test } from "./console";
 
 test("a key is made, let through, revoked, and refused on every node", async ({ open }) => {
   const name = `browser-${Date.now()}`;
@@ -13,17 +13,16 @@ test("a key is made, let through, revoked, and refused on every node", async ({ 
   expect(secret).toMatch(/^bk_\w{49}$/);
   await dialog.getByRole("button", { name: "I have kept it" }).click();
 
-  const check = async () => {
-    const answer = await fetch(`${process.env.BURSAR_DATA}/v1/check`, { method: "POST", headers: { Authorization: `Bearer ${process.env.BURSAR_TOKEN}` }, body: JSON.stringify({ key: secret }) });
-    const said = (await answer.json()) as { allowed: boolean; code: string };
+  const verdict = async () => {
+    const said = await check({ key: secret });
     return said.allowed ? "allowed" : said.code;
   };
-  expect(await check()).toBe("allowed");
+  expect(await verdict()).toBe("allowed");
   const details = page.getByRole("complementary");
   await details.getByRole("button", { name: "Revoke" }).click();
   await page.getByRole("dialog").getByRole("button", { name: "Revoke" }).click();
   await expect(page.getByRole("dialog").getByRole("status")).toContainText("3 of 3 nodes");
-  expect(await check()).toBe("key_revoked");
+  expect(await verdict()).toBe("key_revoked");
   await page.getByRole("dialog").getByRole("button", { name: "Done" }).click();
   await expect(page.getByRole("row", { name })).toContainText("revoked");
   const { items } = await ask("/v1/accounts/acme/keys");

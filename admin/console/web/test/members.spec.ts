@@ -9,7 +9,7 @@ test("somebody is invited with a role at a place, and it is explained what he ma
   await dialog.getByRole("textbox", { name: "Name" }).fill("Ada");
   await dialog.getByRole("combobox", { name: "Role" }).click();
   await page.getByRole("option", { name: "Project admin" }).click();
-  await dialog.getByLabel("At").fill("chatbot");
+  await dialog.getByRole("combobox", { name: /^At/ }).fill("chatbot");
   await dialog.getByRole("button", { name: "Invite" }).click();
   await dialog.getByRole("button", { name: "Done" }).click();
   await expect(details.getByRole("heading", { name: "Ada", exact: true })).toBeVisible();
@@ -26,4 +26,11 @@ test("somebody is invited with a role at a place, and it is explained what he ma
   await details.getByRole("button", { name: "Remove", exact: true }).click();
   await dialog.getByRole("button", { name: "Remove" }).click();
   await expect(page.getByRole("row", { name: email })).toHaveCount(0);
+});
+
+test("the audit trail names people, and its chain is verified", async ({ open }) => {
+  const page = await open("/acme/audit?action=invitation.");
+  await expect(page.getByRole("grid", { name: "Changes" }).locator(".who", { hasText: "owner@acme.test" })).toBeVisible();
+  await page.getByRole("button", { name: "Verify" }).click();
+  await expect(page.getByText("are as they were written")).toBeVisible();
 });

@@ -1,4 +1,4 @@
-import { barriers, expect, signIn, test, watch } from "./console";
+import { barriers, expect, signIn, test, token, url, watch } from "./console";
 
 const pages = ["Overview", "Budgets", "Explore", "Ledger", "Refusals", "Alerts", "Requests", "Keys", "Policies", "Members", "Audit", "Statements", "Providers", "Cluster", "Settings"];
 
@@ -13,20 +13,18 @@ test("the menu leads to every page, and each says its name", async ({ open }) =>
 
 for (const colorScheme of ["light", "dark"] as const) {
   test(`axe finds nothing serious on any page, ${colorScheme}`, async ({ browser }) => {
-    test.setTimeout(180_000); // fourteen views, on a busy machine
+    test.setTimeout(300_000); // nearly thirty views, on a busy machine
     const context = await browser.newContext({ colorScheme });
     const page = await context.newPage();
     await signIn(page);
-    const found: string[] = [];
     const colours = colorScheme === "dark" ? ["color-contrast", "link-in-text-block"] : undefined; // all else is the same in the dark
-    for (const place of [...pages.map((p) => p.toLowerCase()), "budgets?entity=bob", "budgets?new=budget", "policies?new=policy", "keys?new=key", "providers?new=provider", "alerts?view=channels&new=channel", "settings?show=sign-in", "members?new=member", "members?view=roles", "settings?show=tokens"]) {
+    for (const place of [...pages.map((p) => p.toLowerCase()), "budgets?entity=bob", "budgets?new=budget", "policies?new=policy", "keys?new=key", "providers?new=provider", "alerts?view=channels&new=channel", "settings?show=sign-in", "members?new=member", "members?view=roles", "settings?show=tokens", "settings?show=invoice", "explore?by=team&then=model"]) {
       await page.goto(`${page.url().split("#")[0]}#/acme/${place}`);
-      await expect(page.getByRole("heading", { level: 1 })).toBeVisible();
+      await expect(page.locator("h1")).toHaveText(new RegExp(`^${place.split("?")[0]}$`, "i"));
+      if (place.includes("new=")) await expect(page.getByRole("dialog")).toBeVisible();
       await expect(page.getByRole("status", { name: "Loading" })).toHaveCount(0);
-      await page.waitForTimeout(300); // what fades in has its colours then
-      found.push(...(await barriers(page, colours)).map((b) => `${place}: ${b}`));
+      await expect.poll(() => barriers(page, colours), place).toEqual([]); // what fades in has other colours for a moment
     }
-    expect(found).toEqual([]);
     await context.close();
   });
 }
@@ -41,18 +39,18 @@ test("a phone's width shows every page without scrolling sideways", async ({ bro
     await page.getByRole("navigation").getByRole("link", { name, exact: true }).click();
     await expect(page.getByRole("heading", { level: 1, name, exact: true })).toBeVisible();
     await expect(page.getByRole("status", { name: "Loading" })).toHaveCount(0);
-    const over = await page.evaluate(() => document.documentElement.scrollWidth - innerWidth);
-    expect(over, `${name} is wider than the screen by so many pixels`).toBeLessThanOrEqual(0);
+    const over = () => page.evaluate(() => document.documentElement.scrollWidth - innerWidth);
+    await expect.poll(over, `${name} is wider than the screen by so many pixels`).toBeLessThanOrEqual(0);
   }
   expect(faults).toEqual([]);
   await context.close();
 });
 
 test("a token signs in, a wrong one is told why, and nothing of it is stored", async ({ page }) => {
-  const { url, token } = await import("./console");
   await page.goto(url); // a browser that is sent to the node finds the console
   await expect(page).toHaveURL(/\/console\/$/);
-  expect(await barriers(page)).toEqual([]);
+  await expect(page.getByLabel("Token", { exact: true })).toBeVisible();
+  await expect.poll(() => barriers(page)).toEqual([]);
   await page.getByLabel("Token", { exact: true }).fill("bt_wrong");
   await page.getByRole("button", { name: "Sign in" }).click();
   await expect(page.getByRole("alert")).toContainText("not known");

@@ -47,3 +47,24 @@ test("somebody who is invited signs in, sees what his role shows him, and comes 
   await expect(page.getByLabel("Email")).toHaveCount(0);
   expect(faults.filter((f) => !/status of 401/.test(f))).toEqual([]); // the browser reports the question for the code
 });
+
+test("somebody adds a passkey and comes in with it alone", async ({ page }) => {
+  const device = await page.context().newCDPSession(page);
+  await device.send("WebAuthn.enable");
+  await device.send("WebAuthn.addVirtualAuthenticator", { options: { protocol: "ctap2", transport: "internal", hasResidentKey: true, hasUserVerification: true, isUserVerified: true } });
+  const { invitation } = await ask("/v1/accounts/acme/members", "POST", { email: `hedy-${Date.now()}@acme.test`, roles: [{ role: "project_admin", entity: "chatbot" }] });
+  await page.goto(invitation.link); // a passkey belongs to the host of the public address
+  await page.getByLabel("Name").fill("Hedy");
+  await page.getByLabel("Password", { exact: true }).fill("correct horse battery staple");
+  await page.getByRole("button", { name: "Join" }).click();
+  await expect(page.getByRole("navigation").getByRole("link", { name: "Keys" })).toBeVisible();
+  await page.getByRole("button", { name: "You" }).click();
+  await page.getByRole("menuitem", { name: "Profile" }).click();
+  await page.getByRole("button", { name: "Add a passkey" }).click();
+  await expect(page.getByRole("region", { name: "Passkeys" }).getByRole("button", { name: /^Remove/ })).toBeVisible();
+
+  await page.getByRole("button", { name: "You" }).click();
+  await page.getByRole("menuitem", { name: "Sign out" }).click();
+  await page.getByRole("button", { name: "Use a passkey" }).click();
+  await expect(page.getByRole("table", { name: "Sessions" }).getByRole("row", { name: "here" })).toContainText("passkey");
+});

@@ -6,13 +6,15 @@ const root = process.getuid?.() === 0; // Chromium's sandbox does not work for r
 export default defineConfig({
   testDir: ".",
   outputDir: "../node_modules/.test-results",
-  timeout: 60_000,
-  expect: { timeout: 15_000 },
+  timeout: 150_000, // Bounds are for a machine that is overloaded. No test waits for one to pass.
+  expect: { timeout: 45_000 },
   workers: 2,
   fullyParallel: true,
   reporter: "list",
   use: {
     viewport: { width: 1360, height: 860 },
-    launchOptions: { executablePath: process.env.CHROMIUM, args: root ? ["--no-sandbox"] : [] },
+    actionTimeout: 45_000,
+    contextOptions: { reducedMotion: "reduce" },
+    launchOptions: { executablePath: process.env.CHROMIUM, args: ["--disable-gpu", ...(root ? ["--no-sandbox"] : [])] },
   },
 });

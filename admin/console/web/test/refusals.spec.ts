@@ -1,9 +1,8 @@
-import { ask, expect, test } from "./console";
+import { ask, check, expect, test } from "./console";
 
 test("why bob was refused: the proof, the level that is full, and a limit that lets him through again", async ({ open }) => {
-  const bob = { account: "acme", entities: ["bob"], model: "claude-sonnet-4-5", usage: { requests: 1, input_tokens: 20_000, output_tokens: 2_000 } };
-  const check = () => fetch(`${process.env.BURSAR_DATA}/v1/check`, { method: "POST", headers: { Authorization: `Bearer ${process.env.BURSAR_TOKEN}` }, body: JSON.stringify(bob) }).then((r) => r.json());
-  expect((await check()).code).toBe("budget_exhausted");
+  const bob = { account: "acme", entities: ["bob"], model: "claude-sonnet-4-5", usage: { requests: 1, input_tokens: 150_000, output_tokens: 20_000 } }; // what bob has left depends on the date
+  expect((await check(bob)).code).toBe("budget_exhausted");
   const page = await open("/acme/overview");
   await page.getByRole("region", { name: "Needs a decision" }).getByRole("link", { name: /bob refused/ }).click();
   await expect(page.getByRole("heading", { level: 1, name: "Refusals" })).toBeVisible();
@@ -14,11 +13,14 @@ test("why bob was refused: the proof, the level that is full, and a limit that l
   expect(used + reserved + requested).toBeGreaterThan(limit);
   await expect(details.getByRole("table", { name: "Proof" })).toContainText("$20.00");
   await expect(details.getByRole("status").filter({ hasText: "refused again" })).toContainText("Bob");
+  await expect(details.getByText(/bursar assignment set/)).toContainText("--alert-thresholds 50,80,100"); // the command keeps what the form keeps
+  await expect(details.getByText("It would have refused")).toBeVisible(); // the button has its final place then
   await details.getByRole("button", { name: "Save" }).click(); // what is proposed has room
   await expect(details.getByRole("status").filter({ hasText: "It would pass now" })).toBeVisible();
+  await expect(details).toContainText("is $25.00 now");
   const [budget] = (await ask("/v1/accounts/acme/balances?entity=bob")).items;
   expect(budget.limit).toBe(25_000_000_000);
-  expect((await check()).allowed).toBe(true);
+  await expect.poll(async () => (await check(bob)).allowed).toBe(true);
 });
 
 test("a limit is raised for a while, shows it apart, and ends before its time", async ({ open }) => {
@@ -30,6 +32,7 @@ test("a limit is raised for a while, shows it apart, and ends before its time", 
   await card.getByLabel("More", { exact: true }).fill("5000");
   await card.getByLabel("Why").fill("launch week");
   await card.getByRole("button", { name: "Raise", exact: true }).click();
+  await expect(card.getByRole("button", { name: "End the raise of 5,000" })).toBeVisible(); // the form shows the reason too, before it is sent
   await expect(card).toContainText("launch week");
   expect((await ask("/v1/accounts/acme/balances?entity=editor&capability=tokens")).items[0]).toMatchObject({ limit: before + 5000, raised: 5000 });
   await card.getByRole("button", { name: "End the raise of 5,000" }).click();
@@ -53,4 +56,19 @@ test("a policy is made and bound, and shows whose calls it holds", async ({ open
   expect((await ask("/v1/accounts/acme/policies/careful")).rate_limits[0].limit).toBe(60);
   await page.goto(page.url().replace(/#.*/, "#/acme/policies?entity=analyst"));
   await expect(page.getByRole("region", { name: "What holds for analyst" })).toContainText("60 requests a minute");
+});
+
+test("a policy is replayed against the ledger, and an edit keeps what the form does not show", async ({ open }) => {
+  const policy = { name: "Replayed", holds: "full", models: { block: ["claude-sonnet-4-5"] }, rate_limits: [{ capability: "requests", limit: 600, every: "minute", burst: 70 }] };
+  await ask("/v1/accounts/acme/policies/replayed", "PUT", policy);
+  const page = await open("/acme/policies?policy=replayed");
+  const details = page.getByRole("complementary"), dialog = page.getByRole("dialog");
+  await details.getByRole("button", { name: "Replay 30 days" }).click();
+  const { total } = await ask("/v1/accounts/acme/usage/top?model=claude-sonnet-4-5");
+  await expect(details).toContainText(`would have refused ${total.events.toLocaleString("en")} of`);
+  await details.getByRole("button", { name: "Edit" }).click();
+  await dialog.getByLabel("Name").fill("Renamed");
+  await dialog.getByRole("button", { name: "Save" }).click();
+  await expect(dialog).toHaveCount(0);
+  expect(await ask("/v1/accounts/acme/policies/replayed")).toMatchObject({ ...policy, name: "Renamed" });
 });

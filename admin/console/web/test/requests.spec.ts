@@ -11,7 +11,8 @@ test("somebody's key asks for more, and it is approved on the spot", async ({ op
   const asked = await fetch(`${url}/v1/accounts/acme/requests`, { method: "POST", headers: { Authorization: `Bearer ${key.secret}` }, body: JSON.stringify({ assignment: budget.id, amount: 2_000_000_000, reason: "launch week" }) });
   expect(asked.status, await asked.text()).toBe(200);
 
-  const page = await open("/acme/requests");
+  const page = await open("/acme/overview");
+  await page.getByRole("region", { name: "Needs a decision" }).getByRole("link", { name: "for more" }).click();
   await page.getByRole("grid", { name: "Requests" }).getByRole("row", { name: entity }).click();
   const details = page.getByRole("complementary");
   await expect(details).toContainText("launch week");

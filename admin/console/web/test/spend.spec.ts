@@ -1,12 +1,13 @@
-import { amountIn, ask, expect, test } from "./console";
+import { amountIn, ask, day, expect, ingest, signIn, test } from "./console";
 
-test("the overview's numbers are the API's, to the unit", async ({ open }) => {
-  const page = await open("/acme/overview?range=yesterday");
-  const day = (n: number) => new Date(Math.floor(Date.now() / 86_400_000 + n) * 86_400_000).toISOString();
-  const { total } = await ask(`/v1/accounts/acme/usage/top?from=${day(-1)}&to=${day(0)}`);
+test("the overview's numbers are the API's, to the unit", async ({ open, page }) => {
+  const [from, to] = [day(-1).toISOString(), day(0).toISOString()];
+  await page.clock.setSystemTime(Date.parse(to) + 12 * 3_600_000); // midnight does not pass in the page
+  await open("/acme/overview?range=yesterday");
+  const { total } = await ask(`/v1/accounts/acme/usage/top?from=${from}&to=${to}`);
   await expect(amountIn(page, "Spend")).toHaveAttribute("value", String(total.usage.usd));
   await expect(amountIn(page, "Calls")).toHaveAttribute("value", String(total.events));
-  const { items } = await ask(`/v1/accounts/acme/usage/top?group_by=entity&entity_type=user&from=${day(-1)}&to=${day(0)}`);
+  const { items } = await ask(`/v1/accounts/acme/usage/top?group_by=entity&entity_type=user&from=${from}&to=${to}`);
   const first = page.getByRole("region", { name: "Who spent most" }).getByRole("listitem").first();
   await expect(first).toContainText(items[0].name);
   await expect(first.locator("data")).toHaveAttribute("value", String(items[0].usage.usd));
@@ -38,12 +39,11 @@ test("a limit is changed in place, and a second browser sees it", async ({ open,
   await expect(dialog.getByText("bursar assignment set acme translator usd 12.5 --every month")).toBeVisible();
   await dialog.getByRole("button", { name: "Create" }).click();
   const details = page.getByRole("complementary");
-  await expect(details.getByText("$12.50")).toBeVisible();
+  await expect(details.getByText("$12.50").first()).toBeVisible();
 
   const there = await (await browser.newContext()).newPage();
-  const { signIn } = await import("./console");
   await signIn(there, "/acme/budgets?entity=translator");
-  await expect(there.getByRole("complementary").getByText("$12.50")).toBeVisible();
+  await expect(there.getByRole("complementary").getByText("$12.50").first()).toBeVisible();
 
   await details.getByRole("button", { name: "Change dollars a month" }).click();
   await details.getByLabel("New limit").fill("9007199.254740993"); // more nano-dollars than a double can tell apart
@@ -99,20 +99,21 @@ test("a call's cost is explained by its terms, and new calls come in on top", as
   await calls.getByRole("row").nth(1).click();
   const details = page.getByRole("complementary");
   await expect(details.getByText("Together")).toBeVisible();
-  const { items } = await ask("/v1/accounts/acme/ledger?model=gpt-4o&entity=translator&limit=1");
+  const { items } = await ask("/v1/accounts/acme/ledger?model=gpt-4o&entity=translator&limit=2");
   await expect(details.locator("header data")).toHaveAttribute("value", String(items[0].usage.usd));
   await page.keyboard.press("j");
+  await expect(page).toHaveURL(new RegExp(`line=${items[1].seq}\\b`));
 
-  await page.goto(page.url().replace(/#.*/, "#/acme/ledger"));
+  await page.goto(page.url().replace(/#.*/, "#/acme/ledger?line=1")); // far beyond the first page
+  await expect(details).toContainText("Line1, at log index");
+  await details.getByRole("button", { name: "Close" }).click();
+  await expect(details).toHaveCount(0);
   await calls.getByRole("row").nth(1).waitFor();
   const id = `console-${Date.now()}`;
-  await fetch(`${process.env.BURSAR_DATA}/v1/ingest`, {
-    method: "POST", headers: { Authorization: `Bearer ${process.env.BURSAR_TOKEN}` },
-    body: JSON.stringify({ events: [{ id, account: "acme", entities: ["newcomer"], usage: { requests: 1, input_tokens: 10, output_tokens: 1 }, model: "gpt-4o" }] }),
-  });
-  await expect(calls.getByRole("row", { name: "newcomer" })).toBeVisible({ timeout: 10_000 });
+  await ingest({ id, account: "acme", entities: ["newcomer"], usage: { requests: 1, input_tokens: 10, output_tokens: 1 }, model: "gpt-4o" });
+  await expect(calls.getByRole("row", { name: "newcomer" })).toBeVisible();
   await page.keyboard.press("Control+k");
   await page.getByPlaceholder("An entity, a key").fill(id);
   await page.getByRole("dialog").getByText("event in the ledger").click();
-  await expect(details.getByText("newcomer")).toBeVisible();
+  await expect(details.getByRole("link", { name: "newcomer" }).first()).toBeVisible();
 });

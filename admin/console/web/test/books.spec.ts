@@ -1,0 +1,39 @@
+import { ask, barriers, day, expect, test } from "./console";
+
+test("an hour is shown by minute and by two groups, and a sum opens its lines", async ({ open }) => {
+  const [line] = (await ask("/v1/accounts/acme/ledger?entity=editor&order=asc&limit=1")).items;
+  const [from, to] = [0, 1].map((n) => new Date(Math.floor(Date.parse(line.at) / 3_600_000 + n) * 3_600_000).toISOString());
+  const { total } = await ask(`/v1/accounts/acme/usage/top?entity=editor&from=${from}&to=${to}`); // the stored sum of the hour
+  const page = await open(`/acme/explore?range=${from}..${to}`);
+  await expect(page.getByRole("combobox", { name: "Steps" })).toHaveValue("Minutes");
+  await page.getByRole("combobox", { name: "Then by" }).click();
+  await page.getByRole("option", { name: "Then by user" }).click();
+  const sum = page.getByRole("row", { name: "Editor" }).locator("data").first();
+  await expect(sum).toHaveAttribute("value", String(total.usage.usd));
+  await sum.click();
+  await expect(page.getByRole("grid", { name: "Calls" })).toHaveAttribute("aria-rowcount", String(total.events + 1));
+});
+
+test("a provider's bill is dropped in, and only its difference is listed", async ({ open }) => {
+  const { items } = await ask(`/v1/accounts/acme/usage?group_by=model&from=${day(-6).toISOString()}&to=${day(-3).toISOString()}`);
+  const csv = ["Day;Model;Cost", ...items.map((s: any, i: number) => `${s.bucket.slice(0, 10)};${s.group.model};${s.usage.usd + (i ? 0 : 1_250_000_000)}e-9`)].join("\n");
+  const page = await open("/acme/statements");
+  const bill = page.getByRole("region", { name: "The provider’s bill" });
+  const dataTransfer = await page.evaluateHandle((text) => { const d = new DataTransfer(); d.items.add(new File([text], "bill.csv")); return d; }, csv);
+  await bill.dispatchEvent("drop", { dataTransfer });
+  await expect(bill).toContainText(`1 of ${items.length} daily sums differs`);
+  const row = bill.getByRole("row", { name: items[0].group.model });
+  await expect(row).toContainText("−$1.25");
+  await expect.poll(() => barriers(page)).toEqual([]);
+  await row.getByRole("link").click();
+  await expect(page.getByRole("grid", { name: "Calls" })).toHaveAttribute("aria-rowcount", String(items[0].events + 1));
+});
+
+test("an invoice gets its seller and its numbers", async ({ open }) => {
+  const page = await open("/acme/settings?show=invoice");
+  await page.getByRole("group", { name: "Seller" }).getByLabel("Name").fill("Acme Platform");
+  await page.getByLabel("Numbers begin with").fill("AI-");
+  await page.getByRole("button", { name: "Save" }).click();
+  await expect(page.getByText("Saved.")).toBeVisible();
+  expect(await ask("/v1/accounts/acme/invoice")).toMatchObject({ seller: { name: "Acme Platform" }, numbers: { prefix: "AI-", next: 1 } });
+});
