@@ -43,6 +43,8 @@ func (r *rate) fill(subject string, at int64) *bucket {
 	}
 	every := access.Periods[r.Every]
 	switch passed := at - b.at; {
+	case passed < -every && r.Limit > 0: // a late line: the level at its time is not known, and the result is a lower bound
+		b.level, b.at = r.Burst, at
 	case passed <= 0 || r.Limit == 0: // lines are in the order in which they were settled: one may be older than the one before
 	case passed/every > r.Burst/r.Limit+2: // from a whole limit of debt to full
 		b.level, b.at = r.Burst, at

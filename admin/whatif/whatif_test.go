@@ -68,3 +68,14 @@ func TestALongRestFillsAnyBucket(t *testing.T) {
 		}
 	}
 }
+
+func TestLateLinesAreNoBurst(t *testing.T) {
+	limit := access.RateLimit{Capability: "requests", Limit: 2, Every: "minute", Burst: 2}
+	r := New("acme", Proposal{Policies: []Policy{{&access.Policy{ID: "slow", Default: true, RateLimits: []access.RateLimit{limit}}, nil}}})
+	for _, at := range []int64{600, 0, 10, 20, 30, 30, 30} {
+		r.Call(call(at, "m", 1))
+	}
+	if r.Refusals != 1 {
+		t.Errorf("%d calls were refused, want only the third of minute 30", r.Refusals)
+	}
+}
