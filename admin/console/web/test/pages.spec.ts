@@ -2,10 +2,10 @@ import { barriers, expect, signIn, test, token, url, watch } from "./console";
 
 const pages = ["Overview", "Budgets", "Explore", "Ledger", "Refusals", "Alerts", "Requests", "Keys", "Policies", "Members", "Audit", "Statements", "Providers", "Cluster", "Settings"];
 
-test("the menu leads to every page, and each says its name", async ({ open }) => {
+test("the menu leads to every page by keyboard, and each says its name", async ({ open }) => {
   const page = await open("/acme/overview");
   for (const name of pages) {
-    await page.getByRole("navigation").getByRole("link", { name, exact: true }).click();
+    await page.getByRole("navigation").getByRole("link", { name, exact: true }).press("Enter"); // the test of a phone's width clicks
     await expect(page.getByRole("heading", { level: 1, name, exact: true })).toBeVisible();
     await expect(page).toHaveURL(new RegExp(`#/acme/${name.toLowerCase()}$`));
   }
