@@ -298,6 +298,9 @@ func (c *caller) judge(e *endpoint, r *request, resp *http.Response, a *answer) 
 		f.turned = c.dataPlane
 		f.after = retryAfter(resp.Header, 0)
 		c.pool.suspect(e, false)
+	case resp.StatusCode == http.StatusRequestTimeout && c.dataPlane:
+		f.turned = true // the node has not read the request, as after a pause of its process
+		c.pool.suspect(e, false)
 	case resp.StatusCode >= 500:
 		c.pool.suspect(e, true)
 	default:

@@ -1,6 +1,11 @@
 package enforcer
 
-import "time"
+import (
+	"errors"
+	"io"
+	"os"
+	"time"
+)
 
 // The HTTP server sets three deadlines for each request, and hardly ever waits for one: when it
 // sets the deadline for the rest of a request, the request has been read already. Setting a
@@ -58,7 +63,13 @@ func (c *lingerConn) Read(b []byte) (int, error) {
 			return 0, err
 		}
 	}
-	return c.TCPConn.Read(b)
+	n, err := c.TCPConn.Read(b)
+	if c.used = c.used || n > 0; !c.used && errors.Is(err, os.ErrDeadlineExceeded) {
+		// Clients open connections in reserve. Such a one ends without a word, because its client
+		// could take a 408 for the answer to the request that it is about to send.
+		return 0, io.EOF
+	}
+	return n, err
 }
 
 // Write implements net.Conn.

@@ -40,6 +40,7 @@ func (l lingerListener) Accept() (net.Conn, error) {
 type lingerConn struct {
 	*net.TCPConn
 	unread      atomic.Bool // the caller may have sent more than was read
+	used        bool        // the caller has sent something
 	read, write lazyDeadline
 }
 

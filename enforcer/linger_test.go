@@ -42,3 +42,20 @@ func TestABodyThatIsTooLargeIsAnsweredToACallerWhoIsStillSending(t *testing.T) {
 		}
 	}
 }
+
+func TestAConnectionThatWasNeverUsedEndsWithoutAnAnswer(t *testing.T) {
+	n := newSoloNode(t)
+	n.server.ReadTimeout = time.Millisecond
+	ln, err := net.Listen("tcp", "127.0.0.1:0")
+	mustDo(t, err)
+	served := make(chan error, 1)
+	go func() { served <- n.server.Serve(Linger(ln)) }()
+	t.Cleanup(func() { mustDo(t, n.server.Shutdown(), <-served) })
+	c, err := net.Dial("tcp", ln.Addr().String())
+	mustDo(t, err)
+	defer c.Close()
+	mustDo(t, c.SetDeadline(time.Now().Add(time.Minute)))
+	if said, err := io.ReadAll(c); len(said) > 0 || err != nil {
+		t.Errorf("%q, %v", said, err)
+	}
+}

@@ -207,6 +207,9 @@ func (c *testCluster) do(ctx context.Context, method, url string, body any) (sta
 	}
 	defer response.Body.Close()
 	answer, err = io.ReadAll(response.Body)
+	if response.StatusCode == http.StatusRequestTimeout { // a node was stopped while it read: as a broken connection
+		return 0, nil, fmt.Errorf("the request did not arrive: %s", answer)
+	}
 	return response.StatusCode, answer, err
 }
 
