@@ -43,6 +43,11 @@ func TestConsoleInABrowser(t *testing.T) {
 	out, err := browse(t, web, chromium, runner, results)
 	if err != nil && failedSpecs.MatchString(out) {
 		t.Logf("FIRST RUN FAILED: %v\n%s", err, out)
+		if file := os.Getenv("BURSAR_BROWSER_FAILURES"); file != "" { // .ci/run tells of it
+			if err := os.WriteFile(file, []byte(out), 0o600); err != nil {
+				t.Error(err)
+			}
+		}
 		out, err = browse(t, web, chromium, runner, results, "--last-failed", "--workers=1")
 	}
 	if err != nil {

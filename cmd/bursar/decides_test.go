@@ -19,6 +19,7 @@ import (
 //
 // The machine may be busy. So callers wait as long as they may, and a round in which a node loses its leader
 // is not one of a healthy cluster. How soon they are decided is for the enforcer's TestEveryCallerIsDecidedSoon.
+// The long form is for a quiet machine: it has the default wait, and excuses no 503.
 func TestHealthyClusterDecides(t *testing.T) {
 	const clients = 64
 	rounds := 3
@@ -33,7 +34,7 @@ func TestHealthyClusterDecides(t *testing.T) {
 			for round := range rounds {
 				account := fmt.Sprintf("new-%d-%d", limit, round)
 				c.in(t).makeTeamIn(account, "team", limit)
-				l := &load{c: c.in(t), account: account, team: "team", limit: limit, waitMS: new(enforcer.MaxWait.Milliseconds())}
+				l := &load{c: c.in(t), account: account, team: "team", limit: limit, waitMS: patience()}
 				l.pick = l.anyNode
 				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 				l.spend(ctx, clients, 0)
@@ -42,7 +43,7 @@ func TestHealthyClusterDecides(t *testing.T) {
 				switch n := l.unavailable.Load(); {
 				case n == 0:
 					healthy++
-				case l.leaderless.Load() > 0:
+				case l.leaderless.Load() > 0 && !long():
 					disturbed++
 					t.Logf("round %d: %d checks met a node without a leader", round, l.leaderless.Load())
 				default:
@@ -61,6 +62,13 @@ func TestHealthyClusterDecides(t *testing.T) {
 	}
 	t.Run("all at once", func(t *testing.T) { c.in(t).spendAllAtOnce(100*rounds, 100) })
 	c.stopAll()
+}
+
+func patience() *int64 {
+	if long() {
+		return nil
+	}
+	return new(enforcer.MaxWait.Milliseconds())
 }
 
 // spendAllAtOnce has one caller after the other ask for the whole budget of an entity.
@@ -89,10 +97,10 @@ func (c *testCluster) spendAllAtOnce(callers int, limit int64) {
 		var answer client.CheckResponse
 		request := client.CheckRequest{
 			Account: account, Entities: []string{fmt.Sprintf("user-%d", i)}, Usage: client.Usage{"requests": limit}, ReserveTTLMS: 60_000,
-			WaitMS: new(enforcer.MaxWait.Milliseconds()),
+			WaitMS: patience(),
 		}
 		err := c.call(http.MethodPost, "http://"+c.nodes[rand.IntN(len(c.nodes))].http+"/v1/check", request, &answer)
-		if err != nil && strings.Contains(err.Error(), noLeaderHeard) {
+		if err != nil && strings.Contains(err.Error(), noLeaderHeard) && !long() {
 			c.t.Logf("call %d: %v", i, err)
 			time.Sleep(100 * time.Millisecond) // or all the others would meet the same silence
 			continue
