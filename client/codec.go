@@ -60,6 +60,10 @@ func unmarshal(contentType string, data []byte, v any) error {
 	// Decoded by way of JSON, because the msgpack library does not read times from text, as the API
 	// writes them. An answer is small, so this takes microseconds.
 	dec := msgpack.NewDecoder(bytes.NewReader(data))
+	if err := dec.Skip(); err != nil { // decoding takes the memory that a list claims, before it has seen the list
+		return err
+	}
+	dec.Reset(bytes.NewReader(data))
 	dec.UseLooseInterfaceDecoding(true)
 	document, err := dec.DecodeInterface()
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 	"github.com/vmihailenco/msgpack/v5"
 
 	"github.com/bursar-dev/bursar/cluster/peer"
+	"github.com/bursar-dev/bursar/internal/unpack"
 )
 
 const (
@@ -252,7 +253,7 @@ func (n *Node) probe(ctx context.Context, to peer.Target) (*introduction, error)
 		return nil, err
 	}
 	i := new(introduction)
-	if err := msgpack.Unmarshal(answer, i); err != nil {
+	if err := unpack.Msgpack(answer, i); err != nil {
 		return nil, err
 	}
 	if i.Name != who.Name {

@@ -15,6 +15,8 @@ import (
 
 	"github.com/hashicorp/memberlist"
 	"github.com/vmihailenco/msgpack/v5"
+
+	"github.com/bursar-dev/bursar/internal/unpack"
 )
 
 const (
@@ -112,7 +114,7 @@ func decodeMeta(b []byte) (m gossipMeta, err error) {
 	if len(b) > memberlist.MetaMaxSize {
 		return m, fmt.Errorf("gossip metadata of %d bytes", len(b))
 	}
-	return m, msgpack.Unmarshal(b, &m)
+	return m, unpack.Msgpack(b, &m)
 }
 
 // rejoinLoop keeps contact until ctx ends.

@@ -51,6 +51,7 @@ func TestAConnectionKeepsItsDeadlines(t *testing.T) {
 	defer c.Close()
 	past := time.Now().Add(-2 * deadlineSlack)
 	buf := make([]byte, 1)
+	c.(*lingerConn).used = true
 	mustDo(t, c.SetReadDeadline(past))
 	if _, err := c.Read(buf); !errors.Is(err, os.ErrDeadlineExceeded) {
 		t.Errorf("read after the deadline: %v", err)

@@ -1,17 +1,16 @@
 package enforcer
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"time"
 
 	"github.com/vmihailenco/msgpack/v5"
-	"github.com/vmihailenco/msgpack/v5/msgpcode"
 
 	"github.com/bursar-dev/bursar/enforcer/hold"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/unpack"
 )
 
 // Handle answers a request of another node's enforcer. It returns an error if the request cannot be
@@ -99,13 +98,7 @@ func (e *Enforcer) Handle(ctx context.Context, from fsm.NodeNum, method Method, 
 // answer decodes a request, handles it and encodes the reply.
 func answer[Req, Reply any](body []byte, handle func(*Req) (*Reply, error)) ([]byte, error) {
 	req := new(Req)
-	// The decoder takes the memory for a list at once. So a list that may claim billions is walked first.
-	if bytes.IndexByte(body, msgpcode.Array32) >= 0 {
-		if err := msgpack.NewDecoder(bytes.NewReader(body)).Skip(); err != nil {
-			return nil, fmt.Errorf("decode %T: %w", req, err)
-		}
-	}
-	if err := msgpack.Unmarshal(body, req); err != nil {
+	if err := unpack.Msgpack(body, req); err != nil {
 		return nil, fmt.Errorf("decode %T: %w", req, err)
 	}
 	reply, err := handle(req)

@@ -6,6 +6,8 @@ import (
 	"sync"
 
 	"github.com/vmihailenco/msgpack/v5"
+
+	"github.com/bursar-dev/bursar/internal/unpack"
 )
 
 // valueVersion is the first byte of a stored value in msgpack. Packed values begin with
@@ -51,7 +53,7 @@ func decodeValue(v []byte, into any) error {
 	}
 	switch v[0] {
 	case valueVersion:
-		return msgpack.Unmarshal(v[1:], into)
+		return unpack.Msgpack(v[1:], into)
 	case packedVersion:
 		return unpackValue(v, into)
 	}

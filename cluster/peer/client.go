@@ -13,6 +13,7 @@ import (
 	"github.com/vmihailenco/msgpack/v5"
 
 	"github.com/bursar-dev/bursar/enforcer"
+	"github.com/bursar-dev/bursar/internal/unpack"
 )
 
 const (
@@ -88,7 +89,7 @@ func (c *Client) Call(ctx context.Context, to Target, m Method, req, reply any) 
 
 // DecodeAnswer decodes what CallRaw returned.
 func DecodeAnswer(answer []byte, from Target, reply any) error {
-	if err := msgpack.Unmarshal(answer, reply); err != nil {
+	if err := unpack.Msgpack(answer, reply); err != nil {
 		return fmt.Errorf("%w: decode answer of %s: %v", enforcer.ErrUnknownOutcome, from.Addr, err)
 	}
 	return nil
@@ -303,7 +304,7 @@ func (c *connection) decode(f *frame) ([]byte, error) {
 		return f.payload, nil
 	}
 	var w wireError
-	if err := msgpack.Unmarshal(f.payload, &w); err != nil {
+	if err := unpack.Msgpack(f.payload, &w); err != nil {
 		return nil, fmt.Errorf("%w: decode error of %s: %v", enforcer.ErrUnknownOutcome, c.peer.Name, err)
 	}
 	return nil, w.fromWire(c.peer.Name)

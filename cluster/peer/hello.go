@@ -7,6 +7,8 @@ import (
 	"io"
 
 	"github.com/vmihailenco/msgpack/v5"
+
+	"github.com/bursar-dev/bursar/internal/unpack"
 )
 
 // Every connection begins with the dialer's hello and the listener's answer:
@@ -100,7 +102,7 @@ func readGreeting(r io.Reader, v any) (first byte, err error) {
 	if _, err := io.ReadFull(r, body); err != nil {
 		return 0, noEOF(err)
 	}
-	if err := msgpack.Unmarshal(body, v); err != nil {
+	if err := unpack.Msgpack(body, v); err != nil {
 		return 0, fmt.Errorf("%w: %v", ErrHello, err)
 	}
 	return h[0], nil

@@ -1,12 +1,12 @@
 package rate
 
 import (
-	"bytes"
 	"testing"
 
 	"github.com/vmihailenco/msgpack/v5"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/unpack"
 )
 
 // Whatever another node sends, the leader answers each item, and a node takes any answer.
@@ -24,11 +24,8 @@ func FuzzReport(f *testing.F) {
 		f.Add(b)
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
-		if bytes.IndexByte(data, 0xdd) >= 0 {
-			return // a list with a length of four bytes, for which the decoder takes memory at once
-		}
 		var r Report
-		if msgpack.Unmarshal(data, &r) != nil {
+		if unpack.Msgpack(data, &r) != nil {
 			return
 		}
 		r.Seq %= 1 << 63 // a number that wraps around is that of an old report, whose items get no answer

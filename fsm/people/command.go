@@ -7,6 +7,7 @@ import (
 	"github.com/vmihailenco/msgpack/v5"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/unpack"
 )
 
 // Command is one change of the module's state: one of the structs with a plan.
@@ -104,6 +105,9 @@ func Body(c Command) fsm.Body { return fsm.EncodeModule(ID, c, byte(c.kind())) }
 func (s *State) Plan(v *fsm.View, command []byte) (fsm.Plan, *fsm.Error) {
 	if len(command) == 0 || commands[kind(command[0])] == nil {
 		return fsm.Plan{}, corrupt("its kind is unknown")
+	}
+	if err := unpack.CheckLengths(command[1:]); err != nil {
+		return fsm.Plan{}, &fsm.Error{Code: fsm.CodeCorrupt, Message: "the command cannot be read: " + err.Error()}
 	}
 	c, err := commands[kind(command[0])](msgpack.NewDecoder(bytes.NewReader(command[1:])))
 	if err != nil {
