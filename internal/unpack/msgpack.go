@@ -15,7 +15,7 @@ func Msgpack(b []byte, into any) error {
 	return msgpack.Unmarshal(b, into)
 }
 
-// CheckLengths returns an error if a list or a map in the first value of b claims more than b has. The
+// CheckLengths returns an error if a list or a map in b claims more than b has. The
 // decoder takes the memory for either at once, so five wrong bytes would end the process.
 func CheckLengths(b []byte) error {
 	if bytes.IndexByte(b, msgpcode.Array32) < 0 && bytes.IndexByte(b, msgpcode.Map32) < 0 {
@@ -23,6 +23,11 @@ func CheckLengths(b []byte) error {
 	}
 	d := msgpack.GetDecoder()
 	defer msgpack.PutDecoder(d)
-	d.Reset(bytes.NewReader(b))
-	return d.Skip()
+	r := bytes.NewReader(b)
+	for d.Reset(r); r.Len() > 0; {
+		if err := d.Skip(); err != nil {
+			return err
+		}
+	}
+	return nil
 }
