@@ -105,6 +105,9 @@ func newBillComparison(b *client.Bill) (*billComparison, error) {
 	return c, nil
 }
 
+// maxSplitHours bounds the hours of one bill that are summed from ledger lines.
+const maxSplitHours = 40
+
 // addLedger adds our side, hour by hour. If a day of the provider begins within an hour of the
 // account, that hour is added minute by minute.
 func (a *api) addLedger(ctx context.Context, c *billComparison, account, zone string) error {
@@ -115,7 +118,7 @@ func (a *api) addLedger(ctx context.Context, c *billComparison, account, zone st
 	hours := fsm.Cadence{Every: fsm.EveryHour, Timezone: zone}
 	from, _ = hours.Period(from)
 	q := fsm.UsageQuery{GroupBy: []fsm.Dimension{fsm.ByModel}, Limit: fsm.MaxPage}
-	split := int64(0) // start of the hour that was split last
+	split, splits := int64(0), 0 // start of the hour that was split last, and how many were
 	return a.storedUsage(account).each(ctx, []usageSpan{{fsm.BucketHour, from, to}}, q, func(row *fsm.UsageRow) error {
 		start, end := hours.Period(row.Bucket)
 		if _, dayEnds := c.sheet.Days.Day(start); end <= dayEnds {
@@ -124,7 +127,9 @@ func (a *api) addLedger(ctx context.Context, c *billComparison, account, zone st
 		if start == split {
 			return nil
 		}
-		split = start
+		if split, splits = start, splits+1; splits > maxSplitHours {
+			return invalidField("csv", "has more than %d days that begin within an hour of the account; send a month at a time", maxSplitHours)
+		}
 		minutes, err := a.minuteUsage(ctx, account, fsm.UsageQuery{From: start, To: end})
 		if err != nil {
 			return err
