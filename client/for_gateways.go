@@ -70,6 +70,11 @@ func (c *Client) Responses(ctx context.Context, account string, ids ...string) (
 	return out.Items, err
 }
 
+// ReportFailing raises the alert provider.failing, unless a gateway has done so a short while ago.
+func (c *Client) ReportFailing(ctx context.Context, account, provider string) error {
+	return c.forGateway(ctx, "failing", GatewayQuery{account, []string{provider}}, &struct{}{})
+}
+
 func (c *Client) forGateway(ctx context.Context, what string, in, out any) error {
 	body, err := json.Marshal(in)
 	if err != nil {

@@ -66,11 +66,8 @@ func (t *Transport) Admit(ctx context.Context, r *provider.Request, who CheckReq
 		g.decision = d
 		return g, err
 	}
-	if r.Endpoint.Media() {
-		var err error
-		if g.guess.inTokens, err = t.billedInTokens(ctx, r); err != nil {
-			return nil, err
-		}
+	if err := t.measure(ctx, r, r.Model, &g.guess); err != nil {
+		return nil, err
 	}
 	g.hold = newHold(r, g.guess, holdAll)
 	who.Usage = g.hold.amounts()
@@ -146,7 +143,14 @@ func (g *Governed) As(ctx context.Context, model string) error {
 	}
 	who := g.asked
 	who.Model = model
-	if err := g.t.affordable(ctx, g.request.Endpoint, who, g.hold.amounts()); err != nil {
+	guess, hold := g.guess, g.hold
+	if err := g.t.measure(ctx, g.request, model, &guess); err != nil {
+		return err
+	}
+	if guess.inTokens != g.guess.inTokens {
+		hold = newHold(g.request, guess, false)
+	}
+	if err := g.t.affordable(ctx, g.request.Endpoint, who, hold.amounts()); err != nil {
 		return err
 	}
 	who.Usage = Usage{"requests": 0}
@@ -156,6 +160,7 @@ func (g *Governed) As(ctx context.Context, model string) error {
 	}
 	if err == nil {
 		g.request.Model, g.event.Model = model, model
+		g.guess, g.hold, g.event.Usage = guess, hold, hold.amounts()
 	}
 	return err
 }
@@ -319,12 +324,18 @@ func (g *Governed) book(a *provider.Answer, took time.Duration) {
 	if !g.end() {
 		return
 	}
-	if a.Told {
+	if g.told(a) {
 		g.t.habits.learn(g.request.Model, g.request.Input+g.request.Past, a.Usage.Input, a.Usage.Output, a.Usage.Reasoning, took)
 		g.record(a, a.Usage, BasisTold)
 		return
 	}
 	g.record(a, g.counted(a, a.Counted(g.t.Count)), BasisCounted)
+}
+
+// told reports whether an answer has told its usage in the measure that has a price. The other one would
+// cost nothing.
+func (g *Governed) told(a *provider.Answer) bool {
+	return a.Told && (!g.guess.measured || a.Usage.In(g.guess.inTokens))
 }
 
 // takeAgain returns how to ask for an answer that has not told its usage; once, to the one who will ask. later: somebody asks, and
@@ -357,7 +368,7 @@ func (g *Governed) counted(a *provider.Answer, text int64) provider.Usage {
 
 // soFar returns what a stream has used until now.
 func (g *Governed) soFar(a *provider.Answer) Usage {
-	if a.Told {
+	if g.told(a) {
 		return a.Usage.Amounts()
 	}
 	return g.counted(a, a.Made()).Amounts()
@@ -384,6 +395,9 @@ func (g *Governed) record(a *provider.Answer, used provider.Usage, basis string)
 		e.Metadata = g.with("answer", a.ID)
 	}
 	g.t.journal().Settle(e)
+	if g.t.Watcher != nil {
+		g.t.Watcher.Settled(e)
+	}
 }
 
 // Note adds to the metadata of the call's line. It must not be called once the call has been sent.

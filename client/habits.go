@@ -44,6 +44,7 @@ type guess struct {
 	reasoning  int64   // hidden, of a call
 	rate       float64 // tokens a second
 	inTokens   bool    // pictures and sound are billed by the token, not by the piece
+	measured   bool    // the price book has said so, one way or the other
 }
 
 func (h *habits) of(model string) guess {

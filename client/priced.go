@@ -52,6 +52,8 @@ func (t *Transport) affordable(ctx context.Context, e *provider.Endpoint, who Ch
 		return err
 	case err != nil:
 		return nil // the check will say what is wrong with the call
+	case q.Priced && q.USD == 0 && (e.Media() || e.InputOnly()):
+		return nil // the call may be an empty one, which proves nothing about the next
 	case q.Priced || q.USD > 0:
 		t.priced.keep(use)
 		return nil
@@ -69,14 +71,18 @@ func (t *Transport) affordable(ctx context.Context, e *provider.Endpoint, who Ch
 	return nil
 }
 
-// billedInTokens reports whether the price book bills a call for pictures or sound by the token, and not
-// by the piece. Errors: as Transport.Admit.
-func (t *Transport) billedInTokens(ctx context.Context, r *provider.Request) (bool, error) {
+// measure finds out whether the price book bills a model's pictures or sound by the piece or by the
+// token. Errors: as Transport.Admit.
+func (t *Transport) measure(ctx context.Context, r *provider.Request, model string, g *guess) error {
+	if !r.Endpoint.Media() {
+		return nil
+	}
 	for _, inTokens := range []bool{false, true} {
-		q, err := t.Client.Quote(ctx, QuoteRequest{Model: r.Model, Usage: r.MediaUsage(inTokens, nil).Amounts()})
-		if err != nil || q.USD > 0 {
-			return inTokens, err
+		q, err := t.Client.Quote(ctx, QuoteRequest{Model: model, Usage: r.MediaUsage(inTokens, nil).Amounts()})
+		g.measured = q.USD > 0
+		if g.inTokens = inTokens && g.measured; err != nil || g.measured {
+			return err
 		}
 	}
-	return false, nil
+	return nil
 }

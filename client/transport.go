@@ -40,6 +40,8 @@ type Transport struct {
 	// Count returns the number of tokens of a text for a model. It is used if an answer breaks off
 	// before its usage has come. Default: provider.Estimate.
 	Count func(model, text string) int64
+	// Watcher hears of the calls; nil: nobody does. gateway.NewWatcher makes one that tells sinks.
+	Watcher Watcher
 
 	once     sync.Once
 	recorder *Recorder
@@ -61,6 +63,14 @@ type Journal interface {
 	Settle(e Event)
 	// Drop forgets a call that cost nothing.
 	Drop(id string)
+}
+
+// Watcher hears of the calls of a Transport that cost something. It must be safe for concurrent use.
+type Watcher interface {
+	// Began is called before a call goes out. answered gets its answer, or nil, and may wrap the body.
+	Began(r *provider.Request, call *Governed) (answered func(*http.Response))
+	// Settled tells what an answer has cost.
+	Settled(e Event)
 }
 
 type callKey struct{}
@@ -99,7 +109,15 @@ func (t *Transport) RoundTrip(req *http.Request) (*http.Response, error) {
 	if err != nil {
 		return Refused(req, e.Dialect, err), nil
 	}
+	answered := func(*http.Response) {}
+	if t.Watcher != nil && !e.Free {
+		answered = t.Watcher.Began(r, call)
+	}
 	resp, err := call.Send(t.base(), req, r.Model)
+	if err != nil {
+		resp = nil // its body has broken off
+	}
+	answered(resp)
 	if err != nil || resp.StatusCode/100 != 2 {
 		call.Release()
 	}

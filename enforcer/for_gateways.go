@@ -11,6 +11,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/gateway"
+	alerts "github.com/bursar-dev/bursar/fsm/notice"
 	"github.com/bursar-dev/bursar/fsm/vault"
 )
 
@@ -18,6 +19,7 @@ import (
 // gateways have in common. No check takes these paths, so they use encoding/json.
 const (
 	pathSetup        = "/v1/gateway/setup"
+	pathFailing      = "/v1/gateway/failing"
 	pathChain        = "/v1/gateway/chain"
 	pathResponses    = "/v1/gateway/responses"
 	pathPutResponses = "/v1/gateway/put-responses"
@@ -89,14 +91,34 @@ func (s *server) putResponses(r *request) *problem {
 	if err := gateway.CheckResponses(all); err != nil {
 		return invalidFields(err.Fields)
 	}
+	return s.commit(r, gateway.Body(gateway.Command{PutResponses: all}))
+}
+
+func (s *server) failing(r *request) *problem {
+	if r.account != "" { // the cluster remembers each name for a while, so a tenant must not choose them
+		return newProblem(codeForbidden, "a provider is reported only with a token for all accounts")
+	}
+	var q client.GatewayQuery
+	if p := r.readJSON(&q); p != nil {
+		return p
+	}
+	if len(q.IDs) != 1 || len(q.IDs[0]) > fsm.MaxIDBytes {
+		return invalidFields([]fsm.FieldError{{Field: "ids", Message: fmt.Sprintf("must name one provider, in at most %d bytes", fsm.MaxIDBytes)}})
+	}
+	alert := fsm.Alert{Event: fsm.EventProvider, Account: q.Account, Target: q.IDs[0]}
+	return s.commit(r, alerts.Body(alerts.Command{Report: &alerts.Report{Alert: alert}}))
+}
+
+// commit proposes a command that has been checked. Only an unknown account can have it rejected.
+func (s *server) commit(r *request, body fsm.Body) *problem {
 	propose := s.e.propose.Load()
 	if propose == nil {
 		return s.problem(ErrUnavailable, "")
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), proposeWait)
 	defer cancel()
-	err := (*propose)(ctx, gateway.Body(gateway.Command{PutResponses: all}))
-	if rejected, ok := errors.AsType[*fsm.Error](err); ok && rejected.Code == fsm.CodeNotFound {
+	err := (*propose)(ctx, body)
+	if _, rejected := errors.AsType[*fsm.Error](err); rejected {
 		return errNotCovered
 	}
 	if err != nil {

@@ -259,6 +259,8 @@ func (s *server) route(ctx *fasthttp.RequestCtx) *problem {
 		return s.post(ctx, account, at, (*server).quote)
 	case pathSetup:
 		return s.post(ctx, account, at, (*server).setup)
+	case pathFailing:
+		return s.post(ctx, account, at, (*server).failing)
 	case pathChain:
 		return s.post(ctx, account, at, (*server).chain)
 	case pathResponses:

@@ -32,8 +32,6 @@ type Options struct {
 	// Registerer gets the gateway's metrics; nil: there are none.
 	Registerer prometheus.Registerer
 	Logger     *slog.Logger // Required.
-	// Failing is told of a provider whose calls for an account fail, each time that several more have; nil: nobody is.
-	Failing func(account, provider string)
 }
 
 // maxCall bounds a call whose client has left.
@@ -58,7 +56,8 @@ type Gateway struct {
 
 // New opens a gateway. It also records the calls that an earlier gateway in Options.Dir left open.
 func New(o Options) (*Gateway, error) {
-	g := &Gateway{opts: o, log: o.Logger, outbound: outbound.Transport(o.Allow), demo: demo.New(demo.Options{Forget: true}), metrics: newMetrics(), health: health{failing: o.Failing}, bodies: room{most: maxBodies}}
+	g := &Gateway{opts: o, log: o.Logger, outbound: outbound.Transport(o.Allow), demo: demo.New(demo.Options{Forget: true}), metrics: newMetrics(), bodies: room{most: maxBodies}}
+	g.health.failing = g.reportFailing
 	if o.Registerer != nil {
 		if err := o.Registerer.Register(g.metrics); err != nil {
 			return nil, err

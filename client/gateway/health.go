@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"context"
 	"net/http"
 	"sync"
 )
@@ -14,7 +15,7 @@ const (
 
 // health counts the failures in a row of each account's providers.
 type health struct {
-	failing func(account, provider string) // nil: nobody wants to know
+	failing func(account, provider string)
 
 	mu  sync.Mutex
 	row map[[2]string]int // by account and provider; without those whose last call was answered
@@ -22,7 +23,7 @@ type health struct {
 
 // note counts the end of a call. resp nil: there was no answer.
 func (h *health) note(account, provider string, resp *http.Response) {
-	if h.failing == nil || account == "" {
+	if account == "" {
 		return
 	}
 	at := [2]string{account, provider}
@@ -38,6 +39,11 @@ func (h *health) note(account, provider string, resp *http.Response) {
 	if h.row[at]++; h.row[at]%failingAfter == 0 {
 		go h.failing(account, provider)
 	}
+}
+
+// reportFailing has the cluster raise an alert. If that fails, the next failures bring another report.
+func (g *Gateway) reportFailing(account, provider string) {
+	_ = g.opts.Client.ReportFailing(context.Background(), account, provider)
 }
 
 // failed reports whether the provider is to blame, or its credential, and not the call.

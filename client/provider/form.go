@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"mime"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -63,7 +64,7 @@ func (r *Request) readForm() error {
 			return refuse("", "The form is cut short, or has a part with more than a name, a file name and a type.")
 		}
 		stem, _, list := strings.Cut(strings.ToLower(name), "[")
-		if stem == "model" && (name != stem || file) || seen[stem] && !list && stem != "image" {
+		if slices.Contains(decisive, stem) && (name != stem || file) || stem == "file" && name != stem || seen[stem] && !list && stem != "image" {
 			return refuse(name, "The form has %q twice or in another spelling, and parsers differ in which they read. Send it once.", stem)
 		}
 		seen[stem], rest = true, after

@@ -48,6 +48,8 @@ var ambiguousForms = map[string]string{
 	"a part after a LF":     modelPart + part(`name="x"`, "\n--B\nContent-Disposition: form-data; name=\"model\"\n\ndear") + formEnd,
 	"a part after the end":  modelPart + formEnd + part(`name="model"`, "dear"),
 	"text before the first": "x\r\n" + modelPart + formEnd,
+	"a count in capitals":   modelPart + part(`name="N"`, "9") + formEnd,
+	"a list of recordings":  modelPart + part(`name="file[]"; filename="a"`, "x") + formEnd,
 	"no end":                modelPart,
 	"no model":              part(`name="x"`, "") + formEnd,
 	"too many parts":        modelPart + strings.Repeat(part(`name="x[]"`, ""), maxNames) + formEnd,
@@ -89,7 +91,7 @@ func FuzzForm(f *testing.F) {
 }
 
 func TestARecordingIsAsLongAsItsSizeOrItsWordsShow(t *testing.T) {
-	wav := "RIFF\x00\x00\x00\x00WAVEfmt " + strings.Repeat("\x00", 12) + "\x40\x1f\x00\x00" + strings.Repeat("\x00", 12+5*8000)
+	wav := "RIFF\x00\x00\x00\x00WAVEfmt " + "\x10\x00\x00\x00\x01\x00\x01\x00\x40\x1f\x00\x00" + "\xff\xff\xff\xff" + "\x01\x00\x08\x00" + strings.Repeat("\x00", 8+5*8000) // lies about its bytes a second
 	for _, c := range []struct {
 		sound, answer string
 		millis        int64

@@ -2,6 +2,7 @@ package provider
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"encoding/json"
 	"math"
@@ -42,7 +43,7 @@ func (e *Endpoint) AnswersWithSound() bool { return e.kind == speech }
 func (r *Request) MediaUsage(inTokens bool, a *Answer) Usage {
 	m := r.media
 	if a != nil {
-		m.millis = max(m.millis, a.heard)
+		m.millis = cmp.Or(a.Usage.Millis, max(m.millis, a.heard, a.made/textTokensASecond*1000))
 	}
 	switch kind := r.Endpoint.kind; {
 	case kind == images && inTokens:
@@ -62,6 +63,14 @@ func (r *Request) MediaUsage(inTokens bool, a *Answer) Usage {
 	return Usage{Millis: m.millis}
 }
 
+// In reports whether u has an amount in one of the two measures.
+func (u Usage) In(tokens bool) bool {
+	if tokens {
+		return u.Input > 0 || u.Output > 0
+	}
+	return u.Images > 0 || u.Characters > 0 || u.Millis > 0
+}
+
 func pictureTokens(quality string) int64 {
 	switch quality {
 	case "low":
@@ -73,12 +82,14 @@ func pictureTokens(quality string) int64 {
 }
 
 // playTime returns how many milliseconds a recording lasts, in whole seconds as they are billed. A WAV
-// file says its bytes a second. Other formats are judged by their size.
+// file says how it is sampled. Other formats are judged by their size.
 func playTime(sound []byte) int64 {
-	const wavHeader, wavRateAt = 44, 28
+	const wavHeader, channelsAt, samplesAt, bitsAt, mostRate = 44, 22, 24, 34, 384_000
 	size, rate := int64(len(sound)), int64(soundBytesASecond)
 	if size >= wavHeader && string(sound[:4]) == "RIFF" && string(sound[8:16]) == "WAVEfmt " {
-		size, rate = size-wavHeader, max(1, int64(binary.LittleEndian.Uint32(sound[wavRateAt:])))
+		le := binary.LittleEndian // the header's own rate is not read: players ignore it, so it may be a lie
+		bits := uint64(le.Uint32(sound[samplesAt:])) * uint64(le.Uint16(sound[channelsAt:])) * uint64(le.Uint16(sound[bitsAt:]))
+		size, rate = size-wavHeader, cmp.Or(int64(min(bits/8, mostRate)), rate)
 	}
 	return max(1, (size+rate-1)/rate) * 1000
 }

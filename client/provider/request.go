@@ -80,6 +80,12 @@ func (r *Request) complete() (*Request, error) {
 	if r.Model == "" && e.kind != moderations {
 		return nil, refuse("model", "Missing required parameter: 'model'.")
 	}
+	if e.kind == speech && r.media.characters == 0 {
+		return nil, refuse("input", "Missing required parameter: 'input', the text to speak.")
+	}
+	if e.kind == transcript && r.media.millis == 0 {
+		return nil, refuse("file", "Missing required parameter: 'file', the recording.")
+	}
 	r.asked = r.Model
 	if !r.options.empty() && !isNull(r.part(r.options)) {
 		if err := r.readOptions(); err != nil {

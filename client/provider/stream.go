@@ -45,6 +45,10 @@ func (s *Stream) chunk(event, d []byte) []byte {
 			choices = value
 		case "usage":
 			usage = value
+		case "delta": // of a transcript
+			if len(value) > 2 && value[0] == '"' {
+				s.say(value[1 : len(value)-1])
+			}
 		case "error":
 			s.Failed = !isNull(value)
 		}

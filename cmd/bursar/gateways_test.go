@@ -121,6 +121,19 @@ func TestAGatewayBesideTheNodesTellsTheClustersSinks(t *testing.T) {
 	})
 }
 
+func TestAGatewayBesideTheNodesReportsAProviderThatFails(t *testing.T) {
+	notShort(t)
+	g := startTwoGateways(t)
+	eventually(t, readyWithin, func() error {
+		g.post("acme", g.addr+"/v1/embeddings", `{"model":"m","input":"[[demo status=500]]"}`, http.StatusInternalServerError)
+		var alerts client.List[json.RawMessage]
+		if err := g.get(0, "/v1/accounts/acme/alerts?event=provider.failing", &alerts); err != nil || len(alerts.Items) != 1 {
+			return fmt.Errorf("%s, %v", alerts.Items, err)
+		}
+		return nil
+	})
+}
+
 func TestPicturesAndSoundCostWhatThePriceBookSays(t *testing.T) {
 	notShort(t)
 	g := startTwoGateways(t)
@@ -142,6 +155,7 @@ func TestPicturesAndSoundCostWhatThePriceBookSays(t *testing.T) {
 		{"/v1/images/generations", `{"model":"painter","quality":"low","stream":true,"prompt":"[[demo in=10 out=100]]"}`, 10*5_000 + 100*40_000},
 		{"/v1/audio/speech", `{"model":"reader","input":"Grüße"}`, 5 * 15_000},
 		{"/v1/audio/speech", `{"model":"speaker","input":"Fifteen letters"}`, 21 * 10_000},
+		{"/v1/audio/transcriptions", form("listener", "file", 32_000), 20_000_000}, // it tells tokens, which have no price
 	} {
 		event, _ := g.post("acme", g.addr+c.path, c.body, http.StatusOK)
 		eventually(t, readyWithin, func() error {
@@ -152,6 +166,6 @@ func TestPicturesAndSoundCostWhatThePriceBookSays(t *testing.T) {
 		})
 	}
 	g.post("acme", g.addr+"/v1/audio/transcriptions", form("listener", "file", 60*16_000), http.StatusTooManyRequests) // a minute costs more than the budget
-	g.post("acme", g.addr+"/v1/audio/transcriptions", form("listener", "file", 16_000), http.StatusOK)
+	g.post("acme", g.addr+"/v1/audio/transcriptions", form("reader", "other", 1), http.StatusBadRequest)
 	g.post("acme", g.addr+"/v1/audio/transcriptions", form("reader", "file", 16_000), http.StatusForbidden) // it has no price for that
 }

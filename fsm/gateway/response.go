@@ -69,12 +69,18 @@ func (rs *responses) plan(v *fsm.View, all []Response) (fsm.Plan, *fsm.Error) {
 		for _, r := range all {
 			rs.put(t, r)
 		}
+		for len(rs.known) > rs.most {
+			rs.forget(t)
+		}
 	}}, nil
 }
 
 func (rs *responses) put(t *fsm.Txn, r Response) {
 	at, order := place{r.Account, r.ID}, rs.order[r.Account]
 	if old := rs.known[at]; old != nil {
+		if r.ByAccount && !old.ByAccount {
+			return
+		}
 		r.Seq = old.Seq
 	} else {
 		if r.Seq = 0; len(order) > 0 {
@@ -84,12 +90,10 @@ func (rs *responses) put(t *fsm.Txn, r Response) {
 	}
 	rs.known[at] = &r
 	t.Put(at.row(rowResponse), &r)
-	if len(rs.known) > rs.most {
-		rs.forgetOne(t)
-	}
 }
 
-func (rs *responses) forgetOne(t *fsm.Txn) {
+// forget takes what is too much from the busiest account, and at most half of what that has.
+func (rs *responses) forget(t *fsm.Txn) {
 	var busiest string
 	var order []string
 	for account, ids := range rs.order { // the name decides a tie, so the map's order does not matter
@@ -97,12 +101,14 @@ func (rs *responses) forgetOne(t *fsm.Txn) {
 			busiest, order = account, ids
 		}
 	}
-	at := place{busiest, order[0]}
-	if rs.order[busiest] = order[1:]; len(order) == 1 {
+	n := min(len(rs.known)-rs.most, (len(order)+1)/2)
+	for _, id := range order[:n] {
+		delete(rs.known, place{busiest, id})
+		t.Delete(place{busiest, id}.row(rowResponse))
+	}
+	if rs.order[busiest] = order[n:]; len(order) == n {
 		delete(rs.order, busiest)
 	}
-	delete(rs.known, at)
-	t.Delete(at.row(rowResponse))
 }
 
 func (rs *responses) load(from fsm.ModuleReader) error {

@@ -13,8 +13,6 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/client/gateway"
 	"github.com/bursar-dev/bursar/enforcer"
-	"github.com/bursar-dev/bursar/fsm"
-	"github.com/bursar-dev/bursar/fsm/notice"
 )
 
 // gatewayConfig configures a node's own gateway.
@@ -46,7 +44,7 @@ func (n *Node) openGateway() error {
 	}
 	providers := &ReplicatedProviders{Machine: n.Machine, Vault: n.Vault, Also: n.C.Gateway.Providers, Log: n.log}
 	s, err := serveGateway(n.gatewayPort, gateway.Options{
-		Client: c, Providers: providers, Sinks: providers, Allow: n.C.Outside.Allow, Dir: filepath.Join(n.C.DataDir, "gateway"), Registerer: n.registry, Logger: n.log, Failing: n.reportFailing,
+		Client: c, Providers: providers, Sinks: providers, Allow: n.C.Outside.Allow, Dir: filepath.Join(n.C.DataDir, "gateway"), Registerer: n.registry, Logger: n.log,
 	})
 	if err != nil {
 		return fmt.Errorf("--gateway-addr: %w", err)
@@ -69,19 +67,5 @@ func (n *Node) closeGateway(ctx context.Context) {
 	}
 	if err := s.Close(ctx); err != nil {
 		n.log.Warn("the gateway has not recorded all calls; it will at its next start", "error", err)
-	}
-}
-
-// reportTimeout bounds the report of a provider that fails. The next failures bring another.
-const reportTimeout = 5 * time.Second
-
-// reportFailing adds an alert about a provider that fails. Applying it leaves out what another node, or this one, has
-// reported a short while ago.
-func (n *Node) reportFailing(account, provider string) {
-	ctx, cancel := context.WithTimeout(context.Background(), reportTimeout)
-	defer cancel()
-	report := notice.Report{Alert: fsm.Alert{Event: fsm.EventProvider, Account: account, Target: provider}}
-	if err := n.propose(ctx, notice.Body(notice.Command{Report: &report})); err != nil {
-		n.log.Warn("a provider fails, and that cannot be reported", "account", account, "provider", provider, "error", err)
 	}
 }

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"log/slog"
 	"sync"
 
@@ -27,6 +28,15 @@ type ReplicatedProviders struct {
 	accounts map[string]setup
 }
 
+// Refresh implements gateway.Refresher. A call must not go to another provider than the one that its
+// account has chosen, only because a credential cannot be read.
+func (r *ReplicatedProviders) Refresh(_ context.Context, account string) error {
+	if r.setup(account).partial {
+		return client.ErrUnavailable
+	}
+	return nil
+}
+
 // Providers implements gateway.Providers.
 func (r *ReplicatedProviders) Providers(account string) []gateway.Provider {
 	return r.setup(account).providersAnd(r.Also, account)
@@ -51,14 +61,14 @@ func (r *ReplicatedProviders) setup(account string) setup {
 		if s := stored.Of(v); s != r.state || s.Changes() != r.changes {
 			r.state, r.changes, r.accounts = s, s.Changes(), map[string]setup{}
 		}
-		if _, known := r.accounts[account]; !known {
+		if s, known := r.accounts[account]; !known || s.partial {
 			sealed = new(enforcer.GatewaySetup(v, account))
 		}
 	})
 	if sealed != nil {
 		var err error
 		if r.accounts[account], err = openSetup(account, *sealed, r.Vault.Open); err != nil {
-			r.Log.Error("secrets cannot be read; what needs them is left out", "account", account, "error", err)
+			r.Log.Error("secrets cannot be read: calls are refused", "account", account, "error", err)
 		}
 	}
 	return r.accounts[account]

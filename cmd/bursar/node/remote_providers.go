@@ -24,6 +24,7 @@ type RemoteProviders struct {
 	Log    *slog.Logger
 
 	accounts sync.Map // account → toldSetup; only accounts whose keys have called
+	asking   sync.Map // account → *sync.Mutex: one call asks, and the others wait for it
 }
 
 type toldSetup struct {
@@ -41,14 +42,18 @@ func (r *RemoteProviders) told(account string) toldSetup {
 // Refresh implements gateway.Refresher. If it fails, the account's calls are refused: they must not go to
 // another provider than the one that the account has chosen.
 func (r *RemoteProviders) Refresh(ctx context.Context, account string) error {
+	turn, _ := r.asking.LoadOrStore(account, new(sync.Mutex))
+	turn.(*sync.Mutex).Lock()
+	defer turn.(*sync.Mutex).Unlock()
 	if t := r.told(account); time.Since(t.at) < setupFor {
 		return t.err
 	}
-	t := toldSetup{at: time.Now()}
+	var t toldSetup
 	if t.setup, t.err = r.ask(context.WithoutCancel(ctx), account); t.err != nil { // other calls get the outcome, too
 		r.Log.Error("the cluster's providers cannot be read: calls are refused", "account", account, "error", t.err)
 		t.setup, t.err = r.told(account).setup, client.ErrUnavailable // calls under way keep theirs
 	}
+	t.at = time.Now()
 	r.accounts.Store(account, t)
 	return t.err
 }

@@ -16,6 +16,7 @@ import (
 type setup struct {
 	providers []gateway.Provider
 	sinks     []gateway.Sink
+	partial   bool // something could not be decrypted
 }
 
 // openSetup decrypts a setup. What cannot be decrypted is left out, and the error names it.
@@ -45,6 +46,7 @@ func openSetup(account string, sealed client.GatewaySetup, open func(secret []by
 			})
 		}
 	}
+	s.partial = failed != nil
 	return s, failed
 }
 
