@@ -188,7 +188,7 @@ func (a *api) checkReceiver(c *notice.Channel) error {
 // hidden stands for the part of a URL that is a secret.
 const hidden = "…"
 
-// shownURL returns a channel's URL as people may see it. Whoever knows the last part of Slack's, as in
+// shownURL returns a channel's URL as people may see it. Anybody who knows the last part of Slack's, as in
 // /services/T…/B…/…, can write there.
 func shownURL(c *notice.Channel) string {
 	last := strings.LastIndexByte(c.URL, '/')

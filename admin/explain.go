@@ -10,8 +10,9 @@ import (
 	"github.com/bursar-dev/bursar/fsm/people"
 )
 
-// explainToken judges place and role of an access token, each by itself, also after one has refused. It holds its role at the
-// account's root, and with it everywhere below. path leads from there to the entity.
+// explainToken judges place and role of an access token, each by itself, also after one has refused.
+// It holds its role at the account's root, and with it everywhere below. path leads from there to the
+// entity.
 func explainToken(t *fsm.Token, account, action string, path []string) client.Explanation {
 	out := client.Explanation{
 		Place: client.PlaceSaid{OK: t.Account == "" || t.Account == account, Path: path},
@@ -31,7 +32,8 @@ func explainToken(t *fsm.Token, account, action string, path []string) client.Ex
 	return out
 }
 
-// tokenGives says what a token's role allows, as route.admit decides it: administrators everything, auditors to read, services nothing here.
+// tokenGives says what a token's role allows, as route.admit decides it: administrators everything,
+// auditors to read, services nothing here.
 func tokenGives(role fsm.Role, action string) bool {
 	switch role {
 	case fsm.RoleRoot, fsm.RoleAdmin:

@@ -34,7 +34,8 @@ const headerIndex = "Bursar-Index"
 // headerRequestID identifies a request in the logs.
 const headerRequestID = "X-Request-Id"
 
-// NewServer returns a server for h with the control plane's timeouts and limits. The caller sets its address or listener.
+// NewServer returns a server for h with the control plane's timeouts and limits. The caller sets its
+// address or listener.
 func NewServer(h http.Handler) *http.Server {
 	return &http.Server{
 		Handler:           h,

@@ -95,7 +95,7 @@ func (a *api) putIdentityProvider(ctx context.Context, in *putIdentityProviderIn
 	return a.readIdentityProvider(in.Account, in.ID)
 }
 
-// wrongIssuer says why an address is no issuer, or "". Whoever is on the way to one over plain HTTP could
+// wrongIssuer says why an address is no issuer, or "". An attacker on the way to one over plain HTTP could
 // sign in as anybody.
 func wrongIssuer(issuer string) string {
 	u, err := url.Parse(issuer)

@@ -97,7 +97,7 @@ func (a *api) mailInvitation(ctx context.Context, account string, m *client.Memb
 	}, "an invitation could not be mailed; the one who invites gets its link", "member", m.ID)
 }
 
-// mailLink sends a mail with a link, and reports whether it is on its way. Whoever has the link becomes the person
+// mailLink sends a mail with a link, and reports whether it is on its way. The holder of the link becomes the person
 // it is for, so nobody else gets it if a mail can be sent. failed and about are for the log if it cannot.
 func (a *api) mailLink(ctx context.Context, m mail.Message, failed string, about ...any) bool {
 	// A caller can end the context by closing his half of the connection, and still read the answer.

@@ -16,7 +16,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 )
 
-// Refused writes are on the audit trail, too. Whoever is refused could fill the log with them, so equal
+// Refused writes are on the audit trail, too. A refused caller could fill the log with them, so equal
 // ones are counted, a node writes few entries, and only so many wait to be written.
 const (
 	refusedPause     = time.Second      // between two entries of a node, in the long run

@@ -175,7 +175,7 @@ func (a *api) withdrawRequest(ctx context.Context, in *requestInput) (*answer[cl
 	return a.decideRequest(ctx, in.Account, in.ID, request.Decide{To: request.Withdrawn})
 }
 
-// decideRequest ends a pending request. Who may approve it decides; who has made it withdraws it.
+// decideRequest ends a pending request. An approver decides it, or its requester withdraws it.
 func (a *api) decideRequest(ctx context.Context, account, id string, d request.Decide) (*answer[client.Request], error) {
 	var x *request.Request
 	if _, err := a.view(func(v *fsm.View) error {

@@ -24,9 +24,10 @@
 //
 // # What a run leaves behind
 //
-// An account that it made, named by the report, with its entities, budgets and ledger lines; the entity types bench_group
-// and bench_caller (Load) or org, project, team, user and agent (Replay). In an account of the user's own (Load.Callers)
-// it sets up nothing, and writes ledger lines only with Load.Spend.
+// An account that it made, named by the report, with its entities, budgets and ledger lines; the
+// entity types bench_group and bench_caller (Load) or org, project, team, user and agent (Replay). In
+// an account of the user's own (Load.Callers) it sets up nothing, and writes ledger lines only with
+// Load.Spend.
 //
 // Map of the files:
 //

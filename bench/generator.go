@@ -13,7 +13,8 @@ type Generator struct {
 	CPU         float64  `json:"cpu"`                    // processors' time it used itself, per second
 	MachineBusy *float64 `json:"machine_busy,omitempty"` // share of this machine's processors in use by all programs, where that can be read
 	Lateness    Lateness `json:"lateness"`               // open loop
-	// Bottleneck says in sentences why the figures are the generator's and not the cluster's alone. Empty: they are the cluster's.
+	// Bottleneck says in sentences why the figures are the generator's and not the cluster's alone. Empty:
+	// they are the cluster's.
 	Bottleneck []string `json:"bottleneck,omitempty"`
 }
 

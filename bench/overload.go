@@ -10,9 +10,9 @@ import (
 	"github.com/bursar-dev/bursar/internal/pause"
 )
 
-// Overload finds what a cluster can do, by a closed loop, and then offers it fractions and multiples of that in an open one.
-// A cluster in good health keeps its goodput beyond capacity, answers what it does not take with 429 at once, and does not let
-// what it takes wait longer and longer.
+// Overload finds what a cluster can do, by a closed loop, and then offers it fractions and multiples
+// of that in an open one. A cluster in good health keeps its goodput beyond capacity, answers what it
+// does not take with 429 at once, and does not let what it takes wait longer and longer.
 type Overload struct {
 	Load  Load      // workload, account, endpoints; its rate and duration are set here
 	Steps []float64 // of capacity

@@ -114,7 +114,8 @@ func (a *Admin) Refusals(ctx context.Context, account string, f RefusalFilter) (
 	return list.Items, err
 }
 
-// Ask says whether a call would pass now, and which budgets it would meet. It holds nothing, and no rate limit counts it.
+// Ask says whether a call would pass now, and which budgets it would meet. It holds nothing, and no
+// rate limit counts it.
 func (a *Admin) Ask(ctx context.Context, account string, t Trial) (CheckResponse, error) {
 	return write[CheckResponse](ctx, a, http.MethodPost, accountPath(account)+"/check", repeatable, t)
 }

@@ -5,7 +5,8 @@ import (
 	"net/http"
 )
 
-// Retention returns how long an account's ledger lines are kept, how far they have been dropped, and what the ledger takes on disk.
+// Retention returns how long an account's ledger lines are kept, how far they have been dropped, and
+// what the ledger takes on disk.
 func (a *Admin) Retention(ctx context.Context, account string) (Retention, error) {
 	return get[Retention](ctx, a, accountPath(account)+"/retention")
 }

@@ -217,9 +217,10 @@ func (c *Client) ExtendReservation(ctx context.Context, id string, ttl time.Dura
 	return out.ExpiresAt, err
 }
 
-// GrowReservation makes a hold last for ttl from now and adds amounts to it, if every budget has room for all of them. The answer is
-// a decision; a refusal leaves the hold as it was. step is the caller's number of this growth, 1, 2, 3 and so on for each
-// reservation: one that has been made is not made again, so repeating it is safe. Errors: as ReleaseReservation.
+// GrowReservation makes a hold last for ttl from now and adds amounts to it, if every budget has room
+// for all of them. The answer is a decision; a refusal leaves the hold as it was. step is the caller's
+// number of this growth, 1, 2, 3 and so on for each reservation: one that has been made is not made
+// again, so repeating it is safe. Errors: as ReleaseReservation.
 func (c *Client) GrowReservation(ctx context.Context, id string, ttl time.Duration, add Usage, step int64) (*CheckResponse, error) {
 	d := new(CheckResponse)
 	err := c.post(ctx, c.reservationRequest(id, "extend", d), ExtendRequest{TTLMS: ttl.Milliseconds(), Add: add, Step: step})

@@ -51,9 +51,9 @@ type Governed struct {
 	renew *time.Timer
 }
 
-// Admit asks whether the call may be made, and holds what it will probably take; with holdAll, for a provider that bills
-// an answer that nobody reads, all that it can take. Errors: *DeniedError, *Problem, ErrUnavailable; Refused makes an
-// answer of them.
+// Admit asks whether the call may be made, and holds what it will probably take; with holdAll, for a
+// provider that bills an answer that nobody reads, all that it can take. Errors: *DeniedError,
+// *Problem, ErrUnavailable; Refused makes an answer of them.
 func (t *Transport) Admit(ctx context.Context, r *provider.Request, who CheckRequest, holdAll bool) (*Governed, error) {
 	who.Model, who.ServiceTier = r.Model, tierOf(r.Tier)
 	g := &Governed{t: t, request: r, asked: who, guess: t.habits.of(r.Model), began: time.Now()}
@@ -338,8 +338,8 @@ func (g *Governed) told(a *provider.Answer) bool {
 	return a.Told && (!g.guess.measured || a.Usage.In(g.guess.inTokens))
 }
 
-// takeAgain returns how to ask for an answer that has not told its usage; once, to the one who will ask. later: somebody asks, and
-// will record the call.
+// takeAgain returns how to ask for an answer that has not told its usage; once, to the one who will
+// ask. later: somebody asks, and will record the call.
 func (g *Governed) takeAgain(a *provider.Answer) (again func(id string) (*provider.Answer, error), later bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -349,8 +349,8 @@ func (g *Governed) takeAgain(a *provider.Answer) (again func(id string) (*provid
 	return again, g.later
 }
 
-// counted returns what an answer has used that has not told it, with so many tokens of text. The input is an estimate unless
-// it was told, and so is what a model thinks without saying it.
+// counted returns what an answer has used that has not told it, with so many tokens of text. The input
+// is an estimate unless it was told, and so is what a model thinks without saying it.
 func (g *Governed) counted(a *provider.Answer, text int64) provider.Usage {
 	if g.request.Endpoint.Media() && !a.Failed {
 		return g.request.MediaUsage(g.guess.inTokens, a) // what was begun is billed

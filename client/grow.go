@@ -15,9 +15,10 @@ type growth struct {
 // askAgain is how long a refusal counts: what others hold may be free then.
 const askAgain = 100 * time.Millisecond
 
-// makeRoom sees to it that the hold stays ahead of a stream that has made so many tokens, at so many a second. It returns
-// at once as long as there is room, waits when there is next to none, and returns why the stream must end: a
-// *DeniedError, or that Bursar cannot be asked. Only the stream's reader calls it.
+// makeRoom sees to it that the hold stays ahead of a stream that has made so many tokens, at so many a
+// second. It returns at once as long as there is room, waits when there is next to none, and returns
+// why the stream must end: a *DeniedError, or that Bursar cannot be asked. Only the stream's reader
+// calls it.
 func (g *Governed) makeRoom(made int64, rate float64) error {
 	if g.event.Reservation == "" {
 		return nil // no budget applies

@@ -53,8 +53,8 @@ func newHold(r *provider.Request, g guess, all bool) hold {
 	return h
 }
 
-// begin makes the hold of a stream as small as one can begin with: half of all answers would fit, as far as is known. It reports
-// false if the hold is no larger.
+// begin makes the hold of a stream as small as one can begin with: half of all answers would fit, as
+// far as is known. It reports false if the hold is no larger.
 func (h *hold) begin(r *provider.Request, g guess) bool {
 	least := max(minGrowth, g.half) * r.Choices
 	if !r.Stream || least >= h.output {

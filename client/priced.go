@@ -10,7 +10,7 @@ import (
 )
 
 // The hazard: a model without a price uses nothing of a budget in dollars, so such a budget would never
-// end, and whoever makes a call chooses the model. So a call with such a model is refused where a hard
+// end, and the caller chooses the model. So a call with such a model is refused where a hard
 // budget in dollars applies.
 
 const (

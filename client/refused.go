@@ -77,7 +77,7 @@ var reasons = map[Code]string{
 	CodeIPBlocked:      "This API key may not be used from this address.",
 	CodeMemberBlocked:  "This API key may not be used for this member.",
 	CodeRateLimited:    "There are too many calls at once.",
-	CodeModelUnpriced:  "This model has no price, so the budget in dollars that applies cannot tell what it costs. Whoever runs Bursar can add one with: bursar prices import",
+	CodeModelUnpriced:  "This model has no price, so the budget in dollars that applies cannot tell what it costs. Bursar's operator can add one with: bursar prices import",
 }
 
 // Amount writes an amount as people read it: dollars for usd, which counts in billionths, else the number and its name.

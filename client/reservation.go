@@ -169,10 +169,11 @@ func (r *Reservation) Extend(ctx context.Context, ttl time.Duration) error {
 	return nil
 }
 
-// Grow adds amounts to the hold and makes it last for ttl from now, if every budget has room for all of them. It is for a call that
-// turns out to need more than was held, such as a stream. A refusal is a *DeniedError, and the hold stays as it was: what it
-// covers may still be used. After any other error the hold may have grown; calling Grow again may then hold too much until the
-// call is settled, and never too little.
+// Grow adds amounts to the hold and makes it last for ttl from now, if every budget has room for all
+// of them. It is for a call that turns out to need more than was held, such as a stream. A refusal is
+// a *DeniedError, and the hold stays as it was: what it covers may still be used. After any other
+// error the hold may have grown; calling Grow again may then hold too much until the call is settled,
+// and never too little.
 func (r *Reservation) Grow(ctx context.Context, ttl time.Duration, add Usage) error {
 	if r.decision.Reservation == "" {
 		return nil

@@ -1,8 +1,9 @@
 package client
 
-// A check names an event, which the node records with what is held if the reservation runs out (on_expiry). If the node's
-// answer or the release is lost, nobody has made the call, and the node would charge it. So the event is recorded here, with
-// no amounts. The ledger takes an id once, so the node's own comes to nothing.
+// A check names an event, which the node records with what is held if the reservation runs out
+// (on_expiry). If the node's answer or the release is lost, nobody has made the call, and the node
+// would charge it. So the event is recorded here, with no amounts. The ledger takes an id once, so the
+// node's own comes to nothing.
 
 // maxVoids bounds the calls of a Transport that are being voided at once. Bursar is away when there are many.
 const maxVoids = 1_000

@@ -2,9 +2,9 @@ package client
 
 import "time"
 
-// Key is an API key of an account: what a person, an agent or a job shows to be let through. Key.Secret is present once,
-// in the answer that made it or gave it another. A key is an entity of type "key" below Entity: its id may be named
-// wherever an entity may.
+// Key is an API key of an account: what a person, an agent or a job shows to be let through.
+// Key.Secret is present once, in the answer that made it or gave it another. A key is an entity of
+// type "key" below Entity: its id may be named wherever an entity may.
 type Key struct {
 	ID         string     `json:"id,omitempty" readOnly:"true"`
 	Name       string     `json:"name" required:"false"`
@@ -38,7 +38,8 @@ type Rotation struct {
 	OverlapMS int64 `json:"overlap_ms" required:"false" minimum:"0" maximum:"7776000000" doc:"how long the secrets before stay good, in milliseconds; 0: not at all"`
 }
 
-// Policy is a set of guardrails. All parts are optional. Each policy that a call meets is asked by itself, and the first that refuses decides.
+// Policy is a set of guardrails. All parts are optional. Each policy that a call meets is asked by
+// itself, and the first that refuses decides.
 type Policy struct {
 	ID         string      `json:"id,omitempty" readOnly:"true"`
 	Name       string      `json:"name" required:"false"`
@@ -89,7 +90,8 @@ type Bindings struct {
 	Entities []string `json:"entities" required:"false" nullable:"false"`
 }
 
-// Effective lists, for each part, what every policy contributes that a key's or an entity's calls meet, in the order in which they are asked.
+// Effective lists, for each part, what every policy contributes that a key's or an entity's calls
+// meet, in the order in which they are asked.
 type Effective struct {
 	Models     []Contribution `json:"models" nullable:"false"`
 	IPs        []Contribution `json:"ips" nullable:"false"`

@@ -51,8 +51,9 @@ type CheckRequest struct {
 	OnExpiry *OnExpiry `json:"on_expiry,omitempty"`
 }
 
-// OnExpiry is what becomes of a reservation that is neither settled nor released: what it holds is recorded once, as an event
-// with this id and BasisHeld. An event with the same id that comes first counts instead.
+// OnExpiry is what becomes of a reservation that is neither settled nor released: what it holds is
+// recorded once, as an event with this id and BasisHeld. An event with the same id that comes first
+// counts instead.
 type OnExpiry struct {
 	EventID string `json:"event_id"`
 }

@@ -32,7 +32,7 @@ type Approval struct {
 
 // Denied is the body of POST …/requests/{id}/deny.
 type Denied struct {
-	Reason string `json:"reason,omitempty" maxLength:"1000" doc:"whoever asked reads it"`
+	Reason string `json:"reason,omitempty" maxLength:"1000" doc:"the requester reads it"`
 }
 
 // Embed makes a token with which a page shows a part of an account. Of the answer, only Token and

@@ -14,8 +14,9 @@ import (
 // Proxies ask here whether a request may pass: nginx's auth_request, Envoy's ext_authz, Traefik's forwardAuth. They
 // differ in the method and in what they append to the path, so any is taken, and nothing of it is looked at.
 //
-// The request's own Authorization is the end user's, so the proxy's token has a header to itself. What the call is about comes in
-// headers, too. The proxy has to set all of them, which overwrites what the end user has sent.
+// The request's own Authorization is the end user's, so the proxy's token has a header to itself. What
+// the call is about comes in headers, too. The proxy has to set all of them, which overwrites what the
+// end user has sent.
 
 // The headers of an authorization.
 const (
@@ -34,7 +35,8 @@ const (
 	headerRemaining = "X-Bursar-Remaining"
 )
 
-// authorizeStatus is how a refusal is answered: 401 show another key, 402 there is no money, 403 you may not, 429 not now.
+// authorizeStatus is how a refusal is answered: 401 show another key, 402 there is no money, 403 you
+// may not, 429 not now.
 var authorizeStatus = map[Code]int{
 	CodeKeyUnknown: fasthttp.StatusUnauthorized, CodeKeyRevoked: fasthttp.StatusUnauthorized,
 	CodeKeyExpired: fasthttp.StatusUnauthorized, CodeKeyDisabled: fasthttp.StatusUnauthorized,

@@ -179,7 +179,8 @@ func (d *heldDraw) record(id hold.ID) journal.Draw {
 	return journal.Draw{ID: id, Origin: d.origin, Boot: d.boot, Order: d.order, Holds: slices.Clone(d.holds)}
 }
 
-// beginKeep is record for a draw that will be written down again: nothing raises it before endKeep. The error is errDrawBusy.
+// beginKeep is record for a draw that will be written down again: nothing raises it before endKeep.
+// The error is errDrawBusy.
 func (t *drawTable) beginKeep(id hold.ID) (journal.Draw, bool, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

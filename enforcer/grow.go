@@ -46,8 +46,8 @@ func (c *Call) periodsAt(now int64) int64 {
 	return now
 }
 
-// extend moves a reservation's expiry to req.TTLMS from now, never nearer, and adds req.Add to what it holds, if there is
-// room; see release. Errors: ErrUnavailable, ErrOverloaded, *RequestError.
+// extend moves a reservation's expiry to req.TTLMS from now, never nearer, and adds req.Add to what it
+// holds, if there is room; see release. Errors: ErrUnavailable, ErrOverloaded, *RequestError.
 func (e *Enforcer) extend(ctx context.Context, id hold.ID, req *ExtendRequest) (reply ExtendReply, err error) {
 	if node, self := e.originOf(id); self {
 		reply, err = e.extendHere(ctx, id, req)
@@ -144,7 +144,8 @@ func extendCode(r *reservation, past *ending, account string, now int64) string 
 	return ""
 }
 
-// grow decides whether a reservation may hold more, as a check of the same caller, and has it hold that; or it says why not.
+// grow decides whether a reservation may hold more, as a check of the same caller, and has it hold
+// that; or it says why not.
 func (e *Enforcer) grow(ctx context.Context, g *growth, req *ExtendRequest, ttl int64) (refusal *ExtendReply, err error) {
 	at := time.Now()
 	if err := e.readyAt(at); err != nil {
@@ -182,8 +183,9 @@ func (e *Enforcer) grow(ctx context.Context, g *growth, req *ExtendRequest, ttl 
 	return &ExtendReply{Refusal: w.b}, nil
 }
 
-// decideGrowth is Check of a call that goes on. Who may call, and how often, was decided when it began; whether it may go on is
-// decided by the budgets, and by what has been frozen, archived or revoked since.
+// decideGrowth is Check of a call that goes on. Who may call, and how often, was decided when it
+// began; whether it may go on is decided by the budgets, and by what has been frozen, archived or
+// revoked since.
 func (e *Enforcer) decideGrowth(ctx context.Context, c *Call, d *Decision, at time.Time) error {
 	sc := getScratch()
 	defer putScratch(sc)
@@ -205,10 +207,11 @@ func (e *Enforcer) decideGrowth(ctx context.Context, c *Call, d *Decision, at ti
 	return e.decide(ctx, c, d, sc, ap, at)
 }
 
-// join makes what is set aside for a growth part of its reservation. On an error the caller still owns what is set aside.
+// join makes what is set aside for a growth part of its reservation. On an error the caller still owns
+// what is set aside.
 //
-// It stands in the table first, in the journal next, and is answered last: see drawsStand for the first. Whoever ends the
-// reservation in between gives all of it back.
+// It stands in the table first, in the journal next, and is answered last: see drawsStand for the
+// first. The request that ends the reservation in between gives all of it back.
 func (e *Enforcer) join(g *growth, sc *scratch) error {
 	was := g.rec.Holds
 	grown := addHolds(was, sc.holds)
@@ -230,7 +233,7 @@ func (e *Enforcer) join(g *growth, sc *scratch) error {
 	g.rec.Holds, g.rec.Caller = was, before
 	if !e.setHolds(g.rec.ID, was, before) {
 		for i := range sc.targets {
-			sc.targets[i].amount = 0 // who has ended the reservation owns it
+			sc.targets[i].amount = 0 // the request that has ended the reservation owns it
 		}
 	}
 	return err

@@ -16,7 +16,7 @@ import (
 // the first budget could be trimmed each time the second has room, and the check would go round
 // until its time is up.
 //
-// Invariant: whoever is left in a queue will be woken. If no grant, release or undecided call is
+// Invariant: a call that is left in a queue will be woken. If no grant, release or undecided call is
 // still to come, a slot has told as many waiters as fit that there is room. Each of them passes the word on
 // once it has taken the room or gone elsewhere, and the next are told that there is more, or none.
 

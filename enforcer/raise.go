@@ -77,8 +77,8 @@ func (e *Enforcer) writeDraw(id hold.ID) error {
 	return e.journal.Draw(record)
 }
 
-// beginRaise keeps the place of a request to raise a draw, and returns what it holds. d is nil if nothing is to be done: made
-// says whether that was done before.
+// beginRaise keeps the place of a request to raise a draw, and returns what it holds. d is nil if
+// nothing is to be done: made says whether that was done before.
 func (t *drawTable) beginRaise(id hold.ID, req *DrawRequest, now int64) (d *heldDraw, had []hold.Hold, made bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -109,7 +109,8 @@ func (t *drawTable) endRaise(id hold.ID, d *heldDraw) {
 	}
 }
 
-// raise makes a draw what was asked for. It fails if that was taken back meanwhile, the draw is over, or its origin has begun a new boot.
+// raise makes a draw what was asked for. It fails if that was taken back meanwhile, the draw is over,
+// or its origin has begun a new boot.
 func (t *drawTable) raise(id hold.ID, d *heldDraw, req *DrawRequest, now, until int64, undecided []undecidedHold) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -184,7 +185,8 @@ func beyond(holds, others []hold.Hold) (more []hold.Hold) {
 	return more
 }
 
-// adoptGrowth sets aside what a reservation has on this node by its origin's word, and the journal has lost in a crash of the machine.
+// adoptGrowth sets aside what a reservation has on this node by its origin's word, and the journal has
+// lost in a crash of the machine.
 func (e *Enforcer) adoptGrowth(id hold.ID, told []hold.Hold) error {
 	d, had, order := e.draws.beginAdopt(id)
 	if d == nil {

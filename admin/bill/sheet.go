@@ -71,7 +71,8 @@ type Total struct {
 	Beyond                   int // lines beyond the tolerance
 
 	Guessed Amount // as in Line
-	// Wrong is Difference of the lines that have something guessed: if all else is right, it is by how much the guesses are too high.
+	// Wrong is Difference of the lines that have something guessed: if all else is right, it is by how
+	// much the guesses are too high.
 	Wrong Amount
 }
 

@@ -18,8 +18,9 @@ import (
 //go:embed dist
 var built embed.FS
 
-// policy allows what the console's own files do, and nothing inline but styles that carry this page's nonce. No text becomes markup.
-// Nobody may show the console in a frame; the pages that an account names may show the governance view.
+// policy allows what the console's own files do, and nothing inline but styles that carry this page's
+// nonce. No text becomes markup. Nobody may show the console in a frame; the pages that an account
+// names may show the governance view.
 const policy = "default-src 'none'; script-src 'self'; connect-src 'self'; img-src 'self' data:; font-src 'self'; " +
 	"style-src 'self' 'nonce-{{nonce}}'; base-uri 'none'; form-action 'none'; frame-ancestors {{frames}}; " +
 	"require-trusted-types-for 'script'; trusted-types default"

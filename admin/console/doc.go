@@ -5,14 +5,16 @@
 // package holds no data and decides nothing. It is what the browser may do that is decided here (policy): run the
 // console's own scripts, talk to this node, and nothing else.
 //
-// Names in dist/ have no hashes, so a rebuild changes files and moves none; a browser asks each time whether a file is still the
-// same (ETag). built-from is a checksum of web/: a test compares it, so that a forgotten build is noticed without Node.
+// Names in dist/ have no hashes, so a rebuild changes files and moves none; a browser asks each time
+// whether a file is still the same (ETag). built-from is a checksum of web/: a test compares it, so
+// that a forgotten build is noticed without Node.
 //
 //	cd admin/console/web
 //	npm ci
 //	npm run build   # types from the OpenAPI document (without anyOf, which openapi-typescript makes unknown), tsc, vite
 //	npm run dev     # the source, live, against BURSAR_ADMIN (http://127.0.0.1:7080)
 //
-// Files: console.go (Handler) · web/src: main.tsx, router.tsx, api/ (the typed client, exact amounts), parts/ (what pages are made of),
-// charts/, pages/ (one a screen, named as in the menu) · test/: the console in a real browser against a real cluster.
+// Files: console.go (Handler) · web/src: main.tsx, router.tsx, api/ (the typed client, exact amounts),
+// parts/ (what pages are made of), charts/, pages/ (one a screen, named as in the menu) · test/: the
+// console in a real browser against a real cluster.
 package console

@@ -24,9 +24,10 @@ type letter struct {
 	about []*notice.Delivery
 }
 
-// sortLetter puts a delivery that is due into the letter of one person who does not have it yet. There is at
-// most one letter for a delivery at a time, so that a mail server that fails uses up one attempt and not
-// one for each person. It returns false if nobody may be written to now. mayWrite reports whether a person may get a mail now.
+// sortLetter puts a delivery that is due into the letter of one person who does not have it yet. There
+// is at most one letter for a delivery at a time, so that a mail server that fails uses up one attempt
+// and not one for each person. It returns false if nobody may be written to now. mayWrite reports
+// whether a person may get a mail now.
 func sortLetter(letters map[string]*letter, d *notice.Delivery, mayWrite func(to string) bool) bool {
 	for i := range d.Left {
 		to := d.Left[(i+d.Failed)%len(d.Left)] // an address that fails holds up nobody else

@@ -59,7 +59,8 @@ type Postgres struct {
 	charge, record *sql.Stmt
 }
 
-// openPostgres connects to a server by its URL (postgres://user@host:port/db). What is made stands in a schema of its own.
+// openPostgres connects to a server by its URL (postgres://user@host:port/db). What is made stands in
+// a schema of its own.
 func openPostgres(ctx context.Context, url, schema string, connections int) (*Postgres, error) {
 	db, err := sql.Open("postgres", url)
 	if err != nil {

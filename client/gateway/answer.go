@@ -24,8 +24,9 @@ func copyHeader(to, from http.Header) {
 	}
 }
 
-// relay passes an answer on. When the client has left it goes on reading if finish is set, because the provider bills all
-// of it in any case. heard: sinks want to know what passes. Without finish it stops, and closing the body ends the call at the provider.
+// relay passes an answer on. When the client has left it goes on reading if finish is set, because the
+// provider bills all of it in any case. heard: sinks want to know what passes. Without finish it
+// stops, and closing the body ends the call at the provider.
 func relay(w http.ResponseWriter, resp *http.Response, finish bool, heard *told) (left bool) {
 	defer resp.Body.Close()
 	copyHeader(w.Header(), resp.Header)

@@ -12,7 +12,8 @@ import (
 // maxCounted bounds what is counted by vocabulary: a megabyte of one letter takes half a second.
 const maxCounted = 64 << 10
 
-// vocabularies are OpenAI's. They take 20 ms and some memory to load, so only a gateway that meets a broken stream does.
+// vocabularies are OpenAI's. They take 20 ms and some memory to load, so only a gateway that meets a
+// broken stream does.
 var vocabularies = struct {
 	new, old func() (tokenizer.Codec, error)
 }{
@@ -20,8 +21,8 @@ var vocabularies = struct {
 	old: sync.OnceValues(func() (tokenizer.Codec, error) { return tokenizer.Get(tokenizer.Cl100kBase) }),
 }
 
-// count returns the tokens of a text as a model counts them. Anthropic's vocabulary is not public: its texts are counted by
-// OpenAI's, which is some percent off.
+// count returns the tokens of a text as a model counts them. Anthropic's vocabulary is not public: its
+// texts are counted by OpenAI's, which is some percent off.
 func count(model, text string) int64 {
 	load := vocabularies.new
 	if strings.HasPrefix(model, "gpt-3.5") || strings.HasPrefix(model, "gpt-4") && !strings.HasPrefix(model, "gpt-4o") && !strings.HasPrefix(model, "gpt-4.") {

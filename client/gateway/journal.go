@@ -25,9 +25,9 @@ import (
 //	{"settle":{…}}                      the event as it will be sent, again and again under the same id
 //	{"end":"ID"}                        the ledger has it, or the call cost nothing
 //
-// Lines are handed to the kernel before what they announce is done, which outlives the process. What a crash of the machine
-// takes with it is charged by the node that holds the reservation. There are ids, amounts and names in it, and neither
-// content nor secrets.
+// Lines are handed to the kernel before what they announce is done, which outlives the process. What a
+// crash of the machine takes with it is charged by the node that holds the reservation. There are ids,
+// amounts and names in it, and neither content nor secrets.
 //
 // Invariant: of each call that was begun and not ended, calls has what the file says.
 const (
@@ -74,8 +74,8 @@ type line struct {
 	End      string        `json:"end,omitempty"`
 }
 
-// openJournal opens the journal in dir, which must be this process's alone. The calls that the process before has left are for
-// finish.
+// openJournal opens the journal in dir, which must be this process's alone. The calls that the process
+// before has left are for finish.
 func openJournal(dir string, c *client.Client, log *slog.Logger) (*journal, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, err
@@ -92,8 +92,8 @@ func openJournal(dir string, c *client.Client, log *slog.Logger) (*journal, erro
 	return j, nil
 }
 
-// finish ends the calls that the process before could not. ask finds out what became of one whose answer the provider keeps, and
-// settles it; it reports false if it cannot.
+// finish ends the calls that the process before could not. ask finds out what became of one whose
+// answer the provider keeps, and settles it; it reports false if it cannot.
 func (j *journal) finish(ask func(e client.Event, answer string) bool) {
 	j.mu.Lock()
 	left := make([]*entry, 0, len(j.calls))

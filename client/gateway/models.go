@@ -47,7 +47,8 @@ func (g *Gateway) response(w http.ResponseWriter, r *http.Request, id string) {
 	g.refuse(w, r, provider.OpenAI, provider.NotFound, "", "Response with id '"+id+"' not found.")
 }
 
-// mayRead asks whether the policies let the caller have an answer of a model. Budgets and rates do not count: it is paid.
+// mayRead asks whether the policies let the caller have an answer of a model. Budgets and rates do not
+// count: it is paid.
 func (g *Gateway) mayRead(ctx context.Context, who client.CheckRequest, model string) error {
 	who.Model, who.Usage = model, client.Usage{"requests": 0}
 	d, err := g.opts.Client.Check(ctx, who)

@@ -71,8 +71,8 @@ func hasSecret(b []byte) bool {
 	return hasRun(b, "bk_", keySecret, "") || hasRun(b, "bt_", tokenSecret, "-_")
 }
 
-// hasRun reports whether prefix stands in b before at least n letters, digits and characters of also, among them a digit
-// and a capital letter, which names in programs do not have at that length.
+// hasRun reports whether prefix stands in b before at least n letters, digits and characters of also,
+// among them a digit and a capital letter, which names in programs do not have at that length.
 func hasRun(b []byte, prefix string, n int, also string) bool {
 	for {
 		i := bytes.Index(b, []byte(prefix))

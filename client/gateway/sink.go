@@ -30,8 +30,8 @@ type Sink struct {
 
 // Sinks says where calls are told to.
 type Sinks interface {
-	// Sinks returns the sinks of an account. It is asked for every call, so it answers from memory; what it returns must not
-	// change any more.
+	// Sinks returns the sinks of an account. It is asked for every call, so it answers from memory; what
+	// it returns must not change any more.
 	Sinks(account string) []Sink
 }
 

@@ -15,8 +15,8 @@ import (
 	"github.com/bursar-dev/bursar/client"
 )
 
-// A sink that is slow or away costs calls nothing: what it cannot take is dropped and counted. Content is in memory and in no
-// other place, so these bounds are also what it may take there.
+// A sink that is slow or away costs calls nothing: what it cannot take is dropped and counted. Content
+// is in memory and in no other place, so these bounds are also what it may take there.
 const (
 	maxContent   = 64 << 10 // bytes, of a prompt and of an answer
 	tellQueue    = 256      // calls that wait for a sink
@@ -45,7 +45,8 @@ type teller struct {
 	ended   sync.WaitGroup
 }
 
-// told is a call that sinks want to hear of. It is told when both its answer has been passed on and its event is settled.
+// told is a call that sinks want to hear of. It is told when both its answer has been passed on and
+// its event is settled.
 type told struct {
 	Told
 	to      []Sink

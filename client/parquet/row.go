@@ -6,7 +6,8 @@ import (
 	"github.com/bursar-dev/bursar/client"
 )
 
-// Row is a ledger line in a Parquet file. Tags give the columns, of which those with few values are encoded by dictionary.
+// Row is a ledger line in a Parquet file. Tags give the columns, of which those with few values are
+// encoded by dictionary.
 type Row struct {
 	Seq      int64    `parquet:"seq,delta"`
 	EventID  string   `parquet:"event_id"`

@@ -75,7 +75,8 @@ func (e *Endpoint) InputOnly() bool { return e.kind == embeddings }
 // tellsUsageOnDemand reports whether a stream has its usage only if that is asked for.
 func (e *Endpoint) tellsUsageOnDemand() bool { return e.kind == chat || e.kind == completions }
 
-// limits reports whether a parameter of that name bounds the output. Many servers ignore a name that is not the endpoint's.
+// limits reports whether a parameter of that name bounds the output. Many servers ignore a name that
+// is not the endpoint's.
 func (e *Endpoint) limits(name string) bool {
 	switch e.kind {
 	case responses:

@@ -50,7 +50,8 @@ func Estimate(s []byte) int64 {
 
 func isLetter(c byte) bool { return c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' }
 
-// estimateInput returns roughly how many tokens a part of a request is. What holds a picture or a file counts by the piece.
+// estimateInput returns roughly how many tokens a part of a request is. What holds a picture or a file
+// counts by the piece.
 func estimateInput(b []byte) (tokens int64) {
 	const overhead = 2 // tokens that stand between two parts of a prompt
 	others := eachString(b, func(name, s []byte) {

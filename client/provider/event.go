@@ -2,8 +2,8 @@ package provider
 
 import "bytes"
 
-// Events cuts a stream of server-sent events into events, each with the blank line that ends it. It changes no byte: what
-// Next returns, one after the other, and Rest is what was written.
+// Events cuts a stream of server-sent events into events, each with the blank line that ends it. It
+// changes no byte: what Next returns, one after the other, and Rest is what was written.
 type Events struct {
 	buf  []byte
 	from int // begin of what has not been returned
@@ -54,7 +54,8 @@ func (e *Events) Next() []byte {
 	return nil
 }
 
-// lineEnd returns the index after the line end that begins at i: \n, \r\n or \r. A \r at the very end may be half of one.
+// lineEnd returns the index after the line end that begins at i: \n, \r\n or \r. A \r at the very end
+// may be half of one.
 func lineEnd(b []byte, i int) (after int, whole bool) {
 	if b[i] == '\n' {
 		return i + 1, true

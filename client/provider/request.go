@@ -59,7 +59,8 @@ func refuse(param, format string, a ...any) error {
 	return &BodyError{Param: param, Message: fmt.Sprintf(format, a...)}
 }
 
-// Read reads the JSON body of a call of e. The request keeps the body, which must not change. The error is a *BodyError.
+// Read reads the JSON body of a call of e. The request keeps the body, which must not change. The
+// error is a *BodyError.
 func Read(e *Endpoint, body []byte) (*Request, error) {
 	if !json.Valid(body) || body[space(body, 0)] != '{' {
 		return nil, refuse("", "The body is not a JSON object.")

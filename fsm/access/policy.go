@@ -72,7 +72,7 @@ type Binding struct {
 	Entity string `msgpack:"e"`
 	Since  int64  `msgpack:"s"`
 
-	Borrowed bool `msgpack:"b,omitempty"` // whoever bound the policy could not change it, and does not gain that by binding
+	Borrowed bool `msgpack:"b,omitempty"` // the member who bound the policy could not change it, and does not gain that by binding
 }
 
 // Policy returns a policy by its id, or nil.

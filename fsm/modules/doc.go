@@ -1,4 +1,4 @@
-// Package modules lists the modules of the replicated state. Whoever opens a state of
+// Package modules lists the modules of the replicated state. A program that opens a state of
 // the product gives them to fsm.Open; a new module is a line here.
 package modules
 

@@ -96,7 +96,7 @@ func (s *State) holds(r *Rights, p Permission, from []*fsm.Entity) bool {
 // MayGive reports whether somebody may give a member a role at an entity, or take it away. to is the
 // member, and empty for somebody new or if the role is taken away.
 //
-// Who has member:write at the tier above appoints others, and never himself. Everybody else needs
+// A member with member:write at the tier above appoints others, and never himself. Everybody else needs
 // member:write at the entity, and all that the role allows there.
 func (s *State) MayGive(v *fsm.View, by *Rights, to string, role *Role, entity string) bool {
 	path := pathOf(v, by.Account, entity)

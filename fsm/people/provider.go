@@ -11,7 +11,7 @@ import (
 
 // Provider is a company's own system by which its people sign in to its account, with OpenID Connect.
 //
-// Whoever runs the account has chosen the provider, and may make it say anything. So it speaks for people
+// The account's owner has chosen the provider, and may make it say anything. So it speaks for people
 // in this account only: such a session opens no other account, and changes nothing about the person.
 type Provider struct {
 	Account     string      `msgpack:"a"`
@@ -75,7 +75,7 @@ func (p *Provider) Vouches(email string) bool {
 	return slices.Contains(p.Domains, email[strings.LastIndexByte(email, '@')+1:])
 }
 
-// checkGroupRoles checks what groups shall give, after the faults that f has. Whoever says so must be able to
+// checkGroupRoles checks what groups shall give, after the faults that f has. The caller must be able to
 // give it himself. source is what has the groups.
 func (s *State) checkGroupRoles(v *fsm.View, f *fsm.Faults, by *Rights, roles []GroupRole, source string) *fsm.Error {
 	if len(roles) > MaxGroupRoles {

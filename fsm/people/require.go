@@ -26,7 +26,7 @@ func (s *State) Requires(account string) Require {
 }
 
 // OpensTo reports whether somebody who has shown these factors may enter as a member. An identity provider
-// speaks of an email. Who has chosen the password that goes with it may be somebody else, whom another account
+// speaks of an email. The person who chose the password that goes with it may be somebody else, whom another account
 // has invited. So it does not open what the provider has given.
 func (s *State) OpensTo(m *Member, factors []string) bool {
 	return s.Opens(m.Account, factors) && !(m.Vouched && Himself(factors))

@@ -24,7 +24,7 @@ type Keyset struct {
 	Cluster string `msgpack:"c,omitempty"`
 }
 
-// Signer is the key with which the cluster signs checkpoints. It never changes, so that whoever has the
+// Signer is the key with which the cluster signs checkpoints. It never changes, so that a tenant with the
 // public part can verify every checkpoint there ever was.
 type Signer struct {
 	Verifier string `msgpack:"p"` // the public part, as golang.org/x/mod/sumdb/note writes it

@@ -1,4 +1,4 @@
 // Package pause lets a goroutine rest for a while, or until its context ends.
 //
-// client has a copy of its own: who imports the SDK gets no other package of this module.
+// client has a copy of its own: a program that imports the SDK gets no other package of this module.
 package pause

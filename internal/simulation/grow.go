@@ -10,8 +10,8 @@ import (
 // maxSteps is how often a hold grows at most.
 const maxSteps = 3
 
-// grow has a hold grow with the call, as a gateway does with a stream. A growth whose answer is lost is asked for again under the
-// same step, on any node: it must count once.
+// grow has a hold grow with the call, as a gateway does with a stream. A growth whose answer is lost
+// is asked for again under the same step, on any node: it must count once.
 func (c *client) grow(h *hold) {
 	if c.w.moves(h.entity) {
 		return // it would grow under another parent than it began

@@ -11,8 +11,9 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// Wrap returns fs for one Pebble database. failed is called once, on whatever goroutine met the failure, and before Pebble sees any
-// operation succeed that has not: a failed that does not return ends it all.
+// Wrap returns fs for one Pebble database. failed is called once, on whatever goroutine met the
+// failure, and before Pebble sees any operation succeed that has not: a failed that does not return
+// ends it all.
 func Wrap(fs vfs.FS, failed func(error)) vfs.FS {
 	return &fileSystem{FS: fs, state: &state{failed: failed}}
 }
@@ -46,7 +47,7 @@ func (s *state) hide(what, name string, err error) {
 		return
 	}
 	err = fmt.Errorf("%s %s: %w", what, name, err)
-	s.once.Do(func() { // whoever fails meanwhile waits
+	s.once.Do(func() { // a write that fails meanwhile waits
 		s.failed(err)
 		s.first.Store(&err)
 	})

@@ -24,7 +24,8 @@ import (
 //	{"entity": {"id": "team-a", "type": "team"}}
 //	{"assignment": {"entity": "team-a", "capability": "usd", "limit": 250.00, "cadence": "month"}}
 //
-// Entities and assignments are of the account named last. It is read as it is written: memory does not grow with the file.
+// Entities and assignments are of the account named last. It is read as it is written: memory does not
+// grow with the file.
 
 const (
 	maxConfigurationLine = 1 << 20 // bytes

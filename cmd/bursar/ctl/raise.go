@@ -58,7 +58,7 @@ type raiseCreateCmd struct {
 	Assignment string `arg:"" help:"Id of the assignment; bursar assignment list shows it."`
 	Amount     string `arg:"" help:"How much is added to the limit, as 250.00."`
 	Tighten    bool   `help:"Take the amount away from the limit instead."`
-	Reason     string `help:"Why; whoever looks at the budget sees it." placeholder:"TEXT"`
+	Reason     string `help:"Why; it is shown with the budget." placeholder:"TEXT"`
 	endFlags
 	AdminFlags
 }

@@ -52,7 +52,7 @@ type requestCreateCmd struct {
 	Account    string `arg:"" help:"Id of the account."`
 	Assignment string `arg:"" help:"Id of the budget; bursar refusals list shows which one refused."`
 	Amount     string `arg:"" help:"How much more, as 250.00."`
-	Reason     string `help:"Why; whoever decides reads it." placeholder:"TEXT"`
+	Reason     string `help:"Why; the approver reads it." placeholder:"TEXT"`
 	endFlags
 	AdminFlags
 }
@@ -138,7 +138,7 @@ func (s *Conn) requested(ctx context.Context, account, id string) (client.Capabi
 
 type requestDenyCmd struct {
 	requestRef
-	Reason string `help:"Why; whoever asked reads it." placeholder:"TEXT"`
+	Reason string `help:"Why; the requester reads it." placeholder:"TEXT"`
 	AdminFlags
 }
 
