@@ -66,7 +66,7 @@ func (t *Transport) Admit(ctx context.Context, r *provider.Request, who CheckReq
 		g.decision = d
 		return g, err
 	}
-	if err := t.measure(ctx, r, r.Model, &g.guess); err != nil {
+	if err := t.measure(ctx, r, r.Model, &g.guess.measures); err != nil {
 		return nil, err
 	}
 	g.hold = newHold(r, g.guess, holdAll)
@@ -144,10 +144,10 @@ func (g *Governed) As(ctx context.Context, model string) error {
 	who := g.asked
 	who.Model = model
 	guess, hold := g.guess, g.hold
-	if err := g.t.measure(ctx, g.request, model, &guess); err != nil {
+	if err := g.t.measure(ctx, g.request, model, &guess.measures); err != nil {
 		return err
 	}
-	if guess.inTokens != g.guess.inTokens {
+	if guess.inTokens() != g.guess.inTokens() {
 		hold = newHold(g.request, guess, false)
 	}
 	if err := g.t.affordable(ctx, g.request.Endpoint, who, hold.amounts()); err != nil {
@@ -324,18 +324,12 @@ func (g *Governed) book(a *provider.Answer, took time.Duration) {
 	if !g.end() {
 		return
 	}
-	if g.told(a) {
+	if g.guess.told(a) {
 		g.t.habits.learn(g.request.Model, g.request.Input+g.request.Past, a.Usage.Input, a.Usage.Output, a.Usage.Reasoning, took)
 		g.record(a, a.Usage, BasisTold)
 		return
 	}
 	g.record(a, g.counted(a, a.Counted(g.t.Count)), BasisCounted)
-}
-
-// told reports whether an answer has told its usage in the measure that has a price. The other one would
-// cost nothing.
-func (g *Governed) told(a *provider.Answer) bool {
-	return a.Told && (!g.guess.measured || a.Usage.In(g.guess.inTokens))
 }
 
 // takeAgain returns how to ask for an answer that has not told its usage; once, to the one who will
@@ -353,7 +347,7 @@ func (g *Governed) takeAgain(a *provider.Answer) (again func(id string) (*provid
 // is an estimate unless it was told, and so is what a model thinks without saying it.
 func (g *Governed) counted(a *provider.Answer, text int64) provider.Usage {
 	if g.request.Endpoint.Media() && !a.Failed {
-		return g.request.MediaUsage(g.guess.inTokens, a) // what was begun is billed
+		return g.request.MediaUsage(g.guess.inTokens(), a) // what was begun is billed
 	}
 	u := a.Usage
 	if u.Input == 0 {
@@ -368,7 +362,7 @@ func (g *Governed) counted(a *provider.Answer, text int64) provider.Usage {
 
 // soFar returns what a stream has used until now.
 func (g *Governed) soFar(a *provider.Answer) Usage {
-	if g.told(a) {
+	if g.guess.told(a) {
 		return a.Usage.Amounts()
 	}
 	return g.counted(a, a.Made()).Amounts()

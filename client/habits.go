@@ -43,8 +43,7 @@ type guess struct {
 	whole      int64   // nearly all calls take less
 	reasoning  int64   // hidden, of a call
 	rate       float64 // tokens a second
-	inTokens   bool    // pictures and sound are billed by the token, not by the piece
-	measured   bool    // the price book has said so, one way or the other
+	measures           // of pictures and sound
 }
 
 func (h *habits) of(model string) guess {

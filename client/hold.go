@@ -33,7 +33,7 @@ type hold struct {
 // it holds the most that the answer can be.
 func newHold(r *provider.Request, g guess, all bool) hold {
 	if r.Endpoint.Media() {
-		return hold{media: r.MediaUsage(g.inTokens, nil).Amounts()}
+		return hold{media: r.MediaUsage(g.inTokens(), nil).Amounts()}
 	}
 	h := hold{input: int64(float64(r.Input+r.Past) * g.inputRatio), limit: r.Limit}
 	switch {

@@ -71,18 +71,27 @@ func (t *Transport) affordable(ctx context.Context, e *provider.Endpoint, who Ch
 	return nil
 }
 
-// measure finds out whether the price book bills a model's pictures or sound by the piece or by the
-// token. Errors: as Transport.Admit.
-func (t *Transport) measure(ctx context.Context, r *provider.Request, model string, g *guess) error {
+// measures says in which measures the price book has a price for a model's pictures or sound.
+type measures struct{ pieces, tokens bool }
+
+// inTokens reports whether a call is estimated in tokens. Pieces are known better.
+func (m measures) inTokens() bool { return m.tokens && !m.pieces }
+
+// told reports whether an answer has told its usage in a measure that has a price, if any has.
+func (m measures) told(a *provider.Answer) bool {
+	return a.Told && (m == measures{} || m.pieces && a.Usage.In(false) || m.tokens && a.Usage.In(true))
+}
+
+// measure asks the price book for the measures of a model. Errors: as Transport.Admit.
+func (t *Transport) measure(ctx context.Context, r *provider.Request, model string, m *measures) error {
 	if !r.Endpoint.Media() {
 		return nil
 	}
-	for _, inTokens := range []bool{false, true} {
-		q, err := t.Client.Quote(ctx, QuoteRequest{Model: model, Usage: r.MediaUsage(inTokens, nil).Amounts()})
-		g.measured = q.USD > 0
-		if g.inTokens = inTokens && g.measured; err != nil || g.measured {
-			return err
-		}
+	pieces, err := t.Client.Quote(ctx, QuoteRequest{Model: model, Usage: r.MediaUsage(false, nil).Amounts()})
+	if err != nil {
+		return err
 	}
-	return nil
+	tokens, err := t.Client.Quote(ctx, QuoteRequest{Model: model, Usage: r.MediaUsage(true, nil).Amounts()})
+	*m = measures{pieces.USD > 0, tokens.USD > 0}
+	return err
 }

@@ -31,7 +31,7 @@ func TestUsageOfAnswersInOnePiece(t *testing.T) {
 		{chatPath, `{"choices":[{"message":{"role":"assistant","content":"one two three"}}],"usage":null}`, Usage{}, false},
 		{responsesPath, `{"status":"queued","usage":null}`, Usage{}, false},
 	} {
-		a := ReadAnswer(read(t, c.path, `{"model":"m"}`), []byte(c.body))
+		a := ReadAnswer(&Request{Endpoint: Find(c.path)}, []byte(c.body))
 		if diff := cmp.Diff(c.want, a.Usage); diff != "" || a.Told != c.told {
 			t.Errorf("%s %s\ntold %t: %s", c.path, c.body, a.Told, diff)
 		}
