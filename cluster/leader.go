@@ -107,7 +107,9 @@ func (l *leadership) run() {
 			if l.ctx.Err() != nil || errors.Is(err, ErrStopped) {
 				return
 			}
-			l.n.log.Warn("taking over as leader goes on", "error", err)
+			if !l.n.closing.Load() { // a node that stops hands leadership on at once
+				l.n.log.Warn("taking over as leader goes on", "error", err)
+			}
 			select {
 			case <-time.After(leaderRetry):
 			case <-l.ctx.Done():
