@@ -202,6 +202,9 @@ func TestFailedSignInsLookAlike(t *testing.T) {
 // Three nodes give strangers no more guesses than one, the log has none of them, and the owner gets in from
 // the browser that he has used before.
 func TestTenThousandGuessesOverThreeNodes(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes half a minute with the race detector")
+	}
 	f := newFront(t)
 	ada := f.join("ada@acme.test")
 	ada.must(0, "DELETE", "/v1/session", "")

@@ -215,6 +215,9 @@ func (w *walk) operations(t *testing.T) (all []operation) {
 // Every operation of the OpenAPI document is called for what belongs to a project, by those who have nothing
 // to do with it. Nothing of it is told, and nothing changes. A new operation is covered as it is.
 func TestNobodyReachesWhatIsNotHis(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes half a minute with the race detector")
+	}
 	w := newWalk(t)
 	operations := w.operations(t)
 	admin := people.Rights{Account: "acme", Grants: []people.Grant{{Role: people.ProjectAdmin, Entity: "search"}}}

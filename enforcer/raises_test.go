@@ -17,6 +17,9 @@ func (s *sim) raise(entity string, every fsm.Every, amount int64, lasts time.Dur
 // A budget that is used up has a holder, and every node refuses by proof. The raise turns that
 // around at once, on every node, for exactly its amount.
 func TestARaiseIsSpendableOnEveryNodeAtOnceAndToTheLastUnit(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes half a minute with the race detector")
+	}
 	inSim(t, func(t *testing.T) {
 		s := newSim(t, 3, 51)
 		defer s.close()

@@ -10,6 +10,9 @@ import (
 
 // TestComparisonStartsWhatItNeedsAndNamesWhatIsMissing runs the program where neither Redis nor PostgreSQL can be found.
 func TestComparisonStartsWhatItNeedsAndNamesWhatIsMissing(t *testing.T) {
+	if testing.Short() {
+		t.Skip("builds two programs")
+	}
 	programs, temporary := t.TempDir(), t.TempDir()
 	if out, err := exec.Command("go", "build", "-o", programs+"/", ".", "../../cmd/bursar").CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
