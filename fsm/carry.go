@@ -7,7 +7,7 @@ import "github.com/cockroachdb/pebble/v2"
 //
 // The amount must be the same on every node, and clocks differ. So no node decides it:
 //
-//	INV4  The first entry that touches a budget once its period has begun by the log's time fixes what
+//	INV4  The first entry that uses a budget once its period has begun by the log's time fixes what
 //	      is carried into it, for good. Until then the budget is open. An open budget gives out no more
 //	      than it has for sure, and no node refuses a call because of it.
 //

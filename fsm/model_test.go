@@ -537,7 +537,7 @@ func (m *model) forfeit(name string, charge bool) {
 		}
 		for a, as := range m.assignments {
 			start, _ := as.cadence.Period(m.now)
-			if k := (BudgetKey{a, start}); m.look(k).lease[num] > 0 {
+			if k := (BudgetKey{a, start}); m.budgets[k] == nil && m.look(k).lease[num] > 0 { // a stored one stays open
 				m.touch(k)
 			}
 		}
