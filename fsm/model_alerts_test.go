@@ -36,7 +36,7 @@ func (m *model) tell() (all []modelAlert) {
 			}
 		}
 		full, event := b.used >= b.limit, EventExhausted
-		if !a.hard {
+		if !b.hard {
 			full, event = b.used > b.limit, EventSoftExceeded
 		}
 		if b.told == nil {

@@ -65,7 +65,7 @@ func (t *txn) tell(b *cachedBudget) {
 		t.budgetAlert(r, b, EventThreshold, func(a *BudgetAlert) { a.Threshold, a.Also = n.thresholds[last], n.thresholds[:last] })
 	}
 	switch {
-	case n.reached && r.terms.Enforcement == Soft:
+	case n.reached && !b.Leased:
 		t.budgetAlert(r, b, EventSoftExceeded, nil)
 	case n.reached:
 		t.budgetAlert(r, b, EventExhausted, nil)
@@ -123,7 +123,7 @@ func (b *Budget) news(terms *Terms, peak, end, now int64) news {
 			}
 		}
 		at := max(b.Limit, 1)
-		if terms.Enforcement == Soft {
+		if !b.Leased { // soft; a period that is over stays what it was when the terms change
 			at = satAdd(b.Limit, 1)
 		}
 		switch {
