@@ -474,3 +474,17 @@ func TestPermitsComeBackWhateverHappens(t *testing.T) {
 	}
 	t.Log(w.results, w.sent)
 }
+
+// The call that asked has given up, so nothing but the loss itself makes its node report again.
+func TestAPermitWhoseAnswerWasLostComesBack(t *testing.T) {
+	w := newWorld(t, 5, 3, Limit{Burst: 1, Version: 1})
+	w.run(300, nil)
+	asker, other := (w.on+1)%3, (w.on+2)%3
+	w.call(asker, 500, nil, 0)
+	w.run(callWait+1, func() { w.mail = slices.DeleteFunc(w.mail, func(l letter) bool { return l.to == asker }) })
+	w.run(2_000, nil)
+	w.call(other, 500, nil, 0)
+	if w.run(10, nil); w.results["unavailable"] != 1 || w.results["ok"] != 1 {
+		t.Errorf("%v; want the first call undecided and the second admitted", w.results)
+	}
+}

@@ -539,7 +539,7 @@ var bugs = []bug{
 		file:   "enforcer/rate/node.go",
 		old:    "		p.unsure = true\n		n.attend(p)\n",
 		new:    "		_ = p\n",
-		test:   "TestWhateverDiesNoRateIsPassedAndNoPermitLost",
+		test:   "TestAPermitWhoseAnswerWasLostComesBack",
 	},
 	{
 		name:   "rate: a new leader takes every bucket for full",
