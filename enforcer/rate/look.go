@@ -121,8 +121,12 @@ func (p *Pool) refillAlone(now, ms, nodes int64, begins bool) {
 	p.word.Store(&word{at: now, since: now, shares: nodes})
 }
 
-// repay charges what the node has made while it was alone.
-func (p *Pool) repay() {
+// repay ends the time in which the node was alone, and charges what it has made. Its own word about the
+// bucket ends, too. Otherwise an empty pool without news would refuse for ever, and never ask.
+func (p *Pool) repay(now int64) {
+	if w := p.word.Load(); w != nil && w.shares > 0 {
+		p.word.Store(&word{at: now - wordLasts - 1, since: now})
+	}
 	if p.lent == 0 {
 		return
 	}

@@ -352,7 +352,7 @@ func (n *Node) Answered(now int64, a *Answer) (again bool) {
 	n.heardAt = now
 	if n.alone {
 		n.alone = false
-		n.each((*Pool).repay)
+		n.each(func(p *Pool) { p.repay(now) })
 	}
 	if a.Term > n.term {
 		n.term, n.telling = a.Term, true

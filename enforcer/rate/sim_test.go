@@ -488,3 +488,20 @@ func TestAPermitWhoseAnswerWasLostComesBack(t *testing.T) {
 		t.Errorf("%v; want the first call undecided and the second admitted", w.results)
 	}
 }
+
+// The node is alone for less time than it takes to make a token, so it has nothing to report afterwards.
+func TestANodeThatWasAloneAsksTheLeaderAgain(t *testing.T) {
+	w := newWorld(t, 5, 3, perMinute(10))
+	w.run(300, nil)
+	node := (w.on + 1) % 3
+	w.call(node, 0, nil, 0)
+	w.run(1_000, nil)
+	w.hosts[node].cut = true
+	w.run(aloneAfter+500, nil)
+	w.hosts[node].cut = false
+	w.run(2_000, nil)
+	w.call(node, 0, nil, 0)
+	if w.run(50, nil); w.results["ok"] != 2 {
+		t.Errorf("two calls of ten a minute: %v", w.results)
+	}
+}

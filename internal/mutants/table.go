@@ -534,6 +534,14 @@ var bugs = []bug{
 		test:   "TestWhateverDiesNoRateIsPassedAndNoPermitLost",
 	},
 	{
+		name:   "rate: a node that was alone goes on by its own word",
+		breaks: "it refuses every call although the bucket is full",
+		file:   "enforcer/rate/look.go",
+		old:    "w != nil && w.shares > 0 {",
+		new:    "w != nil && false {",
+		test:   "TestANodeThatWasAloneAsksTheLeaderAgain",
+	},
+	{
 		name:   "rate: an answer that was lost is not asked for again",
 		breaks: "R3: what it granted is nowhere, for ever",
 		file:   "enforcer/rate/node.go",

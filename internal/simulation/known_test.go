@@ -14,6 +14,7 @@ var known = []struct {
 		5000160, 5001068, 6002466, 6009426, 6012472, 6012915, 6014422, 6016184,
 	}},
 	{"an open budget was asked again at once, until the log's time reached its period", []uint64{173780242119}},
+	{"a node that had been without a leader went on refusing by its own share of a rate limit", []uint64{173780255355}},
 	{"a removal that was repeated was refused", []uint64{6017239}},
 	{"the simulation took a node for cut off that reached one that had joined", []uint64{6002375, 6004492}},
 	{"the simulation demanded a write of a cluster without a majority", []uint64{
