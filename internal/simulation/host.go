@@ -49,6 +49,7 @@ type process struct {
 	cancel context.CancelFunc
 	work   sync.WaitGroup
 	calls  sync.WaitGroup // of the data plane, being answered
+	door   sync.Mutex     // no call begins once gone is closed: close waits for the calls, and then closes what they use
 
 	opened  chan struct{} // closed when open has returned: what it sets may be read
 	end     sync.Once
@@ -58,7 +59,22 @@ type process struct {
 }
 
 // leave breaks the connections of the process's callers.
-func (p *process) leave() { p.end.Do(func() { close(p.gone) }) }
+func (p *process) leave() {
+	p.door.Lock()
+	defer p.door.Unlock()
+	p.end.Do(func() { close(p.gone) })
+}
+
+// accept begins a call, unless the process has left.
+func (p *process) accept(call func()) {
+	p.door.Lock()
+	defer p.door.Unlock()
+	select {
+	case <-p.gone:
+	default:
+		p.calls.Go(call)
+	}
+}
 
 func (w *World) newHost(name string) *host {
 	h := &host{w: w, name: name, kernel: 1, disk: newDisk()}

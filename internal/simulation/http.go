@@ -29,9 +29,7 @@ func (p *process) post(path, token string, body string) answer {
 		return answer{status: fasthttp.StatusServiceUnavailable}
 	}
 	done := make(chan answer, 1)
-	p.calls.Add(1)
-	go func() {
-		defer p.calls.Done()
+	p.accept(func() {
 		var req fasthttp.Request
 		req.Header.SetMethod(fasthttp.MethodPost)
 		req.SetRequestURI(path)
@@ -43,7 +41,7 @@ func (p *process) post(path, token string, body string) answer {
 		(*handler)(&ctx)
 		p.h.turn()
 		done <- answer{ctx.Response.StatusCode(), append([]byte(nil), ctx.Response.Body()...)}
-	}()
+	})
 	timeout := time.NewTimer(patience)
 	defer timeout.Stop()
 	var a answer
