@@ -47,7 +47,11 @@ type hold struct {
 type coming struct {
 	until  time.Time
 	amount int64
+	origin string // the node whose word frees it, if it needs one
 }
+
+// orphanTime is how much longer room may take whose origin was removed. docs/guarantees.md promises it.
+const orphanTime = time.Minute
 
 // atRisk is what may be spent over the limit because an event settled its
 // reservation too late: unless quorum was answered for the event before the
@@ -66,10 +70,10 @@ func (b *budget) atRisk(now time.Time) (sum int64) {
 }
 
 // transit is the room that may be on its way, and so be refused.
-func (b *budget) transit(now time.Time) (sum int64) {
+func (b *budget) transit(now time.Time, removed func(node string) bool) (sum int64) {
 	kept := b.coming[:0]
 	for _, c := range b.coming {
-		if now.Before(c.until) {
+		if now.Before(c.until) || removed(c.origin) && now.Before(c.until.Add(orphanTime)) {
 			kept = append(kept, c)
 			sum += c.amount
 		}

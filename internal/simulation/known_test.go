@@ -20,5 +20,6 @@ var known = []struct {
 	{"the simulation demanded a write of a cluster without a majority", []uint64{
 		6001806, 6003365, 6008405, 6009665, 6011481, 6013099, 6013207, 6014973, 6018626,
 	}},
+	{"the simulation did not know that the draws of a removed node outlast their reservations", []uint64{173780271910}},
 	{"the simulation failed a write as full after the disk was freed", []uint64{6004140}},
 }
