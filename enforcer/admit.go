@@ -44,8 +44,9 @@ func (s *shipper) keep(a *admission, events int) {
 // leave ends an admission: the request brings no more events.
 func (s *shipper) leave(a *admission) { s.keep(a, 0) }
 
-// full returns why no request at all would be admitted now, or nil.
-func (s *shipper) full() error {
+// Full returns why no ingest at all would be admitted now, or nil.
+func (e *Enforcer) Full() error {
+	s := e.ship
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.overloaded(time.Now(), shareSettling)

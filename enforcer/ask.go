@@ -10,5 +10,5 @@ import (
 func (e *Enforcer) Ask(ctx context.Context, c *Call) (*Decision, error) {
 	c.asked, c.Explain, c.ReserveTTL = true, true, 0
 	d := new(Decision)
-	return d, e.checkAt(ctx, c, d, time.Now())
+	return d, e.CheckAt(ctx, c, d, time.Now())
 }

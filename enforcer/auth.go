@@ -2,70 +2,11 @@ package enforcer
 
 import (
 	"bytes"
-	"crypto/sha256"
-	"crypto/subtle"
-	"sync"
 
 	"github.com/valyala/fasthttp"
 
 	"github.com/bursar-dev/bursar/fsm"
 )
-
-// tokenCache keeps the tokens that callers present, by digest, so that a request does not wait
-// while entries are applied. It is emptied when any token changes. It keeps only tokens that exist,
-// so anonymous callers cannot fill it.
-type tokenCache struct {
-	mu    sync.RWMutex
-	known map[[sha256.Size]byte]fsm.Token
-	round uint64 // how often the cache was emptied
-}
-
-const maxCachedTokens = 10_000
-
-// forget empties the cache.
-func (c *tokenCache) forget() {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.known = nil
-	c.round++
-}
-
-// find returns the token with the digest.
-func (c *tokenCache) find(m *fsm.Machine, digest [sha256.Size]byte) (fsm.Token, bool) {
-	c.mu.RLock()
-	t, ok := c.known[digest]
-	round := c.round
-	c.mu.RUnlock()
-	if ok {
-		return t, true
-	}
-	m.View(func(v *fsm.View) {
-		if found := v.TokenByDigest(digest); found != nil {
-			t, ok = *found, true
-		}
-	})
-	// A look-up by digest gives nothing away about the secret. The constant-time comparison keeps
-	// that true if the look-up changes.
-	if !ok || subtle.ConstantTimeCompare(t.Digest[:], digest[:]) != 1 {
-		return fsm.Token{}, false
-	}
-	c.keep(t, round)
-	return t, true
-}
-
-// keep remembers a token that was read in a round. If the cache was emptied since, the token may
-// have been read before the change, and is not kept.
-func (c *tokenCache) keep(t fsm.Token, round uint64) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.round != round {
-		return
-	}
-	if c.known == nil || len(c.known) >= maxCachedTokens {
-		c.known = make(map[[sha256.Size]byte]fsm.Token)
-	}
-	c.known[t.Digest] = t
-}
 
 var bearer = []byte("bearer ")
 
@@ -80,11 +21,7 @@ func (s *server) token(h *fasthttp.RequestHeader) (fsm.Token, *problem) {
 
 // tokenOf returns the token with a secret, expired or not.
 func (s *server) tokenOf(secret []byte) (fsm.Token, *problem) {
-	digest := sha256.Sum256(secret)
-	if own := s.e.c.OwnToken; own != ([sha256.Size]byte{}) && subtle.ConstantTimeCompare(own[:], digest[:]) == 1 {
-		return fsm.Token{ID: "gateway", Role: fsm.RoleService}, nil
-	}
-	t, ok := s.e.tokens.find(s.e.m, digest)
+	t, ok := s.e.Token(secret)
 	if !ok {
 		// A node that is behind may not know the token yet.
 		if err := s.e.Ready(); err != nil {

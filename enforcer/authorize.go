@@ -89,7 +89,7 @@ func (s *server) authorized(r *request) *problem {
 	if len(secret) == 0 {
 		return newProblem(codeNoToken, "the proxy has to send "+headerToken+" with a service token")
 	}
-	account, p := s.authenticateSecret(secret, s.e.c.Wall(r.at))
+	account, p := s.authenticateSecret(secret, s.e.Wall(r.at))
 	if p != nil {
 		return p
 	}
@@ -110,7 +110,7 @@ func (s *server) authorized(r *request) *problem {
 	r.decision.Reset()
 	if len(c.Key) == 0 {
 		r.decision.Code, r.decision.Detail = CodeKeyUnknown, "the request shows no key: send Authorization: Bearer bk_…, or x-api-key"
-		r.decision.Index = s.e.applied.Load()
+		r.decision.Index = s.e.Index()
 		return nil
 	}
 	if err := s.decide(&c, &r.decision, r.at); err != nil {
@@ -170,7 +170,7 @@ func (p *requestParser) usageHeader(text []byte) []Usage {
 			return nil
 		}
 		u := Usage{Capability: name, Amount: n}
-		at, again := slices.BinarySearchFunc(p.amounts, u, compareUsage)
+		at, again := slices.BinarySearchFunc(p.amounts, u, CompareUsage)
 		if again {
 			p.problem(headerUsage, "has %s twice", printable(name))
 			return nil

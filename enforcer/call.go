@@ -1,6 +1,7 @@
 package enforcer
 
 import (
+	"bytes"
 	"net/netip"
 
 	"github.com/bursar-dev/bursar/enforcer/hold"
@@ -100,3 +101,6 @@ type Row struct {
 	Start, End int64 // of the period; End fsm.Forever: never resets
 	Allowed    bool
 }
+
+// CompareUsage is the order of Call.Usage.
+func CompareUsage(a, b Usage) int { return bytes.Compare(a.Capability, b.Capability) }

@@ -10,7 +10,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/price"
 )
 
-// canonicalHash identifies the content of an event as its sender sent it. Two events with the same
+// CanonicalHash identifies the content of an event as its sender sent it. Two events with the same
 // id are duplicates if their hashes are equal, and a conflict if they are not. The hash does not
 // depend on the encoding, on the order of fields, or on how a time is written. It does not cover
 // what this node adds: derived amounts, prices, the time of receipt. given says whether the sender
@@ -19,7 +19,7 @@ import (
 // The hash is SHA-256 over a version byte and the fields in fixed order. Each field has its length,
 // each list and map its count, and maps are sorted by key. The ledger keeps the hash as long as the
 // line, so its form never changes.
-func canonicalHash(ev *fsm.Event, given bool) [32]byte {
+func CanonicalHash(ev *fsm.Event, given bool) [32]byte {
 	b := make([]byte, 0, 512)
 	b = append(b, canonicalVersion)
 	b = appendSized(b, ev.Account)

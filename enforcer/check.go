@@ -18,24 +18,24 @@ import (
 // according to that node. Only if none of these can tell does the call ask for room and wait, like
 // a call that reserves. Room that arrives that way stays available.
 func (e *Enforcer) Check(ctx context.Context, c *Call, d *Decision) error {
-	return e.checkAt(ctx, c, d, time.Now())
+	return e.CheckAt(ctx, c, d, time.Now())
 }
 
-// checkAt is Check for a call that arrived at a given time.
-func (e *Enforcer) checkAt(ctx context.Context, c *Call, d *Decision, at time.Time) error {
+// CheckAt is Check for a call that arrived at a given time.
+func (e *Enforcer) CheckAt(ctx context.Context, c *Call, d *Decision, at time.Time) error {
 	for {
 		err := e.checkOnce(ctx, c, d, at)
 		if err != errOutdated { // as it is: nobody wraps it
 			return err
 		}
 		now := time.Now()
-		e.waitAtMost(c, e.wait(c)-now.Sub(at))
+		e.WaitAtMost(c, e.wait(c)-now.Sub(at))
 		at = now
 		d.Reset()
 	}
 }
 
-// checkOnce is checkAt by the configuration as it is now.
+// checkOnce is CheckAt by the configuration as it is now.
 func (e *Enforcer) checkOnce(ctx context.Context, c *Call, d *Decision, at time.Time) error {
 	if err := e.readyAt(at); err != nil {
 		return err

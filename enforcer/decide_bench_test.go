@@ -301,21 +301,21 @@ func BenchmarkReserveSettle(b *testing.B) {
 	b.ReportAllocs()
 	b.ResetTimer()
 	for done := 0; done < b.N; done += batch {
-		items := make([]ingestItem, min(batch, b.N-done))
+		items := make([]IngestItem, min(batch, b.N-done))
 		for i := range items {
 			caller := g.callers[rng.IntN(len(g.callers))]
 			d.Reset()
 			if err := g.e.Check(context.Background(), g.call(60_000, caller), &d); err != nil || !d.Allowed {
 				b.Fatalf("%+v, %v", d, err)
 			}
-			items[i].ev = settling(fmt.Sprint("e", done+i), caller, string(d.Reservation[:d.ReservationN]))
+			items[i].Event = settling(fmt.Sprint("e", done+i), caller, string(d.Reservation[:d.ReservationN]))
 		}
-		if err := g.e.ingest(context.Background(), items, true); err != nil {
+		if err := g.e.Ingest(context.Background(), items, true); err != nil {
 			b.Fatal(err)
 		}
 		for _, item := range items {
-			if item.code != "" {
-				b.Fatalf("%s: %s", item.code, item.detail)
+			if item.Code != "" {
+				b.Fatalf("%s: %s", item.Code, item.Detail)
 			}
 		}
 	}

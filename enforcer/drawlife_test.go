@@ -30,7 +30,7 @@ func TestAnExtendedDrawIsWrittenDownAgain(t *testing.T) {
 		_, id := drawn(t, s)
 		for _, wait := range []time.Duration{5 * time.Minute, 45 * time.Minute} {
 			time.Sleep(wait)
-			reply, err := s.node(2).e.extend(t.Context(), id, &ExtendRequest{TTLMS: fsm.MaxReserveTTL.Milliseconds()})
+			reply, err := s.node(2).e.Extend(t.Context(), id, &ExtendRequest{TTLMS: fsm.MaxReserveTTL.Milliseconds()})
 			if err != nil || reply.Code != "" {
 				t.Fatal(reply.Code, err)
 			}
@@ -40,7 +40,7 @@ func TestAnExtendedDrawIsWrittenDownAgain(t *testing.T) {
 		}
 		// A holder that has lost the draw does not let it live on.
 		s.node(1).e.giveDraw(id, s.node(1).e.draws.remove(id))
-		if _, err := s.node(2).e.extend(t.Context(), id, &ExtendRequest{TTLMS: 60_000}); !errors.Is(err, ErrUnavailable) {
+		if _, err := s.node(2).e.Extend(t.Context(), id, &ExtendRequest{TTLMS: 60_000}); !errors.Is(err, ErrUnavailable) {
 			t.Errorf("extending what the holder has lost: %v, want %v", err, ErrUnavailable)
 		}
 	})
@@ -123,7 +123,7 @@ func TestADrawOfARemovedNodeEndsWithItsReservation(t *testing.T) {
 	}{
 		{"as it was made", ttl, func(*sim, hold.ID) {}, func(*sim) {}},
 		{"extended", 3 * ttl, func(s *sim, id hold.ID) {
-			if reply, err := s.node(2).e.extend(s.t.Context(), id, &ExtendRequest{TTLMS: (3 * ttl).Milliseconds()}); err != nil || reply.Code != "" {
+			if reply, err := s.node(2).e.Extend(s.t.Context(), id, &ExtendRequest{TTLMS: (3 * ttl).Milliseconds()}); err != nil || reply.Code != "" {
 				s.t.Fatal(reply.Code, err)
 			}
 		}, func(*sim) {}},

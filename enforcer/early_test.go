@@ -33,11 +33,11 @@ func (nd *simNode) early(id string, amount int64, reservation string) (outcome f
 		Usage: []fsm.Quantity{{Capability: fsm.CapRequests, Amount: amount}},
 		At:    time.Now().UnixMilli(), ReceivedAt: time.Now().UnixMilli(), Node: nd.num,
 	}
-	items := []ingestItem{{ev: ev}}
-	if err := nd.e.ingest(nd.s.t.Context(), items, true); err != nil || items[0].code != "" || items[0].quorum {
-		nd.s.t.Fatalf("%s: %v %s, outcome %d, quorum %v: want it accepted on this node", id, err, items[0].code, items[0].outcome, items[0].quorum)
+	items := []IngestItem{{Event: ev}}
+	if err := nd.e.Ingest(nd.s.t.Context(), items, true); err != nil || items[0].Code != "" || items[0].Quorum {
+		nd.s.t.Fatalf("%s: %v %s, outcome %d, quorum %v: want it accepted on this node", id, err, items[0].Code, items[0].Outcome, items[0].Quorum)
 	}
-	return items[0].outcome
+	return items[0].Outcome
 }
 
 func TestEventsAreTakenBeforeTheBootBegins(t *testing.T) {

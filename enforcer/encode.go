@@ -294,19 +294,19 @@ func (w *encoder) resetsAt(end int64) {
 }
 
 // ingested writes the answer of an ingest.
-func (w *encoder) ingested(items []ingestItem) (quorum bool) {
+func (w *encoder) ingested(items []IngestItem) (quorum bool) {
 	var accepted, duplicates int64
 	quorum = true
 	for i := range items {
 		switch it := &items[i]; {
-		case it.code != "":
+		case it.Code != "":
 			continue
-		case it.outcome == fsm.Duplicate:
+		case it.Outcome == fsm.Duplicate:
 			duplicates++
 		default:
 			accepted++
 		}
-		quorum = quorum && items[i].quorum
+		quorum = quorum && items[i].Quorum
 	}
 	w.begin(true)
 	w.intField("accepted", accepted)
@@ -314,13 +314,13 @@ func (w *encoder) ingested(items []ingestItem) (quorum bool) {
 	w.key("rejected")
 	w.begin(false)
 	for i := range items {
-		if it := &items[i]; it.code != "" {
+		if it := &items[i]; it.Code != "" {
 			w.item()
 			w.begin(true)
 			w.intField("index", int64(i))
-			w.stringField("id", it.sentID)
-			w.stringField("code", it.code)
-			w.stringField("detail", it.detail)
+			w.stringField("id", it.SentID)
+			w.stringField("code", it.Code)
+			w.stringField("detail", it.Detail)
 			w.end(true)
 		}
 	}

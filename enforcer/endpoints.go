@@ -8,7 +8,6 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/bursar-dev/bursar/enforcer/hold"
-	"github.com/bursar-dev/bursar/fsm"
 )
 
 // check answers POST /v1/check.
@@ -31,7 +30,7 @@ func (s *server) check(r *request) *problem {
 // decide decides and counts one call that arrived at a given time.
 func (s *server) decide(c *Call, d *Decision, at time.Time) error {
 	d.Reset()
-	err := s.e.checkAt(context.Background(), c, d, at)
+	err := s.e.CheckAt(context.Background(), c, d, at)
 	switch {
 	case err == nil:
 		s.metrics.checked(d.Code, time.Since(at))
@@ -70,7 +69,7 @@ func (s *server) checks(r *request) *problem {
 	w.begin(false)
 	for i := range calls {
 		at := time.Now()
-		s.e.waitAtMost(&calls[i], MaxWait-at.Sub(r.at)) // of all together
+		s.e.WaitAtMost(&calls[i], MaxWait-at.Sub(r.at)) // of all together
 		if err := s.decide(&calls[i], d, at); err != nil {
 			s.undo(reserved)
 			return s.problem(err, indexed("checks", i)+".")
@@ -90,7 +89,7 @@ func (s *server) checks(r *request) *problem {
 // undo frees reservations whose ids no caller will learn.
 func (s *server) undo(ids []hold.ID) {
 	for _, id := range ids {
-		s.e.undo(id)
+		s.e.Undo(id)
 	}
 }
 
@@ -100,27 +99,27 @@ func (s *server) ingest(r *request) *problem {
 	if p != nil {
 		return p
 	}
-	if err := s.e.ship.full(); err != nil { // reading a body costs as much as recording it, so a full node refuses first
+	if err := s.e.Full(); err != nil { // reading a body costs as much as recording it, so a full node refuses first
 		return s.problem(err, "")
 	}
-	items, err := r.parser.events(r.ctx.Request.Body(), r.msgpack, s.e.now())
+	items, err := r.parser.events(r.ctx.Request.Body(), r.msgpack, s.e.Wall(time.Now()))
 	if p := r.wrong(err); p != nil {
 		return p
 	}
-	if err := s.e.identifyEvents(items, r.account); err != nil {
+	if err := s.e.IdentifyEvents(items, r.account); err != nil {
 		return s.problem(err, "")
 	}
 	for i := range items {
-		if account := items[i].ev.Account; account != "" && !r.covers([]byte(account)) {
+		if account := items[i].Event.Account; account != "" && !r.covers([]byte(account)) {
 			return errNotCovered
 		}
 	}
-	if err := s.e.ingest(context.Background(), items, quorum); err != nil {
+	if err := s.e.Ingest(context.Background(), items, quorum); err != nil {
 		return s.problem(err, "")
 	}
 	if s.metrics.ingested(items) > 0 {
 		t, _ := s.token(&r.ctx.Request.Header)
-		s.keepRejected(items, t.ID, r.account)
+		s.e.KeepRejected(items, t.ID, r.account)
 	}
 	status := fasthttp.StatusAccepted
 	if r.answer.ingested(items) {
@@ -155,11 +154,11 @@ func (s *server) release(r *request, text []byte) *problem {
 	if p := r.wrong(err); p != nil {
 		return p
 	}
-	id, ok := s.reservation(text)
+	id, ok := s.e.ParseReservation(text)
 	if !ok {
 		return reservationProblem(CodeReservationUnknown)
 	}
-	reply, err := s.e.release(context.Background(), id, r.account)
+	reply, err := s.e.Release(context.Background(), id, r.account)
 	if err != nil {
 		return s.problem(err, "")
 	}
@@ -177,37 +176,24 @@ func (s *server) extend(r *request, text []byte) *problem {
 	if p := r.wrong(err); p != nil {
 		return p
 	}
-	id, ok := s.reservation(text)
+	id, ok := s.e.ParseReservation(text)
 	if !ok {
 		return reservationProblem(CodeReservationUnknown)
 	}
-	req.Account, req.Msgpack = r.account, r.answer.msgpack
-	reply, err := s.e.extend(context.Background(), id, req)
+	req.Account = r.account
+	reply, err := s.e.Extend(context.Background(), id, req)
 	switch {
 	case err != nil:
 		return s.problem(err, "")
 	case reply.Code != "":
 		return reservationProblem(reply.Code)
-	case len(reply.Refusal) > 0:
-		r.answer.b = append(r.answer.b, reply.Refusal...)
+	case reply.Refusal != nil:
+		r.answer.decision(reply.Refusal, false)
 	default:
 		r.answer.extended(reply.ExpiresAt, len(req.Add) > 0)
 	}
 	r.send(fasthttp.StatusOK)
 	return nil
-}
-
-// reservation reads an id from a path. An id of a node that never existed is not valid.
-func (s *server) reservation(text []byte) (id hold.ID, ok bool) {
-	if id, ok = hold.ParseID(text); !ok {
-		return id, false
-	}
-	node, self := s.e.originOf(id)
-	if self {
-		return id, true
-	}
-	s.e.m.View(func(v *fsm.View) { ok = v.Node(node) != nil })
-	return id, ok
 }
 
 // reservationProblem is the problem of a reservation that cannot be released or extended.
@@ -219,4 +205,25 @@ func reservationProblem(code string) *problem {
 		return newProblem(code, "the reservation has expired, or is settled or released")
 	}
 	return newProblem(codeInternal, "an unexpected error; the node's log has it")
+}
+
+// quote answers POST /v1/quote: what usage of a model costs at the present prices. It decides
+// nothing and charges nothing.
+func (s *server) quote(r *request) *problem {
+	c, err := r.parser.quote(r.ctx.Request.Body(), r.msgpack)
+	if p := r.wrong(err); p != nil {
+		return p
+	}
+	q, err := s.e.Quote(c)
+	if err != nil {
+		return s.problem(err, "")
+	}
+	w := &r.answer
+	w.begin(true)
+	w.intField("usd", q.Nano)
+	w.boolField("priced", q.Complete)
+	w.intField("price_version", int64(q.Version))
+	w.end(true)
+	r.send(fasthttp.StatusOK)
+	return nil
 }

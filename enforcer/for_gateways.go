@@ -65,7 +65,7 @@ func (s *server) query(r *request, read func(*fsm.View, client.GatewayQuery) any
 		return s.problem(err, "")
 	}
 	var found any
-	s.e.m.View(func(v *fsm.View) {
+	s.e.View(func(v *fsm.View) {
 		if r.covers([]byte(q.Account)) && v.Account(q.Account) != nil {
 			found = read(v, q)
 		}
@@ -111,13 +111,7 @@ func (s *server) failing(r *request) *problem {
 
 // commit proposes a command that has been checked. Only an unknown account can have it rejected.
 func (s *server) commit(r *request, body fsm.Body) *problem {
-	propose := s.e.propose.Load()
-	if propose == nil {
-		return s.problem(ErrUnavailable, "")
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), proposeWait)
-	defer cancel()
-	err := (*propose)(ctx, body)
+	err := s.e.Propose(context.Background(), body)
 	if _, rejected := errors.AsType[*fsm.Error](err); rejected {
 		return errNotCovered
 	}

@@ -46,9 +46,9 @@ func (c *Call) periodsAt(now int64) int64 {
 	return now
 }
 
-// extend moves a reservation's expiry to req.TTLMS from now, never nearer, and adds req.Add to what it
-// holds, if there is room; see release. Errors: ErrUnavailable, ErrOverloaded, *RequestError.
-func (e *Enforcer) extend(ctx context.Context, id hold.ID, req *ExtendRequest) (reply ExtendReply, err error) {
+// Extend moves a reservation's expiry to req.TTLMS from now, never nearer, and adds req.Add to what it
+// holds, if there is room; see Release. Errors: ErrUnavailable, ErrOverloaded, *RequestError.
+func (e *Enforcer) Extend(ctx context.Context, id hold.ID, req *ExtendRequest) (reply ExtendReply, err error) {
 	if node, self := e.originOf(id); self {
 		reply, err = e.extendHere(ctx, id, req)
 	} else {
@@ -177,10 +177,7 @@ func (e *Enforcer) grow(ctx context.Context, g *growth, req *ExtendRequest, ttl 
 		e.counters.Grown.Add(1)
 		return nil, nil
 	}
-	var w encoder
-	w.reset(req.Msgpack)
-	w.decision(d, false)
-	return &ExtendReply{Refusal: w.b}, nil
+	return &ExtendReply{Refusal: d}, nil
 }
 
 // decideGrowth is Check of a call that goes on. Who may call, and how often, was decided when it
@@ -254,7 +251,7 @@ func sumUsage(us []Usage, more []fsm.Quantity) []Usage {
 	sum := slices.Clone(us)
 	for _, q := range more {
 		u := Usage{Capability: []byte(q.Capability), Amount: q.Amount}
-		at, found := slices.BinarySearchFunc(sum, u, compareUsage)
+		at, found := slices.BinarySearchFunc(sum, u, CompareUsage)
 		if found {
 			sum[at].Amount = satAdd(sum[at].Amount, q.Amount)
 		} else {

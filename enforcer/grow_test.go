@@ -76,7 +76,7 @@ func TestAHoldGrowsInMsgpack(t *testing.T) {
 func (nd *simNode) mustGrow(id hold.ID, step uint32, add int64) {
 	nd.s.t.Helper()
 	if reply := nd.grow(id, step, add); reply.ExpiresAt == 0 {
-		nd.s.t.Fatalf("grow by %d: %+v %s", add, reply, reply.Refusal)
+		nd.s.t.Fatalf("grow by %d: %+v %+v", add, reply, reply.Refusal)
 	}
 }
 
@@ -84,7 +84,7 @@ func (nd *simNode) grow(id hold.ID, step uint32, add int64) ExtendReply {
 	nd.s.t.Helper()
 	req := &ExtendRequest{TTLMS: 60_000, Add: []fsm.Quantity{{Capability: fsm.CapRequests, Amount: add}}, Step: step}
 	for try := 0; ; try++ {
-		reply, err := nd.e.extend(nd.s.t.Context(), id, req)
+		reply, err := nd.e.Extend(nd.s.t.Context(), id, req)
 		if err == nil {
 			return reply
 		}

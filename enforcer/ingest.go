@@ -16,7 +16,7 @@ import (
 // answer for an event. After that, this node accepts the event itself.
 const forwardSlack = 500 * time.Millisecond
 
-// ingest records the events that are not rejected yet, or notes on each item why not. With quorum
+// Ingest records the events that are not rejected yet, or notes on each item why not. With quorum
 // it waits up to AckWait until they are settled.
 //
 // An event that settles another node's reservation goes to that node, which knows what is held. If
@@ -25,7 +25,7 @@ const forwardSlack = 500 * time.Millisecond
 //
 // An error means that no item is acknowledged. Some events may have been recorded. The caller sends
 // all of them again, and they count once. After ErrOverloaded, nothing has been kept.
-func (e *Enforcer) ingest(ctx context.Context, items []ingestItem, quorum bool) error {
+func (e *Enforcer) Ingest(ctx context.Context, items []IngestItem, quorum bool) error {
 	if err := e.mayIngest(); err != nil {
 		return err
 	}
@@ -49,10 +49,10 @@ func (e *Enforcer) ingest(ctx context.Context, items []ingestItem, quorum bool) 
 	if err != nil {
 		return err
 	}
-	var back []*ingestItem
+	var back []*IngestItem
 	for _, group := range away {
 		for _, it := range group {
-			if it.outcome == 0 {
+			if it.Outcome == 0 {
 				back = append(back, it)
 			}
 		}
@@ -69,14 +69,14 @@ func (e *Enforcer) ingest(ctx context.Context, items []ingestItem, quorum bool) 
 
 // shareOf counts the items that are not rejected yet. share is the part of the backlog's bound that
 // they may use.
-func shareOf(items []ingestItem) (events int, share float64) {
+func shareOf(items []IngestItem) (events int, share float64) {
 	share = sharePlain
 	for i := range items {
-		if items[i].code != "" {
+		if items[i].Code != "" {
 			continue
 		}
 		events++
-		if items[i].ev.Reservation != "" {
+		if items[i].Event.Reservation != "" {
 			share = shareSettling
 		}
 	}
@@ -112,13 +112,13 @@ func (e *Enforcer) mayIngest() error {
 
 // resolveItems finds what each event charges, and rejects events that name something unknown. A
 // node that is not fresh rejects none for that, because it may not have heard of the thing yet.
-func (e *Enforcer) resolveItems(items []ingestItem) error {
+func (e *Enforcer) resolveItems(items []IngestItem) error {
 	for i := range items {
 		it := &items[i]
-		if it.code != "" {
+		if it.Code != "" {
 			continue
 		}
-		if err := e.resolve(it.ev); err != nil {
+		if err := e.resolve(it.Event); err != nil {
 			if errors.Is(err, ErrUnavailable) {
 				return err
 			}
@@ -131,37 +131,37 @@ func (e *Enforcer) resolveItems(items []ingestItem) error {
 	return nil
 }
 
-func (it *ingestItem) rejectResolve(err error) {
+func (it *IngestItem) rejectResolve(err error) {
 	var bad *RequestError
 	switch {
 	case errors.Is(err, ErrAccountNotFound):
-		it.reject(RejectNoAccount, "account %s does not exist", it.ev.Account)
+		it.Reject(RejectNoAccount, "account %s does not exist", it.Event.Account)
 	case errors.As(err, &bad) && bad.Field == "entities":
-		it.reject(RejectEntities, "%s %s", bad.Field, bad.Message)
+		it.Reject(RejectEntities, "%s %s", bad.Field, bad.Message)
 	case errors.As(err, &bad) && bad.Field == fieldAt:
-		it.reject(RejectTime, "%s %s", bad.Field, bad.Message)
+		it.Reject(RejectTime, "%s %s", bad.Field, bad.Message)
 	case errors.As(err, &bad) && (bad.Field == fieldTokens || bad.Field == fieldUSD):
-		it.reject(RejectAmount, "%s %s", bad.Field, bad.Message)
+		it.Reject(RejectAmount, "%s %s", bad.Field, bad.Message)
 	case errors.As(err, &bad):
-		it.reject(RejectCapability, "%s %s", bad.Field, bad.Message)
+		it.Reject(RejectCapability, "%s %s", bad.Field, bad.Message)
 	default:
-		it.reject(RejectEntities, "%v", err)
+		it.Reject(RejectEntities, "%v", err)
 	}
 }
 
 // byOrigin separates the events whose reservation was made by another live node. That node is to
 // accept them.
-func (e *Enforcer) byOrigin(items []ingestItem) (local []*ingestItem, away map[fsm.NodeNum][]*ingestItem) {
+func (e *Enforcer) byOrigin(items []IngestItem) (local []*IngestItem, away map[fsm.NodeNum][]*IngestItem) {
 	live := e.roster.Load().Live
 	for i := range items {
 		it := &items[i]
-		if it.code != "" {
+		if it.Code != "" {
 			continue
 		}
-		id, ok := hold.ParseID([]byte(it.ev.Reservation))
-		if node, self := e.originOf(id); ok && !self && slices.Contains(live, node) && !e.ship.has(it.ev) {
+		id, ok := hold.ParseID([]byte(it.Event.Reservation))
+		if node, self := e.originOf(id); ok && !self && slices.Contains(live, node) && !e.ship.has(it.Event) {
 			if away == nil {
-				away = make(map[fsm.NodeNum][]*ingestItem)
+				away = make(map[fsm.NodeNum][]*IngestItem)
 			}
 			away[node] = append(away[node], it)
 			continue
@@ -173,12 +173,12 @@ func (e *Enforcer) byOrigin(items []ingestItem) (local []*ingestItem, away map[f
 
 // forward hands events to the node that made their reservations. Items that the node could not
 // answer for keep outcome 0.
-func (e *Enforcer) forward(ctx context.Context, node fsm.NodeNum, group []*ingestItem, quorum bool) {
+func (e *Enforcer) forward(ctx context.Context, node fsm.NodeNum, group []*IngestItem, quorum bool) {
 	ctx, cancel := context.WithTimeout(ctx, e.c.AckWait+forwardSlack)
 	defer cancel()
 	req := IngestRequest{Events: make([]fsm.Event, len(group)), Quorum: quorum}
 	for i, it := range group {
-		req.Events[i] = *it.ev
+		req.Events[i] = *it.Event
 		req.Events[i].Charges = nil
 	}
 	var reply IngestReply
@@ -197,10 +197,10 @@ func (e *Enforcer) forward(ctx context.Context, node fsm.NodeNum, group []*inges
 }
 
 // settle notes the outcome of an accepted event.
-func (it *ingestItem) settle(outcome fsm.EventOutcome, quorum bool) {
-	it.outcome, it.quorum = outcome, quorum
-	if code, detail := refusal(it.ev, outcome); code != "" {
-		it.reject(code, "%s", detail)
+func (it *IngestItem) settle(outcome fsm.EventOutcome, quorum bool) {
+	it.Outcome, it.Quorum = outcome, quorum
+	if code, detail := refusal(it.Event, outcome); code != "" {
+		it.Reject(code, "%s", detail)
 	}
 }
 
@@ -219,7 +219,7 @@ func refusal(ev *fsm.Event, outcome fsm.EventOutcome) (code, detail string) {
 
 // recording is one item on its way through record.
 type recording struct {
-	it   *ingestItem
+	it   *IngestItem
 	sh   *shipment
 	mine bool // this call has claimed the id; false: another call has, or an earlier item of this one
 
@@ -229,7 +229,7 @@ type recording struct {
 // record accepts events on this node. Each id is claimed and looked up in the ledger, the event is
 // charged against this node's room, and all are written to the outbox together. Errors:
 // ErrUnavailable.
-func (e *Enforcer) record(ctx context.Context, items []*ingestItem, admitted *admission, quorum bool) error {
+func (e *Enforcer) record(ctx context.Context, items []*IngestItem, admitted *admission, quorum bool) error {
 	if len(items) == 0 {
 		return nil
 	}
@@ -275,22 +275,22 @@ func (e *Enforcer) record(ctx context.Context, items []*ingestItem, admitted *ad
 
 // claim takes the ids of items. It comes before the look-up in the ledger. An event leaves the
 // claims only after the ledger has it, so a copy is always found in one of the two.
-func (e *Enforcer) claim(items []*ingestItem, batch *shipBatch) (recs []recording, err error) {
+func (e *Enforcer) claim(items []*IngestItem, batch *shipBatch) (recs []recording, err error) {
 	for _, it := range items {
-		it.ev.Node = e.c.Node
-		mine, other := e.ship.claim(it.ev, batch)
+		it.Event.Node = e.c.Node
+		mine, other := e.ship.claim(it.Event, batch)
 		if other != nil {
-			recs = append(recs, recording{it: it, sh: other, conflict: other.ev.Hash != it.ev.Hash})
+			recs = append(recs, recording{it: it, sh: other, conflict: other.ev.Hash != it.Event.Hash})
 			continue
 		}
 		recs = append(recs, recording{it: it, sh: mine, mine: true})
-		hash, _, known, err := e.m.Event(it.ev.Account, it.ev.ID)
+		hash, _, known, err := e.m.Event(it.Event.Account, it.Event.ID)
 		if err != nil {
 			return recs, fmt.Errorf("%w: read the ledger: %w", ErrUnavailable, err)
 		}
 		if known {
 			outcome := fsm.Duplicate
-			if hash != it.ev.Hash {
+			if hash != it.Event.Hash {
 				outcome = fsm.IDConflict
 			}
 			e.ship.unclaim(mine, outcome)
@@ -386,14 +386,14 @@ func (e *Enforcer) conclude(r recording) {
 // Outcome 0 leaves an event to the other node.
 func (e *Enforcer) handleIngest(ctx context.Context, req *IngestRequest) (*IngestReply, error) {
 	reply := &IngestReply{Results: make([]EventResult, len(req.Events))}
-	if err := e.mayIngest(); err != nil || len(req.Events) > maxIngestEvents {
+	if err := e.mayIngest(); err != nil || len(req.Events) > MaxIngestEvents {
 		return reply, err
 	}
-	all := make([]ingestItem, len(req.Events))
-	var items []*ingestItem
+	all := make([]IngestItem, len(req.Events))
+	var items []*IngestItem
 	for i := range req.Events {
-		all[i].ev = &req.Events[i]
-		if e.resolve(all[i].ev) == nil {
+		all[i].Event = &req.Events[i]
+		if e.resolve(all[i].Event) == nil {
 			items = append(items, &all[i])
 		}
 	}
@@ -406,7 +406,7 @@ func (e *Enforcer) handleIngest(ctx context.Context, req *IngestRequest) (*Inges
 		return nil, err
 	}
 	for i := range all {
-		reply.Results[i] = EventResult{Outcome: all[i].outcome, Quorum: all[i].quorum}
+		reply.Results[i] = EventResult{Outcome: all[i].Outcome, Quorum: all[i].Quorum}
 	}
 	return reply, nil
 }

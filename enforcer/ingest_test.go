@@ -20,6 +20,13 @@ func event(id, more string) string {
 	return fmt.Sprintf(`{"id":%q,"account":"acme","entities":["alice"]%s}`, id, more)
 }
 
+// parsed is what the server makes of event(id, "").
+func (n *soloNode) parsed(account, id string) fsm.Event {
+	ev := fsm.Event{ID: id, Account: account, Entities: []string{"alice"}, Usage: []fsm.Quantity{{Capability: fsm.CapRequests, Amount: 1}}, ReceivedAt: n.e.now()}
+	ev.Hash, ev.At = CanonicalHash(&ev, false), ev.ReceivedAt
+	return ev
+}
+
 func events(es ...string) string { return `{"events":[` + strings.Join(es, ",") + `]}` }
 
 func TestWrongEventsAreRejectedAlone(t *testing.T) {
@@ -208,14 +215,10 @@ func TestAnOutboxThatIsFullAnswersOverloaded(t *testing.T) {
 
 func TestACopyOfWhatCouldNotBeStoredIsNotAcknowledged(t *testing.T) {
 	n := newSoloNode(t)
-	p := acquireParser()
-	defer releaseParser(p)
-	items, err := p.events([]byte(events(event("e", ""))), false, n.e.now())
-	mustDo(t, err)
 	other := admitBatch(t, n.e.ship, 1)
 	other.err = ErrUnavailable
 	close(other.stored)
-	sh, _ := n.e.ship.claim(items[0].ev, other)
+	sh, _ := n.e.ship.claim(new(n.parsed("acme", "e")), other)
 	if a := n.post("/v1/ingest", events(event("e", ""))); a.status != 503 {
 		t.Error(a.status, a.text)
 	}
@@ -301,14 +304,7 @@ func TestWithoutTheOriginAnEventIsAcceptedHere(t *testing.T) {
 
 func TestForwardedEventsAreAcceptedByTheOrigin(t *testing.T) {
 	n := newSoloNode(t)
-	p := acquireParser()
-	defer releaseParser(p)
-	items, err := p.events([]byte(events(event("e", ""), event("e", ""), `{"id":"x","account":"gone","entities":["a"]}`)), false, n.e.now())
-	mustDo(t, err)
-	req := &IngestRequest{Quorum: true}
-	for _, it := range items {
-		req.Events = append(req.Events, *it.ev)
-	}
+	req := &IngestRequest{Quorum: true, Events: []fsm.Event{n.parsed("acme", "e"), n.parsed("acme", "e"), n.parsed("gone", "x")}}
 	reply, err := n.e.handleIngest(t.Context(), req)
 	mustDo(t, err)
 	want := []EventResult{{Outcome: fsm.Settled, Quorum: true}, {Outcome: fsm.Duplicate, Quorum: true}, {}}
@@ -328,11 +324,11 @@ func FuzzCanonicalHash(f *testing.F) {
 				Metadata: map[string]string{k: v, "fixed": "y"},
 			}
 		}
-		want := canonicalHash(base(), true)
+		want := CanonicalHash(base(), true)
 		same := base()
 		same.Node, same.ReceivedAt, same.Chain, same.Charges = 3, 99, []string{"c"}, []fsm.Charge{{Amount: 1}}
 		same.Pricing = &fsm.Pricing{Version: 7}
-		if canonicalHash(same, true) != want {
+		if CanonicalHash(same, true) != want {
 			t.Fatal("it depends on what the node adds")
 		}
 		changes := []func(*fsm.Event){
@@ -355,11 +351,11 @@ func FuzzCanonicalHash(f *testing.F) {
 		for i, change := range changes {
 			other := base()
 			change(other)
-			if !cmp.Equal(base(), other) && canonicalHash(other, true) == want {
+			if !cmp.Equal(base(), other) && CanonicalHash(other, true) == want {
 				t.Fatalf("change %d does not show", i)
 			}
 		}
-		if canonicalHash(base(), false) == want {
+		if CanonicalHash(base(), false) == want {
 			t.Fatal("a time left out is as one given")
 		}
 	})

@@ -17,7 +17,7 @@ const (
 
 	// intakeFloor events may always wait: two of the largest requests. A node that was idle has
 	// settled nothing, and must still take some.
-	intakeFloor = 2 * maxIngestEvents
+	intakeFloor = 2 * MaxIngestEvents
 	// lateFloor replaces intakeFloor for lateMemory, after an event has waited longer than
 	// lateAfter although there was a leader. Such a cluster needs long even for the floor. One part
 	// keeps its disks busy.

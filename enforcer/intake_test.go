@@ -380,11 +380,7 @@ func refusesAndKeepsNothing(t *testing.T, waiting int, age time.Duration) {
 // The origin of reservations leaves events to the node that has admitted them rather than refuse them.
 func TestAnOriginWithTooMuchToDoLeavesEventsToWhoeverForwardsThem(t *testing.T) {
 	n := newSoloNode(t)
-	p := acquireParser()
-	defer releaseParser(p)
-	items, err := p.events([]byte(events(event("e", ""))), false, n.e.now())
-	mustDo(t, err)
-	req := &IngestRequest{Quorum: true, Events: []fsm.Event{*items[0].ev}}
+	req := &IngestRequest{Quorum: true, Events: []fsm.Event{n.parsed("acme", "e")}}
 	a, err := n.e.ship.admit(intakeFloor, shareSettling)
 	mustDo(t, err)
 	more, err := n.e.ship.admit(3*intakeFloor, shareForwarded)
@@ -402,11 +398,11 @@ func TestAnOriginWithTooMuchToDoLeavesEventsToWhoeverForwardsThem(t *testing.T) 
 }
 
 func TestARequestThatSettlesAReservationMayJoinLonger(t *testing.T) {
-	items := func(reservations ...string) (all []ingestItem) {
+	items := func(reservations ...string) (all []IngestItem) {
 		for _, r := range reservations {
-			all = append(all, ingestItem{ev: &fsm.Event{Reservation: r}})
+			all = append(all, IngestItem{Event: &fsm.Event{Reservation: r}})
 		}
-		return append(all, ingestItem{code: RejectID, ev: &fsm.Event{Reservation: away}}) // rejected: it does not come
+		return append(all, IngestItem{Code: RejectID, Event: &fsm.Event{Reservation: away}}) // rejected: it does not come
 	}
 	if n, share := shareOf(items("", "")); n != 2 || share != sharePlain {
 		t.Errorf("plain: %d events, share %v", n, share)

@@ -49,37 +49,37 @@ func (e *Enforcer) hasKey(account, id string) (ok bool) {
 // keyCodes are the refusals of a key that is not active.
 var keyCodes = map[access.Status]Code{access.Revoked: CodeKeyRevoked, access.Expired: CodeKeyExpired, access.Disabled: CodeKeyDisabled}
 
-// identifyEvents replaces the secrets that events were sent with by the ids of their keys, so the
+// IdentifyEvents replaces the secrets that events were sent with by the ids of their keys, so the
 // secrets go no further. An event is accepted whatever has become of the key since, because the
 // call was made.
-func (e *Enforcer) identifyEvents(items []ingestItem, within string) error {
+func (e *Enforcer) IdentifyEvents(items []IngestItem, within string) error {
 	cat := e.catalog.Load()
 	for i := range items {
 		it := &items[i]
-		if it.code != "" || !it.keyed && it.ev.Key == "" {
+		if it.Code != "" || !it.Keyed && it.Event.Key == "" {
 			continue
 		}
-		if !it.keyed {
-			if !e.hasKey(it.ev.Account, it.ev.Key) {
+		if !it.Keyed {
+			if !e.hasKey(it.Event.Account, it.Event.Key) {
 				if stale := e.Ready(); stale != nil { // this node may not have heard of the key yet
 					return stale
 				}
-				it.reject(RejectKeyUnknown, "key is not known")
+				it.Reject(RejectKeyUnknown, "key is not known")
 			}
 			continue
 		}
-		ref := e.keyOf(cat, &it.digest)
+		ref := e.keyOf(cat, &it.Digest)
 		if ref == nil {
 			if stale := e.Ready(); stale != nil { // this node may not have heard of the key yet
 				return stale
 			}
 		}
-		if ref == nil || within != "" && within != string(ref.account) || it.ev.Account != "" && it.ev.Account != string(ref.account) {
-			it.reject(RejectKeyUnknown, "key is not known")
+		if ref == nil || within != "" && within != string(ref.account) || it.Event.Account != "" && it.Event.Account != string(ref.account) {
+			it.Reject(RejectKeyUnknown, "key is not known")
 			continue
 		}
-		it.ev.Account, it.ev.Key = string(ref.account), string(ref.id)
-		it.ev.Hash = canonicalHash(it.ev, it.timed)
+		it.Event.Account, it.Event.Key = string(ref.account), string(ref.id)
+		it.Event.Hash = CanonicalHash(it.Event, it.Timed)
 	}
 	return nil
 }

@@ -26,14 +26,14 @@ const lapseAgain = time.Second
 
 // lapse records the events of reservations that have lapsed.
 func (e *Enforcer) lapse(ctx context.Context, ids []hold.ID) {
-	for some := range slices.Chunk(ids, maxIngestEvents) {
-		items := make([]ingestItem, 0, len(some))
+	for some := range slices.Chunk(ids, MaxIngestEvents) {
+		items := make([]IngestItem, 0, len(some))
 		for _, id := range some {
 			if ev := e.lapsedEvent(id); ev != nil {
-				items = append(items, ingestItem{ev: ev})
+				items = append(items, IngestItem{Event: ev})
 			}
 		}
-		if err := e.ingest(ctx, items, false); err != nil {
+		if err := e.Ingest(ctx, items, false); err != nil {
 			e.log.Info("the usage of reservations that have expired could not be recorded yet", "reservations", len(items), "err", err)
 		}
 		for i := range items {
@@ -61,18 +61,18 @@ func (e *Enforcer) lapsedEvent(id hold.ID) (ev *fsm.Event) {
 	for _, entity := range c.Entities {
 		ev.Entities = append(ev.Entities, string(entity))
 	}
-	ev.Hash = canonicalHash(ev, true)
+	ev.Hash = CanonicalHash(ev, true)
 	return ev
 }
 
 // lapsed ends a reservation whose event is void, and has another try made of one that was not accepted.
-func (e *Enforcer) lapsed(it *ingestItem) {
-	id, _ := hold.ParseID([]byte(it.ev.Reservation))
+func (e *Enforcer) lapsed(it *IngestItem) {
+	id, _ := hold.ParseID([]byte(it.Event.Reservation))
 	over := false
 	e.table.with(id, func(sh *tableShard, r *reservation, _ *ending) {
 		switch {
 		case r == nil || r.event != "":
-		case it.code != "" || it.outcome != 0:
+		case it.Code != "" || it.Outcome != 0:
 			over = true
 			e.endLater(sh, r, &expired)
 		default:
@@ -82,7 +82,7 @@ func (e *Enforcer) lapsed(it *ingestItem) {
 	})
 	if over {
 		e.overs.add(id)
-	} else if it.outcome != 0 {
+	} else if it.Outcome != 0 {
 		e.counters.Lapsed.Add(1)
 	}
 }

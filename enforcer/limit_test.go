@@ -69,7 +69,7 @@ func TestAPermitComesBackHoweverItsCallEnds(t *testing.T) {
 		}
 		a, b := take(1), take(2)
 		full("two calls run")
-		if _, err := s.node(2).now().release(t.Context(), mustResID(t, b), ""); err != nil {
+		if _, err := s.node(2).now().Release(t.Context(), mustResID(t, b), ""); err != nil {
 			t.Fatal(err)
 		}
 		take(1) // at once, where the leader is
@@ -126,7 +126,7 @@ func TestAPermitSurvivesTheProcessThatGaveItOut(t *testing.T) {
 		s.elect(3)
 		time.Sleep(time.Second)
 		full("there is another leader")
-		if _, err := other.now().release(t.Context(), mustResID(t, held), ""); err != nil {
+		if _, err := other.now().Release(t.Context(), mustResID(t, held), ""); err != nil {
 			t.Fatal(err)
 		}
 		if d, err := other.limited(1_000, permits); err != nil || !d.Allowed {

@@ -93,7 +93,7 @@ func newMetrics(e *Enforcer) *metrics {
 	for i, outcome := range []string{eventAccepted: "accepted", eventDuplicate: "duplicate", eventRejected: "rejected"} {
 		m.events[i] = events.WithLabelValues(outcome)
 	}
-	for _, code := range rejectCodes {
+	for _, code := range RejectCodes {
 		m.rejects[code] = rejects.WithLabelValues(code)
 	}
 	for code := range problemStatus {
@@ -119,13 +119,14 @@ func (m *metrics) rejected(code string) {
 }
 
 // ingested counts the items of an ingest and returns how many of them were rejected.
-func (m *metrics) ingested(items []ingestItem) (rejected int) {
+func (m *metrics) ingested(items []IngestItem) (rejected int) {
 	var n [len(m.events)]int
 	for i := range items {
 		switch {
-		case items[i].code != "":
+		case items[i].Code != "":
 			n[eventRejected]++
-		case items[i].outcome == fsm.Duplicate:
+			m.rejected(items[i].Code)
+		case items[i].Outcome == fsm.Duplicate:
 			n[eventDuplicate]++
 		default:
 			n[eventAccepted]++
@@ -148,7 +149,8 @@ func (m *metrics) Describe(out chan<- *prometheus.Desc) {
 	for _, c := range m.all {
 		c.Describe(out)
 	}
-	for _, d := range []*prometheus.Desc{descSlow, descLocal, descAsks, descReleases, descExpired, descGrown, descLapsed, descUnpriced, descUnattr, descBudgets, descLive, descOutbox, descOutboxSize, descOutboxAge, descOutboxMay, descRefused,
+	for _, d := range []*prometheus.Desc{descSlow, descLocal, descAsks, descReleases, descExpired, descGrown, descLapsed, descUnpriced, descUnattr,
+		descObserved, descBudgets, descLive, descOutbox, descOutboxSize, descOutboxAge, descOutboxMay, descRefused,
 		descWrites, descRecords, descErrors, descReady} {
 		out <- d
 	}
@@ -177,21 +179,21 @@ func (m *metrics) Collect(out chan<- prometheus.Metric) {
 	counter(descUnpriced, stats.Unpriced.Load())
 	counter(descUnattr, stats.Unattributed.Load())
 	counter(descObserved, stats.Observed.Load())
-	for state, n := range m.e.book.states() {
+	f := m.e.Figures()
+	for state, n := range f.Budgets {
 		out <- prometheus.MustNewConstMetric(descBudgets, prometheus.GaugeValue, float64(n), state)
 	}
-	gauge(descLive, float64(m.e.table.count.Load()))
-	waiting := m.e.ship.depth()
-	gauge(descOutbox, float64(waiting.events))
-	gauge(descOutboxSize, float64(waiting.bytes))
-	gauge(descOutboxAge, waiting.age.Seconds())
-	gauge(descOutboxMay, float64(waiting.allowance))
-	counter(descRefused, m.e.ship.refusedBacklog.Load(), "backlog")
-	counter(descRefused, m.e.ship.refusedFull.Load(), "outbox")
+	gauge(descLive, float64(f.Reservations))
+	gauge(descOutbox, float64(f.OutboxEvents))
+	gauge(descOutboxSize, float64(f.OutboxBytes))
+	gauge(descOutboxAge, f.OutboxAge.Seconds())
+	gauge(descOutboxMay, float64(f.OutboxAllowed))
+	counter(descRefused, f.RefusedBacklog, "backlog")
+	counter(descRefused, f.RefusedFull, "outbox")
 	counter(descRefused, m.refusedCalls.Load(), "calls")
-	counter(descWrites, m.e.journal.Writes.Load())
-	counter(descRecords, m.e.journal.Records.Load())
-	counter(descErrors, m.e.journal.Errs.Load())
+	counter(descWrites, f.JournalWrites)
+	counter(descRecords, f.JournalRecords)
+	counter(descErrors, f.JournalErrors)
 	ready := 0.0
 	if m.e.Ready() == nil {
 		ready = 1

@@ -36,15 +36,14 @@ type place struct {
 }
 
 const (
-	maxBodyDepth    = 8     // levels of nesting; the deepest of ours is 5
-	maxProblems     = 16    // reported for one request
-	maxModelBytes   = 256   // model
-	maxTierBytes    = 16    // service_tier
-	maxMemberBytes  = 256   // member
-	maxKeyBytes     = 256   // key
-	maxParsedKeep   = 4_096 // a pooled parser with memory for more ids or amounts drops it
-	maxChecks       = 100
-	maxIngestEvents = 1_000
+	maxBodyDepth   = 8     // levels of nesting; the deepest of ours is 5
+	maxProblems    = 16    // reported for one request
+	maxModelBytes  = 256   // model
+	maxTierBytes   = 16    // service_tier
+	maxMemberBytes = 256   // member
+	maxKeyBytes    = 256   // key
+	maxParsedKeep  = 4_096 // a pooled parser with memory for more ids or amounts drops it
+	maxChecks      = 100
 )
 
 // errMalformed is returned for a body that is not a document in its encoding.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"net/netip"
 	"slices"
+	"unsafe"
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
@@ -197,7 +198,7 @@ func parseIP(s []byte) (a netip.Addr, ok bool) {
 	if bytes.IndexByte(s, '%') >= 0 {
 		return a, false
 	}
-	a, err := netip.ParseAddr(view(s)) // the text is kept by an error only, and that is dropped
+	a, err := netip.ParseAddr(unsafe.String(unsafe.SliceData(s), len(s))) // the text is kept by an error only, and that is dropped
 	return a.Unmap(), err == nil
 }
 
@@ -269,7 +270,7 @@ func (p *requestParser) usage(field string, f value) []Usage {
 		p.amounts = append(p.amounts, Usage{Capability: name, Amount: n})
 	})
 	us := p.amounts[start:len(p.amounts):len(p.amounts)]
-	slices.SortFunc(us, compareUsage)
+	slices.SortFunc(us, CompareUsage)
 	for i := 1; i < len(us); i++ {
 		if bytes.Equal(us[i].Capability, us[i-1].Capability) {
 			p.problem(field+"."+printable(us[i].Capability), "is given twice")
@@ -278,8 +279,6 @@ func (p *requestParser) usage(field string, f value) []Usage {
 	}
 	return us
 }
-
-func compareUsage(a, b Usage) int { return bytes.Compare(a.Capability, b.Capability) }
 
 // check reads the body of POST /v1/check. It changes the body. The call is valid until p is
 // released.
@@ -355,4 +354,32 @@ func (p *requestParser) emptyBody(body []byte, msgpack bool) error {
 		v.fields(func(name []byte, _ value) { p.unknown(name) })
 	}
 	return err
+}
+
+// quote reads the body of a quote. It has the fields of a check that matter for the price.
+func (p *requestParser) quote(body []byte, msgpack bool) (*Call, error) {
+	p.calls = append(p.calls, Call{})
+	c := &p.calls[0]
+	v, err := p.parse(body, msgpack)
+	if err != nil {
+		return nil, err
+	}
+	var seen fieldSet
+	v.fields(func(name []byte, f value) {
+		bit := checkField(name)
+		if bit&(checkModel|checkTier|checkUsage) == 0 {
+			p.unknown(name)
+		} else if p.once(&seen, bit, name) && f.kind() != kindNull {
+			p.callField(c, bit, f)
+		}
+	})
+	for _, needed := range []struct {
+		field  string
+		absent bool
+	}{{"model", len(c.Model) == 0}, {"usage", len(c.Usage) == 0}} {
+		if needed.absent && len(p.problems) == 0 {
+			p.problem(needed.field, "is required")
+		}
+	}
+	return c, nil
 }

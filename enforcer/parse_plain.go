@@ -116,7 +116,7 @@ func (p *requestParser) plainUsage(s *plainScanner) ([]Usage, bool) {
 		if u.Amount, ok = s.number(); !ok {
 			return nil, false
 		}
-		at, repeated := slices.BinarySearchFunc(p.amounts[start:], u, compareUsage)
+		at, repeated := slices.BinarySearchFunc(p.amounts[start:], u, CompareUsage)
 		if repeated {
 			return nil, false
 		}

@@ -360,14 +360,14 @@ func FuzzIngestJSON(f *testing.F) {
 		if err != nil || len(p.problems) > 0 {
 			return
 		}
-		if len(items) == 0 || len(items) > maxIngestEvents {
+		if len(items) == 0 || len(items) > MaxIngestEvents {
 			t.Fatalf("%d items", len(items))
 		}
 		for _, it := range items {
-			if it.code != "" {
+			if it.Code != "" {
 				continue
 			}
-			ev := it.ev
+			ev := it.Event
 			if ev.ID == "" || ev.Account == "" || len(ev.Entities) == 0 || len(ev.Usage) == 0 || ev.At <= 0 || ev.Hash == [32]byte{} {
 				t.Fatalf("accepted: %+v", ev)
 			}

@@ -49,8 +49,8 @@ func (e *Enforcer) wait(c *Call) time.Duration {
 	return time.Duration(c.Wait) * time.Millisecond
 }
 
-// waitAtMost shortens the call's wait to d.
-func (e *Enforcer) waitAtMost(c *Call, d time.Duration) {
+// WaitAtMost shortens the call's wait to d.
+func (e *Enforcer) WaitAtMost(c *Call, d time.Duration) {
 	if d >= e.wait(c) {
 		return
 	}

@@ -43,7 +43,7 @@ func waiting(t *testing.T) (n *soloNode, check func(*Call) (*Decision, error), d
 	all := fsm.Quantity{Capability: fsm.CapTokens, Amount: 1000}
 	d, err := check(callFor([]string{"alice"}, 60_000, all))
 	id, _ := hold.ParseID(d.Reservation[:d.ReservationN])
-	if _, released := n.e.release(t.Context(), id, ""); err != nil || !d.Allowed || released != nil {
+	if _, released := n.e.Release(t.Context(), id, ""); err != nil || !d.Allowed || released != nil {
 		t.Fatalf("%+v, %v, %v", d, err, released)
 	}
 	synctest.Wait()
@@ -111,9 +111,9 @@ func TestAHoldThatWaitedToGrowIsStillThatOfItsKey(t *testing.T) {
 			n.commit(fsm.PutEntities{Account: "acme", Items: []fsm.Entity{{ID: "alice", Type: "user", Name: "another"}}})
 			decide()
 		})
-		reply, err := n.e.extend(t.Context(), id, &ExtendRequest{TTLMS: 60_000, Add: []fsm.Quantity{toks(600)}})
+		reply, err := n.e.Extend(t.Context(), id, &ExtendRequest{TTLMS: 60_000, Add: []fsm.Quantity{toks(600)}})
 		if err != nil || reply.ExpiresAt == 0 {
-			t.Errorf("%+v %s, %v, want it to grow", reply, reply.Refusal, err)
+			t.Errorf("%+v %+v, %v, want it to grow", reply, reply.Refusal, err)
 		}
 	})
 }

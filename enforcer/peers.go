@@ -151,16 +151,15 @@ type ExtendRequest struct {
 	TTLMS       int64          `msgpack:"t"`
 	Add         []fsm.Quantity `msgpack:"q,omitempty"` // the amounts by which the hold is to grow
 	Step        uint32         `msgpack:"s,omitempty"` // the caller's number for this growth; 0: none
-	Msgpack     bool           `msgpack:"m,omitempty"` // the encoding of Refusal
 }
 
 // ExtendReply answers ExtendRequest. Code is empty, reservation_unknown or reservation_expired.
 type ExtendReply struct {
-	Code      string `msgpack:"c,omitempty"`
-	ExpiresAt int64  `msgpack:"x"`
-	Refusal   []byte `msgpack:"r,omitempty"` // the answer of a check that refuses the growth, as the caller gets it
-	Field     string `msgpack:"f,omitempty"` // of Add, that is wrong
-	Message   string `msgpack:"m,omitempty"`
+	Code      string    `msgpack:"c,omitempty"`
+	ExpiresAt int64     `msgpack:"x"`
+	Refusal   *Decision `msgpack:"r,omitempty"` // why the hold may not grow
+	Field     string    `msgpack:"f,omitempty"` // of Add, that is wrong
+	Message   string    `msgpack:"m,omitempty"`
 }
 
 // ReleaseRequest forwards a release; see ExtendRequest.

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/prometheus/client_golang/prometheus"
 	"github.com/valyala/fasthttp"
 
 	"github.com/bursar-dev/bursar/enforcer/rate"
@@ -138,15 +139,15 @@ func (p *soloPeers) HeardLeader() time.Time { return time.Unix(0, p.heard.Load()
 
 // soloNode is one node with its data plane, over disks that outlive it.
 type soloNode struct {
-	t       testing.TB
-	dir     string
-	fs      vfs.FS
-	peers   *soloPeers
-	m       *fsm.Machine
-	e       *Enforcer
-	server  *fasthttp.Server
-	tweak   func(*Config)
-	stopRun func()
+	t        testing.TB
+	dir      string
+	fs       vfs.FS
+	peers    *soloPeers
+	m        *fsm.Machine
+	e        *Enforcer
+	server   *fasthttp.Server
+	registry prometheus.Registerer
+	stopRun  func()
 }
 
 // The tokens of soloNode.
@@ -164,7 +165,7 @@ const (
 // another account, and a hard budget of 1000 tokens a month and 100 requests a
 // day on the team.
 func newSoloNode(t testing.TB) *soloNode {
-	n := &soloNode{t: t, dir: t.TempDir(), fs: vfs.NewMem(), tweak: func(*Config) {}}
+	n := &soloNode{t: t, dir: t.TempDir(), fs: vfs.NewMem()}
 	n.start()
 	t.Cleanup(func() { n.stop() })
 	n.commit(fsm.PutAccount{ID: "acme"})
@@ -218,7 +219,6 @@ func (n *soloNode) start() {
 	n.peers.leader.Store(true)
 	n.peers.heard.Store(time.Now().UnixNano())
 	c := Config{Name: "n1", Node: 1, DataDir: filepath.Join(n.dir, "data"), FS: n.fs, Logger: quiet, AckWait: 200 * time.Millisecond}
-	n.tweak(&c)
 	if n.peers.index == 0 {
 		n.commit(fsm.Init{ClusterID: "c", Shares: fsm.DefaultShares, MaxStalenessMS: fsm.DefaultMaxStaleness.Milliseconds()})
 		n.commit(fsm.AdmitNode{Name: "n1", Addr: "x"})
@@ -227,7 +227,7 @@ func (n *soloNode) start() {
 		n.t.Fatal(err)
 	}
 	m.SetObserver(n.e)
-	n.server = NewServer(n.e, quiet)
+	n.server = NewServer(n.e, quiet, n.registry)
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan struct{})
 	go func() {

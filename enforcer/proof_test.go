@@ -55,7 +55,7 @@ func TestRoomThatWasAnsweredAsFreeIsNotRefusedByTheHolder(t *testing.T) {
 		}
 		s.consolidate(num, 1_001)
 		s.node(1).mustReserve(900)
-		if reply, err := s.node(2).e.release(t.Context(), held, simAccount); err != nil || reply.Code != "" {
+		if reply, err := s.node(2).e.Release(t.Context(), held, simAccount); err != nil || reply.Code != "" {
 			t.Fatalf("release: %+v, %v", reply, err)
 		}
 		if d, err := s.node(1).check(1, 60_000); err == nil && !d.Allowed {

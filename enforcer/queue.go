@@ -43,9 +43,11 @@ type waitQueue struct {
 }
 
 const (
-	// maxWaiters bounds the checks that wait on this node. The rest of maxInFlight is for
+	// MaxInFlight is how many requests other than ingests a server may hand to this node at once.
+	MaxInFlight = 8_192
+	// maxWaiters bounds the checks that wait on this node. The rest of MaxInFlight is for
 	// those that are decided at once: a cluster that decides nothing must not stop them.
-	maxWaiters = maxInFlight * 3 / 4
+	maxWaiters = MaxInFlight * 3 / 4
 	// maxWaitersPerBudget bounds the checks that wait for one budget, so that the others have places, too.
 	maxWaitersPerBudget = maxWaiters * 2 / 3
 )

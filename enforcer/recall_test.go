@@ -177,7 +177,7 @@ func TestADrawWhoseEndTheCrashTookIsFreed(t *testing.T) {
 		s.node(1).kill()
 		s.node(1).start() // the journal is compacted, and what it says of the draws is on disk
 		s.node(1).awaitReady()
-		if reply, err := s.node(2).e.release(t.Context(), id, simAccount); err != nil || reply.Code != "" {
+		if reply, err := s.node(2).e.Release(t.Context(), id, simAccount); err != nil || reply.Code != "" {
 			t.Fatal(reply.Code, err)
 		}
 		time.Sleep(time.Second)
@@ -189,7 +189,7 @@ func TestADrawWhoseEndTheCrashTookIsFreed(t *testing.T) {
 		if _, held := s.node(1).e.draws.record(id); !held {
 			t.Fatal("the end of the draw is on disk: the test shows nothing")
 		}
-		if _, err := s.node(2).e.extend(t.Context(), kept, &ExtendRequest{TTLMS: 10 * time.Minute.Milliseconds()}); err != nil {
+		if _, err := s.node(2).e.Extend(t.Context(), kept, &ExtendRequest{TTLMS: 10 * time.Minute.Milliseconds()}); err != nil {
 			t.Fatal(err)
 		}
 		s.node(1).awaitReadyFor(15 * time.Minute)

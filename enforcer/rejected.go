@@ -128,21 +128,20 @@ func (r *rejections) of(account string) RejectedReply {
 	return reply
 }
 
-// keepRejected keeps and counts the rejected events of an ingest. token is the caller's. bound is
+// KeepRejected keeps the rejected events of an ingest. token is the caller's. bound is
 // the account that the token is bound to; empty: all.
-func (s *server) keepRejected(items []ingestItem, token, bound string) {
+func (e *Enforcer) KeepRejected(items []IngestItem, token, bound string) {
 	for i := range items {
 		it := &items[i]
-		if it.code == "" {
+		if it.Code == "" {
 			continue
 		}
-		s.metrics.rejected(it.code)
-		account := cmp.Or(it.ev.Account, bound)
-		if s.e.account(s.e.catalog.Load(), []byte(account)) == nil {
+		account := cmp.Or(it.Event.Account, bound)
+		if e.account(e.catalog.Load(), []byte(account)) == nil {
 			account = noAccount
 		}
-		s.e.rejections.add(account, Rejected{
-			At: it.ev.ReceivedAt, Account: it.ev.Account, ID: it.sentID, Code: it.code, Detail: it.detail, Token: token,
+		e.rejections.add(account, Rejected{
+			At: it.Event.ReceivedAt, Account: it.Event.Account, ID: it.SentID, Code: it.Code, Detail: it.Detail, Token: token,
 		})
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
 	"github.com/valyala/fasthttp"
 
 	"github.com/bursar-dev/bursar/fsm"
@@ -39,8 +40,7 @@ const (
 	// Ingests wait for disks and for the cluster. They have a bound of their own, so that no other
 	// request is refused because of them.
 	maxIngests       = 4_096    // being answered
-	maxInFlight      = 8_192    // other requests being answered
-	maxInFlightBytes = 32 << 20 // in the bodies of both
+	maxInFlightBytes = 32 << 20 // in their bodies, and as many in those of other requests
 
 	readTimeout  = 10 * time.Second // a whole request
 	writeTimeout = 10 * time.Second
@@ -76,11 +76,11 @@ func (f *inFlight) end(size int) {
 }
 
 // NewServer returns the data plane's HTTP server for e. It registers metrics with
-// Config.Registerer. Wrap its listener with Linger. Shut the server down before e is drained.
-func NewServer(e *Enforcer, log *slog.Logger) *fasthttp.Server {
+// registry, if there is one. Wrap its listener with Linger. Shut it down before e is drained.
+func NewServer(e *Enforcer, log *slog.Logger, registry prometheus.Registerer) *fasthttp.Server {
 	s := &server{e: e, log: log, metrics: newMetrics(e)}
-	if e.c.Registerer != nil {
-		if err := e.c.Registerer.Register(s.metrics); err != nil {
+	if registry != nil {
+		if err := registry.Register(s.metrics); err != nil {
 			log.Error("metrics of the data plane are not exported", "err", err)
 		}
 	}
@@ -112,7 +112,7 @@ func NewServer(e *Enforcer, log *slog.Logger) *fasthttp.Server {
 // declare a large one. The request goes on without its body, and is answered with 401.
 func (s *server) limits(h *fasthttp.RequestHeader) fasthttp.RequestConfig {
 	if h.ContentLength() > maxAnonymousBodyBytes {
-		if _, p := s.authenticate(h, s.e.now()); p != nil {
+		if _, p := s.authenticate(h, s.e.Wall(time.Now())); p != nil {
 			h.SetContentLength(0)
 			h.SetConnectionClose()
 		}
@@ -182,7 +182,7 @@ func (s *server) handle(ctx *fasthttp.RequestCtx) {
 		s.fail(ctx, errChunked)
 		return
 	}
-	size, of, most := len(ctx.Request.Body()), &s.inFlight, int64(maxInFlight)
+	size, of, most := len(ctx.Request.Body()), &s.inFlight, int64(MaxInFlight)
 	if string(ctx.URI().PathOriginal()) == pathIngest {
 		of, most = &s.ingests, maxIngests
 	}
@@ -237,14 +237,14 @@ func (s *server) route(ctx *fasthttp.RequestCtx) *problem {
 	case pathHealth:
 		return s.probe(ctx, nil)
 	case pathReady:
-		return s.probe(ctx, s.ready())
+		return s.probe(ctx, s.e.Health())
 	}
 	at := time.Now()
 	if isAuthorize(path) {
 		s.authorize(ctx, at)
 		return nil
 	}
-	account, p := s.authenticate(&ctx.Request.Header, s.e.c.Wall(at))
+	account, p := s.authenticate(&ctx.Request.Header, s.e.Wall(at))
 	if p != nil {
 		return p
 	}
@@ -279,11 +279,6 @@ func (s *server) route(ctx *fasthttp.RequestCtx) *problem {
 		}
 	}
 	return newProblem(codeNotFound, "there is no such path")
-}
-
-// ready returns why this node may not decide, or nil. It includes the node's own disk.
-func (s *server) ready() error {
-	return errors.Join(s.e.Ready(), s.e.journal.Health(), s.e.ship.health())
 }
 
 // probe answers a health check without a token.

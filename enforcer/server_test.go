@@ -152,7 +152,7 @@ func TestMoreThanCanBeAnsweredIsTurnedAway(t *testing.T) {
 		full        int64
 		this, other func() response
 	}{
-		{"requests", &s.inFlight.calls, maxInFlight, check, ingest},
+		{"requests", &s.inFlight.calls, MaxInFlight, check, ingest},
 		{"bytes", &s.inFlight.bytes, maxInFlightBytes, check, ingest},
 		{"ingests", &s.ingests.calls, maxIngests, ingest, check},
 		{"bytes of ingests", &s.ingests.bytes, maxInFlightBytes, ingest, check},
@@ -215,8 +215,8 @@ func BenchmarkCheck(b *testing.B) {
 func TestMetricsCountWhatWasAnswered(t *testing.T) {
 	n := newSoloNode(t)
 	n.stop()
-	registry := prometheus.NewRegistry()
-	n.tweak = func(c *Config) { c.Registerer = registry }
+	registry := prometheus.NewPedanticRegistry()
+	n.registry = registry
 	n.start()
 	n.post("/v1/check", `{"account":"acme","entities":["alice"],"reserve_ttl_ms":60000}`)
 	n.post("/v1/check", `{"account":"acme","entities":["alice"],"usage":{"tokens":2000}}`)

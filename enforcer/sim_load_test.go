@@ -3,7 +3,6 @@ package enforcer
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"hash/fnv"
@@ -260,7 +259,7 @@ func (d *driver) grow(on func() *simNode, res string, amount, add int64, expires
 		for err != nil && pause.For(ctx, 20*time.Millisecond) {
 			nd := on()
 			e := nd.now()
-			reply, err = e.extend(ctx, id, &ExtendRequest{TTLMS: ttl, Add: []fsm.Quantity{{Capability: fsm.CapRequests, Amount: add}}, Step: step})
+			reply, err = e.Extend(ctx, id, &ExtendRequest{TTLMS: ttl, Add: []fsm.Quantity{{Capability: fsm.CapRequests, Amount: add}}, Step: step})
 			err = cmp.Or(err, nd.answered(e))
 		}
 		d.mu.Lock()
@@ -272,7 +271,7 @@ func (d *driver) grow(on func() *simNode, res string, amount, add int64, expires
 			d.mu.Unlock()
 			return amount, add, expires
 		case reply.Refusal != nil:
-			if no := refusalOf(d.s.t, reply.Refusal); no.Code == CodeEntityArchived && d.archives {
+			if no := reply.Refusal; no.Code == CodeEntityArchived && d.archives {
 				d.calls -= add
 			} else {
 				d.refused(no, add)
@@ -288,20 +287,6 @@ func (d *driver) grow(on func() *simNode, res string, amount, add int64, expires
 	return amount, 0, expires
 }
 
-// refusalOf reads a refusal as callers get it.
-func refusalOf(t testing.TB, body []byte) *Decision {
-	var said struct {
-		Allowed  bool
-		Code     Code
-		DeniedBy struct{ Limit, Used, Reserved, Requested int64 } `json:"denied_by"`
-	}
-	if err := json.Unmarshal(body, &said); err != nil || said.Allowed {
-		t.Errorf("a refusal that is none: %s: %v", body, err)
-	}
-	by := said.DeniedBy
-	return &Decision{Code: said.Code, Requested: by.Requested, Denied: Row{Limit: by.Limit, Used: by.Used, Reserved: by.Reserved}}
-}
-
 // release releases a reservation, trying until a node answers: a lost answer may
 // be a release. It is over at its expiry in any case.
 func (d *driver) release(on func() *simNode, res string, expires time.Time) {
@@ -311,7 +296,7 @@ func (d *driver) release(on func() *simNode, res string, expires time.Time) {
 		d.s.mu.Lock()
 		e := nd.e
 		d.s.mu.Unlock()
-		reply, err := e.release(d.s.t.Context(), id, "")
+		reply, err := e.Release(d.s.t.Context(), id, "")
 		err = errors.Join(err, nd.answered(e))
 		if err == nil && reply.Code != "" && try == 0 && !d.forgets { // a restart forgets what had ended
 			d.s.t.Errorf("release: %s", reply.Code)

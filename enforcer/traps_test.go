@@ -188,7 +188,7 @@ func TestTrap7RoomThatReturnsIsSeenByEveryNodeAtOnce(t *testing.T) {
 			}
 		}
 		id, _ := hold.ParseID([]byte(res))
-		if reply, err := s.node(2).e.release(t.Context(), id, simAccount); err != nil || reply.Code != "" || len(reply.Released) != 1 || reply.Released[0].Amount != 10 {
+		if reply, err := s.node(2).e.Release(t.Context(), id, simAccount); err != nil || reply.Code != "" || len(reply.Released) != 1 || reply.Released[0].Amount != 10 {
 			t.Fatalf("release: %+v, %v", reply, err)
 		}
 		for _, nd := range s.nodes {
@@ -322,19 +322,19 @@ func TestRepeatsOfReleaseAndExtendAreAnsweredAlike(t *testing.T) {
 		a, b := s.node(1), s.node(2)
 		id, _ := hold.ParseID([]byte(a.mustReserve(7)))
 		for _, nd := range []*simNode{a, b, a} {
-			if x, err := nd.e.extend(t.Context(), id, &ExtendRequest{Account: simAccount, TTLMS: 900_000}); err != nil || x.Code != "" || x.ExpiresAt < time.Now().Add(800*time.Second).UnixMilli() {
+			if x, err := nd.e.Extend(t.Context(), id, &ExtendRequest{Account: simAccount, TTLMS: 900_000}); err != nil || x.Code != "" || x.ExpiresAt < time.Now().Add(800*time.Second).UnixMilli() {
 				t.Errorf("extend: %+v, %v", x, err)
 			}
 		}
-		if x, _ := b.e.release(t.Context(), id, "other"); x.Code != CodeReservationUnknown {
+		if x, _ := b.e.Release(t.Context(), id, "other"); x.Code != CodeReservationUnknown {
 			t.Errorf("released for another account: %+v", x)
 		}
 		for _, nd := range []*simNode{b, a, b} {
-			if x, err := nd.e.release(t.Context(), id, ""); err != nil || x.Code != "" || len(x.Released) != 1 || x.Released[0].Amount != 7 {
+			if x, err := nd.e.Release(t.Context(), id, ""); err != nil || x.Code != "" || len(x.Released) != 1 || x.Released[0].Amount != 7 {
 				t.Errorf("release: %+v, %v", x, err)
 			}
 		}
-		if x, _ := b.e.extend(t.Context(), id, &ExtendRequest{TTLMS: 60_000}); x.Code != CodeReservationExpired {
+		if x, _ := b.e.Extend(t.Context(), id, &ExtendRequest{TTLMS: 60_000}); x.Code != CodeReservationExpired {
 			t.Errorf("extended what is released: %+v", x)
 		}
 		d, err := a.check(1, 1_000)
@@ -344,12 +344,12 @@ func TestRepeatsOfReleaseAndExtendAreAnsweredAlike(t *testing.T) {
 		id, _ = hold.ParseID(d.Reservation[:d.ReservationN])
 		time.Sleep(1_200 * time.Millisecond)
 		for range 2 {
-			if x, _ := b.e.release(t.Context(), id, ""); x.Code != CodeReservationExpired {
+			if x, _ := b.e.Release(t.Context(), id, ""); x.Code != CodeReservationExpired {
 				t.Errorf("released what has expired: %+v", x)
 			}
 		}
 		id.Rnd++
-		if x, _ := b.e.release(t.Context(), id, ""); x.Code != CodeReservationUnknown {
+		if x, _ := b.e.Release(t.Context(), id, ""); x.Code != CodeReservationUnknown {
 			t.Errorf("released what never was: %+v", x)
 		}
 	})

@@ -108,7 +108,7 @@ func TestWhoWaitsForAnUndecidedDrawIsToldWhenItStays(t *testing.T) {
 		// Node 1 has all of the team's room, so that no grant wakes anybody.
 		d, err := s.node(1).team(10)
 		id, ok := hold.ParseID(d.Reservation[:d.ReservationN])
-		if _, released := s.node(1).e.release(t.Context(), id, ""); err != nil || !ok || released != nil {
+		if _, released := s.node(1).e.Release(t.Context(), id, ""); err != nil || !ok || released != nil {
 			t.Fatal(err, released)
 		}
 		s.disturb(faults{slow: 4 * time.Millisecond})

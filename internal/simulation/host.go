@@ -220,7 +220,7 @@ func (p *process) join(ctx context.Context) error {
 	}
 	e := p.enforcer.Load()
 	p.cluster.Serve(e)
-	handler := enforcer.NewServer(e, p.h.w.history.logger(p)).Handler
+	handler := enforcer.NewServer(e, p.h.w.history.logger(p), nil).Handler
 	p.serve.Store(&handler)
 	return e.Run(ctx, func(ctx context.Context, body fsm.Body) error {
 		_, err := p.cluster.ProposeQuick(ctx, fsm.Actor{Type: "node", ID: p.h.name, Name: p.h.name}, body)

@@ -255,7 +255,7 @@ func (n *Node) join(ctx context.Context) error {
 	e := n.enforcer.Load()
 	n.cluster.Serve(e)
 	n.answering.set(n.controlPlane(e))
-	n.data = enforcer.NewServer(e, n.log)
+	n.data = enforcer.NewServer(e, n.log, n.registry)
 	n.data.Handler = n.gate.guard(n.data.Handler)
 	n.gate.set(causeStarting, nil)
 	n.serve("--http-addr", func() error { return n.data.Serve(enforcer.Linger(newTurn(n.httpPort))) })
@@ -311,8 +311,7 @@ func (n *Node) openEnforcer(num fsm.NodeNum) error {
 		DataDir: n.C.DataDir,
 		Logger:  n.C.Logger,
 
-		Registerer: n.registry,
-		OwnToken:   admin.TokenDigest(n.own),
+		OwnToken: admin.TokenDigest(n.own),
 	}, n.Machine, &n.peers)
 	if err != nil {
 		return fmt.Errorf("opening reservations and outbox in --data-dir %s: %w", n.C.DataDir, err)

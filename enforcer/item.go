@@ -1,0 +1,57 @@
+package enforcer
+
+import (
+	"fmt"
+
+	"github.com/bursar-dev/bursar/fsm"
+)
+
+// MaxIngestEvents bounds the events of one Ingest.
+const MaxIngestEvents = 1_000
+
+// The codes of rejected events. A rejected event is not recorded, and would be rejected again if it
+// were sent unchanged.
+const (
+	RejectID          = "invalid_id"           // id: a string of 1 to 128 bytes
+	RejectAccount     = "invalid_account"      // account: the same, required
+	RejectEntities    = "invalid_entities"     // entities: 1 to 16 ids, required
+	RejectUsage       = "invalid_usage"        // usage: an object of at most 32 capabilities
+	RejectAmount      = "invalid_amount"       // an amount: an integer from 0 to 10^18
+	RejectTime        = "invalid_time"         // at: RFC 3339, not too far off
+	RejectModel       = "invalid_model"        // model: a string of at most 256 bytes
+	RejectTier        = "invalid_service_tier" // service_tier: standard, batch, flex or priority
+	RejectBasis       = "invalid_basis"        // basis: told, counted or held
+	RejectMember      = "invalid_member"       // member: the same
+	RejectReservation = "invalid_reservation"  // reservation: no text of 1 to 128 bytes
+	RejectMetadata    = "invalid_metadata"     // metadata: at most 32 pairs of strings, 4 KiB together
+	RejectKeyUnknown  = "key_unknown"          // key: no such key
+	RejectNoAccount   = "account_unknown"      // the account does not exist
+	RejectCapability  = "capability_unknown"   // a capability that was never defined
+	RejectConflict    = "id_conflict"          // the id was used before with another body
+)
+
+// RejectCodes are all of them.
+var RejectCodes = []string{RejectID, RejectAccount, RejectEntities, RejectUsage, RejectAmount, RejectTime, RejectModel, RejectTier, RejectBasis, RejectMember,
+	RejectReservation, RejectMetadata, RejectKeyUnknown, RejectNoAccount, RejectCapability, RejectConflict}
+
+// IngestItem is one event of an ingest and what becomes of it. It is parsed, recorded and
+// answered in place.
+type IngestItem struct {
+	Event   *fsm.Event
+	SentID  string // the id as the answer shows it, cut off if it is too long
+	Code    string // why it is rejected
+	Detail  string
+	Outcome fsm.EventOutcome // Settled also stands for accepted; 0: not known yet
+	Quorum  bool
+
+	Keyed  bool     // the event came with an API key
+	Digest [32]byte // of the key's secret
+	Timed  bool     // the sender gave a time
+}
+
+// Reject says why the event is not recorded. The first reason stands.
+func (it *IngestItem) Reject(code, format string, args ...any) {
+	if it.Code == "" {
+		it.Code, it.Detail = code, fmt.Sprintf(format, args...)
+	}
+}
