@@ -5,8 +5,8 @@
 // the whole cluster has no room; what cannot be proven in time is ErrUnavailable. DESIGN.md has the
 // invariants and why they hold.
 //
-// It is not for: consensus (Peers reaches the cluster), the control plane, or how much a node may
-// lease (package fsm decides that).
+// It is not for: consensus (Peers reaches the cluster), HTTP (package server), the control plane,
+// or how much a node may lease (package fsm decides that).
 //
 // # A check, in the order in which it is decided
 //
@@ -25,6 +25,7 @@
 //
 // # Events
 //
+//	item.go                   one event of a request, and why it may be rejected
 //	ingest.go, canonical.go   from a request to its outcomes; duplicates and conflicts
 //	intake.go, admit.go       how many events may wait
 //	accept.go, early.go       drawing an event on leases; events before the boot has begun
@@ -48,16 +49,10 @@
 // # A node's life
 //
 //	enforcer.go, errors.go    Config, Open, Ready
+//	tokens.go, replica.go     what a server reads of the replica
+//	figures.go                what it reads for the metrics
 //	boot.go, boot_file.go     beginning a boot
 //	claims.go                 what the disk knows of budgets that the replica does not know yet
 //	fresh.go                  up to when this node has seen everything
 //	drain.go                  giving everything back at a stop
-//
-// # HTTP
-//
-//	server.go, endpoints.go, auth.go, problem.go, metrics.go
-//	parse*.go, value.go       bodies to calls and events; parse_plain.go reads the usual check
-//	encode*.go                decisions to JSON or msgpack
-//	for_gateways.go           providers and stored responses, as gateways ask for them
-//	deadline.go, linger.go    connections
 package enforcer

@@ -136,7 +136,7 @@ func (n *soloNode) request(body string) *fasthttp.RequestCtx {
 	ctx := new(fasthttp.RequestCtx)
 	var req fasthttp.Request
 	req.Header.SetMethod("POST")
-	req.SetRequestURI(pathCheck)
+	req.SetRequestURI("/v1/check")
 	req.Header.Set("Authorization", "Bearer "+tokenAll)
 	req.SetBodyString(body)
 	ctx.Init(&req, nil, nil)

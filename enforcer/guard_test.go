@@ -231,3 +231,5 @@ func TestAMembersOwnKeyStandsForHimWhomeverTheCallNames(t *testing.T) {
 		t.Error("the tokens of eve's key are not taken from her limit")
 	}
 }
+
+var oneRequest = []Usage{{Capability: []byte(fsm.CapRequests), Amount: 1}}

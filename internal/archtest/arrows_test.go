@@ -26,7 +26,7 @@ const (
 var mayImport = map[string][]string{
 	"client":   {},
 	"fsm":      {"internal"},
-	"enforcer": {"fsm", "client", "internal"},
+	"enforcer": {"fsm", "internal"},
 	"cluster":  {"enforcer", "fsm", "internal"},
 	"admin":    {"cluster", "enforcer", "fsm", "client", "internal"},
 	"bench":    {"client", "internal"},
@@ -35,6 +35,7 @@ var mayImport = map[string][]string{
 	"internal": {"internal"},
 
 	"client/parquet":      {"client"},
+	"enforcer/server":     {"fsm", "client", "internal"},
 	"internal/simulation": {"cluster", "enforcer", "fsm", "internal"},
 }
 
@@ -46,14 +47,17 @@ var walls = map[string][]string{
 	"enforcer/journal": {"enforcer/hold", "enforcer/rate"},
 	"enforcer/policy":  {},
 	"enforcer/rate":    {},
+	"enforcer/server":  {"enforcer", "enforcer/hold"},
 }
 
 // mustNotUse lists what a package may not import from outside, by prefix.
 var mustNotUse = map[string][]string{
-	"fsm":     {"net", "net/http", "net/rpc", "net/netip", "math/rand", "crypto/rand", "github.com/hashicorp", "github.com/valyala/fasthttp"},
-	"cluster": {"net/http", "github.com/valyala", "github.com/danielgtaylor"},
-	"admin":   {"github.com/valyala/fasthttp", "github.com/hashicorp/raft"},
-	"client":  {"github.com/cockroachdb", "github.com/hashicorp"},
+	"fsm":             {"net", "net/http", "net/rpc", "net/netip", "math/rand", "crypto/rand", "github.com/hashicorp", "github.com/valyala/fasthttp"},
+	"enforcer":        {"net/http", "github.com/valyala", "github.com/prometheus"},
+	"enforcer/server": {"github.com/cockroachdb"},
+	"cluster":         {"net/http", "github.com/valyala", "github.com/danielgtaylor"},
+	"admin":           {"github.com/valyala/fasthttp", "github.com/hashicorp/raft"},
+	"client":          {"github.com/cockroachdb", "github.com/hashicorp"},
 }
 
 // clockFuncs are the functions of package time that read a clock or wait for one.
@@ -138,9 +142,13 @@ func TestPackagesKeepOutOfWhatIsNotTheirs(t *testing.T) {
 		if s.test {
 			continue
 		}
+		list, listed := mustNotUse[path.Dir(s.path)]
+		if !listed {
+			list = mustNotUse[s.folder]
+		}
 		for _, spec := range s.ast.Imports {
 			imported, _ := strconv.Unquote(spec.Path.Value)
-			for _, banned := range mustNotUse[s.folder] {
+			for _, banned := range list {
 				if imported == banned || strings.HasPrefix(imported, banned+"/") {
 					t.Errorf("%s: %s must not import %s", s.at(spec), s.folder, imported)
 				}

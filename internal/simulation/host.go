@@ -14,6 +14,7 @@ import (
 	"github.com/bursar-dev/bursar/cluster"
 	"github.com/bursar-dev/bursar/cluster/duty"
 	"github.com/bursar-dev/bursar/enforcer"
+	"github.com/bursar-dev/bursar/enforcer/server"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/modules"
 )
@@ -220,7 +221,7 @@ func (p *process) join(ctx context.Context) error {
 	}
 	e := p.enforcer.Load()
 	p.cluster.Serve(e)
-	handler := enforcer.NewServer(e, p.h.w.history.logger(p), nil).Handler
+	handler := server.New(e, p.h.w.history.logger(p), nil).Handler
 	p.serve.Store(&handler)
 	return e.Run(ctx, func(ctx context.Context, body fsm.Body) error {
 		_, err := p.cluster.ProposeQuick(ctx, fsm.Actor{Type: "node", ID: p.h.name, Name: p.h.name}, body)

@@ -24,6 +24,7 @@ import (
 	"github.com/bursar-dev/bursar/cluster"
 	"github.com/bursar-dev/bursar/cluster/duty"
 	"github.com/bursar-dev/bursar/enforcer"
+	"github.com/bursar-dev/bursar/enforcer/server"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/modules"
 	"github.com/bursar-dev/bursar/internal/vault"
@@ -255,10 +256,10 @@ func (n *Node) join(ctx context.Context) error {
 	e := n.enforcer.Load()
 	n.cluster.Serve(e)
 	n.answering.set(n.controlPlane(e))
-	n.data = enforcer.NewServer(e, n.log, n.registry)
+	n.data = server.New(e, n.log, n.registry)
 	n.data.Handler = n.gate.guard(n.data.Handler)
 	n.gate.set(causeStarting, nil)
-	n.serve("--http-addr", func() error { return n.data.Serve(enforcer.Linger(newTurn(n.httpPort))) })
+	n.serve("--http-addr", func() error { return n.data.Serve(server.Linger(newTurn(n.httpPort))) })
 	if err := n.Vault.Check(); err != nil { // of a node that has just joined
 		return fmt.Errorf("--master-key-file: %w", err)
 	}

@@ -12,7 +12,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/client/gateway"
-	"github.com/bursar-dev/bursar/enforcer"
+	"github.com/bursar-dev/bursar/enforcer/server"
 )
 
 // gatewayConfig configures a node's own gateway.
@@ -31,7 +31,7 @@ func (n *Node) openGateway() error {
 		return nil
 	}
 	door := fasthttputil.NewInmemoryListener()
-	n.serve("--gateway-addr", func() error { return n.data.Serve(enforcer.Linger(door)) })
+	n.serve("--gateway-addr", func() error { return n.data.Serve(server.Linger(door)) })
 	c, err := client.New(client.Options{
 		Endpoints: []string{"http://" + n.C.Name}, Token: n.own,
 		HTTPClient: &http.Client{Transport: &http.Transport{

@@ -8,7 +8,7 @@ import (
 	"github.com/bursar-dev/bursar/admin"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/client/gateway"
-	"github.com/bursar-dev/bursar/enforcer"
+	"github.com/bursar-dev/bursar/enforcer/server"
 	"github.com/bursar-dev/bursar/fsm"
 	stored "github.com/bursar-dev/bursar/fsm/gateway"
 )
@@ -49,7 +49,7 @@ func (r *ReplicatedProviders) Sinks(account string) []gateway.Sink {
 
 // Chain implements gateway.Tree.
 func (r *ReplicatedProviders) Chain(account string, ids []string) (chain []string) {
-	r.Machine.View(func(v *fsm.View) { chain = enforcer.Chain(v, account, ids) })
+	r.Machine.View(func(v *fsm.View) { chain = server.Chain(v, account, ids) })
 	return chain
 }
 
@@ -62,7 +62,7 @@ func (r *ReplicatedProviders) setup(account string) setup {
 			r.state, r.changes, r.accounts = s, s.Changes(), map[string]setup{}
 		}
 		if s, known := r.accounts[account]; !known || s.partial {
-			sealed = new(enforcer.GatewaySetup(v, account))
+			sealed = new(server.GatewaySetup(v, account))
 		}
 	})
 	if sealed != nil {

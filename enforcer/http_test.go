@@ -5,16 +5,33 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"net"
 	"net/http"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/valyala/fasthttp"
 	"github.com/valyala/fasthttp/fasthttputil"
+)
+
+// These tests speak HTTP to an enforcer and also look inside it. They cannot import package server,
+// which imports this one, so http_link_test.go sets these two.
+var (
+	NewServer func(*Enforcer, *slog.Logger, prometheus.Registerer) *fasthttp.Server
+	Linger    func(net.Listener) net.Listener
+)
+
+// What the API promises of a request.
+const (
+	maxBodyBytes     = 64 << 10
+	maxListBodyBytes = 1 << 20
+	maxHeaderBytes   = 8 << 10
+
+	typeJSON    = "application/json"
+	typeMsgpack = "application/msgpack"
 )
 
 // listen serves the node in memory and returns how to connect to it.
@@ -119,55 +136,6 @@ func TestListsMayBeLargerThanSingles(t *testing.T) {
 	mustDo(t, err)
 	if res.StatusCode != 200 {
 		t.Error(res.Status)
-	}
-}
-
-func TestAPanicIsAnsweredAndDoesNotEndTheProcess(t *testing.T) {
-	n := newSoloNode(t)
-	s := &server{e: nil, log: quiet, metrics: newMetrics(n.e)} // whatever it touches is nil
-	var ctx fasthttp.RequestCtx
-	ctx.Init(&fasthttp.Request{}, nil, nil)
-	ctx.Request.Header.SetMethod("POST")
-	ctx.Request.SetRequestURI("/v1/check")
-	ctx.Request.Header.Set("Authorization", "Bearer x")
-	s.handle(&ctx)
-	if ctx.Response.StatusCode() != 500 || !ctx.Response.ConnectionClose() || strings.Contains(string(ctx.Response.Body()), "nil pointer") {
-		t.Error(ctx.Response.String())
-	}
-	if s.inFlight.calls.Load() != 0 {
-		t.Error("the request still counts as in flight")
-	}
-}
-
-func TestMoreThanCanBeAnsweredIsTurnedAway(t *testing.T) {
-	n := newSoloNode(t)
-	s := &server{e: n.e, log: quiet, metrics: newMetrics(n.e)}
-	n.server.Handler = s.handle
-	check := func() response { return n.post("/v1/check", `{"account":"acme","entities":["alice"]}`) }
-	sent := 0
-	ingest := func() response { sent++; return n.post("/v1/ingest", events(event(fmt.Sprint("e", sent), ""))) }
-	for _, fill := range []struct {
-		name        string
-		by          *atomic.Int64
-		full        int64
-		this, other func() response
-	}{
-		{"requests", &s.inFlight.calls, MaxInFlight, check, ingest},
-		{"bytes", &s.inFlight.bytes, maxInFlightBytes, check, ingest},
-		{"ingests", &s.ingests.calls, maxIngests, ingest, check},
-		{"bytes of ingests", &s.ingests.bytes, maxInFlightBytes, ingest, check},
-	} {
-		fill.by.Add(fill.full)
-		if a := fill.this(); a.status != 429 || a.code() != "overloaded" || a.header("Retry-After") == "" {
-			t.Errorf("%s: %d %s", fill.name, a.status, a.text)
-		}
-		if a := fill.other(); a.status != 200 {
-			t.Errorf("%s are no reason to turn others away: %d %s", fill.name, a.status, a.text)
-		}
-		fill.by.Add(-fill.full)
-		if a := fill.this(); a.status != 200 {
-			t.Errorf("%s: %d %s", fill.name, a.status, a.text)
-		}
 	}
 }
 

@@ -1,8 +1,9 @@
-package enforcer
+package server
 
 import (
 	"time"
 
+	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/fsm"
 )
 
@@ -127,7 +128,7 @@ func (w *encoder) boolField(name string, v bool) {
 }
 
 // decision writes the answer of a check.
-func (w *encoder) decision(d *Decision, explain bool) {
+func (w *encoder) decision(d *enforcer.Decision, explain bool) {
 	w.begin(true)
 	w.boolField("allowed", d.Allowed)
 	w.stringField("code", string(d.Code))
@@ -155,7 +156,7 @@ func (w *encoder) decision(d *Decision, explain bool) {
 	w.end(true)
 }
 
-func (w *encoder) granted(d *Decision) {
+func (w *encoder) granted(d *enforcer.Decision) {
 	if d.ReservationN > 0 {
 		w.key("reservation")
 		w.bytes(d.Reservation[:d.ReservationN])
@@ -187,7 +188,7 @@ func (w *encoder) granted(d *Decision) {
 	w.end(false)
 }
 
-func (w *encoder) refused(d *Decision) {
+func (w *encoder) refused(d *enforcer.Decision) {
 	if d.RetryAfter > 0 {
 		w.intField("retry_after_ms", d.RetryAfter)
 	}
@@ -218,7 +219,7 @@ func (w *encoder) refused(d *Decision) {
 	w.end(true)
 }
 
-func (w *encoder) chainRow(r *Row) {
+func (w *encoder) chainRow(r *enforcer.Row) {
 	a := r.Assignment
 	w.begin(true)
 	w.stringField("entity", a.Entity)
@@ -294,7 +295,7 @@ func (w *encoder) resetsAt(end int64) {
 }
 
 // ingested writes the answer of an ingest.
-func (w *encoder) ingested(items []IngestItem) (quorum bool) {
+func (w *encoder) ingested(items []enforcer.IngestItem) (quorum bool) {
 	var accepted, duplicates int64
 	quorum = true
 	for i := range items {

@@ -1,8 +1,9 @@
-package enforcer
+package server
 
 import (
 	"slices"
 
+	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/price"
@@ -13,7 +14,7 @@ import (
 // digits; an account with entities, or a key. It returns false for any other body, right or wrong.
 // The general reader then reads that body from the start and says what is wrong. FuzzCheckJSON
 // checks that both read a plain body alike.
-func (p *requestParser) plainCheck(body []byte, c *Call) bool {
+func (p *requestParser) plainCheck(body []byte, c *enforcer.Call) bool {
 	s := plainScanner{rest: body}
 	if !s.take('{') {
 		return false
@@ -40,7 +41,7 @@ func (p *requestParser) plainCheck(body []byte, c *Call) bool {
 // maxFieldBytes is longer than any field name.
 const maxFieldBytes = 16
 
-func (p *requestParser) plainField(s *plainScanner, c *Call, bit fieldSet) (ok bool) {
+func (p *requestParser) plainField(s *plainScanner, c *enforcer.Call, bit fieldSet) (ok bool) {
 	switch bit {
 	case checkAccount:
 		c.Account = s.text(fsm.MaxIDBytes)
@@ -102,13 +103,13 @@ func (p *requestParser) plainEntities(s *plainScanner) ([][]byte, bool) {
 }
 
 // plainUsage reads an object of amounts by capability, and sorts them.
-func (p *requestParser) plainUsage(s *plainScanner) ([]Usage, bool) {
+func (p *requestParser) plainUsage(s *plainScanner) ([]enforcer.Usage, bool) {
 	if !s.take('{') {
 		return nil, false
 	}
 	start := len(p.amounts)
 	for {
-		u := Usage{Capability: s.text(fsm.MaxIDBytes)}
+		u := enforcer.Usage{Capability: s.text(fsm.MaxIDBytes)}
 		if u.Capability == nil || len(p.amounts)-start == fsm.MaxCallUsage || !s.take(':') {
 			return nil, false
 		}
@@ -116,7 +117,7 @@ func (p *requestParser) plainUsage(s *plainScanner) ([]Usage, bool) {
 		if u.Amount, ok = s.number(); !ok {
 			return nil, false
 		}
-		at, repeated := slices.BinarySearchFunc(p.amounts[start:], u, CompareUsage)
+		at, repeated := slices.BinarySearchFunc(p.amounts[start:], u, enforcer.CompareUsage)
 		if repeated {
 			return nil, false
 		}

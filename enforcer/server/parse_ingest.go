@@ -1,10 +1,11 @@
-package enforcer
+package server
 
 import (
 	"bytes"
 	"fmt"
 	"time"
 
+	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/price"
@@ -60,21 +61,21 @@ func eventField(name []byte) fieldSet {
 // as a whole if it is not a list of 1 to MaxIngestEvents objects, or if any of them has an unknown
 // or repeated field; p.problems says what is wrong. Any other error rejects only its event. The
 // results do not point into the body.
-func (p *requestParser) events(body []byte, msgpack bool, now int64) ([]IngestItem, error) {
+func (p *requestParser) events(body []byte, msgpack bool, now int64) ([]enforcer.IngestItem, error) {
 	v, err := p.parse(body, msgpack)
 	if err != nil {
 		return nil, err
 	}
-	var items []IngestItem
-	p.list(v, "events", MaxIngestEvents, func(item value) {
+	var items []enforcer.IngestItem
+	p.list(v, "events", enforcer.MaxIngestEvents, func(item value) {
 		items = append(items, p.event(item, now))
 	})
 	return items, nil
 }
 
-func (p *requestParser) event(v value, now int64) IngestItem {
+func (p *requestParser) event(v value, now int64) enforcer.IngestItem {
 	ev := &fsm.Event{ReceivedAt: now}
-	it := IngestItem{Event: ev}
+	it := enforcer.IngestItem{Event: ev}
 	if v.kind() != kindObject {
 		p.problem("", "must be an object")
 		return it
@@ -90,34 +91,34 @@ func (p *requestParser) event(v value, now int64) IngestItem {
 	})
 	switch {
 	case ev.ID == "":
-		it.Reject(RejectID, "id is required: a string of 1 to %d bytes", fsm.MaxIDBytes)
+		it.Reject(enforcer.RejectID, "id is required: a string of 1 to %d bytes", fsm.MaxIDBytes)
 	case it.Keyed: // a key has an account and an entity
 	case ev.Account == "":
-		it.Reject(RejectAccount, "account is required, or a key")
+		it.Reject(enforcer.RejectAccount, "account is required, or a key")
 	case len(ev.Entities) == 0 && ev.Key == "":
-		it.Reject(RejectEntities, "entities is required, or a key: name 1 to %d", fsm.MaxCallEntities)
+		it.Reject(enforcer.RejectEntities, "entities is required, or a key: name 1 to %d", fsm.MaxCallEntities)
 	}
 	if len(ev.Usage) == 0 {
 		ev.Usage = []fsm.Quantity{{Capability: fsm.CapRequests, Amount: 1}}
 	}
 	it.Timed = ev.At != 0
-	ev.Hash = CanonicalHash(ev, it.Timed)
+	ev.Hash = enforcer.CanonicalHash(ev, it.Timed)
 	if !it.Timed {
 		ev.At = now
 	}
 	return it
 }
 
-func (p *requestParser) eventField(it *IngestItem, bit fieldSet, f value) {
+func (p *requestParser) eventField(it *enforcer.IngestItem, bit fieldSet, f value) {
 	ev := it.Event
 	switch bit {
 	case eventID:
-		ev.ID = readText(it, RejectID, "id", f, fsm.MaxIDBytes)
+		ev.ID = readText(it, enforcer.RejectID, "id", f, fsm.MaxIDBytes)
 		if it.SentID = ev.ID; f.kind() == kindString && ev.ID == "" {
 			it.SentID = printable(f.bytes())
 		}
 	case eventAccount:
-		ev.Account = readText(it, RejectAccount, "account", f, fsm.MaxIDBytes)
+		ev.Account = readText(it, enforcer.RejectAccount, "account", f, fsm.MaxIDBytes)
 	case eventEntities:
 		readEntities(it, f)
 	case eventKeyField:
@@ -126,27 +127,27 @@ func (p *requestParser) eventField(it *IngestItem, bit fieldSet, f value) {
 			return
 		}
 		if !bytes.HasPrefix(text, []byte(access.IDPrefix)) {
-			it.Reject(RejectKeyUnknown, "key is neither an API key, which is bk_ and 49 letters and digits, nor the id of one")
+			it.Reject(enforcer.RejectKeyUnknown, "key is neither an API key, which is bk_ and 49 letters and digits, nor the id of one")
 			return
 		}
 		ev.Key = string(text)
 	case eventUsage:
 		p.eventUsage(it, f)
 	case eventModel:
-		ev.Model = readText(it, RejectModel, "model", f, maxModelBytes)
+		ev.Model = readText(it, enforcer.RejectModel, "model", f, maxModelBytes)
 	case eventMember:
-		ev.Member = readText(it, RejectMember, "member", f, maxMemberBytes)
+		ev.Member = readText(it, enforcer.RejectMember, "member", f, maxMemberBytes)
 	case eventAt:
 		readTime(it, f)
 	case eventReservation:
-		ev.Reservation = readText(it, RejectReservation, "reservation", f, fsm.MaxIDBytes)
+		ev.Reservation = readText(it, enforcer.RejectReservation, "reservation", f, fsm.MaxIDBytes)
 	case eventMetadata:
 		p.eventMetadata(it, f)
 	case eventBasis:
 		var ok bool
 		s, wrong := f.text(maxTierBytes)
 		if it.Event.Basis, ok = fsm.BasisOf(string(s)); !ok || wrong != "" {
-			it.Reject(RejectBasis, "basis must be told, counted or held")
+			it.Reject(enforcer.RejectBasis, "basis must be told, counted or held")
 		}
 	case eventTier:
 		readTier(it, f)
@@ -154,7 +155,7 @@ func (p *requestParser) eventField(it *IngestItem, bit fieldSet, f value) {
 }
 
 // readText reads a string field, or rejects the event.
-func readText(it *IngestItem, code, field string, f value, limit int) string {
+func readText(it *enforcer.IngestItem, code, field string, f value, limit int) string {
 	s, wrong := f.text(limit)
 	if wrong != "" {
 		it.Reject(code, "%s %s", field, wrong)
@@ -163,19 +164,19 @@ func readText(it *IngestItem, code, field string, f value, limit int) string {
 	return string(s)
 }
 
-func readEntities(it *IngestItem, f value) {
+func readEntities(it *enforcer.IngestItem, f value) {
 	if f.kind() != kindArray {
-		it.Reject(RejectEntities, "entities must be a list of ids")
+		it.Reject(enforcer.RejectEntities, "entities must be a list of ids")
 		return
 	}
 	if n := f.len(); n == 0 || n > fsm.MaxCallEntities {
-		it.Reject(RejectEntities, "entities has %d ids: name 1 to %d", n, fsm.MaxCallEntities)
+		it.Reject(enforcer.RejectEntities, "entities has %d ids: name 1 to %d", n, fsm.MaxCallEntities)
 		return
 	}
 	f.items(func(i int, item value) {
-		id := readText(it, RejectEntities, indexed("entities", i), item, fsm.MaxIDBytes)
+		id := readText(it, enforcer.RejectEntities, indexed("entities", i), item, fsm.MaxIDBytes)
 		if _, secret := access.Digest([]byte(id)); secret {
-			it.Reject(RejectEntities, "%s %s", indexed("entities", i), secretAsEntity)
+			it.Reject(enforcer.RejectEntities, "%s %s", indexed("entities", i), secretAsEntity)
 		} else if id != "" {
 			it.Event.Entities = append(it.Event.Entities, id)
 		}
@@ -183,24 +184,24 @@ func readEntities(it *IngestItem, f value) {
 }
 
 // eventUsage reads the amounts, ascending by capability.
-func (p *requestParser) eventUsage(it *IngestItem, f value) {
+func (p *requestParser) eventUsage(it *enforcer.IngestItem, f value) {
 	if f.kind() != kindObject {
-		it.Reject(RejectUsage, "usage must be an object of amounts by capability")
+		it.Reject(enforcer.RejectUsage, "usage must be an object of amounts by capability")
 		return
 	}
 	if n := f.len(); n > fsm.MaxCallUsage {
-		it.Reject(RejectUsage, "usage has %d capabilities: at most %d", n, fsm.MaxCallUsage)
+		it.Reject(enforcer.RejectUsage, "usage has %d capabilities: at most %d", n, fsm.MaxCallUsage)
 		return
 	}
 	f.fields(func(name []byte, amount value) {
 		capability := printable(name)
 		if wrong := textProblem(name, fsm.MaxIDBytes); wrong != "" {
-			it.Reject(RejectUsage, "usage: a capability's id %s", wrong)
+			it.Reject(enforcer.RejectUsage, "usage: a capability's id %s", wrong)
 			return
 		}
 		n, wrong := amount.amount(&p.number)
 		if wrong != "" {
-			it.Reject(RejectAmount, "usage.%s %s", capability, wrong)
+			it.Reject(enforcer.RejectAmount, "usage.%s %s", capability, wrong)
 			return
 		}
 		i := 0
@@ -218,7 +219,7 @@ func (p *requestParser) eventUsage(it *IngestItem, f value) {
 }
 
 // readTime reads the event's time.
-func readTime(it *IngestItem, f value) {
+func readTime(it *enforcer.IngestItem, f value) {
 	s, wrong := f.text(maxTimeBytes)
 	var t time.Time
 	if wrong == "" && t.UnmarshalText(s) != nil {
@@ -234,42 +235,42 @@ func readTime(it *IngestItem, f value) {
 		wrong = fmt.Sprintf("lies more than %d days back", int(fsm.MaxPast.Hours()/24))
 	}
 	if wrong != "" {
-		it.Reject(RejectTime, "at %s", wrong)
+		it.Reject(enforcer.RejectTime, "at %s", wrong)
 		return
 	}
 	it.Event.At = ms
 }
 
 // readTier reads the model's service tier.
-func readTier(it *IngestItem, f value) {
+func readTier(it *enforcer.IngestItem, f value) {
 	var ok bool
 	s, wrong := f.text(maxTierBytes)
 	if it.Event.Tier, ok = price.TierOf(s); !ok || wrong != "" {
-		it.Reject(RejectTier, "service_tier must be standard, batch, flex or priority")
+		it.Reject(enforcer.RejectTier, "service_tier must be standard, batch, flex or priority")
 	}
 }
 
 // maxTimeBytes is longer than any RFC 3339 text of a time.
 const maxTimeBytes = 64
 
-func (p *requestParser) eventMetadata(it *IngestItem, f value) {
+func (p *requestParser) eventMetadata(it *enforcer.IngestItem, f value) {
 	if f.kind() != kindObject {
-		it.Reject(RejectMetadata, "metadata must be an object of strings")
+		it.Reject(enforcer.RejectMetadata, "metadata must be an object of strings")
 		return
 	}
 	if n := f.len(); n > fsm.MaxMetadataPairs {
-		it.Reject(RejectMetadata, "metadata has %d pairs: at most %d", n, fsm.MaxMetadataPairs)
+		it.Reject(enforcer.RejectMetadata, "metadata has %d pairs: at most %d", n, fsm.MaxMetadataPairs)
 		return
 	}
 	size := 0
 	m := make(map[string]string, f.len())
 	f.fields(func(name []byte, v value) {
 		if wrong := textProblem(name, fsm.MaxIDBytes); wrong != "" {
-			it.Reject(RejectMetadata, "metadata: a key %s", wrong)
+			it.Reject(enforcer.RejectMetadata, "metadata: a key %s", wrong)
 			return
 		}
 		if v.kind() != kindString {
-			it.Reject(RejectMetadata, "metadata.%s must be a string", printable(name))
+			it.Reject(enforcer.RejectMetadata, "metadata.%s must be a string", printable(name))
 			return
 		}
 		if _, twice := m[string(name)]; twice {
@@ -280,7 +281,7 @@ func (p *requestParser) eventMetadata(it *IngestItem, f value) {
 		size += len(name) + len(v.bytes())
 	})
 	if size > fsm.MaxMetadataBytes {
-		it.Reject(RejectMetadata, "metadata has %d bytes: at most %d", size, fsm.MaxMetadataBytes)
+		it.Reject(enforcer.RejectMetadata, "metadata has %d bytes: at most %d", size, fsm.MaxMetadataBytes)
 	}
 	it.Event.Metadata = m
 }

@@ -1,4 +1,4 @@
-package enforcer
+package server
 
 import (
 	"bytes"
@@ -8,6 +8,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/fsm"
 )
 
@@ -37,11 +38,11 @@ const (
 
 // authorizeStatus is how a refusal is answered: 401 show another key, 402 there is no money, 403 you
 // may not, 429 not now.
-var authorizeStatus = map[Code]int{
-	CodeKeyUnknown: fasthttp.StatusUnauthorized, CodeKeyRevoked: fasthttp.StatusUnauthorized,
-	CodeKeyExpired: fasthttp.StatusUnauthorized, CodeKeyDisabled: fasthttp.StatusUnauthorized,
-	CodeBudgetExhausted: fasthttp.StatusPaymentRequired, CodeExceedsLimit: fasthttp.StatusPaymentRequired,
-	CodeRateLimited: fasthttp.StatusTooManyRequests,
+var authorizeStatus = map[enforcer.Code]int{
+	enforcer.CodeKeyUnknown: fasthttp.StatusUnauthorized, enforcer.CodeKeyRevoked: fasthttp.StatusUnauthorized,
+	enforcer.CodeKeyExpired: fasthttp.StatusUnauthorized, enforcer.CodeKeyDisabled: fasthttp.StatusUnauthorized,
+	enforcer.CodeBudgetExhausted: fasthttp.StatusPaymentRequired, enforcer.CodeExceedsLimit: fasthttp.StatusPaymentRequired,
+	enforcer.CodeRateLimited: fasthttp.StatusTooManyRequests,
 }
 
 // isAuthorize reports whether a path, as it was sent, is the one for proxies or below it.
@@ -93,7 +94,7 @@ func (s *server) authorized(r *request) *problem {
 	if p != nil {
 		return p
 	}
-	c := Call{Within: account, Usage: r.parser.usageHeader(h.Peek(headerUsage)), Model: r.parser.header(h, headerModel, maxModelBytes), Member: r.parser.header(h, headerMember, maxMemberBytes)}
+	c := enforcer.Call{Within: account, Usage: r.parser.usageHeader(h.Peek(headerUsage)), Model: r.parser.header(h, headerModel, maxModelBytes), Member: r.parser.header(h, headerMember, maxMemberBytes)}
 	if text := h.Peek(headerIP); len(text) > 0 {
 		var ok bool
 		if c.IP, ok = parseIP(text); !ok || len(text) > maxIPBytes {
@@ -109,7 +110,7 @@ func (s *server) authorized(r *request) *problem {
 	}
 	r.decision.Reset()
 	if len(c.Key) == 0 {
-		r.decision.Code, r.decision.Detail = CodeKeyUnknown, "the request shows no key: send Authorization: Bearer bk_…, or x-api-key"
+		r.decision.Code, r.decision.Detail = enforcer.CodeKeyUnknown, "the request shows no key: send Authorization: Bearer bk_…, or x-api-key"
 		r.decision.Index = s.e.Index()
 		return nil
 	}
@@ -127,7 +128,7 @@ func (r *request) tell() {
 		h.Set(headerEntity, d.KeyOf)
 		h.SetBytesV(headerKey, d.Key)
 	}
-	if d.RetryAfter > 0 && d.Code == CodeRateLimited {
+	if d.RetryAfter > 0 && d.Code == enforcer.CodeRateLimited {
 		h.Set(fasthttp.HeaderRetryAfter, strconv.FormatInt((d.RetryAfter+999)/1000, 10))
 	}
 	if d.Allowed {
@@ -155,7 +156,7 @@ func (p *requestParser) header(h *fasthttp.RequestHeader, name string, limit int
 }
 
 // usageHeader reads amounts as a proxy writes them, into ascending order. Without any, a call is one request.
-func (p *requestParser) usageHeader(text []byte) []Usage {
+func (p *requestParser) usageHeader(text []byte) []enforcer.Usage {
 	if len(text) == 0 {
 		return oneRequest
 	}
@@ -169,8 +170,8 @@ func (p *requestParser) usageHeader(text []byte) []Usage {
 			p.problem(headerUsage, "must be amounts by capability, as requests=1,tokens=1200")
 			return nil
 		}
-		u := Usage{Capability: name, Amount: n}
-		at, again := slices.BinarySearchFunc(p.amounts, u, CompareUsage)
+		u := enforcer.Usage{Capability: name, Amount: n}
+		at, again := slices.BinarySearchFunc(p.amounts, u, enforcer.CompareUsage)
 		if again {
 			p.problem(headerUsage, "has %s twice", printable(name))
 			return nil

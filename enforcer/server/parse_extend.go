@@ -1,6 +1,9 @@
-package enforcer
+package server
 
-import "github.com/bursar-dev/bursar/fsm"
+import (
+	"github.com/bursar-dev/bursar/enforcer"
+	"github.com/bursar-dev/bursar/fsm"
+)
 
 // maxStep bounds the number that a caller gives a growth.
 const maxStep = 1_000_000_000
@@ -13,12 +16,12 @@ const (
 )
 
 // extend reads the body of an extend.
-func (p *requestParser) extend(body []byte, msgpack bool) (*ExtendRequest, error) {
+func (p *requestParser) extend(body []byte, msgpack bool) (*enforcer.ExtendRequest, error) {
 	v, err := p.parse(body, msgpack)
 	if err != nil {
 		return nil, err
 	}
-	req := &ExtendRequest{}
+	req := &enforcer.ExtendRequest{}
 	var seen fieldSet
 	fields := map[string]fieldSet{"ttl_ms": extendTTL, "add": extendAdd, "step": extendStep}
 	v.fields(func(name []byte, f value) {

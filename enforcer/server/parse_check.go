@@ -1,4 +1,4 @@
-package enforcer
+package server
 
 import (
 	"bytes"
@@ -6,6 +6,7 @@ import (
 	"slices"
 	"unsafe"
 
+	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/price"
@@ -58,8 +59,8 @@ func checkField(name []byte) fieldSet {
 }
 
 // call reads a check into c. Problems are noted in p.problems.
-func (p *requestParser) call(v value, c *Call) {
-	*c = Call{}
+func (p *requestParser) call(v value, c *enforcer.Call) {
+	*c = enforcer.Call{}
 	if v.kind() != kindObject {
 		p.problem("", "must be an object")
 		return
@@ -93,9 +94,9 @@ func (p *requestParser) call(v value, c *Call) {
 }
 
 // oneRequest is the usage of a call that gives none.
-var oneRequest = []Usage{{Capability: []byte(fsm.CapRequests), Amount: 1}}
+var oneRequest = []enforcer.Usage{{Capability: []byte(fsm.CapRequests), Amount: 1}}
 
-func (p *requestParser) callField(c *Call, bit fieldSet, f value) {
+func (p *requestParser) callField(c *enforcer.Call, bit fieldSet, f value) {
 	switch bit {
 	case checkAccount:
 		c.Account = p.text("account", f, fsm.MaxIDBytes)
@@ -123,7 +124,7 @@ func (p *requestParser) callField(c *Call, bit fieldSet, f value) {
 		n, whole := f.integer(&p.number)
 		var ok bool
 		if c.Wait, ok = waitOf(n); !ok || !whole {
-			p.problem("wait_ms", "must be an integer from 0 to %d", MaxWait.Milliseconds())
+			p.problem("wait_ms", "must be an integer from 0 to %d", enforcer.MaxWait.Milliseconds())
 		}
 	case checkOnExpiry:
 		c.OnExpiry = p.onExpiry(f)
@@ -158,9 +159,9 @@ func (p *requestParser) onExpiry(f value) (event []byte) {
 // waitOf is Call.Wait of a call that says wait_ms.
 func waitOf(ms int64) (wait int64, ok bool) {
 	if ms == 0 {
-		return NoWait, true
+		return enforcer.NoWait, true
 	}
-	return ms, ms > 0 && ms <= MaxWait.Milliseconds()
+	return ms, ms > 0 && ms <= enforcer.MaxWait.Milliseconds()
 }
 
 // text reads a string field.
@@ -247,7 +248,7 @@ func (p *requestParser) entities(f value) [][]byte {
 const secretAsEntity = "is the secret of an API key: send it as key"
 
 // usage reads a field that is an object of amounts by capability, and sorts them.
-func (p *requestParser) usage(field string, f value) []Usage {
+func (p *requestParser) usage(field string, f value) []enforcer.Usage {
 	if f.kind() != kindObject {
 		p.problem(field, "must be an object of amounts by capability")
 		return nil
@@ -267,10 +268,10 @@ func (p *requestParser) usage(field string, f value) []Usage {
 			p.problem(field+"."+printable(name), "%s", wrong)
 			return
 		}
-		p.amounts = append(p.amounts, Usage{Capability: name, Amount: n})
+		p.amounts = append(p.amounts, enforcer.Usage{Capability: name, Amount: n})
 	})
 	us := p.amounts[start:len(p.amounts):len(p.amounts)]
-	slices.SortFunc(us, CompareUsage)
+	slices.SortFunc(us, enforcer.CompareUsage)
 	for i := 1; i < len(us); i++ {
 		if bytes.Equal(us[i].Capability, us[i-1].Capability) {
 			p.problem(field+"."+printable(us[i].Capability), "is given twice")
@@ -282,8 +283,8 @@ func (p *requestParser) usage(field string, f value) []Usage {
 
 // check reads the body of POST /v1/check. It changes the body. The call is valid until p is
 // released.
-func (p *requestParser) check(body []byte, msgpack bool) (*Call, error) {
-	p.calls = append(p.calls, Call{})
+func (p *requestParser) check(body []byte, msgpack bool) (*enforcer.Call, error) {
+	p.calls = append(p.calls, enforcer.Call{})
 	c := &p.calls[0]
 	if !msgpack && p.plainCheck(body, c) {
 		return c, nil
@@ -293,7 +294,7 @@ func (p *requestParser) check(body []byte, msgpack bool) (*Call, error) {
 }
 
 // anyCheck reads the body of a check in any valid form.
-func (p *requestParser) anyCheck(body []byte, msgpack bool, c *Call) error {
+func (p *requestParser) anyCheck(body []byte, msgpack bool, c *enforcer.Call) error {
 	v, err := p.parse(body, msgpack)
 	if err == nil {
 		p.call(v, c)
@@ -302,13 +303,13 @@ func (p *requestParser) anyCheck(body []byte, msgpack bool, c *Call) error {
 }
 
 // checks reads the body of POST /v1/checks.
-func (p *requestParser) checks(body []byte, msgpack bool) ([]Call, error) {
+func (p *requestParser) checks(body []byte, msgpack bool) ([]enforcer.Call, error) {
 	v, err := p.parse(body, msgpack)
 	if err != nil {
 		return nil, err
 	}
 	p.list(v, "checks", maxChecks, func(item value) {
-		p.calls = append(p.calls, Call{})
+		p.calls = append(p.calls, enforcer.Call{})
 		p.call(item, &p.calls[len(p.calls)-1])
 	})
 	return p.calls, nil
@@ -357,8 +358,8 @@ func (p *requestParser) emptyBody(body []byte, msgpack bool) error {
 }
 
 // quote reads the body of a quote. It has the fields of a check that matter for the price.
-func (p *requestParser) quote(body []byte, msgpack bool) (*Call, error) {
-	p.calls = append(p.calls, Call{})
+func (p *requestParser) quote(body []byte, msgpack bool) (*enforcer.Call, error) {
+	p.calls = append(p.calls, enforcer.Call{})
 	c := &p.calls[0]
 	v, err := p.parse(body, msgpack)
 	if err != nil {

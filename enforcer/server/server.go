@@ -1,4 +1,4 @@
-package enforcer
+package server
 
 import (
 	"bytes"
@@ -16,6 +16,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/valyala/fasthttp"
 
+	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/fsm"
 )
 
@@ -49,7 +50,7 @@ const (
 
 // server answers the data plane's requests.
 type server struct {
-	e       *Enforcer
+	e       *enforcer.Enforcer
 	log     *slog.Logger
 	metrics *metrics
 
@@ -75,9 +76,9 @@ func (f *inFlight) end(size int) {
 	f.bytes.Add(-int64(size))
 }
 
-// NewServer returns the data plane's HTTP server for e. It registers metrics with
+// New returns the data plane's HTTP server for e. It registers metrics with
 // registry, if there is one. Wrap its listener with Linger. Shut it down before e is drained.
-func NewServer(e *Enforcer, log *slog.Logger, registry prometheus.Registerer) *fasthttp.Server {
+func New(e *enforcer.Enforcer, log *slog.Logger, registry prometheus.Registerer) *fasthttp.Server {
 	s := &server{e: e, log: log, metrics: newMetrics(e)}
 	if registry != nil {
 		if err := registry.Register(s.metrics); err != nil {
@@ -182,7 +183,7 @@ func (s *server) handle(ctx *fasthttp.RequestCtx) {
 		s.fail(ctx, errChunked)
 		return
 	}
-	size, of, most := len(ctx.Request.Body()), &s.inFlight, int64(MaxInFlight)
+	size, of, most := len(ctx.Request.Body()), &s.inFlight, int64(enforcer.MaxInFlight)
 	if string(ctx.URI().PathOriginal()) == pathIngest {
 		of, most = &s.ingests, maxIngests
 	}
@@ -190,7 +191,7 @@ func (s *server) handle(ctx *fasthttp.RequestCtx) {
 		if of == &s.ingests {
 			s.metrics.refusedCalls.Add(1)
 		}
-		s.fail(ctx, problemOf(ErrOverloaded, ""))
+		s.fail(ctx, problemOf(enforcer.ErrOverloaded, ""))
 		return
 	}
 	defer of.end(size)
@@ -307,7 +308,7 @@ type request struct {
 	msgpack  bool      // the body is msgpack
 	parser   *requestParser
 	answer   encoder
-	decision Decision
+	decision enforcer.Decision
 }
 
 var requestPool = sync.Pool{New: func() any { return new(request) }}
@@ -397,7 +398,7 @@ func (r *request) covers(account []byte) bool {
 
 // coversCall reports whether the request's token covers a call. If the call has a key, identify
 // checks the key's account.
-func (r *request) coversCall(c *Call) bool {
+func (r *request) coversCall(c *enforcer.Call) bool {
 	c.Within = r.account
 	return len(c.Account) == 0 || r.covers(c.Account)
 }

@@ -1,4 +1,4 @@
-package enforcer
+package server
 
 import (
 	"errors"
@@ -7,6 +7,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/fsm"
 )
 
@@ -39,18 +40,18 @@ const (
 const retryAfter = 1
 
 var problemStatus = map[string]int{
-	codeInvalid:            fasthttp.StatusBadRequest,
-	codeNoToken:            fasthttp.StatusUnauthorized,
-	codeForbidden:          fasthttp.StatusForbidden,
-	codeNotFound:           fasthttp.StatusNotFound,
-	CodeReservationUnknown: fasthttp.StatusNotFound,
-	codeMethod:             fasthttp.StatusMethodNotAllowed,
-	codeTimeout:            fasthttp.StatusRequestTimeout,
-	CodeReservationExpired: fasthttp.StatusGone,
-	codeTooLarge:           fasthttp.StatusRequestEntityTooLarge,
-	codeOverloaded:         fasthttp.StatusTooManyRequests,
-	codeInternal:           fasthttp.StatusInternalServerError,
-	codeUnavailable:        fasthttp.StatusServiceUnavailable,
+	codeInvalid:                     fasthttp.StatusBadRequest,
+	codeNoToken:                     fasthttp.StatusUnauthorized,
+	codeForbidden:                   fasthttp.StatusForbidden,
+	codeNotFound:                    fasthttp.StatusNotFound,
+	enforcer.CodeReservationUnknown: fasthttp.StatusNotFound,
+	codeMethod:                      fasthttp.StatusMethodNotAllowed,
+	codeTimeout:                     fasthttp.StatusRequestTimeout,
+	enforcer.CodeReservationExpired: fasthttp.StatusGone,
+	codeTooLarge:                    fasthttp.StatusRequestEntityTooLarge,
+	codeOverloaded:                  fasthttp.StatusTooManyRequests,
+	codeInternal:                    fasthttp.StatusInternalServerError,
+	codeUnavailable:                 fasthttp.StatusServiceUnavailable,
 }
 
 func newProblem(code, detail string, fields ...fsm.FieldError) *problem {
@@ -83,17 +84,17 @@ func invalidBody(err error) *problem {
 // text is not shown.
 func problemOf(err error, field string) *problem {
 	var p *problem
-	var bad *RequestError
+	var bad *enforcer.RequestError
 	switch {
 	case errors.As(err, &p):
 		return p
 	case errors.As(err, &bad):
 		return invalidFields([]fsm.FieldError{{Field: field + bad.Field, Message: bad.Message}})
-	case errors.Is(err, ErrAccountNotFound):
+	case errors.Is(err, enforcer.ErrAccountNotFound):
 		return newProblem(codeNotFound, "there is no such account")
-	case errors.Is(err, ErrOverloaded):
+	case errors.Is(err, enforcer.ErrOverloaded):
 		return newProblem(codeOverloaded, "this node has as much to do as it can: try again, or another node")
-	case errors.Is(err, ErrUnavailable):
+	case errors.Is(err, enforcer.ErrUnavailable):
 		return newProblem(codeUnavailable, err.Error())
 	default:
 		return newProblem(codeInternal, "an unexpected error; the node's log has it")

@@ -1,4 +1,4 @@
-package enforcer
+package server
 
 import (
 	"errors"
@@ -10,6 +10,7 @@ import (
 
 	"github.com/valyala/fastjson"
 
+	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/fsm"
 )
 
@@ -20,10 +21,10 @@ import (
 // requestParser reads bodies. It is pooled. Its results point into the parser and into the body.
 type requestParser struct {
 	json    fastjson.Parser
-	calls   []Call
-	ids     [][]byte // of all calls, in order
-	amounts []Usage  // of all calls, in order
-	number  []byte   // scratch
+	calls   []enforcer.Call
+	ids     [][]byte         // of all calls, in order
+	amounts []enforcer.Usage // of all calls, in order
+	number  []byte           // scratch
 
 	problems []fsm.FieldError
 	place    place

@@ -1,4 +1,4 @@
-package enforcer
+package server
 
 import (
 	"encoding/json"

@@ -1,4 +1,4 @@
-package enforcer
+package server
 
 import (
 	"sync/atomic"
@@ -6,15 +6,16 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/fsm"
 )
 
 // metrics holds the data plane's figures. Counters with labels are looked up once, here. Figures of
 // the outbox, the journal and the reservations are read when they are asked for.
 type metrics struct {
-	e *Enforcer
+	e *enforcer.Enforcer
 
-	checks  map[Code]prometheus.Counter
+	checks  map[enforcer.Code]prometheus.Counter
 	latency prometheus.Histogram
 
 	refusedCalls atomic.Uint64 // ingests refused because too many were being answered
@@ -66,7 +67,7 @@ var checkBuckets = []float64{
 	25e-6, 50e-6, 100e-6, 200e-6, 400e-6, 800e-6, 1.6e-3, 3.2e-3, 6.4e-3, 12.8e-3, 25.6e-3, 51.2e-3, 102.4e-3, 204.8e-3, 409.6e-3, 819.2e-3,
 }
 
-func newMetrics(e *Enforcer) *metrics {
+func newMetrics(e *enforcer.Enforcer) *metrics {
 	checks := prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "bursar_checks_total", Help: "Checks answered, by code.",
 	}, []string{"code"})
@@ -80,20 +81,20 @@ func newMetrics(e *Enforcer) *metrics {
 		Name: "bursar_problems_total", Help: "Requests of the data plane answered with an error, by code.",
 	}, []string{"code"})
 	m := &metrics{
-		e: e, checks: make(map[Code]prometheus.Counter), problems: make(map[string]prometheus.Counter), rejects: make(map[string]prometheus.Counter),
+		e: e, checks: make(map[enforcer.Code]prometheus.Counter), problems: make(map[string]prometheus.Counter), rejects: make(map[string]prometheus.Counter),
 		latency: prometheus.NewHistogram(prometheus.HistogramOpts{
 			Name: "bursar_check_seconds", Help: "Time to decide a check, without reading and writing the connection.",
 			Buckets: checkBuckets,
 		}),
 	}
-	for _, code := range []Code{CodeOK, CodeUngoverned, CodeBudgetExhausted, CodeExceedsLimit, CodeKeyUnknown,
-		CodeKeyRevoked, CodeKeyExpired, CodeKeyDisabled, CodeModelBlocked, CodeIPBlocked, CodeMemberBlocked, CodeRateLimited, CodeAccountFrozen, CodeEntityArchived, codeUnavailable} {
+	for _, code := range []enforcer.Code{enforcer.CodeOK, enforcer.CodeUngoverned, enforcer.CodeBudgetExhausted, enforcer.CodeExceedsLimit, enforcer.CodeKeyUnknown,
+		enforcer.CodeKeyRevoked, enforcer.CodeKeyExpired, enforcer.CodeKeyDisabled, enforcer.CodeModelBlocked, enforcer.CodeIPBlocked, enforcer.CodeMemberBlocked, enforcer.CodeRateLimited, enforcer.CodeAccountFrozen, enforcer.CodeEntityArchived, codeUnavailable} {
 		m.checks[code] = checks.WithLabelValues(string(code))
 	}
 	for i, outcome := range []string{eventAccepted: "accepted", eventDuplicate: "duplicate", eventRejected: "rejected"} {
 		m.events[i] = events.WithLabelValues(outcome)
 	}
-	for _, code := range RejectCodes {
+	for _, code := range enforcer.RejectCodes {
 		m.rejects[code] = rejects.WithLabelValues(code)
 	}
 	for code := range problemStatus {
@@ -104,7 +105,7 @@ func newMetrics(e *Enforcer) *metrics {
 }
 
 // checked counts a decided check.
-func (m *metrics) checked(code Code, took time.Duration) {
+func (m *metrics) checked(code enforcer.Code, took time.Duration) {
 	if c := m.checks[code]; c != nil {
 		c.Inc()
 	}
@@ -119,7 +120,7 @@ func (m *metrics) rejected(code string) {
 }
 
 // ingested counts the items of an ingest and returns how many of them were rejected.
-func (m *metrics) ingested(items []IngestItem) (rejected int) {
+func (m *metrics) ingested(items []enforcer.IngestItem) (rejected int) {
 	var n [len(m.events)]int
 	for i := range items {
 		switch {

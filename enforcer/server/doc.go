@@ -1,0 +1,17 @@
+// Package server is the data plane over HTTP. It reads a request, finds out who sends it, hands it to
+// the enforcer and writes the answer, in JSON or msgpack. A usual check allocates nothing.
+//
+// It is not for deciding. It cannot reach a slot, a lease, the journal or the outbox.
+//
+//	server.go                 limits of a request, and its route
+//	auth.go                   its token
+//	parse*.go, value.go       bodies to calls and events; parse_plain.go reads the usual check
+//	endpoints.go              checks, events, reservations, quotes
+//	authorize.go              checks as proxies ask for them
+//	for_gateways.go           providers and stored responses, as gateways ask for them
+//	encode*.go, problem.go    answers and errors
+//	metrics.go                what was answered, and the enforcer's figures
+//	deadline.go, linger.go    connections
+//
+// The tests that need a running enforcer are the http_*_test.go files of package enforcer.
+package server
