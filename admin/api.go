@@ -32,7 +32,7 @@ type Cluster interface {
 	Guess(ctx context.Context, r guess.Request) (guess.Answer, error)
 }
 
-// Config configures the control plane. Every field but Gatherer and Logger is required.
+// Config configures the control plane. A field is required unless it says what nil means.
 type Config struct {
 	Cluster Cluster
 	Machine *fsm.Machine
@@ -49,6 +49,7 @@ type Config struct {
 	Ask      func(ctx context.Context, c *enforcer.Call) (*enforcer.Decision, error)
 	Vault    *Vault              // for secrets that are read back later; nil: none can be stored
 	Ready    func() error        // returns why this node may not decide now, or nil
+	Checks   func() uint64       // counts the checks that this node has decided; nil: hashing does not give way to them
 	Gatherer prometheus.Gatherer // nil: no metrics
 	NodeName string
 	Logger   *slog.Logger // nil: slog.Default()
@@ -105,7 +106,7 @@ func build(c Config) (*api, *http.ServeMux) {
 
 		statements: make(chan struct{}, maxStatements),
 
-		known: password.NewQueue(), strangers: password.NewQueue(),
+		known: password.NewQueue(c.Checks), strangers: password.NewQueue(c.Checks),
 	}
 	if origin, err := url.Parse(c.Outside.PublicURL); err == nil && origin.Host != "" {
 		_ = a.cross.AddTrustedOrigin(origin.Scheme + "://" + origin.Host) // it has both, so it is an origin

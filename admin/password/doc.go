@@ -2,7 +2,7 @@
 //
 // Hashing takes 19 MiB and some 50 ms of a processor on purpose, so that a stolen hash is dear to guess
 // at. The same processors decide about AI calls. So a node hashes at most two passwords at once, and rests
-// between them.
+// between them. It rests longer while it has many checks to decide.
 //
 //	how a hash is written, and compared   hash.go
 //	how many at once                      queue.go

@@ -59,7 +59,7 @@ func TestWhichPasswordsAreGood(t *testing.T) {
 
 func TestOneHashAtATimeAndARestAfterEach(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		q, began := NewQueue(), time.Now()
+		q, began := NewQueue(nil), time.Now()
 		var running, most, busy atomic.Int32
 		var all sync.WaitGroup
 		for range 2 * maxWaiting {
@@ -84,4 +84,33 @@ func TestOneHashAtATimeAndARestAfterEach(t *testing.T) {
 		}
 		time.Sleep(time.Minute) // the last rest ends
 	})
+}
+
+func TestHashingGivesWayToChecks(t *testing.T) {
+	const ms = time.Millisecond
+	for _, c := range []struct {
+		name                string
+		processors          int
+		checks              float64 // a second
+		lasting, hash, next time.Duration
+	}{
+		{"a quiet node", 2, 1_500, time.Hour, 20 * ms, 80 * ms},
+		{"a busy node", 2, 3_000, time.Hour, 20 * ms, time.Second},
+		{"a node that calms down", 2, 3_000, 200 * ms, 20 * ms, 260 * ms},
+		{"a slow node", 2, 3_000, time.Hour, 200 * ms, maxRest},
+		{"a large node", 32, 100_000, time.Hour, 20 * ms, 80 * ms},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			began := time.Now()
+			q := NewQueue(func() uint64 { return uint64(min(time.Since(began), c.lasting).Seconds() * c.checks) })
+			q.processors = c.processors
+			err := errors.Join(
+				q.Do(t.Context(), func() bool { time.Sleep(c.hash); return true }),
+				q.Do(t.Context(), func() bool { return false }),
+			)
+			if next := time.Since(began); err != nil || next != c.next {
+				t.Errorf("%s: the next turn comes after %v, want %v: %v", c.name, next, c.next, err)
+			}
+		})
+	}
 }

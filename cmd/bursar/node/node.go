@@ -337,6 +337,7 @@ func (n *Node) controlPlane(e *enforcer.Enforcer) http.Handler {
 		Ask:      e.Ask,
 		Vault:    n.Vault,
 		Ready:    n.Ready,
+		Checks:   e.Stats().Local.Load,
 		Gatherer: n.registry,
 		NodeName: n.C.Name,
 		Logger:   n.log,
