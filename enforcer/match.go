@@ -141,7 +141,10 @@ func (sc *scratch) match() error {
 			if len(sc.targets) == fsm.MaxCallAssignments {
 				return &RequestError{Field: "entities", Message: fmt.Sprintf("more than %d assignments match", fsm.MaxCallAssignments)}
 			}
-			sc.targets = append(sc.targets, target{item: it, level: at, amount: sc.usage[u].amount, use: uint16(u)})
+			// Filled in place: to build it on the stack and copy it stalls the processor.
+			sc.targets = append(sc.targets, target{})
+			t := &sc.targets[len(sc.targets)-1]
+			t.item, t.level, t.amount, t.use = it, at, sc.usage[u].amount, uint16(u)
 		}
 	}
 	return nil
