@@ -19,7 +19,7 @@ type BindPolicy struct {
 
 func (BindPolicy) kind() kind { return kindBindPolicy }
 
-func (c BindPolicy) plan(s *State, v *fsm.View) (plan fsm.Plan, err *fsm.Error) {
+func (c BindPolicy) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Error) {
 	p, err := s.findPolicy(c.Account, c.ID)
 	if err != nil {
 		return plan, err
@@ -77,7 +77,7 @@ func (c BindPolicy) plan(s *State, v *fsm.View) (plan fsm.Plan, err *fsm.Error) 
 // binder plans bindings with the budgets that go with them.
 type binder struct {
 	s       *State
-	v       *fsm.View
+	v       fsm.ModuleView
 	spread  spread
 	changes []func(t *fsm.Txn)
 

@@ -19,7 +19,7 @@ type ChangeKey struct {
 
 func (ChangeKey) kind() kind { return kindChangeKey }
 
-func (c ChangeKey) plan(s *State, v *fsm.View) (p fsm.Plan, err *fsm.Error) {
+func (c ChangeKey) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
 	old, err := s.find(c.Account, c.ID)
 	if err != nil {
 		return p, err
@@ -80,7 +80,7 @@ type RevokeKey struct {
 
 func (RevokeKey) kind() kind { return kindRevokeKey }
 
-func (c RevokeKey) plan(s *State, v *fsm.View) (p fsm.Plan, err *fsm.Error) {
+func (c RevokeKey) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
 	old, err := s.find(c.Account, c.ID)
 	if err != nil || old.RevokedAt != 0 {
 		return p, err

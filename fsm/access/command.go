@@ -13,7 +13,7 @@ import (
 // Command is one change of the module's state: one of the structs with a plan.
 type Command interface {
 	kind() kind
-	plan(s *State, v *fsm.View) (fsm.Plan, *fsm.Error)
+	plan(s *State, v fsm.ModuleView) (fsm.Plan, *fsm.Error)
 }
 
 // kind is a command's tag in the log. Numbers are never reused.
@@ -50,7 +50,7 @@ func decode[T Command](d *msgpack.Decoder) (Command, error) {
 func Body(c Command) fsm.Body { return fsm.EncodeModule(ID, c, byte(c.kind())) }
 
 // Plan implements fsm.Module.
-func (s *State) Plan(v *fsm.View, command []byte) (fsm.Plan, *fsm.Error) {
+func (s *State) Plan(v fsm.ModuleView, command []byte) (fsm.Plan, *fsm.Error) {
 	if len(command) == 0 || int(command[0]) >= len(commands) || commands[command[0]] == nil {
 		return fsm.Plan{}, corrupt("its kind is unknown")
 	}

@@ -27,7 +27,7 @@ type MakeKey struct {
 
 func (MakeKey) kind() kind { return kindMakeKey }
 
-func (c MakeKey) plan(s *State, v *fsm.View) (p fsm.Plan, err *fsm.Error) {
+func (c MakeKey) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
 	k := &c.Key
 	if v.Account(k.Account) == nil {
 		return p, notFound("no account %q", k.Account)

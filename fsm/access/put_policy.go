@@ -27,7 +27,7 @@ type PutPolicy struct {
 
 func (PutPolicy) kind() kind { return kindPutPolicy }
 
-func (c PutPolicy) plan(s *State, v *fsm.View) (plan fsm.Plan, err *fsm.Error) {
+func (c PutPolicy) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Error) {
 	p := &c.Policy
 	if v.Account(p.Account) == nil {
 		return plan, notFound("no account %q", p.Account)
@@ -66,7 +66,7 @@ func (c PutPolicy) plan(s *State, v *fsm.View) (plan fsm.Plan, err *fsm.Error) {
 }
 
 // checkPolicy checks a policy by itself. The control plane has checked the addresses.
-func checkPolicy(p *Policy, v *fsm.View) *fsm.Error {
+func checkPolicy(p *Policy, v fsm.ModuleView) *fsm.Error {
 	var f fsm.Faults
 	f.ID("id", p.ID)
 	f.Name("name", p.Name)
@@ -139,7 +139,7 @@ func checkRateLimit(f *fsm.Faults, field string, l *RateLimit) {
 
 // checkBudget checks a policy's budget. It may not be bound to anything yet, so it is no assignment
 // that the core would check.
-func checkBudget(f *fsm.Faults, field string, b *fsm.Assignment, v *fsm.View) {
+func checkBudget(f *fsm.Faults, field string, b *fsm.Assignment, v fsm.ModuleView) {
 	if v.Capability(b.Capability) == nil {
 		f.Add(field+".capability", "is %q, which is not a capability; define it with PUT /v1/capabilities", b.Capability)
 	}
@@ -161,7 +161,7 @@ type DeletePolicy struct {
 
 func (DeletePolicy) kind() kind { return kindDeletePolicy }
 
-func (c DeletePolicy) plan(s *State, v *fsm.View) (plan fsm.Plan, err *fsm.Error) {
+func (c DeletePolicy) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Error) {
 	p, err := s.findPolicy(c.Account, c.ID)
 	if err != nil {
 		return plan, err
@@ -224,7 +224,7 @@ func (s *State) touch(t *fsm.Txn, p *Policy) {
 }
 
 // Check says what is wrong with a policy that is not to be stored, as PutPolicy would.
-func Check(p *Policy, v *fsm.View) error {
+func Check(p *Policy, v fsm.ModuleView) error {
 	if err := checkPolicy(p, v); err != nil {
 		return err
 	}

@@ -26,7 +26,7 @@ type RotateKey struct {
 
 func (RotateKey) kind() kind { return kindRotateKey }
 
-func (c RotateKey) plan(s *State, v *fsm.View) (p fsm.Plan, err *fsm.Error) {
+func (c RotateKey) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
 	old, err := s.find(c.Account, c.ID)
 	if err != nil {
 		return p, err

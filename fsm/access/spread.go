@@ -11,7 +11,7 @@ import (
 // assignments of those entities, made and deleted with the binding.
 type spread struct {
 	s    *State
-	v    *fsm.View
+	v    fsm.ModuleView
 	seed Seed
 	plan *fsm.Plan
 }

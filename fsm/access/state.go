@@ -33,7 +33,7 @@ func New() *State {
 }
 
 // Of returns the module as of a view. If the machine was opened without the module, it has no keys.
-func Of(v *fsm.View) *State {
+func Of(v fsm.ModuleView) *State {
 	if s, ok := v.Module(ID).(*State); ok {
 		return s
 	}

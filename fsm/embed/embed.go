@@ -47,7 +47,7 @@ type Token struct {
 
 // Rights returns what a token allows now: what its maker may, narrowed. It returns nil if the token has
 // expired, or if its maker may do nothing any more.
-func (k *Token) Rights(v *fsm.View, now int64) *people.Rights {
+func (k *Token) Rights(v fsm.ModuleView, now int64) *people.Rights {
 	if k.ExpiresAt <= now {
 		return nil
 	}
@@ -87,7 +87,7 @@ func New() *State {
 }
 
 // Of returns the module as of a view, or nil if the machine was opened without it.
-func Of(v *fsm.View) *State {
+func Of(v fsm.ModuleView) *State {
 	s, _ := v.Module(ID).(*State)
 	return s
 }
@@ -174,7 +174,7 @@ type Origins struct {
 func Body(c Command) fsm.Body { return fsm.EncodeModule(ID, c) }
 
 // Plan implements fsm.Module.
-func (s *State) Plan(v *fsm.View, command []byte) (fsm.Plan, *fsm.Error) {
+func (s *State) Plan(v fsm.ModuleView, command []byte) (fsm.Plan, *fsm.Error) {
 	var c Command
 	if err := fsm.DecodeModule(command, &c); err != nil {
 		return fsm.Plan{}, err
@@ -188,7 +188,7 @@ func (s *State) Plan(v *fsm.View, command []byte) (fsm.Plan, *fsm.Error) {
 	return fsm.Plan{}, &fsm.Error{Code: fsm.CodeCorrupt, Message: "the command is empty"}
 }
 
-func (s *State) make(v *fsm.View, k *Token) (fsm.Plan, *fsm.Error) {
+func (s *State) make(v fsm.ModuleView, k *Token) (fsm.Plan, *fsm.Error) {
 	var f fsm.Faults
 	if k.ExpiresAt < MinTTL || k.ExpiresAt > MaxTTL {
 		f.Add("ttl_ms", "is %d; use %d to %d", k.ExpiresAt, MinTTL, MaxTTL)
@@ -233,7 +233,7 @@ func (s *State) make(v *fsm.View, k *Token) (fsm.Plan, *fsm.Error) {
 	}}, nil
 }
 
-func (s *State) putOrigins(v *fsm.View, c *Origins) (fsm.Plan, *fsm.Error) {
+func (s *State) putOrigins(v fsm.ModuleView, c *Origins) (fsm.Plan, *fsm.Error) {
 	var f fsm.Faults
 	if v.Account(c.Account) == nil {
 		f.Add("account", "is %q, which does not exist", c.Account)

@@ -31,7 +31,7 @@ type Name struct {
 func Body(c Command) fsm.Body { return fsm.EncodeModule(ID, c) }
 
 // Plan implements fsm.Module.
-func (s *State) Plan(v *fsm.View, command []byte) (fsm.Plan, *fsm.Error) {
+func (s *State) Plan(v fsm.ModuleView, command []byte) (fsm.Plan, *fsm.Error) {
 	var c Command
 	if err := fsm.DecodeModule(command, &c); err != nil {
 		return fsm.Plan{}, err
@@ -88,7 +88,7 @@ func server(url string) string {
 }
 
 // plan stores a new or changed item. carry takes over what stays of the old one, and says what may not.
-func plan[T any](v *fsm.View, all map[place]*T, at place, most int, carry func(old *T, f *fsm.Faults), item *T, s *State, row, what string) (fsm.Plan, *fsm.Error) {
+func plan[T any](v fsm.ModuleView, all map[place]*T, at place, most int, carry func(old *T, f *fsm.Faults), item *T, s *State, row, what string) (fsm.Plan, *fsm.Error) {
 	var f fsm.Faults
 	f.ID("id", at.id)
 	if err := f.Err(); err != nil {

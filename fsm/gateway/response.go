@@ -58,7 +58,7 @@ func CheckResponses(all []Response) *fsm.Error {
 	return f.Err()
 }
 
-func (rs *responses) plan(v *fsm.View, all []Response) (fsm.Plan, *fsm.Error) {
+func (rs *responses) plan(v fsm.ModuleView, all []Response) (fsm.Plan, *fsm.Error) {
 	if err := CheckResponses(all); err != nil {
 		return fsm.Plan{}, err
 	}

@@ -51,7 +51,7 @@ func SecretField(channel string) string { return "channel/" + channel + "/secret
 func URLField(channel string) string    { return "channel/" + channel + "/url" }
 
 // wants reports whether the channel is told of an alert.
-func (c *Channel) wants(v *fsm.View, a *fsm.Alert) bool {
+func (c *Channel) wants(v fsm.ModuleView, a *fsm.Alert) bool {
 	return c.Disabled == "" && slices.ContainsFunc(c.Events, func(p string) bool { return fsm.MatchEvent(p, a.Event) }) &&
 		v.Within(a.Account, a.Entity, c.Entity)
 }

@@ -54,7 +54,7 @@ type Report struct {
 func Body(c Command) fsm.Body { return fsm.EncodeModule(ID, c) }
 
 // Plan implements fsm.Module.
-func (s *State) Plan(v *fsm.View, command []byte) (fsm.Plan, *fsm.Error) {
+func (s *State) Plan(v fsm.ModuleView, command []byte) (fsm.Plan, *fsm.Error) {
 	var c Command
 	if err := fsm.DecodeModule(command, &c); err != nil {
 		return fsm.Plan{}, err
@@ -90,7 +90,7 @@ func conflict(format string, args ...any) *fsm.Error {
 	return &fsm.Error{Code: fsm.CodeConflict, Message: fmt.Sprintf(format, args...)}
 }
 
-func (s *State) report(v *fsm.View, r *Report) (fsm.Plan, *fsm.Error) {
+func (s *State) report(v fsm.ModuleView, r *Report) (fsm.Plan, *fsm.Error) {
 	a := &r.Alert
 	if v.Account(a.Account) == nil || !fsm.ValidEventPattern(a.Event) {
 		return fsm.Plan{}, &fsm.Error{Code: fsm.CodeCorrupt, Message: "the alert has no account or no event"}

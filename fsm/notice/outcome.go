@@ -31,7 +31,7 @@ type Outcome struct {
 }
 
 // Alerted implements fsm.AlertListener: it makes the deliveries of an alert.
-func (s *State) Alerted(t *fsm.Txn, v *fsm.View, a *fsm.Alert) {
+func (s *State) Alerted(t *fsm.Txn, v fsm.ModuleView, a *fsm.Alert) {
 	for _, l := range s.accounts[a.Account] {
 		if l.channel.wants(v, a) {
 			set, _ := v.Settings()
@@ -69,7 +69,7 @@ func (l *line) forget(t *fsm.Txn, id ulid.ULID) {
 	t.Delete(rowPending + row[len(rowDelivery):])
 }
 
-func (s *State) record(v *fsm.View, r *Record) fsm.Plan {
+func (s *State) record(v fsm.ModuleView, r *Record) fsm.Plan {
 	return fsm.Plan{Do: func(t *fsm.Txn) {
 		for i := range r.Outcomes {
 			s.end(t, v.Now(), &r.Outcomes[i])
@@ -121,7 +121,7 @@ func (l *line) giveUp(t *fsm.Txn) {
 	}
 }
 
-func (s *State) test(v *fsm.View, x *Test) (fsm.Plan, *fsm.Error) {
+func (s *State) test(v fsm.ModuleView, x *Test) (fsm.Plan, *fsm.Error) {
 	l, err := s.named(x.Name)
 	if err != nil {
 		return fsm.Plan{}, err
@@ -137,7 +137,7 @@ func (s *State) test(v *fsm.View, x *Test) (fsm.Plan, *fsm.Error) {
 }
 
 // replay makes a delivery pending again, under the same id.
-func (s *State) replay(v *fsm.View, given *Delivery) (fsm.Plan, *fsm.Error) {
+func (s *State) replay(v fsm.ModuleView, given *Delivery) (fsm.Plan, *fsm.Error) {
 	d := *given
 	l, err := s.named(Name{d.Account, d.Channel})
 	switch {

@@ -8,7 +8,7 @@ import (
 
 // put makes or replaces a channel. A webhook keeps its secrets, and a channel the URL of which people
 // see only a part.
-func (s *State) put(v *fsm.View, c *Channel) (fsm.Plan, *fsm.Error) {
+func (s *State) put(v fsm.ModuleView, c *Channel) (fsm.Plan, *fsm.Error) {
 	if v.Account(c.Account) == nil {
 		return fsm.Plan{}, &fsm.Error{Code: fsm.CodeNotFound, Message: "there is no account " + c.Account}
 	}
@@ -57,7 +57,7 @@ func (l *line) store(t *fsm.Txn, c *Channel, action string, old *Channel) {
 	t.Audit(action, c.Account, c.ID, old.document(), c.document())
 }
 
-func (c *Channel) check(f *fsm.Faults, v *fsm.View) {
+func (c *Channel) check(f *fsm.Faults, v fsm.ModuleView) {
 	f.ID("id", c.ID)
 	switch c.Type {
 	case Webhook, Slack:
@@ -106,7 +106,7 @@ func (s *State) delete(n *Name) (fsm.Plan, *fsm.Error) {
 	}}, nil
 }
 
-func (s *State) rotate(v *fsm.View, r *Rotate) (fsm.Plan, *fsm.Error) {
+func (s *State) rotate(v fsm.ModuleView, r *Rotate) (fsm.Plan, *fsm.Error) {
 	l, err := s.named(r.Name)
 	if err != nil {
 		return fsm.Plan{}, err

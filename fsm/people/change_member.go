@@ -18,7 +18,7 @@ type SetRoles struct {
 
 func (SetRoles) kind() kind { return kindSetRoles }
 
-func (c SetRoles) plan(s *State, v *fsm.View) (p fsm.Plan, err *fsm.Error) {
+func (c SetRoles) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
 	old, err := s.present(c.Account, c.Member)
 	if err != nil {
 		return p, err
@@ -42,13 +42,13 @@ func (c SetRoles) plan(s *State, v *fsm.View) (p fsm.Plan, err *fsm.Error) {
 }
 
 // sees reports whether somebody may read the members at an entity.
-func (s *State) sees(v *fsm.View, by *Rights, entity string) bool {
+func (s *State) sees(v fsm.ModuleView, by *Rights, entity string) bool {
 	j := s.Judge(v, by, Read("member"), entity)
 	return j.Allowed()
 }
 
 // mayTake refuses to take a role from a member if by could not give it.
-func (s *State) mayTake(v *fsm.View, by *Rights, g Grant) *fsm.Error {
+func (s *State) mayTake(v fsm.ModuleView, by *Rights, g Grant) *fsm.Error {
 	role := s.Role(by.Account, g.Role)
 	if role == nil || s.MayGive(v, by, "", role, g.Entity) {
 		return nil
@@ -57,7 +57,7 @@ func (s *State) mayTake(v *fsm.View, by *Rights, g Grant) *fsm.Error {
 }
 
 // mayRule refuses to do something to a member as a whole, unless by could take every role from him.
-func (s *State) mayRule(v *fsm.View, by *Rights, m *Member) *fsm.Error {
+func (s *State) mayRule(v fsm.ModuleView, by *Rights, m *Member) *fsm.Error {
 	for _, g := range m.Grants {
 		if s.mayTake(v, by, g) != nil {
 			return forbidden("member %q has roles that you may not take away; take away those that you may", m.ID)
@@ -78,7 +78,7 @@ func (s *State) present(account, id string) (*Member, *fsm.Error) {
 }
 
 // change plans a changed member, unless nothing has changed.
-func (s *State) change(v *fsm.View, old, next *Member, action string) (p fsm.Plan, err *fsm.Error) {
+func (s *State) change(v fsm.ModuleView, old, next *Member, action string) (p fsm.Plan, err *fsm.Error) {
 	if old.Status == next.Status && old.Barred == next.Barred && old.Removed == next.Removed && old.SignedOutAt == next.SignedOutAt && slices.Equal(old.Grants, next.Grants) {
 		return p, nil
 	}
@@ -100,7 +100,7 @@ type SetStatus struct {
 
 func (SetStatus) kind() kind { return kindSetStatus }
 
-func (c SetStatus) plan(s *State, v *fsm.View) (p fsm.Plan, err *fsm.Error) {
+func (c SetStatus) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
 	old, err := s.present(c.Account, c.Member)
 	if err == nil {
 		err = s.mayRule(v, s.rights(v, c.Account, c.By), old)
@@ -134,7 +134,7 @@ type RemoveMember struct {
 
 func (RemoveMember) kind() kind { return kindRemoveMember }
 
-func (c RemoveMember) plan(s *State, v *fsm.View) (p fsm.Plan, err *fsm.Error) {
+func (c RemoveMember) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
 	old, err := s.present(c.Account, c.Member)
 	if err == nil {
 		err = s.mayRule(v, s.rights(v, c.Account, c.By), old)
@@ -156,7 +156,7 @@ type SignOut struct {
 
 func (SignOut) kind() kind { return kindSignOut }
 
-func (c SignOut) plan(s *State, v *fsm.View) (p fsm.Plan, err *fsm.Error) {
+func (c SignOut) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
 	old, err := s.present(c.Account, c.Member)
 	if err == nil {
 		err = s.mayRule(v, s.rights(v, c.Account, c.By), old)

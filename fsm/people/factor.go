@@ -27,7 +27,7 @@ const (
 var errShort = conflict("the password has fewer than %d characters, which is enough only with a second factor; choose a longer one first", MinPassword)
 
 // owner returns a person as he may be changed. His epoch is that of the session that asks.
-func (s *State) owner(v *fsm.View, id string, epoch uint64) (*Person, *fsm.Error) {
+func (s *State) owner(v fsm.ModuleView, id string, epoch uint64) (*Person, *fsm.Error) {
 	old := s.persons[id]
 	if old == nil || old.Epoch != epoch {
 		return nil, forbidden("you were signed out meanwhile; sign in again")
@@ -48,7 +48,7 @@ type SetPassword struct {
 
 func (SetPassword) kind() kind { return kindSetPassword }
 
-func (c SetPassword) plan(s *State, v *fsm.View) (plan fsm.Plan, err *fsm.Error) {
+func (c SetPassword) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Error) {
 	p, err := s.owner(v, c.Person, c.Epoch)
 	if err != nil {
 		return plan, err
@@ -74,7 +74,7 @@ type OfferTOTP struct {
 
 func (OfferTOTP) kind() kind { return kindOfferTOTP }
 
-func (c OfferTOTP) plan(s *State, v *fsm.View) (plan fsm.Plan, err *fsm.Error) {
+func (c OfferTOTP) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Error) {
 	p, err := s.owner(v, c.Person, c.Epoch)
 	if err != nil {
 		return plan, err
@@ -99,7 +99,7 @@ type ConfirmTOTP struct {
 
 func (ConfirmTOTP) kind() kind { return kindConfirmTOTP }
 
-func (c ConfirmTOTP) plan(s *State, v *fsm.View) (plan fsm.Plan, err *fsm.Error) {
+func (c ConfirmTOTP) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Error) {
 	p, err := s.owner(v, c.Person, c.Epoch)
 	if err != nil {
 		return plan, err
@@ -134,7 +134,7 @@ type DropTOTP struct {
 
 func (DropTOTP) kind() kind { return kindDropTOTP }
 
-func (c DropTOTP) plan(s *State, v *fsm.View) (plan fsm.Plan, err *fsm.Error) {
+func (c DropTOTP) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Error) {
 	p, err := c.Proof.check(s, v)
 	if err != nil {
 		return plan, err
@@ -160,7 +160,7 @@ type AddPasskey struct {
 
 func (AddPasskey) kind() kind { return kindAddPasskey }
 
-func (c AddPasskey) plan(s *State, v *fsm.View) (plan fsm.Plan, err *fsm.Error) {
+func (c AddPasskey) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Error) {
 	p, err := s.owner(v, c.Person, c.Epoch)
 	if err == nil {
 		err = s.checkCeremony(v, &c.Ceremony)
@@ -197,7 +197,7 @@ type DropPasskey struct {
 
 func (DropPasskey) kind() kind { return kindDropPasskey }
 
-func (c DropPasskey) plan(s *State, v *fsm.View) (plan fsm.Plan, err *fsm.Error) {
+func (c DropPasskey) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Error) {
 	p, err := s.owner(v, c.Person, c.Epoch)
 	if err != nil {
 		return plan, err

@@ -22,7 +22,7 @@ type Invite struct {
 
 func (Invite) kind() kind { return kindInvite }
 
-func (c Invite) plan(s *State, v *fsm.View) (p fsm.Plan, err *fsm.Error) {
+func (c Invite) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
 	by := s.rights(v, c.Account, c.By)
 	if v.Account(c.Account) == nil {
 		return p, notFound("no account %q", c.Account)
@@ -81,7 +81,7 @@ func (c Invite) plan(s *State, v *fsm.View) (p fsm.Plan, err *fsm.Error) {
 
 // invitation returns a member's next invitation. Its link makes whoever has it the member. So it is
 // given only to somebody who may give all that the member has been promised.
-func (s *State) invitation(v *fsm.View, by *Rights, m *Member, c *Invite) (*Invitation, *fsm.Error) {
+func (s *State) invitation(v fsm.ModuleView, by *Rights, m *Member, c *Invite) (*Invitation, *fsm.Error) {
 	if c.Invitation.Digest == [32]byte{} || c.Invitation.ExpiresAt <= v.Now() || s.invitations[c.Invitation.Digest] != (place{}) {
 		return nil, conflict("the invitation has no secret of its own, or is over; send the request again to get another")
 	}
@@ -108,7 +108,7 @@ func givenBy(grants []Grant, by By, source string) []Grant {
 }
 
 // add returns a member's grants with more of them, each of which by may give. m is nil for somebody new.
-func (s *State) add(v *fsm.View, by *Rights, m *Member, have, more []Grant) ([]Grant, *fsm.Error) {
+func (s *State) add(v fsm.ModuleView, by *Rights, m *Member, have, more []Grant) ([]Grant, *fsm.Error) {
 	to, out := "", slices.Clone(have)
 	if m != nil {
 		to = m.ID
@@ -135,7 +135,7 @@ func (s *State) add(v *fsm.View, by *Rights, m *Member, have, more []Grant) ([]G
 
 // checkGrant checks a grant's fields, and refuses one that by may not give. Whether an entity exists is
 // told only to somebody who may invite to the whole account.
-func (s *State) checkGrant(v *fsm.View, f *fsm.Faults, field string, by *Rights, to string, g Grant) *fsm.Error {
+func (s *State) checkGrant(v fsm.ModuleView, f *fsm.Faults, field string, by *Rights, to string, g Grant) *fsm.Error {
 	role, e := s.Role(by.Account, g.Role), v.Entity(by.Account, g.Entity)
 	switch {
 	case role == nil:

@@ -34,7 +34,7 @@ func (j *Judgement) Allowed() bool { return j.Place && j.Role }
 // nearest tier above it, and every other change by the nearest tier at or above it. The role must be
 // held exactly there, so an org's admin changes nothing inside a project. What is read at a tier covers
 // all below it, because an org's usage is that of its projects.
-func (s *State) Judge(v *fsm.View, r *Rights, p Permission, entity string) (j Judgement) {
+func (s *State) Judge(v fsm.ModuleView, r *Rights, p Permission, entity string) (j Judgement) {
 	path := pathOf(v, r.Account, entity)
 	if path == nil {
 		return j
@@ -55,7 +55,7 @@ func (s *State) Judge(v *fsm.View, r *Rights, p Permission, entity string) (j Ju
 func limitsItself(p Permission) bool { return p.above() || p == Write("policy") }
 
 // JudgeBelow decides about something that is still to hang below an entity.
-func (s *State) JudgeBelow(v *fsm.View, r *Rights, p Permission, parent string) (j Judgement) {
+func (s *State) JudgeBelow(v fsm.ModuleView, r *Rights, p Permission, parent string) (j Judgement) {
 	path := pathOf(v, r.Account, parent)
 	if path == nil {
 		return j
@@ -98,7 +98,7 @@ func (s *State) holds(r *Rights, p Permission, from []*fsm.Entity) bool {
 //
 // A member with member:write at the tier above appoints others, and never himself. Everybody else needs
 // member:write at the entity, and all that the role allows there.
-func (s *State) MayGive(v *fsm.View, by *Rights, to string, role *Role, entity string) bool {
+func (s *State) MayGive(v fsm.ModuleView, by *Rights, to string, role *Role, entity string) bool {
 	path := pathOf(v, by.Account, entity)
 	if path == nil || by.Within != "" {
 		return false
@@ -117,7 +117,7 @@ func (s *State) MayGive(v *fsm.View, by *Rights, to string, role *Role, entity s
 }
 
 // Rules reports whether somebody may do all that an owner may.
-func (s *State) Rules(v *fsm.View, r *Rights) bool {
+func (s *State) Rules(v fsm.ModuleView, r *Rights) bool {
 	return s.MayGive(v, r, "", s.Role(r.Account, Owner), r.Account)
 }
 
@@ -130,7 +130,7 @@ func (s *State) holdsEverywhere(r *Rights, p Permission) bool {
 }
 
 // Places lists the entities at which somebody has a permission. A read covers all below them.
-func (s *State) Places(v *fsm.View, r *Rights, p Permission) (entities []string) {
+func (s *State) Places(v fsm.ModuleView, r *Rights, p Permission) (entities []string) {
 	if r.Within != "" {
 		judge := s.Judge
 		if limitsItself(p) {
@@ -154,7 +154,7 @@ func (s *State) Places(v *fsm.View, r *Rights, p Permission) (entities []string)
 
 // Meets reports whether something that counts for an entity and all below it counts for a part of the
 // account that somebody may read: a policy, for instance, that is bound above his project.
-func (s *State) Meets(v *fsm.View, r *Rights, p Permission, entity string) bool {
+func (s *State) Meets(v fsm.ModuleView, r *Rights, p Permission, entity string) bool {
 	if j := s.Judge(v, r, p, entity); j.Allowed() {
 		return true
 	}
@@ -164,7 +164,7 @@ func (s *State) Meets(v *fsm.View, r *Rights, p Permission, entity string) bool 
 }
 
 // pathOf returns an entity and those above it, up to the root; nil if it does not exist.
-func pathOf(v *fsm.View, account, id string) (path []*fsm.Entity) {
+func pathOf(v fsm.ModuleView, account, id string) (path []*fsm.Entity) {
 	for id != "" {
 		e := v.Entity(account, id)
 		if e == nil {

@@ -132,7 +132,7 @@ func TokenRights(t *fsm.Token, account string, now int64) *Rights {
 }
 
 // MayHandOut reports whether somebody may give all that an access token with a role does on the control plane.
-func (s *State) MayHandOut(v *fsm.View, by *Rights, role fsm.Role) bool {
+func (s *State) MayHandOut(v fsm.ModuleView, by *Rights, role fsm.Role) bool {
 	if role == fsm.RoleAuditor {
 		return s.MayGive(v, by, "", s.Role(by.Account, Auditor), by.Account)
 	}
@@ -141,7 +141,7 @@ func (s *State) MayHandOut(v *fsm.View, by *Rights, role fsm.Role) bool {
 
 // Backed returns an access token, or nil if a member has made it who could not make it now. A service token
 // stays good, as API keys do.
-func (s *State) Backed(v *fsm.View, t *fsm.Token) *fsm.Token {
+func (s *State) Backed(v fsm.ModuleView, t *fsm.Token) *fsm.Token {
 	if t == nil || t.Member == "" || t.Role == fsm.RoleService {
 		return t
 	}
@@ -163,7 +163,7 @@ type By struct {
 var Cluster = By{ID: "cluster"}
 
 // rights returns the present rights of who asks, which may be none.
-func (s *State) rights(v *fsm.View, account string, by By) *Rights {
+func (s *State) rights(v fsm.ModuleView, account string, by By) *Rights {
 	if by.ID == Cluster.ID {
 		return &Rights{Account: account, Grants: []Grant{{Role: Owner, Entity: account}}}
 	}
@@ -180,7 +180,7 @@ func (s *State) rights(v *fsm.View, account string, by By) *Rights {
 
 // Accept returns a member who accepts an invitation, as he will be. Each role is judged again by the
 // present rights of whoever gave it, and left out if he could not give it now.
-func (s *State) Accept(v *fsm.View, m *Member) (*Member, *fsm.Error) {
+func (s *State) Accept(v fsm.ModuleView, m *Member) (*Member, *fsm.Error) {
 	next := *m
 	next.Status, next.Invitation, next.Joined, next.Vouched, next.UpdatedAt = Active, nil, true, false, v.Now()
 	next.Unproven = false
@@ -196,7 +196,7 @@ func (s *State) Accept(v *fsm.View, m *Member) (*Member, *fsm.Error) {
 
 // acceptLink is Accept for somebody who shows the link. If the one who invited has seen the link, it gives no
 // more than he may give now.
-func (s *State) acceptLink(v *fsm.View, m *Member) (*Member, *fsm.Error) {
+func (s *State) acceptLink(v fsm.ModuleView, m *Member) (*Member, *fsm.Error) {
 	next, err := s.Accept(v, m)
 	if err != nil || !m.Invitation.Shown {
 		return next, err

@@ -16,7 +16,7 @@ type MakeToken struct {
 
 func (MakeToken) kind() kind { return kindMakeToken }
 
-func (c MakeToken) plan(s *State, v *fsm.View) (plan fsm.Plan, err *fsm.Error) {
+func (c MakeToken) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Error) {
 	x := c.Token
 	p, err := s.owner(v, x.Person, c.Epoch)
 	if err != nil {
@@ -75,7 +75,7 @@ type DropToken struct {
 
 func (DropToken) kind() kind { return kindDropToken }
 
-func (c DropToken) plan(s *State, v *fsm.View) (plan fsm.Plan, err *fsm.Error) {
+func (c DropToken) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Error) {
 	all := s.Tokens(c.Person, v.Now())
 	at := slices.IndexFunc(all, func(x *Token) bool { return x.ID == c.ID && Reaches(c.In, x.Factors) })
 	if at < 0 {

@@ -77,7 +77,7 @@ func (p *Provider) Vouches(email string) bool {
 
 // checkGroupRoles checks what groups shall give, after the faults that f has. The caller must be able to
 // give it himself. source is what has the groups.
-func (s *State) checkGroupRoles(v *fsm.View, f *fsm.Faults, by *Rights, roles []GroupRole, source string) *fsm.Error {
+func (s *State) checkGroupRoles(v fsm.ModuleView, f *fsm.Faults, by *Rights, roles []GroupRole, source string) *fsm.Error {
 	if len(roles) > MaxGroupRoles {
 		f.Add("roles", "has %d items; the most are %d", len(roles), MaxGroupRoles)
 	}
@@ -104,7 +104,7 @@ type PutProvider struct {
 
 func (PutProvider) kind() kind { return kindPutProvider }
 
-func (c PutProvider) plan(s *State, v *fsm.View) (plan fsm.Plan, err *fsm.Error) {
+func (c PutProvider) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Error) {
 	p := c.Provider
 	if v.Account(p.Account) == nil {
 		return plan, notFound("no account %q", p.Account)
@@ -147,7 +147,7 @@ type DeleteProvider struct {
 
 func (DeleteProvider) kind() kind { return kindDeleteProvider }
 
-func (c DeleteProvider) plan(s *State, v *fsm.View) (plan fsm.Plan, err *fsm.Error) {
+func (c DeleteProvider) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Error) {
 	old := s.Provider(c.Account, c.ID)
 	if old == nil {
 		return plan, notFound("account %q has no identity provider %q", c.Account, c.ID)
@@ -201,14 +201,14 @@ func (s *State) endVouched(t *fsm.Txn, p *Provider, now int64) {
 }
 
 // follow returns a member with the roles that his groups at a provider give him.
-func (s *State) follow(v *fsm.View, m *Member, p *Provider, groups []string) *Member {
+func (s *State) follow(v fsm.ModuleView, m *Member, p *Provider, groups []string) *Member {
 	next, _ := s.followGroups(v, m, p.Source(), p.Roles, groups)
 	return next
 }
 
 // followGroups returns a member with the roles that his groups give him, by the rules of a source. It touches
 // no roles of another source. It does not take the last owner from an account; kept says that it would have.
-func (s *State) followGroups(v *fsm.View, m *Member, source string, rules []GroupRole, groups []string) (next *Member, kept bool) {
+func (s *State) followGroups(v fsm.ModuleView, m *Member, source string, rules []GroupRole, groups []string) (next *Member, kept bool) {
 	x := *m
 	x.UpdatedAt = v.Now()
 	x.Grants = slices.DeleteFunc(slices.Clone(m.Grants), func(g Grant) bool { return g.Source == source })

@@ -21,7 +21,7 @@ type PutRole struct {
 
 func (PutRole) kind() kind { return kindPutRole }
 
-func (c PutRole) plan(s *State, v *fsm.View) (p fsm.Plan, err *fsm.Error) {
+func (c PutRole) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
 	r, by := &c.Role, s.rights(v, c.Role.Account, c.By)
 	if v.Account(r.Account) == nil {
 		return p, notFound("no account %q", r.Account)
@@ -54,7 +54,7 @@ func (c PutRole) plan(s *State, v *fsm.View) (p fsm.Plan, err *fsm.Error) {
 	return p, nil
 }
 
-func (s *State) checkRole(v *fsm.View, r, old *Role) *fsm.Error {
+func (s *State) checkRole(v fsm.ModuleView, r, old *Role) *fsm.Error {
 	var f fsm.Faults
 	f.ID("id", r.ID)
 	f.Name("name", r.Name)
@@ -88,7 +88,7 @@ func (s *State) checkRole(v *fsm.View, r, old *Role) *fsm.Error {
 
 // mayWriteRole refuses a change of a role by which somebody would give more than he holds: at the
 // account's root, and wherever the role is held already.
-func (s *State) mayWriteRole(v *fsm.View, by *Rights, r *Role, before []Permission) *fsm.Error {
+func (s *State) mayWriteRole(v fsm.ModuleView, by *Rights, r *Role, before []Permission) *fsm.Error {
 	root := pathOf(v, r.Account, r.Account)
 	if !s.holds(by, Write("role"), root) {
 		return forbidden("changing roles needs role:write at %q", r.Account)
@@ -128,7 +128,7 @@ type DeleteRole struct {
 
 func (DeleteRole) kind() kind { return kindDeleteRole }
 
-func (c DeleteRole) plan(s *State, v *fsm.View) (p fsm.Plan, err *fsm.Error) {
+func (c DeleteRole) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
 	r := s.Role(c.Account, c.ID)
 	switch {
 	case v.Account(c.Account) == nil || r == nil:

@@ -76,7 +76,7 @@ type RequireSignIn struct {
 
 func (RequireSignIn) kind() kind { return kindRequireSignIn }
 
-func (c RequireSignIn) plan(s *State, v *fsm.View) (plan fsm.Plan, err *fsm.Error) {
+func (c RequireSignIn) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Error) {
 	old := s.Requires(c.Account)
 	switch {
 	case v.Account(c.Account) == nil:

@@ -18,7 +18,7 @@ type Reset struct {
 
 func (Reset) kind() kind { return kindReset }
 
-func (c Reset) plan(s *State, v *fsm.View) (plan fsm.Plan, err *fsm.Error) {
+func (c Reset) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Error) {
 	old := s.PersonByEmail(strings.ToLower(c.Email))
 	if old == nil {
 		return plan, notFound("nobody signs in as %q", c.Email)

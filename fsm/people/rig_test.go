@@ -116,7 +116,7 @@ const kindAccepted kind = 255
 
 func (accepted) kind() kind { return kindAccepted }
 
-func (c accepted) plan(s *State, v *fsm.View) (p fsm.Plan, err *fsm.Error) {
+func (c accepted) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
 	m := s.Member("acme", c.Member)
 	if m == nil {
 		return p, notFound("no member %q", c.Member)

@@ -238,7 +238,7 @@ func (s *State) storeListed(t *fsm.Txn, x *Listed) {
 
 // comply brings a member to what the directory says of him. back says that he was gone and has come back. Only
 // that ends a suspension, and never one by people.
-func (s *State) comply(t *fsm.Txn, v *fsm.View, account, id string, back bool) {
+func (s *State) comply(t *fsm.Txn, v fsm.ModuleView, account, id string, back bool) {
 	old, x, d := s.Member(account, id), s.listing(account).members[id], s.Directory(account)
 	if old == nil || old.Removed || x == nil || d == nil {
 		return

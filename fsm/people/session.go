@@ -158,7 +158,7 @@ type EndSessions struct {
 
 func (EndSessions) kind() kind { return kindEndSessions }
 
-func (c EndSessions) plan(s *State, v *fsm.View) (p fsm.Plan, err *fsm.Error) {
+func (c EndSessions) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
 	var over []*Session
 	for _, x := range s.Sessions(c.Owner, v.Now()) {
 		if (c.ID == "" || x.ID == c.ID) && Reaches(c.In, x.Factors) {

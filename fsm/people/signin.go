@@ -20,7 +20,7 @@ type Proof struct {
 }
 
 // check returns the person as he is after the proof.
-func (c *Proof) check(s *State, v *fsm.View) (*Person, *fsm.Error) {
+func (c *Proof) check(s *State, v fsm.ModuleView) (*Person, *fsm.Error) {
 	old := s.persons[c.Person]
 	if old == nil || old.Epoch != c.Epoch {
 		return nil, forbidden("the person has changed meanwhile; begin again")
@@ -76,7 +76,7 @@ type SignIn struct {
 
 func (SignIn) kind() kind { return kindSignIn }
 
-func (c SignIn) plan(s *State, v *fsm.View) (plan fsm.Plan, err *fsm.Error) {
+func (c SignIn) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Error) {
 	x := c.Session
 	x.CreatedAt = v.Now()
 	if err := s.checkSession(&x, v.Now()); err != nil {
@@ -137,7 +137,7 @@ type AcceptInvitation struct {
 
 func (AcceptInvitation) kind() kind { return kindAcceptInvitation }
 
-func (c AcceptInvitation) plan(s *State, v *fsm.View) (plan fsm.Plan, err *fsm.Error) {
+func (c AcceptInvitation) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Error) {
 	m := s.Invited(c.Invitation)
 	person := ""
 	if m != nil && v.Now() < m.Invitation.ExpiresAt {
@@ -212,7 +212,7 @@ type Failure struct {
 
 func (CountFailures) kind() kind { return kindCountFailures }
 
-func (c CountFailures) plan(s *State, _ *fsm.View) (plan fsm.Plan, err *fsm.Error) {
+func (c CountFailures) plan(s *State, _ fsm.ModuleView) (plan fsm.Plan, err *fsm.Error) {
 	plan.Do = func(t *fsm.Txn) {
 		for _, f := range c.Failures {
 			own := s.ownMembers(f.Person)

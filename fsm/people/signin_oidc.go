@@ -23,7 +23,7 @@ type SignInOIDC struct {
 
 func (SignInOIDC) kind() kind { return kindSignInOIDC }
 
-func (c SignInOIDC) plan(s *State, v *fsm.View) (plan fsm.Plan, err *fsm.Error) {
+func (c SignInOIDC) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Error) {
 	provider := s.Provider(c.Account, c.Provider)
 	if provider == nil || provider.Issuer != c.Identity.Issuer {
 		return plan, forbidden("the identity provider has changed meanwhile; begin again")
@@ -59,7 +59,7 @@ func (c SignInOIDC) plan(s *State, v *fsm.View) (plan fsm.Plan, err *fsm.Error) 
 
 // identified returns the person whom a provider means. An email decides only the first time, because it
 // can change hands.
-func (s *State) identified(v *fsm.View, provider *Provider, c *SignInOIDC) (*Person, *fsm.Error) {
+func (s *State) identified(v fsm.ModuleView, provider *Provider, c *SignInOIDC) (*Person, *fsm.Error) {
 	if len(c.Identity.Subject) > MaxSubjectBytes {
 		return nil, forbidden("identity provider %q names you by more than %d bytes, which OpenID Connect does not allow", provider.ID, MaxSubjectBytes)
 	}
@@ -105,7 +105,7 @@ func (s *State) identitiesLeft(p *Person, account string) []AccountIdentity {
 }
 
 // admitted returns the person's member, with the roles of his groups.
-func (s *State) admitted(v *fsm.View, provider *Provider, p *Person, c *SignInOIDC) (*Member, *fsm.Error) {
+func (s *State) admitted(v fsm.ModuleView, provider *Provider, p *Person, c *SignInOIDC) (*Member, *fsm.Error) {
 	m := s.memberOf(c.Account, p.ID)
 	switch {
 	case m == nil && s.Member(c.Account, c.Member) != nil:

@@ -77,7 +77,7 @@ func New() *State {
 }
 
 // Of returns the module as of a view, or nil if the machine was opened without it.
-func Of(v *fsm.View) *State {
+func Of(v fsm.ModuleView) *State {
 	s, _ := v.Module(ID).(*State)
 	return s
 }

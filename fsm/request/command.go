@@ -29,7 +29,7 @@ type Decide struct {
 func Body(c Command) fsm.Body { return fsm.EncodeModule(ID, c) }
 
 // Plan implements fsm.Module.
-func (s *State) Plan(v *fsm.View, command []byte) (fsm.Plan, *fsm.Error) {
+func (s *State) Plan(v fsm.ModuleView, command []byte) (fsm.Plan, *fsm.Error) {
 	var c Command
 	if err := fsm.DecodeModule(command, &c); err != nil {
 		return fsm.Plan{}, err
@@ -47,7 +47,7 @@ func conflict(format string, args ...any) *fsm.Error {
 	return &fsm.Error{Code: fsm.CodeConflict, Message: fmt.Sprintf(format, args...)}
 }
 
-func (s *State) make(v *fsm.View, r *Request) (fsm.Plan, *fsm.Error) {
+func (s *State) make(v fsm.ModuleView, r *Request) (fsm.Plan, *fsm.Error) {
 	a := v.AssignmentByNum(r.Number)
 	if a == nil || a.Account != r.Account {
 		return fsm.Plan{}, &fsm.Error{Code: fsm.CodeNotFound, Message: fmt.Sprintf("account %q has no assignment %q", r.Account, r.Assignment)}
@@ -80,7 +80,7 @@ func (s *State) make(v *fsm.View, r *Request) (fsm.Plan, *fsm.Error) {
 	}}, nil
 }
 
-func check(v *fsm.View, r *Request) *fsm.Error {
+func check(v fsm.ModuleView, r *Request) *fsm.Error {
 	var f fsm.Faults
 	f.ID("id", r.ID)
 	if r.Amount < 1 || r.Amount > fsm.MaxAmount {
@@ -98,7 +98,7 @@ func (s *State) store(t *fsm.Txn, r *Request) {
 	t.Put(row(r.Account, r.ID), r)
 }
 
-func (s *State) decide(v *fsm.View, c *Decide) (fsm.Plan, *fsm.Error) {
+func (s *State) decide(v fsm.ModuleView, c *Decide) (fsm.Plan, *fsm.Error) {
 	old := s.Request(c.Account, c.ID)
 	if old == nil {
 		return fsm.Plan{}, &fsm.Error{Code: fsm.CodeNotFound, Message: fmt.Sprintf("account %q has no request %q", c.Account, c.ID)}
@@ -144,7 +144,7 @@ func (s *State) decide(v *fsm.View, c *Decide) (fsm.Plan, *fsm.Error) {
 var verbs = map[Status]string{Approved: "approve", Denied: "deny", Withdrawn: "withdraw"}
 
 // raise returns the raise that approves a request.
-func (c *Decide) raise(v *fsm.View, r *Request) (*fsm.RaiseLimit, *fsm.Error) {
+func (c *Decide) raise(v fsm.ModuleView, r *Request) (*fsm.RaiseLimit, *fsm.Error) {
 	a := v.AssignmentByNum(r.Number)
 	if a == nil {
 		return nil, conflict("the budget that request %q is about is gone; deny it", r.ID)

@@ -19,7 +19,7 @@ type State struct {
 func New() *State { return &State{accounts: map[string]map[string]*Request{}} }
 
 // Of returns the module as of a view, or nil if the machine was opened without it.
-func Of(v *fsm.View) *State {
+func Of(v fsm.ModuleView) *State {
 	s, _ := v.Module(ID).(*State)
 	return s
 }

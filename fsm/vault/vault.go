@@ -41,7 +41,7 @@ const (
 func New() *State { return &State{} }
 
 // Of returns the present keyset as of a view; nil: there is none yet.
-func Of(v *fsm.View) *Keyset {
+func Of(v fsm.ModuleView) *Keyset {
 	if s, ok := v.Module(ID).(*State); ok {
 		return s.keyset
 	}
@@ -49,7 +49,7 @@ func Of(v *fsm.View) *Keyset {
 }
 
 // SignerOf returns the cluster's signer as of a view; nil: there is none yet.
-func SignerOf(v *fsm.View) *Signer {
+func SignerOf(v fsm.ModuleView) *Signer {
 	if s, ok := v.Module(ID).(*State); ok {
 		return s.signer
 	}
@@ -87,7 +87,7 @@ func Put(k Keyset) fsm.Body { return command{Keyset: &k}.body() }
 func PutSigner(x Signer) fsm.Body { return command{Signer: &x}.body() }
 
 // Plan implements fsm.Module.
-func (s *State) Plan(_ *fsm.View, data []byte) (fsm.Plan, *fsm.Error) {
+func (s *State) Plan(_ fsm.ModuleView, data []byte) (fsm.Plan, *fsm.Error) {
 	var c command
 	if err := fsm.DecodeModule(data, &c); err == nil && c.Keyset != nil {
 		return s.putKeyset(c.Keyset)

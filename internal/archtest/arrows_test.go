@@ -42,6 +42,12 @@ var mayImport = map[string][]string{
 // walls lists packages that stand below a folder and may import only these others of it: what is here is
 // meant to be understood alone.
 var walls = map[string][]string{
+	"admin/bill":       {},
+	"admin/password":   {},
+	"cmd/bursar/ctl":   {"cmd/bursar/node"},
+	"cmd/bursar/node":  {},
+	"fsm/period":       {},
+	"fsm/price":        {},
 	"cluster/peer":     {},
 	"enforcer/hold":    {"enforcer/rate"},
 	"enforcer/journal": {"enforcer/hold", "enforcer/rate"},
