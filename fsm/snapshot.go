@@ -207,7 +207,7 @@ func (s *snapshotReader) header() (h snapshotHeader, err error) {
 	h.Format = binary.BigEndian.Uint32(b)
 	h.Index, h.Term, h.Sum = binary.BigEndian.Uint64(b[4:]), binary.BigEndian.Uint64(b[12:]), binary.BigEndian.Uint64(b[20:])
 	if h.Format != storeFormat {
-		return h, fmt.Errorf("the snapshot has state format %d and this release reads format %d: run the same release on every node", h.Format, storeFormat)
+		return h, fmt.Errorf("the snapshot has state format %d and this program reads format %d: run the same version on every node", h.Format, storeFormat)
 	}
 	return h, nil
 }

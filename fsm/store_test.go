@@ -55,7 +55,7 @@ func TestOpenRefusesWhatIsNotItsState(t *testing.T) {
 		"a newer format": {func(t *testing.T, fs vfs.FS) {
 			state(t, fs)
 			raw(t, fs, func(db *pebble.DB) error { return db.Set(keyFormat, []byte{0, 0, 0, 9}, pebble.Sync) })
-		}, "start the release that wrote it"},
+		}, "start the version that wrote it"},
 		"another database": {func(t *testing.T, fs vfs.FS) {
 			state(t, fs)
 			raw(t, fs, func(db *pebble.DB) error {

@@ -38,7 +38,7 @@ func OpenBooks(dir string, o Options) (*Books, error) {
 	v, closer, err := b.store.db.Get(keyFormat)
 	if err == nil {
 		if len(v) != 4 || binary.BigEndian.Uint32(v) != storeFormat {
-			err = fmt.Errorf("%s has another state format than this release reads", path)
+			err = fmt.Errorf("%s has another state format than this program reads", path)
 		}
 		err = errors.Join(err, closer.Close())
 	}

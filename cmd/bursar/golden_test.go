@@ -31,7 +31,7 @@ import (
 //
 // Node 3 had no leader when it took its last event: that is in its outbox. A reservation
 // that has expired since is in a journal.
-var goldenRelease = flag.String("golden", "", "make the golden data directories of this release instead of opening all")
+var goldenVersion = flag.String("golden", "", "make the golden data directories of this version instead of opening all")
 
 const goldenDir = "testdata/golden"
 
@@ -51,8 +51,8 @@ const (
 
 func TestGoldenDataDirectories(t *testing.T) {
 	notShort(t)
-	if *goldenRelease != "" {
-		makeGolden(t, filepath.Join(goldenDir, *goldenRelease))
+	if *goldenVersion != "" {
+		makeGolden(t, filepath.Join(goldenDir, *goldenVersion))
 	}
 	releases, err := os.ReadDir(goldenDir)
 	if err != nil || len(releases) == 0 {
