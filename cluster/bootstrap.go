@@ -57,7 +57,7 @@ func (n *Node) tryForm(found []*introduction, asked int) {
 	}
 	if turn := n.whoseTurn(names, mates); turn != n.cfg.Name {
 		if !slices.Contains(names, turn) && n.join.say() {
-			n.log.Warn("a founding member was promised to a node that is not here; if that one is gone for good, remove "+identityFile+" of those that say so and start them again", "founder", turn)
+			n.log.Warn("a founding node was promised to a node that is not here; if that one is gone for good, remove "+identityFile+" of those that say so and start them again", "founder", turn)
 		}
 		return
 	}

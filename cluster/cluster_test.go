@@ -29,7 +29,7 @@ func TestThreeNodesFormOneClusterAndEveryNodeAcceptsWrites(t *testing.T) {
 			s := p.node.Status()
 			nums[s.Num] = true
 			if s.ClusterID != id || id == "" || len(s.Nodes) != 3 {
-				t.Errorf("%s: cluster %q with %d members, want %q with 3", p.name, s.ClusterID, len(s.Nodes), id)
+				t.Errorf("%s: cluster %q with %d nodes, want %q with 3", p.name, s.ClusterID, len(s.Nodes), id)
 			}
 			if got := p.node.identity.get().Cluster; got != id {
 				t.Errorf("%s remembers cluster %q, want %q", p.name, got, id)

@@ -48,7 +48,7 @@ func TestNodeJoinsARunningClusterAndGetsAVote(t *testing.T) {
 		}
 		r.sameState()
 		if s := p.node.Status(); s.Num != 4 || len(s.Nodes) != 4 {
-			t.Errorf("the new node is %d of %d members, want 4 of 4", s.Num, len(s.Nodes))
+			t.Errorf("the new node is %d of %d nodes, want 4 of 4", s.Num, len(s.Nodes))
 		}
 	})
 }
@@ -208,7 +208,7 @@ func TestNodeOfAnotherClusterIsRefused(t *testing.T) {
 		r.failsWith(x2, "point --join at its own cluster")
 		for _, name := range []string{"n1", "n2", "n3"} {
 			if got := len(r.peers[name].node.Status().Nodes); got != 3 {
-				t.Errorf("%s counts %d members, want 3", name, got)
+				t.Errorf("%s counts %d nodes, want 3", name, got)
 			}
 		}
 	})
@@ -329,7 +329,7 @@ func TestPartitionedFoundersFormNoCluster(t *testing.T) {
 			s := p.node.Status()
 			ids[s.ClusterID] = append(ids[s.ClusterID], p.name)
 			if len(s.Nodes) != 2 {
-				t.Errorf("%s counts %d members, want the two of its half", p.name, len(s.Nodes))
+				t.Errorf("%s counts %d nodes, want the two of its half", p.name, len(s.Nodes))
 			}
 		}
 		if len(ids) != 2 {

@@ -74,7 +74,7 @@ func (t *nodeTable) caller(name string) (fsm.NodeNum, error) {
 	if t.wasRemoved(name) {
 		return 0, peer.ErrRemoved
 	}
-	return 0, peer.ErrNotMember
+	return 0, peer.ErrUnknownNode
 }
 
 // num returns the number of the node with a name, or 0.

@@ -195,11 +195,11 @@ func TestStrangerIsRefusedEverythingButToJoin(t *testing.T) {
 		r.startAll()
 		n := r.leader().node
 		for m := methodPropose; m <= methodVerdict; m++ {
-			if _, err := n.handle(t.Context(), peer.Caller{Name: "stranger", Run: "x"}, m, []byte{0x80}); !errors.Is(err, peer.ErrNotMember) {
+			if _, err := n.handle(t.Context(), peer.Caller{Name: "stranger", Run: "x"}, m, []byte{0x80}); !errors.Is(err, peer.ErrUnknownNode) {
 				t.Errorf("method %d from a stranger: %v", m, err)
 			}
 		}
-		if _, err := n.handle(t.Context(), peer.Caller{Name: "stranger"}, methodEnforcer+1, nil); !errors.Is(err, peer.ErrNotMember) {
+		if _, err := n.handle(t.Context(), peer.Caller{Name: "stranger"}, methodEnforcer+1, nil); !errors.Is(err, peer.ErrUnknownNode) {
 			t.Errorf("a draw from a stranger: %v", err)
 		}
 		if _, err := n.handle(t.Context(), peer.Caller{Name: "n1"}, 100, nil); err == nil {

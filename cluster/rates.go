@@ -57,7 +57,7 @@ func (l *leadership) answerRates(ctx context.Context, from fsm.NodeNum, r *rate.
 		return nil, err
 	}
 	if from == 0 || r.Node != from {
-		return nil, fmt.Errorf("%w: rates of node %d from node %d", peer.ErrNotMember, r.Node, from)
+		return nil, fmt.Errorf("%w: rates of node %d from node %d", peer.ErrUnknownNode, r.Node, from)
 	}
 	if _, err := l.verifier.within(ctx, l.n.cfg.leaderLease()); err != nil {
 		return nil, err

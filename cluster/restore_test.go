@@ -78,7 +78,7 @@ func TestRestoredNodeLeadsANewClusterThatOthersJoin(t *testing.T) {
 			}
 			s := p.node.Status()
 			if s.ClusterID != made.Cluster || s.Num < 4 || len(s.Nodes) != 3 {
-				t.Errorf("%s: cluster %s, number %d, %d members; want %s, above 3, 3", p.name, s.ClusterID, s.Num, len(s.Nodes), made.Cluster)
+				t.Errorf("%s: cluster %s, number %d, %d nodes; want %s, above 3, 3", p.name, s.ClusterID, s.Num, len(s.Nodes), made.Cluster)
 			}
 		}
 

@@ -17,11 +17,11 @@ var (
 
 // Errors between nodes.
 var (
-	ErrNotMember  = errors.New("the caller is not a member of this cluster")
-	ErrOverloaded = errors.New("too many requests in flight")
-	ErrRefused    = errors.New("refused") // final: another attempt gets the same answer
-	ErrRejoin     = errors.New("another process of this name was heard last: join again")
-	ErrRemoved    = errors.New("this node was removed from the cluster")
+	ErrUnknownNode = errors.New("the caller is not a node of this cluster")
+	ErrOverloaded  = errors.New("too many requests in flight")
+	ErrRefused     = errors.New("refused") // final: another attempt gets the same answer
+	ErrRejoin      = errors.New("another process of this name was heard last: join again")
+	ErrRemoved     = errors.New("this node was removed from the cluster")
 )
 
 // wireCode identifies an error between nodes. The numbers are part of the peer protocol.
@@ -32,7 +32,7 @@ const (
 	codeRejected          // the state machine has rejected it, and Rejection says why
 	codeNotLeader
 	codeUnknownOutcome
-	codeNotMember
+	codeUnknownNode
 	codeOverloaded
 	codeStopped
 	codeRefused
@@ -47,7 +47,7 @@ var sentinels = []struct {
 }{
 	{codeUnknownOutcome, enforcer.ErrUnknownOutcome},
 	{codeNotLeader, ErrNotLeader},
-	{codeNotMember, ErrNotMember},
+	{codeUnknownNode, ErrUnknownNode},
 	{codeOverloaded, ErrOverloaded},
 	{codeStopped, ErrStopped},
 	{codeRefused, ErrRefused},
@@ -114,7 +114,7 @@ func NotDone(err error) bool {
 	if errors.Is(err, enforcer.ErrUnknownOutcome) {
 		return false
 	}
-	for _, e := range []error{ErrNotLeader, ErrNotMember, ErrOverloaded, ErrStopped, ErrRejoin, enforcer.ErrUnreachable, enforcer.ErrNoLeader} {
+	for _, e := range []error{ErrNotLeader, ErrUnknownNode, ErrOverloaded, ErrStopped, ErrRejoin, enforcer.ErrUnreachable, enforcer.ErrNoLeader} {
 		if errors.Is(err, e) {
 			return true
 		}

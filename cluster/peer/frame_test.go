@@ -124,7 +124,7 @@ func TestErrorsMeanTheSameOnBothSides(t *testing.T) {
 			t.Errorf("%v has code %d, want %d", s.err, w.Code, s.code)
 		}
 	}
-	for _, err := range []error{ErrNotLeader, ErrStopped, ErrNotMember, ErrOverloaded, ErrRefused, ErrRejoin, ErrRemoved, enforcer.ErrUnknownOutcome} {
+	for _, err := range []error{ErrNotLeader, ErrStopped, ErrUnknownNode, ErrOverloaded, ErrRefused, ErrRejoin, ErrRemoved, enforcer.ErrUnknownOutcome} {
 		got := toWire(err).fromWire("n1")
 		if !errors.Is(got, err) || !SaidByPeer(got, err) {
 			t.Errorf("%v arrives as %v", err, got)

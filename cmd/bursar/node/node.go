@@ -286,9 +286,9 @@ func (n *Node) becomeMember(ctx context.Context) error {
 // numberInReplica returns this node's number according to its disk, or 0.
 func (n *Node) numberInReplica() (num fsm.NodeNum) {
 	n.Machine.View(func(v *fsm.View) {
-		for _, member := range v.Nodes() {
-			if member.Name == n.C.Name && member.RemovedAt == 0 {
-				num = member.Num
+		for _, node := range v.Nodes() {
+			if node.Name == n.C.Name && node.RemovedAt == 0 {
+				num = node.Num
 			}
 		}
 	})
