@@ -49,7 +49,7 @@ type Config struct {
 	Ask      func(ctx context.Context, c *enforcer.Call) (*enforcer.Decision, error)
 	Vault    *Vault              // for secrets that are read back later; nil: none can be stored
 	Ready    func() error        // returns why this node may not decide now, or nil
-	Checks   func() uint64       // counts the checks that this node has decided; nil: hashing does not give way to them
+	Checks   func() uint64       // counts the checks that this node has decided from memory; nil: hashing does not give way to them
 	Gatherer prometheus.Gatherer // nil: no metrics
 	NodeName string
 	Logger   *slog.Logger // nil: slog.Default()
@@ -81,7 +81,7 @@ type api struct {
 
 	statements chan struct{} // the same for statements until their last byte is sent
 
-	known, strangers *password.Queue // where passwords are hashed, from browsers that the person has signed in with, and others
+	known, unknown *password.Queue // where passwords are hashed, from browsers that the person has signed in with, and others
 	locks            locks
 	failures         failures
 	issuers          issuers
@@ -106,7 +106,7 @@ func build(c Config) (*api, *http.ServeMux) {
 
 		statements: make(chan struct{}, maxStatements),
 
-		known: password.NewQueue(c.Checks), strangers: password.NewQueue(c.Checks),
+		known: password.NewQueue(c.Checks), unknown: password.NewQueue(c.Checks),
 	}
 	if origin, err := url.Parse(c.Outside.PublicURL); err == nil && origin.Host != "" {
 		_ = a.cross.AddTrustedOrigin(origin.Scheme + "://" + origin.Host) // it has both, so it is an origin

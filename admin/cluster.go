@@ -106,7 +106,7 @@ func (a *api) nodeStates() []client.ClusterNode {
 	out := []client.ClusterNode{}
 	for i := range s.Nodes {
 		m := &s.Nodes[i]
-		w := client.ClusterNode{InDoubt: map[string]int64{}, ID: m.Name, Address: m.Addr, Voter: m.Voter, Leader: m.Leader, Status: "live", Session: m.Boot, Applied: m.Applied}
+		w := client.ClusterNode{InDoubt: map[string]int64{}, ID: m.Name, Address: m.Addr, Voter: m.Voter, Leader: m.Leader, Status: "live", Boot: m.Boot, Applied: m.Applied}
 		if !m.LastHeard.IsZero() {
 			t := m.LastHeard.UTC()
 			w.LastHeard = &t
@@ -117,7 +117,7 @@ func (a *api) nodeStates() []client.ClusterNode {
 		for _, n := range v.Nodes() {
 			i := slices.IndexFunc(out, func(m client.ClusterNode) bool { return m.ID == n.Name })
 			if i < 0 {
-				out = append(out, client.ClusterNode{InDoubt: map[string]int64{}, ID: n.Name, Address: n.Addr, Session: n.Boot})
+				out = append(out, client.ClusterNode{InDoubt: map[string]int64{}, ID: n.Name, Address: n.Addr, Boot: n.Boot})
 				i = len(out) - 1
 			}
 			out[i].Status = nodeStatus(n)

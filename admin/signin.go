@@ -60,7 +60,7 @@ func (a *api) prove(ctx context.Context, shown attempt, then func(*people.Person
 	email := strings.ToLower(strings.TrimSpace(shown.email))
 	b := browserOf(ctx)
 	p := a.personByEmail(email)
-	queue, key := a.strangers, guess.KeyOf("email", email)
+	queue, key := a.unknown, guess.KeyOf("email", email)
 	if device := b.device(); p != nil && p.Knows(device) {
 		queue, key = a.known, guess.KeyOf("device", p.ID+hex.EncodeToString(device[:])) // people may share a browser
 	}
@@ -222,7 +222,7 @@ func (a *api) acceptInvitation(ctx context.Context, in *acceptInvitationInput) (
 		if wrong := a.passwordRule(p, account).Check(x.Password); wrong != "" {
 			return nil, invalidField("password", "%s", wrong)
 		}
-		if err = a.hash(ctx, a.strangers, func() { accept.Password = string(password.New(x.Password)) }); err == nil {
+		if err = a.hash(ctx, a.unknown, func() { accept.Password = string(password.New(x.Password)) }); err == nil {
 			err = finish(p, people.Proof{Person: p.ID, Epoch: p.Epoch, Factors: []string{people.FactorPassword}})
 		}
 	}

@@ -292,7 +292,7 @@ type ClusterNode struct {
 	Voter     bool             `json:"voter"`
 	Leader    bool             `json:"leader"`
 	Status    string           `json:"status" enum:"live,dead,drained,removed"`
-	Session   uint64           `json:"session" doc:"epoch: grows with every start of the node"`
+	Boot      uint64           `json:"session" doc:"number of its boot: grows with every start of the node"`
 	Applied   uint64           `json:"applied"`
 	LastHeard *time.Time       `json:"last_heard"`
 	InDoubt   map[string]int64 `json:"in_doubt" nullable:"false" doc:"amounts leased to a dead or removed node, by capability"`

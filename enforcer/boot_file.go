@@ -23,7 +23,7 @@ const (
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // errBootDamaged says that the boot file is not what was written.
-var errBootDamaged = errors.New("the boot file is damaged; restore it or remove it if this node was never a member")
+var errBootDamaged = errors.New("the boot file is damaged; restore it or remove it if this node was never in a cluster")
 
 // readBoot returns the latest boot, 0 if there was none.
 func readBoot(fs vfs.FS, dir string) (uint64, error) {

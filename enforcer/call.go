@@ -61,6 +61,8 @@ const (
 
 // Decision answers a Call. It is pooled and reused: Reset before use. A granted
 // decision without warnings or explain costs no allocation.
+//
+// ExtendReply carries it between nodes, so the names of its fields and of Row's are part of their protocol.
 type Decision struct {
 	Allowed      bool
 	Code         Code

@@ -8,6 +8,8 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
+
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/cluster"
@@ -16,6 +18,7 @@ import (
 	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/modules"
+	"github.com/bursar-dev/bursar/internal/durable"
 )
 
 // salvageCmd is `bursar salvage`.
@@ -146,5 +149,5 @@ func (c *salvageCmd) write(from *salvageable, events []fsm.Event, shown *ctl.Pro
 	if err := os.Rename(path, c.File); err != nil {
 		return nil, err
 	}
-	return out, node.SyncDir(dir)
+	return out, durable.SyncDir(vfs.Default, dir)
 }

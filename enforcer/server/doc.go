@@ -1,7 +1,7 @@
 // Package server is the data plane over HTTP. It reads a request, finds out who sends it, hands it to
 // the enforcer and writes the answer, in JSON or msgpack. A usual check allocates nothing.
 //
-// It is not for deciding. It cannot reach a slot, a lease, the journal or the outbox.
+// It is not for deciding. It cannot reach a slot, the journal or the outbox.
 //
 //	server.go                 limits of a request, and its route
 //	auth.go                   its token

@@ -87,8 +87,12 @@ func newMetrics(e *enforcer.Enforcer) *metrics {
 			Buckets: checkBuckets,
 		}),
 	}
-	for _, code := range []enforcer.Code{enforcer.CodeOK, enforcer.CodeUngoverned, enforcer.CodeBudgetExhausted, enforcer.CodeExceedsLimit, enforcer.CodeKeyUnknown,
-		enforcer.CodeKeyRevoked, enforcer.CodeKeyExpired, enforcer.CodeKeyDisabled, enforcer.CodeModelBlocked, enforcer.CodeIPBlocked, enforcer.CodeMemberBlocked, enforcer.CodeRateLimited, enforcer.CodeAccountFrozen, enforcer.CodeEntityArchived, codeUnavailable} {
+	for _, code := range []enforcer.Code{
+		enforcer.CodeOK, enforcer.CodeUngoverned, enforcer.CodeBudgetExhausted, enforcer.CodeExceedsLimit, enforcer.CodeKeyUnknown,
+		enforcer.CodeKeyRevoked, enforcer.CodeKeyExpired, enforcer.CodeKeyDisabled,
+		enforcer.CodeModelBlocked, enforcer.CodeIPBlocked, enforcer.CodeMemberBlocked, enforcer.CodeRateLimited,
+		enforcer.CodeAccountFrozen, enforcer.CodeEntityArchived, codeUnavailable,
+	} {
 		m.checks[code] = checks.WithLabelValues(string(code))
 	}
 	for i, outcome := range []string{eventAccepted: "accepted", eventDuplicate: "duplicate", eventRejected: "rejected"} {

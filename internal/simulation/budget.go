@@ -50,7 +50,7 @@ type coming struct {
 	origin string // the node whose word frees it, if it needs one
 }
 
-// orphanTime is how much longer room may take whose origin was removed. docs/guarantees.md promises it.
+// orphanTime is how much longer room may take whose origin was removed. See docs/guarantees.md.
 const orphanTime = time.Minute
 
 // atRisk is what may be spent over the limit because an event settled its

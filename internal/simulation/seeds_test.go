@@ -69,7 +69,9 @@ func from(first uint64, n int) (all []uint64) {
 //
 //	go test ./internal/simulation                                            the fixed seeds, and some fresh ones
 //	go test ./internal/simulation -run TestSeeds -seeds 1 -first-seed 94     one of them, again
-//	go test ./internal/simulation -run TestSeeds -seeds 100000 -first-seed 5000 -timeout 0    for hours
+//	go test ./internal/simulation -run TestSeeds -seeds 100000 -first-seed 2000000000 -timeout 0    for hours
+//
+// Only seeds from raisesFrom on have every kind of scenario.
 func TestSeeds(t *testing.T) {
 	all := fixed()
 	if *seeds > 0 {
@@ -90,7 +92,7 @@ func TestFreshSeeds(t *testing.T) {
 	if testing.Short() || raceEnabled || *seeds > 0 || *fresh <= 0 {
 		t.Skip("only in the usual run")
 	}
-	first := moreFrom + rand.Uint64N(1<<50)
+	first := raisesFrom + rand.Uint64N(1<<50)
 	again := fmt.Sprintf("go test ./internal/simulation -run TestSeeds -seeds %d -first-seed %d", *fresh, first)
 	fmt.Println("fresh seeds, to run them again:", again)
 	run := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestSeeds$", fmt.Sprint("-seeds=", *fresh), fmt.Sprint("-first-seed=", first))

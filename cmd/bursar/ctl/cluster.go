@@ -29,7 +29,7 @@ var nodeColumns = []column[nodeRow]{
 	{title: "STATUS", cell: func(m nodeRow) string { return m.Status }},
 	{title: "LEADER", cell: func(m nodeRow) string { return yes(m.Leader) }},
 	{title: "VOTER", cell: func(m nodeRow) string { return yes(m.Voter) }},
-	{title: "SESSION", number: true, cell: func(m nodeRow) string { return strconv.FormatUint(m.Session, 10) }},
+	{title: "BOOT", number: true, cell: func(m nodeRow) string { return strconv.FormatUint(m.Boot, 10) }},
 	{title: "APPLIED", number: true, cell: func(m nodeRow) string { return strconv.FormatUint(m.Applied, 10) }},
 	{title: "LAST HEARD", cell: func(m nodeRow) string { return at(m.LastHeard) }},
 	{title: "IN DOUBT", cell: func(m nodeRow) string { return m.inDoubt }},

@@ -6,7 +6,9 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/bursar-dev/bursar/cmd/bursar/node"
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/bursar-dev/bursar/internal/durable"
 )
 
 // NotThere refuses to write over an existing file, unless force is set. It is called before
@@ -36,5 +38,5 @@ func WriteWhole(path string, write func(f *os.File) error) error {
 	if err := os.Rename(f.Name(), path); err != nil {
 		return err
 	}
-	return node.SyncDir(dir)
+	return durable.SyncDir(vfs.Default, dir)
 }
