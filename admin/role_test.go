@@ -328,7 +328,7 @@ func TestAuthorizationHeaderIsReadStrictly(t *testing.T) {
 func TestExpiredTokenIsRefused(t *testing.T) {
 	p := newPlane(t)
 	secret, digest := NewToken()
-	soon := time.Now().Add(300 * time.Millisecond)
+	soon := time.Now().Add(2 * time.Second)
 	p.apply(fsm.PutToken{Token: fsm.Token{ID: "tok_brief", Name: "brief", Role: fsm.RoleAdmin, Digest: digest, ExpiresAt: soon.UnixMilli()}})
 	if r := p.call(secret, "GET", "/v1/accounts", ""); r.status != 200 {
 		t.Fatalf("before it expires: %d %s", r.status, r.body)

@@ -107,53 +107,57 @@ func TestAnObservingPolicyRefusesNothingAndSaysWhatItWouldHave(t *testing.T) {
 		"no budget":   {access.Policy{ID: "p", Budgets: budget(0)}, []Code{CodeExceedsLimit, CodeExceedsLimit}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			n := newSoloNode(t)
-			p := tc.policy
-			p.Observe = true
-			n.policies(map[string][]string{"p": {"alice"}}, p)
-			const call = `{"account":"acme","entities":["alice"],"model":"m","reserve_ttl_ms":60000}`
-			for range 2 {
-				if a := n.post("/v1/check", call); a.code() != "ok" || !strings.Contains(a.text, `"warnings":[]`) {
-					t.Fatalf("%s", a.text)
+			inSim(t, func(t *testing.T) {
+				n := newSoloNode(t)
+				p := tc.policy
+				p.Observe = true
+				n.policies(map[string][]string{"p": {"alice"}}, p)
+				const call = `{"account":"acme","entities":["alice"],"model":"m","reserve_ttl_ms":60000}`
+				for range 2 {
+					if a := n.post("/v1/check", call); a.code() != "ok" || !strings.Contains(a.text, `"warnings":[]`) {
+						t.Fatalf("%s", a.text)
+					}
 				}
-			}
-			var got []Code
-			for _, x := range n.e.refusals.find(&RefusalsRequest{Account: "acme", Limit: 9}).Refusals {
-				if got = append(got, x.Code); !x.Observed || x.Policy != "p" || x.BoundTo != "alice" {
-					t.Errorf("%+v", x)
+				var got []Code
+				for _, x := range n.e.refusals.find(&RefusalsRequest{Account: "acme", Limit: 9}).Refusals {
+					if got = append(got, x.Code); !x.Observed || x.Policy != "p" || x.BoundTo != "alice" {
+						t.Errorf("%+v", x)
+					}
 				}
-			}
-			if !slices.Equal(got, tc.want) || int(n.e.Stats().Observed.Load()) != len(tc.want) {
-				t.Errorf("observed %q and counted %d, want %q", got, n.e.Stats().Observed.Load(), tc.want)
-			}
-			if p.Concurrent+int64(len(p.RateLimits)) == 0 {
-				return
-			}
-			p.Observe = false // from now on it is enforced, and has not been used yet
-			n.policies(nil, p)
-			for _, want := range []string{"ok", "rate_limited"} {
-				if a := n.post("/v1/check", call); a.code() != want {
-					t.Errorf("enforced: %s, want %s", a.text, want)
+				if !slices.Equal(got, tc.want) || int(n.e.Stats().Observed.Load()) != len(tc.want) {
+					t.Errorf("observed %q and counted %d, want %q", got, n.e.Stats().Observed.Load(), tc.want)
 				}
-			}
+				if p.Concurrent+int64(len(p.RateLimits)) == 0 {
+					return
+				}
+				p.Observe = false // from now on it is enforced, and has not been used yet
+				n.policies(nil, p)
+				for _, want := range []string{"ok", "rate_limited"} {
+					if a := n.post("/v1/check", call); a.code() != want {
+						t.Errorf("enforced: %s, want %s", a.text, want)
+					}
+				}
+			})
 		})
 	}
 }
 
 // A policy is asked with all that it has before the next one is.
 func TestARateLimitIsAskedBeforeTheListsOfTheNextPolicy(t *testing.T) {
-	n := newSoloNode(t)
-	n.policies(map[string][]string{"fast": {"alice"}, "lists": {"team"}},
-		access.Policy{ID: "fast", RateLimits: []access.RateLimit{{Capability: fsm.CapRequests, Limit: 1, Every: "day"}}}, blocks("lists", "m"))
-	for i, step := range []struct{ model, code, policy string }{
-		{"m", "model_blocked", "lists"}, {"m", "model_blocked", "lists"}, // and what was refused has cost nothing
-		{"x", "ok", ""}, {"m", "rate_limited", "fast"}, {"x", "rate_limited", "fast"},
-	} {
-		a := n.post("/v1/check", `{"account":"acme","entities":["alice"],"model":"`+step.model+`"}`)
-		if policy, _ := a.json["policy"].(string); a.code() != step.code || policy != step.policy {
-			t.Errorf("call %d: %s, want %s by %q", i, a.text, step.code, step.policy)
+	inSim(t, func(t *testing.T) {
+		n := newSoloNode(t)
+		n.policies(map[string][]string{"fast": {"alice"}, "lists": {"team"}},
+			access.Policy{ID: "fast", RateLimits: []access.RateLimit{{Capability: fsm.CapRequests, Limit: 1, Every: "day"}}}, blocks("lists", "m"))
+		for i, step := range []struct{ model, code, policy string }{
+			{"m", "model_blocked", "lists"}, {"m", "model_blocked", "lists"}, // and what was refused has cost nothing
+			{"x", "ok", ""}, {"m", "rate_limited", "fast"}, {"x", "rate_limited", "fast"},
+		} {
+			a := n.post("/v1/check", `{"account":"acme","entities":["alice"],"model":"`+step.model+`"}`)
+			if policy, _ := a.json["policy"].(string); a.code() != step.code || policy != step.policy {
+				t.Errorf("call %d: %s, want %s by %q", i, a.text, step.code, step.policy)
+			}
 		}
-	}
+	})
 }
 
 func TestBudgetsAndRateLimitsOfAPolicyNameIt(t *testing.T) {

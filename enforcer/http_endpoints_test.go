@@ -1,6 +1,7 @@
 package enforcer
 
 import (
+	"crypto/sha256"
 	"fmt"
 	"regexp"
 	"strings"
@@ -206,50 +207,56 @@ func TestMsgpackSaysTheSameAsJSON(t *testing.T) {
 }
 
 func TestRoutesMethodsAndProbes(t *testing.T) {
-	n := newSoloNode(t)
-	time.Sleep(shortLife)
-	ok := `{"account":"acme","entities":["alice"]}`
-	for _, tc := range []struct {
-		method, path, token string
-		status              int
-		code, header, value string
-	}{
-		{"GET", "/healthz", "", 200, "", "", ""},
-		{"HEAD", "/readyz", "", 200, "", "", ""},
-		{"POST", "/readyz", "", 405, "method_not_allowed", "Allow", "GET, HEAD"},
-		{"GET", "/v1/check", tokenAll, 405, "method_not_allowed", "Allow", "POST"},
-		{"DELETE", "/v1/ingest", tokenAll, 405, "method_not_allowed", "Allow", "POST"},
-		{"POST", "/v1/check", "", 401, "unauthorized", "WWW-Authenticate", "Bearer"},
-		{"GET", "/v1/check", "", 401, "unauthorized", "WWW-Authenticate", "Bearer"},
-		{"OPTIONS", "/v1/ingest", "bt_nobody", 401, "unauthorized", "", ""},
-		{"GET", "/", "", 401, "unauthorized", "", ""},
-		{"POST", "/v1/nothing", "bt_nobody", 401, "unauthorized", "", ""},
-		{"POST", "/v1/nothing", tokenExpired, 401, "unauthorized", "", ""},
-		{"POST", "/v1/nothing", tokenAdmin, 403, "forbidden", "", ""},
-		{"POST", "/v1/reservations/x/renew", "", 401, "unauthorized", "", ""},
-		{"POST", "/healthz/", "", 401, "unauthorized", "", ""},
-		{"POST", "/v1/check", "bt_nobody", 401, "unauthorized", "WWW-Authenticate", "Bearer"},
-		{"POST", "/v1/check", tokenExpired, 401, "unauthorized", "", ""},
-		{"POST", "/v1/check", tokenAdmin, 403, "forbidden", "", ""},
-		{"POST", "/v1/check", tokenRoot, 200, "ok", "", ""},
-		{"POST", "/v1/check/", tokenAll, 404, "not_found", "", ""},
-		{"POST", "/v1%2fcheck", tokenAll, 404, "not_found", "", ""},
-		{"POST", "/v1/x/../check", tokenAll, 404, "not_found", "", ""},
-		{"POST", "//v1/check", tokenAll, 404, "not_found", "", ""},
-		{"POST", "/", tokenAll, 404, "not_found", "", ""},
-		{"POST", "/v1/check?", tokenAll, 200, "ok", "", ""},
-		{"POST", "/v1/check?x=1", tokenAll, 400, "invalid_request", "", ""},
-		{"POST", "/v1/ingest?ack=some", tokenAll, 400, "invalid_request", "", ""},
-		{"POST", "/v1/ingest?ack=node&ack=node", tokenAll, 400, "invalid_request", "", ""},
-	} {
-		a := n.do(tc.method, tc.path, tc.token, ok)
-		if a.status != tc.status || a.code() != tc.code || tc.header != "" && a.header(tc.header) != tc.value {
-			t.Errorf("%s %s: %d %s %s=%q", tc.method, tc.path, a.status, a.text, tc.header, a.header(tc.header))
+	inSim(t, func(t *testing.T) {
+		n := newSoloNode(t)
+		const tokenExpired = "bt_expired"
+		n.commit(fsm.PutToken{Token: fsm.Token{
+			ID: "tok_expired", Name: "expired", Role: fsm.RoleService, Digest: sha256.Sum256([]byte(tokenExpired)), ExpiresAt: time.Now().Add(time.Second).UnixMilli(),
+		}})
+		time.Sleep(time.Second)
+		ok := `{"account":"acme","entities":["alice"]}`
+		for _, tc := range []struct {
+			method, path, token string
+			status              int
+			code, header, value string
+		}{
+			{"GET", "/healthz", "", 200, "", "", ""},
+			{"HEAD", "/readyz", "", 200, "", "", ""},
+			{"POST", "/readyz", "", 405, "method_not_allowed", "Allow", "GET, HEAD"},
+			{"GET", "/v1/check", tokenAll, 405, "method_not_allowed", "Allow", "POST"},
+			{"DELETE", "/v1/ingest", tokenAll, 405, "method_not_allowed", "Allow", "POST"},
+			{"POST", "/v1/check", "", 401, "unauthorized", "WWW-Authenticate", "Bearer"},
+			{"GET", "/v1/check", "", 401, "unauthorized", "WWW-Authenticate", "Bearer"},
+			{"OPTIONS", "/v1/ingest", "bt_nobody", 401, "unauthorized", "", ""},
+			{"GET", "/", "", 401, "unauthorized", "", ""},
+			{"POST", "/v1/nothing", "bt_nobody", 401, "unauthorized", "", ""},
+			{"POST", "/v1/nothing", tokenExpired, 401, "unauthorized", "", ""},
+			{"POST", "/v1/nothing", tokenAdmin, 403, "forbidden", "", ""},
+			{"POST", "/v1/reservations/x/renew", "", 401, "unauthorized", "", ""},
+			{"POST", "/healthz/", "", 401, "unauthorized", "", ""},
+			{"POST", "/v1/check", "bt_nobody", 401, "unauthorized", "WWW-Authenticate", "Bearer"},
+			{"POST", "/v1/check", tokenExpired, 401, "unauthorized", "", ""},
+			{"POST", "/v1/check", tokenAdmin, 403, "forbidden", "", ""},
+			{"POST", "/v1/check", tokenRoot, 200, "ok", "", ""},
+			{"POST", "/v1/check/", tokenAll, 404, "not_found", "", ""},
+			{"POST", "/v1%2fcheck", tokenAll, 404, "not_found", "", ""},
+			{"POST", "/v1/x/../check", tokenAll, 404, "not_found", "", ""},
+			{"POST", "//v1/check", tokenAll, 404, "not_found", "", ""},
+			{"POST", "/", tokenAll, 404, "not_found", "", ""},
+			{"POST", "/v1/check?", tokenAll, 200, "ok", "", ""},
+			{"POST", "/v1/check?x=1", tokenAll, 400, "invalid_request", "", ""},
+			{"POST", "/v1/ingest?ack=some", tokenAll, 400, "invalid_request", "", ""},
+			{"POST", "/v1/ingest?ack=node&ack=node", tokenAll, 400, "invalid_request", "", ""},
+		} {
+			a := n.do(tc.method, tc.path, tc.token, ok)
+			if a.status != tc.status || a.code() != tc.code || tc.header != "" && a.header(tc.header) != tc.value {
+				t.Errorf("%s %s: %d %s %s=%q", tc.method, tc.path, a.status, a.text, tc.header, a.header(tc.header))
+			}
+			if a.status >= 400 && (a.header("Content-Type") != "application/problem+json" || a.json["status"] != float64(a.status)) {
+				t.Errorf("%s %s: %s %s", tc.method, tc.path, a.header("Content-Type"), a.text)
+			}
 		}
-		if a.status >= 400 && (a.header("Content-Type") != "application/problem+json" || a.json["status"] != float64(a.status)) {
-			t.Errorf("%s %s: %s %s", tc.method, tc.path, a.header("Content-Type"), a.text)
-		}
-	}
+	})
 }
 
 func TestACompressedBodyIsRefusedByItsHeader(t *testing.T) {
@@ -299,26 +306,28 @@ func TestARevokedTokenIsUnknownAtOnce(t *testing.T) {
 }
 
 func TestAStaleNodeAnswersUnavailableAndNotReady(t *testing.T) {
-	n := newSoloNode(t)
-	n.peers.leader.Store(false)
-	n.peers.heard.Store(time.Now().Add(-time.Minute).UnixNano())
-	if a := n.post("/v1/check", `{"account":"acme","entities":["alice"]}`); a.status != 503 || a.code() != "unavailable" || a.header("Retry-After") == "" {
-		t.Error(a.status, a.text)
-	}
-	if a := n.do("GET", "/readyz", "", ""); a.status != 503 || a.code() != "unavailable" {
-		t.Error(a.status, a.text)
-	}
-	if a := n.do("GET", "/healthz", "", ""); a.status != 200 {
-		t.Error(a.status, a.text)
-	}
-	// It may not have heard of the token or the account yet.
-	if a := n.do("POST", "/v1/check", "bt_new", `{}`); a.status != 503 {
-		t.Error("unknown token on a stale node:", a.status, a.text)
-	}
-	if a := n.post("/v1/ingest", `{"events":[{"id":"1","account":"new","entities":["a"]}]}`); a.status != 503 {
-		t.Error("unknown account on a stale node:", a.status, a.text)
-	}
-	if a := n.post("/v1/ingest", `{"events":[{"id":"1","account":"acme","key":"key_new"}]}`); a.status != 503 {
-		t.Error("unknown key on a stale node:", a.status, a.text)
-	}
+	inSim(t, func(t *testing.T) {
+		n := newSoloNode(t)
+		n.peers.leader.Store(false)
+		n.peers.heard.Store(time.Now().Add(-time.Minute).UnixNano())
+		if a := n.post("/v1/check", `{"account":"acme","entities":["alice"]}`); a.status != 503 || a.code() != "unavailable" || a.header("Retry-After") == "" {
+			t.Error(a.status, a.text)
+		}
+		if a := n.do("GET", "/readyz", "", ""); a.status != 503 || a.code() != "unavailable" {
+			t.Error(a.status, a.text)
+		}
+		if a := n.do("GET", "/healthz", "", ""); a.status != 200 {
+			t.Error(a.status, a.text)
+		}
+		// It may not have heard of the token or the account yet.
+		if a := n.do("POST", "/v1/check", "bt_new", `{}`); a.status != 503 {
+			t.Error("unknown token on a stale node:", a.status, a.text)
+		}
+		if a := n.post("/v1/ingest", `{"events":[{"id":"1","account":"new","entities":["a"]}]}`); a.status != 503 {
+			t.Error("unknown account on a stale node:", a.status, a.text)
+		}
+		if a := n.post("/v1/ingest", `{"events":[{"id":"1","account":"acme","key":"key_new"}]}`); a.status != 503 {
+			t.Error("unknown key on a stale node:", a.status, a.text)
+		}
+	})
 }

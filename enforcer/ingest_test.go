@@ -139,40 +139,44 @@ func TestDuplicatesWithinABodyCountOnce(t *testing.T) {
 }
 
 func TestWithoutALeaderEventsAreKeptAndSettledLater(t *testing.T) {
-	n := newSoloNode(t)
-	n.peers.leader.Store(false)
-	const kept = `{"accepted":1,"duplicates":0,"rejected":[],"durability":"node"}`
-	if a := n.post("/v1/ingest", events(event("e", ""))); a.status != 202 || a.text != kept {
-		t.Fatal(a.status, a.text)
-	}
-	if a := n.post("/v1/ingest?ack=node", events(event("f", ""))); a.status != 202 || a.text != kept {
-		t.Fatal(a.status, a.text)
-	}
-	if a := n.post("/v1/ingest", events(event("e", ""))); a.status != 202 || a.text != `{"accepted":0,"duplicates":1,"rejected":[],"durability":"node"}` {
-		t.Error("a duplicate of what is only here:", a.status, a.text)
-	}
-	n.stop() // they outlive the process
-	n.start()
-	n.await("the outbox is shipped", func() bool { return n.used(fsm.CapRequests) == 2 })
-	if a := n.post("/v1/ingest", events(event("e", ""), event("f", ""))); a.text != `{"accepted":0,"duplicates":2,"rejected":[],"durability":"quorum"}` {
-		t.Error(a.text)
-	}
-	if left := n.e.ship.depth(); left.events != 0 || left.bytes != 0 {
-		t.Errorf("%d events, %d bytes are left", left.events, left.bytes)
-	}
+	inSim(t, func(t *testing.T) {
+		n := newSoloNode(t)
+		n.peers.leader.Store(false)
+		const kept = `{"accepted":1,"duplicates":0,"rejected":[],"durability":"node"}`
+		if a := n.post("/v1/ingest", events(event("e", ""))); a.status != 202 || a.text != kept {
+			t.Fatal(a.status, a.text)
+		}
+		if a := n.post("/v1/ingest?ack=node", events(event("f", ""))); a.status != 202 || a.text != kept {
+			t.Fatal(a.status, a.text)
+		}
+		if a := n.post("/v1/ingest", events(event("e", ""))); a.status != 202 || a.text != `{"accepted":0,"duplicates":1,"rejected":[],"durability":"node"}` {
+			t.Error("a duplicate of what is only here:", a.status, a.text)
+		}
+		n.stop() // they outlive the process
+		n.start()
+		n.await("the outbox is shipped", func() bool { return n.used(fsm.CapRequests) == 2 })
+		if a := n.post("/v1/ingest", events(event("e", ""), event("f", ""))); a.text != `{"accepted":0,"duplicates":2,"rejected":[],"durability":"quorum"}` {
+			t.Error(a.text)
+		}
+		if left := n.e.ship.depth(); left.events != 0 || left.bytes != 0 {
+			t.Errorf("%d events, %d bytes are left", left.events, left.bytes)
+		}
+	})
 }
 
 func TestAnUnknownOutcomeIsNotCountedTwice(t *testing.T) {
-	n := newSoloNode(t)
-	n.peers.silent.Store(true)
-	for i := range 5 {
-		if a := n.post("/v1/ingest", events(event(fmt.Sprint(i), ""))); a.status != 200 {
-			t.Fatal(a.status, a.text)
+	inSim(t, func(t *testing.T) {
+		n := newSoloNode(t)
+		n.peers.silent.Store(true)
+		for i := range 5 {
+			if a := n.post("/v1/ingest", events(event(fmt.Sprint(i), ""))); a.status != 200 {
+				t.Fatal(a.status, a.text)
+			}
 		}
-	}
-	if used := n.used(fsm.CapRequests); used != 5 {
-		t.Errorf("used %d, want 5", used)
-	}
+		if used := n.used(fsm.CapRequests); used != 5 {
+			t.Errorf("used %d, want 5", used)
+		}
+	})
 }
 
 func TestConcurrentCopiesOfAnEventCountOnce(t *testing.T) {

@@ -118,11 +118,12 @@ func (f *fakeRates) begin() {
 }
 
 func (f *fakeRates) answer(r *rate.Report, live []fsm.NodeNum) *rate.Answer {
-	if f.leader == nil {
-		f.begin()
-	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	if f.leader == nil {
+		f.term++
+		f.began, f.leader = time.Now(), rate.NewLeader(f.term, 0)
+	}
 	return f.leader.Answer(time.Since(f.began).Milliseconds(), live, r)
 }
 
@@ -152,13 +153,10 @@ type soloNode struct {
 
 // The tokens of soloNode.
 const (
-	tokenAll     = "bt_all"
-	tokenAcme    = "bt_acme"
-	tokenRoot    = "bt_root"
-	tokenAdmin   = "bt_admin"
-	tokenExpired = "bt_expired" // after shortLife
-
-	shortLife = 50 * time.Millisecond
+	tokenAll   = "bt_all"
+	tokenAcme  = "bt_acme"
+	tokenRoot  = "bt_root"
+	tokenAdmin = "bt_admin"
 )
 
 // newSoloNode starts a node with the account acme, its chain acme ← team ← alice,
@@ -177,15 +175,11 @@ func newSoloNode(t testing.TB) *soloNode {
 	n.assign("team", fsm.CapTokens, 1000, fsm.EveryMonth, fsm.Hard)
 	n.assign("team", fsm.CapRequests, 100, fsm.EveryDay, fsm.Hard)
 	for id, tok := range map[string]fsm.Token{
-		tokenAll:     {Role: fsm.RoleService},
-		tokenAcme:    {Role: fsm.RoleService, Account: "acme"},
-		tokenRoot:    {Role: fsm.RoleRoot},
-		tokenAdmin:   {Role: fsm.RoleAdmin},
-		tokenExpired: {Role: fsm.RoleService},
+		tokenAll:   {Role: fsm.RoleService},
+		tokenAcme:  {Role: fsm.RoleService, Account: "acme"},
+		tokenRoot:  {Role: fsm.RoleRoot},
+		tokenAdmin: {Role: fsm.RoleAdmin},
 	} {
-		if id == tokenExpired {
-			tok.ExpiresAt = time.Now().Add(shortLife).UnixMilli()
-		}
 		tok.ID, tok.Name, tok.Digest = "tok_"+id, id, sha256.Sum256([]byte(id))
 		n.commit(fsm.PutToken{Token: tok})
 	}
@@ -218,7 +212,7 @@ func (n *soloNode) start() {
 	n.peers.index, _ = m.Applied()
 	n.peers.leader.Store(true)
 	n.peers.heard.Store(time.Now().UnixNano())
-	c := Config{Name: "n1", Node: 1, DataDir: filepath.Join(n.dir, "data"), FS: n.fs, Logger: quiet, AckWait: 200 * time.Millisecond}
+	c := Config{Name: "n1", Node: 1, DataDir: filepath.Join(n.dir, "data"), FS: n.fs, Logger: quiet}
 	if n.peers.index == 0 {
 		n.commit(fsm.Init{ClusterID: "c", Shares: fsm.DefaultShares, MaxStalenessMS: fsm.DefaultMaxStaleness.Milliseconds()})
 		n.commit(fsm.AdmitNode{Name: "n1", Addr: "x"})

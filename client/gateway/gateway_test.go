@@ -69,7 +69,10 @@ func newRigOn(t *testing.T, on network, limit int64, o demo.Options, change func
 
 func (r *rig) open(dir string, providers Providers) {
 	r.Helper()
-	c, err := client.New(client.Options{Endpoints: []string{r.node.url}, Token: "bt_test", HTTPClient: r.http})
+	// A try that is given up leaves a hold, and those of the fake node never expire.
+	c, err := client.New(client.Options{
+		Endpoints: []string{r.node.url}, Token: "bt_test", HTTPClient: r.http, TryTimeout: 30 * time.Second, Timeout: time.Minute,
+	})
 	if err != nil {
 		r.Fatal(err)
 	}

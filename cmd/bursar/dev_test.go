@@ -57,7 +57,6 @@ func pastedLines(welcome string) (curls []string, token string) {
 }
 
 func TestDevPrintsCallsThatWorkWhenPasted(t *testing.T) {
-	t.Parallel()
 	if _, err := exec.LookPath("curl"); err != nil {
 		t.Skip("no curl here")
 	}

@@ -183,7 +183,6 @@ func TestALeaderStopsInTimeWhileItsControlPlaneIsBusy(t *testing.T) {
 
 // HTTP clients open connections in reserve, and the server counts one as busy until it is five seconds old.
 func TestANodeStopsInTimeThoughAConnectionWasNeverUsed(t *testing.T) {
-	t.Parallel()
 	c := startCluster(t, 1, func(n *testNode) { n.extraArgs = []string{"--stop-timeout", "4s"} })
 	reserve, err := net.Dial("tcp", c.nodes[0].http)
 	if err != nil {
