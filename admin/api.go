@@ -82,9 +82,9 @@ type api struct {
 	statements chan struct{} // the same for statements until their last byte is sent
 
 	known, unknown *password.Queue // where passwords are hashed, from browsers that the person has signed in with, and others
-	locks            locks
-	failures         failures
-	issuers          issuers
+	locks          locks
+	failures       failures
+	issuers        issuers
 }
 
 // New returns the complete handler of the control plane.
