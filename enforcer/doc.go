@@ -28,7 +28,7 @@
 //	item.go                   one event of a request, and why it may be rejected
 //	ingest.go, canonical.go   from a request to its outcomes; duplicates and conflicts
 //	intake.go, admit.go       how many events may wait
-//	accept.go, early.go       drawing an event on leases; events before the boot has begun
+//	accept.go, early.go       drawing an event on leases; events on a node that is not up to date
 //	outbox.go                 accepted events on disk; recorded.go reads them on a stopped node
 //	ship.go, ship_run.go      from the outbox to the log
 //	rejected.go               the latest events that were rejected

@@ -2,6 +2,7 @@ package enforcer
 
 import (
 	"slices"
+	"time"
 
 	"github.com/bursar-dev/bursar/enforcer/hold"
 	"github.com/bursar-dev/bursar/fsm"
@@ -12,20 +13,34 @@ import (
 // an unsynced tail with a release or a settlement that made a lease smaller. An event drawn on such
 // a lease could draw on room that was spent already.
 //
+// Nor does such a node know what the event charges: it may have missed a budget, an entity or a
+// price. The same goes for a node that has been cut off beyond its staleness bound. The event would
+// end its reservation and leave that budget uncharged, and the room would be spent twice (rule N17).
+//
 // So an early event draws on nothing. It is stored as undrawn and counts as an overdraft. The
 // reservation that it settles keeps all its holds and no longer expires.
 //
-// Once the boot has begun, the event is drawn as if it had arrived then (accept.go), and stored
-// with its draws. Only after that is it sent for the first time. So the log and the outbox never
-// disagree about an event's draws, not even after another restart.
+// Once the node is up to date, the event is resolved and drawn as if it had arrived then
+// (accept.go), and stored with its draws. Only after that is it sent for the first time. So the log
+// and the outbox never disagree about an event's draws, not even after another restart.
 //
-//	undrawn ──boot begins──▶ drawn ──durable──▶ queued
+//	undrawn ──up to date───▶ drawn ──durable──▶ queued
 //	   └──settled by another copy──▶ done ◀──────────┘
 //
 // A crash in between leaves the event undrawn. Its draws are forgotten together with the slots that
 // they were made in.
 
-// acceptEarly counts an event that arrives before the boot has begun, and claims the reservation
+// upToDate reports whether the replica has every write that was answered. Ask before reading it.
+func (e *Enforcer) upToDate() bool { return e.begun.Load() && !e.stale(time.Now()) }
+
+// knowsCall reports whether the replica has at least what an event's call was decided by, because
+// this node has decided it. Such an event is not early, even on a node that is cut off.
+func (e *Enforcer) knowsCall(ev *fsm.Event) bool {
+	id, ok := hold.ParseID([]byte(ev.Reservation))
+	return ok && id.Node == e.c.Node && e.begun.Load()
+}
+
+// acceptEarly counts an event that arrives before the node is up to date, and claims the reservation
 // that it settles, which keeps all its holds. restored says that an earlier process has accepted
 // the event in time.
 func (e *Enforcer) acceptEarly(ev *fsm.Event, restored bool) (left surplus) {
@@ -44,12 +59,32 @@ func (e *Enforcer) acceptEarly(ev *fsm.Event, restored bool) (left surplus) {
 	return left
 }
 
+// chargeEarly resolves an early event again, and draws it. The event was acknowledged, so if it would
+// be rejected now, it keeps the charges that it has.
+func (e *Enforcer) chargeEarly(ev *fsm.Event) surplus {
+	now := *ev
+	unprice(&now)
+	if e.resolve(&now) == nil {
+		if !slices.Equal(now.Charges, ev.Charges) {
+			e.pend(&now)
+			e.unpend(ev, true)
+		}
+		// Its request may still be reading the other fields.
+		ev.Chain, ev.Unattributed, ev.Usage, ev.Pricing, ev.Charges = now.Chain, now.Unattributed, now.Usage, now.Pricing, now.Charges
+	}
+	return e.charge(ev, true)
+}
+
 // drawEarly draws the undrawn events, makes that durable and queues them. An event that could not
 // be written is tried again, but drawn only once.
 func (s *shipper) drawEarly() error {
 	for {
 		s.mu.Lock()
 		n := min(len(s.undrawn), maxPartEvents)
+		if n == 0 || !s.upToDate() {
+			s.mu.Unlock()
+			return nil
+		}
 		batch := s.undrawn[:n:n]
 		var entries []*outboxEntry
 		for _, sh := range batch {
@@ -60,13 +95,12 @@ func (s *shipper) drawEarly() error {
 				// s.mu is held, because the apply goroutine reads the charges of an event that it
 				// has seen settled.
 				sh.drawn, sh.over = true, s.draw(sh.ev).over
+				size := len(appendOutboxEvents(nil, []*outboxEntry{&sh.outboxEntry}))
+				s.bytes, sh.size = s.bytes+int64(size-sh.size), size
 			}
 			entries = append(entries, &sh.outboxEntry)
 		}
 		s.mu.Unlock()
-		if n == 0 {
-			return nil
-		}
 		if err := s.outbox.redraw(entries); err != nil {
 			return err
 		}

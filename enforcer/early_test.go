@@ -133,7 +133,7 @@ func TestAnEarlyEventIsDurableWithItsDrawsBeforeItIsSent(t *testing.T) {
 	fs := vfs.NewMem()
 	st := openShipTest(t, fs)
 	var begun atomic.Bool
-	st.s.begun = begun.Load
+	st.s.begun, st.s.upToDate = begun.Load, begun.Load
 	draws := 0
 	st.s.draw = func(ev *fsm.Event) (left surplus) {
 		draws++
@@ -172,4 +172,77 @@ func TestAnEarlyEventIsDurableWithItsDrawsBeforeItIsSent(t *testing.T) {
 	if _, left, err := openOutbox(fs, "outbox", quiet); err != nil || len(left) != 0 {
 		t.Errorf("left: %+v, %v", left, err)
 	}
+}
+
+// Node 2 misses a new budget, and then takes the event of a call that another node has held on it.
+func TestAnEventChargesABudgetThatItsNodeHadMissed(t *testing.T) {
+	for _, c := range []struct {
+		name          string
+		before, after func(*simNode) // the event
+	}{
+		{"restarted", restarted, func(*simNode) {}},
+		{"restarted twice", restarted, restarted},
+		{"cut off", func(*simNode) {}, func(*simNode) {}},
+		{"cut off, then restarted", func(*simNode) {}, restarted},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			inSim(t, func(t *testing.T) {
+				s := newSim(t, 3, 43)
+				defer s.close()
+				known := s.assign("alice", 100_000, fsm.EveryNever)
+				nd := s.node(2)
+				nd.set(&nd.cut, true)
+				nd.set(&nd.late, true)
+				missed := s.assign("team", 1_000, fsm.EveryNever)
+				time.Sleep(fsm.DefaultMaxStaleness + time.Second) // the write is answered now
+				res := s.node(1).mustReserve(40)
+				c.before(nd)
+				nd.early("evt", 30, res)
+				c.after(nd)
+				nd.set(&nd.cut, false)
+				time.Sleep(time.Second) // it hears a leader, and has not caught up
+				nd.set(&nd.late, false)
+				time.Sleep(5 * time.Second)
+				for _, num := range []uint64{known, missed} {
+					if b := s.budget(num); b.Used != 30 || nd.e.Reserved(b.Key) != 0 || nd.e.broken.Load() {
+						t.Fatalf("used %d, want 30; still set aside: %d\n%s", b.Used, nd.e.Reserved(b.Key), s.state(num))
+					}
+				}
+				d := &driver{s: s, limit: 1_000, num: missed, spent: 30}
+				d.exhaust()
+			})
+		})
+	}
+}
+
+func restarted(nd *simNode) {
+	nd.kill()
+	nd.start()
+	time.Sleep(100 * time.Millisecond)
+}
+
+func TestAnEarlyEventGetsTheEntityAndThePriceThatItsNodeHadMissed(t *testing.T) {
+	inSim(t, func(t *testing.T) {
+		n := newSoloNode(t)
+		n.commit(prices(t, gpt, 0))
+		n.peers.leader.Store(false)
+		time.Sleep(fsm.DefaultMaxStaleness + time.Second)
+		at := time.Now().Add(time.Second)
+		call := fmt.Sprintf(`"account":"acme","entities":["bob"],"model":"gpt","at":%q,"usage":{"output_tokens":40`, at.Format(time.RFC3339Nano))
+		if a := n.post("/v1/ingest?ack=node", events(`{"id":"derived",`+call+`}}`, `{"id":"given",`+call+`,"usd":7}}`)); a.status != 202 {
+			t.Fatal(a.status, a.text)
+		}
+		n.commit(prices(t, dearer, at.UnixMilli()))
+		n.commit(fsm.PutEntities{Account: "acme", Items: []fsm.Entity{{ID: "bob", Type: "user", Parent: "team"}}})
+		n.peers.leader.Store(true)
+		time.Sleep(2 * time.Second)
+		for id, want := range map[string]int64{"derived": 4_000_000, "given": 7} {
+			if l := n.line(id); usd(l) != want || l.Event.Unattributed || len(l.Event.Chain) != 3 {
+				t.Errorf("%s costs %d, want %d for bob of the team: %+v", id, usd(l), want, l.Event)
+			}
+		}
+		if used, left := n.used(fsm.CapTokens), n.e.Figures().OutboxBytes; used != 80 || left != 0 {
+			t.Errorf("the team has used %d tokens, want 80; %d bytes are in the outbox", used, left)
+		}
+	})
 }

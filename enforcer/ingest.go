@@ -87,8 +87,8 @@ func shareOf(items []IngestItem) (events int, share float64) {
 func (e *Enforcer) openShipper() (*shipper, error) {
 	return openShipper(shipConfig{
 		log: e.log, fs: e.c.FS, dir: e.c.FS.PathJoin(e.c.DataDir, "outbox"), node: e.c.Node, peers: e.peers,
-		boot: e.part, begun: e.begun.Load,
-		draw:  func(ev *fsm.Event) surplus { return e.charge(ev, true) },
+		boot: e.part, begun: e.begun.Load, upToDate: e.upToDate,
+		draw:  e.chargeEarly,
 		index: func() uint64 { index, _ := e.m.Applied(); return index },
 		known: func(account, id string) (bool, error) {
 			_, _, known, err := e.m.Event(account, id)
@@ -113,11 +113,13 @@ func (e *Enforcer) mayIngest() error {
 // resolveItems finds what each event charges, and rejects events that name something unknown. A
 // node that is not fresh rejects none for that, because it may not have heard of the thing yet.
 func (e *Enforcer) resolveItems(items []IngestItem) error {
+	upToDate := e.upToDate()
 	for i := range items {
 		it := &items[i]
 		if it.Code != "" {
 			continue
 		}
+		it.early = !upToDate && !e.knowsCall(it.Event)
 		if err := e.resolve(it.Event); err != nil {
 			if errors.Is(err, ErrUnavailable) {
 				return err
@@ -180,6 +182,9 @@ func (e *Enforcer) forward(ctx context.Context, node fsm.NodeNum, group []*Inges
 	for i, it := range group {
 		req.Events[i] = *it.Event
 		req.Events[i].Charges = nil
+		if it.early {
+			unprice(&req.Events[i])
+		}
 	}
 	var reply IngestReply
 	err := e.peers.Call(ctx, node, MethodIngest, &req, &reply)
@@ -302,8 +307,9 @@ func (e *Enforcer) claim(items []*IngestItem, batch *shipBatch) (recs []recordin
 // storeClaimed makes the claimed events pending, and then durable.
 func (e *Enforcer) storeClaimed(recs []recording) error {
 	var fresh []*shipment
-	var left []surplus // one for each event of fresh
-	early := !e.begun.Load()
+	var left []surplus                                                               // one for each event of fresh
+	early := slices.ContainsFunc(recs, func(r recording) bool { return r.it.early }) // they are stored together
+	var unpriced, unattributed uint64
 	for i := range recs {
 		r := &recs[i]
 		if !r.mine || r.sh.done {
@@ -316,6 +322,13 @@ func (e *Enforcer) storeClaimed(recs []recording) error {
 			over = e.accept(r.sh.ev)
 		}
 		r.sh.over = over.over
+		// Read now: once it is stored, the shipper may resolve it again.
+		if p := r.sh.ev.Pricing; p != nil && p.Unpriced {
+			unpriced++
+		}
+		if r.sh.ev.Unattributed {
+			unattributed++
+		}
 		fresh, left = append(fresh, r.sh), append(left, over)
 	}
 	if len(fresh) == 0 {
@@ -328,14 +341,8 @@ func (e *Enforcer) storeClaimed(recs []recording) error {
 		}
 		return err
 	}
-	for _, sh := range fresh {
-		if p := sh.ev.Pricing; p != nil && p.Unpriced {
-			e.counters.Unpriced.Add(1)
-		}
-		if sh.ev.Unattributed {
-			e.counters.Unattributed.Add(1)
-		}
-	}
+	e.counters.Unpriced.Add(unpriced)
+	e.counters.Unattributed.Add(unattributed)
 	return nil
 }
 
@@ -393,6 +400,7 @@ func (e *Enforcer) handleIngest(ctx context.Context, req *IngestRequest) (*Inges
 	var items []*IngestItem
 	for i := range req.Events {
 		all[i].Event = &req.Events[i]
+		all[i].early = !e.knowsCall(all[i].Event)
 		if e.resolve(all[i].Event) == nil {
 			items = append(items, &all[i])
 		}

@@ -47,6 +47,8 @@ type IngestItem struct {
 	Keyed  bool     // the event came with an API key
 	Digest [32]byte // of the key's secret
 	Timed  bool     // the sender gave a time
+
+	early bool // the replica that resolved it may lack some of its budgets; see early.go
 }
 
 // Reject says why the event is not recorded. The first reason stands.

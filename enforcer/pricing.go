@@ -125,6 +125,14 @@ func (e *Enforcer) priceEvent(ev *fsm.Event, sc *scratch) error {
 	return nil
 }
 
+// unprice undoes priceEvent. An amount of usd that the caller gave stays.
+func unprice(ev *fsm.Event) {
+	if ev.Pricing != nil {
+		ev.Pricing = nil
+		ev.Usage = slices.DeleteFunc(slices.Clone(ev.Usage), func(q fsm.Quantity) bool { return q.Capability == fsm.CapUSD })
+	}
+}
+
 // quantity adds one amount of a call, if its capability can have a price.
 func (e *Enforcer) quantity(q *price.Quantities, capability []byte, amount int64) {
 	if u := price.UsageOf(capability); u != 0 {

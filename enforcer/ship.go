@@ -27,17 +27,18 @@ import (
 // into the queue at once. After any other error it stays sent until resendAfter has passed. To send
 // it twice is harmless, because the state machine settles an id once.
 type shipper struct {
-	log     *slog.Logger
-	peers   Peers
-	node    fsm.NodeNum
-	boot    func() *fsm.Part // returns an empty part of the present boot
-	index   func() uint64    // returns the log index that the replica has applied
-	begun   func() bool      // reports whether the boot has begun, so events may be sent
-	draw    func(*fsm.Event) surplus
-	refused func([]*shipment)
-	outbox  *outbox
-	fs      vfs.FS
-	dir     string
+	log      *slog.Logger
+	peers    Peers
+	node     fsm.NodeNum
+	boot     func() *fsm.Part // returns an empty part of the present boot
+	index    func() uint64    // returns the log index that the replica has applied
+	begun    func() bool      // reports whether the boot has begun, so events may be sent
+	upToDate func() bool      // undrawn events may be drawn
+	draw     func(*fsm.Event) surplus
+	refused  func([]*shipment)
+	outbox   *outbox
+	fs       vfs.FS
+	dir      string
 
 	mu       sync.Mutex
 	events   map[eventKey]*shipment // claimed, queued and sent ones
@@ -130,17 +131,18 @@ var errDiskFull = fmt.Errorf("%w: the disk is nearly full", ErrUnavailable)
 
 // shipConfig is what a shipper needs.
 type shipConfig struct {
-	log     *slog.Logger
-	fs      vfs.FS
-	dir     string
-	node    fsm.NodeNum
-	peers   Peers
-	boot    func() *fsm.Part
-	index   func() uint64
-	begun   func() bool
-	draw    func(*fsm.Event) surplus               // draws an undrawn event, once the boot has begun
-	known   func(account, id string) (bool, error) // reports whether the ledger has the event
-	refused func([]*shipment)                      // is told of acknowledged events that the ledger has refused; may be nil
+	log      *slog.Logger
+	fs       vfs.FS
+	dir      string
+	node     fsm.NodeNum
+	peers    Peers
+	boot     func() *fsm.Part
+	index    func() uint64
+	begun    func() bool
+	upToDate func() bool                            // undrawn events may be drawn
+	draw     func(*fsm.Event) surplus               // draws an undrawn event
+	known    func(account, id string) (bool, error) // reports whether the ledger has the event
+	refused  func([]*shipment)                      // is told of acknowledged events that the ledger has refused; may be nil
 }
 
 // openShipper opens the outbox and takes up its events, without those that the replica has already.
@@ -151,7 +153,8 @@ func openShipper(c shipConfig) (*shipper, error) {
 		return nil, err
 	}
 	s := &shipper{
-		log: c.log, peers: c.peers, node: c.node, boot: c.boot, index: c.index, begun: c.begun, draw: c.draw, refused: c.refused, outbox: box, fs: c.fs, dir: c.dir,
+		log: c.log, peers: c.peers, node: c.node, boot: c.boot, index: c.index, begun: c.begun, upToDate: c.upToDate,
+		draw: c.draw, refused: c.refused, outbox: box, fs: c.fs, dir: c.dir,
 		events: make(map[eventKey]*shipment), idle: make(chan struct{}),
 		wake: make(chan struct{}, 1), slots: make(chan struct{}, maxPartsSent),
 	}

@@ -36,11 +36,11 @@ func (s *shipper) run(ctx context.Context) {
 			}
 		case <-s.wake:
 		}
+		if err := s.drawEarly(); err != nil {
+			s.log.Error("early events cannot be shipped yet", "err", err)
+		}
 		if !s.begun() || !s.backoff.over(time.Now()) {
 			continue // the next tick tries again
-		}
-		if err := s.drawEarly(); err != nil {
-			s.log.Error("events of before the boot cannot be shipped yet", "err", err)
 		}
 		if len(s.slots) > 0 && !pause.For(ctx, shipGather) {
 			return
