@@ -83,7 +83,7 @@ type BudgetAlert struct {
 // AlertListener is a module that hears of each alert in the entry that has decided it.
 type AlertListener interface {
 	// Alerted may write. v is the state as the entry has changed it so far.
-	Alerted(t *Txn, v *View, a *Alert)
+	Alerted(t *Txn, v ModuleView, a *Alert)
 }
 
 // alert stores an alert and tells the modules. It sets the number and the time.

@@ -30,6 +30,8 @@ type Outcome struct {
 	Disable  string    `msgpack:"x,omitempty"` // why the channel gets nothing more; empty: it stays as it is
 }
 
+var _ fsm.AlertListener = (*State)(nil)
+
 // Alerted implements fsm.AlertListener: it makes the deliveries of an alert.
 func (s *State) Alerted(t *fsm.Txn, v fsm.ModuleView, a *fsm.Alert) {
 	for _, l := range s.accounts[a.Account] {
