@@ -229,6 +229,20 @@ func TestReserveThenCommit(t *testing.T) {
 	}
 }
 
+func TestACommitCountsAtTheTimeOfItsReservation(t *testing.T) {
+	_, nodes := newFakeCluster(t, 1)
+	before := time.Now().Truncate(time.Millisecond)
+	r, err := newClient(t, nodes, nil).Reserve(t.Context(), oneCall, time.Minute)
+	if err != nil {
+		t.Fatal(err)
+	}
+	after := time.Now()
+	time.Sleep(5 * time.Millisecond)
+	if at := r.Event(client.Usage{"tokens": 1}).At; at.Before(before) || at.After(after) {
+		t.Errorf("%v, want %v to %v", at, before, after)
+	}
+}
+
 func TestReleaseWithoutCommitFreesTheHold(t *testing.T) {
 	cluster, nodes := newFakeCluster(t, 1)
 	c := newClient(t, nodes, nil)

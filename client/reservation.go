@@ -15,6 +15,7 @@ type Reservation struct {
 	client   *Client
 	request  CheckRequest
 	decision *CheckResponse
+	granted  time.Time
 
 	mu      sync.Mutex
 	expires time.Time
@@ -44,7 +45,7 @@ func (c *Client) Reserve(ctx context.Context, req CheckRequest, ttl time.Duratio
 	if !d.Allowed {
 		return nil, &DeniedError{Decision: d}
 	}
-	r := &Reservation{client: c, request: req, decision: d}
+	r := &Reservation{client: c, request: req, decision: d, granted: time.Now().UTC().Truncate(time.Millisecond)}
 	if d.ExpiresAt != nil {
 		r.expires = *d.ExpiresAt
 	}
@@ -111,6 +112,9 @@ func (r *Reservation) seal(e Event) *Event {
 	defer r.mu.Unlock()
 	if r.event != nil {
 		return r.event
+	}
+	if e.At.IsZero() {
+		e.At = r.granted // so a call that outlasts a period is charged to the one that holds it
 	}
 	e.seal()
 	if e.Account == "" {
