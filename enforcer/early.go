@@ -1,11 +1,13 @@
 package enforcer
 
 import (
+	"context"
 	"slices"
 	"time"
 
 	"github.com/bursar-dev/bursar/enforcer/hold"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/pause"
 )
 
 // A node that has restarted and hears no leader takes events, and acknowledges them as being on its
@@ -14,17 +16,18 @@ import (
 // a lease could draw on room that was spent already.
 //
 // Nor does such a node know what the event charges: it may have missed a budget, an entity or a
-// price. The same goes for a node that has been cut off beyond its staleness bound. The event would
-// end its reservation and leave that budget uncharged, and the room would be spent twice (rule N17).
+// price. The same goes for a node that has been cut off beyond its staleness bound, and for one that
+// stands in for the origin of a reservation. The event would end its reservation and leave that
+// budget uncharged, and the room would be spent twice (rule N17).
 //
 // So an early event draws on nothing. It is stored as undrawn and counts as an overdraft. The
 // reservation that it settles keeps all its holds and no longer expires.
 //
-// Once the node is up to date, the event is resolved and drawn as if it had arrived then
+// Once the node has caught up, the event is resolved and drawn as if it had arrived then
 // (accept.go), and stored with its draws. Only after that is it sent for the first time. So the log
 // and the outbox never disagree about an event's draws, not even after another restart.
 //
-//	undrawn ──up to date───▶ drawn ──durable──▶ queued
+//	undrawn ───caught up───▶ drawn ──durable──▶ queued
 //	   └──settled by another copy──▶ done ◀──────────┘
 //
 // A crash in between leaves the event undrawn. Its draws are forgotten together with the slots that
@@ -40,9 +43,15 @@ func (e *Enforcer) knowsCall(ev *fsm.Event) bool {
 	return ok && id.Node == e.c.Node && e.begun.Load()
 }
 
-// acceptEarly counts an event that arrives before the node is up to date, and claims the reservation
-// that it settles, which keeps all its holds. restored says that an earlier process has accepted
-// the event in time.
+// decidedElsewhere reports whether an event settles another node's reservation. That node may have
+// held it on a budget that was written a moment ago, so the event is always early here.
+func (e *Enforcer) decidedElsewhere(ev *fsm.Event) bool {
+	id, ok := hold.ParseID([]byte(ev.Reservation))
+	return ok && id.Node != e.c.Node
+}
+
+// acceptEarly counts an early event, and claims the reservation that it settles, which keeps all its
+// holds. restored says that an earlier process has accepted the event in time.
 func (e *Enforcer) acceptEarly(ev *fsm.Event, restored bool) (left surplus) {
 	e.pend(ev)
 	id, ok := hold.ParseID([]byte(ev.Reservation))
@@ -75,46 +84,68 @@ func (e *Enforcer) chargeEarly(ev *fsm.Event) surplus {
 	return e.charge(ev, true)
 }
 
-// drawEarly draws the undrawn events, makes that durable and queues them. An event that could not
-// be written is tried again, but drawn only once.
-func (s *shipper) drawEarly() error {
-	for {
+// runEarly draws the undrawn events whenever the node can catch up, until ctx ends. Other events do
+// not wait for it.
+func (s *shipper) runEarly(ctx context.Context) {
+	for ctx.Err() == nil {
+		// Counted before catching up: the replica then has all that their calls were decided by.
 		s.mu.Lock()
-		n := min(len(s.undrawn), maxPartEvents)
-		if n == 0 || !s.upToDate() {
-			s.mu.Unlock()
-			return nil
-		}
-		batch := s.undrawn[:n:n]
-		var entries []*outboxEntry
-		for _, sh := range batch {
-			if sh.done {
-				continue
-			}
-			if !sh.drawn {
-				// s.mu is held, because the apply goroutine reads the charges of an event that it
-				// has seen settled.
-				sh.drawn, sh.over = true, s.draw(sh.ev).over
-				size := len(appendOutboxEvents(nil, []*outboxEntry{&sh.outboxEntry}))
-				s.bytes, sh.size = s.bytes+int64(size-sh.size), size
-			}
-			entries = append(entries, &sh.outboxEntry)
-		}
+		n := len(s.undrawn)
 		s.mu.Unlock()
-		if err := s.outbox.redraw(entries); err != nil {
-			return err
+		if n == 0 || !s.begun() {
+			select {
+			case <-ctx.Done():
+			case <-s.wakeEarly:
+			}
+			continue
 		}
-		s.mu.Lock()
-		for _, sh := range batch {
-			if sh.undrawn = false; sh.done {
-				s.garbage = append(s.garbage, sh.outboxEntry)
-			} else {
-				s.queue = append(s.queue, sh)
+		for ok := s.catchUp(ctx); ok && n > 0 && ctx.Err() == nil; n -= maxPartEvents {
+			if err := s.drawEarly(min(n, maxPartEvents)); err != nil {
+				s.log.Error("early events cannot be shipped yet", "err", err)
+				break
 			}
 		}
-		s.undrawn = dropFront(s.undrawn, n)
-		s.mu.Unlock()
+		if n > 0 {
+			pause.For(ctx, shipTick)
+		}
 	}
+}
+
+// drawEarly draws the n oldest undrawn events, makes that durable and queues them. An event that
+// could not be written is tried again, but drawn only once.
+func (s *shipper) drawEarly(n int) error {
+	s.mu.Lock()
+	batch := s.undrawn[:n:n]
+	var entries []*outboxEntry
+	for _, sh := range batch {
+		if sh.done {
+			continue
+		}
+		if !sh.drawn {
+			// s.mu is held, because the apply goroutine reads the charges of an event that it has
+			// seen settled.
+			sh.drawn, sh.over = true, s.draw(sh.ev).over
+			size := len(appendOutboxEvents(nil, []*outboxEntry{&sh.outboxEntry}))
+			s.bytes, sh.size = s.bytes+int64(size-sh.size), size
+		}
+		entries = append(entries, &sh.outboxEntry)
+	}
+	s.mu.Unlock()
+	if err := s.outbox.redraw(entries); err != nil {
+		return err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, sh := range batch {
+		if sh.undrawn = false; sh.done {
+			s.garbage = append(s.garbage, sh.outboxEntry)
+		} else {
+			s.queue = append(s.queue, sh)
+		}
+	}
+	s.undrawn = dropFront(s.undrawn, n)
+	s.kick()
+	return nil
 }
 
 // freedBy returns what became free because a shipment was applied; nothing before that.

@@ -3,6 +3,7 @@ package enforcer
 import (
 	"crypto/sha256"
 	"fmt"
+	"maps"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -133,7 +134,7 @@ func TestAnEarlyEventIsDurableWithItsDrawsBeforeItIsSent(t *testing.T) {
 	fs := vfs.NewMem()
 	st := openShipTest(t, fs)
 	var begun atomic.Bool
-	st.s.begun, st.s.upToDate = begun.Load, begun.Load
+	st.s.begun = begun.Load
 	draws := 0
 	st.s.draw = func(ev *fsm.Event) (left surplus) {
 		draws++
@@ -141,7 +142,8 @@ func TestAnEarlyEventIsDurableWithItsDrawsBeforeItIsSent(t *testing.T) {
 		return left
 	}
 	sh, _ := st.s.claim(&fsm.Event{Account: "acme", ID: "a"}, admitBatch(t, st.s, 1))
-	mustDo(t, st.s.store([]*shipment{sh}, true))
+	sh.undrawn = true
+	mustDo(t, st.s.store([]*shipment{sh}))
 	st.answer = func(int) (uint64, error) {
 		it, err := st.s.outbox.db.NewIter(&pebble.IterOptions{})
 		mustDo(t, err)
@@ -159,7 +161,7 @@ func TestAnEarlyEventIsDurableWithItsDrawsBeforeItIsSent(t *testing.T) {
 			t.Error("sent before the boot")
 		}
 		begun.Store(true)
-		st.s.kick()
+		kickOn(st.s.wakeEarly)
 		for parts := 0; parts == 0; parts, _ = st.sent() {
 			time.Sleep(time.Millisecond)
 		}
@@ -176,14 +178,17 @@ func TestAnEarlyEventIsDurableWithItsDrawsBeforeItIsSent(t *testing.T) {
 
 // Node 2 misses a new budget, and then takes the event of a call that another node has held on it.
 func TestAnEventChargesABudgetThatItsNodeHadMissed(t *testing.T) {
+	const long = fsm.DefaultMaxStaleness + time.Second
 	for _, c := range []struct {
 		name          string
+		away          time.Duration
 		before, after func(*simNode) // the event
 	}{
-		{"restarted", restarted, func(*simNode) {}},
-		{"restarted twice", restarted, restarted},
-		{"cut off", func(*simNode) {}, func(*simNode) {}},
-		{"cut off, then restarted", func(*simNode) {}, restarted},
+		{"restarted", long, restarted, func(*simNode) {}},
+		{"restarted twice", long, restarted, restarted},
+		{"cut off a moment ago", 0, func(*simNode) {}, func(*simNode) {}},
+		{"cut off", long, func(*simNode) {}, func(*simNode) {}},
+		{"cut off, then restarted", long, func(*simNode) {}, restarted},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			inSim(t, func(t *testing.T) {
@@ -194,7 +199,7 @@ func TestAnEventChargesABudgetThatItsNodeHadMissed(t *testing.T) {
 				nd.set(&nd.cut, true)
 				nd.set(&nd.late, true)
 				missed := s.assign("team", 1_000, fsm.EveryNever)
-				time.Sleep(fsm.DefaultMaxStaleness + time.Second) // the write is answered now
+				time.Sleep(c.away)
 				res := s.node(1).mustReserve(40)
 				c.before(nd)
 				nd.early("evt", 30, res)
@@ -244,5 +249,26 @@ func TestAnEarlyEventGetsTheEntityAndThePriceThatItsNodeHadMissed(t *testing.T) 
 		if used, left := n.used(fsm.CapTokens), n.e.Figures().OutboxBytes; used != 80 || left != 0 {
 			t.Errorf("the team has used %d tokens, want 80; %d bytes are in the outbox", used, left)
 		}
+	})
+}
+
+// An early event must not make the others of its request early: their usage would count twice, as a
+// hold and as an overdraft.
+func TestOnlyTheEarlyEventsOfARequestWait(t *testing.T) {
+	inSim(t, func(t *testing.T) {
+		n := newSoloNode(t)
+		own := n.post("/v1/check", `{"account":"acme","entities":["alice"],"reserve_ttl_ms":60000}`).json["reservation"]
+		n.peers.leader.Store(false)
+		n.post("/v1/ingest?ack=node", events(
+			event("own", fmt.Sprintf(`,"reservation":%q`, own)), event("foreign", fmt.Sprintf(`,"reservation":%q`, away)), event("plain", ""),
+		))
+		undrawn := map[string]bool{}
+		n.e.ship.each(func(sh *shipment) { undrawn[sh.ev.ID] = sh.undrawn })
+		if want := map[string]bool{"own": false, "foreign": true, "plain": false}; !maps.Equal(undrawn, want) {
+			t.Errorf("undrawn: %v, want %v", undrawn, want)
+		}
+		n.stop()
+		n.start()
+		n.await("all three are settled", func() bool { return n.used(fsm.CapRequests) == 3 })
 	})
 }

@@ -87,7 +87,7 @@ func shareOf(items []IngestItem) (events int, share float64) {
 func (e *Enforcer) openShipper() (*shipper, error) {
 	return openShipper(shipConfig{
 		log: e.log, fs: e.c.FS, dir: e.c.FS.PathJoin(e.c.DataDir, "outbox"), node: e.c.Node, peers: e.peers,
-		boot: e.part, begun: e.begun.Load, upToDate: e.upToDate,
+		boot: e.part, begun: e.begun.Load, catchUp: e.catchUp,
 		draw:  e.chargeEarly,
 		index: func() uint64 { index, _ := e.m.Applied(); return index },
 		known: func(account, id string) (bool, error) {
@@ -182,7 +182,7 @@ func (e *Enforcer) forward(ctx context.Context, node fsm.NodeNum, group []*Inges
 	for i, it := range group {
 		req.Events[i] = *it.Event
 		req.Events[i].Charges = nil
-		if it.early {
+		if p := it.Event.Pricing; it.early || p != nil && p.Unpriced { // the origin may know a price that this node does not
 			unprice(&req.Events[i])
 		}
 	}
@@ -307,8 +307,7 @@ func (e *Enforcer) claim(items []*IngestItem, batch *shipBatch) (recs []recordin
 // storeClaimed makes the claimed events pending, and then durable.
 func (e *Enforcer) storeClaimed(recs []recording) error {
 	var fresh []*shipment
-	var left []surplus                                                               // one for each event of fresh
-	early := slices.ContainsFunc(recs, func(r recording) bool { return r.it.early }) // they are stored together
+	var left []surplus // one for each event of fresh
 	var unpriced, unattributed uint64
 	for i := range recs {
 		r := &recs[i]
@@ -316,7 +315,7 @@ func (e *Enforcer) storeClaimed(recs []recording) error {
 			continue
 		}
 		var over surplus
-		if early {
+		if r.sh.undrawn = r.it.early || e.decidedElsewhere(r.sh.ev); r.sh.undrawn {
 			over = e.acceptEarly(r.sh.ev, false)
 		} else {
 			over = e.accept(r.sh.ev)
@@ -334,7 +333,7 @@ func (e *Enforcer) storeClaimed(recs []recording) error {
 	if len(fresh) == 0 {
 		return nil
 	}
-	err := e.ship.store(fresh, early)
+	err := e.ship.store(fresh)
 	if err != nil {
 		for i, sh := range fresh {
 			e.unaccept(sh.ev, left[i])

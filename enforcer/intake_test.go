@@ -233,7 +233,7 @@ func TestAdmissionFollowsTheBacklog(t *testing.T) {
 					sh, _ := st.s.claim(&fsm.Event{Account: "acme", ID: fmt.Sprintf("%d-%d", wave, i)}, b)
 					shs = append(shs, sh)
 				}
-				mustDo(t, st.s.store(shs, false))
+				mustDo(t, st.s.store(shs))
 				close(b.stored)
 				return nil
 			}

@@ -87,6 +87,9 @@ func (e *Enforcer) letGo() (left int) {
 		e.giveHeld(o.id, held)
 		e.noteEnding(held, -1)
 	}
+	if len(ids) > 0 {
+		e.journalEnd(ids...)
+	}
 	// The end comes last: a release is answered when it sees the end, and there has to be room then.
 	for _, id := range ids {
 		e.table.with(id, func(sh *tableShard, r *reservation, _ *ending) {
@@ -94,9 +97,6 @@ func (e *Enforcer) letGo() (left int) {
 				e.table.end(sh, r, *r.over)
 			}
 		})
-	}
-	if len(ids) > 0 {
-		e.journalEnd(ids...)
 	}
 	return left
 }

@@ -27,18 +27,18 @@ import (
 // into the queue at once. After any other error it stays sent until resendAfter has passed. To send
 // it twice is harmless, because the state machine settles an id once.
 type shipper struct {
-	log      *slog.Logger
-	peers    Peers
-	node     fsm.NodeNum
-	boot     func() *fsm.Part // returns an empty part of the present boot
-	index    func() uint64    // returns the log index that the replica has applied
-	begun    func() bool      // reports whether the boot has begun, so events may be sent
-	upToDate func() bool      // undrawn events may be drawn
-	draw     func(*fsm.Event) surplus
-	refused  func([]*shipment)
-	outbox   *outbox
-	fs       vfs.FS
-	dir      string
+	log     *slog.Logger
+	peers   Peers
+	node    fsm.NodeNum
+	boot    func() *fsm.Part           // returns an empty part of the present boot
+	index   func() uint64              // returns the log index that the replica has applied
+	begun   func() bool                // reports whether the boot has begun, so events may be sent
+	catchUp func(context.Context) bool // applies all that is committed, if it can
+	draw    func(*fsm.Event) surplus
+	refused func([]*shipment)
+	outbox  *outbox
+	fs      vfs.FS
+	dir     string
 
 	mu       sync.Mutex
 	events   map[eventKey]*shipment // claimed, queued and sent ones
@@ -54,10 +54,11 @@ type shipper struct {
 	garbage  []outboxEntry // to remove from the outbox
 	idle     chan struct{} // closed while there are no events
 
-	wake    chan struct{} // wakes run when something is queued; holds one
-	slots   chan struct{} // one per part in flight
-	backoff shipBackoff
-	diskErr atomic.Pointer[error]
+	wake      chan struct{} // wakes run when something is queued; holds one
+	wakeEarly chan struct{} // the same for runEarly
+	slots     chan struct{} // one per part in flight
+	backoff   shipBackoff
+	diskErr   atomic.Pointer[error]
 
 	refusedBacklog atomic.Uint64 // refused requests: more events waited than the cluster settles in good time
 	refusedFull    atomic.Uint64 // refused requests: the outbox was full
@@ -131,18 +132,18 @@ var errDiskFull = fmt.Errorf("%w: the disk is nearly full", ErrUnavailable)
 
 // shipConfig is what a shipper needs.
 type shipConfig struct {
-	log      *slog.Logger
-	fs       vfs.FS
-	dir      string
-	node     fsm.NodeNum
-	peers    Peers
-	boot     func() *fsm.Part
-	index    func() uint64
-	begun    func() bool
-	upToDate func() bool                            // undrawn events may be drawn
-	draw     func(*fsm.Event) surplus               // draws an undrawn event
-	known    func(account, id string) (bool, error) // reports whether the ledger has the event
-	refused  func([]*shipment)                      // is told of acknowledged events that the ledger has refused; may be nil
+	log     *slog.Logger
+	fs      vfs.FS
+	dir     string
+	node    fsm.NodeNum
+	peers   Peers
+	boot    func() *fsm.Part
+	index   func() uint64
+	begun   func() bool
+	catchUp func(context.Context) bool             // applies all that is committed, if it can
+	draw    func(*fsm.Event) surplus               // draws an undrawn event
+	known   func(account, id string) (bool, error) // reports whether the ledger has the event
+	refused func([]*shipment)                      // is told of acknowledged events that the ledger has refused; may be nil
 }
 
 // openShipper opens the outbox and takes up its events, without those that the replica has already.
@@ -153,10 +154,10 @@ func openShipper(c shipConfig) (*shipper, error) {
 		return nil, err
 	}
 	s := &shipper{
-		log: c.log, peers: c.peers, node: c.node, boot: c.boot, index: c.index, begun: c.begun, upToDate: c.upToDate,
+		log: c.log, peers: c.peers, node: c.node, boot: c.boot, index: c.index, begun: c.begun, catchUp: c.catchUp,
 		draw: c.draw, refused: c.refused, outbox: box, fs: c.fs, dir: c.dir,
 		events: make(map[eventKey]*shipment), idle: make(chan struct{}),
-		wake: make(chan struct{}, 1), slots: make(chan struct{}, maxPartsSent),
+		wake: make(chan struct{}, 1), wakeEarly: make(chan struct{}, 1), slots: make(chan struct{}, maxPartsSent),
 	}
 	now := time.Now()
 	for _, e := range entries {
@@ -217,10 +218,9 @@ func (s *shipper) unclaim(sh *shipment, outcome fsm.EventOutcome) {
 }
 
 // store makes claimed events durable, all or none, and queues them.
-func (s *shipper) store(shipments []*shipment, undrawn bool) error {
+func (s *shipper) store(shipments []*shipment) error {
 	entries := make([]*outboxEntry, len(shipments))
 	for i, sh := range shipments {
-		sh.undrawn = undrawn
 		entries[i] = &sh.outboxEntry
 	}
 	if err := s.outbox.add(entries); err != nil {
@@ -230,11 +230,12 @@ func (s *shipper) store(shipments []*shipment, undrawn bool) error {
 	for _, sh := range shipments {
 		sh.stored = true
 		s.bytes += int64(sh.size)
-	}
-	if undrawn {
-		s.undrawn = append(s.undrawn, shipments...)
-	} else {
-		s.queue = append(s.queue, shipments...)
+		if sh.undrawn {
+			s.undrawn = append(s.undrawn, sh)
+			kickOn(s.wakeEarly)
+		} else {
+			s.queue = append(s.queue, sh)
+		}
 	}
 	s.mu.Unlock()
 	s.kick()

@@ -17,6 +17,7 @@ import (
 func (s *shipper) run(ctx context.Context) {
 	var parts sync.WaitGroup
 	defer parts.Wait()
+	parts.Go(func() { s.runEarly(ctx) })
 	tick := time.NewTicker(shipTick)
 	defer tick.Stop()
 	diskDue := time.Now()
@@ -35,9 +36,6 @@ func (s *shipper) run(ctx context.Context) {
 				s.log.Error("outbox cannot be swept", "err", err)
 			}
 		case <-s.wake:
-		}
-		if err := s.drawEarly(); err != nil {
-			s.log.Error("early events cannot be shipped yet", "err", err)
 		}
 		if !s.begun() || !s.backoff.over(time.Now()) {
 			continue // the next tick tries again

@@ -80,10 +80,11 @@ func openShipTest(t *testing.T, fs vfs.FS, known ...string) *shipTest {
 	}
 	s, err := openShipper(shipConfig{
 		log: quiet, fs: fs, dir: "outbox", node: 1, peers: st,
-		boot:  func() *fsm.Part { return &fsm.Part{Node: 1, Boot: 5} },
-		index: func() uint64 { st.mu.Lock(); defer st.mu.Unlock(); return st.index },
-		begun: func() bool { return true }, upToDate: func() bool { return true },
-		known: func(_, id string) (bool, error) { return st.known[id], nil },
+		boot:    func() *fsm.Part { return &fsm.Part{Node: 1, Boot: 5} },
+		index:   func() uint64 { st.mu.Lock(); defer st.mu.Unlock(); return st.index },
+		begun:   func() bool { return true },
+		catchUp: func(context.Context) bool { return true },
+		known:   func(_, id string) (bool, error) { return st.known[id], nil },
 	})
 	mustDo(t, err)
 	st.s = s
@@ -110,7 +111,7 @@ func (st *shipTest) put(t *testing.T, ids ...string) []*shipment {
 		}
 		shs = append(shs, sh)
 	}
-	mustDo(t, st.s.store(shs, false))
+	mustDo(t, st.s.store(shs))
 	close(b.stored)
 	return shs
 }
@@ -253,7 +254,7 @@ func TestALargeEventTravelsAlone(t *testing.T) {
 			sh, _ := st.s.claim(&fsm.Event{Account: "acme", ID: fmt.Sprint(i), Model: strings.Repeat("x", maxPartBytes/2+i)}, b)
 			shs = append(shs, sh)
 		}
-		mustDo(t, st.s.store(shs, false))
+		mustDo(t, st.s.store(shs))
 		st.run(func() {
 			time.Sleep(10 * time.Millisecond)
 			if parts, events := st.sent(); parts != 3 || events != 3 {

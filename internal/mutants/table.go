@@ -249,7 +249,23 @@ var bugs = []bug{
 		file:   "enforcer/early.go",
 		old:    "e.begun.Load() && !e.stale(time.Now())",
 		new:    "e.begun.Load() && !time.Now().IsZero()",
+		test:   "TestAnEarlyEventGetsTheEntityAndThePriceThatItsNodeHadMissed",
+	},
+	{
+		name:   "early: a node stands in for an origin without catching up",
+		breaks: "N17: an event charges nothing to a budget that its node had missed",
+		file:   "enforcer/early.go",
+		old:    "ok := s.catchUp(ctx);",
+		new:    "ok := true;",
 		test:   "TestAnEventChargesABudgetThatItsNodeHadMissed",
+	},
+	{
+		name:   "release: answered, and forgotten in a restart",
+		breaks: "room that was released stays held until its time is over",
+		file:   "enforcer/reserve.go",
+		old:    "\te.journalOver(id)\n",
+		new:    "",
+		test:   "TestAReleaseThatWasAnsweredOutlivesARestart",
 	},
 	{
 		name:   "stale: decide though the cluster is lost",
