@@ -10,7 +10,7 @@ import (
 )
 
 // Drain stops admitting, ships the outbox and gives the leases back, within ctx. Run must still be
-// running. What live reservations hold is kept.
+// running. What live reservations hold is kept. A node that may have forgotten some keeps everything.
 //
 // The last step tells the log how much is kept of each lease. It waits until all releases are seen
 // applied, because a release that arrived after it would take from what is kept.
@@ -45,6 +45,10 @@ func (e *Enforcer) Drain(ctx context.Context) error {
 	propose := e.propose.Load()
 	if propose == nil || !e.begun.Load() {
 		return nil // nothing was ever given out
+	}
+	if !e.mayGive(e.now()) {
+		e.log.Warn("this node keeps its leases until it is back: since its machine crashed, it does not know what callers hold of them")
+		return nil
 	}
 	err := (*propose)(ctx, fsm.DrainNode{Node: e.c.Node, Boot: e.boot.Load(), Keep: e.keep()})
 	if err != nil {

@@ -314,3 +314,22 @@ func TestWhatAForgottenReservationHeldGoesBack(t *testing.T) {
 		}
 	})
 }
+
+// After a crash of its machine a node does not know what it has given out, so a stop returns nothing.
+func TestANodeThatHasForgottenItsHoldsKeepsItsLeasesAtAStop(t *testing.T) {
+	inSim(t, func(t *testing.T) {
+		s := newSim(t, 3, 45)
+		defer s.close()
+		num := s.assign("team", 100, fsm.EveryNever)
+		nd := s.node(2)
+		nd.mustReserve(5)
+		nd.powerCut(0)
+		nd.start()
+		time.Sleep(time.Second)
+		mustDo(t, nd.e.Drain(t.Context()))
+		s.settle()
+		if b := s.budget(num); b.LeaseOf(2) < 5 {
+			t.Errorf("a caller still holds 5\n%s", s.state(num))
+		}
+	})
+}

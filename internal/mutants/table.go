@@ -268,6 +268,14 @@ var bugs = []bug{
 		test:   "TestAReleaseThatWasAnsweredOutlivesARestart",
 	},
 	{
+		name:   "drain: give back what a crash has made the node forget",
+		breaks: "room that callers still hold is granted again",
+		file:   "enforcer/drain.go",
+		old:    "if !e.mayGive(e.now()) {",
+		new:    "if false {",
+		test:   "TestANodeThatHasForgottenItsHoldsKeepsItsLeasesAtAStop",
+	},
+	{
 		name:   "stale: decide though the cluster is lost",
 		breaks: "past the staleness bound a node may hold revoked keys and old limits",
 		file:   "enforcer/enforcer.go",
