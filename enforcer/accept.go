@@ -122,8 +122,8 @@ type surplus struct {
 // charge is accept, and also draws an event that was accepted early and has been an overdraft so
 // far.
 func (e *Enforcer) charge(ev *fsm.Event, early bool) (left surplus) {
-	id, ok := hold.ParseID([]byte(ev.Reservation))
-	if !ok || id.Node != e.c.Node {
+	id, own := e.ownReservation(ev)
+	if !own {
 		e.acceptCharges(ev, nil, early)
 		return left
 	}
@@ -133,6 +133,7 @@ func (e *Enforcer) charge(ev *fsm.Event, early bool) (left surplus) {
 			e.acceptCharges(ev, nil, early)
 			return
 		}
+		wasEnding := r.event != "" // since acceptEarly
 		r.event = ev.ID
 		sh.expiry.remove(r)
 		left.id, left.before = id, slices.Clone(r.holds)
@@ -140,6 +141,9 @@ func (e *Enforcer) charge(ev *fsm.Event, early bool) (left surplus) {
 		r.holds = append(r.holds[:0], unused(ev.Charges, left.before, e.c.Node)...)
 		left.over = slices.Clone(r.holds)
 		e.noteEnding(left.over, 1)
+		if wasEnding {
+			e.noteEnding(left.before, -1)
+		}
 	})
 	return left
 }

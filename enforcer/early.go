@@ -2,6 +2,7 @@ package enforcer
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -21,7 +22,8 @@ import (
 // budget uncharged, and the room would be spent twice (rule N17).
 //
 // So an early event draws on nothing. It is stored as undrawn and counts as an overdraft. The
-// reservation that it settles keeps all its holds and no longer expires.
+// reservation that it settles keeps all its holds and no longer expires. The call thus counts twice,
+// so a refusal must not rest on those holds (N5).
 //
 // Once the node has caught up, the event is resolved and drawn as if it had arrived then
 // (accept.go), and stored with its draws. Only after that is it sent for the first time. So the log
@@ -39,8 +41,8 @@ func (e *Enforcer) upToDate() bool { return e.begun.Load() && !e.stale(time.Now(
 // knowsCall reports whether the replica has at least what an event's call was decided by, because
 // this node has decided it. Such an event is not early, even on a node that is cut off.
 func (e *Enforcer) knowsCall(ev *fsm.Event) bool {
-	id, ok := hold.ParseID([]byte(ev.Reservation))
-	return ok && id.Node == e.c.Node && e.begun.Load()
+	_, own := e.ownReservation(ev)
+	return own && e.begun.Load()
 }
 
 // decidedElsewhere reports whether an event settles another node's reservation. That node may have
@@ -54,8 +56,8 @@ func (e *Enforcer) decidedElsewhere(ev *fsm.Event) bool {
 // holds. restored says that an earlier process has accepted the event in time.
 func (e *Enforcer) acceptEarly(ev *fsm.Event, restored bool) (left surplus) {
 	e.pend(ev)
-	id, ok := hold.ParseID([]byte(ev.Reservation))
-	if !ok || id.Node != e.c.Node {
+	id, own := e.ownReservation(ev)
+	if !own {
 		return left
 	}
 	e.table.with(id, func(sh *tableShard, r *reservation, _ *ending) {
@@ -63,17 +65,23 @@ func (e *Enforcer) acceptEarly(ev *fsm.Event, restored bool) (left surplus) {
 			r.event = ev.ID
 			sh.expiry.remove(r)
 			left.id, left.before = id, slices.Clone(r.holds)
+			left.over = left.before
+			e.noteEnding(left.over, 1)
 		}
 	})
 	return left
 }
 
 // chargeEarly resolves an early event again, and draws it. The event was acknowledged, so if it would
-// be rejected now, it keeps the charges that it has.
-func (e *Enforcer) chargeEarly(ev *fsm.Event) surplus {
+// be rejected now, it keeps the charges that it has. Errors: ErrUnavailable, and nothing has changed.
+func (e *Enforcer) chargeEarly(ev *fsm.Event) (surplus, error) {
 	now := *ev
 	unprice(&now)
-	if e.resolve(&now) == nil {
+	err := e.resolve(&now)
+	if errors.Is(err, ErrUnavailable) {
+		return surplus{}, err
+	}
+	if err == nil {
 		if !slices.Equal(now.Charges, ev.Charges) {
 			e.pend(&now)
 			e.unpend(ev, true)
@@ -81,7 +89,7 @@ func (e *Enforcer) chargeEarly(ev *fsm.Event) surplus {
 		// Its request may still be reading the other fields.
 		ev.Chain, ev.Unattributed, ev.Usage, ev.Pricing, ev.Charges = now.Chain, now.Unattributed, now.Usage, now.Pricing, now.Charges
 	}
-	return e.charge(ev, true)
+	return e.charge(ev, true), nil
 }
 
 // runEarly draws the undrawn events whenever the node can catch up, until ctx ends. Other events do
@@ -99,14 +107,17 @@ func (s *shipper) runEarly(ctx context.Context) {
 			}
 			continue
 		}
-		for ok := s.catchUp(ctx); ok && n > 0 && ctx.Err() == nil; n -= maxPartEvents {
-			if err := s.drawEarly(min(n, maxPartEvents)); err != nil {
-				s.log.Error("early events cannot be shipped yet", "err", err)
-				break
+		for counted := time.Now(); !s.catchUpTo(ctx, counted); {
+			if !pause.For(ctx, shipTick) {
+				return
 			}
 		}
-		if n > 0 {
-			pause.For(ctx, shipTick)
+		for ; n > 0 && ctx.Err() == nil; n -= maxPartEvents {
+			if err := s.drawEarly(min(n, maxPartEvents)); err != nil {
+				s.log.Error("early events cannot be shipped yet", "err", err)
+				pause.For(ctx, shipTick)
+				break
+			}
 		}
 	}
 }
@@ -124,7 +135,12 @@ func (s *shipper) drawEarly(n int) error {
 		if !sh.drawn {
 			// s.mu is held, because the apply goroutine reads the charges of an event that it has
 			// seen settled.
-			sh.drawn, sh.over = true, s.draw(sh.ev).over
+			left, err := s.draw(sh.ev)
+			if err != nil {
+				s.mu.Unlock()
+				return err
+			}
+			sh.drawn, sh.over = true, left.over
 			size := len(appendOutboxEvents(nil, []*outboxEntry{&sh.outboxEntry}))
 			s.bytes, sh.size = s.bytes+int64(size-sh.size), size
 		}

@@ -2,6 +2,7 @@ package enforcer
 
 import (
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"maps"
 	"sync/atomic"
@@ -136,10 +137,12 @@ func TestAnEarlyEventIsDurableWithItsDrawsBeforeItIsSent(t *testing.T) {
 	var begun atomic.Bool
 	st.s.begun = begun.Load
 	draws := 0
-	st.s.draw = func(ev *fsm.Event) (left surplus) {
-		draws++
+	st.s.draw = func(ev *fsm.Event) (left surplus, err error) {
+		if draws++; draws == 1 {
+			return left, ErrUnavailable
+		}
 		ev.Charges = []fsm.Charge{{Amount: 5, Drawn: 5, On: 1}}
-		return left
+		return left, nil
 	}
 	sh, _ := st.s.claim(&fsm.Event{Account: "acme", ID: "a"}, admitBatch(t, st.s, 1))
 	sh.undrawn = true
@@ -167,8 +170,8 @@ func TestAnEarlyEventIsDurableWithItsDrawsBeforeItIsSent(t *testing.T) {
 		}
 	})
 	st.see("a", fsm.Settled)
-	if draws != 1 {
-		t.Errorf("drawn %d times", draws)
+	if draws != 2 {
+		t.Errorf("%d tries to draw, want one that fails and one more", draws)
 	}
 	mustDo(t, st.s.close())
 	if _, left, err := openOutbox(fs, "outbox", quiet); err != nil || len(left) != 0 {
@@ -270,5 +273,84 @@ func TestOnlyTheEarlyEventsOfARequestWait(t *testing.T) {
 		n.stop()
 		n.start()
 		n.await("all three are settled", func() bool { return n.used(fsm.CapRequests) == 3 })
+	})
+}
+
+// Until it is drawn, the event is an overdraft, and its reservation holds as much again.
+func TestNoRefusalCountsAnEarlyEventTwice(t *testing.T) {
+	inSim(t, func(t *testing.T) {
+		s := newSim(t, 3, 46)
+		defer s.close()
+		num := s.assign("team", 100, fsm.EveryNever)
+		nd := s.node(1)
+		res := nd.mustReserve(60)
+		if d, err := nd.check(41, 60_000); err != nil || d.Allowed || s.budget(num).Holder != 1 {
+			t.Fatalf("want a refusal by node 1 as the holder: %+v, %v\n%s", d, err, s.state(num))
+		}
+		s.elect(0)
+		restarted(nd)
+		nd.early("evt", 60, res)
+		nd.set(&nd.lags, true)
+		s.elect(1)
+		for range 300 {
+			if d, err := nd.check(40, 0); err == nil && !d.Allowed {
+				t.Fatalf("40 are free, and refused\n%s", s.state(num))
+			}
+			time.Sleep(10 * time.Millisecond)
+		}
+		nd.set(&nd.lags, false)
+		nd.mustReserve(40)
+		if d, err := nd.check(1, 60_000); err != nil || d.Allowed {
+			t.Errorf("nothing is free, want a refusal: %+v, %v\n%s", d, err, s.state(num))
+		}
+	})
+}
+
+func TestANodeThatAlwaysLagsSendsItsEarlyEvents(t *testing.T) {
+	inSim(t, func(t *testing.T) {
+		s := newSim(t, 3, 47)
+		defer s.close()
+		num := s.assign("team", 1_000, fsm.EveryNever)
+		origin, nd := s.node(3), s.node(2)
+		res := origin.mustReserve(40)
+		origin.kill()
+		nd.set(&nd.lags, true)
+		mustDo(t, nd.ingest("evt", 30, res))
+		time.Sleep(5 * time.Second)
+		if used := s.budget(num).Used; used != 30 {
+			t.Errorf("used %d, want 30", used)
+		}
+	})
+}
+
+// A rejection is final. The reservation would expire, and its room be spent again.
+func TestAnEventIsNotRejectedForANameThatItsOriginKnows(t *testing.T) {
+	inSim(t, func(t *testing.T) {
+		s := newSim(t, 3, 48)
+		defer s.close()
+		nd := s.node(2)
+		nd.set(&nd.late, true)
+		s.commit(fsm.PutAccount{ID: "globex"})
+		s.settle()
+		var d Decision
+		mustDo(t, s.node(1).e.Check(t.Context(), &Call{Account: []byte("globex"), Entities: [][]byte{[]byte("bob")}, Usage: oneRequest, ReserveTTL: 60_000}, &d))
+		send := func(account string) (code string, err error) {
+			now := time.Now().UnixMilli()
+			items := []IngestItem{{Event: &fsm.Event{
+				Account: account, ID: "evt", Entities: []string{"bob"}, Reservation: string(d.Reservation[:d.ReservationN]), At: now, ReceivedAt: now,
+			}}}
+			err = nd.e.Ingest(t.Context(), items, true)
+			return items[0].Code, err
+		}
+		if code, err := send("globex"); !errors.Is(err, ErrUnavailable) {
+			t.Errorf("while it is behind: %q, %v", code, err)
+		}
+		time.AfterFunc(100*time.Millisecond, func() { nd.set(&nd.late, false) })
+		if code, err := send("globex"); code != "" || err != nil {
+			t.Errorf("while it catches up: %q, %v", code, err)
+		}
+		if code, err := send("nobody"); code != RejectNoAccount || err != nil {
+			t.Errorf("an account that no node knows: %q, %v", code, err)
+		}
 	})
 }

@@ -34,7 +34,7 @@ func (e *Enforcer) Ingest(ctx context.Context, items []IngestItem, quorum bool) 
 		return err
 	}
 	defer e.ship.leave(admitted)
-	if err := e.resolveItems(items); err != nil {
+	if err := e.resolveItems(ctx, items); err != nil {
 		return err
 	}
 	events, _ := shareOf(items)
@@ -87,7 +87,7 @@ func shareOf(items []IngestItem) (events int, share float64) {
 func (e *Enforcer) openShipper() (*shipper, error) {
 	return openShipper(shipConfig{
 		log: e.log, fs: e.c.FS, dir: e.c.FS.PathJoin(e.c.DataDir, "outbox"), node: e.c.Node, peers: e.peers,
-		boot: e.part, begun: e.begun.Load, catchUp: e.catchUp,
+		boot: e.part, begun: e.begun.Load, catchUpTo: e.catchUpTo,
 		draw:  e.chargeEarly,
 		index: func() uint64 { index, _ := e.m.Applied(); return index },
 		known: func(account, id string) (bool, error) {
@@ -112,15 +112,24 @@ func (e *Enforcer) mayIngest() error {
 
 // resolveItems finds what each event charges, and rejects events that name something unknown. A
 // node that is not fresh rejects none for that, because it may not have heard of the thing yet.
-func (e *Enforcer) resolveItems(items []IngestItem) error {
-	upToDate := e.upToDate()
+// The origin of a reservation may be ahead even of a fresh node, which therefore catches up first.
+func (e *Enforcer) resolveItems(ctx context.Context, items []IngestItem) error {
+	upToDate, caughtUp := e.upToDate(), false
 	for i := range items {
 		it := &items[i]
 		if it.Code != "" {
 			continue
 		}
 		it.early = !upToDate && !e.knowsCall(it.Event)
-		if err := e.resolve(it.Event); err != nil {
+		err := e.resolve(it.Event)
+		if err != nil && !caughtUp && e.decidedElsewhere(it.Event) {
+			if caughtUp = e.catchUp(ctx); !caughtUp {
+				return fmt.Errorf("%w: this node cannot catch up with the one that made the reservation", ErrUnavailable)
+			}
+			unprice(it.Event)
+			err = e.resolve(it.Event)
+		}
+		if err != nil {
 			if errors.Is(err, ErrUnavailable) {
 				return err
 			}

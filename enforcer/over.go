@@ -130,6 +130,12 @@ func (e *Enforcer) catchUp(ctx context.Context) bool {
 	return true
 }
 
+// catchUpTo is catchUp for what was committed until a moment. A replica that always lags by more
+// than catchUp waits still gets there.
+func (e *Enforcer) catchUpTo(ctx context.Context, moment time.Time) bool {
+	return e.fresh.moment().After(moment) || e.catchUp(ctx)
+}
+
 // noteEnding notes that these holds will soon be free on this node (sign 1), or are free now (−1).
 // A holder does not refuse a call because of them, but lets the call wait (N5).
 func (e *Enforcer) noteEnding(holds []hold.Placed, sign int64) {

@@ -80,11 +80,11 @@ func openShipTest(t *testing.T, fs vfs.FS, known ...string) *shipTest {
 	}
 	s, err := openShipper(shipConfig{
 		log: quiet, fs: fs, dir: "outbox", node: 1, peers: st,
-		boot:    func() *fsm.Part { return &fsm.Part{Node: 1, Boot: 5} },
-		index:   func() uint64 { st.mu.Lock(); defer st.mu.Unlock(); return st.index },
-		begun:   func() bool { return true },
-		catchUp: func(context.Context) bool { return true },
-		known:   func(_, id string) (bool, error) { return st.known[id], nil },
+		boot:      func() *fsm.Part { return &fsm.Part{Node: 1, Boot: 5} },
+		index:     func() uint64 { st.mu.Lock(); defer st.mu.Unlock(); return st.index },
+		begun:     func() bool { return true },
+		catchUpTo: func(context.Context, time.Time) bool { return true },
+		known:     func(_, id string) (bool, error) { return st.known[id], nil },
 	})
 	mustDo(t, err)
 	st.s = s

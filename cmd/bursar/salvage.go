@@ -8,9 +8,8 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
-
 	"github.com/alecthomas/kong"
+	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/bursar-dev/bursar/cluster"
 	"github.com/bursar-dev/bursar/cmd/bursar/ctl"

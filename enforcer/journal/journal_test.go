@@ -119,6 +119,19 @@ func TestJournalRestoresWhatStands(t *testing.T) {
 	}
 }
 
+func TestWhatIsOverStaysOver(t *testing.T) {
+	jt := newRig(t, vfs.Default)
+	j, _ := jt.open()
+	live := Reservation{ID: testID(1), Account: "acme", Expires: jt.now.Load() + 60_000, Holds: testHolds(1), Caller: []byte("on expiry")}
+	over := Reservation{ID: live.ID, Account: live.Account, Expires: Over, Holds: live.Holds}
+	mustDo(t, j.Reserve(&live), j.Grow(&over), j.Grow(&live), j.Extend(live.ID, live.Expires))
+	j.Crash()
+	_, s := jt.open()
+	if d := cmp.Diff([]Reservation{over}, s.Reservations); d != "" {
+		t.Error(d)
+	}
+}
+
 // onlySegment returns the path of the one segment in dir.
 func onlySegment(t *testing.T, dir string) string {
 	t.Helper()

@@ -20,6 +20,10 @@ type Reservation struct {
 	Caller  []byte // what the node keeps of the check that made it
 }
 
+// Over is the expiry of a reservation that was released and still holds its room. It is final: an
+// extension or a growth that was under way may be written after it.
+const Over = 0
+
 // Draw is a draw held here for another node's reservation.
 type Draw struct {
 	ID     hold.ID
@@ -65,12 +69,12 @@ func (l *liveRecords) apply(kind recordKind, payload []byte) bool {
 		c.Take(readCount(&c, tieBytes) * tieBytes)
 		c.Uint32()
 		c.Take(len(c.Rest())) // caller
-		if _, live := l.reservations[id]; c.Done() && (live || kind == recordReserve) {
+		if was, ok := l.reservations[id]; c.Done() && (ok && was.expires != Over || kind == recordReserve) {
 			l.reservations[id] = r
 		}
 	case recordExtend:
 		id, expires := readID(&c), c.Int64()
-		if r, ok := l.reservations[id]; ok && c.Done() {
+		if r, ok := l.reservations[id]; ok && r.expires != Over && c.Done() {
 			r.expires = max(r.expires, expires) // an extension never brings the end nearer
 			l.reservations[id] = r
 		}
