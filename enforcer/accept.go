@@ -297,7 +297,7 @@ func (e *Enforcer) unpend(ev *fsm.Event, free bool) {
 	for i := range ev.Charges {
 		l := &ev.Charges[i]
 		mine := drawnOn(l, e.c.Node)
-		ended := claim{pending: mine, overdraft: l.Amount - l.Drawn}
+		ended := claim{pending: mine, overdraft: l.Amount - l.Drawn, ending: e.countedTwice(ev, l)}
 		if !free {
 			ended.held = -mine
 		}
@@ -308,6 +308,7 @@ func (e *Enforcer) unpend(ev *fsm.Event, free bool) {
 		s.mu.Lock()
 		s.pending -= mine
 		s.overdraft -= l.Amount - l.Drawn
+		s.ending = max(0, s.ending-ended.ending)
 		if free {
 			s.rebase(0)
 		} else {
@@ -321,17 +322,18 @@ func (e *Enforcer) unpend(ev *fsm.Event, free bool) {
 	}
 }
 
-// pend makes the charges of a restored event pending again.
+// pend makes the charges of an early or a restored event pending, with the draws that they have.
 func (e *Enforcer) pend(ev *fsm.Event) {
 	for i := range ev.Charges {
 		l := &ev.Charges[i]
 		s := e.lockSlot(l.Budget)
 		if s == nil {
-			e.book.claim(l.Budget, claim{pending: drawnOn(l, e.c.Node), overdraft: l.Amount - l.Drawn})
+			e.book.claim(l.Budget, claim{pending: drawnOn(l, e.c.Node), overdraft: l.Amount - l.Drawn, ending: e.countedTwice(ev, l)})
 			continue
 		}
 		s.pending += drawnOn(l, s.me)
 		s.overdraft += l.Amount - l.Drawn
+		s.ending += e.countedTwice(ev, l)
 		s.rebase(0)
 		s.mu.Unlock()
 	}

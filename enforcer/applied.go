@@ -15,7 +15,7 @@ type change struct {
 	releasing int64 // releases seen applied
 	final     bool  // a final release is among them
 	freed     int64 // what ended reservations and draws had held
-	ending    int64 // the part of that which was known to be free soon
+	ending    int64 // what was known to be free soon
 	uncovered int64 // drawn on this node's lease beyond what was pending or held for it
 	budget    *fsm.Budget
 }
@@ -100,6 +100,7 @@ func (e *Enforcer) collectEvent(ev *fsm.EventApplied, cs changes, ended []hold.I
 			ch := cs.at(l.Budget)
 			ch.pending += drawnOn(l, e.c.Node)
 			ch.overdraft += l.Amount - l.Drawn
+			ch.ending += e.countedTwice(own, l)
 			if ev.Outcome == fsm.Settled {
 				ch.uncovered -= drawnOn(l, e.c.Node)
 			}
@@ -174,7 +175,7 @@ func (e *Enforcer) changeSlot(key fsm.BudgetKey, ch *change, index uint64) {
 	if e.book.find(key) == nil && ch.budget != nil && e.owes(ch.budget) {
 		e.slot(key)
 	}
-	s := e.book.findOr(key, claim{held: ch.freed, pending: ch.pending, overdraft: ch.overdraft})
+	s := e.book.findOr(key, claim{held: ch.freed, pending: ch.pending, overdraft: ch.overdraft, ending: ch.ending})
 	if s == nil {
 		return
 	}

@@ -7,7 +7,7 @@ import "github.com/bursar-dev/bursar/fsm"
 // kept as a claim on the slot to come. The slot starts with its claims, and an amount that ends
 // before is taken off the claim.
 type claim struct {
-	held, pending, overdraft int64
+	held, pending, overdraft, ending int64
 }
 
 // claim adds to the claims on a budget that has no slot yet.
@@ -21,7 +21,7 @@ func (b *book) claim(key fsm.BudgetKey, c claim) {
 // addClaim: sh.mu is held.
 func (sh *bookShard) addClaim(key fsm.BudgetKey, c claim) {
 	was := sh.claims[key]
-	c = claim{was.held + c.held, was.pending + c.pending, was.overdraft + c.overdraft}
+	c = claim{was.held + c.held, was.pending + c.pending, was.overdraft + c.overdraft, was.ending + c.ending}
 	if c == (claim{}) {
 		delete(sh.claims, key)
 		return
@@ -40,7 +40,7 @@ func (sh *bookShard) honour(s *slot) {
 		return
 	}
 	delete(sh.claims, s.key)
-	s.pending, s.overdraft = c.pending, c.overdraft
+	s.pending, s.overdraft, s.ending = c.pending, c.overdraft, max(0, c.ending)
 	s.rebase(-c.held)
 	s.debt = s.shortfall()
 }
@@ -52,7 +52,7 @@ func (b *book) findOr(key fsm.BudgetKey, ended claim) *slot {
 	defer sh.mu.Unlock()
 	s := sh.find(key)
 	if _, claimed := sh.claims[key]; s == nil && claimed {
-		sh.addClaim(key, claim{-ended.held, -ended.pending, -ended.overdraft})
+		sh.addClaim(key, claim{-ended.held, -ended.pending, -ended.overdraft, -ended.ending})
 	}
 	return s
 }

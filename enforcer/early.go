@@ -52,10 +52,19 @@ func (e *Enforcer) decidedElsewhere(ev *fsm.Event) bool {
 	return ok && id.Node != e.c.Node
 }
 
+// countedTwice returns how much of a pending charge may also be held for its call. A stand-in does
+// not know the reservation, whose holds last until the event is applied.
+func (e *Enforcer) countedTwice(ev *fsm.Event, l *fsm.Charge) int64 {
+	if e.decidedElsewhere(ev) {
+		return l.Amount
+	}
+	return 0
+}
+
 // acceptEarly counts an early event, and claims the reservation that it settles, which keeps all its
 // holds. restored says that an earlier process has accepted the event in time.
 func (e *Enforcer) acceptEarly(ev *fsm.Event, restored bool) (left surplus) {
-	e.pend(ev)
+	defer e.pend(ev) // last, or a refusal could count it and the holds
 	id, own := e.ownReservation(ev)
 	if !own {
 		return left
@@ -83,13 +92,25 @@ func (e *Enforcer) chargeEarly(ev *fsm.Event) (surplus, error) {
 	}
 	if err == nil {
 		if !slices.Equal(now.Charges, ev.Charges) {
-			e.pend(&now)
-			e.unpend(ev, true)
+			e.repend(ev, &now)
 		}
 		// Its request may still be reading the other fields.
 		ev.Chain, ev.Unattributed, ev.Usage, ev.Pricing, ev.Charges = now.Chain, now.Unattributed, now.Usage, now.Pricing, now.Charges
 	}
 	return e.charge(ev, true), nil
+}
+
+// repend replaces the pending charges of an undrawn event. For a moment both count, so that nothing
+// is granted in between. No refusal rests on the old ones.
+func (e *Enforcer) repend(was, now *fsm.Event) {
+	old := make([]hold.Placed, len(was.Charges))
+	for i, l := range was.Charges {
+		old[i] = hold.Placed{Budget: l.Budget, Amount: l.Amount, On: e.c.Node}
+	}
+	e.noteEnding(old, 1)
+	e.pend(now)
+	e.unpend(was, true)
+	e.noteEnding(old, -1)
 }
 
 // runEarly draws the undrawn events whenever the node can catch up, until ctx ends. Other events do

@@ -12,6 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/bursar-dev/bursar/enforcer/hold"
 	"github.com/bursar-dev/bursar/fsm"
 )
 
@@ -302,6 +303,51 @@ func TestNoRefusalCountsAnEarlyEventTwice(t *testing.T) {
 		nd.mustReserve(40)
 		if d, err := nd.check(1, 60_000); err != nil || d.Allowed {
 			t.Errorf("nothing is free, want a refusal: %+v, %v\n%s", d, err, s.state(num))
+		}
+	})
+}
+
+// The holder takes the event of a call of another node, because the origin does not answer.
+func TestNoRefusalCountsTheEventOfAStandInTwice(t *testing.T) {
+	inSim(t, func(t *testing.T) {
+		s := newSim(t, 3, 49)
+		defer s.close()
+		num := s.assign("team", 100, fsm.EveryNever)
+		holder, origin := s.node(1), s.node(2)
+		res := origin.mustReserve(60)
+		if d, err := holder.check(41, 60_000); err != nil || d.Allowed || s.budget(num).Holder != 1 {
+			t.Fatalf("want a refusal by node 1 as the holder: %+v, %v\n%s", d, err, s.state(num))
+		}
+		origin.set(&origin.deaf, true)
+		holder.set(&holder.shut, true)
+		holder.early("evt", 60, res)
+		if d, err := holder.check(40, 0); err == nil && !d.Allowed {
+			t.Fatalf("40 are free, and refused\n%s", s.state(num))
+		}
+		holder.set(&holder.shut, false)
+		time.Sleep(5 * time.Second)
+		holder.mustReserve(40)
+		if d, err := holder.check(1, 60_000); err != nil || d.Allowed {
+			t.Errorf("nothing is free, want a refusal: %+v, %v\n%s", d, err, s.state(num))
+		}
+	})
+}
+
+func TestASlotStartsWithWhatWasEndingBeforeItsBudgetWasKnown(t *testing.T) {
+	inSim(t, func(t *testing.T) {
+		s := newSim(t, 3, 50)
+		defer s.close()
+		nd := s.node(2)
+		nd.set(&nd.late, true)
+		key := s.budget(s.assign("team", 1_000, fsm.EveryNever)).Key
+		nd.e.restoreHold(key, 60)
+		nd.e.noteEnding([]hold.Placed{{Budget: key, Amount: 60, On: 2}}, 1)
+		nd.set(&nd.late, false)
+		s.settle()
+		sl := nd.e.lockSlot(key)
+		defer sl.mu.Unlock()
+		if sl.ending != 60 {
+			t.Errorf("%d is about to be free, want 60", sl.ending)
 		}
 	})
 }

@@ -143,7 +143,7 @@ func (e *Enforcer) noteEnding(holds []hold.Placed, sign int64) {
 		if h.On != e.c.Node {
 			continue
 		}
-		if s := e.book.find(h.Budget); s != nil {
+		if s := e.book.findOr(h.Budget, claim{ending: -sign * h.Amount}); s != nil {
 			s.mu.Lock()
 			s.ending = max(0, s.ending+sign*h.Amount)
 			if sign < 0 {
