@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -108,6 +109,10 @@ func (b *bug) plant(ctx context.Context, root string) (found bool, err error) {
 	if err != nil {
 		return false, err
 	}
+	// A test that fails anyway would seem to catch everything. Go remembers one that has passed.
+	if failed, err := b.runTest(ctx, root); failed || err != nil {
+		return false, cmp.Or(err, errors.New("its test fails without it"))
+	}
 	dir, err := os.MkdirTemp("", "bursar-mutant-")
 	if err != nil {
 		return false, err
@@ -124,7 +129,13 @@ func (b *bug) plant(ctx context.Context, root string) (found bool, err error) {
 	if err := errors.Join(os.WriteFile(file, mutated, 0o600), os.WriteFile(list, overlay, 0o600)); err != nil {
 		return false, err
 	}
-	cmd := exec.CommandContext(ctx, "go", "test", "-count=1", "-overlay", list, "-timeout", testTimeout.String(), "-run", "^"+b.test+"$", b.pkg())
+	return b.runTest(ctx, root, "-count=1", "-overlay", list)
+}
+
+// runTest runs the bug's test with more flags for go test.
+func (b *bug) runTest(ctx context.Context, root string, flags ...string) (failed bool, err error) {
+	cmd := exec.CommandContext(ctx, "go", "test", b.pkg(), "-timeout", testTimeout.String(), "-run", "^"+b.test+"$")
+	cmd.Args = append(cmd.Args, flags...)
 	cmd.Dir = root
 	out, err := cmd.CombinedOutput()
 	return judge(string(out), err)
