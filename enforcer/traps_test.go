@@ -422,3 +422,24 @@ func TestTheFinalWordDoesNotOvertakeAnEarlierRelease(t *testing.T) {
 		t.Fatalf("node 2 has not given up what it has\n%s", s.state(num))
 	})
 }
+
+func TestANodeThatIsBehindAsksOnceATick(t *testing.T) {
+	inSim(t, func(t *testing.T) {
+		s := newSim(t, 3, 51)
+		defer s.close()
+		num := s.assign("team", 8, fsm.EveryNever)
+		nd := s.node(2)
+		nd.set(&nd.late, true)
+		s.node(1).mustReserve(7)
+		if d, err := s.node(1).check(2, 60_000); err != nil || d.Allowed || s.budget(num).Holder != 1 {
+			t.Fatalf("want a refusal by node 1 as the holder: %+v, %v\n%s", d, err, s.state(num))
+		}
+		time.AfterFunc(3*tick, func() { nd.set(&nd.late, false) })
+		if d, err := nd.check(1, 60_000); err != nil || !d.Allowed {
+			t.Errorf("1 is free: %+v, %v", d, err)
+		}
+		if asks := nd.e.counters.Asks.Load(); asks > 6 {
+			t.Errorf("%d asks in three ticks", asks)
+		}
+	})
+}

@@ -340,6 +340,14 @@ var bugs = []bug{
 		test:   "TestAReleaseThatWasAnsweredOutlivesARestart",
 	},
 	{
+		name:   "ask: again at once, by the same old replica",
+		breaks: "a node whose disk hangs fills the log",
+		file:   "enforcer/want.go",
+		old:    "if n.unmet && n.urgent {",
+		new:    "if false {",
+		test:   "TestANodeThatIsBehindAsksOnceATick",
+	},
+	{
 		name:   "drain: give back what a crash has made the node forget",
 		breaks: "room that callers still hold is granted again",
 		file:   "enforcer/drain.go",

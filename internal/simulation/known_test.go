@@ -14,6 +14,7 @@ var known = []struct {
 		5000160, 5001068, 6002466, 6009426, 6012472, 6012915, 6014422, 6016184,
 	}},
 	{"an open budget was asked again at once, until the log's time reached its period", []uint64{173780242119}},
+	{"a node whose disk hung did not see the holder, and asked again at once", []uint64{250052392696}},
 	{"a node that had been without a leader went on refusing by its own share of a rate limit", []uint64{173780255355}},
 	{"a restarted node resolved an event by a replica that had lost its budgets", []uint64{173780292293}},
 	{"a node was stopped after a crash of its machine, and gave back what it had forgotten to hold", []uint64{173780329628}},
