@@ -188,6 +188,7 @@ func (e *Enforcer) await(ctx context.Context, s *slot, w *waiter, need int64, re
 
 	var err error
 	if v == short {
+		e.agent.activate(s) // some asks are left to the tick
 		e.agent.attend(s)
 		err = e.waitFor(ctx, w.woken, until)
 	}

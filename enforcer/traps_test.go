@@ -430,15 +430,20 @@ func TestANodeThatIsBehindAsksOnceATick(t *testing.T) {
 		num := s.assign("team", 8, fsm.EveryNever)
 		nd := s.node(2)
 		nd.set(&nd.late, true)
-		s.node(1).mustReserve(7)
-		if d, err := s.node(1).check(2, 60_000); err != nil || d.Allowed || s.budget(num).Holder != 1 {
+		s.node(1).mustReserve(8)
+		if d, err := s.node(1).check(1, 60_000); err != nil || d.Allowed || s.budget(num).Holder != 1 {
 			t.Fatalf("want a refusal by node 1 as the holder: %+v, %v\n%s", d, err, s.state(num))
 		}
-		time.AfterFunc(3*tick, func() { nd.set(&nd.late, false) })
-		if d, err := nd.check(1, 60_000); err != nil || !d.Allowed {
-			t.Errorf("1 is free: %+v, %v", d, err)
+		if d, err := nd.check(1, 60_000); err == nil {
+			t.Fatalf("decided while it is behind: %+v", d)
 		}
-		if asks := nd.e.counters.Asks.Load(); asks > 6 {
+		time.Sleep((quietTicks + 2) * tick) // the agent stops looking at the slot
+		before := nd.e.counters.Asks.Load()
+		time.AfterFunc(3*tick, func() { nd.set(&nd.late, false) })
+		if d, err := nd.check(1, 60_000); err != nil || d.Allowed {
+			t.Errorf("want a refusal once it has caught up: %+v, %v", d, err)
+		}
+		if asks := nd.e.counters.Asks.Load() - before; asks < 2 || asks > 4 {
 			t.Errorf("%d asks in three ticks", asks)
 		}
 	})

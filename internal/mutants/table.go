@@ -348,6 +348,14 @@ var bugs = []bug{
 		test:   "TestANodeThatIsBehindAsksOnceATick",
 	},
 	{
+		name:   "ask: again on no tick, once the slot was quiet",
+		breaks: "a check waits for room that nobody asks for",
+		file:   "enforcer/queue.go",
+		old:    "e.agent.activate(s)",
+		new:    "",
+		test:   "TestANodeThatIsBehindAsksOnceATick",
+	},
+	{
 		name:   "drain: give back what a crash has made the node forget",
 		breaks: "room that callers still hold is granted again",
 		file:   "enforcer/drain.go",
