@@ -80,7 +80,7 @@ func newRaft(c *Config, log hclog.Logger, t *peer.Port, dir *directory, m *fsm.M
 	}))
 	sm.committed = nt.committed
 	notify := make(chan bool, raftNotifications)
-	r, err := raft.NewRaft(raftConfig(c, log, notify), sm, cache, stores, snapshots, nt)
+	r, err := raft.NewRaft(raftConfig(c, log, notify), sm, cache, stores, snapshots, voteTransport{nt})
 	if err != nil {
 		nt.Close()
 		return nil, fmt.Errorf("start raft: %w", err)

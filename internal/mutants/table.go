@@ -356,6 +356,22 @@ var bugs = []bug{
 		test:   "TestANodeThatIsBehindAsksOnceATick",
 	},
 	{
+		name:   "vote: only for a known voter",
+		breaks: "a live majority elects nobody",
+		file:   "cluster/vote.go",
+		old:    "unnamed.ID = nil",
+		new:    "",
+		test:   "TestANodeVotesForOneWhoseJoinItHasMissed",
+	},
+	{
+		name:   "vote: a pre-vote only for a known voter",
+		breaks: "a live majority elects nobody",
+		file:   "cluster/vote.go",
+		old:    "again.ID = []byte(s.ID)",
+		new:    "",
+		test:   "TestANodeVotesForOneWhoseJoinItHasMissed",
+	},
+	{
 		name:   "drain: give back what a crash has made the node forget",
 		breaks: "room that callers still hold is granted again",
 		file:   "enforcer/drain.go",
