@@ -8,28 +8,37 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-func TestANodeVotesForOneWhoseJoinItHasMissed(t *testing.T) {
-	listen := func() *raft.NetworkTransport {
-		nt, err := raft.NewTCPTransport("127.0.0.1:0", nil, 1, time.Minute, io.Discard)
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { nt.Close() })
-		return nt
-	}
-	old, candidates := listen(), voteTransport{newNoticeTransport(listen())}
-	c, store := raft.DefaultConfig(), raft.NewInmemStore()
-	c.LocalID, c.LogOutput, c.HeartbeatTimeout, c.ElectionTimeout = "old", io.Discard, time.Hour, time.Hour
-	r, err := raft.NewRaft(c, &raft.MockFSM{}, store, store, raft.NewInmemSnapshotStore(), old)
+// idleRaft starts a server that knows these servers and never stands for election.
+func idleRaft(t *testing.T, id raft.ServerID, servers ...raft.Server) (*raft.Raft, *raft.NetworkTransport) {
+	t.Helper()
+	nt, err := raft.NewTCPTransport("127.0.0.1:0", nil, 1, time.Minute, io.Discard)
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer func() { r.Shutdown().Error() }()
-	servers := []raft.Server{{ID: "old", Address: old.LocalAddr()}, {ID: "promoted", Address: "promoted", Suffrage: raft.Nonvoter}}
-	if err := r.BootstrapCluster(raft.Configuration{Servers: servers}).Error(); err != nil {
+	t.Cleanup(func() { nt.Close() })
+	c, store, snapshots := raft.DefaultConfig(), raft.NewInmemStore(), raft.NewInmemSnapshotStore()
+	c.LocalID, c.LogOutput, c.HeartbeatTimeout, c.ElectionTimeout = id, io.Discard, time.Hour, time.Hour
+	if err := raft.BootstrapCluster(c, store, store, snapshots, nt, raft.Configuration{Servers: servers}); err != nil {
 		t.Fatal(err)
 	}
-	candidates.raft.Store(r) // only its list of voters is read
+	r, err := raft.NewRaft(c, &raft.MockFSM{}, store, store, snapshots, nt)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { r.Shutdown().Error() })
+	return r, nt
+}
+
+// The old node has missed its own promotion too. The only voter that it knows is gone.
+func TestANodeVotesForOneWhoseJoinItHasMissed(t *testing.T) {
+	server := func(name string, as raft.ServerSuffrage) raft.Server {
+		return raft.Server{ID: raft.ServerID(name), Address: raft.ServerAddress(name), Suffrage: as}
+	}
+	gone := server("gone", raft.Voter)
+	_, old := idleRaft(t, "old", server("old", raft.Nonvoter), gone, server("promoted", raft.Nonvoter))
+	r, nt := idleRaft(t, "promoted", server("old", raft.Voter), gone, server("promoted", raft.Voter))
+	candidates := voteTransport{newNoticeTransport(nt)}
+	candidates.raft.Store(r)
 	for _, c := range []struct {
 		name          string
 		term, index   uint64

@@ -364,6 +364,14 @@ var bugs = []bug{
 		test:   "TestANodeVotesForOneWhoseJoinItHasMissed",
 	},
 	{
+		name:   "vote: no pre-vote from a node that has missed its promotion",
+		breaks: "a live majority elects nobody",
+		file:   "cluster/vote.go",
+		old:    "again.ID = []byte(s.ID)",
+		new:    "again.ID = []byte(id)",
+		test:   "TestANodeVotesForOneWhoseJoinItHasMissed",
+	},
+	{
 		name:   "vote: a pre-vote only for a known voter",
 		breaks: "a live majority elects nobody",
 		file:   "cluster/vote.go",
