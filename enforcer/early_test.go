@@ -285,9 +285,7 @@ func TestNoRefusalCountsAnEarlyEventTwice(t *testing.T) {
 		num := s.assign("team", 100, fsm.EveryNever)
 		nd := s.node(1)
 		res := nd.mustReserve(60)
-		if d, err := nd.check(41, 60_000); err != nil || d.Allowed || s.budget(num).Holder != 1 {
-			t.Fatalf("want a refusal by node 1 as the holder: %+v, %v\n%s", d, err, s.state(num))
-		}
+		nd.mustRefuseAsHolder(num, 41)
 		s.elect(0)
 		restarted(nd)
 		nd.early("evt", 60, res)
@@ -315,9 +313,7 @@ func TestNoRefusalCountsTheEventOfAStandInTwice(t *testing.T) {
 		num := s.assign("team", 100, fsm.EveryNever)
 		holder, origin := s.node(1), s.node(2)
 		res := origin.mustReserve(60)
-		if d, err := holder.check(41, 60_000); err != nil || d.Allowed || s.budget(num).Holder != 1 {
-			t.Fatalf("want a refusal by node 1 as the holder: %+v, %v\n%s", d, err, s.state(num))
-		}
+		holder.mustRefuseAsHolder(num, 41)
 		origin.set(&origin.deaf, true)
 		holder.set(&holder.shut, true)
 		holder.early("evt", 60, res)

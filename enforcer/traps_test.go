@@ -30,6 +30,14 @@ func (nd *simNode) mustReserve(amount int64) string {
 	return ""
 }
 
+// mustRefuseAsHolder asks for more than is left of a budget, which makes the node its holder.
+func (nd *simNode) mustRefuseAsHolder(budget uint64, amount int64) {
+	nd.s.t.Helper()
+	if d, err := nd.check(amount, 60_000); err != nil || d.Allowed || nd.s.budget(budget).Holder != nd.num {
+		nd.s.t.Fatalf("want a refusal by node %d as the holder: %+v, %v\n%s", nd.num, d, err, nd.s.state(budget))
+	}
+}
+
 // consolidate makes the leader the holder of a budget by asking for more than is free,
 // and waits until all others have given up what they had.
 func (s *sim) consolidate(num, limit uint64) {
@@ -431,9 +439,7 @@ func TestANodeThatIsBehindAsksOnceATick(t *testing.T) {
 		nd := s.node(2)
 		nd.set(&nd.late, true)
 		s.node(1).mustReserve(8)
-		if d, err := s.node(1).check(1, 60_000); err != nil || d.Allowed || s.budget(num).Holder != 1 {
-			t.Fatalf("want a refusal by node 1 as the holder: %+v, %v\n%s", d, err, s.state(num))
-		}
+		s.node(1).mustRefuseAsHolder(num, 1)
 		if d, err := nd.check(1, 60_000); err == nil {
 			t.Fatalf("decided while it is behind: %+v", d)
 		}
