@@ -34,8 +34,8 @@
 //
 // # What is not simulated
 //
-// All nodes share the bubble's clock, because the nodes' code reads the time directly.
-// Skewed are the clients: the times of their events lie up to two seconds off. A link is a
+// Timers run at one speed on all nodes, which share the bubble's clock. Only the time of day
+// differs, between nodes and between clients. A link is a
 // TCP connection, so a lost packet is a stall and then a reset; a message is seen
 // twice when a caller repeats one whose answer was lost; messages overtake each other
 // on different connections, and when the delay of a link changes between them. A full disk
