@@ -80,9 +80,10 @@ func newRaft(c *Config, log hclog.Logger, t *peer.Port, dir *directory, m *fsm.M
 	}))
 	sm.committed = nt.committed
 	notify := make(chan bool, raftNotifications)
-	r, err := raft.NewRaft(raftConfig(c, log, notify), sm, cache, stores, snapshots, voteTransport{nt})
+	transport := newHeartbeatTransport(voteTransport{nt})
+	r, err := raft.NewRaft(raftConfig(c, log, notify), sm, cache, stores, snapshots, transport)
 	if err != nil {
-		nt.Close()
+		transport.Close()
 		return nil, fmt.Errorf("start raft: %w", err)
 	}
 	nt.raft.Store(r)
