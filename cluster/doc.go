@@ -16,7 +16,7 @@
 //	raft.go       starting raft                          raft_fsm.go   raft's view of fsm.Machine
 //	logstore.go   the disk watchdog                      snapshot.go   metadata here, state streamed
 //	notice.go     followers told of a commit at once     awake.go      timers that ignore pauses
-//	vote.go       votes of nodes that missed a join
+//	vote.go       votes of nodes that missed a join      snapshot_stall.go  a sender that falls silent
 //	heartbeat.go  heartbeats that do not race with raft's loop
 //	apply.go      one entry through raft                 log.go        raft's and memberlist's logs to slog
 //	seal.go       checksums in raft's stores             bolt_check.go  the pages of a bbolt file
@@ -27,7 +27,7 @@
 //	propose.go    a command to the leader and back       everyone.go   waiting for every live node
 //	batch.go      many parts, one entry                  reconcile.go  what nodes send all the time
 //	verify.go     proof that this node still leads       barrier.go    linearizable reads
-//	rates.go      the buckets of rate limits
+//	rates.go      the buckets of rate limits             confirm.go    which answers count for that proof
 //
 //	discover.go   finding other nodes                    gossip.go     memberlist
 //	bootstrap.go  forming a cluster, once                join.go, remove.go, promote.go, transfer.go

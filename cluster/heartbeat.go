@@ -1,7 +1,7 @@
 package cluster
 
 import (
-	"sync"
+	"context"
 
 	"github.com/hashicorp/raft"
 )
@@ -21,13 +21,14 @@ import (
 // heartbeatTransport hands every request to raft's main loop, heartbeats too.
 type heartbeatTransport struct {
 	voteTransport
-	requests chan raft.RPC // capacity 1, so that a heartbeat can be left for a busy loop
-	done     chan struct{}
-	once     sync.Once
+	requests chan raft.RPC   // capacity 1, so that a heartbeat can be left for a busy loop
+	ctx      context.Context // ends with Close
+	cancel   context.CancelFunc
 }
 
 func newHeartbeatTransport(inner voteTransport) *heartbeatTransport {
-	t := &heartbeatTransport{voteTransport: inner, requests: make(chan raft.RPC, 1), done: make(chan struct{})}
+	t := &heartbeatTransport{voteTransport: inner, requests: make(chan raft.RPC, 1)}
+	t.ctx, t.cancel = context.WithCancel(context.Background())
 	go t.run()
 	return t
 }
@@ -42,7 +43,7 @@ func (t *heartbeatTransport) SetHeartbeatHandler(func(raft.RPC)) {
 
 // Close implements raft.WithClose.
 func (t *heartbeatTransport) Close() error {
-	t.once.Do(func() { close(t.done) })
+	t.cancel()
 	return t.voteTransport.Close()
 }
 
@@ -50,8 +51,14 @@ func (t *heartbeatTransport) run() {
 	for {
 		select {
 		case rpc := <-t.voteTransport.Consumer():
+			switch rpc.Command.(type) {
+			case *raft.RequestPreVoteRequest, *raft.RequestVoteRequest:
+				t.forgetLeader()
+			case *raft.InstallSnapshotRequest:
+				rpc = impatient(t.ctx, rpc)
+			}
 			t.handOver(rpc)
-		case <-t.done:
+		case <-t.ctx.Done():
 			return
 		}
 	}
@@ -60,7 +67,7 @@ func (t *heartbeatTransport) run() {
 func (t *heartbeatTransport) handOver(rpc raft.RPC) {
 	select {
 	case t.requests <- rpc:
-	case <-t.done:
+	case <-t.ctx.Done():
 	}
 }
 
@@ -71,10 +78,29 @@ func (t *heartbeatTransport) heartbeat(rpc raft.RPC) {
 		return
 	}
 	select {
-	case t.requests <- raft.RPC{Command: req, RespChan: make(chan raft.RPCResponse, 1)}:
+	case t.requests <- unanswered(req):
 	default: // the loop is behind, and several heartbeats come within one timeout
 	}
 	rpc.Respond(&raft.AppendEntriesResponse{
 		RPCHeader: raft.RPCHeader{ProtocolVersion: req.ProtocolVersion}, Term: req.Term, LastLog: r.LastIndex(), Success: true,
 	}, nil)
+}
+
+// forgetLeader makes a candidate that has a leader a follower without one, by a heartbeat from
+// nobody. Even the main loop leaves a candidate so: after a snapshot of its own term, or a heartbeat
+// during a transfer. To step down within a term is always safe.
+func (t *heartbeatTransport) forgetLeader() {
+	r := t.raft.Load()
+	if r == nil {
+		return
+	}
+	term := r.CurrentTerm()
+	if leader, _ := r.LeaderWithID(); leader != "" && r.State() == raft.Candidate {
+		t.handOver(unanswered(&raft.AppendEntriesRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}, Term: term}))
+	}
+}
+
+// unanswered makes a request whose answer nobody waits for.
+func unanswered(req *raft.AppendEntriesRequest) raft.RPC {
+	return raft.RPC{Command: req, RespChan: make(chan raft.RPCResponse, 1)}
 }

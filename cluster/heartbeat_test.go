@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"bytes"
 	"context"
 	"io"
 	"net"
@@ -77,14 +78,56 @@ func withLoneVoter(t *testing.T, test func(*testing.T, loneVoter)) {
 	})
 }
 
+var fromLeader = raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte("leader"), Addr: []byte("leader:1")}
+
 // accepts sends entries in the name of a term's leader. Without entries it sends a heartbeat.
 func (v loneVoter) accepts(term uint64, entries ...*raft.Log) bool {
-	from := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte("leader"), Addr: []byte("leader:1")}
 	var resp raft.AppendEntriesResponse
-	if err := v.leader.AppendEntries("voter", "voter:1", &raft.AppendEntriesRequest{RPCHeader: from, Term: term, Entries: entries}, &resp); err != nil {
+	if err := v.leader.AppendEntries("voter", "voter:1", &raft.AppendEntriesRequest{RPCHeader: fromLeader, Term: term, Entries: entries}, &resp); err != nil {
 		v.t.Error(err)
 	}
 	return resp.Success
+}
+
+// sendSnapshot sends a snapshot of term 1 that claims a size.
+func (v loneVoter) sendSnapshot(body io.Reader, size int64) {
+	v.leader.InstallSnapshot("voter", "voter:1", &raft.InstallSnapshotRequest{
+		RPCHeader: fromLeader, SnapshotVersion: raft.SnapshotVersionMax, Term: 1, LastLogIndex: 5, LastLogTerm: 1, Size: size,
+		Configuration: raft.EncodeConfiguration(v.GetConfiguration().Configuration()), ConfigurationIndex: 1,
+	}, new(raft.InstallSnapshotResponse), body)
+}
+
+// mustElectAnother asks for a vote for a node with a longer log.
+func (v loneVoter) mustElectAnother() {
+	v.t.Helper()
+	from := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, Addr: []byte("another:1")}
+	var resp raft.RequestVoteResponse
+	err := v.leader.RequestVote("voter", "voter:1", &raft.RequestVoteRequest{RPCHeader: from, Term: 9, LastLogTerm: 8, LastLogIndex: 9}, &resp)
+	if !resp.Granted {
+		v.t.Errorf("the %v gives no vote, and its leader is gone: %v", v.State(), err)
+	}
+}
+
+func TestACandidateThatGotASnapshotStillVotes(t *testing.T) {
+	withLoneVoter(t, func(t *testing.T, v loneVoter) {
+		time.Sleep(5 * time.Second)
+		v.sendSnapshot(bytes.NewReader([]byte{0x90}), 1) // an empty list
+		if v.State() != raft.Candidate || v.LastIndex() != 5 {
+			t.Fatalf("a %v at index %d, want a candidate at 5", v.State(), v.LastIndex())
+		}
+		time.Sleep(time.Minute)
+		v.mustElectAnother()
+	})
+}
+
+func TestANodeVotesWhenItsLeaderFallsSilentInASnapshot(t *testing.T) {
+	withLoneVoter(t, func(t *testing.T, v loneVoter) {
+		silence, end := io.Pipe()
+		defer end.CloseWithError(io.ErrUnexpectedEOF)
+		go v.sendSnapshot(silence, 100)
+		time.Sleep(snapshotStall + 5*time.Second)
+		v.mustElectAnother()
+	})
 }
 
 func TestAHeartbeatThatWaitsForTheDiskLeavesNoLeaderBehind(t *testing.T) {

@@ -69,7 +69,7 @@ func (n *Node) beginTerm() *leadership {
 	l.rates = newRates(l.term, time.Now())
 	l.ctx, l.cancel = context.WithCancel(n.ctx)
 	l.batch = newBatcher(l.ctx, l.commitParts)
-	l.verifier = newVerifier(func() error { return n.await(n.raft.VerifyLeader) }, func() bool { return n.raft.CurrentTerm() == l.term })
+	l.verifier = newVerifier(l.confirm, func() bool { return n.raft.CurrentTerm() == l.term })
 	n.wg.Go(l.run)
 	return l
 }

@@ -23,7 +23,8 @@ import (
 // noticeTransport is raft's transport to peers, with pipelines that send notices.
 type noticeTransport struct {
 	*raft.NetworkTransport
-	raft atomic.Pointer[raft.Raft] // nil until raft has started
+	raft      atomic.Pointer[raft.Raft] // nil until raft has started
+	confirmed confirmations
 
 	mu        sync.Mutex
 	pipelines map[*noticePipeline]struct{}
@@ -65,7 +66,9 @@ func (t *noticeTransport) AppendEntriesPipeline(id raft.ServerID, addr raft.Serv
 	if err != nil {
 		return nil, err
 	}
-	p := newNoticePipeline(inner, t.committedIn)
+	counted := &confirmingPipeline{AppendPipeline: inner, to: id, confirmed: &t.confirmed}
+	p := newNoticePipeline(counted, t.committedIn)
+	p.answered = counted.answered
 	t.mu.Lock()
 	t.pipelines[p] = struct{}{}
 	t.mu.Unlock()
@@ -87,6 +90,7 @@ type noticePipeline struct {
 	done        chan struct{}
 	once        sync.Once
 	closed      func() // called once, by Close
+	answered    func(raft.AppendFuture)
 
 	unanswered atomic.Int32
 	over       atomic.Bool // a request has failed or was refused, so raft will close the pipeline
@@ -97,7 +101,7 @@ type noticePipeline struct {
 
 func newNoticePipeline(inner raft.AppendPipeline, committedIn func(uint64) uint64) *noticePipeline {
 	p := &noticePipeline{
-		AppendPipeline: inner, committedIn: committedIn, closed: func() {},
+		AppendPipeline: inner, committedIn: committedIn, closed: func() {}, answered: func(raft.AppendFuture) {},
 		answers: make(chan raft.AppendFuture), wake: make(chan struct{}, 1), turn: make(chan struct{}, 1), done: make(chan struct{}),
 	}
 	go p.forward()
@@ -154,6 +158,7 @@ func (p *noticePipeline) forward() {
 		case <-p.done:
 			return
 		}
+		p.answered(f)
 		last := f.Error() != nil || !f.Response().Success || f.Response().Term > f.Request().Term
 		if last {
 			p.over.Store(true)
