@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -100,13 +101,13 @@ func (c *confirmations) majority(servers []raft.Server, leader raft.ServerID, te
 	return false, c.changed
 }
 
-// confirm is one round of the verifier. VerifyLeader makes raft send its heartbeats at once.
+// confirm is one round of the verifier.
 func (l *leadership) confirm() error {
 	n, confirmed := l.n, &l.n.raft.transport.confirmed
 	asked := confirmed.sent.Load()
-	err := n.await(n.raft.VerifyLeader)
 	recheck := time.NewTicker(confirmRecheck)
 	defer recheck.Stop()
+	err := l.askRaft(recheck.C)
 	for err == nil {
 		ok, changed := confirmed.majority(n.configuration().Servers, raft.ServerID(n.cfg.Name), l.term, asked)
 		if ok {
@@ -115,10 +116,29 @@ func (l *leadership) confirm() error {
 		select {
 		case <-changed:
 		case <-recheck.C:
-			err = n.await(n.raft.VerifyLeader)
+			err = l.askRaft(recheck.C)
 		case <-l.ctx.Done():
 			err = raft.ErrLeadershipLost
 		}
 	}
 	return err
+}
+
+// askRaft has raft send its heartbeats at once, and waits for its answer. So a leader whose main loop
+// hangs is not confirmed. Raft waits for the servers that there were at the question, also for one
+// that is removed meanwhile. So it is asked again when they change.
+func (l *leadership) askRaft(recheck <-chan time.Time) error {
+	for {
+		servers, answer := l.n.configuration().Servers, make(chan error, 1)
+		go func() { answer <- l.n.await(l.n.raft.VerifyLeader) }()
+		for slices.Equal(servers, l.n.configuration().Servers) {
+			select {
+			case err := <-answer:
+				return err
+			case <-recheck:
+			case <-l.ctx.Done():
+				return raft.ErrLeadershipLost
+			}
+		}
+	}
 }

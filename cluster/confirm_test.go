@@ -71,3 +71,15 @@ func TestTheAnswerOfAPipelineConfirmsALeader(t *testing.T) {
 		}
 	})
 }
+
+func TestAReadOutlivesTheRemovalOfTheVoterThatItWaitsFor(t *testing.T) {
+	inBubble(t, 2, func(r *rig) {
+		r.startAll()
+		leader, other := r.leader(), r.followers()[0]
+		r.isolate(other)
+		time.AfterFunc(10*time.Millisecond, func() { leader.node.raft.RemoveServer(raft.ServerID(other.name), 0, 0) })
+		if _, err := leader.node.Committed(r.within(3 * time.Second)); err != nil {
+			r.t.Errorf("the only voter cannot read: %v", err)
+		}
+	})
+}

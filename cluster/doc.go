@@ -17,7 +17,7 @@
 //	logstore.go   the disk watchdog                      snapshot.go   metadata here, state streamed
 //	notice.go     followers told of a commit at once     awake.go      timers that ignore pauses
 //	vote.go       votes of nodes that missed a join      snapshot_stall.go  a sender that falls silent
-//	heartbeat.go  heartbeats that do not race with raft's loop
+//	vote_store.go  a vote that no crash can tear         heartbeat.go  heartbeats that do not race with raft's loop
 //	apply.go      one entry through raft                 log.go        raft's and memberlist's logs to slog
 //	seal.go       checksums in raft's stores             bolt_check.go  the pages of a bbolt file
 //	raft_log.go   warnings of raft that are normal       committer.go  the state's store, committed now and then

@@ -14,20 +14,20 @@ import (
 // The invariant: only the main loop changes raft's state.
 //
 // The loop waits for the disk, and a slow disk must not depose a leader. So a follower answers a
-// heartbeat of its own term at once, and the loop hears of it later, as of any delayed message. The
-// answer says only that this node has voted in no later term. That is true when the term is read,
-// because raft enters a term before it votes in it.
+// heartbeat of its own term at once. To the loop it is a message that is delayed or lost. The answer
+// says only that this node has voted in no later term. That is true when the term is read, because
+// raft enters a term before it votes in it.
 
 // heartbeatTransport hands every request to raft's main loop, heartbeats too.
 type heartbeatTransport struct {
-	voteTransport
+	*noticeTransport
 	requests chan raft.RPC   // capacity 1, so that a heartbeat can be left for a busy loop
 	ctx      context.Context // ends with Close
 	cancel   context.CancelFunc
 }
 
-func newHeartbeatTransport(inner voteTransport) *heartbeatTransport {
-	t := &heartbeatTransport{voteTransport: inner, requests: make(chan raft.RPC, 1)}
+func newHeartbeatTransport(inner *noticeTransport) *heartbeatTransport {
+	t := &heartbeatTransport{noticeTransport: inner, requests: make(chan raft.RPC, 1)}
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	go t.run()
 	return t
@@ -38,22 +38,24 @@ func (t *heartbeatTransport) Consumer() <-chan raft.RPC { return t.requests }
 
 // SetHeartbeatHandler implements raft.Transport, which allows a transport to ignore raft's handler.
 func (t *heartbeatTransport) SetHeartbeatHandler(func(raft.RPC)) {
-	t.voteTransport.SetHeartbeatHandler(t.heartbeat)
+	t.noticeTransport.SetHeartbeatHandler(t.heartbeat)
 }
 
 // Close implements raft.WithClose.
 func (t *heartbeatTransport) Close() error {
 	t.cancel()
-	return t.voteTransport.Close()
+	return t.noticeTransport.Close()
 }
 
 func (t *heartbeatTransport) run() {
 	for {
 		select {
-		case rpc := <-t.voteTransport.Consumer():
-			switch rpc.Command.(type) {
-			case *raft.RequestPreVoteRequest, *raft.RequestVoteRequest:
-				t.forgetLeader()
+		case rpc := <-t.noticeTransport.Consumer():
+			switch req := rpc.Command.(type) {
+			case *raft.RequestPreVoteRequest:
+				t.beforeVote(&req.RPCHeader)
+			case *raft.RequestVoteRequest:
+				t.beforeVote(&req.RPCHeader)
 			case *raft.InstallSnapshotRequest:
 				rpc = impatient(t.ctx, rpc)
 			}
@@ -62,6 +64,12 @@ func (t *heartbeatTransport) run() {
 			return
 		}
 	}
+}
+
+// beforeVote removes the reasons for a refusal that Raft does not have.
+func (t *heartbeatTransport) beforeVote(from *raft.RPCHeader) {
+	t.forgetLeader()
+	t.asKnownVoter(from)
 }
 
 func (t *heartbeatTransport) handOver(rpc raft.RPC) {
@@ -86,9 +94,9 @@ func (t *heartbeatTransport) heartbeat(rpc raft.RPC) {
 	}, nil)
 }
 
-// forgetLeader makes a candidate that has a leader a follower without one, by a heartbeat from
-// nobody. Even the main loop leaves a candidate so: after a snapshot of its own term, or a heartbeat
-// during a transfer. To step down within a term is always safe.
+// forgetLeader takes a candidate's leader away, by a heartbeat from nobody. Even the main loop leaves
+// a candidate with a leader: after a snapshot of its own term, or a heartbeat during a transfer. The
+// candidate may step down for that heartbeat, which is always safe within a term.
 func (t *heartbeatTransport) forgetLeader() {
 	r := t.raft.Load()
 	if r == nil {

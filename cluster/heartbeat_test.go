@@ -61,7 +61,7 @@ func withLoneVoter(t *testing.T, test func(*testing.T, loneVoter)) {
 		}
 		v := loneVoter{t: t, disk: &stallingStore{InmemStore: raft.NewInmemStore()}, leader: listen("leader")}
 		defer v.leader.Close()
-		transport := newHeartbeatTransport(voteTransport{newNoticeTransport(listen("voter"))})
+		transport := newHeartbeatTransport(newNoticeTransport(listen("voter")))
 		c := raft.DefaultConfig()
 		c.LocalID, c.LogOutput = "voter", io.Discard
 		var err error

@@ -155,6 +155,24 @@ func TestTheLeaderNamesWhatIsCommittedNotWhatItHasApplied(t *testing.T) {
 	})
 }
 
+func TestTheLeaderSaysHowOldItsProofIs(t *testing.T) {
+	inBubble(t, 3, func(r *rig) {
+		r.startAll()
+		leader := r.leader()
+		if _, err := leader.node.Committed(r.within(time.Second)); err != nil {
+			t.Fatal(err)
+		}
+		r.isolate(leader)
+		alone := leader.node.cfg.leaderLease() / 4
+		time.Sleep(alone)
+		num, boot := leader.boot()
+		if reply, err := leader.node.Reconcile(r.within(time.Second), &fsm.Part{Node: num, Boot: boot}); err != nil || reply.Age < alone {
+			t.Errorf("alone for %v: %+v, %v", alone, reply, err)
+		}
+		r.net.HealAll()
+	})
+}
+
 func TestHeartbeatIsNotLoggedAndTellsOfTheOthers(t *testing.T) {
 	inBubble(t, 3, func(r *rig) {
 		r.startAll()

@@ -80,7 +80,7 @@ func newRaft(c *Config, log hclog.Logger, t *peer.Port, dir *directory, m *fsm.M
 	}))
 	sm.committed = nt.committed
 	notify := make(chan bool, raftNotifications)
-	transport := newHeartbeatTransport(voteTransport{nt})
+	transport := newHeartbeatTransport(nt)
 	r, err := raft.NewRaft(raftConfig(c, log, notify), sm, cache, stores, snapshots, transport)
 	if err != nil {
 		transport.Close()
