@@ -62,7 +62,7 @@ func (c *client) call() {
 	if c.d.chance(10) {
 		c.extend(h)
 	}
-	if c.d.chance(20) {
+	if c.w.c.Growing && c.d.chance(20) {
 		c.grow(h)
 	}
 	switch fate := c.d.upTo(99); {

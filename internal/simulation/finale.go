@@ -171,6 +171,9 @@ func (w *World) spend(d *dice, entity string, governs ...string) {
 		}
 		w.mustRefuse(p, entity, left())
 	}
+	if !w.oracle.hasFailed() {
+		w.oracle.count(func(s *Stats) *int64 { return &s.Ends })
+	}
 }
 
 // known reports whether every replica has the event.

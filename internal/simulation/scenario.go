@@ -17,6 +17,8 @@ type Scenario struct {
 	LargestCall                     int64
 	Unreserved                      bool          // some callers do not reserve
 	Careful                         bool          // callers also do what careful ones do; see careful.go
+	Growing                         bool          // holds grow; see grow.go
+	Crowd                           bool          // hundreds of callers share budgets of ten
 	Pace                            time.Duration // between a caller's calls, at most
 	Faults                          []fault
 	FaultEvery                      time.Duration // between two of them, at most
@@ -115,6 +117,7 @@ func draw(seed uint64) Scenario {
 	}
 	if seed >= raisesFrom {
 		c.raises(newDice(seed, streamRaises))
+		c.Growing = true
 	}
 	return c
 }
@@ -130,7 +133,7 @@ func (c *Scenario) more(d *dice) {
 		c.Faults = append(c.Faults, busyCPU)
 	}
 	c.Careful = d.chance(50)
-	if d.chance(3) {
+	if c.Crowd = d.chance(3); c.Crowd {
 		c.Clients = int(d.between(100, 300))
 		c.RedLimit, c.AliceLimit, c.BlueLimit, c.LargestCall = 10, 10, 10, 1
 		c.Pace, c.Duration = 300*time.Millisecond, 2*time.Second
@@ -138,8 +141,8 @@ func (c *Scenario) more(d *dice) {
 }
 
 func (c Scenario) String() string {
-	return fmt.Sprintf("%d nodes, %d clients, %v, limits red %d alice %d blue %d, calls up to %d, unreserved %v, careful %v, pace %v, faults %v every %v, admin %v, edge %v, clocks within %v, snapshots every %d, commit timeout %v, carried up to %d, raised %q",
-		c.Nodes, c.Clients, c.Duration, c.RedLimit, c.AliceLimit, c.BlueLimit, c.LargestCall, c.Unreserved, c.Careful, c.Pace, c.Faults, c.FaultEvery, c.Admin, c.Edge, c.ClockError, c.SnapshotThreshold, c.CommitTimeout, c.CarryMax, c.Raised)
+	return fmt.Sprintf("%d nodes, %d clients, %v, limits red %d alice %d blue %d, calls up to %d, unreserved %v, careful %v, growing %v, pace %v, faults %v every %v, admin %v, edge %v, clocks within %v, snapshots every %d, commit timeout %v, carried up to %d, raised %q",
+		c.Nodes, c.Clients, c.Duration, c.RedLimit, c.AliceLimit, c.BlueLimit, c.LargestCall, c.Unreserved, c.Careful, c.Growing, c.Pace, c.Faults, c.FaultEvery, c.Admin, c.Edge, c.ClockError, c.SnapshotThreshold, c.CommitTimeout, c.CarryMax, c.Raised)
 }
 
 func assignment(entity string, limit int64, every fsm.Every, e fsm.Enforcement) fsm.AssignmentPut {

@@ -10,8 +10,8 @@ import (
 
 // Stats are the totals of runs.
 type Stats struct {
-	Seeds   int64
-	Virtual time.Duration
+	Seeds, Crowds, Careful int64 // all runs, and those with such callers
+	Virtual                time.Duration
 
 	Elections, Crashes, Reboots, Restarts, Stops int64
 	Partitions, Stalls, Delays, Resets           int64
@@ -23,6 +23,10 @@ type Stats struct {
 	Codes  map[string]int64 // answers to calls
 	Events int64            // reported
 	Acked  int64            // of them acknowledged
+	Ends   int64            // budgets that were spent to exactly their limit, and then refused by every node
+
+	// The most log entries between two looks of the watcher.
+	Busiest, BusiestCrowd uint64
 
 	Overspent, FalselyDenied, Lost, Doubled, Stale int64
 }
@@ -33,6 +37,7 @@ func (s *Stats) Add(o Stats) {
 		s.Codes = map[string]int64{}
 	}
 	s.Virtual += o.Virtual
+	s.Busiest, s.BusiestCrowd = max(s.Busiest, o.Busiest), max(s.BusiestCrowd, o.BusiestCrowd)
 	for code, n := range o.Codes {
 		s.Codes[code] += n
 	}
@@ -44,9 +49,9 @@ func (s *Stats) Add(o Stats) {
 
 func (s *Stats) counters() []*int64 {
 	return []*int64{
-		&s.Seeds, &s.Elections, &s.Crashes, &s.Reboots, &s.Restarts, &s.Stops, &s.Partitions, &s.Stalls, &s.Delays, &s.Resets,
+		&s.Seeds, &s.Crowds, &s.Careful, &s.Elections, &s.Crashes, &s.Reboots, &s.Restarts, &s.Stops, &s.Partitions, &s.Stalls, &s.Delays, &s.Resets,
 		&s.SlowDisks, &s.HungDisks, &s.FullDisks, &s.ClockJumps, &s.Busy, &s.Snapshots, &s.Joins, &s.Removals, &s.Transfers,
-		&s.Limits, &s.Raises, &s.Moves, &s.Archives, &s.Revocations, &s.Events, &s.Acked,
+		&s.Limits, &s.Raises, &s.Moves, &s.Archives, &s.Revocations, &s.Events, &s.Acked, &s.Ends,
 		&s.Overspent, &s.FalselyDenied, &s.Lost, &s.Doubled, &s.Stale,
 	}
 }
@@ -59,17 +64,19 @@ func (s Stats) String() string {
 		codes = append(codes, fmt.Sprintf("%s %d", code, s.Codes[code]))
 		calls += s.Codes[code]
 	}
-	return fmt.Sprintf(`%d seeds, %.1f virtual hours, %d elections
+	return fmt.Sprintf(`%d seeds (%d with careful callers, %d with a crowd), %.1f virtual hours, %d elections
 %d crashes of processes, %d of machines, %d restarts, %d graceful stops, %d transfers of leadership
 %d partitions, %d stalls, %d changes of delay, %d resets; disks: %d slow, %d hung, %d full; clocks set %d times, processors busy %d times
 %d snapshots sent, %d nodes joined, %d removed; %d limits written, %d raises, %d moves, %d archives, %d revocations
 %d calls: %s
-%d events reported, %d acknowledged
+%d events reported, %d acknowledged; %d budgets spent to exactly their end
+at most %d log entries within %v, %d with a crowd
 overspent %d, falsely denied %d, lost %d, doubled %d, stale %d`,
-		s.Seeds, s.Virtual.Hours(), s.Elections,
+		s.Seeds, s.Careful, s.Crowds, s.Virtual.Hours(), s.Elections,
 		s.Crashes, s.Reboots, s.Restarts, s.Stops, s.Transfers,
 		s.Partitions, s.Stalls, s.Delays, s.Resets, s.SlowDisks, s.HungDisks, s.FullDisks, s.ClockJumps, s.Busy,
 		s.Snapshots, s.Joins, s.Removals, s.Limits, s.Raises, s.Moves, s.Archives, s.Revocations,
-		calls, strings.Join(codes, ", "), s.Events, s.Acked,
+		calls, strings.Join(codes, ", "), s.Events, s.Acked, s.Ends,
+		s.Busiest, watchEvery, s.BusiestCrowd,
 		s.Overspent, s.FalselyDenied, s.Lost, s.Doubled, s.Stale)
 }

@@ -70,6 +70,12 @@ func Run(seed uint64, debug bool) *Result {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.stats.Seeds = 1
+	if w.c.Careful {
+		o.stats.Careful = 1
+	}
+	if w.c.Crowd {
+		o.stats.Crowds = 1
+	}
 	return &Result{Seed: seed, Failure: o.first, Stats: o.stats, history: w.history, c: w.c}
 }
 
@@ -267,23 +273,17 @@ func (w *World) lasting(by int) {
 // watchEvery is how often the watcher looks.
 const watchEvery = 200 * time.Millisecond
 
-// maxChatter is more log entries than a few callers can be the reason of between two looks.
-const maxChatter = 500
-
 // watch compares replicas, and looks whether anything is wrong, until over.
 func (w *World) watch(over <-chan struct{}) {
 	tick := time.NewTicker(watchEvery)
 	defer tick.Stop()
 	last := uint64(0)
 	for {
-		if now := w.compare(); last > 0 && now > last+maxChatter+5*uint64(w.c.Clients) {
-			for _, p := range w.up() {
-				w.history.note(p.h.name, "its log:\n%s", p.latestEntries())
-			}
-			w.oracle.fail("CHATTER: %d log entries within %v, where %d callers ask for nothing like it\n%s", now-last, watchEvery, w.c.Clients, w.describe())
-		} else {
-			last = max(last, now)
+		now := w.compare()
+		if last > 0 && now > last {
+			w.judgeChatter(now - last)
 		}
+		last = max(last, now)
 		w.mu.Lock()
 		broken := w.broken
 		w.mu.Unlock()
