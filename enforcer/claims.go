@@ -1,6 +1,11 @@
 package enforcer
 
-import "github.com/bursar-dev/bursar/fsm"
+import (
+	"maps"
+	"slices"
+
+	"github.com/bursar-dev/bursar/fsm"
+)
 
 // After a crash, the replica lacks its unsynced tail until the leader sends it again. So journal
 // and outbox may hold amounts of a budget that the replica does not know yet. Such an amount is
@@ -16,6 +21,17 @@ func (b *book) claim(key fsm.BudgetKey, c claim) {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	sh.addClaim(key, c)
+}
+
+// claimed returns the budgets that have claims, and no slot yet.
+func (b *book) claimed() (keys []fsm.BudgetKey) {
+	for i := range b.shards {
+		sh := &b.shards[i]
+		sh.mu.Lock()
+		keys = slices.AppendSeq(keys, maps.Keys(sh.claims))
+		sh.mu.Unlock()
+	}
+	return keys
 }
 
 // addClaim: sh.mu is held.

@@ -59,6 +59,9 @@ func (e *Enforcer) Drain(ctx context.Context) error {
 
 // keep closes every slot's room and returns what is still set aside.
 func (e *Enforcer) keep() []fsm.Keep {
+	for _, key := range e.book.claimed() {
+		e.slot(key) // it starts with what is held of it
+	}
 	var keep []fsm.Keep
 	e.book.each(func(s *slot) {
 		s.mu.Lock()

@@ -74,15 +74,17 @@ func (e *Enforcer) extendHere(ctx context.Context, id hold.ID, req *ExtendReques
 	}
 	defer e.endChange(g)
 	ttl := min(max(req.TTLMS, fsm.MinReserveTTL.Milliseconds()), fsm.MaxReserveTTL.Milliseconds())
+	// The answer names the later end, so every holder has to know that one.
+	life := min(max(ttl, g.rec.Expires-e.now()), fsm.MaxReserveTTL.Milliseconds())
 	keep, cancel := context.WithTimeout(ctx, forwardWait/2)
 	defer cancel()
-	if err := e.keepDraws(keep, id, g.rec.Holds, ttl); err != nil {
+	if err := e.keepDraws(keep, id, g.rec.Holds, life); err != nil {
 		return ExtendReply{}, err
 	}
 	g.rec.Expires = max(g.rec.Expires, e.now()+ttl)
 	if len(req.Add) > 0 && (req.Step == 0 || req.Step > g.rec.Step) {
 		g.rec.Step = max(g.rec.Step, req.Step)
-		if refusal, err := e.grow(ctx, g, req, ttl); refusal != nil || err != nil {
+		if refusal, err := e.grow(ctx, g, req, life); refusal != nil || err != nil {
 			return *cmp.Or(refusal, &ExtendReply{}), err
 		}
 	} else if err := e.journal.Extend(id, g.rec.Expires); err != nil {

@@ -86,3 +86,11 @@ func (e *Enforcer) lapsed(it *IngestItem) {
 		e.counters.Lapsed.Add(1)
 	}
 }
+
+// neverLapse makes the end of a reservation durable, before its room is free. A crash of the machine
+// could otherwise bring it back, and charge a call that was not made (N18).
+func (e *Enforcer) neverLapse(id hold.ID) {
+	if err := e.journal.Sync(); err != nil {
+		e.log.Warn("a release could not be synced; after a crash of the machine its reservation may be charged", "reservation", id, "error", err)
+	}
+}

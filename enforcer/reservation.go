@@ -212,7 +212,9 @@ func (t *table) each(f func(sh *tableShard, r *reservation)) {
 // expiryHeap is a binary heap by expiry. Each element knows its index.
 type expiryHeap []*reservation
 
+// push adds a reservation, or moves one that is there already.
 func (h *expiryHeap) push(r *reservation) {
+	h.remove(r)
 	r.heap = len(*h)
 	*h = append(*h, r)
 	h.up(r.heap)

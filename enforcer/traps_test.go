@@ -431,6 +431,27 @@ func TestTheFinalWordDoesNotOvertakeAnEarlierRelease(t *testing.T) {
 	})
 }
 
+// No event has charged the budget yet, and what is free is too little to share.
+func TestAnAskThatBringsNothingIsNotRepeated(t *testing.T) {
+	inSim(t, func(t *testing.T) {
+		s := newSim(t, 3, 52)
+		defer s.close()
+		s.assign("team", 40, fsm.EveryNever)
+		nd := s.node(2)
+		s.node(1).mustReserve(27)
+		for range 4 {
+			nd.mustReserve(1)
+			time.Sleep(tick / 4)
+		}
+		time.Sleep(tick)
+		before := nd.e.counters.Asks.Load()
+		time.Sleep(10 * tick)
+		if asks := nd.e.counters.Asks.Load() - before; asks > 2 {
+			t.Errorf("%d asks in ten ticks, and nothing has changed", asks)
+		}
+	})
+}
+
 func TestANodeThatIsBehindAsksOnceATick(t *testing.T) {
 	inSim(t, func(t *testing.T) {
 		s := newSim(t, 3, 51)

@@ -1,0 +1,136 @@
+package enforcer
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/bursar-dev/bursar/enforcer/hold"
+	"github.com/bursar-dev/bursar/fsm"
+)
+
+// The journal has the reservation, and has lost its extension.
+func TestAnExtensionThatACrashTookKeepsItsDraw(t *testing.T) {
+	inSim(t, func(t *testing.T) {
+		s := newSim(t, 3, 71)
+		defer s.close()
+		s.consolidate(s.assign("team", 10, fsm.EveryNever), 11)
+		holder, origin := s.node(1), s.node(2)
+		id, _ := origin.reserveFor(6, 5*time.Second)
+		restarted(origin) // makes the journal durable
+		if reply, err := origin.e.Extend(t.Context(), id, &ExtendRequest{TTLMS: 30_000}); err != nil || reply.Code != "" {
+			t.Fatal(reply, err)
+		}
+		origin.powerCut(0)
+		origin.start()
+		time.Sleep(10 * time.Second)
+		if n := holder.admits(); n != 4 {
+			t.Errorf("%d more are admitted, and a caller works under 6 of 10", n)
+		}
+		time.Sleep(time.Until(time.UnixMilli(origin.e.admitFrom.Load())) + time.Second)
+		if n := holder.admits(); n != 6 {
+			t.Errorf("%d are admitted once the reservation has surely expired, want 6", n)
+		}
+	})
+}
+
+func TestACallThatWasGivenUpIsNotChargedAfterACrashOfTheMachine(t *testing.T) {
+	for name, giveUp := range map[string]func(*Enforcer, hold.ID){
+		"released": func(e *Enforcer, id hold.ID) { e.releaseHere(context.Background(), id, "") },
+		"undone":   (*Enforcer).Undo,
+	} {
+		t.Run(name, func(t *testing.T) {
+			inSim(t, func(t *testing.T) {
+				s := newSim(t, 3, 72)
+				defer s.close()
+				num := s.assign("team", 100, fsm.EveryNever)
+				nd := s.node(2)
+				id := nd.abandoned("evt", 7)
+				restarted(nd) // makes the journal durable
+				giveUp(nd.e, id)
+				nd.powerCut(0)
+				nd.start()
+				time.Sleep(time.Until(time.UnixMilli(nd.e.admitFrom.Load())) + 5*time.Second)
+				if used := s.budget(num).Used; used != 0 {
+					t.Errorf("%d are charged for a call that was not made", used)
+				}
+			})
+		})
+	}
+}
+
+// After a crash the replica lacked the budget, and no call has touched it since.
+func TestAStopKeepsWhatIsHeldOfABudgetThatHasNoSlot(t *testing.T) {
+	inSim(t, func(t *testing.T) {
+		s := newSim(t, 3, 73)
+		defer s.close()
+		nd := s.node(2)
+		nd.set(&nd.late, true)
+		num := s.assign("team", 1_000, fsm.EveryNever)
+		nd.e.restoreHold(s.budget(num).Key, 60)
+		nd.set(&nd.late, false)
+		s.settle()
+		mustDo(t, nd.e.Drain(t.Context()))
+		if b := s.budget(num); b.LeaseOf(2) != 60 {
+			t.Errorf("a call holds 60, and its node keeps %d", b.LeaseOf(2))
+		}
+	})
+}
+
+// The state shows that a draw is settled, and the slot still shows the lease of before.
+func TestAReviewFreesNothingBeforeTheSlotsShowItsEvent(t *testing.T) {
+	inSim(t, func(t *testing.T) {
+		s := newSim(t, 3, 74)
+		defer s.close()
+		num, id := drawn(t, s)
+		holder := s.node(1)
+		s.elect(3)
+		time.Sleep(time.Second)
+		holder.set(&holder.slow, true)
+		go func() { _ = s.node(2).ingest("evt", 6, id.String()) }()
+		time.Sleep(tick)
+		holder.e.agent.reviewSoon()
+		time.Sleep(tick)
+		if d, err := holder.check(5, 60_000); err == nil && d.Allowed {
+			t.Errorf("5 are granted, and 6 of 10 are spent\n%s", s.state(num))
+		}
+		holder.set(&holder.slow, false)
+		time.Sleep(2 * time.Second)
+	})
+}
+
+// An event that could not be stored puts its reservation back, and so does the lapse that made it.
+func TestAReservationIsDueOnce(t *testing.T) {
+	var due expiryHeap
+	r := &reservation{heap: -1}
+	due.push(r)
+	due.push(r)
+	if due.remove(r); len(due) != 0 {
+		t.Error("a reservation that was taken out is still due")
+	}
+}
+
+// This is the bound that docs/guarantees.md states: a node that is behind cannot give room back.
+func TestWhatANodeThatIsBehindHoldsIsRoomOnceItHasCaughtUp(t *testing.T) {
+	inSim(t, func(t *testing.T) {
+		s := newSim(t, 3, 75)
+		defer s.close()
+		num := s.assign("team", 10, fsm.EveryNever)
+		holder, origin := s.node(1), s.node(2)
+		res := origin.mustReserve(6)
+		mustDo(t, holder.ingest("first", 4, holder.mustReserve(4)))
+		holder.mustRefuseAsHolder(num, 1)
+		origin.set(&origin.deaf, true)
+		origin.set(&origin.late, true)
+		mustDo(t, holder.ingest("second", 1, res))
+		time.Sleep(time.Second)
+		if n := holder.admits(); n != 0 {
+			t.Errorf("%d are admitted, and the origin has given nothing back", n)
+		}
+		origin.set(&origin.late, false)
+		time.Sleep(2 * tick)
+		if n := holder.admits(); n != 5 {
+			t.Errorf("%d are admitted two ticks after the origin has caught up, want 5", n)
+		}
+	})
+}
