@@ -32,6 +32,9 @@ const (
 	leaderTick = 100 * time.Millisecond
 	// leaderRetry is the pause after a failed step of taking over.
 	leaderRetry = 50 * time.Millisecond
+	// stuckTransfer is how long raft may refuse a new leader's entries for a transfer of an earlier
+	// term. One that can still end waits for a request (5 s) or a pause between tries (10 s).
+	stuckTransfer = 30 * time.Second
 )
 
 // watchLeadership follows raft's notifications, which come in order, until the node stops.
@@ -99,22 +102,8 @@ func (l *leadership) wait(ctx context.Context) error {
 // run takes over and then looks after the cluster until the term ends.
 func (l *leadership) run() {
 	for _, step := range []func() error{l.firstEntry, l.initialize, l.admitConfigured} {
-		for {
-			err := step()
-			if err == nil {
-				break
-			}
-			if l.ctx.Err() != nil || errors.Is(err, ErrStopped) {
-				return
-			}
-			if !l.n.closing.Load() { // a node that stops hands leadership on at once
-				l.n.log.Warn("taking over as leader goes on", "error", err)
-			}
-			select {
-			case <-time.After(leaderRetry):
-			case <-l.ctx.Done():
-				return
-			}
+		if !l.insist(step) {
+			return
 		}
 	}
 	close(l.ready)
@@ -124,6 +113,37 @@ func (l *leadership) run() {
 	l.n.wg.Go(l.watchChecksums)
 	for _, duty := range l.n.cfg.Duties {
 		l.n.wg.Go(func() { duty(l.ctx, l.proposeDuty) })
+	}
+}
+
+// insist repeats a step of taking over until it succeeds. It returns false if the term or the node
+// ends first.
+func (l *leadership) insist(step func() error) bool {
+	var refused time.Duration // counted in pauses, so that a pause of the process is one at most
+	for {
+		err := step()
+		if err == nil {
+			return true
+		}
+		if l.ctx.Err() != nil || errors.Is(err, ErrStopped) {
+			return false
+		}
+		if errors.Is(err, raft.ErrLeadershipTransferInProgress) {
+			refused += leaderRetry
+		}
+		if refused > stuckTransfer {
+			// Its heartbeats would keep the others from electing a leader that can write.
+			l.n.fail(errors.New("raft is stuck in an earlier transfer of leadership and refuses every write: start the node again"))
+			return false
+		}
+		if !l.n.closing.Load() { // a node that stops hands leadership on at once
+			l.n.log.Warn("taking over as leader goes on", "error", err)
+		}
+		select {
+		case <-time.After(leaderRetry):
+		case <-l.ctx.Done():
+			return false
+		}
 	}
 }
 

@@ -38,10 +38,52 @@ func (l *leadership) transfer(ctx context.Context, to string) error {
 	if to == l.n.cfg.Name {
 		return nil
 	}
-	return l.n.handOver(ctx, to)
+	return l.handOver(ctx, to)
 }
 
-// handOver gives leadership to a voter, the most suitable one if to is empty.
+// handOver gives leadership to a voter that has caught up, the first to say so if to is empty. raft
+// refuses writes during a transfer, and a second one to a node that is away may never end.
+func (l *leadership) handOver(ctx context.Context, to string) error {
+	servers := l.n.configuration().Servers
+	answers, asked := make(chan string, len(servers)), 0
+	for _, s := range servers {
+		name := string(s.ID)
+		if s.Suffrage != raft.Voter || name == l.n.cfg.Name || to != "" && name != to {
+			continue
+		}
+		asked++
+		go func() {
+			if !l.caughtUp(name) {
+				name = ""
+			}
+			answers <- name
+		}()
+	}
+	if asked == 0 && to != "" {
+		return noVoter(to)
+	}
+	for range asked {
+		select {
+		case name := <-answers:
+			if name != "" {
+				return l.n.handOver(ctx, name)
+			}
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+	if l.ctx.Err() != nil {
+		return ErrNotLeader
+	}
+	return &fsm.Error{Code: fsm.CodeConflict, Message: "leadership was not handed over: no node that could take it is there and has caught up"}
+}
+
+func noVoter(name string) error {
+	return &fsm.Error{Code: fsm.CodeNotFound, Message: fmt.Sprintf("there is no voter %q to lead", name)}
+}
+
+// handOver has raft give leadership to a voter, the one with the longest log if to is empty. A node
+// that stops calls it directly: a transfer that is stuck ends with the process.
 func (n *Node) handOver(ctx context.Context, to string) error {
 	var f raft.Future
 	if to == "" {
@@ -54,7 +96,7 @@ func (n *Node) handOver(ctx context.Context, to string) error {
 		}
 	}
 	if f == nil {
-		return &fsm.Error{Code: fsm.CodeNotFound, Message: fmt.Sprintf("there is no voter %q to lead", to)}
+		return noVoter(to)
 	}
 	done := make(chan error, 1)
 	go func() { done <- f.Error() }()
