@@ -24,10 +24,11 @@ type heartbeatTransport struct {
 	requests chan raft.RPC   // capacity 1, so that a heartbeat can be left for a busy loop
 	ctx      context.Context // ends with Close
 	cancel   context.CancelFunc
+	snapshot func() *raft.SnapshotMeta // the latest one, or nil
 }
 
-func newHeartbeatTransport(inner *noticeTransport) *heartbeatTransport {
-	t := &heartbeatTransport{noticeTransport: inner, requests: make(chan raft.RPC, 1)}
+func newHeartbeatTransport(inner *noticeTransport, snapshot func() *raft.SnapshotMeta) *heartbeatTransport {
+	t := &heartbeatTransport{noticeTransport: inner, snapshot: snapshot, requests: make(chan raft.RPC, 1)}
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	go t.run()
 	return t
@@ -52,6 +53,8 @@ func (t *heartbeatTransport) run() {
 		select {
 		case rpc := <-t.noticeTransport.Consumer():
 			switch req := rpc.Command.(type) {
+			case *raft.AppendEntriesRequest:
+				t.joinToSnapshot(req)
 			case *raft.RequestPreVoteRequest:
 				t.beforeVote(&req.RPCHeader)
 			case *raft.RequestVoteRequest:

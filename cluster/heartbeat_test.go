@@ -61,11 +61,17 @@ func withLoneVoter(t *testing.T, test func(*testing.T, loneVoter)) {
 		}
 		v := loneVoter{t: t, disk: &stallingStore{InmemStore: raft.NewInmemStore()}, leader: listen("leader")}
 		defer v.leader.Close()
-		transport := newHeartbeatTransport(newNoticeTransport(listen("voter")))
+		snapshots := raft.NewInmemSnapshotStore()
+		transport := newHeartbeatTransport(newNoticeTransport(listen("voter")), func() *raft.SnapshotMeta {
+			if metas, _ := snapshots.List(); len(metas) > 0 {
+				return metas[0]
+			}
+			return nil
+		})
 		c := raft.DefaultConfig()
 		c.LocalID, c.LogOutput = "voter", io.Discard
 		var err error
-		if v.Raft, err = raft.NewRaft(c, &raft.MockFSM{}, v.disk, v.disk, raft.NewInmemSnapshotStore(), transport); err != nil {
+		if v.Raft, err = raft.NewRaft(c, &raft.MockFSM{}, v.disk, v.disk, snapshots, transport); err != nil {
 			t.Fatal(err)
 		}
 		defer func() { v.Shutdown().Error() }()

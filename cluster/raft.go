@@ -58,16 +58,16 @@ func startRaft(c *Config, log hclog.Logger, t *peer.Port, dir *directory, m *fsm
 }
 
 func newRaft(c *Config, log hclog.Logger, t *peer.Port, dir *directory, m *fsm.Machine, sm *stateMachine, stores RaftStores) (*raftNode, error) {
-	snapshots, err := openSnapshots(c.FS, filepath.Join(c.DataDir, raftDir, snapshotsDir), m, c.Logger)
+	cache, err := raft.NewLogCache(raftLogCache, stores)
+	if err != nil {
+		return nil, err
+	}
+	snapshots, err := openSnapshots(c.FS, filepath.Join(c.DataDir, raftDir, snapshotsDir), m, cache, c.Logger)
 	if err != nil {
 		return nil, err
 	}
 	sm.snapshots = snapshots
 	if err := checkLog(stores, snapshots, m); err != nil {
-		return nil, err
-	}
-	cache, err := raft.NewLogCache(raftLogCache, stores)
-	if err != nil {
 		return nil, err
 	}
 	nt := newNoticeTransport(raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
@@ -80,7 +80,7 @@ func newRaft(c *Config, log hclog.Logger, t *peer.Port, dir *directory, m *fsm.M
 	}))
 	sm.committed = nt.committed
 	notify := make(chan bool, raftNotifications)
-	transport := newHeartbeatTransport(nt)
+	transport := newHeartbeatTransport(nt, snapshots.local.Load)
 	r, err := raft.NewRaft(raftConfig(c, log, notify), sm, cache, stores, snapshots, transport)
 	if err != nil {
 		transport.Close()

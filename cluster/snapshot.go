@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
@@ -42,18 +43,19 @@ type snapshotStore struct {
 	fs      vfs.FS
 	dir     string
 	machine *fsm.Machine
+	logs    raft.LogStore
 	log     *slog.Logger
 
 	mu       sync.Mutex
-	local    *raft.SnapshotMeta // nil: none yet
-	received *raft.SnapshotMeta // received, but not installed yet; nil: none
+	local    atomic.Pointer[raft.SnapshotMeta] // nil: none yet; may be read without mu, which waits for the disk
+	received *raft.SnapshotMeta                // received, but not installed yet; nil: none
 	spools   int
 }
 
 // openSnapshots opens the store. It removes what a crash has left unfinished, and installs a
 // snapshot that was received and not installed.
-func openSnapshots(fs vfs.FS, dir string, m *fsm.Machine, log *slog.Logger) (*snapshotStore, error) {
-	s := &snapshotStore{fs: fs, dir: dir, machine: m, log: log}
+func openSnapshots(fs vfs.FS, dir string, m *fsm.Machine, logs raft.LogStore, log *slog.Logger) (*snapshotStore, error) {
+	s := &snapshotStore{fs: fs, dir: dir, machine: m, logs: logs, log: log}
 	if err := durable.MakeDir(fs, dir); err != nil {
 		return nil, err
 	}
@@ -68,17 +70,20 @@ func openSnapshots(fs vfs.FS, dir string, m *fsm.Machine, log *slog.Logger) (*sn
 			}
 		}
 	}
-	if s.local, err = s.readMeta(localMetaFile); err != nil {
+	local, err := s.readMeta(localMetaFile)
+	if err != nil {
 		return nil, err
 	}
+	s.local.Store(local)
 	if s.received, err = s.readMeta(receivedMetaFile); err != nil {
 		return nil, err
 	}
 	if err := s.installReceived(); err != nil {
 		return nil, err
 	}
-	if applied, _ := m.Applied(); s.local != nil && applied < s.local.Index {
-		return nil, fmt.Errorf("the state holds entries up to %d, but the log begins after %d: the state directory is damaged or of another time; remove this node, empty its data directory and let it join anew", applied, s.local.Index)
+	local = s.local.Load()
+	if applied, _ := m.Applied(); local != nil && applied < local.Index {
+		return nil, fmt.Errorf("the state holds entries up to %d, but the log begins after %d: the state directory is damaged or of another time; remove this node, empty its data directory and let it join anew", applied, local.Index)
 	}
 	return s, nil
 }
@@ -107,12 +112,17 @@ func (s *snapshotStore) installed() error {
 	if s.received == nil {
 		return nil
 	}
+	// This comes first, so that a start after a crash does it again.
+	if err := dropUnmatched(s.logs, s.received); err != nil {
+		return err
+	}
 	meta := *s.received
 	meta.ID, meta.Size = snapshotID("local", &meta), 0
 	if err := s.writeMeta(localMetaFile, &meta); err != nil {
 		return err
 	}
-	s.local, s.received = &meta, nil
+	s.local.Store(&meta)
+	s.received = nil
 	if err := s.fs.Remove(filepath.Join(s.dir, receivedMetaFile)); err != nil {
 		return err
 	}
@@ -151,7 +161,7 @@ func (s *snapshotStore) List() ([]*raft.SnapshotMeta, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	var metas []*raft.SnapshotMeta
-	for _, m := range []*raft.SnapshotMeta{s.received, s.local} {
+	for _, m := range []*raft.SnapshotMeta{s.received, s.local.Load()} {
 		if m != nil {
 			meta := *m
 			metas = append(metas, &meta)
@@ -166,14 +176,14 @@ func (s *snapshotStore) List() ([]*raft.SnapshotMeta, error) {
 func (s *snapshotStore) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	s.mu.Lock()
 	var meta raft.SnapshotMeta
-	switch {
+	switch local := s.local.Load(); {
 	case s.received != nil && s.received.ID == id:
 		meta = *s.received
 		s.mu.Unlock()
 		f, err := s.fs.Open(filepath.Join(s.dir, receivedStateFile))
 		return &meta, f, err
-	case s.local != nil && s.local.ID == id:
-		meta = *s.local
+	case local != nil && local.ID == id:
+		meta = *local
 	default:
 		s.mu.Unlock()
 		return nil, nil, fmt.Errorf("there is no snapshot %q", id)
@@ -277,10 +287,17 @@ func (k *snapshotSink) Close() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if k.file == nil {
+		// raft takes a snapshot beside its main loop, which may have received a newer one since. The
+		// log does not reach back from that one to this, and a start would panic at the gap.
+		for _, m := range []*raft.SnapshotMeta{s.local.Load(), s.received} {
+			if m != nil && m.Index > k.meta.Index {
+				return fmt.Errorf("snapshot %d is overtaken by snapshot %d", k.meta.Index, m.Index)
+			}
+		}
 		if err := s.writeMeta(localMetaFile, &k.meta); err != nil {
 			return err
 		}
-		s.local = &k.meta
+		s.local.Store(&k.meta)
 		return nil
 	}
 	err := k.file.file.Sync()
