@@ -3,8 +3,8 @@ package simulation
 // A node that asks again and again for what it cannot get breaks no promise, but fills everybody's
 // log. That is chatter.
 
-// maxChatter is more log entries than a few callers can be the reason of between two looks.
-const maxChatter = 500
+// maxChatter is more log entries than callers can be the reason of between two looks.
+const maxChatter = 400
 
 // judgeChatter judges how many log entries were written since the watcher's last look.
 func (w *World) judgeChatter(entries uint64) {
@@ -16,7 +16,7 @@ func (w *World) judgeChatter(entries uint64) {
 	}
 	*busiest = max(*busiest, entries)
 	o.mu.Unlock()
-	if entries <= maxChatter+5*uint64(w.c.Clients) || o.hasFailed() {
+	if entries <= maxChatter || o.hasFailed() {
 		return
 	}
 	for _, p := range w.up() {
