@@ -60,6 +60,10 @@ func (t *heartbeatTransport) run() {
 			case *raft.RequestVoteRequest:
 				t.beforeVote(&req.RPCHeader)
 			case *raft.InstallSnapshotRequest:
+				if t.covering(req.LastLogIndex) != nil {
+					go t.acceptCovered(rpc, req)
+					continue
+				}
 				rpc = impatient(t.ctx, rpc)
 			}
 			t.handOver(rpc)

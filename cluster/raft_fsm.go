@@ -113,5 +113,9 @@ func (s *stateMachine) Restore(r io.ReadCloser) error {
 		return err
 	}
 	s.changed()
-	return s.snapshots.installed()
+	err := s.snapshots.installed()
+	if err != nil { // entries may be gone that raft still counts on
+		s.failed(fmt.Errorf("install a snapshot: %w", err))
+	}
+	return err
 }

@@ -304,6 +304,10 @@ func (k *snapshotSink) Close() error {
 	if err = errors.Join(err, k.file.file.Close()); err != nil {
 		return err
 	}
+	path := filepath.Join(s.dir, receivedStateFile)
+	if m := s.local.Load(); m != nil && m.Index >= k.meta.Index { // the leader's next try is answered by acceptCovered
+		return errors.Join(fmt.Errorf("snapshot %d is covered by snapshot %d", k.meta.Index, m.Index), s.fs.Remove(path+".tmp"))
+	}
 	// An earlier received snapshot loses its metadata before its content, and the new one gets its
 	// content before its metadata. So whichever metadata exists has its content.
 	if s.received != nil {
@@ -312,7 +316,6 @@ func (k *snapshotSink) Close() error {
 			return err
 		}
 	}
-	path := filepath.Join(s.dir, receivedStateFile)
 	if err := s.fs.Rename(path+".tmp", path); err != nil {
 		return err
 	}

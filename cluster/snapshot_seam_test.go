@@ -15,15 +15,18 @@ func entriesOf(term, first, last uint64) (entries []*raft.Log) {
 	return entries
 }
 
-// installFive installs a snapshot that ends with entry 5 of term 2.
-func (v loneVoter) installFive() {
-	v.t.Helper()
-	var resp raft.InstallSnapshotResponse
-	err := v.leader.InstallSnapshot("voter", "voter:1", &raft.InstallSnapshotRequest{
-		RPCHeader: fromLeader, SnapshotVersion: raft.SnapshotVersionMax, Term: 2, LastLogIndex: 5, LastLogTerm: 2, Size: 1,
+// install sends a snapshot that ends with an entry of term 2, in the name of a term's leader.
+func (v loneVoter) install(term, index uint64) (resp raft.InstallSnapshotResponse, err error) {
+	err = v.leader.InstallSnapshot("voter", "voter:1", &raft.InstallSnapshotRequest{
+		RPCHeader: fromLeader, SnapshotVersion: raft.SnapshotVersionMax, Term: term, LastLogIndex: index, LastLogTerm: 2, Size: 1,
 		Configuration: raft.EncodeConfiguration(v.GetConfiguration().Configuration()), ConfigurationIndex: 1,
 	}, &resp, bytes.NewReader([]byte{0x90}))
-	if !resp.Success {
+	return resp, err
+}
+
+func (v loneVoter) installFive() {
+	v.t.Helper()
+	if resp, err := v.install(2, 5); !resp.Success {
 		v.t.Fatalf("the snapshot is refused: %v", err)
 	}
 }
@@ -61,6 +64,32 @@ func TestAnOldTailBehindASnapshotIsReplacedAndNotCommitted(t *testing.T) {
 		}
 		if ok := v.acceptsAfterFive(2, entriesOf(2, 6, 6)...); !ok || v.LastIndex() != 6 || v.CommitIndex() != 6 {
 			t.Errorf("accepted: %v, last: %d, committed: %d; want true, 6, 6", ok, v.LastIndex(), v.CommitIndex())
+		}
+	})
+}
+
+func TestEntriesThatBeginBelowASnapshotAreAccepted(t *testing.T) {
+	withLoneVoter(t, func(t *testing.T, v loneVoter) {
+		v.installFive()
+		for _, last := range []uint64{4, 7} {
+			var resp raft.AppendEntriesResponse
+			req := &raft.AppendEntriesRequest{RPCHeader: fromLeader, Term: 2, PrevLogEntry: 3, PrevLogTerm: 2, Entries: entriesOf(2, 4, last), LeaderCommitIndex: 8}
+			err := v.leader.AppendEntries("voter", "voter:1", req, &resp)
+			if want := max(5, last); !resp.Success || v.LastIndex() != want || v.CommitIndex() != want {
+				t.Errorf("4 to %d: accepted %v, last %d, committed %d: %v", last, resp.Success, v.LastIndex(), v.CommitIndex(), err)
+			}
+		}
+	})
+}
+
+func TestADelayedSnapshotSetsNothingBack(t *testing.T) {
+	withLoneVoter(t, func(t *testing.T, v loneVoter) {
+		v.installFive()
+		for term, want := range map[uint64]bool{1: false, 2: true} {
+			resp, err := v.install(term, 3)
+			if resp.Success != want || resp.Term != 2 || v.AppliedIndex() != 5 {
+				t.Errorf("of term %d: %+v, %v, and %d is applied", term, resp, err, v.AppliedIndex())
+			}
 		}
 	})
 }

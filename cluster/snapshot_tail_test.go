@@ -92,3 +92,16 @@ func TestASlowLocalSnapshotDoesNotReplaceANewerOne(t *testing.T) {
 		t.Errorf("a start would find %+v, want snapshot 5: %v", meta, err)
 	}
 }
+
+// The older one has waited for raft's loop while that installed the newer one.
+func TestAReceivedSnapshotDoesNotReplaceANewerOne(t *testing.T) {
+	s := receivedFive(t, raft.NewInmemStore())
+	if err := s.installed(); err != nil {
+		t.Fatal(err)
+	}
+	sink, _ := s.Create(1, 3, 1, raft.Configuration{}, 1, nil)
+	sink.Write([]byte("state"))
+	if err := sink.Close(); err == nil || s.received != nil {
+		t.Errorf("snapshot 3 is taken after 5: %v", err)
+	}
+}
