@@ -2,6 +2,7 @@ package enforcer
 
 import (
 	"context"
+	"errors"
 	"testing"
 	"time"
 
@@ -131,6 +132,43 @@ func TestWhatANodeThatIsBehindHoldsIsRoomOnceItHasCaughtUp(t *testing.T) {
 		time.Sleep(2 * tick)
 		if n := holder.admits(); n != 5 {
 			t.Errorf("%d are admitted two ticks after the origin has caught up, want 5", n)
+		}
+	})
+}
+
+// The crash may have taken a growth. The reservation would live on with less than its caller holds.
+func TestNothingIsExtendedPastTheWatermarkOfACrash(t *testing.T) {
+	inSim(t, func(t *testing.T) {
+		s := newSim(t, 3, 76)
+		defer s.close()
+		s.assign("team", 10, fsm.EveryNever)
+		nd := s.node(2)
+		id, _ := nd.reserveFor(6, time.Minute)
+		restarted(nd) // makes the journal durable
+		nd.powerCut(0)
+		nd.start()
+		time.Sleep(time.Second)
+		if reply, err := nd.e.Extend(t.Context(), id, &ExtendRequest{TTLMS: 600_000}); !errors.Is(err, ErrUnavailable) {
+			t.Errorf("%+v, %v, want %v", reply, err, ErrUnavailable)
+		}
+	})
+}
+
+// The reservation began on its node's own lease, so its growth is the first that the holder hears of it.
+func TestADrawForAGrowthLivesAsLongAsItsReservation(t *testing.T) {
+	inSim(t, func(t *testing.T) {
+		s := newSim(t, 3, 77)
+		defer s.close()
+		num := s.assign("team", 10, fsm.EveryNever)
+		holder, origin := s.node(1), s.node(2)
+		id, _ := origin.reserveFor(1, 10*time.Minute)
+		s.consolidate(num, 11)
+		reply, err := origin.e.Extend(t.Context(), id, &ExtendRequest{TTLMS: 2_000, Add: []fsm.Quantity{{Capability: fsm.CapRequests, Amount: 2}}})
+		if _, drawn := holder.e.draws.record(id); err != nil || reply.ExpiresAt == 0 || !drawn {
+			t.Fatalf("no draw: %+v, %v\n%s", reply, err, s.state(num))
+		}
+		if until := holder.e.journal.Watermark(); until < reply.ExpiresAt {
+			t.Errorf("after a crash the holder waits until %d, and the reservation lives until %d", until, reply.ExpiresAt)
 		}
 	})
 }

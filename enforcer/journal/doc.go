@@ -4,7 +4,7 @@
 // # What it promises
 //
 // What was recorded is there after the process has crashed. It is handed to the kernel before a caller
-// is answered, and it is not synced.
+// is answered. It is synced only if the caller asks for that.
 //
 // A crash of the machine may lose the latest records. State.Rebooted says so, and the watermark is a
 // time on disk by which everything that may be lost has ended. Until then the node must treat each
@@ -20,4 +20,5 @@
 //	segment.go    the format of a file                         live.go       what stands after the records of a file
 //	restore.go    reading it at a start                        compact.go    dropping what has ended
 //	forgot.go     what a crash of the machine leaves to ask    kernel.go     how such a crash is noticed
+//	sync.go       the records that such a crash must not take
 package journal

@@ -182,7 +182,8 @@ func readSegment(data []byte, header bool, count int64, last bool, live *liveRec
 	case !header:
 		return fmt.Errorf("%w: its header cannot be read", errDamaged)
 	case count > int64(len(data)):
-		return fmt.Errorf("%w: it has %d bytes and should have %d", errDamaged, len(data), count)
+		_, err := readRecords(data[segmentHeaderBytes:], live) // what was synced is among them
+		return errors.Join(fmt.Errorf("%w: it has %d bytes and should have %d", errDamaged, len(data), count), err)
 	case count >= segmentHeaderBytes:
 		data = data[:count]
 	}

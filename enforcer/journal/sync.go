@@ -3,31 +3,46 @@ package journal
 import (
 	"errors"
 	"io/fs"
+	"sync/atomic"
 
 	"github.com/bursar-dev/bursar/internal/durable"
 )
 
-// Sync makes a record that was just written survive a crash of the machine. It is for the rare record
+// syncs lets callers share a sync, as they share a write. One that began after a caller came has that
+// caller's record.
+type syncs struct {
+	begun atomic.Uint64
+	turn  chan struct{} // holds one while a sync is under way
+	done  uint64        // the latest that has succeeded; the turn guards it
+}
+
+// Sync makes all records that are written survive a crash of the machine. It is for the rare record
 // whose loss the watermark does not cover. Other callers go on writing meanwhile.
 func (j *Journal) Sync() error {
-	j.mu.Lock()
-	for j.writing {
-		j.wrote.Wait()
+	came := j.syncs.begun.Load()
+	j.syncs.turn <- struct{}{}
+	defer func() { <-j.syncs.turn }()
+	if j.syncs.done > came {
+		return nil
 	}
-	last := j.seq
-	j.mu.Unlock()
-	// A new segment may have begun since the record was written.
-	err := errors.Join(j.syncSegment(last-1), j.syncSegment(last), durable.SyncDir(j.fs, j.dir))
-	if err != nil {
+	n := j.syncs.begun.Add(1)
+	files, err := j.files()
+	for _, f := range files {
+		if !f.base {
+			err = errors.Join(err, j.syncSegment(f.seq))
+		}
+	}
+	if err := errors.Join(err, durable.SyncDir(j.fs, j.dir)); err != nil {
 		return j.count(err)
 	}
+	j.syncs.done = n
 	return nil
 }
 
 func (j *Journal) syncSegment(seq uint64) error {
 	f, err := j.fs.Open(j.segmentPath(seq))
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil // it is in the base, which is durable
+		return nil // it is in a new base, which is durable
 	}
 	if err != nil {
 		return err
