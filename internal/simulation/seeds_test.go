@@ -24,7 +24,7 @@ var (
 	keep      = flag.Bool("keep", false, "write the history of every run")
 )
 
-// How many seeds from 1 on belong to the fixed ones. The race detector makes a run about ten times
+// How many seeds of the ranges belong to the fixed ones. The race detector makes a run about ten times
 // as long.
 const (
 	baseUsual = 400
@@ -42,7 +42,8 @@ const (
 	gcPercent = 800
 )
 
-// fixed returns the seeds that every run has: those that have failed once, and a range.
+// fixed returns the seeds that every run has: those that have failed once, and two ranges. The
+// second range has every kind of scenario.
 func fixed() (all []uint64) {
 	base := baseUsual
 	switch {
@@ -55,7 +56,7 @@ func fixed() (all []uint64) {
 			all = append(all, k.seeds...)
 		}
 	}
-	return append(all, from(1, base)...)
+	return slices.Concat(all, from(1, base/2), from(raisesFrom, base/2))
 }
 
 func from(first uint64, n int) (all []uint64) {
@@ -97,7 +98,8 @@ func TestFreshSeeds(t *testing.T) {
 	fmt.Println("fresh seeds, to run them again:", again)
 	run := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestSeeds$", fmt.Sprint("-seeds=", *fresh), fmt.Sprint("-first-seed=", first))
 	if deadline, ok := t.Deadline(); ok {
-		run.Args = append(run.Args, fmt.Sprint("-test.timeout=", time.Until(deadline)))
+		// A seed that hangs has to end the child while this test still has the time to tell of it.
+		run.Args = append(run.Args, fmt.Sprint("-test.timeout=", time.Until(deadline)*3/4))
 	}
 	out, err := run.CombinedOutput()
 	if err == nil {
