@@ -21,7 +21,7 @@
 //	apply.go      one entry through raft                 log.go        raft's and memberlist's logs to slog
 //	seal.go       checksums in raft's stores             bolt_check.go  the pages of a bbolt file
 //	raft_log.go   warnings of raft that are normal       committer.go  the state's store, committed now and then
-//	log_size.go   a bound on the size of the log         snapshot_seam.go  entries that follow a snapshot
+//	log_size.go   a bound on the size of the log         snapshot_seam.go  requests that a snapshot covers
 //	snapshot_tail.go  old entries below a received snapshot
 //
 //	leader.go     a term as leader                       boots.go      when each node was heard

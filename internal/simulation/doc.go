@@ -22,7 +22,7 @@
 //	raises.go     limits that are raised for a while
 //	facts.go      what administrators have changed         stats.go    totals
 //	history.go    what happened, for whoever reads a failure
-//	dice.go       choices from the seed
+//	dice.go       choices from the seed                    chatter.go   more log entries than callers explain
 //
 // # What is and is not repeated by a seed
 //
