@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -112,16 +114,19 @@ func (s *snapshotStore) installed() error {
 	if s.received == nil {
 		return nil
 	}
-	// This comes first, so that a start after a crash does it again.
-	if err := dropUnmatched(s.logs, s.received); err != nil {
-		return err
+	// One whose installation has failed may have been overtaken since.
+	if local := s.local.Load(); local == nil || local.Index < s.received.Index {
+		// This comes first, so that a start after a crash does it again.
+		if err := dropUnmatched(s.logs, s.received); err != nil {
+			return err
+		}
+		meta := *s.received
+		meta.ID, meta.Size = snapshotID("local", &meta), 0
+		if err := s.writeMeta(localMetaFile, &meta); err != nil {
+			return err
+		}
+		s.local.Store(&meta)
 	}
-	meta := *s.received
-	meta.ID, meta.Size = snapshotID("local", &meta), 0
-	if err := s.writeMeta(localMetaFile, &meta); err != nil {
-		return err
-	}
-	s.local.Store(&meta)
 	s.received = nil
 	if err := s.fs.Remove(filepath.Join(s.dir, receivedMetaFile)); err != nil {
 		return err
@@ -167,6 +172,7 @@ func (s *snapshotStore) List() ([]*raft.SnapshotMeta, error) {
 			metas = append(metas, &meta)
 		}
 	}
+	slices.SortStableFunc(metas, func(a, b *raft.SnapshotMeta) int { return cmp.Compare(b.Index, a.Index) })
 	return metas, nil
 }
 

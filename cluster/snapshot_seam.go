@@ -6,7 +6,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// The hazard: the raft library does not hold a request against a follower's snapshot.
+// The hazard: the raft library does not compare a request with a follower's snapshot.
 //
 //   - It looks for the entry before a request's entries in the log, which may lack it. It then refuses
 //     the request, and the leader sends a snapshot again, for ever.
@@ -19,7 +19,7 @@ import (
 // accepts has the same ones. The metadata counts, not the state: raft replays from there, however far
 // the state is ahead.
 
-// covering returns the latest snapshot if raft has taken it and it covers an index, or nil.
+// covering returns the latest snapshot if raft has applied up to it and it covers an index, or nil.
 func (t *heartbeatTransport) covering(index uint64) *raft.SnapshotMeta {
 	r, s := t.raft.Load(), t.snapshot()
 	if r == nil || s == nil || index > s.Index || r.AppliedIndex() < s.Index {

@@ -105,3 +105,24 @@ func TestAReceivedSnapshotDoesNotReplaceANewerOne(t *testing.T) {
 		t.Errorf("snapshot 3 is taken after 5: %v", err)
 	}
 }
+
+// The node could not install the snapshot, and has caught up by entries.
+func TestASnapshotThatWasLeftOverDoesNotReplaceANewerOne(t *testing.T) {
+	s := receivedFive(t, raft.NewInmemStore())
+	if _, err := s.machine.Apply([]fsm.Entry{{Index: 9, Term: 2}}); err != nil {
+		t.Fatal(err)
+	}
+	sink, _ := s.Create(1, 9, 2, raft.Configuration{}, 1, nil)
+	if err := (flushSnapshot{s.machine}).Persist(sink); err != nil {
+		t.Fatal(err)
+	}
+	restarted, err := openSnapshots(s.fs, s.dir, s.machine, s.logs, s.log)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for when, s := range map[string]*snapshotStore{"before": s, "after": restarted} {
+		if metas, _ := s.List(); metas[0].Index != 9 {
+			t.Errorf("%s a restart the latest snapshot is %d, want 9", when, metas[0].Index)
+		}
+	}
+}

@@ -8,8 +8,8 @@ import (
 	"github.com/bursar-dev/bursar/internal/durable"
 )
 
-// syncs lets callers share a sync, as they share a write. One that began after a caller came has that
-// caller's record.
+// syncs lets callers share a sync, as they share a write. A sync that begins after a call of Sync
+// covers that caller's records.
 type syncs struct {
 	begun atomic.Uint64
 	turn  chan struct{} // holds one while a sync is under way

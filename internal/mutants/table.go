@@ -500,6 +500,14 @@ var bugs = []bug{
 		test:   "TestEntriesThatBeginBelowASnapshotAreAccepted",
 	},
 	{
+		name:   "snapshot: a start installs one that was left over",
+		breaks: "a node panics at every start",
+		file:   "cluster/snapshot.go",
+		old:    "local.Index < s.received.Index",
+		new:    "true",
+		test:   "TestASnapshotThatWasLeftOverDoesNotReplaceANewerOne",
+	},
+	{
 		name:   "snapshot: keep an old tail below it",
 		breaks: "replicas differ",
 		file:   "cluster/snapshot.go",
