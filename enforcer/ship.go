@@ -288,6 +288,9 @@ func (s *shipper) applied(ev *fsm.EventApplied) (own *fsm.Event, ok bool) {
 	if sh == nil || !sh.stored {
 		return nil, false
 	}
+	if sh.ev.Hash != ev.Hash {
+		return nil, false // an earlier event under this id, which the replica applies again after a crash
+	}
 	outcome := ev.Outcome
 	if outcome == fsm.Duplicate && (sh.sends > 1 || sh.restored) {
 		outcome = fsm.Settled // a duplicate of its own earlier copy

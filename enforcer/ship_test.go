@@ -265,6 +265,19 @@ func TestALargeEventTravelsAlone(t *testing.T) {
 	})
 }
 
+// After a crash the replica applies the first event again, and the outbox has only the second.
+func TestAnEarlierEventUnderItsIDDoesNotSettleAnother(t *testing.T) {
+	st := openShipTest(t, vfs.NewMem())
+	earlier := fsm.EventApplied{Account: "acme", ID: "a", Hash: st.put(t, "a")[0].ev.Hash, Node: 1, Outcome: fsm.Settled}
+	earlier.Hash[0]++
+	if _, ok := st.s.applied(&earlier); ok {
+		t.Error("an event is acknowledged because one with another body is in the ledger")
+	}
+	if !st.see("a", fsm.IDConflict) {
+		t.Error("its own outcome is not taken")
+	}
+}
+
 func TestOnlyItsOwnCopySettlesAnEvent(t *testing.T) {
 	st := openShipTest(t, vfs.NewMem())
 	sh := st.put(t, "a")[0]

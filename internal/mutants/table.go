@@ -636,6 +636,14 @@ var bugs = []bug{
 		test:   "TestADrawForAGrowthLivesAsLongAsItsReservation",
 	},
 	{
+		name:   "crash: an event is known by its id alone",
+		breaks: "an event under a used id is acknowledged, and not recorded",
+		file:   "enforcer/ship.go",
+		old:    "sh.ev.Hash != ev.Hash",
+		new:    "false",
+		test:   "TestAnEarlierEventUnderItsIDDoesNotSettleAnother",
+	},
+	{
 		name:   "drain: give back what a crash has made the node forget",
 		breaks: "room that callers still hold is granted again",
 		file:   "enforcer/drain.go",

@@ -20,6 +20,7 @@ var known = []struct {
 	{"a node was stopped after a crash of its machine, and gave back what it had forgotten to hold", []uint64{173780329628}},
 	{"a node had missed a join, refused the new node its vote, and nobody was elected", []uint64{250052416684}},
 	{"a heartbeat that had waited for the disk gave a candidate a leader, and nobody was elected", []uint64{250052447248}},
+	{"a restarted node took its earlier event for a new one under the same id", []uint64{477664405003}},
 	{"a removal that was repeated was refused", []uint64{6017239}},
 	{"the simulation took a node for cut off that reached one that had joined", []uint64{6002375, 6004492}},
 	{"the simulation demanded a write of a cluster without a majority", []uint64{
