@@ -27,7 +27,8 @@ const (
 )
 
 // departure is room in a slot whose budget has a holder elsewhere. It has arrived once s.returned
-// has reached target: what had been given up when the room was freed, and what was free then.
+// has reached target: what had been given up when the room was freed, and what was free or
+// undecided then.
 type departure struct {
 	s      *slot
 	target int64 // of s.returned
@@ -37,11 +38,11 @@ type departure struct {
 func (s *slot) departs() (d departure, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return departure{s, s.given + max(0, s.avail.Load())}, s.elsewhere() && !s.gone
+	return departure{s, s.given + max(0, s.unspent())}, s.elsewhere() && !s.gone
 }
 
 // arrived reports whether the room is no longer on its way: it was applied, other calls have taken
-// it meanwhile, or it stays here. holder is the node that has it now, and index the log index at
+// it for good, or it stays here. holder is the node that has it now, and index the log index at
 // which it does.
 func (d departure) arrived() (done bool, holder fsm.NodeNum, index uint64) {
 	d.s.mu.Lock()
@@ -49,7 +50,7 @@ func (d departure) arrived() (done bool, holder fsm.NodeNum, index uint64) {
 	switch {
 	case d.s.gone || !d.s.elsewhere():
 		return true, 0, 0
-	case d.s.returned >= d.target, d.s.avail.Load() <= 0 && d.s.releasing == 0:
+	case d.s.returned >= d.target, d.s.unspent() <= 0 && d.s.releasing == 0:
 		return true, d.s.b.Holder, d.s.index
 	}
 	return false, 0, 0

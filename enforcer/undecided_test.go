@@ -213,3 +213,75 @@ func TestWhatIsUndecidedIsInNoProof(t *testing.T) {
 		t.Error("what is decided counts")
 	}
 }
+
+// drawInVain gives the team 100 without a holder, and alice 5 with node 2 as the holder, which does not
+// answer. A call of node 3 that start makes sets 5 of the team's aside, and gives them back 40 ms later.
+func drawInVain(t *testing.T, s *sim) (team uint64, start func()) {
+	t.Helper()
+	team = s.assign("team", 100, fsm.EveryNever)
+	s.elect(2)
+	s.consolidate(s.assign("alice", 5, fsm.EveryNever), 6)
+	s.elect(1)
+	time.Sleep(200 * time.Millisecond)
+	s.node(2).set(&s.node(2).deaf, true)
+	return team, func() {
+		hurried := callFor([]string{"alice"}, 60_000, reqs(5))
+		hurried.Wait = 40
+		go s.node(3).now().Check(context.Background(), hurried, new(Decision))
+		time.Sleep(100 * time.Microsecond)
+		if slot := s.node(3).e.book.find(s.budget(team).Key); slot.began.Load()-slot.ended.Load() != 5 {
+			t.Fatalf("node 3 is to have 5 undecided\n%s", s.state(team))
+		}
+	}
+}
+
+// Node 1 becomes the holder while a call of node 3 is undecided. It must not count that call's room as spent.
+func TestTheFinalWordWaitsForWhatIsUndecided(t *testing.T) {
+	inSim(t, func(t *testing.T) {
+		s := newSim(t, 3, 36)
+		defer s.close()
+		team, start := drawInVain(t, s)
+		start()
+		if d, err := s.node(1).team(100); err != nil || !d.Allowed {
+			t.Errorf("nothing is spent: %+v, %v\n%s", d.Denied, err, s.state(team))
+		}
+	})
+}
+
+// Nothing comes back of a call that stays, so only its decision can wake the agent.
+func TestTheFinalWordFollowsTheDecisionAtOnce(t *testing.T) {
+	n := newSoloNode(t)
+	s := testSlot(fsm.Budget{Limit: 10, Leases: []fsm.Lease{{Node: 1, Amount: 7}}, Holder: 2, Gen: 1})
+	s.undecide(5)
+	s.take(5)
+	if got, final := s.giveUpAll(); got != 2 || final {
+		t.Errorf("with 5 of 7 undecided: %d, final %v", got, final)
+	}
+	if !s.doubted.Load() {
+		t.Error("nobody is to wake the agent")
+	}
+	n.e.decided(s, 5)
+	if got, final := s.giveUpAll(); got != 0 || !final {
+		t.Errorf("with 5 of 7 held: %d, final %v", got, final)
+	}
+}
+
+// An undecided call takes what a release has freed. The release is not answered as if that room were spent.
+func TestFreedRoomHasNotArrivedWhileItIsUndecided(t *testing.T) {
+	for _, takenFirst := range []bool{true, false} {
+		s := testSlot(fsm.Budget{Limit: 10, Leases: []fsm.Lease{{Node: 1, Amount: 5}}, Holder: 2, Gen: 1, Acks: []fsm.NodeNum{1}})
+		d, _ := s.departs()
+		s.undecide(5)
+		s.take(5)
+		if takenFirst {
+			d, _ = s.departs()
+		}
+		if done, _, _ := d.arrived(); done {
+			t.Errorf("taken first %v: the 5 may come back", takenFirst)
+		}
+		s.ended.Add(5)
+		if done, _, _ := d.arrived(); !done {
+			t.Errorf("taken first %v: the 5 stay taken", takenFirst)
+		}
+	}
+}
