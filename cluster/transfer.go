@@ -75,7 +75,8 @@ func (l *leadership) handOver(ctx context.Context, to string) error {
 	if l.ctx.Err() != nil {
 		return ErrNotLeader
 	}
-	return &fsm.Error{Code: fsm.CodeConflict, Message: "leadership was not handed over: no node that could take it is there and has caught up"}
+	return &fsm.Error{Code: fsm.CodeConflict, Message: fmt.Sprintf(
+		"leadership was not handed over: no node that could take it is there and has caught up (voters asked: %d)", asked)}
 }
 
 func noVoter(name string) error {
