@@ -88,14 +88,20 @@ func (e *Enforcer) openShipper() (*shipper, error) {
 	return openShipper(shipConfig{
 		log: e.log, fs: e.c.FS, dir: e.c.FS.PathJoin(e.c.DataDir, "outbox"), node: e.c.Node, peers: e.peers,
 		boot: e.part, begun: e.begun.Load, catchUpTo: e.catchUpTo,
-		draw:  e.chargeEarly,
+		draw: e.chargeEarly, knownAs: e.knownAs, refused: e.refusedUnheard,
 		index: func() uint64 { index, _ := e.m.Applied(); return index },
-		known: func(account, id string) (bool, error) {
-			_, _, known, err := e.m.Event(account, id)
-			return known, err
-		},
-		refused: e.refusedUnheard,
 	})
+}
+
+// knownAs looks an event up in the replica's ledger: Duplicate, IDConflict, or 0 if its id is new.
+func (e *Enforcer) knownAs(ev *fsm.Event) (fsm.EventOutcome, error) {
+	switch hash, _, known, err := e.m.Event(ev.Account, ev.ID); {
+	case err != nil || !known:
+		return 0, err
+	case hash != ev.Hash:
+		return fsm.IDConflict, nil
+	}
+	return fsm.Duplicate, nil
 }
 
 // mayIngest returns why this node can take no event, or nil. A node without a leader takes events,
@@ -298,15 +304,11 @@ func (e *Enforcer) claim(items []*IngestItem, batch *shipBatch) (recs []recordin
 			continue
 		}
 		recs = append(recs, recording{it: it, sh: mine, mine: true})
-		hash, _, known, err := e.m.Event(it.Event.Account, it.Event.ID)
+		outcome, err := e.knownAs(it.Event)
 		if err != nil {
 			return recs, fmt.Errorf("%w: read the ledger: %w", ErrUnavailable, err)
 		}
-		if known {
-			outcome := fsm.Duplicate
-			if hash != it.Event.Hash {
-				outcome = fsm.IDConflict
-			}
+		if outcome != 0 {
 			e.ship.unclaim(mine, outcome)
 		}
 	}
@@ -387,7 +389,11 @@ func (e *Enforcer) conclude(r recording) {
 	outcome := e.ship.result(r.sh)
 	switch {
 	case r.conflict:
-		r.it.settle(fsm.IDConflict, true)
+		// The event that has the id here may be the one that the ledger refuses, and this one a retry.
+		if outcome, _ = e.knownAs(r.it.Event); outcome == 0 {
+			outcome = fsm.IDConflict
+		}
+		r.it.settle(outcome, true)
 	case !r.mine && (outcome == 0 || outcome == fsm.Settled):
 		r.it.settle(fsm.Duplicate, outcome != 0)
 	case outcome == 0:

@@ -86,6 +86,24 @@ func TestWrongEventsAreRejectedAlone(t *testing.T) {
 	}
 }
 
+// A caller that is told id_conflict may send its event under a new id, and would then be charged twice.
+func TestARetryIsADuplicateThoughAnotherBodyHasItsID(t *testing.T) {
+	n := newSoloNode(t)
+	n.post("/v1/ingest", events(event("e", "")))
+	retry, other := n.parsed("acme", "e"), n.parsed("acme", "e")
+	other.Hash[0]++
+	batch := admitBatch(t, n.e.ship, 1)
+	claimed, _ := n.e.ship.claim(&other, batch)
+	close(batch.stored)
+	defer n.e.ship.unclaim(claimed, fsm.IDConflict)
+
+	it := &IngestItem{Event: &retry}
+	mustDo(t, n.e.record(t.Context(), []*IngestItem{it}, admitBatch(t, n.e.ship, 1).admission, false))
+	if it.Outcome != fsm.Duplicate || it.Code != "" {
+		t.Errorf("outcome %v, code %q", it.Outcome, it.Code)
+	}
+}
+
 func TestAnEventCountsOnceHoweverItIsSent(t *testing.T) {
 	n := newSoloNode(t)
 	const first = `{"id":"e","account":"acme","entities":["alice"],"usage":{"input_tokens":3,"output_tokens":4},"at":"%s","metadata":{"a":"1","b":"2"}}`

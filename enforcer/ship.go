@@ -140,10 +140,10 @@ type shipConfig struct {
 	boot      func() *fsm.Part
 	index     func() uint64
 	begun     func() bool
-	catchUpTo func(context.Context, time.Time) bool  // applies all that was committed by then, if it can
-	draw      func(*fsm.Event) (surplus, error)      // draws an undrawn event
-	known     func(account, id string) (bool, error) // reports whether the ledger has the event
-	refused   func([]*shipment)                      // is told of acknowledged events that the ledger has refused; may be nil
+	catchUpTo func(context.Context, time.Time) bool      // applies all that was committed by then, if it can
+	draw      func(*fsm.Event) (surplus, error)          // draws an undrawn event
+	knownAs   func(*fsm.Event) (fsm.EventOutcome, error) // looks an event up in the ledger; 0: its id is new
+	refused   func([]*shipment)                          // is told of acknowledged events that the ledger has refused; may be nil
 }
 
 // openShipper opens the outbox and takes up its events, without those that the replica has already.
@@ -162,15 +162,19 @@ func openShipper(c shipConfig) (*shipper, error) {
 	now := time.Now()
 	for _, e := range entries {
 		key := eventKey{e.ev.Account, e.ev.ID}
-		known, err := c.known(key.account, key.id)
+		outcome, err := c.knownAs(e.ev)
 		if err != nil {
 			return nil, errors.Join(err, box.close())
 		}
-		if known || s.events[key] != nil {
+		sh := &shipment{outboxEntry: e, key: key, taken: now, stored: true, restored: true}
+		if outcome == fsm.IDConflict {
+			sh.done, sh.outcome = true, outcome
+			s.settled = append(s.settled, sh) // it may have been acknowledged, so complete has to tell
+		}
+		if outcome != 0 || s.events[key] != nil {
 			s.garbage = append(s.garbage, e)
 			continue
 		}
-		sh := &shipment{outboxEntry: e, key: key, taken: now, stored: true, restored: true}
 		s.link(sh)
 		s.bytes += int64(e.size)
 		if sh.undrawn {

@@ -32,9 +32,8 @@ type shipTest struct {
 	parts  []*fsm.Part
 	answer func(try int) (uint64, error) // log index or error of the try-th part
 	index  uint64                        // of the replica
-	known  map[string]bool
-	heard  time.Time // a leader
-	silent bool      // it is not heard any more
+	heard  time.Time                     // a leader
+	silent bool                          // it is not heard any more
 }
 
 func (st *shipTest) Reconcile(_ context.Context, part *fsm.Part) (*ReconcileReply, error) {
@@ -52,9 +51,9 @@ func (st *shipTest) Rates(context.Context, *rate.Report) (*rate.Answer, error) {
 	return nil, ErrNoLeader
 }
 
-// HeardLeader is now, until silent.
 func (st *shipTest) Committed(context.Context) (uint64, error) { return 0, ErrNoLeader }
 
+// HeardLeader is now, until silent.
 func (st *shipTest) HeardLeader() time.Time {
 	st.mu.Lock()
 	defer st.mu.Unlock()
@@ -73,18 +72,24 @@ func (st *shipTest) sent() (parts, events int) {
 	return len(st.parts), events
 }
 
+// openShipTest opens a shipper on a replica whose ledger has the events that are known.
 func openShipTest(t *testing.T, fs vfs.FS, known ...string) *shipTest {
-	st := &shipTest{known: map[string]bool{}, answer: func(int) (uint64, error) { return 1, nil }, index: 10}
+	ledger := map[string]fsm.EventOutcome{}
 	for _, id := range known {
-		st.known[id] = true
+		ledger[id] = fsm.Duplicate
 	}
+	return openShipTestOn(t, fs, ledger)
+}
+
+func openShipTestOn(t *testing.T, fs vfs.FS, ledger map[string]fsm.EventOutcome) *shipTest {
+	st := &shipTest{answer: func(int) (uint64, error) { return 1, nil }, index: 10}
 	s, err := openShipper(shipConfig{
 		log: quiet, fs: fs, dir: "outbox", node: 1, peers: st,
 		boot:      func() *fsm.Part { return &fsm.Part{Node: 1, Boot: 5} },
 		index:     func() uint64 { st.mu.Lock(); defer st.mu.Unlock(); return st.index },
 		begun:     func() bool { return true },
 		catchUpTo: func(context.Context, time.Time) bool { return true },
-		known:     func(_, id string) (bool, error) { return st.known[id], nil },
+		knownAs:   func(ev *fsm.Event) (fsm.EventOutcome, error) { return ledger[ev.ID], nil },
 	})
 	mustDo(t, err)
 	st.s = s
@@ -275,6 +280,25 @@ func TestAnEarlierEventUnderItsIDDoesNotSettleAnother(t *testing.T) {
 	}
 	if !st.see("a", fsm.IDConflict) {
 		t.Error("its own outcome is not taken")
+	}
+}
+
+// The node stopped after its replica had applied another event under the id, and before its own was refused.
+func TestARestoredEventWhoseIDIsTakenIsToldOf(t *testing.T) {
+	fs := vfs.NewMem()
+	st := openShipTest(t, fs)
+	st.put(t, "same", "other")
+	mustDo(t, st.s.close())
+	st = openShipTestOn(t, fs, map[string]fsm.EventOutcome{"same": fsm.Duplicate, "other": fsm.IDConflict})
+	var told []string
+	st.s.refused = func(unheard []*shipment) {
+		for _, sh := range unheard {
+			told = append(told, sh.ev.ID)
+		}
+	}
+	st.s.complete()
+	if diff := cmp.Diff([]string{"other"}, told); diff != "" || len(st.s.events) != 0 {
+		t.Errorf("%d events are left to send; told of:\n%s", len(st.s.events), diff)
 	}
 }
 
