@@ -1,6 +1,7 @@
 package enforcer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -288,7 +289,9 @@ func (e *Enforcer) record(ctx context.Context, items []*IngestItem, admitted *ad
 		e.awaitFreed(ctx, recs)
 	}
 	for _, r := range recs {
-		e.conclude(r)
+		if err := e.conclude(r); err != nil {
+			return err
+		}
 	}
 	return nil
 }
@@ -385,15 +388,16 @@ func (e *Enforcer) awaitFreed(ctx context.Context, recs []recording) {
 }
 
 // conclude notes on the item what is known of its shipment.
-func (e *Enforcer) conclude(r recording) {
+func (e *Enforcer) conclude(r recording) error {
 	outcome := e.ship.result(r.sh)
 	switch {
 	case r.conflict:
 		// The event that has the id here may be the one that the ledger refuses, and this one a retry.
-		if outcome, _ = e.knownAs(r.it.Event); outcome == 0 {
-			outcome = fsm.IDConflict
+		known, err := e.knownAs(r.it.Event)
+		if err != nil {
+			return fmt.Errorf("%w: read the ledger: %w", ErrUnavailable, err)
 		}
-		r.it.settle(outcome, true)
+		r.it.settle(cmp.Or(known, fsm.IDConflict), true)
 	case !r.mine && (outcome == 0 || outcome == fsm.Settled):
 		r.it.settle(fsm.Duplicate, outcome != 0)
 	case outcome == 0:
@@ -401,6 +405,7 @@ func (e *Enforcer) conclude(r recording) {
 	default:
 		r.it.settle(outcome, true)
 	}
+	return nil
 }
 
 // handleIngest accepts events that another node forwards because this node made their reservations.

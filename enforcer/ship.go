@@ -160,7 +160,12 @@ func openShipper(c shipConfig) (*shipper, error) {
 		wake: make(chan struct{}, 1), wakeEarly: make(chan struct{}, 1), slots: make(chan struct{}, maxPartsSent),
 	}
 	now := time.Now()
-	for _, e := range entries {
+	// An id is claimed again only when its event is done. So of several with one id, the last counts.
+	last := make(map[eventKey]int, len(entries))
+	for i, e := range entries {
+		last[eventKey{e.ev.Account, e.ev.ID}] = i
+	}
+	for i, e := range entries {
 		key := eventKey{e.ev.Account, e.ev.ID}
 		outcome, err := c.knownAs(e.ev)
 		if err != nil {
@@ -171,7 +176,7 @@ func openShipper(c shipConfig) (*shipper, error) {
 			sh.done, sh.outcome = true, outcome
 			s.settled = append(s.settled, sh) // it may have been acknowledged, so complete has to tell
 		}
-		if outcome != 0 || s.events[key] != nil {
+		if outcome != 0 || i != last[key] {
 			s.garbage = append(s.garbage, e)
 			continue
 		}

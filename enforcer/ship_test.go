@@ -302,6 +302,19 @@ func TestARestoredEventWhoseIDIsTakenIsToldOf(t *testing.T) {
 	}
 }
 
+// The ledger refused an event, and its caller sent a better one under the same id. A crash left both.
+func TestOfTwoRestoredEventsWithOneIDTheLaterIsSent(t *testing.T) {
+	fs := vfs.NewMem()
+	st := openShipTest(t, fs)
+	st.put(t, "a")
+	st.see("a", fsm.TooOld)
+	later := st.put(t, "a")[0].record.seq
+	mustDo(t, st.s.outbox.close())
+	if queue := openShipTest(t, fs).s.queue; len(queue) != 1 || queue[0].record.seq != later {
+		t.Errorf("%d are to be sent, the first from record %d; want only record %d", len(queue), queue[0].record.seq, later)
+	}
+}
+
 func TestOnlyItsOwnCopySettlesAnEvent(t *testing.T) {
 	st := openShipTest(t, vfs.NewMem())
 	sh := st.put(t, "a")[0]
