@@ -128,7 +128,7 @@ func (e *Enforcer) charge(ev *fsm.Event, early bool) (left surplus) {
 		return left
 	}
 	e.table.with(id, func(sh *tableShard, r *reservation, _ *ending) {
-		claimed := r != nil && (early && r.event == ev.ID || r.lapsed && r.event == "" && r.over == nil && string(r.caller.event()) == ev.ID)
+		claimed := r != nil && (early && r.event == ev.ID || r.lapsesTo(ev.ID))
 		if r == nil || r.account != ev.Account || !claimed && !r.live(e.now()) {
 			e.acceptCharges(ev, nil, early)
 			return

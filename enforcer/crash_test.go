@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/enforcer/hold"
+	"github.com/bursar-dev/bursar/enforcer/journal"
 	"github.com/bursar-dev/bursar/fsm"
 )
 
@@ -169,6 +170,93 @@ func TestADrawForAGrowthLivesAsLongAsItsReservation(t *testing.T) {
 		}
 		if until := holder.e.journal.Watermark(); until < reply.ExpiresAt {
 			t.Errorf("after a crash the holder waits until %d, and the reservation lives until %d", until, reply.ExpiresAt)
+		}
+	})
+}
+
+// The origin has applied the event of a draw, and its holder has not. No word of the origin frees the draw.
+func TestAHolderThatIsBehindKeepsASettledDraw(t *testing.T) {
+	for name, speak := range map[string]func(origin *Enforcer, r *journal.Reservation, before uint64){
+		"its boot lists what it has drawn while it applies the event": func(origin *Enforcer, _ *journal.Reservation, before uint64) {
+			ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+			defer cancel()
+			origin.applied.Store(before) // as it is until the end of Applied
+			origin.syncDraws(ctx)
+		},
+		"a snapshot hid the event, and the reservation expires": func(origin *Enforcer, r *journal.Reservation, _ uint64) {
+			origin.table.add(r)
+			time.Sleep(time.Second)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inSim(t, func(t *testing.T) {
+				s := newSim(t, 3, 78)
+				defer s.close()
+				num, id := drawn(t, s)
+				holder, origin := s.node(1), s.node(2)
+				restarted(origin)
+				s.elect(3)
+				time.Sleep(time.Second)
+				holder.set(&holder.late, true)
+				before := holder.e.applied.Load()
+				mustDo(t, origin.ingest("evt", 6, id.String()))
+				speak(origin.e, &journal.Reservation{
+					ID: id, Account: simAccount, Expires: origin.e.now(), Holds: []hold.Placed{{Budget: s.budget(num).Key, Amount: 6, On: 1}},
+				}, before)
+				if _, held := holder.e.draws.record(id); !held {
+					t.Errorf("the holder takes 6 for free that are spent\n%s", s.state(num))
+				}
+			})
+		})
+	}
+}
+
+// Its event waits for a leader. A crash may have taken a growth, so it must not live on meanwhile.
+func TestAReservationThatWaitsToLapseIsNotExtended(t *testing.T) {
+	inSim(t, func(t *testing.T) {
+		s := newSim(t, 3, 79)
+		defer s.close()
+		s.assign("team", 100, fsm.EveryNever)
+		nd := s.node(2)
+		id := nd.abandoned("evt", 7)
+		nd.kill()
+		s.elect(0)
+		time.Sleep(2 * time.Minute)
+		nd.start()
+		time.Sleep(3 * expireEvery / 2)
+		if reply, err := nd.e.Extend(t.Context(), id, &ExtendRequest{TTLMS: 60_000}); err != nil || reply.Code != CodeReservationExpired {
+			t.Errorf("%+v, %v, want %s", reply, err, CodeReservationExpired)
+		}
+		if reply := nd.e.releaseHere(t.Context(), id, ""); reply.Code != CodeReservationExpired {
+			t.Errorf("released: %+v, want %s", reply, CodeReservationExpired)
+		}
+		nd.early("evt", 7, id.String())
+		nd.e.table.with(id, func(_ *tableShard, r *reservation, _ *ending) {
+			if r.event != "evt" {
+				t.Error("its caller's own event does not settle it")
+			}
+		})
+	})
+}
+
+// The holder's process ends while it waits out a crash of its machine. If the origin is removed, until ends the draw.
+func TestADrawThatWasExtendedAfterACrashIsRestoredForAllItsLife(t *testing.T) {
+	inSim(t, func(t *testing.T) {
+		s := newSim(t, 3, 80)
+		defer s.close()
+		_, id := drawn(t, s)
+		holder := s.node(1)
+		restarted(holder) // makes the journal durable
+		holder.powerCut(0)
+		holder.start()
+		reply, err := s.node(2).e.Extend(t.Context(), id, &ExtendRequest{TTLMS: fsm.MaxReserveTTL.Milliseconds()})
+		if err != nil || reply.Code != "" {
+			t.Fatal(reply, err)
+		}
+		holder.kill()
+		holder.start()
+		if until := holder.e.draws.find(id).until; until < reply.ExpiresAt {
+			t.Errorf("the draw ends %d ms before its reservation", reply.ExpiresAt-until)
 		}
 	})
 }

@@ -70,7 +70,7 @@ func (e *Enforcer) acceptEarly(ev *fsm.Event, restored bool) (left surplus) {
 		return left
 	}
 	e.table.with(id, func(sh *tableShard, r *reservation, _ *ending) {
-		if r != nil && r.account == ev.Account && (r.live(e.now()) || restored && r.event == "") {
+		if r != nil && r.account == ev.Account && (r.live(e.now()) || r.lapsesTo(ev.ID) || restored && r.event == "") {
 			r.event = ev.ID
 			sh.expiry.remove(r)
 			left.id, left.before = id, slices.Clone(r.holds)

@@ -75,7 +75,7 @@ func (e *Enforcer) extendHere(ctx context.Context, id hold.ID, req *ExtendReques
 	defer e.endChange(g)
 	if !e.waitedOut(e.now()) {
 		// The crash may have taken a growth or an end. So the reservation must end with the watermark (N18).
-		return ExtendReply{}, fmt.Errorf("%w: the machine of the reservation's node has crashed, so this reservation cannot be extended any more; make a new one", ErrUnavailable)
+		return ExtendReply{}, fmt.Errorf("%w: the machine of the reservation's node has crashed, so this reservation cannot be extended any more; make a new one on another node", ErrUnavailable)
 	}
 	ttl := min(max(req.TTLMS, fsm.MinReserveTTL.Milliseconds()), fsm.MaxReserveTTL.Milliseconds())
 	// The answer names the later end, so every holder has to know that one.

@@ -72,33 +72,61 @@ func (e *Enforcer) endLater(sh *tableShard, r *reservation, how *ending) {
 
 // letGo frees the holds of reservations that were over before everything applied here was
 // committed. It returns how many are left.
-func (e *Enforcer) letGo() (left int) {
+func (e *Enforcer) letGo(ctx context.Context) (left int) {
 	over, left := e.overs.until(e.fresh.moment())
-	ids := make([]hold.ID, 0, len(over))
-	for _, o := range over {
-		var held []hold.Placed
-		e.table.with(o.id, func(_ *tableShard, r *reservation, _ *ending) {
-			if r == nil || r.over == nil {
-				return // an event has settled it, and this node had not seen that
-			}
-			held, r.holds = slices.Clone(r.holds), r.holds[:0]
-			ids = append(ids, o.id)
-		})
-		e.giveHeld(o.id, held)
-		e.noteEnding(held, -1)
+	if len(over) == 0 {
+		return left
 	}
-	if len(ids) > 0 {
-		e.journalEnd(ids...)
+	ids := make([]hold.ID, len(over))
+	for i, o := range over {
+		ids[i] = o.id
 	}
-	// The end comes last: a release is answered when it sees the end, and there has to be room then.
+	e.journalEnd(ids...) // first, or a restart could restore both a reservation and the next one in its room
 	for _, id := range ids {
-		e.table.with(id, func(sh *tableShard, r *reservation, _ *ending) {
-			if r != nil {
-				e.table.end(sh, r, *r.over)
-			}
-		})
+		e.letGoOf(id, e.settledUnseen(ctx, id))
 	}
 	return left
+}
+
+// letGoOf frees what a reservation holds that is over. If an event has settled it, the holders of its
+// draws free those when they apply that event, and are told nothing.
+func (e *Enforcer) letGoOf(id hold.ID, settled bool) {
+	var held []hold.Placed
+	var how *ending
+	e.table.with(id, func(_ *tableShard, r *reservation, _ *ending) {
+		if r != nil && r.over != nil {
+			how, held, r.holds = r.over, slices.Clone(r.holds), r.holds[:0]
+		}
+	})
+	if how == nil {
+		return // an event has settled it since it was over
+	}
+	if settled {
+		how, held = &ending{settled: true}, slices.DeleteFunc(held, e.isDrawn)
+	}
+	e.giveHeld(id, held)
+	e.noteEnding(held, -1)
+	// The end comes last: a release is answered when it sees the end, and there has to be room then.
+	e.table.with(id, func(sh *tableShard, r *reservation, _ *ending) {
+		if r != nil {
+			e.table.end(sh, r, *how)
+		}
+	})
+}
+
+// isDrawn reports whether another node has set a hold aside.
+func (e *Enforcer) isDrawn(h hold.Placed) bool { return h.On != e.c.Node }
+
+// settledUnseen reports whether a reservation with draws was settled in entries that a snapshot has
+// replaced. A cancel would then free those draws on a holder that has yet to apply the event.
+func (e *Enforcer) settledUnseen(ctx context.Context, id hold.ID) bool {
+	account := ""
+	e.table.with(id, func(_ *tableShard, r *reservation, _ *ending) {
+		if r != nil && slices.ContainsFunc(r.holds, e.isDrawn) {
+			account = r.account
+		}
+	})
+	return account != "" && e.settledAway(ctx, account, id)
 }
 
 // letGoSoon calls letGo whenever a reservation is over, until ctx ends.
@@ -109,7 +137,7 @@ func (e *Enforcer) letGoSoon(ctx context.Context) {
 			return
 		case <-e.overs.wake:
 		}
-		for e.letGo() > 0 {
+		for e.letGo(ctx) > 0 {
 			if !e.catchUp(ctx) && !pause.For(ctx, tick) {
 				return
 			}

@@ -186,35 +186,42 @@ func beyond(holds, others []hold.Hold) (more []hold.Hold) {
 }
 
 // adoptGrowth sets aside what a reservation has on this node by its origin's word, and the journal has
-// lost in a crash of the machine.
+// lost in a crash of the machine. The error is errDrawBusy if another request was in the way.
 func (e *Enforcer) adoptGrowth(id hold.ID, told []hold.Hold) error {
-	d, had, order := e.draws.beginAdopt(id)
+	d, more, order, err := e.draws.beginAdopt(id, told)
 	if d == nil {
-		return nil
+		return err
 	}
 	defer e.draws.endRaise(id, d)
-	more := beyond(told, had)
-	if len(more) == 0 {
-		return nil
-	}
 	for _, h := range more {
 		e.setAside(h)
 	}
 	if !e.draws.adoptMore(id, d, order, more) {
 		e.giveAll(more)
+		err = errDrawBusy
 	}
-	return e.writeDraw(id)
+	return errors.Join(err, e.writeDraw(id))
 }
 
-// beginAdopt keeps the place of adoptGrowth. Nothing else raises a draw before this node is ready.
-func (t *drawTable) beginAdopt(id hold.ID) (d *heldDraw, had []hold.Hold, order uint64) {
+// beginAdopt keeps the place of adoptGrowth, and returns what the draw lacks of told. d is nil if the
+// draw is over, lacks nothing, or is busy.
+func (t *drawTable) beginAdopt(id hold.ID, told []hold.Hold) (d *heldDraw, more []hold.Hold, order uint64, err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if d = t.byID[id]; d == nil || !d.made || d.changing {
-		return nil, nil, 0
+	if d = t.byID[id]; d == nil {
+		if t.over[id].order != lastOrder {
+			err = errDrawBusy // a request that failed had its place
+		}
+		return nil, nil, 0, err
+	}
+	switch more = beyond(told, d.holds); {
+	case len(more) == 0:
+		return nil, nil, 0, nil
+	case d.changing || !d.made:
+		return nil, nil, 0, errDrawBusy
 	}
 	d.changing = true
-	return d, slices.Clone(d.holds), d.order
+	return d, more, d.order, nil
 }
 
 // adoptMore adds to a draw, unless it was lowered meanwhile or is over.

@@ -333,3 +333,76 @@ func TestANodeThatHasForgottenItsHoldsKeepsItsLeasesAtAStop(t *testing.T) {
 		}
 	})
 }
+
+// beingRecalled is crashedHolder past its watermark. An event of 6 waits in the origin's outbox, and
+// the origin answers nobody.
+func beingRecalled(t *testing.T, s *sim) (num uint64, id hold.ID) {
+	origin := s.node(2)
+	num, id, _ = crashedHolder(t, s, 2*time.Second, func(id hold.ID) {
+		origin.set(&origin.shut, true)
+		origin.set(&origin.deaf, true)
+		mustDo(t, origin.ingest("evt", 6, id.String()))
+	})
+	time.Sleep(time.Minute)
+	return num, id
+}
+
+// The origin names no draw, because it has applied the event. The holder has not.
+func TestAHolderAppliesWhatItsOriginHadBeforeItBelievesThatNothingIsDrawn(t *testing.T) {
+	inSim(t, func(t *testing.T) {
+		s := newSim(t, 3, 28)
+		defer s.close()
+		num, _ := beingRecalled(t, s)
+		holder, origin := s.node(1), s.node(2)
+		holder.set(&holder.late, true)
+		origin.set(&origin.shut, false)
+		mustDo(t, origin.e.ship.drained(t.Context()))
+		origin.set(&origin.deaf, false)
+		time.Sleep(3 * time.Second)
+		if !holder.e.recalling.Load() {
+			t.Errorf("the holder takes all 10 for free, and 6 are spent\n%s", s.state(num))
+		}
+		holder.set(&holder.late, false)
+		holder.awaitReady()
+		if n := holder.admits(); n != 4 {
+			t.Errorf("%d admitted, 6 of 10 are spent\n%s", n, s.state(num))
+		}
+	})
+}
+
+// The crash came while the draw was to grow, and the origin takes that request back.
+func TestAGrowthThatIsTakenBackDoesNotEndAForgottenDraw(t *testing.T) {
+	inSim(t, func(t *testing.T) {
+		s := newSim(t, 3, 29)
+		defer s.close()
+		num, id := beingRecalled(t, s)
+		holder, origin := s.node(1), s.node(2)
+		mustDo(t, holder.e.handleLower(id, &LowerRequest{Order: 1<<32 | 1, Holds: []hold.Hold{{Budget: s.budget(num).Key, Amount: 6}}}))
+		origin.set(&origin.deaf, false)
+		holder.awaitReady()
+		if n := holder.admits(); n != 4 {
+			t.Errorf("%d admitted, 6 of 10 are being settled\n%s", n, s.state(num))
+		}
+	})
+}
+
+// An extension is writing the draw down while the origin says that it has grown.
+func TestAForgottenGrowthIsAskedForAgainIfItsDrawIsBusy(t *testing.T) {
+	inSim(t, func(t *testing.T) {
+		s := newSim(t, 3, 30)
+		defer s.close()
+		num, id := drawn(t, s)
+		e, key := s.node(1).e, s.budget(num).Key
+		told := func(amount int64) error { return e.adoptGrowth(id, []hold.Hold{{Budget: key, Amount: amount}}) }
+		_, _, err := e.draws.beginKeep(id)
+		mustDo(t, errors.Join(err, told(6)))
+		if err := told(8); !errors.Is(err, errDrawBusy) {
+			t.Errorf("%v, want %v", err, errDrawBusy)
+		}
+		e.draws.endKeep(id)
+		mustDo(t, told(8))
+		if record, _ := e.draws.record(id); record.Holds[0].Amount != 8 {
+			t.Errorf("the draw holds %v, want 8", record.Holds)
+		}
+	})
+}

@@ -41,6 +41,11 @@ func (r *reservation) live(now int64) bool {
 	return r.event == "" && r.over == nil && !r.lapsed && r.expires > now
 }
 
+// lapsesTo reports whether the reservation has lapsed, and waits for this event to settle it.
+func (r *reservation) lapsesTo(event string) bool {
+	return r.lapsed && r.event == "" && r.over == nil && string(r.caller.event()) == event
+}
+
 // ending says how a reservation ended. It is remembered for a while, so that a repeated request
 // gets the same answer.
 type ending struct {

@@ -21,7 +21,8 @@ import (
 
 const (
 	// transitWait bounds the wait. Without a leader nothing arrives, but then the holder does not
-	// refuse either (see heardLately).
+	// refuse either (see heardLately). The wait includes calls that are undecided in the same slot,
+	// because any of them may have taken the freed room.
 	transitWait = 500 * time.Millisecond
 	transitPoll = 500 * time.Microsecond
 )

@@ -215,7 +215,7 @@ func TestWhatIsUndecidedIsInNoProof(t *testing.T) {
 }
 
 // drawInVain gives the team 100 without a holder, and alice 5 with node 2 as the holder, which does not
-// answer. A call of node 3 that start makes sets 5 of the team's aside, and gives them back 40 ms later.
+// answer. start makes a call on node 3 that sets 5 of the team's aside, and gives them back 40 ms later.
 func drawInVain(t *testing.T, s *sim) (team uint64, start func()) {
 	t.Helper()
 	team = s.assign("team", 100, fsm.EveryNever)
@@ -250,17 +250,17 @@ func TestTheFinalWordWaitsForWhatIsUndecided(t *testing.T) {
 
 // Nothing comes back of a call that stays, so only its decision can wake the agent.
 func TestTheFinalWordFollowsTheDecisionAtOnce(t *testing.T) {
-	n := newSoloNode(t)
+	e := new(Enforcer)
+	e.agent = newAgent(e) // it does not run
 	s := testSlot(fsm.Budget{Limit: 10, Leases: []fsm.Lease{{Node: 1, Amount: 7}}, Holder: 2, Gen: 1})
 	s.undecide(5)
 	s.take(5)
 	if got, final := s.giveUpAll(); got != 2 || final {
 		t.Errorf("with 5 of 7 undecided: %d, final %v", got, final)
 	}
-	if !s.doubted.Load() {
-		t.Error("nobody is to wake the agent")
+	if e.decided(s, 5); !s.urgent.Load() {
+		t.Error("the agent is not woken")
 	}
-	n.e.decided(s, 5)
 	if got, final := s.giveUpAll(); got != 0 || !final {
 		t.Errorf("with 5 of 7 held: %d, final %v", got, final)
 	}
