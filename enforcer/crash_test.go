@@ -260,3 +260,24 @@ func TestADrawThatWasExtendedAfterACrashIsRestoredForAllItsLife(t *testing.T) {
 		}
 	})
 }
+
+// Without a leader the node applies nothing after its start, and the event leaves the outbox.
+func TestAStartListsAnEventWhoseIDIsTakenAsRejected(t *testing.T) {
+	inSim(t, func(t *testing.T) {
+		s := newSim(t, 3, 81)
+		defer s.close()
+		s.assign("team", 100, fsm.EveryNever)
+		nd := s.node(2)
+		nd.set(&nd.shut, true)
+		mustDo(t, nd.ingest("evt", 6, ""))
+		mustDo(t, s.node(1).ingest("evt", 7, ""))
+		s.settle()
+		s.elect(0)
+		nd.kill()
+		nd.set(&nd.late, true)
+		nd.start()
+		if got := nd.e.rejections.of(simAccount).Events; len(got) != 1 || got[0].Code != RejectConflict {
+			t.Errorf("rejected: %+v, want one %s", got, RejectConflict)
+		}
+	})
+}

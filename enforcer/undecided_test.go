@@ -214,17 +214,19 @@ func TestWhatIsUndecidedIsInNoProof(t *testing.T) {
 	}
 }
 
-// drawInVain gives the team 100 without a holder, and alice 5 with node 2 as the holder, which does not
-// answer. start makes a call on node 3 that sets 5 of the team's aside, and gives them back 40 ms later.
-func drawInVain(t *testing.T, s *sim) (team uint64, start func()) {
-	t.Helper()
-	team = s.assign("team", 100, fsm.EveryNever)
-	s.elect(2)
-	s.consolidate(s.assign("alice", 5, fsm.EveryNever), 6)
-	s.elect(1)
-	time.Sleep(200 * time.Millisecond)
-	s.node(2).set(&s.node(2).deaf, true)
-	return team, func() {
+// Node 1 becomes the holder while a call of node 3 is undecided. It must not count that call's room as spent.
+func TestTheFinalWordWaitsForWhatIsUndecided(t *testing.T) {
+	inSim(t, func(t *testing.T) {
+		s := newSim(t, 3, 36)
+		defer s.close()
+		team := s.assign("team", 100, fsm.EveryNever)
+		s.elect(2)
+		s.consolidate(s.assign("alice", 5, fsm.EveryNever), 6)
+		s.elect(1)
+		time.Sleep(200 * time.Millisecond)
+
+		// Alice's holder does not answer. So this call sets 5 of the team's aside, and gives them back 40 ms later.
+		s.node(2).set(&s.node(2).deaf, true)
 		hurried := callFor([]string{"alice"}, 60_000, reqs(5))
 		hurried.Wait = 40
 		go s.node(3).now().Check(context.Background(), hurried, new(Decision))
@@ -232,16 +234,7 @@ func drawInVain(t *testing.T, s *sim) (team uint64, start func()) {
 		if slot := s.node(3).e.book.find(s.budget(team).Key); slot.began.Load()-slot.ended.Load() != 5 {
 			t.Fatalf("node 3 is to have 5 undecided\n%s", s.state(team))
 		}
-	}
-}
 
-// Node 1 becomes the holder while a call of node 3 is undecided. It must not count that call's room as spent.
-func TestTheFinalWordWaitsForWhatIsUndecided(t *testing.T) {
-	inSim(t, func(t *testing.T) {
-		s := newSim(t, 3, 36)
-		defer s.close()
-		team, start := drawInVain(t, s)
-		start()
 		if d, err := s.node(1).team(100); err != nil || !d.Allowed {
 			t.Errorf("nothing is spent: %+v, %v\n%s", d.Denied, err, s.state(team))
 		}

@@ -652,6 +652,14 @@ var bugs = []bug{
 		test:   "TestARestoredEventWhoseIDIsTakenIsToldOf",
 	},
 	{
+		name:   "ingest: a start does not list what the ledger refuses",
+		breaks: "without a leader, an acknowledged event leaves the outbox and nobody is told",
+		file:   "enforcer/boot.go",
+		old:    "e.ship.complete()",
+		new:    "",
+		test:   "TestAStartListsAnEventWhoseIDIsTakenAsRejected",
+	},
+	{
 		name:   "ingest: a retry conflicts with the event that the ledger refuses",
 		breaks: "a recorded event is answered id_conflict",
 		file:   "enforcer/ingest.go",
