@@ -184,7 +184,7 @@ func newPlane(t testing.TB) *plane {
 func planeOver(t testing.TB, m *fsm.Machine, listen func(net.Listener) net.Listener) *plane {
 	t.Helper()
 	p := &plane{t: t, machine: m, cluster: &fakeCluster{machine: m}, logs: &lockedBuffer{}, reserved: map[uint64]int64{}}
-	p.apply(fsm.Init{ClusterID: "test", Shares: fsm.DefaultShares, MaxStalenessMS: 10_000})
+	p.apply(fsm.Init{ClusterID: "test", Shares: fsm.DefaultShares, MaxStalenessMS: 10_000, Version: fsm.LatestVersion})
 	for i, name := range []string{"n1", "n2"} {
 		p.apply(fsm.AdmitNode{Name: name, Addr: fmt.Sprintf("127.0.0.1:%d", i+1)})
 		p.apply(fsm.BootNode{Node: fsm.NodeNum(i + 1), Boot: 1})

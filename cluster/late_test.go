@@ -26,7 +26,7 @@ func (o *transcript) Applied(c *fsm.Changes) {
 func applyInits(t *testing.T, m *fsm.Machine, first, last uint64) {
 	t.Helper()
 	for index := first; index <= last; index++ {
-		data, err := fsm.Encode(&fsm.Command{ID: "cmd", At: 1, Body: fsm.Init{ClusterID: "c", Shares: fsm.DefaultShares, MaxStalenessMS: 1000}})
+		data, err := fsm.Encode(&fsm.Command{ID: "cmd", At: 1, Body: fsm.Init{ClusterID: "c", Shares: fsm.DefaultShares, MaxStalenessMS: 1000, Version: fsm.LatestVersion}})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -158,6 +158,9 @@ func (l *leadership) firstEntry() error {
 
 // proposeDuty commits a command of one of the leader's duties, as the node itself.
 func (l *leadership) proposeDuty(ctx context.Context, body fsm.Body) error {
+	if err := l.n.machine.Version().Admits(body); err != nil {
+		return err
+	}
 	_, err := l.commit(ctx, &fsm.Command{ID: newCommandID(), Actor: l.n.actor(), Body: body})
 	return err
 }
@@ -173,7 +176,7 @@ func (l *leadership) initialize() error {
 	}
 	_, err = l.commit(l.ctx, &fsm.Command{
 		ID: newCommandID(), Actor: l.n.actor(),
-		Body: fsm.Init{ClusterID: id, Shares: fsm.DefaultShares, MaxStalenessMS: fsm.DefaultMaxStaleness.Milliseconds()},
+		Body: fsm.Init{ClusterID: id, Shares: fsm.DefaultShares, MaxStalenessMS: fsm.DefaultMaxStaleness.Milliseconds(), Version: fsm.LatestVersion},
 	})
 	return err
 }

@@ -214,7 +214,7 @@ func (n *soloNode) start() {
 	n.peers.heard.Store(time.Now().UnixNano())
 	c := Config{Name: "n1", Node: 1, DataDir: filepath.Join(n.dir, "data"), FS: n.fs, Logger: quiet}
 	if n.peers.index == 0 {
-		n.commit(fsm.Init{ClusterID: "c", Shares: fsm.DefaultShares, MaxStalenessMS: fsm.DefaultMaxStaleness.Milliseconds()})
+		n.commit(fsm.Init{ClusterID: "c", Shares: fsm.DefaultShares, MaxStalenessMS: fsm.DefaultMaxStaleness.Milliseconds(), Version: fsm.LatestVersion})
 		n.commit(fsm.AdmitNode{Name: "n1", Addr: "x"})
 	}
 	if n.e, err = Open(c, m, n.peers); err != nil {

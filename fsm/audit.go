@@ -72,6 +72,7 @@ const (
 	actionNodeForfeit      = "node.forfeit"
 	actionClusterBackup    = "cluster.backup"
 	actionClusterRestore   = "cluster.restore"
+	actionClusterUpgrade   = "cluster.upgrade"
 	actionClusterEndDoubt  = "cluster.end_doubt"
 )
 

@@ -35,7 +35,7 @@ func newDesk(t fataler) *desk {
 	t.Helper()
 	d := &desk{t: t, fs: vfs.NewMem(), now: testNow}
 	d.open()
-	d.must(Init{ClusterID: "test", Shares: DefaultShares, MaxStalenessMS: DefaultMaxStaleness.Milliseconds()})
+	d.must(Init{ClusterID: "test", Shares: DefaultShares, MaxStalenessMS: DefaultMaxStaleness.Milliseconds(), Version: LatestVersion})
 	for _, name := range []string{"n1", "n2", "n3"} {
 		d.must(AdmitNode{Name: name, Addr: name + ":1"})
 	}

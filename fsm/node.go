@@ -1,10 +1,11 @@
 package fsm
 
-// Settings are the constants of the cluster. Init sets them.
+// Settings are what holds for the whole cluster. Init sets them.
 type Settings struct {
-	ClusterID      string `msgpack:"c"`
-	Shares         int64  `msgpack:"s"`
-	MaxStalenessMS int64  `msgpack:"m"`
+	ClusterID      string  `msgpack:"c"`
+	Shares         int64   `msgpack:"s"`
+	MaxStalenessMS int64   `msgpack:"m"`
+	Version        Version `msgpack:"v,omitempty"` // see ClusterVersion
 
 	// Set in a cluster that was made from a backup. FirstNode is the number of its first node;
 	// lower numbers belong to the cluster that was backed up. DoubtUntil (Unix milliseconds) is

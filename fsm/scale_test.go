@@ -84,7 +84,7 @@ func loadAtScale(r *rig, entities int) (longest time.Duration) {
 		r.log, r.seen = nil, nil
 		r.now += 20
 	}
-	must(Init{ClusterID: "test", Shares: DefaultShares, MaxStalenessMS: DefaultMaxStaleness.Milliseconds()})
+	must(Init{ClusterID: "test", Shares: DefaultShares, MaxStalenessMS: DefaultMaxStaleness.Milliseconds(), Version: LatestVersion})
 	for i := range 3 {
 		must(AdmitNode{Name: fmt.Sprintf("n%d", i+1), Addr: "x"})
 		must(BootNode{Node: NodeNum(i + 1), Boot: 1})

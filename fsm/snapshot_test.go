@@ -160,7 +160,7 @@ func TestCrashWhileInstallingLeavesOneOfTheStates(t *testing.T) {
 		return nil
 	}))
 	r := emptyRig(t, fs)
-	r.must(Init{ClusterID: "old", Shares: 5, MaxStalenessMS: 10_000})
+	r.must(Init{ClusterID: "old", Shares: 5, MaxStalenessMS: 10_000, Version: LatestVersion})
 	if err := r.m.Flush(); err != nil {
 		t.Fatal(err)
 	}

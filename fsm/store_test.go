@@ -105,7 +105,7 @@ func TestSecondOpenOfADirectoryIsRefused(t *testing.T) {
 // newRigOnDisk returns a machine that has begun, on a disk in memory that fails as it is told to.
 func newRigOnDisk(t *testing.T, fails errorfs.InjectorFunc) *rig {
 	r := emptyRig(t, errorfs.Wrap(vfs.NewMem(), fails))
-	r.must(Init{ClusterID: "test", Shares: DefaultShares, MaxStalenessMS: DefaultMaxStaleness.Milliseconds()})
+	r.must(Init{ClusterID: "test", Shares: DefaultShares, MaxStalenessMS: DefaultMaxStaleness.Milliseconds(), Version: LatestVersion})
 	return r
 }
 

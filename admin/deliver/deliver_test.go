@@ -41,7 +41,7 @@ func newRig(t *testing.T) *rig {
 	}
 	t.Cleanup(func() { m.Close() })
 	r := &rig{t: t, m: m}
-	r.must(fsm.Init{ClusterID: "test", Shares: 5, MaxStalenessMS: 10_000})
+	r.must(fsm.Init{ClusterID: "test", Shares: 5, MaxStalenessMS: 10_000, Version: fsm.LatestVersion})
 	r.must(fsm.PutEntityTypes{Items: []fsm.EntityType{{ID: "team", Name: "Team"}}})
 	r.must(fsm.PutAccount{ID: "acme", Name: "Acme"})
 	return r

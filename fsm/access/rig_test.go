@@ -28,7 +28,7 @@ func newRig(t testing.TB) *rig {
 	r.open()
 	t.Cleanup(func() { _ = r.m.Close() })
 	for _, b := range []fsm.Body{
-		fsm.Init{ClusterID: "c", Shares: fsm.DefaultShares, MaxStalenessMS: 10_000}, fsm.PutAccount{ID: "acme", Name: "Acme"},
+		fsm.Init{ClusterID: "c", Shares: fsm.DefaultShares, MaxStalenessMS: 10_000, Version: fsm.LatestVersion}, fsm.PutAccount{ID: "acme", Name: "Acme"},
 		fsm.PutEntityTypes{Items: []fsm.EntityType{{ID: "team"}, {ID: "user"}}},
 		fsm.PutEntities{Account: "acme", Items: []fsm.Entity{{ID: "team", Type: "team"}, {ID: "alice", Type: "user", Parent: "team"}}},
 	} {

@@ -27,7 +27,7 @@ func newRig(t testing.TB) *rig {
 	r := &rig{t: t, fs: vfs.NewMem()}
 	r.open()
 	t.Cleanup(func() { _ = r.m.Close() })
-	for _, b := range []fsm.Body{fsm.Init{ClusterID: "c", Shares: fsm.DefaultShares, MaxStalenessMS: 10_000}, fsm.PutAccount{ID: "acme"}} {
+	for _, b := range []fsm.Body{fsm.Init{ClusterID: "c", Shares: fsm.DefaultShares, MaxStalenessMS: 10_000, Version: fsm.LatestVersion}, fsm.PutAccount{ID: "acme"}} {
 		if err := r.apply(b); err != nil {
 			t.Fatal(err)
 		}

@@ -26,7 +26,7 @@ func newRig(t *testing.T) *rig {
 	r := &rig{t: t, fs: vfs.NewMem(), now: 1_800_000_000_000}
 	r.open()
 	t.Cleanup(func() { r.m.Close() })
-	r.must(fsm.Init{ClusterID: "test", Shares: 5, MaxStalenessMS: 10_000})
+	r.must(fsm.Init{ClusterID: "test", Shares: 5, MaxStalenessMS: 10_000, Version: fsm.LatestVersion})
 	r.must(fsm.PutEntityTypes{Items: []fsm.EntityType{{ID: "team"}}})
 	r.must(fsm.PutAccount{ID: "acme"})
 	r.must(fsm.PutEntities{Account: "acme", Items: []fsm.Entity{{ID: "red", Type: "team"}, {ID: "pink", Type: "team", Parent: "red"}, {ID: "blue", Type: "team"}}})

@@ -25,7 +25,7 @@ func newDoor(t *testing.T) *door {
 	d := &door{t: t, fs: vfs.NewMem(), now: 1_795_341_600_000}
 	d.open()
 	t.Cleanup(func() { _ = d.m.Close() })
-	d.must(fsm.Init{ClusterID: "c", Shares: fsm.DefaultShares, MaxStalenessMS: 10_000})
+	d.must(fsm.Init{ClusterID: "c", Shares: fsm.DefaultShares, MaxStalenessMS: 10_000, Version: fsm.LatestVersion})
 	d.must(fsm.PutAccount{ID: "acme", Name: "Acme"})
 	d.must(Body(Invite{By: Cluster,
 		Account: "acme", Member: "mem_1", Person: Person{ID: "per_1", Email: "ada@acme.test", Name: "Ada"}, Grants: []Grant{{Role: Owner, Entity: "acme"}},

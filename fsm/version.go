@@ -1,0 +1,125 @@
+package fsm
+
+import "fmt"
+
+// Version is a cluster version: the forms of log entries and of stored state that every node of a
+// cluster can apply. It only rises, by an Upgrade entry. Until then a newer program writes exactly
+// what the older one does, so the two run side by side and their checksums agree.
+type Version uint8
+
+// The cluster versions. docs/upgrading.md says which release has which.
+const (
+	Version1 Version = iota + 1
+	Version2         // parts of a call, layers of prices, providers' price settings
+
+	LatestVersion = Version2
+)
+
+// formats has the numbers that each version writes to disk. A number is never used twice: log
+// formats 2 and 3 are older than cluster versions.
+var formats = [LatestVersion + 1]struct {
+	log   byte   // second byte of an entry
+	store uint32 // of a state directory and a backup
+}{
+	Version1: {log: 1, store: 1},
+	Version2: {log: 4, store: 2},
+}
+
+// versionOfLog returns the version that has a log format, or 0.
+func versionOfLog(format byte) Version {
+	for v := Version1; v <= LatestVersion; v++ {
+		if formats[v].log == format {
+			return v
+		}
+	}
+	return 0
+}
+
+// Versioned is a command, of the core or of a module, that older programs cannot apply. Needs may
+// depend on the command's content: one that uses no new field can return Version1.
+type Versioned interface{ Needs() Version }
+
+// needs returns the lowest cluster version that can apply a command.
+func needs(command any) Version {
+	if c, ok := command.(Versioned); ok {
+		return max(Version1, c.Needs())
+	}
+	return Version1
+}
+
+// Require returns nil if a cluster of version v has what came with version needed, and otherwise
+// the conflict that tells the user so.
+func (v Version) Require(needed Version) *Error {
+	if v >= needed {
+		return nil
+	}
+	return &Error{
+		Code:    CodeConflict,
+		Message: fmt.Sprintf("this needs cluster version %d and the cluster is at version %d: finish the upgrade of every node (see `bursar cluster status`), then try again", needed, v),
+		Numbers: map[string]int64{"cluster_version": int64(v), "needed": int64(needed)},
+	}
+}
+
+// Admits returns why a cluster of version v cannot take a command, or nil.
+func (v Version) Admits(b Body) *Error {
+	switch b.(type) {
+	case Init, Upgrade: // they set the version
+		return nil
+	}
+	return v.Require(needs(b))
+}
+
+// Upgrade raises the cluster version. The leader proposes it once every node has promised never to
+// run a program that cannot apply it.
+type Upgrade struct {
+	To Version `msgpack:"v"`
+}
+
+func (Upgrade) kind() kind { return kindUpgrade }
+
+// Needs implements Versioned.
+func (c Upgrade) Needs() Version { return c.To }
+
+// Needs implements Versioned.
+func (c Init) Needs() Version { return c.Version }
+
+type versionDocument struct {
+	Version Version `json:"version"`
+}
+
+func (t *txn) applyUpgrade(c Upgrade) *Error {
+	from := t.s.version()
+	switch {
+	case t.s.settings == nil:
+		return conflict("the cluster is not initialised")
+	case c.To > LatestVersion:
+		return invalid("version", "must be at most %d", LatestVersion)
+	case c.To <= from:
+		return nil
+	}
+	s := *t.s.settings
+	s.Version = c.To
+	t.putSettings(&s)
+	t.audit(actionClusterUpgrade, "", s.ClusterID, versionDocument{from}, versionDocument{c.To})
+	return nil
+}
+
+// ClusterVersion returns the cluster version that the settings stand for.
+func (s Settings) ClusterVersion() Version { return max(Version1, s.Version) }
+
+func (s *state) version() Version {
+	if s.settings == nil {
+		return Version1
+	}
+	return s.settings.ClusterVersion()
+}
+
+// Version returns the cluster version.
+func (v *View) Version() Version { return v.s.version() }
+
+// Version returns the cluster version that this replica has applied.
+func (m *Machine) Version() Version {
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	return m.s.version()
+}
