@@ -114,6 +114,13 @@ type msgpackEvent struct {
 	At          string            `json:"at,omitempty"`
 	Reservation string            `json:"reservation,omitempty"`
 	Metadata    map[string]string `json:"metadata,omitempty"`
+
+	Conditions
+	ServedModel   string        `json:"served_model,omitempty"`
+	Parts         []Part        `json:"parts,omitempty"`
+	CostStated    bool          `json:"cost_stated,omitempty"`
+	Uncertain     []string      `json:"uncertain,omitempty"`
+	ProviderUsage ProviderUsage `json:"provider_usage,omitempty"`
 }
 
 // EncodeMsgpack writes the event with its time as RFC 3339 text.
@@ -125,5 +132,6 @@ func (e Event) EncodeMsgpack(enc *msgpack.Encoder) error {
 	return enc.Encode(msgpackEvent{
 		ID: e.ID, Account: e.Account, Entities: e.Entities, Key: e.Key, Usage: e.Usage, Model: e.Model, ServiceTier: e.ServiceTier, Basis: e.Basis,
 		Member: e.Member, At: at, Reservation: e.Reservation, Metadata: e.Metadata,
+		Conditions: e.Conditions, ServedModel: e.ServedModel, Parts: e.Parts, CostStated: e.CostStated, Uncertain: e.Uncertain, ProviderUsage: e.ProviderUsage,
 	})
 }

@@ -1,9 +1,11 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
+	"slices"
 	"sync"
 	"time"
 )
@@ -126,6 +128,9 @@ func (r *Reservation) seal(e Event) *Event {
 	if e.Key == "" {
 		e.Key = r.request.Key
 	}
+	if e.Conditions.empty() && (e.Model == "" || e.Model == r.request.Model) {
+		e.Conditions = r.request.Conditions
+	}
 	if e.Model == "" {
 		e.Model = r.request.Model
 	}
@@ -137,6 +142,8 @@ func (r *Reservation) seal(e Event) *Event {
 	}
 	e.Reservation = r.decision.Reservation
 	e.Usage, e.Metadata = maps.Clone(e.Usage), maps.Clone(e.Metadata)
+	e.PriceAs, e.Parts = slices.Clone(e.PriceAs), cloneParts(e.Parts)
+	e.Uncertain, e.ProviderUsage = slices.Clone(e.Uncertain), maps.Clone(e.ProviderUsage)
 	r.event = &e
 	return r.event
 }
@@ -179,14 +186,31 @@ func (r *Reservation) Extend(ctx context.Context, ttl time.Duration) error {
 // error the hold may have grown; calling Grow again may then hold too much until the call is settled,
 // and never too little.
 func (r *Reservation) Grow(ctx context.Context, ttl time.Duration, add Usage) error {
+	return r.grow(ctx, ExtendRequest{TTLMS: ttl.Milliseconds(), Add: add})
+}
+
+// GrowAs is Grow for a call that goes on with another model or provider. What is held, and add, which
+// may be empty, are priced by as from now on. The hold never shrinks.
+func (r *Reservation) GrowAs(ctx context.Context, ttl time.Duration, as Part, add Usage) error {
+	if err := r.grow(ctx, ExtendRequest{TTLMS: ttl.Milliseconds(), Add: add, As: &as}); err != nil {
+		return err
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.request.Model, r.request.ServiceTier, r.request.Conditions = cmp.Or(as.Model, r.request.Model), as.ServiceTier, as.Conditions
+	return nil
+}
+
+func (r *Reservation) grow(ctx context.Context, req ExtendRequest) error {
 	if r.decision.Reservation == "" {
 		return nil
 	}
 	r.growing.Lock()
 	defer r.growing.Unlock()
 	r.step++
-	d, err := r.client.GrowReservation(ctx, r.decision.Reservation, ttl, add, r.step)
-	if err != nil {
+	req.Step = r.step
+	d := new(CheckResponse)
+	if err := r.client.post(ctx, r.client.reservationRequest(r.decision.Reservation, "extend", d), req); err != nil {
 		return err
 	}
 	if !d.Allowed {

@@ -49,6 +49,13 @@ type CheckRequest struct {
 	Explain      bool     `json:"explain,omitempty"`        // answer with Chain
 	// OnExpiry has the usage recorded if the reservation expires because its caller is lost.
 	OnExpiry *OnExpiry `json:"on_expiry,omitempty"`
+
+	Conditions
+	// Parts may run in addition to Model. Policies judge their models, and their usage is added.
+	Parts []Part `json:"parts,omitempty"`
+	// Alternatives may serve instead of Model, with the same Usage; they have none of their own.
+	// Policies judge their models, and the most expensive one counts.
+	Alternatives []Part `json:"alternatives,omitempty"`
 }
 
 // OnExpiry is what becomes of a reservation that is neither settled nor released: what it holds is
@@ -76,6 +83,9 @@ type CheckResponse struct {
 	Detail       string     `json:"detail,omitempty"`   // why Policy said no, in words
 	Chain        []ChainRow `json:"chain,omitempty"`    // only with Explain
 	Index        uint64     `json:"index,omitempty"`    // log index of the state decided on
+
+	AllowUnpriced       bool `json:"allow_unpriced,omitempty"`        // a policy allows calls without a price under a hard dollar budget
+	RefuseUnpricedTools bool `json:"refuse_unpriced_tools,omitempty"` // a policy refuses requests that offer a hosted tool without a price
 
 	// Degraded says that no node of Bursar answered and this client granted the
 	// call by itself, because its options say FailOpen.
@@ -147,6 +157,15 @@ type Event struct {
 	At          time.Time         `json:"at,omitempty,omitzero"`
 	Reservation string            `json:"reservation,omitempty"` // that this event settles
 	Metadata    map[string]string `json:"metadata,omitempty"`
+
+	Conditions
+	// ServedModel is the model that the provider says it ran. It is looked for after PriceAs and before
+	// Model. If its price is used, the call counts under it, unless it is Model with a date.
+	ServedModel   string        `json:"served_model,omitempty"`
+	Parts         []Part        `json:"parts,omitempty"`          // billed on top of Usage
+	CostStated    bool          `json:"cost_stated,omitempty"`    // the usd in Usage is what the provider says the whole call cost
+	Uncertain     []string      `json:"uncertain,omitempty"`      // why the cost may be wrong, as "usage.foo"
+	ProviderUsage ProviderUsage `json:"provider_usage,omitempty"` // kept only in a line that is uncertain
 }
 
 // IngestRequest is the body of POST /v1/ingest: 1 to 1,000 events, at most 1 MiB.
@@ -181,6 +200,9 @@ type ExtendRequest struct {
 	TTLMS int64 `json:"ttl_ms"`
 	Add   Usage `json:"add,omitempty"`  // what the hold is to grow by
 	Step  int64 `json:"step,omitempty"` // the number of this growth, 1 and up; a repeat of one that was made adds nothing
+	// As is the model, tier and conditions by which the hold is priced from now on; it has no usage. If
+	// what is held costs more that way, the hold grows by the difference. Policies are not asked again.
+	As *Part `json:"as,omitempty"`
 }
 
 // ExtendResponse answers an extend.
