@@ -7,6 +7,7 @@
 //	main.go, config.go        the command tree, exit codes, signals; flags from a YAML file
 //	node/                     one node, from its data directory to its open ports, and back
 //	ctl/                      the clients of the API, one file for each resource
+//	e2e/                      tests that run the program as real processes
 //	serve.go                  the flags of a node
 //	gateway.go                a gateway by itself
 //	dev*.go, demo*.go         three nodes in one process, and the company that they begin with

@@ -1,0 +1,55 @@
+package e2e
+
+import (
+	"fmt"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"syscall"
+)
+
+// balancerConfig is the configuration that users are given, seen from a package below this one.
+const balancerConfig = "../../../../deploy/haproxy.cfg"
+
+// StartBalancer runs the real haproxy over the cluster's nodes and returns its
+// base URL. Without haproxy on this machine the test is skipped.
+func (c *Cluster) StartBalancer() string {
+	c.T.Helper()
+	program, err := exec.LookPath("haproxy")
+	if err != nil {
+		c.T.Skip("haproxy is not installed")
+	}
+	addr := Loopback(FreePorts(c.T, 1))
+	log, err := os.Create(filepath.Join(c.Dir, "haproxy.log"))
+	if err != nil {
+		c.T.Fatal(err)
+	}
+	cmd := exec.Command(program, "-W", "-f", balancerConfig)
+	cmd.Env = []string{"BURSAR_LB=" + addr}
+	for i, node := range c.Nodes {
+		cmd.Env = append(cmd.Env, fmt.Sprintf("BURSAR_%d=%s", i+1, node.HTTP))
+	}
+	cmd.Stdout, cmd.Stderr = log, log
+	cmd.SysProcAttr = DieWithParent()
+	if err := cmd.Start(); err != nil {
+		c.T.Fatal(err)
+	}
+	c.T.Cleanup(func() {
+		cmd.Process.Signal(syscall.SIGTERM)
+		cmd.Wait()
+		log.Close()
+		if said, err := os.ReadFile(log.Name()); err == nil && c.T.Failed() {
+			c.T.Logf("haproxy: %s", said)
+		}
+	})
+	base := "http://" + addr
+	Eventually(c.T, ReadyWithin, func() error {
+		status, body, err := c.Do(c.T.Context(), http.MethodGet, base+"/readyz", nil)
+		if err == nil && status != http.StatusOK {
+			err = fmt.Errorf("/readyz through the load balancer: %d %s", status, body)
+		}
+		return err
+	})
+	return base
+}

@@ -1,0 +1,55 @@
+package e2e
+
+import (
+	"fmt"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+)
+
+// The ports of `bursar dev` relative to --base-port, as its help gives them, and the time it has to stop.
+const (
+	DevGatewayOffset = -10
+	DevAdminOffset   = 10
+	DevPorts         = 30
+	DevStopTimeout   = 10 * time.Second
+)
+
+// StartDev runs `bursar dev` and returns it once it has printed its welcome.
+func StartDev(t *testing.T, dir string, port, nodes int) *Process {
+	t.Helper()
+	p := Launch(t, filepath.Join(t.TempDir(), "log"), nil, "dev",
+		"--data-dir", dir, "--base-port", strconv.Itoa(port), "--nodes", strconv.Itoa(nodes), "--quiet")
+	Eventually(t, ReadyWithin, func() error {
+		if !p.Running() {
+			t.Fatalf("ended with code %d\n%s", p.Cmd.ProcessState.ExitCode(), p.Tail())
+		}
+		if !strings.Contains(p.Stdout.String(), "Ctrl-C") {
+			return fmt.Errorf("no welcome yet: %s\n%s", p.Stdout, p.Tail())
+		}
+		return nil
+	})
+	return p
+}
+
+// FreeDevPorts returns a --base-port: the gateway's port lies below it.
+func FreeDevPorts(t *testing.T) int {
+	t.Helper()
+	return FreePorts(t, DevPorts-DevGatewayOffset) - DevGatewayOffset
+}
+
+// PastedLines returns the lines of the welcome that a reader would paste into a shell.
+func PastedLines(welcome string) (curls []string, token string) {
+	for line := range strings.Lines(welcome) {
+		line = strings.TrimSpace(line)
+		if after, ok := strings.CutPrefix(line, "export BURSAR_TOKEN="); ok {
+			token = after
+		}
+		if strings.HasPrefix(line, "curl ") {
+			curls = append(curls, line)
+		}
+	}
+	return curls, token
+}

@@ -1,0 +1,11 @@
+// Package e2e runs the program as real processes, for the tests in the packages below it. Each of
+// those has one subject and stays far below the ten minutes that `go test` gives a package.
+//
+//	program.go             building the program once for all packages; Main, Long, NotShort
+//	process.go, ports.go   one run of the program; ports that no other test gets
+//	cluster.go             nodes that are started, killed and asked
+//	command.go, dev.go     commands against a cluster; `bursar dev`
+//	load.go, books.go      clients that keep their own books, and the comparison with the cluster's
+//	peernet.go             the network between the nodes, cut and delayed
+//	balancer.go            the real haproxy in front of the nodes
+package e2e

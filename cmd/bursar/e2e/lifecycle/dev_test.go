@@ -1,0 +1,158 @@
+package lifecycle
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/ctl"
+	"github.com/bursar-dev/bursar/cmd/bursar/e2e"
+)
+
+// demoBudgets is how many budgets the demo account has.
+const demoBudgets = 13
+
+func TestDevPrintsCallsThatWorkWhenPasted(t *testing.T) {
+	if _, err := exec.LookPath("curl"); err != nil {
+		t.Skip("no curl here")
+	}
+	dir, port := t.TempDir(), e2e.FreeDevPorts(t)
+	began := time.Now()
+	dev := e2e.StartDev(t, dir, port, 3)
+	t.Logf("up in %v", time.Since(began).Round(time.Millisecond))
+	curls, token := e2e.PastedLines(dev.Stdout.String())
+	if len(curls) != 5 || token == "" {
+		t.Fatalf("%d calls and the token %q in\n%s", len(curls), token, dev.Stdout)
+	}
+	paste := func(line string, answer any) {
+		t.Helper()
+		out, err := exec.Command("sh", "-c", line).CombinedOutput()
+		if err == nil {
+			err = json.Unmarshal(out, answer)
+		}
+		if err != nil {
+			t.Fatalf("%s\n%s: %v", line, out, err)
+		}
+	}
+	var said struct {
+		Choices []struct{ Message struct{ Content string } }
+		Usage   struct {
+			Prompt int64 `json:"prompt_tokens"`
+			Output int64 `json:"completion_tokens"`
+		}
+	}
+	if paste(curls[0], &said); len(said.Choices) != 1 || said.Choices[0].Message.Content == "" {
+		t.Errorf("the gateway: %+v", said)
+	}
+	chat := said.Usage.Prompt + said.Usage.Output
+	e2e.Eventually(t, e2e.CallTimeout, func() error {
+		var ledger client.List[client.LedgerLine]
+		if paste(curls[1], &ledger); len(ledger.Items) != 1 {
+			return fmt.Errorf("%d lines", len(ledger.Items))
+		}
+		if u := ledger.Items[0].Usage; u["tokens"] != chat || u["usd"] != 1000*said.Usage.Prompt+4000*said.Usage.Output {
+			t.Errorf("the provider tells %+v, the ledger %v", said.Usage, u)
+		}
+		return nil
+	})
+	curls = curls[2:]
+
+	var check client.CheckResponse
+	if paste(curls[0], &check); !check.Allowed || check.Reservation == "" {
+		t.Errorf("check: %+v", check)
+	}
+	var ingest client.IngestResponse
+	if paste(curls[1], &ingest); ingest.Accepted != 1 || ingest.Durability != client.DurabilityQuorum {
+		t.Errorf("ingest: %+v", ingest)
+	}
+	var balances client.List[client.Balance]
+	used := func() (tokens int64) {
+		paste(curls[2], &balances)
+		for _, b := range balances.Items {
+			if b.Entity == "alice" && b.Capability == "tokens" {
+				tokens = b.Used
+			}
+		}
+		return tokens
+	}
+	if got := used(); got != 1200+chat {
+		t.Errorf("alice has used %d tokens, want %d: %+v", got, 1200+chat, balances.Items)
+	}
+	if len(balances.Items) != demoBudgets {
+		t.Errorf("%d balances, want %d", len(balances.Items), demoBudgets)
+	}
+
+	if code := dev.Stop(syscall.SIGINT, e2e.DevStopTimeout+5*time.Second); code != e2e.ExitDone {
+		t.Fatalf("Ctrl-C ended it with code %d\n%s", code, dev.Tail())
+	}
+	again := e2e.StartDev(t, dir, port, 3)
+	_, second := e2e.PastedLines(again.Stdout.String())
+	if second != token {
+		t.Errorf("after a restart the token is another one")
+	}
+	if got := used(); got != 1200+chat {
+		t.Errorf("after a restart alice has used %d tokens, want %d", got, 1200+chat)
+	}
+	if code := again.Stop(syscall.SIGINT, e2e.DevStopTimeout+5*time.Second); code != e2e.ExitDone {
+		t.Errorf("Ctrl-C ended it with code %d\n%s", code, again.Tail())
+	}
+
+	fewer := e2e.Launch(t, filepath.Join(t.TempDir(), "log"), nil, "dev", "--data-dir", dir, "--base-port", strconv.Itoa(port), "--nodes", "1")
+	if code := fewer.Wait(20 * time.Second); code != ctl.ExitUsage || !strings.Contains(fewer.Logged(), "--nodes 3") {
+		t.Errorf("fewer nodes: code %d\n%s", code, fewer.Tail())
+	}
+}
+
+func TestDevRunsAloneAndNamesThePortInUse(t *testing.T) {
+	t.Parallel()
+	dir, port := t.TempDir(), e2e.FreeDevPorts(t)
+	dev := e2e.StartDev(t, dir, port, 1)
+	_, token := e2e.PastedLines(dev.Stdout.String())
+	c := &e2e.Cluster{T: t, Token: token, HTTP: &http.Client{Timeout: e2e.CallTimeout}}
+	status, body, err := c.Do(t.Context(), http.MethodGet, "http://"+e2e.Loopback(port)+"/readyz", nil)
+	if err != nil || status != http.StatusOK {
+		t.Errorf("/readyz: %d %s %v", status, body, errors.Join(err))
+	}
+	callProviderOnThisMachine(c, port, dir)
+	other := e2e.Launch(t, filepath.Join(t.TempDir(), "log"), nil, "dev", "--data-dir", t.TempDir(), "--base-port", strconv.Itoa(port), "--nodes", "1")
+	if code := other.Wait(20 * time.Second); code != e2e.ExitFailed || !strings.Contains(other.Logged(), e2e.Loopback(port)) || !strings.Contains(other.Logged(), "--base-port") {
+		t.Errorf("a second one on the same ports: code %d\n%s", code, other.Tail())
+	}
+	if code := dev.Stop(syscall.SIGINT, e2e.DevStopTimeout+5*time.Second); code != e2e.ExitDone {
+		t.Errorf("Ctrl-C ended it with code %d\n%s", code, dev.Tail())
+	}
+}
+
+// callProviderOnThisMachine gives dev's gateway a provider on loopback, as people do who try theirs out.
+func callProviderOnThisMachine(c *e2e.Cluster, port int, dir string) {
+	c.T.Helper()
+	company := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		fmt.Fprint(w, `{"id":"c-1","model":"gpt-4o-mini","choices":[{"message":{"role":"assistant","content":"from next door"}}],"usage":{"prompt_tokens":3,"completion_tokens":2}}`)
+	}))
+	defer company.Close()
+	if err := c.Call(http.MethodPut, "http://"+e2e.Loopback(port+e2e.DevAdminOffset)+"/v1/providers/next-door", client.Provider{Kind: "openai", BaseURL: company.URL + "/v1"}, nil); err != nil {
+		c.T.Fatal(err)
+	}
+	key, err := os.ReadFile(filepath.Join(dir, "key"))
+	if err != nil {
+		c.T.Fatal(err)
+	}
+	_, secret, _ := strings.Cut(strings.TrimSpace(string(key)), " ")
+	c.Token = secret
+	status, body, err := c.Do(c.T.Context(), http.MethodPost, "http://"+e2e.Loopback(port+e2e.DevGatewayOffset)+"/v1/chat/completions", map[string]any{"model": "gpt-4o-mini", "messages": []any{}})
+	if err != nil || status != http.StatusOK || !strings.Contains(string(body), "from next door") {
+		c.T.Errorf("a provider on loopback: %d %s %v", status, body, err)
+	}
+}

@@ -1,0 +1,164 @@
+package e2e
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/bursar-dev/bursar/cmd/bursar/node"
+)
+
+// Process is one run of the program. It dies with the test.
+type Process struct {
+	t      *testing.T
+	Cmd    *exec.Cmd
+	Stdout *LockedBuffer
+	log    string // path of what it wrote to standard error
+	exited chan struct{}
+}
+
+// Launch starts the program. Of the environment only what it needs is passed on.
+func Launch(t *testing.T, log string, env []string, args ...string) *Process {
+	t.Helper()
+	return LaunchProgram(t, Program(t), log, env, args...)
+}
+
+// LaunchProgram is launch for another build of the program.
+func LaunchProgram(t *testing.T, program, log string, env []string, args ...string) *Process {
+	t.Helper()
+	stderr, err := os.OpenFile(log, os.O_CREATE|os.O_APPEND|os.O_WRONLY, node.ModePrivate)
+	if err != nil {
+		t.Fatal(err)
+	}
+	p := &Process{t: t, Stdout: &LockedBuffer{}, log: log, exited: make(chan struct{})}
+	p.Cmd = exec.Command(program, args...)
+	p.Cmd.Env = append([]string{"HOME=" + t.TempDir(), "PATH=" + os.Getenv("PATH")}, env...)
+	p.Cmd.Stdout = p.Stdout
+	p.Cmd.Stderr = stderr
+	p.Cmd.SysProcAttr = DieWithParent()
+	starting.Lock()
+	err = p.Cmd.Start()
+	starting.Unlock()
+	if err != nil {
+		t.Fatal(err)
+	}
+	go func() {
+		p.Cmd.Wait()
+		stderr.Close()
+		close(p.exited)
+	}()
+	t.Cleanup(func() { p.Kill(); p.checkLog() })
+	return p
+}
+
+// checkLog fails the test if the process panicked or raced, which its caller may have taken for a crash of the test's own making.
+func (p *Process) checkLog() {
+	const shown = 6_000 // bytes
+	for _, sign := range []string{"WARNING: DATA RACE", "panic: ", "invariant violated"} {
+		if _, after, found := strings.Cut(p.Logged(), sign); found {
+			p.t.Errorf("%s has logged %s%s", filepath.Base(p.log), sign, after[:min(len(after), shown)])
+			return
+		}
+	}
+}
+
+// Kill ends the process as a power cut would, as far as processes go: kill -9.
+func (p *Process) Kill() {
+	p.Cmd.Process.Signal(syscall.SIGKILL)
+	<-p.exited
+}
+
+// Stop sends a signal and returns the exit code.
+func (p *Process) Stop(signal os.Signal, within time.Duration) int {
+	p.t.Helper()
+	p.Cmd.Process.Signal(signal)
+	return p.Wait(within)
+}
+
+// Wait waits for the process to end by itself and returns its exit code.
+func (p *Process) Wait(within time.Duration) int {
+	p.t.Helper()
+	select {
+	case <-p.exited:
+	case <-time.After(within):
+		p.t.Fatalf("the process did not end within %v\n%s", within, p.Tail())
+	}
+	return p.Cmd.ProcessState.ExitCode()
+}
+
+// Running reports whether the process has not ended.
+func (p *Process) Running() bool {
+	select {
+	case <-p.exited:
+		return false
+	default:
+		return true
+	}
+}
+
+// Logged returns all that the process, and those before it with the same log, wrote to standard error.
+func (p *Process) Logged() string {
+	data, err := os.ReadFile(p.log)
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	return string(data)
+}
+
+// Tail returns the end of the log.
+func (p *Process) Tail() string {
+	const lines = 40
+	all := strings.Split(strings.TrimSpace(p.Logged()), "\n")
+	return fmt.Sprintf("--- %s\n%s", filepath.Base(p.log), strings.Join(all[max(0, len(all)-lines):], "\n"))
+}
+
+// LockedBuffer collects output that is read while it is written.
+type LockedBuffer struct {
+	mu sync.Mutex
+	b  bytes.Buffer
+}
+
+func (l *LockedBuffer) Write(p []byte) (int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.b.Write(p)
+}
+
+func (l *LockedBuffer) String() string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.b.String()
+}
+
+// Eventually calls f until it returns nil, and fails the test with its last error after within.
+func Eventually(t *testing.T, within time.Duration, f func() error) {
+	t.Helper()
+	if err := Retry(t.Context(), within, f); err != nil {
+		t.Fatalf("not within %v: %v", within, err)
+	}
+}
+
+// Retry calls f until it returns nil; after within it returns the last error.
+func Retry(ctx context.Context, within time.Duration, f func() error) error {
+	deadline := time.Now().Add(within)
+	for {
+		err := f()
+		if err == nil || time.Now().After(deadline) {
+			return err
+		}
+		select {
+		case <-ctx.Done():
+			return errors.Join(err, ctx.Err())
+		case <-time.After(20 * time.Millisecond):
+		}
+	}
+}
