@@ -2,6 +2,7 @@ package provider
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 )
 
@@ -22,6 +23,20 @@ type Answer struct {
 	// Pending: the response is still being made, and its usage can be asked for by its ID.
 	Pending bool
 
+	Speed, Region string // as reported; empty: not reported
+	Size, Quality string // of images, likewise
+	Extra         []Part // what is billed besides Usage; an estimate for a tool that has not reported yet
+	Cost          int64  // nano-dollars that the provider states for the whole call
+	CostStated    bool
+	Uncertain     []string // what was not understood, such as "usage.foo"; at most 16
+	Broken        bool     // the body is not a complete JSON object
+	Thinking      bool     // a stream is in the middle of reasoning
+
+	reported
+	tools     toolUse
+	hasOutput bool  // a choice, an item or a block has come, even one without text
+	least     int64 // output tokens that a usage object without input has reported
+
 	made int64  // tokens of the output, roughly
 	text []byte // of the output, the first maxText bytes
 	rest int64  // tokens after that, roughly
@@ -36,9 +51,9 @@ func (a *Answer) Made() int64 { return a.made }
 // vocabulary; nil: Estimate.
 func (a *Answer) Counted(count func(model, text string) int64) int64 {
 	if count == nil || len(a.text) == 0 {
-		return a.made
+		return max(a.made, a.least)
 	}
-	return count(a.Model, string(a.text)) + a.rest
+	return max(count(a.Model, string(a.text))+a.rest, a.least)
 }
 
 // say adds a piece of output, still escaped as in JSON.
@@ -46,7 +61,7 @@ func (a *Answer) say(piece []byte) {
 	n := Estimate(piece)
 	a.made += n
 	if n > 0 {
-		a.Told, a.Final = false, false // what was told before does not have it
+		a.Told, a.Final, a.CostStated = false, false, false // what was told before does not have it
 	}
 	if len(a.text)+len(piece) > maxText {
 		a.rest += n
@@ -66,42 +81,29 @@ func (a *Answer) say(piece []byte) {
 func (a *Answer) sayAll(b []byte) {
 	_ = eachString(b, func(name, s []byte) {
 		switch string(name) {
-		case "content", "text", "refusal", "reasoning_content", "reasoning", "thinking", "arguments", "partial_json", "name":
+		case "content", "text", "refusal", "reasoning_content", "reasoning", "thinking", "arguments", "partial_json", "name", "transcript":
 			a.say(s)
 		}
 	})
 }
 
-// ReadAnswer reads an answer that came in one piece.
-func ReadAnswer(r *Request, body []byte) *Answer {
-	a := &Answer{Ended: true}
-	a.describe(body)
-	usage := member(body, "usage")
-	switch {
-	case r.Endpoint.Free:
-		a.Told = true
-	case !isNull(usage) && r.Endpoint.Dialect == Anthropic:
-		a.Usage, a.Told = anthropicUsage(usage, Usage{}), true
-	case !isNull(usage):
-		a.Usage, a.Told = r.Endpoint.usage(usage), true
-		a.countSearches(member(body, "output"))
-	case r.Endpoint.kind == transcript:
-		a.readTranscript(body)
-	case r.Endpoint.kind == images: // a model that is billed by the picture tells nothing else
-		_ = elements(member(body, "data"), func([]byte) bool { a.Usage.Images++; return true })
-		a.Told = true
-	default:
-		a.Pending = a.pending(member(body, "status"))
-		for _, name := range []string{"choices", "output", "content"} {
-			a.sayAll(member(body, name))
-		}
-	}
-	return a
+// Unbilled reports whether the response is an error that came before any output or usage. It costs
+// nothing, whatever its status.
+func (a *Answer) Unbilled() bool {
+	return a.Failed && !a.hasOutput && a.made == 0 && a.Cost == 0 && a.Total() == (Usage{}) && a.report.marks == nil
 }
 
-// describe reads an answer's id, model and tier.
-func (a *Answer) describe(b []byte) {
-	_ = members(b, func(name, value []byte) bool {
+// envelope has the members of a response, or of one event of a chat, that are read further.
+type envelope struct {
+	usage, toolUsage, svgUsage []byte
+	output                     []byte // choices, items, blocks or images
+	tools                      []byte
+	status, delta, stop        []byte
+}
+
+// open reads the members of a response or an event in one pass.
+func (a *Answer) open(b []byte) (e envelope, err error) {
+	err = members(b, func(name, value []byte) bool {
 		switch string(name) {
 		case "id":
 			keep(&a.ID, value)
@@ -109,30 +111,118 @@ func (a *Answer) describe(b []byte) {
 			keep(&a.Model, value)
 		case "service_tier":
 			keep(&a.Tier, value)
+		case "size":
+			keep(&a.Size, value)
+		case "quality":
+			keep(&a.Quality, value)
+		case "error":
+			a.Failed = a.Failed || isError(value)
+		case "object", "type":
+			a.Failed = a.Failed || string(value) == `"error"`
+		case "usage":
+			e.usage = value
+		case "x_groq":
+			if isNull(e.usage) && bytes.Contains(value, []byte(`"usage"`)) {
+				e.usage = member(value, "usage")
+			}
+		case "tool_usage":
+			e.toolUsage = value
+		case "svg_usage":
+			e.svgUsage = value
+		case "choices", "output", "content", "data":
+			if isEmpty(e.output) {
+				e.output = value
+			}
+		case "tools":
+			e.tools = value
+		case "status":
+			e.status = value
+		case "delta":
+			e.delta = value
+		case "stop_details":
+			e.stop = value
 		}
 		return true
 	})
+	return e, err
 }
 
-// keep sets s to a string, unless it has that value already. In a stream it nearly always has.
-func keep(s *string, value []byte) {
-	if len(value) > 2 && value[0] == '"' && string(value[1:len(value)-1]) != *s {
-		*s = unquote(value)
+// isEmpty reports whether a value is missing, null, or a string, an array or an object with nothing in it.
+func isEmpty(value []byte) bool {
+	return isNull(value) || len(value) > 1 && ends(value[0]) && space(value, 1) == len(value)-1
+}
+
+// isError reports whether the member "error" has one. Some servers always send the member.
+func isError(value []byte) bool { return !isEmpty(value) && (value[0] == '{' || value[0] == '"') }
+
+// ReadAnswer reads a whole response. That may be a stream of events, too.
+func ReadAnswer(r *Request, body []byte) *Answer {
+	if stream, _ := Sniff(body); stream && (r.Stream || r.Endpoint.kind != transcript) && !r.Endpoint.Free {
+		return readEvents(r, body)
+	}
+	a := &Answer{Ended: true}
+	body = bytes.TrimPrefix(body, byteOrderMark)
+	e, err := a.open(body)
+	if r.Endpoint.Free {
+		a.Told = true
+		return a
+	}
+	a.Broken = err != nil && r.Endpoint.kind != transcript && r.Endpoint.kind != speech // those need not be JSON
+	a.readOutput(r, e)
+	a.readUsage(r, e)
+	if a.report.n[slotOutput] == 0 || a.report.garbled || !a.report.hasInput() {
+		a.countOutput(r, e, body)
+	}
+	a.Pending = a.report.tokens() == 0 && (string(e.status) == `"queued"` || string(e.status) == `"in_progress"`)
+	a.Told = a.Told || a.believable(r) && !a.Pending
+	a.compose(r)
+	return a
+}
+
+// readOutput reads what the output of a whole response shows of hosted tools.
+func (a *Answer) readOutput(r *Request, e envelope) {
+	a.readStop(e.stop)
+	if isEmpty(e.output) {
+		return
+	}
+	a.hasOutput = true
+	switch r.Endpoint.kind {
+	case responses:
+		a.tools = toolUse{}
+		_ = elements(e.output, func(item []byte) bool { a.tools.readItem(r, item); return true })
+	case messages:
+		_ = elements(e.output, func(block []byte) bool { a.readBlock(r, block); return true })
 	}
 }
 
-func (a *Answer) pending(status []byte) bool {
-	s := unquote(status)
-	return s == "queued" || s == "in_progress"
+// countOutput measures the output of a response whose usage may not have it.
+func (a *Answer) countOutput(r *Request, e envelope, body []byte) {
+	switch kind := r.Endpoint.kind; {
+	case r.Endpoint.Media() && a.report.tokens()+a.report.n[slotMillis] > 0, kind == embeddings:
+	case kind == transcript && !a.Failed:
+		a.readTranscript(body)
+	case kind == images: // a model that is billed by the image reports nothing else
+		_ = elements(e.output, func([]byte) bool { a.report.n[slotImages]++; return true })
+		a.Told = a.report.n[slotImages] > 0 && !a.Broken
+	case a.Broken && e.output == nil:
+		a.sayAll(append(body[:len(body):len(body)], ` "`...)) // closes a string that was cut
+	default:
+		a.sayAll(e.output)
+	}
 }
 
-// countSearches counts the web searches among a response's items. They are billed one by one, and
-// no usage object has them.
-func (a *Answer) countSearches(output []byte) {
-	_ = elements(output, func(item []byte) bool {
-		if unquote(member(item, "type")) == "web_search_call" {
-			a.Usage.Searches++
-		}
-		return true
-	})
+// keep sets s to a short string, unless it has that value already. In a stream it nearly always has.
+func keep(s *string, value []byte) {
+	if text := inner(value); len(text) > 0 && string(text) != *s {
+		*s = cmp.Or(shortString(value), *s)
+	}
+}
+
+// shortString returns a JSON string that can be a name or an id; of any other value nothing.
+func shortString(value []byte) string {
+	const maxLen = 4 << 10
+	if len(value) > maxLen {
+		return ""
+	}
+	return unquote(value)
 }

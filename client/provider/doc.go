@@ -18,7 +18,25 @@
 // written to one; Anthropic leaves those parts out, so they are added. A stream of Anthropic's tells its output
 // anew with each event, so the last number counts and nothing is summed.
 //
-// Files: endpoint.go (paths) · request.go (what is asked) · estimate.go (tokens of a text, roughly) · answer.go
-// (an answer in one piece) · stream.go, event.go (one in events) · form.go (uploads) · media.go (pictures and sound) ·
-// usage.go · refusal.go · scan.go (JSON)
+// # Parts
+//
+// One call can be billed for several models: an advisor, a compaction, a declined attempt, an image tool.
+// Request.Others names them beforehand. Answer.Usage is the main model's usage, and Answer.Extra has the rest.
+//
+// # What is not understood
+//
+// Tables say what each member of a usage object, each tier and each type of tool means. A non-zero member
+// without a row, a malformed number or a total that does not add up is named in Answer.Uncertain. To support a new
+// one, add a row and a test. TestSDKNamesAreMapped fails when the official SDKs have one without a row.
+//
+// # Files
+//
+// Requests: endpoint.go (paths) · request.go (parameters) · tools.go (tools and other models) · prompt.go (prefixes,
+// cache lifetimes) · estimate.go (tokens of a text) · form.go (uploads) · media.go (images and audio) · body.go (what is sent).
+//
+// Responses: answer.go (whole) · stream.go, event.go (streamed) · fields.go (the tables of usage) · report.go (one usage
+// object) · iterations.go (Anthropic's list) · hosted.go (tools that ran) · bill.go (all of them together) ·
+// terms.go (tiers, parts) · usage.go · refusal.go.
+//
+// JSON: scan.go · number.go.
 package provider

@@ -72,6 +72,11 @@ func Find(path string) *Endpoint {
 // InputOnly reports whether a call is billed for its input alone.
 func (e *Endpoint) InputOnly() bool { return e.kind == embeddings }
 
+// converses reports whether a request is a conversation that a model continues.
+func (e *Endpoint) converses() bool {
+	return e.kind == chat || e.kind == responses || e.kind == messages
+}
+
 // tellsUsageOnDemand reports whether a stream has its usage only if that is asked for.
 func (e *Endpoint) tellsUsageOnDemand() bool { return e.kind == chat || e.kind == completions }
 

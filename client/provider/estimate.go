@@ -50,16 +50,40 @@ func Estimate(s []byte) int64 {
 
 func isLetter(c byte) bool { return c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' }
 
-// estimateInput returns roughly how many tokens a part of a request is. What holds a picture or a file
-// counts by the piece.
-func estimateInput(b []byte) (tokens int64) {
-	const overhead = 2 // tokens that stand between two parts of a prompt
-	others := eachString(b, func(name, s []byte) {
-		if len(s) > longData && (string(name) == "data" || string(name) == "file_data" || string(s[:5]) == "data:") {
-			tokens += mediaTokens
-			return
+// estimateString returns roughly how many tokens a string of a request is, by the name that it stands
+// under. An image or a file counts by the piece. Base64 in a text is billed as text, so the name decides.
+func estimateString(name, s []byte) int64 {
+	const overhead = 2             // tokens that stand between two parts of a prompt
+	const encryptedBytesAToken = 4 // the provider bills the text that it decrypts
+	if len(s) <= longData {
+		return Estimate(s) + overhead
+	}
+	switch string(name) {
+	case "text", "content":
+		return Estimate(s) + overhead
+	case "encrypted_content", "encrypted_index", "signature", "thought_signature":
+		if isBase64(s[:longData]) {
+			return int64(len(s)) / encryptedBytesAToken
 		}
-		tokens += Estimate(s) + overhead
-	})
-	return tokens + others
+	case "data", "file_data", "result", "b64_json", "image", "images", "image_url", "url", "bytes":
+		if isBase64(s[:longData]) {
+			return mediaTokens
+		}
+	}
+	if string(s[:5]) == "data:" {
+		return mediaTokens
+	}
+	return Estimate(s) + overhead
 }
+
+// isBase64 reports whether s has only the characters of base64, in either alphabet, and of JSON's escapes.
+func isBase64(s []byte) bool {
+	for _, c := range s {
+		if !isLetter(c) && !isDigit(c) && c != '+' && c != '/' && c != '-' && c != '_' && c != '\\' {
+			return false
+		}
+	}
+	return true
+}
+
+func isDigit(c byte) bool { return c >= '0' && c <= '9' }

@@ -73,9 +73,29 @@ func lineEnd(b []byte, i int) (after int, whole bool) {
 func (e *Events) Rest() []byte { return e.buf[e.from:] }
 func (e *Events) Held() int    { return len(e.buf) - e.from }
 
+// SniffLen is the most bytes that Sniff needs.
+const SniffLen = 64
+
+var byteOrderMark = []byte("\xef\xbb\xbf")
+
+// Sniff reports whether a body that begins with head is a stream of events, whatever its Content-Type
+// says. If it is not sure, it needs more of the body.
+func Sniff(head []byte) (stream, sure bool) {
+	head = head[:min(len(head), SniffLen)]
+	line := bytes.TrimLeft(bytes.TrimPrefix(head, byteOrderMark), " \t\r\n")
+	short := bytes.HasPrefix(byteOrderMark, head)
+	for _, field := range [...]string{"data:", "event:", "id:", "retry:", ":"} {
+		if bytes.HasPrefix(line, []byte(field)) {
+			return true, true
+		}
+		short = short || bytes.HasPrefix([]byte(field), line)
+	}
+	return false, !short || len(head) == SniffLen
+}
+
 // data returns what an event says: the text of its data lines. Nearly all have one, of which it is a part.
 func data(event []byte) (data []byte) {
-	for rest := event; len(rest) > 0; {
+	for rest := bytes.TrimPrefix(event, byteOrderMark); len(rest) > 0; {
 		n := bytes.IndexAny(rest, "\r\n")
 		line := rest
 		if n >= 0 {

@@ -68,7 +68,9 @@ func (r *Request) readForm() error {
 			return refuse(name, "The form has %q twice or in another spelling, and parsers differ in which they read. Send it once.", stem)
 		}
 		seen[stem], rest = true, after
-		r.readFormField(name, file, value)
+		if err := r.readFormField(name, file, value); err != nil {
+			return err
+		}
 	}
 	return refuse("", "The form has %d parts or more.", maxNames)
 }
@@ -101,7 +103,7 @@ func readPart(b []byte) (name string, file bool, value []byte, ok bool) {
 
 const maxPartHead = 4 << 10 // bytes
 
-func (r *Request) readFormField(name string, file bool, value []byte) {
+func (r *Request) readFormField(name string, file bool, value []byte) error {
 	switch {
 	case name == "file":
 		r.media.millis = playTime(value)
@@ -116,6 +118,13 @@ func (r *Request) readFormField(name string, file bool, value []byte) {
 	case name == "prompt":
 		r.Input += Estimate(value)
 	case name == "quality":
-		r.media.quality = string(value)
+		r.Quality = chosen(string(value))
+	case name == "size":
+		r.Size = chosen(string(value))
+	case name == "svg[model]":
+		return r.addOther(OtherModel{Model: string(value), Param: "svg", Extra: true})
+	case name == "svg":
+		return r.readExtraModel(name, value)
 	}
+	return nil
 }

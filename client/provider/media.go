@@ -4,8 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/binary"
-	"encoding/json"
-	"math"
 	"unicode/utf8"
 )
 
@@ -27,7 +25,6 @@ const (
 // media is what a request says about pictures and sound.
 type media struct {
 	pictures   int64 // that are sent along
-	quality    string
 	characters int64 // that are to be spoken
 	millis     int64 // of the recording that is sent
 }
@@ -47,7 +44,7 @@ func (r *Request) MediaUsage(inTokens bool, a *Answer) Usage {
 	}
 	switch kind := r.Endpoint.kind; {
 	case kind == images && inTokens:
-		sent, made := m.pictures*mediaTokens, r.Choices*pictureTokens(m.quality)
+		sent, made := m.pictures*mediaTokens, r.Choices*pictureTokens(r.Quality)
 		return Usage{Input: r.Input + sent, InputImage: sent, Output: made, OutputImage: made}
 	case kind == images:
 		return Usage{Images: r.Choices}
@@ -97,8 +94,8 @@ func playTime(sound []byte) int64 {
 // readTranscript reads a transcript without a usage object. The verbose one tells the recording's
 // duration. Of the others, the words show how long it was at least, however well it was compressed.
 func (a *Answer) readTranscript(body []byte) {
-	if a.Usage.Millis = millis(member(body, "duration")); a.Usage.Millis > 0 {
-		a.Told = true
+	if ms, _, ok := scaled(member(body, "duration"), 3); ok && ms > 0 && ms <= maxCount {
+		a.report.counts.n[slotMillis], a.Told = ms, true
 		return
 	}
 	if text := member(body, "text"); text != nil {
@@ -111,30 +108,4 @@ func (a *Answer) readTranscript(body []byte) {
 		}
 	}
 	a.heard = spoken / charactersASecond * 1000
-}
-
-// millis returns a JSON number of seconds in milliseconds; of any other value 0.
-func millis(value []byte) int64 {
-	const most = 1e9 // seconds
-	var seconds float64
-	if json.Unmarshal(value, &seconds) != nil || seconds < 0 || seconds > most {
-		return 0
-	}
-	return int64(math.Round(seconds * 1000))
-}
-
-// usage reads the usage object of an answer in OpenAI's dialect. Models for pictures and speech call
-// their output plain tokens, but the price book has them as tokens of pictures and of sound.
-func (e *Endpoint) usage(b []byte) Usage {
-	u := openAIUsage(b)
-	switch {
-	case e.kind == images && u.OutputImage == 0:
-		u.OutputImage = u.Output
-	case e.kind == speech && u.OutputAudio == 0:
-		u.OutputAudio = u.Output
-	case e.kind == transcript:
-		u.Millis = millis(member(b, "seconds"))
-		u.InputAudio = max(u.InputAudio, integer(at(b, "input_token_details", "audio_tokens")))
-	}
-	return u
 }

@@ -86,12 +86,14 @@ func ErrorEvent(r *Request, k Kind, message string) []byte {
 		name = "event: error\n"
 	case responses:
 		name = "event: error\n"
+		w := words[k][d]
 		v = struct {
-			Type    string  `json:"type"`
-			Code    string  `json:"code"`
-			Message string  `json:"message"`
-			Param   *string `json:"param"`
-		}{"error", words[k][d].code, message, nil}
+			Type    string      `json:"type"`
+			Code    string      `json:"code"`
+			Message string      `json:"message"`
+			Param   *string     `json:"param"`
+			Error   openAIError `json:"error"` // OpenAI's SDKs raise only for this member
+		}{"error", w.code, message, nil, openAIError{Message: message, Type: w.kind, Code: &w.code}}
 	}
 	body, _ := json.Marshal(v) // strings do not fail
 	return []byte(name + "data: " + string(body) + "\n\n")

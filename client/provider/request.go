@@ -2,6 +2,7 @@ package provider
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -31,6 +32,23 @@ type Request struct {
 	// HideUsage: the client did not ask for a stream's usage, so it must not see any.
 	HideUsage bool
 
+	PreviousParam string       // the parameter that names Previous
+	Others        []OtherModel // every model that it names besides Model
+	Tools         []Tool       // the hosted tools that it offers
+	Speed, Region string       // empty: standard, anywhere
+	Size, Quality string       // of images; empty: the provider chooses
+	SearchContext string       // low, medium or high; empty: the provider's default
+	Reasoning     Reasoning
+	// CostInDollars: a cost that the provider states without a currency is in dollars. The caller sets
+	// it; see StatesDollars.
+	CostInDollars bool
+
+	prompt         prompt
+	threaded       bool // Anthropic stores the conversation
+	alwaysSearches bool // a chat with web_search_options
+	largeContainer bool // with more memory than the price book's
+	discounted     bool // a background response with a completion window
+
 	body       []byte
 	boundary   string // of a form; empty: the body is JSON
 	media      media
@@ -40,6 +58,16 @@ type Request struct {
 	options    span   // stream_options; empty: there are none
 	include    span   // include_usage in them
 }
+
+// Reasoning is what a request says about reasoning.
+type Reasoning int
+
+// The settings of reasoning.
+const (
+	ReasoningUnknown Reasoning = iota // the model's default applies
+	ReasoningOff
+	ReasoningOn
+)
 
 // span is a part of a body, from start to end.
 type span struct{ start, end int }
@@ -95,12 +123,23 @@ func (r *Request) complete() (*Request, error) {
 	}
 	r.HideUsage = r.Stream && e.tellsUsageOnDemand() && (r.include.empty() || !isTrue(r.part(r.include)))
 	r.Limit *= r.Choices
+	for _, message := range r.prompt.addTools {
+		if err := r.readAddedTools(message, 1); err != nil {
+			return nil, err
+		}
+	}
+	if r.searchesOnce(r.Model) {
+		r.offer("web_search")
+	}
+	r.completeOthers()
+	r.prompt.finish(r.Previous)
 	return r, nil
 }
 
 // decisive are the parameters that decide how a call is counted, or whose response it continues. A provider
 // that ignores the case of names must not find one that was overlooked here.
-var decisive = []string{"model", "service_tier", "stream", "stream_options", "n", "best_of", "previous_response_id", "conversation", "background"}
+var decisive = []string{"model", "service_tier", "stream", "stream_options", "n", "best_of", "previous_response_id", "conversation", "background",
+	"models", "fallbacks", "tools", "thread", "speed", "inference_geo"}
 
 func (r *Request) readFields(body []byte) (err error) {
 	var names []string
@@ -151,18 +190,83 @@ func (r *Request) readField(name string, value []byte) error {
 		r.forgotten = string(value) == "false"
 	case "stream_format":
 		r.Stream = r.Stream || r.Endpoint.kind == speech && unquote(value) == "sse"
-	case "quality":
-		r.media.quality = unquote(value)
 	case "images":
 		_ = elements(value, func([]byte) bool { r.media.pictures++; return true })
 	case "messages", "system", "tools", "input", "instructions", "prompt", "functions", "response_format", "text", "suffix":
-		r.Input += estimateInput(value)
+		r.Input += r.prompt.read(value, r.Endpoint.converses() && (name == "messages" || name == "input"))
 		if name == "input" && r.Endpoint.kind == speech {
 			r.media.characters = int64(utf8.RuneCountInString(unquote(value)))
 		}
+		if name == "tools" {
+			return eachOf(value, r.readTool)
+		}
+	default:
+		return r.readTerm(name, value)
 	}
 	return nil
 }
+
+// readTerm reads the parameters that add a model or change a price.
+func (r *Request) readTerm(name string, value []byte) error {
+	switch name {
+	case "models", "fallbacks":
+		return eachOf(value, func(entry []byte) error { return r.readFallback(name, entry) })
+	case "svg":
+		return r.readExtraModel(name, value)
+	case "thread":
+		v, err := pick(name, value, "previous_message_id")
+		r.threaded = !isNull(value)
+		return cmp.Or(err, r.readPrevious("thread.previous_message_id", v[0]))
+	case "speed": // of speech it is a number
+		r.Speed = speedOf(unquote(value))
+	case "inference_geo":
+		r.Region = regionOf(unquote(value))
+	case "size":
+		r.Size = chosen(unquote(value))
+	case "quality":
+		r.Quality = chosen(unquote(value))
+	case "web_search_options":
+		r.alwaysSearches = !isNull(value)
+		r.SearchContext = cmp.Or(unquote(member(value, "search_context_size")), r.SearchContext)
+	case "background_options":
+		window := unquote(member(value, "completion_window"))
+		r.discounted = window != "" && window != "soonest"
+	case "cache_control":
+		r.prompt.readMarker(value)
+	case "prompt_cache_options":
+		r.prompt.readOptions(value)
+	case "reasoning_effort":
+		r.readReasoning(unquote(value))
+	case "reasoning":
+		r.readReasoning(unquote(member(value, "effort")))
+	case "thinking":
+		r.readReasoning(unquote(member(value, "type")))
+	}
+	return nil
+}
+
+func (r *Request) readReasoning(setting string) {
+	switch setting {
+	case "":
+	case "none", "disabled":
+		r.Reasoning = max(r.Reasoning, ReasoningOff)
+	default:
+		r.Reasoning = ReasoningOn
+	}
+}
+
+// MayReasonSilently reports whether the provider may bill output while a stream shows none.
+func (r *Request) MayReasonSilently() bool {
+	return r.Endpoint.converses() && (r.Reasoning != ReasoningOff || len(r.Others) > 0)
+}
+
+// searchesOnce reports whether a chat with that model is billed one web search, which no usage reports.
+func (r *Request) searchesOnce(model string) bool {
+	return r.Endpoint.kind == chat && (r.alwaysSearches || strings.Contains(model, "-search-preview") || strings.Contains(model, "-search-api"))
+}
+
+// Stores reports whether a later request can continue the response by its id.
+func (r *Request) Stores() bool { return r.Kept() || r.threaded }
 
 // readPrevious reads what the call continues. It belongs to one account, so a value that the provider might read
 // otherwise is refused.
@@ -171,12 +275,12 @@ func (r *Request) readPrevious(name string, value []byte) error {
 		return nil
 	}
 	if r.Previous != "" {
-		return refuse(name, "The body has both previous_response_id and conversation. Send one.")
+		return refuse(name, "The body has both %s and %s. Send one.", r.PreviousParam, name)
 	}
 	if name == "conversation" && value[0] == '{' {
 		value = onlyID(value)
 	}
-	if r.Previous = unquote(value); r.Previous == "" {
+	if r.Previous, r.PreviousParam = unquote(value), name; r.Previous == "" {
 		return refuse(name, "%s has no id that can be read. Send the id as a string, once.", name)
 	}
 	return nil
@@ -225,48 +329,6 @@ func (r *Request) where(value []byte) span {
 }
 
 func (r *Request) part(s span) []byte { return r.body[s.start:s.end] }
-
-// Body returns the body for a provider that has this name for the model. It is the body that came,
-// byte for byte, except for the two changes that the package comment names.
-func (r *Request) Body(model string) []byte {
-	type edit struct {
-		at   span
-		text string
-	}
-	var edits []edit
-	if model != r.asked && !r.modelValue.empty() {
-		name := []byte(model)
-		if r.boundary == "" {
-			name, _ = json.Marshal(model) // a string does not fail
-		}
-		edits = append(edits, edit{r.modelValue, string(name)})
-	}
-	const ask = `"include_usage":true`
-	switch open := r.options.start + 1; {
-	case !r.HideUsage:
-	case !r.include.empty():
-		edits = append(edits, edit{r.include, "true"})
-	case r.options.empty():
-		open = space(r.body, 0) + 1
-		edits = append(edits, edit{span{open, open}, `"stream_options":{` + ask + `},`})
-	case isNull(r.part(r.options)):
-		edits = append(edits, edit{r.options, `{` + ask + `}`})
-	case r.body[space(r.body, open)] == '}':
-		edits = append(edits, edit{span{open, open}, ask})
-	default:
-		edits = append(edits, edit{span{open, open}, ask + `,`})
-	}
-	if len(edits) == 0 {
-		return r.body
-	}
-	slices.SortFunc(edits, func(a, b edit) int { return a.at.start - b.at.start })
-	out, from := make([]byte, 0, len(r.body)+len(model)+64), 0
-	for _, e := range edits {
-		out = append(append(out, r.body[from:e.at.start]...), e.text...)
-		from = e.at.end
-	}
-	return append(out, r.body[from:]...)
-}
 
 // Kept reports whether the provider keeps the answer, so that it can be asked for again by its id.
 func (r *Request) Kept() bool { return r.Endpoint.kind == responses && !r.forgotten }

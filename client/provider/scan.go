@@ -254,6 +254,22 @@ func unquote(value []byte) string {
 	return s
 }
 
+// unescaped returns the text of a string that is given without its quotes; s itself if it has no escape.
+func unescaped(s []byte) []byte {
+	if bytes.IndexByte(s, '\\') < 0 {
+		return s
+	}
+	return []byte(unquote(bytes.Join([][]byte{{'"'}, s, {'"'}}, nil)))
+}
+
+// inner returns a JSON string without its quotes and as escaped as it came; of any other value nothing.
+func inner(value []byte) []byte {
+	if len(value) < 2 || value[0] != '"' {
+		return nil
+	}
+	return value[1 : len(value)-1]
+}
+
 // integer returns a JSON number that is whole and not negative; of any other value 0.
 func integer(value []byte) int64 {
 	const most = 1 << 53 // no amount of tokens is near it

@@ -18,7 +18,7 @@ func FuzzMembers(f *testing.F) {
 			return true
 		})
 		_ = elements(b, func([]byte) bool { return true })
-		_ = estimateInput(b)
+		_, _, _ = scaled(b, 9)
 		if !json.Valid(b) || b[space(b, 0)] != '{' {
 			return
 		}

@@ -1,29 +1,45 @@
 package provider
 
-import (
-	"bytes"
-	"strings"
-)
+import "bytes"
 
 // Stream reads the events of an answer as they pass. It removes only what the client did not ask
 // for.
 type Stream struct {
 	Answer
 	request *Request
+	begun   bool // an event with data has come
 }
 
 // NewStream returns a reader for the answer to r.
 func NewStream(r *Request) *Stream { return &Stream{request: r} }
 
+// readEvents reads a whole stream.
+func readEvents(r *Request, body []byte) *Answer {
+	s, events := NewStream(r), Events{buf: body}
+	s.begun = true
+	for event := events.Next(); event != nil; event = events.Next() {
+		s.Pass(event)
+	}
+	s.Pass(events.Rest())
+	s.Ended = true
+	return &s.Answer
+}
+
 // Pass reads one event and returns what the client gets of it: the event itself, or nothing.
 func (s *Stream) Pass(event []byte) []byte {
 	d := data(event)
-	if len(d) == 0 || d[0] != '{' {
+	if i := space(event, 0); d == nil && !s.begun && i < len(event) && event[i] == '{' { // JSON under a stream's Content-Type
+		s.Answer, s.begun = *ReadAnswer(s.request, event), true
+		return event
+	}
+	if i := space(d, 0); i == len(d) || d[i] != '{' {
 		if string(bytes.TrimSpace(d)) == "[DONE]" {
 			s.Ended = true
+			s.Told = s.Told || !s.hasOutput && s.report.hasInput() && s.believable(s.request)
 		}
 		return event
 	}
+	s.begun = true
 	switch s.request.Endpoint.kind {
 	case messages:
 		s.message(d)
@@ -37,91 +53,139 @@ func (s *Stream) Pass(event []byte) []byte {
 
 // chunk reads an event of a chat, a completion, a picture or a sound.
 func (s *Stream) chunk(event, d []byte) []byte {
-	s.describe(d)
-	var choices, usage []byte
-	_ = members(d, func(name, value []byte) bool {
-		switch string(name) {
-		case "choices":
-			choices = value
-		case "usage":
-			usage = value
-		case "delta": // of a transcript
-			if len(value) > 2 && value[0] == '"' {
-				s.say(value[1 : len(value)-1])
-			}
-		case "error":
-			s.Failed = !isNull(value)
+	r, tier, silent := s.request, s.Tier, s.made == 0
+	e, err := s.open(d)
+	if err != nil && e.output == nil {
+		s.sayAll(d)
+	}
+	s.say(inner(e.delta)) // of a transcript
+	own, empty, ended := e.usage, true, true
+	_ = elements(e.output, func(choice []byte) bool {
+		finished, usage := s.choice(choice)
+		empty, ended, s.hasOutput = false, finished && r.Choices == 1, true
+		if isNull(e.usage) && r.Choices == 1 { // Moonshot
+			e.usage = usage
 		}
 		return true
 	})
-	empty, ended := true, true
-	_ = elements(choices, func(choice []byte) bool {
-		empty = false
-		ended = s.request.Choices == 1 && !isNull(member(choice, "finish_reason"))
-		if delta := member(choice, "delta"); delta != nil {
-			s.sayAll(delta)
-		} else if text := member(choice, "text"); len(text) > 2 {
-			s.say(text[1 : len(text)-1])
-		}
-		return true
-	})
-	if !isNull(usage) {
-		s.Usage, s.Told, s.Final = s.request.Endpoint.usage(usage), true, ended // some servers tell it with each piece
+	if !isNull(e.usage) {
+		s.readUsage(r, e)
+		// Some servers report usage with each piece, or once before the first.
+		s.Told = (s.hasOutput || r.Endpoint.Media()) && s.believable(r) && (s.report.n != [slots]int64{})
+		s.Final = s.Told && ended
+	}
+	if !isNull(e.usage) || s.Tier != tier || silent && s.made > 0 {
+		s.compose(r)
 	}
 	switch {
-	case !s.request.HideUsage || usage == nil:
+	case !r.HideUsage || own == nil:
 		return event
-	case empty && !isNull(usage):
+	case empty && !isNull(own) && !s.Failed:
 		return nil
 	}
 	return bytes.Replace(event, d, without(d, "usage"), 1)
 }
 
+func (s *Stream) choice(choice []byte) (finished bool, usage []byte) {
+	var delta, text []byte
+	_ = members(choice, func(name, value []byte) bool {
+		switch string(name) {
+		case "finish_reason":
+			finished = !isEmpty(value)
+		case "delta":
+			delta = value
+		case "text":
+			text = value
+		case "usage":
+			usage = value
+		}
+		return true
+	})
+	if delta != nil {
+		s.sayAll(delta)
+	} else {
+		s.say(inner(text))
+	}
+	return finished, usage
+}
+
 // response reads an event of the Responses API.
 func (s *Stream) response(d []byte) {
-	kind := unquote(member(d, "type"))
-	if strings.HasSuffix(kind, ".delta") {
-		if delta := member(d, "delta"); len(delta) > 2 && delta[0] == '"' && !strings.Contains(kind, "audio") {
-			s.say(delta[1 : len(delta)-1])
+	r, kind := s.request, typeOf(d)
+	if bytes.HasSuffix(kind, []byte(".delta")) {
+		if s.hasOutput = true; !bytes.Contains(kind, []byte("audio")) {
+			s.say(inner(member(d, "delta")))
 		}
 		return
 	}
-	if kind == "error" {
-		s.Failed = true
+	switch string(kind) {
+	case "error", "":
+		s.Failed = s.Failed || len(kind) > 0 || isError(member(d, "error"))
 		return
-	}
-	r := member(d, "response")
-	if r == nil {
-		return
-	}
-	s.describe(r)
-	switch kind {
+	case "response.output_item.added", "response.output_item.done":
+		s.item(member(d, "item"), string(kind) == "response.output_item.done")
 	case "response.completed", "response.incomplete", "response.failed", "response.cancelled":
-		s.Ended, s.Failed = true, kind == "response.failed"
-		if u := member(r, "usage"); !isNull(u) {
-			s.Usage, s.Told = openAIUsage(u), true
-			s.countSearches(member(r, "output"))
+		e, err := s.open(member(d, "response"))
+		s.Ended, s.Broken, s.Thinking = true, err != nil, false
+		s.Failed = string(kind) == "response.failed"
+		s.readOutput(r, e)
+		s.readUsage(r, e)
+		if s.made == 0 && (s.report.n[slotOutput] == 0 || !s.believable(r)) {
+			s.sayAll(e.output)
 		}
+		s.Told = s.believable(r)
+	case "response.created", "response.queued", "response.in_progress":
+		_, _ = s.open(member(d, "response")) // what is malformed names nothing
+	default:
+		return
+	}
+	s.compose(r)
+}
+
+// item reads an item of the Responses API when it begins, and when it is done.
+func (s *Stream) item(item []byte, done bool) {
+	kind := typeOf(item)
+	s.hasOutput, s.Thinking = true, !done && string(kind) == "reasoning"
+	if done {
+		s.tools.readItem(s.request, item)
+	}
+	switch {
+	case string(kind) != "image_generation_call":
+	case done:
+		s.tools.drawing = max(0, s.tools.drawing-1)
+	default:
+		s.tools.drawing++
 	}
 }
 
 // message reads an event of Anthropic's.
 func (s *Stream) message(d []byte) {
-	switch unquote(member(d, "type")) {
+	r := s.request
+	switch string(typeOf(d)) {
 	case "message_start":
-		m := member(d, "message")
-		s.describe(m)
-		s.Usage = anthropicUsage(member(m, "usage"), Usage{})
-		s.Tier = unquote(at(m, "usage", "service_tier"))
+		e, _ := s.open(member(d, "message")) // what is malformed reports nothing
+		s.readUsage(r, e)
+		s.keepObject(keptStart, e.usage)
+		s.compose(r)
 	case "content_block_start":
-		s.sayAll(member(d, "content_block"))
+		block := member(d, "content_block")
+		s.hasOutput, s.Thinking = true, bytes.HasSuffix(typeOf(block), []byte("thinking"))
+		if s.sayAll(block); s.readBlock(r, block) {
+			s.compose(r)
+		}
 	case "content_block_delta":
 		s.sayAll(member(d, "delta"))
+	case "content_block_stop":
+		s.Thinking = false
 	case "message_delta":
-		if u := member(d, "usage"); !isNull(u) {
-			s.Usage, s.Told = anthropicUsage(u, s.Usage), true
+		s.readStop(at(d, "delta", "stop_details"))
+		if usage := member(d, "usage"); !isNull(usage) {
+			s.readMainUsage(r, usage)
+			// Without an output of its own, the event would leave that of message_start standing.
+			s.Told = s.believable(r) && (s.made == 0 || isNonZero(member(usage, "output_tokens")) || len(s.iterations) > 0)
 			s.Final = true
 		}
+		s.compose(r)
 	case "message_stop":
 		s.Ended = true
 	case "error":

@@ -16,88 +16,100 @@ type Usage struct {
 	Characters      int64 // spoken, where they are billed by the piece
 	Millis          int64 // of a recording, where it is billed by its duration
 	Searches        int64 // of the web, by the provider
+
+	CacheCreation12h int64 // of CacheCreation, to a cache that lasts 12 hours
+	CachedAudio      int64 // in both Cached and InputAudio
+	CachedImage      int64 // in both Cached and InputImage
+	InputVideo       int64 // of Input
+	FileSearches     int64
+	Containers       int64 // started
+	CodeExecutions   int64
+}
+
+// The amounts that price a hosted tool.
+const (
+	nameSearches       = "search_queries"
+	nameFileSearches   = "file_searches"
+	nameContainers     = "containers"
+	nameCodeExecutions = "code_executions"
+)
+
+// A slot is one fact that a usage object can report. The first ones are the fields of Usage.
+type slot uint8
+
+const (
+	slotInput slot = iota
+	slotCached
+	slotWritten
+	slotWritten1h
+	slotWritten12h
+	slotInputAudio
+	slotInputImage
+	slotInputVideo
+	slotCachedAudio
+	slotCachedImage
+	slotOutput
+	slotReasoning
+	slotOutputAudio
+	slotOutputImage
+	slotImages
+	slotCharacters
+	slotMillis
+	slotSearches
+	slotFileSearches
+	slotContainers
+	slotCodeExecutions
+
+	slotTotal
+	slotDollars  // a stated cost, in nano-dollars
+	slotTicks    // the same, stated in 1e-10 dollars
+	slotCredits  // the same, stated without a currency
+	slotUpstream // what the caller's own provider key was billed, besides slotCredits
+	slots
+
+	usageSlots = slotTotal
+)
+
+var usageNames = [usageSlots]string{
+	slotInput: "input_tokens", slotCached: "cached_tokens",
+	slotWritten: "cache_creation_tokens", slotWritten1h: "cache_creation_1h_tokens", slotWritten12h: "cache_creation_12h_tokens",
+	slotInputAudio: "input_audio_tokens", slotInputImage: "input_image_tokens", slotInputVideo: "input_video_tokens",
+	slotCachedAudio: "cached_audio_tokens", slotCachedImage: "cached_image_tokens",
+	slotOutput: "output_tokens", slotReasoning: "reasoning_tokens",
+	slotOutputAudio: "output_audio_tokens", slotOutputImage: "output_image_tokens",
+	slotImages: "output_images", slotCharacters: "input_characters", slotMillis: "input_seconds",
+	slotSearches: nameSearches, slotFileSearches: nameFileSearches, slotContainers: nameContainers, slotCodeExecutions: nameCodeExecutions,
+}
+
+func (u *Usage) fields() [usageSlots]*int64 {
+	return [usageSlots]*int64{
+		slotInput: &u.Input, slotCached: &u.Cached,
+		slotWritten: &u.CacheCreation, slotWritten1h: &u.CacheCreation1h, slotWritten12h: &u.CacheCreation12h,
+		slotInputAudio: &u.InputAudio, slotInputImage: &u.InputImage, slotInputVideo: &u.InputVideo,
+		slotCachedAudio: &u.CachedAudio, slotCachedImage: &u.CachedImage,
+		slotOutput: &u.Output, slotReasoning: &u.Reasoning,
+		slotOutputAudio: &u.OutputAudio, slotOutputImage: &u.OutputImage,
+		slotImages: &u.Images, slotCharacters: &u.Characters, slotMillis: &u.Millis,
+		slotSearches: &u.Searches, slotFileSearches: &u.FileSearches, slotContainers: &u.Containers, slotCodeExecutions: &u.CodeExecutions,
+	}
 }
 
 // Amounts returns u by capability, with one request and without zeros.
 func (u Usage) Amounts() map[string]int64 {
 	m := map[string]int64{"requests": 1}
-	for _, a := range []struct {
-		name   string
-		amount int64
-	}{
-		{"input_tokens", u.Input}, {"cached_tokens", u.Cached},
-		{"cache_creation_tokens", u.CacheCreation}, {"cache_creation_1h_tokens", u.CacheCreation1h},
-		{"input_audio_tokens", u.InputAudio}, {"input_image_tokens", u.InputImage},
-		{"output_tokens", u.Output}, {"reasoning_tokens", u.Reasoning},
-		{"output_audio_tokens", u.OutputAudio}, {"output_image_tokens", u.OutputImage},
-		{"output_images", u.Images}, {"search_queries", u.Searches},
-		{"input_characters", u.Characters}, {"input_seconds", u.Millis},
-	} {
-		if a.amount > 0 {
-			m[a.name] = a.amount
+	for i, amount := range u.fields() {
+		if *amount > 0 {
+			m[usageNames[i]] = *amount
 		}
 	}
 	return m
 }
 
-// first returns the first number of those members of b that are there.
-func first(b []byte, names ...string) int64 {
-	for _, name := range names {
-		if v := member(b, name); !isNull(v) {
-			return integer(v)
-		}
+// Add returns the sum of u and v.
+func (u Usage) Add(v Usage) Usage {
+	sum := u.fields()
+	for i, amount := range v.fields() {
+		*sum[i] += *amount
 	}
-	return 0
-}
-
-// openAIUsage reads the usage object of chat, completions, responses, embeddings and images.
-func openAIUsage(b []byte) Usage {
-	in := member(b, "prompt_tokens_details")
-	if in == nil {
-		in = member(b, "input_tokens_details")
-	}
-	out := member(b, "completion_tokens_details")
-	if out == nil {
-		out = member(b, "output_tokens_details")
-	}
-	return Usage{
-		Input:         first(b, "prompt_tokens", "input_tokens"),
-		Cached:        first(in, "cached_tokens"),
-		CacheCreation: first(in, "cache_write_tokens"),
-		InputAudio:    first(in, "audio_tokens"),
-		InputImage:    first(in, "image_tokens"),
-		Output:        first(b, "completion_tokens", "output_tokens"),
-		Reasoning:     first(out, "reasoning_tokens"),
-		OutputAudio:   first(out, "audio_tokens"),
-		OutputImage:   first(out, "image_tokens"),
-	}
-}
-
-// anthropicUsage adds a usage object of messages to what was told before. The last event of a
-// stream repeats only a part of it.
-func anthropicUsage(b []byte, before Usage) Usage {
-	u := before
-	fresh := before.Input - before.Cached - before.CacheCreation
-	_ = members(b, func(name, value []byte) bool {
-		if isNull(value) {
-			return true
-		}
-		switch string(name) {
-		case "input_tokens":
-			fresh = integer(value)
-		case "cache_read_input_tokens":
-			u.Cached = integer(value)
-		case "cache_creation_input_tokens":
-			u.CacheCreation = integer(value)
-		case "cache_creation":
-			u.CacheCreation1h = integer(member(value, "ephemeral_1h_input_tokens"))
-		case "output_tokens":
-			u.Output = integer(value)
-		case "server_tool_use":
-			u.Searches = integer(member(value, "web_search_requests"))
-		}
-		return true
-	})
-	u.Input = fresh + u.Cached + u.CacheCreation
 	return u
 }

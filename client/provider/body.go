@@ -1,0 +1,61 @@
+package provider
+
+import (
+	"bytes"
+	"encoding/json"
+	"slices"
+)
+
+// Body returns the body for a provider that has this name for the model. It is the body that came,
+// byte for byte, except for the two changes that the package comment names.
+func (r *Request) Body(model string) []byte { return r.edited(model, r.HideUsage) }
+
+// PlainBody is Body without the stream_options that it adds, for a server that rejects them.
+func (r *Request) PlainBody(model string) []byte { return r.edited(model, false) }
+
+// RejectsStreamOptions reports whether an error response is about the stream_options that Body added.
+func (r *Request) RejectsStreamOptions(status int, body []byte) bool {
+	const badRequest, unprocessable = 400, 422
+	return r.HideUsage && (status == badRequest || status == unprocessable) &&
+		(bytes.Contains(body, []byte("stream_options")) || bytes.Contains(body, []byte("include_usage")))
+}
+
+func (r *Request) edited(model string, askForUsage bool) []byte {
+	type edit struct {
+		at   span
+		text string
+	}
+	var edits []edit
+	if model != r.asked && !r.modelValue.empty() {
+		name := []byte(model)
+		if r.boundary == "" {
+			name, _ = json.Marshal(model) // a string does not fail
+		}
+		edits = append(edits, edit{r.modelValue, string(name)})
+	}
+	const ask = `"include_usage":true`
+	switch open := r.options.start + 1; {
+	case !askForUsage:
+	case !r.include.empty():
+		edits = append(edits, edit{r.include, "true"})
+	case r.options.empty():
+		open = space(r.body, 0) + 1
+		edits = append(edits, edit{span{open, open}, `"stream_options":{` + ask + `},`})
+	case isNull(r.part(r.options)):
+		edits = append(edits, edit{r.options, `{` + ask + `}`})
+	case r.body[space(r.body, open)] == '}':
+		edits = append(edits, edit{span{open, open}, ask})
+	default:
+		edits = append(edits, edit{span{open, open}, ask + `,`})
+	}
+	if len(edits) == 0 {
+		return r.body
+	}
+	slices.SortFunc(edits, func(a, b edit) int { return a.at.start - b.at.start })
+	out, from := make([]byte, 0, len(r.body)+len(model)+64), 0
+	for _, e := range edits {
+		out = append(append(out, r.body[from:e.at.start]...), e.text...)
+		from = e.at.end
+	}
+	return append(out, r.body[from:]...)
+}

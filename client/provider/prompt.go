@@ -1,0 +1,184 @@
+package provider
+
+import (
+	"hash/maphash"
+	"math/bits"
+	"time"
+)
+
+// maxPrefixes bounds the prefixes of a request. A turn adds a few messages to the one before it.
+const maxPrefixes = 64
+
+// Prefix is the beginning of a prompt, up to the end of one of its messages.
+type Prefix struct {
+	Hash   uint64 // equal for equal text within one process; it covers neither the model nor the account
+	Tokens int64  // estimated, like Request.Input
+}
+
+// Prefixes returns the longest prefixes of a conversation, shortest first. The last is the whole prompt,
+// and the conversation's next request has it among its own. Cache markers make no difference, because
+// agents move them with each turn.
+func (r *Request) Prefixes() []Prefix { return r.prompt.prefixes }
+
+// CacheLifetime returns how long the provider keeps this prompt in its cache; 0: it does not cache it.
+func (r *Request) CacheLifetime() time.Duration {
+	switch p := &r.prompt; {
+	case p.markerTTL > 0:
+		return p.markerTTL
+	case r.Endpoint.Dialect == Anthropic, !r.Endpoint.converses(), p.explicit && !p.breakpoint:
+		return 0
+	default:
+		return max(p.optionsTTL, shortestTTL)
+	}
+}
+
+const shortestTTL = 5 * time.Minute
+
+var cacheTTLs = map[string]time.Duration{"5m": shortestTTL, "30m": 30 * time.Minute, "1h": time.Hour, "12h": 12 * time.Hour}
+
+var prefixSeed = maphash.MakeSeed()
+
+// prompt is what one pass over the text of a request finds.
+type prompt struct {
+	head     Prefix   // all but the messages: tools, system prompt, output format
+	prefixes []Prefix // without the head, until finish
+
+	markerTTL  time.Duration // the shortest of any cache_control
+	optionsTTL time.Duration // of OpenAI's prompt_cache_options
+	explicit   bool          // only what has a breakpoint is cached
+	breakpoint bool
+
+	containers []string // that exist already
+	addTools   [][]byte // messages that may add tools
+}
+
+// read adds a parameter to the prompt and returns its estimated tokens.
+func (p *prompt) read(value []byte, messages bool) int64 {
+	w := promptWalk{prompt: p, messages: messages}
+	w.run(value)
+	switch {
+	case !messages:
+		p.head.Hash += w.Hash // the order of parameters makes no difference
+		p.head.Tokens += w.Tokens
+	case value[0] != '[':
+		p.prefixes = append(p.prefixes, w.Prefix)
+	}
+	return w.Tokens
+}
+
+// finish puts the head and the stored context before each prefix.
+func (p *prompt) finish(previous string) {
+	head := p.head.Hash + maphash.String(prefixSeed, previous)
+	p.prefixes = p.prefixes[max(0, len(p.prefixes)-maxPrefixes):]
+	for i, own := range p.prefixes {
+		p.prefixes[i] = Prefix{mix(head, own.Hash), p.head.Tokens + own.Tokens}
+	}
+	p.addTools = nil
+}
+
+func mix(hash, next uint64) uint64 { return (bits.RotateLeft64(hash, 23) ^ next) * 0x9e3779b97f4a7c15 }
+
+func (p *prompt) readMarker(value []byte) {
+	if isNull(value) {
+		return
+	}
+	if ttl := max(cacheTTLs[unquote(member(value, "ttl"))], shortestTTL); p.markerTTL == 0 || ttl < p.markerTTL {
+		p.markerTTL = ttl
+	}
+}
+
+func (p *prompt) readOptions(value []byte) {
+	if !isNull(value) {
+		p.optionsTTL = max(cacheTTLs[unquote(member(value, "ttl"))], cacheTTLs["30m"])
+		p.explicit = unquote(member(value, "mode")) == "explicit"
+	}
+}
+
+// promptWalk estimates and hashes one parameter, which is valid JSON.
+type promptWalk struct {
+	*prompt
+	Prefix
+	messages bool
+	addsTool bool // the current message may
+}
+
+func (w *promptWalk) run(b []byte) {
+	var name []byte
+	depth, message := 0, 0
+	for i := 0; i < len(b); {
+		switch c := b[i]; {
+		case c == '"':
+			end := stringEnd(b, i)
+			s := b[i+1 : end-1]
+			if i = space(b, end); i < len(b) && b[i] == ':' {
+				name, i = unescaped(s), space(b, i+1)
+				i = w.name(name, b, i)
+			} else {
+				w.text(name, s)
+			}
+		case c == '{' || c == '[':
+			if depth++; depth == 2 {
+				message = i
+			}
+			i++
+		case c == '}' || c == ']':
+			i++
+			if depth--; depth == 1 && w.messages {
+				w.endMessage(b[message:i])
+			}
+		case ends(c):
+			i++
+		default:
+			end := valueEnd(b, i)
+			w.hash(b[i:end])
+			w.Tokens++
+			i = end
+		}
+	}
+}
+
+func (w *promptWalk) hash(s []byte) { w.Hash = mix(w.Hash, maphash.Bytes(prefixSeed, s)) }
+
+// name reads the name of the value that begins at i, and returns where to go on.
+func (w *promptWalk) name(name, b []byte, i int) int {
+	switch string(name) {
+	case "cache_control":
+		end := valueEnd(b, i)
+		w.readMarker(b[i:end])
+		return end
+	case "prompt_cache_breakpoint":
+		w.breakpoint = true
+		return valueEnd(b, i)
+	case "type", "text", "content": // to carry a marker, a string becomes a text block
+	default:
+		w.hash(name)
+	}
+	w.Tokens++
+	return i
+}
+
+func (w *promptWalk) text(name, s []byte) {
+	w.Tokens += estimateString(name, s)
+	switch string(name) {
+	case "type":
+		switch string(unescaped(s)) {
+		case "text", "input_text":
+			return
+		case "additional_tools", "tool_search_output", "tool_addition":
+			w.addsTool = true
+		}
+	case "container", "container_id":
+		w.containers = addOnce(w.containers, string(s), maxContainers)
+	}
+	w.hash(s)
+}
+
+func (w *promptWalk) endMessage(message []byte) {
+	if len(w.prefixes) == 2*maxPrefixes {
+		w.prefixes = append(w.prefixes[:0], w.prefixes[maxPrefixes:]...)
+	}
+	w.prefixes = append(w.prefixes, w.Prefix)
+	if w.addsTool {
+		w.addTools, w.addsTool = append(w.addTools, message), false
+	}
+}
