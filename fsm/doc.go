@@ -37,7 +37,7 @@
 //	allocated.go, allocated_sum.go          limits that are carved out of a parent's
 //	audit*.go, document.go    the audit trail
 //	alert.go, tell.go         what people may want to hear of, and when a budget is worth telling
-//	prices.go, prices_document.go           the price book; package price has the arithmetic
+//	prices.go, prices_*.go                  the price book; package price has the arithmetic
 //
 // # The ledger
 //

@@ -76,7 +76,9 @@ const (
 
 // Builtins returns the capabilities that every cluster has, in the order in which they are listed:
 // those that calls nearly always have first, then every other usage that the price book knows.
-func Builtins() []Capability {
+func Builtins() []Capability { return builtinsAt(LatestVersion) }
+
+func builtinsAt(v Version) []Capability {
 	all := []Capability{
 		{ID: CapRequests, Unit: "request", Builtin: true},
 		{ID: CapInputTokens, Unit: "token", Builtin: true},
@@ -86,7 +88,7 @@ func Builtins() []Capability {
 		{ID: CapUSD, Unit: "USD", Decimals: 9, Builtin: true},
 	}
 	for u := range price.Usages {
-		if !slices.ContainsFunc(all, func(c Capability) bool { return c.ID == u.String() }) {
+		if (v >= Version2 || !u.Extended()) && !slices.ContainsFunc(all, func(c Capability) bool { return c.ID == u.String() }) {
 			all = append(all, Capability{ID: u.String(), Unit: u.Unit(), Decimals: u.Decimals(), Builtin: true})
 		}
 	}

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"slices"
 	"strconv"
-	"sync"
 
 	"github.com/bursar-dev/bursar/fsm/price"
 )
@@ -105,51 +104,9 @@ func (m *Machine) PriceMap(version uint64) (entries []price.Entry, err error) {
 	return entries, err
 }
 
-// PriceBook returns the prices of a version, ready to compute with, or ErrNotFound. The latest ones
-// used are kept in memory.
+// PriceBook returns the imported prices of a version alone, or ErrNotFound. Book has all layers.
 func (m *Machine) PriceBook(version PriceVersion) (*price.Book, error) {
-	return m.books.get(version, func() (*price.Book, error) {
-		entries, err := m.PriceMap(version.Version)
-		if err != nil {
-			return nil, err
-		}
-		return price.NewBook(entries)
-	})
-}
-
-// books keeps the books that were used last.
-type books struct {
-	mu   sync.Mutex
-	list []keptBook // the latest one at the end
-}
-
-type keptBook struct {
-	version PriceVersion
-	book    *price.Book
-}
-
-// booksKept is how many compiled versions are kept. Each takes some hundred kilobytes.
-const booksKept = 4
-
-// get returns a book and loads it if necessary. Other callers wait meanwhile.
-func (k *books) get(version PriceVersion, load func() (*price.Book, error)) (*price.Book, error) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	i := slices.IndexFunc(k.list, func(b keptBook) bool { return b.version == version })
-	if i >= 0 {
-		b := k.list[i]
-		k.list = append(slices.Delete(k.list, i, i+1), b)
-		return b.book, nil
-	}
-	book, err := load()
-	if err != nil {
-		return nil, err
-	}
-	if len(k.list) == booksKept {
-		k.list = slices.Delete(k.list, 0, 1)
-	}
-	k.list = append(k.list, keptBook{version, book})
-	return book, nil
+	return m.books.imported(m.get, version)
 }
 
 func (t *txn) applyPutPrices(c PutPrices) *Error {

@@ -175,7 +175,7 @@ func TestPriceBookOfEachVersionIsKeptAsItWas(t *testing.T) {
 			}
 		}
 	}
-	if n := len(r.m.books.list); n != booksKept {
+	if n := len(r.m.books.layers.list); n != booksKept {
 		t.Errorf("%d books in memory, want %d", n, booksKept)
 	}
 	if _, err := r.m.PriceMap(99); !errors.Is(err, ErrNotFound) {

@@ -73,7 +73,7 @@ func (m *Machine) ListEntityTypes(after string, limit int) (items []EntityType, 
 // ListCapabilities lists capabilities by id, built-in ones included.
 func (m *Machine) ListCapabilities(after string, limit int) (items []Capability, next string, err error) {
 	caps := map[string]Capability{}
-	for _, c := range Builtins() {
+	for _, c := range builtinsAt(m.Version()) {
 		caps[c.ID] = c
 	}
 	// It reads all of them, at most MaxCapabilities, because built-in ones are not stored.

@@ -24,6 +24,8 @@ import (
 //	't' token-id                    token
 //	'$' version u64                 version of the price book
 //	'%' version u64                 its map: the bare list of entries
+//	'&' revision u64                revision of the price book: an override or a catalog
+//	'#' revision u64                the text of that catalog
 //	'u' seq u64                     audit entry
 //	'U' account NUL seq u64         number of the audit entry that is this one of the account's own
 //	'l' account NUL seq u64         ledger line
@@ -58,6 +60,8 @@ const (
 	tableToken        = 't'
 	tablePriceVersion = '$'
 	tablePriceMap     = '%'
+	tableRevision     = '&'
+	tableCatalog      = '#'
 	tableAudit        = 'u'
 	tableAccountAudit = 'U'
 	tableLedger       = 'l'
@@ -192,6 +196,11 @@ func accountAuditKey(account string, seq uint64) []byte {
 func priceVersionKey(version uint64) []byte {
 	return binary.BigEndian.AppendUint64([]byte{tablePriceVersion}, version)
 }
+
+func priceRevisionKey(n uint64) []byte {
+	return binary.BigEndian.AppendUint64([]byte{tableRevision}, n)
+}
+func priceCatalogKey(n uint64) []byte { return binary.BigEndian.AppendUint64([]byte{tableCatalog}, n) }
 
 func priceMapKey(version uint64) []byte {
 	return binary.BigEndian.AppendUint64([]byte{tablePriceMap}, version)

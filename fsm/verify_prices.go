@@ -1,7 +1,6 @@
 package fsm
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 
@@ -13,13 +12,13 @@ import (
 // event counted as then, which their lines do not say.
 type priceCheck struct {
 	v        *verifier
-	books    books
+	books    storedBooks
 	decimals map[string]uint8 // of capabilities; they never change
 	terms    []price.Term
 }
 
 func newPriceCheck(v *verifier) *priceCheck {
-	return &priceCheck{v: v, decimals: map[string]uint8{}}
+	return &priceCheck{v: v, books: storedBooks{get: v.get}, decimals: map[string]uint8{}}
 }
 
 // line checks one line.
@@ -31,7 +30,7 @@ func (c *priceCheck) line(seq uint64, l *Line) error {
 	want := Pricing{Version: e.Pricing.Version, Unpriced: true, Terms: c.terms[:0]}
 	usd, priced := int64(0), false
 	if want.Version != 0 {
-		book, err := c.book(want.Version)
+		book, err := c.books.book(want.Version, 0, e.At)
 		if isStore(err) {
 			return err
 		}
@@ -65,21 +64,6 @@ func (c *priceCheck) line(seq uint64, l *Line) error {
 
 func (c *priceCheck) fault(seq uint64, e *Event, want, found string) {
 	c.v.fault(LedgerFault{Kind: FaultPrice, Seq: seq, EventID: e.ID, Where: fmt.Sprintf("the cost of line %d by price version %d", seq, e.Pricing.Version), Want: want, Found: found})
-}
-
-// book returns a version of the price book.
-func (c *priceCheck) book(version uint64) (*price.Book, error) {
-	return c.books.get(PriceVersion{Version: version}, func() (*price.Book, error) {
-		var entries []price.Entry
-		ok, err := c.v.get(priceMapKey(version), &entries)
-		if err == nil && !ok {
-			err = errors.New("there is no such version")
-		}
-		if err != nil {
-			return nil, err
-		}
-		return price.NewBook(entries)
-	})
 }
 
 // decimalsOf returns the decimals of a capability.

@@ -10,34 +10,30 @@ import (
 
 // Bounds of a price map.
 const (
-	MaxModels    = 20_000
+	MaxModels    = 50_000
 	MaxGlobs     = 256 // names with a star
 	MaxAliases   = 32  // of one model
 	MaxNameBytes = 256 // of a model's name
 	maxPrices    = 200 // of one model
+	maxGaps      = 32  // of one model
+
+	basicModels = 20_000 // MaxModels at cluster version 1
 )
-
-// Price is one price of a model.
-type Price struct {
-	Field Field   `msgpack:"f"`
-	Value Decimal `msgpack:"v"`
-}
-
-// Entry is what a price map says about one model. A book is made of entries, and a version of the
-// price book is stored as entries.
-type Entry struct {
-	Name     string   `msgpack:"n"`           // may have stars, each of which stands for any text
-	Provider string   `msgpack:"v,omitempty"` // "provider/name" is an alias
-	Aliases  []string `msgpack:"a,omitempty"` // exact names
-	Prices   []Price  `msgpack:"p,omitempty"` // ascending by field
-}
 
 // Model is a model's prices, ready to compute with. It is immutable.
 type Model struct {
-	Name     string // as in the map; a glob if that has matched
-	provider string
-	prices   []fixedPrice
+	Name   string // as in the map; a glob if that has matched
+	entry  *Entry
+	layer  Layer
+	prices []fixedPrice
+	gaps   []usageSet // for each of the entry's gaps, the usages that it applies to
 }
+
+// Entry returns what the price map says about the model. The caller must not change it.
+func (m *Model) Entry() *Entry { return m.entry }
+
+// Layer returns the layer that the model is from.
+func (m *Model) Layer() Layer { return m.layer }
 
 // fixedPrice is a price with the result of Decimal.fixed.
 type fixedPrice struct {
@@ -46,28 +42,89 @@ type fixedPrice struct {
 	value  Decimal
 }
 
+// Layer says where a price is from. Ledger lines contain the numbers; a higher one wins.
+type Layer uint8
+
+// The layers of the price book.
+const (
+	Builtin Layer = iota + 1
+	Imported
+	Override
+)
+
+// String returns "builtin", "imported" or "override", or "" for no layer.
+func (l Layer) String() string {
+	if l > Override {
+		return ""
+	}
+	return [...]string{"", "builtin", "imported", "override"}[l]
+}
+
 // Book finds models by name. It is immutable; a nil Book has no models.
 type Book struct {
-	names map[string]*Model
-	globs []*Model // the most specific first
+	layers []*layer // the highest first
+}
+
+// layer is one compiled price map.
+type layer struct {
+	models []Model
+	names  map[string]*Model
+	globs  []*Model            // the most specific first
+	sized  map[string][]sized  // by the name of the model
+	tools  map[string][]*Model // by provider
 
 	once   sync.Once // makes folded
 	folded folded
 }
 
-// NewBook compiles entries, which must be as ParseMap returns them. Its error is of type Faults.
-func NewBook(entries []Entry) (*Book, error) {
+// Stack returns a book with the layers of all of the books, the highest of which comes first.
+func Stack(books ...*Book) *Book {
+	all := &Book{}
+	for _, b := range books {
+		all.layers = append(all.layers, b.stack()...)
+	}
+	return all
+}
+
+func (b *Book) stack() []*layer {
+	if b == nil {
+		return nil
+	}
+	return b.layers
+}
+
+// Models yields the models of every layer, the highest layer first.
+func (b *Book) Models(yield func(*Model) bool) {
+	for _, l := range b.stack() {
+		for i := range l.models {
+			if !yield(&l.models[i]) {
+				return
+			}
+		}
+	}
+}
+
+// NewBook is NewLayer for imported prices.
+func NewBook(entries []Entry) (*Book, error) { return NewLayer(Imported, entries) }
+
+// NewLayer compiles entries, which must be as ParseMap returns them, into a book of one layer. It
+// keeps them. Its error is of type Faults.
+func NewLayer(kind Layer, entries []Entry) (*Book, error) {
 	var faults Faults
 	if len(entries) > MaxModels {
 		return nil, Faults{{Message: fmt.Sprintf("has %d models, at most %d are allowed", len(entries), MaxModels)}}
 	}
-	b := &Book{names: make(map[string]*Model, 2*len(entries))}
-	models := make([]*Model, len(entries))
+	b := &layer{
+		models: make([]Model, len(entries)), names: make(map[string]*Model, 2*len(entries)),
+		sized: map[string][]sized{}, tools: map[string][]*Model{},
+	}
 	for i := range entries {
 		e := &entries[i]
 		e.check(&faults)
-		m := e.compile()
-		models[i] = m
+		m := &b.models[i]
+		*m = e.compile(kind)
+		b.indexSized(m)
+		b.indexTool(m)
 		if strings.Contains(e.Name, "*") {
 			b.globs = append(b.globs, m)
 		} else if b.names[e.Name] != nil {
@@ -85,80 +142,35 @@ func NewBook(entries []Entry) (*Book, error) {
 				faults.add(entries[i].Name, "aliases", "%q is a name of model %q already", alias, other.Name)
 				continue
 			}
-			b.names[alias] = models[i]
+			b.names[alias] = &b.models[i]
 		}
 	}
 	for i := range entries {
 		if name := entries[i].Provider + "/" + entries[i].Name; entries[i].Provider != "" && b.names[name] == nil && !entries[i].glob() {
-			b.names[name] = models[i]
+			b.names[name] = &b.models[i]
 		}
 	}
 	slices.SortStableFunc(b.globs, compareGlobs)
 	if len(faults) > 0 {
 		return nil, faults
 	}
-	return b, nil
+	return &Book{layers: []*layer{b}}, nil
 }
 
 func (e *Entry) glob() bool { return strings.Contains(e.Name, "*") }
 
 // compareGlobs sorts the glob with more letters first.
 func compareGlobs(a, b *Model) int {
-	letters := func(m *Model) int { return len(m.Name) - strings.Count(m.Name, "*") }
-	return cmp.Or(cmp.Compare(letters(b), letters(a)), cmp.Compare(a.Name, b.Name))
+	return cmp.Or(cmp.Compare(b.letters(), a.letters()), cmp.Compare(a.Name, b.Name))
 }
 
-// check adds the errors of one entry by itself.
-func (e *Entry) check(f *Faults) {
-	if problem := nameProblem(e.Name); problem != "" {
-		f.add(e.Name, "", "%s", problem)
-	}
-	if len(e.Aliases) > MaxAliases {
-		f.add(e.Name, "aliases", "has %d names, at most %d are allowed", len(e.Aliases), MaxAliases)
-	}
-	for _, a := range e.Aliases {
-		if problem := nameProblem(a); problem != "" {
-			f.add(e.Name, "aliases", "a name %s", problem)
-		} else if strings.Contains(a, "*") {
-			f.add(e.Name, "aliases", "%q has a star: only the name of an entry may have one", a)
-		}
-	}
-	if len(e.Provider) > MaxNameBytes {
-		f.add(e.Name, "litellm_provider", "has %d bytes, at most %d are allowed", len(e.Provider), MaxNameBytes)
-	}
-	if len(e.Prices) > maxPrices {
-		f.add(e.Name, "", "has %d prices, at most %d are allowed", len(e.Prices), maxPrices)
-	}
-	for i, p := range e.Prices {
-		switch {
-		case !p.Field.valid():
-			f.add(e.Name, "", "has a price in an unknown field")
-		case i > 0 && e.Prices[i-1].Field >= p.Field:
-			f.add(e.Name, p.Field.String(), "is given twice, or out of order")
-		case !p.Value.valid():
-			f.add(e.Name, p.Field.String(), "is out of range")
-		}
-	}
-}
+func (m *Model) letters() int { return len(m.Name) - strings.Count(m.Name, "*") }
 
-// nameProblem returns what is wrong with a model's name, or "".
-func nameProblem(name string) string {
-	if name == "" {
-		return "is empty: a model's name has 1 to 256 bytes"
+func (e *Entry) compile(kind Layer) Model {
+	m := Model{Name: e.Name, entry: e, layer: kind, prices: make([]fixedPrice, len(e.Prices))}
+	for _, key := range e.Gaps {
+		m.gaps = append(m.gaps, ruleOf(key).applies)
 	}
-	if len(name) > MaxNameBytes {
-		return fmt.Sprintf("has %d bytes: a model's name has 1 to %d", len(name), MaxNameBytes)
-	}
-	for i := range len(name) {
-		if name[i] < ' ' || name[i] == 0x7f {
-			return "has a control character"
-		}
-	}
-	return ""
-}
-
-func (e *Entry) compile() *Model {
-	m := &Model{Name: e.Name, provider: e.Provider, prices: make([]fixedPrice, len(e.Prices))}
 	for i, p := range e.Prices {
 		m.prices[i] = fixedPrice{field: p.Field, value: p.Value}
 		if p.Value.valid() {
@@ -168,17 +180,23 @@ func (e *Entry) compile() *Model {
 	return m
 }
 
-// Find returns the prices of a model, or nil. It looks for an entry with that name, then with that
-// alias, then with the name "provider/name", and then for the matching glob with the most letters.
-// It allocates nothing.
+// Find returns the prices of a model by the rule of cluster version 1, or nil; Lookup is the present
+// rule. It looks for an entry with that name, then with that alias, then with the name
+// "provider/name", and then for the matching glob with the most letters. It allocates nothing.
 func (b *Book) Find(name []byte) *Model {
-	if b == nil {
-		return nil
+	for _, l := range b.stack() {
+		if m := l.names[string(name)]; m != nil {
+			return m
+		}
+		if m := findGlob(l, name); m != nil {
+			return m
+		}
 	}
-	if m := b.names[string(name)]; m != nil {
-		return m
-	}
-	for _, g := range b.globs {
+	return nil
+}
+
+func findGlob[T Text](l *layer, name T) *Model {
+	for _, g := range l.globs {
 		if matches(g.Name, name) {
 			return g
 		}
@@ -187,7 +205,7 @@ func (b *Book) Find(name []byte) *Model {
 }
 
 // matches reports whether a name matches a pattern, in which a star stands for any text.
-func matches[T string | []byte](pattern string, name T) bool {
+func matches[T Text](pattern string, name T) bool {
 	p, n := 0, 0
 	star, from := -1, 0 // the last star seen, and where it was last tried
 	for n < len(name) {
@@ -213,21 +231,25 @@ func matches[T string | []byte](pattern string, name T) bool {
 
 // find returns the price of a usage in a call of a tier with that many input tokens, or nil.
 func (m *Model) find(u Usage, tier Tier, input int64) *fixedPrice {
-	for _, b := range fields[u] {
-		var best *fixedPrice
-		for i := range m.prices {
-			p := &m.prices[i]
-			f := p.field
-			if f.base() != b || f.tier() != Standard && f.tier() != tier || input <= 1000*int64(f.over()) && f.over() > 0 {
-				continue
-			}
-			if best == nil || f.over() > best.field.over() || f.over() == best.field.over() && f.tier() == tier {
-				best = p
-			}
-		}
-		if best != nil {
-			return best
+	for _, b := range usageTable[u].bases {
+		if p := m.findBase(b, tier, input); p != nil {
+			return p
 		}
 	}
 	return nil
+}
+
+// findBase is find for one price field.
+func (m *Model) findBase(b base, tier Tier, input int64) (best *fixedPrice) {
+	for i := range m.prices {
+		p := &m.prices[i]
+		f := p.field
+		if f.base() != b || f.tier() != Standard && f.tier() != tier || input <= 1000*int64(f.over()) && f.over() > 0 {
+			continue
+		}
+		if best == nil || f.over() > best.field.over() || f.over() == best.field.over() && f.tier() == tier {
+			best = p
+		}
+	}
+	return best
 }

@@ -3,6 +3,7 @@ package price
 import (
 	"errors"
 	"math/bits"
+	"slices"
 )
 
 // MaxCost is the largest cost of one call in nano-dollars.
@@ -23,12 +24,19 @@ type Term struct {
 	Price    Decimal `msgpack:"p"`
 }
 
-// Cost computes what q costs, in nano-dollars. complete is false if a part of it has no price; that
-// part costs nothing. Unless terms is nil, Cost appends the terms in the order of the usages.
-// Without terms it allocates nothing. The error is ErrTooLarge.
+// Extended reports whether a term is unknown at cluster version 1.
+func Extended(terms []Term) bool {
+	return slices.ContainsFunc(terms, func(t Term) bool { return t.Usage.Extended() || t.Field.Extended() })
+}
+
+// Cost computes what q costs by the rule of cluster version 1, in nano-dollars. Ledger lines are
+// verified by it, so it must not change; Of is the present rule. complete is false if a part of q
+// has no price; that part costs nothing. Unless terms is nil, Cost appends the terms in the order of
+// the usages. Without terms it allocates nothing. The error is ErrTooLarge.
 func (m *Model) Cost(q Quantities, tier Tier, terms *[]Term) (nano int64, complete bool, err error) {
+	q.dropExtended()
 	input := q.split()
-	complete = !q.odd
+	complete = q.odd == 0
 	var s sum
 	for u := InputTokens; u < usages; u++ {
 		n := q.amounts[u]

@@ -192,7 +192,7 @@ func TestCostEqualsBigRationalsOverTheRealMap(t *testing.T) {
 		name := rapid.SampledFrom(names).Draw(t, "model")
 		tier := rapid.SampledFrom([]Tier{Standard, Batch, Flex, Priority}).Draw(t, "tier")
 		amounts := map[string]int64{}
-		for u := InputTokens; u < usages; u++ {
+		for u := InputTokens; !u.Extended(); u++ {
 			if rapid.IntRange(0, 2).Draw(t, "given") == 0 {
 				amounts[u.String()] = rapid.OneOf(rapid.Int64Range(0, 3000), rapid.Int64Range(0, 400_000), rapid.Int64Range(0, 10_000_000_000)).Draw(t, u.String())
 			}
@@ -247,7 +247,7 @@ func oracle(model map[string]any, amounts map[string]int64, tier string) *big.In
 	for _, p := range input {
 		total += n[p]
 	}
-	suffix := map[string]string{"standard": "", "batch": "_batches", "flex": "_flex", "priority": "_priority"}[tier]
+	suffix := map[string]string{"standard": "", "batch": "_batches", "flex": "_flex", "priority": "_priority", "ultrafast": "_ultrafast"}[tier]
 	var above []string
 	if total > 272_000 {
 		above = append(above, "_above_272k_tokens")
@@ -370,7 +370,7 @@ func TestFieldsHaveOneNameEach(t *testing.T) {
 		for tier := range Tier(tiers) {
 			for _, over := range []uint16{0, 128, 200, 272, 65535} {
 				f := newField(b, over, tier)
-				if got, ok := ParseField(f.String()); !ok || got != f {
+				if got, ok := ParseField(f.String()); ok != f.valid() || ok && got != f {
 					t.Errorf("ParseField(%q) = %v, %v", f.String(), got, ok)
 				}
 			}
@@ -387,8 +387,8 @@ func TestFieldsHaveOneNameEach(t *testing.T) {
 func TestUsagesHaveOneNameEach(t *testing.T) {
 	seen := map[string]Usage{}
 	for u := InputTokens; u < usages; u++ {
-		if seen[u.String()] != 0 || u.String() == "" || len(fields[u]) == 0 {
-			t.Errorf("usage %d is %q like %d, with %d fields", u, u, seen[u.String()], len(fields[u]))
+		if seen[u.String()] != 0 || u.String() == "" || len(usageTable[u].bases) == 0 {
+			t.Errorf("usage %d is %q like %d, with %d fields", u, u, seen[u.String()], len(usageTable[u].bases))
 		}
 		seen[u.String()] = u
 		if got := UsageOf([]byte(u.String())); got != u {
@@ -466,7 +466,7 @@ func TestEveryPriceOfTheRealMapIsChargedExactly(t *testing.T) {
 				calls++
 			}
 			all := map[string]int64{}
-			for u := InputTokens; u < usages; u++ {
+			for u := InputTokens; !u.Extended(); u++ {
 				all[u.String()] = 1_009 + 7*int64(u)
 				check(map[string]int64{u.String(): 1_009})
 				check(map[string]int64{u.String(): 300_007})
@@ -492,7 +492,7 @@ func TestEveryPriceOfTheRealMapIsChargedExactly(t *testing.T) {
 				if _, number := v.(json.Number); !number {
 					continue
 				}
-				if _, ok := ParseField(field); !ok {
+				if f, ok := ParseField(field); !ok || f.Extended() {
 					continue
 				}
 				if prices++; field == "input_cost_per_token_cache_hit" && v == model["cache_read_input_token_cost"] {

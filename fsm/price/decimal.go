@@ -134,6 +134,57 @@ func (d Decimal) Append(dst []byte) []byte {
 	return append(dst, coef...)
 }
 
+// maxFactor bounds the factor of a call.
+const maxFactor = 1_000
+
+var errFactor = errors.New(`must be a decimal number above 0 and at most 1000, with at most 9 decimal places, such as "0.85"`)
+
+// ParseFactor reads the factor of a call: digits with an optional fraction. It allocates nothing.
+func ParseFactor[T Text](text T) (Decimal, error) {
+	const places, digits = 9, 14
+	var d Decimal
+	point := -1
+	for i := range len(text) {
+		switch c := text[i]; {
+		case c == '.' && point < 0 && i > 0 && i < len(text)-1:
+			point, d.Scale = i, uint8(min(len(text)-1-i, places+1))
+		case c < '0' || c > '9' || i >= digits:
+			return Decimal{}, errFactor
+		default:
+			d.Coef = 10*d.Coef + uint64(c-'0')
+		}
+	}
+	if d.Coef == 0 || d.Scale > places || d.Coef > maxFactor*pow10(int(d.Scale)) {
+		return Decimal{}, errFactor
+	}
+	return d.normal(), nil
+}
+
+func (d Decimal) normal() Decimal {
+	for d.Scale > 0 && d.Coef%10 == 0 {
+		d.Coef, d.Scale = d.Coef/10, d.Scale-1
+	}
+	return d
+}
+
+// times returns d × e. A product with more digits than a price has is rounded half to even. ok is
+// false if it is more than a price can be.
+func (d Decimal) times(e Decimal) (product Decimal, ok bool) {
+	hi, lo := bits.Mul64(d.Coef, e.Coef)
+	scale := int(d.Scale) + int(e.Scale)
+	var last, earlier uint64 // the digit that was dropped last, and whether one before it was not zero
+	for scale > 0 && (hi != 0 || lo >= pow10(maxDigits) || scale > maxScale) {
+		earlier |= last
+		lo, last = bits.Div64(hi%10, lo, 10)
+		hi, scale = hi/10, scale-1
+	}
+	if last > 5 || last == 5 && (earlier != 0 || lo&1 == 1) {
+		lo++
+	}
+	product = Decimal{Coef: lo, Scale: uint8(scale)}.normal()
+	return product, hi == 0 && product.valid()
+}
+
 // fixed returns d × 10^maxScale, which is less than 2^128.
 func (d Decimal) fixed() (hi, lo uint64) {
 	return mul128(0, d.Coef, maxScale-int(d.Scale))

@@ -37,41 +37,91 @@ const (
 	baseSearchMedium
 	baseSearchHigh
 
+	// From here on, bases are extended.
+	baseCacheCreation12h
+	baseCacheReadImage
+	baseInputVideo
+	baseFileSearch
+	baseContainer
+	baseCodeExecution
+	baseWebFetch
+	baseMaps
+	baseInputPixel
+	baseOutputPixel
+	baseOutputVideoSecond
+	basePage
+
+	// Multipliers of the other prices. They stand in no term.
+	baseFast
+	baseGeoUS
+	baseGeoEU
+	baseHostUS
+	baseHostEU
+	baseFedRAMP
+	baseRegional
+
 	bases = iota + 1
 )
 
-// searchContext is the only field whose value is an object of prices.
-const searchContext = "search_context_cost_per_query"
+// The fields whose values are objects of prices.
+const (
+	searchContext = "search_context_cost_per_query"
+	providerEntry = "provider_specific_entry"
+)
 
-// baseNames has the names in the map. A point separates an object from its field.
-var baseNames = [bases]string{
-	baseInput:              "input_cost_per_token",
-	baseCacheRead:          "cache_read_input_token_cost",
-	baseCacheHit:           "input_cost_per_token_cache_hit",
-	baseCacheCreation:      "cache_creation_input_token_cost",
-	baseCacheCreation1h:    "cache_creation_input_token_cost_above_1hr",
-	baseInputAudio:         "input_cost_per_audio_token",
-	baseCacheReadAudio:     "cache_read_input_audio_token_cost",
-	baseCacheCreationAudio: "cache_creation_input_audio_token_cost",
-	baseInputImageToken:    "input_cost_per_image_token",
-	baseOutput:             "output_cost_per_token",
-	baseReasoning:          "output_cost_per_reasoning_token",
-	baseOutputAudio:        "output_cost_per_audio_token",
-	baseOutputImageToken:   "output_cost_per_image_token",
-	baseOutputVideo:        "output_cost_per_video_token",
-	baseInputImage:         "input_cost_per_image",
-	baseOutputImage:        "output_cost_per_image",
-	baseInputSecond:        "input_cost_per_second",
-	baseOutputSecond:       "output_cost_per_second",
-	baseInputAudioSecond:   "input_cost_per_audio_per_second",
-	baseInputVideoSecond:   "input_cost_per_video_per_second",
-	baseInputCharacter:     "input_cost_per_character",
-	baseOutputCharacter:    "output_cost_per_character",
-	baseQuery:              "input_cost_per_query",
-	baseSearchLow:          searchContext + ".search_context_size_low",
-	baseSearchMedium:       searchContext + ".search_context_size_medium",
-	baseSearchHigh:         searchContext + ".search_context_size_high",
+// baseTable has the names of each base. A new price key is a constant above and a row here.
+var baseTable = [bases]struct {
+	name  string // in the map; a point separates an object from its field
+	short string // in the compact form
+}{
+	baseInput:              {"input_cost_per_token", "in"},
+	baseCacheRead:          {"cache_read_input_token_cost", "read"},
+	baseCacheHit:           {"input_cost_per_token_cache_hit", "hit"},
+	baseCacheCreation:      {"cache_creation_input_token_cost", "write"},
+	baseCacheCreation1h:    {"cache_creation_input_token_cost_above_1hr", "write1h"},
+	baseInputAudio:         {"input_cost_per_audio_token", "in.audio"},
+	baseCacheReadAudio:     {"cache_read_input_audio_token_cost", "read.audio"},
+	baseCacheCreationAudio: {"cache_creation_input_audio_token_cost", "write.audio"},
+	baseInputImageToken:    {"input_cost_per_image_token", "in.image"},
+	baseOutput:             {"output_cost_per_token", "out"},
+	baseReasoning:          {"output_cost_per_reasoning_token", "reasoning"},
+	baseOutputAudio:        {"output_cost_per_audio_token", "out.audio"},
+	baseOutputImageToken:   {"output_cost_per_image_token", "out.image"},
+	baseOutputVideo:        {"output_cost_per_video_token", "out.video"},
+	baseInputImage:         {"input_cost_per_image", "in/image"},
+	baseOutputImage:        {"output_cost_per_image", "out/image"},
+	baseInputSecond:        {"input_cost_per_second", "in/s"},
+	baseOutputSecond:       {"output_cost_per_second", "out/s"},
+	baseInputAudioSecond:   {"input_cost_per_audio_per_second", "in.audio/s"},
+	baseInputVideoSecond:   {"input_cost_per_video_per_second", "in.video/s"},
+	baseInputCharacter:     {"input_cost_per_character", "in/char"},
+	baseOutputCharacter:    {"output_cost_per_character", "out/char"},
+	baseQuery:              {"input_cost_per_query", "query"},
+	baseSearchLow:          {searchContext + ".search_context_size_low", "search.low"},
+	baseSearchMedium:       {searchContext + ".search_context_size_medium", "search"},
+	baseSearchHigh:         {searchContext + ".search_context_size_high", "search.high"},
+	baseCacheCreation12h:   {"cache_creation_input_token_cost_above_12hr", "write12h"},
+	baseCacheReadImage:     {"cache_read_input_image_token_cost", "read.image"},
+	baseInputVideo:         {"input_cost_per_video_token", "in.video"},
+	baseFileSearch:         {"file_search_cost_per_1k_calls", "files/1k"},
+	baseContainer:          {"code_interpreter_cost_per_session", "container"},
+	baseCodeExecution:      {"code_execution_cost_per_call", "code"},
+	baseWebFetch:           {"web_fetch_cost_per_call", "fetch"},
+	baseMaps:               {"google_maps_grounding_cost_per_query", "maps"},
+	baseInputPixel:         {"input_cost_per_pixel", "in/pixel"},
+	baseOutputPixel:        {"output_cost_per_pixel", "out/pixel"},
+	baseOutputVideoSecond:  {"output_cost_per_video_per_second", "out.video/s"},
+	basePage:               {"ocr_cost_per_page", "page"},
+	baseFast:               {providerEntry + ".fast", "*fast"},
+	baseGeoUS:              {providerEntry + ".us", "*geo.us"},
+	baseGeoEU:              {providerEntry + ".eu", "*geo.eu"},
+	baseHostUS:             {"regional_processing_uplift_multiplier_us", "*host.us"},
+	baseHostEU:             {"regional_processing_uplift_multiplier_eu", "*host.eu"},
+	baseFedRAMP:            {"fedramp_uplift_multiplier", "*fedramp"},
+	baseRegional:           {"regional_endpoint_uplift_multiplier", "*regional"},
 }
+
+func (b base) multiplier() bool { return b >= baseFast && b <= baseRegional }
 
 // Tier is the service tier of a call.
 type Tier uint8
@@ -82,16 +132,17 @@ const (
 	Batch
 	Flex
 	Priority
+	Ultrafast
 
 	tiers = iota
 )
 
 var (
-	tierNames    = [tiers]string{"standard", "batch", "flex", "priority"}
-	tierSuffixes = [tiers]string{"", "_batches", "_flex", "_priority"}
+	tierNames    = [tiers]string{"standard", "batch", "flex", "priority", "ultrafast"}
+	tierSuffixes = [tiers]string{"", "_batches", "_flex", "_priority", "_ultrafast"}
 )
 
-// String returns the tier's name: "standard", "batch", "flex" or "priority".
+// String returns the tier's name: "standard", "batch", "flex", "priority" or "ultrafast".
 func (t Tier) String() string {
 	if t < tiers {
 		return tierNames[t]
@@ -99,8 +150,15 @@ func (t Tier) String() string {
 	return ""
 }
 
-// TierOf returns the tier of a name. It allocates nothing.
+// Extended reports whether t is unknown at cluster version 1.
+func (t Tier) Extended() bool { return t > Priority }
+
+// TierOf returns the tier of a name. "fast" is OpenAI's newer name for Priority. It allocates
+// nothing.
 func TierOf(name []byte) (t Tier, ok bool) {
+	if string(name) == "fast" {
+		return Priority, true
+	}
 	for t := range Tier(tiers) {
 		if tierNames[t] == string(name) {
 			return t, true
@@ -121,11 +179,16 @@ func (f Field) base() base   { return base(f) }
 func (f Field) tier() Tier   { return Tier(f >> 8) }
 func (f Field) over() uint16 { return uint16(f >> 16) }
 
-// valid reports whether this version knows the field.
-func (f Field) valid() bool { return f.base() > 0 && f.base() < bases && f.tier() < tiers }
+// valid reports whether this version knows the field. A multiplier has no tier and no threshold.
+func (f Field) valid() bool {
+	return f.base() > 0 && f.base() < bases && f.tier() < tiers && (!f.base().multiplier() || f == Field(f.base()))
+}
 
-// String returns the field's name in the map, or "" if it is not valid. A point separates
-// search_context_cost_per_query from the size of the context.
+// Extended reports whether f is unknown at cluster version 1.
+func (f Field) Extended() bool { return f.base() > baseSearchHigh || f.tier().Extended() }
+
+// String returns the field's name in the map, or "" if it is not valid. A point separates an object
+// from its field.
 func (f Field) String() string { return string(f.Append(nil)) }
 
 // Append appends the field's name to dst.
@@ -133,7 +196,7 @@ func (f Field) Append(dst []byte) []byte {
 	if !f.valid() {
 		return dst
 	}
-	dst = append(dst, baseNames[f.base()]...)
+	dst = append(dst, baseTable[f.base()].name...)
 	if f.over() > 0 {
 		dst = append(dst, aboveInfix...)
 		dst = strconv.AppendInt(dst, int64(f.over()), 10)
@@ -168,7 +231,7 @@ func ParseField(name string) (f Field, ok bool) {
 		}
 	}
 	for b := baseInput; b < bases; b++ {
-		if baseNames[b] == rest {
+		if baseTable[b].name == rest {
 			f = newField(b, uint16(over), tier)
 			return f, f.String() == name // each field has exactly one spelling
 		}

@@ -22,9 +22,19 @@ type foldedGlob struct{ pattern, provider string }
 // Case does not matter here, because a policy is useless if "GPT-4O" gets around it. Find is exact,
 // because a wrong price is worse than none. After its first call, Known allocates nothing.
 func (b *Book) Known(name string) (names []string, provider string) {
-	if b == nil {
-		return nil, ""
+	for _, l := range b.stack() {
+		n, p := l.known(name)
+		if len(n) > 1 || p != "" {
+			return n, p
+		}
+		if names == nil { // a price without a provider must not hide the provider from a policy
+			names = n
+		}
 	}
+	return names, ""
+}
+
+func (b *layer) known(name string) (names []string, provider string) {
 	b.once.Do(b.fold)
 	if names := b.folded.names[name]; names != nil {
 		return names, ""
@@ -37,13 +47,13 @@ func (b *Book) Known(name string) (names []string, provider string) {
 	return nil, ""
 }
 
-func (b *Book) fold() {
-	of := map[*Model][]string{}
-	for _, name := range slices.Sorted(maps.Keys(b.names)) {
+func (b *layer) fold() {
+	of, sorted := map[*Model][]string{}, slices.Sorted(maps.Keys(b.names))
+	for _, name := range sorted {
 		of[b.names[name]] = append(of[b.names[name]], strings.ToLower(name))
 	}
 	b.folded.names = make(map[string][]string, len(b.names))
-	for _, name := range slices.Sorted(maps.Keys(b.names)) {
+	for _, name := range sorted {
 		all, n := of[b.names[name]], strings.ToLower(name)
 		if have := b.folded.names[n]; have != nil && &have[0] != &all[0] { // two entries differ only in case
 			all = slices.Concat(have, all)
@@ -52,12 +62,20 @@ func (b *Book) fold() {
 	}
 	b.folded.sorted = slices.Sorted(maps.Keys(b.folded.names))
 	for _, g := range b.globs {
-		b.folded.globs = append(b.folded.globs, foldedGlob{strings.ToLower(g.Name), strings.ToLower(g.provider)})
+		b.folded.globs = append(b.folded.globs, foldedGlob{strings.ToLower(g.Name), strings.ToLower(g.entry.Provider)})
 	}
 }
 
 // Beginning returns the names that begin with a prefix, in lower case and sorted.
 func (b *Book) Beginning(prefix string) (names []string) {
+	for _, l := range b.stack() {
+		names = append(names, l.beginning(prefix)...)
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+func (b *layer) beginning(prefix string) (names []string) {
 	b.once.Do(b.fold)
 	at, _ := slices.BinarySearch(b.folded.sorted, prefix)
 	for _, name := range b.folded.sorted[at:] {

@@ -67,8 +67,12 @@ const sample = "sample_spec"
 
 // The fields of a model that are neither prices nor ignored.
 const (
-	fieldProvider = "litellm_provider"
-	fieldAliases  = "aliases"
+	fieldProvider   = "litellm_provider"
+	fieldAliases    = "aliases"
+	fieldAliasOf    = "alias_of"
+	fieldSearchUnit = "web_search_billing_unit"
+	fieldTiered     = "tiered_pricing"
+	fieldGaps       = "unimplemented_keys" // our own: Entry.Gaps
 )
 
 // ParseMap reads a price map in LiteLLM's format: an object of models, each an object of fields. A
@@ -208,7 +212,7 @@ func (r *reader) searchPrices(e *Entry, value json.RawMessage) {
 func (r *reader) price(e *Entry, name string, value json.RawMessage) {
 	f, ok := ParseField(name)
 	switch {
-	case !ok:
+	case !ok || f.Extended():
 		if aboutMoney(name) {
 			r.ignored[name]++
 		}

@@ -68,7 +68,7 @@ func TestTooManyModelsAreRefused(t *testing.T) {
 		fmt.Fprintf(&b, `"m%d":{},`, i)
 	}
 	data := strings.TrimSuffix(b.String(), ",") + "}"
-	if _, err := ParseMap([]byte(data)); err == nil || !strings.Contains(err.Error(), "at most 20000 are allowed") {
+	if _, err := ParseMap([]byte(data)); err == nil || !strings.Contains(err.Error(), "at most 50000 are allowed") {
 		t.Fatal(err)
 	}
 }

@@ -1,0 +1,266 @@
+package price
+
+import "slices"
+
+// Call is what the price of a call, or of one part of it, depends on besides its usage.
+type Call[T Text] struct {
+	Model   T
+	PriceAs []T // names to try before Model
+	Tier    Tier
+	Speed   T       // empty or "standard", "fast"
+	Region  T       // empty or "global", "us", "eu", "fedramp", or a cloud's region
+	Size    T       // of generated images: "1792x1024"
+	Quality T       // of generated images: "hd"
+	Factor  Decimal // multiplies every price; zero means 1
+}
+
+func (c *Call[T]) names() int { return len(c.PriceAs) + 1 }
+
+func (c *Call[T]) name(i int) T {
+	if i < len(c.PriceAs) {
+		return c.PriceAs[i]
+	}
+	return c.Model
+}
+
+// Cost is what a call costs.
+type Cost struct {
+	Nano  int64  // nano-dollars
+	Model string // the entry that priced it; empty: the book has none
+	Layer Layer  // of that entry
+	Name  int    // the name that found the entry: an index into PriceAs, or its length for Model
+
+	Complete bool  // all usage has a price; what has none costs nothing
+	NoUsage  Usage // the first usage without a price, if there is one
+
+	// The model has no price for the call's tier, speed or region. The standard price was charged.
+	NoTier, NoSpeed, NoRegion bool
+}
+
+// Detail explains a cost.
+type Detail struct {
+	Terms     []Term   // their prices include all multipliers, so that Sum returns the cost
+	Uncertain []string // why the provider may bill something else, such as "price.speed.fast"
+}
+
+// maxMarks bounds Detail.Uncertain.
+const maxMarks = 16
+
+// mark notes what is uncertain. d may be nil.
+func mark[T Text](d *Detail, kind string, what T) {
+	if d == nil || len(d.Uncertain) >= maxMarks {
+		return
+	}
+	if m := "price." + markText(kind+string(what)); !slices.Contains(d.Uncertain, m) {
+		d.Uncertain = append(d.Uncertain, m)
+	}
+}
+
+// Of computes what a call costs. Unless d is nil it appends to d; otherwise it allocates nothing.
+// The error is ErrTooLarge.
+func Of[T Text](b *Book, c *Call[T], q Quantities, d *Detail) (Cost, error) {
+	m, name := Lookup(b, c)
+	var sizes []sized
+	if q.amounts[OutputImages] > 0 || m == nil {
+		var by int
+		if sizes, by = findSized(b, m, c, name); m == nil && sizes != nil {
+			m, name = sizes[0].model, by
+		}
+	}
+	if m == nil {
+		return Cost{}, nil
+	}
+	t := tally{Cost: Cost{Model: m.Name, Layer: m.layer, Name: name, Complete: q.odd == 0}, factor: c.Factor}
+	conditions(&t, m, c, d)
+	input, used := m.prepare(&q, c.Tier)
+	for u := InputTokens; u < usages; u++ {
+		n := q.amounts[u]
+		switch {
+		case n == 0:
+		case u == OutputImages:
+			p, sure := chooseImage(m, sizes, c)
+			t.addImages(p, sure, n, d)
+		default:
+			p := m.rate(u, c.Tier, input, d)
+			if p == nil && u.fee() {
+				p = toolFee(b, m, c, u)
+			}
+			t.add(u, p, n, q.decimals[u], d)
+		}
+	}
+	for i, applies := range m.gaps {
+		if applies&used != 0 {
+			mark(d, "", m.entry.Gaps[i])
+		}
+	}
+	return t.total()
+}
+
+// prepare turns reported amounts into charged ones. It returns the call's input and its usages.
+func (m *Model) prepare(q *Quantities, tier Tier) (input int64, used usageSet) {
+	a := &q.amounts
+	for u, n := range a {
+		if n > 0 {
+			used |= 1 << u
+		}
+	}
+	if a[OutputImageTokens] > 0 && m.findBase(baseOutputImageToken, tier, 0) != nil {
+		a[OutputImages] = 0 // the same images, counted twice
+	}
+	if m.entry.SearchUnit == perPrompt {
+		for _, u := range [...]Usage{SearchQueries, SearchQueriesLow, SearchQueriesHigh, MapsQueries} {
+			a[u] = min(a[u], 1)
+		}
+	}
+	q.findOverlap()
+	return q.split(), used
+}
+
+// rate returns the price of a usage, or nil, and marks a price that stands in for another.
+func (m *Model) rate(u Usage, tier Tier, input int64, d *Detail) *fixedPrice {
+	p := m.find(u, tier, input)
+	if p == nil || p.value.Coef == 0 {
+		return p
+	}
+	bases := usageTable[u].bases
+	if (u == CacheCreation1hTokens || u == CacheCreation12hTokens) && p.field.base() != bases[0] {
+		mark(d, u.String(), "")
+	}
+	if p.field.tier() == tier || u.fee() {
+		return p
+	}
+	// A kind of token that costs the same as plain ones does so in every tier.
+	plain := bases[len(bases)-1]
+	if standard := m.findBase(plain, Standard, input); standard != nil && standard.value == p.value {
+		p = m.findBase(plain, tier, input)
+	}
+	if p.field.tier() != tier {
+		mark(d, "service_tier.", tier.String())
+	}
+	return p
+}
+
+// conditions finds the multipliers of a call's speed and region, and notes what has no price. What
+// is free is free under all conditions.
+func conditions[T Text](t *tally, m *Model, c *Call[T], d *Detail) {
+	if m.free() {
+		return
+	}
+	if c.Tier != Standard && !slices.ContainsFunc(m.prices, func(p fixedPrice) bool { return p.field.tier() == c.Tier }) {
+		t.NoTier = true
+		mark(d, "service_tier.", c.Tier.String())
+	}
+	if equal(c.Speed, "fast") {
+		t.speed = m.first(baseFast)
+	}
+	if t.speed == nil && len(c.Speed) > 0 && !equal(c.Speed, "standard") {
+		t.NoSpeed = true
+		mark(d, "speed.", c.Speed)
+	}
+	switch {
+	case len(c.Region) == 0 || equal(c.Region, "global") || equal(c.Region, "not_available"):
+		return
+	case equal(c.Region, "us"):
+		t.region = m.first(baseGeoUS, baseHostUS, baseRegional)
+	case equal(c.Region, "eu"):
+		t.region = m.first(baseGeoEU, baseHostEU, baseRegional)
+	case equal(c.Region, "fedramp"):
+		t.region = m.first(baseFedRAMP)
+	default:
+		t.region = m.first(baseRegional)
+	}
+	// A model without any regional price costs the same everywhere.
+	if t.region == nil && m.first(baseGeoUS, baseGeoEU, baseHostUS, baseHostEU) != nil {
+		t.NoRegion = true
+		mark(d, "region.", c.Region)
+	}
+}
+
+func (m *Model) free() bool {
+	return len(m.prices) > 0 && !slices.ContainsFunc(m.prices, func(p fixedPrice) bool { return p.value.Coef != 0 })
+}
+
+// first returns the first of some multipliers that the model has, or nil.
+func (m *Model) first(bases ...base) *fixedPrice {
+	for _, b := range bases {
+		if p := m.findBase(b, Standard, 0); p != nil {
+			return p
+		}
+	}
+	return nil
+}
+
+// tally adds up the terms of a cost.
+type tally struct {
+	Cost
+	speed, region *fixedPrice // multipliers; nil: 1
+	factor        Decimal
+	sum           sum
+	terms         int
+	tooLarge      bool
+}
+
+// add charges quantity / 10^decimals units of a usage at p, which may be nil.
+func (t *tally) add(u Usage, p *fixedPrice, quantity int64, decimals uint8, d *Detail) {
+	if p == nil {
+		if t.Complete = false; t.NoUsage == 0 {
+			t.NoUsage = u
+		}
+		mark(d, u.String(), "")
+		return
+	}
+	if p.field.base() == baseFileSearch {
+		decimals = 3 // its price is for a thousand
+	}
+	value, hi, lo := p.value, p.hi, p.lo
+	for _, by := range [...]*fixedPrice{t.speed, t.region} {
+		if by != nil && !u.fee() {
+			value = t.times(value, by.value)
+		}
+	}
+	if t.factor.Coef != 0 {
+		value = t.times(value, t.factor)
+	}
+	if value != p.value {
+		hi, lo = value.fixed()
+	}
+	t.sum.add(hi, lo, quantity, decimals)
+	t.terms++
+	if d != nil {
+		d.Terms = append(d.Terms, Term{Usage: u, Field: p.field, Quantity: quantity, Decimals: decimals, Price: value})
+	}
+}
+
+// addImages charges n generated images.
+func (t *tally) addImages(p imagePrice, sure bool, n int64, d *Detail) {
+	switch {
+	case p.price == nil:
+		t.add(OutputImages, nil, n, 0, d)
+		return
+	case n > MaxCost/p.units:
+		t.tooLarge = true
+		return
+	case !sure:
+		mark(d, "image_size", "")
+	}
+	if t.terms == 0 {
+		t.Model, t.Layer = p.model.Name, p.model.layer
+	}
+	t.add(p.usage, p.price, n*p.units, 0, d)
+}
+
+func (t *tally) times(a, b Decimal) Decimal {
+	product, ok := a.times(b)
+	if !ok {
+		t.tooLarge = true
+		return Decimal{}
+	}
+	return product
+}
+
+func (t *tally) total() (_ Cost, err error) {
+	if t.Nano, err = t.sum.nano(); t.tooLarge {
+		err = ErrTooLarge
+	}
+	return t.Cost, err
+}

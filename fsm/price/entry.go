@@ -1,0 +1,110 @@
+package price
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// Price is one price of a model.
+type Price struct {
+	Field Field   `msgpack:"f"`
+	Value Decimal `msgpack:"v"`
+}
+
+// Entry is what a price map says about one model. A book is made of entries, and a version of the
+// price book is stored as entries.
+type Entry struct {
+	Name     string   `msgpack:"n"`           // may have stars, each of which stands for any text
+	Provider string   `msgpack:"v,omitempty"` // "provider/name" is an alias
+	Aliases  []string `msgpack:"a,omitempty"` // exact names
+	Prices   []Price  `msgpack:"p,omitempty"` // ascending by field
+
+	// The rest is extended.
+	AliasOf    string   `msgpack:"o,omitempty"` // the model whose prices count if this one has none
+	SearchUnit string   `msgpack:"s,omitempty"` // perPrompt, perQuery, or "", which means perQuery
+	Gaps       []string `msgpack:"g,omitempty"` // keys about money that are not implemented, ascending
+}
+
+// What a search fee is charged for.
+const (
+	perQuery  = "per_query"
+	perPrompt = "per_prompt" // once for a call, however often it searches
+)
+
+// Equal reports whether two entries say the same.
+func (e *Entry) Equal(o *Entry) bool {
+	return e.Name == o.Name && e.Provider == o.Provider && slices.Equal(e.Aliases, o.Aliases) && slices.Equal(e.Prices, o.Prices) &&
+		e.AliasOf == o.AliasOf && e.SearchUnit == o.SearchUnit && slices.Equal(e.Gaps, o.Gaps)
+}
+
+// Basic reports whether cluster version 1 can store the entries.
+func Basic(entries []Entry) bool {
+	return len(entries) <= basicModels && !slices.ContainsFunc(entries, func(e Entry) bool {
+		return e.AliasOf != "" || e.SearchUnit != "" || len(e.Gaps) > 0 || slices.ContainsFunc(e.Prices, Price.extended)
+	})
+}
+
+func (p Price) extended() bool { return p.Field.Extended() }
+
+// check adds the errors of one entry by itself.
+func (e *Entry) check(f *Faults) {
+	if problem := nameProblem(e.Name); problem != "" {
+		f.add(e.Name, "", "%s", problem)
+	}
+	if len(e.Aliases) > MaxAliases {
+		f.add(e.Name, "aliases", "has %d names, at most %d are allowed", len(e.Aliases), MaxAliases)
+	}
+	for _, a := range e.Aliases {
+		if problem := nameProblem(a); problem != "" {
+			f.add(e.Name, "aliases", "a name %s", problem)
+		} else if strings.Contains(a, "*") {
+			f.add(e.Name, "aliases", "%q has a star: only the name of an entry may have one", a)
+		}
+	}
+	if len(e.Provider) > MaxNameBytes {
+		f.add(e.Name, "litellm_provider", "has %d bytes, at most %d are allowed", len(e.Provider), MaxNameBytes)
+	}
+	if len(e.Prices) > maxPrices {
+		f.add(e.Name, "", "has %d prices, at most %d are allowed", len(e.Prices), maxPrices)
+	}
+	for i, p := range e.Prices {
+		switch {
+		case !p.Field.valid():
+			f.add(e.Name, "", "has a price in an unknown field")
+		case i > 0 && e.Prices[i-1].Field >= p.Field:
+			f.add(e.Name, p.Field.String(), "is given twice, or out of order")
+		case !p.Value.valid():
+			f.add(e.Name, p.Field.String(), "is out of range")
+		}
+	}
+	e.checkExtended(f)
+}
+
+func (e *Entry) checkExtended(f *Faults) {
+	if problem := nameProblem(e.AliasOf); e.AliasOf != "" && problem != "" {
+		f.add(e.Name, fieldAliasOf, "%s", problem)
+	}
+	if e.SearchUnit != "" && e.SearchUnit != perQuery && e.SearchUnit != perPrompt {
+		f.add(e.Name, fieldSearchUnit, "must be %s or %s", perQuery, perPrompt)
+	}
+	if len(e.Gaps) > maxGaps || slices.ContainsFunc(e.Gaps, func(key string) bool { return key != markText(key) }) {
+		f.add(e.Name, fieldGaps, "must be at most %d names of keys", maxGaps)
+	}
+}
+
+// nameProblem returns what is wrong with a model's name, or "".
+func nameProblem(name string) string {
+	if name == "" {
+		return "is empty: a model's name has 1 to 256 bytes"
+	}
+	if len(name) > MaxNameBytes {
+		return fmt.Sprintf("has %d bytes: a model's name has 1 to %d", len(name), MaxNameBytes)
+	}
+	for i := range len(name) {
+		if name[i] < ' ' || name[i] == 0x7f {
+			return "has a control character"
+		}
+	}
+	return ""
+}

@@ -1,0 +1,252 @@
+package fsm
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/bursar-dev/bursar/fsm/price"
+)
+
+// The price book has three layers: overrides, imported prices and the built-in catalog. Imports are
+// numbered as versions (prices.go). Changes of the other two layers are numbered as revisions
+// (prices_revision.go), so that they neither copy the imported map nor shift its numbers. A ledger
+// line names one of each; with its time they say exactly which prices it was priced by.
+
+// PriceEdition says what the price book has during a time.
+type PriceEdition struct {
+	Version  uint64 // of the imported layer; 0: there is none
+	Revision uint64 // the latest one; 0 at Version1, which has the imported layer only
+	// Unix milliseconds, [From, Until). A revision counts if it is effective at From.
+	From, Until int64
+}
+
+// firstRevision is the revision in which there is no override and no catalog.
+const firstRevision = 1
+
+// PriceRevision is one change of the overrides or of the catalog. It never changes.
+type PriceRevision struct {
+	Revision    uint64 `msgpack:"r"` // 2, 3, 4 …
+	EffectiveAt int64  `msgpack:"e"` // zero: from the beginning of time
+	CreatedAt   int64  `msgpack:"c"`
+	// Digest covers this revision and all before it.
+	Digest [32]byte `msgpack:"d"`
+
+	Catalog  *PriceCatalog `msgpack:"k,omitempty"` // a new catalog, or else:
+	Model    string        `msgpack:"m,omitempty"`
+	Override *price.Entry  `msgpack:"o,omitempty"` // nil: the model's override ends
+}
+
+// PriceCatalog describes a built-in catalog. Its text stays on disk.
+type PriceCatalog struct {
+	Serial uint64   `msgpack:"s"` // a newer catalog has a higher one
+	Source string   `msgpack:"o"`
+	Digest [32]byte `msgpack:"d"` // SHA-256 of the text
+	Models int      `msgpack:"m"` // 0: the cluster does without the catalog
+}
+
+// revisionList has the revisions after the first, ascending. It only grows, so a copy of the slice
+// may be read without a lock.
+type revisionList []PriceRevision
+
+// span returns the time around at in which the same revisions are effective.
+func (l revisionList) span(at int64) (from, until int64) {
+	from, until = math.MinInt64, Forever
+	for i := range l {
+		switch e := l[i].EffectiveAt; {
+		case e == 0:
+		case e <= at:
+			from = max(from, e)
+		default:
+			until = min(until, e)
+		}
+	}
+	return from, until
+}
+
+// at returns the revisions that count at a time: that of the catalog or nil, and those of the
+// overrides by model. Of two for the same thing the later revision counts.
+func (l revisionList) at(at int64) (catalog *PriceRevision, overrides map[string]*PriceRevision) {
+	overrides = map[string]*PriceRevision{}
+	for i := range l {
+		switch r := &l[i]; {
+		case r.EffectiveAt != 0 && r.EffectiveAt > at:
+		case r.Catalog != nil:
+			catalog = r
+		case r.Override != nil:
+			overrides[r.Model] = r
+		default:
+			delete(overrides, r.Model)
+		}
+	}
+	return catalog, overrides
+}
+
+// PriceEditionAt returns what prices an event of a time.
+func (v *View) PriceEditionAt(at int64) PriceEdition {
+	var e PriceEdition
+	e.From, e.Until = v.s.revisions.span(at)
+	version, until, ok := v.PricesAt(at)
+	if e.Version, e.Until = version.Version, min(e.Until, until); ok {
+		e.From = max(e.From, version.EffectiveAt)
+	}
+	if v.Version() >= Version2 {
+		e.Revision = firstRevision + uint64(len(v.s.revisions))
+	}
+	return e
+}
+
+// Book returns all layers of an edition, ready to compute with, or ErrNotFound. The latest ones used
+// are kept in memory. It must not be called within View.
+func (m *Machine) Book(e PriceEdition) (*price.Book, error) {
+	var version PriceVersion
+	var revisions revisionList
+	m.View(func(v *View) {
+		if i := slices.IndexFunc(v.s.prices, func(p PriceVersion) bool { return p.Version == e.Version }); i >= 0 {
+			version = v.s.prices[i]
+		}
+		revisions = v.s.revisions
+	})
+	n := max(e.Revision, firstRevision) - firstRevision
+	switch {
+	case version.Version != e.Version:
+		return nil, notFound("the price book has no version %d", e.Version)
+	case n > uint64(len(revisions)):
+		return nil, notFound("the price book has no revision %d", e.Revision)
+	}
+	return m.books.edition(m.get, version, revisions[:n], e.From)
+}
+
+// getter reads one stored value.
+type getter func(key []byte, into any) (bool, error)
+
+// books keeps the books that were used last: single layers, which editions share, and editions.
+type books struct {
+	layers, editions bookCache
+}
+
+// edition returns the book of a version and the revisions that are effective at a time.
+func (k *books) edition(get getter, version PriceVersion, revisions revisionList, at int64) (*price.Book, error) {
+	key := bookKey{version: version}
+	if len(revisions) > 0 {
+		key.digest = revisions[len(revisions)-1].Digest
+		key.from, _ = revisions.span(at)
+	}
+	return k.editions.get(key, func() (*price.Book, error) {
+		catalog, overrides := revisions.at(at)
+		top, err1 := price.NewLayer(price.Override, overrideEntries(overrides))
+		imported, err2 := k.imported(get, version)
+		builtin, err3 := k.catalog(get, catalog)
+		return price.Stack(top, imported, builtin), errors.Join(err1, err2, err3)
+	})
+}
+
+func overrideEntries(overrides map[string]*PriceRevision) (entries []price.Entry) {
+	for _, r := range overrides {
+		entries = append(entries, *r.Override)
+	}
+	slices.SortFunc(entries, func(a, b price.Entry) int { return strings.Compare(a.Name, b.Name) })
+	return entries
+}
+
+func (k *books) imported(get getter, version PriceVersion) (*price.Book, error) {
+	if version.Version == 0 {
+		return nil, nil
+	}
+	return k.layers.get(bookKey{version: version}, func() (*price.Book, error) {
+		var entries []price.Entry
+		if ok, err := get(priceMapKey(version.Version), &entries); err != nil {
+			return nil, err
+		} else if !ok {
+			return nil, notFound("the price book has no version %d", version.Version)
+		}
+		return price.NewBook(entries)
+	})
+}
+
+func (k *books) catalog(get getter, r *PriceRevision) (*price.Book, error) {
+	if r == nil || r.Catalog.Models == 0 {
+		return nil, nil
+	}
+	return k.layers.get(bookKey{digest: r.Catalog.Digest}, func() (*price.Book, error) {
+		var text string
+		if ok, err := get(priceCatalogKey(r.Revision), &text); err != nil {
+			return nil, err
+		} else if !ok {
+			return nil, notFound("the price book has no catalog of revision %d", r.Revision)
+		}
+		entries, err := price.ParseCompact(text)
+		if err != nil {
+			return nil, err
+		}
+		return price.NewLayer(price.Builtin, entries)
+	})
+}
+
+// bookCache keeps the books that were used last.
+type bookCache struct {
+	mu   sync.Mutex
+	list []keptBook // the latest one at the end
+}
+
+type keptBook struct {
+	key  bookKey
+	book *price.Book
+}
+
+// bookKey names a book by its content, so that it stays right when the state is replaced.
+type bookKey struct {
+	version PriceVersion
+	digest  [32]byte
+	from    int64
+}
+
+// booksKept is how many books a cache keeps. One of all known models takes some megabytes.
+const booksKept = 4
+
+// get returns a book and loads it if necessary. Other callers wait meanwhile.
+func (k *bookCache) get(key bookKey, load func() (*price.Book, error)) (*price.Book, error) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	i := slices.IndexFunc(k.list, func(b keptBook) bool { return b.key == key })
+	if i >= 0 {
+		b := k.list[i]
+		k.list = append(slices.Delete(k.list, i, i+1), b)
+		return b.book, nil
+	}
+	book, err := load()
+	if err != nil {
+		return nil, err
+	}
+	if len(k.list) == booksKept {
+		k.list = slices.Delete(k.list, 0, 1)
+	}
+	k.list = append(k.list, keptBook{key, book})
+	return book, nil
+}
+
+// storedBooks reads books from a store alone, for a verifier.
+type storedBooks struct {
+	get       getter
+	books     books
+	revisions revisionList
+}
+
+// book returns the book that priced an event of a time.
+func (s *storedBooks) book(version, revision uint64, at int64) (*price.Book, error) {
+	n := max(revision, firstRevision) - firstRevision
+	for uint64(len(s.revisions)) < n {
+		var r PriceRevision
+		next := firstRevision + uint64(len(s.revisions)) + 1
+		if ok, err := s.get(priceRevisionKey(next), &r); err != nil {
+			return nil, err
+		} else if !ok {
+			return nil, fmt.Errorf("there is no revision %d", next)
+		}
+		s.revisions = append(s.revisions, r)
+	}
+	return s.books.edition(s.get, PriceVersion{Version: version}, s.revisions[:n], at)
+}
