@@ -207,7 +207,8 @@ func (a *api) verification(verify func() (entries, brokenAt uint64, err error)) 
 	return &out, nil
 }
 
-func wireAudit(x *fsm.AuditEntry) client.AuditEntry {
+func wireAudit(stored *fsm.AuditEntry) client.AuditEntry {
+	x := stored.Current()
 	e := client.AuditEntry{
 		Seq: x.Seq, At: moment(x.At), Actor: client.Actor{Type: x.Actor.Type, ID: x.Actor.ID, Name: x.Actor.Name},
 		Action: x.Action, Account: orNull(x.Account), Target: x.Target, From: x.From, To: x.To,

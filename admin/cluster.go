@@ -95,7 +95,7 @@ func (a *api) readCluster() (*answer[client.Cluster], error) {
 	}
 	return &answer[client.Cluster]{Index: index, Body: client.Cluster{
 		ID: s.ClusterID, Node: s.Name, Leader: orNull(s.Leader), State: s.State,
-		Term: s.Term, Commit: s.Commit, Applied: s.Applied, Members: members,
+		Term: s.Term, Commit: s.Commit, Applied: s.Applied, Members: members, Version: int(s.Version),
 	}}, nil
 }
 
@@ -107,6 +107,9 @@ func (a *api) nodeStates() []client.ClusterNode {
 	for i := range s.Nodes {
 		m := &s.Nodes[i]
 		w := client.ClusterNode{InDoubt: map[string]int64{}, ID: m.Name, Address: m.Addr, Voter: m.Voter, Leader: m.Leader, Status: "live", Boot: m.Boot, Applied: m.Applied}
+		if m.Version != 0 {
+			w.Version = new(int(m.Version))
+		}
 		if !m.LastHeard.IsZero() {
 			t := m.LastHeard.UTC()
 			w.LastHeard = &t

@@ -25,12 +25,13 @@ var (
 	descApplied   = prometheus.NewDesc("bursar_raft_applied_index", "Log index applied to the state machine.", nil, nil)
 	descMembers   = prometheus.NewDesc("bursar_cluster_members", "Nodes by status, as this node's replica has them.", []string{"status"}, nil)
 	descLedger    = prometheus.NewDesc("bursar_ledger_disk_bytes", "About what the ledgers of all accounts take on this node's disk, by part: lines, index, events (the ids that make an event count once) and sums.", []string{"part"}, nil)
+	descVersion   = prometheus.NewDesc("bursar_cluster_version", "The cluster version in use, and the highest that this node's program has.", []string{"of"}, nil)
 	descBoot      = prometheus.NewDesc("bursar_node_boot", "How often each node has started.", []string{"node"}, nil)
 )
 
 // Describe implements prometheus.Collector.
 func (r *raftCollector) Describe(ch chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{descLeader, descHasLeader, descTerm, descCommit, descApplied, descMembers, descLedger, descBoot} {
+	for _, d := range []*prometheus.Desc{descLeader, descHasLeader, descTerm, descCommit, descApplied, descMembers, descLedger, descVersion, descBoot} {
 		ch <- d
 	}
 }
@@ -47,6 +48,8 @@ func (r *raftCollector) Collect(ch chan<- prometheus.Metric) {
 	gauge(descTerm, float64(s.Term))
 	gauge(descCommit, float64(s.Commit))
 	gauge(descApplied, float64(applied))
+	gauge(descVersion, float64(r.machine.Version()), "cluster")
+	gauge(descVersion, float64(fsm.LatestVersion), "program")
 	counts := map[string]int{"live": 0, "dead": 0, "drained": 0, "removed": 0}
 	boots := map[string]uint64{}
 	r.machine.View(func(v *fsm.View) {

@@ -16,6 +16,17 @@ import (
 // Assignment of Charges. docs/ledger.md describes it for other languages. The error is a hash that
 // is not 64 hex digits.
 func (l *LedgerLine) ChainHash(prev string) (string, error) {
+	hash, err := l.chainHash(prev, l.Basis != "")
+	if err == nil && l.Basis == BasisTold && l.Hash != nil && hash != *l.Hash {
+		if legacy, _ := l.chainHash(prev, false); legacy == *l.Hash {
+			return legacy, nil
+		}
+	}
+	return hash, err
+}
+
+// chainHash computes a hash with the basis, or without it as the first release did.
+func (l *LedgerLine) chainHash(prev string, withBasis bool) (string, error) {
 	before := make([]byte, sha256.Size)
 	if prev != "" {
 		var err error
@@ -40,7 +51,9 @@ func (l *LedgerLine) ChainHash(prev string) (string, error) {
 	c.optional(l.Member)
 	c.optional(l.Model)
 	c.text(l.ServiceTier)
-	c.text(l.Basis)
+	if withBasis {
+		c.text(l.Basis)
+	}
 	if l.PriceVersion != nil {
 		c.number(*l.PriceVersion)
 	} else {

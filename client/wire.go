@@ -283,6 +283,7 @@ type Cluster struct {
 	Commit  uint64        `json:"commit"`
 	Applied uint64        `json:"applied"`
 	Members []ClusterNode `json:"members" nullable:"false"`
+	Version int           `json:"cluster_version" doc:"the formats and features in use; it rises once every node has a higher one"`
 }
 
 // ClusterNode is one node of a Cluster.
@@ -296,6 +297,7 @@ type ClusterNode struct {
 	Applied   uint64           `json:"applied"`
 	LastHeard *time.Time       `json:"last_heard"`
 	InDoubt   map[string]int64 `json:"in_doubt" nullable:"false" doc:"amounts leased to a dead or removed node, by capability"`
+	Version   *int             `json:"cluster_version" doc:"the highest that the node's program has; null: it has not said"`
 }
 
 // MoveEntity is the body of POST …/entities/{id}/move.

@@ -11,6 +11,7 @@ import (
 	"github.com/vmihailenco/msgpack/v5"
 
 	"github.com/bursar-dev/bursar/cluster/peer"
+	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/internal/unpack"
 )
 
@@ -29,16 +30,17 @@ const (
 
 // introduction is what nodes tell each other before they belong to one cluster.
 type introduction struct {
-	Name       string   `msgpack:"n"`
-	Run        string   `msgpack:"r"`
-	Addr       string   `msgpack:"a"`
-	Cluster    string   `msgpack:"c,omitempty"`
-	Fresh      bool     `msgpack:"f,omitempty"` // it has no raft state
-	Expect     int      `msgpack:"e"`           // BootstrapExpect
-	Sees       []string `msgpack:"s,omitempty"` // from a fresh node: the fresh nodes that it found, itself included, ascending
-	Promised   string   `msgpack:"p,omitempty"` // from a fresh node: see identityFields
-	Leader     string   `msgpack:"l,omitempty"`
-	LeaderAddr string   `msgpack:"d,omitempty"`
+	Name       string      `msgpack:"n"`
+	Run        string      `msgpack:"r"`
+	Addr       string      `msgpack:"a"`
+	Cluster    string      `msgpack:"c,omitempty"`
+	Fresh      bool        `msgpack:"f,omitempty"` // it has no raft state
+	Expect     int         `msgpack:"e"`           // BootstrapExpect
+	Sees       []string    `msgpack:"s,omitempty"` // from a fresh node: the fresh nodes that it found, itself included, ascending
+	Promised   string      `msgpack:"p,omitempty"` // from a fresh node: see identityFields
+	Leader     string      `msgpack:"l,omitempty"`
+	LeaderAddr string      `msgpack:"d,omitempty"`
+	Version    fsm.Version `msgpack:"v,omitempty"` // the highest that its program has; 0: Version1
 }
 
 // joining is a node's state while it looks for its cluster.
@@ -49,7 +51,7 @@ type joining struct {
 	accepted   bool          // a leader has accepted this node, or it leads
 	wake       chan struct{} // capacity 1: look again
 	began      time.Time
-	saidAt     time.Time
+	repeated
 }
 
 func (j *joining) init() {
@@ -95,10 +97,16 @@ func (j *joining) seen() []string {
 	return j.sees
 }
 
-// say reports whether a repeated log line is due.
-func (j *joining) say() bool {
-	j.mu.Lock()
-	defer j.mu.Unlock()
+// repeated paces a log line about a trouble that lasts.
+type repeated struct {
+	sayMu  sync.Mutex
+	saidAt time.Time
+}
+
+// say reports whether the line is due.
+func (j *repeated) say() bool {
+	j.sayMu.Lock()
+	defer j.sayMu.Unlock()
 	if !j.saidAt.IsZero() && time.Since(j.saidAt) < sayAgain {
 		return false
 	}
@@ -114,7 +122,7 @@ func (n *Node) introduction() *introduction {
 	id := n.identity.get()
 	i := &introduction{
 		Name: n.cfg.Name, Run: n.run, Addr: n.port.Advertise, Cluster: id.Cluster,
-		Fresh: n.fresh(), Expect: n.cfg.BootstrapExpect,
+		Fresh: n.fresh(), Expect: n.cfg.BootstrapExpect, Version: fsm.LatestVersion,
 	}
 	if i.Fresh {
 		i.Promised, i.Sees = id.Promised, n.join.seen()
@@ -128,6 +136,7 @@ func (n *Node) introduction() *introduction {
 // probed answers another node's introduction.
 func (n *Node) probed(i *introduction) *introduction {
 	n.join.candidate(i.Addr)
+	n.versions.heard(i)
 	return n.introduction()
 }
 
@@ -259,6 +268,7 @@ func (n *Node) probe(ctx context.Context, to peer.Target) (*introduction, error)
 	if i.Name != who.Name {
 		return nil, peer.ErrHello
 	}
+	n.versions.heard(i)
 	return i, nil
 }
 

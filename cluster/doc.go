@@ -10,7 +10,7 @@
 //	identity.go   whose a data directory is              nodes.go      the nodes, from the replica
 //
 //	methods.go    the requests between nodes             lane.go       which of them wait for each other
-//	directory.go  names to addresses                     log_version.go  nodes of two versions
+//	directory.go  names to addresses                     version.go    the cluster version, and who may join
 //	warm.go       connections before they are needed     errors.go
 //
 //	raft.go       starting raft                          raft_fsm.go   raft's view of fsm.Machine
@@ -23,6 +23,7 @@
 //	raft_log.go   warnings of raft that are normal       committer.go  the state's store, committed now and then
 //	log_size.go   a bound on the size of the log         snapshot_seam.go  requests that a snapshot covers
 //	snapshot_tail.go  old entries below a received snapshot
+//	log_format.go  logs of a newer program, and of the first release
 //
 //	leader.go     a term as leader                       boots.go      when each node was heard
 //	propose.go    a command to the leader and back       everyone.go   waiting for every live node

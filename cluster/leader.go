@@ -101,7 +101,7 @@ func (l *leadership) wait(ctx context.Context) error {
 
 // run takes over and then looks after the cluster until the term ends.
 func (l *leadership) run() {
-	for _, step := range []func() error{l.firstEntry, l.initialize, l.admitConfigured} {
+	for _, step := range []func() error{l.firstEntry, l.initialize, l.admitConfigured, l.upgradeAtOnce} {
 		if !l.insist(step) {
 			return
 		}
@@ -111,6 +111,7 @@ func (l *leadership) run() {
 	l.n.wg.Go(l.watchMembership)
 	l.n.wg.Go(l.watchDoubt)
 	l.n.wg.Go(l.watchChecksums)
+	l.n.wg.Go(l.watchVersion)
 	for _, duty := range l.n.cfg.Duties {
 		l.n.wg.Go(func() { duty(l.ctx, l.proposeDuty) })
 	}
@@ -174,10 +175,11 @@ func (l *leadership) initialize() error {
 	if err != nil {
 		return err
 	}
-	_, err = l.commit(l.ctx, &fsm.Command{
-		ID: newCommandID(), Actor: l.n.actor(),
-		Body: fsm.Init{ClusterID: id, Shares: fsm.DefaultShares, MaxStalenessMS: fsm.DefaultMaxStaleness.Milliseconds(), Version: fsm.LatestVersion},
-	})
+	init := fsm.Init{ClusterID: id, Shares: fsm.DefaultShares, MaxStalenessMS: fsm.DefaultMaxStaleness.Milliseconds()}
+	if v := l.n.commonVersion(l.ctx, l.n.members(), true); v > fsm.Version1 { // programs of Version1 do not know the field
+		init.Version = v
+	}
+	_, err = l.commit(l.ctx, &fsm.Command{ID: newCommandID(), Actor: l.n.actor(), Body: init})
 	return err
 }
 

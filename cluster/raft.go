@@ -70,6 +70,9 @@ func newRaft(c *Config, log hclog.Logger, t *peer.Port, dir *directory, m *fsm.M
 	if err := checkLog(stores, snapshots, m); err != nil {
 		return nil, err
 	}
+	if err := convertLegacyLog(cache, snapshots, m); err != nil {
+		return nil, fmt.Errorf("convert raft's log: %w", err)
+	}
 	nt := newNoticeTransport(raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 		ServerAddressProvider:   addressProvider{dir},
 		Logger:                  log,

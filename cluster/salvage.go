@@ -128,11 +128,7 @@ func replay(c *Config, m *fsm.Machine) (last uint64, err error) {
 		if err := stores.GetLog(i, &l); err != nil {
 			return 0, fmt.Errorf("read entry %d of raft's log: %w", i, err)
 		}
-		e := fsm.Entry{Index: l.Index, Term: l.Term}
-		if l.Type == raft.LogCommand {
-			e.Data = l.Data
-		}
-		if entries = append(entries, e); len(entries) == salvageBatch || i == last {
+		if entries = append(entries, entryOf(&l)); len(entries) == salvageBatch || i == last {
 			if _, err := m.Apply(entries); err != nil {
 				return 0, err
 			}

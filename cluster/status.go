@@ -19,6 +19,7 @@ type Status struct {
 	Term      uint64
 	Commit    uint64
 	Applied   uint64
+	Version   fsm.Version
 	Nodes     []NodeStatus
 }
 
@@ -32,8 +33,9 @@ type NodeStatus struct {
 	Dead      bool
 	Drained   bool
 	Boot      uint64
-	Applied   uint64    // as last heard; exact for this node
-	LastHeard time.Time // zero: never
+	Applied   uint64      // as last heard; exact for this node
+	LastHeard time.Time   // zero: never
+	Version   fsm.Version // the highest that its program has; 0: unknown
 }
 
 // Status returns the present status. What it says about other nodes comes from the leader: directly
@@ -43,6 +45,7 @@ func (n *Node) Status() Status {
 	s := Status{
 		ClusterID: t.settings.ClusterID, Name: n.cfg.Name, Num: t.num(n.cfg.Name), Leader: n.leader(),
 		State: strings.ToLower(n.raft.State().String()), Term: n.raft.CurrentTerm(), Commit: n.raft.CommitIndex(),
+		Version: t.settings.ClusterVersion(),
 	}
 	s.Applied, _ = n.machine.Applied()
 	voters := make(map[string]bool)
@@ -57,7 +60,7 @@ func (n *Node) Status() Status {
 		}
 		x := NodeStatus{
 			Name: m.Name, Num: m.Num, Addr: m.Addr, Voter: voters[m.Name], Leader: m.Name == s.Leader,
-			Dead: m.Dead, Drained: m.Drained, Boot: m.Boot,
+			Dead: m.Dead, Drained: m.Drained, Boot: m.Boot, Version: n.versionOf(m.Name),
 		}
 		if h, ok := heard[m.Num]; ok {
 			x.Applied = h.Applied

@@ -18,6 +18,8 @@ import (
 const (
 	bootName  = "boot"
 	bootBytes = 12
+
+	legacyBootName = "session" // in the first release
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -27,7 +29,12 @@ var errBootDamaged = errors.New("the boot file is damaged; restore it or remove 
 
 // readBoot returns the latest boot, 0 if there was none.
 func readBoot(fs vfs.FS, dir string) (uint64, error) {
-	f, err := fs.Open(fs.PathJoin(dir, bootName))
+	path := fs.PathJoin(dir, bootName)
+	f, err := fs.Open(path)
+	if errors.Is(err, iofs.ErrNotExist) {
+		path = fs.PathJoin(dir, legacyBootName)
+		f, err = fs.Open(path)
+	}
 	if errors.Is(err, iofs.ErrNotExist) {
 		return 0, nil
 	}
@@ -40,7 +47,7 @@ func readBoot(fs vfs.FS, dir string) (uint64, error) {
 		return 0, err
 	}
 	if len(data) != bootBytes || binary.LittleEndian.Uint32(data[8:]) != crc32.Checksum(data[:8], castagnoli) {
-		return 0, fmt.Errorf("%w: %s", errBootDamaged, fs.PathJoin(dir, bootName))
+		return 0, fmt.Errorf("%w: %s", errBootDamaged, path)
 	}
 	return binary.LittleEndian.Uint64(data), nil
 }

@@ -157,6 +157,9 @@ func (e *Enforcer) grow(ctx context.Context, g *growth, req *ExtendRequest, ttl 
 	if err := e.readyAt(at); err != nil {
 		return nil, err
 	}
+	if len(g.rec.Caller) == 0 { // the first release did not keep whose budgets it holds
+		return &ExtendReply{Field: "add", Message: "this reservation is from before the upgrade and cannot grow; reserve the rest with a new check"}, nil
+	}
 	c := &Call{Account: []byte(g.rec.Account), ReserveTTL: ttl, growth: g}
 	g.at = caller(g.rec.Caller).read(c)
 	g.caller = g.rec.Caller

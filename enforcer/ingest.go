@@ -87,7 +87,7 @@ func shareOf(items []IngestItem) (events int, share float64) {
 // openShipper opens this node's outbox. It sends nothing before its run.
 func (e *Enforcer) openShipper() (*shipper, error) {
 	return openShipper(shipConfig{
-		log: e.log, fs: e.c.FS, dir: e.c.FS.PathJoin(e.c.DataDir, "outbox"), node: e.c.Node, peers: e.peers,
+		log: e.log, fs: e.c.FS, dir: e.c.FS.PathJoin(e.c.DataDir, outboxDir), node: e.c.Node, peers: e.peers,
 		boot: e.part, begun: e.begun.Load, catchUpTo: e.catchUpTo,
 		draw: e.chargeEarly, knownAs: e.knownAs, refused: e.refusedUnheard,
 		index: func() uint64 { index, _ := e.m.Applied(); return index },

@@ -411,7 +411,7 @@ func TestARestartTakesUpWhatIsNotSettled(t *testing.T) {
 }
 
 func TestAnOutboxOfAnotherReleaseIsRefused(t *testing.T) {
-	for _, value := range [][]byte{{}, {outboxVersion + 1}, {outboxVersion, 0xc1}} {
+	for _, value := range [][]byte{{}, {200}, {outboxVersion, 0xc1}} {
 		fs := vfs.NewMem()
 		db, err := pebble.Open("outbox", &pebble.Options{FS: fs, Logger: pebbleLog{quiet, "outbox"}})
 		mustDo(t, err, db.Set(outboxKey(1, false), value, pebble.Sync), db.Close())

@@ -89,7 +89,7 @@ type AlertListener interface {
 // alert stores an alert and tells the modules. It sets the number and the time.
 func (t *txn) alert(a *Alert) {
 	tn := t.s.accounts[a.Account]
-	if tn == nil {
+	if tn == nil || t.legacy {
 		return
 	}
 	if a.Entity == "" {

@@ -89,21 +89,30 @@ func (t *txn) audit(action, account, target string, from, to any) {
 func (t *txn) record(e AuditEntry) {
 	e.Seq, e.At, e.Actor, e.Index = t.s.auditSeq+1, t.s.now, t.cmd.Actor, t.index
 	e.Actor.Basis = 0
+	if t.legacy {
+		t.recordLegacy(&e)
+		return
+	}
 	text := e.text()
 	e.Hash = chain(t.s.auditHash, e.Seq, text)
 	t.s.auditSeq, t.s.auditHash = e.Seq, e.Hash
 	if e.Account != "" {
-		end, err := t.s.trailEnd(t.tail.reader(), e.Account)
-		if err != nil {
-			t.fail(err)
-			return
-		}
-		e.AccountSeq = end.seq + 1
-		e.AccountHash = chain(end.hash, e.AccountSeq, text)
-		t.s.trails[e.Account] = trailEnd{e.AccountSeq, e.AccountHash}
-		t.put(accountAuditKey(e.Account, e.AccountSeq), e.Seq)
+		t.chainToAccount(&e, text)
 	}
 	t.put(auditKey(e.Seq), &e)
+}
+
+// chainToAccount makes an entry the next of its account's chain.
+func (t *txn) chainToAccount(e *AuditEntry, text []byte) {
+	end, err := t.s.trailEnd(t.tail.reader(), e.Account)
+	if err != nil {
+		t.fail(err)
+		return
+	}
+	e.AccountSeq = end.seq + 1
+	e.AccountHash = chain(end.hash, e.AccountSeq, text)
+	t.s.trails[e.Account] = trailEnd{e.AccountSeq, e.AccountHash}
+	t.put(accountAuditKey(e.Account, e.AccountSeq), e.Seq)
 }
 
 // trailEnd returns the end of an account's chain.
@@ -138,6 +147,9 @@ func (t *txn) document(doc any) []byte {
 		t.fail(fmt.Errorf("audit document: %w", err))
 		return nil
 	}
+	if t.legacy {
+		return b
+	}
 	return jsonescape.Plain(b)
 }
 
@@ -155,6 +167,10 @@ func chain(before [32]byte, seq uint64, text []byte) [32]byte {
 
 // text returns the part of the hashed array that both chains have.
 func (e *AuditEntry) text() []byte {
+	if e.legacy() {
+		current := e.Current()
+		return current.text()
+	}
 	b := make([]byte, 0, 512+len(e.From)+len(e.To))
 	for _, s := range []string{timestamp(e.At), e.Actor.Type, e.Actor.ID, e.Actor.Name, e.Actor.IP, e.Actor.Agent, e.Action} {
 		b = jsonescape.AppendString(append(b, ','), s)

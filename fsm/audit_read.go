@@ -108,7 +108,11 @@ func (m *Machine) VerifyAudit() (entries, brokenAt uint64, err error) {
 		seq := entries + 1
 		sound := decodeValue(value, &e) == nil && e.Seq == seq && binary.BigEndian.Uint64(key[1:]) == seq
 		if text := e.text(); sound {
-			sound = e.Hash == chain(before, seq, text) && (seq != last.seq || e.Hash == last.hash) && e.follows(accounts[e.Account], text)
+			want := chain(before, seq, text)
+			if e.legacy() {
+				want = e.legacyHash(before)
+			}
+			sound = e.Hash == want && (seq != last.seq || e.Hash == last.hash) && e.follows(accounts[e.Account], text)
 		}
 		if !sound {
 			brokenAt = seq
@@ -131,6 +135,9 @@ func (e *AuditEntry) follows(end trailEnd, text []byte) bool {
 	if e.Account == "" {
 		return e.AccountSeq == 0
 	}
+	if e.legacy() && e.AccountSeq == 0 { // see chainLegacyAudit
+		return end.seq == 0
+	}
 	return e.AccountSeq == end.seq+1 && e.AccountHash == chain(end.hash, e.AccountSeq, text)
 }
 
@@ -148,7 +155,7 @@ func (m *Machine) VerifyAccountAudit(account string) (entries, brokenAt uint64, 
 	err = m.scan(lower, upper, false, func(key, value []byte) (bool, error) {
 		seq := end.seq + 1
 		e, err := m.auditEntry(value)
-		sound := err == nil && e.Account == account && binary.BigEndian.Uint64(key[len(lower):]) == seq &&
+		sound := err == nil && e.Account == account && e.AccountSeq == seq && binary.BigEndian.Uint64(key[len(lower):]) == seq &&
 			e.follows(end, e.text()) && (seq != last.seq || e.AccountHash == last.hash)
 		if !sound {
 			brokenAt = seq

@@ -171,10 +171,13 @@ func appendReconcile(b []byte, c *Command, body *Reconcile, packed []PackedPart)
 }
 
 // unpackReconcile reads what appendReconcile has written. The command uses the memory of m.
-func unpackReconcile(data []byte, m *unpackMemory) (*Command, bool) {
+func unpackReconcile(data []byte, m *unpackMemory, legacy bool) (*Command, bool) {
 	u := &unpacker{b: data, text: string(data)}
 	c := &Command{ID: u.string(), At: u.varint(), Leader: NodeNum(u.number(16))}
-	c.Actor = Actor{Type: u.string(), ID: u.string(), Name: u.string(), IP: u.string(), Agent: u.string(), Basis: u.varint()}
+	c.Actor = Actor{Type: u.string(), ID: u.string(), Name: u.string(), IP: u.string()}
+	if !legacy {
+		c.Actor.Agent, c.Actor.Basis = u.string(), u.varint()
+	}
 	parts := m.parts.take(u.count(minPartBytes))
 	for i := range parts {
 		part := u.within()

@@ -14,6 +14,7 @@
 //	entity.go, assignment.go, budget.go, node.go, token.go
 //	cadence.go                when a budget starts anew; package period computes it
 //	errors.go, limits.go, validate.go
+//	version.go                the cluster version, and what a command needs
 //	module.go                 how another package adds commands and a table of its own
 //
 // # Applying the log
@@ -64,5 +65,6 @@
 //	tables.go, value.go, codec*.go          keys, values, and their encoding
 //	store.go, failure.go      the Pebble store, and what happens when it fails
 //	load*.go, hot_reader.go, line_reader.go reading it
+//	format.go, legacy.go      formats that are too new; what the first release wrote
 //	snapshot.go, install.go   copies of it
 package fsm

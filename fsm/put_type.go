@@ -115,7 +115,7 @@ func (t *txn) applyPutCapabilities(c PutCapabilities) *Error {
 
 // checkRedefinition refuses to change the meaning of amounts that are recorded already.
 func (t *txn) checkRedefinition(c *Capability) *Error {
-	old := t.s.caps[c.ID]
+	old := t.capability(c.ID)
 	if old == nil || old.Unit == c.Unit && old.Decimals == c.Decimals {
 		return nil
 	}
@@ -130,7 +130,7 @@ func (t *txn) checkRedefinition(c *Capability) *Error {
 }
 
 func (t *txn) storeCapability(c *Capability) {
-	if t.s.caps[c.ID] != nil {
+	if t.capability(c.ID) != nil {
 		return // equal, otherwise checkRedefinition has refused it
 	}
 	t.s.caps[c.ID] = c

@@ -52,8 +52,19 @@ func (m *Machine) WriteSnapshot(w io.Writer) (index uint64, err error) {
 			return err
 		}
 		index = at.index
-		sw := newSnapshotWriter(w, snapshotHeader{storeFormat, at.index, at.term, at.sum})
-		if err := scan(snap, nil, nil, false, sw.pair); err != nil {
+		var settings Settings
+		if _, err := getFrom(snap, keySettings, &settings); err != nil {
+			return err
+		}
+		version := settings.ClusterVersion()
+		sw := newSnapshotWriter(w, snapshotHeader{formats[version].store, at.index, at.term, at.sum})
+		err = scan(snap, nil, nil, false, func(key, value []byte) (bool, error) {
+			if bytes.Equal(key, keyFormat) {
+				value = formatValue(version)
+			}
+			return sw.pair(key, value)
+		})
+		if err != nil {
 			return err
 		}
 		return sw.end()
@@ -206,10 +217,7 @@ func (s *snapshotReader) header() (h snapshotHeader, err error) {
 	b = b[len(snapshotMagic):]
 	h.Format = binary.BigEndian.Uint32(b)
 	h.Index, h.Term, h.Sum = binary.BigEndian.Uint64(b[4:]), binary.BigEndian.Uint64(b[12:]), binary.BigEndian.Uint64(b[20:])
-	if h.Format != storeFormat {
-		return h, fmt.Errorf("the snapshot has state format %d and this program reads format %d: run the same version on every node", h.Format, storeFormat)
-	}
-	return h, nil
+	return h, checkStoreFormat("the snapshot", h.Format)
 }
 
 // frame returns the next frame's bytes, or nil at the end.

@@ -10,7 +10,7 @@ import (
 // with a NUL. So "a" sorts before "ab", and the range of one account is exact. An event id and a
 // reservation id may have any byte, so they come last.
 //
-//	0x01 name                       meta: "format" (bare number), "applied" (see appliedMark), "counters"
+//	0x01 name                       meta: "format" (bare number), "applied" (see appliedMark), "counters", "version" (see legacy.go)
 //	's'                             settings
 //	'n' node u16                    node
 //	'f' node u16                    releases seen of the node's present boot

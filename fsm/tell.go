@@ -50,7 +50,7 @@ func (t *txn) tell(b *cachedBudget) {
 	if b.Open {
 		return // its limit is still to be fixed
 	}
-	if b.Used < b.quiet && b.Used >= b.peak {
+	if t.legacy || b.Used < b.quiet && b.Used >= b.peak {
 		b.peak = b.Used
 		return
 	}

@@ -57,5 +57,5 @@ func decodeValue(v []byte, into any) error {
 	case packedVersion:
 		return unpackValue(v, into)
 	}
-	return fmt.Errorf("stored value has version %d, this program reads up to %d", v[0], packedVersion)
+	return UnknownFormat("a stored value", v[0])
 }

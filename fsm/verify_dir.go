@@ -2,7 +2,6 @@ package fsm
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 
@@ -35,14 +34,7 @@ func OpenBooks(dir string, o Options) (*Books, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open the store in %s: %w", path, err)
 	}
-	v, closer, err := b.store.db.Get(keyFormat)
-	if err == nil {
-		if len(v) != 4 || binary.BigEndian.Uint32(v) != storeFormat {
-			err = fmt.Errorf("%s has another state format than this program reads", path)
-		}
-		err = errors.Join(err, closer.Close())
-	}
-	if err != nil {
+	if _, err := b.store.format(); err != nil {
 		return nil, errors.Join(err, b.Close())
 	}
 	return b, nil

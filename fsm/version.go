@@ -16,7 +16,7 @@ const (
 )
 
 // formats has the numbers that each version writes to disk. A number is never used twice: log
-// formats 2 and 3 are older than cluster versions.
+// formats 2, 3 and 5 belong to the first release (legacy.go).
 var formats = [LatestVersion + 1]struct {
 	log   byte   // second byte of an entry
 	store uint32 // of a state directory and a backup
@@ -100,6 +100,9 @@ func (t *txn) applyUpgrade(c Upgrade) *Error {
 	s := *t.s.settings
 	s.Version = c.To
 	t.putSettings(&s)
+	if from == Version1 {
+		t.chainLegacyAudit()
+	}
 	t.audit(actionClusterUpgrade, "", s.ClusterID, versionDocument{from}, versionDocument{c.To})
 	return nil
 }

@@ -56,7 +56,7 @@ type Hello struct {
 	Cluster string `msgpack:"c,omitempty"` // empty: it belongs to no cluster yet
 	Fresh   bool   `msgpack:"f,omitempty"` // it has no raft state
 	Want    string `msgpack:"w,omitempty"` // the name that it expects to reach; empty: any
-	Reads   uint8  `msgpack:"v,omitempty"` // the highest version of log entries that it reads; 0: the first
+	Reads   uint8  `msgpack:"v,omitempty"` // tells releases apart that cannot be in one cluster
 }
 
 // Welcome is the listener's answer.

@@ -30,10 +30,11 @@ type Port struct {
 	Advertise string // where other nodes reach this one
 
 	// Set these before Run.
-	Self    func() Hello                                       // returns this node's introduction, without Want
-	Admit   func(p Purpose, h Hello) error                     // returns why a caller is refused, or nil
-	Welcome func(h Hello)                                      // is called for every accepted caller
-	Serve   func(ctx context.Context, c net.Conn, from Caller) // handles a request connection
+	Self       func() Hello                                       // returns this node's introduction, without Want
+	Admit      func(p Purpose, h Hello) error                     // returns why a caller is refused, or nil
+	Compatible func(name string, reads uint8) error               // returns why the other end of a connection is refused; may be nil
+	Welcome    func(h Hello)                                      // is called for every accepted caller
+	Serve      func(ctx context.Context, c net.Conn, from Caller) // handles a request connection
 
 	network   Network
 	tls       func() (*tls.Config, error) // nil: plain TCP
@@ -136,7 +137,7 @@ func (t *Port) accept(conn *trackedConn) {
 		}
 		return
 	}
-	t.Serve(t.ctx, secure, Caller{Name: h.Name, Run: h.Run, lane: p, Reads: h.Reads})
+	t.Serve(t.ctx, secure, Caller{Name: h.Name, Run: h.Run, lane: p})
 	conn.Close()
 }
 
@@ -196,7 +197,17 @@ func (t *Port) judge(p Purpose, h *Hello, state *tls.ConnectionState) error {
 	if h.Cluster != "" && me.Cluster != "" && h.Cluster != me.Cluster {
 		return &ForeignCluster{Theirs: h.Cluster, Ours: me.Cluster}
 	}
+	if err := t.compatible(h.Name, h.Reads); err != nil {
+		return err
+	}
 	return t.Admit(p, *h)
+}
+
+func (t *Port) compatible(name string, reads uint8) error {
+	if t.Compatible == nil {
+		return nil
+	}
+	return t.Compatible(name, reads)
 }
 
 // ForeignCluster says that two nodes belong to different clusters.
@@ -280,7 +291,7 @@ func (t *Port) introduce(ctx context.Context, conn *trackedConn, p Purpose, to T
 	case to.Name != "" && w.Name != to.Name:
 		return w, fmt.Errorf("reached node %q at %s, not %q", w.Name, to.Addr, to.Name)
 	}
-	return w, nil
+	return w, t.compatible(w.Name, w.Reads)
 }
 
 // Close ends the listener and every connection, and waits for their handlers.

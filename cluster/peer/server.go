@@ -29,7 +29,6 @@ type Caller struct {
 	Run  string
 	lane Purpose // what its connection is for
 
-	Reads uint8 // log entries up to this version
 }
 
 // Server answers the requests of peers' connections.

@@ -77,7 +77,7 @@ func openSalvageable(dir string, log *slog.Logger) (s *salvageable, err error) {
 			err = errors.Join(err, s.close())
 		}
 	}()
-	if s.machine, err = fsm.Open(filepath.Join(dir, node.StateDir), fsm.Options{Logger: log, Modules: modules.All()}); err != nil {
+	if s.machine, err = fsm.Open(filepath.Join(dir, node.StateDir), fsm.Options{Logger: log, Modules: modules.All(), KeepFormat: true}); err != nil {
 		return s, fmt.Errorf("the state in %s: %w", dir, err)
 	}
 	if s.end, s.cluster, err = cluster.LogEnd(cluster.Config{DataDir: dir, Logger: log}, s.machine); err != nil {

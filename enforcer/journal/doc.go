@@ -21,4 +21,5 @@
 //	restore.go    reading it at a start                        compact.go    dropping what has ended
 //	forgot.go     what a crash of the machine leaves to ask    kernel.go     how such a crash is noticed
 //	sync.go       the records that such a crash must not take
+//	format.go     files of a newer program
 package journal

@@ -66,9 +66,11 @@ func (l *liveRecords) apply(kind recordKind, payload []byte) bool {
 		r := liveReservation{expires: expires, rest: c.Rest()}
 		c.Take(int(c.Uint8()))
 		c.Take(readCount(&c, reserveHoldBytes) * reserveHoldBytes)
-		c.Take(readCount(&c, tieBytes) * tieBytes)
-		c.Uint32()
-		c.Take(len(c.Rest())) // caller
+		if len(c.Rest()) > 0 { // the first release wrote no more
+			c.Take(readCount(&c, tieBytes) * tieBytes)
+			c.Uint32()
+			c.Take(len(c.Rest())) // caller
+		}
 		if was, ok := l.reservations[id]; c.Done() && (ok && was.expires != Over || kind == recordReserve) {
 			l.reservations[id] = r
 		}
@@ -81,7 +83,10 @@ func (l *liveRecords) apply(kind recordKind, payload []byte) bool {
 	case recordEnd:
 		delete(l.reservations, readID(&c))
 	case recordDraw:
-		d := &Draw{ID: readID(&c), Origin: fsm.NodeNum(c.Uint16()), Boot: uint64(c.Int64()), Order: uint64(c.Int64())}
+		d := &Draw{ID: readID(&c), Origin: fsm.NodeNum(c.Uint16()), Boot: uint64(c.Int64())}
+		if len(c.Rest())%drawHoldBytes != 2 { // the first release wrote only the count and the holds
+			d.Order = uint64(c.Int64())
+		}
 		d.Holds = make([]hold.Hold, readCount(&c, drawHoldBytes))
 		for i := range d.Holds {
 			d.Holds[i] = hold.Hold{Budget: readBudget(&c), Amount: c.Int64()}

@@ -213,5 +213,8 @@ func (j *Journal) readFile(f file) ([]byte, error) {
 	}
 	data := make([]byte, info.Size()) // nobody writes to the file while it is read
 	_, err = io.ReadFull(file, data)
+	if err == nil {
+		err = checkFormat(j.fs.PathJoin(j.dir, f.name()), data)
+	}
 	return data, errors.Join(err, file.Close())
 }

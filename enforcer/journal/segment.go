@@ -46,6 +46,8 @@ import (
 //	clean   (6)  nothing; the last record of an orderly stop, made durable
 //	grow    (7)  as reserve: what a reservation is from here on
 //
+// The first release wrote a reserve that ends after its holds, and a draw without an order.
+//
 // A later reserve or draw with the same id replaces the earlier one. An extend, grow or end of an
 // unknown id means nothing, so a reservation that has ended stays ended, whichever is written last.
 //
@@ -76,6 +78,8 @@ const (
 	recordEndDraw
 	recordClean
 	recordGrow
+
+	lastRecord = recordGrow
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -211,7 +215,7 @@ func parseRecord(b []byte) (kind recordKind, payload []byte, size int) {
 	}
 	size = recordHeaderBytes + int(binary.LittleEndian.Uint16(b[4:]))
 	kind = recordKind(b[6])
-	if len(b) < size || kind < recordReserve || kind > recordGrow ||
+	if len(b) < size || kind < recordReserve || kind > lastRecord ||
 		binary.LittleEndian.Uint32(b) != crc32.Checksum(b[4:size], castagnoli) {
 		return 0, nil, 0
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"strconv"
+	"strings"
 
 	"github.com/alecthomas/kong"
 
@@ -51,8 +52,34 @@ func (c *clusterStatusCmd) Run(ctx context.Context, k *kong.Context) error {
 		row := func(m client.ClusterNode) nodeRow {
 			return nodeRow{ClusterNode: m, inDoubt: usageText(ctx, s, m.InDoubt)}
 		}
-		return tableOf(s, nodeColumns, row).list(cl.Members, nil)
+		if err := tableOf(s, nodeColumns, row).list(cl.Members, nil); err != nil || cl.Version == 0 {
+			return err
+		}
+		_, err = fmt.Fprintf(s.Out, "\nCluster version %d.%s\n", cl.Version, upgradeText(cl.Version, cl.Members))
+		return err
 	})
+}
+
+// upgradeText says which nodes a rolling upgrade waits for, if one is under way.
+func upgradeText(version int, nodes []client.ClusterNode) string {
+	var behind []string
+	begun := false
+	for _, n := range nodes {
+		switch {
+		case n.Status == "removed":
+		case n.Version != nil && *n.Version > version:
+			begun = true
+		default:
+			behind = append(behind, visible(n.ID))
+		}
+	}
+	switch {
+	case !begun:
+		return ""
+	case len(behind) == 0:
+		return " It rises once all nodes are up."
+	}
+	return " It rises once these nodes are upgraded or removed: " + strings.Join(behind, ", ") + "."
 }
 
 type clusterRemoveCmd struct {

@@ -3,12 +3,16 @@ package node
 import (
 	"errors"
 	"fmt"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"syscall"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/bursar-dev/bursar/cluster"
+	"github.com/bursar-dev/bursar/enforcer"
+	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/internal/durable"
 )
 
@@ -41,6 +45,22 @@ func LockDataDir(dir string) (*os.File, error) {
 		return nil, fmt.Errorf("--data-dir %s is in use by another bursar process; stop that one or give this node a directory of its own", dir)
 	}
 	return nil, fmt.Errorf("--data-dir %s cannot be locked (a network file system?): %w", dir, err)
+}
+
+// checkFormats refuses a data directory that has anything in a format of a newer program. It only
+// reads, so that program finds the directory as it left it.
+func checkFormats(dir string, log *slog.Logger) error {
+	applied, err := fsm.CheckDir(filepath.Join(dir, StateDir), fsm.Options{Logger: log})
+	if err == nil {
+		err = cluster.CheckDir(dir, applied)
+	}
+	if err == nil {
+		err = enforcer.CheckDir(vfs.Default, dir, log)
+	}
+	if err != nil {
+		return fmt.Errorf("--data-dir %s is left as it is: %w", dir, err)
+	}
+	return nil
 }
 
 // WritePrivate writes a file that only this user may read. After a crash the file has the old

@@ -144,6 +144,9 @@ func (n *Node) start(ctx context.Context) (err error) {
 	if err := roomToStart(n.C.DataDir); err != nil {
 		return err
 	}
+	if err := checkFormats(n.C.DataDir, n.log); err != nil {
+		return err
+	}
 	if err := n.openPorts(); err != nil {
 		return err
 	}

@@ -1,0 +1,125 @@
+package cluster
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"github.com/hashicorp/raft"
+	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
+	"go.etcd.io/bbolt"
+
+	"github.com/bursar-dev/bursar/fsm"
+)
+
+// CheckDir reads the log entries after applied in the data directory of a stopped node, without
+// changing it. Its error wraps fsm.ErrFormat. Other trouble is left to Open, which can say more.
+func CheckDir(dataDir string, applied uint64) error {
+	path := filepath.Join(dataDir, raftDir, boltFile)
+	if info, err := os.Stat(path); err != nil || info.Size() == 0 || checkBolt(path) != nil {
+		return nil
+	}
+	s, err := raftboltdb.New(raftboltdb.Options{Path: path, BoltOptions: &bbolt.Options{ReadOnly: true, Timeout: boltOpenTimeout}})
+	if err != nil {
+		return nil
+	}
+	defer s.Close()
+	err = eachEntry(sealed{s}, applied+1, func(l *raft.Log) (bool, error) {
+		return true, fsm.CheckEntry(entryOf(l))
+	})
+	if errors.Is(err, fsm.ErrFormat) {
+		return fmt.Errorf("%s: %w", path, err)
+	}
+	return nil
+}
+
+// entryOf returns an entry of raft's log as the state machine takes it.
+func entryOf(l *raft.Log) fsm.Entry {
+	e := fsm.Entry{Index: l.Index, Term: l.Term}
+	if l.Type == raft.LogCommand {
+		e.Data = l.Data
+	}
+	return e
+}
+
+// eachEntry calls f for the entries from an index on, until it returns false.
+func eachEntry(logs raft.LogStore, from uint64, f func(*raft.Log) (bool, error)) error {
+	first, err := logs.FirstIndex()
+	if err != nil || first == 0 {
+		return err
+	}
+	last, err := logs.LastIndex()
+	for i, more := max(from, first), true; more && err == nil && i <= last; i++ {
+		l := new(raft.Log)
+		if err = logs.GetLog(i, l); err == nil {
+			more, err = f(l)
+		}
+	}
+	return err
+}
+
+// convertLegacyLog prepares a log that begins with entries of the first release. Those that m has
+// applied are replaced by a snapshot, so no other node has to apply a long history of them. The rest
+// are applied as that release did (fsm/legacy.go). After a crash it can be done again.
+func convertLegacyLog(logs raft.LogStore, snapshots *snapshotStore, m *fsm.Machine) error {
+	var start []*raft.Log
+	legacy := false
+	err := eachEntry(logs, 0, func(l *raft.Log) (bool, error) {
+		data := entryOf(l).Data
+		if len(data) == 0 {
+			return true, nil
+		}
+		if legacy = fsm.IsLegacy(data); legacy || !fsm.MayBeLegacy(data) {
+			return false, nil
+		}
+		l.Data = fsm.RelabelLegacy(data)
+		start = append(start, l)
+		return true, nil
+	})
+	if err != nil || !legacy {
+		return err
+	}
+	if len(start) > 0 {
+		if err := logs.StoreLogs(start); err != nil {
+			return err
+		}
+	}
+	return dropApplied(logs, snapshots, m)
+}
+
+// dropApplied replaces the entries that m has applied by a snapshot. raft must not be running.
+func dropApplied(logs raft.LogStore, snapshots *snapshotStore, m *fsm.Machine) error {
+	meta := raft.SnapshotMeta{Version: 1}
+	if local := snapshots.local.Load(); local != nil {
+		meta = *local
+	}
+	from := meta.Index + 1
+	meta.Index, meta.Term = m.Applied()
+	first, err := logs.FirstIndex()
+	if err != nil || meta.Index < first {
+		return err
+	}
+	reached := from - 1
+	err = eachEntry(logs, from, func(l *raft.Log) (bool, error) {
+		if l.Index > meta.Index {
+			return false, nil
+		}
+		if reached = l.Index; l.Type == raft.LogConfiguration {
+			meta.Configuration, meta.ConfigurationIndex = raft.DecodeConfiguration(l.Data), l.Index
+		}
+		return true, nil
+	})
+	if err != nil || reached < meta.Index { // a received state may be ahead of the log, and its configuration is not known
+		return err
+	}
+	meta.ID = snapshotID("local", &meta)
+	if err := m.Flush(); err != nil {
+		return err
+	}
+	if err := snapshots.writeMeta(localMetaFile, &meta); err != nil {
+		return err
+	}
+	snapshots.local.Store(&meta)
+	return logs.DeleteRange(first, meta.Index)
+}

@@ -1,0 +1,156 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/bursar-dev/bursar/cluster/peer"
+	"github.com/bursar-dev/bursar/fsm"
+)
+
+// Invariant: every node in the cluster runs a program that has the cluster version.
+//
+//   - The leader raises the version only after every node has answered that it has the new one.
+//   - That answer stays true: a program has marked its data directory before it listens, and older
+//     programs refuse the directory from then on (fsm/format.go).
+//   - A node with another directory has to join, and is refused if its program is too old. The leader
+//     lets no node join between asking and raising.
+
+// Values of peer.Hello.Reads.
+const (
+	peerProtocol       = 1
+	legacyPeerProtocol = 3 // of the first release, which would misread what this one sends
+)
+
+// versionPoll is how often a leader looks whether the cluster version can be raised.
+const versionPoll = 200 * time.Millisecond
+
+// versions has the latest cluster version that each other node's program has, as far as it has said.
+// Nodes introduce themselves to each other at every start.
+type versions struct{ m sync.Map }
+
+func (v *versions) heard(i *introduction) { v.m.Store(i.Name, max(fsm.Version1, i.Version)) }
+
+// of returns the version of a node, or 0 if it is unknown.
+func (v *versions) of(name string) fsm.Version {
+	known, _ := v.m.Load(name)
+	version, _ := known.(fsm.Version)
+	return version
+}
+
+func (n *Node) versionOf(name string) fsm.Version {
+	if name == n.cfg.Name {
+		return fsm.LatestVersion
+	}
+	return n.versions.of(name)
+}
+
+// commonVersion returns the highest cluster version that all of the nodes have, or 0 if one does not
+// answer. It asks those whose version is unknown; with again, all.
+func (n *Node) commonVersion(ctx context.Context, names []string, again bool) fsm.Version {
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	has := make([]fsm.Version, len(names))
+	var wg sync.WaitGroup
+	for k, name := range names {
+		if has[k] = n.versionOf(name); name == n.cfg.Name || has[k] != 0 && !again {
+			continue
+		}
+		wg.Go(func() {
+			has[k] = 0
+			if i, err := n.probe(ctx, n.target(name)); err == nil {
+				has[k] = max(fsm.Version1, i.Version)
+			}
+		})
+	}
+	wg.Wait()
+	common := fsm.LatestVersion
+	for _, v := range has {
+		common = min(common, v)
+	}
+	return common
+}
+
+// members returns the names of all nodes that get the log, or will when they are back.
+func (n *Node) members() (names []string) {
+	t := n.nodes.Load()
+	for _, m := range t.nodes {
+		if m.RemovedAt == 0 {
+			names = append(names, m.Name)
+		}
+	}
+	for _, s := range n.configuration().Servers {
+		if t.named(string(s.ID)) == nil {
+			names = append(names, string(s.ID))
+		}
+	}
+	return names
+}
+
+// watchVersion raises the cluster version as soon as every node has a higher one.
+func (l *leadership) watchVersion() {
+	tick := time.NewTicker(versionPoll)
+	defer tick.Stop()
+	for l.n.machine.Version() < fsm.LatestVersion {
+		select {
+		case <-tick.C:
+		case <-l.ctx.Done():
+			return
+		}
+		if l.n.commonVersion(l.ctx, l.n.members(), false) > l.n.machine.Version() {
+			l.upgrade()
+		}
+	}
+}
+
+// upgradeAtOnce raises the cluster version before the leader serves, if all nodes have just said that
+// they have a higher one. That is so when a single node, or a whole cluster, starts with a new program.
+func (l *leadership) upgradeAtOnce() error {
+	for _, name := range l.n.members() {
+		if l.n.versionOf(name) <= l.n.machine.Version() {
+			return nil
+		}
+	}
+	l.upgrade()
+	return nil
+}
+
+// upgrade makes one attempt to raise the cluster version.
+func (l *leadership) upgrade() {
+	if l.lockMembership(l.ctx) != nil {
+		return
+	}
+	defer l.unlockMembership()
+	from, to := l.n.machine.Version(), l.n.commonVersion(l.ctx, l.n.members(), true)
+	if to <= from {
+		return
+	}
+	if _, err := l.commit(l.ctx, &fsm.Command{ID: newCommandID(), Actor: l.n.actor(), Body: fsm.Upgrade{To: to}}); err != nil {
+		l.n.log.Warn("the cluster version is not raised yet", "error", err)
+		return
+	}
+	l.n.log.Info("every node is upgraded: the cluster version is raised", "from", from, "to", to)
+}
+
+// checkVersion returns why a node whose program has a version cannot be in the cluster, or nil.
+func checkVersion(name string, has, cluster fsm.Version) error {
+	if has = max(fsm.Version1, has); has < cluster {
+		return fmt.Errorf("node %q runs a program with cluster version %d, and the cluster is at version %d: start the version of Bursar that the other nodes run", name, has, cluster)
+	}
+	return nil
+}
+
+// checkProtocol returns why this node cannot talk to another, or nil.
+func (n *Node) checkProtocol(name string, protocol uint8) error {
+	if protocol != legacyPeerProtocol {
+		return nil
+	}
+	err := fmt.Errorf("%w: node %q runs the first release (d183be8), which cannot run beside a later one: "+
+		"stop all nodes, then start all of them with the new version (see docs/upgrading.md)", peer.ErrHello, name)
+	if n.legacyMet.say() {
+		n.log.Error("this upgrade needs one stop of all nodes", "error", err)
+	}
+	return err
+}

@@ -1,0 +1,95 @@
+package fsm
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+
+	"github.com/cockroachdb/pebble/v2"
+)
+
+// The hazard: a program that passes over what it cannot read comes up without an account, or without
+// an event, and says nothing. So whatever has an unknown format stops the node.
+//
+// Older programs are not that careful, but they do refuse a store of another format. So a store gets
+// this program's format when it is opened, before anything else is written. A snapshot has the format
+// of its cluster version, because older nodes of that cluster have to read it.
+
+// ErrFormat is wrapped by every error about data in a format that this program does not know.
+var ErrFormat = errors.New("a newer version of Bursar wrote it: start that version or a later one; " +
+	"to go back, restore a backup from before the upgrade (see docs/upgrading.md)")
+
+// UnknownFormat returns the error for something stored, named by what, that has an unknown format.
+func UnknownFormat(what string, format any) error {
+	return fmt.Errorf("%s has format %v, which this program cannot read; %w", what, format, ErrFormat)
+}
+
+// CheckEntry returns an error that wraps ErrFormat if a newer program wrote a log entry. A damaged
+// entry is no such error: every replica rejects it.
+func CheckEntry(e Entry) error {
+	data := e.Data
+	switch {
+	case len(data) < 2 || data[0] != commandMagic:
+		return nil
+	case versionOfLog(data[1]) == 0 && !IsLegacy(data):
+		return UnknownFormat(fmt.Sprintf("log entry %d", e.Index), data[1])
+	case len(data) >= commandHeader && !kind(data[2]).known() && binary.BigEndian.Uint32(data[3:]) == commandCRC(data):
+		return UnknownFormat(fmt.Sprintf("log entry %d", e.Index), fmt.Sprintf("%d and kind %d", data[1], data[2]))
+	}
+	return nil
+}
+
+func (k kind) known() bool {
+	return k == kindReconcile || int(k) < len(commands) && commands[k].decode != nil
+}
+
+// CheckDir reads the state directory of a stopped node without changing it. It returns the applied
+// index, or an error that wraps ErrFormat. Other trouble is left to Open, which can say more.
+func CheckDir(dir string, o Options) (applied uint64, err error) {
+	b, err := OpenBooks(dir, o)
+	if errors.Is(err, ErrFormat) {
+		return 0, err
+	}
+	if err != nil {
+		return 0, nil
+	}
+	defer b.Close()
+	s := new(state)
+	func() {
+		defer guard(&err)
+		err = s.loadAppliedMark(b.store.db)
+	}()
+	return s.index, nil
+}
+
+// checkStoreFormat refuses the format of a store or a snapshot unless this program reads it.
+func checkStoreFormat(what string, format uint32) error {
+	if format < formats[Version1].store || format > formats[LatestVersion].store {
+		return UnknownFormat(what, format)
+	}
+	return nil
+}
+
+func formatValue(v Version) []byte { return binary.BigEndian.AppendUint32(nil, formats[v].store) }
+
+// format returns the store's format if this program reads it, and 0 for an empty store.
+func (s *store) format() (uint32, error) {
+	v, closer, err := s.db.Get(keyFormat)
+	if errors.Is(err, pebble.ErrNotFound) {
+		return 0, scan(s.db, nil, nil, false, func(_, _ []byte) (bool, error) {
+			return false, fmt.Errorf("%s is a database of another program: choose another data directory", s.dir)
+		})
+	}
+	if err != nil {
+		return 0, err
+	}
+	defer closer.Close()
+	if len(v) != 4 {
+		return 0, fmt.Errorf("the format number of %s is damaged: restore the node by removing it and joining it anew", s.dir)
+	}
+	format := binary.BigEndian.Uint32(v)
+	return format, checkStoreFormat("the state in "+s.dir, format)
+}
+
+// claim gives the store this program's format, durably.
+func (s *store) claim() error { return s.db.Set(keyFormat, formatValue(LatestVersion), pebble.Sync) }

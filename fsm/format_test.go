@@ -1,0 +1,152 @@
+package fsm
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/vfs"
+)
+
+func TestAnEntryOfAnUnknownFormatStopsTheMachineAndIsNotSkipped(t *testing.T) {
+	for name, edit := range map[string]func(data []byte){
+		"a later version":    func(data []byte) { data[1] = 200 },
+		"an unused version":  func(data []byte) { data[1] = 2 },
+		"an unknown command": func(data []byte) { data[2] = 250 },
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newRig(t)
+			before, _ := r.m.Applied()
+			e := r.entry("later", PutAccount{ID: "later"})
+			edit(e.Data)
+			e.Data = seal(e.Data)
+			next := r.entry("next", PutAccount{ID: "next"})
+			for _, entries := range [][]Entry{{e, next}, {next}} {
+				if _, err := r.m.Apply(entries); !errors.Is(err, ErrFormat) || !strings.Contains(err.Error(), "start that version") {
+					t.Fatalf("Apply: %v, want ErrFormat with what to do", err)
+				}
+			}
+			if index, _ := r.m.Applied(); index != before {
+				t.Errorf("applied up to %d, want %d", index, before)
+			}
+		})
+	}
+}
+
+// storedFormat returns the format of the machine's store.
+func storedFormat(t *testing.T, m *Machine) uint32 {
+	t.Helper()
+	format, err := m.store.format()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return format
+}
+
+func setFormat(t *testing.T, m *Machine, format uint32) {
+	t.Helper()
+	if err := m.store.db.Set(keyFormat, binary.BigEndian.AppendUint32(nil, format), pebble.Sync); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestOpeningAStoreLocksOlderProgramsOut(t *testing.T) {
+	r := newRig(t)
+	setFormat(t, r.m, formats[Version1].store)
+	if err := r.m.Close(); err != nil {
+		t.Fatal(err)
+	}
+	m, err := Open("state", Options{FS: r.fs, Logger: quiet(), KeepFormat: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if r.m = m; storedFormat(t, m) != formats[Version1].store {
+		t.Errorf("KeepFormat left format %d", storedFormat(t, m))
+	}
+	if r.reopen(); storedFormat(t, r.m) != formats[LatestVersion].store {
+		t.Errorf("Open left format %d", storedFormat(t, r.m))
+	}
+}
+
+func TestAStoreOfALaterFormatIsRefused(t *testing.T) {
+	r := newRig(t)
+	setFormat(t, r.m, formats[LatestVersion].store+1)
+	if err := r.m.Close(); err != nil {
+		t.Fatal(err)
+	}
+	o := Options{FS: r.fs, Logger: quiet()}
+	if _, err := CheckDir("state", o); !errors.Is(err, ErrFormat) {
+		t.Errorf("CheckDir: %v", err)
+	}
+	if _, err := Open("state", o); !errors.Is(err, ErrFormat) {
+		t.Errorf("Open: %v", err)
+	}
+}
+
+func TestASnapshotHasTheFormatOfItsClusterVersion(t *testing.T) {
+	r := emptyRig(t, vfs.NewMem())
+	r.must(Init{ClusterID: "c", Shares: DefaultShares, MaxStalenessMS: 10_000})
+	for v := Version1; v <= LatestVersion; v++ {
+		r.must(Upgrade{To: v})
+		var b bytes.Buffer
+		if _, err := r.m.WriteSnapshot(&b); err != nil {
+			t.Fatal(err)
+		}
+		var inside []byte
+		h, err := readSnapshot(bytes.NewReader(b.Bytes()), func(key, value []byte) error {
+			if bytes.Equal(key, keyFormat) {
+				inside = bytes.Clone(value)
+			}
+			return nil
+		})
+		if err != nil || h.Format != formats[v].store || !bytes.Equal(inside, formatValue(v)) {
+			t.Errorf("version %d: format %d, inside %x, %v", v, h.Format, inside, err)
+		}
+		to := emptyRig(t, vfs.NewMem())
+		if err := to.m.InstallSnapshot(&b); err != nil || to.m.Version() != v || storedFormat(t, to.m) != formats[LatestVersion].store {
+			t.Errorf("version %d was installed as %d, in a store of format %d: %v", v, to.m.Version(), storedFormat(t, to.m), err)
+		}
+	}
+}
+
+func TestNoFormatNumberIsUsedTwice(t *testing.T) {
+	logs := map[byte]bool{2: true, logLegacy: true, logLegacyStart: true}
+	for v := Version1; v <= LatestVersion; v++ {
+		f := formats[v]
+		if f.log == 0 || logs[f.log] || f.store <= formats[v-1].store {
+			t.Errorf("version %d has the formats %+v", v, f)
+		}
+		logs[f.log] = true
+	}
+}
+
+func TestNewEntryFormsWaitForTheUpgradeAndTheVersionNeverFalls(t *testing.T) {
+	r := emptyRig(t, vfs.NewMem())
+	r.must(Init{ClusterID: "c", Shares: DefaultShares, MaxStalenessMS: 10_000})
+	apply := func(id string) *Error {
+		data, err := Encode(&Command{ID: id, At: r.now, Body: PutAccount{ID: id}, Version: Version2})
+		if err != nil {
+			t.Fatal(err)
+		}
+		r.index++
+		out, err := r.m.Apply([]Entry{{Index: r.index, Term: 1, Data: data}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return out[0].Err
+	}
+	if err := apply("early"); err == nil || err.Code != CodeConflict || !strings.Contains(err.Message, "finish the upgrade") {
+		t.Errorf("before the upgrade: %v", err)
+	}
+	r.must(Upgrade{To: Version2})
+	r.must(Upgrade{To: Version1})
+	if r.reopen(); r.m.Version() != Version2 {
+		t.Errorf("version %d, want 2", r.m.Version())
+	}
+	if err := apply("late"); err != nil {
+		t.Errorf("after the upgrade: %v", err)
+	}
+}

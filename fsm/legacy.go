@@ -1,0 +1,157 @@
+package fsm
+
+import (
+	"crypto/sha256"
+	"encoding/binary"
+	"slices"
+
+	"github.com/bursar-dev/bursar/internal/jsonescape"
+)
+
+// The first release (d183be8) is older than cluster versions. Two things of it stay for good.
+//
+// Its hashes, which customers have kept: a line's has no basis, and an audit entry's is over binary
+// fields. Verifiers accept either form.
+//
+// Its log entries that a node had not applied when it stopped. Other nodes have applied them, and
+// replicas compare checksums of what they write. So such an entry writes byte for byte what that
+// release wrote. Every difference is behind txn.legacy.
+
+// Log formats of the first release.
+const (
+	logLegacy = 3
+	// logLegacyStart is for the entries of a cluster's first moments. The first release gave them
+	// format 1, which now means something else; see RelabelLegacy.
+	logLegacyStart = 5
+)
+
+// IsLegacy reports whether the first release wrote a log entry.
+func IsLegacy(entry []byte) bool {
+	return len(entry) >= commandHeader && (entry[1] == logLegacy || entry[1] == logLegacyStart)
+}
+
+// MayBeLegacy reports whether an entry is one that the first release wrote if an IsLegacy entry
+// follows it in the log.
+func MayBeLegacy(entry []byte) bool {
+	if len(entry) < commandHeader || entry[1] != formats[Version1].log {
+		return false
+	}
+	_, err := Decode(entry)
+	return kind(entry[2]) != kindReconcile || err != nil // it did not pack these
+}
+
+// RelabelLegacy returns a MayBeLegacy entry as an IsLegacy one.
+func RelabelLegacy(entry []byte) []byte {
+	entry = slices.Clone(entry)
+	entry[1] = logLegacyStart
+	binary.BigEndian.PutUint32(entry[3:], commandCRC(entry))
+	return entry
+}
+
+// keyLegacyLog has the highest log format that the first release has applied.
+var keyLegacyLog = []byte("\x01version")
+
+// beginLegacy makes t apply an entry of the first release.
+func (t *txn) beginLegacy(format byte) {
+	t.legacy = true
+	if format == logLegacy && !t.s.legacyLog {
+		t.s.legacyLog = true
+		t.put(keyLegacyLog, format)
+	}
+}
+
+// legacyMark is a ledgerMark as the first release stored it.
+type legacyMark struct {
+	ChainFrom  uint64 `msgpack:"c"`
+	ledgerMark `msgpack:",inline"`
+}
+
+func (t *txn) putLegacyMark(tn *tenant) {
+	t.put(ledgerMarkKey(tn.ID), &legacyMark{min(tn.ledgerSeq, 1), tn.mark})
+}
+
+// putLegacyIndexStart writes that an account's index begins with its first line. Nothing reads it.
+func (t *txn) putLegacyIndexStart(tn *tenant) {
+	t.put(append(accountPrefix(tableCorrection, tn.ID), 0), uint64(0))
+}
+
+// legacyAuditEntry is an AuditEntry as the first release stored it.
+type legacyAuditEntry struct {
+	Seq     uint64   `msgpack:"seq"`
+	At      int64    `msgpack:"at"`
+	Actor   Actor    `msgpack:"actor"`
+	Action  string   `msgpack:"action"`
+	Account string   `msgpack:"account,omitempty"`
+	Target  string   `msgpack:"target"`
+	From    []byte   `msgpack:"from,omitempty"`
+	To      []byte   `msgpack:"to,omitempty"`
+	Index   uint64   `msgpack:"index"`
+	Hash    [32]byte `msgpack:"hash"`
+}
+
+// recordLegacy is record for an entry of the first release, which had no chains of accounts.
+func (t *txn) recordLegacy(e *AuditEntry) {
+	e.Hash = e.legacyHash(t.s.auditHash)
+	t.s.auditSeq, t.s.auditHash = e.Seq, e.Hash
+	t.put(auditKey(e.Seq), &legacyAuditEntry{e.Seq, e.At, e.Actor, e.Action, e.Account, e.Target, e.From, e.To, e.Index, e.Hash})
+}
+
+// legacy reports whether the first release wrote the entry. It had no counts, agents or refusals.
+func (e *AuditEntry) legacy() bool { return e.Count == 0 && e.Actor.Agent == "" && e.Reason == "" }
+
+// legacyHash returns the hash of a legacy entry in the cluster's chain.
+func (e *AuditEntry) legacyHash(before [32]byte) [32]byte {
+	b := appendNumber(appendNumber(before[:], e.Seq), uint64(e.At))
+	for _, s := range []string{e.Actor.Type, e.Actor.ID, e.Actor.Name, e.Actor.IP, e.Action, e.Account, e.Target} {
+		b = appendText(b, s)
+	}
+	return sha256.Sum256(appendNumber(appendText(appendText(b, e.From), e.To), e.Index))
+}
+
+// Current returns the entry as the API shows it and as its account's chain covers it. A legacy entry
+// stands for one attempt, and its documents have needless escapes.
+func (e AuditEntry) Current() AuditEntry {
+	if e.legacy() {
+		e.Count, e.From, e.To = 1, jsonescape.Plain(slices.Clone(e.From)), jsonescape.Plain(slices.Clone(e.To))
+	}
+	return e
+}
+
+// chainLegacyAudit adds the legacy entries, with which the trail begins, to the chains of their
+// accounts. It leaves out an account whose chain has begun without them, because its hashes may be in
+// a checkpoint.
+func (t *txn) chainLegacyAudit() {
+	begun := map[string]bool{}
+	lower, upper := tableRange(tableAudit)
+	_ = t.scan(lower, upper, false, func(_, value []byte) (bool, error) { // an error fails the entry
+		var e AuditEntry
+		if err := decodeValue(value, &e); err != nil || !e.legacy() {
+			return false, err
+		}
+		if e.Account == "" {
+			return true, nil
+		}
+		if _, known := begun[e.Account]; !known {
+			end, err := t.s.trailEnd(t.tail.reader(), e.Account)
+			if err != nil {
+				return false, err
+			}
+			begun[e.Account] = end.seq > 0
+		}
+		if !begun[e.Account] {
+			t.chainToAccount(&e, e.text())
+			t.put(auditKey(e.Seq), &e)
+		}
+		return t.err == nil, nil
+	})
+}
+
+// capability returns a capability, or nil. The first release had fewer built-in ones.
+func (t *txn) capability(id string) *Capability {
+	c := t.s.caps[id]
+	if t.legacy && c != nil && c.Builtin &&
+		!slices.Contains([]string{CapRequests, CapInputTokens, CapOutputTokens, CapCachedTokens, CapTokens, CapUSD}, id) {
+		return nil
+	}
+	return c
+}
