@@ -55,7 +55,7 @@ func TestOpenRefusesWhatIsNotItsState(t *testing.T) {
 		"a newer format": {func(t *testing.T, fs vfs.FS) {
 			state(t, fs)
 			raw(t, fs, func(db *pebble.DB) error { return db.Set(keyFormat, []byte{0, 0, 0, 9}, pebble.Sync) })
-		}, "start the version that wrote it"},
+		}, "start that version or a later one"},
 		"another database": {func(t *testing.T, fs vfs.FS) {
 			state(t, fs)
 			raw(t, fs, func(db *pebble.DB) error {
@@ -65,7 +65,7 @@ func TestOpenRefusesWhatIsNotItsState(t *testing.T) {
 		"a damaged value": {func(t *testing.T, fs vfs.FS) {
 			state(t, fs)
 			raw(t, fs, func(db *pebble.DB) error { return db.Set(keySettings, []byte{77}, pebble.Sync) })
-		}, "value has version 77"},
+		}, "value has format 77"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			fs := vfs.NewMem()
