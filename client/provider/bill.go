@@ -91,6 +91,8 @@ func (a *Answer) believable(r *Request) bool {
 		return true
 	case c.tokens() == 0 && len(a.iterations) > 0: // a request for a compaction alone
 		return true
+	case c.n[slotOutput] > 0 && c.n[slotCredits]+c.n[slotTicks]+c.n[slotDollars] > 0: // the bill is made of these numbers
+		return true
 	case !c.hasInput():
 		return c.has(slotInput) && c.has(slotOutput) && c.n == [slots]int64{} && c.marks == nil &&
 			!a.hasOutput && a.made == 0 && !a.Broken && !r.Endpoint.Media()

@@ -18,7 +18,7 @@ func FuzzMembers(f *testing.F) {
 			return true
 		})
 		_ = elements(b, func([]byte) bool { return true })
-		_, _, _ = scaled(b, 9)
+		eachString(b, func(_, _ []byte) {})
 		if !json.Valid(b) || b[space(b, 0)] != '{' {
 			return
 		}
