@@ -17,6 +17,7 @@ import (
 const (
 	module = "github.com/bursar-dev/bursar"
 	root   = "../.."
+	seeded = module + "/internal/seeded"
 )
 
 // mayImport is the whole drawing: for each folder, the folders of ours it may
@@ -132,6 +133,9 @@ func TestImportsPointOneWay(t *testing.T) {
 		for _, spec := range s.ast.Imports {
 			imported, _ := strconv.Unquote(spec.Path.Value)
 			below, ours := strings.CutPrefix(imported, module+"/")
+			if s.test && imported == seeded {
+				continue
+			}
 			folder, _, _ := strings.Cut(below, "/")
 			if ours && folder != s.folder && !slices.Contains(allowed, folder) {
 				t.Errorf("%s: %s must not import %s; it may import %v", s.at(spec), s.folder, imported, allowed)
@@ -180,6 +184,22 @@ func TestStateMachineReadsNoClock(t *testing.T) {
 			}
 			return true
 		})
+	}
+}
+
+func TestPropertyTestsAreSeeded(t *testing.T) {
+	imports := map[string][]string{} // of each folder's tests
+	for _, s := range sources(t) {
+		for _, spec := range s.ast.Imports {
+			if imported, _ := strconv.Unquote(spec.Path.Value); s.test {
+				imports[path.Dir(s.path)] = append(imports[path.Dir(s.path)], imported)
+			}
+		}
+	}
+	for folder, all := range imports {
+		if slices.Contains(all, "pgregory.net/rapid") && !slices.Contains(all, seeded) {
+			t.Errorf("the tests of %s use rapid and draw new cases in every run: add `import _ %q` to one of them", folder, seeded)
+		}
 	}
 }
 

@@ -19,7 +19,7 @@ import (
 var (
 	seeds     = flag.Int("seeds", 0, "how many seeds TestSeeds runs from -first-seed on; 0: the fixed ones")
 	firstSeed = flag.Uint64("first-seed", 1, "the first of them")
-	fresh     = flag.Int("fresh", 300, "how many seeds TestFreshSeeds runs that no run has had")
+	fresh     = flag.Int("fresh", 0, "how many seeds TestFreshSeeds runs that no run has had")
 	verbose   = flag.Bool("debug", false, "keep the nodes' debug logs in the history of a failure")
 	keep      = flag.Bool("keep", false, "write the history of every run")
 )
@@ -68,7 +68,8 @@ func from(first uint64, n int) (all []uint64) {
 
 // TestSeeds runs one scenario a seed. A failing one leaves its history in a file.
 //
-//	go test ./internal/simulation                                            the fixed seeds, and some fresh ones
+//	go test ./internal/simulation                                            the fixed seeds
+//	go test ./internal/simulation -run TestFreshSeeds -fresh 300             seeds that no run has had
 //	go test ./internal/simulation -run TestSeeds -seeds 1 -first-seed 94     one of them, again
 //	go test ./internal/simulation -run TestSeeds -seeds 100000 -first-seed 2000000000 -timeout 0    for hours
 //
@@ -90,8 +91,8 @@ func TestSeeds(t *testing.T) {
 // names a file, as in .ci/run, failures are added there and the test passes. They are the next thing
 // to mend: the seed then joins the known ones.
 func TestFreshSeeds(t *testing.T) {
-	if testing.Short() || raceEnabled || *seeds > 0 || *fresh <= 0 {
-		t.Skip("only in the usual run")
+	if *fresh <= 0 {
+		t.Skip("its result differs from run to run: ask for it with -fresh")
 	}
 	first := raisesFrom + rand.Uint64N(1<<50)
 	again := fmt.Sprintf("go test ./internal/simulation -run TestSeeds -seeds %d -first-seed %d", *fresh, first)

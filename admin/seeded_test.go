@@ -1,0 +1,3 @@
+package admin
+
+import _ "github.com/bursar-dev/bursar/internal/seeded"

@@ -1,0 +1,3 @@
+package ctl
+
+import _ "github.com/bursar-dev/bursar/internal/seeded"

@@ -1,0 +1,3 @@
+package rate
+
+import _ "github.com/bursar-dev/bursar/internal/seeded"

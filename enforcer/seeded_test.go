@@ -1,0 +1,3 @@
+package enforcer
+
+import _ "github.com/bursar-dev/bursar/internal/seeded"

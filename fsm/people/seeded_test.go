@@ -1,0 +1,3 @@
+package people
+
+import _ "github.com/bursar-dev/bursar/internal/seeded"

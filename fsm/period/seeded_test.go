@@ -1,0 +1,3 @@
+package period
+
+import _ "github.com/bursar-dev/bursar/internal/seeded"

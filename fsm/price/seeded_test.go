@@ -1,0 +1,3 @@
+package price
+
+import _ "github.com/bursar-dev/bursar/internal/seeded"

@@ -1,0 +1,3 @@
+package fsm
+
+import _ "github.com/bursar-dev/bursar/internal/seeded"
