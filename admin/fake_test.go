@@ -22,6 +22,7 @@ import (
 	"github.com/bursar-dev/bursar/cluster/guess"
 	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/testclock"
 )
 
 // fakeCluster is a cluster of one node without raft: a command is encoded,
@@ -183,6 +184,7 @@ func newPlane(t testing.TB) *plane {
 // planeOver starts a control plane over an empty state machine, on a listener of listen's making.
 func planeOver(t testing.TB, m *fsm.Machine, listen func(net.Listener) net.Listener) *plane {
 	t.Helper()
+	testclock.SameDay(20 * time.Second)
 	p := &plane{t: t, machine: m, cluster: &fakeCluster{machine: m}, logs: &lockedBuffer{}, reserved: map[uint64]int64{}}
 	p.apply(fsm.Init{ClusterID: "test", Shares: fsm.DefaultShares, MaxStalenessMS: 10_000, Version: fsm.LatestVersion})
 	for i, name := range []string{"n1", "n2"} {

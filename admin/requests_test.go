@@ -118,9 +118,10 @@ func TestAnEmbeddedViewReadsItsEntityAndWritesBelowIt(t *testing.T) {
 	p := newPlane(t)
 	p.company()
 	maker := p.token(fsm.RoleAdmin, "acme")
+	asked := time.Now().Truncate(time.Second)
 	made := p.call(maker, "POST", "/v1/accounts/acme/embeds", `{"entity":"team-a","permissions":["assignment:read","assignment:write","request:approve"],"ttl_ms":60000}`)
 	secret, _ := made.json["token"].(string)
-	if ends, _ := time.Parse(time.RFC3339, fmt.Sprint(made.json["expires_at"])); !strings.HasPrefix(secret, "be_") || time.Until(ends) > time.Minute || time.Until(ends) < 50*time.Second {
+	if ends, _ := time.Parse(time.RFC3339, fmt.Sprint(made.json["expires_at"])); !strings.HasPrefix(secret, "be_") || time.Until(ends) > time.Minute || ends.Sub(asked) < time.Minute {
 		t.Fatalf("POST: %d %s", made.status, made.body)
 	}
 	if r := p.call(secret, "GET", "/v1/accounts/acme/balances", ""); !slices.Equal(r.items("entity"), []string{"team-a", "alice", "bob"}) && !slices.Equal(r.items("entity"), []string{"team-a"}) {

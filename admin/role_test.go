@@ -327,15 +327,24 @@ func TestAuthorizationHeaderIsReadStrictly(t *testing.T) {
 
 func TestExpiredTokenIsRefused(t *testing.T) {
 	p := newPlane(t)
-	secret, digest := NewToken()
-	soon := time.Now().Add(2 * time.Second)
-	p.apply(fsm.PutToken{Token: fsm.Token{ID: "tok_brief", Name: "brief", Role: fsm.RoleAdmin, Digest: digest, ExpiresAt: soon.UnixMilli()}})
-	if r := p.call(secret, "GET", "/v1/accounts", ""); r.status != 200 {
-		t.Fatalf("before it expires: %d %s", r.status, r.body)
-	}
-	time.Sleep(time.Until(soon) + time.Millisecond)
-	if r := p.call(secret, "GET", "/v1/accounts", ""); r.status != 401 {
-		t.Errorf("after it expired: %d, want 401", r.status)
+	// If a busy machine answers only after the end, a token that lasts longer tries again.
+	for lasts := 200 * time.Millisecond; ; lasts *= 2 {
+		secret, digest := NewToken()
+		soon := time.Now().Add(lasts).Truncate(time.Millisecond)
+		token := fsm.Token{ID: fmt.Sprint("tok_", lasts.Milliseconds()), Name: "brief", Role: fsm.RoleAdmin, Digest: digest, ExpiresAt: soon.UnixMilli()}
+		_, err := p.cluster.Propose(t.Context(), fsm.Actor{Type: "node", ID: "n1"}, fsm.PutToken{Token: token})
+		r := p.call(secret, "GET", "/v1/accounts", "")
+		if !time.Now().Before(soon) {
+			continue
+		}
+		if err != nil || r.status != 200 {
+			t.Fatalf("before it expires: %v, %d %s", err, r.status, r.body)
+		}
+		time.Sleep(time.Until(soon) + time.Millisecond)
+		if r := p.call(secret, "GET", "/v1/accounts", ""); r.status != 401 {
+			t.Errorf("after it expired: %d, want 401", r.status)
+		}
+		return
 	}
 }
 

@@ -208,7 +208,7 @@ func TestTenThousandGuessesOverThreeNodes(t *testing.T) {
 	f := newFront(t)
 	ada := f.join("ada@acme.test")
 	ada.must(0, "DELETE", "/v1/session", "")
-	before := f.cluster.index
+	before, began := f.cluster.index, time.Now()
 	for _, email := range []string{"ada@acme.test", "nobody@acme.test"} {
 		var looked, locked atomic.Int32
 		var all sync.WaitGroup
@@ -237,16 +237,19 @@ func TestTenThousandGuessesOverThreeNodes(t *testing.T) {
 		}
 	}
 	ada.must(2, "POST", "/v1/session", credentialsOf("ada@acme.test", goodPassword, ""))
-	time.Sleep(failuresEvery + 100*time.Millisecond)
+	time.Sleep(failuresEvery)
+	audited := func() []string { return f.must("GET", "/v1/audit?action=session.fail&account=acme", "").items("seq") }
+	for len(audited()) == 0 && time.Since(began) < 2*time.Minute {
+		time.Sleep(10 * time.Millisecond)
+	}
 	f.cluster.mu.Lock()
 	entries := f.cluster.index - before
 	f.cluster.mu.Unlock()
 	if entries > 20 {
 		t.Errorf("%d log entries for 20,000 guesses", entries)
 	}
-	audit := f.must("GET", "/v1/audit?action=session.fail&account=acme", "")
-	if n := len(audit.json["items"].([]any)); n == 0 || n > 10 {
-		t.Errorf("%d audit entries: %s", n, audit.body)
+	if n := len(audited()); n == 0 || n > 10 {
+		t.Errorf("%d audit entries", n)
 	}
 	if alerts := f.must("GET", "/v1/accounts/acme/alerts?event=member.locked", "").items("target"); len(alerts) != 1 {
 		t.Errorf("alerts about members %q, want one", alerts)

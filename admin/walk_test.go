@@ -126,7 +126,7 @@ func (w *walk) text(schema map[string]any, name string) string {
 	singular := strings.TrimSuffix(name, "s")
 	switch {
 	case schema["format"] == "date-time":
-		return "2030-01-01T00:00:00Z"
+		return time.Now().UTC().AddDate(3, 0, 0).Format(time.RFC3339)
 	case w.victims[singular+"s"] != "":
 		return w.victims[singular+"s"]
 	}

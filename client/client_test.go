@@ -65,99 +65,104 @@ func TestADeadNodeCostsNoCall(t *testing.T) {
 }
 
 func TestUnavailableIsRetriedAtOnceOnAnotherNode(t *testing.T) {
-	_, nodes := newFakeCluster(t, 3)
-	nodes[0].misbehave(always(fault{status: 503, retryAfter: "5"}))
-	nodes[1].misbehave(always(fault{status: 503, retryAfter: "5"}))
-	c := newClient(t, nodes, nil)
-	start := time.Now()
-	for range 10 {
-		if _, err := c.Check(t.Context(), oneCall); err != nil {
-			t.Fatal(err)
+	inVirtualTime(t, 3, func(t *testing.T, nodes []*fakeNode) {
+		nodes[0].misbehave(always(fault{status: 503, retryAfter: "5"}))
+		nodes[1].misbehave(always(fault{status: 503, retryAfter: "5"}))
+		c := newClient(t, nodes, nil)
+		start := time.Now()
+		for range 10 {
+			if _, err := c.Check(t.Context(), oneCall); err != nil {
+				t.Fatal(err)
+			}
 		}
-	}
-	if took := time.Since(start); took > time.Second {
-		t.Errorf("10 checks past two unavailable nodes took %v", took)
-	}
+		if took := time.Since(start); took > 0 {
+			t.Errorf("10 checks past two unavailable nodes took %v", took)
+		}
+	})
 }
 
 func TestOverloadedNodeIsLeftAloneForAsLongAsItSays(t *testing.T) {
-	_, nodes := newFakeCluster(t, 1)
-	nodes[0].misbehave(atFirst(1, fault{status: 429, retryAfter: "1"}))
-	c := newClient(t, nodes, nil)
-	start := time.Now()
-	if _, err := c.Check(t.Context(), oneCall); err != nil {
-		t.Fatal(err)
-	}
-	if took := time.Since(start); took < time.Second {
-		t.Errorf("came back after %v, it said 1 s", took)
-	}
-}
-
-func TestANodeThatTakesNoIngestsIsAskedToDecide(t *testing.T) {
-	_, nodes := newFakeCluster(t, 2)
-	var decided [2]atomic.Int64
-	for i, n := range nodes {
-		n.misbehave(func(path string) fault {
-			if path == "/v1/ingest" {
-				return fault{status: 429, retryAfter: "20"}
-			}
-			decided[i].Add(1)
-			return fault{delay: time.Duration(i) * 20 * time.Millisecond} // the first one is cheaper
-		})
-	}
-	c := newClient(t, nodes[:1], nil)
-	if _, err := c.Ingest(t.Context(), []client.Event{event("e")}); !errors.Is(err, client.ErrOverloaded) {
-		t.Fatal(err)
-	}
-	c = newClient(t, nodes, nil)
-	for i := range 2 { // one rests, then both
-		if _, err := c.Ingest(t.Context(), []client.Event{event(fmt.Sprint(i))}); !errors.Is(err, client.ErrOverloaded) {
-			t.Fatal(err)
-		}
-	}
-	for range 10 {
+	inVirtualTime(t, 1, func(t *testing.T, nodes []*fakeNode) {
+		nodes[0].misbehave(atFirst(1, fault{status: 429, retryAfter: "1"}))
+		c := newClient(t, nodes, nil)
+		start := time.Now()
 		if _, err := c.Check(t.Context(), oneCall); err != nil {
 			t.Fatal(err)
 		}
-	}
-	if decided[0].Load() < 5 {
-		t.Errorf("%d of 10 checks went to the node that decides sooner", decided[0].Load())
-	}
+		if took := time.Since(start); took < time.Second {
+			t.Errorf("came back after %v, it said 1 s", took)
+		}
+	})
+}
+
+func TestANodeThatTakesNoIngestsIsAskedToDecide(t *testing.T) {
+	inVirtualTime(t, 2, func(t *testing.T, nodes []*fakeNode) {
+		var decided [2]atomic.Int64
+		for i, n := range nodes {
+			n.misbehave(func(path string) fault {
+				if path == "/v1/ingest" {
+					return fault{status: 429, retryAfter: "20"}
+				}
+				decided[i].Add(1)
+				return fault{delay: time.Duration(i) * 20 * time.Millisecond} // the first one is cheaper
+			})
+		}
+		c := newClient(t, nodes[:1], nil)
+		if _, err := c.Ingest(t.Context(), []client.Event{event("e")}); !errors.Is(err, client.ErrOverloaded) {
+			t.Fatal(err)
+		}
+		c = newClient(t, nodes, nil)
+		for i := range 2 { // one rests, then both
+			if _, err := c.Ingest(t.Context(), []client.Event{event(fmt.Sprint(i))}); !errors.Is(err, client.ErrOverloaded) {
+				t.Fatal(err)
+			}
+		}
+		for range 10 {
+			if _, err := c.Check(t.Context(), oneCall); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if decided[0].Load() < 5 {
+			t.Errorf("%d of 10 checks went to the node that decides sooner", decided[0].Load())
+		}
+	})
 }
 
 func TestAnIngestWaitsForTheRestThatAnotherWasAskedFor(t *testing.T) {
-	_, nodes := newFakeCluster(t, 1)
-	nodes[0].misbehave(atFirst(1, fault{status: 429, retryAfter: "1"}))
-	c := newClient(t, nodes, nil)
-	hasty, cancel := context.WithTimeout(t.Context(), 500*time.Millisecond)
-	defer cancel()
-	if _, err := c.Ingest(hasty, []client.Event{event("a")}); !errors.Is(err, client.ErrOverloaded) {
-		t.Fatal(err) // it does not wait for what its context does not allow
-	}
-	start := time.Now()
-	if _, err := c.Ingest(t.Context(), []client.Event{event("b")}); err != nil {
-		t.Fatal(err)
-	}
-	if took, calls := time.Since(start), nodes[0].calls.Load(); took < 900*time.Millisecond || calls != 2 {
-		t.Errorf("after %v and %d requests: the node had asked for 1 s", took, calls)
-	}
+	inVirtualTime(t, 1, func(t *testing.T, nodes []*fakeNode) {
+		nodes[0].misbehave(atFirst(1, fault{status: 429, retryAfter: "1"}))
+		c := newClient(t, nodes, nil)
+		hasty, cancel := context.WithTimeout(t.Context(), 500*time.Millisecond)
+		defer cancel()
+		if _, err := c.Ingest(hasty, []client.Event{event("a")}); !errors.Is(err, client.ErrOverloaded) {
+			t.Fatal(err) // it does not wait for what its context does not allow
+		}
+		start := time.Now()
+		if _, err := c.Ingest(t.Context(), []client.Event{event("b")}); err != nil {
+			t.Fatal(err)
+		}
+		if took, calls := time.Since(start), nodes[0].calls.Load(); took < time.Second || calls != 2 {
+			t.Errorf("after %v and %d requests: the node had asked for 1 s", took, calls)
+		}
+	})
 }
 
 func TestAWaitThatDoesNotFitTheTimeoutIsNotBegun(t *testing.T) {
-	_, nodes := newFakeCluster(t, 1)
-	nodes[0].misbehave(always(fault{status: 429, retryAfter: "20"}))
-	c := newClient(t, nodes, nil)
-	start := time.Now()
-	_, err := c.Check(t.Context(), oneCall)
-	if !errors.Is(err, client.ErrUnavailable) || !errors.Is(err, client.ErrOverloaded) || errors.Is(err, client.ErrOutcomeUnknown) {
-		t.Errorf("error is %v", err)
-	}
-	if u, ok := errors.AsType[*client.UnavailableError](err); !ok || u.After != 20*time.Second {
-		t.Errorf("error %#v does not say when to come back", err)
-	}
-	if took := time.Since(start); took > time.Second {
-		t.Errorf("gave up after %v", took)
-	}
+	inVirtualTime(t, 1, func(t *testing.T, nodes []*fakeNode) {
+		nodes[0].misbehave(always(fault{status: 429, retryAfter: "20"}))
+		c := newClient(t, nodes, nil)
+		start := time.Now()
+		_, err := c.Check(t.Context(), oneCall)
+		if !errors.Is(err, client.ErrUnavailable) || !errors.Is(err, client.ErrOverloaded) || errors.Is(err, client.ErrOutcomeUnknown) {
+			t.Errorf("error is %v", err)
+		}
+		if u, ok := errors.AsType[*client.UnavailableError](err); !ok || u.After != 20*time.Second {
+			t.Errorf("error %#v does not say when to come back", err)
+		}
+		if took := time.Since(start); took > 0 {
+			t.Errorf("gave up after %v", took)
+		}
+	})
 }
 
 func TestAVerdictIsNotRetried(t *testing.T) {
@@ -369,61 +374,64 @@ func TestFailOpenGrantsOnlyWhenBursarIsAway(t *testing.T) {
 }
 
 func TestTheCallersContextEndsACall(t *testing.T) {
-	_, nodes := newFakeCluster(t, 2)
-	for _, n := range nodes {
-		n.misbehave(always(fault{delay: 400 * time.Millisecond}))
-	}
-	c := newClient(t, nodes, func(o *client.Options) { o.TryTimeout = 10 * time.Second })
-	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
-	defer cancel()
-	start := time.Now()
-	_, err := c.Check(ctx, oneCall)
-	if !errors.Is(err, context.DeadlineExceeded) || errors.Is(err, client.ErrUnavailable) {
-		t.Errorf("error is %v", err)
-	}
-	if took := time.Since(start); took > 300*time.Millisecond {
-		t.Errorf("returned after %v", took)
-	}
+	inVirtualTime(t, 2, func(t *testing.T, nodes []*fakeNode) {
+		for _, n := range nodes {
+			n.misbehave(always(fault{delay: 400 * time.Millisecond}))
+		}
+		c := newClient(t, nodes, func(o *client.Options) { o.TryTimeout = 10 * time.Second })
+		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
+		defer cancel()
+		start := time.Now()
+		_, err := c.Check(ctx, oneCall)
+		if !errors.Is(err, context.DeadlineExceeded) || errors.Is(err, client.ErrUnavailable) {
+			t.Errorf("error is %v", err)
+		}
+		if took := time.Since(start); took != 50*time.Millisecond {
+			t.Errorf("returned after %v", took)
+		}
+	})
 }
 
 func TestATryThatHangsGivesWayToAnotherNode(t *testing.T) {
-	_, nodes := newFakeCluster(t, 2)
-	nodes[0].misbehave(always(fault{delay: 600 * time.Millisecond}))
-	c := newClient(t, nodes, func(o *client.Options) { o.TryTimeout = 50 * time.Millisecond })
-	for range 5 {
-		if _, err := c.Check(t.Context(), oneCall); err != nil {
-			t.Fatal(err)
+	inVirtualTime(t, 2, func(t *testing.T, nodes []*fakeNode) {
+		nodes[0].misbehave(always(fault{delay: 600 * time.Millisecond}))
+		c := newClient(t, nodes, func(o *client.Options) { o.TryTimeout = 50 * time.Millisecond })
+		for range 5 {
+			if _, err := c.Check(t.Context(), oneCall); err != nil {
+				t.Fatal(err)
+			}
 		}
-	}
+	})
 }
 
 func TestANodeThatIsNotReadyIsUsedAgainOnceItIs(t *testing.T) {
-	_, nodes := newFakeCluster(t, 2)
-	sick := nodes[0]
-	sick.misbehave(always(fault{dropBefore: true}))
-	sick.ready.Store(false)
-	c := newClient(t, nodes, nil)
-	for range 20 {
-		if _, err := c.Check(t.Context(), oneCall); err != nil {
-			t.Fatal(err)
+	inVirtualTime(t, 2, func(t *testing.T, nodes []*fakeNode) {
+		sick := nodes[0]
+		sick.misbehave(always(fault{dropBefore: true}))
+		sick.ready.Store(false)
+		c := newClient(t, nodes, nil)
+		for range 20 {
+			if _, err := c.Check(t.Context(), oneCall); err != nil {
+				t.Fatal(err)
+			}
 		}
-	}
-	if n := sick.calls.Load(); n > 3 {
-		t.Errorf("a node that is out got %d calls", n)
-	}
-	sick.misbehave(always(fault{}))
-	sick.ready.Store(true)
-	before := sick.calls.Load()
-	deadline := time.Now().Add(10 * time.Second)
-	for sick.calls.Load() == before {
-		if time.Now().After(deadline) {
-			t.Fatalf("a node that is back is not used; %d probes", sick.probes.Load())
+		if n := sick.calls.Load(); n > 3 {
+			t.Errorf("a node that is out got %d calls", n)
 		}
-		if _, err := c.Check(t.Context(), oneCall); err != nil {
-			t.Fatal(err)
+		sick.misbehave(always(fault{}))
+		sick.ready.Store(true)
+		before := sick.calls.Load()
+		deadline := time.Now().Add(10 * time.Second)
+		for sick.calls.Load() == before {
+			if time.Now().After(deadline) {
+				t.Fatalf("a node that is back is not used; %d probes", sick.probes.Load())
+			}
+			if _, err := c.Check(t.Context(), oneCall); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(5 * time.Millisecond)
 		}
-		time.Sleep(5 * time.Millisecond)
-	}
+	})
 }
 
 func TestAllNodesOutAreTriedNevertheless(t *testing.T) {

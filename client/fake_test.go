@@ -38,6 +38,7 @@ type fakeCluster struct {
 	checks   int
 	reject   func(e map[string]any) string // code; empty: accept
 	refuse   func(body []byte) int         // status for a whole ingest; 0: none
+	wire     *wire                         // nil: the nodes listen on loopback
 }
 
 // fakeNode is a data plane that misbehaves as told.
@@ -99,13 +100,16 @@ func urls(nodes []*fakeNode) []string {
 
 const testToken = "bt_secret"
 
-// newClient makes a client of nodes with short timeouts.
+// newClient makes a client of nodes. Its timeouts are too long for a busy machine to meet.
 func newClient(t *testing.T, nodes []*fakeNode, change func(*client.Options)) *client.Client {
 	t.Helper()
 	o := client.Options{
 		Endpoints: urls(nodes), Token: testToken,
-		Timeout: 2 * time.Second, TryTimeout: 200 * time.Millisecond,
-		IngestTimeout: 5 * time.Second, IngestTryTimeout: 300 * time.Millisecond,
+		Timeout: 15 * time.Second, TryTimeout: 10 * time.Second,
+		IngestTimeout: 15 * time.Second, IngestTryTimeout: 10 * time.Second,
+	}
+	if len(nodes) > 0 && nodes[0].cluster.wire != nil {
+		o.HTTPClient = &http.Client{Transport: nodes[0].cluster.wire}
 	}
 	if change != nil {
 		change(&o)

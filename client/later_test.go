@@ -85,7 +85,7 @@ func TestResponseInTheBackgroundDoesNotKeepItsRequest(t *testing.T) {
 			t.Fatal(err)
 		}
 	}()
-	for end := time.Now().Add(5 * time.Second); ; time.Sleep(time.Millisecond) {
+	for end := time.Now().Add(time.Minute); ; time.Sleep(time.Millisecond) {
 		runtime.GC()
 		select {
 		case <-freed:

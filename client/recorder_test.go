@@ -101,27 +101,28 @@ func TestRecordFixesIDAndBody(t *testing.T) {
 }
 
 func TestAFullRecorderRefusesOrWaits(t *testing.T) {
-	_, nodes := newFakeCluster(t, 1)
-	nodes[0].misbehave(always(fault{status: 503}))
-	c := newClient(t, nodes, nil)
-	for _, policy := range []client.FullPolicy{client.Refuse, client.Block} {
-		rec := c.NewRecorder(client.RecorderOptions{MaxEvents: 3, WhenFull: policy, FlushEvery: time.Millisecond})
-		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
-		for _, id := range eventIDs(3) {
-			if err := rec.Record(ctx, event(id)); err != nil {
-				t.Fatal(err)
+	inVirtualTime(t, 1, func(t *testing.T, nodes []*fakeNode) {
+		nodes[0].misbehave(always(fault{status: 503}))
+		c := newClient(t, nodes, nil)
+		for _, policy := range []client.FullPolicy{client.Refuse, client.Block} {
+			rec := c.NewRecorder(client.RecorderOptions{MaxEvents: 3, WhenFull: policy, FlushEvery: time.Millisecond})
+			ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
+			for _, id := range eventIDs(3) {
+				if err := rec.Record(ctx, event(id)); err != nil {
+					t.Fatal(err)
+				}
 			}
+			err := rec.Record(ctx, event("one-too-many"))
+			if !errors.Is(err, client.ErrRecorderFull) || errors.Is(err, context.DeadlineExceeded) != (policy == client.Block) {
+				t.Errorf("policy %d: error is %v", policy, err)
+			}
+			if n := rec.Stats().Held; n != 3 {
+				t.Errorf("policy %d: holds %d events, at most 3 are allowed", policy, n)
+			}
+			cancel()
+			checkUnsent(t, rec, eventIDs(3))
 		}
-		err := rec.Record(ctx, event("one-too-many"))
-		if !errors.Is(err, client.ErrRecorderFull) || errors.Is(err, context.DeadlineExceeded) != (policy == client.Block) {
-			t.Errorf("policy %d: error is %v", policy, err)
-		}
-		if n := rec.Stats().Held; n != 3 {
-			t.Errorf("policy %d: holds %d events, at most 3 are allowed", policy, n)
-		}
-		cancel()
-		checkUnsent(t, rec, eventIDs(3))
-	}
+	})
 }
 
 // checkUnsent closes rec in no time and fails unless it hands back exactly ids.

@@ -90,8 +90,11 @@ func TestReconcileCommitsAndAnswersWithGrantsFromAnyNode(t *testing.T) {
 	inBubble(t, 3, func(r *rig) {
 		r.startAll()
 		key := r.leased(1_000_000)
+		// Virtual time passes only when every goroutine waits. So all parts have arrived before this disk is done with the first.
+		r.leader().stores.hook.Store(func(int) { time.Sleep(batchWindow / 2) })
 		var wg sync.WaitGroup
-		var highest atomic.Uint64
+		var mu sync.Mutex
+		entries := map[uint64]int{} // parts by index
 		for _, name := range r.names() {
 			p := r.peers[name]
 			num, boot := p.boot()
@@ -111,15 +114,15 @@ func TestReconcileCommitsAndAnswersWithGrantsFromAnyNode(t *testing.T) {
 					if reply.Leader != r.leader().node.Status().Num {
 						t.Errorf("%s: leader %d", name, reply.Leader)
 					}
-					for h := highest.Load(); reply.Index > h && !highest.CompareAndSwap(h, reply.Index); h = highest.Load() {
-					}
+					mu.Lock()
+					defer mu.Unlock()
+					entries[reply.Index]++
 				})
 			}
 		}
-		before := r.leader().node.Status().Commit
 		wg.Wait()
-		if entries := highest.Load() - before; entries > 15 {
-			t.Errorf("30 parts at once made %d entries", entries)
+		if len(entries) > 2 {
+			t.Errorf("30 parts at once made the entries %v, want one for the first and one for the rest", entries)
 		}
 	})
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/bursar-dev/bursar/enforcer/rate"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/modules"
+	"github.com/bursar-dev/bursar/internal/testclock"
 )
 
 // soloPeers is a cluster of one node: what it is given is applied at once.
@@ -163,6 +164,7 @@ const (
 // another account, and a hard budget of 1000 tokens a month and 100 requests a
 // day on the team.
 func newSoloNode(t testing.TB) *soloNode {
+	testclock.SameDay(20 * time.Second)
 	n := &soloNode{t: t, dir: t.TempDir(), fs: vfs.NewMem()}
 	n.start()
 	t.Cleanup(func() { n.stop() })

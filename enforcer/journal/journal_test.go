@@ -395,7 +395,7 @@ func dirBytes(t *testing.T, dir string) (sum int64) {
 type failingFS struct {
 	vfs.FS
 	broken atomic.Bool
-	delay  time.Duration
+	slow   func() // called before each write; nil: nothing
 }
 
 var errNoSpace = errors.New("no space left on device")
@@ -414,7 +414,9 @@ type failingFile struct {
 }
 
 func (f *failingFile) Write(b []byte) (int, error) {
-	time.Sleep(f.fs.delay)
+	if f.fs.slow != nil {
+		f.fs.slow()
+	}
 	if f.fs.broken.Load() {
 		n, _ := f.File.Write(b[:len(b)/2])
 		return n, errNoSpace
@@ -460,9 +462,13 @@ func TestJournalCallersShareWrites(t *testing.T) {
 	j, _ := jt.open()
 	exp := jt.now.Load() + 1000
 	mustDo(t, holdIn(j, testID(0), "acme", exp, nil))
-	fs.delay = 5 * time.Millisecond
 	const callers = 64
-	before := j.Writes.Load()
+	before, all := j.Writes.Load(), j.Records.Load()+callers
+	fs.slow = func() { // the first write takes until everybody has come
+		for j.Records.Load() < all {
+			time.Sleep(time.Millisecond)
+		}
+	}
 	var wg sync.WaitGroup
 	for i := range callers {
 		wg.Go(func() {
@@ -472,8 +478,8 @@ func TestJournalCallersShareWrites(t *testing.T) {
 		})
 	}
 	wg.Wait()
-	if n := j.Writes.Load() - before; n > callers/4 {
-		t.Errorf("%d callers took %d writes", callers, n)
+	if n := j.Writes.Load() - before; n > 2 {
+		t.Errorf("%d callers took %d writes, want one for the first and one for the rest", callers, n)
 	}
 	j.Crash()
 	if _, s := jt.open(); len(s.Reservations) != callers+1 {

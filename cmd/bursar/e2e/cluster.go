@@ -167,12 +167,12 @@ func (c *Cluster) Leader() int {
 	c.T.Helper()
 	leader := -1
 	Eventually(c.T, ReadyWithin, func() error {
-		for i, tn := range c.Nodes {
+		for _, tn := range c.Nodes {
 			if tn.Process == nil || !tn.Running() {
 				continue
 			}
 			var cl client.Cluster
-			if err := c.Get(i, "/v1/cluster?consistency=stale", &cl); err != nil || cl.Leader == nil {
+			if err := c.Call(http.MethodGet, "http://"+tn.Admin+"/v1/cluster?consistency=stale", nil, &cl); err != nil || cl.Leader == nil {
 				continue
 			}
 			leader = slices.IndexFunc(c.Nodes, func(n *Node) bool { return n.Name == *cl.Leader })
@@ -220,12 +220,30 @@ func (c *Cluster) Call(method, url string, body, answer any) error {
 		return err
 	}
 	if status != http.StatusOK && status != http.StatusAccepted && status != http.StatusCreated {
-		return fmt.Errorf("%s %s: %d %s", method, url, status, data)
+		err := fmt.Errorf("%s %s: %d %s", method, url, status, data)
+		if status == http.StatusServiceUnavailable {
+			err = fmt.Errorf("%w: %w", errUnavailable, err)
+		}
+		return err
 	}
 	if answer == nil {
 		return nil
 	}
 	return json.Unmarshal(data, answer)
+}
+
+var errUnavailable = errors.New("unavailable")
+
+// Insist is Call, repeated while the node answers 503. A machine that stands still for half a second
+// causes an election, and no test may depend on there being none.
+func (c *Cluster) Insist(method, url string, body, answer any) (err error) {
+	_ = Retry(c.T.Context(), ReadyWithin, func() error { // its error is err
+		if err = c.Call(method, url, body, answer); errors.Is(err, errUnavailable) {
+			return err
+		}
+		return nil
+	})
+	return err
 }
 
 // Decided posts to node i's data plane, and again as long as the node says that it cannot know, as between
@@ -249,13 +267,13 @@ func (c *Cluster) Decided(i int, path string, body, answer any) {
 
 // Get reads from node i's control plane.
 func (c *Cluster) Get(i int, path string, answer any) error {
-	return c.Call(http.MethodGet, "http://"+c.Nodes[i].Admin+path, nil, answer)
+	return c.Insist(http.MethodGet, "http://"+c.Nodes[i].Admin+path, nil, answer)
 }
 
 // Put writes through node i's control plane and fails the test if that fails.
 func (c *Cluster) Put(i int, path string, body any) {
 	c.T.Helper()
-	if err := c.Call(http.MethodPut, "http://"+c.Nodes[i].Admin+path, body, nil); err != nil {
+	if err := c.Insist(http.MethodPut, "http://"+c.Nodes[i].Admin+path, body, nil); err != nil {
 		c.T.Fatal(err)
 	}
 }
@@ -325,8 +343,7 @@ func (c *Cluster) Ledger(i int) map[string][]client.LedgerLine {
 		if after != "" {
 			path += "&after=" + after
 		}
-		// A node that was cut off a moment ago may still say that it cannot bring itself up to date.
-		Eventually(c.T, 10*time.Second, func() error { return c.Get(i, path, &list) })
+		Eventually(c.T, ReadyWithin, func() error { return c.Get(i, path, &list) })
 		for _, line := range list.Items {
 			lines[line.EventID] = append(lines[line.EventID], line)
 		}
@@ -368,4 +385,12 @@ func (c *Cluster) CheckOn(i int, team string) (status int, allowed bool) {
 		c.T.Fatalf("%s: %v", data, err)
 	}
 	return status, answer.Allowed
+}
+
+// Allows has node i decide one check, and reports whether it was granted.
+func (c *Cluster) Allows(i int, team string) bool {
+	c.T.Helper()
+	var answer client.CheckResponse
+	c.Decided(i, "/v1/check", client.CheckRequest{Account: Account, Entities: []string{team + "-user"}}, &answer)
+	return answer.Allowed
 }

@@ -225,6 +225,7 @@ func TestStrangersLargeBodyIsNotRead(t *testing.T) {
 // between nodes. Meanwhile others are served, and memory stays bounded.
 func TestHostileClientsCostNobodyElse(t *testing.T) {
 	e2e.NotShort(t)
+	t.Parallel()
 	certs := t.TempDir()
 	e2e.MakeCerts(t, certs, false, "node-1")
 	c := e2e.StartCluster(t, 1, func(n *e2e.Node) { n.UseTLS(certs) })

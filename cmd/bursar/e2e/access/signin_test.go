@@ -64,7 +64,7 @@ func joinAda(c *e2e.Cluster, options ...client.AdminOption) (ada *client.Admin, 
 	c.T.Helper()
 	var m client.Member
 	body := map[string]any{"email": adaEmail, "roles": []any{map[string]any{"role": "owner", "entity": e2e.Account}}}
-	if err := c.Call(http.MethodPost, "http://"+c.Nodes[0].Admin+"/v1/accounts/"+e2e.Account+"/members", body, &m); err != nil {
+	if err := c.Insist(http.MethodPost, "http://"+c.Nodes[0].Admin+"/v1/accounts/"+e2e.Account+"/members", body, &m); err != nil {
 		c.T.Fatal(err)
 	}
 	invitation = m.Invitation.Link[strings.LastIndexByte(m.Invitation.Link, '/')+1:]
@@ -112,16 +112,22 @@ func secretsOfPeople(c *e2e.Cluster) []string {
 	if _, _, err := in.SignIn(ctx, adminURLs(c)); err == nil {
 		c.T.Error("a recovery code signs in twice")
 	}
-	time.Sleep(1100 * time.Millisecond) // until the failure is in the audit trail
+	e2e.Eventually(c.T, e2e.ReadyWithin, func() error {
+		var failures client.List[client.AuditEntry]
+		if err := c.Get(0, "/v1/audit?action=session.fail", &failures); err != nil || len(failures.Items) > 0 {
+			return err
+		}
+		return errors.New("the failure is not in the audit trail")
+	})
 	account := adminURLs(c)[0] + "/v1/accounts/" + e2e.Account
 	var directory client.Directory
-	must(c.Call(http.MethodPut, account+"/scim", map[string]any{"roles": []any{}}, &directory))
+	must(c.Insist(http.MethodPut, account+"/scim", map[string]any{"roles": []any{}}, &directory))
 	var view client.Embed
-	must(c.Call(http.MethodPost, account+"/embeds", map[string]any{"entity": "team", "permissions": []string{"key:read"}}, &view))
+	must(c.Insist(http.MethodPost, account+"/embeds", map[string]any{"entity": "team", "permissions": []string{"key:read"}}, &view))
 	var hook client.Channel
-	must(c.Call(http.MethodPut, account+"/channels/hook", map[string]any{"type": "webhook", "url": "https://hook.invalid", "events": []string{"statement.*"}}, &hook))
+	must(c.Insist(http.MethodPut, account+"/channels/hook", map[string]any{"type": "webhook", "url": "https://hook.invalid", "events": []string{"statement.*"}}, &hook))
 	var reset client.Invitation
-	must(c.Call(http.MethodPost, adminURLs(c)[0]+"/v1/persons/reset", client.Reset{Email: adaEmail}, &reset))
+	must(c.Insist(http.MethodPost, adminURLs(c)[0]+"/v1/persons/reset", client.Reset{Email: adaEmail}, &reset))
 	seen.values = append(seen.values, directory.Token, view.Token, hook.Secret, path.Base(reset.Link))
 	return append(append(seen.values, invitation, adaPassword, offer.Secret, token.Token, clientSecret), codes.RecoveryCodes...)
 }
@@ -151,27 +157,29 @@ func TestASignOutIsKnownEverywhereWhenTheCallReturns(t *testing.T) {
 			}
 		})
 	}
+	// ask repeats a request that no node can answer, as between two leaders.
+	ask := func(i int, method, path, header, value string) (resp *http.Response) {
+		e2e.Eventually(t, e2e.ReadyWithin, func() (err error) {
+			req, _ := http.NewRequest(method, "http://"+c.Nodes[i].Admin+path, nil)
+			req.Header.Set(header, value)
+			if resp, err = c.HTTP.Do(req); err != nil {
+				t.Fatal(err)
+			}
+			if resp.Body.Close(); resp.StatusCode == http.StatusServiceUnavailable {
+				return errors.New(resp.Status)
+			}
+			return nil
+		})
+		return resp
+	}
 	// The session of an access token is as a person's, and needs no password to be hashed.
 	cookie := func(i int) string {
-		req, _ := http.NewRequest(http.MethodPost, "http://"+c.Nodes[i].Admin+"/console/session", nil)
-		req.Header.Set("Authorization", "Bearer "+c.Token)
-		resp, err := c.HTTP.Do(req)
-		if err != nil || resp.StatusCode != http.StatusNoContent {
-			t.Fatalf("%v, %v", resp, err)
+		resp := ask(i, http.MethodPost, "/console/session", "Authorization", "Bearer "+c.Token)
+		if resp.StatusCode != http.StatusNoContent {
+			t.Fatalf("signing in: %s", resp.Status)
 		}
-		resp.Body.Close()
 		value, _, _ := strings.Cut(resp.Header.Get("Set-Cookie"), ";")
 		return value
-	}
-	ask := func(i int, method, path, cookie string) int {
-		req, _ := http.NewRequest(method, "http://"+c.Nodes[i].Admin+path, nil)
-		req.Header.Set("Cookie", cookie)
-		resp, err := c.HTTP.Do(req)
-		if err != nil {
-			t.Fatal(err)
-		}
-		resp.Body.Close()
-		return resp.StatusCode
 	}
 	stale, kills := 0, 0
 	for n := range times {
@@ -181,7 +189,7 @@ func TestASignOutIsKnownEverywhereWhenTheCallReturns(t *testing.T) {
 				if i == dead {
 					continue
 				}
-				if got := ask(i, http.MethodGet, "/v1/accounts/"+e2e.Account+"?consistency=stale", session); got != want {
+				if got := ask(i, http.MethodGet, "/v1/accounts/"+e2e.Account+"?consistency=stale", "Cookie", session).StatusCode; got != want {
 					stale++
 					t.Errorf("%d: after %s, node %d answers %d, want %d", n, what, i+1, got, want)
 				}
@@ -192,7 +200,7 @@ func TestASignOutIsKnownEverywhereWhenTheCallReturns(t *testing.T) {
 		if e2e.Long() && n%100 == 25 {
 			dead = c.Leader()
 		}
-		if got := ask((n+1)%3, http.MethodDelete, "/v1/session", session); got != http.StatusNoContent {
+		if got := ask((n+1)%3, http.MethodDelete, "/v1/session", "Cookie", session).StatusCode; got != http.StatusNoContent {
 			t.Fatalf("signing out: %d", got)
 		}
 		if dead >= 0 {

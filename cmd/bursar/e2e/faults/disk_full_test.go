@@ -90,7 +90,7 @@ func TestStalledDiskEndsOneNodeAndLosesNothing(t *testing.T) {
 	tn := c.Nodes[victim]
 	l := callDuring(t, c)
 
-	if err := c.Call(http.MethodPost, "http://"+tn.Admin+"/v1/cluster/transfer-leadership", client.TransferLeadership{To: tn.Name}, nil); err != nil {
+	if err := c.Insist(http.MethodPost, "http://"+tn.Admin+"/v1/cluster/transfer-leadership", client.TransferLeadership{To: tn.Name}, nil); err != nil {
 		t.Fatal(err)
 	}
 	e2e.Eventually(t, e2e.ReadyWithin, func() error {
@@ -171,7 +171,7 @@ func (l *diskLoad) othersGoOn(victim int) {
 		}
 		var only e2e.Load
 		only.C, only.Team, only.Limit, only.Pick = l.C, l.Team, l.Limit, func() int { return i }
-		ctx, cancel := context.WithTimeout(l.C.T.Context(), e2e.CallTimeout)
+		ctx, cancel := context.WithTimeout(l.C.T.Context(), e2e.ReadyWithin)
 		reservation, ok := only.Reserve(ctx, diskLoadTTL, false)
 		if !ok {
 			l.C.T.Fatalf("%s grants nothing while %s is out of service", l.C.Nodes[i].Name, l.C.Nodes[victim].Name)

@@ -42,11 +42,11 @@ func TestAProvidersCredentialIsUsedByEveryNodeAndShownByNone(t *testing.T) {
 	})
 	c.MakeTeam("team", 100)
 	var key client.Key
-	if err := c.Call(http.MethodPost, "http://"+c.Nodes[0].Admin+"/v1/accounts/"+e2e.Account+"/keys", client.Key{Name: "k", Entity: "team-user"}, &key); err != nil {
+	if err := c.Insist(http.MethodPost, "http://"+c.Nodes[0].Admin+"/v1/accounts/"+e2e.Account+"/keys", client.Key{Name: "k", Entity: "team-user"}, &key); err != nil {
 		t.Fatal(err)
 	}
 	put := func(node int, path string, p map[string]any) (answer client.Provider) {
-		if err := c.Call(http.MethodPut, "http://"+c.Nodes[node].Admin+path, p, &answer); err != nil {
+		if err := c.Insist(http.MethodPut, "http://"+c.Nodes[node].Admin+path, p, &answer); err != nil {
 			t.Fatal(err)
 		}
 		return answer

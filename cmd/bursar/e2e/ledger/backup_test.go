@@ -84,7 +84,7 @@ func TestBackupBecomesAClusterWithTheSameBooks(t *testing.T) {
 	old := e2e.StartCluster(t, 3, nil)
 	old.MakeTeam(team, limit)
 	var token client.Token
-	if err := old.Call(http.MethodPost, "http://"+old.Nodes[1].Admin+"/v1/tokens", client.Token{Name: "gateway", Role: "service"}, &token); err != nil {
+	if err := old.Insist(http.MethodPost, "http://"+old.Nodes[1].Admin+"/v1/tokens", client.Token{Name: "gateway", Role: "service"}, &token); err != nil {
 		t.Fatal(err)
 	}
 	l := &e2e.Load{C: old, Team: team, Limit: limit}
@@ -146,7 +146,7 @@ func TestBackupBecomesAClusterWithTheSameBooks(t *testing.T) {
 	// Before the doubt is resolved, exactly the rest is spendable: nobody is let into what may be spent.
 	spendRoom(after, t, limit-spent-1-b.InDoubt)
 	for _, node := range old.Nodes {
-		if err := c.Call(http.MethodPost, "http://"+c.Nodes[0].Admin+"/v1/cluster/nodes/"+node.Name+"/forfeit", client.ForfeitNode{}, nil); err != nil {
+		if err := c.Insist(http.MethodPost, "http://"+c.Nodes[0].Admin+"/v1/cluster/nodes/"+node.Name+"/forfeit", client.ForfeitNode{}, nil); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -264,7 +264,7 @@ func TestBadBackupsAndRestoresAreRefused(t *testing.T) {
 		return []string{"--node-id", "node-1", "--data-dir", filepath.Join(dir, name)}
 	}
 	var auditor client.Token
-	if err := c.Call(http.MethodPost, "http://"+c.Nodes[0].Admin+"/v1/tokens", client.Token{Name: "a", Role: "admin"}, &auditor); err != nil {
+	if err := c.Insist(http.MethodPost, "http://"+c.Nodes[0].Admin+"/v1/tokens", client.Token{Name: "a", Role: "admin"}, &auditor); err != nil {
 		t.Fatal(err)
 	}
 	restore := func(path string, to ...string) []string { return append([]string{"restore", path}, to...) }

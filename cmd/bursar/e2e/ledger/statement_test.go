@@ -16,12 +16,14 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cmd/bursar/e2e"
+	"github.com/bursar-dev/bursar/internal/testclock"
 )
 
 // A month is used, previewed, finalized and corrected on three real nodes; every node writes the same bytes in
 // every format, and two that finalize at once make one statement.
 func TestStatementsOfACluster(t *testing.T) {
 	e2e.NotShort(t)
+	testclock.SameDay(time.Minute)
 	c := e2e.StartCluster(t, 3, nil)
 	c.MakeTeam("team-a", 1_000_000)
 	today := time.Now().UTC()
@@ -34,7 +36,7 @@ func TestStatementsOfACluster(t *testing.T) {
 		var answer client.IngestResponse
 		event := client.Event{ID: name, Account: e2e.Account, Entities: []string{"team-a-user"}, Model: "=<b>modèle 東京</b>", At: at,
 			Usage: map[string]int64{"requests": 1, "input_tokens": 1_234_567, "usd": usd}}
-		if err := c.Call(http.MethodPost, "http://"+c.Nodes[0].HTTP+"/v1/ingest", client.IngestRequest{Events: []client.Event{event}}, &answer); err != nil || answer.Accepted != 1 {
+		if err := c.Insist(http.MethodPost, "http://"+c.Nodes[0].HTTP+"/v1/ingest", client.IngestRequest{Events: []client.Event{event}}, &answer); err != nil || answer.Accepted+answer.Duplicates != 1 {
 			t.Fatalf("%s: %+v, %v", name, answer, err)
 		}
 	}

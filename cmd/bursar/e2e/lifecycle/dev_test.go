@@ -18,6 +18,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cmd/bursar/ctl"
 	"github.com/bursar-dev/bursar/cmd/bursar/e2e"
+	"github.com/bursar-dev/bursar/internal/testclock"
 )
 
 // demoBudgets is how many budgets the demo account has.
@@ -27,6 +28,7 @@ func TestDevPrintsCallsThatWorkWhenPasted(t *testing.T) {
 	if _, err := exec.LookPath("curl"); err != nil {
 		t.Skip("no curl here")
 	}
+	testclock.SameDay(time.Minute)
 	dir, port := t.TempDir(), e2e.FreeDevPorts(t)
 	began := time.Now()
 	dev := e2e.StartDev(t, dir, port, 3)

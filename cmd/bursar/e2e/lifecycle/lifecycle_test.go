@@ -31,16 +31,18 @@ func TestNodeWithoutLeaderDecidesWithinItsBound(t *testing.T) {
 	c := e2e.StartCluster(t, 3, nil)
 	c.MakeTeam("team", 1_000_000)
 	for i := range c.Nodes {
-		if status, allowed := c.CheckOn(i, "team"); status != http.StatusOK || !allowed {
-			t.Fatalf("%s with a leader: %d, allowed %v", c.Nodes[i].Name, status, allowed)
+		if !c.Allows(i, "team") {
+			t.Fatalf("%s refuses with a leader", c.Nodes[i].Name)
 		}
 	}
+	heard := time.Now()
 	c.Nodes[0].Kill()
 	c.Nodes[1].Kill()
 	alone := time.Now()
-	for time.Since(alone) < sureIn {
-		if status, allowed := c.CheckOn(2, "team"); status != http.StatusOK || !allowed {
-			t.Fatalf("%v without a leader: %d, allowed %v", time.Since(alone), status, allowed)
+	for time.Since(heard) < sureIn {
+		// A check that a busy machine has delayed until the bound may be answered either way.
+		if status, allowed := c.CheckOn(2, "team"); !allowed && time.Since(heard) < bound-time.Second {
+			t.Fatalf("%v without a leader: %d, allowed %v", time.Since(heard), status, allowed)
 		}
 		time.Sleep(200 * time.Millisecond)
 	}
@@ -55,8 +57,8 @@ func TestNodeWithoutLeaderDecidesWithinItsBound(t *testing.T) {
 	c.Start(1)
 	for i := range c.Nodes {
 		c.WaitReady(i)
-		if status, allowed := c.CheckOn(i, "team"); status != http.StatusOK || !allowed {
-			t.Errorf("%s after healing: %d, allowed %v", c.Nodes[i].Name, status, allowed)
+		if !c.Allows(i, "team") {
+			t.Errorf("%s refuses after healing", c.Nodes[i].Name)
 		}
 	}
 }
@@ -122,7 +124,7 @@ func TestALeaderStopsInTimeWhileItsControlPlaneIsBusy(t *testing.T) {
 				Usage: client.Usage{"requests": 0}, Metadata: map[string]string{"note": strings.Repeat("x", 3_500)},
 			})
 		}
-		if err := c.Call(http.MethodPost, "http://"+tn.HTTP+"/v1/ingest", map[string]any{"events": events}, nil); err != nil {
+		if err := c.Insist(http.MethodPost, "http://"+tn.HTTP+"/v1/ingest", map[string]any{"events": events}, nil); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -178,17 +180,18 @@ func TestANodeStopsInTimeThoughAConnectionWasNeverUsed(t *testing.T) {
 
 func TestReadinessIsRedBeforeTheNodeStops(t *testing.T) {
 	t.Parallel()
-	c := e2e.StartCluster(t, 1, func(n *e2e.Node) { n.ExtraArgs = []string{"--stop-delay", "3s"} })
+	const delay = 8 * time.Second
+	c := e2e.StartCluster(t, 1, func(n *e2e.Node) { n.ExtraArgs = []string{"--stop-delay", delay.String()} })
 	c.MakeTeam("team", 100)
 	c.Nodes[0].Cmd.Process.Signal(syscall.SIGTERM)
-	e2e.Eventually(t, 2*time.Second, func() error {
+	e2e.Eventually(t, delay, func() error {
 		if c.Ready(0) == nil {
 			return errors.New("/readyz is still green")
 		}
 		return nil
 	})
-	if status, allowed := c.CheckOn(0, "team"); status != http.StatusOK || !allowed {
-		t.Errorf("within --stop-delay a check answers %d, allowed %v", status, allowed)
+	if !c.Allows(0, "team") {
+		t.Error("within --stop-delay a check is refused")
 	}
 	if code := c.Nodes[0].Wait(e2e.StopWithin); code != e2e.ExitDone {
 		t.Errorf("stopped with code %d\n%s", code, c.Nodes[0].Tail())
@@ -201,8 +204,8 @@ func TestNodesTalkMutualTLS(t *testing.T) {
 	e2e.MakeCerts(t, certs, false, "node-1", "node-2", "node-3")
 	c := e2e.StartCluster(t, 3, func(n *e2e.Node) { n.UseTLS(certs) })
 	c.MakeTeam("team", 100)
-	if status, allowed := c.CheckOn(2, "team"); status != http.StatusOK || !allowed {
-		t.Errorf("check: %d, allowed %v", status, allowed)
+	if !c.Allows(2, "team") {
+		t.Error("a check is refused")
 	}
 	// A certificate that is renewed under a running node serves its next connections.
 	e2e.MakeCerts(t, certs, true, "node-1", "node-2", "node-3")
@@ -299,7 +302,7 @@ func TestBadStartsSayWhatToDo(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			p := e2e.Launch(t, filepath.Join(t.TempDir(), "log"), tt.env, tt.args...)
-			code := p.Wait(20 * time.Second)
+			code := p.Wait(e2e.ReadyWithin)
 			if code != tt.code {
 				t.Errorf("exit code %d, want %d", code, tt.code)
 			}

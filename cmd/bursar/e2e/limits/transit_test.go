@@ -27,7 +27,7 @@ func TestRoomSetFreeIsNeverRefusedOnceThatIsAnswered(t *testing.T) {
 	n, undecided := len(c.Nodes), 0
 	url := func(i int, path string) string { return "http://" + c.Nodes[i%n].HTTP + path }
 	reserve := func(i int, amount int64) client.CheckResponse {
-		for until := time.Now().Add(10 * time.Second); ; {
+		for until := time.Now().Add(e2e.ReadyWithin); ; {
 			var d client.CheckResponse
 			err := c.Call(http.MethodPost, url(i, "/v1/check"), client.CheckRequest{
 				Account: e2e.Account, Entities: []string{team + "-user"}, Usage: client.Usage{"requests": amount}, ReserveTTLMS: 60_000,
@@ -51,7 +51,7 @@ func TestRoomSetFreeIsNeverRefusedOnceThatIsAnswered(t *testing.T) {
 			t.Fatalf("round %d: everything was taken and more was granted", i)
 		}
 		var released client.ReleaseResponse
-		if err := c.Call(http.MethodPost, url(i+i/n, "/v1/reservations/"+whole.Reservation+"/release"), nil, &released); err != nil {
+		if err := c.Insist(http.MethodPost, url(i+i/n, "/v1/reservations/"+whole.Reservation+"/release"), nil, &released); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -65,7 +65,7 @@ func TestRoomSetFreeIsNeverRefusedOnceThatIsAnswered(t *testing.T) {
 		var taken client.IngestResponse
 		event := client.Event{ID: "evt-" + ulid.Make().String(), Account: e2e.Account, Entities: []string{team + "-user"},
 			Usage: client.Usage{"requests": spend}, Reservation: hold.Reservation}
-		if err := c.Call(http.MethodPost, url(i+i/n+1, "/v1/ingest"), client.IngestRequest{Events: []client.Event{event}}, &taken); err != nil || taken.Accepted != 1 {
+		if err := c.Insist(http.MethodPost, url(i+i/n+1, "/v1/ingest"), client.IngestRequest{Events: []client.Event{event}}, &taken); err != nil || taken.Accepted+taken.Duplicates != 1 {
 			t.Fatalf("ingest: %+v %v", taken, err)
 		}
 		used += spend

@@ -56,6 +56,16 @@ func operation(client int, call, end int64, input, output any) porcupine.Operati
 // checkFor bounds the search for an explanation of one history. Most take milliseconds.
 const checkFor = 30 * time.Second
 
+// length returns how many operations have been noted.
+func (h *history) length() (n int) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, ops := range h.ops {
+		n += len(ops)
+	}
+	return n
+}
+
 // explained fails the test if a history has no explanation, and leaves a picture of it.
 // It returns how many operations were looked at. Operations that need not have had an
 // effect make the search long; mostly there is an explanation without them.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
+	"slices"
 	"strconv"
 	"sync"
 	"testing"
@@ -47,7 +48,8 @@ func TestWhatClientsSeeIsLinearizable(t *testing.T) {
 	}
 	all.Go(func() { b.watch(ctx) })
 	kills := 0
-	for began := time.Now(); time.Since(began) < lasting; kills++ {
+	// A busy machine takes longer to show enough.
+	for began := time.Now(); time.Since(began) < lasting || !enoughSeen(s, b) && time.Since(began) < lasting+2*time.Minute; kills++ {
 		time.Sleep(time.Duration(1000+rand.IntN(1500)) * time.Millisecond)
 		victim := c.Leader()
 		if kills%2 == 1 {
@@ -67,10 +69,22 @@ func TestWhatClientsSeeIsLinearizable(t *testing.T) {
 	settings, draws := s.h.explained(t, register), b.h.explained(t, budget)
 	t.Logf("%d kills; %d operations on %d settings; %d on %d budgets, %d of them refusals, %d while nothing was in doubt",
 		kills, settings, len(s.h.ops), draws, len(b.h.ops), len(b.refusals), refusals)
-	if settings < 20 || draws < 100 || refusals < 3 {
+	if settings < leastSettings || draws < leastDraws || refusals < leastRefusals {
 		t.Error("too little was seen: the test shows nothing")
 	}
 	c.StopAll()
+}
+
+// What a run has to see to show something.
+const (
+	leastSettings = 20
+	leastDraws    = 100
+	leastRefusals = 3 // while nothing was in doubt
+)
+
+// enoughSeen asks for twice that: the end of a run may still put some of it in doubt.
+func enoughSeen(s *settings, b *budgets) bool {
+	return s.h.length() >= 2*leastSettings && b.h.length() >= 2*leastDraws && len(b.certainRefusals()) >= 2*leastRefusals
 }
 
 // settings are names and a limit, each written and read through every node.
@@ -300,18 +314,22 @@ func (b *budgets) settle(ctx context.Context, who int, name, reservation string,
 	b.h.add(who, name, call, back, given, true)
 }
 
-// addRefusals adds the refusals of times when nothing was in doubt to the history, and says how many those are.
-func (b *budgets) addRefusals() (certain int) {
-	for _, r := range b.refusals {
-		if b.doubt.during(r.call, r.end) {
-			continue
-		}
-		certain++
-		b.h.mu.Lock()
+// certainRefusals returns the refusals of times when nothing was in doubt.
+func (b *budgets) certainRefusals() []refusal {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return slices.DeleteFunc(slices.Clone(b.refusals), func(r refusal) bool { return b.doubt.during(r.call, r.end) })
+}
+
+// addRefusals adds those to the history, and says how many they are.
+func (b *budgets) addRefusals() int {
+	certain := b.certainRefusals()
+	b.h.mu.Lock()
+	defer b.h.mu.Unlock()
+	for _, r := range certain {
 		b.h.ops[r.name] = append(b.h.ops[r.name], operation(r.who, r.call, r.end, r.in, refused))
-		b.h.mu.Unlock()
 	}
-	return certain
+	return len(certain)
 }
 
 // watch notes when nodes call one another dead, or hold anything in doubt.
