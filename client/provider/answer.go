@@ -141,6 +141,11 @@ func (a *Answer) open(b []byte) (e envelope, err error) {
 			e.delta = value
 		case "stop_details":
 			e.stop = value
+		default:
+			if bytes.Contains(name, []byte("usage")) {
+				unknown := report{root: string(name)}
+				unknown.markNonZero(&a.otherMarks, value, path{}, 0)
+			}
 		}
 		return true
 	})
@@ -173,7 +178,7 @@ func ReadAnswer(r *Request, body []byte) *Answer {
 	if a.report.n[slotOutput] == 0 || a.report.garbled || !a.report.hasInput() {
 		a.countOutput(r, e, body)
 	}
-	a.Pending = a.report.tokens() == 0 && (string(e.status) == `"queued"` || string(e.status) == `"in_progress"`)
+	a.Pending = (r.Background || a.report.tokens() == 0) && (string(e.status) == `"queued"` || string(e.status) == `"in_progress"`)
 	a.Told = a.Told || a.believable(r) && !a.Pending
 	a.compose(r)
 	return a

@@ -10,6 +10,7 @@ type reported struct {
 	imageModel  string
 	iterations  []iteration
 	listMarks   marks // of the iterations
+	otherMarks  marks // of usage objects under unknown names
 
 	refused bool
 	refusal string // its category
@@ -118,6 +119,7 @@ func (a *Answer) compose(r *Request) {
 	a.addTools(r, &m)
 	if !a.CostStated {
 		a.markTerms(r, &m)
+		m.addAll(a.otherMarks)
 	}
 	if a.Broken {
 		m.add("response")

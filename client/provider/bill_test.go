@@ -119,6 +119,7 @@ func TestWhatIsNotUnderstoodIsMarked(t *testing.T) {
 		{base + `"total_tokens":150}`, "usage.total_tokens", Usage{Input: 100, Output: 50}, true},
 		{base + `"total_tokens":110}`, "usage.total_tokens", plain, true},
 		{base + `"x":0},"service_tier":"turbo"`, "service_tier.turbo", plain, true},
+		{base + `"x":0},"video_usage":{"frames":3}`, "video_usage.frames", plain, true},
 		{base + `"speed":"warp"}`, "speed.warp", plain, true},
 		{`"usage":{"prompt_tokens":"100","completion_tokens":20}`, "usage.prompt_tokens", plain, true},
 		{`"usage":{"prompt_tokens":100,"completion_tokens":19.6}`, "usage.completion_tokens", plain, true},
@@ -166,6 +167,13 @@ func TestZerosAreNotBelievedOfAResponseWithOutput(t *testing.T) {
 	}
 	drawn := ReadAnswer(read(t, "/v1/images/generations", `{"model":"m"}`), []byte(`{"data":[{"url":"x"}],"usage":{"input_tokens":0,"output_tokens":0}}`))
 	same(t, "an image of no tokens", drawn.Usage, Usage{Images: 1})
+}
+
+func TestUsageOfARunningBackgroundResponseIsNotTheLast(t *testing.T) {
+	a := ReadAnswer(read(t, responsesPath, `{"model":"m","background":true}`), []byte(`{"status":"in_progress","usage":{"input_tokens":9,"output_tokens":0}}`))
+	if !a.Pending || a.Told {
+		t.Errorf("pending %t, reported %t", a.Pending, a.Told)
+	}
 }
 
 func TestStatedCostIsExact(t *testing.T) {

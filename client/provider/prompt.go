@@ -3,10 +3,11 @@ package provider
 import (
 	"hash/maphash"
 	"math/bits"
+	"slices"
 	"time"
 )
 
-// maxPrefixes bounds the prefixes of a request. A turn adds a few messages to the one before it.
+// maxPrefixes bounds the prefixes that end with a message. A turn adds a few messages to the one before it.
 const maxPrefixes = 64
 
 // Prefix is the beginning of a prompt, up to the end of one of its messages.
@@ -17,7 +18,7 @@ type Prefix struct {
 
 // Prefixes returns the longest prefixes of a conversation, shortest first. The last is the whole prompt,
 // and the conversation's next request has it among its own. Cache markers make no difference, because
-// agents move them with each turn.
+// agents move them with each turn. If there are tools or a system prompt, these alone are the first.
 func (r *Request) Prefixes() []Prefix { return r.prompt.prefixes }
 
 // CacheLifetime returns how long the provider keeps this prompt in its cache; 0: it does not cache it.
@@ -70,6 +71,9 @@ func (p *prompt) read(value []byte, messages bool) int64 {
 func (p *prompt) finish(previous string) {
 	head := p.head.Hash + maphash.String(prefixSeed, previous)
 	p.prefixes = p.prefixes[max(0, len(p.prefixes)-maxPrefixes):]
+	if len(p.prefixes) > 0 && p.head.Tokens > 0 {
+		p.prefixes = slices.Insert(p.prefixes, 0, Prefix{})
+	}
 	for i, own := range p.prefixes {
 		p.prefixes[i] = Prefix{mix(head, own.Hash), p.head.Tokens + own.Tokens}
 	}
@@ -78,11 +82,13 @@ func (p *prompt) finish(previous string) {
 
 func mix(hash, next uint64) uint64 { return (bits.RotateLeft64(hash, 23) ^ next) * 0x9e3779b97f4a7c15 }
 
-func (p *prompt) readMarker(value []byte) {
+func (p *prompt) readMarker(name, value []byte) {
 	if isNull(value) {
 		return
 	}
-	if ttl := max(cacheTTLs[unquote(member(value, "ttl"))], shortestTTL); p.markerTTL == 0 || ttl < p.markerTTL {
+	if string(name) == "prompt_cache_breakpoint" {
+		p.breakpoint = true
+	} else if ttl := max(cacheTTLs[unquote(member(value, "ttl"))], shortestTTL); p.markerTTL == 0 || ttl < p.markerTTL {
 		p.markerTTL = ttl
 	}
 }
@@ -142,13 +148,15 @@ func (w *promptWalk) hash(s []byte) { w.Hash = mix(w.Hash, maphash.Bytes(prefixS
 // name reads the name of the value that begins at i, and returns where to go on.
 func (w *promptWalk) name(name, b []byte, i int) int {
 	switch string(name) {
-	case "cache_control":
-		end := valueEnd(b, i)
-		w.readMarker(b[i:end])
-		return end
-	case "prompt_cache_breakpoint":
-		w.breakpoint = true
-		return valueEnd(b, i)
+	case "cache_control", "prompt_cache_breakpoint":
+		// A tool's input may use these names for text, so a long value is no marker, and a short one still counts.
+		const maxMarker = 128
+		window := b[:min(len(b), i+maxMarker)]
+		if end := valueEnd(window, i); end > 0 && end < len(window) {
+			w.readMarker(name, b[i:end])
+			w.Tokens += Estimate(b[i:end])
+			return end
+		}
 	case "type", "text", "content": // to carry a marker, a string becomes a text block
 	default:
 		w.hash(name)

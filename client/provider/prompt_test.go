@@ -11,7 +11,7 @@ func TestNextTurnHasThePromptAmongItsPrefixes(t *testing.T) {
 	const marker = `,"cache_control":{"type":"ephemeral"}`
 	first := read(t, messagesPath, `{"model":"m","system":[{"type":"text","text":"Be brief."`+marker+`}],"tools":[{"name":"ls"}],
 		"messages":[{"role":"user","content":[{"type":"text","text":"List files."`+marker+`}]}]}`)
-	whole := first.Prefixes()[0]
+	whole := first.Prefixes()[1]
 	same(t, "tokens", whole.Tokens, first.Input)
 	const rest = `,{"role":"assistant","content":"a.go"},{"role":"user","content":[{"type":"text","text":"More."` + marker + `}]}]`
 	for params, want := range map[string]bool{
@@ -22,7 +22,8 @@ func TestNextTurnHasThePromptAmongItsPrefixes(t *testing.T) {
 		`"messages":[{"role":"user","content":"List files."}` + rest + `,"tools":[{"name":"ls"}],"system":"Be long."`:       false,
 	} {
 		prefixes := read(t, messagesPath, `{"model":"m",`+params+`}`).Prefixes()
-		same(t, "prefixes", len(prefixes), 3)
+		same(t, "prefixes", len(prefixes), 4)
+		same(t, "tools and system", prefixes[0].Hash == first.Prefixes()[0].Hash, strings.HasSuffix(params, `"ls"}],"system":"Be brief."`))
 		same(t, params, slices.ContainsFunc(prefixes, func(p Prefix) bool { return p.Hash == whole.Hash }), want)
 	}
 }
@@ -67,6 +68,7 @@ func TestBase64IsTextOnlyWhereTheProviderReadsItAsText(t *testing.T) {
 		{"encrypted_content", noise, 20_000, 20_005},
 		{"text", "data:image/png;base64," + noise, 50_000, 80_000},
 		{"data", prose, 15_000, 25_000},
+		{"cache_control", prose, 15_000, 25_000},
 		{"result", prose, 15_000, 25_000},
 	} {
 		if got := read(t, responsesPath, `{"model":"m","input":[{"`+c.name+`":"`+c.value+`"}]}`).Input; got < c.least || got > c.most {
@@ -84,7 +86,7 @@ func FuzzPrompt(f *testing.F) {
 		if err != nil {
 			return
 		}
-		if len(r.Others) > maxOthers || len(r.Tools) > maxTools || len(r.Prefixes()) > maxPrefixes {
+		if len(r.Others) > maxOthers || len(r.Tools) > maxTools || len(r.Prefixes()) > 1+maxPrefixes {
 			t.Fatalf("%+v", r)
 		}
 		for _, p := range r.Prefixes() {

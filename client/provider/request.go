@@ -232,7 +232,7 @@ func (r *Request) readTerm(name string, value []byte) error {
 		window := unquote(member(value, "completion_window"))
 		r.discounted = window != "" && window != "soonest"
 	case "cache_control":
-		r.prompt.readMarker(value)
+		r.prompt.readMarker([]byte(name), value)
 	case "prompt_cache_options":
 		r.prompt.readOptions(value)
 	case "reasoning_effort":
