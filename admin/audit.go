@@ -86,6 +86,7 @@ func handleAudit[I any](a *api, rt route, f func(context.Context, *I) (*stream, 
 	op := a.operation(&rt)
 	op.Responses["200"] = &huma.Response{
 		Description: http.StatusText(http.StatusOK),
+		Headers:     map[string]*huma.Param{headerIndex: {Schema: &huma.Schema{Type: huma.TypeInteger, Format: "int64", Description: "log index the response was read at"}}},
 		Content: map[string]*huma.MediaType{
 			typeJSON:   {Schema: schemaOf[client.List[client.AuditEntry]](a)},
 			typeNDJSON: {Schema: schemaOf[client.AuditEntry](a)},

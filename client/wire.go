@@ -298,6 +298,19 @@ type ClusterNode struct {
 	LastHeard *time.Time       `json:"last_heard"`
 	InDoubt   map[string]int64 `json:"in_doubt" nullable:"false" doc:"amounts leased to a dead or removed node, by capability"`
 	Version   *int             `json:"cluster_version" doc:"the highest that the node's program has; null: it has not said"`
+
+	// Session is a copy of Boot, made when the node is read from JSON.
+	//
+	// Deprecated: Use Boot.
+	Session uint64 `json:"-"`
+}
+
+// UnmarshalJSON implements json.Unmarshaler. Two fields cannot share a name on the wire, so it fills Session.
+func (n *ClusterNode) UnmarshalJSON(data []byte) error {
+	type fields ClusterNode
+	err := json.Unmarshal(data, (*fields)(n))
+	n.Session = n.Boot
+	return err
 }
 
 // MoveEntity is the body of POST …/entities/{id}/move.

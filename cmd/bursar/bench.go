@@ -26,6 +26,8 @@ type benchCmd struct {
 	Gateway  benchGatewayCmd  `cmd:"" help:"Measure what a gateway adds to AI calls, beside direct ones."`
 	Scale    benchScaleCmd    `cmd:"" help:"Measure what a node costs with a million entities, against ten thousand."`
 	Overload benchOverloadCmd `cmd:"" help:"Offer nodes more than they can do, and see what they make of it."`
+
+	Compare benchCompareCmd `cmd:"" help:"Deprecated: print how to run the comparison with Redis and PostgreSQL."`
 }
 
 // benchTarget says where a load goes.
