@@ -35,7 +35,11 @@ func TestRealClients(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			if !c.present {
-				t.Skipf("no clients here: testdata/clients/requirements.txt, BURSAR_PYTHON and BURSAR_NODE_DIR")
+				end := t.Skip
+				if os.Getenv("CI") == "true" { // .ci/run installs them
+					end = t.Fatal
+				}
+				end("no clients here: testdata/clients/requirements.txt, BURSAR_PYTHON and BURSAR_NODE_DIR")
 			}
 			r := newRig(t, 0, demo.Options{}, nil)
 			c.command.Dir = node

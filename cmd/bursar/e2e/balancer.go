@@ -18,7 +18,7 @@ func (c *Cluster) StartBalancer() string {
 	c.T.Helper()
 	program, err := exec.LookPath("haproxy")
 	if err != nil {
-		c.T.Skip("haproxy is not installed")
+		NotInstalled(c.T, "haproxy is not installed")
 	}
 	addr := Loopback(FreePorts(c.T, 1))
 	log, err := os.Create(filepath.Join(c.Dir, "haproxy.log"))

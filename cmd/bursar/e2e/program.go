@@ -112,3 +112,13 @@ func goCommand(verb string, args ...string) (string, error) {
 	}
 	return string(out), nil
 }
+
+// NotInstalled ends a test that lacks a tool which .ci/run installs. It skips the test, except with
+// CI=true, where a skipped test would pass for a green one.
+func NotInstalled(t testing.TB, why string) {
+	t.Helper()
+	if os.Getenv("CI") == "true" {
+		t.Fatalf("%s (with CI=true this is a failure; .ci/run installs it)", why)
+	}
+	t.Skip(why)
+}

@@ -2,11 +2,9 @@ package console
 
 import (
 	"context"
-	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"syscall"
 	"testing"
 	"time"
@@ -28,7 +26,7 @@ func TestConsoleInABrowser(t *testing.T) {
 		_, err = os.Stat(runner)
 	}
 	if err != nil {
-		t.Skip("no test runner here: run `npm ci` in admin/console/web")
+		e2e.NotInstalled(t, "no test runner here: run `npm ci` in admin/console/web")
 	}
 	chromium := os.Getenv("CHROMIUM")
 	for _, name := range []string{"chromium", "chromium-browser", "google-chrome"} {
@@ -37,32 +35,8 @@ func TestConsoleInABrowser(t *testing.T) {
 		}
 	}
 	if chromium == "" {
-		t.Skip("no Chromium here: install it, or say where it is in CHROMIUM")
+		e2e.NotInstalled(t, "no Chromium here: install it, or say where it is in CHROMIUM")
 	}
-	// An election in the middle of a click fails a test, and an overloaded machine causes elections.
-	// The tests change the demo account, so those that failed run once more on a new cluster.
-	results := "--output=" + t.TempDir()
-	out, err := browse(t, web, chromium, runner, results)
-	if err != nil && failedSpecs.MatchString(out) {
-		t.Logf("FIRST RUN FAILED: %v\n%s", err, out)
-		if file := os.Getenv("BURSAR_BROWSER_FAILURES"); file != "" { // .ci/run tells of it
-			if err := os.WriteFile(file, []byte(out), 0o600); err != nil {
-				t.Error(err)
-			}
-		}
-		out, err = browse(t, web, chromium, runner, results, "--last-failed", "--workers=1")
-	}
-	if err != nil {
-		t.Error(err)
-	}
-	t.Log(out)
-}
-
-// failedSpecs matches the summary of a complete run in which at most three tests failed.
-var failedSpecs = regexp.MustCompile(`\n  [1-3] failed\n(    .*\n)+  \d+ passed`)
-
-// browse starts a cluster, runs the browser's tests against it, and returns what they printed.
-func browse(t *testing.T, web, chromium, runner string, args ...string) (string, error) {
 	port := e2e.FreeDevPorts(t)
 	dev := e2e.StartDev(t, t.TempDir(), port, 3)
 	_, token := e2e.PastedLines(dev.Stdout.String())
@@ -70,7 +44,7 @@ func browse(t *testing.T, web, chromium, runner string, args ...string) (string,
 
 	ctx, cancel := context.WithTimeout(t.Context(), consoleWithin)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, runner, append([]string{"test", "--config", "test"}, args...)...)
+	cmd := exec.CommandContext(ctx, runner, "test", "--config", "test", "--retries=0", "--output="+t.TempDir())
 	cmd.Dir = web
 	cmd.Env = append(os.Environ(), "CHROMIUM="+chromium, "BURSAR_TOKEN="+token,
 		"BURSAR_ADMIN=http://"+e2e.Loopback(port+e2e.DevAdminOffset), "BURSAR_DATA=http://"+e2e.Loopback(port), "FORCE_COLOR=0")
@@ -78,7 +52,7 @@ func browse(t *testing.T, web, chromium, runner string, args ...string) (string,
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGINT) } // the runner then closes its browsers
 	out, err := cmd.CombinedOutput()
 	if err != nil {
-		err = fmt.Errorf("%w\nthe cluster said:\n%s", err, dev.Tail())
+		t.Errorf("%v\nthe cluster said:\n%s", err, dev.Tail())
 	}
-	return string(out), err
+	t.Log(string(out))
 }

@@ -24,7 +24,7 @@ func startNginx(c *e2e.Cluster, token, behind string) string {
 	c.T.Helper()
 	program, err := exec.LookPath("nginx")
 	if err != nil {
-		c.T.Skip("nginx is not installed")
+		e2e.NotInstalled(c.T, "nginx is not installed")
 	}
 	config, err := os.ReadFile("../../../../deploy/nginx.conf")
 	if err != nil {
