@@ -107,13 +107,16 @@ func (a *api) getProvider(account, id string) (*answer[client.Provider], error) 
 }
 
 func (a *api) putProvider(ctx context.Context, account, id string, x *client.Provider) (*answer[client.Provider], error) {
-	check := gateway.Provider{ID: id, Kind: x.Kind, BaseURL: x.BaseURL, Credential: x.Credential, Models: x.Models, Aliases: x.Aliases, OnHangup: x.OnHangup}
+	check := gateway.Provider{
+		ID: id, Kind: x.Kind, BaseURL: x.BaseURL, Credential: x.Credential, Models: x.Models, Aliases: x.Aliases, OnHangup: x.OnHangup,
+		Headers: x.Headers, PricePrefix: x.PricePrefix, PriceAs: x.PriceAs, PriceFactor: x.PriceFactor,
+	}
 	if err := check.Validate(); err != nil {
 		return nil, fieldsOf(err)
 	}
 	p := &stored.Provider{
 		Account: account, ID: id, Kind: x.Kind, BaseURL: strings.TrimRight(x.BaseURL, "/"), Models: x.Models, Aliases: x.Aliases,
-		Priority: int64(x.Priority), OnHangup: x.OnHangup,
+		Priority: int64(x.Priority), OnHangup: x.OnHangup, PricePrefix: x.PricePrefix, PriceAs: x.PriceAs, PriceFactor: x.PriceFactor,
 	}
 	if p.OnHangup == "" {
 		p.OnHangup = gateway.OnHangupCancel
@@ -121,6 +124,12 @@ func (a *api) putProvider(ctx context.Context, account, id string, x *client.Pro
 	if x.Credential != "" {
 		var err error
 		if p.Sealed, err = a.seal(ctx, x.Credential, account, stored.CredentialField(id)); err != nil {
+			return nil, err
+		}
+	}
+	if x.Headers != nil {
+		var err error
+		if p.SealedHeaders, p.Headers, err = a.sealHeaders(ctx, x.Headers, account, stored.ProviderHeadersField(id)); err != nil {
 			return nil, err
 		}
 	}
@@ -154,6 +163,7 @@ func wireProvider(p *stored.Provider) client.Provider {
 	x := client.Provider{
 		ID: p.ID, Kind: p.Kind, BaseURL: p.BaseURL, CredentialSet: len(p.Sealed) > 0, Models: orNone(p.Models), Aliases: p.Aliases,
 		Priority: int(p.Priority), OnHangup: p.OnHangup, CreatedAt: momentOrNull(p.CreatedAt), UpdatedAt: momentOrNull(p.UpdatedAt),
+		PricePrefix: p.PricePrefix, PriceAs: p.PriceAs, PriceFactor: p.PriceFactor, HeaderNames: p.Headers,
 	}
 	if x.Aliases == nil {
 		x.Aliases = map[string]string{}

@@ -80,19 +80,25 @@ func (a *api) putSink(ctx context.Context, in *putSinkInput) (*answer[client.Sin
 		return nil, fieldsOf(err)
 	}
 	if x.Headers != nil {
-		headers, err := json.Marshal(x.Headers)
-		if err != nil {
+		var err error
+		if s.Sealed, s.Headers, err = a.sealHeaders(ctx, x.Headers, in.Account, stored.HeadersField(in.ID)); err != nil {
 			return nil, err
 		}
-		if s.Sealed, err = a.seal(ctx, string(headers), in.Account, stored.HeadersField(in.ID)); err != nil {
-			return nil, err
-		}
-		s.Headers = slices.Sorted(maps.Keys(x.Headers))
 	}
 	if err := a.propose(ctx, stored.Body(stored.Command{PutSink: s})); err != nil {
 		return nil, err
 	}
 	return a.getSink(in.Account, in.ID)
+}
+
+// sealHeaders encrypts the headers of a sink or a provider, and returns their names.
+func (a *api) sealHeaders(ctx context.Context, headers map[string]string, account, field string) (sealed []byte, names []string, err error) {
+	text, err := json.Marshal(headers)
+	if err != nil {
+		return nil, nil, err
+	}
+	sealed, err = a.seal(ctx, string(text), account, field)
+	return sealed, slices.Sorted(maps.Keys(headers)), err
 }
 
 func (a *api) deleteSink(ctx context.Context, in *keyInput) (*done, error) {

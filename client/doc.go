@@ -88,13 +88,16 @@
 //	wire*.go                 the API's JSON, shared with the servers
 //	client.go, quote.go      Client: Check, Checks, Ingest, Quote
 //	for_gateways.go          what gateways ask the data plane
-//	reservation.go, grow.go  Reserve, Commit, Release, Extend, and more room for a hold
+//	reservation.go           Reserve, Commit, Release, Extend, and more room for a hold
 //	recorder.go, recorder_send.go    Recorder
-//	transport.go, governed*.go, hold.go, habits.go, later.go, refused.go    Transport
+//	transport.go, governed*.go, refused.go    Transport, and one call of it from check to event
+//	hold.go, grow.go, tools.go, prefixes.go, habits.go    what such a call holds, and when it holds more
+//	route.go, priced.go      the names that price it, and calls without a price
+//	deliver.go, later.go, void.go, older.go    stale connections, stored responses, lost checks, older nodes
 //	admin*.go, prices.go, statement.go, rejected.go, unattributed.go        Admin: the control plane
 //	call.go, stream.go       one call: tries, retries, and what an answer means
 //	endpoint.go              the choice of an endpoint
-//	problem.go, codec.go, options.go, id.go, ledger_chain.go
+//	problem.go, codec.go, options.go, id.go, memo.go, ledger_chain.go
 //
 // Package gateway has Transport as a server, and package parquet writes ledger lines. This package
 // imports no other package of Bursar but provider, which knows the companies' APIs.

@@ -22,11 +22,12 @@ type GatewaySetup struct {
 	Cluster   string           `json:"cluster,omitempty"` // that the keyset was made for
 }
 
-// SealedProvider is a provider with its credential encrypted.
+// SealedProvider is a provider with its credential and headers encrypted.
 type SealedProvider struct {
 	Provider
-	Account string `json:"account,omitempty"` // empty: of the whole cluster
-	Sealed  []byte `json:"sealed,omitempty"`
+	Account       string `json:"account,omitempty"` // empty: of the whole cluster
+	Sealed        []byte `json:"sealed,omitempty"`
+	SealedHeaders []byte `json:"sealed_headers,omitempty"`
 }
 
 // SealedSink is a sink with its headers encrypted.

@@ -9,8 +9,7 @@ import (
 )
 
 const (
-	streamRead = 4 << 10 // bytes read at once
-	noteEvery  = 400 * time.Millisecond
+	streamRead = 4 << 10  // bytes read at once
 	maxEvent   = 32 << 20 // bytes of one event; the last event of a response has all of its text
 )
 
@@ -21,15 +20,17 @@ type governedStream struct {
 	from   io.ReadCloser
 	events provider.Events
 	stream *provider.Stream
-	first  time.Time // when the first event came
-	noted  time.Time // when the journal last heard of the progress
-	ready  []byte    // bytes that the reader can have
+	ready  []byte // bytes that the reader can have
 	buf    []byte
 	err    error
 }
 
 func newGovernedStream(g *Governed, from io.ReadCloser) *governedStream {
-	return &governedStream{g: g, from: from, stream: provider.NewStream(g.request)}
+	s := &governedStream{g: g, from: from, stream: provider.NewStream(g.request)}
+	g.lock()
+	defer g.unlock()
+	g.answer = &s.stream.Answer
+	return s
 }
 
 // Read implements io.Reader. It returns as many whole events as fit into p.
@@ -38,82 +39,66 @@ func (s *governedStream) Read(p []byte) (int, error) {
 		if s.err != nil {
 			return 0, s.err
 		}
-		s.fill()
+		if s.buf == nil {
+			s.buf = make([]byte, streamRead)
+		}
+		n, err := s.from.Read(s.buf)
+		s.fill(s.buf[:n], err)
 	}
 	n := copy(p, s.ready)
 	s.ready = s.ready[n:]
 	return n, nil
 }
 
-// fill reads more of the answer and splits it into events.
-func (s *governedStream) fill() {
-	if s.buf == nil {
-		s.buf = make([]byte, streamRead)
+// fill splits more of the answer into events. err is that of reading it.
+func (s *governedStream) fill(more []byte, err error) {
+	g := s.g
+	g.lock()
+	defer g.unlock()
+	if g.answer == nil {
+		s.err = io.ErrClosedPipe // it was closed meanwhile
+		return
 	}
-	n, err := s.from.Read(s.buf)
-	s.events.Write(s.buf[:n])
+	s.events.Write(more)
 	s.ready = s.ready[:0]
 	for event := s.events.Next(); event != nil; event = s.events.Next() {
 		s.ready = append(s.ready, s.stream.Pass(event)...)
 	}
-	if s.first.IsZero() && len(s.ready) > 0 {
-		s.first = time.Now()
+	if g.first.IsZero() && len(s.ready) > 0 {
+		g.first = time.Now()
 	}
-	switch {
-	case err == nil && s.events.Held() > maxEvent:
-		s.err = errors.New("client: an event of the stream is too long")
-		s.finish()
+	switch rest := s.events.Rest(); {
+	case err == nil && len(rest) > maxEvent:
+		err = errors.New("client: an event of the stream is too long")
 	case err == nil:
-		s.err = s.goOn()
-	default:
-		if rest := s.events.Rest(); err == io.EOF && len(rest) > 0 {
-			s.ready = append(s.ready, s.stream.Pass(rest)...)
-		}
-		s.err = err
-		s.finish()
+		g.goOn()
+	case err == io.EOF && len(rest) > 0 && g.stopped == nil:
+		s.ready = append(s.ready, s.stream.Pass(rest)...)
+	}
+	if g.stopped != nil && !s.stream.Ended {
+		s.ready, err = append(s.ready, s.refusal()...), io.EOF
+	}
+	if s.err = err; err != nil {
+		s.from.Close()
+		g.finish()
 	}
 }
 
-// goOn reports what the answer has used so far, and holds more for the rest. If there is no room,
-// it ends the answer with the company's own form of an error, and returns io.EOF.
-func (s *governedStream) goOn() error {
-	made, now := s.stream.Made(), time.Now()
-	if now.Sub(s.noted) > noteEvery {
-		s.noted = now
-		s.g.t.journal().Progress(s.g.event.ID, s.g.soFar(&s.stream.Answer), s.stream.ID)
-	}
-	if s.stream.Final || s.stream.Ended {
-		return nil
-	}
-	made = max(made, s.stream.Usage.Output)
-	rate := max(s.g.guess.rate, float64(made)/(now.Sub(s.first)+noticeTime).Seconds())
-	made += max(0, s.stream.Usage.Input-s.g.hold.input) // Anthropic tells the input first
-	err := s.g.makeRoom(made, rate)
-	if err == nil {
-		return nil
-	}
-	s.from.Close()
+// refusal returns the provider's own form of an error, which says why the stream was stopped.
+func (s *governedStream) refusal() []byte {
 	kind, message := provider.NoDecision, "Bursar could not decide in time whether this answer may go on."
-	if denied, ok := errors.AsType[*DeniedError](err); ok {
+	if denied, ok := errors.AsType[*DeniedError](s.g.stopped); ok {
 		kind, message = kindOf(denied.Decision.Code), "The answer ends here. "+explain(denied.Decision)
 	}
-	s.ready = append(s.ready, provider.ErrorEvent(s.g.request, kind, message)...)
-	s.finish()
-	return io.EOF
-}
-
-func (s *governedStream) finish() {
-	took := time.Duration(0)
-	if !s.first.IsZero() {
-		took = time.Since(s.first)
-	}
-	s.g.settle(&s.stream.Answer, took)
+	return provider.ErrorEvent(s.g.request, kind, message)
 }
 
 // Close implements io.Closer. It ends the call at the provider, and charges what the provider has
 // made until now.
 func (s *governedStream) Close() error {
 	err := s.from.Close()
-	s.finish()
+	s.g.lock()
+	defer s.g.unlock()
+	s.g.finish()
 	return err
 }

@@ -2,8 +2,193 @@ package client
 
 import (
 	"context"
+	"errors"
 	"time"
+
+	"github.com/bursar-dev/bursar/client/provider"
 )
+
+// Text shows how far a response has come. Reasoning is billed like text, but shows only in the usage at
+// the end, and a response in one piece shows nothing before. For those the clock stands in.
+const (
+	askAgainAfter = 100 * time.Millisecond // how long a refusal counts: what others hold may be free then
+	noteEvery     = 400 * time.Millisecond // how often the journal hears of a call's progress
+	tickEvery     = 250 * time.Millisecond // how often a silent call is looked at
+	usualLatency  = time.Second            // of silence that is not taken for reasoning, unless that was asked for
+	paceReserve   = 1.25                   // a model may reason a quarter faster than it did
+)
+
+// ErrStopped: a call was ended because its hold could not grow. What it had used is recorded. The error
+// also matches the refusal.
+var ErrStopped = errors.New("the call was stopped")
+
+// progress is how far a call has come.
+type progress struct {
+	answer  *provider.Answer // nil: the call is not running
+	sent    time.Time
+	first   time.Time // when the first event came
+	noted   time.Time // when the journal last heard of it
+	silence silence
+	clock   *time.Timer // nil: nobody looks at the time
+	growing *growth     // nil: none is under way
+	grown   time.Time   // when the last one was answered
+	stopped error       // why the call must end
+}
+
+// silence adds up the time in which a model may have made tokens that do not show.
+type silence struct {
+	open  bool      // it may be making them now
+	sure  bool      // it was asked to reason, or has said that it does
+	at    time.Time // of the last look
+	made  int64     // tokens that had shown by then
+	took  time.Duration
+	shown int64 // tokens that showed in that time
+}
+
+func (s *silence) look(now time.Time, made int64, open bool) {
+	if s.open {
+		s.took += now.Sub(s.at)
+		s.shown += made - s.made
+	}
+	s.at, s.made, s.open = now, made, open
+}
+
+// tokens estimates what did not show, at pace tokens a second.
+func (s *silence) tokens(pace float64) int64 {
+	took := s.took
+	if !s.sure {
+		took -= usualLatency
+	}
+	return max(0, int64(took.Seconds()*pace)-s.shown)
+}
+
+// silent reports whether the provider may now be making tokens that do not show.
+func (g *Governed) silent() bool {
+	r, a := g.request, g.answer
+	switch {
+	case r.Endpoint.Media() || r.Endpoint.InputOnly() || a.Final || a.Ended:
+		return false
+	case a.Thinking || !r.Stream:
+		return true
+	}
+	return a.Made() == 0 && r.MayReasonSilently() && (r.Reasoning == provider.ReasoningOn || !g.guess.plain)
+}
+
+// look brings the estimate of the call's silent tokens up to now.
+func (g *Governed) look() {
+	g.silence.sure = g.silence.sure || g.answer.Thinking
+	g.silence.look(time.Now(), g.answer.Made(), g.silent())
+}
+
+// start begins to follow a call that is about to go out.
+func (g *Governed) start() {
+	g.lock()
+	defer g.unlock()
+	g.progress = progress{answer: new(provider.Answer), sent: time.Now(), silence: silence{sure: g.request.Reasoning == provider.ReasoningOn}}
+	g.look()
+	g.wind()
+}
+
+// stop ends the following, and returns what has come of the response; nil if it had ended before.
+func (g *Governed) stop() *provider.Answer {
+	a := g.answer
+	if a != nil {
+		g.look()
+	}
+	if g.clock != nil {
+		g.clock.Stop()
+	}
+	g.answer, g.clock = nil, nil
+	return a
+}
+
+// wind sees to it that a silent call is looked at again.
+func (g *Governed) wind() {
+	if g.clock != nil || !g.silence.open {
+		return
+	}
+	var clock *time.Timer
+	clock = time.AfterFunc(tickEvery, func() {
+		g.lock()
+		defer g.unlock()
+		if g.clock == clock {
+			g.clock = nil
+			g.goOn()
+		}
+	})
+	g.clock = clock
+}
+
+// goOn reports what the call has used so far, and holds more for the rest. If there is no room, it sets
+// stopped and ends the call at the provider.
+func (g *Governed) goOn() {
+	a, now := g.answer, time.Now()
+	if g.stopped != nil {
+		return
+	}
+	g.look()
+	hidden := g.silence.tokens(g.guess.pace * paceReserve)
+	if now.Sub(g.noted) > noteEvery && (!g.first.IsZero() || hidden > g.event.Usage["output_tokens"]) {
+		g.noted = now
+		g.t.journal().Progress(g.event.ID, g.soFar(a), answerID(a))
+	}
+	if a.Final || a.Ended {
+		return
+	}
+	made, rate := a.Made(), g.guess.rate
+	if !g.first.IsZero() {
+		rate = max(rate, float64(max(made, a.Usage.Output))/(now.Sub(g.first)+noticeTime).Seconds())
+	}
+	if g.silence.open && hidden > 0 {
+		hidden += int64(g.guess.pace * paceReserve * tickEvery.Seconds()) // until the next look
+	}
+	err := g.coverInput(a.Usage)
+	if err == nil {
+		err = g.coverTools(a)
+	}
+	if err == nil {
+		err = g.makeRoom(max(made+g.withinLimit(made, hidden), a.Usage.Output), rate)
+	}
+	if err != nil && g.mustStop(err) {
+		g.stopped = err
+		g.hangUp()
+		return
+	}
+	g.wind()
+}
+
+// withinLimit returns how many of the hidden tokens can have been made besides those that showed.
+func (g *Governed) withinLimit(made, hidden int64) int64 {
+	if limit := outputLimit(g.request); limit > 0 {
+		return min(hidden, max(0, limit-made))
+	}
+	return hidden
+}
+
+// mustStop reports whether a call ends because its hold could not grow. A response in one piece is lost
+// as a whole, so it ends only for a refusal, and only if the provider stops, too.
+func (g *Governed) mustStop(err error) bool {
+	return g.request.Stream || !g.first.IsZero() || errors.Is(err, ErrDenied) && !g.route.Finishes && !g.unstoppable
+}
+
+// coverInput holds the input that a stream has reported, where that is more than was estimated.
+func (g *Governed) coverInput(u provider.Usage) error {
+	if u.Input == 0 || g.hold.media != nil {
+		return nil
+	}
+	if g.hitCache(u) {
+		g.cacheDecided(0)
+	}
+	grown := g.hold.union(hold{input: u.Input, cached: u.Cached})
+	if grown.input == g.hold.input {
+		return nil
+	}
+	err := g.reservation.Grow(context.Background(), aiHoldTTL, beyond(grown.amounts(), g.hold.amounts()))
+	if err == nil {
+		g.hold = grown
+	}
+	return err
+}
 
 // growth is a request for more room that is under way.
 type growth struct {
@@ -12,13 +197,9 @@ type growth struct {
 	err  error // once done: nil if it was granted
 }
 
-// askAgain is how long a refusal counts: what others hold may be free then.
-const askAgain = 100 * time.Millisecond
-
-// makeRoom sees to it that the hold stays ahead of a stream that has made so many tokens, at so many a
+// makeRoom sees to it that the hold stays ahead of a call that has made so many tokens, at so many a
 // second. It returns at once as long as there is room, waits when there is next to none, and returns
-// why the stream must end: a *DeniedError, or that Bursar cannot be asked. Only the stream's reader
-// calls it.
+// why the call must end: a *DeniedError, or that Bursar cannot be asked.
 func (g *Governed) makeRoom(made int64, rate float64) error {
 	if g.event.Reservation == "" {
 		return nil // no budget applies
@@ -55,7 +236,7 @@ func (g *Governed) makeRoom(made int64, rate float64) error {
 	}
 }
 
-func (g *Governed) mayAsk() bool { return g.grown.IsZero() || time.Since(g.grown) > askAgain }
+func (g *Governed) mayAsk() bool { return g.grown.IsZero() || time.Since(g.grown) > askAgainAfter }
 
 // grow asks for add more output tokens in the background.
 func (g *Governed) grow(add int64) *growth {

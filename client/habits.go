@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"slices"
 	"sync"
 	"time"
@@ -16,6 +17,8 @@ const (
 	knownCalls   = 20   // calls after which only the model's own figures count
 	habitWeight  = 0.1  // weight of a new call in a running mean
 	inputReserve = 1.1  // estimates may be a tenth too low
+	firstPace    = 100  // tokens a second that a model is taken to reason, until its calls have been timed
+	plainCalls   = 5    // calls without reasoning after which a model is taken not to reason unasked
 )
 
 // habits has what the calls of each model usually take.
@@ -30,6 +33,8 @@ type habit struct {
 	input     float64 // input tokens as told, divided by the estimate
 	reasoning float64 // tokens of a call that do not show in its answer
 	rate      float64 // tokens a second
+	pace      float64 // the same, from the request on, so with silent reasoning; 0: unknown
+	reasoned  bool    // some call had output that did not show
 	half      int64
 	mostP90   int64 // cached quantiles of outputs
 	mostEver  int64
@@ -43,6 +48,8 @@ type guess struct {
 	whole      int64   // nearly all calls take less
 	reasoning  int64   // hidden, of a call
 	rate       float64 // tokens a second
+	pace       float64 // tokens a second while nothing shows
+	plain      bool    // the model does not reason unless it is asked to
 	measures           // of pictures and sound
 }
 
@@ -51,9 +58,10 @@ func (h *habits) of(model string) guess {
 	defer h.mu.Unlock()
 	m := h.models[model]
 	if m == nil {
-		return guess{inputRatio: inputReserve, output: firstOutput, whole: firstWhole}
+		return guess{inputRatio: inputReserve, output: firstOutput, whole: firstWhole, pace: firstPace}
 	}
 	g := guess{inputRatio: max(m.input, 1) * inputReserve, half: m.half, output: m.mostP90, whole: m.mostEver, reasoning: int64(m.reasoning), rate: m.rate}
+	g.pace, g.plain = cmp.Or(m.pace, firstPace), !m.reasoned && len(m.outputs) >= plainCalls
 	if len(m.outputs) < knownCalls {
 		g.output, g.whole = max(g.output, firstOutput), max(g.whole, firstWhole)
 	}
@@ -76,6 +84,7 @@ func (h *habits) learn(model string, estimated, input, output, reasoning int64, 
 	if estimated > 0 && input > 0 {
 		m.input += weight * (min(float64(input)/float64(estimated), 4) - m.input)
 	}
+	m.reasoned = m.reasoned || reasoning > 0
 	m.reasoning += weight * (float64(reasoning) - m.reasoning)
 	if took > 100*time.Millisecond {
 		m.rate += weight * (float64(output)/took.Seconds() - m.rate)
@@ -91,3 +100,22 @@ func (h *habits) learn(model string, estimated, input, output, reasoning int64, 
 		m.half, m.mostP90, m.mostEver = sorted[n/2], sorted[n*9/10], sorted[n-1]
 	}
 }
+
+// timed takes in how long a call that learn has seen took in all. hid: it had much more output than showed.
+func (h *habits) timed(model string, output int64, took time.Duration, hid bool) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	m := h.models[model]
+	if m == nil {
+		return
+	}
+	m.reasoned = m.reasoned || hid
+	if took < time.Second || output < firstOutput { // a short call is mostly latency
+		return
+	}
+	pace := float64(output) / took.Seconds()
+	m.pace = max(pace, m.pace+habitWeight*(pace-m.pace)) // too low a pace lets a call pass its budget
+}
+
+// asTool returns the name under which a model's runs as a tool are learned.
+func asTool(model string) string { return "tool " + model }

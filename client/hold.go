@@ -1,8 +1,10 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"time"
 
 	"github.com/bursar-dev/bursar/client/provider"
@@ -18,15 +20,21 @@ const (
 	minNotice  = 16                     // tokens that it makes in that time, at least
 	usualLimit = 16_384                 // tokens of an answer if the client sets no limit: the default of models
 	minGrowth  = 64                     // tokens; a smaller step would make a stream ask all the time
+
+	maxHeldRuns   = 1_000   // of a model that runs in addition
+	maxHeldTokens = 1 << 32 // of one such run; with both, a hold cannot overflow
 )
 
 // hold is what a call has taken from its budgets while it runs: all of its input, and its output in
 // steps.
 type hold struct {
-	input  int64
-	output int64 // tokens held so far
-	limit  int64 // the most output tokens that can come; 0: unknown
-	media  Usage // of a call for pictures or sound, in place of the others; it does not grow
+	input     int64
+	cached    int64         // of input, held at the cached price
+	writesFor time.Duration // the rest of input is held as written to a cache that lasts so long; 0: as plain input
+	output    int64         // tokens held so far
+	limit     int64         // the most output tokens that can come; 0: unknown
+	media     Usage         // of a call for pictures or sound, in place of the others; it does not grow
+	parts     []Part        // of models that may run in addition; they do not grow
 }
 
 // newHold returns what a call holds at its beginning. If all is set, nobody can stop its answer, so
@@ -35,13 +43,13 @@ func newHold(r *provider.Request, g guess, all bool) hold {
 	if r.Endpoint.Media() {
 		return hold{media: r.MediaUsage(g.inTokens(), nil).Amounts()}
 	}
-	h := hold{input: int64(float64(r.Input+r.Past) * g.inputRatio), limit: r.Limit}
+	h := hold{input: int64(float64(r.Input+r.Past) * g.inputRatio), limit: outputLimit(r)}
 	switch {
 	case r.Endpoint.InputOnly():
-	case all && r.Limit == 0:
+	case all && h.limit == 0:
 		h.output = usualLimit * r.Choices
 	case all:
-		h.output = r.Limit
+		h.output = h.limit
 	case r.Stream:
 		h.output = g.output * r.Choices
 	default:
@@ -51,6 +59,68 @@ func newHold(r *provider.Request, g guess, all bool) hold {
 		h.output = min(h.output, h.limit)
 	}
 	return h
+}
+
+// outputLimit returns the most output tokens of whichever model serves r; 0: there is no limit.
+func outputLimit(r *provider.Request) int64 {
+	limit := r.Limit
+	for _, o := range r.Others {
+		if !o.Extra && limit > 0 {
+			limit = max(limit, o.Limit)
+		}
+	}
+	return limit
+}
+
+// extraHold returns what is held for runs of a model besides the request's own. Its usage is reported only
+// at the end, so nothing can stop a run halfway.
+func extraHold(o provider.OtherModel, input int64, g guess, runs int64) Usage {
+	run := provider.Usage{Input: input, Output: min(cmp.Or(o.Limit, max(usualLimit, g.whole)), maxHeldTokens)}
+	if o.Images {
+		run = o.ImageUsage()
+	}
+	u := Usage(run.Amounts())
+	delete(u, "requests")
+	for name := range u {
+		u[name] *= min(runs, maxHeldRuns)
+	}
+	return u
+}
+
+// cacheWrites returns for how long r has its prompt cached at a price above that of input, or 0.
+func cacheWrites(r *provider.Request) time.Duration {
+	if lifetime := r.CacheLifetime(); r.Endpoint.Dialect == provider.Anthropic || lifetime > time.Hour {
+		return lifetime
+	}
+	return 0
+}
+
+// union returns a hold that covers both h and o, and that h can grow to. Tokens that h has at the cached
+// price stay so; if o needs them at the full price, they are held a second time.
+func (h *hold) union(o hold) hold {
+	u := *h
+	if o.media != nil {
+		u.media = maps.Clone(o.media)
+		for name, amount := range h.media {
+			u.media[name] = max(u.media[name], amount)
+		}
+		return u
+	}
+	fresh := max(h.input-h.cached, o.input-o.cached)
+	u.cached = max(h.cached, o.input-fresh)
+	u.input, u.output, u.writesFor = fresh+u.cached, max(h.output, o.output), max(h.writesFor, o.writesFor)
+	return u
+}
+
+// beyond returns what u has more than held.
+func beyond(u, held Usage) Usage {
+	more := Usage{}
+	for name, amount := range u {
+		if amount > held[name] {
+			more[name] = amount - held[name]
+		}
+	}
+	return more
 }
 
 // begin makes the hold of a stream as small as one can begin with: half of all answers would fit, as
@@ -69,7 +139,16 @@ func (h *hold) amounts() Usage {
 	if h.media != nil {
 		return h.media
 	}
-	return Usage{"requests": 1, "input_tokens": h.input, "output_tokens": h.output}
+	u := provider.Usage{Input: h.input, Cached: h.cached, Output: h.output}
+	if h.writesFor > 0 {
+		u.CacheCreation = h.input - h.cached
+	}
+	if h.writesFor > time.Hour {
+		u.CacheCreation12h = u.CacheCreation
+	} else if h.writesFor == time.Hour {
+		u.CacheCreation1h = u.CacheCreation
+	}
+	return u.Amounts()
 }
 
 // next returns how many more tokens the hold needs after made tokens, at rate tokens a second.
@@ -90,14 +169,18 @@ func (h *hold) next(made int64, rate float64) (add int64, inTime bool) {
 	return add, left >= notice
 }
 
-// reserve holds what the call needs. If only other calls' holds leave no room, it waits until they
-// end. They hold more than they will use, so a refusal would be false a moment later.
-func (t *Transport) reserve(ctx context.Context, c CheckRequest) (*Reservation, error) {
+// reserve holds what the call needs. After a refusal that waits accepts, it tries again for a while.
+func (t *Transport) reserve(ctx context.Context, c CheckRequest, waits func(*CheckResponse) bool) (*Reservation, error) {
 	until := time.Now().Add(holdWait)
 	for try := 0; ; try++ {
 		r, err := t.Client.Reserve(ctx, c, aiHoldTTL)
+		if RefusesNewFields(err) {
+			if c, err = olderCheck(c); err == nil {
+				r, err = t.Client.Reserve(ctx, c, aiHoldTTL)
+			}
+		}
 		denied, ok := errors.AsType[*DeniedError](err)
-		if !ok || !onlyHeld(denied.Decision) || time.Now().After(until) {
+		if !ok || !waits(denied.Decision) || time.Now().After(until) {
 			return r, err
 		}
 		if t.waiting.Add(1) > holdWaits || !sleep(ctx, backoff(holdPoll, time.Second, try)) {
@@ -108,7 +191,8 @@ func (t *Transport) reserve(ctx context.Context, c CheckRequest) (*Reservation, 
 	}
 }
 
-// onlyHeld reports whether a budget would have room for a call if other calls held nothing.
+// onlyHeld reports whether a budget would have room for a call if other calls held nothing. They hold
+// more than they will use, so the refusal would be false a moment later.
 func onlyHeld(d *CheckResponse) bool {
 	by := d.DeniedBy
 	return d.Code == CodeBudgetExhausted && by != nil && by.Used+by.Requested <= by.Limit

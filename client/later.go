@@ -1,102 +1,284 @@
 package client
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"io"
 	"net/http"
+	"sync"
 	"time"
 
 	"github.com/bursar-dev/bursar/client/provider"
 )
 
-// A response that is made in the background tells its usage only when it is asked for after its
-// end. A response whose stream broke off does the same, if the provider keeps it. So the ledger has
+// A response that is made in the background reports its usage only when it is asked for after its
+// end. A response whose stream broke off does the same, if the provider stores it. So the ledger has
 // the true usage instead of an estimate.
 const (
 	laterFirst = 50 * time.Millisecond // until the response is asked for the first time
-	laterMost  = 10 * time.Second      // between two questions, at most
-	laterGone  = 5                     // failures in a row after which the response counts as lost
+	laterMost  = 10 * time.Second      // between two questions that are answered, at most
+	laterBusy  = time.Minute           // between two that are not
+	laterGone  = 5                     // failures in a row after which a response counts as lost
 	laterGiven = 24 * time.Hour        // how long a response may take to end
+	laterKept  = 30 * 24 * time.Hour   // how long providers store one
+
+	markNoUsage = "usage.missing"
 )
 
-// askAgainFor returns a function that asks a provider for an answer that it keeps. It uses the
-// headers of the call itself.
-func askAgainFor(r *provider.Request, base http.RoundTripper, out *http.Request) func(id string) (*provider.Answer, error) {
+// askAgain asks a provider for a response that it stores. status is 0 if the provider did not answer.
+type askAgain func(id string) (a *provider.Answer, status int)
+
+// askAgainFor returns an askAgain that uses the headers of the call itself, or nil.
+func askAgainFor(r *provider.Request, base http.RoundTripper, out *http.Request) askAgain {
 	if !r.Kept() {
 		return nil
 	}
 	get := out.Clone(context.WithoutCancel(out.Context()))
 	get.Method, get.Body, get.GetBody, get.ContentLength = http.MethodGet, nil, nil, 0
-	return func(id string) (*provider.Answer, error) {
+	return func(id string) (*provider.Answer, int) {
 		ctx, cancel := context.WithTimeout(get.Context(), laterMost)
 		defer cancel()
 		req := get.Clone(ctx)
 		req.URL = get.URL.JoinPath(id)
 		resp, err := base.RoundTrip(req)
 		if err != nil {
-			return nil, err
+			return nil, 0
 		}
 		defer resp.Body.Close()
 		body, err := io.ReadAll(io.LimitReader(resp.Body, maxWholeAnswer))
-		if err == nil && resp.StatusCode != http.StatusOK {
-			err = errors.New(resp.Status)
-		}
-		if err != nil {
-			return nil, err
-		}
-		return provider.ReadAnswer(r, body), nil
-	}
-}
-
-// await asks for an answer until it has ended. It returns nil if the answer is lost or does not
-// tell its usage.
-func await(id string, again func(id string) (*provider.Answer, error)) *provider.Answer {
-	until := time.Now().Add(laterGiven)
-	for try, failures := 0, 0; failures < laterGone && time.Now().Before(until); try++ {
-		time.Sleep(backoff(laterFirst, laterMost, try))
-		a, err := again(id)
 		switch {
+		case resp.StatusCode != http.StatusOK:
+			return nil, resp.StatusCode
 		case err != nil:
-			failures++
-		case a.Told:
-			return a
-		case !a.Pending:
-			return nil
-		default:
-			failures = 0
+			return nil, 0
 		}
+		a := provider.ReadAnswer(r, body)
+		if !a.Told && (a.Broken || a.ID == "") { // not the response: an error with status 200, or a proxy's page
+			return nil, 0
+		}
+		return a, resp.StatusCode
 	}
-	return nil
 }
 
-// settleLater records what an answer tells after its end. If it tells nothing, it records what a
-// has.
-func (g *Governed) settleLater(a *provider.Answer, again func(id string) (*provider.Answer, error)) {
-	g.book(cmp.Or(await(a.ID, again), a), 0)
+// late has the stored responses whose usage is not known yet.
+type late struct {
+	awaited memo[lateKey, *awaited]
+
+	once   sync.Once
+	closed chan struct{}
+	stop   sync.Once
+}
+
+type lateKey struct{ account, response string }
+
+// awaited is a call whose response has not reported its usage.
+//
+// Invariant: its usage is recorded once. Until booked is set, the one who asks the provider does it. From
+// then on the first who sees the usage records what booked lacks, under an id that follows from booked's.
+type awaited struct {
+	g     *Governed
+	shown chan *provider.Answer // the response with its usage, as a client has fetched it
+
+	mu     sync.Mutex
+	booked *Event // the estimate, after the asking was given up
+}
+
+func (l *late) closing() <-chan struct{} {
+	l.once.Do(func() { l.closed = make(chan struct{}) })
+	return l.closed
+}
+
+func (l *late) close() {
+	l.closing()
+	l.stop.Do(func() { close(l.closed) })
+}
+
+// await has Transport.Watch look out for a response.
+func (g *Governed) await(id string) *awaited {
+	w := &awaited{g: g, shown: make(chan *provider.Answer, 1)}
+	g.t.late.awaited.put(lateKey{g.event.Account, id}, w, laterKept)
+	return w
+}
+
+// errClosed says that the transport was closed while a response was awaited.
+var errClosed = errors.New("the transport is closed")
+
+// ask asks for a response until it has ended. It returns nil if the response is lost or does not report
+// its usage. A response in the background goes on whatever happens to these questions, so it is given up
+// only if the provider says that it does not have it.
+func (w *awaited) ask(id string) (*provider.Answer, error) {
+	g := w.g
+	wait := laterMost
+	for try, failures := 0, 0; failures < laterGone && g.Age() < laterGiven || try == 0; try++ {
+		select {
+		case a := <-w.shown:
+			return a, nil
+		case <-g.t.late.closing():
+			return nil, errClosed
+		case <-time.After(backoff(laterFirst, wait, try)):
+		}
+		a, status := g.again(id)
+		switch wait = laterBusy; {
+		case a != nil && a.Told:
+			return a, nil
+		case a != nil && !a.Pending:
+			return nil, nil
+		case a != nil:
+			wait, failures = laterMost, 0
+		case status == http.StatusNotFound, status == http.StatusGone, !g.request.Background && status != http.StatusTooManyRequests:
+			failures++
+		}
+	}
+	return nil, nil
+}
+
+// settleLater records what a response reports after its end. If it reports nothing, it records an
+// estimate from what had come.
+func (g *Governed) settleLater(sofar *provider.Answer, w *awaited) {
+	w.settle(sofar.ID, func() *Event {
+		if g.request.Background { // it has gone on all the time
+			g.silence.sure, g.silence.open = true, true
+			g.silence.look(time.Now(), g.silence.made, false)
+			sofar.Uncertain = append(sofar.Uncertain[:min(len(sofar.Uncertain), MaxUncertain-1)], markNoUsage)
+		}
+		return g.book(sofar)
+	})
+}
+
+// settle records the response's usage, or has estimate record the call without it.
+func (w *awaited) settle(id string, estimate func() *Event) {
+	g := w.g
+	a, err := w.ask(id)
+	if err != nil {
+		g.end() // the journal has it
+		return
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if a == nil && len(w.shown) > 0 {
+		a = <-w.shown
+	}
+	if a == nil {
+		w.booked = estimate()
+		return
+	}
+	g.book(a)
+	g.t.late.awaited.forget(lateKey{g.event.Account, id})
+}
+
+// show hands over the response with its usage.
+func (w *awaited) show(a *provider.Answer) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.booked == nil {
+		select {
+		case w.shown <- a:
+		default: // another reader was first
+		}
+		return
+	}
+	g := w.g
+	if rest, err := g.t.rest(g.bill(a), w.booked); err == nil { // otherwise the next reader tries again
+		g.t.late.awaited.forget(lateKey{g.event.Account, a.ID})
+		w.booked = nil
+		if j := g.t.journal(); len(rest.Usage) > 0 && j.Begin(rest) == nil {
+			j.Settle(rest)
+		}
+	}
+}
+
+// rest returns the event that charges what e has more than an estimate of the same call. Prices depend on
+// the length of the whole call, so it has the difference in dollars, too.
+func (t *Transport) rest(e Event, estimate *Event) (Event, error) {
+	due, err := t.quote(context.Background(), quoteOf(&e))
+	if err != nil {
+		return e, err
+	}
+	paid, err := t.quote(context.Background(), quoteOf(estimate))
+	for _, p := range e.Parts {
+		for name, amount := range p.Usage {
+			e.Usage[name] += amount
+		}
+	}
+	usd := cmp.Or(e.Usage["usd"], due.USD)
+	e.ID, e.Reservation, e.Usage, e.Parts = estimate.ID+"-rest", "", beyond(e.Usage, estimate.Usage), nil
+	if len(e.Usage) > 0 && (usd > 0 || due.Priced) {
+		e.Usage["usd"] = max(0, usd-paid.USD)
+	}
+	e.CostStated = false
+	delete(e.Metadata, "answer")
+	e.Metadata["corrects"] = estimate.ID
+	return e, err
+}
+
+// Watch returns the body of a provider's answer to GET /v1/responses/{id}, for the account that made the
+// response. If the response's usage is not in the ledger yet and passes through the returned body, the call
+// is settled with it; if the call was recorded by an estimate, what that lacks is recorded.
+func (t *Transport) Watch(account, id string, from io.ReadCloser) io.ReadCloser {
+	w, ok := t.late.awaited.get(lateKey{account, id})
+	if !ok {
+		return from
+	}
+	seen := &boundedBuffer{room: maxWholeAnswer}
+	return &body{io.TeeReader(from, seen), from, sync.OnceFunc(func() {
+		if a := provider.ReadAnswer(w.g.request, seen.take()); a.Told && a.ID == id {
+			w.show(a)
+		}
+	})}
+}
+
+// boundedBuffer keeps the first bytes that are written to it. It is safe for concurrent use.
+type boundedBuffer struct {
+	mu   sync.Mutex
+	kept bytes.Buffer
+	room int
+}
+
+func (b *boundedBuffer) Write(p []byte) (int, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.kept.Write(p[:min(len(p), b.room)])
+	b.room = max(0, b.room-len(p))
+	return len(p), nil
+}
+
+func (b *boundedBuffer) take() []byte {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.room = 0
+	return b.kept.Bytes()
 }
 
 // Resume records a call that an earlier process has begun, at a provider that keeps its answers. It
 // records the usage that the answer tells, or e as it is. out is a request that would make such a
-// call. Resume returns when the call is recorded.
+// call. Resume returns when the call is recorded, or the transport is closed.
 func (t *Transport) Resume(e Event, answer string, base http.RoundTripper, out *http.Request) {
-	ctx, over := context.WithCancel(context.Background())
-	defer over()
-	if e.Reservation != "" {
-		go t.keep(ctx, e.Reservation)
-	}
-	r := &provider.Request{Endpoint: provider.Find("/v1/responses")}
-	if a := await(answer, askAgainFor(r, base, out)); a != nil {
-		e.Usage, e.Basis = a.Usage.Amounts(), BasisTold
-	}
-	t.journal().Settle(e)
+	t.ResumeAt(Route{PriceFactor: e.PriceFactor}, e, answer, base, out)
 }
 
-// keep renews a hold until ctx ends. If the hold ran out, its node would charge it before the usage is known.
-func (t *Transport) keep(ctx context.Context, reservation string) {
-	for ctx.Err() == nil {
-		_, _ = t.Client.ExtendReservation(ctx, reservation, aiHoldTTL) // the next one may get through
-		sleep(ctx, aiRenewEvery)
+// ResumeAt is Resume for a call that was admitted to a route. The model is that of e.
+func (t *Transport) ResumeAt(to Route, e Event, answer string, base http.RoundTripper, out *http.Request) {
+	r := &provider.Request{Endpoint: provider.Find("/v1/responses"), Model: e.Model, Tier: e.ServiceTier, Speed: e.Speed, Region: e.Region, Choices: 1, Background: true}
+	r.CostInDollars = provider.StatesDollars(out.URL.Hostname())
+	if n := len(e.PriceAs); n > 0 {
+		r.Model = e.PriceAs[n-1] // the client's name for it
 	}
+	to.Model = e.Model
+	g := t.newGoverned(r, CheckRequest{Account: e.Account}, to)
+	g.event, g.again = e, askAgainFor(r, base, out)
+	if !e.At.IsZero() {
+		g.began = e.At
+	}
+	if e.Reservation != "" { // if the hold ran out, its node would charge it before the usage is known
+		_, _ = t.Client.ExtendReservation(context.Background(), e.Reservation, aiHoldTTL)
+		g.keepAlive(e.Reservation)
+	}
+	g.await(answer).settle(answer, func() *Event {
+		g.end()
+		e.Metadata = g.with(map[string]string{"answer": answer})
+		t.journal().Settle(e)
+		return &e
+	})
 }

@@ -1,74 +1,138 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"sync"
-	"time"
+	"fmt"
+	"slices"
 
 	"github.com/bursar-dev/bursar/client/provider"
 )
 
 // The hazard: a model without a price uses nothing of a budget in dollars, so such a budget would never
-// end, and the caller chooses the model. So a call with such a model is refused where a hard
-// budget in dollars applies.
+// end, and the caller chooses the model. So a call with such a model, tier or speed is refused where a hard
+// budget in dollars applies. Prices can be removed at any time, so no answer is remembered: each call
+// is quoted while it is checked.
 
-const (
-	pricedFor = time.Minute // how long a model that had a price is taken to have one
-	maxPriced = 10_000      // models
-)
-
-// priced remembers which models have prices. It is safe for concurrent use.
-type priced struct {
-	mu    sync.Mutex
-	until map[string]time.Time
+// quoted is the outcome of a quote.
+type quoted struct {
+	Quote
+	err error
 }
 
-func (p *priced) has(model string) bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return time.Now().Before(p.until[model])
+// quoteHold asks in the background what a hold of the call costs.
+func (g *Governed) quoteHold(ctx context.Context, h hold) <-chan quoted {
+	c := g.check(h)
+	q := QuoteRequest{Model: c.Model, ServiceTier: g.requested().ServiceTier, Conditions: c.Conditions, Usage: c.Usage, Alternatives: c.Alternatives}
+	q.Parts = slices.DeleteFunc(slices.Clone(c.Parts), func(p Part) bool { return p.Model == "" }) // only offered
+	done := make(chan quoted, 1)
+	go func() {
+		quote, err := g.t.quote(ctx, q)
+		done <- quoted{quote, err}
+	}()
+	return done
 }
 
-func (p *priced) keep(model string) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.until == nil || len(p.until) >= maxPriced {
-		p.until = map[string]time.Time{}
+// affordable returns why the budgets in dollars cannot judge the call, or nil. Errors: as Transport.Admit.
+func (g *Governed) affordable(ctx context.Context, q quoted) error {
+	if g.decision.Degraded {
+		return nil // the client's options let calls pass while Bursar is away
 	}
-	p.until[model] = time.Now().Add(pricedFor)
-}
-
-// affordable returns why the budgets in dollars cannot judge a call, or nil. held is what the call is
-// going to hold. Errors: as Transport.Admit.
-func (t *Transport) affordable(ctx context.Context, e *provider.Endpoint, who CheckRequest, held Usage) error {
-	use := e.Path + " " + who.Model // a price for text says nothing about sound
-	if who.Model == "" || t.priced.has(use) {
+	if errors.Is(q.err, ErrNotFound) {
+		return nil // the node has no quotes
+	}
+	if q.err != nil {
+		return q.err
+	}
+	if g.decision.RefuseUnpricedTools {
+		if err := g.toolsPriced(ctx); err != nil {
+			return err
+		}
+	}
+	what := g.lacksPrice(q.Quote)
+	if what == "" || g.decision.AllowUnpriced {
 		return nil
 	}
-	q, err := t.Client.Quote(ctx, QuoteRequest{Model: who.Model, ServiceTier: who.ServiceTier, Usage: held})
+	c := g.asked
+	c.Model, c.Usage, c.Explain = g.route.Model, Usage{"requests": 0, "usd": 0}, true // takes nothing, and shows which budgets there are
+	d, err := g.t.Client.Check(ctx, c)
 	switch {
-	case errors.Is(err, ErrUnavailable):
-		return err
 	case err != nil:
-		return nil // the check will say what is wrong with the call
-	case q.Priced && q.USD == 0 && (e.Media() || e.InputOnly()):
-		return nil // the call may be an empty one, which proves nothing about the next
-	case q.Priced || q.USD > 0:
-		t.priced.keep(use)
-		return nil
+		return err
+	case slices.ContainsFunc(d.Chain, func(row ChainRow) bool {
+		return row.Capability == "usd" && row.Enforcement == "hard" && row.Limit != nil
+	}):
+		return unpriced(d, "%s, so the hard dollar budget that applies cannot tell what this call costs. An operator can add a price with `bursar prices set`, or allow such calls in a policy.", what)
+	case !d.Allowed && len(d.Chain) == 0: // it has not shown the budgets
+		return &DeniedError{Decision: d}
 	}
-	who.Usage, who.Explain = Usage{"requests": 0, "usd": 0}, true // takes nothing, and shows which budgets there are
-	d, err := t.Client.Check(ctx, who)
-	if err != nil || !d.Allowed {
-		return nil // and that the check will say, too
+	return nil
+}
+
+// lacksPrice says what a budget in dollars would not see of the call, or nothing.
+func (g *Governed) lacksPrice(q Quote) string {
+	model := cmp.Or(q.UnpricedModel, g.route.Model)
+	tier := cmp.Or(g.request.Tier, "standard")
+	switch {
+	case q.Unpriced == UnpricedTier:
+		return fmt.Sprintf("The model %q has no price at the service tier %q", model, q.UnpricedName)
+	case q.Unpriced == UnpricedSpeed:
+		return fmt.Sprintf("The model %q has no price at the speed %q (service tier %q)", model, q.UnpricedName, tier)
+	case q.Unpriced == UnpricedModel, !q.Priced && q.USD == 0:
+		return fmt.Sprintf("The model %q has no price (service tier %q)", model, tier)
 	}
-	for i := range d.Chain {
-		if row := &d.Chain[i]; row.Capability == "usd" && row.Enforcement == "hard" && row.Limit != nil {
-			return &DeniedError{Decision: &CheckResponse{Code: CodeModelUnpriced, Index: d.Index}}
+	return ""
+}
+
+// toolsPriced refuses a request that offers a hosted tool without a price.
+func (g *Governed) toolsPriced(ctx context.Context) error {
+	const refusal = "The hosted tool %q has no price for the model %q, and a policy refuses requests that offer such a tool. Leave it out, or have an operator add its price with `bursar prices set`."
+	main := g.requested()
+	for _, tool := range g.request.Tools {
+		if tool.Free {
+			continue
+		}
+		var q Quote
+		if tool.Usage != "" {
+			var err error
+			if q, err = g.t.quote(ctx, QuoteRequest{Model: main.Model, Conditions: Conditions{PriceAs: main.PriceAs}, Usage: Usage{tool.Usage: 1}}); err != nil {
+				return err
+			}
+		}
+		if !q.Priced {
+			return unpriced(g.decision, refusal, tool.Type, main.Model)
+		}
+	}
+	for _, o := range g.request.Others {
+		if !o.Images {
+			continue
+		}
+		q, err := g.t.quote(ctx, QuoteRequest{Model: o.Model, Conditions: g.other(o).Conditions, Usage: o.ImageUsage().Amounts()})
+		if err != nil {
+			return err
+		}
+		if q.USD == 0 && !q.Priced {
+			return unpriced(g.decision, refusal, "image_generation", o.Model)
 		}
 	}
 	return nil
+}
+
+func unpriced(at *CheckResponse, format string, a ...any) error {
+	return &DeniedError{Decision: &CheckResponse{Code: CodeModelUnpriced, Index: at.Index, Detail: fmt.Sprintf(format, a...)}}
+}
+
+// quote is Client.Quote, also of a node that knows only models and tiers.
+func (t *Transport) quote(ctx context.Context, req QuoteRequest) (Quote, error) {
+	q, err := t.Client.Quote(ctx, req)
+	if !RefusesNewFields(err) {
+		return q, err
+	}
+	if len(req.Parts)+len(req.Alternatives) > 0 || !req.Conditions.onlyNames() {
+		return q, errors.Join(ErrUnavailable, errOlderNode)
+	}
+	return t.Client.Quote(ctx, QuoteRequest{Model: req.Model, ServiceTier: req.ServiceTier, Usage: req.Usage})
 }
 
 // measures says in which measures the price book has a price for a model's pictures or sound.
@@ -82,16 +146,18 @@ func (m measures) told(a *provider.Answer) bool {
 	return a.Told && (m == measures{} || m.pieces && a.Usage.In(false) || m.tokens && a.Usage.In(true))
 }
 
-// measure asks the price book for the measures of a model. Errors: as Transport.Admit.
-func (t *Transport) measure(ctx context.Context, r *provider.Request, model string, m *measures) error {
+// measure asks the price book for the measures of the call's model. Errors: as Transport.Admit.
+func (g *Governed) measure(ctx context.Context) error {
+	r := g.request
 	if !r.Endpoint.Media() {
 		return nil
 	}
-	pieces, err := t.Client.Quote(ctx, QuoteRequest{Model: model, Usage: r.MediaUsage(false, nil).Amounts()})
+	main := g.requested()
+	pieces, err := g.t.quote(ctx, QuoteRequest{Model: main.Model, Conditions: main.Conditions, Usage: r.MediaUsage(false, nil).Amounts()})
 	if err != nil {
 		return err
 	}
-	tokens, err := t.Client.Quote(ctx, QuoteRequest{Model: model, Usage: r.MediaUsage(true, nil).Amounts()})
-	*m = measures{pieces.USD > 0, tokens.USD > 0}
+	tokens, err := g.t.quote(ctx, QuoteRequest{Model: main.Model, Conditions: main.Conditions, Usage: r.MediaUsage(true, nil).Amounts()})
+	g.guess.measures = measures{pieces.USD > 0, tokens.USD > 0}
 	return err
 }

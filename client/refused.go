@@ -47,6 +47,8 @@ func explain(why *CheckResponse) string {
 	switch {
 	case d == nil && why.Policy != "" && why.Detail != "":
 		return fmt.Sprintf("The policy %q refuses this call: %s.", why.Policy, why.Detail)
+	case d == nil && why.Code == CodeModelUnpriced && why.Detail != "":
+		return why.Detail
 	case d == nil:
 		return cmp.Or(reasons[why.Code], "Bursar refuses this call: "+string(why.Code)+".")
 	}
@@ -77,7 +79,6 @@ var reasons = map[Code]string{
 	CodeIPBlocked:      "This API key may not be used from this address.",
 	CodeMemberBlocked:  "This API key may not be used for this member.",
 	CodeRateLimited:    "There are too many calls at once.",
-	CodeModelUnpriced:  "This model has no price, so the budget in dollars that applies cannot tell what it costs. Bursar's operator can add one with: bursar prices import",
 }
 
 // Amount writes an amount as people read it: dollars for usd, which counts in billionths, else the number and its name.

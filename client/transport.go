@@ -2,6 +2,7 @@ package client
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,8 +16,20 @@ import (
 	"github.com/bursar-dev/bursar/client/provider"
 )
 
-// MaxAIBody bounds the body of a call to an AI company, decompressed.
-const MaxAIBody = 32 << 20
+// Bounds of the body of a call to a provider, decompressed.
+const (
+	MaxAIBody   = 32 << 20
+	MaxFileBody = 128 << 20 // of a call that can carry files: OpenAI takes 70 MiB of base64 for one
+)
+
+// MaxBodyOf returns the bound of an endpoint's body.
+func MaxBodyOf(e *provider.Endpoint) int {
+	switch e.Path {
+	case "/v1/responses", "/v1/chat/completions", "/v1/images/edits":
+		return MaxFileBody
+	}
+	return MaxAIBody
+}
 
 // Transport is an http.RoundTripper that governs the calls of any AI company's SDK. Give the SDK an
 // http.Client with it. Make one and keep it; it is safe for concurrent use.
@@ -46,7 +59,10 @@ type Transport struct {
 	once     sync.Once
 	recorder *Recorder
 	habits   habits
-	priced   priced
+	prefixes memo[prefixKey, prefix]
+	gambles  gambles
+	strict   memo[[2]string, bool] // servers that reject stream_options, by account and address
+	late     late
 	waiting  atomic.Int64 // calls that wait until other calls' holds end
 	voids    atomic.Int64 // see maxVoids
 }
@@ -93,7 +109,7 @@ func (t *Transport) RoundTrip(req *http.Request) (*http.Response, error) {
 	if e == nil {
 		return Refusal(req, dialect, provider.NotFound, "", "Bursar does not know what POST "+req.URL.Path+" costs, so it is not called."), nil
 	}
-	body, err := readBody(req)
+	body, err := readBody(req, MaxBodyOf(e))
 	if err != nil {
 		return nil, err
 	}
@@ -105,7 +121,9 @@ func (t *Transport) RoundTrip(req *http.Request) (*http.Response, error) {
 	if !ok {
 		who = t.Call
 	}
-	call, err := t.Admit(req.Context(), r, who, false)
+	host := req.URL.Hostname()
+	r.CostInDollars = provider.StatesDollars(host)
+	call, err := t.AdmitTo(req.Context(), r, who, Route{Provider: req.URL.Host, Model: r.Model, PriceFactor: who.PriceFactor, Region: cmp.Or(who.Region, RegionOf(host))})
 	if err != nil {
 		return Refused(req, e.Dialect, err), nil
 	}
@@ -121,6 +139,9 @@ func (t *Transport) RoundTrip(req *http.Request) (*http.Response, error) {
 	if err != nil || resp.StatusCode/100 != 2 {
 		call.Release()
 	}
+	if errors.Is(err, ErrStopped) {
+		return Refused(req, e.Dialect, err), nil
+	}
 	return resp, err
 }
 
@@ -131,7 +152,7 @@ func (t *Transport) base() http.RoundTripper {
 	return t.Base
 }
 
-func readBody(req *http.Request) ([]byte, error) {
+func readBody(req *http.Request, limit int) ([]byte, error) {
 	if req.Body == nil {
 		return nil, nil
 	}
@@ -139,15 +160,19 @@ func readBody(req *http.Request) ([]byte, error) {
 	if e := req.Header.Get("Content-Encoding"); e != "" {
 		return nil, fmt.Errorf("client: a body with Content-Encoding %s cannot be read; send it plain", e)
 	}
-	body, err := io.ReadAll(io.LimitReader(req.Body, MaxAIBody+1))
-	if err == nil && len(body) > MaxAIBody {
-		err = fmt.Errorf("client: the body is over %d bytes", MaxAIBody)
+	body, err := io.ReadAll(io.LimitReader(req.Body, int64(limit)+1))
+	if err == nil && len(body) > limit {
+		err = fmt.Errorf("client: the body is over %d bytes", limit)
 	}
 	return body, err
 }
 
-// Close waits until all calls that have ended are recorded. With a Journal it does nothing.
+// Close waits until all calls that have ended are recorded. With a Journal it only stops asking for
+// stored responses: those calls stay in the journal, for Resume.
 func (t *Transport) Close(ctx context.Context) error {
+	if t.Journal != nil {
+		t.late.close()
+	}
 	t.once.Do(func() {})
 	if t.recorder == nil {
 		return nil

@@ -2,8 +2,8 @@ package client
 
 import "time"
 
-// Provider is an AI company that gateways may call, or a server that speaks like one. Credential is
-// only ever sent: no answer has it.
+// Provider is an AI company that gateways may call, or a server that speaks like one. Credential and
+// Headers are only ever sent: no answer has them.
 type Provider struct {
 	ID            string            `json:"id,omitempty" readOnly:"true"`
 	Kind          string            `json:"kind" enum:"openai,anthropic,demo" doc:"openai is also every server that speaks as OpenAI does"`
@@ -14,6 +14,11 @@ type Provider struct {
 	Aliases       map[string]string `json:"aliases" required:"false" nullable:"false" doc:"what clients may say, and what the provider calls it"`
 	Priority      int               `json:"priority" required:"false" doc:"the lowest is asked first"`
 	OnHangup      string            `json:"on_hangup,omitempty" enum:"cancel,finish" doc:"what happens when a client leaves: cancel ends the answer and counts it, finish reads it to its end. Default cancel"`
+	PricePrefix   string            `json:"price_prefix,omitempty" doc:"PREFIX/MODEL is looked up in the price book before MODEL. Default: the provider's id, then its kind"`
+	PriceAs       map[string]string `json:"price_as,omitempty" doc:"the price book's entry for a model, as {\"prod-chat\":\"azure/eu/gpt-4o\"}"`
+	PriceFactor   string            `json:"price_factor,omitempty" doc:"a decimal that multiplies its prices, as 0.85"`
+	Headers       map[string]string `json:"headers,omitzero" required:"false" writeOnly:"true" doc:"sent with each request; encrypted at rest and never returned. Left out: the stored ones stay; {}: none"`
+	HeaderNames   []string          `json:"header_names,omitempty" readOnly:"true"`
 	CreatedAt     *time.Time        `json:"created_at,omitempty" readOnly:"true"`
 	UpdatedAt     *time.Time        `json:"updated_at,omitempty" readOnly:"true"`
 }

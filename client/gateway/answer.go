@@ -13,12 +13,15 @@ const (
 	writeWait  = 30 * time.Second // until a client that takes nothing of a piece counts as one that has left
 )
 
-// kept are the headers of a provider's answer that stay here: of the connection, and about the account that pays.
+// kept are the headers of a provider's answer that stay here: those of the connection.
 var kept = []string{"Alt-Svc", "Connection", "Content-Length", "Keep-Alive", "Set-Cookie", "Strict-Transport-Security", "Trailer", "Transfer-Encoding", "Upgrade"}
+
+// ofPayer are parts of the names of headers about the account that pays, which tenants may share.
+var ofPayer = []string{"Organization", "Openai-Project", "Workspace", "Ratelimit", "Anthropic-Priority-", "Anthropic-Fast-"}
 
 func copyHeader(to, from http.Header) {
 	for name, values := range from {
-		if !slices.Contains(kept, name) && !strings.Contains(name, "Organization") {
+		if !slices.Contains(kept, name) && !slices.ContainsFunc(ofPayer, func(part string) bool { return strings.Contains(name, part) }) {
 			to[name] = values
 		}
 	}

@@ -6,12 +6,13 @@
 // # One call
 //
 //  1. The request is read whole. It must be one that can be priced (incoming.go).
-//  2. Its key tells who calls (identity.go). Its model tells which providers can answer (provider.go).
+//  2. Its key tells who calls (identity.go). Its model tells which providers can answer (provider.go),
+//     and each has its own names and factor in the price book (billing.go).
 //  3. client.Transport asks Bursar once, and holds what the call will probably take.
 //  4. The journal has the call before it goes out (journal.go).
 //  5. The first provider that can be reached gets it, with the provider's credential and only
 //     the client's headers that are on a list (outgoing.go). Another provider is tried only if
-//     it is certain that the first has done nothing.
+//     it is certain that the first has done nothing (forward.go, conn.go); the hold then follows.
 //  6. Events pass as they come (answer.go). If the client leaves, the answer is read to its end
 //     or stopped, as the provider is configured.
 //  7. The cost is recorded under the id that the journal has.

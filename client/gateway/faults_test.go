@@ -113,7 +113,7 @@ func TestPicturesWhoseStreamBreaksOffAreCharged(t *testing.T) {
 		want  int64
 	}{
 		{`{"type":"image_generation.partial_image","b64_json":"AAAA"}`, 2},
-		{`{"type":"error","error":{"message":"no"}}`, 0},
+		{`{"type":"image_generation.partial_image","b64_json":"AAAA"}` + "\n\ndata: {\"type\":", 2},
 	} {
 		event = c.event
 		_, h, _ := r.post("/v1/images/generations", `{"model":"m","stream":true,"n":2,"prompt":"x"}`)

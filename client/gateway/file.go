@@ -33,7 +33,7 @@ const (
 //	sinks:
 //	  - {id: traces, type: otlp, url: "https://otel.example.com/v1/traces"}
 //
-// A credential, and a header of a sink, that begins with $ is read from the environment.
+// A credential, and a header of a provider or a sink, that begins with $ is read from the environment.
 type File struct {
 	path string
 	log  *slog.Logger
@@ -131,6 +131,16 @@ func fromEnvironment(s *string) error {
 	return nil
 }
 
+func headersFromEnvironment(whose string, headers map[string]string) (failed error) {
+	for name, value := range headers {
+		if err := fromEnvironment(&value); err != nil {
+			failed = errors.Join(failed, fmt.Errorf("%s: headers: %s: %w", whose, name, err))
+		}
+		headers[name] = value
+	}
+	return failed
+}
+
 func parseFile(text []byte) (*content, error) {
 	c := new(content)
 	d := yaml.NewDecoder(bytes.NewReader(text))
@@ -149,7 +159,7 @@ func parseFile(text []byte) (*content, error) {
 		if err := fromEnvironment(&p.Credential); err != nil {
 			errs = append(errs, fmt.Errorf("provider %s: credential: %w", p.ID, err))
 		}
-		errs = append(errs, p.Validate())
+		errs = append(errs, headersFromEnvironment("provider "+p.ID, p.Headers), p.Validate())
 		if seen[p.ID] {
 			errs = append(errs, fmt.Errorf("provider %s: stands there twice", p.ID))
 		}
@@ -158,13 +168,7 @@ func parseFile(text []byte) (*content, error) {
 	for i := range c.Sinks {
 		s := &c.Sinks[i].Sink
 		s.Content = c.Sinks[i].Privacy != nil && !*c.Sinks[i].Privacy
-		errs = append(errs, s.Validate())
-		for name, value := range s.Headers {
-			if err := fromEnvironment(&value); err != nil {
-				errs = append(errs, fmt.Errorf("sink %s: headers: %s: %w", s.ID, name, err))
-			}
-			s.Headers[name] = value
-		}
+		errs = append(errs, s.Validate(), headersFromEnvironment("sink "+s.ID, s.Headers))
 		c.sinks = append(c.sinks, *s)
 	}
 	return c, errors.Join(errs...)

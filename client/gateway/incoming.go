@@ -45,7 +45,7 @@ func keyOf(r *http.Request) string {
 // readRequest reads the request of a call. Its body takes room, which done gives back once the call is
 // over, even after an error. The error is a *provider.BodyError or errNoRoom.
 func (g *Gateway) readRequest(w http.ResponseWriter, r *http.Request, e *provider.Endpoint) (request *provider.Request, done func(), err error) {
-	body, taken, err := readBody(w, r, &g.bodies)
+	body, taken, err := readBody(w, r, client.MaxBodyOf(e), &g.bodies)
 	done = func() { g.bodies.give(taken) }
 	if err == nil && hasSecret(body) {
 		err = badBody(secretInRequest)
@@ -61,15 +61,15 @@ func badBody(format string, a ...any) error {
 }
 
 // readBody returns the body, decompressed, and how much room it has taken.
-func readBody(w http.ResponseWriter, r *http.Request, room *room) (body []byte, taken int, err error) {
-	var from io.Reader = http.MaxBytesReader(w, r.Body, client.MaxAIBody)
+func readBody(w http.ResponseWriter, r *http.Request, limit int, room *room) (body []byte, taken int, err error) {
+	var from io.Reader = http.MaxBytesReader(w, r.Body, int64(limit))
 	switch encoding := strings.ToLower(r.Header.Get("Content-Encoding")); encoding {
 	case "", "identity":
 	case "gzip":
 		from, err = gzip.NewReader(from)
 	case "zstd":
 		var z *zstd.Decoder
-		if z, err = zstd.NewReader(from, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxMemory(client.MaxAIBody), zstd.WithDecoderMaxWindow(maxZstdWindow)); err == nil {
+		if z, err = zstd.NewReader(from, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxMemory(uint64(limit)), zstd.WithDecoderMaxWindow(maxZstdWindow)); err == nil {
 			defer z.Close()
 			from = z
 		}
@@ -77,7 +77,7 @@ func readBody(w http.ResponseWriter, r *http.Request, room *room) (body []byte, 
 		return nil, 0, badBody("Content-Encoding %q is not understood. Send gzip, zstd, or the body as it is.", encoding)
 	}
 	if err == nil {
-		c := &counted{from: io.LimitReader(from, client.MaxAIBody+1), room: room}
+		c := &counted{from: io.LimitReader(from, int64(limit)+1), room: room}
 		body, err = io.ReadAll(c)
 		taken = c.taken
 	}
@@ -85,8 +85,8 @@ func readBody(w http.ResponseWriter, r *http.Request, room *room) (body []byte, 
 		return nil, taken, err
 	}
 	_, over := errors.AsType[*http.MaxBytesError](err)
-	if over || len(body) > client.MaxAIBody || errors.Is(err, zstd.ErrDecoderSizeExceeded) {
-		return nil, taken, &provider.BodyError{TooLarge: true, Message: fmt.Sprintf("The request is over %d MiB.", client.MaxAIBody>>20)}
+	if over || len(body) > limit || errors.Is(err, zstd.ErrDecoderSizeExceeded) {
+		return nil, taken, &provider.BodyError{TooLarge: true, Message: fmt.Sprintf("The request is over %d MiB.", limit>>20)}
 	}
 	if err != nil {
 		return nil, taken, badBody("The body cannot be read: %v.", err)
@@ -115,8 +115,8 @@ func metadata(r *http.Request) (map[string]string, error) {
 		if !ok || name == "" {
 			return nil, badBody("%s: %q is not name=value.", headerMetadata, pair)
 		}
-		if name == "answer" { // it says who may read a stored response
-			return nil, badBody("%s: the name answer is the gateway's own. Choose another.", headerMetadata)
+		if name == "answer" || name == metadataThread { // it says who may read a stored response
+			return nil, badBody("%s: the name %s is the gateway's own. Choose another.", headerMetadata, name)
 		}
 		m[name] = value
 	}

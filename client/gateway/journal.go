@@ -1,29 +1,21 @@
 package gateway
 
 import (
-	"bufio"
-	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync"
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
 )
 
-// The journal makes every billed call stand in the ledger once, although this process may end at any moment. It has one
-// JSON object a line:
-//
-//	{"begin":{…}}                       an event as it is true if nothing is ever heard of the call again
-//	{"progress":"ID","usage":{…},"answer":"resp_…"}   what came of the answer until now
-//	{"settle":{…}}                      the event as it will be sent, again and again under the same id
-//	{"end":"ID"}                        the ledger has it, or the call cost nothing
+// The journal makes every billed call stand in the ledger once, although this process may end at any moment.
+// journal_file.go has its format.
 //
 // Lines are handed to the kernel before what they announce is done, which outlives the process. What a
 // crash of the machine takes with it is charged by the node that holds the reservation. There are ids,
@@ -31,16 +23,16 @@ import (
 //
 // Invariant: of each call that was begun and not ended, calls has what the file says.
 const (
-	journalFile     = "calls"
-	journalLine     = 64 << 10               // bytes, of an event at most
 	journalFlush    = 500 * time.Millisecond // how much of a stream's progress a crash may forget
 	journalMinClean = 4 << 20                // bytes, below which the file is not written anew
+	journalResend   = 15 * time.Second       // until an event that an older node has refused is sent again
 )
 
 // journal implements client.Journal.
 type journal struct {
 	path     string
 	log      *slog.Logger
+	client   *client.Client
 	recorder *client.Recorder
 
 	mu      sync.Mutex
@@ -62,16 +54,8 @@ type entry struct {
 	Answer  string
 	Settled bool
 	noted   bool // Used has changed since it was written
-}
-
-// line is one line of the file.
-type line struct {
-	Begin    *client.Event `json:"begin,omitempty"`
-	Settle   *client.Event `json:"settle,omitempty"`
-	Progress string        `json:"progress,omitempty"`
-	Usage    client.Usage  `json:"usage,omitempty"`
-	Answer   string        `json:"answer,omitempty"`
-	End      string        `json:"end,omitempty"`
+	plain   bool // it was last sent in the form of older nodes
+	waits   bool // an older node has refused it, and it is not on its way
 }
 
 // openJournal opens the journal in dir, which must be this process's alone. The calls that the process
@@ -80,7 +64,7 @@ func openJournal(dir string, c *client.Client, log *slog.Logger) (*journal, erro
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, err
 	}
-	j := &journal{path: filepath.Join(dir, journalFile), log: log, calls: map[string]*entry{}, stop: make(chan struct{})}
+	j := &journal{path: filepath.Join(dir, journalFile), log: log, client: c, calls: map[string]*entry{}, stop: make(chan struct{})}
 	if err := j.read(); err != nil {
 		return nil, fmt.Errorf("reading the journal of calls: %w", err)
 	}
@@ -89,6 +73,7 @@ func openJournal(dir string, c *client.Client, log *slog.Logger) (*journal, erro
 		return nil, fmt.Errorf("writing the journal of calls: %w", err)
 	}
 	j.stopped.Go(j.run)
+	j.stopped.Go(j.resend)
 	return j, nil
 }
 
@@ -125,6 +110,9 @@ func (e *entry) last() client.Event {
 	if e.Used != nil {
 		event.Usage, event.Basis = e.Used, client.BasisCounted
 	}
+	if e.Used != nil && len(event.Parts) > 0 { // the journal does not know whether they ran
+		event.Parts, event.Uncertain = nil, []string{"parts"}
+	}
 	return event
 }
 
@@ -153,8 +141,14 @@ func (j *journal) Begin(e client.Event) error {
 func (j *journal) Progress(id string, used client.Usage, answer string) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	if e := j.calls[id]; e != nil {
-		e.Used, e.Answer, e.noted = used, answer, true
+	e := j.calls[id]
+	if e == nil {
+		return
+	}
+	stored := e.Answer == "" && strings.HasPrefix(answer, "resp_")
+	e.Used, e.Answer, e.noted = used, answer, !stored
+	if stored { // the next process can ask for it, if it has the id
+		_ = j.write(line{Progress: id, Usage: used, Answer: answer}) // a failure has the file written anew
 	}
 }
 
@@ -189,12 +183,15 @@ func (j *journal) end(id string) {
 		return
 	}
 	delete(j.calls, id)
-	j.pending = append(appendLine(j.pending, line{End: id}), '\n')
+	j.pending = appendLine(j.pending, line{End: id})
 }
 
 // rejected forgets an event that the ledger will never take. If it has one under the same id with other amounts, the
 // process before has sent that, or a node has charged what was held. An adjustment can correct it.
 func (j *journal) rejected(e client.Event, why client.Rejection) {
+	if j.keepForNewerNode(e.ID, why) {
+		return
+	}
 	if why.Code == "id_conflict" {
 		j.log.Warn("the ledger has a call with other amounts than these", "event", e.ID, "account", e.Account, "usage", e.Usage, "basis", e.Basis)
 	} else {
@@ -203,28 +200,53 @@ func (j *journal) rejected(e client.Event, why client.Rejection) {
 	j.end(e.ID)
 }
 
-func appendLine(to []byte, l line) []byte {
-	b, _ := json.Marshal(l) // strings, numbers and times of this century do not fail
-	return append(to, b...)
+// keepForNewerNode reports whether an event was refused because the node is older than this gateway. It
+// is sent in the older form if that says the same, and otherwise stays until a node takes it.
+func (j *journal) keepForNewerNode(id string, why client.Rejection) bool {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	e := j.calls[id]
+	if e == nil || !why.RefusesNewFields() && (!e.plain || why.Code == "id_conflict") {
+		return false
+	}
+	plain, same := e.Event.Plain()
+	if e.plain = same && !e.plain; e.plain {
+		go func() { _ = j.recorder.Record(context.Background(), plain) }() // if that fails, the next start sends it
+		return true
+	}
+	e.waits = true
+	j.log.Warn("a node is too old for a call's event: it stays in the journal until the nodes are upgraded", "event", id, "account", e.Event.Account)
+	return true
 }
 
-// write hands a line to the kernel, with those that were pending.
-func (j *journal) write(l line) error {
-	j.pending = append(appendLine(j.pending, l), '\n')
-	return j.flush()
-}
-
-func (j *journal) flush() error {
-	if len(j.pending) == 0 {
-		return j.failed
+// resend sends the events that wait for a newer node, and keeps their holds: a node would charge one that
+// expires in the event's place.
+func (j *journal) resend() {
+	ticker := time.NewTicker(journalResend)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-j.stop:
+			return
+		case <-ticker.C:
+		}
+		var waiting []client.Event
+		j.mu.Lock()
+		for _, e := range j.calls {
+			if e.waits {
+				e.waits, waiting = false, append(waiting, e.Event)
+			}
+		}
+		j.mu.Unlock()
+		for _, e := range waiting {
+			if e.Reservation != "" {
+				_, _ = j.client.ExtendReservation(context.Background(), e.Reservation, time.Hour) // that outlasts a restart
+			}
+			if j.recorder.Record(context.Background(), e) != nil {
+				return // it is closed
+			}
+		}
 	}
-	if j.failed == nil {
-		n, err := j.file.Write(j.pending)
-		j.size += int64(n)
-		j.failed = err
-	}
-	j.pending = j.pending[:0]
-	return j.failed
 }
 
 // run writes progress now and then, and the file anew when most of it is of the past.
@@ -241,7 +263,7 @@ func (j *journal) run() {
 		for id, e := range j.calls {
 			if e.noted {
 				e.noted = false
-				j.pending = append(appendLine(j.pending, line{Progress: id, Usage: e.Used, Answer: e.Answer}), '\n')
+				j.pending = appendLine(j.pending, line{Progress: id, Usage: e.Used, Answer: e.Answer})
 			}
 		}
 		live := int64(len(j.calls)) * 1024
@@ -253,84 +275,6 @@ func (j *journal) run() {
 			j.log.Error("the journal of calls cannot be written: no call is taken until it can", "error", err)
 		}
 		j.mu.Unlock()
-	}
-}
-
-// rewrite replaces the file by one that has only the calls that have not ended.
-func (j *journal) rewrite() error {
-	next := j.path + ".next"
-	f, err := os.OpenFile(next, os.O_CREATE|os.O_TRUNC|os.O_WRONLY|os.O_APPEND, 0o600)
-	if err != nil {
-		return err
-	}
-	w := bufio.NewWriter(f)
-	var buf []byte
-	size := 0
-	for id, e := range j.calls {
-		l := line{Begin: &e.Event}
-		if e.Settled {
-			l = line{Settle: &e.Event}
-		}
-		buf = append(appendLine(buf[:0], l), '\n')
-		if e.Used != nil && !e.Settled {
-			buf = append(appendLine(buf, line{Progress: id, Usage: e.Used, Answer: e.Answer}), '\n')
-		}
-		size += len(buf)
-		w.Write(buf)
-	}
-	if err = errors.Join(w.Flush()); err == nil {
-		err = os.Rename(next, j.path)
-	}
-	if err != nil {
-		f.Close()
-		return err
-	}
-	if j.file != nil {
-		j.file.Close()
-	}
-	j.file, j.size, j.failed, j.pending = f, int64(size), nil, j.pending[:0]
-	return nil
-}
-
-// read reads what the process before has left. A last line without its end was never acted upon.
-func (j *journal) read() error {
-	f, err := os.Open(j.path)
-	if errors.Is(err, os.ErrNotExist) {
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	defer f.Close()
-	for r := bufio.NewReaderSize(f, journalLine); ; {
-		text, err := r.ReadBytes('\n')
-		if err == io.EOF {
-			return nil
-		}
-		if err != nil {
-			return err
-		}
-		var l line
-		if err := json.Unmarshal(bytes.TrimSpace(text), &l); err != nil {
-			j.log.Error("a line of the journal of calls is damaged and left out", "error", err)
-			continue
-		}
-		j.apply(l)
-	}
-}
-
-func (j *journal) apply(l line) {
-	switch {
-	case l.Begin != nil:
-		j.calls[l.Begin.ID] = &entry{Event: *l.Begin}
-	case l.Settle != nil:
-		j.calls[l.Settle.ID] = &entry{Event: *l.Settle, Settled: true}
-	case l.Progress != "":
-		if e := j.calls[l.Progress]; e != nil && !e.Settled {
-			e.Used, e.Answer = l.Usage, l.Answer
-		}
-	case l.End != "":
-		delete(j.calls, l.End)
 	}
 }
 

@@ -18,6 +18,7 @@ type metrics struct {
 	first     *prometheus.HistogramVec
 	tokens    *prometheus.CounterVec // by provider and capability
 	uncertain *prometheus.CounterVec // by provider and basis
+	unclear   *prometheus.CounterVec // by provider
 	hangups   *prometheus.CounterVec
 	untold    *prometheus.CounterVec // by why
 	all       []prometheus.Collector
@@ -33,6 +34,7 @@ func newMetrics() *metrics {
 		refused:   counter("refusals_total", "Calls that the gateway refused, by Bursar's code.", "code"),
 		tokens:    counter("tokens_total", "Tokens of calls that have ended.", "provider", "capability"),
 		uncertain: counter("usage_missing_total", "Calls whose provider has not told their usage, by how it is known instead.", "provider", "basis"),
+		unclear:   counter("uncertain_total", "Calls whose response had something billable that the gateway does not understand.", "provider"),
 		untold:    counter("untold_total", "Calls that a sink wanted to hear of and did not.", "why"),
 		hangups:   counter("hangups_total", "Answers whose clients left before their end.", "provider"),
 		first: prometheus.NewHistogramVec(prometheus.HistogramOpts{
@@ -40,7 +42,7 @@ func newMetrics() *metrics {
 			Buckets: []float64{.01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10, 30, 60, 120},
 		}, []string{"provider"}),
 	}
-	m.all = []prometheus.Collector{m.running, m.calls, m.refused, m.tokens, m.uncertain, m.hangups, m.untold, m.first}
+	m.all = []prometheus.Collector{m.running, m.calls, m.refused, m.tokens, m.uncertain, m.unclear, m.hangups, m.untold, m.first}
 	return m
 }
 
@@ -82,8 +84,12 @@ func (m *metrics) settled(e client.Event) {
 	if provider == "" {
 		return // the call was never made
 	}
+	total := sum(e.Usage, e.Parts)
 	for _, capability := range []string{"input_tokens", "cached_tokens", "output_tokens"} {
-		m.tokens.WithLabelValues(provider, capability).Add(float64(e.Usage[capability]))
+		m.tokens.WithLabelValues(provider, capability).Add(float64(total[capability]))
+	}
+	if len(e.Uncertain) > 0 {
+		m.unclear.WithLabelValues(provider).Inc()
 	}
 	if e.Basis != client.BasisTold {
 		m.uncertain.WithLabelValues(provider, e.Basis).Inc()

@@ -39,7 +39,7 @@ func (g *Gateway) response(w http.ResponseWriter, r *http.Request, id string) {
 	if made != nil {
 		for _, p := range g.opts.Providers.Providers(who.Account) {
 			if p.is(made.Provider, made.Scope) {
-				g.fetch(w, r, route{Provider: &p})
+				g.fetch(w, r, route{Provider: &p}, made)
 				return
 			}
 		}
@@ -62,12 +62,13 @@ func (g *Gateway) mayRead(ctx context.Context, who client.CheckRequest, model st
 	return nil
 }
 
-// fetch passes on a provider's answer to a request that costs nothing.
-func (g *Gateway) fetch(w http.ResponseWriter, r *http.Request, from route) {
+// fetch passes on a provider's copy of a stored response. That costs nothing, and may show what the response cost.
+func (g *Gateway) fetch(w http.ResponseWriter, r *http.Request, from route, made *client.StoredResponse) {
 	out, err := outgoing(r.Context(), r, from)
 	if err == nil {
 		var resp *http.Response
 		if resp, err = g.base(from).RoundTrip(out); err == nil {
+			resp.Body = g.transport.Watch(made.Account, made.ID, resp.Body)
 			relay(w, resp, false, nil)
 			return
 		}

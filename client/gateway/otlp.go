@@ -3,9 +3,13 @@ package gateway
 import (
 	"crypto/rand"
 	"encoding/hex"
+	"maps"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/bursar-dev/bursar/client"
 )
 
 // The JSON of OpenTelemetry's protocol, as far as a span of a call needs it. Names of attributes are those of the GenAI
@@ -79,9 +83,7 @@ func spans(calls []*Told) *otlpTraces {
 		s.text("gen_ai.provider.name", c.Provider)
 		s.text("gen_ai.request.model", c.Model)
 		s.text("gen_ai.response.id", c.Metadata["answer"])
-		s.number("gen_ai.usage.input_tokens", c.Usage["input_tokens"])
-		s.number("gen_ai.usage.output_tokens", c.Usage["output_tokens"])
-		s.number("gen_ai.usage.cache_read.input_tokens", c.Usage["cached_tokens"])
+		s.bill(c)
 		s.number("http.response.status_code", int64(c.Status))
 		s.number("bursar.first_byte_ms", c.FirstMS)
 		s.text("bursar.event_id", c.Event)
@@ -95,6 +97,47 @@ func spans(calls []*Told) *otlpTraces {
 	}
 	r.ScopeSpans = []otlpScope{scope}
 	return &otlpTraces{[]otlpResource{r}}
+}
+
+// bill adds what a call was billed for. The token counts are of all its parts together.
+func (a *otlpAttributes) bill(c *Told) {
+	total := sum(c.Usage, c.Parts)
+	a.text("gen_ai.response.model", c.ServedModel)
+	a.number("gen_ai.usage.input_tokens", total["input_tokens"])
+	a.number("gen_ai.usage.output_tokens", total["output_tokens"])
+	a.number("gen_ai.usage.cache_read.input_tokens", total["cached_tokens"])
+	a.text("bursar.service_tier", c.ServiceTier)
+	a.text("bursar.speed", c.Speed)
+	a.text("bursar.region", c.Region)
+	a.text("bursar.size", c.Size)
+	a.text("bursar.quality", c.Quality)
+	a.text("bursar.basis", c.Basis)
+	a.text("bursar.uncertain", strings.Join(c.Uncertain, ","))
+	if c.CostStated {
+		a.text("bursar.stated_cost_usd", client.Dollars(c.Usage["usd"]))
+	}
+	for i, p := range c.Parts {
+		part := "bursar.parts." + strconv.Itoa(i) + "."
+		a.text(part+"model", p.Model)
+		for _, name := range slices.Sorted(maps.Keys(p.Usage)) {
+			a.number(part+name, p.Usage[name])
+		}
+	}
+}
+
+// sum returns the usage of a call with that of its parts.
+func sum(own client.Usage, parts []client.Part) client.Usage {
+	if len(parts) == 0 {
+		return own
+	}
+	total := client.Usage{}
+	maps.Copy(total, own)
+	for _, p := range parts {
+		for name, amount := range p.Usage {
+			total[name] += amount
+		}
+	}
+	return total
 }
 
 func nano(t time.Time) string { return strconv.FormatInt(t.UnixNano(), 10) }

@@ -11,7 +11,23 @@ import (
 
 // forwarded has the client's headers that a provider gets. All others stay here. They may contain a
 // secret, or choose another account at the provider than the one that pays.
-var forwarded = []string{"Accept", "Anthropic-Beta", "Anthropic-Version", "Openai-Beta", "User-Agent"}
+var forwarded = []string{"Accept", "Anthropic-Beta", "Anthropic-Version", "Openai-Beta", "Traceparent", "Tracestate", "User-Agent", "X-Client-Request-Id"}
+
+// readParameters are those of a request that reads a stored response, or resumes its stream.
+var readParameters = []string{"include", "include[]", "include_obfuscation", "starting_after", "stream"}
+
+// query returns the client's parameters that a provider gets. Others might choose a model or an account.
+func query(in *http.Request) string {
+	kept := url.Values{}
+	for name, values := range in.URL.Query() {
+		if name == "beta" && values[0] == "true" {
+			kept.Set(name, "true")
+		} else if in.Method == http.MethodGet && responseID(in) != "" && slices.Contains(readParameters, name) {
+			kept[name] = slices.DeleteFunc(values, func(v string) bool { return hasSecret([]byte(v)) })
+		}
+	}
+	return kept.Encode()
+}
 
 // outgoing makes the request for a provider, without its body.
 func outgoing(ctx context.Context, in *http.Request, to route) (*http.Request, error) {
@@ -27,9 +43,7 @@ func outgoing(ctx context.Context, in *http.Request, to route) (*http.Request, e
 	if err != nil {
 		return nil, err
 	}
-	if in.URL.Query().Get("beta") == "true" { // the only parameter that a client of either company sends
-		u.RawQuery = "beta=true"
-	}
+	u.RawQuery = query(in)
 	out, err := http.NewRequestWithContext(ctx, in.Method, u.String(), nil)
 	if err != nil {
 		return nil, err
@@ -45,6 +59,9 @@ func outgoing(ctx context.Context, in *http.Request, to route) (*http.Request, e
 		} else {
 			out.Header.Set("Authorization", "Bearer "+to.Credential)
 		}
+	}
+	for name, value := range to.Headers {
+		out.Header.Set(name, value)
 	}
 	return out, nil
 }

@@ -37,6 +37,11 @@ type Provider struct {
 	Priority   int               `json:"priority" yaml:"priority"` // the lowest is asked first, after the account's own
 	OnHangup   string            `json:"on_hangup" yaml:"on_hangup"`
 	Own        bool              `json:"-" yaml:"-"` // of the account that calls, not of all
+
+	Headers     map[string]string `json:"headers" yaml:"headers"`           // that go out with each request; as secret as Credential
+	PricePrefix string            `json:"price_prefix" yaml:"price_prefix"` // of its models in the price book; empty: ID, then Kind
+	PriceAs     map[string]string `json:"price_as" yaml:"price_as"`         // model → its entry in the price book
+	PriceFactor string            `json:"price_factor" yaml:"price_factor"` // a decimal that multiplies its prices
 }
 
 // scope tells apart providers of the same id. An account chooses the ids and the servers of its own.
@@ -111,6 +116,8 @@ func (p *Provider) Validate() error {
 	default:
 		bad("on_hangup", "%q is neither cancel nor finish", p.OnHangup)
 	}
+	p.validatePrices(bad)
+	p.validateHeaders(bad)
 	return errors.Join(errs...)
 }
 

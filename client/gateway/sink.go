@@ -89,4 +89,17 @@ type Told struct {
 	Prompt    string            `json:"prompt,omitempty"`
 	Answer    string            `json:"answer,omitempty"`
 	Truncated bool              `json:"truncated,omitempty"` // of Prompt and Answer only the beginnings are there
+
+	// As in the call's event. Usage is that of Model; Parts come on top.
+	ServedModel   string               `json:"served_model,omitempty"`
+	ServiceTier   string               `json:"service_tier,omitempty"`
+	Speed         string               `json:"speed,omitempty"`
+	Region        string               `json:"region,omitempty"`
+	Size          string               `json:"size,omitempty"`
+	Quality       string               `json:"quality,omitempty"`
+	Basis         string               `json:"basis,omitempty"`
+	Parts         []client.Part        `json:"parts,omitempty"`
+	CostStated    bool                 `json:"cost_stated,omitempty"`
+	Uncertain     []string             `json:"uncertain,omitempty"`
+	ProviderUsage client.ProviderUsage `json:"provider_usage,omitempty"` // only of an uncertain call
 }

@@ -51,7 +51,8 @@ type told struct {
 	Told
 	to      []Sink
 	content bool
-	waits   int // for one or both of them
+	waits   int  // for one or both of them
+	billed  bool // what it has cost is known
 }
 
 // mouth is one sink's queue.
@@ -122,7 +123,7 @@ func (t *teller) passed(c *told, after time.Duration) {
 	}
 }
 
-// failed tells of a call that no provider has answered well. It has cost nothing.
+// failed tells of a call that no provider has answered well. Unless it was settled before, it has cost nothing.
 func (t *teller) failed(c *told, provider string, resp *http.Response, after time.Duration) {
 	if c == nil {
 		return
@@ -131,19 +132,38 @@ func (t *teller) failed(c *told, provider string, resp *http.Response, after tim
 		c.Status = resp.StatusCode
 	}
 	c.Provider = provider
-	t.part(c)
+	t.dropped(c.Event)
 	t.passed(c, after)
 }
 
 // settled adds what a call has cost.
 func (t *teller) settled(e client.Event) {
+	t.bill(e.ID, func(c *Told) {
+		c.Usage, c.Metadata, c.Model, c.ServedModel, c.Basis = e.Usage, e.Metadata, e.Model, e.ServedModel, e.Basis
+		c.ServiceTier, c.Speed, c.Region, c.Size, c.Quality = e.ServiceTier, e.Speed, e.Region, e.Size, e.Quality
+		c.Parts, c.CostStated, c.Uncertain = e.Parts, e.CostStated, e.Uncertain
+		if len(e.Uncertain) > 0 {
+			c.ProviderUsage = e.ProviderUsage
+		}
+	})
+}
+
+// dropped notes that a call has cost nothing.
+func (t *teller) dropped(id string) { t.bill(id, func(*Told) {}) }
+
+// bill has add say what a call has cost, unless that is known.
+func (t *teller) bill(id string, add func(*Told)) {
 	t.mu.Lock()
-	c := t.calls[e.ID]
-	if c != nil {
-		c.Usage, c.Metadata, c.Model = e.Usage, e.Metadata, e.Model
+	c := t.calls[id]
+	first := c != nil && !c.billed
+	if first {
+		c.billed = true
+		add(&c.Told)
 	}
 	t.mu.Unlock()
-	t.part(c)
+	if first {
+		t.part(c)
+	}
 }
 
 // part notes that one of the things that a call waits for has come.

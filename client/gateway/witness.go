@@ -28,8 +28,17 @@ func (w witness) Settle(e client.Event) {
 	w.g.teller.settled(e)
 }
 
+// Drop implements client.Journal.
+func (w witness) Drop(id string) {
+	w.journal.Drop(id)
+	w.g.teller.dropped(id)
+}
+
+// metadataThread marks a call whose message Anthropic stores, so that a later call can continue it.
+const metadataThread = "provider_thread"
+
 func (w witness) made(e client.Event, answer string, used client.Usage) {
-	if strings.HasPrefix(answer, "resp_") {
+	if strings.HasPrefix(answer, "resp_") || answer != "" && e.Metadata[metadataThread] != "" {
 		w.g.responses.made(client.StoredResponse{
 			ID: answer, Account: e.Account, Provider: e.Metadata["provider"], Scope: e.Metadata["provider_scope"],
 			Model: e.Model, Tokens: used["input_tokens"] + used["output_tokens"],

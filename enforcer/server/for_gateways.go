@@ -139,8 +139,9 @@ func (r *request) sendJSON(v any) *problem {
 func GatewaySetup(v *fsm.View, account string) (out client.GatewaySetup) {
 	s := gateway.Of(v)
 	for _, p := range append(s.Providers(account), s.Providers("")...) {
-		out.Providers = append(out.Providers, client.SealedProvider{Account: p.Account, Sealed: p.Sealed, Provider: client.Provider{
+		out.Providers = append(out.Providers, client.SealedProvider{Account: p.Account, Sealed: p.Sealed, SealedHeaders: p.SealedHeaders, Provider: client.Provider{
 			ID: p.ID, Kind: p.Kind, BaseURL: p.BaseURL, Models: p.Models, Aliases: p.Aliases, Priority: int(p.Priority), OnHangup: p.OnHangup,
+			PricePrefix: p.PricePrefix, PriceAs: p.PriceAs, PriceFactor: p.PriceFactor,
 		}})
 	}
 	for _, k := range s.Sinks(account) {

@@ -14,11 +14,19 @@ const (
 
 // Command changes one provider or one sink, or adds responses. Exactly one field is set.
 type Command struct {
-	PutProvider    *Provider  `msgpack:"pp,omitempty"` // without Sealed it keeps the credential that it has, if the server stays
+	PutProvider    *Provider  `msgpack:"pp,omitempty"` // without Sealed it keeps its credential, and without SealedHeaders its headers, if the server stays
 	DeleteProvider *Name      `msgpack:"dp,omitempty"`
 	PutSink        *Sink      `msgpack:"ps,omitempty"` // without Sealed it keeps the headers that it has, if the server stays
 	DeleteSink     *Name      `msgpack:"ds,omitempty"`
 	PutResponses   []Response `msgpack:"pr,omitempty"`
+}
+
+// Needs implements fsm.Versioned.
+func (c Command) Needs() fsm.Version {
+	if p := c.PutProvider; p != nil && (p.PricePrefix != "" || len(p.PriceAs) > 0 || p.PriceFactor != "" || len(p.SealedHeaders) > 0) {
+		return fsm.Version2
+	}
+	return fsm.Version1
 }
 
 // Name names a provider or a sink.
@@ -45,12 +53,7 @@ func (s *State) Plan(v fsm.ModuleView, command []byte) (fsm.Plan, *fsm.Error) {
 				return
 			}
 			p.CreatedAt = old.CreatedAt
-			if p.Sealed == nil && len(old.Sealed) > 0 {
-				if p.Kind != old.Kind || server(p.BaseURL) != server(old.BaseURL) {
-					f.Add("credential", "the stored one is not sent to another server or kind; give it again, or delete the provider first if it needs none")
-				}
-				p.Sealed = old.Sealed
-			}
+			p.keepSecrets(old, f)
 		}, p, s, rowProvider, "provider")
 	case c.PutSink != nil:
 		k := c.PutSink
@@ -75,6 +78,23 @@ func (s *State) Plan(v fsm.ModuleView, command []byte) (fsm.Plan, *fsm.Error) {
 		return remove(s.sinks, place{c.DeleteSink.Account, c.DeleteSink.ID}, s, rowSink, "sink")
 	}
 	return fsm.Plan{}, &fsm.Error{Code: fsm.CodeCorrupt, Message: "the command is empty"}
+}
+
+// keepSecrets takes over the secrets that p leaves out. They never follow a provider to another server.
+func (p *Provider) keepSecrets(old *Provider, f *fsm.Faults) {
+	moved := p.Kind != old.Kind || server(p.BaseURL) != server(old.BaseURL)
+	if p.Sealed == nil && len(old.Sealed) > 0 {
+		if moved {
+			f.Add("credential", "the stored one is not sent to another server or kind; give it again, or delete the provider first if it needs none")
+		}
+		p.Sealed = old.Sealed
+	}
+	if p.SealedHeaders == nil && len(old.Headers) > 0 {
+		if moved {
+			f.Add("headers", "the stored ones are not sent to another server or kind; give them again, or {} for none")
+		}
+		p.SealedHeaders, p.Headers = old.SealedHeaders, old.Headers
+	}
 }
 
 // documented is what the audit trail keeps of a provider or a sink.
@@ -138,10 +158,20 @@ func documentOf[T any](item *T) any {
 }
 
 func (p *Provider) document() any {
-	return map[string]any{
+	d := map[string]any{
 		"id": p.ID, "kind": p.Kind, "base_url": p.BaseURL, "credential_set": len(p.Sealed) > 0, "models": p.Models, "aliases": p.Aliases,
 		"priority": p.Priority, "on_hangup": p.OnHangup,
 	}
+	set := func(name string, value any, size int) {
+		if size > 0 { // a provider without them is audited as at cluster version 1
+			d[name] = value
+		}
+	}
+	set("price_prefix", p.PricePrefix, len(p.PricePrefix))
+	set("price_as", p.PriceAs, len(p.PriceAs))
+	set("price_factor", p.PriceFactor, len(p.PriceFactor))
+	set("headers", p.Headers, len(p.Headers))
+	return d
 }
 
 func (k *Sink) document() any {

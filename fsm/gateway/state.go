@@ -25,6 +25,13 @@ type Provider struct {
 	OnHangup  string            `msgpack:"h"`
 	CreatedAt int64             `msgpack:"t"` // Unix milliseconds
 	UpdatedAt int64             `msgpack:"d"`
+
+	// From cluster version 2 on.
+	PricePrefix   string            `msgpack:"pp,omitempty"`
+	PriceAs       map[string]string `msgpack:"pa,omitempty"`
+	PriceFactor   string            `msgpack:"pf,omitempty"`
+	SealedHeaders []byte            `msgpack:"hs,omitempty"` // as a JSON object; see ProviderHeadersField
+	Headers       []string          `msgpack:"hn,omitempty"` // their names, ascending
 }
 
 // Sink is a place that gets copies of an account's calls.
@@ -45,6 +52,9 @@ type Sink struct {
 // CredentialField and HeadersField are the places that secrets are sealed for.
 func CredentialField(provider string) string { return "provider/" + provider }
 func HeadersField(sink string) string        { return "sink/" + sink }
+
+// ProviderHeadersField is the place that a provider's headers are sealed for.
+func ProviderHeadersField(provider string) string { return "provider-headers/" + provider }
 
 // place is an account and an id.
 type place struct{ account, id string }

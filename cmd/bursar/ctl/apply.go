@@ -23,7 +23,7 @@ const (
 // applyCmd creates or changes what a file lists. To apply it again changes nothing. What the file
 // does not list stays as it is.
 type applyCmd struct {
-	File     string `short:"f" required:"" help:"YAML or JSON with entity_types, capabilities and accounts, or a file of lines (.ndjson, .jsonl) of any size; - reads standard input." placeholder:"FILE"`
+	File     string `short:"f" required:"" help:"YAML or JSON with entity_types, capabilities, providers and accounts, or a file of lines (.ndjson, .jsonl) of any size; - reads standard input." placeholder:"FILE"`
 	Lines    bool   `help:"The file is one of lines, whatever its name is."`
 	FromLine int    `help:"Of a file of lines: write from this line on, as a run that was cut off said." default:"1" placeholder:"N"`
 	AdminFlags
@@ -37,6 +37,8 @@ func (*applyCmd) Help() string {
     - {id: team, parents: [account]}
   capabilities:
     - {id: audio, unit: second, decimals: 3}
+  providers:
+    - {id: groq, kind: openai, base_url: "https://api.groq.com/openai/v1", credential: $GROQ_API_KEY, price_factor: "0.9"}
   accounts:
     - id: acme
       name: Acme
@@ -50,6 +52,7 @@ func (*applyCmd) Help() string {
         - {name: ci, entity: team-a, policies: [careful]}
 
 A key is known by its entity and its name. The secret of one that is made is printed once.
+An account may list providers of its own. A credential or a header that begins with $ is read from the environment.
 
 A file of lines has one JSON object a line and may be of any size. Parents come before their children or at most some
 hundred lines after; entities and assignments belong to the account named last. Applying it again changes nothing:
@@ -65,6 +68,7 @@ hundred lines after; entities and assignments belong to the account named last. 
 type configuration struct {
 	EntityTypes  []entityTypeSpec `yaml:"entity_types"`
 	Capabilities []capabilitySpec `yaml:"capabilities"`
+	Providers    []providerSpec   `yaml:"providers"`
 	Accounts     []accountSpec    `yaml:"accounts"`
 }
 
@@ -88,6 +92,7 @@ type accountSpec struct {
 	Assignments []assignmentSpec `yaml:"assignments" json:"assignments"`
 	Policies    []policySpec     `yaml:"policies" json:"-"`
 	Keys        []keySpec        `yaml:"keys" json:"-"`
+	Providers   []providerSpec   `yaml:"providers" json:"-"`
 }
 
 type entitySpec struct {
@@ -231,6 +236,7 @@ type applied struct {
 	Assignments  int `json:"assignments"`
 	Policies     int `json:"policies"`
 	Keys         int `json:"keys"`
+	Providers    int `json:"providers,omitempty"`
 
 	Secrets []newSecret `json:"secrets,omitempty"` // of keys that were made
 }
@@ -252,6 +258,9 @@ func (a *applied) String() string {
 		a.EntityTypes, a.Capabilities, a.Accounts, a.Entities, a.Assignments)
 	if a.Policies+a.Keys > 0 {
 		text = fmt.Sprintf("%s, policies %d, keys %d.", strings.TrimSuffix(text, "."), a.Policies, a.Keys)
+	}
+	if a.Providers > 0 {
+		text = fmt.Sprintf("%s, providers %d.", strings.TrimSuffix(text, "."), a.Providers)
 	}
 	for _, k := range a.Secrets {
 		text += fmt.Sprintf("\nNew key %s of %s in %s: %s", k.Name, k.Entity, k.Account, k.Secret)
@@ -275,11 +284,15 @@ func (f *configuration) apply(ctx context.Context, s *Conn, done *applied) error
 		done.Capabilities += len(batch)
 	}
 	for _, a := range f.Accounts {
-		if err := a.apply(ctx, s, done); err != nil {
+		err := a.apply(ctx, s, done)
+		if err == nil {
+			err = applyProviders(ctx, s, a.ID, a.Providers, done)
+		}
+		if err != nil {
 			return fmt.Errorf("account %s: %w", a.ID, err)
 		}
 	}
-	return nil
+	return applyProviders(ctx, s, "", f.Providers, done)
 }
 
 func (a *accountSpec) apply(ctx context.Context, s *Conn, done *applied) error {

@@ -76,7 +76,7 @@ type policySetCmd struct {
 	Rate        []string `sep:"none" help:"A rate limit, as requests=60/minute; repeatable. Up to as much again may pass at once: write requests=60/minute,10 for a burst of 10." placeholder:"CAPABILITY=LIMIT/PERIOD"`
 	Concurrent  int64    `help:"Most reservations that may live at once." placeholder:"N"`
 	Observe     bool     `help:"Refuse nothing, and list what would have been refused."`
-	FullHolds   bool     `help:"Let AI calls hold all that an answer in one piece may take, and not what such calls usually take."`
+	FullHolds   bool     `help:"Let AI calls, streams too, reserve their whole output limit and all input at the uncached price, and not what such calls usually take."`
 	Default     bool     `help:"Make it the account's default, which counts for every call, after all other policies."`
 	budgetFlags
 	AdminFlags

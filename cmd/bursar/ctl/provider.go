@@ -3,6 +3,7 @@ package ctl
 import (
 	"context"
 	"fmt"
+	"maps"
 	"strings"
 
 	"github.com/alecthomas/kong"
@@ -36,6 +37,11 @@ type providerSetCmd struct {
 	Alias          map[string]string `help:"What clients may say for a model, as fast=gpt-4o-mini; repeatable." placeholder:"NAME=MODEL"`
 	Priority       int               `help:"The lowest is asked first."`
 	OnHangup       string            `enum:"cancel,finish" default:"cancel" help:"When a client leaves: cancel the answer, or finish reading it."`
+	PricePrefix    string            `help:"Look for PREFIX/MODEL in the price book before MODEL. Default: the provider's id, then its kind." placeholder:"PREFIX"`
+	PriceAs        map[string]string `help:"The price book's entry for a model, as prod-chat=azure/eu/gpt-4o; repeatable." placeholder:"MODEL=ENTRY"`
+	PriceFactor    string            `help:"Multiply its prices, as 0.85 for a discount of 15 percent." placeholder:"DECIMAL"`
+	Header         map[string]string `xor:"headers" mapsep:"none" help:"Header to send with each request; repeatable. A VALUE of $NAME is read from the environment. Left out: the stored ones stay." placeholder:"NAME=VALUE"`
+	NoHeaders      bool              `xor:"headers" help:"Remove the stored headers."`
 	AdminFlags
 }
 
@@ -44,9 +50,18 @@ func (c *providerSetCmd) Run(ctx context.Context, k *kong.Context) error {
 	if err != nil {
 		return err
 	}
+	var headers map[string]string // nil keeps the stored ones
+	if len(c.Header) > 0 || c.NoHeaders {
+		headers = map[string]string{}
+		maps.Copy(headers, c.Header)
+	}
+	if headers, err = headersFromEnvironment(headers); err != nil {
+		return UsageError{fmt.Errorf("--header: %w", err)}
+	}
 	return c.With(k, func(s *Conn) error {
 		return table(s, providerColumns).one(s.PutProvider(ctx, c.Account, client.Provider{
 			ID: c.ID, Kind: c.Kind, BaseURL: c.BaseURL, Credential: credential, Models: c.Models, Aliases: c.Alias, Priority: c.Priority, OnHangup: c.OnHangup,
+			Headers: headers, PricePrefix: c.PricePrefix, PriceAs: c.PriceAs, PriceFactor: c.PriceFactor,
 		}))
 	})
 }

@@ -21,8 +21,20 @@ type setup struct {
 
 // openSetup decrypts a setup. What cannot be decrypted is left out, and the error names it.
 func openSetup(account string, sealed client.GatewaySetup, open func(secret []byte, account, field string) (string, error)) (s setup, failed error) {
+	openHeaders := func(secret []byte, account, field string) (map[string]string, error) {
+		headers := map[string]string{}
+		text, err := open(secret, account, field)
+		if err == nil && text != "" {
+			err = json.Unmarshal([]byte(text), &headers)
+		}
+		return headers, err
+	}
 	for _, p := range sealed.Providers {
 		credential, err := open(p.Sealed, p.Account, stored.CredentialField(p.ID))
+		var headers map[string]string
+		if err == nil && len(p.SealedHeaders) > 0 {
+			headers, err = openHeaders(p.SealedHeaders, p.Account, stored.ProviderHeadersField(p.ID))
+		}
 		if err != nil {
 			failed = errors.Join(failed, fmt.Errorf("provider %s: %w", p.ID, err))
 			continue
@@ -30,14 +42,11 @@ func openSetup(account string, sealed client.GatewaySetup, open func(secret []by
 		s.providers = append(s.providers, gateway.Provider{
 			ID: p.ID, Kind: p.Kind, BaseURL: p.BaseURL, Credential: credential, Models: p.Models, Aliases: p.Aliases,
 			Priority: p.Priority, OnHangup: p.OnHangup, Own: p.Account != "",
+			Headers: headers, PricePrefix: p.PricePrefix, PriceAs: p.PriceAs, PriceFactor: p.PriceFactor,
 		})
 	}
 	for _, k := range sealed.Sinks {
-		headers := map[string]string{}
-		text, err := open(k.Sealed, account, stored.HeadersField(k.ID))
-		if err == nil && text != "" {
-			err = json.Unmarshal([]byte(text), &headers)
-		}
+		headers, err := openHeaders(k.Sealed, account, stored.HeadersField(k.ID))
 		if err != nil {
 			failed = errors.Join(failed, fmt.Errorf("sink %s: %w", k.ID, err))
 		} else if *k.Sample > 0 { // the gateway takes 0 for all

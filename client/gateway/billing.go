@@ -1,0 +1,92 @@
+package gateway
+
+import (
+	"cmp"
+	"maps"
+	"net/http"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/bursar-dev/bursar/client"
+)
+
+// Limits of a provider's settings.
+const (
+	maxPriceAs     = 1_000 // entries
+	maxPriceName   = 256   // bytes
+	maxPricePrefix = 64    // bytes
+	maxHeaders     = 32
+	maxHeaderBytes = 8 << 10 // of names and values together
+)
+
+// billing returns how the provider names and bills the model.
+func (r route) billing() client.Route {
+	to := client.Route{
+		Provider: r.scope() + "/" + r.ID, Model: r.model, Finishes: r.OnHangup == OnHangupFinish,
+		PriceAs: r.PriceAs, PricePrefix: cmp.Or(r.PricePrefix, r.ID), PriceFactor: r.PriceFactor,
+	}
+	if r.PricePrefix == "" {
+		to.KindPrefix = r.Kind
+	}
+	if u, err := url.Parse(r.BaseURL); err == nil {
+		to.Region = client.RegionOf(u.Hostname())
+	}
+	return to
+}
+
+var (
+	factorForm = regexp.MustCompile(`^(1000(\.0{1,9})?|(0|[1-9][0-9]{0,2})(\.[0-9]{1,9})?)$`)
+	headerName = regexp.MustCompile("^[-!#$%&'*+.^_`|~0-9A-Za-z]+$")
+)
+
+// ownHeaders belong to the connection or to the body, which the gateway must be able to read.
+var ownHeaders = []string{
+	"Accept-Encoding", "Connection", "Content-Encoding", "Content-Length", "Content-Type", "Expect", "Host",
+	"Idempotency-Key", "Keep-Alive", "Te", "Trailer", "Transfer-Encoding", "Upgrade", "X-Idempotency-Key",
+}
+
+// validatePrices reports what is wrong with the settings that choose a price.
+func (p *Provider) validatePrices(bad func(field, format string, a ...any)) {
+	if len(p.PricePrefix) > maxPricePrefix || strings.Trim(p.PricePrefix, "/") != p.PricePrefix || strings.ContainsFunc(p.PricePrefix, isBlank) {
+		bad("price_prefix", "give what stands before the model in the price book, as azure/eu: at most %d bytes, no spaces, no slash at either end", maxPricePrefix)
+	}
+	if len(p.PriceAs) > maxPriceAs {
+		bad("price_as", "has %d entries; keep at most %d", len(p.PriceAs), maxPriceAs)
+		return
+	}
+	for _, model := range slices.Sorted(maps.Keys(p.PriceAs)) {
+		if entry := p.PriceAs[model]; model == "" || entry == "" || max(len(model), len(entry)) > maxPriceName || strings.ContainsFunc(entry, isControl) {
+			bad("price_as", "%.64q needs the name of a model and of its entry in the price book, of 1 to %d bytes each", model, maxPriceName)
+		}
+	}
+	if f := p.PriceFactor; f != "" && (!factorForm.MatchString(f) || strings.Trim(f, "0.") == "") {
+		bad("price_factor", "%.32q is not a decimal above 0 and up to 1000 with at most 9 decimals, as 0.85", f)
+	}
+}
+
+// validateHeaders reports what is wrong with the headers, without their values.
+func (p *Provider) validateHeaders(bad func(field, format string, a ...any)) {
+	size, seen := 0, map[string]bool{}
+	for _, name := range slices.Sorted(maps.Keys(p.Headers)) {
+		canonical := http.CanonicalHeaderKey(name)
+		switch {
+		case !headerName.MatchString(name): // it may be a name and a value in one, so it is not shown
+			bad("headers", "a name has characters that a header's name cannot have; give it as X-Name")
+		case slices.Contains(ownHeaders, canonical):
+			bad("headers", "%s is set by the gateway; leave it out", canonical)
+		case seen[canonical]:
+			bad("headers", "%s stands there twice", canonical)
+		case strings.ContainsFunc(p.Headers[name], isControl):
+			bad("headers", "the value of %s has a line end or a control character in it", canonical)
+		}
+		size, seen[canonical] = size+len(name)+len(p.Headers[name]), true
+	}
+	if len(p.Headers) > maxHeaders || size > maxHeaderBytes {
+		bad("headers", "give at most %d, of %d bytes together", maxHeaders, maxHeaderBytes)
+	}
+}
+
+func isControl(r rune) bool { return r < ' ' || r == 0x7f }
+func isBlank(r rune) bool   { return r == ' ' || isControl(r) }

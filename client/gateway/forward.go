@@ -1,0 +1,149 @@
+package gateway
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"time"
+
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/client/provider"
+)
+
+// maxCall bounds a call whose client has left.
+const maxCall = 2 * time.Hour
+
+// forwarding is one admitted call on its way to a provider.
+type forwarding struct {
+	w       http.ResponseWriter
+	r       *http.Request
+	request *provider.Request
+	call    *client.Governed
+	heard   *told // nil: no sink wants it
+}
+
+// forward makes the call, at the first provider that takes it. It holds what the call takes at the provider
+// that is being tried.
+func (g *Gateway) forward(w http.ResponseWriter, r *http.Request, request *provider.Request, who client.CheckRequest, to []route) {
+	noted, err := metadata(r)
+	if err != nil {
+		g.answer(w, client.Refused(r, request.Endpoint.Dialect, err))
+		return
+	}
+	call, err := g.transport.AdmitTo(r.Context(), request, who, to[0].billing())
+	if err != nil {
+		g.answer(w, client.Refused(r, request.Endpoint.Dialect, err))
+		return
+	}
+	if request.Stores() && !request.Kept() {
+		noted[metadataThread] = "stored"
+	}
+	call.Note(noted)
+	defer g.metrics.began()()
+	f := &forwarding{w, r, request, call, g.listen(request, call)}
+	for i, t := range to {
+		if i > 0 {
+			if err = call.Reroute(r.Context(), t.billing()); err != nil {
+				continue
+			}
+		}
+		if g.try(f, t, i == len(to)-1) {
+			return
+		}
+	}
+	call.Release()
+	g.teller.failed(f.heard, to[len(to)-1].ID, nil, call.Age())
+	g.answer(w, client.Refused(r, request.Endpoint.Dialect, err))
+}
+
+// listen returns a record for the sinks that want to hear of a call, or nil if there are none.
+func (g *Gateway) listen(request *provider.Request, call *client.Governed) *told {
+	e := call.Event()
+	if g.opts.Sinks == nil || e.ID == "" {
+		return nil
+	}
+	sinks := g.opts.Sinks.Sinks(e.Account)
+	if len(sinks) == 0 {
+		return nil
+	}
+	chain := append([]string{e.Key}, e.Entities...)
+	if tree, ok := g.opts.Sinks.(Tree); ok {
+		chain = tree.Chain(e.Account, chain)
+	}
+	return g.teller.begin(sinks, e, chain, Told{Endpoint: request.Endpoint.Path, Stream: request.Stream}, request.Body(request.Model))
+}
+
+// try makes the call at one provider. It returns false if that provider has certainly done nothing,
+// so that another may be tried.
+func (g *Gateway) try(f *forwarding, to route, last bool) (answered bool) {
+	call := f.call
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(f.r.Context()), maxCall)
+	defer cancel()
+	finish := to.OnHangup == OnHangupFinish || !f.request.Stream
+	if !finish {
+		defer context.AfterFunc(f.r.Context(), cancel)()
+	}
+	resp, err := g.send(ctx, f, to)
+	if errors.Is(err, client.ErrStopped) {
+		g.teller.failed(f.heard, to.ID, nil, call.Age())
+		g.answer(f.w, client.Refused(f.r, f.request.Endpoint.Dialect, err))
+		return true
+	}
+	if ctx.Err() == nil || !errors.Is(err, context.Canceled) { // a client that leaves is not the provider's fault
+		g.health.note(call.Event().Account, to.ID, resp)
+	}
+	if err == nil && resp.StatusCode/100 == 2 {
+		g.metrics.answered(to.ID, call.Age())
+		f.heard.answered(to.ID, resp.StatusCode, call.Age())
+		defer func() { g.teller.passed(f.heard, call.Age()) }()
+		if relay(f.w, resp, finish, f.heard) {
+			g.metrics.hangups.WithLabelValues(to.ID).Inc()
+		}
+		return true
+	}
+	g.metrics.failed(to.ID, resp)
+	if !last && nothingDone(resp, err) {
+		if resp != nil {
+			resp.Body.Close()
+		}
+		return false
+	}
+	call.Release()
+	g.teller.failed(f.heard, to.ID, resp, call.Age())
+	if err != nil {
+		g.log.Warn("a provider cannot be reached", "provider", to.ID, "error", err)
+		g.refuse(f.w, f.r, f.request.Endpoint.Dialect, provider.BadProvider, "", "The provider "+to.ID+" cannot be reached.")
+		return true
+	}
+	relay(f.w, resp, false, nil)
+	return true
+}
+
+func (g *Gateway) send(ctx context.Context, f *forwarding, to route) (*http.Response, error) {
+	out, err := outgoing(ctx, f.r, to)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", client.ErrNothingDone, err)
+	}
+	f.call.Note(map[string]string{"provider": to.ID, "provider_scope": to.scope()})
+	f.request.CostInDollars = provider.StatesDollars(out.URL.Hostname(), to.ID, to.PricePrefix)
+	resp, err := f.call.Send(g.base(to), out, to.model)
+	if err == nil && resp.StatusCode/100 == 3 {
+		resp.Body.Close()
+		err = fmt.Errorf("it answers with a redirect (%s), which is not followed", resp.Status)
+	}
+	return resp, err
+}
+
+// nothingDone reports whether a provider has certainly made nothing, and so will bill nothing.
+func nothingDone(resp *http.Response, err error) bool {
+	const overloaded = 529 // Anthropic's
+	if err != nil {
+		return errors.Is(err, client.ErrNothingDone)
+	}
+	switch resp.StatusCode {
+	case http.StatusTooManyRequests, http.StatusServiceUnavailable, overloaded:
+		return true
+	}
+	return false
+}

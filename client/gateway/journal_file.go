@@ -1,0 +1,156 @@
+package gateway
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+
+	"github.com/bursar-dev/bursar/client"
+)
+
+// The journal's file has one JSON object a line:
+//
+//	{"version":2}                       the first line; a file without it has version 1
+//	{"begin":{…}}                       an event as it is true if nothing is ever heard of the call again
+//	{"progress":"ID","usage":{…},"answer":"resp_…"}   what came of the answer until now
+//	{"settle":{…}}                      the event as it will be sent, again and again under the same id
+//	{"end":"ID"}                        the ledger has it, or the call cost nothing
+//
+// Version 2 added parts and price conditions to events. Any change of these forms takes a new version.
+const (
+	journalVersion = 2
+	journalFile    = "calls"
+	journalLine    = 64 << 10 // bytes, of a usual event at most
+)
+
+// line is one line of the file.
+type line struct {
+	Version  int           `json:"version,omitempty"`
+	Begin    *client.Event `json:"begin,omitempty"`
+	Settle   *client.Event `json:"settle,omitempty"`
+	Progress string        `json:"progress,omitempty"`
+	Usage    client.Usage  `json:"usage,omitempty"`
+	Answer   string        `json:"answer,omitempty"`
+	End      string        `json:"end,omitempty"`
+}
+
+func appendLine(to []byte, l line) []byte {
+	b, _ := json.Marshal(l) // strings, numbers and times of this century do not fail
+	return append(append(to, b...), '\n')
+}
+
+// write hands a line to the kernel, with those that were pending.
+func (j *journal) write(l line) error {
+	j.pending = appendLine(j.pending, l)
+	return j.flush()
+}
+
+func (j *journal) flush() error {
+	if len(j.pending) == 0 {
+		return j.failed
+	}
+	if j.failed == nil {
+		n, err := j.file.Write(j.pending)
+		j.size += int64(n)
+		j.failed = err
+	}
+	j.pending = j.pending[:0]
+	return j.failed
+}
+
+// rewrite replaces the file by one that has only the calls that have not ended.
+func (j *journal) rewrite() error {
+	next := j.path + ".next"
+	f, err := os.OpenFile(next, os.O_CREATE|os.O_TRUNC|os.O_WRONLY|os.O_APPEND, 0o600)
+	if err != nil {
+		return err
+	}
+	w := bufio.NewWriter(f)
+	buf := appendLine(nil, line{Version: journalVersion})
+	size, _ := w.Write(buf) // Flush has the error
+	for id, e := range j.calls {
+		l := line{Begin: &e.Event}
+		if e.Settled {
+			l = line{Settle: &e.Event}
+		}
+		buf = appendLine(buf[:0], l)
+		if e.Used != nil && !e.Settled {
+			buf = appendLine(buf, line{Progress: id, Usage: e.Used, Answer: e.Answer})
+		}
+		size += len(buf)
+		w.Write(buf)
+	}
+	if err = w.Flush(); err == nil {
+		err = os.Rename(next, j.path)
+	}
+	if err != nil {
+		f.Close()
+		return err
+	}
+	if j.file != nil {
+		j.file.Close()
+	}
+	j.file, j.size, j.failed, j.pending = f, int64(size), nil, j.pending[:0]
+	return nil
+}
+
+// read reads what the process before has left. A last line without its end was never acted upon. A line
+// that is no JSON is what a crash of the machine leaves; the node that held its reservation charges that call.
+func (j *journal) read() error {
+	f, err := os.Open(j.path)
+	if errors.Is(err, os.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	r := bufio.NewReaderSize(f, journalLine)
+	for n := 1; ; n++ {
+		text, err := r.ReadBytes('\n')
+		if err == io.EOF {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		if !json.Valid(text) {
+			j.log.Error("a line of the journal of calls is damaged and left out", "line", n)
+			continue
+		}
+		if err := j.apply(text); err != nil {
+			return fmt.Errorf("%s, line %d: %w. A newer Bursar wrote it, and it may have calls that are not in the ledger yet: "+
+				"run that version here until it has recorded them, stop it, and then delete the file", j.path, n, err)
+		}
+	}
+}
+
+// apply takes in one line, or says why this program does not understand it.
+func (j *journal) apply(text []byte) error {
+	var l line
+	d := json.NewDecoder(bytes.NewReader(text))
+	d.DisallowUnknownFields()
+	switch err := d.Decode(&l); {
+	case l.Version > journalVersion:
+		return fmt.Errorf("the journal has version %d, and this program reads up to %d", l.Version, journalVersion)
+	case err != nil:
+		return fmt.Errorf("the record has an unknown form (%w)", err)
+	case l.Begin != nil:
+		j.calls[l.Begin.ID] = &entry{Event: *l.Begin}
+	case l.Settle != nil:
+		j.calls[l.Settle.ID] = &entry{Event: *l.Settle, Settled: true}
+	case l.Progress != "":
+		if e := j.calls[l.Progress]; e != nil && !e.Settled {
+			e.Used, e.Answer = l.Usage, l.Answer
+		}
+	case l.End != "":
+		delete(j.calls, l.End)
+	case l.Version <= 0:
+		return errors.New("the record has an unknown form")
+	}
+	return nil
+}

@@ -1,0 +1,194 @@
+package client
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/bursar-dev/bursar/client/provider"
+)
+
+const (
+	maxErrorPeek = 64 << 10  // bytes of an error response that are read for its cause
+	strictFor    = time.Hour // how long a server that rejected stream_options is sent none
+)
+
+// Send makes the call by way of base: out, with the request's body as it must go out to a provider that knows the model
+// by that name. An answer other than 2xx has cost nothing, and neither has an error that matches ErrNothingDone: the
+// caller may Send again, elsewhere, or must Release. After any other error the call has been recorded by an estimate.
+// Refused makes an answer of one that matches ErrStopped.
+func (g *Governed) Send(base http.RoundTripper, out *http.Request, model string) (*http.Response, error) {
+	billed := g.event.ID != ""
+	if billed {
+		if err := g.t.journal().Begin(g.event); err != nil {
+			return nil, &nothingDoneError{err}
+		}
+	}
+	ctx, hangUp := context.WithCancel(out.Context())
+	out = out.Clone(ctx)
+	out.Header.Set("Content-Type", g.request.ContentType())
+	out.Header.Del("Accept-Encoding") // the transport asks for gzip itself, and undoes it
+	g.hangUp, g.again = hangUp, askAgainFor(g.request, base, out)
+	if billed {
+		g.start()
+	}
+	resp, err := g.exchange(base, out, model)
+	if err != nil {
+		defer hangUp()
+		return nil, g.failed(ctx, err)
+	}
+	resp.Body = &body{resp.Body, resp.Body, hangUp}
+	resp.Header.Del(HeaderEvent) // a provider's own must not pass for ours
+	resp.Header.Del(HeaderCost)
+	if w := warnings(g.decision); w != "" {
+		resp.Header.Set(HeaderWarnings, w)
+	}
+	if resp.StatusCode/100 != 2 || !billed { // it has no line in the ledger
+		g.lock()
+		defer g.unlock()
+		g.stop()
+		return resp, nil
+	}
+	resp.Header.Set(HeaderEvent, g.event.ID)
+	return resp, g.receive(ctx, resp)
+}
+
+// body is the body of a response, part of which may have been read ahead.
+type body struct {
+	io.Reader
+	from   io.Closer
+	closed func()
+}
+
+func (b *body) Close() error {
+	defer b.closed()
+	return b.from.Close()
+}
+
+// readAhead returns a reader that can peek into the body of resp without taking anything from it.
+func readAhead(resp *http.Response, size int) *bufio.Reader {
+	ahead := bufio.NewReaderSize(resp.Body, size)
+	resp.Body = &body{ahead, resp.Body, func() {}}
+	return ahead
+}
+
+// exchange sends the request. A strict server rejects the stream_options that the client did not send, and
+// gets the request again without them.
+func (g *Governed) exchange(base http.RoundTripper, out *http.Request, model string) (*http.Response, error) {
+	r := g.request
+	if !r.HideUsage {
+		return g.deliver(base, out, r.Body(model))
+	}
+	server := [2]string{g.asked.Account, out.URL.Host + out.URL.Path + " " + model}
+	if _, strict := g.t.strict.get(server); strict {
+		return g.deliver(base, out, r.PlainBody(model))
+	}
+	resp, err := g.deliver(base, out, r.Body(model))
+	if err != nil || resp.StatusCode/100 != 4 {
+		return resp, err
+	}
+	if why, _ := readAhead(resp, maxErrorPeek).Peek(maxErrorPeek); !r.RejectsStreamOptions(resp.StatusCode, why) {
+		return resp, nil
+	}
+	resp.Body.Close()
+	if resp, err = g.deliver(base, out, r.PlainBody(model)); err == nil && resp.StatusCode/100 == 2 {
+		g.t.strict.put(server, true, strictFor)
+	}
+	return resp, err
+}
+
+// failed records a call that got no response, unless it never reached the provider. It returns the error for
+// the caller of Send.
+func (g *Governed) failed(ctx context.Context, err error) error {
+	g.lock()
+	defer g.unlock()
+	switch {
+	case g.answer == nil:
+	case errors.Is(err, ErrNothingDone):
+		g.stop()
+	case ctx.Err() != nil: // the provider was told to stop, so it bills what it had made by then
+		g.finish()
+	default:
+		g.stop()
+		g.lost()
+	}
+	return g.whyStopped(err)
+}
+
+func (g *Governed) whyStopped(err error) error {
+	if g.stopped != nil {
+		return fmt.Errorf("%w: %w", ErrStopped, g.stopped)
+	}
+	return err
+}
+
+// receive has the body of a billed response read as it passes.
+func (g *Governed) receive(ctx context.Context, resp *http.Response) error {
+	sound := g.request.Endpoint.AnswersWithSound()
+	if strings.HasPrefix(strings.ToLower(resp.Header.Get("Content-Type")), "text/event-stream") || g.request.Stream && beginsAsStream(resp) {
+		resp.Body, resp.ContentLength = newGovernedStream(g, resp.Body), -1
+		resp.Header.Del("Content-Length")
+		return nil
+	}
+	if sound { // it has nothing to read, and is played while it comes
+		g.finishWith(new(provider.Answer), resp)
+		return nil
+	}
+	defer resp.Body.Close()
+	whole, err := io.ReadAll(io.LimitReader(resp.Body, maxWholeAnswer+1))
+	if err == nil && len(whole) > maxWholeAnswer {
+		err = errors.New("client: the answer is over " + strconv.Itoa(maxWholeAnswer) + " bytes")
+	}
+	a := provider.ReadAnswer(g.request, whole)
+	if err != nil && !a.Told {
+		return g.failed(ctx, err)
+	}
+	g.finishWith(a, resp)
+	resp.Body, resp.ContentLength = io.NopCloser(bytes.NewReader(whole)), int64(len(whole))
+	resp.Header.Set("Content-Length", strconv.Itoa(len(whole)))
+	return err
+}
+
+// beginsAsStream looks at the first bytes of a response: some servers send events under another Content-Type.
+func beginsAsStream(resp *http.Response) bool {
+	ahead := readAhead(resp, max(streamRead, provider.SniffLen))
+	for n := 1; ; n++ {
+		head, err := ahead.Peek(n)
+		if stream, sure := provider.Sniff(head); sure || err != nil {
+			return stream
+		}
+	}
+}
+
+// finishWith records a response that came in one piece, and puts its cost into its header.
+func (g *Governed) finishWith(a *provider.Answer, resp *http.Response) {
+	g.lock()
+	g.answer = a
+	e := g.finish()
+	g.unlock()
+	switch {
+	case a.Unbilled():
+		resp.Header.Del(HeaderEvent)
+	case e == nil:
+	case e.CostStated:
+		resp.Header.Set(HeaderCost, Dollars(e.Usage["usd"]))
+	case e.Basis == BasisTold || g.request.Endpoint.Media():
+		ctx, cancel := context.WithTimeout(context.Background(), quoteTimeout) // only if Bursar says so at once
+		defer cancel()
+		if q, err := g.t.quote(ctx, quoteOf(e)); err == nil && q.Priced {
+			resp.Header.Set(HeaderCost, Dollars(q.USD))
+		}
+	}
+}
+
+// quoteOf returns the quote that is priced as e. The served model is among its price names.
+func quoteOf(e *Event) QuoteRequest {
+	return QuoteRequest{Model: e.Model, ServiceTier: e.ServiceTier, Conditions: e.Conditions, Usage: e.Usage, Parts: e.Parts}
+}

@@ -1,0 +1,173 @@
+package client
+
+import (
+	"slices"
+	"time"
+
+	"github.com/bursar-dev/bursar/client/provider"
+)
+
+// How the amount of an event is known.
+const (
+	BasisTold    = "told"    // by the provider
+	BasisCounted = "counted" // from what came of the answer
+	BasisHeld    = "held"    // not at all: it is what was held
+)
+
+// finish ends a running call with what has come of its response. It returns the event, or nil if the call
+// has cost nothing, has ended before or is recorded later. The caller has the turn.
+func (g *Governed) finish() *Event {
+	a := g.stop()
+	g.releaseTools()
+	switch {
+	case a == nil:
+		return nil
+	case a.Unbilled():
+		g.Release()
+		g.tell(g.unbilled())
+		return nil
+	case !a.Told && answerID(a) != "" && g.again != nil:
+		g.t.journal().Progress(g.event.ID, g.soFar(a), a.ID)
+		g.request.Forget() // that may take hours
+		go g.settleLater(a, g.await(a.ID))
+		return nil
+	}
+	if g.guess.told(a) {
+		g.learn(a)
+	}
+	return g.book(a)
+}
+
+// answerID returns the id of a response, unless the ledger would refuse it.
+func answerID(a *provider.Answer) string {
+	const maxIDBytes = 512
+	if !isName(a.ID, maxIDBytes) {
+		return ""
+	}
+	return a.ID
+}
+
+// unbilled returns the event of a call that has cost nothing, for a watcher.
+func (g *Governed) unbilled() Event {
+	e := g.event
+	e.Usage, e.Parts, e.Basis = Usage{}, nil, BasisTold
+	return e
+}
+
+// learn takes in the reported usage of a call that has just ended.
+func (g *Governed) learn(a *provider.Answer) {
+	r, u, habits := g.request, a.Usage, &g.t.habits
+	var streamed time.Duration
+	if !g.first.IsZero() {
+		streamed = time.Since(g.first)
+	}
+	habits.learn(r.Model, r.Input+r.Past, u.Input, u.Output, u.Reasoning, streamed)
+	habits.timed(r.Model, u.Output, time.Since(g.sent), streamed > 0 && u.Output > 2*a.Made()+firstOutput)
+	for _, p := range a.Extra {
+		habits.learn(asTool(p.Asked), 0, 0, p.Usage.Output, 0, 0)
+	}
+}
+
+// book records the call, once.
+func (g *Governed) book(a *provider.Answer) *Event {
+	if !g.end() {
+		return nil
+	}
+	e := g.bill(a)
+	pause := missPause
+	if a.Told {
+		g.rememberPrompt(a)
+		if g.hitCache(a.Usage) {
+			pause = 0
+		}
+	}
+	g.t.journal().Settle(e)
+	g.cacheDecided(pause)
+	g.tell(e)
+	return &e
+}
+
+func (g *Governed) tell(e Event) {
+	if g.t.Watcher != nil {
+		g.t.Watcher.Settled(e)
+	}
+}
+
+// lost records a call of which nothing came back, though the provider may be making all of it.
+func (g *Governed) lost() {
+	if !g.end() {
+		return
+	}
+	e := g.event
+	e.Usage, e.Basis = g.hold.amounts(), BasisHeld
+	g.t.journal().Settle(e)
+	g.cacheDecided(missPause)
+}
+
+// bill returns the event of a response: its reported usage or an estimate, and all that decides its price.
+func (g *Governed) bill(a *provider.Answer) Event {
+	e, parts := g.event, a.Parts(g.request)
+	e.Basis, e.Parts, e.Uncertain = BasisTold, nil, slices.Clone(a.Uncertain)
+	if !g.guess.told(a) {
+		e.Basis, parts[0].Usage = BasisCounted, g.counted(a, a.Counted(g.t.Count))
+	}
+	main := g.part(parts[0])
+	e.ServiceTier, e.Conditions, e.Usage = knownTier(main.ServiceTier), main.Conditions, amounts(parts[0])
+	if main.Model != e.Model {
+		e.ServedModel = main.Model
+	}
+	for _, extra := range parts[1:] {
+		p := g.part(extra)
+		p.ServiceTier, p.Usage = knownTier(p.ServiceTier), amounts(extra)
+		delete(p.Usage, "requests")
+		e.Parts = append(e.Parts, p)
+	}
+	if a.CostStated {
+		e.CostStated, e.Usage["usd"] = true, a.Cost
+	}
+	if !isName(a.Model, maxModelBytes) {
+		e.mark("model")
+	}
+	e.ProviderUsage = a.Reported()
+	if id := answerID(a); id != "" {
+		e.Metadata = g.with(map[string]string{"answer": id})
+	}
+	return e
+}
+
+// mark adds a reason why the event's cost may be wrong.
+func (e *Event) mark(reason string) {
+	if len(e.Uncertain) < MaxUncertain && !slices.Contains(e.Uncertain, reason) {
+		e.Uncertain = append(e.Uncertain, reason)
+	}
+}
+
+// counted returns what a response has used that has not reported it, with so many tokens of text. The input
+// is an estimate unless it was reported, and so is silent reasoning.
+func (g *Governed) counted(a *provider.Answer, text int64) provider.Usage {
+	if g.request.Endpoint.Media() && !a.Failed {
+		return g.request.MediaUsage(g.guess.inTokens(), a) // what was begun is billed
+	}
+	u := a.Usage
+	if u.Input == 0 {
+		u.Input, u.Cached = g.inputWith(g.guess.inputRatio / inputReserve)
+	}
+	var hidden int64
+	if g.silence.sure || !a.Ended || a.Broken { // a response that is complete may just have been slow
+		hidden = g.silence.tokens(g.guess.pace)
+	}
+	if text > 0 {
+		hidden = max(hidden, g.guess.reasoning)
+	}
+	u.Reasoning = g.withinLimit(text, hidden)
+	u.Output = max(u.Output, text+u.Reasoning)
+	return u
+}
+
+// soFar returns what the call's own model has used until now.
+func (g *Governed) soFar(a *provider.Answer) Usage {
+	if g.guess.told(a) {
+		return a.Usage.Amounts()
+	}
+	return g.counted(a, a.Made()).Amounts()
+}

@@ -1,0 +1,46 @@
+package client
+
+import (
+	"errors"
+	"strings"
+)
+
+// Nodes of cluster version 1 refuse the fields that came with parts. Nodes are upgraded first, but a
+// gateway that meets an older one must lose nothing: a plain call goes in the older form, a check that
+// this form cannot express is refused, and such an event waits.
+
+var errOlderNode = errors.New("the node is older than this program and cannot price this call: upgrade the nodes")
+
+// RefusesNewFields reports whether err is a node's refusal of a field that it does not know.
+func RefusesNewFields(err error) bool {
+	return errors.Is(err, ErrInvalidRequest) && strings.Contains(err.Error(), unknownField)
+}
+
+// RefusesNewFields reports whether the event was refused for a field that the node does not know.
+func (r Rejection) RefusesNewFields() bool {
+	return r.Code == ErrInvalidRequest.Code && strings.Contains(r.Detail, unknownField)
+}
+
+const unknownField = "is not a known field"
+
+// onlyNames reports whether an older node, which prices by the model's own name, can do without c.
+func (c Conditions) onlyNames() bool {
+	c.PriceAs = nil
+	return c.empty()
+}
+
+func olderCheck(c CheckRequest) (CheckRequest, error) {
+	if len(c.Parts)+len(c.Alternatives) > 0 || !c.Conditions.onlyNames() {
+		return c, errors.Join(ErrUnavailable, errOlderNode)
+	}
+	c.Conditions = Conditions{}
+	return c, nil
+}
+
+// Plain returns e without the fields that nodes of cluster version 1 refuse. It reports false if e would
+// then lose a part, a price or a mark.
+func (e Event) Plain() (Event, bool) {
+	ok := len(e.Parts)+len(e.Uncertain) == 0 && e.Conditions.onlyNames() && (e.ServedModel == "" || isSnapshot(e.ServedModel, e.Model))
+	e.Conditions, e.ServedModel, e.Parts, e.CostStated, e.Uncertain, e.ProviderUsage = Conditions{}, "", nil, false, nil, nil
+	return e, ok
+}

@@ -1,0 +1,183 @@
+package client
+
+import (
+	"context"
+	"hash/maphash"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/bursar-dev/bursar/client/provider"
+)
+
+// An agent sends its whole conversation with each turn, and the provider bills nearly all of it at a tenth
+// of the price. If that input were always held at the full price, a budget would end long before it is
+// used. So a call that finds no room at the full price is admitted with its known prefix at the cached price.
+//
+// The hazard: the provider may have dropped the prefix, and then bills more than was held.
+//
+// Invariant: of the calls of a Transport that one budget has refused at the full price, at most one runs
+// without its cache hit being confirmed. So a budget is passed by one missed prefix at most.
+const (
+	minPrefix    = 1024            // tokens; providers do not cache less
+	keptPrefixes = 3               // of a prompt's last; the next turn may replace a message or two
+	missPause    = 2 * time.Second // for the event of a miss to reach the budget
+)
+
+// prefix is the beginning of a prompt that a provider has cached.
+type prefix struct {
+	tokens    int64 // as the provider counts them
+	cached    int64 // of those
+	estimated int64 // as Request.Input and Request.Past count them
+}
+
+// prefixKey has the account, so that no tenant learns what another has sent.
+type prefixKey uint64
+
+var prefixSeed = maphash.MakeSeed()
+
+func (g *Governed) prefixKey(hash uint64, response string) prefixKey {
+	type whose struct {
+		account, key, provider, model, response string
+		hash                                    uint64
+	}
+	w := whose{account: g.asked.Account, provider: g.route.Provider, model: g.route.Model, response: response, hash: hash}
+	if w.account == "" {
+		w.key = g.asked.Key
+	}
+	return prefixKey(maphash.Comparable(prefixSeed, w))
+}
+
+// knownPrefix returns the longest prefix of the request that the provider has cached, as far as is known.
+func (g *Governed) knownPrefix() prefix {
+	r := g.request
+	if r.CacheLifetime() == 0 {
+		return prefix{}
+	}
+	for _, p := range slices.Backward(r.Prefixes()) {
+		if known, ok := g.t.prefixes.get(g.prefixKey(p.Hash, "")); ok {
+			return known
+		}
+	}
+	if r.Previous == "" {
+		return prefix{}
+	}
+	known, _ := g.t.prefixes.get(g.prefixKey(0, r.Previous))
+	return known
+}
+
+// rememberPrompt notes what the provider has cached by a call whose usage it has reported.
+func (g *Governed) rememberPrompt(a *provider.Answer) {
+	r, u := g.request, a.Usage
+	whole := prefix{tokens: u.Input, cached: u.Input, estimated: r.Input + r.Past}
+	if r.Endpoint.Dialect == provider.Anthropic { // the others do not report what they write
+		whole.cached = u.Cached + u.CacheCreation
+	}
+	lifetime := r.CacheLifetime()
+	if lifetime == 0 || whole.cached < minPrefix || whole.estimated == 0 {
+		return
+	}
+	all := r.Prefixes()
+	for i, p := range all {
+		if i > 0 && i < len(all)-keptPrefixes { // other conversations may share the first
+			continue
+		}
+		estimated := p.Tokens + r.Past
+		tokens := int64(float64(whole.tokens) * min(1, float64(estimated)/float64(whole.estimated)))
+		if tokens >= minPrefix {
+			g.t.prefixes.put(g.prefixKey(p.Hash, ""), prefix{tokens, min(tokens, whole.cached), estimated}, lifetime)
+		}
+	}
+	if r.Stores() && a.ID != "" {
+		g.t.prefixes.put(g.prefixKey(0, a.ID), prefix{whole.tokens, whole.cached, whole.tokens}, lifetime)
+	}
+}
+
+// inputWith estimates the input, and how much of it is cached. ratio corrects the estimate of what
+// follows the known prefix.
+func (g *Governed) inputWith(ratio float64) (input, cached int64) {
+	rest := max(0, g.request.Input+g.request.Past-g.known.estimated)
+	return g.known.tokens + int64(float64(rest)*ratio), g.known.cached
+}
+
+// cacheMayHelp reports whether a call that was refused may be tried at the cached price.
+func (g *Governed) cacheMayHelp(d *CheckResponse) bool {
+	return g.known.cached > 0 && !g.full && d.Holds != HoldsFull && d.DeniedBy != nil && d.DeniedBy.Capability == "usd"
+}
+
+// countOnCache lowers the hold to the cached price, once no other call does so at that budget. It
+// reports false if that takes too long.
+func (g *Governed) countOnCache(ctx context.Context, by *Denial) bool {
+	leave := g.t.gambles.enter(ctx, [2]string{g.asked.Account, by.Entity})
+	if leave == nil {
+		return false
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.decided = leave
+	g.hold.input, g.hold.cached = g.inputWith(g.guess.inputRatio)
+	return true
+}
+
+// hitCache reports whether usage shows that the provider had the known prefix, or nearly all of it.
+func (g *Governed) hitCache(u provider.Usage) bool {
+	return u.Cached >= g.known.cached-g.known.cached/10
+}
+
+// cacheDecided lets the next call count on a cache after a pause, if this one did.
+func (g *Governed) cacheDecided(pause time.Duration) {
+	g.mu.Lock()
+	leave := g.decided
+	g.decided = nil
+	g.mu.Unlock()
+	switch {
+	case leave == nil:
+	case pause == 0:
+		leave()
+	default:
+		time.AfterFunc(pause, leave)
+	}
+}
+
+// gambles has the budgets at which a call counts on a cache. It has an entry for each such call under way.
+type gambles struct {
+	mu   sync.Mutex
+	open map[[2]string]chan struct{} // by account and entity; closed when the call leaves
+}
+
+// enter waits until no other call is at that budget. It returns nil if that takes too long.
+func (gs *gambles) enter(ctx context.Context, at [2]string) (leave func()) {
+	ctx, cancel := context.WithTimeout(ctx, holdWait)
+	defer cancel()
+	for {
+		other := gs.tryEnter(at)
+		if other == nil {
+			return func() { gs.leave(at) }
+		}
+		select {
+		case <-other:
+		case <-ctx.Done():
+			return nil
+		}
+	}
+}
+
+// tryEnter returns nil if the caller has entered, and otherwise what to wait for.
+func (gs *gambles) tryEnter(at [2]string) (other chan struct{}) {
+	gs.mu.Lock()
+	defer gs.mu.Unlock()
+	if gs.open == nil {
+		gs.open = map[[2]string]chan struct{}{}
+	}
+	if other = gs.open[at]; other == nil {
+		gs.open[at] = make(chan struct{})
+	}
+	return other
+}
+
+func (gs *gambles) leave(at [2]string) {
+	gs.mu.Lock()
+	defer gs.mu.Unlock()
+	close(gs.open[at])
+	delete(gs.open, at)
+}

@@ -1,0 +1,155 @@
+package client
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/bursar-dev/bursar/client/provider"
+)
+
+// maxModelBytes is the API's limit of a model's name.
+const maxModelBytes = 256
+
+// Route is a provider that a call may go to: how it names the model, and how it bills.
+type Route struct {
+	Provider string // tells the prompt caches of providers apart
+	Model    string // the provider's name for the request's model
+	// Finishes: the provider goes on after a disconnect and bills all of the response.
+	Finishes bool
+
+	PriceAs     map[string]string // the price book's entry for a model
+	PricePrefix string            // PREFIX/MODEL is looked up before MODEL
+	KindPrefix  string            // the same, after PricePrefix
+	PriceFactor string            // a decimal that multiplies every price
+	Region      string            // unless the request or the response names one
+}
+
+// RegionOf returns the region that a provider's host stands for, such as "eu" for eu.api.openai.com, or
+// nothing.
+func RegionOf(host string) string {
+	region, ok := strings.CutSuffix(strings.TrimSuffix(strings.ToLower(host), "."), ".api.openai.com")
+	switch {
+	case !ok || region == "mtls":
+		return ""
+	case region == "gov":
+		return "fedramp"
+	}
+	return strings.TrimPrefix(region, "mtls-")
+}
+
+// priceNames returns the names to look up in the price book, in order. asked is the name that the
+// provider was sent, served the one that it reports, and said the client's before an alias replaced it.
+// The last two may be empty.
+func (r *Route) priceNames(served, asked, said string) (names []string) {
+	add := func(prefix, name string) {
+		if prefix != "" && name != "" {
+			name = prefix + "/" + name
+		}
+		if name != "" && len(name) <= maxModelBytes && !slices.Contains(names, name) {
+			names = append(names, name)
+		}
+	}
+	prefixed := func(prefix, name string) {
+		if prefix != "" {
+			add(prefix, name)
+		}
+	}
+	add("", cmp.Or(r.PriceAs[served], r.PriceAs[asked], r.PriceAs[said]))
+	prefixed(r.PricePrefix, served)
+	if !isSnapshot(served, asked) { // this provider's price of a model wins over the maker's price of its snapshot
+		add("", served)
+	}
+	prefixed(r.PricePrefix, asked)
+	prefixed(r.KindPrefix, asked)
+	add("", served)
+	add("", asked)
+	prefixed(r.PricePrefix, said)
+	add("", said)
+	return names
+}
+
+// isSnapshot reports whether served is model itself, or model with a date or a version number.
+func isSnapshot(served, model string) bool {
+	date, ok := strings.CutPrefix(served, model)
+	return ok && (date == "" || len(date) >= len("-0613") && strings.Trim(date, "-@0123456789") == "")
+}
+
+// isName reports whether the API takes s, which a provider or a client chose, in a field of that size.
+func isName(s string, maxBytes int) bool {
+	return len(s) <= maxBytes && utf8.ValidString(s) && !strings.ContainsFunc(s, unicode.IsControl)
+}
+
+// term returns a speed, a region, a size or a quality in a form that the API takes. One that it would
+// refuse gets a name that has no price.
+func term(s string) string {
+	if !isName(s, MaxConditionBytes) {
+		return "malformed"
+	}
+	return s
+}
+
+// part returns how p is priced at the call's provider, without its usage. An unknown tier stays as it is.
+func (g *Governed) part(p provider.Part) Part {
+	if !isName(p.Model, maxModelBytes) {
+		p.Model = ""
+	}
+	said := ""
+	if p.Asked == g.route.Model {
+		said = g.said
+		if slices.ContainsFunc(g.request.Others, func(o provider.OtherModel) bool { return !o.Extra && o.Model != "" && isSnapshot(p.Model, o.Model) }) && !isSnapshot(p.Model, p.Asked) {
+			p.Asked, said = p.Model, "" // a fallback has served
+		}
+	}
+	names := g.route.priceNames(p.Model, p.Asked, said)
+	if said != "" {
+		names = append(slices.Clone(g.asked.PriceAs), names...)
+	}
+	if len(names) == 1 && names[0] == p.Asked && p.Model == "" {
+		names = nil
+	}
+	return Part{Model: cmp.Or(p.Model, p.Asked), ServiceTier: term(p.Tier), Conditions: Conditions{
+		PriceAs: names[:min(len(names), MaxPriceNames)], PriceFactor: g.route.PriceFactor,
+		Speed: term(p.Speed), Region: term(cmp.Or(p.Region, g.route.Region)), Size: term(p.Size), Quality: term(p.Quality),
+	}}
+}
+
+// requested returns how the request's own model is priced.
+func (g *Governed) requested() Part {
+	return g.part(new(provider.Answer).Parts(g.request)[0])
+}
+
+// other returns how a further model of the request is priced.
+func (g *Governed) other(o provider.OtherModel) Part {
+	p := provider.Part{Asked: o.Model, Speed: o.Speed, Region: g.request.Region, Size: o.Size, Quality: o.Quality}
+	if !o.Extra {
+		p.Tier, _ = provider.TierOf(g.request.Tier)
+	}
+	part := g.part(p)
+	if o.Implied { // policies judge what a request names; the provider's default is only priced
+		part.Model = ""
+		if part.PriceAs == nil {
+			part.PriceAs = []string{o.Model}
+		}
+	}
+	return part
+}
+
+// knownTier returns a tier as checks and events take it. They price an unknown one as standard.
+func knownTier(tier string) string {
+	if tier, known := provider.TierOf(tier); known {
+		return tier
+	}
+	return ""
+}
+
+// amounts returns what a part has used, by capability.
+func amounts(p provider.Part) Usage {
+	u := Usage(p.Usage.Amounts())
+	if p.Usage.Searches > 0 && (p.SearchContext == "low" || p.SearchContext == "high") {
+		u["search_queries_"+p.SearchContext] = p.Usage.Searches
+	}
+	return u
+}

@@ -1,0 +1,76 @@
+package ctl
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+
+	"github.com/bursar-dev/bursar/client"
+)
+
+// providerSpec is a provider, as in a gateway's file of providers. A secret that begins with $ is read from
+// the environment, and one that is left out stays as it is stored.
+type providerSpec struct {
+	ID          string            `yaml:"id"`
+	Kind        string            `yaml:"kind"`
+	BaseURL     string            `yaml:"base_url"`
+	Credential  string            `yaml:"credential"`
+	Headers     map[string]string `yaml:"headers"`
+	Models      []string          `yaml:"models"`
+	Aliases     map[string]string `yaml:"aliases"`
+	Priority    int               `yaml:"priority"`
+	OnHangup    string            `yaml:"on_hangup"`
+	PricePrefix string            `yaml:"price_prefix"`
+	PriceAs     map[string]string `yaml:"price_as"`
+	PriceFactor string            `yaml:"price_factor"`
+}
+
+// applyProviders writes the providers of an account; account "": those of the cluster.
+func applyProviders(ctx context.Context, s *Conn, account string, all []providerSpec, done *applied) error {
+	for _, p := range all {
+		if p.ID == "" {
+			return UsageError{errors.New("a provider needs an id")}
+		}
+		credential, err := fromEnvironment(p.Credential)
+		if err != nil {
+			return UsageError{fmt.Errorf("provider %s: credential: %w", p.ID, err)}
+		}
+		headers, err := headersFromEnvironment(p.Headers)
+		if err != nil {
+			return UsageError{fmt.Errorf("provider %s: headers: %w", p.ID, err)}
+		}
+		_, err = s.PutProvider(ctx, account, client.Provider{
+			ID: p.ID, Kind: p.Kind, BaseURL: p.BaseURL, Credential: credential, Headers: headers, Models: p.Models, Aliases: p.Aliases,
+			Priority: p.Priority, OnHangup: p.OnHangup, PricePrefix: p.PricePrefix, PriceAs: p.PriceAs, PriceFactor: p.PriceFactor,
+		})
+		if err != nil {
+			return fmt.Errorf("provider %s: %w", p.ID, err)
+		}
+		done.Providers++
+	}
+	return nil
+}
+
+// fromEnvironment returns s, or for $NAME what the environment has.
+func fromEnvironment(s string) (string, error) {
+	name, ok := strings.CutPrefix(s, "$")
+	if !ok {
+		return s, nil
+	}
+	if s = os.Getenv(name); s == "" {
+		return "", fmt.Errorf("$%s is not set", name)
+	}
+	return s, nil
+}
+
+// headersFromEnvironment replaces the values of headers in place.
+func headersFromEnvironment(headers map[string]string) (_ map[string]string, err error) {
+	for name, value := range headers {
+		if headers[name], err = fromEnvironment(value); err != nil {
+			return nil, fmt.Errorf("%s: %w", name, err)
+		}
+	}
+	return headers, nil
+}
