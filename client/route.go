@@ -150,6 +150,7 @@ func amounts(p provider.Part) Usage {
 	u := Usage(p.Usage.Amounts())
 	if p.Usage.Searches > 0 && (p.SearchContext == "low" || p.SearchContext == "high") {
 		u["search_queries_"+p.SearchContext] = p.Usage.Searches
+		delete(u, "search_queries") // those are of the medium size
 	}
 	return u
 }
