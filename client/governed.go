@@ -104,6 +104,9 @@ func (g *Governed) keepAlive(reservation string) {
 	if g.ended || reservation == "" {
 		return
 	}
+	if g.renew != nil {
+		g.renew.Stop()
+	}
 	g.renew = time.AfterFunc(aiRenewEvery, func() {
 		g.keepAlive(reservation)
 		_, _ = g.t.Client.ExtendReservation(context.Background(), reservation, aiHoldTTL)

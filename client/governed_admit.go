@@ -48,8 +48,7 @@ func (g *Governed) admit(ctx context.Context) (_ *Governed, err error) {
 		err = g.affordable(ctx, <-quoted)
 	}
 	if err == nil && g.decision.Holds == HoldsFull && !g.full {
-		g.full = true
-		err = g.cover(ctx, g.wanted(), nil)
+		err = g.holdFull(ctx)
 	}
 	if err != nil {
 		g.Release()
@@ -149,17 +148,32 @@ func (g *Governed) held(id string) Event {
 	}
 }
 
+// holdFull makes the hold as large as the call can be. If other holds may be what leaves no room, it
+// begins anew: calls that waited with a part of their holds would wait for each other.
+func (g *Governed) holdFull(ctx context.Context) error {
+	g.full = true
+	err := g.cover(ctx, g.wanted(), nil)
+	if denied, ok := errors.AsType[*DeniedError](err); !ok || !onlyHeld(denied.Decision) {
+		return err
+	}
+	if err := g.reservation.Release(ctx); err != nil {
+		return err
+	}
+	g.hold, g.event.Reservation = g.wanted(), ""
+	return g.reserve(ctx)
+}
+
 // cover makes the hold at least as large as want. as, if given, prices it from now on.
 func (g *Governed) cover(ctx context.Context, want hold, as *Part) (err error) {
 	grown := g.hold.union(want)
-	switch add := beyond(grown.amounts(), g.hold.amounts()); {
-	case as != nil:
+	add := beyond(grown.amounts(), g.hold.amounts())
+	if as != nil {
 		as.ServiceTier = knownTier(as.ServiceTier)
-		if err = g.reservation.GrowAs(ctx, aiHoldTTL, *as, add); !RefusesNewFields(err) {
-			break
+		if err = g.reservation.GrowAs(ctx, aiHoldTTL, *as, add); RefusesNewFields(err) {
+			as, err = nil, nil // an older node goes on with the first prices
 		}
-		fallthrough
-	case len(add) > 0:
+	}
+	if as == nil && len(add) > 0 {
 		err = g.reservation.Grow(ctx, aiHoldTTL, add)
 	}
 	if err == nil {

@@ -10,15 +10,16 @@ import (
 // The latest calls of a model decide how much its next call holds. A wrong guess costs little: a
 // hold that is too small grows, and one that is too large is given back.
 const (
-	maxHabits    = 1000 // models
-	habitCalls   = 256  // latest calls that are kept for a model
-	firstOutput  = 256  // tokens, for a model without calls so far
-	firstWhole   = 1024 // the same, if the hold cannot grow
-	knownCalls   = 20   // calls after which only the model's own figures count
-	habitWeight  = 0.1  // weight of a new call in a running mean
-	inputReserve = 1.1  // estimates may be a tenth too low
-	firstPace    = 100  // tokens a second that a model is taken to reason, until its calls have been timed
-	plainCalls   = 5    // calls without reasoning after which a model is taken not to reason unasked
+	maxHabits     = 1000 // models
+	habitCalls    = 256  // latest calls that are kept for a model
+	firstOutput   = 256  // tokens, for a model without calls so far
+	firstWhole    = 1024 // the same, if the hold cannot grow
+	knownCalls    = 20   // calls after which only the model's own figures count
+	habitWeight   = 0.1  // weight of a new call in a running mean
+	inputReserve  = 1.1  // estimates may be a tenth too low
+	maxInputRatio = 4    // by which an estimate of a prompt is taken to be too low at most
+	firstPace     = 100  // tokens a second that a model is taken to reason, until its calls have been timed
+	plainCalls    = 5    // calls without reasoning after which a model is taken not to reason unasked
 )
 
 // habits has what the calls of each model usually take.
@@ -82,7 +83,7 @@ func (h *habits) learn(model string, estimated, input, output, reasoning int64, 
 	}
 	weight := max(habitWeight, 1/float64(len(m.outputs)+1)) // the first calls say the most
 	if estimated > 0 && input > 0 {
-		m.input += weight * (min(float64(input)/float64(estimated), 4) - m.input)
+		m.input += weight * (min(float64(input)/float64(estimated), maxInputRatio) - m.input)
 	}
 	m.reasoned = m.reasoned || reasoning > 0
 	m.reasoning += weight * (float64(reasoning) - m.reasoning)

@@ -74,7 +74,7 @@ func (g *Governed) rememberPrompt(a *provider.Answer) {
 		whole.cached = u.Cached + u.CacheCreation
 	}
 	lifetime := r.CacheLifetime()
-	if lifetime == 0 || whole.cached < minPrefix || whole.estimated == 0 {
+	if lifetime == 0 || whole.cached < minPrefix || whole.tokens > maxInputRatio*whole.estimated { // more is not of the prompt: hosted tools add to it
 		return
 	}
 	all := r.Prefixes()

@@ -31,10 +31,15 @@ type node struct {
 	unpriced string // a model without a price
 	dollars  bool   // a hard budget in dollars applies
 	full     bool   // a policy wants whole answers held
+
+	prices map[string]price               // not nil: the budget is one of dollars; see node_prices_test.go
+	checks map[string]client.CheckRequest // what each hold is for
+	policy client.CheckResponse           // its switches
+	older  bool                           // it refuses the fields of cluster version 2
 }
 
 func newNode(t *testing.T, on network, limit int64) *node {
-	n := &node{limit: limit, holds: map[string]int64{}, ledger: map[string]client.Event{}}
+	n := &node{limit: limit, holds: map[string]int64{}, checks: map[string]client.CheckRequest{}, ledger: map[string]client.Event{}}
 	n.url = on.serve(t, http.HandlerFunc(n.serve))
 	return n
 }
@@ -52,21 +57,22 @@ func (n *node) held() (sum int64) {
 func (n *node) take(id string, amount int64) *client.CheckResponse {
 	if n.limit > 0 && n.used+n.held()+amount > n.limit {
 		at := time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC)
-		return &client.CheckResponse{Code: client.CodeBudgetExhausted, DeniedBy: &client.Denial{Entity: "team-a", Type: "team", Capability: "tokens",
+		return &client.CheckResponse{Code: client.CodeBudgetExhausted, DeniedBy: &client.Denial{Entity: "team-a", Type: "team", Capability: n.capability(),
 			Cadence: client.Cadence{Every: "month"}, Limit: n.limit, Used: n.used, Reserved: n.held(), Requested: amount, ResetsAt: &at}}
 	}
 	n.holds[id] += amount
 	n.most = max(n.most, n.used+n.held())
 	until := time.Now().Add(time.Minute)
 	d := &client.CheckResponse{Allowed: true, Code: client.CodeOK, Reservation: id, ExpiresAt: &until}
-	if n.full {
-		d.Holds = client.HoldsFull
-	}
+	d.AllowUnpriced, d.RefuseUnpricedTools = n.policy.AllowUnpriced, n.policy.RefuseUnpricedTools
 	return d
 }
 
 func (n *node) check(c client.CheckRequest) *client.CheckResponse {
 	d := n.decide(c)
+	if d.Allowed && n.full {
+		d.Holds = client.HoldsFull
+	}
 	if c.Explain && c.Key != "nobody" { // whose key is named as his account
 		d.Account, d.Key = c.Key, "key_"+c.Key
 		if _, asked := c.Usage["usd"]; asked && n.dollars {
@@ -81,14 +87,16 @@ func (n *node) decide(c client.CheckRequest) *client.CheckResponse {
 	switch {
 	case c.Key == "nobody":
 		return &client.CheckResponse{Code: client.CodeKeyUnknown}
-	case n.blocks != "" && c.Model == n.blocks:
+	case n.blocks != "" && slices.ContainsFunc(slices.Concat(c.Parts, c.Alternatives, []client.Part{{Model: c.Model}}), func(p client.Part) bool { return p.Model == n.blocks }):
 		return &client.CheckResponse{Code: client.CodeModelBlocked, Policy: "strict", Detail: "the model is blocked"}
 	case n.bars != "" && c.IP == n.bars:
 		return &client.CheckResponse{Code: client.CodeIPBlocked, Policy: "strict", Detail: "the address is blocked"}
 	case c.ReserveTTLMS == 0:
 		return &client.CheckResponse{Allowed: true, Code: client.CodeOK}
 	}
-	return n.take(client.NewEventID(), tokens(c.Usage))
+	id := client.NewEventID()
+	n.checks[id] = c
+	return n.take(id, n.worst(c))
 }
 
 func (n *node) serve(w http.ResponseWriter, r *http.Request) {
@@ -96,6 +104,9 @@ func (n *node) serve(w http.ResponseWriter, r *http.Request) {
 	defer n.mu.Unlock()
 	if n.away {
 		w.WriteHeader(http.StatusServiceUnavailable)
+		return
+	}
+	if n.older && refusedAsOlderNode(w, r) {
 		return
 	}
 	var answer any
@@ -133,10 +144,13 @@ func (n *node) serve(w http.ResponseWriter, r *http.Request) {
 		if answer = (client.Quote{USD: 1500 * (tokens(q.Usage) + q.Usage["output_images"]), Priced: true}); q.Model == n.unpriced {
 			answer = client.Quote{}
 		}
+		if n.prices != nil {
+			answer = n.quote(q)
+		}
 	case strings.HasSuffix(id, "/extend"):
-		var grow struct{ Add client.Usage }
+		var grow client.ExtendRequest
 		read.Decode(&grow)
-		answer = n.take(strings.TrimSuffix(id, "/extend"), tokens(grow.Add))
+		answer = n.grow(strings.TrimSuffix(id, "/extend"), grow)
 	case strings.HasSuffix(id, "/release"):
 		delete(n.holds, strings.TrimSuffix(id, "/release"))
 		answer = client.ReleaseResponse{}
@@ -158,7 +172,7 @@ func (n *node) ingest(events []client.Event) client.IngestResponse {
 		}
 		delete(n.holds, e.Reservation)
 		n.ledger[e.ID] = e
-		n.used += tokens(e.Usage)
+		n.used += n.charge(e)
 		answer.Accepted++
 	}
 	return answer

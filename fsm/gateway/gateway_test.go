@@ -134,6 +134,38 @@ func TestAStoredSecretStaysWithItsServer(t *testing.T) {
 	}
 }
 
+func TestAProvidersHeadersStayWithItsServer(t *testing.T) {
+	r := newRig(t)
+	put := func(url string, sealed []byte, names ...string) *fsm.Error {
+		return r.apply(Body(Command{PutProvider: &Provider{ID: "p", BaseURL: url, SealedHeaders: sealed, Headers: names}}))
+	}
+	put("https://a.example", []byte("sealed"), "X-Workspace")
+	if err := put("https://a.example/v2", nil); err != nil || string(r.providers("")[0].SealedHeaders) != "sealed" {
+		t.Errorf("left out: %v, %+v", err, r.providers(""))
+	}
+	if err := put("https://b.example", nil); err == nil || err.Fields[0].Field != "headers" {
+		t.Errorf("to another server: %v", err)
+	}
+	if err := put("https://b.example", []byte("none")); err != nil || r.providers("")[0].Headers != nil {
+		t.Errorf("removed: %v, %+v", err, r.providers(""))
+	}
+}
+
+func TestOnlyPriceSettingsAndHeadersNeedVersion2(t *testing.T) {
+	for i, p := range []Provider{{}, {PricePrefix: "p"}, {PriceAs: map[string]string{"a": "b"}}, {PriceFactor: "2"}, {SealedHeaders: []byte("x")}} {
+		if err := fsm.Version1.Admits(Body(Command{PutProvider: &p})); (err == nil) != (i == 0) {
+			t.Errorf("%+v at version 1: %v", p, err)
+		}
+	}
+	var row map[string]any
+	if err := fsm.DecodeModule(Body(Command{PutProvider: new(Provider)}).(fsm.ModuleCommand).Command, &row); err != nil {
+		t.Fatal(err)
+	}
+	if fields, audited := len(row["pp"].(map[string]any)), len(new(Provider).document().(map[string]any)); fields != 11 || audited != 8 {
+		t.Errorf("a provider without them has %d stored and %d audited fields; version 1 writes 11 and 8", fields, audited)
+	}
+}
+
 // Whatever stands in the log, a replica neither panics nor differs in what it answers.
 func FuzzCommand(f *testing.F) {
 	r := newRig(f)

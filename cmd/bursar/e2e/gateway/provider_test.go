@@ -23,7 +23,7 @@ func TestAProvidersCredentialIsUsedByEveryNodeAndShownByNone(t *testing.T) {
 	e2e.NotShort(t)
 	const credential = "sk-marker-7f3a9c51"
 	company := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.Header.Get("Authorization") != "Bearer "+credential {
+		if r.Header.Get("Authorization") != "Bearer "+credential || r.Header.Get("X-Workspace") != credential {
 			http.Error(w, `{"error":{"message":"no"}}`, http.StatusUnauthorized)
 			return
 		}
@@ -52,11 +52,14 @@ func TestAProvidersCredentialIsUsedByEveryNodeAndShownByNone(t *testing.T) {
 		return answer
 	}
 	body := map[string]any{"kind": "openai", "base_url": company.URL + "/v1", "credential": credential, "models": []string{"m-*"}}
-	if p := put(0, "/v1/accounts/"+e2e.Account+"/providers/own", body); p.Credential != "" || !p.CredentialSet || p.ID != "own" {
+	body["headers"], body["price_prefix"], body["price_factor"] = map[string]string{"X-Workspace": credential}, "acme", "0.5"
+	if p := put(0, "/v1/accounts/"+e2e.Account+"/providers/own", body); p.Credential != "" || !p.CredentialSet || p.ID != "own" ||
+		p.Headers != nil || len(p.HeaderNames) != 1 || p.PricePrefix != "acme" || p.PriceFactor != "0.5" {
 		t.Errorf("answered %+v", p)
 	}
 	delete(body, "credential")
-	put(1, "/v1/accounts/"+e2e.Account+"/providers/own", body) // the credential stays
+	delete(body, "headers")
+	put(1, "/v1/accounts/"+e2e.Account+"/providers/own", body) // the secrets stay
 	for i, gateway := range gateways {
 		e2e.Eventually(t, 20*time.Second, func() error {
 			r, _ := http.NewRequest(http.MethodPost, "http://"+gateway+"/v1/chat/completions", strings.NewReader(`{"model":"m-1","messages":[{"role":"user","content":"hi"}]}`))

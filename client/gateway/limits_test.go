@@ -1,0 +1,255 @@
+package gateway
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/bursar-dev/bursar/client"
+)
+
+const (
+	withAdvisor  = `{"model":"m","max_tokens":100,` + hello + `,"tools":[{"type":"advisor_20260301","name":"advisor","model":"advisor"}]`
+	advisorReply = `{"id":"msg_1","model":"m","content":[{"type":"text","text":"Hi"}],"usage":{"input_tokens":50,"output_tokens":20,"iterations":[` +
+		`{"type":"message","input_tokens":50,"output_tokens":20},{"type":"advisor_message","model":"advisor","input_tokens":1000,"output_tokens":20000}]}}`
+	advisedCall = 50*1000 + 20*5000 + 1000*8000 + 20_000*40_000 // $0.80815
+)
+
+func TestAdvisorIsJudgedHeldAndCharged(t *testing.T) {
+	for _, c := range []struct {
+		name, blocks string
+		budget       int64
+		calls        int64
+		code         string
+	}{
+		{"the policy refuses it", "advisor", 100 * dollar, 0, "model_blocked"},
+		{"the budget has no room for one run", "", 5 * cent, 0, "budget_exhausted"},
+		{"the budget has room for some", "", 5 * dollar, 6, "budget_exhausted"},
+	} {
+		inVirtualTime(t, func(t *testing.T, on network) {
+			r := newScripted(t, on, c.budget, says(advisorReply))
+			r.node.blocks = c.blocks
+			status, h := http.StatusOK, http.Header{}
+			for i := 0; status == http.StatusOK && i < 333; i++ {
+				if status, h, _ = r.post("/v1/messages", withAdvisor+"}"); status == http.StatusOK && h.Get(client.HeaderCost) != "0.80815" {
+					t.Errorf("%s: the cost is %q, want 0.80815", c.name, h.Get(client.HeaderCost))
+				}
+			}
+			r.node.lines(t, int(c.calls))
+			if got := r.node.spent(); r.posts.Load() != c.calls || got != c.calls*advisedCall || got > c.budget || h.Get(client.HeaderCode) != c.code {
+				t.Errorf("%s: %d calls for $%s, then %s; want %d, then %s", c.name, r.posts.Load(), client.Dollars(got), h.Get(client.HeaderCode), c.calls, c.code)
+			}
+		})
+	}
+}
+
+func TestStreamEndsWhenItsAdvisorRunsOnceTooOften(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, on network) {
+		r := newScripted(t, on, 2*dollar, func(w http.ResponseWriter, q *http.Request, _ string) {
+			send(w, fmt.Sprintf(messageFrom, 50, 0, 0), messageText)
+			for i := 0; i < 50 && q.Context().Err() == nil; i++ {
+				send(w, `{"type":"content_block_start","content_block":{"type":"server_tool_use","name":"advisor"}}`)
+				lasts(q, time.Second)
+			}
+		})
+		_, _, body := r.post("/v1/messages", withAdvisor+`,"stream":true}`)
+		time.Sleep(5 * time.Second)
+		// Three runs of 16,384 tokens hold $1.97. The fourth has begun when it is refused.
+		if e := r.node.lines(t, 1)[0]; !strings.Contains(body, "The answer ends here") || len(e.Parts) != 4 || len(e.Uncertain) == 0 {
+			t.Errorf("%+v after …%s", e, body[max(0, len(body)-200):])
+		}
+	})
+}
+
+func TestHoldCoversTheDearestFallbackOfARequest(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, on network) {
+		r := newScripted(t, on, 10*cent, says(chatReply, "opus", ""))
+		for fallback, want := range map[string]int{"opus": 200, "pro": 429, "unknown": 403} { // 1,000 tokens: $0.025, $0.18, no price
+			if status, _, body := r.post("/v1/chat/completions", `{"model":"m","max_tokens":1000,"models":["`+fallback+`"],`+hello+`}`); status != want {
+				t.Errorf("%s: %d %s, want %d", fallback, status, body, want)
+			}
+		}
+		if e := r.node.lines(t, 1)[0]; e.Model != "m" || e.ServedModel != "opus" || r.node.spent() != 10*5000+20*25_000 {
+			t.Errorf("%+v for %d", e, r.node.spent())
+		}
+	})
+}
+
+// silentCalls make 60,000 tokens of reasoning in ten minutes: $10.80.
+var silentCalls = []struct{ name, path, body, first string }{
+	{"no byte arrives", "/v1/chat/completions", `{"model":"pro","stream":true,"reasoning_effort":"high","max_tokens":60000,` + hello + `}`, ""},
+	{"reasoning is the model's default", "/v1/chat/completions", `{"model":"pro","stream":true,"max_tokens":60000,` + hello + `}`, `{"choices":[{"delta":{"role":"assistant"}}]}`},
+	{"a reasoning item is open", "/v1/responses", `{"model":"pro","stream":true,"store":false,"max_output_tokens":60000,"input":"x"}`, `{"type":"response.output_item.added","item":{"type":"reasoning"}}`},
+	{"thinking is omitted", "/v1/messages", `{"model":"pro","stream":true,"max_tokens":60000,` + hello + `}`, `{"type":"content_block_start","content_block":{"type":"thinking","thinking":""}}`},
+	{"the response comes in one piece", "/v1/chat/completions", `{"model":"pro","max_tokens":60000,` + hello + `}`, ""},
+}
+
+func TestHardLimitEndsSilentReasoning(t *testing.T) {
+	const budget, perSecond = 50 * cent, 100 * 180_000
+	for _, c := range silentCalls {
+		inVirtualTime(t, func(t *testing.T, on network) {
+			var billed atomic.Int64
+			r := newScripted(t, on, budget, func(w http.ResponseWriter, q *http.Request, _ string) {
+				if c.first != "" {
+					send(w, c.first)
+				}
+				billed.Store(lasts(q, 10*time.Minute).Milliseconds() * perSecond / 1000)
+			})
+			_, _, body := r.post(c.path, c.body)
+			e := r.node.lines(t, 1)[0]
+			synctest.Wait()
+			due, charged := billed.Load(), r.node.spent()
+			if !strings.Contains(body, "The budget of team-a") || due > budget || due < budget*2/3 || charged > budget || charged < due-perSecond || e.Basis != client.BasisCounted {
+				t.Errorf("%s: $%s due and $%s charged (%s) of $0.50; the client gets %s", c.name, client.Dollars(due), client.Dollars(charged), e.Basis, body)
+			}
+		})
+	}
+}
+
+func TestFullHoldsCoverStreams(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, on network) {
+		r := newScripted(t, on, 10*cent, says(""))
+		r.node.full = true
+		for _, c := range silentCalls {
+			if status, _, body := r.post(c.path, c.body); status != 429 || r.posts.Load() > 0 {
+				t.Errorf("%s: %d %s", c.name, status, body)
+			}
+		}
+		r.node.lines(t, 0)
+	})
+}
+
+func TestDisconnectBeforeTheFirstByteIsChargedAnEstimate(t *testing.T) {
+	for reasoning, want := range map[string]int64{`"reasoning_effort":"none",`: 0, "": 200, `"reasoning_effort":"high",`: 300} {
+		inVirtualTime(t, func(t *testing.T, on network) {
+			r := newScripted(t, on, dollar, func(_ http.ResponseWriter, q *http.Request, _ string) { lasts(q, time.Hour) })
+			r.node.full = true
+			r.giveUp("/v1/chat/completions", `{"model":"m","stream":true,`+reasoning+hello+`}`, 3*time.Second)
+			if e := r.node.lines(t, 1)[0]; e.Usage["output_tokens"] != want || e.Usage["input_tokens"] == 0 || e.Basis != client.BasisCounted {
+				t.Errorf("%s after 3 s: %+v, want %d output tokens", reasoning, e, want)
+			}
+		})
+	}
+}
+
+func TestHoldIsForTheProviderThatIsTried(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, on network) {
+		var busy atomic.Bool
+		r := newScripted(t, on, 2*cent, func(w http.ResponseWriter, q *http.Request, body string) {
+			if busy.Load() && strings.Contains(body, `"model":"m"`) {
+				w.WriteHeader(http.StatusTooManyRequests)
+				return
+			}
+			send(w, `{"choices":[{"delta":{"content":"Hi"},"finish_reason":"stop"}],"usage":{"prompt_tokens":10,"completion_tokens":20}}`, "[DONE]")
+		})
+		first := r.gateway.opts.Providers.(Fixed)[0]
+		spare := Provider{ID: "spare", Kind: KindOpenAI, BaseURL: first.BaseURL, Priority: 1, OnHangup: OnHangupFinish, Aliases: map[string]string{"m": "opus"}}
+		r.open(t.TempDir(), Fixed{first, spare})
+		const call, atSpare = `{"model":"m","stream":true,` + hello + `}`, 16_384 * 25_000
+		if status, _, body := r.post("/v1/chat/completions", call); status != 200 {
+			t.Errorf("a spare provider that is not asked stands in the way: %d %s", status, body)
+		}
+		busy.Store(true)
+		if status, h, _ := r.post("/v1/chat/completions", call); h.Get(client.HeaderCode) != "budget_exhausted" || r.posts.Load() != 2 {
+			t.Errorf("without room for the spare one: %d, and %d calls", status, r.posts.Load())
+		}
+		r.node.with(func() { r.node.limit = dollar })
+		status, h, _ := r.post("/v1/chat/completions", call)
+		r.node.lines(t, 2)
+		if e := r.node.line(h.Get(client.HeaderEvent)); status != 200 || e.Model != "opus" || r.node.peak() < atSpare {
+			t.Errorf("%d %+v; at most %d were held, want %d", status, e, r.node.peak(), atSpare)
+		}
+	})
+}
+
+// agent is a conversation of 105,000 tokens, whose turns cost $0.065 while it is cached.
+type agent struct {
+	*scripted
+	miss atomic.Bool
+}
+
+const (
+	agentTurn = 5*5000 + 103_000*500 + 2000*6250 + 40*25_000 // $0.065025
+	agentMiss = 5*5000 + 105_000*6250 + 40*25_000            // $0.657275
+)
+
+func newAgent(t *testing.T, on network, budget int64) *agent {
+	a := new(agent)
+	a.scripted = newScripted(t, on, budget, func(w http.ResponseWriter, q *http.Request, _ string) {
+		lasts(q, time.Second)
+		if a.miss.Load() {
+			send(w, fmt.Sprintf(messageFrom, 5, 0, 105_000))
+		} else {
+			send(w, fmt.Sprintf(messageFrom, 5, 103_000, 2000))
+		}
+		lasts(q, time.Second)
+		send(w, messageText, fmt.Sprintf(messageTo, 40), messageStop)
+	})
+	return a
+}
+
+// turn sends the conversation with n exchanges after its long beginning.
+func (a *agent) turn(n int, more ...string) int {
+	status, _, _ := a.post("/v1/messages", `{"model":"opus","stream":true,"max_tokens":1000,"messages":[{"role":"user","content":"`+strings.Repeat("a ", 105_000)+`"}`+
+		strings.Repeat(`,{"role":"assistant","content":"Done."},{"role":"user","content":"Go on."}`, n)+`],"cache_control":{"type":"ephemeral"}}`, more...)
+	return status
+}
+
+func TestCachedConversationUsesItsBudget(t *testing.T) {
+	for full, turns := range map[bool]int{false: 30, true: 20} {
+		inVirtualTime(t, func(t *testing.T, on network) {
+			a := newAgent(t, on, 2*dollar)
+			a.node.full = full
+			n := 0
+			for n < 40 && a.turn(n) == http.StatusOK {
+				n++
+			}
+			a.node.lines(t, n)
+			if spent := a.node.spent(); n != turns || spent != int64(n)*agentTurn {
+				t.Errorf("full holds %t: %d turns for $%s of $2.00, want %d", full, n, client.Dollars(spent), turns)
+			}
+		})
+	}
+}
+
+func TestKnownPrefixIsOfOneAccountAndExpires(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, on network) {
+		a := newAgent(t, on, dollar)
+		a.turn(0)
+		a.node.with(func() { a.node.limit = 40 * cent })
+		if own, other := a.turn(1), a.turn(1, "Authorization", "Bearer globex"); own != 200 || other != 429 {
+			t.Errorf("its own account gets %d, another %d", own, other)
+		}
+		time.Sleep(5 * time.Minute)
+		if status := a.turn(2); status != 429 {
+			t.Errorf("after the cache's lifetime: %d", status)
+		}
+	})
+}
+
+func TestBudgetIsPassedByOneCacheMissAtMost(t *testing.T) {
+	for miss, want := range map[bool]int64{false: 4, true: 1} {
+		inVirtualTime(t, func(t *testing.T, on network) {
+			const budget = 40 * cent
+			a := newAgent(t, on, dollar)
+			a.turn(0)
+			a.node.lines(t, 1)
+			a.node.with(func() { a.node.limit = budget })
+			a.miss.Store(miss)
+			var all sync.WaitGroup
+			for range 4 {
+				all.Go(func() { a.turn(1) })
+			}
+			all.Wait()
+			a.node.lines(t, 1+int(want))
+			if made := a.posts.Load() - 1; made != want || a.node.spent() > budget+agentMiss {
+				t.Errorf("miss %t: %d of 4 calls at once were made, want %d; $%s spent of $0.40", miss, made, want, client.Dollars(a.node.spent()))
+			}
+		})
+	}
+}
