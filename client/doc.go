@@ -93,7 +93,7 @@
 //	transport.go, governed*.go, refused.go    Transport, and one call of it from check to event
 //	hold.go, grow.go, tools.go, prefixes.go, habits.go    what such a call holds, and when it holds more
 //	route.go, priced.go      the names that price it, and calls without a price
-//	deliver.go, later.go, void.go, older.go    stale connections, stored responses, lost checks, older nodes
+//	deliver.go, later.go, watch.go, void.go, older.go    stale connections, stored responses, lost checks, older nodes
 //	admin*.go, prices.go, statement.go, rejected.go, unattributed.go        Admin: the control plane
 //	call.go, stream.go       one call: tries, retries, and what an answer means
 //	endpoint.go              the choice of an endpoint

@@ -114,7 +114,6 @@ func (g *Governed) reserve(ctx context.Context) error {
 		return noRoom, err
 	}
 	noRoom, err := try(func(d *CheckResponse) bool { return onlyHeld(d) && !g.cacheMayHelp(d) })
-	strict := err
 	if noRoom != nil && g.cacheMayHelp(noRoom) && g.countOnCache(ctx, noRoom.DeniedBy) {
 		noRoom, err = try(onlyHeld)
 	}
@@ -132,9 +131,6 @@ func (g *Governed) reserve(ctx context.Context) error {
 	g.reservation, g.decision, e.Reservation = reservation, reservation.Decision(), reservation.ID()
 	g.event = e
 	g.keepAlive(e.Reservation)
-	if g.hold.cached > 0 && g.decision.Holds == HoldsFull {
-		return strict
-	}
 	return nil
 }
 
@@ -148,14 +144,17 @@ func (g *Governed) held(id string) Event {
 	}
 }
 
-// holdFull makes the hold as large as the call can be. If other holds may be what leaves no room, it
-// begins anew: calls that waited with a part of their holds would wait for each other.
+// holdFull makes the hold as large as the call can be. It begins anew if the hold counts on a cache, or if
+// other holds may be what leaves no room: calls that waited with a part of their holds would wait for each other.
 func (g *Governed) holdFull(ctx context.Context) error {
 	g.full = true
-	err := g.cover(ctx, g.wanted(), nil)
-	if denied, ok := errors.AsType[*DeniedError](err); !ok || !onlyHeld(denied.Decision) {
-		return err
+	if g.hold.cached == 0 {
+		err := g.cover(ctx, g.wanted(), nil)
+		if denied, ok := errors.AsType[*DeniedError](err); !ok || !onlyHeld(denied.Decision) {
+			return err
+		}
 	}
+	g.cacheDecided(0)
 	if err := g.reservation.Release(ctx); err != nil {
 		return err
 	}

@@ -23,8 +23,7 @@ func (g *Governed) finish() *Event {
 	case a == nil:
 		return nil
 	case a.Unbilled():
-		g.Release()
-		g.tell(g.unbilled())
+		g.unbilled()
 		return nil
 	case !a.Told && answerID(a) != "" && g.again != nil:
 		g.t.journal().Progress(g.event.ID, g.soFar(a), a.ID)
@@ -47,11 +46,12 @@ func answerID(a *provider.Answer) string {
 	return a.ID
 }
 
-// unbilled returns the event of a call that has cost nothing, for a watcher.
-func (g *Governed) unbilled() Event {
+// unbilled ends a call whose response is an error that cost nothing.
+func (g *Governed) unbilled() {
+	g.Release()
 	e := g.event
 	e.Usage, e.Parts, e.Basis = Usage{}, nil, BasisTold
-	return e
+	g.tell(e)
 }
 
 // learn takes in the reported usage of a call that has just ended.

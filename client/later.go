@@ -1,8 +1,6 @@
 package client
 
 import (
-	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -24,7 +22,8 @@ const (
 	laterGiven = 24 * time.Hour        // how long a response may take to end
 	laterKept  = 30 * 24 * time.Hour   // how long providers store one
 
-	markNoUsage = "usage.missing"
+	responsesPath = "/v1/responses"
+	markNoUsage   = "usage.missing"
 )
 
 // askAgain asks a provider for a response that it stores. status is 0 if the provider did not answer.
@@ -32,7 +31,7 @@ type askAgain func(id string) (a *provider.Answer, status int)
 
 // askAgainFor returns an askAgain that uses the headers of the call itself, or nil.
 func askAgainFor(r *provider.Request, base http.RoundTripper, out *http.Request) askAgain {
-	if !r.Kept() {
+	if !r.Kept() && (!r.Background || r.Endpoint.Path != responsesPath) { // one in the background is kept for a while in any case
 		return nil
 	}
 	get := out.Clone(context.WithoutCancel(out.Context()))
@@ -121,7 +120,7 @@ func (w *awaited) ask(id string) (*provider.Answer, error) {
 		}
 		a, status := g.again(id)
 		switch wait = laterBusy; {
-		case a != nil && a.Told:
+		case a != nil && (a.Told || g.request.Background && a.Unbilled()):
 			return a, nil
 		case a != nil && !a.Pending:
 			return nil, nil
@@ -164,91 +163,12 @@ func (w *awaited) settle(id string, estimate func() *Event) {
 		w.booked = estimate()
 		return
 	}
-	g.book(a)
+	if a.Unbilled() {
+		g.unbilled()
+	} else {
+		g.book(a)
+	}
 	g.t.late.awaited.forget(lateKey{g.event.Account, id})
-}
-
-// show hands over the response with its usage.
-func (w *awaited) show(a *provider.Answer) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if w.booked == nil {
-		select {
-		case w.shown <- a:
-		default: // another reader was first
-		}
-		return
-	}
-	g := w.g
-	if rest, err := g.t.rest(g.bill(a), w.booked); err == nil { // otherwise the next reader tries again
-		g.t.late.awaited.forget(lateKey{g.event.Account, a.ID})
-		w.booked = nil
-		if j := g.t.journal(); len(rest.Usage) > 0 && j.Begin(rest) == nil {
-			j.Settle(rest)
-		}
-	}
-}
-
-// rest returns the event that charges what e has more than an estimate of the same call. Prices depend on
-// the length of the whole call, so it has the difference in dollars, too.
-func (t *Transport) rest(e Event, estimate *Event) (Event, error) {
-	due, err := t.quote(context.Background(), quoteOf(&e))
-	if err != nil {
-		return e, err
-	}
-	paid, err := t.quote(context.Background(), quoteOf(estimate))
-	for _, p := range e.Parts {
-		for name, amount := range p.Usage {
-			e.Usage[name] += amount
-		}
-	}
-	usd := cmp.Or(e.Usage["usd"], due.USD)
-	e.ID, e.Reservation, e.Usage, e.Parts = estimate.ID+"-rest", "", beyond(e.Usage, estimate.Usage), nil
-	if len(e.Usage) > 0 && (usd > 0 || due.Priced) {
-		e.Usage["usd"] = max(0, usd-paid.USD)
-	}
-	e.CostStated = false
-	delete(e.Metadata, "answer")
-	e.Metadata["corrects"] = estimate.ID
-	return e, err
-}
-
-// Watch returns the body of a provider's answer to GET /v1/responses/{id}, for the account that made the
-// response. If the response's usage is not in the ledger yet and passes through the returned body, the call
-// is settled with it; if the call was recorded by an estimate, what that lacks is recorded.
-func (t *Transport) Watch(account, id string, from io.ReadCloser) io.ReadCloser {
-	w, ok := t.late.awaited.get(lateKey{account, id})
-	if !ok {
-		return from
-	}
-	seen := &boundedBuffer{room: maxWholeAnswer}
-	return &body{io.TeeReader(from, seen), from, sync.OnceFunc(func() {
-		if a := provider.ReadAnswer(w.g.request, seen.take()); a.Told && a.ID == id {
-			w.show(a)
-		}
-	})}
-}
-
-// boundedBuffer keeps the first bytes that are written to it. It is safe for concurrent use.
-type boundedBuffer struct {
-	mu   sync.Mutex
-	kept bytes.Buffer
-	room int
-}
-
-func (b *boundedBuffer) Write(p []byte) (int, error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.kept.Write(p[:min(len(p), b.room)])
-	b.room = max(0, b.room-len(p))
-	return len(p), nil
-}
-
-func (b *boundedBuffer) take() []byte {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.room = 0
-	return b.kept.Bytes()
 }
 
 // Resume records a call that an earlier process has begun, at a provider that keeps its answers. It
@@ -260,7 +180,7 @@ func (t *Transport) Resume(e Event, answer string, base http.RoundTripper, out *
 
 // ResumeAt is Resume for a call that was admitted to a route. The model is that of e.
 func (t *Transport) ResumeAt(to Route, e Event, answer string, base http.RoundTripper, out *http.Request) {
-	r := &provider.Request{Endpoint: provider.Find("/v1/responses"), Model: e.Model, Tier: e.ServiceTier, Speed: e.Speed, Region: e.Region, Choices: 1, Background: true}
+	r := &provider.Request{Endpoint: provider.Find(responsesPath), Model: e.Model, Tier: e.ServiceTier, Speed: e.Speed, Region: e.Region, Choices: 1, Background: true}
 	r.CostInDollars = provider.StatesDollars(out.URL.Hostname())
 	if n := len(e.PriceAs); n > 0 {
 		r.Model = e.PriceAs[n-1] // the client's name for it

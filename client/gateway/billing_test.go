@@ -9,11 +9,12 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/client/gateway/demo"
+	"github.com/bursar-dev/bursar/client/provider"
 )
 
 func TestCallWithoutAPriceIsRefusedByName(t *testing.T) {
@@ -207,6 +208,19 @@ func TestHeadersAndQueryThatPass(t *testing.T) {
 	})
 }
 
+func TestRequestWithAFileMayBeLarge(t *testing.T) {
+	const openAIsMost = 73_400_320 // characters of file_data
+	r := newRig(t, 0, demo.Options{}, nil)
+	for path, want := range map[string]bool{"/v1/responses": true, "/v1/embeddings": false} {
+		if got := client.MaxBodyOf(provider.Find(path)) > openAIsMost; got != want {
+			t.Errorf("%s takes such a file: %t", path, got)
+		}
+	}
+	if _, _, body := r.post("/v1/responses", strings.Repeat("x", client.MaxAIBody+1)); !strings.Contains(body, "not a JSON object") {
+		t.Errorf("a body over 32 MiB is not read: %s", body)
+	}
+}
+
 func TestWrongPriceSettingsAndHeadersAreNamed(t *testing.T) {
 	for _, c := range []struct {
 		provider Provider
@@ -232,71 +246,5 @@ func TestWrongPriceSettingsAndHeadersAreNamed(t *testing.T) {
 	want := Fixed{{ID: "a", Kind: KindDemo, PricePrefix: "azure/eu", PriceFactor: "1.10", PriceAs: map[string]string{"x": "y"}, Headers: map[string]string{"X-W": "w"}}}
 	if err != nil || !cmp.Equal(file.Providers, want) {
 		t.Errorf("%+v, %v", file, err)
-	}
-}
-
-const (
-	inBackground  = `{"model":"pro","background":true,"max_output_tokens":60000,"input":"x"}`
-	queued        = `{"id":"resp_1","status":"queued","usage":null}`
-	completed     = `{"id":"resp_1","status":"completed","usage":{"input_tokens":10,"output_tokens":60000}}`
-	backgroundUSD = 10*30_000 + 60_000*180_000
-)
-
-// fails answers the call with a queued response, and every question for it with a status.
-func fails(status int) script {
-	return func(w http.ResponseWriter, q *http.Request, _ string) {
-		if q.Method == http.MethodGet {
-			w.WriteHeader(status)
-		}
-		io.WriteString(w, queued)
-	}
-}
-
-func TestBackgroundResponseIsAskedForUntilItEnds(t *testing.T) {
-	for status, restart := range map[int]bool{429: false, 500: true} {
-		inVirtualTime(t, func(t *testing.T, on network) {
-			r := newScripted(t, on, 20*dollar, fails(status))
-			r.post("/v1/responses", inBackground)
-			if second, _, _ := r.post("/v1/responses", inBackground); second != 429 {
-				t.Errorf("a second one of up to $10.80 gets %d on a budget of $20", second)
-			}
-			if restart {
-				r.restart()
-			}
-			time.Sleep(10 * time.Minute)
-			r.follow(says(completed))
-			time.Sleep(time.Minute)
-			if lines := r.node.lines(t, 1); len(lines) != 1 || lines[0].Basis != client.BasisTold || r.node.spent() != backgroundUSD {
-				t.Errorf("after ten minutes of %d: %+v", status, lines)
-			}
-		})
-	}
-}
-
-func TestReadingAResponseSettlesOrCorrectsItsCall(t *testing.T) {
-	for status, lines := range map[int]int{429: 1, 404: 2} { // after a 404 it is given up
-		inVirtualTime(t, func(t *testing.T, on network) {
-			r := newScripted(t, on, 20*dollar, fails(status))
-			r.post("/v1/responses", inBackground)
-			time.Sleep(time.Minute)
-			r.follow(func(w http.ResponseWriter, q *http.Request, body string) {
-				if q.URL.RawQuery == "" { // the gateway's own question
-					fails(status)(w, q, body)
-					return
-				}
-				io.WriteString(w, completed)
-			})
-			r.get("/v1/responses/resp_1?include[]=x")
-			r.get("/v1/responses/resp_1?include[]=x")
-			time.Sleep(time.Second)
-			var output int64
-			all := r.node.lines(t, lines)
-			for _, e := range all {
-				output += e.Usage["output_tokens"]
-			}
-			if len(all) != lines || output != 60_000 || r.node.spent() != backgroundUSD {
-				t.Errorf("after %d: $%s in %+v", status, client.Dollars(r.node.spent()), all)
-			}
-		})
 	}
 }

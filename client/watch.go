@@ -1,0 +1,97 @@
+package client
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"io"
+	"sync"
+
+	"github.com/bursar-dev/bursar/client/provider"
+)
+
+// A client that reads a stored response may see its usage before the transport does, or after the
+// transport has given up asking.
+
+// show hands over the response with its usage.
+func (w *awaited) show(a *provider.Answer) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.booked == nil {
+		select {
+		case w.shown <- a:
+		default: // another reader was first
+		}
+		return
+	}
+	g := w.g
+	if rest, err := g.t.rest(g.bill(a), w.booked); err == nil { // otherwise the next reader tries again
+		g.t.late.awaited.forget(lateKey{g.event.Account, a.ID})
+		w.booked = nil
+		if j := g.t.journal(); len(rest.Usage) > 0 && j.Begin(rest) == nil {
+			j.Settle(rest)
+		}
+	}
+}
+
+// rest returns the event that charges what e has more than an estimate of the same call. Prices depend on
+// the length of the whole call, so it has the difference in dollars, too.
+func (t *Transport) rest(e Event, estimate *Event) (Event, error) {
+	due, err := t.quote(context.Background(), quoteOf(&e))
+	if err != nil {
+		return e, err
+	}
+	paid, err := t.quote(context.Background(), quoteOf(estimate))
+	for _, p := range e.Parts {
+		for name, amount := range p.Usage {
+			e.Usage[name] += amount
+		}
+	}
+	usd := cmp.Or(e.Usage["usd"], due.USD)
+	e.ID, e.Reservation, e.Usage, e.Parts = estimate.ID+"-rest", "", beyond(e.Usage, estimate.Usage), nil
+	if len(e.Usage) > 0 && (usd > 0 || due.Priced) {
+		e.Usage["usd"] = max(0, usd-paid.USD)
+	}
+	e.CostStated = false
+	delete(e.Metadata, "answer")
+	e.Metadata["corrects"] = estimate.ID
+	return e, err
+}
+
+// Watch returns the body of a provider's answer to GET /v1/responses/{id}, for the account that made the
+// response. If the response's usage is not in the ledger yet and passes through the returned body, the call
+// is settled with it; if the call was recorded by an estimate, what that lacks is recorded.
+func (t *Transport) Watch(account, id string, from io.ReadCloser) io.ReadCloser {
+	w, ok := t.late.awaited.get(lateKey{account, id})
+	if !ok {
+		return from
+	}
+	seen := &boundedBuffer{room: maxWholeAnswer}
+	return &body{io.TeeReader(from, seen), from, sync.OnceFunc(func() {
+		if a := provider.ReadAnswer(w.g.request, seen.take()); a.Told && a.ID == id {
+			w.show(a)
+		}
+	})}
+}
+
+// boundedBuffer keeps the first bytes that are written to it. It is safe for concurrent use.
+type boundedBuffer struct {
+	mu   sync.Mutex
+	kept bytes.Buffer
+	room int
+}
+
+func (b *boundedBuffer) Write(p []byte) (int, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.kept.Write(p[:min(len(p), b.room)])
+	b.room = max(0, b.room-len(p))
+	return len(p), nil
+}
+
+func (b *boundedBuffer) take() []byte {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.room = 0
+	return b.kept.Bytes()
+}
