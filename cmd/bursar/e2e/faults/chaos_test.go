@@ -14,6 +14,7 @@ import (
 // acknowledged is lost or counted twice, and after healing the rest is spendable
 // to exactly the limit.
 func TestKilledNodesLoseAndDoubleNothing(t *testing.T) {
+	t.Parallel()
 	const (
 		clients = 16
 		team    = "team"

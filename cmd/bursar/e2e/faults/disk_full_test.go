@@ -35,6 +35,7 @@ const (
 // other two go on all the while.
 func TestFullDiskTakesOneNodeOutAndLosesNothing(t *testing.T) {
 	e2e.NotShort(t)
+	t.Parallel()
 	const victim = 1
 	var filler string
 	c := e2e.StartCluster(t, 3, func(tn *e2e.Node) {
@@ -79,6 +80,7 @@ func TestFullDiskTakesOneNodeOutAndLosesNothing(t *testing.T) {
 // lost and doubled nothing.
 func TestStalledDiskEndsOneNodeAndLosesNothing(t *testing.T) {
 	e2e.NotShort(t)
+	t.Parallel()
 	const victim = 1
 	var disk string
 	c := e2e.StartCluster(t, 3, func(tn *e2e.Node) {

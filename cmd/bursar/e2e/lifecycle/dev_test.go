@@ -25,6 +25,7 @@ import (
 const demoBudgets = 13
 
 func TestDevPrintsCallsThatWorkWhenPasted(t *testing.T) {
+	t.Parallel()
 	if _, err := exec.LookPath("curl"); err != nil {
 		t.Skip("no curl here")
 	}

@@ -65,6 +65,7 @@ func startNginx(c *e2e.Cluster, token, behind string) string {
 // The configuration in deploy/ is what users start from: through the real nginx, every refusal keeps its status.
 func TestNginxAsksBeforeItPassesARequestOn(t *testing.T) {
 	e2e.NotShort(t)
+	t.Parallel()
 	c := e2e.StartCluster(t, 3, nil)
 	c.MakeTeam("team", 1_000_000)
 	var passed atomic.Int64

@@ -35,6 +35,7 @@ func deliversAlerts(t *testing.T) func(*e2e.Node) {
 // alert arrives, under one id.
 func TestKilledLeadersTellEachThresholdOnce(t *testing.T) {
 	e2e.NotShort(t)
+	t.Parallel()
 	teams, events, every, pause := 50, 40, 2*time.Second, 400*time.Millisecond
 	if e2e.Long() {
 		teams, events, every, pause = 500, 200, 4*time.Second, 100*time.Millisecond
@@ -202,6 +203,7 @@ func listAll[T any](c *e2e.Cluster, path string) (all []T) {
 // The receiver of docs/alerts.md is run as it stands there.
 func TestTheDocumentedReceiverVerifiesSignatures(t *testing.T) {
 	e2e.NotShort(t)
+	t.Parallel()
 	python, err := exec.LookPath("python3")
 	if err != nil {
 		t.Skip("no python3 here")

@@ -15,6 +15,7 @@ import (
 // Calls that hold little and grow share a hard budget while each node in turn is killed: together they use up the limit, and never pass it.
 func TestHoldsThatGrowFillABudgetExactlyWhoeverDies(t *testing.T) {
 	e2e.NotShort(t)
+	t.Parallel()
 	const limit = 2_000
 	c := e2e.StartCluster(t, 3, nil)
 	c.MakeTeam("stream", limit)
