@@ -453,18 +453,19 @@ func TestAllNodesOutAreTriedNevertheless(t *testing.T) {
 }
 
 func TestRetriesAreAFractionOfCalls(t *testing.T) {
-	_, nodes := newFakeCluster(t, 1)
-	nodes[0].misbehave(always(fault{status: 503}))
-	c := newClient(t, nodes, nil)
-	const calls = 60
-	for range calls {
-		if _, err := c.Check(t.Context(), oneCall); err == nil {
-			t.Fatal("granted")
+	inVirtualTime(t, 1, func(t *testing.T, nodes []*fakeNode) {
+		nodes[0].misbehave(always(fault{status: 503}))
+		c := newClient(t, nodes, nil)
+		const calls = 60
+		for range calls {
+			if _, err := c.Check(t.Context(), oneCall); err == nil {
+				t.Fatal("granted")
+			}
 		}
-	}
-	if n := nodes[0].calls.Load(); n > calls+20+calls/5+1 {
-		t.Errorf("%d calls became %d requests", calls, n)
-	}
+		if n := nodes[0].calls.Load(); n > calls+20+calls/5+1 {
+			t.Errorf("%d calls became %d requests", calls, n)
+		}
+	})
 }
 
 func TestAnAnswerThatComesTwiceIsTakenOnce(t *testing.T) {

@@ -60,7 +60,7 @@ func StartCluster(t *testing.T, n int, change func(*Node)) *Cluster {
 	t.Helper()
 	c := &Cluster{
 		T:     t,
-		Dir:   t.TempDir(),
+		Dir:   DataDir(t),
 		Token: "test-root-token-" + strconv.Itoa(n),
 		HTTP:  &http.Client{Timeout: CallTimeout, Transport: &http.Transport{MaxIdleConnsPerHost: 128}},
 	}

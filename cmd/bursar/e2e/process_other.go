@@ -5,3 +5,5 @@ package e2e
 import "syscall"
 
 func DieWithParent() *syscall.SysProcAttr { return nil }
+
+func memoryDir() string { return "" }

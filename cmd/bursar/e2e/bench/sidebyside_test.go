@@ -132,6 +132,7 @@ func TestSideBySideWithRedis(t *testing.T) {
 	if rounds == 0 {
 		t.Skip("set BURSAR_COMPARE to the number of rounds")
 	}
+	t.Setenv("TMPDIR", os.TempDir()) // both are measured on the same disk
 	if _, err := exec.LookPath("redis-server"); err != nil {
 		t.Skip("redis-server is not installed")
 	}

@@ -30,7 +30,7 @@ func TestDevPrintsCallsThatWorkWhenPasted(t *testing.T) {
 		t.Skip("no curl here")
 	}
 	testclock.SameDay(time.Minute)
-	dir, port := t.TempDir(), e2e.FreeDevPorts(t)
+	dir, port := e2e.DataDir(t), e2e.FreeDevPorts(t)
 	began := time.Now()
 	dev := e2e.StartDev(t, dir, port, 3)
 	t.Logf("up in %v", time.Since(began).Round(time.Millisecond))
@@ -119,7 +119,7 @@ func TestDevPrintsCallsThatWorkWhenPasted(t *testing.T) {
 
 func TestDevRunsAloneAndNamesThePortInUse(t *testing.T) {
 	t.Parallel()
-	dir, port := t.TempDir(), e2e.FreeDevPorts(t)
+	dir, port := e2e.DataDir(t), e2e.FreeDevPorts(t)
 	dev := e2e.StartDev(t, dir, port, 1)
 	_, token := e2e.PastedLines(dev.Stdout.String())
 	c := &e2e.Cluster{T: t, Token: token, HTTP: &http.Client{Timeout: e2e.CallTimeout}}

@@ -2,10 +2,13 @@ package lifecycle
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
 	"net/http"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -29,7 +32,7 @@ func TestNormalStartRunAndStopLogNoWarning(t *testing.T) {
 	var always map[string]string
 	for range attempts {
 		var seen map[string]string
-		gap := longestGap(func() { seen = warningsOfALife(t) })
+		gap := longestGap(t, func() { seen = warningsOfALife(t) })
 		if always == nil || gap < still {
 			always = seen
 		}
@@ -79,9 +82,15 @@ func warningsOfALife(t *testing.T) map[string]string {
 	return seen
 }
 
-// longestGap runs f and returns for how long, at most, a goroutine that wants to run every few milliseconds could not.
-func longestGap(f func()) (longest time.Duration) {
+// longestGap runs f and returns for how long, at most, a goroutine could not do what nodes have to:
+// run every few milliseconds, and write to their disk.
+func longestGap(t *testing.T, f func()) (longest time.Duration) {
 	const every = 10 * time.Millisecond
+	probe, err := os.Create(filepath.Join(e2e.DataDir(t), "probe"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer probe.Close()
 	stop, done := make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(done)
@@ -92,6 +101,9 @@ func longestGap(f func()) (longest time.Duration) {
 			case <-stop:
 				return
 			case <-ticker.C:
+				if _, err := probe.WriteString("."); errors.Join(err, probe.Sync()) != nil {
+					t.Errorf("%s cannot be written", probe.Name())
+				}
 				now := time.Now()
 				longest = max(longest, now.Sub(last)-every)
 				last = now
