@@ -70,8 +70,8 @@ type NodeConfig struct {
 //  5. cluster.Admitted: at once at a restart. A new node, which has neither
 //     reservations nor outbox and so nothing to miss, opens its enforcer now;
 //     Attach makes it read again what was applied meanwhile.
-//  6. cluster.Serve lets the peers' requests in, the planes get their handlers, and
-//     enforcer.Run starts the boot. Until that is applied it admits nothing.
+//  6. cluster.Serve lets the peers' requests in, enforcer.Run starts the boot, and the planes
+//     get their handlers meanwhile. Until the boot is applied the node admits nothing.
 //
 // Down is the reverse: the enforcer drains while the cluster still runs, the
 // cluster stops before the enforcer closes, because its goroutines call it, and
@@ -258,18 +258,17 @@ func (n *Node) join(ctx context.Context) error {
 	}
 	e := n.enforcer.Load()
 	n.cluster.Serve(e)
+	// Heartbeats begin first: on a busy machine the control plane takes longer to build than a node may be silent.
+	n.goRun(ctx, func(ctx context.Context) error { return e.Run(ctx, n.propose) })
 	n.answering.set(n.controlPlane(e))
+	if err := n.Vault.Check(); err != nil { // of a node that has just joined
+		return fmt.Errorf("--master-key-file: %w", err)
+	}
 	n.data = server.New(e, n.log, n.registry)
 	n.data.Handler = n.gate.guard(n.data.Handler)
 	n.gate.set(causeStarting, nil)
 	n.serve("--http-addr", func() error { return n.data.Serve(server.Linger(newTurn(n.httpPort))) })
-	if err := n.Vault.Check(); err != nil { // of a node that has just joined
-		return fmt.Errorf("--master-key-file: %w", err)
-	}
-	if err := n.openGateway(); err != nil {
-		return err
-	}
-	return e.Run(ctx, n.propose)
+	return n.openGateway()
 }
 
 // becomeMember waits until the cluster has the node and sees to its enforcer.
