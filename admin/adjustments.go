@@ -185,7 +185,7 @@ func (a *api) repriceEvents(ctx context.Context, in *repriceInput) (*answer[clie
 			return nil, err
 		}
 		out.Body.Looked++
-		if r.Why != "" || r.From == r.To {
+		if r.Why != "" || !r.Changes {
 			continue
 		}
 		out.Body.Items = append(out.Body.Items, client.RepricedEvent{EventID: r.Event, From: r.From, To: r.To})

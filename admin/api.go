@@ -121,6 +121,7 @@ func build(c Config) (*api, *http.ServeMux) {
 	a.mux, a.openapi = mux, newDocument()
 	describeCadence(a.openapi.Components.Schemas)
 	describeAccount(a.openapi.Components.Schemas)
+	a.openapi.Components.Schemas.RegisterTypeAlias(reflect.TypeFor[json.Number](), reflect.TypeFor[float64]())
 
 	a.accountRoutes()
 	a.providerRoutes()
@@ -143,6 +144,7 @@ func build(c Config) (*api, *http.ServeMux) {
 	a.usageTopRoutes()
 	a.rejectedRoutes()
 	a.unattributedRoutes()
+	a.uncertainRoutes()
 	a.adjustmentRoutes()
 	a.statementRoutes()
 	a.invoiceRoutes()

@@ -263,6 +263,14 @@ func TestAPolicyThatIsBoundNowhereBelongsWhereItWasMade(t *testing.T) {
 		{zebra, "GET", "policies/common", "", 200},
 
 		{zebra, "PUT", "policies/zebra-policy", `{}`, 200}, // the account has bound it to his project alone
+
+		// Unpriced calls pass the budgets above, so only the account allows them.
+		{search, "PUT", "policies/lax", `{"allow_unpriced":true}`, 403},
+		{search, "PUT", "policies/strict", `{"refuse_unpriced_tools":true}`, 200},
+		{w.root, "PUT", "policies/lax", `{"allow_unpriced":true}`, 200},
+		{search, "PUT", "policies/lax/bindings", `{"entities":["search"]}`, 403},
+		{search, "PUT", key, `{"policies":["lax"]}`, 403},
+		{w.root, "PUT", "policies/lax/bindings", `{"entities":["search"]}`, 200},
 	} {
 		wantStatus(t, fmt.Sprint(i, " ", c.method, " ", c.path), w.call(c.who, c.method, "/v1/accounts/acme/"+c.path, c.body), c.want)
 	}

@@ -41,7 +41,7 @@ type listLedgerInput struct {
 	Accept       string    `header:"Accept" hidden:"true"`
 	Entity       string    `query:"entity" doc:"only events charged to this entity, whether named or above or below the named ones"`
 	Key          string    `query:"key"`
-	Model        string    `query:"model"`
+	Model        string    `query:"model" doc:"only events of this model, or with a part of it"`
 	Member       string    `query:"member"`
 	Capability   string    `query:"capability" doc:"only events that used this capability"`
 	EventID      string    `query:"event_id"`
@@ -49,6 +49,7 @@ type listLedgerInput struct {
 	To           time.Time `query:"to" doc:"only events before this time"`
 	Unattributed bool      `query:"unattributed" doc:"true: only events none of whose entities is provisioned"`
 	Unpriced     bool      `query:"unpriced" doc:"true: only events whose model, or some of whose usage, had no price"`
+	Uncertain    bool      `query:"uncertain" doc:"true: only events whose cost may be wrong"`
 	Basis        string    `query:"basis" enum:"told,counted,held" doc:"only events whose amounts are known in this way"`
 	Order        string    `query:"order" enum:"asc,desc" default:"desc" doc:"by seq; desc: newest first"`
 	Limit        int       `query:"limit" minimum:"1" maximum:"1000" default:"100" doc:"not for streams"`
@@ -59,7 +60,7 @@ type listLedgerInput struct {
 func (in *listLedgerInput) filter() (fsm.LedgerFilter, error) {
 	f := fsm.LedgerFilter{
 		Entity: in.Entity, Model: in.Model, Key: in.Key, Member: in.Member, Capability: in.Capability, EventID: in.EventID,
-		Unattributed: in.Unattributed, Unpriced: in.Unpriced, Basis: in.Basis, OldestFirst: in.Order == "asc",
+		Unattributed: in.Unattributed, Unpriced: in.Unpriced, Uncertain: in.Uncertain, Basis: in.Basis, OldestFirst: in.Order == "asc",
 	}
 	var err error
 	f.From, f.To, err = span(in.From, in.To)
@@ -185,18 +186,14 @@ func (n *lineNames) charges(lines []fsm.Charge) []client.LedgerCharge {
 // wireLine converts a ledger line for the wire.
 func wireLine(l *fsm.Line, names *lineNames) client.LedgerLine {
 	e := &l.Event
-	usage := make(map[string]int64, len(e.Usage))
-	for _, q := range e.Usage {
-		usage[q.Capability] = q.Amount
-	}
 	metadata := e.Metadata
 	if metadata == nil {
 		metadata = map[string]string{}
 	}
 	w := client.LedgerLine{
 		Seq: l.Seq, EventID: e.ID, Kind: l.Kind, Account: e.Account, Entities: orNone(e.Entities), Chain: orNone(e.Chain),
-		Key: orNull(e.Key), Member: orNull(e.Member), Model: orNull(e.Model), Usage: usage,
-		PriceTerms: []client.PriceTerm{}, ServiceTier: e.Tier.String(), Basis: e.Basis.String(),
+		Key: orNull(e.Key), Member: orNull(e.Member), Model: orNull(e.Model), Usage: amountsOf(e.Usage),
+		ServiceTier: e.Tier.String(), Basis: e.Basis.String(),
 		At: moment(e.At), ReceivedAt: moment(e.ReceivedAt), SettledAt: moment(l.Settled), Node: names.names[e.Node], NodeNumber: int(e.Node), Index: l.Index,
 		Reservation: orNull(e.Reservation), Overage: l.Overage, Late: l.Late, Unattributed: e.Unattributed, Metadata: metadata,
 		Correction: orNull(l.Correction), Reason: l.Reason,
@@ -209,12 +206,6 @@ func wireLine(l *fsm.Line, names *lineNames) client.LedgerLine {
 	if l.Corrects != 0 {
 		w.Corrects = &l.Corrects
 	}
-	if p := e.Pricing; p != nil {
-		w.PriceModel, w.PriceTerms, w.Unpriced = orNull(p.Model), wireTerms(p.Terms), p.Unpriced
-		if p.Version != 0 {
-			version := int64(p.Version)
-			w.PriceVersion = &version
-		}
-	}
+	wireBill(&w, e)
 	return w
 }

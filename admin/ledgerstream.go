@@ -74,7 +74,8 @@ func newCSVWriter(w io.Writer) *csvWriter {
 	c.row = append(c.row, "seq", "event_id", "kind", "account", "entities", "chain", "key", "member", "model")
 	c.row = append(c.row, csvUsage...)
 	c.row = append(c.row, "usage", "price_version", "price_model", "price_terms", "service_tier", "basis", "unpriced", "at", "received_at", "settled_at", "node", "index", "reservation", "overage", "late", "unattributed", "metadata",
-		"corrects", "correction", "reason", "node_number", "charges", "body_hash", "hash")
+		"corrects", "correction", "reason", "node_number", "charges", "body_hash", "hash",
+		"price_source", "price_revision", "requested_model", "conditions", "cost_stated", "parts", "uncertain", "provider_usage")
 	c.csv.Write(c.row) // the writer keeps an error until flush
 	return c
 }
@@ -117,7 +118,18 @@ func (c *csvWriter) write(l *client.LedgerLine) error {
 		l.At.Format(time.RFC3339Nano), l.ReceivedAt.Format(time.RFC3339Nano), l.SettledAt.Format(time.RFC3339Nano), l.Node, strconv.FormatUint(l.Index, 10), orEmpty(l.Reservation),
 		strconv.FormatBool(l.Overage), strconv.FormatBool(l.Late), strconv.FormatBool(l.Unattributed), string(metadata),
 		corrects, orEmpty(l.Correction), l.Reason, strconv.Itoa(l.NodeNumber), string(charges), l.BodyHash, orEmpty(l.Hash))
+	c.row = append(c.row, l.PriceSource, strconv.FormatUint(l.PriceRevision, 10), l.RequestedModel, csvJSON(l.Conditions), strconv.FormatBool(l.CostStated),
+		csvJSON(l.Parts), csvJSON(l.Uncertain), csvJSON(l.ProviderUsage))
 	return c.csv.Write(c.row)
+}
+
+// csvJSON returns a field of a line as JSON, or "" if the line does not have it.
+func csvJSON(v any) string {
+	b, _ := json.Marshal(v) // texts, and numbers that were checked when the event came
+	if s := string(b); s != "null" && s != "{}" {
+		return s
+	}
+	return ""
 }
 
 func (c *csvWriter) flush() error {

@@ -38,13 +38,17 @@ func policyMeets(v *fsm.View, rights *people.Rights, needs people.Permission, p 
 		access.Of(v).AtHome(p) && (len(p.Home) == 0 || slices.ContainsFunc(p.Home, meets))
 }
 
+// concernsAccount reports whether a policy reaches beyond the places that it is bound to. One that allows
+// unpriced calls does: they pass every dollar budget above it.
+func concernsAccount(p *access.Policy) bool { return p != nil && (p.Default || p.AllowUnpriced) }
+
 // allowPolicy judges a write of a policy, which concerns every place that it belongs to or counts for.
-func (a *api) allowPolicy(ctx context.Context, account, id string, isDefault bool) error {
+func (a *api) allowPolicy(ctx context.Context, account, id string, wholeAccount bool) error {
 	var bound, home []string
 	a.machine.View(func(v *fsm.View) {
 		s := access.Of(v)
 		p := s.Policy(account, id)
-		if bound = s.Bindings(account, id); isDefault || p != nil && p.Default {
+		if bound = s.Bindings(account, id); wholeAccount || concernsAccount(p) {
 			bound = append(bound, account)
 		}
 		if p != nil && s.AtHome(p) {
@@ -60,7 +64,8 @@ func (a *api) allowPolicy(ctx context.Context, account, id string, isDefault boo
 }
 
 // borrowed returns those of some policies that the caller may bind but not change. It refuses a policy of
-// another project: a binding would show it to him, and keep that project from changing it.
+// another project: a binding would show it to him, and keep that project from changing it. It also refuses
+// one that allows unpriced calls, which would take the caller past the budgets above.
 func (a *api) borrowed(ctx context.Context, account string, policies ...string) (borrowed []string, err error) {
 	who := whoAsks(ctx)
 	for _, id := range policies[:min(len(policies), access.MaxBound)] { // the command refuses more
@@ -69,7 +74,7 @@ func (a *api) borrowed(ctx context.Context, account string, policies ...string) 
 		}
 		borrowed = append(borrowed, id)
 		a.machine.View(func(v *fsm.View) {
-			if p := access.Of(v).Policy(account, id); p != nil && len(p.Home) > 0 && !policyMeets(v, who.in(account), "policy:write", p) {
+			if p := access.Of(v).Policy(account, id); p != nil && (p.AllowUnpriced || len(p.Home) > 0 && !policyMeets(v, who.in(account), "policy:write", p)) {
 				err = mayNot("policy:write", id)
 			}
 		})

@@ -63,6 +63,7 @@ type LedgerFilter struct {
 	Unpriced     bool   // only events without a price for the model or a part of the usage
 	Basis        string // only events whose amounts are known in this way: BasisTold, BasisCounted or BasisHeld
 	OldestFirst  bool
+	Uncertain    bool // only events whose cost may be wrong
 }
 
 func (f LedgerFilter) query() url.Values {
@@ -75,6 +76,9 @@ func (f LedgerFilter) query() url.Values {
 	setText(q, "event_id", f.EventID)
 	setTime(q, "from", f.From)
 	setTime(q, "to", f.To)
+	if f.Uncertain {
+		q.Set("uncertain", "true")
+	}
 	if f.Unattributed {
 		q.Set("unattributed", "true")
 	}

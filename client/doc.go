@@ -94,7 +94,7 @@
 //	hold.go, grow.go, tools.go, prefixes.go, habits.go    what such a call holds, and when it holds more
 //	route.go, priced.go      the names that price it, and calls without a price
 //	deliver.go, later.go, watch.go, void.go, older.go    stale connections, stored responses, lost checks, older nodes
-//	admin*.go, prices.go, statement.go, rejected.go, unattributed.go        Admin: the control plane
+//	admin*.go, prices.go, statement.go, rejected.go, unattributed.go, uncertain.go        Admin: the control plane
 //	call.go, stream.go       one call: tries, retries, and what an answer means
 //	endpoint.go              the choice of an endpoint
 //	problem.go, codec.go, options.go, id.go, memo.go, ledger_chain.go

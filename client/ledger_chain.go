@@ -12,8 +12,8 @@ import (
 
 // ChainHash computes the Hash that the line has if the line before it has the hash prev. prev is
 // empty for the first line of a ledger. If the result differs from Hash, the line or the order of
-// the lines is not what the server wrote. The hash covers every field but Hash, Node and the
-// Assignment of Charges. docs/ledger.md describes it for other languages. The error is a hash that
+// the lines is not what the server wrote. The hash covers every field but Hash, Node, the Assignment of
+// Charges, and PriceAs, PriceSource and PriceRevision. docs/ledger.md describes it for other languages. The error is a hash that
 // is not 64 hex digits.
 func (l *LedgerLine) ChainHash(prev string) (string, error) {
 	hash, err := l.chainHash(prev, l.Basis != "")
@@ -54,26 +54,8 @@ func (l *LedgerLine) chainHash(prev string, withBasis bool) (string, error) {
 	if withBasis {
 		c.text(l.Basis)
 	}
-	if l.PriceVersion != nil {
-		c.number(*l.PriceVersion)
-	} else {
-		c.number(0)
-	}
-	c.optional(l.PriceModel)
-	c.number(int64(len(l.PriceTerms)))
-	for _, t := range l.PriceTerms {
-		c.text(t.Usage)
-		c.text(t.Field)
-		c.number(t.Quantity)
-		c.number(int64(t.Decimals))
-		c.text(t.Price)
-	}
-	c.flag(l.Unpriced)
-	c.number(int64(len(l.Usage)))
-	for _, capability := range slices.Sorted(maps.Keys(l.Usage)) {
-		c.text(capability)
-		c.number(l.Usage[capability])
-	}
+	c.pricing(l.PriceVersion, l.PriceModel, l.PriceTerms, l.Unpriced)
+	c.usage(l.Usage)
 	c.time(l.At)
 	c.time(l.ReceivedAt)
 	c.time(l.SettledAt)
@@ -103,6 +85,7 @@ func (l *LedgerLine) chainHash(prev string, withBasis bool) (string, error) {
 	}
 	c.optional(l.Correction)
 	c.text(l.Reason)
+	c.billing(l)
 	sum := sha256.Sum256(c)
 	return hex.EncodeToString(sum[:]), nil
 }
@@ -117,6 +100,63 @@ func decodeHash(s string) ([]byte, error) {
 
 // content collects what a hash covers.
 type content []byte
+
+// billing adds the fields that few lines have, if the line has any of them.
+func (c *content) billing(l *LedgerLine) {
+	if l.RequestedModel == "" && l.Conditions.plain() && !l.CostStated && len(l.Uncertain)+len(l.ProviderUsage)+len(l.Parts) == 0 {
+		return
+	}
+	c.text(l.RequestedModel)
+	c.conditions(&l.Conditions)
+	c.flag(l.CostStated)
+	c.texts(l.Uncertain)
+	c.number(int64(len(l.ProviderUsage)))
+	for _, name := range slices.Sorted(maps.Keys(l.ProviderUsage)) {
+		c.text(name)
+		c.text(l.ProviderUsage[name].String())
+	}
+	c.number(int64(len(l.Parts)))
+	for i := range l.Parts {
+		p := &l.Parts[i]
+		c.text(p.Model)
+		c.text(p.ServiceTier)
+		c.conditions(&p.Conditions)
+		c.usage(p.Usage)
+		c.pricing(p.PriceVersion, p.PriceModel, p.PriceTerms, p.Unpriced)
+	}
+}
+
+func (c *content) conditions(x *Conditions) {
+	for _, s := range [...]string{x.Speed, x.Region, x.Size, x.Quality, x.PriceFactor} {
+		c.text(s)
+	}
+}
+
+func (c *content) pricing(version *int64, model *string, terms []PriceTerm, unpriced bool) {
+	if version != nil {
+		c.number(*version)
+	} else {
+		c.number(0)
+	}
+	c.optional(model)
+	c.number(int64(len(terms)))
+	for _, t := range terms {
+		c.text(t.Usage)
+		c.text(t.Field)
+		c.number(t.Quantity)
+		c.number(int64(t.Decimals))
+		c.text(t.Price)
+	}
+	c.flag(unpriced)
+}
+
+func (c *content) usage(usage map[string]int64) {
+	c.number(int64(len(usage)))
+	for _, capability := range slices.Sorted(maps.Keys(usage)) {
+		c.text(capability)
+		c.number(usage[capability])
+	}
+}
 
 func (c *content) number(n int64) { *c = binary.BigEndian.AppendUint64(*c, uint64(n)) }
 

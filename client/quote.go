@@ -20,7 +20,7 @@ type Quote struct {
 	PriceVersion uint64 `json:"price_version"`
 	PriceModel   string `json:"price_model,omitempty"` // the entry of the price book that was found for Model
 
-	// The first thing without a price, in the order of the request; a model comes before all else.
+	// The first thing without a price, of the first kind in the list of constants that has any.
 	Unpriced      string `json:"unpriced,omitempty"`       // one of the Unpriced constants
 	UnpricedModel string `json:"unpriced_model,omitempty"` // of the call, the part or the alternative
 	UnpricedName  string `json:"unpriced_name,omitempty"`  // the tier, the speed, the region or the capability

@@ -213,6 +213,16 @@ type LedgerLine struct {
 	Charges      []LedgerCharge    `json:"charges" nullable:"false"`
 	BodyHash     string            `json:"body_hash"` // of the event as it was sent: SHA-256, hex
 	Hash         *string           `json:"hash"`      // chains the line to the one before it: SHA-256, hex; see ChainHash
+
+	// Most lines have none of these.
+	Conditions
+	PriceSource    string        `json:"price_source,omitempty"`    // layer of the price book that has PriceModel: "builtin", "imported" or "override"
+	PriceRevision  uint64        `json:"price_revision,omitempty"`  // of the built-in prices and the overrides
+	RequestedModel string        `json:"requested_model,omitempty"` // if the provider served another one, which is Model
+	Parts          []LedgerPart  `json:"parts,omitempty"`           // Usage includes theirs; they have the price terms
+	CostStated     bool          `json:"cost_stated,omitempty"`     // usd is what the provider said
+	Uncertain      []string      `json:"uncertain,omitempty"`       // why usd may be wrong
+	ProviderUsage  ProviderUsage `json:"provider_usage,omitempty"`  // of an uncertain line
 }
 
 // LedgerCharge is what a line has charged one budget.

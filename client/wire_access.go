@@ -55,6 +55,9 @@ type Policy struct {
 	Warnings   []string    `json:"warnings,omitempty" readOnly:"true" doc:"what an author should know: a part that can never match, or that nobody passes"`
 	CreatedAt  *time.Time  `json:"created_at,omitempty" readOnly:"true"`
 	UpdatedAt  *time.Time  `json:"updated_at,omitempty" readOnly:"true"`
+
+	AllowUnpriced       bool `json:"allow_unpriced,omitempty" doc:"gateways pass calls whose model, tier or speed has no price, even under a hard dollar budget; their lines are uncertain. Needs policy:write for the whole account"`
+	RefuseUnpricedTools bool `json:"refuse_unpriced_tools,omitempty" doc:"gateways refuse requests that offer a hosted tool without a price"`
 }
 
 // ModelLists say which models pass: none that Block has, and if Allow is not empty, only those that it has.

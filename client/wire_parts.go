@@ -50,6 +50,44 @@ func cloneParts(parts []Part) []Part {
 	return parts
 }
 
-func (c *Conditions) empty() bool {
-	return len(c.PriceAs) == 0 && c.Speed == "" && c.Region == "" && c.Size == "" && c.Quality == "" && c.PriceFactor == ""
+func (c *Conditions) empty() bool { return len(c.PriceAs) == 0 && c.plain() }
+
+// plain reports whether the conditions have nothing but names.
+func (c *Conditions) plain() bool {
+	return c.Speed == "" && c.Region == "" && c.Size == "" && c.Quality == "" && c.PriceFactor == ""
+}
+
+// LedgerPart is a part of a call in its ledger line. In a line that corrects another, Usage has
+// differences.
+type LedgerPart struct {
+	Model       string `json:"model"`
+	ServiceTier string `json:"service_tier"`
+	Conditions
+	Usage        map[string]int64 `json:"usage" nullable:"false"`
+	PriceVersion *int64           `json:"price_version"`
+	PriceModel   *string          `json:"price_model"`
+	PriceSource  string           `json:"price_source,omitempty"`
+	PriceTerms   []PriceTerm      `json:"price_terms" nullable:"false"`
+	Unpriced     bool             `json:"unpriced"`
+}
+
+// UsageByModel divides a line's usage among its models. What belongs to no part counts under the
+// line's model, or under "" if it has none.
+func (l *LedgerLine) UsageByModel() map[string]Usage {
+	own := ""
+	if l.Model != nil {
+		own = *l.Model
+	}
+	all := map[string]Usage{own: {}}
+	maps.Copy(all[own], l.Usage)
+	for _, p := range l.Parts {
+		if all[p.Model] == nil {
+			all[p.Model] = Usage{}
+		}
+		for capability, n := range p.Usage {
+			all[p.Model][capability] += n
+			all[own][capability] -= n
+		}
+	}
+	return all
 }

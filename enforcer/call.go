@@ -26,10 +26,29 @@ type Call struct {
 	Explain    bool
 	OnExpiry   []byte // id of the event to record with the held amounts if the reservation expires; empty: none
 
+	Conditions   Conditions
+	Parts        []CallPart // may run in addition; their usage is added
+	Alternatives []CallPart // may serve instead, with Usage; the most expensive one counts
+
 	key    []byte   // the id that Key belongs to, once identified
 	digest [32]byte // of Key
 	growth *growth  // the call is one that goes on and needs more; nil: it begins
 	asked  bool     // nobody makes the call: see Ask
+}
+
+// Conditions are what chooses a price besides the model and the tier; see fsm.Conditions.
+type Conditions struct {
+	PriceAs                      [][]byte
+	Speed, Region, Size, Quality []byte
+	Factor                       price.Decimal
+}
+
+// CallPart is a further model of a call.
+type CallPart struct {
+	Model      []byte // empty: the call's
+	Tier       price.Tier
+	Conditions Conditions
+	Usage      []Usage
 }
 
 // Usage is an amount of one capability.
@@ -82,6 +101,10 @@ type Decision struct {
 	Detail       string      // why Policy refused, in words
 	Chain        []Row       // only with Explain
 	Index        uint64      // log index of the state decided on
+
+	// What policies want of a gateway where a price is missing.
+	AllowUnpriced       bool `msgpack:",omitempty"`
+	RefuseUnpricedTools bool `msgpack:",omitempty"`
 }
 
 // Remaining is what is left of one capability.

@@ -2,6 +2,7 @@ package enforcer
 
 import (
 	"encoding/binary"
+	"fmt"
 
 	"github.com/bursar-dev/bursar/fsm/price"
 	"github.com/bursar-dev/bursar/internal/unpack"
@@ -10,67 +11,149 @@ import (
 // caller is what a reservation keeps of the check that made it. Its hold may have to grow later, and
 // its usage may have to be recorded when it expires.
 //
-//	at        i64, Unix milliseconds; the reservation holds budgets in the periods of this time
-//	tier      u8
-//	model     u16+bytes
-//	member    u16+bytes
-//	key       u8+bytes: its id; empty: the call showed none
-//	event     u8+bytes: the id of the event to record on expiry; empty: none
-//	usage     u8 × (u8+bytes, i64): what is held, if there is an event
-//	entities  u8+bytes each, up to the end
+//	at         i64, Unix milliseconds; the reservation holds budgets in the periods of this time
+//	tier       u8, with callerExtended if there is an extension
+//	model      u16+bytes
+//	member     u16+bytes
+//	key        u8+bytes: its id; empty: the call showed none
+//	event      u8+bytes: the id of the event to record on expiry; empty: none
+//	usage      u8 × (u8+bytes, i64): what is held, if there is an event, a model or an extension
+//	extension  surplus i64 | conditions | alternatives: u8 × part | parts: u8 × part
+//	entities   u8+bytes each, up to the end
 //
-// All integers are little endian.
+//	part        model u16+bytes | tier u8 | conditions | usage
+//	conditions  price as: u8 × (u16+bytes) | speed, region, size, quality: u8+bytes each | factor u64, u8
+//
+// All integers are little endian. surplus is the usd that is held beyond what the call costs, after it
+// has turned to a cheaper model. The journal has an extension only from Version2 on; see journalled.
 type caller []byte
 
-// appendCaller appends what is kept of a call that is admitted at a time.
-func appendCaller(b caller, c *Call, at int64) caller {
-	long := func(s []byte) { b = append(binary.LittleEndian.AppendUint16(b, uint16(len(s))), s...) }
-	short := func(s []byte) { b = append(append(b, byte(len(s))), s...) }
-	b = binary.LittleEndian.AppendUint64(b, uint64(at))
-	b = append(b, byte(c.Tier))
-	long(c.Model)
-	long(c.Member)
-	short(c.key)
-	short(c.OnExpiry)
-	if len(c.OnExpiry) == 0 {
-		b = append(b, 0)
-	} else {
-		b = append(b, byte(len(c.Usage)))
-		for i := range c.Usage {
-			short(c.Usage[i].Capability)
-			b = binary.LittleEndian.AppendUint64(b, uint64(c.Usage[i].Amount))
-		}
-	}
-	for _, id := range c.Entities {
-		short(id)
+const (
+	callerTierAt        = 8
+	callerExtended byte = 1 << 7
+
+	// maxExtensionBytes keeps a reservation within one record of the journal.
+	maxExtensionBytes = 10 << 10
+)
+
+func errExtension(field string, n int) error {
+	return &RequestError{Field: field, Message: fmt.Sprintf("with alternatives and price_as take %d bytes, and a reservation keeps at most %d: name fewer models", n, maxExtensionBytes)}
+}
+
+func (c *Conditions) empty() bool {
+	return len(c.PriceAs)+len(c.Speed)+len(c.Region)+len(c.Size)+len(c.Quality) == 0 && c.Factor == price.Decimal{}
+}
+
+// extended reports whether the price of a call depends on more than its model, tier and usage.
+func (c *Call) extended() bool { return c.others() > 0 || !c.Conditions.empty() }
+
+func (b caller) short(s []byte) caller { return append(append(b, byte(len(s))), s...) }
+
+func (b caller) long(s []byte) caller {
+	return append(binary.LittleEndian.AppendUint16(b, uint16(len(s))), s...)
+}
+
+func (b caller) usage(usage []Usage) caller {
+	b = append(b, byte(len(usage)))
+	for i := range usage {
+		b = binary.LittleEndian.AppendUint64(b.short(usage[i].Capability), uint64(usage[i].Amount))
 	}
 	return b
 }
 
-// read fills c with what was kept of the call, and returns its time. c points into b.
-func (b caller) read(c *Call) (at int64) {
-	r := unpack.New(b)
-	at = r.Int64()
-	c.Tier = price.Tier(r.Uint8())
-	c.Model = r.Take(int(r.Uint16()))
-	c.Member = r.Take(int(r.Uint16()))
-	c.key = r.Take(int(r.Uint8()))
-	c.OnExpiry = r.Take(int(r.Uint8()))
+func (b caller) conditions(c *Conditions) caller {
+	b = append(b, byte(len(c.PriceAs)))
+	for _, name := range c.PriceAs {
+		b = b.long(name)
+	}
+	b = b.short(c.Speed).short(c.Region).short(c.Size).short(c.Quality)
+	return append(binary.LittleEndian.AppendUint64(b, c.Factor.Coef), c.Factor.Scale)
+}
+
+func (b caller) parts(parts []CallPart) caller {
+	b = append(b, byte(len(parts)))
+	for i := range parts {
+		p := &parts[i]
+		b = append(b.long(p.Model), byte(p.Tier)).conditions(&p.Conditions).usage(p.Usage)
+	}
+	return b
+}
+
+// appendCaller appends what is kept of a call that is admitted at a time.
+func appendCaller(b caller, c *Call, at, surplus int64) caller {
+	extended, tier, held := c.extended() || surplus > 0, byte(c.Tier), c.Usage
+	if extended {
+		tier |= callerExtended
+	} else if len(c.OnExpiry) == 0 && len(c.Model) == 0 {
+		held = nil
+	}
+	b = append(binary.LittleEndian.AppendUint64(b, uint64(at)), tier)
+	b = b.long(c.Model).long(c.Member).short(c.key).short(c.OnExpiry).usage(held)
+	if extended {
+		b = appendExtension(b, c, surplus)
+	}
+	for _, id := range c.Entities {
+		b = b.short(id)
+	}
+	return b
+}
+
+func appendExtension(b caller, c *Call, surplus int64) caller {
+	b = binary.LittleEndian.AppendUint64(b, uint64(surplus))
+	return b.conditions(&c.Conditions).parts(c.Alternatives).parts(c.Parts)
+}
+
+// callerReader reads a caller from front to back.
+type callerReader struct{ unpack.Reader }
+
+func (r *callerReader) short() []byte { return r.Take(int(r.Uint8())) }
+func (r *callerReader) long() []byte  { return r.Take(int(r.Uint16())) }
+
+func (r *callerReader) usage() (usage []Usage) {
 	for range r.Uint8() {
-		c.Usage = append(c.Usage, Usage{Capability: r.Take(int(r.Uint8())), Amount: r.Int64()})
+		usage = append(usage, Usage{Capability: r.short(), Amount: r.Int64()})
+	}
+	return usage
+}
+
+func (r *callerReader) conditions() (c Conditions) {
+	for range r.Uint8() {
+		c.PriceAs = append(c.PriceAs, r.long())
+	}
+	c.Speed, c.Region, c.Size, c.Quality = r.short(), r.short(), r.short(), r.short()
+	c.Factor = price.Decimal{Coef: uint64(r.Int64()), Scale: r.Uint8()}
+	return c
+}
+
+func (r *callerReader) parts() (parts []CallPart) {
+	for range r.Uint8() {
+		parts = append(parts, CallPart{Model: r.long(), Tier: price.Tier(r.Uint8()), Conditions: r.conditions(), Usage: r.usage()})
+	}
+	return parts
+}
+
+// read fills c with what was kept of the call. c points into b.
+func (b caller) read(c *Call) (at, surplus int64) {
+	r := callerReader{unpack.New(b)}
+	at = r.Int64()
+	tier := r.Uint8()
+	c.Tier = price.Tier(tier &^ callerExtended)
+	c.Model, c.Member, c.key, c.OnExpiry, c.Usage = r.long(), r.long(), r.short(), r.short(), r.usage()
+	if tier&callerExtended != 0 {
+		surplus, c.Conditions, c.Alternatives, c.Parts = r.Int64(), r.conditions(), r.parts(), r.parts()
 	}
 	for len(r.Rest()) > 0 {
-		c.Entities = append(c.Entities, r.Take(int(r.Uint8())))
+		c.Entities = append(c.Entities, r.short())
 	}
-	return at
+	return at, surplus
 }
 
 // event returns the id of the event to record on expiry; empty: none.
 func (b caller) event() []byte {
-	r := unpack.New(b)
-	r.Take(9)
-	r.Take(int(r.Uint16()))
-	r.Take(int(r.Uint16()))
-	r.Take(int(r.Uint8()))
-	return r.Take(int(r.Uint8()))
+	r := callerReader{unpack.New(b)}
+	r.Take(callerTierAt + 1)
+	r.long()
+	r.long()
+	r.short()
+	return r.short()
 }

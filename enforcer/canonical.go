@@ -18,21 +18,14 @@ import (
 //
 // The hash is SHA-256 over a version byte and the fields in fixed order. Each field has its length,
 // each list and map its count, and maps are sorted by key. The ledger keeps the hash as long as the
-// line, so its form never changes.
+// line, so its form never changes. An event with parts must have been joined.
 func CanonicalHash(ev *fsm.Event, given bool) [32]byte {
 	b := make([]byte, 0, 512)
 	b = append(b, canonicalVersion)
 	b = appendSized(b, ev.Account)
 	b = appendSized(b, ev.ID)
-	b = binary.AppendUvarint(b, uint64(len(ev.Entities)))
-	for _, id := range ev.Entities {
-		b = appendSized(b, id)
-	}
-	b = binary.AppendUvarint(b, uint64(len(ev.Usage)))
-	for _, q := range ev.Usage {
-		b = appendSized(b, q.Capability)
-		b = binary.AppendVarint(b, q.Amount)
-	}
+	b = appendList(b, ev.Entities)
+	b = appendQuantities(b, ev.Usage)
 	b = appendSized(b, ev.Key)
 	b = appendSized(b, ev.Member)
 	b = appendSized(b, ev.Model)
@@ -53,6 +46,9 @@ func CanonicalHash(ev *fsm.Event, given bool) [32]byte {
 	if ev.Basis != fsm.Told {
 		b = append(b, 0, byte(ev.Basis)) // a tier is never 0
 	}
+	if ev.Billing != nil {
+		b = appendBilling(append(b, 0, 0), ev.Billing) // nor is a basis here
+	}
 	return sha256.Sum256(b)
 }
 
@@ -60,4 +56,41 @@ const canonicalVersion = 1
 
 func appendSized(b []byte, s string) []byte {
 	return append(binary.AppendUvarint(b, uint64(len(s))), s...)
+}
+
+func appendList(b []byte, list []string) []byte {
+	b = binary.AppendUvarint(b, uint64(len(list)))
+	for _, s := range list {
+		b = appendSized(b, s)
+	}
+	return b
+}
+
+func appendQuantities(b []byte, usage []fsm.Quantity) []byte {
+	b = binary.AppendUvarint(b, uint64(len(usage)))
+	for _, q := range usage {
+		b = binary.AppendVarint(appendSized(b, q.Capability), q.Amount)
+	}
+	return b
+}
+
+func appendBilling(b []byte, x *fsm.Billing) []byte {
+	conditions := func(c *fsm.Conditions) {
+		b = appendList(appendList(b, c.PriceAs), []string{c.Served, c.Speed, c.Region, c.Size, c.Quality, c.FactorText()})
+	}
+	conditions(&x.Conditions)
+	b = binary.AppendUvarint(b, uint64(len(x.Parts)))
+	for i := range x.Parts {
+		p := &x.Parts[i]
+		b = appendQuantities(append(appendSized(b, p.Model), byte(p.Tier)), p.Usage)
+		conditions(&p.Conditions)
+	}
+	b = binary.AppendUvarint(appendList(b, x.Uncertain), uint64(len(x.Reported)))
+	for _, n := range x.Reported {
+		b = appendSized(appendSized(b, n.Name), n.Value)
+	}
+	if x.Stated {
+		b = append(b, 1)
+	}
+	return b
 }

@@ -118,6 +118,9 @@ func (e *Enforcer) read(cat *catalog, c *Call, sc *scratch) (*accountPlans, erro
 	if err := sc.deriveTokens(); err != nil {
 		return nil, err
 	}
+	if err := e.addParts(c, sc); err != nil {
+		return nil, err
+	}
 	if err := e.priceCall(c, sc); err != nil {
 		return nil, err
 	}

@@ -13,7 +13,7 @@
 //	check.go                  reads the call and decides it: grant, refuse, or wait
 //	key.go, limit.go          which API key it shows; what its rate limits say
 //	plan.go, match.go         the entity's levels, and the assignments that the call charges
-//	pricing.go                what a model's usage costs
+//	pricing.go, cost.go, quote.go           what an event, a check and a quote cost
 //	book.go, slot.go          the node's account of each budget, and taking from it
 //	judge.go, undecided.go    the proof behind a refusal
 //	queue.go                  waiting for room
@@ -21,6 +21,7 @@
 //	reserve.go, reservation.go  what is held from then on; package hold has its words, package journal keeps it on disk
 //	decision.go               the answer
 //	grow.go, caller.go        a call that goes on: later ends, larger holds
+//	held.go                   what a reservation costs when it grows or expires
 //	lapse.go                  a call that nobody reports
 //
 // # Events

@@ -85,7 +85,7 @@ func (e *Enforcer) acceptEarly(ev *fsm.Event, restored bool) (left surplus) {
 // be rejected now, it keeps the charges that it has. Errors: ErrUnavailable, and nothing has changed.
 func (e *Enforcer) chargeEarly(ev *fsm.Event) (surplus, error) {
 	now := *ev
-	unprice(&now)
+	now.Unprice()
 	err := e.resolve(&now)
 	if errors.Is(err, ErrUnavailable) {
 		return surplus{}, err
@@ -96,6 +96,7 @@ func (e *Enforcer) chargeEarly(ev *fsm.Event) (surplus, error) {
 		}
 		// Its request may still be reading the other fields.
 		ev.Chain, ev.Unattributed, ev.Usage, ev.Pricing, ev.Charges = now.Chain, now.Unattributed, now.Usage, now.Pricing, now.Charges
+		ev.Billing = now.Billing
 	}
 	return e.charge(ev, true), nil
 }

@@ -54,7 +54,9 @@ func (e *Enforcer) Extend(ctx context.Context, id hold.ID, req *ExtendRequest) (
 	} else {
 		ctx, cancel := context.WithTimeout(ctx, forwardWait+e.c.CheckWait)
 		defer cancel()
-		req.Reservation = id.String()
+		if req.Reservation = id.String(); e.m.Version() < fsm.Version2 {
+			req.As = nil // the origin may not know it; the event will still be priced by its own conditions
+		}
 		if err := e.peers.Call(ctx, node, MethodExtend, req, &reply); err != nil {
 			return ExtendReply{}, fmt.Errorf("%w: extend at its origin: %w", ErrUnavailable, err)
 		}
@@ -64,6 +66,9 @@ func (e *Enforcer) Extend(ctx context.Context, id hold.ID, req *ExtendRequest) (
 	}
 	return reply, err
 }
+
+// Grows reports whether the request asks for more than time.
+func (r *ExtendRequest) Grows() bool { return len(r.Add) > 0 || r.As != nil }
 
 // extendHere journals what a reservation is to be before that counts, so that one that its caller
 // believes to be extended, or to have grown, has been after a crash, too. A refusal leaves all as it was.
@@ -86,7 +91,7 @@ func (e *Enforcer) extendHere(ctx context.Context, id hold.ID, req *ExtendReques
 		return ExtendReply{}, err
 	}
 	g.rec.Expires = max(g.rec.Expires, e.now()+ttl)
-	if len(req.Add) > 0 && (req.Step == 0 || req.Step > g.rec.Step) {
+	if req.Grows() && (req.Step == 0 || req.Step > g.rec.Step) {
 		g.rec.Step = max(g.rec.Step, req.Step)
 		if refusal, err := e.grow(ctx, g, req, life); refusal != nil || err != nil {
 			return *cmp.Or(refusal, &ExtendReply{}), err
@@ -161,17 +166,9 @@ func (e *Enforcer) grow(ctx context.Context, g *growth, req *ExtendRequest, ttl 
 		return &ExtendReply{Field: "add", Message: "this reservation is from before the upgrade and cannot grow; reserve the rest with a new check"}, nil
 	}
 	c := &Call{Account: []byte(g.rec.Account), ReserveTTL: ttl, growth: g}
-	g.at = caller(g.rec.Caller).read(c)
-	g.caller = g.rec.Caller
-	if len(c.OnExpiry) > 0 {
-		held := *c
-		held.Usage = sumUsage(c.Usage, req.Add)
-		g.caller = appendCaller(nil, &held, g.at)
-	}
-	c.Usage = sumUsage(nil, req.Add)
 	d := &Decision{Code: CodeOK, Index: e.applied.Load()}
 	var bad *RequestError
-	err = errOutdated
+	err = cmp.Or(e.priceGrowth(c, g, req), errOutdated)
 	for err == errOutdated { // as it is: nobody wraps it
 		err = e.decideGrowth(ctx, c, d, at)
 	}
@@ -231,7 +228,9 @@ func (e *Enforcer) join(g *growth, sc *scratch) error {
 	g.rec.Holds, g.rec.Caller = grown, g.caller
 	err := fmt.Errorf("%w: a node that was drawn on has restarted", ErrUnavailable)
 	if e.drawsStand(sc) {
-		if err = e.journal.Grow(&g.rec); err == nil {
+		rec := g.rec
+		rec.Caller = e.journalled(rec.Caller)
+		if err = e.journal.Grow(&rec); err == nil {
 			return nil
 		}
 		err = fmt.Errorf("%w: journal: %w", ErrUnavailable, err)

@@ -133,18 +133,28 @@ func (sc *scratch) policies() {
 func (e *Enforcer) judge(c *Call, d *Decision, sc *scratch, now int64) (by int, err error) {
 	known := false
 	for i, b := range sc.bound {
-		d.FullHold = d.FullHold || b.rules.FullHold && !b.rules.Observe
+		if r := b.rules; !r.Observe {
+			d.FullHold = d.FullHold || r.FullHold
+			d.AllowUnpriced = d.AllowUnpriced || r.AllowUnpriced
+			d.RefuseUnpricedTools = d.RefuseUnpricedTools || r.RefuseUnpricedTools
+		}
 		lists := b.rules.compiled()
 		if lists.Parts == 0 {
 			continue
 		}
 		if !known {
-			if err := e.facts(c, sc, now); err != nil {
+			if err := e.facts(c, c.Model, sc, now); err != nil {
 				return -1, err
 			}
 			known = true
 		}
 		v := lists.Judge(&sc.facts)
+		for n := 0; v == policy.Passes && lists.Parts&policy.Models != 0 && n < c.others(); n++ {
+			if err := e.facts(c, c.other(n).Model, sc, now); err != nil {
+				return -1, err
+			}
+			v, known = lists.Judge(&sc.facts), false
+		}
 		if v == policy.Passes {
 			continue
 		}
@@ -169,13 +179,13 @@ func (sc *scratch) member(named []byte) []byte {
 	return named
 }
 
-// facts fills in the facts that policies look at.
-func (e *Enforcer) facts(c *Call, sc *scratch, now int64) error {
+// facts fills in the facts that policies look at, with one of the call's models.
+func (e *Enforcer) facts(c *Call, name []byte, sc *scratch, now int64) error {
 	sc.facts = policy.Facts{IP: c.IP}
 	sc.text = policy.FoldInto(sc.text[:0], sc.member(c.Member))
 	member := len(sc.text)
-	sc.text = policy.FoldInto(sc.text, c.Model)
-	if len(c.Model) > 0 {
+	sc.text = policy.FoldInto(sc.text, name)
+	if len(name) > 0 {
 		p, err := e.pricesAt(now)
 		if err != nil {
 			return err

@@ -133,7 +133,7 @@ func (e *Enforcer) resolveItems(ctx context.Context, items []IngestItem) error {
 			if caughtUp = e.catchUp(ctx); !caughtUp {
 				return fmt.Errorf("%w: this node cannot catch up with the one that made the reservation", ErrUnavailable)
 			}
-			unprice(it.Event)
+			it.Event.Unprice()
 			err = e.resolve(it.Event)
 		}
 		if err != nil {
@@ -199,7 +199,7 @@ func (e *Enforcer) forward(ctx context.Context, node fsm.NodeNum, group []*Inges
 		req.Events[i] = *it.Event
 		req.Events[i].Charges = nil
 		if p := it.Event.Pricing; it.early || p != nil && p.Unpriced { // the origin may know a price that this node does not
-			unprice(&req.Events[i])
+			req.Events[i].Unprice()
 		}
 	}
 	var reply IngestReply
@@ -322,7 +322,7 @@ func (e *Enforcer) claim(items []*IngestItem, batch *shipBatch) (recs []recordin
 func (e *Enforcer) storeClaimed(recs []recording) error {
 	var fresh []*shipment
 	var left []surplus // one for each event of fresh
-	var unpriced, unattributed uint64
+	var unpriced, uncertain, unattributed uint64
 	for i := range recs {
 		r := &recs[i]
 		if !r.mine || r.sh.done {
@@ -338,6 +338,9 @@ func (e *Enforcer) storeClaimed(recs []recording) error {
 		// Read now: once it is stored, the shipper may resolve it again.
 		if p := r.sh.ev.Pricing; p != nil && p.Unpriced {
 			unpriced++
+		}
+		if r.sh.ev.Uncertain() {
+			uncertain++
 		}
 		if r.sh.ev.Unattributed {
 			unattributed++
@@ -355,6 +358,7 @@ func (e *Enforcer) storeClaimed(recs []recording) error {
 		return err
 	}
 	e.counters.Unpriced.Add(unpriced)
+	e.counters.Uncertain.Add(uncertain)
 	e.counters.Unattributed.Add(unattributed)
 	return nil
 }

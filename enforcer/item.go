@@ -19,11 +19,13 @@ const (
 	RejectAmount      = "invalid_amount"       // an amount: an integer from 0 to 10^18
 	RejectTime        = "invalid_time"         // at: RFC 3339, not too far off
 	RejectModel       = "invalid_model"        // model: a string of at most 256 bytes
-	RejectTier        = "invalid_service_tier" // service_tier: standard, batch, flex or priority
+	RejectTier        = "invalid_service_tier" // service_tier: standard, batch, flex, priority or ultrafast
 	RejectBasis       = "invalid_basis"        // basis: told, counted or held
 	RejectMember      = "invalid_member"       // member: the same
 	RejectReservation = "invalid_reservation"  // reservation: no text of 1 to 128 bytes
 	RejectMetadata    = "invalid_metadata"     // metadata: at most 32 pairs of strings, 4 KiB together
+	RejectParts       = "invalid_parts"        // parts: at most 32, each with a model and usage
+	RejectBilling     = "invalid_billing"      // conditions, served_model, cost_stated, uncertain or provider_usage
 	RejectKeyUnknown  = "key_unknown"          // key: no such key
 	RejectNoAccount   = "account_unknown"      // the account does not exist
 	RejectCapability  = "capability_unknown"   // a capability that was never defined
@@ -32,7 +34,7 @@ const (
 
 // RejectCodes are all of them.
 var RejectCodes = []string{RejectID, RejectAccount, RejectEntities, RejectUsage, RejectAmount, RejectTime, RejectModel, RejectTier, RejectBasis, RejectMember,
-	RejectReservation, RejectMetadata, RejectKeyUnknown, RejectNoAccount, RejectCapability, RejectConflict}
+	RejectReservation, RejectMetadata, RejectParts, RejectBilling, RejectKeyUnknown, RejectNoAccount, RejectCapability, RejectConflict}
 
 // IngestItem is one event of an ingest and what becomes of it. It is parsed, recorded and
 // answered in place.

@@ -48,16 +48,14 @@ func (e *Enforcer) lapsedEvent(id hold.ID) (ev *fsm.Event) {
 	e.table.with(id, func(_ *tableShard, r *reservation, _ *ending) {
 		if r != nil && r.lapsed && r.event == "" {
 			ev = &fsm.Event{Account: r.account, Reservation: id.String(), Basis: fsm.Held, ReceivedAt: e.now()}
-			ev.At = slices.Clone(r.caller).read(&c)
+			ev.At, _ = slices.Clone(r.caller).read(&c)
 		}
 	})
 	if ev == nil {
 		return nil
 	}
-	ev.ID, ev.Key, ev.Member, ev.Model, ev.Tier = string(c.OnExpiry), string(c.key), string(c.Member), string(c.Model), c.Tier
-	for _, u := range c.Usage {
-		ev.Usage = append(ev.Usage, fsm.Quantity{Capability: string(u.Capability), Amount: u.Amount})
-	}
+	ev.ID, ev.Key, ev.Member = string(c.OnExpiry), string(c.key), string(c.Member)
+	e.heldBy(&c, ev)
 	for _, entity := range c.Entities {
 		ev.Entities = append(ev.Entities, string(entity))
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/bursar-dev/bursar/enforcer/policy"
 	"github.com/bursar-dev/bursar/enforcer/rate"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/price"
 )
 
 // target is one matching assignment of a call with the amount it charges.
@@ -74,6 +75,9 @@ func (sc *scratch) addUsage(e *Enforcer, capability []byte, amount int64) error 
 		return &RequestError{Field: "usage." + string(capability), Message: fmt.Sprintf("must be between 0 and %d", fsm.MaxAmount)}
 	}
 	u, ok := e.unit(capability)
+	if !ok && price.UsageOf(capability).Extended() {
+		return nil // built in from Version2 on; until then it has a price, and no budget
+	}
 	if !ok {
 		return &RequestError{Field: "usage." + string(capability), Message: "is not a defined capability"}
 	}

@@ -151,6 +151,7 @@ type ExtendRequest struct {
 	TTLMS       int64          `msgpack:"t"`
 	Add         []fsm.Quantity `msgpack:"q,omitempty"` // the amounts by which the hold is to grow
 	Step        uint32         `msgpack:"s,omitempty"` // the caller's number for this growth; 0: none
+	As          *CallPart      `msgpack:"p,omitempty"` // by which the hold is priced from now on; without usage
 }
 
 // ExtendReply answers ExtendRequest. Code is empty, reservation_unknown or reservation_expired.

@@ -1,6 +1,7 @@
 package enforcer
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/json"
@@ -141,6 +142,7 @@ func (p *soloPeers) HeardLeader() time.Time { return time.Unix(0, p.heard.Load()
 
 // soloNode is one node with its data plane, over disks that outlive it.
 type soloNode struct {
+	version  fsm.Version // with which its cluster begins; 0: the latest
 	t        testing.TB
 	dir      string
 	fs       vfs.FS
@@ -163,9 +165,12 @@ const (
 // newSoloNode starts a node with the account acme, its chain acme ← team ← alice,
 // another account, and a hard budget of 1000 tokens a month and 100 requests a
 // day on the team.
-func newSoloNode(t testing.TB) *soloNode {
+func newSoloNode(t testing.TB) *soloNode { return newSoloNodeAt(t, fsm.LatestVersion) }
+
+// newSoloNodeAt returns a node whose cluster is at a version.
+func newSoloNodeAt(t testing.TB, version fsm.Version) *soloNode {
 	testclock.SameDay(20 * time.Second)
-	n := &soloNode{t: t, dir: t.TempDir(), fs: vfs.NewMem()}
+	n := &soloNode{t: t, dir: t.TempDir(), fs: vfs.NewMem(), version: version}
 	n.start()
 	t.Cleanup(func() { n.stop() })
 	n.commit(fsm.PutAccount{ID: "acme"})
@@ -216,7 +221,7 @@ func (n *soloNode) start() {
 	n.peers.heard.Store(time.Now().UnixNano())
 	c := Config{Name: "n1", Node: 1, DataDir: filepath.Join(n.dir, "data"), FS: n.fs, Logger: quiet}
 	if n.peers.index == 0 {
-		n.commit(fsm.Init{ClusterID: "c", Shares: fsm.DefaultShares, MaxStalenessMS: fsm.DefaultMaxStaleness.Milliseconds(), Version: fsm.LatestVersion})
+		n.commit(fsm.Init{ClusterID: "c", Shares: fsm.DefaultShares, MaxStalenessMS: fsm.DefaultMaxStaleness.Milliseconds(), Version: cmp.Or(n.version, fsm.LatestVersion)})
 		n.commit(fsm.AdmitNode{Name: "n1", Addr: "x"})
 	}
 	if n.e, err = Open(c, m, n.peers); err != nil {

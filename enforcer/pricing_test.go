@@ -232,11 +232,11 @@ func TestScheduledPricesBeginWithoutAnEntry(t *testing.T) {
 	for range 2 {
 		for at, want := range map[int64]uint64{now - 1e9: 1, now: 1, now + 3_599_999: 1, now + 3_600_000: 2} {
 			p, err := n.e.pricesAt(at)
-			if err != nil || p.version.Version != want {
-				t.Errorf("in %d ms: version %d, %v; want %d", at-now, p.version.Version, err, want)
+			if err != nil || p.Version != want {
+				t.Errorf("in %d ms: version %d, %v; want %d", at-now, p.Version, err, want)
 			}
 		}
-		if p := n.e.prices.Load(); p == nil || p.version.Version != 1 || p.until != now+3_600_000 {
+		if p := n.e.prices.Load(); p == nil || p.Version != 1 || p.Until != now+3_600_000 {
 			t.Fatalf("at hand: %+v", p)
 		}
 	}

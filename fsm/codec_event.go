@@ -15,8 +15,9 @@ import (
 //	block   list of texts, ascending | list of budgets, ascending | list of events
 //	budget  assignment, less that of the budget before | period's start, less that of the budget before
 //	event   flags | account | id | hash, 32 bytes | node | received at, less that of the event before | at, less received at
-//	        | entities | chain | [key] | [member] | [model] | [tier and basis] | [pricing] | usage | [reservation] | [metadata] | charges
-//	pricing flags | version | model | terms: usage u8, field, quantity, decimals u8, coefficient, scale u8
+//	        | entities | chain | [key] | [member] | [model] | [tier and basis] | [pricing] | [billing] | usage | [reservation] | [metadata] | charges
+//	pricing flags | version | [revision] | model | [names] | [doubts] | terms: usage u8, field, quantity, decimals u8, coefficient, scale u8
+//	billing see codec_billing.go
 //	charges 4 · number + draws | each: budget, amount, [drawn, on]
 //
 // Texts that tend to repeat, and budgets, are indexes into the tables. Ids and metadata values are
@@ -31,18 +32,29 @@ const (
 	eventAPIKey byte = 1 << iota // of an API key
 	eventMember
 	eventModel
-	eventTier // or the basis, or both
+	eventTier // or the basis, or a billing
 	eventPricing
 	eventReservation
 	eventUnattributed
 	eventMetadata
 )
 
-// basisShift is where the basis stands in the byte that has the tier in its lower half.
-const basisShift = 4
+// One byte has the tier in its lower half, then the basis, then the flag of a billing.
+const (
+	basisShift       = 4
+	tierBilling byte = 1 << 7
+)
 
-// The flags of a pricing.
-const pricingUnpriced byte = 1
+// The flags of a pricing. All but the first need Version2. The layer stands in the highest three bits.
+const (
+	pricingUnpriced byte = 1 << iota
+	pricingRevision
+	pricingNames
+	pricingServed
+	pricingDoubts
+
+	layerShift = iota
+)
 
 // How an event says what its charges drew.
 const (
@@ -67,12 +79,18 @@ type eventPacker struct {
 	start    int64 // of the charge before, for an event by itself
 	received int64 // of the event before
 	names    []string
+
+	collecting bool // the tables are not numbered yet: texts are noted, and what is written is thrown away
 }
 
 // text writes a text that tends to repeat.
 func (p *eventPacker) text(b []byte, s string) []byte {
 	if p.tables == nil {
 		return p.near.append(b, s)
+	}
+	if p.collecting {
+		p.tables.text(s)
+		return b
 	}
 	return binary.AppendUvarint(b, p.tables.nextText())
 }
@@ -107,15 +125,15 @@ func (p *eventPacker) event(b []byte, e *Event) []byte {
 		b = p.text(b, e.Model)
 	}
 	if flags&eventTier != 0 {
-		b = append(b, byte(e.Basis)<<basisShift|byte(e.Tier))
+		b = append(b, flagIf(tierBilling, e.Billing != nil)|byte(e.Basis)<<basisShift|byte(e.Tier))
 	}
 	if flags&eventPricing != 0 {
 		b = p.pricing(b, e.Pricing)
 	}
-	b = binary.AppendUvarint(b, uint64(len(e.Usage)))
-	for i := range e.Usage {
-		b = binary.AppendVarint(p.text(b, e.Usage[i].Capability), e.Usage[i].Amount)
+	if e.Billing != nil {
+		b = p.billing(b, e.Billing)
 	}
+	b = p.usage(b, e.Usage)
 	if flags&eventReservation != 0 {
 		b = appendString(b, e.Reservation)
 	}
@@ -123,6 +141,14 @@ func (p *eventPacker) event(b []byte, e *Event) []byte {
 		b = p.metadata(b, e.Metadata)
 	}
 	return p.lines(b, e)
+}
+
+func (p *eventPacker) usage(b []byte, usage []Quantity) []byte {
+	b = binary.AppendUvarint(b, uint64(len(usage)))
+	for i := range usage {
+		b = binary.AppendVarint(p.text(b, usage[i].Capability), usage[i].Amount)
+	}
+	return b
 }
 
 func eventFlags(e *Event) (f byte) {
@@ -134,7 +160,7 @@ func eventFlags(e *Event) (f byte) {
 	set(eventAPIKey, e.Key != "")
 	set(eventMember, e.Member != "")
 	set(eventModel, e.Model != "")
-	set(eventTier, e.Tier != price.Standard || e.Basis != Told)
+	set(eventTier, e.Tier != price.Standard || e.Basis != Told || e.Billing != nil)
 	set(eventPricing, e.Pricing != nil)
 	set(eventReservation, e.Reservation != "")
 	set(eventUnattributed, e.Unattributed)
@@ -143,12 +169,19 @@ func eventFlags(e *Event) (f byte) {
 }
 
 func (p *eventPacker) pricing(b []byte, pr *Pricing) []byte {
-	var flags byte
-	if pr.Unpriced {
-		flags |= pricingUnpriced
-	}
+	flags := flagIf(pricingUnpriced, pr.Unpriced) | flagIf(pricingRevision, pr.Revision != 0) | flagIf(pricingNames, len(pr.Names) > 0) |
+		flagIf(pricingServed, pr.Served) | flagIf(pricingDoubts, len(pr.Doubts) > 0) | byte(pr.Layer)<<layerShift
 	b = binary.AppendUvarint(append(b, flags), pr.Version)
+	if flags&pricingRevision != 0 {
+		b = binary.AppendUvarint(b, pr.Revision)
+	}
 	b = p.text(b, pr.Model)
+	if flags&pricingNames != 0 {
+		b = p.texts(b, pr.Names)
+	}
+	if flags&pricingDoubts != 0 {
+		b = p.texts(b, pr.Doubts)
+	}
 	b = binary.AppendUvarint(b, uint64(len(pr.Terms)))
 	for i := range pr.Terms {
 		t := &pr.Terms[i]
@@ -230,6 +263,7 @@ type blockTables struct {
 	order    []uint32
 	names    []string
 	packer   eventPacker
+	scratch  []byte
 }
 
 var blockPackers = sync.Pool{New: func() any {
@@ -240,13 +274,14 @@ var blockPackers = sync.Pool{New: func() any {
 func AppendEvents(b []byte, events []*Event) []byte {
 	t := blockPackers.Get().(*blockTables)
 	defer t.release()
+	p := &t.packer
+	p.tables, p.collecting = t, true
 	for _, e := range events {
 		t.collect(e)
 	}
 	b = t.appendTables(b)
 	b = binary.AppendUvarint(b, uint64(len(events)))
-	p := &t.packer
-	p.tables, p.received = t, 0
+	p.collecting, p.received = false, 0
 	for _, e := range events {
 		b = p.event(b, e)
 	}
@@ -295,7 +330,10 @@ func (t *blockTables) collect(e *Event) {
 		}
 	}
 	if e.Pricing != nil {
-		t.text(e.Pricing.Model)
+		t.scratch = t.packer.pricing(t.scratch[:0], e.Pricing)
+	}
+	if e.Billing != nil {
+		t.scratch = t.packer.billing(t.scratch[:0], e.Billing)
 	}
 	for i := range e.Usage {
 		t.text(e.Usage[i].Capability)

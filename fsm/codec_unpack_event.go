@@ -29,6 +29,9 @@ type unpackMemory struct {
 	lines      slab[Charge]
 	pricings   slab[Pricing]
 	terms      slab[price.Term]
+	billings   slab[Billing]
+	callParts  slab[CallPart]
+	reported   slab[ReportedNumber]
 	releases   slab[Release]
 	asks       slab[Ask]
 	exits      slab[Exit]
@@ -49,6 +52,9 @@ func (m *unpackMemory) reset() {
 	m.lines.reset()
 	m.pricings.reset()
 	m.terms.reset()
+	m.billings.reset()
+	m.callParts.reset()
+	m.reported.reset()
 	m.releases.reset()
 	m.asks.reset()
 	m.exits.reset()
@@ -186,20 +192,20 @@ func (x *eventUnpacker) event(e *Event) {
 	e.Key = x.present(flags&eventAPIKey != 0)
 	e.Member = x.present(flags&eventMember != 0)
 	e.Model = x.present(flags&eventModel != 0)
-	e.Tier, e.Basis = price.Standard, Told
+	var tier byte
 	if flags&eventTier != 0 {
-		both := x.byte()
-		e.Tier, e.Basis = price.Tier(both&(1<<basisShift-1)), Basis(both>>basisShift)
-		x.must(both != 0)
+		tier = x.byte()
+		x.must(tier != 0)
 	}
-	e.Pricing = nil
+	e.Tier, e.Basis = price.Tier(tier&(1<<basisShift-1)), Basis(tier&^tierBilling>>basisShift)
+	e.Pricing, e.Billing = nil, nil
 	if flags&eventPricing != 0 {
 		e.Pricing = x.pricing()
 	}
-	e.Usage = x.mem.quantities.take(x.count(minQuantityBytes))
-	for i := range e.Usage {
-		e.Usage[i] = Quantity{Capability: x.repeated(), Amount: x.varint()}
+	if tier&tierBilling != 0 {
+		e.Billing = x.billing()
 	}
+	e.Usage = x.usage()
 	e.Reservation = ""
 	if flags&eventReservation != 0 {
 		e.Reservation = x.string()
@@ -213,11 +219,31 @@ func (x *eventUnpacker) event(e *Event) {
 	x.lines(e)
 }
 
+func (x *eventUnpacker) usage() []Quantity {
+	usage := x.mem.quantities.take(x.count(minQuantityBytes))
+	for i := range usage {
+		usage[i] = Quantity{Capability: x.repeated(), Amount: x.varint()}
+	}
+	return usage
+}
+
 func (x *eventUnpacker) pricing() *Pricing {
 	p := &x.mem.pricings.take(1)[0]
-	p.Unpriced = x.flags(pricingUnpriced) != 0
-	p.Version = x.uvarint()
+	flags := x.byte()
+	*p = Pricing{Unpriced: flags&pricingUnpriced != 0, Served: flags&pricingServed != 0, Layer: price.Layer(flags >> layerShift), Version: x.uvarint()}
+	if flags&pricingRevision != 0 {
+		p.Revision = x.uvarint()
+	}
+	x.must(p.Revision != 0 || flags <= pricingUnpriced)
 	p.Model = x.repeated()
+	if flags&pricingNames != 0 {
+		p.Names = x.list()
+		x.must(len(p.Names) > 0)
+	}
+	if flags&pricingDoubts != 0 {
+		p.Doubts = x.list()
+		x.must(len(p.Doubts) > 0)
+	}
 	p.Terms = x.mem.terms.take(x.count(minTermBytes))
 	for i := range p.Terms {
 		p.Terms[i] = price.Term{

@@ -41,6 +41,8 @@ type Correction struct {
 	Usage   []Quantity `msgpack:"usage,omitempty"`   // what the event counts as, ascending; capabilities that are not here stay as they are. Empty with KindVoid
 	Pricing *Pricing   `msgpack:"pricing,omitempty"` // with KindReprice: where the new usd comes from
 	Reason  string     `msgpack:"reason,omitempty"`
+
+	Parts []RepricedPart `msgpack:"parts,omitempty"` // with KindReprice of a call with parts: one for each
 }
 
 func (Correct) kind() kind { return kindCorrect }
@@ -59,6 +61,7 @@ type correctedEvent struct {
 	line    Line
 	void    bool
 	usage   map[string]int64 // what it counts as now
+	parts   []CallPart       // with what they count as now
 	charged []BudgetKey      // by the event and its corrections, each once
 	times   int              // how often it was corrected
 }
@@ -69,6 +72,8 @@ type correction struct {
 	hash  [32]byte
 	event *correctedEvent
 	delta []Quantity // ascending, without zeros
+	parts []CallPart // with their differences
+	moved bool       // the cost of a part changes, even if the sum does not
 }
 
 func (t *txn) applyCorrect(c Correct) *Error {
@@ -189,7 +194,7 @@ func (t *txn) checkCorrection(account string, c *Correction) (*correction, *Erro
 			x.delta = append(x.delta, Quantity{q.Capability, d})
 		}
 	}
-	return x, nil
+	return x, x.divide()
 }
 
 // reader reads stored values: a txn as of its entry, a Machine as of now.
@@ -226,6 +231,7 @@ func correctedEventOf(r reader, account, id string) (*correctedEvent, error) {
 
 // count adds a line to what the event counts as.
 func (e *correctedEvent) count(l *Line) {
+	e.countParts(l)
 	for _, q := range l.Event.Usage {
 		e.usage[q.Capability] = satAdd(e.usage[q.Capability], q.Amount)
 	}
@@ -239,7 +245,7 @@ func (e *correctedEvent) count(l *Line) {
 // correct writes the line of a correction and charges the differences.
 func (t *txn) correct(tn *tenant, x *correction) {
 	done := corrected{Hash: x.hash}
-	if len(x.delta) > 0 || x.c.Kind == KindVoid {
+	if len(x.delta) > 0 || x.moved || x.c.Kind == KindVoid {
 		done.Seq = t.correctionLine(tn, x)
 	}
 	t.put(correctionIDKey(tn.ID, x.c.ID), done)
@@ -252,6 +258,7 @@ func (t *txn) correctionLine(tn *tenant, x *correction) (seq uint64) {
 		Corrects: was.Seq, Correction: x.c.ID, Reason: x.c.Reason,
 	}
 	line.Event.Usage, line.Event.Charges, line.Event.Pricing = x.delta, nil, x.c.Pricing
+	line.Event.Billing = x.billing()
 	for _, q := range x.delta {
 		for _, key := range t.budgetsToCorrect(tn, x.event, q.Capability) {
 			if b := t.charge(tn, key, q.Amount); b != nil {
@@ -357,6 +364,14 @@ func (m *Machine) Correction(account, id string) (line Line, err error) {
 // CorrectedEvent returns an event's line and what the event counts as with its corrections,
 // ascending by capability; or ErrNotFound.
 func (m *Machine) CorrectedEvent(account, id string) (line Line, counts []Quantity, void bool, err error) {
+	e, err := m.correctedEvent(account, id)
+	if err != nil {
+		return Line{}, nil, false, err
+	}
+	return e.line, e.counts(), e.void, nil
+}
+
+func (m *Machine) correctedEvent(account, id string) (*correctedEvent, error) {
 	e, err := correctedEventOf(m, account, id)
 	if err == nil && e == nil {
 		m.View(func(v *View) {
@@ -367,11 +382,13 @@ func (m *Machine) CorrectedEvent(account, id string) (line Line, counts []Quanti
 			}
 		})
 	}
-	if err != nil {
-		return Line{}, nil, false, err
-	}
+	return e, err
+}
+
+// counts returns what the event counts as, ascending by capability.
+func (e *correctedEvent) counts() (counts []Quantity) {
 	for _, capability := range slices.Sorted(maps.Keys(e.usage)) {
 		counts = append(counts, Quantity{capability, e.usage[capability]})
 	}
-	return e.line, counts, e.void, nil
+	return counts
 }

@@ -42,13 +42,15 @@
 //
 // # The ledger
 //
-//	chain.go                  the hash of each line
+//	billing.go, billing_price.go, shares.go parts of a call, their prices, their place in sums by model
+//	chain*.go                 the hash of each line
 //	ledger_index.go, ledger_query.go        finding lines
 //	rollup.go, rollup_write.go, usage.go    sums
 //	usage_minute.go                         sums by minute, which are not stored
-//	correct.go, reprice.go    corrections
+//	correct*.go, reprice.go   corrections
 //	retain.go                 dropping old lines
 //	unattributed.go           events of unknown entities
+//	uncertain.go              events whose cost needs a look
 //	verify*.go                recomputing everything from the lines
 //	statement*.go             what an account used in a month
 //

@@ -35,6 +35,7 @@ type Event struct {
 	Tier         price.Tier        `msgpack:"ti,omitempty"` // of the model
 	Basis        Basis             `msgpack:"ba,omitempty"` // how Usage is known
 	Pricing      *Pricing          `msgpack:"pr,omitempty"` // nil: the caller gave usd, or no model
+	Billing      *Billing          `msgpack:"bi,omitempty"` // nil: one model, no conditions, no doubts
 	Usage        []Quantity        `msgpack:"us"`           // including derived amounts, ascending by capability
 	At           int64             `msgpack:"at"`
 	ReceivedAt   int64             `msgpack:"rt"`

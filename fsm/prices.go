@@ -37,14 +37,6 @@ type PutPrices struct {
 
 func (PutPrices) kind() kind { return kindPutPrices }
 
-// Pricing says how the usd of an event was derived.
-type Pricing struct {
-	Version  uint64       `msgpack:"v,omitempty"` // of the price book; 0: there was none at the event's time
-	Model    string       `msgpack:"m,omitempty"` // name under which the price map has the event's model; empty: it does not have it
-	Terms    []price.Term `msgpack:"t,omitempty"` // the event's usd is their sum, rounded once
-	Unpriced bool         `msgpack:"u,omitempty"` // the model, or some of its usage, has no price
-}
-
 // priceList has all versions of the price book, ascending by (EffectiveAt, Version).
 type priceList []PriceVersion
 

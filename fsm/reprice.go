@@ -1,119 +1,115 @@
 package fsm
 
-import (
-	"cmp"
-	"slices"
-
-	"github.com/bursar-dev/bursar/fsm/price"
-)
+import "slices"
 
 // Repricing is what an event would cost by a version of the price book.
 type Repricing struct {
 	Event    string
-	From, To int64    // the present and the new usd, nano-dollars
-	Pricing  *Pricing // how To was computed
-	// Why says why the event cannot be repriced. Empty: it can, even if To equals From.
+	From, To int64          // the present and the new usd, nano-dollars
+	Pricing  *Pricing       // how To was computed
+	Parts    []RepricedPart // of a call with parts: one for each
+	Changes  bool           // To differs from From, or the cost of a part does
+	// Why says why the event cannot be repriced. Empty: it can, even if nothing changes.
 	Why string
 }
 
 // Reprice computes an event's cost from what the event counts as and from a version of the price
 // book. Version 0 is the one that is in force at the event's time, according to the book as it is
-// now. It changes nothing; propose the Correction for that. Errors: *Error with CodeNotFound for an
-// unknown event or version.
+// now. A part whose usd was given, or whose model has no price, keeps its cost. Reprice changes
+// nothing; propose the Correction for that. Errors: *Error with CodeNotFound for an unknown event or
+// version.
 func (m *Machine) Reprice(account, event string, version uint64) (*Repricing, error) {
-	line, counts, void, err := m.CorrectedEvent(account, event)
+	was, err := m.correctedEvent(account, event)
 	if err != nil {
 		return nil, err
 	}
-	e := &line.Event
-	r := &Repricing{Event: event, From: amountOf(counts, CapUSD)}
-	r.To = r.From
-	switch {
-	case void:
-		r.Why = "it is void"
-	case e.Model == "":
-		r.Why = "it names no model"
-	case e.Pricing == nil:
-		r.Why = "its usd was given by the caller"
-	}
+	e := was.line.Event
+	r := &Repricing{Event: event, From: was.usage[CapUSD], To: was.usage[CapUSD], Why: was.whyNotRepriced()}
 	if r.Why != "" {
 		return r, nil
 	}
-	model, v, err := m.modelPrices(e, version)
+	pricer, err := m.pricerAt(e.At, version)
 	if err != nil {
 		return nil, err
 	}
-	r.Pricing = &Pricing{Version: v.Version, Unpriced: true}
-	if model == nil {
-		r.Why = "its model has no price"
-		return r, nil
+	if e.Usage = was.counts(); len(was.parts) > 0 {
+		e.Billing = &Billing{Parts: was.parts}
 	}
-	var nano int64
-	m.View(func(v *View) {
-		decimals := func(id string) uint8 { return v.Capability(id).Decimals }
-		nano, err = priceUsage(model, e.Tier, counts, decimals, r.Pricing)
-	})
-	if err != nil || nano > MaxAmount {
+	err = pricer.again(&e)
+	r.Pricing = e.Pricing
+	switch found := err == nil && r.take(was, &e); {
+	case err != nil || r.To > MaxAmount:
 		return nil, conflict("event %q would cost more than an event may", event)
+	case !found:
+		r.Why = "its model has no price"
 	}
-	r.To = nano
 	return r, nil
 }
 
-// priceUsage computes what usage costs, and notes terms and version in p. usage includes derived
-// amounts. decimals is called for capabilities that have prices. The error is price.ErrTooLarge.
-func priceUsage(m *price.Model, tier price.Tier, usage []Quantity, decimals func(capability string) uint8, p *Pricing) (nano int64, err error) {
-	var q price.Quantities
-	for _, u := range usage {
-		if kind := price.UsageOf([]byte(u.Capability)); kind != 0 {
-			q.Set(kind, u.Amount, decimals(u.Capability))
-		}
+func (e *correctedEvent) whyNotRepriced() string {
+	switch event := &e.line.Event; {
+	case e.void:
+		return "it is void"
+	case event.Billing != nil && event.Billing.Stated:
+		return "its cost was stated by the provider"
+	case event.Pricing != nil:
+		return ""
+	case event.Model == "":
+		return "it names no model"
 	}
-	q.SetUnsplit(amountOf(usage, CapTokens))
-	nano, complete, err := m.Cost(q, tier, &p.Terms)
-	p.Model, p.Unpriced = m.Name, !complete
-	return nano, err
+	return "its usd was given by the caller"
 }
 
-// modelPrices finds the prices of an event's model. It returns nil if the model has none.
-func (m *Machine) modelPrices(e *Event, version uint64) (*price.Model, PriceVersion, error) {
-	var v PriceVersion
-	found := false
-	m.View(func(view *View) {
-		if version == 0 {
-			v, _, found = view.PricesAt(e.At)
-			return
+// take notes the costs of an event that has been priced again. found is false if the price book has none
+// of its models.
+func (r *Repricing) take(was *correctedEvent, now *Event) (found bool) {
+	if len(was.parts) == 0 {
+		if found = now.Pricing.Model != ""; found {
+			r.To = amountOf(now.Usage, CapUSD)
 		}
-		all := view.PriceVersions()
-		i := slices.IndexFunc(all, func(v PriceVersion) bool { return v.Version == version })
-		if found = i >= 0; found {
-			v = all[i]
+		r.Changes = r.To != r.From
+		return found
+	}
+	for i, p := range now.Parts() {
+		before := amountOf(was.parts[i].Usage, CapUSD)
+		part := RepricedPart{USD: before}
+		if p.Pricing != nil && p.Pricing.Model != "" {
+			part, found = RepricedPart{USD: amountOf(p.Usage, CapUSD), Pricing: p.Pricing}, true
+		}
+		r.To, r.Changes = satAdd(r.To, part.USD-before), r.Changes || part.USD != before
+		r.Parts = append(r.Parts, part)
+	}
+	return found
+}
+
+// pricerAt returns the prices for an event's time, with the imported ones of a version unless that is 0.
+func (m *Machine) pricerAt(at int64, version uint64) (*Pricer, error) {
+	var edition PriceEdition
+	found := version == 0
+	m.View(func(v *View) {
+		if edition = v.PriceEditionAt(at); !found {
+			edition.Version = version
+			found = slices.ContainsFunc(v.PriceVersions(), func(p PriceVersion) bool { return p.Version == version })
 		}
 	})
-	switch {
-	case !found && version == 0:
-		return nil, v, nil
-	case !found:
-		return nil, v, notFound("the price book has no version %d", version)
+	if !found {
+		return nil, notFound("the price book has no version %d", version)
 	}
-	book, err := m.PriceBook(v)
-	if err != nil {
-		return nil, v, err
+	book, err := m.Book(edition)
+	decimals := func(id string) (n uint8) {
+		m.View(func(v *View) {
+			if c := v.Capability(id); c != nil {
+				n = c.Decimals
+			}
+		})
+		return n
 	}
-	return book.Find([]byte(e.Model)), v, nil
+	return &Pricer{Book: book, Version: edition.Version, Revision: edition.Revision, Decimals: decimals}, err
 }
 
 // Correction returns the correction that gives the event the computed cost.
 func (r *Repricing) Correction(id, reason string) Correction {
 	return Correction{
-		ID: id, Event: r.Event, Kind: KindReprice, Usage: []Quantity{{CapUSD, r.To}}, Pricing: r.Pricing, Reason: reason,
+		ID: id, Event: r.Event, Kind: KindReprice, Usage: []Quantity{{CapUSD, r.To}}, Pricing: r.Pricing, Parts: r.Parts, Reason: reason,
 	}
-}
-
-func amountOf(qs []Quantity, capability string) int64 {
-	i, found := slices.BinarySearchFunc(qs, capability, func(q Quantity, c string) int { return cmp.Compare(q.Capability, c) })
-	if !found {
-		return 0
-	}
-	return qs[i].Amount
 }

@@ -101,16 +101,25 @@ func (s *StatementSum) Add(l *Line) error {
 	}
 	s.digest(l)
 	if e.At < s.head.From && s.head.Previous == "" {
-		s.opening.count(l)
+		s.opening.addEvent(e, l.counts())
 		return nil
 	}
-	k := s.keyOf(l)
+	if s.head.Layout.MergeModels {
+		s.addRow(s.keyOf(l, ""), e, l.counts())
+	} else {
+		e.eachShare(l.counts(), func(share *Event, events int64) { s.addRow(s.keyOf(l, share.Model), share, events) })
+	}
+	return nil
+}
+
+// addRow adds a line, or its share of one model, to a row.
+func (s *StatementSum) addRow(k rowKey, e *Event, events int64) {
 	row := s.rows[k]
 	if row == nil {
 		row = s.newRow(k)
 	}
 	before := len(row.sums)
-	row.count(l)
+	row.addEvent(e, events)
 	row.lines++
 	if k.kind == "" || !s.reasons {
 		s.amounts += len(row.sums) - before
@@ -118,7 +127,6 @@ func (s *StatementSum) Add(l *Line) error {
 	if s.amounts > maxStatementAmounts && s.tooLarge == nil {
 		s.tooLarge = tooLarge("the statement would have more than %d amounts in its rows", maxStatementAmounts)
 	}
-	return nil
 }
 
 // wants reports whether the statement accounts for a line.
@@ -140,27 +148,9 @@ func (s *StatementSum) digest(l *Line) {
 	s.hash.Write(l.Hash[:])
 }
 
-// count adds a line to a sum.
-func (r *rollup) count(l *Line) {
-	events := int64(0)
-	switch l.Kind {
-	case KindUsage:
-		events = 1
-	case KindVoid:
-		events = -1
-	}
-	r.events += events
-	for _, q := range l.Event.Usage {
-		r.add(q.Capability, q.Amount, events)
-	}
-}
-
-func (s *StatementSum) keyOf(l *Line) rowKey {
+func (s *StatementSum) keyOf(l *Line, model string) rowKey {
 	e := &l.Event
-	k := rowKey{entity: s.under(e)}
-	if !s.head.Layout.MergeModels {
-		k.model = e.Model
-	}
+	k := rowKey{entity: s.under(e), model: model}
 	if l.Kind == KindUsage && e.At >= s.head.From {
 		return k
 	}

@@ -94,9 +94,11 @@ func (x *Minutes) read(ctx context.Context, f LedgerFilter) error {
 					kinds = tn.typesOf(kinds, lines[i].Event.Chain)
 				}
 			})
-			x.add(&lines[i], dimEntity, lines[i].Event.Chain...)
-			x.add(&lines[i], dimType, kinds...)
-			x.add(&lines[i], dimMember, lines[i].Event.Member)
+			lines[i].Event.eachShare(lines[i].counts(), func(e *Event, events int64) {
+				x.add(e, events, dimEntity, e.Chain...)
+				x.add(e, events, dimType, kinds...)
+				x.add(e, events, dimMember, e.Member)
+			})
 		}
 		if read += len(lines); read > maxMinuteLines || len(x.rows) > maxMinuteRows {
 			return invalid("bucket", "is minute, which adds up at most %d lines into %d sums; choose hours, a shorter time, one entity or one model", maxMinuteLines, maxMinuteRows)
@@ -107,17 +109,17 @@ func (x *Minutes) read(ctx context.Context, f LedgerFilter) error {
 	}
 }
 
-// add adds a line once to the row of each value that a query needs.
-func (x *Minutes) add(l *Line, dimension byte, values ...string) {
+// add adds a share of a line once to the row of each value that a query needs.
+func (x *Minutes) add(e *Event, events int64, dimension byte, values ...string) {
 	for i, value := range values {
-		row := minuteRow{l.Event.At / minuteMS * minuteMS, value, l.Event.Model, dimension}
+		row := minuteRow{e.At / minuteMS * minuteMS, value, e.Model, dimension}
 		if value == "" || slices.Index(values, value) < i || !slices.ContainsFunc(x.plans, row.answers) {
 			continue
 		}
 		if x.rows[row] == nil {
 			x.rows[row] = &rollup{}
 		}
-		x.rows[row].addEvent(&l.Event, l.counts())
+		x.rows[row].addEvent(e, events)
 	}
 }
 

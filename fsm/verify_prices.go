@@ -1,10 +1,9 @@
 package fsm
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
-
-	"github.com/bursar-dev/bursar/fsm/price"
 )
 
 // priceCheck recomputes the price terms and the usd of each event, from the version of the price
@@ -14,7 +13,6 @@ type priceCheck struct {
 	v        *verifier
 	books    storedBooks
 	decimals map[string]uint8 // of capabilities; they never change
-	terms    []price.Term
 }
 
 func newPriceCheck(v *verifier) *priceCheck {
@@ -27,39 +25,43 @@ func (c *priceCheck) line(seq uint64, l *Line) error {
 	if l.Kind != KindUsage || e.Pricing == nil {
 		return nil
 	}
-	want := Pricing{Version: e.Pricing.Version, Unpriced: true, Terms: c.terms[:0]}
-	usd, priced := int64(0), false
-	if want.Version != 0 {
-		book, err := c.books.book(want.Version, 0, e.At)
-		if isStore(err) {
-			return err
-		}
-		if err != nil {
-			c.fault(seq, e, "a version of the price book", err.Error())
-			return nil
-		}
-		if model := book.Find([]byte(e.Model)); model != nil {
-			if usd, err = priceUsage(model, e.Tier, e.Usage, c.decimalsOf, &want); err != nil {
-				c.fault(seq, e, "a cost", err.Error())
-				return nil
-			}
-			priced = !want.Unpriced || usd > 0
-		}
+	book, err := c.books.book(e.Pricing.Version, e.Pricing.Revision, e.At)
+	if isStore(err) {
+		return err
 	}
-	c.terms = want.Terms
-	found := e.Pricing
-	if found.Model != want.Model || found.Unpriced != want.Unpriced || !slices.Equal(found.Terms, want.Terms) {
-		c.fault(seq, e, describePricing(&want), describePricing(found))
+	if err != nil {
+		c.fault(seq, e, "a version of the price book", err.Error())
 		return nil
 	}
-	stored := slices.IndexFunc(e.Usage, func(q Quantity) bool { return q.Capability == CapUSD })
-	switch {
-	case (stored >= 0) != priced:
-		c.fault(seq, e, fmt.Sprintf("usd %v", priced), fmt.Sprintf("usd %v", stored >= 0))
-	case priced && e.Usage[stored].Amount != usd:
-		c.fault(seq, e, fmt.Sprintf("usd %d", usd), fmt.Sprintf("usd %d", e.Usage[stored].Amount))
+	want, pricer := *e, Pricer{Book: book, Version: e.Pricing.Version, Revision: e.Pricing.Revision, Decimals: c.decimalsOf}
+	if err := pricer.again(&want); err != nil {
+		c.fault(seq, e, "a cost", err.Error())
+		return nil
 	}
+	for i, p := range e.Parts() {
+		if !c.same(seq, e, want.Parts()[i], p) {
+			return nil
+		}
+	}
+	c.same(seq, e, want.whole(), e.whole())
 	return nil
+}
+
+// same compares the pricing and the usd of an event or of one of its parts, and notes a difference.
+func (c *priceCheck) same(seq uint64, e *Event, want, found CallPart) bool {
+	w, f := cmp.Or(want.Pricing, &Pricing{}), cmp.Or(found.Pricing, &Pricing{})
+	priced, stored := has(want.Usage, CapUSD), has(found.Usage, CapUSD)
+	switch usd, got := amountOf(want.Usage, CapUSD), amountOf(found.Usage, CapUSD); {
+	case f.Model != w.Model || f.Unpriced != w.Unpriced || !slices.Equal(f.Terms, w.Terms):
+		c.fault(seq, e, describePricing(w), describePricing(f))
+	case stored != priced:
+		c.fault(seq, e, fmt.Sprintf("usd %v", priced), fmt.Sprintf("usd %v", stored))
+	case got != usd:
+		c.fault(seq, e, fmt.Sprintf("usd %d", usd), fmt.Sprintf("usd %d", got))
+	default:
+		return true
+	}
+	return false
 }
 
 func (c *priceCheck) fault(seq uint64, e *Event, want, found string) {

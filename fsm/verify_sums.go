@@ -114,10 +114,19 @@ func (c *sumCheck) line(l *Line) error {
 	if c.prints == nil && (c.now.to == nil || c.over || e.At < c.now.first || e.At >= c.now.last) {
 		return nil
 	}
-	events := l.counts()
 	if err := c.types(l); err != nil {
 		return err
 	}
+	e.eachShare(l.counts(), c.share)
+	if len(c.rows) > 2*c.v.limit+1000 {
+		c.over = true
+		c.v.fault(LedgerFault{Kind: FaultSum, Where: fmt.Sprintf("rows from key %q to %q", c.now.from, c.now.to), Want: fmt.Sprintf("more than %d rows", len(c.rows)), Found: fmt.Sprintf("at most %d", c.v.limit)})
+	}
+	return nil
+}
+
+// share adds what a line has under one model.
+func (c *sumCheck) share(e *Event, events int64) {
 	if c.prints != nil {
 		c.adds = c.prints.line(e, events)
 	}
@@ -139,11 +148,6 @@ func (c *sumCheck) line(l *Line) error {
 			c.add(buckets[i].code, dimMember, span.start, e.Member, e, events)
 		}
 	}
-	if len(c.rows) > 2*c.v.limit+1000 {
-		c.over = true
-		c.v.fault(LedgerFault{Kind: FaultSum, Where: fmt.Sprintf("rows from key %q to %q", c.now.from, c.now.to), Want: fmt.Sprintf("more than %d rows", len(c.rows)), Found: fmt.Sprintf("at most %d", c.v.limit)})
-	}
-	return nil
 }
 
 func (c *sumCheck) add(bucket, dimension byte, start int64, value string, e *Event, events int64) {

@@ -3,6 +3,8 @@ package bill
 import (
 	"fmt"
 	"strings"
+
+	"github.com/bursar-dev/bursar/internal/modelname"
 )
 
 // Alias gives one name to all models whose name matches Pattern.
@@ -35,7 +37,7 @@ func (n *Names) Of(model string) (name string, wanted bool) {
 		}
 	}
 	for _, only := range n.Only {
-		if matches(only, model) {
+		if matches(only, model) || matches(only, modelname.Undated(model)) {
 			return model, true
 		}
 	}

@@ -14,6 +14,7 @@
 //
 //	amount.go    exact numbers
 //	alias.go     names of models, theirs and ours, as one
+//	snapshots.go dated names of a model, as one
 //	mapping.go   which column is what, and the formats that are known
 //	read.go      the CSV reader, with errors that name line and column
 //	days.go      dates as days of the provider

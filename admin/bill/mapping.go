@@ -1,6 +1,7 @@
 package bill
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -58,7 +59,8 @@ const (
 )
 
 // ParseMapping reads pairs such as "date=Day", "model=Model name" and "cost=Charge". The keys are
-// date, end, model, currency and cost. Any other key is the id of a capability.
+// date, end, model, currency and cost. Any other key is the id of a capability. An amount may be the
+// sum of columns: "input_tokens=uncached+cache_read".
 func ParseMapping(pairs []string) (*Mapping, error) {
 	m := &Mapping{Format: "columns"}
 	seen := map[string]bool{}
@@ -108,10 +110,25 @@ func detect(header []string) (*Mapping, error) {
 		listed(header), OpenAICosts.Format, OpenAIUsage.Format)
 }
 
+// amounts returns the columns of amounts, with one for each term of a sum. A name with a plus sign that
+// the header has is no sum.
+func (m *Mapping) amounts(header []string) (all []Column) {
+	for _, a := range m.Amounts {
+		if slices.Contains(header, a.Name) {
+			all = append(all, a)
+			continue
+		}
+		for name := range strings.SplitSeq(a.Name, "+") {
+			all = append(all, Column{Capability: a.Capability, Name: cmp.Or(strings.TrimSpace(name), a.Name), Optional: a.Optional})
+		}
+	}
+	return all
+}
+
 // missing returns a column that the mapping needs and the header does not have, or "".
 func (m *Mapping) missing(header []string) string {
 	need := []string{m.Date, m.End, m.Model, m.Currency}
-	for _, a := range m.Amounts {
+	for _, a := range m.amounts(header) {
 		if !a.Optional {
 			need = append(need, a.Name)
 		}
@@ -147,7 +164,7 @@ func (m *Mapping) bind(header []string) (p place, err error) {
 		return i
 	}
 	p.date, p.end, p.model, p.currency = find(m.Date), find(m.End), find(m.Model), find(m.Currency)
-	for _, a := range m.Amounts {
+	for _, a := range m.amounts(header) {
 		if i := find(a.Name); i >= 0 {
 			p.amounts, p.columns = append(p.amounts, i), append(p.columns, a)
 		}

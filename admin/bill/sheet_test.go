@@ -140,3 +140,50 @@ func TestPatterns(t *testing.T) {
 		}
 	}
 }
+
+func TestDatedNamesMatchByThemselves(t *testing.T) {
+	s := Sheet{Days: utcDays, Names: Names{Only: []string{"gpt-4o", "haiku*", "o1*", "mini"}}}
+	const bill = "date,model,cost\n2025-10-05,gpt-4o-2024-08-06,1\n2025-10-05,gpt-4o-2024-11-20,2\n2025-10-05,haiku-20251001,3\n" +
+		"2025-10-05,o1-2024-12-17,4\n2025-10-05,o1,5\n2025-10-05,mini-2024-07-18,6\n"
+	if _, err := Read(strings.NewReader(bill), &Options{Days: utcDays, Units: options().Units, Map: must(ParseMapping([]string{"date=date", "model=model", "cost=cost"}))}, s.Bill); err != nil {
+		t.Fatal(err)
+	}
+	for model, usd := range map[string]int64{"gpt-4o": 2, "gpt-4o-2024-08-06": 1, "haiku-latest": 3, "o1-2024-12-17": 4, "o1": 5, "mini-2025-01-01": 6} {
+		if err := s.Ours(day0, model, Cost, usd, 0); err != nil {
+			t.Fatal(err)
+		}
+	}
+	want := []string{
+		"2025-10-05 gpt-4o usd 3 − 3 = 0 [gpt-4o gpt-4o-2024-08-06]",
+		"2025-10-05 haiku-latest usd 3 − 3 = 0 [haiku-latest]",
+		"2025-10-05 mini-2024-07-18 usd 0 − 6 = -6 ! only theirs []", // two snapshots are two models
+		"2025-10-05 mini-2025-01-01 usd 6 − 0 = 6 ! only ours [mini-2025-01-01]",
+		"2025-10-05 o1 usd 5 − 5 = 0 [o1]", // both sides keep these apart
+		"2025-10-05 o1-2024-12-17 usd 4 − 4 = 0 [o1-2024-12-17]",
+		"total usd 21 − 21 = 0, 2 beyond",
+	}
+	if diff := cmp.Diff(want, texts(&s, &Tolerance{})); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
+	}
+}
+
+func TestAnAmountMayBeASumOfColumns(t *testing.T) {
+	const bill = "day,plain,read,write,a+b\n2025-10-05,1,20,,4000\n"
+	read := func(s *Sheet, pairs ...string) error {
+		_, err := Read(strings.NewReader(bill), &Options{Days: utcDays, Units: options().Units, Map: must(ParseMapping(append(pairs, "date=day")))}, s.Bill)
+		return err
+	}
+	s := Sheet{Days: utcDays}
+	if err := read(&s, "input_tokens=plain + read+write", "cached_tokens=read", "output_tokens=a+b"); err != nil {
+		t.Fatal(err)
+	}
+	want := []string{"total input_tokens 0 − 21 = -21, 1 beyond", "total cached_tokens 0 − 20 = -20, 1 beyond", "total output_tokens 0 − 4000 = -4000, 1 beyond"}
+	if diff := cmp.Diff(want, texts(&s, &Tolerance{})[3:]); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
+	}
+	for columns, missing := range map[string]string{"plain+raed": `"raed"`, "plain+": `"plain+"`} {
+		if err := read(&Sheet{Days: utcDays}, "input_tokens="+columns); err == nil || !strings.Contains(err.Error(), "there is no column "+missing) {
+			t.Errorf("%s: %v", columns, err)
+		}
+	}
+}

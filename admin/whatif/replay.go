@@ -61,16 +61,16 @@ func (r *Replay) Call(e *fsm.Event) {
 
 // judge asks in the order in which a check does: lists, rate limits, budgets.
 func (r *Replay) judge(e *fsm.Event) (by group, refused bool) {
-	facts := policy.Facts{Model: policy.Fold(e.Model), Member: policy.Fold(e.Member)}
-	if e.Model != "" {
-		var provider string
-		if facts.Known, provider = r.book.Known(facts.Model); provider != "" {
-			facts.Of = provider + "/" + facts.Model
-		}
+	facts := []policy.Facts{r.facts(e.Model, e.Member)}
+	for _, p := range e.Parts() {
+		facts = append(facts, r.facts(p.Model, e.Member))
+	}
+	if e.Billing != nil && e.Billing.Requested != "" {
+		facts = append(facts, r.facts(e.Billing.Requested, e.Member))
 	}
 	met := r.met(e)
 	for _, b := range met {
-		if b.lists.Judge(&facts) != policy.Passes {
+		if slices.ContainsFunc(facts, func(f policy.Facts) bool { return b.lists.Judge(&f) != policy.Passes }) {
 			return group{policy: b.ID, bound: b.to}, true
 		}
 	}
@@ -94,6 +94,18 @@ func (r *Replay) judge(e *fsm.Event) (by group, refused bool) {
 		}
 	}
 	return by, false
+}
+
+// facts returns what policies look at, with one of a call's models.
+func (r *Replay) facts(model, member string) policy.Facts {
+	facts := policy.Facts{Model: policy.Fold(model), Member: policy.Fold(member)}
+	if model != "" {
+		var provider string
+		if facts.Known, provider = r.book.Known(facts.Model); provider != "" {
+			facts.Of = provider + "/" + facts.Model
+		}
+	}
+	return facts
 }
 
 // met returns the policies that a call meets.

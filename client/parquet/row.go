@@ -52,6 +52,38 @@ type Row struct {
 	Charges    []Charge `parquet:"charges,list"`
 	BodyHash   string   `parquet:"body_hash"`
 	Hash       *string  `parquet:"hash,optional"`
+
+	PriceSource    string `parquet:"price_source,dict"`
+	RequestedModel string `parquet:"requested_model,dict"`
+	PriceRevision  int64  `parquet:"price_revision"`
+	Conditions
+	CostStated    bool              `parquet:"cost_stated"`
+	Parts         []Part            `parquet:"parts,list"`
+	Uncertain     []string          `parquet:"uncertain,list,dict"`
+	ProviderUsage map[string]string `parquet:"provider_usage"` // exact: as text
+}
+
+// Conditions are what chose a price besides the model and the service tier.
+type Conditions struct {
+	PriceAs     []string `parquet:"price_as,list,dict"`
+	Speed       string   `parquet:"speed,dict"`
+	Region      string   `parquet:"region,dict"`
+	Size        string   `parquet:"size,dict"`
+	Quality     string   `parquet:"quality,dict"`
+	PriceFactor string   `parquet:"price_factor,dict"`
+}
+
+// Part is a part of a call. The usage of its line includes it.
+type Part struct {
+	Model       string `parquet:"model,dict"`
+	ServiceTier string `parquet:"service_tier,dict"`
+	Conditions
+	Usage        map[string]int64 `parquet:"usage"`
+	PriceVersion *int64           `parquet:"price_version,optional"`
+	PriceModel   *string          `parquet:"price_model,optional,dict"`
+	PriceSource  string           `parquet:"price_source,dict"`
+	PriceTerms   []Term           `parquet:"price_terms,list"`
+	Unpriced     bool             `parquet:"unpriced"`
 }
 
 // Term is a term of a line's cost.
@@ -89,14 +121,24 @@ func rowOf(l *client.LedgerLine) Row {
 		PriceVersion: l.PriceVersion, PriceModel: l.PriceModel, ServiceTier: l.ServiceTier, Basis: l.Basis, Unpriced: l.Unpriced,
 		At: l.At, ReceivedAt: l.ReceivedAt, SettledAt: l.SettledAt, Node: l.Node, NodeNumber: int64(l.NodeNumber), Index: int64(l.Index),
 		Reservation: l.Reservation, Overage: l.Overage, Late: l.Late, Unattributed: l.Unattributed, Metadata: l.Metadata,
-		Correction: l.Correction, Reason: l.Reason, BodyHash: l.BodyHash, Hash: l.Hash,
+		Correction: l.Correction, Reason: l.Reason, BodyHash: l.BodyHash, Hash: l.Hash, PriceTerms: termsOf(l.PriceTerms),
+		PriceSource: l.PriceSource, PriceRevision: int64(l.PriceRevision), RequestedModel: l.RequestedModel, Conditions: Conditions(l.Conditions), CostStated: l.CostStated, Uncertain: l.Uncertain,
 	}
 	if l.Corrects != nil {
 		seq := int64(*l.Corrects)
 		r.Corrects = &seq
 	}
-	for _, t := range l.PriceTerms {
-		r.PriceTerms = append(r.PriceTerms, Term{Usage: t.Usage, Field: t.Field, Quantity: t.Quantity, Decimals: int64(t.Decimals), Price: t.Price})
+	for _, p := range l.Parts {
+		r.Parts = append(r.Parts, Part{
+			Model: p.Model, ServiceTier: p.ServiceTier, Conditions: Conditions(p.Conditions), Usage: p.Usage,
+			PriceVersion: p.PriceVersion, PriceModel: p.PriceModel, PriceSource: p.PriceSource, PriceTerms: termsOf(p.PriceTerms), Unpriced: p.Unpriced,
+		})
+	}
+	if len(l.ProviderUsage) > 0 {
+		r.ProviderUsage = make(map[string]string, len(l.ProviderUsage))
+	}
+	for name, n := range l.ProviderUsage {
+		r.ProviderUsage[name] = n.String()
 	}
 	for _, c := range l.Charges {
 		r.Charges = append(r.Charges, Charge{
@@ -107,10 +149,20 @@ func rowOf(l *client.LedgerLine) Row {
 	return r
 }
 
+func termsOf(terms []client.PriceTerm) (out []Term) {
+	for _, t := range terms {
+		out = append(out, Term{Usage: t.Usage, Field: t.Field, Quantity: t.Quantity, Decimals: int64(t.Decimals), Price: t.Price})
+	}
+	return out
+}
+
 // size is about how many bytes a row takes before it is compressed.
 func (r *Row) size() int {
 	const fixed = 300 // numbers, hashes, and what short texts take
-	n := fixed + len(r.EventID) + len(r.Reason) + 60*len(r.PriceTerms) + 60*len(r.Charges)
+	n := fixed + len(r.EventID) + len(r.Reason) + 60*len(r.PriceTerms) + 60*len(r.Charges) + 60*(len(r.Uncertain)+len(r.ProviderUsage))
+	for i := range r.Parts {
+		n += fixed + 60*len(r.Parts[i].PriceTerms)
+	}
 	for _, id := range r.Entities {
 		n += len(id)
 	}

@@ -24,6 +24,7 @@ func some[T any](v T) *T { return &v }
 // lines are one with everything in it, one with as little as can be, and a correction.
 func lines() []client.LedgerLine {
 	at := time.Date(2026, 11, 22, 10, 0, 0, 123_000_000, time.UTC)
+	conditions := client.Conditions{PriceAs: []string{"cloud/gpt-4o"}, Speed: "fast", Region: "us", Size: "1x1", Quality: "hd", PriceFactor: "0.9"}
 	return []client.LedgerLine{
 		{
 			Seq: 1, EventID: "evt-1", Kind: "usage", Account: "acme", Entities: []string{"alice", "p"}, Chain: []string{"alice", "team", "p", "acme"},
@@ -35,6 +36,12 @@ func lines() []client.LedgerLine {
 			Overage: true, Late: true, Unattributed: true, Metadata: map[string]string{"trace": "ä\n\"", "": "x"},
 			Charges:  []client.LedgerCharge{{Assignment: some("asg_1"), AssignmentNumber: 7, PeriodStart: at, Amount: 1200, Drawn: 1000, DrawnOn: 2}, {AssignmentNumber: 8, PeriodStart: at, Amount: 1}},
 			BodyHash: "00ff", Hash: some("ff00"),
+			Conditions: conditions, PriceSource: "override", PriceRevision: 2, RequestedModel: "router", CostStated: true,
+			Uncertain: []string{"usage.foo"}, ProviderUsage: client.ProviderUsage{"foo": "1.50"},
+			Parts: []client.LedgerPart{{Model: "gpt-4o", Usage: map[string]int64{"usd": 1}}, {
+				Model: "advisor", ServiceTier: "flex", Conditions: conditions, Usage: map[string]int64{"tokens": 3, "usd": 2}, PriceVersion: some(int64(4)),
+				PriceModel: some("a*"), PriceSource: "builtin", PriceTerms: []client.PriceTerm{{Usage: "output_tokens", Field: "x", Quantity: 3, Price: "1"}}, Unpriced: true,
+			}},
 		},
 		{Seq: 2, EventID: "evt-2", Kind: "usage", Account: "acme", Usage: map[string]int64{"tokens": 5}, ServiceTier: "standard", At: at, ReceivedAt: at, SettledAt: at},
 		{Seq: 3, EventID: "evt-1", Kind: "void", Account: "acme", Usage: map[string]int64{"usd": math.MinInt64, "requests": -1}, At: at, ReceivedAt: at, SettledAt: at,
@@ -78,14 +85,15 @@ func TestLinesAreReadBackAsTheyWere(t *testing.T) {
 // A field that is added to the line needs a column, or analytics miss it without a word.
 func TestEveryFieldOfALineHasAColumn(t *testing.T) {
 	columns := func(of reflect.Type, tag string) (names []string) {
-		for i := range of.NumField() {
-			name, _, _ := strings.Cut(of.Field(i).Tag.Get(tag), ",")
+		for _, field := range reflect.VisibleFields(of) {
+			name, _, _ := strings.Cut(field.Tag.Get(tag), ",")
 			names = append(names, name)
 		}
 		return names
 	}
 	for _, c := range []struct{ line, row reflect.Type }{
 		{reflect.TypeFor[client.LedgerLine](), reflect.TypeFor[Row]()},
+		{reflect.TypeFor[client.LedgerPart](), reflect.TypeFor[Part]()},
 		{reflect.TypeFor[client.PriceTerm](), reflect.TypeFor[Term]()},
 		{reflect.TypeFor[client.LedgerCharge](), reflect.TypeFor[Charge]()},
 	} {

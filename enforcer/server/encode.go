@@ -166,6 +166,12 @@ func (w *encoder) granted(d *enforcer.Decision) {
 	if d.FullHold {
 		w.stringField("holds", "full")
 	}
+	if d.AllowUnpriced {
+		w.boolField("allow_unpriced", true)
+	}
+	if d.RefuseUnpricedTools {
+		w.boolField("refuse_unpriced_tools", true)
+	}
 	w.key("remaining")
 	w.begin(true)
 	for _, r := range d.Remaining {

@@ -41,6 +41,7 @@ var (
 	descExpired    = describe("reservations_expired_total", "Reservations that ended by themselves.")
 	descLapsed     = describe("reservations_lapsed_total", "Reservations that expired without a word, and whose held amounts were recorded (on_expiry).")
 	descGrown      = describe("reservations_grown_total", "Times that the hold of a reservation has grown.")
+	descUncertain  = describe("ingest_uncertain_total", "Events recorded here whose cost may be wrong: something in their usage or their price is not understood.")
 	descUnpriced   = describe("ingest_unpriced_total", "Events recorded here whose model, or some of whose usage, has no price.")
 	descUnattr     = describe("ingest_unattributed_total", "Events recorded here none of whose entities is provisioned; they are charged to the account's root.")
 	descObserved   = describe("policy_observed_total", "Times that a policy in mode observe would have refused a check; /v1/accounts/{account}/refusals lists the latest.")
@@ -154,7 +155,7 @@ func (m *metrics) Describe(out chan<- *prometheus.Desc) {
 	for _, c := range m.all {
 		c.Describe(out)
 	}
-	for _, d := range []*prometheus.Desc{descSlow, descLocal, descAsks, descReleases, descExpired, descGrown, descLapsed, descUnpriced, descUnattr,
+	for _, d := range []*prometheus.Desc{descSlow, descLocal, descAsks, descReleases, descExpired, descGrown, descLapsed, descUnpriced, descUncertain, descUnattr,
 		descObserved, descBudgets, descLive, descOutbox, descOutboxSize, descOutboxAge, descOutboxMay, descRefused,
 		descWrites, descRecords, descErrors, descReady} {
 		out <- d
@@ -182,6 +183,7 @@ func (m *metrics) Collect(out chan<- prometheus.Metric) {
 	counter(descGrown, stats.Grown.Load())
 	counter(descLapsed, stats.Lapsed.Load())
 	counter(descUnpriced, stats.Unpriced.Load())
+	counter(descUncertain, stats.Uncertain.Load())
 	counter(descUnattr, stats.Unattributed.Load())
 	counter(descObserved, stats.Observed.Load())
 	f := m.e.Figures()

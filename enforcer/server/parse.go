@@ -22,22 +22,28 @@ import (
 type requestParser struct {
 	json    fastjson.Parser
 	calls   []enforcer.Call
-	ids     [][]byte         // of all calls, in order
-	amounts []enforcer.Usage // of all calls, in order
-	number  []byte           // scratch
+	ids     [][]byte            // of all calls, in order
+	amounts []enforcer.Usage    // of all calls, in order
+	parts   []enforcer.CallPart // of all calls, in order
+	number  []byte              // scratch
 
 	problems []fsm.FieldError
 	place    place
+	inner    place // within place: a part of a call
+
+	quoting bool             // an unknown tier is no problem
+	oddTier []byte           // the unknown tier of the object that is being read
+	missing enforcer.Missing // the first of them
 }
 
 // place is the part of the body that the parser is at: an item of a list, or the body itself.
 type place struct {
 	list  string // empty: the body
-	index int
+	index int    // negative: list is one object
 }
 
 const (
-	maxBodyDepth   = 8     // levels of nesting; the deepest of ours is 5
+	maxBodyDepth   = 8     // levels of nesting; the deepest of ours is 6
 	maxProblems    = 16    // reported for one request
 	maxModelBytes  = 256   // model
 	maxTierBytes   = 16    // service_tier
@@ -59,7 +65,7 @@ func acquireParser() *requestParser {
 }
 
 func releaseParser(p *requestParser) {
-	if cap(p.ids) <= maxParsedKeep && cap(p.amounts) <= maxParsedKeep {
+	if cap(p.ids) <= maxParsedKeep && cap(p.amounts) <= maxParsedKeep && cap(p.parts) <= maxParsedKeep {
 		p.reset()
 		parserPool.Put(p)
 	}
@@ -70,8 +76,10 @@ func (p *requestParser) reset() {
 	clear(p.calls)
 	clear(p.ids)
 	clear(p.amounts)
-	p.calls, p.ids, p.amounts = p.calls[:0], p.ids[:0], p.amounts[:0]
-	p.problems, p.place = nil, place{}
+	clear(p.parts)
+	p.calls, p.ids, p.amounts, p.parts = p.calls[:0], p.ids[:0], p.amounts[:0], p.parts[:0]
+	p.problems, p.place, p.inner = nil, place{}, place{}
+	p.quoting, p.oddTier, p.missing = false, nil, enforcer.Missing{}
 }
 
 // parse reads a body as one document. Its top level must be an object.
@@ -94,14 +102,19 @@ func (p *requestParser) problem(field, format string, args ...any) {
 	if len(p.problems) >= maxProblems {
 		return
 	}
-	if p.place.list != "" {
-		at := fmt.Sprintf("%s[%d]", p.place.list, p.place.index)
-		if field != "" {
-			at += "." + field
-		}
-		field = at
+	p.problems = append(p.problems, fsm.FieldError{Field: p.place.of(p.inner.of(field)), Message: fmt.Sprintf(format, args...)})
+}
+
+// of returns the whole name of a field at the place.
+func (at place) of(field string) string {
+	name := at.list
+	if name != "" && at.index >= 0 {
+		name = indexed(name, at.index)
 	}
-	p.problems = append(p.problems, fsm.FieldError{Field: field, Message: fmt.Sprintf(format, args...)})
+	if name != "" && field != "" {
+		name += "."
+	}
+	return name + field
 }
 
 // fieldSet has one bit for each known field of an object that was seen.

@@ -9,7 +9,6 @@ import (
 	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
-	"github.com/bursar-dev/bursar/fsm/price"
 )
 
 // The fields of a check.
@@ -26,6 +25,8 @@ const (
 	checkTier
 	checkWait
 	checkOnExpiry
+	checkParts
+	checkAlternatives
 )
 
 func checkField(name []byte) fieldSet {
@@ -54,8 +55,12 @@ func checkField(name []byte) fieldSet {
 		return checkWait
 	case "on_expiry":
 		return checkOnExpiry
+	case "parts":
+		return checkParts
+	case "alternatives":
+		return checkAlternatives
 	}
-	return 0
+	return conditionField(name)
 }
 
 // call reads a check into c. Problems are noted in p.problems.
@@ -81,6 +86,7 @@ func (p *requestParser) call(v value, c *enforcer.Call) {
 	if len(p.problems) > before {
 		return
 	}
+	p.needModel(c.Model, &c.Conditions, c.Parts)
 	if len(c.OnExpiry) > 0 && c.ReserveTTL == 0 {
 		p.problem("on_expiry", "goes with reserve_ttl_ms: nothing expires without a reservation")
 	}
@@ -115,11 +121,11 @@ func (p *requestParser) callField(c *enforcer.Call, bit fieldSet, f value) {
 	case checkReserve:
 		c.ReserveTTL = p.ttl("reserve_ttl_ms", f, true)
 	case checkTier:
-		var ok bool
-		s, wrong := f.text(maxTierBytes)
-		if c.Tier, ok = price.TierOf(s); !ok || wrong != "" {
-			p.problem("service_tier", "must be standard, batch, flex or priority")
-		}
+		c.Tier = p.tier(f)
+	case checkParts:
+		c.Parts = p.callParts("parts", f, true)
+	case checkAlternatives:
+		c.Alternatives = p.callParts("alternatives", f, false)
 	case checkWait:
 		n, whole := f.integer(&p.number)
 		var ok bool
@@ -134,6 +140,8 @@ func (p *requestParser) callField(c *enforcer.Call, bit fieldSet, f value) {
 			return
 		}
 		c.Explain = f.bool()
+	default:
+		p.condition(&c.Conditions, bit, f)
 	}
 }
 
@@ -366,18 +374,20 @@ func (p *requestParser) quote(body []byte, msgpack bool) (*enforcer.Call, error)
 		return nil, err
 	}
 	var seen fieldSet
+	p.quoting = true
 	v.fields(func(name []byte, f value) {
 		bit := checkField(name)
-		if bit&(checkModel|checkTier|checkUsage) == 0 {
+		if bit&(checkModel|checkTier|checkUsage|checkParts|checkAlternatives|conditionFields) == 0 {
 			p.unknown(name)
 		} else if p.once(&seen, bit, name) && f.kind() != kindNull {
 			p.callField(c, bit, f)
 		}
 	})
+	p.noteOddTier(c.Model)
 	for _, needed := range []struct {
 		field  string
 		absent bool
-	}{{"model", len(c.Model) == 0}, {"usage", len(c.Usage) == 0}} {
+	}{{"model", len(c.Model) == 0}, {"usage", len(c.Usage)+len(c.Parts) == 0}} {
 		if needed.absent && len(p.problems) == 0 {
 			p.problem(needed.field, "is required")
 		}

@@ -13,6 +13,7 @@ const (
 	extendTTL fieldSet = 1 << iota
 	extendAdd
 	extendStep
+	extendAs
 )
 
 // extend reads the body of an extend.
@@ -23,7 +24,7 @@ func (p *requestParser) extend(body []byte, msgpack bool) (*enforcer.ExtendReque
 	}
 	req := &enforcer.ExtendRequest{}
 	var seen fieldSet
-	fields := map[string]fieldSet{"ttl_ms": extendTTL, "add": extendAdd, "step": extendStep}
+	fields := map[string]fieldSet{"ttl_ms": extendTTL, "add": extendAdd, "step": extendStep, "as": extendAs}
 	v.fields(func(name []byte, f value) {
 		bit := fields[string(name)]
 		if bit == 0 {
@@ -40,6 +41,10 @@ func (p *requestParser) extend(body []byte, msgpack bool) (*enforcer.ExtendReque
 			for _, u := range p.usage("add", f) {
 				req.Add = append(req.Add, fsm.Quantity{Capability: string(u.Capability), Amount: u.Amount})
 			}
+		case extendAs:
+			p.inner = place{list: "as", index: -1}
+			as := p.callPart(f, false)
+			req.As, p.inner = &as, place{}
 		case extendStep:
 			n, whole := f.integer(&p.number)
 			if !whole || n < 1 || n > maxStep {
@@ -54,7 +59,7 @@ func (p *requestParser) extend(body []byte, msgpack bool) (*enforcer.ExtendReque
 		p.problem("ttl_ms", "is required")
 	case seen&extendAdd != 0 && len(req.Add) == 0:
 		p.problem("add", "must name at least one amount")
-	case seen&extendStep != 0 && seen&extendAdd == 0:
+	case seen&extendStep != 0 && !req.Grows():
 		p.problem("step", "numbers an add, and there is none")
 	}
 	return req, nil

@@ -25,6 +25,13 @@ const (
 	eventMetadata
 	eventTier
 	eventBasis
+	eventParts
+	eventServed
+	eventStated
+	eventUncertain
+	eventReported
+
+	billingFields = eventParts | eventServed | eventStated | eventUncertain | eventReported | conditionFields
 )
 
 func eventField(name []byte) fieldSet {
@@ -53,8 +60,18 @@ func eventField(name []byte) fieldSet {
 		return eventTier
 	case "basis":
 		return eventBasis
+	case "parts":
+		return eventParts
+	case "served_model":
+		return eventServed
+	case "cost_stated":
+		return eventStated
+	case "uncertain":
+		return eventUncertain
+	case "provider_usage":
+		return eventReported
 	}
-	return 0
+	return conditionField(name)
 }
 
 // events reads the body of POST /v1/ingest, received at now (Unix milliseconds). A body is refused
@@ -81,11 +98,15 @@ func (p *requestParser) event(v value, now int64) enforcer.IngestItem {
 		return it
 	}
 	var seen fieldSet
+	var billing sentBilling
 	v.fields(func(name []byte, f value) {
-		bit := eventField(name)
-		if bit == 0 {
+		switch bit := eventField(name); {
+		case bit == 0:
 			p.unknown(name)
-		} else if p.once(&seen, bit, name) && f.kind() != kindNull {
+		case !p.once(&seen, bit, name) || f.kind() == kindNull:
+		case bit&billingFields != 0:
+			p.billingField(&it, &billing, bit, f)
+		default:
 			p.eventField(&it, bit, f)
 		}
 	})
@@ -98,8 +119,11 @@ func (p *requestParser) event(v value, now int64) enforcer.IngestItem {
 	case len(ev.Entities) == 0 && ev.Key == "":
 		it.Reject(enforcer.RejectEntities, "entities is required, or a key: name 1 to %d", fsm.MaxCallEntities)
 	}
-	if len(ev.Usage) == 0 {
+	if len(ev.Usage) == 0 && !billing.countsRequests() {
 		ev.Usage = []fsm.Quantity{{Capability: fsm.CapRequests, Amount: 1}}
+	}
+	if seen&billingFields != 0 {
+		p.join(&it, &billing)
 	}
 	it.Timed = ev.At != 0
 	ev.Hash = enforcer.CanonicalHash(ev, it.Timed)
@@ -246,7 +270,7 @@ func readTier(it *enforcer.IngestItem, f value) {
 	var ok bool
 	s, wrong := f.text(maxTierBytes)
 	if it.Event.Tier, ok = price.TierOf(s); !ok || wrong != "" {
-		it.Reject(enforcer.RejectTier, "service_tier must be standard, batch, flex or priority")
+		it.Reject(enforcer.RejectTier, "service_tier must be %s", tierNames)
 	}
 }
 

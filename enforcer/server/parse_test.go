@@ -51,7 +51,7 @@ func TestPlainChecksAreReadInOnePass(t *testing.T) {
 		{check(`,"model":"ü"`), false},
 		{check(`,"model":"` + "\x7f" + `"`), false},
 		{check(`,"ip":"300.1.1.1"`), false},
-		{check(`,"service_tier":"fast"`), false},
+		{check(`,"service_tier":"turbo"`), false},
 		{check(`,"reserve_ttl_ms":999`), false},
 		{check(`,"reserve_ttl_ms":3600001`), false},
 		{check(`,"explain":"true"`), false},
@@ -92,6 +92,8 @@ func FuzzCheckJSON(f *testing.F) {
 		`{"account":"acme","entities":["alice"],"usage":{"requests":1,"tokens":1200},"model":"gpt-4o","ip":"203.0.113.7","member":"m","reserve_ttl_ms":60000,"explain":false}`,
 		`{"key":"bk_x"}`, `{"account":"\ud83d\ude00","entities":["\u0041"]}`, `{"usage":{"a":1e3}}`, `[]`, `{`, `{"a":-}`, `{"account":1.}`,
 		`{"checks":[{"account":"a","entities":["b"]}]}`,
+		`{"key":"k","model":"a","price_as":["p/a"],"speed":"fast","region":"us","size":"1x1","quality":"hd","price_factor":"0.5",
+			"alternatives":[{"model":"b","service_tier":"flex"}],"parts":[{"model":"c","price_as":["p/c"],"usage":{"output_tokens":1}}]}`,
 	} {
 		f.Add([]byte(s))
 	}
@@ -176,6 +178,8 @@ func FuzzMsgpack(f *testing.F) {
 	for _, v := range []any{
 		map[string]any{"account": "acme", "entities": []string{"alice"}, "usage": map[string]int64{"tokens": 1 << 40}, "explain": true, "model": nil},
 		map[string]any{"events": []any{map[string]any{"id": "e", "account": "a", "entities": []string{"b"}, "metadata": map[string]string{"k": "v"}}}},
+		map[string]any{"events": []any{map[string]any{"id": "e", "key": "key_1", "uncertain": []string{"x"}, "provider_usage": map[string]any{"a": 1.5, "b": "2", "c": float32(1)},
+			"parts": []any{map[string]any{"model": "m", "price_factor": "1.1", "usage": map[string]int{"input_tokens": 1}}}}}},
 		map[string]any{"usage": map[string]any{"a": -1, "b": 1.5, "c": uint64(1 << 63)}},
 	} {
 		b, err := msgpack.Marshal(v)
@@ -203,11 +207,17 @@ func FuzzMsgpack(f *testing.F) {
 		_, _ = p.check(body, true)
 		p.reset()
 		_, _ = p.events(body, true, 1e12)
+		p.reset()
+		_, _ = p.quote(body, true)
+		p.reset()
+		_, _ = p.extend(body, true)
 	})
 }
 
 func FuzzIngestJSON(f *testing.F) {
 	f.Add([]byte(`{"events":[{"id":"evt-1","account":"acme","entities":["alice"],"usage":{"requests":1,"input_tokens":800},"model":"gpt-4o","at":"2026-11-22T10:00:00Z","reservation":"rsv_000100000000000000000000000000000000","metadata":{"trace":"…"}}]}`))
+	f.Add([]byte(`{"events":[{"id":"e","account":"a","entities":["b"],"model":"m","served_model":"s","price_as":["p/s"],"speed":"fast","price_factor":"0.9",
+		"usage":{"input_tokens":1,"usd":5},"cost_stated":true,"uncertain":["usage.x"],"provider_usage":{"x":1.5e-3},"parts":[{"region":"us","usage":{"output_tokens":2}}]}]}`))
 	f.Add([]byte(`{"events":[{"id":"","at":"x","usage":{"a":-1},"metadata":{"a":1}}]}`))
 	f.Fuzz(func(t *testing.T, body []byte) {
 		const now = 1_795_000_000_000
@@ -232,6 +242,11 @@ func FuzzIngestJSON(f *testing.F) {
 				if q.Amount < 0 || q.Amount > fsm.MaxAmount || i > 0 && ev.Usage[i-1].Capability >= q.Capability {
 					t.Fatalf("usage %+v", ev.Usage)
 				}
+			}
+			packed := fsm.AppendEvents(nil, []*fsm.Event{ev})
+			again, err := fsm.DecodeEvents(packed)
+			if err != nil || enforcer.CanonicalHash(&again[0], it.Timed) != ev.Hash {
+				t.Fatalf("%q is not the same event once it has been stored: %v", body, err)
 			}
 		}
 	})

@@ -46,6 +46,9 @@ type policyDocument struct {
 	Budgets    []budgetDocument `json:"budgets"`
 	Default    bool             `json:"default"`
 	Holds      string           `json:"holds,omitempty"`
+
+	AllowUnpriced       bool `json:"allow_unpriced,omitempty"`
+	RefuseUnpricedTools bool `json:"refuse_unpriced_tools,omitempty"`
 }
 
 type listsDocument struct {
@@ -74,6 +77,7 @@ func (p *Policy) document() any {
 	d := policyDocument{
 		ID: p.ID, Name: p.Name, Mode: "enforce", Models: p.Models.document(), IPs: p.IPs.document(), Members: p.Members.document(),
 		RateLimits: []limitDocument{}, Concurrent: p.Concurrent, Budgets: []budgetDocument{}, Default: p.Default,
+		AllowUnpriced: p.AllowUnpriced, RefuseUnpricedTools: p.RefuseUnpricedTools,
 	}
 	if p.Observe {
 		d.Mode = "observe"

@@ -18,6 +18,9 @@ type Policy struct {
 
 	FullHold bool `msgpack:"full_hold,omitempty"` // gateways hold all that an answer in one piece may take
 
+	AllowUnpriced       bool `msgpack:"allow_unpriced,omitempty"` // gateways pass calls without a price under a hard dollar budget
+	RefuseUnpricedTools bool `msgpack:"refuse_tools,omitempty"`   // gateways refuse requests that offer a hosted tool without a price
+
 	Models  Lists `msgpack:"models"` // names and patterns with stars
 	IPs     Lists `msgpack:"ips"`    // CIDR ranges, as the control plane has normalised them
 	Members Lists `msgpack:"members"`

@@ -27,6 +27,14 @@ type PutPolicy struct {
 
 func (PutPolicy) kind() kind { return kindPutPolicy }
 
+// Needs implements fsm.Versioned.
+func (c PutPolicy) Needs() fsm.Version {
+	if c.Policy.AllowUnpriced || c.Policy.RefuseUnpricedTools {
+		return fsm.Version2
+	}
+	return fsm.Version1
+}
+
 func (c PutPolicy) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Error) {
 	p := &c.Policy
 	if v.Account(p.Account) == nil {

@@ -47,7 +47,7 @@ var bugs = []bug{
 		name:   "grow: answered and not written",
 		breaks: "G3: after a crash a call has less than it was told, and the rest is granted again",
 		file:   "enforcer/grow.go",
-		old:    "if err = e.journal.Grow(&g.rec); err == nil {",
+		old:    "if err = e.journal.Grow(&rec); err == nil {",
 		new:    "if err = nil; err == nil {",
 		test:   "TestWhatAHoldHasGrownByOutlivesTheProcess",
 	},
@@ -1272,5 +1272,39 @@ var bugs = []bug{
 		old:    "return e.limitedBefore(ctx, c, d, sc, by, at)",
 		new:    "return nil",
 		test:   "TestARateLimitIsAskedBeforeTheListsOfTheNextPolicy",
+	},
+
+	// Every billed dollar reaches the budget and the ledger.
+	{
+		name:   "parts: policies see the first model only",
+		breaks: "a blocked model runs as an advisor or a fallback",
+		file:   "enforcer/guard.go",
+		old:    "n < c.others(); n++ {",
+		new:    "n < 0; n++ {",
+		test:   "TestPoliciesJudgeEveryModelOfACall",
+	},
+	{
+		name:   "parts: a reservation leaves them out",
+		breaks: "a second model spends what nobody has set aside",
+		file:   "enforcer/cost.go",
+		old:    "sum.nano = satAdd(sum.nano, nano)",
+		new:    "sum.nano = max(sum.nano, nano)",
+		test:   "TestAReservationCoversTheDearestModelAndThePartsOnTop",
+	},
+	{
+		name:   "parts: each counts as a request",
+		breaks: "sums over all models count a call twice",
+		file:   "fsm/shares.go",
+		old:    "\t\tevents = 0\n",
+		new:    "",
+		test:   "TestEachPartCountsUnderItsModelThroughCorrections",
+	},
+	{
+		name:   "parts: written at cluster version 1",
+		breaks: "a node of the release before cannot apply the entry",
+		file:   "enforcer/pricing.go",
+		old:    "if p.old() && (",
+		new:    "if false && (",
+		test:   "TestAtVersion1ACallKeepsItsDollarsInTheOldForm",
 	},
 }

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 	"sync"
 	"time"
 
@@ -29,12 +30,13 @@ type ingestCmd struct {
 	At          moment            `help:"When it happened; now if left out." placeholder:"TIME"`
 	Reservation string            `help:"Reservation that it settles." placeholder:"ID"`
 	Metadata    map[string]string `help:"Notes of your own." placeholder:"KEY=VALUE"`
+	Part        []string          `sep:"none" help:"Usage of a further model, on top of --usage, as claude-opus-4-8:input_tokens=900,output_tokens=40; repeatable." placeholder:"MODEL:CAPABILITY=AMOUNT,…"`
 	dataFlags
 }
 
 func (c *ingestCmd) Run(ctx context.Context, k *kong.Context) error {
-	if c.File != "" && (c.Account != "" || len(c.Usage) > 0 || c.ID != "") {
-		return UsageError{errors.New("--file has whole events: give it without account, --usage and --id")}
+	if c.File != "" && (c.Account != "" || len(c.Usage)+len(c.Part) > 0 || c.ID != "") {
+		return UsageError{errors.New("--file has whole events: give it without account, --usage, --part and --id")}
 	}
 	return c.with(k, func(s *Conn, cl *client.Client) error {
 		if c.File != "" {
@@ -52,14 +54,40 @@ func (c *ingestCmd) one(ctx context.Context, s *Conn, cl *client.Client) error {
 	if usage == nil {
 		usage = client.Usage{"requests": 1}
 	}
+	parts, err := c.parts(ctx, s)
+	if err != nil {
+		return err
+	}
 	resp, err := cl.Ingest(ctx, []client.Event{{
 		ID: c.ID, Account: c.Account, Entities: c.Entities, Key: c.Key, Usage: usage, Model: c.Model, Member: c.Member,
-		At: c.At.Time, Reservation: c.Reservation, Metadata: c.Metadata,
+		At: c.At.Time, Reservation: c.Reservation, Metadata: c.Metadata, Parts: parts,
 	}})
 	if err != nil {
 		return err
 	}
 	return c.report(s, ingestSummary{Accepted: uint64(resp.Accepted), Duplicates: uint64(resp.Duplicates), Rejected: resp.Rejected})
+}
+
+// parts reads --part. A model's name may have colons; a capability's has none.
+func (c *ingestCmd) parts(ctx context.Context, s *Conn) (parts []client.Part, err error) {
+	for _, text := range c.Part {
+		head, _, _ := strings.Cut(text, "=")
+		colon := strings.LastIndexByte(head, ':')
+		amounts := callFlags{Usage: map[string]string{}, Raw: c.Raw}
+		for pair := range strings.SplitSeq(text[colon+1:], ",") {
+			id, amount, ok := strings.Cut(pair, "=")
+			if _, twice := amounts.Usage[id]; colon < 1 || !ok || twice {
+				return nil, UsageError{fmt.Errorf("--part %q: write MODEL:CAPABILITY=AMOUNT,…, with each capability once", text)}
+			}
+			amounts.Usage[id] = amount
+		}
+		usage, err := amounts.usage(ctx, s)
+		if err != nil {
+			return nil, fmt.Errorf("--part %s: %w", text[:colon], err)
+		}
+		parts = append(parts, client.Part{Model: text[:colon], Usage: usage})
+	}
+	return parts, nil
 }
 
 func (c *ingestCmd) report(s *Conn, sum ingestSummary) error {

@@ -29,14 +29,16 @@ type ledgerListCmd struct {
 	Account      string `arg:"" help:"Id of the account."`
 	Entity       string `help:"Only of this entity and what is below it."`
 	Key          string `help:"Only of this key." placeholder:"ID"`
-	Model        string `help:"Only of this model."`
+	Model        string `help:"Only of this model, or with a part of it."`
 	Member       string `help:"Only of this member."`
 	Capability   string `help:"Only lines that used this capability."`
 	EventID      string `help:"Only this event." placeholder:"ID"`
 	Unattributed bool   `help:"Only events no entity of which was provisioned."`
 	Unpriced     bool   `help:"Only events whose model, or some of whose usage, had no price."`
+	Uncertain    bool   `help:"Only events whose cost may be wrong."`
 	Basis        string `help:"Only events whose amounts are known in this way: told, counted or held." enum:",told,counted,held" default:"" placeholder:"BASIS"`
 	OldestFirst  bool   `help:"Oldest first."`
+	Parts        bool   `help:"In a table, show the usage of each part of a call after the sum."`
 	rangeFlags
 
 	Admin  []string `help:"Control plane of a node; several for several nodes." env:"BURSAR_ADMIN" default:"http://127.0.0.1:7080" placeholder:"URL"`
@@ -54,7 +56,7 @@ var ledgerColumns = []column[ledgerRow]{
 	{title: "AT", cell: func(r ledgerRow) string { return r.At.UTC().Format(time.RFC3339) }},
 	{title: "EVENT", cell: func(r ledgerRow) string { return r.EventID }},
 	{title: "ENTITIES", cell: func(r ledgerRow) string { return strings.Join(callers(r.LedgerLine), ",") }},
-	{title: "MODEL", cell: func(r ledgerRow) string { return text(r.Model) }},
+	{title: "MODEL", cell: func(r ledgerRow) string { return strings.Join(models(r.LedgerLine), ",") }},
 	{title: "USAGE", cell: func(r ledgerRow) string { return r.usage }},
 	{title: "NODE", cell: func(r ledgerRow) string { return r.Node }},
 	{title: "MARKS", cell: func(r ledgerRow) string { return marks(r.LedgerLine) }},
@@ -68,6 +70,17 @@ func callers(l client.LedgerLine) []string {
 	return l.Entities
 }
 
+// models returns the model of a line, and then the other ones of its parts.
+func models(l client.LedgerLine) []string {
+	all := []string{text(l.Model)}
+	for _, p := range l.Parts {
+		if !slices.Contains(all, p.Model) {
+			all = append(all, p.Model)
+		}
+	}
+	return all
+}
+
 func marks(l client.LedgerLine) string {
 	var m []string
 	if l.Overage {
@@ -78,6 +91,12 @@ func marks(l client.LedgerLine) string {
 	}
 	if l.Unpriced {
 		m = append(m, "unpriced")
+	}
+	if len(l.Uncertain) > 0 {
+		m = append(m, "uncertain("+strings.Join(l.Uncertain, " ")+")")
+	}
+	if l.CostStated {
+		m = append(m, "stated")
 	}
 	if l.Unattributed {
 		m = append(m, "unattributed")
@@ -101,7 +120,7 @@ func (c *ledgerListCmd) Run(ctx context.Context, k *kong.Context) error {
 	return withAdmin(c.Admin, &c.TokenFlags, c.Output, k, func(s *Conn) error {
 		f := client.LedgerFilter{
 			Entity: c.Entity, Key: c.Key, Model: c.Model, Capability: c.Capability, EventID: c.EventID,
-			Member: c.Member, From: c.From.Time, To: c.To.Time, Unattributed: c.Unattributed, Unpriced: c.Unpriced, Basis: c.Basis, OldestFirst: c.OldestFirst,
+			Member: c.Member, From: c.From.Time, To: c.To.Time, Unattributed: c.Unattributed, Unpriced: c.Unpriced, Uncertain: c.Uncertain, Basis: c.Basis, OldestFirst: c.OldestFirst,
 		}
 		switch c.Output {
 		case outputCSV:
@@ -110,7 +129,13 @@ func (c *ledgerListCmd) Run(ctx context.Context, k *kong.Context) error {
 			return s.ExportLedger(ctx, c.Account, f, client.NDJSON, s.Out)
 		}
 		row := func(l client.LedgerLine) ledgerRow {
-			return ledgerRow{LedgerLine: l, usage: usageText(ctx, s, l.Usage)}
+			usage := usageText(ctx, s, l.Usage)
+			for _, p := range l.Parts {
+				if c.Parts && len(p.Usage) > 0 {
+					usage += " [" + p.Model + ": " + usageText(ctx, s, p.Usage) + "]"
+				}
+			}
+			return ledgerRow{LedgerLine: l, usage: usage}
 		}
 		return tableOf(s, ledgerColumns, row).list(first(s.Ledger(ctx, c.Account, f), c.Limit))
 	})

@@ -34,6 +34,7 @@ type ledgerExportCmd struct {
 	Capability   string `help:"Only lines that used this capability." placeholder:"ID"`
 	Unattributed bool   `help:"Only events no entity of which was provisioned."`
 	Unpriced     bool   `help:"Only events whose model, or some of whose usage, had no price."`
+	Uncertain    bool   `help:"Only events whose cost may be wrong."`
 	Basis        string `help:"Only events whose amounts are known in this way: told, counted or held." enum:",told,counted,held" default:"" placeholder:"BASIS"`
 	From         moment `help:"Only from this moment on." placeholder:"TIME"`
 	To           moment `help:"Only before this moment." placeholder:"TIME"`
@@ -91,7 +92,7 @@ func (c *ledgerExportCmd) toFile(ctx context.Context, s *Conn, format string, sh
 func (c *ledgerExportCmd) filter() client.LedgerFilter {
 	return client.LedgerFilter{
 		Entity: c.Entity, Key: c.Key, Model: c.Model, Member: c.Member, Capability: c.Capability, From: c.From.Time, To: c.To.Time,
-		Unattributed: c.Unattributed, Unpriced: c.Unpriced, Basis: c.Basis, OldestFirst: true,
+		Unattributed: c.Unattributed, Unpriced: c.Unpriced, Uncertain: c.Uncertain, Basis: c.Basis, OldestFirst: true,
 	}
 }
 

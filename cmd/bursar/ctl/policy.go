@@ -78,6 +78,10 @@ type policySetCmd struct {
 	Observe     bool     `help:"Refuse nothing, and list what would have been refused."`
 	FullHolds   bool     `help:"Let AI calls, streams too, reserve their whole output limit and all input at the uncached price, and not what such calls usually take."`
 	Default     bool     `help:"Make it the account's default, which counts for every call, after all other policies."`
+
+	AllowUnpriced       bool `help:"Let the gateway pass calls whose model, tier or speed has no price, even under a hard dollar budget."`
+	RefuseUnpricedTools bool `help:"Have the gateway refuse requests that offer a hosted tool without a price."`
+
 	budgetFlags
 	AdminFlags
 }
@@ -92,6 +96,7 @@ func (c *policySetCmd) Run(ctx context.Context, k *kong.Context) error {
 		p := client.Policy{
 			ID: c.ID, Name: c.Name, Default: c.Default, Models: client.ModelLists{Allow: c.AllowModel, Block: c.BlockModel},
 			IPs: client.IPLists{Allow: c.AllowIP, Block: c.BlockIP}, Members: client.MemberLists{Allow: c.AllowMember, Deny: c.DenyMember},
+			AllowUnpriced: c.AllowUnpriced, RefuseUnpricedTools: c.RefuseUnpricedTools,
 		}
 		if c.Observe {
 			p.Mode = "observe"

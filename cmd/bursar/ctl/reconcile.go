@@ -243,11 +243,13 @@ func (rc *comparison) split(ctx context.Context, hours map[int64]int64) error {
 		rc.progress.Step("Reading the lines of %s", time.UnixMilli(start).UTC().Format(time.RFC3339))
 		f := client.LedgerFilter{Entity: rc.cmd.Entity, From: time.UnixMilli(start), To: time.UnixMilli(hours[start])}
 		for l, err := range rc.StreamLedger(ctx, rc.cmd.Account, f) {
-			if err == nil {
-				err = rc.add(ctx, l.At.UnixMilli(), l.Model, l.Usage)
-			}
 			if err != nil {
 				return err
+			}
+			for model, usage := range l.UsageByModel() {
+				if err := rc.add(ctx, l.At.UnixMilli(), &model, usage); err != nil {
+					return err
+				}
 			}
 		}
 	}

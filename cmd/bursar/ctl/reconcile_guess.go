@@ -43,7 +43,8 @@ func (rc *comparison) guesses(ctx context.Context) error {
 
 // guess adds one of them. A line that corrects one is no event of its own.
 func (rc *comparison) guess(ctx context.Context, l *client.LedgerLine) error {
-	for capability, n := range l.Usage {
+	shares := l.UsageByModel()
+	for capability := range l.Usage {
 		if !rc.sheet.Compares(capability) {
 			continue
 		}
@@ -51,9 +52,15 @@ func (rc *comparison) guess(ctx context.Context, l *client.LedgerLine) error {
 		if err != nil {
 			return err
 		}
-		compared, err := rc.sheet.Guessed(l.At.UnixMilli(), text(l.Model), capability, n, known.Decimals)
-		if err != nil {
-			return err
+		compared := false
+		for model, usage := range shares {
+			if n, used := usage[capability]; used {
+				in, err := rc.sheet.Guessed(l.At.UnixMilli(), model, capability, n, known.Decimals)
+				if err != nil {
+					return err
+				}
+				compared = compared || in
+			}
 		}
 		if compared && l.Kind == fsm.KindUsage {
 			if rc.guessed == nil {

@@ -1,0 +1,129 @@
+package admin
+
+import (
+	"bytes"
+	"encoding/csv"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/fsm"
+)
+
+const partPrices = `{"small":{"input_cost_per_token":%[1]de-9},"large":{"input_cost_per_token":%[1]de-8}}`
+
+// bill records a call of bob with 10 tokens of a model, priced as a node prices it.
+func (p *plane) bill(id, model string, b fsm.Billing) {
+	p.t.Helper()
+	at := time.Now().UnixMilli()
+	e := fsm.Event{
+		Account: "acme", ID: id, Hash: TokenDigest(id), Entities: []string{"bob"}, Chain: []string{"bob", "acme"}, At: at, ReceivedAt: at, Node: 1,
+		Model: model, Usage: []fsm.Quantity{{Capability: fsm.CapInputTokens, Amount: 10}, {Capability: fsm.CapRequests, Amount: 1}}, Billing: &b,
+	}
+	var edition fsm.PriceEdition
+	p.machine.View(func(v *fsm.View) { edition = v.PriceEditionAt(at) })
+	book, err := p.machine.Book(edition)
+	pricer := fsm.Pricer{Book: book, Version: edition.Version, Revision: edition.Revision, Decimals: func(string) uint8 { return 0 }}
+	if err != nil || e.JoinParts() != nil || pricer.Price(&e) != nil {
+		p.t.Fatalf("%+v cannot be priced: %v", e, err)
+	}
+	p.apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: []fsm.Event{e}}}})
+}
+
+func planeWithParts(t *testing.T) *plane {
+	p := newPlane(t)
+	p.company()
+	p.must("PUT", "/v1/prices", fmt.Sprintf(partPrices, 1))
+	p.bill("plain", "small", fsm.Billing{})
+	p.bill("named", "own", fsm.Billing{Conditions: fsm.Conditions{PriceAs: []string{"large"}}})
+	p.bill("advised", "small", fsm.Billing{Parts: []fsm.CallPart{{
+		Model: "large", Conditions: fsm.Conditions{Region: "global"}, Usage: []fsm.Quantity{{Capability: fsm.CapInputTokens, Amount: 3}},
+	}}})
+	p.bill("odd", "new", fsm.Billing{Uncertain: []string{"usage.foo"}, Reported: []fsm.ReportedNumber{{Name: "foo", Value: "1.50"}}})
+	return p
+}
+
+func (p *plane) ledgerLines() []client.LedgerLine {
+	var list client.List[client.LedgerLine]
+	if err := json.Unmarshal(p.must("GET", "/v1/accounts/acme/ledger?order=asc", "").body, &list); err != nil {
+		p.t.Fatal(err)
+	}
+	return list.Items
+}
+
+func TestPartsAndDoubtsAreShownAndHashed(t *testing.T) {
+	p := planeWithParts(t)
+	p.must("PUT", "/v1/prices", fmt.Sprintf(partPrices, 2))
+	p.must("POST", "/v1/accounts/acme/adjustments", `{"event_id":"advised","kind":"reprice","price_version":2}`)
+	lines, prev := p.ledgerLines(), ""
+	for i := range lines {
+		if hash, err := lines[i].ChainHash(prev); err != nil || hash != *lines[i].Hash {
+			t.Fatalf("a client computes %s for %+v: %v", hash, lines[i], err)
+		}
+		prev = *lines[i].Hash
+	}
+	for i, want := range map[int]map[string]client.Usage{
+		2: {"small": {"requests": 1, "input_tokens": 10, "tokens": 10, "usd": 10}, "large": {"input_tokens": 3, "tokens": 3, "usd": 30}},
+		4: {"small": {"usd": 10}, "large": {"usd": 30}},
+	} {
+		if diff := cmp.Diff(want, lines[i].UsageByModel()); diff != "" {
+			t.Errorf("line %d (-want +got):\n%s", i+1, diff)
+		}
+	}
+	for name, change := range map[string]func(l []client.LedgerLine) int{
+		"the model of a part": func(l []client.LedgerLine) int { l[2].Parts[1].Model = "small"; return 2 },
+		"the usd of a part":   func(l []client.LedgerLine) int { l[2].Parts[1].Usage["usd"]--; return 2 },
+		"a region":            func(l []client.LedgerLine) int { l[2].Parts[1].Region = ""; return 2 },
+		"a stated cost":       func(l []client.LedgerLine) int { l[1].CostStated = true; return 1 },
+		"doubts":              func(l []client.LedgerLine) int { l[3].Uncertain, l[3].ProviderUsage = nil, nil; return 3 },
+		"a reported number":   func(l []client.LedgerLine) int { l[3].ProviderUsage["foo"] = "1"; return 3 },
+	} {
+		lines := p.ledgerLines()
+		i := change(lines)
+		if hash, _ := lines[i].ChainHash(*lines[i-1].Hash); hash == *lines[i].Hash {
+			t.Errorf("%s can be changed under the same hash", name)
+		}
+	}
+	records, err := csv.NewReader(bytes.NewReader(p.callWith(p.root, "GET", "/v1/accounts/acme/ledger?order=asc", "", map[string]string{"Accept": typeCSV}).body)).ReadAll()
+	if err != nil {
+		t.Fatal(err)
+	}
+	cell := func(line int, column string) string { return records[line][slices.Index(records[0], column)] }
+	if cell(1, "parts") != "" || !strings.Contains(cell(3, "parts"), `"model":"large"`) || cell(4, "provider_usage") != `{"foo":1.50}` {
+		t.Errorf("CSV: %q", records)
+	}
+}
+
+func TestUncertainLinesAreFoundAndSummed(t *testing.T) {
+	p := planeWithParts(t)
+	for query, want := range map[string][]string{"uncertain=true": {"odd"}, "model=large": {"advised"}} {
+		if got := p.must("GET", "/v1/accounts/acme/ledger?"+query, "").items("event_id"); !slices.Equal(got, want) {
+			t.Errorf("%s: %v, want %v", query, got, want)
+		}
+	}
+	for _, path := range []string{"/v1/accounts/acme/uncertain", "/v1/uncertain"} {
+		var got client.Uncertain
+		if err := json.Unmarshal(p.must("GET", path, "").body, &got); err != nil {
+			t.Fatal(err)
+		}
+		if got.Events != 1 || got.Truncated || len(got.Reasons) != 2 || got.Reasons[1].Reason != "usage.foo" ||
+			len(got.UnpricedModels) != 1 || got.UnpricedModels[0].Model != "new" || got.UnpricedModels[0].Account != "acme" {
+			t.Errorf("%s: %+v", path, got)
+		}
+	}
+}
+
+func TestWhatIfJudgesTheModelOfEachPart(t *testing.T) {
+	p := planeWithParts(t)
+	to := time.Now().Add(time.Hour).UTC().Format(time.RFC3339)
+	r := p.must("POST", "/v1/accounts/acme/simulations", `{"to":"`+to+`","policies":[{"id":"no-large","policy":{"models":{"block":["large"]}},"bindings":{"entities":["bob"]}}]}`)
+	if r.json["calls"] != 4.0 || r.json["refused"] != 1.0 {
+		t.Errorf("want one refused call: %s", r.body)
+	}
+}

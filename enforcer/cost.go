@@ -1,0 +1,156 @@
+package enforcer
+
+import (
+	"fmt"
+
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/price"
+)
+
+// A check costs what the most expensive of its model and its alternatives costs, and its parts on top.
+// Nothing here allocates.
+
+// callCost is what a call costs at the present prices.
+type callCost struct {
+	nano    int64
+	known   bool // some of it has a price, or was given its usd
+	dearest int  // the model that counts, as Call.candidate numbers them
+}
+
+// own returns the call's own model as a part.
+func (c *Call) own() CallPart {
+	return CallPart{Model: c.Model, Tier: c.Tier, Conditions: c.Conditions, Usage: c.Usage}
+}
+
+// others returns the number of the call's alternatives and parts.
+func (c *Call) others() int { return len(c.Alternatives) + len(c.Parts) }
+
+// other returns an alternative, with the call's usage, or after those a part. It has a model if the call has.
+func (c *Call) other(n int) (p CallPart) {
+	if n < len(c.Alternatives) {
+		p = c.Alternatives[n]
+		p.Usage = c.Usage
+	} else {
+		p = c.Parts[n-len(c.Alternatives)]
+	}
+	if len(p.Model) == 0 {
+		p.Model = c.Model
+	}
+	return p
+}
+
+// candidate returns the call's own model for 0, and then its others.
+func (c *Call) candidate(n int) CallPart {
+	if n == 0 {
+		return c.own()
+	}
+	return c.other(n - 1)
+}
+
+// costOf prices a call. each, unless it is nil, is told of every part that is priced. Errors:
+// ErrUnavailable, *RequestError.
+func (e *Enforcer) costOf(c *Call, each func(CallPart, price.Cost)) (sum callCost, err error) {
+	prices, err := e.pricesAt(e.now())
+	if err != nil {
+		return sum, err
+	}
+	for n := 0; n <= c.others(); n++ {
+		p := c.candidate(n)
+		nano, given := usdOf(p.Usage)
+		if sum.known = sum.known || given; !given {
+			cost, err := e.partCost(prices.book, &p)
+			if err != nil {
+				return sum, errCost()
+			}
+			if nano, sum.known = cost.Nano, sum.known || cost.Model != ""; each != nil {
+				each(p, cost)
+			}
+		}
+		if n > len(c.Alternatives) {
+			sum.nano = satAdd(sum.nano, nano)
+		} else if nano > sum.nano {
+			sum.nano, sum.dearest = nano, n
+		}
+	}
+	if sum.nano > fsm.MaxAmount {
+		return sum, errCost()
+	}
+	return sum, nil
+}
+
+// partCost prices one part.
+func (e *Enforcer) partCost(book *price.Book, p *CallPart) (price.Cost, error) {
+	if len(p.Model) == 0 {
+		return price.Cost{}, nil
+	}
+	var q price.Quantities
+	for i := range p.Usage {
+		e.quantity(&q, p.Usage[i].Capability, p.Usage[i].Amount)
+	}
+	c := &p.Conditions
+	call := price.Call[[]byte]{
+		Model: p.Model, PriceAs: c.PriceAs, Tier: p.Tier, Speed: c.Speed, Region: c.Region, Size: c.Size, Quality: c.Quality, Factor: c.Factor,
+	}
+	return price.Of(book, &call, q, nil)
+}
+
+func usdOf(usage []Usage) (nano int64, given bool) {
+	for i := range usage {
+		if string(usage[i].Capability) == fsm.CapUSD {
+			return usage[i].Amount, true
+		}
+	}
+	return 0, false
+}
+
+// addParts adds the usage of a check's parts to its own, each with its derived tokens.
+func (e *Enforcer) addParts(c *Call, sc *scratch) error {
+	if c.ReserveTTL != 0 && c.extended() {
+		if sc.caller = appendExtension(sc.caller[:0], c, 0); len(sc.caller) > maxExtensionBytes {
+			return errExtension("parts", len(sc.caller))
+		}
+	}
+	if len(c.Parts) == 0 {
+		return nil
+	}
+	part := getScratch()
+	defer putScratch(part)
+	for i := range c.Parts {
+		part.usage = part.usage[:0]
+		for _, u := range c.Parts[i].Usage {
+			if err := part.addUsage(e, u.Capability, u.Amount); err != nil {
+				return inPart(i, err)
+			}
+		}
+		if err := part.deriveTokens(); err != nil {
+			return inPart(i, err)
+		}
+		for _, u := range part.usage {
+			if at := sc.find(u.unit); at >= 0 {
+				u.amount = satAdd(u.amount, sc.usage[at].amount)
+			}
+			if u.amount > fsm.MaxAmount {
+				return &RequestError{Field: "parts", Message: fmt.Sprintf("must add up to at most %d of each capability", fsm.MaxAmount)}
+			}
+			sc.set(u.unit, u.amount)
+		}
+	}
+	return nil
+}
+
+// inPart makes an error of usage name the part that has it.
+func inPart(i int, err error) error {
+	if bad, ok := err.(*RequestError); ok {
+		bad.Field = fmt.Sprintf("parts[%d].%s", i, bad.Field)
+	}
+	return err
+}
+
+// set sets an amount of the call.
+func (sc *scratch) set(unit uint32, amount int64) {
+	if i := sc.find(unit); i >= 0 {
+		sc.usage[i].amount = amount
+	} else {
+		sc.usage = append(sc.usage, unitAmount{unit: unit, amount: amount})
+	}
+}

@@ -1,0 +1,333 @@
+package enforcer
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
+
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/enforcer/hold"
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/price"
+)
+
+// lineup has prices in whole nano-dollars a token, for input and output: small 1 and 2, and twice that
+// past 1,000 of input; its snapshot 3 and 4; large 10 and 20; cloud/own 100 and 200.
+const lineup = `{
+	"small": {"input_cost_per_token": 1e-09, "output_cost_per_token": 2e-09, "input_cost_per_token_above_1k_tokens": 2e-09, "output_cost_per_token_above_1k_tokens": 4e-09},
+	"small-2026-01-02": {"input_cost_per_token": 3e-09, "output_cost_per_token": 4e-09},
+	"large": {"input_cost_per_token": 1e-08, "output_cost_per_token": 2e-08},
+	"cloud/own": {"input_cost_per_token": 1e-07, "output_cost_per_token": 2e-07}}`
+
+const (
+	tenAndOne = `"usage":{"input_tokens":10,"output_tokens":1}`
+	advisor   = `"parts":[{"model":"large","usage":{"input_tokens":5,"output_tokens":2}}]` // 90
+)
+
+func pricedNode(t *testing.T, version fsm.Version) *soloNode {
+	n := newSoloNodeAt(t, version)
+	n.commit(prices(t, lineup, 0))
+	n.assign("team", fsm.CapTokens, 1_000_000, fsm.EveryMonth, fsm.Hard)
+	n.assign("team", fsm.CapUSD, 10_000, fsm.EveryMonth, fsm.Hard)
+	return n
+}
+
+// record ingests an event and returns its line.
+func (n *soloNode) record(id, more string) fsm.Line {
+	n.t.Helper()
+	if a := n.post("/v1/ingest", events(event(id, ","+more))); a.json["accepted"] != 1.0 {
+		n.t.Fatalf("%s: %s", id, a.text)
+	}
+	return n.line(id)
+}
+
+func (n *soloNode) checkOf(more string) response {
+	return n.post("/v1/check", `{"account":"acme","entities":["alice"],`+more+`}`)
+}
+
+// heldUSD returns what is held or used of the budget of pricedNode.
+func (n *soloNode) heldUSD() int64 {
+	return 10_000 - int64(n.checkOf(`"usage":{"usd":0}`).json["remaining"].(map[string]any)["usd"].(float64))
+}
+
+func (n *soloNode) verified() {
+	n.t.Helper()
+	v, err := n.m.VerifyLedger(n.t.Context(), "acme", fsm.VerifyOptions{})
+	if err != nil || !v.Sound() {
+		n.t.Fatalf("the ledger does not verify: %+v, %v", v, err)
+	}
+}
+
+func TestEventsArePricedByTheirPartsAndConditions(t *testing.T) {
+	n := pricedNode(t, fsm.Version2)
+	type want struct {
+		USD                          int64
+		Model, Requested, PriceModel string
+		Parts                        []int64
+		Uncertain                    []string
+		Reported                     int
+	}
+	for i, tc := range []struct {
+		name, more string
+		want       want
+	}{
+		{"own usage is the first part", `"model":"small",` + tenAndOne + "," + advisor, want{USD: 102, Model: "small", Parts: []int64{12, 90}}},
+		{"parts alone", advisor, want{USD: 90, Model: "large", Parts: []int64{90}}},
+		{"a part with its usd", `"model":"small",` + tenAndOne + `,"parts":[{"usage":{"usd":7}}]`, want{USD: 19, Model: "small", Parts: []int64{12, 7}}},
+		{"a part without a price", `"model":"small",` + tenAndOne + `,"parts":[{"model":"new",` + tenAndOne + `}],"provider_usage":{"a":1}`,
+			want{USD: 12, Model: "small", Parts: []int64{12, -1}, Uncertain: []string{"price.model"}, Reported: 1}},
+		{"price_as in order", `"model":"own","price_as":["none","cloud/own","large"],` + tenAndOne, want{USD: 1200, Model: "own", PriceModel: "cloud/own"}},
+		{"a factor", `"model":"large","price_factor":"0.5",` + tenAndOne, want{USD: 60, Model: "large", PriceModel: "large"}},
+		{"another model served", `"model":"small","served_model":"large",` + tenAndOne, want{USD: 120, Model: "large", Requested: "small", PriceModel: "large"}},
+		{"another model served a call with parts", `"model":"small","served_model":"own","price_as":["cloud/own"],` + tenAndOne + "," + advisor,
+			want{USD: 1290, Model: "own", Requested: "small", Parts: []int64{1200, 90}}},
+		{"a snapshot served", `"model":"small","served_model":"small-2026-01-02",` + tenAndOne, want{USD: 34, Model: "small", PriceModel: "small-2026-01-02"}},
+		{"an unknown model served", `"model":"small","served_model":"x.gguf","provider_usage":{"a":1},` + tenAndOne, want{USD: 12, Model: "small", PriceModel: "small"}},
+		{"a stated cost", `"model":"small","cost_stated":true,"usage":{"input_tokens":10,"usd":555},` + advisor, want{USD: 555, Model: "small", Parts: []int64{-1, -1}}},
+		{"doubts of both sides", `"model":"large","speed":"fast","uncertain":["usage.foo"],"provider_usage":{"foo":2,"cost":0.25},` + tenAndOne,
+			want{USD: 120, Model: "large", PriceModel: "large", Uncertain: []string{"price.speed.fast", "usage.foo"}, Reported: 2}},
+		{"an event as older programs send it is only unpriced", `"model":"new",` + tenAndOne, want{USD: -1, Model: "new"}},
+	} {
+		before := n.used(fsm.CapUSD)
+		l := n.record(fmt.Sprint("e", i), tc.more)
+		got := want{USD: usd(l), Model: l.Event.Model}
+		if p := l.Event.Pricing; p != nil {
+			got.PriceModel = p.Model
+		}
+		if b := l.Event.Billing; b != nil {
+			got.Requested, got.Uncertain, got.Reported = b.Requested, b.Uncertain, len(b.Reported)
+		}
+		for _, p := range l.Event.Parts() {
+			got.Parts = append(got.Parts, usd(fsm.Line{Event: fsm.Event{Usage: p.Usage}}))
+		}
+		if diff := cmp.Diff(tc.want, got, cmpopts.EquateEmpty()); diff != "" {
+			t.Errorf("%s (-want +got):\n%s", tc.name, diff)
+		}
+		if charged := n.used(fsm.CapUSD) - before; charged != max(0, tc.want.USD) {
+			t.Errorf("%s: the budget was charged %d, want %d", tc.name, charged, tc.want.USD)
+		}
+	}
+	want0 := []fsm.Quantity{{Capability: "input_tokens", Amount: 15}, {Capability: "output_tokens", Amount: 3}, {Capability: "tokens", Amount: 18}, {Capability: "usd", Amount: 102}}
+	if diff := cmp.Diff(want0, n.line("e0").Event.Usage); diff != "" {
+		t.Errorf("the sum (-want +got):\n%s", diff)
+	}
+	if got := n.e.counters.Uncertain.Load(); got != 2 {
+		t.Errorf("%d events were counted as uncertain, want 2", got)
+	}
+	n.verified()
+}
+
+func TestEveryFieldOfABillTellsEventsApart(t *testing.T) {
+	n := pricedNode(t, fsm.Version2)
+	const base = `"model":"small","usage":{"usd":1}`
+	for i, more := range []string{
+		`"member":null`, `"price_as":["x"]`, `"served_model":"x"`, `"speed":"x"`, `"region":"x"`, `"size":"x"`, `"quality":"x"`, `"price_factor":"2"`,
+		`"cost_stated":true`, `"uncertain":["x"]`, `"provider_usage":{"x":1}`, `"provider_usage":{"x":2}`,
+		`"parts":[{"usage":{"usd":0}}]`, `"parts":[{"model":"x","usage":{"usd":0}}]`, `"parts":[{"speed":"x","usage":{"usd":0}}]`, `"parts":[{"service_tier":"flex","usage":{"usd":0}}]`,
+	} {
+		id := fmt.Sprint("e", i)
+		n.record(id, base+","+more)
+		if a := n.post("/v1/ingest", events(event(id, ","+more+","+base))); a.json["duplicates"] != 1.0 {
+			t.Errorf("%s again, in another order: %s", more, a.text)
+		}
+		if a := n.post("/v1/ingest", events(event("e0", ","+base+","+more))); (i > 0) != strings.Contains(a.text, RejectConflict) {
+			t.Errorf("%s under the id of an event without it: %s", more, a.text)
+		}
+	}
+	if a := n.post("/v1/ingest", events(event("e0", ","+base+`,"parts":[],"uncertain":[],"cost_stated":false`))); a.json["duplicates"] != 1.0 {
+		t.Errorf("empty fields make another event: %s", a.text)
+	}
+}
+
+func TestWrongBillsRejectTheirEventByName(t *testing.T) {
+	n := pricedNode(t, fsm.Version2)
+	many := func(item string, count int) string { return strings.TrimSuffix(strings.Repeat(item+",", count), ",") }
+	const most = `{"model":"m","usage":{"input_tokens":1000000000000000000}}`
+	for more, want := range map[string]string{
+		`"parts":[` + many(`{"model":"m",`+tenAndOne+`}`, client.MaxParts+1) + `]`: "parts must be a list of at most 32",
+		`"parts":[{"model":"m"}]`:                                                        "parts[0].usage is required",
+		`"parts":[{` + tenAndOne + `}]`:                                                  "parts[0].model is required",
+		`"parts":[{"model":"m","usage":{"usd":-1}}]`:                                     "parts[0].usage.usd must not be negative",
+		`"parts":[{"model":"m","usage":{"nope":1}}]`:                                     "usage.nope is not a defined capability",
+		`"parts":[{"model":"m","cost":1,` + tenAndOne + `}]`:                             "parts[0].cost is not a known field",
+		`"parts":[` + many(most, 2) + `]`:                                                "usage.input_tokens, summed over the parts",
+		`"model":"m","price_factor":0.5`:                                                 "price_factor must be a string",
+		`"model":"m","price_factor":"0"`:                                                 "price_factor must be a decimal number above 0",
+		`"model":"m","price_as":[` + many(`"a"`, 9) + `]`:                                "price_as must be a list of at most 8",
+		`"price_as":["a"]`:                                                               "model is required with price_as",
+		`"cost_stated":true`:                                                             "cost_stated needs usage.usd",
+		`"uncertain":[` + many(`"a"`, 17) + `]`:                                          "uncertain must be a list of at most 16",
+		`"provider_usage":{"a":"sk-secret"}`:                                             "provider_usage.a must be a number",
+		`"provider_usage":{"a":{"b":1}}`:                                                 "by its path",
+		`"cost_stated":true,"usage":{"usd":1},"parts":[{"model":"m","usage":{"usd":1}}]`: "parts[0].usage.usd does not go with cost_stated",
+	} {
+		a := n.post("/v1/ingest", events(event("bad", ","+more), event("good", "")))
+		if rejected, _ := a.json["rejected"].([]any); a.status != 200 || len(rejected) != 1 || !strings.Contains(a.text, want) {
+			t.Errorf("%s: %d %s, want %q", more, a.status, a.text, want)
+		}
+	}
+}
+
+func TestAReservationCoversTheDearestModelAndThePartsOnTop(t *testing.T) {
+	n := pricedNode(t, fsm.Version2)
+	a := n.checkOf(`"model":"small",` + tenAndOne + `,"alternatives":[{"model":"large"},{"model":"small-2026-01-02"}],` + advisor +
+		`,"reserve_ttl_ms":60000,"on_expiry":{"event_id":"lost"}`)
+	if got := n.heldUSD(); got != 120+90 || a.json["remaining"].(map[string]any)["tokens"] != 1_000_000.0-18 {
+		t.Fatalf("%d is held, want 210 and 18 tokens: %s", got, a.text)
+	}
+	n.stop()
+	n.start()
+	id := a.json["reservation"].(string)
+	if a := n.post("/v1/reservations/"+id+"/extend", `{"ttl_ms":60000,"add":{"output_tokens":10}}`); n.heldUSD() != 210+200 {
+		t.Fatalf("after a restart and a growth %d is held, want 410: %s", n.heldUSD(), a.text)
+	}
+	if l := n.expire(id, "lost"); usd(l) != 410 || l.Event.Model != "large" || len(l.Event.Parts()) != 2 || l.Event.Basis != fsm.Held {
+		t.Errorf("on expiry: %+v", l.Event)
+	}
+	n.verified()
+}
+
+// expire ends a reservation's time, and returns the line of its event.
+func (n *soloNode) expire(text, event string) fsm.Line {
+	n.t.Helper()
+	id, _ := hold.ParseID([]byte(text))
+	n.e.table.with(id, func(sh *tableShard, r *reservation, _ *ending) {
+		r.expires = n.e.now() - 1
+		sh.expiry.fix(r.heap)
+	})
+	n.await("the event", func() bool { _, _, known, _ := n.m.Event("acme", event); return known })
+	return n.line(event)
+}
+
+func TestAGrowthCostsWhatItAddsToTheCall(t *testing.T) {
+	n := pricedNode(t, fsm.Version2)
+	id := n.checkOf(`"model":"small","usage":{"input_tokens":2000},"reserve_ttl_ms":60000`).json["reservation"].(string)
+	for _, step := range []struct {
+		name, more, code string
+		held             int64
+	}{
+		{"at the price of a long context", `"add":{"output_tokens":10}`, "", 4040},
+		{"as a dearer model", `"as":{"model":"small-2026-01-02"}`, "", 6040},
+		{"as one that does not fit", `"as":{"price_as":["cloud/own"]}`, "exceeds_limit", 6040},
+		{"as a cheaper one", `"as":{"model":"small"}`, "", 6040},
+		{"within what is held already", `"add":{"output_tokens":400}`, "", 6040},
+		{"and beyond it", `"add":{"output_tokens":101}`, "", 6044},
+		{"by given usd", `"add":{"usd":6}`, "", 6050},
+		{"and by usage after that", `"add":{"output_tokens":5}`, "", 6060},
+	} {
+		if a := n.post("/v1/reservations/"+id+"/extend", `{"ttl_ms":60000,`+step.more+`}`); a.status != 200 || a.code() != step.code || n.heldUSD() != step.held {
+			t.Fatalf("%s: %d is held, want %d: %s", step.name, n.heldUSD(), step.held, a.text)
+		}
+	}
+}
+
+func TestPoliciesJudgeEveryModelOfACall(t *testing.T) {
+	n := pricedNode(t, fsm.Version2)
+	n.policies(map[string][]string{"cheap": {"alice"}, "gateway": {"team"}, "trial": {"acme"}},
+		blocks("cheap", "large"), access.Policy{ID: "gateway", AllowUnpriced: true, Models: access.Lists{Allow: []string{"small*"}}},
+		access.Policy{ID: "trial", Observe: true, RefuseUnpricedTools: true})
+	for more, policy := range map[string]any{
+		advisor:                              "cheap",
+		`"alternatives":[{"model":"large"}]`: "cheap",
+		`"alternatives":[{"model":"small-2026-01-02"},{"model":"other"}]`:         "gateway",
+		`"price_as":["large"],"parts":[{"price_as":["large"],` + tenAndOne + `}]`: nil,
+	} {
+		a := n.checkOf(`"model":"small",` + more)
+		if a.json["policy"] != policy || policy == nil && (a.json["allow_unpriced"] != true || a.json["refuse_unpriced_tools"] != nil) {
+			t.Errorf("%s: %s, want a refusal by %v", more, a.text, policy)
+		}
+	}
+}
+
+func TestAQuoteSaysWhatHasNoPrice(t *testing.T) {
+	n := pricedNode(t, fsm.Version2)
+	for more, want := range map[string]string{
+		`"price_as":["cloud/own"],` + advisor:                       "1290 true cloud/own <nil> <nil> <nil>",
+		`"service_tier":"ultrafast"`:                                "12 false small service_tier small ultrafast",
+		`"service_tier":"turbo","alternatives":[{"model":"large"}]`: "120 false small service_tier small turbo",
+		`"speed":"fast"`:                                            "12 false small speed small fast",
+		`"speed":"fast","alternatives":[{"model":"new"}]`:           "12 false small model new <nil>",
+		`"parts":[{"usage":{"file_searches":1}}]`:                   "12 false small usage small file_searches",
+	} {
+		j := n.post("/v1/quote", `{"model":"small",`+tenAndOne+","+more+"}").json
+		if got := fmt.Sprintln(j["usd"], j["priced"], j["price_model"], j["unpriced"], j["unpriced_model"], j["unpriced_name"]); got != want+"\n" {
+			t.Errorf("%s: %swant %s", more, got, want)
+		}
+	}
+}
+
+func TestACheckWithPartsDoesNotAllocate(t *testing.T) {
+	n := pricedNode(t, fsm.Version2)
+	n.policies(map[string][]string{"cheap": {"alice"}}, blocks("cheap", "huge"))
+	ctx := n.request(`{"account":"acme","entities":["alice"],"model":"small","price_as":["a/small","b/small"],"speed":"fast","region":"us",
+		"size":"1024x1024","quality":"hd","price_factor":"0.85","alternatives":[{"model":"large","service_tier":"flex"}],` + tenAndOne + "," + advisor + "}")
+	run := func() {
+		ctx.Response.Reset()
+		n.server.Handler(ctx)
+	}
+	if run(); !strings.Contains(string(ctx.Response.Body()), `"allowed":true`) {
+		t.Fatal(ctx.Response.String())
+	}
+	if allocs := testing.AllocsPerRun(200, run); allocs > 0 && !raceEnabled {
+		t.Errorf("%v allocations", allocs)
+	}
+}
+
+func TestAtVersion1ACallKeepsItsDollarsInTheOldForm(t *testing.T) {
+	n := pricedNode(t, fsm.Version1)
+	for i, tc := range []struct {
+		more   string
+		usd    int64
+		priced bool // by the old rule, so that it can be repriced
+	}{
+		{`"model":"small",` + tenAndOne + "," + advisor, 102, false},
+		{`"model":"own","price_as":["cloud/own"],"service_tier":"ultrafast",` + tenAndOne, 1200, false},
+		{`"model":"small","served_model":"large","provider_usage":{"a":1},` + tenAndOne, 120, true},
+		{`"model":"small","usage":{"input_tokens":10,"file_searches":1}`, 10, true},
+		{`"model":"small","cost_stated":true,"uncertain":["usage.foo"],"usage":{"usd":5}`, 5, false},
+	} {
+		l := n.record(fmt.Sprint("e", i), tc.more)
+		if e := &l.Event; usd(l) != tc.usd || e.Needs() != fsm.Version1 || e.Extended() || (e.Pricing != nil) != tc.priced {
+			t.Errorf("%s: %+v, want usd %d", tc.more, e, tc.usd)
+		}
+	}
+	if got := n.line("e4").Event.Metadata[fsm.MetadataUncertain]; got != "usage.foo" {
+		t.Errorf("the doubt is kept as %q", got)
+	}
+	used := n.used(fsm.CapUSD)
+	id := n.checkOf(`"model":"own","price_as":["cloud/own"],` + tenAndOne + "," + advisor + `,"reserve_ttl_ms":60000,"on_expiry":{"event_id":"lost"}`).json["reservation"].(string)
+	if n.post("/v1/reservations/"+id+"/extend", `{"ttl_ms":60000,"add":{"output_tokens":1}}`); n.heldUSD()-used != 1490 {
+		t.Errorf("%d is held, want 1490", n.heldUSD()-used)
+	}
+	n.stop()
+	n.start()
+	parsed, _ := hold.ParseID([]byte(id))
+	n.e.table.with(parsed, func(_ *tableShard, r *reservation, _ *ending) {
+		if tier := r.caller[callerTierAt]; tier != byte(price.Standard) {
+			t.Errorf("the journal has a caller of form %#x, which older programs misread", tier)
+		}
+	})
+	if l := n.expire(id, "lost"); usd(l) != 1490 {
+		t.Errorf("on expiry: %+v", l.Event)
+	}
+	n.commit(fsm.Upgrade{To: fsm.Version2})
+	if l := n.record("after", `"model":"small",`+tenAndOne+","+advisor); usd(l) != 102 || len(l.Event.Parts()) != 2 {
+		t.Errorf("after the upgrade: %+v", l.Event)
+	}
+	n.verified()
+}
+
+func TestOnlyARecordWithANewFormTakesTheNewVersion(t *testing.T) {
+	old, parted := &fsm.Event{ID: "a"}, &fsm.Event{ID: "b", Billing: &fsm.Billing{Stated: true}}
+	for want, entries := range map[byte][]*outboxEntry{1: {{ev: old}}, 4: {{ev: old}, {ev: parted}}} {
+		value := appendOutboxEvents(nil, entries)
+		got, err := decodeOutboxEvents(value)
+		if err != nil || value[0] != want || !cmp.Equal(&got[len(got)-1], entries[len(entries)-1].ev) {
+			t.Errorf("version %d, want %d: %+v, %v", value[0], want, got, err)
+		}
+	}
+}

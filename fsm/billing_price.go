@@ -1,0 +1,263 @@
+package fsm
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/bursar-dev/bursar/fsm/price"
+)
+
+// Pricing says how the usd of an event, or of one of its parts, was derived. That of an event with
+// parts has no model and no terms.
+type Pricing struct {
+	Version  uint64       `msgpack:"v,omitempty"` // of the imported prices; 0: there were none at the event's time
+	Model    string       `msgpack:"m,omitempty"` // name under which the price book has the model; empty: it does not have it
+	Terms    []price.Term `msgpack:"t,omitempty"` // usd is their sum, rounded once
+	Unpriced bool         `msgpack:"u,omitempty"` // the model, or some of its usage, has no price
+	Revision uint64       `msgpack:"r,omitempty"` // of the other layers; 0: priced by the rule of Version1
+	Layer    price.Layer  `msgpack:"l,omitempty"` // that has Model, if there is a Revision
+
+	// What the node that priced the event tells the state machine; a line has none of it.
+	Names  []string `msgpack:"n,omitempty"` // enough to find Model, together with the line's model
+	Served bool     `msgpack:"s,omitempty"` // the line counts under the served model
+	Doubts []string `msgpack:"d,omitempty"` // reasons to call the line uncertain; only in the event's Pricing
+}
+
+func (p *Pricing) needs() Version {
+	if p != nil && (p.Revision != 0 || price.Extended(p.Terms)) {
+		return Version2
+	}
+	return Version1
+}
+
+// maxDoubts bounds the reasons that pricing adds to those of the sender.
+const maxDoubts = 16
+
+// doubtModel is the reason of an uncertain line whose model has no price.
+const doubtModel = "price.model"
+
+// Pricer derives the usd of events from one edition of the price book. Its errors are price.ErrTooLarge.
+type Pricer struct {
+	Book              *price.Book // may be nil
+	Version, Revision uint64
+	Decimals          func(capability string) uint8 // called for capabilities that have prices
+}
+
+// Price turns a joined event into a priced one. It leaves alone what has been given its usd, or has
+// no model. After an error e must be thrown away.
+func (r *Pricer) Price(e *Event) error {
+	if e.Billing != nil && e.Billing.Stated {
+		return nil
+	}
+	// Programs that know nothing of uncertain lines compute their hashes without the mark, so an event
+	// that such a program could have sent is only called unpriced.
+	var doubts *[]string
+	if e.Extended() {
+		doubts = new([]string)
+	}
+	var err error
+	if len(e.Parts()) > 0 {
+		err = r.priceParts(e, doubts)
+	} else {
+		whole := e.whole()
+		err = r.pricePart(&whole, r.Revision == 0 && doubts == nil, doubts)
+		e.Usage, e.Pricing = whole.Usage, whole.Pricing
+	}
+	if doubts != nil && e.Pricing != nil && len(*doubts) > 0 {
+		slices.Sort(*doubts)
+		all := slices.Compact(*doubts)
+		e.Pricing.Doubts = all[:min(len(all), maxDoubts)]
+	}
+	return err
+}
+
+// again prices the event of a line once more, in the form of a line.
+func (r *Pricer) again(e *Event) (err error) {
+	if e.Unprice(); r.Revision != 0 {
+		err = r.Price(e)
+		e.keep()
+		return err
+	}
+	whole := e.whole() // a line of Version1 has nothing that needs the newer rule, whatever its capabilities are called
+	err = r.pricePart(&whole, true, nil)
+	e.Usage, e.Pricing = whole.Usage, whole.Pricing
+	return err
+}
+
+// Extended reports whether an event has anything that Version1 cannot price.
+func (e *Event) Extended() bool {
+	return e.Billing != nil || e.Tier.Extended() ||
+		slices.ContainsFunc(e.Usage, func(q Quantity) bool { return price.UsageOf([]byte(q.Capability)).Extended() })
+}
+
+func (r *Pricer) priceParts(e *Event, doubts *[]string) error {
+	b := *e.Billing
+	b.Parts, e.Billing = slices.Clone(b.Parts), &b
+	for i := range b.Parts {
+		p := &b.Parts[i]
+		if err := r.pricePart(p, false, doubts); err != nil {
+			return err
+		}
+		if p.Pricing == nil {
+			continue
+		}
+		if e.Pricing == nil {
+			e.Pricing = &Pricing{Version: r.Version, Revision: r.Revision}
+		}
+		e.Pricing.Unpriced = e.Pricing.Unpriced || p.Pricing.Unpriced
+		if has(p.Usage, CapUSD) {
+			e.Usage = plus(e.Usage, CapUSD, amountOf(p.Usage, CapUSD))
+		}
+	}
+	if amountOf(e.Usage, CapUSD) > MaxAmount {
+		return price.ErrTooLarge
+	}
+	return nil
+}
+
+// pricePart gives a part its Pricing, and usd unless none of it has a price. frozen chooses the rule of
+// Version1. doubts may be nil.
+func (r *Pricer) pricePart(p *CallPart, frozen bool, doubts *[]string) (err error) {
+	if p.Model == "" || has(p.Usage, CapUSD) {
+		return nil
+	}
+	var q price.Quantities
+	for _, u := range p.Usage {
+		if kind := price.UsageOf([]byte(u.Capability)); kind != 0 && !(frozen && kind.Extended()) {
+			q.Set(kind, u.Amount, r.Decimals(u.Capability))
+		}
+	}
+	q.SetUnsplit(amountOf(p.Usage, CapTokens))
+	p.Pricing = &Pricing{Version: r.Version, Revision: r.Revision}
+	var cost price.Cost
+	if !frozen {
+		cost, err = r.cost(p, q, doubts)
+	} else if m := r.Book.Find([]byte(p.Model)); m != nil {
+		cost.Model = m.Name
+		cost.Nano, cost.Complete, err = m.Cost(q, p.Tier, &p.Pricing.Terms)
+	}
+	p.Pricing.Model, p.Pricing.Unpriced = cost.Model, cost.Model == "" || !cost.Complete
+	if !p.Pricing.Unpriced || cost.Nano > 0 {
+		p.Usage = plus(p.Usage, CapUSD, cost.Nano)
+	}
+	return err
+}
+
+// cost prices a part under its conditions, and fills in its Pricing.
+func (r *Pricer) cost(p *CallPart, q price.Quantities, doubts *[]string) (price.Cost, error) {
+	c := &p.Conditions
+	s := priceSearch{book: r.Book, q: q, call: price.Call[string]{
+		Model: p.Model, PriceAs: c.names(), Tier: p.Tier, Speed: c.Speed, Region: c.Region, Size: c.Size, Quality: c.Quality, Factor: c.Factor,
+	}}
+	if p.Pricing.Served = c.Served != "" && !sameModel(c.Served, p.Model) && s.knowsServed(c); p.Pricing.Served {
+		s.call.Model, s.call.PriceAs = c.Served, c.servedNames()
+	}
+	var detail price.Detail
+	cost, err := price.Of(r.Book, &s.call, q, &detail)
+	if err != nil {
+		return cost, err
+	}
+	if cost.Model == "" {
+		detail.Uncertain = append(detail.Uncertain, doubtModel)
+	} else {
+		p.Pricing.Terms, p.Pricing.Layer, p.Pricing.Names = detail.Terms, cost.Layer, s.namesOf(cost)
+	}
+	if doubts != nil {
+		*doubts = append(*doubts, detail.Uncertain...)
+	}
+	return cost, nil
+}
+
+// priceSearch finds out which of a call's names leads to its price.
+type priceSearch struct {
+	book *price.Book
+	call price.Call[string]
+	q    price.Quantities
+}
+
+// by returns the cost of the call under other names.
+func (s *priceSearch) by(model string, priceAs ...string) price.Cost {
+	call := s.call
+	call.Model, call.PriceAs = model, priceAs
+	cost, _ := price.Of(s.book, &call, s.q, nil) // the call itself will be too large, too
+	return cost
+}
+
+// knowsServed reports whether the served model has a price of its own. Then that counts, in whichever
+// layer it is: an override for the model that was asked for says nothing about another one.
+func (s *priceSearch) knowsServed(c *Conditions) bool {
+	names := c.servedNames()
+	cost := s.by(c.Served, names...)
+	if cost.Model == "" || cost.Model == s.by(s.call.Model).Model {
+		return false
+	}
+	name := names[min(cost.Name, len(names)-1)]
+	return name == c.Served || strings.HasSuffix(name, "/"+c.Served)
+}
+
+// namesOf returns as few names as a line needs besides its model to find a cost again.
+func (s *priceSearch) namesOf(cost price.Cost) []string {
+	all := s.call.PriceAs
+	if len(all) == 0 {
+		return nil
+	}
+	// The entry's own name comes before the one that found it, because the line has that text already.
+	for _, names := range [][]string{nil, {cost.Model}, {all[min(cost.Name, len(all)-1)]}} {
+		again := s.by(s.call.Model, names...)
+		if again.Name = cost.Name; again == cost {
+			return names
+		}
+	}
+	return all
+}
+
+// Unprice undoes Price. An amount of usd that the sender gave stays.
+func (e *Event) Unprice() {
+	if e.Pricing == nil {
+		return
+	}
+	e.Pricing, e.Usage = nil, without(e.Usage, CapUSD)
+	if len(e.Parts()) == 0 {
+		return
+	}
+	b := *e.Billing
+	b.Parts, e.Billing = slices.Clone(b.Parts), &b
+	for i := range b.Parts {
+		if p := &b.Parts[i]; p.Pricing != nil {
+			p.Pricing, p.Usage = nil, without(p.Usage, CapUSD)
+		} else if has(p.Usage, CapUSD) {
+			e.Usage = plus(e.Usage, CapUSD, amountOf(p.Usage, CapUSD))
+		}
+	}
+}
+
+// MetadataUncertain is the name under which an event's metadata has the reasons of an uncertain cost,
+// while the cluster is at Version1.
+const MetadataUncertain = "bursar.uncertain"
+
+// Downgrade gives a priced event the form of Version1, with the same usd. If the rule of that version
+// comes to another amount, the event is one whose usd was given. Usage of a capability that is not
+// defined yet is left out; it has been paid for.
+func (r *Pricer) Downgrade(e *Event, defined func(capability string) bool) {
+	if !e.Extended() {
+		return
+	}
+	priced := e.Pricing != nil
+	if e.keep(); e.Uncertain() {
+		metadata := map[string]string{MetadataUncertain: strings.Join(e.Billing.Uncertain, " ")}
+		maps.Copy(metadata, e.Metadata)
+		e.Metadata = metadata
+	}
+	e.Billing, e.Pricing = nil, nil
+	e.Usage = slices.DeleteFunc(slices.Clone(e.Usage), func(q Quantity) bool { return !defined(q.Capability) })
+	if e.Tier.Extended() {
+		e.Tier = price.Standard
+	}
+	old := CallPart{Model: e.Model, Tier: e.Tier, Usage: without(e.Usage, CapUSD)}
+	if priced && r.pricePart(&old, true, nil) == nil && slices.Equal(old.Usage, e.Usage) {
+		e.Pricing = old.Pricing
+	} else if priced && !has(e.Usage, CapUSD) {
+		e.Usage = plus(e.Usage, CapUSD, 0) // or the next node would price it by a model that did not run
+	}
+}

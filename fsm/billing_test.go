@@ -1,0 +1,250 @@
+package fsm
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+	"pgregory.net/rapid"
+)
+
+// lineup prices a token of input at 1, 10 and 100 nano-dollars, times a factor.
+func lineup(t fataler, times int, at int64) PutPrices {
+	m, err := ParsePrices(fmt.Appendf(nil, `{"a":{"input_cost_per_token":%[1]de-9},"b":{"input_cost_per_token":%[1]de-8},
+		"c":{"input_cost_per_token":%[1]de-7},"a-2026-01-02":{"input_cost_per_token":2e-9}}`, times))
+	if err != nil {
+		t.Fatalf("%v", err)
+	}
+	return PutPrices{EffectiveAt: at, Entries: m.Entries}
+}
+
+func inputOf(model string, tokens int64) CallPart {
+	return CallPart{Model: model, Usage: []Quantity{{CapInputTokens, tokens}}}
+}
+
+// billed joins and prices a call of alice, as a node does.
+func (d *desk) billed(id string, own CallPart, b Billing) Event {
+	d.t.Helper()
+	e := Event{
+		Account: "acme", ID: id, Entities: []string{"alice"}, Chain: []string{"alice", "a", "p", "o", "acme"}, At: d.now, ReceivedAt: d.now, Node: 1,
+		Model: own.Model, Usage: plus(own.Usage, CapRequests, 1), Billing: &b,
+	}
+	copy(e.Hash[:], id)
+	pricer, err := d.m.pricerAt(e.At, 0)
+	if err == nil {
+		err = e.JoinParts()
+	}
+	if err == nil {
+		err = pricer.Price(&e)
+	}
+	if err != nil {
+		d.t.Fatalf("%v", err)
+	}
+	return e
+}
+
+func (d *desk) bill(id string, own CallPart, b Billing) {
+	d.t.Helper()
+	d.must(Reconcile{Parts: []Part{{Node: 1, Events: []Event{d.billed(id, own, b)}}}})
+}
+
+// modelSums has amounts by "model capability", and events as a capability. It has no zeros.
+type modelSums map[string]int64
+
+func (s modelSums) add(model string, events int64, usage []Quantity) {
+	for _, q := range append(slices.Clip(usage), Quantity{"events", events}) {
+		key := model + " " + q.Capability
+		if s[key] += q.Amount; s[key] == 0 {
+			delete(s, key)
+		}
+	}
+}
+
+// wantSums compares the rollups, the sums by minute and a statement with want.
+func (d *desk) wantSums(want modelSums) {
+	d.t.Helper()
+	q := UsageQuery{Bucket: BucketHour, From: testNow - 2*hourMS, To: testNow + 2*hourMS, GroupBy: []Dimension{ByModel}, Limit: MaxPage}
+	minutes, err := d.m.Minutes(context.Background(), "acme", q)
+	if err != nil {
+		d.t.Fatalf("%v", err)
+	}
+	byMinute, _, err := minutes.Usage(q)
+	if err != nil {
+		d.t.Fatalf("%v", err)
+	}
+	statement, err := d.m.DraftStatement(context.Background(), "acme", StatementQuery{From: q.From, To: q.To})
+	if err != nil {
+		d.t.Fatalf("%v", err)
+	}
+	got := map[string]modelSums{"hours": {}, "minutes": {}, "statement": {}}
+	for name, rows := range map[string][]UsageRow{"hours": d.everything(q), "minutes": byMinute} {
+		for _, r := range rows {
+			got[name].add(r.Model, r.Events, r.Usage)
+		}
+	}
+	for _, r := range slices.Concat(statement.Usage, statement.Adjustments) {
+		got["statement"].add(r.Model, r.Events, r.Usage)
+	}
+	for name, sums := range got {
+		if diff := cmp.Diff(want, sums); diff != "" {
+			d.t.Fatalf("%s (-want +got):\n%s", name, diff)
+		}
+	}
+}
+
+func (d *desk) reprice(event string, version uint64) *Repricing {
+	d.t.Helper()
+	r, err := d.m.Reprice("acme", event, version)
+	if err != nil {
+		d.t.Fatalf("%v", err)
+	}
+	if r.Why == "" {
+		d.must(correct(r.Correction(fmt.Sprint("r", d.index), "")))
+	}
+	return r
+}
+
+func TestEachPartCountsUnderItsModelThroughCorrections(t *testing.T) {
+	d := newAcme(t)
+	defer d.close()
+	d.must(lineup(t, 1, 0))
+	d.must(lineup(t, 2, d.now+dayMS))
+	d.bill("e", inputOf("a", 5), Billing{Parts: []CallPart{inputOf("b", 3), inputOf("a", 1)}})
+	sums := func(aTokens, aUSD, bTokens, bUSD int64) modelSums {
+		s := modelSums{}
+		s.add("a", 1, []Quantity{{CapRequests, 1}, {CapInputTokens, aTokens}, {CapUSD, aUSD}, {CapTokens, 6}})
+		s.add("b", 0, []Quantity{{CapInputTokens, bTokens}, {CapUSD, bUSD}, {CapTokens, 3}})
+		return s
+	}
+	d.wantSums(sums(6, 6, 3, 30))
+	if lines, _, _ := d.m.ListLedger("acme", LedgerFilter{Model: "b"}, 0, 9); len(lines) != 1 {
+		t.Errorf("%d lines have model b, want 1", len(lines))
+	}
+	d.must(correct(Correction{ID: "less", Event: "e", Kind: KindAdjust, Usage: []Quantity{{CapInputTokens, 3}}}))
+	d.wantSums(sums(1, 6, 2, 30)) // the first part has lost its 5, and the second 1
+	if r := d.reprice("e", 2); r.From != 36 || r.To != 42 {
+		t.Errorf("repriced from %d to %d, want 36 to 42", r.From, r.To)
+	}
+	d.wantSums(sums(1, 2, 2, 40))
+	d.must(correct(Correction{ID: "void", Event: "e", Kind: KindVoid}))
+	d.wantSums(modelSums{})
+	sound(t, d.m)
+}
+
+func TestRepricingKeepsConditionsAndLeavesAStatedCost(t *testing.T) {
+	d := newAcme(t)
+	defer d.close()
+	d.must(lineup(t, 1, 0))
+	d.must(lineup(t, 2, d.now+dayMS))
+	half := Conditions{PriceAs: []string{"none", "c"}}
+	half.Factor.Coef, half.Factor.Scale = 5, 1
+	d.bill("conditions", inputOf("own", 4), Billing{Conditions: half})
+	d.bill("stated", CallPart{Model: "a", Usage: []Quantity{{CapInputTokens, 4}, {CapUSD, 9}}}, Billing{Stated: true})
+	if r := d.reprice("conditions", 2); r.From != 200 || r.To != 400 {
+		t.Errorf("repriced from %d to %d, want 200 to 400", r.From, r.To)
+	}
+	if r := d.reprice("stated", 2); r.Why != "its cost was stated by the provider" || r.To != 9 {
+		t.Errorf("a stated cost: %+v", r)
+	}
+}
+
+func TestDoubtsAreSummedUntilTheirEventsAreCorrected(t *testing.T) {
+	d := newAcme(t)
+	defer d.close()
+	d.must(lineup(t, 1, 0))
+	d.bill("sure", inputOf("a", 1), Billing{})
+	d.bill("odd", inputOf("b", 1), Billing{Uncertain: []string{"usage.foo"}})
+	d.bill("part", inputOf("a", 2), Billing{Parts: []CallPart{inputOf("new", 1), inputOf("new", 1)}})
+	d.bill("plain", inputOf("new", 1), Billing{})
+	summary := func() string {
+		var x Doubts
+		if err := d.m.AddDoubts(&x, "acme", testNow); err != nil {
+			t.Fatal(err)
+		}
+		s := fmt.Sprint(x.Events, x.USD)
+		for _, row := range slices.Concat(x.Reasons(), x.Unpriced()) {
+			s += fmt.Sprint(" ", row.Doubt, row.Events)
+		}
+		return s
+	}
+	if got, want := summary(), "2 12 {a price.model} 1 {b usage.foo} 1 {new } 2"; got != want {
+		t.Errorf("%s, want %s", got, want)
+	}
+	d.must(correct(Correction{ID: "void", Event: "part", Kind: KindVoid}))
+	if got, want := summary(), "1 10 {b usage.foo} 1 {new } 1"; got != want {
+		t.Errorf("after a void: %s, want %s", got, want)
+	}
+}
+
+// The shortest priced line has the most to lose by a byte.
+func TestALineWithoutPartsGrowsByAtMostTwoPercent(t *testing.T) {
+	d := newAcme(t)
+	defer d.close()
+	d.must(lineup(t, 1, 0))
+	size := func(e Event) int {
+		return len(appendLedgerLine(nil, &eventPacker{}, &Line{Kind: KindUsage, Seq: 1, Settled: d.now, Hash: [32]byte{1}, Event: e}))
+	}
+	gateway := Billing{Conditions: Conditions{PriceAs: []string{"cloud/a-2026-01-02", "a-2026-01-02", "cloud/a"}, Served: "a-2026-01-02"}, Reported: []ReportedNumber{{"prompt_tokens", "5"}}}
+	for name, b := range map[string]Billing{"plain": {}, "a gateway's": gateway} {
+		e := d.billed("evt_01JD3Z8Q4N5V6W7X8Y9Z0A1B2C", inputOf("a", 5), b)
+		if b.Reported != nil {
+			e.Key, e.Reservation = "key_01JD3Z8Q4N5V6W7X8Y9Z0A1B2C", "rsv_000100000000000000000000000000000000"
+		}
+		e.keep()
+		old := e
+		old.Billing, old.Pricing = nil, &Pricing{Version: e.Pricing.Version, Model: e.Pricing.Model, Terms: e.Pricing.Terms}
+		if t.Logf("%s line: %d bytes, %d at Version1", name, size(e), size(old)); size(e)*100 > size(old)*102 {
+			t.Errorf("%s line has grown by more than 2%%", name)
+		}
+	}
+}
+
+// Whatever is done to calls with parts, each model's sums are what its parts count as, none is negative,
+// and a repricing gives every part the cost of its tokens.
+func TestPartsAlwaysAddUp(t *testing.T) {
+	rates := map[string]int64{"a": 1, "b": 10, "c": 100}
+	rapid.Check(t, func(rt *rapid.T) {
+		d := newAcme(rt)
+		defer d.close()
+		d.must(lineup(rt, 1, 0))
+		d.must(lineup(rt, 2, d.now+dayMS))
+		part := rapid.Custom(func(t *rapid.T) CallPart {
+			return inputOf(rapid.SampledFrom(slices.Sorted(maps.Keys(rates))).Draw(t, "model"), rapid.Int64Range(0, 9).Draw(t, "tokens"))
+		})
+		want := modelSums{}
+		for i := range rapid.IntRange(1, 3).Draw(rt, "events") {
+			id := fmt.Sprint("e", i)
+			d.bill(id, part.Draw(rt, "own"), Billing{Parts: rapid.SliceOfN(part, 1, 3).Draw(rt, "parts")})
+			for _, step := range rapid.SliceOfN(rapid.SampledFrom([]string{CapInputTokens, CapUSD, CapRequests, KindReprice}), 0, 4).Draw(rt, "corrections") {
+				if step != KindReprice {
+					d.must(correct(Correction{ID: fmt.Sprint("c", d.index), Event: id, Kind: KindAdjust, Usage: []Quantity{{step, rapid.Int64Range(0, 40).Draw(rt, "to")}}}))
+					continue
+				}
+				version := rapid.Uint64Range(1, 2).Draw(rt, "version")
+				d.reprice(id, version)
+				e, _ := d.m.correctedEvent("acme", id)
+				for _, p := range e.parts {
+					if tokens := amountOf(p.Usage, CapInputTokens); amountOf(p.Usage, CapUSD) != tokens*rates[p.Model]*int64(version) {
+						rt.Fatalf("by version %d: %+v", version, p)
+					}
+				}
+			}
+			if rapid.Bool().Draw(rt, "void") {
+				d.must(correct(Correction{ID: "void" + id, Event: id, Kind: KindVoid}))
+				continue
+			}
+			e, _ := d.m.correctedEvent("acme", id)
+			want.add(e.line.Event.Model, 1, []Quantity{{CapRequests, e.usage[CapRequests]}})
+			for _, p := range e.parts {
+				if want.add(p.Model, 0, p.Usage); slices.ContainsFunc(p.Usage, func(q Quantity) bool { return q.Amount < 0 }) {
+					rt.Fatalf("a part counts as %+v", p)
+				}
+			}
+		}
+		d.wantSums(want)
+		sound(rt, d.m)
+	})
+}

@@ -1,0 +1,113 @@
+package fsm
+
+import "slices"
+
+// The line that corrects a call with parts has the same parts in the same order, each with its
+// differences. So sums by model stay right, and no part ever counts for less than nothing.
+
+// RepricedPart is the new cost of one part of a call.
+type RepricedPart struct {
+	USD     int64    `msgpack:"u"`
+	Pricing *Pricing `msgpack:"p,omitempty"` // nil: the part keeps its cost
+}
+
+// Needs implements Versioned.
+func (c Correct) Needs() Version {
+	for i := range c.Items {
+		if x := &c.Items[i]; len(x.Parts) > 0 || x.Pricing.needs() > Version1 {
+			return Version2
+		}
+	}
+	return Version1
+}
+
+// countParts adds the parts of a line to what the event's parts count as.
+func (e *correctedEvent) countParts(l *Line) {
+	if l.Kind == KindUsage {
+		e.parts = slices.Clone(l.Event.Parts())
+		return
+	}
+	for i, p := range l.Event.Parts() {
+		for _, q := range p.Usage {
+			if i < len(e.parts) {
+				e.parts[i].Usage = plus(e.parts[i].Usage, q.Capability, q.Amount)
+			}
+		}
+	}
+}
+
+// unparted returns how much of a capability counts for the call and for none of its parts.
+func (e *correctedEvent) unparted(capability string) int64 {
+	rest := e.usage[capability]
+	for i := range e.parts {
+		rest -= amountOf(e.parts[i].Usage, capability)
+	}
+	return rest
+}
+
+// divide decides which parts the differences of a correction belong to.
+func (x *correction) divide() *Error {
+	e, repriced := x.event, x.c.Parts
+	x.parts = slices.Clone(e.parts)
+	for i := range x.parts {
+		x.parts[i].Usage, x.parts[i].Pricing = nil, nil
+	}
+	if len(repriced) == 0 {
+		for _, q := range x.delta {
+			x.divideAmount(q)
+		}
+		return nil
+	}
+	if x.c.Kind != KindReprice || len(repriced) != len(e.parts) || len(x.c.Usage) != 1 || x.c.Usage[0].Capability != CapUSD {
+		return invalid("parts", "go with a repricing, one for each of the event's %d parts", len(e.parts))
+	}
+	sum := e.unparted(CapUSD)
+	for i, p := range repriced {
+		if p.USD < 0 || p.USD > MaxAmount {
+			return invalid("parts", "has a cost of %d; a part costs 0 to %d", p.USD, MaxAmount)
+		}
+		sum, x.parts[i].Pricing = satAdd(sum, p.USD), p.Pricing
+		if d := p.USD - amountOf(e.parts[i].Usage, CapUSD); d != 0 {
+			x.parts[i].Usage, x.moved = []Quantity{{CapUSD, d}}, true
+		}
+	}
+	if sum != x.c.Usage[0].Amount {
+		return conflict("event %q was corrected while it was being priced; price it again", x.c.Event)
+	}
+	return nil
+}
+
+// divideAmount gives an increase to the call itself if that has any of the capability, else to the first
+// part that has any, else to the first part. It takes a decrease from them in the same order.
+func (x *correction) divideAmount(q Quantity) {
+	e := x.event
+	if len(e.parts) == 0 {
+		return
+	}
+	own := e.unparted(q.Capability)
+	if q.Amount > 0 {
+		i := slices.IndexFunc(e.parts, func(p CallPart) bool { return amountOf(p.Usage, q.Capability) > 0 })
+		if own <= 0 && (i >= 0 || q.Capability != CapRequests) {
+			x.parts[max(i, 0)].Usage = append(x.parts[max(i, 0)].Usage, q)
+		}
+		return
+	}
+	left := -q.Amount - own
+	for i := range e.parts {
+		if n := min(left, amountOf(e.parts[i].Usage, q.Capability)); n > 0 {
+			x.parts[i].Usage = append(x.parts[i].Usage, Quantity{q.Capability, -n})
+			left -= n
+		}
+	}
+}
+
+// billing returns the Billing of a correction's line.
+func (x *correction) billing() *Billing {
+	was := x.event.line.Event.Billing
+	if was == nil {
+		return nil
+	}
+	b := *was
+	b.Parts, b.Reported = x.parts, nil
+	return b.orNil()
+}
