@@ -122,7 +122,7 @@ func (n *Node) introduction() *introduction {
 	id := n.identity.get()
 	i := &introduction{
 		Name: n.cfg.Name, Run: n.run, Addr: n.port.Advertise, Cluster: id.Cluster,
-		Fresh: n.fresh(), Expect: n.cfg.BootstrapExpect, Version: fsm.LatestVersion,
+		Fresh: n.fresh(), Expect: n.cfg.BootstrapExpect, Version: n.cfg.Tuning.Version,
 	}
 	if i.Fresh {
 		i.Promised, i.Sees = id.Promised, n.join.seen()

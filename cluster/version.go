@@ -42,7 +42,7 @@ func (v *versions) of(name string) fsm.Version {
 
 func (n *Node) versionOf(name string) fsm.Version {
 	if name == n.cfg.Name {
-		return fsm.LatestVersion
+		return n.cfg.Tuning.Version
 	}
 	return n.versions.of(name)
 }
@@ -93,7 +93,7 @@ func (n *Node) members() (names []string) {
 func (l *leadership) watchVersion() {
 	tick := time.NewTicker(versionPoll)
 	defer tick.Stop()
-	for l.n.machine.Version() < fsm.LatestVersion {
+	for l.n.machine.Version() < l.n.cfg.Tuning.Version {
 		select {
 		case <-tick.C:
 		case <-l.ctx.Done():

@@ -1307,4 +1307,39 @@ var bugs = []bug{
 		new:    "if false && (",
 		test:   "TestAtVersion1ACallKeepsItsDollarsInTheOldForm",
 	},
+
+	// An upgrade loses nothing.
+	{
+		name:   "upgrade: an entry of an unknown version is skipped",
+		breaks: "a node comes up without what a newer program has committed",
+		file:   "fsm/apply.go",
+		old:    "if err := CheckEntry(e); err != nil {",
+		new:    "if err := CheckEntry(e); false {",
+		test:   "TestAnEntryOfAnUnknownFormatStopsTheMachineAndIsNotSkipped",
+	},
+	{
+		name:   "upgrade: a node that is away counts as upgraded",
+		breaks: "it comes back with its old program, and skips entries",
+		file:   "cluster/version.go",
+		old:    "has[k] = 0",
+		new:    "has[k] = fsm.LatestVersion",
+		test:   "TestTheVersionRisesOnlyWhenEveryNodeHasIt",
+	},
+	{
+		name:   "upgrade: an older program may join",
+		breaks: "it skips entries, and decides by what it has left",
+		file:   "cluster/version.go",
+		old:    "has < cluster {",
+		new:    "has > cluster {",
+		test:   "TestAProgramOlderThanTheClusterCannotJoin",
+	},
+	{
+		name:   "upgrade: an entry of the first release makes alerts",
+		breaks: "a replica that applies it after the upgrade differs from those that did before",
+		file:   "fsm/alert.go",
+		old:    "if tn == nil || t.legacy {",
+		new:    "if tn == nil {",
+		test:   "TestTheLogOfEveryReleaseIsAppliedAsThatReleaseDid",
+		in:     "cmd/bursar/e2e/upgrade",
+	},
 }

@@ -217,7 +217,12 @@ func packGolden(t *testing.T, from, to string) {
 // unpackGolden writes the data directories of a version below dir and returns the paths of their files.
 func unpackGolden(t *testing.T, release, dir string) (files []string) {
 	t.Helper()
-	file, err := os.Open(filepath.Join(goldenDir, release, "nodes.tar.gz"))
+	return unpack(t, filepath.Join(goldenDir, release, "nodes.tar.gz"), dir)
+}
+
+func unpack(t *testing.T, archive, dir string) (files []string) {
+	t.Helper()
+	file, err := os.Open(archive)
 	if err != nil {
 		t.Fatal(err)
 	}

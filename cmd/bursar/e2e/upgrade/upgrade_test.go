@@ -2,8 +2,11 @@ package upgrade
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"net/http"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -15,18 +18,15 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cmd/bursar/e2e"
+	"github.com/bursar-dev/bursar/fsm"
 )
 
-// buildAs builds the program with a version of its own. Where there is no Go toolchain the test is skipped.
-func buildAs(t *testing.T, version string) (program string) {
+// releasedProgram returns the binary of b732b6f, which has cluster version 1. .ci/run builds it.
+func releasedProgram(t *testing.T) string {
 	t.Helper()
-	if _, err := exec.LookPath("go"); err != nil {
-		t.Skip("there is no go command to build another version with")
-	}
-	program = filepath.Join(t.TempDir(), "bursar-"+version)
-	build := exec.CommandContext(t.Context(), "go", "build", "-ldflags", "-X main.version="+version, "-o", program, e2e.Package)
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("go build: %v\n%s", err, out)
+	program := os.Getenv("BURSAR_RELEASED_BIN")
+	if program == "" {
+		e2e.NotInstalled(t, "set BURSAR_RELEASED_BIN to the binary of b732b6f")
 	}
 	return program
 }
@@ -115,78 +115,58 @@ func (c *caller) judge(t *testing.T, who string) {
 	}
 }
 
-// replaceNode stops node i in order and starts another build of the program in its place.
-func replaceNode(c *e2e.Cluster, i int, program, version string) {
+// replaceNode stops node i in order and starts this program in its place.
+func replaceNode(c *e2e.Cluster, i int) {
 	c.T.Helper()
 	node := c.Nodes[i]
 	if code := node.Stop(syscall.SIGTERM, e2e.StopWithin); code != e2e.ExitDone {
 		c.T.Fatalf("%s stopped with code %d\n%s", node.Name, code, node.Tail())
 	}
-	before := len(node.Logged())
-	node.Program = program
+	node.Program = ""
 	c.Start(i)
 	c.WaitReady(i)
-	if said := node.Logged()[before:]; !strings.Contains(said, `"version":"`+version+`"`) {
-		c.T.Errorf("%s does not say that it is %s:\n%s", node.Name, version, said)
-	}
 }
 
-// Nodes are replaced by another version, one at a time, and one of them back
-// again, while applications call: through the SDK with all nodes as endpoints, and
-// through the load balancer where there is one. No call fails beyond a retry.
-func TestRollingUpgradeFailsNoCall(t *testing.T) {
-	e2e.NotShort(t)
-	t.Parallel()
-	const (
-		workers = 6
-		team    = "team"
-		limit   = 10_000_000
-		older   = "v0.0.1"
-		newer   = "v0.0.2"
-	)
-	programs := map[string]string{older: buildAs(t, older), newer: buildAs(t, newer)}
+const rollingTeam = "team"
+
+// underLoad starts three nodes of a program and runs roll while applications call: through the SDK
+// with all nodes as endpoints, and through the load balancer where there is one. No call may fail
+// beyond a retry, and each must be in the ledger once. progress waits until more calls are done.
+func underLoad(t *testing.T, program string, roll func(c *e2e.Cluster, progress func())) *e2e.Cluster {
+	const workers = 6
 	c := e2e.StartCluster(t, 3, func(n *e2e.Node) {
-		n.Program = programs[older]
+		n.Program = program
 		n.ExtraArgs = []string{"--stop-delay", "1s"} // for load balancers to look away
 	})
-	c.MakeTeam(team, limit)
+	c.MakeTeam(rollingTeam, 10_000_000)
 	var endpoints []string
 	for _, node := range c.Nodes {
 		endpoints = append(endpoints, "http://"+node.HTTP)
 	}
-	callers := map[string]*caller{"SDK": newSDKCaller(t, team, c.Token, endpoints...)}
+	callers := map[string]*caller{"SDK": newSDKCaller(t, rollingTeam, c.Token, endpoints...)}
 	if _, err := exec.LookPath("haproxy"); err == nil {
-		callers["SDK through haproxy"] = newSDKCaller(t, team, c.Token, c.StartBalancer())
+		callers["SDK through haproxy"] = newSDKCaller(t, rollingTeam, c.Token, c.StartBalancer())
 	}
 	calling, stop := context.WithCancel(t.Context())
-	defer stop()
 	var all sync.WaitGroup
+	defer all.Wait()
+	defer stop()
 	for _, caller := range callers {
 		all.Go(func() { caller.run(calling, workers) })
 	}
-	time.Sleep(time.Second)
-	steps := []struct {
-		node    int
-		version string
-	}{{0, newer}, {1, newer}, {2, newer}, {0, older}}
-	if e2e.Long() {
-		for round := range 10 {
-			version := older
-			if round%2 == 1 {
-				version = newer
-			}
-			for i := range c.Nodes {
-				steps = append(steps, struct {
-					node    int
-					version string
-				}{i, version})
-			}
+	progress := func() {
+		for who, caller := range callers {
+			want := caller.calls.Load() + 10*workers
+			e2e.Eventually(t, e2e.ReadyWithin, func() error {
+				if caller.calls.Load() < want {
+					return fmt.Errorf("%s makes no calls", who)
+				}
+				return nil
+			})
 		}
 	}
-	for _, s := range steps {
-		replaceNode(c, s.node, programs[s.version], s.version)
-		time.Sleep(500 * time.Millisecond)
-	}
+	progress()
+	roll(c, progress)
 	stop()
 	all.Wait()
 	var done int64
@@ -194,6 +174,137 @@ func TestRollingUpgradeFailsNoCall(t *testing.T) {
 		caller.judge(t, who)
 		done += caller.calls.Load()
 	}
-	c.Settles(team, done, 20*time.Second)
-	c.StopAll()
+	c.Settles(rollingTeam, done, e2e.ReadyWithin)
+	var events int64
+	for id, lines := range c.Ledger(0) {
+		if events++; len(lines) != 1 {
+			t.Errorf("event %s has %d lines", id, len(lines))
+		}
+	}
+	if events != done {
+		t.Errorf("%d calls were done, and the ledger has %d events", done, events)
+	}
+	return c
+}
+
+func TestRollingRestartFailsNoCall(t *testing.T) {
+	e2e.NotShort(t)
+	rounds := 1
+	if e2e.Long() {
+		rounds = 10
+	}
+	underLoad(t, "", func(c *e2e.Cluster, progress func()) {
+		for step := range 3 * rounds {
+			replaceNode(c, step%3)
+			progress()
+		}
+	}).StopAll()
+}
+
+func TestRollingUpgradeFromTheReleaseFailsNoCall(t *testing.T) {
+	e2e.NotShort(t)
+	released := releasedProgram(t)
+	c := underLoad(t, released, func(c *e2e.Cluster, progress func()) {
+		c.Put(0, "/v1/accounts/"+spareAccount, client.Account{Name: "Spare"})
+		c.Put(0, "/v1/prices", json.RawMessage(`{"a":{"input_cost_per_token":1e-6},"b":{"input_cost_per_token":5e-6}}`))
+		replaceNode(c, 0)
+		for _, leader := range []int{1, 0} { // old leads new, then new leads old
+			e2e.Eventually(t, e2e.ReadyWithin, func() error {
+				if c.Leader() == leader {
+					return nil
+				}
+				return errors.Join(errors.New("another node leads"),
+					c.Call(http.MethodPost, "http://"+c.Nodes[leader].Admin+"/v1/cluster/transfer-leadership", client.TransferLeadership{To: c.Nodes[leader].Name}, nil))
+			})
+			progress()
+			newFeatures(c, fmt.Sprint("early-", leader), false)
+		}
+		c.AddNode().Program = released // the way back: it applies what a newer leader has written
+		c.Start(3)
+		c.WaitReady(3)
+		c.MustBursar(0, "cluster", "remove", c.Nodes[3].Name, "--yes")
+		c.Nodes[3].Wait(e2e.StopWithin)
+		c.Nodes = c.Nodes[:3]
+		replaceNode(c, 1)
+		progress()
+		awaitVersion(c, 0, fsm.Version1)
+		if said := c.MustBursar(0, "cluster", "status"); !strings.Contains(said, "upgraded or removed: node-3.") {
+			t.Errorf("the status does not name the node that is left:\n%s", said)
+		}
+		backup := filepath.Join(t.TempDir(), "backup")
+		c.MustBursar(0, "backup", backup)
+		if out, err := exec.Command(released, "restore", "--node-id", "n", "--data-dir", filepath.Join(t.TempDir(), "n"), backup).CombinedOutput(); err != nil {
+			t.Errorf("the release cannot restore a backup of its own cluster version: %v\n%s", err, out)
+		}
+		replaceNode(c, 2)
+		for i := range c.Nodes {
+			awaitVersion(c, i, fsm.LatestVersion)
+		}
+		newFeatures(c, "late", true)
+		progress()
+	})
+	c.MustBursar(0, "ledger", "verify")
+	c.MustBursar(0, "audit", "verify")
+
+	late := c.AddNode()
+	late.Program, late.Dir = released, t.TempDir()
+	c.Start(3)
+	refused(t, late, "start the version of Bursar that the other nodes run")
+	c.Nodes = c.Nodes[:3]
+	replicasAgree(c)
+}
+
+// newFeatures uses what came with cluster version 2, through the first node. Before the upgrade is
+// complete, an override is refused, and a call with parts is a plain line with its whole cost.
+func newFeatures(c *e2e.Cluster, id string, complete bool) {
+	t := c.T
+	status, said, err := c.Do(t.Context(), http.MethodPut, "http://"+c.Nodes[0].Admin+"/v1/prices/overrides/own", json.RawMessage(`{"input_cost_per_token":1e-6}`))
+	if refused := status == http.StatusConflict && strings.Contains(string(said), "finish the upgrade"); err != nil || refused == complete || complete && status/100 != 2 {
+		t.Errorf("%s: an override: %d %s, %v", id, status, said, err)
+	}
+	c.Decided(0, "/v1/ingest", client.IngestRequest{Events: []client.Event{{
+		ID: id, Account: spareAccount, Entities: []string{spareAccount}, Model: "a", Usage: client.Usage{"input_tokens": 1000},
+		Parts: []client.Part{{Model: "b", Usage: client.Usage{"input_tokens": 1000}}},
+	}}}, nil)
+	var lines client.List[struct {
+		EventID string `json:"event_id"`
+		Usage   client.Usage
+		Parts   []json.RawMessage
+	}]
+	e2e.Eventually(t, e2e.ReadyWithin, func() error {
+		if err := c.Get(2, "/v1/accounts/"+spareAccount+"/ledger?limit=1", &lines); err != nil || len(lines.Items) == 1 && lines.Items[0].EventID == id {
+			return err
+		}
+		return errors.New(id + " is not in the ledger")
+	})
+	if l := lines.Items[0]; l.Usage["usd"] != 6_000_000 || (len(l.Parts) > 0) != complete {
+		t.Errorf("%s: %d nano-dollars in %d parts, want 6000000", id, l.Usage["usd"], len(l.Parts))
+	}
+}
+
+func TestTheReleaseRefusesADirectoryThatThisProgramHasOpened(t *testing.T) {
+	e2e.NotShort(t)
+	released := releasedProgram(t)
+	c := e2e.StartCluster(t, 1, func(n *e2e.Node) { n.Program = released })
+	c.MakeTeam(rollingTeam, 10)
+	c.Nodes[0].Kill()
+	c.Nodes[0].Program = ""
+	c.Start(0)
+	awaitVersion(c, 0, fsm.LatestVersion)
+	c.Nodes[0].Kill()
+	c.Nodes[0].Program = released
+	c.Start(0)
+	refused(t, c.Nodes[0], "start the version that wrote it")
+	c.Nodes[0].Program = ""
+	c.Start(0)
+	c.WaitReady(0)
+	c.Settles(rollingTeam, 0, e2e.ReadyWithin)
+}
+
+// refused checks that a node ends by itself, and why.
+func refused(t *testing.T, n *e2e.Node, why string) {
+	t.Helper()
+	if code := n.Wait(e2e.StopWithin); code == e2e.ExitDone || !strings.Contains(n.Logged(), why) {
+		t.Errorf("exit code %d, want a failure that says %q\n%s", code, why, n.Tail())
+	}
 }

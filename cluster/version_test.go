@@ -1,0 +1,119 @@
+package cluster
+
+import (
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/bursar-dev/bursar/fsm"
+)
+
+// newForm is a command that needs the latest cluster version.
+var newForm = fsm.ModuleCommand{Since: fsm.LatestVersion}
+
+// startOld forms the cluster with programs of the first cluster version.
+func (r *rig) startOld() {
+	for _, p := range r.peers {
+		p.config.Tuning.Version = fsm.Version1
+	}
+	r.startAll()
+}
+
+// upgrade restarts the node with the latest program.
+func (p *machine) upgrade() {
+	p.close()
+	p.config.Tuning.Version = 0
+	p.start()
+}
+
+// staysAt checks that the running nodes are at a cluster version once they have had time to raise it.
+func (r *rig) staysAt(want fsm.Version, names ...string) {
+	r.t.Helper()
+	time.Sleep(15 * time.Second)
+	for _, name := range names {
+		if got := r.peers[name].machine.Version(); got != want {
+			r.t.Fatalf("%s is at cluster version %d, want %d", name, got, want)
+		}
+	}
+}
+
+func TestANewClusterBeginsAtTheVersionOfItsOldestProgram(t *testing.T) {
+	for _, oldest := range []fsm.Version{fsm.Version1, fsm.LatestVersion} {
+		inBubble(t, 3, func(r *rig) {
+			r.peers["n3"].config.Tuning.Version = oldest
+			r.startAll()
+			r.staysAt(oldest, r.names()...)
+			if raised, _, err := r.leader().machine.ListAudit(fsm.AuditFilter{Action: "cluster.upgrade"}, 0, 10); err != nil || len(raised) > 0 {
+				t.Errorf("a new cluster was upgraded: %v, %v", raised, err)
+			}
+		})
+	}
+}
+
+func TestTheVersionRisesOnlyWhenEveryNodeHasIt(t *testing.T) {
+	inBubble(t, 3, func(r *rig) {
+		r.startOld()
+		r.peers["n1"].upgrade()
+		r.settle(3)
+		r.peers["n2"].upgrade()
+		r.staysAt(fsm.Version1, r.names()...)
+		if _, err := r.peers["n1"].node.Propose(r.within(5*time.Second), tester, newForm); !errors.Is(err, fsm.ErrConflict) {
+			t.Errorf("a command of the new version: %v, want a conflict", err)
+		}
+		r.peers["n3"].close() // a node that is away may come back with its old program
+		for _, name := range []string{"n1", "n2"} {
+			r.peers[name].upgrade() // they forget what it has said
+		}
+		r.staysAt(fsm.Version1, "n1", "n2")
+		r.peers["n3"].config.Tuning.Version = 0
+		r.peers["n3"].start()
+		r.staysAt(fsm.LatestVersion, r.names()...)
+		r.sameState()
+	})
+}
+
+func TestRemovingTheLastOldNodeRaisesTheVersion(t *testing.T) {
+	inBubble(t, 3, func(r *rig) {
+		r.startOld()
+		for _, name := range []string{"n1", "n2"} {
+			r.peers[name].upgrade()
+			r.settle(3)
+		}
+		r.peers["n3"].close()
+		r.settle(2)
+		if err := r.peers["n1"].node.Remove(r.within(30*time.Second), tester, "n3"); err != nil {
+			t.Fatal(err)
+		}
+		r.staysAt(fsm.LatestVersion, "n1", "n2")
+	})
+}
+
+func TestAProgramOlderThanTheClusterCannotJoin(t *testing.T) {
+	inBubble(t, 3, func(r *rig) {
+		r.startAll()
+		p := r.add("n4", 3, []string{"n1:7000"})
+		p.config.Tuning.Version = fsm.Version1
+		p.start()
+		r.eventually(10*time.Second, "the old program is refused", func() bool { return p.node.Err() != nil })
+		if err := p.node.Err(); !strings.Contains(err.Error(), "start the version of Bursar that the other nodes run") {
+			t.Errorf("refused with %v", err)
+		}
+		if nodes := r.leader().node.Status().Nodes; len(nodes) != 3 {
+			t.Errorf("%d nodes, want 3", len(nodes))
+		}
+	})
+}
+
+func TestANodeOfTheFirstReleaseIsNotTalkedTo(t *testing.T) {
+	inBubble(t, 1, func(r *rig) {
+		r.startAll()
+		port := r.leader().node.port
+		if err := port.Compatible("old", legacyPeerProtocol); err == nil || !strings.Contains(err.Error(), "stop all nodes") {
+			t.Errorf("the first release: %v", err)
+		}
+		if err := port.Compatible("released", peerProtocol); err != nil {
+			t.Error(err)
+		}
+	})
+}

@@ -1,0 +1,274 @@
+package upgrade
+
+import (
+	"bytes"
+	"encoding/json"
+	"flag"
+	"fmt"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/e2e"
+)
+
+// Each release records what its own binary writes, in testdata/released:
+//
+//	go test ./cmd/bursar/e2e/upgrade -run TestRecordRelease -record NAME -program /path/to/bursar
+//
+// A new kind of resource gets a step in fill. Recordings are never made again.
+var (
+	recordName    = flag.String("record", "", "record the data of a release under this name")
+	recordProgram = flag.String("program", "", "the release's binary; empty: this source")
+)
+
+// recorder fills a cluster through the commands of the release that runs it.
+type recorder struct {
+	*e2e.Cluster
+	program string
+	via     int // the node that is asked
+	out     string
+	paths   []string // whose responses are recorded
+	got     recording
+	helps   map[string]string
+}
+
+func TestRecordRelease(t *testing.T) {
+	if *recordName == "" {
+		t.Skip("only with -record")
+	}
+	for _, ending := range endings {
+		t.Run(ending, func(t *testing.T) {
+			r := &recorder{Cluster: releasedCluster(t), program: *recordProgram, via: 2, helps: map[string]string{}, out: filepath.Join(releasedDir, *recordName, ending)}
+			if r.program == "" {
+				r.program = e2e.Program(t)
+			}
+			if err := os.MkdirAll(r.out, 0o755); err != nil {
+				t.Fatal(err)
+			}
+			for i, n := range r.Nodes {
+				if n.Program = r.program; !strings.Contains(r.help("serve"), "--master-key-file") {
+					n.ExtraArgs = []string{"--bootstrap-expect", "3"}
+				}
+				r.Start(i)
+			}
+			for i := range r.Nodes {
+				r.WaitReady(i)
+			}
+			r.fill()
+			r.end(ending)
+			text, err := json.Marshal(r.got)
+			if err != nil {
+				t.Fatal(err)
+			}
+			r.save("recording.json", string(text)+"\n")
+			packGolden(t, r.Dir, filepath.Join(r.out, "nodes.tar.gz"))
+		})
+	}
+}
+
+// end leaves the nodes at different indexes, with a live reservation and an event in an outbox.
+func (r *recorder) end(ending string) {
+	stop := func(i int) {
+		if ending == killed {
+			r.Nodes[i].Kill()
+		} else if code := r.Nodes[i].Stop(syscall.SIGTERM, e2e.StopWithin); code != e2e.ExitDone {
+			r.T.Logf("%s stopped with code %d", r.Nodes[i].Name, code) // the last one cannot hand its event over
+		}
+	}
+	r.Decided(2, "/v1/check", client.CheckRequest{Account: spareAccount, Entities: []string{spareAccount}, ReserveTTLMS: 120_000}, nil)
+	stop(0)
+	r.Leader()
+	e2e.Eventually(r.T, e2e.ReadyWithin, func() error { return r.Get(2, "/v1/accounts", nil) })
+	r.run("entity", "set", "north", "late", "team", "--name", "<after> & node 1")
+	r.run("ingest", "north", "ann", "--id", "late-1", "--usage", "tokens=7")
+	if r.has("audit", "export") {
+		r.save("audit.ndjson", r.run("audit", "export", "--account", "north", "-"))
+	}
+	r.save("ledger.ndjson", r.run("ledger", "list", "north", "--oldest-first", "-o", "ndjson"))
+	r.run("backup", filepath.Join(r.out, "backup.bursar"))
+	r.got.Responses = map[string]json.RawMessage{}
+	for _, path := range r.paths {
+		var body json.RawMessage
+		if err := r.Get(r.via, path, &body); err != nil {
+			r.T.Fatal(err)
+		}
+		r.got.Responses[path] = body
+	}
+	stop(1)
+	r.Decided(2, "/v1/ingest", client.IngestRequest{Events: []client.Event{outboxEvent}}, nil)
+	stop(2)
+}
+
+func (r *recorder) fill() {
+	const north = "/v1/accounts/north/"
+	month := time.Now().UTC().AddDate(0, 0, -time.Now().UTC().Day()).Format("2006-01")
+	r.run("apply", "-f", r.input("tree.yaml", recordedTree))
+	r.run("prices", "import", r.input("1.json", `{"m":{"input_cost_per_token":2e-6,"output_cost_per_token":1e-5}}`), "--effective-at", month+"-01T00:00:00Z")
+	var events strings.Builder
+	for i := range recordedEvents {
+		fmt.Fprintf(&events, `{"id":"e-%d","account":"north","entities":[%q],"model":"m","member":"ann@north.test","at":"%s-%02dT12:00:00Z","usage":{"input_tokens":%d,"output_tokens":9},"metadata":{"run":"é%d"}}`+"\n",
+			i, []string{"ann", "bob"}[i%2], month, 2+i%25, 1000+i, i)
+	}
+	r.save("events.ndjson", events.String())
+	r.run("ingest", "-f", filepath.Join(r.out, "events.ndjson"))
+	r.run("ingest", "north", "ann", "--id", "full", "--usage", "gpu_time=10.000")
+	r.run("ingest", "north", "nobody", "--id", "stray", "--usage", "tokens=5")
+	r.run("ingest", "north", "gone", "--id", "soft", "--model", "unpriced", "--usage", "input_tokens=500")
+	r.run("ledger", "adjust", "north", "e-1", "--usage", "input_tokens=5", "--reason", "counted twice")
+	r.run("ledger", "void", "north", "e-2", "--reason", "a test")
+	r.run("prices", "import", r.input("2.json", `{"m":{"input_cost_per_token":3e-6,"output_cost_per_token":1e-5}}`))
+	r.run("ledger", "reprice", "north", "--event", "e-3", "--version", "2")
+	r.run("entity", "move", "north", "bob", "lab")
+	r.run("entity", "archive", "north", "gone")
+	r.run("statement", "settings", "north", r.input("invoice.yaml", "{seller: {name: Example Ltd}, numbers: {prefix: N-, digits: 4, next: 7}, close_lag_hours: 0}"))
+	r.run("statement", "finalize", "north", month)
+	r.run("retention", "set", "north", "--days", "36500", "--require-export")
+	r.run("account", "freeze", "south")
+	r.got.Service = r.field(r.run("token", "create", "app", "--role", "service", "--account", "north", "-o", "json"), "token")
+	r.paths = []string{"/v1/accounts", "/v1/entity-types", "/v1/capabilities", "/v1/tokens", "/v1/prices", "/v1/prices?version=1", "/v1/audit?limit=1000"}
+	for _, path := range []string{"entities", "assignments", "balances", "tree", "ledger?limit=1000", "statements", "statements/" + month, "invoice", "unattributed", "retention",
+		"usage?bucket=day&group_by=entity,model&from=" + month + "-01T00:00:00Z&to=" + month + "-28T00:00:00Z"} {
+		r.paths = append(r.paths, north+path)
+	}
+	if r.has("policy", "set") {
+		r.fillAccess(north)
+	}
+}
+
+// fillAccess adds what came after the first release. Nothing in it makes a node call anybody.
+func (r *recorder) fillAccess(north string) {
+	admin := "http://" + r.Nodes[r.via].Admin
+	var assignments client.List[client.Assignment]
+	if err := r.Get(r.via, north+"assignments?entity=sales", &assignments); err != nil {
+		r.T.Fatal(err)
+	}
+	sales, secret := assignments.Items[0].ID, r.input("secret", "invented")
+	r.run("policy", "set", "north", "careful", "--block-model", "x*", "--rate", "requests=600/minute", "--budget", "usd=5.00/never")
+	r.got.Key = r.field(r.run("key", "create", "north", "bob", "laptop", "--policy", "careful", "-o", "json"), "secret")
+	r.run("key", "revoke", "north", r.field(r.run("key", "create", "north", "bob", "lost", "-o", "json"), "id"))
+	r.run("raise", "create", "north", sales, "20.00", "--until", "2100-01-01T00:00:00Z", "--reason", "launch")
+	r.run("request", "withdraw", "north", r.field(r.run("request", "create", "north", sales, "5.00", "--for", "72h", "--reason", "more", "-o", "json"), "id"))
+	r.run("role", "set", "north", "reader", "--tier", "account", "--allow", "ledger:read")
+	var member client.Member
+	if err := json.Unmarshal([]byte(r.run("member", "invite", "north", recordedPerson.Email, "--role", "reader", "-o", "json")), &member); err != nil {
+		r.T.Fatal(err)
+	}
+	invitation := member.Invitation.Link[strings.LastIndex(member.Invitation.Link, "/")+1:]
+	r.post(admin+"/v1/invitations/accept", map[string]string{"token": invitation, "name": "Ann", "password": recordedPerson.Password})
+	r.run("identity-provider", "set", "north", "sso", "--issuer", admin+"/sso", "--client-id", "bursar", "--secret-file", secret, "--domain", "sso.test")
+	r.post(admin+north+"embeds", map[string]any{"entity": "sales", "permissions": []string{"ledger:read"}})
+	directory := *r.Cluster
+	directory.Token = r.field(r.run("scim", "connect", "north", "-o", "json"), "token")
+	for path, body := range map[string]string{
+		"Users":  `{"schemas":["urn:ietf:params:scim:schemas:core:2.0:User"],"userName":"cy@north.test","active":true}`,
+		"Groups": `{"schemas":["urn:ietf:params:scim:schemas:core:2.0:Group"],"displayName":"Engineers"}`,
+	} {
+		if err := directory.Call(http.MethodPost, admin+"/scim/v2/"+path, json.RawMessage(body), nil); err != nil {
+			r.T.Fatal(err)
+		}
+	}
+	r.run("channel", "set", "north", "ops", "--webhook", admin+"/healthz", "--disable")
+	r.run("sink", "set", "north", "copies", "--type", "http", "--url", admin+"/healthz", "--header", "X-Key=invented")
+	r.run("provider", "set", "own", "--kind", "openai", "--base-url", admin+"/v1", "--credential-file", secret)
+	r.save("checkpoint", r.run("audit", "checkpoint", "north"))
+	r.save("checkpoint.key", r.run("audit", "key"))
+	r.paths = append(r.paths, "/v1/providers")
+	for _, path := range []string{"policies", "policies/careful/bindings", "keys", "assignments/" + sales + "/raises", "requests", "roles", "members",
+		"identity-providers", "scim", "channels", "alerts", "sinks", "audit?limit=1000"} {
+		r.paths = append(r.paths, north+path)
+	}
+}
+
+const recordedTree = `
+entity_types: [{id: team, parents: [account]}, {id: user, parents: [team]}]
+capabilities: [{id: gpu_time, unit: second, decimals: 3}, {id: reasoning_tokens, unit: token}]
+accounts:
+  - id: north
+    name: Nørd & Söhne <東京>
+    timezone: Europe/Berlin
+    entities:
+      - {id: sales, type: team, name: Sales, metadata: {cost_center: "0042"}}
+      - {id: lab, type: team}
+      - {id: ann, type: user, parent: sales}
+      - {id: bob, type: user, parent: sales}
+      - {id: gone, type: user, parent: lab}
+    assignments:
+      - {entity: sales, capability: usd, limit: 250.00, cadence: never}
+      - {entity: ann, capability: gpu_time, limit: 10.000, cadence: never, alert_thresholds: [50, 80]}
+      - {entity: lab, capability: tokens, limit: 100, cadence: never, enforcement: soft}
+  - {id: south, name: South}
+  - id: spare
+    name: Spare
+    assignments:
+      - {entity: spare, capability: requests, limit: 100, cadence: month}
+`
+
+func (r *recorder) help(command ...string) string {
+	key := strings.Join(command, " ")
+	if _, known := r.helps[key]; !known {
+		out, _ := exec.Command(r.program, append(command, "--help")...).Output()
+		r.helps[key] = string(out)
+	}
+	return r.helps[key]
+}
+
+// has reports whether the release has a command.
+func (r *recorder) has(command ...string) bool {
+	return strings.HasPrefix(r.help(command...), "Usage: bursar "+strings.Join(command, " "))
+}
+
+// run runs a command of the release and returns its output.
+func (r *recorder) run(args ...string) string {
+	r.T.Helper()
+	if strings.Contains(r.help(args[0], args[1]), "--yes") {
+		args = append(args, "--yes")
+	}
+	n := r.Nodes[r.via]
+	cmd := exec.Command(r.program, args...)
+	cmd.Env = []string{"HOME=" + r.T.TempDir(), "BURSAR_ADMIN=http://" + n.Admin, "BURSAR_ENDPOINT=http://" + n.HTTP, "BURSAR_TOKEN=" + r.Token}
+	var bad bytes.Buffer
+	cmd.Stderr = &bad
+	out, err := cmd.Output()
+	if err != nil {
+		r.T.Fatalf("bursar %s: %v\n%s", strings.Join(args, " "), err, &bad)
+	}
+	return string(out)
+}
+
+func (r *recorder) post(url string, body any) {
+	r.T.Helper()
+	if err := r.Call(http.MethodPost, url, body, nil); err != nil {
+		r.T.Fatal(err)
+	}
+}
+
+func (r *recorder) field(object, name string) string {
+	r.T.Helper()
+	var fields map[string]any
+	if err := json.Unmarshal([]byte(object), &fields); err != nil || fields[name] == nil {
+		r.T.Fatalf("no %s in %s: %v", name, object, err)
+	}
+	return fmt.Sprint(fields[name])
+}
+
+// input writes a file for a command to read.
+func (r *recorder) input(name, text string) string {
+	return writeFile(r.T, filepath.Join(r.T.TempDir(), name), text)
+}
+
+func (r *recorder) save(name, text string) { writeFile(r.T, filepath.Join(r.out, name), text) }
+
+func writeFile(t *testing.T, path, text string) string {
+	t.Helper()
+	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}

@@ -1,0 +1,365 @@
+package upgrade
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/hashicorp/raft"
+	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
+
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/e2e"
+	"github.com/bursar-dev/bursar/cmd/bursar/node"
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/modules"
+)
+
+// testdata/released has what the binary of each release wrote (record_test.go): three data
+// directories after a graceful stop and after kill -9, a backup, exports, and what the API answered.
+// All of it is invented, the secrets too.
+const (
+	releasedDir    = "testdata/released"
+	stopped        = "stopped"
+	killed         = "killed"
+	spareAccount   = "spare"
+	recordedEvents = 70 // more than a block of the ledger's index
+)
+
+var (
+	endings        = []string{stopped, killed}
+	outboxEvent    = client.Event{ID: "in-the-outbox", Account: spareAccount, Entities: []string{spareAccount}, Usage: client.Usage{"requests": 1}}
+	recordedPerson = client.SignIn{Email: "ann@north.test", Password: "seven invented ledgers walk"}
+)
+
+// recording is what a release answered, and the credentials that it gave out.
+type recording struct {
+	Service   string
+	Key       string `json:",omitempty"` // empty: it had no keys, members or checkpoints
+	Responses map[string]json.RawMessage
+}
+
+// eachRecording runs f for each directory below releasedDir with one of the endings.
+func eachRecording(t *testing.T, endings []string, f func(t *testing.T, dir string)) {
+	releases, err := os.ReadDir(releasedDir)
+	if err != nil || len(releases) < 2 {
+		t.Fatalf("%d releases are recorded: %v", len(releases), err)
+	}
+	for _, release := range releases {
+		for _, ending := range endings {
+			t.Run(release.Name()+"/"+ending, func(t *testing.T) { f(t, filepath.Join(releasedDir, release.Name(), ending)) })
+		}
+	}
+}
+
+// releasedCluster makes the places of three nodes, with the master key of all recordings.
+func releasedCluster(t *testing.T) *e2e.Cluster {
+	c := goldenCluster(t)
+	key := writeFile(t, filepath.Join(t.TempDir(), "master.key"), strings.Repeat("k", 32))
+	for _, n := range c.Nodes {
+		n.ExtraArgs = append(n.ExtraArgs, "--master-key-file", key, "--outbound-allow", "127.0.0.0/8")
+	}
+	return c
+}
+
+func TestDirectoriesOfEveryReleaseOpenWholeAndTakeANewNode(t *testing.T) {
+	e2e.NotShort(t)
+	eachRecording(t, endings, func(t *testing.T, dir string) {
+		t.Parallel()
+		c := releasedCluster(t)
+		unpack(t, filepath.Join(dir, "nodes.tar.gz"), c.Dir)
+		for i := range c.Nodes {
+			c.Start(i)
+		}
+		c.AddNode().ExtraArgs = c.Nodes[0].ExtraArgs
+		c.Start(3)
+		for i := range c.Nodes {
+			awaitVersion(c, i, fsm.LatestVersion)
+		}
+		for _, i := range []int{0, 2, 3} { // it was behind; it was ahead; it had nothing
+			compareResponses(c, i, dir)
+		}
+		e2e.Eventually(t, e2e.ReadyWithin, func() error {
+			var lines client.List[client.LedgerLine]
+			err := c.Get(0, "/v1/accounts/"+spareAccount+"/ledger", &lines)
+			if err == nil && (len(lines.Items) != 1 || lines.Items[0].EventID != outboxEvent.ID) {
+				err = fmt.Errorf("the event of the outbox is not in the ledger once: %+v", lines.Items)
+			}
+			return err
+		})
+		useAsBefore(c, dir)
+		replicasAgree(c)
+	})
+}
+
+func TestBackupsOfEveryReleaseRestoreWhole(t *testing.T) {
+	e2e.NotShort(t)
+	eachRecording(t, []string{stopped}, func(t *testing.T, dir string) {
+		t.Parallel()
+		c := releasedCluster(t)
+		c.Nodes = c.Nodes[:1]
+		c.Must("restore", "--node-id", c.Nodes[0].Name, "--data-dir", c.Nodes[0].Dir, "--in-doubt", "free", filepath.Join(dir, "backup.bursar"))
+		c.Start(0)
+		awaitVersion(c, 0, fsm.LatestVersion)
+		compareResponses(c, 0, dir)
+		useAsBefore(c, dir)
+	})
+}
+
+func TestExportsOfEveryReleaseVerifyUnlessChanged(t *testing.T) {
+	e2e.NotShort(t)
+	eachRecording(t, []string{stopped}, func(t *testing.T, dir string) {
+		c := &e2e.Cluster{T: t}
+		export := filepath.Join(dir, "ledger.ndjson")
+		c.Must("ledger", "verify", "--export", export)
+		changed := strings.Replace(string(readFile(t, export)), `"output_tokens":9`, `"output_tokens":8`, 1)
+		if code, said := c.Command("ledger", "verify", "--export", writeFile(t, filepath.Join(t.TempDir(), "x"), changed)); code == e2e.ExitDone || !strings.Contains(said, "1 faults") {
+			t.Errorf("a changed export: exit code %d\n%s", code, said)
+		}
+		if readRecording(t, dir).Key != "" {
+			c.Must("audit", "verify", "--checkpoint", filepath.Join(dir, "checkpoint"), "--key", filepath.Join(dir, "checkpoint.key"), "--trail", filepath.Join(dir, "audit.ndjson"))
+		}
+	})
+}
+
+// Replicas compare checksums of what they write. So this program can only run beside a release, or
+// finish its log, if it writes the same bytes for the same entries.
+func TestTheLogOfEveryReleaseIsAppliedAsThatReleaseDid(t *testing.T) {
+	eachRecording(t, []string{stopped}, func(t *testing.T, recorded string) {
+		dir := t.TempDir()
+		unpack(t, filepath.Join(recorded, "nodes.tar.gz"), dir)
+		theirs, ours := openState(t, filepath.Join(dir, "node-3")), openState(t, t.TempDir())
+		index, want := theirs.Checksum()
+		logs := openLog(t, filepath.Join(dir, "node-3"))
+		defer logs.Close()
+		entries := make([]fsm.Entry, index)
+		for i := range entries {
+			var l raft.Log
+			if err := logs.GetLog(uint64(i+1), &l); err != nil {
+				t.Fatal(err)
+			}
+			if entries[i] = (fsm.Entry{Index: l.Index, Term: l.Term}); l.Type == raft.LogCommand {
+				entries[i].Data = l.Data
+			}
+		}
+		for i := range slices.IndexFunc(entries, func(e fsm.Entry) bool { return fsm.IsLegacy(e.Data) }) {
+			if fsm.MayBeLegacy(entries[i].Data) {
+				entries[i].Data = fsm.RelabelLegacy(entries[i].Data)
+			}
+		}
+		if _, err := ours.Apply(entries); err != nil {
+			t.Fatal(err)
+		}
+		if _, got := ours.Checksum(); got != want || index < 30 {
+			t.Errorf("after %d entries the checksum is %016x, and the release had %016x", index, got, want)
+		}
+	})
+}
+
+func openState(t *testing.T, dataDir string) *fsm.Machine {
+	t.Helper()
+	m, err := fsm.Open(filepath.Join(dataDir, node.StateDir), fsm.Options{Logger: slog.New(slog.DiscardHandler), Modules: modules.All()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { m.Close() })
+	return m
+}
+
+func openLog(t *testing.T, dataDir string) *raftboltdb.BoltStore {
+	t.Helper()
+	logs, err := raftboltdb.New(raftboltdb.Options{Path: filepath.Join(dataDir, "raft", "raft.db"), MsgpackUseNewTimeFormat: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return logs
+}
+
+// awaitVersion waits until node i is ready, at a cluster version.
+func awaitVersion(c *e2e.Cluster, i int, want fsm.Version) {
+	c.T.Helper()
+	e2e.Eventually(c.T, e2e.ReadyWithin, func() error {
+		var status client.Cluster
+		if err := c.Ready(i); err != nil {
+			return err
+		}
+		if err := c.Get(i, "/v1/cluster", &status); err != nil || status.Version == int(want) {
+			return err
+		}
+		return fmt.Errorf("%s is at cluster version %d, want %d", c.Nodes[i].Name, status.Version, want)
+	})
+}
+
+// replicasAgree stops the cluster, brings every replica to the highest applied index, and compares them.
+func replicasAgree(c *e2e.Cluster) {
+	c.T.Helper()
+	c.StopAll()
+	var machines []*fsm.Machine
+	var highest uint64
+	for i, n := range c.Nodes {
+		machines = append(machines, openState(c.T, n.Dir))
+		if index, _ := machines[i].Applied(); index > highest {
+			highest = index
+			c.Nodes[0], c.Nodes[i], machines[0], machines[i] = c.Nodes[i], c.Nodes[0], machines[i], machines[0]
+		}
+	}
+	logs := openLog(c.T, c.Nodes[0].Dir)
+	defer logs.Close()
+	end, want := machines[0].Checksum()
+	for i, m := range machines {
+		for index, _ := m.Applied(); index < end; index++ {
+			var l raft.Log
+			if err := logs.GetLog(index+1, &l); err != nil {
+				c.T.Fatal(err)
+			}
+			if l.Type != raft.LogCommand {
+				l.Data = nil
+			}
+			if _, err := m.Apply([]fsm.Entry{{Index: l.Index, Term: l.Term, Data: l.Data}}); err != nil {
+				c.T.Fatal(err)
+			}
+		}
+		if _, sum := m.Checksum(); sum != want {
+			c.T.Errorf("at index %d, %s has checksum %016x and %s has %016x", end, c.Nodes[i].Name, sum, c.Nodes[0].Name, want)
+		}
+	}
+}
+
+// useAsBefore checks that old ids, limits, credentials and hashes still count, also after new writes.
+func useAsBefore(c *e2e.Cluster, dir string) {
+	t, recorded := c.T, readRecording(c.T, dir)
+	data, admin := "http://"+c.Nodes[0].HTTP, "http://"+c.Nodes[0].Admin
+	if said := c.Must("ingest", "--endpoint", data, "--admin", admin, "-f", filepath.Join(dir, "events.ndjson")); !strings.Contains(said, fmt.Sprint("accepted: 0, duplicates: ", recordedEvents)) {
+		t.Errorf("old events were sent again: %s", said)
+	}
+	service := *c
+	service.Token = recorded.Service
+	checks := map[client.Code]client.CheckRequest{
+		client.CodeBudgetExhausted: {Account: "north", Entities: []string{"ann"}, Usage: client.Usage{"gpu_time": 1}},
+		client.CodeOK:              {Account: "north", Entities: []string{"ann"}, Usage: client.Usage{"usd": 1}},
+	}
+	if recorded.Key != "" {
+		checks[client.CodeModelBlocked] = client.CheckRequest{Key: recorded.Key, Model: "x-1"}
+		if err := c.Call(http.MethodPost, admin+"/v1/session", recordedPerson, nil); err != nil {
+			t.Errorf("the old password: %v", err)
+		}
+		c.MustBursar(0, "audit", "verify", "--checkpoint", filepath.Join(dir, "checkpoint"), "--key", filepath.Join(dir, "checkpoint.key"))
+	}
+	for want, check := range checks {
+		var d client.CheckResponse
+		if service.Decided(0, "/v1/check", check, &d); d.Code != want {
+			t.Errorf("%+v: %s, want %s", check, d.Code, want)
+		}
+	}
+	c.Decided(0, "/v1/ingest", client.IngestRequest{Events: []client.Event{{ID: "new", Account: "north", Entities: []string{"ann"}, Model: "m", Usage: client.Usage{"input_tokens": 1}}}}, nil)
+	c.MustBursar(0, "entity", "set", "north", "new", "team")
+	c.MustBursar(0, "ledger", "verify")
+	c.MustBursar(0, "audit", "verify")
+	export := writeFile(t, filepath.Join(t.TempDir(), "ledger"), c.MustBursar(0, "ledger", "list", "north", "--oldest-first", "-o", "ndjson"))
+	c.Must("ledger", "verify", "--export", export)
+	auditChainsHold(c)
+}
+
+// auditChainsHold recomputes both chains as a customer's program does. The account's has all its entries.
+func auditChainsHold(c *e2e.Cluster) {
+	var all client.List[client.AuditEntry]
+	if err := c.Get(0, "/v1/audit?order=asc&limit=1000", &all); err != nil {
+		c.T.Fatal(err)
+	}
+	var before, own string
+	for _, e := range all.Items {
+		if hash, err := e.ChainHash(before); err != nil || hash != e.Hash {
+			c.T.Fatalf("entry %d has the hash %s, computed %s: %v", e.Seq, e.Hash, hash, err)
+		}
+		if before = e.Hash; e.Account == nil || *e.Account != "north" {
+			continue
+		}
+		hash, err := e.AccountChainHash(own)
+		if err != nil || hash != *e.AccountHash {
+			c.T.Fatalf("entry %d in the account's chain: %v", e.Seq, err)
+		}
+		own = hash
+	}
+	c.MustBursar(0, "audit", "verify", "--account", "north")
+}
+
+// compareResponses checks that node i still answers every value that the release did.
+func compareResponses(c *e2e.Cluster, i int, dir string) {
+	for path, body := range readRecording(c.T, dir).Responses {
+		var now json.RawMessage
+		e2e.Eventually(c.T, e2e.ReadyWithin, func() error { return c.Get(i, path, &now) })
+		grows := strings.Contains(path, "/audit?") || strings.HasSuffix(path, "/capabilities") || strings.HasSuffix(path, "/roles")
+		if lost := lostValue(decode(c.T, body), decode(c.T, now), grows); lost != "" {
+			c.T.Errorf("%s: %s%s", c.Nodes[i].Name, path, lost)
+		}
+	}
+}
+
+// volatile are the fields that a restart or the passing of time may change.
+var volatile = []string{"as_of", "applied_index", "leased", "leases", "in_doubt", "available", "last_used_at", "next", "bytes", "disk_bytes"}
+
+// lostValue says where is lacks a value of was, or returns "". It may have more fields; with grows, more items.
+func lostValue(was, is any, grows bool) string {
+	switch was := was.(type) {
+	case map[string]any:
+		is, _ := is.(map[string]any)
+		for name, v := range was {
+			if lost := lostValue(v, is[name], grows && name == "items"); lost != "" && !slices.Contains(volatile, name) {
+				return "." + name + lost
+			}
+		}
+	case []any:
+		is, _ := is.([]any)
+		if len(is) != len(was) && !grows {
+			return fmt.Sprintf(": %d items, were %d", len(is), len(was))
+		}
+		for i, v := range was {
+			if !grows {
+				if lost := lostValue(v, is[i], false); lost != "" {
+					return fmt.Sprintf("[%d]%s", i, lost)
+				}
+			} else if !slices.ContainsFunc(is, func(now any) bool { return lostValue(v, now, false) == "" }) {
+				return fmt.Sprintf(": %v is gone", v)
+			}
+		}
+	default:
+		if was != is {
+			return fmt.Sprintf(": %v, was %v", is, was)
+		}
+	}
+	return ""
+}
+
+func decode(t *testing.T, data []byte) (v any) {
+	t.Helper()
+	d := json.NewDecoder(bytes.NewReader(data))
+	d.UseNumber()
+	if err := d.Decode(&v); err != nil {
+		t.Fatal(err)
+	}
+	return v
+}
+
+func readRecording(t *testing.T, dir string) (r recording) {
+	t.Helper()
+	if err := json.Unmarshal(readFile(t, filepath.Join(dir, "recording.json")), &r); err != nil {
+		t.Fatal(err)
+	}
+	return r
+}
+
+func readFile(t *testing.T, path string) []byte {
+	t.Helper()
+	data, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return data
+}
