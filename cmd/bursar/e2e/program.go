@@ -114,11 +114,11 @@ func goCommand(verb string, args ...string) (string, error) {
 }
 
 // NotInstalled ends a test that lacks a tool which .ci/run installs. It skips the test, except with
-// CI=true, where a skipped test would pass for a green one.
+// BURSAR_REQUIRE_TOOLS, which .ci/run sets in CI, where a skipped test would pass for a green one.
 func NotInstalled(t testing.TB, why string) {
 	t.Helper()
-	if os.Getenv("CI") == "true" {
-		t.Fatalf("%s (with CI=true this is a failure; .ci/run installs it)", why)
+	if os.Getenv("BURSAR_REQUIRE_TOOLS") != "" {
+		t.Fatalf("%s (BURSAR_REQUIRE_TOOLS is set; .ci/run installs it)", why)
 	}
 	t.Skip(why)
 }
