@@ -24,6 +24,7 @@ var irregularActions = map[string]string{
 	"end-my-sessions":         "session.delete",
 	"finish-my-passkey":       "passkey.create",
 	"mark-exported":           "ledger.exported",
+	"merge-prices":            "prices.put",
 	"put-account-provider":    "provider.put",
 	"put-invoice-settings":    "invoice.put",
 	"put-member-roles":        "member.roles",

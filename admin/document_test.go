@@ -17,6 +17,11 @@ import (
 var contract = []string{
 	"PUT /v1/prices",
 	"GET /v1/prices",
+	"PATCH /v1/prices",
+	"GET /v1/prices/layers",
+	"GET /v1/prices/models",
+	"PUT /v1/prices/overrides/{model}",
+	"DELETE /v1/prices/overrides/{model}",
 	"PUT /v1/entity-types",
 	"GET /v1/entity-types",
 	"PUT /v1/capabilities",

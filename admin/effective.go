@@ -42,7 +42,7 @@ func (a *api) effective(_ context.Context, in *effectiveInput) (*answer[client.E
 	if err != nil {
 		return nil, err
 	}
-	book, err := a.presentBook()
+	book, err := a.bookAt(0)
 	if err != nil {
 		return nil, err
 	}

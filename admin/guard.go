@@ -41,7 +41,7 @@ func whoAsks(ctx context.Context) identity { return ctx.Value(identityKey{}).(id
 func (a *api) guard(rt *route, op *huma.Operation, w http.ResponseWriter, r *http.Request) (ctx context.Context, body []byte, err error) {
 	who, err := a.admit(rt, r)
 	if err == nil {
-		body, err = a.readInput(op, w, r)
+		body, err = a.readInput(rt, op, w, r)
 	}
 	stale := r.URL.Query().Get("consistency") == "stale" // a write with this parameter has been refused already
 	if err == nil && !rt.local && !stale {

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"bytes"
+	"cmp"
 	"io"
 	"net/http"
 	"time"
@@ -13,18 +14,20 @@ import (
 
 // readInput checks a request's query against op, and reads and checks its body. An empty body
 // counts as an empty object. The result fits op's schema.
-func (a *api) readInput(op *huma.Operation, w http.ResponseWriter, r *http.Request) ([]byte, error) {
+func (a *api) readInput(rt *route, op *huma.Operation, w http.ResponseWriter, r *http.Request) ([]byte, error) {
 	wrong := checkQuery(op, r.URL)
 	var body []byte
 	if takesBody(op) {
 		var err error
-		if body, err = readBody(w, r); err != nil {
+		if body, err = readBody(w, r, cmp.Or(rt.maxBody, maxBodyBytes)); err != nil {
 			return nil, err
 		}
 		if len(bytes.TrimSpace(body)) == 0 {
 			body = []byte("{}")
 		}
-		wrong = append(wrong, checkDocument(a.openapi.Components.Schemas, bodySchema(op), body)...)
+		if !rt.verbatim {
+			wrong = append(wrong, checkDocument(a.openapi.Components.Schemas, bodySchema(op), body)...)
+		}
 	}
 	if len(wrong) > 0 {
 		return nil, invalidFields(wrong)
@@ -32,16 +35,16 @@ func (a *api) readInput(op *huma.Operation, w http.ResponseWriter, r *http.Reque
 	return body, nil
 }
 
-// readBody reads at most maxBodyBytes within bodyTimeout. The server lifts the deadline at the end
+// readBody reads at most limit bytes within bodyTimeout. The server lifts the deadline at the end
 // of the body, so a write that waits for the cluster is not cut off.
-func readBody(w http.ResponseWriter, r *http.Request) ([]byte, error) {
-	tooLarge := newProblem(http.StatusRequestEntityTooLarge, codeTooLarge, "a request body may have at most %d bytes", maxBodyBytes)
+func readBody(w http.ResponseWriter, r *http.Request, limit int64) ([]byte, error) {
+	tooLarge := newProblem(http.StatusRequestEntityTooLarge, codeTooLarge, "a request body may have at most %d bytes", limit)
 	http.NewResponseController(w).SetReadDeadline(time.Now().Add(bodyTimeout)) // only recorders in tests do not support it
 	body, err := []byte(nil), error(nil)
-	if r.ContentLength <= maxBodyBytes {
-		body, err = io.ReadAll(io.LimitReader(r.Body, maxBodyBytes+1))
+	if r.ContentLength <= limit {
+		body, err = io.ReadAll(io.LimitReader(r.Body, limit+1))
 	}
-	if r.ContentLength > maxBodyBytes || len(body) > maxBodyBytes {
+	if r.ContentLength > limit || int64(len(body)) > limit {
 		// If the connection ended now, a caller that is still sending would never see the reason.
 		io.CopyN(io.Discard, r.Body, maxBodyDiscarded)
 		return nil, tooLarge

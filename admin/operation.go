@@ -19,7 +19,7 @@ import (
 //
 // The fields of an input have the tag path, query or header with the name of a parameter, and may have
 // default and the tags of huma.SchemaFromField. The field Body is the body of the request, and RawBody the
-// same as it was sent.
+// same as it was sent. A Body with the tag verbatim gets the bytes unchecked.
 //
 // The fields of an output have the tag header. The field Body is the body of the answer. An output without
 // one is a 204. An output of type stream writes the answer itself.
@@ -40,7 +40,8 @@ type stream struct {
 func (a *api) register(rt *route, op *huma.Operation, in, out reflect.Type, f func(context.Context, any) (any, error)) {
 	input, output := a.bindInput(op, in), a.bindOutput(op, out)
 	a.openapi.AddOperation(op)
-	a.mux.HandleFunc(op.Method+" "+op.Path, func(w http.ResponseWriter, r *http.Request) {
+	rt.verbatim = input.verbatim
+	a.mux.HandleFunc(rt.pattern(), func(w http.ResponseWriter, r *http.Request) {
 		ctx, body, err := a.guard(rt, op, w, r)
 		var given, made any
 		if err == nil {
@@ -68,6 +69,7 @@ type inputs struct {
 	of        reflect.Type
 	params    []param
 	body, raw []int // where the fields Body and RawBody are; nil: there are none
+	verbatim  bool
 }
 
 // param is a parameter of an operation.
@@ -86,7 +88,7 @@ func (a *api) bindInput(op *huma.Operation, t reflect.Type) *inputs {
 		case f.Name == "RawBody":
 			in.raw = f.Index
 		case f.Name == "Body":
-			in.body = f.Index
+			in.body, in.verbatim = f.Index, f.Tag.Get("verbatim") == "true"
 			op.RequestBody = &huma.RequestBody{
 				Required: f.Type.Kind() != reflect.Pointer,
 				Content:  map[string]*huma.MediaType{typeJSON: {Schema: huma.SchemaFromField(a.openapi.Components.Schemas, f, t.Name()+"Body")}},
@@ -148,7 +150,9 @@ func (in *inputs) read(r *http.Request, body []byte) (any, error) {
 	if in.raw != nil {
 		made.Elem().FieldByIndex(in.raw).SetBytes(body)
 	}
-	if in.body != nil {
+	if in.verbatim {
+		made.Elem().FieldByIndex(in.body).SetBytes(body)
+	} else if in.body != nil {
 		if err := json.Unmarshal(body, made.Elem().FieldByIndex(in.body).Addr().Interface()); err != nil {
 			return nil, invalidField("body", "cannot be read: %v", err)
 		}

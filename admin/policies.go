@@ -10,7 +10,6 @@ import (
 	"github.com/bursar-dev/bursar/enforcer/policy"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
-	"github.com/bursar-dev/bursar/fsm/price"
 )
 
 func (a *api) policyRoutes() {
@@ -95,7 +94,7 @@ func (a *api) putPolicy(ctx context.Context, in *putPolicyInput) (*answer[client
 	}
 	out, err := a.readPolicy(in.Account, in.ID)
 	if err == nil {
-		book, err := a.presentBook()
+		book, err := a.bookAt(0)
 		if err != nil {
 			return nil, err
 		}
@@ -105,17 +104,6 @@ func (a *api) putPolicy(ctx context.Context, in *putPolicyInput) (*answer[client
 		}
 	}
 	return out, err
-}
-
-// presentBook returns the prices in force now, or nil if there are none.
-func (a *api) presentBook() (*price.Book, error) {
-	var version fsm.PriceVersion
-	var ok bool
-	a.machine.View(func(v *fsm.View) { version, _, ok = v.PricesAt(now()) })
-	if !ok {
-		return nil, nil
-	}
-	return a.machine.PriceBook(version)
 }
 
 func (a *api) deletePolicy(ctx context.Context, in *policyInput) (*done, error) {

@@ -1,9 +1,9 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"encoding/hex"
-	"encoding/json"
 	"net/http"
 	"slices"
 	"time"
@@ -18,69 +18,107 @@ import (
 func (a *api) priceRoutes() {
 	const path = "/v1/prices"
 	handle(a, route{method: http.MethodGet, path: path, id: "get-prices", tag: "prices",
-		summary: "The price book: the version effective now, or another, and a list of all", reach: ofAny, needs: anyMember}, a.getPrices)
-	handle(a, route{method: http.MethodPut, path: path, id: "put-prices", tag: "prices",
-		summary: "Add a version to the price book: a price map in LiteLLM's format, as it is", reach: ofAll}, a.putPrices)
+		summary: "The imported prices: the version effective now, or another, and a list of all", reach: ofAny, needs: anyMember}, a.getPrices)
+	handle(a, route{method: http.MethodPut, path: path, id: "put-prices", tag: "prices", maxBody: price.MaxMapBytes,
+		summary: "Replace the imported prices with a price map in LiteLLM's format, of at most 32 MiB", reach: ofAll}, a.putPrices)
+	handle(a, route{method: http.MethodPatch, path: path, id: "merge-prices", tag: "prices", maxBody: price.MaxMapBytes,
+		summary: "Merge a price map into the imported prices; the models that it does not name stay", reach: ofAll}, a.mergePrices)
+	a.priceLayerRoutes()
 }
 
-// priceMap is a price map exactly as it was sent. No number in it becomes a float.
-type priceMap json.RawMessage
-
-// UnmarshalJSON keeps the text.
-func (m *priceMap) UnmarshalJSON(text []byte) error {
-	*m = slices.Clone(text)
-	return nil
-}
+// priceMap is a price map exactly as it was sent, and priceEntry one model of it. No number in them
+// becomes a float.
+type (
+	priceMap   []byte
+	priceEntry []byte
+)
 
 // Schema allows any object of objects. price.ParseMap finds the errors.
-func (priceMap) Schema(huma.Registry) *huma.Schema {
-	anything := &huma.Schema{}
-	for range maxJSONDepth {
-		anything = &huma.Schema{AdditionalProperties: anything}
-	}
+func (priceMap) Schema(r huma.Registry) *huma.Schema {
 	return &huma.Schema{
 		Type:                 huma.TypeObject,
 		Description:          "models by name, each with its prices in USD per unit; a name may have stars, and a model a list of aliases",
-		AdditionalProperties: &huma.Schema{Type: huma.TypeObject, AdditionalProperties: anything},
+		AdditionalProperties: priceEntry{}.Schema(r),
+	}
+}
+
+// Schema allows any object. price.ParseEntry finds the errors.
+func (priceEntry) Schema(huma.Registry) *huma.Schema {
+	return &huma.Schema{
+		Type: huma.TypeObject, AdditionalProperties: true,
+		Description: "prices in USD per unit by the keys of LiteLLM's format, such as input_cost_per_token",
 	}
 }
 
 type putPricesInput struct {
 	EffectiveAt time.Time `query:"effective_at" doc:"time of the first event it prices; left out: now, or for the first version the beginning of time"`
-	Body        priceMap
+	Body        priceMap  `verbatim:"true"`
+}
+
+// effectiveAt converts the parameter of that name. Zero means that the caller gave no time. A time
+// that early is refused as out of range.
+func effectiveAt(t time.Time) int64 {
+	if t.IsZero() {
+		return 0
+	}
+	return max(1, t.UnixMilli())
 }
 
 func (a *api) putPrices(ctx context.Context, in *putPricesInput) (*answer[client.StoredPrices], error) {
+	return a.importPrices(ctx, in, false)
+}
+
+func (a *api) mergePrices(ctx context.Context, in *putPricesInput) (*answer[client.StoredPrices], error) {
+	return a.importPrices(ctx, in, true)
+}
+
+func (a *api) importPrices(ctx context.Context, in *putPricesInput, merge bool) (*answer[client.StoredPrices], error) {
 	m, err := fsm.ParsePrices(in.Body)
 	if err != nil {
 		return nil, err
 	}
-	put := fsm.PutPrices{Entries: m.Entries}
-	if !in.EffectiveAt.IsZero() {
-		// Zero means that the caller gave no time. A time that early is refused as out of range.
-		put.EffectiveAt = max(1, in.EffectiveAt.UnixMilli())
-	}
-	digest, err := fsm.PriceDigest(m.Entries)
+	put := fsm.PutPrices{EffectiveAt: effectiveAt(in.EffectiveAt), Entries: m.Entries, Merge: merge}
+	_, old, err := a.importedAt(put.EffectiveAt)
 	if err != nil {
 		return nil, err
+	}
+	if a.machine.Version() < fsm.Version2 { // older nodes know neither the new keys nor how to merge
+		if m.Reduce(); merge {
+			put.Entries, put.Merge = price.Merge(old, m.Entries), false
+		}
 	}
 	if err := a.propose(ctx, put); err != nil {
 		return nil, err
 	}
-	out := &answer[client.StoredPrices]{Body: client.StoredPrices{Ignored: make([]client.IgnoredPrice, len(m.Ignored))}}
+	out := &answer[client.StoredPrices]{Index: a.applied(), Body: client.StoredPrices{Ignored: make([]client.IgnoredPrice, len(m.Ignored))}}
 	for i, ignored := range m.Ignored {
 		out.Body.Ignored[i] = client.IgnoredPrice(ignored)
 	}
-	out.Index, err = a.view(func(v *fsm.View) error {
-		for _, version := range slices.Backward(v.PriceVersions()) {
-			if version.Digest == digest {
-				out.Body.Prices = wirePrices(version, m.Entries)
-				break
-			}
+	version, entries, err := a.importedAt(put.EffectiveAt)
+	if err != nil {
+		return nil, err
+	}
+	book, err := a.bookAt(put.EffectiveAt)
+	if err != nil {
+		return nil, err
+	}
+	out.Body.Prices = wirePrices(version, entries)
+	for _, name := range price.Dropped(old, entries) {
+		out.Body.Dropped++
+		if m := priceOf(book, name); m == nil || !m.Entry().Priced() {
+			out.Body.Unpriced++
 		}
-		return nil
-	})
-	return out, err
+	}
+	return out, nil
+}
+
+// importedAt returns the version that is in force at a time, or now if that is 0, with its entries.
+func (a *api) importedAt(at int64) (version fsm.PriceVersion, entries []price.Entry, err error) {
+	a.machine.View(func(v *fsm.View) { version, _, _ = v.PricesAt(cmp.Or(at, priceTime(v))) })
+	if version.Version != 0 {
+		entries, err = a.machine.PriceMap(version.Version)
+	}
+	return version, entries, err
 }
 
 // maxPriceVersions bounds the versions that are listed.
@@ -88,7 +126,7 @@ const maxPriceVersions = 1_000
 
 type getPricesInput struct {
 	Version uint64 `query:"version" minimum:"1" doc:"a version; left out: the one effective now"`
-	Model   string `query:"model" doc:"only the entry that prices this model"`
+	Model   string `query:"model" doc:"only the entry that prices this model; without version it may be from any layer"`
 }
 
 func (a *api) getPrices(_ context.Context, in *getPricesInput) (*answer[client.PriceBook], error) {
@@ -97,7 +135,7 @@ func (a *api) getPrices(_ context.Context, in *getPricesInput) (*answer[client.P
 	var err error
 	out.Index, err = a.view(func(v *fsm.View) error {
 		all := v.PriceVersions()
-		version, _, _ = v.PricesAt(now())
+		version, _, _ = v.PricesAt(priceTime(v))
 		if n := in.Version; n != 0 {
 			if n > uint64(len(all)) {
 				return notFound("the price book has no version %d", n)
@@ -114,36 +152,37 @@ func (a *api) getPrices(_ context.Context, in *getPricesInput) (*answer[client.P
 	if err != nil {
 		return nil, err
 	}
-	if version.Version == 0 {
-		if in.Model != "" {
-			return nil, notFound("the price book has no version that is effective now")
+	var entries []price.Entry
+	switch {
+	case in.Model != "":
+		m, err := a.pricesOfModel(in, version)
+		if err != nil {
+			return nil, err
 		}
-		out.Body.Prices.Prices = json.RawMessage("{}")
-		return out, nil
-	}
-	entries, err := a.machine.PriceMap(version.Version)
-	if err == nil && in.Model != "" {
-		entries, err = a.pricesOfModel(version, entries, in.Model)
-	}
-	if err != nil {
-		return nil, err
+		entries, out.Body.Source = []price.Entry{*m.Entry()}, m.Layer().String()
+	case version.Version != 0:
+		if entries, err = a.machine.PriceMap(version.Version); err != nil {
+			return nil, err
+		}
 	}
 	out.Body.Prices = wirePrices(version, entries)
 	return out, nil
 }
 
 // pricesOfModel returns the entry that has a model's price.
-func (a *api) pricesOfModel(version fsm.PriceVersion, entries []price.Entry, model string) ([]price.Entry, error) {
-	book, err := a.machine.PriceBook(version)
-	if err != nil {
-		return nil, err
+func (a *api) pricesOfModel(in *getPricesInput, version fsm.PriceVersion) (*price.Model, error) {
+	if in.Version != 0 {
+		book, err := a.machine.PriceBook(version)
+		if m := priceOf(book, in.Model); m != nil || err != nil {
+			return m, err
+		}
+		return nil, notFound("version %d of the price book has no model %q", version.Version, in.Model)
 	}
-	found := book.Find([]byte(model))
-	if found == nil {
-		return nil, notFound("version %d of the price book has no model %q", version.Version, model)
+	book, err := a.bookAt(0)
+	if m := priceOf(book, in.Model); m != nil || err != nil {
+		return m, err
 	}
-	i := slices.IndexFunc(entries, func(e price.Entry) bool { return e.Name == found.Name })
-	return entries[i : i+1], nil
+	return nil, notFound("the price book has no model %q; give it a price with: bursar prices set", in.Model)
 }
 
 func wirePriceVersion(v fsm.PriceVersion) client.PriceVersion {
@@ -154,6 +193,9 @@ func wirePriceVersion(v fsm.PriceVersion) client.PriceVersion {
 }
 
 func wirePrices(v fsm.PriceVersion, entries []price.Entry) client.Prices {
+	if v.Version == 0 {
+		return client.Prices{Prices: price.AppendJSON(nil, entries)}
+	}
 	w := wirePriceVersion(v)
 	return client.Prices{
 		Version: &w.Version, EffectiveAt: w.EffectiveAt, CreatedAt: &w.CreatedAt, Models: w.Models, Digest: &w.Digest,

@@ -15,7 +15,7 @@ import (
 )
 
 const onePrice = `{"gpt": {"litellm_provider": "openai", "input_cost_per_token": 2.5e-06, "max_tokens": 5,
-	"search_context_cost_per_query": {"search_context_size_low": 0.01}, "ocr_cost_per_page": 1}, "claude-*": {"output_cost_per_token": 1}}`
+	"search_context_cost_per_query": {"search_context_size_low": 0.01}, "input_dbu_cost_per_token": 1}, "claude-*": {"output_cost_per_token": 1}}`
 
 // onePriceStored is onePrice as it is answered.
 const onePriceStored = `{"claude-*":{"output_cost_per_token":1},"gpt":{"litellm_provider":"openai","input_cost_per_token":0.0000025,` +
@@ -31,7 +31,7 @@ func TestPricesAreAnsweredAsStored(t *testing.T) {
 	if !strings.Contains(string(r.body), onePriceStored) || r.json["version"] != 1.0 || r.json["effective_at"] != nil || r.json["models"] != 2.0 {
 		t.Errorf("PUT: %s", r.body)
 	}
-	if d := cmp.Diff([]any{map[string]any{"field": "ocr_cost_per_page", "models": 1.0}}, r.json["ignored"]); d != "" {
+	if d := cmp.Diff([]any{map[string]any{"field": "input_dbu_cost_per_token", "models": 1.0}}, r.json["ignored"]); d != "" {
 		t.Error(d)
 	}
 	digest := r.json["digest"]
@@ -100,7 +100,7 @@ func TestMalformedPricesAreRefusedByModelAndField(t *testing.T) {
 			t.Errorf("%s: %d %s", tc.name, r.status, r.body)
 		}
 	}
-	if r := p.call(p.root, "PUT", "/v1/prices", `{"x":`+strings.Repeat(" ", maxBodyBytes)+`{}}`); r.status != 413 {
+	if r := p.call(p.root, "PUT", "/v1/prices", `{"x":`+strings.Repeat(" ", price.MaxMapBytes)+`{}}`); r.status != 413 {
 		t.Errorf("too large: %d %s", r.status, r.body)
 	}
 	if r := p.must("GET", "/v1/prices", ""); r.json["version"] != 1.0 {
@@ -150,8 +150,10 @@ func TestPricesAreForAllAccountsTogether(t *testing.T) {
 		if r := p.call(token, "GET", "/v1/prices", ""); r.status != tc.get {
 			t.Errorf("%s of %q gets %d", tc.role, tc.account, r.status)
 		}
-		if r := p.call(token, "PUT", "/v1/prices", onePrice); r.status != tc.put {
-			t.Errorf("%s of %q puts %d", tc.role, tc.account, r.status)
+		for _, write := range [][3]string{{"PUT", "", onePrice}, {"PATCH", "", onePrice}, {"PUT", "/overrides/m", `{"input_cost_per_token": 1}`}} {
+			if r := p.call(token, write[0], "/v1/prices"+write[1], write[2]); r.status != tc.put {
+				t.Errorf("%s of %q: %v is %d", tc.role, tc.account, write[:2], r.status)
+			}
 		}
 	}
 }

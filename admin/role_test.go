@@ -26,6 +26,11 @@ var roleMatrix = []roleCase{
 	{"PUT", "/v1/capabilities", `{"capabilities":[{"id":"images","unit":"image","decimals":0}]}`, 403, 403, 200, 200, 403, 403, 403, 403},
 	{"GET", "/v1/capabilities", "", 403, 200, 200, 200, 403, 200, 200, 200},
 	{"PUT", "/v1/prices", `{"gpt":{"input_cost_per_token":1}}`, 403, 403, 200, 200, 403, 403, 403, 403},
+	{"PATCH", "/v1/prices", `{"gpt":{"input_cost_per_token":1}}`, 403, 403, 200, 200, 403, 403, 403, 403},
+	{"PUT", "/v1/prices/overrides/m", `{"input_cost_per_token":1}`, 403, 403, 200, 200, 403, 403, 403, 403},
+	{"DELETE", "/v1/prices/overrides/none", "", 403, 403, 404, 404, 403, 403, 403, 403},
+	{"GET", "/v1/prices/layers", "", 403, 200, 200, 200, 403, 200, 200, 200},
+	{"GET", "/v1/prices/models", "", 403, 200, 200, 200, 403, 200, 200, 200},
 	{"GET", "/v1/prices", "", 403, 200, 200, 200, 403, 200, 200, 200},
 
 	{"GET", "/v1/accounts", "", 403, 200, 200, 200, 403, 200, 200, 200},

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/danielgtaylor/huma/v2"
 
@@ -28,11 +29,23 @@ type route struct {
 	keys  bool              // API keys may use it, too; its handler shows them only what is their own
 	parts bool              // a list: its handler leaves out what the caller may not read
 
+	rest     bool  // the last parameter of the path may have slashes
+	maxBody  int64 // bytes; 0: maxBodyBytes
+	verbatim bool  // the handler checks the body itself; register sets it
+
 	local bool // answered from this node's own knowledge, without the barrier
 }
 
 // writes reports whether the route changes anything.
 func (rt *route) writes() bool { return rt.method != http.MethodGet && !rt.reads }
+
+// pattern returns what the router matches the route by.
+func (rt *route) pattern() string {
+	if rt.rest {
+		return rt.method + " " + strings.TrimSuffix(rt.path, "}") + "...}"
+	}
+	return rt.method + " " + rt.path
+}
 
 // permission returns what the OpenAPI document says a caller needs. A route without a permission cannot be
 // registered, so a new one fails every test until it has one.

@@ -110,7 +110,7 @@ func wireSimulated(x *whatif.Refused) client.SimulatedRefusal {
 // proposal reads what a simulation proposes, as strictly as if it were written.
 func (a *api) proposal(in *simulateInput) (p *whatif.Proposal, warnings []string, err error) {
 	p = new(whatif.Proposal)
-	if p.Book, err = a.presentBook(); err != nil {
+	if p.Book, err = a.bookAt(0); err != nil {
 		return nil, nil, err
 	}
 	for i := range in.Body.Policies {

@@ -24,10 +24,12 @@ type Prices struct {
 	Prices      json.RawMessage `json:"prices"` // in LiteLLM's format: what it charges for, in plain decimal notation
 }
 
-// StoredPrices answers PUT /v1/prices.
+// StoredPrices answers PUT and PATCH /v1/prices.
 type StoredPrices struct {
 	Prices
-	Ignored []IgnoredPrice `json:"ignored" nullable:"false"` // fields that are about money and not charged
+	Ignored  []IgnoredPrice `json:"ignored" nullable:"false"` // fields that are about money and not charged
+	Dropped  int            `json:"dropped"`                  // models that had an imported price and have none now
+	Unpriced int            `json:"unpriced"`                 // those of them that no other layer has a price for
 }
 
 // IgnoredPrice is a field of a price map that no usage is charged by.
@@ -39,7 +41,48 @@ type IgnoredPrice struct {
 // PriceBook answers GET /v1/prices: the version asked for, and a list of all.
 type PriceBook struct {
 	Prices
-	Versions []PriceVersion `json:"versions" nullable:"false"` // newest first, the latest 1,000
+	Versions []PriceVersion `json:"versions" nullable:"false"`                         // newest first, the latest 1,000
+	Source   string         `json:"source,omitempty" enum:"override,imported,builtin"` // with a model: the layer that its entry is from
+}
+
+// The layers of the price book, the highest first.
+const (
+	SourceOverride = "override"
+	SourceImported = "imported"
+	SourceBuiltin  = "builtin"
+)
+
+// PriceLayers says what the layers of the price book have now.
+type PriceLayers struct {
+	Revision  uint64        `json:"revision"`           // rises with each change of an override or of the catalog
+	Overrides int           `json:"overrides"`          // models that have one
+	Imported  *PriceVersion `json:"imported,omitempty"` // nil: nothing is imported
+	Builtin   *PriceCatalog `json:"builtin,omitempty"`  // nil: the cluster does without the catalog
+}
+
+// PriceCatalog describes the built-in prices.
+type PriceCatalog struct {
+	Serial    uint64    `json:"serial"` // a newer catalog has a higher one
+	Source    string    `json:"source"` // where its facts are from
+	Models    int       `json:"models"`
+	CreatedAt time.Time `json:"created_at"` // when it entered the cluster
+}
+
+// ModelPrice is the entry of a name in the highest layer that has one.
+type ModelPrice struct {
+	Model  string          `json:"model"`
+	Source string          `json:"source" enum:"override,imported,builtin"`
+	Hides  []string        `json:"hides" nullable:"false"` // the lower layers that have the name, too
+	Prices json.RawMessage `json:"prices"`                 // its object in a price map, in USD for one unit
+}
+
+// PriceOverride is a model's prices in the highest layer.
+type PriceOverride struct {
+	Model       string          `json:"model"`
+	Revision    uint64          `json:"revision"`
+	EffectiveAt *time.Time      `json:"effective_at"` // nil: from the beginning of time
+	CreatedAt   time.Time       `json:"created_at"`
+	Prices      json.RawMessage `json:"prices"` // its object in a price map, in USD for one unit
 }
 
 // PriceTerm is one product of a ledger line's cost: Quantity / 10^Decimals units
@@ -50,5 +93,5 @@ type PriceTerm struct {
 	Field    string `json:"field"`    // of the price map, that Price stands in
 	Quantity int64  `json:"quantity"` // without the parts that are terms of their own
 	Decimals int    `json:"decimals"` // of the quantity
-	Price    string `json:"price"`    // USD for one unit, exact, in plain decimal notation
+	Price    string `json:"price"`    // USD for one unit, exact, in plain decimal notation; with the multipliers of speed, region and provider
 }

@@ -64,6 +64,9 @@ const (
 	actionTokenCreate      = "token.create"
 	actionTokenDelete      = "token.delete"
 	actionPricesPut        = "prices.put"
+	actionOverridePut      = "price_override.put"
+	actionOverrideDelete   = "price_override.delete"
+	actionCatalogPut       = "price_catalog.put"
 	actionLedgerPrefix     = "ledger." // followed by the kind of the correction
 	actionFinalize         = "statement.finalize"
 	actionInvoicePut       = "invoice.put"

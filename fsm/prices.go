@@ -10,7 +10,8 @@ import (
 	"github.com/bursar-dev/bursar/fsm/price"
 )
 
-// The price book is a list of versions. Each is a whole price map with the time from which it
+// The imported layer of the price book is a list of versions.
+// Each is a whole price map with the time from which it
 // counts. A version never changes and is never deleted, because ledger lines refer to it by number.
 // The state has the list; the maps stay on disk.
 
@@ -33,6 +34,15 @@ type PriceVersion struct {
 type PutPrices struct {
 	EffectiveAt int64         `msgpack:"e,omitempty"` // zero: from now on, or from the beginning of time for the first version
 	Entries     []price.Entry `msgpack:"p"`           // as price.ParseMap returns them
+	Merge       bool          `msgpack:"m,omitempty"` // the models of the version in force at that time stay, unless Entries has them
+}
+
+// Needs implements Versioned.
+func (c PutPrices) Needs() Version {
+	if c.Merge || !price.Basic(c.Entries) {
+		return Version2
+	}
+	return Version1
 }
 
 func (PutPrices) kind() kind { return kindPutPrices }
@@ -105,15 +115,7 @@ func (t *txn) applyPutPrices(c PutPrices) *Error {
 	if err := t.checkPrices(&c); err != nil {
 		return err
 	}
-	value, err := encodeValue(c.Entries)
-	if err != nil {
-		t.fail(err)
-		return nil
-	}
-	v := PriceVersion{
-		Version: uint64(len(t.s.prices)) + 1, EffectiveAt: c.EffectiveAt, CreatedAt: t.s.now,
-		Digest: sha256.Sum256(value), Models: len(c.Entries),
-	}
+	v := PriceVersion{Version: uint64(len(t.s.prices)) + 1, EffectiveAt: c.EffectiveAt, CreatedAt: t.s.now}
 	if v.EffectiveAt == 0 && len(t.s.prices) > 0 {
 		v.EffectiveAt = t.s.now
 	}
@@ -121,12 +123,23 @@ func (t *txn) applyPutPrices(c PutPrices) *Error {
 	var old []price.Entry
 	if i := t.s.prices.at(v.EffectiveAt); i >= 0 {
 		before = &t.s.prices[i]
-		if before.Digest == v.Digest {
-			return nil
-		}
 		if _, err := t.get(priceMapKey(before.Version), &old); err != nil {
 			return nil // the whole Apply call fails
 		}
+	}
+	if c.Merge {
+		c.Entries = price.Merge(old, c.Entries)
+		if err := t.checkPrices(&c); err != nil {
+			return err
+		}
+	}
+	var err error
+	if v.Digest, err = PriceDigest(c.Entries); err != nil {
+		t.fail(err)
+		return nil
+	}
+	if v.Models = len(c.Entries); before != nil && before.Digest == v.Digest {
+		return nil
 	}
 	doc := v.document()
 	doc.compare(old, c.Entries)
@@ -142,10 +155,17 @@ func (t *txn) applyPutPrices(c PutPrices) *Error {
 	return nil
 }
 
+func (t *txn) checkEffective(at int64) *Error {
+	if reach := MaxPast.Milliseconds(); at != 0 && (at < t.s.now-reach || at > t.s.now+reach) {
+		return invalid("effective_at", "lies more than %d days from now", int(MaxPast.Hours()/24))
+	}
+	return nil
+}
+
 // checkPrices returns why no version can be made of c, or nil.
 func (t *txn) checkPrices(c *PutPrices) *Error {
-	if reach := MaxPast.Milliseconds(); c.EffectiveAt != 0 && (c.EffectiveAt < t.s.now-reach || c.EffectiveAt > t.s.now+reach) {
-		return invalid("effective_at", "lies more than %d days from now", int(MaxPast.Hours()/24))
+	if err := t.checkEffective(c.EffectiveAt); err != nil {
+		return err
 	}
 	if len(c.Entries) == 0 {
 		return invalid("prices", "has no models")
@@ -175,6 +195,8 @@ func priceError(err error) *Error {
 	for _, f := range faults {
 		field := FieldError{Field: f.Model, Message: f.Message}
 		switch {
+		case f.Syntax:
+			field.Field = "body"
 		case f.Model == "":
 			field.Field = "prices"
 		case f.Field != "":
@@ -193,4 +215,13 @@ func ParsePrices(data []byte) (*price.Map, error) {
 		return nil, priceError(err)
 	}
 	return m, nil
+}
+
+// ParsePriceOverride reads one model's entry for PutPriceOverride. The error is as that of ParsePrices.
+func ParsePriceOverride(model string, data []byte) (price.Entry, error) {
+	e, err := price.ParseEntry(model, data)
+	if err != nil {
+		return e, priceError(err)
+	}
+	return e, nil
 }

@@ -2,7 +2,6 @@ package fsm
 
 import (
 	"encoding/hex"
-	"slices"
 
 	"github.com/bursar-dev/bursar/fsm/price"
 )
@@ -60,15 +59,11 @@ func (d *pricesDocument) compare(old, new []price.Entry) {
 			c.Added.add(new[0].Name)
 			new = new[1:]
 		default:
-			if !sameEntry(&old[0], &new[0]) {
+			if !old[0].Equal(&new[0]) {
 				c.Changed.add(new[0].Name)
 			}
 			old, new = old[1:], new[1:]
 		}
 	}
 	d.Changes = c
-}
-
-func sameEntry(a, b *price.Entry) bool {
-	return a.Provider == b.Provider && slices.Equal(a.Aliases, b.Aliases) && slices.Equal(a.Prices, b.Prices)
 }

@@ -148,7 +148,7 @@ func TestMalformedPricesNameModelAndField(t *testing.T) {
 		t.Error(d)
 	}
 	_, err = ParsePrices([]byte(`5`))
-	if e, ok = errors.AsType[*Error](err); !ok || e.Fields[0].Field != "prices" {
+	if e, ok = errors.AsType[*Error](err); !ok || e.Fields[0].Field != "body" {
 		t.Fatal(err)
 	}
 }

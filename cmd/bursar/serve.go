@@ -52,6 +52,9 @@ type serveCmd struct {
 	providerFlags
 	MasterKeyFile string `help:"File of 32 random bytes that encrypts the secrets which must be read back, such as providers' credentials. The same on all nodes; keep a copy apart from the backups." placeholder:"FILE" type:"path"`
 
+	BuiltinPrices bool   `help:"Price calls by the built-in catalog where no override or import has the model; --builtin-prices=false leaves it out. The same on all nodes." default:"true"`
+	PricesURL     string `name:"prices-url" help:"Replace the imported prices daily with the price map at this address. The same on all nodes. Default: never." placeholder:"URL"`
+
 	StopDelay   time.Duration `help:"At a stop, how long to go on answering with a red /readyz first, so that load balancers look away." default:"0s"`
 	StopTimeout time.Duration `help:"At a stop, how long shipping what is here and handing over may take in all." default:"30s"`
 }
@@ -69,7 +72,7 @@ SIGTERM stops gracefully: /readyz turns red, the outbox is shipped, leases are g
 // Validate implements kong's hook. It reports all errors at once. Each line names the flag and the
 // fix.
 func (c *serveCmd) Validate() error {
-	return errors.Join(c.validateIdentity(), c.validateAddresses(), c.validateCluster(), c.validateSecurity(), c.validateOutside(), c.validateStop())
+	return errors.Join(c.validateIdentity(), c.validateAddresses(), c.validateCluster(), c.validateSecurity(), c.validateOutside(), c.validatePrices(), c.validateStop())
 }
 
 func (c *serveCmd) validateIdentity() error {
@@ -203,6 +206,13 @@ func (c *serveCmd) validateOutside() error {
 	return errors.Join(err, wrong)
 }
 
+func (c *serveCmd) validatePrices() error {
+	if _, err := node.ParsePricesURL(c.PricesURL); c.PricesURL != "" && err != nil {
+		return fmt.Errorf("--prices-url: %w", err)
+	}
+	return nil
+}
+
 func (c *serveCmd) validateStop() error {
 	if c.StopDelay < 0 || c.StopTimeout <= 0 || c.StopDelay >= c.StopTimeout || c.StopTimeout > maxStopTimeout {
 		return fmt.Errorf("--stop-delay %v, --stop-timeout %v: the delay is part of the timeout and shorter, the timeout at most %v", c.StopDelay, c.StopTimeout, maxStopTimeout)
@@ -291,7 +301,9 @@ func (c *serveCmd) nodeConfig(log *slog.Logger) (node.NodeConfig, error) {
 		RootToken:       token,
 		StopDelay:       c.StopDelay,
 		Logger:          log,
+		NoBuiltinPrices: !c.BuiltinPrices,
 	}
+	config.PricesURL, _ = node.ParsePricesURL(c.PricesURL) // nil without one; Validate has refused a bad one
 	if c.MasterKeyFile != "" {
 		if config.MasterKey, err = vault.ReadMasterKey(c.MasterKeyFile); err != nil {
 			return node.NodeConfig{}, ctl.UsageError{Err: fmt.Errorf("--master-key-file: %w", err)}

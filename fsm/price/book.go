@@ -77,13 +77,17 @@ type layer struct {
 	folded folded
 }
 
-// Stack returns a book with the layers of all of the books, the highest of which comes first.
+// Stack returns a book with the layers of all of the books, the highest of which comes first. It
+// is nil if they have no model.
 func Stack(books ...*Book) *Book {
-	all := &Book{}
+	var layers []*layer
 	for _, b := range books {
-		all.layers = append(all.layers, b.stack()...)
+		layers = append(layers, b.stack()...)
 	}
-	return all
+	if layers = slices.DeleteFunc(layers, func(l *layer) bool { return len(l.models) == 0 }); len(layers) == 0 {
+		return nil
+	}
+	return &Book{layers: layers}
 }
 
 func (b *Book) stack() []*layer {
@@ -146,7 +150,7 @@ func NewLayer(kind Layer, entries []Entry) (*Book, error) {
 		}
 	}
 	for i := range entries {
-		if name := entries[i].Provider + "/" + entries[i].Name; entries[i].Provider != "" && b.names[name] == nil && !entries[i].glob() {
+		if name := entries[i].Provider + "/" + entries[i].Name; entries[i].Provider != "" && b.names[name] == nil && !entries[i].Glob() {
 			b.names[name] = &b.models[i]
 		}
 	}
@@ -157,7 +161,8 @@ func NewLayer(kind Layer, entries []Entry) (*Book, error) {
 	return &Book{layers: []*layer{b}}, nil
 }
 
-func (e *Entry) glob() bool { return strings.Contains(e.Name, "*") }
+// Glob reports whether the entry's name has a star.
+func (e *Entry) Glob() bool { return strings.Contains(e.Name, "*") }
 
 // compareGlobs sorts the glob with more letters first.
 func compareGlobs(a, b *Model) int {

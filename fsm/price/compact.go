@@ -103,7 +103,7 @@ func ParseCompact(text string) ([]Entry, error) {
 			return nil, fmt.Errorf("line %d %w", number, err)
 		}
 	}
-	slices.SortFunc(entries, func(a, b Entry) int { return strings.Compare(a.Name, b.Name) })
+	slices.SortFunc(entries, byName)
 	return entries, nil
 }
 

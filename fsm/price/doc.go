@@ -41,6 +41,8 @@
 //	search_queries_low            search_context_cost_per_query, search_context_size_low
 //	search_queries_high           search_context_cost_per_query, search_context_size_high
 //
+// The extended usages, which came with cluster version 2, are in usageTable.
+//
 // A part is counted in the whole as well, and charged once: 800 input_tokens of
 // which 300 are cached_tokens are 500 tokens at the input price and 300 at the
 // cache-read price. A whole that is less than its parts counts as their sum.
@@ -50,19 +52,25 @@
 //
 // A field may end with _above_<N>k_tokens: it counts for the whole call if its
 // input_tokens, parts included, are more than N thousand. It may then end with
-// _batches, _flex or _priority: it counts for calls of that service tier. Of the
+// _batches, _flex, _priority or _ultrafast: it counts for calls of that service tier. Of the
 // prices of one field the one with the highest threshold passed counts, and
 // there the one of the call's tier, else the standard one.
+//
+// # Two rules
+//
+// Of prices a call: it tries several names over the layers of a book, applies the multipliers of
+// speed and region, finds images by size and the fees of hosted tools, and says what is uncertain.
+// Find and Cost are the rule of cluster version 1. Old ledger lines are verified by it.
 //
 // # What is not priced
 //
 // Fields that are no prices are passed over: limits (max_…), supports_…, mode,
 // source, deprecation_date and so on. A field that is about money but feeds no
-// usage name (a name with cost, pric or multiplier in it that stands in no table
-// here, and provider_specific_entry) is passed over, too, and listed in
-// Map.Ignored, so that nobody takes it for charged.
+// usage name is listed in Map.Ignored. It stays with its entry as a gap, and Of marks
+// the calls that it applies to.
 //
-// Files: decimal.go (prices) · usage.go (the table above) · field.go (names of
-// price fields) · parse.go (the map) · book.go, known.go (models by name) · cost.go (terms
-// and sums).
+// Files: decimal.go (prices) · usage.go, field.go, gap.go (the tables of usages, price keys and
+// keys that are not implemented) · entry.go (one model) · parse.go, json.go (the map) · compact.go
+// (the catalog's form) · merge.go (maps together) · book.go, lookup.go, known.go (models by name) ·
+// call.go, image.go (what a call costs) · cost.go (terms and sums).
 package price

@@ -35,6 +35,7 @@ var gapRules = []gapRule{
 	{providerEntry + ".minimax_free_input_images", setOf(InputImages), "some input images are free"},
 	{providerEntry + ".volcengine_image", imagesMade, "prices by layer and resolution"},
 	{providerEntry + ".volcengine_video_frames", videosMade, "tokens by resolution"},
+	{fieldSearchUnit, searches, "a unit other than a query or a prompt"},
 	{"search_free_requests", searches, "a free allowance of the provider's account, which a call cannot know"},
 	{"explicit_cache_read_input_token_cost", setOf(CachedTokens), "usage does not say which cache was read"},
 	{"output_cost_per_image_*", imagesMade, "prices by a named resolution"},
@@ -67,7 +68,7 @@ func ruleOf(key string) gapRule {
 func KnownGap(key string) bool { return ruleOf(key).why != "" }
 
 // maxMarkBytes bounds the part of a mark that comes from a price map or a call.
-const maxMarkBytes = 56
+const maxMarkBytes = 58
 
 // markText returns text in a form that is safe in a mark, a metric and the compact form.
 func markText(text string) string {

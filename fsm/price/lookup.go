@@ -102,8 +102,11 @@ func (b *Book) follow(m *Model) *Model {
 	return nil
 }
 
+// Has reports whether a name can be the target of alias_of.
+func (b *Book) Has(name string) bool { return b.exactly(name) != nil }
+
 func (b *Book) exactly(name string) *Model {
-	for _, l := range b.layers {
+	for _, l := range b.stack() {
 		if m := l.names[name]; m != nil {
 			return m
 		}

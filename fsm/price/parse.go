@@ -1,13 +1,12 @@
 package price
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 )
@@ -20,16 +19,22 @@ type Fault struct {
 	Model   string // empty: the map as a whole
 	Field   string // empty: the model as a whole
 	Message string
+	Line    int  // of the text; 0: not known
+	Syntax  bool // the text is not a JSON object
 }
 
 func (f Fault) String() string {
+	line := ""
+	if f.Line > 0 {
+		line = fmt.Sprintf("line %d: ", f.Line)
+	}
 	switch {
 	case f.Model == "":
-		return "the price map " + f.Message
+		return line + "the price map " + f.Message
 	case f.Field == "":
-		return fmt.Sprintf("model %q %s", f.Model, f.Message)
+		return line + fmt.Sprintf("model %.300q %s", f.Model, f.Message)
 	}
-	return fmt.Sprintf("model %q, field %q %s", f.Model, f.Field, f.Message)
+	return line + fmt.Sprintf("model %.300q, field %.100q %s", f.Model, f.Field, f.Message)
 }
 
 // Faults are the errors in a price map, at most 20.
@@ -79,20 +84,19 @@ const (
 // name with stars prices every model that it matches. The field "aliases" lists further names for
 // the model. The error is of type Faults.
 func ParseMap(data []byte) (*Map, error) {
-	r := reader{ignored: map[string]int{}}
+	data, err := Document(data)
+	if err != nil {
+		return nil, err
+	}
+	r := reader{data: data, ignored: map[string]int{}}
 	var list []Entry
-	err := object(data, func(name string, value json.RawMessage) {
-		if name == sample {
-			return
-		}
-		if len(list) <= MaxModels { // one too many is enough for NewBook to refuse the map
-			list = append(list, r.entry(name, value))
+	starts := map[string]int{}
+	value{text: data}.members(func(name string, v value) {
+		if name != sample && len(list) <= MaxModels { // one too many is enough for NewBook to refuse the map
+			list, starts[name] = append(list, r.entry(name, v)), v.at
 		}
 	})
-	if err != nil {
-		return nil, Faults{{Message: err.Error()}}
-	}
-	slices.SortStableFunc(list, func(a, b Entry) int { return cmp.Compare(a.Name, b.Name) })
+	slices.SortStableFunc(list, byName)
 	if len(r.faults) > 0 {
 		return nil, r.faults
 	}
@@ -100,199 +104,214 @@ func ParseMap(data []byte) (*Map, error) {
 		return nil, Faults{{Message: "has no models"}}
 	}
 	if _, err := NewBook(list); err != nil {
+		faults, _ := errors.AsType[Faults](err)
+		for i, f := range faults {
+			if at, ok := starts[f.Model]; ok {
+				faults[i].Line = lineAt(data, at)
+			}
+		}
 		return nil, err
 	}
-	m := &Map{Entries: list}
-	for _, field := range slices.Sorted(maps.Keys(r.ignored)) {
-		m.Ignored = append(m.Ignored, Ignored{Field: field, Models: r.ignored[field]})
-	}
-	return m, nil
+	return &Map{Entries: list, Ignored: listIgnored(r.ignored)}, nil
 }
 
-// object calls f for each field of a JSON object, in order, including repeated ones.
-func object(data []byte, f func(name string, value json.RawMessage)) error {
-	d := json.NewDecoder(bytes.NewReader(data))
-	d.UseNumber()
-	first, err := d.Token()
+// ParseEntry reads the object that a price map has for one model. A person writes it, so a key that
+// looks like a price and is not known is an error, and so is an entry without a price. The error is
+// of type Faults.
+func ParseEntry(name string, data []byte) (Entry, error) {
+	data, err := Document(data)
 	if err != nil {
-		return syntaxProblem(err)
+		return Entry{}, err
 	}
-	if first != json.Delim('{') {
-		return errors.New("must be an object")
-	}
-	for d.More() {
-		name, err := d.Token()
-		if err != nil {
-			return syntaxProblem(err)
+	r := reader{data: data, ignored: map[string]int{}}
+	e := r.entry(name, value{text: data})
+	for _, key := range slices.Sorted(maps.Keys(r.ignored)) {
+		if !KnownGap(key) {
+			r.faults.add(name, key, "is not a known price; the common ones are input_cost_per_token and output_cost_per_token")
 		}
-		var value json.RawMessage
-		if err := d.Decode(&value); err != nil {
-			return syntaxProblem(err)
-		}
-		f(name.(string), value) // within an object, the token after More is a key
 	}
-	if _, err := d.Token(); err != nil {
-		return syntaxProblem(err)
+	if len(r.faults) == 0 && !e.Priced() {
+		r.faults.add(name, "", "has no price: give one, such as input_cost_per_token, or %s", fieldAliasOf)
 	}
-	if _, err := d.Token(); !errors.Is(err, io.EOF) {
-		return errors.New("is followed by something else")
+	if e.check(&r.faults); len(r.faults) > 0 {
+		return Entry{}, r.faults
 	}
-	return nil
+	return e, nil
 }
 
-func syntaxProblem(err error) error {
-	if s, ok := errors.AsType[*json.SyntaxError](err); ok {
-		return fmt.Errorf("is not valid JSON at byte %d: %w", s.Offset, err)
+func listIgnored(models map[string]int) (list []Ignored) {
+	for _, field := range slices.Sorted(maps.Keys(models)) {
+		list = append(list, Ignored{Field: field, Models: models[field]})
 	}
-	return fmt.Errorf("is not valid JSON: %w", err)
+	return list
 }
 
 // reader reads the entries of one map.
 type reader struct {
+	data    []byte
 	faults  Faults
 	ignored map[string]int
 }
 
-func (r *reader) entry(name string, value json.RawMessage) Entry {
-	e := Entry{Name: name}
+func (r *reader) fault(e *Entry, field string, v value, message string) {
+	if len(r.faults) < maxFaults {
+		r.faults = append(r.faults, Fault{Model: e.Name, Field: field, Message: message, Line: lineAt(r.data, v.at)})
+	}
+}
+
+// object calls f for each member of an entry, or of its member outer.
+func (r *reader) object(e *Entry, outer string, v value, f func(e *Entry, name string, v value)) {
 	seen := map[string]bool{}
-	err := object(value, func(field string, value json.RawMessage) {
-		if seen[field] {
-			r.faults.add(name, field, "is given twice")
-			return
+	ok := v.members(func(name string, member value) {
+		if outer != "" {
+			name = outer + "." + name
 		}
-		seen[field] = true
-		r.field(&e, field, value)
+		switch {
+		case seen[name]:
+			r.fault(e, name, member, "is given twice")
+		case !member.null():
+			f(e, name, member)
+		}
+		seen[name] = true
 	})
-	if err != nil {
-		r.faults.add(name, "", "%s", err)
+	if !ok {
+		r.fault(e, outer, v, "must be an object")
+	}
+}
+
+func (r *reader) entry(name string, v value) Entry {
+	e := Entry{Name: name}
+	var tiered *value
+	r.object(&e, "", v, func(e *Entry, name string, v value) {
+		if name == fieldTiered {
+			tiered = &v
+		} else {
+			r.field(e, name, v)
+		}
+	})
+	if tiered != nil && !e.addTiers(tiered.text) {
+		r.gap(&e, fieldTiered)
 	}
 	slices.SortFunc(e.Prices, func(a, b Price) int { return cmp.Compare(a.Field, b.Field) })
+	slices.Sort(e.Gaps)
+	e.Gaps = slices.Compact(e.Gaps)
+	e.Gaps = e.Gaps[:min(len(e.Gaps), maxGaps)]
+	if e.SearchUnit == "" && e.searchesByPrompt() {
+		e.SearchUnit = perPrompt
+	}
 	return e
 }
 
-func (r *reader) field(e *Entry, name string, value json.RawMessage) {
-	switch {
-	case name == fieldProvider:
-		if json.Unmarshal(value, &e.Provider) != nil {
-			r.faults.add(e.Name, name, "must be a string")
+// searchesByPrompt reports whether the map means per_prompt where it names no unit. It does for
+// Google's own models only.
+func (e *Entry) searchesByPrompt() bool {
+	google := e.Provider == "gemini" || strings.HasPrefix(e.Provider, "vertex_ai") && strings.Contains(e.Name, "gemini")
+	return google && slices.ContainsFunc(e.Prices, func(p Price) bool { return p.Field.base() == baseSearchMedium })
+}
+
+func (r *reader) field(e *Entry, name string, v value) {
+	into := func(target any, want string) {
+		if json.Unmarshal(v.text, target) != nil {
+			r.fault(e, name, v, "must be "+want)
 		}
-	case name == fieldAliases:
-		if json.Unmarshal(value, &e.Aliases) != nil {
-			r.faults.add(e.Name, name, "must be a list of names")
+	}
+	switch name {
+	case fieldProvider:
+		into(&e.Provider, "a string")
+	case fieldAliasOf:
+		into(&e.AliasOf, "the name of a model")
+	case fieldAliases:
+		into(&e.Aliases, "a list of names")
+	case fieldGaps:
+		var keys []string
+		into(&keys, "a list of names")
+		for _, key := range keys {
+			r.gap(e, key)
 		}
-	case name == searchContext:
-		r.searchPrices(e, value)
+	case fieldSearchUnit:
+		if into(&e.SearchUnit, "a string"); e.SearchUnit != perQuery && e.SearchUnit != perPrompt {
+			e.SearchUnit = ""
+			r.gap(e, name)
+		}
+	case searchContext, providerEntry:
+		r.object(e, name, v, r.price)
 	default:
-		r.price(e, name, value)
+		r.price(e, name, v)
 	}
 }
 
-// searchPrices reads the prices of a search, by the size of its context.
-func (r *reader) searchPrices(e *Entry, value json.RawMessage) {
-	if string(value) == "null" {
-		return
-	}
-	seen := map[string]bool{}
-	err := object(value, func(size string, value json.RawMessage) {
-		name := searchContext + "." + size
-		if seen[size] {
-			r.faults.add(e.Name, name, "is given twice")
-			return
-		}
-		seen[size] = true
-		r.price(e, name, value)
-	})
-	if err != nil {
-		r.faults.add(e.Name, searchContext, "%s", err)
-	}
-}
-
-// price reads a field if it is a price. null is not one.
-func (r *reader) price(e *Entry, name string, value json.RawMessage) {
+// price reads a field if it is a price.
+func (r *reader) price(e *Entry, name string, v value) {
 	f, ok := ParseField(name)
-	switch {
-	case !ok || f.Extended():
+	if !ok {
 		if aboutMoney(name) {
-			r.ignored[name]++
+			r.gap(e, name)
 		}
 		return
-	case string(value) == "null":
-		return
-	case value[0] != '-' && (value[0] < '0' || value[0] > '9'):
-		r.faults.add(e.Name, name, "must be a number")
-		return
 	}
-	d, err := ParseDecimal(string(value))
-	if err != nil {
-		r.faults.add(e.Name, name, "%s", err)
-		return
+	d, err := ParseDecimal(string(v.text))
+	switch {
+	case !v.number():
+		r.fault(e, name, v, "must be a number")
+	case err != nil:
+		r.fault(e, name, v, err.Error())
+	case f.base().multiplier() && d.Coef == 0:
+		r.fault(e, name, v, "is a multiplier and must be more than 0")
+	default:
+		e.Prices = append(e.Prices, Price{Field: f, Value: d})
 	}
-	e.Prices = append(e.Prices, Price{Field: f, Value: d})
 }
 
-// aboutMoney reports whether a reader may take an ignored field for a price.
-func aboutMoney(name string) bool {
-	return strings.Contains(name, "cost") || strings.Contains(name, "pric") ||
-		strings.Contains(name, "multiplier") || name == "provider_specific_entry"
+// gap notes a key about money that is no price field.
+func (r *reader) gap(e *Entry, key string) {
+	applies := ruleOf(key).applies != 0
+	if applies {
+		e.Gaps = append(e.Gaps, cmp.Or(markText(key), "_"))
+	}
+	if applies || !strings.HasPrefix(key, providerEntry) {
+		r.ignored[fmt.Sprintf("%.100s", key)]++
+	}
 }
 
-// AppendJSON appends entries as a price map, from which ParseMap makes the same entries. Prices are
-// in plain decimal notation.
-func AppendJSON(b []byte, entries []Entry) []byte {
-	b = append(b, '{')
-	for i := range entries {
-		if i > 0 {
-			b = append(b, ',')
-		}
-		b = append(appendString(b, entries[i].Name), ':')
-		b = entries[i].appendJSON(b)
-	}
-	return append(b, '}')
+var moneyWords = []string{"cost", "pric", "multiplier", "billing", "uplift", "discount", "surcharge", "_fee", "free_", providerEntry}
+
+// aboutMoney reports whether a key may change what a call costs.
+func aboutMoney(key string) bool {
+	key = strings.ToLower(key)
+	return !strings.HasPrefix(key, "supports_") && slices.ContainsFunc(moneyWords, func(word string) bool { return strings.Contains(key, word) })
 }
 
-func (e *Entry) appendJSON(b []byte) []byte {
-	b = append(b, '{')
-	next := func(name string) {
-		if b[len(b)-1] != '{' {
-			b = append(b, ',')
+// addTiers adds tiered_pricing, a list of prices by range of input tokens, as prices above
+// thresholds. A price that the entry has as a key of its own stays. If the list says anything else,
+// it adds nothing and returns false.
+func (e *Entry) addTiers(text []byte) bool {
+	var list []map[string]json.RawMessage
+	if json.Unmarshal(text, &list) != nil {
+		return false
+	}
+	prices := slices.Clone(e.Prices)
+	for _, tier := range list {
+		var bounds []json.Number
+		if json.Unmarshal(tier["range"], &bounds) != nil || len(bounds) != 2 {
+			return false
 		}
-		b = append(appendString(b, name), ':')
-	}
-	if e.Provider != "" {
-		next(fieldProvider)
-		b = appendString(b, e.Provider)
-	}
-	if len(e.Aliases) > 0 {
-		next(fieldAliases)
-		for i, a := range e.Aliases {
-			b = append(b, "[,"[min(i, 1)])
-			b = appendString(b, a)
+		from, err := ParseDecimal(bounds[0].String() + "e-3")
+		if err != nil || from.Scale > 0 || from.Coef > math.MaxUint16 {
+			return false
 		}
-		b = append(b, ']')
-	}
-	var nested []Price
-	for _, p := range e.Prices {
-		if strings.Contains(p.Field.String(), searchContext+".") {
-			nested = append(nested, p)
-			continue
+		delete(tier, "range")
+		for name, number := range tier {
+			f, ok := ParseField(name)
+			d, err := ParseDecimal(string(number))
+			if !ok || err != nil || f.over() > 0 || f.base().multiplier() {
+				return false
+			}
+			f = newField(f.base(), uint16(from.Coef), f.tier())
+			if !slices.ContainsFunc(prices, func(p Price) bool { return p.Field == f }) {
+				prices = append(prices, Price{Field: f, Value: d})
+			}
 		}
-		next(p.Field.String())
-		b = append(b, p.Value.String()...)
 	}
-	if len(nested) > 0 {
-		next(searchContext)
-		b = append(b, '{')
-		for _, p := range nested {
-			next(strings.TrimPrefix(p.Field.String(), searchContext+"."))
-			b = append(b, p.Value.String()...)
-		}
-		b = append(b, '}')
-	}
-	return append(b, '}')
-}
-
-func appendString(b []byte, s string) []byte {
-	quoted, _ := json.Marshal(s) // a string can be encoded
-	return append(b, quoted...)
+	e.Prices = prices
+	return true
 }

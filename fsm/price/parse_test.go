@@ -90,27 +90,57 @@ func TestWhatIsNoPriceIsPassedOver(t *testing.T) {
 	m, err := ParseMap([]byte(`{"sample_spec": {"input_cost_per_token": "the price of a token"}, "m": {
 		"max_tokens": 4096, "mode": "chat", "supports_vision": true, "supported_endpoints": ["/v1"], "source": "x", "rpm": 5,
 		"input_cost_per_token": 1e-06, "output_cost_per_token": null, "search_context_cost_per_query": null,
-		"ocr_cost_per_page": 0.5, "input_cost_per_pixel": 1e-08, "tiered_pricing": [{"range": [0, 1]}],
-		"regional_processing_uplift_multiplier_eu": 1.1, "provider_specific_entry": {"fast": 2.0}}}`))
+		"ocr_cost_per_credit": 0.5, "input_dbu_cost_per_token": 1e-08, "tiered_pricing": [{"max_results_range": [0, 1]}],
+		"provider_specific_entry": {"slow": 0.5, "realtime_ga_only": 1}}}`))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if d := cmp.Diff([]Entry{{Name: "m", Prices: []Price{{Field: newField(baseInput, 0, Standard), Value: Decimal{Coef: 1, Scale: 6}}}}},
-		m.Entries); d != "" {
+	if d := cmp.Diff([]Entry{{
+		Name: "m", Prices: []Price{{Field: newField(baseInput, 0, Standard), Value: Decimal{Coef: 1, Scale: 6}}},
+		Gaps: []string{"ocr_cost_per_credit", "provider_specific_entry.slow", "tiered_pricing"},
+	}}, m.Entries); d != "" {
 		t.Error(d)
 	}
-	want := []Ignored{{"input_cost_per_pixel", 1}, {"ocr_cost_per_page", 1}, {"provider_specific_entry", 1},
-		{"regional_processing_uplift_multiplier_eu", 1}, {"tiered_pricing", 1}}
+	want := []Ignored{{"input_dbu_cost_per_token", 1}, {"ocr_cost_per_credit", 1}, {"provider_specific_entry.slow", 1}, {"tiered_pricing", 1}}
 	if d := cmp.Diff(want, m.Ignored); d != "" {
 		t.Error(d)
 	}
 }
 
-func TestNoPriceOfTheRealMapIsPassedOver(t *testing.T) {
+func TestNoPriceOfTheRealMapIsPassedOverUnlessTheClusterIsOld(t *testing.T) {
 	_, m, _ := realMap(t)
-	want := []Ignored{{"provider_specific_entry", 10}, {"regional_processing_uplift_multiplier_eu", 19}, {"regional_processing_uplift_multiplier_us", 19}}
-	if d := cmp.Diff(want, m.Ignored); d != "" {
-		t.Error(d)
+	if len(m.Ignored) > 0 || Basic(m.Entries) {
+		t.Errorf("ignored: %v; basic: %v", m.Ignored, Basic(m.Entries))
+	}
+	if m.Reduce(); !Basic(m.Entries) || !slices.Contains(m.Ignored, Ignored{"regional_processing_uplift_multiplier_eu", 19}) {
+		t.Errorf("reduced, ignored: %v; basic: %v", m.Ignored, Basic(m.Entries))
+	}
+}
+
+func TestFaultsNameTheirLine(t *testing.T) {
+	for _, third := range []string{
+		`"b": {"input_cost_per_token": 1,}}`, `"b": {"input_cost_per_token": "1"}}`, `"a": {}}`, `"b": {}`, "\"\xff\": {}}", `"b": {}} x`,
+		`"b": {"provider_specific_entry": {"fast": 0}}}`,
+	} {
+		if _, err := ParseMap([]byte("{\r\n\"a\": {},\r\n" + third)); err == nil || !strings.HasPrefix(err.Error(), "line 3: ") {
+			t.Errorf("%s: %v", third, err)
+		}
+	}
+}
+
+func TestMapsThatWindowsSavedAreRead(t *testing.T) {
+	for _, data := range []string{"\ufeff{\"m\":{}}", "\xff\xfe{\x00\"\x00m\x00\"\x00:\x00{\x00}\x00}\x00"} {
+		if m, err := ParseMap([]byte(data)); err != nil || m.Entries[0].Name != "m" {
+			t.Errorf("%q: %v", data, err)
+		}
+	}
+}
+
+func TestMergeTakesNamesFromOldAliases(t *testing.T) {
+	old := []Entry{{Name: "a", Aliases: []string{"b", "x", "y"}}, {Name: "c", Provider: "old"}}
+	got := Merge(old, []Entry{{Name: "b"}, {Name: "c", Aliases: []string{"x"}}})
+	if d := cmp.Diff([]Entry{{Name: "a", Aliases: []string{"y"}}, {Name: "b"}, {Name: "c", Aliases: []string{"x"}}}, got); d != "" || len(old[0].Aliases) != 3 {
+		t.Error(d, old)
 	}
 }
 
@@ -165,6 +195,7 @@ func TestModelIsFoundByNameAliasProviderAndGlob(t *testing.T) {
 func FuzzParseMap(f *testing.F) {
 	f.Add([]byte(`{"m": {"input_cost_per_token": 1e-06, "aliases": ["x"], "litellm_provider": "p"}}`))
 	f.Add([]byte(`{"m*": {"search_context_cost_per_query": {"search_context_size_low": 0.01}}}`))
+	f.Add([]byte(conditionPrices))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		m, err := ParseMap(data)
 		if err != nil {
@@ -177,9 +208,12 @@ func FuzzParseMap(f *testing.F) {
 			t.Fatalf("a map that was read is refused: %v", err)
 		}
 		again, err := ParseMap(AppendJSON(nil, m.Entries))
-		if err != nil || !slices.EqualFunc(m.Entries, again.Entries, func(a, b Entry) bool {
-			return a.Name == b.Name && a.Provider == b.Provider && slices.Equal(a.Aliases, b.Aliases) && slices.Equal(a.Prices, b.Prices)
-		}) {
+		for i := 0; err == nil && i < len(m.Entries); i++ {
+			if !m.Entries[i].Equal(&again.Entries[i]) {
+				err = fmt.Errorf("%+v is %+v", m.Entries[i], again.Entries[i])
+			}
+		}
+		if err != nil {
 			t.Fatalf("written and read again: %v", err)
 		}
 	})

@@ -2,8 +2,10 @@ package ctl
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -16,20 +18,21 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/fsm/price"
 )
 
 type pricesCmd struct {
-	Import   pricesImportCmd   `cmd:"" help:"Add a version to the price book: a price map in LiteLLM's format."`
-	List     pricesListCmd     `cmd:"" help:"List the models of a version and what a million tokens cost."`
+	List     pricesListCmd     `cmd:"" help:"List the models, what a million tokens cost, and where each price is from."`
 	Show     pricesShowCmd     `cmd:"" help:"Show all prices of a model."`
-	Versions pricesVersionsCmd `cmd:"" help:"List the versions of the price book, newest first."`
+	Set      pricesSetCmd      `cmd:"" help:"Override the prices of a model."`
+	Unset    pricesUnsetCmd    `cmd:"" help:"End the override of a model."`
+	Import   pricesImportCmd   `cmd:"" help:"Merge a price map in LiteLLM's format into the imported prices."`
+	Versions pricesVersionsCmd `cmd:"" help:"List the versions of the imported prices, newest first."`
 }
-
-// maxPriceMap is the contract's bound of a price map, in bytes.
-const maxPriceMap = 4 << 20
 
 type pricesImportCmd struct {
 	File        string `arg:"" help:"Price map, as LiteLLM's model_prices_and_context_window.json; - reads standard input."`
+	Replace     bool   `help:"Drop the imported models that the file does not have, and say how many lose their price."`
 	EffectiveAt moment `help:"Time of the first event it prices; now if left out." placeholder:"TIME"`
 	AdminFlags
 }
@@ -68,8 +71,15 @@ func (c *pricesImportCmd) Run(ctx context.Context, k *kong.Context) error {
 		return UsageError{fmt.Errorf("%s: %w", c.File, err)}
 	}
 	return c.With(k, func(s *Conn) error {
+		if !c.Replace {
+			return table(s, storedPricesColumns).one(s.MergePrices(ctx, data, c.EffectiveAt.Time))
+		}
 		stored, err := s.PutPrices(ctx, data, c.EffectiveAt.Time)
-		return table(s, storedPricesColumns).one(stored, err)
+		if err = table(s, storedPricesColumns).one(stored, err); err != nil || s.Format == OutputJSON {
+			return err
+		}
+		_, err = fmt.Fprintf(s.Out, "Models that lose their price: %d. Dropped, but priced by another entry: %d.\n", stored.Unpriced, stored.Dropped-stored.Unpriced)
+		return err
 	})
 }
 
@@ -79,31 +89,30 @@ func readPriceMap(path string) (json.RawMessage, error) {
 		return nil, err
 	}
 	defer in.Close()
-	data, err := io.ReadAll(io.LimitReader(in, maxPriceMap+1))
-	switch {
-	case err != nil:
+	data, err := io.ReadAll(io.LimitReader(in, price.MaxMapBytes+1))
+	if err != nil {
 		return nil, err
-	case len(data) > maxPriceMap:
-		return nil, fmt.Errorf("it has more than %d bytes", maxPriceMap)
-	case !json.Valid(data):
-		return nil, fmt.Errorf("it is not valid JSON")
 	}
-	return data, nil
+	return price.Document(data)
 }
 
 // versionFlag chooses a version.
 type versionFlag struct {
-	Version uint64 `help:"Version of the price book; the one effective now if left out." placeholder:"N"`
+	Version uint64 `help:"Only this version of the imported prices; all layers as they are now if left out." placeholder:"N"`
 }
 
 type pricesListCmd struct {
+	Search string `arg:"" optional:"" help:"Only models whose name or provider has these words."`
+	Source string `help:"Only prices from this layer: override, imported or builtin." placeholder:"LAYER"`
 	versionFlag
 	AdminFlags
 }
 
 // modelRow is a model with its most common prices.
 type modelRow struct {
-	Name     string
+	Name     string      `json:"-"`
+	Source   string      `json:"-"`
+	AliasOf  string      `json:"alias_of"`
 	Provider string      `json:"litellm_provider"`
 	Input    json.Number `json:"input_cost_per_token"`
 	Cached   json.Number `json:"cache_read_input_token_cost"`
@@ -116,11 +125,17 @@ var modelColumns = []column[modelRow]{
 	{title: "INPUT", number: true, cell: func(r modelRow) string { return perMillion(r.Input) }},
 	{title: "CACHED", number: true, cell: func(r modelRow) string { return perMillion(r.Cached) }},
 	{title: "OUTPUT", number: true, cell: func(r modelRow) string { return perMillion(r.Output) }},
+	{title: "SOURCE", cell: func(r modelRow) string {
+		if r.AliasOf != "" {
+			return r.Source + ", as " + r.AliasOf
+		}
+		return r.Source
+	}},
 }
 
 // perMillion writes the price of a million units in USD, exactly.
-func perMillion(price json.Number) string {
-	n, ok := new(big.Rat).SetString(price.String())
+func perMillion(usd json.Number) string {
+	n, ok := new(big.Rat).SetString(usd.String())
 	if !ok {
 		return ""
 	}
@@ -129,26 +144,46 @@ func perMillion(price json.Number) string {
 }
 
 func (c *pricesListCmd) Run(ctx context.Context, k *kong.Context) error {
+	if c.Version != 0 && (c.Search != "" || c.Source != "") {
+		return UsageError{errors.New("--version lists a whole version: leave out the search and --source")}
+	}
 	return c.With(k, func(s *Conn) error {
 		book, err := s.Prices(ctx, client.PricesFilter{Version: c.Version})
 		if err != nil {
 			return err
 		}
-		if s.Format == OutputJSON {
-			return WriteJSON(s.Out, book)
-		}
-		var models map[string]modelRow
-		if err := json.Unmarshal(book.Prices.Prices, &models); err != nil {
+		items, err := c.models(ctx, s, book)
+		if err != nil {
 			return err
 		}
-		rows := make([]modelRow, 0, len(models))
-		for _, name := range slices.Sorted(maps.Keys(models)) {
-			row := models[name]
-			row.Name = name
-			rows = append(rows, row)
+		if s.Format == OutputJSON {
+			return WriteJSON(s.Out, struct {
+				client.PriceBook
+				Items []client.ModelPrice `json:"items"`
+			}{book, append([]client.ModelPrice{}, items...)})
+		}
+		rows := make([]modelRow, len(items))
+		for i, m := range items {
+			rows[i] = modelRow{Name: m.Model, Source: m.Source}
+			if err := json.Unmarshal(m.Prices, &rows[i]); err != nil {
+				return err
+			}
 		}
 		return table(s, modelColumns).list(rows, nil)
 	})
+}
+
+// models returns what the flags select: the models of book, or those of all layers.
+func (c *pricesListCmd) models(ctx context.Context, s *Conn, book client.PriceBook) (items []client.ModelPrice, err error) {
+	if c.Version == 0 {
+		return client.Collect(s.ModelPrices(ctx, client.ModelPriceFilter{Search: c.Search, Source: c.Source}))
+	}
+	var models map[string]json.RawMessage
+	err = json.Unmarshal(book.Prices.Prices, &models)
+	for _, name := range slices.Sorted(maps.Keys(models)) {
+		items = append(items, client.ModelPrice{Model: name, Source: client.SourceImported, Hides: []string{}, Prices: models[name]})
+	}
+	return items, err
 }
 
 type pricesShowCmd struct {
@@ -179,28 +214,39 @@ func (c *pricesShowCmd) Run(ctx context.Context, k *kong.Context) error {
 	})
 }
 
-// priceRows lists the one model of an answer: where it stands, then its prices as they are written.
-func priceRows(book client.PriceBook) ([]priceRow, error) {
+// onlyModel returns the one model of an answer, with its numbers as they are written.
+func onlyModel(book client.PriceBook) (name string, fields map[string]any, err error) {
 	d := json.NewDecoder(bytes.NewReader(book.Prices.Prices))
 	d.UseNumber()
 	var models map[string]map[string]any
 	if err := d.Decode(&models); err != nil {
-		return nil, err
+		return "", nil, err
 	}
-	rows := []priceRow{{"version", versionText(book.Version)}}
 	for name, fields := range models {
-		rows = append(rows, priceRow{"model", name})
-		for _, field := range slices.Sorted(maps.Keys(fields)) {
-			if nested, ok := fields[field].(map[string]any); ok {
-				for _, inner := range slices.Sorted(maps.Keys(nested)) {
-					rows = append(rows, priceRow{field + "." + inner, fmt.Sprint(nested[inner])})
-				}
-				continue
-			}
-			rows = append(rows, priceRow{field, fmt.Sprint(fields[field])})
-		}
+		return name, fields, nil
 	}
-	return rows, nil
+	return "", nil, errors.New("the response has no model")
+}
+
+// priceRows lists the one model of an answer: where it stands, then its prices.
+func priceRows(book client.PriceBook) ([]priceRow, error) {
+	name, fields, err := onlyModel(book)
+	source := cmp.Or(book.Source, client.SourceImported) // an older node has no other
+	rows := []priceRow{{"source", source}}
+	if source == client.SourceImported {
+		rows = append(rows, priceRow{"version", versionText(book.Version)})
+	}
+	rows = append(rows, priceRow{"model", name})
+	for _, field := range slices.Sorted(maps.Keys(fields)) {
+		if nested, ok := fields[field].(map[string]any); ok {
+			for _, inner := range slices.Sorted(maps.Keys(nested)) {
+				rows = append(rows, priceRow{field + "." + inner, fmt.Sprint(nested[inner])})
+			}
+			continue
+		}
+		rows = append(rows, priceRow{field, fmt.Sprint(fields[field])})
+	}
+	return rows, err
 }
 
 type pricesVersionsCmd struct{ AdminFlags }

@@ -6,6 +6,7 @@
 //	listen.go tls.go                   ports and certificates
 //	gate.go                            why a node does not decide, as /readyz says
 //	roottoken.go                       the first token of a cluster
+//	catalog.go prices_url.go           the built-in prices, and the daily refresh of the imported ones
 //	node_gateway.go node_providers.go  a gateway inside the node
 //	gateway_server.go                  its HTTP server, which runs beside a node too
 //	remote_providers.go setup.go       the cluster's providers for a gateway beside a node; decrypting them

@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"net/url"
 	"os"
 	"path/filepath"
 	"sync"
@@ -48,6 +49,8 @@ type NodeConfig struct {
 	Gateway         gatewayConfig    // zero: no gateway
 	MasterKey       *vault.MasterKey // nil: none
 	Outside         admin.Outside
+	NoBuiltinPrices bool
+	PricesURL       *url.URL     // nil: prices are not refreshed
 	Logger          *slog.Logger // without the node's name, which is added
 }
 
@@ -94,6 +97,7 @@ type Node struct {
 	gateway     atomic.Pointer[GatewayServer]
 
 	Machine   *fsm.Machine
+	catalog   *builtinPrices
 	cluster   *cluster.Node
 	starting  *http.Server // on httpPort until data takes over
 	data      *fasthttp.Server
@@ -157,6 +161,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 	if err != nil {
 		return fmt.Errorf("opening the state in --data-dir %s: %w", n.C.DataDir, err)
 	}
+	n.catalog = newBuiltinPrices(n.Machine, !n.C.NoBuiltinPrices, n.log)
 	n.Vault = admin.NewVault(n.Machine, n.C.MasterKey)
 	if err := n.Vault.Check(); err != nil {
 		return fmt.Errorf("--master-key-file: %w", err)
@@ -229,7 +234,10 @@ func (n *Node) clusterConfig() (cluster.Config, error) {
 		GossipKey:       n.C.GossipKey,
 		Logger:          n.C.Logger,
 		MetricsSink:     sink,
-		Duties:          []cluster.Duty{duty.Retention{Machine: n.Machine, Log: n.log}.Run, duty.Raises{Machine: n.Machine, Log: n.log}.Run, deliverer.Run},
+		Duties:          []cluster.Duty{duty.Retention{Machine: n.Machine, Log: n.log}.Run, duty.Raises{Machine: n.Machine, Log: n.log}.Run, deliverer.Run, n.catalog.Run},
+	}
+	if n.C.PricesURL != nil {
+		c.Duties = append(c.Duties, priceRefresh{n.C.PricesURL, n.Machine, n.log}.Run)
 	}
 	if _, port, err := SplitAddr(c.AdvertiseAddr); err == nil && port == 0 {
 		c.AdvertiseAddr = ""
@@ -355,6 +363,10 @@ func (n *Node) propose(ctx context.Context, body fsm.Body) error {
 // ensureRootToken keeps /readyz red until the cluster has a root token.
 func (n *Node) ensureRootToken(ctx context.Context) error {
 	r := &rootToken{given: n.C.RootToken, dir: n.C.DataDir, machine: n.Machine, cluster: n.cluster, log: n.log}
+	r.first = func(ctx context.Context) error { // so that a new cluster has prices when it is ready
+		_, err := n.catalog.ensure(ctx, n.propose)
+		return err
+	}
 	if err := r.ensure(ctx); err != nil {
 		return fmt.Errorf("looking for a root token: %w", err)
 	}

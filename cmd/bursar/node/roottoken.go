@@ -52,6 +52,7 @@ type rootToken struct {
 	machine *fsm.Machine
 	cluster *cluster.Node
 	log     *slog.Logger
+	first   func(context.Context) error // what must be in the log before the token
 }
 
 // ensure returns once the local replica has a root token, or with ctx's error.
@@ -102,6 +103,9 @@ func (r *rootToken) create(ctx context.Context) error {
 		return err
 	}
 	if done, err := r.present(); done || err != nil {
+		return err
+	}
+	if err := r.first(ctx); err != nil {
 		return err
 	}
 	secret, name := r.given, RootTokenEnv

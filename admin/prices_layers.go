@@ -1,0 +1,158 @@
+package admin
+
+import (
+	"context"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/price"
+)
+
+func (a *api) priceLayerRoutes() {
+	const override = "/v1/prices/overrides/{model}"
+	handle(a, route{method: http.MethodGet, path: "/v1/prices/layers", id: "get-price-layers", tag: "prices",
+		summary: "What the three layers of the price book have now", reach: ofAny, needs: anyMember}, a.getPriceLayers)
+	handle(a, route{method: http.MethodGet, path: "/v1/prices/models", id: "list-model-prices", tag: "prices",
+		summary: "The prices in force now, by model, each with the layer that it is from", reach: ofAny, needs: anyMember}, a.listModelPrices)
+	handle(a, route{method: http.MethodPut, path: override, rest: true, id: "put-price-override", tag: "prices",
+		summary: "Set a model's prices, above the imported and built-in ones", reach: ofAll}, a.putPriceOverride)
+	handle(a, route{method: http.MethodDelete, path: override, rest: true, id: "delete-price-override", tag: "prices",
+		summary: "End a model's override; the imported or built-in prices count again", reach: ofAll}, a.deletePriceOverride)
+}
+
+// priceTime returns the present time for the price book. A change is effective from the cluster's
+// time on, which may be ahead of this node's.
+func priceTime(v *fsm.View) int64 { return max(now(), v.Now()) }
+
+// bookAt returns all layers of the price book at a time, or now if that is 0.
+func (a *api) bookAt(at int64) (*price.Book, error) {
+	var edition fsm.PriceEdition
+	a.machine.View(func(v *fsm.View) {
+		if at == 0 {
+			at = priceTime(v)
+		}
+		edition = v.PriceEditionAt(at)
+	})
+	return a.machine.Book(edition)
+}
+
+// priceOf returns the entry that prices a model, or nil.
+func priceOf(book *price.Book, model string) *price.Model {
+	m, _ := price.Lookup(book, &price.Call[string]{Model: model})
+	return m
+}
+
+func (a *api) getPriceLayers(context.Context, *nothing) (*answer[client.PriceLayers], error) {
+	out := &answer[client.PriceLayers]{}
+	out.Index, _ = a.view(func(v *fsm.View) error {
+		at := priceTime(v)
+		catalog, overrides := v.PriceLayersAt(at)
+		out.Body = client.PriceLayers{Revision: v.PriceEditionAt(at).Revision, Overrides: len(overrides)}
+		if version, _, ok := v.PricesAt(at); ok {
+			out.Body.Imported = new(wirePriceVersion(version))
+		}
+		if catalog != nil && catalog.Catalog.Models > 0 {
+			c := catalog.Catalog
+			out.Body.Builtin = &client.PriceCatalog{Serial: c.Serial, Source: c.Source, Models: c.Models, CreatedAt: moment(catalog.CreatedAt)}
+		}
+		return nil
+	})
+	return out, nil
+}
+
+type listModelPricesInput struct {
+	Query  string `query:"q" maxLength:"256" doc:"only models whose name or provider has all of these words, in any case"`
+	Source string `query:"source" enum:"override,imported,builtin" doc:"only models whose prices are from this layer"`
+	After  string `query:"after" doc:"next of the page before"`
+	Limit  int    `query:"limit" minimum:"1" maximum:"1000" default:"100"`
+}
+
+func (in *listModelPricesInput) matches(m *price.Model) bool {
+	text := strings.ToLower(m.Name + " " + m.Entry().Provider)
+	for word := range strings.FieldsSeq(strings.ToLower(in.Query)) {
+		if !strings.Contains(text, word) {
+			return false
+		}
+	}
+	return in.Source == "" || in.Source == m.Layer().String()
+}
+
+func (a *api) listModelPrices(_ context.Context, in *listModelPricesInput) (*answer[client.List[client.ModelPrice]], error) {
+	index := a.applied()
+	book, err := a.bookAt(0)
+	if err != nil {
+		return nil, err
+	}
+	layers := map[string][]*price.Model{} // of a name, the highest first
+	for m := range book.Models {
+		if m.Name > in.After {
+			layers[m.Name] = append(layers[m.Name], m)
+		}
+	}
+	maps.DeleteFunc(layers, func(_ string, models []*price.Model) bool { return !in.matches(models[0]) })
+	names, next := slices.Sorted(maps.Keys(layers)), ""
+	if len(names) > in.Limit {
+		names, next = names[:in.Limit], names[in.Limit-1]
+	}
+	return &answer[client.List[client.ModelPrice]]{Index: index, Body: listOf(names, next, func(name *string) client.ModelPrice {
+		m := layers[*name][0]
+		w := client.ModelPrice{Model: m.Name, Source: m.Layer().String(), Hides: []string{}, Prices: m.Entry().AppendJSON(nil)}
+		for _, lower := range layers[*name][1:] {
+			w.Hides = append(w.Hides, lower.Layer().String())
+		}
+		return w
+	})}, nil
+}
+
+type overrideInput struct {
+	Model string `path:"model" doc:"the model's name; it may have slashes, and stars for any text"`
+}
+
+type putOverrideInput struct {
+	overrideInput
+	EffectiveAt time.Time  `query:"effective_at" doc:"time of the first event it prices; left out: now, or the beginning of time for a model that never had a price"`
+	Body        priceEntry `verbatim:"true"`
+}
+
+func (a *api) putPriceOverride(ctx context.Context, in *putOverrideInput) (*answer[client.PriceOverride], error) {
+	entry, err := fsm.ParsePriceOverride(in.Model, in.Body)
+	if err != nil {
+		return nil, err
+	}
+	book, err := a.bookAt(0)
+	if err != nil {
+		return nil, err
+	}
+	if entry.AliasOf != "" && (entry.AliasOf == entry.Name || !book.Has(entry.AliasOf)) {
+		return nil, invalidField("alias_of", "is %q, which is not the name of another model in the price book", entry.AliasOf)
+	}
+	had := priceOf(book, in.Model)
+	put := fsm.PutPriceOverride{Entry: entry, EffectiveAt: effectiveAt(in.EffectiveAt), First: !entry.Glob() && (had == nil || !had.Entry().Priced())}
+	if err := a.propose(ctx, put); err != nil {
+		return nil, err
+	}
+	out := &answer[client.PriceOverride]{}
+	out.Index, err = a.view(func(v *fsm.View) error {
+		r := v.LatestPriceOverride(in.Model)
+		if r == nil || r.Override == nil {
+			return notFound("the override of %q was deleted meanwhile", in.Model)
+		}
+		out.Body = client.PriceOverride{
+			Model: r.Model, Revision: r.Revision, EffectiveAt: momentOrNull(r.EffectiveAt), CreatedAt: moment(r.CreatedAt), Prices: r.Override.AppendJSON(nil),
+		}
+		return nil
+	})
+	return out, err
+}
+
+func (a *api) deletePriceOverride(ctx context.Context, in *overrideInput) (*done, error) {
+	if err := a.propose(ctx, fsm.DeletePriceOverride{Model: in.Model}); err != nil {
+		return nil, err
+	}
+	return &done{Index: a.applied()}, nil
+}

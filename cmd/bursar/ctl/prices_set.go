@@ -1,0 +1,128 @@
+package ctl
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/alecthomas/kong"
+
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/fsm/price"
+)
+
+type pricesSetCmd struct {
+	Model       string            `arg:"" help:"Model, as NAME or PROVIDER/NAME; a star stands for any text."`
+	In          string            `aliases:"input" help:"USD for a million input tokens." placeholder:"USD"`
+	Out         string            `help:"USD for a million output tokens." placeholder:"USD"`
+	Cached      string            `help:"USD for a million tokens read from a cache." placeholder:"USD"`
+	CacheWrite  string            `help:"USD for a million tokens written to a cache." placeholder:"USD"`
+	Price       map[string]string `help:"Any other key of a price map, in USD for one unit, as output_cost_per_image=0.04; repeatable." placeholder:"KEY=USD"`
+	AliasOf     string            `help:"Use the prices of this model instead." placeholder:"MODEL"`
+	Keep        bool              `help:"Keep the model's present prices where no flag gives another."`
+	EffectiveAt moment            `help:"Time of the first event it prices; now if left out, and always for a model that never had a price." placeholder:"TIME"`
+	AdminFlags
+}
+
+var overrideColumns = []column[client.PriceOverride]{
+	{title: "MODEL", cell: func(o client.PriceOverride) string { return o.Model }},
+	{title: "REVISION", number: true, cell: func(o client.PriceOverride) string { return strconv.FormatUint(o.Revision, 10) }},
+	{title: "EFFECTIVE", cell: func(o client.PriceOverride) string { return effective(o.EffectiveAt) }},
+	{title: "USD PER UNIT", cell: func(o client.PriceOverride) string { return string(o.Prices) }},
+}
+
+func (c *pricesSetCmd) Run(ctx context.Context, k *kong.Context) error {
+	given, err := c.prices()
+	if err != nil {
+		return UsageError{err}
+	}
+	return c.With(k, func(s *Conn) error {
+		entry := map[string]any{}
+		if c.Keep {
+			book, err := s.Prices(ctx, client.PricesFilter{Model: c.Model})
+			if err != nil {
+				return err
+			}
+			if _, entry, err = onlyModel(book); err != nil {
+				return err
+			}
+			delete(entry, "aliases")
+		}
+		for key, value := range given {
+			setKey(entry, key, value)
+		}
+		body, err := json.Marshal(entry)
+		if err != nil {
+			return err
+		}
+		return table(s, overrideColumns).one(s.PutPriceOverride(ctx, c.Model, body, c.EffectiveAt.Time))
+	})
+}
+
+// prices returns what the flags give, by key of the price map.
+func (c *pricesSetCmd) prices() (map[string]any, error) {
+	given := map[string]any{}
+	var errs []error
+	read := func(flag, key, text, exponent string) {
+		d, err := price.ParseDecimal(text)
+		if err == nil {
+			d, err = price.ParseDecimal(d.String() + exponent)
+		}
+		if err != nil {
+			errs = append(errs, fmt.Errorf("%s %q %w", flag, text, err))
+		}
+		given[key] = json.Number(d.String())
+	}
+	for _, f := range []struct{ flag, key, text string }{
+		{"--in", "input_cost_per_token", c.In}, {"--out", "output_cost_per_token", c.Out},
+		{"--cached", "cache_read_input_token_cost", c.Cached}, {"--cache-write", "cache_creation_input_token_cost", c.CacheWrite},
+	} {
+		if f.text != "" {
+			read(f.flag, f.key, f.text, "e-6")
+		}
+	}
+	for _, key := range slices.Sorted(maps.Keys(c.Price)) {
+		if _, ok := price.ParseField(key); !ok {
+			errs = append(errs, fmt.Errorf("--price %q is not a known key; bursar prices show MODEL lists those of a model", key))
+		}
+		read("--price "+key, key, c.Price[key], "")
+	}
+	switch {
+	case c.AliasOf != "" && (len(given) > 0 || c.Keep):
+		errs = append(errs, errors.New("--alias-of takes all prices of the other model: leave out the other flags"))
+	case c.AliasOf != "":
+		given["alias_of"] = c.AliasOf
+	case len(given) == 0:
+		errs = append(errs, errors.New("no price is given: add --in and --out, in USD for a million tokens"))
+	}
+	return given, errors.Join(errs...)
+}
+
+// setKey sets a key of an entry. A point separates an object from its key.
+func setKey(entry map[string]any, key string, value any) {
+	outer, inner, nested := strings.Cut(key, ".")
+	if !nested {
+		entry[key] = value
+		return
+	}
+	object, ok := entry[outer].(map[string]any)
+	if !ok {
+		object = map[string]any{}
+		entry[outer] = object
+	}
+	object[inner] = value
+}
+
+type pricesUnsetCmd struct {
+	Model string `arg:"" help:"Model, as its override names it."`
+	AdminFlags
+}
+
+func (c *pricesUnsetCmd) Run(ctx context.Context, k *kong.Context) error {
+	return c.With(k, func(s *Conn) error { return s.DeletePriceOverride(ctx, c.Model) })
+}

@@ -1,0 +1,126 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/bursar-dev/bursar/fsm"
+)
+
+// oneReplica is a state machine whose log is whatever is proposed to it.
+type oneReplica struct {
+	*fsm.Machine
+	proposed []fsm.Body
+}
+
+func newReplica(t *testing.T, version fsm.Version) *oneReplica {
+	m, err := fsm.Open(t.TempDir(), fsm.Options{Logger: slog.New(slog.DiscardHandler)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { m.Close() })
+	r := &oneReplica{Machine: m}
+	if err := r.propose(t.Context(), fsm.Init{ClusterID: "c", Shares: fsm.DefaultShares, MaxStalenessMS: fsm.DefaultMaxStaleness.Milliseconds(), Version: version}); err != nil {
+		t.Fatal(err)
+	}
+	return r
+}
+
+func (r *oneReplica) propose(_ context.Context, body fsm.Body) error {
+	r.proposed = append(r.proposed, body)
+	index := uint64(len(r.proposed))
+	data, err := fsm.Encode(&fsm.Command{ID: fmt.Sprint(index), At: time.Now().UnixMilli(), Body: body})
+	if err != nil {
+		return err
+	}
+	outcomes, err := r.Apply([]fsm.Entry{{Index: index, Term: 1, Data: data}})
+	if err == nil && outcomes[0].Err != nil {
+		return outcomes[0].Err
+	}
+	return err
+}
+
+func TestCatalogEntersOnceTheClusterCanTakeIt(t *testing.T) {
+	r := newReplica(t, 0)
+	step := func(wanted, wantDone bool, wantEntries int) {
+		t.Helper()
+		done, err := newBuiltinPrices(r.Machine, wanted, nil).ensure(t.Context(), r.propose)
+		if done != wantDone || err != nil || len(r.proposed) != wantEntries {
+			t.Fatalf("done %v, %v, %d entries; want %v, %d", done, err, len(r.proposed), wantDone, wantEntries)
+		}
+	}
+	step(true, false, 1)
+	if err := r.propose(t.Context(), fsm.Upgrade{To: fsm.Version2}); err != nil {
+		t.Fatal(err)
+	}
+	step(false, true, 2)
+	step(true, true, 3)
+	step(true, true, 3)
+	step(false, true, 4)
+}
+
+func TestRefreshKeepsTheOldPricesIfTheFileIsBad(t *testing.T) {
+	models := func(n int, usd string) string {
+		list := make([]string, n)
+		for i := range list {
+			list[i] = fmt.Sprintf(`"m%d": {"input_cost_per_token": %s}`, i, usd)
+		}
+		return "{" + strings.Join(list, ",\n") + "}"
+	}
+	files := make(chan string, 1)
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		if file := <-files; file != "" {
+			io.WriteString(w, file)
+			return
+		}
+		w.WriteHeader(http.StatusBadGateway)
+	}))
+	defer server.Close()
+	u, err := ParsePricesURL(strings.Replace(server.URL, "//", "//user:secret@", 1) + "/prices.json?key=secret")
+	if err != nil {
+		t.Fatal(err)
+	}
+	r := newReplica(t, fsm.LatestVersion)
+	var log strings.Builder
+	refresh := priceRefresh{u, r.Machine, slog.New(slog.NewTextHandler(&log, nil))}
+	for _, step := range []struct {
+		file     string
+		versions int
+		cause    string
+	}{
+		{`{"error": {"message": "busy"}}`, 0, "has no prices"},
+		{models(20, "1"), 1, ""},
+		{models(20, "1"), 1, ""},
+		{"", 1, "status 502"},
+		{models(20, "2")[:100], 1, "line 3"},
+		{models(17, "2"), 1, "drops 3 of 20"},
+		{models(18, "2"), 2, ""},
+	} {
+		files <- step.file
+		ok := refresh.once(t.Context(), r.propose)
+		note := r.proposed[len(r.proposed)-1].(fsm.Note)
+		versions := 0
+		r.View(func(v *fsm.View) { versions = len(v.PriceVersions()) })
+		if ok != (step.cause == "") || ok != (note.Reason == "") || versions != step.versions || !strings.Contains(string(note.Detail), step.cause) {
+			t.Errorf("%.40q: ok %v, %d versions, %s", step.file, ok, versions, note.Detail)
+		}
+		if strings.Contains(log.String()+string(note.Detail), "secret") {
+			t.Fatalf("a secret is shown: %s %s", &log, note.Detail)
+		}
+	}
+}
+
+func TestPricesURLNeedsTLSBeyondLoopback(t *testing.T) {
+	for text, ok := range map[string]bool{"https://example.com/p": true, "http://localhost/p": true, "http://example.com/p": false, "file:///p": false, "p.json": false} {
+		if _, err := ParsePricesURL(text); (err == nil) != ok {
+			t.Errorf("%s: %v", text, err)
+		}
+	}
+}

@@ -1,0 +1,89 @@
+// Command pricecatalog makes the built-in price catalog from the price map in LiteLLM's Python
+// package:
+//
+//	pip download --no-deps litellm==VERSION
+//	go run ./cmd/pricecatalog litellm-VERSION-*.whl fsm/price/catalog/catalog.txt
+//
+// It takes names and prices only. The serial rises by one if the result differs from the file that
+// is there. Afterwards the tests of fsm/price/catalog name every new key about money.
+package main
+
+import (
+	"archive/zip"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/bursar-dev/bursar/fsm/price"
+	"github.com/bursar-dev/bursar/fsm/price/catalog"
+)
+
+const mapInWheel = "litellm/model_prices_and_context_window_backup.json"
+
+// toolFees are fees that the map has no entry for. OpenAI's is a constant in litellm/constants.py.
+// Anthropic bills a web fetch by its tokens alone.
+const toolFees = `{
+	"openai/file_search":  {"litellm_provider": "openai", "file_search_cost_per_1k_calls": 2.5},
+	"anthropic/web_fetch": {"litellm_provider": "anthropic", "web_fetch_cost_per_call": 0}
+}`
+
+func main() {
+	if len(os.Args) != 3 {
+		fmt.Fprintln(os.Stderr, "usage: pricecatalog WHEEL CATALOG")
+		os.Exit(2)
+	}
+	if err := run(os.Args[1], os.Args[2]); err != nil {
+		fmt.Fprintln(os.Stderr, "pricecatalog:", err)
+		os.Exit(1)
+	}
+}
+
+func run(wheel, out string) error {
+	name := strings.Split(filepath.Base(wheel), "-")
+	if len(name) < 3 || name[0] != "litellm" {
+		return fmt.Errorf("%s is not named like a wheel of LiteLLM: litellm-VERSION-….whl", wheel)
+	}
+	archive, err := zip.OpenReader(wheel)
+	if err != nil {
+		return err
+	}
+	defer archive.Close()
+	priceMap, err := fs.ReadFile(archive, mapInWheel)
+	if err != nil {
+		return err
+	}
+	old, err := os.ReadFile(out)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	text, err := generate(priceMap, "LiteLLM "+name[1], catalog.Read(string(old)))
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(out, []byte(text), 0o644)
+}
+
+// generate returns the text of the catalog that follows old.
+func generate(priceMap []byte, source string, old catalog.Catalog) (string, error) {
+	m, err := price.ParseMap(priceMap)
+	if err != nil {
+		return "", err
+	}
+	fees, err := price.ParseMap([]byte(toolFees))
+	if err != nil {
+		return "", err
+	}
+	entries := slices.DeleteFunc(price.Merge(fees.Entries, m.Entries), func(e price.Entry) bool { return !e.Priced() && len(e.Gaps) == 0 })
+	body, err := price.AppendCompact(nil, entries)
+	if err != nil {
+		return "", err
+	}
+	if same := catalog.Header(old.Serial, source) + string(body); same == old.Text {
+		return same, nil
+	}
+	return catalog.Header(old.Serial+1, source) + string(body), nil
+}

@@ -1,0 +1,51 @@
+// Package catalog has the built-in prices: the lowest layer of the price book.
+//
+// catalog.txt is made by cmd/pricecatalog and is not edited by hand. A node never prices by this
+// copy: the leader puts it into the log, so that all replicas price alike.
+package catalog
+
+import (
+	_ "embed"
+	"fmt"
+	"strconv"
+	"strings"
+)
+
+//go:embed catalog.txt
+var text string
+
+// Catalog is a text in the compact form of package price, with what its first lines say.
+type Catalog struct {
+	Serial uint64 // a newer catalog has a higher one
+	Source string // where its facts are from
+	Text   string
+}
+
+// Builtin returns the catalog of this program.
+func Builtin() Catalog { return Read(text) }
+
+const (
+	serialLine = "# serial: "
+	sourceLine = "# source: "
+)
+
+// Read returns the catalog with a text. Its serial is 0 if the text has none.
+func Read(text string) Catalog {
+	c := Catalog{Text: text}
+	for line := range strings.Lines(text) {
+		if line = strings.TrimSpace(line); !strings.HasPrefix(line, "#") {
+			break
+		}
+		if rest, ok := strings.CutPrefix(line, serialLine); ok {
+			c.Serial, _ = strconv.ParseUint(rest, 10, 64)
+		} else if rest, ok := strings.CutPrefix(line, sourceLine); ok {
+			c.Source = rest
+		}
+	}
+	return c
+}
+
+// Header returns the first lines of a catalog's text.
+func Header(serial uint64, source string) string {
+	return fmt.Sprintf("# Made by cmd/pricecatalog; do not edit. fsm/price/compact.go explains the form.\n%s%d\n%s%s\n", serialLine, serial, sourceLine, source)
+}

@@ -1,0 +1,158 @@
+package price
+
+import (
+	"bytes"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
+	"unicode/utf16"
+	"unicode/utf8"
+
+	"github.com/bursar-dev/bursar/internal/jsonescape"
+)
+
+// MaxMapBytes bounds the text of a price map.
+const MaxMapBytes = 32 << 20
+
+// Document returns the text of a price map as plain UTF-8, if it is one JSON object. It accepts what
+// Windows saves: a byte order mark, and UTF-16 behind one. The error is of type Faults.
+func Document(data []byte) ([]byte, error) {
+	fault := func(at int, format string, args ...any) ([]byte, error) {
+		return nil, Faults{{Line: lineAt(data, at), Syntax: true, Message: fmt.Sprintf(format, args...)}}
+	}
+	if len(data) > MaxMapBytes {
+		return nil, Faults{{Message: fmt.Sprintf("has more than %d MiB: split it and merge the pieces", MaxMapBytes>>20)}}
+	}
+	data = bytes.TrimPrefix(fromUTF16(data), []byte("\ufeff"))
+	for at := 0; at < len(data); {
+		r, size := utf8.DecodeRune(data[at:])
+		if r == utf8.RuneError && size == 1 {
+			return fault(at, "is not valid UTF-8: save it in that encoding")
+		}
+		at += size
+	}
+	if !json.Valid(data) {
+		err, at := json.Unmarshal(data, new(struct{})), 0
+		if s, ok := errors.AsType[*json.SyntaxError](err); ok {
+			at = max(0, int(s.Offset)-1)
+		}
+		if strings.Contains(err.Error(), "after top-level value") {
+			return fault(at, "is followed by something else")
+		}
+		return fault(at, "is not valid JSON: %v", err)
+	}
+	if rest := bytes.TrimSpace(data); rest[0] != '{' {
+		return fault(bytes.IndexByte(data, rest[0]), `must be an object of models, as {"gpt-4o": {"input_cost_per_token": 2.5e-06}}`)
+	}
+	if !jsonescape.Whole(data) {
+		return nil, Faults{{Syntax: true, Message: "has an escape that is half of a surrogate pair"}}
+	}
+	return data, nil
+}
+
+// fromUTF16 converts text that begins with the byte order mark of UTF-16.
+func fromUTF16(data []byte) []byte {
+	for _, order := range []binary.ByteOrder{binary.LittleEndian, binary.BigEndian} {
+		if len(data) < 2 || len(data)%2 != 0 || order.Uint16(data) != 0xfeff {
+			continue
+		}
+		units := make([]uint16, len(data)/2)
+		for i := range units {
+			units[i] = order.Uint16(data[2*i:])
+		}
+		return []byte(string(utf16.Decode(units)))
+	}
+	return data
+}
+
+func lineAt(data []byte, at int) int { return 1 + bytes.Count(data[:min(at, len(data))], []byte("\n")) }
+
+// value is a piece of a valid JSON document, and where it begins.
+type value struct {
+	text json.RawMessage
+	at   int
+}
+
+func (v value) null() bool   { return string(v.text) == "null" }
+func (v value) number() bool { return v.text[0] == '-' || v.text[0] >= '0' && v.text[0] <= '9' }
+
+// members calls f for each member of an object, in order, including repeated ones. It reports
+// whether v is an object.
+func (v value) members(f func(name string, member value)) bool {
+	d := json.NewDecoder(bytes.NewReader(v.text))
+	if first, _ := d.Token(); first != json.Delim('{') {
+		return false
+	}
+	for d.More() {
+		name, err := d.Token()
+		var member value
+		if err != nil || d.Decode(&member.text) != nil {
+			return false
+		}
+		member.at = v.at + int(d.InputOffset()) - len(member.text)
+		f(name.(string), member) // within an object, the token after More is a key
+	}
+	return true
+}
+
+// AppendJSON appends entries as a price map, from which ParseMap makes the same entries. Prices are
+// in plain decimal notation.
+func AppendJSON(b []byte, entries []Entry) []byte {
+	b = append(b, '{')
+	for i := range entries {
+		if i > 0 {
+			b = append(b, ',')
+		}
+		b = append(appendValue(b, entries[i].Name), ':')
+		b = entries[i].AppendJSON(b)
+	}
+	return append(b, '}')
+}
+
+// AppendJSON appends the object that a price map has for the entry.
+func (e *Entry) AppendJSON(b []byte) []byte {
+	b = append(b, '{')
+	next := func(name string) {
+		if b[len(b)-1] != '{' {
+			b = append(b, ',')
+		}
+		b = append(appendValue(b, name), ':')
+	}
+	optional := func(name string, v any, length int) {
+		if length > 0 {
+			next(name)
+			b = appendValue(b, v)
+		}
+	}
+	optional(fieldProvider, e.Provider, len(e.Provider))
+	optional(fieldAliases, e.Aliases, len(e.Aliases))
+	optional(fieldAliasOf, e.AliasOf, len(e.AliasOf))
+	for _, object := range []string{"", searchContext, providerEntry} {
+		opened := false
+		for _, p := range e.Prices {
+			name := p.Field.String()
+			if before(name, '.') != object {
+				continue
+			}
+			if object != "" && !opened {
+				next(object)
+				b, opened = append(b, '{'), true
+			}
+			next(strings.TrimPrefix(name, object+"."))
+			b = p.Value.Append(b)
+		}
+		if opened {
+			b = append(b, '}')
+		}
+	}
+	optional(fieldSearchUnit, e.SearchUnit, len(e.SearchUnit))
+	optional(fieldGaps, e.Gaps, len(e.Gaps))
+	return append(b, '}')
+}
+
+func appendValue(b []byte, v any) []byte {
+	text, _ := json.Marshal(v) // strings can be encoded
+	return append(b, text...)
+}

@@ -1,0 +1,64 @@
+package price
+
+import (
+	"slices"
+	"strings"
+)
+
+// Merge returns old with the entries of added in place of those with the same name. Both are
+// ascending by name, and so is the result. A name that added uses is no alias in old any more.
+func Merge(old, added []Entry) []Entry {
+	replaced, taken := map[string]bool{}, map[string]bool{}
+	for _, e := range added {
+		replaced[e.Name], taken[e.Name] = true, true
+		for _, alias := range e.Aliases {
+			taken[alias] = true
+		}
+	}
+	all := slices.Clone(added)
+	for _, e := range old {
+		if !replaced[e.Name] {
+			e.Aliases = slices.DeleteFunc(slices.Clone(e.Aliases), func(alias string) bool { return taken[alias] })
+			all = append(all, e)
+		}
+	}
+	slices.SortFunc(all, byName)
+	return all
+}
+
+func byName(a, b Entry) int { return strings.Compare(a.Name, b.Name) }
+
+// Priced reports whether the entry has a price, of its own or by alias_of.
+func (e *Entry) Priced() bool { return len(e.Prices) > 0 || e.AliasOf != "" }
+
+// Dropped returns the names of the entries that have a price in old and none in next. Both are
+// ascending by name.
+func Dropped(old, next []Entry) (names []string) {
+	for _, e := range old {
+		if i, found := slices.BinarySearchFunc(next, e, byName); e.Priced() && (!found || !next[i].Priced()) {
+			names = append(names, e.Name)
+		}
+	}
+	return names
+}
+
+// Reduce takes out of m what cluster version 1 cannot store, and lists those prices as ignored.
+func (m *Map) Reduce() {
+	ignored := map[string]int{}
+	for _, i := range m.Ignored {
+		ignored[i.Field] = i.Models
+	}
+	for i := range m.Entries {
+		e := &m.Entries[i]
+		for _, p := range e.Prices {
+			if p.extended() {
+				ignored[p.Field.String()]++
+			}
+		}
+		if e.AliasOf != "" {
+			ignored[fieldAliasOf]++
+		}
+		*e = Entry{Name: e.Name, Provider: e.Provider, Aliases: e.Aliases, Prices: slices.DeleteFunc(e.Prices, Price.extended)}
+	}
+	m.Ignored = listIgnored(ignored)
+}

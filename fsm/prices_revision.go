@@ -1,0 +1,224 @@
+package fsm
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"slices"
+
+	"github.com/bursar-dev/bursar/fsm/price"
+)
+
+// MaxPriceRevisions bounds the changes of overrides and of the catalog. All are kept in memory.
+const MaxPriceRevisions = 20_000
+
+// PutPriceOverride gives a model prices that win over the imported and the built-in ones. It takes
+// the place of all earlier overrides of that name from its time on, scheduled ones included.
+type PutPriceOverride struct {
+	Entry       price.Entry `msgpack:"p"`
+	EffectiveAt int64       `msgpack:"e,omitempty"` // zero: from now on
+	// First says that the model has no price so far. If it never had an override either, a zero
+	// EffectiveAt is the beginning of time, so that its unpriced calls can be repriced.
+	First bool `msgpack:"f,omitempty"`
+}
+
+// DeletePriceOverride ends a model's override now, and cancels a scheduled one.
+type DeletePriceOverride struct {
+	Model string `msgpack:"m"`
+}
+
+// PutPriceCatalog sets the built-in catalog. It changes nothing if the cluster has this catalog, or
+// has had a newer one.
+type PutPriceCatalog struct {
+	Serial uint64 `msgpack:"s,omitempty"`
+	Source string `msgpack:"o,omitempty"`
+	Text   string `msgpack:"t,omitempty"` // in the compact form; empty: the cluster does without a catalog
+}
+
+func (PutPriceOverride) kind() kind    { return kindPutPriceOverride }
+func (DeletePriceOverride) kind() kind { return kindDeletePriceOverride }
+func (PutPriceCatalog) kind() kind     { return kindPutPriceCatalog }
+
+// Needs implements Versioned.
+func (PutPriceOverride) Needs() Version { return Version2 }
+
+// Needs implements Versioned.
+func (DeletePriceOverride) Needs() Version { return Version2 }
+
+// Needs implements Versioned.
+func (PutPriceCatalog) Needs() Version { return Version2 }
+
+// latestOverride returns the last revision that sets or ends a model's override, or nil.
+func (l revisionList) latestOverride(model string) *PriceRevision {
+	for i := range slices.Backward(l) {
+		if l[i].Catalog == nil && l[i].Model == model {
+			return &l[i]
+		}
+	}
+	return nil
+}
+
+// latestCatalog returns the last revision of the catalog, or nil. No earlier one has a higher serial.
+func (l revisionList) latestCatalog() *PriceRevision {
+	for i := range slices.Backward(l) {
+		if l[i].Catalog != nil {
+			return &l[i]
+		}
+	}
+	return nil
+}
+
+// changedBy reports whether c would change the catalog.
+func (l revisionList) changedBy(c *PutPriceCatalog) bool {
+	var have PriceCatalog
+	if r := l.latestCatalog(); r != nil {
+		have = *r.Catalog
+	}
+	if c.Text == "" {
+		return have.Models > 0
+	}
+	return c.Serial > have.Serial || c.Serial == have.Serial && have.Models == 0
+}
+
+// CatalogChangedBy reports whether proposing c would change anything.
+func (v *View) CatalogChangedBy(c *PutPriceCatalog) bool { return v.s.revisions.changedBy(c) }
+
+// PriceLayersAt returns the revisions that count at a time: that of the catalog or nil, and those of
+// the overrides by model. The caller must not change them.
+func (v *View) PriceLayersAt(at int64) (catalog *PriceRevision, overrides map[string]*PriceRevision) {
+	return v.s.revisions.at(at)
+}
+
+// LatestPriceOverride returns the last revision that sets or ends a model's override, or nil. The
+// caller must not change it.
+func (v *View) LatestPriceOverride(model string) *PriceRevision {
+	return v.s.revisions.latestOverride(model)
+}
+
+func (t *txn) applyPutPriceOverride(c PutPriceOverride) *Error {
+	if err := t.checkEffective(c.EffectiveAt); err != nil {
+		return err
+	}
+	r := PriceRevision{EffectiveAt: c.EffectiveAt, Model: c.Entry.Name, Override: &c.Entry}
+	before := t.s.revisions.latestOverride(r.Model)
+	if r.EffectiveAt == 0 && (!c.First || before != nil) {
+		r.EffectiveAt = t.s.now
+	}
+	if before != nil && before.Override != nil && before.Override.Equal(r.Override) && before.EffectiveAt <= r.EffectiveAt {
+		return nil
+	}
+	if err := t.checkOverrides(&r); err != nil {
+		return err
+	}
+	return t.revise(&r, actionOverridePut, r.Model, before)
+}
+
+// checkOverrides refuses an override that does not compile together with the others. That must hold
+// at every time, or calls of that time could not be priced.
+func (t *txn) checkOverrides(r *PriceRevision) *Error {
+	if _, err := price.NewBook([]price.Entry{*r.Override}); err != nil {
+		return priceError(err)
+	}
+	if len(r.Override.Aliases) > 0 { // two overrides could claim one
+		return invalid("aliases", "is not for an override: give each further name an override with alias_of")
+	}
+	globs := map[string]bool{}
+	for _, other := range append(slices.Clip(t.s.revisions), *r) {
+		if other.Override != nil && other.Override.Glob() {
+			globs[other.Model] = true
+		}
+	}
+	if len(globs) > price.MaxGlobs {
+		return conflict("overrides have had %d names with a star, which is the limit: import this one instead", price.MaxGlobs)
+	}
+	return nil
+}
+
+func (t *txn) applyDeletePriceOverride(c DeletePriceOverride) *Error {
+	before := t.s.revisions.latestOverride(c.Model)
+	if before == nil || before.Override == nil {
+		return notFound("model %q has no price override", c.Model)
+	}
+	return t.revise(&PriceRevision{EffectiveAt: t.s.now, Model: c.Model}, actionOverrideDelete, c.Model, before)
+}
+
+func (t *txn) applyPutPriceCatalog(c PutPriceCatalog) *Error {
+	if !t.s.revisions.changedBy(&c) {
+		return nil
+	}
+	r := PriceRevision{Catalog: &PriceCatalog{Serial: c.Serial, Source: c.Source, Digest: sha256.Sum256([]byte(c.Text))}}
+	before := t.s.revisions.latestCatalog()
+	if before != nil {
+		r.EffectiveAt, r.Catalog.Serial = t.s.now, max(c.Serial, before.Catalog.Serial)
+	}
+	if c.Text != "" {
+		entries, err := price.ParseCompact(c.Text)
+		if err == nil {
+			_, err = price.NewBook(entries)
+		}
+		if err != nil {
+			return priceError(err)
+		}
+		if r.Catalog.Models = len(entries); len(entries) == 0 {
+			return invalid("catalog", "has no models")
+		}
+	}
+	if err := t.revise(&r, actionCatalogPut, "builtin", before); err != nil {
+		return err
+	}
+	t.put(priceCatalogKey(r.Revision), c.Text)
+	return nil
+}
+
+// revise completes a revision and adds it to the price book and to the audit trail.
+func (t *txn) revise(r *PriceRevision, action, target string, before *PriceRevision) *Error {
+	n := len(t.s.revisions)
+	if n >= MaxPriceRevisions {
+		err := conflict("overrides and catalog were changed %d times, which is the limit: import prices instead", n)
+		err.Numbers = map[string]int64{"limit": MaxPriceRevisions, "have": int64(n)}
+		return err
+	}
+	r.Revision, r.CreatedAt = firstRevision+uint64(n)+1, t.s.now
+	if n > 0 {
+		r.Digest = t.s.revisions[n-1].Digest
+	}
+	value, err := encodeValue(r)
+	if err != nil {
+		t.fail(err)
+		return nil
+	}
+	r.Digest = sha256.Sum256(value)
+	t.s.revisions = append(t.s.revisions, *r)
+	t.put(priceRevisionKey(r.Revision), r)
+	t.changes.c.Prices = true
+	t.audit(action, "", target, before.document(), r.document())
+	return nil
+}
+
+// revisionDocument is an override or a catalog in the audit trail.
+type revisionDocument struct {
+	Revision    uint64          `json:"revision"`
+	EffectiveAt *string         `json:"effective_at"` // null: from the beginning of time
+	Prices      json.RawMessage `json:"prices,omitempty"`
+	Serial      uint64          `json:"serial,omitempty"`
+	Source      string          `json:"source,omitempty"`
+	Digest      string          `json:"digest,omitempty"`
+	Models      int             `json:"models,omitempty"`
+}
+
+// document returns nil if r is nil, or takes something away.
+func (r *PriceRevision) document() any {
+	if r == nil || r.Override == nil && (r.Catalog == nil || r.Catalog.Models == 0) {
+		return nil
+	}
+	d := &revisionDocument{Revision: r.Revision}
+	if r.EffectiveAt != 0 {
+		d.EffectiveAt = new(timestamp(r.EffectiveAt))
+	}
+	if c := r.Catalog; c != nil {
+		d.Serial, d.Source, d.Digest, d.Models = c.Serial, c.Source, hex.EncodeToString(c.Digest[:]), c.Models
+	} else {
+		d.Prices = r.Override.AppendJSON(nil)
+	}
+	return d
+}
