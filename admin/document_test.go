@@ -118,6 +118,8 @@ var contract = []string{
 	"GET /v1/accounts/{account}/rejected",
 	"GET /v1/rejected",
 	"GET /v1/accounts/{account}/unattributed",
+	"GET /v1/accounts/{account}/uncertain",
+	"GET /v1/uncertain",
 	"POST /v1/accounts/{account}/adjustments",
 	"POST /v1/accounts/{account}/adjustments/reprice",
 	"GET /v1/accounts/{account}/statements",

@@ -241,6 +241,9 @@ func TestPoliciesJudgeEveryModelOfACall(t *testing.T) {
 			t.Errorf("%s: %s, want a refusal by %v", more, a.text, policy)
 		}
 	}
+	if a := n.checkOf(`"parts":[{"model":"small",` + tenAndOne + `}]`); a.code() != "ok" {
+		t.Errorf("a call of allowed parts alone: %s", a.text)
+	}
 }
 
 func TestAQuoteSaysWhatHasNoPrice(t *testing.T) {

@@ -13,6 +13,7 @@ import (
 const (
 	groupRows  = 50_000
 	groupBytes = 16 << 20
+	pageBytes  = 64 << 10 // buffered for each of about a hundred columns
 )
 
 // Writer writes lines to one file. It is for one goroutine.
@@ -25,7 +26,7 @@ type Writer struct {
 
 // NewWriter writes a file to w, compressed with Zstandard. Close ends it; w is not closed.
 func NewWriter(w io.Writer) *Writer {
-	return &Writer{to: parquet.NewGenericWriter[Row](w, parquet.Compression(&zstd.Codec{}), parquet.CreatedBy("bursar", "", ""))}
+	return &Writer{to: parquet.NewGenericWriter[Row](w, parquet.Compression(&zstd.Codec{}), parquet.PageBufferSize(pageBytes), parquet.CreatedBy("bursar", "", ""))}
 }
 
 // Write adds a line. It keeps nothing of it.

@@ -80,13 +80,15 @@ func (p *requestParser) call(v value, c *enforcer.Call) {
 			p.callField(c, bit, f)
 		}
 	})
+	if len(p.problems) == before {
+		p.modelOfCall(c)
+	}
 	if len(c.Usage) == 0 {
 		c.Usage = oneRequest
 	}
 	if len(p.problems) > before {
 		return
 	}
-	p.needModel(c.Model, &c.Conditions, c.Parts)
 	if len(c.OnExpiry) > 0 && c.ReserveTTL == 0 {
 		p.problem("on_expiry", "goes with reserve_ttl_ms: nothing expires without a reservation")
 	}
@@ -383,7 +385,9 @@ func (p *requestParser) quote(body []byte, msgpack bool) (*enforcer.Call, error)
 			p.callField(c, bit, f)
 		}
 	})
-	p.noteOddTier(c.Model)
+	if p.noteOddTier(c.Model); len(p.problems) == 0 {
+		p.modelOfCall(c)
+	}
 	for _, needed := range []struct {
 		field  string
 		absent bool

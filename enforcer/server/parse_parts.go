@@ -150,6 +150,13 @@ func (p *requestParser) noteOddTier(model []byte) {
 	}
 }
 
+// modelOfCall gives a call that is nothing but parts the model of the first, as its event will have.
+func (p *requestParser) modelOfCall(c *enforcer.Call) {
+	if p.needModel(c.Model, &c.Conditions, c.Parts); len(c.Model)+len(c.Usage) == 0 && len(c.Parts) > 0 {
+		c.Model = c.Parts[0].Model
+	}
+}
+
 // needModel notes a problem if something of a call is to be priced and has no model.
 func (p *requestParser) needModel(model []byte, c *enforcer.Conditions, parts []enforcer.CallPart) {
 	if len(model) > 0 {

@@ -2,17 +2,18 @@ package modelname
 
 import "time"
 
-// layouts are the dates that end a snapshot's name: OpenAI's, Anthropic's, and Anthropic's on Vertex AI.
-var layouts = [...]string{"-2006-01-02", "-20060102", "@20060102"}
+// layouts are the dates that end a snapshot's name: OpenAI's, Anthropic's, Anthropic's on Vertex AI, and
+// the short ones of gpt-4-0613 and mistral-large-2411.
+var layouts = [...]string{"-2006-01-02", "-20060102", "@20060102", "-0102", "-0601"}
 
 // Undated returns a model's name without the date of its snapshot: gpt-4o for gpt-4o-2024-08-06.
 func Undated(name string) string {
 	for _, layout := range layouts {
 		at := len(name) - len(layout)
-		if at <= 0 || name[at:at+3] != layout[:3] {
+		if at <= 0 || name[at] != layout[0] {
 			continue
 		}
-		if _, err := time.Parse(layout[1:], name[at+1:]); err == nil {
+		if t, err := time.Parse(layout[1:], name[at+1:]); err == nil && t.Year() < 2100 {
 			return name[:at]
 		}
 	}
