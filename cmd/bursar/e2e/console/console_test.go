@@ -38,7 +38,7 @@ func TestConsoleInABrowser(t *testing.T) {
 		e2e.NotInstalled(t, "no Chromium here: install it, or say where it is in CHROMIUM")
 	}
 	port := e2e.FreeDevPorts(t)
-	dev := e2e.StartDev(t, t.TempDir(), port, 3)
+	dev := e2e.StartDev(t, e2e.DataDir(t), port, 3)
 	_, token := e2e.PastedLines(dev.Stdout.String())
 	defer dev.Stop(syscall.SIGINT, e2e.DevStopTimeout+5*time.Second)
 
