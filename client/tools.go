@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/bursar-dev/bursar/client/provider"
@@ -14,8 +15,9 @@ const toolHoldTTL = 15 * time.Minute
 // toolHolds has what a stream holds for runs of further models, beyond the parts of its own hold. They are
 // priced by other models than that hold, so each has a reservation of its own.
 type toolHolds struct {
-	runs map[string]int64 // by model
-	ids  []string
+	runs   map[string]int64 // by model
+	ids    []string
+	unheld []Part // runs that a budget had room for, but that could not be reserved
 }
 
 // runsHeld returns how many runs of o the hold has had from the beginning.
@@ -43,29 +45,51 @@ func runsBegun(a *provider.Answer, o provider.OtherModel) (runs int64) {
 	return runs
 }
 
-// coverTools holds each further run of an advisor or an image tool as it begins. It returns the refusal
-// if a budget has no room for it.
+// coverTools holds each further run of an advisor or an image tool as it begins. It returns why the call
+// must end, as makeRoom does.
 func (g *Governed) coverTools(a *provider.Answer) error {
 	if len(a.Extra) == 0 || g.event.Reservation == "" {
 		return nil
 	}
 	for _, o := range g.request.Others {
 		for o.Extra && runsBegun(a, o) > g.runsHeld(o)+g.tools.runs[o.Model] {
-			c, p := g.asked, g.other(o)
-			p.Usage = extraHold(o, g.hold.input, g.t.habits.of(asTool(o.Model)), 1)
-			c.Model, c.Conditions, c.Usage, c.Parts = g.route.Model, g.requested().Conditions, Usage{"requests": 0}, []Part{p}
-			r, err := g.t.Client.Reserve(context.Background(), c, toolHoldTTL)
-			if denied, ok := errors.AsType[*DeniedError](err); ok && kindOf(denied.Decision.Code) == provider.NoBudget {
+			if err := g.holdRun(o); err != nil {
 				return err
-			}
-			if g.tools.runs == nil {
-				g.tools.runs = map[string]int64{}
-			}
-			if g.tools.runs[o.Model]++; err == nil && r.ID() != "" { // a rate limit does not end a call that it has admitted
-				g.tools.ids = append(g.tools.ids, r.ID())
 			}
 		}
 	}
+	return nil
+}
+
+func (g *Governed) holdRun(o provider.OtherModel) error {
+	t, c, run := &g.tools, g.asked, g.other(o)
+	run.Usage = extraHold(o, g.hold.input, g.t.habits.of(asTool(o.Model)), 1)
+	c.Model, c.Conditions, c.Usage = g.route.Model, g.requested().Conditions, Usage{"requests": 0}
+	c.Parts = append(slices.Clone(t.unheld), run)
+	r, err := g.t.Client.Reserve(context.Background(), c, toolHoldTTL)
+	denied, _ := errors.AsType[*DeniedError](err)
+	switch {
+	case err == nil:
+		t.unheld = nil
+		if r.ID() != "" {
+			t.ids = append(t.ids, r.ID())
+		}
+	case denied == nil || denied.Decision.Code != CodeRateLimited:
+		return err
+	default: // a limit of concurrency counts reservations, and must not end a call that it has admitted
+		d, err := g.t.Client.Check(context.Background(), c)
+		if err != nil {
+			return err
+		}
+		if kindOf(d.Code) == provider.NoBudget {
+			return &DeniedError{Decision: d}
+		}
+		t.unheld = c.Parts
+	}
+	if t.runs == nil {
+		t.runs = map[string]int64{}
+	}
+	t.runs[o.Model]++
 	return nil
 }
 
