@@ -18,10 +18,14 @@ import (
 // may be billed, and must not be sent a second time for free. Both look like a broken connection.
 //
 // A server that closes with bytes unread answers them with a TCP reset. One that has read them all
-// closes in order. So only a reset counts as a sign that the request was not read.
+// closes in order. So only a reset counts as a sign that the request was not read. A reset after an orderly
+// close (EPIPE) proves it. A bare one (ECONNRESET) can also come from a server that aborts, so the call's line
+// says that it was sent again.
 const (
 	staleTries  = 8           // connections of the pool that may be stale at once
 	staleWithin = time.Second // a later reset is not the answer to the request's bytes
+
+	markResent = "request.resent"
 )
 
 // ErrNothingDone: the call never left, so another provider may be tried.
@@ -45,10 +49,11 @@ func (g *Governed) deliver(base http.RoundTripper, out *http.Request, body []byt
 			return resp, nil
 		}
 		unread, reused := d.outcome(err)
-		switch {
-		case !unread:
+		if !unread {
 			return nil, err
-		case !reused || try == staleTries || out.Context().Err() != nil:
+		}
+		g.resent = g.resent || d.complete() && errors.Is(err, syscall.ECONNRESET)
+		if !reused || try == staleTries || out.Context().Err() != nil {
 			return nil, &nothingDoneError{err}
 		}
 	}
@@ -86,6 +91,13 @@ func (d *delivery) trace() *httptrace.ClientTrace {
 		},
 		GotFirstResponseByte: func() { note(func() { d.answered = true }) },
 	}
+}
+
+// complete reports whether all of the request has gone out.
+func (d *delivery) complete() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return !d.written.IsZero() && !d.incomplete
 }
 
 // outcome reports whether a request that failed with err was not read to its end, and whether it went

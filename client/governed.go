@@ -49,6 +49,7 @@ type Governed struct {
 	progress
 
 	again  askAgain // asks the provider for a response that it stores; nil: it stores none
+	resent bool     // it was sent again after a reset that does not prove that it was unread
 	hangUp func()   // ends the call at the provider
 
 	mu      sync.Mutex

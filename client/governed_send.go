@@ -182,7 +182,11 @@ func (g *Governed) finishWith(a *provider.Answer, resp *http.Response) {
 	case e.Basis == BasisTold || g.request.Endpoint.Media():
 		ctx, cancel := context.WithTimeout(context.Background(), quoteTimeout) // only if Bursar says so at once
 		defer cancel()
-		if q, err := g.t.quote(ctx, quoteOf(e)); err == nil && q.Priced {
+		quote := g.t.Client.Quote
+		if _, plain := e.Plain(); plain { // an older node can price it, too
+			quote = g.t.quote
+		}
+		if q, err := quote(ctx, quoteOf(e)); err == nil && q.Priced {
 			resp.Header.Set(HeaderCost, Dollars(q.USD))
 		}
 	}

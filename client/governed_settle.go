@@ -128,6 +128,9 @@ func (g *Governed) bill(a *provider.Answer) Event {
 	if !isName(a.Model, maxModelBytes) {
 		e.mark("model")
 	}
+	if g.resent {
+		e.mark(markResent)
+	}
 	e.ProviderUsage = a.Reported()
 	if id := answerID(a); id != "" {
 		e.Metadata = g.with(map[string]string{"answer": id})

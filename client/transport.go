@@ -243,7 +243,11 @@ func Refused(req *http.Request, d provider.Dialect, err error) *http.Response {
 	if u, ok := errors.AsType[*UnavailableError](err); ok && u.After > after {
 		after = u.After
 	}
-	resp := Refusal(req, d, provider.NoDecision, "", "Bursar could not decide in time whether this call may be spent. Try again.")
+	message := "Bursar could not decide in time whether this call may be spent. Try again."
+	if errors.Is(err, errOlderNode) {
+		message = "Bursar cannot decide this call: " + errOlderNode.Error() + "."
+	}
+	resp := Refusal(req, d, provider.NoDecision, "", message)
 	resp.Header.Set(HeaderCode, string(CodeUnavailable))
 	setRetryAfter(resp.Header, after)
 	return resp

@@ -38,9 +38,17 @@ type keptConn struct {
 	net.Conn
 	asked atomic.Bool // something was written after the last byte that came
 	ended atomic.Bool
+	begun atomic.Bool
+	// secure: it has begun with a TLS handshake. Then it may carry HTTP/2, which writes without asking, and
+	// which would be given more requests while a reset is awaited.
+	secure atomic.Bool
 }
 
 func (c *keptConn) Write(p []byte) (int, error) {
+	const tlsHandshake = 0x16
+	if len(p) > 0 && !c.begun.Swap(true) {
+		c.secure.Store(p[0] == tlsHandshake)
+	}
 	if c.asked.Store(true); c.ended.Load() {
 		return 0, net.ErrClosed
 	}
@@ -52,7 +60,7 @@ func (c *keptConn) Read(p []byte) (int, error) {
 	if n > 0 {
 		c.asked.Store(false)
 	}
-	if err != io.EOF || c.ended.Swap(true) || !c.asked.Load() {
+	if err != io.EOF || c.ended.Swap(true) || !c.asked.Load() || c.secure.Load() {
 		return n, err
 	}
 	for pause, until := time.Millisecond, time.Now().Add(resetWait); time.Now().Before(until); pause *= 2 {

@@ -52,11 +52,13 @@ func TestStaleConnectionIsRetriedUnlessTheRequestWasRead(t *testing.T) {
 		end    func(c *net.TCPConn, read func())
 		status int
 		basis  string
+		marks  int
+		read   int64
 	}{
-		{"it closes with the request unread", func(c *net.TCPConn, _ func()) { arrives(c) }, 200, client.BasisTold},
-		{"it shuts down first", func(c *net.TCPConn, _ func()) { arrives(c); c.CloseWrite() }, 200, client.BasisTold},
-		{"it closes at once", func(*net.TCPConn, func()) {}, 200, client.BasisTold},
-		{"it reads the request and fails", func(_ *net.TCPConn, read func()) { read() }, 502, client.BasisHeld},
+		{"it closes with the request unread", func(c *net.TCPConn, _ func()) { arrives(c) }, 200, client.BasisTold, 1, 2},
+		{"it shuts down first", func(c *net.TCPConn, _ func()) { arrives(c); c.CloseWrite() }, 200, client.BasisTold, 0, 2},
+		{"it reads the request and fails", func(_ *net.TCPConn, read func()) { read() }, 502, client.BasisHeld, 0, 2},
+		{"it reads the request and aborts", func(c *net.TCPConn, read func()) { read(); c.SetLinger(0) }, 200, client.BasisTold, 1, 3},
 	} {
 		r := newRig(t, 0, demo.Options{}, nil)
 		url, requests := oneCallServer(t, c.end)
@@ -64,10 +66,12 @@ func TestStaleConnectionIsRetriedUnlessTheRequestWasRead(t *testing.T) {
 		r.post("/v1/chat/completions", `{"model":"m",`+hello+`}`)
 		status, _, body := r.post("/v1/chat/completions", `{"model":"m",`+hello+`}`)
 		lines, bases := r.node.lines(t, 2), map[string]int{client.BasisTold: -1}
+		marks := 0
 		for _, e := range lines {
+			marks += len(e.Uncertain)
 			bases[e.Basis]++
 		}
-		if status != c.status || requests.Load() != 2 || len(lines) != 2 || bases[c.basis] != 1 {
+		if status != c.status || requests.Load() != c.read || marks != c.marks || len(lines) != 2 || bases[c.basis] != 1 {
 			t.Errorf("%s: %d %s; the server has read %d requests, and the ledger has %+v", c.name, status, body, requests.Load(), lines)
 		}
 	}

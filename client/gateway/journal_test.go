@@ -77,7 +77,7 @@ func TestOlderNodeLosesNoEvent(t *testing.T) {
 			t.Fatalf("a plain call: %d %s", status, body)
 		}
 		r.follow(says(advisorReply))
-		if status, _, _ := r.post("/v1/messages", withAdvisor+"}"); status != 529 || r.posts.Load() != 1 {
+		if status, _, body := r.post("/v1/messages", withAdvisor+"}"); status != 529 || !strings.Contains(body, "upgrade the nodes") || r.posts.Load() != 1 {
 			t.Errorf("a call that the node cannot judge: %d", status)
 		}
 		_, h, _ := r.post("/v1/messages", `{"model":"m","max_tokens":9,`+hello+`}`) // its response has a part all the same
