@@ -102,7 +102,7 @@ type versionFlag struct {
 }
 
 type pricesListCmd struct {
-	Search string `arg:"" optional:"" help:"Only models whose name or provider has these words."`
+	Search []string `arg:"" optional:"" help:"Only models whose name or provider has these words."`
 	Source string `help:"Only prices from this layer: override, imported or builtin." placeholder:"LAYER"`
 	versionFlag
 	AdminFlags
@@ -144,7 +144,7 @@ func perMillion(usd json.Number) string {
 }
 
 func (c *pricesListCmd) Run(ctx context.Context, k *kong.Context) error {
-	if c.Version != 0 && (c.Search != "" || c.Source != "") {
+	if c.Version != 0 && (len(c.Search) > 0 || c.Source != "") {
 		return UsageError{errors.New("--version lists a whole version: leave out the search and --source")}
 	}
 	return c.With(k, func(s *Conn) error {
@@ -176,7 +176,7 @@ func (c *pricesListCmd) Run(ctx context.Context, k *kong.Context) error {
 // models returns what the flags select: the models of book, or those of all layers.
 func (c *pricesListCmd) models(ctx context.Context, s *Conn, book client.PriceBook) (items []client.ModelPrice, err error) {
 	if c.Version == 0 {
-		return client.Collect(s.ModelPrices(ctx, client.ModelPriceFilter{Search: c.Search, Source: c.Source}))
+		return client.Collect(s.ModelPrices(ctx, client.ModelPriceFilter{Search: strings.Join(c.Search, " "), Source: c.Source}))
 	}
 	var models map[string]json.RawMessage
 	err = json.Unmarshal(book.Prices.Prices, &models)
