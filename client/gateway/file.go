@@ -4,14 +4,11 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
-	"os"
-	"strings"
 	"sync/atomic"
 	"time"
 
-	"gopkg.in/yaml.v3"
+	"github.com/bursar-dev/bursar/internal/input"
 )
 
 const (
@@ -71,6 +68,9 @@ func (f *File) watch(seen []byte) {
 		case <-ticker.C:
 		}
 		text, err := f.read()
+		if refused := new(input.Error); errors.As(err, &refused) {
+			text, err = []byte(err.Error()), nil // so that it is logged, and only once
+		}
 		if err != nil || bytes.Equal(text, seen) {
 			continue // it is being replaced, or has not changed
 		}
@@ -84,12 +84,11 @@ func (f *File) watch(seen []byte) {
 }
 
 func (f *File) read() ([]byte, error) {
-	file, err := os.Open(f.path)
-	if err != nil {
-		return nil, err
+	text, err := input.ReadFile(f.path, maxFile)
+	if refused := new(input.Error); errors.As(err, &refused) {
+		err = fmt.Errorf("%s: %w", f.path, err)
 	}
-	defer file.Close()
-	return io.ReadAll(io.LimitReader(file, maxFile))
+	return text, err
 }
 
 func (f *File) load() ([]byte, error) {
@@ -120,15 +119,9 @@ type fileSink struct {
 }
 
 // fromEnvironment replaces $NAME by what the environment has.
-func fromEnvironment(s *string) error {
-	name, ok := strings.CutPrefix(*s, "$")
-	if !ok {
-		return nil
-	}
-	if *s = os.Getenv(name); *s == "" {
-		return fmt.Errorf("$%s is not set", name)
-	}
-	return nil
+func fromEnvironment(s *string) (err error) {
+	*s, err = input.FromEnvironment(*s)
+	return err
 }
 
 func headersFromEnvironment(whose string, headers map[string]string) (failed error) {
@@ -143,9 +136,7 @@ func headersFromEnvironment(whose string, headers map[string]string) (failed err
 
 func parseFile(text []byte) (*content, error) {
 	c := new(content)
-	d := yaml.NewDecoder(bytes.NewReader(text))
-	d.KnownFields(true)
-	if err := d.Decode(c); err != nil {
+	if err := input.YAML(text, c); err != nil {
 		return nil, err
 	}
 	all := c.Providers

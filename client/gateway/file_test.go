@@ -88,3 +88,19 @@ func TestRoutesFollowPriorityPatternsAndAliases(t *testing.T) {
 		}
 	}
 }
+
+func TestFileOfProvidersIsReadWholeOrNotAtAll(t *testing.T) {
+	t.Setenv("TEST_KEY", "sk-1")
+	const one = "providers:\r\n- id: a\r\n  kind: demo\r\n  priority: 010\r\n  credential: ${TEST_KEY}\r\n"
+	for text, want := range map[string]string{one: "", "": "it is empty", one + "---\n" + one: "document", one + strings.Repeat("\n", maxFile): "1 MiB"} {
+		f := &File{path: filepath.Join(t.TempDir(), "providers.yaml")}
+		if err := os.WriteFile(f.path, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := f.load(); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+			t.Errorf("%.80q: %v, want %q", text, err, want)
+		} else if err == nil && (f.Providers("")[0].Credential != "sk-1" || f.Providers("")[0].Priority != 10) {
+			t.Errorf("%+v", f.Providers(""))
+		}
+	}
+}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"time"
 
 	"github.com/alecthomas/kong"
@@ -119,7 +118,7 @@ func (c *benchDiffCmd) Run(k *kong.Context) error {
 }
 
 func readLoadReport(name string) (*bench.LoadReport, error) {
-	f, err := os.Open(name)
+	f, err := ctl.OpenInput(name)
 	if err != nil {
 		return nil, err
 	}

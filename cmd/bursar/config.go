@@ -1,16 +1,18 @@
 package main
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"os"
+	"reflect"
 	"slices"
 	"strings"
 
 	"github.com/alecthomas/kong"
-	"gopkg.in/yaml.v3"
+
+	"github.com/bursar-dev/bursar/internal/input"
 )
 
 // configFile is the --config flag: the path of a YAML file whose keys are flag
@@ -26,19 +28,20 @@ import (
 // key that no command has is an error: a misspelt limit must not pass for none.
 type configFile string
 
+const maxConfigBytes = 1 << 20
+
 // BeforeResolve implements kong's hook: it reads the file once the flag is known.
 func (configFile) BeforeResolve(k *kong.Kong, ctx *kong.Context, trace *kong.Path) error {
 	path := string(ctx.FlagValue(trace.Flag).(configFile))
 	if path == "" {
 		return nil
 	}
-	f, err := os.Open(path)
-	if err != nil {
-		return fmt.Errorf("--config: %w", err)
-	}
-	defer f.Close()
 	keys := map[string]any{}
-	if err := yaml.NewDecoder(f).Decode(&keys); err != nil && !errors.Is(err, io.EOF) {
+	text, err := input.ReadFile(path, maxConfigBytes)
+	if err == nil {
+		err = input.YAML(text, &keys)
+	}
+	if err != nil && !errors.Is(err, input.ErrEmpty) {
 		return fmt.Errorf("--config %s: %w", path, err)
 	}
 	if unknown := unknownKeys(k.Model.Node, keys, ""); len(unknown) > 0 {
@@ -73,7 +76,34 @@ func (r *fileResolver) Resolve(_ *kong.Context, parent *kong.Path, flag *kong.Fl
 			value = v
 		}
 	}
-	return value, nil
+	return forFlag(value, flag.Target.Type()), nil
+}
+
+// forFlag prepares the file's text for a flag of type t. kong would read 0100 as octal, and takes
+// the items of a list as JSON.
+func forFlag(value any, t reflect.Type) any {
+	for t.Kind() == reflect.Pointer || t.Kind() == reflect.Slice {
+		t = t.Elem()
+	}
+	if !input.IsInteger(t) && t.Kind() != reflect.Float64 {
+		return value
+	}
+	switch v := value.(type) {
+	case string:
+		if digits, ok := input.Whole(v); ok {
+			return digits
+		}
+	case []any:
+		items := make([]any, len(v))
+		for i := range v {
+			items[i] = forFlag(v[i], t)
+			if text, ok := items[i].(string); ok && json.Valid([]byte(text)) {
+				items[i] = json.RawMessage(text)
+			}
+		}
+		return items
+	}
+	return value
 }
 
 // commandPath returns the names of the commands that lead to n.

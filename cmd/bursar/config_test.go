@@ -18,9 +18,11 @@ type configCLI struct {
 	Level  string
 
 	Serve struct {
-		Addr string `default:"default"`
-		Join []string
-		Fast bool
+		Addr  string `default:"default"`
+		Join  []string
+		Fast  bool
+		Size  int
+		Steps []int
 	} `cmd:""`
 	Token struct {
 		Make struct {
@@ -115,6 +117,18 @@ func TestMisspeltKeysAreRefused(t *testing.T) {
 		_, err := parseConfigCLI(t, tt.file, "serve")
 		if err == nil || !strings.Contains(err.Error(), tt.want) || !strings.Contains(err.Error(), "--config") {
 			t.Errorf("%q: error %v, want one that names --config and %q", tt.file, err, tt.want)
+		}
+	}
+}
+
+func TestValuesAreReadAsOnTheCommandLine(t *testing.T) {
+	c, err := parseConfigCLI(t, "\ufefflevel: 0.010\r\naddr: 2026-11-01\r\njoin: [007]\r\nsize: 0100\r\nsteps: [050, 8]\r\n---\r\n", "serve")
+	if s := c.Serve; err != nil || c.Level != "0.010" || s.Addr != "2026-11-01" || s.Size != 100 || !cmp.Equal(s.Join, []string{"007"}) || !cmp.Equal(s.Steps, []int{50, 8}) {
+		t.Errorf("%+v, %v", c, err)
+	}
+	for file, want := range map[string]string{"size: 91.5": "91.5", "size: 1\n---\nsize: 2": "document", strings.Repeat("\n", maxConfigBytes+1): "1 MiB"} {
+		if _, err := parseConfigCLI(t, file, "serve"); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%.20q: %v, want %q", file, err, want)
 		}
 	}
 }

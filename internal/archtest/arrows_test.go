@@ -35,6 +35,7 @@ var mayImport = map[string][]string{
 	"deploy":   {"client", "internal"},
 	"internal": {"internal"},
 
+	"client/gateway":      {"client", "internal"},
 	"client/parquet":      {"client"},
 	"enforcer/server":     {"fsm", "client", "internal"},
 	"internal/simulation": {"cluster", "enforcer", "fsm", "internal"},

@@ -13,6 +13,7 @@ import (
 	"gopkg.in/yaml.v3"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/internal/input"
 )
 
 const (
@@ -203,7 +204,7 @@ func (c *applyCmd) runLines(ctx context.Context, k *kong.Context) error {
 }
 
 func readConfiguration(path string) (*configuration, error) {
-	in, err := OpenInput(path)
+	in, err := openBytes(path)
 	if err != nil {
 		return nil, err
 	}
@@ -212,19 +213,12 @@ func readConfiguration(path string) (*configuration, error) {
 }
 
 func decodeConfiguration(in io.Reader) (*configuration, error) {
-	d := yaml.NewDecoder(io.LimitReader(in, maxConfiguration))
-	d.KnownFields(true)
-	c := new(configuration)
-	if err := d.Decode(c); err != nil {
-		if errors.Is(err, io.EOF) {
-			return nil, errors.New("it is empty")
-		}
+	text, err := input.ReadAll(in, maxConfiguration)
+	if err != nil {
 		return nil, err
 	}
-	if err := d.Decode(new(configuration)); !errors.Is(err, io.EOF) {
-		return nil, errors.New("it has more than one document")
-	}
-	return c, nil
+	c := new(configuration)
+	return c, input.YAML(text, c)
 }
 
 // applied counts what has been written.
@@ -303,8 +297,8 @@ func (a *accountSpec) apply(ctx context.Context, s *Conn, done *applied) error {
 	if err != nil {
 		return err
 	}
-	if a.Name != "" {
-		if _, err := s.PutAccount(ctx, client.Account{ID: a.ID, Name: a.Name, Timezone: a.Timezone}); err != nil {
+	if a.Name != "" || a.Timezone != "" {
+		if err := putAccount(ctx, s, client.Account{ID: a.ID, Name: a.Name, Timezone: a.Timezone}); err != nil {
 			return err
 		}
 		done.Accounts++
@@ -322,6 +316,19 @@ func (a *accountSpec) apply(ctx context.Context, s *Conn, done *applied) error {
 		done.Assignments += len(batch)
 	}
 	return a.access(ctx, s, done)
+}
+
+// putAccount writes an account. Without a name it must exist, and keeps the name that it has.
+func putAccount(ctx context.Context, s *Conn, a client.Account) error {
+	if a.Name == "" {
+		stored, err := s.Account(ctx, a.ID)
+		if err != nil || stored.Timezone == a.Timezone {
+			return err
+		}
+		a.Name = stored.Name
+	}
+	_, err := s.PutAccount(ctx, a)
+	return err
 }
 
 // assignments reads the amounts, before anything of the account is written.

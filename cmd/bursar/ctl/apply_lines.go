@@ -12,9 +12,11 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/internal/input"
 )
 
 // A configuration of any size is a file of lines, each a JSON object with one key, which says what it is:
@@ -34,7 +36,7 @@ const (
 
 // isLines reports whether a file with this name is a file of lines.
 func isLines(name string) bool {
-	return slices.Contains([]string{".ndjson", ".jsonl"}, filepath.Ext(name))
+	return slices.Contains([]string{".ndjson", ".jsonl"}, filepath.Ext(strings.TrimSuffix(strings.ToLower(name), ".gz")))
 }
 
 // configurationLine is a line.
@@ -73,20 +75,7 @@ func (c *cadenceSpec) UnmarshalJSON(b []byte) error {
 		return json.Unmarshal(b, &c.Every)
 	}
 	type object cadenceSpec
-	return strictJSON(b, (*object)(c))
-}
-
-// strictJSON decodes all of b into v. It refuses unknown fields.
-func strictJSON(b []byte, v any) error {
-	d := json.NewDecoder(bytes.NewReader(b))
-	d.DisallowUnknownFields()
-	if err := d.Decode(v); err != nil {
-		return err
-	}
-	if _, err := d.Token(); !errors.Is(err, io.EOF) {
-		return errors.New("something follows the object")
-	}
-	return nil
+	return input.JSON(b, (*object)(c))
 }
 
 // lineWrite is one write: items of one kind from several lines.
@@ -126,7 +115,7 @@ func (r *lineReader) read(ctx context.Context, in io.Reader) error {
 			continue
 		}
 		var l configurationLine
-		err := strictJSON(text, &l)
+		err := input.JSON(text, &l)
 		if err == nil {
 			err = r.take(ctx, &l)
 		}
@@ -202,7 +191,7 @@ func (r *lineReader) takeAccount(a *accountLine) error {
 		return err
 	}
 	r.account = a.ID
-	if a.Name == "" || r.line < r.from {
+	if a.Name == "" && a.Timezone == "" || r.line < r.from {
 		return nil
 	}
 	return r.send(&lineWrite{accounts: []client.Account{{ID: a.ID, Name: a.Name, Timezone: a.Timezone}}, lines: []int{r.line}, read: r.line})
@@ -253,7 +242,7 @@ func (w *lineWrite) put(ctx context.Context, s *Conn, done *applied) (err error)
 	case w.caps != nil:
 		_, err = s.PutCapabilities(ctx, w.caps)
 	case w.accounts != nil:
-		_, err = s.PutAccount(ctx, w.accounts[0])
+		err = putAccount(ctx, s, w.accounts[0])
 	case w.entities != nil:
 		_, err = s.PutEntities(ctx, w.account, w.entities)
 	case w.assignments != nil:

@@ -4,10 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"strings"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/internal/input"
 )
 
 // providerSpec is a provider, as in a gateway's file of providers. A secret that begins with $ is read from
@@ -33,7 +32,7 @@ func applyProviders(ctx context.Context, s *Conn, account string, all []provider
 		if p.ID == "" {
 			return UsageError{errors.New("a provider needs an id")}
 		}
-		credential, err := fromEnvironment(p.Credential)
+		credential, err := input.FromEnvironment(p.Credential)
 		if err != nil {
 			return UsageError{fmt.Errorf("provider %s: credential: %w", p.ID, err)}
 		}
@@ -53,22 +52,10 @@ func applyProviders(ctx context.Context, s *Conn, account string, all []provider
 	return nil
 }
 
-// fromEnvironment returns s, or for $NAME what the environment has.
-func fromEnvironment(s string) (string, error) {
-	name, ok := strings.CutPrefix(s, "$")
-	if !ok {
-		return s, nil
-	}
-	if s = os.Getenv(name); s == "" {
-		return "", fmt.Errorf("$%s is not set", name)
-	}
-	return s, nil
-}
-
 // headersFromEnvironment replaces the values of headers in place.
 func headersFromEnvironment(headers map[string]string) (_ map[string]string, err error) {
 	for name, value := range headers {
-		if headers[name], err = fromEnvironment(value); err != nil {
+		if headers[name], err = input.FromEnvironment(value); err != nil {
 			return nil, fmt.Errorf("%s: %w", name, err)
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/internal/input"
 )
 
 type auditExportCmd struct {
@@ -134,16 +135,19 @@ func (c *auditVerifyCmd) onNode(ctx context.Context, s *Conn) error {
 	return err
 }
 
+// maxCheckpointBytes bounds the file of a checkpoint, and that of its key.
+const maxCheckpointBytes = 1 << 20
+
 // here verifies an account's trail in this process.
 func (c *auditVerifyCmd) here(out io.Writer, key string, trail func(account string) iter.Seq2[client.AuditEntry, error]) error {
 	account := c.Account
 	var checkpoints []client.Checkpoint
 	if c.Checkpoint != "" {
-		text, err := os.ReadFile(c.Checkpoint)
+		text, err := input.ReadFile(c.Checkpoint, maxCheckpointBytes)
 		if err != nil {
 			return err
 		}
-		if file, err := os.ReadFile(key); err == nil {
+		if file, err := input.ReadFile(key, maxCheckpointBytes); err == nil {
 			key = string(file)
 		}
 		point, err := client.ReadCheckpoint(text, key)
@@ -178,7 +182,7 @@ func (c *auditVerifyCmd) here(out io.Writer, key string, trail func(account stri
 func fileTrail(name string) func(string) iter.Seq2[client.AuditEntry, error] {
 	return func(string) iter.Seq2[client.AuditEntry, error] {
 		return func(yield func(client.AuditEntry, error) bool) {
-			f, err := os.Open(name)
+			f, err := OpenInput(name)
 			if err != nil {
 				yield(client.AuditEntry{}, err)
 				return

@@ -36,15 +36,7 @@ func (f *TokenFlags) Secret() (string, error) {
 	if f.TokenFile == "" {
 		return "", errors.New("no access token: set BURSAR_TOKEN, or give --token-file or --token")
 	}
-	b, err := os.ReadFile(f.TokenFile)
-	if err != nil {
-		return "", fmt.Errorf("--token-file: %w", err)
-	}
-	token := strings.TrimSpace(string(b))
-	if token == "" {
-		return "", fmt.Errorf("--token-file %s is empty", f.TokenFile)
-	}
-	return token, nil
+	return readSecret("--token-file", f.TokenFile)
 }
 
 // AdminFlags reach the control plane. Commands embed it.

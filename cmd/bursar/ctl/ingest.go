@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -15,6 +14,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/internal/input"
 )
 
 const (
@@ -25,7 +25,7 @@ const (
 // ingestCmd records one event from its flags, or many from a file.
 type ingestCmd struct {
 	callFlags
-	File        string            `short:"f" help:"Events to record, one JSON object a line; - reads standard input. Events need ids, so that repeating the file counts nothing twice." placeholder:"FILE"`
+	File        string            `short:"f" help:"Events to record, one JSON object a line; - reads standard input. Events need ids, so that repeating the file counts nothing twice. Amounts are in the smallest unit, as in the API: usd in nano-dollars." placeholder:"FILE"`
 	ID          string            `name:"id" help:"Id of the event; made up if left out."`
 	At          moment            `help:"When it happened; now if left out." placeholder:"TIME"`
 	Reservation string            `help:"Reservation that it settles." placeholder:"ID"`
@@ -146,13 +146,8 @@ func recordLines(ctx context.Context, rec *client.Recorder, in io.Reader) error 
 			continue
 		}
 		var e client.Event
-		d := json.NewDecoder(bytes.NewReader(line))
-		d.DisallowUnknownFields()
-		if err := d.Decode(&e); err != nil {
+		if err := input.JSON(line, &e); err != nil {
 			return fmt.Errorf("line %d: %w", n, err)
-		}
-		if d.More() {
-			return fmt.Errorf("line %d: more than one event", n)
 		}
 		if e.ID == "" {
 			return fmt.Errorf("line %d: the event has no id", n)

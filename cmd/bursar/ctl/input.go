@@ -1,17 +1,31 @@
 package ctl
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"os"
-	"strings"
+
+	"github.com/bursar-dev/bursar/internal/input"
 )
 
 // ToStdio is the file name that means standard output or input.
 const ToStdio = "-"
 
-// OpenInput opens a file that was named on the command line.
+// OpenInput opens a file that was named on the command line, as input.Text reads it.
 func OpenInput(name string) (io.ReadCloser, error) {
+	f, err := openBytes(name)
+	if err != nil {
+		return nil, err
+	}
+	return struct {
+		io.Reader
+		io.Closer
+	}{input.Text(f), f}, nil
+}
+
+// openBytes opens a file that was named on the command line, as it is.
+func openBytes(name string) (io.ReadCloser, error) {
 	if name == ToStdio {
 		return io.NopCloser(os.Stdin), nil
 	}
@@ -22,26 +36,33 @@ func OpenInput(name string) (io.ReadCloser, error) {
 	return f, nil
 }
 
-// maxSecretBytes bounds a file with a secret.
-const maxSecretBytes = 8 << 10
+// readInput returns the text of a file that was named on the command line. It refuses more than
+// limit bytes.
+func readInput(name string, limit int) ([]byte, error) {
+	f, err := openBytes(name)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	return input.ReadAll(f, limit)
+}
 
 // readSecret reads the secret in the file that a flag names. Without a file there is none.
 func readSecret(flag, file string) (string, error) {
 	if file == "" {
 		return "", nil
 	}
-	in, err := OpenInput(file)
+	f, err := openBytes(file)
 	if err != nil {
-		return "", err
+		return "", fmt.Errorf("%s: %w", flag, err)
 	}
-	defer in.Close()
-	text, err := io.ReadAll(io.LimitReader(in, maxSecretBytes))
-	if err != nil {
-		return "", err
-	}
-	secret := strings.TrimSpace(string(text))
-	if secret == "" {
+	defer f.Close()
+	secret, err := input.Secret(f)
+	switch {
+	case errors.Is(err, input.ErrEmpty):
 		return "", UsageError{fmt.Errorf("%s %s is empty", flag, file)}
+	case err != nil:
+		return "", UsageError{fmt.Errorf("%s %s: %w", flag, file, err)}
 	}
 	return secret, nil
 }

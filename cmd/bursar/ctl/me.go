@@ -60,8 +60,8 @@ func (f *personFlags) as(ctx context.Context, k *kong.Context, do func(s *Conn, 
 	return explain(err)
 }
 
-// input is standard input for the questions of one command, which read a line each.
-var input = bufio.NewReader(os.Stdin)
+// answers is standard input for the questions of one command, which read a line each.
+var answers = bufio.NewReader(os.Stdin)
 
 // askSecret reads a line that nobody sees. Without a terminal it is the next line of standard input.
 func askSecret(k *kong.Context, question string) (string, error) {
@@ -71,7 +71,7 @@ func askSecret(k *kong.Context, question string) (string, error) {
 		fmt.Fprintln(k.Stderr)
 		return string(b), err
 	}
-	line, err := input.ReadString('\n')
+	line, err := answers.ReadString('\n')
 	if line = strings.TrimRight(line, "\r\n"); line != "" {
 		return line, nil
 	}

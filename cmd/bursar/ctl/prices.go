@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"math/big"
 	"slices"
@@ -84,12 +83,7 @@ func (c *pricesImportCmd) Run(ctx context.Context, k *kong.Context) error {
 }
 
 func readPriceMap(path string) (json.RawMessage, error) {
-	in, err := OpenInput(path)
-	if err != nil {
-		return nil, err
-	}
-	defer in.Close()
-	data, err := io.ReadAll(io.LimitReader(in, price.MaxMapBytes+1))
+	data, err := readInput(path, price.MaxMapBytes)
 	if err != nil {
 		return nil, err
 	}

@@ -3,7 +3,6 @@ package ctl
 import (
 	"context"
 	"fmt"
-	"os"
 	"strconv"
 
 	"github.com/alecthomas/kong"
@@ -80,7 +79,7 @@ type retentionExportedCmd struct {
 }
 
 func (c *retentionExportedCmd) Run(ctx context.Context, k *kong.Context) error {
-	f, err := os.Open(c.File)
+	f, err := OpenInput(c.File)
 	if err != nil {
 		return err
 	}

@@ -1,18 +1,15 @@
 package ctl
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
 	"fmt"
-	"io"
-	"os"
 	"strings"
 	"time"
 
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/internal/input"
 )
 
 type policySimulateCmd struct {
@@ -27,23 +24,12 @@ type policySimulateCmd struct {
 const maxProposalBytes = 1 << 20
 
 func (c *policySimulateCmd) Run(ctx context.Context, k *kong.Context) error {
-	in := io.Reader(os.Stdin)
-	if c.File != "-" {
-		f, err := os.Open(c.File)
-		if err != nil {
-			return UsageError{err}
-		}
-		defer f.Close()
-		in = f
-	}
-	text, err := io.ReadAll(io.LimitReader(in, maxProposalBytes))
-	if err != nil {
-		return err
-	}
 	var proposal client.Simulation
-	d := json.NewDecoder(bytes.NewReader(text))
-	d.DisallowUnknownFields()
-	if err := d.Decode(&proposal); err != nil {
+	text, err := readInput(c.File, maxProposalBytes)
+	if err == nil {
+		err = input.JSON(text, &proposal)
+	}
+	if err != nil {
 		return UsageError{fmt.Errorf("%s: %w", c.File, err)}
 	}
 	for given, to := range map[*moment]**time.Time{&c.From: &proposal.From, &c.To: &proposal.To} {

@@ -11,10 +11,10 @@ import (
 	"strconv"
 
 	"github.com/alecthomas/kong"
-	"gopkg.in/yaml.v3"
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cmd/bursar/node"
+	"github.com/bursar-dev/bursar/internal/input"
 )
 
 type statementCmd struct {
@@ -252,23 +252,9 @@ func (c *statementSettingsCmd) Run(ctx context.Context, k *kong.Context) error {
 }
 
 func readInvoiceSettings(path string) (s client.InvoiceSettings, err error) {
-	in, err := OpenInput(path)
-	if err != nil {
-		return s, err
+	text, err := readInput(path, maxSettings)
+	if err == nil {
+		err = input.YAMLAsJSON(text, &s)
 	}
-	defer in.Close()
-	var file map[string]any
-	if err := yaml.NewDecoder(io.LimitReader(in, maxSettings)).Decode(&file); err != nil {
-		if errors.Is(err, io.EOF) {
-			err = errors.New("it is empty")
-		}
-		return s, err
-	}
-	data, err := json.Marshal(file)
-	if err != nil {
-		return s, err
-	}
-	d := json.NewDecoder(bytes.NewReader(data))
-	d.DisallowUnknownFields()
-	return s, d.Decode(&s)
+	return s, err
 }

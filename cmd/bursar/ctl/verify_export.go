@@ -15,6 +15,7 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/internal/input"
 )
 
 // maxExportLine bounds a line of an export, in bytes: an event has at most 64 KiB.
@@ -211,9 +212,9 @@ func (c *LedgerVerifyCmd) verifyExport(ctx context.Context, v *Verification) err
 		return err
 	}
 	done := uint64(0)
-	found, err := CheckExport(ctx, c.Export, f, func(bytes int) {
+	found, err := CheckExport(ctx, c.Export, input.Text(f), func(bytes int) {
 		done += uint64(bytes)
-		v.progress(c.Export, done, uint64(info.Size()))
+		v.progress(c.Export, done, max(done, uint64(info.Size())))
 	})
 	if err != nil {
 		return err

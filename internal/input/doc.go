@@ -1,0 +1,10 @@
+// Package input reads files as people save them. Every command and upload opens its input here, so
+// that a file from Windows, a spreadsheet or an archive means what a clean one does.
+//
+// What cannot be read for certain is refused, and a limit refuses a file and never cuts it off.
+//
+//	text.go    gzip, encodings and line ends, as a stream; size limits
+//	yaml.go    one YAML document, with the text of its scalars
+//	json.go    one JSON value, and whole numbers as other programs write them
+//	secret.go  files that hold one secret, and references to the environment
+package input

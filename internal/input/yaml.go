@@ -1,0 +1,214 @@
+package input
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"reflect"
+	"strings"
+	"time"
+
+	"gopkg.in/yaml.v3"
+)
+
+// ErrEmpty is returned for a file with nothing in it but space and comments.
+var ErrEmpty = &Error{Why: "it is empty"}
+
+// YAML decodes the one document of text into v, and refuses unknown fields.
+//
+// The type of a field says what a scalar means, and YAML's guess does not: 0100 is a hundred in an
+// integer and "0100" in a string, 91.5 in an integer is an error, and an interface gets the text.
+func YAML(text []byte, v any) error {
+	doc, err := document(text, v, "yaml")
+	if err != nil {
+		return err
+	}
+	return doc.Decode(v)
+}
+
+// YAMLAsJSON is YAML for a type whose fields have json tags.
+func YAMLAsJSON(text []byte, v any) error {
+	doc, err := document(text, v, "json")
+	if err != nil {
+		return err
+	}
+	var tree any
+	if err := doc.Decode(&tree); err != nil {
+		return err
+	}
+	data, err := json.Marshal(tree)
+	if err != nil {
+		return err
+	}
+	return JSON(data, v)
+}
+
+// document returns the only document that is not empty, with its scalars tagged for v.
+func document(text []byte, v any, tag string) (*yaml.Node, error) {
+	var only *yaml.Node
+	for d := yaml.NewDecoder(bytes.NewReader(text)); ; {
+		var doc yaml.Node
+		switch err := d.Decode(&doc); {
+		case errors.Is(err, io.EOF) && only == nil:
+			return nil, ErrEmpty
+		case errors.Is(err, io.EOF):
+			t := typer{tag: tag, fields: map[reflect.Type]map[string]reflect.Type{}, aliased: map[typed]*yaml.Node{}}
+			return t.node(only, reflect.TypeOf(v))
+		case err != nil:
+			return nil, err
+		case len(doc.Content) == 0 || doc.Content[0].ShortTag() == "!!null":
+		case only != nil:
+			return nil, fmt.Errorf("it has more than one document: remove the --- before line %d", doc.Content[0].Line)
+		default:
+			only = doc.Content[0]
+		}
+	}
+}
+
+// typer gives the scalars of a document the types of the fields that they go into.
+type typer struct {
+	tag     string
+	fields  map[reflect.Type]map[string]reflect.Type
+	aliased map[typed]*yaml.Node // each is typed once, however often it is named; nil while it is
+	shared  int                  // anchors around the present node
+}
+
+type typed struct {
+	node *yaml.Node
+	as   reflect.Type
+}
+
+var (
+	anyType     = reflect.TypeFor[any]()
+	unmarshaler = reflect.TypeFor[yaml.Unmarshaler]()
+)
+
+// node returns n as it is to be decoded into a value of type as. What is below an anchor is copied,
+// since an alias may need it as another type.
+func (t *typer) node(n *yaml.Node, as reflect.Type) (_ *yaml.Node, err error) {
+	for as.Kind() == reflect.Pointer {
+		as = as.Elem()
+	}
+	if reflect.PointerTo(as).Implements(unmarshaler) || as == reflect.TypeFor[time.Time]() || as == reflect.TypeFor[time.Duration]() {
+		return n, nil
+	}
+	if n.Anchor != "" {
+		t.shared++
+		defer func() { t.shared-- }()
+	}
+	if t.shared > 0 {
+		own := *n
+		own.Content = append([]*yaml.Node(nil), n.Content...)
+		n = &own
+	}
+	switch n.Kind {
+	case yaml.ScalarNode:
+		err = scalar(n, as)
+	case yaml.AliasNode:
+		err = t.alias(n, as)
+	case yaml.MappingNode:
+		err = t.mapping(n, as)
+	case yaml.SequenceNode:
+		item := anyType
+		if as.Kind() == reflect.Slice {
+			item = as.Elem()
+		}
+		err = t.items(n, item)
+	}
+	return n, err
+}
+
+func (t *typer) items(n *yaml.Node, as reflect.Type) (err error) {
+	for i := 0; i < len(n.Content) && err == nil; i++ {
+		n.Content[i], err = t.node(n.Content[i], as)
+	}
+	return err
+}
+
+func (t *typer) alias(n *yaml.Node, as reflect.Type) (err error) {
+	key := typed{n.Alias, as}
+	target, seen := t.aliased[key]
+	if !seen {
+		t.aliased[key] = nil
+		if target, err = t.node(n.Alias, as); err != nil {
+			return err
+		}
+		t.aliased[key] = target
+	}
+	if target == nil {
+		return fmt.Errorf("line %d: the anchor %s contains itself", n.Line, n.Value)
+	}
+	n.Alias = target
+	return nil
+}
+
+func (t *typer) mapping(n *yaml.Node, as reflect.Type) (err error) {
+	for i := 0; i+1 < len(n.Content) && err == nil; i += 2 {
+		key, value, field := n.Content[i], n.Content[i+1], anyType
+		if key.Kind == yaml.AliasNode {
+			key = key.Alias
+		}
+		switch {
+		case key.ShortTag() == "!!merge" && value.Kind == yaml.SequenceNode:
+			list := *value
+			list.Content = append([]*yaml.Node(nil), value.Content...)
+			n.Content[i+1], err = &list, t.items(&list, as)
+			continue
+		case key.ShortTag() == "!!merge":
+			n.Content[i+1], err = t.node(value, as)
+			continue
+		case as.Kind() == reflect.Map:
+			field = as.Elem()
+		case as.Kind() == reflect.Struct:
+			if known, ok := t.fieldsOf(as)[key.Value]; ok {
+				field = known
+			} else if t.tag == "yaml" { // JSON's decoder has its own rules for names
+				return fmt.Errorf("line %d: field %s not found", key.Line, key.Value)
+			}
+		}
+		if n.Content[i], err = t.node(n.Content[i], anyType); err == nil {
+			n.Content[i+1], err = t.node(value, field)
+		}
+	}
+	return err
+}
+
+// fieldsOf returns the types of a struct's fields, by their names in a file.
+func (t *typer) fieldsOf(s reflect.Type) map[string]reflect.Type {
+	if all, ok := t.fields[s]; ok {
+		return all
+	}
+	all := map[string]reflect.Type{}
+	for i := range s.NumField() {
+		f := s.Field(i)
+		switch name, options, _ := strings.Cut(f.Tag.Get(t.tag), ","); {
+		case f.Type.Kind() == reflect.Struct && (options == "inline" || t.tag == "json" && f.Anonymous):
+			maps.Copy(all, t.fieldsOf(f.Type))
+		case !f.IsExported() || name == "-":
+		case name == "":
+			all[strings.ToLower(f.Name)] = f.Type
+		default:
+			all[name] = f.Type
+		}
+	}
+	t.fields[s] = all
+	return all
+}
+
+func scalar(n *yaml.Node, as reflect.Type) error {
+	switch kind := as.Kind(); {
+	case n.ShortTag() == "!!null" || n.ShortTag() == "!!binary":
+	case kind == reflect.String || kind == reflect.Interface:
+		n.Tag = "!!str"
+	case IsInteger(as) || kind == reflect.Float64:
+		if digits, ok := Whole(strings.ReplaceAll(n.Value, "_", "")); ok {
+			n.Tag, n.Style, n.Value = "!!int", 0, digits
+		} else if IsInteger(as) && n.ShortTag() != "!!int" { // 0x10 says what it is
+			return fmt.Errorf("line %d: %.40q must be a whole number, without a point or separators", n.Line, n.Value)
+		}
+	}
+	return nil
+}
