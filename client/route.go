@@ -22,7 +22,7 @@ type Route struct {
 
 	PriceAs     map[string]string // the price book's entry for a model
 	PricePrefix string            // PREFIX/MODEL is looked up before MODEL
-	KindPrefix  string            // the same, after PricePrefix
+	KindPrefix  string            // PREFIX/MODEL is looked up after MODEL
 	PriceFactor string            // a decimal that multiplies every price
 	Region      string            // unless the request or the response names one
 }
@@ -63,9 +63,9 @@ func (r *Route) priceNames(served, asked, said string) (names []string) {
 		add("", served)
 	}
 	prefixed(r.PricePrefix, asked)
-	prefixed(r.KindPrefix, asked)
 	add("", served)
 	add("", asked)
+	prefixed(r.KindPrefix, asked)
 	prefixed(r.PricePrefix, said)
 	add("", said)
 	return names

@@ -121,6 +121,25 @@ func TestEventsArePricedByTheirPartsAndConditions(t *testing.T) {
 	n.verified()
 }
 
+func TestAFeeWithoutAPriceIsUncertainButNotUnpriced(t *testing.T) {
+	n := pricedNode(t, fsm.Version2)
+	for i, tc := range []struct {
+		more                string
+		uncertain, unpriced bool
+	}{
+		{`"provider_usage":{"a":1},"usage":{"input_tokens":10,"search_queries":1}`, true, false},
+		{`"usage":{"input_tokens":10,"file_searches":1}`, true, false},
+		{`"usage":{"input_tokens":10,"file_searches":1,"pages":1}`, true, true},
+		{`"usage":{"input_tokens":10,"search_queries":1}`, false, true}, // the first form of a line has no reasons
+	} {
+		l := n.record(fmt.Sprint("e", i), `"model":"small",`+tc.more)
+		if e := &l.Event; usd(l) != 10 || e.Uncertain() != tc.uncertain || e.Pricing.Unpriced != tc.unpriced {
+			t.Errorf("%s: usd %d, uncertain %t, unpriced %t", tc.more, usd(l), e.Uncertain(), e.Pricing.Unpriced)
+		}
+	}
+	n.verified()
+}
+
 func TestEveryFieldOfABillTellsEventsApart(t *testing.T) {
 	n := pricedNode(t, fsm.Version2)
 	const base = `"model":"small","usage":{"usd":1}`

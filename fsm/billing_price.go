@@ -137,8 +137,10 @@ func (r *Pricer) pricePart(p *CallPart, frozen bool, doubts *[]string) (err erro
 		cost.Model = m.Name
 		cost.Nano, cost.Complete, err = m.Cost(q, p.Tier, &p.Pricing.Terms)
 	}
-	p.Pricing.Model, p.Pricing.Unpriced = cost.Model, cost.Model == "" || !cost.Complete
-	if !p.Pricing.Unpriced || cost.Nano > 0 {
+	// A tool's fee without a price makes a line uncertain. Only one that cannot say so is called unpriced.
+	priced := cost.Model != "" && (cost.Complete || cost.OnlyFees && doubts != nil)
+	p.Pricing.Model, p.Pricing.Unpriced = cost.Model, !priced
+	if priced || cost.Nano > 0 {
 		p.Usage = plus(p.Usage, CapUSD, cost.Nano)
 	}
 	return err

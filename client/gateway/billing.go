@@ -28,7 +28,11 @@ func (r route) billing() client.Route {
 		PriceAs: r.PriceAs, PricePrefix: cmp.Or(r.PricePrefix, r.ID), PriceFactor: r.PriceFactor,
 	}
 	if r.PricePrefix == "" {
-		to.KindPrefix = r.Kind
+		// Price maps have OpenAI's and Anthropic's own prices under the bare names. An entry such as
+		// openai/gpt-oss-120b is another seller's name for a model, so the kind's name comes last.
+		if to.KindPrefix = r.Kind; r.ID == r.Kind {
+			to.PricePrefix = ""
+		}
 	}
 	if u, err := url.Parse(r.BaseURL); err == nil {
 		to.Region = client.RegionOf(u.Hostname())

@@ -67,7 +67,9 @@ func TestPriceNamesFollowTheProvider(t *testing.T) {
 		served   string
 		want     []string
 	}{
-		{Provider{}, "m", []string{"open/m", "openai/m", "m"}},
+		{Provider{}, "m", []string{"open/m", "m", "openai/m"}},
+		{Provider{ID: "openai"}, "m", []string{"m", "openai/m"}},
+		{Provider{ID: "openai", PricePrefix: "openai"}, "m", []string{"openai/m", "m"}},
 		{Provider{PricePrefix: "azure/eu"}, "m-2026-01-02", []string{"azure/eu/m-2026-01-02", "azure/eu/m", "m-2026-01-02", "m"}},
 		{Provider{PricePrefix: "p"}, "m-mini", []string{"p/m-mini", "m-mini", "p/m", "m"}},
 		{Provider{PricePrefix: "p", Aliases: map[string]string{"m": "prod"}, PriceAs: map[string]string{"prod": "opus"}}, "prod", []string{"opus", "p/prod", "prod", "p/m", "m"}},
@@ -75,6 +77,9 @@ func TestPriceNamesFollowTheProvider(t *testing.T) {
 		inVirtualTime(t, func(t *testing.T, on network) {
 			r := newScripted(t, on, dollar, says(chatReply, c.served, ""), func(p *Provider) {
 				p.PricePrefix, p.PriceAs, p.Aliases, p.PriceFactor = c.provider.PricePrefix, c.provider.PriceAs, c.provider.Aliases, "0.85"
+				if c.provider.ID != "" {
+					p.ID = c.provider.ID
+				}
 			})
 			r.post("/v1/chat/completions", `{"model":"m",`+hello+`}`)
 			if diff := cmp.Diff(client.Conditions{PriceAs: c.want, PriceFactor: "0.85"}, r.node.lines(t, 1)[0].Conditions); diff != "" {

@@ -32,6 +32,7 @@ type Cost struct {
 
 	Complete bool  // all usage has a price; what has none costs nothing
 	NoUsage  Usage // the first usage without a price, if there is one
+	OnlyFees bool  // it is not complete, but only fees of tools have no price
 
 	// The model has no price for the call's tier, speed or region. The standard price was charged.
 	NoTier, NoSpeed, NoRegion bool
@@ -203,6 +204,7 @@ type tally struct {
 // add charges quantity / 10^decimals units of a usage at p, which may be nil.
 func (t *tally) add(u Usage, p *fixedPrice, quantity int64, decimals uint8, d *Detail) {
 	if p == nil {
+		t.OnlyFees = u.fee() && (t.Complete || t.OnlyFees)
 		if t.Complete = false; t.NoUsage == 0 {
 			t.NoUsage = u
 		}
