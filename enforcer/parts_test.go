@@ -8,7 +8,6 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 
-	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer/hold"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
@@ -167,7 +166,7 @@ func TestWrongBillsRejectTheirEventByName(t *testing.T) {
 	many := func(item string, count int) string { return strings.TrimSuffix(strings.Repeat(item+",", count), ",") }
 	const most = `{"model":"m","usage":{"input_tokens":1000000000000000000}}`
 	for more, want := range map[string]string{
-		`"parts":[` + many(`{"model":"m",`+tenAndOne+`}`, client.MaxParts+1) + `]`: "parts must be a list of at most 32",
+		`"parts":[` + many(`{"model":"m",`+tenAndOne+`}`, 33) + `]`:                      "parts must be a list of at most 32",
 		`"parts":[{"model":"m"}]`:                                                        "parts[0].usage is required",
 		`"parts":[{` + tenAndOne + `}]`:                                                  "parts[0].model is required",
 		`"parts":[{"model":"m","usage":{"usd":-1}}]`:                                     "parts[0].usage.usd must not be negative",
