@@ -61,7 +61,7 @@ func (g *Governed) admit(ctx context.Context) (_ *Governed, err error) {
 func (g *Governed) wanted() hold {
 	h := newHold(g.request, g.guess, g.full || g.unstoppable)
 	if g.full && h.media == nil {
-		h.writesFor = cacheWrites(g.request)
+		h.writesFor = g.request.CacheLifetime()
 	}
 	for _, o := range g.request.Others {
 		if runs := g.runsHeld(o); o.Extra && runs > 0 {

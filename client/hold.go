@@ -87,14 +87,6 @@ func extraHold(o provider.OtherModel, input int64, g guess, runs int64) Usage {
 	return u
 }
 
-// cacheWrites returns for how long r has its prompt cached at a price above that of input, or 0.
-func cacheWrites(r *provider.Request) time.Duration {
-	if lifetime := r.CacheLifetime(); r.Endpoint.Dialect == provider.Anthropic || lifetime > time.Hour {
-		return lifetime
-	}
-	return 0
-}
-
 // union returns a hold that covers both h and o, and that h can grow to. Tokens that h has at the cached
 // price stay so; if o needs them at the full price, they are held a second time.
 func (h *hold) union(o hold) hold {

@@ -124,6 +124,19 @@ func TestFullHoldsCoverStreams(t *testing.T) {
 	})
 }
 
+func TestFullHoldsCoverACacheWrite(t *testing.T) {
+	for _, path := range []string{"/v1/messages", "/v1/chat/completions"} {
+		inVirtualTime(t, func(t *testing.T, on network) {
+			r := newScripted(t, on, dollar, says(`{"error":{"message":"busy"}}`))
+			r.node.full = true
+			r.post(path, `{"model":"m","max_tokens":1,"cache_control":{"type":"ephemeral"},"messages":[{"role":"user","content":"`+strings.Repeat("a ", 10_000)+`"}]}`)
+			if held := r.node.peak(); held < 10_000*1250 {
+				t.Errorf("%s: %d are held for 10,000 tokens that cost 1,250 each to write", path, held)
+			}
+		})
+	}
+}
+
 func TestDisconnectBeforeTheFirstByteIsChargedAnEstimate(t *testing.T) {
 	for reasoning, want := range map[string]int64{`"reasoning_effort":"none",`: 0, "": 200, `"reasoning_effort":"high",`: 300} {
 		inVirtualTime(t, func(t *testing.T, on network) {
