@@ -57,6 +57,15 @@ func openIdentity(fs vfs.FS, dir, node string) (*identity, error) {
 	return id, nil
 }
 
+// CheckOwner refuses the data directory of another node, as Open does, and changes nothing.
+func CheckOwner(dir, node string) error {
+	if _, err := os.Stat(filepath.Join(dir, identityFile)); err != nil {
+		return nil
+	}
+	_, err := openIdentity(vfs.Default, dir, node)
+	return err
+}
+
 // rememberedCluster returns the id of the cluster that a data directory belongs to, or "".
 func rememberedCluster(fs vfs.FS, dir string) (string, error) {
 	b, err := readFile(fs, filepath.Join(dir, identityFile))

@@ -63,9 +63,22 @@ func eachEntry(logs raft.LogStore, from uint64, f func(*raft.Log) (bool, error))
 // applied are replaced by a snapshot, so no other node has to apply a long history of them. The rest
 // are applied as that release did (fsm/legacy.go). After a crash it can be done again.
 func convertLegacyLog(logs raft.LogStore, snapshots *snapshotStore, m *fsm.Machine) error {
-	var start []*raft.Log
-	legacy := false
-	err := eachEntry(logs, 0, func(l *raft.Log) (bool, error) {
+	start, legacy, err := legacyStart(logs)
+	if err != nil || !legacy {
+		return err
+	}
+	if len(start) > 0 {
+		if err := logs.StoreLogs(start); err != nil {
+			return err
+		}
+	}
+	return dropApplied(logs, snapshots, m)
+}
+
+// legacyStart reports whether the first release began a log, and returns the entries at its start that
+// need another label, with that label.
+func legacyStart(logs raft.LogStore) (start []*raft.Log, legacy bool, err error) {
+	err = eachEntry(logs, 0, func(l *raft.Log) (bool, error) {
 		data := entryOf(l).Data
 		if len(data) == 0 {
 			return true, nil
@@ -77,15 +90,10 @@ func convertLegacyLog(logs raft.LogStore, snapshots *snapshotStore, m *fsm.Machi
 		start = append(start, l)
 		return true, nil
 	})
-	if err != nil || !legacy {
-		return err
+	if !legacy {
+		start = nil
 	}
-	if len(start) > 0 {
-		if err := logs.StoreLogs(start); err != nil {
-			return err
-		}
-	}
-	return dropApplied(logs, snapshots, m)
+	return start, legacy, err
 }
 
 // dropApplied replaces the entries that m has applied by a snapshot. raft must not be running.

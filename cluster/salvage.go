@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -122,11 +123,18 @@ func replay(c *Config, m *fsm.Machine) (last uint64, err error) {
 	if first > applied+1 {
 		return 0, fmt.Errorf("raft's log begins at index %d and the state ends at %d: entries between them are missing here; use the directory of another node", first, applied)
 	}
+	start, _, err := legacyStart(stores)
+	if err != nil {
+		return 0, fmt.Errorf("read raft's log: %w", err)
+	}
 	entries := make([]fsm.Entry, 0, salvageBatch)
 	for i := applied + 1; i <= last; i++ {
 		var l raft.Log
 		if err := stores.GetLog(i, &l); err != nil {
 			return 0, fmt.Errorf("read entry %d of raft's log: %w", i, err)
+		}
+		if k := slices.IndexFunc(start, func(s *raft.Log) bool { return s.Index == i }); k >= 0 {
+			l = *start[k]
 		}
 		if entries = append(entries, entryOf(&l)); len(entries) == salvageBatch || i == last {
 			if _, err := m.Apply(entries); err != nil {

@@ -24,8 +24,13 @@ const (
 	legacyPeerProtocol = 3 // of the first release, which would misread what this one sends
 )
 
-// versionPoll is how often a leader looks whether the cluster version can be raised.
-const versionPoll = 200 * time.Millisecond
+const (
+	// versionPoll is how often a leader looks whether the cluster version can be raised.
+	versionPoll = 200 * time.Millisecond
+	// askEvery is after how many polls it asks all nodes again. It may have been away when one of them
+	// started with a new program.
+	askEvery = 25
+)
 
 // versions has the latest cluster version that each other node's program has, as far as it has said.
 // Nodes introduce themselves to each other at every start.
@@ -93,13 +98,13 @@ func (n *Node) members() (names []string) {
 func (l *leadership) watchVersion() {
 	tick := time.NewTicker(versionPoll)
 	defer tick.Stop()
-	for l.n.machine.Version() < l.n.cfg.Tuning.Version {
+	for poll := 1; l.n.machine.Version() < l.n.cfg.Tuning.Version; poll++ {
 		select {
 		case <-tick.C:
 		case <-l.ctx.Done():
 			return
 		}
-		if l.n.commonVersion(l.ctx, l.n.members(), false) > l.n.machine.Version() {
+		if l.n.commonVersion(l.ctx, l.n.members(), poll%askEvery == 0) > l.n.machine.Version() {
 			l.upgrade()
 		}
 	}

@@ -73,6 +73,27 @@ func TestTheVersionRisesOnlyWhenEveryNodeHasIt(t *testing.T) {
 	})
 }
 
+func TestTheVersionRisesUnderALeaderThatMissedAnUpgrade(t *testing.T) {
+	inBubble(t, 3, func(r *rig) {
+		r.startOld()
+		r.peers["n1"].upgrade()
+		r.settle(3)
+		r.isolate(r.peers["n1"])
+		r.peers["n2"].upgrade()
+		time.Sleep(15 * time.Second)
+		r.net.HealAll()
+		r.settle(3)
+		if l := r.leader(); l.name != "n1" {
+			if err := l.node.TransferLeadership(r.within(10*time.Second), "n1"); err != nil {
+				t.Fatal(err)
+			}
+		}
+		r.settle(3)
+		r.peers["n3"].upgrade()
+		r.staysAt(fsm.LatestVersion, r.names()...)
+	})
+}
+
 func TestRemovingTheLastOldNodeRaisesTheVersion(t *testing.T) {
 	inBubble(t, 3, func(r *rig) {
 		r.startOld()

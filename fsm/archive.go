@@ -18,7 +18,7 @@ func (t *txn) applyArchiveEntity(c ArchiveEntity) *Error {
 	if err != nil {
 		return err
 	}
-	if e.Type == TypeKey {
+	if t.isKey(e.Type) {
 		return conflict("entity %q is an API key; disable or revoke it, with POST /v1/accounts/%s/keys/%s/disable or DELETE", e.ID, tn.ID, e.ID)
 	}
 	if !c.Archived {

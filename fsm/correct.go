@@ -142,7 +142,7 @@ func (t *txn) checkAmounts(f *faults, at string, x *Correction) {
 	for i, q := range x.Usage {
 		field := below(at, "usage."+q.Capability)
 		switch {
-		case t.s.caps[q.Capability] == nil:
+		case t.capability(q.Capability) == nil:
 			f.add(field, "is no capability that is defined")
 		case q.Amount < 0 || q.Amount > MaxAmount:
 			f.add(field, "is %d; an event counts as 0 to %d", q.Amount, MaxAmount)

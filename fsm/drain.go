@@ -29,7 +29,7 @@ func (t *txn) applyDrainNode(c DrainNode) *Error {
 		return err
 	}
 	if c.Boot != n.Boot {
-		return conflict("boot %d of node %q is not the present one, %d", c.Boot, n.Name, n.Boot)
+		return t.otherBoot(n, c.Boot)
 	}
 	keep := make(map[BudgetKey]int64, len(c.Keep))
 	for _, k := range c.Keep {

@@ -24,19 +24,28 @@ func UnknownFormat(what string, format any) error {
 	return fmt.Errorf("%s has format %v, which this program cannot read; %w", what, format, ErrFormat)
 }
 
-// CheckEntry returns an error that wraps ErrFormat if a newer program wrote a log entry. A damaged
-// entry is no such error: every replica rejects it.
+// CheckEntry returns an error that wraps ErrFormat if a newer program wrote a log entry.
 func CheckEntry(e Entry) error {
-	data := e.Data
+	if _, err := Decode(e.Data); err != nil {
+		return unreadable(e)
+	}
+	return nil
+}
+
+// unreadable returns why an entry that cannot be decoded stops the replica. It is nil for an entry that
+// every replica rejects: a damaged one, or a Reconcile of a known format. A leader does not read the parts
+// that it copies into that, and their senders keep the events of one that is rejected.
+func unreadable(e Entry) error {
+	data, what := e.Data, fmt.Sprintf("log entry %d", e.Index)
 	switch {
 	case len(data) < 2 || data[0] != commandMagic:
 		return nil
 	case versionOfLog(data[1]) == 0 && !IsLegacy(data):
-		return UnknownFormat(fmt.Sprintf("log entry %d", e.Index), data[1])
-	case len(data) >= commandHeader && !kind(data[2]).known() && binary.BigEndian.Uint32(data[3:]) == commandCRC(data):
-		return UnknownFormat(fmt.Sprintf("log entry %d", e.Index), fmt.Sprintf("%d and kind %d", data[1], data[2]))
+		return UnknownFormat(what, data[1])
+	case len(data) < commandHeader || kind(data[2]) == kindReconcile || binary.BigEndian.Uint32(data[3:]) != commandCRC(data):
+		return nil
 	}
-	return nil
+	return UnknownFormat(what, fmt.Sprintf("%d with an unknown command or field (kind %d)", data[1], data[2]))
 }
 
 func (k kind) known() bool {
@@ -90,6 +99,9 @@ func (s *store) format() (uint32, error) {
 	format := binary.BigEndian.Uint32(v)
 	return format, checkStoreFormat("the state in "+s.dir, format)
 }
+
+// Claim does what Options.KeepFormat has left undone. Call it before the first Apply.
+func (m *Machine) Claim() error { return m.read((*store).claim) }
 
 // claim gives the store this program's format, durably.
 func (s *store) claim() error { return s.db.Set(keyFormat, formatValue(LatestVersion), pebble.Sync) }

@@ -16,6 +16,7 @@ func TestAnEntryOfAnUnknownFormatStopsTheMachineAndIsNotSkipped(t *testing.T) {
 		"a later version":    func(data []byte) { data[1] = 200 },
 		"an unused version":  func(data []byte) { data[1] = 2 },
 		"an unknown command": func(data []byte) { data[2] = 250 },
+		"an unknown field":   func(data []byte) { copy(data[bytes.Index(data, []byte("name")):], "next") },
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := newRig(t)

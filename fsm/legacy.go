@@ -15,7 +15,8 @@ import (
 //
 // Its log entries that a node had not applied when it stopped. Other nodes have applied them, and
 // replicas compare checksums of what they write. So such an entry writes byte for byte what that
-// release wrote. Every difference is behind txn.legacy.
+// release wrote, and is refused where that release refused it, in the same words. Every difference is
+// behind txn.legacy.
 
 // Log formats of the first release.
 const (
@@ -154,4 +155,46 @@ func (t *txn) capability(id string) *Capability {
 		return nil
 	}
 	return c
+}
+
+// isKey reports whether an entity type is that of API keys. The first release had none, so its users
+// could give a type that name.
+func (t *txn) isKey(entityType string) bool { return entityType == TypeKey && !t.legacy }
+
+// otherBoot refuses a command of a node's earlier boot.
+func (t *txn) otherBoot(n *Node, boot uint64) *Error {
+	word := "boot"
+	if t.legacy {
+		word = "session"
+	}
+	return conflict("%s %d of node %q is not the present one, %d", word, boot, n.Name, n.Boot)
+}
+
+// checkLegacyPlacement refuses types that entities in a tree would break, as only the first release did.
+func (t *txn) checkLegacyPlacement(put map[string]*EntityType) *Error {
+	if !t.legacy {
+		return nil
+	}
+	var misplaced int64
+	var first *Entity
+	var under string
+	for _, tn := range t.s.accounts {
+		for _, e := range tn.entities {
+			old, next := t.s.types[e.Type], put[e.Type]
+			if old == nil || next == nil || slices.Equal(old.Parents, next.Parents) || next.allowsParent(tn.entities[e.Parent].Type) {
+				continue
+			}
+			misplaced++
+			if first == nil || e.Account < first.Account || e.Account == first.Account && e.ID < first.ID {
+				first, under = &e.Entity, tn.entities[e.Parent].Type
+			}
+		}
+	}
+	if misplaced == 0 {
+		return nil
+	}
+	err := conflict("%d entities hang where the new parents of their type do not allow it, such as %q of account %q, a %s under a %s; move them first, or keep %q among the parents of %q",
+		misplaced, first.ID, first.Account, first.Type, under, under, first.Type)
+	err.Numbers = map[string]int64{"misplaced": misplaced}
+	return err
 }

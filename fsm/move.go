@@ -17,7 +17,7 @@ func (t *txn) applyMoveEntity(c MoveEntity) *Error {
 	if e.ID == tn.ID {
 		return conflict("entity %q is the account's root and cannot be moved; move what is below it", e.ID)
 	}
-	if e.Type == TypeKey {
+	if t.isKey(e.Type) {
 		return conflict("entity %q is an API key, which stays with the entity that it is of; make another key for %q", e.ID, c.Parent)
 	}
 	if c.Parent == e.Parent {
@@ -39,7 +39,7 @@ func (t *txn) checkMove(tn *tenant, e *Entity, parent string) *Error {
 	switch {
 	case p == nil:
 		return invalid("parent", "is %q, which is not an entity of account %q; create it first", parent, tn.ID)
-	case p.Type == TypeKey:
+	case t.isKey(p.Type):
 		return conflict("entity %q cannot be moved under %q, which is an API key; choose the entity that the key is of", e.ID, parent)
 	case p.Archived:
 		return conflict("entity %q cannot be moved under %q, which is archived; unarchive %q first", e.ID, parent, p.ArchivedBy)

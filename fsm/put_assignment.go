@@ -133,7 +133,7 @@ func (p *assignmentPut) checkNames(f *faults, i int, a *Assignment) {
 	if p.tn.entities[a.Entity] == nil {
 		f.add(p.field(i, "entity"), "is %q, which is not an entity of account %q; create it first", a.Entity, p.tn.ID)
 	}
-	if p.t.s.caps[a.Capability] == nil {
+	if p.t.capability(a.Capability) == nil {
 		f.add(p.field(i, "capability"), "is %q, which is not a capability; define it with PUT /v1/capabilities", a.Capability)
 	}
 	if len(a.Scope) > MaxScope {

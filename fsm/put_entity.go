@@ -90,7 +90,7 @@ func (p *entityPut) place(f *faults, i int, e *Entity) {
 		return
 	case e.Type == TypeKey && p.module:
 		typ = &EntityType{ID: TypeKey}
-	case e.Type == TypeKey:
+	case p.t.isKey(e.Type):
 		f.add(p.field(i, "type"), "is %q, which only API keys have; make one with POST /v1/accounts/%s/keys", TypeKey, p.tn.ID)
 		return
 	case typ == nil:
@@ -102,7 +102,7 @@ func (p *entityPut) place(f *faults, i int, e *Entity) {
 		f.add(p.field(i, "parent"), "is %q, which is not an entity of account %q; create it before or in the same call", e.Parent, p.tn.ID)
 		return
 	}
-	if parent.Type == TypeKey {
+	if p.t.isKey(parent.Type) {
 		f.add(p.field(i, "parent"), "is %q, an API key, below which nothing hangs; choose the entity that it is of", e.Parent)
 		return
 	}
@@ -158,7 +158,7 @@ func (p *entityPut) checkExisting(e *Entity) *Error {
 		return conflict("entity %q is the account's root: its type is %q and it has no parent; send it so, or leave it out", e.ID, TypeAccount)
 	case e.ID == p.tn.ID && e.Name != old.Name:
 		return conflict("entity %q is the account's root and bears the account's name; rename it with PUT /v1/accounts/%s", e.ID, e.ID)
-	case old.Type == TypeKey && !p.module && (e.Name != old.Name || !maps.Equal(e.Metadata, old.Metadata)):
+	case p.t.isKey(old.Type) && !p.module && (e.Name != old.Name || !maps.Equal(e.Metadata, old.Metadata)):
 		return conflict("entity %q is an API key; change it with PUT /v1/accounts/%s/keys/%s", e.ID, p.tn.ID, e.ID)
 	case e.Type != old.Type:
 		return conflict("entity %q is a %s; the type of an entity does not change: archive it and create another id", e.ID, old.Type)

@@ -20,6 +20,9 @@ func (t *txn) applyPutEntityTypes(c PutEntityTypes) *Error {
 	if err := f.err(); err != nil {
 		return err
 	}
+	if err := t.checkLegacyPlacement(put); err != nil {
+		return err
+	}
 	if err := room("entity types", t.s.types, put, MaxEntityTypes); err != nil {
 		return err
 	}
@@ -33,7 +36,7 @@ func (t *txn) applyPutEntityTypes(c PutEntityTypes) *Error {
 func (t *txn) checkEntityType(f *faults, field string, e *EntityType, put map[string]*EntityType) {
 	f.id(field+".id", e.ID)
 	f.name(field+".name", e.Name)
-	if e.ID == TypeAccount || e.ID == TypeKey {
+	if e.ID == TypeAccount || t.isKey(e.ID) {
 		f.add(field+".id", "is %q, which is built in and cannot be redefined; choose another id", e.ID)
 	}
 	if len(e.Parents) > MaxParents {

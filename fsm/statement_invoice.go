@@ -127,7 +127,7 @@ func (t *txn) checkInvoice(s *InvoiceSettings) *Error {
 	if len(s.Currency) != 3 || strings.Trim(s.Currency, "ABCDEFGHIJKLMNOPQRSTUVWXYZ") != "" {
 		f.add("currency", "is %q; use the three capital letters of ISO 4217, as USD", s.Currency)
 	}
-	if t.s.caps[s.Capability] == nil {
+	if t.capability(s.Capability) == nil {
 		f.add("capability", "is %q, which is no capability that is defined", s.Capability)
 	}
 	if s.DueDays < 0 || s.DueDays > MaxDueDays {

@@ -1313,8 +1313,8 @@ var bugs = []bug{
 		name:   "upgrade: an entry of an unknown version is skipped",
 		breaks: "a node comes up without what a newer program has committed",
 		file:   "fsm/apply.go",
-		old:    "if err := CheckEntry(e); err != nil {",
-		new:    "if err := CheckEntry(e); false {",
+		old:    "if err := unreadable(e); err != nil {",
+		new:    "if err := unreadable(e); false {",
 		test:   "TestAnEntryOfAnUnknownFormatStopsTheMachineAndIsNotSkipped",
 	},
 	{

@@ -10,6 +10,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/bursar-dev/bursar/client/gateway"
 	"github.com/bursar-dev/bursar/cluster"
 	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/fsm"
@@ -18,8 +19,9 @@ import (
 
 // File modes of what a node keeps, and names below its data directory.
 const (
-	LockFile = "LOCK"
-	StateDir = "state" // of the state machine
+	LockFile   = "LOCK"
+	StateDir   = "state" // of the state machine
+	gatewayDir = "gateway"
 
 	ModeDir     = 0o700
 	ModePrivate = 0o600
@@ -56,6 +58,9 @@ func checkFormats(dir string, log *slog.Logger) error {
 	}
 	if err == nil {
 		err = enforcer.CheckDir(vfs.Default, dir, log)
+	}
+	if err == nil {
+		err = gateway.CheckDir(filepath.Join(dir, gatewayDir))
 	}
 	if err != nil {
 		return fmt.Errorf("--data-dir %s is left as it is: %w", dir, err)

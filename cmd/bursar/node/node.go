@@ -155,7 +155,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 		return err
 	}
 	err = whileLoading(func() (err error) {
-		n.Machine, err = fsm.Open(filepath.Join(n.C.DataDir, StateDir), fsm.Options{Logger: n.log, Observer: &n.observer, Modules: modules.All()})
+		n.Machine, err = fsm.Open(filepath.Join(n.C.DataDir, StateDir), fsm.Options{Logger: n.log, Observer: &n.observer, Modules: modules.All(), KeepFormat: true})
 		return err
 	})
 	if err != nil {
@@ -165,6 +165,12 @@ func (n *Node) start(ctx context.Context) (err error) {
 	n.Vault = admin.NewVault(n.Machine, n.C.MasterKey)
 	if err := n.Vault.Check(); err != nil {
 		return fmt.Errorf("--master-key-file: %w", err)
+	}
+	if err := cluster.CheckOwner(n.C.DataDir, n.C.Name); err != nil {
+		return err
+	}
+	if err := n.Machine.Claim(); err != nil { // only now, so that a wrong flag does not lock the older binary out
+		return fmt.Errorf("marking the state in --data-dir %s: %w", n.C.DataDir, err)
 	}
 	if num := n.numberInReplica(); num != 0 {
 		if err := n.openEnforcer(num); err != nil {

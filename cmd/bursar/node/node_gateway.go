@@ -44,7 +44,7 @@ func (n *Node) openGateway() error {
 	}
 	providers := &ReplicatedProviders{Machine: n.Machine, Vault: n.Vault, Also: n.C.Gateway.Providers, Log: n.log}
 	s, err := serveGateway(n.gatewayPort, gateway.Options{
-		Client: c, Providers: providers, Sinks: providers, Allow: n.C.Outside.Allow, Dir: filepath.Join(n.C.DataDir, "gateway"), Registerer: n.registry, Logger: n.log,
+		Client: c, Providers: providers, Sinks: providers, Allow: n.C.Outside.Allow, Dir: filepath.Join(n.C.DataDir, gatewayDir), Registerer: n.registry, Logger: n.log,
 	})
 	if err != nil {
 		return fmt.Errorf("--gateway-addr: %w", err)

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -15,6 +16,8 @@ import (
 
 	"github.com/bursar-dev/bursar/cmd/bursar/e2e"
 )
+
+var whatToDo = regexp.MustCompile("(start|run) that version")
 
 func TestAnythingOfALaterVersionStopsTheNodeBeforeItWrites(t *testing.T) {
 	e2e.NotShort(t)
@@ -47,6 +50,12 @@ func TestAnythingOfALaterVersionStopsTheNodeBeforeItWrites(t *testing.T) {
 		"outbox": func(t *testing.T, dir string) {
 			set(t, filepath.Join(dir, "outbox"), "e\x00\x00\x00\x00\x00\x00\x01\x00", "\x63events")
 		},
+		"gateway/calls": func(t *testing.T, dir string) {
+			if err := os.Mkdir(filepath.Join(dir, "gateway"), 0o700); err != nil {
+				t.Fatal(err)
+			}
+			writeFile(t, filepath.Join(dir, "gateway", "calls"), `{"version":99}`+"\n")
+		},
 		".journal": func(t *testing.T, dir string) {
 			files, _ := filepath.Glob(filepath.Join(dir, "journal", "*.journal"))
 			path := files[len(files)-1]
@@ -61,7 +70,7 @@ func TestAnythingOfALaterVersionStopsTheNodeBeforeItWrites(t *testing.T) {
 			before := fingerprints(t, n.Dir)
 			c.Start(2)
 			code, said := n.Wait(e2e.StopWithin), n.Logged()
-			if code == e2e.ExitDone || !strings.Contains(said, name) || !strings.Contains(said, "start that version or a later one") {
+			if code == e2e.ExitDone || !strings.Contains(said, name) || !whatToDo.MatchString(said) {
 				t.Errorf("exit code %d, want a refusal that names %q and says what to do:\n%s", code, name, said)
 			}
 			if diff := cmp.Diff(before, fingerprints(t, n.Dir)); diff != "" {

@@ -137,8 +137,31 @@ func (r *recorder) fill() {
 		"usage?bucket=day&group_by=entity,model&from=" + month + "-01T00:00:00Z&to=" + month + "-28T00:00:00Z"} {
 		r.paths = append(r.paths, north+path)
 	}
+	r.refusals(north)
 	if r.has("policy", "set") {
 		r.fillAccess(north)
+		return
+	}
+	r.run("apply", "-f", r.input("keys.yaml", `{entity_types: [{id: key}], accounts: [{id: north, entities: [{id: k1, type: key}, {id: k2, type: key, parent: k1}]}]}`))
+	r.run("entity", "move", "north", "k2", "lab")
+	r.run("entity", "archive", "north", "k2")
+}
+
+// refusals puts commands into the log that some release refuses. Replicas store the refusal, in its words.
+func (r *recorder) refusals(north string) {
+	for _, c := range [][2]string{
+		{"/v1/entity-types", `{"entity_types":[{"id":"user","parents":["account"]}]}`},
+		{"/v1/entity-types", `{"entity_types":[{"id":"account"}]}`},
+		{"/v1/capabilities", `{"capabilities":[{"id":"usd","unit":"euro"}]}`},
+		{north + "assignments", `{"assignments":[{"entity":"lab","capability":"output_images","limit":5,"cadence":{"every":"never"}}]}`},
+		{north + "assignments", `{"assignments":[{"entity":"lab","capability":"pages","limit":5,"cadence":{"every":"never"}}]}`},
+		{north + "assignments", `{"assignments":[{"entity":"ann","capability":"usd","limit":999000000000,"mode":"allocated","cadence":{"every":"never"}}]}`},
+		{north + "entities", `{"entities":[{"id":"sales","type":"team","parent":"lab"}]}`},
+	} {
+		status, _, err := r.Do(r.T.Context(), http.MethodPut, "http://"+r.Nodes[r.via].Admin+c[0], json.RawMessage(c[1]))
+		if err != nil || status >= http.StatusInternalServerError {
+			r.T.Fatalf("%s: %d, %v", c[0], status, err)
+		}
 	}
 }
 

@@ -3,6 +3,7 @@ package upgrade
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net/http"
@@ -110,6 +111,27 @@ func TestBackupsOfEveryReleaseRestoreWhole(t *testing.T) {
 		awaitVersion(c, 0, fsm.LatestVersion)
 		compareResponses(c, 0, dir)
 		useAsBefore(c, dir)
+	})
+}
+
+// The state is left out, as after a crash before it was written: all of the log has to be applied.
+func TestSalvageOfEveryReleaseKeepsEveryValue(t *testing.T) {
+	e2e.NotShort(t)
+	eachRecording(t, []string{killed}, func(t *testing.T, dir string) {
+		t.Parallel()
+		lost, c := t.TempDir(), releasedCluster(t)
+		unpack(t, filepath.Join(dir, "nodes.tar.gz"), lost)
+		lost, backup := filepath.Join(lost, "node-3"), filepath.Join(lost, "backup")
+		if err := errors.Join(os.RemoveAll(filepath.Join(lost, node.StateDir)), openState(t, lost).Close()); err != nil {
+			t.Fatal(err)
+		}
+		c.Nodes = c.Nodes[:1]
+		c.Must("salvage", "--data-dir", lost, backup)
+		c.Must("restore", "--node-id", c.Nodes[0].Name, "--data-dir", c.Nodes[0].Dir, "--in-doubt", "free", backup)
+		c.Start(0)
+		awaitVersion(c, 0, fsm.LatestVersion)
+		compareResponses(c, 0, dir)
+		auditChainsHold(c)
 	})
 }
 

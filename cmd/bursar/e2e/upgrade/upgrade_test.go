@@ -288,6 +288,14 @@ func TestTheReleaseRefusesADirectoryThatThisProgramHasOpened(t *testing.T) {
 	c := e2e.StartCluster(t, 1, func(n *e2e.Node) { n.Program = released })
 	c.MakeTeam(rollingTeam, 10)
 	c.Nodes[0].Kill()
+	right := *c.Nodes[0]
+	c.Nodes[0].Program, c.Nodes[0].Name = "", "mistyped" // a start that fails leaves the way back open
+	c.Start(0)
+	refused(t, c.Nodes[0], "belongs to node")
+	*c.Nodes[0] = right
+	c.Start(0)
+	c.WaitReady(0)
+	c.Nodes[0].Kill()
 	c.Nodes[0].Program = ""
 	c.Start(0)
 	awaitVersion(c, 0, fsm.LatestVersion)
