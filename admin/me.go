@@ -28,6 +28,7 @@ var menus = []struct {
 	{"statements", []people.Permission{"statement:read"}},
 	{"alerts", []people.Permission{"alert:read"}},
 	{"requests", []people.Permission{"request:read", "request:write", people.RequestApprove}},
+	{"prices", []people.Permission{"ledger:read", "account:read", "provider:read"}},
 	{"providers", []people.Permission{"provider:read"}},
 	{"settings", []people.Permission{"account:read"}},
 }

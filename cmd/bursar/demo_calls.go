@@ -100,8 +100,8 @@ func (c *demoCaller) day(day time.Time) []client.Event {
 	return events
 }
 
-// demoOddities are calls that somebody has to look at: one of a model without a price, and one of
-// an unknown caller.
+// demoOddities are calls that somebody has to look at: some of a model without a price, some of
+// an unknown caller, and one whose cost is uncertain. One more has an advisor as a second part.
 func demoOddities(since time.Time) []client.Event {
 	day := since.AddDate(0, 0, -1)
 	var events []client.Event
@@ -118,5 +118,14 @@ func demoOddities(since time.Time) []client.Event {
 			})
 		}
 	}
-	return events
+	return append(events, client.Event{
+		ID: "demo-parts", Account: demoAccount, Entities: []string{"carol"}, Model: "claude-haiku-4-5", At: day.Add(15 * time.Hour),
+		Usage: client.Usage{"requests": 1, "input_tokens": 14_200, "output_tokens": 900},
+		Parts: []client.Part{{Model: "claude-opus-4-5", Usage: client.Usage{"input_tokens": 13_800, "output_tokens": 1_400}}},
+	}, client.Event{
+		ID: "demo-uncertain", Account: demoAccount, Entities: []string{"carol"}, Model: "gpt-4.1", At: day.Add(16 * time.Hour),
+		Usage:         client.Usage{"requests": 1, "input_tokens": 6_400, "output_tokens": 820},
+		Uncertain:     []string{"usage.tool_tokens"},
+		ProviderUsage: client.ProviderUsage{"prompt_tokens": "6400", "completion_tokens": "820", "tool_tokens": "1500"},
+	})
 }

@@ -22,13 +22,13 @@ export function useAddress() {
   return { account, page, query, set, go };
 }
 
-type ToProps = { page: string; q?: Query; children: ReactNode; plain?: boolean | string } & AnchorProps & Omit<AnchorHTMLAttributes<HTMLAnchorElement>, "color" | "style">;
+type ToProps = { page: string; account?: string; q?: Query; children: ReactNode; plain?: boolean | string } & AnchorProps & Omit<AnchorHTMLAttributes<HTMLAnchorElement>, "color" | "style">;
 
-/** A link to a page of the same account. Plain: it looks like the text around it until it is pointed at. */
-export function To({ page, q = {}, plain, children, ...rest }: ToProps) {
+/** A link to a page, of the same account unless another is named. Plain: it looks like the text around it until it is pointed at. */
+export function To({ page, account: other, q = {}, plain, children, ...rest }: ToProps) {
   const { account } = useAddress();
   return (
-    <Anchor inherit={rest.size === undefined} {...rest} className={plain ? `plain ${plain === true ? "" : plain}` : undefined} renderRoot={(props) => <Link {...props} to="/$account/$page" params={{ account, page }} search={tidy(q)} />}>
+    <Anchor inherit={rest.size === undefined} {...rest} className={plain ? `plain ${plain === true ? "" : plain}` : undefined} renderRoot={(props) => <Link {...props} to="/$account/$page" params={{ account: other ?? account, page }} search={tidy(q)} />}>
       {children}
     </Anchor>
   );

@@ -1,6 +1,6 @@
 import { barriers, expect, signIn, test, token, url, watch } from "./console";
 
-const pages = ["Overview", "Budgets", "Explore", "Ledger", "Refusals", "Alerts", "Requests", "Keys", "Policies", "Members", "Audit", "Statements", "Providers", "Cluster", "Settings"];
+const pages = ["Overview", "Budgets", "Explore", "Ledger", "Refusals", "Alerts", "Requests", "Keys", "Policies", "Members", "Audit", "Statements", "Prices", "Providers", "Cluster", "Settings"];
 
 test("the menu leads to every page by keyboard, and each says its name", async ({ open }) => {
   const page = await open("/acme/overview");
@@ -18,7 +18,7 @@ for (const colorScheme of ["light", "dark"] as const) {
     const page = await context.newPage();
     await signIn(page);
     const colours = colorScheme === "dark" ? ["color-contrast", "link-in-text-block"] : undefined; // all else is the same in the dark
-    for (const place of [...pages.map((p) => p.toLowerCase()), "budgets?entity=bob", "budgets?new=budget", "policies?new=policy", "keys?new=key", "providers?new=provider", "alerts?view=channels&new=channel", "settings?show=sign-in", "members?new=member", "members?view=roles", "settings?show=tokens", "settings?show=invoice", "explore?by=team&then=model"]) {
+    for (const place of [...pages.map((p) => p.toLowerCase()), "budgets?entity=bob", "budgets?new=budget", "policies?new=policy", "keys?new=key", "providers?new=provider", "prices?new=price", "prices?model=gpt-4o", "alerts?view=channels&new=channel", "settings?show=sign-in", "members?new=member", "members?view=roles", "settings?show=tokens", "settings?show=invoice", "explore?by=team&then=model"]) {
       await page.goto(`${page.url().split("#")[0]}#/acme/${place}`);
       await expect(page.locator("h1")).toHaveText(new RegExp(`^${place.split("?")[0]}$`, "i"));
       if (place.includes("new=")) await expect(page.getByRole("dialog")).toBeVisible();

@@ -4,7 +4,7 @@ test("why bob was refused: the proof, the level that is full, and a limit that l
   const bob = { account: "acme", entities: ["bob"], model: "claude-sonnet-4-5", usage: { requests: 1, input_tokens: 150_000, output_tokens: 20_000 } }; // what bob has left depends on the date
   expect((await check(bob)).code).toBe("budget_exhausted");
   const page = await open("/acme/overview");
-  await page.getByRole("region", { name: "Needs a decision" }).getByRole("link", { name: /bob refused/ }).click();
+  await page.getByRole("region", { name: "Needs attention" }).getByRole("link", { name: /bob refused/ }).click();
   await expect(page.getByRole("heading", { level: 1, name: "Refusals" })).toBeVisible();
   const details = page.getByRole("complementary");
   await expect(details.getByRole("heading", { name: "Budget full: bob" })).toBeVisible();

@@ -12,7 +12,7 @@ test("somebody's key asks for more, and it is approved on the spot", async ({ op
   expect(asked.status, await asked.text()).toBe(200);
 
   const page = await open("/acme/overview");
-  await page.getByRole("region", { name: "Needs a decision" }).getByRole("link", { name: "for more" }).click();
+  await page.getByRole("region", { name: "Needs attention" }).getByRole("link", { name: "for more" }).click();
   await page.getByRole("grid", { name: "Requests" }).getByRole("row", { name: entity }).click();
   const details = page.getByRole("complementary");
   await expect(details).toContainText("launch week");

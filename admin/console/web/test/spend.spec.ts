@@ -98,7 +98,7 @@ test("a call's cost is explained by its terms, and new calls come in on top", as
   const calls = page.getByRole("grid", { name: "Calls" });
   await calls.getByRole("row").nth(1).click();
   const details = page.getByRole("complementary");
-  await expect(details.getByText("Together")).toBeVisible();
+  await expect(details.getByText("Total", { exact: true })).toBeVisible();
   const { items } = await ask("/v1/accounts/acme/ledger?model=gpt-4o&entity=translator&limit=2");
   await expect(details.locator("header data")).toHaveAttribute("value", String(items[0].usage.usd));
   await page.keyboard.press("j");

@@ -105,7 +105,7 @@ export async function download(path: string, accept: string, name: string) {
 }
 
 /** Sends a text as it is: a price map has numbers that must not pass through a double. */
-export async function sendText(method: string, path: string, text: string): Promise<unknown> {
+export async function sendText(method: string, path: string, text: string | Blob): Promise<unknown> {
   const answer = await fetch(node + path, { method, headers: { ...headers(), "Content-Type": "application/json" }, body: text });
   const body = parseExact(await answer.text());
   if (!answer.ok) throw body as Problem;

@@ -18,7 +18,7 @@ import { Copyable } from "../parts/Same";
 
 type Entry = Schemas["AuditEntry"];
 
-const actions = { "assignment.": "Budgets", "key.": "Keys", "policy.": "Policies", "entity.": "Entities", "token.": "Tokens", "account.": "The account", "prices.": "Prices", "statement.": "Statements", "node.": "Nodes" };
+const actions = { "assignment.": "Budgets", "key.": "Keys", "policy.": "Policies", "entity.": "Entities", "token.": "Tokens", "account.": "The account", "prices.": "Price imports", "price_override.": "Price overrides", "statement.": "Statements", "node.": "Nodes" };
 
 export function Audit() {
   const { query, set, account } = useAddress();

@@ -29,7 +29,7 @@ export function Cluster() {
   const spare = Math.floor((voters - 1) / 2) - away;
   return (
     <div className="page">
-      <Head title="Cluster" note={data && <>{count("live")} of {members.length} nodes live</>} />
+      <Head title="Cluster" note={data && <>{count("live")} of {members.length} nodes live · cluster version {data.cluster_version}</>} />
       <Failure error={error} />
       {!data && !error && <section className="card"><Waiting /></section>}
       {data && (
@@ -43,7 +43,7 @@ export function Cluster() {
           <section className="card" aria-label="Nodes">
             <div className="table-scroll">
               <table>
-                <thead><tr><th scope="col">Node</th><th scope="col" className="text">Status</th><th scope="col" className="text">Address</th><th scope="col">Applied</th><th scope="col">Last heard</th><th scope="col">In doubt</th><th scope="col"><span className="unseen">Actions</span></th></tr></thead>
+                <thead><tr><th scope="col">Node</th><th scope="col" className="text">Status</th><th scope="col" className="text">Address</th><th scope="col">Supports version</th><th scope="col">Applied</th><th scope="col">Last heard</th><th scope="col">In doubt</th><th scope="col"><span className="unseen">Actions</span></th></tr></thead>
                 <tbody>{members.map((m) => <Row key={m.id} of={m} commit={Number(data.commit)} />)}</tbody>
               </table>
             </div>
@@ -93,6 +93,7 @@ function Row({ of: m, commit }: { of: Member; commit: number }) {
       <th scope="row">{m.id}{m.leader && <Badge size="xs" variant="light" ml={8}>leader</Badge>}</th>
       <td className="text"><Badge size="sm" variant="light" color={colours[m.status]}>{m.status}</Badge></td>
       <td className="text dim">{m.address}</td>
+      <td>{m.cluster_version ?? <span className="dim">unknown</span>}</td>
       <td>{Number(m.applied).toLocaleString("en")}{behind > 20 && <small> {behind} behind</small>}</td>
       <td>{m.last_heard ? (Date.now() - new Date(m.last_heard).getTime() < 5_000 ? "now" : fromNow(m.last_heard)) : "never"}</td>
       <td>{doubt.length ? doubt.map(([c, n]) => <div key={c}><Amount capability={c} value={n} /> <small>{noun(c)}</small></div>) : <span className="dim">nothing</span>}</td>

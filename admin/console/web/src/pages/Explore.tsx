@@ -91,6 +91,7 @@ export function Explore() {
               </tbody>
               <tfoot><Row item={{ ...data.total, name: "Everything" }} total={data.total} capability={capability} lines={lines({})} /></tfoot>
             </table>
+            {(by === "model" || then === "model" || query.model) && <p className="note">A call that used several models counts once, under its main model. Each model has its own share of the cost and tokens.</p>}
             <Button mt="sm" variant="default" leftSection={<IconDownload size={15} />} onClick={() => saveTable(data, by, then, capability, account)}>Save as CSV</Button>
             <Same cli={`usage ${quote(account)}${flags({ by: call.group_by, "entity-type": call.entity_type, ...filter, every: bucket, from: call.from, to: call.to })}`}
               call={{ method: "GET", path: `/v1/accounts/${account}/usage/top?${new URLSearchParams(tidy({ ...call, limit: String(limit) }))}` }} />

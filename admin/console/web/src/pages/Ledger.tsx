@@ -17,7 +17,7 @@ import { LinePanel } from "../parts/LinePanel";
 import { RangePicker, useSpan } from "../parts/RangePicker";
 import { Failure } from "../parts/Say";
 
-const kinds: Record<string, string> = { unpriced: "Without a price", unattributed: "Of nobody known" };
+const kinds: Record<string, string> = { uncertain: "Uncertain cost", unpriced: "Without a price", unattributed: "Of nobody known" };
 
 export function Ledger() {
   const { query, set } = useAddress();
@@ -25,7 +25,7 @@ export function Ledger() {
   const span = useSpan("30d");
   const filter = useMemo((): LineFilter => (query.event ? { event_id: query.event } : {
     entity: query.entity, key: query.key, model: query.model, member: query.member, capability: query.capability,
-    unpriced: query.flag === "unpriced" || undefined, unattributed: query.flag === "unattributed" || undefined,
+    uncertain: query.flag === "uncertain" || undefined, unpriced: query.flag === "unpriced" || undefined, unattributed: query.flag === "unattributed" || undefined,
     from: span.from.toISOString(), to: span.to?.toISOString(),
   }), [query.event, query.entity, query.key, query.model, query.member, query.capability, query.flag, span]);
   const { lines, error, more, looking } = useLines(filter, !span.to && !query.event);
@@ -35,7 +35,8 @@ export function Ledger() {
   const listed = lines?.find(named);
   const far = useAsk(["line", query.line], (a) => ledger(a, { entity: query.entity, after: String(Number(query.line) + 1), limit: 1 }), { enabled: Number(query.line) > 0 && !!lines && !listed, refetchInterval: false });
   const open = query.line ? listed ?? far.data?.items.find(named) : query.event ? lines?.at(-1) : undefined;
-  const columns = useMemo(() => columnsOf(zone), [zone]);
+  const shared = lines?.some((l) => l.parts) ? filter.model : undefined;
+  const columns = useMemo(() => columnsOf(zone, shared), [zone, shared]);
   return (
     <div className="page fill">
       <Head title="Ledger">
@@ -62,18 +63,39 @@ export function Ledger() {
   );
 }
 
-const columnsOf = (zone: string): Column<Line>[] => [
+/** What a line counts under one model, as the sums by model do. What belongs to no other model's part is the line's own model's. */
+function amountOf(l: Line, capability: string, model?: string) {
+  const whole = l.usage[capability];
+  if (!model || !l.parts || whole === undefined) return whole;
+  const sum = (own: boolean) => l.parts!.filter((p) => (p.model === model) === own).reduce((n, p) => n + BigInt(p.usage[capability] ?? 0), 0n);
+  return l.model === model ? BigInt(whole) - sum(false) : sum(true);
+}
+
+function Models({ line: l }: { line: Line }) {
+  const others = new Set(l.parts?.map((p) => p.model).filter((m) => m && m !== l.model));
+  return <>{l.model ?? <span className="dim">none</span>}{others.size > 0 && <small> + {[...others].join(", ")}</small>}</>;
+}
+
+function Cost({ line: l, model }: { line: Line; model?: string }) {
+  const usd = amountOf(l, "usd", model);
+  if (usd === undefined) return <span className="dim">–</span>;
+  return <><Amount capability="usd" value={usd} />{BigInt(usd) !== BigInt(l.usage.usd!) && <small> of <Amount capability="usd" value={l.usage.usd} /></small>}</>;
+}
+
+/** With a model, calls of several parts show that model's share, so that the rows add up to the sum that led here. */
+const columnsOf = (zone: string, model?: string): Column<Line>[] => [
   { name: "Time", width: "8.6rem", cell: (l) => <time dateTime={l.at}>{moment(l.at, zone)}</time> },
   { name: "Who", width: "minmax(5rem, 1.5fr)", cell: (l) => <><b className="who">{whoOf(l).join(", ") || "nobody"}</b><Flags line={l} /></> },
-  { name: "Model", width: "minmax(7rem, 1.3fr)", mid: true, cell: (l) => l.model ?? <span className="dim">none</span> },
-  { name: "Input", width: "5.5rem", right: true, wide: true, cell: (l) => <Amount capability="input_tokens" value={l.usage.input_tokens} /> },
-  { name: "Output", width: "5.5rem", right: true, wide: true, cell: (l) => <Amount capability="output_tokens" value={l.usage.output_tokens} /> },
-  { name: "Cost", width: "6.5rem", right: true, cell: (l) => (l.usage.usd === undefined ? <span className="dim">–</span> : <Amount capability="usd" value={l.usage.usd} />) },
+  { name: "Model", width: "minmax(7rem, 1.3fr)", mid: true, cell: (l) => <Models line={l} /> },
+  { name: "Input", width: "5.5rem", right: true, wide: true, cell: (l) => <Amount capability="input_tokens" value={amountOf(l, "input_tokens", model)} /> },
+  { name: "Output", width: "5.5rem", right: true, wide: true, cell: (l) => <Amount capability="output_tokens" value={amountOf(l, "output_tokens", model)} /> },
+  { name: "Cost", width: model ? "8rem" : "6.5rem", right: true, cell: (l) => <Cost line={l} model={model} /> },
 ];
 
 export function Flags({ line: l }: { line: Line }) {
+  const uncertain = !!l.uncertain && (!l.unpriced || l.usage.usd !== undefined); // without any cost, "no price" says more
   const all: [boolean, string, string][] = [
-    [l.kind !== "usage", l.kind, "grape"], [l.unpriced, "no price", "orange"], [l.unattributed, "unknown", "orange"], [l.overage, "over a limit", "red"], [l.late, "late", "gray"],
+    [l.kind !== "usage", l.kind, "grape"], [l.unpriced && !uncertain, "no price", "orange"], [uncertain, "uncertain", "orange"], [l.unattributed, "unknown", "orange"], [l.overage, "over a limit", "red"], [l.late, "late", "gray"],
   ];
   return <>{all.filter(([is]) => is).map(([, text, colour]) => <Badge key={text} size="xs" variant="light" color={colour} ml={6}>{text}</Badge>)}</>;
 }

@@ -1,15 +1,16 @@
-// What is spent, by whom, on what, at what pace; what will run out and when; what needs a decision.
+// What is spent, by whom, on what, at what pace; what will run out and when; what needs attention.
 import { Group, SegmentedControl, Text } from "@mantine/core";
 import { IconArrowDownRight, IconArrowUpRight, IconCircleCheck } from "@tabler/icons-react";
 import { useMemo, type ReactNode } from "react";
-import { To, useAddress } from "../address";
+import { To, useAddress, type Query } from "../address";
 import { dollars, toUnits } from "../api/amount";
 import { api, take } from "../api/client";
 import { useMe } from "../api/me";
-import { ledger, useAccount, useAsk } from "../api/queries";
-import { every, periodOf, type Span } from "../api/time";
+import { useAccount, useAsk } from "../api/queries";
+import { between, every, periodOf, type Span } from "../api/time";
 import { reason, useRefusals } from "../api/refusals";
 import { nameOfItem, toChart, top, type Top } from "../api/top";
+import { explain, useUncertain } from "../api/uncertain";
 import { Chart } from "../charts";
 import { Amount } from "../parts/Amount";
 import { Card, Head } from "../parts/Card";
@@ -23,11 +24,13 @@ import { useTypes } from "../parts/useTypes";
 export function Overview() {
   const { query } = useAddress();
   const { zone } = useAccount();
+  const me = useMe();
   const span = useSpan("month", "minute");
   const models = useAsk(["top", "model", span.name, span.from], (a) => top(a, span, { by: "model", series: true, limit: 6 }));
   const chart = useMemo(() => models.data && toChart(models.data, span, zone, "usd", "No model"), [models.data, span, zone]);
   const pick = useZoom(chart?.buckets, span.bucket);
 
+  if (!models.data && models.errorUpdateCount > 0 && !me.can("ledger:read") && !me.can("assignment:read")) return <Page><NoSpend /></Page>;
   const total = models.data?.total;
   if (total && Number(total.events) === 0 && !query.range) return <Page range><First /></Page>;
   return (
@@ -45,7 +48,7 @@ export function Overview() {
           {chart && <ul className="legend">{chart.series.map((s) => <li key={s.name}><i style={{ background: s.colour }} />{s.name}</li>)}</ul>}
         </Card>
         <Spenders span={span} />
-        <RunsOut />
+        {me.can("assignment:read") && <RunsOut />}
         <Decisions span={span} />
       </div>
     </Page>
@@ -153,32 +156,44 @@ function Decisions({ span }: { span: Span }) {
   const slow = { refetchInterval: 10_000 };
   const whole = { ...slow, enabled: me.holds("ledger:read") };
   const strange = useAsk(["unattributed", span.name, span.from], (account) => take(api.GET("/v1/accounts/{account}/unattributed", { params: { path: { account }, query: range } })), whole);
-  const unpriced = useAsk(["unpriced", span.name, span.from], (account) => ledger(account, { ...range, unpriced: true, limit: 100 }), slow);
+  const uncertain = useUncertain(span.from);
   const rejected = useAsk(["rejected"], (account) => take(api.GET("/v1/accounts/{account}/rejected", { params: { path: { account } } })), whole);
   const requests = useAsk(["requests"], (account) => take(api.GET("/v1/accounts/{account}/requests", { params: { path: { account }, query: { limit: 1000 } } })), { enabled: me.sees("requests") });
   const pending = requests.data?.items.filter((r) => r.state === "pending") ?? [];
   const { refused } = useRefusals();
-  const free = unpriced.data?.items ?? [];
-  const models = [...new Set(free.map((l) => l.model ?? "no model"))];
+  const { calls = 0, more, reason: commonest, models = [] } = uncertain.data ?? {};
+  const since = span.to ? between(span.from) : span.name; // these are counted up to now
   const lost = Object.values(rejected.data?.codes ?? {}).reduce((n, c) => n + Number(c), 0);
-  const all: { n: string; what: string; why: string; page: string; q: Record<string, string> }[] = [];
+  const all: { n: string; what: string; why: string; page: string; q: Query }[] = [];
   if (pending.length) all.push({ n: String(pending.length), what: `${pending.length === 1 ? "request" : "requests"} for more`, why: `${pending[0]!.entity}: ${pending[0]!.reason || "no reason given"}`, page: "requests", q: { request: pending[0]!.id! } });
   for (const r of refused?.filter((r) => !r.observed).slice(0, 3) ?? []) {
     all.push({ n: `${r.times.length}×`, what: `${r.entities.join(", ") || r.key} refused`, why: reason(r), page: "refusals", q: { refusal: r.id } });
   }
-  if (free.length) all.push({ n: free.length < 100 ? String(free.length) : "100+", what: "calls without a price", why: `${models.slice(0, 2).join(", ")}${models.length > 2 ? "…" : ""}: import prices, then price them anew`, page: "ledger", q: { flag: "unpriced", range: span.name } });
+  if (calls) all.push({ n: `${calls}${more ? "+" : ""}`, what: `${calls === 1 ? "call" : "calls"} with an uncertain cost`, why: commonest ? explain(commonest) : "", page: "ledger", q: { flag: "uncertain", range: since } });
+  if (models.length) {
+    const names = `${models.slice(0, 2).map((m) => m || "no model named").join(", ")}${models.length > 2 ? "…" : ""}`;
+    const where = me.holds("ledger:read") && models.some(Boolean) ? { page: "prices", q: {} } : { page: "ledger", q: { flag: "unpriced", range: since } };
+    all.push({ n: String(models.length), what: `${models.length === 1 ? "model" : "models"} without a price`, why: `${names}: ${me.operates ? "set a price, then reprice the calls" : "a cluster admin can set prices"}`, ...where });
+  }
   if (Number(strange.data?.events)) all.push({ n: String(strange.data!.events), what: "calls of nobody known", why: `${strange.data!.items.slice(0, 2).map((i) => i.entity ?? "unnamed").join(", ")}: create the entities, or mend the caller`, page: "ledger", q: { flag: "unattributed", range: span.name } });
   if (lost) all.push({ n: String(lost), what: "events rejected", why: rejected.data!.items[0]?.detail ?? "", page: "settings", q: { show: "rejected" } });
-  const waiting = strange.isLoading || unpriced.isLoading || rejected.isLoading;
+  const waiting = strange.isLoading || uncertain.isLoading || rejected.isLoading;
   return (
-    <Card title="Needs a decision">
+    <Card title="Needs attention">
+      <Failure error={uncertain.error} />
       {waiting && <Waiting rows={4} />}
-      {!waiting && all.length === 0 && <Group gap={8} c="dimmed" py="xs"><IconCircleCheck size={18} color="var(--mantine-color-teal-6)" /><Text size="sm">Nothing. Every call has a price and an owner.</Text></Group>}
+      {!waiting && !uncertain.error && all.length === 0 && <Group gap={8} c="dimmed" py="xs"><IconCircleCheck size={18} color="var(--mantine-color-teal-6)" /><Text size="sm">Nothing.{uncertain.data && " Every call has a price and an owner."}</Text></Group>}
       <ul className="decisions">
         {all.map((d) => <li key={d.what + d.why}><To plain page={d.page} q={d.q}><b>{d.n}</b><span>{d.what}<small>{d.why}</small></span></To></li>)}
       </ul>
     </Card>
   );
+}
+
+/** For a member whose roles show no usage. */
+function NoSpend() {
+  const me = useMe();
+  return <Empty title="There is no spend to show you">{me.sees("keys") && <Text size="sm" c="dimmed">Your role does not include the account’s usage. <To page="keys">Go to your keys</To></Text>}</Empty>;
 }
 
 /** What to do before there is anything to see. */

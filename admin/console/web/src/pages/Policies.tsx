@@ -30,6 +30,7 @@ function says(p: Policy): string[] {
   return [
     ...list("models", p.models?.allow, p.models?.block), ...list("addresses", p.ips?.allow, p.ips?.block), ...list("people", p.members?.allow, p.members?.deny),
     ...(p.rate_limits ?? []).map(rate), p.concurrent ? `${p.concurrent} at once` : "",
+    p.allow_unpriced ? "allows calls without a price" : "", p.refuse_unpriced_tools ? "no hosted tools without a price" : "",
     ...(p.budgets ?? []).map((b) => `${b.limit == null ? "any" : show(b.capability, b.limit)} ${noun(b.capability)} a ${typeof b.cadence === "string" ? b.cadence : b.cadence.every}`),
   ].filter(Boolean);
 }
@@ -137,10 +138,14 @@ function PolicyForm({ of: p, bindings, close }: { of?: Policy; bindings?: Schema
   const [rates, setRates] = useState((p?.rate_limits ?? []).map((r) => ({ ...r, text: typed(r.capability, r.limit) })));
   const [concurrent, setConcurrent] = useState<number | string>(p?.concurrent ? Number(p.concurrent) : "");
   const [everybody, setEverybody] = useState(p?.default ?? false);
+  const [allowUnpriced, setAllowUnpriced] = useState(p?.allow_unpriced ?? false);
+  const [refuseTools, setRefuseTools] = useState(p?.refuse_unpriced_tools ?? false);
+  const wholeAccount = useMe().holds("policy:write");
   const id = p?.id ?? idOf(name);
   const wrong = rates.some((r) => parseAmount(r.capability, r.text) === undefined);
   const body: Policy = {
     name, mode, holds: p?.holds, models: { allow, block }, ips: { ...p?.ips, allow: ips }, members: p?.members, budgets: p?.budgets ?? [], default: everybody, concurrent: Number(concurrent) || null,
+    allow_unpriced: allowUnpriced || undefined, refuse_unpriced_tools: refuseTools || undefined,
     rate_limits: rates.map(({ text, ...r }) => ({ ...r, limit: (parseAmount(r.capability, text) ?? 0n) as unknown as number, burst: r.burst === r.limit ? undefined : r.burst })), // the usual burst follows the limit
   };
   const save = useChange((_: void, a) => take(api.PUT("/v1/accounts/{account}/policies/{id}", { params: { path: { account: a, id } }, body })), () => { set({ new: undefined, policy: id }, { replace: true }); close(); });
@@ -168,6 +173,9 @@ function PolicyForm({ of: p, bindings, close }: { of?: Policy; bindings?: Schema
             ))}
           </div>
           <NumberInput label="Calls at once" placeholder="any number" min={1} value={concurrent} onChange={setConcurrent} />
+          <Checkbox label="Allow calls without a price" disabled={!wholeAccount} checked={allowUnpriced} onChange={(e) => setAllowUnpriced(e.currentTarget.checked)}
+            description={`They pass even under a hard dollar budget, and are marked uncertain.${wholeAccount ? "" : " Needs the right to edit the whole account’s policies."}`} />
+          <Checkbox label="Refuse hosted tools without a price" description="Otherwise such requests pass, and are marked uncertain if the tool is used." checked={refuseTools} onChange={(e) => setRefuseTools(e.currentTarget.checked)} />
           <Checkbox label="For everybody in the account" checked={everybody} onChange={(e) => setEverybody(e.currentTarget.checked)} />
           {!wrong && <Replay id={id || "new"} policy={body} bindings={bindings} />}
           <Failure error={save.error} />
@@ -186,6 +194,7 @@ function command(account: string, id: string, p: Policy): string | undefined {
     name: p.name, "allow-model": p.models?.allow, "block-model": p.models?.block, "allow-ip": p.ips?.allow, "block-ip": p.ips?.block, "allow-member": p.members?.allow, "deny-member": p.members?.deny,
     rate: p.rate_limits?.map((r) => `${r.capability}=${typed(r.capability, r.limit)}/${r.every}${r.burst ? `,${typed(r.capability, r.burst)}` : ""}`),
     concurrent: p.concurrent, observe: p.mode === "observe", "full-holds": !!p.holds, default: p.default,
+    "allow-unpriced": p.allow_unpriced, "refuse-unpriced-tools": p.refuse_unpriced_tools,
   })}`;
 }
 

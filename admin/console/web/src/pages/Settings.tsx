@@ -1,5 +1,6 @@
-// What is set up once: the account itself, who may reach the API, how long lines are kept, what models cost, and what was turned away.
+// What is set up once: the account itself, who may reach the API, how long lines are kept, and what was turned away.
 import { Tabs } from "@mantine/core";
+import { Navigate } from "@tanstack/react-router";
 import type { ComponentType } from "react";
 import { useAddress } from "../address";
 import { useMe } from "../api/me";
@@ -7,7 +8,6 @@ import { Head } from "../parts/Card";
 import { Sinks } from "../parts/Sinks";
 import { Account } from "./settings/Account";
 import { Invoice } from "./settings/Invoice";
-import { Prices } from "./settings/Prices";
 import { Rejected } from "./settings/Rejected";
 import { Retention } from "./settings/Retention";
 import { SignInSettings } from "./settings/SignIn";
@@ -17,13 +17,14 @@ import { Tokens } from "./settings/Tokens";
 const all: [string, string, ComponentType, string][] = [
   ["account", "Account", Account, "account:read"], ["sign-in", "Sign-in", SignInSettings, "account:read"], ["tokens", "Tokens", Tokens, "token:read"],
   ["retention", "Retention", Retention, "ledger:read"], ["invoice", "Invoice", Invoice, "statement:read"], ["sinks", "Sinks", Sinks, "content:read"],
-  ["prices", "Prices", Prices, "account:read"], ["rejected", "Rejected events", Rejected, "ledger:read"],
+  ["rejected", "Rejected events", Rejected, "ledger:read"],
 ];
 
 export function Settings() {
-  const { query, set } = useAddress();
+  const { account, query, set } = useAddress();
   const me = useMe();
   const parts = all.filter(([id, , , needs]) => id === "account" || me.holds(needs));
+  if (query.show === "prices") return <Navigate to="/$account/$page" params={{ account, page: "prices" }} search={{}} replace />; // where older links lead
   return (
     <div className="page">
       <Head title="Settings" />

@@ -1,5 +1,5 @@
 // The pages, in the order of the menu. One file each, named as in the menu.
-import { IconBan, IconBell, IconChartAreaLine, IconChartHistogram, IconFileInvoice, IconHistory, IconKey, IconPlugConnected, IconMessage2Question, IconReceipt, IconServer2, IconSettings, IconShield, IconSitemap, IconUserCircle, IconUsers, type Icon } from "@tabler/icons-react";
+import { IconBan, IconBell, IconChartAreaLine, IconChartHistogram, IconCoin, IconFileInvoice, IconHistory, IconKey, IconPlugConnected, IconMessage2Question, IconReceipt, IconServer2, IconSettings, IconShield, IconSitemap, IconUserCircle, IconUsers, type Icon } from "@tabler/icons-react";
 import type { ComponentType } from "react";
 import { Alerts } from "./Alerts";
 import { Audit } from "./Audit";
@@ -11,6 +11,7 @@ import { Ledger } from "./Ledger";
 import { Members } from "./Members";
 import { Overview } from "./Overview";
 import { Policies } from "./Policies";
+import { Prices } from "./Prices";
 import { Profile } from "./Profile";
 import { Providers } from "./Providers";
 import { Refusals } from "./Refusals";
@@ -37,8 +38,9 @@ export const pages: PageEntry[] = [
   { id: "members", name: "Members", hint: "who may do what, and why", icon: IconUsers, component: Members, group: "Access", key: "m" },
   { id: "audit", name: "Audit", hint: "who changed what", icon: IconHistory, component: Audit, group: "Access", key: "a" },
   { id: "statements", name: "Statements", hint: "what a month came to", icon: IconFileInvoice, component: Statements, group: "Books", key: "s" },
+  { id: "prices", name: "Prices", hint: "what each model costs, overrides and imports", icon: IconCoin, component: Prices, group: "Books", key: "i" },
   { id: "providers", name: "Providers", hint: "what the gateway reaches, and who hears of it", icon: IconPlugConnected, component: Providers, group: "System", key: "v" },
   { id: "cluster", name: "Cluster", hint: "the nodes and what is in doubt", icon: IconServer2, component: Cluster, group: "System", key: "c" },
-  { id: "settings", name: "Settings", hint: "account, tokens, retention, prices", icon: IconSettings, component: Settings, group: "System", key: "t" },
+  { id: "settings", name: "Settings", hint: "account, tokens, retention", icon: IconSettings, component: Settings, group: "System", key: "t" },
   { id: "profile", name: "Profile", hint: "your password, second factor, sessions and tokens", icon: IconUserCircle, component: Profile, group: "You", key: "y", own: true },
 ];

@@ -11,11 +11,11 @@ import { Failure } from "./Say";
 import { Same } from "./Same";
 
 type Props = {
-  title: string; action: string; calm?: boolean; close: () => void; children: ReactNode;
+  title: string; action: string; calm?: boolean; disabled?: boolean; close: () => void; children: ReactNode;
   change: UseMutationResult<unknown, Problem, void>; same: Parameters<typeof Same>[0];
 };
 
-export function Confirm({ title, action, calm, close, change, same, children }: Props) {
+export function Confirm({ title, action, calm, disabled, close, change, same, children }: Props) {
   return (
     <Modal opened onClose={close} title={title} closeButtonProps={{ "aria-label": "Close" }}>
       <Stack gap="sm">
@@ -23,7 +23,7 @@ export function Confirm({ title, action, calm, close, change, same, children }: 
         <Failure error={change.error} />
         <Group justify="end">
           <Button variant="default" onClick={close} data-autofocus>Cancel</Button>
-          <Button color={calm ? undefined : "red"} loading={change.isPending} onClick={() => change.mutate(undefined, { onSuccess: close })}>{action}</Button>
+          <Button color={calm ? undefined : "red"} disabled={disabled} loading={change.isPending} onClick={() => change.mutate(undefined, { onSuccess: close })}>{action}</Button>
         </Group>
         <Same {...same} />
       </Stack>

@@ -1,8 +1,8 @@
 // A line of the ledger with everything it is made of: quantity × price = cost, the budgets it was charged to, its place in the chain of hashes.
-import { Button, Collapse, Group, SegmentedControl, Stack, Table, Text, TextInput } from "@mantine/core";
+import { Button, Collapse, Group, SegmentedControl, Stack, Text, TextInput } from "@mantine/core";
 import { useState } from "react";
 import { To } from "../address";
-import { decimalsOf, exact, nameOf, parseAmount, show, typed } from "../api/amount";
+import { decimalsOf, parseAmount, show, typed } from "../api/amount";
 import { api, take } from "../api/client";
 import { useMe } from "../api/me";
 import { ledger, useAccount, useAsk, useChange, whoOf, type Line } from "../api/queries";
@@ -11,6 +11,7 @@ import { Flags } from "../pages/Ledger";
 import { Amount } from "./Amount";
 import { Beside } from "./Beside";
 import { noun } from "./BudgetCells";
+import { LineCost } from "./LineCost";
 import { Failure } from "./Say";
 import { Copyable, quote, Same } from "./Same";
 
@@ -26,10 +27,11 @@ export function LinePanel({ line, close }: { line: Line; close: () => void }) {
         <Fact name="Who">{whoOf(line).map((e, i) => <span key={e}>{i > 0 && ", "}<To page="budgets" q={{ entity: e }} size="sm">{e}</To></span>)}</Fact>
         {line.key && <Fact name="Key"><To page="keys" q={{ key: line.key }} size="sm">{line.key}</To></Fact>}
         {line.member && <Fact name="On behalf of">{line.member}</Fact>}
-        <Fact name="Model">{line.model ? <To page="ledger" q={{ model: line.model }} size="sm">{line.model}</To> : "none named"}</Fact>
+        {line.requested_model && <Fact name="Requested model">{line.requested_model}</Fact>}
+        <Fact name={line.requested_model ? "Served model" : "Model"}>{line.model ? <To page="ledger" q={{ model: line.model }} size="sm">{line.model}</To> : "none named"}</Fact>
         {line.reason && <Fact name="Reason">{line.reason}</Fact>}
       </dl>
-      <Cost line={line} />
+      <LineCost line={line} />
       <Charged line={line} />
       {corrections.length > 0 && (
         <>
@@ -64,43 +66,6 @@ export function LinePanel({ line, close }: { line: Line; close: () => void }) {
 }
 
 const Fact = ({ name, children }: { name: string; children: React.ReactNode }) => <div><dt>{name}</dt><dd>{children}</dd></div>;
-
-/** The product of a quantity and a price in dollars, both exact, as nano-dollars to be read: the sum is rounded once, by the node. */
-function product(quantity: bigint, decimals: number, price: string): string {
-  const [whole = "0", fraction = ""] = price.split(".");
-  const digits = (quantity * BigInt(whole + fraction)).toString().padStart(decimals + fraction.length + 1, "0");
-  const places = decimals + fraction.length;
-  const text = places ? `${digits.slice(0, -places)}.${digits.slice(-places).replace(/0+$/, "")}` : digits;
-  return `$${text.replace(/\.$/, "")}`;
-}
-
-/** Price of a million, as price lists say it. */
-const perMillion = (price: string) => `$${Number((Number(price) * 1e6).toPrecision(6))}`;
-
-function Cost({ line }: { line: Line }) {
-  const used = Object.entries(line.usage).filter(([c]) => c !== "usd");
-  return (
-    <>
-      <div className="section"><h3>What it used and cost</h3></div>
-      {line.price_terms.length > 0 ? (
-        <Table className="terms" verticalSpacing={5} horizontalSpacing={0}>
-          <Table.Thead><Table.Tr><Table.Th>Used</Table.Th><Table.Th ta="right">Quantity</Table.Th><Table.Th ta="right">A million</Table.Th><Table.Th ta="right">Cost</Table.Th></Table.Tr></Table.Thead>
-          <Table.Tbody>
-            {line.price_terms.map((t) => (
-              <Table.Tr key={t.usage + t.field}>
-                <Table.Td>{noun(t.usage)}</Table.Td><Table.Td ta="right">{exact(t.usage, t.quantity)}</Table.Td>
-                <Table.Td ta="right">{perMillion(t.price)}</Table.Td><Table.Td ta="right">{product(BigInt(t.quantity), t.decimals, t.price)}</Table.Td>
-              </Table.Tr>
-            ))}
-          </Table.Tbody>
-          <Table.Tfoot><Table.Tr><Table.Th colSpan={3}>Together</Table.Th><Table.Th ta="right">${exact("usd", line.usage.usd ?? 0)}</Table.Th></Table.Tr></Table.Tfoot>
-        </Table>
-      ) : <dl className="parts">{used.map(([c, n]) => <Fact key={c} name={nameOf(c)}>{exact(c, n)}</Fact>)}</dl>}
-      {line.unpriced && <Text size="sm" c="dimmed">The price book has no price for {line.model ?? "a call without a model"}. <To page="settings" q={{ show: "prices" }} size="sm">Import prices</To>, then price it anew.</Text>}
-      {line.price_version != null && <Text size="xs" c="dimmed">Prices of {line.price_model}, version {String(line.price_version)} of the price book{line.service_tier === "standard" ? "" : `, ${line.service_tier}`}</Text>}
-    </>
-  );
-}
 
 /** Every budget that the call was charged to, at every level. */
 function Charged({ line }: { line: Line }) {
@@ -144,7 +109,7 @@ function Correct({ line, close }: { line: Line; close: () => void }) {
   return (
     <form onSubmit={(e) => { e.preventDefault(); save.mutate(); }}>
       <Stack gap="xs">
-        <SegmentedControl size="xs" aria-label="Correction" value={kind} onChange={(v) => setKind(v as Kind)} data={[{ value: "void", label: "Void" }, { value: "adjust", label: "Change the cost" }, { value: "reprice", label: "Price anew" }]} />
+        <SegmentedControl size="xs" aria-label="Correction" value={kind} onChange={(v) => setKind(v as Kind)} data={[{ value: "void", label: "Void" }, { value: "adjust", label: "Change the cost" }, { value: "reprice", label: "Reprice", disabled: line.cost_stated }]} />
         {kind === "adjust" && <TextInput label="It cost" leftSection="$" value={usd} onChange={(e) => setUsd(e.currentTarget.value)} error={amount === undefined ? `An amount with at most ${decimalsOf("usd")} decimals` : undefined} />}
         <TextInput label="Reason" placeholder="Stands in the ledger" value={reason} onChange={(e) => setReason(e.currentTarget.value)} />
         {after && <Text size="sm" role="status">It counts as {show("usd", after.usd ?? 0)} then, instead of {show("usd", line.usage.usd ?? 0)}. The line stays; a new one states the difference, and every budget follows.</Text>}

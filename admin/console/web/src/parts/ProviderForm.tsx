@@ -4,6 +4,7 @@ import { api, take, type Schemas } from "../api/client";
 import { useMe } from "../api/me";
 import type { Provider } from "../api/providers";
 import { useAccount, useChange } from "../api/queries";
+import { useProviderOptions } from "./ProviderOptions";
 import { Failure } from "./Say";
 import { quote, Same } from "./Same";
 
@@ -32,6 +33,7 @@ export function ProviderForm({ of: p, close }: { of?: Provider; close: () => voi
   const [priority, setPriority] = useState<number | string>(Number(p?.priority ?? 0));
   const [finish, setFinish] = useState(p?.on_hangup ?? "cancel");
   const [own, setOwn] = useState(p ? p.own : !me.operates);
+  const options = useProviderOptions(p);
   const choose = (to: string) => {
     const c = companies[to]!;
     setCompany(to); setURL(c.url); setModels(c.models); setID(to === "other" ? "" : to);
@@ -39,10 +41,10 @@ export function ProviderForm({ of: p, close }: { of?: Provider; close: () => voi
   const kind = company === "other" && p ? p.kind : start.kind;
   const body: Schemas["Provider"] = {
     kind, base_url: kind === "demo" ? undefined : url, credential: credential.trim() || undefined, models, aliases: Object.fromEntries(aliases.map(aliasOf).filter(([, real]) => real)) as Record<string, string>,
-    priority: Number(priority) || 0, on_hangup: finish,
+    priority: Number(priority) || 0, on_hangup: finish, ...options.body,
   };
   const save = useChange((_: void, a) => take(own ? api.PUT("/v1/accounts/{account}/providers/{id}", { params: { path: { account: a, id } }, body }) : api.PUT("/v1/providers/{id}", { params: { path: { id } }, body })), close);
-  const cli = `provider set ${quote(id || "ID")} --kind ${kind}${own ? ` --account ${quote(account)}` : ""}${kind === "demo" ? "" : ` --base-url ${quote(url || "URL")}${credential ? " --credential-file -" : ""}`}${models.length ? ` --models ${quote(models.join(","))}` : ""}${Object.entries(body.aliases ?? {}).map(([n, r]) => ` --alias ${quote(`${n}=${r}`)}`).join("")}${body.priority ? ` --priority ${body.priority}` : ""}${finish === "finish" ? " --on-hangup finish" : ""}`;
+  const cli = `provider set ${quote(id || "ID")} --kind ${kind}${own ? ` --account ${quote(account)}` : ""}${kind === "demo" ? "" : ` --base-url ${quote(url || "URL")}${credential ? " --credential-file -" : ""}`}${models.length ? ` --models ${quote(models.join(","))}` : ""}${Object.entries(body.aliases ?? {}).map(([n, r]) => ` --alias ${quote(`${n}=${r}`)}`).join("")}${body.priority ? ` --priority ${body.priority}` : ""}${finish === "finish" ? " --on-hangup finish" : ""}${options.cli}`;
   return (
     <Modal opened onClose={close} title={p ? `Edit “${p.id}”` : "New provider"} size="lg" closeButtonProps={{ "aria-label": "Close" }}>
       <form onSubmit={(e) => { e.preventDefault(); save.mutate(); }}>
@@ -64,10 +66,11 @@ export function ProviderForm({ of: p, close }: { of?: Provider; close: () => voi
             <NumberInput label="Priority" description="The lowest is asked first" value={priority} onChange={setPriority} />
             <Select label="When a client leaves" description="in the middle of an answer" value={finish} allowDeselect={false} onChange={(v) => setFinish(v as typeof finish)} data={[{ value: "cancel", label: "Stop, and pay for what was made" }, { value: "finish", label: "Read on: it bills all of it anyway" }]} />
           </Group>
+          {options.fields}
           <Failure error={save.error} />
-          <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" loading={save.isPending} disabled={!id || (kind !== "demo" && !url)}>{p ? "Save" : "Create"}</Button></Group>
+          <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" loading={save.isPending} disabled={!id || !options.valid || (kind !== "demo" && !url)}>{p ? "Save" : "Create"}</Button></Group>
           <Text size="xs" c="dimmed">Calls go to public addresses only, unless the node was started with <Code>--outbound-allow</Code>.</Text>
-          <Same cli={cli} call={{ method: "PUT", path: `${own ? `/v1/accounts/${account}` : "/v1"}/providers/${id || "ID"}`, body: { ...body, credential: credential ? "sk-…" : undefined } }} />
+          <Same cli={cli} call={{ method: "PUT", path: `${own ? `/v1/accounts/${account}` : "/v1"}/providers/${id || "ID"}`, body: { ...body, ...options.shown, credential: credential ? "sk-…" : undefined } }} />
         </Stack>
       </form>
     </Modal>

@@ -1,0 +1,53 @@
+// Calls whose cost may be wrong, and why.
+import { api, take } from "./client";
+import { useMe } from "./me";
+import { ledger, useAsk, type Line } from "./queries";
+
+/** The reasons of an uncertain line in plain words. The first pattern that matches counts. */
+const reasons: [RegExp, string][] = [
+  [/^price\.model$/, "The model has no price"],
+  [/^price\.service_tier\.(.+)/, "The service tier “$1” has no price, so the standard price was charged"],
+  [/^price\.speed\.(.+)/, "The speed “$1” has no price, so the standard price was charged"],
+  [/^price\.region\.(.+)/, "The region “$1” has no price, so the standard price was charged"],
+  [/^price\.image_size$/, "The image size has no price"],
+  [/^price\.(.*(?:cost|pricing|multiplier).*)/, "The price “$1” applies, but Bursar cannot charge it yet"],
+  [/^price\.(.+)/, "There is no price for “$1”"],
+  [/^usage\.missing$/, "The provider reported no usage, so the cost is an estimate"],
+  [/^usage\.total_tokens$/, "The provider’s token counts do not add up to its total"],
+  [/^usage\.cached_tokens$/, "The provider’s count of cached tokens does not fit its input tokens"],
+  [/^usage\.cost$/, "The provider stated a cost that could not be read as dollars"],
+  [/^usage\.(.+)/, "The provider reported usage that Bursar cannot price: “$1”"],
+  [/^service_tier\.(.+)/, "The provider used an unknown service tier, “$1”"],
+  [/^speed\.(.+)/, "The provider used an unknown speed, “$1”"],
+  [/^tool\.(.+)/, "The cost of the hosted tool “$1” is not known for certain"],
+  [/^refusal\b.*/, "The provider refused the request, and may not bill it"],
+  [/^response$/, "The provider’s response was incomplete or malformed"],
+  [/^parts$/, "The call had more parts than a ledger line can list"],
+];
+
+export function explain(reason: string): string {
+  const known = reasons.find(([pattern]) => pattern.test(reason));
+  return known ? reason.replace(...known) : `The call was marked “${reason}”`;
+}
+
+type Summary = { calls: number; more: boolean; reason?: string; models: string[] };
+
+async function ofAccount(account: string, from: string): Promise<Summary> {
+  const all = await take(api.GET("/v1/accounts/{account}/uncertain", { params: { path: { account }, query: { from } } }));
+  return { calls: all.events, more: all.truncated, reason: all.reasons[0]?.reason, models: all.unpriced_models.map((m) => m.model) };
+}
+
+const unpricedIn = (line: Line) => (line.parts?.length ? line.parts : [line]).filter((p) => p.unpriced).map((p) => p.model ?? "");
+
+/** The account's summary is only for those who may read its whole ledger. Others count the lines that they see. */
+async function ofVisibleLines(account: string, from: string): Promise<Summary> {
+  const [uncertain, unpriced] = await Promise.all([ledger(account, { from, uncertain: true, limit: 100 }), ledger(account, { from, unpriced: true, limit: 100 })]);
+  return { calls: uncertain.items.length, more: !!uncertain.next, reason: uncertain.items[0]?.uncertain?.[0], models: [...new Set(unpriced.items.flatMap(unpricedIn))] };
+}
+
+/** How many calls since a time are uncertain, and which models were called without a price. */
+export function useUncertain(from: Date) {
+  const me = useMe();
+  const whole = me.holds("ledger:read");
+  return useAsk(["uncertain", whole, from], (account) => (whole ? ofAccount : ofVisibleLines)(account, from.toISOString()), { enabled: me.can("ledger:read"), refetchInterval: 10_000 });
+}

@@ -1,0 +1,114 @@
+// Sets an override. An override replaces a model's whole entry, so the form starts from the prices in force.
+import { Button, Checkbox, Group, Modal, SegmentedControl, SimpleGrid, Stack, TagsInput, Text, TextInput } from "@mantine/core";
+import { useDebouncedValue } from "@mantine/hooks";
+import { useState } from "react";
+import { useAddress } from "../../address";
+import { api, take } from "../../api/client";
+import { parseDecimal, shift } from "../../api/decimal";
+import { byMillion, exactly, numbersOf, otherNumbers, overridePath, perMillion, tokenPrices, usePrice, type Entry } from "../../api/prices";
+import { useAccount, useChange } from "../../api/queries";
+import { isoDay, span } from "../../api/time";
+import { count } from "../../api/words";
+import { flags, quote, Same } from "../../parts/Same";
+import { Failure } from "../../parts/Say";
+import { OtherPrices } from "./PricePanel";
+
+type Field = (typeof tokenPrices)[number] & { text: string; price?: string };
+
+/** Reads "key = 2.50" in the unit that the console shows, and returns the price of one unit, or none if the text is anything else. */
+function furtherPrice(text: string): { key: string; price?: string } {
+  const [, key = "", price = ""] = /^\s*(\w+(?:\.\w+)?)\s*=(.*)$/.exec(text) ?? [];
+  const decimal = parseDecimal(price);
+  return { key, price: decimal && shift(decimal, byMillion(key) ? -6 : 0) };
+}
+
+/** The entry to store: what was entered, on top of what is kept. An override has no aliases. */
+function entryOf(kept: Entry, fields: Field[], further: ReturnType<typeof furtherPrice>[]): Entry {
+  const entry: Entry = { ...kept, aliases: undefined, alias_of: undefined };
+  for (const f of fields) entry[f.key] = f.price && exactly(shift(f.price, -6));
+  for (const { key, price } of further) {
+    const [outer = "", inner] = key.split(".");
+    if (price) entry[outer] = inner ? { ...(entry[outer] as object), [inner]: exactly(price) } : exactly(price);
+  }
+  return entry;
+}
+
+export function PriceForm({ of, close }: { of?: string; close: () => void }) {
+  const { set } = useAddress();
+  const { zone } = useAccount();
+  const [today] = useState(() => isoDay(new Date(), zone));
+  const [day, setDay] = useState("");
+  const [tags, setTags] = useState<string[]>([]);
+  const [name, setName] = useState(of ?? "");
+  const model = name.trim();
+  const [asked] = useDebouncedValue(model, 250);
+  const { data, error } = usePrice(asked);
+  const now = asked === model ? data : undefined;
+  const base = now?.used?.prices ?? {};
+
+  // Each of these is undefined until it is changed, and follows the prices in force until then.
+  const [typed, setTyped] = useState<Record<string, string>>({});
+  const [chosen, setMode] = useState<string>();
+  const [typedAlias, setAlias] = useState<string>();
+  const [keep, setKeep] = useState(true);
+  const wasAlias = now?.own && !numbersOf(now.own.prices).length ? now.own.prices.alias_of : undefined;
+  const isAlias = chosen ? chosen === "alias" : !!wasAlias;
+  const alias = typedAlias ?? wasAlias ?? "";
+  const fields = tokenPrices.map((p): Field => {
+    const text = typed[p.key] ?? perMillion(base, p.key) ?? "";
+    return { ...p, text, price: parseDecimal(text) };
+  });
+
+  const further = tags.map(furtherPrice), malformed = further.some((f) => !f.price);
+  const from = day ? span(`${day}..${day}`, zone).from.toISOString() : undefined;
+  const others = otherNumbers(base).length;
+  const body = isAlias ? { alias_of: alias.trim() } : entryOf(keep ? base : { litellm_provider: base.litellm_provider }, fields, further);
+  const ready = !!now && (isAlias ? !!body.alias_of : numbersOf(body).length > 0 && !malformed && fields.every((f) => f.price || !f.text.trim()));
+  const save = useChange<void, unknown>(() => take(api.PUT("/v1/prices/overrides/{model}", { params: { path: { model }, query: { effective_at: from } }, body })), () => set({ new: undefined, edit: undefined, q: model, source: undefined }, { replace: true }));
+  const keeps = !isAlias && keep && others > 0;
+  const noCommand = keeps && fields.some((f) => !f.price && f.key in base); // --keep would bring a cleared price back
+  const options = isAlias ? { "alias-of": alias.trim() || "MODEL" } : { ...Object.fromEntries(fields.map((f) => [f.flag, f.price])), price: further.map((f) => `${f.key}=${f.price ?? "USD"}`), keep: keeps };
+  return (
+    <Modal opened onClose={close} title={of ? `Set the price of “${of}”` : "Set a price"} size="lg" closeButtonProps={{ "aria-label": "Close" }}>
+      <form onSubmit={(e) => { e.preventDefault(); if (ready) save.mutate(); }}>
+        <Stack gap="sm">
+          {!of && <TextInput label="Model" description="A star matches any text, as in ollama/*" placeholder="my-llama" maxLength={256} required data-autofocus value={name} onChange={(e) => setName(e.currentTarget.value)} />}
+          <SegmentedControl aria-label="Pricing" value={isAlias ? "alias" : "own"} onChange={setMode} data={[{ value: "own", label: "Its own prices" }, { value: "alias", label: "Same as another model" }]} />
+          {isAlias ? <TextInput label="Use the prices of" placeholder="gpt-4o" value={alias} onChange={(e) => setAlias(e.currentTarget.value)} />
+            : <Fields fields={fields} focus={!!of} change={(key, text) => setTyped({ ...typed, [key]: text })} />}
+          {!isAlias && others > 0 && (
+            <div>
+              <Checkbox label={`Keep its ${count(others, "other price")}`} checked={keep} onChange={(e) => setKeep(e.currentTarget.checked)} />
+              <details className="proof"><summary>Show {others === 1 ? "it" : "them"}</summary><OtherPrices entry={base} /></details>
+            </div>
+          )}
+          {!isAlias && <TagsInput label="Add or change other prices" description="By price file key. USD per million tokens, characters or pixels; otherwise per unit." placeholder={tags.length ? "" : "output_cost_per_image = 0.04"} splitChars={[]}
+            value={tags} onChange={setTags} error={malformed && "Write the key, =, and a number"} />}
+          <TextInput type="date" label="Effective from" max={today} value={day} onChange={(e) => setDay(e.currentTarget.value)}
+            description={now && !now.used ? "Optional. A model’s first price covers all earlier calls." : "Optional. Empty means now; choose an earlier day to reprice past calls."} />
+          <Text size="sm" c="dimmed">
+            The price applies to all accounts, and wins over imported and built-in prices. Calls in the ledger keep their cost until you reprice them.
+            {base.aliases && now?.used?.model === model && ` Its other names keep the old price: ${base.aliases.join(", ")}.`}
+          </Text>
+          <Failure error={error ?? save.error} />
+          <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" loading={save.isPending} disabled={!ready}>Save</Button></Group>
+          <Same cli={noCommand ? undefined : `prices set ${quote(model || "MODEL")}${flags({ ...options, "effective-at": from })}`} call={{ method: "PUT", path: overridePath(model || "MODEL") + (from ? `?effective_at=${from}` : ""), body }} />
+        </Stack>
+      </form>
+    </Modal>
+  );
+}
+
+function Fields({ fields, focus, change }: { fields: Field[]; focus: boolean; change: (key: string, text: string) => void }) {
+  return (
+    <div>
+      <SimpleGrid cols={{ base: 2, sm: 4 }} spacing="xs">
+        {fields.map((f, i) => (
+          <TextInput key={f.key} label={f.name} leftSection="$" inputMode="decimal" autoComplete="off" placeholder={i > 1 ? "as input" : undefined} data-autofocus={(focus && i === 0) || undefined}
+            value={f.text} onChange={(e) => change(f.key, e.currentTarget.value)} error={f.text.trim() && !f.price ? "Enter a number, such as 2.50" : undefined} />
+        ))}
+      </SimpleGrid>
+      <Text size="xs" c="dimmed" mt={6}>USD per million tokens. Enter 0 for free; an empty input or output price leaves those tokens unpriced.</Text>
+    </div>
+  );
+}

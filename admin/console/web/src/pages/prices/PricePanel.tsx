@@ -1,0 +1,75 @@
+// Every price of one model, and its source.
+import { Badge, Button, Group, Text } from "@mantine/core";
+import { useState } from "react";
+import { To, useAddress } from "../../address";
+import { api, take } from "../../api/client";
+import { money } from "../../api/decimal";
+import { useMe } from "../../api/me";
+import { otherNumbers, overridePath, perMillion, priceText, sources, tokenPrices, usePrice, type Entry, type ModelPrice } from "../../api/prices";
+import { useChange } from "../../api/queries";
+import { Beside } from "../../parts/Beside";
+import { Confirm } from "../../parts/Confirm";
+import { quote, Same } from "../../parts/Same";
+import { Failure, Waiting } from "../../parts/Say";
+
+const colours: Record<string, string> = { override: "grape", imported: "blue", builtin: "gray" };
+export const SourceBadge = ({ source }: { source: string }) => <Badge size="sm" variant="light" color={colours[source]}>{sources[source]}</Badge>;
+
+export function PricePanel({ model, close }: { model: string; close: () => void }) {
+  const me = useMe();
+  const { set } = useAddress();
+  const [removing, setRemoving] = useState(false);
+  const { data, error } = usePrice(model);
+  const { own, used } = data ?? {};
+  const source = (own ?? used)?.source;
+  return (
+    <Beside title={model} sub={source && <><SourceBadge source={source} /> {used?.prices.litellm_provider}</>} close={close}>
+      <Failure error={error} />
+      {!data && !error && <Waiting rows={4} />}
+      {data && me.operates && (
+        <Group gap={8}>
+          <Button variant="light" onClick={() => set({ edit: model })}>{own?.source === "override" ? "Edit override" : used ? "Override" : "Set a price"}</Button>
+          {own?.source === "override" && <Button variant="light" color="red" onClick={() => setRemoving(true)}>Remove override</Button>}
+        </Group>
+      )}
+      {data && !used && <Text size="sm">This model has no price.{!me.operates && " A cluster admin can set one."}</Text>}
+      {used && used.model !== model && <Text size="sm">It is priced as <To page="prices" q={{ model: used.model }}>{used.model}</To> ({sources[used.source]?.toLowerCase()}).</Text>}
+      {own?.hides[0] && <Text size="sm" c="dimmed">This replaces its {own.hides[0] === "builtin" ? "built-in" : "imported"} prices.</Text>}
+      {used && <AllPrices entry={used.prices} />}
+      {me.sees("ledger") && <To page="ledger" q={{ model }} size="sm">Show its calls</To>}
+      <Same cli={`prices show ${quote(model)}`} call={{ method: "GET", path: `/v1/prices?model=${encodeURIComponent(model)}` }} />
+      {removing && own && <Remove of={own} close={() => setRemoving(false)} />}
+    </Beside>
+  );
+}
+
+function AllPrices({ entry }: { entry: Entry }) {
+  return (
+    <>
+      <dl className="parts">
+        {tokenPrices.map(({ key, name }) => {
+          const price = perMillion(entry, key);
+          return price && <div key={key}><dt>{name}</dt><dd>{money(price)} / 1M</dd></div>;
+        })}
+      </dl>
+      {otherNumbers(entry).length > 0 && <><div className="section"><h3>Other prices</h3></div><OtherPrices entry={entry} /></>}
+      {entry.unimplemented_keys && <Text size="sm" c="dimmed">Bursar cannot charge these yet, and marks the calls that they apply to as uncertain: {entry.unimplemented_keys.join(", ")}.</Text>}
+    </>
+  );
+}
+
+export const OtherPrices = ({ entry }: { entry: Entry }) => (
+  <dl className="parts long-names">{otherNumbers(entry).map(([key, decimal]) => <div key={key}><dt>{key}</dt><dd>{priceText(key, decimal)}</dd></div>)}</dl>
+);
+
+function Remove({ of: { model, hides }, close }: { of: ModelPrice; close: () => void }) {
+  const remove = useChange<void, unknown>(() => take(api.DELETE("/v1/prices/overrides/{model}", { params: { path: { model } } })), close);
+  return (
+    <Confirm title={`Remove the override of “${model}”?`} action="Remove" close={close} change={remove} same={{ cli: `prices unset ${quote(model)}`, call: { method: "DELETE", path: overridePath(model) } }}>
+      <ul className="says">
+        <li>{hides[0] ? `Its ${hides[0] === "builtin" ? "built-in" : "imported"} prices apply again, in all accounts.` : <><b>It has no other price under this name.</b> The gateway refuses calls without a price where a hard dollar budget applies.</>}</li>
+        <li>Calls that are already in the ledger keep their cost.</li>
+      </ul>
+    </Confirm>
+  );
+}

@@ -1,0 +1,97 @@
+// What a call used and cost, part by part, and why that may be wrong.
+import { Alert, Table, Text } from "@mantine/core";
+import { To } from "../address";
+import { exact } from "../api/amount";
+import type { Schemas } from "../api/client";
+import { money, shift, times } from "../api/decimal";
+import { useMe } from "../api/me";
+import type { Line } from "../api/queries";
+import { explain } from "../api/uncertain";
+import { noun } from "./BudgetCells";
+
+type Part = Line | Schemas["LedgerPart"];
+
+export function LineCost({ line }: { line: Line }) {
+  const total = line.corrects ? "Difference" : "Total";
+  return (
+    <>
+      <Uncertain line={line} />
+      <div className="section"><h3>Usage and cost</h3></div>
+      {line.parts?.map((part, i) => (
+        <section key={i} className="budget" aria-label={`Part ${i + 1}`}>
+          <header><b>{part.model || "No model"}</b></header>
+          <PartCost part={part} total={line.corrects ? total : "Subtotal"} />
+        </section>
+      ))}
+      {!line.parts ? <div><PartCost part={line} total={total} /></div>
+        : line.usage.usd !== undefined && <dl className="parts total"><div><dt>{total}</dt><dd>{dollars(line.usage.usd)}</dd></div></dl>}
+      {line.cost_stated && <Text size="sm" c="dimmed">The provider stated this cost. It does not come from the price book, and cannot be repriced.</Text>}
+    </>
+  );
+}
+
+const dollars = (nano: number) => money(shift(String(nano), -9));
+const unitPrice = (t: Schemas["PriceTerm"]) => (/(tokens|characters|pixels)$/.test(t.usage) ? `${money(shift(t.price, 6))} / 1M` : `${money(t.price)} each`);
+
+function PartCost({ part, total }: { part: Part; total: string }) {
+  const terms = part.price_terms;
+  // Beside price terms, sums and counts that cost nothing would be noise, unless a price is missing.
+  const rest = Object.entries(part.usage).filter(([c]) => c !== "usd" && (!terms.length || (part.unpriced && c !== "tokens" && c !== "requests" && !terms.some((t) => t.usage === c))));
+  return (
+    <>
+      <Table className="terms" verticalSpacing={5} horizontalSpacing={0}>
+        <Table.Thead><Table.Tr><Table.Th>Usage</Table.Th><Table.Th ta="right">Quantity</Table.Th><Table.Th ta="right">Price</Table.Th><Table.Th ta="right">Cost</Table.Th></Table.Tr></Table.Thead>
+        <Table.Tbody>
+          {terms.map((t) => <Row key={t.usage + t.field} usage={t.usage} quantity={t.quantity} price={unitPrice(t)} cost={money(times(t.price, BigInt(t.quantity), t.decimals))} />)}
+          {rest.map(([usage, quantity]) => <Row key={usage} usage={usage} quantity={quantity} />)}
+        </Table.Tbody>
+        {part.usage.usd !== undefined && <Table.Tfoot><Table.Tr><Table.Th colSpan={3}>{total}</Table.Th><Table.Th ta="right">{dollars(part.usage.usd)}</Table.Th></Table.Tr></Table.Tfoot>}
+      </Table>
+      <Pricing part={part} />
+    </>
+  );
+}
+
+const Row = ({ usage, quantity, price = "–", cost = "–" }: { usage: string; quantity: number; price?: string; cost?: string }) => (
+  <Table.Tr><Table.Td>{noun(usage)}</Table.Td><Table.Td ta="right">{exact(usage, quantity)}</Table.Td><Table.Td ta="right">{price}</Table.Td><Table.Td ta="right">{cost}</Table.Td></Table.Tr>
+);
+
+/** Everything that chose the price. */
+function Pricing({ part }: { part: Part }) {
+  const me = useMe();
+  const source = part.price_source === "override" ? "override" : part.price_source === "builtin" ? "built in" : `imported, version ${part.price_version}`;
+  const facts = Object.entries({
+    "Priced as": part.price_model && (me.sees("prices") ? <To page="prices" q={{ model: part.price_model, q: part.price_model }}>{part.price_model}</To> : part.price_model),
+    "Price source": part.price_model && source,
+    "Service tier": part.service_tier !== "standard" && part.service_tier,
+    Speed: part.speed, Region: part.region, "Image size": part.size, "Image quality": part.quality,
+    "Price factor": part.price_factor && `× ${part.price_factor}${part.price_terms.length ? ", included in the prices" : ""}`,
+  }).filter(([, value]) => value);
+  return (
+    <>
+      <dl className="parts">{facts.map(([name, value]) => <div key={name}><dt>{name}</dt><dd>{value}</dd></div>)}</dl>
+      {part.unpriced && (
+        <Text size="sm" c="dimmed" mt={6}>
+          {!part.model ? "The call named no model, so it has no price." : <>{part.price_model ? "Some of this usage" : part.model} had no price at the time. {me.operates
+            ? <><To page="prices" q={{ edit: part.price_model ?? part.model }}>Set a price</To>, then reprice the call.</> : "A cluster admin can set one."}</>}
+        </Text>
+      )}
+    </>
+  );
+}
+
+function Uncertain({ line }: { line: Line }) {
+  if (!line.uncertain?.length) return null;
+  const reported = Object.entries(line.provider_usage ?? {});
+  return (
+    <Alert role="note" color="orange" variant="light" p="xs" title="This cost may be wrong" className="uncertain">
+      <ul className="says">{line.uncertain.map((reason) => <li key={reason} title={reason}>{explain(reason)}.</li>)}</ul>
+      {reported.length > 0 && (
+        <details className="proof" open={reported.length <= 6}>
+          <summary>Usage reported by the provider</summary>
+          <dl className="parts long-names">{reported.map(([name, n]) => <div key={name}><dt>{name}</dt><dd>{String(n)}</dd></div>)}</dl>
+        </details>
+      )}
+    </Alert>
+  );
+}

@@ -1,0 +1,55 @@
+// The part of the provider form that most providers leave empty: how calls are priced, and extra request headers.
+import { Checkbox, Group, Stack, TagsInput, TextInput } from "@mantine/core";
+import { useState } from "react";
+import { parseDecimal } from "../api/decimal";
+import type { Provider } from "../api/providers";
+import { flags } from "./Same";
+
+/** Splits "name: value" at the first separator. Without one, the value is empty. */
+function pair(text: string, separator: string): [string, string] {
+  const [name = "", ...rest] = text.split(separator);
+  return [name.trim(), rest.join(separator).trim()];
+}
+
+const incomplete = (pairs: [string, string][]) => pairs.some(([name, value]) => !name || !value);
+
+/** The fields, and what they add to the request and to the command. Header values are secret, so neither `shown` nor `cli` has them. */
+export function useProviderOptions(p?: Provider) {
+  const [prefix, setPrefix] = useState(p?.price_prefix ?? "");
+  const [factor, setFactor] = useState(p?.price_factor ?? "");
+  const [priceAs, setPriceAs] = useState(Object.entries(p?.price_as ?? {}).map(([model, entry]) => `${model} = ${entry}`));
+  const [headers, setHeaders] = useState<string[]>([]);
+  const [remove, setRemove] = useState(false);
+  const stored = p?.header_names ?? [];
+  const entries = priceAs.map((text) => pair(text, "=")), sent = headers.map((text) => pair(text, ":"));
+  const errors = {
+    factor: factor.trim() && (parseDecimal(factor) ?? "0") === "0" && "Enter a number above 0, such as 0.85",
+    priceAs: incomplete(entries) && "Write the model, =, and the name in the price book",
+    headers: incomplete(sent) && "Write the name, a colon and the value",
+  };
+  const body = {
+    price_prefix: prefix.trim() || undefined, price_factor: parseDecimal(factor), price_as: entries.length ? Object.fromEntries(entries) : undefined,
+    headers: sent.length || remove ? Object.fromEntries(sent) : undefined, // left out, the stored ones stay
+  };
+  const shown = { ...body, headers: body.headers && Object.fromEntries(sent.map(([name]) => [name, "…"])) };
+  const cli = flags({
+    "price-prefix": body.price_prefix, "price-as": entries.map((e) => e.join("=")), "price-factor": body.price_factor,
+    header: sent.map(([name]) => `${name}=…`), "no-headers": remove && !sent.length,
+  });
+  const fields = (
+    <details className="proof" open={!!(p?.price_prefix || p?.price_factor || p?.price_as || stored.length)}>
+      <summary>Pricing and headers</summary>
+      <Stack gap="sm" mt={6}>
+        <Group grow align="start">
+          <TextInput label="Price prefix" description="PREFIX/MODEL is looked up first" placeholder="The provider’s name" value={prefix} onChange={(e) => setPrefix(e.currentTarget.value)} />
+          <TextInput label="Price factor" description="0.85 is a discount of 15%" placeholder="1" inputMode="decimal" value={factor} onChange={(e) => setFactor(e.currentTarget.value)} error={errors.factor} />
+        </Group>
+        <TagsInput label="Price models as" description="For models that have another name in the price book" placeholder={priceAs.length ? "" : "prod-chat = azure/eu/gpt-4o"} value={priceAs} onChange={setPriceAs} error={errors.priceAs} />
+        <TagsInput label="Headers" placeholder={headers.length ? "" : "OpenAI-Project: proj_…"} splitChars={[]} value={headers} onChange={setHeaders} error={errors.headers}
+          description={`Sent with each request. Encrypted at rest, and never shown again.${stored.length ? ` Stored: ${stored.join(", ")}. They stay unless you enter new ones, which replace them all.` : ""}`} />
+        {stored.length > 0 && !headers.length && <Checkbox label="Remove the stored headers" checked={remove} onChange={(e) => setRemove(e.currentTarget.checked)} />}
+      </Stack>
+    </details>
+  );
+  return { fields, body, shown, cli, valid: !Object.values(errors).some(Boolean) };
+}
