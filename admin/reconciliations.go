@@ -59,14 +59,14 @@ func (a *api) reconcile(ctx context.Context, in *reconcileInput) (*answer[client
 		})
 		return c.decimals[id], err
 	}
-	mapping, err := bill.Read(strings.NewReader(in.Body.CSV), &c.read, c.sheet.Bill)
+	read, err := bill.Read(strings.NewReader(in.Body.CSV), &c.read, c.sheet.Bill)
 	if err != nil {
 		return nil, invalidField("csv", "cannot be read: %v", err)
 	}
 	if err := a.addLedger(ctx, c, in.Account, zone); err != nil {
 		return nil, err
 	}
-	return &answer[client.Reconciliation]{Index: index, Body: c.wire(mapping.Format)}, nil
+	return &answer[client.Reconciliation]{Index: index, Body: c.wire(read)}, nil
 }
 
 // newBillComparison reads everything of a request but the file.
@@ -78,7 +78,7 @@ func newBillComparison(b *client.Bill) (*billComparison, error) {
 	}
 	days := bill.Calendar{Zone: zone, Day: fsm.Cadence{Every: fsm.EveryDay, Timezone: name}.Period}
 	c := &billComparison{
-		read:     bill.Options{Days: days, Shift: bill.Shifts[b.CostUnit], Comma: bill.Commas[b.Delimiter]},
+		read:     bill.Options{Days: days, Text: true, Shift: bill.Shifts[b.CostUnit], Comma: bill.Commas[b.Delimiter], Decimal: bill.Decimals[b.Decimal]},
 		sheet:    bill.Sheet{Days: days, Names: bill.Names{Only: b.Only}},
 		decimals: map[string]int{},
 	}
@@ -91,6 +91,9 @@ func newBillComparison(b *client.Bill) (*billComparison, error) {
 		if c.read.Layout, err = bill.DateLayout(b.DateFormat); err != nil {
 			return nil, invalidField("date_format", "is wrong: %v", err)
 		}
+	}
+	if c.read.Rates, err = bill.ParseRates(b.ExchangeRates); err != nil {
+		return nil, invalidField("exchange_rates", "are wrong: %v", err)
 	}
 	for _, text := range b.Aliases {
 		alias, err := bill.ParseAlias(text)
@@ -147,12 +150,12 @@ func (c *billComparison) add(row *fsm.UsageRow) error {
 	return nil
 }
 
-func (c *billComparison) wire(format string) client.Reconciliation {
+func (c *billComparison) wire(read *bill.Summary) client.Reconciliation {
 	amounts := func(capability string, ours, theirs, difference *bill.Amount) client.BillAmounts {
 		return client.BillAmounts{Capability: capability, Ours: ours.Text(0), Theirs: theirs.Text(0), Difference: difference.Text(0)}
 	}
 	lines, totals := c.sheet.Lines(&c.allowed)
-	out := client.Reconciliation{Format: format, Compared: len(lines), LeftOut: c.sheet.LeftOut().Rows, Items: []client.BillDifference{}}
+	out := client.Reconciliation{Format: read.Format, Notes: read.Notes, Compared: len(lines), LeftOut: c.sheet.LeftOut().Rows, Items: []client.BillDifference{}}
 	for i := range totals {
 		t := &totals[i]
 		out.Beyond += t.Beyond

@@ -40,10 +40,13 @@ func TestABillIsComparedByTheProvidersDays(t *testing.T) {
 func TestABillThatCannotBeReadSaysWhy(t *testing.T) {
 	p := newPlane(t)
 	for body, want := range map[string]string{
-		`{"csv":"d,c\n2026-01-01,x\n","map":["date=d","cost=c"]}`:  "line 2",
-		`{"csv":"d,c\n2026-01-01,1\n","map":["date=d","beans=c"]}`: "not a capability",
-		`{"csv":"d,c\n","map":["date=d","cost=c"]}`:                "no rows",
-		`{"csv":"d,c\n","tolerance":"-1"}`:                         "tolerance",
+		`{"csv":"d,c\n2026-01-01,x\n","map":["date=d","cost=c"]}`:                                          "line 2",
+		`{"csv":"d,c\n2026-01-01,1\n","map":["date=d","beans=c"]}`:                                         "not a capability",
+		`{"csv":"d,c\n","map":["date=d","cost=c"]}`:                                                        "no rows",
+		`{"csv":"date;model;cost\n2026-01-01;m;1.250\n"}`:                                                  "thousands separator",
+		`{"csv":"date;model;cost\n2026-01-01;m;1.250 €\n","decimal":"comma","exchange_rates":["GBP=1.3"]}`: "EUR=RATE",
+		`{"csv":"PK\u0003\u0004"}`:                                                                         "save it as UTF-8 text",
+		`{"csv":"d,c\n","tolerance":"-1"}`:                                                                 "tolerance",
 	} {
 		if r := p.call(p.root, "POST", "/v1/accounts/acme/reconciliations", body); r.status != 400 || !strings.Contains(string(r.body), want) {
 			t.Errorf("%s: %d %s, want 400 with %q", body, r.status, r.body, want)

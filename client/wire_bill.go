@@ -5,14 +5,17 @@ import "time"
 // Bill is the body of POST …/reconciliations: a provider's CSV export, and how to read it.
 type Bill struct {
 	CSV        string   `json:"csv" doc:"the text of the file"`
-	Map        []string `json:"map,omitempty" maxItems:"20" doc:"KEY=COLUMN, where KEY is date, model, cost, currency, end or a capability; default: OpenAI's costs or usage export"`
-	Delimiter  string   `json:"delimiter,omitempty" enum:"comma,semicolon,tab" doc:"default: comma"`
+	Map        []string `json:"map,omitempty" maxItems:"20" doc:"KEY=COLUMN, where KEY is date, model, cost, currency, end or a capability; not needed for the exports of OpenAI, Anthropic, OpenRouter, Azure, AWS, Google and FOCUS"`
+	Delimiter  string   `json:"delimiter,omitempty" enum:"comma,semicolon,tab" doc:"the one to try first; the header decides"`
 	DateFormat string   `json:"date_format,omitempty" doc:"of dates that are not ISO 8601, as DD.MM.YYYY"`
 	CostUnit   string   `json:"cost_unit,omitempty" enum:"usd,cent,micro,nano" doc:"default: usd"`
 	Timezone   string   `json:"timezone,omitempty" doc:"of the provider's days; default: UTC"`
 	Aliases    []string `json:"aliases,omitempty" maxItems:"100" doc:"PATTERN=NAME: models that match are compared under one name"`
 	Only       []string `json:"only,omitempty" maxItems:"100" doc:"patterns of the models to compare; default: all"`
 	Tolerance  string   `json:"tolerance,omitempty" doc:"dollars by which a day's model may differ, as 0.01; default: 0"`
+
+	Decimal       string   `json:"decimal,omitempty" enum:"point,comma" doc:"the decimal separator; default: what the numbers show"`
+	ExchangeRates []string `json:"exchange_rates,omitempty" maxItems:"20" doc:"what one unit of the bill's currency is worth in USD, as EUR=1.08"`
 }
 
 // Reconciliation says where a bill and the ledger differ.
@@ -23,6 +26,7 @@ type Reconciliation struct {
 	LeftOut  int              `json:"left_out" doc:"rows of the bill whose models were not compared"`
 	Items    []BillDifference `json:"items" nullable:"false" doc:"the first 1,000 that differ, by day and model"`
 	Totals   []BillAmounts    `json:"totals" nullable:"false" doc:"of everything that was compared"`
+	Notes    []string         `json:"notes,omitempty" doc:"which rows were skipped, and what to check"`
 }
 
 // BillAmounts are exact decimals in whole units of a capability. They are text, because a bill may

@@ -2,7 +2,9 @@ package bill
 
 import (
 	"fmt"
+	"slices"
 	"strings"
+	"unicode"
 
 	"github.com/bursar-dev/bursar/internal/modelname"
 )
@@ -41,7 +43,18 @@ func (n *Names) Of(model string) (name string, wanted bool) {
 			return model, true
 		}
 	}
-	return model, len(n.Only) == 0
+	return model, len(n.Only) == 0 || n.displayed(model)
+}
+
+// displayed reports whether a display name, such as "Claude Sonnet 4.5", is among Only.
+func (n *Names) displayed(model string) bool {
+	if !strings.ContainsFunc(model, func(r rune) bool { return r == ' ' || unicode.IsUpper(r) }) {
+		return false
+	}
+	all := slices.DeleteFunc(words(model), monthDay.MatchString)
+	return slices.ContainsFunc(n.Only, func(only string) bool {
+		return matches(only, strings.Join(all, "-")) || !strings.Contains(only, "*") && likeness(words(only)) == likeness(all)
+	})
 }
 
 // matches reports whether * in the pattern can stand for texts that make it s.

@@ -32,7 +32,7 @@ func ParseAmount(s string, shift int) (a Amount, err error) {
 	mantissa, exponent := s, 0
 	if i := strings.IndexAny(s, "eE"); i >= 0 {
 		mantissa = s[:i]
-		if exponent, err = strconv.Atoi(s[i+1:]); err != nil || exponent < -maxNumberBytes || exponent > maxNumberBytes {
+		if exponent, err = strconv.Atoi(s[i+1:]); err != nil {
 			return a, errNumber
 		}
 	}
@@ -48,7 +48,10 @@ func ParseAmount(s string, shift int) (a Amount, err error) {
 	places := len(digits) - exponent + shift // decimals of whole+digits, read as an integer
 	digits = strings.TrimLeft(whole+digits, "0")
 	if digits == "" {
-		return a, nil
+		return a, nil // whatever the exponent: OpenAI writes 0E-6176
+	}
+	if exponent < -maxNumberBytes || exponent > maxNumberBytes {
+		return a, errNumber
 	}
 	for places > scale && strings.HasSuffix(digits, "0") {
 		digits, places = digits[:len(digits)-1], places-1

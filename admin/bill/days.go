@@ -1,7 +1,10 @@
 package bill
 
 import (
+	"errors"
 	"fmt"
+	"math"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -32,57 +35,164 @@ func (c *Calendar) Date(t time.Time) (start int64) {
 // The years in which dates may lie. In a bill with another year, the columns are mixed up.
 const firstYear, lastYear = 2000, 2200
 
-var layouts = []string{time.RFC3339Nano, "2006-01-02 15:04:05Z07:00", "2006-01-02 15:04:05", "2006-01-02T15:04:05"}
+var (
+	// dated splits a moment into its date and its time of day.
+	dated = regexp.MustCompile(`^(.+?)(?:(?:T|,? +)(\d{1,2}:\d\d.*))?$`)
+	// yearLast matches 11/3/2026, whose order may be either.
+	yearLast = regexp.MustCompile(`^(\d{1,2})([-/.]) ?(\d{1,2})[-/.] ?(\d{4}|\d\d)\b`)
+
+	dateLayouts = []string{"2006-1-2", "2006/1/2", "2006.1.2", "20060102", "2006年1月2日", "2.1.2006", "2. 1. 2006",
+		"2 Jan 2006", "2 January 2006", "2-Jan-2006", "2-Jan-06", "Jan 2, 2006", "January 2, 2006", "Jan 2 2006", "Mon, 2 Jan 2006", "Monday, January 2, 2006"}
+	clockLayouts = []string{"15:04:05Z07:00", "15:04:05", "15:04Z07:00", "15:04", "15:04:05Z0700", "15:04:05Z07", "15:04:05 Z07:00", "15:04:05 Z0700", "3:04:05 PM", "3:04 PM"}
+	utcByName    = strings.NewReplacer(" UTC", "Z", " GMT", "Z", "\u202f", " ")
+
+	errDate = errors.New("is neither a date (2026-01-31), nor a moment (2026-01-31T12:00:00Z), nor Unix seconds: say --date-format, as DD.MM.YYYY")
+)
 
 // when reads a date or a moment. A date is the start of its day. A moment without a zone is in the
 // provider's zone. If layout is not empty, dates must have that form.
 func (c *Calendar) when(s, layout string) (at int64, err error) {
-	var t time.Time
-	wrong := fmt.Errorf("is neither a date (2026-01-31), nor a moment (2026-01-31T12:00:00Z), nor Unix seconds")
-	switch seconds, bad := strconv.ParseInt(strings.TrimSuffix(s, ".0"), 10, 64); {
-	case layout != "":
-		if t, err = time.ParseInLocation(layout, s, c.Zone); err != nil {
-			return 0, fmt.Errorf("is not a date in the form that --date-format gives")
-		}
-		at = c.Date(t)
-	case bad == nil && len(s) >= 9: // 20260131 is neither a date nor a moment here
-		if seconds < 0 || seconds > 1<<36 {
-			return 0, wrong
-		}
-		t = time.Unix(seconds, 0).In(c.Zone)
-		at = t.UnixMilli()
-	case len(s) == len(time.DateOnly):
-		if t, err = time.ParseInLocation(time.DateOnly, s, c.Zone); err != nil {
-			return 0, wrong
-		}
-		at = c.Date(t)
-	default:
-		for _, l := range layouts {
-			if t, err = time.ParseInLocation(l, s, c.Zone); err == nil {
-				break
-			}
-		}
-		if err != nil {
-			return 0, wrong
-		}
-		at = t.UnixMilli()
-	}
-	if y := t.Year(); y < firstYear || y > lastYear {
+	t, moment, err := c.parse(s, layout)
+	switch y := t.Year(); {
+	case err != nil:
+		return 0, err
+	case y < firstYear || y > lastYear:
 		return 0, fmt.Errorf("lies in the year %d", y)
+	case moment:
+		return t.UnixMilli(), nil
 	}
-	return at, nil
+	return c.Date(t), nil
 }
 
-// DateLayout converts "DD.MM.YYYY" to a layout of package time.
-func DateLayout(form string) (string, error) {
-	layout := strings.NewReplacer("YYYY", "2006", "MM", "01", "DD", "02").Replace(form)
-	for _, part := range []string{"2006", "01", "02"} {
-		if strings.Count(layout, part) != 1 {
-			return "", fmt.Errorf("%q is no date's form: write YYYY, MM and DD once each, as DD.MM.YYYY", form)
+func (c *Calendar) parse(s, layout string) (t time.Time, moment bool, err error) {
+	if n, err := strconv.ParseInt(strings.TrimSuffix(s, ".0"), 10, 64); err == nil && layout == "" && n >= 1e8 {
+		if n < 1e11 {
+			return time.Unix(n, 0), true, nil
+		}
+		return time.UnixMilli(n), true, nil
+	}
+	parts := dated.FindStringSubmatch(s)
+	if parts == nil {
+		return t, false, errDate
+	}
+	layouts, wrong := dateLayouts, errDate
+	if layout != "" {
+		layouts, wrong = []string{layout}, errors.New("is not a date in the form of the other dates, or of --date-format")
+	}
+	if t, err = c.first(layouts, "", parts[1]); err == nil && parts[2] != "" {
+		t, err = c.first(clockLayouts, time.DateOnly+" ", t.Format(time.DateOnly)+" "+utcByName.Replace(strings.ToUpper(parts[2])))
+	}
+	if err != nil {
+		return t, false, wrong
+	}
+	return t, parts[2] != "", nil
+}
+
+// first parses s with the first layout that fits. A date alone is read in UTC, where every day has
+// a midnight.
+func (c *Calendar) first(layouts []string, prefix, s string) (t time.Time, err error) {
+	zone := c.Zone
+	if prefix == "" {
+		zone = time.UTC
+	}
+	for _, l := range layouts {
+		if t, err = time.ParseInLocation(prefix+l, s, zone); err == nil {
+			break
 		}
 	}
-	if strings.Trim(layout, "0126./- ") != "" {
-		return "", fmt.Errorf("%q has more in it than YYYY, MM, DD and . / -", form)
+	return t, err
+}
+
+// dateOrder is whether a file writes 3 November as 11/3/2026 or as 3/11/2026.
+type dateOrder int
+
+const (
+	unknownOrder dateOrder = iota
+	monthFirst
+	dayFirst
+)
+
+// learn takes the order from the first date with a day after the 12th.
+func (o *dateOrder) learn(date string) {
+	if *o != unknownOrder {
+		return
 	}
-	return layout, nil
+	parts := yearLast.FindStringSubmatch(date)
+	switch {
+	case parts == nil:
+	case len(parts[1]) == 2 && parts[1] > "12":
+		*o = dayFirst
+	case len(parts[3]) == 2 && parts[3] > "12":
+		*o = monthFirst
+	}
+}
+
+// lastDate remembers a date, since the next row mostly has it, too.
+type lastDate struct {
+	text string
+	at   int64
+}
+
+// when reads a date or moment of the file.
+func (r *reader) when(s string) (at int64, err error) {
+	if s == r.last.text && s != "" {
+		return r.last.at, nil
+	}
+	text, layout := s, r.o.Layout
+	if serial, ok := r.serial(s); ok {
+		text, layout = serial, ""
+	} else if parts := yearLast.FindStringSubmatch(s); layout == "" && parts != nil {
+		switch sep := parts[2]; {
+		case len(parts[4]) == 2:
+			return 0, errors.New("has a year of two digits: say --date-format, as MM/DD/YY or DD.MM.YY")
+		case r.order == monthFirst:
+			layout = "1" + sep + "2" + sep + "2006"
+		case sep == ".": // the day is first wherever dates have points
+		case r.order == dayFirst:
+			layout = "2" + sep + "1" + sep + "2006"
+		default:
+			return 0, fmt.Errorf("may begin with the month or the day: say --date-format MM%[1]sDD%[1]sYYYY or DD%[1]sMM%[1]sYYYY", sep)
+		}
+	}
+	if at, err = r.o.Days.when(text, layout); err == nil {
+		r.last = lastDate{s, at}
+	}
+	return at, err
+}
+
+// serial spells out a workbook's date, which is a number of days.
+func (r *reader) serial(s string) (string, bool) {
+	if r.epoch == 0 {
+		return "", false
+	}
+	days, err := strconv.ParseFloat(s, 64)
+	if err != nil || !(days > 0 && days < 200_000) {
+		return "", false
+	}
+	zero := time.Date(1899, 12, 30, 0, 0, 0, 0, time.UTC) // 1900 is counted as a leap year
+	if r.epoch == 1904 {
+		zero = time.Date(1904, 1, 1, 0, 0, 0, 0, time.UTC)
+	}
+	t := time.UnixMilli(zero.UnixMilli() + int64(math.Round(days*86_400_000))).UTC()
+	if days == math.Trunc(days) {
+		return t.Format(time.DateOnly), true
+	}
+	return t.Format(time.DateTime), true
+}
+
+var dateForm = regexp.MustCompile(`^(YYYY|YY|MM?|DD?)([-./ ]*)(YYYY|YY|MM?|DD?)([-./ ]*)(YYYY|YY|MM?|DD?)([-./ ]*)$`)
+
+// DateLayout converts "DD.MM.YYYY" to a layout of package time. Between separators, days and months
+// may lack their leading zero.
+func DateLayout(form string) (string, error) {
+	upper := strings.ToUpper(form)
+	parts := dateForm.FindStringSubmatch(upper)
+	if parts == nil || !strings.Contains(upper, "Y") || !strings.Contains(upper, "M") || !strings.Contains(upper, "D") {
+		return "", fmt.Errorf("%q is no date's form: write YYYY, MM and DD once each, with . / or - between them, as DD.MM.YYYY", form)
+	}
+	month, day := "1", "2"
+	if parts[2] == "" || parts[4] == "" {
+		month, day = "01", "02"
+	}
+	return strings.NewReplacer("YYYY", "2006", "YY", "06", "MM", month, "M", month, "DD", day, "D", day).Replace(upper), nil
 }

@@ -1,7 +1,7 @@
 // Package bill compares what the ledger says that models cost with what a
 // provider's bill says, per day, model and capability.
 //
-// It reads a provider's CSV export (Read), row by row, maps its columns to days,
+// It reads a provider's export, CSV or .xlsx (Read), row by row, maps its columns to days,
 // models and amounts (Mapping), and sums both sides in a Sheet, whose lines are
 // the comparison. It knows no network and no ledger: the caller adds our side.
 //
@@ -10,13 +10,21 @@
 // stretches of time that a Calendar gives, which need not begin with an hour of the account's time zone.
 //
 // Memory is bounded by the number of pairs of day and model (maxCells) and the
-// length of one record (maxRecord), whatever the length of the file.
+// length of one record (maxRecord), whatever the length of a CSV file.
 //
 //	amount.go    exact numbers
 //	alias.go     names of models, theirs and ours, as one
 //	snapshots.go dated names of a model, as one
-//	mapping.go   which column is what, and the formats that are known
-//	read.go      the CSV reader, with errors that name line and column
+//	display.go   display names and meters of a model, as the ledger's name
+//	mapping.go   which column is what
+//	formats.go   the exports that are known by their columns
+//	read.go      the reader, with errors that name line and column
+//	workbook.go  a sheet of an .xlsx file, as CSV
+//	header.go    the header and the delimiter
+//	skip.go      titles, totals and other rows that are no data
+//	row.go       one row's day, model, amounts and currency
+//	numbers.go   decimal and thousands separators, signs and symbols
+//	twice.go     the same bill given twice
 //	days.go      dates as days of the provider
 //	sheet.go     the comparison
 package bill

@@ -3,6 +3,7 @@ package bill
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -10,17 +11,24 @@ import (
 // Cost is the capability that a bill's cost is compared with.
 const Cost = "usd"
 
-// Mapping says what each column of a CSV file is, by the names in the first row.
+// Mapping says what each column of a CSV file is, by the names in its header.
 type Mapping struct {
 	Format   string // name of the mapping
 	Date     string // a day, or a moment in it
 	End      string // optional: end of the row's time, which must be in the same day
 	Model    string // optional: without it, the model of every row is ""
-	Currency string // optional: must be usd in every row
+	Currency string // optional: of the cost
 	// FirstOfModel: the model column also has, after a comma, what was used ("gpt-4o-2024-08-06,
 	// cached input").
 	FirstOfModel bool
 	Amounts      []Column
+
+	// Of known formats:
+	only       []string // all columns of the file
+	services   []string // columns that say which of a cloud's services a row is for
+	charge     string   // column that says whether a row is usage, a tax or a fee
+	monthFirst bool     // 11/03/2026 is in November
+	zone       string   // in which the provider's days begin, if not UTC
 }
 
 // Column is a column of amounts, with the capability that it is compared with.
@@ -29,25 +37,6 @@ type Column struct {
 	Name       string
 	Optional   bool // the file may lack the column
 }
-
-// The formats that are recognized by their columns. platform.openai.com/usage exports them. Their
-// fields are those of the API's /v1/organization/costs and /v1/organization/usage/completions.
-var (
-	OpenAICosts = Mapping{
-		Format: "openai-costs", Date: "start_time", End: "end_time", Model: "line_item", Currency: "amount_currency", FirstOfModel: true,
-		Amounts: []Column{{Capability: Cost, Name: "amount_value"}},
-	}
-	OpenAIUsage = Mapping{
-		Format: "openai-usage", Date: "start_time", End: "end_time", Model: "model",
-		Amounts: []Column{
-			{Capability: "input_tokens", Name: "input_tokens"},
-			{Capability: "output_tokens", Name: "output_tokens"},
-			{Capability: "cached_tokens", Name: "input_cached_tokens", Optional: true},
-			{Capability: "requests", Name: "num_model_requests", Optional: true},
-		},
-	}
-	formats = []*Mapping{&OpenAICosts, &OpenAIUsage}
-)
 
 // The keys of ParseMapping that are not capabilities.
 const (
@@ -99,22 +88,11 @@ func ParseMapping(pairs []string) (*Mapping, error) {
 	return m, nil
 }
 
-// detect returns the known format of a file with these columns.
-func detect(header []string) (*Mapping, error) {
-	for _, m := range formats {
-		if m.missing(header) == "" {
-			return m, nil
-		}
-	}
-	return nil, fmt.Errorf("the columns %s are of no format that is known (%s, %s): say which is which, as --map date=…,model=…,cost=…",
-		listed(header), OpenAICosts.Format, OpenAIUsage.Format)
-}
-
 // amounts returns the columns of amounts, with one for each term of a sum. A name with a plus sign that
 // the header has is no sum.
-func (m *Mapping) amounts(header []string) (all []Column) {
+func (m *Mapping) amounts(h *header) (all []Column) {
 	for _, a := range m.Amounts {
-		if slices.Contains(header, a.Name) {
+		if !strings.Contains(a.Name, "+") || slices.Contains(h.names, a.Name) {
 			all = append(all, a)
 			continue
 		}
@@ -126,15 +104,15 @@ func (m *Mapping) amounts(header []string) (all []Column) {
 }
 
 // missing returns a column that the mapping needs and the header does not have, or "".
-func (m *Mapping) missing(header []string) string {
+func (m *Mapping) missing(h *header) string {
 	need := []string{m.Date, m.End, m.Model, m.Currency}
-	for _, a := range m.amounts(header) {
+	for _, a := range m.amounts(h) {
 		if !a.Optional {
 			need = append(need, a.Name)
 		}
 	}
 	for _, name := range need {
-		if name != "" && !slices.Contains(header, name) {
+		if name != "" && h.index(name) < 0 {
 			return name
 		}
 	}
@@ -143,30 +121,45 @@ func (m *Mapping) missing(header []string) string {
 
 // place has the index of each part of a row in a record; -1: the file does not have it.
 type place struct {
-	date, end, model, currency int
-	amounts                    []int // indexes into Mapping.Amounts of those that the file has
-	columns                    []Column
+	date, end, model, currency, charge int
+	anyCurrency                        int // a column for currencies that the mapping does not name
+	services                           []int
+
+	amounts []int // of the columns that the file has
+	columns []Column
+	named   []string // the currency that each one's name has
 }
 
-// bind finds the mapping's columns in a header.
-func (m *Mapping) bind(header []string) (p place, err error) {
-	if name := m.missing(header); name != "" {
-		return p, fmt.Errorf("there is no column %q, only %s", name, listed(header))
-	}
+var camelHump = regexp.MustCompile(`([a-z])([A-Z])`)
+
+var currencyColumns = []string{"BillingCurrency", "BillingCurrencyCode", "lineItem/CurrencyCode", "amount_currency", "currency", "currency code", "Währung", "devise", "moneda", "valuta"}
+
+// bind finds the mapping's columns in a header that has them.
+func (m *Mapping) bind(h *header) (p place, err error) {
 	find := func(name string) int {
-		if name == "" {
-			return -1
-		}
-		i := slices.Index(header, name)
-		if i >= 0 && slices.Contains(header[i+1:], name) && err == nil {
+		i, twice := h.find(name)
+		if twice && err == nil {
 			err = fmt.Errorf("two columns are called %q", name)
 		}
 		return i
 	}
-	p.date, p.end, p.model, p.currency = find(m.Date), find(m.End), find(m.Model), find(m.Currency)
-	for _, a := range m.amounts(header) {
-		if i := find(a.Name); i >= 0 {
-			p.amounts, p.columns = append(p.amounts, i), append(p.columns, a)
+	p.date, p.end, p.model, p.currency, p.charge = find(m.Date), find(m.End), find(m.Model), find(m.Currency), find(m.charge)
+	p.anyCurrency = -1
+	if i := slices.IndexFunc(currencyColumns, func(name string) bool { return h.index(name) >= 0 }); i >= 0 {
+		p.anyCurrency = h.index(currencyColumns[i])
+	}
+	for _, name := range m.services {
+		p.services = append(p.services, h.index(name))
+	}
+	for _, a := range m.amounts(h) {
+		i, currency := find(a.Name), ""
+		if i >= 0 {
+			if currency, _ = foreignIn(camelHump.ReplaceAllString(h.names[i], "$1 $2")); strings.Contains(h.folded[i], Cost) {
+				currency = Cost
+			}
+		}
+		if i >= 0 || !a.Optional {
+			p.amounts, p.columns, p.named = append(p.amounts, i), append(p.columns, a), append(p.named, currency)
 		}
 	}
 	return p, err

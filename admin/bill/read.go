@@ -1,6 +1,8 @@
 package bill
 
 import (
+	"bufio"
+	"bytes"
 	"encoding/csv"
 	"errors"
 	"fmt"
@@ -8,25 +10,31 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"unicode/utf8"
+
+	"github.com/bursar-dev/bursar/internal/input"
 )
 
 // Bounds of a file.
 const (
 	maxRecord  = 1 << 20 // bytes of one record, quoted line ends included
 	maxColumns = 1000
+	maxTables  = 100 // in one file, that are compared with each other
 	maxModel   = 256 // bytes of a model's name, as an event may have
 	maxShown   = 60  // bytes of a value that an error repeats
 )
 
 // Options says how a file is read.
 type Options struct {
-	Map    *Mapping // nil: the known format that fits the columns
-	Days   Calendar
-	Comma  rune    // between fields; 0: a comma
-	Layout string  // of dates; empty: ISO 8601, a moment, or Unix seconds
-	Shift  int     // costs in the file are in 10^-Shift USD: 2 for cents
-	Where  []Equal // selects the rows to read
+	Map     *Mapping // nil: the known format that fits the columns
+	Days    Calendar
+	Comma   rune    // the delimiter to try first
+	Decimal byte    // the decimal separator; 0: what the numbers show
+	Layout  string  // of dates; empty: what the dates show
+	Rates   []Rate  // of the currencies other than USD
+	Shift   int     // costs in the file are in 10^-Shift USD: 2 for cents
+	Where   []Equal // selects the rows to read
+	// Text says that the file is no workbook, so that a small one cannot unpack into much work.
+	Text bool
 	// Units returns the decimals of a capability. It is called once for each column of amounts,
 	// before the first row.
 	Units func(capability string) (decimals int, err error)
@@ -76,85 +84,96 @@ func (e *FormatError) Error() string {
 	return fmt.Sprintf("line %d, column %s: %s", e.Line, e.Column, e.Why)
 }
 
-// reader reads the rows of one file.
+// Summary says how a bill was read.
+type Summary struct {
+	Format string
+	Notes  []string // for a person: what was skipped, and what to check
+	days   digest
+}
+
+// reader reads the rows of one table.
 type reader struct {
 	o     *Options
+	epoch int // of a workbook's dates; 0: the file is text
 	csv   *csv.Reader
 	bound *bounded
+	h     *header
 	m     *Mapping
 	at    place
 	units []int // decimals, in the order of at.columns
 	where []int
-	names []string // the header
-	rec   []string
-	line  int
+
+	numbers notation
+	order   dateOrder
+	last    lastDate
+
+	above   int // lines before those that csv reads
+	rec     []string
+	line    int
+	sums    []Amount // of each column of amounts so far, in the bill's currency
+	skipped []*skipped
 }
 
-// Read reads a bill. It calls row for each row that Where selects, in order, with the columns of
-// amounts that the file has. It returns the mapping that it has used. Errors: *FormatError, those
-// of in, and those of Units and row, which end the reading.
-func Read(in io.Reader, o *Options, row func(*Row, []Column) error) (*Mapping, error) {
-	r := &reader{o: o, bound: &bounded{r: in, left: maxRecord}}
-	r.csv = csv.NewReader(r.bound)
-	r.csv.ReuseRecord = true
-	if o.Comma != 0 {
-		r.csv.Comma = o.Comma
+// Read reads a bill: CSV in any form that input.Text reads, or an .xlsx workbook. It calls row for
+// each row that Where selects, in order, with the columns of amounts that the file has. Errors:
+// *FormatError, those of in, and those of Units and row, which end the reading.
+func Read(in io.Reader, o *Options, row func(*Row, []Column) error) (*Summary, error) {
+	file := bufio.NewReader(in)
+	magic, err := file.Peek(len(zipMagic))
+	switch {
+	case err != nil && !errors.Is(err, io.EOF):
+		return nil, err
+	case string(magic) == zipMagic && !o.Text:
+		return readWorkbook(file, o, row)
 	}
-	if err := r.header(); err != nil {
+	r := &reader{o: o}
+	if err := r.open(input.Text(file)); err != nil {
 		return nil, err
 	}
-	for {
-		var err error
-		r.bound.left = maxRecord
-		r.rec, err = r.csv.Read()
-		if errors.Is(err, io.EOF) {
-			return r.m, nil
-		}
-		if err != nil {
-			return nil, r.broken(err)
-		}
-		r.line, _ = r.csv.FieldPos(0)
-		if !r.picked() {
-			continue
-		}
-		x, err := r.row()
-		if err == nil {
-			err = row(x, r.at.columns)
-		}
-		if err != nil {
-			return nil, err
-		}
-	}
+	return r.rows(row)
 }
 
-// header reads the first line and finds the columns.
-func (r *reader) header() error {
-	first, err := r.csv.Read()
-	if errors.Is(err, io.EOF) {
-		return &FormatError{Why: "it is empty: its first line must name the columns"}
-	}
+// open finds the header in the start of a text, and learns there how it writes numbers and dates.
+func (r *reader) open(text io.Reader) error {
+	head, err := io.ReadAll(io.LimitReader(text, maxRecord))
 	if err != nil {
 		return r.broken(err)
 	}
-	r.line = 1
-	r.names = slices.Clone(first)
-	r.names[0] = strings.TrimPrefix(r.names[0], "\ufeff")
-	if len(r.names) > maxColumns {
-		return &FormatError{Line: 1, Why: fmt.Sprintf("has %d columns; at most %d are read", len(r.names), maxColumns)}
+	lines := head
+	if len(head) == maxRecord {
+		lines = head[:bytes.LastIndexByte(head, '\n')+1]
 	}
-	if r.m = r.o.Map; r.m == nil {
-		r.m, err = detect(r.names)
+	if len(lines) == 0 && len(head) > 0 {
+		return r.broken(errTooLong)
 	}
-	if err == nil {
-		r.at, err = r.m.bind(r.names)
+	var offset int
+	if r.h, r.m, offset, err = findHeader(lines, r.o); err != nil {
+		return err
 	}
-	if err != nil {
-		return &FormatError{Line: 1, Why: err.Error()}
+	if err := r.bind(); err != nil {
+		return err
+	}
+	r.above, r.line = bytes.Count(head[:offset], []byte("\n")), r.h.line
+	for i, title := range bytes.SplitN(head[:offset], []byte("\n"), r.h.line)[:r.h.line-1] {
+		if len(title) > 0 {
+			r.skip(skipTitle, i+1)
+		}
+	}
+	r.learn(lines[offset:])
+	r.bound = &bounded{r: io.MultiReader(bytes.NewReader(head[offset:]), text)}
+	r.csv = newCSV(r.bound, r.h.comma)
+	return nil
+}
+
+// bind finds the columns.
+func (r *reader) bind() (err error) {
+	if r.at, err = r.m.bind(r.h); err != nil {
+		return &FormatError{Line: r.h.line, Why: err.Error()}
 	}
 	for _, w := range r.o.Where {
-		i := slices.Index(r.names, w.Column)
+		i := r.h.index(w.Column)
 		if i < 0 {
-			return &FormatError{Line: 1, Why: fmt.Sprintf("there is no column %q, only %s", w.Column, listed(r.names))}
+			return &FormatError{Line: r.h.line, Why: fmt.Sprintf("there is no column %q, only %s", w.Column, listed(r.h.names))}
 		}
 		r.where = append(r.where, i)
 	}
@@ -165,118 +184,112 @@ func (r *reader) header() error {
 		}
 		r.units = append(r.units, decimals)
 	}
+	r.sums = make([]Amount, len(r.units))
 	return nil
 }
 
-// broken converts an error of the CSV reader.
+// learn looks ahead for a number and a date that can be read in only one way.
+func (r *reader) learn(text []byte) {
+	r.numbers = notation{mark: r.o.Decimal, usual: r.h.comma == ',' && r.epoch == 0}
+	for rows := newCSV(bytes.NewReader(text), r.h.comma); ; {
+		var err error
+		if r.rec, err = rows.Read(); err != nil {
+			break
+		}
+		r.order.learn(r.field(r.at.date))
+		for _, column := range r.at.amounts {
+			if r.numbers.mark == 0 {
+				r.numbers.learn(splitNumber(r.field(column)))
+			}
+		}
+	}
+	if r.order == unknownOrder && r.m.monthFirst {
+		r.order = monthFirst
+	}
+}
+
+// rows reads what follows the header.
+func (r *reader) rows(row func(*Row, []Column) error) (*Summary, error) {
+	s := &Summary{Format: r.m.Format, days: digest{}}
+	var tables []digest // that a repeated header ends
+	table := digest{}
+	for {
+		var err error
+		r.bound.left = maxRecord
+		if r.rec, err = r.csv.Read(); err != nil && !errors.Is(err, io.EOF) {
+			return nil, r.broken(err)
+		}
+		why := skipHeader
+		if err == nil {
+			line, _ := r.csv.FieldPos(0)
+			r.line = r.above + line
+			why = r.notData()
+		}
+		switch why {
+		case "":
+			if err := r.take(table, row); err != nil {
+				return nil, err
+			}
+			continue
+		case skipHeader:
+			if slices.ContainsFunc(tables, table.equal) {
+				return nil, &FormatError{Line: r.line, Why: "the table that ends here is in the file twice: remove one"}
+			}
+			for day, hash := range table {
+				s.days[day] += hash
+			}
+			tables, table = append(tables[max(0, len(tables)-maxTables):], table), digest{}
+		}
+		if err != nil {
+			s.Notes = r.notes()
+			return s, nil
+		}
+		r.skip(why, r.line)
+	}
+}
+
+// take passes on the record, if it is wanted.
+func (r *reader) take(table digest, row func(*Row, []Column) error) error {
+	n := len(r.h.names)
+	if r.epoch == 0 && (len(r.rec) < n || len(r.rec) > r.h.fields && strings.TrimSpace(strings.Join(r.rec[r.h.fields:], "")) != "") {
+		return &FormatError{Line: r.line, Why: fmt.Sprintf("has another number of fields than the header, %d", n)}
+	}
+	for i, w := range r.o.Where {
+		if value := strings.TrimSpace(w.Value); r.field(r.where[i]) != value && (r.where[i] >= len(r.rec) || r.rec[r.where[i]] != value) {
+			return nil
+		}
+	}
+	x, err := r.row()
+	if x == nil || err != nil {
+		return err
+	}
+	table.add(x, r.at.columns)
+	return row(x, r.at.columns)
+}
+
+func (r *reader) notes() (notes []string) {
+	for _, s := range r.skipped {
+		notes = append(notes, s.String())
+	}
+	if zone := r.m.zone; zone != "" && zone != r.o.Days.Zone.String() {
+		notes = append(notes, fmt.Sprintf("this provider's days begin in %s: say --timezone %[1]s", zone))
+	}
+	return notes
+}
+
+// broken converts an error of the text or of the CSV reader.
 func (r *reader) broken(err error) error {
 	var bad *csv.ParseError
+	var refused *input.Error
 	switch {
 	case errors.Is(err, errTooLong):
 		return &FormatError{Line: r.line + 1, Why: fmt.Sprintf("the record has more than %d bytes; is a quote not closed?", maxRecord)}
-	case errors.As(err, &bad) && errors.Is(bad.Err, csv.ErrFieldCount):
-		return &FormatError{Line: bad.Line, Why: fmt.Sprintf("has another number of fields than the first line, %d", len(r.names))}
+	case errors.As(err, &refused):
+		return &FormatError{Line: refused.Line, Why: refused.Why}
 	case errors.As(err, &bad):
-		return &FormatError{Line: bad.Line, Why: fmt.Sprintf("at character %d: %v", bad.Column, bad.Err)}
+		return &FormatError{Line: r.above + bad.Line, Why: fmt.Sprintf("at character %d: %v", bad.Column, bad.Err)}
 	}
 	return err
-}
-
-func (r *reader) picked() bool {
-	for i, w := range r.o.Where {
-		if r.rec[r.where[i]] != w.Value {
-			return false
-		}
-	}
-	return true
-}
-
-// wrong returns the error for one field.
-func (r *reader) wrong(column int, format string, args ...any) error {
-	return &FormatError{Line: r.line, Column: shown(r.names[column]), Why: shown(r.rec[column]) + " " + fmt.Sprintf(format, args...)}
-}
-
-// field returns a field without the spaces around it. It returns "" if there is no such column.
-func (r *reader) field(column int) string {
-	if column < 0 {
-		return ""
-	}
-	return strings.TrimSpace(r.rec[column])
-}
-
-func (r *reader) row() (*Row, error) {
-	x := &Row{Line: r.line, Empty: true, Amounts: make([]Amount, len(r.at.amounts))}
-	var err error
-	if x.Day, err = r.day(); err != nil {
-		return nil, err
-	}
-	for i, column := range r.at.amounts {
-		text := r.field(column)
-		if text == "" {
-			continue
-		}
-		x.Empty = false
-		if x.Amounts[i], err = r.amount(i, text); err != nil {
-			return nil, err
-		}
-	}
-	if x.Empty {
-		return x, nil
-	}
-	if c := r.field(r.at.currency); r.at.currency >= 0 && !strings.EqualFold(c, Cost) {
-		return nil, r.wrong(r.at.currency, "is not usd: amounts of other currencies cannot be compared")
-	}
-	if x.Model = r.field(r.at.model); r.m.FirstOfModel {
-		x.Model, _, _ = strings.Cut(x.Model, ",")
-	}
-	if len(x.Model) > maxModel || !utf8.ValidString(x.Model) {
-		return nil, r.wrong(r.at.model, "is no model's name: valid UTF-8 of at most %d bytes", maxModel)
-	}
-	return x, nil
-}
-
-// day reads the day of the row.
-func (r *reader) day() (int64, error) {
-	at, err := r.o.Days.when(r.field(r.at.date), r.o.Layout)
-	if err != nil {
-		return 0, r.wrong(r.at.date, "%v", err)
-	}
-	start, end := r.o.Days.Day(at)
-	if r.at.end < 0 || r.field(r.at.end) == "" {
-		return start, nil
-	}
-	until, err := r.o.Days.when(r.field(r.at.end), r.o.Layout)
-	switch {
-	case err != nil:
-		return 0, r.wrong(r.at.end, "%v", err)
-	case until < at:
-		return 0, r.wrong(r.at.end, "is before the row's beginning, %s", r.field(r.at.date))
-	case until > end:
-		return 0, r.wrong(r.at.end, "is after the day of %s, which is %s in %s: export by day, or say --timezone",
-			r.field(r.at.date), r.o.Days.Label(start), r.o.Days.Zone)
-	}
-	return start, nil
-}
-
-// amount reads the i-th amount. A cost may be negative (a credit); other amounts may not.
-func (r *reader) amount(i int, text string) (a Amount, err error) {
-	column, capability, shift := r.at.amounts[i], r.at.columns[i].Capability, 0
-	if capability == Cost {
-		shift = r.o.Shift
-	}
-	if a, err = ParseAmount(text, shift); err != nil {
-		return a, r.wrong(column, "%v", err)
-	}
-	switch {
-	case capability == Cost:
-	case a.Sign() < 0:
-		return a, r.wrong(column, "is negative")
-	case !a.HasAtMost(r.units[i]) && r.units[i] == 0:
-		return a, r.wrong(column, "is not a whole number, as %s are", capability)
-	case !a.HasAtMost(r.units[i]):
-		return a, r.wrong(column, "has more decimals than %s have, %d", capability, r.units[i])
-	}
-	return a, nil
 }
 
 // shown quotes a value for an error, and cuts off a long one.

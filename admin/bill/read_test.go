@@ -32,7 +32,7 @@ func options() *Options {
 }
 
 // readAll reads a bill into texts: line day model amounts.
-func readAll(in string, o *Options) (rows []string, m *Mapping, err error) {
+func readAll(in string, o *Options) (rows []string, m *Summary, err error) {
 	m, err = Read(strings.NewReader(in), o, func(r *Row, cols []Column) error {
 		var amounts []string
 		for i := range r.Amounts {
@@ -106,14 +106,15 @@ func TestBadBillsNameLineColumnAndWhatIsWrong(t *testing.T) {
 		{"", `it is empty: its first line must name the columns`},
 		{"day,model,cost,tokens\n", `line 1: there is no column "date", only "day", "model", "cost", "tokens"`},
 		{"date,date,model,cost,tokens\n", `line 1: two columns are called "date"`},
-		{header + "2025-10-05,m,1,2\n2025-10-05,m,\"1,50\",2\n", `line 3, column "cost": "1,50" is not a number: digits, with a point and no separators, as 1234.56`},
+		{header + "2025-10-05,m,1.5,2\n2025-10-05,m,\"1,50\",2\n", `line 3, column "cost": "1,50" does not have the decimal separator '.', as other numbers or --decimal say`},
+		{header + "2025-10-05,m,1.2.3,2\n", `line 2, column "cost": "1.2.3" is not a number: digits, with a point and no separators, as 1234.56`},
 		{header + "2025-10-05,m,1,2.5\n", `line 2, column "tokens": "2.5" is not a whole number, as tokens are`},
 		{header + "2025-10-05,m,1,-2\n", `line 2, column "tokens": "-2" is negative`},
-		{header + "5.10.2025,m,1,2\n", `line 2, column "date": "5.10.2025" is neither a date (2026-01-31), nor a moment (2026-01-31T12:00:00Z), nor Unix seconds`},
+		{header + "5/10/2025,m,1,2\n", `line 2, column "date": "5/10/2025" may begin with the month or the day: say --date-format MM/DD/YYYY or DD/MM/YYYY`},
 		{header + "1025-10-05,m,1,2\n", `line 2, column "date": "1025-10-05" lies in the year 1025`},
-		{header + "2025-13-05,m,1,2\n", `line 2, column "date": "2025-13-05" is neither a date (2026-01-31), nor a moment (2026-01-31T12:00:00Z), nor Unix seconds`},
-		{header + "2025-10-05,\xff,1,2\n", `line 2, column "model": "\xff" is no model's name: valid UTF-8 of at most 256 bytes`},
-		{header + "2025-10-05,m,1\n", `line 2: has another number of fields than the first line, 4`},
+		{header + "2025-13-05,m,1,2\n", `line 2, column "date": "2025-13-05" is neither a date (2026-01-31), nor a moment (2026-01-31T12:00:00Z), nor Unix seconds: say --date-format, as DD.MM.YYYY`},
+		{header + "2025-10-05,\x81,1,2\n", `line 2: is neither UTF-8 nor Windows-1252: save the file as UTF-8 text`},
+		{header + "2025-10-05,m,1\n", `line 2: has another number of fields than the header, 4`},
 		{header + "2025-10-05,m,1,2\n\"2025\n-10\"x,m,1,2\n", `line 4: at character 4: extraneous or missing " in quoted-field`},
 		{header + "\"" + strings.Repeat("x\n", maxRecord), `line 2: the record has more than 1048576 bytes; is a quote not closed?`},
 	} {
@@ -127,10 +128,10 @@ func TestBadBillsNameLineColumnAndWhatIsWrong(t *testing.T) {
 	}
 	day := "start_time,end_time,amount_value,amount_currency,line_item\n"
 	for in, want := range map[string]string{
-		day + "1759622400,1759708800,1,eur,m\n": `line 2, column "amount_currency": "eur" is not usd: amounts of other currencies cannot be compared`,
+		day + "1759622400,1759708800,1,eur,m\n": `line 2, column "amount_currency": "eur" is in the currency "EUR", and the ledger is in USD: say --exchange-rate EUR=RATE, or --map a cost in USD`,
 		day + "1759626000,1759712400,1,usd,m\n": `line 2, column "end_time": "1759712400" is after the day of 1759626000, which is 2025-10-05 in UTC: export by day, or say --timezone`,
 		day + "1759626000,1759622400,1,usd,m\n": `line 2, column "end_time": "1759622400" is before the row's beginning, 1759626000`,
-		"a,b\n1,2\n":                            `line 1: the columns "a", "b" are of no format that is known (openai-costs, openai-usage): say which is which, as --map date=…,model=…,cost=…`,
+		"a,b\n1,2\n":                            `line 1: the columns "a", "b" are of no format that is known (anthropic-costs, anthropic-tokens, aws-cur, azure, focus, google, google-bigquery, openai-costs, openai-usage, openrouter): export by day and model, or say which is which, as --map date=…,model=…,cost=…`,
 	} {
 		if _, _, err := readAll(in, options()); err == nil || err.Error() != want {
 			t.Errorf("%q: %v\nwant %s", in, err, want)
@@ -148,7 +149,7 @@ func TestReadingTakesTheMemoryOfARecord(t *testing.T) {
 	o := options()
 	o.Map, _ = ParseMapping([]string{"date=date", "model=model", "cost=cost"})
 	row := "2025-10-05,gpt-4o,0.25\n"
-	in := io.MultiReader(strings.NewReader("date,model,cost\n"), io.LimitReader(repeat(row), int64(200_000*len(row))))
+	in := io.MultiReader(strings.NewReader("date,model,cost\n"), strings.NewReader(strings.Repeat(row, 200_000)))
 	n := 0
 	var sum Amount
 	if _, err := Read(in, o, func(r *Row, _ []Column) error {
@@ -158,20 +159,6 @@ func TestReadingTakesTheMemoryOfARecord(t *testing.T) {
 	}); err != nil || n != 200_000 || sum.Text(0) != "50000" {
 		t.Fatal(n, sum.Text(0), err)
 	}
-}
-
-// repeat reads as a text over and over.
-type repeat string
-
-func (r repeat) Read(p []byte) (int, error) {
-	n := 0
-	for n+len(r) <= len(p) {
-		n += copy(p[n:], r)
-	}
-	if n == 0 {
-		return 0, io.ErrShortBuffer
-	}
-	return n, nil
 }
 
 func TestDates(t *testing.T) {
@@ -204,6 +191,8 @@ func TestDates(t *testing.T) {
 func FuzzRead(f *testing.F) {
 	f.Add([]byte(costs), "")
 	f.Add([]byte("date,model,cost\n2025-10-05,\"a\nb\",1e-9\n"), "date=date,model=model,cost=cost")
+	f.Add([]byte(workbookOf(sheetXML)), "")
+	f.Add([]byte("Title\nDate;Model;Cost\n13/11/2026;m;(1.234,5 $)\nTotal;;1\n"), "")
 	f.Add([]byte("d;c\n1,2\n"), "date=d,tokens=c")
 	f.Fuzz(func(t *testing.T, in []byte, columns string) {
 		o := options()

@@ -228,6 +228,7 @@ type Tolerance struct {
 // Lines returns the comparison, by day, model and capability, once both sides are complete. The
 // totals are in the order in which bills named the capabilities.
 func (s *Sheet) Lines(allowed *Tolerance) (lines []Line, totals []Total) {
+	s.joinDisplayNames()
 	s.joinSnapshots()
 	place := map[string]int{}
 	totals = make([]Total, len(s.order))

@@ -17,9 +17,14 @@ func family(model string) string { return strings.TrimSuffix(modelname.Undated(m
 // joinSnapshots moves what is compared under a snapshot's name to the name without the date.
 func (s *Sheet) joinSnapshots() {
 	into := s.joinedNames()
+	s.rename(func(model string) string { return into[family(model)] })
+}
+
+// rename moves each model to the name that into returns, unless that is "".
+func (s *Sheet) rename(into func(model string) string) {
 	for _, k := range slices.Collect(maps.Keys(s.cells)) {
-		name, joined := into[family(k.model)]
-		if !joined || name == k.model {
+		name := into(k.model)
+		if name == "" || name == k.model {
 			continue
 		}
 		from, to := s.cells[k], cellKey{dayModel{k.day, name}, k.capability}

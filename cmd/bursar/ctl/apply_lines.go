@@ -49,7 +49,7 @@ type configurationLine struct {
 }
 
 // accountLine names the account of the lines that follow. If it has a name, the account is created,
-// or renamed.
+// or renamed. A time zone alone is set for an account that exists.
 type accountLine struct {
 	ID       string `json:"id"`
 	Name     string `json:"name"`

@@ -97,7 +97,7 @@ type versionFlag struct {
 
 type pricesListCmd struct {
 	Search []string `arg:"" optional:"" help:"Only models whose name or provider has these words."`
-	Source string `help:"Only prices from this layer: override, imported or builtin." placeholder:"LAYER"`
+	Source string   `help:"Only prices from this layer: override, imported or builtin." placeholder:"LAYER"`
 	versionFlag
 	AdminFlags
 }

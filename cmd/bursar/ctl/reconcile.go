@@ -19,13 +19,15 @@ import (
 // reconcileCmd compares the ledger with a provider's bill; docs/reconcile.md is its manual.
 type reconcileCmd struct {
 	Account     string   `arg:"" help:"Id of the account."`
-	ProviderCSV []string `name:"provider-csv" required:"" sep:"none" help:"The provider's bill; several files add up; - reads standard input." placeholder:"FILE"`
+	ProviderCSV []string `name:"provider-csv" required:"" sep:"none" help:"The provider's bill, CSV or .xlsx; several files add up; - reads standard input." placeholder:"FILE"`
 
-	Map        []string `help:"Which columns hold what: date, model, cost, currency, end, or the id of a capability. Left out: OpenAI's costs or usage export." placeholder:"KEY=COLUMN"`
-	Delimiter  string   `help:"What stands between fields: ${enum}." enum:"comma,semicolon,tab" default:"comma"`
-	DateFormat string   `help:"Form of dates that are not ISO 8601, as DD.MM.YYYY." placeholder:"FORM"`
-	CostUnit   string   `help:"What a cost of 1 in the bill is: ${enum}." enum:"usd,cent,micro,nano" default:"usd"`
-	Timezone   string   `help:"Time zone of the provider's days." default:"UTC" placeholder:"ZONE"`
+	Map          []string `help:"Which columns hold what: date, model, cost, currency, end, or the id of a capability. Not needed for the exports of OpenAI, Anthropic, OpenRouter, Azure, AWS, Google and FOCUS." placeholder:"KEY=COLUMN"`
+	Delimiter    string   `help:"Delimiter to try first: ${enum}. The header decides." enum:"comma,semicolon,tab" default:"comma"`
+	DateFormat   string   `help:"Form of dates that are not ISO 8601, as DD.MM.YYYY." placeholder:"FORM"`
+	Decimal      string   `help:"Decimal separator, if the numbers leave it open: point or comma." placeholder:"point|comma"`
+	ExchangeRate []string `help:"What one unit of the bill's currency is worth in USD, as EUR=1.08." placeholder:"CURRENCY=USD"`
+	CostUnit     string   `help:"What a cost of 1 in the bill is: ${enum}." enum:"usd,cent,micro,nano" default:"usd"`
+	Timezone     string   `help:"Time zone of the provider's days." default:"UTC" placeholder:"ZONE"`
 
 	Alias  []string `sep:"none" help:"Compare models that match PATTERN, theirs and ours, under NAME. The first that matches counts." placeholder:"PATTERN=NAME"`
 	Only   []string `help:"Compare only models that match one of these." placeholder:"PATTERN"`
@@ -77,6 +79,14 @@ func (c *reconcileCmd) Run(ctx context.Context, k *kong.Context) error {
 				return err
 			}
 		}
+		rc.progress.Done()
+		for _, b := range rc.bills {
+			for _, note := range b.Notes {
+				if c.Output != OutputJSON { // which has them itself
+					fmt.Fprintf(k.Stderr, "%s: %s\n", visible(b.File), visible(note))
+				}
+			}
+		}
 		if err := rc.ours(ctx); err != nil {
 			return err
 		}
@@ -102,9 +112,12 @@ type comparison struct {
 
 // readBill says how a file was read.
 type readBill struct {
-	File   string `json:"file"`
-	Format string `json:"format"`
-	Rows   int    `json:"rows"`
+	File   string   `json:"file"`
+	Format string   `json:"format"`
+	Rows   int      `json:"rows"`
+	Notes  []string `json:"notes,omitempty"` // what was skipped, and what to check
+
+	summary *bill.Summary
 }
 
 // prepare reads the flags.
@@ -139,6 +152,12 @@ func (c *reconcileCmd) prepare() (*comparison, error) {
 			return nil, fmt.Errorf("--date-format: %w", err)
 		}
 	}
+	if rc.read.Decimal = bill.Decimals[c.Decimal]; rc.read.Decimal == 0 && c.Decimal != "" {
+		return nil, errors.New("--decimal: must be point or comma")
+	}
+	if rc.read.Rates, err = bill.ParseRates(c.ExchangeRate); err != nil {
+		return nil, fmt.Errorf("--exchange-rate: %w", err)
+	}
 	for _, text := range c.Alias {
 		a, err := bill.ParseAlias(text)
 		if err != nil {
@@ -172,7 +191,7 @@ func (c *reconcileCmd) prepare() (*comparison, error) {
 
 // bill adds a file to the sheet.
 func (rc *comparison) bill(ctx context.Context, name string) error {
-	in, err := OpenInput(name)
+	in, err := openBytes(name)
 	if err != nil {
 		return err
 	}
@@ -183,14 +202,22 @@ func (rc *comparison) bill(ctx context.Context, name string) error {
 		return known.Decimals, err
 	}
 	rows := 0
-	m, err := bill.Read(in, &rc.read, func(row *bill.Row, columns []bill.Column) error {
+	read, err := bill.Read(in, &rc.read, func(row *bill.Row, columns []bill.Column) error {
 		rows++
 		return rc.sheet.Bill(row, columns)
 	})
 	if err != nil {
 		return UsageError{fmt.Errorf("%s: %w", name, err)}
 	}
-	rc.bills = append(rc.bills, readBill{File: name, Format: m.Format, Rows: rows})
+	for _, earlier := range rc.bills {
+		if read.Repeats(earlier.summary) {
+			return UsageError{fmt.Errorf("%s has the same rows as %s and would count twice: give the bill once", name, earlier.File)}
+		}
+		if warning := read.Overlap(earlier.summary, earlier.File, &rc.sheet.Days); warning != "" {
+			read.Notes = append(read.Notes, warning)
+		}
+	}
+	rc.bills = append(rc.bills, readBill{File: name, Format: read.Format, Rows: rows, Notes: read.Notes, summary: read})
 	return nil
 }
 

@@ -1,0 +1,194 @@
+package bill
+
+import (
+	"archive/zip"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+)
+
+// understood returns a bill's format, rows and notes, or the error.
+func understood(in string, o *Options) string {
+	rows, s, err := readAll(in, o)
+	if err != nil {
+		return err.Error()
+	}
+	for i := range rows {
+		_, rows[i], _ = strings.Cut(rows[i], " ")
+	}
+	return strings.Join(append(append([]string{s.Format}, rows...), s.Notes...), "|")
+}
+
+func TestProvidersExportsAreKnownByTheirColumns(t *testing.T) {
+	for in, want := range map[string]string{
+		"start_time,end_time,amount_value,amount_currency,line_item\n1772323200,1772409600,0E-6176,usd,\"gpt-realtime audio, input\"\n": "openai-costs|2026-03-01 gpt-realtime usd=0",
+		"start_time,end_time,start_time_iso,end_time_iso\n1772323200,1772409600,,\n":                                                    "openai-costs|2026-03-01  usd=0 empty",
+		"usage_date_utc,model,cost_usd,list_price_usd\n2026-03-01,Claude Opus 4.1,2.125,3\n":                                            "anthropic-costs|2026-03-01 Claude Opus 4.1 usd=2.125",
+		"usage_date_utc,model_version,usage_input_tokens_no_cache,usage_input_tokens_cache_write_5m,usage_input_tokens_cache_write_1h," +
+			"usage_input_tokens_cache_read,usage_output_tokens\n2026-03-01 14:00,c,1,2,3,4,5\n": "anthropic-tokens|2026-03-01 c " +
+			"input_tokens=1 input_tokens=4 input_tokens=2 input_tokens=3 output_tokens=5 cached_tokens=4",
+		"created_at,cost_total,tokens_prompt,model_permaslug\n2026-03-01 09:00:01.250,0.5,7,x/y\n": "openrouter|2026-03-01 x/y usd=0.5 input_tokens=7",
+		"Date,MeterCategory,MeterName,CostInBillingCurrency,BillingCurrencyCode\n03/01/2026,Foundry Models,o3 Inp glbl,2,USD\n03/02/2026,Storage,Hot LRS,7,USD\n": "azure|" +
+			"2026-03-01 o3 Inp glbl usd=2|2026-03-02  usd=0 empty|skipped services other than AI: line 3 (7.00 USD)",
+		"UsageDate,CostUSD,Cost,Currency\n20260301,1.1,1,EUR\n": "azure|2026-03-01  usd=1.1",
+		"line_item_usage_start_date,line_item_usage_end_date,line_item_line_item_type,line_item_usage_type,line_item_unblended_cost,product\n" +
+			"2026-03-01T01:00:00.000Z,2026-03-01T02:00:00.000Z,Usage,USE1-MP:Units,3,\"{\"\"product_name\"\":\"\"Claude Opus 4.1 (Amazon Bedrock Edition)\"\"}\"\n" +
+			"2026-03-01T00:00:00Z,2026-04-01T00:00:00Z,Tax,,0.6,\n": "aws-cur|2026-03-01 Claude Opus 4.1 usd=3|skipped taxes and fees for more than a day: line 3 (0.60 USD)",
+		"BilledCost,BillingCurrency,ChargePeriodStart,ChargePeriodEnd,SkuId\n4,USD,2026-03-01T00:00Z,2026-03-02T00:00Z,NULL\n": "focus|2026-03-01  usd=4",
+		"usage_start_time,sku.description,cost\n2026-03-01 23:00:00 UTC,g,1\n":                                                 "google-bigquery|2026-03-01 g usd=1",
+		"Invoice \"7\",\nDate,SKU description,Cost ($),Unrounded subtotal ($)\n2026-03-01,g,1,\"1,000.5\"\n,,Subtotal,1\n,,Tax,0\n": "google|2026-03-01 g usd=1000.5|" +
+			"skipped title rows: line 1|skipped totals: line 4, 5|this provider's days begin in America/Los_Angeles: say --timezone America/Los_Angeles",
+	} {
+		if got := understood(in, options()); got != want {
+			t.Errorf("%q:\n got %s\nwant %s", in, got, want)
+		}
+	}
+}
+
+func TestSpreadsheetsSayTheSameInManyWays(t *testing.T) {
+	for _, row := range []string{
+		"2026-03-14;m;-1234.5", "14.3.2026; m ;-1.234,50", "3/14/2026 2:05 PM;m;($1,234.50)", "14/03/2026;m;1 234,5-", "14-Mar-26;m;\u22121'234.5 USD",
+		"March 14, 2026;m;-1,2345E+03", "2026/3/14 0:00;m;-$1234.5;;", "1773446400000;m;-1\u00a0234,5",
+	} {
+		if got := understood("sep=;\r\n DATE ;Model;Cost\r\n"+row+"\r\n;;\r\n  \r\n;;"+strings.Split(row, ";")[2]+"\rMade by hand\r", options()); got !=
+			"columns|2026-03-14 m usd=-1234.5|skipped title rows: line 1|skipped empty rows: line 4, 5|skipped totals: line 6|skipped notes: line 7" {
+			t.Errorf("%s: %s", row, got)
+		}
+	}
+}
+
+func TestWhatIsAmbiguousIsSettledByTheFileOrAFlag(t *testing.T) {
+	const h = "date;model;cost\n"
+	euro, _ := ParseRates([]string{"eur=1.08"})
+	flags := options()
+	flags.Decimal, flags.Rates = ',', euro
+	flags.Layout, _ = DateLayout("MM/DD/YYYY")
+	for _, c := range []struct{ in, without, with string }{
+		{h + "3/13/2026;m;1.250\n", "say --decimal", "usd=1250"},
+		{h + "3/13/2026;m;1.250\n3/13/2026;m;0,5\n", "usd=1250", "usd=1250"},
+		{h + "3/13/2026;m;1.250\n3/13/2026;m;0.5\n", "usd=1.25|", "decimal separator"},
+		{"date,model,cost\n3/13/2026,m,1.250\n", "usd=1.25", "usd=1250"},
+		{"date,model,cost\n3/13/2026,m,\"1,250\"\n", "say --decimal", "usd=1.25"},
+		{"date,model,cost\n3/13/2026,m,1,25\n", "number of fields", "number of fields"},
+		{h + "3/1/2026;m;1\n", "say --date-format", "2026-03-01"},
+		{h + "3/1/2026;m;1\n13/1/2026;m;1\n", "2026-01-03", "not a date"},
+		{h + "3/13/2026;m;10 €\n", "--exchange-rate EUR", "usd=10.8"},
+		{"date;model;cost;Currency\n3/13/2026;m;10;EUR\n", "--exchange-rate EUR", "usd=10.8"},
+		{"date;model;Cost (€)\n3/13/2026;m;10\n", "--exchange-rate EUR", "usd=10.8"},
+		{"Currency;GBP\n" + h + "3/13/2026;m;10\n", "--exchange-rate GBP", "--exchange-rate GBP"},
+		{h + "3/13/2026;m;1\n;;2\n", "line 3", "line 3"},
+		{h + "3/13/2026;m;1\nsoon;m;2\n", "line 3, column", "line 3, column"},
+		{h + "3/13/2026;m;1\n3/13/2026;Total;1\n", "skipped totals", "skipped totals"},
+		{h + "3/13/2026;m;1\n" + h + "3/13/2026;m;1\n", "twice", "twice"},
+		{h + "3/13/2026;m;1\n" + h + "3/14/2026;m;1\n", "skipped repeated headers: line 3", "2026-03-14"},
+	} {
+		if without, with := understood(c.in, options()), understood(c.in, flags); !strings.Contains(without, c.without) || !strings.Contains(with, c.with) {
+			t.Errorf("%q:\n%s\nwant %s; with flags:\n%s\nwant %s", c.in, without, c.without, with, c.with)
+		}
+	}
+}
+
+func TestAMappedCostHasTheCurrencyOfItsName(t *testing.T) {
+	for column, want := range map[string]string{"CostInEur": "EUR=RATE", "costInUsd": "usd=2", "valeur": "GBP=RATE"} {
+		o := options()
+		o.Map = must(ParseMapping([]string{"date=date", "cost=" + column}))
+		if got := understood("date,currency,"+column+"\n2026-03-01,GBP,2\n", o); !strings.Contains(got, want) {
+			t.Errorf("%s: %s, want %s", column, got, want)
+		}
+	}
+}
+
+func TestTheSameBillIsNoticedInAnyForm(t *testing.T) {
+	read := func(in string) *Summary {
+		_, s, err := readAll(in, options())
+		if err != nil {
+			t.Fatal(err)
+		}
+		return s
+	}
+	bill := read("date,model,cost\n2026-03-01,a,1.5\n2026-03-02,b,2\n")
+	if !bill.Repeats(read("Cost;Date;Model\n2,00;2.3.2026;b\n1,50;1.3.2026;a\n")) {
+		t.Error("the same rows are taken for another bill")
+	}
+	later := read("date,model,cost\n2026-03-02,b,2\n2026-03-03,b,2\n")
+	if got := later.Overlap(bill, "first.csv", &utcDays); later.Repeats(bill) || !strings.Contains(got, "first.csv on 1 of its days (2026-03-02 to 2026-03-02)") {
+		t.Errorf("overlap: %q", got)
+	}
+}
+
+func TestDisplayNamesAreComparedUnderTheLedgers(t *testing.T) {
+	ledger := []string{"claude-3-5-haiku-20241022", "claude-sonnet-4-5", "claude-sonnet-4", "gpt-4o", "gpt-4o-mini", "gemini-2.5-flash", "us.amazon.nova-lite-v1:0", "a/o3", "b/o3"}
+	for theirs, want := range map[string]string{
+		"Claude Haiku 3.5": "claude-3-5-haiku-20241022", "Claude Sonnet 4.5": "claude-sonnet-4-5", "anthropic/claude-4.5-sonnet-20250929": "claude-sonnet-4-5",
+		"USE1-Claude4Sonnet-input-tokens": "claude-sonnet-4", "USE1-NovaLite-output-tokens": "us.amazon.nova-lite-v1:0",
+		"gpt 4o 1120 cached Inp glbl Tokens": "gpt-4o", "gpt-4o-mini-0718-Outp-regnl Tokens": "gpt-4o-mini",
+		"Generate content input token count gemini 2.5 flash short input text": "gemini-2.5-flash",
+		"Gemini 2.5 Flash Lite": "Gemini 2.5 Flash Lite", "Claude Sonnet 5.4": "Claude Sonnet 5.4", "O3": "O3",
+	} {
+		s := Sheet{Days: utcDays}
+		row := &Row{Model: theirs, Amounts: make([]Amount, 1)}
+		row.Amounts[0].AddUnits(1, 0)
+		s.Bill(row, cost("cost"))
+		for _, name := range ledger {
+			s.Ours(0, name, Cost, 1, 0)
+		}
+		lines, _ := s.Lines(&Tolerance{})
+		var got []string
+		for i := range lines {
+			if !lines[i].OnlyOurs {
+				got = append(got, lines[i].Model)
+			}
+		}
+		if !cmp.Equal(got, []string{want}) {
+			t.Errorf("%s is compared as %q, want %s", theirs, got, want)
+		}
+	}
+	only := Names{Only: []string{"claude-*"}}
+	if _, wanted := only.Of("Claude Opus 4.1"); !wanted {
+		t.Error("claude-* leaves out Claude Opus 4.1")
+	}
+}
+
+const sheetXML = `<row r="2"><c r="B2" t="s"><v>0</v></c><c r="C2" t="inlineStr"><is><t>Model</t></is></c><c r="E2" t="s"><v>1</v></c><c t="str"><v>Note</v></c></row>
+<row r="3"><c r="B3"><v>46082</v></c><c r="C3" t="str"><v>m</v></c><c r="E3"><v>1.125</v></c></row>
+<row r="5"><c r="B5"><v>46083.999</v></c><c r="E5"><f>1/10</f><v>0.10000000000000001</v></c></row>`
+
+// workbookOf returns a workbook with a cover and a sheet of these rows.
+func workbookOf(rows string) string {
+	var out strings.Builder
+	w := zip.NewWriter(&out)
+	for _, part := range [][2]string{
+		{"workbook.xml", `<workbook xmlns:r="r"><sheets><sheet name="Summary" r:id="a"/><sheet name="Data" r:id="b"/></sheets></workbook>`},
+		{"_rels/workbook.xml.rels", `<Relationships><Relationship Id="a" Target="1.xml"/><Relationship Id="b" Target="/xl/2.xml"/>` +
+			`<Relationship Type="x/sharedStrings" Target="s.xml"/></Relationships>`},
+		{"s.xml", `<sst><si><t>Date</t></si><si><r><t>Co</t></r><r><t>st</t></r></si></sst>`},
+		{"1.xml", `<worksheet><sheetData/></worksheet>`},
+		{"2.xml", `<worksheet><sheetData>` + rows + `</sheetData></worksheet>`},
+	} {
+		f, _ := w.Create("xl/" + part[0])
+		f.Write([]byte(part[1]))
+	}
+	w.Close()
+	return out.String()
+}
+
+func TestWorkbooks(t *testing.T) {
+	for in, want := range map[string]string{
+		workbookOf(sheetXML): `columns|2026-03-01 m usd=1.125|2026-03-02  usd=0.1|read only the sheet "Data", of 2`,
+		workbookOf(strings.Replace(sheetXML, "<v>0.10000000000000001</v>", "", 1)): `line 5, column "Cost": "a formula that was never calculated"`,
+		workbookOf(sheetXML)[:200]:                                        "cannot be read as an .xlsx",
+		workbookOf(sheetXML + `<row><c t="s"><v>9</v></c></row>`):         "is missing",
+		workbookOf(sheetXML + "<row>" + strings.Repeat(" ", 2*maxRecord)): "too long",
+	} {
+		if got := understood(in, options()); !strings.Contains(got, want) {
+			t.Errorf("%s\nwant %s", got, want)
+		}
+	}
+}
+
+// Any sheet is read or refused, without a panic.
+func FuzzSheet(f *testing.F) {
+	f.Add(sheetXML)
+	f.Fuzz(func(_ *testing.T, rows string) { understood(workbookOf(rows), options()) })
+}

@@ -1,0 +1,123 @@
+package bill
+
+import (
+	"bytes"
+	"encoding/csv"
+	"fmt"
+	"io"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode"
+)
+
+// maxTitleRows is how many rows may stand above the header.
+const maxTitleRows = 50
+
+// header is the row that names the columns.
+type header struct {
+	names, folded []string
+	fields        int // with the nameless ones at the end
+	line          int
+	comma         rune
+	// currency is what a title row says that the bill is in.
+	currency string
+}
+
+func newHeader(record []string, line int, comma rune) *header {
+	h := &header{fields: len(record), line: line, comma: comma}
+	for _, name := range record {
+		h.names, h.folded = append(h.names, strings.TrimSpace(name)), append(h.folded, fold(name))
+	}
+	for n := len(h.names); n > 0 && h.names[n-1] == ""; n-- {
+		h.names, h.folded = h.names[:n-1], h.folded[:n-1]
+	}
+	return h
+}
+
+// fold leaves the letters and digits of a name, in lower case.
+func fold(name string) string {
+	return strings.Map(func(r rune) rune {
+		if unicode.IsLetter(r) || unicode.IsDigit(r) {
+			return unicode.ToLower(r)
+		}
+		return -1
+	}, name)
+}
+
+// find returns the column with exactly this name, or else with this name in any case and
+// punctuation, or -1. twice says that there is another.
+func (h *header) find(name string) (i int, twice bool) {
+	among := h.names
+	if name = strings.TrimSpace(name); !slices.Contains(among, name) {
+		if strings.Contains(name, "+") { // a sum that lacks a term
+			return -1, false
+		}
+		among, name = h.folded, fold(name)
+	}
+	if i = slices.Index(among, name); i < 0 || name == "" {
+		return -1, false
+	}
+	return i, slices.Contains(among[i+1:], name)
+}
+
+func (h *header) index(name string) int {
+	i, _ := h.find(name)
+	return i
+}
+
+func newCSV(in io.Reader, comma rune) *csv.Reader {
+	r := csv.NewReader(in)
+	r.Comma, r.FieldsPerRecord, r.ReuseRecord, r.TrimLeadingSpace = comma, -1, true, comma != '\t'
+	return r
+}
+
+// findHeader looks in the start of a file for the first row that has the columns of the mapping, or
+// of a known format. It tries each delimiter, and returns the offset of what follows the row.
+func findHeader(head []byte, o *Options) (h *header, m *Mapping, offset int, err error) {
+	var widest *header // the likeliest header, for the error
+	err = &FormatError{Why: "it is empty: its first line must name the columns"}
+	for _, comma := range []rune{o.Comma, ',', ';', '\t', '|'} {
+		if comma == 0 {
+			continue
+		}
+		rows, currency := newCSV(bytes.NewReader(head), comma), ""
+		rows.LazyQuotes = true // in titles
+		for range maxTitleRows + 1 {
+			record, broken := rows.Read()
+			if broken != nil {
+				break
+			}
+			line, _ := rows.FieldPos(0)
+			h = newHeader(record, line, comma)
+			h.currency = currency
+			var wrong error
+			if m, wrong = o.mappingOf(h); wrong == nil {
+				return h, m, int(rows.InputOffset()), nil
+			}
+			if len(h.names) > 0 && (widest == nil || len(h.names) > len(widest.names)) {
+				widest, err = h, &FormatError{Line: line, Why: wrong.Error()}
+			}
+			if named := titleCurrency.FindStringSubmatch(strings.Join(h.names, " ")); named != nil {
+				currency = named[1]
+			}
+		}
+	}
+	return nil, nil, 0, err
+}
+
+var titleCurrency = regexp.MustCompile(`^(?i:(?:billing )?currency):? +([A-Z]{3})$`)
+
+// mappingOf returns the mapping for a header, if the header has its columns.
+func (o *Options) mappingOf(h *header) (*Mapping, error) {
+	switch {
+	case len(h.names) > maxColumns:
+		return nil, fmt.Errorf("has %d columns; at most %d are read", len(h.names), maxColumns)
+	case o.Map == nil:
+		return detect(h)
+	}
+	if name := o.Map.missing(h); name != "" {
+		return nil, fmt.Errorf("there is no column %q, only %s", name, listed(h.names))
+	}
+	return o.Map, nil
+}

@@ -1,0 +1,42 @@
+package bill
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/cespare/xxhash/v2"
+)
+
+// digest has a hash of each day's rows. It depends on what they say, and not on their order or on
+// how the file spells them. Rows that are all zero are not in it.
+type digest map[int64]uint64
+
+func (d digest) add(x *Row, columns []Column) {
+	for i := range x.Amounts {
+		if a := &x.Amounts[i]; a.Sign() != 0 {
+			d[x.Day] += xxhash.Sum64(a.n.Append([]byte(x.Model+"\x00"+columns[i].Capability+"\x00"), 16))
+		}
+	}
+}
+
+func (d digest) equal(other digest) bool { return len(d) > 0 && maps.Equal(d, other) }
+
+// Repeats reports whether two bills have the same rows.
+func (s *Summary) Repeats(other *Summary) bool { return s.days.equal(other.days) }
+
+// Overlap returns a warning if two bills have the same rows on some days, or "". That is no error:
+// two accounts may pay the same fixed price.
+func (s *Summary) Overlap(other *Summary, name string, days *Calendar) string {
+	var same []int64
+	for day, hash := range s.days {
+		if h, ok := other.days[day]; ok && h == hash {
+			same = append(same, day)
+		}
+	}
+	if len(same) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("has the same rows as %s on %d of its days (%s to %s), and both are counted: do the exports overlap?",
+		name, len(same), days.Label(slices.Min(same)), days.Label(slices.Max(same)))
+}

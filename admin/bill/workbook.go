@@ -1,0 +1,308 @@
+package bill
+
+import (
+	"archive/zip"
+	"bufio"
+	"bytes"
+	"cmp"
+	"encoding/csv"
+	"encoding/xml"
+	"errors"
+	"fmt"
+	"io"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// Bounds of an .xlsx file (ECMA-376). The file and its strings are in memory; a sheet is streamed.
+const (
+	maxWorkbookBytes = 64 << 20
+	maxPartBytes     = 128 << 20 // unpacked, of a part that is kept
+	maxSheetBytes    = 2 << 30   // unpacked
+	maxStrings       = 4 << 20
+	maxSheets        = 50 // that are searched for a bill
+	maxSheetRows     = 1 << 20
+)
+
+const (
+	zipMagic = "PK\x03\x04"
+	// cellExponent ends a fraction that is a cell's value. Its point is a decimal point in any locale.
+	cellExponent = "e0"
+)
+
+type workbook struct {
+	zip     *zip.Reader
+	sheets  []worksheet
+	strings []string
+	epoch   int // year from which it counts days
+}
+
+type worksheet struct{ name, part string }
+
+func unreadable(err error) error {
+	return &FormatError{Why: fmt.Sprintf("it cannot be read as an .xlsx workbook (%v): unpack it, or save it as CSV", err)}
+}
+
+// readWorkbook reads the first visible sheet that has a bill's columns.
+func readWorkbook(in io.Reader, o *Options, row func(*Row, []Column) error) (*Summary, error) {
+	w, err := openWorkbook(in)
+	if err != nil {
+		return nil, unreadable(err)
+	}
+	var first error
+	for _, sheet := range w.sheets[:min(len(w.sheets), maxSheets)] {
+		cells, err := w.open(sheet.part, maxSheetBytes)
+		if err != nil {
+			return nil, unreadable(err)
+		}
+		r := &reader{o: o, epoch: w.epoch}
+		text := &sheetText{w: w, xml: cells}
+		switch err := r.open(text); {
+		case err == nil:
+		case r.h != nil, text.err != nil && !errors.Is(text.err, io.EOF):
+			return nil, err
+		default: // no header
+			first = cmp.Or(first, err)
+			continue
+		}
+		s, err := r.rows(row)
+		if err == nil && len(w.sheets) > 1 {
+			s.Notes = append(s.Notes, fmt.Sprintf("read only the sheet %s, of %d", shown(sheet.name), len(w.sheets)))
+		}
+		return s, err
+	}
+	return nil, first
+}
+
+func openWorkbook(in io.Reader) (*workbook, error) {
+	data, err := io.ReadAll(io.LimitReader(in, maxWorkbookBytes+1))
+	if err != nil {
+		return nil, err
+	}
+	if len(data) > maxWorkbookBytes {
+		return nil, fmt.Errorf("it is larger than %d MiB", maxWorkbookBytes>>20)
+	}
+	w := &workbook{epoch: 1900}
+	if w.zip, err = zip.NewReader(bytes.NewReader(data), int64(len(data))); err != nil {
+		return nil, err
+	}
+	var book struct {
+		Properties struct {
+			Date1904 bool `xml:"date1904,attr"`
+		} `xml:"workbookPr"`
+		Sheets []struct {
+			Name  string `xml:"name,attr"`
+			State string `xml:"state,attr"`
+			ID    string `xml:"id,attr"`
+		} `xml:"sheets>sheet"`
+	}
+	var links struct {
+		All []struct {
+			ID     string `xml:"Id,attr"`
+			Type   string `xml:"Type,attr"`
+			Target string `xml:"Target,attr"`
+		} `xml:"Relationship"`
+	}
+	if err := w.decode("workbook.xml", &book); err != nil {
+		return nil, err
+	}
+	if err := w.decode("_rels/workbook.xml.rels", &links); err != nil {
+		return nil, err
+	}
+	parts := map[string]string{}
+	for _, l := range links.All {
+		parts[l.ID] = l.Target
+		if strings.HasSuffix(l.Type, "/sharedStrings") && w.strings == nil {
+			if err := w.readStrings(l.Target); err != nil {
+				return nil, err
+			}
+		}
+	}
+	for _, s := range book.Sheets {
+		if s.State == "" || s.State == "visible" {
+			w.sheets = append(w.sheets, worksheet{s.Name, parts[s.ID]})
+		}
+	}
+	if book.Properties.Date1904 {
+		w.epoch = 1904
+	}
+	if len(w.sheets) == 0 {
+		return nil, errors.New("it has no sheet")
+	}
+	return w, nil
+}
+
+// elements reads a part's XML, with at most maxRecord bytes for one element.
+type elements struct {
+	*xml.Decoder
+	bound *bounded
+}
+
+// open opens a part. Package zip refuses one that has more bytes than it declares.
+func (w *workbook) open(name string, limit uint64) (*elements, error) {
+	if !path.IsAbs(name) {
+		name = path.Join("/xl", name)
+	}
+	i := slices.IndexFunc(w.zip.File, func(f *zip.File) bool { return f.Name == name[1:] })
+	switch {
+	case i < 0:
+		return nil, fmt.Errorf("it has no %s", shown(name[1:]))
+	case w.zip.File[i].UncompressedSize64 > limit:
+		return nil, fmt.Errorf("%s is larger than %d MiB", shown(name[1:]), limit>>20)
+	}
+	part, err := w.zip.File[i].Open()
+	if err != nil {
+		return nil, err
+	}
+	bound := &bounded{r: part, left: maxRecord}
+	return &elements{xml.NewDecoder(bound), bound}, nil
+}
+
+func (w *workbook) decode(name string, v any) error {
+	part, err := w.open(name, maxRecord)
+	if err != nil {
+		return err
+	}
+	return part.Decode(v)
+}
+
+// next decodes the next element with this name. It returns io.EOF after the last.
+func (e *elements) next(name string, v any) error {
+	e.bound.left = maxRecord
+	for {
+		token, err := e.Token()
+		if err != nil {
+			return err
+		}
+		if start, ok := token.(xml.StartElement); ok && start.Name.Local == name {
+			return e.DecodeElement(v, &start)
+		}
+	}
+}
+
+// richText is a string, whole or in runs of one font each.
+type richText struct {
+	Text string   `xml:"t"`
+	Runs []string `xml:"r>t"`
+}
+
+func (t *richText) String() string { return t.Text + strings.Join(t.Runs, "") }
+
+func (w *workbook) readStrings(name string) error {
+	part, err := w.open(name, maxPartBytes)
+	for err == nil && len(w.strings) <= maxStrings {
+		var t richText
+		if err = part.next("si", &t); err == nil {
+			w.strings = append(w.strings, t.String())
+		}
+	}
+	switch {
+	case errors.Is(err, io.EOF):
+		return nil
+	case err == nil:
+		return fmt.Errorf("it has more than %d texts", maxStrings)
+	}
+	return err
+}
+
+type sheetCell struct {
+	Place   string    `xml:"r,attr"`
+	Type    string    `xml:"t,attr"`
+	Value   string    `xml:"v"`
+	Formula *struct{} `xml:"f"`
+	Inline  richText  `xml:"is"`
+}
+
+func (w *workbook) text(c *sheetCell) (string, error) {
+	switch {
+	case c.Type == "inlineStr":
+		return c.Inline.String(), nil
+	case c.Type == "s":
+		i, err := strconv.Atoi(c.Value)
+		if err != nil || i < 0 || i >= len(w.strings) {
+			return "", fmt.Errorf("the text of cell %s is missing", shown(c.Place))
+		}
+		return w.strings[i], nil
+	case c.Formula != nil && c.Value == "" && c.Type != "str":
+		return "a formula that was never calculated", nil
+	case (c.Type == "" || c.Type == "n") && strings.ContainsAny(c.Value, ".eE"):
+		// The cell holds a double, and Excel writes 0.1 as 0.10000000000000001.
+		if f, err := strconv.ParseFloat(c.Value, 64); err == nil {
+			text := strconv.FormatFloat(f, 'f', -1, 64)
+			if strings.Contains(text, ".") {
+				text += cellExponent
+			}
+			return text, nil
+		}
+	}
+	return c.Value, nil
+}
+
+// sheetText reads as the CSV of a sheet, with a line for each row.
+type sheetText struct {
+	w     *workbook
+	xml   *elements
+	line  int
+	ready bytes.Buffer
+	out   *bufio.Writer
+	err   error
+}
+
+func (s *sheetText) Read(p []byte) (int, error) {
+	for s.ready.Len() == 0 && s.err == nil {
+		if s.err = s.row(); s.err != nil && !errors.Is(s.err, io.EOF) {
+			s.err = unreadable(fmt.Errorf("after row %d: %w", s.line, s.err))
+		}
+	}
+	if s.ready.Len() == 0 {
+		return 0, s.err
+	}
+	return s.ready.Read(p)
+}
+
+func (s *sheetText) row() error {
+	var row struct {
+		Number int         `xml:"r,attr"`
+		Cells  []sheetCell `xml:"c"`
+	}
+	if err := s.xml.next("row", &row); err != nil {
+		return err
+	}
+	number := max(row.Number, s.line+1)
+	if number > maxSheetRows {
+		return fmt.Errorf("it has more than %d rows", maxSheetRows)
+	}
+	var record []string
+	size := 0
+	for i := range row.Cells {
+		text, err := s.w.text(&row.Cells[i])
+		if err != nil {
+			return err
+		}
+		column := max(columnOf(row.Cells[i].Place), len(record))
+		if column >= maxColumns && text == "" {
+			break
+		}
+		if size += len(text); column >= maxColumns || size > maxRecord {
+			return fmt.Errorf("a row has more than %d columns or %d bytes", maxColumns, maxRecord)
+		}
+		record = append(append(record, make([]string, column-len(record))...), strings.ReplaceAll(text, "\n", " "))
+	}
+	if s.out == nil {
+		s.out = bufio.NewWriter(&s.ready)
+	}
+	s.out.WriteString(strings.Repeat("\n", number-s.line-1))
+	s.line = number
+	return csv.NewWriter(s.out).WriteAll([][]string{record})
+}
+
+// columnOf returns 27 for AB12, and -1 for a cell that does not say where it is.
+func columnOf(place string) int {
+	n := 0
+	for i := 0; i < len(place) && i < 3 && place[i] >= 'A' && place[i] <= 'Z'; i++ {
+		n = n*26 + int(place[i]-'A') + 1
+	}
+	return n - 1
+}
