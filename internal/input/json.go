@@ -77,12 +77,27 @@ func respell(text []byte, err error) ([]byte, error) {
 			return slices.Concat(before, []byte(digits), text[end:]), nil
 		}
 		return nil, fmt.Errorf("%s: %.40s must be a whole number that fits %s, without a point", kind.Field, number, kind.Type.Kind())
+	case kind != nil && IsInteger(kind.Type):
+		return nil, fmt.Errorf("%s: must be a whole number without quotes, and is a JSON %s", kind.Field, kind.Value)
+	case errors.Is(err, io.ErrUnexpectedEOF):
+		return nil, errors.New("the JSON ends too early: it is cut off, or one record is spread over several lines")
 	case errors.As(err, &when):
-		old, usual := []byte(strconv.Quote(when.Value)), strings.Replace(when.Value, " ", "T", 1)
-		if _, bad := time.Parse(time.RFC3339, usual); bad == nil && usual != when.Value && bytes.Count(text, old) == 1 {
+		old := []byte(strconv.Quote(when.Value))
+		if usual, ok := rfc3339(when.Value); ok && usual != when.Value && bytes.Count(text, old) == 1 {
 			return bytes.Replace(text, old, []byte(strconv.Quote(usual)), 1), nil
 		}
 		return nil, fmt.Errorf("%.40q is not a time with its zone, as 2026-01-31T12:00:00Z", when.Value)
 	}
 	return nil, err
+}
+
+// rfc3339 respells a time that has a zone, as databases write it.
+func rfc3339(s string) (string, bool) {
+	s = strings.Replace(strings.Replace(s, " UTC", "Z", 1), " ", "T", 1)
+	for _, zone := range []string{"Z07:00", "Z0700", "Z07"} {
+		if t, err := time.Parse("2006-01-02T15:04:05"+zone, s); err == nil {
+			return t.Format(time.RFC3339Nano), true
+		}
+	}
+	return "", false
 }

@@ -92,7 +92,7 @@ func (t *typer) node(n *yaml.Node, as reflect.Type) (_ *yaml.Node, err error) {
 	for as.Kind() == reflect.Pointer {
 		as = as.Elem()
 	}
-	if reflect.PointerTo(as).Implements(unmarshaler) || as == reflect.TypeFor[time.Time]() || as == reflect.TypeFor[time.Duration]() {
+	if reflect.PointerTo(as).Implements(unmarshaler) || as == reflect.TypeFor[time.Duration]() {
 		return n, nil
 	}
 	if n.Anchor != "" {
@@ -201,6 +201,10 @@ func (t *typer) fieldsOf(s reflect.Type) map[string]reflect.Type {
 func scalar(n *yaml.Node, as reflect.Type) error {
 	switch kind := as.Kind(); {
 	case n.ShortTag() == "!!null" || n.ShortTag() == "!!binary":
+	case as == reflect.TypeFor[time.Time]():
+		if usual, ok := rfc3339(n.Value); ok {
+			n.Value = usual
+		}
 	case kind == reflect.String || kind == reflect.Interface:
 		n.Tag = "!!str"
 	case IsInteger(as) || kind == reflect.Float64:

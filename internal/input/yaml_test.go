@@ -25,7 +25,7 @@ steps: [050, 08, 91.0, 1_000, 1e3, 0x10]
 lines: [*n, 10115, 2026-01-01, 1.10, no, true]
 notes: {007: 1e3}
 on: true
-at: 2026-01-31T12:00:00Z
+at: 2026-01-31 13:00:00+0100
 below: [&a {steps: [010]}, {<<: *a, on: true}, {<<: [*a]}]
 ---
 `
@@ -83,7 +83,7 @@ func TestJSONAsOtherProgramsWriteIt(t *testing.T) {
 	}
 	for in, want := range map[string]string{
 		`{"steps":[1.5]}`: "steps: 1.5 must be a whole number", `{"next":-1}`: "whole number", `{"next":1e30}`: "whole number",
-		`{"at":"2026-01-31 12:00:00"}`: "with its zone", `{} {}`: "follows", `{"x":1}`: "unknown field", " ": "empty",
+		`{"at":"2026-01-31 12:00:00"}`: "with its zone", `{"next":"1"}`: "without quotes", `{"next":1`: "ends too early", `{} {}`: "follows", `{"x":1}`: "unknown field", " ": "empty",
 	} {
 		if err := JSON([]byte(in), new(sample)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %q", in, err, want)
