@@ -65,6 +65,15 @@ func (c *Calendar) when(s, layout string) (at int64, err error) {
 }
 
 func (c *Calendar) parse(s, layout string) (t time.Time, moment bool, err error) {
+	if layout == "" && isISO(s) { // most dates, and without a regular expression
+		if len(s) == len(time.DateOnly) {
+			if t, err = time.Parse(time.DateOnly, s); err == nil {
+				return t, false, nil
+			}
+		} else if t, err = time.ParseInLocation(time.RFC3339, s, c.Zone); err == nil {
+			return t, true, nil
+		}
+	}
 	if n, err := strconv.ParseInt(strings.TrimSuffix(s, ".0"), 10, 64); err == nil && layout == "" && n >= 1e8 {
 		if n < 1e11 {
 			return time.Unix(n, 0), true, nil
@@ -87,6 +96,9 @@ func (c *Calendar) parse(s, layout string) (t time.Time, moment bool, err error)
 	}
 	return t, parts[2] != "", nil
 }
+
+// isISO reports whether s begins as 2026-01-31 does.
+func isISO(s string) bool { return len(s) >= len(time.DateOnly) && s[4] == '-' && s[7] == '-' }
 
 // first parses s with the first layout that fits. A date alone is read in UTC, where every day has
 // a midnight.
@@ -114,7 +126,7 @@ const (
 
 // learn takes the order from the first date with a day after the 12th.
 func (o *dateOrder) learn(date string) {
-	if *o != unknownOrder {
+	if *o != unknownOrder || isISO(date) {
 		return
 	}
 	parts := yearLast.FindStringSubmatch(date)

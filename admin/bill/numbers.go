@@ -101,11 +101,14 @@ func (t *notation) learn(n number) {
 func (t *notation) plain(n number, counted bool) (string, error) {
 	t.learn(n)
 	asPoint, point := n.with('.')
+	if point && t.mark == '.' {
+		return asPoint, nil
+	}
 	asComma, comma := n.with(',')
 	switch {
 	case !point && !comma:
 		return "", errNumber
-	case n.exponent == cellExponent && point, point && asPoint == asComma, point && t.mark == '.':
+	case n.exponent == cellExponent && point, point && asPoint == asComma:
 		return asPoint, nil
 	case comma && t.mark == ',':
 		return asComma, nil

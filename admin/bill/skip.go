@@ -55,7 +55,9 @@ func (s *skipped) String() string {
 var (
 	// totalLabel matches a cell that says that its row is a sum, or belongs to the sums below a table.
 	totalLabel = regexp.MustCompile(`(?i)^(.+ )?((sub-?)?totals?|totale|totaal|sum|(zwischen|gesamt)?summe|gesamt(ergebnis|betrag)?)([ :].*)?$|^(tax|rounding[ _]error|合計|合计)$`)
-	hasDigit   = regexp.MustCompile(`\d`)
+	// totalModels stand in place of the model in the sum of a day.
+	totalModels = []string{"total", "totals", "subtotal", "sub-total", "grand total", "daily total", "sum", "summe", "gesamt"}
+	hasDigit    = regexp.MustCompile(`\d`)
 )
 
 // notData says why the record is no row of the table, or returns "". A row with amounts is skipped
@@ -63,7 +65,7 @@ var (
 func (r *reader) notData() string {
 	date, model := r.field(r.at.date), r.field(r.at.model)
 	if _, err := r.when(date); err == nil {
-		if len(model) <= len("grand total") && totalLabel.MatchString(model) {
+		if slices.ContainsFunc(totalModels, func(label string) bool { return strings.EqualFold(model, label) }) {
 			return skipTotal
 		}
 		return ""

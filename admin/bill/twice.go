@@ -1,6 +1,7 @@
 package bill
 
 import (
+	"encoding/binary"
 	"fmt"
 	"maps"
 	"slices"
@@ -15,7 +16,12 @@ type digest map[int64]uint64
 func (d digest) add(x *Row, columns []Column) {
 	for i := range x.Amounts {
 		if a := &x.Amounts[i]; a.Sign() != 0 {
-			d[x.Day] += xxhash.Sum64(a.n.Append([]byte(x.Model+"\x00"+columns[i].Capability+"\x00"), 16))
+			var room [128]byte
+			key := append(append(append(room[:0], x.Model...), byte(a.Sign()+1)), columns[i].Capability...)
+			for _, word := range a.n.Bits() {
+				key = binary.LittleEndian.AppendUint64(key, uint64(word))
+			}
+			d[x.Day] += xxhash.Sum64(key)
 		}
 	}
 }
