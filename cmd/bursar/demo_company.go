@@ -93,15 +93,8 @@ func demoAssignments(since time.Time) client.Assignments {
 	}}
 }
 
-// demoPrices returns a price map for the company's models, in dollars a token, with the list prices
-// of their providers. Those of the demo model are made up: $1 for a million tokens read, $4 for a
-// million written.
+// demoPrices returns the prices of the demo model, which are made up: $1 for a million tokens read, $4
+// for a million written. Real models are left to the catalog, which an import would hide.
 func demoPrices() string {
-	return `{
-	"gpt-4o": {"litellm_provider": "openai", "mode": "chat", "input_cost_per_token": 2.5e-06, "output_cost_per_token": 1e-05, "cache_read_input_token_cost": 1.25e-06},
-	"gpt-4o-mini": {"litellm_provider": "openai", "mode": "chat", "input_cost_per_token": 1.5e-07, "output_cost_per_token": 6e-07, "cache_read_input_token_cost": 7.5e-08},
-	"gpt-4.1": {"litellm_provider": "openai", "mode": "chat", "input_cost_per_token": 2e-06, "output_cost_per_token": 8e-06, "cache_read_input_token_cost": 5e-07},
-	"claude-sonnet-4-5": {"litellm_provider": "anthropic", "mode": "chat", "input_cost_per_token": 3e-06, "output_cost_per_token": 1.5e-05, "cache_read_input_token_cost": 3e-07},
-	"` + demo.Model + `": {"input_cost_per_token": 1e-06, "output_cost_per_token": 4e-06}
-}`
+	return `{"` + demo.Model + `": {"input_cost_per_token": 1e-06, "output_cost_per_token": 4e-06}}`
 }

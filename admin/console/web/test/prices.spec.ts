@@ -41,7 +41,7 @@ test("a broken price file is refused with its line, and a good one is merged", a
   await expect(dialog.getByRole("alert")).toContainText(/line 3: .*input_cost_per_token/);
   await choose("1e-7");
   await expect(dialog.getByRole("status")).toContainText("prices.json was imported");
-  expect(await ask("/v1/prices")).toMatchObject({ prices: { [model]: { input_cost_per_token: 1e-7 }, "gpt-4o": {} } });
+  expect(await ask("/v1/prices")).toMatchObject({ prices: { [model]: { input_cost_per_token: 1e-7 }, demo: {} } });
 });
 
 test("a model without a price needs attention until it has one and its calls are repriced", async ({ open }) => {
