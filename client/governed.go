@@ -68,7 +68,7 @@ func (t *Transport) newGoverned(r *provider.Request, who CheckRequest, to Route)
 func (g *Governed) take(to Route) {
 	g.route, g.request.Model = to, to.Model
 	g.unstoppable = to.Finishes && g.request.Stream || g.request.Background
-	g.guess, g.known = g.t.habits.of(to.Model), g.knownPrefix()
+	g.guess, g.known = g.t.habits.of(g.habit(to.Model)), g.knownPrefix()
 }
 
 func (g *Governed) lock()   { g.turn <- struct{}{} }

@@ -61,12 +61,12 @@ func (g *Governed) admit(ctx context.Context) (_ *Governed, err error) {
 func (g *Governed) wanted() hold {
 	h := newHold(g.request, g.guess, g.full || g.unstoppable)
 	if g.full && h.media == nil {
-		h.writesFor = g.request.CacheLifetime()
+		h.writesFor = g.request.LongestCacheLifetime()
 	}
 	for _, o := range g.request.Others {
 		if runs := g.runsHeld(o); o.Extra && runs > 0 {
 			p := g.other(o)
-			p.Usage = extraHold(o, h.input, g.t.habits.of(asTool(o.Model)), runs)
+			p.Usage = extraHold(o, h.input, g.t.habits.of(g.toolHabit(o.Model)), runs)
 			h.parts = append(h.parts, p)
 		}
 	}

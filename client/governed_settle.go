@@ -61,10 +61,11 @@ func (g *Governed) learn(a *provider.Answer) {
 	if !g.first.IsZero() {
 		streamed = time.Since(g.first)
 	}
-	habits.learn(r.Model, r.Input+r.Past, u.Input, u.Output, u.Reasoning, streamed)
-	habits.timed(r.Model, u.Output, time.Since(g.sent), streamed > 0 && u.Output > 2*a.Made()+firstOutput)
+	output := u.Output / r.Choices
+	habits.learn(g.habit(r.Model), r.Input+r.Past, u.Input, output, u.Reasoning/r.Choices, streamed)
+	habits.timed(g.habit(r.Model), output, time.Since(g.sent), streamed > 0 && u.Output > 2*a.Made()+firstOutput)
 	for _, p := range a.Extra {
-		habits.learn(asTool(p.Asked), 0, 0, p.Usage.Output, 0, 0)
+		habits.learn(g.toolHabit(p.Asked), 0, 0, p.Usage.Output, 0, 0)
 	}
 }
 
@@ -157,10 +158,10 @@ func (g *Governed) counted(a *provider.Answer, text int64) provider.Usage {
 	}
 	var hidden int64
 	if g.silence.sure || !a.Ended || a.Broken { // a response that is complete may just have been slow
-		hidden = g.silence.tokens(g.guess.pace)
+		hidden = g.silence.tokens(g.pace())
 	}
 	if text > 0 {
-		hidden = max(hidden, g.guess.reasoning)
+		hidden = max(hidden, g.guess.reasoning*g.request.Choices)
 	}
 	u.Reasoning = g.withinLimit(text, hidden)
 	u.Output = max(u.Output, text+u.Reasoning)

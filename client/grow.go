@@ -33,6 +33,7 @@ type progress struct {
 	growing *growth     // nil: none is under way
 	grown   time.Time   // when the last one was answered
 	stopped error       // why the call must end
+	beyond  bool        // its hold could not grow, and it cannot be stopped
 }
 
 // silence adds up the time in which a model may have made tokens that do not show.
@@ -61,6 +62,9 @@ func (s *silence) tokens(pace float64) int64 {
 	}
 	return max(0, int64(took.Seconds()*pace)-s.shown)
 }
+
+// pace returns how many tokens a second the call makes while nothing shows. Choices are made side by side.
+func (g *Governed) pace() float64 { return g.guess.pace * float64(g.request.Choices) }
 
 // silent reports whether the provider may now be making tokens that do not show.
 func (g *Governed) silent() bool {
@@ -127,20 +131,20 @@ func (g *Governed) goOn() {
 		return
 	}
 	g.look()
-	hidden := g.silence.tokens(g.guess.pace * paceReserve)
+	hidden := g.silence.tokens(g.pace() * paceReserve)
 	if now.Sub(g.noted) > noteEvery && (!g.first.IsZero() || hidden > g.event.Usage["output_tokens"]) {
 		g.noted = now
 		g.t.journal().Progress(g.event.ID, g.soFar(a), answerID(a))
 	}
-	if a.Final || a.Ended {
+	if a.Final || a.Ended || g.beyond {
 		return
 	}
-	made, rate := a.Made(), g.guess.rate
+	made, rate := a.Made(), g.guess.rate*float64(g.request.Choices)
 	if !g.first.IsZero() {
 		rate = max(rate, float64(max(made, a.Usage.Output))/(now.Sub(g.first)+noticeTime).Seconds())
 	}
 	if g.silence.open && hidden > 0 {
-		hidden += int64(g.guess.pace * paceReserve * tickEvery.Seconds()) // until the next look
+		hidden += int64(g.pace() * paceReserve * tickEvery.Seconds()) // until the next look
 	}
 	err := g.coverInput(a.Usage)
 	if err == nil {
@@ -149,7 +153,11 @@ func (g *Governed) goOn() {
 	if err == nil {
 		err = g.makeRoom(max(made+g.withinLimit(made, hidden), a.Usage.Output), rate)
 	}
-	if err != nil && g.mustStop(err) {
+	switch {
+	case err == nil:
+	case g.route.Finishes: // to hang up would save nothing, and lose the usage of what is billed
+		g.beyond = !g.first.IsZero() // to ask again would hold up each event
+	case g.mustStop(err):
 		g.stopped = err
 		g.hangUp()
 		return
@@ -168,7 +176,7 @@ func (g *Governed) withinLimit(made, hidden int64) int64 {
 // mustStop reports whether a call ends because its hold could not grow. A response in one piece is lost
 // as a whole, so it ends only for a refusal, and only if the provider stops, too.
 func (g *Governed) mustStop(err error) bool {
-	return g.request.Stream || !g.first.IsZero() || errors.Is(err, ErrDenied) && !g.route.Finishes && !g.unstoppable
+	return g.request.Stream || !g.first.IsZero() || errors.Is(err, ErrDenied) && !g.unstoppable
 }
 
 // coverInput holds the input that a stream has reported, where that is more than was estimated.

@@ -10,22 +10,24 @@ import (
 // The latest calls of a model decide how much its next call holds. A wrong guess costs little: a
 // hold that is too small grows, and one that is too large is given back.
 const (
-	maxHabits     = 1000 // models
-	habitCalls    = 256  // latest calls that are kept for a model
-	firstOutput   = 256  // tokens, for a model without calls so far
-	firstWhole    = 1024 // the same, if the hold cannot grow
-	knownCalls    = 20   // calls after which only the model's own figures count
-	habitWeight   = 0.1  // weight of a new call in a running mean
-	inputReserve  = 1.1  // estimates may be a tenth too low
-	maxInputRatio = 4    // by which an estimate of a prompt is taken to be too low at most
-	firstPace     = 100  // tokens a second that a model is taken to reason, until its calls have been timed
-	plainCalls    = 5    // calls without reasoning after which a model is taken not to reason unasked
+	maxHabits     = 1000    // models
+	habitCalls    = 256     // latest calls that are kept for a model
+	firstOutput   = 256     // tokens, for a model without calls so far
+	firstWhole    = 1024    // the same, if the hold cannot grow
+	knownCalls    = 20      // calls after which only the model's own figures count
+	habitWeight   = 0.1     // weight of a new call in a running mean
+	inputReserve  = 1.1     // estimates may be a tenth too low
+	maxInputRatio = 4       // by which an estimate of a prompt is taken to be too low at most
+	firstPace     = 100     // tokens a second that a model is taken to reason, until its calls have been timed
+	maxOutput     = 1 << 20 // tokens of one choice; more is a wrong usage, and later calls could not hold it
+	maxPace       = 3000    // tokens a second; a response that seems faster was cached, or its usage is wrong
+	plainCalls    = 5       // calls without reasoning after which a model is taken not to reason unasked
 )
 
 // habits has what the calls of each model usually take.
 type habits struct {
 	mu     sync.Mutex
-	models map[string]*habit
+	models map[habitKey]*habit
 }
 
 type habit struct {
@@ -49,12 +51,12 @@ type guess struct {
 	whole      int64   // nearly all calls take less
 	reasoning  int64   // hidden, of a call
 	rate       float64 // tokens a second
-	pace       float64 // tokens a second while nothing shows
+	pace       float64 // tokens a second of one choice while nothing shows
 	plain      bool    // the model does not reason unless it is asked to
 	measures           // of pictures and sound
 }
 
-func (h *habits) of(model string) guess {
+func (h *habits) of(model habitKey) guess {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	m := h.models[model]
@@ -69,14 +71,17 @@ func (h *habits) of(model string) guess {
 	return g
 }
 
-// learn takes in a call whose usage is known. took is the time in which its output came.
-func (h *habits) learn(model string, estimated, input, output, reasoning int64, took time.Duration) {
+// learn takes in a call whose usage is known. Its output is that of one choice, and came in the time took.
+func (h *habits) learn(model habitKey, estimated, input, output, reasoning int64, took time.Duration) {
+	if output > maxOutput {
+		return
+	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	m := h.models[model]
 	if m == nil {
 		if h.models == nil || len(h.models) >= maxHabits {
-			h.models = map[string]*habit{} // callers choose the names of models, so the table is bounded; it is soon learned again
+			h.models = map[habitKey]*habit{} // callers choose the names of models, so the table is bounded; it is soon learned again
 		}
 		m = &habit{input: 1}
 		h.models[model] = m
@@ -103,7 +108,7 @@ func (h *habits) learn(model string, estimated, input, output, reasoning int64, 
 }
 
 // timed takes in how long a call that learn has seen took in all. hid: it had much more output than showed.
-func (h *habits) timed(model string, output int64, took time.Duration, hid bool) {
+func (h *habits) timed(model habitKey, output int64, took time.Duration, hid bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	m := h.models[model]
@@ -114,9 +119,27 @@ func (h *habits) timed(model string, output int64, took time.Duration, hid bool)
 	if took < time.Second || output < firstOutput { // a short call is mostly latency
 		return
 	}
-	pace := float64(output) / took.Seconds()
+	pace := min(float64(output)/took.Seconds(), maxPace)
 	m.pace = max(pace, m.pace+habitWeight*(pace-m.pace)) // too low a pace lets a call pass its budget
 }
 
-// asTool returns the name under which a model's runs as a tool are learned.
-func asTool(model string) string { return "tool " + model }
+// habitKey tells the providers of a model apart. Their speeds differ, and what an account's own provider
+// reports must not decide what other accounts hold and are charged.
+type habitKey struct {
+	account, provider, model string
+	tool                     bool // the model runs as a tool of another
+}
+
+func (g *Governed) habit(model string) habitKey {
+	key := habitKey{provider: g.route.Provider, model: model}
+	if g.route.Own {
+		key.account = g.asked.Account
+	}
+	return key
+}
+
+func (g *Governed) toolHabit(model string) habitKey {
+	key := g.habit(model)
+	key.tool = true
+	return key
+}

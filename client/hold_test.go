@@ -29,7 +29,7 @@ func TestStreamsHoldLittleMoreThanTheyUse(t *testing.T) {
 		input, _ := strconv.ParseInt(row[1], 10, 64)
 		output, _ := strconv.ParseInt(row[2], 10, 64)
 		r := &provider.Request{Endpoint: provider.Find("/v1/chat/completions"), Stream: true, Input: input, Choices: 1, Limit: maxTokens}
-		h := newHold(r, seen.of("m"), false)
+		h := newHold(r, seen.of(habitKey{model: "m"}), false)
 		for made := range output + 1 {
 			add, inTime := h.next(made, rate)
 			if !inTime {
@@ -38,7 +38,7 @@ func TestStreamsHoldLittleMoreThanTheyUse(t *testing.T) {
 			h.output += add
 		}
 		used, held, beyond = used+output, held+h.output, beyond+max(0, output-h.output)
-		seen.learn("m", input, input, output, 0, time.Duration(output)*time.Second/rate)
+		seen.learn(habitKey{model: "m"}, input, input, output, 0, time.Duration(output)*time.Second/rate)
 	}
 	ratio := float64(held) / float64(used)
 	t.Logf("streams hold %.2f times what they use; max_tokens would be %.0f times", ratio, float64(maxTokens*int64(len(rows)-1))/float64(used))

@@ -15,7 +15,8 @@ const maxModelBytes = 256
 
 // Route is a provider that a call may go to: how it names the model, and how it bills.
 type Route struct {
-	Provider string // tells the prompt caches of providers apart
+	Provider string // tells the prompt caches and speeds of providers apart
+	Own      bool   // the provider is the calling account's own
 	Model    string // the provider's name for the request's model
 	// Finishes: the provider goes on after a disconnect and bills all of the response.
 	Finishes bool

@@ -24,7 +24,7 @@ const (
 // billing returns how the provider names and bills the model.
 func (r route) billing() client.Route {
 	to := client.Route{
-		Provider: r.scope() + "/" + r.ID, Model: r.model, Finishes: r.OnHangup == OnHangupFinish,
+		Provider: r.scope() + "/" + r.ID, Own: r.Own, Model: r.model, Finishes: r.OnHangup == OnHangupFinish,
 		PriceAs: r.PriceAs, PricePrefix: cmp.Or(r.PricePrefix, r.ID), PriceFactor: r.PriceFactor,
 	}
 	if r.PricePrefix == "" {

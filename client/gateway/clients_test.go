@@ -65,6 +65,19 @@ func TestRealClients(t *testing.T) {
 	}
 }
 
+func TestRealClientRaisesWhenABudgetEndsAResponse(t *testing.T) {
+	python := cmp.Or(os.Getenv("BURSAR_PYTHON"), "python3")
+	if os.Getenv("BURSAR_REQUIRE_TOOLS") == "" && exec.Command(python, "-c", "import openai").Run() != nil {
+		t.Skip("no client here: testdata/clients/requirements.txt and BURSAR_PYTHON")
+	}
+	r := newRig(t, 600, demo.Options{}, nil)
+	command := exec.Command(python, filepath.Join("testdata", "clients", "stopped.py"))
+	command.Env = []string{"OPENAI_BASE_URL=" + r.url + "/v1", "OPENAI_API_KEY=acme"}
+	if out, err := command.CombinedOutput(); err != nil || !strings.HasSuffix(string(out), "event\ninsufficient_quota\n") {
+		t.Errorf("%v: …%s", err, out[max(0, len(out)-500):])
+	}
+}
+
 func used(e client.Event) string {
 	return fmt.Sprint(e.Usage["input_tokens"], " ", e.Usage["output_tokens"])
 }

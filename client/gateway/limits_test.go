@@ -137,6 +137,82 @@ func TestFullHoldsCoverACacheWrite(t *testing.T) {
 	}
 }
 
+func TestFullHoldsCoverTheDearestCacheLifetime(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, on network) {
+		r := newScripted(t, on, dollar, says(`{"error":{"message":"busy"}}`))
+		r.node.full = true
+		r.post("/v1/messages", `{"model":"m","max_tokens":1,"system":[{"type":"text","text":"`+strings.Repeat("a ", 10_000)+
+			`","cache_control":{"type":"ephemeral","ttl":"1h"}}],"cache_control":{"type":"ephemeral"},`+hello+`}`)
+		if held := r.node.peak(); held < 10_000*2000 {
+			t.Errorf("%d are held for 10,000 tokens that cost 2,000 each to write for an hour", held)
+		}
+	})
+}
+
+func TestStreamThatCannotBeStoppedIsReadToItsEnd(t *testing.T) {
+	for name, c := range map[string]struct{ input, output, seconds int64 }{
+		"more input than estimated":    {200_000, 500, 5},
+		"more output than it may hold": {10, 60_000, 600},
+	} {
+		inVirtualTime(t, func(t *testing.T, on network) {
+			r := newScripted(t, on, 10*cent, func(w http.ResponseWriter, q *http.Request, _ string) {
+				send(w, fmt.Sprintf(messageFrom, c.input, 0, 0))
+				lasts(q, time.Duration(c.seconds)*time.Second)
+				send(w, messageText, fmt.Sprintf(messageTo, c.output), messageStop)
+			}, func(p *Provider) { p.OnHangup = OnHangupFinish })
+			r.post("/v1/messages", `{"model":"m","stream":true,`+hello+`}`)
+			if e, due := r.node.lines(t, 1)[0], c.input*1000+c.output*5000; e.Basis != client.BasisTold || r.node.spent() != due {
+				t.Errorf("%s: %d of %d are charged: %+v", name, r.node.spent(), due, e)
+			}
+		})
+	}
+}
+
+// What a first call of two seconds reports decides the estimate of a second one that is left after a second.
+func TestSilenceIsEstimatedByTheSpeedOfOneChoiceAtThatProvider(t *testing.T) {
+	for _, c := range []struct {
+		name, key      string
+		own            bool
+		output, before int64 // tokens and choices of the first call
+		choices, want  int64
+	}{
+		{"a shared provider", "globex", false, 1000, 1, 1, 500},
+		{"its own provider", "acme", true, 1000, 1, 1, 500},
+		{"another account's own provider", "globex", true, 1000, 1, 1, 100},
+		{"after many choices", "acme", false, 10_000, 10, 1, 500},
+		{"with many choices", "acme", false, 1000, 1, 4, 2000},
+		{"after a cached response", "acme", false, 100_000, 1, 1, 3000},
+	} {
+		inVirtualTime(t, func(t *testing.T, on network) {
+			r := newScripted(t, on, 1000*dollar, func(w http.ResponseWriter, q *http.Request, _ string) {
+				lasts(q, 2*time.Second)
+				fmt.Fprintf(w, `{"choices":[{"message":{"content":"Hi"}}],"usage":{"prompt_tokens":10,"completion_tokens":%d}}`, c.output)
+			}, func(p *Provider) { p.Own = c.own })
+			r.post("/v1/chat/completions", fmt.Sprintf(`{"model":"m","n":%d,%s}`, c.before, hello), "Authorization", "Bearer "+c.key)
+			r.giveUp("/v1/chat/completions", fmt.Sprintf(`{"model":"m","n":%d,"stream":true,"reasoning_effort":"high",%s}`, c.choices, hello), time.Second)
+			r.node.lines(t, 2)
+			if got := (r.node.spent() - 10*1000 - c.output*5000) / 5000; got < c.want || got > c.want+5 { // its input costs a little, too
+				t.Errorf("%s: %d tokens are charged, want %d", c.name, got, c.want)
+			}
+		})
+	}
+}
+
+func TestLargeCallDoesNotGetOrdinaryOnesRefused(t *testing.T) {
+	for choices, output := range map[int]int64{1: 9_000_000_000, 100: 100_000} {
+		inVirtualTime(t, func(t *testing.T, on network) {
+			r := newScripted(t, on, 100_000*dollar, says(`{"choices":[{"message":{"content":"Hi"}}],"usage":{"prompt_tokens":10,"completion_tokens":%d}}`, output))
+			r.post("/v1/chat/completions", fmt.Sprintf(`{"model":"m","n":%d,%s}`, choices, hello))
+			r.node.lines(t, 1)
+			r.node.with(func() { r.node.limit = r.node.used + cent })
+			r.follow(says(chatReply, "m", ""))
+			if status, _, body := r.post("/v1/chat/completions", `{"model":"m",`+hello+`}`); status != 200 {
+				t.Errorf("after %d tokens in %d choices: %d %s", output, choices, status, body)
+			}
+		})
+	}
+}
+
 func TestDisconnectBeforeTheFirstByteIsChargedAnEstimate(t *testing.T) {
 	for reasoning, want := range map[string]int64{`"reasoning_effort":"none",`: 0, "": 200, `"reasoning_effort":"high",`: 300} {
 		inVirtualTime(t, func(t *testing.T, on network) {

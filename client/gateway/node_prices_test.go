@@ -67,6 +67,7 @@ func (n *node) cost(parts ...client.Part) (sum int64) {
 		p, _ := n.find(part)
 		read, written := u["cached_tokens"], u["cache_creation_tokens"]
 		sum += (u["input_tokens"]-read-written)*p.input + read*p.cached + written*p.written + u["output_tokens"]*p.output + u["search_queries"]*p.search
+		sum += u["cache_creation_1h_tokens"] * (2*p.input - p.written)
 	}
 	return sum
 }

@@ -1,6 +1,7 @@
 package provider
 
 import (
+	"cmp"
 	"hash/maphash"
 	"math/bits"
 	"slices"
@@ -33,6 +34,11 @@ func (r *Request) CacheLifetime() time.Duration {
 	}
 }
 
+// LongestCacheLifetime returns the longest lifetime of any part of the prompt, which is the dearest to write.
+func (r *Request) LongestCacheLifetime() time.Duration {
+	return max(r.CacheLifetime(), r.prompt.longestTTL)
+}
+
 const shortestTTL = 5 * time.Minute
 
 var cacheTTLs = map[string]time.Duration{"5m": shortestTTL, "30m": 30 * time.Minute, "1h": time.Hour, "12h": 12 * time.Hour}
@@ -45,6 +51,7 @@ type prompt struct {
 	prefixes []Prefix // without the head, until finish
 
 	markerTTL  time.Duration // the shortest of any cache_control
+	longestTTL time.Duration // the longest
 	optionsTTL time.Duration // of OpenAI's prompt_cache_options
 	explicit   bool          // only what has a breakpoint is cached
 	breakpoint bool
@@ -88,9 +95,10 @@ func (p *prompt) readMarker(name, value []byte) {
 	}
 	if string(name) == "prompt_cache_breakpoint" {
 		p.breakpoint = true
-	} else if ttl := max(cacheTTLs[unquote(member(value, "ttl"))], shortestTTL); p.markerTTL == 0 || ttl < p.markerTTL {
-		p.markerTTL = ttl
+		return
 	}
+	ttl := max(cacheTTLs[unquote(member(value, "ttl"))], shortestTTL)
+	p.markerTTL, p.longestTTL = min(cmp.Or(p.markerTTL, ttl), ttl), max(p.longestTTL, ttl)
 }
 
 func (p *prompt) readOptions(value []byte) {
