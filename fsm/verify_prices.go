@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+
+	"github.com/bursar-dev/bursar/fsm/price"
 )
 
 // priceCheck recomputes the price terms and the usd of each event, from the version of the price
@@ -72,6 +74,7 @@ func (c *priceCheck) fault(seq uint64, e *Event, want, found string) {
 func (c *priceCheck) decimalsOf(id string) uint8 {
 	n, known := c.decimals[id]
 	if !known {
+		n = price.UsageOf([]byte(id)).Decimals() // a built-in capability is not stored
 		var capability Capability
 		if ok, err := c.v.get(capabilityKey(id), &capability); ok && err == nil {
 			n = capability.Decimals
