@@ -157,3 +157,23 @@ func (b caller) event() []byte {
 	r.short()
 	return r.short()
 }
+
+// extended reports whether b has anything that Version1 does not know. It allocates nothing.
+func (b caller) extended() bool {
+	r := callerReader{unpack.New(b)}
+	r.Take(callerTierAt)
+	if tier := r.Uint8(); tier&callerExtended != 0 || price.Tier(tier).Extended() {
+		return true
+	}
+	r.long()
+	r.long()
+	r.short()
+	r.short()
+	for range r.Uint8() {
+		if price.UsageOf(r.short()).Extended() {
+			return true
+		}
+		r.Int64()
+	}
+	return false
+}

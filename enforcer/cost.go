@@ -58,7 +58,7 @@ func (e *Enforcer) costOf(c *Call, each func(CallPart, price.Cost)) (sum callCos
 		p := c.candidate(n)
 		nano, given := usdOf(p.Usage)
 		if sum.known = sum.known || given; !given {
-			cost, err := e.partCost(prices.book, &p)
+			cost, err := e.partCost(prices.book, &p, prices.old() && !c.extended())
 			if err != nil {
 				return sum, errCost()
 			}
@@ -78,8 +78,9 @@ func (e *Enforcer) costOf(c *Call, each func(CallPart, price.Cost)) (sum callCos
 	return sum, nil
 }
 
-// partCost prices one part.
-func (e *Enforcer) partCost(book *price.Book, p *CallPart) (price.Cost, error) {
+// partCost prices one part. With either, its event may be priced by the rule of Version1 or by the
+// present one, and the higher cost counts.
+func (e *Enforcer) partCost(book *price.Book, p *CallPart, either bool) (price.Cost, error) {
 	if len(p.Model) == 0 {
 		return price.Cost{}, nil
 	}
@@ -91,7 +92,16 @@ func (e *Enforcer) partCost(book *price.Book, p *CallPart) (price.Cost, error) {
 	call := price.Call[[]byte]{
 		Model: p.Model, PriceAs: c.PriceAs, Tier: p.Tier, Speed: c.Speed, Region: c.Region, Size: c.Size, Quality: c.Quality, Factor: c.Factor,
 	}
-	return price.Of(book, &call, q, nil)
+	cost, err := price.Of(book, &call, q, nil)
+	if !either || err != nil {
+		return cost, err
+	}
+	if m := book.Find(p.Model); m != nil {
+		var nano int64
+		nano, _, err = m.Cost(q, p.Tier, nil)
+		cost.Nano = max(cost.Nano, nano)
+	}
+	return cost, err
 }
 
 func usdOf(usage []Usage) (nano int64, given bool) {

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm"
-	"github.com/bursar-dev/bursar/fsm/price"
 )
 
 // What a reservation holds is priced under the conditions of its check for as long as it lives: when it
@@ -103,7 +102,7 @@ func (p CallPart) Stored() fsm.CallPart {
 // journalled returns a caller as the journal may have it. While the cluster is at Version1, an older
 // program may come to read the journal. So it gets one model, and the sum of the usage with its usd.
 func (e *Enforcer) journalled(b caller) caller {
-	if tier := b[callerTierAt]; tier&callerExtended == 0 && !price.Tier(tier).Extended() {
+	if !b.extended() {
 		return b
 	}
 	if p, err := e.pricesAt(e.now()); err == nil && !p.old() {

@@ -342,6 +342,49 @@ func TestAtVersion1ACallKeepsItsDollarsInTheOldForm(t *testing.T) {
 	n.verified()
 }
 
+func TestVideoSecondsHaveTheirDecimalsBeforeTheyAreBuiltIn(t *testing.T) {
+	n := pricedNode(t, fsm.Version1)
+	n.commit(prices(t, `{"film": {"output_cost_per_second": 1e-07}}`, 0))
+	const eightSeconds = `"model":"film","usage":{"output_video_seconds":8000}`
+	n.record("built in", `"model":"film","usage":{"output_seconds":8000}`)
+	if l := n.record("before", eightSeconds); usd(l) != 800 {
+		t.Errorf("before the upgrade they cost %d, want 800", usd(l))
+	}
+	n.commit(fsm.Upgrade{To: fsm.Version2})
+	if l := n.record("after", eightSeconds); usd(l) != 800 {
+		t.Errorf("after the upgrade they cost %d, want 800", usd(l))
+	}
+	n.verified()
+}
+
+func TestAReservationCoversItsEventAtEitherVersion(t *testing.T) {
+	for version, want := range map[fsm.Version]int64{fsm.Version1: 110, fsm.Version2: 10} {
+		n := pricedNode(t, version)
+		n.commit(prices(t, `{"painter": {"output_cost_per_image": 1e-07, "output_cost_per_image_token": 1e-09}}`, 0))
+		const image = `"model":"painter","usage":{"output_images":1,"output_image_tokens":10}`
+		n.checkOf(image + `,"reserve_ttl_ms":60000`)
+		if held, charged := n.heldUSD(), usd(n.record("e", image)); held != want || charged != want {
+			t.Errorf("at version %d, %d is held and %d charged, want %d", version, held, charged, want)
+		}
+	}
+}
+
+func TestAtVersion1TheJournalHasNoUsageThatOlderProgramsRefuse(t *testing.T) {
+	n := pricedNode(t, fsm.Version1)
+	id := n.checkOf(`"model":"small","usage":{"input_tokens":10,"file_searches":1},"reserve_ttl_ms":60000,"on_expiry":{"event_id":"lost"}`).json["reservation"].(string)
+	n.stop()
+	n.start()
+	parsed, _ := hold.ParseID([]byte(id))
+	n.e.table.with(parsed, func(_ *tableShard, r *reservation, _ *ending) {
+		if strings.Contains(string(r.caller), "file_searches") {
+			t.Errorf("the journal has the caller %q", r.caller)
+		}
+	})
+	if l := n.expire(id, "lost"); usd(l) != 10 {
+		t.Errorf("on expiry: %+v", l.Event)
+	}
+}
+
 func TestOnlyARecordWithANewFormTakesTheNewVersion(t *testing.T) {
 	old, parted := &fsm.Event{ID: "a"}, &fsm.Event{ID: "b", Billing: &fsm.Billing{Stated: true}}
 	for want, entries := range map[byte][]*outboxEntry{1: {{ev: old}}, 4: {{ev: old}, {ev: parted}}} {

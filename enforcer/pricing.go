@@ -99,16 +99,21 @@ func (e *Enforcer) quantity(q *price.Quantities, capability []byte, amount int64
 	}
 }
 
-// decimals returns the number of decimals of a capability. It never changes.
+// decimals returns the number of decimals of a capability that has a price. Once it is defined, that
+// never changes. Until then it has those with which it will be built in.
 func (e *Enforcer) decimals(capability []byte) (n uint8) {
 	if known := e.units.decimals.get(capability); known != nil {
 		return *known
 	}
+	defined := false
 	e.m.View(func(v *fsm.View) {
 		if c := v.Capability(string(capability)); c != nil {
-			n = c.Decimals
+			n, defined = c.Decimals, true
 		}
 	})
+	if !defined {
+		return price.UsageOf(capability).Decimals()
+	}
 	return *e.units.decimals.put(string(capability), func(known *uint8) { *known = n })
 }
 
