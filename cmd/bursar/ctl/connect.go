@@ -18,6 +18,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cmd/bursar/node"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/price"
 )
 
 // TokenFlags give the caller's token.
@@ -134,6 +135,9 @@ func (s *Conn) known() map[string]client.Capability {
 	if s.caps == nil {
 		s.caps = make(map[string]client.Capability)
 		for _, c := range fsm.Builtins() {
+			if price.UsageOf([]byte(c.ID)).Extended() {
+				continue // a user may have defined it otherwise before it was built in
+			}
 			s.caps[c.ID] = client.Capability{ID: c.ID, Unit: c.Unit, Decimals: int(c.Decimals), Builtin: true}
 		}
 	}
