@@ -3,7 +3,9 @@ package admin
 import (
 	"cmp"
 	"context"
+	"encoding/base64"
 	"fmt"
+	"io"
 	"net/http"
 	"strings"
 
@@ -15,6 +17,9 @@ import (
 
 // maxBillDifferences bounds the items of an answer.
 const maxBillDifferences = 1_000
+
+// maxBillBytes bounds what an uploaded bill unpacks to.
+const maxBillBytes = 32 << 20
 
 func (a *api) reconciliationRoutes() {
 	handle(a, route{method: http.MethodPost, path: "/v1/accounts/{account}/reconciliations", id: "reconcile", tag: "ledger", reads: true,
@@ -59,9 +64,16 @@ func (a *api) reconcile(ctx context.Context, in *reconcileInput) (*answer[client
 		})
 		return c.decimals[id], err
 	}
-	read, err := bill.Read(strings.NewReader(in.Body.CSV), &c.read, c.sheet.Bill)
+	field, file := "csv", io.Reader(strings.NewReader(in.Body.CSV))
+	if in.Body.File != "" {
+		if in.Body.CSV != "" {
+			return nil, invalidField("file", "cannot be given together with csv")
+		}
+		field, file = "file", base64.NewDecoder(base64.StdEncoding, strings.NewReader(in.Body.File))
+	}
+	read, err := bill.Read(file, &c.read, c.sheet.Bill)
 	if err != nil {
-		return nil, invalidField("csv", "cannot be read: %v", err)
+		return nil, invalidField(field, "cannot be read: %v", err)
 	}
 	if err := a.addLedger(ctx, c, in.Account, zone); err != nil {
 		return nil, err
@@ -78,7 +90,7 @@ func newBillComparison(b *client.Bill) (*billComparison, error) {
 	}
 	days := bill.Calendar{Zone: zone, Day: fsm.Cadence{Every: fsm.EveryDay, Timezone: name}.Period}
 	c := &billComparison{
-		read:     bill.Options{Days: days, Text: true, Shift: bill.Shifts[b.CostUnit], Comma: bill.Commas[b.Delimiter], Decimal: bill.Decimals[b.Decimal]},
+		read:     bill.Options{Days: days, MaxBytes: maxBillBytes, Shift: bill.Shifts[b.CostUnit], Comma: bill.Commas[b.Delimiter], Decimal: bill.Decimals[b.Decimal]},
 		sheet:    bill.Sheet{Days: days, Names: bill.Names{Only: b.Only}},
 		decimals: map[string]int{},
 	}

@@ -45,7 +45,10 @@ func TestABillThatCannotBeReadSaysWhy(t *testing.T) {
 		`{"csv":"d,c\n","map":["date=d","cost=c"]}`:                                                        "no rows",
 		`{"csv":"date;model;cost\n2026-01-01;m;1.250\n"}`:                                                  "thousands separator",
 		`{"csv":"date;model;cost\n2026-01-01;m;1.250 €\n","decimal":"comma","exchange_rates":["GBP=1.3"]}`: "EUR=RATE",
-		`{"csv":"PK\u0003\u0004"}`:                                                                         "save it as UTF-8 text",
+		`{"file":"//5hACwA6QA="}`:                                                                          "é", // "a,é" in UTF-16
+		`{"file":"not base64"}`:                                                                            "base64",
+		`{"file":"YQ==","csv":"a"}`:                                                                        "together",
+		`{"file":"JVBERi0x"}`:                                                                              "save it as UTF-8 text",
 		`{"csv":"d,c\n","tolerance":"-1"}`:                                                                 "tolerance",
 	} {
 		if r := p.call(p.root, "POST", "/v1/accounts/acme/reconciliations", body); r.status != 400 || !strings.Contains(string(r.body), want) {

@@ -4,7 +4,7 @@ import "time"
 
 // Bill is the body of POST …/reconciliations: a provider's CSV export, and how to read it.
 type Bill struct {
-	CSV        string   `json:"csv" doc:"the text of the file"`
+	CSV        string   `json:"csv" required:"false" doc:"the text of the file"`
 	Map        []string `json:"map,omitempty" maxItems:"20" doc:"KEY=COLUMN, where KEY is date, model, cost, currency, end or a capability; not needed for the exports of OpenAI, Anthropic, OpenRouter, Azure, AWS, Google and FOCUS"`
 	Delimiter  string   `json:"delimiter,omitempty" enum:"comma,semicolon,tab" doc:"the one to try first; the header decides"`
 	DateFormat string   `json:"date_format,omitempty" doc:"of dates that are not ISO 8601, as DD.MM.YYYY"`
@@ -14,6 +14,7 @@ type Bill struct {
 	Only       []string `json:"only,omitempty" maxItems:"100" doc:"patterns of the models to compare; default: all"`
 	Tolerance  string   `json:"tolerance,omitempty" doc:"dollars by which a day's model may differ, as 0.01; default: 0"`
 
+	File          string   `json:"file,omitempty" doc:"in place of csv: the file as it was saved, in base64; CSV in any usual encoding, gzipped or not, or .xlsx"`
 	Decimal       string   `json:"decimal,omitempty" enum:"point,comma" doc:"the decimal separator; default: what the numbers show"`
 	ExchangeRates []string `json:"exchange_rates,omitempty" maxItems:"20" doc:"what one unit of the bill's currency is worth in USD, as EUR=1.08"`
 }

@@ -187,6 +187,16 @@ func TestWorkbooks(t *testing.T) {
 	}
 }
 
+func TestWhatUnpacksToTooMuchIsRefused(t *testing.T) {
+	o := options()
+	o.MaxBytes = 1 << 20
+	for _, in := range []string{"date,model,cost\n" + strings.Repeat("\n", o.MaxBytes), workbookOf(sheetXML + strings.Repeat("<row/>", o.MaxBytes/6))} {
+		if got := understood(in, o); !strings.Contains(got, "more than 1048576 bytes") && !strings.Contains(got, "is larger than") {
+			t.Error(got)
+		}
+	}
+}
+
 // Any sheet is read or refused, without a panic.
 func FuzzSheet(f *testing.F) {
 	f.Add(sheetXML)

@@ -3,6 +3,7 @@ package bill
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"encoding/csv"
 	"errors"
 	"fmt"
@@ -33,8 +34,8 @@ type Options struct {
 	Rates   []Rate  // of the currencies other than USD
 	Shift   int     // costs in the file are in 10^-Shift USD: 2 for cents
 	Where   []Equal // selects the rows to read
-	// Text says that the file is no workbook, so that a small one cannot unpack into much work.
-	Text bool
+	// MaxBytes, unless 0, bounds what the file unpacks to, so that a small upload is not much work.
+	MaxBytes int
 	// Units returns the decimals of a capability. It is called once for each column of amounts,
 	// before the first row.
 	Units func(capability string) (decimals int, err error)
@@ -123,7 +124,7 @@ func Read(in io.Reader, o *Options, row func(*Row, []Column) error) (*Summary, e
 	switch {
 	case err != nil && !errors.Is(err, io.EOF):
 		return nil, err
-	case string(magic) == zipMagic && !o.Text:
+	case string(magic) == zipMagic:
 		return readWorkbook(file, o, row)
 	}
 	r := &reader{o: o}
@@ -135,6 +136,9 @@ func Read(in io.Reader, o *Options, row func(*Row, []Column) error) (*Summary, e
 
 // open finds the header in the start of a text, and learns there how it writes numbers and dates.
 func (r *reader) open(text io.Reader) error {
+	if n := r.o.MaxBytes; n > 0 {
+		text = &bounded{r: text, left: n + 1, past: &FormatError{Why: fmt.Sprintf("it unpacks to more than %d bytes: use bursar reconcile", n)}}
+	}
 	head, err := io.ReadAll(io.LimitReader(text, maxRecord))
 	if err != nil {
 		return r.broken(err)
@@ -306,11 +310,12 @@ var errTooLong = errors.New("too long")
 type bounded struct {
 	r    io.Reader
 	left int
+	past error // returned after them; nil: errTooLong
 }
 
 func (b *bounded) Read(p []byte) (int, error) {
 	if b.left <= 0 {
-		return 0, errTooLong
+		return 0, cmp.Or(b.past, errTooLong)
 	}
 	n, err := b.r.Read(p[:min(len(p), b.left)])
 	b.left -= n

@@ -36,7 +36,8 @@ type workbook struct {
 	zip     *zip.Reader
 	sheets  []worksheet
 	strings []string
-	epoch   int // year from which it counts days
+	left    uint64 // bytes that may still be unpacked
+	epoch   int    // year from which it counts days
 }
 
 type worksheet struct{ name, part string }
@@ -47,7 +48,7 @@ func unreadable(err error) error {
 
 // readWorkbook reads the first visible sheet that has a bill's columns.
 func readWorkbook(in io.Reader, o *Options, row func(*Row, []Column) error) (*Summary, error) {
-	w, err := openWorkbook(in)
+	w, err := openWorkbook(in, cmp.Or(uint64(o.MaxBytes), 2*maxSheetBytes))
 	if err != nil {
 		return nil, unreadable(err)
 	}
@@ -76,7 +77,7 @@ func readWorkbook(in io.Reader, o *Options, row func(*Row, []Column) error) (*Su
 	return nil, first
 }
 
-func openWorkbook(in io.Reader) (*workbook, error) {
+func openWorkbook(in io.Reader, unpacked uint64) (*workbook, error) {
 	data, err := io.ReadAll(io.LimitReader(in, maxWorkbookBytes+1))
 	if err != nil {
 		return nil, err
@@ -84,7 +85,7 @@ func openWorkbook(in io.Reader) (*workbook, error) {
 	if len(data) > maxWorkbookBytes {
 		return nil, fmt.Errorf("it is larger than %d MiB", maxWorkbookBytes>>20)
 	}
-	w := &workbook{epoch: 1900}
+	w := &workbook{epoch: 1900, left: unpacked}
 	if w.zip, err = zip.NewReader(bytes.NewReader(data), int64(len(data))); err != nil {
 		return nil, err
 	}
@@ -146,12 +147,13 @@ func (w *workbook) open(name string, limit uint64) (*elements, error) {
 		name = path.Join("/xl", name)
 	}
 	i := slices.IndexFunc(w.zip.File, func(f *zip.File) bool { return f.Name == name[1:] })
-	switch {
+	switch limit = min(limit, w.left); {
 	case i < 0:
 		return nil, fmt.Errorf("it has no %s", shown(name[1:]))
 	case w.zip.File[i].UncompressedSize64 > limit:
 		return nil, fmt.Errorf("%s is larger than %d MiB", shown(name[1:]), limit>>20)
 	}
+	w.left -= w.zip.File[i].UncompressedSize64
 	part, err := w.zip.File[i].Open()
 	if err != nil {
 		return nil, err

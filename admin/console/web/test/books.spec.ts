@@ -1,4 +1,4 @@
-import { ask, barriers, day, expect, test } from "./console";
+import { ask, barriers, day, expect, signIn, test, watch } from "./console";
 
 test("an hour is shown by minute and by two groups, and a sum opens its lines", async ({ open }) => {
   const [line] = (await ask("/v1/accounts/acme/ledger?entity=editor&order=asc&limit=1")).items;
@@ -27,6 +27,21 @@ test("a provider's bill is dropped in, and only its difference is listed", async
   await expect.poll(() => barriers(page)).toEqual([]);
   await row.getByRole("link").click();
   await expect(page.getByRole("grid", { name: "Calls" })).toHaveAttribute("aria-rowcount", String(items[0].events + 1));
+});
+
+test("a bill in UTF-16 with unknown columns and euros is read once the rate is given", async ({ page }) => {
+  const faults = await watch(page);
+  await signIn(page, "/acme/statements");
+  const bill = page.getByRole("region", { name: "The provider’s bill" });
+  const buffer = Buffer.from("\ufeffDatum (day)\tModell\tCharge (€)\r\n14.03.2026\tmodèle\t2,50\r\nSumme\t\t2,50\r\n", "utf16le");
+  await page.locator(".bill input[type=file]").setInputFiles({ name: "bill.txt", mimeType: "text/plain", buffer });
+  await expect(bill).toContainText("EUR=RATE");
+  await bill.getByPlaceholder("EUR=1.08").fill("EUR=1.2");
+  await page.keyboard.press("Enter");
+  await expect(bill.getByRole("row", { name: "modèle" })).toContainText("−$3.00");
+  await expect(bill).toContainText("skipped totals: line 3");
+  const refused = expect.stringMatching(/status of 400 .*\/reconciliations$/);
+  expect(faults).toEqual([refused, refused]); // the columns, then the currency
 });
 
 test("an invoice gets its seller and its numbers", async ({ open }) => {

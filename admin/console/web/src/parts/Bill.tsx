@@ -12,61 +12,79 @@ import { Card } from "./Card";
 import { Copyable, flags, quote, Same } from "./Same";
 import { Failure, Waiting } from "./Say";
 
-const maxBillBytes = 3 << 20; // as JSON it must fit into a request of 4 MiB
+const maxBillBytes = 3_000_000; // in base64 it must fit into a request of 4 MiB
 const delimiters = { comma: ",", semicolon: ";", tab: "\t" } as const;
 const columnHints = { date: /date|day|time/i, model: /model|item|sku/i, cost: /cost|amount|usd|charge/i };
 const zones = [...new Set(["UTC", ...Intl.supportedValuesOf("timeZone")])];
 
-type Dropped = { name: string; at: number; csv?: string }; // without csv, the file is too large
+type Dropped = { name: string; at: number; bytes?: Uint8Array }; // without bytes, the file is too large
 
 export function Bill() {
   const { id: account } = useAccount();
   const [file, setFile] = useState<Dropped>();
   const [over, setOver] = useState(false);
-  const read = async (f?: File | null) => { if (f) setFile({ name: f.name, at: Date.now(), csv: f.size > maxBillBytes ? undefined : await f.text() }); };
+  const read = async (f?: File | null) => { if (f) setFile({ name: f.name, at: Date.now(), bytes: f.size > maxBillBytes ? undefined : new Uint8Array(await f.arrayBuffer()) }); };
   return (
     <div className="sheet bill" data-over={over || undefined} onDragOver={(e) => { e.preventDefault(); setOver(true); }} onDragLeave={() => setOver(false)}
       onDrop={(e) => { e.preventDefault(); setOver(false); void read(e.dataTransfer.files[0]); }}>
-      <Card title="The provider’s bill" note={file?.name ?? "Drop its CSV export here to see where it differs from the ledger."}
+      <Card title="The provider’s bill" note={file?.name ?? "Drop its CSV or .xlsx export here to see where it differs from the ledger."}
         tools={<>
           {file && <Button variant="subtle" mr={8} onClick={() => setFile(undefined)}>Close</Button>}
-          <FileButton key={file?.at} accept=".csv,.tsv,text/csv" onChange={(f) => void read(f)}>{(props) => <Button {...props} variant="default" leftSection={<IconFileUpload size={15} />}>Choose a file</Button>}</FileButton>
+          <FileButton key={file?.at} accept=".csv,.tsv,.txt,.gz,.xlsx,text/csv" onChange={(f) => void read(f)}>{(props) => <Button {...props} variant="default" leftSection={<IconFileUpload size={15} />}>Choose a file</Button>}</FileButton>
         </>}>
-        {file && (file.csv === undefined
+        {file && (file.bytes === undefined
           ? <><Text size="sm" role="alert" mb="xs">This file has more than 3 MB. The command takes a bill of any size:</Text><Copyable text={`bursar reconcile ${quote(account)} --provider-csv ${quote(file.name)}`} /></>
-          : <Comparison key={file.at} {...file} csv={file.csv} />)}
+          : <Comparison key={file.at} {...file} bytes={file.bytes} />)}
       </Card>
     </div>
   );
 }
 
-/** Reads the first row. The node knows OpenAI's exports by their columns. */
-function headerOf(csv: string) {
-  const row = csv.split(/\r?\n/, 1)[0]!;
-  const delimiter = (["comma", "semicolon", "tab"] as const).reduce((a, b) => (row.split(delimiters[b]).length > row.split(delimiters[a]).length ? b : a));
-  const columns = [...new Set(row.split(delimiters[delimiter]).map((c) => c.trim().replace(/^"|"$/g, "")).filter(Boolean))];
-  return { delimiter, columns, known: columns.includes("start_time") && columns.includes("end_time") && (columns.includes("amount_value") || columns.includes("input_tokens")) };
+function base64(bytes: Uint8Array) {
+  let binary = "";
+  for (let i = 0; i < bytes.length; i += 8192) binary += String.fromCharCode(...bytes.subarray(i, i + 8192));
+  return btoa(binary);
 }
 
-function Comparison({ name, at, csv }: Required<Dropped>) {
+/** Reads the first row, to offer its columns if the node does not know them. A packed file has none. */
+function headerOf(bytes: Uint8Array) {
+  const decode = (encoding: string) => new TextDecoder(encoding).decode(bytes.subarray(0, 65536)).split(/[\r\n]/, 1)[0]!;
+  const packed = bytes[0] === 0x1f || (bytes[0] === 0x50 && bytes[2] === 3);
+  const text = packed ? "" : decode(bytes[0] === 0xff ? "utf-16le" : bytes[0] === 0xfe ? "utf-16be" : "utf-8");
+  const row = text.includes("\ufffd") ? decode("windows-1252") : text;
+  const delimiter = (["comma", "semicolon", "tab"] as const).reduce((a, b) => (row.split(delimiters[b]).length > row.split(delimiters[a]).length ? b : a));
+  const columns = [...new Set(row.split(delimiters[delimiter]).map((c) => c.trim().replace(/^"|"$/g, "")).filter(Boolean))];
+  return { delimiter, columns };
+}
+
+function Comparison({ name, at, bytes }: Required<Dropped>) {
   const { id: account } = useAccount();
-  const [{ delimiter, columns, known }] = useState(() => headerOf(csv));
-  const [map, setMap] = useState<Record<string, string | null>>(() => (known ? {} : Object.fromEntries(Object.entries(columnHints).map(([key, hint]) => [key, columns.find((c) => hint.test(c)) ?? null]))));
+  const [{ delimiter, columns }] = useState(() => headerOf(bytes));
+  const [file] = useState(() => base64(bytes));
+  const [map, setMap] = useState<Record<string, string | null>>({}); // empty until the node says that it does not know the columns
+  const known = Object.keys(map).length === 0;
+  const [mark, setMark] = useState<"point" | "comma" | null>(null);
+  const [rates, setRates] = useState<string[]>([]);
   const [dates, setDates] = useState<string | null>(null);
   const [timezone, setTimezone] = useState("UTC");
   const [aliases, setAliases] = useState<string[]>([]);
   const [only, setOnly] = useState<string[]>([]);
   const [typed, setTyped] = useState("0.01");
   const [tolerance] = useDebouncedValue(typed, 400);
-  const how = { map: Object.entries(map).flatMap(([key, column]) => (column ? [`${key}=${column}`] : [])), delimiter, date_format: dates ?? undefined, timezone, aliases, only, tolerance };
+  const how = { map: Object.entries(map).flatMap(([key, column]) => (column ? [`${key}=${column}`] : [])), delimiter, date_format: dates ?? undefined, decimal: mark ?? undefined, exchange_rates: rates, timezone, aliases, only, tolerance };
   const ready = known || !!(map.date && map.cost);
-  const { data, error } = useAsk(["bill", at, how], (a) => take(api.POST("/v1/accounts/{account}/reconciliations", { params: { path: { account: a } }, body: { csv, ...how } })),
+  const { data, error } = useAsk(["bill", at, how], (a) => take(api.POST("/v1/accounts/{account}/reconciliations", { params: { path: { account: a } }, body: { file, ...how } })),
     { enabled: ready, refetchInterval: false, refetchOnWindowFocus: false, placeholderData: undefined });
+  if (known && columns.length > 1 && error?.errors?.some((e) => e.message.includes("of no format that is known"))) {
+    setMap(Object.fromEntries(Object.entries(columnHints).map(([key, hint]) => [key, columns.find((c) => hint.test(c)) ?? null])));
+  }
   return (
     <>
       <div className="fields">
         {Object.keys(map).map((key) => <Select key={key} size="xs" label={`Column of the ${key}`} data={columns} value={map[key]} onChange={(v) => setMap({ ...map, [key]: v })} />)}
-        {!known && <Select size="xs" label="Form of dates" placeholder="YYYY-MM-DD" data={["DD.MM.YYYY", "DD/MM/YYYY", "MM/DD/YYYY"]} value={dates} onChange={setDates} />}
+        <Select size="xs" label="Form of dates" placeholder="As the file shows" data={["DD.MM.YYYY", "DD/MM/YYYY", "MM/DD/YYYY", "DD.MM.YY", "DD/MM/YY", "MM/DD/YY"]} value={dates} onChange={setDates} />
+        <Select size="xs" label="Decimal separator" placeholder="As the file shows" data={["point", "comma"]} value={mark} onChange={(v) => setMark(v as typeof mark)} />
+        <TagsInput size="xs" label="Exchange rate" placeholder="EUR=1.08" value={rates} onChange={setRates} />
         <TagsInput size="xs" label="Only these models" placeholder="gpt-*" value={only} onChange={setOnly} />
         <TagsInput size="xs" label="Other names of a model" placeholder="gpt-4o-2024*=gpt-4o" value={aliases} onChange={setAliases} />
         <Select size="xs" label="Its days begin in" searchable limit={20} allowDeselect={false} data={zones} value={timezone} onChange={(v) => setTimezone(v!)} />
@@ -76,8 +94,8 @@ function Comparison({ name, at, csv }: Required<Dropped>) {
       {!ready && <Text size="sm" role="status">Choose the columns that hold the date and the cost.</Text>}
       {ready && !data && !error && <Waiting rows={4} />}
       {data && <Differences of={data} />}
-      <Same cli={`reconcile ${quote(account)}${flags({ "provider-csv": name, map: how.map.join(), delimiter: delimiter !== "comma" && delimiter, "date-format": dates, timezone: timezone !== "UTC" && timezone, alias: aliases, only, tolerance })}`}
-        call={{ method: "POST", path: `/v1/accounts/${account}/reconciliations`, body: { csv: "…", ...how } }} />
+      <Same cli={`reconcile ${quote(account)}${flags({ "provider-csv": name, map: how.map.join(), delimiter: delimiter !== "comma" && delimiter, "date-format": dates, decimal: mark, "exchange-rate": rates, timezone: timezone !== "UTC" && timezone, alias: aliases, only, tolerance })}`}
+        call={{ method: "POST", path: `/v1/accounts/${account}/reconciliations`, body: { file: "…", ...how } }} />
     </>
   );
 }
@@ -89,6 +107,7 @@ function Differences({ of: r }: { of: Schemas["Reconciliation"] }) {
         {r.beyond_tolerance ? `${r.beyond_tolerance} of ${r.compared} daily sums ${r.beyond_tolerance === 1 ? "differs" : "differ"}.` : r.compared ? "The bill agrees with the ledger." : "Nothing was compared."}
         {r.items.length < r.beyond_tolerance && ` The first ${r.items.length} are listed.`}{r.left_out > 0 && ` Rows of the bill that were left out: ${r.left_out}.`}
       </Alert>
+      {r.notes?.map((note) => <Text key={note} size="xs" c="dimmed" mt={4}>{note}</Text>)}
       <div className="table-scroll">
         <table aria-label="Differences">
           <thead><tr><th scope="col">Day</th><th scope="col" className="text">Model</th><th scope="col">Ledger</th><th scope="col">Bill</th><th scope="col">Ledger − bill</th></tr></thead>
