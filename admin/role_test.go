@@ -131,6 +131,8 @@ var roleMatrix = []roleCase{
 	{"GET", "/v1/accounts/acme/usage/top", "", 403, 200, 200, 200, 403, 200, 200, 404},
 	{"GET", "/v1/accounts/acme/rejected", "", 403, 200, 200, 200, 403, 200, 200, 404},
 	{"GET", "/v1/accounts/acme/unattributed", "", 403, 200, 200, 200, 403, 200, 200, 404},
+	{"GET", "/v1/accounts/acme/uncertain", "", 403, 200, 200, 200, 403, 200, 200, 404},
+	{"GET", "/v1/uncertain", "", 403, 200, 200, 200, 403, 403, 403, 403},
 	{"GET", "/v1/rejected", "", 403, 200, 200, 200, 403, 403, 403, 403},
 	{"POST", "/v1/accounts/acme/adjustments", `{"event_id":"evt-1","kind":"adjust","usage":{"usd":1},"dry_run":true}`, 403, 403, 200, 200, 403, 403, 200, 404},
 	{"POST", "/v1/accounts/acme/adjustments/reprice", `{"model":"gpt"}`, 403, 403, 200, 200, 403, 403, 200, 404},
@@ -294,7 +296,7 @@ func TestRolesMayDoWhatTheMatrixSays(t *testing.T) {
 func TestMatrixCoversTheContract(t *testing.T) {
 	rows := map[string]bool{}
 	for _, c := range roleMatrix {
-		path := strings.NewReplacer("?text=a", "",
+		path := strings.NewReplacer("?text=a", "", "overrides/none", "overrides/{model}", "overrides/m", "overrides/{model}",
 			"accounts/acme", "accounts/{account}", "/entities/alice", "/entities/{id}", "/entities/bob", "/entities/{id}", "/entities/carol", "/entities/{id}",
 			"{request}", "{id}", "{assignment}", "{id}", "{role}", "{id}", "{member}", "{id}", "{key}", "{id}", "{policy}", "{id}", "{provider}", "{id}", "{sink}", "{id}", "{channel}", "{id}", "?entity=alice", "", "nodes/n2", "nodes/{id}", "statements/2026-01", "statements/{id}", "{root-token}", "{id}", "{admin-token}", "{id}", "{acme-token}", "{id}").Replace(c.path)
 		rows[c.method+" "+path] = true

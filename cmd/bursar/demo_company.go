@@ -8,7 +8,7 @@ import (
 )
 
 // This file has the content of the demo account: a small company, its budgets, and the prices of
-// its models.
+// the demo model.
 
 func demoTypes() client.EntityTypes {
 	return client.EntityTypes{EntityTypes: []client.EntityType{

@@ -138,6 +138,9 @@ func (r *recorder) fill() {
 		r.paths = append(r.paths, north+path)
 	}
 	r.refusals(north)
+	if r.has("prices", "set") {
+		r.fillBilling(north)
+	}
 	if r.has("policy", "set") {
 		r.fillAccess(north)
 		return
@@ -145,6 +148,27 @@ func (r *recorder) fill() {
 	r.run("apply", "-f", r.input("keys.yaml", `{entity_types: [{id: key}], accounts: [{id: north, entities: [{id: k1, type: key}, {id: k2, type: key, parent: k1}]}]}`))
 	r.run("entity", "move", "north", "k2", "lab")
 	r.run("entity", "archive", "north", "k2")
+}
+
+// fillBilling adds what came with cluster version 2.
+func (r *recorder) fillBilling(north string) {
+	r.run("prices", "set", "own", "--in", "1", "--out", "2", "--price", "provider_specific_entry.fast=2")
+	r.run("policy", "set", "north", "lenient", "--allow-unpriced", "--refuse-unpriced-tools")
+	r.run("provider", "set", "reseller", "--kind", "openai", "--base-url", "http://"+r.Nodes[r.via].Admin+"/v1",
+		"--price-prefix", "azure", "--price-as", "prod=own", "--price-factor", "0.85", "--header", "X-Workspace=invented")
+	event := func(id string, usage client.Usage) client.Event {
+		return client.Event{ID: id, Account: "north", Entities: []string{"ann"}, Model: "own", Usage: usage}
+	}
+	parts, stated := event("parts", client.Usage{"input_tokens": 900}), event("stated", client.Usage{"input_tokens": 5, "usd": 7000})
+	parts.Conditions = client.Conditions{Speed: "fast", PriceFactor: "0.85"}
+	parts.Parts = []client.Part{{Model: "gpt-4o-mini", Usage: client.Usage{"output_tokens": 40}}}
+	parts.Uncertain, parts.ProviderUsage = []string{"usage.new_tokens"}, map[string]json.Number{"new_tokens": "3"}
+	stated.CostStated = true
+	var answer client.IngestResponse
+	if r.Decided(r.via, "/v1/ingest", client.IngestRequest{Events: []client.Event{parts, stated}}, &answer); answer.Accepted != 2 {
+		r.T.Fatalf("%+v", answer)
+	}
+	r.paths = append(r.paths, "/v1/prices/models?source=override", north+"ledger?uncertain=true")
 }
 
 // refusals puts commands into the log that some release refuses. Replicas store the refusal, in its words.
