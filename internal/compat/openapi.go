@@ -126,7 +126,11 @@ func (d *openAPI) value(thing, direction, name string, v *schema) {
 	if v.Items != nil {
 		d.value(thing, direction, name+"[]", v.Items)
 	}
-	if values := new(schema); json.Unmarshal(v.AdditionalProperties, values) == nil {
+	switch values := new(schema); {
+	case v.Type == nil: // any value, whatever is said of its members
+	case string(v.AdditionalProperties) == "true":
+		d.to.add(thing, name+"{}")
+	case json.Unmarshal(v.AdditionalProperties, values) == nil:
 		d.value(thing, direction, name+"{}", values)
 	}
 	d.properties(thing, direction, name, v)
