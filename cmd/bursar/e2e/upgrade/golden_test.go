@@ -25,8 +25,8 @@ import (
 	"github.com/bursar-dev/bursar/cmd/bursar/node"
 )
 
-// Each version leaves a cluster's data directories in testdata/golden. Every later
-// version must open them and find what is in them. A version makes its own with
+// testdata/golden has small data directories, which the tests of damage change. (Those of
+// releases are in testdata/released.) They must open with what is in them. They were made with
 //
 //	go test ./cmd/bursar/e2e/upgrade -run TestGoldenDataDirectories -golden v1.2
 //

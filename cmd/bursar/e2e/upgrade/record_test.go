@@ -88,11 +88,9 @@ func (r *recorder) end(ending string) {
 	e2e.Eventually(r.T, e2e.ReadyWithin, func() error { return r.Get(2, "/v1/accounts", nil) })
 	r.run("entity", "set", "north", "late", "team", "--name", "<after> & node 1")
 	r.run("ingest", "north", "ann", "--id", "late-1", "--usage", "tokens=7")
-	if r.has("audit", "export") {
-		r.save("audit.ndjson", r.run("audit", "export", "--account", "north", "-"))
+	if ending == stopped {
+		r.export()
 	}
-	r.save("ledger.ndjson", r.run("ledger", "list", "north", "--oldest-first", "-o", "ndjson"))
-	r.run("backup", filepath.Join(r.out, "backup.bursar"))
 	r.got.Responses = map[string]json.RawMessage{}
 	for _, path := range r.paths {
 		var body json.RawMessage
@@ -104,6 +102,14 @@ func (r *recorder) end(ending string) {
 	stop(1)
 	r.Decided(2, "/v1/ingest", client.IngestRequest{Events: []client.Event{outboxEvent}}, nil)
 	stop(2)
+}
+
+func (r *recorder) export() {
+	if r.has("audit", "export") {
+		r.save("audit.ndjson", r.run("audit", "export", "--account", "north", "-"))
+	}
+	r.save("ledger.ndjson", r.run("ledger", "list", "north", "--oldest-first", "-o", "ndjson"))
+	r.run("backup", filepath.Join(r.out, "backup.bursar"))
 }
 
 func (r *recorder) fill() {

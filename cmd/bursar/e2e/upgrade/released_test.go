@@ -23,7 +23,8 @@ import (
 	"github.com/bursar-dev/bursar/fsm/modules"
 )
 
-// testdata/released has what the binary of each release wrote (record_test.go): three data
+// testdata/released has what the binary of each release, and of each cluster version, wrote
+// (record_test.go): three data
 // directories after a graceful stop and after kill -9, a backup, exports, and what the API answered.
 // All of it is invented, the secrets too.
 const (
