@@ -113,7 +113,15 @@ func goldenContent(c *e2e.Cluster, i int) (g golden) {
 	if !audit.Valid {
 		c.T.Errorf("the audit trail is broken at %v", audit.BrokenAt)
 	}
-	g.AuditLength = audit.Entries
+	var trail client.List[client.AuditEntry]
+	if err := c.Get(i, "/v1/audit?limit=1000", &trail); err != nil {
+		c.T.Fatal(err)
+	}
+	for _, e := range trail.Items {
+		if e.Action != "cluster.upgrade" && e.Action != "price_catalog.put" { // the upgrade itself adds these
+			g.AuditLength++
+		}
+	}
 	for _, e := range entities.Items {
 		g.Entities[e.ID] = e.Name
 	}
