@@ -83,11 +83,13 @@ func TestTheVersionRisesUnderALeaderThatMissedAnUpgrade(t *testing.T) {
 		time.Sleep(15 * time.Second)
 		r.net.HealAll()
 		r.settle(3)
-		if l := r.leader(); l.name != "n1" {
-			if err := l.node.TransferLeadership(r.within(10*time.Second), "n1"); err != nil {
-				t.Fatal(err)
+		r.eventually(2*time.Minute, "n1 leads", func() bool { // raft backs off from a node that was away
+			l := r.leader()
+			if l != nil && l.name != "n1" {
+				_ = l.node.TransferLeadership(r.within(10*time.Second), "n1")
 			}
-		}
+			return l != nil && l.name == "n1"
+		})
 		r.settle(3)
 		r.peers["n3"].upgrade()
 		r.staysAt(fsm.LatestVersion, r.names()...)

@@ -51,8 +51,11 @@ type Gateway struct {
 }
 
 // New opens a gateway. It also records the calls that an earlier gateway in Options.Dir left open.
-func New(o Options) (*Gateway, error) {
-	g := &Gateway{opts: o, log: o.Logger, outbound: noticeResets(outbound.Transport(o.Allow)), demo: demo.New(demo.Options{Forget: true}), metrics: newMetrics(), bodies: room{most: maxBodies}}
+func New(o Options) (*Gateway, error) { return newOver(noticeResets(outbound.Transport(o.Allow)), o) }
+
+// newOver is New with the transport to providers, which calls in the journal use at once.
+func newOver(out http.RoundTripper, o Options) (*Gateway, error) {
+	g := &Gateway{opts: o, log: o.Logger, outbound: out, demo: demo.New(demo.Options{Forget: true}), metrics: newMetrics(), bodies: room{most: maxBodies}}
 	g.health.failing = g.reportFailing
 	if o.Registerer != nil {
 		if err := o.Registerer.Register(g.metrics); err != nil {

@@ -76,13 +76,14 @@ func (r *rig) open(dir string, providers Providers) {
 	if err != nil {
 		r.Fatal(err)
 	}
-	g, err := New(Options{
+	out := noticeResets(outbound.Transport(loopback))
+	r.on.join(out)
+	g, err := newOver(out, Options{
 		Client: c, Providers: providers, Dir: dir, Allow: loopback, Logger: slog.New(slog.NewTextHandler(r.Output(), nil)),
 	})
 	if err != nil {
 		r.Fatal(err)
 	}
-	r.on.join(g.outbound.(*http.Transport))
 	r.Cleanup(func() { g.Close(context.Background()); c.Close() })
 	r.gateway, r.url = g, r.on.serve(r.T, g)
 }
