@@ -11,8 +11,9 @@ type Version uint8
 const (
 	Version1 Version = iota + 1
 	Version2         // parts of a call, layers of prices, providers' price settings
+	Version3         // default budgets, subjects, budgets for some models, child keys, cloud providers
 
-	LatestVersion = Version2
+	LatestVersion = Version3
 )
 
 // formats has the numbers that each version writes to disk. A number is never used twice: log
@@ -23,6 +24,7 @@ var formats = [LatestVersion + 1]struct {
 }{
 	Version1: {log: 1, store: 1},
 	Version2: {log: 4, store: 2},
+	Version3: {log: 6, store: 3},
 }
 
 // versionOfLog returns the version that has a log format, or 0.
