@@ -43,7 +43,7 @@ func (a *api) getMe(ctx context.Context, _ *struct{}) (*answer[client.Me], error
 	out := answer[client.Me]{Body: client.Me{Factors: []string{}, Accounts: []client.MyAccount{}}}
 	if who.token != nil {
 		t := wireToken(who.token)
-		out.Body.Token = &t
+		out.Body.Token, out.Body.Operator = &t, t.Account == nil
 	}
 	if p := who.person; p != nil {
 		out.Body.Person, out.Body.Factors = &client.Person{ID: p.ID, Email: p.Email, Name: p.Name}, factorsOf(p)
@@ -60,7 +60,17 @@ func (a *api) getMe(ctx context.Context, _ *struct{}) (*answer[client.Me], error
 		}
 		return nil
 	})
+	a.addAddresses(ctx, &out.Body)
 	return &out, err
+}
+
+// addAddresses says where the caller's programs reach the cluster.
+func (a *api) addAddresses(ctx context.Context, me *client.Me) {
+	r := browserOf(ctx).r
+	me.GatewayURL = reachedAt(a.outside.GatewayURL, r)
+	if me.Token != nil || slices.ContainsFunc(me.Accounts, func(x client.MyAccount) bool { return slices.Contains(x.Permissions[x.Account], "token:write") }) {
+		me.DataURL = reachedAt(a.outside.DataURL, r)
+	}
 }
 
 // factorsOf lists with what a person can prove who he is, besides a password.

@@ -1,6 +1,11 @@
 package admin
 
 import (
+	"net"
+	"net/http"
+	"net/netip"
+	"net/url"
+
 	"github.com/bursar-dev/bursar/client/outbound"
 	"github.com/bursar-dev/bursar/internal/mail"
 )
@@ -13,4 +18,21 @@ type Outside struct {
 	PublicURL string
 	Mail      *mail.Sender       // nil: there is no mail server
 	Allow     outbound.Addresses // networks that may be called although they are not public
+
+	// GatewayURL is where AI clients reach a gateway, and DataURL this node's data plane; empty: there is
+	// none. The host of a listener on all interfaces stays unspecified (0.0.0.0) until a request names one.
+	GatewayURL, DataURL string
+}
+
+// reachedAt returns an address of Outside as the sender of r can use it. The result is shown to that sender
+// alone, so a forged Host header misleads nobody else.
+func reachedAt(address string, r *http.Request) string {
+	u, err := url.Parse(address)
+	if err != nil {
+		return address
+	}
+	if ip, err := netip.ParseAddr(u.Hostname()); err == nil && ip.IsUnspecified() {
+		u.Host = net.JoinHostPort((&url.URL{Host: r.Host}).Hostname(), u.Port())
+	}
+	return u.String()
 }

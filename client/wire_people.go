@@ -8,6 +8,10 @@ type Me struct {
 	Person   *Person     `json:"person,omitempty" doc:"who is signed in, or whose personal token it is"`
 	Factors  []string    `json:"factors" nullable:"false" doc:"second factors that the person has: totp, passkey"`
 	Accounts []MyAccount `json:"accounts" nullable:"false" doc:"empty for a token that covers all accounts"`
+
+	Operator   bool   `json:"operator,omitempty" doc:"the caller reaches the cluster's own routes: providers for all accounts, prices, nodes"`
+	GatewayURL string `json:"gateway_url,omitempty" doc:"where AI clients reach the gateway, without /v1; left out: no gateway is on"`
+	DataURL    string `json:"data_url,omitempty" doc:"this node's data plane (check and ingest); only for callers who have or may create access tokens"`
 }
 
 // Person signs in, with one email in the whole cluster.

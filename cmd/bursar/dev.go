@@ -219,9 +219,10 @@ func (c *devCmd) start(ctx context.Context, token string, printed io.Writer, log
 // address and not a number. Systems on this machine may be called, because people try theirs out.
 func (c *devCmd) outside(printed io.Writer) admin.Outside {
 	return admin.Outside{
-		PublicURL: c.publicURL(),
-		Mail:      mail.Printer(printed),
-		Allow:     outbound.Addresses{netip.MustParsePrefix("127.0.0.0/8"), netip.MustParsePrefix("::1/128")},
+		PublicURL:  c.publicURL(),
+		GatewayURL: "http://" + c.addr(devGatewayOffset),
+		Mail:       mail.Printer(printed),
+		Allow:      outbound.Addresses{netip.MustParsePrefix("127.0.0.0/8"), netip.MustParsePrefix("::1/128")},
 	}
 }
 

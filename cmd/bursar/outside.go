@@ -15,13 +15,29 @@ type outsideFlags struct {
 	PublicURL string `name:"public-url" help:"Where people open the console, as https://bursar.example.com. Links in mails, passkeys and identity providers need it; the same on all nodes." placeholder:"URL"`
 	SMTPURL   string `name:"smtp-url" help:"Mail server for invitations and alerts; better given as BURSAR_SMTP_URL, because it may have a password." placeholder:"smtp://USER:PASSWORD@HOST:PORT"`
 	MailFrom  string `help:"Address that mails come from." placeholder:"ADDRESS"`
+
+	GatewayURL string `name:"gateway-url" help:"Where AI clients reach the gateway, if it is behind a load balancer or runs beside the nodes. The console shows it. Default: --gateway-addr." placeholder:"URL"`
 }
 
 // open returns what the flags say. Its errors name the flag and the fix.
 func (f *outsideFlags) open() (admin.Outside, error) {
 	public, err := publicURL(f.PublicURL)
 	mailer, mailErr := mail.New(f.SMTPURL, f.MailFrom)
-	return admin.Outside{PublicURL: public, Mail: mailer}, errors.Join(err, mailErr)
+	gateway, gatewayErr := gatewayURL(f.GatewayURL)
+	return admin.Outside{PublicURL: public, Mail: mailer, GatewayURL: gateway}, errors.Join(err, mailErr, gatewayErr)
+}
+
+// gatewayURL checks --gateway-url, and returns it without a slash at the end.
+func gatewayURL(text string) (string, error) {
+	if text == "" {
+		return "", nil
+	}
+	text = strings.TrimRight(text, "/")
+	u, err := url.Parse(text)
+	if err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Host == "" || u.User != nil || strings.ContainsAny(text, "?#") || strings.HasSuffix(u.Path, "/v1") {
+		return "", errors.New("--gateway-url: give the gateway's address without /v1, a query or a password, as https://ai.example.com")
+	}
+	return text, nil
 }
 
 // publicURL checks --public-url, and returns it without a slash at the end. Over plain HTTP anybody on

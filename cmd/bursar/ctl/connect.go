@@ -53,6 +53,7 @@ type Conn struct {
 	Out    io.Writer
 	Format string
 	caps   map[string]client.Capability // see capability
+	node   string                       // the first endpoint; see absolute
 }
 
 // With connects, calls do, and explains its error.
@@ -70,7 +71,15 @@ func withAdmin(endpoints []string, t *TokenFlags, format string, k *kong.Context
 		return UsageError{fmt.Errorf("--admin: %w", err)}
 	}
 	defer a.Close()
-	return explain(do(&Conn{Admin: a, Out: k.Stdout, Format: format}))
+	return explain(do(&Conn{Admin: a, Out: k.Stdout, Format: format, node: WithScheme(endpoints)[0]}))
+}
+
+// absolute completes the link of an invitation. A cluster without --public-url does not know its own
+// address, and returns only a path.
+func (s *Conn) absolute(i *client.Invitation) {
+	if i != nil && strings.HasPrefix(i.Link, "/") {
+		i.Link = strings.TrimRight(s.node, "/") + i.Link
+	}
 }
 
 // dataFlags reach the data plane. The control plane is needed for the decimals of capabilities that

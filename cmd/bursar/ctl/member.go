@@ -74,8 +74,9 @@ type memberInviteCmd struct {
 
 func (c *memberInviteCmd) Run(ctx context.Context, k *kong.Context) error {
 	return c.With(k, func(s *Conn) error {
-		return table(s, append([]column[client.Member]{invitationColumn}, memberColumns...)).one(
-			s.InviteMember(ctx, c.Account, client.Member{Email: c.Email, Name: c.Name, Roles: c.held(c.Account)}))
+		m, err := s.InviteMember(ctx, c.Account, client.Member{Email: c.Email, Name: c.Name, Roles: c.held(c.Account)})
+		s.absolute(m.Invitation)
+		return table(s, append([]column[client.Member]{invitationColumn}, memberColumns...)).one(m, err)
 	})
 }
 

@@ -27,6 +27,8 @@ func (c *memberResetCmd) Run(ctx context.Context, k *kong.Context) error {
 	}}
 	ends := column[client.Invitation]{title: "UNTIL", cell: func(i client.Invitation) string { return at(&i.ExpiresAt) }}
 	return c.With(k, func(s *Conn) error {
-		return table(s, []column[client.Invitation]{link, ends}).one(s.ResetPerson(ctx, c.Email))
+		i, err := s.ResetPerson(ctx, c.Email)
+		s.absolute(&i)
+		return table(s, []column[client.Invitation]{link, ends}).one(i, err)
 	})
 }

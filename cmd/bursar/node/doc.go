@@ -4,6 +4,7 @@
 //	node.go                            the order of starting and stopping
 //	datadir.go disk.go                 the data directory, its lock, and room on its disk
 //	listen.go tls.go                   ports and certificates
+//	outside.go                         the addresses that the console shows
 //	gate.go                            why a node does not decide, as /readyz says
 //	roottoken.go                       the first token of a cluster
 //	catalog.go prices_url.go           the built-in prices, and the daily refresh of the imported ones

@@ -349,7 +349,7 @@ func (n *Node) controlPlane(e *enforcer.Enforcer) http.Handler {
 		Reserved: e.ClusterReserved,
 		Rejected: e.ClusterRejected,
 		Refusals: e.ClusterRefusals,
-		Outside:  n.C.Outside,
+		Outside:  n.outside(),
 		Ask:      e.Ask,
 		Vault:    n.Vault,
 		Ready:    n.Ready,

@@ -1,0 +1,14 @@
+package node
+
+import "github.com/bursar-dev/bursar/admin"
+
+// outside returns the configured Outside with the addresses of the node's open ports. --gateway-url takes
+// precedence over the node's own gateway.
+func (n *Node) outside() admin.Outside {
+	o := n.C.Outside
+	o.DataURL = "http://" + n.HTTPAddr()
+	if o.GatewayURL == "" && n.gatewayPort != nil {
+		o.GatewayURL = "http://" + n.gatewayPort.Addr().String()
+	}
+	return o
+}
