@@ -111,6 +111,7 @@ type msgpackEvent struct {
 	ServiceTier string            `json:"service_tier,omitempty"`
 	Basis       string            `json:"basis,omitempty"`
 	Member      string            `json:"member,omitempty"`
+	Subjects    Subjects          `json:"subjects,omitempty"`
 	At          string            `json:"at,omitempty"`
 	Reservation string            `json:"reservation,omitempty"`
 	Metadata    map[string]string `json:"metadata,omitempty"`
@@ -131,7 +132,7 @@ func (e Event) EncodeMsgpack(enc *msgpack.Encoder) error {
 	}
 	return enc.Encode(msgpackEvent{
 		ID: e.ID, Account: e.Account, Entities: e.Entities, Key: e.Key, Usage: e.Usage, Model: e.Model, ServiceTier: e.ServiceTier, Basis: e.Basis,
-		Member: e.Member, At: at, Reservation: e.Reservation, Metadata: e.Metadata,
+		Member: e.Member, Subjects: e.Subjects, At: at, Reservation: e.Reservation, Metadata: e.Metadata,
 		Conditions: e.Conditions, ServedModel: e.ServedModel, Parts: e.Parts, CostStated: e.CostStated, Uncertain: e.Uncertain, ProviderUsage: e.ProviderUsage,
 	})
 }

@@ -87,6 +87,7 @@
 //
 //	wire*.go                 the API's JSON, shared with the servers
 //	client.go, quote.go      Client: Check, Checks, Ingest, Quote
+//	subjects.go              end users, sessions and tags of a call
 //	for_gateways.go          what gateways ask the data plane
 //	reservation.go           Reserve, Commit, Release, Extend, and more room for a hold
 //	recorder.go, recorder_send.go    Recorder

@@ -138,7 +138,7 @@ func (g *Governed) reserve(ctx context.Context) error {
 func (g *Governed) held(id string) Event {
 	c := g.check(g.hold)
 	return Event{
-		ID: id, Account: c.Account, Entities: c.Entities, Key: cmp.Or(c.KeyID, c.Key), Member: c.Member,
+		ID: id, Account: c.Account, Entities: c.Entities, Key: cmp.Or(c.KeyID, c.Key), Member: c.Member, Subjects: c.Subjects,
 		Model: c.Model, ServiceTier: c.ServiceTier, Conditions: c.Conditions, Usage: c.Usage, Parts: c.Parts,
 		At: g.began.UTC().Truncate(time.Millisecond), Reservation: g.event.Reservation, Metadata: g.event.Metadata,
 	}

@@ -140,7 +140,10 @@ func (r *Reservation) seal(e Event) *Event {
 	if e.Member == "" {
 		e.Member = r.request.Member
 	}
-	e.Reservation = r.decision.Reservation
+	if len(e.Subjects) == 0 {
+		e.Subjects = r.request.Subjects
+	}
+	e.Reservation, e.Subjects = r.decision.Reservation, maps.Clone(e.Subjects)
 	e.Usage, e.Metadata = maps.Clone(e.Usage), maps.Clone(e.Metadata)
 	e.PriceAs, e.Parts = slices.Clone(e.PriceAs), cloneParts(e.Parts)
 	e.Uncertain, e.ProviderUsage = slices.Clone(e.Uncertain), maps.Clone(e.ProviderUsage)

@@ -44,6 +44,7 @@ type CheckRequest struct {
 	ServiceTier  string   `json:"service_tier,omitempty"` // of the model: "batch", "flex" or "priority"; empty: standard
 	IP           string   `json:"ip,omitempty"`
 	Member       string   `json:"member,omitempty"`
+	Subjects     Subjects `json:"subjects,omitempty"`
 	ReserveTTLMS int64    `json:"reserve_ttl_ms,omitempty"` // 0: decide without holding the amounts; else 1,000 to 3,600,000
 	WaitMS       *int64   `json:"wait_ms,omitempty"`        // how long the decision may take where it needs another node, 0 to 10,000; nil: 1,000
 	Explain      bool     `json:"explain,omitempty"`        // answer with Chain
@@ -154,6 +155,7 @@ type Event struct {
 	ServiceTier string            `json:"service_tier,omitempty"` // of the model: "batch", "flex" or "priority"; empty: standard
 	Basis       string            `json:"basis,omitempty"`        // how Usage is known: BasisTold, BasisCounted or BasisHeld; empty: told
 	Member      string            `json:"member,omitempty"`
+	Subjects    Subjects          `json:"subjects,omitempty"`
 	At          time.Time         `json:"at,omitempty,omitzero"`
 	Reservation string            `json:"reservation,omitempty"` // that this event settles
 	Metadata    map[string]string `json:"metadata,omitempty"`

@@ -21,6 +21,7 @@ type Call struct {
 	Tier       price.Tier // service tier of the model
 	IP         netip.Addr // unmapped; the zero Addr: none was given
 	Member     []byte
+	Subjects   fsm.Subjects
 	ReserveTTL int64 // milliseconds; 0: decide without reserving
 	Wait       int64 // how many milliseconds the decision may take where it needs another node; 0: Config.CheckWait; NoWait: none
 	Explain    bool

@@ -12,12 +12,13 @@ import (
 // its usage may have to be recorded when it expires.
 //
 //	at         i64, Unix milliseconds; the reservation holds budgets in the periods of this time
-//	tier       u8, with callerExtended if there is an extension
+//	tier       u8, with callerExtended if there is an extension, and callerSubjects if there are subjects
 //	model      u16+bytes
 //	member     u16+bytes
 //	key        u8+bytes: its id; empty: the call showed none
 //	event      u8+bytes: the id of the event to record on expiry; empty: none
 //	usage      u8 × (u8+bytes, i64): what is held, if there is an event, a model or an extension
+//	subjects   u16+bytes
 //	extension  surplus i64 | conditions | alternatives: u8 × part | parts: u8 × part
 //	entities   u8+bytes each, up to the end
 //
@@ -25,19 +26,21 @@ import (
 //	conditions  price as: u8 × (u16+bytes) | speed, region, size, quality: u8+bytes each | factor u64, u8
 //
 // All integers are little endian. surplus is the usd that is held beyond what the call costs, after it
-// has turned to a cheaper model. The journal has an extension only from Version2 on; see journalled.
+// has turned to a cheaper model. The journal has an extension only from Version2 on, and subjects from
+// Version3 on; see journalled.
 type caller []byte
 
 const (
 	callerTierAt        = 8
+	callerSubjects byte = 1 << 6
 	callerExtended byte = 1 << 7
 
-	// maxExtensionBytes keeps a reservation within one record of the journal.
+	// maxExtensionBytes, which includes the subjects, keeps a reservation within one record of the journal.
 	maxExtensionBytes = 10 << 10
 )
 
 func errExtension(field string, n int) error {
-	return &RequestError{Field: field, Message: fmt.Sprintf("with alternatives and price_as take %d bytes, and a reservation keeps at most %d: name fewer models", n, maxExtensionBytes)}
+	return &RequestError{Field: field, Message: fmt.Sprintf("with alternatives, price_as and subjects take %d bytes, and a reservation keeps at most %d: name fewer models", n, maxExtensionBytes)}
 }
 
 func (c *Conditions) empty() bool {
@@ -87,8 +90,14 @@ func appendCaller(b caller, c *Call, at, surplus int64) caller {
 	} else if len(c.OnExpiry) == 0 && len(c.Model) == 0 {
 		held = nil
 	}
+	if len(c.Subjects) > 0 {
+		tier |= callerSubjects
+	}
 	b = append(binary.LittleEndian.AppendUint64(b, uint64(at)), tier)
 	b = b.long(c.Model).long(c.Member).short(c.key).short(c.OnExpiry).usage(held)
+	if len(c.Subjects) > 0 {
+		b = b.long(c.Subjects)
+	}
 	if extended {
 		b = appendExtension(b, c, surplus)
 	}
@@ -137,8 +146,11 @@ func (b caller) read(c *Call) (at, surplus int64) {
 	r := callerReader{unpack.New(b)}
 	at = r.Int64()
 	tier := r.Uint8()
-	c.Tier = price.Tier(tier &^ callerExtended)
+	c.Tier = price.Tier(tier &^ (callerExtended | callerSubjects))
 	c.Model, c.Member, c.key, c.OnExpiry, c.Usage = r.long(), r.long(), r.short(), r.short(), r.usage()
+	if tier&callerSubjects != 0 {
+		c.Subjects = r.long()
+	}
 	if tier&callerExtended != 0 {
 		surplus, c.Conditions, c.Alternatives, c.Parts = r.Int64(), r.conditions(), r.parts(), r.parts()
 	}
@@ -158,11 +170,23 @@ func (b caller) event() []byte {
 	return r.short()
 }
 
+// withoutSubjects returns a copy of b that lacks its subjects.
+func (b caller) withoutSubjects() caller {
+	var c Call
+	at, surplus := b.read(&c)
+	c.Subjects = nil
+	return appendCaller(nil, &c, at, surplus)
+}
+
+func (b caller) hasSubjects() bool {
+	return len(b) > callerTierAt && b[callerTierAt]&callerSubjects != 0
+}
+
 // extended reports whether b has anything that Version1 does not know. It allocates nothing.
 func (b caller) extended() bool {
 	r := callerReader{unpack.New(b)}
 	r.Take(callerTierAt)
-	if tier := r.Uint8(); tier&callerExtended != 0 || price.Tier(tier).Extended() {
+	if tier := r.Uint8(); tier&callerExtended != 0 || price.Tier(tier&^callerSubjects).Extended() {
 		return true
 	}
 	r.long()

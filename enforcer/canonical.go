@@ -49,10 +49,16 @@ func CanonicalHash(ev *fsm.Event, given bool) [32]byte {
 	if ev.Billing != nil {
 		b = appendBilling(append(b, 0, 0), ev.Billing) // nor is a basis here
 	}
+	if len(ev.Subjects) > 0 {
+		b = appendSized(append(b, 0, canonicalSubjects), string(ev.Subjects))
+	}
 	return sha256.Sum256(b)
 }
 
-const canonicalVersion = 1
+const (
+	canonicalVersion  = 1
+	canonicalSubjects = 0xff // no basis has this number
+)
 
 func appendSized(b []byte, s string) []byte {
 	return append(binary.AppendUvarint(b, uint64(len(s))), s...)

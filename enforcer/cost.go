@@ -116,8 +116,8 @@ func usdOf(usage []Usage) (nano int64, given bool) {
 // addParts adds the usage of a check's parts to its own, each with its derived tokens.
 func (e *Enforcer) addParts(c *Call, sc *scratch) error {
 	if c.ReserveTTL != 0 && c.extended() {
-		if sc.caller = appendExtension(sc.caller[:0], c, 0); len(sc.caller) > maxExtensionBytes {
-			return errExtension("parts", len(sc.caller))
+		if sc.caller = appendExtension(sc.caller[:0], c, 0); len(sc.caller)+len(c.Subjects) > maxExtensionBytes {
+			return errExtension("parts", len(sc.caller)+len(c.Subjects))
 		}
 	}
 	if len(c.Parts) == 0 {

@@ -22,6 +22,7 @@
 //	decision.go               the answer
 //	grow.go, caller.go        a call that goes on: later ends, larger holds
 //	held.go                   what a reservation costs when it grows or expires
+//	subjects.go               from when on the subjects of a call are kept
 //	lapse.go                  a call that nobody reports
 //
 // # Events

@@ -42,7 +42,7 @@ func (e *Enforcer) priceGrowth(c *Call, g *growth, req *ExtendRequest) error {
 		c.Usage, surplus = sumUsage(c.Usage, []fsm.Quantity{{Capability: fsm.CapUSD, Amount: max(0, more)}}), max(0, -more)
 	}
 	c.Model, c.Conditions, c.Parts, c.Alternatives = nil, Conditions{}, nil, nil
-	if n := len(appendExtension(nil, &grown, 0)); n > maxExtensionBytes {
+	if n := len(appendExtension(nil, &grown, 0)) + len(grown.Subjects); n > maxExtensionBytes {
 		return errExtension("as", n)
 	}
 	if len(grown.Usage) > maxHeldUsage {
@@ -102,6 +102,9 @@ func (p CallPart) Stored() fsm.CallPart {
 // journalled returns a caller as the journal may have it. While the cluster is at Version1, an older
 // program may come to read the journal. So it gets one model, and the sum of the usage with its usd.
 func (e *Enforcer) journalled(b caller) caller {
+	if b.hasSubjects() && !e.keepsSubjects() {
+		b = b.withoutSubjects()
+	}
 	if !b.extended() {
 		return b
 	}

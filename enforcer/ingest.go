@@ -127,6 +127,9 @@ func (e *Enforcer) resolveItems(ctx context.Context, items []IngestItem) error {
 		if it.Code != "" {
 			continue
 		}
+		if len(it.Event.Subjects) > 0 && !e.keepsSubjects() {
+			it.Event.Subjects = nil // its hash stays, so a retry after the upgrade is a duplicate
+		}
 		it.early = !upToDate && !e.knowsCall(it.Event)
 		err := e.resolve(it.Event)
 		if err != nil && !caughtUp && e.decidedElsewhere(it.Event) {

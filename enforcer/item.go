@@ -22,6 +22,7 @@ const (
 	RejectTier        = "invalid_service_tier" // service_tier: standard, batch, flex, priority or ultrafast
 	RejectBasis       = "invalid_basis"        // basis: told, counted or held
 	RejectMember      = "invalid_member"       // member: the same
+	RejectSubjects    = "invalid_subjects"     // subjects: at most 8 values by name
 	RejectReservation = "invalid_reservation"  // reservation: no text of 1 to 128 bytes
 	RejectMetadata    = "invalid_metadata"     // metadata: at most 32 pairs of strings, 4 KiB together
 	RejectParts       = "invalid_parts"        // parts: at most 32, each with a model and usage
@@ -34,7 +35,7 @@ const (
 
 // RejectCodes are all of them.
 var RejectCodes = []string{RejectID, RejectAccount, RejectEntities, RejectUsage, RejectAmount, RejectTime, RejectModel, RejectTier, RejectBasis, RejectMember,
-	RejectReservation, RejectMetadata, RejectParts, RejectBilling, RejectKeyUnknown, RejectNoAccount, RejectCapability, RejectConflict}
+	RejectSubjects, RejectReservation, RejectMetadata, RejectParts, RejectBilling, RejectKeyUnknown, RejectNoAccount, RejectCapability, RejectConflict}
 
 // IngestItem is one event of an ingest and what becomes of it. It is parsed, recorded and
 // answered in place.

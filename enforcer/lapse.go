@@ -55,6 +55,7 @@ func (e *Enforcer) lapsedEvent(id hold.ID) (ev *fsm.Event) {
 		return nil
 	}
 	ev.ID, ev.Key, ev.Member = string(c.OnExpiry), string(c.key), string(c.Member)
+	ev.Subjects = c.Subjects
 	e.heldBy(&c, ev)
 	for _, entity := range c.Entities {
 		ev.Entities = append(ev.Entities, string(entity))

@@ -15,7 +15,7 @@ import (
 //	block   list of texts, ascending | list of budgets, ascending | list of events
 //	budget  assignment, less that of the budget before | period's start, less that of the budget before
 //	event   flags | account | id | hash, 32 bytes | node | received at, less that of the event before | at, less received at
-//	        | entities | chain | [key] | [member] | [model] | [tier and basis] | [pricing] | [billing] | usage | [reservation] | [metadata] | charges
+//	        | entities | chain | [key] | [member] | [model] | [tier and basis] | [pricing] | [billing] | [subjects] | usage | [reservation] | [metadata] | charges
 //	pricing flags | version | [revision] | model | [names] | [doubts] | terms: usage u8, field, quantity, decimals u8, coefficient, scale u8
 //	billing see codec_billing.go
 //	charges 4 · number + draws | each: budget, amount, [drawn, on]
@@ -32,17 +32,18 @@ const (
 	eventAPIKey byte = 1 << iota // of an API key
 	eventMember
 	eventModel
-	eventTier // or the basis, or a billing
+	eventTier // or the basis, a billing or subjects
 	eventPricing
 	eventReservation
 	eventUnattributed
 	eventMetadata
 )
 
-// One byte has the tier in its lower half, then the basis, then the flag of a billing.
+// One byte has the tier in its lower half, then two bits of the basis, then the flags of subjects and of a billing.
 const (
-	basisShift       = 4
-	tierBilling byte = 1 << 7
+	basisShift        = 4
+	tierSubjects byte = 1 << 6
+	tierBilling  byte = 1 << 7
 )
 
 // The flags of a pricing. All but the first need Version2. The layer stands in the highest three bits.
@@ -125,13 +126,16 @@ func (p *eventPacker) event(b []byte, e *Event) []byte {
 		b = p.text(b, e.Model)
 	}
 	if flags&eventTier != 0 {
-		b = append(b, flagIf(tierBilling, e.Billing != nil)|byte(e.Basis)<<basisShift|byte(e.Tier))
+		b = append(b, flagIf(tierBilling, e.Billing != nil)|flagIf(tierSubjects, len(e.Subjects) > 0)|byte(e.Basis)<<basisShift|byte(e.Tier))
 	}
 	if flags&eventPricing != 0 {
 		b = p.pricing(b, e.Pricing)
 	}
 	if e.Billing != nil {
 		b = p.billing(b, e.Billing)
+	}
+	if len(e.Subjects) > 0 {
+		b = p.text(b, view(e.Subjects))
 	}
 	b = p.usage(b, e.Usage)
 	if flags&eventReservation != 0 {
@@ -160,7 +164,7 @@ func eventFlags(e *Event) (f byte) {
 	set(eventAPIKey, e.Key != "")
 	set(eventMember, e.Member != "")
 	set(eventModel, e.Model != "")
-	set(eventTier, e.Tier != price.Standard || e.Basis != Told || e.Billing != nil)
+	set(eventTier, e.Tier != price.Standard || e.Basis != Told || e.Billing != nil || len(e.Subjects) > 0)
 	set(eventPricing, e.Pricing != nil)
 	set(eventReservation, e.Reservation != "")
 	set(eventUnattributed, e.Unattributed)
@@ -334,6 +338,9 @@ func (t *blockTables) collect(e *Event) {
 	}
 	if e.Billing != nil {
 		t.scratch = t.packer.billing(t.scratch[:0], e.Billing)
+	}
+	if len(e.Subjects) > 0 {
+		t.text(view(e.Subjects))
 	}
 	for i := range e.Usage {
 		t.text(e.Usage[i].Capability)

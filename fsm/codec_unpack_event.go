@@ -197,13 +197,17 @@ func (x *eventUnpacker) event(e *Event) {
 		tier = x.byte()
 		x.must(tier != 0)
 	}
-	e.Tier, e.Basis = price.Tier(tier&(1<<basisShift-1)), Basis(tier&^tierBilling>>basisShift)
+	e.Tier, e.Basis = price.Tier(tier&(1<<basisShift-1)), Basis(tier&^(tierBilling|tierSubjects)>>basisShift)
 	e.Pricing, e.Billing = nil, nil
 	if flags&eventPricing != 0 {
 		e.Pricing = x.pricing()
 	}
 	if tier&tierBilling != 0 {
 		e.Billing = x.billing()
+	}
+	if e.Subjects = nil; tier&tierSubjects != 0 {
+		e.Subjects = subjectsIn(x.present(true))
+		x.must(e.Subjects.Valid())
 	}
 	e.Usage = x.usage()
 	e.Reservation = ""

@@ -43,6 +43,7 @@
 // # The ledger
 //
 //	billing.go, billing_price.go, shares.go parts of a call, their prices, their place in sums by model
+//	subjects.go               the end user, session and tags of a call
 //	chain*.go                 the hash of each line
 //	ledger_index.go, ledger_query.go        finding lines
 //	rollup.go, rollup_write.go, usage.go    sums

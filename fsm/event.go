@@ -31,6 +31,7 @@ type Event struct {
 	Chain        []string          `msgpack:"ch,omitempty"` // every entity that it charges: each named one, followed by its ancestors
 	Key          string            `msgpack:"ky,omitempty"`
 	Member       string            `msgpack:"me,omitempty"`
+	Subjects     Subjects          `msgpack:"su,omitempty"` // from Version3 on
 	Model        string            `msgpack:"mo,omitempty"`
 	Tier         price.Tier        `msgpack:"ti,omitempty"` // of the model
 	Basis        Basis             `msgpack:"ba,omitempty"` // how Usage is known

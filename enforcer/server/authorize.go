@@ -21,12 +21,13 @@ import (
 
 // The headers of an authorization.
 const (
-	headerToken  = "X-Bursar-Token"
-	headerModel  = "X-Bursar-Model"
-	headerUsage  = "X-Bursar-Usage"
-	headerIP     = "X-Bursar-IP"
-	headerMember = "X-Bursar-Member"
-	headerAPIKey = "X-Api-Key"
+	headerToken    = "X-Bursar-Token"
+	headerModel    = "X-Bursar-Model"
+	headerUsage    = "X-Bursar-Usage"
+	headerIP       = "X-Bursar-IP"
+	headerMember   = "X-Bursar-Member"
+	headerSubjects = "X-Bursar-Subjects"
+	headerAPIKey   = "X-Api-Key"
 
 	headerCode      = "X-Bursar-Code"
 	headerStatus    = "X-Bursar-Status"
@@ -95,6 +96,7 @@ func (s *server) authorized(r *request) *problem {
 		return p
 	}
 	c := enforcer.Call{Within: account, Usage: r.parser.usageHeader(h.Peek(headerUsage)), Model: r.parser.header(h, headerModel, maxModelBytes), Member: r.parser.header(h, headerMember, maxMemberBytes)}
+	c.Subjects = r.parser.subjectsHeader(h.Peek(headerSubjects))
 	if text := h.Peek(headerIP); len(text) > 0 {
 		var ok bool
 		if c.IP, ok = parseIP(text); !ok || len(text) > maxIPBytes {

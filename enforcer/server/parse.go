@@ -20,12 +20,14 @@ import (
 
 // requestParser reads bodies. It is pooled. Its results point into the parser and into the body.
 type requestParser struct {
-	json    fastjson.Parser
-	calls   []enforcer.Call
-	ids     [][]byte            // of all calls, in order
-	amounts []enforcer.Usage    // of all calls, in order
-	parts   []enforcer.CallPart // of all calls, in order
-	number  []byte              // scratch
+	json     fastjson.Parser
+	calls    []enforcer.Call
+	ids      [][]byte            // of all calls, in order
+	amounts  []enforcer.Usage    // of all calls, in order
+	parts    []enforcer.CallPart // of all calls, in order
+	subjects []byte              // of all calls, in order
+	subject  fsm.Subjects        // scratch: those of one call
+	number   []byte              // scratch
 
 	problems []fsm.FieldError
 	place    place
@@ -78,6 +80,7 @@ func (p *requestParser) reset() {
 	clear(p.amounts)
 	clear(p.parts)
 	p.calls, p.ids, p.amounts, p.parts = p.calls[:0], p.ids[:0], p.amounts[:0], p.parts[:0]
+	p.subjects = p.subjects[:0]
 	p.problems, p.place, p.inner = nil, place{}, place{}
 	p.quoting, p.oddTier, p.missing = false, nil, enforcer.Missing{}
 }

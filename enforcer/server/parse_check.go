@@ -27,6 +27,7 @@ const (
 	checkOnExpiry
 	checkParts
 	checkAlternatives
+	checkSubjects
 )
 
 func checkField(name []byte) fieldSet {
@@ -45,6 +46,8 @@ func checkField(name []byte) fieldSet {
 		return checkIP
 	case "member":
 		return checkMember
+	case fieldSubjects:
+		return checkSubjects
 	case "reserve_ttl_ms":
 		return checkReserve
 	case "explain":
@@ -120,6 +123,8 @@ func (p *requestParser) callField(c *enforcer.Call, bit fieldSet, f value) {
 		c.IP = p.ip(f)
 	case checkMember:
 		c.Member = p.text("member", f, maxMemberBytes)
+	case checkSubjects:
+		c.Subjects = p.callSubjects(f)
 	case checkReserve:
 		c.ReserveTTL = p.ttl("reserve_ttl_ms", f, true)
 	case checkTier:

@@ -30,6 +30,7 @@ const (
 	eventStated
 	eventUncertain
 	eventReported
+	eventSubjects
 
 	billingFields = eventParts | eventServed | eventStated | eventUncertain | eventReported | conditionFields
 )
@@ -50,6 +51,8 @@ func eventField(name []byte) fieldSet {
 		return eventModel
 	case "member":
 		return eventMember
+	case fieldSubjects:
+		return eventSubjects
 	case "at":
 		return eventAt
 	case "reservation":
@@ -161,6 +164,8 @@ func (p *requestParser) eventField(it *enforcer.IngestItem, bit fieldSet, f valu
 		ev.Model = readText(it, enforcer.RejectModel, "model", f, maxModelBytes)
 	case eventMember:
 		ev.Member = readText(it, enforcer.RejectMember, "member", f, maxMemberBytes)
+	case eventSubjects:
+		p.eventSubjects(it, f)
 	case eventAt:
 		readTime(it, f)
 	case eventReservation:

@@ -61,6 +61,9 @@ func (p *requestParser) plainField(s *plainScanner, c *enforcer.Call, bit fieldS
 	case checkMember:
 		c.Member = s.text(maxMemberBytes)
 		return c.Member != nil
+	case checkSubjects:
+		c.Subjects, ok = p.plainSubjects(s)
+		return ok
 	case checkIP:
 		text := s.text(maxIPBytes)
 		c.IP, ok = parseIP(text)

@@ -1,0 +1,121 @@
+package server
+
+import (
+	"bytes"
+	"encoding/hex"
+	"slices"
+
+	"github.com/bursar-dev/bursar/enforcer"
+	"github.com/bursar-dev/bursar/fsm"
+)
+
+const fieldSubjects = "subjects"
+
+// readSubjects reads an object of values by name into p.subject. field and wrong describe the first
+// error; they are empty if there is none.
+func (p *requestParser) readSubjects(f value) (field, wrong string) {
+	p.subject = p.subject[:0]
+	if f.kind() != kindObject {
+		return fieldSubjects, `must be an object of strings, such as {"end_user":"u-17"}`
+	}
+	f.fields(func(name []byte, v value) {
+		if wrong != "" || v.kind() == kindNull {
+			return
+		}
+		var err error
+		if v.kind() != kindString {
+			field, wrong = fieldSubjects+"."+printable(name), "must be a string"
+		} else if p.subject, err = p.subject.With(name, v.bytes()); err != nil {
+			field, wrong = fieldSubjects+"."+printable(name), err.Error()
+		}
+	})
+	return field, wrong
+}
+
+// keepSubjects returns a copy of p.subject that lasts as long as the request.
+func (p *requestParser) keepSubjects() fsm.Subjects {
+	if len(p.subject) == 0 {
+		return nil
+	}
+	start := len(p.subjects)
+	p.subjects = append(p.subjects, p.subject...)
+	return slices.Clip(p.subjects[start:])
+}
+
+func (p *requestParser) callSubjects(f value) fsm.Subjects {
+	if field, wrong := p.readSubjects(f); wrong != "" {
+		p.problem(field, "%s", wrong)
+		return nil
+	}
+	return p.keepSubjects()
+}
+
+func (p *requestParser) eventSubjects(it *enforcer.IngestItem, f value) {
+	if field, wrong := p.readSubjects(f); wrong != "" {
+		it.Reject(enforcer.RejectSubjects, "%s %s", field, wrong)
+	} else if len(p.subject) > 0 {
+		it.Event.Subjects = slices.Clone(p.subject)
+	}
+}
+
+// plainSubjects reads the subjects of a plain check.
+func (p *requestParser) plainSubjects(s *plainScanner) (fsm.Subjects, bool) {
+	p.subject = p.subject[:0]
+	for more := s.take('{'); more; more = s.take(',') {
+		name := s.text(fsm.MaxSubjectNameBytes)
+		if !s.take(':') {
+			return nil, false
+		}
+		var err error
+		if p.subject, err = p.subject.With(name, s.text(fsm.MaxSubjectValueBytes)); err != nil {
+			return nil, false
+		}
+	}
+	return p.keepSubjects(), len(p.subject) > 0 && s.take('}')
+}
+
+// subjectsHeader reads subjects as a proxy writes them: end_user=u-17,task=42, with percent-encoded
+// values. A subject without a value is left out, because that is how a proxy writes an unset variable.
+func (p *requestParser) subjectsHeader(text []byte) fsm.Subjects {
+	p.subject = p.subject[:0]
+	for len(text) > 0 {
+		var item []byte
+		item, text, _ = bytes.Cut(text, []byte(","))
+		if item = bytes.Trim(item, " \t"); len(item) == 0 {
+			continue
+		}
+		name, encoded, named := bytes.Cut(item, []byte("="))
+		var decoded bool
+		if p.number, decoded = appendUnescaped(p.number[:0], encoded); !named || !decoded {
+			p.problem(headerSubjects, "must be names with percent-encoded values, such as end_user=u-17,task=42")
+			return nil
+		}
+		if len(encoded) == 0 {
+			continue
+		}
+		var err error
+		if p.subject, err = p.subject.With(name, p.number); err != nil {
+			p.problem(headerSubjects, "%q %v", printable(name), err)
+			return nil
+		}
+	}
+	return p.keepSubjects()
+}
+
+// appendUnescaped undoes percent-encoding. A plus stays a plus.
+func appendUnescaped(b, text []byte) (_ []byte, ok bool) {
+	for {
+		plain, rest, escaped := bytes.Cut(text, []byte("%"))
+		if b = append(b, plain...); !escaped {
+			return b, true
+		}
+		if len(rest) < 2 {
+			return b, false
+		}
+		var err error
+		if b, err = hex.AppendDecode(b, rest[:2]); err != nil {
+			return b, false
+		}
+		text = rest[2:]
+	}
+}

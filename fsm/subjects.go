@@ -1,0 +1,186 @@
+package fsm
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"iter"
+	"maps"
+	"slices"
+	"unicode"
+	"unicode/utf8"
+	"unsafe"
+)
+
+// Limits of a call's subjects.
+const (
+	MaxSubjects          = 8
+	MaxSubjectNameBytes  = 32
+	MaxSubjectValueBytes = 256
+)
+
+// SubjectMember is the built-in subject. Its value is the call's member, so Subjects never has it.
+const SubjectMember = "member"
+
+// Subjects are the end user, the session and the tags of a call, in one canonical form: ascending by
+// name, each as name, colon, value, newline.
+//
+//	end_user:u-17\nsession:s-9\n
+//
+// A name has no colon and a value no newline, so equal subjects have equal bytes. Reading allocates
+// nothing. Only With changes the bytes.
+type Subjects []byte
+
+// What may be wrong with a subject. Each text continues the name of a field.
+var (
+	errSubjectName   = fmt.Errorf("must have a name of 1 to %d characters from a-z, 0-9 and _", MaxSubjectNameBytes)
+	errSubjectMember = errors.New("is built in: send it as member")
+	errSubjectValue  = fmt.Errorf("must have a value of 1 to %d bytes of UTF-8 without control characters", MaxSubjectValueBytes)
+	errSubjectTwice  = errors.New("is given twice")
+	errSubjectCount  = fmt.Errorf("is one too many: a call has at most %d subjects", MaxSubjects)
+)
+
+// CheckSubjectName returns what is wrong with the name of a subject, or nil. It accepts SubjectMember.
+func CheckSubjectName[T ~string | ~[]byte](name T) error {
+	if len(name) == 0 || len(name) > MaxSubjectNameBytes {
+		return errSubjectName
+	}
+	for i := range len(name) {
+		if c := name[i]; c-'a' >= 26 && c-'0' >= 10 && c != '_' {
+			return errSubjectName
+		}
+	}
+	return nil
+}
+
+// CheckSubjectValue returns what is wrong with the value of a subject, or nil.
+func CheckSubjectValue(value []byte) error {
+	if len(value) == 0 || len(value) > MaxSubjectValueBytes {
+		return errSubjectValue
+	}
+	for i, c := range value {
+		if c < ' ' || c > '~' {
+			if rest := value[i:]; !utf8.Valid(rest) || bytes.ContainsFunc(rest, unicode.IsControl) {
+				return errSubjectValue
+			}
+			break
+		}
+	}
+	return nil
+}
+
+func checkSubject(name, value []byte) error {
+	if err := CheckSubjectName(name); err != nil {
+		return err
+	}
+	if string(name) == SubjectMember {
+		return errSubjectMember
+	}
+	return CheckSubjectValue(value)
+}
+
+// With returns s and one more subject, in the memory of s as append does. After an error s is unchanged.
+func (s Subjects) With(name, value []byte) (Subjects, error) {
+	if err := checkSubject(name, value); err != nil {
+		return s, err
+	}
+	at, n := 0, 0
+	for other, its := range s.All() {
+		switch bytes.Compare(other, name) {
+		case 0:
+			return s, errSubjectTwice
+		case -1:
+			at += len(other) + len(its) + 2
+		}
+		n++
+	}
+	if n == MaxSubjects {
+		return s, errSubjectCount
+	}
+	size := len(name) + len(value) + 2
+	s = slices.Grow(s, size)[:len(s)+size]
+	copy(s[at+size:], s[at:])
+	_ = append(append(append(append(s[:at], name...), ':'), value...), '\n')
+	return s, nil
+}
+
+// NewSubjects packs values by their names. The error is an *Error about the field subjects.NAME.
+func NewSubjects(values map[string]string) (s Subjects, err error) {
+	for _, name := range slices.Sorted(maps.Keys(values)) {
+		if s, err = s.With([]byte(name), []byte(values[name])); err != nil {
+			return nil, invalid(fmt.Sprintf("subjects.%.64s", name), "%v", err)
+		}
+	}
+	return s, nil
+}
+
+// Pairs yields each subject as "name:value", ascending by name.
+func (s Subjects) Pairs() iter.Seq[[]byte] {
+	return func(yield func([]byte) bool) {
+		for rest := []byte(s); ; {
+			end := bytes.IndexByte(rest, '\n')
+			if end < 0 || !yield(rest[:end:end]) {
+				return
+			}
+			rest = rest[end+1:]
+		}
+	}
+}
+
+// All yields each name and its value, ascending by name.
+func (s Subjects) All() iter.Seq2[[]byte, []byte] {
+	return func(yield func(name, value []byte) bool) {
+		for pair := range s.Pairs() {
+			if colon := bytes.IndexByte(pair, ':'); colon < 0 || !yield(pair[:colon], pair[colon+1:]) {
+				return
+			}
+		}
+	}
+}
+
+// Pair returns "name:value" for a name, or nil.
+func (s Subjects) Pair(name string) []byte {
+	for pair := range s.Pairs() {
+		if len(pair) > len(name) && pair[len(name)] == ':' && string(pair[:len(name)]) == name {
+			return pair
+		}
+	}
+	return nil
+}
+
+// Get returns the value for a name, or nil.
+func (s Subjects) Get(name string) []byte {
+	if pair := s.Pair(name); pair != nil {
+		return pair[len(name)+1:]
+	}
+	return nil
+}
+
+// Map returns the values by their names; nil if there are none.
+func (s Subjects) Map() map[string]string {
+	if len(s) == 0 {
+		return nil
+	}
+	m := make(map[string]string)
+	for name, value := range s.All() {
+		m[string(name)] = string(value)
+	}
+	return m
+}
+
+// Valid reports whether s is in the canonical form and within the limits.
+func (s Subjects) Valid() bool {
+	var last []byte
+	size, n := 0, 0
+	for name, value := range s.All() {
+		if checkSubject(name, value) != nil || bytes.Compare(last, name) >= 0 {
+			return false
+		}
+		last, size, n = name, size+len(name)+len(value)+2, n+1
+	}
+	return size == len(s) && n <= MaxSubjects
+}
+
+// subjectsIn returns the subjects that a text has, in its memory. They have no spare capacity, so With
+// copies them.
+func subjectsIn(text string) Subjects { return unsafe.Slice(unsafe.StringData(text), len(text)) }
