@@ -21,6 +21,10 @@ type Key struct {
 	OldUntil   *time.Time `json:"old_secrets_until" required:"false" readOnly:"true" doc:"when the last secret that was replaced ends; null: none is good any more"`
 	CreatedAt  *time.Time `json:"created_at,omitempty" readOnly:"true"`
 	UpdatedAt  *time.Time `json:"updated_at,omitempty" readOnly:"true"`
+
+	Own    bool   `json:"own,omitempty" writeOnly:"true" doc:"make it the caller's own key, whose calls count for the caller; always so with key:own alone"`
+	Owner  *Owner `json:"owner,omitempty" readOnly:"true" doc:"member, by name and email"`
+	Parent string `json:"parent,omitempty" readOnly:"true" doc:"of a child key: the key that made it"`
 }
 
 // Budget is an Assignment without its entity, which is where it stands. Limit nil is unlimited but metered.
@@ -58,6 +62,7 @@ type Policy struct {
 
 	AllowUnpriced       bool `json:"allow_unpriced,omitempty" doc:"gateways pass calls whose model, tier or speed has no price, even under a hard dollar budget; their lines are uncertain. Needs policy:write for the whole account"`
 	RefuseUnpricedTools bool `json:"refuse_unpriced_tools,omitempty" doc:"gateways refuse requests that offer a hosted tool without a price"`
+	ForbidChildKeys     bool `json:"forbid_child_keys,omitempty" doc:"keys under this policy make no child keys, and those that exist are refused"`
 }
 
 // ModelLists say which models pass: none that Block has, and if Allow is not empty, only those that it has.
@@ -195,7 +200,7 @@ type RefusingBy struct {
 
 // Question is the body of POST …/explain: may somebody do something to an entity?
 type Question struct {
-	Token  string `json:"token,omitempty" doc:"id of an access token"`
+	Token  string `json:"token,omitempty" doc:"id of an access token, or of a personal token"`
 	Member string `json:"member,omitempty" doc:"id of a member"`
 	Action string `json:"action" minLength:"1" doc:"a permission, as key:write"`
 	Entity string `json:"entity" minLength:"1"`

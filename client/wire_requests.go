@@ -22,6 +22,20 @@ type Request struct {
 	Answer     string     `json:"answer,omitempty" readOnly:"true" doc:"why it was denied"`
 	Raise      string     `json:"raise,omitempty" readOnly:"true" doc:"that the approval has made"`
 	CreatedAt  *time.Time `json:"created_at,omitempty" readOnly:"true"`
+
+	BudgetName    string  `json:"budget_name,omitempty" readOnly:"true" doc:"name of the key, the member or the entity that has the budget"`
+	DecidedByName string  `json:"decided_by_name,omitempty" readOnly:"true"`
+	Review        *Review `json:"review,omitempty" readOnly:"true" doc:"of a pending request"`
+}
+
+// Review says who decides a pending request, and what an approval would do.
+type Review struct {
+	Approvers      []Owner `json:"approvers" nullable:"false" doc:"members who may decide it, at most 20; an administrator's access token always may"`
+	MayDecide      bool    `json:"may_decide" doc:"the caller may approve or deny it"`
+	MayWithdraw    bool    `json:"may_withdraw" doc:"it is the caller's own"`
+	Remaining      *int64  `json:"remaining" doc:"of the budget now; null: the budget is gone or unlimited"`
+	RemainingAfter *int64  `json:"remaining_after" doc:"with the amount that was asked for"`
+	Overage        int64   `json:"overage" doc:"used beyond the limit; an approval covers this first"`
 }
 
 // Approval is the body of POST …/requests/{id}/approve. What is left out is as it was asked for.
