@@ -2,31 +2,24 @@ package admin
 
 import (
 	"net/http"
+	"slices"
 	"strings"
 
-	"github.com/elimity-com/scim"
-	scimerrors "github.com/elimity-com/scim/errors"
 	"github.com/oklog/ulid/v2"
 
+	"github.com/bursar-dev/bursar/admin/scim"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
 )
 
-// scimGroups are the groups of the calling directory. It implements scim.ResourceHandler.
+// scimGroups are the groups of the calling directory. It implements scim.Handler.
 type scimGroups struct{ a *api }
 
 // Create makes a group.
-func (h scimGroups) Create(r *http.Request, attributes scim.ResourceAttributes) (scim.Resource, error) {
-	c, err := replacedGroup(attributes)
+func (h scimGroups) Create(r *http.Request, attributes scim.Resource) (scim.Resource, error) {
+	c := replacedGroup(attributes)
 	c.ID, c.Fresh = "grp_"+ulid.Make().String(), true
-	return h.change(r, c, err)
-}
-
-// replacedGroup returns a group as a directory sends it whole.
-func replacedGroup(attributes scim.ResourceAttributes) (people.PutGroup, error) {
-	c, err := patchGroup([]scim.PatchOperation{{Op: scim.PatchOperationReplace, Value: map[string]any(attributes)}})
-	c.All = true // without members it has none
-	return c, err
+	return h.change(r, c)
 }
 
 // Get returns a group.
@@ -38,58 +31,51 @@ func (h scimGroups) Get(r *http.Request, id string) (x scim.Resource, err error)
 		}
 	})
 	if !found {
-		return x, scimerrors.ScimErrorResourceNotFound(id)
+		return x, scim.NotFound(id)
 	}
 	return x, nil
 }
 
 // withMembers reports whether the directory wants to see members. Entra leaves them out, because there may be many.
-func withMembers(r *http.Request) bool {
-	return !strings.Contains(strings.ToLower(r.URL.Query().Get("excludedAttributes")), "members")
-}
+func withMembers(r *http.Request) bool { return !scim.Excludes(r, "members") }
 
-// GetAll lists groups in the order in which they came.
-func (h scimGroups) GetAll(r *http.Request, q scim.ListRequestParams) (page scim.Page, err error) {
+// List lists groups in the order in which they came.
+func (h scimGroups) List(r *http.Request, q scim.Query) (page scim.Page, err error) {
 	h.a.machine.View(func(v *fsm.View) {
-		groups, ids := map[string]*people.Group{}, []string{}
-		for _, g := range people.Of(v).Groups(directory(r).account) {
-			if groups[g.ID] = g; q.FilterValidator == nil || passes(v, g, &q) {
-				ids = append(ids, g.ID)
+		name, text := q.Equality()
+		groups := slices.DeleteFunc(slices.Clone(people.Of(v).Groups(directory(r).account)), func(g *people.Group) bool {
+			if name == "displayName" {
+				return !strings.EqualFold(g.Name, text)
 			}
-		}
-		page = pageOf(ids, q, func(id string) scim.Resource { return scimGroup(v, groups[id], withMembers(r)) })
+			return q.Filter != nil && !q.Matches(scimGroup(v, g, true))
+		})
+		members := withMembers(r)
+		page = scim.PageOf(groups, q, func(g *people.Group) scim.Resource { return scimGroup(v, g, members) })
 	})
 	return page, nil
 }
 
-func passes(v *fsm.View, g *people.Group, q *scim.ListRequestParams) bool {
-	if name, text, ok := matches(q.FilterValidator.GetFilter()); ok && name == "displayname" {
-		return strings.EqualFold(g.Name, text)
-	}
-	return q.FilterValidator.PassesFilter(scimGroup(v, g, true).Attributes) == nil
-}
-
 // Replace changes a group with all its members.
-func (h scimGroups) Replace(r *http.Request, id string, attributes scim.ResourceAttributes) (scim.Resource, error) {
-	c, err := replacedGroup(attributes)
+func (h scimGroups) Replace(r *http.Request, id string, attributes scim.Resource) (scim.Resource, error) {
+	c := replacedGroup(attributes)
 	c.ID = id
-	return h.change(r, c, err)
+	return h.change(r, c)
 }
 
 // Patch changes a group, or who is in it.
-func (h scimGroups) Patch(r *http.Request, id string, ops []scim.PatchOperation) (scim.Resource, error) {
+func (h scimGroups) Patch(r *http.Request, id string, ops []scim.Operation) (scim.Resource, error) {
 	c, err := patchGroup(ops)
+	if err != nil {
+		return nil, scimError(err)
+	}
 	c.ID = id
-	return h.change(r, c, err)
+	return h.change(r, c)
 }
 
-func (h scimGroups) change(r *http.Request, c people.PutGroup, err error) (scim.Resource, error) {
-	if err != nil {
-		return scim.Resource{}, scimError(err)
-	}
+func (h scimGroups) change(r *http.Request, c people.PutGroup) (scim.Resource, error) {
 	c.Digest = directory(r).digest
 	if err := h.a.proposeSCIM(r, c); err != nil {
-		return scim.Resource{}, err
+		return nil, err
 	}
 	return h.Get(r, c.ID)
 }
@@ -100,7 +86,7 @@ func (h scimGroups) Delete(r *http.Request, id string) error {
 }
 
 func scimGroup(v *fsm.View, g *people.Group, withMembers bool) scim.Resource {
-	attributes := scim.ResourceAttributes{"displayName": g.Name}
+	attributes := scim.Resource{"displayName": g.Name}
 	if withMembers {
 		members, s := []any{}, people.Of(v)
 		for _, id := range s.GroupMembers(g.Account, g.ID) {

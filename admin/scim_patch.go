@@ -1,47 +1,76 @@
 package admin
 
 import (
+	"maps"
 	"slices"
 	"strings"
 
-	"github.com/elimity-com/scim"
-	"github.com/scim2/filter-parser/v2"
-
+	"github.com/bursar-dev/bursar/admin/scim"
 	"github.com/bursar-dev/bursar/fsm/people"
 )
 
-// Directories send the same change in many shapes:
-//
-//	Okta    {"op":"replace","value":{"active":false}}
-//	Entra   {"op":"Replace","path":"active","value":"False"}
-//	Entra   {"op":"replace","value":{"name.familyName":"Lovelace"}}
-//	Entra   {"op":"Add","path":"emails[type eq \"work\"].value","value":"ada@acme.test"}
-//
-// flatten turns all of them into pairs of a dotted name and a value. What is not known to us is left out: a
-// directory sends all that it has, and an error would keep the rest from us.
+// userSet returns what a whole user changes of a member.
+func userSet(attributes scim.Resource) (c people.ListedSet) {
+	for _, name := range slices.Sorted(maps.Keys(attributes)) {
+		setUser(&c, name, attributes[name])
+	}
+	return c
+}
 
-// flatten calls set for each attribute in a value, by its dotted name in lower case.
-func flatten(name string, value any, set func(name string, value any)) {
-	switch v := value.(type) {
-	case map[string]any:
-		for key, x := range v {
-			full := strings.ToLower(key)
-			if name != "" {
-				full = name + "." + full
-			}
-			flatten(full, x, set)
+// patchUser adds up the operations of a PATCH.
+func patchUser(ops []scim.Operation) (c people.ListedSet) {
+	for _, op := range ops {
+		if op.Op == scim.Remove {
+			op.Value = nil
 		}
+		setUser(&c, op.Path.Dotted(), op.Value)
+	}
+	return c
+}
+
+// setUser notes the value of an attribute, given by its dotted name. nil takes a text away.
+func setUser(c *people.ListedSet, name string, value any) {
+	switch v := value.(type) {
+	case scim.Resource:
+		for sub, x := range v {
+			setUser(c, name+"."+sub, x)
+		}
+		return
 	case []any:
-		flatten(name, primary(v), set)
-	default:
-		set(name, v)
+		setUser(c, name, primary(v))
+		return
+	}
+	text, _ := value.(string)
+	switch name {
+	case "userName":
+		c.UserName = &text
+	case "externalId":
+		c.ExternalID = &text
+	case "displayName":
+		c.Display = &text
+	case "name":
+		c.Given, c.Family = &text, &text
+	case "name.formatted":
+		if c.Display == nil {
+			c.Display = &text
+		}
+	case "name.givenName":
+		c.Given = &text
+	case "name.familyName":
+		c.Family = &text
+	case "emails", "emails.value":
+		c.Email = &text
+	case "active":
+		if active, ok := value.(bool); ok { // nobody is suspended by a default
+			c.Active = &active
+		}
 	}
 }
 
 // primary returns the value of a list that counts where there can be only one.
 func primary(list []any) any {
 	for _, x := range list {
-		if m, ok := x.(map[string]any); ok && m["primary"] == true {
+		if m, ok := x.(scim.Resource); ok && m["primary"] == true {
 			return x
 		}
 	}
@@ -51,119 +80,55 @@ func primary(list []any) any {
 	return list[0]
 }
 
-// userSet returns what attributes change of a member.
-func userSet(name string, value any) (c people.ListedSet) {
-	flatten(name, value, func(name string, value any) { setUser(&c, name, value) })
-	return c
-}
-
-func setUser(c *people.ListedSet, name string, value any) {
-	text, _ := value.(string) // null takes a text away
-	switch name {
-	case "username":
-		c.UserName = &text
-	case "externalid":
-		c.ExternalID = &text
-	case "displayname":
-		c.Display = &text
-	case "name.formatted":
-		if c.Display == nil {
-			c.Display = &text
-		}
-	case "name.givenname":
-		c.Given = &text
-	case "name.familyname":
-		c.Family = &text
-	case "emails", "emails.value":
-		c.Email = &text
-	case "active":
-		active := value == true || strings.EqualFold(text, "true")
-		c.Active = &active
-	}
-}
-
-// patchUser adds up the operations of a PATCH.
-func patchUser(ops []scim.PatchOperation) (c people.ListedSet) {
-	for _, op := range ops {
-		value := op.Value
-		if op.Op == scim.PatchOperationRemove {
-			value = nil
-		}
-		name := pathName(op.Path)
-		if name == "active" && value == nil {
-			continue // nobody is suspended by a default
-		}
-		flatten(name, value, func(name string, value any) { setUser(&c, name, value) })
+// replacedGroup returns a group as a directory sends it whole. Without members it has none.
+func replacedGroup(attributes scim.Resource) people.PutGroup {
+	c := people.PutGroup{All: true, Add: memberIDs(attributes["members"])}
+	for name, value := range attributes {
+		nameGroup(&c, name, value)
 	}
 	return c
-}
-
-// pathName returns the dotted name that a path stands for, without filters.
-func pathName(p *filter.Path) string {
-	if p == nil {
-		return ""
-	}
-	name := p.AttributePath.AttributeName
-	for _, sub := range []*string{p.AttributePath.SubAttribute, p.SubAttribute} {
-		if sub != nil {
-			name += "." + *sub
-		}
-	}
-	return strings.ToLower(name)
 }
 
 // patchGroup adds up the operations of a PATCH.
-func patchGroup(ops []scim.PatchOperation) (c people.PutGroup, err error) {
+func patchGroup(ops []scim.Operation) (c people.PutGroup, err error) {
 	for _, op := range ops {
-		name := pathName(op.Path)
-		if object, ok := op.Value.(map[string]any); ok && name == "" {
-			for key, value := range object {
-				if err := changeGroup(&c, op.Op, strings.ToLower(key), value, nil); err != nil {
-					return c, err
-				}
+		switch {
+		case op.Path.Dotted() == "members":
+			if err := changeMembers(&c, op); err != nil {
+				return c, err
 			}
-			continue
-		}
-		var only filter.Expression
-		if op.Path != nil {
-			only = op.Path.ValueExpression
-		}
-		if err := changeGroup(&c, op.Op, name, op.Value, only); err != nil {
-			return c, err
+		case op.Op == scim.Remove:
+			nameGroup(&c, op.Path.Dotted(), nil)
+		default:
+			nameGroup(&c, op.Path.Dotted(), op.Value)
 		}
 	}
 	return c, nil
 }
 
-func changeGroup(c *people.PutGroup, op, name string, value any, only filter.Expression) error {
+func nameGroup(c *people.PutGroup, name string, value any) {
 	text, _ := value.(string)
 	switch name {
-	case "displayname":
+	case "displayName":
 		c.Name = &text
-	case "externalid":
+	case "externalId":
 		c.ExternalID = &text
-	case "members":
-		return changeMembers(c, op, memberIDs(value), only)
 	}
-	return nil
 }
 
-func changeMembers(c *people.PutGroup, op string, ids []string, only filter.Expression) error {
-	if only != nil { // Okta's way to name one
-		x, ok := only.(*filter.AttributeExpression)
-		id, isText := "", false
-		if ok {
-			id, isText = x.CompareValue.(string)
-		}
-		if !ok || !isText || x.Operator != filter.EQ || !strings.EqualFold(x.AttributePath.AttributeName, "value") {
-			return invalidField("path", "is members[%v]; members are named as members[value eq \"mem_…\"]", only)
+func changeMembers(c *people.PutGroup, op scim.Operation) error {
+	ids := memberIDs(op.Value)
+	if op.Path.Filter != nil { // Okta's way to name one
+		p, id, ok := op.Path.Filter.Equality()
+		if !ok || !strings.EqualFold(p.Name, "value") {
+			return invalidField("path", "has a filter that is not supported; members are named as members[value eq \"mem_…\"]")
 		}
 		ids = []string{id}
 	}
 	switch {
-	case op == scim.PatchOperationReplace:
+	case op.Op == scim.Replace:
 		c.All, c.Add, c.Remove = true, ids, nil
-	case op == scim.PatchOperationAdd:
+	case op.Op == scim.Add:
 		c.Add = append(c.Add, ids...)
 	case ids == nil: // all of them
 		c.All, c.Add, c.Remove = true, nil, nil
@@ -178,30 +143,14 @@ func changeMembers(c *people.PutGroup, op string, ids []string, only filter.Expr
 func memberIDs(value any) (ids []string) {
 	list, ok := value.([]any)
 	if !ok {
-		if value == nil {
-			return nil
-		}
-		list = []any{value}
+		return nil
 	}
 	ids = []string{}
 	for _, x := range list {
-		if m, ok := x.(map[string]any); ok {
-			x = m["value"]
-		}
-		if id, ok := x.(string); ok {
+		member, _ := x.(scim.Resource)
+		if id, ok := member["value"].(string); ok {
 			ids = append(ids, id)
 		}
 	}
 	return ids
-}
-
-// matches returns the text with which a filter compares an attribute, such as userName eq "ada". Directories ask
-// this before every change, so it has to be quick.
-func matches(e filter.Expression) (attribute, text string, ok bool) {
-	x, simple := e.(*filter.AttributeExpression)
-	if !simple || x.Operator != filter.EQ || x.AttributePath.SubAttribute != nil {
-		return "", "", false
-	}
-	text, ok = x.CompareValue.(string)
-	return strings.ToLower(x.AttributePath.AttributeName), text, ok
 }

@@ -9,9 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/elimity-com/scim"
-	"github.com/elimity-com/scim/schema"
-
+	"github.com/bursar-dev/bursar/admin/scim"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm/people"
 )
@@ -271,12 +269,12 @@ func TestTheKeysOfLeaversAreListed(t *testing.T) {
 
 // patches hands every PATCH to the decoder.
 type patches struct {
-	scim.ResourceHandler
+	scim.Handler
 	t     *testing.T
 	group bool
 }
 
-func (h patches) Patch(_ *http.Request, _ string, ops []scim.PatchOperation) (scim.Resource, error) {
+func (h patches) Patch(_ *http.Request, _ string, ops []scim.Operation) (scim.Resource, error) {
 	if !h.group {
 		c := patchUser(ops)
 		if c.Active != nil && !*c.Active && !strings.Contains(strings.ToLower(fmt.Sprint(ops)), "active") {
@@ -285,7 +283,7 @@ func (h patches) Patch(_ *http.Request, _ string, ops []scim.PatchOperation) (sc
 		return scim.Resource{}, nil
 	}
 	if _, err := patchGroup(ops); err != nil {
-		return scim.Resource{}, scimError(err)
+		return nil, scimError(err)
 	}
 	return scim.Resource{}, nil
 }
@@ -299,17 +297,10 @@ func FuzzSCIMPatch(f *testing.F) {
 	} {
 		f.Add(op)
 	}
-	allowStrings()
 	f.Fuzz(func(t *testing.T, op string) {
-		server, err := scim.NewServer(&scim.ServerArgs{ServiceProviderConfig: &scim.ServiceProviderConfig{}, ResourceTypes: []scim.ResourceType{
-			{Name: "User", Endpoint: "/Users", Schema: schema.CoreUserSchema(), SchemaExtensions: []scim.SchemaExtension{{Schema: schema.ExtensionEnterpriseUser()}}, Handler: patches{t: t}},
-			{Name: "Group", Endpoint: "/Groups", Schema: schema.CoreGroupSchema(), Handler: patches{t: t, group: true}},
-		}})
-		if err != nil {
-			t.Fatal(err)
-		}
+		server := scimServer("", patches{t: t}, patches{t: t, group: true})
 		for _, path := range []string{"/Users/1", "/Groups/1"} {
-			r := httptest.NewRequest("PATCH", path, strings.NewReader(`{"schemas":["urn:ietf:params:scim:api:messages:2.0:PatchOp"],"Operations":[`+op+`]}`))
+			r := httptest.NewRequest("PATCH", scimPath+path, strings.NewReader(`{"schemas":["urn:ietf:params:scim:api:messages:2.0:PatchOp"],"Operations":[`+op+`]}`))
 			w := httptest.NewRecorder()
 			server.ServeHTTP(w, r)
 			if body, _ := io.ReadAll(w.Body); w.Code >= 500 {

@@ -4,32 +4,48 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"log/slog"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
 	"regexp"
 	"strings"
+	"sync"
 	"testing"
 
-	"github.com/zitadel/oidc/v3/example/server/exampleop"
-	"github.com/zitadel/oidc/v3/example/server/storage"
+	"github.com/oauth2-proxy/mockoidc"
 )
 
-// loginForm finds the id of a visit in the provider's page.
-var loginForm = regexp.MustCompile(`name="id" value="([^"]+)"`)
-
-// newIdentityProvider starts a provider that speaks OpenID Connect as the standard says. It knows
-// test-user@zitadel.ch, whose password is verysecure.
-func newIdentityProvider(t testing.TB, redirect string) (issuer string) {
+// newIdentityProvider starts a provider that speaks OpenID Connect. It signs in the users in its queue, and
+// then jane.doe@example.com. It sends browsers back to redirect alone.
+func newIdentityProvider(t testing.TB, redirect string) *mockoidc.MockOIDC {
 	t.Helper()
-	var h http.Handler
-	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { h.ServeHTTP(w, r) }))
-	t.Cleanup(s.Close)
-	issuer = strings.Replace(s.URL, "127.0.0.1", "localhost", 1) + "/"
-	storage.RegisterClients(storage.WebClient("bursar", "the client's secret", redirect))
-	h = exampleop.SetupServer(issuer, storage.NewStorage(storage.NewUserStore(issuer)), slog.New(slog.DiscardHandler), false)
-	return issuer
+	m, err := mockoidc.NewServer(nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	m.ClientID, m.ClientSecret, m.CodeChallengeMethodsSupported = "bursar", "the client's secret", []string{"S256"}
+	var mu sync.Mutex // the mock's sessions have no lock
+	m.AddMiddleware(func(next http.Handler) http.Handler {
+		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			mu.Lock()
+			defer mu.Unlock()
+			if to := r.FormValue("redirect_uri"); to != "" && to != redirect {
+				http.Error(w, "redirect_uri is not registered", http.StatusBadRequest)
+				return
+			}
+			next.ServeHTTP(w, r)
+		})
+	})
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := m.Start(l, nil); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { m.Server.Close() })
+	return m
 }
 
 // visit sends the browser to an identity provider, signs in there, and returns where it is sent back to.
@@ -45,18 +61,7 @@ func (p *person) visit(node int, path string) string {
 		}
 		return nil
 	}}
-	form, err := c.Get(r.header.Get("Location"))
-	if err != nil {
-		p.f.t.Fatal(err)
-	}
-	defer form.Body.Close()
-	page, _ := io.ReadAll(form.Body)
-	id := loginForm.FindSubmatch(page)
-	if id == nil {
-		p.f.t.Fatalf("no form: %s %s", form.Status, page)
-	}
-	to, _ := form.Request.URL.Parse("/login/username")
-	back, err := c.PostForm(to.String(), url.Values{"id": {string(id[1])}, "username": {"test-user@localhost"}, "password": {"verysecure"}})
+	back, err := c.Get(r.header.Get("Location"))
 	if err != nil {
 		p.f.t.Fatal(err)
 	}
@@ -71,24 +76,24 @@ func (p *person) visit(node int, path string) string {
 
 func TestPeopleSignInByTheirCompanysProvider(t *testing.T) {
 	f := newFront(t)
-	const path = "/v1/accounts/acme/identity-providers/zitadel"
-	issuer := newIdentityProvider(t, "http://localhost:7080/v1/session/oidc/acme/zitadel/callback")
+	const path = "/v1/accounts/acme/identity-providers/idp"
+	issuer := newIdentityProvider(t, "http://localhost:7080/v1/session/oidc/acme/idp/callback").Issuer()
 	body := func(domain, role string) string {
 		return fmt.Sprintf(`{"issuer":%q,"client_id":"bursar","client_secret":"the client's secret","domains":[%q],"roles":%s}`, issuer, domain, role)
 	}
 	r := f.join("ada@acme.test").must(0, "PUT", path, body("elsewhere.test", "[]"))
-	if r.json["redirect_uri"] != "http://localhost:7080/v1/session/oidc/acme/zitadel/callback" || strings.Contains(string(r.body), "the client's secret") || r.json["client_secret_set"] != true {
+	if r.json["redirect_uri"] != "http://localhost:7080/v1/session/oidc/acme/idp/callback" || strings.Contains(string(r.body), "the client's secret") || r.json["client_secret_set"] != true {
 		t.Errorf("%s", r.body)
 	}
-	const begin = "/v1/session/oidc/acme/zitadel?return=" + "%2Fconsole%2F%23%2Facme%2Fledger"
+	const begin = "/v1/session/oidc/acme/idp?return=" + "%2Fconsole%2F%23%2Facme%2Fledger"
 	p := f.browser()
 	if r := p.do(1, "GET", p.visit(0, begin), ""); r.status != 403 || !strings.Contains(string(r.body), "does not vouch") {
 		t.Errorf("with an email of another domain: %d %s", r.status, r.body)
 	}
 
 	// He was invited. His company's provider proves who he is.
-	f.must("PUT", path, body("zitadel.ch", `[]`))
-	f.invite("test-user@zitadel.ch", "auditor", "acme")
+	f.must("PUT", path, body("example.com", `[]`))
+	f.invite("jane.doe@example.com", "auditor", "acme")
 	back := p.visit(1, begin)
 	if r := f.browser().do(2, "GET", back, ""); r.status != 403 {
 		t.Errorf("in another browser: %d", r.status)
@@ -154,12 +159,12 @@ func FuzzWhatABrowserBringsBack(f *testing.F) {
 	})
 }
 
-// A sign-in has begun at a real provider. The callback gets its cookie with some bits turned, and any query.
+// A sign-in has begun at a provider. The callback gets its cookie with some bits turned, and any query.
 // Nobody has signed in at the provider, so nobody is signed in here.
 func FuzzACallbackWithoutASignInOpensNothing(f *testing.F) {
 	const begin = "/v1/session/oidc/acme/idp"
 	front := newFront(f)
-	issuer := newIdentityProvider(f, "http://localhost:7080"+begin+"/callback")
+	issuer := newIdentityProvider(f, "http://localhost:7080"+begin+"/callback").Issuer()
 	front.must("PUT", "/v1/accounts/acme/identity-providers/idp", fmt.Sprintf(`{"issuer":%q,"client_id":"bursar","client_secret":"the client's secret","domains":["acme.test"]}`, issuer))
 	begun := front.browser().do(0, "GET", begin, "")
 	to, err := url.Parse(begun.header.Get("Location"))

@@ -46,6 +46,7 @@ var mayImport = map[string][]string{
 var walls = map[string][]string{
 	"admin/bill":       {},
 	"admin/password":   {},
+	"admin/scim":       {},
 	"cmd/bursar/ctl":   {"cmd/bursar/node"},
 	"cmd/bursar/node":  {},
 	"fsm/period":       {},

@@ -1,0 +1,113 @@
+package scim
+
+import (
+	"net/http"
+	"strconv"
+)
+
+// MaxPage is the most resources in one response.
+const MaxPage = 200
+
+// Query asks for a page of the resources that match a filter.
+type Query struct {
+	Filter *Filter // nil: all
+	Skip   int     // resources before the page
+	Count  int     // at most MaxPage; may be 0
+
+	of *ResourceType
+}
+
+// Matches reports whether a resource passes the filter.
+func (q Query) Matches(x Resource) bool {
+	return q.Filter == nil || q.Filter.matches(x, q.of.attribute)
+}
+
+// Equality returns the attribute and the text of a filter such as userName eq "ada", which a handler may
+// answer from an index. For any other filter the attribute is empty.
+func (q Query) Equality() (attribute, text string) {
+	if p, text, ok := q.Filter.Equality(); ok {
+		if a := q.of.attribute(p); a != nil {
+			return a.Name, text
+		}
+	}
+	return "", ""
+}
+
+// Page is a part of a list.
+type Page struct {
+	Total     int // of the whole list
+	Resources []Resource
+}
+
+// PageOf returns the page of a list that q asks for.
+func PageOf[T any](list []T, q Query, convert func(T) Resource) Page {
+	page := Page{Total: len(list)}
+	list = list[min(q.Skip, len(list)):]
+	for _, x := range list[:min(q.Count, len(list))] {
+		page.Resources = append(page.Resources, convert(x))
+	}
+	return page
+}
+
+// search is the body of POST .search, or the same from the query of a GET.
+type search struct {
+	projection
+	Filter     string
+	StartIndex int
+	Count      int
+}
+
+func searchOf(r *http.Request) (s search, err error) {
+	s = search{StartIndex: 1, Count: MaxPage}
+	if r.Method == "POST" {
+		err = read(r, &s)
+		return s, err
+	}
+	q := r.URL.Query()
+	s.projection, s.Filter = projectionOf(q), q.Get("filter")
+	for name, n := range map[string]*int{"startIndex": &s.StartIndex, "count": &s.Count} {
+		if text := q.Get(name); text != "" {
+			if *n, err = strconv.Atoi(text); err != nil {
+				return s, badRequest(InvalidValue, "%s takes a whole number", name)
+			}
+		}
+	}
+	return s, nil
+}
+
+// list lists the resources of some types, one type after the other.
+func (s *Server) list(types ...*ResourceType) endpoint {
+	return func(r *http.Request) (Resource, error) {
+		asked, err := searchOf(r)
+		if err != nil {
+			return nil, err
+		}
+		start := max(asked.StartIndex, 1)
+		q := Query{Skip: start - 1, Count: min(max(asked.Count, 0), MaxPage)}
+		if asked.Filter != "" {
+			if q.Filter, err = ParseFilter(asked.Filter); err != nil {
+				return nil, err
+			}
+		}
+		var all Page
+		for _, q.of = range types {
+			page, err := q.of.Handler.List(r, q)
+			if err != nil {
+				return nil, err
+			}
+			for _, x := range page.Resources {
+				all.Resources = append(all.Resources, s.show(q.of, x, asked.projection))
+			}
+			all.Total += page.Total
+			q.Skip, q.Count = max(q.Skip-page.Total, 0), q.Count-len(page.Resources)
+		}
+		return listResponse(all, start), nil
+	}
+}
+
+func listResponse(p Page, start int) Resource {
+	return Resource{
+		"schemas": []string{messages + "ListResponse"}, "totalResults": p.Total, "startIndex": start,
+		"itemsPerPage": len(p.Resources), "Resources": append([]Resource{}, p.Resources...),
+	}
+}
