@@ -17,6 +17,9 @@ func refusedBy(req *http.Request, d provider.Dialect, why *CheckResponse) *http.
 	kind := kindOf(why.Code)
 	resp := Refusal(req, d, kind, "", explain(why))
 	resp.Header.Set(HeaderCode, string(why.Code))
+	if by := why.DeniedBy; by != nil && by.ResetsAt != nil {
+		resp.Header.Set(HeaderResetsAt, by.ResetsAt.UTC().Format(time.RFC3339))
+	}
 	switch kind {
 	case provider.TooFast:
 		setRetryAfter(resp.Header, max(time.Duration(why.RetryAfterMS)*time.Millisecond, time.Millisecond))

@@ -206,10 +206,11 @@ func (j inMemory) Settle(e Event) {
 
 // Headers of a governed call's answer.
 const (
-	HeaderEvent    = "Bursar-Event"    // the id of the call's line in the ledger
-	HeaderCost     = "Bursar-Cost-Usd" // in dollars; only for an answer that comes in one piece
-	HeaderCode     = "Bursar-Code"     // of a refusal
-	HeaderWarnings = "Bursar-Warnings" // soft limits that are exceeded
+	HeaderEvent    = "Bursar-Event"     // the id of the call's line in the ledger
+	HeaderCost     = "Bursar-Cost-Usd"  // in dollars; only for an answer that comes in one piece
+	HeaderCode     = "Bursar-Code"      // of a refusal
+	HeaderResetsAt = "Bursar-Resets-At" // when the budget that refused a call resets, in RFC 3339
+	HeaderWarnings = "Bursar-Warnings"  // soft limits that are exceeded
 )
 
 // Refusal makes a refusal in the form that a company's clients expect.

@@ -21,6 +21,9 @@ var ofPayer = []string{"Organization", "Openai-Project", "Workspace", "Ratelimit
 
 func copyHeader(to, from http.Header) {
 	for name, values := range from {
+		if strings.HasPrefix(name, "Access-Control-") || name == "Vary" { // the gateway says who may read it
+			continue
+		}
 		if !slices.Contains(kept, name) && !slices.ContainsFunc(ofPayer, func(part string) bool { return strings.Contains(name, part) }) {
 			to[name] = values
 		}

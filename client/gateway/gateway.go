@@ -28,6 +28,10 @@ type Options struct {
 	Dir string
 	// Allow has the addresses that providers may have although they are not public.
 	Allow outbound.Addresses
+	// Origins are the web origins whose pages may call the gateway, as https://app.example.com; empty: all.
+	Origins []string
+	// Objects gives accounts the stored objects that were made at a shared provider without the gateway.
+	Objects []ObjectGrant
 	// Registerer gets the gateway's metrics; nil: there are none.
 	Registerer prometheus.Registerer
 	Logger     *slog.Logger // Required.
@@ -47,6 +51,7 @@ type Gateway struct {
 	metrics   *metrics
 	teller    *teller
 	health    health
+	exposed   exposures
 	bodies    room
 }
 
@@ -57,6 +62,7 @@ func New(o Options) (*Gateway, error) { return newOver(noticeResets(outbound.Tra
 func newOver(out http.RoundTripper, o Options) (*Gateway, error) {
 	g := &Gateway{opts: o, log: o.Logger, outbound: out, demo: demo.New(demo.Options{Forget: true}), metrics: newMetrics(), bodies: room{most: maxBodies}}
 	g.health.failing = g.reportFailing
+	g.exposed.client, g.exposed.log = o.Client, o.Logger
 	if o.Registerer != nil {
 		if err := o.Registerer.Register(g.metrics); err != nil {
 			return nil, err
@@ -114,8 +120,11 @@ func (g *Gateway) Close(ctx context.Context) error {
 func (g *Gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	e := provider.Find(r.URL.Path)
 	switch {
+	case g.crossOrigin(w, r):
+	case wantsWebSocket(r):
+		g.refuseWebSocket(w, r)
 	case headersHaveSecret(r.Header):
-		g.refuse(w, r, dialectOf(r), provider.BadRequest, "", secretInRequest)
+		g.refuse(w, r, dialectOf(r), provider.BadRequest, "", secretInHeader)
 	case r.Method == http.MethodGet && r.URL.Path == "/healthz":
 		w.WriteHeader(http.StatusOK)
 	case r.Method == http.MethodPost && e != nil && r.URL.Path == e.Path:
@@ -181,5 +190,6 @@ func (g *Gateway) refuse(w http.ResponseWriter, r *http.Request, d provider.Dial
 // answer sends an answer of the gateway's own.
 func (g *Gateway) answer(w http.ResponseWriter, resp *http.Response) {
 	g.metrics.refused.WithLabelValues(resp.Header.Get(client.HeaderCode)).Inc()
+	forAgent(resp)
 	relay(w, resp, false, nil)
 }

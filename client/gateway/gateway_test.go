@@ -228,7 +228,6 @@ func TestWhatCannotBeGovernedIsRefused(t *testing.T) {
 		header     []string
 	}{
 		{"/v1/chat/completions", `{"model":"a","model":"b"}`, 400, `both \"model\" and \"model\"`, nil},
-		{"/v1/chat/completions", `{"model":"a","messages":"` + secret + `"}`, 400, "key or token of Bursar's", nil},
 		{"/v1/chat/completions", `{"model":"a"}`, 400, "key or token of Bursar's", []string{"User-Agent", "me " + secret}},
 		{"/v1/chat/completions", `x`, 400, "not a JSON object", nil},
 		{"/v1/chat/completions", `x`, 400, "cannot be read", []string{"Content-Encoding", "gzip"}},

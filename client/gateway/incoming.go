@@ -47,10 +47,8 @@ func keyOf(r *http.Request) string {
 func (g *Gateway) readRequest(w http.ResponseWriter, r *http.Request, e *provider.Endpoint) (request *provider.Request, done func(), err error) {
 	body, taken, err := readBody(w, r, client.MaxBodyOf(e), &g.bodies)
 	done = func() { g.bodies.give(taken) }
-	if err == nil && hasSecret(body) {
-		err = badBody(secretInRequest)
-	}
 	if err == nil {
+		g.mask(body)
 		request, err = provider.ReadAs(e, r.Header.Get("Content-Type"), body)
 	}
 	return request, done, err

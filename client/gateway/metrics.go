@@ -13,6 +13,7 @@ import (
 // metrics are what an operator watches. No label comes from a request: models and keys are in the ledger.
 type metrics struct {
 	running   prometheus.Gauge
+	masked    prometheus.Counter
 	calls     *prometheus.CounterVec // by provider and status
 	refused   *prometheus.CounterVec // by code
 	first     *prometheus.HistogramVec
@@ -30,6 +31,7 @@ func newMetrics() *metrics {
 	}
 	m := &metrics{
 		running:   prometheus.NewGauge(prometheus.GaugeOpts{Name: "bursar_gateway_calls_running", Help: "Calls that providers are answering."}),
+		masked:    prometheus.NewCounter(prometheus.CounterOpts{Name: "bursar_gateway_masked_secrets_total", Help: "Keys and tokens of Bursar's that were masked in request bodies."}),
 		calls:     counter("calls_total", "Answers of providers by status; 0: none came.", "provider", "status"),
 		refused:   counter("refusals_total", "Calls that the gateway refused, by Bursar's code.", "code"),
 		tokens:    counter("tokens_total", "Tokens of calls that have ended.", "provider", "capability"),
@@ -42,7 +44,7 @@ func newMetrics() *metrics {
 			Buckets: []float64{.01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10, 30, 60, 120},
 		}, []string{"provider"}),
 	}
-	m.all = []prometheus.Collector{m.running, m.calls, m.refused, m.tokens, m.uncertain, m.unclear, m.hangups, m.untold, m.first}
+	m.all = []prometheus.Collector{m.running, m.masked, m.calls, m.refused, m.tokens, m.uncertain, m.unclear, m.hangups, m.untold, m.first}
 	return m
 }
 

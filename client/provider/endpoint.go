@@ -42,9 +42,14 @@ const (
 	countTokens
 )
 
+// compactPath is billed like a response, but the provider does not store it.
+const compactPath = "/v1/responses/compact"
+
 var endpoints = []*Endpoint{
 	{Path: "/v1/chat/completions", kind: chat},
 	{Path: "/v1/responses", kind: responses},
+	{Path: compactPath, kind: responses},
+	{Path: "/v1/responses/input_tokens", kind: countTokens, Free: true},
 	{Path: "/v1/completions", kind: completions},
 	{Path: "/v1/embeddings", kind: embeddings},
 	{Path: "/v1/moderations", kind: moderations, Free: true},

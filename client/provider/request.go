@@ -331,7 +331,9 @@ func (r *Request) where(value []byte) span {
 func (r *Request) part(s span) []byte { return r.body[s.start:s.end] }
 
 // Kept reports whether the provider keeps the answer, so that it can be asked for again by its id.
-func (r *Request) Kept() bool { return r.Endpoint.kind == responses && !r.forgotten }
+func (r *Request) Kept() bool {
+	return r.Endpoint.kind == responses && !r.forgotten && r.Endpoint.Path != compactPath
+}
 
 // Forget lets go of the body, which may be large. Body must not be called after it.
 func (r *Request) Forget() { r.body = nil }

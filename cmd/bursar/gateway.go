@@ -42,6 +42,7 @@ type gatewayCmd struct {
 type providerFlags struct {
 	Providers     string   `help:"YAML file of the AI companies that the gateway calls. Default: those whose OPENAI_API_KEY or ANTHROPIC_API_KEY is set, and a demo." placeholder:"FILE" type:"path"`
 	OutboundAllow []string `help:"Network that may be called although it is not public, as 10.0.0.0/8; repeatable." placeholder:"CIDR"`
+	callerFlags
 }
 
 // open returns the providers of the gateway at own, and the addresses that they may have.
@@ -71,6 +72,7 @@ func (*gatewayCmd) Help() string {
 // Validate implements kong's hook.
 func (c *gatewayCmd) Validate() error {
 	_, err := networks(c.OutboundAllow)
+	err = errors.Join(err, c.callerFlags.check())
 	if c.StopTimeout <= 0 || c.StopTimeout > maxStopTimeout {
 		err = errors.Join(err, fmt.Errorf("--stop-timeout %v: give more than 0 and at most %v", c.StopTimeout, maxStopTimeout))
 	}
@@ -159,6 +161,7 @@ func (c *gatewayCmd) options(log *slog.Logger) (o gateway.Options, err error) {
 	}
 	o.Logger, o.Registerer = log, prometheus.NewRegistry()
 	o.Providers, o.Allow, err = c.open(c.GatewayAddr, log)
+	o.Origins, o.Objects = c.GatewayOrigins, c.grants()
 	o.Sinks, _ = o.Providers.(gateway.Sinks)
 	return o, err
 }

@@ -203,7 +203,7 @@ func (c *serveCmd) gossipKey() ([]byte, error) {
 func (c *serveCmd) validateOutside() error {
 	_, err := c.outsideFlags.open()
 	_, wrong := networks(c.OutboundAllow)
-	return errors.Join(err, wrong)
+	return errors.Join(err, wrong, c.callerFlags.check())
 }
 
 func (c *serveCmd) validatePrices() error {
@@ -311,6 +311,7 @@ func (c *serveCmd) nodeConfig(log *slog.Logger) (node.NodeConfig, error) {
 	}
 	if c.GatewayAddr != "" {
 		config.Gateway.Addr = c.GatewayAddr
+		config.Gateway.Origins, config.Gateway.Objects = c.GatewayOrigins, c.grants()
 		if config.Gateway.Providers, _, err = c.providerFlags.open(c.GatewayAddr, log); err != nil {
 			return node.NodeConfig{}, err
 		}

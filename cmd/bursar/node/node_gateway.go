@@ -19,6 +19,8 @@ import (
 type gatewayConfig struct {
 	Addr      string // empty: the node has none
 	Providers gateway.Providers
+	Origins   []string
+	Objects   []gateway.ObjectGrant
 }
 
 // gatewayShare is the part of a drain's time, one n-th, in which running answers may end.
@@ -45,6 +47,7 @@ func (n *Node) openGateway() error {
 	providers := &ReplicatedProviders{Machine: n.Machine, Vault: n.Vault, Also: n.C.Gateway.Providers, Log: n.log}
 	s, err := serveGateway(n.gatewayPort, gateway.Options{
 		Client: c, Providers: providers, Sinks: providers, Allow: n.C.Outside.Allow, Dir: filepath.Join(n.C.DataDir, gatewayDir), Registerer: n.registry, Logger: n.log,
+		Origins: n.C.Gateway.Origins, Objects: n.C.Gateway.Objects,
 	})
 	if err != nil {
 		return fmt.Errorf("--gateway-addr: %w", err)

@@ -1,0 +1,104 @@
+package gateway
+
+import (
+	"bytes"
+	"encoding/json"
+	"io"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/client/provider"
+)
+
+// Some coding agents ignore X-Should-Retry, or hide the message of an ordinary refusal. Each gets the form
+// that it shows at once. Bursar-Code is the same in every form.
+
+// forAgent changes a refusal of the gateway's own to suit the client that it is for.
+func forAgent(resp *http.Response) {
+	switch r := resp.Request; {
+	case r == nil:
+	case isCodex(r.Header):
+		forCodex(resp)
+	case strings.HasPrefix(r.UserAgent(), "opencode/") || r.Header.Get("X-Opencode-Session-Id") != "":
+		forOpencode(resp)
+	}
+}
+
+func isCodex(h http.Header) bool {
+	return strings.HasPrefix(strings.ToLower(h.Get("Originator")), "codex") || h.Get("X-Codex-Turn-Metadata") != ""
+}
+
+// isFinal reports whether a retry cannot help.
+func isFinal(resp *http.Response) bool { return resp.Header.Get("X-Should-Retry") == "false" }
+
+// forCodex deals with 429, whose message Codex never shows. A spent budget goes as a usage limit, for which
+// it shows a header. A rate limit goes as 503, which it retries and then shows.
+func forCodex(resp *http.Response) {
+	if resp.StatusCode != http.StatusTooManyRequests {
+		return
+	}
+	if !isFinal(resp) {
+		resp.StatusCode = http.StatusServiceUnavailable
+		return
+	}
+	rewriteError(resp, func(e map[string]any) {
+		message, _ := e["message"].(string)
+		resp.Header.Set("X-Codex-Promo-Message", strings.TrimSuffix(printable(message), ".")) // it goes on after a comma
+		e["type"] = "usage_limit_reached"
+		if at, err := time.Parse(time.RFC3339, resp.Header.Get(client.HeaderResetsAt)); err == nil {
+			e["resets_at"] = at.Unix()
+		}
+	})
+}
+
+// printable returns s in printable ASCII. Codex drops a header that has anything else.
+func printable(s string) string {
+	return strings.Map(func(r rune) rune {
+		if r < ' ' || r > '~' {
+			return '?'
+		}
+		return r
+	}, s)
+}
+
+// forOpencode keeps opencode from waiting. It retries every 429 and 404, and any error whose text has
+// "rate_limit" or digits such as 500, which an amount may have. Those retries take no time.
+func forOpencode(resp *http.Response) {
+	if isFinal(resp) && resp.StatusCode == http.StatusTooManyRequests {
+		resp.StatusCode = http.StatusPaymentRequired
+		rewriteError(resp, func(e map[string]any) {
+			if e["type"] == "rate_limit_error" {
+				e["type"] = "billing_error"
+			}
+		})
+	}
+	if resp.StatusCode/100 == 4 && resp.StatusCode != http.StatusTooManyRequests {
+		resp.Header.Set("Retry-After-Ms", "0")
+	}
+}
+
+// rewriteError changes the error object of a refusal, if its body has one.
+func rewriteError(resp *http.Response, change func(e map[string]any)) {
+	body, _ := io.ReadAll(resp.Body) // it is in memory
+	var whole map[string]any
+	if json.Unmarshal(body, &whole) == nil {
+		if e, ok := whole["error"].(map[string]any); ok {
+			change(e)
+			body, _ = json.Marshal(whole) // what was read can be written
+		}
+	}
+	resp.Body, resp.ContentLength = io.NopCloser(bytes.NewReader(body)), int64(len(body))
+}
+
+func wantsWebSocket(r *http.Request) bool {
+	return strings.EqualFold(r.Header.Get("Upgrade"), "websocket")
+}
+
+// refuseWebSocket answers 426, at which Codex falls back to HTTP at once.
+func (g *Gateway) refuseWebSocket(w http.ResponseWriter, r *http.Request) {
+	resp := client.Refusal(r, dialectOf(r), provider.NotFound, "", "Bursar's gateway does not serve WebSockets, because it cannot price them. Use HTTP.")
+	resp.StatusCode = http.StatusUpgradeRequired
+	g.answer(w, resp)
+}

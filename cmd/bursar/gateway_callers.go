@@ -1,0 +1,37 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/bursar-dev/bursar/client/gateway"
+)
+
+// callerFlags say what a gateway's callers may reach.
+type callerFlags struct {
+	GatewayOrigins []string `help:"Web origin whose pages may call the gateway, as https://app.example.com; repeatable. Default: all." placeholder:"ORIGIN"`
+	GatewayObjects []string `help:"Lets an account use a file, vector store or other object that was made at a shared provider without the gateway, as acme=vs_123. The account may be *, and the id may end with *; repeatable." placeholder:"ACCOUNT=ID"`
+}
+
+func (f *callerFlags) check() (all error) {
+	for _, origin := range f.GatewayOrigins {
+		if err := gateway.CheckOrigin(origin); err != nil {
+			all = errors.Join(all, fmt.Errorf("--gateway-origins: %w", err))
+		}
+	}
+	for _, text := range f.GatewayObjects {
+		if _, err := gateway.ParseObjectGrant(text); err != nil {
+			all = errors.Join(all, fmt.Errorf("--gateway-objects: %w", err))
+		}
+	}
+	return all
+}
+
+// grants returns --gateway-objects, which check has accepted.
+func (f *callerFlags) grants() (all []gateway.ObjectGrant) {
+	for _, text := range f.GatewayObjects {
+		g, _ := gateway.ParseObjectGrant(text)
+		all = append(all, g)
+	}
+	return all
+}
