@@ -30,6 +30,10 @@ func (a *api) askCheck(ctx context.Context, in *askInput) (*answer[client.CheckR
 		return nil, err
 	}
 	call := &enforcer.Call{Account: []byte(in.Account), Model: []byte(in.Body.Model), Member: []byte(in.Body.Member)}
+	var err error
+	if call.Subjects, err = fsm.NewSubjects(in.Body.Subjects); err != nil {
+		return nil, err
+	}
 	if in.Body.IP != "" {
 		ip, err := netip.ParseAddr(in.Body.IP)
 		if err != nil {

@@ -43,6 +43,7 @@ type listLedgerInput struct {
 	Key          string    `query:"key"`
 	Model        string    `query:"model" doc:"only events of this model, or with a part of it"`
 	Member       string    `query:"member"`
+	Subject      string    `query:"subject" doc:"only events with this subject, as end_user:u-17"`
 	Capability   string    `query:"capability" doc:"only events that used this capability"`
 	EventID      string    `query:"event_id"`
 	From         time.Time `query:"from" doc:"only events at or after this time"`
@@ -59,8 +60,11 @@ type listLedgerInput struct {
 // filter converts the parameters for the store.
 func (in *listLedgerInput) filter() (fsm.LedgerFilter, error) {
 	f := fsm.LedgerFilter{
-		Entity: in.Entity, Model: in.Model, Key: in.Key, Member: in.Member, Capability: in.Capability, EventID: in.EventID,
+		Entity: in.Entity, Model: in.Model, Key: in.Key, Member: in.Member, Subject: in.Subject, Capability: in.Capability, EventID: in.EventID,
 		Unattributed: in.Unattributed, Unpriced: in.Unpriced, Uncertain: in.Uncertain, Basis: in.Basis, OldestFirst: in.Order == "asc",
+	}
+	if err := fsm.CheckSubjectFilter(in.Subject); err != nil {
+		return f, err
 	}
 	var err error
 	f.From, f.To, err = span(in.From, in.To)
@@ -196,7 +200,7 @@ func wireLine(l *fsm.Line, names *lineNames) client.LedgerLine {
 		ServiceTier: e.Tier.String(), Basis: e.Basis.String(),
 		At: moment(e.At), ReceivedAt: moment(e.ReceivedAt), SettledAt: moment(l.Settled), Node: names.names[e.Node], NodeNumber: int(e.Node), Index: l.Index,
 		Reservation: orNull(e.Reservation), Overage: l.Overage, Late: l.Late, Unattributed: e.Unattributed, Metadata: metadata,
-		Correction: orNull(l.Correction), Reason: l.Reason,
+		Correction: orNull(l.Correction), Reason: l.Reason, Subjects: e.Subjects.Map(),
 		Charges: names.charges(e.Charges), BodyHash: hex.EncodeToString(e.Hash[:]),
 	}
 	if l.Hash != ([32]byte{}) {

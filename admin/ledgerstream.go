@@ -75,7 +75,7 @@ func newCSVWriter(w io.Writer) *csvWriter {
 	c.row = append(c.row, csvUsage...)
 	c.row = append(c.row, "usage", "price_version", "price_model", "price_terms", "service_tier", "basis", "unpriced", "at", "received_at", "settled_at", "node", "index", "reservation", "overage", "late", "unattributed", "metadata",
 		"corrects", "correction", "reason", "node_number", "charges", "body_hash", "hash",
-		"price_source", "price_revision", "requested_model", "conditions", "cost_stated", "parts", "uncertain", "provider_usage")
+		"price_source", "price_revision", "requested_model", "conditions", "cost_stated", "parts", "uncertain", "provider_usage", "subjects")
 	c.csv.Write(c.row) // the writer keeps an error until flush
 	return c
 }
@@ -119,7 +119,7 @@ func (c *csvWriter) write(l *client.LedgerLine) error {
 		strconv.FormatBool(l.Overage), strconv.FormatBool(l.Late), strconv.FormatBool(l.Unattributed), string(metadata),
 		corrects, orEmpty(l.Correction), l.Reason, strconv.Itoa(l.NodeNumber), string(charges), l.BodyHash, orEmpty(l.Hash))
 	c.row = append(c.row, l.PriceSource, strconv.FormatUint(l.PriceRevision, 10), l.RequestedModel, csvJSON(l.Conditions), strconv.FormatBool(l.CostStated),
-		csvJSON(l.Parts), csvJSON(l.Uncertain), csvJSON(l.ProviderUsage))
+		csvJSON(l.Parts), csvJSON(l.Uncertain), csvJSON(l.ProviderUsage), csvJSON(l.Subjects))
 	return c.csv.Write(c.row)
 }
 

@@ -19,13 +19,14 @@ func (a *api) usageRoutes() {
 
 type sumUsageInput struct {
 	Account    string    `path:"account"`
-	GroupBy    []string  `query:"group_by" enum:"entity,entity_type,key,member,model,capability" doc:"one of entity, entity_type, key and member, with or without model and capability; nothing: the account's total. Events without a member or a key are in no group by it, and entities that were never provisioned in none by type"`
+	GroupBy    []string  `query:"group_by" doc:"one of entity, entity_type, key, member and subject:NAME, with or without model and capability; nothing: the account's total. Events without a member, a key or the subject are in no group by it, and entities that were never provisioned in none by type"`
 	Bucket     string    `query:"bucket" enum:"minute,hour,day,month" default:"day" doc:"in the account's time zone. Minutes are added up from at most 250,000 lines of at most 25 hours; without from, of the last hour"`
 	From       time.Time `query:"from" doc:"only buckets that begin at or after this time"`
 	To         time.Time `query:"to" doc:"only buckets that begin before this time"`
 	Entity     string    `query:"entity" doc:"only events charged to this entity; grouped by entity: only it and what hangs below it"`
 	EntityType string    `query:"entity_type"`
 	Member     string    `query:"member"`
+	Subject    string    `query:"subject" doc:"only events with this subject, as end_user:u-17"`
 	Model      string    `query:"model"`
 	Capability string    `query:"capability"`
 	Limit      int       `query:"limit" minimum:"1" maximum:"1000" default:"100"`
@@ -49,7 +50,7 @@ func (a *api) sumUsage(ctx context.Context, in *sumUsageInput) (*answer[client.L
 	}
 	q := fsm.UsageQuery{
 		Bucket: fsm.Bucket(in.Bucket), From: from, To: to, Entity: in.Entity, EntityType: in.EntityType,
-		Member: in.Member, Model: in.Model, Capability: in.Capability, After: in.After, Limit: in.Limit,
+		Member: in.Member, Subject: in.Subject, Model: in.Model, Capability: in.Capability, After: in.After, Limit: in.Limit,
 	}
 	for _, d := range in.GroupBy {
 		q.GroupBy = append(q.GroupBy, fsm.Dimension(d))
@@ -109,6 +110,9 @@ func wireUsage(r *fsm.UsageRow, by []fsm.Dimension) client.UsageSum {
 		fsm.ByModel: r.Model, fsm.ByCapability: r.Capability,
 	}
 	for _, d := range by {
+		if _, ok := d.Subject(); ok {
+			values[d] = r.Subject
+		}
 		out.Group[string(d)] = orNull(values[d])
 	}
 	for _, u := range r.Usage {

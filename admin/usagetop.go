@@ -23,7 +23,7 @@ func (a *api) usageTopRoutes() {
 
 type topUsageInput struct {
 	Account    string    `path:"account"`
-	GroupBy    string    `query:"group_by" enum:"entity,entity_type,key,member,model" default:"model"`
+	GroupBy    string    `query:"group_by" pattern:"^(entity|entity_type|key|member|model|subject:.*)$" patternDescription:"entity, entity_type, key, member, model or subject:NAME" default:"model" doc:"entity, entity_type, key, member, model or subject:NAME"`
 	Capability string    `query:"capability" default:"usd" doc:"by which groups are ranked, and of which the series is"`
 	Bucket     string    `query:"bucket" enum:"none,minute,hour,day,month" default:"none" doc:"of the series, in the account's time zone. With minute, from and to select whole minutes, within the bounds of …/usage"`
 	From       time.Time `query:"from" doc:"whole hours that begin at or after this time"`
@@ -31,6 +31,7 @@ type topUsageInput struct {
 	Entity     string    `query:"entity" doc:"as in …/usage"`
 	EntityType string    `query:"entity_type" doc:"as in …/usage"`
 	Member     string    `query:"member"`
+	Subject    string    `query:"subject" doc:"only events with this subject, as end_user:u-17"`
 	Model      string    `query:"model"`
 	Limit      int       `query:"limit" minimum:"1" maximum:"50" default:"10"`
 }
@@ -41,7 +42,7 @@ func (a *api) topUsage(ctx context.Context, in *topUsageInput) (*answer[client.T
 		return nil, err
 	}
 	r := &ranking{capability: in.Capability, by: fsm.Dimension(in.GroupBy), groups: map[string]*client.TopItem{},
-		query: fsm.UsageQuery{Entity: in.Entity, EntityType: in.EntityType, Member: in.Member, Model: in.Model, Limit: fsm.MaxPage}}
+		query: fsm.UsageQuery{Entity: in.Entity, EntityType: in.EntityType, Member: in.Member, Subject: in.Subject, Model: in.Model, Limit: fsm.MaxPage}}
 	out := &answer[client.Top]{}
 	if r.zone, out.Index, err = a.accountZone(in.Account); err != nil {
 		return nil, err
@@ -168,9 +169,12 @@ func (source usageSource) each(ctx context.Context, spans []usageSpan, q fsm.Usa
 	return nil
 }
 
-// rank adds up every group and the total, and keeps the first of them.
-func (r *ranking) rank(ctx context.Context, limit int) error {
-	err := r.source.each(ctx, r.spans, r.grouped(), func(row *fsm.UsageRow) error {
+// sumGroups adds up at least the groups that rank first, and returns how many there are in all.
+func (r *ranking) sumGroups(ctx context.Context, limit int) (groups int, err error) {
+	if _, ok := r.by.Subject(); ok {
+		return r.sumLeadingSubjects(ctx, limit, maxSubjectsHeld)
+	}
+	err = r.source.each(ctx, r.spans, r.grouped(), func(row *fsm.UsageRow) error {
 		id := cmp.Or(row.Entity, row.EntityType, row.Key, row.Member, row.Model)
 		g := r.groups[id]
 		if g == nil {
@@ -182,6 +186,12 @@ func (r *ranking) rank(ctx context.Context, limit int) error {
 		}
 		return addUsage(g, row)
 	})
+	return len(r.groups), err
+}
+
+// rank adds up the groups and the total, and keeps the first of them.
+func (r *ranking) rank(ctx context.Context, limit int) error {
+	groups, err := r.sumGroups(ctx, limit)
 	if err != nil {
 		return err
 	}
@@ -196,7 +206,7 @@ func (r *ranking) rank(ctx context.Context, limit int) error {
 	slices.SortFunc(items, func(a, b client.TopItem) int {
 		return cmp.Or(cmp.Compare(b.Usage[r.capability], a.Usage[r.capability]), cmp.Compare(b.Events, a.Events), cmp.Compare(orEmpty(a.ID), orEmpty(b.ID)))
 	})
-	r.top.Groups, r.top.Items = len(items), items[:min(limit, len(items)):min(limit, len(items))]
+	r.top.Groups, r.top.Items = groups, items[:min(limit, len(items)):min(limit, len(items))]
 	r.top.Rest = client.TopItem{Usage: map[string]int64{}, Events: r.top.Total.Events}
 	for _, g := range r.top.Items {
 		r.top.Rest.Events = max(0, r.top.Rest.Events-g.Events)
@@ -283,6 +293,10 @@ func (r *ranking) whole() fsm.UsageQuery {
 // only narrows the query to one group.
 func (r *ranking) only(id string) fsm.UsageQuery {
 	q := r.query
+	if name, ok := r.by.Subject(); ok {
+		q.Subject = name + ":" + id
+		return q
+	}
 	switch r.by {
 	case fsm.ByEntityType:
 		q.EntityType = id
@@ -301,12 +315,25 @@ func addUsage(g *client.TopItem, row *fsm.UsageRow) error {
 	g.Events += row.Events
 	for _, u := range row.Usage {
 		sum := g.Usage[u.Capability]
-		if u.Amount > 0 && sum > math.MaxInt64-u.Amount || u.Amount < 0 && sum < math.MinInt64-u.Amount {
-			return conflict("the sum of %s is beyond the largest integer; ask for a shorter span", u.Capability)
+		if !addExactly(&sum, u.Amount) {
+			return errSumTooLarge(u.Capability)
 		}
-		g.Usage[u.Capability] = sum + u.Amount
+		g.Usage[u.Capability] = sum
 	}
 	return nil
+}
+
+// addExactly adds to a sum, unless the result would not fit.
+func addExactly(sum *int64, amount int64) bool {
+	if amount > 0 && *sum > math.MaxInt64-amount || amount < 0 && *sum < math.MinInt64-amount {
+		return false
+	}
+	*sum += amount
+	return true
+}
+
+func errSumTooLarge(capability string) error {
+	return conflict("the sum of %s is beyond the largest integer; ask for a shorter span", capability)
 }
 
 // less subtracts a part from what is left, which does not go below zero.

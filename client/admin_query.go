@@ -63,7 +63,8 @@ type LedgerFilter struct {
 	Unpriced     bool   // only events without a price for the model or a part of the usage
 	Basis        string // only events whose amounts are known in this way: BasisTold, BasisCounted or BasisHeld
 	OldestFirst  bool
-	Uncertain    bool // only events whose cost may be wrong
+	Uncertain    bool   // only events whose cost may be wrong
+	Subject      string // only events with this subject, as "end_user:u-17"
 }
 
 func (f LedgerFilter) query() url.Values {
@@ -72,6 +73,7 @@ func (f LedgerFilter) query() url.Values {
 	setText(q, "key", f.Key)
 	setText(q, "model", f.Model)
 	setText(q, "member", f.Member)
+	setText(q, "subject", f.Subject)
 	setText(q, "capability", f.Capability)
 	setText(q, "event_id", f.EventID)
 	setTime(q, "from", f.From)
@@ -100,13 +102,14 @@ func (a *Admin) Ledger(ctx context.Context, account string, f LedgerFilter) iter
 // UsageFilter selects what Usage sums. Zero fields match all.
 type UsageFilter struct {
 	Bucket     string    // minute, hour, day (if empty) or month, in the account's time zone
-	GroupBy    []string  // one of entity, entity_type, key and member; model; capability
+	GroupBy    []string  // one of entity, entity_type, key, member and subject:NAME; model; capability
 	From, To   time.Time // start of the buckets; To is exclusive
 	Entity     string    // the entity; grouped by entity, also everything below it
 	EntityType string
 	Member     string
 	Model      string
 	Capability string
+	Subject    string // as "end_user:u-17"
 }
 
 func (f UsageFilter) query() url.Values {
@@ -118,6 +121,7 @@ func (f UsageFilter) query() url.Values {
 	setText(q, "entity", f.Entity)
 	setText(q, "entity_type", f.EntityType)
 	setText(q, "member", f.Member)
+	setText(q, "subject", f.Subject)
 	setText(q, "model", f.Model)
 	setText(q, "capability", f.Capability)
 	return q

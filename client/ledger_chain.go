@@ -65,11 +65,7 @@ func (l *LedgerLine) chainHash(prev string, withBasis bool) (string, error) {
 	c.flag(l.Overage)
 	c.flag(l.Late)
 	c.flag(l.Unattributed)
-	c.number(int64(len(l.Metadata)))
-	for _, name := range slices.Sorted(maps.Keys(l.Metadata)) {
-		c.text(name)
-		c.text(l.Metadata[name])
-	}
+	c.pairs(l.Metadata)
 	c.number(int64(len(l.Charges)))
 	for _, charge := range l.Charges {
 		c.number(int64(charge.AssignmentNumber))
@@ -86,6 +82,10 @@ func (l *LedgerLine) chainHash(prev string, withBasis bool) (string, error) {
 	c.optional(l.Correction)
 	c.text(l.Reason)
 	c.billing(l)
+	if len(l.Subjects) > 0 {
+		c.number(-1)
+		c.pairs(l.Subjects)
+	}
 	sum := sha256.Sum256(c)
 	return hex.EncodeToString(sum[:]), nil
 }
@@ -100,6 +100,14 @@ func decodeHash(s string) ([]byte, error) {
 
 // content collects what a hash covers.
 type content []byte
+
+func (c *content) pairs(m map[string]string) {
+	c.number(int64(len(m)))
+	for _, name := range slices.Sorted(maps.Keys(m)) {
+		c.text(name)
+		c.text(m[name])
+	}
+}
 
 // billing adds the fields that few lines have, if the line has any of them.
 func (c *content) billing(l *LedgerLine) {

@@ -223,6 +223,7 @@ type LedgerLine struct {
 	CostStated     bool          `json:"cost_stated,omitempty"`     // usd is what the provider said
 	Uncertain      []string      `json:"uncertain,omitempty"`       // why usd may be wrong
 	ProviderUsage  ProviderUsage `json:"provider_usage,omitempty"`  // of an uncertain line
+	Subjects       Subjects      `json:"subjects,omitempty"`
 }
 
 // LedgerCharge is what a line has charged one budget.

@@ -147,6 +147,7 @@ type Trial struct {
 	Model    string   `json:"model,omitempty"`
 	IP       string   `json:"ip,omitempty"`
 	Member   string   `json:"member,omitempty"`
+	Subjects Subjects `json:"subjects,omitempty"`
 }
 
 // RefusalFilter narrows Refusals. Zero fields match all.

@@ -17,6 +17,7 @@ func aged(t fataler, n int) *desk {
 			e := Event{Account: "acme", ID: fmt.Sprintf("evt-%d-%d", month, i), Node: 1, At: d.now, ReceivedAt: d.now,
 				Chain: []string{"a", "p", "o", "acme"}, Model: fmt.Sprintf("model-%d", month), Usage: []Quantity{{CapRequests, 1}}}
 			copy(e.Hash[:], e.ID)
+			e.Subjects = fmt.Appendf(nil, "end_user:u-%d\n", i%5)
 			d.must(Reconcile{Parts: []Part{{Node: 1, Events: []Event{e}}}})
 			d.now += 1000
 		}

@@ -19,6 +19,7 @@ import (
 //	          tree was when the events were accepted, and the root's row is the account's total
 //	type      every entity type in the chain; an event counts once, however many entities of the type it has
 //	member    the event's member, if it has one
+//	subject   each of its subjects, as name:value
 //
 // An event in a tree of five levels adds to about a dozen rows for each length of bucket, but each
 // row is written once for a whole batch. Rows that are being added to are kept decoded (rollups).
@@ -45,9 +46,10 @@ var buckets = [...]struct {
 
 // The dimensions, as bytes in a key.
 const (
-	dimEntity = 'e'
-	dimType   = 't'
-	dimMember = 'm'
+	dimEntity  = 'e'
+	dimType    = 't'
+	dimMember  = 'm'
+	dimSubject = 's'
 )
 
 // rollup is one row. A sum has 128 bits, because a few lines of up to MaxAmount each need more than

@@ -7,6 +7,7 @@ import (
 	"iter"
 	"maps"
 	"slices"
+	"strings"
 	"unicode"
 	"unicode/utf8"
 	"unsafe"
@@ -179,6 +180,31 @@ func (s Subjects) Valid() bool {
 		last, size, n = name, size+len(name)+len(value)+2, n+1
 	}
 	return size == len(s) && n <= MaxSubjects
+}
+
+// has reports whether s has a subject, given as "name:value".
+func (s Subjects) has(pair string) bool {
+	name, _, _ := strings.Cut(pair, ":")
+	return pair != "" && string(s.Pair(name)) == pair
+}
+
+// CheckSubjectFilter returns what is wrong with the "name:value" that a query has in its field subject,
+// or nil. The empty text is no filter.
+func CheckSubjectFilter(pair string) error {
+	name, value, whole := strings.Cut(pair, ":")
+	if pair == "" {
+		return nil
+	}
+	if !whole {
+		return invalid("subject", "must be a name and a value, such as end_user:u-17")
+	}
+	if name == SubjectMember {
+		return invalid("subject", "names the built-in subject member: use the filter member")
+	}
+	if err := checkSubject([]byte(name), []byte(value)); err != nil {
+		return invalid("subject", "%v", err)
+	}
+	return nil
 }
 
 // subjectsIn returns the subjects that a text has, in its memory. They have no spare capacity, so With

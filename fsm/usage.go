@@ -1,9 +1,11 @@
 package fsm
 
 import (
+	"cmp"
 	"encoding/base64"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/cockroachdb/pebble/v2"
 
@@ -13,8 +15,8 @@ import (
 // Dimension is what usage can be grouped by.
 type Dimension string
 
-// The dimensions of a usage query. Only one of ByEntity, ByEntityType and ByMember can be used at a
-// time. ByModel and ByCapability go with each of them.
+// The dimensions of a usage query. Only one of ByEntity, ByEntityType, ByMember and BySubject can be used
+// at a time. ByModel and ByCapability go with each of them.
 const (
 	ByEntity     Dimension = "entity"
 	ByEntityType Dimension = "entity_type"
@@ -24,6 +26,16 @@ const (
 	ByCapability Dimension = "capability"
 )
 
+const bySubjectPrefix = "subject:"
+
+// BySubject is the dimension of the values of one subject.
+func BySubject(name string) Dimension { return Dimension(bySubjectPrefix + name) }
+
+// Subject returns the name that was given to BySubject. ok is false for every other dimension.
+func (d Dimension) Subject() (name string, ok bool) {
+	return strings.CutPrefix(string(d), bySubjectPrefix)
+}
+
 // UsageQuery asks for sums of an account's ledger lines. Zero fields match all.
 type UsageQuery struct {
 	Bucket     Bucket
@@ -32,6 +44,7 @@ type UsageQuery struct {
 	Entity     string // only events with this entity in their chain; grouped by entity: only the entity and what is below it now
 	EntityType string // grouped by entity: only entities of this type
 	Member     string
+	Subject    string // name:value
 	Model      string
 	Capability string
 	After      string // next of the page before
@@ -45,6 +58,7 @@ type UsageRow struct {
 	EntityType string
 	Key        string
 	Member     string
+	Subject    string // its value
 	Model      string
 	Capability string
 	Usage      []Quantity // ascending by capability
@@ -60,6 +74,7 @@ type usageScan struct {
 	bucket    byte
 	dimension byte
 	value     string // the only value, or "" for all
+	stem      string // what the values begin with: the name of a subject and a colon
 	byValue   bool   // each value is a group of its own
 	byModel   bool
 	byCap     bool
@@ -111,8 +126,15 @@ func (s *usageScan) plan() error {
 	q := s.q
 	by := func(d Dimension) bool { return slices.Contains(q.GroupBy, d) }
 	for _, d := range q.GroupBy {
-		if !slices.Contains([]Dimension{ByEntity, ByEntityType, ByKey, ByMember, ByModel, ByCapability}, d) {
-			return invalid("group_by", "is %q; choose entity, entity_type, key, member, model or capability", d)
+		if name, ok := d.Subject(); ok {
+			if name == SubjectMember {
+				return invalid("group_by", "is %q, which is built in; choose member", d)
+			}
+			if err := CheckSubjectName(name); err != nil {
+				return invalid("group_by", "has a subject, which %v", err)
+			}
+		} else if !slices.Contains([]Dimension{ByEntity, ByEntityType, ByKey, ByMember, ByModel, ByCapability}, d) {
+			return invalid("group_by", "is %q; choose entity, entity_type, key, member, subject:NAME, model or capability", d)
 		}
 	}
 	s.byModel, s.byCap = by(ByModel), by(ByCapability)
@@ -126,15 +148,22 @@ func (s *usageScan) plan() error {
 			s.dimension = dimType
 		case ByMember:
 			s.dimension = dimMember
-		default:
+		case ByModel, ByCapability:
 			continue
+		default:
+			name, _ := d.Subject()
+			s.dimension, s.stem = dimSubject, name+":"
 		}
 		s.value, s.byValue = "", true
 		chosen++
 	}
 	switch {
 	case chosen > 1:
-		return invalid("group_by", "can have one of entity, entity_type, key and member; drill down with the ledger")
+		return invalid("group_by", "can have one of entity, entity_type, key, member and subject:NAME; drill down with the ledger")
+	case s.dimension == dimSubject || q.Subject != "":
+		if err := s.planSubject(); err != nil {
+			return err
+		}
 	case s.byValue && by(ByMember):
 		s.value = q.Member
 	case q.Member != "" && (s.byValue || q.Entity != ""):
@@ -159,6 +188,24 @@ func (s *usageScan) plan() error {
 	return nil
 }
 
+// planSubject is plan for a query that groups or filters by a subject.
+func (s *usageScan) planSubject() error {
+	q := s.q
+	if err := CheckSubjectFilter(q.Subject); err != nil {
+		return err
+	}
+	if q.Entity != "" || q.EntityType != "" || q.Member != "" || s.byValue && s.dimension != dimSubject || q.Subject != "" && !strings.HasPrefix(q.Subject, s.stem) {
+		return invalid("subject", "does not go with an entity, entity type, key, member or another subject in sums; drill down with the ledger")
+	}
+	s.dimension, s.value = dimSubject, q.Subject
+	return nil
+}
+
+// reads reports whether rows of a value belong to the scan.
+func (s *usageScan) reads(value string) bool {
+	return (s.value == "" || value == s.value) && strings.HasPrefix(value, s.stem)
+}
+
 // walk sums the rows in [from, to), group by group. It returns where the next page begins.
 func (s *usageScan) walk(db pebble.Reader, prefix, from, to []byte) (next string, err error) {
 	it, err := db.NewIter(&pebble.IterOptions{LowerBound: from, UpperBound: to})
@@ -179,11 +226,12 @@ func (s *usageScan) walk(db pebble.Reader, prefix, from, to []byte) (next string
 		if !whole {
 			return "", fmt.Errorf("key %q: %w", it.Key(), errRollup)
 		}
-		if s.value != "" && value != s.value { // the next row of the value, in this bucket or the next one
-			if value > s.value {
+		if !s.reads(value) { // the next row that does, in this bucket or the next one
+			first := cmp.Or(s.value, s.stem)
+			if value > first {
 				start++
 			}
-			ok = it.SeekGE(appendRollupRow(slices.Clone(prefix), start, s.value, ""))
+			ok = it.SeekGE(appendRollupRow(slices.Clone(prefix), start, first, ""))
 			continue
 		}
 		if !s.sameGroup(start, value, model) {
@@ -265,6 +313,8 @@ func (s *usageScan) close() error {
 			group.EntityType = s.at.Entity
 		case s.dimension == dimMember:
 			group.Member = s.at.Entity
+		case s.dimension == dimSubject:
+			group.Subject = s.at.Entity[len(s.stem):]
 		case slices.Contains(s.q.GroupBy, ByKey):
 			group.Key = s.at.Entity
 		default:

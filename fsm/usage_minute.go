@@ -41,7 +41,7 @@ func (a minuteRow) compare(b minuteRow) int {
 	return cmp.Or(cmp.Compare(a.start, b.start), cmp.Compare(a.value, b.value), cmp.Compare(a.model, b.model))
 }
 
-// Minutes reads the lines that q selects by time, entity, member and model. The result answers q,
+// Minutes reads the lines that q selects by time, entity, member, subject and model. The result answers q,
 // the other queries, and narrower ones. An entity counts under the type that it has now. Errors:
 // *Error with CodeInvalid for a wrong query or one beyond the bounds, CodeConflict if retention has
 // dropped lines of that time.
@@ -63,7 +63,7 @@ func (m *Machine) Minutes(ctx context.Context, account string, q UsageQuery, oth
 		return nil, err
 	}
 	up := func(at int64) int64 { return (at + minuteMS - 1) / minuteMS * minuteMS }
-	f := LedgerFilter{Entity: q.Entity, Member: q.Member, Model: q.Model, From: max(up(q.From), last.start), To: up(q.To), OldestFirst: true}
+	f := LedgerFilter{Entity: q.Entity, Member: q.Member, Subject: q.Subject, Model: q.Model, From: max(up(q.From), last.start), To: up(q.To), OldestFirst: true}
 	if err := x.read(ctx, f); err != nil {
 		return nil, err
 	}
@@ -98,6 +98,9 @@ func (x *Minutes) read(ctx context.Context, f LedgerFilter) error {
 				x.add(e, events, dimEntity, e.Chain...)
 				x.add(e, events, dimType, kinds...)
 				x.add(e, events, dimMember, e.Member)
+				for pair := range e.Subjects.Pairs() {
+					x.add(e, events, dimSubject, view(pair))
+				}
 			})
 		}
 		if read += len(lines); read > maxMinuteLines || len(x.rows) > maxMinuteRows {
@@ -125,7 +128,7 @@ func (x *Minutes) add(e *Event, events int64, dimension byte, values ...string) 
 
 // answers reports whether a scan reads the row.
 func (a minuteRow) answers(s *usageScan) bool {
-	return a.dimension == s.dimension && (s.value == "" || a.value == s.value)
+	return a.dimension == s.dimension && s.reads(a.value)
 }
 
 // Usage is Machine.Usage for all the minutes that were read.

@@ -147,6 +147,9 @@ func (c *sumCheck) share(e *Event, events int64) {
 		if e.Member != "" {
 			c.add(buckets[i].code, dimMember, span.start, e.Member, e, events)
 		}
+		for pair := range e.Subjects.Pairs() {
+			c.add(buckets[i].code, dimSubject, span.start, view(pair), e, events)
+		}
 	}
 }
 
@@ -316,7 +319,7 @@ func (c *sumCheck) name(key []byte) string {
 			bucket = b.bucket
 		}
 	}
-	dimension := map[byte]Dimension{dimEntity: ByEntity, dimType: ByEntityType, dimMember: ByMember}[key[n-1]]
+	dimension := map[byte]Dimension{dimEntity: ByEntity, dimType: ByEntityType, dimMember: ByMember, dimSubject: "subject"}[key[n-1]]
 	return fmt.Sprintf("the %s of %s by %s %q, model %q", bucket, timestamp(start), dimension, value, model)
 }
 

@@ -61,6 +61,7 @@ type Row struct {
 	Parts         []Part            `parquet:"parts,list"`
 	Uncertain     []string          `parquet:"uncertain,list,dict"`
 	ProviderUsage map[string]string `parquet:"provider_usage"` // exact: as text
+	Subjects      map[string]string `parquet:"subjects"`
 }
 
 // Conditions are what chose a price besides the model and the service tier.
@@ -115,7 +116,7 @@ func rowOf(l *client.LedgerLine) Row {
 	}
 	r := Row{
 		Seq: int64(l.Seq), EventID: l.EventID, Kind: l.Kind, Account: l.Account, Entities: l.Entities, Chain: l.Chain,
-		Key: l.Key, Member: l.Member, Model: l.Model,
+		Key: l.Key, Member: l.Member, Subjects: l.Subjects, Model: l.Model,
 		Requests: used("requests"), InputTokens: used("input_tokens"), OutputTokens: used("output_tokens"),
 		CachedTokens: used("cached_tokens"), Tokens: used("tokens"), USD: used("usd"), Usage: l.Usage,
 		PriceVersion: l.PriceVersion, PriceModel: l.PriceModel, ServiceTier: l.ServiceTier, Basis: l.Basis, Unpriced: l.Unpriced,
@@ -174,6 +175,9 @@ func (r *Row) size() int {
 	}
 	for k, v := range r.Metadata {
 		n += len(k) + len(v)
+	}
+	for name, value := range r.Subjects {
+		n += len(name) + len(value)
 	}
 	for _, s := range []*string{r.Key, r.Member, r.Model, r.Reservation, r.Correction} {
 		if s != nil {

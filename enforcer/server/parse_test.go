@@ -21,7 +21,7 @@ func summary(p *requestParser, c *enforcer.Call, err error) string {
 	if len(p.problems) > 0 {
 		return fmt.Sprint("problems ", p.problems)
 	}
-	return fmt.Sprintf("%q %q %v %q %q %v %q %d %v", c.Account, c.Entities, c.Usage, c.Key, c.Model, c.Tier, c.Member, c.ReserveTTL, c.Explain)
+	return fmt.Sprintf("%q %q %v %q %q %v %q %q %d %v", c.Account, c.Entities, c.Usage, c.Key, c.Model, c.Tier, c.Member, c.Subjects, c.ReserveTTL, c.Explain)
 }
 
 // TestPlainChecksAreReadInOnePass has both readers read the same, and says which
@@ -38,6 +38,10 @@ func TestPlainChecksAreReadInOnePass(t *testing.T) {
 		{check(`,"service_tier":"flex","explain":false,"reserve_ttl_ms":0`), true},
 		{check(`,"usage":{"usd":999999999999999999}`), true},
 		{check(`,"usage":{"tokens":0}`), true},
+		{check(`,"subjects":{"session":"s","end_user":"u"}`), true},
+		{check(`,"subjects":{"a":"1","a":"2"}`), false},
+		{check(`,"subjects":{"a":"1",}`), false},
+		{check(`,"subjects":}`), false},
 		{check(`,"usage":{}`), false},
 		{check(`,"usage":{"usd":1000000000000000000}`), false},
 		{check(`,"usage":{"tokens":-0}`), false},
@@ -91,6 +95,7 @@ func FuzzCheckJSON(f *testing.F) {
 	for _, s := range []string{
 		`{"account":"acme","entities":["alice"],"usage":{"requests":1,"tokens":1200},"model":"gpt-4o","ip":"203.0.113.7","member":"m","reserve_ttl_ms":60000,"explain":false}`,
 		`{"key":"bk_x"}`, `{"account":"\ud83d\ude00","entities":["\u0041"]}`, `{"usage":{"a":1e3}}`, `[]`, `{`, `{"a":-}`, `{"account":1.}`,
+		`{"key":"k","subjects":{"b":"1","a":"2"}}`,
 		`{"checks":[{"account":"a","entities":["b"]}]}`,
 		`{"key":"k","model":"a","price_as":["p/a"],"speed":"fast","region":"us","size":"1x1","quality":"hd","price_factor":"0.5",
 			"alternatives":[{"model":"b","service_tier":"flex"}],"parts":[{"model":"c","price_as":["p/c"],"usage":{"output_tokens":1}}]}`,

@@ -26,6 +26,8 @@ type callFlags struct {
 	Raw    bool              `help:"Amounts are integers in the smallest unit."`
 	Model  string            `help:"Model that is called."`
 	Member string            `help:"Person on whose behalf."`
+
+	Subject map[string]string `mapsep:"none" help:"An end user, session or tag of the call, as end_user=u-17; repeatable." placeholder:"NAME=VALUE"`
 }
 
 // usage reads the amounts.
@@ -79,7 +81,7 @@ func (c *checkCmd) Run(ctx context.Context, k *kong.Context) error {
 			return err
 		}
 		d, err := cl.Check(ctx, client.CheckRequest{
-			Account: c.Account, Entities: c.Entities, Key: c.Key, Usage: usage, Model: c.Model, IP: c.IP, Member: c.Member,
+			Account: c.Account, Entities: c.Entities, Key: c.Key, Usage: usage, Model: c.Model, IP: c.IP, Member: c.Member, Subjects: c.Subject,
 			ReserveTTLMS: c.Reserve.Milliseconds(), Explain: c.Explain,
 		})
 		if err != nil {

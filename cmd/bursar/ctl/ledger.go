@@ -31,6 +31,7 @@ type ledgerListCmd struct {
 	Key          string `help:"Only of this key." placeholder:"ID"`
 	Model        string `help:"Only of this model, or with a part of it."`
 	Member       string `help:"Only of this member."`
+	Subject      string `help:"Only of this subject, as end_user:u-17." placeholder:"NAME:VALUE"`
 	Capability   string `help:"Only lines that used this capability."`
 	EventID      string `help:"Only this event." placeholder:"ID"`
 	Unattributed bool   `help:"Only events no entity of which was provisioned."`
@@ -120,7 +121,7 @@ func (c *ledgerListCmd) Run(ctx context.Context, k *kong.Context) error {
 	return withAdmin(c.Admin, &c.TokenFlags, c.Output, k, func(s *Conn) error {
 		f := client.LedgerFilter{
 			Entity: c.Entity, Key: c.Key, Model: c.Model, Capability: c.Capability, EventID: c.EventID,
-			Member: c.Member, From: c.From.Time, To: c.To.Time, Unattributed: c.Unattributed, Unpriced: c.Unpriced, Uncertain: c.Uncertain, Basis: c.Basis, OldestFirst: c.OldestFirst,
+			Member: c.Member, Subject: c.Subject, From: c.From.Time, To: c.To.Time, Unattributed: c.Unattributed, Unpriced: c.Unpriced, Uncertain: c.Uncertain, Basis: c.Basis, OldestFirst: c.OldestFirst,
 		}
 		switch c.Output {
 		case outputCSV:

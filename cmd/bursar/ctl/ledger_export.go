@@ -31,6 +31,7 @@ type ledgerExportCmd struct {
 	Key          string `help:"Only of this key." placeholder:"ID"`
 	Model        string `help:"Only of this model."`
 	Member       string `help:"Only of this member."`
+	Subject      string `help:"Only of this subject, as end_user:u-17." placeholder:"NAME:VALUE"`
 	Capability   string `help:"Only lines that used this capability." placeholder:"ID"`
 	Unattributed bool   `help:"Only events no entity of which was provisioned."`
 	Unpriced     bool   `help:"Only events whose model, or some of whose usage, had no price."`
@@ -91,7 +92,7 @@ func (c *ledgerExportCmd) toFile(ctx context.Context, s *Conn, format string, sh
 
 func (c *ledgerExportCmd) filter() client.LedgerFilter {
 	return client.LedgerFilter{
-		Entity: c.Entity, Key: c.Key, Model: c.Model, Member: c.Member, Capability: c.Capability, From: c.From.Time, To: c.To.Time,
+		Entity: c.Entity, Key: c.Key, Model: c.Model, Member: c.Member, Subject: c.Subject, Capability: c.Capability, From: c.From.Time, To: c.To.Time,
 		Unattributed: c.Unattributed, Unpriced: c.Unpriced, Uncertain: c.Uncertain, Basis: c.Basis, OldestFirst: true,
 	}
 }

@@ -2,6 +2,7 @@ package ctl
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,16 +16,19 @@ import (
 // usageCmd shows sums of the ledger.
 type usageCmd struct {
 	Account    string   `arg:"" help:"Id of the account."`
-	By         []string `aliases:"group-by" help:"Group by: one of entity, entity_type, key and member, and model and capability." enum:"entity,entity_type,key,member,model,capability" placeholder:"DIMENSION"`
+	By         []string `aliases:"group-by" help:"Group by: one of entity, entity_type, key, member and subject:NAME, and model and capability." placeholder:"DIMENSION"`
 	Every      string   `aliases:"bucket" help:"Sum by minute, hour, day or month, in the account's time zone. Minutes: the last hour, or up to 25 hours with --from." enum:"minute,hour,day,month" default:"day"`
 	Entity     string   `help:"Only what was charged to this entity; by entity: it and what hangs below it." placeholder:"ID"`
 	EntityType string   `help:"Only of entities of this type." placeholder:"TYPE"`
 	Member     string   `help:"Only of this member."`
+	Subject    string   `help:"Only of this subject, as end_user:u-17." placeholder:"NAME:VALUE"`
 	Model      string   `help:"Only of this model."`
 	Capability string   `help:"Only of this capability." placeholder:"ID"`
 	rangeFlags
 	AdminFlags
 }
+
+var usageDimensions = []string{"entity", "entity_type", "key", "member", "model", "capability"}
 
 type usageRow struct {
 	client.UsageSum
@@ -43,12 +47,17 @@ func (c *usageCmd) columns() []column[usageRow] {
 
 // Run implements kong's command.
 func (c *usageCmd) Run(ctx context.Context, k *kong.Context) error {
+	for _, by := range c.By {
+		if !slices.Contains(usageDimensions, by) && !strings.HasPrefix(by, "subject:") {
+			return UsageError{fmt.Errorf("--by must be one of %s or subject:NAME, not %q", strings.Join(usageDimensions, ", "), by)}
+		}
+	}
 	slices.Sort(c.By)
 	c.By = slices.Compact(c.By)
 	return c.With(k, func(s *Conn) error {
 		f := client.UsageFilter{
 			Bucket: c.Every, GroupBy: c.By, From: c.From.Time, To: c.To.Time, Entity: c.Entity, EntityType: c.EntityType,
-			Member: c.Member, Model: c.Model, Capability: c.Capability,
+			Member: c.Member, Subject: c.Subject, Model: c.Model, Capability: c.Capability,
 		}
 		row := func(u client.UsageSum) usageRow { return usageRow{UsageSum: u, usage: usageText(ctx, s, u.Usage)} }
 		return tableOf(s, c.columns(), row).list(first(s.Usage(ctx, c.Account, f), c.Limit))

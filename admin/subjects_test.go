@@ -1,0 +1,101 @@
+package admin
+
+import (
+	"context"
+	"encoding/csv"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/fsm"
+)
+
+func TestSubjectsInLedgerAndUsage(t *testing.T) {
+	p := newPlane(t)
+	p.company()
+	at := time.Now().UnixMilli()
+	for i, subjects := range []string{"end_user:u-1\nsession:s\n", "end_user:=u,2\n", "end_user:u-1\n", "", "end_user:u-3\n"} {
+		id := fmt.Sprint("e", i)
+		p.apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: []fsm.Event{{
+			Account: "acme", ID: id, Hash: TokenDigest(id), Chain: []string{"team-a", "acme"}, Subjects: fsm.Subjects(subjects),
+			Usage: []fsm.Quantity{{Capability: "tokens", Amount: 100 - int64(i)}}, At: at, ReceivedAt: at, Node: 1,
+		}}}}})
+	}
+	var lines client.List[client.LedgerLine]
+	decode(t, p.must("GET", "/v1/accounts/acme/ledger?order=asc", ""), &lines)
+	before := ""
+	for _, l := range lines.Items {
+		if hash, err := l.ChainHash(before); err != nil || hash != *l.Hash {
+			t.Errorf("the client computes %s for line %d, which has %s: %v", hash, l.Seq, *l.Hash, err)
+		}
+		before = *l.Hash
+	}
+	var rows strings.Builder
+	w := newCSVWriter(&rows)
+	if err := w.write(&lines.Items[1]); err != nil || w.flush() != nil {
+		t.Fatal(err)
+	}
+	if table, err := csv.NewReader(strings.NewReader(rows.String())).ReadAll(); err != nil || table[1][slices.Index(table[0], "subjects")] != `{"end_user":"=u,2"}` {
+		t.Errorf("CSV: %q, %v", table, err)
+	}
+
+	var found client.List[client.LedgerLine]
+	decode(t, p.must("GET", "/v1/accounts/acme/ledger?subject=end_user:u-1", ""), &found)
+	if len(found.Items) != 2 || !cmp.Equal(found.Items[1].Subjects, client.Subjects{"end_user": "u-1", "session": "s"}) {
+		t.Errorf("lines of u-1: %+v", found.Items)
+	}
+	var sums client.List[client.UsageSum]
+	decode(t, p.must("GET", "/v1/accounts/acme/usage?group_by=subject:end_user", ""), &sums)
+	got := map[string]int64{}
+	for _, s := range sums.Items {
+		got[*s.Group["subject:end_user"]] = s.Usage["tokens"]
+	}
+	if diff := cmp.Diff(map[string]int64{"u-1": 198, "=u,2": 99, "u-3": 96}, got); diff != "" {
+		t.Errorf("usage (-want +got):\n%s", diff)
+	}
+	for _, bucket := range []string{"minute", "day"} {
+		var top client.Top
+		decode(t, p.must("GET", "/v1/accounts/acme/usage/top?group_by=subject:end_user&capability=tokens&limit=2&bucket="+bucket, ""), &top)
+		if top.Groups != 3 || *top.Items[0].ID != "u-1" || top.Items[0].Events != 2 || top.Rest.Usage["tokens"] != 97+96 || !cmp.Equal(top.Series[0].Amounts, []int64{198, 99}) {
+			t.Errorf("top by %s: %+v", bucket, top)
+		}
+	}
+	for query, field := range map[string]string{
+		"ledger?subject=u-1": "subject", "ledger?subject=member:ada": "subject", "usage?group_by=subject:End": "group_by", "usage?group_by=colour": "group_by",
+		"usage/top?group_by=subject:": "group_by", "usage/top?group_by=capability": "group_by", "usage/top?group_by=subject:a&entity=team-a": "subject",
+	} {
+		if r := p.call(p.root, "GET", "/v1/accounts/acme/"+query, ""); r.status != 400 || r.field() != field {
+			t.Errorf("%s: %d %s", query, r.status, r.body)
+		}
+	}
+}
+
+func TestSubjectsAreRankedExactlyInBoundedMemory(t *testing.T) {
+	const values = 1000
+	source := func(q fsm.UsageQuery) (rows []fsm.UsageRow, next string, err error) {
+		for i := range 2 * values { // each value in two buckets
+			if value := fmt.Sprint("u-", i%values); q.Subject == "" || q.Subject == "end_user:"+value {
+				rows = append(rows, fsm.UsageRow{Subject: value, Events: 1, Usage: []fsm.Quantity{{Capability: "usd", Amount: int64(i)}}})
+			}
+		}
+		return rows, "", nil
+	}
+	for _, held := range []int{values, values / 2, values / 5, values / 20} {
+		r := &ranking{source: source, capability: "usd", by: fsm.BySubject("end_user"), spans: make([]usageSpan, 1), groups: map[string]*client.TopItem{}}
+		n, err := r.sumLeadingSubjects(context.Background(), 2, held)
+		if held*maxSubjectsParts < values {
+			if err == nil {
+				t.Errorf("%d values are ranked with room for %d", values, held)
+			}
+			continue
+		}
+		if err != nil || n != values || len(r.groups) != 2 || r.groups["u-999"].Usage["usd"] != 999+1999 || r.groups["u-998"].Events != 2 {
+			t.Errorf("with room for %d: %d values, %v, %v", held, n, r.groups, err)
+		}
+	}
+}
