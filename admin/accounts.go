@@ -7,6 +7,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/embed"
+	"github.com/bursar-dev/bursar/fsm/gateway"
 	"github.com/bursar-dev/bursar/fsm/people"
 )
 
@@ -67,7 +68,7 @@ func (a *api) putAccount(ctx context.Context, in *putAccountInput) (*answer[clie
 	put := fsm.PutAccount{ID: in.Account, Name: in.Body.Name, Timezone: in.Body.Timezone}
 	if put.Name == "" {
 		old, err := a.readAccount(in.Account)
-		if err != nil || in.Body.SignIn == nil && in.Body.EmbedOrigins == nil {
+		if err != nil || in.Body.SignIn == nil && in.Body.EmbedOrigins == nil && in.Body.DetectSubjects == nil {
 			return nil, invalidField("name", "is required: what people call the account")
 		}
 		put.Name = old.Body.Name
@@ -77,6 +78,11 @@ func (a *api) putAccount(ctx context.Context, in *putAccountInput) (*answer[clie
 	}
 	if rule := in.Body.SignIn; rule != nil {
 		if err := a.requireSignIn(ctx, in.Account, people.Require(rule.Require)); err != nil {
+			return nil, err
+		}
+	}
+	if detect := in.Body.DetectSubjects; detect != nil {
+		if err := a.propose(ctx, gateway.Body(gateway.Command{PutSettings: &gateway.Settings{Account: in.Account, NoDetection: !*detect}})); err != nil {
 			return nil, err
 		}
 	}

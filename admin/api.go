@@ -252,7 +252,7 @@ func describeCadence(registry huma.Registry) {
 // describeAccount documents that an account is put with its name, or with one of the other settings.
 func describeAccount(registry huma.Registry) {
 	s := registry.SchemaFromRef(registry.Schema(reflect.TypeFor[client.Account](), true, "").Ref)
-	s.AnyOf = []*huma.Schema{{Required: []string{"name"}}, {Required: []string{"sign_in"}}, {Required: []string{"embed_origins"}}}
+	s.AnyOf = []*huma.Schema{{Required: []string{"name"}}, {Required: []string{"sign_in"}}, {Required: []string{"embed_origins"}}, {Required: []string{"detect_subjects"}}}
 }
 
 // schemaOf returns a reference to the schema of a wire type.

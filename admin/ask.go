@@ -73,6 +73,7 @@ func (a *api) askCheck(ctx context.Context, in *askInput) (*answer[client.CheckR
 func wireDecision(d *enforcer.Decision) client.CheckResponse {
 	out := client.CheckResponse{
 		Allowed: d.Allowed, Code: client.Code(d.Code), RetryAfterMS: d.RetryAfter, Policy: d.Policy, BoundTo: d.BoundTo, Detail: d.Detail, Index: d.Index,
+		Fallback: d.Fallback,
 	}
 	for _, r := range d.Remaining {
 		if out.Remaining == nil {
@@ -82,7 +83,7 @@ func wireDecision(d *enforcer.Decision) client.CheckResponse {
 	}
 	if a := d.Denied.Assignment; a != nil {
 		out.DeniedBy = &client.Denial{
-			Entity: a.Entity, Type: d.Denied.EntityType, Capability: a.Capability, Scope: orNone(a.Scope), Cadence: wireCadence(a.Cadence),
+			Entity: a.Entity, Name: d.DeniedName, Type: d.Denied.EntityType, Capability: a.Capability, Scope: orNone(a.Scope), Cadence: wireCadence(a.Cadence),
 			Limit: d.Denied.Limit, Used: d.Denied.Used, Reserved: d.Denied.Reserved, Requested: d.Requested, ResetsAt: endOrNull(d.Denied.End),
 		}
 	}

@@ -36,3 +36,11 @@ func reachedAt(address string, r *http.Request) string {
 	}
 	return u.String()
 }
+
+// ConsoleURL returns where people open the console, with a slash at the end, or "" if that is not known.
+func (o Outside) ConsoleURL() string {
+	if o.PublicURL == "" {
+		return ""
+	}
+	return o.PublicURL + consolePath
+}

@@ -210,6 +210,9 @@ func wirePolicy(p *access.Policy) client.Policy {
 	if p.Concurrent > 0 {
 		x.Concurrent = &p.Concurrent
 	}
+	for _, f := range p.Fallbacks {
+		x.Fallbacks = append(x.Fallbacks, client.Fallback(f))
+	}
 	for i := range p.RateLimits {
 		x.RateLimits = append(x.RateLimits, wireRateLimit(&p.RateLimits[i]))
 	}
@@ -234,6 +237,9 @@ func domainPolicy(account, id string, x *client.Policy) (*access.Policy, error) 
 	}
 	if x.Concurrent != nil {
 		p.Concurrent = *x.Concurrent
+	}
+	for _, f := range x.Fallbacks {
+		p.Fallbacks = append(p.Fallbacks, access.Fallback(f))
 	}
 	for _, l := range x.RateLimits {
 		if l.Burst == 0 {

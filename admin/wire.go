@@ -7,6 +7,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/embed"
+	"github.com/bursar-dev/bursar/fsm/gateway"
 	"github.com/bursar-dev/bursar/fsm/people"
 )
 
@@ -55,6 +56,9 @@ func wireAccount(v *fsm.View, x *fsm.Account) client.Account {
 	}
 	if require := people.Of(v).Requires(x.ID); require != people.RequireNothing {
 		out.SignIn = &client.SignInRule{Require: string(require)}
+	}
+	if gateway.Of(v).Settings(x.ID).NoDetection {
+		out.DetectSubjects = new(false)
 	}
 	if origins := embed.Of(v).Origins(x.ID); len(origins) > 0 {
 		out.EmbedOrigins = &origins

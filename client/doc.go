@@ -88,10 +88,11 @@
 //	wire*.go                 the API's JSON, shared with the servers
 //	client.go, quote.go      Client: Check, Checks, Ingest, Quote
 //	subjects.go              end users, sessions and tags of a call
+//	gateway_calls.go         an account's settings for gateways, and the refusals that they report
 //	for_gateways.go          what gateways ask the data plane
 //	reservation.go           Reserve, Commit, Release, Extend, and more room for a hold
 //	recorder.go, recorder_send.go    Recorder
-//	transport.go, governed*.go, refused.go    Transport, and one call of it from check to event
+//	transport.go, governed*.go, refused*.go   Transport, and one call of it from check to event
 //	hold.go, grow.go, tools.go, prefixes.go, habits.go    what such a call holds, and when it holds more
 //	route.go, priced.go      the names that price it, and calls without a price
 //	deliver.go, later.go, watch.go, void.go, older.go    stale connections, stored responses, lost checks, older nodes

@@ -31,12 +31,15 @@ func (g *Governed) admit(ctx context.Context) (_ *Governed, err error) {
 		g.decision, err = g.judge(ctx)
 		return g, err
 	}
-	if slices.ContainsFunc(r.Others, func(o provider.OtherModel) bool { return o.Extra }) {
-		d, err := g.judge(ctx) // the parts of a hold cannot grow, so the policy has to be known first
-		if err != nil {
-			return nil, err
+	d, err := g.judgeImplied(ctx)
+	if slices.ContainsFunc(r.Others, func(o provider.OtherModel) bool { return o.Extra }) && err == nil {
+		if d == nil {
+			d, err = g.judge(ctx) // the parts of a hold cannot grow, so the policy has to be known first
 		}
-		g.full = d.Holds == HoldsFull
+		g.full = err == nil && d.Holds == HoldsFull
+	}
+	if err != nil {
+		return nil, err
 	}
 	if err := g.measure(ctx); err != nil {
 		return nil, err
@@ -90,8 +93,35 @@ func (g *Governed) check(h hold) CheckRequest {
 
 // judge asks the policies about the call's own model; no budget is asked.
 func (g *Governed) judge(ctx context.Context) (*CheckResponse, error) {
+	return g.judgeModel(ctx, g.route.Model)
+}
+
+// providersChoice is the name by which policies judge "fallbacks":"default", where the provider may run any model.
+const providersChoice = "default"
+
+// judgeImplied asks the policies about the models that the request leaves to the provider, which no check of
+// a hold names. It returns the last decision, or nil if there are no such models.
+func (g *Governed) judgeImplied(ctx context.Context) (d *CheckResponse, err error) {
+	var judged []string
+	for _, o := range g.request.Others {
+		model := cmp.Or(o.Model, providersChoice)
+		if !o.Implied || slices.Contains(judged, model) {
+			continue
+		}
+		if d, err = g.judgeModel(ctx, model); err != nil {
+			if d != nil && d.Code == CodeModelBlocked {
+				d.Detail += "; the request leaves that model to the provider, so name an allowed one in " + o.Param
+			}
+			return nil, err
+		}
+		judged = append(judged, model)
+	}
+	return d, nil
+}
+
+func (g *Governed) judgeModel(ctx context.Context, model string) (*CheckResponse, error) {
 	c := g.asked
-	c.Model, c.Usage = g.route.Model, Usage{"requests": 0}
+	c.Model, c.Usage = model, Usage{"requests": 0}
 	d, err := g.t.Client.Check(ctx, c)
 	if err == nil && !d.Allowed {
 		err = &DeniedError{Decision: d}

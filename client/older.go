@@ -41,6 +41,7 @@ func olderCheck(c CheckRequest) (CheckRequest, error) {
 // then lose a part, a price or a mark.
 func (e Event) Plain() (Event, bool) {
 	ok := len(e.Parts)+len(e.Uncertain) == 0 && e.Conditions.onlyNames() && (e.ServedModel == "" || isSnapshot(e.ServedModel, e.Model))
+	e.Subjects = nil // such a cluster keeps none
 	e.Conditions, e.ServedModel, e.Parts, e.CostStated, e.Uncertain, e.ProviderUsage = Conditions{}, "", nil, false, nil, nil
 	return e, ok
 }

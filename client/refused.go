@@ -55,19 +55,7 @@ func explain(why *CheckResponse) string {
 	case d == nil:
 		return cmp.Or(reasons[why.Code], "Bursar refuses this call: "+string(why.Code)+".")
 	}
-	amount := func(n int64) string { return Amount(d.Capability, n) }
-	s := fmt.Sprintf("The budget of %s", d.Entity)
-	if d.Type != "" {
-		s += " (" + d.Type + ")"
-	}
-	if every := d.Cadence.Every; every != "" && every != "never" {
-		s += " for this " + every
-	}
-	s += fmt.Sprintf(" has no room: %s used and %s held of %s, and this call needs %s.", amount(d.Used), amount(d.Reserved), amount(d.Limit), amount(d.Requested))
-	if d.ResetsAt != nil {
-		s += " It resets at " + d.ResetsAt.UTC().Format(time.RFC3339) + "."
-	}
-	return s
+	return explainBudget(why)
 }
 
 // reasons are refusals without numbers, in a sentence for the one who called.

@@ -129,7 +129,7 @@ func (g *Governed) other(o provider.OtherModel) Part {
 		p.Tier, _ = provider.TierOf(g.request.Tier)
 	}
 	part := g.part(p)
-	if o.Implied { // policies judge what a request names; the provider's default is only priced
+	if o.Implied { // it is only priced here, as it is only offered; judgeImplied has asked the policies
 		part.Model = ""
 		if part.PriceAs == nil {
 			part.PriceAs = []string{o.Model}

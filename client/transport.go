@@ -210,6 +210,7 @@ const (
 	HeaderCost     = "Bursar-Cost-Usd"  // in dollars; only for an answer that comes in one piece
 	HeaderCode     = "Bursar-Code"      // of a refusal
 	HeaderResetsAt = "Bursar-Resets-At" // when the budget that refused a call resets, in RFC 3339
+	HeaderFallback = "Bursar-Fallback"  // the model that a gateway has called in place of the requested one
 	HeaderWarnings = "Bursar-Warnings"  // soft limits that are exceeded
 )
 

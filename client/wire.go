@@ -64,6 +64,8 @@ type Account struct {
 	Timezone string      `json:"timezone,omitempty" doc:"IANA name of the time zone that usage is summed in; UTC unless given; fixed once there are ledger lines"`
 	SignIn   *SignInRule `json:"sign_in,omitempty" doc:"how people have to sign in to enter the account; absent: as they like"`
 
+	DetectSubjects *bool `json:"detect_subjects,omitempty" doc:"false: gateways take no end_user from request bodies and no session from the headers of coding agents. Absent in a response: true; if left out, it stays"`
+
 	EmbedOrigins *[]string  `json:"embed_origins,omitempty" doc:"sites whose pages may frame the account's embedded view, such as https://app.example; if left out, they stay"`
 	Frozen       bool       `json:"frozen" required:"false" readOnly:"true"`
 	CreatedAt    *time.Time `json:"created_at,omitempty" readOnly:"true"`

@@ -54,6 +54,7 @@ type Policy struct {
 	RateLimits []RateLimit `json:"rate_limits" required:"false" nullable:"false"`
 	Concurrent *int64      `json:"concurrent" required:"false" minimum:"1" doc:"most reservations that may live at once; null: no cap"`
 	Budgets    []Budget    `json:"budgets" required:"false" nullable:"false" doc:"of whatever the policy is bound to; they go with the binding"`
+	Fallbacks  []Fallback  `json:"fallbacks,omitempty" doc:"models that gateways try when a budget for some models refuses a call; the first match decides"`
 	Holds      string      `json:"holds,omitempty" enum:"full" doc:"full: AI calls whose answer comes in one piece hold all that it may take (max_tokens); default: what such calls usually take"`
 	Default    bool        `json:"default" required:"false" doc:"it counts for the whole account, after all others; an account has one"`
 	Warnings   []string    `json:"warnings,omitempty" readOnly:"true" doc:"what an author should know: a part that can never match, or that nobody passes"`
@@ -63,6 +64,12 @@ type Policy struct {
 	AllowUnpriced       bool `json:"allow_unpriced,omitempty" doc:"gateways pass calls whose model, tier or speed has no price, even under a hard dollar budget; their lines are uncertain. Needs policy:write for the whole account"`
 	RefuseUnpricedTools bool `json:"refuse_unpriced_tools,omitempty" doc:"gateways refuse requests that offer a hosted tool without a price"`
 	ForbidChildKeys     bool `json:"forbid_child_keys,omitempty" doc:"keys under this policy make no child keys, and those that exist are refused"`
+}
+
+// Fallback names the model that a gateway tries in place of others.
+type Fallback struct {
+	From string `json:"from" doc:"a model or a pattern, matched as in models"`
+	To   string `json:"to" doc:"one model, as a client would name it"`
 }
 
 // ModelLists say which models pass: none that Block has, and if Allow is not empty, only those that it has.

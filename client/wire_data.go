@@ -88,6 +88,9 @@ type CheckResponse struct {
 	AllowUnpriced       bool `json:"allow_unpriced,omitempty"`        // a policy allows calls without a price under a hard dollar budget
 	RefuseUnpricedTools bool `json:"refuse_unpriced_tools,omitempty"` // a policy refuses requests that offer a hosted tool without a price
 
+	RequestURL string `json:"request_url,omitempty"` // where the member whose key was refused can request more
+	Fallback   string `json:"fallback,omitempty"`    // a budget for some models has refused, and a policy names this model to try
+
 	// Degraded says that no node of Bursar answered and this client granted the
 	// call by itself, because its options say FailOpen.
 	Degraded bool `json:"-"`
@@ -108,6 +111,7 @@ type Warning struct {
 // Denial is the assignment that had no room. Used + Reserved + Requested > Limit.
 type Denial struct {
 	Entity     string     `json:"entity"`
+	Name       string     `json:"name,omitempty"` // of Entity, if it has one
 	Type       string     `json:"type"`
 	Capability string     `json:"capability"`
 	Scope      []string   `json:"scope"`

@@ -103,6 +103,11 @@ type Decision struct {
 	Chain        []Row       // only with Explain
 	Index        uint64      // log index of the state decided on
 
+	// Of a call that a budget has refused; see advise.
+	DeniedName string `msgpack:",omitempty"` // of the budget's entity
+	RequestURL string `msgpack:",omitempty"` // where the key's member can request more
+	Fallback   string `msgpack:",omitempty"` // the model that a policy names to try instead
+
 	// What policies want of a gateway where a price is missing.
 	AllowUnpriced       bool `msgpack:",omitempty"`
 	RefuseUnpricedTools bool `msgpack:",omitempty"`

@@ -20,6 +20,7 @@
 //	draw.go                   asking the node that holds the rest of a budget
 //	reserve.go, reservation.go  what is held from then on; package hold has its words, package journal keeps it on disk
 //	decision.go               the answer
+//	advice.go                 what a refusal says besides numbers: a name, a link, a fallback
 //	grow.go, caller.go        a call that goes on: later ends, larger holds
 //	held.go                   what a reservation costs when it grows or expires
 //	subjects.go               from when on the subjects of a call are kept

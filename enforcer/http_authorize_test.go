@@ -32,6 +32,8 @@ func TestAProxyIsToldByStatusAndHeaders(t *testing.T) {
 		{"a blocked model", "GET", "/v1/authorize", []string{"X-Api-Key", good, "X-Bursar-Model", "BAD"}, 403, "model_blocked", ""},
 		{"too much", "GET", "/v1/authorize", []string{"X-Api-Key", good, "X-Bursar-Usage", "tokens=1001"}, 402, "exceeds_limit", ""},
 		{"wrong usage", "GET", "/v1/authorize", []string{"X-Api-Key", good, "X-Bursar-Usage", "tokens"}, 400, "invalid_request", ""},
+		{"subjects", "GET", "/v1/authorize", []string{"X-Api-Key", good, "X-Bursar-Subjects", "end_user=u%2C17"}, 200, "ok", "requests=100"},
+		{"wrong subjects", "GET", "/v1/authorize", []string{"X-Api-Key", good, "X-Bursar-Subjects", "u-17"}, 400, "invalid_request", ""},
 		{"wrong address", "GET", "/v1/authorize", []string{"X-Api-Key", good, "X-Bursar-IP", "here"}, 400, "invalid_request", ""},
 		{"another path", "GET", "/v1/authorizes", []string{"X-Api-Key", good}, 401, "", ""},
 	} {

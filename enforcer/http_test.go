@@ -142,8 +142,9 @@ func TestListsMayBeLargerThanSingles(t *testing.T) {
 func TestCheckDoesNotAllocate(t *testing.T) {
 	n := newSoloNode(t)
 	for name, body := range map[string]string{
-		"decide":  `{"account":"acme","entities":["alice"],"usage":{"requests":1,"tokens":7},"model":"gpt-4o","ip":"203.0.113.7","member":"m@x"}`,
-		"default": `{"account":"acme","entities":["alice","team"]}`,
+		"decide":   `{"account":"acme","entities":["alice"],"usage":{"requests":1,"tokens":7},"model":"gpt-4o","ip":"203.0.113.7","member":"m@x"}`,
+		"default":  `{"account":"acme","entities":["alice","team"]}`,
+		"subjects": `{"account":"acme","entities":["alice"],"subjects":{"session":"s-9","end_user":"u-17"}}`,
 	} {
 		var ctx fasthttp.RequestCtx
 		ctx.Init(&fasthttp.Request{}, nil, nil)

@@ -387,7 +387,7 @@ func TestAtVersion1TheJournalHasNoUsageThatOlderProgramsRefuse(t *testing.T) {
 
 func TestOnlyARecordWithANewFormTakesTheNewVersion(t *testing.T) {
 	old, parted := &fsm.Event{ID: "a"}, &fsm.Event{ID: "b", Billing: &fsm.Billing{Stated: true}}
-	for want, entries := range map[byte][]*outboxEntry{1: {{ev: old}}, 4: {{ev: old}, {ev: parted}}} {
+	for want, entries := range map[byte][]*outboxEntry{1: {{ev: old}}, 4: {{ev: old}, {ev: parted}}, 5: {{ev: &fsm.Event{ID: "c", Subjects: fsm.Subjects("a:1\n")}}, {ev: parted}}} {
 		value := appendOutboxEvents(nil, entries)
 		got, err := decodeOutboxEvents(value)
 		if err != nil || value[0] != want || !cmp.Equal(&got[len(got)-1], entries[len(entries)-1].ev) {

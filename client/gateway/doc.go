@@ -8,7 +8,8 @@
 //  1. The request is read whole. It must be one that can be priced (incoming.go).
 //  2. Its key tells who calls (identity.go). Its model tells which providers can answer (provider.go),
 //     and each has its own names and factor in the price book (billing.go).
-//  3. client.Transport asks Bursar once, and holds what the call will probably take.
+//  3. client.Transport asks Bursar once, and holds what the call will probably take. The check names
+//     the call's subjects (subjects.go). A refusal may name another model to try (fallback.go).
 //  4. The journal has the call before it goes out (journal.go).
 //  5. The first provider that can be reached gets it, with the provider's credential and only
 //     the client's headers that are on a list (outgoing.go). Another provider is tried only if

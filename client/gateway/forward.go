@@ -24,17 +24,15 @@ type forwarding struct {
 }
 
 // forward makes the call, at the first provider that takes it. It holds what the call takes at the provider
-// that is being tried.
-func (g *Gateway) forward(w http.ResponseWriter, r *http.Request, request *provider.Request, who client.CheckRequest, to []route) {
+// that is being tried. If it returns an error, the call has cost nothing and has no response yet.
+func (g *Gateway) forward(w http.ResponseWriter, r *http.Request, request *provider.Request, who client.CheckRequest, to []route) error {
 	noted, err := metadata(r)
 	if err != nil {
-		g.answer(w, client.Refused(r, request.Endpoint.Dialect, err))
-		return
+		return err
 	}
 	call, err := g.transport.AdmitTo(r.Context(), request, who, to[0].billing())
 	if err != nil {
-		g.answer(w, client.Refused(r, request.Endpoint.Dialect, err))
-		return
+		return err
 	}
 	if request.Stores() && !request.Kept() {
 		noted[metadataThread] = "stored"
@@ -49,12 +47,12 @@ func (g *Gateway) forward(w http.ResponseWriter, r *http.Request, request *provi
 			}
 		}
 		if g.try(f, t, i == len(to)-1) {
-			return
+			return nil
 		}
 	}
 	call.Release()
 	g.teller.failed(f.heard, to[len(to)-1].ID, nil, call.Age())
-	g.answer(w, client.Refused(r, request.Endpoint.Dialect, err))
+	return err
 }
 
 // listen returns a record for the sinks that want to hear of a call, or nil if there are none.

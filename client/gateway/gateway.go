@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -47,6 +48,8 @@ type Gateway struct {
 	journal   *journal
 	responses *responses
 	known     identities
+	settings  settings
+	reports   atomic.Int64 // see maxReports
 	catalog   catalog
 	metrics   *metrics
 	teller    *teller
@@ -151,29 +154,36 @@ func (g *Gateway) call(w http.ResponseWriter, r *http.Request, e *provider.Endpo
 		g.answer(w, client.Refused(r, e.Dialect, err))
 		return
 	}
+	if who.Subjects, err = g.subjectsOf(r, request, who.Account); err != nil {
+		g.answer(w, client.Refused(r, e.Dialect, err))
+		return
+	}
+	g.dispatchOrFallBack(w, r, request, who)
+}
+
+// dispatch finds the providers of a call and forwards it. If it returns an error, it has written no response.
+func (g *Gateway) dispatch(w http.ResponseWriter, r *http.Request, request *provider.Request, who client.CheckRequest) error {
+	e := request.Endpoint
 	to := routes(g.opts.Providers.Providers(who.Account), e.Dialect, request.Model)
 	if len(to) == 0 {
-		g.refuse(w, r, e.Dialect, provider.NotFound, "model", "No provider is configured for the model "+request.Model+".")
-		return
+		return &noProviderError{"model", "No provider is configured for the model " + request.Model + "."}
 	}
 	if request.Previous != "" {
 		before, err := g.responses.of(r.Context(), who.Account, request.Previous)
 		if err != nil {
-			g.answer(w, client.Refused(r, e.Dialect, err))
-			return
+			return err
 		}
 		if before == nil {
 			g.refuse(w, r, e.Dialect, provider.NotFound, request.PreviousParam, "Previous response with id '"+request.Previous+"' not found.")
-			return
+			return nil
 		}
 		request.Past = before.Tokens
 		to = slices.DeleteFunc(to, func(t route) bool { return !t.is(before.Provider, before.Scope) })
 		if len(to) == 0 {
-			g.refuse(w, r, e.Dialect, provider.NotFound, request.PreviousParam, "The provider that has the response '"+request.Previous+"' is not configured for the model "+request.Model+".")
-			return
+			return &noProviderError{request.PreviousParam, "The provider that has the response '" + request.Previous + "' is not configured for the model " + request.Model + "."}
 		}
 	}
-	g.forward(w, r, request, who, to)
+	return g.forward(w, r, request, who, to)
 }
 
 func (g *Gateway) base(to route) http.RoundTripper {

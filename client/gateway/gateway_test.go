@@ -252,7 +252,7 @@ func TestRefusalIsTheCompanysOwn(t *testing.T) {
 	r := newRig(t, 10, demo.Options{}, nil)
 	status, h, body := r.post("/v1/chat/completions", `{"model":"m",`+ask+`}`)
 	if status != 429 || h.Get("X-Should-Retry") != "false" || h.Get(client.HeaderCode) != "budget_exhausted" ||
-		!strings.Contains(body, `"code":"insufficient_quota"`) || !strings.Contains(body, "The budget of team-a (team) for this month has no room") || !strings.Contains(body, "2027-01-01T00:00:00Z") {
+		!strings.Contains(body, `"code":"insufficient_quota"`) || !strings.Contains(body, "Monthly budget exceeded for team team-a") || !strings.Contains(body, "It resets on 2027-01-01 at 00:00 UTC.") {
 		t.Errorf("%d %v %s", status, h, body)
 	}
 	if status, _, body := r.post("/v1/chat/completions", `{"model":"m",`+ask+`}`, "Authorization", "Bearer nobody"); status != 401 || !strings.Contains(body, `"invalid_api_key"`) {

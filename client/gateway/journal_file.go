@@ -14,15 +14,15 @@ import (
 
 // The journal's file has one JSON object a line:
 //
-//	{"version":2}                       the first line; a file without it has version 1
+//	{"version":3}                       the first line; a file without it has version 1
 //	{"begin":{…}}                       an event as it is true if nothing is ever heard of the call again
 //	{"progress":"ID","usage":{…},"answer":"resp_…"}   what came of the answer until now
 //	{"settle":{…}}                      the event as it will be sent, again and again under the same id
 //	{"end":"ID"}                        the ledger has it, or the call cost nothing
 //
-// Version 2 added parts and price conditions to events. Any change of these forms takes a new version.
+// Version 2 added parts and price conditions to events, and version 3 subjects. Any change of these forms takes a new version.
 const (
-	journalVersion = 2
+	journalVersion = 3
 	journalFile    = "calls"
 	journalLine    = 64 << 10 // bytes, of a usual event at most
 )

@@ -55,7 +55,7 @@ func TestJournalOfVersion1OpensWhole(t *testing.T) {
 
 func TestJournalOfANewerGatewayStopsThisOne(t *testing.T) {
 	for _, journal := range []string{
-		`{"version":3}`,
+		`{"version":4}`,
 		`{"version":2}` + "\n" + `{"refund":{"id":"a"}}`,
 		`{"settle":{"id":"a","usage":{},"surcharge":1}}`,
 		`{"begin":"a"}`,

@@ -104,7 +104,7 @@ func TestHardLimitEndsSilentReasoning(t *testing.T) {
 			e := r.node.lines(t, 1)[0]
 			synctest.Wait()
 			due, charged := billed.Load(), r.node.spent()
-			if !strings.Contains(body, "The budget of team-a") || due > budget || due < budget*2/3 || charged > budget || charged < due-perSecond || e.Basis != client.BasisCounted {
+			if !strings.Contains(body, "Monthly budget exceeded for team team-a") || due > budget || due < budget*2/3 || charged > budget || charged < due-perSecond || e.Basis != client.BasisCounted {
 				t.Errorf("%s: $%s due and $%s charged (%s) of $0.50; the client gets %s", c.name, client.Dollars(due), client.Dollars(charged), e.Basis, body)
 			}
 		})

@@ -32,10 +32,13 @@ type node struct {
 	dollars  bool   // a hard budget in dollars applies
 	full     bool   // a policy wants whole answers held
 
-	prices map[string]price               // not nil: the budget is one of dollars; see node_prices_test.go
-	checks map[string]client.CheckRequest // what each hold is for
-	policy client.CheckResponse           // its switches
-	older  bool                           // it refuses the fields of cluster version 2
+	prices    map[string]price               // not nil: the budget is one of dollars; see node_prices_test.go
+	checks    map[string]client.CheckRequest // what each hold is for
+	policy    client.CheckResponse           // its switches
+	settings  *client.GatewaySettings        // nil: the node is too old to have any
+	refusals  []client.GatewayRefusal
+	fallbacks map[string]string // models whose own budget is spent, each with its fallback
+	older     bool              // it refuses the fields of cluster version 2
 }
 
 func newNode(t *testing.T, on network, limit int64) *node {
@@ -91,12 +94,21 @@ func (n *node) decide(c client.CheckRequest) *client.CheckResponse {
 		return &client.CheckResponse{Code: client.CodeModelBlocked, Policy: "strict", Detail: "the model is blocked"}
 	case n.bars != "" && c.IP == n.bars:
 		return &client.CheckResponse{Code: client.CodeIPBlocked, Policy: "strict", Detail: "the address is blocked"}
+	case c.ReserveTTLMS > 0 && n.isSpent(c):
+		return &client.CheckResponse{Code: client.CodeBudgetExhausted, Fallback: n.fallbacks[c.Model], DeniedBy: &client.Denial{Entity: c.Model, Capability: "usd", Requested: 1}}
 	case c.ReserveTTLMS == 0:
 		return &client.CheckResponse{Allowed: true, Code: client.CodeOK}
 	}
 	id := client.NewEventID()
 	n.checks[id] = c
 	return n.take(id, n.worst(c))
+}
+
+func (n *node) isSpent(c client.CheckRequest) bool {
+	return slices.ContainsFunc(append(slices.Clone(c.Alternatives), client.Part{Model: c.Model}), func(p client.Part) bool {
+		_, spent := n.fallbacks[p.Model]
+		return spent
+	})
 }
 
 func (n *node) serve(w http.ResponseWriter, r *http.Request) {
@@ -138,6 +150,16 @@ func (n *node) serve(w http.ResponseWriter, r *http.Request) {
 		answer = client.List[client.StoredResponse]{Items: slices.DeleteFunc(slices.Clone(n.stored), func(r client.StoredResponse) bool {
 			return r.Account != q.Account || r.ID != q.IDs[0]
 		})}
+	case r.URL.Path == "/v1/gateway/settings" && n.settings == nil:
+		w.Header().Set("Content-Type", "application/problem+json")
+		w.WriteHeader(http.StatusNotFound)
+		answer = map[string]any{"status": http.StatusNotFound, "code": "not_found"}
+	case r.URL.Path == "/v1/gateway/settings":
+		answer = n.settings
+	case r.URL.Path == "/v1/gateway/refused":
+		var x client.GatewayRefusal
+		read.Decode(&x)
+		n.refusals = append(n.refusals, x)
 	case r.URL.Path == "/v1/quote":
 		var q client.QuoteRequest
 		read.Decode(&q)

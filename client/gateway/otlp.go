@@ -91,6 +91,10 @@ func spans(calls []*Told) *otlpTraces {
 		s.text("bursar.key", c.Key)
 		s.text("bursar.entities", strings.Join(c.Entities, ","))
 		s.text("enduser.id", c.Member)
+		s.text("gen_ai.conversation.id", c.Subjects[client.SubjectSession])
+		for _, name := range slices.Sorted(maps.Keys(c.Subjects)) {
+			s.text("bursar.subject."+name, c.Subjects[name])
+		}
 		s.text("gen_ai.input.messages", c.Prompt)
 		s.text("gen_ai.output.messages", c.Answer)
 		scope.Spans = append(scope.Spans, s)

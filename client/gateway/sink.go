@@ -77,6 +77,7 @@ type Told struct {
 	Key       string            `json:"key,omitempty"`
 	Entities  []string          `json:"entities,omitempty"` // that the call names, or else the one that its key is for
 	Member    string            `json:"member,omitempty"`
+	Subjects  client.Subjects   `json:"subjects,omitempty"`
 	Provider  string            `json:"provider"`
 	Endpoint  string            `json:"endpoint"`
 	Model     string            `json:"model"`

@@ -80,6 +80,7 @@ func (t *teller) begin(sinks []Sink, e client.Event, chain []string, first Told,
 		return nil
 	}
 	first.Event, first.At, first.Account, first.Key, first.Entities, first.Member, first.Model = e.ID, e.At, e.Account, e.Key, e.Entities, e.Member, e.Model
+	first.Subjects = e.Subjects
 	if len(e.Entities) == 0 && len(chain) > 1 {
 		first.Entities = chain[1:2]
 	}

@@ -37,7 +37,7 @@ func lines() []client.LedgerLine {
 			Charges:  []client.LedgerCharge{{Assignment: some("asg_1"), AssignmentNumber: 7, PeriodStart: at, Amount: 1200, Drawn: 1000, DrawnOn: 2}, {AssignmentNumber: 8, PeriodStart: at, Amount: 1}},
 			BodyHash: "00ff", Hash: some("ff00"),
 			Conditions: conditions, PriceSource: "override", PriceRevision: 2, RequestedModel: "router", CostStated: true,
-			Uncertain: []string{"usage.foo"}, ProviderUsage: client.ProviderUsage{"foo": "1.50"},
+			Uncertain: []string{"usage.foo"}, ProviderUsage: client.ProviderUsage{"foo": "1.50"}, Subjects: client.Subjects{"end_user": "u-17"},
 			Parts: []client.LedgerPart{{Model: "gpt-4o", Usage: map[string]int64{"usd": 1}}, {
 				Model: "advisor", ServiceTier: "flex", Conditions: conditions, Usage: map[string]int64{"tokens": 3, "usd": 2}, PriceVersion: some(int64(4)),
 				PriceModel: some("a*"), PriceSource: "builtin", PriceTerms: []client.PriceTerm{{Usage: "output_tokens", Field: "x", Quantity: 3, Price: "1"}}, Unpriced: true,

@@ -13,6 +13,16 @@ func (r *Request) Body(model string) []byte { return r.edited(model, r.HideUsage
 // PlainBody is Body without the stream_options that it adds, for a server that rejects them.
 func (r *Request) PlainBody(model string) []byte { return r.edited(model, false) }
 
+// For returns the request that the client would have sent for another model. It is read anew, because what
+// a body offers depends on its model. The error is a *BodyError.
+func (r *Request) For(model string) (*Request, error) {
+	other, err := ReadAs(r.Endpoint, r.ContentType(), r.PlainBody(model))
+	if err == nil && other.Model != model {
+		return nil, refuse("model", "The model of this request cannot be replaced by %s.", model)
+	}
+	return other, err
+}
+
 // RejectsStreamOptions reports whether an error response is about the stream_options that Body added.
 func (r *Request) RejectsStreamOptions(status int, body []byte) bool {
 	const badRequest, unprocessable = 400, 422

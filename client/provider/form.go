@@ -111,6 +111,8 @@ func (r *Request) readFormField(name string, file bool, value []byte) error {
 		r.media.pictures++
 	case name == "model":
 		r.Model, r.modelValue = string(value), r.where(value)
+	case name == "user":
+		r.user = string(value)
 	case name == "stream":
 		r.Stream, _ = strconv.ParseBool(string(value))
 	case name == "n":

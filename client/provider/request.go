@@ -43,6 +43,8 @@ type Request struct {
 	// it; see StatesDollars.
 	CostInDollars bool
 
+	safetyID, user string
+
 	prompt         prompt
 	threaded       bool // Anthropic stores the conversation
 	alwaysSearches bool // a chat with web_search_options
@@ -170,6 +172,10 @@ func (r *Request) readField(name string, value []byte) error {
 	switch name {
 	case "model":
 		r.Model, r.modelValue = unquote(value), r.where(value)
+	case "safety_identifier":
+		r.safetyID = unquote(value)
+	case "user":
+		r.user = unquote(value)
 	case "service_tier":
 		r.Tier = unquote(value)
 	case "stream":
@@ -264,6 +270,9 @@ func (r *Request) MayReasonSilently() bool {
 func (r *Request) searchesOnce(model string) bool {
 	return r.Endpoint.kind == chat && (r.alwaysSearches || strings.Contains(model, "-search-preview") || strings.Contains(model, "-search-api"))
 }
+
+// EndUser returns who the body says that the call is for, or "".
+func (r *Request) EndUser() string { return cmp.Or(r.safetyID, r.user) }
 
 // Stores reports whether a later request can continue the response by its id.
 func (r *Request) Stores() bool { return r.Kept() || r.threaded }

@@ -14,5 +14,6 @@
 //
 //	lists of names                                 names.go
 //	a policy's lists, and what they say of a call  policy.go
+//	the model to try when a budget refuses         fallback.go
 //	hints for the author of an accepted policy     advice.go
 package policy

@@ -18,6 +18,8 @@ type Policy struct {
 	members lists
 	allow   *bart.Lite // addresses; nil: any
 	block   *bart.Lite // nil: none
+
+	fallbacks []fallback
 }
 
 type lists struct{ allow, block Names }
@@ -48,6 +50,7 @@ func Compile(p *access.Policy) *Policy {
 		models:  lists{NewNames(p.Models.Allow), NewNames(p.Models.Block)},
 		members: lists{NewNames(p.Members.Allow), NewNames(p.Members.Block)},
 		allow:   ranges(p.IPs.Allow), block: ranges(p.IPs.Block),
+		fallbacks: compileFallbacks(p.Fallbacks),
 	}
 	if !c.models.allow.Empty() || !c.models.block.Empty() {
 		c.Parts |= Models

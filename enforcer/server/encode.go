@@ -117,6 +117,13 @@ func (w *encoder) stringField(name, s string) {
 	w.string(s)
 }
 
+// optional writes a field unless its text is empty.
+func (w *encoder) optional(name, s string) {
+	if s != "" {
+		w.stringField(name, s)
+	}
+}
+
 func (w *encoder) intField(name string, n int64) {
 	w.key(name)
 	w.int(n)
@@ -202,9 +209,9 @@ func (w *encoder) refused(d *enforcer.Decision) {
 		w.stringField("policy", d.Policy)
 		w.stringField("bound_to", d.BoundTo)
 	}
-	if d.Detail != "" {
-		w.stringField("detail", d.Detail)
-	}
+	w.optional("detail", d.Detail)
+	w.optional("request_url", d.RequestURL)
+	w.optional("fallback", d.Fallback)
 	a := d.Denied.Assignment
 	if a == nil {
 		return
@@ -212,6 +219,7 @@ func (w *encoder) refused(d *enforcer.Decision) {
 	w.key("denied_by")
 	w.begin(true)
 	w.stringField("entity", a.Entity)
+	w.optional("name", d.DeniedName)
 	w.stringField("type", d.Denied.EntityType)
 	w.stringField("capability", a.Capability)
 	w.scope(a.Scope)

@@ -262,6 +262,10 @@ func (s *server) route(ctx *fasthttp.RequestCtx) *problem {
 		return s.post(ctx, account, at, (*server).setup)
 	case pathFailing:
 		return s.post(ctx, account, at, (*server).failing)
+	case pathSettings:
+		return s.post(ctx, account, at, (*server).settings)
+	case pathRefused:
+		return s.post(ctx, account, at, (*server).refused)
 	case pathChain:
 		return s.post(ctx, account, at, (*server).chain)
 	case pathResponses:

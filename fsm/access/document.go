@@ -46,6 +46,7 @@ type policyDocument struct {
 	Budgets    []budgetDocument `json:"budgets"`
 	Default    bool             `json:"default"`
 	Holds      string           `json:"holds,omitempty"`
+	Fallbacks  []Fallback       `json:"fallbacks,omitempty"`
 
 	AllowUnpriced       bool `json:"allow_unpriced,omitempty"`
 	RefuseUnpricedTools bool `json:"refuse_unpriced_tools,omitempty"`
@@ -76,7 +77,7 @@ type budgetDocument struct {
 func (p *Policy) document() any {
 	d := policyDocument{
 		ID: p.ID, Name: p.Name, Mode: "enforce", Models: p.Models.document(), IPs: p.IPs.document(), Members: p.Members.document(),
-		RateLimits: []limitDocument{}, Concurrent: p.Concurrent, Budgets: []budgetDocument{}, Default: p.Default,
+		RateLimits: []limitDocument{}, Concurrent: p.Concurrent, Budgets: []budgetDocument{}, Default: p.Default, Fallbacks: p.Fallbacks,
 		AllowUnpriced: p.AllowUnpriced, RefuseUnpricedTools: p.RefuseUnpricedTools,
 	}
 	if p.Observe {

@@ -25,6 +25,8 @@ type Policy struct {
 	IPs     Lists `msgpack:"ips"`    // CIDR ranges, as the control plane has normalised them
 	Members Lists `msgpack:"members"`
 
+	Fallbacks []Fallback `msgpack:"fallbacks,omitempty"` // from cluster version 3 on
+
 	RateLimits []RateLimit      `msgpack:"rate_limits,omitempty"`
 	Concurrent int64            `msgpack:"concurrent,omitempty"` // live reservations; 0: no cap
 	Budgets    []fsm.Assignment `msgpack:"budgets,omitempty"`    // assignments for each entity that it is bound to; without entity and id

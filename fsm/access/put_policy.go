@@ -29,6 +29,9 @@ func (PutPolicy) kind() kind { return kindPutPolicy }
 
 // Needs implements fsm.Versioned.
 func (c PutPolicy) Needs() fsm.Version {
+	if len(c.Policy.Fallbacks) > 0 {
+		return fsm.Version3
+	}
 	if c.Policy.AllowUnpriced || c.Policy.RefuseUnpricedTools {
 		return fsm.Version2
 	}
@@ -95,6 +98,7 @@ func checkPolicy(p *Policy, v fsm.ModuleView) *fsm.Error {
 			}
 		}
 	}
+	checkFallbacks(&f, p.Fallbacks)
 	if len(p.RateLimits) > MaxRateLimits {
 		f.Add("rate_limits", "has %d items; list at most %d", len(p.RateLimits), MaxRateLimits)
 	} else {

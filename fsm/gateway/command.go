@@ -12,17 +12,21 @@ const (
 	MaxSinks     = 20
 )
 
-// Command changes one provider or one sink, or adds responses. Exactly one field is set.
+// Command changes one provider, one sink or the settings of an account, or adds responses. Exactly one field is set.
 type Command struct {
 	PutProvider    *Provider  `msgpack:"pp,omitempty"` // without Sealed it keeps its credential, and without SealedHeaders its headers, if the server stays
 	DeleteProvider *Name      `msgpack:"dp,omitempty"`
 	PutSink        *Sink      `msgpack:"ps,omitempty"` // without Sealed it keeps the headers that it has, if the server stays
 	DeleteSink     *Name      `msgpack:"ds,omitempty"`
 	PutResponses   []Response `msgpack:"pr,omitempty"`
+	PutSettings    *Settings  `msgpack:"st,omitempty"`
 }
 
 // Needs implements fsm.Versioned.
 func (c Command) Needs() fsm.Version {
+	if c.PutSettings != nil {
+		return fsm.Version3
+	}
 	if p := c.PutProvider; p != nil && (p.PricePrefix != "" || len(p.PriceAs) > 0 || p.PriceFactor != "" || len(p.SealedHeaders) > 0) {
 		return fsm.Version2
 	}
@@ -70,6 +74,8 @@ func (s *State) Plan(v fsm.ModuleView, command []byte) (fsm.Plan, *fsm.Error) {
 				k.Sealed, k.Headers = old.Sealed, old.Headers
 			}
 		}, k, s, rowSink, "sink")
+	case c.PutSettings != nil:
+		return s.planSettings(v, *c.PutSettings)
 	case c.PutResponses != nil:
 		return s.responses.plan(v, c.PutResponses)
 	case c.DeleteProvider != nil:

@@ -64,6 +64,7 @@ type place struct{ account, id string }
 type State struct {
 	providers map[place]*Provider
 	sinks     map[place]*Sink
+	settings  map[string]Settings // by account
 	responses responses
 	changes   uint64 // of providers and sinks, since this state was loaded
 }
@@ -71,7 +72,7 @@ type State struct {
 // New returns the module before its first command.
 func New() *State {
 	return &State{
-		providers: map[place]*Provider{}, sinks: map[place]*Sink{},
+		providers: map[place]*Provider{}, sinks: map[place]*Sink{}, settings: map[string]Settings{},
 		responses: responses{most: maxResponses, known: map[place]*Response{}, order: map[string][]string{}},
 	}
 }
@@ -116,6 +117,7 @@ func sorted[T any](all map[place]*T, account string, id func(*T) string) []*T {
 const (
 	rowProvider = "p" // account NUL id: Provider
 	rowSink     = "s" // account NUL id: Sink
+	rowSettings = "g" // account NUL: Settings
 	rowResponse = "r" // account NUL id: Response
 )
 
@@ -127,6 +129,7 @@ func (*State) Load(r fsm.ModuleReader) (fsm.Module, error) {
 	return s, errors.Join(
 		fsm.EachRow(r, rowProvider, func(_ string, p *Provider) { s.providers[place{p.Account, p.ID}] = p }),
 		fsm.EachRow(r, rowSink, func(_ string, k *Sink) { s.sinks[place{k.Account, k.ID}] = k }),
+		fsm.EachRow(r, rowSettings, func(_ string, x *Settings) { s.settings[x.Account] = *x }),
 		s.responses.load(r),
 	)
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/alecthomas/kong"
 
@@ -17,6 +18,7 @@ type accountCmd struct {
 	List     accountListCmd     `cmd:"" help:"List accounts."`
 	Get      accountGetCmd      `cmd:"" help:"Show an account."`
 	SignIn   accountSignInCmd   `cmd:"" help:"Say how people have to sign in to enter an account."`
+	Set      accountSetCmd      `cmd:"" help:"Change how gateways treat the calls of an account."`
 	Freeze   accountFreezeCmd   `cmd:"" help:"Refuse every check of an account; what it uses is still recorded."`
 	Unfreeze accountUnfreezeCmd `cmd:"" help:"End a freeze."`
 }
@@ -100,6 +102,28 @@ type accountSignInCmd struct {
 func (c *accountSignInCmd) Run(ctx context.Context, k *kong.Context) error {
 	require := map[string]string{"oidc": "oidc", "second-factor": "second_factor", "nothing": ""}[c.Require]
 	return c.With(k, func(s *Conn) error { return table(s, accountColumns).one(s.RequireSignIn(ctx, c.Account, require)) })
+}
+
+type accountSetCmd struct {
+	Account        string `arg:"" help:"Id of the account."`
+	DetectSubjects *bool  `negatable:"" env:"-" help:"Take end_user from request bodies and session from the headers of coding agents, unless a request has Bursar-Subjects. On for a new account."`
+	AdminFlags
+}
+
+func (c *accountSetCmd) Run(ctx context.Context, k *kong.Context) error {
+	if c.DetectSubjects == nil {
+		return UsageError{errors.New("nothing to change: give --detect-subjects or --no-detect-subjects")}
+	}
+	return c.With(k, func(s *Conn) error {
+		stored, err := s.Account(ctx, c.Account)
+		if err != nil {
+			return err
+		}
+		columns := append(slices.Clone(accountColumns), column[client.Account]{title: "DETECT SUBJECTS", cell: func(a client.Account) string {
+			return yes(a.DetectSubjects == nil || *a.DetectSubjects)
+		}})
+		return table(s, columns).one(s.PutAccount(ctx, client.Account{ID: c.Account, Name: stored.Name, DetectSubjects: c.DetectSubjects}))
+	})
 }
 
 type accountGetCmd struct{ accountArg }

@@ -94,6 +94,8 @@ type accountSpec struct {
 	Policies    []policySpec     `yaml:"policies" json:"-"`
 	Keys        []keySpec        `yaml:"keys" json:"-"`
 	Providers   []providerSpec   `yaml:"providers" json:"-"`
+
+	DetectSubjects *bool `yaml:"detect_subjects" json:"-"` // left out: it stays
 }
 
 type entitySpec struct {
@@ -297,8 +299,8 @@ func (a *accountSpec) apply(ctx context.Context, s *Conn, done *applied) error {
 	if err != nil {
 		return err
 	}
-	if a.Name != "" || a.Timezone != "" {
-		if err := putAccount(ctx, s, client.Account{ID: a.ID, Name: a.Name, Timezone: a.Timezone}); err != nil {
+	if a.Name != "" || a.Timezone != "" || a.DetectSubjects != nil {
+		if err := putAccount(ctx, s, client.Account{ID: a.ID, Name: a.Name, Timezone: a.Timezone, DetectSubjects: a.DetectSubjects}); err != nil {
 			return err
 		}
 		done.Accounts++
@@ -322,7 +324,7 @@ func (a *accountSpec) apply(ctx context.Context, s *Conn, done *applied) error {
 func putAccount(ctx context.Context, s *Conn, a client.Account) error {
 	if a.Name == "" {
 		stored, err := s.Account(ctx, a.ID)
-		if err != nil || stored.Timezone == a.Timezone {
+		if err != nil || stored.Timezone == a.Timezone && a.DetectSubjects == nil {
 			return err
 		}
 		a.Name = stored.Name

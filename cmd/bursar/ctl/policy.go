@@ -74,6 +74,7 @@ type policySetCmd struct {
 	AllowMember []string `help:"Let only these people pass, as *@acme.test." placeholder:"MEMBER"`
 	DenyMember  []string `help:"Let these people not pass." placeholder:"MEMBER"`
 	Rate        []string `sep:"none" help:"A rate limit, as requests=60/minute; repeatable. Up to as much again may pass at once: write requests=60/minute,10 for a burst of 10." placeholder:"CAPABILITY=LIMIT/PERIOD"`
+	Fallback    []string `help:"A model for the gateway to try when a budget for some models refuses a call, as 'claude-opus-*=claude-sonnet-5'; repeatable." placeholder:"FROM=TO"`
 	Concurrent  int64    `help:"Most reservations that may live at once." placeholder:"N"`
 	Observe     bool     `help:"Refuse nothing, and list what would have been refused."`
 	FullHolds   bool     `help:"Let AI calls, streams too, reserve their whole output limit and all input at the uncached price, and not what such calls usually take."`
@@ -106,6 +107,13 @@ func (c *policySetCmd) Run(ctx context.Context, k *kong.Context) error {
 		}
 		if c.Concurrent != 0 {
 			p.Concurrent = &c.Concurrent
+		}
+		for _, text := range c.Fallback {
+			from, to, ok := strings.Cut(text, "=")
+			if !ok {
+				return UsageError{fmt.Errorf("--fallback %s: write it as FROM=TO, such as 'claude-opus-*=claude-sonnet-5'", text)}
+			}
+			p.Fallbacks = append(p.Fallbacks, client.Fallback{From: from, To: to})
 		}
 		var err error
 		for _, text := range c.Rate {

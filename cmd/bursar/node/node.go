@@ -328,6 +328,8 @@ func (n *Node) openEnforcer(num fsm.NodeNum) error {
 		DataDir: n.C.DataDir,
 		Logger:  n.C.Logger,
 
+		ConsoleURL: n.C.Outside.ConsoleURL(),
+
 		OwnToken: admin.TokenDigest(n.own),
 	}, n.Machine, &n.peers)
 	if err != nil {

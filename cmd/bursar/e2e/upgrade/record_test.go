@@ -147,6 +147,9 @@ func (r *recorder) fill() {
 	if r.has("prices", "set") {
 		r.fillBilling(north)
 	}
+	if r.has("account", "set") {
+		r.fillSubjects(north)
+	}
 	if r.has("policy", "set") {
 		r.fillAccess(north)
 		return
@@ -154,6 +157,14 @@ func (r *recorder) fill() {
 	r.run("apply", "-f", r.input("keys.yaml", `{entity_types: [{id: key}], accounts: [{id: north, entities: [{id: k1, type: key}, {id: k2, type: key, parent: k1}]}]}`))
 	r.run("entity", "move", "north", "k2", "lab")
 	r.run("entity", "archive", "north", "k2")
+}
+
+// fillSubjects adds a line with subjects, a fallback and an account's settings for gateways.
+func (r *recorder) fillSubjects(north string) {
+	r.run("account", "set", "north", "--no-detect-subjects")
+	r.run("policy", "set", "north", "cheaper", "--fallback", "large-*=small")
+	r.run("ingest", "north", "ann", "--id", "for-a-customer", "--subject", "end_user=u-17", "--subject", "task=42")
+	r.paths = append(r.paths, north+"ledger?subject=end_user:u-17", north+"usage?bucket=month&group_by=subject:end_user")
 }
 
 // fillBilling adds what came with cluster version 2.

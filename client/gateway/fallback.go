@@ -1,0 +1,114 @@
+package gateway
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+	"unicode"
+
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/client/provider"
+)
+
+// maxFallbacks bounds the further models that one call tries.
+const maxFallbacks = 3
+
+// dispatchOrFallBack makes a call. If a budget refuses it and a policy names a fallback, it makes the call of
+// that model instead, from the beginning: every policy and budget is asked again. No model is tried twice.
+func (g *Gateway) dispatchOrFallBack(w http.ResponseWriter, r *http.Request, request *provider.Request, who client.CheckRequest) {
+	tried := []string{request.Model}
+	err := g.admitAndForward(w, r, request, who)
+	for len(tried) <= maxFallbacks {
+		model := decisionOf(err).Fallback
+		if model == "" || slices.Contains(tried, model) {
+			break
+		}
+		tried = append(tried, model)
+		other, unread := request.For(model)
+		if unread != nil {
+			break
+		}
+		w.Header().Set(client.HeaderFallback, model)
+		again := g.admitAndForward(w, r, other, who)
+		if again == nil {
+			return
+		}
+		w.Header().Del(client.HeaderFallback)
+		if isAboutModel(again) { // the caller did not choose that model, so the budget is the reason to give
+			break
+		}
+		err = again
+	}
+	if missing, ok := errors.AsType[*noProviderError](err); ok {
+		g.refuse(w, r, request.Endpoint.Dialect, provider.NotFound, missing.param, missing.message)
+	} else if err != nil {
+		g.answer(w, client.Refused(r, request.Endpoint.Dialect, err))
+	}
+}
+
+// noProviderError refuses a call that no provider can serve.
+type noProviderError struct{ param, message string }
+
+func (e *noProviderError) Error() string { return e.message }
+
+// decisionOf returns the decision that err is, or an empty one.
+func decisionOf(err error) *client.CheckResponse {
+	if denied, ok := errors.AsType[*client.DeniedError](err); ok {
+		return denied.Decision
+	}
+	return &client.CheckResponse{}
+}
+
+// isAboutModel reports whether a call was refused because its model cannot be used at all.
+func isAboutModel(err error) bool {
+	_, missing := errors.AsType[*noProviderError](err)
+	code := decisionOf(err).Code
+	return missing || code == client.CodeModelBlocked || code == client.CodeModelUnpriced
+}
+
+// admitAndForward is dispatch, and reports a refusal that no node has seen.
+func (g *Gateway) admitAndForward(w http.ResponseWriter, r *http.Request, request *provider.Request, who client.CheckRequest) error {
+	model := request.Model // dispatch replaces an alias
+	err := g.dispatch(w, r, request, who)
+	if missing, ok := errors.AsType[*noProviderError](err); ok {
+		g.report(who, model, client.CodeNoProvider, missing.message)
+	} else if d := decisionOf(err); d.Code == client.CodeModelUnpriced {
+		g.report(who, model, d.Code, d.Detail)
+	}
+	return err
+}
+
+// Bounds of the reports of refusals. They are for people to read, so some may be lost.
+const (
+	maxReports    = 16 // under way
+	reportTimeout = 2 * time.Second
+	maxModelBytes = 256
+)
+
+// report has a refusal listed with those of the nodes, in the background.
+func (g *Gateway) report(who client.CheckRequest, model string, code client.Code, detail string) {
+	if g.reports.Add(1) > maxReports {
+		g.reports.Add(-1)
+		return
+	}
+	x := client.GatewayRefusal{Account: who.Account, Key: who.KeyID, Code: code, Model: oneLine(model, maxModelBytes), Detail: oneLine(detail, client.MaxRefusalDetailBytes)}
+	go func() {
+		defer g.reports.Add(-1)
+		ctx, cancel := context.WithTimeout(context.Background(), reportTimeout)
+		defer cancel()
+		_ = g.opts.Client.ReportRefusal(ctx, x) // the caller has been told
+	}()
+}
+
+// oneLine returns at most limit bytes of s, as valid UTF-8 without control characters.
+func oneLine(s string, limit int) string {
+	return strings.Map(func(r rune) rune {
+		if unicode.IsControl(r) {
+			return ' '
+		}
+		return r
+	}, strings.ToValidUTF8(s[:min(len(s), limit)], ""))
+}

@@ -1,0 +1,175 @@
+package gateway
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"net/http"
+	"net/url"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/client/provider"
+)
+
+// headerSubjects has the subjects of a call: end_user=u-17,task=42, with percent-encoded values.
+const headerSubjects = "Bursar-Subjects"
+
+// sessionHeaders are where coding agents name their session: Claude Code, Codex, opencode.
+var sessionHeaders = []string{"X-Claude-Code-Session-Id", "Session-Id", "X-Opencode-Session-Id", "X-Session-Id"}
+
+// subjectsOf returns the subjects of a call: those of its header, or else those that the request shows.
+// The error is a *provider.BodyError or one of the client's.
+func (g *Gateway) subjectsOf(r *http.Request, request *provider.Request, account string) (client.Subjects, error) {
+	subjects, err := statedSubjects(r.Header)
+	detected := len(subjects) == 0
+	if detected {
+		subjects = detectSubjects(r.Header, request)
+	}
+	if err != nil || len(subjects) == 0 {
+		return nil, err
+	}
+	settings, err := g.settings.of(r.Context(), g.opts.Client, account)
+	if err != nil || !settings.Subjects || detected && !settings.DetectSubjects {
+		return nil, err
+	}
+	return subjects, nil
+}
+
+// statedSubjects reads headerSubjects. It applies the ledger's limits before the call is made.
+func statedSubjects(h http.Header) (subjects client.Subjects, err error) {
+	for _, pair := range list(strings.Join(h.Values(headerSubjects), ",")) {
+		name, encoded, named := strings.Cut(pair, "=")
+		value, undecoded := url.PathUnescape(encoded)
+		switch _, twice := subjects[name]; {
+		case hasSecret([]byte(pair)) || hasSecret([]byte(value)):
+			return nil, badBody("%s contains a key or token of Bursar's, which must not go into the ledger. Use another value.", headerSubjects)
+		case !named || !isSubjectName(name):
+			return nil, badBody("%s: %.64q is not name=value with a name of 1 to %d characters from a-z, 0-9 and _.", headerSubjects, pair, client.MaxSubjectNameBytes)
+		case name == "member":
+			return nil, badBody("%s: the subject member is built in. Send it in %s.", headerSubjects, headerMember)
+		case twice:
+			return nil, badBody("%s has %s twice. Send it once.", headerSubjects, name)
+		case undecoded != nil || !isSubjectValue(value):
+			return nil, badBody("%s: the value of %s must be 1 to %d bytes of UTF-8 without control characters, with %%25 for %% and %%2C for a comma.", headerSubjects, name, client.MaxSubjectValueBytes)
+		case len(subjects) == client.MaxSubjects:
+			return nil, badBody("%s has more than %d subjects. Send fewer.", headerSubjects, client.MaxSubjects)
+		case subjects == nil:
+			subjects = client.Subjects{}
+		}
+		subjects[name] = value
+	}
+	return subjects, nil
+}
+
+func isSubjectName(s string) bool {
+	return s != "" && len(s) <= client.MaxSubjectNameBytes && strings.Trim(s, "abcdefghijklmnopqrstuvwxyz0123456789_") == ""
+}
+
+func isSubjectValue(s string) bool {
+	return s != "" && len(s) <= client.MaxSubjectValueBytes && utf8.ValidString(s) && !strings.ContainsFunc(s, unicode.IsControl)
+}
+
+// detectSubjects returns the end user and the session that a request names for its provider.
+func detectSubjects(h http.Header, request *provider.Request) (subjects client.Subjects) {
+	for _, s := range [...][2]string{{client.SubjectEndUser, request.EndUser()}, {client.SubjectSession, agentSession(h)}} {
+		if s[1] == "" {
+			continue
+		}
+		if subjects == nil {
+			subjects = client.Subjects{}
+		}
+		subjects[s[0]] = asSubjectValue(s[1])
+	}
+	return subjects
+}
+
+// asSubjectValue returns s, or its digest if the ledger cannot take s. The caller did not write s for Bursar,
+// so it must not fail the call.
+func asSubjectValue(s string) string {
+	if isSubjectValue(s) && !hasSecret([]byte(s)) {
+		return s
+	}
+	sum := sha256.Sum256([]byte(s))
+	return "sha256:" + hex.EncodeToString(sum[:16])
+}
+
+func agentSession(h http.Header) string {
+	for _, name := range sessionHeaders {
+		if id := h.Get(name); id != "" {
+			return id
+		}
+	}
+	return ""
+}
+
+// sessionOf returns the session of a request in at most client.MaxSubjectValueBytes, or "". It ignores the
+// account's settings, which are about what the ledger keeps.
+func sessionOf(r *http.Request) string {
+	if stated, _ := statedSubjects(r.Header); stated[client.SubjectSession] != "" {
+		return stated[client.SubjectSession]
+	}
+	if id := agentSession(r.Header); id != "" {
+		return asSubjectValue(id)
+	}
+	return ""
+}
+
+const (
+	settingsFresh = time.Second            // how long an account's settings count without asking again
+	settingsWait  = 250 * time.Millisecond // for newer ones, after which the known ones count
+)
+
+// settings remembers what the cluster has said about each account whose keys have called.
+//
+// Invariant: once something is known about an account, at most one call asks again at a time, and no other
+// waits for it. So a cluster that is away delays one call a second.
+type settings struct{ accounts sync.Map } // of *accountSettings
+
+type accountSettings struct {
+	asking sync.Mutex
+	known  atomic.Pointer[knownSettings]
+}
+
+type knownSettings struct {
+	client.GatewaySettings
+	at time.Time
+}
+
+func (s *settings) of(ctx context.Context, c *client.Client, account string) (client.GatewaySettings, error) {
+	found, ok := s.accounts.Load(account)
+	if !ok {
+		found, _ = s.accounts.LoadOrStore(account, new(accountSettings))
+	}
+	a := found.(*accountSettings)
+	known := a.known.Load()
+	if known == nil {
+		return a.ask(ctx, c, account)
+	}
+	if time.Since(known.at) < settingsFresh || !a.asking.TryLock() {
+		return known.GatewaySettings, nil
+	}
+	defer a.asking.Unlock()
+	ctx, cancel := context.WithTimeout(ctx, settingsWait)
+	defer cancel()
+	if now, err := a.ask(ctx, c, account); err == nil {
+		return now, nil
+	}
+	a.known.Store(&knownSettings{known.GatewaySettings, time.Now()})
+	return known.GatewaySettings, nil
+}
+
+func (a *accountSettings) ask(ctx context.Context, c *client.Client, account string) (client.GatewaySettings, error) {
+	now, err := c.GatewaySettings(ctx, account)
+	if err != nil && !errors.Is(err, client.ErrNotFound) { // an older node takes no subjects
+		return now, err
+	}
+	a.known.Store(&knownSettings{now, time.Now()})
+	return now, nil
+}

@@ -1,0 +1,35 @@
+package client
+
+import "context"
+
+// GatewaySettings say how gateways treat the calls of an account.
+type GatewaySettings struct {
+	Subjects       bool `json:"subjects"`        // every node takes subjects
+	DetectSubjects bool `json:"detect_subjects"` // see Account.DetectSubjects
+}
+
+// GatewaySettings returns the settings of an account. A node that is too old to have any answers ErrNotFound.
+func (c *Client) GatewaySettings(ctx context.Context, account string) (out GatewaySettings, err error) {
+	err = c.forGateway(ctx, "settings", GatewayQuery{Account: account}, &out)
+	return out, err
+}
+
+// CodeNoProvider is the code of a call that a gateway refuses because no provider has its model.
+const CodeNoProvider Code = "no_provider"
+
+// MaxRefusalDetailBytes bounds GatewayRefusal.Detail.
+const MaxRefusalDetailBytes = 1024
+
+// GatewayRefusal is a call that a gateway has refused by itself.
+type GatewayRefusal struct {
+	Account string `json:"account"`
+	Key     string `json:"key"`  // its id
+	Code    Code   `json:"code"` // CodeModelUnpriced or CodeNoProvider
+	Model   string `json:"model"`
+	Detail  string `json:"detail"`
+}
+
+// ReportRefusal adds a refusal to those that Admin.Refusals lists.
+func (c *Client) ReportRefusal(ctx context.Context, x GatewayRefusal) error {
+	return c.forGateway(ctx, "refused", x, &struct{}{})
+}

@@ -1,0 +1,71 @@
+package client
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+	"time"
+)
+
+// budgetPeriods are cadences as they stand before the word "budget".
+var budgetPeriods = map[string]string{
+	"minute": "per-minute", "hour": "hourly", "day": "daily", "week": "weekly", "month": "monthly", "quarter": "quarterly", "year": "yearly",
+}
+
+// explainBudget says which budget has refused a call, how full it is, and what the caller can do:
+//
+//	Daily budget exceeded for key laptop: $19.94 of $20.00 used. It resets at 00:00 UTC. This request needs $0.07.
+func explainBudget(why *CheckResponse) string {
+	d := why.DeniedBy
+	amount := func(n int64) string { return Amount(d.Capability, roundedUp(d.Capability, n)) }
+	title := strings.TrimSpace(budgetPeriods[string(d.Cadence.Every)] + " budget")
+	s := fmt.Sprintf("%s%s exceeded for %s: %s of %s used", strings.ToUpper(title[:1]), title[1:], d.spender(), amount(d.Used), Amount(d.Capability, d.Limit))
+	if d.Reserved > 0 {
+		s += ", and " + amount(d.Reserved) + " reserved"
+	}
+	needs := ". This request needs " + amount(d.Requested)
+	switch {
+	case why.Code == CodeExceedsLimit:
+		s += needs + ", which is more than the whole budget."
+	case d.ResetsAt != nil:
+		s += ". It resets " + resetTime(d) + needs + "."
+	default:
+		s += needs + "."
+	}
+	if why.RequestURL != "" {
+		s += " Request more: " + why.RequestURL
+	}
+	return s
+}
+
+// spender names whose budget it is, as "key laptop" or "end user u-17".
+func (d *Denial) spender() string {
+	kind, name := d.Type, cmp.Or(d.Name, d.Entity)
+	return strings.TrimSpace(strings.ReplaceAll(kind, "_", " ") + " " + name)
+}
+
+// resetTime leaves the date out if the period is at most a day.
+func resetTime(d *Denial) string {
+	at, layout := d.ResetsAt.UTC(), "at 15:04 UTC"
+	if at.Second() != 0 {
+		layout = "at " + time.TimeOnly + " UTC"
+	}
+	if every := d.Cadence.Every; every != "minute" && every != "hour" && every != "day" {
+		layout = "on " + time.DateOnly + " " + layout
+	}
+	return at.Format(layout)
+}
+
+// roundedUp rounds dollars up to whole cents, and less than a cent up to millionths. So the amounts of a
+// refusal still add up to more than its limit.
+func roundedUp(capability string, n int64) int64 {
+	const cent, millionth = 10_000_000, 1_000
+	if capability != "usd" || n <= 0 {
+		return n
+	}
+	unit := int64(cent)
+	if n < cent {
+		unit = millionth
+	}
+	return max(n, (n-1)/unit*unit+unit) // the largest amounts would overflow
+}

@@ -1,0 +1,49 @@
+package enforcer
+
+import (
+	"net/url"
+
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/access"
+)
+
+// advise adds to a budget's refusal what its caller needs to go on: the name of the budget's entity, where
+// to request more, and a model to try instead.
+func (e *Enforcer) advise(c *Call, d *Decision, sc *scratch, now int64) {
+	a := d.Denied.Assignment
+	e.m.View(func(v *fsm.View) {
+		if en := v.Entity(a.Account, a.Entity); en != nil {
+			d.DeniedName = en.Name
+		}
+	})
+	if e.c.ConsoleURL != "" && len(sc.member(nil)) > 0 && a.ID != "" {
+		d.RequestURL = e.c.ConsoleURL + "#/" + url.PathEscape(a.Account) + "/home?budget=" + url.QueryEscape(a.ID)
+	}
+}
+
+// fallback returns the model that the first policy with a fallback for the call's model names, or "".
+func (e *Enforcer) fallback(c *Call, sc *scratch, now int64) string {
+	if len(c.Model) == 0 || e.facts(c, c.Model, sc, now) != nil {
+		return ""
+	}
+	for _, b := range sc.bound {
+		if to := b.rules.compiled().Fallback(&sc.facts); to != "" && !b.rules.Observe {
+			return to
+		}
+	}
+	return ""
+}
+
+// ListRefusal adds a call that a gateway has refused by itself to this node's refusals. It returns false if
+// the account has no such key.
+func (e *Enforcer) ListRefusal(account string, x Refusal) (ok bool) {
+	e.m.View(func(v *fsm.View) {
+		if key := access.Of(v).Key(account, x.Key); key != nil {
+			x.Entities, ok = []string{key.Entity}, true
+		}
+	})
+	if x.At = e.now(); ok {
+		e.refusals.add(account, x)
+	}
+	return ok
+}
