@@ -37,4 +37,5 @@ var irregularActions = map[string]string{
 	"rotate-keyset":           "keyset.put",
 	"sign-out":                "session.delete",
 	"sign-out-member":         "member.sign_out",
+	"test-account-provider":   "provider.test",
 }

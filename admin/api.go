@@ -82,6 +82,7 @@ type api struct {
 	statements chan struct{} // the same for statements until their last byte is sent
 
 	known, unknown *password.Queue // where passwords are hashed, from browsers that the person has signed in with, and others
+	trials         trials
 	locks          locks
 	failures       failures
 	issuers        issuers
@@ -125,6 +126,8 @@ func build(c Config) (*api, *http.ServeMux) {
 
 	a.accountRoutes()
 	a.providerRoutes()
+	a.providerTestRoutes()
+	a.gatewayTestRoutes()
 	a.sinkRoutes()
 	a.vaultRoutes()
 	a.catalogRoutes()
@@ -163,6 +166,7 @@ func build(c Config) (*api, *http.ServeMux) {
 	a.tokenRoutes()
 	a.meRoutes()
 	a.signInRoutes()
+	a.setupRoutes()
 	a.myRoutes()
 	a.resetRoutes()
 	a.totpRoutes()

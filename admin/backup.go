@@ -33,7 +33,7 @@ func (a *api) backupRoutes() {
 // backup records the backup in the log, and then streams this node's state, which includes that
 // record. If the stream breaks, it is cut off, and the reader notices that the end is missing.
 func (a *api) backup(ctx context.Context) (*stream, error) {
-	if whoAsks(ctx).token.Role != fsm.RoleRoot {
+	if t := whoAsks(ctx).token; t == nil || t.Role != fsm.RoleRoot {
 		return nil, forbidden("a backup holds everything: it takes a root token")
 	}
 	select {

@@ -21,6 +21,7 @@
 // # Signing in
 //
 //	signin.go, signin_*.go    a password, a code, a passkey, an identity provider; what a person has of these
+//	setup.go                  the first owner of a cluster, and the people who operate it
 //	session.go                an access token in the console
 //	guesses.go, failures.go   how many guesses there are, and what the audit trail says of them
 //	ceremony.go               what a browser carries between two requests, so that any node finishes

@@ -74,6 +74,9 @@ var contract = []string{
 	"GET /v1/accounts/{account}/sinks/{id}",
 	"PUT /v1/accounts/{account}/sinks/{id}",
 	"DELETE /v1/accounts/{account}/sinks/{id}",
+	"POST /v1/providers/{id}/test",
+	"POST /v1/accounts/{account}/providers/{id}/test",
+	"POST /v1/accounts/{account}/gateway/test",
 	"POST /v1/keyset/rotate",
 	"GET /v1/accounts/{account}/policies",
 	"GET /v1/accounts/{account}/policies/effective",
@@ -183,6 +186,7 @@ var signingIn = []string{
 	"POST /v1/session/passkey/finish",
 	"GET /v1/session/oidc/{account}/{id}",
 	"GET /v1/session/oidc/{account}/{id}/callback",
+	"POST /v1/setup",
 	"POST /v1/invitations/accept",
 }
 

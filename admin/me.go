@@ -43,13 +43,14 @@ func (a *api) getMe(ctx context.Context, _ *struct{}) (*answer[client.Me], error
 	out := answer[client.Me]{Body: client.Me{Factors: []string{}, Accounts: []client.MyAccount{}}}
 	if who.token != nil {
 		t := wireToken(who.token)
-		out.Body.Token, out.Body.Operator = &t, t.Account == nil
+		out.Body.Token = &t
 	}
 	if p := who.person; p != nil {
 		out.Body.Person, out.Body.Factors = &client.Person{ID: p.ID, Email: p.Email, Name: p.Name}, factorsOf(p)
 	}
 	var err error
 	out.Index, err = a.view(func(v *fsm.View) error {
+		out.Body.Operator = who.operates(v)
 		if who.token != nil && who.bound() == "" {
 			return nil // it may do the same in every account
 		}

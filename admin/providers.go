@@ -106,11 +106,16 @@ func (a *api) getProvider(account, id string) (*answer[client.Provider], error) 
 	return out, err
 }
 
-func (a *api) putProvider(ctx context.Context, account, id string, x *client.Provider) (*answer[client.Provider], error) {
-	check := gateway.Provider{
+// gatewayProvider returns a provider as the gateway takes it.
+func gatewayProvider(id string, x *client.Provider) gateway.Provider {
+	return gateway.Provider{
 		ID: id, Kind: x.Kind, BaseURL: x.BaseURL, Credential: x.Credential, Models: x.Models, Aliases: x.Aliases, OnHangup: x.OnHangup,
 		Headers: x.Headers, PricePrefix: x.PricePrefix, PriceAs: x.PriceAs, PriceFactor: x.PriceFactor,
 	}
+}
+
+func (a *api) putProvider(ctx context.Context, account, id string, x *client.Provider) (*answer[client.Provider], error) {
+	check := gatewayProvider(id, x)
 	if err := check.Validate(); err != nil {
 		return nil, fieldsOf(err)
 	}

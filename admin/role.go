@@ -16,7 +16,7 @@ const (
 	// ofAccount: the caller has to cover the account in the path. To any other caller, the account
 	// does not exist.
 	ofAccount reach = iota + 1
-	// ofAll: an access token that covers all accounts. Nobody else runs the cluster.
+	// ofAll: an access token that covers all accounts, or a person who operates the cluster (setup.go).
 	ofAll
 	// ofAny: every caller may use it. The handler shows only the accounts that the caller covers; see
 	// api.within.
@@ -155,6 +155,10 @@ func (rt *route) admitOther(v *fsm.View, who *identity, account string) error {
 	}
 	switch rt.reach {
 	case ofAll:
+		if r := who.operating(v); r != nil {
+			who.actor.ID, who.actor.Basis, *who.judged = r.ID, r.Basis, true
+			return nil
+		}
 		return forbidden("this is for those who run the cluster: it takes an access token that covers all accounts")
 	case ofAny:
 		return nil

@@ -118,6 +118,9 @@ var roleMatrix = []roleCase{
 	{"GET", "/v1/accounts/acme/sinks/{sink}", "", 403, 200, 200, 200, 403, 200, 200, 404},
 	{"PUT", "/v1/accounts/acme/sinks/{sink}", `{"type":"http","url":"https://example.com/calls"}`, 403, 403, 200, 200, 403, 403, 200, 404},
 	{"DELETE", "/v1/accounts/acme/sinks/{sink}", "", 403, 403, 204, 204, 403, 403, 204, 404},
+	{"POST", "/v1/providers/{provider}/test", `{"provider":{"kind":"demo"}}`, 403, 403, 200, 200, 403, 403, 403, 403},
+	{"POST", "/v1/accounts/acme/providers/{provider}/test", `{"provider":{"kind":"demo"}}`, 403, 403, 200, 200, 403, 403, 200, 404},
+	{"POST", "/v1/accounts/acme/gateway/test", `{"key":"none","model":"demo"}`, 403, 403, 400, 400, 403, 403, 400, 404},
 	{"POST", "/v1/keyset/rotate", "", 403, 403, 503, 503, 403, 403, 403, 403}, // this node has no master key
 
 	{"GET", "/v1/accounts/acme/balances", "", 403, 200, 200, 200, 403, 200, 200, 404},
@@ -229,7 +232,7 @@ func (p *plane) target(path string) string {
 		return strings.ReplaceAll(path, "{member}", r.json["id"].(string))
 	case strings.Contains(path, "{provider}"):
 		path = strings.ReplaceAll(path, "{provider}", "p"+ulid.Make().String())
-		p.must("PUT", path, `{"kind":"demo"}`)
+		p.must("PUT", strings.TrimSuffix(path, "/test"), `{"kind":"demo"}`)
 		return path
 	case strings.Contains(path, "{sink}"):
 		path = strings.ReplaceAll(path, "{sink}", "s1") // an account has room for few

@@ -30,7 +30,7 @@ func newOpaque(prefix string) (secret string, digest [32]byte) {
 func TokenDigest(secret string) [32]byte { return sha256.Sum256([]byte(secret)) }
 
 // issued matches the secrets that people may send by mistake where an id belongs.
-var issued = regexp.MustCompile(`\b(bk|bt|be|inv)_[0-9A-Za-z_-]{43,}`)
+var issued = regexp.MustCompile(`\b(bk|bt|be|bs|inv)_[0-9A-Za-z_-]{43,}`)
 
 // withoutSecrets returns a text with only the prefix of each secret in it.
 func withoutSecrets(text string) string { return issued.ReplaceAllString(text, "${1}_"+hidden) }

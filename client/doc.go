@@ -97,6 +97,7 @@
 //	route.go, priced.go      the names that price it, and calls without a price
 //	deliver.go, later.go, watch.go, void.go, older.go    stale connections, stored responses, lost checks, older nodes
 //	admin*.go, prices.go, statement.go, rejected.go, unattributed.go, uncertain.go        Admin: the control plane
+//	setup.go                 the first owner of a cluster; tests of providers and of the gateway
 //	call.go, stream.go       one call: tries, retries, and what an answer means
 //	endpoint.go              the choice of an endpoint
 //	problem.go, codec.go, options.go, id.go, memo.go, ledger_chain.go

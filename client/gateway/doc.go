@@ -18,6 +18,8 @@
 //     or stopped, as the provider is configured.
 //  7. The cost is recorded under the id that the journal has.
 //
+// probe.go tests the connection to a provider without a call.
+//
 // # What it keeps
 //
 // It keeps no prompt and no answer: they are in memory while a call runs. The journal has ids,

@@ -29,6 +29,9 @@ type Options struct {
 	Dir string
 	// Allow has the addresses that providers may have although they are not public.
 	Allow outbound.Addresses
+	// AllowShared has more of them for the providers that all accounts share, which the operator chooses. An
+	// account's own providers and its sinks never reach them.
+	AllowShared outbound.Addresses
 	// Origins are the web origins whose pages may call the gateway, as https://app.example.com; empty: all.
 	Origins []string
 	// Objects gives accounts the stored objects that were made at a shared provider without the gateway.
@@ -44,6 +47,7 @@ type Gateway struct {
 	log       *slog.Logger
 	transport *client.Transport
 	outbound  http.RoundTripper
+	shared    http.RoundTripper // to providers of all accounts; no connection is shared with outbound
 	demo      *demo.Provider
 	journal   *journal
 	responses *responses
@@ -64,6 +68,9 @@ func New(o Options) (*Gateway, error) { return newOver(noticeResets(outbound.Tra
 // newOver is New with the transport to providers, which calls in the journal use at once.
 func newOver(out http.RoundTripper, o Options) (*Gateway, error) {
 	g := &Gateway{opts: o, log: o.Logger, outbound: out, demo: demo.New(demo.Options{Forget: true}), metrics: newMetrics(), bodies: room{most: maxBodies}}
+	if g.shared = out; len(o.AllowShared) > 0 {
+		g.shared = noticeResets(outbound.Transport(o.Allow.And(o.AllowShared)))
+	}
 	g.health.failing = g.reportFailing
 	g.exposed.client, g.exposed.log = o.Client, o.Logger
 	if o.Registerer != nil {
@@ -190,7 +197,10 @@ func (g *Gateway) base(to route) http.RoundTripper {
 	if to.Kind == KindDemo {
 		return g.demo
 	}
-	return g.outbound
+	if to.Own {
+		return g.outbound
+	}
+	return g.shared
 }
 
 func (g *Gateway) refuse(w http.ResponseWriter, r *http.Request, d provider.Dialect, k provider.Kind, param, message string) {

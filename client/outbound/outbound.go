@@ -51,6 +51,12 @@ func (a Addresses) Includes(ip netip.Addr) bool {
 	return slices.ContainsFunc(a, func(p netip.Prefix) bool { return p.Contains(ip.Unmap()) })
 }
 
+// And returns the networks of both.
+func (a Addresses) And(more Addresses) Addresses { return slices.Concat(a, more) }
+
+// IsProhibited reports whether a call failed because its address is neither public nor allowed.
+func IsProhibited(err error) bool { return errors.Is(err, ssrf.ErrProhibitedIP) }
+
 // PlainClient is Client for calls without TLS, which anybody on the way can read. So it reaches only the
 // networks that are allowed by name.
 func PlainClient(allow Addresses) *http.Client {

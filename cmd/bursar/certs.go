@@ -10,6 +10,7 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
+	"io"
 	"math/big"
 	"os"
 	"path/filepath"
@@ -60,7 +61,10 @@ func (c *certsMakeCmd) Validate() error {
 }
 
 // Run makes the files.
-func (c *certsMakeCmd) Run(k *kong.Context) error {
+func (c *certsMakeCmd) Run(k *kong.Context) error { return c.make(k.Stdout) }
+
+// make makes the files, and prints their paths.
+func (c *certsMakeCmd) make(out io.Writer) error {
 	if err := os.MkdirAll(c.Dir, node.ModeDir); err != nil {
 		return err
 	}
@@ -77,7 +81,7 @@ func (c *certsMakeCmd) Run(k *kong.Context) error {
 		}
 		missing = append(missing, id)
 	}
-	ca, err := c.authority(k)
+	ca, err := c.authority(out)
 	if err != nil {
 		return err
 	}
@@ -85,7 +89,7 @@ func (c *certsMakeCmd) Run(k *kong.Context) error {
 		if err := c.issue(ca, id); err != nil {
 			return err
 		}
-		fmt.Fprintf(k.Stdout, "%s\n%s\n", c.certPath(id), c.keyPath(id))
+		fmt.Fprintf(out, "%s\n%s\n", c.certPath(id), c.keyPath(id))
 	}
 	return nil
 }
@@ -112,11 +116,11 @@ type authority struct {
 
 // authority reads the authority in the directory, or makes one. It is an error if only half of it
 // is there.
-func (c *certsMakeCmd) authority(k *kong.Context) (*authority, error) {
+func (c *certsMakeCmd) authority(out io.Writer) (*authority, error) {
 	certPEM, certErr := os.ReadFile(c.certPath("ca"))
 	keyPEM, keyErr := os.ReadFile(c.keyPath("ca"))
 	if errors.Is(certErr, os.ErrNotExist) && errors.Is(keyErr, os.ErrNotExist) {
-		return c.makeAuthority(k)
+		return c.makeAuthority(out)
 	}
 	if err := errors.Join(certErr, keyErr); err != nil {
 		return nil, fmt.Errorf("the authority needs both of its files: %w", err)
@@ -135,7 +139,7 @@ func (c *certsMakeCmd) authority(k *kong.Context) (*authority, error) {
 	return &authority{cert, key}, nil
 }
 
-func (c *certsMakeCmd) makeAuthority(k *kong.Context) (*authority, error) {
+func (c *certsMakeCmd) makeAuthority(out io.Writer) (*authority, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		return nil, err
@@ -162,7 +166,7 @@ func (c *certsMakeCmd) makeAuthority(k *kong.Context) (*authority, error) {
 	if err := c.write("ca", der, key); err != nil {
 		return nil, err
 	}
-	fmt.Fprintf(k.Stdout, "%s\n%s\n", c.certPath("ca"), c.keyPath("ca"))
+	fmt.Fprintf(out, "%s\n%s\n", c.certPath("ca"), c.keyPath("ca"))
 	return &authority{cert, key}, nil
 }
 
@@ -252,8 +256,12 @@ type gossipKeyCmd struct{}
 
 // Run prints the key.
 func (gossipKeyCmd) Run(k *kong.Context) error {
+	_, err := fmt.Fprintln(k.Stdout, newGossipKey())
+	return err
+}
+
+func newGossipKey() string {
 	var key [gossipKeyBytes]byte
 	rand.Read(key[:]) // never fails
-	_, err := fmt.Fprintln(k.Stdout, base64.StdEncoding.EncodeToString(key[:]))
-	return err
+	return base64.StdEncoding.EncodeToString(key[:])
 }

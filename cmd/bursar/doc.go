@@ -8,6 +8,7 @@
 //	node/                     one node, from its data directory to its open ports, and back
 //	ctl/                      the clients of the API, one file for each resource
 //	e2e/                      tests that run the program as real processes
+//	init.go                   the files of a new cluster
 //	serve.go                  the flags of a node
 //	gateway.go                a gateway by itself
 //	dev*.go, demo*.go         three nodes in one process, and the company that they begin with

@@ -42,23 +42,28 @@ type gatewayCmd struct {
 type providerFlags struct {
 	Providers     string   `help:"YAML file of the AI companies that the gateway calls. Default: those whose OPENAI_API_KEY or ANTHROPIC_API_KEY is set, and a demo." placeholder:"FILE" type:"path"`
 	OutboundAllow []string `help:"Network that may be called although it is not public, as 10.0.0.0/8; repeatable." placeholder:"CIDR"`
+	ProviderAllow []string `help:"Like --outbound-allow, but only for the providers of the whole cluster: accounts' own providers, webhooks and sinks do not reach it." placeholder:"CIDR"`
 	callerFlags
 }
 
-// open returns the providers of the gateway at own, and the addresses that they may have.
-func (f *providerFlags) open(own string, log *slog.Logger) (gateway.Providers, outbound.Addresses, error) {
-	allow, err := networks(f.OutboundAllow)
-	if err != nil {
-		return nil, nil, ctl.UsageError{Err: err}
-	}
+// allowed returns the private networks that every outgoing call may reach, and those that only the cluster's
+// providers may.
+func (f *providerFlags) allowed() (all, shared outbound.Addresses, err error) {
+	all, err = networks("--outbound-allow", f.OutboundAllow)
+	shared, wrong := networks("--provider-allow", f.ProviderAllow)
+	return all, shared, errors.Join(err, wrong)
+}
+
+// open returns the providers of the gateway at own.
+func (f *providerFlags) open(own string, log *slog.Logger) (gateway.Providers, error) {
 	if f.Providers == "" {
-		return usualProviders(own, log), allow, nil
+		return usualProviders(own, log), nil
 	}
 	file, err := gateway.OpenFile(f.Providers, log)
 	if err != nil {
-		return nil, nil, ctl.UsageError{Err: fmt.Errorf("--providers: %w", err)}
+		return nil, ctl.UsageError{Err: fmt.Errorf("--providers: %w", err)}
 	}
-	return file, allow, nil
+	return file, nil
 }
 
 // Help implements kong's HelpProvider.
@@ -71,7 +76,7 @@ func (*gatewayCmd) Help() string {
 
 // Validate implements kong's hook.
 func (c *gatewayCmd) Validate() error {
-	_, err := networks(c.OutboundAllow)
+	_, _, err := c.allowed()
 	err = errors.Join(err, c.callerFlags.check())
 	if c.StopTimeout <= 0 || c.StopTimeout > maxStopTimeout {
 		err = errors.Join(err, fmt.Errorf("--stop-timeout %v: give more than 0 and at most %v", c.StopTimeout, maxStopTimeout))
@@ -79,8 +84,8 @@ func (c *gatewayCmd) Validate() error {
 	return err
 }
 
-// networks reads --outbound-allow. A single address is a network of one.
-func networks(texts []string) (all outbound.Addresses, err error) {
+// networks reads the values of a flag. A single address is a network of one.
+func networks(flag string, texts []string) (all outbound.Addresses, err error) {
 	for _, text := range texts {
 		p, bad := netip.ParsePrefix(text)
 		if bad != nil {
@@ -90,7 +95,7 @@ func networks(texts []string) (all outbound.Addresses, err error) {
 			}
 		}
 		if bad != nil {
-			err = errors.Join(err, fmt.Errorf("--outbound-allow %q: give a network like 10.0.0.0/8", text))
+			err = errors.Join(err, fmt.Errorf("%s %q: give a network like 10.0.0.0/8", flag, text))
 			continue
 		}
 		all = append(all, p.Masked())
@@ -160,7 +165,10 @@ func (c *gatewayCmd) options(log *slog.Logger) (o gateway.Options, err error) {
 		o.Dir = filepath.Join(cache, "bursar", "gateway")
 	}
 	o.Logger, o.Registerer = log, prometheus.NewRegistry()
-	o.Providers, o.Allow, err = c.open(c.GatewayAddr, log)
+	if o.Allow, o.AllowShared, err = c.allowed(); err != nil {
+		return o, ctl.UsageError{Err: err}
+	}
+	o.Providers, err = c.open(c.GatewayAddr, log)
 	o.Origins, o.Objects = c.GatewayOrigins, c.grants()
 	o.Sinks, _ = o.Providers.(gateway.Sinks)
 	return o, err

@@ -24,6 +24,7 @@ type cli struct {
 	Config   configFile `help:"YAML file with flags: at the top level for every command, or below the command's name." placeholder:"FILE"`
 	LogLevel string     `help:"Least severe log line that is written: debug, info, warn or error." enum:"debug,info,warn,error,default" default:"default" placeholder:"LEVEL"`
 
+	Init    initCmd    `cmd:"" help:"Write the settings, master key and certificates of a new cluster."`
 	Serve   serveCmd   `cmd:"" help:"Run a node of a cluster."`
 	Dev     devCmd     `cmd:"" help:"Run a cluster on this machine to try things out."`
 	Gateway gatewayCmd `cmd:"" help:"Govern the calls of AI clients that have this as their base URL."`

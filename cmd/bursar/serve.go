@@ -52,6 +52,8 @@ type serveCmd struct {
 	providerFlags
 	MasterKeyFile string `help:"File of 32 random bytes that encrypts the secrets which must be read back, such as providers' credentials. The same on all nodes; keep a copy apart from the backups." placeholder:"FILE" type:"path"`
 
+	SetupLink bool `help:"While the cluster has no owner, print a one-time link that creates the first one. Anyone who reads it on standard output can take over the cluster."`
+
 	BuiltinPrices bool   `help:"Price calls by the built-in catalog where no override or import has the model; --builtin-prices=false leaves it out. The same on all nodes." default:"true"`
 	PricesURL     string `name:"prices-url" help:"Replace the imported prices daily with the price map at this address. The same on all nodes. Default: never." placeholder:"URL"`
 
@@ -202,7 +204,7 @@ func (c *serveCmd) gossipKey() ([]byte, error) {
 
 func (c *serveCmd) validateOutside() error {
 	_, err := c.outsideFlags.open()
-	_, wrong := networks(c.OutboundAllow)
+	_, _, wrong := c.allowed()
 	return errors.Join(err, wrong, c.callerFlags.check())
 }
 
@@ -283,7 +285,7 @@ func (c *serveCmd) nodeConfig(log *slog.Logger) (node.NodeConfig, error) {
 	if err != nil {
 		return node.NodeConfig{}, ctl.UsageError{Err: err}
 	}
-	if outside.Allow, err = networks(c.OutboundAllow); err != nil {
+	if outside.Allow, outside.ProviderAllow, err = c.allowed(); err != nil {
 		return node.NodeConfig{}, ctl.UsageError{Err: err}
 	}
 	config := node.NodeConfig{
@@ -304,6 +306,9 @@ func (c *serveCmd) nodeConfig(log *slog.Logger) (node.NodeConfig, error) {
 		NoBuiltinPrices: !c.BuiltinPrices,
 	}
 	config.PricesURL, _ = node.ParsePricesURL(c.PricesURL) // nil without one; Validate has refused a bad one
+	if c.SetupLink {
+		config.SetupLink = os.Stdout
+	}
 	if c.MasterKeyFile != "" {
 		if config.MasterKey, err = vault.ReadMasterKey(c.MasterKeyFile); err != nil {
 			return node.NodeConfig{}, ctl.UsageError{Err: fmt.Errorf("--master-key-file: %w", err)}
@@ -312,7 +317,7 @@ func (c *serveCmd) nodeConfig(log *slog.Logger) (node.NodeConfig, error) {
 	if c.GatewayAddr != "" {
 		config.Gateway.Addr = c.GatewayAddr
 		config.Gateway.Origins, config.Gateway.Objects = c.GatewayOrigins, c.grants()
-		if config.Gateway.Providers, _, err = c.providerFlags.open(c.GatewayAddr, log); err != nil {
+		if config.Gateway.Providers, err = c.providerFlags.open(c.GatewayAddr, log); err != nil {
 			return node.NodeConfig{}, err
 		}
 	}

@@ -88,7 +88,7 @@ func (s *State) Plan(v fsm.ModuleView, command []byte) (fsm.Plan, *fsm.Error) {
 
 // keepSecrets takes over the secrets that p leaves out. They never follow a provider to another server.
 func (p *Provider) keepSecrets(old *Provider, f *fsm.Faults) {
-	moved := p.Kind != old.Kind || server(p.BaseURL) != server(old.BaseURL)
+	moved := old.Moved(p.Kind, p.BaseURL)
 	if p.Sealed == nil && len(old.Sealed) > 0 {
 		if moved {
 			f.Add("credential", "the stored one is not sent to another server or kind; give it again, or delete the provider first if it needs none")
@@ -101,6 +101,11 @@ func (p *Provider) keepSecrets(old *Provider, f *fsm.Faults) {
 		}
 		p.SealedHeaders, p.Headers = old.SealedHeaders, old.Headers
 	}
+}
+
+// Moved reports whether a kind and base URL mean another server than p's, which must not get its secrets.
+func (p *Provider) Moved(kind, baseURL string) bool {
+	return kind != p.Kind || server(baseURL) != server(p.BaseURL)
 }
 
 // documented is what the audit trail keeps of a provider or a sink.

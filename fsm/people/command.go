@@ -58,6 +58,12 @@ const (
 	kindPutGroup
 )
 
+// The first owner of a cluster.
+const (
+	kindOfferSetup kind = iota + 96
+	kindFirstOwner
+)
+
 // commands decodes a command by its kind. Each new command gets a line here.
 var commands = map[kind]func(*msgpack.Decoder) (Command, error){
 	kindPutRole:      decode[PutRole],
@@ -90,6 +96,9 @@ var commands = map[kind]func(*msgpack.Decoder) (Command, error){
 	kindDeleteDirectory: decode[DeleteDirectory],
 	kindListMember:      decode[ListMember],
 	kindPutGroup:        decode[PutGroup],
+
+	kindOfferSetup: decode[OfferSetup],
+	kindFirstOwner: decode[FirstOwner],
 }
 
 func decode[T Command](d *msgpack.Decoder) (Command, error) {

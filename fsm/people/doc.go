@@ -30,4 +30,5 @@
 //	who signs in, and with what        person.go, factor.go, session.go, own_token.go, expiry.go
 //	signing in, also from elsewhere    signin.go, reset.go, provider.go, signin_oidc.go, require.go
 //	what a company's directory says    scim.go, scim_command.go
+//	the first owner, and operators     setup.go
 package people

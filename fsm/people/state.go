@@ -30,6 +30,7 @@ type State struct {
 	digests  map[string]map[[32]byte]bool // of sessions and tokens, by person
 	signing
 	directories directories
+	setup       setup
 }
 
 // account has the members and the custom roles of one account, by id.
@@ -102,6 +103,7 @@ func (*State) Load(r fsm.ModuleReader) (fsm.Module, error) {
 		rows(r, rowToken, s.keepToken),
 		s.loadSigning(r),
 		s.loadDirectories(r),
+		rows(r, rowSetup, func(x *setup) { s.setup = *x }),
 	)
 	if err != nil {
 		return nil, err

@@ -57,10 +57,11 @@ func problemText(p *client.Problem) string {
 
 // hint returns what to do about an error.
 func hint(err error) string {
+	_, answered := errors.AsType[*client.Problem](err) // then a node is listening, and has said why
 	switch {
 	case errors.Is(err, client.ErrOutcomeUnknown):
 		return "It may have been done nevertheless: look before you repeat it."
-	case errors.Is(err, client.ErrUnavailable):
+	case errors.Is(err, client.ErrUnavailable) && !answered:
 		return "Is a node listening there? --admin and --endpoint (BURSAR_ADMIN, BURSAR_ENDPOINT) say where to ask."
 	case errors.Is(err, client.ErrUnauthorized):
 		return "The token is unknown, expired or revoked: set BURSAR_TOKEN or --token-file to another."

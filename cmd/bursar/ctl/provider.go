@@ -14,6 +14,7 @@ import (
 type providerCmd struct {
 	Set    providerSetCmd    `cmd:"" help:"Make or change an AI company that gateways call."`
 	List   providerListCmd   `cmd:"" help:"List providers, without their credentials."`
+	Test   providerTestCmd   `cmd:"" help:"Test the connection to a provider, and name the cause of a failure."`
 	Delete providerDeleteCmd `cmd:"" help:"Delete a provider."`
 }
 

@@ -6,6 +6,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"net"
 	"net/http"
@@ -49,6 +50,7 @@ type NodeConfig struct {
 	Gateway         gatewayConfig    // zero: no gateway
 	MasterKey       *vault.MasterKey // nil: none
 	Outside         admin.Outside
+	SetupLink       io.Writer // gets a setup link while the cluster has no owner; nil: none is made
 	NoBuiltinPrices bool
 	PricesURL       *url.URL     // nil: prices are not refreshed
 	Logger          *slog.Logger // without the node's name, which is added
@@ -194,6 +196,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 	n.goRun(running, n.watchCluster)
 	n.goRun(running, newDiskWatch(n.C.DataDir, n.lowDisk, n.log).run)
 	n.goRun(running, n.ensureRootToken)
+	n.goRun(running, n.offerSetup)
 	return nil
 }
 

@@ -46,7 +46,7 @@ func (n *Node) openGateway() error {
 	}
 	providers := &ReplicatedProviders{Machine: n.Machine, Vault: n.Vault, Also: n.C.Gateway.Providers, Log: n.log}
 	s, err := serveGateway(n.gatewayPort, gateway.Options{
-		Client: c, Providers: providers, Sinks: providers, Allow: n.C.Outside.Allow, Dir: filepath.Join(n.C.DataDir, gatewayDir), Registerer: n.registry, Logger: n.log,
+		Client: c, Providers: providers, Sinks: providers, Allow: n.C.Outside.Allow, AllowShared: n.C.Outside.ProviderAllow, Dir: filepath.Join(n.C.DataDir, gatewayDir), Registerer: n.registry, Logger: n.log,
 		Origins: n.C.Gateway.Origins, Objects: n.C.Gateway.Objects,
 	})
 	if err != nil {

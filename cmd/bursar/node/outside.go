@@ -10,5 +10,8 @@ func (n *Node) outside() admin.Outside {
 	if o.GatewayURL == "" && n.gatewayPort != nil {
 		o.GatewayURL = "http://" + n.gatewayPort.Addr().String()
 	}
+	if n.gatewayPort != nil {
+		o.Gateway = ownGateway{n}
+	}
 	return o
 }

@@ -1,0 +1,119 @@
+package admin
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"io"
+	"net/http"
+	"time"
+
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/fsm"
+)
+
+// Bounds of a test call.
+const (
+	trialTimeout   = 25 * time.Second // less than clients wait for a write
+	trialTokens    = 64
+	maxTrialAnswer = 1 << 20 // bytes
+)
+
+// The console may call no other origin than its own, so the control plane makes its test call. The route
+// needs account:write because the call may come from a node's address, which a policy might not expect.
+func (a *api) gatewayTestRoutes() {
+	handle(a, route{method: http.MethodPost, path: "/v1/accounts/{account}/gateway/test", id: "test-gateway", tag: "providers",
+		summary: "Send one short prompt through the gateway with an API key; the call is checked, billed and recorded like any other", reach: ofAccount, needs: "account:write"}, a.testGateway)
+}
+
+type testGatewayInput struct {
+	Account string `path:"account"`
+	Body    client.GatewayTrial
+}
+
+func (a *api) testGateway(ctx context.Context, in *testGatewayInput) (*answer[client.GatewayTest], error) {
+	index, err := a.view(func(v *fsm.View) error {
+		if who, ok := apiKey(v, in.Body.Key); !ok || who.in(in.Account) == nil {
+			return invalidField("key", "is not an active API key of account %q", in.Account)
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	end, err := a.trials.begin(in.Account)
+	if err != nil {
+		return nil, err
+	}
+	defer end()
+	ctx, cancel := context.WithTimeout(ctx, trialTimeout)
+	defer cancel()
+	resp, err := a.callGateway(ctx, &in.Body)
+	if err != nil {
+		return nil, err
+	}
+	defer resp.Body.Close()
+	body, _ := io.ReadAll(io.LimitReader(resp.Body, maxTrialAnswer)) // the status says enough without it
+	return &answer[client.GatewayTest]{Index: index, Body: client.GatewayTest{
+		OK: resp.StatusCode == http.StatusOK, Status: resp.StatusCode, Code: resp.Header.Get(client.HeaderCode), Text: shown(textOfReply(body)),
+		Event: resp.Header.Get(client.HeaderEvent), CostUSD: resp.Header.Get(client.HeaderCost),
+	}}, nil
+}
+
+// callGateway calls the gateway that --gateway-url names, unless this node has one of its own.
+func (a *api) callGateway(ctx context.Context, t *client.GatewayTrial) (*http.Response, error) {
+	path, limit := "/v1/chat/completions", "max_completion_tokens"
+	if t.API == "anthropic" {
+		path, limit = "/v1/messages", "max_tokens"
+	}
+	body, err := json.Marshal(map[string]any{"model": t.Model, limit: trialTokens, "messages": []map[string]string{{"role": "user", "content": "Say hello in one short sentence."}}})
+	if err != nil {
+		return nil, err
+	}
+	transport, base := a.outside.Gateway, "http://gateway"
+	if transport == nil {
+		transport, base = http.DefaultTransport, a.outside.GatewayURL // the operator's choice, so it may be private
+	}
+	if base == "" {
+		return nil, conflict("no gateway is on: start the nodes with --gateway-addr, or name a separate gateway with --gateway-url")
+	}
+	r, err := http.NewRequestWithContext(ctx, http.MethodPost, base+path, bytes.NewReader(body))
+	if err != nil {
+		return nil, err
+	}
+	r.RemoteAddr = browserOf(ctx).r.RemoteAddr
+	r.Header.Set("Content-Type", typeJSON)
+	r.Header.Set("Authorization", "Bearer "+t.Key)
+	if t.API == "anthropic" {
+		r.Header.Set("Anthropic-Version", "2023-06-01")
+	}
+	resp, err := transport.RoundTrip(r)
+	if err == nil {
+		return resp, nil
+	}
+	p := conflict("this node cannot reach the gateway at %s; check that it is running, and --gateway-url", a.outside.GatewayURL)
+	if ctx.Err() != nil {
+		p = conflict("the call did not end within %v; if it still does, it is recorded in the ledger", trialTimeout)
+	}
+	p.cause = err
+	return nil, p
+}
+
+// textOfReply returns the reply or the error's message in a response of either API, or "".
+func textOfReply(body []byte) string {
+	var r struct {
+		Error   struct{ Message string }
+		Choices []struct{ Message struct{ Content string } }
+		Content []struct{ Text string }
+	}
+	_ = json.Unmarshal(body, &r) // whatever could be read is used
+	text := r.Error.Message
+	for _, c := range r.Choices {
+		text = cmp.Or(text, c.Message.Content)
+	}
+	for _, c := range r.Content {
+		text = cmp.Or(text, c.Text)
+	}
+	return text
+}

@@ -1,0 +1,116 @@
+package admin
+
+import (
+	"context"
+	"encoding/json"
+	"net/http"
+	"sync"
+
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/client/gateway"
+	"github.com/bursar-dev/bursar/fsm"
+	stored "github.com/bursar-dev/bursar/fsm/gateway"
+)
+
+// maxTrials bounds the connection tests and test calls that one account runs at once on a node.
+const maxTrials = 4
+
+// trials has a channel for each account that has run a test, with a place for each test in progress.
+type trials struct{ accounts sync.Map }
+
+// begin takes a place for an account that exists. end gives it back.
+func (t *trials) begin(account string) (end func(), err error) {
+	known, _ := t.accounts.LoadOrStore(account, make(chan struct{}, maxTrials))
+	places := known.(chan struct{})
+	select {
+	case places <- struct{}{}:
+		return func() { <-places }, nil
+	default:
+		return nil, newProblem(http.StatusTooManyRequests, codeOverloaded, "%d tests are running already; retry when one has ended", maxTrials)
+	}
+}
+
+func (a *api) providerTestRoutes() {
+	const summary = "Test the connection to a provider, stored or not yet saved, and name the cause of a failure"
+	handle(a, route{method: http.MethodPost, path: "/v1/providers/{id}/test", id: "test-provider", tag: "providers", summary: summary, reach: ofAll},
+		func(ctx context.Context, in *testProviderInput) (*answer[client.ProviderTest], error) {
+			return a.testProvider(ctx, "", in.ID, in.Body.Provider)
+		})
+	handle(a, route{method: http.MethodPost, path: "/v1/accounts/{account}/providers/{id}/test", id: "test-account-provider", tag: "providers",
+		summary: summary, reach: ofAccount, needs: "provider:write"},
+		func(ctx context.Context, in *testAccountProviderInput) (*answer[client.ProviderTest], error) {
+			return a.testProvider(ctx, in.Account, in.ID, in.Body.Provider)
+		})
+}
+
+type testProviderInput struct {
+	ID   string `path:"id"`
+	Body client.ProviderTrial
+}
+
+type testAccountProviderInput struct {
+	Account string `path:"account"`
+	ID      string `path:"id"`
+	Body    client.ProviderTrial
+}
+
+func (a *api) testProvider(ctx context.Context, account, id string, unsaved *client.Provider) (*answer[client.ProviderTest], error) {
+	var old *stored.Provider
+	probe := gateway.Probe{Allow: a.outside.Allow, AllowShared: a.outside.ProviderAllow}
+	index, err := a.view(func(v *fsm.View) error {
+		who := whoAsks(ctx)
+		old, probe.Discreet = stored.Of(v).Provider(account, id), !who.operates(v)
+		return mayBeNone(v, account)
+	})
+	if err != nil {
+		return nil, err
+	}
+	if unsaved == nil && old == nil {
+		return nil, notFound("no provider %q", id)
+	}
+	if unsaved == nil {
+		unsaved = new(wireProvider(old))
+	}
+	p := gatewayProvider(id, unsaved)
+	p.Own = account != ""
+	if err := a.addStoredSecrets(&p, old); err != nil {
+		return nil, err
+	}
+	if err := p.Validate(); err != nil {
+		return nil, fieldsOf(err)
+	}
+	end, err := a.trials.begin(account)
+	if err != nil {
+		return nil, err
+	}
+	defer end()
+	return &answer[client.ProviderTest]{Index: index, Body: probe.Test(ctx, &p)}, nil
+}
+
+// addStoredSecrets gives p the secrets that it leaves out. As in a PUT, they never go to another server:
+// a test would hand them to whoever chooses it.
+func (a *api) addStoredSecrets(p *gateway.Provider, old *stored.Provider) (err error) {
+	if old == nil {
+		return nil
+	}
+	credential, headers := p.Credential == "" && len(old.Sealed) > 0, p.Headers == nil && len(old.Headers) > 0
+	switch moved := old.Moved(p.Kind, p.BaseURL); {
+	case credential && moved:
+		return invalidField("credential", "is required: the stored one is not sent to another server or kind")
+	case headers && moved:
+		return invalidField("headers", "are required: the stored ones are not sent to another server or kind; give them again, or {} for none")
+	}
+	if credential {
+		if p.Credential, err = a.vault.Open(old.Sealed, old.Account, stored.CredentialField(old.ID)); err != nil {
+			return err
+		}
+	}
+	if !headers {
+		return nil
+	}
+	text, err := a.vault.Open(old.SealedHeaders, old.Account, stored.ProviderHeadersField(old.ID))
+	if err != nil {
+		return err
+	}
+	return json.Unmarshal([]byte(text), &p.Headers)
+}

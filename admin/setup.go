@@ -1,0 +1,141 @@
+package admin
+
+import (
+	"context"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/oklog/ulid/v2"
+
+	"github.com/bursar-dev/bursar/admin/password"
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/people"
+)
+
+// SetupTTL is how long a setup link works.
+const SetupTTL = time.Hour
+
+// setupPrefix begins the secret of a setup link.
+const setupPrefix = "bs_"
+
+// NewSetupLink returns a node's setup link below the console's address, and the command that makes it work.
+// The secret is in the fragment, which a browser sends to no server.
+func NewSetupLink(node, console string) (link string, offer fsm.Body) {
+	secret, digest := newOpaque(setupPrefix)
+	return console + consolePath + "#/setup/" + secret,
+		people.Body(people.OfferSetup{Link: people.SetupLink{Node: node, Digest: digest, ExpiresAt: time.Now().Add(SetupTTL).UnixMilli()}})
+}
+
+// usualTypes are the entity types of a cluster that was set up. The built-in roles are held at the first two.
+var usualTypes = []fsm.EntityType{
+	{ID: people.TierOrg, Name: "Organization", Parents: []string{fsm.TypeAccount}},
+	{ID: people.TierProject, Name: "Project", Parents: []string{fsm.TypeAccount, people.TierOrg}},
+	{ID: "team", Name: "Team", Parents: []string{fsm.TypeAccount, people.TierOrg, people.TierProject}},
+	{ID: "user", Name: "User", Parents: []string{fsm.TypeAccount, people.TierOrg, people.TierProject, "team"}},
+	{ID: "agent", Name: "Agent", Parents: []string{people.TierProject, "team", "user"}},
+}
+
+// firstProject is where a new account's members can be invited: the role member is held at a project.
+const firstProject = "general"
+
+func (a *api) setupRoutes() {
+	handle(a, route{method: http.MethodPost, path: "/v1/setup", id: "complete-setup", tag: "signing in",
+		summary: "Create the first account, the usual entity types and the first owner, who is signed in; it works once, while no account has an owner", reach: ofNobody}, a.completeSetup)
+}
+
+type setupInput struct{ Body client.Setup }
+
+// completeSetup takes several commands. Each but the last may be repeated, and the last spends the link. So
+// a request that was cut short can be sent again.
+func (a *api) completeSetup(ctx context.Context, in *setupInput) (*answer[client.SignedIn], error) {
+	x, b := &in.Body, browserOf(ctx)
+	first := people.FirstOwner{
+		Account: x.Account, Member: "mem_" + ulid.Make().String(), Person: people.Person{ID: "per_" + ulid.Make().String(), Email: x.Email, Name: x.Name},
+	}
+	actor := fsm.Actor{Type: fsm.ActorNode, ID: a.node, Name: "setup link", IP: b.ip()}
+	if x.Token != "" {
+		first.Link = TokenDigest(x.Token)
+	} else {
+		who, err := a.identify(b.r)
+		if err != nil {
+			return nil, err
+		}
+		if who.token == nil {
+			return nil, forbidden("the setup takes its link, or a root or admin token for all accounts")
+		}
+		first.Token, actor = who.token.ID, who.actor
+	}
+	steps, err := a.beforeFirstOwner(&first, x)
+	if err != nil {
+		return nil, err
+	}
+	if wrong := a.passwordRule(&first.Person, x.AccountName).Check(x.Password); wrong != "" {
+		return nil, invalidField("password", "%s", wrong)
+	}
+	if err := a.hash(ctx, a.unknown, func() { first.Person.Password = string(password.New(x.Password)) }); err != nil {
+		return nil, err
+	}
+	var cookies func()
+	first.SignIn, cookies = newSignIn(b, people.Proof{})
+	for _, step := range append(steps, people.Body(first)) {
+		if err := a.propose(asActor(ctx, actor), step); err != nil {
+			return nil, err
+		}
+	}
+	cookies()
+	var owner *people.Person
+	a.machine.View(func(v *fsm.View) { _, owner = people.Of(v).SignedIn(first.SignIn.Session.Digest, now()) })
+	if owner == nil {
+		return nil, goneAgain("session", first.SignIn.Session.ID)
+	}
+	return a.signedInAs(owner, first.SignIn.Session.ExpiresAt), nil
+}
+
+// beforeFirstOwner checks a setup, and returns the commands that create what is missing for it. What
+// exists stays as it is.
+func (a *api) beforeFirstOwner(first *people.FirstOwner, x *client.Setup) (steps []fsm.Body, err error) {
+	_, err = a.view(func(v *fsm.View) error {
+		if err := first.Check(people.Of(v), v); err != nil {
+			return err
+		}
+		if err := v.Version().Require(first.Needs()); err != nil {
+			return err
+		}
+		var f fsm.Faults
+		if f.Name("account_name", x.AccountName); f.Err() != nil {
+			return f.Err()
+		}
+		if v.Account(x.Account) == nil {
+			steps = append(steps, fsm.PutAccount{ID: x.Account, Name: x.AccountName, Timezone: x.Timezone})
+		}
+		missing := slices.DeleteFunc(slices.Clone(usualTypes), func(t fsm.EntityType) bool { return v.EntityType(t.ID) != nil })
+		if len(missing) > 0 {
+			steps = append(steps, fsm.PutEntityTypes{Items: missing})
+		}
+		project := v.EntityType(people.TierProject)
+		fits := project == nil || len(project.Parents) == 0 || slices.Contains(project.Parents, fsm.TypeAccount)
+		if fits && x.Account != firstProject && v.Entity(x.Account, firstProject) == nil {
+			steps = append(steps, fsm.PutEntities{Account: x.Account, Items: []fsm.Entity{{ID: firstProject, Type: people.TierProject, Name: "General"}}})
+		}
+		return nil
+	})
+	return steps, err
+}
+
+// operates reports whether the caller reaches the cluster's own routes.
+func (i *identity) operates(v *fsm.View) bool {
+	return i.token != nil && i.token.Account == "" || i.operating(v) != nil
+}
+
+// operating returns the rights by which a signed-in person operates the cluster, or nil. Personal tokens and
+// embedded views never do.
+func (i *identity) operating(v *fsm.View) *people.Rights {
+	if i.session != nil && i.person != nil {
+		if at := slices.IndexFunc(i.rights, people.Of(v).Operates); at >= 0 {
+			return i.rights[at]
+		}
+	}
+	return nil
+}

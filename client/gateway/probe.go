@@ -1,0 +1,185 @@
+package gateway
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/netip"
+	"net/url"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/client/gateway/demo"
+	"github.com/bursar-dev/bursar/client/outbound"
+)
+
+// Bounds of a connection test.
+const (
+	probeTimeout    = 8 * time.Second
+	maxProbeBody    = 8 << 20 // bytes; some lists describe each of hundreds of models
+	maxProbeModels  = 500
+	maxProbeModelID = 256 // bytes
+)
+
+// Probe tests the connection to providers by asking for their models, which costs nothing.
+//
+// A tenant chooses the address, so a test must not become a way to read the operator's network. It reaches
+// only what a call through the gateway could reach. Its result has no text of the response or of an error,
+// apart from the ids in a well-formed list of models.
+type Probe struct {
+	Allow, AllowShared outbound.Addresses // as in Options
+	// Discreet gives a name that resolves to a private address the same result as one that does not resolve, so
+	// that the caller cannot find out which internal names exist.
+	Discreet bool
+}
+
+// Test tests a provider that is valid.
+func (t Probe) Test(ctx context.Context, p *Provider) client.ProviderTest {
+	if p.Kind == KindDemo {
+		return client.ProviderTest{OK: true, Message: "The demo provider is built in and needs no connection.", Models: []string{demo.Model}}
+	}
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	allow := t.Allow
+	if !p.Own {
+		allow = allow.And(t.AllowShared)
+	}
+	transport := outbound.Transport(allow)
+	defer transport.CloseIdleConnections()
+
+	began := time.Now()
+	result := client.ProviderTest{Models: []string{}}
+	status, body, err := listModels(ctx, transport, p)
+	if err != nil {
+		result.Cause, result.Message = t.causeOfError(p, err)
+	} else if models, ok := modelIDs(body); status == http.StatusOK && ok {
+		result.OK, result.Models = true, models
+		result.Message = fmt.Sprintf("Connected. Models listed: %d.", len(models))
+	} else {
+		result.Cause, result.Message = causeOfResponse(p, status, body)
+	}
+	result.Status, result.LatencyMS = status, time.Since(began).Milliseconds()
+	return result
+}
+
+// listModels sends the request that the gateway would send for GET /v1/models. It follows no redirect.
+func listModels(ctx context.Context, transport http.RoundTripper, p *Provider) (status int, body []byte, err error) {
+	in := &http.Request{Method: http.MethodGet, URL: &url.URL{Path: "/v1/models"}, Header: http.Header{"Accept": {"application/json"}}}
+	if p.Kind == KindAnthropic {
+		in.Header.Set("Anthropic-Version", "2023-06-01")
+	}
+	out, err := outgoing(ctx, in, route{Provider: p})
+	if err != nil {
+		return 0, nil, err
+	}
+	resp, err := transport.RoundTrip(out)
+	if err != nil {
+		return 0, nil, err
+	}
+	defer resp.Body.Close()
+	body, err = io.ReadAll(io.LimitReader(resp.Body, maxProbeBody))
+	return resp.StatusCode, body, err
+}
+
+// modelIDs reads a list of models: an object with them in "data", or, as some compatible servers send it,
+// a bare array.
+func modelIDs(body []byte) (ids []string, ok bool) {
+	type models []struct{ ID string }
+	var list struct {
+		Object string
+		Data   models
+	}
+	if json.Unmarshal(body, &list) != nil && json.Unmarshal(body, &list.Data) != nil {
+		return nil, false
+	}
+	ids = []string{}
+	for _, m := range list.Data {
+		if m.ID != "" && len(m.ID) <= maxProbeModelID && len(ids) < maxProbeModels {
+			ids = append(ids, m.ID)
+		}
+	}
+	return ids, len(ids) > 0 || list.Object == "list" // a server may have no model loaded yet
+}
+
+// causeOfError explains a request that got no whole response.
+func (t Probe) causeOfError(p *Provider, err error) (cause, message string) {
+	u, bad := url.Parse(p.BaseURL)
+	if bad != nil {
+		u = &url.URL{}
+	}
+	_, notLiteral := netip.ParseAddr(u.Hostname())
+	_, unresolved := errors.AsType[*net.DNSError](err)
+	private := outbound.IsProhibited(err)
+	network, isNetwork := errors.AsType[net.Error](err)
+	operation, isOperation := errors.AsType[*net.OpError](err)
+	switch {
+	case t.Discreet && notLiteral != nil && u.Hostname() != "localhost" && (unresolved || private):
+		return client.CauseDNS, u.Hostname() + " does not resolve to a public address. Check the spelling. For a private address, the operator has to allow its network with --outbound-allow."
+	case unresolved:
+		return client.CauseDNS, "DNS has no address for " + u.Hostname() + ". Check the spelling, and that the nodes can resolve it."
+	case private && p.Own:
+		return client.CausePrivateAddress, u.Hostname() + " is a private or loopback address. An account's own provider can use one only if the nodes run with --outbound-allow for its network."
+	case private:
+		return client.CausePrivateAddress, u.Hostname() + " is a private or loopback address. Start the nodes with --provider-allow for its network, as --provider-allow 10.0.0.0/8."
+	case errors.Is(err, syscall.ECONNREFUSED):
+		return client.CauseRefused, u.Host + " refused the connection. Check the port, and that the server is running."
+	case errors.Is(err, context.DeadlineExceeded) || isNetwork && network.Timeout():
+		return client.CauseTimeout, u.Host + " did not respond in time. Check the address, and that no firewall drops the traffic."
+	case tlsFault(err) != "":
+		return client.CauseTLS, "TLS to " + u.Host + " failed: " + tlsFault(err)
+	case isOperation && operation.Op == "dial":
+		return client.CauseUnreachable, "There is no route to " + u.Host + ". Check the address and the nodes' network."
+	}
+	return client.CauseNotAnAPI, u.Host + " accepted the connection but sent no HTTP response. Check the port, and whether it needs https."
+}
+
+// tlsFault says what is wrong with a TLS handshake; "": err is about something else.
+func tlsFault(err error) string {
+	if _, ok := errors.AsType[tls.RecordHeaderError](err); ok {
+		return "the server does not use TLS on this port. Try http://."
+	}
+	if _, ok := errors.AsType[x509.HostnameError](err); ok {
+		return "the certificate is for another host name."
+	}
+	if e, ok := errors.AsType[x509.CertificateInvalidError](err); ok && e.Reason == x509.Expired {
+		return "the certificate has expired or is not valid yet."
+	}
+	if _, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
+		return "the certificate is not signed by an authority that the nodes trust. Add the authority to their trust store, or name it in SSL_CERT_FILE."
+	}
+	if e, ok := errors.AsType[*net.OpError](err); ok && e.Op == "remote error" {
+		return "the server refused the handshake. It may require a client certificate or another host name."
+	}
+	return ""
+}
+
+// causeOfResponse explains a response that is no list of models.
+func causeOfResponse(p *Provider, status int, body []byte) (cause, message string) {
+	advice := "Check the base URL."
+	if p.Kind == KindOpenAI && !strings.HasSuffix(strings.TrimRight(p.BaseURL, "/"), "/v1") {
+		advice = "The base URL usually ends in /v1."
+	}
+	switch {
+	case (status == http.StatusUnauthorized || status == http.StatusForbidden) && p.Credential == "":
+		return client.CauseUnauthorized, fmt.Sprintf("The provider needs an API key (HTTP %d).", status)
+	case status == http.StatusUnauthorized || status == http.StatusForbidden:
+		return client.CauseUnauthorized, fmt.Sprintf("The provider rejected the API key (HTTP %d). Check that it is complete, active and allowed to list models.", status)
+	case status == http.StatusNotFound || status == http.StatusMethodNotAllowed:
+		return client.CauseWrongPath, fmt.Sprintf("The server has no list of models at this path (HTTP %d). %s", status, advice)
+	case status/100 == 3:
+		return client.CauseWrongPath, fmt.Sprintf("The server redirects (HTTP %d), and the gateway follows no redirects. Use the final address.", status)
+	case status == http.StatusBadRequest && strings.HasPrefix(p.BaseURL, "http:") && strings.Contains(string(body), "HTTPS"):
+		return client.CauseTLS, "The server expects TLS on this port. Use https://."
+	case status/100 == 2:
+		return client.CauseNotAnAPI, "The server responded, but not with a list of models. It may be a website and not the API. " + advice
+	}
+	return client.CauseProviderError, fmt.Sprintf("The provider responded with HTTP %d. Check its status and your quota there, then retry.", status)
+}

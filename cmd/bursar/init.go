@@ -1,0 +1,229 @@
+package main
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"text/template"
+
+	"github.com/alecthomas/kong"
+
+	"github.com/bursar-dev/bursar/cmd/bursar/ctl"
+	"github.com/bursar-dev/bursar/cmd/bursar/node"
+	"github.com/bursar-dev/bursar/internal/vault"
+)
+
+// initCmd is `bursar init`.
+type initCmd struct {
+	Dir        string   `help:"Where the files go, and the nodes' data. The settings name it by its absolute path." default:"bursar-cluster" type:"path"`
+	Nodes      int      `help:"How many nodes: 1, 3 or 5. Default: one for each --host, or 1." placeholder:"N"`
+	Host       []string `help:"IP address or name of a node's machine; one for each node. Default: all nodes run on this machine, on loopback." placeholder:"HOST"`
+	PublicURL  string   `name:"public-url" help:"Where people open the console, if it is behind a load balancer." placeholder:"URL"`
+	GatewayURL string   `name:"gateway-url" help:"Where AI clients reach the gateway, if it is behind a load balancer." placeholder:"URL"`
+	BasePort   int      `help:"Port of the data plane. The gateway is 10 below, the console 10 above, peers and gossip 20 and 21 above. Nodes on one machine count up from these." default:"7070"`
+}
+
+// Help implements kong's HelpProvider.
+func (*initCmd) Help() string {
+	return `Nothing is started and nothing is overwritten. The command prints how to start each node; a node then
+prints a one-time link that finishes the setup in a browser.
+
+  bursar init                                        one node on this machine
+  bursar init --host 10.0.0.1,10.0.0.2,10.0.0.3      three nodes on three machines`
+}
+
+// Names below --dir.
+const (
+	initCerts     = "certs"
+	initData      = "data"
+	initMasterKey = "master-key"
+)
+
+// initCertDays is how long the nodes' certificates are valid.
+const initCertDays = 365
+
+var hostPattern = regexp.MustCompile(`^[A-Za-z0-9]([A-Za-z0-9.-]{0,251}[A-Za-z0-9])?$`)
+
+// Validate implements kong's hook.
+func (c *initCmd) Validate() error {
+	var errs []error
+	switch n := c.count(); {
+	case len(c.Host) > 0 && len(c.Host) != n:
+		errs = append(errs, fmt.Errorf("--nodes %d with %d of --host: name one host for each node", n, len(c.Host)))
+	case n != 1 && n != 3 && n != 5:
+		errs = append(errs, fmt.Errorf("--nodes or --host ask for %d nodes: a cluster has 1, 3 or 5", n))
+	}
+	for i, host := range c.Host {
+		ip, err := netip.ParseAddr(host)
+		switch {
+		case err != nil && !hostPattern.MatchString(host), ip.IsUnspecified():
+			errs = append(errs, fmt.Errorf("--host %q: give the IP address or name by which the other nodes reach the machine, without a port", host))
+		case slices.Index(c.Host, host) < i:
+			errs = append(errs, fmt.Errorf("--host %q is given twice: for several nodes on this machine, use --nodes without --host", host))
+		}
+	}
+	_, public := publicURL(c.PublicURL)
+	_, gateway := gatewayURL(c.GatewayURL)
+	return errors.Join(append(errs, public, gateway, (&devCmd{BasePort: c.BasePort}).Validate())...)
+}
+
+func (c *initCmd) count() int { return cmp.Or(c.Nodes, len(c.Host), 1) }
+
+// Run writes the files. If it fails, it leaves none behind.
+func (c *initCmd) Run(k *kong.Context) error {
+	paths := []string{c.path(initCerts), c.path(initMasterKey), c.path(initData)}
+	for i := range c.count() {
+		paths = append(paths, c.settingsPath(i))
+	}
+	for _, path := range paths {
+		if _, err := os.Lstat(path); err == nil {
+			return ctl.UsageError{Err: fmt.Errorf("%s exists, and init overwrites nothing: start that cluster with `bursar serve --config %s`, or choose another --dir", path, shellWord(c.settingsPath(0)))}
+		}
+	}
+	err := os.MkdirAll(c.Dir, node.ModeDir)
+	if err == nil {
+		err = os.Mkdir(paths[0], node.ModeDir) // of two commands at once, only one gets past this
+	}
+	if err != nil {
+		return fmt.Errorf("--dir: %w", err)
+	}
+	if err := c.write(); err != nil {
+		for _, path := range paths {
+			err = errors.Join(err, os.RemoveAll(path))
+		}
+		return fmt.Errorf("--dir: %w", err)
+	}
+	c.printNext(k.Stdout)
+	return nil
+}
+
+func (c *initCmd) path(names ...string) string { return filepath.Join(c.Dir, filepath.Join(names...)) }
+func (c *initCmd) settingsPath(i int) string   { return c.path(devNodeName(i) + ".yaml") }
+
+func (c *initCmd) write() error {
+	certs := certsMakeCmd{Dir: c.path(initCerts), Validity: initCertDays}
+	var join []string
+	for i := range c.count() {
+		certs.NodeIDs = append(certs.NodeIDs, devNodeName(i))
+		join = append(join, c.addr(i, devPeerOffset+1, 2))
+	}
+	if err := certs.make(io.Discard); err != nil {
+		return err
+	}
+	if err := node.WritePrivate(c.path(initMasterKey), vault.NewMasterKey()); err != nil {
+		return err
+	}
+	public, gossipKey := c.PublicURL, newGossipKey()
+	if public == "" && len(c.Host) == 0 {
+		public = (&devCmd{BasePort: c.BasePort}).publicURL()
+	}
+	for i, id := range certs.NodeIDs {
+		var text bytes.Buffer
+		err := settingsFile.Execute(&text, map[string]any{
+			"ID": id, "Data": c.path(initData, id), "Nodes": c.count(), "Join": slices.Delete(slices.Clone(join), i, i+1),
+			"Gateway": c.addr(i, devGatewayOffset, 1), "HTTP": c.addr(i, 0, 1), "Admin": c.addr(i, devAdminOffset, 1),
+			"Peer": c.addr(i, devPeerOffset, 2), "Gossip": join[i], "PublicURL": public, "GatewayURL": c.GatewayURL,
+			"CA": certs.certPath("ca"), "Cert": certs.certPath(id), "Key": certs.keyPath(id), "Days": initCertDays,
+			"GossipKey": gossipKey, "MasterKey": c.path(initMasterKey),
+		})
+		if err == nil {
+			err = node.WritePrivate(c.settingsPath(i), text.Bytes())
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// addr returns an address of the i-th node. Nodes on one machine have their ports step apart, as in `bursar dev`.
+func (c *initCmd) addr(i, offset, step int) string {
+	if len(c.Host) > 0 {
+		return net.JoinHostPort(c.Host[i], strconv.Itoa(c.BasePort+offset))
+	}
+	return net.JoinHostPort("127.0.0.1", strconv.Itoa(c.BasePort+offset+i*step))
+}
+
+// settingsFile is a node's --config file. q writes a value as JSON, which is also YAML.
+var settingsFile = template.Must(template.New("").Funcs(template.FuncMap{"q": func(v any) (string, error) {
+	text, err := json.Marshal(v)
+	return string(text), err
+}}).Parse(`# Settings of {{.ID}}. Each key is a flag of "bursar serve --help". This file holds a secret.
+serve:
+  node-id: {{.ID}}
+  data-dir: {{q .Data}}
+  bootstrap-expect: {{.Nodes}}
+{{- if .Join}}
+  join: {{q .Join}}
+{{- end}}
+
+  # AI clients call the gateway, applications check and ingest at http-addr, people use admin-addr.
+  gateway-addr: {{q .Gateway}}
+  http-addr: {{q .HTTP}}
+  admin-addr: {{q .Admin}}
+  {{if .PublicURL}}public-url: {{q .PublicURL}}{{else}}# public-url: https://bursar.example.com{{end}}
+  {{if .GatewayURL}}gateway-url: {{q .GatewayURL}}{{else}}# gateway-url: https://ai.example.com{{end}}
+
+  # Between nodes. The certificate is valid for {{.Days}} days; "bursar certs --force" renews it.
+  peer-addr: {{q .Peer}}
+  gossip-addr: {{q .Gossip}}
+  gossip-key: {{q .GossipKey}}
+  tls-ca: {{q .CA}}
+  tls-cert: {{q .Cert}}
+  tls-key: {{q .Key}}
+
+  # Encrypts providers' API keys. Keep a copy apart from the backups.
+  master-key-file: {{q .MasterKey}}
+
+  # Private networks in which the cluster's providers may be, such as Ollama or vLLM. Only operators add
+  # those. What an account configures (its own providers, webhooks, sinks) stays limited to public addresses.
+  provider-allow: ["127.0.0.0/8", "::1/128", "10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16"]
+
+  # While the cluster has no owner, print a one-time link that creates the first one.
+  setup-link: true
+`))
+
+// printNext says what was written and what to do next.
+func (c *initCmd) printNext(w io.Writer) {
+	fmt.Fprintf(w, "Wrote the settings, master key and certificates for %s to %s\n", nodesOf(c.count()), c.Dir)
+	fmt.Fprintf(w, "Keep a copy of %s: providers' API keys cannot be read without it.\n\n", initMasterKey)
+	if len(c.Host) > 0 {
+		fmt.Fprintf(w, "Copy these files to the same directory on each machine. Keep %s/ca-key.pem off the nodes.\n\n", initCerts)
+		for i, host := range c.Host {
+			fmt.Fprintf(w, "  %s: %[2]s.yaml %[3]s %[4]s/ca.pem %[4]s/%[2]s.pem %[4]s/%[2]s-key.pem\n", host, devNodeName(i), initMasterKey, initCerts)
+		}
+		if c.PublicURL == "" {
+			fmt.Fprint(w, "\nThe console and the gateway use plain HTTP. Outside a trusted network, add TLS and set public-url and gateway-url.\n")
+		}
+		fmt.Fprintln(w)
+	}
+	if c.count() == 1 {
+		fmt.Fprint(w, "Next, start the node and open the link that it prints:\n\n")
+	} else {
+		fmt.Fprint(w, "Next, start all nodes and open the link that any of them prints:\n\n")
+	}
+	for i := range c.count() {
+		fmt.Fprintf(w, "  bursar serve --config %s\n", shellWord(c.settingsPath(i)))
+	}
+}
+
+var plainWord = regexp.MustCompile(`^[\w@%+=:,./-]+$`)
+
+// shellWord quotes a text for a POSIX shell, if it needs that.
+func shellWord(text string) string {
+	if plainWord.MatchString(text) {
+		return text
+	}
+	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
+}
