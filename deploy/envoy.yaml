@@ -31,6 +31,7 @@ static_resources:
                 request_mutations:
                 - remove: x-bursar-token
                 - remove: x-bursar-member
+                - remove: x-bursar-subjects
                 # From the route or from the body, never from a header that the caller sets.
                 - append: {header: {key: x-bursar-model, value: "gpt-4o"}, append_action: OVERWRITE_IF_EXISTS_OR_ADD}
                 - append: {header: {key: x-bursar-usage, value: "requests=1"}, append_action: OVERWRITE_IF_EXISTS_OR_ADD}

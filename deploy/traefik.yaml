@@ -22,6 +22,7 @@ http:
           X-Bursar-Model: "gpt-4o"
           X-Bursar-Usage: "requests=1"
           X-Bursar-Member: ""
+          X-Bursar-Subjects: ""
     # One address: put a load balancer before several nodes (deploy/haproxy.cfg). Traefik cannot set X-Bursar-IP, so
     # policies with address lists refuse what comes this way.
     bursar:

@@ -29,6 +29,7 @@ export const useRefusals = (filter: { entity?: string; key?: string; code?: stri
 export const codes: Record<string, string> = {
   budget_exhausted: "Budget full", exceeds_limit: "Larger than the whole limit", rate_limited: "Too many at once", model_blocked: "Model not allowed", ip_blocked: "Address not allowed",
   member_blocked: "Person not allowed", key_unknown: "Key unknown", key_revoked: "Key revoked", key_expired: "Key expired", key_disabled: "Key disabled", account_frozen: "Account frozen", entity_archived: "Archived",
+  model_unpriced: "Model has no price", no_provider: "No provider for the model", too_many_subjects: "Too many subjects",
 };
 
 /** Why, in half a sentence. */

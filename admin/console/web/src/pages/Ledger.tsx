@@ -16,6 +16,7 @@ import { Grid, type Column } from "../parts/Grid";
 import { LinePanel } from "../parts/LinePanel";
 import { RangePicker, useSpan } from "../parts/RangePicker";
 import { Failure } from "../parts/Say";
+import { SubjectFilter } from "../parts/SubjectFilter";
 
 const kinds: Record<string, string> = { uncertain: "Uncertain cost", unpriced: "Without a price", unattributed: "Of nobody known" };
 
@@ -24,10 +25,10 @@ export function Ledger() {
   const { id: account, zone } = useAccount();
   const span = useSpan("30d");
   const filter = useMemo((): LineFilter => (query.event ? { event_id: query.event } : {
-    entity: query.entity, key: query.key, model: query.model, member: query.member, capability: query.capability,
+    entity: query.entity, key: query.key, model: query.model, member: query.member, subject: query.subject, capability: query.capability,
     uncertain: query.flag === "uncertain" || undefined, unpriced: query.flag === "unpriced" || undefined, unattributed: query.flag === "unattributed" || undefined,
     from: span.from.toISOString(), to: span.to?.toISOString(),
-  }), [query.event, query.entity, query.key, query.model, query.member, query.capability, query.flag, span]);
+  }), [query.event, query.entity, query.key, query.model, query.member, query.subject, query.capability, query.flag, span]);
   const { lines, error, more, looking } = useLines(filter, !span.to && !query.event);
   const models = useAsk(["models", span.name, span.from], (a) => top(a, span, { by: "model", limit: 50 }), { refetchInterval: false });
   // A colleague's link may name a line that is far down the list by now.
@@ -45,6 +46,7 @@ export function Ledger() {
             <EntityFilter />
             <Select size="xs" aria-label="Model" placeholder="All models" clearable searchable w={165} value={query.model ?? null} onChange={(v) => set({ model: v ?? undefined, line: undefined })}
               data={[...new Set([query.model, ...(models.data?.items.map((i) => i.id) ?? [])].filter((m): m is string => !!m))]} />
+            <SubjectFilter />
             <Select size="xs" aria-label="Kind of call" placeholder="All calls" clearable w={145} value={query.flag ?? null} onChange={(v) => set({ flag: v ?? undefined, line: undefined })}
               data={Object.entries(kinds).map(([value, label]) => ({ value, label }))} />
             <RangePicker standard="30d" />
@@ -52,7 +54,7 @@ export function Ledger() {
         )}
         <Export account={account} filter={filter} />
       </Head>
-      {(["key", "member", "capability"] as const).map((name) => query[name] && <div key={name} className="chips"><Button size="compact-xs" variant="light" onClick={() => set({ [name]: undefined })}>Only {name} {query[name]} ×</Button></div>)}
+      {(["key", "member", "subject", "capability"] as const).map((name) => query[name] && <div key={name} className="chips"><Button size="compact-xs" variant="light" onClick={() => set({ [name]: undefined })}>Only {name} {query[name]} ×</Button></div>)}
       <div className={open ? "split open" : "split"}>
         <Grid label="Calls" rows={lines} error={error} columns={columns} id={(l) => String(l.seq)} more={more}
           selected={(l) => l.seq === open?.seq} onSelect={(l) => set({ line: l ? String(l.seq) : undefined }, { replace: !!query.line })}

@@ -27,6 +27,7 @@ export function LinePanel({ line, close }: { line: Line; close: () => void }) {
         <Fact name="Who">{whoOf(line).map((e, i) => <span key={e}>{i > 0 && ", "}<To page="budgets" q={{ entity: e }} size="sm">{e}</To></span>)}</Fact>
         {line.key && <Fact name="Key"><To page="keys" q={{ key: line.key }} size="sm">{line.key}</To></Fact>}
         {line.member && <Fact name="On behalf of">{line.member}</Fact>}
+        {Object.entries(line.subjects ?? {}).map(([name, value]) => <Fact key={name} name={name}><To page="ledger" q={{ subject: `${name}:${value}` }} size="sm">{value}</To></Fact>)}
         {line.requested_model && <Fact name="Requested model">{line.requested_model}</Fact>}
         <Fact name={line.requested_model ? "Served model" : "Model"}>{line.model ? <To page="ledger" q={{ model: line.model }} size="sm">{line.model}</To> : "none named"}</Fact>
         {line.reason && <Fact name="Reason">{line.reason}</Fact>}

@@ -8,6 +8,7 @@ import { Box } from "../../parts/Card";
 import { Confirm, WhatStops } from "../../parts/Confirm";
 import { Failure } from "../../parts/Say";
 import { quote, Same } from "../../parts/Same";
+import { DetectSubjects } from "./DetectSubjects";
 
 export function Account() {
   const { id, name, zone, frozen } = useAccount();
@@ -27,6 +28,7 @@ export function Account() {
           <Same cli={`account rename ${quote(id)} ${quote(text || "NAME")}`} call={{ method: "PUT", path: `/v1/accounts/${id}`, body: { name: text } }} />
         </Stack>
       </form>
+      {me.can("account:read") && <DetectSubjects />}
       {me.can("account:write") && (
         <div className="danger">
           <h3>{frozen ? "The account is frozen" : "Freeze the account"}</h3>

@@ -1,0 +1,24 @@
+// Narrows a page to one value of a subject, such as end_user:u-17. There may be millions, so it is typed and not picked.
+import { TextInput } from "@mantine/core";
+import { useState } from "react";
+import { useAddress } from "../address";
+
+const form = /^[a-z0-9_]{1,32}:.+$/;
+
+export function SubjectFilter() {
+  const { set } = useAddress();
+  const [text, setText] = useState("");
+  const [wrong, setWrong] = useState(false);
+  const apply = () => {
+    const subject = text.trim();
+    if (!form.test(subject)) return setWrong(subject !== "");
+    setText("");
+    set({ subject, line: undefined });
+  };
+  return (
+    <form onSubmit={(e) => { e.preventDefault(); apply(); }}>
+      <TextInput size="xs" w={170} aria-label="Subject" placeholder="Subject, as end_user:u-17" value={text} error={wrong && "Write name:value"}
+        onChange={(e) => { setText(e.currentTarget.value); setWrong(false); }} />
+    </form>
+  );
+}
