@@ -115,12 +115,12 @@ func (a *api) listLeavers(ctx context.Context, in *accountInput) (*answer[client
 	}
 	for after, more := "", len(gone) > 0; more; more = after != "" && ctx.Err() == nil {
 		var keys []access.Key
-		if keys, after, err = access.List(a.machine, in.Account, "", after, fsm.MaxPage); err != nil {
+		if keys, after, err = access.List(a.machine, in.Account, "", after, fsm.MaxPage, now()); err != nil {
 			return nil, err
 		}
 		for i := range keys {
 			x := gone[cmp.Or(keys[i].Member, keys[i].By)]
-			if status := keys[i].Status(now()); x != nil && (status == access.Active || status == access.Disabled) {
+			if status := keys[i].Status(now()); x != nil && keys[i].Parent == "" && (status == access.Active || status == access.Disabled) {
 				x.Keys = append(x.Keys, client.LeftKey{ID: keys[i].ID, Name: keys[i].Name, Entity: keys[i].Entity, Status: string(status)})
 			}
 		}

@@ -59,11 +59,18 @@ func (a *api) explain(ctx context.Context, in *explainInput) (*answer[client.Exp
 	q := &in.Body
 	switch {
 	case (q.Member == "") == (q.Token == ""):
-		return nil, invalidField("member", "or token is required, and one of them only: the id of a member (mem_…) or an access token (tok_…), not its secret")
+		return nil, invalidField("member", "or token is required, and one of them only: the id of a member (mem_…) or a token (tok_…), not its secret")
 	case !people.Permission(q.Action).Valid():
 		return nil, invalidField("action", "is %q; use a resource and what is done to it, such as key:write or ledger:read", q.Action)
 	case q.Member != "":
-		return a.explainMember(ctx, in.Account, q)
+		return a.explainMember(ctx, in.Account, q, nil)
+	}
+	var own *people.Token
+	var of *people.Member
+	a.machine.View(func(v *fsm.View) { own, of = people.Of(v).OwnToken(in.Account, q.Token, now()) })
+	if of != nil {
+		q.Member = of.ID
+		return a.explainMember(ctx, in.Account, q, own)
 	}
 	if err := a.allow(ctx, in.Account, "token:read", in.Account); err != nil {
 		return nil, err
@@ -95,8 +102,9 @@ func (a *api) explain(ctx context.Context, in *explainInput) (*answer[client.Exp
 	return &out, err
 }
 
-// explainMember answers with the judgement that decides the member's own requests.
-func (a *api) explainMember(ctx context.Context, account string, q *client.Question) (*answer[client.Explanation], error) {
+// explainMember answers with the judgement that decides the member's own requests, or those of a
+// personal token of the member, if by is one.
+func (a *api) explainMember(ctx context.Context, account string, q *client.Question, by *people.Token) (*answer[client.Explanation], error) {
 	if who := whoAsks(ctx); !who.is(q.Member) {
 		if err := a.allow(ctx, account, "member:read", q.Entity); err != nil {
 			return nil, err
@@ -122,10 +130,25 @@ func (a *api) explainMember(ctx context.Context, account string, q *client.Quest
 		if !j.Place {
 			out.Body.DecidedBy = "place"
 		}
+		if by != nil {
+			if out.Body.Token = explainOwnToken(v, by, m, q.Action); out.Body.Allowed && !out.Body.Token.OK {
+				out.Body.Allowed, out.Body.DecidedBy = false, "token"
+			}
+		}
 		if m.Status != people.Active {
 			out.Body.Status = string(m.Status)
 		}
 		return nil
 	})
 	return &out, err
+}
+
+// explainOwnToken judges a personal token by itself, whatever roles its member has.
+func explainOwnToken(v *fsm.View, t *people.Token, m *people.Member, action string) *client.TokenSaid {
+	out := &client.TokenSaid{Owner: *wireOwner(v, m.Account, m.ID), Closed: t.CreatedAt <= m.SignedOutAt || !people.Of(v).OpensTo(m, t.Factors)}
+	for _, p := range t.Permissions {
+		out.Permissions = append(out.Permissions, string(p))
+	}
+	out.OK = !out.Closed && slices.Contains(out.Permissions, action)
+	return out
 }

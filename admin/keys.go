@@ -21,7 +21,7 @@ func (a *api) keyRoutes() {
 	handle(a, route{method: http.MethodPost, path: path, id: "create-key", tag: "keys",
 		summary: "Make an API key, with budgets of its own in the same write; its secret is in this answer and nowhere else", reach: ofAccount, needs: "key:write", at: "body.entity", own: people.KeyOwn}, a.createKey)
 	handle(a, route{method: http.MethodGet, path: path, id: "list-keys", tag: "keys",
-		summary: "List an account's API keys by id, without their secrets, revoked ones included", reach: ofAccount, needs: "key:read", at: "query.entity", parts: true, own: people.KeyOwn}, a.listKeys)
+		summary: "List an account's API keys by id, without their secrets, revoked ones included; child keys only while they live", reach: ofAccount, needs: "key:read", at: "query.entity", parts: true, own: people.KeyOwn}, a.listKeys)
 	handle(a, route{method: http.MethodGet, path: one, id: "get-key", tag: "keys",
 		summary: "Get an API key, without its secret", reach: ofAccount, needs: "key:read", at: "path.id", own: people.KeyOwn}, a.getKey)
 	handle(a, route{method: http.MethodPut, path: one, id: "put-key", tag: "keys",
@@ -72,15 +72,15 @@ func (a *api) createKey(ctx context.Context, in *createKeyInput) (*answer[client
 		ID: access.IDPrefix + ulid.Make().String(), Account: in.Account, Name: x.Name, Entity: x.Entity, By: whoAsks(ctx).actor.ID,
 		Hint: access.Hint(secret), Secrets: []access.Secret{{Digest: digest}},
 	}}
-	if who := whoAsks(ctx); a.allow(ctx, in.Account, "key:write", x.Entity) != nil {
-		make.Key.Member = who.actor.ID // he may make keys for himself only
+	var err error
+	if make.Key.Member, err = a.ownerOfNew(ctx, in.Account, x); err != nil {
+		return nil, err
 	}
 	if len(x.Policies) > 0 {
 		if err := a.allow(ctx, in.Account, "policy:write", x.Entity); err != nil {
 			return nil, err
 		}
 	}
-	var err error
 	if make.Borrowed, err = a.borrowed(ctx, in.Account, x.Policies...); err != nil {
 		return nil, err
 	}
@@ -112,7 +112,7 @@ func (a *api) listKeys(ctx context.Context, in *listKeysInput) (*answer[client.L
 	who := whoAsks(ctx)
 	keys, next, err := listPart(ctx, a, in.Account, "key:read", in.After, in.Limit, func(_ *fsm.View, k *access.Key, may func(string) bool) bool { return who.is(k.Member) || may(k.ID) },
 		func(after string, limit int) ([]access.Key, string, error) {
-			return access.List(a.machine, in.Account, in.Entity, after, limit)
+			return access.List(a.machine, in.Account, in.Entity, after, limit, now())
 		})
 	if err != nil {
 		return nil, err
@@ -243,13 +243,14 @@ func (a *api) readKey(account, id string) (*answer[client.Key], error) {
 func (a *api) wireKey(k *access.Key) (client.Key, error) {
 	x := client.Key{
 		ID: k.ID, Name: k.Name, Entity: k.Entity, Member: orNull(k.Member), ExpiresAt: momentOrNull(k.ExpiresAt), Policies: []string{}, Budgets: []client.Budget{},
-		Hint: k.Hint, Status: string(k.Status(now())), RotatedAt: momentOrNull(k.RotatedAt),
+		Hint: k.Hint, Parent: k.Parent, RotatedAt: momentOrNull(k.RotatedAt),
 		CreatedAt: momentOrNull(k.CreatedAt), UpdatedAt: momentOrNull(k.UpdatedAt),
 	}
 	if until := k.OldUntil(); until > now() {
 		x.OldUntil = momentOrNull(until)
 	}
 	a.machine.View(func(v *fsm.View) {
+		x.Status, x.Owner = string(access.Of(v).Standing(k, now())), wireOwner(v, k.Account, k.Member)
 		for _, b := range access.Of(v).Bound(k.Account, k.ID) {
 			x.Policies = append(x.Policies, b.Policy)
 		}
@@ -259,7 +260,11 @@ func (a *api) wireKey(k *access.Key) (client.Key, error) {
 			}
 		}
 	})
-	last, _, err := a.machine.ListLedger(k.Account, fsm.LedgerFilter{Entity: k.ID}, 0, 1)
+	lines := fsm.LedgerFilter{Entity: k.ID}
+	if k.Parent != "" { // which is in no line's chain
+		lines = fsm.LedgerFilter{Key: k.ID}
+	}
+	last, _, err := a.machine.ListLedger(k.Account, lines, 0, 1)
 	if len(last) > 0 {
 		x.LastUsedAt = momentOrNull(last[0].Event.At)
 	}

@@ -226,18 +226,15 @@ func wireRequest(x *request.Request) client.Request {
 	}
 }
 
-// apiKey recognises an API key. It opens only the routes that say so: those to ask for more.
+// apiKey recognises an API key. It opens only the routes that say so: those to ask for more, and
+// those of holder.go.
 func apiKey(v *fsm.View, secret string) (who identity, ok bool) {
 	digest, ok := access.Digest([]byte(secret))
 	if !ok {
 		return who, false
 	}
-	id, ok := access.Of(v).ByDigest(digest)
-	if !ok {
-		return who, false
-	}
-	key := access.Of(v).Key(id.Account, id.ID)
-	if key == nil || key.Opens(&digest, now()) != access.Active {
+	key := access.Of(v).Presented(&digest, now())
+	if key == nil {
 		return who, false
 	}
 	return identity{

@@ -217,10 +217,20 @@ type Question struct {
 // Explanation is the answer, with each dimension judged by itself.
 type Explanation struct {
 	Allowed   bool      `json:"allowed"`
-	DecidedBy string    `json:"decided_by" enum:"place,role" doc:"what refuses; of what is allowed, what allows it"`
+	DecidedBy string    `json:"decided_by" enum:"place,role,token" doc:"what refuses; of what is allowed, what allows it"`
 	Place     PlaceSaid `json:"place"`
 	Role      RoleSaid  `json:"role"`
 	Status    string    `json:"status,omitempty" enum:"invited,suspended" doc:"of a member who is not active. One who is invited is judged as if he had accepted"`
+
+	Token *TokenSaid `json:"token,omitempty" doc:"of a personal token, which may do what both its permissions and its owner's roles allow"`
+}
+
+// TokenSaid says whether a personal token was made for the action.
+type TokenSaid struct {
+	OK          bool     `json:"ok"`
+	Owner       Owner    `json:"owner"`
+	Permissions []string `json:"permissions" nullable:"false"`
+	Closed      bool     `json:"closed,omitempty" doc:"the account does not take it: its owner was signed out since, or must sign in another way"`
 }
 
 // PlaceSaid says whether the entity is where the asker reaches.

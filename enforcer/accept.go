@@ -40,10 +40,13 @@ func (e *Enforcer) resolve(ev *fsm.Event) error {
 		return err
 	}
 	if ev.Key != "" {
-		sc.addEntity(e, cat, ap, []byte(ev.Key))
+		if err := sc.addKey(e, cat, ap, ev.Key); err != nil {
+			return err
+		}
 	}
-	for _, id := range ev.Entities {
-		sc.addEntity(e, cat, ap, []byte(id))
+	sc.addNamed(e, cat, ap, ev)
+	if owner := sc.owner(); len(owner) > 0 {
+		ev.Member = view(owner) // which never changes
 	}
 	if len(sc.named) == 0 {
 		sc.addEntity(e, cat, ap, []byte(ap.id))
@@ -85,14 +88,15 @@ func (e *Enforcer) timeClosed(ev *fsm.Event) (closed bool) {
 }
 
 // chain returns every entity that the call charges, each once: each named entity, followed by its
-// ancestors. unattributed says that none of the named ones exists.
+// ancestors. unattributed says that none of the named ones exists. Child keys are left out, so that
+// sums and statements count their usage once, for the top key, and do not change when they are removed.
 func (sc *scratch) chain() (ids []string, unattributed bool) {
 	unattributed = true
 	for _, at := range sc.named {
 		unattributed = unattributed && !sc.path[at].provisioned
 	}
 	for _, at := range sc.path {
-		if !slices.Contains(ids, at.id) {
+		if !at.isChild() && !slices.Contains(ids, at.id) {
 			ids = append(ids, at.id)
 		}
 	}

@@ -39,7 +39,7 @@ func (e *Enforcer) Applied(c *fsm.Changes) {
 	if c.Full || c.Global || c.Nodes {
 		e.readNodes()
 	}
-	if c.Full {
+	if c.Full || c.Removed > 0 && e.catalog.Load().gone.Add(int64(c.Removed)) > maxGone {
 		e.catalog.Store(newCatalog())
 	}
 	if c.Full || c.Tokens {

@@ -127,12 +127,16 @@ func (e *Enforcer) read(cat *catalog, c *Call, sc *scratch) (*accountPlans, erro
 	if len(c.key) > 0 {
 		sc.addEntity(e, cat, ap, c.key)
 	}
+	owned := len(sc.owner()) > 0
 	for _, id := range c.Entities {
 		if len(id) == 0 || len(id) > fsm.MaxIDBytes {
 			return nil, &RequestError{Field: "entities", Message: fmt.Sprintf("an id is 1 to %d bytes", fsm.MaxIDBytes)}
 		}
-		sc.addEntity(e, cat, ap, id)
+		if !owned {
+			sc.addEntity(e, cat, ap, id)
+		}
 	}
+	c.Member = sc.member(c.Member)
 	return ap, nil
 }
 

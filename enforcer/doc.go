@@ -12,6 +12,7 @@
 //
 //	check.go                  reads the call and decides it: grant, refuse, or wait
 //	key.go, limit.go          which API key it shows; what its rate limits say
+//	owner.go                  whose the call is: members' keys and child keys
 //	plan.go, match.go         the entity's levels, and the assignments that the call charges
 //	pricing.go, cost.go, quote.go           what an event, a check and a quote cost
 //	book.go, slot.go          the node's account of each budget, and taking from it

@@ -97,6 +97,9 @@ func (e *Enforcer) chargeEarly(ev *fsm.Event) (surplus, error) {
 		// Its request may still be reading the other fields.
 		ev.Chain, ev.Unattributed, ev.Usage, ev.Pricing, ev.Charges = now.Chain, now.Unattributed, now.Usage, now.Pricing, now.Charges
 		ev.Billing = now.Billing
+		if ev.Member != now.Member { // its key is a member's, which the node did not know then
+			ev.Member = now.Member
+		}
 	}
 	return e.charge(ev, true), nil
 }

@@ -196,6 +196,10 @@ func (e *Enforcer) decideGrowth(ctx context.Context, c *Call, d *Decision, at ti
 	if err != nil {
 		return err
 	}
+	if len(c.key) > 0 && sc.path[0].key() == nil { // a child key that has been removed since
+		d.Code = CodeKeyExpired
+		return nil
+	}
 	key := c.key
 	c.key = nil // its secret is not here to be looked at; the key's level says whether it is still good
 	code := gate(c, ap, sc, e.c.Wall(at))

@@ -3,6 +3,7 @@ package enforcer
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"unsafe"
@@ -52,7 +53,7 @@ func (e *Enforcer) guardOf(v *fsm.View, c *catalog, en *fsm.Entity) *guard {
 	s := access.Of(v)
 	g := &guard{archived: en.Archived, key: s.Key(en.Account, en.ID)}
 	if g.key != nil {
-		g.member = []byte(people.Of(v).Email(en.Account, g.key.Member))
+		g.member = []byte(strings.ToLower(people.Of(v).Email(en.Account, g.key.Member)))
 	}
 	for _, b := range s.Bound(en.Account, en.ID) {
 		per := access.PerBinding
@@ -138,6 +139,14 @@ func (e *Enforcer) judge(c *Call, d *Decision, sc *scratch, now int64) (by int, 
 			d.AllowUnpriced = d.AllowUnpriced || r.AllowUnpriced
 			d.RefuseUnpricedTools = d.RefuseUnpricedTools || r.RefuseUnpricedTools
 		}
+		if r := b.rules; r.ForbidChildKeys && sc.path[0].isChild() {
+			const why = "child keys are forbidden"
+			if !r.Observe {
+				d.Code, d.Policy, d.BoundTo, d.Detail = CodeKeyDisabled, r.ID, b.to, why
+				return i, nil
+			}
+			e.observed(c, sc, Refusal{Code: CodeKeyDisabled, Policy: r.ID, BoundTo: b.to, Detail: why})
+		}
 		lists := b.rules.compiled()
 		if lists.Parts == 0 {
 			continue
@@ -170,19 +179,10 @@ func (e *Enforcer) judge(c *Call, d *Decision, sc *scratch, now int64) (by int, 
 
 var partCodes = map[policy.Parts]Code{policy.Models: CodeModelBlocked, policy.IPs: CodeIPBlocked, policy.Members: CodeMemberBlocked}
 
-// member returns whom policies take a call for. A member's own key stands for him, whomever the call names.
-// The path begins with the key, if the call has one.
-func (sc *scratch) member(named []byte) []byte {
-	if g := sc.path[0].guard; g != nil && len(g.member) > 0 {
-		return g.member
-	}
-	return named
-}
-
 // facts fills in the facts that policies look at, with one of the call's models.
 func (e *Enforcer) facts(c *Call, name []byte, sc *scratch, now int64) error {
 	sc.facts = policy.Facts{IP: c.IP}
-	sc.text = policy.FoldInto(sc.text[:0], sc.member(c.Member))
+	sc.text = policy.FoldInto(sc.text[:0], c.Member)
 	member := len(sc.text)
 	sc.text = policy.FoldInto(sc.text, name)
 	if len(name) > 0 {

@@ -1,6 +1,8 @@
 package enforcer
 
 import (
+	"fmt"
+
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 )
@@ -40,10 +42,31 @@ func (e *Enforcer) keyOf(cat *catalog, digest *[32]byte) *keyRef {
 	return cat.keys.put(string(digest[:]), func(ref *keyRef) { ref.account, ref.id = []byte(id.Account), []byte(id.ID) })
 }
 
-// hasKey reports whether an account has a key of that id.
-func (e *Enforcer) hasKey(account, id string) (ok bool) {
+// hasKey reports whether an account has a key of that id, or had such a child key.
+func (e *Enforcer) hasKey(account, id string) (ok bool, err error) {
 	e.m.View(func(v *fsm.View) { ok = access.Of(v).Key(account, id) != nil })
-	return ok
+	if ok {
+		return true, nil
+	}
+	above, err := access.GoneAbove(e.m, account, id)
+	if err != nil {
+		return false, fmt.Errorf("%w: read a removed key: %w", ErrUnavailable, err)
+	}
+	return len(above) > 0, nil
+}
+
+// keyOfEvent is keyOf, and also knows child keys that have been removed.
+func (e *Enforcer) keyOfEvent(cat *catalog, digest *[32]byte) (*keyRef, error) {
+	if ref := e.keyOf(cat, digest); ref != nil {
+		return ref, nil
+	}
+	switch id, ok, err := access.GoneByDigest(e.m, *digest); {
+	case err != nil:
+		return nil, fmt.Errorf("%w: read a removed key: %w", ErrUnavailable, err)
+	case ok:
+		return &keyRef{account: []byte(id.Account), id: []byte(id.ID)}, nil
+	}
+	return nil, nil
 }
 
 // keyCodes are the refusals of a key that is not active.
@@ -60,7 +83,9 @@ func (e *Enforcer) IdentifyEvents(items []IngestItem, within string) error {
 			continue
 		}
 		if !it.Keyed {
-			if !e.hasKey(it.Event.Account, it.Event.Key) {
+			if ok, err := e.hasKey(it.Event.Account, it.Event.Key); err != nil {
+				return err
+			} else if !ok {
 				if stale := e.Ready(); stale != nil { // this node may not have heard of the key yet
 					return stale
 				}
@@ -68,7 +93,10 @@ func (e *Enforcer) IdentifyEvents(items []IngestItem, within string) error {
 			}
 			continue
 		}
-		ref := e.keyOf(cat, &it.Digest)
+		ref, err := e.keyOfEvent(cat, &it.Digest)
+		if err != nil {
+			return err
+		}
 		if ref == nil {
 			if stale := e.Ready(); stale != nil { // this node may not have heard of the key yet
 				return stale

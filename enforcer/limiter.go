@@ -55,7 +55,9 @@ func (l *limiter) pool(e *Enforcer, b *bound, sc *scratch, member string) *rate.
 	case access.PerMember:
 		subject = member
 	case access.PerKey:
-		if first := sc.path[0]; first.provisioned { // else each name that a caller makes up would begin a new limit
+		if first := sc.path[0]; first.isChild() { // else each child would begin a new limit
+			subject = first.key().Top
+		} else if first.provisioned { // else each name that a caller makes up would begin a new limit
 			subject = first.id
 		}
 	}
@@ -103,8 +105,8 @@ func (e *Enforcer) countLimits(c *Call, sc *scratch) error {
 				}
 				return tooManyLimits()
 			}
-			if l.per == access.PerMember && len(sc.member(c.Member)) > 0 && sc.facts.Member == "" {
-				sc.text = policy.FoldInto(sc.text[:0], sc.member(c.Member))
+			if l.per == access.PerMember && len(c.Member) > 0 && sc.facts.Member == "" {
+				sc.text = policy.FoldInto(sc.text[:0], c.Member)
 				sc.facts.Member = view(sc.text)
 			}
 			if claim.Pool = l.pool(e, b, sc, sc.facts.Member); claim.Pool == nil {
@@ -134,12 +136,13 @@ func (e *Enforcer) limitsUsed(ev *fsm.Event) (used []rate.Claim) {
 	if ap == nil {
 		return nil
 	}
-	if ev.Key != "" {
-		sc.addEntity(e, cat, ap, []byte(ev.Key))
+	if key := ev.Key; key != "" {
+		if len(ev.Chain) > 0 {
+			key = ev.Chain[0] // the top key: a child has no policies, and may be gone
+		}
+		sc.addEntity(e, cat, ap, []byte(key))
 	}
-	for _, id := range ev.Entities {
-		sc.addEntity(e, cat, ap, []byte(id))
-	}
+	sc.addNamed(e, cat, ap, ev)
 	sc.policies()
 	for _, b := range sc.bound {
 		for i := range b.limits {
@@ -151,7 +154,7 @@ func (e *Enforcer) limitsUsed(ev *fsm.Event) (used []rate.Claim) {
 				if q.Capability != l.rule.Capability || q.Amount == 0 {
 					continue
 				}
-				if pool := l.pool(e, b, sc, policy.Fold(cmp.Or(view(sc.member(nil)), ev.Member))); pool != nil {
+				if pool := l.pool(e, b, sc, policy.Fold(cmp.Or(view(sc.owner()), ev.Member))); pool != nil {
 					used = append(used, rate.Claim{Pool: pool, Amount: q.Amount})
 				}
 			}

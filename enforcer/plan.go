@@ -87,6 +87,7 @@ type catalog struct {
 	keys          *lookup[keyRef]   // by the digest of their secret
 	policies      *lookup[rulesRef] // by account and policy
 	unprovisioned atomic.Int64      // number of unprovisioned names, over all accounts
+	gone          atomic.Int64      // number of entities removed since the catalog began
 }
 
 // accountRef leads to the present plans of an account. It is nil after a change of the account
@@ -189,7 +190,13 @@ func (e *Enforcer) level(c *catalog, ap *accountPlans, entity []byte) *compiled 
 func (e *Enforcer) compiled(ap *accountPlans, l *level, entity []byte) *compiled {
 	at := l.now.Load()
 	if at == nil {
-		e.m.View(func(v *fsm.View) { at = e.compile(v, ap, l, v.Entity(ap.id, string(entity))) })
+		e.m.View(func(v *fsm.View) {
+			if en := v.Entity(ap.id, string(entity)); en != nil {
+				at = e.compile(v, ap, l, en)
+			} else {
+				at = l.set(goneLevel(ap, string(entity)))
+			}
+		})
 	}
 	return at
 }

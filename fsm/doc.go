@@ -34,7 +34,7 @@
 //
 // # Configuration
 //
-//	put_*.go, move.go, archive.go, backfill.go
+//	put_*.go, move.go, archive.go, remove_entity.go, backfill.go
 //	allocated.go, allocated_sum.go          limits that are carved out of a parent's
 //	audit*.go, document.go    the audit trail
 //	alert.go, tell.go         what people may want to hear of, and when a budget is worth telling

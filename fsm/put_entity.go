@@ -102,7 +102,7 @@ func (p *entityPut) place(f *faults, i int, e *Entity) {
 		f.add(p.field(i, "parent"), "is %q, which is not an entity of account %q; create it before or in the same call", e.Parent, p.tn.ID)
 		return
 	}
-	if p.t.isKey(parent.Type) {
+	if p.t.isKey(parent.Type) && e.Type != TypeKey { // only a module gets here with a key
 		f.add(p.field(i, "parent"), "is %q, an API key, below which nothing hangs; choose the entity that it is of", e.Parent)
 		return
 	}

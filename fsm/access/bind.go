@@ -47,6 +47,11 @@ func (c BindPolicy) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Er
 	if err := f.Err(); err != nil {
 		return plan, err
 	}
+	for _, id := range slices.Concat(c.Keys, c.Entities) {
+		if k := s.Key(c.Account, id); k != nil && k.Parent != "" {
+			return plan, conflict("key %q is a child key, which has the policies of its parent; bind the policy to %q", id, k.Top)
+		}
+	}
 	b := binder{s: s, v: v, borrowed: c.Borrowed, spread: spread{s: s, v: v, seed: c.Seed, plan: &plan}}
 	for _, e := range s.Bindings(c.Account, c.ID) {
 		if !want[e] {

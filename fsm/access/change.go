@@ -24,6 +24,9 @@ func (c ChangeKey) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error)
 	if err != nil {
 		return p, err
 	}
+	if old.Parent != "" && (c.ExpiresAt != nil && *c.ExpiresAt != old.ExpiresAt || c.Policies != nil && len(*c.Policies) > 0) {
+		return p, fixed(old, "expiry and policies")
+	}
 	k, action := *old, "key.put"
 	var f fsm.Faults
 	if c.Name != nil {
@@ -72,7 +75,8 @@ func revoked(k *Key) *fsm.Error {
 	return conflict("key %q is revoked, for good; make another for %q", k.ID, k.Entity)
 }
 
-// RevokeKey revokes a key for good. The key stays listed and its spend stays.
+// RevokeKey revokes a key for good, with its child keys. Its spend stays, and it stays listed unless it is
+// a child.
 type RevokeKey struct {
 	Account string `msgpack:"a"`
 	ID      string `msgpack:"i"`
@@ -89,7 +93,10 @@ func (c RevokeKey) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error)
 	k.RevokedAt, k.UpdatedAt = v.Now(), v.Now()
 	p.Do = func(t *fsm.Txn) {
 		s.store(t, &k, "key.revoke")
-		t.Alert(k.alert(fsm.EventKeyRevoked), k.document(s))
+		s.revokeChildren(t, &k, k.RevokedAt)
+		if k.Parent == "" { // child keys come and go by the thousand
+			t.Alert(k.alert(fsm.EventKeyRevoked), k.document(s))
+		}
 	}
 	return p, nil
 }

@@ -27,17 +27,21 @@ const (
 	kindPutPolicy
 	kindDeletePolicy
 	kindBindPolicy
+	kindMakeChild
+	kindSweepChildren
 )
 
 // commands decodes a command by its kind. Each new command gets a line here.
 var commands = [...]func(*msgpack.Decoder) (Command, error){
-	kindMakeKey:      decode[MakeKey],
-	kindChangeKey:    decode[ChangeKey],
-	kindRotateKey:    decode[RotateKey],
-	kindRevokeKey:    decode[RevokeKey],
-	kindPutPolicy:    decode[PutPolicy],
-	kindDeletePolicy: decode[DeletePolicy],
-	kindBindPolicy:   decode[BindPolicy],
+	kindMakeKey:       decode[MakeKey],
+	kindChangeKey:     decode[ChangeKey],
+	kindRotateKey:     decode[RotateKey],
+	kindRevokeKey:     decode[RevokeKey],
+	kindPutPolicy:     decode[PutPolicy],
+	kindDeletePolicy:  decode[DeletePolicy],
+	kindBindPolicy:    decode[BindPolicy],
+	kindMakeChild:     decode[MakeChild],
+	kindSweepChildren: decode[SweepChildren],
 }
 
 func decode[T Command](d *msgpack.Decoder) (Command, error) {

@@ -21,6 +21,7 @@ type keyDocument struct {
 
 	Policies  []string `json:"policies"`
 	CreatedAt *string  `json:"created_at"`
+	Parent    string   `json:"parent,omitempty"`
 }
 
 func (k *Key) document(s *State) any {
@@ -30,7 +31,7 @@ func (k *Key) document(s *State) any {
 	}
 	return keyDocument{
 		ID: k.ID, Name: k.Name, Entity: k.Entity, Hint: k.Hint, Disabled: k.Disabled, ExpiresAt: timestamp(k.ExpiresAt),
-		RevokedAt: timestamp(k.RevokedAt), RotatedAt: timestamp(k.RotatedAt), OldUntil: timestamp(k.OldUntil()), CreatedAt: timestamp(k.CreatedAt), Policies: policies,
+		RevokedAt: timestamp(k.RevokedAt), RotatedAt: timestamp(k.RotatedAt), OldUntil: timestamp(k.OldUntil()), CreatedAt: timestamp(k.CreatedAt), Policies: policies, Parent: k.Parent,
 	}
 }
 
@@ -50,6 +51,7 @@ type policyDocument struct {
 
 	AllowUnpriced       bool `json:"allow_unpriced,omitempty"`
 	RefuseUnpricedTools bool `json:"refuse_unpriced_tools,omitempty"`
+	ForbidChildKeys     bool `json:"forbid_child_keys,omitempty"`
 }
 
 type listsDocument struct {
@@ -78,7 +80,7 @@ func (p *Policy) document() any {
 	d := policyDocument{
 		ID: p.ID, Name: p.Name, Mode: "enforce", Models: p.Models.document(), IPs: p.IPs.document(), Members: p.Members.document(),
 		RateLimits: []limitDocument{}, Concurrent: p.Concurrent, Budgets: []budgetDocument{}, Default: p.Default, Fallbacks: p.Fallbacks,
-		AllowUnpriced: p.AllowUnpriced, RefuseUnpricedTools: p.RefuseUnpricedTools,
+		AllowUnpriced: p.AllowUnpriced, RefuseUnpricedTools: p.RefuseUnpricedTools, ForbidChildKeys: p.ForbidChildKeys,
 	}
 	if p.Observe {
 		d.Mode = "observe"

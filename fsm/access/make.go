@@ -50,10 +50,8 @@ func (c MakeKey) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
 	if err := f.Err(); err != nil {
 		return p, err
 	}
-	if n := s.count[k.Account]; n >= MaxKeys {
-		e := conflict("account %q has had %d keys, which is as many as an account can have; rotate the secrets of those there are", k.Account, n)
-		e.Numbers = map[string]int64{"limit": MaxKeys}
-		return p, e
+	if err := s.roomForKey(k.Account); err != nil {
+		return p, err
 	}
 	if _, taken := s.ByDigest(k.Secrets[0].Digest); taken || v.Entity(k.Account, k.ID) != nil {
 		return p, conflict("the id or the secret is taken; send the request again to get others")
@@ -72,6 +70,16 @@ func (c MakeKey) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
 		t.Alert(k.alert(fsm.EventKeyCreated), k.document(s))
 	}
 	return p, nil
+}
+
+func (s *State) roomForKey(account string) *fsm.Error {
+	n := s.count[account]
+	if n < MaxKeys {
+		return nil
+	}
+	e := conflict("account %q has had %d keys, which is as many as an account can have; rotate the secrets of those there are", account, n)
+	e.Numbers = map[string]int64{"limit": MaxKeys}
+	return e
 }
 
 func checkExpiry(f *fsm.Faults, at, now int64) {

@@ -20,6 +20,7 @@ type Policy struct {
 
 	AllowUnpriced       bool `msgpack:"allow_unpriced,omitempty"` // gateways pass calls without a price under a hard dollar budget
 	RefuseUnpricedTools bool `msgpack:"refuse_tools,omitempty"`   // gateways refuse requests that offer a hosted tool without a price
+	ForbidChildKeys     bool `msgpack:"no_children,omitempty"`    // keys make no child keys, and those that exist are refused
 
 	Models  Lists `msgpack:"models"` // names and patterns with stars
 	IPs     Lists `msgpack:"ips"`    // CIDR ranges, as the control plane has normalised them

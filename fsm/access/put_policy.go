@@ -29,7 +29,7 @@ func (PutPolicy) kind() kind { return kindPutPolicy }
 
 // Needs implements fsm.Versioned.
 func (c PutPolicy) Needs() fsm.Version {
-	if len(c.Policy.Fallbacks) > 0 {
+	if len(c.Policy.Fallbacks) > 0 || c.Policy.ForbidChildKeys {
 		return fsm.Version3
 	}
 	if c.Policy.AllowUnpriced || c.Policy.RefuseUnpricedTools {

@@ -15,7 +15,7 @@ const (
 )
 
 // RotateKey gives a key a new secret. The earlier ones stay good during the overlap, but never
-// longer than the key.
+// longer than the key. Its child keys are revoked at once.
 type RotateKey struct {
 	Account   string   `msgpack:"a"`
 	ID        string   `msgpack:"i"`
@@ -40,6 +40,8 @@ func (c RotateKey) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error)
 		return p, err
 	}
 	switch _, taken := s.ByDigest(c.Digest); {
+	case old.Parent != "":
+		return p, fixed(old, "secret")
 	case old.Status(now) == Revoked:
 		return p, revoked(old)
 	case old.Status(now) == Expired:
@@ -69,6 +71,7 @@ func (c RotateKey) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error)
 	p.Do = func(t *fsm.Txn) {
 		s.store(t, &k, "key.rotate")
 		s.storeSecret(t, &k, c.Digest)
+		s.revokeChildren(t, &k, now)
 		for _, digest := range forgotten {
 			s.forgetSecret(t, digest)
 		}

@@ -2,6 +2,8 @@ package access
 
 import (
 	"errors"
+	"iter"
+	"slices"
 	"strings"
 
 	"github.com/bursar-dev/bursar/fsm"
@@ -16,6 +18,9 @@ type State struct {
 	count   map[string]int            // number of keys by account
 	secrets map[[32]byte]fsm.EntityID // the secrets of all keys, including Key.Old
 
+	families map[fsm.EntityID]family   // by top key
+	owned    map[fsm.EntityID][]string // ids of keys by member, ascending, without child keys
+
 	policies    map[fsm.EntityID]*Policy
 	policyCount map[string]int                   // by account
 	defaults    map[string]string                // default policy by account
@@ -27,6 +32,7 @@ type State struct {
 func New() *State {
 	return &State{
 		keys: map[fsm.EntityID]*Key{}, count: map[string]int{}, secrets: map[[32]byte]fsm.EntityID{},
+		families: map[fsm.EntityID]family{}, owned: map[fsm.EntityID][]string{},
 		policies: map[fsm.EntityID]*Policy{}, policyCount: map[string]int{}, defaults: map[string]string{},
 		bound: map[fsm.EntityID][]Binding{}, bindings: map[fsm.EntityID]map[string]bool{},
 	}
@@ -64,6 +70,10 @@ const (
 	rowSecret  = "s" // digest: secretRow
 	rowPolicy  = "p" // account NUL policy: Policy
 	rowBinding = "b" // account NUL policy NUL entity: Binding
+
+	// Of removed child keys. They are never in memory.
+	rowGone       = "g" // account NUL key: the ids of the keys above it
+	rowGoneSecret = "x" // digest: secretRow
 )
 
 // secretRow names the key of a secret.
@@ -103,8 +113,26 @@ func (s *State) keep(k *Key) {
 	id := fsm.EntityID{Account: k.Account, ID: k.ID}
 	if s.keys[id] == nil {
 		s.count[k.Account]++
+		if of := (fsm.EntityID{Account: k.Account, ID: k.Member}); k.Member != "" && k.Parent == "" {
+			at, _ := slices.BinarySearch(s.owned[of], k.ID)
+			s.owned[of] = slices.Insert(s.owned[of], at, k.ID)
+		}
 	}
 	s.keys[id] = k
+	if k.Parent != "" {
+		s.keepChild(k)
+	}
+}
+
+// Owned yields a member's own keys, newest first, without revoked ones and child keys.
+func (s *State) Owned(account, member string) iter.Seq[*Key] {
+	return func(yield func(*Key) bool) {
+		for _, id := range slices.Backward(s.owned[fsm.EntityID{Account: account, ID: member}]) {
+			if k := s.Key(account, id); k.RevokedAt == 0 && !yield(k) {
+				return
+			}
+		}
+	}
 }
 
 // store writes a new or changed key, and makes every node read it again.
@@ -119,10 +147,15 @@ func (s *State) store(t *fsm.Txn, k *Key, action string) {
 // storeFrom is store for a key of which something else has changed before. from is its document
 // before that.
 func (s *State) storeFrom(t *fsm.Txn, k *Key, action string, from any) {
+	s.write(t, k)
+	t.Audit(action, k.Account, k.ID, from, k.document(s))
+}
+
+// write is store without an entry in the audit trail.
+func (s *State) write(t *fsm.Txn, k *Key) {
 	s.keep(k)
 	t.Put(keyRow(k.Account, k.ID), k)
 	t.Touch(k.Account, k.ID)
-	t.Audit(action, k.Account, k.ID, from, k.document(s))
 }
 
 // storeSecret records the key of a secret.
@@ -142,7 +175,7 @@ func ListPolicies(m *fsm.Machine, account, after string, limit int) (policies []
 }
 
 // List lists an account's keys by id. If entity is not empty, it lists only the keys of that
-// entity.
-func List(m *fsm.Machine, account, entity, after string, limit int) (keys []Key, next string, err error) {
-	return fsm.ListModule(m, ID, keyRow(account, ""), after, limit, func(k *Key) bool { return entity == "" || k.Entity == entity })
+// entity. It leaves out child keys that have ended by now.
+func List(m *fsm.Machine, account, entity, after string, limit int, now int64) (keys []Key, next string, err error) {
+	return fsm.ListModule(m, ID, keyRow(account, ""), after, limit, func(k *Key) bool { return (entity == "" || k.Entity == entity) && !k.Ended(now) })
 }

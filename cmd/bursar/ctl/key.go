@@ -41,6 +41,13 @@ var keyColumns = []column[client.Key]{
 		}
 		return at(k.LastUsedAt)
 	}},
+	{title: "OWNER", cell: func(k client.Key) string {
+		if k.Owner == nil {
+			return ""
+		}
+		return k.Owner.Email
+	}},
+	{title: "PARENT", cell: func(k client.Key) string { return k.Parent }},
 }
 
 var keySecretColumn = column[client.Key]{title: "SECRET (shown once)", cell: func(k client.Key) string { return k.Secret }}
@@ -98,6 +105,7 @@ type keyCreateCmd struct {
 	Entity  string   `arg:"" help:"Who or what the key is for."`
 	Name    string   `arg:"" help:"What it is called."`
 	Policy  []string `help:"Policies that are bound to it." placeholder:"POLICY"`
+	Own     bool     `help:"Make it your own key, whose calls count for you. With key:own alone it always is."`
 	expiryFlags
 	budgetFlags
 	AdminFlags
@@ -114,7 +122,7 @@ func (c *keyCreateCmd) Run(ctx context.Context, k *kong.Context) error {
 			return err
 		}
 		return table(s, append([]column[client.Key]{keySecretColumn}, keyColumns...)).one(
-			s.CreateKey(ctx, c.Account, client.Key{Name: c.Name, Entity: c.Entity, Policies: c.Policy, ExpiresAt: expires, Budgets: budgets}))
+			s.CreateKey(ctx, c.Account, client.Key{Name: c.Name, Entity: c.Entity, Policies: c.Policy, ExpiresAt: expires, Budgets: budgets, Own: c.Own}))
 	})
 }
 

@@ -82,6 +82,7 @@ type policySetCmd struct {
 
 	AllowUnpriced       bool `help:"Let the gateway pass calls whose model, tier or speed has no price, even under a hard dollar budget."`
 	RefuseUnpricedTools bool `help:"Have the gateway refuse requests that offer a hosted tool without a price."`
+	ForbidChildKeys     bool `help:"Let keys make no child keys, and refuse those that exist."`
 
 	budgetFlags
 	AdminFlags
@@ -97,7 +98,7 @@ func (c *policySetCmd) Run(ctx context.Context, k *kong.Context) error {
 		p := client.Policy{
 			ID: c.ID, Name: c.Name, Default: c.Default, Models: client.ModelLists{Allow: c.AllowModel, Block: c.BlockModel},
 			IPs: client.IPLists{Allow: c.AllowIP, Block: c.BlockIP}, Members: client.MemberLists{Allow: c.AllowMember, Deny: c.DenyMember},
-			AllowUnpriced: c.AllowUnpriced, RefuseUnpricedTools: c.RefuseUnpricedTools,
+			AllowUnpriced: c.AllowUnpriced, RefuseUnpricedTools: c.RefuseUnpricedTools, ForbidChildKeys: c.ForbidChildKeys,
 		}
 		if c.Observe {
 			p.Mode = "observe"

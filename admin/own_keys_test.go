@@ -1,0 +1,65 @@
+package admin
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/people"
+)
+
+// member makes ada@acme.test the member mem_test, and returns her token with a role at search.
+func (w *walk) member(role string) string {
+	w.apply(people.Body(people.Invite{
+		By: people.Cluster, Account: "acme", Member: "mem_test", Person: people.Person{ID: "per_ada", Email: "ada@acme.test", Name: "Ada"},
+		Invitation: people.Invitation{Digest: [32]byte{1}, ExpiresAt: fsm.Forever},
+	}))
+	return caller(people.Rights{Account: "acme", Grants: []people.Grant{{Role: role, Entity: "search"}}})
+}
+
+func TestAMemberMakesNoKeyOnAColleaguesEntity(t *testing.T) {
+	w := newWalk(t)
+	ada := w.member(people.Ordinary)
+	w.must("PUT", "/v1/accounts/acme/entities", `{"entities":[{"id":"ada@acme.test","type":"user","parent":"search"},
+		{"id":"u-7","type":"user","parent":"search","metadata":{"email":"Ada@acme.test"}},{"id":"intern","type":"user","parent":"u-7"},
+		{"id":"elsewhere","type":"user","parent":"zebra","metadata":{"email":"ada@acme.test"}}]}`)
+	for entity, want := range map[string]int{"search": 200, "ada@acme.test": 200, "u-7": 200, "alice": 403, "intern": 403, "elsewhere": 403, "eng": 403} {
+		r := w.call(ada, "POST", "/v1/accounts/acme/keys", fmt.Sprintf(`{"name":"mine","entity":%q}`, entity))
+		if r.status != want || want == 200 && fmt.Sprint(r.json["owner"]) != "map[email:ada@acme.test id:mem_test name:Ada]" {
+			t.Errorf("for %s: %d %s, want %d", entity, r.status, r.body, want)
+		}
+	}
+	if r := w.call(ada, "POST", "/v1/accounts/acme/keys", `{"name":"mine","entity":"alice"}`); !strings.Contains(string(r.body), "where you hold your role: search") {
+		t.Errorf("the refusal does not say where: %s", r.body)
+	}
+}
+
+func TestAnAdminSaysWhetherAKeyIsTheirOwn(t *testing.T) {
+	w := newWalk(t)
+	ada := w.member(people.ProjectAdmin)
+	for own, want := range map[bool]any{true: "mem_test", false: nil} {
+		if r := w.call(ada, "POST", "/v1/accounts/acme/keys", fmt.Sprintf(`{"name":"k","entity":"alice","own":%v}`, own)); r.status != 200 || r.json["member"] != want {
+			t.Errorf("own %v: %d %s", own, r.status, r.body)
+		}
+	}
+	if r := w.call(w.root, "POST", "/v1/accounts/acme/keys", `{"name":"k","entity":"alice","own":true}`); r.status != 400 || r.field() != "own" {
+		t.Errorf("an access token's own: %d %s", r.status, r.body)
+	}
+}
+
+func TestExplainKnowsPersonalTokens(t *testing.T) {
+	f := newFront(t)
+	ada := f.join("ada@acme.test")
+	token := ada.must(0, "POST", "/v1/me/tokens", `{"name":"x","account":"acme","permissions":["key:read"]}`).json["id"].(string)
+	for action, want := range map[string]string{"key:read": "true role", "ledger:read": "false token"} {
+		question := fmt.Sprintf(`{"token":%q,"action":%q,"entity":"acme"}`, token, action)
+		for _, r := range []reply{f.must("POST", "/v1/accounts/acme/explain", question), ada.must(0, "POST", "/v1/accounts/acme/explain", question)} {
+			if got := fmt.Sprint(r.json["allowed"], " ", r.json["decided_by"]); got != want || !strings.Contains(string(r.body), "ada@acme.test") {
+				t.Errorf("%s: %s, want %s and its owner", action, r.body, want)
+			}
+		}
+	}
+	f.must("PUT", "/v1/accounts/other", `{"name":"Other"}`)
+	wantStatus(t, "in another account", f.call(f.root, "POST", "/v1/accounts/other/explain", fmt.Sprintf(`{"token":%q,"action":"key:read","entity":"other"}`, token)), 404)
+}

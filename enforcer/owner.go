@@ -1,0 +1,85 @@
+package enforcer
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/access"
+)
+
+// Whose a call is follows from its key, and not from what the caller says. A member's own key spends
+// where it was made and for that member: other entities that the call names are not charged, and
+// bring no policy and no scope.
+
+// key returns the key that a level is, or nil.
+func (at *compiled) key() *access.Key {
+	if at.guard == nil {
+		return nil
+	}
+	return at.guard.key
+}
+
+// isChild reports whether a level is a child key.
+func (at *compiled) isChild() bool {
+	k := at.key()
+	return k != nil && k.Parent != ""
+}
+
+// owner returns the email of the member whose own key begins the path, or nil.
+func (sc *scratch) owner() []byte {
+	if len(sc.path) == 0 || sc.path[0].guard == nil {
+		return nil
+	}
+	return sc.path[0].guard.member
+}
+
+// member returns whom a call counts for, if it names a member.
+func (sc *scratch) member(named []byte) []byte {
+	if owner := sc.owner(); len(owner) > 0 {
+		return owner
+	}
+	return named
+}
+
+// addNamed adds the entities that an event names, unless its key is a member's own.
+func (sc *scratch) addNamed(e *Enforcer, cat *catalog, ap *accountPlans, ev *fsm.Event) {
+	if len(sc.owner()) > 0 {
+		return
+	}
+	for _, id := range ev.Entities {
+		sc.addEntity(e, cat, ap, []byte(id))
+	}
+}
+
+// addKey begins the path of an event with its key. In place of a child key that has been removed it
+// takes the nearest key that was above it. Errors: ErrUnavailable.
+func (sc *scratch) addKey(e *Enforcer, cat *catalog, ap *accountPlans, key string) error {
+	whole := func(id string) bool {
+		sc.path, sc.named = sc.path[:0], sc.named[:0]
+		sc.addEntity(e, cat, ap, []byte(id))
+		return !slices.ContainsFunc(sc.path, func(at *compiled) bool { return !at.provisioned })
+	}
+	if whole(key) {
+		return nil
+	}
+	above, err := access.GoneAbove(e.m, ap.id, key)
+	if err != nil {
+		return fmt.Errorf("%w: read a removed key: %w", ErrUnavailable, err)
+	}
+	for _, id := range above {
+		if whole(id) {
+			break
+		}
+	}
+	return nil
+}
+
+// goneLevel is the level of an entity that has been removed. A call that began below it just before
+// is refused, because it would miss the budgets above.
+func goneLevel(ap *accountPlans, id string) *compiled {
+	return &compiled{id: id, up: ap.levels.put(ap.id, nil), guard: &guard{archived: true}}
+}
+
+// maxGone bounds the removed entities of which a catalog still has a trace. Beyond it, a new one begins.
+const maxGone = 1 << 16

@@ -1,0 +1,140 @@
+package enforcer
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/people"
+)
+
+// newEvesNode has eve's own key_1 for the team, with the first secret, and below it key_2 and key_3
+// with the second and the third. Her colleague alice has 10 tokens, and the team 10 in alice's scope.
+func newEvesNode(t *testing.T) *soloNode {
+	n := newSoloNode(t)
+	n.commit(people.Body(people.Invite{
+		By: people.Cluster, Account: "acme", Member: "mem_eve", Person: people.Person{ID: "per_eve", Email: "Eve@acme.test"},
+		Invitation: people.Invitation{Digest: [32]byte{1}, ExpiresAt: fsm.Forever},
+	}))
+	n.assign("alice", fsm.CapTokens, 10, fsm.EveryNever, fsm.Hard)
+	scoped := lifetimeTokens(10)[0]
+	scoped.ID, scoped.Entity, scoped.Scope = "asg_scoped", "team", []string{"alice"}
+	n.commit(fsm.PutAssignments{Account: "acme", Items: []fsm.AssignmentPut{{Assignment: scoped}}})
+	_, digest := testSecret(1)
+	n.commit(access.Body(access.MakeKey{Budgets: lifetimeTokens(500), Key: access.Key{ID: "key_1", Account: "acme", Entity: "team", Member: "mem_eve", Secrets: []access.Secret{{Digest: digest}}}}))
+	n.commit(makeChild(1, 2, lifetimeTokens(800)...))
+	n.commit(makeChild(2, 3, lifetimeTokens(100)...))
+	return n
+}
+
+func lifetimeTokens(limit int64) []fsm.Assignment {
+	return []fsm.Assignment{{Capability: fsm.CapTokens, Limit: limit, Cadence: fsm.Cadence{Every: fsm.EveryNever, Timezone: "UTC"}}}
+}
+
+// makeChild is a command by which the key with one secret makes key_n, with the nth.
+func makeChild(parent, n byte, budgets ...fsm.Assignment) fsm.Body {
+	_, by := testSecret(parent)
+	_, digest := testSecret(n)
+	return access.Body(access.MakeChild{Parent: by, ID: fmt.Sprint("key_", n), Digest: digest, Budgets: budgets, Seed: access.Seed{n}})
+}
+
+func secretOf(n byte) string {
+	secret, _ := testSecret(n)
+	return secret
+}
+
+// usedOf returns what the first budget of an entity has used.
+func (n *soloNode) usedOf(entity string) (used int64) {
+	n.m.View(func(v *fsm.View) {
+		a := v.Assignments("acme", entity)[0]
+		start, _ := a.Cadence.Period(time.Now().UnixMilli())
+		used = v.Budget(a, start).Used
+	})
+	return used
+}
+
+func TestAMembersKeySpendsForItsOwnerAlone(t *testing.T) {
+	n := newEvesNode(t)
+	for _, key := range []byte{1, 3} {
+		call := fmt.Sprintf(`"key":%q,"entities":["alice"],"member":"alice@acme.test","usage":{"tokens":11}`, secretOf(key))
+		held := n.post("/v1/check", fmt.Sprintf(`{%s,"reserve_ttl_ms":60000,"on_expiry":{"event_id":"lapsed%d"}}`, call, key))
+		reservation, _ := held.json["reservation"].(string)
+		if grown := n.post("/v1/reservations/"+reservation+"/extend", `{"ttl_ms":60000,"add":{"tokens":11}}`); grown.json["allowed"] != true {
+			t.Fatalf("key_%d met alice's budgets: %s, then %s", key, held.text, grown.text)
+		}
+		lines := []fsm.Line{n.expire(reservation, fmt.Sprint("lapsed", key))}
+		n.post("/v1/ingest", fmt.Sprintf(`{"events":[{"id":"e%d",%s}]}`, key, call))
+		for _, l := range append(lines, n.line(fmt.Sprint("e", key))) {
+			if got, want := fmt.Sprint(l.Event.Key, " ", l.Event.Member, " ", l.Event.Chain), fmt.Sprintf("key_%d eve@acme.test [key_1 team acme]", key); got != want {
+				t.Errorf("%s: %s, want %s", l.Event.ID, got, want)
+			}
+		}
+	}
+	for entity, want := range map[string]int64{"alice": 0, "key_1": 66, "key_2": 33, "key_3": 33, "team": 66} {
+		if got := n.usedOf(entity); got != want {
+			t.Errorf("%s has used %d, want %d", entity, got, want)
+		}
+	}
+	n.policies(map[string][]string{"p": {"team"}}, access.Policy{ID: "p", Members: access.Lists{Block: []string{"eve@*"}}})
+	if a := n.do("GET", "/v1/authorize", secretOf(3), "", "X-Bursar-Token", tokenAll, "X-Bursar-Member", "alice@acme.test"); a.code() != "member_blocked" {
+		t.Errorf("authorize: %d %s", a.status, a.text)
+	}
+}
+
+func TestAChildIsHeldToWhatHoldsItsParent(t *testing.T) {
+	n := newEvesNode(t)
+	check := func(key byte, tokens int, want string) {
+		t.Helper()
+		if a := n.post("/v1/check", fmt.Sprintf(`{"key":%q,"usage":{"tokens":%d}}`, secretOf(key), tokens)); a.code() != want {
+			t.Errorf("%d tokens with key_%d: %s, want %s", tokens, key, a.text, want)
+		}
+	}
+	check(3, 100, "ok")
+	check(3, 101, "exceeds_limit")
+	check(2, 501, "exceeds_limit")
+	call, d := &Call{Key: []byte(secretOf(3)), Member: []byte("x"), Usage: oneRequest}, new(Decision)
+	if allocs := testing.AllocsPerRun(1_000, func() { n.decides(t, call, d) }); allocs != 0 && !raceEnabled {
+		t.Errorf("%v allocations", allocs)
+	}
+	n.commit(access.Body(access.ChangeKey{Account: "acme", ID: "key_1", Disabled: new(true)}))
+	check(3, 1, "key_disabled")
+	n.commit(access.Body(access.ChangeKey{Account: "acme", ID: "key_1", Disabled: new(false)}))
+	n.policies(map[string][]string{"p": {"team"}}, access.Policy{ID: "p", ForbidChildKeys: true})
+	check(3, 1, "key_disabled")
+	check(1, 1, "ok")
+	n.policies(nil, access.Policy{ID: "p", RateLimits: []access.RateLimit{{Capability: fsm.CapRequests, Limit: 2, Every: "day", Per: access.PerKey}}})
+	check(1, 1, "ok")
+	check(2, 1, "ok")
+	check(3, 1, "rate_limited")
+}
+
+func TestUsageOfARemovedChildIsChargedToTheKeysAboveIt(t *testing.T) {
+	n := newEvesNode(t)
+	held := n.post("/v1/check", fmt.Sprintf(`{"key":%q,"usage":{"tokens":7},"reserve_ttl_ms":600000}`, secretOf(3))).json["reservation"].(string)
+	n.commit(access.Body(access.RevokeKey{Account: "acme", ID: "key_3"}))
+	n.commitAt(access.ChildGrace+time.Second, access.Body(access.SweepChildren{Account: "acme", Top: "key_1"}))
+	for round, when := range []string{"as the node has known it", "in a catalog without a trace of it"} {
+		if a := n.post("/v1/check", fmt.Sprintf(`{"key":%q}`, secretOf(3))); a.code() != "key_unknown" {
+			t.Errorf("%s: a check: %s", when, a.text)
+		}
+		if a := n.post("/v1/reservations/"+held+"/extend", `{"ttl_ms":60000,"add":{"tokens":1}}`); a.code() != "key_expired" {
+			t.Errorf("%s: growth: %s", when, a.text)
+		}
+		for i, key := range []string{secretOf(3), "key_3"} {
+			id := fmt.Sprint("e", round, i)
+			if a := n.post("/v1/ingest", fmt.Sprintf(`{"events":[{"id":%q,"account":"acme","key":%q,"usage":{"tokens":5}}]}`, id, key)); a.json["accepted"] != 1.0 {
+				t.Fatalf("%s: %s", when, a.text)
+			}
+			if e := n.line(id).Event; fmt.Sprint(e.Key, " ", e.Member, " ", e.Chain, " ", e.Unattributed) != "key_3 eve@acme.test [key_1 team acme] false" {
+				t.Errorf("%s: %+v", when, e)
+			}
+		}
+		n.e.catalog.Store(newCatalog())
+	}
+	if parent, top := n.usedOf("key_2"), n.usedOf("key_1"); parent != 20 || top != 20 {
+		t.Errorf("its parent has used %d and the top key %d, want 20", parent, top)
+	}
+	n.verified()
+}

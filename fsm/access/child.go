@@ -1,0 +1,216 @@
+package access
+
+import (
+	"cmp"
+	"fmt"
+	"iter"
+	"time"
+
+	"github.com/bursar-dev/bursar/fsm"
+)
+
+// A child key is a key whose entity is below that of another key. So it meets the budgets, policies
+// and states of all keys above it, as any entity meets those of its ancestors.
+//
+// Invariant: no child ends later than a child above it. Its expiry is at most its parent's and never
+// changes, and what revokes or rotates a key revokes all below it.
+
+// Limits of child keys.
+const (
+	MaxChildDepth   = 4     // generations below a key that is no child
+	MaxChildren     = 1_000 // below such a key, all generations together
+	MaxChildBudgets = 8
+
+	DefaultChildTTL = time.Hour
+	MinChildTTL     = time.Second
+	MaxChildTTL     = 30 * 24 * time.Hour
+)
+
+// MakeChild makes a key below the key whose secret asks for it.
+type MakeChild struct {
+	Parent  [32]byte         `msgpack:"p"` // digest of that secret
+	ID      string           `msgpack:"i"`
+	Name    string           `msgpack:"n"`
+	Digest  [32]byte         `msgpack:"d"`
+	Hint    string           `msgpack:"h"`
+	TTLMS   int64            `msgpack:"t,omitempty"` // 0: DefaultChildTTL
+	Budgets []fsm.Assignment `msgpack:"b,omitempty"`
+	Seed    Seed             `msgpack:"s"`
+}
+
+func (MakeChild) kind() kind { return kindMakeChild }
+
+// Needs implements fsm.Versioned.
+func (MakeChild) Needs() fsm.Version { return fsm.Version3 }
+
+func (c MakeChild) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
+	now := v.Now()
+	parent := s.Presented(&c.Parent, now)
+	if parent == nil {
+		return p, forbidden("the key is not active, so it makes no child keys")
+	}
+	if err := cmp.Or(c.check(), s.mayHaveChild(v, parent)); err != nil {
+		return p, err
+	}
+	if _, taken := s.ByDigest(c.Digest); taken || v.Entity(parent.Account, c.ID) != nil {
+		return p, conflict("the id or the secret is taken; send the request again to get others")
+	}
+	top, limit := parent.TopID(), now-ChildGrace.Milliseconds()
+	if len(s.family(parent.Account, top).ids) >= MaxChildren {
+		limit = now // room comes before grace
+	}
+	swept := s.endedBy(parent.Account, top, limit)
+	if len(s.family(parent.Account, top).ids)-len(swept) >= MaxChildren {
+		e := conflict("%d child keys are live below one key, which is the limit; revoke some, or give them a shorter ttl_ms", MaxChildren)
+		e.Numbers = map[string]int64{"limit": MaxChildren}
+		return p, e
+	}
+	if err := s.roomForKey(parent.Account); err != nil && len(swept) == 0 {
+		return p, err
+	}
+	k := &Key{
+		ID: c.ID, Account: parent.Account, Entity: parent.Entity, Member: parent.Member, By: parent.ID, Name: c.Name, Hint: c.Hint,
+		Secrets: []Secret{{Digest: c.Digest}}, ExpiresAt: c.expiry(s, parent, now), CreatedAt: now, UpdatedAt: now,
+		Parent: parent.ID, Top: top, Depth: parent.Depth + 1,
+	}
+	return fsm.Plan{
+		Account: k.Account, List: "budgets", Remove: idsOf(swept),
+		Entities:    []fsm.Entity{{ID: k.ID, Type: fsm.TypeKey, Parent: parent.ID, Name: k.Name}},
+		Assignments: c.Seed.budgets(now, k.ID, c.Budgets),
+		Do: func(t *fsm.Txn) {
+			s.forget(t, swept)
+			s.store(t, k, "key.create")
+			s.storeSecret(t, k, c.Digest)
+		},
+	}, nil
+}
+
+func (c *MakeChild) check() *fsm.Error {
+	var f fsm.Faults
+	f.ID("id", c.ID)
+	f.Name("name", c.Name)
+	if c.TTLMS != 0 && (c.TTLMS < MinChildTTL.Milliseconds() || c.TTLMS > MaxChildTTL.Milliseconds()) {
+		f.Add("ttl_ms", "is %d; use %d to %d, which is 30 days", c.TTLMS, MinChildTTL.Milliseconds(), MaxChildTTL.Milliseconds())
+	}
+	if len(c.Budgets) > MaxChildBudgets {
+		f.Add("budgets", "has %d items; give a child key at most %d", len(c.Budgets), MaxChildBudgets)
+	}
+	if c.Digest == [32]byte{} {
+		f.Add("secret", "has no digest")
+	}
+	return f.Err()
+}
+
+// expiry returns when the child ends: not after any key above it, nor after the secret that asks.
+func (c *MakeChild) expiry(s *State, parent *Key, now int64) int64 {
+	at := now + cmp.Or(c.TTLMS, DefaultChildTTL.Milliseconds())
+	for k := range s.Lineage(parent) {
+		at = min(at, cmp.Or(k.ExpiresAt, at))
+	}
+	for _, secret := range parent.Secrets {
+		if secret.Digest == c.Parent {
+			at = min(at, cmp.Or(secret.Until, at))
+		}
+	}
+	return at
+}
+
+func (s *State) mayHaveChild(v fsm.ModuleView, parent *Key) *fsm.Error {
+	for p := range s.Enforced(v, parent.Account, parent.ID) {
+		if p.ForbidChildKeys {
+			return forbidden("policy %q forbids child keys", p.ID)
+		}
+	}
+	if parent.Depth >= MaxChildDepth {
+		e := conflict("this key is %d generations below its top key, which is the limit; make the child with a key further up", MaxChildDepth)
+		e.Numbers = map[string]int64{"limit": MaxChildDepth}
+		return e
+	}
+	return nil
+}
+
+func forbidden(format string, args ...any) *fsm.Error {
+	return &fsm.Error{Code: fsm.CodeForbid, Message: fmt.Sprintf(format, args...)}
+}
+
+// fixed refuses a change that a child key does not take.
+func fixed(k *Key, what string) *fsm.Error {
+	return conflict("key %q is a child key, whose %s cannot change; revoke it and make another", k.ID, what)
+}
+
+// TopID returns the id of the key at the top of k's family, which is k unless it is a child.
+func (k *Key) TopID() string { return cmp.Or(k.Top, k.ID) }
+
+// Lineage yields a key and the keys above it.
+func (s *State) Lineage(k *Key) iter.Seq[*Key] {
+	return func(yield func(*Key) bool) {
+		for k := k; k != nil && yield(k); {
+			k = s.Key(k.Account, k.Parent)
+		}
+	}
+}
+
+// Standing is Key.Status with regard to the keys above a child.
+func (s *State) Standing(k *Key, now int64) Status {
+	for at := range s.Lineage(k) {
+		if status := at.Status(now); status != Active {
+			return status
+		}
+	}
+	return Active
+}
+
+// Presented returns the key that a secret opens at a time, or nil.
+func (s *State) Presented(digest *[32]byte, now int64) *Key {
+	id, _ := s.ByDigest(*digest)
+	k := s.Key(id.Account, id.ID)
+	if k == nil || k.Opens(digest, now) != Active || s.Standing(k, now) != Active {
+		return nil
+	}
+	return k
+}
+
+// Descends reports whether k is below the key with an id.
+func (s *State) Descends(k *Key, id string) bool {
+	for at := range s.Lineage(k) {
+		if at.Parent == id {
+			return true
+		}
+	}
+	return false
+}
+
+// Children returns the keys below k that have not ended, all generations, ascending by id.
+func (s *State) Children(k *Key, now int64) (live []*Key) {
+	for _, id := range s.family(k.Account, k.TopID()).ids {
+		if child := s.Key(k.Account, id); !child.Ended(now) && s.Descends(child, k.ID) {
+			live = append(live, child)
+		}
+	}
+	return live
+}
+
+// revokeChildren revokes everything below a key. The audit trail has the change of that key alone.
+func (s *State) revokeChildren(t *fsm.Txn, k *Key, now int64) {
+	for _, child := range s.Children(k, now) {
+		next := *child
+		next.RevokedAt, next.UpdatedAt = now, now
+		s.write(t, &next)
+	}
+}
+
+// Enforced yields the policies that decide the calls of an entity, in the order in which they are asked.
+func (s *State) Enforced(v fsm.ModuleView, account, entity string) iter.Seq[*Policy] {
+	return func(yield func(*Policy) bool) {
+		for e := v.Entity(account, entity); e != nil; e = v.Entity(account, e.Parent) {
+			for _, b := range s.Bound(account, e.ID) {
+				if p := s.Policy(account, b.Policy); !p.Observe && !yield(p) {
+					return
+				}
+			}
+		}
+		if p := s.Default(account); p != nil && !p.Observe {
+			yield(p)
+		}
+	}
+}

@@ -1,0 +1,35 @@
+package people
+
+import (
+	"strings"
+
+	"github.com/bursar-dev/bursar/fsm"
+)
+
+// MayOwnKeyAt reports whether key:own lets a member make a key for an entity: the one at which the role
+// is held, or one below it that is the member's. Any other may have a colleague's budget.
+func (s *State) MayOwnKeyAt(v fsm.ModuleView, r *Rights, entity string) bool {
+	j := s.Judge(v, r, KeyOwn, entity)
+	return j.Allowed() && (j.At == entity || s.StandsFor(v.Entity(r.Account, entity), r.ID))
+}
+
+// StandsFor reports whether an entity is a member's: its id, or "email" in its metadata, is their email.
+func (s *State) StandsFor(e *fsm.Entity, member string) bool {
+	email := s.Email(e.Account, member)
+	return email != "" && (strings.EqualFold(e.ID, email) || strings.EqualFold(e.Metadata["email"], email))
+}
+
+// OwnToken returns a personal token of an account by its id, with the member whose it is, or nil.
+func (s *State) OwnToken(account, id string, now int64) (*Token, *Member) {
+	if s == nil {
+		return nil, nil
+	}
+	for digest, t := range s.tokens {
+		if t.ID == id && t.Account == account {
+			if live, _ := s.TokenOf(digest, now); live != nil {
+				return t, s.memberOf(account, t.Person)
+			}
+		}
+	}
+	return nil, nil
+}
