@@ -134,6 +134,8 @@ func build(c Config) (*api, *http.ServeMux) {
 	a.entityRoutes()
 	a.familyRoutes()
 	a.searchRoutes()
+	a.nameRoutes()
+	a.healthRoutes()
 	a.assignmentRoutes()
 	a.raiseRoutes()
 	a.requestRoutes()

@@ -165,6 +165,8 @@ var contract = []string{
 	"GET /v1/accounts/{account}/identity-providers/{id}",
 	"PUT /v1/accounts/{account}/identity-providers/{id}",
 	"DELETE /v1/accounts/{account}/identity-providers/{id}",
+	"GET /v1/cluster/health",
+	"POST /v1/accounts/{account}/names",
 	"GET /v1/cluster",
 	"POST /v1/cluster/nodes/{id}/remove",
 	"POST /v1/cluster/nodes/{id}/forfeit",
@@ -188,6 +190,7 @@ var signingIn = []string{
 	"GET /v1/session/oidc/{account}/{id}/callback",
 	"POST /v1/setup",
 	"POST /v1/invitations/accept",
+	"POST /v1/invitations/inspect",
 }
 
 // document fetches /openapi.json.

@@ -16,7 +16,8 @@ var menus = []struct {
 	page  string
 	needs []people.Permission
 }{
-	{"overview", []people.Permission{"assignment:read", "ledger:read", people.KeyOwn}},
+	{"home", []people.Permission{people.KeyOwn}},
+	{"overview", []people.Permission{"assignment:read", "ledger:read"}},
 	{"budgets", []people.Permission{"assignment:read"}},
 	{"explore", []people.Permission{"ledger:read"}},
 	{"ledger", []people.Permission{"ledger:read"}},

@@ -134,6 +134,8 @@ func (a *api) listMembers(ctx context.Context, in *listMembersInput) (*answer[cl
 	a.machine.View(func(v *fsm.View) {
 		for i := range items {
 			if x, ok := memberSeen(ctx, v, &items[i]); ok {
+				who := whoAsks(ctx)
+				x.ReadOnly = who.token == nil && !people.Of(v).MayRule(v, who.in(in.Account), &items[i])
 				page.Items = append(page.Items, x)
 			}
 		}

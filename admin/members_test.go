@@ -139,7 +139,7 @@ func TestMeSaysWhatTheCallerMayDo(t *testing.T) {
 	w := newWalk(t)
 	member := caller(people.Rights{Account: "acme", Grants: []people.Grant{{Role: people.Ordinary, Entity: "search"}}})
 	sameJSON(t, w.call(member, "GET", "/v1/me", ""), `{"factors":[],"accounts":[{"account":"acme","member":null,"roles":[{"role":"member","entity":"search"}],
-		"permissions":{"search":["request:write","key:own"]},"menus":["overview","refusals","keys","requests"]}]}`)
+		"permissions":{"search":["request:write","key:own"]},"menus":["home","refusals","keys","requests"]}]}`)
 	if r := w.must("GET", "/v1/me", ""); r.json["token"] == nil {
 		t.Errorf("a token: %s", r.body)
 	}

@@ -50,7 +50,11 @@ func (a *api) listPolicies(ctx context.Context, in *listPoliciesInput) (*answer[
 	if err != nil {
 		return nil, err
 	}
-	return &answer[client.List[client.Policy]]{Index: index, Body: listOf(items, next, wirePolicy)}, nil
+	page := listOf(items, next, wirePolicy)
+	for i := range page.Items {
+		page.Items[i].ReadOnly = a.allowPolicy(ctx, in.Account, page.Items[i].ID, false) != nil
+	}
+	return &answer[client.List[client.Policy]]{Index: index, Body: page}, nil
 }
 
 type policyInput struct {

@@ -45,6 +45,8 @@ var roleMatrix = []roleCase{
 	{"GET", "/v1/accounts/acme/entities/alice/children", "", 403, 200, 200, 200, 403, 200, 200, 404},
 	{"GET", "/v1/accounts/acme/entities/alice/chain", "", 403, 200, 200, 200, 403, 200, 200, 404},
 	{"GET", "/v1/accounts/acme/search?text=a", "", 403, 200, 200, 200, 403, 200, 200, 404},
+	{"POST", "/v1/accounts/acme/names", `{"ids":["alice"]}`, 403, 200, 200, 200, 403, 200, 200, 404},
+	{"GET", "/v1/cluster/health", "", 403, 200, 200, 200, 403, 200, 200, 200},
 	{"POST", "/v1/accounts/acme/entities/bob/archive", "", 403, 403, 200, 200, 403, 403, 200, 404},
 	{"POST", "/v1/accounts/acme/entities/bob/unarchive", "", 403, 403, 200, 200, 403, 403, 200, 404},
 	{"POST", "/v1/accounts/acme/entities/carol/move", `{"parent":"team-a"}`, 403, 403, 200, 200, 403, 403, 200, 404},

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"net/http"
+	"net/netip"
 	"net/url"
 	"time"
 
@@ -41,6 +42,9 @@ func (a *api) passkeys() (*webauthn.WebAuthn, error) {
 	u, err := url.Parse(a.outside.PublicURL)
 	if err != nil || u.Host == "" {
 		return nil, newProblem(http.StatusServiceUnavailable, codeUnavailable, "passkeys need the address that people have: start the nodes with --public-url")
+	}
+	if _, err := netip.ParseAddr(u.Hostname()); err == nil {
+		return nil, conflict("passkeys need a host name, and --public-url has the IP address %s: start the nodes with a name there, such as localhost", u.Hostname())
 	}
 	return webauthn.New(&webauthn.Config{RPID: u.Hostname(), RPDisplayName: "Bursar", RPOrigins: []string{u.Scheme + "://" + u.Host}})
 }

@@ -23,7 +23,7 @@ type sumUsageInput struct {
 	Bucket     string    `query:"bucket" enum:"minute,hour,day,month" default:"day" doc:"in the account's time zone. Minutes are added up from at most 250,000 lines of at most 25 hours; without from, of the last hour"`
 	From       time.Time `query:"from" doc:"only buckets that begin at or after this time"`
 	To         time.Time `query:"to" doc:"only buckets that begin before this time"`
-	Entity     string    `query:"entity" doc:"only events charged to this entity; grouped by entity: only it and what hangs below it"`
+	Entity     string    `query:"entity" doc:"only events charged to this entity; grouped by entity: only it and what hangs below it. With a member, or grouped by member, the sums are added up from at most 250,000 lines"`
 	EntityType string    `query:"entity_type"`
 	Member     string    `query:"member"`
 	Subject    string    `query:"subject" doc:"only events with this subject, as end_user:u-17"`
@@ -56,7 +56,11 @@ func (a *api) sumUsage(ctx context.Context, in *sumUsageInput) (*answer[client.L
 		q.GroupBy = append(q.GroupBy, fsm.Dimension(d))
 	}
 	source := a.storedUsage(in.Account)
-	if byMinute {
+	if q.NeedsLines() {
+		if source, err = a.memberUsage(ctx, in.Account, q); err != nil {
+			return nil, err
+		}
+	} else if byMinute {
 		if source, err = a.minuteUsage(ctx, in.Account, q); err != nil {
 			return nil, err
 		}
@@ -93,6 +97,34 @@ func (a *api) minuteUsage(ctx context.Context, account string, q fsm.UsageQuery,
 		return nil, err
 	}
 	return minutes.Usage, nil
+}
+
+// memberUsage returns a source for a query by member within an entity, and for the entity's total;
+// see fsm.Machine.MemberSums.
+func (a *api) memberUsage(ctx context.Context, account string, q fsm.UsageQuery) (usageSource, error) {
+	total := a.storedUsage(account)
+	if q.Bucket == fsm.BucketMinute {
+		var err error
+		if total, err = a.minuteUsage(ctx, account, fsm.UsageQuery{From: q.From, To: q.To, Entity: q.Entity, Model: q.Model}); err != nil {
+			return nil, err
+		}
+	}
+	select {
+	case a.minutes <- struct{}{}:
+		defer func() { <-a.minutes }()
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+	sums, err := a.machine.MemberSums(ctx, account, q)
+	if err != nil {
+		return nil, err
+	}
+	return func(q fsm.UsageQuery) ([]fsm.UsageRow, string, error) {
+		if q.NeedsLines() {
+			return sums.Usage(q)
+		}
+		return total(q)
+	}, nil
 }
 
 // minuteSpan fills in the ends that a request has left out. The span then ends with the present

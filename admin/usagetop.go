@@ -47,18 +47,25 @@ func (a *api) topUsage(ctx context.Context, in *topUsageInput) (*answer[client.T
 	if r.zone, out.Index, err = a.accountZone(in.Account); err != nil {
 		return nil, err
 	}
+	q := r.grouped()
 	if fsm.Bucket(in.Bucket) == fsm.BucketMinute {
-		q := r.grouped()
+		q.Bucket = fsm.BucketMinute
 		q.From, q.To = minuteSpan(from, to)
 		r.spans = []usageSpan{{fsm.BucketMinute, q.From, q.To}}
-		if r.source, err = a.minuteUsage(ctx, in.Account, q, r.whole()); err != nil {
-			return nil, err
-		}
 	} else {
 		if to == 0 {
 			_, to = fsm.Cadence{Every: fsm.EveryMonth, Timezone: r.zone}.Period(time.Now().Add(24 * time.Hour).UnixMilli())
 		}
+		q.Bucket, q.From, q.To = fsm.BucketHour, from, to
 		r.spans, r.source = usageSpans(from, to, r.zone), a.storedUsage(in.Account)
+	}
+	if q.NeedsLines() {
+		r.source, err = a.memberUsage(ctx, in.Account, q)
+	} else if q.Bucket == fsm.BucketMinute {
+		r.source, err = a.minuteUsage(ctx, in.Account, q, r.whole())
+	}
+	if err != nil {
+		return nil, err
 	}
 	if err := r.rank(ctx, in.Limit); err != nil {
 		return nil, err

@@ -57,6 +57,7 @@ type Policy struct {
 	Fallbacks  []Fallback  `json:"fallbacks,omitempty" doc:"models that gateways try when a budget for some models refuses a call; the first match decides"`
 	Holds      string      `json:"holds,omitempty" enum:"full" doc:"full: AI calls whose answer comes in one piece hold all that it may take (max_tokens); default: what such calls usually take"`
 	Default    bool        `json:"default" required:"false" doc:"it counts for the whole account, after all others; an account has one"`
+	ReadOnly   bool        `json:"read_only,omitempty" readOnly:"true" doc:"in a list: the caller may not change it"`
 	Warnings   []string    `json:"warnings,omitempty" readOnly:"true" doc:"what an author should know: a part that can never match, or that nobody passes"`
 	CreatedAt  *time.Time  `json:"created_at,omitempty" readOnly:"true"`
 	UpdatedAt  *time.Time  `json:"updated_at,omitempty" readOnly:"true"`

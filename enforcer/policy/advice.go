@@ -39,6 +39,9 @@ func Advise(p *access.Policy, book *price.Book) (warnings []string) {
 			warn("budgets[%d]: the limit is 0, so no call passes that uses %s", i, b.Capability)
 		}
 	}
+	if p.Default && len(p.Budgets) > 0 {
+		warn("budgets: the whole account shares the budgets of a default policy; to give each member or key its own, use a default budget (bursar default set)")
+	}
 	for _, x := range slices.Concat(p.IPs.Allow, p.IPs.Block) {
 		if r, err := ParseRange(x); err == nil && strings.Contains(x, "/") && !strings.HasPrefix(x, r.Addr().String()+"/") && !strings.HasPrefix(x, "::ffff:") {
 			warn("ips: %s is the range %s", x, r)

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/price"
 )
@@ -37,6 +38,8 @@ func TestAnAuthorIsToldWhatAPolicyDoes(t *testing.T) {
 		{ips("", "0.0.0.0/0 ::/0"), []string{"ips: every address"}},
 		{ips("10.1.2.3/8", ""), []string{"ips: 10.1.2.3/8 is the range 10.0.0.0/8"}},
 		{access.Policy{Observe: true, Concurrent: 1}, nil},
+		{access.Policy{Budgets: []fsm.Assignment{{Limit: 20}}}, nil},
+		{access.Policy{Budgets: []fsm.Assignment{{Limit: 20}}, Default: true}, []string{"budgets: the whole account shares"}},
 		{access.Policy{Observe: true, Models: access.Lists{Block: []string{"claude"}}}, nil},
 		{access.Policy{RateLimits: []access.RateLimit{{Capability: "requests", Every: "day"}}}, []string{"rate_limits[0]: the limit is 0, so no call passes"}},
 	} {

@@ -69,6 +69,11 @@ func (s *State) mayRule(v fsm.ModuleView, by *Rights, m *Member) *fsm.Error {
 	return nil
 }
 
+// MayRule reports whether somebody may suspend, sign out or remove a member.
+func (s *State) MayRule(v fsm.ModuleView, by *Rights, m *Member) bool {
+	return s.mayRule(v, by, m) == nil
+}
+
 // present returns a member who has not been removed.
 func (s *State) present(account, id string) (*Member, *fsm.Error) {
 	if m := s.Member(account, id); m != nil && !m.Removed {

@@ -78,7 +78,7 @@ type policySetCmd struct {
 	Concurrent  int64    `help:"Most reservations that may live at once." placeholder:"N"`
 	Observe     bool     `help:"Refuse nothing, and list what would have been refused."`
 	FullHolds   bool     `help:"Let AI calls, streams too, reserve their whole output limit and all input at the uncached price, and not what such calls usually take."`
-	Default     bool     `help:"Make it the account's default, which counts for every call, after all other policies."`
+	Default     bool     `help:"Make it the account's default, which counts for every call, after all other policies. The whole account shares its budgets; for a budget each, see the command default."`
 
 	AllowUnpriced       bool `help:"Let the gateway pass calls whose model, tier or speed has no price, even under a hard dollar budget."`
 	RefuseUnpricedTools bool `help:"Have the gateway refuse requests that offer a hosted tool without a price."`

@@ -1,0 +1,177 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/people"
+)
+
+func (a *api) nameRoutes() {
+	handle(a, route{method: http.MethodPost, path: "/v1/accounts/{account}/names", id: "list-names", tag: "entities", reads: true,
+		summary: "The names of entities, keys, budgets, members and tokens, by id; what the caller may not see is left out", reach: ofAccount, needs: anyMember}, a.listNames)
+	handle(a, route{method: http.MethodPost, path: "/v1/invitations/inspect", id: "inspect-invitation", tag: "signing in", reads: true,
+		summary: "Who is invited to which account, by whom and with which roles; the invitation stays usable", reach: ofNobody}, a.inspectInvitation)
+}
+
+type listNamesInput struct {
+	Account string `path:"account"`
+	Body    client.NamesQuery
+}
+
+func (a *api) listNames(ctx context.Context, in *listNamesInput) (*answer[client.List[client.Name]], error) {
+	ids := slices.Compact(slices.Sorted(slices.Values(in.Body.IDs)))
+	budgets := map[string]fsm.Assignment{} // they are read from the store, which no view may wait for
+	for _, id := range ids {
+		if !strings.HasPrefix(id, "asg_") {
+			continue
+		}
+		if x, err := a.machine.Assignment(in.Account, id); err == nil {
+			budgets[id] = x
+		} else if !errors.Is(err, fsm.ErrNotFound) {
+			return nil, err
+		}
+	}
+	out := answer[client.List[client.Name]]{Body: client.List[client.Name]{Items: []client.Name{}}}
+	var err error
+	out.Index, err = a.view(func(v *fsm.View) error {
+		n := newNamer(ctx, v, in.Account)
+		for _, id := range ids {
+			var name client.Name
+			if x, ok := budgets[id]; ok {
+				name = n.budget(&x)
+			} else {
+				name = cmp.Or(n.entity(id), n.member(ctx, id), n.token(id))
+			}
+			if name.Kind != "" {
+				name.ID = id
+				out.Body.Items = append(out.Body.Items, name)
+			}
+		}
+		return mustHaveAccount(v, in.Account)
+	})
+	return &out, err
+}
+
+// namer finds names within one view. Each method returns the zero Name for what the caller may not see.
+type namer struct {
+	v       *fsm.View
+	account string
+	who     identity
+	reads   func(entity string) bool // nil: all of the account
+	places  []string                 // where the caller has any permission
+	audits  bool                     // the caller reads the audit trail, which names everybody
+}
+
+func newNamer(ctx context.Context, v *fsm.View, account string) *namer {
+	n := &namer{v: v, account: account, who: whoAsks(ctx), reads: sees(ctx, v, account, "entity:read"), audits: sees(ctx, v, account, "audit:read") == nil}
+	if rights := n.who.in(account); n.reads != nil && rights != nil {
+		for _, p := range people.Permissions {
+			n.places = append(n.places, people.Of(v).Places(v, rights, p)...)
+		}
+		n.places = slices.Compact(slices.Sorted(slices.Values(n.places)))
+	}
+	return n
+}
+
+// entity names what the caller may read, the caller's own keys, and the entities above the caller's roles.
+func (n *namer) entity(id string) client.Name {
+	e := n.v.Entity(n.account, id)
+	if e == nil {
+		return client.Name{}
+	}
+	key := access.Of(n.v).Key(n.account, id)
+	above := func(place string) bool { return n.v.Within(n.account, place, id) }
+	if n.reads != nil && !n.reads(id) && (key == nil || !n.who.is(key.Member)) && !slices.ContainsFunc(n.places, above) {
+		return client.Name{}
+	}
+	if key != nil {
+		return client.Name{Kind: "key", Name: cmp.Or(key.Name, id)}
+	}
+	return client.Name{Kind: "entity", Name: entityName(n.v, n.account, id)}
+}
+
+func (n *namer) budget(x *fsm.Assignment) client.Name {
+	holder := n.entity(x.Entity)
+	if holder.Kind == "" {
+		return holder
+	}
+	return client.Name{Kind: "budget", Name: holder.Name, Entity: x.Entity, Capability: x.Capability, Every: wireCadence(x.Cadence).Every}
+}
+
+// member takes the id of a member or of a person, or an email.
+func (n *namer) member(ctx context.Context, id string) client.Name {
+	s := people.Of(n.v)
+	m := s.Member(n.account, id)
+	if p := s.Person(id); p != nil {
+		m = s.MemberByEmail(n.account, p.Email)
+	} else if m == nil && strings.Contains(id, "@") {
+		m = s.MemberByEmail(n.account, id)
+	}
+	if m == nil {
+		return client.Name{}
+	}
+	if _, seen := memberSeen(ctx, n.v, m); !seen && !n.audits {
+		return client.Name{}
+	}
+	p := s.Person(m.Person)
+	return client.Name{Kind: "member", Name: cmp.Or(p.Name, p.Email), Email: p.Email}
+}
+
+func (n *namer) token(id string) client.Name {
+	t := n.v.Token(id)
+	if t == nil || !n.audits || t.Account != n.account && (n.who.token == nil || n.who.bound() != "") {
+		return client.Name{}
+	}
+	return client.Name{Kind: "token", Name: cmp.Or(t.Name, id)}
+}
+
+// entityName returns an entity's name, or its id if it has none. The root has the account's.
+func entityName(v *fsm.View, account, id string) string {
+	if x := v.Account(account); x != nil && id == account {
+		return cmp.Or(x.Name, id)
+	}
+	if e := v.Entity(account, id); e != nil {
+		return cmp.Or(e.Name, id)
+	}
+	return id
+}
+
+type inspectInvitationInput struct{ Body client.InvitationQuery }
+
+func (a *api) inspectInvitation(_ context.Context, in *inspectInvitationInput) (*answer[client.InvitationDetails], error) {
+	var out answer[client.InvitationDetails]
+	var err error
+	out.Index, err = a.view(func(v *fsm.View) error {
+		s, digest := people.Of(v), TokenDigest(in.Body.Token)
+		if p := s.Resetting(digest, now()); p != nil {
+			out.Body = client.InvitationDetails{Email: p.Email, Name: p.Name, Roles: []client.InvitedRole{}, ExpiresAt: moment(p.Reset.ExpiresAt)}
+			return nil
+		}
+		m := s.Invited(digest)
+		if m == nil || m.Invitation.ExpiresAt <= now() {
+			return notFound("the invitation has expired, was already used, or does not exist; ask for another")
+		}
+		p := s.Person(m.Person)
+		out.Body = client.InvitationDetails{
+			Email: p.Email, Name: p.Name, Account: entityName(v, m.Account, m.Account), Roles: []client.InvitedRole{}, SignsIn: p.SignsIn(), ExpiresAt: moment(m.Invitation.ExpiresAt),
+		}
+		if by := s.Member(m.Account, m.Invitation.By); by != nil {
+			out.Body.InvitedBy = cmp.Or(s.Person(by.Person).Name, s.Person(by.Person).Email)
+		}
+		for _, g := range m.Grants {
+			if role := s.Role(m.Account, g.Role); role != nil {
+				out.Body.Roles = append(out.Body.Roles, client.InvitedRole{Role: cmp.Or(role.Name, role.ID), Entity: entityName(v, m.Account, g.Entity)})
+			}
+		}
+		return nil
+	})
+	return &out, err
+}
