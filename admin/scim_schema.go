@@ -7,18 +7,18 @@ func scimServer(origin string, users, groups scim.Handler) *scim.Server {
 	return scim.NewServer(origin, scimPath, &scim.ResourceType{
 		Name: "User", Description: "Members of the account", Handler: users,
 		Attributes: []scim.Attribute{
-			{Name: "userName", Description: "Unique in the account. It is the email address if emails has none.", Required: true, Unique: true},
-			{Name: "displayName", Description: "Defaults to the given and the family name."},
+			{Name: "userName", Description: "Unique in the account.", Required: true, Unique: true},
+			{Name: "displayName", Description: "Defaults to the given and the family name, or to userName.", Required: true, Defaulted: true},
 			{Name: "name", Description: "The parts of the name.", Type: scim.Complex, Sub: []scim.Attribute{
 				{Name: "formatted", Description: "The same as displayName."},
 				{Name: "givenName", Description: "First name."},
 				{Name: "familyName", Description: "Last name."},
 			}},
-			{Name: "active", Description: "False suspends the member.", Type: scim.Boolean},
-			{Name: "emails", Description: "One address is kept: the primary one, or else the first.", Type: scim.Complex, Multi: true, Sub: []scim.Attribute{
-				{Name: "value", Description: "The address."},
-				{Name: "type", Description: "Always work.", ReadOnly: true},
-				{Name: "primary", Description: "Always true.", Type: scim.Boolean, ReadOnly: true},
+			{Name: "active", Description: "False suspends the member. Defaults to true; removing it changes nothing.", Type: scim.Boolean, Required: true, Defaulted: true},
+			{Name: "emails", Description: "One address is kept: the primary one, or else the first. Defaults to userName.", Type: scim.Complex, Multi: true, Required: true, Defaulted: true, Sub: []scim.Attribute{
+				{Name: "value", Description: "The address.", Required: true},
+				{Name: "type", Description: "The address that is kept is the work address.", Canonical: []string{"work"}},
+				{Name: "primary", Description: "Chooses the address that is kept.", Type: scim.Boolean},
 			}},
 			{Name: "groups", Description: "Change them at /Groups.", Type: scim.Complex, Multi: true, ReadOnly: true, Sub: []scim.Attribute{
 				{Name: "value", Description: "The group's id.", CaseExact: true, ReadOnly: true},
@@ -31,6 +31,7 @@ func scimServer(origin string, users, groups scim.Handler) *scim.Server {
 			{Name: "displayName", Description: "Unique in the account.", Required: true, Unique: true},
 			{Name: "members", Description: "Users. Groups do not nest.", Type: scim.Complex, Multi: true, Sub: []scim.Attribute{
 				{Name: "value", Description: "The user's id.", CaseExact: true},
+				{Name: "$ref", Description: "The user's URL.", Type: scim.Reference, RefersTo: "User", CaseExact: true},
 				{Name: "display", Description: "The user's userName.", ReadOnly: true},
 				{Name: "type", Description: "Always User.", ReadOnly: true},
 			}},

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"net/http"
 	"slices"
 	"time"
@@ -113,9 +114,11 @@ func scimUser(v *fsm.View, l *people.Listed) scim.Resource {
 		}
 	}
 	attributes := scim.Resource{
-		"userName": l.UserName, "displayName": l.Display, "active": l.Active, "groups": groups,
+		"userName": l.UserName, "displayName": cmp.Or(l.Display, l.UserName), "active": l.Active, "groups": groups,
 		"emails": []any{map[string]any{"value": l.Email, "type": "work", "primary": true}},
-		"name":   map[string]any{"formatted": l.Display, "givenName": l.Given, "familyName": l.Family},
+	}
+	if l.Given != "" || l.Family != "" {
+		attributes["name"] = map[string]any{"formatted": l.Display, "givenName": l.Given, "familyName": l.Family}
 	}
 	return scimResource(l.Member, l.ExternalID, attributes, l.CreatedAt, l.UpdatedAt)
 }

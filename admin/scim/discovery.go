@@ -61,6 +61,12 @@ func describeAttributes(list []Attribute) (out []any) {
 		if a.Unique {
 			x["uniqueness"] = "server"
 		}
+		if a.Canonical != nil {
+			x["canonicalValues"] = a.Canonical
+		}
+		if a.RefersTo != "" {
+			x["referenceTypes"] = []string{a.RefersTo}
+		}
 		if a.Sub != nil {
 			x["subAttributes"] = describeAttributes(a.Sub)
 		}

@@ -37,10 +37,11 @@ type Handler interface {
 
 // Types of attributes.
 const (
-	String   = "string"
-	Boolean  = "boolean"
-	DateTime = "dateTime"
-	Complex  = "complex"
+	String    = "string"
+	Boolean   = "boolean"
+	DateTime  = "dateTime"
+	Complex   = "complex"
+	Reference = "reference"
 )
 
 // Attribute describes an attribute (RFC 7643, 7).
@@ -49,10 +50,13 @@ type Attribute struct {
 	Description string
 	Type        string // empty: String
 	Multi       bool   // a list
-	Required    bool
+	Required    bool   // it always has a value
+	Defaulted   bool   // although Required, a client may leave it out or remove it: the handler has a default
 	CaseExact   bool
 	ReadOnly    bool
 	Unique      bool
+	Canonical   []string    // the values that it has
+	RefersTo    string      // of a Reference, named "$ref": the type of the resource whose id is in "value"
 	Sub         []Attribute // of a Complex one
 }
 
@@ -97,7 +101,7 @@ func (t *ResourceType) accept(body Resource) (Resource, error) {
 		}
 	}
 	for _, a := range t.Attributes {
-		if a.Required && !a.ReadOnly && kept[a.Name] == nil && a.Type != Boolean {
+		if a.Required && !a.Defaulted && kept[a.Name] == nil {
 			return nil, badRequest(InvalidValue, "%s is required", a.Name)
 		}
 	}
@@ -134,7 +138,7 @@ func (a *Attribute) acceptOne(value any) (any, error) {
 	case string:
 		yes := strings.EqualFold(v, "true")
 		switch {
-		case kind == String:
+		case kind == String || kind == Reference:
 			return v, nil
 		case kind == Boolean && (yes || strings.EqualFold(v, "false")): // Entra sends "False" by default
 			return yes, nil

@@ -64,7 +64,7 @@ func (s *Server) route(path string, m methods) {
 		case body == nil:
 			w.WriteHeader(http.StatusNoContent)
 		case r.Method == "POST" && body["id"] != nil:
-			w.Header().Set("Location", s.location(path, body))
+			w.Header().Set("Location", s.location(path, body["id"]))
 			write(w, http.StatusCreated, body)
 		default:
 			write(w, http.StatusOK, body)
@@ -112,18 +112,24 @@ func (s *Server) resources(t *ResourceType) {
 
 // show completes a handler's resource and leaves out what the client has not asked for.
 func (s *Server) show(t *ResourceType, x Resource, p projection) Resource {
-	meta := Resource{"resourceType": t.Name, "location": s.location(t.endpoint(), x)}
+	meta := Resource{"resourceType": t.Name, "location": s.location(t.endpoint(), x["id"])}
 	given, _ := x["meta"].(Resource)
 	maps.Copy(meta, given)
 	x["meta"] = meta
+	for _, a := range t.Attributes {
+		if ref := find(a.Sub, "$ref"); ref != nil {
+			for _, v := range values(x[a.Name]) {
+				v.(Resource)["$ref"] = s.location("/"+ref.RefersTo+"s", v.(Resource)["value"])
+			}
+		}
+	}
 	out := p.apply(t, x)
 	out["schemas"], out["id"] = []string{t.schema()}, x["id"]
 	return out
 }
 
-func (s *Server) location(path string, x Resource) string {
-	id, _ := x["id"].(string)
-	return s.base + path + "/" + url.PathEscape(id)
+func (s *Server) location(path string, id any) string {
+	return s.base + path + "/" + url.PathEscape(fmt.Sprint(id))
 }
 
 func read(r *http.Request, into any) error {
