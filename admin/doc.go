@@ -11,6 +11,7 @@
 //	browser.go, secret.go cookies; secrets
 //	input.go, schema.go, param.go    the form: what the OpenAPI document says is what is accepted
 //	one handler           one file for each resource, such as accounts.go or ledger.go
+//	null.go               no null in a response but where the document allows one
 //	problem.go            every error
 //	refused.go            refused writes, on their way to the audit trail
 //	action.go             what the audit trail calls a route
@@ -26,7 +27,7 @@
 //	guesses.go, failures.go   how many guesses there are, and what the audit trail says of them
 //	ceremony.go               what a browser carries between two requests, so that any node finishes
 //
-// Package deliver carries alerts to people, package statement lays out statements, package bill
+// Package deliver carries alerts to people, package scim speaks SCIM, package statement lays out statements, package bill
 // compares them with a provider's bill, and package console has the pages.
 //
 // # Invariants

@@ -301,6 +301,7 @@ func (p *plane) callWith(token, method, path, body string, header map[string]str
 		p.t.Fatalf("%s %s: %v", method, path, err)
 	}
 	json.Unmarshal(r.body, &r.json)
+	conforms(p.t, req, r)
 	return r
 }
 

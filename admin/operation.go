@@ -231,7 +231,8 @@ func (out *outputs) write(w http.ResponseWriter, r *http.Request, made reflect.V
 		return
 	}
 	w.Header().Set("Content-Type", typeJSON)
-	if err := writeJSON(w, made.FieldByIndex(out.body).Interface()); err != nil && r.Context().Err() == nil {
+	body, _ := withoutNulls(made.FieldByIndex(out.body))
+	if err := writeJSON(w, body.Interface()); err != nil && r.Context().Err() == nil {
 		panic(fmt.Errorf("admin: the answer cannot be written: %w", err)) // harden cuts it off
 	}
 }

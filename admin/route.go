@@ -103,15 +103,9 @@ func (a *api) operation(rt *route) huma.Operation {
 
 // problems documents the errors of a route.
 func (a *api) problems(rt *route) map[string]*huma.Response {
-	statuses := []int{http.StatusBadRequest, http.StatusUnauthorized, http.StatusForbidden, http.StatusTooManyRequests}
+	statuses := []int{http.StatusBadRequest, http.StatusUnauthorized, http.StatusForbidden, http.StatusNotFound, http.StatusTooManyRequests, http.StatusServiceUnavailable}
 	if rt.writes() {
 		statuses = append(statuses, http.StatusConflict, http.StatusRequestEntityTooLarge)
-	}
-	if rt.writes() || rt.reach != ofAny {
-		statuses = append(statuses, http.StatusNotFound)
-	}
-	if !rt.local {
-		statuses = append(statuses, http.StatusServiceUnavailable)
 	}
 	slices.Sort(statuses)
 	out := map[string]*huma.Response{}

@@ -123,6 +123,12 @@ func (c *checker) token(s *huma.Schema, tok json.Token, path string, depth int) 
 // resolve follows references, and picks the alternative with the token's type. fits is false if
 // there is none.
 func (c *checker) resolve(s *huma.Schema, tok json.Token) (resolved *huma.Schema, fits bool) {
+	if s != nil && len(s.OneOf) == 2 && s.OneOf[1].Type == typeNull { // see describeNulls
+		if tok == nil {
+			return nil, true
+		}
+		s = s.OneOf[0]
+	}
 	for s != nil && s.Ref != "" {
 		s = c.registry.SchemaFromRef(s.Ref)
 	}

@@ -353,6 +353,10 @@ func lostValue(was, is any, grows bool) string {
 			}
 		}
 	default:
+		// Releases wrote null for some empty lists and objects, against their OpenAPI documents.
+		if text, _ := json.Marshal(is); was == nil && (string(text) == "[]" || string(text) == "{}") {
+			return ""
+		}
 		if was != is {
 			return fmt.Sprintf(": %v, was %v", is, was)
 		}
