@@ -171,6 +171,7 @@ func build(c Config) (*api, *http.ServeMux) {
 	a.setupRoutes()
 	a.myRoutes()
 	a.resetRoutes()
+	a.forgotRoutes()
 	a.totpRoutes()
 	a.passkeyRoutes()
 	a.oidcRoutes(mux)
@@ -207,6 +208,7 @@ const documentPath = "/openapi.json"
 // documentRoute serves the OpenAPI document, which is complete once every route is registered.
 func (a *api) documentRoute(mux *http.ServeMux) {
 	a.describePlain(documentPath, "get-openapi", "This document", "application/json")
+	describeNulls(a.openapi.Components.Schemas)
 	var err error
 	if a.document, err = json.Marshal(a.openapi); err != nil {
 		panic("admin: the OpenAPI document cannot be encoded: " + err.Error()) // only if a route is declared wrongly

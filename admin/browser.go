@@ -3,9 +3,11 @@ package admin
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"net/http"
 	"strings"
 	"time"
+	"unicode"
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
@@ -101,10 +103,23 @@ func (b *browser) device() (digest [32]byte) {
 
 // as returns a context in which p proposes changes about himself.
 func as(ctx context.Context, p *people.Person) context.Context {
-	ctx = asActor(ctx, fsm.Actor{Type: "member", ID: p.ID, IP: browserOf(ctx).ip()})
+	ctx = asActor(ctx, fsm.Actor{Type: "member", ID: p.ID, Name: personName(p), IP: browserOf(ctx).ip()})
 	who := whoAsks(ctx)
 	who.person = p
 	return context.WithValue(ctx, identityKey{}, who)
+}
+
+// personName is what the audit trail calls a person.
+func personName(p *people.Person) string { return actorName(cmp.Or(p.Name, p.Email)) }
+
+// actorName makes a name that somebody else has chosen fit for the audit trail: printable, and short.
+func actorName(name string) string {
+	return fmt.Sprintf("%.100s", strings.Map(func(r rune) rune {
+		if !unicode.IsGraphic(r) {
+			return -1
+		}
+		return r
+	}, name))
 }
 
 // asActor returns a context in which an actor proposes changes that the handler has judged.

@@ -191,6 +191,8 @@ var signingIn = []string{
 	"POST /v1/setup",
 	"POST /v1/invitations/accept",
 	"POST /v1/invitations/inspect",
+	"POST /v1/password/forgot",
+	"POST /v1/password/reset",
 }
 
 // document fetches /openapi.json.

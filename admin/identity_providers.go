@@ -3,11 +3,15 @@ package admin
 import (
 	"cmp"
 	"context"
+	"errors"
 	"net"
 	"net/http"
 	"net/url"
 	"slices"
 	"strings"
+	"time"
+
+	"github.com/coreos/go-oidc/v3/oidc"
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
@@ -34,6 +38,9 @@ const (
 	maxIssuerBytes = 500
 	maxDomainBytes = 253
 )
+
+// discoveryWait bounds the check of an issuer that is being saved.
+const discoveryWait = 8 * time.Second
 
 // clientSecretField is where a provider's secret is sealed for.
 func clientSecretField(id string) string { return "identity-provider/" + id + "/client-secret" }
@@ -89,6 +96,11 @@ func (a *api) putIdentityProvider(ctx context.Context, in *putIdentityProviderIn
 	default:
 		return nil, invalidField("client_secret", "is required for a new issuer or client")
 	}
+	if old == nil || old.Issuer != p.Issuer || x.ClientSecret != "" { // roles can be changed while the provider is down
+		if err := a.checkIssuer(ctx, in.Account, p.Issuer); err != nil {
+			return nil, err
+		}
+	}
 	if err := a.propose(ctx, people.Body(people.PutProvider{By: who.by(in.Account), Provider: p})); err != nil {
 		return nil, err
 	}
@@ -109,6 +121,27 @@ func wrongIssuer(issuer string) string {
 		return ""
 	}
 	return "must begin with https://, except on this machine"
+}
+
+// checkIssuer reads an issuer's discovery document, so that a mistake shows now and not at every sign-in. Of
+// a response, the error repeats only the issuer that it names.
+func (a *api) checkIssuer(ctx context.Context, account, issuer string) error {
+	if err := a.allowOwner(ctx, account); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, discoveryWait)
+	defer cancel()
+	found, err := oidc.NewProvider(a.outsideContext(ctx), issuer)
+	if e, ok := errors.AsType[*oidc.IssuerMismatchError](err); ok && e.Discovered != "" {
+		return invalidField("issuer", "does not match the provider's own, which is %.*q; the two must be equal, to the last slash", maxIssuerBytes, e.Discovered)
+	}
+	if e, ok := errors.AsType[*url.Error](err); ok {
+		return invalidField("issuer", "cannot be reached (%v); check the address, and --outbound-allow on the nodes if it is private", e.Err)
+	}
+	if err != nil || found.Endpoint().AuthURL == "" || found.Endpoint().TokenURL == "" {
+		return invalidField("issuer", "has no OpenID Connect discovery document at %s/.well-known/openid-configuration; copy the issuer from the provider's settings", strings.TrimSuffix(issuer, "/"))
+	}
+	return nil
 }
 
 func (a *api) deleteIdentityProvider(ctx context.Context, in *keyInput) (*done, error) {

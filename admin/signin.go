@@ -167,7 +167,7 @@ func (a *api) signOut(ctx context.Context, _ *nothing) (*done, error) {
 	if x != nil {
 		end, actor := people.EndSessions{Owner: x.Token, ID: x.ID}, fsm.Actor{Type: "token", ID: x.Token, IP: b.ip()}
 		if p != nil {
-			end.Owner, actor.Type, actor.ID = p.ID, "member", p.ID
+			end.Owner, actor.Type, actor.ID, actor.Name = p.ID, "member", p.ID, personName(p)
 		}
 		err := a.propose(asActor(ctx, actor), people.Body(end))
 		if e, ok := errors.AsType[*fsm.Error](err); err != nil && (!ok || e.Code != fsm.CodeNotFound) {

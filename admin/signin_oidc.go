@@ -1,9 +1,9 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"crypto/subtle"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"html"
@@ -45,10 +45,20 @@ func (a *api) oidcRoutes(mux *http.ServeMux) {
 	mux.HandleFunc("GET "+oidcCallback, a.page(a.finishOIDC))
 }
 
-// errorPage is for people whose browser was sent here. Nothing of it comes from a stranger unescaped.
-const errorPage = `<!doctype html><html lang="en"><meta charset="utf-8"><meta name="viewport" content="width=device-width"><title>Not signed in</title>
-<h1>You are not signed in</h1><p>%s</p><p><a href="%s">Back to Bursar</a></p></html>
+// messagePage is for people whose browser was sent here. Nothing of it comes from a stranger unescaped.
+const messagePage = `<!doctype html><html lang="en"><meta charset="utf-8"><meta name="viewport" content="width=device-width"><title>%[1]s</title>
+<h1>%[1]s</h1><p>%[2]s</p><p><a href="%[3]s">Go to Bursar</a></p></html>
 `
+
+func showMessage(w http.ResponseWriter, status int, title, text, link string) {
+	w.Header().Set("Content-Type", "text/html; charset=utf-8")
+	w.Header().Set("Content-Security-Policy", "default-src 'none'")
+	w.WriteHeader(status)
+	fmt.Fprintf(w, messagePage, title, html.EscapeString(text), html.EscapeString(link))
+}
+
+// errOverage is returned by a sign-in that has succeeded without the person's groups.
+var errOverage = errors.New("the identity provider has not listed the groups")
 
 // page serves a handler that returns where to send the browser.
 func (a *api) page(f func(ctx context.Context, b *browser) (to string, err error)) http.HandlerFunc {
@@ -64,12 +74,13 @@ func (a *api) page(f func(ctx context.Context, b *browser) (to string, err error
 			w.WriteHeader(http.StatusSeeOther)
 			return
 		}
+		if errors.Is(err, errOverage) {
+			showMessage(w, http.StatusOK, "You are signed in, without the roles of your groups", overageAdvice, to)
+			return
+		}
 		p := problemOf(err)
 		a.logProblem(r.Context(), p, w.Header().Get(headerRequestID))
-		w.Header().Set("Content-Type", "text/html; charset=utf-8")
-		w.Header().Set("Content-Security-Policy", "default-src 'none'")
-		w.WriteHeader(p.Status)
-		fmt.Fprintf(w, errorPage, html.EscapeString(p.Detail), html.EscapeString(a.outside.PublicURL+consolePath))
+		showMessage(w, p.Status, "You are not signed in", p.Detail, a.outside.PublicURL+consolePath)
 	}
 }
 
@@ -238,28 +249,28 @@ func (a *api) finishOIDC(ctx context.Context, b *browser) (string, error) {
 	if err != nil {
 		return "", noIssuer(err)
 	}
+	if err := who.checkHostedDomain(p); err != nil {
+		return "", err
+	}
 	in, cookies := newSignIn(b, people.Proof{})
 	c := people.SignInOIDC{
 		Account: v.Account, Provider: v.Provider, Identity: people.Identity{Issuer: p.Issuer, Subject: who.Subject}, Email: who.email(), Name: who.Name,
 		Ceremony: *spent, Session: in.Session, Person: "per_" + ulid.Make().String(), Member: "mem_" + ulid.Make().String(),
+		Groups: who.groups(p.GroupsClaim), Told: true, // a role that the provider does not confirm is taken away
 	}
-	c.Groups, c.Told = who.groups(p.GroupsClaim)
-	if err := a.propose(asActor(ctx, fsm.Actor{Type: "provider", ID: p.ID, IP: b.ip()}), people.Body(c)); err != nil {
+	actor := fsm.Actor{Type: fsm.ActorProvider, ID: p.ID, Name: actorName(cmp.Or(who.Name, who.Email, who.Subject)) + " via " + p.ID, IP: b.ip()}
+	err = a.propose(asActor(ctx, actor), people.Body(c))
+	overage := len(p.Roles) > 0 && who.overage(p.GroupsClaim)
+	switch {
+	case overage && err != nil && problemOf(err).Status == http.StatusForbidden:
+		return "", forbidden("%s (%s)", overageAdvice, problemOf(err).Detail)
+	case err != nil:
 		return "", err
+	case overage:
+		err = errOverage
 	}
 	cookies()
-	return v.Return, nil
-}
-
-// claims are what an identity provider says of somebody.
-type claims struct {
-	Subject  string   `json:"-"`
-	Email    string   `json:"email"`
-	Verified flexBool `json:"email_verified"`
-	Entra    flexBool `json:"xms_edov"` // Microsoft's name for the same
-	Name     string   `json:"name"`
-
-	all map[string]json.RawMessage
+	return v.Return, err
 }
 
 // vouched exchanges a code for what the provider says of the person. With a token at hand, many providers say
@@ -292,43 +303,4 @@ func vouched(ctx context.Context, config *oauth2.Config, issuer *oidc.Provider, 
 		return nil, errors.New("the provider speaks of two people")
 	}
 	return c, errors.Join(info.Claims(c), info.Claims(&c.all))
-}
-
-// email returns the email in lower case, or "" if the provider does not say that it is the person's.
-func (c *claims) email() string {
-	if !c.Verified && !c.Entra {
-		return ""
-	}
-	return strings.ToLower(c.Email)
-}
-
-// groups returns the person's groups. told is false if the provider has not said any, which is not the same
-// as having none: then roles stay as they are.
-func (c *claims) groups(claim string) (groups []string, told bool) {
-	raw, ok := c.all[claim]
-	if !ok || string(raw) == "null" {
-		return nil, false
-	}
-	if json.Unmarshal(raw, &groups) == nil {
-		return groups[:min(len(groups), maxGroups)], true
-	}
-	var one string // some providers send no list for one group
-	if json.Unmarshal(raw, &one) != nil || one == "" {
-		return nil, false
-	}
-	return []string{one}, true
-}
-
-// flexBool is true for true, "true", 1 and "1": providers differ.
-type flexBool bool
-
-// UnmarshalJSON implements json.Unmarshaler.
-func (f *flexBool) UnmarshalJSON(b []byte) error {
-	switch strings.Trim(string(b), `"`) {
-	case "true", "1":
-		*f = true
-	default:
-		*f = false
-	}
-	return nil
 }

@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"encoding/json"
 	"fmt"
 	"io"
 	"net"
@@ -126,18 +125,6 @@ func TestABrowserIsSentNowhereElse(t *testing.T) {
 		if got, err := a.returnTo(given); got != want || (err == nil) != (want != "") {
 			t.Errorf("%q: %q, %v", given, got, err)
 		}
-	}
-}
-
-func TestNoGroupsAndNotSayingAreTwoThings(t *testing.T) {
-	for text, want := range map[string]string{`["a","b"]`: "[a b] true", `[]`: "[] true", `"a"`: "[a] true", `null`: "[] false", `""`: "[] false", `{"a":1}`: "[] false"} {
-		c := claims{all: map[string]json.RawMessage{"groups": json.RawMessage(text)}}
-		if groups, told := c.groups("groups"); fmt.Sprint(groups, " ", told) != want && fmt.Sprint(groups, told) != want {
-			t.Errorf("%s: %v %t, want %s", text, groups, told, want)
-		}
-	}
-	if _, told := (&claims{}).groups("groups"); told {
-		t.Error("a claim that is absent tells of groups")
 	}
 }
 

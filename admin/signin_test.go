@@ -28,10 +28,11 @@ import (
 // nothing else.
 type front struct {
 	*plane
-	nodes []*httptest.Server
+	nodes   []*httptest.Server
+	configs []Config
 }
 
-func newFront(t testing.TB) *front {
+func newFront(t testing.TB, adjust ...func(*Outside)) *front {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "master")
 	if err := os.WriteFile(path, vault.NewMasterKey(), 0o600); err != nil {
@@ -46,9 +47,12 @@ func newFront(t testing.TB) *front {
 		c := f.config()
 		c.Vault = NewVault(f.machine, master)
 		c.Outside = Outside{PublicURL: "http://localhost:7080", Allow: outbound.Addresses{netip.MustParsePrefix("127.0.0.0/8"), netip.MustParsePrefix("::1/128")}}
+		for _, f := range adjust {
+			f(&c.Outside)
+		}
 		s := httptest.NewServer(New(c))
 		t.Cleanup(s.Close)
-		f.nodes = append(f.nodes, s)
+		f.nodes, f.configs = append(f.nodes, s), append(f.configs, c)
 	}
 	f.server = f.nodes[0]
 	return f
@@ -87,6 +91,7 @@ func (p *person) do(node int, method, path, body string) reply {
 		p.f.t.Fatal(err)
 	}
 	_ = json.Unmarshal(r.body, &r.json) // some answers have none
+	conforms(p.f.t, req, r)
 	return r
 }
 

@@ -8,5 +8,6 @@
 //	command.go, dev.go     commands against a cluster; `bursar dev`
 //	load.go, books.go      clients that keep their own books, and the comparison with the cluster's
 //	peernet.go             the network between the nodes, cut and delayed
+//	issuer.go              an identity provider that can be saved
 //	balancer.go            the real haproxy in front of the nodes
 package e2e

@@ -35,7 +35,7 @@ func forPeople(t *testing.T) func(*e2e.Node) {
 		t.Fatal(err)
 	}
 	return func(tn *e2e.Node) {
-		tn.ExtraArgs = append(tn.ExtraArgs, "--master-key-file", key, "--public-url", "http://localhost:7080")
+		tn.ExtraArgs = append(tn.ExtraArgs, "--master-key-file", key, "--public-url", "http://localhost:7080", "--outbound-allow", "127.0.0.0/8")
 	}
 }
 
@@ -103,7 +103,7 @@ func secretsOfPeople(c *e2e.Cluster) []string {
 	token, err := ada.CreatePersonalToken(ctx, client.PersonalToken{Name: "ci", Account: e2e.Account, Permissions: []string{"key:read"}})
 	must(err)
 	const clientSecret = "what the provider knows bursar by"
-	_, err = ada.PutIdentityProvider(ctx, e2e.Account, client.IdentityProvider{ID: "okta", Issuer: "https://login.acme.test", ClientID: "bursar", ClientSecret: clientSecret})
+	_, err = ada.PutIdentityProvider(ctx, e2e.Account, client.IdentityProvider{ID: "okta", Issuer: e2e.Issuer(c.T), ClientID: "bursar", ClientSecret: clientSecret})
 	must(err)
 	in := client.SignIn{Email: adaEmail, Password: adaPassword, Code: codes.RecoveryCodes[0]}
 	again, _, err := in.SignIn(ctx, adminURLs(c), client.WithHTTPClient(&http.Client{Transport: seen}))

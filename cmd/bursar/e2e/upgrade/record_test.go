@@ -226,7 +226,7 @@ func (r *recorder) fillAccess(north string) {
 	}
 	invitation := member.Invitation.Link[strings.LastIndex(member.Invitation.Link, "/")+1:]
 	r.post(admin+"/v1/invitations/accept", map[string]string{"token": invitation, "name": "Ann", "password": recordedPerson.Password})
-	r.run("identity-provider", "set", "north", "sso", "--issuer", admin+"/sso", "--client-id", "bursar", "--secret-file", secret, "--domain", "sso.test")
+	r.run("identity-provider", "set", "north", "sso", "--issuer", e2e.Issuer(r.T), "--client-id", "bursar", "--secret-file", secret, "--domain", "sso.test")
 	r.post(admin+north+"embeds", map[string]any{"entity": "sales", "permissions": []string{"ledger:read"}})
 	directory := *r.Cluster
 	directory.Token = r.field(r.run("scim", "connect", "north", "-o", "json"), "token")

@@ -82,6 +82,10 @@ export const session = {
     const made = await navigator.credentials.get({ publicKey: PublicKeyCredential.parseRequestOptionsFromJSON(options.publicKey) });
     await knock("/v1/session/passkey/finish", (made as PublicKeyCredential).toJSON());
   },
+  /** Asks for a reset mail. */
+  forgot: (email: string) => knock("/v1/password/forgot", { email }),
+  /** Sets a password by the mailed link. */
+  reset: (chosen: { token: string; password: string }) => knock("/v1/password/reset", chosen),
   /** Somebody who was invited. */
   accept: (invitation: { token: string; name?: string; password?: string; code?: string }) => knock("/v1/invitations/accept", invitation),
   /** In a page of somebody else's, which has the tokens. */

@@ -1,8 +1,9 @@
 // The door: people come in with their email or a passkey, operators and scripts with an access token.
-import { Button, Code, Paper, PasswordInput, Stack, Text, TextInput, Title } from "@mantine/core";
+import { Anchor, Button, Code, Paper, PasswordInput, Stack, Text, TextInput, Title } from "@mantine/core";
 import { IconFingerprint } from "@tabler/icons-react";
 import { useState, type FormEvent } from "react";
 import { session, type Problem } from "../api/client";
+import { ForgotPassword } from "./ForgotPassword";
 import { Mark } from "./Mark";
 import { Failure } from "./Say";
 
@@ -13,6 +14,7 @@ export function SignIn({ problem, then }: { problem?: Problem; then: () => void 
   const [token, setToken] = useState("");
   const [wrong, setWrong] = useState(problem);
   const [busy, setBusy] = useState(false);
+  const [forgot, setForgot] = useState(false);
   const asksCode = wrong?.code === "second_factor_required" || code !== "";
   const enter = (way: Promise<unknown>) => {
     setBusy(true);
@@ -22,6 +24,7 @@ export function SignIn({ problem, then }: { problem?: Problem; then: () => void 
     e.preventDefault();
     enter(token.trim() ? session.withToken(token.trim()) : session.withPassword({ email: email.trim(), password, code: code.trim() || undefined }));
   };
+  if (forgot) return <ForgotPassword email={email} back={() => setForgot(false)} />;
   return (
     <main className="sign-in">
       <Paper withBorder p="xl" w="min(25rem, 100%)" component="form" onSubmit={submit}>
@@ -32,6 +35,7 @@ export function SignIn({ problem, then }: { problem?: Problem; then: () => void 
           <TextInput type="email" label="Email" autoComplete="username webauthn" autoFocus value={email} onChange={(e) => setEmail(e.currentTarget.value)} />
           <PasswordInput label="Password" autoComplete="current-password" value={password} onChange={(e) => setPassword(e.currentTarget.value)} visibilityToggleButtonProps={{ "aria-label": "Show what is typed" }} />
           {asksCode && <TextInput label="Code" inputMode="numeric" autoComplete="one-time-code" autoFocus value={code} onChange={(e) => setCode(e.currentTarget.value)} />}
+          <Anchor component="button" type="button" size="xs" ta="left" onClick={() => setForgot(true)}>Forgot your password?</Anchor>
           <div className="or">or with an access token</div>
           <TextInput type="password" label="Token" placeholder="bt_…" autoComplete="off" value={token} onChange={(e) => setToken(e.currentTarget.value)} />
           <Button type="submit" size="sm" loading={busy} disabled={!token.trim() && !(email.trim() && password)}>Sign in</Button>

@@ -1,0 +1,54 @@
+// A forgotten password: asking for the mail, and the page that its link opens.
+import { Anchor, Button, Paper, PasswordInput, Stack, Text, TextInput, Title } from "@mantine/core";
+import { useMutation } from "@tanstack/react-query";
+import { useState, type ReactNode } from "react";
+import { session, type Problem } from "../api/client";
+import { Mark } from "./Mark";
+import { Failure } from "./Say";
+
+/** Without its code a problem gets no promise of an automatic retry, which these forms do not make. */
+const plain = (p: Problem | null) => p && { ...p, code: "", detail: p.detail || "The node does not respond. Is it running?" };
+
+function Card({ title, submit, back, children }: { title: string; submit: () => void; back: () => void; children: ReactNode }) {
+  return (
+    <main className="sign-in">
+      <Paper withBorder p="xl" w="min(25rem, 100%)" component="form" onSubmit={(e) => { e.preventDefault(); submit(); }}>
+        <Stack gap="sm">
+          <Mark size={34} />
+          <Title order={1} size="h3">{title}</Title>
+          {children}
+          <Anchor component="button" type="button" size="sm" onClick={back}>Back to sign-in</Anchor>
+        </Stack>
+      </Paper>
+    </main>
+  );
+}
+
+export function ForgotPassword({ email: typed, back }: { email: string; back: () => void }) {
+  const [email, setEmail] = useState(typed);
+  const ask = useMutation<unknown, Problem>({ mutationFn: () => session.forgot(email.trim()) });
+  return (
+    <Card title={ask.isSuccess ? "Check your inbox" : "Reset your password"} submit={ask.mutate} back={back}>
+      {ask.isSuccess ? <Text size="sm" role="status">If {email.trim()} has a Bursar password, a reset link is on its way. It works once, for an hour.</Text> : <>
+        <Text size="sm" c="dimmed">We will mail you a link. If you sign in with SSO, reset your password at your identity provider.</Text>
+        <Failure error={plain(ask.error)} />
+        <TextInput type="email" label="Email" autoComplete="username" autoFocus value={email} onChange={(e) => setEmail(e.currentTarget.value)} />
+        <Button type="submit" size="sm" loading={ask.isPending} disabled={!email.trim()}>Send reset link</Button>
+      </>}
+    </Card>
+  );
+}
+
+export function ResetPassword({ token, back }: { token: string; back: () => void }) {
+  const [password, setPassword] = useState("");
+  const reset = useMutation<unknown, Problem>({ mutationFn: () => session.reset({ token, password }) });
+  return (
+    <Card title={reset.isSuccess ? "Password changed" : "Choose a new password"} submit={reset.mutate} back={back}>
+      {reset.isSuccess ? <Text size="sm" role="status">Your sessions and personal tokens have ended. Sign in with the new password.</Text> : <>
+        <Failure error={plain(reset.error)} />
+        <PasswordInput label="New password" description="At least 15 characters, or 8 with 2FA" autoComplete="new-password" autoFocus value={password} onChange={(e) => setPassword(e.currentTarget.value)} visibilityToggleButtonProps={{ "aria-label": "Show what is typed" }} />
+        <Button type="submit" size="sm" loading={reset.isPending} disabled={!password}>Change password</Button>
+      </>}
+    </Card>
+  );
+}

@@ -1,0 +1,126 @@
+package admin
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"github.com/oauth2-proxy/mockoidc"
+
+	"github.com/bursar-dev/bursar/fsm/people"
+)
+
+func claimsOf(t *testing.T, text string) *claims {
+	t.Helper()
+	var c claims
+	if json.Unmarshal([]byte(text), &c) != nil || json.Unmarshal([]byte(text), &c.all) != nil {
+		t.Fatalf("%s is no JSON", text)
+	}
+	return &c
+}
+
+func TestGroupsAreReadAsProvidersSendThem(t *testing.T) {
+	for text, want := range map[string]string{
+		`{"groups":["a","b"]}`: "[a b] false", `{"groups":"a"}`: "[a] false", `{"groups":[]}`: "[] false", `{"groups":null}`: "[] false",
+		`{"groups":""}`: "[] false", `{"groups":{"a":1}}`: "[] false", `{}`: "[] false",
+		`{"_claim_names":{"groups":"src1"}}`: "[] true", `{"hasgroups":true}`: "[] true", `{"_claim_names":{"address":"src1"}}`: "[] false",
+		`{"_claim_names":{"groups":"src1"},"groups":["a"]}`: "[a] false",
+	} {
+		c := claimsOf(t, text)
+		if got := fmt.Sprintf("%v %t", c.groups("groups"), c.overage("groups")); got != want {
+			t.Errorf("%s: groups and overage are %s, want %s", text, got, want)
+		}
+	}
+}
+
+func TestAPersonalGoogleAccountWithAWorkAddressIsRefused(t *testing.T) {
+	for rest, want := range map[string]bool{
+		`"ada@acme.test","hd":"acme.test"`: true, `"ada@acme.example","hd":"ACME.test"`: true, `"ada@gmail.com"`: true,
+		`"ada@acme.test"`: false, `"ada@acme.test","hd":"evil.test"`: false, `"ada@acme.test","hd":""`: false, `"ada@notgmail.com"`: false,
+	} {
+		c := claimsOf(t, `{"email_verified":true,"email":`+rest+`}`)
+		if err := c.checkHostedDomain(&people.Provider{Issuer: googleIssuer, Domains: []string{"acme.test", "acme.example"}}); (err == nil) != want {
+			t.Errorf("%s: %v", rest, err)
+		}
+		if err := c.checkHostedDomain(&people.Provider{Issuer: "https://acme.okta.com"}); err != nil {
+			t.Errorf("%s from another provider: %v", rest, err)
+		}
+	}
+}
+
+// saying is a user of whom the provider's userinfo has some more claims.
+type saying struct {
+	*mockoidc.MockUser
+	more string
+}
+
+func (u saying) Userinfo([]string) ([]byte, error) {
+	return fmt.Appendf(nil, `{"sub":%q,"name":"Ada\nL."%s}`, u.Subject, u.more), nil
+}
+
+func TestRolesThatTheProviderDoesNotConfirmAreTakenAway(t *testing.T) {
+	f := newFront(t)
+	const begin = "/v1/session/oidc/acme/idp"
+	idp := newIdentityProvider(t, "http://localhost:7080"+begin+"/callback")
+	f.must("PUT", "/v1/accounts/acme/identity-providers/idp", fmt.Sprintf(`{"issuer":%q,"client_id":"bursar","client_secret":"the client's secret",
+		"domains":["acme.test"],"roles":[{"group":"eng","role":"auditor","entity":"acme"}]}`, idp.Issuer()))
+	const eng, overage = `,"groups":["eng"]`, `,"_claim_names":{"groups":"src1"}`
+	for i, step := range []struct {
+		claims       string
+		status, keys int
+	}{
+		{overage, 403, 401}, // a newcomer
+		{eng, 303, 200},
+		{"", 303, 403},
+		{eng, 303, 200},
+		{overage, 200, 403},
+	} {
+		idp.QueueUser(saying{&mockoidc.MockUser{Subject: "1", Email: "ada@acme.test", EmailVerified: true}, step.claims})
+		p := f.browser()
+		r := p.do(0, "GET", p.visit(0, begin), "")
+		if r.status != step.status || strings.Contains(string(r.body), "too many groups") != (step.claims == overage) {
+			t.Errorf("sign-in %d: %d %s", i, r.status, r.body)
+		}
+		wantStatus(t, fmt.Sprint("keys after sign-in ", i), p.do(1, "GET", "/v1/accounts/acme/keys", ""), step.keys)
+	}
+	if r := f.must("GET", "/v1/accounts/acme/audit?action=session.create", ""); strings.Count(string(r.body), `"name":"AdaL. via idp"`) != 4 {
+		t.Errorf("the audit trail does not name who signed in: %s", r.body)
+	}
+}
+
+func TestAnIssuerIsCheckedWhenItIsSaved(t *testing.T) {
+	f := newFront(t)
+	idp := newIdentityProvider(t, "")
+	other := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { http.Error(w, "an inner secret", 500) }))
+	defer other.Close()
+	put := func(issuer, rest string) reply {
+		return f.call(f.root, "PUT", "/v1/accounts/acme/identity-providers/idp", fmt.Sprintf(`{"issuer":%q,"client_id":"bursar",%s}`, issuer, rest))
+	}
+	refused := func(issuer, want string) {
+		t.Helper()
+		if r := put(issuer, `"client_secret":"s"`); r.field() != "issuer" || !strings.Contains(string(r.body), want) || strings.Contains(string(r.body), "inner secret") {
+			t.Errorf("%s: %d %s, want %q", issuer, r.status, r.body, want)
+		}
+	}
+	refused(idp.Issuer()+"/", `which is \"`+idp.Issuer()+`\"`)
+	refused(other.URL, "no OpenID Connect discovery document")
+	wantStatus(t, "the right issuer", put(idp.Issuer(), `"client_secret":"s"`), 200)
+	idp.Server.Close()
+	refused(idp.Issuer(), "cannot be reached")
+	wantStatus(t, "a change while the provider is down", put(idp.Issuer(), `"domains":["acme.test"]`), 200)
+}
+
+func TestTheAuditTrailNamesWhoSignsInAndOut(t *testing.T) {
+	f := newFront(t)
+	ada := f.join("ada@acme.test")
+	ada.must(0, "POST", "/v1/session", credentialsOf("ada@acme.test", goodPassword, ""))
+	ada.must(0, "DELETE", "/v1/session", "")
+	for _, action := range []string{"session.create", "session.delete"} {
+		if r := f.must("GET", "/v1/accounts/acme/audit?limit=1&action="+action, ""); !strings.Contains(string(r.body), `"name":"Ada"`) {
+			t.Errorf("%s: %s", action, r.body)
+		}
+	}
+}

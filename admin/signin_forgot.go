@@ -1,0 +1,157 @@
+package admin
+
+import (
+	"context"
+	"encoding/base64"
+	"encoding/json"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/bursar-dev/bursar/admin/password"
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cluster/guess"
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/internal/mail"
+)
+
+// Anyone may ask for a reset mail, so asking changes nothing and writes nothing to the log. The link carries
+// a sealed resetTicket. A new password raises the person's epoch, so of all links mailed one works, once.
+// A link signs nobody in: a second factor is still asked for afterwards.
+type resetTicket struct {
+	Person string `json:"p"`
+	Epoch  uint64 `json:"e"`
+	EndsAt int64  `json:"t"`
+}
+
+const (
+	ticketPrefix = "rst_"
+	ticketField  = "password-reset"
+	ticketTTL    = time.Hour
+)
+
+// A node takes at most maxResetRequests in any resetWindow. That bounds the mails under way, and keeps
+// requests from pushing the locks of sign-ins out of the leader's memory.
+const (
+	maxResetRequests = 30
+	resetWindow      = 15 * time.Second
+)
+
+func (a *api) forgotRoutes() {
+	requests := make(chan struct{}, maxResetRequests)
+	handle(a, route{method: http.MethodPost, path: "/v1/password/forgot", id: "forgot-password", tag: "signing in",
+		summary: "Mail a link to reset a password; the response is the same whether or not the address has one", reach: ofNobody},
+		func(ctx context.Context, in *forgotInput) (*done, error) { return a.forgotPassword(ctx, in, requests) })
+	handle(a, route{method: http.MethodPost, path: "/v1/password/reset", id: "reset-password", tag: "signing in",
+		summary: "Set a password by the mailed link; all sessions and personal tokens end, and 2FA stays on", reach: ofNobody}, a.resetPassword)
+}
+
+type forgotInput struct{ Body client.ForgotPassword }
+
+func (a *api) forgotPassword(ctx context.Context, in *forgotInput, requests chan struct{}) (*done, error) {
+	if a.outside.Mail == nil || a.outside.PublicURL == "" {
+		return nil, conflict("reset mails need --smtp-url and --public-url on the nodes; ask an operator to run: bursar member reset EMAIL")
+	}
+	email := strings.ToLower(strings.TrimSpace(in.Body.Email))
+	if err := a.countReset(ctx, requests, guess.KeyOf("reset-from", browserOf(ctx).ip()), guess.KeyOf("reset", email)); err != nil {
+		return nil, err
+	}
+	ticket := resetTicket{EndsAt: time.Now().Add(ticketTTL).UnixMilli()}
+	if p := a.personByEmail(email); p != nil && p.Password != "" && a.enters(p) {
+		ticket.Person, ticket.Epoch = p.ID, p.Epoch
+	}
+	// Sealed for an unknown address too, and mailed in the background: neither an error nor the time tells them apart.
+	secret, err := a.sealTicket(ctx, ticket)
+	if err != nil {
+		return nil, err
+	}
+	if ticket.Person != "" {
+		go a.mailLink(ctx, mail.Message{To: email, Subject: "Reset your Bursar password",
+			Text: "Open this link to choose a new password. It works once, for an hour:\n" + a.outside.PublicURL + consolePath + "#/reset/" + secret +
+				"\n\nIf you did not ask for this, ignore it. Your password has not changed.\n"}, "a reset mail could not be sent", "person", ticket.Person)
+	}
+	return &done{Index: a.applied()}, nil
+}
+
+// countReset counts a request against the node's limit, and at the leader as a wrong guess at each key.
+func (a *api) countReset(ctx context.Context, requests chan struct{}, keys ...guess.Key) error {
+	for _, key := range keys {
+		if wait := a.locks.wait(key); wait > 0 {
+			return tooManyResets(wait)
+		}
+	}
+	select {
+	case requests <- struct{}{}:
+		time.AfterFunc(resetWindow, func() { <-requests })
+	default:
+		return tooManyResets(resetWindow)
+	}
+	for _, key := range keys {
+		if err := a.takeGuess(ctx, key); err != nil {
+			if p := problemOf(err); p.Status == http.StatusTooManyRequests {
+				return tooManyResets(p.wait)
+			}
+			return err
+		}
+		a.report(ctx, key, guess.Wrong)
+	}
+	return nil
+}
+
+func tooManyResets(wait time.Duration) error {
+	p := newProblem(http.StatusTooManyRequests, codeOverloaded, "too many reset requests; check your inbox, or retry in %v", wait.Truncate(time.Second)+time.Second)
+	p.wait = wait
+	return p
+}
+
+func (a *api) sealTicket(ctx context.Context, t resetTicket) (string, error) {
+	text, err := json.Marshal(t)
+	if err != nil {
+		return "", err
+	}
+	sealed, err := a.seal(asActor(ctx, fsm.Actor{Type: fsm.ActorNode, ID: a.node, Name: a.node}), string(text), "", ticketField)
+	return ticketPrefix + base64.RawURLEncoding.EncodeToString(sealed), err
+}
+
+// ticketHolder returns the person whose password a link may set, or nil.
+func (a *api) ticketHolder(secret string) (p *people.Person) {
+	sealed, err := base64.RawURLEncoding.DecodeString(strings.TrimPrefix(secret, ticketPrefix))
+	if err != nil || len(sealed) == 0 || a.vault == nil {
+		return nil
+	}
+	var t resetTicket
+	if text, err := a.vault.Open(sealed, "", ticketField); err != nil || json.Unmarshal([]byte(text), &t) != nil || t.EndsAt <= now() {
+		return nil
+	}
+	a.machine.View(func(v *fsm.View) { p = people.Of(v).Person(t.Person) })
+	if p == nil || p.Epoch != t.Epoch {
+		return nil
+	}
+	return p
+}
+
+var errResetLink = notFound("the reset link is invalid, was used, or has expired; request another")
+
+type resetPasswordInput struct{ Body client.PasswordReset }
+
+func (a *api) resetPassword(ctx context.Context, in *resetPasswordInput) (*done, error) {
+	p, chosen := a.ticketHolder(in.Body.Token), in.Body.Password
+	if p == nil {
+		return nil, errResetLink
+	}
+	if wrong := a.passwordRule(p, "").Check(chosen); wrong != "" {
+		return nil, invalidField("password", "%s", wrong)
+	}
+	set := people.SetPassword{Person: p.ID, Epoch: p.Epoch, Short: password.Characters(chosen) < people.MinPassword}
+	if err := a.hash(ctx, a.unknown, func() { set.Password = string(password.New(chosen)) }); err != nil {
+		return nil, err
+	}
+	if err := a.propose(as(ctx, p), people.Body(set)); err != nil {
+		if problemOf(err).Status == http.StatusForbidden { // another use of the link was first
+			err = errResetLink
+		}
+		return nil, err
+	}
+	return &done{Index: a.applied()}, nil
+}
