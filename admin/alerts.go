@@ -72,6 +72,7 @@ func wireAlert(x *fsm.Alert) client.Alert {
 	}
 	cadence, start := wireCadence(b.Cadence), moment(b.Start)
 	a.Assignment, a.Capability, a.Scope, a.Cadence, a.Enforcement = b.Assignment, b.Capability, b.Scope, &cadence, string(b.Enforcement)
+	a.Models, a.Subject, a.Default = b.Models, b.Subject, b.Default
 	a.Limit, a.Used, a.PeriodStart, a.ExhaustedAt = &b.Limit, &b.Used, &start, momentOrNull(b.ExhaustedAt)
 	if b.End != fsm.Forever {
 		a.ResetsAt = momentOrNull(b.End)

@@ -137,6 +137,7 @@ func build(c Config) (*api, *http.ServeMux) {
 	a.nameRoutes()
 	a.healthRoutes()
 	a.assignmentRoutes()
+	a.defaultRoutes()
 	a.raiseRoutes()
 	a.requestRoutes()
 	a.embedRoutes()

@@ -17,7 +17,7 @@ func (a *api) assignmentRoutes() {
 	handle(a, route{method: http.MethodGet, path: path, id: "list-assignments", tag: "assignments",
 		summary: "List an account's assignments, oldest first", reach: ofAccount, needs: "assignment:read", at: "query.entity", parts: true}, a.listAssignments)
 	handle(a, route{method: http.MethodPut, path: path, id: "put-assignments", tag: "assignments",
-		summary: "Create or change assignments, all or none; one is known by its entity, capability, scope and cadence", reach: ofAccount, needs: "assignment:write", at: "body.assignments.entity"}, a.putAssignments)
+		summary: "Create or change assignments, all or none; one is known by its entity, subject, capability, scope, models and cadence", reach: ofAccount, needs: "assignment:write", at: "body.assignments.entity"}, a.putAssignments)
 	handle(a, route{method: http.MethodGet, path: path + "/{id}", id: "get-assignment", tag: "assignments",
 		summary: "Get an assignment", reach: ofAccount, needs: "assignment:read", at: "path.id"}, a.getAssignment)
 	handle(a, route{method: http.MethodDelete, path: path + "/{id}", id: "delete-assignment", tag: "assignments",
@@ -28,6 +28,7 @@ type listAssignmentsInput struct {
 	Account    string `path:"account"`
 	Entity     string `query:"entity" doc:"only of this entity"`
 	Capability string `query:"capability" doc:"only of this capability"`
+	Subject    string `query:"subject" doc:"only of this value of a subject, such as end_user:u-17"`
 	Limit      int    `query:"limit" minimum:"1" maximum:"1000" default:"100"`
 	After      string `query:"after" doc:"next of the page before"`
 }
@@ -37,7 +38,7 @@ func (a *api) listAssignments(ctx context.Context, in *listAssignmentsInput) (*a
 	if err != nil {
 		return nil, err
 	}
-	items, next, err := a.assignmentsSeen(ctx, in.Account, fsm.AssignmentFilter{Entity: in.Entity, Capability: in.Capability}, in.After, in.Limit)
+	items, next, err := a.assignmentsSeen(ctx, in.Account, fsm.AssignmentFilter{Entity: in.Entity, Capability: in.Capability, Subject: fsm.NormalSubject(in.Subject), Configured: true}, in.After, in.Limit)
 	if err != nil {
 		return nil, err
 	}
@@ -90,8 +91,8 @@ func (a *api) putAssignments(ctx context.Context, in *putAssignmentsInput) (*ans
 
 // findAssignment returns the stored assignment with the identity of want, or nil.
 func findAssignment(v *fsm.View, want *fsm.Assignment) *fsm.Assignment {
-	for _, x := range v.Assignments(want.Account, want.Entity) {
-		if x.Capability == want.Capability && x.Cadence == want.Cadence && slices.Equal(x.Scope, want.Scope) && x.Policy == want.Policy {
+	for _, x := range v.BudgetsOf(want.Account, want.Spender()) {
+		if x.Capability == want.Capability && x.Cadence == want.Cadence && slices.Equal(x.Scope, want.Scope) && x.Policy == want.Policy && slices.Equal(x.Models, want.Models) {
 			return x
 		}
 	}

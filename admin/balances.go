@@ -31,6 +31,7 @@ type listBalancesInput struct {
 	Account    string `path:"account"`
 	Entity     string `query:"entity" doc:"only of this entity"`
 	Capability string `query:"capability" doc:"only of this capability"`
+	Subject    string `query:"subject" doc:"only of this value of a subject, such as end_user:u-17"`
 	Limit      int    `query:"limit" minimum:"1" maximum:"1000" default:"100"`
 	After      string `query:"after" doc:"next of the page before"`
 }
@@ -46,12 +47,19 @@ func (a *api) listBalances(ctx context.Context, in *listBalancesInput) (*answer[
 	if _, err := a.view(func(v *fsm.View) error { return mustHaveAccount(v, in.Account) }); err != nil {
 		return nil, err
 	}
-	items, next, err := a.assignmentsSeen(ctx, in.Account, fsm.AssignmentFilter{Entity: in.Entity, Capability: in.Capability}, in.After, in.Limit)
+	items, next, err := a.assignmentsSeen(ctx, in.Account, fsm.AssignmentFilter{Entity: in.Entity, Capability: in.Capability, Subject: fsm.NormalSubject(in.Subject)}, in.After, in.Limit)
 	if err != nil {
 		return nil, err
 	}
-	var index uint64
-	var balances []client.Balance
+	index, balances, err := a.balancesOf(ctx, items)
+	if err != nil {
+		return nil, err
+	}
+	return &answer[client.List[client.Balance]]{Index: index, Body: client.List[client.Balance]{Items: balances, Next: orNull(next)}}, nil
+}
+
+// balancesOf returns the present balances of the assignments that exist, and the index at which they were read.
+func (a *api) balancesOf(ctx context.Context, items []fsm.Assignment) (index uint64, balances []client.Balance, err error) {
 	err = retryReserved(ctx, func() (err error) {
 		var rows []budgetRow
 		var known members
@@ -59,10 +67,7 @@ func (a *api) listBalances(ctx context.Context, in *listBalancesInput) (*answer[
 		balances, err = a.balances(ctx, rows, known)
 		return err
 	})
-	if err != nil {
-		return nil, err
-	}
-	return &answer[client.List[client.Balance]]{Index: index, Body: client.List[client.Balance]{Items: balances, Next: orNull(next)}}, nil
+	return index, balances, err
 }
 
 // budgetRows reads the present budgets of assignments in one view. It leaves out assignments that
@@ -162,7 +167,7 @@ func balanceOf(r *budgetRow, reserved int64, known members) client.Balance {
 	x := &r.assignment
 	b := client.Balance{
 		Assignment: x.ID, Entity: x.Entity, Capability: x.Capability, Scope: orNone(x.Scope),
-		Cadence: wireCadence(x.Cadence), Enforcement: string(x.Enforcement), Policy: x.Policy,
+		Cadence: wireCadence(x.Cadence), Enforcement: string(x.Enforcement), Policy: x.Policy, Models: x.Models, Subject: x.Subject, Default: x.Default,
 		Limit: wireLimit(r.budget.Limit, r.budget.Unlimited), Raised: r.budget.Raised, Carried: r.budget.Carried, Used: r.budget.Used, Reserved: reserved,
 		Leased: map[string]int64{}, PeriodStart: moment(r.start),
 	}

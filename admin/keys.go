@@ -274,7 +274,7 @@ func (a *api) wireKey(k *access.Key) (client.Key, error) {
 func wireBudget(b *fsm.Assignment) client.Budget {
 	return client.Budget{
 		Assignment: b.ID, Capability: b.Capability, Limit: wireLimit(b.Limit, b.Unlimited), Cadence: wireCadence(b.Cadence),
-		Enforcement: string(b.Enforcement), AlertThresholds: orNone(b.Thresholds),
+		Enforcement: string(b.Enforcement), AlertThresholds: orNone(b.Thresholds), Models: b.Models, Default: b.Default,
 	}
 }
 
@@ -282,6 +282,7 @@ func domainBudgets(budgets []client.Budget) (out []fsm.Assignment) {
 	for _, b := range budgets {
 		out = append(out, domainAssignment("", "", &client.Assignment{
 			Capability: b.Capability, Limit: b.Limit, Cadence: b.Cadence, Enforcement: b.Enforcement, AlertThresholds: b.AlertThresholds,
+			Models: b.Models, Default: b.Default,
 		}))
 	}
 	return out

@@ -72,6 +72,7 @@ func wireRefusal(x *enforcer.NodeRefusal, node string) client.RefusedCheck {
 	if d := x.DeniedBy; d != nil {
 		out.DeniedBy = &client.RefusedBudget{Assignment: d.Assignment.ID, Denial: client.Denial{
 			Entity: d.Assignment.Entity, Type: d.EntityType, Capability: d.Assignment.Capability, Scope: orNone(d.Assignment.Scope),
+			Models: d.Assignment.Models, Subject: d.Assignment.Subject, Default: d.Assignment.Default,
 			Cadence: wireCadence(d.Assignment.Cadence), Limit: d.Limit, Raised: d.Raised, Used: d.Used, Reserved: d.Reserved, Requested: d.Requested,
 			ResetsAt: endOrNull(d.ResetsAt),
 		}}

@@ -52,6 +52,12 @@ var roleMatrix = []roleCase{
 	{"POST", "/v1/accounts/acme/entities/carol/move", `{"parent":"team-a"}`, 403, 403, 200, 200, 403, 403, 200, 404},
 
 	{"PUT", "/v1/accounts/acme/assignments", `{"assignments":[{"entity":"alice","capability":"usd","limit":5,"cadence":"day"}]}`, 403, 403, 200, 200, 403, 403, 200, 404},
+	{"PUT", "/v1/accounts/acme/defaults/{default}", `{"subject":"end_user","budgets":[{"capability":"usd","limit":5,"cadence":"day"}]}`, 403, 403, 200, 200, 403, 403, 200, 404},
+	{"GET", "/v1/accounts/acme/defaults", "", 403, 200, 200, 200, 403, 200, 200, 404},
+	{"GET", "/v1/accounts/acme/defaults/{default}", "", 403, 200, 200, 200, 403, 200, 200, 404},
+	{"DELETE", "/v1/accounts/acme/defaults/{default}", "", 403, 403, 204, 204, 403, 403, 204, 404},
+	{"GET", "/v1/accounts/acme/defaults/{default}/subjects", "", 403, 200, 200, 200, 403, 200, 200, 404},
+	{"DELETE", "/v1/accounts/acme/defaults/{default}/subjects?value=a", "", 403, 403, 204, 204, 403, 403, 204, 404},
 	{"GET", "/v1/accounts/acme/assignments", "", 403, 200, 200, 200, 403, 200, 200, 404},
 	{"GET", "/v1/accounts/acme/assignments/{assignment}", "", 403, 200, 200, 200, 403, 200, 200, 404},
 	{"DELETE", "/v1/accounts/acme/assignments/{assignment}", "", 403, 403, 204, 204, 403, 403, 204, 404},
@@ -208,6 +214,10 @@ func (p *plane) target(path string) string {
 		return id
 	}
 	switch {
+	case strings.Contains(path, "{default}"):
+		p.must("PUT", "/v1/accounts/acme/defaults/users", `{"subject":"end_user","budgets":[{"capability":"usd","limit":5,"cadence":"day"}]}`)
+		p.apply(fsm.ApplyDefaults{Account: "acme", Spenders: []fsm.Spender{{Entity: "acme", Subject: "end_user:a"}}, Called: true})
+		return strings.ReplaceAll(path, "{default}", "users")
 	case strings.Contains(path, "{assignment}"):
 		r := p.must("PUT", "/v1/accounts/acme/assignments", `{"assignments":[{"entity":"carol","capability":"requests","limit":5,"cadence":"day"}]}`)
 		id := r.json["assignments"].([]any)[0].(map[string]any)["id"].(string)
@@ -301,7 +311,7 @@ func TestRolesMayDoWhatTheMatrixSays(t *testing.T) {
 func TestMatrixCoversTheContract(t *testing.T) {
 	rows := map[string]bool{}
 	for _, c := range roleMatrix {
-		path := strings.NewReplacer("?text=a", "", "overrides/none", "overrides/{model}", "overrides/m", "overrides/{model}",
+		path := strings.NewReplacer("?text=a", "", "?value=a", "", "{default}", "{id}", "overrides/none", "overrides/{model}", "overrides/m", "overrides/{model}",
 			"accounts/acme", "accounts/{account}", "/entities/alice", "/entities/{id}", "/entities/bob", "/entities/{id}", "/entities/carol", "/entities/{id}",
 			"{request}", "{id}", "{assignment}", "{id}", "{role}", "{id}", "{member}", "{id}", "{key}", "{id}", "{policy}", "{id}", "{provider}", "{id}", "{sink}", "{id}", "{channel}", "{id}", "?entity=alice", "", "nodes/n2", "nodes/{id}", "statements/2026-01", "statements/{id}", "{root-token}", "{id}", "{admin-token}", "{id}", "{acme-token}", "{id}").Replace(c.path)
 		rows[c.method+" "+path] = true

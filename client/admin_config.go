@@ -91,7 +91,7 @@ func (a *Admin) UnarchiveEntity(ctx context.Context, account, id string) (Entity
 }
 
 // PutAssignments creates or changes assignments and returns them as stored. Two assignments are the
-// same if their entity, capability, scope and cadence are.
+// same if their entity, subject, capability, scope, models and cadence are.
 func (a *Admin) PutAssignments(ctx context.Context, account string, assignments []Assignment) ([]Assignment, error) {
 	out, err := write[Assignments](ctx, a, http.MethodPut, accountPath(account)+"/assignments", repeatable, Assignments{Assignments: assignments})
 	return out.Assignments, err
@@ -131,12 +131,15 @@ func (a *Admin) DeleteToken(ctx context.Context, id string) error {
 type AssignmentFilter struct {
 	Entity     string
 	Capability string
+
+	Subject string // one value, such as end_user:u-17
 }
 
 func (f AssignmentFilter) query() url.Values {
 	q := url.Values{}
 	setText(q, "entity", f.Entity)
 	setText(q, "capability", f.Capability)
+	setText(q, "subject", f.Subject)
 	return q
 }
 

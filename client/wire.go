@@ -123,6 +123,10 @@ type Assignment struct {
 	Backfill        bool       `json:"backfill" required:"false" doc:"count what the period already saw when the assignment is made; not with a scope. Of one that exists it says how that was made, and does not change"`
 	CreatedAt       *time.Time `json:"created_at,omitempty" readOnly:"true"`
 	UpdatedAt       *time.Time `json:"updated_at,omitempty" readOnly:"true"`
+
+	Models  []string `json:"models,omitempty" doc:"names and patterns such as claude-opus-*; only these models count against it"`
+	Subject string   `json:"subject,omitempty" doc:"it is for one value of a subject in calls of the entity, such as member:ada@example.com"`
+	Default string   `json:"default,omitempty" doc:"the default that it comes from; sent back with other terms, it becomes an exception"`
 }
 
 // CarryOver puts what is left of a period on top of the next.
@@ -155,6 +159,10 @@ type Balance struct {
 	Available   *int64           `json:"available" doc:"limit - used - reserved - in_doubt, at least 0; null: unlimited"`
 	PeriodStart time.Time        `json:"period_start"`
 	ResetsAt    *time.Time       `json:"resets_at" doc:"null: never"`
+
+	Models  []string `json:"models,omitempty" doc:"it counts only these models"`
+	Subject string   `json:"subject,omitempty" doc:"it is for this value of a subject, such as end_user:u-17"`
+	Default string   `json:"default,omitempty" doc:"the default that it comes from"`
 }
 
 // TreeRow is one (entity, assignment) of GET …/tree.

@@ -35,6 +35,9 @@ type Budget struct {
 	Cadence         Cadence `json:"cadence"`
 	Enforcement     string  `json:"enforcement,omitempty" enum:"hard,soft" doc:"default hard"`
 	AlertThresholds []int   `json:"alert_thresholds" required:"false" nullable:"false" doc:"percent"`
+
+	Models  []string `json:"models,omitempty" doc:"names and patterns such as claude-opus-*; only these models count against it"`
+	Default string   `json:"default,omitempty" doc:"the default that it comes from; sent back with other terms, it becomes an exception"`
 }
 
 // Rotation is the body of POST …/keys/{id}/rotate.

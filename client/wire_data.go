@@ -18,6 +18,7 @@ const (
 	CodeUngoverned      Code = "ungoverned"
 	CodeBudgetExhausted Code = "budget_exhausted"
 	CodeExceedsLimit    Code = "exceeds_limit"
+	CodeTooManySubjects Code = "too_many_subjects"
 	CodeRateLimited     Code = "rate_limited"
 	CodeModelBlocked    Code = "model_blocked"
 	CodeIPBlocked       Code = "ip_blocked"
@@ -122,6 +123,10 @@ type Denial struct {
 	Reserved   int64      `json:"reserved"` // neither used nor spendable
 	Requested  int64      `json:"requested"`
 	ResetsAt   *time.Time `json:"resets_at"` // nil: never
+
+	Models  []string `json:"models,omitempty" doc:"it counts only these models"`
+	Subject string   `json:"subject,omitempty" doc:"it is for this value of a subject, such as end_user:u-17"`
+	Default string   `json:"default,omitempty" doc:"the default that it comes from"`
 }
 
 // ChainRow is one matching assignment as the decision saw it.
@@ -141,6 +146,10 @@ type ChainRow struct {
 	PeriodStart time.Time  `json:"period_start"`
 	ResetsAt    *time.Time `json:"resets_at"` // nil: never
 	Allowed     bool       `json:"allowed"`
+
+	Models  []string `json:"models,omitempty" doc:"it counts only these models"`
+	Subject string   `json:"subject,omitempty" doc:"it is for this value of a subject, such as end_user:u-17"`
+	Default string   `json:"default,omitempty" doc:"the default that it comes from"`
 }
 
 // ChecksRequest is the body of POST /v1/checks: 1 to 100 checks, decided in order.

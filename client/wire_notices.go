@@ -28,6 +28,10 @@ type Alert struct {
 
 	Target  string          `json:"target,omitempty" doc:"id of the key, the request, the member, the statement …"`
 	Details json.RawMessage `json:"details,omitempty" doc:"the target, as the audit trail has it"`
+
+	Models  []string `json:"models,omitempty" doc:"it counts only these models"`
+	Subject string   `json:"subject,omitempty" doc:"it is for this value of a subject, such as end_user:u-17"`
+	Default string   `json:"default,omitempty" doc:"the default that it comes from"`
 }
 
 // AlertFilter narrows Alerts; empty fields match all.

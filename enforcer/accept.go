@@ -9,10 +9,16 @@ import (
 
 // resolve fills in what an event charges, as the tree stands now: Chain, Unattributed, derived
 // usage, Pricing, and the Budget and Amount of its Charges. Errors: ErrAccountNotFound,
-// *RequestError, ErrUnavailable.
-func (e *Enforcer) resolve(ev *fsm.Event) error {
+// *RequestError, ErrUnavailable. If it returns spenders, their defaults have to be applied, and the
+// event has to be resolved again.
+func (e *Enforcer) resolve(ev *fsm.Event) (behind []fsm.Spender, err error) {
 	sc := getScratch()
 	defer putScratch(sc)
+	err = e.resolveIn(sc, ev)
+	return sc.behind, err
+}
+
+func (e *Enforcer) resolveIn(sc *scratch, ev *fsm.Event) error {
 	cat := e.catalog.Load()
 	ap := e.account(cat, []byte(ev.Account))
 	if ap == nil {
@@ -51,7 +57,9 @@ func (e *Enforcer) resolve(ev *fsm.Event) error {
 	if len(sc.named) == 0 {
 		sc.addEntity(e, cat, ap, []byte(ap.id))
 	}
-	if err := sc.match(); err != nil {
+	sc.event = ev
+	sc.addSpenders(e, ap, ev.Subjects, sc.member([]byte(ev.Member)), e.now()) // a value without a place has no budget to charge
+	if err := sc.match(e); err != nil {
 		return err
 	}
 	ev.Chain, ev.Unattributed = sc.chain()

@@ -55,6 +55,9 @@ func (e *Enforcer) Applied(c *fsm.Changes) {
 	for _, id := range c.Tree {
 		cat.forgetEntity(id)
 	}
+	for _, id := range c.Values {
+		cat.forgetValue(id)
+	}
 	cs := make(changes, len(c.Budgets))
 	var ended []hold.ID
 	for i := range c.Events {

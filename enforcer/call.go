@@ -76,6 +76,7 @@ const (
 	CodeMemberBlocked   Code = "member_blocked"
 	CodeAccountFrozen   Code = "account_frozen"
 	CodeEntityArchived  Code = "entity_archived"
+	CodeTooManySubjects Code = "too_many_subjects"
 	CodeRateLimited     Code = "rate_limited"
 )
 

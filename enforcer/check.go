@@ -82,7 +82,7 @@ func (e *Enforcer) answerCall(ctx context.Context, c *Call, d *Decision, sc *scr
 			return e.limitedBefore(ctx, c, d, sc, by, at)
 		}
 	}
-	if err := sc.match(); err != nil {
+	if refused, err := e.matchCall(ctx, c, d, sc, ap, at); refused || err != nil {
 		return err
 	}
 	d.Code = CodeOK

@@ -14,6 +14,8 @@
 //	key.go, limit.go          which API key it shows; what its rate limits say
 //	owner.go                  whose the call is: members' keys and child keys
 //	plan.go, match.go         the entity's levels, and the assignments that the call charges
+//	defaults.go, values.go    default budgets at a spender's first call; the levels of subjects
+//	models.go                 what a call charges a budget for some models
 //	pricing.go, cost.go, quote.go           what an event, a check and a quote cost
 //	book.go, slot.go          the node's account of each budget, and taking from it
 //	judge.go, undecided.go    the proof behind a refusal

@@ -82,11 +82,14 @@ func (e *Enforcer) acceptEarly(ev *fsm.Event, restored bool) (left surplus) {
 }
 
 // chargeEarly resolves an early event again, and draws it. The event was acknowledged, so if it would
-// be rejected now, it keeps the charges that it has. Errors: ErrUnavailable, and nothing has changed.
+// be rejected now, it keeps the charges that it has. Errors: ErrUnavailable, errBehind; nothing has changed then.
 func (e *Enforcer) chargeEarly(ev *fsm.Event) (surplus, error) {
 	now := *ev
 	now.Unprice()
-	err := e.resolve(&now)
+	behind, err := e.resolve(&now)
+	if err == nil && len(behind) > 0 {
+		return surplus{}, errBehind{ev.Account: behind}
+	}
 	if errors.Is(err, ErrUnavailable) {
 		return surplus{}, err
 	}
@@ -138,7 +141,11 @@ func (s *shipper) runEarly(ctx context.Context) {
 			}
 		}
 		for ; n > 0 && ctx.Err() == nil; n -= maxPartEvents {
-			if err := s.drawEarly(min(n, maxPartEvents)); err != nil {
+			err := s.drawEarly(min(n, maxPartEvents))
+			if lacking, ok := err.(errBehind); ok && s.applyDefaults(ctx, lacking) {
+				err = s.drawEarly(min(n, maxPartEvents))
+			}
+			if err != nil {
 				s.log.Error("early events cannot be shipped yet", "err", err)
 				pause.For(ctx, shipTick)
 				break
@@ -153,6 +160,7 @@ func (s *shipper) drawEarly(n int) error {
 	s.mu.Lock()
 	batch := s.undrawn[:n:n]
 	var entries []*outboxEntry
+	lacking := errBehind{}
 	for _, sh := range batch {
 		if sh.done {
 			continue
@@ -161,6 +169,10 @@ func (s *shipper) drawEarly(n int) error {
 			// s.mu is held, because the apply goroutine reads the charges of an event that it has
 			// seen settled.
 			left, err := s.draw(sh.ev)
+			if behind, ok := err.(errBehind); ok {
+				lacking[sh.ev.Account] = append(lacking[sh.ev.Account], behind[sh.ev.Account]...)
+				continue
+			}
 			if err != nil {
 				s.mu.Unlock()
 				return err
@@ -172,6 +184,9 @@ func (s *shipper) drawEarly(n int) error {
 		entries = append(entries, &sh.outboxEntry)
 	}
 	s.mu.Unlock()
+	if len(lacking) > 0 {
+		return lacking
+	}
 	if err := s.outbox.redraw(entries); err != nil {
 		return err
 	}

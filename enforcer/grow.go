@@ -24,6 +24,7 @@ type growth struct {
 	rec    journal.Reservation // as the reservation is; it grows by join
 	at     int64               // of the periods in which it holds
 	caller caller              // as it is once the hold has grown
+	grown  Call                // the whole call by then
 	order  uint64              // of the latest request to raise its draws; see raise.go
 }
 
@@ -208,7 +209,7 @@ func (e *Enforcer) decideGrowth(ctx context.Context, c *Call, d *Decision, at ti
 		d.Code = code
 		return nil
 	}
-	if err := sc.match(); err != nil {
+	if refused, err := e.matchCall(ctx, c, d, sc, ap, at); refused || err != nil {
 		return err
 	}
 	return e.decide(ctx, c, d, sc, ap, at)

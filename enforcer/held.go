@@ -48,7 +48,7 @@ func (e *Enforcer) priceGrowth(c *Call, g *growth, req *ExtendRequest) error {
 	if len(grown.Usage) > maxHeldUsage {
 		return &RequestError{Field: "add", Message: "would make the reservation hold too many capabilities"}
 	}
-	g.caller = appendCaller(nil, &grown, g.at, surplus)
+	g.grown, g.caller = grown, appendCaller(nil, &grown, g.at, surplus)
 	return nil
 }
 

@@ -89,7 +89,7 @@ func (e *Enforcer) openShipper() (*shipper, error) {
 	return openShipper(shipConfig{
 		log: e.log, fs: e.c.FS, dir: e.c.FS.PathJoin(e.c.DataDir, outboxDir), node: e.c.Node, peers: e.peers,
 		boot: e.part, begun: e.begun.Load, catchUpTo: e.catchUpTo,
-		draw: e.chargeEarly, knownAs: e.knownAs, refused: e.refusedUnheard,
+		draw: e.chargeEarly, applyDefaults: e.awaitDefaultsOf, knownAs: e.knownAs, refused: e.refusedUnheard,
 		index: func() uint64 { index, _ := e.m.Applied(); return index },
 	})
 }
@@ -122,6 +122,7 @@ func (e *Enforcer) mayIngest() error {
 // The origin of a reservation may be ahead even of a fresh node, which therefore catches up first.
 func (e *Enforcer) resolveItems(ctx context.Context, items []IngestItem) error {
 	upToDate, caughtUp := e.upToDate(), false
+	var lacking lackingDefaults
 	for i := range items {
 		it := &items[i]
 		if it.Code != "" {
@@ -131,13 +132,13 @@ func (e *Enforcer) resolveItems(ctx context.Context, items []IngestItem) error {
 			it.Event.Subjects = nil // its hash stays, so a retry after the upgrade is a duplicate
 		}
 		it.early = !upToDate && !e.knowsCall(it.Event)
-		err := e.resolve(it.Event)
+		behind, err := e.resolve(it.Event)
 		if err != nil && !caughtUp && e.decidedElsewhere(it.Event) {
 			if caughtUp = e.catchUp(ctx); !caughtUp {
 				return fmt.Errorf("%w: this node cannot catch up with the one that made the reservation", ErrUnavailable)
 			}
 			it.Event.Unprice()
-			err = e.resolve(it.Event)
+			behind, err = e.resolve(it.Event)
 		}
 		if err != nil {
 			if errors.Is(err, ErrUnavailable) {
@@ -147,8 +148,11 @@ func (e *Enforcer) resolveItems(ctx context.Context, items []IngestItem) error {
 				return stale
 			}
 			it.rejectResolve(err)
+		} else if !it.early {
+			lacking.add(it, behind)
 		}
 	}
+	e.resolveAgain(ctx, &lacking)
 	return nil
 }
 
@@ -427,7 +431,8 @@ func (e *Enforcer) handleIngest(ctx context.Context, req *IngestRequest) (*Inges
 	for i := range req.Events {
 		all[i].Event = &req.Events[i]
 		all[i].early = !e.knowsCall(all[i].Event)
-		if e.resolve(all[i].Event) == nil {
+		if behind, err := e.resolve(all[i].Event); err == nil {
+			all[i].early = all[i].early || len(behind) > 0
 			items = append(items, &all[i])
 		}
 	}

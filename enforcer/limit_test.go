@@ -28,7 +28,7 @@ func (nd *simNode) limited(ttl int64, limits ...rate.Limit) (*Decision, error) {
 	if err != nil {
 		return d, err
 	}
-	if err := sc.match(); err != nil {
+	if err := sc.match(e); err != nil {
 		return d, err
 	}
 	for i, l := range limits {

@@ -98,6 +98,16 @@ func (l *lookup[V]) put(key string, set func(*V)) *V {
 	return &en.value
 }
 
+// all yields the values that are there now, in no order.
+func (l *lookup[V]) all(yield func(*V) bool) {
+	places := *l.table.Load()
+	for i := range places {
+		if en := places[i].entry.Load(); en != nil && !yield(&en.value) {
+			return
+		}
+	}
+}
+
 // grow doubles the table. Readers of the old table still find everything that was in it.
 func (l *lookup[V]) grow(old []lookupPlace[V]) []lookupPlace[V] {
 	places := make([]lookupPlace[V], 2*len(old))

@@ -47,6 +47,15 @@ type scratch struct {
 	facts     policy.Facts // what policies look at, once one does
 	text      []byte       // that facts point into
 	subject   []byte
+
+	call   *Call         // what is matched, unless event is
+	event  *fsm.Event    // see share
+	values []*compiled   // the levels of the call's subjects
+	ready  uint64        // the highest compiled.ready of the call's levels
+	behind []fsm.Spender // that need their defaults applied
+	full   string        // why a new value has no place; empty: all have
+	trial  bool          // see Call.asked
+	name   []byte        // a member's or a model's, folded
 }
 
 type unitAmount struct {
@@ -66,6 +75,7 @@ func putScratch(sc *scratch) {
 	sc.claims, sc.ties, sc.watched, sc.watchedBy = sc.claims[:0], sc.ties[:0], sc.watched[:0], sc.watchedBy[:0]
 	sc.guarded, sc.bound, sc.claimed, sc.facts = false, sc.bound[:0], sc.claimed[:0], policy.Facts{}
 	sc.usage, sc.path, sc.named, sc.targets, sc.holds = sc.usage[:0], sc.path[:0], sc.named[:0], sc.targets[:0], sc.holds[:0]
+	sc.call, sc.event, sc.values, sc.ready, sc.behind, sc.full, sc.trial = nil, nil, sc.values[:0], 0, nil, "", false
 	scratchPool.Put(sc)
 }
 
@@ -127,28 +137,40 @@ func (sc *scratch) addEntity(e *Enforcer, c *catalog, ap *accountPlans, entity [
 
 // match collects the assignments that the call charges, each once. It looks at the chains of all
 // entities of the call.
-func (sc *scratch) match() error {
+func (sc *scratch) match(e *Enforcer) error {
 	single := len(sc.named) == 1
-	for _, at := range sc.path {
-		for i := range at.items {
-			it := &at.items[i]
-			u := sc.find(it.unit)
-			if u < 0 || (it.scoped && !sc.inChain(it.terms.Scope)) {
-				continue
-			}
-			if !single {
-				if _, dup := sc.seen[it.meter.num]; dup {
+	for _, levels := range [...][]*compiled{sc.values, sc.path} { // a refusal names the caller's own budget first
+		for _, at := range levels {
+			for i := range at.items {
+				it := &at.items[i]
+				u := sc.find(it.unit)
+				if u < 0 && !it.listed || (it.scoped && !sc.inChain(it.terms.Scope)) {
 					continue
 				}
-				sc.seen[it.meter.num] = struct{}{}
+				if !single {
+					if _, dup := sc.seen[it.meter.num]; dup {
+						continue
+					}
+					sc.seen[it.meter.num] = struct{}{}
+				}
+				var amount int64
+				if !it.listed {
+					amount = sc.usage[u].amount
+				} else if share, listed, err := sc.share(e, it); err != nil {
+					return err
+				} else if amount = share; !listed || u < 0 && amount == 0 {
+					continue
+				} else if u < 0 { // a growth that turns to another model
+					u, sc.usage = len(sc.usage), append(sc.usage, unitAmount{unit: it.unit})
+				}
+				if len(sc.targets) == fsm.MaxCallAssignments {
+					return &RequestError{Field: "entities", Message: fmt.Sprintf("more than %d assignments match", fsm.MaxCallAssignments)}
+				}
+				// Filled in place: to build it on the stack and copy it stalls the processor.
+				sc.targets = append(sc.targets, target{})
+				t := &sc.targets[len(sc.targets)-1]
+				t.item, t.level, t.amount, t.use = it, at, amount, uint16(u)
 			}
-			if len(sc.targets) == fsm.MaxCallAssignments {
-				return &RequestError{Field: "entities", Message: fmt.Sprintf("more than %d assignments match", fsm.MaxCallAssignments)}
-			}
-			// Filled in place: to build it on the stack and copy it stalls the processor.
-			sc.targets = append(sc.targets, target{})
-			t := &sc.targets[len(sc.targets)-1]
-			t.item, t.level, t.amount, t.use = it, at, sc.usage[u].amount, uint16(u)
 		}
 	}
 	return nil

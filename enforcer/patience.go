@@ -105,5 +105,7 @@ var errOutdated = fmt.Errorf("%w: the configuration changed meanwhile", ErrUnava
 // key.
 func (sc *scratch) outdated(e *Enforcer, ap *accountPlans) bool {
 	ref := e.catalog.Load().accounts.get([]byte(ap.id))
-	return ref == nil || ref.now.Load() != ap || slices.ContainsFunc(sc.path, func(at *compiled) bool { return at.stale.Load() })
+	return ref == nil || ref.now.Load() != ap || slices.ContainsFunc(sc.path, isStale) || slices.ContainsFunc(sc.values, isStale)
 }
+
+func isStale(at *compiled) bool { return at.stale.Load() }

@@ -40,10 +40,14 @@ type compiled struct {
 	id          string
 	kind        string // the entity's type
 	parent      string
+	ready       uint64 // the index that the slots must have reached, or behind; see defaults.go
+	pools       []*pool
+	idleFrom    int64                    // of a subject's value; see fsm.Value
 	up          *level                   // nil: this is the root
 	above       atomic.Pointer[compiled] // the present form of up when it was last looked at
 	stale       atomic.Bool
 	provisioned bool
+	defaulted   bool   // ready or pools is set
 	guard       *guard // nil: nothing but budgets refuses a call here
 	items       []planItem
 }
@@ -78,6 +82,7 @@ type planItem struct {
 	unit     uint32
 	observed bool                           // it belongs to a policy that only observes
 	scoped   bool                           // it applies only if the call's chain has every id of its scope
+	listed   bool                           // it applies only to some models
 	shown    atomic.Pointer[fsm.Assignment] // cached once a decision has shown it
 }
 
@@ -99,6 +104,7 @@ type accountPlans struct {
 	id            string
 	frozen        bool
 	levels        *lookup[level] // entities that exist
+	pools         *lookup[pool]  // by entity and subject
 	unprovisioned *lookup[level] // names that calls have used although no such entity exists
 }
 
@@ -118,13 +124,17 @@ func (c *catalog) forget(account string) {
 	}
 }
 
+// plansOf returns the plans that an account has now, or nil.
+func (c *catalog) plansOf(account string) *accountPlans {
+	if ref := c.accounts.get([]byte(account)); ref != nil {
+		return ref.now.Load()
+	}
+	return nil
+}
+
 // forgetEntity makes the next call compile an entity's level again. See forget.
 func (c *catalog) forgetEntity(id fsm.EntityID) {
-	ref := c.accounts.get([]byte(id.Account))
-	if ref == nil {
-		return
-	}
-	ap := ref.now.Load()
+	ap := c.plansOf(id.Account)
 	if ap == nil {
 		return
 	}
@@ -149,7 +159,7 @@ func (e *Enforcer) account(c *catalog, id []byte) *accountPlans {
 		if a == nil {
 			return
 		}
-		p = &accountPlans{id: a.ID, frozen: a.Frozen, levels: newLookup[level](), unprovisioned: newLookup[level]()}
+		p = &accountPlans{id: a.ID, frozen: a.Frozen, levels: newLookup[level](), unprovisioned: newLookup[level](), pools: newLookup[pool]()}
 		// Stored under the view, so the forget that follows a later change cannot come first.
 		if ref == nil {
 			ref = c.accounts.put(a.ID, nil)
@@ -218,17 +228,31 @@ func (e *Enforcer) above(ap *accountPlans, below *compiled) *compiled {
 // compile compiles the level of an entity. It stores the result under the view, so the forgetEntity
 // that follows a later change cannot come first.
 func (e *Enforcer) compile(v *fsm.View, ap *accountPlans, l *level, en *fsm.Entity) *compiled {
-	n := 0
-	v.EachAssignment(ap.id, en.ID, func(uint64, *fsm.Terms) { n++ })
-	at := newCompiled(n)
+	at := e.compileItems(v, ap, fsm.Spender{Entity: en.ID})
 	at.id, at.provisioned, at.kind, at.parent = en.ID, true, en.Type, en.Parent
 	at.guard = e.guardOf(v, e.catalog.Load(), en)
 	if en.Parent != "" {
 		at.up = ap.levels.put(en.Parent, nil)
 	}
+	if v.Behind(ap.id, fsm.Spender{Entity: en.ID}) {
+		at.ready = behind
+	}
+	at.pools = e.poolsOf(v, ap, en.ID)
+	at.defaulted = at.ready != 0 || len(at.pools) > 0
+	return l.set(at)
+}
+
+// compileItems makes a level with the assignments of a spender.
+func (e *Enforcer) compileItems(v *fsm.View, ap *accountPlans, sp fsm.Spender) *compiled {
+	n := 0
+	v.EachAssignment(ap.id, sp, func(uint64, *fsm.Terms) { n++ })
+	at := newCompiled(n)
 	n = 0
-	v.EachAssignment(ap.id, en.ID, func(num uint64, t *fsm.Terms) {
+	v.EachAssignment(ap.id, sp, func(num uint64, t *fsm.Terms) {
 		it := &at.items[n]
+		if it.listed = len(t.Models) > 0; t.Default != "" {
+			at.ready = v.Index()
+		}
 		it.meter.num, it.terms, it.unit, it.scoped = num, t, e.units.number(t.Capability), len(t.Scope) > 0
 		if t.Policy != "" {
 			p := access.Of(v).Policy(ap.id, t.Policy)
@@ -236,7 +260,7 @@ func (e *Enforcer) compile(v *fsm.View, ap *accountPlans, l *level, en *fsm.Enti
 		}
 		n++
 	})
-	return l.set(at)
+	return at
 }
 
 // units gives each capability a small number, so that a check compares no strings. Capabilities are

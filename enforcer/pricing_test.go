@@ -217,7 +217,7 @@ func TestForwardedEventKeepsItsPrice(t *testing.T) {
 			ev.Usage = append(ev.Usage, fsm.Quantity{Capability: fsm.CapUSD, Amount: 77})
 		}
 		want := *ev
-		mustDo(t, n.e.resolve(ev))
+		mustDo(t, n.e.resolveIn(getScratch(), ev))
 		if got := usd(fsm.Line{Event: *ev}); ev.Pricing != pricing || got != usd(fsm.Line{Event: want}) {
 			t.Errorf("usd %d by %+v, want it as it came: %+v", got, ev.Pricing, want)
 		}

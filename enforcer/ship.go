@@ -27,18 +27,19 @@ import (
 // into the queue at once. After any other error it stays sent until resendAfter has passed. To send
 // it twice is harmless, because the state machine settles an id once.
 type shipper struct {
-	log       *slog.Logger
-	peers     Peers
-	node      fsm.NodeNum
-	boot      func() *fsm.Part                      // returns an empty part of the present boot
-	index     func() uint64                         // returns the log index that the replica has applied
-	begun     func() bool                           // reports whether the boot has begun, so events may be sent
-	catchUpTo func(context.Context, time.Time) bool // applies all that was committed by then, if it can
-	draw      func(*fsm.Event) (surplus, error)
-	refused   func([]*shipment)
-	outbox    *outbox
-	fs        vfs.FS
-	dir       string
+	log           *slog.Logger
+	peers         Peers
+	node          fsm.NodeNum
+	boot          func() *fsm.Part                      // returns an empty part of the present boot
+	index         func() uint64                         // returns the log index that the replica has applied
+	begun         func() bool                           // reports whether the boot has begun, so events may be sent
+	catchUpTo     func(context.Context, time.Time) bool // applies all that was committed by then, if it can
+	draw          func(*fsm.Event) (surplus, error)
+	applyDefaults func(context.Context, map[string][]fsm.Spender) bool // see awaitDefaultsOf
+	refused       func([]*shipment)
+	outbox        *outbox
+	fs            vfs.FS
+	dir           string
 
 	mu       sync.Mutex
 	events   map[eventKey]*shipment // claimed, queued and sent ones
@@ -132,18 +133,19 @@ var errDiskFull = fmt.Errorf("%w: the disk is nearly full", ErrUnavailable)
 
 // shipConfig is what a shipper needs.
 type shipConfig struct {
-	log       *slog.Logger
-	fs        vfs.FS
-	dir       string
-	node      fsm.NodeNum
-	peers     Peers
-	boot      func() *fsm.Part
-	index     func() uint64
-	begun     func() bool
-	catchUpTo func(context.Context, time.Time) bool      // applies all that was committed by then, if it can
-	draw      func(*fsm.Event) (surplus, error)          // draws an undrawn event
-	knownAs   func(*fsm.Event) (fsm.EventOutcome, error) // looks an event up in the ledger; 0: its id is new
-	refused   func([]*shipment)                          // is told of acknowledged events that the ledger has refused; may be nil
+	log           *slog.Logger
+	fs            vfs.FS
+	dir           string
+	node          fsm.NodeNum
+	peers         Peers
+	boot          func() *fsm.Part
+	index         func() uint64
+	begun         func() bool
+	catchUpTo     func(context.Context, time.Time) bool // applies all that was committed by then, if it can
+	draw          func(*fsm.Event) (surplus, error)     // draws an undrawn event
+	applyDefaults func(context.Context, map[string][]fsm.Spender) bool
+	knownAs       func(*fsm.Event) (fsm.EventOutcome, error) // looks an event up in the ledger; 0: its id is new
+	refused       func([]*shipment)                          // is told of acknowledged events that the ledger has refused; may be nil
 }
 
 // openShipper opens the outbox and takes up its events, without those that the replica has already.
@@ -155,7 +157,7 @@ func openShipper(c shipConfig) (*shipper, error) {
 	}
 	s := &shipper{
 		log: c.log, peers: c.peers, node: c.node, boot: c.boot, index: c.index, begun: c.begun, catchUpTo: c.catchUpTo,
-		draw: c.draw, refused: c.refused, outbox: box, fs: c.fs, dir: c.dir,
+		draw: c.draw, applyDefaults: c.applyDefaults, refused: c.refused, outbox: box, fs: c.fs, dir: c.dir,
 		events: make(map[eventKey]*shipment), idle: make(chan struct{}),
 		wake: make(chan struct{}, 1), wakeEarly: make(chan struct{}, 1), slots: make(chan struct{}, maxPartsSent),
 	}

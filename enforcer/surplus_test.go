@@ -43,7 +43,7 @@ func TestWhatAReservationHeldTooMuchIsHeldUntilItsEventIsApplied(t *testing.T) {
 			Account: "acme", ID: name, Entities: []string{"alice"}, Usage: []fsm.Quantity{{Capability: fsm.CapTokens, Amount: 17}},
 			At: time.Now().UnixMilli(), Node: 1, Reservation: id.String(),
 		}
-		mustDo(t, n.e.resolve(ev))
+		mustDo(t, n.e.resolveIn(getScratch(), ev))
 		return ev
 	}
 
@@ -82,7 +82,7 @@ func TestWhatAnEventDrewBeyondItsReservationIsGivenBackWithIt(t *testing.T) {
 		Account: "acme", ID: "e", Entities: []string{"alice"}, Usage: []fsm.Quantity{{Capability: fsm.CapTokens, Amount: 25}},
 		At: time.Now().UnixMilli(), Node: 1, Reservation: fmt.Sprint(a.json["reservation"]),
 	}
-	mustDo(t, n.e.resolve(ev))
+	mustDo(t, n.e.resolveIn(getScratch(), ev))
 	var before []int64
 	for _, l := range ev.Charges {
 		before = append(before, n.e.slot(l.Budget).avail.Load())

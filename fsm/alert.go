@@ -69,6 +69,9 @@ type BudgetAlert struct {
 	Assignment  string      `msgpack:"a"`
 	Capability  string      `msgpack:"c"`
 	Scope       []string    `msgpack:"s,omitempty"`
+	Models      []string    `msgpack:"m,omitempty"`
+	Subject     string      `msgpack:"j,omitempty"`
+	Default     string      `msgpack:"d,omitempty"`
 	Cadence     Cadence     `msgpack:"p"`
 	Enforcement Enforcement `msgpack:"h"`
 	Limit       int64       `msgpack:"l"`

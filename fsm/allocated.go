@@ -25,14 +25,17 @@ type meter struct {
 	scope      string // ids, each ended by a NUL
 	cadence    Cadence
 	policy     string
+	models     string
 }
 
-func (a *Assignment) meter() meter { return newMeter(a.Capability, a.Scope, a.Cadence, a.Policy) }
+func (a *Assignment) meter() meter {
+	return newMeter(a.Capability, a.Scope, a.Cadence, a.Policy, a.Models)
+}
 
-func (t *Terms) meter() meter { return newMeter(t.Capability, t.Scope, t.Cadence, t.Policy) }
+func (t *Terms) meter() meter { return newMeter(t.Capability, t.Scope, t.Cadence, t.Policy, t.Models) }
 
-func newMeter(capability string, scope []string, c Cadence, policy string) meter {
-	m := meter{capability: capability, cadence: c, policy: policy}
+func newMeter(capability string, scope []string, c Cadence, policy string, models Models) meter {
+	m := meter{capability: capability, cadence: c, policy: policy, models: models.key()}
 	if len(scope) > 0 {
 		m.scope = strings.Join(scope, "\x00") + "\x00"
 	}
@@ -41,7 +44,8 @@ func newMeter(capability string, scope []string, c Cadence, policy string) meter
 
 // measuresSame reports whether a and b have the same meter.
 func (a *Assignment) measuresSame(b *Assignment) bool {
-	return a.Capability == b.Capability && a.Cadence == b.Cadence && slices.Equal(a.Scope, b.Scope) && a.Policy == b.Policy
+	return a.Capability == b.Capability && a.Cadence == b.Cadence && slices.Equal(a.Scope, b.Scope) && a.Policy == b.Policy &&
+		slices.Equal(a.Models, b.Models)
 }
 
 // carved indexes an account's allocated assignments by meter and number, so that a write looks only
@@ -221,6 +225,9 @@ func (p prospect) find(entity string, like *Assignment) *Assignment {
 		}
 		if next, ok := p.put[r.num]; ok {
 			return next
+		}
+		if r.terms.Default != "" {
+			return nil // a change of the default could not ask what is carved from it
 		}
 		return p.s.assignment(r)
 	}

@@ -119,7 +119,7 @@ func (p prospect) fits(changes []assignmentChange) (_ map[meter]*givenChange, ok
 // A new assignment may come between those below its entity and their present parent.
 func (g *given) keepsPlaces(old, next *Assignment) bool {
 	if old != nil {
-		return old.Mode == next.Mode && old.Unlimited == next.Unlimited
+		return old.Default == "" && old.Mode == next.Mode && old.Unlimited == next.Unlimited
 	}
 	return !g.above[next.Entity]
 }

@@ -1,5 +1,7 @@
 package fsm
 
+import "slices"
+
 // Enforcement says what an assignment does at its limit.
 type Enforcement string
 
@@ -18,8 +20,8 @@ const (
 	Allocated Mode = "allocated" // carved out of the nearest ancestor's assignment of the same capability, scope and cadence
 )
 
-// Assignment gives an entity a budget for each period. Its identity is (account, entity,
-// capability, scope, cadence, policy). A PUT with the same identity keeps ID and Num.
+// Assignment gives an entity a budget for each period. Its identity is (account, entity, subject,
+// capability, scope, models, cadence, policy). A PUT with the same identity keeps ID and Num.
 type Assignment struct {
 	ID          string      `msgpack:"id"`  // "asg_" and a ULID
 	Num         uint64      `msgpack:"num"` // given by the state machine and never reused; identifies budgets
@@ -38,6 +40,9 @@ type Assignment struct {
 	CarryDebt   bool        `msgpack:"carry_debt,omitempty"` // what was used beyond the limit is taken off the next period
 	Raises      []Raise     `msgpack:"raises,omitempty"`     // oldest first; those that have ended are gone
 	Policy      string      `msgpack:"policy,omitempty"`     // the policy that it belongs to, part of its identity; empty: none
+	Models      Models      `msgpack:"models,omitempty"`
+	Subject     string      `msgpack:"subject,omitempty"` // it is for this value of a subject in calls of the entity; see Spender
+	Default     string      `msgpack:"default,omitempty"` // the default that it follows; empty: it is the spender's own
 	// BirthFrom is a time. Nodes are born with slices of each period that starts after it, without
 	// a log entry. It is the time of creation. It moves forward when a change gives the assignment
 	// leases that it did not have before (soft to hard, unlimited to limited).
@@ -56,3 +61,11 @@ func (a *Assignment) carriesAs(b *Assignment) bool {
 // Leased reports whether the assignment's budgets are handed out as leases. Only hard limits are.
 // The others never refuse a call, so they need no proof of room.
 func (a *Assignment) Leased() bool { return a.Enforcement == Hard && !a.Unlimited }
+
+// Spender returns whose assignment it is.
+func (a *Assignment) Spender() Spender { return Spender{a.Entity, a.Subject} }
+
+// limitsAs reports whether a has the terms of b that a default can give.
+func (a *Assignment) limitsAs(b *Assignment) bool {
+	return a.Limit == b.Limit && a.Unlimited == b.Unlimited && a.Enforcement == b.Enforcement && slices.Equal(a.Thresholds, b.Thresholds)
+}

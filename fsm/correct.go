@@ -60,10 +60,11 @@ type corrected struct {
 type correctedEvent struct {
 	line    Line
 	void    bool
-	usage   map[string]int64 // what it counts as now
-	parts   []CallPart       // with what they count as now
-	charged []BudgetKey      // by the event and its corrections, each once
-	times   int              // how often it was corrected
+	usage   map[string]int64    // what it counts as now
+	parts   []CallPart          // with what they count as now
+	charged []BudgetKey         // by the event and its corrections, each once
+	amounts map[BudgetKey]int64 // what they have charged each
+	times   int                 // how often it was corrected
 }
 
 // correction is a valid correction that is still to be made.
@@ -207,7 +208,7 @@ type reader interface {
 func correctedEventOf(r reader, account, id string) (*correctedEvent, error) {
 	var known dedup
 	ok, err := r.get(eventKey(account, id), &known)
-	e := &correctedEvent{usage: map[string]int64{}}
+	e := &correctedEvent{usage: map[string]int64{}, amounts: map[BudgetKey]int64{}}
 	if err == nil && ok {
 		ok, err = r.get(ledgerKey(account, known.Seq), &e.line)
 	}
@@ -236,6 +237,7 @@ func (e *correctedEvent) count(l *Line) {
 		e.usage[q.Capability] = satAdd(e.usage[q.Capability], q.Amount)
 	}
 	for _, charge := range l.Event.Charges {
+		e.amounts[charge.Budget] += charge.Amount
 		if !slices.Contains(e.charged, charge.Budget) {
 			e.charged = append(e.charged, charge.Budget)
 		}
@@ -261,8 +263,12 @@ func (t *txn) correctionLine(tn *tenant, x *correction) (seq uint64) {
 	line.Event.Billing = x.billing()
 	for _, q := range x.delta {
 		for _, key := range t.budgetsToCorrect(tn, x.event, q.Capability) {
-			if b := t.charge(tn, key, q.Amount); b != nil {
-				line.Event.Charges = append(line.Event.Charges, Charge{Budget: key, Amount: q.Amount})
+			amount := x.owed(t.s.records.get(key.Assignment), key, &line.Event, q)
+			if amount == 0 {
+				continue
+			}
+			if b := t.charge(tn, key, amount); b != nil {
+				line.Event.Charges = append(line.Event.Charges, Charge{Budget: key, Amount: amount})
 				line.Overage = line.Overage || b.over()
 				line.Late = line.Late || b.end <= t.s.now
 			}
@@ -293,7 +299,7 @@ func (t *txn) budgetsToCorrect(tn *tenant, e *correctedEvent, capability string)
 		if slices.Index(event.Chain, id) < i {
 			continue
 		}
-		for _, a := range t.s.assignmentsOf(tn.entities[id]) {
+		for _, a := range t.s.assignmentsAt(tn, id, event) {
 			start, _ := a.Cadence.Period(event.At)
 			key := BudgetKey{a.Num, start}
 			if a.Capability == capability && !slices.Contains(keys, key) && (!had && a.wouldHaveCharged(event) || a.backfilled(&e.line)) {
@@ -307,7 +313,8 @@ func (t *txn) budgetsToCorrect(tn *tenant, e *correctedEvent, capability string)
 // wouldHaveCharged reports whether an assignment of the event's chain existed when the event was
 // accepted.
 func (a *Assignment) wouldHaveCharged(e *Event) bool {
-	return a.CreatedAt <= e.ReceivedAt && !slices.ContainsFunc(a.Scope, func(s string) bool { return !slices.Contains(e.Chain, s) })
+	// A default gives a budget at the first call, which may be a moment after the event was received.
+	return (a.CreatedAt <= e.ReceivedAt || a.Subject != "") && !slices.ContainsFunc(a.Scope, func(s string) bool { return !slices.Contains(e.Chain, s) })
 }
 
 // backfilled reports whether an assignment of the line's chain counted the line when it was made.

@@ -83,6 +83,9 @@ type assignmentDocument struct {
 	Thresholds  []int           `json:"alert_thresholds"`
 	Backfill    bool            `json:"backfill"`
 	Policy      string          `json:"policy,omitempty"`
+	Models      []string        `json:"models,omitempty"`
+	Subject     string          `json:"subject,omitempty"`
+	Default     string          `json:"default,omitempty"`
 	CarryOver   *carryDocument  `json:"carry_over,omitempty"`
 	CreatedAt   string          `json:"created_at"`
 	UpdatedAt   string          `json:"updated_at"`
@@ -97,6 +100,7 @@ func (a *Assignment) document() any {
 	d := assignmentDocument{
 		ID: a.ID, Entity: a.Entity, Capability: a.Capability, Cadence: cadenceDocumentOf(a.Cadence),
 		Enforcement: a.Enforcement, Mode: a.Mode, Scope: list(a.Scope), Thresholds: list(a.Thresholds), Backfill: a.Backfill, Policy: a.Policy,
+		Models: a.Models, Subject: a.Subject, Default: a.Default,
 		CreatedAt: timestamp(a.CreatedAt), UpdatedAt: timestamp(a.UpdatedAt),
 	}
 	if !a.Unlimited {

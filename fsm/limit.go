@@ -18,7 +18,15 @@ func (t *txn) createAssignment(tn *tenant, a *Assignment, used int64) {
 			t.touch(b)
 		}
 	}
-	t.audit(actionAssignmentPut, tn.ID, a.ID, nil, a.document())
+	if r.value != nil {
+		t.seen(tn.ID, a.Entity, r.value)
+		if len(tn.pools[a.Spender().pool()]) == 1 {
+			t.changes.tree(tn.ID, a.Entity) // its calls may not have looked at this subject so far
+		}
+	}
+	if a.Default == "" { // otherwise the audit trail has the default
+		t.audit(actionAssignmentPut, tn.ID, a.ID, nil, a.document())
+	}
 }
 
 // changeAssignment replaces the terms of an assignment. Its identity, and so its periods, stay the
@@ -45,13 +53,15 @@ func (t *txn) changeAssignment(tn *tenant, old, next *Assignment) {
 			t.touch(b)
 		}
 	}
-	t.audit(actionAssignmentPut, tn.ID, next.ID, old.document(), next.document())
+	if next.Default == "" {
+		t.audit(actionAssignmentPut, tn.ID, next.ID, old.document(), next.document())
+	}
 }
 
 func (t *txn) storeAssignment(a *Assignment) *record {
 	r := t.s.addAssignment(a)
 	t.put(assignmentKey(a.Num), a)
-	t.changes.tree(a.Account, a.Entity)
+	t.changes.spender(a.Account, a.Spender())
 	t.changes.c.Terms = append(t.changes.c.Terms, a.Num)
 	return r
 }

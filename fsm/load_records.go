@@ -103,7 +103,11 @@ func (l *loader) fileRecords(p *recordPart) {
 	for _, page := range p.pages {
 		rs.append(page)
 		for r := range page.all() {
-			r.of.hang(r)
+			if r.value != nil {
+				l.s.accounts[r.account()].hangValue(r, r.value.subject)
+			} else {
+				r.of.hang(r)
+			}
 			for _, g := range r.raises() {
 				l.s.raiseEnds.expect(r, g)
 			}
@@ -202,6 +206,9 @@ func (r *recordReader) addAssignment(a *Assignment) error {
 	}
 	place.tell(a)
 	place.of = r.of
+	if a.Subject != "" {
+		place.value = &subjectValue{subject: a.Subject} // until it is filed
+	}
 	place.terms = r.termsOf(a)
 	var plain bool
 	if place.id, plain = parseAssignmentID(a.ID); !plain {

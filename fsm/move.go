@@ -30,6 +30,9 @@ func (t *txn) applyMoveEntity(c MoveEntity) *Error {
 	from, to := e.document(), *e
 	to.Parent, to.UpdatedAt = c.Parent, t.s.now
 	t.storeEntity(tn, &to)
+	if tn.defaults.typed > 0 { // other defaults may apply to what is below it
+		t.defaultsChanged(tn)
+	}
 	t.audit(actionEntityMove, tn.ID, to.ID, from, to.document())
 	return nil
 }

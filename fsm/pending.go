@@ -22,6 +22,15 @@ func (p *pending) tree(account, entity string) {
 	p.c.Tree = append(p.c.Tree, EntityID{account, entity})
 }
 
+// spender notes that a spender's assignments may have changed.
+func (p *pending) spender(account string, sp Spender) {
+	if sp.Subject == "" {
+		p.tree(account, sp.Entity)
+		return
+	}
+	p.c.Values = append(p.c.Values, SpenderID{account, sp})
+}
+
 // budget notes that b changed.
 func (p *pending) budget(b *cachedBudget) {
 	if p.budgets == nil {

@@ -61,6 +61,9 @@ func (t *txn) checkAssignments(tn *tenant, items []AssignmentPut, list string, m
 			} else {
 				t.changeAssignment(tn, ch.old, ch.next)
 			}
+			if ch.next.Subject != "" {
+				t.welcome(tn, ch.next.Spender())
+			}
 		}
 	}, nil
 }
@@ -94,8 +97,8 @@ func (p *assignmentPut) field(i int, name string) string { return item(p.list, i
 func (p *assignmentPut) validate() *Error {
 	var f faults
 	type identity struct {
-		entity string
-		meter  meter
+		of    Spender
+		meter meter
 	}
 	seen := make(map[identity]int, len(p.items))
 	for i := range p.items {
@@ -106,7 +109,13 @@ func (p *assignmentPut) validate() *Error {
 		if p.items[i].Backfill && len(a.Scope) > 0 {
 			f.add(p.field(i, "backfill"), "counts what the entity used in every scope; leave backfill or scope out")
 		}
-		id := identity{a.Entity, a.meter()}
+		if p.items[i].Backfill && len(a.Models) > 0 {
+			f.add(p.field(i, "backfill"), "counts what the entity used of every model; leave backfill or models out")
+		}
+		if a.Subject != "" {
+			p.checkSubjectOf(&f, i, a)
+		}
+		id := identity{a.Spender(), a.meter()}
 		if first, ok := seen[id]; ok {
 			f.add(item(p.list, i), "has the entity, capability, scope and cadence of %s; send each identity once", item(p.list, first))
 			continue
@@ -123,7 +132,8 @@ func (p *assignmentPut) normalize(a *Assignment) {
 	a.Mode = cmp.Or(a.Mode, Cap)
 	a.Cadence = a.Cadence.Normal()
 	a.Scope = slices.Sorted(slices.Values(a.Scope))
-	a.Raises = nil
+	a.Raises, a.Models = nil, NewModels(a.Models)
+	a.Subject = NormalSubject(a.Subject)
 	if a.Unlimited {
 		a.Limit = 0
 	}
@@ -133,6 +143,11 @@ func (p *assignmentPut) checkNames(f *faults, i int, a *Assignment) {
 	if p.tn.entities[a.Entity] == nil {
 		f.add(p.field(i, "entity"), "is %q, which is not an entity of account %q; create it first", a.Entity, p.tn.ID)
 	}
+	p.checkMeter(f, i, a)
+}
+
+func (p *assignmentPut) checkMeter(f *faults, i int, a *Assignment) {
+	f.models(p.field(i, "models"), a.Models)
 	if p.t.capability(a.Capability) == nil {
 		f.add(p.field(i, "capability"), "is %q, which is not a capability; define it with PUT /v1/capabilities", a.Capability)
 	}
@@ -207,14 +222,16 @@ func (p *assignmentPut) plan() *Error {
 	for i := range p.items {
 		next := p.items[i].Assignment
 		now := p.t.s.now
+		follows := next.Default // a list that is sent back unchanged makes no exceptions
+		next.Default = ""
 		if old := p.existing(&next); old != nil {
-			if p.items[i].Backfill && !old.Backfill {
+			// One that a default has made counts from when it was made, and cannot be made again.
+			if p.items[i].Backfill && !old.Backfill && old.ID != followerID(old.CreatedAt, old.Num) {
 				return tooLateToBackfill(old)
 			}
 			next.ID, next.Num, next.BirthFrom, next.CreatedAt, next.UpdatedAt = old.ID, old.Num, old.BirthFrom, old.CreatedAt, now
 			next.Backfill, next.Raises = old.Backfill, old.Raises
-			if old.Limit != next.Limit || old.Unlimited != next.Unlimited || old.Enforcement != next.Enforcement ||
-				old.Mode != next.Mode || !old.carriesAs(&next) || !slices.Equal(old.Thresholds, next.Thresholds) {
+			if !old.limitsAs(&next) || old.Mode != next.Mode || !old.carriesAs(&next) || old.Default != "" && follows == "" {
 				p.changes = append(p.changes, assignmentChange{old: old, next: &next})
 			}
 			continue
@@ -240,7 +257,7 @@ func (p *assignmentPut) plan() *Error {
 
 // existing returns the assignment with a's identity, or nil.
 func (p *assignmentPut) existing(a *Assignment) *Assignment {
-	for r := range p.tn.entities[a.Entity].records() {
+	for r := range p.tn.records(a.Spender()) {
 		if r.measures(a) {
 			return p.t.s.assignment(r)
 		}
@@ -254,7 +271,7 @@ func (p *assignmentPut) checkAllocated() (keep func(), err *Error) {
 	would := prospect{s: p.t.s, tn: p.tn, put: map[uint64]*Assignment{}, added: map[string][]*Assignment{}}
 	for _, ch := range p.changes {
 		would.put[ch.next.Num] = ch.next
-		if ch.old == nil {
+		if ch.old == nil && ch.next.Subject == "" {
 			would.added[ch.next.Entity] = append(would.added[ch.next.Entity], ch.next)
 		}
 	}
@@ -287,11 +304,16 @@ func (t *txn) applyDeleteAssignment(c DeleteAssignment) *Error {
 	if a.Policy != "" {
 		return conflict("assignment %q belongs to policy %q and goes with it; change the policy or what it is bound to", a.ID, a.Policy)
 	}
+	if a.Default != "" {
+		return conflict("budget %q comes from default %q; change the default, or make an exception with the same capability, cadence and models", a.ID, a.Default)
+	}
 	would := prospect{s: t.s, tn: tn, put: map[uint64]*Assignment{num: nil}}
 	if err := would.check(map[meter]bool{a.meter(): true}); err != nil {
 		return err
 	}
-	t.deleteAssignment(tn, r)
+	if !t.returnToDefault(tn, a) {
+		t.deleteAssignment(tn, r)
+	}
 	return nil
 }
 
@@ -303,6 +325,11 @@ func (t *txn) deleteAssignment(tn *tenant, r *record) {
 	t.s.removeAssignment(r)
 	t.del(assignmentKey(a.Num))
 	t.del(assignmentIDKey(tn.ID, a.ID))
-	t.changes.tree(tn.ID, a.Entity)
-	t.audit(actionAssignmentDelete, tn.ID, a.ID, a.document(), nil)
+	t.changes.spender(tn.ID, a.Spender())
+	if a.Subject != "" && tn.value(a.Spender()) == nil {
+		t.del(subjectKey(tn.ID, a.Spender()))
+	}
+	if a.Default == "" {
+		t.audit(actionAssignmentDelete, tn.ID, a.ID, a.document(), nil)
+	}
 }

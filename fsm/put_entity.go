@@ -191,6 +191,7 @@ func (t *txn) storeEntity(tn *tenant, e *Entity) {
 	tn.addEntity(e)
 	t.put(entityKey(tn.ID, e.ID), e)
 	t.changes.tree(tn.ID, e.ID)
+	t.welcome(tn, Spender{Entity: e.ID})
 }
 
 // entity returns the entity that a command names, or the rejection.

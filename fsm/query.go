@@ -108,6 +108,13 @@ func (m *Machine) ListEntities(account, after string, limit int) (items []Entity
 type AssignmentFilter struct {
 	Entity     string
 	Capability string
+	Subject    string // a value, as in Spender
+	Configured bool   // leave out what values of subjects have from defaults
+}
+
+func (f *AssignmentFilter) match(a *Assignment) bool {
+	return (f.Capability == "" || f.Capability == a.Capability) && (f.Subject == "" || f.Subject == a.Subject) &&
+		!(f.Configured && f.Subject == "" && a.Subject != "" && a.Default != "")
 }
 
 // ListAssignments lists an account's assignments by id, which is by time of creation. With an
@@ -124,7 +131,7 @@ func (m *Machine) ListAssignments(account string, f AssignmentFilter, after stri
 	prefix := accountPrefix(tableAssignmentID, account)
 	return page(m, prefix, after, limit, func(value []byte) (Assignment, bool, error) {
 		a, ok, err := m.assignmentByNum(value)
-		ok = ok && (f.Capability == "" || f.Capability == a.Capability)
+		ok = ok && f.match(&a)
 		return a, ok, err
 	})
 }
@@ -132,8 +139,12 @@ func (m *Machine) ListAssignments(account string, f AssignmentFilter, after stri
 // assignmentsOf is ListAssignments for one entity.
 func (m *Machine) assignmentsOf(account string, f AssignmentFilter, after string, limit int) (items []Assignment, next string) {
 	m.View(func(v *View) {
-		for _, a := range v.Assignments(account, f.Entity) {
-			if a.ID > after && (f.Capability == "" || f.Capability == a.Capability) {
+		tn := v.s.accounts[account]
+		if tn == nil {
+			return
+		}
+		for r := range tn.records(Spender{f.Entity, f.Subject}) {
+			if a := v.s.assignment(r); a.ID > after && f.match(a) {
 				items = append(items, *a)
 			}
 		}

@@ -16,7 +16,8 @@ type record struct {
 	num     uint64 // 0: no assignment has this place
 	id      ulid.ULID
 	of      *treeNode
-	next    *record // the next assignment of the entity, ascending by num
+	value   *subjectValue // nil: it is the entity's
+	next    *record       // the next assignment of the spender, ascending by num
 	terms   *Terms
 	limit   int64
 	created int64
@@ -39,6 +40,8 @@ type Terms struct {
 	Policy      string
 	CarryMax    int64
 	CarryDebt   bool
+	Models      Models
+	Default     string
 }
 
 // amendment is what a record needs in addition once its assignment has changed or was raised.
@@ -61,7 +64,8 @@ func (r *record) birthFrom() int64 {
 
 // measures is Assignment.measuresSame.
 func (r *record) measures(a *Assignment) bool {
-	return r.terms.Capability == a.Capability && r.terms.Cadence == a.Cadence && slices.Equal(r.terms.Scope, a.Scope) && r.terms.Policy == a.Policy
+	return r.terms.Capability == a.Capability && r.terms.Cadence == a.Cadence && slices.Equal(r.terms.Scope, a.Scope) && r.terms.Policy == a.Policy &&
+		slices.Equal(r.terms.Models, a.Models)
 }
 
 // assignment makes the assignment of a record.
@@ -71,7 +75,10 @@ func (s *state) assignment(r *record) *Assignment {
 		Capability: r.terms.Capability, Scope: r.terms.Scope, Cadence: r.terms.Cadence,
 		Limit: r.limit, Unlimited: r.terms.Unlimited, Enforcement: r.terms.Enforcement, Mode: r.terms.Mode,
 		Thresholds: r.terms.Thresholds, Backfill: r.terms.Backfill, Policy: r.terms.Policy, CarryMax: r.terms.CarryMax, CarryDebt: r.terms.CarryDebt,
-		BirthFrom: r.birthFrom(), CreatedAt: r.created, UpdatedAt: r.created,
+		BirthFrom: r.birthFrom(), CreatedAt: r.created, UpdatedAt: r.created, Models: r.terms.Models, Default: r.terms.Default,
+	}
+	if r.value != nil {
+		a.Subject = r.value.subject
 	}
 	if r.later != nil {
 		a.UpdatedAt, a.Raises = r.later.updated, r.later.raises
@@ -128,6 +135,7 @@ func parseAssignmentID(id string) (u ulid.ULID, ok bool) {
 // termsKey identifies terms that may be shared.
 type termsKey struct {
 	capability, policy  string
+	models, follows     string
 	cadence             Cadence
 	unlimited, backfill bool
 	enforcement         Enforcement
@@ -143,6 +151,7 @@ func newTermsKey(a *Assignment) (k termsKey, ok bool) {
 		return k, false
 	}
 	k = termsKey{capability: a.Capability, policy: a.Policy, cadence: a.Cadence, unlimited: a.Unlimited, backfill: a.Backfill, enforcement: a.Enforcement, mode: a.Mode, carryMax: a.CarryMax, carryDebt: a.CarryDebt}
+	k.models, k.follows = a.Models.key(), a.Default
 	for i, percent := range a.Thresholds {
 		k.thresholds[i] = uint16(percent)
 	}
@@ -157,7 +166,7 @@ func newTerms(a *Assignment) *Terms {
 	return &Terms{
 		Capability: a.Capability, Scope: a.Scope, Cadence: a.Cadence, Unlimited: a.Unlimited,
 		Enforcement: a.Enforcement, Mode: a.Mode, Thresholds: a.Thresholds, Backfill: a.Backfill, Policy: a.Policy,
-		CarryMax: a.CarryMax, CarryDebt: a.CarryDebt,
+		CarryMax: a.CarryMax, CarryDebt: a.CarryDebt, Models: a.Models, Default: a.Default,
 	}
 }
 
@@ -283,7 +292,11 @@ func (s *state) addAssignment(a *Assignment) *record {
 	r := s.records.place(a.Num)
 	s.set(r, a, of)
 	t.carved.replace(nil, a)
-	of.hang(r)
+	if a.Subject != "" {
+		t.hangValue(r, a.Subject)
+	} else {
+		of.hang(r)
+	}
 	return r
 }
 
@@ -293,6 +306,10 @@ func (s *state) removeAssignment(r *record) {
 		s.accounts[r.account()].carved.replace(s.assignment(r), nil)
 	}
 	delete(s.oddIDs, r.num)
-	r.of.unhang(r)
+	if r.value != nil {
+		s.accounts[r.account()].unhangValue(r)
+	} else {
+		r.of.unhang(r)
+	}
 	s.records.remove(r.num)
 }

@@ -21,6 +21,8 @@ import (
 //	'i' num u64                     assignment
 //	'j' account NUL assignment-id   assignment number, so that an account's list is a range
 //	'b' num u64, start i64          budget: one period of assignment num
+//	'D' account NUL default-id      default
+//	'S' account NUL entity NUL subject   value of a subject: the day after it was last seen
 //	't' token-id                    token
 //	'$' version u64                 version of the price book
 //	'%' version u64                 its map: the bare list of entries
@@ -57,6 +59,8 @@ const (
 	tableAssignment   = 'i'
 	tableAssignmentID = 'j'
 	tableBudget       = 'b'
+	tableDefault      = 'D'
+	tableSubject      = 'S'
 	tableToken        = 't'
 	tablePriceVersion = '$'
 	tablePriceMap     = '%'

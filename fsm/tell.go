@@ -3,6 +3,7 @@ package fsm
 import (
 	"math/bits"
 	"slices"
+	"strings"
 )
 
 // This file decides which alerts there are about a budget.
@@ -70,7 +71,7 @@ func (t *txn) tell(b *cachedBudget) {
 	case n.reached:
 		t.budgetAlert(r, b, EventExhausted, nil)
 	}
-	if n.exhausted != 0 {
+	if n.exhausted != 0 && (r.value == nil || strings.HasPrefix(r.value.subject, SubjectMember+":")) { // the pace of an end user is noise
 		t.budgetAlert(r, b, EventPace, func(a *BudgetAlert) { a.ExhaustedAt = n.exhausted })
 	}
 }
@@ -79,7 +80,7 @@ func (t *txn) budgetAlert(r *record, b *cachedBudget, event string, more func(*B
 	of := t.s.assignment(r)
 	about := &BudgetAlert{
 		Assignment: of.ID, Capability: of.Capability, Scope: of.Scope, Cadence: of.Cadence, Enforcement: of.Enforcement,
-		Limit: b.Limit, Used: b.Used, Start: b.Key.Start, End: b.end,
+		Limit: b.Limit, Used: b.Used, Start: b.Key.Start, End: b.end, Models: of.Models, Subject: of.Subject, Default: of.Default,
 	}
 	if more != nil {
 		more(about)

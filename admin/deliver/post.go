@@ -131,6 +131,9 @@ func (r *run) names(a *fsm.Alert) (n Names) {
 		if a.Budget == nil {
 			return
 		}
+		if name, value, ok := strings.Cut(a.Budget.Subject, ":"); ok {
+			n.Entity = fmt.Sprintf("%s %s in %s", name, value, n.Entity)
+		}
 		n.Unit = a.Budget.Capability
 		if c := v.Capability(a.Budget.Capability); c != nil {
 			n.Decimals = int(c.Decimals)

@@ -25,7 +25,11 @@ func sentence(a *client.Alert, n Names) string {
 		return grouped(*x, n.Decimals)
 	}
 	budget := func() string {
-		return fmt.Sprintf("%s of %s %s %s", amount(a.Used), amount(a.Limit), n.Unit, each(a.Cadence))
+		text := fmt.Sprintf("%s of %s %s %s", amount(a.Used), amount(a.Limit), n.Unit, each(a.Cadence))
+		if len(a.Models) > 0 {
+			text += " for " + strings.Join(a.Models, ", ")
+		}
+		return text
 	}
 	resets := ""
 	switch {

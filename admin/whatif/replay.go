@@ -3,6 +3,7 @@ package whatif
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"github.com/bursar-dev/bursar/enforcer/policy"
 	"github.com/bursar-dev/bursar/fsm"
@@ -88,7 +89,7 @@ func (r *Replay) judge(e *fsm.Event) (by group, refused bool) {
 	}
 	for _, id := range e.Chain {
 		for _, b := range r.budgets[id] {
-			if n := amountOf(e, b.Capability); n > 0 && b.applies(e.Chain) && !b.room(e.At, n) {
+			if n := b.charged(e); n > 0 && b.applies(e.Chain) && !b.room(e.At, n) {
 				return group{policy: b.policy, bound: b.Entity, capability: b.Capability}, true
 			}
 		}
@@ -130,7 +131,7 @@ func (r *Replay) use(e *fsm.Event) {
 	}
 	for _, id := range e.Chain {
 		for _, b := range r.budgets[id] {
-			if n := amountOf(e, b.Capability); n > 0 && b.applies(e.Chain) {
+			if n := b.charged(e); n > 0 && b.applies(e.Chain) {
 				b.use(e.At, n)
 			}
 		}
@@ -145,6 +146,20 @@ func (r *rate) subject(b *bound, e *fsm.Event) string {
 		return e.Chain[0]
 	}
 	return b.to
+}
+
+// charged returns what a call of the budget's entity would charge it.
+func (b *budget) charged(e *fsm.Event) int64 {
+	name, value, _ := strings.Cut(b.Subject, ":")
+	switch {
+	case name == fsm.SubjectMember && policy.Fold(e.Member) != value:
+		return 0
+	case name != fsm.SubjectMember && string(e.Subjects.Get(name)) != value:
+		return 0
+	case len(b.Models) > 0:
+		return e.Share(b.Capability, b.Models.Lists)
+	}
+	return amountOf(e, b.Capability)
 }
 
 func amountOf(e *fsm.Event, capability string) int64 {

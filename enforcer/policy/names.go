@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/bursar-dev/bursar/internal/modelname"
 )
 
 // MaxGlobs bounds the patterns of one list with a star that is not at the end, because these are
@@ -59,33 +61,11 @@ func (n *Names) Has(name string) bool {
 		return true
 	}
 	for _, g := range n.globs {
-		if matches(g, name) {
+		if modelname.Match(g, name) {
 			return true
 		}
 	}
 	return false
-}
-
-// matches reports whether a name matches a pattern whose stars stand for any text.
-func matches(pattern, name string) bool {
-	p, i := 0, 0
-	star, from := -1, 0 // the last star seen, and where it was last tried
-	for i < len(name) {
-		switch {
-		case p < len(pattern) && pattern[p] == '*':
-			star, from = p, i
-			p++
-		case p < len(pattern) && pattern[p] == name[i]:
-			p++
-			i++
-		case star >= 0:
-			from++
-			p, i = star+1, from
-		default:
-			return false
-		}
-	}
-	return strings.Trim(pattern[p:], "*") == ""
 }
 
 // Fold returns a name with ASCII letters in lower case, which is how names are compared.

@@ -223,6 +223,7 @@ func (w *encoder) refused(d *enforcer.Decision) {
 	w.stringField("type", d.Denied.EntityType)
 	w.stringField("capability", a.Capability)
 	w.scope(a.Scope)
+	w.origin(a)
 	w.cadence(a.Cadence)
 	w.intField("limit", d.Denied.Limit)
 	w.part("raised", d.Denied.Raised)
@@ -246,6 +247,7 @@ func (w *encoder) chainRow(r *enforcer.Row) {
 	}
 	w.stringField("capability", a.Capability)
 	w.scope(a.Scope)
+	w.origin(a)
 	w.cadence(a.Cadence)
 	w.stringField("enforcement", string(a.Enforcement))
 	w.limited("limit", r.Limit, a.Unlimited)
@@ -264,6 +266,25 @@ func (w *encoder) chainRow(r *enforcer.Row) {
 func (w *encoder) part(key string, amount int64) {
 	if amount != 0 {
 		w.intField(key, amount)
+	}
+}
+
+// origin writes the fields that only some budgets have.
+func (w *encoder) origin(a *fsm.Assignment) {
+	if a.Subject != "" {
+		w.stringField("subject", a.Subject)
+	}
+	if a.Default != "" {
+		w.stringField("default", a.Default)
+	}
+	if len(a.Models) > 0 {
+		w.key("models")
+		w.begin(false)
+		for _, pattern := range a.Models {
+			w.item()
+			w.string(pattern)
+		}
+		w.end(false)
 	}
 }
 

@@ -100,3 +100,6 @@ func (c RevokeKey) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error)
 	}
 	return p, nil
 }
+
+// Needs implements fsm.Versioned.
+func (c ChangeKey) Needs() fsm.Version { return fsm.VersionFor(c.Budgets...) }

@@ -74,6 +74,7 @@ type budgetDocument struct {
 	Timezone    string          `json:"timezone"`
 	Anchor      *string         `json:"anchor,omitempty"`
 	Enforcement fsm.Enforcement `json:"enforcement"`
+	Models      []string        `json:"models,omitempty"`
 }
 
 func (p *Policy) document() any {
@@ -92,7 +93,7 @@ func (p *Policy) document() any {
 		d.RateLimits = append(d.RateLimits, limitDocument(l))
 	}
 	for _, b := range p.Budgets {
-		x := budgetDocument{Capability: b.Capability, Every: b.Cadence.Every, Timezone: b.Cadence.Timezone, Anchor: timestamp(b.Cadence.Anchor), Enforcement: b.Enforcement}
+		x := budgetDocument{Capability: b.Capability, Every: b.Cadence.Every, Timezone: b.Cadence.Timezone, Anchor: timestamp(b.Cadence.Anchor), Enforcement: b.Enforcement, Models: b.Models}
 		if !b.Unlimited {
 			x.Limit = &b.Limit
 		}

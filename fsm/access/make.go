@@ -115,3 +115,6 @@ func (s Seed) assignment(now int64, n int) string {
 	copy(id[6:], sum[:])
 	return "asg_" + id.String()
 }
+
+// Needs implements fsm.Versioned.
+func (c MakeKey) Needs() fsm.Version { return fsm.VersionFor(c.Budgets...) }

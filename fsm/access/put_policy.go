@@ -29,7 +29,7 @@ func (PutPolicy) kind() kind { return kindPutPolicy }
 
 // Needs implements fsm.Versioned.
 func (c PutPolicy) Needs() fsm.Version {
-	if len(c.Policy.Fallbacks) > 0 || c.Policy.ForbidChildKeys {
+	if len(c.Policy.Fallbacks) > 0 || c.Policy.ForbidChildKeys || fsm.VersionFor(c.Policy.Budgets...) == fsm.Version3 {
 		return fsm.Version3
 	}
 	if c.Policy.AllowUnpriced || c.Policy.RefuseUnpricedTools {
@@ -120,7 +120,9 @@ func checkPolicy(p *Policy, v fsm.ModuleView) *fsm.Error {
 	for i := range p.Budgets {
 		b, field := &p.Budgets[i], fmt.Sprintf("budgets[%d]", i)
 		checkBudget(&f, field, b, v)
-		if first := slices.IndexFunc(p.Budgets, func(x fsm.Assignment) bool { return x.Capability == b.Capability && x.Cadence == b.Cadence }); first < i {
+		if first := slices.IndexFunc(p.Budgets, func(x fsm.Assignment) bool {
+			return x.Capability == b.Capability && x.Cadence == b.Cadence && slices.Equal(x.Models, b.Models)
+		}); first < i {
 			f.Add(field, "has the capability and cadence of budgets[%d]; send each once", first)
 		}
 	}
@@ -162,6 +164,7 @@ func checkBudget(f *fsm.Faults, field string, b *fsm.Assignment, v fsm.ModuleVie
 		f.Add(field, "has a scope or a mode; those are for assignments that are made by themselves")
 	}
 	f.Cadence(field+".cadence", b.Cadence)
+	f.Models(field+".models", b.Models)
 	f.Thresholds(field+".alert_thresholds", b.Thresholds)
 }
 

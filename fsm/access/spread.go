@@ -47,7 +47,9 @@ func (w *spread) set(p *Policy, entity string) {
 	}
 	present := w.v.Assignments(p.Account, entity)
 	for _, a := range present {
-		same := func(b fsm.Assignment) bool { return b.Capability == a.Capability && b.Cadence == a.Cadence }
+		same := func(b fsm.Assignment) bool {
+			return b.Capability == a.Capability && b.Cadence == a.Cadence && slices.Equal(b.Models, a.Models)
+		}
 		if a.Policy == p.ID && !slices.ContainsFunc(budgets, same) {
 			w.plan.Unassign = append(w.plan.Unassign, a.Num)
 		}
@@ -64,7 +66,7 @@ func (w *spread) set(p *Policy, entity string) {
 // equal reports whether an entity that has a needs no b.
 func equal(a, b *fsm.Assignment) bool {
 	return a.Capability == b.Capability && a.Cadence == b.Cadence && a.Limit == b.Limit && a.Unlimited == b.Unlimited &&
-		a.Enforcement == b.Enforcement && a.Mode == b.Mode && slices.Equal(a.Thresholds, b.Thresholds)
+		a.Enforcement == b.Enforcement && a.Mode == b.Mode && slices.Equal(a.Thresholds, b.Thresholds) && slices.Equal(a.Models, b.Models)
 }
 
 // clear takes all budgets of a policy from an entity.

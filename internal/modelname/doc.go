@@ -1,3 +1,2 @@
-// Package modelname knows how providers name the snapshots of a model. The ledger and reconciliation
-// both count a snapshot under the model's name.
+// Package modelname compares the names of models: with patterns, and without the date of a snapshot.
 package modelname

@@ -32,6 +32,7 @@ const (
 const (
 	streamMore = 1<<40 + iota
 	streamRaises
+	streamDefaults
 )
 
 func newDice(seed, stream uint64) *dice {

@@ -19,7 +19,7 @@
 //	careful.go    callers who do more than they have to    busy.go      a node that gets a third of its time
 //	oracle.go     what may be true                         budget.go    what callers know of a budget
 //	replicas.go   comparing nodes                          finale.go    healing, and the closing of the books
-//	raises.go     limits that are raised for a while
+//	raises.go     limits that are raised for a while    defaults.go  a limit that a default gives
 //	facts.go      what administrators have changed         stats.go    totals
 //	history.go    what happened, for whoever reads a failure
 //	dice.go       choices from the seed                    chatter.go   more log entries than callers explain

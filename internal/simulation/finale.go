@@ -100,7 +100,7 @@ func (w *World) budgetNow(entity string) (b fsm.Budget) {
 				return
 			}
 			best = v.Index()
-			for _, a := range v.Assignments(account, entity) {
+			for _, a := range assignmentsOf(v, entity) {
 				start, _ := a.Cadence.Period(time.Now().UnixMilli())
 				b = v.Budget(a, start)
 			}

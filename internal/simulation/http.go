@@ -112,8 +112,8 @@ func (a answer) problem() string {
 }
 
 func checkBody(entity string, amount int64, ttl time.Duration) string {
-	return fmt.Sprintf(`{"account":%q,"entities":[%q],"usage":{"requests":%d},"reserve_ttl_ms":%d,"explain":true}`,
-		account, entity, amount, ttl.Milliseconds())
+	return fmt.Sprintf(`{"account":%q,"entities":[%q],"usage":{"requests":%d},"reserve_ttl_ms":%d,"explain":true%s}`,
+		account, entity, amount, ttl.Milliseconds(), subjectsOf(entity))
 }
 
 func (e *event) body() string {
@@ -122,5 +122,5 @@ func (e *event) body() string {
 		reservation = fmt.Sprintf(`,"reservation":%q`, e.reservation)
 	}
 	return fmt.Sprintf(`{"events":[{"id":%q,"account":%q,"entities":[%q],"usage":{"requests":%d},"at":%q%s}]}`,
-		e.id, account, e.entity, e.amount, e.at.Format(time.RFC3339Nano), reservation)
+		e.id, account, e.entity, e.amount, e.at.Format(time.RFC3339Nano), reservation+subjectsOf(e.entity))
 }

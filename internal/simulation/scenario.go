@@ -25,6 +25,7 @@ type Scenario struct {
 	Admin                           []adminAct
 	CarryMax                        int64         // of blue
 	Raised                          string        // entity whose limit is raised now and then; empty: none
+	Default                         string        // what gives alice her limit; see defaults.go
 	Edge                            time.Duration // after the start, a minute ends
 	ClockError                      time.Duration // how far a machine's clock is from true time, at most
 
@@ -119,6 +120,9 @@ func draw(seed uint64) Scenario {
 		c.raises(newDice(seed, streamRaises))
 		c.Growing = true
 	}
+	if seed >= defaultsFrom {
+		c.defaults(newDice(seed, streamDefaults))
+	}
 	return c
 }
 
@@ -141,8 +145,8 @@ func (c *Scenario) more(d *dice) {
 }
 
 func (c Scenario) String() string {
-	return fmt.Sprintf("%d nodes, %d clients, %v, limits red %d alice %d blue %d, calls up to %d, unreserved %v, careful %v, growing %v, pace %v, faults %v every %v, admin %v, edge %v, clocks within %v, snapshots every %d, commit timeout %v, carried up to %d, raised %q",
-		c.Nodes, c.Clients, c.Duration, c.RedLimit, c.AliceLimit, c.BlueLimit, c.LargestCall, c.Unreserved, c.Careful, c.Growing, c.Pace, c.Faults, c.FaultEvery, c.Admin, c.Edge, c.ClockError, c.SnapshotThreshold, c.CommitTimeout, c.CarryMax, c.Raised)
+	return fmt.Sprintf("%d nodes, %d clients, %v, limits red %d alice %d blue %d, calls up to %d, unreserved %v, careful %v, growing %v, pace %v, faults %v every %v, admin %v, edge %v, clocks within %v, snapshots every %d, commit timeout %v, carried up to %d, raised %q, default %q",
+		c.Nodes, c.Clients, c.Duration, c.RedLimit, c.AliceLimit, c.BlueLimit, c.LargestCall, c.Unreserved, c.Careful, c.Growing, c.Pace, c.Faults, c.FaultEvery, c.Admin, c.Edge, c.ClockError, c.SnapshotThreshold, c.CommitTimeout, c.CarryMax, c.Raised, c.Default)
 }
 
 func assignment(entity string, limit int64, every fsm.Every, e fsm.Enforcement) fsm.AssignmentPut {
@@ -172,18 +176,18 @@ func cadenceOf(entity string) fsm.Every {
 func (w *World) tree() []fsm.Body {
 	return append([]fsm.Body{
 		fsm.PutAccount{ID: account},
-		fsm.PutEntityTypes{Items: []fsm.EntityType{{ID: "team"}, {ID: "user"}}},
+		fsm.PutEntityTypes{Items: []fsm.EntityType{{ID: "team"}, {ID: "user"}, {ID: aliceType}}},
 		fsm.PutEntities{Account: account, Items: []fsm.Entity{
 			{ID: "red", Type: "team"}, {ID: "blue", Type: "team"}, {ID: "erin", Type: "user"},
-			{ID: "alice", Type: "user", Parent: "red"}, {ID: "bob", Type: "user", Parent: "red"},
+			{ID: "alice", Type: aliceType, Parent: "red"}, {ID: "bob", Type: "user", Parent: "red"},
 			{ID: "carol", Type: "user", Parent: "blue"}, {ID: "dave", Type: "user", Parent: "blue"},
 		}},
 		fsm.PutAssignments{Account: account, Items: []fsm.AssignmentPut{
 			assignment(account, 10, fsm.EveryNever, fsm.Soft),
 			w.budgetOf("red", w.c.RedLimit),
-			w.budgetOf("alice", w.c.AliceLimit),
 			w.budgetOf("blue", w.c.BlueLimit),
 		}},
+		w.limitOf("alice", w.c.AliceLimit),
 		fsm.PutToken{Token: token(rootToken)},
 	}, erinsPolicy()...)
 }
@@ -191,7 +195,7 @@ func (w *World) tree() []fsm.Body {
 // rows calls f for every assignment with its present budget.
 func rows(v *fsm.View, f func(entity string, b fsm.Budget)) {
 	for _, entity := range []string{account, "red", "alice", "blue"} {
-		for _, a := range v.Assignments(account, entity) {
+		for _, a := range assignmentsOf(v, entity) {
 			start, _ := a.Cadence.Period(time.Now().UnixMilli())
 			f(entity, v.Budget(a, start))
 		}

@@ -56,7 +56,7 @@ func fixed() (all []uint64) {
 			all = append(all, k.seeds...)
 		}
 	}
-	return slices.Concat(all, from(1, base/2), from(raisesFrom, base/2))
+	return slices.Concat(all, from(1, base/2), from(raisesFrom, base/4), from(defaultsFrom, base/4))
 }
 
 func from(first uint64, n int) (all []uint64) {
@@ -73,7 +73,7 @@ func from(first uint64, n int) (all []uint64) {
 //	go test ./internal/simulation -run TestSeeds -seeds 1 -first-seed 94     one of them, again
 //	go test ./internal/simulation -run TestSeeds -seeds 100000 -first-seed 2000000000 -timeout 0    for hours
 //
-// Only seeds from raisesFrom on have every kind of scenario.
+// Only seeds from defaultsFrom on have every kind of scenario.
 func TestSeeds(t *testing.T) {
 	all := fixed()
 	if *seeds > 0 {
@@ -94,7 +94,7 @@ func TestFreshSeeds(t *testing.T) {
 	if *fresh <= 0 {
 		t.Skip("its result differs from run to run: ask for it with -fresh")
 	}
-	first := raisesFrom + rand.Uint64N(1<<50)
+	first := defaultsFrom + rand.Uint64N(1<<50)
 	again := fmt.Sprintf("go test ./internal/simulation -run TestSeeds -seeds %d -first-seed %d", *fresh, first)
 	fmt.Println("fresh seeds, to run them again:", again)
 	run := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestSeeds$", fmt.Sprint("-seeds=", *fresh), fmt.Sprint("-first-seed=", first))

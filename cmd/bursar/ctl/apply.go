@@ -47,6 +47,8 @@ func (*applyCmd) Help() string {
         - {id: team-a, type: team}
       assignments:
         - {entity: team-a, capability: usd, limit: 250.00, cadence: month, enforcement: hard}
+      defaults:
+        - {id: everybody, subject: member, budgets: [usd=20/day]}
       policies:
         - {id: careful, models: {allow: [gpt-*]}, rates: [requests=60/minute], budgets: [usd=5.00/month], bind: [team-a]}
       keys:
@@ -91,6 +93,7 @@ type accountSpec struct {
 	Timezone    string           `yaml:"timezone" json:"timezone"`
 	Entities    []entitySpec     `yaml:"entities" json:"entities"`
 	Assignments []assignmentSpec `yaml:"assignments" json:"assignments"`
+	Defaults    []defaultSpec    `yaml:"defaults" json:"-"`
 	Policies    []policySpec     `yaml:"policies" json:"-"`
 	Keys        []keySpec        `yaml:"keys" json:"-"`
 	Providers   []providerSpec   `yaml:"providers" json:"-"`
@@ -114,6 +117,8 @@ type assignmentSpec struct {
 	Enforcement     string      `yaml:"enforcement" json:"enforcement"`
 	Mode            string      `yaml:"mode" json:"mode"`
 	Scope           []string    `yaml:"scope" json:"scope"`
+	Models          []string    `yaml:"models" json:"models"`
+	Subject         string      `yaml:"subject" json:"subject"`
 	AlertThresholds []int       `yaml:"alert_thresholds" json:"alert_thresholds"`
 	Backfill        bool        `yaml:"backfill" json:"backfill"`
 	CarryOver       *carrySpec  `yaml:"carry_over" json:"carry_over"`
@@ -233,6 +238,7 @@ type applied struct {
 	Policies     int `json:"policies"`
 	Keys         int `json:"keys"`
 	Providers    int `json:"providers,omitempty"`
+	Defaults     int `json:"defaults,omitempty"`
 
 	Secrets []newSecret `json:"secrets,omitempty"` // of keys that were made
 }
@@ -254,6 +260,9 @@ func (a *applied) String() string {
 		a.EntityTypes, a.Capabilities, a.Accounts, a.Entities, a.Assignments)
 	if a.Policies+a.Keys > 0 {
 		text = fmt.Sprintf("%s, policies %d, keys %d.", strings.TrimSuffix(text, "."), a.Policies, a.Keys)
+	}
+	if a.Defaults > 0 {
+		text = fmt.Sprintf("%s, defaults %d.", strings.TrimSuffix(text, "."), a.Defaults)
 	}
 	if a.Providers > 0 {
 		text = fmt.Sprintf("%s, providers %d.", strings.TrimSuffix(text, "."), a.Providers)
@@ -317,6 +326,12 @@ func (a *accountSpec) apply(ctx context.Context, s *Conn, done *applied) error {
 		}
 		done.Assignments += len(batch)
 	}
+	for i := range a.Defaults {
+		if _, err := a.Defaults[i].put(ctx, s, a.ID); err != nil {
+			return fmt.Errorf("default %s: %w", a.Defaults[i].ID, err)
+		}
+		done.Defaults++
+	}
 	return a.access(ctx, s, done)
 }
 
@@ -369,6 +384,7 @@ func (spec *assignmentSpec) wire(ctx context.Context, s *Conn) (client.Assignmen
 	return client.Assignment{
 		Entity: spec.Entity, Capability: spec.Capability, Limit: limit, Cadence: client.Cadence(spec.Cadence), CarryOver: carry,
 		Enforcement: spec.Enforcement, Mode: spec.Mode, Scope: spec.Scope, AlertThresholds: spec.AlertThresholds, Backfill: spec.Backfill,
+		Models: spec.Models, Subject: spec.Subject,
 	}, nil
 }
 

@@ -27,8 +27,8 @@ type assignmentRow struct {
 
 var assignmentColumns = []column[assignmentRow]{
 	{title: "ASSIGNMENT", cell: func(r assignmentRow) string { return r.ID }},
-	{title: "ENTITY", cell: func(r assignmentRow) string { return r.Entity }},
-	{title: "CAPABILITY", cell: func(r assignmentRow) string { return r.Capability }},
+	{title: "ENTITY", cell: func(r assignmentRow) string { return withSubject(r.Entity, r.Subject) }},
+	{title: "CAPABILITY", cell: func(r assignmentRow) string { return withModels(r.Capability, r.Models) }},
 	{title: "LIMIT", number: true, cell: func(r assignmentRow) string { return formatLimit(r.Limit, r.capability.Decimals) }},
 	{title: "UNIT", cell: func(r assignmentRow) string { return r.capability.Unit }},
 	{title: "EVERY", cell: func(r assignmentRow) string { return describeCadence(r.Cadence) }},
@@ -37,6 +37,7 @@ var assignmentColumns = []column[assignmentRow]{
 	{title: "SCOPE", cell: func(r assignmentRow) string { return strings.Join(r.Scope, ",") }},
 	{title: "ALERTS", cell: func(r assignmentRow) string { return describeThresholds(r.AlertThresholds) }},
 	{title: "POLICY", cell: func(r assignmentRow) string { return r.Policy }},
+	{title: "DEFAULT", cell: func(r assignmentRow) string { return r.Default }},
 }
 
 // describeCadence writes a cadence on one line.
@@ -78,6 +79,8 @@ type assignmentSetCmd struct {
 	Soft            bool     `xor:"enforcement" help:"Grant past the limit and mark the overage."`
 	Mode            string   `enum:"cap,allocated" default:"cap" help:"cap: a gate of its own; allocated: carved out of the nearest ancestor's."`
 	Scope           []string `help:"Entities that must all be in a call's chain for it to apply." placeholder:"ENTITY"`
+	Models          []string `help:"Count only these models, such as claude-opus-*." placeholder:"PATTERN"`
+	Subject         string   `help:"Only for one member or value of a subject, such as member:ada@example.com." placeholder:"NAME:VALUE"`
 	AlertThresholds []int    `help:"Percentages of the limit at which to alert." placeholder:"PERCENT"`
 	Backfill        bool     `help:"Count what the present period already saw. Only when the budget is made."`
 	CarryOver       string   `help:"What is left of a period is on top of the next, up to this." placeholder:"AMOUNT"`
@@ -117,6 +120,7 @@ func (c *assignmentSetCmd) assignment(limit *int64) client.Assignment {
 		Entity: c.Entity, Capability: c.Capability, Limit: limit,
 		Cadence:     client.Cadence{Every: c.Every, Timezone: c.Timezone, Anchor: c.Anchor.orNil()},
 		Enforcement: enforcement, Mode: c.Mode, Scope: c.Scope, AlertThresholds: c.AlertThresholds, Backfill: c.Backfill,
+		Models: c.Models, Subject: c.Subject,
 	}
 }
 
@@ -129,10 +133,11 @@ type assignmentListCmd struct {
 type assignmentFilterFlags struct {
 	Entity     string `help:"Only of this entity."`
 	Capability string `help:"Only of this capability."`
+	Subject    string `help:"Only of this member or value of a subject." placeholder:"NAME:VALUE"`
 }
 
 func (f assignmentFilterFlags) filter() client.AssignmentFilter {
-	return client.AssignmentFilter{Entity: f.Entity, Capability: f.Capability}
+	return client.AssignmentFilter{Entity: f.Entity, Capability: f.Capability, Subject: f.Subject}
 }
 
 func (c *assignmentListCmd) Run(ctx context.Context, k *kong.Context) error {

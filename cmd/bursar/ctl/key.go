@@ -77,7 +77,7 @@ func (f *expiryFlags) time() (*time.Time, error) {
 
 // budgetFlags are budgets as a person writes them.
 type budgetFlags struct {
-	Budget []string `sep:"none" help:"A budget of its own, as usd=5.00/month; repeatable." placeholder:"CAPABILITY=LIMIT/PERIOD"`
+	Budget []string `sep:"none" help:"A budget of its own, as usd=5.00/month, or for some models as usd=5.00/month@claude-opus-*; repeatable." placeholder:"CAPABILITY=LIMIT/PERIOD"`
 }
 
 func (f *budgetFlags) budgets(ctx context.Context, s *Conn) (out []client.Budget, err error) {
@@ -95,7 +95,12 @@ func (f *budgetFlags) budgets(ctx context.Context, s *Conn) (out []client.Budget
 		if err != nil {
 			return nil, UsageError{fmt.Errorf("--budget %s: %w", text, err)}
 		}
-		out = append(out, client.Budget{Capability: name, Limit: limit, Cadence: client.Cadence{Every: every}})
+		every, models, listed := strings.Cut(every, "@")
+		b := client.Budget{Capability: name, Limit: limit, Cadence: client.Cadence{Every: every}}
+		if listed {
+			b.Models = strings.Split(models, ",")
+		}
+		out = append(out, b)
 	}
 	return out, nil
 }

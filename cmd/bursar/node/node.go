@@ -243,7 +243,10 @@ func (n *Node) clusterConfig() (cluster.Config, error) {
 		GossipKey:       n.C.GossipKey,
 		Logger:          n.C.Logger,
 		MetricsSink:     sink,
-		Duties:          []cluster.Duty{duty.Retention{Machine: n.Machine, Log: n.log}.Run, duty.Raises{Machine: n.Machine, Log: n.log}.Run, duty.Children{Machine: n.Machine, Log: n.log}.Run, deliverer.Run, n.catalog.Run},
+		Duties: []cluster.Duty{
+			duty.Retention{Machine: n.Machine, Log: n.log}.Run, duty.Raises{Machine: n.Machine, Log: n.log}.Run,
+			duty.Children{Machine: n.Machine, Log: n.log}.Run, duty.Defaults{Machine: n.Machine, Log: n.log}.Run, deliverer.Run, n.catalog.Run,
+		},
 	}
 	if n.C.PricesURL != nil {
 		c.Duties = append(c.Duties, priceRefresh{n.C.PricesURL, n.Machine, n.log}.Run)

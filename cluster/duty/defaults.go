@@ -1,0 +1,59 @@
+package duty
+
+import (
+	"context"
+	"log/slog"
+	"time"
+
+	"github.com/bursar-dev/bursar/fsm"
+)
+
+const (
+	defaultsPoll = 2 * time.Second // how often a leader looks for accounts whose defaults have changed
+	idlePoll     = time.Hour       // how often it looks for idle values in all accounts
+)
+
+// Defaults brings the budgets of spenders that make no calls in line with their defaults, and forgets idle
+// values of subjects. No decision waits for it: it keeps lists current and memory small.
+type Defaults struct {
+	Machine *fsm.Machine
+	Wall    func(time.Time) int64 // this machine's clock, in Unix milliseconds; nil: the system's
+	Log     *slog.Logger
+}
+
+// Run implements cluster.Config.Duties.
+func (d Defaults) Run(ctx context.Context, propose func(context.Context, fsm.Body) error) {
+	if d.Wall == nil {
+		d.Wall = time.Time.UnixMilli
+	}
+	tick := time.NewTicker(defaultsPoll)
+	defer tick.Stop()
+	var done map[string]uint64 // by account: the change up to which it is tidy
+	var began time.Time
+	for {
+		select {
+		case <-tick.C:
+		case <-ctx.Done():
+			return
+		}
+		if time.Since(began) >= idlePoll {
+			done, began = map[string]uint64{}, time.Now()
+		}
+		var changed map[string]uint64
+		d.Machine.View(func(v *fsm.View) { changed = v.DefaultsChanged() })
+		for account, index := range changed {
+			if tidy, ok := done[account]; ok && tidy == index {
+				continue
+			}
+			err := d.Machine.Tidy(account, d.Wall(time.Now()), func(b fsm.Body) error { return propose(ctx, b) })
+			switch {
+			case ctx.Err() != nil:
+				return
+			case err != nil:
+				d.Log.Warn("lists may show budgets as they were before their default changed", "account", account, "error", err)
+			default:
+				done[account] = index
+			}
+		}
+	}
+}

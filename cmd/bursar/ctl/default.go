@@ -1,0 +1,180 @@
+package ctl
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/alecthomas/kong"
+
+	"github.com/bursar-dev/bursar/client"
+)
+
+type defaultCmd struct {
+	Set    defaultSetCmd    `cmd:"" help:"Give each member, key, entity of a type or value of a subject its own budgets."`
+	List   defaultListCmd   `cmd:"" help:"List an account's defaults."`
+	Get    defaultGetCmd    `cmd:"" help:"Show a default."`
+	Delete defaultDeleteCmd `cmd:"" help:"Delete a default and the budgets that it gave. Exceptions and the ledger stay."`
+	Values defaultValuesCmd `cmd:"" help:"List the values of a default's subject with what they have used."`
+	Forget defaultForgetCmd `cmd:"" help:"Forget a value of a default's subject, with its budgets and exceptions."`
+}
+
+func defaultColumns(ctx context.Context, s *Conn) []column[client.Default] {
+	return []column[client.Default]{
+		{title: "DEFAULT", cell: func(d client.Default) string { return d.ID }},
+		{title: "EACH", cell: func(d client.Default) string { return d.Type + d.Subject }},
+		{title: "UNDER", cell: func(d client.Default) string { return d.Under }},
+		{title: "BUDGETS", cell: func(d client.Default) string {
+			return strings.Join(mapped(d.Budgets, func(b client.Budget) string {
+				return withModels(fmt.Sprintf("%s=%s/%s", b.Capability, formatLimit(b.Limit, s.decimals(ctx, b.Capability).Decimals), b.Cadence.Every), b.Models)
+			}), " ")
+		}},
+		{title: "VALUES", cell: func(d client.Default) string {
+			if d.Values == nil {
+				return ""
+			}
+			return strconv.Itoa(*d.Values) + " of " + strconv.Itoa(d.Max)
+		}},
+	}
+}
+
+// withModels adds to a budget's text the models that it is for, as --budget takes them.
+func withModels(text string, models []string) string {
+	if len(models) == 0 {
+		return text
+	}
+	return text + "@" + strings.Join(models, ",")
+}
+
+// withSubject adds to an entity the value of a subject that a budget is for.
+func withSubject(entity, subject string) string { return strings.TrimSpace(entity + " " + subject) }
+
+// defaultSpec is a default, as flags and in a file for apply.
+type defaultSpec struct {
+	ID              string   `yaml:"id" arg:"" help:"Id of the default."`
+	Type            string   `yaml:"type" xor:"each" help:"For each entity of this type; key: for each API key."`
+	Subject         string   `yaml:"subject" xor:"each" help:"For each value of this subject: member, end_user, session, or a tag's name." placeholder:"NAME"`
+	Under           string   `yaml:"under" help:"Only below this entity." placeholder:"ENTITY"`
+	Budgets         []string `yaml:"budgets" name:"budget" sep:"none" required:"" help:"A budget, as usd=20/day or usd=5/day@claude-opus-*; repeatable." placeholder:"CAPABILITY=LIMIT/PERIOD"`
+	Timezone        string   `yaml:"timezone" help:"IANA time zone that periods begin in; UTC if left out." placeholder:"ZONE"`
+	Soft            bool     `yaml:"soft" help:"Allow calls past the limits, and mark the overage."`
+	AlertThresholds []int    `yaml:"alert_thresholds" help:"Percentages of a limit at which to alert." placeholder:"PERCENT"`
+	Max             int      `yaml:"max" help:"How many values the subject may have; 100,000 if left out." placeholder:"N"`
+	IdleDays        int      `yaml:"idle_days" help:"Days without spend after which a value is forgotten; 35 if left out." placeholder:"N"`
+}
+
+func (d *defaultSpec) put(ctx context.Context, s *Conn, account string) (client.Default, error) {
+	if d.ID == "" {
+		return client.Default{}, UsageError{errors.New("a default needs an id")}
+	}
+	budgets, err := (&budgetFlags{Budget: d.Budgets}).budgets(ctx, s)
+	if err != nil {
+		return client.Default{}, err
+	}
+	for i := range budgets {
+		budgets[i].Cadence.Timezone, budgets[i].AlertThresholds = d.Timezone, d.AlertThresholds
+		if d.Soft {
+			budgets[i].Enforcement = "soft"
+		}
+	}
+	return s.PutDefault(ctx, account, client.Default{ID: d.ID, Under: d.Under, Type: d.Type, Subject: d.Subject, Budgets: budgets, Max: d.Max, IdleDays: d.IdleDays})
+}
+
+type defaultSetCmd struct {
+	Account string `arg:"" help:"Id of the account."`
+	defaultSpec
+	AdminFlags
+}
+
+// Help is shown below the flags' summary.
+func (*defaultSetCmd) Help() string {
+	return `Everybody gets $20 a day:
+
+  bursar default set acme everybody --subject member --budget usd=20/day
+
+An exception is a budget of the same capability, period and models:
+
+  bursar budget set acme acme usd 100 --every day --subject member:ada@example.com
+`
+}
+
+func (c *defaultSetCmd) Run(ctx context.Context, k *kong.Context) error {
+	return c.With(k, func(s *Conn) error { return table(s, defaultColumns(ctx, s)).one(c.put(ctx, s, c.Account)) })
+}
+
+type defaultListCmd struct {
+	Account string `arg:"" help:"Id of the account."`
+	AdminFlags
+}
+
+func (c *defaultListCmd) Run(ctx context.Context, k *kong.Context) error {
+	return c.With(k, func(s *Conn) error { return table(s, defaultColumns(ctx, s)).all(s.Defaults(ctx, c.Account)) })
+}
+
+type defaultArgs struct {
+	Account string `arg:"" help:"Id of the account."`
+	ID      string `arg:"" help:"Id of the default."`
+}
+
+type defaultGetCmd struct {
+	defaultArgs
+	AdminFlags
+}
+
+func (c *defaultGetCmd) Run(ctx context.Context, k *kong.Context) error {
+	return c.With(k, func(s *Conn) error { return table(s, defaultColumns(ctx, s)).one(s.Default(ctx, c.Account, c.ID)) })
+}
+
+type defaultDeleteCmd struct {
+	defaultArgs
+	Yes bool `short:"y" env:"-" help:"Do not ask."`
+	AdminFlags
+}
+
+func (c *defaultDeleteCmd) Run(ctx context.Context, k *kong.Context) error {
+	if err := confirm(k, c.Yes, fmt.Sprintf("Delete default %s and the budgets that it gave?", c.ID)); err != nil {
+		return err
+	}
+	return c.With(k, func(s *Conn) error { return s.DeleteDefault(ctx, c.Account, c.ID) })
+}
+
+type defaultValuesCmd struct {
+	defaultArgs
+	Prefix string `help:"Only values that begin with this." placeholder:"TEXT"`
+	AdminFlags
+}
+
+func (c *defaultValuesCmd) Run(ctx context.Context, k *kong.Context) error {
+	return c.With(k, func(s *Conn) error {
+		each := func(cell func(balanceRow) string) func(client.SubjectValue) string {
+			return func(v client.SubjectValue) string {
+				return strings.Join(mapped(v.Balances, func(b client.Balance) string { return cell(balanceRow{b, s.decimals(ctx, b.Capability)}) }), "; ")
+			}
+		}
+		return table(s, []column[client.SubjectValue]{
+			{title: "VALUE", cell: func(v client.SubjectValue) string { return v.Value }},
+			{title: "LAST SEEN", cell: func(v client.SubjectValue) string { return v.LastSeen.Format(time.DateOnly) }},
+			{title: "USED", cell: each(func(r balanceRow) string {
+				return withModels(fmt.Sprintf("%s of %s %s/%s", r.amount(r.Used), formatLimit(r.Limit, r.capability.Decimals), r.Capability, r.Cadence.Every), r.Models)
+			})},
+			{title: "BUDGET", cell: each(func(r balanceRow) string { return r.Assignment })},
+		}).all(s.SubjectValues(ctx, c.Account, c.ID, c.Prefix))
+	})
+}
+
+type defaultForgetCmd struct {
+	defaultArgs
+	Value string `arg:"" help:"The value, such as u-17."`
+	Yes   bool   `short:"y" env:"-" help:"Do not ask."`
+	AdminFlags
+}
+
+func (c *defaultForgetCmd) Run(ctx context.Context, k *kong.Context) error {
+	if err := confirm(k, c.Yes, fmt.Sprintf("Forget %q and what it has used? Its next call gets whole budgets.", c.Value)); err != nil {
+		return err
+	}
+	return c.With(k, func(s *Conn) error { return s.ForgetSubjectValue(ctx, c.Account, c.ID, c.Value) })
+}

@@ -1,0 +1,294 @@
+package enforcer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/bursar-dev/bursar/fsm"
+)
+
+func defaultOf(kind, subject string, limit int64) fsm.PutDefault {
+	return fsm.PutDefault{Default: fsm.Default{Account: simAccount, ID: kind + subject, Type: kind, Subject: subject, Budgets: []fsm.Assignment{
+		{Capability: fsm.CapRequests, Cadence: fsm.Cadence{Every: fsm.EveryNever, Timezone: "UTC"}, Limit: limit},
+	}}}
+}
+
+func endUser(value string) fsm.Subjects { return fsm.Subjects("end_user:" + value + "\n") }
+
+// checkAs reserves one request for alice, changed by edit.
+func (nd *simNode) checkAs(edit func(c *Call)) (*Decision, error) {
+	c, d := &Call{Account: []byte(simAccount), Entities: [][]byte{[]byte("alice")}, ReserveTTL: 600_000, Usage: []Usage{{Capability: []byte(fsm.CapRequests), Amount: 1}}}, new(Decision)
+	edit(c)
+	return d, nd.now().Check(context.Background(), c, d)
+}
+
+func (nd *simNode) checkUser(value string) (*Decision, error) {
+	return nd.checkAs(func(c *Call) { c.Subjects = endUser(value) })
+}
+
+func (s *sim) usedBy(sp fsm.Spender) (used []int64) {
+	s.settle()
+	s.node(1).m.View(func(v *fsm.View) {
+		for _, a := range v.BudgetsOf(simAccount, sp) {
+			start, _ := a.Cadence.Period(time.Now().UnixMilli())
+			used = append(used, v.Budget(a, start).Used)
+		}
+	})
+	return used
+}
+
+func (s *sim) entries() int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.log)
+}
+
+func TestConcurrentFirstCallsShareOneBudget(t *testing.T) {
+	inSim(t, func(t *testing.T) {
+		s := newSim(t, 3, 1)
+		defer s.close()
+		s.commit(defaultOf("", "end_user", 10))
+		s.settle()
+		var allowed [8]atomic.Int64
+		var calls sync.WaitGroup
+		for i := range 64 * len(allowed) {
+			calls.Go(func() {
+				user := i % len(allowed)
+				d, err := s.node(fsm.NodeNum(1 + i%3)).checkUser(fmt.Sprint(user))
+				switch {
+				case err != nil:
+					t.Error(err)
+				case d.Allowed:
+					allowed[user].Add(1)
+				case d.Denied.Assignment.Subject != fmt.Sprint("end_user:", user):
+					t.Errorf("user %d was refused by %+v", user, d.Denied.Assignment)
+				}
+			})
+		}
+		calls.Wait()
+		for user := range allowed {
+			if n := allowed[user].Load(); n != 10 {
+				t.Errorf("user %d got %d of 10", user, n)
+			}
+		}
+	})
+}
+
+func TestAFirstCallTakesOneEntry(t *testing.T) {
+	inSim(t, func(t *testing.T) {
+		s := newSim(t, 3, 1)
+		defer s.close()
+		s.commit(defaultOf("", "end_user", 1000))
+		s.commit(defaultOf("", fsm.SubjectMember, 1000))
+		s.commit(defaultOf("user", "", 1000))
+		s.settle()
+		for i, want := range []int{1, 0, 0} {
+			before := s.entries()
+			d, err := s.node(fsm.NodeNum(3 - i)).checkAs(func(c *Call) {
+				c.Subjects, c.Member, c.ReserveTTL, c.Explain = endUser("u"), []byte([]string{"ada@x", "Ada@X", "ADA@X"}[i]), 0, true
+			})
+			if err != nil || !d.Allowed || len(d.Chain) != 3 || s.entries()-before != want {
+				t.Fatalf("call %d: %v, %d budgets, %d entries; want 3 and %d", i, err, len(d.Chain), s.entries()-before, want)
+			}
+			s.settle()
+		}
+	})
+}
+
+// The node's state has the new limit a second before its slots have.
+func TestACutOfADefaultCountsBeforeTheSlotsShowIt(t *testing.T) {
+	inSim(t, func(t *testing.T) {
+		s := newSim(t, 3, 1)
+		defer s.close()
+		s.commit(defaultOf("user", "", 1000))
+		s.settle()
+		n := s.node(2)
+		if d, err := n.check(1, 0); err != nil || !d.Allowed {
+			t.Fatalf("%+v, %v", d, err)
+		}
+		s.commit(defaultOf("user", "", 0))
+		s.settle()
+		n.set(&n.slow, true)
+		s.commit(fsm.ApplyDefaults{Account: simAccount, Spenders: []fsm.Spender{{Entity: "alice"}}})
+		time.Sleep(100 * time.Millisecond)
+		n.set(&n.slow, false)
+		if d, err := n.check(1, 0); err != nil || d.Allowed {
+			t.Fatalf("after the cut: %+v, %v", d, err)
+		}
+	})
+}
+
+func TestAChangedDefaultAppliesToTheNextCall(t *testing.T) {
+	inSim(t, func(t *testing.T) {
+		s := newSim(t, 3, 1)
+		defer s.close()
+		for _, step := range []struct {
+			write fsm.Body
+			want  bool
+		}{
+			{defaultOf("", "end_user", 1), true}, {fsm.Tick{}, false}, {defaultOf("", "end_user", 2), true}, {fsm.Tick{}, false},
+			{fsm.DeleteDefault{Account: simAccount, ID: "end_user"}, true},
+		} {
+			s.commit(step.write)
+			s.settle()
+			if d, err := s.node(2).checkUser("u"); err != nil || d.Allowed != step.want {
+				t.Fatalf("after %+v: %+v, %v", step.write, d, err)
+			}
+		}
+	})
+}
+
+func TestANewValuePastMaxIsRefusedWithoutAnEntry(t *testing.T) {
+	inSim(t, func(t *testing.T) {
+		s := newSim(t, 3, 1)
+		defer s.close()
+		put := defaultOf("", "end_user", 1000)
+		put.Default.Max = 5
+		s.commit(put)
+		s.settle()
+		var calls sync.WaitGroup
+		var allowed, refused atomic.Int64
+		flood := func(from int) {
+			for i := range 300 {
+				calls.Go(func() {
+					d, err := s.node(fsm.NodeNum(1 + i%3)).checkAs(func(c *Call) { c.Subjects, c.ReserveTTL = endUser(fmt.Sprint(from+i)), 0 })
+					if err == nil && d.Allowed {
+						allowed.Add(1)
+					} else if err == nil && d.Code == CodeTooManySubjects {
+						refused.Add(1)
+					}
+				})
+			}
+			calls.Wait()
+			s.settle()
+		}
+		flood(0)
+		before := s.entries()
+		flood(1000)
+		if allowed.Load() != 5 || refused.Load() != 595 || s.entries() != before {
+			t.Errorf("%d allowed, %d refused, %d entries once it was full", allowed.Load(), refused.Load(), s.entries()-before)
+		}
+	})
+}
+
+func TestAnEventIsAFirstCallAlsoWithoutALeader(t *testing.T) {
+	inSim(t, func(t *testing.T) {
+		s := newSim(t, 3, 1)
+		defer s.close()
+		s.commit(defaultOf("", "end_user", 10))
+		s.settle()
+		for _, leader := range []fsm.NodeNum{1, 0} {
+			s.elect(leader)
+			user, now := fmt.Sprint("u", leader), time.Now().UnixMilli()
+			if _, err := s.node(2).checkUser("unknown" + user); leader == 0 && !errors.Is(err, ErrUnavailable) {
+				t.Errorf("a first check without a leader: %v", err)
+			}
+			items := []IngestItem{{Event: &fsm.Event{
+				Account: simAccount, ID: user, Entities: []string{"alice"}, Subjects: endUser(user), At: now, ReceivedAt: now,
+				Usage: []fsm.Quantity{{Capability: fsm.CapRequests, Amount: 4}},
+			}}}
+			if err := s.node(2).e.Ingest(context.Background(), items, false); err != nil || items[0].Code != "" {
+				t.Fatal(err, items[0].Code)
+			}
+			s.elect(1)
+			time.Sleep(3 * time.Second)
+			if used := s.usedBy(fsm.Spender{Entity: simAccount, Subject: "end_user:" + user}); len(used) != 1 || used[0] != 4 {
+				t.Errorf("with leader %d: used %v, want 4", leader, used)
+			}
+		}
+	})
+}
+
+// A value that may soon be forgotten announces its call, so it is not forgotten under a reservation.
+func TestACallKeepsAnIdleValue(t *testing.T) {
+	inSim(t, func(t *testing.T) {
+		s := newSim(t, 1, 1)
+		defer s.close()
+		put := defaultOf("", "end_user", 1000)
+		put.Default.IdleDays = 1
+		s.commit(put)
+		s.settle()
+		n, sp := s.node(1), fsm.Spender{Entity: simAccount, Subject: "end_user:u"}
+		if _, err := n.checkAs(func(c *Call) { c.Subjects, c.ReserveTTL = endUser("u"), 0 }); err != nil {
+			t.Fatal(err)
+		}
+		var idleFrom int64
+		n.m.View(func(v *fsm.View) { idleFrom = v.Value(simAccount, sp).IdleFrom })
+		n.kill()
+		time.Sleep(time.Until(time.UnixMilli(idleFrom).Add(24*time.Hour - time.Minute)))
+		n.start()
+		n.awaitReady()
+		if d, err := n.checkUser("u"); err != nil || !d.Allowed {
+			t.Fatalf("%+v, %v", d, err)
+		}
+		time.Sleep(2 * time.Minute)
+		s.commit(fsm.ForgetValues{Account: simAccount, Spenders: []fsm.Spender{sp}})
+		s.settle()
+		n.m.View(func(v *fsm.View) {
+			if !v.Value(simAccount, sp).Known {
+				t.Error("the value was forgotten while it held a reservation")
+			}
+		})
+	})
+}
+
+func TestABudgetForSomeModelsHoldsAndChargesOnlyThose(t *testing.T) {
+	inSim(t, func(t *testing.T) {
+		s := newSim(t, 1, 1)
+		defer s.close()
+		opus := budgetOf("alice", fsm.CapTokens, fsm.EveryNever)
+		opus.Assignment.Models, opus.Assignment.Limit = fsm.Models{"opus-*"}, 1000
+		s.commit(fsm.PutAssignments{Account: simAccount, Items: []fsm.AssignmentPut{opus}})
+		s.settle()
+		n := s.node(1)
+		out := func(n int64) []Usage { return []Usage{{Capability: []byte(fsm.CapOutputTokens), Amount: n}} }
+		held := func() int64 { return n.e.Reserved(fsm.BudgetKey{Assignment: 1, Start: s.budget(1).Key.Start}) }
+		var last *Decision
+		for _, step := range []struct {
+			name string
+			edit func(c *Call)
+			more int64
+		}{
+			{"the model", func(c *Call) { c.Model = []byte("vendor/Opus-5") }, 100},
+			{"an alternative", func(c *Call) { c.Alternatives = []CallPart{{Model: []byte("opus-5")}, {Model: []byte("opus-6")}} }, 100},
+			{"a part", func(c *Call) { c.Parts = []CallPart{{Model: []byte("opus-5"), Usage: out(7)}} }, 7},
+			{"a deployment", func(c *Call) { c.Conditions.PriceAs = [][]byte{[]byte("azure/opus-5")} }, 100},
+			{"another model", func(*Call) {}, 0},
+		} {
+			before := held()
+			d, err := n.checkAs(func(c *Call) { c.Model, c.Usage = []byte("haiku"), out(100); step.edit(c) })
+			if last = d; err != nil || !d.Allowed || held()-before != step.more {
+				t.Fatalf("%s: %v, %s, holds %d; want %d", step.name, err, d.Code, held()-before, step.more)
+			}
+		}
+		id, _ := n.e.ParseReservation(last.Reservation[:last.ReservationN])
+		for _, step := range []struct {
+			req  ExtendRequest
+			more int64
+		}{
+			{ExtendRequest{Add: []fsm.Quantity{{Capability: fsm.CapOutputTokens, Amount: 10}}}, 0},
+			{ExtendRequest{As: &CallPart{Model: []byte("opus-5")}}, 110},
+			{ExtendRequest{Add: []fsm.Quantity{{Capability: fsm.CapOutputTokens, Amount: 10}}}, 10},
+		} {
+			before := held()
+			if reply, err := n.e.Extend(context.Background(), id, &step.req); err != nil || reply.Refusal != nil || held()-before != step.more {
+				t.Fatalf("%+v: %+v, %v, holds %d more; want %d", step.req, reply, err, held()-before, step.more)
+			}
+		}
+		now, tokens := time.Now().UnixMilli(), func(n int64) []fsm.Quantity { return []fsm.Quantity{{Capability: fsm.CapOutputTokens, Amount: n}} }
+		ev := &fsm.Event{
+			Account: simAccount, ID: "evt", Entities: []string{"alice"}, Model: "haiku", Usage: tokens(50), At: now, ReceivedAt: now,
+			Billing: &fsm.Billing{Parts: []fsm.CallPart{{Model: "opus-5", Usage: tokens(9)}}},
+		}
+		mustDo(t, ev.JoinParts())
+		mustDo(t, n.e.Ingest(context.Background(), []IngestItem{{Event: ev}}, true))
+		if used := s.usedBy(fsm.Spender{Entity: "alice"}); used[0] != 9 {
+			t.Errorf("used %v, want the 9 tokens of the part", used)
+		}
+	})
+}

@@ -1,0 +1,99 @@
+package enforcer
+
+import (
+	"slices"
+
+	"github.com/bursar-dev/bursar/enforcer/policy"
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/price"
+)
+
+// A budget for some models counts only what a call uses of them. A check holds what the most expensive of
+// the listed models that may serve it would use, and the listed parts on top. It allocates nothing.
+
+// share returns what the call or the event charges a budget for some models. listed is false if it has
+// none of them. Errors: ErrUnavailable, *RequestError.
+func (sc *scratch) share(e *Enforcer, it *planItem) (amount int64, listed bool, err error) {
+	at := e.now()
+	if sc.event != nil {
+		at = sc.event.At
+	}
+	prices, err := e.pricesAt(at)
+	if err != nil {
+		return 0, false, err
+	}
+	models := it.terms.Models
+	if sc.event != nil {
+		amount = sc.event.Share(it.terms.Capability, func(model string, c *fsm.Conditions) bool {
+			return models.Lists(model, c) || sc.lists(prices.book, models, []byte(model))
+		})
+		return amount, amount > 0, nil
+	}
+	c := sc.call
+	if c.growth != nil {
+		c = &c.growth.grown
+	}
+	for n := 0; n <= c.others(); n++ {
+		p := c.candidate(n)
+		if !sc.lists(prices.book, models, p.Model) && !slices.ContainsFunc(p.Conditions.PriceAs, func(name []byte) bool { return models.Has(view(name)) }) {
+			continue
+		}
+		uses, ok, err := e.partUses(prices.book, &p, it)
+		if err != nil {
+			return 0, false, err
+		}
+		if listed = listed || ok; n > len(c.Alternatives) {
+			amount = satAdd(amount, uses)
+		} else {
+			amount = max(amount, uses)
+		}
+	}
+	if g := sc.call.growth; g != nil {
+		amount = max(0, amount-g.holdsOf(it.meter.num))
+	}
+	return min(amount, fsm.MaxAmount), listed, nil
+}
+
+// lists reports whether a model is listed under any of the names that policies know it by.
+func (sc *scratch) lists(book *price.Book, models fsm.Models, name []byte) bool {
+	if models.Has(view(name)) {
+		return true
+	}
+	sc.name = policy.FoldInto(sc.name[:0], name)
+	known, provider := book.Known(view(sc.name))
+	if provider == "" || len(name) == 0 {
+		return slices.ContainsFunc(known, models.Has)
+	}
+	sc.name = append(append(append(sc.name[:0], provider...), '/'), name...)
+	return slices.ContainsFunc(known, models.Has) || models.Has(view(sc.name))
+}
+
+// partUses returns how much of a budget's capability a part uses. ok is false if it names none of it.
+func (e *Enforcer) partUses(book *price.Book, p *CallPart, it *planItem) (amount int64, ok bool, err error) {
+	for i := range p.Usage {
+		switch u := &p.Usage[i]; {
+		case string(u.Capability) == it.terms.Capability:
+			return u.Amount, true, nil
+		case it.unit == unitTokens && (string(u.Capability) == fsm.CapInputTokens || string(u.Capability) == fsm.CapOutputTokens):
+			amount, ok = satAdd(amount, u.Amount), true
+		}
+	}
+	if it.unit != unitUSD {
+		return amount, ok, nil
+	}
+	cost, err := e.partCost(book, p, false)
+	if err != nil {
+		return 0, false, errCost()
+	}
+	return cost.Nano, cost.Model != "", nil
+}
+
+// holdsOf returns what a growing reservation holds of an assignment.
+func (g *growth) holdsOf(num uint64) (sum int64) {
+	for _, h := range g.rec.Holds {
+		if h.Budget.Assignment == num {
+			sum += h.Amount
+		}
+	}
+	return sum
+}

@@ -1,0 +1,139 @@
+package enforcer
+
+import (
+	"fmt"
+	"slices"
+	"sync/atomic"
+
+	"github.com/bursar-dev/bursar/enforcer/policy"
+	"github.com/bursar-dev/bursar/fsm"
+)
+
+// A value of a subject is a level of its own beside the entity at which it has budgets.
+
+// pool caches the levels of one subject's values at one entity. It outlives the entity's compiled level.
+type pool struct {
+	name   string
+	values atomic.Pointer[lookup[level]] // by Spender.Subject; replaced when it is full or old
+	count  atomic.Int64
+	begun  atomic.Int64 // Unix milliseconds
+}
+
+const (
+	// maxCachedValues bounds a pool. A value that is not cached costs its call one look at the replica.
+	maxCachedValues = 1 << 17
+	// poolLife is after how many milliseconds a pool of more than smallPool values begins anew, so that idle
+	// values take no memory here.
+	poolLife  = 10 * 60 * 1000
+	smallPool = 1 << 10
+)
+
+func (p *pool) reset(now int64) {
+	p.values.Store(newLookup[level]())
+	p.count.Store(0)
+	p.begun.Store(now)
+}
+
+func poolKey(entity, name string) string { return entity + "\x00" + name }
+
+// poolsOf returns the pools of an entity as of a view.
+func (e *Enforcer) poolsOf(v *fsm.View, ap *accountPlans, entity string) (pools []*pool) {
+	for _, name := range v.SubjectNames(ap.id, entity) {
+		pools = append(pools, ap.pools.put(poolKey(entity, name), func(p *pool) {
+			p.name = name
+			p.reset(e.now())
+		}))
+	}
+	return pools
+}
+
+// forgetValue makes the next call compile a value's level again. See forget.
+func (c *catalog) forgetValue(id fsm.SpenderID) {
+	ap := c.plansOf(id.Account)
+	if ap == nil {
+		return
+	}
+	if p := ap.pools.get([]byte(poolKey(id.Entity, id.SubjectName()))); p != nil {
+		if l := p.values.Load().get([]byte(id.Subject)); l != nil {
+			l.forget()
+		}
+	}
+}
+
+// agePools empties large pools from time to time.
+func (c *catalog) agePools(now int64) {
+	for ref := range c.accounts.all {
+		if ap := ref.now.Load(); ap != nil {
+			for p := range ap.pools.all {
+				if p.count.Load() > smallPool && now-p.begun.Load() > poolLife {
+					p.reset(now)
+				}
+			}
+		}
+	}
+}
+
+// addSpenders adds the levels of the call's subjects, and notes what the call has to wait for.
+func (sc *scratch) addSpenders(e *Enforcer, ap *accountPlans, subjects fsm.Subjects, member []byte, now int64) {
+	for i, at := range sc.path {
+		if !at.defaulted || len(sc.named) > 1 && slices.IndexFunc(sc.path, func(o *compiled) bool { return o.id == at.id }) < i {
+			continue
+		}
+		if sc.ready = max(sc.ready, at.ready); at.ready == behind {
+			sc.behind = append(sc.behind, fsm.Spender{Entity: at.id})
+		}
+		for _, p := range at.pools {
+			var subject []byte
+			if p.name != fsm.SubjectMember {
+				subject = subjects.Pair(p.name)
+			} else if len(member) > 0 {
+				sc.name = policy.FoldInto(append(sc.name[:0], fsm.SubjectMember+":"...), member)
+				subject = sc.name
+			}
+			if len(subject) > 0 {
+				sc.addValue(e, ap, at, p, subject, now)
+			}
+		}
+	}
+}
+
+func (sc *scratch) addValue(e *Enforcer, ap *accountPlans, under *compiled, p *pool, subject []byte, now int64) {
+	var at *compiled
+	if l := p.values.Load().get(subject); l != nil {
+		at = l.now.Load()
+	}
+	if at == nil || at.idleFrom <= now {
+		if at = sc.compileValue(e, ap, under, p, fsm.Spender{Entity: under.id, Subject: string(subject)}, now); at == nil {
+			return
+		}
+	}
+	sc.values, sc.ready = append(sc.values, at), max(sc.ready, at.ready)
+}
+
+// compileValue compiles the level of a value, unless the value is behind or has no place. Neither is
+// cached: both can end without an entry that names the value.
+func (sc *scratch) compileValue(e *Enforcer, ap *accountPlans, under *compiled, p *pool, sp fsm.Spender, now int64) (at *compiled) {
+	e.m.View(func(v *fsm.View) {
+		value := v.Value(ap.id, sp)
+		switch {
+		case !value.Known && value.Max > 0 && sc.trial && !value.Full() && (p.name != fsm.SubjectMember || len(sc.member(nil)) == 0):
+			return // a question must not use up a place
+		case value.Full():
+			sc.full = fmt.Sprintf("%q has %d values of subject %s, the most that its default allows; raise the default's max, or lower its idle_days", under.id, value.Values, p.name)
+			return
+		case value.IdleFrom <= now || v.Behind(ap.id, sp):
+			sc.ready, sc.behind = behind, append(sc.behind, sp)
+			return
+		}
+		at = e.compileItems(v, ap, sp)
+		at.id, at.kind, at.parent, at.idleFrom = under.id, under.kind, under.parent, value.IdleFrom
+		if p.count.Add(1) > maxCachedValues {
+			p.reset(now)
+		}
+		// Stored under the view, so the forgetValue that follows a later change cannot come first.
+		l := p.values.Load().put(sp.Subject, nil)
+		l.forget()
+		at = l.set(at)
+	})
+	return at
+}

@@ -1,0 +1,263 @@
+package fsm
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+)
+
+// Default gives budgets to each entity of a type below Under, or to each value of a subject in calls that
+// pass through Under. It is never changed in place. follow.go says how they get them.
+type Default struct {
+	Account   string       `msgpack:"account"`
+	ID        string       `msgpack:"id"`
+	Under     string       `msgpack:"under"`
+	Type      string       `msgpack:"type,omitempty"`
+	Subject   string       `msgpack:"subject,omitempty"`   // its name; exactly one of Type and Subject is set
+	Budgets   []Assignment `msgpack:"budgets"`             // without entity and id
+	Max       int          `msgpack:"max,omitempty"`       // values of the subject
+	IdleDays  int          `msgpack:"idle_days,omitempty"` // after which a value is forgotten
+	CreatedAt int64        `msgpack:"created_at"`
+	UpdatedAt int64        `msgpack:"updated_at"`
+}
+
+// Limits of defaults, and what they have unless they say otherwise.
+const (
+	MaxDefaults       = 1_000 // of one account
+	MaxDefaultBudgets = 16
+	MaxValues         = 10_000_000
+	MaxIdleDays       = 3_650
+	DefaultMaxValues  = 100_000
+	DefaultIdleDays   = 35
+)
+
+// PutDefault creates or replaces a default.
+type PutDefault struct {
+	Default Default `msgpack:"d"`
+}
+
+// DeleteDefault deletes a default, and with it the budgets that it gave.
+type DeleteDefault struct {
+	Account string `msgpack:"a"`
+	ID      string `msgpack:"i"`
+}
+
+func (PutDefault) kind() kind    { return kindPutDefault }
+func (DeleteDefault) kind() kind { return kindDeleteDefault }
+
+// Needs implements Versioned.
+func (PutDefault) Needs() Version { return Version3 }
+
+// Needs implements Versioned.
+func (DeleteDefault) Needs() Version { return Version3 }
+
+// defaults are the defaults of one account.
+type defaults struct {
+	byID    map[string]*Default
+	under   map[string][]*Default // by entity, ascending by id
+	typed   int                   // how many have a Type
+	changed uint64                // index of the last entry that may have left spenders behind; not replicated
+}
+
+func (ds *defaults) add(d *Default) {
+	if ds.byID == nil {
+		ds.byID, ds.under = map[string]*Default{}, map[string][]*Default{}
+	}
+	ds.byID[d.ID] = d
+	at, _ := slices.BinarySearchFunc(ds.under[d.Under], d.ID, func(d *Default, id string) int { return cmp.Compare(d.ID, id) })
+	ds.under[d.Under] = slices.Insert(ds.under[d.Under], at, d)
+	if d.Type != "" {
+		ds.typed++
+	}
+}
+
+func (ds *defaults) remove(d *Default) {
+	delete(ds.byID, d.ID)
+	if ds.under[d.Under] = slices.DeleteFunc(ds.under[d.Under], func(o *Default) bool { return o == d }); len(ds.under[d.Under]) == 0 {
+		delete(ds.under, d.Under)
+	}
+	if d.Type != "" {
+		ds.typed--
+	}
+}
+
+func (t *txn) applyPutDefault(c PutDefault) *Error {
+	d := &c.Default
+	tn, err := t.account(d.Account)
+	if err != nil {
+		return err
+	}
+	d.normalize()
+	if err := cmp.Or(t.checkDefault(tn, d), tn.defaults.admit(d)); err != nil {
+		return err
+	}
+	var from any
+	d.CreatedAt, d.UpdatedAt = t.s.now, t.s.now
+	if old := tn.defaults.byID[d.ID]; old != nil {
+		if old.equal(d) {
+			return nil
+		}
+		from, d.CreatedAt = old.document(), old.CreatedAt
+		tn.defaults.remove(old)
+	}
+	tn.defaults.add(d)
+	t.put(defaultKey(tn.ID, d.ID), d)
+	t.defaultsChanged(tn)
+	t.audit(actionDefaultPut, tn.ID, d.ID, from, d.document())
+	return nil
+}
+
+func (t *txn) applyDeleteDefault(c DeleteDefault) *Error {
+	tn, err := t.account(c.Account)
+	if err != nil {
+		return err
+	}
+	d := tn.defaults.byID[c.ID]
+	if d == nil {
+		return notFound("account %q has no default %q", c.Account, c.ID)
+	}
+	tn.defaults.remove(d)
+	t.del(defaultKey(tn.ID, d.ID))
+	t.defaultsChanged(tn)
+	t.audit(actionDefaultDelete, tn.ID, d.ID, d.document(), nil)
+	return nil
+}
+
+// defaultsChanged makes every node look at the account's spenders again before it decides their calls.
+func (t *txn) defaultsChanged(tn *tenant) {
+	tn.defaults.changed = t.index
+	t.changes.account(tn.ID)
+}
+
+func (d *Default) normalize() {
+	d.Under = cmp.Or(d.Under, d.Account)
+	if d.Subject != "" {
+		d.Max, d.IdleDays = cmp.Or(d.Max, DefaultMaxValues), cmp.Or(d.IdleDays, DefaultIdleDays)
+	}
+	for i, b := range d.Budgets {
+		if b.Unlimited {
+			b.Limit = 0
+		}
+		d.Budgets[i] = Assignment{
+			Capability: b.Capability, Cadence: b.Cadence.Normal(), Models: NewModels(b.Models), Limit: b.Limit, Unlimited: b.Unlimited,
+			Enforcement: cmp.Or(b.Enforcement, Hard), Mode: Cap, Thresholds: b.Thresholds,
+		}
+	}
+}
+
+func (d *Default) equal(o *Default) bool {
+	return d.Under == o.Under && d.Type == o.Type && d.Subject == o.Subject && d.Max == o.Max && d.IdleDays == o.IdleDays &&
+		slices.EqualFunc(d.Budgets, o.Budgets, func(a, b Assignment) bool { return a.measuresSame(&b) && a.limitsAs(&b) })
+}
+
+func (t *txn) checkDefault(tn *tenant, d *Default) *Error {
+	var f faults
+	f.id("id", d.ID)
+	switch under := tn.entities[d.Under]; {
+	case under == nil:
+		f.add("under", "is %q, which is not an entity of account %q; create it first, or leave it out for the whole account", d.Under, tn.ID)
+	case t.isKey(under.Type) && (d.Type != "" || tn.isChildKey(under)):
+		f.add("under", "is %q, an API key; name the entity that the key belongs to", d.Under)
+	}
+	switch {
+	case (d.Type == "") == (d.Subject == ""):
+		f.add("type", "or subject is required, and only one of them: an entity type or key, or a subject such as member or end_user")
+	case d.Subject != "":
+		if err := CheckSubjectName(d.Subject); err != nil {
+			f.add("subject", "%v", err)
+		}
+		if d.Max < 1 || d.Max > MaxValues {
+			f.add("max", "is %d; use 1 to %d", d.Max, MaxValues)
+		}
+		if d.IdleDays < 1 || d.IdleDays > MaxIdleDays {
+			f.add("idle_days", "is %d; use 1 to %d", d.IdleDays, MaxIdleDays)
+		}
+	case d.Type != TypeKey && t.s.types[d.Type] == nil:
+		f.add("type", "is %q, which is not an entity type; define it with PUT /v1/entity-types, or use key", d.Type)
+	case d.Max != 0:
+		f.add("max", "goes with a subject, not with a type; leave it out")
+	case d.IdleDays != 0:
+		f.add("idle_days", "goes with a subject, not with a type; leave it out")
+	}
+	if len(d.Budgets) == 0 || len(d.Budgets) > MaxDefaultBudgets {
+		f.add("budgets", "has %d items; list 1 to %d", len(d.Budgets), MaxDefaultBudgets)
+		return f.err()
+	}
+	p := assignmentPut{t: t, tn: tn, list: "budgets"}
+	for i := range d.Budgets {
+		b := &d.Budgets[i]
+		p.checkMeter(&f, i, b)
+		p.checkNumbers(&f, i, b)
+		if first := slices.IndexFunc(d.Budgets, func(o Assignment) bool { return o.measuresSame(b) }); first < i {
+			f.add(item("budgets", i), "has the capability, cadence and models of budgets[%d]; send each once", first)
+		}
+	}
+	return f.err()
+}
+
+// admit refuses a default that is one too many, or that leaves it open which of two limits applies.
+func (ds *defaults) admit(d *Default) *Error {
+	if ds.byID[d.ID] == nil && len(ds.byID) >= MaxDefaults {
+		return conflict("account %q has %d defaults, the most that it can have; delete one first", d.Account, MaxDefaults)
+	}
+	for _, other := range ds.under[d.Under] {
+		if other.ID == d.ID || other.Type != d.Type || other.Subject != d.Subject {
+			continue
+		}
+		for i := range d.Budgets {
+			if slices.ContainsFunc(other.Budgets, func(o Assignment) bool { return o.measuresSame(&d.Budgets[i]) }) {
+				return conflict("default %q already gives each %s under %q a budget with the capability, cadence and models of budgets[%d]; change that default instead",
+					other.ID, d.Type+d.Subject, d.Under, i)
+			}
+		}
+	}
+	return nil
+}
+
+// Default returns a default of an account, or nil.
+func (v *View) Default(account, id string) *Default {
+	if tn := v.s.accounts[account]; tn != nil {
+		return tn.defaults.byID[id]
+	}
+	return nil
+}
+
+// Defaults returns the defaults of an account, ascending by id.
+func (v *View) Defaults(account string) []*Default {
+	tn := v.s.accounts[account]
+	if tn == nil {
+		return nil
+	}
+	return slices.SortedFunc(maps.Values(tn.defaults.byID), func(a, b *Default) int { return cmp.Compare(a.ID, b.ID) })
+}
+
+type defaultDocument struct {
+	ID       string                  `json:"id"`
+	Under    string                  `json:"under"`
+	Type     string                  `json:"type,omitempty"`
+	Subject  string                  `json:"subject,omitempty"`
+	Budgets  []defaultBudgetDocument `json:"budgets"`
+	Max      int                     `json:"max,omitempty"`
+	IdleDays int                     `json:"idle_days,omitempty"`
+}
+
+type defaultBudgetDocument struct {
+	Capability  string          `json:"capability"`
+	Limit       *int64          `json:"limit"`
+	Cadence     cadenceDocument `json:"cadence"`
+	Models      []string        `json:"models,omitempty"`
+	Enforcement Enforcement     `json:"enforcement"`
+	Thresholds  []int           `json:"alert_thresholds"`
+}
+
+func (d *Default) document() any {
+	doc := defaultDocument{ID: d.ID, Under: d.Under, Type: d.Type, Subject: d.Subject, Max: d.Max, IdleDays: d.IdleDays}
+	for _, b := range d.Budgets {
+		x := defaultBudgetDocument{Capability: b.Capability, Cadence: cadenceDocumentOf(b.Cadence), Models: b.Models, Enforcement: b.Enforcement, Thresholds: list(b.Thresholds)}
+		if !b.Unlimited {
+			x.Limit = &b.Limit
+		}
+		doc.Budgets = append(doc.Budgets, x)
+	}
+	return doc
+}

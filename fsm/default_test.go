@@ -1,0 +1,288 @@
+package fsm
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"pgregory.net/rapid"
+)
+
+func requestsPer(every Every, limit int64) []Assignment {
+	return []Assignment{{Capability: CapRequests, Cadence: Cadence{Every: every, Timezone: "UTC"}, Limit: limit}}
+}
+
+func eachUser(id, under string, limit int64) PutDefault {
+	return PutDefault{Default{Account: "acme", ID: id, Under: under, Type: "user", Budgets: requestsPer(EveryDay, limit)}}
+}
+
+func eachEndUser(every Every, most, idleDays int) PutDefault {
+	return PutDefault{Default{Account: "acme", ID: "users", Subject: "end_user", Max: most, IdleDays: idleDays, Budgets: requestsPer(every, 100)}}
+}
+
+func endUser(value string) Spender { return Spender{"acme", "end_user:" + value} }
+
+func called(spenders ...Spender) ApplyDefaults {
+	return ApplyDefaults{Account: "acme", Spenders: spenders, Called: true}
+}
+
+func (r *rig) tidy() {
+	r.t.Helper()
+	if err := r.m.Tidy("acme", r.now, func(b Body) error { r.must(b); return nil }); err != nil {
+		r.t.Fatal(err)
+	}
+}
+
+// has returns the assignments that a spender has, whatever the defaults say.
+func (r *rig) has(sp Spender) (all []*Assignment) {
+	r.m.View(func(v *View) {
+		v.EachAssignment("acme", sp, func(num uint64, _ *Terms) { all = append(all, v.AssignmentByNum(num)) })
+	})
+	return all
+}
+
+// shows checks a spender's budgets, written as "used/limit default".
+func (r *rig) shows(sp Spender, want string) {
+	r.t.Helper()
+	var got []string
+	for _, a := range r.has(sp) {
+		b := r.budget(r.period(a))
+		got = append(got, strings.TrimSpace(fmt.Sprintf("%d/%d %s", b.Used, b.Limit, a.Default)))
+	}
+	if strings.Join(got, ", ") != want {
+		r.t.Errorf("%v has %q, want %q", sp, got, want)
+	}
+}
+
+func (r *rig) spend(sp Spender, amount int64) {
+	r.must(settle(1, r.event(fmt.Sprint("evt-", r.index), r.period(r.has(sp)[0]), amount, 0, 0)))
+}
+
+func TestAnEntityHasItsOwnBudgetOrThatOfTheNearestDefault(t *testing.T) {
+	r := newRig(t)
+	alice, bob := Spender{Entity: "alice"}, Spender{Entity: "bob"}
+	r.must(PutEntityTypes{Items: []EntityType{{ID: "team"}}})
+	r.must(PutEntities{Account: "acme", Items: []Entity{{ID: "eng", Type: "team"}}})
+	r.must(eachUser("all", "", 20))
+	r.must(eachUser("eng", "eng", 50))
+	r.tidy()
+	r.shows(alice, "0/20 all")
+	r.shows(Spender{Entity: "eng"}, "")
+
+	r.must(PutEntities{Account: "acme", Items: []Entity{{ID: "bob", Type: "user", Parent: "eng"}}})
+	r.shows(bob, "0/50 eng") // in the entry that made the entity
+
+	r.spend(alice, 7)
+	r.must(eachUser("all", "", 30))
+	r.tidy()
+	r.shows(alice, "7/30 all")
+	r.must(MoveEntity{Account: "acme", ID: "alice", Parent: "eng"})
+	r.shows(alice, "7/50 eng")
+
+	id := r.has(alice)[0].ID
+	r.refused(CodeConflict, DeleteAssignment{Account: "acme", ID: id})
+	r.must(PutAssignments{Account: "acme", Items: []AssignmentPut{{Assignment: *r.has(alice)[0]}}})
+	r.shows(alice, "7/50 eng") // a list that is sent back makes no exception
+	r.assign(50, per(EveryDay))
+	r.must(eachUser("eng", "eng", 60))
+	r.tidy()
+	r.reopen()
+	r.shows(alice, "7/50")
+	r.must(DeleteAssignment{Account: "acme", ID: id})
+	r.shows(alice, "7/60 eng")
+
+	r.must(DeleteDefault{Account: "acme", ID: "eng"})
+	r.tidy()
+	r.shows(alice, "7/30 all")
+	r.must(DeleteDefault{Account: "acme", ID: "all"})
+	r.tidy()
+	r.reopen()
+	r.shows(alice, "")
+}
+
+func TestNothingIsCarvedFromADefault(t *testing.T) {
+	r := newRig(t)
+	r.must(PutEntityTypes{Items: []EntityType{{ID: "agent"}}})
+	r.must(eachUser("all", "", 20))
+	r.must(PutEntities{Account: "acme", Items: []Entity{{ID: "bot", Type: "agent", Parent: "alice"}}})
+	r.tidy()
+	part := requestsPer(EveryDay, 5)[0]
+	part.ID, part.Entity, part.Mode = "asg_bot", "bot", Allocated
+	put := PutAssignments{Account: "acme", Items: []AssignmentPut{{Assignment: part}}}
+	r.refused(CodeConflict, put)
+	own := r.assign(20, per(EveryDay))
+	r.must(put)
+	r.refused(CodeConflict, DeleteAssignment{Account: "acme", ID: own.ID})
+}
+
+func TestBadDefaultsNameTheField(t *testing.T) {
+	r := newRig(t)
+	for field, edit := range map[string]func(d *Default){
+		"under":                 func(d *Default) { d.Under = "nobody" },
+		"type":                  func(d *Default) { d.Type = "user" },
+		"subject":               func(d *Default) { d.Subject = "End User" },
+		"max":                   func(d *Default) { d.Max = -1 },
+		"idle_days":             func(d *Default) { d.IdleDays = MaxIdleDays + 1 },
+		"budgets":               func(d *Default) { d.Budgets = nil },
+		"budgets[1]":            func(d *Default) { d.Budgets = append(d.Budgets, d.Budgets[0]) },
+		"budgets[0].models":     func(d *Default) { d.Budgets[0].Models = Models{"gpt-4o, o3"} },
+		"budgets[0].capability": func(d *Default) { d.Budgets[0].Capability = "euros" },
+	} {
+		put := eachEndUser(EveryDay, 0, 0)
+		edit(&put.Default)
+		if err := r.refused(CodeInvalid, put); len(err.Fields) != 1 || err.Fields[0].Field != field {
+			t.Errorf("%s: %+v", field, err.Fields)
+		}
+	}
+	r.must(eachUser("a", "", 1))
+	r.refused(CodeConflict, eachUser("b", "", 2))
+}
+
+func TestValuesEndAtMaxAndIdleOnesMakeRoom(t *testing.T) {
+	r := newRig(t)
+	r.must(eachEndUser(EveryDay, 2, 3))
+	audits := r.m.s.auditSeq
+	r.must(called(endUser("a"), endUser("b"), endUser("c"), endUser("a")))
+	r.shows(endUser("a"), "0/100 users")
+	r.shows(endUser("c"), "")
+	if r.m.s.auditSeq != audits {
+		t.Error("first calls fill the audit trail")
+	}
+	r.now += 2 * msPerDay
+	r.spend(endUser("a"), 1)
+	r.reopen()
+
+	var idleFrom int64
+	r.m.View(func(v *View) { idleFrom = v.Value("acme", endUser("b")).IdleFrom })
+	r.now = idleFrom + msPerDay - 1
+	r.must(ForgetValues{Account: "acme", Spenders: []Spender{endUser("b")}})
+	r.shows(endUser("b"), "0/100 users") // a node may have decided a call just before idleFrom
+	r.now++
+	r.tidy()
+	r.must(called(endUser("c")))
+	r.reopen()
+	r.shows(endUser("a"), "0/100 users")
+	r.shows(endUser("b"), "")
+	r.shows(endUser("c"), "0/100 users")
+	if values, next, err := r.m.ListValues("acme", endUser(""), "", 1); err != nil || len(values) != 1 || next != "end_user:a" {
+		t.Errorf("first page: %v %q %v", values, next, err)
+	}
+	if values, next, err := r.m.ListValues("acme", endUser(""), "end_user:a", 1); err != nil || len(values) != 1 || values[0] != endUser("c") || next != "" {
+		t.Errorf("second page: %v %q %v", values, next, err)
+	}
+}
+
+func TestAValueIsKeptWhileItsSpendOrItsExceptionCounts(t *testing.T) {
+	r := newRig(t)
+	r.must(eachEndUser(EveryNever, 0, 1))
+	r.must(called(endUser("spent"), endUser("idle")))
+	r.spend(endUser("spent"), 1)
+	exception := requestsPer(EveryNever, 500)[0]
+	exception.ID, exception.Entity, exception.Subject = "asg_vip", "acme", "end_user:vip"
+	r.must(PutAssignments{Account: "acme", Items: []AssignmentPut{{Assignment: exception}}})
+	r.now += 400 * msPerDay
+	r.must(Tick{})
+	r.reopen()
+	r.tidy()
+	r.shows(endUser("spent"), "1/100 users")
+	r.shows(endUser("vip"), "0/500")
+	r.shows(endUser("idle"), "")
+	r.shows(Spender{Entity: "acme"}, "")
+	r.must(ForgetValues{Account: "acme", Spenders: []Spender{endUser("spent")}, Force: true})
+	r.shows(endUser("spent"), "")
+}
+
+func TestACorrectionGivesABudgetForSomeModelsItsShare(t *testing.T) {
+	r := newRig(t)
+	opus := r.assign(1000, func(a *Assignment) { a.Capability, a.Models = CapUSD, Models{"Claude-Opus-*"} })
+	e := r.event("evt", r.period(opus), 30, 0, 0)
+	e.Model, e.Usage = "claude-haiku-5", []Quantity{{CapUSD, 100}}
+	e.Billing = &Billing{Parts: []CallPart{{Model: "claude-haiku-5", Usage: []Quantity{{CapUSD, 70}}}, {Model: "claude-opus-5", Usage: []Quantity{{CapUSD, 30}}}}}
+	r.must(settle(1, e))
+	for i, step := range []struct {
+		c    Correction
+		used int64
+	}{
+		{Correction{Kind: KindAdjust, Usage: []Quantity{{CapUSD, 50}}}, 30}, // the first part bears it
+		{Correction{Kind: KindAdjust, Usage: []Quantity{{CapUSD, 20}}}, 20},
+		{Correction{Kind: KindVoid}, 0},
+	} {
+		step.c.ID, step.c.Event = fmt.Sprint("c", i), "evt"
+		r.must(Correct{Account: "acme", Items: []Correction{step.c}})
+		if used := r.budget(r.period(opus)).Used; used != step.used {
+			t.Errorf("after correction %d: used %d, want %d", i, used, step.used)
+		}
+	}
+}
+
+func TestModelsAreListedUnderTheirUsualNames(t *testing.T) {
+	m := NewModels([]string{"GPT-4o", "claude-opus-*"})
+	for name, want := range map[string]bool{
+		"gpt-4o": true, "GPT-4O": true, "openai/gpt-4o": true, "gpt-4o-2024-08-06": true, "azure/eu/gpt-4o-2024-08-06": true,
+		"claude-opus-5": true, "gpt-4o-mini": false, "claude-sonnet-5": false, "": false,
+	} {
+		if m.Has(name) != want {
+			t.Errorf("%q: %v", name, !want)
+		}
+	}
+}
+
+// Whatever is written in whatever order: after Tidy nobody is behind, and a replica that restarts after
+// every entry agrees with one that applies all at once.
+func TestReplicasAgreeOnDefaults(t *testing.T) {
+	notShort(t)
+	rapid.Check(t, func(rt *rapid.T) {
+		r := newRig(t)
+		defer r.m.Close()
+		entities := []string{"acme", "alice", "bob", "carol"}
+		entity := rapid.SampledFrom(entities)
+		spender := rapid.Custom(func(rt *rapid.T) Spender {
+			return Spender{entity.Draw(rt, "entity"), rapid.SampledFrom([]string{"", "end_user:a", "end_user:b", "member:m"}).Draw(rt, "subject")}
+		})
+		for range rapid.IntRange(1, 25).Draw(rt, "steps") {
+			sp, id, limit := spender.Draw(rt, "spender"), rapid.SampledFrom([]string{"x", "y"}).Draw(rt, "id"), rapid.Int64Range(0, 99).Draw(rt, "limit")
+			budgets := requestsPer(rapid.SampledFrom([]Every{EveryDay, EveryNever}).Draw(rt, "every"), limit)
+			switch has := r.has(sp); rapid.IntRange(0, 9).Draw(rt, "act") {
+			case 0, 1:
+				d := Default{Account: "acme", ID: id, Under: sp.Entity, Type: "user", Budgets: budgets}
+				if sp.Subject != "" {
+					d.Type, d.Subject, d.IdleDays = "", sp.SubjectName(), 1
+				}
+				r.apply(PutDefault{d})
+			case 2:
+				r.apply(DeleteDefault{Account: "acme", ID: id})
+			case 3:
+				r.apply(PutEntities{Account: "acme", Items: []Entity{{ID: sp.Entity, Type: "user"}}}, MoveEntity{Account: "acme", ID: sp.Entity, Parent: entity.Draw(rt, "to")})
+			case 4, 5:
+				r.must(called(sp))
+			case 6:
+				budgets[0].ID, budgets[0].Entity, budgets[0].Subject = fmt.Sprint("asg_", r.index), sp.Entity, sp.Subject
+				r.apply(PutAssignments{Account: "acme", Items: []AssignmentPut{{Assignment: budgets[0]}}})
+			case 7:
+				if len(has) > 0 {
+					r.apply(DeleteAssignment{Account: "acme", ID: has[0].ID})
+				}
+			case 8:
+				if len(has) > 0 {
+					r.spend(sp, limit)
+				}
+			default:
+				r.now += limit * hourMS
+				r.must(ForgetValues{Account: "acme", Spenders: []Spender{sp}})
+				r.reopen()
+			}
+		}
+		r.tidy()
+		before := r.index
+		if r.tidy(); r.index != before {
+			rt.Fatal("spenders are behind after Tidy")
+		}
+		other := emptyRig(t, vfs.NewMem())
+		defer other.m.Close()
+		if _, err := other.m.Apply(r.log); err != nil || other.m.s.sum != r.m.s.sum {
+			rt.Fatalf("checksums %x and %x, %v", other.m.s.sum, r.m.s.sum, err)
+		}
+		other.reopen()
+	})
+}

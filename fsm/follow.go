@@ -1,0 +1,279 @@
+package fsm
+
+import (
+	"encoding/binary"
+	"iter"
+	"slices"
+	"strings"
+
+	"github.com/oklog/ulid/v2"
+
+	"github.com/bursar-dev/bursar/internal/modelname"
+)
+
+// What a default gives a spender is an ordinary assignment that follows the default. So leases, raises,
+// alerts and the ledger know nothing of defaults.
+//
+// A default may cover millions of spenders, and no entry may take long. So writing one changes no
+// assignment. A spender whose assignments differ from what the defaults say is behind, until an
+// ApplyDefaults names it.
+//
+//	INV5  No node decides a call of a spender that is behind in its replica.
+//
+// The node proposes ApplyDefaults and decides afterwards. The log orders the proposals of all nodes, and
+// only the first one changes anything. So concurrent first calls share one budget, and a change applies to
+// everybody as soon as its write is answered.
+
+// Spender has budgets of its own: an entity, or one value of a subject at an entity.
+type Spender struct {
+	Entity  string `msgpack:"e"`
+	Subject string `msgpack:"s,omitempty"` // name, colon and value; empty: the entity itself
+}
+
+// SubjectName returns the name in a spender's Subject.
+func (sp Spender) SubjectName() string {
+	name, _, _ := strings.Cut(sp.Subject, ":")
+	return name
+}
+
+// NormalSubject returns a value of a subject as a Spender has it: a member is known in lower case.
+func NormalSubject(subject string) string {
+	if strings.HasPrefix(subject, SubjectMember+":") {
+		return modelname.Fold(subject)
+	}
+	return subject
+}
+
+// MaxSpenders bounds the spenders of one command, which then takes a few milliseconds.
+const MaxSpenders = 256
+
+// ApplyDefaults makes, changes and deletes the assignments of spenders as the defaults say. It may be
+// repeated, and passes over a spender that cannot have any.
+type ApplyDefaults struct {
+	Account  string    `msgpack:"a"`
+	Spenders []Spender `msgpack:"s"`
+	Called   bool      `msgpack:"c,omitempty"` // they are making calls: a new value is admitted, and a known one is no longer idle
+}
+
+func (ApplyDefaults) kind() kind { return kindApplyDefaults }
+
+// Needs implements Versioned.
+func (ApplyDefaults) Needs() Version { return Version3 }
+
+func (t *txn) applyApplyDefaults(c ApplyDefaults) *Error {
+	tn, err := t.spendersOf(c.Account, c.Spenders)
+	if err != nil {
+		return err
+	}
+	for _, sp := range c.Spenders {
+		if sp.Subject != "" && tn.value(sp) == nil && !(c.Called && tn.admits(sp)) {
+			continue
+		}
+		t.follow(tn, sp)
+		if v := tn.value(sp); v != nil && c.Called {
+			t.seen(tn.ID, sp.Entity, v)
+		}
+		t.changes.spender(tn.ID, sp)
+	}
+	return nil
+}
+
+func (t *txn) spendersOf(account string, spenders []Spender) (*tenant, *Error) {
+	if len(spenders) > MaxSpenders {
+		return nil, invalid("spenders", "has %d items; list at most %d", len(spenders), MaxSpenders)
+	}
+	return t.account(account)
+}
+
+// due is a budget that a default gives a spender.
+type due struct {
+	from *Default
+	*Assignment
+}
+
+// dues returns what the defaults give a spender. Of several with one meter, the nearest counts.
+func (tn *tenant) dues(sp Spender) (all []due) {
+	m := tn.entities[sp.Entity]
+	add := func(under, kind, subject string) {
+		for _, d := range tn.defaults.under[under] {
+			for i := 0; i < len(d.Budgets) && d.Type == kind && d.Subject == subject; i++ {
+				if b := &d.Budgets[i]; !slices.ContainsFunc(all, func(x due) bool { return x.measuresSame(b) }) {
+					all = append(all, due{d, b})
+				}
+			}
+		}
+	}
+	switch {
+	case sp.Subject != "":
+		add(sp.Entity, "", sp.SubjectName())
+	case m != nil && tn.defaults.typed > 0 && !tn.isChildKey(m):
+		for up := m; up.Parent != ""; up = tn.entities[up.Parent] {
+			add(up.Parent, m.Type, "")
+		}
+	}
+	return all
+}
+
+// isChildKey reports whether an entity is a key that another key has made. It spends from that one's
+// budgets.
+func (tn *tenant) isChildKey(m *treeNode) bool {
+	return m.Type == TypeKey && m.Parent != "" && tn.entities[m.Parent].Type == TypeKey
+}
+
+// records yields a spender's assignments, ascending by number.
+func (tn *tenant) records(sp Spender) iter.Seq[*record] {
+	return func(yield func(*record) bool) {
+		var r *record
+		if sp.Subject != "" {
+			if v := tn.value(sp); v != nil {
+				r = v.first
+			}
+		} else if m := tn.entities[sp.Entity]; m != nil {
+			r = m.first
+		}
+		for ; r != nil && yield(r); r = r.next {
+		}
+	}
+}
+
+// step is one difference between a spender's assignments and its dues.
+type step struct {
+	r  *record // nil: to is to be made
+	to due     // zero: r is to be deleted
+}
+
+// steps returns what a spender is behind by.
+func (tn *tenant) steps(sp Spender) (steps []step) {
+	dues := tn.dues(sp)
+	for r := range tn.records(sp) {
+		i := slices.IndexFunc(dues, func(x due) bool { return r.measures(x.Assignment) })
+		switch {
+		case r.terms.Default == "":
+		case i < 0:
+			steps = append(steps, step{r: r})
+		case !r.follows(dues[i]):
+			steps = append(steps, step{r, dues[i]})
+		}
+		if i >= 0 {
+			dues = slices.Delete(dues, i, i+1)
+		}
+	}
+	for _, x := range dues {
+		steps = append(steps, step{to: x})
+	}
+	return steps
+}
+
+// follows reports whether r has the terms of a due with its meter.
+func (r *record) follows(x due) bool {
+	t := r.terms
+	return t.Default == x.from.ID && x.limitsAs(&Assignment{Limit: r.limit, Unlimited: t.Unlimited, Enforcement: t.Enforcement, Thresholds: t.Thresholds})
+}
+
+// assignment returns the due as an assignment of a spender, in place of old unless that is nil.
+func (x due) assignment(sp Spender, old *Assignment, now int64) *Assignment {
+	a := *x.Assignment
+	a.Account, a.Entity, a.Subject, a.Default = x.from.Account, sp.Entity, sp.Subject, x.from.ID
+	a.BirthFrom, a.CreatedAt, a.UpdatedAt = now, now, now
+	if old != nil {
+		a.ID, a.Num, a.BirthFrom, a.CreatedAt, a.Backfill, a.Raises = old.ID, old.Num, old.BirthFrom, old.CreatedAt, old.Backfill, old.Raises
+	}
+	return &a
+}
+
+// follow brings a spender's assignments in line with the defaults.
+func (t *txn) follow(tn *tenant, sp Spender) {
+	var gone []*record
+	for _, s := range tn.steps(sp) {
+		switch {
+		case s.r == nil:
+			a := s.to.assignment(sp, nil, t.s.now)
+			a.ID = followerID(t.s.now, t.s.nextAssignment)
+			t.createAssignment(tn, a, 0)
+		case s.to.from == nil:
+			gone = append(gone, s.r) // last, so that a value keeps its place
+		default:
+			old := t.s.assignment(s.r)
+			t.changeAssignment(tn, old, s.to.assignment(sp, old, t.s.now))
+		}
+	}
+	for _, r := range gone {
+		t.deleteAssignment(tn, r)
+	}
+}
+
+// followerID returns the id of an assignment that no request has named.
+func followerID(now int64, num uint64) string {
+	var u ulid.ULID
+	_ = u.SetTime(uint64(now)) // maxCommandTime keeps it in range
+	binary.BigEndian.PutUint64(u[8:], num)
+	return assignmentIDPrefix + u.String()
+}
+
+// newcomer is a spender that the entry under way has made or changed.
+type newcomer struct {
+	tn *tenant
+	Spender
+}
+
+// welcome has a spender follow the defaults when the command is through, so that it is not behind from the
+// start.
+func (t *txn) welcome(tn *tenant, sp Spender) {
+	if tn.defaults.typed > 0 || sp.Subject != "" {
+		t.newcomers = append(t.newcomers, newcomer{tn, sp})
+	}
+}
+
+func (t *txn) welcomeAll() {
+	for i, n := range t.newcomers {
+		if i >= MaxBulk {
+			n.tn.defaults.changed = t.index
+		} else if n.Subject == "" || n.tn.value(n.Spender) != nil {
+			t.follow(n.tn, n.Spender)
+		}
+	}
+}
+
+// returnToDefault lets an assignment follow the default that it replaces, with what it has used. It
+// reports whether there is one.
+func (t *txn) returnToDefault(tn *tenant, a *Assignment) bool {
+	for _, x := range tn.dues(a.Spender()) {
+		if x.measuresSame(a) {
+			tn.forgetGiven()
+			t.changeAssignment(tn, a, x.assignment(a.Spender(), a, t.s.now))
+			t.audit(actionAssignmentDelete, tn.ID, a.ID, a.document(), nil)
+			return true
+		}
+	}
+	return false
+}
+
+// Behind reports whether a spender's assignments differ from what the defaults say.
+func (v *View) Behind(account string, sp Spender) bool {
+	tn := v.s.accounts[account]
+	return tn != nil && len(tn.steps(sp)) > 0
+}
+
+// BudgetsOf returns a spender's assignments as its next call would meet them. Those that are still to be
+// made have no ID and no Num.
+func (v *View) BudgetsOf(account string, sp Spender) (all []*Assignment) {
+	tn := v.s.accounts[account]
+	if tn == nil {
+		return nil
+	}
+	steps := tn.steps(sp)
+	for r := range tn.records(sp) {
+		a := v.s.assignment(r)
+		if i := slices.IndexFunc(steps, func(s step) bool { return s.r == r }); i < 0 {
+			all = append(all, a)
+		} else if steps[i].to.from != nil {
+			all = append(all, steps[i].to.assignment(sp, a, v.s.now))
+		}
+	}
+	for _, s := range steps {
+		if s.r == nil {
+			all = append(all, s.to.assignment(sp, nil, v.s.now))
+		}
+	}
+	return all
+}

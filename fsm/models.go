@@ -1,0 +1,106 @@
+package fsm
+
+import (
+	"slices"
+	"strings"
+	"unicode"
+
+	"github.com/bursar-dev/bursar/internal/modelname"
+)
+
+// Limits of the models of one budget.
+const (
+	MaxModels            = 32
+	MaxModelPatternBytes = 256
+)
+
+// Models are the names and patterns of the models that a budget counts: in lower case, sorted, without
+// repeats. Empty: every call.
+type Models []string
+
+// NewModels returns a list in the form of Models.
+func NewModels(list []string) (m Models) {
+	for _, pattern := range list {
+		m = append(m, modelname.Fold(pattern))
+	}
+	slices.Sort(m)
+	return slices.Compact(m)
+}
+
+// Has reports whether a model is listed. As with a policy's blocked models, neither a provider's prefix
+// nor a snapshot's date gets a call around the budget.
+func (m Models) Has(name string) bool {
+	bare := withoutProvider(name)
+	return name != "" && (m.match(name) || m.match(bare) || m.match(modelname.Undated(name)) || m.match(modelname.Undated(bare)))
+}
+
+func (m Models) match(name string) bool {
+	for _, pattern := range m {
+		if modelname.Match(pattern, name) {
+			return true
+		}
+	}
+	return false
+}
+
+func withoutProvider(name string) string { return name[strings.LastIndexByte(name, '/')+1:] }
+
+// key returns m as a text that can be compared.
+func (m Models) key() string { return strings.Join(m, "\x00") }
+
+// Models checks the models of a budget.
+func (f *Faults) Models(field string, m Models) { f.f.models(field, m) }
+
+func (f *faults) models(field string, m Models) {
+	if len(m) > MaxModels {
+		f.add(field, "has %d items; list at most %d, or use patterns such as claude-opus-*", len(m), MaxModels)
+		return
+	}
+	for _, pattern := range m {
+		switch {
+		case pattern == "" || len(pattern) > MaxModelPatternBytes:
+			f.add(field, "has a name of %d bytes; use 1 to %d", len(pattern), MaxModelPatternBytes)
+		case strings.ContainsAny(pattern, "?,^$|\\") || strings.ContainsFunc(pattern, func(r rune) bool { return unicode.IsSpace(r) || !unicode.IsPrint(r) }):
+			f.add(field, "has %q; write one model name in each item, without spaces, and * for any text, such as claude-opus-*", pattern)
+		}
+	}
+}
+
+// Share returns how much of a capability an event has used of the models for which listed says so. The
+// usage that belongs to no part counts under the event's own model.
+func (e *Event) Share(capability string, listed func(model string, c *Conditions) bool) (sum int64) {
+	own, rest := e.whole(), amountOf(e.Usage, capability)
+	for _, p := range e.Parts() {
+		amount := amountOf(p.Usage, capability)
+		if rest -= amount; listed(p.Model, &p.Conditions) {
+			sum = satAdd(sum, amount)
+		}
+	}
+	if listed(own.Model, &own.Conditions) {
+		sum = satAdd(sum, rest)
+	}
+	return sum
+}
+
+// Lists reports whether a model is listed under its own name or under one by which it is priced.
+func (m Models) Lists(model string, c *Conditions) bool {
+	return m.Has(model) || m.Has(c.Served) || slices.ContainsFunc(c.PriceAs, m.Has)
+}
+
+// VersionFor returns the lowest cluster version that can hold budgets.
+func VersionFor(budgets ...Assignment) Version {
+	for i := range budgets {
+		if b := &budgets[i]; len(b.Models) > 0 || b.Subject != "" || b.Default != "" {
+			return Version3
+		}
+	}
+	return Version1
+}
+
+// Needs implements Versioned.
+func (c PutAssignments) Needs() (v Version) {
+	for i := range c.Items {
+		v = max(v, VersionFor(c.Items[i].Assignment))
+	}
+	return v
+}

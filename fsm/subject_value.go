@@ -1,0 +1,237 @@
+package fsm
+
+import (
+	"slices"
+	"strings"
+)
+
+// A value of a subject exists while it has assignments. One that is idle is forgotten.
+//
+// The hazard: a node may hold a reservation on its birth slice without any entry. If the value were
+// forgotten then, its next call would find a whole new budget. So a value counts as behind for the last
+// day before it may be forgotten. A call in that day goes through the log, which keeps the value.
+
+// subjectValue is one value of a subject at an entity.
+type subjectValue struct {
+	subject string  // name, colon and value
+	first   *record // its assignments, ascending by number
+	day     uint32  // of its last charge or announced call, counted from 1970
+}
+
+// poolKey names the values of one subject at one entity.
+type poolKey struct{ entity, name string }
+
+// pools has the values of an account's subjects, by their Spender.Subject.
+type pools map[poolKey]map[string]*subjectValue
+
+const msPerDay = 24 * hourMS
+
+func (sp Spender) pool() poolKey { return poolKey{sp.Entity, sp.SubjectName()} }
+
+// value returns a subject's value, or nil.
+func (tn *tenant) value(sp Spender) *subjectValue { return tn.pools[sp.pool()][sp.Subject] }
+
+// hangValue adds an assignment to its subject's value, which it makes if need be.
+func (tn *tenant) hangValue(r *record, subject string) {
+	sp := Spender{r.of.ID, subject}
+	if r.value = tn.value(sp); r.value == nil {
+		r.value = &subjectValue{subject: subject}
+		if tn.pools[sp.pool()] == nil {
+			tn.pools[sp.pool()] = map[string]*subjectValue{}
+			tn.poolNames[sp.Entity] = append(tn.poolNames[sp.Entity], sp.SubjectName())
+		}
+		tn.pools[sp.pool()][subject] = r.value
+	}
+	at := &r.value.first
+	for *at != nil {
+		at = &(*at).next
+	}
+	*at = r
+}
+
+// unhangValue takes an assignment from its subject's value, which goes with its last one.
+func (tn *tenant) unhangValue(r *record) {
+	at := &r.value.first
+	for *at != r {
+		at = &(*at).next
+	}
+	if *at = r.next; r.value.first != nil {
+		return
+	}
+	k := Spender{r.of.ID, r.value.subject}.pool()
+	if delete(tn.pools[k], r.value.subject); len(tn.pools[k]) > 0 {
+		return
+	}
+	delete(tn.pools, k)
+	if tn.poolNames[k.entity] = slices.DeleteFunc(tn.poolNames[k.entity], func(name string) bool { return name == k.name }); len(tn.poolNames[k.entity]) == 0 {
+		delete(tn.poolNames, k.entity)
+	}
+}
+
+// bounds returns how many values a pool may have, and for how many days they may be idle. Of several
+// defaults the lowest maximum counts, and the longest time. Both are 0 if there is no default.
+func (tn *tenant) bounds(k poolKey) (most, idleDays int) {
+	for _, d := range tn.defaults.under[k.entity] {
+		if d.Subject == k.name {
+			if most == 0 || d.Max < most {
+				most = d.Max
+			}
+			idleDays = max(idleDays, d.IdleDays)
+		}
+	}
+	return most, idleDays
+}
+
+// admits reports whether a new value gets budgets from a default.
+func (tn *tenant) admits(sp Spender) bool {
+	most, _ := tn.bounds(sp.pool())
+	return len(tn.pools[sp.pool()]) < most && len(sp.Subject) <= MaxSubjectNameBytes+1+MaxSubjectValueBytes
+}
+
+// seen notes that a value is in use. It writes once a day, and reads nothing, so events may call it.
+func (t *txn) seen(account, entity string, v *subjectValue) {
+	if today := uint32(t.s.now/msPerDay) + 1; v.day != today {
+		v.day = today
+		t.put(subjectKey(account, Spender{entity, v.subject}), today)
+	}
+}
+
+// idleFrom returns the time from which a value counts as behind. It may be forgotten a day later.
+func (tn *tenant) idleFrom(sp Spender, v *subjectValue) int64 {
+	_, days := tn.bounds(sp.pool())
+	if days == 0 {
+		return Forever
+	}
+	return (int64(v.day)-1+int64(days))*msPerDay + idleGrace
+}
+
+// idleGrace keeps a value that was seen just before midnight from being idle at once, also by a clock that
+// is ahead of the log's.
+const idleGrace = hourMS
+
+// forgettable reports whether a value has been idle for long enough, has nothing of its own, and has spent
+// nothing in a period that goes on.
+func (tn *tenant) forgettable(sp Spender, now int64) bool {
+	v := tn.value(sp)
+	if v == nil || now < satAdd(tn.idleFrom(sp, v), msPerDay) {
+		return false
+	}
+	for r := v.first; r != nil; r = r.next {
+		if r.terms.Default == "" || len(r.raises()) > 0 {
+			return false
+		}
+		for b := r.budgets; b != nil; b = b.next {
+			if b.Used > 0 && b.end > now-budgetKeep {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// ForgetValues deletes values of subjects with their assignments. Ledger lines stay.
+type ForgetValues struct {
+	Account  string    `msgpack:"a"`
+	Spenders []Spender `msgpack:"s"`
+	Force    bool      `msgpack:"f,omitempty"` // a person wants it; otherwise only idle values go
+}
+
+func (ForgetValues) kind() kind { return kindForgetValues }
+
+// Needs implements Versioned.
+func (ForgetValues) Needs() Version { return Version3 }
+
+func (t *txn) applyForgetValues(c ForgetValues) *Error {
+	tn, err := t.spendersOf(c.Account, c.Spenders)
+	if err != nil {
+		return err
+	}
+	for _, sp := range c.Spenders {
+		v := tn.value(sp)
+		if v == nil || !c.Force && !tn.forgettable(sp, t.s.now) {
+			continue
+		}
+		for v.first != nil {
+			t.deleteAssignment(tn, v.first)
+		}
+		if c.Force {
+			t.audit(actionSubjectDelete, tn.ID, sp.Entity, map[string]string{"subject": sp.Subject}, nil)
+		}
+	}
+	return nil
+}
+
+// checkSubjectOf checks the subject of an assignment that a request makes.
+func (p *assignmentPut) checkSubjectOf(f *faults, i int, a *Assignment) {
+	name, value, _ := strings.Cut(a.Subject, ":")
+	for _, err := range []error{CheckSubjectName(name), CheckSubjectValue([]byte(value))} {
+		if err != nil {
+			f.add(p.field(i, "subject"), "%v, as in end_user:u-17", err)
+			return
+		}
+	}
+	if len(a.Scope) > 0 || a.Mode != Cap || a.Policy != "" || p.items[i].Backfill {
+		f.add(p.field(i, "subject"), "does not go with scope, backfill or mode allocated; leave those out")
+	}
+	if m := p.tn.entities[a.Entity]; m != nil && p.tn.isChildKey(m) {
+		f.add(p.field(i, "entity"), "is a child key, which cannot have budgets for subjects; name its parent")
+	}
+}
+
+// SubjectNames returns the subjects whose values have budgets at an entity, or get them, ascending.
+func (v *View) SubjectNames(account, entity string) (names []string) {
+	tn := v.s.accounts[account]
+	if tn == nil {
+		return nil
+	}
+	names = slices.Clone(tn.poolNames[entity])
+	for _, d := range tn.defaults.under[entity] {
+		if d.Subject != "" {
+			names = append(names, d.Subject)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// Value is what the state knows of a subject's value at an entity.
+type Value struct {
+	Known    bool  // it has assignments
+	SeenAt   int64 // start of the day, in UTC, of its last charge or first call
+	IdleFrom int64 // from this time on it counts as behind
+	Values   int   // how many its subject has there
+	Max      int   // how many it may have; 0: no default gives them budgets
+}
+
+// Full reports whether the value is new, and there is no place for it.
+func (v Value) Full() bool { return !v.Known && v.Max > 0 && v.Values >= v.Max }
+
+// Value looks up a spender that has a Subject.
+func (v *View) Value(account string, sp Spender) Value {
+	x := Value{IdleFrom: Forever}
+	tn := v.s.accounts[account]
+	if tn == nil {
+		return x
+	}
+	x.Values = len(tn.pools[sp.pool()])
+	x.Max, _ = tn.bounds(sp.pool())
+	if known := tn.value(sp); known != nil {
+		x.Known, x.SeenAt, x.IdleFrom = true, (int64(known.day)-1)*msPerDay, tn.idleFrom(sp, known)
+	}
+	return x
+}
+
+// assignmentsAt returns the assignments of an entity, and those that the event's subjects have there.
+func (s *state) assignmentsAt(tn *tenant, entity string, e *Event) []*Assignment {
+	all := s.assignmentsOf(tn.entities[entity])
+	subjects := []string{NormalSubject(SubjectMember + ":" + e.Member)}
+	for pair := range e.Subjects.Pairs() {
+		subjects = append(subjects, string(pair))
+	}
+	for _, subject := range subjects {
+		for r := range tn.records(Spender{entity, subject}) {
+			all = append(all, s.assignment(r))
+		}
+	}
+	return all
+}

@@ -1,0 +1,42 @@
+package modelname
+
+import "strings"
+
+// Match reports whether a name matches a pattern in lower case whose stars stand for any text. The case
+// of the name's ASCII letters does not matter. It allocates nothing.
+func Match(pattern, name string) bool {
+	p, i := 0, 0
+	star, from := -1, 0 // the last star seen, and where it was last tried
+	for i < len(name) {
+		switch {
+		case p < len(pattern) && pattern[p] == '*':
+			star, from = p, i
+			p++
+		case p < len(pattern) && pattern[p] == lower(name[i]):
+			p++
+			i++
+		case star >= 0:
+			from++
+			p, i = star+1, from
+		default:
+			return false
+		}
+	}
+	return strings.Trim(pattern[p:], "*") == ""
+}
+
+// Fold returns a name with ASCII letters in lower case, which is how names are compared.
+func Fold(name string) string {
+	b := []byte(name)
+	for i, c := range b {
+		b[i] = lower(c)
+	}
+	return string(b)
+}
+
+func lower(c byte) byte {
+	if c >= 'A' && c <= 'Z' {
+		return c + 'a' - 'A'
+	}
+	return c
+}
