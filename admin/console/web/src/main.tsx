@@ -5,6 +5,7 @@ import { RouterProvider } from "@tanstack/react-router";
 import { useEffect, useState } from "react";
 import { createRoot } from "react-dom/client";
 import { session, type Problem } from "./api/client";
+import { Owner } from "./pages/setup/Owner";
 import { Accept } from "./parts/Accept";
 import { SignIn } from "./parts/SignIn";
 import { router } from "./router";
@@ -25,12 +26,13 @@ function secretOfLink(pattern: RegExp): string | undefined {
 
 const silent = { code: "unreachable", title: "No answer", detail: "The node does not answer. Is it running?" } as Problem;
 
-function Console({ token, invitation: invited }: { token?: string; invitation?: string }) {
+function Console({ token, invitation: invited, setup }: { token?: string; invitation?: string; setup?: string }) {
   const [state, setState] = useState<"asking" | "in" | "out">("asking");
   const [invitation, setInvitation] = useState(invited);
+  const [link, setLink] = useState(setup);
   const [problem, setProblem] = useState<Problem>();
   useEffect(() => {
-    session.onEnd(() => { queries.clear(); setState("out"); });
+    session.onEnd(() => { queries.clear(); setLink(undefined); setState("out"); });
     void (async () => {
       if (token) await session.withToken(token);
       setState(token || (await session.resume()) ? "in" : "out");
@@ -39,16 +41,17 @@ function Console({ token, invitation: invited }: { token?: string; invitation?: 
   const enter = () => { queries.clear(); setProblem(undefined); setInvitation(undefined); setState("in"); };
   if (state === "asking") return null;
   if (invitation) return <Accept invitation={invitation} then={enter} />;
+  if (link && state === "out") return <main className="sign-in"><Owner link={link} leave={() => setLink(undefined)} /></main>;
   return state === "in" ? <RouterProvider router={router} /> : <SignIn problem={problem} then={enter} />;
 }
 
 // A link that is pasted into a tab with the console changes only what stands after the #.
-addEventListener("hashchange", () => { if (/token=bt_|\/invitation\/inv_/.test(location.hash)) location.reload(); });
+addEventListener("hashchange", () => { if (/token=bt_|\/invitation\/inv_|\/setup\/bs_/.test(location.hash)) location.reload(); });
 
 createRoot(document.getElementById("root")!).render(
   <MantineProvider theme={theme} cssVariablesResolver={variables} defaultColorScheme="auto" getStyleNonce={() => nonce}>
     <QueryClientProvider client={queries}>
-      <Console token={secretOfLink(/(?<=[#?&])token=(bt_[\w-]+)&?/)} invitation={secretOfLink(/\/invitation\/(inv_[\w-]+)/)} />
+      <Console token={secretOfLink(/(?<=[#?&])token=(bt_[\w-]+)&?/)} invitation={secretOfLink(/\/invitation\/(inv_[\w-]+)/)} setup={secretOfLink(/\/setup\/(bs_[\w-]+)/)} />
     </QueryClientProvider>
   </MantineProvider>,
 );

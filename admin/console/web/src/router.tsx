@@ -1,13 +1,14 @@
 import { createHashHistory, createRootRoute, createRoute, createRouter, redirect } from "@tanstack/react-router";
 import { api, take } from "./api/client";
 import { Page, Shell } from "./parts/Shell";
+import { noAccount } from "./place";
 
 const root = createRootRoute({ component: Shell, notFoundComponent: () => null });
 
 /** Without an account in the address: the first there is. */
 async function first() {
   const { items } = await take(api.GET("/v1/accounts", { params: { query: { limit: 1 } } }));
-  if (items[0]?.id) throw redirect({ to: "/$account/$page", params: { account: items[0].id, page: "overview" }, search: {} });
+  throw redirect({ to: "/$account/$page", params: { account: items[0]?.id ?? noAccount, page: "overview" }, search: {} });
 }
 
 const index = createRoute({ getParentRoute: () => root, path: "/", beforeLoad: first, component: Page });

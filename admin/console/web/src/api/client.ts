@@ -88,6 +88,8 @@ export const session = {
   reset: (chosen: { token: string; password: string }) => knock("/v1/password/reset", chosen),
   /** Somebody who was invited. */
   accept: (invitation: { token: string; name?: string; password?: string; code?: string }) => knock("/v1/invitations/accept", invitation),
+  /** The first owner of a cluster, with the setup link's secret or with the cookie of an operator's token. */
+  setUp: (setup: Schemas["Setup"]) => knock("/v1/setup", setup),
   /** In a page of somebody else's, which has the tokens. */
   embedded(token: string, next: () => Promise<string>) { bearer = token; renew = next; },
   async end() {

@@ -15,12 +15,14 @@ export function useMe() {
   /** Whether something is allowed anywhere in the account, as "key:write". */
   const can = (permission: string) => (data?.token && !here ? role === "root" || role === "admin" || (role === "auditor" && permission.endsWith(":read")) : held.has(permission));
   return {
-    known: !!data, name: data?.person ? data.person.name || data.person.email : (data?.token?.name ?? ""), role, can, everywhere, operates: everywhere && can("account:write"),
+    known: !!data, name: data?.person ? data.person.name || data.person.email : (data?.token?.name ?? ""), role, can, everywhere,
+    /** Whether the cluster's own routes can be read, and changed. A person may be an operator, too. */
+    operator: !!data?.operator, operates: !!data?.operator && (!!data.person || can("account:write")),
     person: data?.person, factors: data?.factors ?? [], member: here?.member ?? undefined, roles: here?.roles ?? [], permissions: here?.permissions ?? {},
     /** Whether something is allowed in the whole account, not only in a part of it. */
     holds: (permission: string) => (here ? !!here.permissions[account]?.includes(permission) : can(permission)),
     /** Whether a page has something for him. */
-    sees: (page: string) => everywhere || !!here?.menus.includes(page),
+    sees: (page: string) => everywhere || (page === "cluster" && !!data?.operator) || !!here?.menus.includes(page),
   };
 }
 

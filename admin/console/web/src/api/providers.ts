@@ -9,11 +9,11 @@ export type Provider = Schemas["Provider"] & { own: boolean }; // of the account
 export function useProviders() {
   const me = useMe();
   const own = useAsk(["providers"], (account) => take(api.GET("/v1/accounts/{account}/providers", { params: { path: { account } } })));
-  const all = useAsk(["providers", "all"], () => take(api.GET("/v1/providers")), { enabled: me.everywhere });
-  const known = own.data && (!me.everywhere || all.data);
+  const all = useAsk(["providers", "all"], () => take(api.GET("/v1/providers")), { enabled: me.operator });
+  const known = own.data && (!me.operator || all.data);
   const items = known && [...own.data.items.map((p) => ({ ...p, own: true })), ...(all.data?.items ?? []).map((p) => ({ ...p, own: false }))]
     .sort((a, b) => Number(b.own) - Number(a.own) || Number(a.priority) - Number(b.priority));
-  return { items, error: own.error ?? all.error, mayBeMore: !me.everywhere };
+  return { items, error: own.error ?? all.error, mayBeMore: !me.operator };
 }
 
 /** Whether a name fits a pattern such as gpt-*. */

@@ -6,10 +6,13 @@ import type { Problem } from "../api/client";
 
 const next: Record<string, string> = {
   unreachable: "The page goes on by itself once the node is back.",
-  unavailable: "The cluster has no leader just now, or this node has lost it. It tries again by itself; the Cluster page shows the nodes.",
   forbidden: "Whoever manages members or tokens can give you a role that may.",
   overloaded: "The node is busy. It tries again by itself.",
 };
+
+/** "unavailable" also stands for a missing master key and the like. Their own words say what to do. */
+const advice = (error: Problem) => (error.code === "unavailable" && /no leader|cannot be reached|did not answer/.test(error.detail ?? "")
+  ? "This passes once a majority of the nodes can reach each other. The Cluster page shows the nodes." : next[error.code]);
 
 /** An error, in the node's own words, with the fields that are wrong. */
 export function Failure({ error, retry }: { error: Problem | null | undefined; retry?: () => void }) {
@@ -18,7 +21,7 @@ export function Failure({ error, retry }: { error: Problem | null | undefined; r
   return (
     <Alert role="alert" color={error.code === "unreachable" || error.code === "unavailable" ? "orange" : "red"} variant="light" icon={<IconAlertTriangle size={18} />} title={error.code === "unreachable" ? "No answer" : undefined} p="sm">
       <Text size="sm">{fields.length ? fields.map((f) => `${f.field} ${f.message}`).join("; ") : error.detail || error.title || String(error)}</Text>
-      {next[error.code] && <Text size="sm" c="dimmed" mt={4}>{next[error.code]}</Text>}
+      {advice(error) && <Text size="sm" c="dimmed" mt={4}>{advice(error)}</Text>}
       {retry && <Button mt="xs" variant="light" onClick={retry}>Try again</Button>}
     </Alert>
   );

@@ -2,14 +2,15 @@ import { ActionIcon, AppShell, Badge, Burger, Group, Kbd, Menu, Modal, NavLink, 
 import { useDisclosure, useHotkeys } from "@mantine/hooks";
 import { spotlight } from "@mantine/spotlight";
 import { IconCheck, IconKeyboard, IconLogout, IconMoon, IconSearch, IconSelector, IconSun, IconUserCircle } from "@tabler/icons-react";
-import { Link, Outlet, useRouter } from "@tanstack/react-router";
+import { Link, Outlet } from "@tanstack/react-router";
 import { useEffect, useRef } from "react";
 import { useAddress } from "../address";
 import { session } from "../api/client";
 import { useMe } from "../api/me";
 import { useAccount, useAccounts, useCapabilities } from "../api/queries";
 import { pages, type PageEntry } from "../pages";
-import { FirstStep } from "./FirstStep";
+import { NoAccount } from "../pages/setup/NoAccount";
+import { noAccount } from "../place";
 import { Mark } from "./Mark";
 import { Palette } from "./Palette";
 import { Empty } from "./Say";
@@ -31,7 +32,7 @@ export function Shell() {
         <Group gap="xs" wrap="nowrap" miw={0}>
           <Burger opened={menu} onClick={toggle} hiddenFrom="sm" size="sm" aria-label={menu ? "Close the menu" : "Open the menu"} />
           <Mark /><Text fw={700} visibleFrom="sm">Bursar</Text>
-          {id && <><Text c="dimmed" visibleFrom="sm" aria-hidden>/</Text><AccountMenu /></>}
+          {id && id !== noAccount && <><Text c="dimmed" visibleFrom="sm" aria-hidden>/</Text><AccountMenu /></>}
         </Group>
         <Group gap={6} wrap="nowrap">
           <UnstyledButton className="search" onClick={spotlight.open}>
@@ -52,21 +53,9 @@ export function Shell() {
 /** The page that the address names. */
 export function Page() {
   const { page, account } = useAddress();
-  const { missing, id } = useAccount();
-  const accounts = useAccounts(missing || !id); // somebody may be making it in a shell
+  const { missing } = useAccount();
   const found = pages.find((p) => p.id === page);
-  const first = accounts.data?.items[0]?.id;
-  const router = useRouter();
-  useEffect(() => { if (!id && first) void router.invalidate(); }, [id, first, router]); // the router leads to the first account
-  if (accounts.isSuccess && !id && !first) {
-    return (
-      <Empty title="There is no account yet">
-        <Text size="sm" c="dimmed">An account is a tenant: a company, a customer, or all of yours.</Text>
-        <FirstStep to="account" />
-      </Empty>
-    );
-  }
-  if (missing) return <Empty title={`There is no account “${account}”, or not for you`}><Text size="sm" c="dimmed">The menu at the top left lists those that there are.</Text></Empty>;
+  if (missing || account === noAccount) return <NoAccount />;
   if (!found) return <Empty title="There is no such page"><Text size="sm" c="dimmed">The menu on the left lists those that there are.</Text></Empty>;
   return <found.component key={account + page} />;
 }

@@ -41,7 +41,7 @@ export function SignIn({ problem, then }: { problem?: Problem; then: () => void 
           <Button type="submit" size="sm" loading={busy} disabled={!token.trim() && !(email.trim() && password)}>Sign in</Button>
           {"PublicKeyCredential" in window && <Button size="sm" variant="default" leftSection={<IconFingerprint size={17} />} onClick={() => enter(session.withPasskey())}>Use a passkey</Button>}
           <Text size="xs" c="dimmed">
-            First time here? <Code>bursar dev</Code> prints a link that signs in by itself. On a server, the first token stands in <Code>root-token</Code> in the data directory; whoever has it invites people.
+            First time here? Open the link that <Code>bursar serve</Code> or <Code>bursar dev</Code> has printed. Without one, use the token in the file <Code>root-token</Code> in the data directory.
           </Text>
         </Stack>
       </Paper>

@@ -21,15 +21,15 @@ export function Unpriced() {
   const { zone } = useAccount();
   const [repricing, setRepricing] = useState<Row>();
   const from = span("last_month", zone).from.toISOString();
-  const { data, error } = useAsk(["prices", "unpriced", me.everywhere, from],
-    (a) => take(me.everywhere ? api.GET("/v1/uncertain", { params: { query: { from } } }) : api.GET("/v1/accounts/{account}/uncertain", { params: { path: { account: a }, query: { from } } })),
+  const { data, error } = useAsk(["prices", "unpriced", me.operator, from],
+    (a) => take(me.operator ? api.GET("/v1/uncertain", { params: { query: { from } } }) : api.GET("/v1/accounts/{account}/uncertain", { params: { path: { account: a }, query: { from } } })),
     { enabled: me.holds("ledger:read"), refetchInterval: 10_000 });
   const rows = data?.unpriced_models.filter((r) => r.model) ?? [];
   /** For a model that has some prices: the usage that has none. */
   const missing = (row: Row) => data?.reasons.flatMap((r) => (r.model === row.model && /^price\.(?!model$)(\w+)$/.exec(r.reason ?? "")?.[1]) || []).join(", ");
   if (!rows.length) return <Failure error={error} />;
   return (
-    <Card title="Called without a price" note={`${me.everywhere ? "in all accounts, " : ""}since the start of last month. ${me.operates ? "Set a price, then reprice the calls." : "A cluster admin can set prices."}`}>
+    <Card title="Called without a price" note={`${me.operator ? "in all accounts, " : ""}since the start of last month. ${me.operates ? "Set a price, then reprice the calls." : "A cluster admin can set prices."}`}>
       <div className="table-scroll unpriced" tabIndex={0} role="group" aria-label="Models without a price">
         <table>
           <tbody>{rows.map((r) => (

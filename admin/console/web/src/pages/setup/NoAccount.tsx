@@ -1,0 +1,24 @@
+// What the console shows while the address names no account that exists.
+import { Text } from "@mantine/core";
+import { useEffect } from "react";
+import { To, useAddress } from "../../address";
+import { useMe } from "../../api/me";
+import { useAccounts } from "../../api/queries";
+import { FirstStep } from "../../parts/FirstStep";
+import { Empty } from "../../parts/Say";
+import { noAccount } from "../../place";
+import { Cluster } from "../Cluster";
+import { Owner } from "./Owner";
+
+export function NoAccount() {
+  const { account, page, go } = useAddress();
+  const me = useMe();
+  const first = useAccounts(true).data?.items[0]; // somebody may be creating one in a shell
+  const arrived = account === noAccount ? first?.id : undefined;
+  useEffect(() => { if (arrived) go(page, {}, arrived); }, [arrived, go, page]);
+  if (arrived || !me.known) return null;
+  if (first) return <Empty title={`There is no account “${account}”, or not for you`}><Text size="sm"><To account={first.id} page="overview">Go to {first.name}</To></Text></Empty>;
+  if (page === "cluster" && me.operator) return <Cluster />;
+  if (!me.operates) return <Empty title="There is no account yet"><Text size="sm" c="dimmed">An operator of the cluster creates the first one.</Text></Empty>;
+  return <div className="page"><Owner /><div className="setup"><FirstStep to="account" /></div></div>;
+}

@@ -1,0 +1,52 @@
+// The first step of the setup: the account and its owner. It takes the one-time link, or an operator's token.
+import { Anchor, Button, Group, PasswordInput, SimpleGrid, TextInput, Title } from "@mantine/core";
+import { useMutation } from "@tanstack/react-query";
+import { useState } from "react";
+import { session, type Problem } from "../../api/client";
+import { Mark } from "../../parts/Mark";
+import { Failure } from "../../parts/Say";
+import { StepForm, Steps } from "./Frame";
+
+/** "Acme Café, Inc." becomes "acme-cafe-inc". */
+const idOf = (name: string) => name.normalize("NFKD").replace(/\p{M}/gu, "").toLowerCase().match(/[a-z0-9]+/g)?.join("-").slice(0, 40) ?? (name.trim() && "main");
+
+export function Owner({ link, leave }: { link?: string; leave?: () => void }) {
+  const [name, setName] = useState("");
+  const [email, setEmail] = useState("");
+  const [password, setPassword] = useState("");
+  const [company, setCompany] = useState("");
+  const [typedID, setID] = useState<string>();
+  const account = typedID ?? idOf(company);
+  const create = useMutation<unknown, Problem>({
+    mutationFn: () => session.setUp({ token: link, account, account_name: company.trim(), name: name.trim(), email: email.trim(), password }),
+    onSuccess: () => { // a fresh page has only the owner's cookie, and nothing of an operator's token
+      history.replaceState(null, "", `#/${encodeURIComponent(account)}/setup`);
+      location.reload();
+    },
+  });
+  const wrong = (field: string) => create.error?.errors?.find((e) => e.field === field)?.message;
+  const atFields = ["name", "email", "password", "account", "account_name"].some(wrong);
+  return (
+    <div className="setup">
+      <Group gap="xs">{link && <Mark size={30} />}<Title order={1} size="h3">Set up Bursar</Title></Group>
+      <Steps at="owner" />
+      <StepForm title="Create your account" about="You become its owner and an operator of this cluster: you manage providers, prices and nodes." submit={() => create.mutate()}
+        actions={<>
+          <Button type="submit" size="sm" loading={create.isPending || create.isSuccess}>Create account</Button>
+          {leave && <Anchor component="button" type="button" size="sm" ml="xs" onClick={leave}>Already set up? Sign in</Anchor>}
+        </>}>
+        <SimpleGrid cols={{ base: 1, xs: 2 }} spacing="sm">
+          <TextInput label="Your name" autoComplete="name" autoFocus required withAsterisk={false} value={name} error={wrong("name")} onChange={(e) => setName(e.currentTarget.value)} />
+          <TextInput type="email" label="Email" autoComplete="username" required withAsterisk={false} value={email} error={wrong("email")} onChange={(e) => setEmail(e.currentTarget.value)} />
+        </SimpleGrid>
+        <PasswordInput label="Password" description="At least 15 characters" autoComplete="new-password" required withAsterisk={false} value={password} error={wrong("password")}
+          onChange={(e) => setPassword(e.currentTarget.value)} visibilityToggleButtonProps={{ "aria-label": "Show what is typed" }} />
+        <SimpleGrid cols={{ base: 1, xs: 2 }} spacing="sm">
+          <TextInput label="Company" description="The account’s name" autoComplete="organization" required withAsterisk={false} value={company} error={wrong("account_name")} onChange={(e) => setCompany(e.currentTarget.value)} />
+          <TextInput label="Account id" description="Used in the API; it cannot be changed" required withAsterisk={false} value={account} error={wrong("account")} onChange={(e) => setID(e.currentTarget.value)} />
+        </SimpleGrid>
+        {!atFields && <Failure error={create.error} />}
+      </StepForm>
+    </div>
+  );
+}
