@@ -94,7 +94,7 @@ func (a *api) addStoredSecrets(p *gateway.Provider, old *stored.Provider) (err e
 		return nil
 	}
 	credential, headers := p.Credential == "" && len(old.Sealed) > 0, p.Headers == nil && len(old.Headers) > 0
-	switch moved := old.Moved(p.Kind, p.BaseURL); {
+	switch moved := old.Moved(p.Kind, p.BaseURL, p.Project); {
 	case credential && moved:
 		return invalidField("credential", "is required: the stored one is not sent to another server or kind")
 	case headers && moved:

@@ -111,17 +111,20 @@ func gatewayProvider(id string, x *client.Provider) gateway.Provider {
 	return gateway.Provider{
 		ID: id, Kind: x.Kind, BaseURL: x.BaseURL, Credential: x.Credential, Models: x.Models, Aliases: x.Aliases, OnHangup: x.OnHangup,
 		Headers: x.Headers, PricePrefix: x.PricePrefix, PriceAs: x.PriceAs, PriceFactor: x.PriceFactor,
+		Weight: x.Weight, Region: x.Region, Project: x.Project,
 	}
 }
 
 func (a *api) putProvider(ctx context.Context, account, id string, x *client.Provider) (*answer[client.Provider], error) {
 	check := gatewayProvider(id, x)
+	check.Own = account != ""
 	if err := check.Validate(); err != nil {
 		return nil, fieldsOf(err)
 	}
 	p := &stored.Provider{
 		Account: account, ID: id, Kind: x.Kind, BaseURL: strings.TrimRight(x.BaseURL, "/"), Models: x.Models, Aliases: x.Aliases,
 		Priority: int64(x.Priority), OnHangup: x.OnHangup, PricePrefix: x.PricePrefix, PriceAs: x.PriceAs, PriceFactor: x.PriceFactor,
+		Weight: int64(x.Weight), Region: x.Region, Project: x.Project,
 	}
 	if p.OnHangup == "" {
 		p.OnHangup = gateway.OnHangupCancel
@@ -169,6 +172,7 @@ func wireProvider(p *stored.Provider) client.Provider {
 		ID: p.ID, Kind: p.Kind, BaseURL: p.BaseURL, CredentialSet: len(p.Sealed) > 0, Models: orNone(p.Models), Aliases: p.Aliases,
 		Priority: int(p.Priority), OnHangup: p.OnHangup, CreatedAt: momentOrNull(p.CreatedAt), UpdatedAt: momentOrNull(p.UpdatedAt),
 		PricePrefix: p.PricePrefix, PriceAs: p.PriceAs, PriceFactor: p.PriceFactor, HeaderNames: p.Headers,
+		Weight: int(p.Weight), Region: p.Region, Project: p.Project,
 	}
 	if x.Aliases == nil {
 		x.Aliases = map[string]string{}

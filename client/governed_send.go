@@ -9,7 +9,6 @@ import (
 	"io"
 	"net/http"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/bursar-dev/bursar/client/provider"
@@ -132,9 +131,16 @@ func (g *Governed) whyStopped(err error) error {
 // receive has the body of a billed response read as it passes.
 func (g *Governed) receive(ctx context.Context, resp *http.Response) error {
 	sound := g.request.Endpoint.AnswersWithSound()
-	if strings.HasPrefix(strings.ToLower(resp.Header.Get("Content-Type")), "text/event-stream") || g.request.Stream && beginsAsStream(resp) {
-		resp.Body, resp.ContentLength = newGovernedStream(g, resp.Body), -1
+	stream := provider.OpenStream(g.request, resp.Header.Get)
+	if stream == nil && g.request.Stream && beginsAsStream(resp) {
+		stream = provider.NewStream(g.request)
+	}
+	if stream != nil {
+		resp.Body, resp.ContentLength = newGovernedStream(g, stream, resp.Body), -1
 		resp.Header.Del("Content-Length")
+		if converted := stream.ConvertsTo(); converted != "" {
+			resp.Header.Set("Content-Type", converted)
+		}
 		return nil
 	}
 	if sound { // it has nothing to read, and is played while it comes
@@ -147,6 +153,7 @@ func (g *Governed) receive(ctx context.Context, resp *http.Response) error {
 		err = errors.New("client: the answer is over " + strconv.Itoa(maxWholeAnswer) + " bytes")
 	}
 	a := provider.ReadAnswer(g.request, whole)
+	a.ReadHeader(g.request, resp.Header.Get)
 	if err != nil && !a.Told {
 		return g.failed(ctx, err)
 	}

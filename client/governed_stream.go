@@ -18,15 +18,15 @@ const (
 type governedStream struct {
 	g      *Governed
 	from   io.ReadCloser
-	events provider.Events
 	stream *provider.Stream
 	ready  []byte // bytes that the reader can have
+	last   []byte // the error that ends the stream; Google's JavaScript SDK sees it only in a piece of its own
 	buf    []byte
 	err    error
 }
 
-func newGovernedStream(g *Governed, from io.ReadCloser) *governedStream {
-	s := &governedStream{g: g, from: from, stream: provider.NewStream(g.request)}
+func newGovernedStream(g *Governed, stream *provider.Stream, from io.ReadCloser) *governedStream {
+	s := &governedStream{g: g, from: from, stream: stream}
 	g.lock()
 	defer g.unlock()
 	g.answer = &s.stream.Answer
@@ -36,6 +36,10 @@ func newGovernedStream(g *Governed, from io.ReadCloser) *governedStream {
 // Read implements io.Reader. It returns as many whole events as fit into p.
 func (s *governedStream) Read(p []byte) (int, error) {
 	for len(s.ready) == 0 {
+		if s.last != nil {
+			s.ready, s.last = s.last, nil
+			break
+		}
 		if s.err != nil {
 			return 0, s.err
 		}
@@ -59,24 +63,25 @@ func (s *governedStream) fill(more []byte, err error) {
 		s.err = io.ErrClosedPipe // it was closed meanwhile
 		return
 	}
-	s.events.Write(more)
-	s.ready = s.ready[:0]
-	for event := s.events.Next(); event != nil; event = s.events.Next() {
-		s.ready = append(s.ready, s.stream.Pass(event)...)
-	}
+	var malformed error
+	s.ready, malformed = s.stream.Feed(s.ready[:0], more)
 	if g.first.IsZero() && len(s.ready) > 0 {
 		g.first = time.Now()
 	}
-	switch rest := s.events.Rest(); {
-	case err == nil && len(rest) > maxEvent:
+	switch {
+	case malformed != nil:
+	case err == nil && s.stream.Held() > maxEvent:
 		err = errors.New("client: an event of the stream is too long")
 	case err == nil:
 		g.goOn()
-	case err == io.EOF && len(rest) > 0 && g.stopped == nil:
-		s.ready = append(s.ready, s.stream.Pass(rest)...)
+	case err == io.EOF && g.stopped == nil:
+		s.ready, malformed = s.stream.Finish(s.ready)
 	}
-	if g.stopped != nil && !s.stream.Ended {
-		s.ready, err = append(s.ready, s.refusal()...), io.EOF
+	switch {
+	case g.stopped != nil && !s.stream.Ended:
+		s.last, err = s.refusal(), io.EOF
+	case malformed != nil:
+		s.last, err = provider.ErrorEvent(g.request, provider.BadProvider, "The response ends here: "+malformed.Error()+"."), io.EOF
 	}
 	if s.err = err; err != nil {
 		s.from.Close()

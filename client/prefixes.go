@@ -70,7 +70,7 @@ func (g *Governed) knownPrefix() prefix {
 func (g *Governed) rememberPrompt(a *provider.Answer) {
 	r, u := g.request, a.Usage
 	whole := prefix{tokens: u.Input, cached: u.Input, estimated: r.Input + r.Past}
-	if r.Endpoint.Dialect == provider.Anthropic { // the others do not report what they write
+	if r.Endpoint.CachesOnRequest() { // the others do not report what they write
 		whole.cached = u.Cached + u.CacheCreation
 	}
 	lifetime := r.CacheLifetime()

@@ -26,6 +26,12 @@ type Route struct {
 	KindPrefix  string            // PREFIX/MODEL is looked up after MODEL
 	PriceFactor string            // a decimal that multiplies every price
 	Region      string            // unless the request or the response names one
+
+	// CloudPrefixes are looked up after PricePrefix and before MODEL, because a cloud has its own prices.
+	CloudPrefixes []string
+	// PricedAsAsked: the name that is sent decides the price. The response has the maker's name for the
+	// model, which lacks the region.
+	PricedAsAsked bool
 }
 
 // RegionOf returns the region that a provider's host stands for, such as "eu" for eu.api.openai.com, or
@@ -58,16 +64,26 @@ func (r *Route) priceNames(served, asked, said string) (names []string) {
 			add(prefix, name)
 		}
 	}
+	here := func(name string) {
+		prefixed(r.PricePrefix, name)
+		for _, prefix := range r.CloudPrefixes {
+			prefixed(prefix, name)
+		}
+	}
 	add("", cmp.Or(r.PriceAs[served], r.PriceAs[asked], r.PriceAs[said]))
-	prefixed(r.PricePrefix, served)
+	if r.PricedAsAsked {
+		here(asked)
+		add("", asked)
+	}
+	here(served)
 	if !isSnapshot(served, asked) { // this provider's price of a model wins over the maker's price of its snapshot
 		add("", served)
 	}
-	prefixed(r.PricePrefix, asked)
+	here(asked)
 	add("", served)
 	add("", asked)
 	prefixed(r.KindPrefix, asked)
-	prefixed(r.PricePrefix, said)
+	here(said)
 	add("", said)
 	return names
 }

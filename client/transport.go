@@ -217,9 +217,13 @@ const (
 // Refusal makes a refusal in the form that a company's clients expect.
 func Refusal(req *http.Request, d provider.Dialect, k provider.Kind, param, message string) *http.Response {
 	status, body := provider.Refusal(d, k, param, message)
+	header := http.Header{"Content-Type": {"application/json"}}
+	if name, value := provider.RefusalHeader(d, k); name != "" {
+		header.Set(name, value)
+	}
 	return &http.Response{
 		Status: fmt.Sprintf("%d %s", status, http.StatusText(status)), StatusCode: status, Proto: "HTTP/1.1", ProtoMajor: 1, ProtoMinor: 1,
-		Header: http.Header{"Content-Type": {"application/json"}}, Body: io.NopCloser(bytes.NewReader(body)), ContentLength: int64(len(body)), Request: req,
+		Header: header, Body: io.NopCloser(bytes.NewReader(body)), ContentLength: int64(len(body)), Request: req,
 	}
 }
 

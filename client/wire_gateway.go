@@ -6,9 +6,9 @@ import "time"
 // Headers are only ever sent: no answer has them.
 type Provider struct {
 	ID            string            `json:"id,omitempty" readOnly:"true"`
-	Kind          string            `json:"kind" enum:"openai,anthropic,demo" doc:"openai is also every server that speaks as OpenAI does"`
-	BaseURL       string            `json:"base_url,omitempty" doc:"OpenAI's with /v1, Anthropic's without"`
-	Credential    string            `json:"credential,omitempty" writeOnly:"true" doc:"encrypted at rest and never answered; left out: the one that is stored stays"`
+	Kind          string            `json:"kind" enum:"openai,anthropic,azure,bedrock,vertex,gemini,demo" doc:"openai is also every OpenAI-compatible server"`
+	BaseURL       string            `json:"base_url,omitempty" doc:"OpenAI's with /v1, Anthropic's without. Optional for the clouds"`
+	Credential    string            `json:"credential,omitempty" writeOnly:"true" doc:"an API key, or for a cloud a JSON object as text, whose type is aws_keys, entra, service_account or workload_identity. Encrypted at rest and never returned. Left out: the stored one stays"`
 	CredentialSet bool              `json:"credential_set" required:"false" readOnly:"true"`
 	Models        []string          `json:"models" required:"false" nullable:"false" doc:"names and patterns such as gpt-*; empty: all"`
 	Aliases       map[string]string `json:"aliases" required:"false" nullable:"false" doc:"what clients may say, and what the provider calls it"`
@@ -19,6 +19,9 @@ type Provider struct {
 	PriceFactor   string            `json:"price_factor,omitempty" doc:"a decimal that multiplies its prices, as 0.85"`
 	Headers       map[string]string `json:"headers,omitzero" required:"false" writeOnly:"true" doc:"sent with each request; encrypted at rest and never returned. Left out: the stored ones stay; {}: none"`
 	HeaderNames   []string          `json:"header_names,omitempty" readOnly:"true"`
+	Weight        int               `json:"weight,omitempty" minimum:"0" maximum:"1000" doc:"its share of the requests among providers of equal priority. Default 1"`
+	Region        string            `json:"region,omitempty" doc:"bedrock: the AWS region. vertex: the location. azure: the data zone whose prices apply (global, us, eu, us-gov)"`
+	Project       string            `json:"project,omitempty" doc:"vertex: the Google Cloud project. azure: the resource's name, in place of base_url"`
 	CreatedAt     *time.Time        `json:"created_at,omitempty" readOnly:"true"`
 	UpdatedAt     *time.Time        `json:"updated_at,omitempty" readOnly:"true"`
 }

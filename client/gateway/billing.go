@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"maps"
 	"net/http"
-	"net/url"
 	"regexp"
 	"slices"
 	"strings"
@@ -27,16 +26,10 @@ func (r route) billing() client.Route {
 		Provider: r.scope() + "/" + r.ID, Own: r.Own, Model: r.model, Finishes: r.OnHangup == OnHangupFinish,
 		PriceAs: r.PriceAs, PricePrefix: cmp.Or(r.PricePrefix, r.ID), PriceFactor: r.PriceFactor,
 	}
-	if r.PricePrefix == "" {
-		// Price maps have OpenAI's and Anthropic's own prices under the bare names. An entry such as
-		// openai/gpt-oss-120b is another seller's name for a model, so the kind's name comes last.
-		if to.KindPrefix = r.Kind; r.ID == r.Kind {
-			to.PricePrefix = ""
-		}
+	if r.PricePrefix == "" && r.ID == r.Kind { // the kind knows where its name stands
+		to.PricePrefix = ""
 	}
-	if u, err := url.Parse(r.BaseURL); err == nil {
-		to.Region = client.RegionOf(u.Hostname())
-	}
+	r.kind().price(r, &to)
 	return to
 }
 

@@ -37,7 +37,7 @@ type name struct{ said, real string }
 // names returns the models that an account's providers have, in one dialect.
 func (g *Gateway) names(r *http.Request, d provider.Dialect, account string) (all []name) {
 	for _, p := range g.opts.Providers.Providers(account) {
-		if p.Kind != KindDemo && p.Kind != d.String() {
+		if !p.speaks(d) {
 			continue
 		}
 		for alias, real := range p.Aliases {
@@ -45,7 +45,7 @@ func (g *Gateway) names(r *http.Request, d provider.Dialect, account string) (al
 		}
 		isPattern := func(m string) bool { return strings.ContainsAny(m, "*?[") }
 		listed := slices.DeleteFunc(slices.Clone(p.Models), isPattern)
-		if len(p.Models) == 0 || slices.ContainsFunc(p.Models, isPattern) {
+		if !p.isCloud() && (len(p.Models) == 0 || slices.ContainsFunc(p.Models, isPattern)) { // a cloud lists more than is deployed
 			listed = append(listed, slices.DeleteFunc(g.listed(r, &p), func(m string) bool { return !p.has(m) })...)
 		}
 		for _, m := range listed {

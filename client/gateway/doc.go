@@ -20,6 +20,12 @@
 //
 // probe.go tests the connection to a provider without a call.
 //
+// # Kinds of providers
+//
+// kind.go has what differs between them: which paths one serves, its address, where its key goes, and its names in
+// the price book. Each cloud has a file (kind_azure.go, kind_bedrock.go, kind_google.go). A credential that is more than
+// a key becomes a token or a signature just before a request leaves (signin.go, package credential).
+//
 // # What it keeps
 //
 // It keeps no prompt and no answer: they are in memory while a call runs. The journal has ids,

@@ -80,7 +80,7 @@ func TestRoutesFollowPriorityPatternsAndAliases(t *testing.T) {
 		{provider.Anthropic, "gpt-4o", "claude:gpt-4o"},
 	} {
 		var got []string
-		for _, r := range routes(all, c.d, c.model) {
+		for _, r := range routes(all, &provider.Endpoint{Dialect: c.d}, c.model) {
 			got = append(got, r.ID+":"+r.model)
 		}
 		if strings.Join(got, " ") != c.want {

@@ -111,7 +111,7 @@ func (g *Gateway) try(f *forwarding, to route, last bool) (answered bool) {
 	g.teller.failed(f.heard, to.ID, resp, call.Age())
 	if err != nil {
 		g.log.Warn("a provider cannot be reached", "provider", to.ID, "error", err)
-		g.refuse(f.w, f.r, f.request.Endpoint.Dialect, provider.BadProvider, "", "The provider "+to.ID+" cannot be reached.")
+		g.refuse(f.w, f.r, f.request.Endpoint.Dialect, provider.BadProvider, "", whyUnreached(to, err))
 		return true
 	}
 	relay(f.w, resp, false, nil)
@@ -119,7 +119,8 @@ func (g *Gateway) try(f *forwarding, to route, last bool) (answered bool) {
 }
 
 func (g *Gateway) send(ctx context.Context, f *forwarding, to route) (*http.Response, error) {
-	out, err := outgoing(ctx, f.r, to)
+	h := hop{f.r, to, f.request}
+	out, err := h.outgoing(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", client.ErrNothingDone, err)
 	}
@@ -129,6 +130,9 @@ func (g *Gateway) send(ctx context.Context, f *forwarding, to route) (*http.Resp
 	if err == nil && resp.StatusCode/100 == 3 {
 		resp.Body.Close()
 		err = fmt.Errorf("it answers with a redirect (%s), which is not followed", resp.Status)
+	}
+	if err == nil {
+		h.restore(resp)
 	}
 	return resp, err
 }

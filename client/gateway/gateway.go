@@ -55,6 +55,7 @@ type Gateway struct {
 	settings  settings
 	reports   atomic.Int64 // see maxReports
 	catalog   catalog
+	sources   *sources
 	metrics   *metrics
 	teller    *teller
 	health    health
@@ -71,6 +72,7 @@ func newOver(out http.RoundTripper, o Options) (*Gateway, error) {
 	if g.shared = out; len(o.AllowShared) > 0 {
 		g.shared = noticeResets(outbound.Transport(o.Allow.And(o.AllowShared)))
 	}
+	g.sources = newSources()
 	g.health.failing = g.reportFailing
 	g.exposed.client, g.exposed.log = o.Client, o.Logger
 	if o.Registerer != nil {
@@ -128,7 +130,7 @@ func (g *Gateway) Close(ctx context.Context) error {
 
 // ServeHTTP implements http.Handler.
 func (g *Gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	e := provider.Find(r.URL.Path)
+	e := provider.Match(r.URL.EscapedPath())
 	switch {
 	case g.crossOrigin(w, r):
 	case wantsWebSocket(r):
@@ -137,7 +139,7 @@ func (g *Gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		g.refuse(w, r, dialectOf(r), provider.BadRequest, "", secretInHeader)
 	case r.Method == http.MethodGet && r.URL.Path == "/healthz":
 		w.WriteHeader(http.StatusOK)
-	case r.Method == http.MethodPost && e != nil && r.URL.Path == e.Path:
+	case r.Method == http.MethodPost && e != nil:
 		g.call(w, r, e)
 	case r.Method == http.MethodGet && r.URL.Path == "/v1/models":
 		g.models(w, r)
@@ -171,7 +173,7 @@ func (g *Gateway) call(w http.ResponseWriter, r *http.Request, e *provider.Endpo
 // dispatch finds the providers of a call and forwards it. If it returns an error, it has written no response.
 func (g *Gateway) dispatch(w http.ResponseWriter, r *http.Request, request *provider.Request, who client.CheckRequest) error {
 	e := request.Endpoint
-	to := routes(g.opts.Providers.Providers(who.Account), e.Dialect, request.Model)
+	to := routes(g.opts.Providers.Providers(who.Account), e, request.Model)
 	if len(to) == 0 {
 		return &noProviderError{"model", "No provider is configured for the model " + request.Model + "."}
 	}
@@ -198,9 +200,9 @@ func (g *Gateway) base(to route) http.RoundTripper {
 		return g.demo
 	}
 	if to.Own {
-		return g.outbound
+		return g.sources.signing(to.Provider, g.outbound)
 	}
-	return g.shared
+	return g.sources.signing(to.Provider, g.shared)
 }
 
 func (g *Gateway) refuse(w http.ResponseWriter, r *http.Request, d provider.Dialect, k provider.Kind, param, message string) {

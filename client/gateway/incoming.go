@@ -22,25 +22,11 @@ const (
 	headerMetadata = "Bursar-Metadata" // trace=…,run=…: metadata of the ledger line
 )
 
-// dialectOf returns the API that a request speaks. The path /v1/models belongs to both companies.
-func dialectOf(r *http.Request) provider.Dialect {
-	if strings.HasPrefix(r.URL.Path, "/v1/messages") || r.Header.Get("Anthropic-Version") != "" {
-		return provider.Anthropic
-	}
-	return provider.OpenAI
-}
+// dialectOf returns the API that a request speaks.
+func dialectOf(r *http.Request) provider.Dialect { return provider.DialectOf(r.URL.Path, r.Header.Get) }
 
-// keyOf returns the caller's key. The clients of each company send it in another header.
-func keyOf(r *http.Request) string {
-	if key := r.Header.Get("X-Api-Key"); key != "" {
-		return key
-	}
-	scheme, key, _ := strings.Cut(r.Header.Get("Authorization"), " ")
-	if !strings.EqualFold(scheme, "Bearer") {
-		return ""
-	}
-	return strings.TrimSpace(key)
-}
+// keyOf returns the caller's key. Of several, Bursar's counts.
+func keyOf(r *http.Request) string { return provider.Key(r.Header.Get, r.URL.RawQuery, "bk_") }
 
 // readRequest reads the request of a call. Its body takes room, which done gives back once the call is
 // over, even after an error. The error is a *provider.BodyError or errNoRoom.
@@ -50,6 +36,9 @@ func (g *Gateway) readRequest(w http.ResponseWriter, r *http.Request, e *provide
 	if err == nil {
 		g.mask(body)
 		request, err = provider.ReadAs(e, r.Header.Get("Content-Type"), body)
+	}
+	if err == nil {
+		err = request.ReadHeader(r.Header.Get, r.URL.RawQuery)
 	}
 	return request, done, err
 }

@@ -1,11 +1,14 @@
 package gateway
 
 import (
+	"bytes"
 	"context"
+	"io"
 	"net/http"
 	"net/url"
 	"slices"
-	"strings"
+
+	"github.com/bursar-dev/bursar/client/provider"
 )
 
 // readParameters are those of a request that reads a stored response, or resumes its stream.
@@ -24,39 +27,58 @@ func query(in *http.Request) string {
 	return kept.Encode()
 }
 
-// outgoing makes the request for a provider, without its body.
+// outgoing makes the request for a provider, without its body. Send it with Gateway.base, which adds tokens
+// and signatures.
 func outgoing(ctx context.Context, in *http.Request, to route) (*http.Request, error) {
-	base := strings.TrimRight(to.BaseURL, "/")
-	path := in.URL.EscapedPath()
-	switch to.Kind {
-	case KindOpenAI:
-		path = strings.TrimPrefix(path, "/v1")
-	case KindDemo:
-		base = "http://demo"
-	}
-	u, err := url.Parse(base + path)
+	return hop{in: in, to: to}.outgoing(ctx)
+}
+
+func (h hop) outgoing(ctx context.Context) (*http.Request, error) {
+	k := h.to.kind()
+	address, kept := k.address(h)
+	out, err := http.NewRequestWithContext(ctx, h.in.Method, address, nil)
 	if err != nil {
 		return nil, err
 	}
-	u.RawQuery = query(in)
-	out, err := http.NewRequestWithContext(ctx, in.Method, u.String(), nil)
-	if err != nil {
-		return nil, err
-	}
+	out.URL.RawQuery = kept
 	for _, name := range forwarded {
-		if values := in.Header.Values(name); len(values) > 0 {
+		if values := h.in.Header.Values(name); len(values) > 0 {
 			out.Header[name] = values
 		}
 	}
-	if to.Credential != "" {
-		if to.Kind == KindAnthropic {
-			out.Header.Set("X-Api-Key", to.Credential)
-		} else {
-			out.Header.Set("Authorization", "Bearer "+to.Credential)
-		}
+	if h.to.Credential != "" && !h.to.signsIn() {
+		out.Header.Set(k.key(h))
 	}
-	for name, value := range to.Headers {
+	for name, value := range h.to.Headers {
 		out.Header.Set(name, value)
 	}
+	if h.request != nil {
+		h.request.Rewrite = nil // that of the provider before
+		if a, ok := k.(adapter); ok {
+			a.adapt(h, out.Header)
+		}
+	}
 	return out, nil
+}
+
+// restore puts a provider's response into the form that the client reads.
+func (h hop) restore(resp *http.Response) {
+	if a, ok := h.to.kind().(adapter); ok {
+		a.restore(h, resp)
+	}
+}
+
+// rewriteBody replaces a short body, such as an error's.
+func rewriteBody(resp *http.Response, change func(body []byte) []byte) {
+	const maxShortBody = 64 << 10
+	body, _ := io.ReadAll(io.LimitReader(resp.Body, maxShortBody)) // what has come is all that can be passed on
+	resp.Body.Close()
+	body = change(body)
+	resp.Body, resp.ContentLength = io.NopCloser(bytes.NewReader(body)), int64(len(body))
+	resp.Header.Del("Content-Length")
+}
+
+func asAnthropicError(resp *http.Response) {
+	rewriteBody(resp, func(body []byte) []byte { return provider.AsAnthropicError(resp.StatusCode, body) })
+	resp.Header.Set("Content-Type", "application/json")
 }

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/client/gateway/credential"
 	"github.com/bursar-dev/bursar/client/gateway/demo"
 	"github.com/bursar-dev/bursar/client/outbound"
 )
@@ -57,12 +58,16 @@ func (t Probe) Test(ctx context.Context, p *Provider) client.ProviderTest {
 
 	began := time.Now()
 	result := client.ProviderTest{Models: []string{}}
-	status, body, err := listModels(ctx, transport, p)
-	if err != nil {
+	status, body, err := listModels(ctx, newSources().signing(p, transport), p)
+	if failed, ok := errors.AsType[*credential.Error](err); ok {
+		result.Cause, result.Message = client.CauseUnauthorized, "Bursar cannot sign in to the provider: "+failed.Reason+"."
+	} else if err != nil {
 		result.Cause, result.Message = t.causeOfError(p, err)
 	} else if models, ok := modelIDs(body); status == http.StatusOK && ok {
 		result.OK, result.Models = true, models
 		result.Message = fmt.Sprintf("Connected. Models listed: %d.", len(models))
+	} else if status == http.StatusNotFound && (p.Kind == KindBedrock || p.Kind == KindVertex) {
+		result.OK, result.Message = true, "Connected. This cloud lists no models here, so the first request will show whether it accepts the credential."
 	} else {
 		result.Cause, result.Message = causeOfResponse(p, status, body)
 	}
@@ -111,7 +116,8 @@ func modelIDs(body []byte) (ids []string, ok bool) {
 
 // causeOfError explains a request that got no whole response.
 func (t Probe) causeOfError(p *Provider, err error) (cause, message string) {
-	u, bad := url.Parse(p.BaseURL)
+	address, _ := p.kind().address(hop{in: &http.Request{URL: &url.URL{}}, to: route{Provider: p}})
+	u, bad := url.Parse(address)
 	if bad != nil {
 		u = &url.URL{}
 	}

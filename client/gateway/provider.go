@@ -5,11 +5,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/url"
 	"path"
 	"slices"
 	"strings"
 
+	"github.com/bursar-dev/bursar/client/gateway/credential"
 	"github.com/bursar-dev/bursar/client/provider"
 )
 
@@ -42,6 +42,10 @@ type Provider struct {
 	PricePrefix string            `json:"price_prefix" yaml:"price_prefix"` // of its models in the price book; empty: ID, then Kind
 	PriceAs     map[string]string `json:"price_as" yaml:"price_as"`         // model → its entry in the price book
 	PriceFactor string            `json:"price_factor" yaml:"price_factor"` // a decimal that multiplies its prices
+
+	Weight  int    `json:"weight" yaml:"weight"`   // its share of the calls among providers of equal priority; 0: 1
+	Region  string `json:"region" yaml:"region"`   // Bedrock's region, Vertex's location, or Azure's data zone
+	Project string `json:"project" yaml:"project"` // Vertex's project, or the name of Azure's resource
 }
 
 // scope tells apart providers of the same id. An account chooses the ids and the servers of its own.
@@ -81,6 +85,8 @@ type Fixed []Provider
 // Providers implements Providers.
 func (f Fixed) Providers(string) []Provider { return f }
 
+const maxWeight = 1000
+
 // Validate returns everything that is wrong with p, in terms of its fields.
 func (p *Provider) Validate() error {
 	var errs []error
@@ -90,21 +96,16 @@ func (p *Provider) Validate() error {
 	if p.ID == "" {
 		bad("id", "is missing")
 	}
-	switch p.Kind {
-	case KindDemo:
-	case KindOpenAI, KindAnthropic:
-		u, err := url.Parse(p.BaseURL)
-		if err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Host == "" || u.User != nil || u.RawQuery != "" || u.Fragment != "" {
-			bad("base_url", "give a URL like https://api.openai.com/v1")
+	p.kind().validate(p, bad)
+	if p.signsIn() {
+		if _, err := credential.Parse(p.Credential, p.credentialOptions()); err != nil {
+			bad("credential", "%v", err)
 		}
-		if p.Kind == KindAnthropic && err == nil && strings.HasSuffix(strings.TrimRight(u.Path, "/"), "/v1") {
-			bad("base_url", "Anthropic's is without /v1")
-		}
-	default:
-		bad("kind", "%q is none of openai, anthropic, demo", p.Kind)
-	}
-	if strings.ContainsAny(p.Credential, " \r\n") {
+	} else if strings.ContainsAny(p.Credential, " \r\n") {
 		bad("credential", "has a space or a line end in it")
+	}
+	if p.Weight < 0 || p.Weight > maxWeight {
+		bad("weight", "give 1 to %d", maxWeight)
 	}
 	for _, m := range p.Models {
 		if _, err := path.Match(m, ""); err != nil {
@@ -124,21 +125,21 @@ func (p *Provider) Validate() error {
 // route is a provider that can answer a call, and its name for the model.
 type route struct {
 	*Provider
-	model string
+	model    string
+	endpoint *provider.Endpoint // nil: the request is no call of a model
 }
 
-// routes returns the providers that speak the dialect and have the model, in the order in which they are asked.
-func routes(all []Provider, d provider.Dialect, model string) []route {
+// routes returns the providers that serve the endpoint and have the model, in the order in which they are asked.
+func routes(all []Provider, e *provider.Endpoint, model string) []route {
 	var found []route
 	for i := range all {
 		p := &all[i]
-		if p.Kind != KindDemo && p.Kind != d.String() {
-			continue
+		real, aliased := p.Aliases[model]
+		if !aliased {
+			real = model
 		}
-		if real, ok := p.Aliases[model]; ok {
-			found = append(found, route{p, real})
-		} else if p.has(model) {
-			found = append(found, route{p, model})
+		if (aliased || p.has(model)) && p.serves(e, real) {
+			found = append(found, route{Provider: p, model: real, endpoint: e})
 		}
 	}
 	slices.SortStableFunc(found, func(a, b route) int {

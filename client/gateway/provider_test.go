@@ -16,7 +16,7 @@ func TestOwnProvidersAreAskedFirstThenByPriority(t *testing.T) {
 		{ID: "all", Kind: KindOpenAI},
 	}
 	var order []string
-	for _, to := range routes(all, provider.OpenAI, "m") {
+	for _, to := range routes(all, provider.Find("/v1/chat/completions"), "m") {
 		order = append(order, to.ID)
 	}
 	if want := []string{"own", "own-later", "all", "spare"}; !slices.Equal(order, want) {
@@ -27,7 +27,7 @@ func TestOwnProvidersAreAskedFirstThenByPriority(t *testing.T) {
 func TestDemoDoesNotStandInForARealProvider(t *testing.T) {
 	all := []Provider{{ID: "demo", Kind: KindDemo}, {ID: "real", Kind: KindOpenAI, Models: []string{"gpt-*"}, Priority: -1}}
 	for model, want := range map[string]string{"gpt-4o": "real", "other": "demo"} {
-		if to := routes(all, provider.OpenAI, model); len(to) != 1 || to[0].ID != want {
+		if to := routes(all, provider.Find("/v1/chat/completions"), model); len(to) != 1 || to[0].ID != want {
 			t.Errorf("%s goes to %+v, want %s alone", model, to, want)
 		}
 	}

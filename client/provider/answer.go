@@ -167,6 +167,11 @@ func ReadAnswer(r *Request, body []byte) *Answer {
 	}
 	a := &Answer{Ended: true}
 	body = bytes.TrimPrefix(body, byteOrderMark)
+	if f := r.Endpoint.format; f != nil && !r.Endpoint.Free {
+		f.readAnswer(a, r, body)
+		a.compose(r)
+		return a
+	}
 	e, err := a.open(body)
 	if r.Endpoint.Free {
 		a.Told = true

@@ -62,7 +62,7 @@ func (a *Answer) readMainUsage(r *Request, usage []byte) {
 			}
 		}
 	}
-	if r.Endpoint.Dialect == Anthropic {
+	if r.Endpoint.CachesOnRequest() {
 		a.report.update(now.counts)
 		now.counts = a.report.counts
 		now.marks.addAll(a.report.marks)
@@ -135,6 +135,7 @@ func (a *Answer) markTerms(r *Request, m *marks) {
 	if _, known := speeds[speed]; !known {
 		m.add("speed", speed)
 	}
+	m.addAll(r.marks)
 	if r.discounted { // by a share that no price list has
 		m.add("background_options.completion_window")
 	}

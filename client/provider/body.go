@@ -16,11 +16,19 @@ func (r *Request) PlainBody(model string) []byte { return r.edited(model, false)
 // For returns the request that the client would have sent for another model. It is read anew, because what
 // a body offers depends on its model. The error is a *BodyError.
 func (r *Request) For(model string) (*Request, error) {
-	other, err := ReadAs(r.Endpoint, r.ContentType(), r.PlainBody(model))
-	if err == nil && other.Model != model {
+	e := r.Endpoint
+	if e.Model != "" {
+		e = e.in(e.Cloud, model)
+	}
+	other, err := ReadAs(e, r.ContentType(), r.patched(model, false))
+	switch {
+	case err != nil:
+		return nil, err
+	case other.Model != model:
 		return nil, refuse("model", "The model of this request cannot be replaced by %s.", model)
 	}
-	return other, err
+	other.Stream, other.Tier, other.Speed, other.marks = r.Stream, r.Tier, r.Speed, r.marks // a path or a header may have set them
+	return other, nil
 }
 
 // RejectsStreamOptions reports whether an error response is about the stream_options that Body added.
@@ -31,6 +39,14 @@ func (r *Request) RejectsStreamOptions(status int, body []byte) bool {
 }
 
 func (r *Request) edited(model string, askForUsage bool) []byte {
+	body := r.patched(model, askForUsage)
+	if r.Rewrite != nil {
+		return r.Rewrite(body)
+	}
+	return body
+}
+
+func (r *Request) patched(model string, askForUsage bool) []byte {
 	type edit struct {
 		at   span
 		text string
@@ -42,6 +58,11 @@ func (r *Request) edited(model string, askForUsage bool) []byte {
 			name, _ = json.Marshal(model) // a string does not fail
 		}
 		edits = append(edits, edit{r.modelValue, string(name)})
+	}
+	for _, at := range r.modelNames {
+		if name, _ := json.Marshal("models/" + model); !bytes.Equal(name, r.part(at)) {
+			edits = append(edits, edit{at, string(name)})
+		}
 	}
 	const ask = `"include_usage":true`
 	switch open := r.options.start + 1; {

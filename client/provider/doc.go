@@ -1,5 +1,5 @@
 // Package provider knows what AI companies speak: what a request asks for, what an
-// answer has cost, and how a refusal reads in either dialect. It is pure: bytes in,
+// answer has cost, and how a refusal reads in each dialect. It is pure: bytes in,
 // facts out; no network, no clock, no other package of ours.
 //
 // # What it holds to
@@ -7,6 +7,7 @@
 //   - A body goes out byte for byte as it came. Two things are changed in place, and
 //     nothing around them: the model, where an alias is used, and
 //     stream_options.include_usage, which a chat stream needs to tell its usage.
+//     Only Request.Rewrite changes more, for a cloud that wants the same format in another envelope.
 //   - What was asked for on the client's behalf is taken out of the answer again.
 //   - A body that names something twice, or twice but for case, is refused: parsers
 //     differ in which of the two they read, so the call that is judged would not be the call that is made.
@@ -37,6 +38,10 @@
 // Responses: answer.go (whole) · stream.go, event.go (streamed) · fields.go (the tables of usage) · report.go (one usage
 // object) · iterations.go (Anthropic's list) · hosted.go (tools that ran) · bill.go (all of them together) ·
 // terms.go (tiers, parts) · usage.go · refusal.go.
+//
+// Clouds: dialect.go (the interfaces, and the tables that name the files) · azure.go, bedrock.go, google.go (paths, keys,
+// errors) · converse.go, invoke.go, gemini.go, gemini_usage.go (their bodies) · claude.go (Anthropic's body for a cloud) ·
+// framing.go (which framing a stream has) · frames.go (AWS's).
 //
 // JSON: scan.go · number.go.
 package provider

@@ -2,22 +2,6 @@ package provider
 
 import "strings"
 
-// Dialect is whose API a client speaks.
-type Dialect int
-
-// The dialects.
-const (
-	OpenAI Dialect = iota
-	Anthropic
-)
-
-func (d Dialect) String() string {
-	if d == Anthropic {
-		return "anthropic"
-	}
-	return "openai"
-}
-
 // Endpoint is one call of an API that can be governed.
 type Endpoint struct {
 	Path    string // below the host, with its version
@@ -25,6 +9,15 @@ type Endpoint struct {
 	Free    bool // costs nothing: judged, but not charged
 	kind    kind
 	uploads bool // its body may be a form
+
+	// What a cloud's own path says. Match sets them.
+	Cloud             string // whose path it is, such as CloudAzure; empty: OpenAI's or Anthropic's own
+	Action            string // the path's last part, such as converse or generateContent
+	Model             string // empty: the body names it
+	Version           string // of Google's API
+	Project, Location string // of Vertex
+	streams           bool   // the path asks for a stream
+	format            format // nil: OpenAI's or Anthropic's, by kind
 }
 
 type kind int
@@ -40,6 +33,7 @@ const (
 	transcript
 	messages
 	countTokens
+	conversation // in a format of its own
 )
 
 // compactPath is billed like a response, but the provider does not store it.
@@ -79,7 +73,7 @@ func (e *Endpoint) InputOnly() bool { return e.kind == embeddings }
 
 // converses reports whether a request is a conversation that a model continues.
 func (e *Endpoint) converses() bool {
-	return e.kind == chat || e.kind == responses || e.kind == messages
+	return e.kind == chat || e.kind == responses || e.kind == messages || e.kind == conversation
 }
 
 // tellsUsageOnDemand reports whether a stream has its usage only if that is asked for.

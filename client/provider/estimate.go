@@ -61,7 +61,7 @@ func estimateString(name, s []byte) int64 {
 	switch string(name) {
 	case "text", "content":
 		return Estimate(s) + overhead
-	case "encrypted_content", "encrypted_index", "signature", "thought_signature":
+	case "encrypted_content", "encrypted_index", "signature", "thought_signature", "thoughtSignature", "redactedContent":
 		if isBase64(s[:longData]) {
 			return int64(len(s)) / encryptedBytesAToken
 		}

@@ -27,7 +27,7 @@ func (r *Request) CacheLifetime() time.Duration {
 	switch p := &r.prompt; {
 	case p.markerTTL > 0:
 		return p.markerTTL
-	case r.Endpoint.Dialect == Anthropic, !r.Endpoint.converses(), p.explicit && !p.breakpoint:
+	case r.Endpoint.CachesOnRequest(), !r.Endpoint.converses(), p.explicit && !p.breakpoint:
 		return 0
 	default:
 		return max(p.optionsTTL, shortestTTL)
@@ -156,7 +156,7 @@ func (w *promptWalk) hash(s []byte) { w.Hash = mix(w.Hash, maphash.Bytes(prefixS
 // name reads the name of the value that begins at i, and returns where to go on.
 func (w *promptWalk) name(name, b []byte, i int) int {
 	switch string(name) {
-	case "cache_control", "prompt_cache_breakpoint":
+	case "cache_control", "cachePoint", "prompt_cache_breakpoint":
 		// A tool's input may use these names for text, so a long value is no marker, and a short one still counts.
 		const maxMarker = 128
 		window := b[:min(len(b), i+maxMarker)]

@@ -2,7 +2,7 @@ package provider
 
 import "encoding/json"
 
-// Kind is why a call is refused, in terms that both dialects can say.
+// Kind is why a call is refused, in terms that every dialect can say.
 type Kind int
 
 // The kinds of refusals.
@@ -50,10 +50,13 @@ type anthropicError struct {
 
 // Refusal returns the status and body by which the clients of a dialect know a refusal. param may be empty.
 func Refusal(d Dialect, k Kind, param, message string) (status int, body []byte) {
-	w := words[k][d]
-	body, _ = json.Marshal(refusal(d, k, param, message)) // strings do not fail
-	return w.status, body
+	status, v := dialects[d].refusal(k, param, message)
+	body, _ = json.Marshal(v) // strings do not fail
+	return status, body
 }
+
+// RefusalHeader returns the header by which the clients of a dialect know a refusal, or nothing.
+func RefusalHeader(d Dialect, k Kind) (name, value string) { return dialects[d].refusalHeader(k) }
 
 func refusal(d Dialect, k Kind, param, message string) any {
 	w := words[k][d]
@@ -78,6 +81,10 @@ func refusal(d Dialect, k Kind, param, message string) any {
 
 // ErrorEvent returns the event that ends a stream with a refusal, as the clients of r's endpoint know it.
 func ErrorEvent(r *Request, k Kind, message string) []byte {
+	return dialects[r.Endpoint.Dialect].errorEvent(r, k, message)
+}
+
+func errorEvent(r *Request, k Kind, message string) []byte {
 	d := r.Endpoint.Dialect
 	var v any = refusal(d, k, "", message)
 	name := ""

@@ -193,7 +193,7 @@ func (r *report) usage(e *Endpoint, model string, m *marks) Usage {
 	u.Cached = max(u.Cached, u.CachedAudio+u.CachedImage)
 	total, cache := r.n[slotTotal], u.Cached+u.CacheCreation
 	switch {
-	case e.Dialect == Anthropic:
+	case e.CachesOnRequest():
 		if total == u.Input+u.Output {
 			total += cache
 		}

@@ -42,14 +42,17 @@ type Request struct {
 	// CostInDollars: a cost that the provider states without a currency is in dollars. The caller sets
 	// it; see StatesDollars.
 	CostInDollars bool
+	// Rewrite makes the changes to the body that the next provider needs, such as ForBedrock's. The caller sets it.
+	Rewrite func(body []byte) []byte
 
 	safetyID, user string
 
 	prompt         prompt
-	threaded       bool // Anthropic stores the conversation
-	alwaysSearches bool // a chat with web_search_options
-	largeContainer bool // with more memory than the price book's
-	discounted     bool // a background response with a completion window
+	threaded       bool  // Anthropic stores the conversation
+	alwaysSearches bool  // a chat with web_search_options
+	largeContainer bool  // with more memory than the price book's
+	discounted     bool  // a background response with a completion window
+	marks          marks // what it asks for that is billed and has no price
 
 	body       []byte
 	boundary   string // of a form; empty: the body is JSON
@@ -57,6 +60,7 @@ type Request struct {
 	asked      string // the model as it was sent
 	forgotten  bool   // store is false
 	modelValue span   // of the body
+	modelNames []span // further places that name the model, as models/NAME
 	options    span   // stream_options; empty: there are none
 	include    span   // include_usage in them
 }
@@ -96,7 +100,13 @@ func Read(e *Endpoint, body []byte) (*Request, error) {
 		return nil, refuse("", "The body is not a JSON object.")
 	}
 	r := &Request{Endpoint: e, Choices: 1, body: body}
-	if err := r.readFields(body); err != nil {
+	var err error
+	if e.format != nil {
+		err = e.format.readRequest(r)
+	} else {
+		err = eachField(body, decisive, r.readField)
+	}
+	if err != nil {
 		return nil, err
 	}
 	return r.complete()
@@ -108,6 +118,7 @@ func (r *Request) complete() (*Request, error) {
 	if r.Choices > maxChoices {
 		return nil, refuse("n", "The call asks for %d answers. Ask for at most %d.", r.Choices, maxChoices)
 	}
+	r.asked, r.Model = r.Model, cmp.Or(e.Model, r.Model)
 	if r.Model == "" && e.kind != moderations {
 		return nil, refuse("model", "Missing required parameter: 'model'.")
 	}
@@ -117,7 +128,6 @@ func (r *Request) complete() (*Request, error) {
 	if e.kind == transcript && r.media.millis == 0 {
 		return nil, refuse("file", "Missing required parameter: 'file', the recording.")
 	}
-	r.asked = r.Model
 	if !r.options.empty() && !isNull(r.part(r.options)) {
 		if err := r.readOptions(); err != nil {
 			return nil, err
@@ -143,7 +153,8 @@ func (r *Request) complete() (*Request, error) {
 var decisive = []string{"model", "service_tier", "stream", "stream_options", "n", "best_of", "previous_response_id", "conversation", "background",
 	"models", "fallbacks", "tools", "thread", "speed", "inference_geo"}
 
-func (r *Request) readFields(body []byte) (err error) {
+// eachField calls read for the members of an object, and refuses names that parsers differ about.
+func eachField(body []byte, decisive []string, read func(name string, value []byte) error) (err error) {
 	var names []string
 	_ = members(body, func(raw, value []byte) bool { // the body is valid
 		name := string(raw)
@@ -162,7 +173,7 @@ func (r *Request) readFields(body []byte) (err error) {
 			err = refuse(name, "The body has %q at its top level, which some parsers read as %q and others ignore. Send it as %[2]q.", name, decisive[i])
 			return false
 		}
-		err = r.readField(name, value)
+		err = read(name, value)
 		return err == nil
 	})
 	return err

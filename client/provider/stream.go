@@ -8,6 +8,11 @@ type Stream struct {
 	Answer
 	request *Request
 	begun   bool // an event with data has come
+
+	frames  *frames // nil: the provider sends server-sent events
+	events  Events
+	scratch []byte
+	ended   int64 // choices
 }
 
 // NewStream returns a reader for the answer to r.
@@ -40,10 +45,12 @@ func (s *Stream) Pass(event []byte) []byte {
 		return event
 	}
 	s.begun = true
-	switch s.request.Endpoint.kind {
-	case messages:
+	switch e := s.request.Endpoint; {
+	case e.format != nil:
+		e.format.readEvent(s, nil, d)
+	case e.kind == messages:
 		s.message(d)
-	case responses:
+	case e.kind == responses:
 		s.response(d)
 	default:
 		return s.chunk(event, d)

@@ -16,6 +16,12 @@ var tiers = map[string]string{
 	"priority":      "priority",
 	"fast":          "priority", // OpenAI's newer name for it
 	"ultrafast":     "ultrafast",
+
+	"reserved": "", // Bedrock's prepaid capacity, valued at list prices
+
+	// Google
+	"unspecified": "", "TRAFFIC_TYPE_UNSPECIFIED": "", "ON_DEMAND": "", "ON_DEMAND_PRIORITY": "priority", "ON_DEMAND_FLEX": "flex",
+	"PROVISIONED_THROUGHPUT": "", // prepaid, too
 }
 
 // TierOf returns a provider's service tier as the price book names it. An unknown tier keeps its name.

@@ -141,7 +141,7 @@ func GatewaySetup(v *fsm.View, account string) (out client.GatewaySetup) {
 	for _, p := range append(s.Providers(account), s.Providers("")...) {
 		out.Providers = append(out.Providers, client.SealedProvider{Account: p.Account, Sealed: p.Sealed, SealedHeaders: p.SealedHeaders, Provider: client.Provider{
 			ID: p.ID, Kind: p.Kind, BaseURL: p.BaseURL, Models: p.Models, Aliases: p.Aliases, Priority: int(p.Priority), OnHangup: p.OnHangup,
-			PricePrefix: p.PricePrefix, PriceAs: p.PriceAs, PriceFactor: p.PriceFactor,
+			PricePrefix: p.PricePrefix, PriceAs: p.PriceAs, PriceFactor: p.PriceFactor, Weight: int(p.Weight), Region: p.Region, Project: p.Project,
 		}})
 	}
 	for _, k := range s.Sinks(account) {

@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/bursar-dev/bursar/fsm"
@@ -22,9 +23,15 @@ type Command struct {
 	PutSettings    *Settings  `msgpack:"st,omitempty"`
 }
 
+// cloudKinds are the kinds of providers that came with cluster version 3.
+var cloudKinds = []string{"azure", "bedrock", "vertex", "gemini"}
+
 // Needs implements fsm.Versioned.
 func (c Command) Needs() fsm.Version {
 	if c.PutSettings != nil {
+		return fsm.Version3
+	}
+	if p := c.PutProvider; p != nil && (slices.Contains(cloudKinds, p.Kind) || p.Weight != 0 || p.Region != "" || p.Project != "") {
 		return fsm.Version3
 	}
 	if p := c.PutProvider; p != nil && (p.PricePrefix != "" || len(p.PriceAs) > 0 || p.PriceFactor != "" || len(p.SealedHeaders) > 0) {
@@ -88,7 +95,7 @@ func (s *State) Plan(v fsm.ModuleView, command []byte) (fsm.Plan, *fsm.Error) {
 
 // keepSecrets takes over the secrets that p leaves out. They never follow a provider to another server.
 func (p *Provider) keepSecrets(old *Provider, f *fsm.Faults) {
-	moved := old.Moved(p.Kind, p.BaseURL)
+	moved := old.Moved(p.Kind, p.BaseURL, p.Project)
 	if p.Sealed == nil && len(old.Sealed) > 0 {
 		if moved {
 			f.Add("credential", "the stored one is not sent to another server or kind; give it again, or delete the provider first if it needs none")
@@ -103,9 +110,10 @@ func (p *Provider) keepSecrets(old *Provider, f *fsm.Faults) {
 	}
 }
 
-// Moved reports whether a kind and base URL mean another server than p's, which must not get its secrets.
-func (p *Provider) Moved(kind, baseURL string) bool {
-	return kind != p.Kind || server(baseURL) != server(p.BaseURL)
+// Moved reports whether these settings mean another server than p's, which must not get its secrets.
+func (p *Provider) Moved(kind, baseURL, project string) bool {
+	return kind != p.Kind || server(baseURL) != server(p.BaseURL) ||
+		kind == "azure" && baseURL == "" && project != p.Project // it names the host
 }
 
 // documented is what the audit trail keeps of a provider or a sink.
@@ -182,6 +190,9 @@ func (p *Provider) document() any {
 	set("price_as", p.PriceAs, len(p.PriceAs))
 	set("price_factor", p.PriceFactor, len(p.PriceFactor))
 	set("headers", p.Headers, len(p.Headers))
+	set("weight", p.Weight, int(p.Weight))
+	set("region", p.Region, len(p.Region))
+	set("project", p.Project, len(p.Project))
 	return d
 }
 

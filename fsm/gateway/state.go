@@ -32,6 +32,11 @@ type Provider struct {
 	PriceFactor   string            `msgpack:"pf,omitempty"`
 	SealedHeaders []byte            `msgpack:"hs,omitempty"` // as a JSON object; see ProviderHeadersField
 	Headers       []string          `msgpack:"hn,omitempty"` // their names, ascending
+
+	// From cluster version 3 on.
+	Weight  int64  `msgpack:"w,omitempty"` // its share among providers of equal priority; 0: 1
+	Region  string `msgpack:"rg,omitempty"`
+	Project string `msgpack:"pj,omitempty"`
 }
 
 // Sink is a place that gets copies of an account's calls.

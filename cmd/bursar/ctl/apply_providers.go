@@ -24,6 +24,9 @@ type providerSpec struct {
 	PricePrefix string            `yaml:"price_prefix"`
 	PriceAs     map[string]string `yaml:"price_as"`
 	PriceFactor string            `yaml:"price_factor"`
+	Weight      int               `yaml:"weight"`
+	Region      string            `yaml:"region"`
+	Project     string            `yaml:"project"`
 }
 
 // applyProviders writes the providers of an account; account "": those of the cluster.
@@ -43,6 +46,7 @@ func applyProviders(ctx context.Context, s *Conn, account string, all []provider
 		_, err = s.PutProvider(ctx, account, client.Provider{
 			ID: p.ID, Kind: p.Kind, BaseURL: p.BaseURL, Credential: credential, Headers: headers, Models: p.Models, Aliases: p.Aliases,
 			Priority: p.Priority, OnHangup: p.OnHangup, PricePrefix: p.PricePrefix, PriceAs: p.PriceAs, PriceFactor: p.PriceFactor,
+			Weight: p.Weight, Region: p.Region, Project: p.Project,
 		})
 		if err != nil {
 			return fmt.Errorf("provider %s: %w", p.ID, err)

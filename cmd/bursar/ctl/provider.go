@@ -31,12 +31,15 @@ var providerColumns = []column[client.Provider]{
 type providerSetCmd struct {
 	ID             string            `arg:"" help:"Id of the provider, of your choice."`
 	Account        string            `help:"Only for this account, which is then asked first. Default: for all." placeholder:"ID"`
-	Kind           string            `required:"" enum:"openai,anthropic,demo" help:"How it speaks: openai, anthropic or demo." placeholder:"KIND"`
-	BaseURL        string            `name:"base-url" help:"OpenAI's with /v1, Anthropic's without." placeholder:"URL"`
-	CredentialFile string            `help:"File with the API key; - reads standard input. Left out: the stored one stays, if kind and server do." placeholder:"FILE"`
+	Kind           string            `required:"" enum:"openai,anthropic,azure,bedrock,vertex,gemini,demo" help:"Its API: openai, anthropic, azure, bedrock, vertex, gemini or demo." placeholder:"KIND"`
+	BaseURL        string            `name:"base-url" help:"OpenAI's with /v1, Anthropic's without. Optional for the clouds." placeholder:"URL"`
+	Region         string            `help:"bedrock: the AWS region. vertex: the location. azure: the data zone whose prices apply (global, us, eu, us-gov)." placeholder:"NAME"`
+	Project        string            `help:"vertex: the Google Cloud project. azure: the resource's name, in place of --base-url." placeholder:"NAME"`
+	CredentialFile string            `help:"File with the API key, or a cloud's credential as JSON; - reads standard input. Left out: the stored one stays, if kind and server do." placeholder:"FILE"`
 	Models         []string          `help:"Models that it has, as gpt-*. Default: all." placeholder:"PATTERN"`
 	Alias          map[string]string `help:"What clients may say for a model, as fast=gpt-4o-mini; repeatable." placeholder:"NAME=MODEL"`
 	Priority       int               `help:"The lowest is asked first."`
+	Weight         int               `help:"Its share of the requests among providers of equal priority, 1 to 1000. Default: 1." placeholder:"N"`
 	OnHangup       string            `enum:"cancel,finish" default:"cancel" help:"When a client leaves: cancel the answer, or finish reading it."`
 	PricePrefix    string            `help:"Look for PREFIX/MODEL in the price book before MODEL. Default: the provider's id, then its kind." placeholder:"PREFIX"`
 	PriceAs        map[string]string `help:"The price book's entry for a model, as prod-chat=azure/eu/gpt-4o; repeatable." placeholder:"MODEL=ENTRY"`
@@ -63,6 +66,7 @@ func (c *providerSetCmd) Run(ctx context.Context, k *kong.Context) error {
 		return table(s, providerColumns).one(s.PutProvider(ctx, c.Account, client.Provider{
 			ID: c.ID, Kind: c.Kind, BaseURL: c.BaseURL, Credential: credential, Models: c.Models, Aliases: c.Alias, Priority: c.Priority, OnHangup: c.OnHangup,
 			Headers: headers, PricePrefix: c.PricePrefix, PriceAs: c.PriceAs, PriceFactor: c.PriceFactor,
+			Weight: c.Weight, Region: c.Region, Project: c.Project,
 		}))
 	})
 }

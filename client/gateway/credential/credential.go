@@ -1,0 +1,124 @@
+package credential
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+)
+
+// Source signs requests in. It is safe for concurrent use.
+type Source interface {
+	// Authorize adds the headers that sign r in. The body, if there is one, is read with r.GetBody. An
+	// error that is not ctx's is an *Error.
+	Authorize(ctx context.Context, r *http.Request) error
+}
+
+// Options says whom a credential is for.
+type Options struct {
+	Cloud  string // azure, bedrock or vertex
+	Region string // Bedrock's
+	Own    bool   // it is an account's, not the cluster's
+
+	// Outbound reaches the token service that a credential names.
+	Outbound http.RoundTripper
+	// Machine reaches the services that the environment names, and Getenv reads it. Only the machine's own
+	// identity uses them.
+	Machine http.RoundTripper
+	Getenv  func(string) string
+}
+
+const workloadIdentity = "workload_identity"
+
+// sources has what reads each type of credential, by cloud.
+var sources = map[string]map[string]func(text []byte, o Options) (Source, error){
+	"azure":   {"entra": newEntra, workloadIdentity: newAzureWorkload},
+	"bedrock": {"aws_keys": newAWSKeys, workloadIdentity: newAWSWorkload},
+	"vertex":  {"service_account": newServiceAccount, workloadIdentity: newGoogleWorkload},
+}
+
+const maxBytes = 8 << 10
+
+// IsStructured reports whether a credential is a JSON object, and not a key.
+func IsStructured(text string) bool { return strings.HasPrefix(text, "{") }
+
+// Parse returns the source of a structured credential. It reads no file and makes no request. The error
+// says what to correct.
+func Parse(text string, o Options) (Source, error) {
+	types := sources[o.Cloud]
+	if types == nil {
+		return nil, errors.New("a provider of this kind takes an API key, not JSON")
+	}
+	if len(text) > maxBytes {
+		return nil, fmt.Errorf("has more than %d bytes", maxBytes)
+	}
+	var head typed
+	if json.Unmarshal([]byte(text), &head) != nil {
+		return nil, errors.New(`is not valid JSON; give a key, or an object with "type"`)
+	}
+	switch read := types[head.Type]; {
+	case read == nil:
+		return nil, fmt.Errorf(`its "type" must be %s`, strings.Join(slices.Sorted(maps.Keys(types)), " or "))
+	case head.Type != workloadIdentity:
+		return read([]byte(text), o)
+	case o.Own:
+		return nil, errors.New("workload identity is the server's own, so only the cluster's providers can use it; give the account's own credential")
+	case strictly([]byte(text), &head) != nil:
+		return nil, errors.New(`workload identity is configured in the server's environment; give {"type":"workload_identity"} alone`)
+	default:
+		return read(nil, o)
+	}
+}
+
+type typed struct {
+	Type string `json:"type"`
+}
+
+// strictly decodes a credential. The decoder's own errors may quote it.
+func strictly(text []byte, into any, fields ...string) error {
+	d := json.NewDecoder(strings.NewReader(string(text)))
+	d.DisallowUnknownFields()
+	if d.Decode(into) != nil {
+		return fmt.Errorf("its fields are the strings %s", strings.Join(fields, ", "))
+	}
+	return nil
+}
+
+// checkService returns what is wrong with the URL of a token service. official are the cloud's own.
+func checkService(field, address string, o Options, official ...string) error {
+	if o.Own && !slices.Contains(official, address) {
+		return fmt.Errorf("an account's %s must be %s", field, strings.Join(official, " or "))
+	}
+	if u, err := url.Parse(address); err != nil || u.Host == "" || u.User != nil || u.Scheme != "https" && u.Scheme != "http" {
+		return fmt.Errorf("its %s must be a URL like %s", field, official[0])
+	}
+	return nil
+}
+
+// Error is why a request could not be signed in. Nothing has been sent to the provider.
+type Error struct {
+	Reason string // fit for the caller of the gateway
+	Detail error  // for the operator; nil: there is no more to say
+}
+
+func (e *Error) Error() string {
+	if e.Detail == nil {
+		return e.Reason
+	}
+	return e.Reason + ": " + e.Detail.Error()
+}
+
+// unconfigured is the error of a machine whose environment lacks its identity.
+func unconfigured(format string, a ...any) error {
+	return &Error{Reason: "the server's workload identity is not set up", Detail: fmt.Errorf(format, a...)}
+}
+
+// isToken reports whether s can stand in a header.
+func isToken(s string) bool {
+	return s != "" && !strings.ContainsFunc(s, func(r rune) bool { return r <= ' ' || r > '~' })
+}

@@ -1,0 +1,78 @@
+package gateway
+
+import (
+	"net/http"
+	"net/url"
+	"strings"
+
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/client/provider"
+)
+
+// bedrockKind is Bedrock's runtime in one region. Anthropic's /v1/messages becomes InvokeModel there.
+type bedrockKind struct{ bearerKey }
+
+func (bedrockKind) validate(p *Provider, bad func(field, format string, a ...any)) {
+	if p.BaseURL != "" {
+		p.validateURL("https://bedrock-runtime.us-east-1.amazonaws.com", bad)
+	}
+	if (p.Region != "" || p.BaseURL == "") && !provider.IsRegion(p.Region) {
+		bad("region", "give an AWS region like us-east-1")
+	}
+	p.unused("project", p.Project, bad)
+}
+
+func (bedrockKind) serves(_ *Provider, e *provider.Endpoint, model string) bool {
+	return (e.Dialect == provider.Bedrock || e.Dialect == provider.Anthropic) && provider.FitsPath(model, ":/")
+}
+
+func (bedrockKind) address(h hop) (string, string) {
+	root := h.to.root("https://bedrock-runtime." + h.to.Region + ".amazonaws.com")
+	if h.request == nil {
+		return root + h.path(), ""
+	}
+	action := h.request.Endpoint.Action
+	switch {
+	case h.native():
+	case h.request.Endpoint.Free:
+		action = "count-tokens"
+	case h.request.Stream:
+		action = "invoke-with-response-stream"
+	default:
+		action = "invoke"
+	}
+	return root + "/model/" + url.QueryEscape(h.to.model) + "/" + action, "" // with %3A and %2F, as AWS's SDKs write it
+}
+
+func (bedrockKind) adapt(h hop, out http.Header) {
+	if !h.native() {
+		h.request.Rewrite = h.request.ForBedrock(out.Get("Anthropic-Version"), list(strings.Join(out.Values("Anthropic-Beta"), ",")))
+		out.Del("Anthropic-Version")
+		out.Del("Anthropic-Beta")
+		out.Set("Accept", "application/json")
+		return
+	}
+	for _, name := range provider.BedrockHeaders() {
+		if value := h.in.Header.Get(name); value != "" && out.Get(name) == "" && !hasSecret([]byte(value)) {
+			out.Set(name, value)
+		}
+	}
+}
+
+func (bedrockKind) restore(h hop, resp *http.Response) {
+	switch {
+	case h.native():
+	case resp.StatusCode/100 != 2:
+		asAnthropicError(resp)
+	case h.request.Endpoint.Free:
+		rewriteBody(resp, provider.TokenCountOfBedrock)
+	}
+}
+
+// price looks for the id as it is. Its prefix, such as us. or global., changes the price.
+func (bedrockKind) price(r route, to *client.Route) {
+	to.PricedAsAsked, to.CloudPrefixes = true, []string{"bedrock"}
+	if r.Region != "" {
+		to.CloudPrefixes = []string{"bedrock/" + r.Region, "bedrock"}
+	}
+}

@@ -1,0 +1,70 @@
+package provider
+
+import "strings"
+
+const typeEvents = "text/event-stream"
+
+// OpenStream returns a reader for the response to r, or nil if its Content-Type is not that of a stream.
+func OpenStream(r *Request, header Header) *Stream {
+	var s *Stream
+	switch contentType := strings.ToLower(header("Content-Type")); {
+	case strings.HasPrefix(contentType, typeFrames), r.Stream && r.Endpoint.Dialect == Bedrock: // its clients read nothing else
+		s = &Stream{request: r, frames: new(frames)}
+	case strings.HasPrefix(contentType, typeEvents):
+		s = NewStream(r)
+	default:
+		return nil
+	}
+	s.ReadHeader(r, header)
+	return s
+}
+
+// ConvertsTo returns the Content-Type of what Feed returns, if that is not the provider's.
+func (s *Stream) ConvertsTo() string {
+	if s.frames != nil && s.request.Endpoint.Dialect != Bedrock {
+		return typeEvents
+	}
+	return ""
+}
+
+// Feed reads the next bytes of the stream, and appends to to the whole events that the client gets. After an
+// error, which is fit for the client, the rest of the stream cannot be read.
+func (s *Stream) Feed(to, more []byte) ([]byte, error) {
+	if s.frames != nil {
+		to, err := s.feedFrames(to, more)
+		return to, s.broke(err)
+	}
+	s.events.Write(more)
+	for event := s.events.Next(); event != nil; event = s.events.Next() {
+		to = append(to, s.Pass(event)...)
+	}
+	return to, nil
+}
+
+// Finish is Feed at the end of the stream.
+func (s *Stream) Finish(to []byte) ([]byte, error) {
+	switch {
+	case s.Held() == 0:
+		return to, nil
+	case s.frames != nil:
+		return to, s.broke(errCutFrame)
+	}
+	return append(to, s.Pass(s.events.Rest())...), nil
+}
+
+// Held returns how many bytes wait for the end of their event.
+func (s *Stream) Held() int {
+	if s.frames != nil {
+		return s.frames.held()
+	}
+	return s.events.Held()
+}
+
+// broke marks a response of which a part could not be read. That part may have been output, so it is billed.
+func (s *Stream) broke(err error) error {
+	if err != nil {
+		s.Broken, s.hasOutput = true, true
+		s.compose(s.request)
+	}
+	return err
+}

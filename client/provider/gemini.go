@@ -1,0 +1,239 @@
+package provider
+
+import (
+	"bytes"
+	"slices"
+	"strings"
+)
+
+// gemini is the format of Gemini's bodies, at the Gemini API and on Vertex. They are Protocol Buffers in
+// JSON, so a name may be camelCase or snake_case, and a number may be a string.
+type gemini struct{}
+
+// eachProtoField calls read for the members of an object, by their names in camelCase, and refuses one that
+// stands there twice.
+func eachProtoField(object []byte, read func(name string, value []byte) error) error {
+	var names []string
+	return eachField(object, nil, func(name string, value []byte) error {
+		words := strings.Split(name, "_")
+		for i, word := range words[1:] {
+			if word != "" {
+				words[i+1] = strings.ToUpper(word[:1]) + word[1:]
+			}
+		}
+		camel := strings.Join(words, "")
+		if slices.Contains(names, camel) {
+			return refuse(name, "The body has %q in two spellings, and parsers differ in which they read. Send one.", camel)
+		}
+		names = append(names, camel)
+		if isNull(value) {
+			return nil
+		}
+		return read(camel, value)
+	})
+}
+
+func protoInteger(value []byte) int64 {
+	if s := inner(value); s != nil {
+		value = unescaped(s)
+	}
+	return integer(value)
+}
+
+func (g gemini) readRequest(r *Request) error {
+	r.Stream = r.Endpoint.streams
+	return g.readObject(r, r.body, true)
+}
+
+func (g gemini) readObject(r *Request, object []byte, top bool) error {
+	return eachProtoField(object, func(name string, value []byte) error {
+		switch name {
+		case "model": // the path decides; a body that says otherwise is corrected
+			if r.Endpoint.Cloud == CloudGemini {
+				r.modelNames = append(r.modelNames, r.where(value))
+			} else if named := unquote(value); !strings.HasSuffix("/"+named, "/"+r.Endpoint.Model) {
+				return refuse(name, "The body names another model than the path. Leave it out.")
+			}
+		case "contents", "content", "systemInstruction", "instances":
+			r.Input += r.prompt.read(value, name == "contents")
+		case "tools":
+			r.Input += r.prompt.read(value, false)
+			return eachOf(value, func(tool []byte) error { return eachProtoField(tool, r.readGeminiTool) })
+		case "generationConfig":
+			return eachProtoField(value, r.readGenerationConfig)
+		case "serviceTier":
+			r.Tier = strings.ToLower(unquote(value))
+		case "requests", "generateContentRequest":
+			if top {
+				return eachOf(value, func(one []byte) error { return g.readObject(r, one, false) })
+			}
+		}
+		return nil
+	})
+}
+
+func (r *Request) readGenerationConfig(name string, value []byte) error {
+	switch name {
+	case "maxOutputTokens":
+		r.Limit = protoInteger(value)
+	case "candidateCount":
+		r.Choices = max(r.Choices, protoInteger(value))
+	case "responseSchema", "responseJsonSchema":
+		r.Input += r.prompt.read(value, false)
+	case "routingConfig":
+		return refuse("generationConfig.routingConfig", "generationConfig.routingConfig may choose another model than the path names. Leave it out.")
+	case "thinkingConfig":
+		return eachProtoField(value, func(name string, value []byte) error {
+			switch {
+			case name == "thinkingBudget" && string(value) == "0":
+				r.readReasoning("none")
+			case name == "thinkingBudget", name == "thinkingLevel":
+				r.readReasoning("on")
+			}
+			return nil
+		})
+	}
+	return nil
+}
+
+// geminiTools says how each member of a tool is billed. Any other is a hosted tool without a known price.
+var geminiTools = map[string]toolKind{
+	"functionDeclarations": clientTool, "computerUse": clientTool,
+	"codeExecution": freeTool, "urlContext": freeTool, "fileSearch": freeTool, "mcpServers": freeTool,
+	"googleSearch": {usage: nameSearches}, "googleSearchRetrieval": {usage: nameSearches},
+}
+
+func (r *Request) readGeminiTool(name string, _ []byte) error {
+	if kind := geminiTools[name]; !kind.client {
+		r.Tools = addOnce(r.Tools, Tool{plainName(name), kind.usage, kind.free}, maxTools)
+	}
+	return nil
+}
+
+// geminiChunk is a response, or one event of a stream.
+type geminiChunk struct {
+	candidates, usage []byte
+	blocked           bool // the prompt was, so no candidate comes
+	err               error
+}
+
+func (gemini) open(a *Answer, b []byte) (c geminiChunk) {
+	c.err = members(b, func(name, value []byte) bool {
+		switch string(name) {
+		case "candidates":
+			c.candidates = value
+		case "usageMetadata":
+			c.usage = value
+		case "modelVersion":
+			keep(&a.Model, value)
+		case "responseId":
+			keep(&a.ID, value)
+		case "promptFeedback":
+			c.blocked = member(value, "blockReason") != nil
+		case "predictions":
+			a.readPredictions(value)
+		case "error":
+			a.Failed = a.Failed || isError(value)
+		default:
+			if bytes.Contains(name, []byte("sage")) { // usage or Usage
+				unknown := report{root: string(name)}
+				unknown.markNonZero(&a.otherMarks, value, path{}, 0)
+			}
+		}
+		return true
+	})
+	return c
+}
+
+func (g gemini) readAnswer(a *Answer, r *Request, body []byte) {
+	c := g.open(a, body)
+	a.Broken = c.err != nil
+	if !isNull(c.usage) {
+		a.readGeminiUsage(c.usage)
+	}
+	count := a.report.n[slotOutput] == 0 || !a.believable(r)
+	_ = elements(c.candidates, func(candidate []byte) bool { a.readCandidate(r, candidate, count); return true })
+	if a.Broken && c.candidates == nil && !r.Endpoint.InputOnly() {
+		a.sayGemini(append(body[:len(body):len(body)], ` "`...)) // closes a string that was cut
+	}
+	a.Told = a.believable(r)
+}
+
+// readEvent reads a chunk. Any chunk may have the usage so far; only that of the last is all of it.
+func (g gemini) readEvent(s *Stream, _, d []byte) {
+	r, searches := s.request, s.tools.searches
+	c := g.open(&s.Answer, d)
+	if c.err != nil && c.candidates == nil {
+		s.sayGemini(d)
+	}
+	_ = elements(c.candidates, func(candidate []byte) bool {
+		made := s.made
+		if s.readCandidate(r, candidate, true) {
+			s.ended++
+		} else if s.made > made {
+			s.ended = min(s.ended, r.Choices-1)
+		}
+		return true
+	})
+	s.Ended = c.blocked || s.ended >= r.Choices
+	counts := bytes.Contains(c.usage, []byte("Count")) // Vertex sends the tier alone until the end
+	if counts {
+		s.readGeminiUsage(c.usage)
+		s.Told = s.Ended && s.believable(r)
+		s.Final = s.Told
+	}
+	if counts || s.Ended || s.tools.searches != searches {
+		s.compose(r)
+	}
+}
+
+// readCandidate reports whether the candidate is finished. count: its output is measured.
+func (a *Answer) readCandidate(r *Request, candidate []byte, count bool) (finished bool) {
+	a.hasOutput = true
+	_ = members(candidate, func(name, value []byte) bool {
+		switch string(name) {
+		case "content":
+			if count {
+				a.Thinking = bytes.Contains(value, []byte(`"thought":`))
+				a.sayGemini(value)
+			}
+		case "finishReason":
+			finished = !isEmpty(value) && string(value) != `"FINISH_REASON_UNSPECIFIED"`
+		case "groundingMetadata":
+			a.readGrounding(r, value)
+		}
+		return true
+	})
+	return finished
+}
+
+func (a *Answer) sayGemini(b []byte) {
+	_ = eachString(b, func(name, s []byte) {
+		switch string(name) {
+		case "role", "thoughtSignature", "mimeType", "id", "modelVersion", "responseId":
+		case "data": // an image or audio
+			a.made, a.rest = a.made+mediaTokens, a.rest+mediaTokens
+		default:
+			a.say(s)
+		}
+	})
+}
+
+// readGrounding counts the searches that a candidate rests on. No usage has the fees of other sources.
+func (a *Answer) readGrounding(r *Request, metadata []byte) {
+	var searches int64
+	for _, name := range [...]string{"webSearchQueries", "imageSearchQueries"} {
+		_ = elements(member(metadata, name), func(query []byte) bool {
+			if !isEmpty(query) {
+				searches++
+			}
+			return true
+		})
+	}
+	a.tools.searches = max(a.tools.searches, searches)
+	for _, tool := range r.Tools {
+		if !tool.Free && tool.Usage == "" && !isEmpty(metadata) {
+			a.tools.marks.add("tool", tool.Type)
+		}
+	}
+}

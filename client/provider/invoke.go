@@ -1,0 +1,104 @@
+package provider
+
+import "bytes"
+
+// invoke is the format of Bedrock's InvokeModel: each model's own. Claude's is Anthropic's, and is read as
+// that. Of any other only the size is read, and Bedrock's own counts are its usage.
+type invoke struct{}
+
+const metricsName = "amazon-bedrock-invocationMetrics"
+
+func (invoke) readRequest(r *Request) error {
+	e := r.Endpoint
+	defer func() { r.Stream = e.streams }()
+	if hasMember(r.body, "anthropic_version") {
+		claude := *e
+		claude.kind, claude.format = messages, nil
+		r.Endpoint = &claude
+		return eachField(r.body, decisive, r.readField)
+	}
+	return eachField(r.body, decisive, func(name string, value []byte) error {
+		switch name {
+		case "model":
+			return r.readField(name, value)
+		case "max_tokens", "max_completion_tokens", "max_gen_len", "max_tokens_to_sample":
+			r.Limit = max(r.Limit, integer(value))
+		case "inferenceConfig", "textGenerationConfig":
+			r.Limit = max(r.Limit, integer(member(value, "maxTokens")), integer(member(value, "max_new_tokens")), integer(member(value, "maxTokenCount")))
+		case "n", "num_generations":
+			r.Choices = max(r.Choices, integer(value))
+		default:
+			r.Input += r.prompt.read(value, name == "messages")
+		}
+		return nil
+	})
+}
+
+// hasMember reports whether an object has a member, however its name is escaped.
+func hasMember(object []byte, want string) (found bool) {
+	_ = members(object, func(name, _ []byte) bool {
+		found = string(unescaped(name)) == want
+		return !found
+	})
+	return found
+}
+
+func (invoke) readAnswer(a *Answer, r *Request, body []byte) {
+	a.Broken = members(body, func(_, _ []byte) bool { return true }) != nil
+	a.hasOutput = true
+	a.report.marks.add("usage.missing") // until the headers are read
+	if !r.Endpoint.InputOnly() {
+		a.sayInvoked(body)
+	}
+}
+
+func (invoke) readEvent(s *Stream, _, d []byte) {
+	if !s.hasOutput {
+		s.hasOutput = true
+		s.report.marks.add("usage.missing") // until the last chunk
+		s.compose(s.request)
+	}
+	s.sayInvoked(d)
+}
+
+// sayInvoked adds the output of any of Bedrock's models.
+func (a *Answer) sayInvoked(b []byte) {
+	_ = eachString(b, func(name, s []byte) {
+		switch string(name) {
+		case "text", "content", "generation", "outputText", "completion", "arguments", "input", "reasoning_content":
+			a.say(s)
+		}
+	})
+}
+
+// invokedChunk reads what an invoked model has sent in one frame. The last has Bedrock's counts.
+func (s *Stream) invokedChunk(d []byte) {
+	r := s.request
+	if f := r.Endpoint.format; f != nil {
+		f.readEvent(s, nil, d)
+	} else {
+		s.message(d)
+	}
+	if s.Told || !bytes.Contains(d, []byte(metricsName)) {
+		return
+	}
+	if metrics := member(d, metricsName); metrics != nil {
+		s.Ended = true
+		s.readInvocation(r, metrics)
+		s.compose(r)
+	}
+}
+
+var invocationFields = fields{
+	"inputTokenCount": amount(slotInput), "outputTokenCount": amount(slotOutput),
+	"cacheReadInputTokenCount": amount(slotCached), "cacheWriteInputTokenCount": amount(slotWritten),
+	"invocationLatency": timing, "firstByteLatency": timing,
+}
+
+// readInvocation takes Bedrock's own counts for the usage.
+func (a *Answer) readInvocation(r *Request, metrics []byte) {
+	a.readUsageWith("usage", invocationFields, metrics, nil)
+	if a.Told = a.believable(r); !a.Told {
+		a.report.marks.add("usage.missing")
+	}
+}
