@@ -44,7 +44,9 @@ type Config struct {
 	Rejected func(ctx context.Context, account string) []enforcer.NodeRejected
 	// Refusals returns the latest refused checks of all live nodes, newest first, and the nodes that did not answer.
 	Refusals func(ctx context.Context, q enforcer.RefusalsRequest) ([]enforcer.NodeRefusal, []fsm.NodeNum)
-	Outside  Outside
+	// Providers returns how requests to providers have gone lately, by what gateways told the live nodes; nil: nothing is known.
+	Providers func(ctx context.Context, account string) []enforcer.ProviderStats
+	Outside   Outside
 	// Ask decides a call that nobody makes.
 	Ask      func(ctx context.Context, c *enforcer.Call) (*enforcer.Decision, error)
 	Vault    *Vault              // for secrets that are read back later; nil: none can be stored
@@ -62,6 +64,7 @@ type api struct {
 	reserved func(ctx context.Context, budgets []fsm.BudgetKey) ([]int64, error)
 	rejected func(ctx context.Context, account string) []enforcer.NodeRejected
 	refusals func(ctx context.Context, q enforcer.RefusalsRequest) ([]enforcer.NodeRefusal, []fsm.NodeNum)
+	fared    func(ctx context.Context, account string) []enforcer.ProviderStats
 	outside  Outside
 	ask      func(ctx context.Context, c *enforcer.Call) (*enforcer.Decision, error)
 	vault    *Vault
@@ -99,6 +102,7 @@ func build(c Config) (*api, *http.ServeMux) {
 	a := &api{
 		cluster: c.Cluster, machine: c.Machine, reserved: c.Reserved, rejected: c.Rejected, refusals: c.Refusals, ask: c.Ask, outside: c.Outside, vault: c.Vault, ready: c.Ready, node: c.NodeName,
 		log:      c.Logger,
+		fared:    c.Providers,
 		streams:  make(chan struct{}, maxStreams),
 		backups:  make(chan struct{}, maxBackups),
 		verifies: make(chan struct{}, maxVerifications),
@@ -128,6 +132,7 @@ func build(c Config) (*api, *http.ServeMux) {
 	a.providerRoutes()
 	a.providerTestRoutes()
 	a.gatewayTestRoutes()
+	a.providerHealthRoutes()
 	a.sinkRoutes()
 	a.vaultRoutes()
 	a.catalogRoutes()

@@ -36,7 +36,7 @@ type SealedSink struct {
 	Sealed []byte `json:"sealed,omitempty"`
 }
 
-// StoredResponse says which account made a response, and which provider stores it.
+// StoredResponse says which account made a response or another object, and which provider stores it.
 type StoredResponse struct {
 	ID       string `json:"id"`
 	Account  string `json:"account"`
@@ -44,6 +44,32 @@ type StoredResponse struct {
 	Scope    string `json:"scope"` // of the provider
 	Model    string `json:"model"`
 	Tokens   int64  `json:"tokens"` // that it adds to the input of the next response
+
+	Kind      string `json:"kind,omitempty"`      // item, container, file or conversation; empty: a response
+	Unsettled bool   `json:"unsettled,omitempty"` // its usage is not in the ledger yet
+	Deleted   bool   `json:"deleted,omitempty"`   // the cluster is to forget it
+}
+
+// ObjectQuery asks for an account's stored objects: those with some ids, or without IDs a page of one kind.
+type ObjectQuery struct {
+	Account     string   `json:"account"`
+	IDs         []string `json:"ids,omitempty"` // at most 100
+	Kind        string   `json:"kind,omitempty"`
+	After       string   `json:"after,omitempty"` // the last id of the page before
+	OldestFirst bool     `json:"oldest_first,omitempty"`
+}
+
+// StoredObjects answers an ObjectQuery.
+type StoredObjects struct {
+	Items   []StoredResponse `json:"items"`
+	Foreign []string         `json:"foreign,omitempty"` // ids that another account has at a provider of the cluster
+	More    bool             `json:"more,omitempty"`    // there is another page
+}
+
+// Objects looks stored objects up, as far as the answering node knows them.
+func (c *Client) Objects(ctx context.Context, q ObjectQuery) (out StoredObjects, err error) {
+	err = c.forGateway(ctx, "objects", q, &out)
+	return out, err
 }
 
 // GatewaySetup returns the providers and sinks of an account. It needs a token for all accounts.

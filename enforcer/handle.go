@@ -82,6 +82,8 @@ func (e *Enforcer) Handle(ctx context.Context, from fsm.NodeNum, method Method, 
 			}
 			return &Empty{}, nil
 		})
+	case MethodProviders:
+		return answer(body, e.handleProviders)
 	case MethodRefusals:
 		return answer(body, e.handleRefusals)
 	case MethodSyncDraws:

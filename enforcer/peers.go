@@ -72,6 +72,7 @@ const (
 	MethodKeepRates                   // KeepRatesRequest → Empty, to anyone, by the leader's node
 	MethodRefusals                    // RefusalsRequest → RefusalsReply, to anyone
 	MethodLower                       // LowerRequest → Empty, to the holder; repeated until answered
+	MethodProviders                   // ProvidersRequest → ProvidersReply, to anyone
 )
 
 // Empty is a reply without content.

@@ -21,6 +21,7 @@ const (
 	EventDenied        = "request.denied"
 	EventKeyCreated    = "key.created"
 	EventKeyRevoked    = "key.revoked"
+	EventKeyExposed    = "key.exposed" // from cluster version 3 on
 	EventMemberInvited = "member.invited"
 	EventMemberLocked  = "member.locked"
 	EventStatement     = "statement.finalized"
@@ -30,7 +31,7 @@ const (
 // AlertEvents has every event that an alert can have.
 var AlertEvents = []string{
 	EventThreshold, EventExhausted, EventSoftExceeded, EventPace, EventRequestMade, EventApproved, EventDenied,
-	EventKeyCreated, EventKeyRevoked, EventMemberInvited, EventMemberLocked, EventStatement, EventProvider,
+	EventKeyCreated, EventKeyRevoked, EventKeyExposed, EventMemberInvited, EventMemberLocked, EventStatement, EventProvider,
 }
 
 // MatchEvent reports whether an event is the named one, or one of a group, as budget.* and *.

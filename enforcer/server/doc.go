@@ -10,6 +10,7 @@
 //	authorize.go              checks as proxies ask for them
 //	for_gateways.go           providers and stored responses, as gateways ask for them
 //	gateway_calls.go          an account's settings for gateways, and the refusals that they report
+//	gateway_reports.go        other stored objects, exposed keys, and how providers fare
 //	encode*.go, problem.go    answers and errors
 //	metrics.go                what was answered, and the enforcer's figures
 //	deadline.go, linger.go    connections

@@ -45,7 +45,7 @@ func (s *server) responses(r *request) *problem {
 		found := []client.StoredResponse{}
 		for _, id := range q.IDs {
 			if x := gateway.Of(v).Response(q.Account, id); x != nil && (!x.ByAccount || r.account != "") {
-				found = append(found, client.StoredResponse{ID: x.ID, Account: x.Account, Provider: x.Provider, Scope: x.Scope, Model: x.Model, Tokens: x.Tokens})
+				found = append(found, wireObject(x))
 			}
 		}
 		return client.List[client.StoredResponse]{Items: found}
@@ -58,7 +58,11 @@ func (s *server) query(r *request, read func(*fsm.View, client.GatewayQuery) any
 	if p := r.readJSON(&q); p != nil {
 		return p
 	}
-	if len(q.IDs) > maxQueryIDs {
+	return s.answerFor(r, q.Account, q.IDs, func(v *fsm.View) any { return read(v, q) })
+}
+
+func (s *server) answerFor(r *request, account string, ids []string, read func(*fsm.View) any) *problem {
+	if len(ids) > maxQueryIDs {
 		return invalidFields([]fsm.FieldError{{Field: "ids", Message: fmt.Sprintf("has more than %d items", maxQueryIDs)}})
 	}
 	if err := s.e.Ready(); err != nil {
@@ -66,8 +70,8 @@ func (s *server) query(r *request, read func(*fsm.View, client.GatewayQuery) any
 	}
 	var found any
 	s.e.View(func(v *fsm.View) {
-		if r.covers([]byte(q.Account)) && v.Account(q.Account) != nil {
-			found = read(v, q)
+		if r.covers([]byte(account)) && v.Account(account) != nil {
+			found = read(v)
 		}
 	})
 	if found == nil {
@@ -86,7 +90,10 @@ func (s *server) putResponses(r *request) *problem {
 		if !r.covers([]byte(x.Account)) {
 			return errNotCovered
 		}
-		all = append(all, gateway.Response{ID: x.ID, Account: x.Account, Provider: x.Provider, Scope: x.Scope, Model: x.Model, Tokens: x.Tokens, ByAccount: r.account != ""})
+		all = append(all, gateway.Response{
+			ID: x.ID, Account: x.Account, Provider: x.Provider, Scope: x.Scope, Model: x.Model, Tokens: x.Tokens, ByAccount: r.account != "",
+			Kind: x.Kind, Unsettled: x.Unsettled, Deleted: x.Deleted,
+		})
 	}
 	if err := gateway.CheckResponses(all); err != nil {
 		return invalidFields(err.Fields)

@@ -54,6 +54,8 @@ type server struct {
 	log     *slog.Logger
 	metrics *metrics
 
+	onExposed func(account, key string) // nil: there is only the alert
+
 	inFlight inFlight
 	ingests  inFlight
 }
@@ -78,8 +80,11 @@ func (f *inFlight) end(size int) {
 
 // New returns the data plane's HTTP server for e. It registers metrics with
 // registry, if there is one. Wrap its listener with Linger. Shut it down before e is drained.
-func New(e *enforcer.Enforcer, log *slog.Logger, registry prometheus.Registerer) *fasthttp.Server {
+func New(e *enforcer.Enforcer, log *slog.Logger, registry prometheus.Registerer, options ...Option) *fasthttp.Server {
 	s := &server{e: e, log: log, metrics: newMetrics(e)}
+	for _, set := range options {
+		set(s)
+	}
 	if registry != nil {
 		if err := registry.Register(s.metrics); err != nil {
 			log.Error("metrics of the data plane are not exported", "err", err)
@@ -124,7 +129,7 @@ func (s *server) limits(h *fasthttp.RequestHeader) fasthttp.RequestConfig {
 		uri = uri[:i]
 	}
 	switch string(uri) {
-	case pathIngest, pathChecks, pathPutResponses:
+	case pathIngest, pathChecks, pathPutResponses, pathProviderHealth:
 		c.MaxRequestBodySize = maxListBodyBytes
 	}
 	return c
@@ -270,6 +275,12 @@ func (s *server) route(ctx *fasthttp.RequestCtx) *problem {
 		return s.post(ctx, account, at, (*server).chain)
 	case pathResponses:
 		return s.post(ctx, account, at, (*server).responses)
+	case pathObjects:
+		return s.post(ctx, account, at, (*server).objects)
+	case pathExposed:
+		return s.post(ctx, account, at, (*server).exposed)
+	case pathProviderHealth:
+		return s.post(ctx, account, at, (*server).providerHealth)
 	case pathPutResponses:
 		return s.post(ctx, account, at, (*server).putResponses)
 	}

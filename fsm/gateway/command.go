@@ -13,7 +13,8 @@ const (
 	MaxSinks     = 20
 )
 
-// Command changes one provider, one sink or the settings of an account, or adds responses. Exactly one field is set.
+// Command changes one provider, one sink or the settings of an account, adds responses, or reports a key.
+// Exactly one field is set.
 type Command struct {
 	PutProvider    *Provider  `msgpack:"pp,omitempty"` // without Sealed it keeps its credential, and without SealedHeaders its headers, if the server stays
 	DeleteProvider *Name      `msgpack:"dp,omitempty"`
@@ -21,6 +22,7 @@ type Command struct {
 	DeleteSink     *Name      `msgpack:"ds,omitempty"`
 	PutResponses   []Response `msgpack:"pr,omitempty"`
 	PutSettings    *Settings  `msgpack:"st,omitempty"`
+	Expose         *Exposure  `msgpack:"ex,omitempty"`
 }
 
 // cloudKinds are the kinds of providers that came with cluster version 3.
@@ -28,7 +30,7 @@ var cloudKinds = []string{"azure", "bedrock", "vertex", "gemini"}
 
 // Needs implements fsm.Versioned.
 func (c Command) Needs() fsm.Version {
-	if c.PutSettings != nil {
+	if c.PutSettings != nil || c.Expose != nil || hasObjects(c.PutResponses) {
 		return fsm.Version3
 	}
 	if p := c.PutProvider; p != nil && (slices.Contains(cloudKinds, p.Kind) || p.Weight != 0 || p.Region != "" || p.Project != "") {
@@ -84,7 +86,9 @@ func (s *State) Plan(v fsm.ModuleView, command []byte) (fsm.Plan, *fsm.Error) {
 	case c.PutSettings != nil:
 		return s.planSettings(v, *c.PutSettings)
 	case c.PutResponses != nil:
-		return s.responses.plan(v, c.PutResponses)
+		return s.planResponses(v, c.PutResponses)
+	case c.Expose != nil:
+		return s.expose(v, c.Expose)
 	case c.DeleteProvider != nil:
 		return remove(s.providers, place{c.DeleteProvider.Account, c.DeleteProvider.ID}, s, rowProvider, "provider")
 	case c.DeleteSink != nil:

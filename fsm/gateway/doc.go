@@ -1,7 +1,7 @@
 // Package gateway keeps what gateways are told in the replicated state: the AI companies that calls may
 // go to (providers), and where copies of calls are sent (sinks). Each belongs to an account, or to the
-// whole cluster. It also keeps which account made which stored response (response.go), and each
-// account's settings for gateways (settings.go).
+// whole cluster. It also keeps which account made which stored response (response.go) or other object
+// (object.go), each account's settings for gateways (settings.go), and which keys were seen in requests (exposed.go).
 //
 // Credentials are sealed before they are proposed (package internal/vault). So no replica, log, backup or
 // audit entry can show them, and the state machine never sees them.

@@ -21,7 +21,7 @@ const (
 	maxResponseField   = 256     // bytes
 )
 
-// Response is a response that a provider stores. It has none of its content.
+// Response is a response that a provider stores, or another object (object.go). It has none of its content.
 type Response struct {
 	Account  string `msgpack:"a"`
 	ID       string `msgpack:"i"`
@@ -33,12 +33,24 @@ type Response struct {
 	// response, so the gateways that serve all accounts do not believe it.
 	ByAccount bool   `msgpack:"b,omitempty"`
 	Seq       uint64 `msgpack:"n"` // its place in the order of its account
+
+	// From cluster version 3 on.
+	Kind      string `msgpack:"k,omitempty"` // one of ObjectKinds; empty: a response
+	Unsettled bool   `msgpack:"u,omitempty"` // its usage is not in the ledger yet
+	Deleted   bool   `msgpack:"d,omitempty"` // only in a command: it is forgotten
 }
 
+// responses has the objects of one kind.
 type responses struct {
-	most  int
-	known map[place]*Response
-	order map[string][]string // ids by account, the oldest first
+	row    string
+	most   int
+	known  map[place]*Response
+	order  map[string][]string // ids by account, the oldest first
+	shared map[string]int      // by id, how many accounts have it at a provider of the cluster
+}
+
+func newResponses(row string, most int) responses {
+	return responses{row: row, most: most, known: map[place]*Response{}, order: map[string][]string{}, shared: map[string]int{}}
 }
 
 // Response returns a response that an account has made, or nil.
@@ -55,10 +67,13 @@ func CheckResponses(all []Response) *fsm.Error {
 	}) {
 		f.Add("items", "each needs an id, tokens that are not negative, and fields of at most %d bytes", maxResponseField)
 	}
+	if slices.ContainsFunc(all, func(r Response) bool { return r.Kind != "" && !slices.Contains(ObjectKinds, r.Kind) }) {
+		f.Add("items", "a kind is none of %s", strings.Join(ObjectKinds, ", "))
+	}
 	return f.Err()
 }
 
-func (rs *responses) plan(v fsm.ModuleView, all []Response) (fsm.Plan, *fsm.Error) {
+func (s *State) planResponses(v fsm.ModuleView, all []Response) (fsm.Plan, *fsm.Error) {
 	if err := CheckResponses(all); err != nil {
 		return fsm.Plan{}, err
 	}
@@ -67,29 +82,40 @@ func (rs *responses) plan(v fsm.ModuleView, all []Response) (fsm.Plan, *fsm.Erro
 	}
 	return fsm.Plan{Do: func(t *fsm.Txn) {
 		for _, r := range all {
-			rs.put(t, r)
+			s.ofKind(r.Kind).put(t, r)
 		}
-		for len(rs.known) > rs.most {
-			rs.forget(t)
+		for _, r := range all {
+			for rs := s.ofKind(r.Kind); len(rs.known) > rs.most; {
+				rs.forget(t)
+			}
 		}
 	}}, nil
 }
 
 func (rs *responses) put(t *fsm.Txn, r Response) {
 	at, order := place{r.Account, r.ID}, rs.order[r.Account]
-	if old := rs.known[at]; old != nil {
-		if r.ByAccount && !old.ByAccount {
-			return
+	old := rs.known[at]
+	switch {
+	case old != nil && r.ByAccount && !old.ByAccount, old == nil && r.Deleted:
+		return
+	case r.Deleted:
+		i := rs.index(old)
+		if rs.order[r.Account] = slices.Delete(order, i, i+1); len(order) == 1 {
+			delete(rs.order, r.Account)
 		}
+		rs.set(at, nil)
+		t.Delete(at.row(rs.row))
+		return
+	case old != nil:
 		r.Seq = old.Seq
-	} else {
+	default:
 		if r.Seq = 0; len(order) > 0 {
 			r.Seq = rs.known[place{r.Account, order[len(order)-1]}].Seq + 1
 		}
 		rs.order[r.Account] = append(order, r.ID)
 	}
-	rs.known[at] = &r
-	t.Put(at.row(rowResponse), &r)
+	rs.set(at, &r)
+	t.Put(at.row(rs.row), &r)
 }
 
 // forget takes what is too much from the busiest account, and at most half of what that has.
@@ -103,8 +129,8 @@ func (rs *responses) forget(t *fsm.Txn) {
 	}
 	n := min(len(rs.known)-rs.most, (len(order)+1)/2)
 	for _, id := range order[:n] {
-		delete(rs.known, place{busiest, id})
-		t.Delete(place{busiest, id}.row(rowResponse))
+		rs.set(place{busiest, id}, nil)
+		t.Delete(place{busiest, id}.row(rs.row))
 	}
 	if rs.order[busiest] = order[n:]; len(order) == n {
 		delete(rs.order, busiest)
@@ -113,10 +139,10 @@ func (rs *responses) forget(t *fsm.Txn) {
 
 func (rs *responses) load(from fsm.ModuleReader) error {
 	var all []*Response
-	err := fsm.EachRow(from, rowResponse, func(_ string, r *Response) { all = append(all, r) })
+	err := fsm.EachRow(from, rs.row, func(_ string, r *Response) { all = append(all, r) })
 	slices.SortFunc(all, func(a, b *Response) int { return cmp.Compare(a.Seq, b.Seq) })
 	for _, r := range all {
-		rs.known[place{r.Account, r.ID}] = r
+		rs.set(place{r.Account, r.ID}, r)
 		rs.order[r.Account] = append(rs.order[r.Account], r.ID)
 	}
 	return err

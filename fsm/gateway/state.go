@@ -71,14 +71,16 @@ type State struct {
 	sinks     map[place]*Sink
 	settings  map[string]Settings // by account
 	responses responses
-	changes   uint64 // of providers and sinks, since this state was loaded
+	objects   map[string]*responses // by kind
+	exposed   map[place]*exposed    // by key
+	changes   uint64                // of providers and sinks, since this state was loaded
 }
 
 // New returns the module before its first command.
 func New() *State {
 	return &State{
 		providers: map[place]*Provider{}, sinks: map[place]*Sink{}, settings: map[string]Settings{},
-		responses: responses{most: maxResponses, known: map[place]*Response{}, order: map[string][]string{}},
+		responses: newResponses(rowResponse, maxResponses), objects: newObjects(), exposed: map[place]*exposed{},
 	}
 }
 
@@ -124,6 +126,8 @@ const (
 	rowSink     = "s" // account NUL id: Sink
 	rowSettings = "g" // account NUL: Settings
 	rowResponse = "r" // account NUL id: Response
+	rowObject   = "o" // kind NUL account NUL id: Response
+	rowExposed  = "x" // account NUL key: exposed
 )
 
 func (at place) row(kind string) string { return kind + at.account + "\x00" + at.id }
@@ -136,5 +140,7 @@ func (*State) Load(r fsm.ModuleReader) (fsm.Module, error) {
 		fsm.EachRow(r, rowSink, func(_ string, k *Sink) { s.sinks[place{k.Account, k.ID}] = k }),
 		fsm.EachRow(r, rowSettings, func(_ string, x *Settings) { s.settings[x.Account] = *x }),
 		s.responses.load(r),
+		s.loadObjects(r),
+		fsm.EachRow(r, rowExposed, func(_ string, x *exposed) { s.exposed[place{x.Account, x.Key}] = x }),
 	)
 }

@@ -22,6 +22,14 @@ type Command struct {
 	Report *Report   `msgpack:"e,omitempty"`
 }
 
+// Needs implements fsm.Versioned.
+func (c Command) Needs() fsm.Version {
+	if c.Put != nil && slices.Contains(c.Put.Events, fsm.EventKeyExposed) {
+		return fsm.Version3
+	}
+	return fsm.Version1
+}
+
 // Name names a channel.
 type Name struct {
 	Account string `msgpack:"a"`

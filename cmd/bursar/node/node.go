@@ -284,7 +284,7 @@ func (n *Node) join(ctx context.Context) error {
 	if err := n.Vault.Check(); err != nil { // of a node that has just joined
 		return fmt.Errorf("--master-key-file: %w", err)
 	}
-	n.data = server.New(e, n.log, n.registry)
+	n.data = server.New(e, n.log, n.registry, server.OnExposed(admin.MailExposed(n.Machine, n.C.Outside, n.log)))
 	n.data.Handler = n.gate.guard(n.data.Handler)
 	n.gate.set(causeStarting, nil)
 	n.serve("--http-addr", func() error { return n.data.Serve(server.Linger(newTurn(n.httpPort))) })
@@ -352,19 +352,20 @@ func (n *Node) controlPlane(e *enforcer.Enforcer) http.Handler {
 	n.registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	admin.Metrics(n.registry, n.Machine, n.cluster)
 	return admin.New(admin.Config{
-		Cluster:  n.cluster,
-		Machine:  n.Machine,
-		Reserved: e.ClusterReserved,
-		Rejected: e.ClusterRejected,
-		Refusals: e.ClusterRefusals,
-		Outside:  n.outside(),
-		Ask:      e.Ask,
-		Vault:    n.Vault,
-		Ready:    n.Ready,
-		Checks:   e.Stats().Local.Load,
-		Gatherer: n.registry,
-		NodeName: n.C.Name,
-		Logger:   n.log,
+		Cluster:   n.cluster,
+		Machine:   n.Machine,
+		Reserved:  e.ClusterReserved,
+		Rejected:  e.ClusterRejected,
+		Refusals:  e.ClusterRefusals,
+		Providers: e.ClusterProviders,
+		Outside:   n.outside(),
+		Ask:       e.Ask,
+		Vault:     n.Vault,
+		Ready:     n.Ready,
+		Checks:    e.Stats().Local.Load,
+		Gatherer:  n.registry,
+		NodeName:  n.C.Name,
+		Logger:    n.log,
 	})
 }
 

@@ -1,0 +1,142 @@
+package server
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/enforcer"
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/gateway"
+)
+
+const (
+	pathObjects        = "/v1/gateway/objects"
+	pathExposed        = "/v1/gateway/exposed"
+	pathProviderHealth = "/v1/gateway/provider-health"
+)
+
+// Bounds of a gateway's report on providers.
+const (
+	maxReports        = 100
+	maxReportRequests = 1 << 30
+	maxReportSamples  = 32
+	maxReportCause    = 256 // bytes
+)
+
+// Option changes a server before it starts.
+type Option func(*server)
+
+// OnExposed has f called, on a goroutine of its own, after this node has raised the alert key.exposed.
+func OnExposed(f func(account, key string)) Option { return func(s *server) { s.onExposed = f } }
+
+func wireObject(x *gateway.Response) client.StoredResponse {
+	return client.StoredResponse{ID: x.ID, Account: x.Account, Provider: x.Provider, Scope: x.Scope, Model: x.Model, Tokens: x.Tokens, Kind: x.Kind, Unsettled: x.Unsettled}
+}
+
+func (s *server) objects(r *request) *problem {
+	var q client.ObjectQuery
+	if p := r.readJSON(&q); p != nil {
+		return p
+	}
+	return s.answerFor(r, q.Account, q.IDs, func(v *fsm.View) any {
+		out := client.StoredObjects{Items: []client.StoredResponse{}}
+		var found []*gateway.Response
+		if len(q.IDs) == 0 {
+			found, out.More = gateway.Of(v).Page(q.Account, q.Kind, q.After, q.OldestFirst, maxQueryIDs)
+		}
+		for _, id := range q.IDs {
+			own, foreign := gateway.Of(v).Objects(q.Account, id)
+			if found = append(found, own...); foreign && r.account == "" { // a tenant learns nothing of the others
+				out.Foreign = append(out.Foreign, id)
+			}
+		}
+		for _, x := range found {
+			if !x.ByAccount || r.account != "" {
+				out.Items = append(out.Items, wireObject(x))
+			}
+		}
+		return out
+	})
+}
+
+// exposed answers the same whether or not the digest is a key's.
+func (s *server) exposed(r *request) *problem {
+	var in client.ExposedKey
+	if p := r.readJSON(&in); p != nil {
+		return p
+	}
+	digest, err := hex.DecodeString(in.Digest)
+	if err != nil || len(digest) != sha256.Size {
+		return invalidFields([]fsm.FieldError{{Field: "digest", Message: "must be a SHA-256 in hex"}})
+	}
+	if err := s.e.Ready(); err != nil {
+		return s.problem(err, "")
+	}
+	var x *gateway.Exposure
+	var tooOld *fsm.Error
+	s.e.View(func(v *fsm.View) {
+		x, tooOld = exposure(v, [sha256.Size]byte(digest), s.e.Wall(r.at)), v.Version().Require(fsm.Version3)
+	})
+	if tooOld != nil {
+		return newProblem(codeUnavailable, tooOld.Message)
+	}
+	if x != nil && r.covers([]byte(x.Account)) {
+		err := s.e.Propose(context.Background(), gateway.Body(gateway.Command{Expose: x}))
+		if _, rejected := errors.AsType[*fsm.Error](err); err != nil && !rejected {
+			return newProblem(codeUnavailable, err.Error())
+		}
+		if err == nil && s.onExposed != nil {
+			go s.onExposed(x.Account, x.Key)
+		}
+	}
+	return r.sendJSON(struct{}{})
+}
+
+// exposure returns the report of a secret, or nil if it can never be used again or was reported before.
+func exposure(v *fsm.View, digest [sha256.Size]byte, now int64) *gateway.Exposure {
+	id, _ := access.Of(v).ByDigest(digest)
+	k := access.Of(v).Key(id.Account, id.ID)
+	if k == nil || k.Status(now) == access.Revoked || k.Status(now) == access.Expired || gateway.Of(v).Exposed(k.Account, k.ID, digest) ||
+		!slices.ContainsFunc(k.Secrets, func(s access.Secret) bool { return s.Digest == digest && (s.Until == 0 || s.Until > now) }) {
+		return nil
+	}
+	return &gateway.Exposure{Account: k.Account, Key: k.ID, Digest: digest, Entity: k.Entity, Name: k.Name, Member: k.Member}
+}
+
+func (s *server) providerHealth(r *request) *problem {
+	if r.account != "" { // the operator's page sums up all accounts
+		return newProblem(codeForbidden, "providers are reported only with a token for all accounts")
+	}
+	var in client.List[client.ProviderReport]
+	if p := r.readJSON(&in); p != nil {
+		return p
+	}
+	if len(in.Items) > maxReports || slices.ContainsFunc(in.Items, func(x client.ProviderReport) bool {
+		return max(len(x.Account), len(x.Provider)) > fsm.MaxIDBytes || len(x.Cause) > maxReportCause || len(x.LatenciesMS) > maxReportSamples ||
+			x.Errors < 0 || x.Errors > x.Requests || x.Requests > maxReportRequests
+	}) {
+		return invalidFields([]fsm.FieldError{{Field: "items", Message: fmt.Sprintf(
+			"send at most %d, each with ids of at most %d bytes, a cause of at most %d, at most %d latencies, and no more errors than requests",
+			maxReports, fsm.MaxIDBytes, maxReportCause, maxReportSamples)}})
+	}
+	now := s.e.Wall(time.Now())
+	for _, x := range in.Items {
+		stats := enforcer.ProviderStats{Provider: x.Provider, Own: x.Own, Requests: x.Requests, Errors: x.Errors, At: now, Failing: x.Failing}
+		if x.Errors > 0 {
+			stats.Cause, stats.CauseAt = x.Cause, now
+		}
+		if !x.PausedUntil.IsZero() {
+			stats.PausedUntil = x.PausedUntil.UnixMilli()
+		}
+		stats.Latencies.Add(x.LatenciesMS, x.Requests-x.Errors)
+		s.e.NoteProvider(x.Account, &stats)
+	}
+	return r.sendJSON(struct{}{})
+}
