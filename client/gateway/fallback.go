@@ -42,10 +42,8 @@ func (g *Gateway) dispatchOrFallBack(w http.ResponseWriter, r *http.Request, req
 		}
 		err = again
 	}
-	if missing, ok := errors.AsType[*noProviderError](err); ok {
-		g.refuse(w, r, request.Endpoint.Dialect, provider.NotFound, missing.param, missing.message)
-	} else if err != nil {
-		g.answer(w, client.Refused(r, request.Endpoint.Dialect, err))
+	if err != nil {
+		g.deny(w, r, request.Endpoint.Dialect, err)
 	}
 }
 

@@ -34,8 +34,8 @@ func (g *Gateway) forward(w http.ResponseWriter, r *http.Request, request *provi
 	if err != nil {
 		return err
 	}
-	if request.Stores() && !request.Kept() {
-		noted[metadataThread] = "stored"
+	if thread := threadOf(request); thread != "" {
+		noted[metadataThread] = thread
 	}
 	call.Note(noted)
 	defer g.metrics.began()()
@@ -82,6 +82,7 @@ func (g *Gateway) try(f *forwarding, to route, last bool) (answered bool) {
 	if !finish {
 		defer context.AfterFunc(f.r.Context(), cancel)()
 	}
+	began, makes := time.Now(), g.watchMade(f.request, call.Event().Account, to)
 	resp, err := g.send(ctx, f, to)
 	if errors.Is(err, client.ErrStopped) {
 		g.teller.failed(f.heard, to.ID, nil, call.Age())
@@ -90,8 +91,10 @@ func (g *Gateway) try(f *forwarding, to route, last bool) (answered bool) {
 	}
 	if ctx.Err() == nil || !errors.Is(err, context.Canceled) { // a client that leaves is not the provider's fault
 		g.health.note(call.Event().Account, to.ID, resp)
+		g.tried(call.Event().Account, to, resp, err, time.Since(began))
 	}
 	if err == nil && resp.StatusCode/100 == 2 {
+		makes.watch(resp, resp.ContentLength < 0)
 		g.metrics.answered(to.ID, call.Age())
 		f.heard.answered(to.ID, resp.StatusCode, call.Age())
 		defer func() { g.teller.passed(f.heard, call.Age()) }()
@@ -129,7 +132,7 @@ func (g *Gateway) send(ctx context.Context, f *forwarding, to route) (*http.Resp
 	resp, err := f.call.Send(g.base(to), out, to.model)
 	if err == nil && resp.StatusCode/100 == 3 {
 		resp.Body.Close()
-		err = fmt.Errorf("it answers with a redirect (%s), which is not followed", resp.Status)
+		err = fmt.Errorf("%w (%s)", errRedirect, resp.Status)
 	}
 	if err == nil {
 		h.restore(resp)

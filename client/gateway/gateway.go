@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"net/http"
 	"net/url"
-	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -60,6 +59,8 @@ type Gateway struct {
 	teller    *teller
 	health    health
 	exposed   exposures
+	pauses    pauses
+	fared     *fared
 	bodies    room
 }
 
@@ -85,6 +86,7 @@ func newOver(out http.RoundTripper, o Options) (*Gateway, error) {
 		return nil, err
 	}
 	g.responses = newResponses(o.Client, o.Logger)
+	g.fared = newFared(o.Client)
 	g.transport = &client.Transport{Client: o.Client, Journal: witness{g.journal, g}, Count: count}
 	g.teller = newTeller(g.outbound, g.metrics, o.Logger)
 	g.journal.finish(g.resume)
@@ -125,6 +127,7 @@ func (g *Gateway) resume(e client.Event, answer string) bool {
 func (g *Gateway) Close(ctx context.Context) error {
 	err := errors.Join(g.transport.Close(ctx), g.journal.close(ctx), g.responses.close(ctx))
 	g.teller.close(ctx)
+	g.fared.close()
 	return err
 }
 
@@ -143,10 +146,8 @@ func (g *Gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		g.call(w, r, e)
 	case r.Method == http.MethodGet && r.URL.Path == "/v1/models":
 		g.models(w, r)
-	case r.Method == http.MethodGet && responseID(r) != "":
-		g.response(w, r, responseID(r))
 	default:
-		g.refuse(w, r, dialectOf(r), provider.NotFound, "", "Bursar's gateway does not serve "+r.Method+" "+r.URL.Path+".")
+		g.serveFree(w, r)
 	}
 }
 
@@ -177,20 +178,9 @@ func (g *Gateway) dispatch(w http.ResponseWriter, r *http.Request, request *prov
 	if len(to) == 0 {
 		return &noProviderError{"model", "No provider is configured for the model " + request.Model + "."}
 	}
-	if request.Previous != "" {
-		before, err := g.responses.of(r.Context(), who.Account, request.Previous)
-		if err != nil {
-			return err
-		}
-		if before == nil {
-			g.refuse(w, r, e.Dialect, provider.NotFound, request.PreviousParam, "Previous response with id '"+request.Previous+"' not found.")
-			return nil
-		}
-		request.Past = before.Tokens
-		to = slices.DeleteFunc(to, func(t route) bool { return !t.is(before.Provider, before.Scope) })
-		if len(to) == 0 {
-			return &noProviderError{request.PreviousParam, "The provider that has the response '" + request.Previous + "' is not configured for the model " + request.Model + "."}
-		}
+	to, err := g.place(r, request, who.Account, to)
+	if err != nil {
+		return err
 	}
 	return g.forward(w, r, request, who, to)
 }

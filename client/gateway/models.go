@@ -1,81 +1,13 @@
 package gateway
 
 import (
-	"context"
 	"encoding/json"
 	"net/http"
-	"strings"
+	"slices"
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/client/provider"
 )
-
-// responseID returns the id in GET /v1/responses/{id}, or nothing.
-func responseID(r *http.Request) string {
-	id, ok := strings.CutPrefix(r.URL.Path, "/v1/responses/")
-	if !ok || strings.Contains(id, "/") {
-		return ""
-	}
-	return id
-}
-
-// response serves a response that the account has made earlier.
-func (g *Gateway) response(w http.ResponseWriter, r *http.Request, id string) {
-	who, err := g.identify(r)
-	if err == nil {
-		_, err = g.ask(r.Context(), who.Key) // the key must still be good
-	}
-	var made *client.StoredResponse
-	if err == nil {
-		made, err = g.responses.of(r.Context(), who.Account, id)
-	}
-	if made != nil {
-		err = g.mayRead(r.Context(), who, made.Model)
-	}
-	if err != nil {
-		g.answer(w, client.Refused(r, provider.OpenAI, err))
-		return
-	}
-	if made != nil {
-		for _, p := range g.opts.Providers.Providers(who.Account) {
-			if p.is(made.Provider, made.Scope) {
-				g.fetch(w, r, route{Provider: &p}, made)
-				return
-			}
-		}
-	}
-	g.refuse(w, r, provider.OpenAI, provider.NotFound, "", "Response with id '"+id+"' not found.")
-}
-
-// mayRead asks whether the policies let the caller have an answer of a model. Budgets and rates do not
-// count: it is paid.
-func (g *Gateway) mayRead(ctx context.Context, who client.CheckRequest, model string) error {
-	who.Model, who.Usage = model, client.Usage{"requests": 0}
-	d, err := g.opts.Client.Check(ctx, who)
-	if err != nil {
-		return err
-	}
-	switch d.Code {
-	case client.CodeModelBlocked, client.CodeIPBlocked, client.CodeMemberBlocked:
-		return &client.DeniedError{Decision: d}
-	}
-	return nil
-}
-
-// fetch passes on a provider's copy of a stored response. That costs nothing, and may show what the response cost.
-func (g *Gateway) fetch(w http.ResponseWriter, r *http.Request, from route, made *client.StoredResponse) {
-	out, err := outgoing(r.Context(), r, from)
-	if err == nil {
-		var resp *http.Response
-		if resp, err = g.base(from).RoundTrip(out); err == nil {
-			resp.Body = g.transport.Watch(made.Account, made.ID, resp.Body)
-			relay(w, resp, false, nil)
-			return
-		}
-	}
-	g.log.Warn("a provider cannot be reached", "provider", from.ID, "error", err)
-	g.refuse(w, r, dialectOf(r), provider.BadProvider, "", "The provider "+from.ID+" cannot be reached.")
-}
 
 // listed is a model as either company lists it.
 type listed struct {
@@ -86,6 +18,47 @@ type listed struct {
 	Type        string `json:"type,omitempty"` // Anthropic's
 	DisplayName string `json:"display_name,omitempty"`
 	CreatedAt   string `json:"created_at,omitempty"`
+}
+
+func listedAs(d provider.Dialect, name string) listed {
+	if d == provider.Anthropic {
+		return listed{ID: name, Type: "model", DisplayName: name, CreatedAt: "1970-01-01T00:00:00Z"}
+	}
+	return listed{ID: name, Object: "model", OwnedBy: "bursar"}
+}
+
+// model serves one model that a key may use: as its provider describes it, or else as it is listed.
+func (g *Gateway) model(w http.ResponseWriter, r *http.Request, id string) {
+	d := dialectOf(r)
+	who, err := g.identify(r)
+	if err == nil {
+		_, err = g.ask(r.Context(), who.Key) // the key must still be good
+	}
+	var allowed []string
+	to := routes(g.opts.Providers.Providers(who.Account), d, id)
+	if err == nil && len(to) > 0 {
+		allowed, err = g.allowed(r, who, []name{{id, to[0].model}})
+	}
+	if err != nil {
+		g.deny(w, r, d, err)
+		return
+	}
+	if len(allowed) > 0 && to[0].model == id && isPathID(id) {
+		if resp, err := g.exchange(r.Context(), r, to[0], objectRequest{method: http.MethodGet, path: "/v1/models/" + id}); err == nil {
+			if resp.StatusCode == http.StatusOK {
+				relay(w, resp, false, nil)
+				return
+			}
+			resp.Body.Close()
+		}
+	}
+	list := r.Clone(r.Context())
+	list.URL.Path, list.URL.RawPath = "/v1/models", ""
+	if len(allowed) == 0 || !slices.ContainsFunc(g.names(list, d, who.Account), func(n name) bool { return n.said == id }) {
+		g.refuse(w, r, d, provider.NotFound, "model", "The model '"+id+"' does not exist, or this API key may not use it.")
+		return
+	}
+	sendJSON(w, listedAs(d, id))
 }
 
 // models serves the models that a key may use.
@@ -103,11 +76,7 @@ func (g *Gateway) models(w http.ResponseWriter, r *http.Request) {
 	}
 	items := []listed{}
 	for _, name := range names {
-		if d == provider.Anthropic {
-			items = append(items, listed{ID: name, Type: "model", DisplayName: name, CreatedAt: "1970-01-01T00:00:00Z"})
-		} else {
-			items = append(items, listed{ID: name, Object: "model", OwnedBy: "bursar"})
-		}
+		items = append(items, listedAs(d, name))
 	}
 	w.Header().Set("Content-Type", "application/json")
 	if d == provider.OpenAI {

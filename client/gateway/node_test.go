@@ -16,17 +16,18 @@ import (
 // node is a data plane in a box: one budget of tokens for everybody, and a ledger. Of the real one it has what the gateway
 // relies on: a hold is taken whole or not at all, an id counts once, and a refusal has its numbers.
 type node struct {
-	url    string
-	mu     sync.Mutex
-	limit  int64 // tokens; 0: there is no budget
-	used   int64
-	holds  map[string]int64
-	most   int64 // that used and held were together
-	ledger map[string]client.Event
-	stored []client.StoredResponse
-	blocks string // a model that the policy refuses
-	bars   string // an address that the policy refuses
-	away   bool   // 503 to everything
+	url     string
+	mu      sync.Mutex
+	limit   int64 // tokens; 0: there is no budget
+	used    int64
+	holds   map[string]int64
+	most    int64 // that used and held were together
+	ledger  map[string]client.Event
+	stored  []client.StoredResponse
+	exposed []string // digests
+	blocks  string   // a model that the policy refuses
+	bars    string   // an address that the policy refuses
+	away    bool     // 503 to everything
 
 	unpriced string // a model without a price
 	dollars  bool   // a hard budget in dollars applies
@@ -140,10 +141,23 @@ func (n *node) serve(w http.ResponseWriter, r *http.Request) {
 		var in client.IngestRequest
 		read.Decode(&in)
 		answer = n.ingest(in.Events)
+	case r.URL.Path == "/v1/gateway/objects" && n.older:
+		w.Header().Set("Content-Type", "application/problem+json")
+		w.WriteHeader(http.StatusNotFound)
+		fmt.Fprint(w, `{"status":404,"code":"not_found"}`)
+		return
+	case r.URL.Path == "/v1/gateway/objects":
+		var q client.ObjectQuery
+		read.Decode(&q)
+		answer = n.objects(q)
+	case r.URL.Path == "/v1/gateway/exposed":
+		var x client.ExposedKey
+		read.Decode(&x)
+		n.exposed = append(n.exposed, x.Digest)
 	case r.URL.Path == "/v1/gateway/put-responses":
 		var in client.List[client.StoredResponse]
 		read.Decode(&in)
-		n.stored = append(in.Items, n.stored...)
+		n.keep(in.Items)
 	case r.URL.Path == "/v1/gateway/responses":
 		var q client.GatewayQuery
 		read.Decode(&q)
@@ -231,4 +245,33 @@ func (n *node) peak() int64 {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.most
+}
+
+// keep stores objects, the newest first.
+func (n *node) keep(all []client.StoredResponse) {
+	for _, x := range all {
+		switch i := slices.IndexFunc(n.stored, func(old client.StoredResponse) bool { return keyOfObject(old) == keyOfObject(x) }); {
+		case i >= 0 && x.Deleted:
+			n.stored = slices.Delete(n.stored, i, i+1)
+		case i >= 0:
+			n.stored[i] = x
+		case !x.Deleted:
+			n.stored = slices.Insert(n.stored, 0, x)
+		}
+	}
+}
+
+func (n *node) objects(q client.ObjectQuery) (out client.StoredObjects) {
+	after := slices.IndexFunc(n.stored, func(x client.StoredResponse) bool { return x.Account == q.Account && x.ID == q.After })
+	for _, x := range n.stored[after+1:] {
+		switch asked := slices.Contains(q.IDs, x.ID); {
+		case x.Account == q.Account && (asked || len(q.IDs) == 0 && x.Kind == q.Kind):
+			out.Items = append(out.Items, x)
+		case asked && x.Scope == "all" && !slices.ContainsFunc(n.stored, func(own client.StoredResponse) bool {
+			return own.Account == q.Account && own.ID == x.ID && own.Scope == "all"
+		}):
+			out.Foreign = append(out.Foreign, x.ID)
+		}
+	}
+	return out
 }

@@ -5,26 +5,16 @@ import (
 	"context"
 	"io"
 	"net/http"
-	"net/url"
-	"slices"
 
 	"github.com/bursar-dev/bursar/client/provider"
 )
 
-// readParameters are those of a request that reads a stored response, or resumes its stream.
-var readParameters = []string{"include", "include[]", "include_obfuscation", "starting_after", "stream"}
-
 // query returns the client's parameters that a provider gets. Others might choose a model or an account.
 func query(in *http.Request) string {
-	kept := url.Values{}
-	for name, values := range in.URL.Query() {
-		if name == "beta" && values[0] == "true" {
-			kept.Set(name, "true")
-		} else if in.Method == http.MethodGet && responseID(in) != "" && slices.Contains(readParameters, name) {
-			kept[name] = slices.DeleteFunc(values, func(v string) bool { return hasSecret([]byte(v)) })
-		}
+	if in.URL.Query().Get("beta") == "true" {
+		return "beta=true"
 	}
-	return kept.Encode()
+	return ""
 }
 
 // outgoing makes the request for a provider, without its body. Send it with Gateway.base, which adds tokens

@@ -4,15 +4,18 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"slices"
 	"sync"
 	"time"
 	"unicode/utf8"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/client/provider"
 )
 
 // A provider knows only the credential, which accounts share. So the cluster keeps which account made
-// which stored response, and every gateway asks there. No answer waits for that write.
+// which stored response, and every gateway asks there. No answer waits for that write. The same goes for the
+// other kinds of objects: files, conversations, containers and items.
 //
 // Invariant: a response leaves unsent only after the cluster has it as it stands there, or has refused it.
 const (
@@ -24,7 +27,9 @@ const (
 	responseLooks    = 10          // in that time
 )
 
-type responseKey struct{ account, id string }
+type responseKey struct{ account, id, kind string }
+
+func keyOfObject(r client.StoredResponse) responseKey { return responseKey{r.Account, r.ID, r.Kind} }
 
 // responses knows who made each stored response. It is safe for concurrent use.
 type responses struct {
@@ -52,8 +57,8 @@ func newResponses(c *client.Client, log *slog.Logger) *responses {
 func (rs *responses) made(r client.StoredResponse) {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
-	if len(rs.unsent) < maxUnsent && plain(r.ID) && plain(r.Provider) && plain(r.Model) {
-		rs.unsent[responseKey{r.Account, r.ID}] = r
+	if len(rs.unsent) < maxUnsent && r.ID != "" && plain(r.ID) && plain(r.Provider) && plain(r.Model) {
+		rs.unsent[keyOfObject(r)] = r
 	}
 }
 
@@ -64,7 +69,14 @@ func plain(s string) bool { return len(s) <= maxResponseField && utf8.ValidStrin
 func (rs *responses) send(ctx context.Context) error {
 	for some := rs.next(); len(some) > 0; some = rs.next() {
 		err := rs.client.PutResponses(ctx, some)
-		if _, refused := errors.AsType[*client.Problem](err); refused && !errors.Is(err, client.ErrUnavailable) {
+		if isRefusal(err) {
+			if older := asVersion2(some); len(older) == 0 {
+				err = nil
+			} else {
+				err = rs.client.PutResponses(ctx, older)
+			}
+		}
+		if isRefusal(err) {
 			rs.log.Error("the cluster refuses stored responses: they cannot be continued", "responses", len(some), "error", err)
 		} else if err != nil {
 			return err
@@ -72,6 +84,22 @@ func (rs *responses) send(ctx context.Context) error {
 		rs.sent(some)
 	}
 	return nil
+}
+
+func isRefusal(err error) bool {
+	_, refused := errors.AsType[*client.Problem](err)
+	return refused && !errors.Is(err, client.ErrUnavailable)
+}
+
+// asVersion2 returns objects as a cluster of version 2 takes them. It has one bound for all, so items stay out.
+func asVersion2(some []client.StoredResponse) (older []client.StoredResponse) {
+	for _, r := range some {
+		if !r.Deleted && r.Kind != string(provider.ObjectItem) {
+			r.Kind, r.Unsettled = "", false
+			older = append(older, r)
+		}
+	}
+	return older
 }
 
 func (rs *responses) next() (some []client.StoredResponse) {
@@ -89,31 +117,95 @@ func (rs *responses) sent(some []client.StoredResponse) {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
 	for _, r := range some {
-		if key := (responseKey{r.Account, r.ID}); rs.unsent[key] == r {
+		if key := keyOfObject(r); rs.unsent[key] == r {
 			delete(rs.unsent, key)
 		}
 	}
 }
 
-// of returns a response if the account has made it, or nil. Errors: those of client.Transport.Admit.
-func (rs *responses) of(ctx context.Context, account, id string) (*client.StoredResponse, error) {
-	rs.mu.Lock()
-	r, ok := rs.unsent[responseKey{account, id}]
-	rs.mu.Unlock()
-	if ok {
-		return &r, nil
+// flush waits a short while until an object that was noted has been reported.
+func (rs *responses) flush(ctx context.Context, r client.StoredResponse) {
+	for end := time.Now().Add(responseWait); ctx.Err() == nil && time.Now().Before(end); time.Sleep(sendEvery / 2) {
+		rs.mu.Lock()
+		_, unsent := rs.unsent[keyOfObject(r)]
+		rs.mu.Unlock()
+		if !unsent {
+			return
+		}
 	}
-	for look := 0; look < responseLooks && plain(id); look++ {
-		found, err := rs.client.Responses(ctx, account, id)
+}
+
+// known is what there is to know about some ids, for one account.
+type known struct {
+	own     map[responseKey]client.StoredResponse
+	foreign map[string]bool // ids that another account has at a shared provider
+}
+
+// find returns the account's object that a reference names. A cluster of version 2 has no kinds.
+func (k *known) find(account string, ref provider.Reference) (client.StoredResponse, bool) {
+	if r, ok := k.own[responseKey{account, ref.ID, string(ref.Kind)}]; ok {
+		return r, !r.Deleted
+	}
+	r, ok := k.own[responseKey{account, ref.ID, ""}]
+	return r, ok && ref.Kind != provider.ObjectOther
+}
+
+// look asks the cluster about references. What this gateway has not reported yet counts, too: it is read
+// first, so that nothing is missed that is reported meanwhile.
+func (rs *responses) look(ctx context.Context, account string, refs []provider.Reference) (*known, error) {
+	k := &known{own: map[responseKey]client.StoredResponse{}, foreign: map[string]bool{}}
+	var ids []string
+	rs.mu.Lock()
+	for _, ref := range refs {
+		key := responseKey{account, ref.ID, string(ref.Kind)}
+		if r, ok := rs.unsent[key]; ok {
+			k.own[key] = r
+		} else if plain(ref.ID) {
+			ids = append(ids, ref.ID)
+		}
+	}
+	rs.mu.Unlock()
+	slices.Sort(ids)
+	for some := range slices.Chunk(slices.Compact(ids), responsesAtOnce) {
+		found, err := rs.client.Objects(ctx, client.ObjectQuery{Account: account, IDs: some})
+		if errors.Is(err, client.ErrNotFound) { // an older node
+			found.Items, err = rs.client.Responses(ctx, account, some...)
+		}
 		if err != nil {
 			return nil, err
 		}
-		if len(found) > 0 {
-			return &found[0], nil
+		for _, r := range found.Items {
+			if _, later := k.own[keyOfObject(r)]; !later {
+				k.own[keyOfObject(r)] = r
+			}
+		}
+		for _, id := range found.Foreign {
+			k.foreign[id] = true
+		}
+	}
+	return k, nil
+}
+
+// await is look, repeated while satisfied reports false: another gateway may still be reporting an object.
+func (rs *responses) await(ctx context.Context, account string, refs []provider.Reference, satisfied func(*known) bool) (*known, error) {
+	for look := 1; ; look++ {
+		k, err := rs.look(ctx, account, refs)
+		if err != nil || satisfied(k) || look == responseLooks {
+			return k, err
 		}
 		time.Sleep(responseWait / responseLooks)
 	}
-	return nil, nil
+}
+
+// of returns an object if the account has made it, or nil. Errors: those of client.Transport.Admit.
+func (rs *responses) of(ctx context.Context, account string, ref provider.Reference) (found *client.StoredResponse, err error) {
+	_, err = rs.await(ctx, account, []provider.Reference{ref}, func(k *known) bool {
+		if r, ok := k.find(account, ref); ok {
+			found = &r
+		}
+		return found != nil
+	})
+	return found, err
 }
 
 func (rs *responses) close(ctx context.Context) error {

@@ -48,11 +48,12 @@ type Request struct {
 	safetyID, user string
 
 	prompt         prompt
-	threaded       bool  // Anthropic stores the conversation
-	alwaysSearches bool  // a chat with web_search_options
-	largeContainer bool  // with more memory than the price book's
-	discounted     bool  // a background response with a completion window
-	marks          marks // what it asks for that is billed and has no price
+	references     *referenceWalk // nil: not looked for yet
+	threaded       bool           // Anthropic stores the conversation
+	alwaysSearches bool           // a chat with web_search_options
+	largeContainer bool           // with more memory than the price book's
+	discounted     bool           // a background response with a completion window
+	marks          marks          // what it asks for that is billed and has no price
 
 	body       []byte
 	boundary   string // of a form; empty: the body is JSON

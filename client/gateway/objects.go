@@ -1,0 +1,291 @@
+package gateway
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"io"
+	"net/http"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/client/provider"
+)
+
+// objectRoute is a request about stored objects. None costs anything.
+type objectRoute struct {
+	methods string
+	path    string // the first * is an object of the account, a second one is a part of it
+	kind    provider.ObjectKind
+	serve   func(g *Gateway, c *objectCall) error
+}
+
+var objectRoutes = []objectRoute{
+	{"GET", "/v1/responses/*", provider.ObjectResponse, (*Gateway).readResponse},
+	{"DELETE", "/v1/responses/*", provider.ObjectResponse, (*Gateway).deleteResponse},
+	{"POST", "/v1/responses/*/cancel", provider.ObjectResponse, (*Gateway).readResponse},
+	{"GET", "/v1/responses/*/input_items", provider.ObjectResponse, (*Gateway).pass},
+
+	{"POST", "/v1/conversations", provider.ObjectConversation, (*Gateway).create},
+	{"GET POST", "/v1/conversations/*", provider.ObjectConversation, (*Gateway).pass},
+	{"DELETE", "/v1/conversations/*", provider.ObjectConversation, (*Gateway).remove},
+	{"GET", "/v1/conversations/*/items", provider.ObjectConversation, (*Gateway).pass},
+	{"POST", "/v1/conversations/*/items", provider.ObjectConversation, (*Gateway).addItems},
+	{"GET DELETE", "/v1/conversations/*/items/*", provider.ObjectConversation, (*Gateway).pass},
+
+	{"POST", "/v1/files", provider.ObjectFile, (*Gateway).create},
+	{"GET", "/v1/files", provider.ObjectFile, (*Gateway).listFiles},
+	{"GET", "/v1/files/*", provider.ObjectFile, (*Gateway).pass},
+	{"DELETE", "/v1/files/*", provider.ObjectFile, (*Gateway).remove},
+	{"GET", "/v1/files/*/content", provider.ObjectFile, (*Gateway).pass},
+
+	// A container is made, and billed, by a response.
+	{"GET", "/v1/containers/*", provider.ObjectContainer, (*Gateway).pass},
+	{"DELETE", "/v1/containers/*", provider.ObjectContainer, (*Gateway).remove},
+	{"GET", "/v1/containers/*/files", provider.ObjectContainer, (*Gateway).pass},
+	{"GET", "/v1/containers/*/files/*", provider.ObjectContainer, (*Gateway).pass},
+	{"GET", "/v1/containers/*/files/*/content", provider.ObjectContainer, (*Gateway).pass},
+}
+
+// objectParameters are the client's parameters that a provider gets: they page a list or resume a stream.
+var objectParameters = []string{"after", "include", "include[]", "include_obfuscation", "limit", "order", "starting_after", "stream"}
+
+// maxUpload bounds a file, which is in memory while it passes.
+const maxUpload = 128 << 20
+
+// isPathID reports whether an id can stand in a path. No server reads it as more than one segment.
+var isPathID = regexp.MustCompile(`^[A-Za-z0-9][-A-Za-z0-9_.:=@]*$`).MatchString
+
+// match returns the ids in a path, if it is the route's.
+func (o *objectRoute) match(method, path string) (ids []string, ok bool) {
+	want, got := strings.Split(o.path, "/"), strings.Split(path, "/")
+	if len(want) != len(got) || !slices.Contains(strings.Fields(o.methods), method) {
+		return nil, false
+	}
+	for i, part := range want {
+		if part == "*" && isPathID(got[i]) {
+			ids = append(ids, got[i])
+		} else if part != got[i] || part == "*" {
+			return nil, false
+		}
+	}
+	return ids, true
+}
+
+// objectRequest is what a provider is asked.
+type objectRequest struct {
+	method, path string
+	query        url.Values
+	body         []byte
+}
+
+// objectCall is one request on an objectRoute, by a caller who may make it.
+type objectCall struct {
+	w    http.ResponseWriter
+	r    *http.Request
+	who  client.CheckRequest
+	kind provider.ObjectKind
+	objectRequest
+	named  []provider.Reference   // in the body, and parts in the path
+	object *client.StoredResponse // that the path names; nil: none
+	to     []route                // the provider that has it, or those that can store one
+}
+
+// serveFree serves the requests that are no calls of a model.
+func (g *Gateway) serveFree(w http.ResponseWriter, r *http.Request) {
+	path := r.URL.Path
+	if id, ok := strings.CutPrefix(path, "/v1/models/"); ok && r.Method == http.MethodGet && id != "" {
+		g.model(w, r, id)
+		return
+	}
+	for i := range objectRoutes {
+		o := &objectRoutes[i]
+		if ids, ok := o.match(r.Method, path); ok {
+			c := &objectCall{w: w, r: r, kind: o.kind, objectRequest: objectRequest{method: r.Method, path: path, query: url.Values{}}}
+			if err := g.serveObject(c, o, ids); err != nil {
+				g.deny(w, r, dialectOf(r), err)
+			}
+			return
+		}
+	}
+	g.refuse(w, r, dialectOf(r), provider.NotFound, "", "Bursar's gateway does not serve "+r.Method+" "+r.URL.Path+". It serves only what it can price, because anything else would bypass budgets.")
+}
+
+func (g *Gateway) serveObject(c *objectCall, o *objectRoute, ids []string) (err error) {
+	ctx := c.r.Context()
+	if c.who, err = g.identify(c.r); err != nil {
+		return err
+	}
+	if _, err = g.ask(ctx, c.who.Key); err != nil { // the key must still be good
+		return err
+	}
+	if len(ids) > 0 {
+		err = g.findObject(c, ids)
+	} else if err = g.mayRead(c.r, c.who, ""); err == nil {
+		c.to = storing(g.opts.Providers.Providers(c.who.Account), dialectOf(c.r), c.r.Header.Get(headerModel))
+	}
+	if err != nil {
+		return err
+	}
+	for name, values := range c.r.URL.Query() {
+		if slices.Contains(objectParameters, name) {
+			c.query[name] = slices.DeleteFunc(values, func(v string) bool { return hasSecret([]byte(v)) })
+		}
+	}
+	if c.method == http.MethodPost {
+		done, err := g.readObject(c)
+		defer done()
+		if err != nil {
+			return err
+		}
+	}
+	if c.to, err = g.locate(ctx, c.who.Account, c.named, c.to); err != nil {
+		return err
+	}
+	return o.serve(g, c)
+}
+
+// findObject finds the object that a path names, and its provider.
+func (g *Gateway) findObject(c *objectCall, ids []string) (err error) {
+	ref := provider.Reference{Kind: c.kind, ID: ids[0]}
+	if c.object, err = g.responses.of(c.r.Context(), c.who.Account, ref); err != nil {
+		return err
+	}
+	at, ok := g.providerOf(c.object)
+	if !ok {
+		return notFound(ref)
+	}
+	c.to = []route{at}
+	for _, part := range ids[1:] {
+		c.named = append(c.named, provider.Reference{Kind: provider.ObjectItem, ID: part, Replayed: true})
+	}
+	return g.mayRead(c.r, c.who, c.object.Model)
+}
+
+// providerOf returns the provider that has an object, if there is an object and still such a provider.
+func (g *Gateway) providerOf(object *client.StoredResponse) (route, bool) {
+	if object != nil {
+		for _, p := range g.opts.Providers.Providers(object.Account) {
+			if p.is(object.Provider, object.Scope) {
+				return route{Provider: &p}, true
+			}
+		}
+	}
+	return route{}, false
+}
+
+// readObject reads the body. It takes room, which done gives back, even after an error.
+func (g *Gateway) readObject(c *objectCall) (done func(), err error) {
+	limit := client.MaxAIBody
+	if c.kind == provider.ObjectFile {
+		limit = maxUpload
+	}
+	body, taken, err := readBody(c.w, c.r, limit, &g.bodies)
+	done = func() { g.bodies.give(taken) }
+	if err != nil || len(body) == 0 {
+		return done, err
+	}
+	g.mask(body)
+	if c.body = body; c.kind == provider.ObjectFile {
+		if !strings.HasPrefix(strings.ToLower(c.r.Header.Get("Content-Type")), "multipart/form-data") {
+			err = badBody("Send the file as multipart/form-data.")
+		}
+		return done, err
+	}
+	if !json.Valid(body) {
+		return done, badBody("The body is not valid JSON.")
+	}
+	named, err := provider.References(body)
+	c.named = append(c.named, named...)
+	return done, err
+}
+
+// mayRead asks whether the policies let the caller have an object, which a model may have made. Budgets and
+// rates do not count: it is paid.
+func (g *Gateway) mayRead(r *http.Request, who client.CheckRequest, model string) error {
+	who.Model, who.Usage = model, client.Usage{"requests": 0}
+	d, err := g.opts.Client.Check(r.Context(), who)
+	if err != nil {
+		return err
+	}
+	if d.Code == client.CodeModelBlocked && model == "" { // the policy wants a model, and has looked at nothing else
+		list := r.Clone(r.Context())
+		list.Method, list.URL = http.MethodGet, &url.URL{Path: "/v1/models"}
+		if some, err := g.allowed(r, who, g.names(list, dialectOf(r), who.Account)); err != nil || len(some) > 0 {
+			return err
+		}
+	}
+	switch d.Code {
+	case client.CodeModelBlocked, client.CodeIPBlocked, client.CodeMemberBlocked:
+		return &client.DeniedError{Decision: d}
+	}
+	return nil
+}
+
+// headerModel names a model in a request that has none, so that a file goes to a provider of that model.
+const headerModel = "Bursar-Model"
+
+// storing returns the providers that can be asked to store an object. The order never varies, so an account's
+// objects are at one provider and can be used together. Few compatible servers store anything, so they come last.
+func storing(all []Provider, d provider.Dialect, model string) (to []route) {
+	if model != "" {
+		to = routes(all, d, model)
+	} else {
+		for i := range all {
+			if p := &all[i]; p.Kind == d.String() {
+				to = append(to, route{Provider: p})
+			}
+		}
+	}
+	rank := func(t route) (n int) {
+		if !t.Own {
+			n += 2
+		}
+		if u, err := url.Parse(t.BaseURL); t.Kind == KindOpenAI && (err != nil || !strings.HasSuffix(u.Hostname(), "api.openai.com")) {
+			n++
+		}
+		return n
+	}
+	slices.SortStableFunc(to, func(a, b route) int { return cmp.Or(rank(a)-rank(b), cmp.Compare(a.Priority, b.Priority)) })
+	return to
+}
+
+// exchange sends a request that costs nothing, with the headers of the client's request in.
+func (g *Gateway) exchange(ctx context.Context, in *http.Request, to route, q objectRequest) (*http.Response, error) {
+	as := &http.Request{Method: q.method, URL: &url.URL{Path: q.path, RawQuery: in.URL.RawQuery}, Header: in.Header}
+	out, err := outgoing(ctx, as, to)
+	if err != nil {
+		return nil, err
+	}
+	if len(q.query) > 0 {
+		out.URL.RawQuery = strings.TrimPrefix(out.URL.RawQuery+"&"+q.query.Encode(), "&")
+	}
+	if len(q.body) > 0 {
+		out.Header.Set("Content-Type", "application/json")
+		if q.path == "/v1/files" {
+			out.Header.Set("Content-Type", in.Header.Get("Content-Type"))
+		}
+		out.GetBody = func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(q.body)), nil }
+		out.Body, out.ContentLength = io.NopCloser(bytes.NewReader(q.body)), int64(len(q.body))
+	}
+	resp, err := g.base(to).RoundTrip(out)
+	if err != nil {
+		return nil, err
+	}
+	if resp.StatusCode/100 == 3 {
+		resp.Body.Close()
+		return nil, errRedirect
+	}
+	resp.Header.Del(client.HeaderEvent) // a provider's own must not pass for ours
+	resp.Header.Del(client.HeaderCost)
+	return resp, nil
+}
+
+func sendJSON(w http.ResponseWriter, v any) {
+	w.Header().Set("Content-Type", "application/json")
+	_ = json.NewEncoder(w).Encode(v) // a client that has left misses it
+}
