@@ -90,6 +90,7 @@
 //	subjects.go              end users, sessions and tags of a call
 //	gateway_calls.go         an account's settings for gateways, and the refusals that they report
 //	for_gateways.go          what gateways ask the data plane
+//	gateway_reports.go       exposed keys, and providers' errors and latency
 //	reservation.go           Reserve, Commit, Release, Extend, and more room for a hold
 //	recorder.go, recorder_send.go    Recorder
 //	transport.go, governed*.go, refused*.go   Transport, and one call of it from check to event

@@ -5,19 +5,23 @@
 //
 // # One call
 //
-//  1. The request is read whole. It must be one that can be priced (incoming.go).
+//  1. The request is read whole. It must be one that can be priced (incoming.go). Bursar's own secrets in it
+//     are masked (mask.go).
 //  2. Its key tells who calls (identity.go). Its model tells which providers can answer (provider.go),
-//     and each has its own names and factor in the price book (billing.go).
+//     and each has its own names and factor in the price book (billing.go). Weights and pauses order
+//     them (spread.go), and stored objects that the request names choose among them (locate.go, grant.go).
 //  3. client.Transport asks Bursar once, and holds what the call will probably take. The check names
 //     the call's subjects (subjects.go). A refusal may name another model to try (fallback.go).
 //  4. The journal has the call before it goes out (journal.go).
 //  5. The first provider that can be reached gets it, with the provider's credential and only
-//     the client's headers that are on a list (outgoing.go). Another provider is tried only if
+//     the client's headers that are on a list (outgoing.go, headers.go). Another provider is tried only if
 //     it is certain that the first has done nothing (forward.go, conn.go); the hold then follows.
 //  6. Events pass as they come (answer.go). If the client leaves, the answer is read to its end
 //     or stopped, as the provider is configured.
 //  7. The cost is recorded under the id that the journal has.
 //
+// objects*.go serve files, conversations and stored responses, and models.go the models. cors.go answers browsers,
+// and agents.go words refusals for coding agents. health.go and fared.go tell the cluster how providers do.
 // probe.go tests the connection to a provider without a call.
 //
 // # Kinds of providers
@@ -30,5 +34,5 @@
 //
 // It keeps no prompt and no answer: they are in memory while a call runs. The journal has ids,
 // amounts and times. Only a sink that asks for content gets any (sink.go). The cluster keeps which
-// account made which stored response (responses.go).
+// account made which stored object (responses.go).
 package gateway

@@ -67,7 +67,7 @@ func (g *Gateway) place(r *http.Request, request *provider.Request, account stri
 		if before == nil {
 			return nil, notFound(ref)
 		}
-		if to, err = onlyAt(to, before, ref); err != nil {
+		if to, err = onlyAt(to, before, ref, "is not configured for the model "+request.Model); err != nil {
 			return nil, err
 		}
 		request.Past = before.Tokens
@@ -75,12 +75,12 @@ func (g *Gateway) place(r *http.Request, request *provider.Request, account stri
 	return g.locate(r.Context(), account, refs, to)
 }
 
-// onlyAt narrows the providers down to the one that has an object.
-func onlyAt(to []route, object *client.StoredResponse, ref provider.Reference) ([]route, error) {
+// onlyAt narrows the providers down to the one that has an object. otherwise says why it may not be among them.
+func onlyAt(to []route, object *client.StoredResponse, ref provider.Reference, otherwise string) ([]route, error) {
 	if i := slices.IndexFunc(to, func(t route) bool { return t.is(object.Provider, object.Scope) }); i >= 0 {
 		return to[i : i+1], nil
 	}
-	return nil, &noProviderError{ref.Param, "'" + ref.ID + "' is stored at the provider " + object.Provider + ", which is not configured for this model or does not have the request's other objects."}
+	return nil, &noProviderError{ref.Param, "'" + ref.ID + "' is stored at the provider " + object.Provider + ", which " + otherwise + "."}
 }
 
 // locate returns those of the providers that may get a request with these references.
@@ -107,7 +107,7 @@ func (g *Gateway) narrow(k *known, account string, refs []provider.Reference, al
 	for _, ref := range refs {
 		switch object, own := k.find(account, ref); {
 		case own && !ref.Replayed:
-			if to, err = onlyAt(to, &object, ref); err != nil {
+			if to, err = onlyAt(to, &object, ref, "is not configured for this model or does not have the request's other objects"); err != nil {
 				return nil, err
 			}
 		case k.foreign[ref.ID] || !ref.Replayed && !granted(g.opts.Objects, account, ref.ID):

@@ -35,6 +35,7 @@ type Provider struct {
 	Models     []string          `json:"models" yaml:"models"`     // patterns as gpt-*; empty: all
 	Aliases    map[string]string `json:"aliases" yaml:"aliases"`   // what clients may say → what the provider calls it
 	Priority   int               `json:"priority" yaml:"priority"` // the lowest is asked first, after the account's own
+	Weight     int               `json:"weight" yaml:"weight"`     // its share among those of equal priority; see spread
 	OnHangup   string            `json:"on_hangup" yaml:"on_hangup"`
 	Own        bool              `json:"-" yaml:"-"` // of the account that calls, not of all
 

@@ -43,5 +43,7 @@
 // errors) · converse.go, invoke.go, gemini.go, gemini_usage.go (their bodies) · claude.go (Anthropic's body for a cloud) ·
 // framing.go (which framing a stream has) · frames.go (AWS's).
 //
+// Stored objects: references.go (those that a request names) · made.go (those that a response has made).
+//
 // JSON: scan.go · number.go.
 package provider
