@@ -38,6 +38,7 @@
 //	outbox.go                 accepted events on disk; recorded.go reads them on a stopped node
 //	ship.go, ship_run.go      from the outbox to the log
 //	rejected.go               the latest events that were rejected
+//	providers.go              errors and latency of providers, as gateways report them
 //
 // # Leases between nodes
 //

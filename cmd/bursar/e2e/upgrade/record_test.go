@@ -2,6 +2,7 @@ package upgrade
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"encoding/json"
 	"flag"
 	"fmt"
@@ -150,6 +151,9 @@ func (r *recorder) fill() {
 	if r.has("account", "set") {
 		r.fillSubjects(north)
 	}
+	if r.has("provider", "health") {
+		r.fillObjects()
+	}
 	if r.has("policy", "set") {
 		r.fillAccess(north)
 		return
@@ -165,6 +169,18 @@ func (r *recorder) fillSubjects(north string) {
 	r.run("policy", "set", "north", "cheaper", "--fallback", "large-*=small")
 	r.run("ingest", "north", "ann", "--id", "for-a-customer", "--subject", "end_user=u-17", "--subject", "task=42")
 	r.paths = append(r.paths, north+"ledger?subject=end_user:u-17", north+"usage?bucket=month&group_by=subject:end_user")
+}
+
+// fillObjects adds what gateways report: stored objects of each kind, and an exposed key.
+func (r *recorder) fillObjects() {
+	var objects client.List[client.StoredResponse]
+	for _, kind := range []string{"", "item", "container", "file", "conversation"} {
+		objects.Items = append(objects.Items, client.StoredResponse{ID: "made-" + kind, Kind: kind, Account: "north", Provider: "reseller", Scope: "all", Unsettled: kind == ""})
+	}
+	objects.Items = append(objects.Items, client.StoredResponse{ID: "made-container", Kind: "container", Account: "north", Deleted: true})
+	r.Decided(r.via, "/v1/gateway/put-responses", objects, nil)
+	secret := r.field(r.run("key", "create", "north", "ann", "exposed", "-o", "json"), "secret")
+	r.Decided(r.via, "/v1/gateway/exposed", client.ExposedKey{Digest: fmt.Sprintf("%x", sha256.Sum256([]byte(secret)))}, nil)
 }
 
 // fillBilling adds what came with cluster version 2.
