@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/client/gateway/credential"
 	"github.com/bursar-dev/bursar/client/outbound"
 )
 
@@ -23,6 +24,7 @@ const (
 	faredEvery     = 2 * time.Second
 	reportsAtOnce  = 100 // the cluster's bounds
 	latencySamples = 32
+	maxCause       = 256 // bytes
 )
 
 // fared tells the cluster how requests to providers have gone, for the console. A report that fails is
@@ -110,7 +112,7 @@ func (g *Gateway) tried(account string, at route, resp *http.Response, err error
 	}
 	cause := ""
 	if err != nil {
-		cause = causeOf(err)
+		cause = oneLine(causeOf(err), maxCause)
 	}
 	g.fared.note(account, at, cause, took, g.pauses.note(account, at, err != nil))
 }
@@ -133,12 +135,15 @@ var statusCauses = map[statusError]string{
 // the response's own text, which may name an address or a part of a credential. For the same reason it does
 // not tell a private name from an unknown one.
 func causeOf(err error) string {
+	refused, signIn := errors.AsType[*credential.Error](err)
 	status, responded := errors.AsType[statusError](err)
 	_, unresolved := errors.AsType[*net.DNSError](err)
 	_, untrusted := errors.AsType[*tls.CertificateVerificationError](err)
 	_, notTLS := errors.AsType[tls.RecordHeaderError](err)
 	network, isNetwork := errors.AsType[net.Error](err)
 	switch {
+	case signIn:
+		return "signing in failed: " + refused.Reason
 	case responded && statusCauses[status] != "":
 		return status.Error() + ": " + statusCauses[status]
 	case responded && status >= http.StatusInternalServerError:
@@ -159,9 +164,4 @@ func causeOf(err error) string {
 		return "it did not respond in time"
 	}
 	return "the connection failed or broke off; the gateway's log has the error"
-}
-
-// unreachable is the message of a 502.
-func unreachable(at route, err error) string {
-	return "The provider " + at.ID + " cannot be reached: " + causeOf(err) + "."
 }

@@ -144,8 +144,6 @@ func (g *Gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(http.StatusOK)
 	case r.Method == http.MethodPost && e != nil:
 		g.call(w, r, e)
-	case r.Method == http.MethodGet && r.URL.Path == "/v1/models":
-		g.models(w, r)
 	default:
 		g.serveFree(w, r)
 	}

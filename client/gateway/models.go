@@ -35,7 +35,7 @@ func (g *Gateway) model(w http.ResponseWriter, r *http.Request, id string) {
 		_, err = g.ask(r.Context(), who.Key) // the key must still be good
 	}
 	var allowed []string
-	to := routes(g.opts.Providers.Providers(who.Account), d, id)
+	to := routes(g.opts.Providers.Providers(who.Account), conversing(r), id)
 	if err == nil && len(to) > 0 {
 		allowed, err = g.allowed(r, who, []name{{id, to[0].model}})
 	}
@@ -43,7 +43,7 @@ func (g *Gateway) model(w http.ResponseWriter, r *http.Request, id string) {
 		g.deny(w, r, d, err)
 		return
 	}
-	if len(allowed) > 0 && to[0].model == id && isPathID(id) {
+	if len(allowed) > 0 && to[0].model == id && !to[0].isCloud() && isPathID(id) {
 		if resp, err := g.exchange(r.Context(), r, to[0], objectRequest{method: http.MethodGet, path: "/v1/models/" + id}); err == nil {
 			if resp.StatusCode == http.StatusOK {
 				relay(w, resp, false, nil)
@@ -54,7 +54,8 @@ func (g *Gateway) model(w http.ResponseWriter, r *http.Request, id string) {
 	}
 	list := r.Clone(r.Context())
 	list.URL.Path, list.URL.RawPath = "/v1/models", ""
-	if len(allowed) == 0 || !slices.ContainsFunc(g.names(list, d, who.Account), func(n name) bool { return n.said == id }) {
+	isListed := func(n name) bool { return n.said == id }
+	if len(allowed) == 0 || !to[0].isCloud() && !slices.ContainsFunc(g.names(list, d, who.Account), isListed) { // a cloud's are not listed
 		g.refuse(w, r, d, provider.NotFound, "model", "The model '"+id+"' does not exist, or this API key may not use it.")
 		return
 	}

@@ -97,9 +97,13 @@ type objectCall struct {
 
 // serveFree serves the requests that are no calls of a model.
 func (g *Gateway) serveFree(w http.ResponseWriter, r *http.Request) {
-	path := r.URL.Path
+	path := provider.Canonical(r.URL.Path)
 	if id, ok := strings.CutPrefix(path, "/v1/models/"); ok && r.Method == http.MethodGet && id != "" {
 		g.model(w, r, id)
+		return
+	}
+	if path == "/v1/models" && r.Method == http.MethodGet {
+		g.models(w, r)
 		return
 	}
 	for i := range objectRoutes {
@@ -126,7 +130,7 @@ func (g *Gateway) serveObject(c *objectCall, o *objectRoute, ids []string) (err 
 	if len(ids) > 0 {
 		err = g.findObject(c, ids)
 	} else if err = g.mayRead(c.r, c.who, ""); err == nil {
-		c.to = storing(g.opts.Providers.Providers(c.who.Account), dialectOf(c.r), c.r.Header.Get(headerModel))
+		c.to = storing(g.opts.Providers.Providers(c.who.Account), c.r)
 	}
 	if err != nil {
 		return err
@@ -231,16 +235,18 @@ const headerModel = "Bursar-Model"
 
 // storing returns the providers that can be asked to store an object. The order never varies, so an account's
 // objects are at one provider and can be used together. Few compatible servers store anything, so they come last.
-func storing(all []Provider, d provider.Dialect, model string) (to []route) {
-	if model != "" {
-		to = routes(all, d, model)
+func storing(all []Provider, r *http.Request) (to []route) {
+	e := conversing(r)
+	if model := r.Header.Get(headerModel); model != "" {
+		to = routes(all, e, model)
 	} else {
 		for i := range all {
-			if p := &all[i]; p.Kind == d.String() {
+			if p := &all[i]; p.serves(e, "any") {
 				to = append(to, route{Provider: p})
 			}
 		}
 	}
+	to = slices.DeleteFunc(to, func(t route) bool { return t.Kind != KindOpenAI && t.Kind != KindAnthropic && t.Kind != KindAzure })
 	rank := func(t route) (n int) {
 		if !t.Own {
 			n += 2
@@ -252,6 +258,18 @@ func storing(all []Provider, d provider.Dialect, model string) (to []route) {
 	}
 	slices.SortStableFunc(to, func(a, b route) int { return cmp.Or(rank(a)-rank(b), cmp.Compare(a.Priority, b.Priority)) })
 	return to
+}
+
+// conversing returns the endpoint at which the client of a request that names no model would call one.
+func conversing(r *http.Request) *provider.Endpoint {
+	path, azure := "/v1/chat/completions", "/openai"
+	if dialectOf(r) == provider.Anthropic {
+		path, azure = "/v1/messages", "/anthropic"
+	}
+	if provider.Canonical(r.URL.Path) != r.URL.Path {
+		path = azure + path
+	}
+	return provider.Match(path)
 }
 
 // exchange sends a request that costs nothing, with the headers of the client's request in.

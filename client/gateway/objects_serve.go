@@ -44,7 +44,7 @@ func (g *Gateway) passThen(ctx context.Context, c *objectCall, then func(*http.R
 
 func (g *Gateway) notReached(c *objectCall, at route, err error) {
 	g.log.Warn("a provider cannot be reached", "provider", at.ID, "error", err)
-	g.refuse(c.w, c.r, dialectOf(c.r), provider.BadProvider, "", unreachable(at, err))
+	g.refuse(c.w, c.r, dialectOf(c.r), provider.BadProvider, "", whyUnreached(at, err))
 }
 
 // readResponse passes on a provider's copy of a response, whole or as a resumed stream. That costs nothing. If

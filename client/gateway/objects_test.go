@@ -39,7 +39,7 @@ func (s *store) answer(w http.ResponseWriter, q *http.Request, body string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.asked = append(s.asked, q.Method+" "+q.URL.RequestURI())
-	path := strings.TrimPrefix(q.URL.Path[len("/a"):], "/v1")
+	path := strings.TrimPrefix(strings.TrimPrefix(q.URL.Path[len("/a"):], "/openai"), "/v1")
 	if q.Method == http.MethodPost {
 		s.made++
 	}
@@ -146,6 +146,36 @@ func TestStoredObjectsServeOnlyTheirAccountAtTheirProvider(t *testing.T) {
 			}
 		}
 		s.must("globex", responses+`"store":false,"input":[{"type":"reasoning","id":"rs_never_stored","encrypted_content":"x"}]}`)
+	})
+}
+
+func TestTheCloudsPathsReachNoOtherAccountsObject(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, on network) {
+		s := newStore(t, on)
+		all := s.gateway.opts.Providers.(Fixed)
+		for _, kind := range []string{KindAzure, KindGemini, KindVertex, KindBedrock} {
+			all = append(all, Provider{ID: kind, Kind: kind, BaseURL: strings.TrimSuffix(all[0].BaseURL, "a") + kind[1:2], Priority: 1})
+		}
+		s.open(t.TempDir(), all)
+		s.must("acme", `POST /openai/files?api-version=2025-04-01-preview --x`, "Content-Type", "multipart/form-data; boundary=x")
+		s.gateway.opts.Objects = []ObjectGrant{{"acme", "cachedContents/c"}, {"acme", "gs://acme/*"}, {"acme", "s3://acme/*"}}
+		const file = `[{"role":"user","content":[{"file_id":"file-1"}]}]`
+		for request, want := range map[string]string{
+			`GET /openai/v1/files/file-1`: "/z/openai/v1/files/file-1", `GET /openai/files/file-1/content`: "/z/", `GET /v1/files/file-1`: "/z/",
+			`POST /openai/responses {"model":"m","input":` + file + `}`:                                                                                         "/z/",
+			`POST /v1/responses {"model":"m","input":` + file + `}`:                                                                                             "/z/",
+			`POST /openai/deployments/m/chat/completions {"messages":` + file + `}`:                                                                             "/z/",
+			`POST /v1beta/models/m:generateContent {"cachedContent":"cachedContents/c","contents":[]}`:                                                          "/e/",
+			`POST /v1/projects/p/locations/global/publishers/google/models/m:generateContent {"contents":[{"parts":[{"fileData":{"fileUri":"gs://acme/a"}}]}]}`: "/e/",
+			`POST /model/m/converse {"messages":[{"content":[{"video":{"source":{"s3Location":{"uri":"s3://acme/a"}}}}]}]}`:                                     "/e/",
+		} {
+			if status, body, asked := s.as("globex", request); status != http.StatusNotFound || len(asked) > 0 {
+				t.Errorf("another account, %s: %d %s, and the provider was asked %v", request, status, body, asked)
+			}
+			if _, asked := s.must("acme", request); len(asked) != 1 || !strings.Contains(asked[0], want) {
+				t.Errorf("%s: the provider was asked %v, want %s", request, asked, want)
+			}
+		}
 	})
 }
 

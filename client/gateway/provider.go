@@ -35,7 +35,6 @@ type Provider struct {
 	Models     []string          `json:"models" yaml:"models"`     // patterns as gpt-*; empty: all
 	Aliases    map[string]string `json:"aliases" yaml:"aliases"`   // what clients may say → what the provider calls it
 	Priority   int               `json:"priority" yaml:"priority"` // the lowest is asked first, after the account's own
-	Weight     int               `json:"weight" yaml:"weight"`     // its share among those of equal priority; see spread
 	OnHangup   string            `json:"on_hangup" yaml:"on_hangup"`
 	Own        bool              `json:"-" yaml:"-"` // of the account that calls, not of all
 
@@ -44,7 +43,7 @@ type Provider struct {
 	PriceAs     map[string]string `json:"price_as" yaml:"price_as"`         // model → its entry in the price book
 	PriceFactor string            `json:"price_factor" yaml:"price_factor"` // a decimal that multiplies its prices
 
-	Weight  int    `json:"weight" yaml:"weight"`   // its share of the calls among providers of equal priority; 0: 1
+	Weight  int    `json:"weight" yaml:"weight"`   // its share of the calls among providers of equal priority; 0: none is set, see spread
 	Region  string `json:"region" yaml:"region"`   // Bedrock's region, Vertex's location, or Azure's data zone
 	Project string `json:"project" yaml:"project"` // Vertex's project, or the name of Azure's resource
 }

@@ -118,5 +118,5 @@ func whyUnreached(to route, err error) string {
 	if failed, ok := errors.AsType[*credential.Error](err); ok {
 		return "Bursar cannot sign in to the provider " + to.ID + ": " + failed.Reason + "."
 	}
-	return "The provider " + to.ID + " cannot be reached."
+	return "The provider " + to.ID + " cannot be reached: " + causeOf(err) + "."
 }

@@ -62,7 +62,7 @@ var naming = map[string]struct {
 	"tunnelid":       {kind: ObjectOther},
 	"skillid":        {kind: ObjectOther, only: func(v string) bool { return strings.HasPrefix(v, "skill") }}, // the others are built in
 
-	// Google and Bedrock read buckets with the provider's credential.
+	// The clouds read buckets and indexes with the provider's credential.
 	"cachedcontent":        {kind: ObjectOther},
 	"filesearchstorenames": {kind: ObjectOther},
 	"ragcorpus":            {kind: ObjectOther},
@@ -70,6 +70,7 @@ var naming = map[string]struct {
 	"datastore":            {kind: ObjectOther},
 	"engine":               {kind: ObjectOther, only: func(v string) bool { return strings.Contains(v, "projects/") }},
 	"fileuri":              {kind: ObjectOther, only: notPublic},
+	"indexname":            {kind: ObjectOther}, // of Azure's data_sources
 	"gcsuri":               {kind: ObjectOther},
 	"s3location.uri":       {kind: ObjectOther},
 	"url":                  {kind: ObjectOther, only: inCloud},
@@ -221,7 +222,7 @@ func (w *referenceWalk) object(i int, at where) int {
 			return -1
 		}
 		start := space(w.b, i+1)
-		if opaque[in.name] && (in.depth > 1 || in.name != "input") {
+		if opaque[in.name] && (in.depth > 1 || in.name != "input") && at.name != "datasources" {
 			end = valueEnd(w.b, start)
 		} else {
 			end = w.value(start, in)
@@ -258,7 +259,7 @@ func (w *referenceWalk) object(i int, at where) int {
 
 // foldedNames has every name that the walk looks for.
 var foldedNames = func() map[string]string {
-	all := map[string]string{"type": "type", "role": "role", "items": "items", "variables": "variables"}
+	all := map[string]string{"type": "type", "role": "role", "items": "items", "variables": "variables", "datasources": "datasources"}
 	for name := range opaque {
 		all[name] = name
 	}

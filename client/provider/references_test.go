@@ -28,6 +28,7 @@ var referenceCases = []struct{ body, want string }{
 	{`{"cachedContent":"c","contents":[{"parts":[{"file_data":{"file_uri":"gs://b/o"}},{"fileData":{"fileUri":"https://generativelanguage.googleapis.com/v1beta/files/x"}}]}]}`,
 		"other:c other:gs://b/o other:https://generativelanguage.googleapis.com/v1beta/files/x"},
 	{`{"messages":[{"content":[{"video":{"source":{"s3Location":{"uri":"s3://b/o"}}}},{"image_url":{"url":"GS://b/p"}}]}]}`, "other:s3://b/o other:GS://b/p"},
+	{`{"data_sources":[{"type":"azure_search","parameters":{"index_name":"i"}}]}`, "other:i"},
 
 	// Spellings that some parser reads as the same name.
 	{`{"input":[{"content":[{"file\u005fid":"\u0066"},{"FILE_ID":"g"},{"fileId":"h","fileId":"i"}]}],"vector_ſtore_ids":["v"]}`, "file:f file:g file:h file:i other:v"},
