@@ -23,7 +23,7 @@ func (a *api) usageTopRoutes() {
 
 type topUsageInput struct {
 	Account    string    `path:"account"`
-	GroupBy    string    `query:"group_by" pattern:"^(entity|entity_type|key|member|model|subject:.*)$" patternDescription:"entity, entity_type, key, member, model or subject:NAME" default:"model" doc:"entity, entity_type, key, member, model or subject:NAME"`
+	GroupBy    string    `query:"group_by" default:"model" doc:"entity, entity_type, key, member, model or subject:NAME"`
 	Capability string    `query:"capability" default:"usd" doc:"by which groups are ranked, and of which the series is"`
 	Bucket     string    `query:"bucket" enum:"none,minute,hour,day,month" default:"none" doc:"of the series, in the account's time zone. With minute, from and to select whole minutes, within the bounds of …/usage"`
 	From       time.Time `query:"from" doc:"whole hours that begin at or after this time"`
@@ -40,6 +40,9 @@ func (a *api) topUsage(ctx context.Context, in *topUsageInput) (*answer[client.T
 	from, to, err := span(in.From, in.To)
 	if err != nil {
 		return nil, err
+	}
+	if fsm.Dimension(in.GroupBy) == fsm.ByCapability { // the store refuses every other wrong dimension
+		return nil, invalidField("group_by", "is capability, which cannot be ranked; choose entity, entity_type, key, member, model or subject:NAME")
 	}
 	r := &ranking{capability: in.Capability, by: fsm.Dimension(in.GroupBy), groups: map[string]*client.TopItem{},
 		query: fsm.UsageQuery{Entity: in.Entity, EntityType: in.EntityType, Member: in.Member, Subject: in.Subject, Model: in.Model, Limit: fsm.MaxPage}}

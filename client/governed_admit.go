@@ -176,11 +176,12 @@ func (g *Governed) held(id string) Event {
 
 // holdFull makes the hold as large as the call can be. It begins anew if the hold counts on a cache, or if
 // other holds may be what leaves no room: calls that waited with a part of their holds would wait for each other.
+// It also does if a budget for some models refuses, because only a check names a fallback.
 func (g *Governed) holdFull(ctx context.Context) error {
 	g.full = true
 	if g.hold.cached == 0 {
 		err := g.cover(ctx, g.wanted(), nil)
-		if denied, ok := errors.AsType[*DeniedError](err); !ok || !onlyHeld(denied.Decision) {
+		if denied, ok := errors.AsType[*DeniedError](err); !ok || !onlyHeld(denied.Decision) && !ofSomeModels(denied.Decision) {
 			return err
 		}
 	}

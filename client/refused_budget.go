@@ -19,6 +19,9 @@ func explainBudget(why *CheckResponse) string {
 	d := why.DeniedBy
 	amount := func(n int64) string { return Amount(d.Capability, roundedUp(d.Capability, n)) }
 	title := strings.TrimSpace(budgetPeriods[string(d.Cadence.Every)] + " budget")
+	if len(d.Models) > 0 {
+		title += " on " + strings.Join(d.Models, ", ")
+	}
 	s := fmt.Sprintf("%s%s exceeded for %s: %s of %s used", strings.ToUpper(title[:1]), title[1:], d.spender(), amount(d.Used), Amount(d.Capability, d.Limit))
 	if d.Reserved > 0 {
 		s += ", and " + amount(d.Reserved) + " reserved"
@@ -41,6 +44,9 @@ func explainBudget(why *CheckResponse) string {
 // spender names whose budget it is, as "key laptop" or "end user u-17".
 func (d *Denial) spender() string {
 	kind, name := d.Type, cmp.Or(d.Name, d.Entity)
+	if d.Subject != "" {
+		kind, name, _ = strings.Cut(d.Subject, ":")
+	}
 	return strings.TrimSpace(strings.ReplaceAll(kind, "_", " ") + " " + name)
 }
 
@@ -69,3 +75,6 @@ func roundedUp(capability string, n int64) int64 {
 	}
 	return max(n, (n-1)/unit*unit+unit) // the largest amounts would overflow
 }
+
+// ofSomeModels reports whether a budget that counts only some models has refused.
+func ofSomeModels(d *CheckResponse) bool { return d.DeniedBy != nil && len(d.DeniedBy.Models) > 0 }

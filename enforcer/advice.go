@@ -16,8 +16,12 @@ func (e *Enforcer) advise(c *Call, d *Decision, sc *scratch, now int64) {
 			d.DeniedName = en.Name
 		}
 	})
-	if e.c.ConsoleURL != "" && len(sc.member(nil)) > 0 && a.ID != "" {
+	ofMember := a.Subject == "" || a.Spender().SubjectName() == fsm.SubjectMember // not an end user's or a session's
+	if e.c.ConsoleURL != "" && len(sc.owner()) > 0 && a.ID != "" && ofMember {
 		d.RequestURL = e.c.ConsoleURL + "#/" + url.PathEscape(a.Account) + "/home?budget=" + url.QueryEscape(a.ID)
+	}
+	if len(a.Models) > 0 {
+		d.Fallback = e.fallback(c, sc, now)
 	}
 }
 

@@ -1,0 +1,29 @@
+package enforcer
+
+import (
+	"testing"
+
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/access"
+)
+
+func TestOnlyABudgetForSomeModelsNamesAFallback(t *testing.T) {
+	n := pricedNode(t, fsm.Version3)
+	n.commit(fsm.PutAssignments{Account: "acme", Items: []fsm.AssignmentPut{{Assignment: fsm.Assignment{
+		ID: "asg_large", Entity: "team", Capability: fsm.CapInputTokens, Models: fsm.Models{"large", "medium"}, Limit: 5,
+		Cadence: fsm.Cadence{Every: fsm.EveryDay}, Enforcement: fsm.Hard, Mode: fsm.Cap,
+	}}}})
+	n.policies(map[string][]string{"trial": {"alice"}, "near": {"team"}, "far": {"acme"}},
+		access.Policy{ID: "trial", Observe: true, Fallbacks: []access.Fallback{{From: "*", To: "observed"}}},
+		access.Policy{ID: "near", Fallbacks: []access.Fallback{{From: "LAR*", To: "Medium"}, {From: "*", To: "medium"}}},
+		access.Policy{ID: "far", Fallbacks: []access.Fallback{{From: "*", To: "small"}}})
+	for call, want := range map[string]any{
+		`"model":"large","usage":{"input_tokens":6}`:  "Medium",
+		`"model":"medium","usage":{"input_tokens":6}`: "small", // the nearer policy leads to the same model
+		`"model":"large","usage":{"usd":10001}`:       nil,
+	} {
+		if a := n.checkOf(call); a.json["allowed"] != false || a.json["fallback"] != want {
+			t.Errorf("%s: %s, want the fallback %v", call, a.text, want)
+		}
+	}
+}
