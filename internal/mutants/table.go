@@ -1,7 +1,9 @@
 package main
 
 // bugs are the planted bugs, by the promise that they break.
-var bugs = []bug{
+var bugs = append(coreBugs, defaultBugs...)
+
+var coreBugs = []bug{
 	// Never overspend.
 	{
 		name:   "barrier: admit before the boot is applied",

@@ -1,0 +1,53 @@
+package main
+
+// defaultBugs are planted in default budgets and subjects.
+var defaultBugs = []bug{
+	{
+		name:   "defaults: a call is decided while its entity is behind",
+		breaks: "INV5: a newcomer has no budget, and a cut of the default does not count",
+		file:   "enforcer/plan.go",
+		old:    "		at.ready = behind\n",
+		new:    "		at.ready = 0\n",
+		test:   "TestAFirstCallTakesOneEntry",
+	},
+	{
+		name:   "defaults: a call is decided before the slots have the new limit",
+		breaks: "INV5: a call passes by the old limit after the cut was answered",
+		file:   "enforcer/plan.go",
+		old:    "at.ready = v.Index()",
+		new:    "at.ready = 0",
+		test:   "TestACutOfADefaultCountsBeforeTheSlotsShowIt",
+	},
+	{
+		name:   "defaults: a change does not reach compiled levels",
+		breaks: "INV5: known spenders keep the old limit",
+		file:   "fsm/default.go",
+		old:    "	t.changes.account(tn.ID)\n",
+		new:    "",
+		test:   "TestAChangedDefaultAppliesToTheNextCall",
+	},
+	{
+		name:   "defaults: an early event does not wait for its subject's budget",
+		breaks: "the event charges nothing to the subject, which can spend that again",
+		file:   "enforcer/early.go",
+		old:    "if err == nil && len(behind) > 0 {",
+		new:    "if err == nil && len(behind) > fsm.MaxSpenders {",
+		test:   "TestAnEventIsAFirstCallAlsoWithoutALeader",
+	},
+	{
+		name:   "defaults: an idle value is forgotten under a reservation",
+		breaks: "its next call gets a whole budget beside the one that is held",
+		file:   "enforcer/values.go",
+		old:    "case value.IdleFrom <= now || v.Behind(ap.id, sp):",
+		new:    "case v.Behind(ap.id, sp):",
+		test:   "TestACallKeepsAnIdleValue",
+	},
+	{
+		name:   "defaults: a value is forgotten in a period in which it has spent",
+		breaks: "it spends its limit twice",
+		file:   "fsm/subject_value.go",
+		old:    "if b.Used > 0 && b.end > now-budgetKeep {",
+		new:    "if b.Used < 0 {",
+		test:   "TestAValueIsKeptWhileItsSpendOrItsExceptionCounts",
+	},
+}
