@@ -173,6 +173,7 @@ func build(c Config) (*api, *http.ServeMux) {
 	a.channelRoutes()
 	a.tokenRoutes()
 	a.meRoutes()
+	a.homeRoutes()
 	a.signInRoutes()
 	a.setupRoutes()
 	a.myRoutes()

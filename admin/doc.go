@@ -19,6 +19,13 @@
 // Whatever is done is on the audit trail, because the command that does it writes the entry. What changes
 // nothing, an export or a secret that is shown, calls api.note before its answer begins.
 //
+// # What keys and members see of their own
+//
+//	holder.go                 a key's balance and child keys, which come by way of a gateway
+//	home.go, allowance.go     a member's home; the budgets that a key or a member meets
+//	own_keys.go               what keeps a member's keys to that member's budgets
+//	request_review.go         names, approvers and effects of requests for more
+//
 // # Signing in
 //
 //	signin.go, signin_*.go    a password, a code, a passkey, an identity provider; what a person has of these

@@ -114,6 +114,7 @@ var contract = []string{
 	"POST /v1/accounts/{account}/channels/{id}/deliveries/{delivery}/replay",
 	"POST /v1/accounts/{account}/simulations",
 	"POST /v1/accounts/{account}/reconciliations",
+	"GET /v1/accounts/{account}/me",
 	"POST /v1/accounts/{account}/explain",
 	"GET /v1/accounts/{account}/balances",
 	"GET /v1/accounts/{account}/tree",

@@ -76,6 +76,9 @@ func (a *api) createKey(ctx context.Context, in *createKeyInput) (*answer[client
 	if make.Key.Member, err = a.ownerOfNew(ctx, in.Account, x); err != nil {
 		return nil, err
 	}
+	if err := a.allowBudgetsOfNew(ctx, in.Account, x.Entity, make.Budgets); err != nil {
+		return nil, err
+	}
 	if len(x.Policies) > 0 {
 		if err := a.allow(ctx, in.Account, "policy:write", x.Entity); err != nil {
 			return nil, err

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"slices"
 	"strings"
 
 	"github.com/bursar-dev/bursar/client"
@@ -39,4 +40,39 @@ func wireOwner(v *fsm.View, account, member string) *client.Owner {
 	}
 	p := people.Of(v).Person(m.Person)
 	return &client.Owner{ID: m.ID, Name: p.Name, Email: p.Email}
+}
+
+// allowBudgetsOfNew refuses a budget with which a key would have more than a default for keys gives it,
+// unless the caller may write budgets there. A key's own budget replaces the default of the same kind.
+func (a *api) allowBudgetsOfNew(ctx context.Context, account, entity string, budgets []fsm.Assignment) (err error) {
+	if len(budgets) == 0 || a.allowBelow(ctx, account, "assignment:write", entity) == nil {
+		return nil
+	}
+	a.machine.View(func(v *fsm.View) {
+		for i := range budgets {
+			own := &budgets[i]
+			if d, b := replacedDefault(v, account, entity, own); d != nil && b.Leased() && (!own.Leased() || own.Limit > b.Limit) {
+				err = forbidden("budgets[%d] would replace default %q, which gives each key %d of %s; give a hard limit of at most that, or request more", i, d.ID, b.Limit, b.Capability)
+			}
+		}
+	})
+	return err
+}
+
+// replacedDefault returns the nearest default for an entity's keys that has a budget of x's kind.
+func replacedDefault(v *fsm.View, account, entity string, x *fsm.Assignment) (*fsm.Default, *fsm.Assignment) {
+	defaults := v.Defaults(account)
+	for e := v.Entity(account, entity); e != nil; e = v.Entity(account, e.Parent) {
+		for _, d := range defaults {
+			if d.Type != fsm.TypeKey || d.Under != e.ID {
+				continue
+			}
+			for i := range d.Budgets {
+				if b := &d.Budgets[i]; b.Capability == x.Capability && b.Cadence == x.Cadence.Normal() && slices.Equal(b.Models, fsm.NewModels(x.Models)) {
+					return d, b
+				}
+			}
+		}
+	}
+	return nil, nil
 }

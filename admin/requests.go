@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"slices"
+	"strings"
 
 	"github.com/oklog/ulid/v2"
 
@@ -57,7 +58,7 @@ func (a *api) createRequest(ctx context.Context, in *createRequestInput) (*answe
 	if err := a.propose(ctx, request.Body(request.Command{Make: &x})); err != nil {
 		return nil, err
 	}
-	return a.readRequest(in.Account, x.ID)
+	return a.readRequest(ctx, in.Account, x.ID)
 }
 
 // askedFor returns the budget that a request is about, if the caller may ask for more of it. He may if
@@ -75,12 +76,20 @@ func (a *api) askedFor(ctx context.Context, account string, x *client.Request) (
 	if id == "" {
 		return nil, invalidField("assignment", "is required: the id of the budget (asg_…); or send refusal, the denied_by of a refused call")
 	}
+	if strings.HasPrefix(id, duePrefix) {
+		var err error
+		if id, err = a.dueBudget(ctx, account, id); err != nil {
+			return nil, err
+		}
+	}
 	who := whoAsks(ctx)
 	found, err := a.assignment(account, id)
 	if err == nil && who.token == nil {
 		a.machine.View(func(v *fsm.View) {
 			rights := who.in(account)
-			if who.key != nil {
+			if anothersBudget(v, &who, &found) {
+				err = notFound("no assignment %q in account %q", id, account)
+			} else if who.key != nil {
 				if !v.Within(account, who.key.ID, found.Entity) {
 					err = notFound("no assignment %q in account %q", id, account)
 				}
@@ -100,8 +109,8 @@ func (a *api) askedFor(ctx context.Context, account string, x *client.Request) (
 // policy's budget looks the same as one of the entity's own, that is its own.
 func (a *api) refusedBy(account string, d *client.Denial) (id string) {
 	a.machine.View(func(v *fsm.View) {
-		for _, x := range v.Assignments(account, d.Entity) {
-			if x.Capability == d.Capability && x.Cadence == domainCadence(d.Cadence).Normal() && slices.Equal(x.Scope, d.Scope) && (id == "" || x.Policy == "") {
+		for _, x := range v.BudgetsOf(account, fsm.Spender{Entity: d.Entity, Subject: d.Subject}) {
+			if x.Capability == d.Capability && slices.Equal(x.Models, d.Models) && x.Cadence == domainCadence(d.Cadence).Normal() && slices.Equal(x.Scope, d.Scope) && (id == "" || x.Policy == "") {
 				id = x.ID
 			}
 		}
@@ -139,7 +148,9 @@ func (a *api) listRequests(ctx context.Context, in *listRequestsInput) (*answer[
 	if err != nil {
 		return nil, err
 	}
-	return &answer[client.List[client.Request]]{Index: index, Body: listOf(items, next, wireRequest)}, nil
+	out := &answer[client.List[client.Request]]{Index: index}
+	a.machine.View(func(v *fsm.View) { out.Body = listOf(items, next, newReviewer(ctx, v, in.Account).wire) })
+	return out, nil
 }
 
 type requestInput struct {
@@ -201,10 +212,10 @@ func (a *api) decideRequest(ctx context.Context, account, id string, d request.D
 	if err := a.propose(ctx, request.Body(request.Command{Decide: &d})); err != nil {
 		return nil, err
 	}
-	return a.readRequest(account, id)
+	return a.readRequest(ctx, account, id)
 }
 
-func (a *api) readRequest(account, id string) (*answer[client.Request], error) {
+func (a *api) readRequest(ctx context.Context, account, id string) (*answer[client.Request], error) {
 	var out answer[client.Request]
 	var err error
 	out.Index, err = a.view(func(v *fsm.View) error {
@@ -212,7 +223,7 @@ func (a *api) readRequest(account, id string) (*answer[client.Request], error) {
 		if x == nil {
 			return goneAgain("request", id)
 		}
-		out.Body = wireRequest(x)
+		out.Body = newReviewer(ctx, v, account).wire(x)
 		return nil
 	})
 	return &out, err
@@ -238,7 +249,7 @@ func apiKey(v *fsm.View, secret string) (who identity, ok bool) {
 		return who, false
 	}
 	return identity{
-		key: key, rights: []*people.Rights{{Account: key.Account, ID: key.ID}},
+		key: key, digest: digest, rights: []*people.Rights{{Account: key.Account, ID: key.ID}},
 		actor: fsm.Actor{Type: "key", ID: key.ID, Name: key.Name},
 	}, true
 }

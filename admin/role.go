@@ -34,6 +34,7 @@ type identity struct {
 	session *people.Session  // by which he is signed in; may be nil
 	own     *people.Token    // the personal token that asks; may be nil
 	key     *access.Key      // that asks for itself; nil: another caller
+	digest  [32]byte         // of the secret that the key has shown
 	shut    []string         // accounts of the person that take another way to sign in
 
 	actor   fsm.Actor
@@ -148,7 +149,7 @@ func (rt *route) admitOther(v *fsm.View, who *identity, account string) error {
 		if !rt.keys {
 			return errUnknownToken
 		}
-		if who.in(account) == nil {
+		if rt.reach == ofAccount && who.in(account) == nil {
 			return noAccount(account)
 		}
 		return nil

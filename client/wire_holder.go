@@ -30,15 +30,17 @@ type Allowance struct {
 // ChildKey is a key that another key has made. It spends from its own budgets and from everything that
 // its parent spends from. To make one, set Name, Budgets and TTL.
 type ChildKey struct {
-	ID        string     `json:"id,omitempty"`
-	Name      string     `json:"name"`
-	Budgets   []Budget   `json:"budgets,omitempty"` // at most 8
-	TTL       int64      `json:"ttl_ms,omitempty"`  // 0: an hour. It never lives longer than its parent
-	Secret    string     `json:"secret,omitempty"`  // in the response that made it and nowhere else
-	Parent    string     `json:"parent,omitempty"`  // id of the key that made it
-	Hint      string     `json:"hint,omitempty"`
-	ExpiresAt *time.Time `json:"expires_at,omitempty"`
-	CreatedAt *time.Time `json:"created_at,omitempty"`
+	ID        string      `json:"id,omitempty"`
+	Name      string      `json:"name"`
+	Budgets   []Budget    `json:"budgets,omitempty"` // at most 8
+	TTL       int64       `json:"ttl_ms,omitempty"`  // 0: an hour. It never lives longer than its parent
+	Secret    string      `json:"secret,omitempty"`  // in the response that made it and nowhere else
+	Parent    string      `json:"parent,omitempty"`  // id of the key that made it
+	Hint      string      `json:"hint,omitempty"`
+	Status    string      `json:"status,omitempty"`  // active, disabled, expired or revoked
+	Balance   []Allowance `json:"balance,omitempty"` // of its own budgets; only from Holder.Child
+	ExpiresAt *time.Time  `json:"expires_at,omitempty"`
+	CreatedAt *time.Time  `json:"created_at,omitempty"`
 }
 
 // Home is what a member may see of their own in an account.

@@ -6,7 +6,7 @@ import "time"
 // denied_by of a refused call to Refusal.
 type Request struct {
 	ID         string         `json:"id,omitempty" readOnly:"true"`
-	Assignment string         `json:"assignment,omitempty" doc:"id of the budget (asg_…); not with refusal"`
+	Assignment string         `json:"assignment,omitempty" doc:"id of the budget, as balances and GET …/me have it; not with refusal"`
 	Refusal    *RefusedBudget `json:"refusal,omitempty" writeOnly:"true" doc:"denied_by of a refused call, as it came"`
 	Amount     int64          `json:"amount,omitempty" minimum:"0" maximum:"1000000000000000000" doc:"how much more; with refusal it may be left out: what was missing"`
 	Until      *time.Time     `json:"until,omitempty" required:"false" doc:"if left out, until the budget resets"`

@@ -24,6 +24,8 @@
 // and agents.go words refusals for coding agents. health.go and fared.go tell the cluster how providers do.
 // probe.go tests the connection to a provider without a call.
 //
+// A key's balance and its child keys are served by a node, to which the gateway hands the request (holder.go).
+//
 // # Kinds of providers
 //
 // kind.go has what differs between them: which paths one serves, its address, where its key goes, and its names in

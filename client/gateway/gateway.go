@@ -140,6 +140,8 @@ func (g *Gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		g.refuseWebSocket(w, r)
 	case headersHaveSecret(r.Header):
 		g.refuse(w, r, dialectOf(r), provider.BadRequest, "", secretInHeader)
+	case strings.HasPrefix(r.URL.Path, client.HolderPrefix):
+		g.holder(w, r)
 	case r.Method == http.MethodGet && r.URL.Path == "/healthz":
 		w.WriteHeader(http.StatusOK)
 	case r.Method == http.MethodPost && e != nil:

@@ -72,6 +72,9 @@ func run(args []string) int {
 
 // report prints an error. It returns the error's own exit code, or code.
 func report(err error, code int) int {
+	if status, ok := errors.AsType[ctl.ExitStatus](err); ok {
+		return int(status)
+	}
 	if errors.Is(err, ctl.ErrDenied) {
 		return code
 	}

@@ -9,6 +9,7 @@
 //	endpoints.go              checks, events, reservations, quotes
 //	authorize.go              checks as proxies ask for them
 //	for_gateways.go           providers and stored responses, as gateways ask for them
+//	holder.go                 a key's balance and child keys, on their way to the control plane
 //	gateway_calls.go          an account's settings for gateways, and the refusals that they report
 //	gateway_reports.go        other stored objects, exposed keys, and how providers fare
 //	encode*.go, problem.go    answers and errors

@@ -53,6 +53,7 @@ type server struct {
 	e       *enforcer.Enforcer
 	log     *slog.Logger
 	metrics *metrics
+	holders Holders // nil: none are served
 
 	onExposed func(account, key string) // nil: there is only the alert
 
@@ -265,6 +266,8 @@ func (s *server) route(ctx *fasthttp.RequestCtx) *problem {
 		return s.post(ctx, account, at, (*server).quote)
 	case pathSetup:
 		return s.post(ctx, account, at, (*server).setup)
+	case pathHolder:
+		return s.post(ctx, account, at, (*server).holder)
 	case pathFailing:
 		return s.post(ctx, account, at, (*server).failing)
 	case pathSettings:

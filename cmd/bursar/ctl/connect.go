@@ -125,6 +125,9 @@ func (s *Conn) capability(ctx context.Context, id string) (client.Capability, er
 	if c, ok := s.known()[id]; ok {
 		return c, nil
 	}
+	if s.Admin == nil {
+		return client.Capability{}, UsageError{fmt.Errorf("%s is not a built-in capability, such as usd, tokens or requests", id)}
+	}
 	all, err := client.Collect(s.Capabilities(ctx))
 	if err != nil {
 		return client.Capability{}, fmt.Errorf("reading the decimals of %s: %w", id, err)

@@ -39,6 +39,7 @@ type Commands struct {
 	Audit     auditCmd     `cmd:"" group:"Look:" help:"Who changed what."`
 	Cluster   clusterCmd   `cmd:"" group:"Look:" help:"The nodes and what they hold."`
 
+	Run         runCmd         `cmd:"" group:"Call:" help:"Run a command through the gateway with a budget of its own, and print what it cost."`
 	Check       checkCmd       `cmd:"" group:"Call:" help:"Ask whether a call may be made."`
 	Ingest      ingestCmd      `cmd:"" group:"Call:" help:"Record what calls used."`
 	Reservation reservationCmd `cmd:"" group:"Call:" help:"Amounts held for calls under way."`

@@ -20,6 +20,8 @@ type keyCmd struct {
 	Disable keyDisableCmd `cmd:"" help:"Refuse a key until it is enabled again."`
 	Enable  keyEnableCmd  `cmd:"" help:"Let a disabled key through again."`
 	Revoke  keyRevokeCmd  `cmd:"" help:"Revoke a key for good, on every node."`
+	Balance keyBalanceCmd `cmd:"" help:"Show what the key in BURSAR_KEY has left."`
+	Child   keyChildCmd   `cmd:"" help:"Child keys of the key in BURSAR_KEY."`
 }
 
 var keyColumns = []column[client.Key]{

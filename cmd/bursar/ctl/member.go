@@ -14,6 +14,7 @@ type memberCmd struct {
 	Invite  memberInviteCmd  `cmd:"" help:"Invite somebody, or give a member more roles."`
 	List    memberListCmd    `cmd:"" help:"List an account's members."`
 	Roles   memberRolesCmd   `cmd:"" help:"Replace a member's roles."`
+	Home    memberHomeCmd    `cmd:"" help:"Show your own budgets and spend."`
 	Explain memberExplainCmd `cmd:"" help:"May a member do something to an entity, and what decides it?"`
 	Suspend memberSuspendCmd `cmd:"" help:"Shut a member out, on every node; his roles stay."`
 	Resume  memberResumeCmd  `cmd:"" help:"Let a suspended member in again."`

@@ -1,8 +1,11 @@
 package ctl
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/alecthomas/kong"
@@ -28,7 +31,22 @@ func (r requestRow) by() string {
 	if r.By == nil {
 		return ""
 	}
-	return r.By.ID
+	return cmp.Or(r.By.Name, r.By.ID)
+}
+
+// decides names who may decide the request, or who has.
+func (r requestRow) decides() string {
+	if r.Review == nil {
+		return cmp.Or(r.DecidedByName, r.DecidedBy)
+	}
+	return cmp.Or(strings.Join(mapped(r.Review.Approvers, func(o client.Owner) string { return o.Email }), ","), "an administrator")
+}
+
+func (r requestRow) remainingAfter() string {
+	if r.Review == nil || r.Review.RemainingAfter == nil {
+		return ""
+	}
+	return formatAmount(*r.Review.RemainingAfter, r.capability.Decimals)
 }
 
 var requestColumns = []column[requestRow]{
@@ -42,6 +60,9 @@ var requestColumns = []column[requestRow]{
 	{title: "BY", cell: requestRow.by},
 	{title: "REASON", cell: func(r requestRow) string { return r.Reason }},
 	{title: "ANSWER", cell: func(r requestRow) string { return r.Answer }},
+	{title: "BUDGET", cell: func(r requestRow) string { return r.BudgetName }},
+	{title: "REMAINING IF APPROVED", number: true, cell: requestRow.remainingAfter},
+	{title: "APPROVER", cell: requestRow.decides},
 }
 
 func requestTable(ctx context.Context, s *Conn) printer[client.Request, requestRow] {
@@ -50,29 +71,64 @@ func requestTable(ctx context.Context, s *Conn) printer[client.Request, requestR
 
 type requestCreateCmd struct {
 	Account    string `arg:"" help:"Id of the account."`
-	Assignment string `arg:"" help:"Id of the budget; bursar refusals list shows which one refused."`
-	Amount     string `arg:"" help:"How much more, as 250.00."`
+	Assignment string `arg:"" optional:"" help:"Id of the budget, from bursar member home or bursar key balance. Default: your own budget that has least left."`
+	Amount     string `arg:"" optional:"" help:"How much more, as 250.00."`
+	More       string `name:"amount" help:"How much more, in place of the argument." env:"-" placeholder:"AMOUNT"`
+	Capability string `help:"Of your own budget, or of one that you cannot read." default:"usd" env:"-"`
 	Reason     string `help:"Why; the approver reads it." placeholder:"TEXT"`
 	endFlags
 	AdminFlags
 }
 
 func (c *requestCreateCmd) Run(ctx context.Context, k *kong.Context) error {
+	if (c.Amount == "") == (c.More == "") {
+		return UsageError{errors.New("say once how much more you need, as --amount 5")}
+	}
 	until, err := c.time()
 	if err != nil {
 		return err
 	}
 	return c.With(k, func(s *Conn) error {
-		capability, err := s.capabilityOf(ctx, c.Account, c.Assignment)
+		capability, err := c.budget(ctx, s)
 		if err != nil {
 			return err
 		}
-		amount, err := parseAmount(c.Amount, capability.Decimals)
+		amount, err := parseAmount(cmp.Or(c.Amount, c.More), capability.Decimals)
 		if err != nil {
 			return UsageError{fmt.Errorf("amount: %w", err)}
 		}
 		return requestTable(ctx, s).one(s.RequestMore(ctx, c.Account, client.Request{Assignment: c.Assignment, Amount: amount, Until: until, Reason: c.Reason}))
 	})
+}
+
+// budget chooses the budget if the command names none, and returns its capability.
+func (c *requestCreateCmd) budget(ctx context.Context, s *Conn) (client.Capability, error) {
+	home, err := s.Home(ctx, c.Account)
+	if c.Assignment != "" {
+		for _, b := range allowancesOf(home) {
+			if b.Assignment == c.Assignment {
+				return s.capability(ctx, b.Capability)
+			}
+		}
+		capability, err := s.capabilityOf(ctx, c.Account, c.Assignment)
+		if errors.Is(err, client.ErrForbidden) || errors.Is(err, client.ErrUnauthorized) { // a member, or an API key
+			return s.capability(ctx, c.Capability)
+		}
+		return capability, err
+	}
+	if err != nil {
+		return client.Capability{}, fmt.Errorf("name the budget, because your own cannot be read: %w", err)
+	}
+	var least *int64
+	for _, b := range home.Budgets {
+		if b.Of == client.OfMember && b.Capability == c.Capability && !b.Soft && b.Remaining != nil && (least == nil || *b.Remaining < *least) {
+			c.Assignment, least = b.Assignment, b.Remaining
+		}
+	}
+	if least == nil {
+		return client.Capability{}, UsageError{fmt.Errorf("you have no %s budget of your own; name one of those that bursar member home %s lists", c.Capability, c.Account)}
+	}
+	return s.capability(ctx, c.Capability)
 }
 
 type requestListCmd struct {

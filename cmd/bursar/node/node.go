@@ -284,7 +284,8 @@ func (n *Node) join(ctx context.Context) error {
 	if err := n.Vault.Check(); err != nil { // of a node that has just joined
 		return fmt.Errorf("--master-key-file: %w", err)
 	}
-	n.data = server.New(e, n.log, n.registry, server.OnExposed(admin.MailExposed(n.Machine, n.C.Outside, n.log)))
+	holders := admin.Holders(admin.Config{Cluster: n.cluster, Machine: n.Machine, Reserved: e.ClusterReserved, NodeName: n.C.Name, Logger: n.log})
+	n.data = server.New(e, n.log, n.registry, server.WithHolders(holders), server.OnExposed(admin.MailExposed(n.Machine, n.C.Outside, n.log)))
 	n.data.Handler = n.gate.guard(n.data.Handler)
 	n.gate.set(causeStarting, nil)
 	n.serve("--http-addr", func() error { return n.data.Serve(server.Linger(newTurn(n.httpPort))) })

@@ -154,6 +154,9 @@ func (r *recorder) fill() {
 	if r.has("provider", "health") {
 		r.fillObjects()
 	}
+	if r.has("key", "child") {
+		r.fillChildKeys()
+	}
 	if r.has("policy", "set") {
 		r.fillAccess(north)
 		return
@@ -181,6 +184,17 @@ func (r *recorder) fillObjects() {
 	r.Decided(r.via, "/v1/gateway/put-responses", objects, nil)
 	secret := r.field(r.run("key", "create", "north", "ann", "exposed", "-o", "json"), "secret")
 	r.Decided(r.via, "/v1/gateway/exposed", client.ExposedKey{Digest: fmt.Sprintf("%x", sha256.Sum256([]byte(secret)))}, nil)
+}
+
+// fillChildKeys adds a child key and a policy against them. The child has no budget and is in no recorded
+// list, because it will have expired when the recording is read.
+func (r *recorder) fillChildKeys() {
+	r.run("policy", "set", "north", "childless", "--forbid-child-keys")
+	parent := r.field(r.run("key", "create", spareAccount, spareAccount, "parent", "-o", "json"), "secret")
+	var made client.HolderResponse
+	if r.Decided(r.via, "/v1/gateway/holder", client.HolderRequest{Key: parent, Method: http.MethodPost, Target: client.HolderPrefix + "keys"}, &made); made.Status != http.StatusOK {
+		r.T.Fatalf("%d %s", made.Status, made.Body)
+	}
 }
 
 // fillBilling adds what came with cluster version 2.

@@ -1,6 +1,7 @@
 package people
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/bursar-dev/bursar/fsm"
@@ -32,4 +33,19 @@ func (s *State) OwnToken(account, id string, now int64) (*Token, *Member) {
 		}
 	}
 	return nil, nil
+}
+
+// Holding returns the active members who have a role with a permission somewhere, ascending by id.
+func (s *State) Holding(account string, p Permission) (all []*Member) {
+	gives := func(g Grant) bool {
+		role := s.Role(account, g.Role)
+		return role != nil && slices.Contains(role.Permissions, p)
+	}
+	for _, m := range s.in(account).members {
+		if m.Status == Active && !m.Removed && slices.ContainsFunc(m.Grants, gives) {
+			all = append(all, m)
+		}
+	}
+	slices.SortFunc(all, func(a, b *Member) int { return strings.Compare(a.ID, b.ID) })
+	return all
 }

@@ -1,0 +1,149 @@
+package admin
+
+import (
+	"context"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/people"
+)
+
+// maxHomeKeys bounds the keys of a member's home.
+const maxHomeKeys = 100
+
+func (a *api) homeRoutes() {
+	handle(a, route{method: http.MethodGet, path: "/v1/accounts/{account}/me", id: "get-home", tag: "members",
+		summary: "The caller's own budgets, keys and spend, and where the caller may make keys; for members", reach: ofAccount, needs: anyMember}, a.getHome)
+}
+
+// home is where a member's calls come from.
+type home struct {
+	owner  *client.Owner
+	keys   []*access.Key
+	places []string // where the member may make keys
+	lists  [][]held // the budgets of each key itself, then those above each key and each place
+}
+
+// homeOf returns the home of the caller, or nil if the caller is no member.
+func homeOf(v *fsm.View, who *identity, account string) *home {
+	h := &home{owner: wireOwner(v, account, who.actor.ID)}
+	if h.owner == nil || !who.is(h.owner.ID) {
+		return nil
+	}
+	s, rights := people.Of(v), who.in(account)
+	from := append(s.Places(v, rights, people.KeyOwn), h.owner.Email)
+	for k := range access.Of(v).Owned(account, h.owner.ID) {
+		h.keys, h.lists = append(h.keys, k), append(h.lists, heldOfKey(v, k, client.OfKey))
+		if from = append(from, k.Entity); len(h.keys) == maxHomeKeys {
+			break
+		}
+	}
+	for i, id := range from {
+		e := v.Entity(account, id)
+		if e == nil || e.Archived || slices.Index(from, id) < i {
+			continue
+		}
+		may := s.MayOwnKeyAt(v, rights, id)
+		if may {
+			h.places = append(h.places, id)
+		}
+		if may || slices.ContainsFunc(h.keys, func(k *access.Key) bool { return k.Entity == id }) {
+			h.lists = append(h.lists, heldAbove(v, account, id, id, h.owner.ID))
+		}
+	}
+	return h
+}
+
+type homeInput struct {
+	Account string `path:"account"`
+}
+
+func (a *api) getHome(ctx context.Context, in *homeInput) (*answer[client.Home], error) {
+	who := whoAsks(ctx)
+	if t := who.own; t != nil && !slices.Contains(t.Permissions, people.KeyOwn) && !slices.Contains(t.Permissions, people.Write("request")) {
+		return nil, forbidden("this needs a token that has %s or %s", people.KeyOwn, people.Write("request"))
+	}
+	var h *home
+	out := client.Home{Budgets: []client.Allowance{}, Keys: []client.HomeKey{}, Places: []client.KeyPlace{}}
+	index, lists, err := a.allowances(ctx, func(v *fsm.View) [][]held {
+		if h = homeOf(v, &who, in.Account); h == nil {
+			return nil
+		}
+		return h.lists
+	})
+	if err != nil {
+		return nil, err
+	}
+	if h == nil {
+		return nil, notFound("the caller is no member of account %q; sign in, or use a personal token", in.Account)
+	}
+	out.Member, out.Budgets = *h.owner, mergeAllowances(lists[len(h.keys):])
+	if out.Spend, err = a.spendOf(in.Account, fsm.UsageQuery{Member: strings.ToLower(h.owner.Email)}); err != nil {
+		return nil, err
+	}
+	for i, k := range h.keys {
+		x := client.HomeKey{Budgets: lists[i]}
+		if x.Key, err = a.wireKey(k); err != nil {
+			return nil, err
+		}
+		if x.Spend, err = a.spendOf(in.Account, fsm.UsageQuery{Entity: k.ID}); err != nil {
+			return nil, err
+		}
+		out.Keys = append(out.Keys, x)
+	}
+	a.machine.View(func(v *fsm.View) {
+		for _, id := range h.places {
+			out.Places = append(out.Places, wirePlace(v.Entity(in.Account, id)))
+		}
+		for i, k := range h.keys {
+			out.Keys[i].Place, out.Keys[i].Children = wirePlace(v.Entity(in.Account, k.Entity)), len(access.Of(v).Children(k, now()))
+		}
+	})
+	return &answer[client.Home]{Index: index, Body: out}, nil
+}
+
+func wirePlace(e *fsm.Entity) client.KeyPlace {
+	return client.KeyPlace{ID: e.ID, Name: e.Name, Type: e.Type}
+}
+
+// mergeAllowances returns each budget of the lists once, the shared ones last.
+func mergeAllowances(lists [][]client.Allowance) []client.Allowance {
+	var own, shared []client.Allowance
+	seen := map[string]bool{}
+	for _, x := range slices.Concat(lists...) {
+		switch {
+		case seen[x.Assignment]:
+		case x.Of == client.OfShared:
+			shared = append(shared, x)
+		default:
+			own = append(own, x)
+		}
+		seen[x.Assignment] = true
+	}
+	return orNone(append(own, shared...))
+}
+
+// spendOf returns the sums of this day and this month that match a query.
+func (a *api) spendOf(account string, q fsm.UsageQuery) (client.Spend, error) {
+	out := client.Spend{Today: client.Usage{}, Month: client.Usage{}}
+	var zone string
+	a.machine.View(func(v *fsm.View) { zone = v.Account(account).Timezone })
+	for every, into := range map[fsm.Every]client.Usage{fsm.EveryDay: out.Today, fsm.EveryMonth: out.Month} {
+		q.Bucket = fsm.Bucket(every)
+		q.From, q.To = fsm.Cadence{Every: every, Timezone: zone}.Normal().Period(now())
+		rows, _, err := a.machine.Usage(account, q)
+		if err != nil {
+			return out, err
+		}
+		for _, row := range rows {
+			for _, u := range row.Usage {
+				into[u.Capability] += u.Amount
+			}
+		}
+	}
+	return out, nil
+}

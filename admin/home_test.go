@@ -1,0 +1,113 @@
+package admin
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/people"
+)
+
+const eachMember = `{"subject":"member","budgets":[{"capability":"usd","limit":20,"cadence":"day"}]}`
+
+func decoded[T any](t *testing.T, body []byte) (out T) {
+	t.Helper()
+	if err := json.Unmarshal(body, &out); err != nil {
+		t.Fatalf("%v: %s", err, body)
+	}
+	return out
+}
+
+// summary writes budgets as "of name remaining/limit", and without a limit if none is shown.
+func summary(all []client.Allowance) string {
+	var parts []string
+	for _, x := range all {
+		text := fmt.Sprint(x.Of, " ", x.Name, " ", *x.Remaining)
+		if x.Limit != nil || x.Used != nil {
+			text += fmt.Sprint("/", *x.Limit)
+		}
+		parts = append(parts, text)
+	}
+	return strings.Join(parts, ", ")
+}
+
+func TestAMembersHomeHasWhatIsTheirsAndNoMore(t *testing.T) {
+	w := newWalk(t)
+	ada := w.member(people.Ordinary)
+	w.must("PUT", "/v1/accounts/acme/defaults/each", eachMember)
+	w.must("PUT", "/v1/accounts/acme/assignments", `{"assignments":[{"entity":"search","capability":"usd","limit":15,"cadence":"month"},
+		{"entity":"eng","capability":"usd","limit":999,"cadence":"month"},{"entity":"alice","capability":"usd","limit":1,"cadence":"month"}]}`)
+	w.must("POST", "/v1/accounts/acme/keys", `{"name":"shared","entity":"search"}`)
+	key := w.call(ada, "POST", "/v1/accounts/acme/keys", `{"name":"laptop","entity":"search","budgets":[{"capability":"usd","limit":5,"cadence":"day"}]}`).json["id"].(string)
+	w.apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: []fsm.Event{{
+		Account: "acme", ID: "e", Key: key, Member: "ada@acme.test", Chain: []string{key, "search", "eng", "acme"}, Usage: []fsm.Quantity{{Capability: "usd", Amount: 3}}, At: now(), Node: 1,
+	}}}}})
+	home := decoded[client.Home](t, w.call(ada, "GET", "/v1/accounts/acme/me", "").body)
+	if got, want := summary(home.Budgets), "member Ada 20/20, shared search 15"; got != want {
+		t.Errorf("budgets: %s, want %s", got, want)
+	}
+	if len(home.Keys) != 1 || summary(home.Keys[0].Budgets) != "key laptop 5/5" || home.Keys[0].Spend.Month["usd"] != 3 || home.Spend.Today["usd"] != 3 {
+		t.Errorf("keys %+v, spend %v", home.Keys, home.Spend)
+	}
+	if want := []client.KeyPlace{{ID: "search", Type: "project"}}; !slices.Equal(home.Places, want) {
+		t.Errorf("places %v, want %v", home.Places, want)
+	}
+}
+
+func TestAMemberAsksForMoreOfADefaultBudget(t *testing.T) {
+	f := newFront(t)
+	boss := f.join("boss@acme.test")
+	f.must("PUT", "/v1/entity-types", `{"entity_types":[{"id":"project"}]}`)
+	f.must("PUT", "/v1/accounts/acme/entities", `{"entities":[{"id":"search","type":"project"}]}`)
+	f.must("PUT", "/v1/accounts/acme/defaults/each", eachMember)
+	ada := (&walk{plane: f.plane}).member(people.Ordinary)
+	mine := func() client.Allowance {
+		return decoded[client.Home](t, f.call(ada, "GET", "/v1/accounts/acme/me", "").body).Budgets[0]
+	}
+	before := mine().Assignment // before her first call
+	made := decoded[client.Request](t, f.call(ada, "POST", requests, fmt.Sprintf(`{"assignment":%q,"amount":10}`, before)).body)
+	if r := made.Review; r == nil || made.By.Name != "Ada" || made.BudgetName != "Ada" || r.MayDecide || !r.MayWithdraw || *r.RemainingAfter != 30 ||
+		len(r.Approvers) != 1 || r.Approvers[0].Email != "boss@acme.test" {
+		t.Fatalf("%+v\n%+v", made, r)
+	}
+	wantStatus(t, "once more, by the id from before", f.call(ada, "POST", requests, fmt.Sprintf(`{"assignment":%q,"amount":10}`, before)), 409)
+	budget, err := f.machine.Assignment("acme", made.Assignment)
+	if err != nil {
+		t.Fatal(err)
+	}
+	f.settle("over", budget, 24)
+	if r := decoded[client.List[client.Request]](t, boss.must(0, "GET", requests, "").body).Items[0].Review; !r.MayDecide || r.Overage != 4 || *r.RemainingAfter != 6 {
+		t.Errorf("the approver sees %+v, want 6 after an overage of 4", r)
+	}
+	if done := boss.must(0, "POST", requests+"/"+made.ID+"/approve", ""); done.json["decided_by_name"] == nil || *mine().Remaining != 6 {
+		t.Errorf("%s; she has %d left", done.body, *mine().Remaining)
+	}
+
+	his := decoded[client.Home](t, boss.must(0, "GET", "/v1/accounts/acme/me", "").body).Budgets[0].Assignment
+	real := boss.must(0, "POST", requests, fmt.Sprintf(`{"assignment":%q,"amount":1}`, his)).json["assignment"]
+	for _, id := range []any{his, real} {
+		wantStatus(t, "for a colleague's budget", f.call(ada, "POST", requests, fmt.Sprintf(`{"assignment":%q,"amount":1}`, id)), 404)
+	}
+	refusal := `{"refusal":{"entity":"acme","type":"account","subject":"member:ada@acme.test","capability":"usd","scope":[],"cadence":"day","limit":30,"used":24,"reserved":0,"requested":9,"resets_at":null}}`
+	if r := f.call(ada, "POST", requests, refusal); r.json["assignment"] != made.Assignment || r.json["amount"] != 3.0 {
+		t.Errorf("by a refusal: %d %s", r.status, r.body)
+	}
+}
+
+func TestAMembersKeyDoesNotReplaceTheDefaultForKeysWithMore(t *testing.T) {
+	w := newWalk(t)
+	ada := w.member(people.Ordinary)
+	w.must("PUT", "/v1/accounts/acme/defaults/keys", `{"type":"key","budgets":[{"capability":"usd","limit":20,"cadence":"day"}]}`)
+	for budget, want := range map[string]int{
+		`"limit":20,"cadence":"day"`: 200, `"limit":99,"cadence":"month"`: 200,
+		`"limit":21,"cadence":"day"`: 403, `"limit":null,"cadence":"day"`: 403, `"limit":1,"cadence":"day","enforcement":"soft"`: 403,
+	} {
+		body := `{"name":"k","entity":"search","budgets":[{"capability":"usd",` + budget + `}]}`
+		wantStatus(t, budget, w.call(ada, "POST", "/v1/accounts/acme/keys", body), want)
+		w.must("POST", "/v1/accounts/acme/keys", body)
+	}
+}

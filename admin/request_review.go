@@ -1,0 +1,154 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/request"
+)
+
+// maxApprovers bounds the members that a request names as those who may decide it.
+const maxApprovers = 20
+
+// dueBudget returns the id of the caller's budget that an id with duePrefix stands for. It makes the
+// budget, as the first call would.
+func (a *api) dueBudget(ctx context.Context, account, due string) (string, error) {
+	who := whoAsks(ctx)
+	find := func() (found held) {
+		a.machine.View(func(v *fsm.View) {
+			var all []held
+			if who.key != nil {
+				all = heldByKey(v, who.key)
+			} else if h := homeOf(v, &who, account); h != nil {
+				all = slices.Concat(h.lists...)
+			}
+			if i := slices.IndexFunc(all, func(h held) bool { return h.due() == due }); i >= 0 {
+				found = all[i]
+			}
+		})
+		return found
+	}
+	h := find()
+	if h.Assignment != nil && h.ID == "" {
+		*who.judged = true
+		if err := a.propose(ctx, fsm.ApplyDefaults{Account: account, Spenders: []fsm.Spender{h.Spender()}, Called: true}); err != nil {
+			return "", err
+		}
+		h = find()
+	}
+	switch {
+	case h.Assignment == nil:
+		return "", notFound("no assignment %q in account %q", due, account)
+	case h.ID == "":
+		return "", conflict("default %q has as many members as its max allows; ask an administrator to raise that", h.Default)
+	}
+	return h.ID, nil
+}
+
+// anothersBudget reports whether a budget is that of a subject's value, and the caller has nothing to do
+// with that value. A key that is nobody's calls for any member and any subject.
+func anothersBudget(v *fsm.View, who *identity, x *fsm.Assignment) bool {
+	member := who.actor.ID
+	if who.key != nil {
+		member = who.key.Member
+	}
+	owner := wireOwner(v, x.Account, member)
+	if owner == nil || !strings.HasPrefix(x.Subject, memberPrefix) || x.Spender() == memberAt(x.Entity, owner) {
+		return false
+	}
+	j := people.Of(v).Judge(v, who.in(x.Account), people.Read("assignment"), x.Entity)
+	return !j.Allowed()
+}
+
+// reviewer converts the requests of an account for one caller. Use it inside one view.
+type reviewer struct {
+	v          *fsm.View
+	who        identity
+	account    string
+	candidates []*people.Member // who may approve somewhere
+}
+
+func newReviewer(ctx context.Context, v *fsm.View, account string) *reviewer {
+	r := &reviewer{v: v, who: whoAsks(ctx), account: account}
+	// An embedded view and a key that is nobody's are in the hands of outsiders.
+	if r.who.actor.Type != fsm.ActorEmbed && (r.who.key == nil || r.who.key.Member != "") {
+		r.candidates = people.Of(v).Holding(account, people.RequestApprove)
+	}
+	return r
+}
+
+func (r *reviewer) wire(x *request.Request) client.Request {
+	out := wireRequest(x)
+	budget := r.v.AssignmentByNum(x.Number)
+	out.BudgetName = r.budgetName(x, budget)
+	out.By.Name, out.DecidedByName = r.name(x.By), r.name(x.DecidedBy)
+	if x.StatusAt(now()) != request.Pending {
+		return out
+	}
+	mine := x.AskedBy(r.who.actor.ID)
+	out.Review = &client.Review{
+		Approvers: []client.Owner{}, MayWithdraw: mine && r.who.is(r.who.actor.ID),
+		MayDecide: !mine && r.approves(r.who.in(r.account), x),
+	}
+	for _, m := range r.candidates {
+		if len(out.Review.Approvers) < maxApprovers && !x.AskedBy(m.ID) && r.approves(m.Rights(), x) {
+			out.Review.Approvers = append(out.Review.Approvers, *wireOwner(r.v, r.account, m.ID))
+		}
+	}
+	if budget != nil && !budget.Unlimited {
+		start, _ := budget.Cadence.Period(now())
+		b := r.v.Budget(budget, start)
+		out.Review.Remaining, out.Review.RemainingAfter = new(remaining(b.Limit, b.Used)), new(remaining(min(b.Limit+x.Amount, fsm.MaxAmount), b.Used))
+		out.Review.Overage = max(0, b.Used-b.Limit)
+	}
+	return out
+}
+
+func (r *reviewer) approves(rights *people.Rights, x *request.Request) bool {
+	entity := x.Entity
+	if r.v.Entity(r.account, entity) == nil { // as api.entityOf has it
+		entity = r.account
+	}
+	j := people.Of(r.v).Judge(r.v, rights, people.RequestApprove, entity)
+	return j.Allowed()
+}
+
+func (r *reviewer) budgetName(x *request.Request, budget *fsm.Assignment) string {
+	if budget != nil && budget.Subject != "" {
+		email, ok := strings.CutPrefix(budget.Subject, memberPrefix)
+		if !ok {
+			return budget.Subject
+		}
+		if m := people.Of(r.v).MemberByEmail(r.account, email); m != nil {
+			return r.name(m.ID)
+		}
+		return email
+	}
+	if e := r.v.Entity(r.account, x.Entity); e != nil {
+		return cmp.Or(e.Name, e.ID)
+	}
+	return x.Entity
+}
+
+// name returns what people call a member, a key or an access token, or "".
+func (r *reviewer) name(id string) string {
+	if owner := wireOwner(r.v, r.account, id); owner != nil {
+		return nameOf(owner)
+	}
+	if k := access.Of(r.v).Key(r.account, id); k != nil {
+		if k.Member != "" && r.name(k.Member) != "" {
+			return r.name(k.Member) + " (" + k.Name + ")"
+		}
+		return k.Name
+	}
+	if t := r.v.Token(id); t != nil {
+		return t.Name
+	}
+	return ""
+}

@@ -1,0 +1,55 @@
+package gateway
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"time"
+
+	"github.com/bursar-dev/bursar/client"
+)
+
+const (
+	maxHolderBody    = 16 << 10
+	maxHolderText    = 1 << 10 // of a key, a target and a user agent
+	holderBodyWithin = 10 * time.Second
+)
+
+// holder serves a key's balance and child keys. A node decides everything about them, so that gateways
+// beside the nodes do what those in them do. Errors are problems, as on Bursar's other ports.
+func (g *Gateway) holder(w http.ResponseWriter, r *http.Request) {
+	_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(holderBodyWithin)) // only recorders cannot
+	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxHolderBody))
+	if err != nil {
+		writeProblem(w, http.StatusRequestEntityTooLarge, "too_large", fmt.Sprintf("the body must arrive whole and have at most %d bytes", maxHolderBody))
+		return
+	}
+	_ = http.NewResponseController(w).SetReadDeadline(time.Time{}) // a write may wait for a node that has died
+	cut := func(s string) string { return s[:min(len(s), maxHolderText)] }
+	out, err := g.opts.Client.ForHolder(r.Context(), client.HolderRequest{
+		Key: cut(keyOf(r)), IP: addressOf(r), Agent: cut(r.UserAgent()), Method: r.Method, Target: cut(r.URL.RequestURI()), Body: body,
+	})
+	switch {
+	case errors.Is(err, client.ErrNotFound):
+		writeProblem(w, http.StatusConflict, "conflict", "the cluster's nodes do not serve balances and child keys yet; finish their upgrade")
+	case err != nil:
+		if r.Context().Err() == nil {
+			g.log.Warn("a key's request could not be served", "error", err)
+		}
+		w.Header().Set("Retry-After", "1")
+		writeProblem(w, http.StatusServiceUnavailable, "unavailable", "the gateway cannot reach Bursar; try again")
+	default:
+		maps.Copy(w.Header(), out.Header)
+		w.WriteHeader(out.Status)
+		_, _ = w.Write(out.Body) // the client may have gone
+	}
+}
+
+func writeProblem(w http.ResponseWriter, status int, code, detail string) {
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(status)
+	_ = json.NewEncoder(w).Encode(client.Problem{Type: "about:blank", Title: http.StatusText(status), Status: status, Code: code, Detail: detail}) // as above
+}

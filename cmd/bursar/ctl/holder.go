@@ -1,0 +1,189 @@
+package ctl
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/alecthomas/kong"
+
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/fsm/access"
+)
+
+// envKey has the secret of an API key. No flag takes it, because other users can read a command line.
+const envKey = "BURSAR_KEY"
+
+// holderFlags reach a gateway with an API key.
+type holderFlags struct {
+	GatewayURL string `help:"Address of the gateway." env:"BURSAR_GATEWAY_URL" default:"http://127.0.0.1:7060" placeholder:"URL"`
+	KeyFile    string `help:"File that holds your API key. Default: the key in BURSAR_KEY." env:"BURSAR_KEY_FILE" placeholder:"FILE"`
+}
+
+// gateway returns the gateway's address without /v1, which people paste along with it.
+func (f *holderFlags) gateway() string {
+	return strings.TrimSuffix(strings.TrimRight(WithScheme([]string{f.GatewayURL})[0], "/"), "/v1")
+}
+
+// open returns a client of the gateway, and the key's secret.
+func (f *holderFlags) open() (h *client.Holder, secret string, err error) {
+	if secret = strings.TrimSpace(os.Getenv(envKey)); f.KeyFile != "" {
+		if secret, err = readSecret("--key-file", f.KeyFile); err != nil {
+			return nil, "", UsageError{err}
+		}
+	}
+	if _, ok := access.Digest([]byte(secret)); !ok { // anything else may be another service's secret, and is not sent
+		return nil, "", UsageError{errors.New("no API key: set BURSAR_KEY to a whole key (bk_…), or give --key-file")}
+	}
+	if h, err = client.NewHolder([]string{f.gateway()}, secret); err != nil {
+		return nil, "", UsageError{fmt.Errorf("--gateway-url: %w", err)}
+	}
+	return h, secret, nil
+}
+
+// explain says which gateway did not respond.
+func (f *holderFlags) explain(err error) error {
+	if errors.Is(err, client.ErrUnavailable) {
+		return fmt.Errorf("the gateway at %s is unavailable (set --gateway-url or BURSAR_GATEWAY_URL): %w", f.gateway(), err)
+	}
+	return err
+}
+
+// keyHolderFlags are holderFlags of a command that prints.
+type keyHolderFlags struct {
+	holderFlags
+	Output string `short:"o" help:"table or json." env:"BURSAR_OUTPUT" enum:"table,json" default:"table"`
+}
+
+func (f *keyHolderFlags) with(k *kong.Context, do func(s *Conn, h *client.Holder) error) error {
+	h, _, err := f.open()
+	if err != nil {
+		return err
+	}
+	defer h.Close()
+	return f.explain(do(&Conn{Out: k.Stdout, Format: f.Output}, h))
+}
+
+// allowanceRow is a budget, with the capability that says how to write its amounts.
+type allowanceRow struct {
+	client.Allowance
+	capability client.Capability
+}
+
+// shown writes an amount that shared budgets do not have.
+func (r allowanceRow) shown(n *int64) string {
+	if r.Of == client.OfShared {
+		return ""
+	}
+	return formatLimit(n, r.capability.Decimals)
+}
+
+var allowanceColumns = []column[allowanceRow]{
+	{title: "BUDGET", cell: func(r allowanceRow) string { return r.Name }},
+	{title: "OF", cell: func(r allowanceRow) string { return r.Of }},
+	{title: "CAPABILITY", cell: func(r allowanceRow) string { return r.Capability }},
+	{title: "MODELS", cell: func(r allowanceRow) string { return strings.Join(r.Models, ",") }},
+	{title: "LIMIT", number: true, cell: func(r allowanceRow) string { return r.shown(r.Limit) }},
+	{title: "USED", number: true, cell: func(r allowanceRow) string { return r.shown(r.Used) }},
+	{title: "REMAINING", number: true, cell: func(r allowanceRow) string { return formatLimit(r.Remaining, r.capability.Decimals) }},
+	{title: "RESETS", cell: func(r allowanceRow) string { return resets(r.ResetsAt) }},
+	{title: "ID", cell: func(r allowanceRow) string { return r.Assignment }},
+}
+
+func allowanceTable(ctx context.Context, s *Conn) printer[client.Allowance, allowanceRow] {
+	return tableOf(s, allowanceColumns, func(x client.Allowance) allowanceRow { return allowanceRow{x, s.decimals(ctx, x.Capability)} })
+}
+
+type keyBalanceCmd struct{ keyHolderFlags }
+
+func (c *keyBalanceCmd) Run(ctx context.Context, k *kong.Context) error {
+	return c.with(k, func(s *Conn, h *client.Holder) error { return allowanceTable(ctx, s).list(h.Balance(ctx)) })
+}
+
+type keyChildCmd struct {
+	Create childCreateCmd `cmd:"" help:"Make a child key. Its secret is printed this once."`
+	List   childListCmd   `cmd:"" help:"List the live keys below your key."`
+	Revoke childRevokeCmd `cmd:"" help:"Revoke a key below your key, with its own children."`
+}
+
+var childColumns = []column[client.ChildKey]{
+	{title: "KEY", cell: func(k client.ChildKey) string { return k.ID }},
+	{title: "NAME", cell: func(k client.ChildKey) string { return k.Name }},
+	{title: "PARENT", cell: func(k client.ChildKey) string { return k.Parent }},
+	{title: "EXPIRES", cell: func(k client.ChildKey) string { return at(k.ExpiresAt) }},
+}
+
+type childCreateCmd struct {
+	Name string        `arg:"" help:"What it is called."`
+	TTL  time.Duration `help:"How long it lasts, at most 720h." default:"1h" env:"-" placeholder:"DURATION"`
+	budgetFlags
+	keyHolderFlags
+}
+
+func (c *childCreateCmd) Run(ctx context.Context, k *kong.Context) error {
+	if err := checkChildTTL(c.TTL); err != nil {
+		return err
+	}
+	return c.with(k, func(s *Conn, h *client.Holder) error {
+		budgets, err := c.budgets(ctx, s)
+		if err != nil {
+			return err
+		}
+		secret := column[client.ChildKey]{title: keySecretColumn.title, cell: func(k client.ChildKey) string { return k.Secret }}
+		return table(s, append([]column[client.ChildKey]{secret}, childColumns...)).one(
+			h.CreateChild(ctx, client.ChildKey{Name: c.Name, Budgets: budgets, TTL: c.TTL.Milliseconds()}))
+	})
+}
+
+func checkChildTTL(ttl time.Duration) error {
+	if ttl < access.MinChildTTL || ttl > access.MaxChildTTL {
+		return UsageError{fmt.Errorf("--ttl is %v; use 1s to 720h", ttl)}
+	}
+	return nil
+}
+
+type childListCmd struct{ keyHolderFlags }
+
+func (c *childListCmd) Run(ctx context.Context, k *kong.Context) error {
+	return c.with(k, func(s *Conn, h *client.Holder) error { return table(s, childColumns).list(h.Children(ctx)) })
+}
+
+type childRevokeCmd struct {
+	ID string `arg:"" name:"key" help:"Id of the child key (key_…), not its secret."`
+	keyHolderFlags
+}
+
+func (c *childRevokeCmd) Run(ctx context.Context, k *kong.Context) error {
+	return c.with(k, func(_ *Conn, h *client.Holder) error { return h.RevokeChild(ctx, c.ID) })
+}
+
+type memberHomeCmd struct {
+	Account string `arg:"" help:"Id of the account."`
+	AdminFlags
+}
+
+func (c *memberHomeCmd) Run(ctx context.Context, k *kong.Context) error {
+	return c.With(k, func(s *Conn) error {
+		home, err := s.Home(ctx, c.Account)
+		switch {
+		case err != nil:
+			return err
+		case s.Format == OutputJSON:
+			return WriteJSON(s.Out, home)
+		}
+		fmt.Fprintf(s.Out, "%s has spent %s today and %s this month.\n\n", visible(home.Member.Email), dollars(home.Spend.Today["usd"]), dollars(home.Spend.Month["usd"]))
+		return allowanceTable(ctx, s).list(allowancesOf(home), nil)
+	})
+}
+
+// allowancesOf returns a member's budgets, then those of the member's keys.
+func allowancesOf(home client.Home) []client.Allowance {
+	all := home.Budgets
+	for _, k := range home.Keys {
+		all = append(all, k.Budgets...)
+	}
+	return all
+}

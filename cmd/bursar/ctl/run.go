@@ -1,0 +1,205 @@
+package ctl
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"os/exec"
+	"os/signal"
+	"path/filepath"
+	"syscall"
+	"time"
+
+	"github.com/alecthomas/kong"
+
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/node"
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/pause"
+)
+
+const (
+	// settleWait is how long a run waits for calls that outlive its command. It is less than
+	// access.ChildGrace, after which the key cannot be read.
+	settleWait = 30 * time.Second
+	settlePoll = 100 * time.Millisecond
+
+	// As in a shell.
+	exitCannotRun = 126
+	exitNotFound  = 127
+	exitSignal    = 128 // plus the signal's number
+)
+
+// ExitStatus ends the program with a status and without a message.
+type ExitStatus int
+
+func (s ExitStatus) Error() string { return fmt.Sprintf("exit status %d", int(s)) }
+
+type runCmd struct {
+	Budget string        `help:"Most that the run may spend, in dollars. Default: only your key's budgets apply." env:"-" placeholder:"USD"`
+	Name   string        `help:"What the run's key is called. Default: the command's name." env:"-"`
+	TTL    time.Duration `help:"When the run's key ends at the latest, at most 720h." default:"24h" env:"-" placeholder:"DURATION"`
+	holderFlags
+	Command []string `arg:"" passthrough:"partial" help:"The command and its arguments, after --."`
+}
+
+// child returns the key to make. Without a limit its budget only counts.
+func (c *runCmd) child() (client.ChildKey, error) {
+	budget := client.Budget{Capability: fsm.CapUSD, Cadence: client.Cadence{Every: string(fsm.EveryNever)}}
+	if c.Budget != "" {
+		limit, err := parseAmount(c.Budget, usdDecimals)
+		if err != nil {
+			return client.ChildKey{}, UsageError{fmt.Errorf("--budget: %w", err)}
+		}
+		budget.Limit = &limit
+	}
+	name := c.Name
+	if name == "" {
+		name = "run " + visible(filepath.Base(c.Command[0]))
+	}
+	return client.ChildKey{Name: name, Budgets: []client.Budget{budget}, TTL: c.TTL.Milliseconds()}, checkChildTTL(c.TTL)
+}
+
+func (c *runCmd) Run(ctx context.Context, k *kong.Context) error {
+	if c.Command[0] == "--" {
+		c.Command = c.Command[1:]
+	}
+	if len(c.Command) == 0 {
+		return UsageError{errors.New("name the command after --, as in: bursar run --budget 5 -- claude")}
+	}
+	want, err := c.child()
+	if err != nil {
+		return err
+	}
+	h, parent, err := c.open()
+	if err != nil {
+		return err
+	}
+	defer h.Close()
+	if _, err := exec.LookPath(c.Command[0]); err != nil {
+		return cannotRun(k, err)
+	}
+	signals := make(chan os.Signal, 8)
+	signal.Notify(signals, os.Interrupt, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGQUIT)
+	defer signal.Stop(signals)
+	key, err := h.CreateChild(ctx, want)
+	if err != nil {
+		return c.explain(err)
+	}
+	args, env := pointAt(c.gateway(), key.Secret, c.Command, withoutSecrets(os.Environ(), parent))
+	cmd := exec.Command(args[0], args[1:]...)
+	cmd.Env, cmd.Stdin, cmd.Stdout, cmd.Stderr = env, os.Stdin, k.Stdout, k.Stderr
+
+	// The cost is read when the key ends, which may be before the command does.
+	ctx, giveUp := context.WithCancel(context.WithoutCancel(ctx))
+	defer giveUp()
+	ended, report := make(chan struct{}), make(chan string, 1)
+	go func() {
+		select {
+		case <-ended:
+		case <-time.After(key.ExpiresAt.Sub(*key.CreatedAt)):
+		}
+		report <- finish(ctx, h, key)
+	}()
+	if err = cmd.Start(); err == nil {
+		err = wait(cmd, signals)
+	} else {
+		err = cannotRun(k, err)
+	}
+	close(ended)
+	for {
+		select {
+		case <-signals:
+			giveUp()
+		case text := <-report:
+			fmt.Fprintln(k.Stderr, "bursar: "+text)
+			return err
+		}
+	}
+}
+
+func cannotRun(k *kong.Context, err error) error {
+	fmt.Fprintf(k.Stderr, "bursar: error: %v\n", err)
+	if errors.Is(err, exec.ErrNotFound) || errors.Is(err, fs.ErrNotExist) {
+		return ExitStatus(exitNotFound)
+	}
+	return ExitStatus(exitCannotRun)
+}
+
+// wait passes signals on until the command ends, and returns its ExitStatus unless that is 0.
+func wait(cmd *exec.Cmd, signals <-chan os.Signal) error {
+	done := make(chan error, 1)
+	go func() { done <- cmd.Wait() }()
+	for {
+		select {
+		case s := <-signals:
+			// A terminal sends these to the command itself, and many take a second one for "quit at once".
+			if typed := s == os.Interrupt || s == syscall.SIGQUIT; !typed || !node.IsTerminal(os.Stdin) {
+				_ = cmd.Process.Signal(s) // it may just have ended
+			}
+		case err := <-done:
+			exit, ok := errors.AsType[*exec.ExitError](err)
+			if !ok {
+				return err
+			}
+			if status, ok := exit.Sys().(syscall.WaitStatus); ok && status.Signaled() {
+				return ExitStatus(exitSignal + int(status.Signal()))
+			}
+			return ExitStatus(exit.ExitCode())
+		}
+	}
+}
+
+// finish revokes a run's key and says what the run has cost. The end of ctx stops only the wait for calls
+// that are still running.
+func finish(ctx context.Context, h *client.Holder, key client.ChildKey) string {
+	revoke, cancel := context.WithTimeout(context.WithoutCancel(ctx), settleWait)
+	defer cancel()
+	note := ""
+	if err := h.RevokeChild(revoke, key.ID); err != nil && !errors.Is(err, client.ErrUnauthorized) {
+		note = fmt.Sprintf("\nbursar: its key could not be revoked, and ends at %s: %v", at(key.ExpiresAt), err)
+	}
+	ctx, cancel = context.WithTimeout(ctx, settleWait)
+	defer cancel()
+	spent, exact, err := settled(ctx, h, key.ID)
+	if spent == nil {
+		return fmt.Sprintf("the cost of this run cannot be read; the ledger has it under key %s: %v%s", key.ID, err, note)
+	}
+	text := dollars(*spent.Used)
+	if spent.Limit != nil {
+		text += " of " + dollars(*spent.Limit)
+	}
+	if !exact {
+		return fmt.Sprintf("this run cost %s so far, with %s reserved for calls that have not ended (key %s)%s", text, dollars(*spent.Reserved), key.ID, note)
+	}
+	return fmt.Sprintf("this run cost %s (key %s)%s", text, key.ID, note)
+}
+
+// settled reads a revoked key's dollar budget until it is final. One reading without reservations is not
+// enough: a call may settle after its used is read and before its reserved is.
+func settled(ctx context.Context, h *client.Holder, id string) (last *client.Allowance, exact bool, err error) {
+	for {
+		k, err := h.Child(ctx, id)
+		if err != nil {
+			return last, false, err
+		}
+		before := last
+		for i, b := range k.Balance {
+			if b.Of == client.OfKey && b.Capability == fsm.CapUSD {
+				last = &k.Balance[i]
+			}
+		}
+		switch {
+		case last == nil:
+			return nil, false, errors.New("its budget was deleted")
+		case before != nil && *before.Reserved == 0 && *last.Reserved == 0:
+			return last, true, nil
+		case *last.Reserved > 0 && !pause.For(ctx, settlePoll):
+			return last, false, nil
+		}
+	}
+}
+
+func dollars(nanos int64) string { return "$" + formatAmount(nanos, usdDecimals) }

@@ -1,0 +1,33 @@
+package ctl
+
+import (
+	"slices"
+	"strings"
+	"testing"
+)
+
+func TestARunsCommandGetsItsOwnKeyAndNoOther(t *testing.T) {
+	before := []string{"BURSAR_KEY=bk_parent", "MY_HEADER=Bearer bk_parent", "BURSAR_TOKEN=bt_1", "ANTHROPIC_API_KEY=sk-own", "CLAUDE_CODE_USE_BEDROCK=1", "KEPT=a=b", "OPENCODE_CONFIG_CONTENT=null"}
+	for command, want := range map[string][]string{
+		"python":      {"OPENAI_API_KEY=bk_child", "OPENAI_BASE_URL=http://g/v1", "ANTHROPIC_BASE_URL=http://g", "GEMINI_API_KEY=bk_child", "KEPT=a=b"},
+		"/bin/claude": {`--settings {"apiKeyHelper":"printenv BURSAR_KEY"`, "BURSAR_KEY=bk_child"},
+		"codex":       {`codex -c model_provider="bursar_run" -c model_providers.bursar_run={name="Bursar",base_url="http://g/v1",env_key="BURSAR_KEY"} exec`},
+		"opencode":    {`"anthropic":{"options":{"apiKey":"{env:BURSAR_KEY}","baseURL":"http://g/v1"}}`},
+	} {
+		args, env := pointAt("http://g", "bk_child", []string{command, "exec"}, withoutSecrets(before, "bk_parent"))
+		all := strings.Join(slices.Concat(args, env), " ")
+		for _, text := range want {
+			if !strings.Contains(all, text) {
+				t.Errorf("%s lacks %s:\n%s", command, text, all)
+			}
+		}
+		for _, text := range []string{"bk_parent", "bt_1", "sk-own", "BEDROCK=1"} {
+			if strings.Contains(all, text) {
+				t.Errorf("%s gets %s", command, text)
+			}
+		}
+		if strings.Contains(strings.Join(args, " "), "bk_") {
+			t.Errorf("a key is among the arguments: %v", args)
+		}
+	}
+}
