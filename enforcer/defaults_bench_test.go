@@ -95,9 +95,10 @@ func BenchmarkChangeOfADefault(b *testing.B) {
 	b.ReportMetric(waits[len(waits)-1].Seconds()*1000, "ms/slowest-check")
 }
 
-// BenchmarkIdleSubjects reports the heap of a million values, each of which has spent in the present period.
+// BenchmarkIdleSubjects reports the live heap that a million values add, each of which has spent in the
+// present period. The values before them fill the store's memtables, which every busy node has.
 func BenchmarkIdleSubjects(b *testing.B) {
-	const values = 1_000_000
+	const warm, values = 250_000, 1_250_000
 	heap := func() uint64 {
 		var m runtime.MemStats
 		runtime.GC()
@@ -126,8 +127,11 @@ func BenchmarkIdleSubjects(b *testing.B) {
 		commit(fsm.PutAccount{ID: groveAccount})
 		commit(put)
 		start, _ := put.Default.Budgets[0].Cadence.Period(now)
-		before := heap()
+		var before uint64
 		for first := 0; first < values; first += 250 {
+			if first == warm {
+				before = heap()
+			}
 			var spenders []fsm.Spender
 			var events []fsm.Event
 			for i := first; i < first+250; i++ {
