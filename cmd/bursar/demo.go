@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
@@ -53,13 +54,17 @@ func (d *demoTenant) ensure(ctx context.Context) error {
 		return err
 	}
 	governed := demoGoverned(today)
-	if err := d.record(ctx, append(demoCalls(d.since, time.Time{}, governed), demoOddities(d.since)...)); err != nil {
+	if err := d.record(ctx, slices.Concat(demoHistory(d.since), demoCalls(d.since, time.Time{}, governed), demoOddities(d.since))); err != nil {
 		return err
 	}
 	if err := d.put(ctx, "/v1/accounts/"+demoAccount+"/assignments", demoAssignments(d.since)); err != nil {
 		return err
 	}
-	return d.record(ctx, demoCalls(d.since, governed, time.Now()))
+	if err := d.record(ctx, demoCalls(d.since, governed, time.Now())); err != nil {
+		return err
+	}
+	closed := client.FinalizeStatement{Month: demoClosedMonth(d.since).Format("2006-01")}
+	return d.call(ctx, http.MethodPost, "/v1/accounts/"+demoAccount+"/statements", closed, nil)
 }
 
 // demoGoverned returns from when on the company has budgets. Calls after that raise alerts: those of this

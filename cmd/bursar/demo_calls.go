@@ -26,6 +26,7 @@ type demoCaller struct {
 	input, output int // tokens of an ordinary call
 	cached        int // percent of the input, from a cache
 	onlyBefore    bool
+	early         bool // it is in demoHistory, too
 }
 
 // alice and her agent make no calls after the first day. What they have left is for the commands
@@ -34,12 +35,12 @@ var demoCallers = []demoCaller{
 	{entity: "alice", calls: 24, model: "gpt-4o", input: 2_500, output: 700, cached: 40, onlyBefore: true},
 	{entity: "triage-agent", calls: 30, model: "gpt-4o-mini", input: 1_500, output: 300, cached: 60, onlyBefore: true},
 	{entity: "bob", calls: 22, model: "claude-sonnet-4-5", input: 16_000, output: 1_900, onlyBefore: true},
-	{entity: "carol", calls: 18, model: "gpt-4.1", input: 30_000, output: 1_500, cached: 20},
+	{entity: "carol", calls: 18, model: "gpt-4.1", input: 30_000, output: 1_500, cached: 20, early: true},
 	{entity: "index-agent", calls: 26, model: "gpt-4o-mini", input: 60_000, output: 900},
 	{entity: "editor", calls: 22, model: "claude-sonnet-4-5", input: 12_000, output: 2_400, cached: 30},
-	{entity: "translator", calls: 14, model: "gpt-4o", input: 7_000, output: 5_500},
+	{entity: "translator", calls: 14, model: "gpt-4o", input: 7_000, output: 5_500, early: true},
 	{entity: "analyst", calls: 12, model: "claude-sonnet-4-5", input: 38_000, output: 2_600, cached: 10},
-	{entity: "summary-agent", calls: 16, model: "gpt-4.1", input: 22_000, output: 1_000},
+	{entity: "summary-agent", calls: 16, model: "gpt-4.1", input: 22_000, output: 1_000, early: true},
 }
 
 // demoCalls returns the calls of [from, to) in the order of time. since is the day on which the account was made.
@@ -67,9 +68,31 @@ func demoCalls(since, from, to time.Time) []client.Event {
 			}
 		}
 	}
-	slices.SortFunc(events, func(a, b client.Event) int { return cmp.Or(a.At.Compare(b.At), cmp.Compare(a.ID, b.ID)) })
+	slices.SortFunc(events, byTime)
 	return events
 }
+
+// demoClosedMonth returns the start of the latest month that can be finalized on a day: late events get a day.
+func demoClosedMonth(day time.Time) time.Time {
+	day = day.AddDate(0, 0, -1)
+	return time.Date(day.Year(), day.Month()-1, 1, 0, 0, 0, 0, time.UTC)
+}
+
+// demoHistory returns the calls before demoCalls begin, from the start of the closed month. The company had
+// fewer callers then.
+func demoHistory(since time.Time) (events []client.Event) {
+	for day := demoClosedMonth(since); day.Before(since.AddDate(0, 0, -demoDays)); day = day.AddDate(0, 0, 1) {
+		for i := range demoCallers {
+			if c := &demoCallers[i]; c.early {
+				events = append(events, c.day(day)...)
+			}
+		}
+	}
+	slices.SortFunc(events, byTime)
+	return events
+}
+
+func byTime(a, b client.Event) int { return cmp.Or(a.At.Compare(b.At), cmp.Compare(a.ID, b.ID)) }
 
 // day returns the caller's calls of one day, most of them in working hours.
 func (c *demoCaller) day(day time.Time) []client.Event {

@@ -122,6 +122,9 @@ func (c *devCmd) Run(ctx context.Context, k *kong.Context, root *cli) error {
 		return errors.Join(err, stopped())
 	}
 	owner, err := c.ensureOwner(ctx, demo.url, token)
+	if err == nil {
+		err = c.ensureStaff(ctx, demo)
+	}
 	if err != nil {
 		return errors.Join(err, stopped())
 	}
@@ -365,6 +368,10 @@ That is you as the operator, who sees everything. As a person, you are the owner
 
   %[7]s/console/  %[8]s
 
+The other roles begin with the same password:
+
+  %[9]s
+
 Call an AI model and have it governed. Any OpenAI or Anthropic client does the same with this URL and key:
 
   export OPENAI_BASE_URL=http://%[5]s/v1 OPENAI_API_KEY=%[6]s
@@ -388,5 +395,5 @@ Where does every budget stand?
   curl -s %[4]s/v1/accounts/acme/balances -H "Authorization: Bearer %[2]s"
 
 Ctrl-C stops the cluster; its state stays.
-`, filepath.Join(c.DataDir, devTokenFile), token, data, control, gate.Addr(), key, c.publicURL(), ownerLine(owner))
+`, filepath.Join(c.DataDir, devTokenFile), token, data, control, gate.Addr(), key, c.publicURL(), ownerLine(owner), staffLine())
 }

@@ -45,20 +45,31 @@ func (c *devCmd) ensureOwner(ctx context.Context, control, token string) (string
 		return "", err
 	}
 	defer a.Close()
-	m, err := a.InviteMember(ctx, demoAccount, client.Member{Email: devOwnerEmail, Name: "Owner", Roles: []client.HeldRole{{Role: "owner", Entity: demoAccount}}})
+	err = demoOwner.join(ctx, a, control, password, nil)
 	if errors.Is(err, client.ErrConflict) {
 		return "", nil // he is there, and has another password
 	}
-	if err != nil {
-		return "", fmt.Errorf("inviting the owner of the demo account: %w", err)
+	return password, err
+}
+
+// devStaffFile says that the demo account has got its staff, defaults and policy. From then on they are the
+// user's to change.
+const devStaffFile = "staff"
+
+// ensureStaff gives the demo account its other people, with the password that the owner began with.
+func (c *devCmd) ensureStaff(ctx context.Context, demo *demoTenant) error {
+	path := filepath.Join(c.DataDir, devStaffFile)
+	if _, err := os.Stat(path); err == nil {
+		return nil
 	}
-	secret := m.Invitation.Link[strings.LastIndexByte(m.Invitation.Link, '/')+1:]
-	owner, _, err := client.Acceptance{Token: secret, Name: "Owner", Password: password}.Accept(ctx, []string{control})
+	password, err := os.ReadFile(filepath.Join(c.DataDir, devOwnerFile))
 	if err != nil {
-		return "", fmt.Errorf("making the owner of the demo account: %w", err)
+		return err
 	}
-	defer owner.Close()
-	return password, owner.SignOut(ctx)
+	if err := demo.populate(ctx, strings.TrimSpace(string(password))); err != nil {
+		return fmt.Errorf("making the demo account's members: %w", err)
+	}
+	return node.WritePrivate(path, nil)
 }
 
 // signsIn reports whether the password is the owner's. He may have turned codes on.
@@ -78,6 +89,15 @@ func ownerLine(password string) string {
 		return devOwnerEmail + ", with the password that you have chosen"
 	}
 	return devOwnerEmail + "  password " + password
+}
+
+// staffLine lists the other people who sign in.
+func staffLine() string {
+	var emails []string
+	for _, p := range demoStaff {
+		emails = append(emails, p.email)
+	}
+	return strings.Join(emails, "  ")
 }
 
 // outbox prints mails once it is open. Those of the start are Bursar's own affair.

@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"strings"
 	"syscall"
@@ -18,11 +19,13 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cmd/bursar/ctl"
 	"github.com/bursar-dev/bursar/cmd/bursar/e2e"
+	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/internal/testclock"
 )
 
-// demoBudgets is how many budgets the demo account has.
-const demoBudgets = 13
+// demoBudgets is how many budgets the demo account has: 13 of its own, and by default one for each of
+// three agents and one for the member who has spent.
+const demoBudgets = 17
 
 func TestDevPrintsCallsThatWorkWhenPasted(t *testing.T) {
 	t.Parallel()
@@ -127,6 +130,7 @@ func TestDevRunsAloneAndNamesThePortInUse(t *testing.T) {
 	if err != nil || status != http.StatusOK {
 		t.Errorf("/readyz: %d %s %v", status, body, errors.Join(err))
 	}
+	signInAsEveryRole(t, dev.Stdout.String(), port)
 	callProviderOnThisMachine(c, port, dir)
 	other := e2e.Launch(t, filepath.Join(t.TempDir(), "log"), nil, "dev", "--data-dir", t.TempDir(), "--base-port", strconv.Itoa(port), "--nodes", "1")
 	if code := other.Wait(20 * time.Second); code != e2e.ExitFailed || !strings.Contains(other.Logged(), e2e.Loopback(port)) || !strings.Contains(other.Logged(), "--base-port") {
@@ -134,6 +138,37 @@ func TestDevRunsAloneAndNamesThePortInUse(t *testing.T) {
 	}
 	if code := dev.Stop(syscall.SIGINT, e2e.DevStopTimeout+5*time.Second); code != e2e.ExitDone {
 		t.Errorf("Ctrl-C ended it with code %d\n%s", code, dev.Tail())
+	}
+}
+
+// signInAsEveryRole follows the welcome, and looks at what the demo company has.
+func signInAsEveryRole(t *testing.T, welcome string, port int) {
+	t.Helper()
+	password, ctx := regexp.MustCompile(`password (\S+)\n`).FindStringSubmatch(welcome)[1], t.Context()
+	as := map[string]*client.Admin{}
+	for _, email := range regexp.MustCompile(`\S+@acme.test`).FindAllString(welcome, -1) {
+		a, _, err := client.SignIn{Email: email, Password: password}.SignIn(ctx, []string{"http://" + e2e.Loopback(port+e2e.DevAdminOffset)})
+		if err != nil {
+			t.Fatalf("%s: %v", email, err)
+		}
+		defer a.Close()
+		me, err := a.Me(ctx)
+		if err != nil {
+			t.Fatal(err)
+		}
+		as[me.Accounts[0].Roles[0].Role] = a
+	}
+	for _, role := range people.Builtin {
+		if as[role.ID] == nil {
+			t.Fatalf("nobody in the welcome is %s", role.ID)
+		}
+	}
+	defaults, err1 := client.Collect(as["auditor"].Defaults(ctx, "acme"))
+	policies, err2 := client.Collect(as["auditor"].Policies(ctx, "acme"))
+	pending, err3 := client.Collect(as["member"].Requests(ctx, "acme", "pending"))
+	closed, err4 := client.Collect(as["auditor"].Statements(ctx, "acme"))
+	if err := errors.Join(err1, err2, err3, err4); err != nil || len(defaults) != 3 || len(policies) != 1 || len(pending) != 1 || len(closed) != 1 {
+		t.Errorf("%d defaults, %d policies, %d pending requests, %d statements: %v", len(defaults), len(policies), len(pending), len(closed), err)
 	}
 }
 
