@@ -157,6 +157,9 @@ func (r *recorder) fill() {
 	if r.has("key", "child") {
 		r.fillChildKeys()
 	}
+	if strings.Contains(r.help("serve"), "--setup-link") {
+		r.fillSetup()
+	}
 	if r.has("policy", "set") {
 		r.fillAccess(north)
 		return
@@ -195,6 +198,15 @@ func (r *recorder) fillChildKeys() {
 	if r.Decided(r.via, "/v1/gateway/holder", client.HolderRequest{Key: parent, Method: http.MethodPost, Target: client.HolderPrefix + "keys"}, &made); made.Status != http.StatusOK {
 		r.T.Fatalf("%d %s", made.Status, made.Body)
 	}
+}
+
+// fillSetup adds the first owner, in the account of the cluster's operators. No other account may have an owner yet.
+func (r *recorder) fillSetup() {
+	setup := client.Setup{Account: "operators", AccountName: "Operators", Email: "first@operators.test", Password: "correct horse battery staple"}
+	if err := r.Call(http.MethodPost, "http://"+r.Nodes[r.via].Admin+"/v1/setup", setup, nil); err != nil {
+		r.T.Fatal(err)
+	}
+	r.paths = append(r.paths, "/v1/accounts/operators/members")
 }
 
 // fillBilling adds what came with cluster version 2.
