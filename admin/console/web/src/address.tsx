@@ -1,7 +1,7 @@
 // What a page shows is in its address and nowhere else: account and page in the path, the rest in the query. So every view is a link.
 import { Anchor, type AnchorProps } from "@mantine/core";
 import { Link, useNavigate, useParams, useSearch } from "@tanstack/react-router";
-import { useCallback, type AnchorHTMLAttributes, type ReactNode } from "react";
+import { createContext, useCallback, useContext, type AnchorHTMLAttributes, type ReactNode } from "react";
 
 export type Query = Record<string, string | undefined>;
 
@@ -24,9 +24,13 @@ export function useAddress() {
 
 type ToProps = { page: string; account?: string; q?: Query; children: ReactNode; plain?: boolean | string } & AnchorProps & Omit<AnchorHTMLAttributes<HTMLAnchorElement>, "color" | "style">;
 
+/** Whether a page can be opened. A link to one that cannot is plain text. */
+export const Reachable = createContext<(page: string) => boolean>(() => true);
+
 /** A link to a page, of the same account unless another is named. Plain: it looks like the text around it until it is pointed at. */
 export function To({ page, account: other, q = {}, plain, children, ...rest }: ToProps) {
   const { account } = useAddress();
+  if (!useContext(Reachable)(page) && !other) return <span className={typeof plain === "string" ? plain : "unlinked"}>{children}</span>;
   return (
     <Anchor inherit={rest.size === undefined} {...rest} className={plain ? `plain ${plain === true ? "" : plain}` : undefined} renderRoot={(props) => <Link {...props} to="/$account/$page" params={{ account: other ?? account, page }} search={tidy(q)} />}>
       {children}

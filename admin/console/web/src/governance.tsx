@@ -5,7 +5,7 @@ import { colorsTuple, createTheme, MantineProvider, mergeThemeOverrides, Text } 
 import { QueryClient, QueryClientProvider } from "@tanstack/react-query";
 import { createMemoryHistory, createRootRoute, createRoute, createRouter, Link, Outlet, RouterProvider } from "@tanstack/react-router";
 import { createRoot } from "react-dom/client";
-import { useAddress } from "./address";
+import { Reachable, useAddress } from "./address";
 import { session } from "./api/client";
 import { useMe } from "./api/me";
 import { useCapabilities } from "./api/queries";
@@ -44,7 +44,7 @@ function Frame() {
   return (
     <>
       {shown.length > 1 && <nav className="embed-pages" aria-label="Pages">{shown.map((p) => <Link key={p.id} to="/$account/$page" params={{ account, page: p.id }} search={{}} aria-current={p.id === page ? "page" : undefined}>{p.name}</Link>)}</nav>}
-      <main className="embedded"><Outlet /></main>
+      <main className="embedded"><Reachable value={(id) => shown.some((p) => p.id === id)}>{me.known && <Outlet />}</Reachable></main>
     </>
   );
 }

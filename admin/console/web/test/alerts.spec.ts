@@ -19,7 +19,7 @@ test("a webhook is told of a threshold once, the alert shows it on the budget's 
     await dialog.getByRole("combobox", { name: "Only for" }).fill(entity);
     await dialog.getByRole("button", { name: "Create" }).click();
     await expect(dialog.getByLabel("Secret")).toHaveText(/^whsec_/);
-    await dialog.getByRole("button", { name: "I have kept it" }).click();
+    await dialog.getByRole("button", { name: "Done" }).click();
     await details.getByRole("button", { name: "Send a test" }).click();
     await expect(details.getByRole("status").filter({ hasText: "It has arrived" })).toBeVisible();
 

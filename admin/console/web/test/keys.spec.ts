@@ -11,7 +11,7 @@ test("a key is made, let through, revoked, and refused on every node", async ({ 
   await dialog.getByRole("button", { name: "Create" }).click();
   const secret = (await dialog.getByLabel("Secret").textContent())!;
   expect(secret).toMatch(/^bk_\w{49}$/);
-  await dialog.getByRole("button", { name: "I have kept it" }).click();
+  await dialog.getByRole("button", { name: "Done" }).click();
 
   const verdict = async () => {
     const said = await check({ key: secret });

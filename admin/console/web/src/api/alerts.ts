@@ -1,17 +1,17 @@
 // Alerts as people read them.
-import { show } from "./amount";
 import type { Schemas } from "./client";
-import { every, shortDate } from "./time";
+import { shortDate } from "./time";
+import { limitText } from "./words";
 
 export type Alert = Schemas["Alert"];
 
 export const events: Record<string, string> = {
   "budget.*": "Everything about budgets", "budget.threshold_reached": "A threshold is reached", "budget.exhausted": "A budget is used up", "budget.soft_limit_exceeded": "A soft limit is passed", "budget.pace": "A budget will not last",
-  "request.*": "Requests for more", "key.*": "Keys made and revoked", "member.*": "Members invited and locked", "statement.finalized": "A statement is final", "provider.failing": "A provider fails",
+  "request.*": "Requests for more", "key.*": "Keys created and revoked", "member.*": "Members invited and locked", "statement.finalized": "A statement is final", "provider.failing": "A provider fails",
 };
 
 const others: Record<string, string> = {
-  "request.created": "asks for more", "request.approved": "got more", "request.denied": "got no more", "key.created": "has a new key", "key.revoked": "has a key less", "member.invited": "has a new member",
+  "request.created": "requested more", "request.approved": "had a request approved", "request.denied": "had a request denied", "key.created": "has a new key", "key.revoked": "had a key revoked", "member.invited": "has a new member",
   "member.locked": "has a member who is locked out", "statement.finalized": "has a final statement", "provider.failing": "has a provider that fails",
 };
 
@@ -21,9 +21,9 @@ export const nameOfEvent = (id: string) => (id === "channel.test" ? "A test" : e
 /** What happened, in half a sentence after the entity's name. */
 export function says(a: Alert, zone: string): string {
   const over = a.period_start && a.resets_at && new Date(a.resets_at) <= new Date(a.at) ? ` (${shortDate(a.period_start, zone)})` : ""; // told of a period that was over, as by late events
-  const budget = a.capability ? `${a.limit == null ? "" : `${show(a.capability, a.limit)} `}${a.capability === "usd" ? "" : `${a.capability.replaceAll("_", " ")} `}${a.cadence ? every(a.cadence) : ""}${over}`.trim() : "";
+  const budget = a.capability ? `${limitText({ ...a, capability: a.capability, cadence: a.cadence ?? "never" })}${over}` : "";
   switch (a.event) {
-    case "budget.threshold_reached": return `has used ${a.threshold} % of ${budget}`;
+    case "budget.threshold_reached": return `has used ${a.threshold}% of ${budget}`;
     case "budget.exhausted": return `has used up ${budget}`;
     case "budget.soft_limit_exceeded": return `is over its soft limit of ${budget}`;
     case "budget.pace": return `runs out of ${budget}${a.exhausted_at ? ` on ${shortDate(a.exhausted_at, zone)}` : ""} at this pace`;

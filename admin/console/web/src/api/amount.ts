@@ -14,7 +14,8 @@ export const decimalsOf = (capability: string) => units.get(capability)?.decimal
 
 /** What a person calls a capability. */
 export const nameOf = (capability: string) =>
-  ({ usd: "Dollars", input_tokens: "Input tokens", output_tokens: "Output tokens", cached_tokens: "Cached tokens", tokens: "Tokens", requests: "Requests" })[capability] ?? capability;
+  ({ usd: "Dollars", input_tokens: "Input tokens", output_tokens: "Output tokens", cached_tokens: "Cached tokens", tokens: "Tokens", requests: "Requests" })[capability]
+  ?? capability.charAt(0).toUpperCase() + capability.slice(1).replaceAll("_", " ");
 
 /** Every digit: 1500000000 usd → "1.5". */
 export function exact(capability: string, amount: Amount): string {
@@ -34,13 +35,12 @@ function rounded(amount: bigint, decimals: number, places: number): string {
   return `${amount < 0n ? "−" : ""}$${whole.format(BigInt(text.slice(0, -places)))}.${text.slice(-places)}`;
 }
 
-/** For tables and sentences: "$1.50", "$0.0043", "1,234,567". */
+/** For tables and sentences. Dollars are in cents, and below $0.10 have two significant digits: "$1.50", "$0.05", "$0.0043", "1,234,567". */
 export function show(capability: string, amount: Amount): string {
   if (capability !== "usd") return exact(capability, amount);
   const value = BigInt(amount);
-  const abs = value < 0n ? -value : value;
-  if (abs === 0n || abs >= 1_000_000_000n) return rounded(value, 9, 2);
-  return rounded(value, 9, abs >= 10_000_000n ? 3 : abs >= 100_000n ? 5 : 9);
+  const digits = (value < 0n ? -value : value).toString().length;
+  return rounded(value, 9, Math.min(9, Math.max(2, 11 - digits))).replace(/(\.\d\d\d*?)0*$/, "$1");
 }
 
 /** For figures at a glance: "$12,345", "26.4M". */
@@ -52,9 +52,8 @@ export function brief(capability: string, amount: Amount): string {
 /** For charts only, which draw doubles. */
 export const toUnits = (capability: string, amount: Amount) => Number(amount) / 10 ** decimalsOf(capability);
 
-/** Dollars on a chart. A minute may cost less than a cent. */
-export const dollars = (v: number) =>
-  `$${v.toLocaleString("en", Number.isInteger(v) || v >= 1000 ? { maximumFractionDigits: 0 } : Math.abs(v) < 0.1 ? { maximumSignificantDigits: 2 } : { minimumFractionDigits: 2, maximumFractionDigits: 2 })}`;
+/** Dollars on a chart, as `show` has them. An axis has no need of ".00". */
+export const dollars = (v: number) => show("usd", BigInt(Math.round(v * 1e9))).replace(/\.00$/, "");
 
 /** What a person types, in whole units: "250", "1,200.50". Undefined: not an amount of this capability. */
 export function parseAmount(capability: string, text: string): bigint | undefined {

@@ -15,12 +15,17 @@ let bearer = "";
 let signedOut = () => {};
 let renew: (() => Promise<string>) | undefined; // in a page of somebody else's: gets the next token
 
+// Without a leader the node cannot confirm that it is up to date. It then answers from its own replica, if asked to.
+let stale = false;
+export const consistency = () => (stale ? { consistency: "stale" as const } : {});
+
 const reach = (request: Request) => fetch(request).catch(() => {
   throw { status: 0, code: "unreachable", title: "No answer", detail: "The node does not answer. Is it running?" } as Problem;
 });
 
 /** Reads numbers that a double cannot hold as bigint. */
 async function exactFetch(request: Request): Promise<Response> {
+  if (stale && request.method === "GET") request = new Request(`${request.url}${request.url.includes("?") ? "&" : "?"}consistency=stale`, { headers: request.headers });
   const again = renew && new Request(request.clone(), { credentials: "omit" });
   let answer = await reach(again?.clone() ?? request);
   if (answer.status === 401 && again && renew) {
@@ -52,6 +57,13 @@ export async function take<T>(call: Promise<{ data?: T; error?: unknown; respons
   return data as T;
 }
 
+/** The state of the cluster as the node sees it. Reads follow it. */
+export async function health() {
+  const said = await take(api.GET("/v1/cluster/health"));
+  stale = said.status === "unavailable";
+  return said;
+}
+
 /** A call before anybody is signed in. A 401 is an answer here: it says what is wrong. */
 async function knock(path: string, body?: unknown): Promise<unknown> {
   const answer = await fetch(node + path, { method: "POST", headers: { "Content-Type": "application/json" }, body: body === undefined ? undefined : JSON.stringify(body) });
@@ -66,10 +78,17 @@ export const session = {
   /** Whether the browser is signed in already. */
   async resume(): Promise<boolean> {
     const answer = await fetch(`${node}/console/session`, { headers: headers() });
-    return ((await answer.json()) as { signed_in: boolean }).signed_in;
+    const { signed_in: yes } = (await answer.json()) as { signed_in: boolean };
+    if (yes) await health();
+    return yes;
   },
   /** With an access token. */
   async withToken(token: string) {
+    // A session is a write. Without a leader the token alone opens the console, until the page is reloaded.
+    const cluster = await fetch(`${node}/v1/cluster/health`, { headers: { Authorization: `Bearer ${token}` } });
+    if (!cluster.ok) throw (await cluster.json()) as Problem;
+    stale = !((await cluster.json()) as Schemas["Health"]).leader;
+    if (stale) { bearer = token; return; }
     const answer = await fetch(`${node}/console/session`, { method: "POST", headers: { Authorization: `Bearer ${token}` } });
     if (!answer.ok) throw (await answer.json()) as Problem;
     bearer = token;
@@ -86,6 +105,8 @@ export const session = {
   forgot: (email: string) => knock("/v1/password/forgot", { email }),
   /** Sets a password by the mailed link. */
   reset: (chosen: { token: string; password: string }) => knock("/v1/password/reset", chosen),
+  /** What an invitation is for. */
+  inspect: (token: string) => knock("/v1/invitations/inspect", { token }) as Promise<Schemas["InvitationDetails"]>,
   /** Somebody who was invited. */
   accept: (invitation: { token: string; name?: string; password?: string; code?: string }) => knock("/v1/invitations/accept", invitation),
   /** The first owner of a cluster, with the setup link's secret or with the cookie of an operator's token. */

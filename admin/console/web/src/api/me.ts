@@ -1,36 +1,70 @@
-// Who is signed in, and what he may do. What he may not is not offered; the guard decides all the same.
+// Who is signed in, and what they may do. What they may not is not offered; the guard decides all the same.
 import { useQuery } from "@tanstack/react-query";
 import { useAddress } from "../address";
-import { api, take } from "./client";
+import { api, consistency, take } from "./client";
 import { useAsk } from "./queries";
 
 /** A person, or an access token, as the account in the address sees it. */
 export function useMe() {
   const { account } = useAddress();
-  const { data } = useQuery({ queryKey: ["me"], queryFn: () => take(api.GET("/v1/me")), staleTime: 60_000 });
+  const { data, error } = useQuery({ queryKey: ["me"], queryFn: () => take(api.GET("/v1/me")), staleTime: 60_000, refetchInterval: (q) => !q.state.data && 4_000 });
   const role = data?.token?.role;
   const here = data?.accounts.find((a) => a.account === account);
-  const held = new Set(Object.values(here?.permissions ?? {}).flat());
+  const permissions = here?.permissions ?? {};
   const everywhere = !!data?.token && !data.token.account;
+  const byToken = (permission: string) => role === "root" || role === "admin" || (role === "auditor" && permission.endsWith(":read"));
+  /** The entities at which a permission is held. */
+  const places = (permission: string) => (data?.token && !here ? (byToken(permission) ? [account] : []) : Object.keys(permissions).filter((at) => permissions[at]!.includes(permission)));
   /** Whether something is allowed anywhere in the account, as "key:write". */
-  const can = (permission: string) => (data?.token && !here ? role === "root" || role === "admin" || (role === "auditor" && permission.endsWith(":read")) : held.has(permission));
+  const can = (permission: string) => places(permission).length > 0;
   return {
-    known: !!data, name: data?.person ? data.person.name || data.person.email : (data?.token?.name ?? ""), role, can, everywhere,
+    known: !!data, error, name: data?.person ? data.person.name || data.person.email : (data?.token?.name ?? ""), role, can, places, everywhere,
     /** Whether the cluster's own routes can be read, and changed. A person may be an operator, too. */
-    operator: !!data?.operator, operates: !!data?.operator && (!!data.person || can("account:write")),
-    person: data?.person, factors: data?.factors ?? [], member: here?.member ?? undefined, roles: here?.roles ?? [], permissions: here?.permissions ?? {},
+    operator: !!data?.operator, operates: !!data?.operator && (!data.token || byToken("account:write")),
+    person: data?.person, factors: data?.factors ?? [], member: here?.member ?? undefined, roles: here?.roles ?? [], permissions,
+    gateway: data?.gateway_url, dataPlane: data?.data_url,
     /** Whether something is allowed in the whole account, not only in a part of it. */
-    holds: (permission: string) => (here ? !!here.permissions[account]?.includes(permission) : can(permission)),
-    /** Whether a page has something for him. */
-    sees: (page: string) => everywhere || (page === "cluster" && !!data?.operator) || !!here?.menus.includes(page),
+    holds: (permission: string) => places(permission).includes(account),
+    /** Whether a page has something for them. */
+    sees: (page: string) => (everywhere || (page === "cluster" && !!data?.operator) || !!here?.menus.includes(page)) && (page !== "home" || !!here?.member),
   };
 }
 
-/** Whether something is allowed at an entity. Roles are held at one place each, so the guard itself is asked. */
+/** What the guard says of a member at an entity. Roles are held at one place each, so it is asked. */
+function useJudgement(action: string, entity: string | undefined, enabled: boolean) {
+  const { member } = useMe();
+  return useAsk(["may", action, entity], (account) => take(api.POST("/v1/accounts/{account}/explain", { params: { path: { account }, query: consistency() }, body: { member, action, entity: entity! } })),
+    { enabled, refetchInterval: false, staleTime: 60_000, placeholderData: undefined }).data;
+}
+
+/** Whether the place decides nothing: for tokens, for owners, and for a permission that is held nowhere. */
+const plain = (me: ReturnType<typeof useMe>, permission: string) => !me.member || !me.can(permission) || (me.roles.some((r) => r.role === "owner") && me.holds(permission));
+
+/** Whether something is allowed at an entity. It is false until the node has said so. */
 export function useMay(permission: string, entity: string | undefined): boolean {
   const me = useMe();
-  const asks = !!me.member && !!entity && me.can(permission);
-  const said = useAsk(["may", permission, entity], (account) => take(api.POST("/v1/accounts/{account}/explain", { params: { path: { account } }, body: { member: me.member, action: permission, entity: entity! } })),
-    { enabled: asks, refetchInterval: false, staleTime: 60_000, placeholderData: undefined });
-  return asks ? said.data?.allowed ?? false : me.can(permission);
+  const known = plain(me, permission) || (permission.endsWith(":read") && (me.holds(permission) || me.places(permission).includes(entity ?? "")));
+  const said = useJudgement(permission, entity, !known && !!entity);
+  return known ? me.can(permission) : (said?.allowed ?? false);
+}
+
+/** Whether something is allowed for what is still to be made below an entity. */
+export function useMayBelow(permission: string, parent: string | undefined): boolean {
+  const me = useMe();
+  const known = plain(me, permission);
+  const tier = useJudgement("entity:read", parent, !known && !!parent)?.role.at;
+  return known ? me.can(permission) : me.places(permission).includes(tier ?? "");
+}
+
+/** The entity that a page reads of: the one in the address, or else the caller's first place. Undefined: the whole account. */
+export function useScope(permission: string): string | undefined {
+  const { query } = useAddress();
+  const me = useMe();
+  return query.entity ?? (me.holds(permission) ? undefined : me.places(permission)[0]);
+}
+
+/** An entity with all those above it and their budgets. Nothing is asked where the caller may not read it. */
+export function useChain(id: string | null | undefined) {
+  const may = useMay("entity:read", id ?? undefined);
+  return useAsk(["family", "chain", id], (account) => take(api.GET("/v1/accounts/{account}/entities/{id}/chain", { params: { path: { account, id: id! } } })), { enabled: !!id && may, placeholderData: undefined });
 }

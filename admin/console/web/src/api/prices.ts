@@ -74,7 +74,7 @@ export function useModelPrices(q?: string, source?: Source) {
   const { id: account, zone } = useAccount();
   const me = useMe();
   const leading = async () => {
-    const spend = q || !me.can("ledger:read") ? undefined : await top(account, span("30d", zone), { by: "model", limit: 10 }).catch(() => undefined); // the list works without it
+    const spend = q || !me.can("ledger:read") ? undefined : await top(account, span("30d", zone), { by: "model", entity: me.holds("ledger:read") ? undefined : me.places("ledger:read")[0], limit: 10 }).catch(() => undefined); // the list works without it
     const used = spend?.items.flatMap((i) => i.id || []) ?? [];
     const found = await Promise.all((q?.trim() ? [q.trim()] : used).map(named));
     return found.flatMap((m) => (m && (!source || m.source === source) ? { ...m, inUse: !q } : []));

@@ -42,13 +42,16 @@ export function useAccount() {
   return { id: account, name: found?.name ?? account, zone: found?.timezone ?? "UTC", frozen: found?.frozen ?? false, missing: all.isSuccess && account !== "" && !found };
 }
 
+const usual = ["usd", "tokens", "requests", "input_tokens", "output_tokens"]; // these come first in every list
+
 export function useCapabilities() {
   const { data } = useQuery({
     queryKey: ["capabilities"],
     queryFn: async () => {
       const { items } = await take(api.GET("/v1/capabilities", { params: { query: { limit: 1000 } } }));
       learnUnits(items);
-      return items;
+      const rank = (id: string) => (usual.includes(id) ? usual.indexOf(id) : usual.length);
+      return items.sort((a, b) => rank(a.id) - rank(b.id));
     },
     ...slow,
   });

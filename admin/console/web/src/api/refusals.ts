@@ -2,10 +2,13 @@
 import { show } from "./amount";
 import { api, take, type Schemas } from "./client";
 import { useAsk } from "./queries";
-import { every } from "./time";
+import { limitText } from "./words";
 
 export type Refusal = Schemas["RefusedCheck"];
 export type Refused = Refusal & { id: string; times: string[] };
+
+/** Who made a refused call: its key, or the entities that it named. */
+export const whoWas = (r: Refusal) => (r.key ? [r.key] : r.entities);
 
 const who = (r: Refusal) => r.key ?? r.entities.join(",");
 
@@ -27,16 +30,16 @@ export const useRefusals = (filter: { entity?: string; key?: string; code?: stri
 
 /** Each code as a person says it. */
 export const codes: Record<string, string> = {
-  budget_exhausted: "Budget full", exceeds_limit: "Larger than the whole limit", rate_limited: "Too many at once", model_blocked: "Model not allowed", ip_blocked: "Address not allowed",
-  member_blocked: "Person not allowed", key_unknown: "Key unknown", key_revoked: "Key revoked", key_expired: "Key expired", key_disabled: "Key disabled", account_frozen: "Account frozen", entity_archived: "Archived",
+  budget_exhausted: "Budget exceeded", exceeds_limit: "Larger than the limit", rate_limited: "Rate limited", model_blocked: "Model not allowed", ip_blocked: "IP not allowed",
+  member_blocked: "Member not allowed", key_unknown: "Key unknown", key_revoked: "Key revoked", key_expired: "Key expired", key_disabled: "Key disabled", account_frozen: "Account frozen", entity_archived: "Archived",
   model_unpriced: "Model has no price", no_provider: "No provider for the model", too_many_subjects: "Too many subjects",
 };
 
 /** Why, in half a sentence. */
-export function reason(r: Refusal): string {
+export function reason(r: Refusal, name: (id: string) => string): string {
   const d = r.denied_by;
   const left = d ? BigInt(d.limit) - BigInt(d.used) - BigInt(d.reserved) : 0n;
-  if (d) return `${d.entity} has ${show(d.capability, left > 0n ? left : 0n)} left of ${show(d.capability, d.limit)} ${every(d.cadence)}`;
-  if (r.policy) return `policy ${r.policy}${r.bound_to ? ` of ${r.bound_to}` : ""}`;
+  if (d) return `${d.subject?.replace(/^member:/, "") ?? name(d.entity)} has ${show(d.capability, left > 0n ? left : 0n)} left of ${limitText(d)}`;
+  if (r.policy) return `Policy ${r.policy}${r.bound_to ? ` on ${name(r.bound_to)}` : ""}`;
   return r.detail ?? "";
 }

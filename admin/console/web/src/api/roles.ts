@@ -1,5 +1,6 @@
 // Roles and permissions as people speak of them.
 import { api, take, type Schemas } from "./client";
+import { useMe } from "./me";
 import { useAsk } from "./queries";
 
 export type Role = Schemas["Role"];
@@ -7,7 +8,7 @@ export type Held = Schemas["HeldRole"];
 
 const things: Record<string, string> = {
   entity: "the tree", assignment: "budgets", key: "keys", policy: "policies", member: "members", role: "roles", ledger: "calls and costs", statement: "statements", alert: "alerts",
-  request: "", provider: "providers", content: "who gets prompts and answers", audit: "the audit trail", token: "access tokens", account: "settings",
+  request: "", provider: "providers", content: "log exports", audit: "the audit trail", token: "access tokens", account: "settings",
 };
 const others: Record<string, string> = { "key:own": "make own keys", "request:read": "see requests for more", "request:write": "ask for more", "request:approve": "approve requests for more", "ledger:correct": "correct calls", "statement:finalize": "finalize statements" };
 
@@ -16,7 +17,7 @@ export const permissions: Record<string, string> = {
   ...Object.fromEntries(Object.entries(things).flatMap(([id, name]) => [[`${id}:read`, `see ${name}`], [`${id}:write`, `change ${name}`]])), ...others,
 };
 
-export const useRoles = () => useAsk(["roles"], (account) => take(api.GET("/v1/accounts/{account}/roles", { params: { path: { account } } })), { refetchInterval: false, staleTime: 60_000 }).data?.items ?? [];
+export const useRoles = () => useAsk(["roles"], (account) => take(api.GET("/v1/accounts/{account}/roles", { params: { path: { account } } })), { refetchInterval: false, staleTime: 60_000, enabled: useMe().can("role:read") }).data?.items ?? [];
 
-const built: Record<string, string> = { owner: "Owner", auditor: "Auditor", org_admin: "Organisation admin", project_admin: "Project admin", member: "Member" };
+const built: Record<string, string> = { owner: "Owner", auditor: "Auditor", org_admin: "Organization admin", project_admin: "Project admin", member: "Member" };
 export const nameOfRole = (roles: Role[], id: string) => built[id] ?? (roles.find((r) => r.id === id)?.name || id);

@@ -117,11 +117,6 @@ export function fromNow(at: Date | string, now = Date.now()): string {
   return relative.format(seconds, "second");
 }
 
-/** "a month", "a day"; never: "in all". */
-export const every = (cadence: string | { every: string }) => {
-  const period = periodOf(cadence);
-  return period === "never" ? "in all" : `${period === "hour" ? "an" : "a"} ${period}`;
-};
 export const periodOf = (cadence: string | { every: string }) => (typeof cadence === "string" ? cadence : cadence.every);
 
 /** "2026-11" as a person says it. */

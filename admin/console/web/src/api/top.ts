@@ -5,12 +5,12 @@ import { bucketAt, hourMinute, isoDay, monthName, shortDate, type Bucket, type S
 
 export type Top = Schemas["Top"];
 export type TopItem = Schemas["TopItem"];
-type By = "entity" | "entity_type" | "key" | "member" | "model";
-export type TopQuery = { by: By; type?: string; capability?: string; limit?: number; entity?: string; model?: string; member?: string; series?: boolean; bucket?: Bucket };
+type By = "entity" | "entity_type" | "key" | "member" | "model" | `subject:${string}`;
+export type TopQuery = { by: By; type?: string; capability?: string; limit?: number; entity?: string; model?: string; member?: string; subject?: string; series?: boolean; bucket?: Bucket };
 
 /** The parameters of a ranking. A span of minutes asks for minutes even without a series, or the node would count whole hours. */
 export const topQuery = (span: Span, q: TopQuery) => ({
-  group_by: q.by, entity_type: q.type, capability: q.capability ?? "usd", limit: q.limit ?? 8, entity: q.entity, model: q.model, member: q.member,
+  group_by: q.by, entity_type: q.type, capability: q.capability ?? "usd", limit: q.limit ?? 8, entity: q.entity, model: q.model, member: q.member, subject: q.subject,
   bucket: span.bucket === "minute" ? span.bucket : q.series ? (q.bucket ?? span.bucket) : ("none" as const), from: span.from.toISOString(), to: span.to?.toISOString(),
 });
 

@@ -40,14 +40,14 @@ async function ofAccount(account: string, from: string): Promise<Summary> {
 const unpricedIn = (line: Line) => (line.parts?.length ? line.parts : [line]).filter((p) => p.unpriced).map((p) => p.model ?? "");
 
 /** The account's summary is only for those who may read its whole ledger. Others count the lines that they see. */
-async function ofVisibleLines(account: string, from: string): Promise<Summary> {
-  const [uncertain, unpriced] = await Promise.all([ledger(account, { from, uncertain: true, limit: 100 }), ledger(account, { from, unpriced: true, limit: 100 })]);
+async function ofVisibleLines(account: string, from: string, entity?: string): Promise<Summary> {
+  const [uncertain, unpriced] = await Promise.all([ledger(account, { from, entity, uncertain: true, limit: 100 }), ledger(account, { from, entity, unpriced: true, limit: 100 })]);
   return { calls: uncertain.items.length, more: !!uncertain.next, reason: uncertain.items[0]?.uncertain?.[0], models: [...new Set(unpriced.items.flatMap(unpricedIn))] };
 }
 
 /** How many calls since a time are uncertain, and which models were called without a price. */
-export function useUncertain(from: Date) {
+export function useUncertain(from: Date, entity?: string) {
   const me = useMe();
-  const whole = me.holds("ledger:read");
-  return useAsk(["uncertain", whole, from], (account) => (whole ? ofAccount : ofVisibleLines)(account, from.toISOString()), { enabled: me.can("ledger:read"), refetchInterval: 10_000 });
+  const whole = me.holds("ledger:read") && !entity;
+  return useAsk(["uncertain", whole, entity, from], (account) => (whole ? ofAccount(account, from.toISOString()) : ofVisibleLines(account, from.toISOString(), entity)), { enabled: me.can("ledger:read"), refetchInterval: 10_000 });
 }

@@ -1,2 +1,33 @@
+// The console's words for counts and budgets.
+import { show, type Amount } from "./amount";
+import { periodOf } from "./time";
+
 /** "1 model", "7,000 models". */
-export const count = (n: number, noun: string) => `${n.toLocaleString("en")} ${noun}${n === 1 ? "" : "s"}`;
+export const count = (n: number, noun: string, plural = `${noun}s`) => `${n.toLocaleString("en")} ${n === 1 ? noun : plural}`;
+
+export const noun = (capability: string) => (capability === "usd" ? "spend" : capability.replaceAll("_", " "));
+
+type Cadence = Parameters<typeof periodOf>[0];
+
+export const periods = { minute: "Per-minute", hour: "Hourly", day: "Daily", week: "Weekly", month: "Monthly", quarter: "Quarterly", year: "Yearly", never: "Lifetime" };
+
+const onModels = (models?: string[] | null) => (models?.length ? ` on ${models.join(", ")}` : "");
+
+/** "Monthly spend", "Daily tokens on claude-opus-*". */
+export function budgetName(b: { capability: string; cadence?: Cadence; every?: string; models?: string[] | null }): string {
+  const period = periods[periodOf(b.cadence ?? b.every ?? "") as keyof typeof periods] as string | undefined;
+  return `${period ?? "Shared"} ${noun(b.capability)}${onModels(b.models)}`;
+}
+
+/** "$7.00", "5,000 tokens". */
+export const quantity = (capability: string, amount: Amount) => `${show(capability, amount)}${capability === "usd" ? "" : ` ${noun(capability)}`}`;
+
+/** "$7.00/day", "5,000 tokens lifetime on gpt-*". */
+export function limitText(b: { capability: string; limit?: Amount | null; cadence: Cadence; models?: string[] | null }): string {
+  const period = periodOf(b.cadence);
+  const amount = b.limit == null ? `Unlimited ${noun(b.capability)}` : quantity(b.capability, b.limit);
+  return `${amount}${period === "never" ? " lifetime" : `/${period}`}${onModels(b.models)}`;
+}
+
+/** "Research team" as an id: "research-team". */
+export const slug = (name: string) => name.trim().toLowerCase().replace(/[^a-z0-9]+/g, "-").replace(/^-|-$/g, "");

@@ -5,10 +5,11 @@ import { useInfiniteQuery } from "@tanstack/react-query";
 import { To, useAddress } from "../address";
 import { events, says, toneOf, type Alert } from "../api/alerts";
 import { api, take, type Problem, type Schemas } from "../api/client";
-import { useMe } from "../api/me";
-import { live, useAccount, useAsk } from "../api/queries";
+import { useChain, useMe } from "../api/me";
+import { live, useAccount } from "../api/queries";
 import { fromNow, moment } from "../api/time";
 import { Beside } from "../parts/Beside";
+import { Holder, placeOf } from "../parts/BudgetCells";
 import { Channels } from "../parts/Channels";
 import { Curve } from "../parts/Curve";
 import { EntityFilter } from "../parts/EntityFilter";
@@ -32,15 +33,15 @@ export function Alerts() {
     <div className="page fill">
       <Head title="Alerts">
         {!channels && <EntityFilter />}
-        {!channels && <Select size="xs" w={190} aria-label="What happened" placeholder="Everything" clearable value={query.event ?? null} onChange={(v) => set({ event: v ?? undefined, alert: undefined })} data={Object.entries(events).map(([value, label]) => ({ value, label }))} />}
-        <SegmentedControl size="xs" aria-label="View" value={query.view ?? "alerts"} onChange={(v) => set({ view: v === "alerts" ? undefined : v, alert: undefined, channel: undefined })} data={[{ value: "alerts", label: "What happened" }, { value: "channels", label: "Who is told" }]} />
+        {!channels && <Select size="xs" w={190} aria-label="Event" placeholder="All events" clearable value={query.event ?? null} onChange={(v) => set({ event: v ?? undefined, alert: undefined })} data={Object.entries(events).map(([value, label]) => ({ value, label }))} />}
+        <SegmentedControl size="xs" aria-label="View" value={query.view ?? "alerts"} onChange={(v) => set({ view: v === "alerts" ? undefined : v, alert: undefined, channel: undefined })} data={[{ value: "alerts", label: "Events" }, { value: "channels", label: "Channels" }]} />
         {me.can("alert:write") && <Button leftSection={<IconPlus size={15} />} onClick={() => set({ view: "channels", new: "channel" })}>New channel</Button>}
       </Head>
       {channels ? <Channels /> : (
         <div className={open ? "split open" : "split"}>
           <Grid label="Alerts" rows={list.data} error={list.error} columns={columnsOf(zone)} id={(a) => String(a.seq)} more={() => { if (list.hasNextPage && !list.isFetching) void list.fetchNextPage(); }}
             selected={(a) => a === open} onSelect={(a) => set({ alert: a ? String(a.seq) : undefined }, { replace: !!query.alert })}
-            empty={<div className="empty"><IconBell size={30} stroke={1.4} /><b>{query.entity || query.event ? "No such alert" : "Nothing has happened yet"}</b><span>People are told when a budget reaches a threshold, is used up, or will not last at its pace; and when somebody asks for more. A channel says who hears of it.</span></div>} />
+            empty={<div className="empty"><IconBell size={30} stroke={1.4} /><b>{query.entity || query.event ? "No alerts match" : "No alerts yet"}</b><span>An alert is raised when a budget reaches a threshold, runs out or is on pace to, and when a member requests more. Channels deliver alerts by email, Slack or webhook.</span></div>} />
           {open && <AlertPanel key={String(open.seq)} of={open} close={() => set({ alert: undefined })} />}
         </div>
       )}
@@ -50,23 +51,23 @@ export function Alerts() {
 
 const columnsOf = (zone: string): Column<Alert>[] => [
   { name: "Time", width: "8.6rem", cell: (a) => <time dateTime={a.at}>{moment(a.at, zone)}</time> },
-  { name: "What happened", width: "minmax(12rem, 3fr)", cell: (a) => <><b className="who">{a.entity}</b> <span className={toneOf(a)}>{says(a, zone)}</span></> },
+  { name: "Event", width: "minmax(12rem, 3fr)", cell: (a) => <><b className="who"><Holder of={a} /></b> <span className={toneOf(a)}>{says(a, zone)}</span></> },
 ];
 
 function AlertPanel({ of: a, close }: { of: Alert; close: () => void }) {
   const { zone } = useAccount();
-  const chain = useAsk(["family", "chain", a.entity], (account) => take(api.GET("/v1/accounts/{account}/entities/{id}/chain", { params: { path: { account, id: a.entity } } })), { enabled: !!a.assignment });
+  const chain = useChain(a.assignment ? a.entity : undefined);
   const budget = chain.data?.items.at(-1)?.budgets.find((b) => b.assignment === a.assignment);
   const same = budget && a.period_start && new Date(budget.period_start).getTime() === new Date(a.period_start).getTime();
   return (
-    <Beside title={<>{a.entity} {says(a, zone)}</>} sub={`${moment(a.at, zone)}, ${fromNow(a.at)}`} close={close}>
+    <Beside title={<><Holder of={a} /> {says(a, zone)}</>} sub={`${moment(a.at, zone)}, ${fromNow(a.at)}`} close={close}>
       {a.assignment && <Failure error={chain.error} />}
-      {a.assignment && chain.isPending && <Waiting rows={6} />}
+      {a.assignment && chain.isLoading && <Waiting rows={6} />}
       {budget && <Curve budget={budget} />}
       {budget && !same && <Text size="sm" c="dimmed">The curve is that of the present period; the alert is of an earlier one.</Text>}
-      {a.assignment && chain.data && !budget && <Text size="sm" c="dimmed">The budget is gone since.</Text>}
-      <Text size="sm"><To page="budgets" q={{ entity: a.entity }}>Open its budgets</To>{a.event.startsWith("request.") && <> · <To page="requests" q={{ request: a.target }}>Open the request</To></>}</Text>
-      {!!a.also?.length && <Text size="sm" c="dimmed">It passed {a.also.join(", ")} % at the same moment: people are told once.</Text>}
+      {a.assignment && chain.data && !budget && !a.subject && <Text size="sm" c="dimmed">The budget has been deleted.</Text>}
+      <Text size="sm"><To page="budgets" q={placeOf(a)}>View budgets</To>{a.event.startsWith("request.") && <> · <To page="requests" q={{ request: a.target }}>View request</To></>}</Text>
+      {!!a.also?.length && <Text size="sm" c="dimmed">It also passed {a.also.join("%, ")}% at that moment. One alert covers them all.</Text>}
     </Beside>
   );
 }

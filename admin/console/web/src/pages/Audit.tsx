@@ -1,24 +1,26 @@
 // Who did what, from → to; the chain of hashes is recomputed by a click.
-import { Alert, Button, Select, Text } from "@mantine/core";
-import { IconShieldCheck } from "@tabler/icons-react";
+import { Alert, Button, Menu, Select, Text } from "@mantine/core";
+import { IconDownload, IconShieldCheck } from "@tabler/icons-react";
 import { useInfiniteQuery } from "@tanstack/react-query";
-import { useAddress } from "../address";
+import { tidy, useAddress } from "../address";
 import { show } from "../api/amount";
-import { api, take, type Problem, type Schemas } from "../api/client";
+import { api, download, take, type Problem, type Schemas } from "../api/client";
 import { useMe } from "../api/me";
+import { useName } from "../api/names";
 import { live, useAccount, useAsk, useChange } from "../api/queries";
 import { moment, periodOf } from "../api/time";
+import { noun } from "../api/words";
 import { Beside } from "../parts/Beside";
-import { noun } from "../parts/BudgetCells";
 import { Head } from "../parts/Card";
 import { Grid, type Column } from "../parts/Grid";
+import { Name } from "../parts/Name";
 import { RangePicker, useSpan } from "../parts/RangePicker";
 import { Failure } from "../parts/Say";
 import { Copyable } from "../parts/Same";
 
 type Entry = Schemas["AuditEntry"];
 
-const actions = { "assignment.": "Budgets", "key.": "Keys", "policy.": "Policies", "entity.": "Entities", "token.": "Tokens", "account.": "The account", "prices.": "Price imports", "price_override.": "Price overrides", "statement.": "Statements", "node.": "Nodes" };
+const actions = { "assignment.": "Budgets", "default.": "Default budgets", "key.": "Keys", "member.": "Members", "policy.": "Policies", "entity.": "Entities", "token.": "Tokens", "account.": "The account", "prices.": "Price imports", "price_override.": "Price overrides", "statement.": "Statements", "node.": "Nodes" };
 
 export function Audit() {
   const { query, set, account } = useAddress();
@@ -32,35 +34,40 @@ export function Audit() {
     select: (d) => d.pages.flatMap((p) => p.items), refetchInterval: live * 3,
   });
   const verify = useChange(() => (query.all === "yes" ? take(api.GET("/v1/audit/verify")) : take(api.GET("/v1/accounts/{account}/audit/verify", { params: { path: { account } } }))));
-  // The trail has only the ids of people. The list of members has their names.
-  const members = useAsk(["members"], (a) => take(api.GET("/v1/accounts/{account}/members", { params: { path: { account: a }, query: { limit: 1000 } } })), { enabled: me.sees("members"), refetchInterval: false });
-  const names = new Map(members.data?.items.flatMap((m) => [m.id, m.person].map((id) => [id, m.email] as const)));
-  const named = (id: string) => names.get(id) || id;
+  const save = useChange((profile: string) => download(`/v1/audit?${new URLSearchParams(tidy(filter))}`, `application/x-ndjson${profile && `; profile=${profile}`}`, `${account}-audit${profile && `-${profile}`}.ndjson`));
   const open = trail.data?.find((e) => String(e.seq) === query.entry);
   return (
     <div className="page fill">
       <Head title="Audit">
         <Select size="xs" w={150} aria-label="Kind of change" placeholder="All changes" clearable value={query.action ?? null} onChange={(v) => set({ action: v ?? undefined })} data={Object.entries(actions).map(([value, label]) => ({ value, label }))} />
-        {me.everywhere && <Select size="xs" w={170} aria-label="Of" value={query.all ?? "no"} allowDeselect={false} onChange={(v) => set({ all: v === "yes" ? "yes" : undefined })} data={[{ value: "no", label: "This account" }, { value: "yes", label: "The whole cluster" }]} />}
+        <ActorFilter seen={trail.data ?? []} />
+        {me.everywhere && <Select size="xs" w={170} aria-label="Scope" value={query.all ?? "no"} allowDeselect={false} onChange={(v) => set({ all: v === "yes" ? "yes" : undefined })} data={[{ value: "no", label: "This account" }, { value: "yes", label: "The whole cluster" }]} />}
         <RangePicker standard="30d" />
         <Button variant="default" leftSection={<IconShieldCheck size={15} />} loading={verify.isPending} onClick={() => verify.mutate(undefined)}>Verify</Button>
+        <Menu position="bottom-end" shadow="md">
+          <Menu.Target><Button variant="default" leftSection={<IconDownload size={15} />} loading={save.isPending}>Export</Button></Menu.Target>
+          <Menu.Dropdown>
+            <Menu.Label>Every entry that matches the filters</Menu.Label>
+            <Menu.Item onClick={() => save.mutate("")}>NDJSON</Menu.Item>
+            <Menu.Item onClick={() => save.mutate("ocsf")}>OCSF events, for a SIEM</Menu.Item>
+          </Menu.Dropdown>
+        </Menu>
       </Head>
-      {query.actor && <div className="chips"><Button size="compact-xs" variant="light" onClick={() => set({ actor: undefined })}>Only by {named(query.actor)} ×</Button></div>}
-      <Failure error={verify.error} />
+      <Failure error={verify.error ?? save.error} />
       {verify.data && (
         <Alert role="status" mb="sm" p="sm" variant="light" color={verify.data.valid ? "teal" : "red"} withCloseButton closeButtonLabel="Close" onClose={() => verify.reset()}>
           {verify.data.valid ? `All ${verify.data.entries.toLocaleString("en")} entries are as they were written, and none is missing: every hash follows from the one before.` : `The chain is broken at entry ${verify.data.broken_at}. Compare this node's disk with another's before you trust it.`}
         </Alert>
       )}
       <div className={open ? "split open" : "split"}>
-        <Grid label="Changes" rows={trail.data} error={trail.error} columns={columnsOf(zone, named)} id={(e) => String(e.seq)} more={() => { if (trail.hasNextPage && !trail.isFetching) void trail.fetchNextPage(); }}
-          selected={(e) => e === open} onSelect={(e) => set({ entry: e ? String(e.seq) : undefined }, { replace: !!query.entry })} empty="Nothing was changed in this time" />
+        <Grid label="Changes" rows={trail.data} error={trail.error} columns={columnsOf(zone)} id={(e) => String(e.seq)} more={() => { if (trail.hasNextPage && !trail.isFetching) void trail.fetchNextPage(); }}
+          selected={(e) => e === open} onSelect={(e) => set({ entry: e ? String(e.seq) : undefined }, { replace: !!query.entry })} empty="No entries match" />
         {open && (
-          <Beside title={open.action} sub={`${moment(open.at, zone)}, by ${open.actor.name || named(open.actor.id)}`} close={() => set({ entry: undefined })}>
+          <Beside title={open.action} sub={moment(open.at, zone)} close={() => set({ entry: undefined })}>
             <dl className="parts">
-              <div><dt>What</dt><dd>{open.target}</dd></div>
-              <div><dt>Who</dt><dd><Button variant="subtle" size="compact-xs" onClick={() => set({ actor: open.actor.id })}>{open.actor.type} {open.actor.name || named(open.actor.id)}</Button></dd></div>
-              {open.ip && <div><dt>From</dt><dd>{open.ip}</dd></div>}
+              <div><dt>Target</dt><dd><Target of={open} /><br /><small>{open.target}</small></dd></div>
+              <div><dt>Actor</dt><dd><Button variant="subtle" size="compact-xs" onClick={() => set({ actor: open.actor.id })}><Actor of={open} /></Button><small>{open.actor.type}</small></dd></div>
+              {open.ip && <div><dt>IP address</dt><dd>{open.ip}</dd></div>}
             </dl>
             <Difference from={open.from} to={open.to} />
             <Text size="xs" c="dimmed">Entry {String(open.seq)} at log index {String(open.index)}. Its hash covers it and the one before:</Text>
@@ -72,19 +79,38 @@ export function Audit() {
   );
 }
 
-const columnsOf = (zone: string, named: (id: string) => string): Column<Entry>[] => [
+const columnsOf = (zone: string): Column<Entry>[] => [
   { name: "Time", width: "8.6rem", cell: (e) => moment(e.at, zone) },
-  { name: "Who", width: "minmax(6rem, 1fr)", mid: true, cell: (e) => <b className="who">{e.actor.name || named(e.actor.id)}</b> },
-  { name: "Did", width: "minmax(5.5rem, 1fr)", cell: (e) => e.action },
-  { name: "To", width: "minmax(5.5rem, 1.4fr)", cell: (e) => named(subject(e)) },
-  { name: "Change", width: "minmax(9rem, 2.6fr)", wide: true, cell: (e) => <span className="dim">{changes(e.from, e.to).slice(0, 3).map(([k, a, b]) => (a === undefined ? `${k} ${b}` : `${k} ${a} → ${b ?? "gone"}`)).join(", ")}</span> },
+  { name: "Actor", width: "minmax(6rem, 1fr)", mid: true, cell: (e) => <b className="who"><Actor of={e} /></b> },
+  { name: "Action", width: "minmax(5.5rem, 1fr)", cell: (e) => e.action },
+  { name: "Target", width: "minmax(5.5rem, 1.4fr)", cell: (e) => <Target of={e} /> },
+  { name: "Change", width: "minmax(9rem, 2.6fr)", wide: true, cell: (e) => <span className="dim">{changes(e.from, e.to).slice(0, 3).map(([k, a, b]) => (a === undefined ? `${k} ${b}` : `${k} ${a} → ${b ?? "removed"}`)).join(", ")}</span> },
 ];
 
+/** The trail has only the ids of people. */
+const Actor = ({ of: e }: { of: Entry }) => <>{e.actor.name || <Name id={e.actor.id} />}</>;
+
 /** What was changed, by the name that people have for it. */
-function subject(e: Entry): string {
+function Target({ of: e }: { of: Entry }) {
   const of = (e.to ?? e.from ?? {}) as { name?: string; entity?: string; capability?: string };
-  if (of.capability && of.entity) return `${of.entity}: ${noun(of.capability)}`;
-  return of.name || e.target;
+  if (of.capability && of.entity) return <><Name id={of.entity} />: {noun(of.capability)}</>;
+  return <>{of.name || <Name id={e.target} />}</>;
+}
+
+/** Members, and whoever else is in the list. Sign-ins are recorded under the person, and all else under the member. */
+function ActorFilter({ seen }: { seen: Entry[] }) {
+  const { query, set } = useAddress();
+  const members = useAsk(["members"], (account) => take(api.GET("/v1/accounts/{account}/members", { params: { path: { account }, query: { limit: 1000 } } })), { enabled: useMe().sees("members"), refetchInterval: false });
+  const chosen = useName(query.actor);
+  const all = new Map([
+    ...(query.actor ? [[query.actor, chosen] as const] : []),
+    ...seen.flatMap((e) => (e.actor.name ? [[e.actor.id, `${e.actor.name} (${e.actor.type})`] as const] : [])),
+    ...members.data?.items.flatMap((m) => (m.person ? [[m.id!, m.name || m.email!] as const, [m.person, `${m.name || m.email} (sign-ins)`] as const] : [])) ?? [],
+  ]);
+  return (
+    <Select size="xs" w={190} aria-label="Actor" placeholder="All actors" clearable searchable limit={50} value={query.actor ?? null} onChange={(v) => set({ actor: v ?? undefined, entry: undefined })}
+      data={[...all].map(([value, label]) => ({ value, label })).sort((a, b) => a.label.localeCompare(b.label))} />
+  );
 }
 
 const flat = (v: unknown): string | undefined => (v === undefined || v === null ? undefined : Array.isArray(v) && v.every((x) => typeof x !== "object") ? v.join(", ") || "none" : typeof v === "object" ? JSON.stringify(v, (_, x) => (typeof x === "bigint" ? x.toString() : x)) : String(v));

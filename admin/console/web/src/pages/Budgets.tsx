@@ -2,30 +2,32 @@
 import { Button, SegmentedControl, Select, TextInput } from "@mantine/core";
 import { useDebouncedCallback } from "@mantine/hooks";
 import { IconPlus, IconSearch } from "@tabler/icons-react";
-import { useEffect, useMemo } from "react";
-import { useAddress } from "../address";
+import { useEffect, useMemo, useState } from "react";
+import { To, useAddress } from "../address";
 import { nameOf } from "../api/amount";
 import { api, take, type Schemas } from "../api/client";
-import { useMe } from "../api/me";
+import { useChain, useMayBelow, useMe } from "../api/me";
 import { useAccount, useAsk, useCapabilities } from "../api/queries";
-import { BudgetCells } from "../parts/BudgetCells";
+import { BudgetCells, Holder, placeOf } from "../parts/BudgetCells";
 import { BudgetTree } from "../parts/BudgetTree";
 import { Head } from "../parts/Card";
+import { NewEntity, useChildTypes } from "../parts/EntityMenu";
 import { EntityPanel } from "../parts/EntityPanel";
 import { FirstStep } from "../parts/FirstStep";
 import { Grid, type Column } from "../parts/Grid";
 import { NewBudget } from "../parts/NewBudget";
 import { place } from "../place";
+import { Defaults } from "./budgets/Defaults";
 
 export function Budgets() {
-  const { query, set } = useAddress();
+  const { query, set, go } = useAddress();
   const { id: account } = useAccount();
   const me = useMe();
   const capabilities = useCapabilities();
-  const held = Object.keys(me.permissions).filter((at) => me.permissions[at]!.includes("entity:read"));
-  const places = place.root || (me.everywhere || held.includes(account) ? account : held.join(","));
+  const places = place.root || (me.holds("entity:read") ? account : me.places("entity:read").join(","));
   const roots = useMemo(() => places.split(",").filter(Boolean), [places]); // what one may see begins there
-  const flat = query.view === "fullest" || !!query.search;
+  const defaults = query.view === "defaults" && !place.root;
+  const flat = query.view === "fullest" || !!query.search || !roots.length;
   const open = useMemo(() => query.open?.split(",").filter(Boolean) ?? [], [query.open]);
   useReveal(query.entity, roots, open, flat);
   const search = useDebouncedCallback((text: string) => set({ search: text }, { replace: true }), 200);
@@ -33,27 +35,38 @@ export function Budgets() {
   return (
     <div className="page fill">
       <Head title="Budgets">
-        <TextInput size="xs" type="search" aria-label="Find an entity" placeholder="Find an entity" leftSection={<IconSearch size={14} />} defaultValue={query.search} onChange={(e) => search(e.currentTarget.value)} w={170} />
-        <Select size="xs" aria-label="Capability" w={140} clearable placeholder="All kinds" value={query.capability ?? null} onChange={(v) => set({ capability: v ?? undefined })}
-          data={capabilities.map((c) => ({ value: c.id, label: nameOf(c.id) }))} comboboxProps={{ withinPortal: true }} />
-        <SegmentedControl size="xs" aria-label="View" value={query.view ?? "tree"} onChange={(v) => set({ view: v === "tree" ? undefined : v })} data={[{ value: "tree", label: "Tree" }, { value: "fullest", label: "Fullest first" }]} />
-        {me.can("assignment:write") && <Button leftSection={<IconPlus size={15} />} onClick={() => set({ new: "budget" })}>New budget</Button>}
+        {!defaults && <TextInput size="xs" type="search" aria-label="Find an entity" placeholder="Find an entity" leftSection={<IconSearch size={14} />} defaultValue={query.search} onChange={(e) => search(e.currentTarget.value)} w={170} />}
+        {!defaults && <Select size="xs" aria-label="Metric" w={140} clearable placeholder="All metrics" value={query.capability ?? null} onChange={(v) => set({ capability: v ?? undefined })}
+          data={capabilities.map((c) => ({ value: c.id, label: nameOf(c.id) }))} comboboxProps={{ withinPortal: true }} />}
+        <SegmentedControl size="xs" aria-label="View" value={query.view ?? "tree"} onChange={(v) => go("budgets", v === "defaults" ? { view: v } : { ...(!defaults && query), view: v === "tree" ? undefined : v })}
+          data={[{ value: "tree", label: "Tree" }, { value: "fullest", label: "Highest utilization" }, ...(place.root ? [] : [{ value: "defaults", label: "Defaults" }])]} />
+        {!defaults && roots.length === 1 && <AddBelow id={roots[0]!} />}
+        {me.can("assignment:write") && <Button leftSection={<IconPlus size={15} />} onClick={() => set({ new: defaults ? "default" : "budget" })}>{defaults ? "New default" : "New budget"}</Button>}
       </Head>
-      <div className={query.entity ? "split open" : "split"}>
+      {defaults ? <Defaults /> : <div className={query.entity ? "split open" : "split"}>
         {flat ? <Flat select={select} />
           : <BudgetTree account={account} roots={roots} capability={query.capability} open={open} selected={query.entity} onOpen={(o) => set({ open: o.join(",") }, { replace: true })} onSelect={select}
-            empty={!place.root && me.holds("assignment:write") && <div className="empty"><b>No budgets yet</b><span>Begin with one for the whole account. Open its row to add projects, teams and people below it.</span><FirstStep to="budget" /></div>} />}
+            empty={!place.root && me.holds("assignment:write") && <div className="empty"><b>No budgets yet</b><span>Start with one for the whole account, or give everybody their own with a <To page="budgets" q={{ view: "defaults" }} underline="always">default budget</To>.</span><FirstStep to="budget" /></div>} />}
         {query.entity && <EntityPanel key={query.entity} id={query.entity} close={() => select(undefined)} />}
-      </div>
-      {query.new === "budget" && <NewBudget entity={query.entity} close={() => set({ new: undefined }, { replace: true })} />}
+      </div>}
+      {query.new === "budget" && me.can("assignment:write") && <NewBudget entity={query.entity} close={() => set({ new: undefined }, { replace: true })} />}
     </div>
   );
+}
+
+/** Adds an entity at the top of the tree. The panel of every other entity has the same. */
+function AddBelow({ id }: { id: string }) {
+  const [adding, setAdding] = useState(false);
+  const parent = useChain(id).data?.items.at(-1);
+  const { usual } = useChildTypes(parent);
+  if (!useMayBelow("entity:write", id) || !parent || !usual) return null;
+  return <><Button variant="default" onClick={() => setAdding(true)}>New {(usual.name || usual.id).toLowerCase()}</Button>{adding && <NewEntity parent={parent} close={() => setAdding(false)} />}</>;
 }
 
 /** Opens the tree down to an entity that the address names without saying where it hangs. */
 function useReveal(entity: string | undefined, roots: string[], open: string[], flat: boolean) {
   const { set } = useAddress();
-  const { data } = useAsk(["family", "chain", entity], (account) => take(api.GET("/v1/accounts/{account}/entities/{id}/chain", { params: { path: { account, id: entity! } } })), { enabled: !!entity && !flat, placeholderData: undefined });
+  const { data } = useChain(flat ? undefined : entity);
   useEffect(() => {
     const path = data?.items.map((k) => k.id) ?? [];
     const above = path.slice(path.findIndex((id) => roots.includes(id)) + 1, -1);
@@ -66,16 +79,22 @@ function useReveal(entity: string | undefined, roots: string[], open: string[], 
 type Row = Schemas["TreeRow"];
 
 const columns: Column<Row>[] = [
-  { name: "Entity", width: "minmax(8rem, 2.2fr)", cell: (r) => <span className="tree-name"><b>{r.name || r.id}</b><small>{r.name && r.name.toLowerCase() !== r.id ? `${r.id} · ` : ""}{r.type}</small></span> },
-  { name: "Budget", width: "minmax(3rem, 2fr)", cells: (r) => <BudgetCells budget={r} /> },
-  { name: "Used", width: "7.5rem", right: true }, { name: "Limit", width: "7.5rem", right: true, mid: true }, { name: "Period", width: "9rem", wide: true },
+  { name: "Entity", width: "minmax(8rem, 2.2fr)", cell: (r) => <span className="tree-name"><b><Holder of={r} /></b><small>{r.subject ? `${r.subject.split(":")[0]} in ${r.name || r.id}` : r.type}</small></span> },
+  { name: "Utilization", width: "minmax(3rem, 2fr)", cells: (r) => <BudgetCells budget={r} /> },
+  { name: "Used", width: "7.5rem", right: true }, { name: "Limit", width: "7.5rem", right: true, mid: true }, { name: "Budget", width: "12rem", wide: true },
 ];
 
 /** Budgets by how full they are, without the tree. */
 function Flat({ select }: { select: (entity?: string) => void }) {
-  const { query } = useAddress();
-  const { data, error } = useAsk(["tree", query.search, query.capability], (account) =>
-    take(api.GET("/v1/accounts/{account}/tree", { params: { path: { account }, query: { search: query.search, capabilities: query.capability ? [query.capability] : undefined, sort_by: "utilization", order: "desc", limit: 200 } } })));
-  return <Grid label="Budgets" rows={data?.items} error={error} columns={columns} id={(r) => r.assignment} selected={(r) => r.id === query.entity} onSelect={(r) => select(r?.id)}
-    empty={query.search ? `No budget of an entity with “${query.search}” in its id or name` : "No budget yet"} />;
+  const { query, go } = useAddress();
+  const me = useMe();
+  const places = me.holds("assignment:read") ? [undefined] : me.places("assignment:read");
+  const { data, error } = useAsk(["tree", query.search, query.capability, places], async (account) => {
+    const pages = await Promise.all(places.map((subtree) => take(api.GET("/v1/accounts/{account}/tree", {
+      params: { path: { account }, query: { subtree, search: query.search, capabilities: query.capability ? [query.capability] : undefined, sort_by: "utilization", order: "desc", limit: 200 } },
+    }))));
+    return { items: [...new Map(pages.flatMap((p) => p.items).map((r) => [r.assignment, r])).values()].sort((a, b) => (b.utilization ?? -1) - (a.utilization ?? -1)) };
+  });
+  return <Grid label="Budgets" rows={data?.items} error={error} columns={columns} id={(r) => r.assignment} selected={(r) => r.id === query.entity && !r.subject} onSelect={(r) => (r?.subject ? go("budgets", placeOf(r)) : select(r?.id))}
+    empty={query.search ? `No budget matches “${query.search}”` : "No budgets yet"} />;
 }

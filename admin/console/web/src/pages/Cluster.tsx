@@ -5,10 +5,12 @@ import { useState } from "react";
 import { To } from "../address";
 import { api, take, type Schemas } from "../api/client";
 import { useMe } from "../api/me";
-import { useAsk, useChange } from "../api/queries";
-import { every, fromNow } from "../api/time";
+import { useAccount, useAsk, useChange } from "../api/queries";
+import { fromNow } from "../api/time";
+import { budgetName, count as counted, noun } from "../api/words";
 import { Amount } from "../parts/Amount";
-import { noun } from "../parts/BudgetCells";
+import { redundancy, useHealth } from "../parts/Banner";
+import { Holder, placeOf } from "../parts/BudgetCells";
 import { Card, Head } from "../parts/Card";
 import { Failure, Waiting } from "../parts/Say";
 import { Same } from "../parts/Same";
@@ -16,40 +18,43 @@ import { Same } from "../parts/Same";
 type Member = Schemas["ClusterNode"];
 const colours: Record<string, string> = { live: "teal", dead: "red", drained: "orange", removed: "gray" };
 const why: Record<string, string> = {
-  live: "", dead: "has not been heard of. Start it again: it brings back what it held. If its disk is gone, remove it and then forfeit what it held.",
-  drained: "was stopped properly. Start it again when you like.", removed: "is no member any more.",
+  live: "", dead: "is not responding. Restart it to recover what it had leased. If its disk is lost, remove it and then forfeit its leases.",
+  drained: "was shut down cleanly. You can restart it at any time.", removed: "has been removed from the cluster.",
 };
+
+const statuses = { ok: "Healthy", degraded: "Degraded", unavailable: "Unavailable" };
+const tones = { ok: undefined, degraded: "warm", unavailable: "full" };
 
 export function Cluster() {
   const { data, error } = useAsk(["cluster"], () => take(api.GET("/v1/cluster")));
   const members = data?.members.filter((m) => m.status !== "removed" || Object.keys(m.in_doubt).length) ?? [];
   const count = (s: string) => members.filter((m) => m.status === s).length;
   const doubtful = members.filter((m) => Object.values(m.in_doubt).some((n) => Number(n) > 0));
-  const away = members.filter((m) => m.voter && m.status !== "live").length, voters = members.filter((m) => m.voter).length;
-  const spare = Math.floor((voters - 1) / 2) - away;
+  const health = useHealth().data;
+  const { missing } = useAccount();
   return (
     <div className="page">
-      <Head title="Cluster" note={data && <>{count("live")} of {members.length} nodes live · cluster version {data.cluster_version}</>} />
+      <Head title="Cluster" note={data && <>{count("live")} of {counted(members.length, "node")} live, as {data.node} sees it · cluster version {data.cluster_version}</>} />
       <Failure error={error} />
       {!data && !error && <section className="card"><Waiting /></section>}
       {data && (
         <>
           <div className="tiles">
-            <section className="tile" aria-label="Health"><h2>Health</h2><strong>{data.leader ? (count("dead") > 1 ? `${count("dead")} are missing` : count("dead") ? "One is missing" : "All well") : "No leader"}</strong><span className="note">{spare > 0 ? `${spare} more may fail` : spare === 0 ? "None may fail now" : "It decides nothing new"}</span></section>
-            <section className="tile" aria-label="Leader"><h2>Leader</h2><strong>{data.leader ?? "none"}</strong><span className="note">term {String(data.term)}</span></section>
+            <section className="tile" aria-label="Health"><h2>Health</h2><strong className={health && tones[health.status]}>{health ? statuses[health.status] : "–"}</strong><span className="note">{health && (health.status === "unavailable" ? "Calls fail" : redundancy(health))}</span></section>
+            <section className="tile" aria-label="Leader"><h2>Leader</h2><strong>{data.leader ?? "None"}</strong><span className="note">term {String(data.term)}</span></section>
             <section className="tile" aria-label="Log"><h2>Log</h2><strong>{Number(data.commit).toLocaleString("en")}</strong><span className="note">entries committed</span></section>
-            <section className="tile" aria-label="In doubt"><h2>In doubt</h2><strong>{doubtful.length ? `${doubtful.length} ${doubtful.length === 1 ? "node" : "nodes"}` : "Nothing"}</strong><span className="note">{doubtful.length ? "holds amounts that nobody else may spend" : "Every amount is accounted for"}</span></section>
+            <section className="tile" aria-label="In doubt"><h2>In doubt</h2><strong>{doubtful.length ? `${doubtful.length} ${doubtful.length === 1 ? "node" : "nodes"}` : "Nothing"}</strong><span className="note">{doubtful.length ? "Leased amounts that cannot be spent" : "Every amount is accounted for"}</span></section>
           </div>
           <section className="card" aria-label="Nodes">
             <div className="table-scroll">
               <table>
                 <thead><tr><th scope="col">Node</th><th scope="col" className="text">Status</th><th scope="col" className="text">Address</th><th scope="col">Supports version</th><th scope="col">Applied</th><th scope="col">Last heard</th><th scope="col">In doubt</th><th scope="col"><span className="unseen">Actions</span></th></tr></thead>
-                <tbody>{members.map((m) => <Row key={m.id} of={m} commit={Number(data.commit)} />)}</tbody>
+                <tbody>{members.map((m) => <Row key={m.id} of={m} commit={Number(data.commit)} led={!!data.leader} />)}</tbody>
               </table>
             </div>
             {members.filter((m) => why[m.status]).map((m) => <Text key={m.id} size="sm" mt="sm"><b>{m.id}</b> {why[m.status]}</Text>)}
           </section>
-          <Leases nodes={members.map((m) => m.id)} />
+          {data.leader && !missing && <Leases nodes={members.map((m) => m.id)} />}
         </>
       )}
     </div>
@@ -71,7 +76,7 @@ function Leases({ nodes }: { nodes: string[] }) {
           <thead><tr><th scope="col">Budget</th>{nodes.map((n) => <th key={n} scope="col">{n}</th>)}</tr></thead>
           <tbody>{rows.map((b) => (
             <tr key={b.assignment}>
-              <th scope="row"><To plain page="budgets" q={{ entity: b.id }}>{b.name || b.id}</To> <small>{noun(b.capability)} {every(b.cadence)}</small></th>
+              <th scope="row"><To plain page="budgets" q={placeOf(b)}><Holder of={b} /></To> <small>{budgetName(b)}</small></th>
               {nodes.map((n) => <td key={n}><Amount capability={b.capability} value={b.leased[n]} /></td>)}
             </tr>
           ))}</tbody>
@@ -83,7 +88,7 @@ function Leases({ nodes }: { nodes: string[] }) {
 
 type Doing = "remove" | "forfeit" | "lead";
 
-function Row({ of: m, commit }: { of: Member; commit: number }) {
+function Row({ of: m, commit, led }: { of: Member; commit: number; led: boolean }) {
   const me = useMe();
   const [doing, setDoing] = useState<Doing>();
   const behind = Math.max(0, commit - Number(m.applied));
@@ -98,7 +103,7 @@ function Row({ of: m, commit }: { of: Member; commit: number }) {
       <td>{m.last_heard ? (Date.now() - new Date(m.last_heard).getTime() < 5_000 ? "now" : fromNow(m.last_heard)) : "never"}</td>
       <td>{doubt.length ? doubt.map(([c, n]) => <div key={c}><Amount capability={c} value={n} /> <small>{noun(c)}</small></div>) : <span className="dim">nothing</span>}</td>
       <td>
-        {me.operates && (
+        {me.operates && led && (
           <Menu position="bottom-end" shadow="md">
             <Menu.Target><Button variant="subtle" color="gray" size="compact-xs" aria-label={`Actions for ${m.id}`}><IconDots size={16} /></Button></Menu.Target>
             <Menu.Dropdown>

@@ -3,7 +3,9 @@ import { Button, Select } from "@mantine/core";
 import { IconDownload } from "@tabler/icons-react";
 import { Fragment, useMemo, type ReactNode } from "react";
 import { tidy, To, useAddress, type Query } from "../address";
-import { brief, decimalsOf, dollars, nameOf, typed } from "../api/amount";
+import { brief, decimalsOf, dollars, nameOf, show, typed } from "../api/amount";
+import { changeText, useComparison, usedBefore } from "../api/compare";
+import { useMe, useScope } from "../api/me";
 import { useAccount, useAsk, useCapabilities } from "../api/queries";
 import { bucketsFor } from "../api/time";
 import { nameOfItem, toChart, top, topQuery, type Top, type TopItem, type TopQuery } from "../api/top";
@@ -11,19 +13,26 @@ import { Chart } from "../charts";
 import { Amount } from "../parts/Amount";
 import { Head } from "../parts/Card";
 import { EntityFilter } from "../parts/EntityFilter";
+import { ForecastTile } from "../parts/ForecastTile";
+import { Movers } from "../parts/Movers";
+import { Name } from "../parts/Name";
+import { PlacePicker } from "../parts/PlacePicker";
 import { RangePicker, useSpan, useZoom } from "../parts/RangePicker";
 import { Failure, Waiting } from "../parts/Say";
 import { flags, quote, Same } from "../parts/Same";
 import { useTypes } from "../parts/useTypes";
+import { subjectName, useDefaults } from "./budgets/defaults";
 
 const steps = { minute: "Minutes", hour: "Hours", day: "Days", month: "Months" };
-const none = "none named";
+const none = "None";
+
+const ofSubject = (by: string) => by.startsWith("subject:");
 
 /** A group is one of the API's own, or a type of entity. */
-const grouping = (by: string): TopQuery => (by === "model" || by === "member" || by === "key" || by === "entity_type" ? { by } : { by: "entity", type: by });
+const grouping = (by: string): TopQuery => (by === "model" || by === "member" || by === "key" || by === "entity_type" || ofSubject(by) ? { by } as TopQuery : { by: "entity", type: by });
 
 /** The filter that selects one item of a group. */
-const only = (by: string, id?: string | null): Query => (id ? { [by === "model" || by === "member" ? by : by === "entity_type" ? "type" : "entity"]: id } : {});
+const only = (by: string, id?: string | null): Query => (id && ofSubject(by) ? { subject: `${by.slice("subject:".length)}:${id}` } : id ? { [by === "model" || by === "member" ? by : by === "entity_type" ? "type" : "entity"]: id } : {});
 
 export function Explore() {
   const { query, set } = useAddress();
@@ -31,8 +40,12 @@ export function Explore() {
   const capabilities = useCapabilities();
   const span = useSpan("30d", "minute");
   const levels = [...useTypes().map((t) => ({ value: t.id, label: t.name || t.id })), { value: "key", label: "Key" }];
-  const groups = [{ value: "model", label: "Model" }, ...levels, { value: "member", label: "Member" }, { value: "entity_type", label: "Level" }];
-  const by = query.by ?? "model";
+  const entity = useScope("ledger:read");
+  const named = useDefaults(useMe().holds("assignment:read")).data?.items.flatMap((d) => (d.subject && d.subject !== "member" ? d.subject : [])) ?? [];
+  const subjects = [...new Set(["end_user", "session", ...named])].map((s) => ({ value: `subject:${s}`, label: subjectName(s) }));
+  // Subjects and levels have sums for the whole account only.
+  const groups = [{ value: "model", label: "Model" }, ...levels, { value: "member", label: "Member" }, ...(entity ? [] : [...subjects, { value: "entity_type", label: "Level" }])];
+  const by = !query.by || (entity && (query.by === "entity_type" || ofSubject(query.by))) ? "model" : query.by;
   // The node has sums of each group by model, and of an entity by what hangs below it.
   const level = levels.findIndex((l) => l.value === by);
   const seconds = by === "model" ? groups.slice(1) : [groups[0]!, ...(level < 0 ? [] : levels.slice(level + 1))];
@@ -40,13 +53,16 @@ export function Explore() {
   const capability = query.metric ?? "usd";
   const bucket = bucketsFor(span).find((b) => b === query.bucket) ?? span.bucket;
   const limit = Number(query.top) || 8;
-  const filter = { entity: query.entity, model: query.model };
+  const filter = { entity, model: query.model };
   const ask: TopQuery = { ...grouping(by), ...filter, capability, limit, series: true, bucket };
   const { data, error } = useAsk(["explore", ask, then, span.name, span.from], async (a) => {
     const first = await top(a, span, ask);
     const parts = await Promise.all(first.items.map((i) => (then && i.id ? top(a, span, { ...grouping(then), ...filter, ...only(by, i.id), capability, limit }) : undefined)));
-    return { ...first, parts };
-  });
+    return { ...first, parts, by };
+  }, entity && (by === "member" || then === "member") ? { refetchInterval: 30_000 } : {}); // these are added up from lines
+  const compared = useComparison(span, ask);
+  const before = compared.data;
+  const label = (i: { id?: string | null; name: string }, group = data?.by) => (group === "member" && i.id ? <Name id={i.id} /> : i.name || i.id || none);
   const chart = useMemo(() => data && toChart(data, span, zone, capability, none, bucket), [data, span, zone, capability, bucket]);
   const zoom = useZoom(chart?.buckets, bucket);
   const format = useMemo(() => (capability === "usd" ? dollars : (v: number) => brief(capability, BigInt(Math.round(v * 10 ** decimalsOf(capability))))), [capability]);
@@ -56,6 +72,7 @@ export function Explore() {
   return (
     <div className="page">
       <Head title="Explore">
+        <PlacePicker permission="ledger:read" />
         <EntityFilter />
         <Select size="xs" w={130} aria-label="Metric" value={capability} allowDeselect={false} onChange={(v) => set({ metric: v === "usd" ? undefined : v! })} data={capabilities.map((c) => ({ value: c.id, label: nameOf(c.id) }))} />
         <Select size="xs" w={140} aria-label="Group" value={by} allowDeselect={false} onChange={(v) => set({ by: v === "model" ? undefined : v! })} data={groups.map((g) => ({ ...g, label: `By ${g.label.toLowerCase()}` }))} />
@@ -69,18 +86,24 @@ export function Explore() {
       {!data && !error && <section className="card"><Waiting rows={12} /></section>}
       {data && chart && (
         <>
-          <section className="card" aria-label="Chart">
-            {data.groups ? <Chart label={`${nameOf(capability)} by ${by}, ${span.label}`} height={300} times={chart.times} series={chart.series} format={format} onPick={zoom} />
-              : <div className="nothing">No call of this time fits. Choose a longer time or another group.</div>}
-          </section>
+          <div className="explore">
+            <section className="card" aria-label="Chart">
+              {data.groups ? <Chart label={`${nameOf(capability)} by ${by}, ${span.label}`} height={300} times={chart.times} series={chart.series} format={format} onPick={zoom} />
+                : <div className="nothing">No calls match. Choose a longer range or another group.</div>}
+            </section>
+            <div className="stack">
+              {!compared.error && <Movers of={before} capability={capability} label={(m) => label(m, by)} />}
+              <ForecastTile {...filter} capability={capability} />
+            </div>
+          </div>
           <section className="card explore-table" aria-label="Table">
             <table>
-              <thead><tr><th scope="col">{groups.find((g) => g.value === by)?.label}</th><th scope="col">{nameOf(capability)}</th><th scope="col">Share</th><th scope="col">Calls</th><th scope="col">Tokens</th></tr></thead>
+              <thead><tr><th scope="col">{groups.find((g) => g.value === by)?.label}</th><th scope="col">{nameOf(capability)}</th><th scope="col" title={before && `vs. ${before.label}`}>Change</th><th scope="col" className="roomy">Share</th><th scope="col" className="roomy">Calls</th><th scope="col" className="roomy">Tokens</th></tr></thead>
               <tbody>
                 {data.items.map((i, n) => (
                   <Fragment key={i.id}>
-                    <Row item={i} colour={chart.series[n]?.colour} total={data.total} capability={capability} lines={i.id ? lines(only(by, i.id)) : undefined} />
-                    {then && withRest(data.parts[n]).map((p, at) => <Row key={at} part item={p} total={data.total} capability={capability} lines={p.id ? lines({ ...only(by, i.id), ...only(then, p.id) }) : undefined} />)}
+                    <Row item={i} name={label(i)} before={usedBefore(before?.before, i.id, capability)} colour={chart.series[n]?.colour} total={data.total} capability={capability} lines={i.id ? lines(only(by, i.id)) : undefined} />
+                    {then && withRest(data.parts[n]).map((p, at) => <Row key={at} part item={p} name={label(p, then)} total={data.total} capability={capability} lines={p.id ? lines({ ...only(by, i.id), ...only(then, p.id) }) : undefined} />)}
                   </Fragment>
                 ))}
                 {withRest(data).slice(data.items.length).map((rest) => (
@@ -89,10 +112,10 @@ export function Explore() {
                   </Row>
                 ))}
               </tbody>
-              <tfoot><Row item={{ ...data.total, name: "Everything" }} total={data.total} capability={capability} lines={lines({})} /></tfoot>
+              <tfoot><Row item={data.total} name="Total" before={before?.total} total={data.total} capability={capability} lines={lines({})} /></tfoot>
             </table>
             {(by === "model" || then === "model" || query.model) && <p className="note">A call that used several models counts once, under its main model. Each model has its own share of the cost and tokens.</p>}
-            <Button mt="sm" variant="default" leftSection={<IconDownload size={15} />} onClick={() => saveTable(data, by, then, capability, account)}>Save as CSV</Button>
+            <Button mt="sm" variant="default" leftSection={<IconDownload size={15} />} onClick={() => saveTable(data, by, then, capability, account)}>Export CSV</Button>
             <Same cli={`usage ${quote(account)}${flags({ by: call.group_by, "entity-type": call.entity_type, ...filter, every: bucket, from: call.from, to: call.to })}`}
               call={{ method: "GET", path: `/v1/accounts/${account}/usage/top?${new URLSearchParams(tidy({ ...call, limit: String(limit) }))}` }} />
           </section>
@@ -109,18 +132,19 @@ function withRest(t?: Top): TopItem[] {
   return left || t.rest.events ? [...t.items, { ...t.rest, name: left ? `${left} others` : "Others" }] : t.items;
 }
 
-type RowProps = { item: TopItem; total: TopItem; capability: string; colour?: string; part?: boolean; lines?: Query; children?: ReactNode };
+type RowProps = { item: TopItem; name?: ReactNode; before?: bigint; total: TopItem; capability: string; colour?: string; part?: boolean; lines?: Query; children?: ReactNode };
 
-function Row({ item, total, capability, colour, part, lines, children }: RowProps) {
+function Row({ item, name, before, total, capability, colour, part, lines, children }: RowProps) {
   const value = item.usage[capability] ?? 0, whole = Number(total.usage[capability] ?? 0);
   const opens = (what: ReactNode, tabIndex?: number) => (lines ? <To plain page="ledger" q={lines} tabIndex={tabIndex}>{what}</To> : what);
   return (
     <tr className={part ? "part" : undefined}>
-      <th scope="row">{colour && <i style={{ background: colour }} />}{opens(nameOfItem(item, none))}{children}</th>
+      <th scope="row">{colour && <i style={{ background: colour }} />}{opens(name ?? nameOfItem(item, none))}{children}</th>
       <td>{opens(<Amount capability={capability} value={value} />, -1)}</td>
-      <td>{whole ? `${((Number(value) / whole) * 100).toFixed(1)} %` : "–"}</td>
-      <td>{opens(<Amount capability="requests" value={item.events} />, -1)}</td>
-      <td>{opens(<Amount short capability="tokens" value={item.usage.tokens ?? 0} />, -1)}</td>
+      <td className="dim" title={before === undefined ? undefined : `Before: ${show(capability, before)}`}>{before === undefined ? "–" : changeText(value, before)}</td>
+      <td className="roomy">{whole ? `${((Number(value) / whole) * 100).toFixed(1)}%` : "–"}</td>
+      <td className="roomy">{opens(<Amount capability="requests" value={item.events} />, -1)}</td>
+      <td className="roomy">{opens(<Amount short capability="tokens" value={item.usage.tokens ?? 0} />, -1)}</td>
     </tr>
   );
 }

@@ -5,36 +5,41 @@ import { useMemo, useState } from "react";
 import { To, useAddress } from "../address";
 import { download, type Problem } from "../api/client";
 import { useLines, type LineFilter } from "../api/lines";
+import { useMe, useScope } from "../api/me";
 import { ledger, useAccount, useAsk, whoOf, type Line } from "../api/queries";
 import { moment } from "../api/time";
 import { top } from "../api/top";
+import { noun } from "../api/words";
 import { Amount } from "../parts/Amount";
 import { Head } from "../parts/Card";
 import { EntityFilter } from "../parts/EntityFilter";
 import { FirstStep } from "../parts/FirstStep";
 import { Grid, type Column } from "../parts/Grid";
 import { LinePanel } from "../parts/LinePanel";
+import { Name } from "../parts/Name";
+import { PlacePicker } from "../parts/PlacePicker";
 import { RangePicker, useSpan } from "../parts/RangePicker";
 import { Failure } from "../parts/Say";
 import { SubjectFilter } from "../parts/SubjectFilter";
 
-const kinds: Record<string, string> = { uncertain: "Uncertain cost", unpriced: "Without a price", unattributed: "Of nobody known" };
+const kinds: Record<string, string> = { uncertain: "Uncertain cost", unpriced: "Without a price", unattributed: "Unattributed" };
 
 export function Ledger() {
   const { query, set } = useAddress();
   const { id: account, zone } = useAccount();
   const span = useSpan("30d");
-  const filter = useMemo((): LineFilter => (query.event ? { event_id: query.event } : {
-    entity: query.entity, key: query.key, model: query.model, member: query.member, subject: query.subject, capability: query.capability,
+  const entity = useScope("ledger:read");
+  const filter = useMemo((): LineFilter => (query.event ? { event_id: query.event, entity } : {
+    entity, key: query.key, model: query.model, member: query.member, subject: query.subject, capability: query.capability,
     uncertain: query.flag === "uncertain" || undefined, unpriced: query.flag === "unpriced" || undefined, unattributed: query.flag === "unattributed" || undefined,
     from: span.from.toISOString(), to: span.to?.toISOString(),
-  }), [query.event, query.entity, query.key, query.model, query.member, query.subject, query.capability, query.flag, span]);
+  }), [query.event, entity, query.key, query.model, query.member, query.subject, query.capability, query.flag, span]);
   const { lines, error, more, looking } = useLines(filter, !span.to && !query.event);
-  const models = useAsk(["models", span.name, span.from], (a) => top(a, span, { by: "model", limit: 50 }), { refetchInterval: false });
+  const models = useAsk(["models", entity, span.name, span.from], (a) => top(a, span, { by: "model", entity, limit: 50 }), { refetchInterval: false });
   // A colleague's link may name a line that is far down the list by now.
   const named = (l: Line) => String(l.seq) === query.line;
   const listed = lines?.find(named);
-  const far = useAsk(["line", query.line], (a) => ledger(a, { entity: query.entity, after: String(Number(query.line) + 1), limit: 1 }), { enabled: Number(query.line) > 0 && !!lines && !listed, refetchInterval: false });
+  const far = useAsk(["line", query.line], (a) => ledger(a, { entity, after: String(Number(query.line) + 1), limit: 1 }), { enabled: Number(query.line) > 0 && !!lines && !listed, refetchInterval: false });
   const open = query.line ? listed ?? far.data?.items.find(named) : query.event ? lines?.at(-1) : undefined;
   const shared = lines?.some((l) => l.parts) ? filter.model : undefined;
   const columns = useMemo(() => columnsOf(zone, shared), [zone, shared]);
@@ -43,6 +48,7 @@ export function Ledger() {
       <Head title="Ledger">
         {query.event ? <Button variant="default" onClick={() => set({ event: undefined, line: undefined })}>Event {query.event.slice(0, 30)} · show all</Button> : (
           <>
+            <PlacePicker permission="ledger:read" />
             <EntityFilter />
             <Select size="xs" aria-label="Model" placeholder="All models" clearable searchable w={165} value={query.model ?? null} onChange={(v) => set({ model: v ?? undefined, line: undefined })}
               data={[...new Set([query.model, ...(models.data?.items.map((i) => i.id) ?? [])].filter((m): m is string => !!m))]} />
@@ -54,7 +60,7 @@ export function Ledger() {
         )}
         <Export account={account} filter={filter} />
       </Head>
-      {(["key", "member", "subject", "capability"] as const).map((name) => query[name] && <div key={name} className="chips"><Button size="compact-xs" variant="light" onClick={() => set({ [name]: undefined })}>Only {name} {query[name]} ×</Button></div>)}
+      {(["key", "member", "subject", "capability"] as const).map((name) => query[name] && <div key={name} className="chips"><Button size="compact-xs" variant="light" onClick={() => set({ [name]: undefined })}><span>Only {name} <Name id={query[name]} /> ×</span></Button></div>)}
       <div className={open ? "split open" : "split"}>
         <Grid label="Calls" rows={lines} error={error} columns={columns} id={(l) => String(l.seq)} more={more}
           selected={(l) => l.seq === open?.seq} onSelect={(l) => set({ line: l ? String(l.seq) : undefined }, { replace: !!query.line })}
@@ -80,31 +86,36 @@ function Models({ line: l }: { line: Line }) {
 
 function Cost({ line: l, model }: { line: Line; model?: string }) {
   const usd = amountOf(l, "usd", model);
-  if (usd === undefined) return <span className="dim">–</span>;
+  if (usd === undefined) {
+    // A line without dollars shows what it does count, unless other columns have that.
+    const other = Object.keys(l.usage).sort((a, b) => Number(a === "requests") - Number(b === "requests")).find((c) => !("input_tokens" in l.usage || "output_tokens" in l.usage) || !/tokens$|^requests$/.test(c));
+    return other ? <><Amount short capability={other} value={l.usage[other]} /> <small>{noun(other)}</small></> : <span className="dim">–</span>;
+  }
   return <><Amount capability="usd" value={usd} />{BigInt(usd) !== BigInt(l.usage.usd!) && <small> of <Amount capability="usd" value={l.usage.usd} /></small>}</>;
 }
 
 /** With a model, calls of several parts show that model's share, so that the rows add up to the sum that led here. */
 const columnsOf = (zone: string, model?: string): Column<Line>[] => [
   { name: "Time", width: "8.6rem", cell: (l) => <time dateTime={l.at}>{moment(l.at, zone)}</time> },
-  { name: "Who", width: "minmax(5rem, 1.5fr)", cell: (l) => <><b className="who">{whoOf(l).join(", ") || "nobody"}</b><Flags line={l} /></> },
+  { name: "Who", width: "minmax(5rem, 1.5fr)", cell: (l) => <><b className="who">{l.member ? <Name id={l.member} /> : whoOf(l).length ? <Name id={whoOf(l)} /> : "Unattributed"}</b>{l.member && <small> <Name id={whoOf(l)} /></small>}<Flags line={l} /></> },
   { name: "Model", width: "minmax(7rem, 1.3fr)", mid: true, cell: (l) => <Models line={l} /> },
   { name: "Input", width: "5.5rem", right: true, wide: true, cell: (l) => <Amount capability="input_tokens" value={amountOf(l, "input_tokens", model)} /> },
   { name: "Output", width: "5.5rem", right: true, wide: true, cell: (l) => <Amount capability="output_tokens" value={amountOf(l, "output_tokens", model)} /> },
-  { name: "Cost", width: model ? "8rem" : "6.5rem", right: true, cell: (l) => <Cost line={l} model={model} /> },
+  { name: "Cost", width: "8rem", right: true, cell: (l) => <Cost line={l} model={model} /> },
 ];
 
 export function Flags({ line: l }: { line: Line }) {
   const uncertain = !!l.uncertain && (!l.unpriced || l.usage.usd !== undefined); // without any cost, "no price" says more
   const all: [boolean, string, string][] = [
-    [l.kind !== "usage", l.kind, "grape"], [l.unpriced && !uncertain, "no price", "orange"], [uncertain, "uncertain", "orange"], [l.unattributed, "unknown", "orange"], [l.overage, "over a limit", "red"], [l.late, "late", "gray"],
+    [l.kind !== "usage", l.kind, "grape"], [l.unpriced && !uncertain, "no price", "orange"], [uncertain, "uncertain", "orange"], [l.unattributed, "unattributed", "orange"], [l.overage, "over a limit", "red"], [l.late, "late", "gray"],
   ];
   return <>{all.filter(([is]) => is).map(([, text, colour]) => <Badge key={text} size="xs" variant="light" color={colour} ml={6}>{text}</Badge>)}</>;
 }
 
 function NoCalls({ filtered }: { filtered: boolean }) {
-  if (filtered) return <>No call fits. <To page="ledger">Show all</To></>;
-  return <div className="empty"><span>No call has been recorded yet.</span><FirstStep to="call" /></div>;
+  const me = useMe();
+  if (filtered) return <>No calls match. <To page="ledger">Show all</To></>;
+  return <div className="empty"><span>No call has been recorded yet.</span>{me.dataPlane && <FirstStep to="call" />}</div>;
 }
 
 /** The lines that the page shows, all of them, as a file. */

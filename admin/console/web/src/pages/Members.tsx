@@ -15,6 +15,7 @@ import { Explain } from "../parts/Explain";
 import { FirstStep } from "../parts/FirstStep";
 import { Grid, type Column } from "../parts/Grid";
 import { GiveRole, Invite } from "../parts/Invite";
+import { Name } from "../parts/Name";
 import { Roles } from "../parts/Roles";
 import { Failure } from "../parts/Say";
 import { quote } from "../parts/Same";
@@ -32,7 +33,7 @@ export function Members() {
   const invite = me.can("member:write") && <Button leftSection={<IconUserPlus size={15} />} onClick={() => set({ new: "member" })}>Invite</Button>;
   const columns: Column<Member>[] = [
     { name: "Name", width: "minmax(7rem, 1.4fr)", cell: (m) => <><b className="who">{m.name || m.email}</b> {m.name && <small>{m.email}</small>}</> },
-    { name: "May act as", width: "minmax(7rem, 2fr)", cell: (m) => <span className="dim">{m.roles?.map((r) => `${nameOfRole(roles, r.role)} at ${r.entity}`).join(", ") || "nothing yet"}</span> },
+    { name: "Roles", width: "minmax(7rem, 2fr)", cell: (m) => <span className="dim">{m.roles?.length ? m.roles.map((r, i) => <span key={i}>{i > 0 && ", "}{nameOfRole(roles, r.role)} at <Name id={r.entity} /></span>) : "None"}</span> },
     { name: "Status", width: "6rem", mid: true, cell: (m) => <Status of={m} /> },
   ];
   return (
@@ -47,15 +48,15 @@ export function Members() {
             empty={(
               <div className="empty">
                 <b>No members yet</b>
-                <span>People sign in with their email and see what their roles show them: an organisation admin his projects, a team lead his budgets, everybody his own keys. Access tokens go on to work beside them.</span>
+                <span>Members sign in with their email. Roles decide what they see: admins their part of the account, members their own budgets and keys.</span>
                 {invite}
-                {invite && <FirstStep to="member" />}
+                {me.holds("member:write") && <FirstStep to="member" />}
               </div>
             )} />
           {open && <MemberPanel key={open.id} of={open} close={() => set({ member: undefined })} />}
         </div>
       )}
-      {query.new === "member" && <Invite close={() => set({ new: undefined }, { replace: true })} />}
+      {query.new === "member" && invite && <Invite close={() => set({ new: undefined }, { replace: true })} />}
     </div>
   );
 }
@@ -80,22 +81,22 @@ function MemberPanel({ of: m, close }: { of: Member; close: () => void }) {
   const call = (what: string) => ({ cli: `member ${what} ${quote(account)} ${m.id}`, call: { method: "POST", path: `/v1/accounts/${account}/members/${m.id}/${what}` } });
   return (
     <Beside title={name} sub={m.email} close={close}>
-      <Group gap={8}><Status of={m} />{m.invitation && <Text size="sm" c="dimmed">the invitation ends {fromNow(m.invitation.expires_at)}</Text>}{m.created_at && !m.invitation && <Text size="sm" c="dimmed">since {date(m.created_at, zone)}</Text>}</Group>
-      <div className="section"><h3>Roles</h3>{writes && <Button variant="light" size="compact-xs" onClick={() => setDoing("give")}>Give a role</Button>}</div>
+      <Group gap={8}><Status of={m} />{m.invitation && <Text size="sm" c="dimmed">the invitation expires {fromNow(m.invitation.expires_at)}</Text>}{m.created_at && !m.invitation && <Text size="sm" c="dimmed">since {date(m.created_at, zone)}</Text>}</Group>
+      <div className="section"><h3>Roles</h3>{writes && <Button variant="light" size="compact-xs" onClick={() => setDoing("give")}>Add role</Button>}</div>
       <dl className="parts">
         {held.map((r) => (
           <div key={`${r.role} ${r.entity} ${r.source}`}>
-            <dt><b>{nameOfRole(roles, r.role)}</b> at <To page="budgets" q={{ entity: r.entity }} size="sm">{r.entity}</To></dt>
-            <dd>{r.source ? <small>kept by {r.source}</small> : writes && <Button size="compact-xs" variant="subtle" color="gray" aria-label={`Take ${nameOfRole(roles, r.role)} at ${r.entity} away`} loading={put.isPending} onClick={() => put.mutate(held.filter((h) => h !== r))}>Take away</Button>}</dd>
+            <dt><b>{nameOfRole(roles, r.role)}</b> at <To page="budgets" q={{ entity: r.entity }} size="sm"><Name id={r.entity} /></To></dt>
+            <dd>{r.source ? <small>managed by {r.source}</small> : writes && <Button size="compact-xs" variant="subtle" color="gray" aria-label={`Remove the role ${nameOfRole(roles, r.role)} at ${r.entity}`} loading={put.isPending} onClick={() => put.mutate(held.filter((h) => h !== r))}>Remove role</Button>}</dd>
           </div>
         ))}
       </dl>
       {!held.length && <Text size="sm" c="dimmed">None: {name} sees nothing here.</Text>}
       <Failure error={put.error ?? resume.error} />
       <Explain member={m.id!} name={name!} />
-      {writes && (
+      {writes && !m.read_only && (
         <Group gap={8} mt={4}>
-          {m.status === "suspended" ? <Button variant="default" loading={resume.isPending} onClick={() => resume.mutate()}>Let in again</Button> : m.status === "active" && <Button variant="default" onClick={() => setDoing("suspend")}>Suspend</Button>}
+          {m.status === "suspended" ? <Button variant="default" loading={resume.isPending} onClick={() => resume.mutate()}>Reinstate</Button> : m.status === "active" && <Button variant="default" onClick={() => setDoing("suspend")}>Suspend</Button>}
           {m.status === "active" && <Button variant="default" onClick={() => setDoing("sign-out")}>Sign out</Button>}
           <Button variant="light" color="red" onClick={() => setDoing("remove")}>Remove</Button>
         </Group>

@@ -1,46 +1,56 @@
 // What is spent, by whom, on what, at what pace; what will run out and when; what needs attention.
-import { Group, SegmentedControl, Text } from "@mantine/core";
-import { IconArrowDownRight, IconArrowUpRight, IconCircleCheck } from "@tabler/icons-react";
+import { Group, Select, Text } from "@mantine/core";
+import { IconCircleCheck } from "@tabler/icons-react";
 import { useMemo, type ReactNode } from "react";
 import { To, useAddress, type Query } from "../address";
-import { dollars, toUnits } from "../api/amount";
+import { dollars } from "../api/amount";
 import { api, take } from "../api/client";
-import { useMe } from "../api/me";
+import { changeText, previous } from "../api/compare";
+import { useMe, useScope } from "../api/me";
+import { useNames } from "../api/names";
 import { useAccount, useAsk } from "../api/queries";
-import { between, every, periodOf, type Span } from "../api/time";
-import { reason, useRefusals } from "../api/refusals";
+import { between, periodOf, type Span } from "../api/time";
+import { reason, useRefusals, whoWas } from "../api/refusals";
 import { nameOfItem, toChart, top, type Top } from "../api/top";
 import { explain, useUncertain } from "../api/uncertain";
+import { budgetName } from "../api/words";
 import { Chart } from "../charts";
 import { Amount } from "../parts/Amount";
 import { Card, Head } from "../parts/Card";
 import { FirstStep } from "../parts/FirstStep";
 import { forecast } from "../parts/forecast";
 import { Bar } from "../parts/Bar";
+import { Holder, placeOf } from "../parts/BudgetCells";
+import { ForecastTile } from "../parts/ForecastTile";
+import { Name } from "../parts/Name";
+import { PlacePicker } from "../parts/PlacePicker";
 import { RangePicker, useSpan, useZoom } from "../parts/RangePicker";
 import { Empty, Failure, Waiting } from "../parts/Say";
 import { useTypes } from "../parts/useTypes";
+import { useRequests } from "./Requests";
 
 export function Overview() {
   const { query } = useAddress();
   const { zone } = useAccount();
   const me = useMe();
   const span = useSpan("month", "minute");
-  const models = useAsk(["top", "model", span.name, span.from], (a) => top(a, span, { by: "model", series: true, limit: 6 }));
+  const entity = useScope("ledger:read");
+  const models = useAsk(["top", "model", entity, span.name, span.from], (a) => top(a, span, { by: "model", entity, series: true, limit: 6 }), { enabled: me.can("ledger:read") });
   const chart = useMemo(() => models.data && toChart(models.data, span, zone, "usd", "No model"), [models.data, span, zone]);
   const pick = useZoom(chart?.buckets, span.bucket);
 
-  if (!models.data && models.errorUpdateCount > 0 && !me.can("ledger:read") && !me.can("assignment:read")) return <Page><NoSpend /></Page>;
+  if (!me.can("ledger:read")) return <Page><RunsOut /></Page>;
   const total = models.data?.total;
   if (total && Number(total.events) === 0 && !query.range) return <Page range><First /></Page>;
   return (
     <Page range>
       <Failure error={models.error} />
-      <div className="tiles">
+      <div className="tiles five">
         <Tile name="Spend" span={span} note={<Change span={span} now={total?.usage.usd} />}><Amount short capability="usd" value={total && (total.usage.usd ?? 0)} /></Tile>
         <Tile name="Calls" span={span}><Amount short capability="requests" value={total?.events} /></Tile>
         <Tile name="Tokens" span={span} note={<Cached usage={total?.usage} />}><Amount short capability="tokens" value={total && (total.usage.tokens ?? 0)} /></Tile>
-        <Tile name="A call costs" span={span} note="on average"><Amount capability="usd" value={total?.events ? BigInt(total.usage.usd ?? 0) / BigInt(total.events) : undefined} /></Tile>
+        <Tile name="Cost per call" span={span} note="on average"><Amount capability="usd" value={total?.events ? BigInt(total.usage.usd ?? 0) / BigInt(total.events) : undefined} /></Tile>
+        <ForecastTile entity={entity} />
       </div>
       <div className="overview">
         <Card title="Spend by model" wide>
@@ -56,28 +66,23 @@ export function Overview() {
 }
 
 const Page = ({ children, range }: { children: ReactNode; range?: boolean }) => (
-  <div className="page"><Head title="Overview">{range && <RangePicker />}</Head>{children}</div>
+  <div className="page"><Head title="Overview"><PlacePicker permission="ledger:read" />{range && <RangePicker />}</Head>{children}</div>
 );
 
 function Tile({ name, span, note, children }: { name: string; span: Span; note?: ReactNode; children: ReactNode }) {
-  return <section className="tile" aria-label={name}><h2>{name}</h2><strong><To plain page="ledger" q={{ range: span.name }}>{children}</To></strong><span className="note">{note}</span></section>;
+  const { query } = useAddress();
+  return <section className="tile" aria-label={name}><h2>{name}</h2><strong><To plain page="ledger" q={{ range: span.name, entity: query.entity }}>{children}</To></strong><span className="note">{note}</span></section>;
 }
 
-/** Against as much time just before. */
+/** Against the period before, if calls were recorded all through it. */
 function Change({ span, now }: { span: Span; now?: number }) {
-  const length = Math.min(Date.now(), span.to?.getTime() ?? Infinity) - span.from.getTime();
-  const before: Span = { ...span, from: new Date(span.from.getTime() - length), to: span.from };
-  const was = useAsk(["before", span.name, span.from], (a) => top(a, before, { by: "model", limit: 1, series: true, bucket: "day" }), { refetchInterval: 60_000 });
-  const base = Number(was.data?.total.usage.usd ?? 0);
-  const first = was.data?.series[0]?.bucket;
-  const days = Math.round(length / 86_400_000);
-  if (!base || now === undefined || !first || new Date(first).getTime() > before.from.getTime() + 2 * 86_400_000) { // not recorded all along
-    return now && days > 1 ? <>about {dollars(toUnits("usd", now) / (length / 86_400_000))} a day</> : null;
-  }
-  const percent = Math.round((Number(now) / base - 1) * 100);
-  const hours = Math.round(length / 3_600_000);
-  const Icon = percent >= 0 ? IconArrowUpRight : IconArrowDownRight;
-  return <><Icon size={14} aria-hidden /> {Math.abs(percent)} % {percent >= 0 ? "more" : "less"} than the {days > 1 ? `${days} days` : hours >= 23 ? "day" : hours > 1 ? `${hours} hours` : "hour"} before</>;
+  const { zone } = useAccount();
+  const entity = useScope("ledger:read");
+  const before = previous(span, zone);
+  const was = useAsk(["before", entity, span.name, span.from], (a) => top(a, previous(span, zone), { by: "model", entity, limit: 1, series: true, bucket: "day" }), { refetchInterval: 60_000 }).data;
+  const first = was?.series[0]?.bucket;
+  if (!was?.total.usage.usd || now === undefined || !first || Date.parse(first) > before.from.getTime() + 2 * 86_400_000) return null;
+  return <>{changeText(now, was.total.usage.usd)} vs. {before.label}</>;
 }
 
 function Cached({ usage }: { usage?: Record<string, number> }) {
@@ -85,25 +90,33 @@ function Cached({ usage }: { usage?: Record<string, number> }) {
   return input && cached ? <>{Math.round((cached / input) * 100)} % of input from a cache</> : null;
 }
 
-/** Who spent most, at one level of the tree. */
+/** Who spent most. Unless a level is chosen, it is the first at which anybody has spent. */
 function Spenders({ span }: { span: Span }) {
   const { query, set } = useAddress();
-  const types = useTypes();
-  const who = types.some((t) => t.id === query.who) ? query.who! : (types.find((t) => t.id === "user") ?? types.at(-1))?.id;
-  const { data, error } = useAsk(["top", who, span.name, span.from], (a) => top(a, span, { by: "entity", type: who, limit: 8 }), { enabled: who !== undefined });
+  const entity = useScope("ledger:read");
+  const types = useTypes().map((t) => ({ value: t.id, label: t.name || t.id })).reverse();
+  const levels = [...types.filter((t) => t.value === "user"), { value: "member", label: "Member" }, { value: "key", label: "Key" }, ...types.filter((t) => t.value !== "user")];
+  const tried = levels.map((l) => l.value).filter((l, _, all) => l === query.who || !all.includes(query.who ?? ""));
+  const { data, error } = useAsk(["spenders", tried, entity, span.name, span.from], async (a) => {
+    for (const [i, who] of tried.entries()) {
+      const last = i === tried.length - 1;
+      const found = await top(a, span, { ...(who === "member" || who === "key" ? { by: who } : { by: "entity", type: who }), entity, limit: 8 }).catch((e) => { if (last) throw e; });
+      if (found && (found.items.length || last)) return { ...found, who };
+    }
+  }, entity ? { refetchInterval: 30_000 } : {}); // members within an entity are added up from lines
   const most = Number(data?.items[0]?.usage.usd ?? 0);
   return (
-    <Card title="Who spent most"
-      tools={types.length > 1 && <SegmentedControl size="xs" aria-label="Level" value={who} onChange={(v) => set({ who: v }, { replace: true })} data={types.slice(-4).map((t) => ({ value: t.id, label: t.name || t.id }))} />}>
+    <Card title="Top spenders"
+      tools={<Select size="xs" w={140} aria-label="Level" allowDeselect={false} value={data?.who ?? null} onChange={(v) => set({ who: v ?? undefined }, { replace: true })} data={levels} />}>
       <Failure error={error} />
-      {who === undefined ? <Text size="sm" c="dimmed">Entities of the tree are ranked here.</Text> : !data && !error && <Waiting />}
+      {!data && !error && <Waiting />}
       {data && (
         <ol className="ranking">
           {data.items.map((i) => (
             <li key={i.id}>
-              <To plain page="ledger" q={{ entity: i.id ?? undefined, range: span.name }}>
+              <To plain page="ledger" q={{ entity, [data.who === "member" ? "member" : "entity"]: i.id ?? undefined, range: span.name }}>
                 <span className="ranking-bar" style={{ width: `${most ? (Number(i.usage.usd ?? 0) / most) * 100 : 0}%` }} />
-                <span className="ranking-name">{nameOfItem(i, "")}</span><Amount capability="usd" value={i.usage.usd ?? 0} />
+                <span className="ranking-name">{data.who === "member" ? <Name id={i.id} /> : nameOfItem(i, "")}</span><Amount capability="usd" value={i.usage.usd ?? 0} />
               </To>
             </li>
           ))}
@@ -116,27 +129,29 @@ function Spenders({ span }: { span: Span }) {
 
 function Rest({ data }: { data: Top }) {
   const left = data.groups - data.items.length;
-  if (left <= 0) return data.items.length ? null : <Text size="sm" c="dimmed">Nobody has spent anything in this time.</Text>;
+  if (left <= 0) return data.items.length ? null : <Text size="sm" c="dimmed">No spend is attributed at this level.</Text>;
   return <li className="ranking-rest"><span>{left} others</span><Amount capability="usd" value={data.rest.usage.usd ?? 0} /></li>;
 }
 
 /** The budgets that are fullest, and when they will be full if it goes on so. */
 function RunsOut() {
   const { zone } = useAccount();
-  const { data, error } = useAsk(["fullest"], (account) => take(api.GET("/v1/accounts/{account}/tree", { params: { path: { account }, query: { sort_by: "utilization", order: "desc", limit: 30 } } })));
+  const subtree = useScope("assignment:read");
+  const me = useMe();
+  const { data, error } = useAsk(["fullest", subtree], (account) => take(api.GET("/v1/accounts/{account}/tree", { params: { path: { account }, query: { subtree, sort_by: "utilization", order: "desc", limit: 30 } } })));
   const rows = data?.items.filter((r) => r.limit != null && !["minute", "hour"].includes(periodOf(r.cadence))).slice(0, 7);
   return (
     <Card title="Runs out first" wide tools={<To page="budgets" q={{ view: "fullest" }} size="sm">All budgets</To>}>
       <Failure error={error} />
       {!rows && !error && <Waiting rows={6} />}
-      {rows?.length === 0 && <Empty title="No budget has a limit yet"><To page="budgets" q={{ new: "budget" }} size="sm">Give somebody a budget</To></Empty>}
+      {rows?.length === 0 && <Empty title="No budget has a limit yet">{me.can("assignment:write") && <To page="budgets" q={{ new: "budget" }} size="sm">Create a budget</To>}</Empty>}
       <ul className="soon">
         {rows?.map((r) => {
           const f = forecast(r, zone);
           return (
             <li key={r.assignment}>
-              <To plain page="budgets" q={{ entity: r.id }}>
-                <span className="soon-name">{r.name || r.id}<small>{r.capability === "usd" ? "dollars" : r.capability.replace("_", " ")} {every(r.cadence)}</small></span>
+              <To plain page="budgets" q={placeOf(r)}>
+                <span className="soon-name"><span><Holder of={r} /></span><small>{budgetName(r)}</small></span>
                 <Bar budget={r} />
                 <span className="soon-numbers"><Amount capability={r.capability} value={r.used} /> <small>of <Amount capability={r.capability} value={r.limit} /></small></span>
                 <span className={`soon-when ${f.tone}`}>{f.text}</span>
@@ -149,25 +164,25 @@ function RunsOut() {
   );
 }
 
-/** What only a person can mend. */
+/** What only a person can fix. */
 function Decisions({ span }: { span: Span }) {
   const range = { from: span.from.toISOString(), to: span.to?.toISOString() };
   const me = useMe();
   const slow = { refetchInterval: 10_000 };
   const whole = { ...slow, enabled: me.holds("ledger:read") };
   const strange = useAsk(["unattributed", span.name, span.from], (account) => take(api.GET("/v1/accounts/{account}/unattributed", { params: { path: { account }, query: range } })), whole);
-  const uncertain = useUncertain(span.from);
+  const uncertain = useUncertain(span.from, useScope("ledger:read"));
   const rejected = useAsk(["rejected"], (account) => take(api.GET("/v1/accounts/{account}/rejected", { params: { path: { account } } })), whole);
-  const requests = useAsk(["requests"], (account) => take(api.GET("/v1/accounts/{account}/requests", { params: { path: { account }, query: { limit: 1000 } } })), { enabled: me.sees("requests") });
-  const pending = requests.data?.items.filter((r) => r.state === "pending") ?? [];
-  const { refused } = useRefusals();
+  const pending = useRequests().data?.filter((r) => r.review?.may_decide) ?? [];
+  const refused = useRefusals().refused?.filter((r) => !r.observed).slice(0, 3) ?? [];
+  const { name } = useNames(refused.flatMap((r) => [...whoWas(r), r.denied_by?.entity, r.bound_to]));
   const { calls = 0, more, reason: commonest, models = [] } = uncertain.data ?? {};
   const since = span.to ? between(span.from) : span.name; // these are counted up to now
   const lost = Object.values(rejected.data?.codes ?? {}).reduce((n, c) => n + Number(c), 0);
   const all: { n: string; what: string; why: string; page: string; q: Query }[] = [];
-  if (pending.length) all.push({ n: String(pending.length), what: `${pending.length === 1 ? "request" : "requests"} for more`, why: `${pending[0]!.entity}: ${pending[0]!.reason || "no reason given"}`, page: "requests", q: { request: pending[0]!.id! } });
-  for (const r of refused?.filter((r) => !r.observed).slice(0, 3) ?? []) {
-    all.push({ n: `${r.times.length}×`, what: `${r.entities.join(", ") || r.key} refused`, why: reason(r), page: "refusals", q: { refusal: r.id } });
+  if (pending.length) all.push({ n: String(pending.length), what: `${pending.length === 1 ? "request" : "requests"} for more`, why: `${pending[0]!.by?.name || pending[0]!.budget_name || pending[0]!.entity}: ${pending[0]!.reason || "no reason given"}`, page: "requests", q: { request: pending[0]!.id! } });
+  for (const r of refused) {
+    all.push({ n: `${r.times.length}×`, what: `${whoWas(r).map(name).join(", ") || "A call"} refused`, why: reason(r, name), page: "refusals", q: { refusal: r.id } });
   }
   if (calls) all.push({ n: `${calls}${more ? "+" : ""}`, what: `${calls === 1 ? "call" : "calls"} with an uncertain cost`, why: commonest ? explain(commonest) : "", page: "ledger", q: { flag: "uncertain", range: since } });
   if (models.length) {
@@ -175,7 +190,7 @@ function Decisions({ span }: { span: Span }) {
     const where = me.holds("ledger:read") && models.some(Boolean) ? { page: "prices", q: {} } : { page: "ledger", q: { flag: "unpriced", range: since } };
     all.push({ n: String(models.length), what: `${models.length === 1 ? "model" : "models"} without a price`, why: `${names}: ${me.operates ? "set a price, then reprice the calls" : "a cluster admin can set prices"}`, ...where });
   }
-  if (Number(strange.data?.events)) all.push({ n: String(strange.data!.events), what: "calls of nobody known", why: `${strange.data!.items.slice(0, 2).map((i) => i.entity ?? "unnamed").join(", ")}: create the entities, or mend the caller`, page: "ledger", q: { flag: "unattributed", range: span.name } });
+  if (Number(strange.data?.events)) all.push({ n: String(strange.data!.events), what: "unattributed calls", why: `${strange.data!.items.slice(0, 2).map((i) => i.entity ?? "unnamed").join(", ")}: create the entities, or fix the client`, page: "ledger", q: { flag: "unattributed", range: span.name } });
   if (lost) all.push({ n: String(lost), what: "events rejected", why: rejected.data!.items[0]?.detail ?? "", page: "settings", q: { show: "rejected" } });
   const waiting = strange.isLoading || uncertain.isLoading || rejected.isLoading;
   return (
@@ -188,12 +203,6 @@ function Decisions({ span }: { span: Span }) {
       </ul>
     </Card>
   );
-}
-
-/** For a member whose roles show no usage. */
-function NoSpend() {
-  const me = useMe();
-  return <Empty title="There is no spend to show you">{me.sees("keys") && <Text size="sm" c="dimmed">Your role does not include the account’s usage. <To page="keys">Go to your keys</To></Text>}</Empty>;
 }
 
 /** What to do before there is anything to see. */

@@ -15,7 +15,7 @@ import { Copyable } from "../parts/Same";
 export function Profile() {
   const me = useMe();
   if (!me.known) return <div className="page"><Head title="Profile" /><section className="card"><Waiting /></section></div>;
-  if (!me.person) return <div className="page"><Head title="Profile" /><Empty title="You are signed in with an access token"><Text size="sm" c="dimmed">A token has no profile. Somebody who was invited signs in with his email, and finds his password, his second factor and his sessions here.</Text></Empty></div>;
+  if (!me.person) return <div className="page"><Head title="Profile" /><Empty title="You are signed in with an access token"><Text size="sm" c="dimmed">A token has no profile. Somebody who was invited signs in by email, and manages their password, 2FA and sessions here.</Text></Empty></div>;
   return (
     <div className="page">
       <Head title="Profile" note={me.person.email} />
@@ -35,8 +35,8 @@ function Password() {
         <Stack gap="sm">
           <input type="hidden" autoComplete="username" value={me.person?.email} readOnly />
           <Group grow align="start">
-            <PasswordInput label="The present one" autoComplete="current-password" value={old} onChange={(e) => setOld(e.currentTarget.value)} visibilityToggleButtonProps={{ "aria-label": "Show the present one" }} />
-            <PasswordInput label="The new one" autoComplete="new-password" value={next} onChange={(e) => setNext(e.currentTarget.value)} visibilityToggleButtonProps={{ "aria-label": "Show the new one" }} />
+            <PasswordInput label="Current password" autoComplete="current-password" value={old} onChange={(e) => setOld(e.currentTarget.value)} visibilityToggleButtonProps={{ "aria-label": "Show current" }} />
+            <PasswordInput label="New password" autoComplete="new-password" value={next} onChange={(e) => setNext(e.currentTarget.value)} visibilityToggleButtonProps={{ "aria-label": "Show new" }} />
           </Group>
           <Text size="xs" c="dimmed">15 characters at least, or 8 beside a second factor. All other sessions and all personal tokens end.</Text>
           <Failure error={save.error} />
@@ -64,21 +64,21 @@ function SecondFactor() {
   return (
     <Card title="Authenticator app" note={has ? <Badge size="sm" color="teal" variant="light">on</Badge> : "a code beside the password"}>
       {confirm.data && (
-        <Alert color="teal" variant="light" title="Codes are on. Keep these recovery codes" withCloseButton closeButtonLabel="I have kept them" onClose={() => confirm.reset()} mb="sm">
+        <Alert color="teal" variant="light" title="2FA is on. Keep these recovery codes" withCloseButton closeButtonLabel="Done" onClose={() => confirm.reset()} mb="sm">
           <Text size="sm" mb={8}>Each signs you in once if the app is lost. They are shown only now.</Text>
           <ul className="recovery" aria-label="Secret">{confirm.data.recovery_codes.map((c) => <li key={c}>{c}</li>)}</ul>
         </Alert>
       )}
-      {!has && !offer.data && <Button variant="default" loading={offer.isPending} onClick={() => offer.mutate()}>Turn codes on</Button>}
+      {!has && !offer.data && <Button variant="default" loading={offer.isPending} onClick={() => offer.mutate()}>Enable 2FA</Button>}
       {(offer.data || has) && (
         <form onSubmit={(e) => { e.preventDefault(); (has ? end : confirm).mutate(); }}>
           <Group align="start" gap="xl">
             {offer.data && <Code text={offer.data.uri} />}
             <Stack gap="sm" flex={1} miw={220}>
               {offer.data && <Text size="sm">Scan this with an authenticator app, or type the secret into it: <code>{offer.data.secret}</code></Text>}
-              <TextInput label="Code" description={has ? "One of the app, or a recovery code, turns codes off" : "The first that the app shows"} inputMode="numeric" autoComplete="one-time-code" value={code} onChange={(e) => setCode(e.currentTarget.value)} />
+              <TextInput label="Code" description={has ? "Enter a code from the app, or a recovery code" : "The first that the app shows"} inputMode="numeric" autoComplete="one-time-code" value={code} onChange={(e) => setCode(e.currentTarget.value)} />
               <Failure error={confirm.error ?? end.error} />
-              <Group><Button type="submit" variant={has ? "light" : "filled"} color={has ? "red" : undefined} disabled={!code.trim()} loading={confirm.isPending || end.isPending}>{has ? "Turn codes off" : "Turn codes on"}</Button></Group>
+              <Group><Button type="submit" variant={has ? "light" : "filled"} color={has ? "red" : undefined} disabled={!code.trim()} loading={confirm.isPending || end.isPending}>{has ? "Disable 2FA" : "Enable 2FA"}</Button></Group>
             </Stack>
           </Group>
         </form>
@@ -155,7 +155,7 @@ function Tokens() {
       {making && (
         <Modal opened onClose={close} title={make.data ? `The token “${make.data.name}”` : "New token"} closeOnClickOutside={!make.data} closeButtonProps={{ "aria-label": "Close" }}>
           {make.data ? (
-            <Stack gap="sm"><Text size="sm">This is the only time that it is shown.</Text><Copyable text={make.data.token!} label="Secret" /><Group justify="end"><Button onClick={close}>I have kept it</Button></Group></Stack>
+            <Stack gap="sm"><Text size="sm">This is the only time that it is shown.</Text><Copyable text={make.data.token!} label="Secret" /><Group justify="end"><Button onClick={close}>Done</Button></Group></Stack>
           ) : (
             <form onSubmit={(e) => { e.preventDefault(); make.mutate(); }}>
               <Stack gap="sm">

@@ -16,7 +16,7 @@ import { Tokens } from "./settings/Tokens";
 /** Each part with the permission that reading it needs. */
 const all: [string, string, ComponentType, string][] = [
   ["account", "Account", Account, "account:read"], ["sign-in", "Sign-in", SignInSettings, "account:read"], ["tokens", "Tokens", Tokens, "token:read"],
-  ["retention", "Retention", Retention, "ledger:read"], ["invoice", "Invoice", Invoice, "statement:read"], ["sinks", "Sinks", Sinks, "content:read"],
+  ["retention", "Retention", Retention, "ledger:read"], ["invoice", "Invoice", Invoice, "statement:read"], ["sinks", "Log export", Sinks, "content:read"],
   ["rejected", "Rejected events", Rejected, "ledger:read"],
 ];
 

@@ -1,11 +1,12 @@
 // The pages, in the order of the menu. One file each, named as in the menu.
-import { IconBan, IconBell, IconChartAreaLine, IconChartHistogram, IconCoin, IconFileInvoice, IconHistory, IconKey, IconPlugConnected, IconMessage2Question, IconReceipt, IconServer2, IconSettings, IconShield, IconSitemap, IconUserCircle, IconUsers, type Icon } from "@tabler/icons-react";
+import { IconBan, IconBell, IconChartAreaLine, IconChartHistogram, IconCoin, IconFileInvoice, IconHistory, IconHome, IconKey, IconPlugConnected, IconMessage2Question, IconReceipt, IconServer2, IconSettings, IconShield, IconSitemap, IconUserCircle, IconUsers, type Icon } from "@tabler/icons-react";
 import type { ComponentType } from "react";
 import { Alerts } from "./Alerts";
 import { Audit } from "./Audit";
 import { Budgets } from "./Budgets";
 import { Cluster } from "./Cluster";
 import { Explore } from "./Explore";
+import { Home } from "./Home";
 import { Keys } from "./Keys";
 import { Ledger } from "./Ledger";
 import { Members } from "./Members";
@@ -26,20 +27,21 @@ export type PageEntry = {
 };
 
 export const pages: PageEntry[] = [
+  { id: "home", name: "Home", hint: "your remaining budget, keys and client setup", icon: IconHome, component: Home, group: "Spend", key: "h" },
   { id: "overview", name: "Overview", hint: "what is spent, by whom, at what pace", icon: IconChartAreaLine, component: Overview, group: "Spend", key: "o" },
-  { id: "budgets", name: "Budgets", hint: "every limit and how full it is", icon: IconSitemap, component: Budgets, group: "Spend", key: "b" },
+  { id: "budgets", name: "Budgets", hint: "limits, utilization and default budgets", icon: IconSitemap, component: Budgets, group: "Spend", key: "b" },
   { id: "explore", name: "Explore", hint: "any metric by any group", icon: IconChartHistogram, component: Explore, group: "Spend", key: "e" },
   { id: "ledger", name: "Ledger", hint: "every call and what it cost", icon: IconReceipt, component: Ledger, group: "Spend", key: "l" },
   { id: "refusals", name: "Refusals", hint: "why a call was refused", icon: IconBan, component: Refusals, group: "Spend", key: "r" },
-  { id: "alerts", name: "Alerts", hint: "what happened, and who is told", icon: IconBell, component: Alerts, group: "Spend", key: "n" },
-  { id: "requests", name: "Requests", hint: "who asks for more, and why", icon: IconMessage2Question, component: Requests, group: "Spend", key: "q" },
+  { id: "alerts", name: "Alerts", hint: "events and channels", icon: IconBell, component: Alerts, group: "Spend", key: "n" },
+  { id: "requests", name: "Requests", hint: "requests for more budget", icon: IconMessage2Question, component: Requests, group: "Spend", key: "q" },
   { id: "keys", name: "Keys", hint: "who calls, and with what", icon: IconKey, component: Keys, group: "Access", key: "k" },
   { id: "policies", name: "Policies", hint: "models, rates and addresses that are allowed", icon: IconShield, component: Policies, group: "Access", key: "p" },
   { id: "members", name: "Members", hint: "who may do what, and why", icon: IconUsers, component: Members, group: "Access", key: "m" },
-  { id: "audit", name: "Audit", hint: "who changed what", icon: IconHistory, component: Audit, group: "Access", key: "a" },
+  { id: "audit", name: "Audit", hint: "who changed what", icon: IconHistory, IconHome, component: Audit, group: "Access", key: "a" },
   { id: "statements", name: "Statements", hint: "what a month came to", icon: IconFileInvoice, component: Statements, group: "Books", key: "s" },
   { id: "prices", name: "Prices", hint: "what each model costs, overrides and imports", icon: IconCoin, component: Prices, group: "Books", key: "i" },
-  { id: "providers", name: "Providers", hint: "what the gateway reaches, and who hears of it", icon: IconPlugConnected, component: Providers, group: "System", key: "v" },
+  { id: "providers", name: "Providers", hint: "what the gateway reaches, and log export", icon: IconPlugConnected, component: Providers, group: "System", key: "v" },
   { id: "cluster", name: "Cluster", hint: "the nodes and what is in doubt", icon: IconServer2, component: Cluster, group: "System", key: "c" },
   { id: "settings", name: "Settings", hint: "account, tokens, retention", icon: IconSettings, component: Settings, group: "System", key: "t" },
   { id: "profile", name: "Profile", hint: "your password, second factor, sessions and tokens", icon: IconUserCircle, component: Profile, group: "You", key: "y", own: true },

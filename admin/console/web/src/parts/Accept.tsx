@@ -1,12 +1,31 @@
-// The page that an invitation leads to.
+// The page that an invitation leads to, or a link to reset a password.
 import { Button, Paper, PasswordInput, Stack, Text, TextInput, Title } from "@mantine/core";
+import { useQuery } from "@tanstack/react-query";
 import { useState, type FormEvent } from "react";
-import { session, type Problem } from "../api/client";
+import { session, type Problem, type Schemas } from "../api/client";
 import { Mark } from "./Mark";
-import { Failure } from "./Say";
+import { Failure, Waiting } from "./Say";
+
+type Details = Schemas["InvitationDetails"];
 
 export function Accept({ invitation, then }: { invitation: string; then: () => void }) {
-  const [name, setName] = useState("");
+  const { data, error } = useQuery<Details, Problem>({ queryKey: ["invitation"], queryFn: () => session.inspect(invitation), staleTime: Infinity });
+  return (
+    <main className="sign-in">
+      <Paper withBorder p="xl" w="min(25rem, 100%)">
+        <Stack gap="sm">
+          <Mark size={34} />
+          {data ? <Form invitation={invitation} of={data} then={then} /> : error ? (
+            <><Title order={1} size="h3">This link does not work</Title><Failure error={error} /><Button component="a" href="." variant="default" size="sm">Go to sign-in</Button></>
+          ) : <Waiting rows={5} />}
+        </Stack>
+      </Paper>
+    </main>
+  );
+}
+
+function Form({ invitation, of: i, then }: { invitation: string; of: Details; then: () => void }) {
+  const [name, setName] = useState(i.name);
   const [password, setPassword] = useState("");
   const [code, setCode] = useState("");
   const [wrong, setWrong] = useState<Problem>();
@@ -14,24 +33,22 @@ export function Accept({ invitation, then }: { invitation: string; then: () => v
   const submit = (e: FormEvent) => {
     e.preventDefault();
     setBusy(true);
-    session.accept({ token: invitation, name: name.trim() || undefined, password: password || undefined, code: code.trim() || undefined }).then(then, setWrong).finally(() => setBusy(false));
+    void session.accept({ token: invitation, name: name.trim() || undefined, password: password || undefined, code: code.trim() || undefined }).then(then, setWrong).finally(() => setBusy(false));
   };
+  const roles = i.roles.map((r) => `${r.role} of ${r.entity}`).join(", ");
   return (
-    <main className="sign-in">
-      <Paper withBorder p="xl" w="min(25rem, 100%)" component="form" onSubmit={submit}>
-        <Stack gap="sm">
-          <Mark size={34} />
-          <div>
-            <Title order={1} size="h3">You are invited</Title>
-            <Text size="sm" c="dimmed" mt={4}>Choose a password, and you are in. Whoever has signed in to Bursar before gives the one that he has.</Text>
-          </div>
-          <Failure error={wrong} />
-          <TextInput label="Name" autoComplete="name" autoFocus value={name} onChange={(e) => setName(e.currentTarget.value)} />
-          <PasswordInput label="Password" description="At least 15 characters: a few words that nobody else would put together" autoComplete="new-password" value={password} onChange={(e) => setPassword(e.currentTarget.value)} visibilityToggleButtonProps={{ "aria-label": "Show what is typed" }} />
-          {wrong?.code === "second_factor_required" && <TextInput label="Code" inputMode="numeric" autoComplete="one-time-code" autoFocus value={code} onChange={(e) => setCode(e.currentTarget.value)} />}
-          <Button type="submit" size="sm" loading={busy}>Join</Button>
-        </Stack>
-      </Paper>
-    </main>
+    <Stack gap="sm" component="form" onSubmit={submit}>
+      <div>
+        <Title order={1} size="h3">{i.account ? `Join ${i.account}` : "Choose a new password"}</Title>
+        {i.account && <Text size="sm" c="dimmed" mt={4}>{i.invited_by ?? "An administrator"} invited you{roles && ` as ${roles}`}.</Text>}
+      </div>
+      <Failure error={wrong} />
+      <TextInput label="Email" autoComplete="username" value={i.email} readOnly />
+      {i.account && !i.signs_in && <TextInput label="Name" autoComplete="name" autoFocus value={name} onChange={(e) => setName(e.currentTarget.value)} />}
+      <PasswordInput label="Password" description={i.signs_in ? "The one that you already use for Bursar" : "At least 15 characters"} autoComplete={i.signs_in ? "current-password" : "new-password"}
+        value={password} onChange={(e) => setPassword(e.currentTarget.value)} visibilityToggleButtonProps={{ "aria-label": "Show what is typed" }} />
+      {(wrong?.code === "second_factor_required" || code) && <TextInput label="Code" inputMode="numeric" autoComplete="one-time-code" autoFocus value={code} onChange={(e) => setCode(e.currentTarget.value)} />}
+      <Button type="submit" size="sm" loading={busy}>{i.account ? "Join" : "Save"}</Button>
+    </Stack>
   );
 }

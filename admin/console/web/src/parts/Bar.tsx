@@ -18,7 +18,7 @@ export function Bar({ budget: b, big }: { budget: Budget; big?: boolean }) {
   const part = (n: Budget["used"]) => Math.min(100, (Number(n) / limit) * 100);
   const used = part(b.used);
   const percent = Math.min(100, Math.round(fullness(b) * 100));
-  const words = [`${show(b.capability, b.used)} used`, Number(b.reserved) ? `${show(b.capability, b.reserved)} held` : "", Number(b.in_doubt) ? `${show(b.capability, b.in_doubt)} in doubt` : "", `${show(b.capability, b.available ?? 0)} free`];
+  const words = [`${show(b.capability, b.used)} used`, Number(b.reserved) ? `${show(b.capability, b.reserved)} reserved` : "", Number(b.in_doubt) ? `${show(b.capability, b.in_doubt)} in doubt` : "", `${show(b.capability, b.available ?? 0)} remaining`];
   return (
     <div className={big ? "bar big" : "bar"} role="meter" aria-label={`${nameOf(b.capability)} of ${b.entity}`} aria-valuemin={0} aria-valuemax={100} aria-valuenow={percent}
       aria-valuetext={words.filter(Boolean).join(", ")}>

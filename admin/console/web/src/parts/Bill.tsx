@@ -7,7 +7,7 @@ import { To } from "../address";
 import { api, take, type Schemas } from "../api/client";
 import { useAccount, useAsk } from "../api/queries";
 import { between } from "../api/time";
-import { noun } from "./BudgetCells";
+import { noun } from "../api/words";
 import { Card } from "./Card";
 import { Copyable, flags, quote, Same } from "./Same";
 import { Failure, Waiting } from "./Say";

@@ -5,12 +5,13 @@ import { useState, type FormEvent } from "react";
 import { To } from "../address";
 import { decimalsOf, parseAmount, roundUp, show, typed } from "../api/amount";
 import { api, take } from "../api/client";
-import { useMay } from "../api/me";
-import { useAccount, useAsk, useChange, type Balance } from "../api/queries";
-import { between, every, fromNow, moment } from "../api/time";
+import { useChain, useMay, useMe } from "../api/me";
+import { useNames } from "../api/names";
+import { useAccount, useChange, type Balance } from "../api/queries";
+import { between, fromNow, moment } from "../api/time";
+import { budgetName, noun } from "../api/words";
 import { Amount } from "./Amount";
 import { Bar } from "./Bar";
-import { noun } from "./BudgetCells";
 import { Confirm, Held } from "./Confirm";
 import { SameBudget } from "./SameBudget";
 import { forecast } from "./forecast";
@@ -25,40 +26,45 @@ export function BudgetCard({ budget: b }: { budget: Balance }) {
   const [raising, setRaising] = useState(false);
   const may = useMay("assignment:write", b.entity);
   const { zone } = useAccount();
-  const name = `${noun(b.capability)} ${every(b.cadence)}`;
+  const asks = useMe().can("request:write") && !may && b.limit != null && b.enforcement === "hard";
+  const name = budgetName(b);
+  const names = useNames([b.entity, ...b.scope]);
   const f = forecast(b, zone);
   return (
-    <section className="budget" aria-label={`${name} of ${b.entity}`}>
+    <section className="budget" aria-label={`${name} of ${b.subject ?? names.name(b.entity)}`}>
       <header>
         <b>{name}</b>
-        <span className="note">{b.enforcement === "soft" ? "warns only" : ""}{b.scope.length ? ` with ${b.scope.join(", ")}` : ""}</span>
+        <span className="note">{b.enforcement === "soft" ? "soft limit" : ""}{b.scope.length ? ` with ${b.scope.map(names.name).join(", ")}` : ""}</span>
         <span className={`soon-when ${f.tone}`}>{f.text}</span>
         {may && (
           <Menu position="bottom-end" shadow="md">
             <Menu.Target><ActionIcon variant="subtle" color="gray" size="sm" aria-label={`More for ${name}`}><IconDots size={16} /></ActionIcon></Menu.Target>
             <Menu.Dropdown>
-              <Menu.Item leftSection={<IconPencil size={15} />} onClick={() => setEditing(true)}>Change the limit</Menu.Item>
-              {b.limit != null && <Menu.Item leftSection={<IconArrowUp size={15} />} onClick={() => setRaising(true)}>Raise it for a while</Menu.Item>}
-              <Menu.Item leftSection={<IconTrash size={15} />} color="red" onClick={() => setDeleting(true)}>Delete</Menu.Item>
+              {!b.policy && <Menu.Item leftSection={<IconPencil size={15} />} onClick={() => setEditing(true)}>{b.default ? "Make an exception" : "Change the limit"}</Menu.Item>}
+              {b.limit != null && <Menu.Item leftSection={<IconArrowUp size={15} />} onClick={() => setRaising(true)}>Raise temporarily</Menu.Item>}
+              {!b.default && !b.policy && <Menu.Item leftSection={<IconTrash size={15} />} color="red" onClick={() => setDeleting(true)}>Delete</Menu.Item>}
             </Menu.Dropdown>
           </Menu>
         )}
       </header>
+      {b.default && <div className="note">From the default budget <To page="budgets" q={{ view: "defaults", default: b.default }} underline="always">{b.default}</To></div>}
+      {b.policy && <div className="note">From the policy <To page="policies" q={{ policy: b.policy }} underline="always">{b.policy}</To></div>}
       <Bar budget={b} big />
       <dl className="parts">
-        <div><dt><i className="used" />Used</dt><dd><To plain page="ledger" q={{ entity: b.entity, range: between(new Date(Math.max(0, Date.parse(b.period_start) || 0))) }}><Amount capability={b.capability} value={b.used} /></To></dd></div>
-        {Number(b.reserved) > 0 && <div><dt><i className="held" />Held for calls under way</dt><dd><Amount capability={b.capability} value={b.reserved} /></dd></div>}
+        <div><dt><i className="used" />Used</dt><dd><To plain page="ledger" q={{ entity: b.entity, ...(b.subject?.startsWith("member:") ? { member: b.subject.slice("member:".length) } : { subject: b.subject }), range: between(new Date(Math.max(0, Date.parse(b.period_start) || 0))) }}><Amount capability={b.capability} value={b.used} /></To></dd></div>
+        {Number(b.reserved) > 0 && <div><dt><i className="held" />Reserved</dt><dd><Amount capability={b.capability} value={b.reserved} /></dd></div>}
         {Number(b.in_doubt) > 0 && <div><dt><i className="doubt" />In doubt</dt><dd><To plain page="cluster"><Amount capability={b.capability} value={b.in_doubt} /></To></dd></div>}
-        <div><dt><i className="free" />Free</dt><dd>{b.available == null ? "no limit" : <Amount capability={b.capability} value={b.available} />}</dd></div>
+        <div><dt><i className="free" />Remaining</dt><dd>{b.available == null ? "Unlimited" : <Amount capability={b.capability} value={b.available} />}</dd></div>
         <div><dt>Limit</dt><dd>
-          {b.limit == null ? "none" : <Amount capability={b.capability} value={b.limit} />}
-          {may && !editing && <Button variant="subtle" size="compact-xs" ml={6} onClick={() => setEditing(true)} aria-label={`Change ${name}`}>Change</Button>}
+          {b.limit == null ? "None" : <Amount capability={b.capability} value={b.limit} />}
+          {asks && !raising && <Button variant="subtle" size="compact-xs" ml={6} onClick={() => setRaising(true)}>Request more</Button>}
+          {may && !editing && !b.policy && <Button variant="subtle" size="compact-xs" ml={6} onClick={() => setEditing(true)} aria-label={`Change ${name}`}>Change</Button>}
         </dd></div>
       </dl>
       <Raises budget={b} may={may} />
-      {b.resets_at && <Text size="xs" c="dimmed">Begins anew {fromNow(b.resets_at)}, {moment(b.resets_at, zone)}</Text>}
+      {b.resets_at && <Text size="xs" c="dimmed">Resets {fromNow(b.resets_at)}, {moment(b.resets_at, zone)}</Text>}
       {editing && may && <LimitForm budget={b} close={() => setEditing(false)} />}
-      {raising && may && <RaiseForm budget={b} close={() => setRaising(false)} />}
+      {raising && <RaiseForm budget={b} give={may} close={() => setRaising(false)} />}
       {deleting && <Delete budget={b} name={name} close={() => setDeleting(false)} />}
     </section>
   );
@@ -67,16 +73,17 @@ export function BudgetCard({ budget: b }: { budget: Balance }) {
 /** What holds the entity's calls once its own budget is gone. */
 function Delete({ budget: b, name, close }: { budget: Balance; name: string; close: () => void }) {
   const { id: account } = useAccount();
-  const chain = useAsk(["family", "chain", b.entity], (a) => take(api.GET("/v1/accounts/{account}/entities/{id}/chain", { params: { path: { account: a, id: b.entity } } })));
+  const chain = useChain(b.entity);
   const left = chain.data?.items.flatMap((k) => k.budgets).filter((x) => x.assignment !== b.assignment && x.capability === b.capability && x.available != null && x.enforcement === "hard")
     .sort((x, y) => Number(x.available) - Number(y.available));
+  const names = useNames([b.entity, left?.[0]?.entity]);
   const remove = useChange((_: void, a) => take(api.DELETE("/v1/accounts/{account}/assignments/{id}", { params: { path: { account: a, id: b.assignment } } })));
   return (
-    <Confirm title={`Delete ${b.entity}’s budget of ${name}?`} action="Delete" close={close} change={remove}
+    <Confirm title={`Delete “${name}” of ${b.subject ?? names.name(b.entity)}?`} action="Delete" close={close} change={remove}
       same={{ cli: `assignment delete ${quote(account)} ${b.assignment}`, call: { method: "DELETE", path: `/v1/accounts/${account}/assignments/${b.assignment}` } }}>
       <ul className="says">
-        <li>{b.limit == null ? "It has no limit." : <><b>{show(b.capability, b.used)}</b> of {show(b.capability, b.limit)} is used. Nothing will hold {b.entity} to that any more.</>}</li>
-        {left && <li>{left[0] ? <>Its calls are then held by {left.length === 1 ? "one budget" : `${left.length} budgets`}: {left[0].entity} has the least, <b>{show(b.capability, left[0].available!)}</b> free.</> : <b>No other budget limits its {noun(b.capability)}: it may spend without end.</b>}</li>}
+        <li>{b.limit == null ? "It has no limit." : <><b>{show(b.capability, b.used)}</b> of {show(b.capability, b.limit)} is used.</>} If a default budget covers it, that one applies again.</li>
+        {left && <li>{left[0] ? <>Of the other budgets that apply, {names.name(left[0].entity)} has the least remaining: <b>{show(b.capability, left[0].available!)}</b>.</> : <b>No other budget shown here limits its {noun(b.capability)}.</b>}</li>}
         <li><Held budgets={[b]} /> The ledger keeps every line.</li>
       </ul>
     </Confirm>
@@ -95,22 +102,22 @@ export function LimitForm({ budget: b, needs, close }: { budget: Balance; needs?
     const path = { account, id: b.assignment };
     const { data } = await api.GET("/v1/accounts/{account}/assignments/{id}", { params: { path } });
     if (!data) throw { title: "The budget is gone", detail: "Somebody has deleted it since.", code: "not_found" };
-    return take(api.PUT("/v1/accounts/{account}/assignments", { params: { path: { account } }, body: { assignments: [{ ...data, limit: to as unknown as number }] } }));
+    return take(api.PUT("/v1/accounts/{account}/assignments", { params: { path: { account } }, body: { assignments: [{ ...data, id: undefined, default: undefined, limit: to as unknown as number }] } }));
   }, close);
   const submit = (e: FormEvent) => { e.preventDefault(); if (limit !== undefined) save.mutate(limit); };
   return (
     <form className="limit" onSubmit={submit} onKeyDown={(e) => { if (e.key === "Escape" && close) { e.stopPropagation(); close(); } }}>
-      <TextInput label="New limit" value={text} onChange={(e) => setText(e.currentTarget.value)} autoFocus={!needs} leftSection={b.capability === "usd" ? "$" : undefined} inputMode="decimal"
+      <TextInput label="New limit" description={b.default && "An exception. Changes to the default no longer affect it."} value={text} onChange={(e) => setText(e.currentTarget.value)} autoFocus={!needs} leftSection={b.capability === "usd" ? "$" : undefined} inputMode="decimal"
         error={limit === undefined ? `Give a number${decimalsOf(b.capability) ? "" : " without decimals"}, as 250` : undefined} />
       <Group gap={6} mt={6}>{suggestions.map((s) => <Button key={s.toString()} variant="default" size="compact-xs" onClick={() => setText(typed(b.capability, s))}>{show(b.capability, s)}</Button>)}</Group>
       {limit !== undefined && (
         <Text size="sm" mt={8} role="status">
           {limit + onTop <= taken && b.enforcement === "hard"
-            ? <>That is <b>not more than is used already</b>: calls of {b.entity} are refused{b.resets_at ? ` until ${fromNow(b.resets_at).replace("in ", "the budget begins anew in ")}` : ""}.</>
-            : <>{show(b.capability, limit + onTop - taken)} would be free{limit > now ? `, ${show(b.capability, limit - now)} more than the limit now` : ""}.</>}
+            ? <>That much is <b>already used</b>, so calls are refused{b.resets_at ? ` until the budget resets ${fromNow(b.resets_at)}` : ""}.</>
+            : <>{show(b.capability, limit + onTop - taken)} would remain{limit > now ? `, ${show(b.capability, limit - now)} more than now` : ""}.</>}
         </Text>
       )}
-      {limit !== undefined && limit !== now && b.enforcement === "hard" && <WhatIf of={{ entity: b.entity, capability: b.capability, cadence: b.cadence, scope: b.scope, limit, since: b.period_start }} />}
+      {limit !== undefined && limit !== now && b.enforcement === "hard" && !b.subject && <WhatIf of={{ entity: b.entity, capability: b.capability, cadence: b.cadence, scope: b.scope, models: b.models, limit, since: b.period_start }} />}
       <Failure error={save.error} />
       <Group gap={8} mt={10}><Button type="submit" loading={save.isPending} disabled={limit === undefined || limit === now}>Save</Button>{close && <Button variant="default" onClick={close}>Cancel</Button>}</Group>
       <SameBudget id={b.assignment} change={{ limit: (limit ?? now) as unknown as number }} />

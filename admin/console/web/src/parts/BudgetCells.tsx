@@ -1,19 +1,36 @@
+import type { Query } from "../address";
 import type { Balance } from "../api/queries";
-import { every } from "../api/time";
+import { budgetName } from "../api/words";
 import { Amount } from "./Amount";
 import { Bar, fullness, tone } from "./Bar";
+import { Name } from "./Name";
 
-export const noun = (capability: string) => (capability === "usd" ? "dollars" : capability.replaceAll("_", " "));
+/** Marks a budget that comes from a default. */
+export const FromDefault = ({ of: b }: { of: { default?: string } }) => (b.default ? <em className="others" title={`From the default budget “${b.default}”`}>default</em> : null);
 
 /** The cells of a row that say how full a budget is. */
 export function BudgetCells({ budget: b, others = 0 }: { budget?: Balance; others?: number }) {
-  if (!b) return <><span role="gridcell" className="dim">no budget of its own</span><span role="gridcell" /><span role="gridcell" className="mid-only" /><span role="gridcell" className="wide-only" /></>;
+  if (!b) return <><span role="gridcell" className="dim">No budget</span><span role="gridcell" /><span role="gridcell" className="mid-only" /><span role="gridcell" className="wide-only" /></>;
   return (
     <>
-      <span role="gridcell"><Bar budget={b} /></span>
+      <span role="gridcell" className="with-tag"><Bar budget={b} /><FromDefault of={b} /></span>
       <span role="gridcell" className={`right ${tone(fullness(b))}`}><Amount capability={b.capability} value={b.used} /></span>
-      <span role="gridcell" className="right dim mid-only">{b.limit == null ? "no limit" : <Amount capability={b.capability} value={b.limit} />}</span>
-      <span role="gridcell" className="wide-only dim">{noun(b.capability)} {every(b.cadence)}{others > 0 && <em className="others">+{others}</em>}</span>
+      <span role="gridcell" className="right dim mid-only">{b.limit == null ? "Unlimited" : <Amount capability={b.capability} value={b.limit} />}</span>
+      <span role="gridcell" className="wide-only dim" title={budgetName(b)}>{budgetName(b)}{others > 0 && <em className="others">+{others}</em>}</span>
     </>
   );
 }
+
+type Held = { entity: string; name?: string; subject?: string; default?: string };
+
+/** The part of "end_user:u-17" after the subject's name. */
+export const valueOf = (subject: string) => subject.slice(subject.indexOf(":") + 1);
+
+/** Whose budget it is: an entity's, a member's or another subject's. */
+export function Holder({ of: b }: { of: Held }) {
+  if (b.subject) return b.subject.startsWith("member:") ? <Name id={valueOf(b.subject)} /> : <>{valueOf(b.subject)}</>;
+  return b.name ? <>{b.name}</> : <Name id={b.entity} />;
+}
+
+/** Where on the page Budgets a budget is changed. */
+export const placeOf = (b: Held): Query => (b.subject ? { view: "defaults", default: b.default, under: b.entity, subject: b.subject } : { entity: b.entity });

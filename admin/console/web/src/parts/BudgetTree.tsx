@@ -134,10 +134,10 @@ export function BudgetTree({ account, roots, capability, open, selected, empty, 
       <div role="row" className="row head-row">
         <span role="columnheader">Entity</span>
         <span role="columnheader" className="right wide-only">This month</span>
-        <span role="columnheader">Fullest budget</span>
+        <span role="columnheader">Highest utilization</span>
         <span role="columnheader" className="right">Used</span>
         <span role="columnheader" className="right mid-only">Limit</span>
-        <span role="columnheader" className="wide-only">Period</span>
+        <span role="columnheader" className="wide-only">Budget</span>
       </div>
       {waiting && <Waiting />}
       <div ref={box} role="rowgroup" className="rows">
@@ -161,7 +161,7 @@ export function BudgetTree({ account, roots, capability, open, selected, empty, 
                     ? <button type="button" tabIndex={-1} className={isOpen ? "caret open" : "caret"} aria-label={isOpen ? `Close ${kin.name || kin.id}` : `Open ${kin.name || kin.id}`} onClick={(e) => { e.stopPropagation(); toggle(kin.id); }}>›</button>
                     : level > 0 && <i className="caret" />}
                   <b>{kin.name || kin.id}</b>
-                  <small>{kin.name && kin.name.toLowerCase() !== kin.id ? `${kin.id} · ` : ""}{kin.archived ? "archived " : ""}{kin.type}{kin.children ? ` · ${kin.children.toLocaleString("en")}` : ""}</small>
+                  <small>{kin.name && kin.type !== "key" && kin.name.toLowerCase() !== kin.id ? `${kin.id} · ` : ""}{kin.archived ? "archived " : ""}{kin.type}{kin.children ? ` · ${kin.children.toLocaleString("en")}` : ""}</small>
                 </span>
                 <span role="gridcell" className="right wide-only dim"><Amount capability={capability ?? "usd"} value={kin.this_month[capability ?? "usd"] ?? 0} /></span>
                 <BudgetCells budget={b} others={kin.budgets.length - 1} />

@@ -4,7 +4,7 @@ import { useState } from "react";
 import { useAddress } from "../address";
 import { events, nameOfEvent } from "../api/alerts";
 import { api, take, type Schemas } from "../api/client";
-import { useMe } from "../api/me";
+import { useMay, useMe } from "../api/me";
 import { useAccount, useAsk, useChange } from "../api/queries";
 import { fromNow, moment } from "../api/time";
 import { Beside } from "./Beside";
@@ -12,6 +12,7 @@ import { Confirm } from "./Confirm";
 import { EntityField } from "./EntityField";
 import { FirstStep } from "./FirstStep";
 import { Grid, type Column } from "./Grid";
+import { Name } from "./Name";
 import { Failure, Waiting } from "./Say";
 import { Copyable, quote, Same } from "./Same";
 
@@ -29,18 +30,18 @@ export function Channels() {
     <>
       <div className={open ? "split open" : "split"}>
         <Grid label="Channels" rows={data?.items} error={error} columns={columns} id={(c) => c.id!} selected={(c) => c === open} onSelect={(c) => set({ channel: c?.id }, { replace: !!query.channel })}
-          empty={<div className="empty"><b>Nobody is told yet</b><span>A channel is a webhook, Slack or people’s mail. It hears of what you choose, for the whole account or for one team.</span>{me.can("alert:write") && <><Button onClick={() => set({ new: "channel" })}>New channel</Button><FirstStep to="channel" /></>}</div>} />
+          empty={<div className="empty"><b>No channels yet</b><span>A channel delivers the events that you choose by email, Slack or webhook, for the whole account or one part of it.</span>{me.can("alert:write") && <><Button onClick={() => set({ new: "channel" })}>New channel</Button>{me.holds("alert:write") && <FirstStep to="channel" />}</>}</div>} />
         {open && <ChannelPanel key={open.id} of={open} close={() => set({ channel: undefined })} />}
       </div>
-      {query.new === "channel" && <ChannelForm close={(id) => set({ new: undefined, channel: id }, { replace: true })} />}
+      {query.new === "channel" && me.can("alert:write") && <ChannelForm close={(id) => set({ new: undefined, channel: id }, { replace: true })} />}
     </>
   );
 }
 
 const columns: Column<Channel>[] = [
   { name: "Name", width: "minmax(6rem, 1fr)", cell: (c) => <><b className="who">{c.id}</b> <small>{c.type}</small></> },
-  { name: "Where", width: "minmax(8rem, 2fr)", cell: (c) => <span className="dim">{goes(c)}</span> },
-  { name: "Hears of", width: "minmax(8rem, 2fr)", wide: true, cell: (c) => <span className="dim">{c.events?.map((e) => events[e] ?? e).join(", ") || "everything"}{c.entity ? ` at ${c.entity}` : ""}</span> },
+  { name: "Destination", width: "minmax(8rem, 2fr)", cell: (c) => <span className="dim">{goes(c)}</span> },
+  { name: "Events", width: "minmax(8rem, 2fr)", wide: true, cell: (c) => <span className="dim">{c.events?.map((e) => events[e] ?? e).join(", ") || "everything"}{c.entity && <> at <Name id={c.entity} /></>}</span> },
   { name: "Status", width: "6rem", mid: true, cell: (c) => <Badge size="sm" variant="light" color={c.status === "active" ? "teal" : "red"}>{c.status}</Badge> },
 ];
 
@@ -48,7 +49,7 @@ const colours: Record<string, string> = { delivered: "teal", pending: "blue", de
 
 function ChannelPanel({ of: c, close }: { of: Channel; close: () => void }) {
   const { id: account, zone } = useAccount();
-  const me = useMe();
+  const may = useMay("alert:write", c.entity ?? account);
   const path = { id: c.id! };
   const { data, error } = useAsk(["deliveries", c.id], (a) => take(api.GET("/v1/accounts/{account}/channels/{id}/deliveries", { params: { path: { account: a, ...path } } })));
   const test = useChange((_: void, a) => take(api.POST("/v1/accounts/{account}/channels/{id}/test", { params: { path: { account: a, ...path } } })));
@@ -61,8 +62,8 @@ function ChannelPanel({ of: c, close }: { of: Channel; close: () => void }) {
   const last = test.data?.attempts.at(-1);
   return (
     <Beside title={c.id} sub={goes(c)} close={close}>
-      {c.status === "disabled" && <Box color="red" variant="light" p="xs">It is disabled{c.reason ? `: ${c.reason}` : ""}. {me.can("alert:write") && <Button size="compact-xs" variant="light" loading={again.isPending} onClick={() => again.mutate()}>Use it again</Button>}</Box>}
-      {me.can("alert:write") && (
+      {c.status === "disabled" && <Box color="red" variant="light" p="xs">It is disabled{c.reason ? `: ${c.reason}` : ""}. {may && <Button size="compact-xs" variant="light" loading={again.isPending} onClick={() => again.mutate()}>Enable</Button>}</Box>}
+      {may && (
         <Group gap={8}>
           <Button variant="default" loading={test.isPending} onClick={() => test.mutate()}>Send a test</Button>
           {c.type === "webhook" && <Button variant="default" loading={rotate.isPending} onClick={() => rotate.mutate()}>New secret</Button>}
@@ -72,11 +73,11 @@ function ChannelPanel({ of: c, close }: { of: Channel; close: () => void }) {
       {test.data && <Box role="status" p="xs" variant="light" color={colours[test.data.state]}>{test.data.state === "delivered" ? "It has arrived" : "It has not arrived"}{last ? `${last.status ? `, with ${last.status}` : ""} after ${last.took_ms} ms${last.answer ? `: ${last.answer}` : ""}` : ""}.</Box>}
       {rotate.data?.secret && <Box color="teal" variant="light" p="xs">The new secret, shown only now. The old one signs along for a day.<Copyable text={rotate.data.secret} label="Secret" /></Box>}
       <Failure error={error ?? test.error ?? replay.error ?? rotate.error ?? again.error} />
-      <div className="section"><h3>What was sent</h3></div>
+      <div className="section"><h3>Deliveries</h3></div>
       {!data && !error && <Waiting rows={4} />}
       {data?.items.length === 0 && <Text size="sm" c="dimmed">Nothing yet.</Text>}
-      <ul className="deliveries" aria-label="Deliveries">{data?.items.map((d) => <Sent key={d.id} of={d} zone={zone} replay={me.can("alert:write") && d.state !== "pending" ? () => replay.mutate(d.id) : undefined} />)}</ul>
-      {deleting && <Confirm title={`Delete the channel “${c.id}”?`} action="Delete" close={() => setDeleting(false)} change={remove} same={{ cli: `channel delete ${quote(account)} ${quote(c.id!)}`, call: { method: "DELETE", path: `/v1/accounts/${account}/channels/${c.id}` } }}>{goes(c)} hears of nothing more.{waiting > 0 && <> <b>{waiting} {waiting === 1 ? "delivery" : "deliveries"}</b> on the way will not arrive.</>}</Confirm>}
+      <ul className="deliveries" aria-label="Deliveries">{data?.items.map((d) => <Sent key={d.id} of={d} zone={zone} replay={may && d.state !== "pending" ? () => replay.mutate(d.id) : undefined} />)}</ul>
+      {deleting && <Confirm title={`Delete the channel “${c.id}”?`} action="Delete" close={() => setDeleting(false)} change={remove} same={{ cli: `channel delete ${quote(account)} ${quote(c.id!)}`, call: { method: "DELETE", path: `/v1/accounts/${account}/channels/${c.id}` } }}>{goes(c)} receives no more alerts.{waiting > 0 && <> <b>{waiting} {waiting === 1 ? "delivery" : "deliveries"}</b> on the way will not arrive.</>}</Confirm>}
     </Beside>
   );
 }
@@ -98,7 +99,9 @@ function ChannelForm({ close }: { close: (id?: string) => void }) {
   const [url, setURL] = useState("");
   const [to, setTo] = useState<string[]>([]);
   const [hears, setHears] = useState<string[]>(["budget.*", "request.*"]);
-  const [entity, setEntity] = useState("");
+  const me = useMe();
+  const whole = me.holds("alert:write");
+  const [entity, setEntity] = useState(whole ? "" : (me.places("alert:write")[0] ?? ""));
   const mail = type === "email";
   const body: Channel = { type, url: mail ? undefined : url, to: mail ? to : undefined, events: hears, entity: entity || null };
   const create = useChange((_: void, a) => take(api.PUT("/v1/accounts/{account}/channels/{id}", { params: { path: { account: a, id } }, body })), (made) => { if (!made.secret) close(id); });
@@ -106,15 +109,15 @@ function ChannelForm({ close }: { close: (id?: string) => void }) {
   return (
     <Modal opened onClose={() => close(create.data?.id)} title={create.data?.secret ? `The secret of “${id}”` : "New channel"} size="lg" closeOnClickOutside={!create.data} closeButtonProps={{ "aria-label": "Close" }}>
       {create.data?.secret ? (
-        <Stack gap="sm"><Text size="sm">It signs every call, so that the receiver knows who sends (Standard Webhooks). This is the only time that it is shown.</Text><Copyable text={create.data.secret} label="Secret" /><Group justify="end"><Button onClick={() => close(id)}>I have kept it</Button></Group></Stack>
+        <Stack gap="sm"><Text size="sm">It signs every call, so that the receiver knows who sends (Standard Webhooks). This is the only time that it is shown.</Text><Copyable text={create.data.secret} label="Secret" /><Group justify="end"><Button onClick={() => close(id)}>Done</Button></Group></Stack>
       ) : (
         <form onSubmit={(e) => { e.preventDefault(); create.mutate(); }}>
           <Stack gap="sm">
-            <SegmentedControl aria-label="By" value={type} onChange={(v) => setType(v as typeof type)} data={[{ value: "slack", label: "Slack" }, { value: "email", label: "Mail" }, { value: "webhook", label: "Webhook" }]} />
+            <SegmentedControl aria-label="By" value={type} onChange={(v) => setType(v as typeof type)} data={[{ value: "slack", label: "Slack" }, { value: "email", label: "Email" }, { value: "webhook", label: "Webhook" }]} />
             <TextInput label="Name" placeholder="as finance" value={id} onChange={(e) => setID(e.currentTarget.value)} required data-autofocus />
             {mail ? <TagsInput label="To" placeholder={to.length ? "" : "ada@acme.test"} value={to} onChange={setTo} description="At most one mail a minute to each" /> : <TextInput label="Address" placeholder={type === "slack" ? "https://hooks.slack.com/services/…" : "https://example.com/bursar"} value={url} onChange={(e) => setURL(e.currentTarget.value)} required />}
-            <MultiSelect label="Hears of" placeholder={hears.length ? "" : "everything"} value={hears} onChange={setHears} data={Object.entries(events).map(([value, label]) => ({ value, label }))} />
-            <EntityField label="Only for" placeholder="everybody" value={entity} onChange={setEntity} />
+            <MultiSelect label="Events" placeholder={hears.length ? "" : "everything"} value={hears} onChange={setHears} data={Object.entries(events).map(([value, label]) => ({ value, label }))} />
+            <EntityField label="Only for" placeholder={whole ? "The whole account" : ""} required={!whole} value={entity} onChange={setEntity} />
             <Failure error={create.error} />
             <Group justify="end"><Button variant="default" onClick={() => close()}>Cancel</Button><Button type="submit" loading={create.isPending} disabled={!id || (mail ? !to.length : !url)}>Create</Button></Group>
             <Same cli={cli} call={{ method: "PUT", path: `/v1/accounts/${account}/channels/${id || "ID"}`, body }} />

@@ -3,7 +3,8 @@ import { Button, Group, Modal, Stack, Text } from "@mantine/core";
 import type { UseMutationResult } from "@tanstack/react-query";
 import type { ReactNode } from "react";
 import { show } from "../api/amount";
-import { api, take, type Problem } from "../api/client";
+import type { Problem } from "../api/client";
+import { useChain, useMay } from "../api/me";
 import { useAsk, type Balance } from "../api/queries";
 import { span } from "../api/time";
 import { top } from "../api/top";
@@ -36,8 +37,8 @@ const days = 30;
 /** What stops when nobody below an entity may call any more: the keys in use, their calls, and what calls under way hold. */
 export function WhatStops({ entity }: { entity: string }) {
   const lately = { ...span("day", "UTC"), from: new Date(Math.floor(Date.now() / 86_400_000 - days) * 86_400_000) };
-  const used = useAsk(["stops", entity], (a) => top(a, lately, { by: "key", entity, limit: 50 }), { refetchInterval: false });
-  const own = useAsk(["family", "chain", entity], (account) => take(api.GET("/v1/accounts/{account}/entities/{id}/chain", { params: { path: { account, id: entity } } })));
+  const used = useAsk(["stops", entity], (a) => top(a, lately, { by: "key", entity, limit: 50 }), { refetchInterval: false, enabled: useMay("ledger:read", entity) });
+  const own = useChain(entity);
   if (!used.data) return null;
   const keys = Number(used.data.groups), calls = Number(used.data.total.events);
   return (
@@ -51,5 +52,5 @@ export function WhatStops({ entity }: { entity: string }) {
 /** What becomes of calls that have begun. */
 export function Held({ budgets }: { budgets: Balance[] }) {
   const held = budgets.filter((b) => Number(b.reserved) > 0).map((b) => show(b.capability, b.reserved) + (b.capability === "usd" ? "" : ` ${b.capability.replaceAll("_", " ")}`));
-  return held.length ? <>Calls under way, for which {[...new Set(held)].join(" and ")} {held.length === 1 ? "is" : "are"} held, still settle.</> : <>Calls under way still settle.</>;
+  return held.length ? <>Calls in progress, for which {[...new Set(held)].join(" and ")} {held.length === 1 ? "is" : "are"} reserved, still settle.</> : <>Calls in progress still settle.</>;
 }

@@ -1,13 +1,15 @@
 // A budget's use over its period, with its limit and the thresholds at which people are told: when each was passed is on the line.
 import { Button, Group, TagsInput, Text } from "@mantine/core";
 import { useMemo, useState } from "react";
-import { show, toUnits } from "../api/amount";
+import { dollars, show, toUnits } from "../api/amount";
 import { api, take } from "../api/client";
 import { useMay } from "../api/me";
+import { useName } from "../api/names";
 import { useAccount, useAsk, useChange, type Balance } from "../api/queries";
 import { hourMinute, shortDate } from "../api/time";
 import { top } from "../api/top";
 import { Chart } from "../charts";
+import { Bar } from "./Bar";
 import { SameBudget } from "./SameBudget";
 import { Failure, Waiting } from "./Say";
 
@@ -15,9 +17,11 @@ const day = 86_400_000;
 
 export function Curve({ budget: b }: { budget: Balance }) {
   const { zone } = useAccount();
+  const name = useName(b.entity);
   const from = new Date(b.period_start);
+  const drawable = useMay("ledger:read", b.entity) && !b.subject && !b.models?.length; // the entity's sums are those of the budget
   const bucket = Date.now() - from.getTime() > 4 * day ? "day" : "hour";
-  const course = useAsk(["curve", b.assignment, b.period_start], (a) => top(a, { name: "", label: "", bucket, from }, { by: "model", capability: b.capability, entity: b.entity, series: true, bucket, limit: 1 }));
+  const course = useAsk(["curve", b.assignment, b.period_start], (a) => top(a, { name: "", label: "", bucket, from }, { by: "model", capability: b.capability, entity: b.entity, series: true, bucket, limit: 1 }), { enabled: drawable });
   const terms = useAsk(["assignment", b.assignment], (account) => take(api.GET("/v1/accounts/{account}/assignments/{id}", { params: { path: { account, id: b.assignment } } })));
   const thresholds = terms.data?.alert_thresholds;
   const drawn = useMemo(() => {
@@ -35,11 +39,11 @@ export function Curve({ budget: b }: { budget: Balance }) {
     ];
     return { times, marks, series: [{ name: "Used", colour: "#4c6ef5", values }] };
   }, [course.data, b.used, b.limit, b.capability, bucket, zone, thresholds]);
-  const format = useMemo(() => (v: number) => (b.capability === "usd" ? `$${v.toLocaleString("en", { maximumFractionDigits: v >= 10 ? 0 : 2 })}` : v.toLocaleString("en", { notation: "compact" })), [b.capability]);
+  const format = useMemo(() => (v: number) => (b.capability === "usd" ? dollars(v) : v.toLocaleString("en", { notation: "compact" })), [b.capability]);
   return (
     <div>
       <Failure error={course.error ?? terms.error} />
-      {course.data ? <Chart kind="line" label={`What ${b.entity} has used since ${shortDate(from, zone)}, with its thresholds`} height={190} times={drawn.times} series={drawn.series} marks={drawn.marks} format={format} /> : <Waiting rows={6} />}
+      {!drawable ? <Bar budget={b} big /> : course.data ? <Chart kind="line" label={`What ${name} has used since ${shortDate(from, zone)}, with its thresholds`} height={190} times={drawn.times} series={drawn.series} marks={drawn.marks} format={format} /> : <Waiting rows={6} />}
       {thresholds && <Thresholds key={thresholds.join()} budget={b} now={thresholds.map(String)} />}
     </div>
   );
@@ -53,10 +57,10 @@ function Thresholds({ budget: b, now }: { budget: Balance; now: string[] }) {
     const old = await take(api.GET("/v1/accounts/{account}/assignments/{id}", { params: { path: { account, id: b.assignment } } }));
     return take(api.PUT("/v1/accounts/{account}/assignments", { params: { path: { account } }, body: { assignments: [{ ...old, alert_thresholds: text.map(Number).sort((x, y) => x - y) }] } }));
   });
-  if (!may) return <Text size="sm" c="dimmed">People are told at {now.join(", ") || "no"} %.</Text>;
+  if (!may || b.default || b.policy) return <Text size="sm" c="dimmed">{now.length ? `Alerts at ${now.join("%, ")}%.` : "No alert thresholds."}</Text>;
   return (
     <form onSubmit={(e) => { e.preventDefault(); save.mutate(); }}>
-      <Group gap={8} align="end" mt={8}><TagsInput size="xs" flex={1} label="Tell people at so many percent" value={text} onChange={setText} error={wrong ? "Whole numbers, as 80" : undefined} /><Button type="submit" variant="light" loading={save.isPending} disabled={wrong || text.join() === now.join()}>Save</Button></Group>
+      <Group gap={8} align="end" mt={8}><TagsInput size="xs" flex={1} label="Alert thresholds (%)" value={text} onChange={setText} error={wrong ? "Whole numbers, as 80" : undefined} /><Button type="submit" variant="light" loading={save.isPending} disabled={wrong || text.join() === now.join()}>Save</Button></Group>
       <Failure error={save.error} />
       {!wrong && text.join() !== now.join() && <SameBudget id={b.assignment} change={{ alert_thresholds: text.map(Number).sort((x, y) => x - y) }} />}
     </form>

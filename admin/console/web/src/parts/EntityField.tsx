@@ -1,12 +1,14 @@
 import { Autocomplete, type AutocompleteProps } from "@mantine/core";
 import { useDebouncedValue } from "@mantine/hooks";
 import { api, take } from "../api/client";
+import { useMe } from "../api/me";
 import { useAsk } from "../api/queries";
 
 /** An entity's id, found by a part of its id or name; of one type only, if one is given. */
 export function EntityField({ value, type, ...props }: Omit<AutocompleteProps, "data" | "type"> & { value: string; type?: string }) {
   const [text] = useDebouncedValue(value.trim(), 120);
-  const { data } = useAsk(["search", text], (account) => take(api.GET("/v1/accounts/{account}/search", { params: { path: { account }, query: { text, limit: type ? 50 : 8 } } })), { enabled: text !== "", refetchInterval: false });
+  const reads = useMe().can("entity:read");
+  const { data } = useAsk(["search", text], (account) => take(api.GET("/v1/accounts/{account}/search", { params: { path: { account }, query: { text, limit: type ? 50 : 8 } } })), { enabled: text !== "" && reads, refetchInterval: false });
   const found = data?.items.filter((f) => f.kind !== "event" && (!type || f.type === type)) ?? [];
   const ids = [...new Set(found.map((f) => f.id))];
   return (

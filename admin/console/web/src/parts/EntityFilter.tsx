@@ -1,5 +1,6 @@
 import { useEffect, useState } from "react";
 import { useAddress } from "../address";
+import { useMe } from "../api/me";
 import { EntityField } from "./EntityField";
 
 /** Chooses an entity with everything below it, by the address. */
@@ -8,8 +9,9 @@ export function EntityFilter() {
   const [text, setText] = useState(query.entity ?? "");
   useEffect(() => setText(query.entity ?? ""), [query.entity]);
   const choose = (entity: string) => { if (entity !== (query.entity ?? "")) set({ entity: entity || undefined, line: undefined }); };
+  if (!useMe().can("entity:read")) return null;
   return (
-    <EntityField size="xs" w={150} aria-label="Who" placeholder="Everybody" clearable value={text} onChange={(v) => { setText(v); if (v === "") choose(""); }}
+    <EntityField size="xs" w={150} aria-label="Entity filter" placeholder="All entities" clearable value={text} onChange={(v) => { setText(v); if (v === "") choose(""); }}
       onOptionSubmit={choose} onBlur={() => choose(text.trim())} onKeyDown={(e) => { if (e.key === "Enter") choose(text.trim()); }} />
   );
 }

@@ -1,23 +1,23 @@
 // What is done to an entity itself: something new below it, another name or place, and its end.
 import { ActionIcon, Button, Group, Menu, Modal, Select, Stack, Text, TextInput } from "@mantine/core";
-import { IconArchive, IconArrowsMove, IconDots, IconPencil, IconPlus } from "@tabler/icons-react";
+import { IconArchive, IconArrowsMove, IconDots, IconPencil } from "@tabler/icons-react";
 import { useState } from "react";
 import { useAddress } from "../address";
 import { api, take } from "../api/client";
 import { useAccount, useChange, type Kin } from "../api/queries";
+import { slug } from "../api/words";
 import { Confirm, WhatStops } from "./Confirm";
 import { EntityField } from "./EntityField";
 import { Failure } from "./Say";
 import { quote, Same } from "./Same";
 import { useTypes } from "./useTypes";
 
-type Doing = "below" | "rename" | "move" | "archive";
+type Doing = "rename" | "move" | "archive";
 
 export function EntityMenu({ of: k }: { of: Kin }) {
   const { id: account } = useAccount();
   const [doing, setDoing] = useState<Doing>();
   const close = () => setDoing(undefined);
-  const root = k.id === account;
   const path = { account, id: k.id };
   const archive = useChange((_: void) => take(api.POST(k.archived ? "/v1/accounts/{account}/entities/{id}/unarchive" : "/v1/accounts/{account}/entities/{id}/archive", { params: { path } })));
   return (
@@ -25,35 +25,39 @@ export function EntityMenu({ of: k }: { of: Kin }) {
       <Menu position="bottom-end" shadow="md">
         <Menu.Target><ActionIcon variant="subtle" color="gray" aria-label={`More for ${k.name || k.id}`}><IconDots size={18} /></ActionIcon></Menu.Target>
         <Menu.Dropdown>
-          {!k.archived && <Menu.Item leftSection={<IconPlus size={15} />} onClick={() => setDoing("below")}>Add an entity below</Menu.Item>}
-          {!root && <Menu.Item leftSection={<IconPencil size={15} />} onClick={() => setDoing("rename")}>Rename</Menu.Item>}
-          {!root && !k.archived && <Menu.Item leftSection={<IconArrowsMove size={15} />} onClick={() => setDoing("move")}>Move</Menu.Item>}
-          {!root && <Menu.Item leftSection={<IconArchive size={15} />} color={k.archived ? undefined : "red"} onClick={() => (k.archived ? archive.mutate() : setDoing("archive"))}>{k.archived ? "Bring back" : "Archive"}</Menu.Item>}
+          <Menu.Item leftSection={<IconPencil size={15} />} onClick={() => setDoing("rename")}>Rename</Menu.Item>
+          {!k.archived && <Menu.Item leftSection={<IconArrowsMove size={15} />} onClick={() => setDoing("move")}>Move</Menu.Item>}
+          <Menu.Item leftSection={<IconArchive size={15} />} color={k.archived ? undefined : "red"} onClick={() => (k.archived ? archive.mutate() : setDoing("archive"))}>{k.archived ? "Restore" : "Archive"}</Menu.Item>
         </Menu.Dropdown>
       </Menu>
-      {doing === "below" && <NewEntity parent={k} close={close} />}
       {doing === "rename" && <Rename of={k} close={close} />}
       {doing === "move" && <Move of={k} close={close} />}
       {doing === "archive" && (
         <Confirm title={`Archive ${k.name || k.id}?`} action="Archive" close={close} change={archive} same={{ cli: `entity archive ${quote(account)} ${quote(k.id)}`, call: { method: "POST", path: `/v1/accounts/${account}/entities/${k.id}/archive` } }}>
-          Its calls are refused on every node, and those of {k.children ? <b>everything below it</b> : "its keys"}. It can be brought back.<WhatStops entity={k.id} />
+          Its calls are refused on every node, and those of {k.children ? <b>everything below it</b> : "its keys"}. It can be restored.<WhatStops entity={k.id} />
         </Confirm>
       )}
     </>
   );
 }
 
-export function NewEntity({ parent, close }: { parent: Kin; close: () => void }) {
+/** The types that may hang below an entity, and the one that usually does. */
+export function useChildTypes(parent?: Pick<Kin, "type">) {
+  const all = useTypes();
+  const types = all.filter((t) => !t.parents?.length || t.parents.includes(parent?.type ?? ""));
+  const depth = all.find((t) => t.id === parent?.type)?.depth ?? -1;
+  return { types, usual: types.find((t) => t.depth > depth) ?? types[0] };
+}
+
+export function NewEntity({ parent, close }: { parent: Pick<Kin, "id" | "name" | "type">; close: () => void }) {
   const { id: account } = useAccount();
   const { set, query } = useAddress();
-  const all = useTypes();
-  const types = all.filter((t) => !t.parents?.length || t.parents.includes(parent.type));
+  const { types, usual } = useChildTypes(parent);
   const [chosen, setType] = useState<string>();
   const [name, setName] = useState("");
   const [text, setID] = useState<string>();
-  const depth = all.find((t) => t.id === parent.type)?.depth ?? -1;
-  const type = chosen ?? (types.find((t) => t.depth > depth) ?? types[0])?.id ?? "";
-  const id = text ?? name.trim().toLowerCase().replace(/[^a-z0-9]+/g, "-").replace(/^-|-$/g, "");
+  const type = chosen ?? usual?.id ?? "";
+  const id = text ?? slug(name);
   const body = { entities: [{ id, type, parent: parent.id, name }] };
   const create = useChange((_: void) => take(api.PUT("/v1/accounts/{account}/entities", { params: { path: { account } }, body })), () => { set({ entity: id, open: [query.open, parent.id === account ? "" : parent.id].filter(Boolean).join(",") }); close(); });
   return (
@@ -62,10 +66,9 @@ export function NewEntity({ parent, close }: { parent: Kin; close: () => void })
         <Stack gap="sm">
           <Group grow align="start">
             <TextInput label="Name" placeholder="Research" value={name} onChange={(e) => setName(e.currentTarget.value)} required data-autofocus />
-            <Select label="Kind" value={type} allowDeselect={false} onChange={(v) => v && setType(v)} data={types.map((t) => ({ value: t.id, label: t.name || t.id }))} />
+            <Select label="Type" value={type} allowDeselect={false} onChange={(v) => v && setType(v)} data={types.map((t) => ({ value: t.id, label: t.name || t.id }))} />
           </Group>
-          <TextInput label="Id" description="What applications call it. It stays for good." value={id} onChange={(e) => setID(e.currentTarget.value)} required />
-          {types.length === 0 && <Text size="sm" c="dimmed">No kind of entity may hang below {parent.type === "account" ? "an account" : `a ${parent.type}`}. An operator defines kinds with <code>bursar entity-type set</code>.</Text>}
+          <TextInput label="ID" description="What applications call it. It cannot be changed." value={id} onChange={(e) => setID(e.currentTarget.value)} required />
           <Failure error={create.error} />
           <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" loading={create.isPending} disabled={!id || !type}>Create</Button></Group>
           <Same cli={`entity set ${quote(account)} ${quote(id || "ID")} ${quote(type || "TYPE")} --parent ${quote(parent.id)}${name ? ` --name ${quote(name)}` : ""}`} call={{ method: "PUT", path: `/v1/accounts/${account}/entities`, body }} />
@@ -86,7 +89,7 @@ function Rename({ of: k, close }: { of: Kin; close: () => void }) {
     <Modal opened onClose={close} title={`Rename ${k.name || k.id}`} closeButtonProps={{ "aria-label": "Close" }}>
       <form onSubmit={(e) => { e.preventDefault(); save.mutate(); }}>
         <Stack gap="sm">
-          <TextInput label="Name" description={`Its id stays “${k.id}”.`} value={name} onChange={(e) => setName(e.currentTarget.value)} required data-autofocus />
+          <TextInput label="Name" description={`Its ID stays “${k.id}”.`} value={name} onChange={(e) => setName(e.currentTarget.value)} required data-autofocus />
           <Failure error={save.error} />
           <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" loading={save.isPending} disabled={name === k.name}>Save</Button></Group>
         </Stack>
@@ -103,7 +106,7 @@ function Move({ of: k, close }: { of: Kin; close: () => void }) {
     <Modal opened onClose={close} title={`Move ${k.name || k.id}`} closeButtonProps={{ "aria-label": "Close" }}>
       <form onSubmit={(e) => { e.preventDefault(); move.mutate(); }}>
         <Stack gap="sm">
-          <EntityField label="To below" value={parent} onChange={setParent} required data-autofocus />
+          <EntityField label="New parent" value={parent} onChange={setParent} required data-autofocus />
           <Text size="sm">Everything below it comes along. From the next call on, the budgets of its new place are charged; what it has spent stays where it was.</Text>
           <Failure error={move.error} />
           <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" loading={move.isPending} disabled={!parent}>Move</Button></Group>

@@ -1,17 +1,19 @@
 // An entity with every budget that its calls are charged to: its own, and those above it.
 import { Breadcrumbs, Button, Group, Text } from "@mantine/core";
+import { useState } from "react";
 import { To, useAddress } from "../address";
 import { api, take } from "../api/client";
-import { useMay } from "../api/me";
+import { useMay, useMayBelow, useMe } from "../api/me";
 import { useAsk } from "../api/queries";
 import { Amount } from "./Amount";
 import { Beside } from "./Beside";
 import { useRefusals } from "../api/refusals";
-import { every, fromNow } from "../api/time";
+import { fromNow } from "../api/time";
+import { budgetName } from "../api/words";
 import { Bar } from "./Bar";
 import { BudgetCard } from "./BudgetCard";
-import { noun } from "./BudgetCells";
-import { EntityMenu } from "./EntityMenu";
+import { FromDefault } from "./BudgetCells";
+import { EntityMenu, NewEntity, useChildTypes } from "./EntityMenu";
 import { Failure, Waiting } from "./Say";
 
 function RefusedLately({ id }: { id: string }) {
@@ -27,16 +29,21 @@ export function EntityPanel({ id, close }: { id: string; close: () => void }) {
   const mayChange = useMay("entity:write", id);
   const { data, error } = useAsk(["family", "chain", id], (account) => take(api.GET("/v1/accounts/{account}/entities/{id}/chain", { params: { path: { account, id } } })), { placeholderData: undefined });
   const self = data?.items.at(-1);
+  const me = useMe();
+  const [adding, setAdding] = useState(false);
+  const below = useChildTypes(self).usual;
+  const mayAdd = useMayBelow("entity:write", id) && !!below && self?.type !== "key" && !self?.archived;
   const above = data?.items.slice(0, -1).reverse().filter((k) => k.budgets.length) ?? [];
   return (
-    <Beside title={self?.name || id} sub={self && <>{self.type} · <code>{self.id}</code>{self.archived && " · archived"}</>} tools={self && self.type !== "key" && mayChange && <EntityMenu of={self} />} close={close}>
+    <Beside title={self?.name || id} sub={self && <>{self.type} · <code>{self.id}</code>{self.archived && " · archived"}</>} tools={self && self.type !== "key" && self.parent && mayChange && <EntityMenu of={self} />} close={close}>
       <Failure error={error} />
       {!data && !error && <Waiting />}
       {data && self && (
         <>
           {data.items.length > 1 && (
             <Breadcrumbs separator="›" separatorMargin={5} className="crumbs">
-              {data.items.slice(0, -1).map((k) => <To key={k.id} page="budgets" q={{ ...query, entity: k.id }} size="xs">{k.name || k.id}</To>)}
+              {data.items.slice(0, -1).map((k, i) => (data.items.slice(0, i + 1).some((a) => me.places("entity:read").includes(a.id))
+                ? <To key={k.id} page="budgets" q={{ ...query, entity: k.id }} size="xs">{k.name || k.id}</To> : <small key={k.id}>{k.name || k.id}</small>))}
             </Breadcrumbs>
           )}
           <Group gap="lg" className="facts">
@@ -44,16 +51,18 @@ export function EntityPanel({ id, close }: { id: string; close: () => void }) {
             <div><small>Calls</small><b><To plain page="ledger" q={{ entity: id, range: "month" }}><Amount capability="requests" value={self.this_month.requests ?? 0} /></To></b></div>
             <div><small>Tokens</small><b><Amount short capability="tokens" value={self.this_month.tokens ?? 0} /></b></div>
           </Group>
-          <RefusedLately id={id} />
-          <div className="section"><h3>Its own budgets</h3>{mayBudget && <Button variant="light" size="compact-xs" onClick={() => set({ new: "budget" })}>New budget</Button>}</div>
-          {self.budgets.length === 0 && <Text size="sm" c="dimmed">None. Its calls are held by the budgets above it alone.</Text>}
+          {me.can("ledger:read") && <RefusedLately id={id} />}
+          {mayAdd && <Group><Button variant="default" onClick={() => setAdding(true)}>Add {(below.name || below.id).toLowerCase()}</Button></Group>}
+          {adding && <NewEntity parent={self} close={() => setAdding(false)} />}
+          <div className="section"><h3>Budgets</h3>{mayBudget && <Button variant="light" size="compact-xs" onClick={() => set({ new: "budget" })}>New budget</Button>}</div>
+          {self.budgets.length === 0 && <Text size="sm" c="dimmed">None. Only the budgets above it apply.</Text>}
           {self.budgets.map((b) => <BudgetCard key={b.assignment} budget={b} />)}
-          {above.length > 0 && <div className="section"><h3>Above it, and charged as well</h3></div>}
+          {above.length > 0 && <div className="section"><h3>Budgets above it</h3></div>}
           {above.flatMap((k) => k.budgets.map((b) => (
             <To key={b.assignment} plain="above" page="budgets" q={{ ...query, entity: k.id }}>
-              <span>{k.name || k.id}<small>{noun(b.capability)} {every(b.cadence)}</small></span>
+              <span>{k.name || k.id}<small>{budgetName(b)}<FromDefault of={b} /></small></span>
               <Bar budget={b} />
-              <span className="right">{b.available == null ? "no limit" : <><Amount capability={b.capability} value={b.available} /> free</>}</span>
+              <span className="right">{b.available == null ? "Unlimited" : <><Amount capability={b.capability} value={b.available} /> left</>}</span>
             </To>
           )))}
         </>

@@ -3,6 +3,7 @@ import { Alert, Group, Select, Text } from "@mantine/core";
 import { useState } from "react";
 import { api, take } from "../api/client";
 import { useAccount, useAsk } from "../api/queries";
+import { useNames } from "../api/names";
 import { nameOfRole, permissions, useRoles } from "../api/roles";
 import { EntityField } from "./EntityField";
 import { Failure } from "./Say";
@@ -16,7 +17,8 @@ export function Explain({ member, name }: { member: string; name: string }) {
   const [asked, setAsked] = useState("");
   const body = { member, action, entity: asked };
   const { data, error } = useAsk(["explain", body], (a) => take(api.POST("/v1/accounts/{account}/explain", { params: { path: { account: a } }, body })), { enabled: !!asked, refetchInterval: false, placeholderData: undefined });
-  const held = data?.role.held.map((h) => `${nameOfRole(roles, h.role)} at ${h.entity}`) ?? [];
+  const place = useNames(data?.place.path ?? []).name;
+  const held = data?.role.held.map((h) => `${nameOfRole(roles, h.role)} at ${place(h.entity)}`) ?? [];
   return (
     <div className="explain">
       <div className="section"><h3>May {name} …?</h3></div>
@@ -28,9 +30,9 @@ export function Explain({ member, name }: { member: string; name: string }) {
       {data && (
         <Alert role="status" mt={8} p="xs" variant="light" color={data.allowed ? "teal" : "red"} title={data.allowed ? "Yes" : "No"}>
           {data.allowed && <Text size="sm">{name} is {held.join(", ")}, and that allows it.</Text>}
-          {!data.allowed && data.decided_by === "place" && <Text size="sm">{asked} is at {data.place.path.join(" › ")}, where {name} has no role{held.length ? <>: only {held.join(", ")}</> : ""}.</Text>}
+          {!data.allowed && data.decided_by === "place" && <Text size="sm">{asked} is at {data.place.path.map(place).join(" › ")}, where {name} has no role{held.length ? <>: only {held.join(", ")}</> : ""}.</Text>}
           {!data.allowed && data.decided_by === "role" && (
-            <Text size="sm">It takes a role at <b>{data.role.at}</b>{data.role.given_by.length ? <>: {data.role.given_by.map((r) => nameOfRole(roles, r)).join(" or ")}</> : ""}. {name} {held.length ? `is ${held.join(", ")}` : "has no role in force"}.</Text>
+            <Text size="sm">It takes a role at <b>{place(data.role.at)}</b>{data.role.given_by.length ? <>: {data.role.given_by.map((r) => nameOfRole(roles, r)).join(" or ")}</> : ""}. {name} {held.length ? `is ${held.join(", ")}` : "has no role in force"}.</Text>
           )}
         </Alert>
       )}

@@ -3,20 +3,28 @@ import { Alert, Button, Group, Modal, Select, Stack, Text, TextInput } from "@ma
 import { useState, type FormEvent } from "react";
 import { useAddress } from "../address";
 import { api, node, take, type Problem } from "../api/client";
+import { useMe } from "../api/me";
 import { useAccount, useChange } from "../api/queries";
 import { nameOfRole, permissions, useRoles, type Held } from "../api/roles";
 import { fromNow } from "../api/time";
 import { EntityField } from "./EntityField";
 import { Failure } from "./Say";
 import { Copyable, quote, Same } from "./Same";
+import { useTypes } from "./useTypes";
 
 /** A role, and the entity of its tier that it is held at. */
 function useGrant() {
   const { id: account } = useAccount();
-  const roles = useRoles();
+  const me = useMe();
+  const all = useRoles(), types = useTypes();
+  // Nobody gives a role above their own.
+  const depth = (tier?: string) => (tier === "account" ? -1 : (types.find((t) => t.id === tier)?.depth ?? ["org", "project"].indexOf(tier ?? "")) + (tier === "project" ? 0.5 : 0));
+  const own = me.roles.map((h) => ({ ...h, tier: all.find((r) => r.id === h.role)?.tier })).filter((h) => me.places("member:write").includes(h.entity));
+  const roles = all.filter((r) => me.holds("member:write") || own.some((h) => depth(h.tier) <= depth(r.tier)));
   const [id, setID] = useState("member");
-  const [entity, setEntity] = useState("");
+  const [typed, setEntity] = useState<string>();
   const role = roles.find((r) => r.id === id);
+  const entity = typed ?? own.find((h) => h.tier === role?.tier)?.entity ?? "";
   const whole = role?.tier === "account";
   const grant: Held = { role: id, entity: whole ? account : entity.trim() };
   const says = role?.permissions.map((p) => permissions[p] ?? p) ?? [];
@@ -49,17 +57,17 @@ export function Invite({ close }: { close: () => void }) {
         <Stack gap="sm">
           {link ? (
             <>
-              <Alert color="teal" variant="light" p="sm">Send this link yourself: the cluster sends no mail. It is shown only now, works once, and ends {fromNow(made.invitation!.expires_at)}.</Alert>
+              <Alert color="teal" variant="light" p="sm">Send this link yourself: the cluster sends no mail. It is shown only now, works once, and expires {fromNow(made.invitation!.expires_at)}.</Alert>
               <Copyable text={new URL(link, `${node}/`).href} label="Secret" />
             </>
-          ) : <Text size="sm">{made.invitation ? <>A mail with a link is on its way. The link works once, and ends {fromNow(made.invitation.expires_at)}.</> : <>{made.email} was a member already, and may act as {grant.role} at {grant.entity} from now on.</>}</Text>}
+          ) : <Text size="sm">{made.invitation ? <>A mail with a link is on its way. The link works once, and expires {fromNow(made.invitation.expires_at)}.</> : <>{made.email} was a member already, and may act as {grant.role} at {grant.entity} from now on.</>}</Text>}
           <Group justify="end"><Button onClick={done} data-autofocus>Done</Button></Group>
         </Stack>
       </Modal>
     );
   }
   return (
-    <Modal opened onClose={close} title="Invite somebody" closeButtonProps={{ "aria-label": "Close" }}>
+    <Modal opened onClose={close} title="Invite a member" closeButtonProps={{ "aria-label": "Close" }}>
       <form onSubmit={(e) => { e.preventDefault(); invite.mutate(); }}>
         <Stack gap="sm">
           <Group grow align="start">

@@ -7,7 +7,7 @@ import { money, shift, times } from "../api/decimal";
 import { useMe } from "../api/me";
 import type { Line } from "../api/queries";
 import { explain } from "../api/uncertain";
-import { noun } from "./BudgetCells";
+import { noun } from "../api/words";
 
 type Part = Line | Schemas["LedgerPart"];
 

@@ -4,14 +4,17 @@ import { useState } from "react";
 import { To } from "../address";
 import { decimalsOf, parseAmount, show, typed } from "../api/amount";
 import { api, take } from "../api/client";
-import { useMe } from "../api/me";
+import { useMe, useScope } from "../api/me";
+import { useNames } from "../api/names";
 import { ledger, useAccount, useAsk, useChange, whoOf, type Line } from "../api/queries";
-import { date, every, moment } from "../api/time";
+import { date, moment } from "../api/time";
+import { budgetName } from "../api/words";
 import { Flags } from "../pages/Ledger";
 import { Amount } from "./Amount";
 import { Beside } from "./Beside";
-import { noun } from "./BudgetCells";
+import { placeOf } from "./BudgetCells";
 import { LineCost } from "./LineCost";
+import { Name } from "./Name";
 import { Failure } from "./Say";
 import { Copyable, quote, Same } from "./Same";
 
@@ -19,14 +22,15 @@ export function LinePanel({ line, close }: { line: Line; close: () => void }) {
   const { zone } = useAccount();
   const me = useMe();
   const [correcting, setCorrecting] = useState(false);
-  const others = useAsk(["event", line.event_id], (a) => ledger(a, { event_id: line.event_id }), { refetchInterval: false });
+  const entity = useScope("ledger:read");
+  const others = useAsk(["event", line.event_id], (a) => ledger(a, { event_id: line.event_id, entity }), { refetchInterval: false });
   const corrections = others.data?.items.filter((l) => l.seq !== line.seq) ?? [];
   return (
     <Beside title={<>{line.usage.usd === undefined ? "No price" : <Amount capability="usd" value={line.usage.usd} />}<Flags line={line} /></>} sub={`${date(line.at, zone)}, ${moment(line.at, zone).replace(/^.*, /, "")}`} close={close}>
       <dl className="parts">
-        <Fact name="Who">{whoOf(line).map((e, i) => <span key={e}>{i > 0 && ", "}<To page="budgets" q={{ entity: e }} size="sm">{e}</To></span>)}</Fact>
-        {line.key && <Fact name="Key"><To page="keys" q={{ key: line.key }} size="sm">{line.key}</To></Fact>}
-        {line.member && <Fact name="On behalf of">{line.member}</Fact>}
+        <Fact name="Who">{whoOf(line).map((e, i) => <span key={e}>{i > 0 && ", "}<To page="budgets" q={{ entity: e }} size="sm"><Name id={e} /></To></span>)}</Fact>
+        {line.key && <Fact name="Key"><To page="keys" q={{ key: line.key }} size="sm"><Name id={line.key} /></To></Fact>}
+        {line.member && <Fact name="Member"><Name id={line.member} /></Fact>}
         {Object.entries(line.subjects ?? {}).map(([name, value]) => <Fact key={name} name={name}><To page="ledger" q={{ subject: `${name}:${value}` }} size="sm">{value}</To></Fact>)}
         {line.requested_model && <Fact name="Requested model">{line.requested_model}</Fact>}
         <Fact name={line.requested_model ? "Served model" : "Model"}>{line.model ? <To page="ledger" q={{ model: line.model }} size="sm">{line.model}</To> : "none named"}</Fact>
@@ -41,9 +45,9 @@ export function LinePanel({ line, close }: { line: Line; close: () => void }) {
         </>
       )}
       {Object.keys(line.metadata).length > 0 && (
-        <><div className="section"><h3>Notes of the caller</h3></div><dl className="parts">{Object.entries(line.metadata).map(([k, v]) => <Fact key={k} name={k}>{v}</Fact>)}</dl></>
+        <><div className="section"><h3>Metadata</h3></div><dl className="parts">{Object.entries(line.metadata).map(([k, v]) => <Fact key={k} name={k}>{v}</Fact>)}</dl></>
       )}
-      {me.can("ledger:correct") && line.kind === "usage" && (
+      {me.holds("ledger:correct") && line.kind === "usage" && (
         <div>
           {!correcting && <Button variant="light" onClick={() => setCorrecting(true)}>Correct this call</Button>}
           <Collapse expanded={correcting}>{correcting && <Correct line={line} close={() => setCorrecting(false)} />}</Collapse>
@@ -70,20 +74,21 @@ const Fact = ({ name, children }: { name: string; children: React.ReactNode }) =
 
 /** Every budget that the call was charged to, at every level. */
 function Charged({ line }: { line: Line }) {
-  const who = line.key ?? line.entities[0];
-  const chain = useAsk(["family", "chain", who], (account) => take(api.GET("/v1/accounts/{account}/entities/{id}/chain", { params: { path: { account, id: who! } } })), { enabled: !!who && !line.unattributed && line.charges.length > 0, refetchInterval: false });
-  if (!line.charges.length) return <Text size="sm" c="dimmed">It was charged to no budget: none applied at its time.</Text>;
-  const budgets = new Map(chain.data?.items.flatMap((k) => k.budgets.map((b) => [b.assignment, { ...b, name: k.name || k.id }])));
+  const { details } = useNames(line.charges.map((c) => c.assignment));
+  const me = useMe();
+  if (!line.charges.length) return <Text size="sm" c="dimmed">No budget applied to this call.</Text>;
+  const opens = (entity: string) => line.chain.slice(line.chain.indexOf(entity)).some((e) => me.places("entity:read").includes(e));
   return (
     <>
       <div className="section"><h3>Charged to</h3></div>
       <dl className="parts">
         {line.charges.map((c) => {
-          const b = budgets.get(c.assignment ?? "");
+          const b = details(c.assignment), capability = b?.capability;
           return (
             <div key={c.assignment_number + c.period_start}>
-              <dt>{b ? <To page="budgets" q={{ entity: b.entity }} size="sm">{b.name}</To> : (c.assignment ?? "a budget that is gone")} {b && <small>{noun(b.capability)} {every(b.cadence)}</small>}</dt>
-              <dd>{b ? <Amount capability={b.capability} value={c.amount} /> : String(c.amount)}</dd>
+              <dt>{!b || !capability ? (c.assignment ? "Another budget" : "A deleted budget")
+                : <>{b.entity && opens(b.entity) ? <To page="budgets" q={placeOf({ ...b, entity: b.entity })} size="sm">{b.name}</To> : b.name} <small>{budgetName({ ...b, capability })}</small></>}</dt>
+              <dd>{capability ? <Amount capability={capability} value={c.amount} /> : "–"}</dd>
             </div>
           );
         })}
@@ -112,7 +117,7 @@ function Correct({ line, close }: { line: Line; close: () => void }) {
       <Stack gap="xs">
         <SegmentedControl size="xs" aria-label="Correction" value={kind} onChange={(v) => setKind(v as Kind)} data={[{ value: "void", label: "Void" }, { value: "adjust", label: "Change the cost" }, { value: "reprice", label: "Reprice", disabled: line.cost_stated }]} />
         {kind === "adjust" && <TextInput label="It cost" leftSection="$" value={usd} onChange={(e) => setUsd(e.currentTarget.value)} error={amount === undefined ? `An amount with at most ${decimalsOf("usd")} decimals` : undefined} />}
-        <TextInput label="Reason" placeholder="Stands in the ledger" value={reason} onChange={(e) => setReason(e.currentTarget.value)} />
+        <TextInput label="Reason" placeholder="Recorded in the ledger" value={reason} onChange={(e) => setReason(e.currentTarget.value)} />
         {after && <Text size="sm" role="status">It counts as {show("usd", after.usd ?? 0)} then, instead of {show("usd", line.usage.usd ?? 0)}. The line stays; a new one states the difference, and every budget follows.</Text>}
         <Failure error={preview.error ?? save.error} />
         <Group gap={8}><Button type="submit" color={kind === "void" ? "red" : undefined} loading={save.isPending} disabled={!ready || !after}>{kind === "void" ? "Void" : "Save"}</Button><Button variant="default" onClick={close}>Cancel</Button></Group>

@@ -21,15 +21,15 @@ export function Palette() {
   const { go } = useAddress();
   const me = useMe();
   const { zone } = useAccount();
-  const { setColorScheme } = useMantineColorScheme();
+  const { setColorScheme } = useMantineColorScheme({ keepTransitions: true });
   const found = useAsk(["search", asked], (account) => take(api.GET("/v1/accounts/{account}/search", { params: { path: { account }, query: { text: asked, limit: 8 } } })),
-    { enabled: asked !== "", refetchInterval: false });
+    { enabled: asked !== "" && me.can("entity:read"), refetchInterval: false });
 
   const things: Action[] = text.trim() && asked ? (found.data?.items ?? []).map((f) => toThing(f, go)) : [];
   const best = things.length ? found.data?.items[0] : undefined;
-  if (best?.kind === "entity") things.splice(1, 0, { id: `calls ${best.id}`, label: `Calls of ${best.name || best.id}`, icon: IconReceipt, run: () => go("ledger", { entity: best.id }) },
+  if (best?.kind === "entity" && me.sees("ledger")) things.splice(1, 0, { id: `calls ${best.id}`, label: `Calls of ${best.name || best.id}`, icon: IconReceipt, run: () => go("ledger", { entity: best.id }) },
     { id: `refusals ${best.id}`, label: `Why was ${best.name || best.id} refused?`, icon: IconBan, run: () => go("refusals", { entity: best.id }) });
-  things.push(...months(text.trim().toLowerCase(), zone).map((m): Action => ({ id: `statement ${m}`, label: `Statement of ${monthName(m)}`, hint: m, icon: IconFileInvoice, run: () => go("statements", { month: m }) })));
+  if (me.sees("statements")) things.push(...months(text.trim().toLowerCase(), zone).map((m): Action => ({ id: `statement ${m}`, label: `Statement of ${monthName(m)}`, hint: m, icon: IconFileInvoice, run: () => go("statements", { month: m }) })));
   const places: Action[] = pages.filter((p) => (p.own ? !!me.person : me.sees(p.id))).map((p) => ({ id: p.id, label: p.name, hint: p.hint, icon: p.icon as typeof IconKey, run: () => go(p.id) }));
   const actions: Action[] = [
     ...[["budget", "assignment:write"], ["key", "key:write"], ["policy", "policy:write"], ["provider", "provider:write"]].filter(([, needs]) => me.can(needs!))

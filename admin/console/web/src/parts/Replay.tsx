@@ -6,7 +6,8 @@ import { api, take, type Schemas } from "../api/client";
 import { useMe } from "../api/me";
 import { useAsk } from "../api/queries";
 import { Amount } from "./Amount";
-import { noun } from "./BudgetCells";
+import { noun } from "../api/words";
+import { Name } from "./Name";
 import { Failure } from "./Say";
 
 const named = 8; // of those refused
@@ -21,12 +22,12 @@ export function Replay({ id, policy, bindings = {} }: { id: string; policy: Sche
   if (!me.holds("ledger:read")) return null;
   return (
     <section aria-label="Replay">
-      <div className="section"><h3>Whom it would have refused</h3><Button variant="light" size="compact-xs" loading={isFetching} onClick={() => void refetch()}>Replay 30 days</Button></div>
+      <div className="section"><h3>What it would have refused</h3><Button variant="light" size="compact-xs" loading={isFetching} onClick={() => void refetch()}>Replay 30 days</Button></div>
       <Failure error={error} />
-      {data && <Text size="sm" role="status" my={6}>{unbound ? "If it held for everybody, it" : "It"} would have refused <b>{data.refused.toLocaleString("en")}</b> of {data.calls.toLocaleString("en")} calls.</Text>}
+      {data && <Text size="sm" role="status" my={6}>{unbound ? "If it applied to everybody, it" : "It"} would have refused <b>{data.refused.toLocaleString("en")}</b> of {data.calls.toLocaleString("en")} calls.</Text>}
       <dl className="parts">
         {data?.items.slice(0, named).map((i, n) => (
-          <div key={n}><dt><To plain page="ledger" q={{ entity: i.entity }}>{i.entity}</To>{i.by.capability && <small>too many {noun(i.by.capability)}</small>}</dt><dd>{i.refused.toLocaleString("en")}×, worth <Amount capability="usd" value={i.usd} /></dd></div>
+          <div key={n}><dt><To plain page="ledger" q={{ entity: i.entity }}><Name id={i.entity} /></To>{i.by.capability && <small>{noun(i.by.capability)} limit</small>}</dt><dd>{i.refused.toLocaleString("en")}×, worth <Amount capability="usd" value={i.usd} /></dd></div>
         ))}
       </dl>
       {data && data.items.length > named && <div className="note">and {data.items.length - named} more</div>}

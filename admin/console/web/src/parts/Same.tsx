@@ -3,6 +3,7 @@ import { IconCheck, IconCopy } from "@tabler/icons-react";
 import { useState } from "react";
 import { node } from "../api/client";
 import { toJSON } from "../api/amount";
+import { useMe } from "../api/me";
 
 type Call = { method: string; path: string; body?: unknown; data?: boolean };
 
@@ -13,16 +14,15 @@ export const quote = (word: string) => (/^[\w@%+=:,./-]+$/.test(word) ? word : `
 export const flags = (all: Record<string, string | string[] | number | boolean | null | undefined>) =>
   Object.entries(all).flatMap(([name, values]) => [values].flat().filter(Boolean).map((v) => ` --${name}${v === true ? "" : ` ${quote(String(v))}`}`)).join("");
 
-/** The data plane has a port of its own. This is the usual one. */
-const dataPlane = `${location.protocol}//${location.hostname}:7070`;
-
-const curl = ({ method, path, body, data }: Call) =>
+const curl = ({ method, path, body, data }: Call, dataPlane = "http://DATA_PLANE") =>
   `curl -s ${method === "GET" ? "" : `-X ${method} `}${quote((data ? dataPlane : node) + path)} -H "Authorization: Bearer $BURSAR_TOKEN"${body === undefined ? "" : ` -d ${quote(toJSON(body))}`}`;
 
-/** The same as a form does, for a shell: as a command of bursar, and as the call of the API. */
-export function Same({ cli, call, title = "The same from a shell" }: { cli?: string; call: Call; title?: string }) {
-  const [as, setAs] = useState(cli ? "bursar" : "curl");
-  const text = cli && as === "bursar" ? `bursar ${cli}` : curl(call);
+/** The same as a form does, for a shell: as a command of bursar, and as the call of the API. Folded: for those who rarely have a token. */
+export function Same({ cli, call, title = "CLI equivalent", folded }: { cli?: string; call: Call; title?: string; folded?: boolean }) {
+  const { dataPlane } = useMe();
+  const [as, setAs] = useState("bursar");
+  const text = cli && as === "bursar" ? `bursar ${cli}` : curl(call, dataPlane);
+  if (folded) return <details className="same"><summary>{title}</summary><Copyable text={text} /></details>;
   return (
     <div className="same">
       <div className="same-head">

@@ -4,21 +4,24 @@ import { spotlight } from "@mantine/spotlight";
 import { IconCheck, IconKeyboard, IconLogout, IconMoon, IconSearch, IconSelector, IconSun, IconUserCircle } from "@tabler/icons-react";
 import { Link, Outlet } from "@tanstack/react-router";
 import { useEffect, useRef } from "react";
-import { useAddress } from "../address";
+import { Reachable, useAddress } from "../address";
 import { session } from "../api/client";
 import { useMe } from "../api/me";
 import { useAccount, useAccounts, useCapabilities } from "../api/queries";
 import { pages, type PageEntry } from "../pages";
 import { NoAccount } from "../pages/setup/NoAccount";
 import { noAccount } from "../place";
+import { Guarded } from "./Guarded";
 import { Mark } from "./Mark";
 import { Palette } from "./Palette";
+import { Banner } from "./Banner";
 import { Empty } from "./Say";
 
 export function Shell() {
   const [menu, { toggle, close }] = useDisclosure();
   const [help, helpIs] = useDisclosure();
   const { page, go } = useAddress();
+  const me = useMe();
   useCapabilities();
   useShortcuts(go, helpIs.open);
   useEffect(close, [page, close]);
@@ -43,7 +46,7 @@ export function Shell() {
         </Group>
       </AppShell.Header>
       <AppShell.Navbar p="xs" aria-label="Pages"><Pages close={close} /></AppShell.Navbar>
-      <AppShell.Main id="main" tabIndex={-1}><Outlet /></AppShell.Main>
+      <AppShell.Main id="main" tabIndex={-1}><Reachable value={(to) => me.sees(to) || pages.some((p) => p.id === to && p.own)}><Banner /><Outlet /></Reachable></AppShell.Main>
       <Palette />
       <Keys opened={help} close={helpIs.close} />
     </AppShell>
@@ -57,7 +60,7 @@ export function Page() {
   const found = pages.find((p) => p.id === page);
   if (missing || account === noAccount) return <NoAccount />;
   if (!found) return <Empty title="There is no such page"><Text size="sm" c="dimmed">The menu on the left lists those that there are.</Text></Empty>;
-  return <found.component key={account + page} />;
+  return <Guarded key={account + page} page={found} />;
 }
 
 function Pages({ close }: { close: () => void }) {
@@ -95,7 +98,7 @@ function AccountMenu() {
 }
 
 function Scheme() {
-  const { setColorScheme } = useMantineColorScheme();
+  const { setColorScheme } = useMantineColorScheme({ keepTransitions: true }); // to stop them it would write markup, which the page's policy forbids
   const dark = useComputedColorScheme("light") === "dark";
   const label = dark ? "Switch to light" : "Switch to dark";
   return (
@@ -114,7 +117,7 @@ function Person({ help }: { help: () => void }) {
       <Menu.Dropdown>
         <Menu.Label>{me.person ? <>Signed in as {me.name}</> : <>Signed in with the token “{me.name}”, role {me.role}</>}</Menu.Label>
         {me.person && <Menu.Item leftSection={<IconUserCircle size={15} />} onClick={() => go("profile")}>Profile</Menu.Item>}
-        <Menu.Item leftSection={<IconKeyboard size={15} />} rightSection={<Kbd size="xs">?</Kbd>} onClick={help}>Keys</Menu.Item>
+        <Menu.Item leftSection={<IconKeyboard size={15} />} rightSection={<Kbd size="xs">?</Kbd>} onClick={help}>Keyboard shortcuts</Menu.Item>
         <Menu.Item leftSection={<IconLogout size={15} />} onClick={() => void session.end()}>Sign out</Menu.Item>
       </Menu.Dropdown>
     </Menu>
@@ -138,7 +141,7 @@ function Keys({ opened, close }: { opened: boolean; close: () => void }) {
     [["J"], "Next row"], [["K"], "Row before"], [["Enter"], "Open a row"], [["→", "←"], "Open and close a branch of the tree"], [["Esc"], "Close what is open"],
   ];
   return (
-    <Modal opened={opened} onClose={close} title="Keys" size="sm" closeButtonProps={{ "aria-label": "Close" }}>
+    <Modal opened={opened} onClose={close} title="Keyboard shortcuts" size="sm" closeButtonProps={{ "aria-label": "Close" }}>
       <Table verticalSpacing={6} withRowBorders={false}>
         <Table.Tbody>{rows.map(([keys, what]) => <Table.Tr key={what}><Table.Td w={110}>{keys.map((k) => <Kbd key={k} mr={4} size="xs">{k}</Kbd>)}</Table.Td><Table.Td>{what}</Table.Td></Table.Tr>)}</Table.Tbody>
       </Table>

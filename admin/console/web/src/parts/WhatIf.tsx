@@ -3,21 +3,26 @@ import { Loader, Text } from "@mantine/core";
 import { useDebouncedValue } from "@mantine/hooks";
 import { show } from "../api/amount";
 import { api, take, type Schemas } from "../api/client";
+import { useMe } from "../api/me";
+import { useNames } from "../api/names";
 import { useAccount, useAsk } from "../api/queries";
 import { shortDate, span } from "../api/time";
 
-type Proposed = Pick<Schemas["Assignment"], "entity" | "capability" | "cadence" | "scope"> & { limit: bigint; since?: string };
+type Proposed = Pick<Schemas["Assignment"], "entity" | "capability" | "cadence" | "scope" | "models"> & { limit: bigint; since?: string };
 
 const named = 3; // of those refused
 
 export function WhatIf({ of: { since, limit, ...budget } }: { of: Proposed }) {
   const { zone } = useAccount();
+  const whole = useMe().holds("ledger:read"); // a replay reads the whole account's ledger
   const lastMonth = span("last_month", zone).from;
   const from = since && new Date(since) < lastMonth ? new Date(since) : lastMonth;
   const [asked] = useDebouncedValue(limit, 400);
   const { data, error, isFetching } = useAsk(["what if", budget, String(asked), from], (account) => take(api.POST("/v1/accounts/{account}/simulations", {
     params: { path: { account } }, body: { from: from.toISOString(), assignments: [{ ...budget, enforcement: "hard", limit: asked as unknown as number }], policies: [] },
-  })), { refetchInterval: false, staleTime: 60_000 });
+  })), { refetchInterval: false, staleTime: 60_000, enabled: whole });
+  const { name } = useNames(data?.items.slice(0, named).map((i) => i.entity) ?? []);
+  if (!whole) return null;
   if (error) return error.errors?.some((e) => e.field === "from") ? <Text size="sm" c="dimmed" className="what-if">There are too many calls to say whom it would have refused.</Text> : null; // the form says what else is wrong
   const day = shortDate(from, zone);
   if (!data || isFetching || asked !== limit) return <Text size="sm" c="dimmed" className="what-if"><Loader size={12} mr={8} />Replaying the calls since {day}…</Text>;
@@ -26,7 +31,7 @@ export function WhatIf({ of: { since, limit, ...budget } }: { of: Proposed }) {
   return (
     <Text size="sm" className="what-if warm" role="status">
       It would have refused <b>{data.refused.toLocaleString("en")} calls</b> since {day}, worth {show("usd", worth)}:{" "}
-      {data.items.slice(0, named).map((i) => `${i.entity} ${i.refused.toLocaleString("en")}×`).join(", ")}{data.items.length > named ? ` and ${data.items.length - named} others` : ""}.
+      {data.items.slice(0, named).map((i) => `${name(i.entity)} ${i.refused.toLocaleString("en")}×`).join(", ")}{data.items.length > named ? ` and ${data.items.length - named} others` : ""}.
     </Text>
   );
 }

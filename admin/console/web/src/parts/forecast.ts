@@ -9,12 +9,12 @@ export function forecast(b: Pick<Balance, "limit" | "used" | "available" | "peri
   const end = b.resets_at ? new Date(b.resets_at).getTime() : Infinity;
   const day = (at: number) => (at - now < 86_400_000 ? moment(new Date(at), zone).replace(/:\d\d$/, "") : shortDate(new Date(at), zone));
   if (b.limit == null) return { text: "no limit", tone: "" };
-  if (Number(b.available) <= limit / 200 && b.enforcement === "hard") return { text: b.resets_at ? `full until ${day(end)}` : "full", tone: "full" };
-  if (used >= limit) return { text: "over its limit", tone: "full" };
+  if (Number(b.available) <= limit / 200 && b.enforcement === "hard") return { text: b.resets_at ? `exhausted until ${day(end)}` : "exhausted", tone: "full" };
+  if (used >= limit) return { text: "over limit", tone: "full" };
   const start = new Date(b.period_start).getTime();
   const elapsed = now - start;
   const length = end === Infinity ? elapsed : end - start;
   if (used === 0 || elapsed < length / 50) return { text: b.resets_at ? `resets ${fromNow(b.resets_at, now)}` : "", tone: "" };
   const full = start + (elapsed * limit) / used;
-  return full < end ? { text: `runs out ${day(full)}`, tone: "warm" } : { text: "lasts", tone: "" };
+  return full < end ? { text: `runs out ${day(full)}`, tone: "warm" } : { text: "on track", tone: "" };
 }

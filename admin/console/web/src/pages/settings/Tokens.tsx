@@ -66,7 +66,7 @@ function NewToken({ close }: { close: () => void }) {
   return (
     <Modal opened onClose={close} title={create.data ? `The token “${create.data.name}”` : "New token"} closeOnClickOutside={!create.data} closeButtonProps={{ "aria-label": "Close" }}>
       {create.data ? (
-        <Stack gap="sm"><Text size="sm">This is the only time that it is shown.</Text><Copyable text={create.data.token!} label="Secret" /><Group justify="end"><Button onClick={close}>I have kept it</Button></Group></Stack>
+        <Stack gap="sm"><Text size="sm">This is the only time that it is shown.</Text><Copyable text={create.data.token!} label="Secret" /><Group justify="end"><Button onClick={close}>Done</Button></Group></Stack>
       ) : (
         <form onSubmit={(e) => { e.preventDefault(); create.mutate(); }}>
           <Stack gap="sm">

@@ -1,0 +1,38 @@
+// Names in place of ids. All ids that one screen asks for go to the node in one request.
+import { useQueries } from "@tanstack/react-query";
+import { useAddress } from "../address";
+import { api, consistency, take, type Schemas } from "./client";
+
+export type Named = Schemas["Name"];
+
+const maxBatch = 500; // as the node takes
+const batches = new Map<string, { ids: string[]; names: Promise<Named[]> }>(); // not yet sent, by account
+
+async function load(account: string, id: string): Promise<Named | null> {
+  let batch = batches.get(account);
+  if (!batch || batch.ids.length === maxBatch) {
+    const ids: string[] = [];
+    const names = new Promise((soon) => setTimeout(soon)).then(async () => {
+      if (batches.get(account)?.ids === ids) batches.delete(account);
+      return (await take(api.POST("/v1/accounts/{account}/names", { params: { path: { account }, query: consistency() }, body: { ids } }))).items;
+    });
+    batches.set(account, (batch = { ids, names }));
+  }
+  batch.ids.push(id);
+  return (await batch.names).find((n) => n.id === id) ?? null;
+}
+
+/** What stands for an id that the node made, where its name is not to be had. People choose all other ids. */
+const nameless: Record<string, string> = { key: "A key", mem: "A member", per: "A member", asg: "A budget", tok: "An access token" };
+const kindOf = (id: string) => nameless[/^([a-z]{3})_[0-9A-Z]{26}$/.exec(id)?.[1] ?? ""];
+
+export function useNames(wanted: (string | null | undefined)[]) {
+  const { account } = useAddress();
+  const ids = [...new Set(wanted)].filter((id): id is string => !!id);
+  const found = useQueries({ queries: ids.map((id) => ({ queryKey: [account, "name", id], queryFn: () => load(account, id), staleTime: 300_000, enabled: account !== "" })) });
+  const details = (id?: string | null) => found[ids.indexOf(id ?? "")]?.data ?? undefined;
+  const name = (id?: string | null) => (!id ? "" : (details(id)?.name ?? (kindOf(id) && found[ids.indexOf(id)]?.isPending ? "…" : (kindOf(id) ?? id))));
+  return { name, details };
+}
+
+export const useName = (id?: string | null) => useNames([id]).name(id);

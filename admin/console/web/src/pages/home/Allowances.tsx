@@ -1,0 +1,51 @@
+// Budgets as their holder sees them: what remains, when it resets, and a way to request more.
+import { Button, Modal, Text } from "@mantine/core";
+import { useAddress } from "../../address";
+import type { Allowance } from "../../api/home";
+import { useMe } from "../../api/me";
+import { useAccount } from "../../api/queries";
+import { fromNow, hourMinute, shortDate } from "../../api/time";
+import { budgetName, noun, quantity } from "../../api/words";
+import { Amount } from "../../parts/Amount";
+import { Bar } from "../../parts/Bar";
+import { RaiseForm } from "../../parts/RaiseForm";
+
+export const whose = (a: Allowance) => ({ member: "Across all your keys", key: `Key “${a.name}”`, parent: `Parent key “${a.name}”`, shared: `Shared by ${a.name}` })[a.of];
+
+export function Resets({ at }: { at: string | null }) {
+  const { zone } = useAccount();
+  return at ? <>Resets {fromNow(at)} ({shortDate(at, zone)}, {hourMinute(at, zone)} {zone})</> : <>Does not reset</>;
+}
+
+export function Allowances({ all }: { all: Allowance[] }) {
+  const me = useMe();
+  const { go } = useAddress();
+  return (
+    <ul className="allowances">
+      {all.map((a, i) => (
+        <li key={i} aria-label={`${budgetName(a)}, ${whose(a)}`}>
+          <div><b>{budgetName(a)}</b><small>{whose(a)}{a.soft && " · soft limit"}</small></div>
+          <div className="right">
+            {a.remaining == null ? "Unlimited" : <b className={Number(a.remaining) === 0 ? "full" : undefined}><Amount capability={a.capability} value={a.remaining} /> {a.capability !== "usd" && noun(a.capability)} remaining</b>}
+            {a.used != null && <small><Amount capability={a.capability} value={a.used} />{a.limit != null && <> of <Amount capability={a.capability} value={a.limit} /></>} used</small>}
+          </div>
+          {a.limit != null && <Bar budget={{ entity: a.name, capability: a.capability, limit: a.limit, used: a.used ?? 0, reserved: a.reserved ?? 0, in_doubt: 0, available: a.remaining }} />}
+          <small><Resets at={a.resets_at} /></small>
+          {a.assignment && a.remaining != null && !a.soft && me.can("request:write") && (
+            <Button className="right" variant="light" size="compact-xs" onClick={() => go("home", { budget: a.assignment })}>Request more</Button>
+          )}
+        </li>
+      ))}
+    </ul>
+  );
+}
+
+export function RequestMore({ of: a, close }: { of: Allowance; close: () => void }) {
+  return (
+    <Modal opened onClose={close} title="Request more" closeButtonProps={{ "aria-label": "Close" }}>
+      <Text size="sm"><b>{budgetName(a)}</b> · {whose(a)}</Text>
+      <Text size="sm" c="dimmed">{quantity(a.capability, a.remaining ?? 0)} remaining. <Resets at={a.resets_at} />.</Text>
+      <RaiseForm budget={{ ...a, assignment: a.assignment ?? "" }} give={false} close={close} />
+    </Modal>
+  );
+}

@@ -1,0 +1,127 @@
+// One key: its owner, spend and budgets; rotated, disabled and revoked from here.
+import { Badge, Button, Group, Modal, Select, Stack, Text } from "@mantine/core";
+import { useState } from "react";
+import { To } from "../../address";
+import { api, take, type Schemas } from "../../api/client";
+import { useHome } from "../../api/home";
+import { useChain, useMay, useMe } from "../../api/me";
+import { useAccount, useAsk, useChange } from "../../api/queries";
+import { date, fromNow, moment } from "../../api/time";
+import { top } from "../../api/top";
+import { count } from "../../api/words";
+import { Amount } from "../../parts/Amount";
+import { useHealth } from "../../parts/Banner";
+import { Beside } from "../../parts/Beside";
+import { BudgetCard } from "../../parts/BudgetCard";
+import { Name } from "../../parts/Name";
+import { useSpan } from "../../parts/RangePicker";
+import { quote, Same } from "../../parts/Same";
+import { Failure } from "../../parts/Say";
+import { Allowances } from "../home/Allowances";
+import { Secret } from "./Secret";
+
+export type Key = Schemas["Key"];
+
+const colours: Record<string, string> = { active: "teal", disabled: "orange", expired: "gray", revoked: "red" };
+export const Status = ({ of }: { of?: string }) => <Badge size="sm" variant="light" color={colours[of ?? ""] ?? "gray"}>{of}</Badge>;
+
+export function KeyPanel({ of: k, close }: { of: Key; close: () => void }) {
+  const { zone } = useAccount();
+  const me = useMe();
+  const span = useSpan();
+  const own = !!k.member && k.member === me.member && me.can("key:own");
+  const writes = useMay("key:write", k.id), reads = useMay("ledger:read", k.id), budgets = useMay("assignment:write", k.id);
+  const total = useAsk(["top", "of key", k.id, span.from], (a) => top(a, span, { by: "model", entity: k.id, limit: 1 }), { enabled: (reads || own) && !k.parent }).data?.total;
+  const [doing, setDoing] = useState<"rotate" | "revoke">();
+  const balances = useChain(k.id).data?.items.at(-1)?.budgets;
+  const allowances = useHome(own && !balances).data?.keys.find((x) => x.key.id === k.id)?.budgets;
+  const pause = useChange((off: boolean, a) => take(api.POST(off ? "/v1/accounts/{account}/keys/{id}/disable" : "/v1/accounts/{account}/keys/{id}/enable", { params: { path: { account: a, id: k.id! } } })));
+  const ended = k.status === "revoked", calls = { key: k.id, entity: k.parent ? undefined : k.id, range: "month" };
+  return (
+    <Beside title={k.name} sub={<code>{k.id}</code>} close={close}>
+      <Group gap="lg" className="facts">
+        <div><small>Spent this month</small><b><To plain page="ledger" q={calls}><Amount capability="usd" value={total && (total.usage.usd ?? 0)} /></To></b></div>
+        <div><small>Calls</small><b><To plain page="ledger" q={calls}><Amount capability="requests" value={total?.events} /></To></b></div>
+        <div><small>Last used</small><b>{k.last_used_at ? fromNow(k.last_used_at) : "Never"}</b></div>
+      </Group>
+      <dl className="parts">
+        <div><dt>Status</dt><dd><Status of={k.status} /></dd></div>
+        <div><dt>Owner</dt><dd>{k.owner ? <>{k.owner.name || k.owner.email}{k.owner.name && <small>{k.owner.email}</small>}</> : "None (shared key)"}</dd></div>
+        {k.parent
+          ? <div><dt>Parent key</dt><dd><To page="keys" q={{ key: k.parent }}><Name id={k.parent} /></To></dd></div>
+          : <div><dt>Charged to</dt><dd><To page="budgets" q={{ entity: k.entity }}><Name id={k.entity} /></To></dd></div>}
+        {!!k.policies?.length && <div><dt>Policies</dt><dd>{k.policies.map((p, i) => <span key={p}>{i > 0 && ", "}<To page="policies" q={{ policy: p }}>{p}</To></span>)}</dd></div>}
+        <div><dt>Key</dt><dd><code>{k.hint}</code></dd></div>
+        <div><dt>Created</dt><dd>{k.created_at ? date(k.created_at, zone) : "–"}</dd></div>
+        <div><dt>Expires</dt><dd>{k.expires_at ? `${date(k.expires_at, zone)}, ${fromNow(k.expires_at)}` : "Never"}</dd></div>
+        {k.old_secrets_until && <div><dt>Previous secret expires</dt><dd>{moment(k.old_secrets_until, zone)}</dd></div>}
+      </dl>
+      {(balances ?? allowances) && <div className="section"><h3>Key budgets</h3></div>}
+      {balances ? balances.map((b) => <BudgetCard key={b.assignment} budget={b} />) : allowances && <Allowances all={allowances} />}
+      {(balances ?? allowances)?.length === 0 && <Text size="sm" c="dimmed">None. The budgets above it apply. {budgets && !ended && !k.parent && <To page="budgets" q={{ entity: k.id, new: "budget" }} size="sm">Add a budget</To>}</Text>}
+      <Failure error={pause.error} />
+      {(writes || own) && !ended && (
+        <Group gap={8} mt={4}>
+          {!k.parent && <Button variant="default" onClick={() => setDoing("rotate")}>Rotate</Button>}
+          {writes && !k.parent && <Button variant="default" loading={pause.isPending} onClick={() => pause.mutate(k.status !== "disabled")}>{k.status === "disabled" ? "Enable" : "Disable"}</Button>}
+          <Button variant="light" color="red" onClick={() => setDoing("revoke")}>Revoke</Button>
+        </Group>
+      )}
+      {ended && <Text size="sm" c="dimmed">Every node refuses this key. Its spend stays in the ledger.</Text>}
+      {doing === "rotate" && <Rotate of={k} close={() => setDoing(undefined)} />}
+      {doing === "revoke" && <Revoke of={k} calls={total?.events} close={() => setDoing(undefined)} />}
+    </Beside>
+  );
+}
+
+const overlaps = [{ value: "0", label: "Immediately" }, { value: "1", label: "In 1 hour" }, { value: "24", label: "In 1 day" }, { value: "168", label: "In 1 week" }];
+
+function Rotate({ of: k, close }: { of: Key; close: () => void }) {
+  const { id: account } = useAccount();
+  const [hours, setHours] = useState("24");
+  const body = { overlap_ms: Number(hours) * 3_600_000 };
+  const rotate = useChange((_: void, a) => take(api.POST("/v1/accounts/{account}/keys/{id}/rotate", { params: { path: { account: a, id: k.id! } }, body })));
+  return (
+    <Modal opened onClose={close} title={`Rotate “${k.name}”`} size={rotate.data ? "xl" : "md"} closeOnClickOutside={!rotate.data} closeOnEscape={!rotate.data} closeButtonProps={{ "aria-label": "Close" }}>
+      {rotate.data ? <Secret secret={rotate.data.secret!} close={close} /> : (
+        <form onSubmit={(e) => { e.preventDefault(); rotate.mutate(); }}>
+          <Stack gap="sm">
+            <Text size="sm">The key gets a new secret, and keeps its budgets and spend. Its child keys stop working.</Text>
+            <Select label="Current secret expires" value={hours} allowDeselect={false} onChange={(v) => v && setHours(v)} data={overlaps} data-autofocus />
+            <Failure error={rotate.error} />
+            <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" loading={rotate.isPending}>Rotate</Button></Group>
+            <Same cli={`key rotate ${quote(account)} ${k.id}${hours === "0" ? "" : ` --overlap ${hours}h`}`} call={{ method: "POST", path: `/v1/accounts/${account}/keys/${k.id}/rotate`, body }} />
+          </Stack>
+        </form>
+      )}
+    </Modal>
+  );
+}
+
+function Revoke({ of: k, calls, close }: { of: Key; calls?: number; close: () => void }) {
+  const { id: account } = useAccount();
+  const nodes = useHealth().data;
+  const revoke = useChange((_: void, a) => take(api.DELETE("/v1/accounts/{account}/keys/{id}", { params: { path: { account: a, id: k.id! } } })).then(() => true));
+  return (
+    <Modal opened onClose={close} title={revoke.data ? "Revoked" : `Revoke “${k.name}”?`} size="md" closeButtonProps={{ "aria-label": "Close" }}>
+      <Stack gap="sm">
+        {revoke.data ? (
+          <>
+            <Text size="sm" role="status">“{k.name}” is revoked on {nodes ? <b>{nodes.live} of {count(nodes.nodes, "node")}</b> : "every live node"}. New calls are refused; calls in progress still settle.</Text>
+            <Group justify="end"><Button onClick={close} data-autofocus>Done</Button></Group>
+          </>
+        ) : (
+          <>
+            <Text size="sm">
+              {k.last_used_at ? <>It was last used <b>{fromNow(k.last_used_at)}</b>{calls !== undefined && ` and made ${count(Number(calls), "call")} this month`}. </> : "It has never been used. "}
+              Revoking is permanent. Calls in progress still settle, and its spend stays in the ledger.
+            </Text>
+            <Failure error={revoke.error} />
+            <Group justify="end"><Button variant="default" onClick={close} data-autofocus>Cancel</Button><Button color="red" loading={revoke.isPending} onClick={() => revoke.mutate()}>Revoke</Button></Group>
+            <Same cli={`key revoke ${quote(account)} ${k.id}`} call={{ method: "DELETE", path: `/v1/accounts/${account}/keys/${k.id}` }} />
+          </>
+        )}
+      </Stack>
+    </Modal>
+  );
+}

@@ -1,0 +1,65 @@
+import { Button, Checkbox, Group, Modal, MultiSelect, Select, Stack, TextInput } from "@mantine/core";
+import { useState } from "react";
+import { api, take } from "../../api/client";
+import { useHome } from "../../api/home";
+import { useMe } from "../../api/me";
+import { useAccount, useChange } from "../../api/queries";
+import { budgetFlags, useBudgetList } from "../../parts/BudgetFields";
+import { EntityField } from "../../parts/EntityField";
+import { flags, quote, Same } from "../../parts/Same";
+import { Failure } from "../../parts/Say";
+import { usePolicies } from "../policies/rules";
+import { Secret } from "./Secret";
+
+const lives = [{ value: "", label: "Never" }, { value: "24", label: "In 1 day" }, { value: "168", label: "In 1 week" }, { value: "720", label: "In 30 days" }, { value: "2160", label: "In 90 days" }, { value: "8760", label: "In 1 year" }];
+
+/** own: the key is the member's own, as every key is that is made without key:write. close gets the id of the new key. */
+export function NewKey({ entity: given, own: fixed, close }: { entity?: string; own?: boolean; close: (id?: string) => void }) {
+  const { id: account } = useAccount();
+  const me = useMe();
+  const chooses = !fixed && me.can("key:write");
+  const [personal, setPersonal] = useState(false);
+  const own = !chooses || personal;
+  const places = useHome(own).data?.places ?? [];
+  const [name, setName] = useState("");
+  const [text, setText] = useState(given ?? (me.holds("key:write") ? "" : (me.places("key:write")[0] ?? "")));
+  const [picked, setPicked] = useState<string | null>(null);
+  const entity = own ? (picked ?? places[0]?.id ?? "") : text;
+  const [hours, setHours] = useState("");
+  const [opened] = useState(Date.now);
+  const [policies, setPolicies] = useState<string[]>([]);
+  const bindable = usePolicies(chooses && me.can("policy:write")).data?.items.filter((p) => !p.default && !(p.read_only && p.allow_unpriced)) ?? [];
+  const list = useBudgetList([], { note: "Optional limits for this key alone. Budgets above it still apply." });
+  const body = (from: number) => ({ name, entity, own: own || undefined, policies, budgets: list.budgets, expires_at: hours ? new Date(from + Number(hours) * 3_600_000).toISOString() : null });
+  const create = useChange((_: void, a) => take(api.POST("/v1/accounts/{account}/keys", { params: { path: { account: a } }, body: body(Date.now()) })));
+  const made = create.data, budget = budgetFlags(list.budgets);
+  if (made) {
+    return (
+      <Modal opened onClose={() => close(made.id)} title={`Key “${made.name}”`} size="xl" closeOnClickOutside={false} closeOnEscape={false} closeButtonProps={{ "aria-label": "Close" }}>
+        <Secret secret={made.secret!} close={() => close(made.id)} />
+      </Modal>
+    );
+  }
+  return (
+    <Modal opened onClose={() => close()} title="New key" size="lg" closeButtonProps={{ "aria-label": "Close" }}>
+      <form onSubmit={(e) => { e.preventDefault(); create.mutate(); }}>
+        <Stack gap="sm">
+          <Group grow align="start">
+            <TextInput label="Name" placeholder={own ? "laptop" : "nightly-report"} value={name} onChange={(e) => setName(e.currentTarget.value)} required data-autofocus />
+            <Select label="Expires" value={hours} onChange={(v) => setHours(v ?? "")} allowDeselect={false} data={lives} />
+          </Group>
+          {own
+            ? <Select label="Charged to" description="Its calls also count toward your own budgets." value={entity || null} onChange={setPicked} allowDeselect={false} searchable={places.length > 8} data={places.map((p) => ({ value: p.id, label: p.name || p.id }))} />
+            : <EntityField label="Entity" description="The user, agent, team or project that its calls are charged to." value={text} onChange={setText} required />}
+          {chooses && me.sees("home") && <Checkbox label="This is my personal key" checked={personal} onChange={(e) => setPersonal(e.currentTarget.checked)} />}
+          {chooses && bindable.length > 0 && <MultiSelect label="Policies" placeholder={policies.length ? "" : "None"} value={policies} onChange={setPolicies} data={bindable.map((p) => ({ value: p.id!, label: p.name || p.id! }))} />}
+          {list.fields}
+          <Failure error={create.error} />
+          <Group justify="end"><Button variant="default" onClick={() => close()}>Cancel</Button><Button type="submit" loading={create.isPending} disabled={!name || !entity || !list.valid}>Create</Button></Group>
+          <Same folded={!chooses} cli={budget && !own ? `key create ${quote(account)} ${quote(entity || "ENTITY")} ${quote(name || "NAME")}${flags({ "expires-in": hours && `${hours}h`, policy: policies, budget })}` : undefined}
+            call={{ method: "POST", path: `/v1/accounts/${account}/keys`, body: body(opened) }} />
+        </Stack>
+      </form>
+    </Modal>
+  );
+}

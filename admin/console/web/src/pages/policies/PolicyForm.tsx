@@ -1,0 +1,111 @@
+// Everything that `bursar policy set` takes.
+import { Alert, Button, Checkbox, Group, Modal, NumberInput, Select, SimpleGrid, Stack, TagsInput, Text, TextInput } from "@mantine/core";
+import { useState } from "react";
+import { To, useAddress } from "../../address";
+import { parseAmount, typed } from "../../api/amount";
+import { api, take, type Schemas } from "../../api/client";
+import { useMe } from "../../api/me";
+import { useAccount, useChange } from "../../api/queries";
+import { slug } from "../../api/words";
+import { budgetFlags, useBudgetList } from "../../parts/BudgetFields";
+import { Replay } from "../../parts/Replay";
+import { flags, quote, Same } from "../../parts/Same";
+import { Failure } from "../../parts/Say";
+import type { Policy, Rate } from "./rules";
+
+export function PolicyForm({ of: was, bindings, close }: { of?: Policy; bindings?: Schemas["Bindings"]; close: () => void }) {
+  const { id: account } = useAccount();
+  const { set } = useAddress();
+  const whole = useMe().holds("policy:write");
+  // What the form has no field for stays as it was.
+  const [p, setPolicy] = useState<Policy>({ ...was, id: undefined, read_only: undefined, warnings: undefined, created_at: undefined, updated_at: undefined });
+  const change = (to: Policy) => setPolicy({ ...p, ...to });
+  const rates = useRates(was?.rate_limits);
+  const list = useBudgetList(was?.budgets, { note: p.default ? undefined : "Each key or entity that the policy is bound to gets its own." });
+  const id = was?.id ?? slug(p.name ?? ""), valid = rates.valid && list.valid;
+  const body: Policy = { ...p, rate_limits: rates.limits, budgets: list.budgets };
+  const save = useChange((_: void, a) => take(api.PUT("/v1/accounts/{account}/policies/{id}", { params: { path: { account: a, id } }, body })), () => { set({ new: undefined, policy: id }, { replace: true }); close(); });
+  const tags = (label: string, example: string, value: string[] | undefined, to: (all: string[]) => Policy) => (
+    <TagsInput label={label} placeholder={value?.length ? "" : example} value={value ?? []} onChange={(all) => change(to(all))} />
+  );
+  const box = (label: string, description: string, checked: boolean | undefined, to: (on: boolean) => Policy) => (
+    <Checkbox label={label} description={description} checked={!!checked} onChange={(e) => change(to(e.currentTarget.checked))} />
+  );
+  return (
+    <Modal opened onClose={close} title={was ? `Edit “${was.name || was.id}”` : "New policy"} size="xl" closeButtonProps={{ "aria-label": "Close" }}>
+      <form onSubmit={(e) => { e.preventDefault(); save.mutate(); }}>
+        <Stack gap="sm">
+          <SimpleGrid cols={{ base: 1, sm: 2 }} verticalSpacing="sm">
+            <TextInput label="Name" placeholder="Strict" value={p.name ?? ""} onChange={(e) => change({ name: e.currentTarget.value })} required={!was} data-autofocus />
+            <Select label="Mode" value={p.mode ?? "enforce"} allowDeselect={false} onChange={(v) => change({ mode: v as Policy["mode"] })} data={[{ value: "enforce", label: "Enforce" }, { value: "observe", label: "Observe: only list what it would refuse" }]} />
+            {tags("Allowed models", "All, or e.g. openai/*", p.models?.allow, (allow) => ({ models: { ...p.models, allow } }))}
+            {tags("Blocked models", "e.g. gpt-4o", p.models?.block, (block) => ({ models: { ...p.models, block } }))}
+            {tags("Allowed IPs", "All, or e.g. 10.0.0.0/8", p.ips?.allow, (allow) => ({ ips: { ...p.ips, allow } }))}
+            {tags("Blocked IPs", "e.g. 203.0.113.7", p.ips?.block, (block) => ({ ips: { ...p.ips, block } }))}
+            {tags("Allowed members", "All, or e.g. *@acme.test", p.members?.allow, (allow) => ({ members: { ...p.members, allow } }))}
+            {tags("Blocked members", "e.g. intern@acme.test", p.members?.deny, (deny) => ({ members: { ...p.members, deny } }))}
+            <NumberInput label="Concurrency" placeholder="Unlimited" min={1} allowDecimal={false} value={p.concurrent ?? ""} onChange={(v) => change({ concurrent: Number(v) || null })} />
+          </SimpleGrid>
+          {rates.fields}
+          {list.fields}
+          {whole && box("Default policy", "Applies to every call in the account, after all other policies.", p.default, (on) => ({ default: on }))}
+          {p.default && list.budgets.length > 0 && <OnePot />}
+          <SimpleGrid cols={{ base: 1, sm: 2 }} verticalSpacing="sm">
+            {box("Forbid child keys", "Keys cannot create keys for sub-agents.", p.forbid_child_keys, (on) => ({ forbid_child_keys: on || undefined }))}
+            {box("Reserve the maximum cost", "Calls reserve their whole output limit, not their usual cost.", !!p.holds, (on) => ({ holds: on ? "full" : undefined }))}
+            {box("Refuse hosted tools without a price", "Otherwise they pass, and the cost is marked uncertain.", p.refuse_unpriced_tools, (on) => ({ refuse_unpriced_tools: on || undefined }))}
+            {whole && box("Allow calls without a price", "They pass even under a hard dollar limit, marked uncertain.", p.allow_unpriced, (on) => ({ allow_unpriced: on || undefined }))}
+          </SimpleGrid>
+          {valid && <Replay id={id || "new"} policy={body} bindings={bindings} />}
+          <Failure error={save.error} />
+          <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" loading={save.isPending} disabled={!id || !valid}>{was ? "Save" : "Create"}</Button></Group>
+          <Same cli={command(account, id || "ID", body)} call={{ method: "PUT", path: `/v1/accounts/${account}/policies/${id || "ID"}`, body }} />
+        </Stack>
+      </form>
+    </Modal>
+  );
+}
+
+/** A default policy's budget is easily taken for one each. */
+export function OnePot() {
+  return (
+    <Alert role="status" color="orange" variant="light" p="xs" flex="none">
+      <Text size="sm"><b>The whole account shares a default policy’s budget.</b> To give each member or key its own, use a <To page="budgets" q={{ view: "defaults" }}>default budget</To>.</Text>
+    </Alert>
+  );
+}
+
+function useRates(initial: Rate[] = []) {
+  // The usual burst is the limit, and follows it.
+  const [rates, setRates] = useState(initial.map((r) => ({ ...r, text: typed(r.capability, r.limit), peak: r.burst && r.burst !== r.limit ? typed(r.capability, r.burst) : "" })));
+  const change = (i: number, to: Partial<(typeof rates)[number]>) => setRates(rates.map((r, at) => (at === i ? { ...r, ...to } : r)));
+  const wrong = (r: Rate, text: string) => parseAmount(r.capability, text) === undefined;
+  const fields = (
+    <div>
+      <Group justify="space-between"><Text size="sm" fw={500}>Rate limits</Text><Button variant="light" size="compact-xs" onClick={() => setRates([...rates, { capability: "requests", limit: 60, every: "minute", text: "60", peak: "" }])}>Add rate limit</Button></Group>
+      {rates.map((r, i) => (
+        <Group key={i} gap={8} mt={6}>
+          <TextInput size="xs" aria-label="Rate" value={r.text} onChange={(e) => change(i, { text: e.currentTarget.value })} error={wrong(r, r.text)} flex={1} miw={70} />
+          <Select size="xs" aria-label="Rate metric" w={110} value={r.capability} allowDeselect={false} onChange={(v) => change(i, { capability: v as Rate["capability"], peak: "" })} data={[{ value: "requests", label: "requests" }, { value: "tokens", label: "tokens" }, { value: "usd", label: "dollars" }]} />
+          <Select size="xs" aria-label="Rate period" w={120} value={r.every} allowDeselect={false} onChange={(v) => change(i, { every: v as Rate["every"] })} data={["second", "minute", "hour", "day"].map((value) => ({ value, label: `per ${value}` }))} />
+          <TextInput size="xs" aria-label="Burst" placeholder="Burst (optional)" w={130} value={r.peak} onChange={(e) => change(i, { peak: e.currentTarget.value })} error={!!r.peak && wrong(r, r.peak)} />
+          <Button variant="subtle" color="gray" size="compact-xs" aria-label="Remove this rate limit" onClick={() => setRates(rates.toSpliced(i, 1))}>×</Button>
+        </Group>
+      ))}
+    </div>
+  );
+  const limits = rates.map(({ text, peak, ...r }): Rate => ({ ...r, limit: (parseAmount(r.capability, text) ?? 0n) as unknown as number, burst: parseAmount(r.capability, peak) as number | undefined }));
+  return { fields, limits, valid: rates.every((r) => !wrong(r, r.text) && !(r.peak && wrong(r, r.peak))) };
+}
+
+/** The command that sets a policy. It is left out where flags might not say all of it. */
+function command(account: string, id: string, p: Policy): string | undefined {
+  const budget = budgetFlags(p.budgets ?? []);
+  if (!budget || p.rate_limits?.some((r) => r.per)) return undefined;
+  return `policy set ${quote(account)} ${quote(id)}${flags({
+    name: p.name, "allow-model": p.models?.allow, "block-model": p.models?.block, "allow-ip": p.ips?.allow, "block-ip": p.ips?.block, "allow-member": p.members?.allow, "deny-member": p.members?.deny,
+    rate: p.rate_limits?.map((r) => `${r.capability}=${typed(r.capability, r.limit)}/${r.every}${r.burst ? `,${typed(r.capability, r.burst)}` : ""}`), budget,
+    concurrent: p.concurrent, observe: p.mode === "observe", "full-holds": !!p.holds, default: p.default, "forbid-child-keys": p.forbid_child_keys,
+    "allow-unpriced": p.allow_unpriced, "refuse-unpriced-tools": p.refuse_unpriced_tools,
+  })}`;
+}

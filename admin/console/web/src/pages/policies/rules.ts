@@ -1,0 +1,23 @@
+// Policies as people read them.
+import { api, take, type Schemas } from "../../api/client";
+import { useAsk } from "../../api/queries";
+import { limitText } from "../../api/words";
+
+export type Policy = Schemas["Policy"];
+export type Rate = Schemas["RateLimit"];
+
+export const usePolicies = (enabled = true) => useAsk(["policies"], (account) => take(api.GET("/v1/accounts/{account}/policies", { params: { path: { account }, query: { limit: 1000 } } })), { enabled });
+
+const list = (name: string, items?: string[]) => (items?.length ? `${name}: ${items.join(", ")}` : "");
+
+/** A policy, rule by rule. */
+export const rules = (p: Policy): string[] => [
+  list("Allowed models", p.models?.allow), list("Blocked models", p.models?.block),
+  list("Allowed IPs", p.ips?.allow), list("Blocked IPs", p.ips?.block),
+  list("Allowed members", p.members?.allow), list("Blocked members", p.members?.deny),
+  ...(p.rate_limits ?? []).map((r) => `Rate limit: ${limitText({ ...r, cadence: r.every })}${r.per ? ` per ${r.per}` : ""}`),
+  p.concurrent ? `Concurrency: ${p.concurrent}` : "",
+  ...(p.budgets ?? []).map((b) => `${p.default ? "Account-wide budget" : "Budget"}: ${limitText(b)}`),
+  p.holds ? "Reserves the maximum cost" : "", p.forbid_child_keys ? "No child keys" : "",
+  p.allow_unpriced ? "Allows calls without a price" : "", p.refuse_unpriced_tools ? "Refuses hosted tools without a price" : "",
+].filter(Boolean);

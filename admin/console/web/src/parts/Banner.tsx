@@ -1,0 +1,48 @@
+// On every page: a node is down, or the cluster has lost its quorum.
+import { IconAlertTriangle } from "@tabler/icons-react";
+import { useQuery, useQueryClient } from "@tanstack/react-query";
+import { useEffect, useRef } from "react";
+import { To, useAddress } from "../address";
+import { health, type Problem, type Schemas } from "../api/client";
+import { useMe } from "../api/me";
+import { live } from "../api/queries";
+import { count } from "../api/words";
+
+type Health = Schemas["Health"];
+
+export const useHealth = () => useQuery<Health, Problem>({ queryKey: ["health"], queryFn: health, refetchInterval: live, retry: 1 });
+
+/** How many more nodes may fail. */
+export function redundancy(h: Health): string {
+  const spare = h.live - (Math.floor(h.nodes / 2) + 1);
+  return spare > 0 ? `${count(spare, "more node")} can fail` : "No redundancy";
+}
+
+/** What is wrong, and what follows from it. */
+export function trouble(h: Health): [string, string] | undefined {
+  if (h.status === "ok") return undefined;
+  if (h.status === "degraded") return [`Degraded: ${count(h.nodes - h.live, "node")} down`, `${redundancy(h)}. Calls are still served.`];
+  if (h.leader) return ["This node is not ready", "Calls sent to it fail. Figures may be out of date."];
+  return [h.live * 2 > h.nodes ? "No leader" : `Quorum lost: ${h.nodes - h.live} of ${h.nodes} nodes down`, "Calls fail and nothing can be changed until a majority of nodes is back. Figures may be out of date."];
+}
+
+export function Banner() {
+  const { data, error } = useHealth();
+  const { page, account } = useAddress();
+  const me = useMe();
+  const queries = useQueryClient();
+  // Reads go another way with and without a leader, so those that failed are made again.
+  const status = error ? "silent" : data?.status, before = useRef(status);
+  useEffect(() => {
+    if (before.current && before.current !== status) void queries.invalidateQueries({ predicate: (q) => q.queryKey[0] !== "health" });
+    before.current = status;
+  }, [status, queries]);
+  const said = error?.code === "unreachable" ? ["This node is not responding", "Figures may be out of date. Open the console on another node, or wait for this one."] : data && trouble(data);
+  if (!said) return null;
+  return (
+    <div className={status === "degraded" ? "banner" : "banner down"} role="status" aria-label="Cluster status">
+      <IconAlertTriangle size={17} aria-hidden />
+      <span><b>{said[0]}.</b> {said[1]} {me.sees("cluster") && account && page !== "cluster" && <To page="cluster">View nodes</To>}</span>
+    </div>
+  );
+}

@@ -1,0 +1,73 @@
+// The fields of a budget, the same in every form: of an entity, a key, a policy and a default.
+import { Button, Group, Select, TagsInput, Text, TextInput } from "@mantine/core";
+import { useState } from "react";
+import { decimalsOf, nameOf, parseAmount, typed } from "../api/amount";
+import type { Schemas } from "../api/client";
+import { useAccount, useCapabilities } from "../api/queries";
+import { periodOf } from "../api/time";
+import { periods } from "../api/words";
+
+type Budget = Schemas["Budget"];
+type Period = keyof typeof periods;
+
+/** A budget as it is being typed. was keeps what the form has no field for. */
+export type Draft = { capability: string; text: string; every: Period; models: string[]; soft: boolean; was?: Budget };
+
+export const blank = (every: Period = "month"): Draft => ({ capability: "usd", text: "", every, models: [], soft: false });
+
+const draftOf = (b: Budget): Draft => ({
+  capability: b.capability, text: b.limit == null ? "" : typed(b.capability, b.limit), every: periodOf(b.cadence) as Period, models: b.models ?? [], soft: b.enforcement === "soft", was: b,
+});
+
+const unlimited = (d: Draft) => d.text === "" && d.was !== undefined && d.was.limit == null;
+export const complete = (d: Draft) => unlimited(d) || parseAmount(d.capability, d.text) !== undefined;
+
+/** A new budget resets in the account's time zone. */
+export function budgetOf(d: Draft, zone: string): Budget {
+  const same = d.was && periodOf(d.was.cadence) === d.every;
+  return {
+    alert_thresholds: d.was?.alert_thresholds, capability: d.capability, limit: unlimited(d) ? null : ((parseAmount(d.capability, d.text) ?? 0n) as unknown as number),
+    cadence: same ? d.was!.cadence : zone === "UTC" || d.every === "never" ? d.every : { every: d.every, timezone: zone },
+    enforcement: d.soft ? "soft" : "hard", models: d.models.length ? d.models : undefined,
+  };
+}
+
+/** The values of --budget, or undefined if the flag cannot say all of it. */
+export function budgetFlags(all: Budget[]): string[] | undefined {
+  const zoned = (c: Budget["cadence"]) => typeof c !== "string" && ((c.timezone ?? "UTC") !== "UTC" || !!c.anchor);
+  if (all.some((b) => b.enforcement === "soft" || b.alert_thresholds?.length || zoned(b.cadence))) return undefined;
+  return all.map((b) => `${b.capability}=${b.limit == null ? "unlimited" : typed(b.capability, b.limit)}/${periodOf(b.cadence)}${b.models?.length ? `@${b.models.join(",")}` : ""}`);
+}
+
+export function BudgetFields({ value: d, onChange, autoFocus }: { value: Draft; onChange: (d: Draft) => void; autoFocus?: boolean }) {
+  const capabilities = useCapabilities();
+  return (
+    <div className="budget-fields">
+      <TextInput label="Limit" placeholder={unlimited(d) ? "Unlimited" : d.capability === "usd" ? "20.00" : "1,000,000"} leftSection={d.capability === "usd" ? "$" : undefined} inputMode="decimal" data-autofocus={autoFocus || undefined}
+        value={d.text} onChange={(e) => onChange({ ...d, text: e.currentTarget.value })} error={d.text && !complete(d) ? `Enter a ${decimalsOf(d.capability) ? "" : "whole "}number, such as 20` : undefined} />
+      <Select label="Metric" value={d.capability} allowDeselect={false} onChange={(v) => v && onChange({ ...d, capability: v })} data={capabilities.map((c) => ({ value: c.id, label: nameOf(c.id) }))} />
+      <Select label="Period" value={d.every} allowDeselect={false} onChange={(v) => v && onChange({ ...d, every: v as Period })} data={Object.entries(periods).map(([value, label]) => ({ value, label }))} />
+      <TagsInput className="models" label="Models" placeholder={d.models.length ? "" : "All models, or e.g. claude-opus-*"} value={d.models} onChange={(models) => onChange({ ...d, models })} />
+      <Select label="Enforcement" value={d.soft ? "soft" : "hard"} allowDeselect={false} onChange={(v) => onChange({ ...d, soft: v === "soft" })} data={[{ value: "hard", label: "Hard limit" }, { value: "soft", label: "Soft limit" }]} />
+    </div>
+  );
+}
+
+/** A list of budgets in a form, which has at least `least` of them. */
+export function useBudgetList(initial: Budget[] | undefined, { least = 0, every = "month", note }: { least?: number; every?: Period; note?: string } = {}) {
+  const { zone } = useAccount();
+  const [drafts, setDrafts] = useState(() => (initial?.length ? initial.map(draftOf) : Array.from({ length: least }, () => blank(every))));
+  const fields = (
+    <div>
+      <Group justify="space-between"><Text size="sm" fw={500}>Budgets</Text><Button variant="light" size="compact-xs" onClick={() => setDrafts([...drafts, blank(every)])}>Add budget</Button></Group>
+      {note && <Text size="xs" c="dimmed">{note}</Text>}
+      {drafts.map((d, i) => (
+        <div key={i} className="budget draft" role="group" aria-label={`Budget ${i + 1}`}>
+          <BudgetFields value={d} onChange={(to) => setDrafts(drafts.with(i, to))} />
+          {drafts.length > least && <Button variant="subtle" color="gray" size="compact-xs" aria-label={`Remove budget ${i + 1}`} onClick={() => setDrafts(drafts.toSpliced(i, 1))}>×</Button>}
+        </div>
+      ))}
+    </div>
+  );
+  return { fields, budgets: drafts.map((d) => budgetOf(d, zone)), valid: drafts.every(complete) };
+}

@@ -1,0 +1,61 @@
+// What to paste so that a coding agent or an SDK calls through the gateway.
+import { Code, Tabs, Text } from "@mantine/core";
+import { useMe } from "../api/me";
+import { Copyable, quote } from "./Same";
+
+type Step = { say: string; text: string };
+
+function clients(gateway: string, key: string): Record<string, Step[]> {
+  const shell = (...lines: string[]): Step => ({ say: "Run this in your shell, or add it to your shell profile:", text: lines.join("\n") });
+  const url = (path = "") => quote(gateway + path);
+  const options = { options: { baseURL: `${gateway}/v1`, apiKey: "{env:BURSAR_KEY}" } };
+  const bearer = `-H "Authorization: Bearer ${key}"`;
+  return {
+    "Claude Code": [shell("unset ANTHROPIC_API_KEY", `export ANTHROPIC_BASE_URL=${url()}`, `export ANTHROPIC_AUTH_TOKEN=${key}`)],
+    Codex: [
+      { say: "Put this at the top of ~/.codex/config.toml:", text: `model_provider = "bursar"\nmodel_providers.bursar = { name = "Bursar", base_url = ${JSON.stringify(`${gateway}/v1`)}, env_key = "BURSAR_KEY" }` },
+      shell(`export BURSAR_KEY=${key}`),
+    ],
+    opencode: [
+      { say: "Add this to ~/.config/opencode/opencode.json:", text: `{"provider": {\n  "anthropic": ${JSON.stringify(options)},\n  "openai": ${JSON.stringify(options)}\n}}` },
+      shell(`export BURSAR_KEY=${key}`),
+    ],
+    "Gemini CLI": [shell(`export GOOGLE_GEMINI_BASE_URL=${url()}`, `export GEMINI_API_KEY=${key}`)],
+    "OpenAI SDK": [shell(`export OPENAI_BASE_URL=${url("/v1")}`, `export OPENAI_API_KEY=${key}`, "export OPENAI_AGENTS_DISABLE_TRACING=1")],
+    "Anthropic SDK": [shell(`export ANTHROPIC_BASE_URL=${url()}`, `export ANTHROPIC_API_KEY=${key}`)],
+    curl: [
+      { say: "List the models that this key can call:", text: `curl -s ${url("/v1/models")} ${bearer}` },
+      { say: "Show what is left of its budgets:", text: `curl -s ${url("/bursar/v1/balance")} ${bearer}` },
+    ],
+  };
+}
+
+/** Without a secret, the text has a placeholder for it. */
+export function ClientSetup({ secret }: { secret?: string }) {
+  const me = useMe();
+  const key = secret ?? "YOUR_KEY";
+  if (!me.gateway) {
+    return (
+      <div className="setup">
+        <Text size="sm">The gateway is off, so coding agents and SDKs cannot use a key yet. An operator turns it on with <Code>--gateway-addr</Code>, or names a separate gateway with <Code>--gateway-url</Code>.</Text>
+        {me.dataPlane && (
+          <>
+            <Text size="sm" mt="xs" mb={4}>An application with a service token can check the key:</Text>
+            <Copyable text={`curl -s ${quote(`${me.dataPlane}/v1/check`)} -H "Authorization: Bearer $BURSAR_SERVICE_TOKEN" -d '{"key":"${key}"}'`} />
+          </>
+        )}
+      </div>
+    );
+  }
+  const all = Object.entries(clients(me.gateway, key));
+  return (
+    <Tabs className="setup" defaultValue="0" keepMounted={false}>
+      <Tabs.List aria-label="Client">{all.map(([name], i) => <Tabs.Tab key={name} value={String(i)}>{name}</Tabs.Tab>)}</Tabs.List>
+      {all.map(([name, steps], i) => (
+        <Tabs.Panel key={name} value={String(i)}>
+          {steps.map((s) => <div key={s.say}><Text size="sm" mt="sm" mb={4}>{s.say}</Text><Copyable text={s.text} /></div>)}
+        </Tabs.Panel>
+      ))}
+    </Tabs>
+  );
+}

@@ -1,0 +1,14 @@
+import { brief } from "../api/amount";
+import { useForecast } from "../api/compare";
+import { Amount } from "./Amount";
+
+export function ForecastTile({ entity, model, capability = "usd" }: { entity?: string; model?: string; capability?: string }) {
+  const { data } = useForecast({ entity, model, capability });
+  return (
+    <section className="tile" aria-label="Month-end forecast">
+      <h2>Month-end forecast</h2>
+      <strong><Amount short capability={capability} value={data?.total} /></strong>
+      <span className="note" title="This month so far, plus the average of the last 7 days for each remaining day">{data && `at ${brief(capability, data.daily)}/day`}</span>
+    </section>
+  );
+}
