@@ -103,7 +103,12 @@ func (n *namer) budget(x *fsm.Assignment) client.Name {
 	if holder.Kind == "" {
 		return holder
 	}
-	return client.Name{Kind: "budget", Name: holder.Name, Entity: x.Entity, Capability: x.Capability, Every: wireCadence(x.Cadence).Every}
+	name := client.Name{Kind: "budget", Name: holder.Name, Entity: x.Entity, Capability: x.Capability, Every: wireCadence(x.Cadence).Every}
+	name.Subject, _, _ = strings.Cut(x.Subject, ":") // the value may be none of the caller's business
+	if len(x.Models) > 0 {
+		name.Models = new([]string(x.Models))
+	}
+	return name
 }
 
 // member takes the id of a member or of a person, or an email.

@@ -9,13 +9,15 @@ type NamesQuery struct {
 
 // Name is what people call something that the ledger, a refusal or the audit trail has by id.
 type Name struct {
-	ID         string `json:"id" doc:"as it was asked for"`
-	Kind       string `json:"kind" enum:"entity,key,budget,member,token"`
-	Name       string `json:"name" doc:"of a budget: that of its entity. Never empty"`
-	Email      string `json:"email,omitempty" doc:"of a member"`
-	Entity     string `json:"entity,omitempty" doc:"that has the budget"`
-	Capability string `json:"capability,omitempty" doc:"of a budget"`
-	Every      string `json:"every,omitempty" doc:"the period of a budget, as day"`
+	ID         string    `json:"id" doc:"as it was asked for"`
+	Kind       string    `json:"kind" enum:"entity,key,budget,member,token"`
+	Name       string    `json:"name" doc:"of a budget: that of its entity. Never empty"`
+	Email      string    `json:"email,omitempty" doc:"of a member"`
+	Entity     string    `json:"entity,omitempty" doc:"that has the budget"`
+	Capability string    `json:"capability,omitempty" doc:"of a budget"`
+	Every      string    `json:"every,omitempty" doc:"the period of a budget, as day"`
+	Models     *[]string `json:"models,omitempty" doc:"the only models that a budget counts"`
+	Subject    string    `json:"subject,omitempty" doc:"the name of the subject of which one value has the budget, as end_user"`
 }
 
 // The statuses of Health.

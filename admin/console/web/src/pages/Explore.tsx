@@ -5,6 +5,7 @@ import { Fragment, useMemo, type ReactNode } from "react";
 import { tidy, To, useAddress, type Query } from "../address";
 import { brief, decimalsOf, dollars, nameOf, show, typed } from "../api/amount";
 import { changeText, useComparison, usedBefore } from "../api/compare";
+import { subjectName, useDefaults } from "../api/defaults";
 import { useMe, useScope } from "../api/me";
 import { useAccount, useAsk, useCapabilities } from "../api/queries";
 import { bucketsFor } from "../api/time";
@@ -21,7 +22,6 @@ import { RangePicker, useSpan, useZoom } from "../parts/RangePicker";
 import { Failure, Waiting } from "../parts/Say";
 import { flags, quote, Same } from "../parts/Same";
 import { useTypes } from "../parts/useTypes";
-import { subjectName, useDefaults } from "./budgets/defaults";
 
 const steps = { minute: "Minutes", hour: "Hours", day: "Days", month: "Months" };
 const none = "None";

@@ -38,7 +38,7 @@ export const pages: PageEntry[] = [
   { id: "keys", name: "Keys", hint: "who calls, and with what", icon: IconKey, component: Keys, group: "Access", key: "k" },
   { id: "policies", name: "Policies", hint: "models, rates and addresses that are allowed", icon: IconShield, component: Policies, group: "Access", key: "p" },
   { id: "members", name: "Members", hint: "who may do what, and why", icon: IconUsers, component: Members, group: "Access", key: "m" },
-  { id: "audit", name: "Audit", hint: "who changed what", icon: IconHistory, IconHome, component: Audit, group: "Access", key: "a" },
+  { id: "audit", name: "Audit", hint: "who changed what", icon: IconHistory, component: Audit, group: "Access", key: "a" },
   { id: "statements", name: "Statements", hint: "what a month came to", icon: IconFileInvoice, component: Statements, group: "Books", key: "s" },
   { id: "prices", name: "Prices", hint: "what each model costs, overrides and imports", icon: IconCoin, component: Prices, group: "Books", key: "i" },
   { id: "providers", name: "Providers", hint: "what the gateway reaches, and log export", icon: IconPlugConnected, component: Providers, group: "System", key: "v" },

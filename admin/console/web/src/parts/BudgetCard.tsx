@@ -48,6 +48,7 @@ export function BudgetCard({ budget: b }: { budget: Balance }) {
         )}
       </header>
       {b.default && <div className="note">From the default budget <To page="budgets" q={{ view: "defaults", default: b.default }} underline="always">{b.default}</To></div>}
+      {b.subject && !b.default && <div className="note">An exception. Delete it to return to the default.</div>}
       {b.policy && <div className="note">From the policy <To page="policies" q={{ policy: b.policy }} underline="always">{b.policy}</To></div>}
       <Bar budget={b} big />
       <dl className="parts">

@@ -36,7 +36,7 @@ export function ClientSetup({ secret }: { secret?: string }) {
   const key = secret ?? "YOUR_KEY";
   if (!me.gateway) {
     return (
-      <div className="setup">
+      <div className="client-setup">
         <Text size="sm">The gateway is off, so coding agents and SDKs cannot use a key yet. An operator turns it on with <Code>--gateway-addr</Code>, or names a separate gateway with <Code>--gateway-url</Code>.</Text>
         {me.dataPlane && (
           <>
@@ -49,7 +49,7 @@ export function ClientSetup({ secret }: { secret?: string }) {
   }
   const all = Object.entries(clients(me.gateway, key));
   return (
-    <Tabs className="setup" defaultValue="0" keepMounted={false}>
+    <Tabs className="client-setup" defaultValue="0" keepMounted={false}>
       <Tabs.List aria-label="Client">{all.map(([name], i) => <Tabs.Tab key={name} value={String(i)}>{name}</Tabs.Tab>)}</Tabs.List>
       {all.map(([name, steps], i) => (
         <Tabs.Panel key={name} value={String(i)}>

@@ -12,7 +12,7 @@ import { budgetName } from "../api/words";
 import { Flags } from "../pages/Ledger";
 import { Amount } from "./Amount";
 import { Beside } from "./Beside";
-import { placeOf } from "./BudgetCells";
+import { Holder, placeOf } from "./BudgetCells";
 import { LineCost } from "./LineCost";
 import { Name } from "./Name";
 import { Failure } from "./Say";
@@ -84,10 +84,12 @@ function Charged({ line }: { line: Line }) {
       <dl className="parts">
         {line.charges.map((c) => {
           const b = details(c.assignment), capability = b?.capability;
+          const value = b?.subject && (b.subject === "member" ? line.member : line.subjects?.[b.subject]);
+          const held = { entity: b?.entity ?? "", name: b?.name, subject: value ? `${b.subject}:${value}` : undefined };
           return (
             <div key={c.assignment_number + c.period_start}>
               <dt>{!b || !capability ? (c.assignment ? "Another budget" : "A deleted budget")
-                : <>{b.entity && opens(b.entity) ? <To page="budgets" q={placeOf({ ...b, entity: b.entity })} size="sm">{b.name}</To> : b.name} <small>{budgetName({ ...b, capability })}</small></>}</dt>
+                : <>{b.entity && opens(b.entity) ? <To page="budgets" q={placeOf(held)} size="sm"><Holder of={held} /></To> : <Holder of={held} />} <small>{budgetName({ ...b, capability })}</small></>}</dt>
               <dd>{capability ? <Amount capability={capability} value={c.amount} /> : "–"}</dd>
             </div>
           );

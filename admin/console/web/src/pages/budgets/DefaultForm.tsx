@@ -1,0 +1,73 @@
+import { Button, Group, Modal, NumberInput, Select, SimpleGrid, Stack, Text, TextInput } from "@mantine/core";
+import { useState } from "react";
+import { api, take } from "../../api/client";
+import { each, useDefaults, type Default } from "../../api/defaults";
+import { useMe } from "../../api/me";
+import { useAccount, useChange } from "../../api/queries";
+import { limitText, slug } from "../../api/words";
+import { budgetFlags, useBudgetList } from "../../parts/BudgetFields";
+import { EntityField } from "../../parts/EntityField";
+import { flags, quote, Same } from "../../parts/Same";
+import { Failure } from "../../parts/Say";
+import { useTypes } from "../../parts/useTypes";
+
+const subjects = { member: "Each member", end_user: "Each end user", session: "Each agent session" };
+const hints: Record<string, string> = {
+  "subject:member": "Counts all of a member’s personal keys together.",
+  "subject:end_user": "From the request’s user or safety_identifier field, or the Bursar-Subjects header.",
+  "subject:session": "From a coding agent’s session header, or the Bursar-Subjects header.",
+  "tag:": "From the Bursar-Subjects header, such as task=42.",
+};
+
+/** close gets the id of the default that was saved. */
+export function DefaultForm({ of: was, close }: { of?: Default; close: (id?: string) => void }) {
+  const { id: account } = useAccount();
+  const whole = useMe().holds("assignment:write");
+  const types = useTypes();
+  const taken = useDefaults().data?.items.map((d) => d.id) ?? [];
+  const [kind, setKind] = useState(was?.type ? `type:${was.type}` : (was?.subject ?? "member") in subjects ? `subject:${was?.subject ?? "member"}` : "tag:");
+  const [tag, setTag] = useState(was?.subject ?? "");
+  const [under, setUnder] = useState(was?.under === account ? "" : (was?.under ?? ""));
+  const [max, setMax] = useState<number | string>(was?.max ?? "");
+  const [idle, setIdle] = useState<number | string>(was?.idle_days ?? "");
+  const [typedID, setID] = useState<string>();
+  const list = useBudgetList(was?.budgets, { least: 1, every: "day" });
+  const name = kind.slice(kind.indexOf(":") + 1) || tag;
+  const who = kind.startsWith("type:") ? { type: name } : { subject: name, max: Number(max) || undefined, idle_days: Number(idle) || undefined };
+  const id = was?.id ?? typedID ?? slug(`${under} each ${name}`);
+  const budgets = list.budgets.map((b) => ({ ...b, alert_thresholds: b.alert_thresholds?.length ? b.alert_thresholds : undefined }));
+  const body: Default = { under: under || undefined, ...who, budgets };
+  const save = useChange((_: void, a) => take(api.PUT("/v1/accounts/{account}/defaults/{id}", { params: { path: { account: a, id } }, body })), () => close(id));
+  const wrongTag = kind === "tag:" && !/^[a-z0-9_]{1,32}$/.test(tag), duplicate = !was && !save.isSuccess && taken.includes(id);
+  const budget = budgetFlags(budgets);
+  return (
+    <Modal opened onClose={() => close()} title={was ? `Edit “${was.id}”` : "New default budget"} size="lg" closeButtonProps={{ "aria-label": "Close" }}>
+      <form onSubmit={(e) => { e.preventDefault(); save.mutate(); }}>
+        <Stack gap="sm">
+          <SimpleGrid cols={{ base: 1, xs: 2 }} verticalSpacing="sm">
+            <Select label="For" value={kind} allowDeselect={false} disabled={!!was} onChange={(v) => v && setKind(v)} data={[
+              ...Object.entries(subjects).map(([value, label]) => ({ value: `subject:${value}`, label })), { value: "tag:", label: "Each value of a tag" }, { value: "type:key", label: "Each key" },
+              ...types.map((t) => ({ value: `type:${t.id}`, label: `Each ${(t.name || t.id).toLowerCase()}` })),
+            ]} />
+            <EntityField label="Under" placeholder={whole ? "The whole account" : "An entity below your own"} required={!whole} disabled={!!was} value={under} onChange={setUnder} />
+          </SimpleGrid>
+          {hints[kind] && <Text size="xs" c="dimmed" mt={-6}>{hints[kind]}</Text>}
+          {kind === "tag:" && <TextInput label="Tag" placeholder="task" required disabled={!!was} value={tag} onChange={(e) => setTag(e.currentTarget.value)} error={tag && wrongTag && "Use up to 32 lowercase letters, digits and underscores"} />}
+          {list.fields}
+          {"subject" in who && (
+            <SimpleGrid cols={{ base: 1, xs: 2 }} verticalSpacing="sm">
+              <NumberInput label="Maximum count" description="New ones beyond it are refused" placeholder="100,000" min={1} max={10_000_000} thousandSeparator="," allowDecimal={false} hideControls value={max} onChange={setMax} />
+              <NumberInput label="Idle days" description="Forgotten after this long without spend" placeholder="35" min={1} max={3650} allowDecimal={false} hideControls value={idle} onChange={setIdle} />
+            </SimpleGrid>
+          )}
+          {!was && <TextInput label="ID" required value={id} onChange={(e) => setID(e.currentTarget.value)} error={duplicate && "A default with this ID exists. Edit it, or choose another ID"} />}
+          {list.valid && name && <Text size="sm" role="status">Each {each(who)} gets <b>{budgets.map(limitText).join(" and ")}</b>, new ones included.{was && " The change applies at once, and usage so far is kept."}</Text>}
+          <Failure error={save.error} />
+          <Group justify="end"><Button variant="default" onClick={() => close()}>Cancel</Button><Button type="submit" loading={save.isPending} disabled={!id || !list.valid || wrongTag || duplicate || (!whole && !under)}>{was ? "Save" : "Create"}</Button></Group>
+          <Same cli={budget && `default set ${quote(account)} ${quote(id || "ID")}${flags({ type: body.type, subject: body.subject, under, budget, max: body.max, "idle-days": body.idle_days })}`}
+            call={{ method: "PUT", path: `/v1/accounts/${account}/defaults/${id || "ID"}`, body }} />
+        </Stack>
+      </form>
+    </Modal>
+  );
+}

@@ -1,0 +1,73 @@
+// Default budgets: one rule that gives each member, key, entity or subject its own.
+import { Button, Group, Text } from "@mantine/core";
+import { useState } from "react";
+import { To, useAddress } from "../../address";
+import { api, take } from "../../api/client";
+import { each, useDefaults, type Default } from "../../api/defaults";
+import { useMay, useMe } from "../../api/me";
+import { useAccount, useChange } from "../../api/queries";
+import { count, limitText } from "../../api/words";
+import { Beside } from "../../parts/Beside";
+import { Confirm } from "../../parts/Confirm";
+import { Grid, type Column } from "../../parts/Grid";
+import { Name } from "../../parts/Name";
+import { quote } from "../../parts/Same";
+import { DefaultForm } from "./DefaultForm";
+import { ValuePanel, Values } from "./Values";
+
+export function Defaults() {
+  const { query, set } = useAddress();
+  const writes = useMe().can("assignment:write");
+  const { data, error } = useDefaults();
+  // An exception names no default, so a link to one has its subject and entity.
+  const open = data?.items.find((d) => (query.default ? d.id === query.default : d.under === query.under && query.subject?.startsWith(`${d.subject}:`)));
+  const choose = (d?: Default) => set({ default: d?.id, subject: undefined, under: undefined }, { replace: !!open });
+  return (
+    <>
+      <div className={open ? "split open" : "split"}>
+        <Grid label="Default budgets" rows={data?.items} error={error} columns={columns} id={(d) => d.id!} selected={(d) => d === open} onSelect={choose}
+          empty={(
+            <div className="empty">
+              <b>No default budgets yet</b>
+              <span>A default gives each member, key, team or end user a budget of their own, such as $20/day. New ones get it automatically.</span>
+              {writes && <Button onClick={() => set({ new: "default" })}>New default</Button>}
+            </div>
+          )} />
+        {open && (query.subject ? <ValuePanel key={query.subject} of={open} subject={query.subject} close={() => choose(open)} /> : <DefaultPanel key={open.id} of={open} close={() => choose()} />)}
+      </div>
+      {query.new === "default" && writes && <DefaultForm close={(id) => set({ new: undefined, default: id, subject: undefined }, { replace: true })} />}
+    </>
+  );
+}
+
+const columns: Column<Default>[] = [
+  { name: "For", width: "minmax(7rem, 1.2fr)", cell: (d) => <><b className="who">Each {each(d)}</b> <small>{d.id}</small></> },
+  { name: "Under", width: "minmax(5rem, 1fr)", mid: true, cell: (d) => <Name id={d.under} /> },
+  { name: "Budgets", width: "minmax(7rem, 2fr)", cell: (d) => d.budgets.map(limitText).join(" · ") },
+  { name: "In use by", width: "6rem", right: true, wide: true, cell: (d) => d.values?.toLocaleString("en") ?? "–" },
+];
+
+function DefaultPanel({ of: d, close }: { of: Default; close: () => void }) {
+  const { id: account } = useAccount();
+  const may = useMay("assignment:write", d.under);
+  const [doing, setDoing] = useState<"edit" | "delete">();
+  const remove = useChange((_: void, a) => take(api.DELETE("/v1/accounts/{account}/defaults/{id}", { params: { path: { account: a, id: d.id! } } })), close);
+  return (
+    <Beside title={`Each ${each(d)}`} sub={<code>{d.id}</code>} close={close}>
+      <ul className="says">{d.budgets.map((b, i) => <li key={i}><b>{limitText(b)}</b>{b.enforcement === "soft" && ", soft limit"}</li>)}</ul>
+      <dl className="parts">
+        <div><dt>Under</dt><dd><To page="budgets" q={{ entity: d.under }}><Name id={d.under} /></To></dd></div>
+        {d.subject && <div><dt>Count</dt><dd>{(d.values ?? 0).toLocaleString("en")} of at most {(d.max ?? 100_000).toLocaleString("en")}</dd></div>}
+        {d.subject && <div><dt>Forgotten after</dt><dd>{count(d.idle_days ?? 35, "idle day")}</dd></div>}
+      </dl>
+      {may && <Group gap={8}><Button variant="default" onClick={() => setDoing("edit")}>Edit</Button><Button variant="light" color="red" onClick={() => setDoing("delete")}>Delete</Button></Group>}
+      {d.subject ? <Values of={d} may={may} /> : <Text size="sm" c="dimmed">Each {each(d)} shows this budget in the <To page="budgets" q={{ entity: d.under }}>tree</To>. Open one there to make an exception or a raise.</Text>}
+      {doing === "edit" && <DefaultForm of={d} close={() => setDoing(undefined)} />}
+      {doing === "delete" && (
+        <Confirm title={`Delete “${d.id}”?`} action="Delete" close={() => setDoing(undefined)} change={remove} same={{ cli: `default delete ${quote(account)} ${quote(d.id!)}`, call: { method: "DELETE", path: `/v1/accounts/${account}/defaults/${d.id}` } }}>
+          {d.values ? <b>{count(d.values, each(d))}</b> : `Each ${each(d)}`} will no longer be limited to {d.budgets.map(limitText).join(" and ")}. Exceptions and the ledger stay.
+        </Confirm>
+      )}
+    </Beside>
+  );
+}
