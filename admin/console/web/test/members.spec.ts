@@ -1,3 +1,4 @@
+import { readFileSync } from "node:fs";
 import { ask, expect, test } from "./console";
 
 test("somebody is invited with a role at a place, and it is explained what he may do", async ({ open }) => {
@@ -28,9 +29,17 @@ test("somebody is invited with a role at a place, and it is explained what he ma
   await expect(page.getByRole("row", { name: email })).toHaveCount(0);
 });
 
-test("the audit trail names people, and its chain is verified", async ({ open }) => {
+test("the audit trail names people, is filtered by actor and exported, and its chain is verified", async ({ open }) => {
   const page = await open("/acme/audit?action=invitation.");
-  await expect(page.getByRole("grid", { name: "Changes" }).locator(".who", { hasText: "owner@acme.test" })).toBeVisible();
+  const owner = (await ask("/v1/accounts/acme/members")).items.find((m: { email: string }) => m.email === "owner@acme.test");
+  const actors = page.getByRole("grid", { name: "Changes" }).locator(".who");
+  await page.getByRole("combobox", { name: "Actor" }).fill(owner.name);
+  await page.getByRole("option", { name: `${owner.name} (sign-ins)`, exact: true }).click();
+  await expect(actors).toHaveText([owner.name]);
+  const saved = page.waitForEvent("download");
+  await page.getByRole("button", { name: "Export" }).click();
+  await page.getByRole("menuitem", { name: "NDJSON" }).click();
+  expect(JSON.parse(readFileSync(await (await saved).path(), "utf8"))).toMatchObject({ action: "invitation.accept", actor: { id: owner.person } });
   await page.getByRole("button", { name: "Verify" }).click();
   await expect(page.getByText("are as they were written")).toBeVisible();
 });

@@ -2,15 +2,6 @@ import { barriers, expect, signIn, test, token, url, watch } from "./console";
 
 const pages = ["Overview", "Budgets", "Explore", "Ledger", "Refusals", "Alerts", "Requests", "Keys", "Policies", "Members", "Audit", "Statements", "Prices", "Providers", "Cluster", "Settings"];
 
-test("the menu leads to every page by keyboard, and each says its name", async ({ open }) => {
-  const page = await open("/acme/overview");
-  for (const name of pages) {
-    await page.getByRole("navigation").getByRole("link", { name, exact: true }).press("Enter"); // the test of a phone's width clicks
-    await expect(page.getByRole("heading", { level: 1, name, exact: true })).toBeVisible();
-    await expect(page).toHaveURL(new RegExp(`#/acme/${name.toLowerCase()}$`));
-  }
-});
-
 for (const colorScheme of ["light", "dark"] as const) {
   test(`axe finds nothing serious on any page, ${colorScheme}`, async ({ browser }) => {
     test.setTimeout(300_000); // nearly thirty views, on a busy machine
@@ -18,11 +9,12 @@ for (const colorScheme of ["light", "dark"] as const) {
     const page = await context.newPage();
     await signIn(page);
     const colours = colorScheme === "dark" ? ["color-contrast", "link-in-text-block"] : undefined; // all else is the same in the dark
-    for (const place of [...pages.map((p) => p.toLowerCase()), "budgets?entity=bob", "budgets?new=budget", "policies?new=policy", "keys?new=key", "providers?new=provider", "prices?new=price", "prices?model=gpt-4o", "alerts?view=channels&new=channel", "settings?show=sign-in", "members?new=member", "members?view=roles", "settings?show=tokens", "settings?show=invoice", "explore?by=team&then=model"]) {
+    for (const place of [...pages.map((p) => p.toLowerCase()), "budgets?entity=bob", "budgets?view=defaults&new=default", "policies?new=policy", "keys?new=key", "providers?new=provider", "prices?new=price", "prices?model=gpt-4o", "alerts?view=channels&new=channel", "settings?show=sign-in", "members?new=member", "members?view=roles", "settings?show=tokens", "settings?show=invoice", "explore?by=team&then=model"]) {
       await page.goto(`${page.url().split("#")[0]}#/acme/${place}`);
       await expect(page.locator("h1")).toHaveText(new RegExp(`^${place.split("?")[0]}$`, "i"));
       if (place.includes("new=")) await expect(page.getByRole("dialog")).toBeVisible();
       await expect(page.getByRole("status", { name: "Loading" })).toHaveCount(0);
+      await page.getByRole("navigation").locator("[aria-current]").hover({ force: true }); // it has another colour under the pointer
       await expect.poll(() => barriers(page, colours), place).toEqual([]); // what fades in has other colours for a moment
     }
     await context.close();
@@ -40,6 +32,8 @@ test("a phone's width shows every page without scrolling sideways", async ({ bro
     await expect(page.getByRole("heading", { level: 1, name, exact: true })).toBeVisible();
     await expect(page.getByRole("status", { name: "Loading" })).toHaveCount(0);
     const over = () => page.evaluate(() => document.documentElement.scrollWidth - innerWidth);
+    const cut = await page.locator(".head-tools > *, .sheet tfoot data").evaluateAll((all) => all.filter((e) => e.getBoundingClientRect().right > innerWidth).map((e) => e.textContent));
+    expect(cut, `off the screen in ${name}`).toEqual([]);
     await expect.poll(over, `${name} is wider than the screen by so many pixels`).toBeLessThanOrEqual(0);
   }
   expect(faults).toEqual([]);

@@ -34,7 +34,7 @@ test("at 200 % zoom nothing is cut off, and everything is reached by keyboard", 
   await signIn(page, "/acme/budgets?entity=bob");
   const details = page.getByRole("complementary");
   await expect(details.getByRole("heading", { name: "Bob" })).toBeVisible();
-  const change = details.getByRole("button", { name: "Change dollars a month" });
+  const change = details.getByRole("button", { name: "Change Monthly spend" });
   for (let i = 0; i < 40 && !(await change.evaluate((e) => e === document.activeElement)); i++) await page.keyboard.press("Tab");
   await expect(change).toBeFocused();
   await expect(change).toBeInViewport();

@@ -4,10 +4,10 @@ test("why bob was refused: the proof, the level that is full, and a limit that l
   const bob = { account: "acme", entities: ["bob"], model: "claude-sonnet-4-5", usage: { requests: 1, input_tokens: 150_000, output_tokens: 20_000 } }; // what bob has left depends on the date
   expect((await check(bob)).code).toBe("budget_exhausted");
   const page = await open("/acme/overview");
-  await page.getByRole("region", { name: "Needs attention" }).getByRole("link", { name: /bob refused/ }).click();
+  await page.getByRole("region", { name: "Needs attention" }).getByRole("link", { name: /Bob refused/ }).click();
   await expect(page.getByRole("heading", { level: 1, name: "Refusals" })).toBeVisible();
   const details = page.getByRole("complementary");
-  await expect(details.getByRole("heading", { name: "Budget full: bob" })).toBeVisible();
+  await expect(details.getByRole("heading", { name: "Budget exceeded: Bob" })).toBeVisible();
   const { items } = await ask("/v1/accounts/acme/refusals?entity=bob&limit=1");
   const { used, reserved, requested, limit } = items[0].denied_by;
   expect(used + reserved + requested).toBeGreaterThan(limit);
@@ -28,9 +28,9 @@ test("a limit is raised for a while, shows it apart, and ends before its time", 
   const details = page.getByRole("complementary"), card = details.getByRole("region", { name: /tokens/ }).first();
   const before = (await ask("/v1/accounts/acme/balances?entity=editor&capability=tokens")).items[0].limit;
   await card.getByRole("button", { name: /^More for/ }).click();
-  await page.getByRole("menuitem", { name: "Raise it for a while" }).click();
-  await card.getByLabel("More", { exact: true }).fill("5000");
-  await card.getByLabel("Why").fill("launch week");
+  await page.getByRole("menuitem", { name: "Raise temporarily" }).click();
+  await card.getByLabel("Amount").fill("5000");
+  await card.getByLabel("Reason").fill("launch week");
   await card.getByRole("button", { name: "Raise", exact: true }).click();
   await expect(card.getByRole("button", { name: "End the raise of 5,000" })).toBeVisible(); // the form shows the reason too, before it is sent
   await expect(card).toContainText("launch week");
@@ -45,9 +45,9 @@ test("a policy is made and bound, and shows whose calls it holds", async ({ open
   await page.getByRole("button", { name: "New policy" }).first().click();
   const dialog = page.getByRole("dialog");
   await dialog.getByLabel("Name").fill("Careful");
-  await dialog.getByLabel("Block models").fill("o3");
+  await dialog.getByRole("combobox", { name: "Blocked models" }).fill("o3");
   await page.keyboard.press("Enter");
-  await dialog.getByRole("button", { name: "Add" }).click();
+  await dialog.getByRole("button", { name: "Add rate limit" }).click();
   await dialog.getByRole("button", { name: "Create" }).click();
   const details = page.getByRole("complementary");
   await details.getByLabel("Bind to").fill("insights");
@@ -55,7 +55,7 @@ test("a policy is made and bound, and shows whose calls it holds", async ({ open
   await expect(details.getByRole("link", { name: "insights" })).toBeVisible();
   expect((await ask("/v1/accounts/acme/policies/careful")).rate_limits[0].limit).toBe(60);
   await page.goto(page.url().replace(/#.*/, "#/acme/policies?entity=analyst"));
-  await expect(page.getByRole("region", { name: "What holds for analyst" })).toContainText("60 requests a minute");
+  await expect(page.getByRole("region", { name: "Effective policy for Analyst" })).toContainText("60 requests/minute");
 });
 
 test("a policy is replayed against the ledger, and an edit keeps what the form does not show", async ({ open }) => {

@@ -8,7 +8,7 @@ test("the overview's numbers are the API's, to the unit", async ({ open, page })
   await expect(amountIn(page, "Spend")).toHaveAttribute("value", String(total.usage.usd));
   await expect(amountIn(page, "Calls")).toHaveAttribute("value", String(total.events));
   const { items } = await ask(`/v1/accounts/acme/usage/top?group_by=entity&entity_type=user&from=${from}&to=${to}`);
-  const first = page.getByRole("region", { name: "Who spent most" }).getByRole("listitem").first();
+  const first = page.getByRole("region", { name: "Top spenders" }).getByRole("listitem").first();
   await expect(first).toContainText(items[0].name);
   await expect(first.locator("data")).toHaveAttribute("value", String(items[0].usage.usd));
 });
@@ -35,7 +35,7 @@ test("the tree opens by keyboard, says so in its address, and another tab shows 
 test("a limit is changed in place, and a second browser sees it", async ({ open, browser }) => {
   const page = await open("/acme/budgets?entity=translator&new=budget");
   const dialog = page.getByRole("dialog");
-  await dialog.getByLabel("Limit").fill("12.50");
+  await dialog.getByLabel("Limit", { exact: true }).fill("12.50");
   await expect(dialog.getByText("bursar assignment set acme translator usd 12.5 --every month")).toBeVisible();
   await dialog.getByRole("button", { name: "Create" }).click();
   const details = page.getByRole("complementary");
@@ -45,7 +45,7 @@ test("a limit is changed in place, and a second browser sees it", async ({ open,
   await signIn(there, "/acme/budgets?entity=translator");
   await expect(there.getByRole("complementary").getByText("$12.50").first()).toBeVisible();
 
-  await details.getByRole("button", { name: "Change dollars a month" }).click();
+  await details.getByRole("button", { name: "Change Monthly spend" }).click();
   await details.getByLabel("New limit").fill("9007199.254740993"); // more nano-dollars than a double can tell apart
   await details.getByRole("button", { name: "Save" }).click();
   await expect(details.locator('data[value="9007199254740993"]').first()).toBeVisible();
@@ -58,10 +58,10 @@ test("a limit is changed in place, and a second browser sees it", async ({ open,
 test("a limit says whom it would have refused, and the end of a budget what holds its calls then", async ({ open }) => {
   const page = await open("/acme/budgets?entity=analyst");
   const details = page.getByRole("complementary");
-  await details.getByRole("button", { name: "Change dollars a month" }).click();
+  await details.getByRole("button", { name: "Change Monthly spend" }).click();
   await details.getByLabel("New limit").fill("10");
   const said = details.getByRole("status").filter({ hasText: "It would have refused" });
-  await expect(said).toContainText(/analyst \d+×/);
+  await expect(said).toContainText(/Analyst \d+×/i);
   const from = new Date(Date.UTC(new Date().getUTCFullYear(), new Date().getUTCMonth() - 1, 1)).toISOString();
   const { refused } = await ask("/v1/accounts/acme/simulations", "POST", { from, assignments: [{ entity: "analyst", capability: "usd", limit: 10_000_000_000, cadence: "month" }] });
   const shown = Number(/(\d+) calls/.exec((await said.textContent())!)![1]);
@@ -69,9 +69,9 @@ test("a limit says whom it would have refused, and the end of a budget what hold
   expect(shown).toBeLessThanOrEqual(refused);
   await details.getByRole("button", { name: "Cancel" }).click();
 
-  await details.getByRole("button", { name: "More for dollars a month" }).click();
+  await details.getByRole("button", { name: "More for Monthly spend" }).click();
   await page.getByRole("menuitem", { name: "Delete" }).click();
-  await expect(page.getByRole("dialog")).toContainText("acme-inc has the least");
+  await expect(page.getByRole("dialog")).toContainText("Acme Inc. has the least");
   await page.getByRole("dialog").getByRole("button", { name: "Cancel" }).click();
   expect((await ask("/v1/accounts/acme/balances?entity=analyst&capability=usd")).items).toHaveLength(1);
 });
@@ -80,8 +80,7 @@ test("a team is added below a project, and its end says what stops", async ({ op
   const name = `shift-${Date.now()}`;
   const page = await open("/acme/budgets?entity=chatbot");
   const dialog = page.getByRole("dialog"), details = page.getByRole("complementary");
-  await details.getByRole("button", { name: "More for Support chatbot" }).click();
-  await page.getByRole("menuitem", { name: "Add an entity below" }).click();
+  await details.getByRole("button", { name: "Add team" }).click();
   await dialog.getByRole("textbox", { name: "Name" }).fill(name);
   await dialog.getByRole("button", { name: "Create" }).click();
   await expect(details.getByRole("heading", { name })).toBeVisible();

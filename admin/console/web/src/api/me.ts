@@ -1,13 +1,13 @@
 // Who is signed in, and what they may do. What they may not is not offered; the guard decides all the same.
 import { useQuery } from "@tanstack/react-query";
 import { useAddress } from "../address";
-import { api, consistency, take } from "./client";
+import { api, consistency, take, type Problem, type Schemas } from "./client";
 import { useAsk } from "./queries";
 
 /** A person, or an access token, as the account in the address sees it. */
 export function useMe() {
   const { account } = useAddress();
-  const { data, error } = useQuery({ queryKey: ["me"], queryFn: () => take(api.GET("/v1/me")), staleTime: 60_000, refetchInterval: (q) => !q.state.data && 4_000 });
+  const { data, error } = useQuery<Schemas["Me"], Problem>({ queryKey: ["me"], queryFn: () => take(api.GET("/v1/me")), staleTime: 60_000, refetchInterval: (q) => !q.state.data && 4_000 });
   const role = data?.token?.role;
   const here = data?.accounts.find((a) => a.account === account);
   const permissions = here?.permissions ?? {};

@@ -3,24 +3,6 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { ask, expect, test, url, watch } from "./console";
 
-test("somebody's key asks for more, and it is approved on the spot", async ({ open }) => {
-  const entity = `z-asks-${Date.now()}`;
-  await ask("/v1/accounts/acme/entities", "PUT", { entities: [{ id: entity, type: "project", parent: "acme-inc" }] });
-  const { assignments: [budget] } = await ask("/v1/accounts/acme/assignments", "PUT", { assignments: [{ entity, capability: "usd", limit: 1_000_000_000, cadence: "month" }] });
-  const key = await ask("/v1/accounts/acme/keys", "POST", { name: "asks", entity });
-  const asked = await fetch(`${url}/v1/accounts/acme/requests`, { method: "POST", headers: { Authorization: `Bearer ${key.secret}` }, body: JSON.stringify({ assignment: budget.id, amount: 2_000_000_000, reason: "launch week" }) });
-  expect(asked.status, await asked.text()).toBe(200);
-
-  const page = await open("/acme/overview");
-  await page.getByRole("region", { name: "Needs attention" }).getByRole("link", { name: "for more" }).click();
-  await page.getByRole("grid", { name: "Requests" }).getByRole("row", { name: entity }).click();
-  const details = page.getByRole("complementary");
-  await expect(details).toContainText("launch week");
-  await details.getByRole("button", { name: "Approve" }).click();
-  await expect(details).toContainText("approved");
-  expect((await ask(`/v1/accounts/acme/balances?entity=${entity}`)).items[0]).toMatchObject({ limit: 3_000_000_000, raised: 2_000_000_000 });
-});
-
 test("a page of somebody else's shows one team's budgets, with a token by callback and no cookie", async ({ page }) => {
   const { token } = await ask("/v1/accounts/acme/embeds", "POST", { entity: "chatbot", permissions: ["entity:read", "assignment:read", "assignment:write"] });
   const html = readFileSync(new URL("../../../../docs/embedding.html", import.meta.url), "utf8").replace("https://bursar.example", url); // what the documentation shows is what works

@@ -1,0 +1,157 @@
+// Every page as every built-in role: nothing fails, and nothing is offered that the node forbids.
+import type { Locator, Page, Request } from "@playwright/test";
+import { as, dollars, emptyAccount, invite, join, unique } from "./company";
+import { ask, check, expect, ingest, test, url, watch } from "./console";
+
+const spend = ["Overview", "Budgets", "Explore", "Ledger", "Refusals", "Alerts", "Requests"];
+const all = [...spend, "Keys", "Policies", "Members", "Audit", "Statements", "Prices", "Providers", "Settings"];
+
+/** Where each role is held in a new account and in the demo, and the menu that it has. */
+const roles = {
+  owner: { at: "", demo: "acme", menu: ["Home", ...all] },
+  auditor: { at: "", demo: "acme", menu: all },
+  org_admin: { at: "eng", demo: "acme-inc", menu: [...spend, "Members", "Statements", "Prices"] },
+  project_admin: { at: "search", demo: "chatbot", menu: ["Home", ...spend, "Keys", "Policies", "Members", "Prices"] },
+  member: { at: "search", demo: "chatbot", menu: ["Home", "Refusals", "Requests", "Keys"] },
+};
+
+/** Returns a wait for a page that has drawn all its answers, and asks for no more. */
+function settling(page: Page) {
+  const pending = new Set<Request>();
+  let asked = 0;
+  page.on("request", (r) => { pending.add(r); asked++; });
+  page.on("requestfinished", (r) => pending.delete(r));
+  page.on("requestfailed", (r) => pending.delete(r));
+  return () => expect.poll(async () => {
+    const before = pending.size ? -1 : asked;
+    const drawn = await page.evaluate(() => new Promise((then) => requestAnimationFrame(() => setTimeout(() => then(!document.querySelector('[aria-label="Loading"], [data-loading]'))))));
+    return drawn && asked === before;
+  }, { message: `${page.url()} settles`, intervals: [10, 20, 40] }).toBe(true);
+}
+
+/** Calls visit for each page in the menu, and for each of its views and tabs. */
+async function everyView(page: Page, menu: string[], settled: () => Promise<void>, visit: () => Promise<void>) {
+  const links = page.getByRole("navigation").getByRole("link");
+  for (const name of menu) {
+    await links.getByText(name, { exact: true }).locator("xpath=ancestor::a").press("Enter");
+    await expect(page.getByRole("heading", { level: 1 })).toHaveText(name);
+    await settled();
+    const views = page.locator('.head [aria-label="View"] label, .page > .mantine-Tabs-root [role="tab"]');
+    for (let i = 0, n = await views.count(); i < Math.max(1, n); i++) {
+      if (n) await views.nth(i).dispatchEvent("click");
+      await settled();
+      await visit();
+    }
+  }
+}
+
+const rowsOf = (page: Page) => page.locator("#main .row[data-index]");
+
+for (const [role, { at, demo, menu }] of Object.entries(roles)) {
+  test(`${role}: every page opens without an error, in an empty account and in the demo`, async ({ page }) => {
+    const faults = await watch(page), settled = settling(page);
+    const empty = await emptyAccount(role), email = `${unique(role)}@acme.test`;
+    await join(page, empty, email, { role, entity: at || empty });
+    await join(page, "acme", email, { role, entity: demo });
+    for (const account of [empty, "acme"]) {
+      await page.goto(`${url}/console/#/${account}`);
+      await expect(page.getByRole("heading", { level: 1 })).toHaveText(role === "member" ? "Home" : "Overview");
+      await expect(page.getByRole("navigation").getByRole("link").filter({ hasNotText: /Cluster|Setup/ })).toHaveText(menu); // an owner of the first account runs the cluster
+      await everyView(page, menu, settled, async () => {
+        if (await rowsOf(page).count()) await rowsOf(page).first().dispatchEvent("click");
+        await settled();
+        expect(await page.getByRole("alert").allTextContents(), page.url()).toEqual([]);
+        expect(faults, page.url()).toEqual([]);
+      });
+    }
+    await page.goto(`${url}/console/#/${empty}/cluster`);
+    await expect(page.getByRole("heading", { name: "Your role does not include Cluster" })).toBeVisible();
+    expect(faults).toEqual([]);
+  });
+}
+
+/** One of everything, at each level of an account, so that every role sees things that are not its own to change. */
+async function furnish(page: Page, account: string, role: string) {
+  const path = `/v1/accounts/${account}`, put = (what: string, body: unknown) => ask(`${path}/${what}`, "PUT", body);
+  const budgets = [{ capability: "usd", limit: dollars(1), cadence: "month" }];
+  await put("entities", { entities: [{ id: "crawl", type: "team", parent: "search" }, { id: "ads", type: "project", parent: "eng" }] });
+  const { assignments } = (await put("assignments", { assignments: ["search", "crawl"].map((entity) => ({ entity, ...budgets[0] })) })) as { assignments: { id: string }[] };
+  await Promise.all([
+    put("defaults/users", { under: "search", subject: "end_user", budgets }),
+    put("policies/all", { default: true }),
+    put("policies/above", {}).then(() => put("policies/above/bindings", { entities: ["eng", "crawl"] })),
+    put("channels/search", { type: "email", to: ["search@acme.test"], entity: "search" }),
+    invite(account, `${unique("two")}@acme.test`, "Two", { role: "member", entity: "search" }, { role: "member", entity: "ads" }),
+    ask(`${path}/keys`, "POST", { name: "shared", entity: "crawl" }),
+    ...assignments.map(({ id }) => ask(`${path}/requests`, "POST", { assignment: id, amount: 1 })),
+    ingest({ id: "call", account, entities: ["crawl"], usage: { requests: 1, usd: dollars(0.5) } }),
+  ]);
+  const own = role === "member" || role === "project_admin" ? await as<{ secret: string }>(page, `${path}/keys`, { name: "own", entity: "search", own: true }) : undefined;
+  await check({ ...(own ? { key: own.secret } : { account, entities: ["crawl"] }), usage: { usd: dollars(0.9) } });
+}
+
+const harmless = /^(Close|Cancel|Done|Copy|Time:|Open |Export|PDF|CSV|Choose a file|Check again|\+? ?\$|×)/;
+const final = /^(Delete|Revoke|Remove|Archive|Deny|Forget|Withdraw|Approve)/; // these end what is open, so they come last
+
+/** Fills what a form requires, and submits it. place is an entity at which the role may act. */
+async function submit(form: Locator, place: string) {
+  for (const field of await form.locator('input[required]:enabled, input[inputmode="decimal"]').all()) {
+    const kind = await field.evaluate((e: HTMLInputElement) => (e.value ? "" : e.getAttribute("role") ?? (e.inputMode || e.labels?.[0]?.textContent)));
+    if (kind) await field.fill({ combobox: place, decimal: "2", "Email *": `${unique("new")}@acme.test`, "Address *": `${url}/hook` }[kind] ?? unique("new"));
+  }
+  const button = form.locator('button[type="submit"], .mantine-Group-root > button:last-child:not([data-variant="default"])').and(form.locator(":enabled")).last();
+  if (await button.count()) await button.dispatchEvent("click");
+}
+
+// An owner may do everything in an account, so there is nothing to find for that role.
+for (const [role, { at, menu }] of Object.entries(roles).slice(1)) {
+  test(`${role}: no button answers 403`, async ({ page }) => {
+    const faults = await watch(page), settled = settling(page);
+    const account = await emptyAccount(role), place = role === "org_admin" ? "search" : "crawl";
+    const written = new Set<string>();
+    page.on("response", (r) => { if (r.request().method() !== "GET" && r.ok() && !/\/(names|explain|check|simulations)$/.test(r.url())) written.add(`${r.request().method()} ${r.url().split("/")[6]}`); });
+    await join(page, account, `${unique(role)}@acme.test`, { role, entity: at || account });
+    await furnish(page, account, role);
+
+    const dialog = page.getByRole("dialog");
+    const follow = async (what: string) => {
+      await settled();
+      const form = (await dialog.count()) ? dialog : page.locator("aside form.limit");
+      if (await form.count()) await submit(form.first(), place);
+      await settled();
+      if (await dialog.count()) await dialog.getByRole("button", { name: "Close", exact: true }).dispatchEvent("click", {}, { timeout: 1 }).catch(() => {}); // it may be closing by itself
+      await expect(dialog).toHaveCount(0);
+      expect(faults.filter((f) => !/status of (400|404|409)/.test(f)), `${what} at ${page.url()}`).toEqual([]);
+    };
+    const pressAll = async (within: Locator) => {
+      const buttons = within.locator("button:enabled:not([role='tab'], form.limit *)");
+      const names = () => buttons.evaluateAll((all) => all.map((b) => b.getAttribute("aria-label") ?? b.textContent));
+      const start = page.url();
+      for (const name of [...new Set(await names())].filter((n) => n && !harmless.test(n)).sort((a, b) => Number(final.test(a)) - Number(final.test(b)))) {
+        if (page.url() !== start) await page.goto(start).then(settled);
+        const i = (await names()).indexOf(name);
+        if (i < 0) continue;
+        await buttons.nth(i).dispatchEvent("click");
+        if (name.startsWith("More for")) await page.getByRole("menuitem").first().dispatchEvent("click"); // the items of a menu need the same permission
+        await follow(name);
+      }
+    };
+
+    await page.goto(`${url}/console/#/${account}`);
+    await everyView(page, menu.filter((name) => !["Overview", "Explore", "Prices"].includes(name)), settled, async () => {
+      const start = page.url();
+      if (start.endsWith("view=fullest")) return; // it opens the panels of the tree
+      const opens = await rowsOf(page).evaluateAll((rows) => rows.slice(0, 4).map((r) => (r.hasAttribute("data-id") ? `[data-id="${r.getAttribute("data-id")}"]` : `[data-entity="${r.getAttribute("data-entity")}"]`)));
+      for (const row of opens.map((selector) => page.locator(`#main ${selector}`))) {
+        if (!(await row.count())) continue;
+        await row.dispatchEvent("click");
+        await settled();
+        await pressAll(page.getByRole("complementary"));
+      }
+      await page.goto(start).then(settled);
+      await pressAll(page.locator("#main").locator(".head, .card"));
+    });
+    const expected = { auditor: [], org_admin: ["PUT assignments", "POST members", "POST requests"], project_admin: ["DELETE keys", "PUT policies", "PUT channels", "PUT defaults"], member: ["POST keys", "DELETE keys", "POST requests"] }[role];
+    expect([...written], "what the buttons changed").toEqual(role === "auditor" ? [] : expect.arrayContaining(expected!));
+  });
+}
