@@ -2,6 +2,8 @@ package gateway
 
 import (
 	"encoding/json"
+	"io"
+	"net/http"
 	"strings"
 	"testing"
 	"time"
@@ -86,4 +88,23 @@ func TestTheGatewaysOwnRefusalsAreReported(t *testing.T) {
 			t.Errorf("reported: %+v", n.refusals)
 		}
 	})
+}
+
+func TestAFallbackReplacesAModelInThePath(t *testing.T) {
+	r := newRig(t, 0, demo.Options{}, nil)
+	asked := make(chan string, 1)
+	url := r.on.serve(t, http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
+		asked <- q.URL.Path
+		w.Header().Set("Content-Type", "application/json")
+		io.WriteString(w, `{"candidates":[{"content":{"parts":[{"text":"Hi"}]},"finishReason":"STOP"}],"usageMetadata":{"promptTokenCount":1,"candidatesTokenCount":2}}`)
+	}))
+	r.open(t.TempDir(), Fixed{{ID: "google", Kind: KindGemini, BaseURL: url, Credential: companyKey}})
+	r.node.set(func(n *node) { n.fallbacks = map[string]string{"gemini-large": "gemini-small"} })
+	status, h, body := r.post("/v1beta/models/gemini-large:generateContent", `{"contents":[{"parts":[{"text":"Hello"}]}]}`)
+	if status != 200 || h.Get(client.HeaderFallback) != "gemini-small" {
+		t.Fatalf("%d %v %s", status, h, body)
+	}
+	if path, e := <-asked, r.lineOf(h, 1); path != "/v1beta/models/gemini-small:generateContent" || e.Model != "gemini-small" {
+		t.Errorf("the provider was asked for %s, and the line has %s", path, e.Model)
+	}
 }
