@@ -7,6 +7,8 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/danielgtaylor/huma/v2"
+
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
@@ -15,6 +17,16 @@ import (
 func (a *api) usageRoutes() {
 	handle(a, route{method: http.MethodGet, path: "/v1/accounts/{account}/usage", id: "sum-usage", tag: "ledger",
 		summary: "Sums of the account's ledger lines by bucket of time and group; exactly what the lines add up to", reach: ofAccount, needs: "ledger:read", at: "query.entity", own: people.KeyOwn}, a.sumUsage)
+	a.describeGroups("/v1/accounts/{account}/usage", "entity", "entity_type", "key", "member", "model", "capability")
+}
+
+// describeGroups documents that the group_by of a route is one of some names, or a subject. The store checks it.
+func (a *api) describeGroups(path string, names ...any) {
+	for _, p := range a.openapi.Paths[path].Get.Parameters {
+		if s := cmp.Or(p.Schema.Items, p.Schema); p.Name == "group_by" {
+			s.OneOf = []*huma.Schema{{Type: huma.TypeString, Enum: names}, {Type: huma.TypeString, Pattern: "^subject:[a-z0-9_]{1,32}$"}}
+		}
+	}
 }
 
 type sumUsageInput struct {

@@ -19,6 +19,7 @@ const maxTopGroups = 1 << 20
 func (a *api) usageTopRoutes() {
 	handle(a, route{method: http.MethodGet, path: "/v1/accounts/{account}/usage/top", id: "top-usage", tag: "ledger",
 		summary: "Who or what used most in a span of time, with the rest summed, and their course over time", reach: ofAccount, needs: "ledger:read", at: "query.entity", own: people.KeyOwn}, a.topUsage)
+	a.describeGroups("/v1/accounts/{account}/usage/top", "entity", "entity_type", "key", "member", "model")
 }
 
 type topUsageInput struct {

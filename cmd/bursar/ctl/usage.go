@@ -2,7 +2,6 @@ package ctl
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,20 +14,29 @@ import (
 
 // usageCmd shows sums of the ledger.
 type usageCmd struct {
-	Account    string   `arg:"" help:"Id of the account."`
-	By         []string `aliases:"group-by" help:"Group by: one of entity, entity_type, key, member and subject:NAME, and model and capability." placeholder:"DIMENSION"`
-	Every      string   `aliases:"bucket" help:"Sum by minute, hour, day or month, in the account's time zone. Minutes: the last hour, or up to 25 hours with --from." enum:"minute,hour,day,month" default:"day"`
-	Entity     string   `help:"Only what was charged to this entity; by entity: it and what hangs below it." placeholder:"ID"`
-	EntityType string   `help:"Only of entities of this type." placeholder:"TYPE"`
-	Member     string   `help:"Only of this member."`
-	Subject    string   `help:"Only of this subject, as end_user:u-17." placeholder:"NAME:VALUE"`
-	Model      string   `help:"Only of this model."`
-	Capability string   `help:"Only of this capability." placeholder:"ID"`
+	Account    string      `arg:"" help:"Id of the account."`
+	By         []dimension `aliases:"group-by" help:"Group by: one of entity, entity_type, key, member and subject:NAME, and model and capability." enum:"entity,entity_type,key,member,subject:NAME,model,capability" placeholder:"DIMENSION"`
+	Every      string      `aliases:"bucket" help:"Sum by minute, hour, day or month, in the account's time zone. Minutes: the last hour, or up to 25 hours with --from." enum:"minute,hour,day,month" default:"day"`
+	Entity     string      `help:"Only what was charged to this entity; by entity: it and what hangs below it." placeholder:"ID"`
+	EntityType string      `help:"Only of entities of this type." placeholder:"TYPE"`
+	Member     string      `help:"Only of this member."`
+	Subject    string      `help:"Only of this subject, as end_user:u-17." placeholder:"NAME:VALUE"`
+	Model      string      `help:"Only of this model."`
+	Capability string      `help:"Only of this capability." placeholder:"ID"`
 	rangeFlags
 	AdminFlags
 }
 
-var usageDimensions = []string{"entity", "entity_type", "key", "member", "model", "capability"}
+// dimension is what usage is grouped by.
+type dimension string
+
+// String returns the form of a dimension, which kong looks for in the flag's enum.
+func (d dimension) String() string {
+	if strings.HasPrefix(string(d), "subject:") {
+		return "subject:NAME"
+	}
+	return string(d)
+}
 
 type usageRow struct {
 	client.UsageSum
@@ -38,7 +46,7 @@ type usageRow struct {
 func (c *usageCmd) columns() []column[usageRow] {
 	columns := []column[usageRow]{{title: "FROM", cell: func(r usageRow) string { return r.Bucket.UTC().Format(time.RFC3339) }}}
 	for _, by := range c.By {
-		columns = append(columns, column[usageRow]{title: strings.ToUpper(by), cell: func(r usageRow) string { return text(r.Group[by]) }})
+		columns = append(columns, column[usageRow]{title: strings.ToUpper(string(by)), cell: func(r usageRow) string { return text(r.Group[string(by)]) }})
 	}
 	return append(columns,
 		column[usageRow]{title: "EVENTS", number: true, cell: func(r usageRow) string { return strconv.FormatInt(r.Events, 10) }},
@@ -47,16 +55,11 @@ func (c *usageCmd) columns() []column[usageRow] {
 
 // Run implements kong's command.
 func (c *usageCmd) Run(ctx context.Context, k *kong.Context) error {
-	for _, by := range c.By {
-		if !slices.Contains(usageDimensions, by) && !strings.HasPrefix(by, "subject:") {
-			return UsageError{fmt.Errorf("--by must be one of %s or subject:NAME, not %q", strings.Join(usageDimensions, ", "), by)}
-		}
-	}
 	slices.Sort(c.By)
 	c.By = slices.Compact(c.By)
 	return c.With(k, func(s *Conn) error {
 		f := client.UsageFilter{
-			Bucket: c.Every, GroupBy: c.By, From: c.From.Time, To: c.To.Time, Entity: c.Entity, EntityType: c.EntityType,
+			Bucket: c.Every, GroupBy: mapped(c.By, func(d dimension) string { return string(d) }), From: c.From.Time, To: c.To.Time, Entity: c.Entity, EntityType: c.EntityType,
 			Member: c.Member, Subject: c.Subject, Model: c.Model, Capability: c.Capability,
 		}
 		row := func(u client.UsageSum) usageRow { return usageRow{UsageSum: u, usage: usageText(ctx, s, u.Usage)} }
