@@ -8,26 +8,31 @@ import (
 )
 
 // advise adds to a budget's refusal what its caller needs to go on: the name of the budget's entity, where
-// to request more, and a model to try instead.
-func (e *Enforcer) advise(c *Call, d *Decision, sc *scratch, now int64) {
+// to request more, and a model to try instead. It leaves every other decision as it is.
+func (e *Enforcer) advise(c *Call, d *Decision, sc *scratch) {
 	a := d.Denied.Assignment
+	if a == nil {
+		return
+	}
+	// A member requests no more for an end user, a session or a child key.
+	ofMember := a.Subject == "" || a.Spender().SubjectName() == fsm.SubjectMember
 	e.m.View(func(v *fsm.View) {
 		if en := v.Entity(a.Account, a.Entity); en != nil {
 			d.DeniedName = en.Name
+			ofMember = ofMember && access.Of(v).Key(a.Account, en.Parent) == nil
 		}
 	})
-	ofMember := a.Subject == "" || a.Spender().SubjectName() == fsm.SubjectMember // not an end user's or a session's
 	if e.c.ConsoleURL != "" && len(sc.owner()) > 0 && a.ID != "" && ofMember {
 		d.RequestURL = e.c.ConsoleURL + "#/" + url.PathEscape(a.Account) + "/home?budget=" + url.QueryEscape(a.ID)
 	}
 	if len(a.Models) > 0 {
-		d.Fallback = e.fallback(c, sc, now)
+		d.Fallback = e.fallback(c, sc)
 	}
 }
 
 // fallback returns the model that the first policy with a fallback for the call's model names, or "".
-func (e *Enforcer) fallback(c *Call, sc *scratch, now int64) string {
-	if len(c.Model) == 0 || e.facts(c, c.Model, sc, now) != nil {
+func (e *Enforcer) fallback(c *Call, sc *scratch) string {
+	if len(c.Model) == 0 || e.facts(c, c.Model, sc, e.now()) != nil {
 		return ""
 	}
 	for _, b := range sc.bound {

@@ -1,6 +1,8 @@
 package enforcer
 
 import (
+	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/bursar-dev/bursar/fsm"
@@ -24,6 +26,25 @@ func TestOnlyABudgetForSomeModelsNamesAFallback(t *testing.T) {
 	} {
 		if a := n.checkOf(call); a.json["allowed"] != false || a.json["fallback"] != want {
 			t.Errorf("%s: %s, want the fallback %v", call, a.text, want)
+		}
+	}
+}
+
+func TestOnlyAMemberIsToldWhereToRequestMore(t *testing.T) {
+	n := newEvesNode(t)
+	n.e.c.ConsoleURL = "https://b.test/console/"
+	n.commit(makeKey("acme", "team", "key_4", 4, lifetimeTokens(1)...))
+	for _, tc := range []struct {
+		key     byte
+		tokens  int
+		refuser string
+		link    bool
+	}{{1, 501, "key_1", true}, {2, 501, "key_1", true}, {3, 101, "key_3", false}, {4, 2, "key_4", false}} {
+		a := n.post("/v1/check", fmt.Sprintf(`{"key":%q,"usage":{"tokens":%d}}`, secretOf(tc.key), tc.tokens))
+		by, _ := a.json["denied_by"].(map[string]any)
+		link, _ := a.json["request_url"].(string)
+		if by["entity"] != tc.refuser || strings.HasPrefix(link, "https://b.test/console/#/acme/home?budget=asg_") != tc.link || tc.key == 4 && by["name"] != "key_4" {
+			t.Errorf("key_%d: %s", tc.key, a.text)
 		}
 	}
 }

@@ -45,6 +45,7 @@ func (e *Enforcer) checkOnce(ctx context.Context, c *Call, d *Decision, at time.
 	if err := e.answerCall(ctx, c, d, sc, at); err != nil {
 		return err
 	}
+	e.advise(c, d, sc)
 	if !d.Allowed && !c.asked {
 		e.refuse(c, d, sc)
 	}

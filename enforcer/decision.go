@@ -86,7 +86,6 @@ func (e *Enforcer) deny(c *Call, d *Decision, sc *scratch, t *target, p proof, v
 	row.Limit, row.Used, row.Remaining, row.Allowed = p.limit, p.used, p.room, false
 	row.Reserved = max(0, satSub(satSub(p.limit, p.used), p.room))
 	d.Denied, d.Requested = row, t.amount
-	e.advise(c, d, sc, now)
 	if p := row.Assignment.Policy; p != "" {
 		d.Policy, d.BoundTo = p, row.Assignment.Entity
 	}

@@ -212,7 +212,9 @@ func (e *Enforcer) decideGrowth(ctx context.Context, c *Call, d *Decision, at ti
 	if refused, err := e.matchCall(ctx, c, d, sc, ap, at); refused || err != nil {
 		return err
 	}
-	return e.decide(ctx, c, d, sc, ap, at)
+	err = e.decide(ctx, c, d, sc, ap, at)
+	e.advise(c, d, sc)
+	return err
 }
 
 // join makes what is set aside for a growth part of its reservation. On an error the caller still owns

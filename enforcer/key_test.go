@@ -37,7 +37,7 @@ func TestAKeyStandsForItsEntity(t *testing.T) {
 		{"beside entities", tokenAcme, `{"account":"acme","entities":["bob"],"key":"` + secret + `","usage":{"tokens":1}}`, `{"allowed":true,"code":"ok","remaining":{"tokens":1000},"warnings":[],"index":I}`},
 		{"entities without an account", tokenAcme, `{"entities":["bob"],"key":"` + secret + `"}`, `{"allowed":true,"code":"ok","remaining":{"requests":2},"warnings":[],"index":I}`},
 		{"explained", tokenAll, `{"key":"` + secret + `","usage":{"cached_tokens":1},"explain":true}`, `{"allowed":true,"code":"ungoverned","account":"acme","key":"key_1","remaining":{},"warnings":[],"chain":[],"index":I}`},
-		{"over its own budget", tokenAll, `{"key":"` + secret + `","usage":{"requests":3}}`, `{"allowed":false,"code":"exceeds_limit","denied_by":{"entity":"key_1","type":"key","capability":"requests","scope":[],` +
+		{"over its own budget", tokenAll, `{"key":"` + secret + `","usage":{"requests":3}}`, `{"allowed":false,"code":"exceeds_limit","denied_by":{"entity":"key_1","name":"key_1","type":"key","capability":"requests","scope":[],` +
 			`"cadence":{"every":"day","timezone":"UTC"},"limit":2,"used":0,"reserved":0,"requested":3,"resets_at":"T"},"index":I}`},
 		{"of another account than is named", tokenAll, `{"account":"acme","entities":["alice"],"key":"` + foreign + `"}`, `{"allowed":false,"code":"key_unknown","index":I}`},
 		{"of an account that the token does not cover", tokenAcme, `{"key":"` + foreign + `"}`, `{"allowed":false,"code":"key_unknown","index":I}`},
