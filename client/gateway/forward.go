@@ -122,6 +122,7 @@ func (g *Gateway) try(f *forwarding, to route, last bool) (answered bool) {
 }
 
 func (g *Gateway) send(ctx context.Context, f *forwarding, to route) (*http.Response, error) {
+	f.heard.goesTo(to.Kind)
 	h := hop{f.r, to, f.request}
 	out, err := h.outgoing(ctx)
 	if err != nil {

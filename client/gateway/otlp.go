@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"cmp"
 	"crypto/rand"
 	"encoding/hex"
 	"maps"
@@ -59,7 +60,23 @@ func (a *otlpAttributes) number(key string, n int64) {
 }
 
 // operations are endpoints as the conventions name them.
-var operations = map[string]string{"/v1/embeddings": "embeddings", "/v1/completions": "text_completion", "/v1/images/generations": "generate_content"}
+var operations = map[string]string{
+	"/v1/embeddings": "embeddings", "/v1/completions": "text_completion", "/v1/images/generations": "generate_content",
+	"/models/{model}:generateContent": "generate_content", "/models/{model}:streamGenerateContent": "generate_content",
+	"/models/{model}:embedContent": "embeddings", "/models/{model}:batchEmbedContents": "embeddings", "/models/{model}:predict": "embeddings",
+}
+
+// cloudNames are the clouds as the conventions name them.
+var cloudNames = map[string]string{KindAzure: "azure.ai.openai", KindBedrock: "aws.bedrock", KindVertex: "gcp.vertex_ai", KindGemini: "gcp.gemini"}
+
+// compatibleNames are the OpenAI-compatible services that the conventions name, by a provider's id.
+var compatibleNames = map[string]string{
+	"cohere": "cohere", "deepseek": "deepseek", "groq": "groq", "mistral": "mistral_ai", "perplexity": "perplexity", "xai": "x_ai",
+}
+
+func providerName(c *Told) string {
+	return cmp.Or(cloudNames[c.Kind], compatibleNames[c.Provider], c.Kind, c.Provider)
+}
 
 // spans makes a span of each call.
 func spans(calls []*Told) *otlpTraces {
@@ -80,7 +97,8 @@ func spans(calls []*Told) *otlpTraces {
 			s.TraceID = trace
 		}
 		s.text("gen_ai.operation.name", operation)
-		s.text("gen_ai.provider.name", c.Provider)
+		s.text("gen_ai.provider.name", providerName(c))
+		s.text("bursar.provider", c.Provider)
 		s.text("gen_ai.request.model", c.Model)
 		s.text("gen_ai.response.id", c.Metadata["answer"])
 		s.bill(c)
@@ -110,6 +128,8 @@ func (a *otlpAttributes) bill(c *Told) {
 	a.number("gen_ai.usage.input_tokens", total["input_tokens"])
 	a.number("gen_ai.usage.output_tokens", total["output_tokens"])
 	a.number("gen_ai.usage.cache_read.input_tokens", total["cached_tokens"])
+	a.number("gen_ai.usage.cache_creation.input_tokens", total["cache_creation_tokens"])
+	a.number("gen_ai.usage.reasoning.output_tokens", total["reasoning_tokens"])
 	a.text("bursar.service_tier", c.ServiceTier)
 	a.text("bursar.speed", c.Speed)
 	a.text("bursar.region", c.Region)

@@ -79,6 +79,7 @@ type Told struct {
 	Member    string            `json:"member,omitempty"`
 	Subjects  client.Subjects   `json:"subjects,omitempty"`
 	Provider  string            `json:"provider"`
+	Kind      string            `json:"provider_kind,omitempty"`
 	Endpoint  string            `json:"endpoint"`
 	Model     string            `json:"model"`
 	Status    int               `json:"status"`

@@ -109,6 +109,13 @@ func (c *told) keep(piece []byte) {
 	c.Answer += string(piece[:min(len(piece), room)])
 }
 
+// goesTo notes the kind of the provider that is tried.
+func (c *told) goesTo(kind string) {
+	if c != nil {
+		c.Kind = kind
+	}
+}
+
 // answered adds who answers, and how soon.
 func (c *told) answered(provider string, status int, after time.Duration) {
 	if c != nil {

@@ -33,7 +33,7 @@ func (w *Watcher) Began(r *provider.Request, call *client.Governed) func(*http.R
 	if hasSecret([]byte(e.Key)) { // a program names its key by the secret
 		e.Key = ""
 	}
-	heard := w.teller.begin(w.sinks, e, append([]string{e.Key}, e.Entities...), Told{Endpoint: r.Endpoint.Path, Stream: r.Stream}, r.Body(r.Model))
+	heard := w.teller.begin(w.sinks, e, append([]string{e.Key}, e.Entities...), Told{Kind: by, Endpoint: r.Endpoint.Path, Stream: r.Stream}, r.Body(r.Model))
 	return func(resp *http.Response) {
 		if resp == nil || resp.StatusCode/100 != 2 {
 			w.teller.failed(heard, by, resp, call.Age())

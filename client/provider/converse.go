@@ -1,8 +1,8 @@
 package provider
 
 import (
+	"bytes"
 	"cmp"
-	"strings"
 )
 
 // converse is the format of Bedrock's Converse API.
@@ -107,7 +107,7 @@ func (c converse) readEvent(s *Stream, name, d []byte) {
 		}
 	case "contentBlockDelta":
 		delta := member(d, "delta")
-		s.hasOutput, s.Thinking = true, strings.HasPrefix(string(delta[:min(len(delta), 16)]), `{"reasoning`)
+		s.hasOutput, s.Thinking = true, bytes.Contains(delta, []byte(`"reasoningContent"`))
 		s.sayConverse(delta)
 	case "contentBlockStop":
 		s.Thinking = false

@@ -2,7 +2,6 @@ package provider
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/base64"
 	"encoding/binary"
 	"encoding/json"
@@ -27,17 +26,14 @@ var (
 	errCutFrame = errors.New("the provider's stream ended within a frame")
 )
 
-// frames cuts an event stream into frames. It changes no byte.
+// frames cuts an event stream into frames, in place. AWS's decoder copies and allocates for each header, which
+// costs more than all else that is done with an event. FuzzFrames holds this one to it.
 type frames struct {
 	buf  []byte
 	from int // begin of what has not been returned
-
-	reader  bytes.Reader
-	decoder eventstream.Decoder
-	payload []byte
 }
 
-// frame is valid until the next one is read.
+// frame is valid until the next write.
 type frame struct {
 	raw     []byte
 	failed  bool   // it is an exception or an error
@@ -65,18 +61,45 @@ func (f *frames) next() (frame, error) {
 	if len(b) < int(size) {
 		return frame{}, nil
 	}
-	f.reader.Reset(b[:size])
-	m, err := f.decoder.Decode(&f.reader, f.payload)
-	if err != nil {
+	body, headersLen := b[preludeLen:size-4], binary.BigEndian.Uint32(b[4:])
+	if headersLen > uint32(len(body)) || crc32.ChecksumIEEE(b[:size-4]) != binary.BigEndian.Uint32(b[size-4:]) {
 		return frame{}, errFrame
 	}
-	f.from, f.payload = f.from+int(size), m.Payload
-	text := func(name string) string {
-		s, _ := m.Headers.Get(name).(eventstream.StringValue)
-		return string(s)
+	read := frame{raw: b[:size], failed: true, payload: body[headersLen:]}
+	for headers := body[:headersLen]; len(headers) > 0; {
+		name, value, rest, ok := cutHeader(headers)
+		if !ok {
+			return frame{}, errFrame
+		}
+		switch headers = rest; string(name) {
+		case ":message-type":
+			read.failed = string(value) != "event"
+		case ":event-type", ":exception-type", ":error-code":
+			read.name = value
+		}
 	}
-	name := cmp.Or(text(":event-type"), text(":exception-type"), text(":error-code"))
-	return frame{b[:size], text(":message-type") != "event", []byte(name), m.Payload}, nil
+	f.from += int(size)
+	return read, nil
+}
+
+// valueSizes are the bytes of a header's value, by its type: true, false, four integers, bytes, a string, a time
+// and a UUID. -1: two bytes before it have its length.
+var valueSizes = [...]int{0, 0, 1, 2, 4, 8, -1, -1, 8, 16}
+
+// cutHeader reads the first header in b: the length of its name (1), its name, its type (1) and its value.
+func cutHeader(b []byte) (name, value, rest []byte, ok bool) {
+	end := 1 + int(b[0])
+	if len(b) <= end || int(b[end]) >= len(valueSizes) {
+		return nil, nil, nil, false
+	}
+	name, size, rest := b[1:end], valueSizes[b[end]], b[end+1:]
+	if size < 0 && len(rest) >= 2 {
+		size, rest = int(binary.BigEndian.Uint16(rest)), rest[2:]
+	}
+	if size < 0 || size > len(rest) {
+		return nil, nil, nil, false
+	}
+	return name, rest[:size], rest[size:], true
 }
 
 func exceptionFrame(name string, payload []byte) []byte {
