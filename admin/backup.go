@@ -21,20 +21,21 @@ const typeBackup = "application/octet-stream"
 
 func (a *api) backupRoutes() {
 	rt := route{method: http.MethodPost, path: "/v1/cluster/backup", id: "backup-cluster", tag: "cluster",
-		summary: "A copy of everything, for `bursar restore`, as of an index that no write acknowledged before is behind; for root tokens", reach: ofAll}
+		summary: "A copy of everything, for `bursar restore`, as of an index that no write acknowledged before is behind; for backup and root tokens", reach: ofAll, backs: true}
 	op := a.operation(&rt)
 	op.Responses["200"] = &huma.Response{
 		Description: http.StatusText(http.StatusOK),
 		Content:     map[string]*huma.MediaType{typeBackup: {Schema: &huma.Schema{Type: huma.TypeString, Format: "binary"}}},
 	}
 	register(a, &rt, op, func(ctx context.Context, _ *nothing) (*stream, error) { return a.backup(ctx) })
+	a.backupStatusRoutes()
 }
 
 // backup records the backup in the log, and then streams this node's state, which includes that
 // record. If the stream breaks, it is cut off, and the reader notices that the end is missing.
 func (a *api) backup(ctx context.Context) (*stream, error) {
-	if t := whoAsks(ctx).token; t == nil || t.Role != fsm.RoleRoot {
-		return nil, forbidden("a backup holds everything: it takes a root token")
+	if err := mayBackUp(ctx); err != nil {
+		return nil, err
 	}
 	select {
 	case a.backups <- struct{}{}:

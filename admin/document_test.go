@@ -178,6 +178,8 @@ var contract = []string{
 	"POST /v1/cluster/nodes/{id}/remove",
 	"POST /v1/cluster/nodes/{id}/forfeit",
 	"POST /v1/cluster/backup",
+	"GET /v1/cluster/backup",
+	"POST /v1/cluster/backup/report",
 	"POST /v1/cluster/transfer-leadership",
 	"GET /metrics",
 	"GET /healthz",

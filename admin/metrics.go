@@ -10,6 +10,7 @@ import (
 // scrape, which takes microseconds.
 func Metrics(reg prometheus.Registerer, m *fsm.Machine, c Cluster) {
 	reg.MustRegister(&raftCollector{machine: m, cluster: c})
+	backupMetrics(reg, m)
 }
 
 type raftCollector struct {

@@ -29,8 +29,8 @@ func (m router) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	if !isOpen(r.URL.Path) {
 		who, err := m.identify(r)
-		if err == nil && who.serves() {
-			err = errServiceToken
+		if err == nil {
+			err = who.confined()
 		}
 		if err != nil {
 			problemOf(err).write(w)

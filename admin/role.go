@@ -108,14 +108,23 @@ func (i *identity) accounts() (all []string) {
 	return all
 }
 
-// serves reports whether the caller is a program of the data plane, which has no business here.
-func (i *identity) serves() bool { return i.token != nil && i.token.Role == fsm.RoleService }
+// confined returns the refusal of a token that is for one job, which is not the control plane; else nil.
+func (i *identity) confined() error {
+	switch {
+	case i.token == nil:
+	case i.token.Role == fsm.RoleService:
+		return errServiceToken
+	case i.token.Role == fsm.RoleBackup:
+		return errBackupToken
+	}
+	return nil
+}
 
 // power orders the roles of access tokens. A token can make and revoke only tokens whose power is not
 // greater than its own.
 func power(r fsm.Role) int {
 	switch r {
-	case fsm.RoleRoot:
+	case fsm.RoleRoot, fsm.RoleBackup: // a backup holds everything
 		return 2
 	case fsm.RoleAdmin:
 		return 1
@@ -131,8 +140,9 @@ func (rt *route) admit(v *fsm.View, who *identity, account string) error {
 	}
 	role := who.token.Role
 	switch {
-	case who.serves():
-		return errServiceToken
+	case role == fsm.RoleBackup && rt.backs:
+	case who.confined() != nil:
+		return who.confined()
 	case rt.writes() && role != fsm.RoleAdmin && role != fsm.RoleRoot:
 		return forbidden("role %s may not change anything", role)
 	case rt.reach == ofAll && who.bound() != "":
@@ -182,7 +192,10 @@ func holdsSomewhere(v *fsm.View, r *people.Rights, p people.Permission) bool {
 	return len(people.Of(v).Places(v, r, p)) > 0
 }
 
-var errServiceToken = forbidden("a service token is for the data plane")
+var (
+	errServiceToken = forbidden("a service token is for the data plane")
+	errBackupToken  = forbidden("a backup token only takes backups")
+)
 
 // noAccount is the problem of an account that does not exist, or that the caller does not cover.
 func noAccount(id string) error { return notFound("no account %q", id) }

@@ -204,6 +204,9 @@ var roleMatrix = []roleCase{
 	{"GET", "/v1/cluster", "", 403, 200, 200, 200, 403, 403, 403, 403},
 	{"POST", "/v1/cluster/nodes/n2/remove", "", 403, 403, 200, 200, 403, 403, 403, 403},
 	{"POST", "/v1/cluster/nodes/n2/forfeit", `{"charge":true}`, 403, 403, 200, 200, 403, 403, 403, 403},
+	{"GET", "/v1/cluster/backup", "", 403, 200, 200, 200, 403, 403, 403, 403},
+	{"POST", "/v1/cluster/backup/report", `{"location":"/backups"}`, 403, 403, 403, 204, 403, 403, 403, 403},
+	{"POST", "/v1/tokens", `{"name":"x","role":"backup"}`, 403, 403, 403, 200, 403, 403, 403, 403},
 	{"POST", "/v1/cluster/backup", "", 403, 403, 403, 200, 403, 403, 403, 403},
 	{"POST", "/v1/cluster/transfer-leadership", "", 403, 403, 200, 200, 403, 403, 403, 403},
 }

@@ -27,6 +27,7 @@ type route struct {
 	own   people.Permission // that is enough for the caller's own API keys; may be empty
 	at    string            // the entities at which it is needed; see target.go
 	keys  bool              // API keys may use it, too; its handler shows them only what is their own
+	backs bool              // backup tokens may use it, too
 	parts bool              // a list: its handler leaves out what the caller may not read
 
 	rest     bool  // the last parameter of the path may have slashes

@@ -49,8 +49,8 @@ func (a *api) signInToken(w http.ResponseWriter, r *http.Request) error {
 	switch {
 	case err != nil:
 		return err
-	case who.serves():
-		return errServiceToken
+	case who.confined() != nil:
+		return who.confined()
 	case who.token == nil || r.Header.Get("Authorization") == "":
 		return forbidden("this is for access tokens of the cluster; a person signs in with POST /v1/session")
 	}

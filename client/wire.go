@@ -181,7 +181,7 @@ type TreeRow struct {
 type Token struct {
 	ID        string     `json:"id,omitempty" readOnly:"true"`
 	Name      string     `json:"name" minLength:"1"`
-	Role      string     `json:"role" enum:"root,admin,auditor,service"`
+	Role      string     `json:"role" enum:"root,admin,auditor,service,backup"`
 	Account   *string    `json:"account" required:"false" doc:"null: all accounts"`
 	ExpiresAt *time.Time `json:"expires_at" required:"false"`
 	Token     string     `json:"token,omitempty" readOnly:"true"`

@@ -26,12 +26,14 @@ const (
 	EventMemberLocked  = "member.locked"
 	EventStatement     = "statement.finalized"
 	EventProvider      = "provider.failing"
+	EventBackupFailed  = "backup.failed" // since Version3
 )
 
 // AlertEvents has every event that an alert can have.
 var AlertEvents = []string{
 	EventThreshold, EventExhausted, EventSoftExceeded, EventPace, EventRequestMade, EventApproved, EventDenied,
 	EventKeyCreated, EventKeyRevoked, EventKeyExposed, EventMemberInvited, EventMemberLocked, EventStatement, EventProvider,
+	EventBackupFailed,
 }
 
 // MatchEvent reports whether an event is the named one, or one of a group, as budget.* and *.

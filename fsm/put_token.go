@@ -1,5 +1,13 @@
 package fsm
 
+// Needs implements Versioned.
+func (c PutToken) Needs() Version {
+	if c.Token.Role == RoleBackup {
+		return Version3
+	}
+	return Version1
+}
+
 func (t *txn) applyPutToken(c PutToken) *Error {
 	k := c.Token
 	if err := t.checkToken(&k); err != nil {
@@ -26,8 +34,12 @@ func (t *txn) checkToken(k *Token) *Error {
 	var f faults
 	f.id("id", k.ID)
 	f.name("name", k.Name)
-	switch k.Role {
-	case RoleRoot, RoleAdmin, RoleAuditor, RoleService:
+	switch {
+	case k.Role == RoleRoot, k.Role == RoleAdmin, k.Role == RoleAuditor, k.Role == RoleService:
+	case k.Role == RoleBackup && t.s.version() >= Version3:
+		if k.Account != "" {
+			f.add("account", "does not go with the role backup, which copies all accounts; leave it out")
+		}
 	default:
 		f.add("role", "is %q; use root, admin, auditor or service", k.Role)
 	}

@@ -9,6 +9,7 @@ const (
 	RoleAdmin   Role = "admin"   // the control plane
 	RoleAuditor Role = "auditor" // reads of the control plane
 	RoleService Role = "service" // the data plane
+	RoleBackup  Role = "backup"  // taking backups, and nothing else; since Version3
 )
 
 // Token is a stored access token. Of its secret, only a digest exists.

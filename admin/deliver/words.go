@@ -50,6 +50,8 @@ func sentence(a *client.Alert, n Names) string {
 		return fmt.Sprintf("%s will have used up its budget on %s if it goes on like this: %s%s.", n.Entity, a.ExhaustedAt.Format("2 Jan 15:04 MST"), budget(), resets)
 	case fsm.EventKeyExposed:
 		return fmt.Sprintf("%s: the API key %s was found in a request to a model. The gateway masked it, but it is probably in a transcript on disk: rotate it.", n.Entity, a.Target)
+	case fsm.EventBackupFailed:
+		return "A backup of the cluster failed. To see why, run: bursar backups status"
 	case "channel.test":
 		return "This is a test. Alerts of this account will come here."
 	}

@@ -26,9 +26,9 @@ func (*backupCmd) Help() string {
 	return `Takes a copy of everything from a running cluster: accounts, trees, budgets with what they
 have used, the ledger, the audit trail, and tokens as digests. It has every write that was
 acknowledged before, and is checked to its end before it counts as done. The cluster goes on
-meanwhile. It takes a root token.
+meanwhile. It takes a root or backup token. The file is not encrypted.
 
-bursar restore makes a new cluster from it.`
+bursar restore makes a new cluster from it. bursar backups keeps encrypted ones on a schedule.`
 }
 
 // backupReport is what backup prints.

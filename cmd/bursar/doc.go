@@ -13,6 +13,7 @@
 //	gateway.go                a gateway by itself
 //	dev*.go, demo*.go         three nodes in one process, and the company that they begin with
 //	backup.go, restore.go, salvage.go    everything out of a cluster, and into a new one
+//	backups.go, archive/      encrypted backups on a schedule
 //	certs.go, pprof.go        certificates for nodes; profiles
 //	bench*.go                 measuring a cluster
 package main

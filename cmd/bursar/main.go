@@ -31,6 +31,7 @@ type cli struct {
 	Certs   certsCmd   `cmd:"" help:"Make the certificates and the key that nodes know one another by."`
 	Bench   benchCmd   `cmd:"" help:"Put load on a cluster, measure it and prove the books."`
 	Backup  backupCmd  `cmd:"" help:"Copy everything out of a running cluster."`
+	Backups backupsCmd `cmd:"" help:"Keep encrypted backups in a directory or a bucket, on a schedule."`
 	Restore restoreCmd `cmd:"" help:"Make a new cluster from a backup."`
 	Salvage salvageCmd `cmd:"" help:"Make a backup from the disks of a cluster that has lost its majority."`
 	Openapi openapiCmd `cmd:"" help:"Print the control plane's OpenAPI document."`

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -13,6 +14,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/cluster"
+	"github.com/bursar-dev/bursar/cmd/bursar/archive"
 	"github.com/bursar-dev/bursar/cmd/bursar/ctl"
 	"github.com/bursar-dev/bursar/cmd/bursar/node"
 	"github.com/bursar-dev/bursar/fsm"
@@ -21,11 +23,14 @@ import (
 
 // restoreCmd is `bursar restore`.
 type restoreCmd struct {
-	File    string `arg:"" help:"A backup. - reads standard input." placeholder:"FILE"`
+	File    string `arg:"" help:"A backup: a file, or s3://bucket/prefix/name. A directory or s3://bucket/prefix means its newest backup. - reads standard input." placeholder:"FILE"`
 	NodeID  string `help:"Name of the new cluster's first node." placeholder:"ID"`
 	DataDir string `help:"Its data directory: empty, or none yet." placeholder:"DIR" type:"path"`
 	InDoubt string `help:"What becomes of the part of each budget that the old nodes had when the backup was taken, for calls under way: wait until no reservation of that time can be live (61 minutes after the backup), then free it; free it at once; or charge it as used." enum:"wait,free,charge" default:"wait"`
 	Check   bool   `env:"-" help:"Only check that the backup is whole."`
+
+	BackupKeyFile string `help:"Private key of an encrypted backup, from 'bursar backups keygen'." placeholder:"FILE" type:"path"`
+	archive.S3Options
 }
 
 // Help implements kong's HelpProvider.
@@ -60,42 +65,64 @@ func (c *restoreCmd) Validate() error {
 var fates = map[string]fsm.InDoubt{"wait": fsm.DoubtWaits, "free": fsm.DoubtFreed, "charge": fsm.DoubtCharged}
 
 // Run restores.
-func (c *restoreCmd) Run(k *kong.Context, root *cli) error {
-	in, err := c.open()
+func (c *restoreCmd) Run(ctx context.Context, k *kong.Context, root *cli) error {
+	name, open, err := c.source(ctx)
 	if err != nil {
 		return err
 	}
-	defer in.Close()
 	shown := ctl.NewProgress(k.Stderr)
 	defer shown.Done()
-	if c.Check || c.File != ctl.ToStdio {
-		info, err := fsm.CheckSnapshot(io.TeeReader(in, &ctl.Transferred{Shown: shown, What: "checking"}))
+	read := func(what string, use func(io.Reader) error) error {
+		stored, err := open()
 		if err != nil {
-			return fmt.Errorf("%s is not a whole backup: %w", c.File, err)
+			return err
+		}
+		defer stored.Close()
+		in, err := archive.Decrypt(stored, c.BackupKeyFile)
+		if err != nil {
+			return fmt.Errorf("%s: %w", name, err)
+		}
+		return use(io.TeeReader(in, &ctl.Transferred{Shown: shown, What: what}))
+	}
+	if c.Check || c.File != ctl.ToStdio {
+		var info fsm.SnapshotInfo
+		err := read("checking", func(in io.Reader) (err error) {
+			if info, err = fsm.CheckSnapshot(in); err != nil {
+				return fmt.Errorf("%s is not a whole backup: %w", name, err)
+			}
+			return nil
+		})
+		if err != nil {
+			return err
 		}
 		if c.Check {
 			shown.Done()
-			_, err := fmt.Fprintf(k.Stdout, "%s: a whole backup as of index %d, %s\n", c.File, info.Index, ctl.SizeText(info.Bytes))
-			return err
-		}
-		if _, err := in.Seek(0, io.SeekStart); err != nil {
+			_, err := fmt.Fprintf(k.Stdout, "%s: a whole backup as of index %d, %s\n", name, info.Index, ctl.SizeText(info.Bytes))
 			return err
 		}
 	}
-	log := node.NewLogger(k.Stderr, node.LogLevel(root.LogLevel, slog.LevelWarn))
-	made, err := c.restore(io.TeeReader(in, &ctl.Transferred{Shown: shown, What: "restoring"}), log)
-	if err != nil {
-		return err
-	}
-	shown.Done()
-	return c.report(k.Stdout, made)
+	return read("restoring", func(in io.Reader) error {
+		made, err := c.restore(in, node.NewLogger(k.Stderr, node.LogLevel(root.LogLevel, slog.LevelWarn)))
+		if err != nil {
+			return err
+		}
+		if shown.Done(); name != c.File {
+			fmt.Fprintf(k.Stdout, "Restored %s.\n", name)
+		}
+		return c.report(k.Stdout, made)
+	})
 }
 
-func (c *restoreCmd) open() (*os.File, error) {
+// source returns which backup is meant, and what opens it. Only standard input cannot be opened twice.
+func (c *restoreCmd) source(ctx context.Context) (name string, open func() (io.ReadCloser, error), err error) {
 	if c.File == ctl.ToStdio {
-		return os.Stdin, nil
+		return c.File, func() (io.ReadCloser, error) { return os.Stdin, nil }, nil
 	}
-	return os.Open(c.File)
+	store, file, err := archive.Find(ctx, c.File, c.S3Options)
+	if err != nil {
+		return "", nil, err
+	}
+	return store.Location(file), func() (io.ReadCloser, error) { return store.Get(ctx, file) }, nil
 }
 
 // restore fills the data directory, or leaves it as empty as it was.

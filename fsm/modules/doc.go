@@ -5,6 +5,7 @@ package modules
 import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/backup"
 	"github.com/bursar-dev/bursar/fsm/embed"
 	"github.com/bursar-dev/bursar/fsm/gateway"
 	"github.com/bursar-dev/bursar/fsm/notice"
@@ -20,6 +21,7 @@ func All() map[uint8]fsm.Module {
 		vault.ID:   vault.New(),
 		gateway.ID: gateway.New(),
 		people.ID:  people.New(),
+		backup.ID:  backup.New(),
 		notice.ID:  notice.New(),
 		request.ID: request.New(),
 		embed.ID:   embed.New(),

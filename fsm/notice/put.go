@@ -2,6 +2,7 @@ package notice
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/bursar-dev/bursar/fsm"
 )
@@ -81,7 +82,7 @@ func (c *Channel) check(f *fsm.Faults, v fsm.ModuleView) {
 		f.Add("events", "has %d items; give 1 to %d", len(c.Events), MaxEvents)
 	}
 	for _, pattern := range c.Events {
-		if !fsm.ValidEventPattern(pattern) || pattern == fsm.EventKeyExposed && v.Version() < fsm.Version3 {
+		if !fsm.ValidEventPattern(pattern) || (pattern == fsm.EventKeyExposed || strings.HasPrefix(pattern, "backup.")) && v.Version() < fsm.Version3 {
 			f.Add("events", "has %q, which no alert has; use events such as %s, groups such as budget.*, or *", pattern, fsm.EventThreshold)
 		}
 	}

@@ -123,7 +123,7 @@ func TokenRights(t *fsm.Token, account string, now int64) *Rights {
 	}
 	role := Owner
 	switch t.Role {
-	case fsm.RoleService:
+	case fsm.RoleService, fsm.RoleBackup:
 		return nil
 	case fsm.RoleAuditor:
 		role = Auditor

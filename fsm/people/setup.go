@@ -49,6 +49,14 @@ func (s *State) Operates(r *Rights) bool {
 	return r.Account == s.setup.Operators && r.Only == nil && r.Within == "" && s.Member(r.Account, r.ID).owns()
 }
 
+// Operators returns the account whose owners operate the cluster, or "".
+func (s *State) Operators() string {
+	if s == nil {
+		return ""
+	}
+	return s.setup.Operators
+}
+
 func (s *State) storeSetup(t *fsm.Txn, next setup) {
 	s.setup = next
 	t.Put(rowSetup, &next)

@@ -160,6 +160,11 @@ func (r *recorder) fill() {
 	if strings.Contains(r.help("serve"), "--setup-link") {
 		r.fillSetup()
 	}
+	if r.has("backups", "run") {
+		r.run("token", "create", "nightly", "--role", "backup")
+		r.post("http://"+r.Nodes[r.via].Admin+"/v1/cluster/backup/report", client.BackupReport{Location: "s3://backups/one.age", Bytes: 1})
+		r.paths = append(r.paths, "/v1/cluster/backup")
+	}
 	if r.has("policy", "set") {
 		r.fillAccess(north)
 		return

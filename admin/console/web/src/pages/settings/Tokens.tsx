@@ -12,7 +12,7 @@ import { Copyable, quote, Same } from "../../parts/Same";
 
 type Token = Schemas["Token"];
 
-const roles = { service: "service: asks and records, for applications", auditor: "auditor: reads everything here", admin: "admin: changes everything here", root: "root: everything" };
+const roles = { service: "service: asks and records, for applications", auditor: "auditor: reads everything here", admin: "admin: changes everything here", root: "root: everything", backup: "backup: takes backups, and nothing else" };
 
 export function Tokens() {
   const { id: account, zone } = useAccount();
@@ -44,7 +44,7 @@ export function Tokens() {
   );
 }
 
-const opens: Record<string, string> = { service: "Applications that ask and record with it", auditor: "Whoever reads with it", admin: "Whoever administers with it", root: "Whoever administers the cluster with it" };
+const opens: Record<string, string> = { backup: "Backup jobs that use it", service: "Applications that ask and record with it", auditor: "Whoever reads with it", admin: "Whoever administers with it", root: "Whoever administers the cluster with it" };
 
 function Revoke({ of: t, close }: { of: Token; close: () => void }) {
   const revoke = useChange((_: void) => take(api.DELETE("/v1/tokens/{id}", { params: { path: { id: t.id! } } })));
@@ -60,7 +60,8 @@ function NewToken({ close }: { close: () => void }) {
   const me = useMe();
   const [name, setName] = useState("");
   const [role, setRole] = useState<keyof typeof roles>("service");
-  const [own, setOwn] = useState(true);
+  const [onlyHere, setOwn] = useState(true);
+  const own = onlyHere && role !== "backup";
   const body = { name, role, account: own ? account : null };
   const create = useChange((_: void) => take(api.POST("/v1/tokens", { body })));
   return (
@@ -71,8 +72,8 @@ function NewToken({ close }: { close: () => void }) {
         <form onSubmit={(e) => { e.preventDefault(); create.mutate(); }}>
           <Stack gap="sm">
             <TextInput label="Name" placeholder="What uses it, as chat-backend" value={name} onChange={(e) => setName(e.currentTarget.value)} required data-autofocus />
-            <Select label="Role" value={role} allowDeselect={false} onChange={(v) => setRole(v as typeof role)} data={Object.entries(roles).filter(([r]) => r !== "root" || me.role === "root").map(([value, label]) => ({ value, label }))} />
-            {me.everywhere && <Checkbox label={`Only for ${account}`} checked={own} onChange={(e) => setOwn(e.currentTarget.checked)} />}
+            <Select label="Role" value={role} allowDeselect={false} onChange={(v) => setRole(v as typeof role)} data={Object.entries(roles).filter(([r]) => (r === "backup" ? me.role === "root" && me.everywhere : r !== "root" || me.role === "root")).map(([value, label]) => ({ value, label }))} />
+            {me.everywhere && role !== "backup" && <Checkbox label={`Only for ${account}`} checked={own} onChange={(e) => setOwn(e.currentTarget.checked)} />}
             <Failure error={create.error} />
             <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" loading={create.isPending} disabled={!name}>Create</Button></Group>
             <Same cli={`token create ${quote(name || "NAME")} --role ${role}${own ? ` --account ${account}` : ""}`} call={{ method: "POST", path: "/v1/tokens", body }} />

@@ -1,0 +1,63 @@
+package admin
+
+import (
+	"context"
+	"net/http"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/backup"
+)
+
+func (a *api) backupStatusRoutes() {
+	handle(a, route{method: http.MethodGet, path: "/v1/cluster/backup", id: "get-backup-status", tag: "cluster",
+		summary: "When a scheduled backup last succeeded, and last failed", reach: ofAll}, a.getBackupStatus)
+	handle(a, route{method: http.MethodPost, path: "/v1/cluster/backup/report", id: "report-backup", tag: "cluster",
+		summary: "Report the outcome of a backup, for metrics and alerts; for backup and root tokens", reach: ofAll, backs: true}, a.reportBackup)
+}
+
+// mayBackUp refuses all but root and backup tokens.
+func mayBackUp(ctx context.Context) error {
+	if t := whoAsks(ctx).token; t == nil || t.Role != fsm.RoleRoot && t.Role != fsm.RoleBackup {
+		return forbidden("a backup holds everything: it takes a root token, or one with the role backup")
+	}
+	return nil
+}
+
+type reportBackupInput struct{ Body client.BackupReport }
+
+func (a *api) reportBackup(ctx context.Context, in *reportBackupInput) (*done, error) {
+	if err := mayBackUp(ctx); err != nil {
+		return nil, err
+	}
+	if err := a.propose(ctx, backup.Report(in.Body).Body()); err != nil {
+		return nil, err
+	}
+	return &done{Index: a.applied()}, nil
+}
+
+func (a *api) getBackupStatus(context.Context, *nothing) (*answer[client.BackupStatus], error) {
+	var s backup.Status
+	index, err := a.view(func(v *fsm.View) error { s = backup.Of(v); return nil })
+	return &answer[client.BackupStatus]{Index: index, Body: client.BackupStatus{
+		LastSuccessAt: momentOrNull(s.SucceededAt), Location: s.Location, Bytes: s.Bytes, LastFailureAt: momentOrNull(s.FailedAt), Error: s.Error, Failures: s.Failures,
+	}}, err
+}
+
+// backupMetrics are the same on every node, because they come from the replicated state.
+func backupMetrics(reg prometheus.Registerer, m *fsm.Machine) {
+	status := func() (s backup.Status) {
+		m.View(func(v *fsm.View) { s = backup.Of(v) })
+		return s
+	}
+	reg.MustRegister(
+		prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "bursar_backup_last_success_timestamp_seconds", Help: "When a backup was last reported as stored; 0: never."},
+			func() float64 { return float64(status().SucceededAt) / 1000 }),
+		prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "bursar_backup_last_size_bytes", Help: "Size of the last good backup."},
+			func() float64 { return float64(status().Bytes) }),
+		prometheus.NewCounterFunc(prometheus.CounterOpts{Name: "bursar_backup_failures_total", Help: "Backups that were reported as failed, in the whole cluster."},
+			func() float64 { return float64(status().Failures) }),
+	)
+}

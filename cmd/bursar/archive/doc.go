@@ -1,0 +1,21 @@
+// Package archive keeps encrypted backups in a directory or in an S3-compatible bucket, on a schedule.
+//
+// It is not for: what a backup holds (package fsm), or restoring one (package cluster).
+//
+// A stored backup is a file of age (https://age-encryption.org), encrypted to public keys. So the machine
+// that takes backups cannot read the old ones.
+//
+// Invariants:
+//   - A backup appears under its name only once it is whole. No name is written twice.
+//   - Old backups are deleted only after a new one is listed with the size that was written.
+//   - Nothing is deleted but what has the name of a backup.
+//
+// Files:
+//
+//	store.go      what a store is, and the names in it
+//	dir.go        a directory
+//	s3.go         a bucket: its operations
+//	s3_client.go  a bucket: settings, signed requests and errors
+//	key.go        keys, encryption and decryption
+//	job.go        one backup, retention, and the schedule
+package archive

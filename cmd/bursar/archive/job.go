@@ -1,0 +1,158 @@
+package archive
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"slices"
+	"strings"
+	"time"
+
+	"filippo.io/age"
+
+	"github.com/bursar-dev/bursar/client"
+)
+
+const (
+	retryAfter    = 5 * time.Minute // a failure, unless the schedule is shorter
+	reportWait    = 30 * time.Second
+	maxErrorBytes = 1000 // in a report
+)
+
+// Job takes backups into a store.
+type Job struct {
+	Store      Store
+	Recipients []age.Recipient
+	Keep       int           // newest backups; 0: all
+	Timeout    time.Duration // of one backup
+	// Take writes a backup, and fails unless it is whole.
+	Take func(ctx context.Context, w io.Writer) error
+	// Report tells the cluster the outcome.
+	Report func(ctx context.Context, r client.BackupReport) error
+	Log    *slog.Logger
+}
+
+// Once stores a backup, deletes those that are too many, and reports. The backup has a name if it is
+// stored, even if there is an error.
+func (j *Job) Once(ctx context.Context) (Backup, error) {
+	work, cancel := context.WithTimeout(ctx, j.Timeout)
+	defer cancel()
+	b, others, err := j.store(work)
+	if err != nil {
+		if ctx.Err() != nil {
+			return b, err // it was stopped, which is no reason for an alert
+		}
+		if work.Err() != nil {
+			err = fmt.Errorf("the backup took longer than --timeout %v: %w", j.Timeout, err)
+		}
+		j.report(ctx, client.BackupReport{Location: j.Store.Location("")}, err)
+		return b, err
+	}
+	j.report(ctx, client.BackupReport{Location: b.Location, Bytes: b.Bytes}, nil)
+	if err = j.prune(work, others); err != nil && ctx.Err() == nil {
+		j.report(ctx, client.BackupReport{Location: j.Store.Location("")}, err) // or the store fills up unnoticed
+	}
+	return b, err
+}
+
+// store returns the backup that it has stored, and all others, the newest first.
+func (j *Job) store(ctx context.Context) (b Backup, others []Backup, err error) {
+	name, written := newName(time.Now()), counter{}
+	err = j.Store.Put(ctx, name, func(w io.Writer) error {
+		written.w = w
+		sealed, err := age.Encrypt(&written, j.Recipients...)
+		if err != nil {
+			return err
+		}
+		if err := j.Take(ctx, sealed); err != nil {
+			return err
+		}
+		return sealed.Close()
+	})
+	if err != nil {
+		return b, nil, err
+	}
+	all, err := List(ctx, j.Store)
+	if err != nil {
+		return b, nil, err
+	}
+	i := slices.IndexFunc(all, func(b Backup) bool { return b.Name == name })
+	if i < 0 || all[i].Bytes != written.n {
+		// Left there, it would count as a good one for retention and for a restore.
+		return b, nil, errors.Join(fmt.Errorf("%s is not listed with the %d bytes that were written", j.Store.Location(name), written.n), j.Store.Delete(ctx, name))
+	}
+	b = all[i]
+	return b, slices.Delete(all, i, i+1), nil
+}
+
+// prune never sees the new backup, so that one stays whatever the clock has named it.
+func (j *Job) prune(ctx context.Context, others []Backup) error {
+	if j.Keep == 0 {
+		return nil
+	}
+	for _, b := range others[min(j.Keep-1, len(others)):] {
+		if err := j.Store.Delete(ctx, b.Name); err != nil {
+			return fmt.Errorf("the backup is stored, but an old one cannot be deleted: %w", err)
+		}
+	}
+	return nil
+}
+
+func (j *Job) report(ctx context.Context, r client.BackupReport, failure error) {
+	if failure != nil {
+		text := failure.Error()
+		r.Error = strings.ToValidUTF8(text[:min(len(text), maxErrorBytes)], "")
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), reportWait)
+	defer cancel()
+	if err := j.Report(ctx, r); err != nil {
+		j.Log.Warn("the backup's outcome was not reported, so the cluster's metrics miss it", "err", err)
+	}
+}
+
+// Every takes a backup at each interval until ctx ends. The first is due an interval after the newest in
+// the store, so restarts neither skip a backup nor push good ones out.
+func (j *Job) Every(ctx context.Context, interval time.Duration) {
+	var wait time.Duration
+	listing, cancel := context.WithTimeout(ctx, j.Timeout)
+	all, _ := List(listing, j.Store) // if this fails, so does the backup, which says why
+	cancel()
+	if i := slices.IndexFunc(all, func(b Backup) bool { return !b.TakenAt.After(time.Now()) }); i >= 0 {
+		wait = time.Until(all[i].TakenAt.Add(interval))
+	}
+	j.Log.Info("backups are scheduled", "to", j.Store.Location(""), "every", interval, "first_in", max(wait, 0).Round(time.Second))
+	for sleep(ctx, wait) {
+		began := time.Now()
+		b, err := j.Once(ctx)
+		if wait = min(interval, retryAfter); b.Name != "" {
+			wait = interval - time.Since(began)
+			j.Log.Info("backup stored", "location", b.Location, "bytes", b.Bytes, "took", time.Since(began))
+		}
+		if err != nil && ctx.Err() == nil {
+			j.Log.Error("backup failed", "err", err, "next_in", wait.Round(time.Second))
+		}
+	}
+}
+
+// sleep reports whether the time has passed before ctx has ended.
+func sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-time.After(d):
+	case <-ctx.Done():
+	}
+	return ctx.Err() == nil
+}
+
+type counter struct {
+	w io.Writer
+	n int64
+}
+
+// Write implements io.Writer.
+func (c *counter) Write(p []byte) (int, error) {
+	n, err := c.w.Write(p)
+	c.n += int64(n)
+	return n, err
+}

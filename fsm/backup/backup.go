@@ -1,0 +1,109 @@
+package backup
+
+import (
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/people"
+)
+
+// ID is the module's number in the log and in the store.
+const ID = 12
+
+// MaxTextBytes bounds the texts of a Report.
+const MaxTextBytes = 2 << 10
+
+// alertEveryMS is how often failures in a row raise an alert.
+const alertEveryMS = 6 * 60 * 60 * 1000
+
+const rowStatus = "s"
+
+// Status sums up all reports. Times are Unix milliseconds; 0: never.
+type Status struct {
+	SucceededAt int64  `msgpack:"s"`
+	Location    string `msgpack:"l"` // of the last good backup
+	Bytes       int64  `msgpack:"b"`
+	FailedAt    int64  `msgpack:"f"`
+	Error       string `msgpack:"e"` // of the last report; empty: it was a success
+	Failures    int64  `msgpack:"n"` // ever
+	AlertedAt   int64  `msgpack:"a"` // since the last success
+}
+
+// State is the module's state.
+type State struct{ status Status }
+
+// New returns the module before its first command.
+func New() *State { return &State{} }
+
+// Of returns the status as of a view.
+func Of(v fsm.ModuleView) Status {
+	if s, ok := v.Module(ID).(*State); ok {
+		return s.status
+	}
+	return Status{}
+}
+
+// Load implements fsm.Module.
+func (*State) Load(r fsm.ModuleReader) (fsm.Module, error) {
+	s := New()
+	return s, fsm.EachRow(r, rowStatus, func(_ string, x *Status) { s.status = *x })
+}
+
+// Report says how a backup has gone.
+type Report struct {
+	Location string `msgpack:"l"`
+	Bytes    int64  `msgpack:"b"`
+	Error    string `msgpack:"e"` // empty: it is stored whole
+}
+
+// Needs implements fsm.Versioned.
+func (Report) Needs() fsm.Version { return fsm.Version3 }
+
+// Body returns the command as the log has it.
+func (r Report) Body() fsm.Body { return fsm.EncodeModule(ID, r) }
+
+type document struct {
+	Location string `json:"location"`
+	Bytes    int64  `json:"bytes,omitempty"`
+	Error    string `json:"error,omitempty"`
+}
+
+// Plan implements fsm.Module.
+func (s *State) Plan(v fsm.ModuleView, command []byte) (fsm.Plan, *fsm.Error) {
+	var r Report
+	if err := fsm.DecodeModule(command, &r); err != nil {
+		return fsm.Plan{}, err
+	}
+	var f fsm.Faults
+	if len(r.Location) > MaxTextBytes {
+		f.Add("location", "has %d bytes; the limit is %d", len(r.Location), MaxTextBytes)
+	}
+	if len(r.Error) > MaxTextBytes {
+		f.Add("error", "has %d bytes; the limit is %d", len(r.Error), MaxTextBytes)
+	}
+	if err := f.Err(); err != nil {
+		return fsm.Plan{}, err
+	}
+	return fsm.Plan{Do: func(t *fsm.Txn) {
+		x := &s.status
+		if x.Error = r.Error; r.Error == "" {
+			x.SucceededAt, x.Location, x.Bytes, x.AlertedAt = v.Now(), r.Location, r.Bytes, 0
+			t.Audit("backup.store", "", "backup", nil, document(r))
+		} else {
+			x.FailedAt = v.Now()
+			x.Failures++
+			t.Audit("backup.fail", "", "backup", nil, document(r))
+			s.alert(t, v)
+		}
+		t.Put(rowStatus, x)
+	}}, nil
+}
+
+// alert tells the account that operates the cluster, and no tenant. The error stays out, because more people
+// read alerts than operate.
+func (s *State) alert(t *fsm.Txn, v fsm.ModuleView) {
+	account := people.Of(v).Operators()
+	if account == "" || s.status.AlertedAt != 0 && v.Now() < s.status.AlertedAt+alertEveryMS {
+		return
+	}
+	s.status.AlertedAt = v.Now()
+	t.Alert(fsm.Alert{Event: fsm.EventBackupFailed, Account: account}, nil)
+}
