@@ -17,6 +17,9 @@ func userSet(attributes scim.Resource) (c people.ListedSet) {
 	return c
 }
 
+// removable are the attributes for which a member has a default.
+var removable = map[string]people.Unset{"displayName": people.UnsetDisplay, "emails": people.UnsetEmail, "active": people.UnsetActive}
+
 // patchUser adds up the operations of a PATCH.
 func patchUser(ops []scim.Operation) (c people.ListedSet) {
 	for _, op := range ops {
@@ -24,6 +27,9 @@ func patchUser(ops []scim.Operation) (c people.ListedSet) {
 			op.Value = nil
 		}
 		setUser(&c, op.Path.Dotted(), op.Value)
+		if c.Unset &^= removable[op.Path.Name]; op.Value == nil {
+			c.Unset |= removable[strings.TrimSuffix(op.Path.Dotted(), ".value")]
+		}
 	}
 	return c
 }
@@ -60,6 +66,10 @@ func setUser(c *people.ListedSet, name string, value any) {
 		c.Family = &text
 	case "emails", "emails.value":
 		c.Email = &text
+	case "emails.primary":
+		if primary, ok := value.(bool); ok {
+			c.Primary = &primary
+		}
 	case "active":
 		if active, ok := value.(bool); ok { // nobody is suspended by a default
 			c.Active = &active

@@ -8,15 +8,15 @@ func scimServer(origin string, users, groups scim.Handler) *scim.Server {
 		Name: "User", Description: "Members of the account", Handler: users,
 		Attributes: []scim.Attribute{
 			{Name: "userName", Description: "Unique in the account.", Required: true, Unique: true},
-			{Name: "displayName", Description: "Defaults to the given and the family name, or to userName.", Required: true, Defaulted: true},
+			{Name: "displayName", Description: "Defaults to the given and the family name."},
 			{Name: "name", Description: "The parts of the name.", Type: scim.Complex, Sub: []scim.Attribute{
 				{Name: "formatted", Description: "The same as displayName."},
 				{Name: "givenName", Description: "First name."},
 				{Name: "familyName", Description: "Last name."},
 			}},
-			{Name: "active", Description: "False suspends the member. Defaults to true; removing it changes nothing.", Type: scim.Boolean, Required: true, Defaulted: true},
-			{Name: "emails", Description: "One address is kept: the primary one, or else the first. Defaults to userName.", Type: scim.Complex, Multi: true, Required: true, Defaulted: true, Sub: []scim.Attribute{
-				{Name: "value", Description: "The address.", Required: true},
+			{Name: "active", Description: "False suspends the member. Defaults to true; removing it neither suspends nor resumes.", Type: scim.Boolean},
+			{Name: "emails", Description: "One address is kept: the primary one, or else the first. Defaults to userName.", Type: scim.Complex, Multi: true, Sub: []scim.Attribute{
+				{Name: "value", Description: "The address."},
 				{Name: "type", Description: "The address that is kept is the work address.", Canonical: []string{"work"}},
 				{Name: "primary", Description: "Chooses the address that is kept.", Type: scim.Boolean},
 			}},

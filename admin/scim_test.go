@@ -169,6 +169,25 @@ func TestJoinersMoversAndLeaversAsEntraSendsThem(t *testing.T) {
 	d.do(200, "GET", "/Schemas", "")
 }
 
+func TestARemovedAttributeIsGoneUntilItIsSetAgain(t *testing.T) {
+	d := newDirectory(t, "")
+	id := d.create("ada@acme.test")
+	if r := d.patch("/Users/"+id, `{"op":"replace","path":"emails[type eq \"work\"].primary","value":"False"}`); !strings.Contains(string(r.body), `"primary":false`) {
+		t.Errorf("%s", r.body)
+	}
+	for name, value := range map[string]string{"active": `true`, "displayName": `"Ada"`, "emails": `[{"value":"a@acme.test"}]`, "name": `{"givenName":"Ada"}`} {
+		remove, add := `{"op":"remove","path":"`+name+`"}`, `{"op":"add","path":"`+name+`","value":`+value+`}`
+		for _, ops := range []string{remove, add, add + "," + remove, remove + "," + add} {
+			if r := d.patch("/Users/"+id, ops); (r.json[name] != nil) != strings.HasSuffix(ops, add) {
+				t.Errorf("after %s: %s", ops, r.body)
+			}
+			if status, _ := d.member(id); status != "invited" {
+				t.Errorf("after %s she is %s", ops, status)
+			}
+		}
+	}
+}
+
 func TestTheLastOwnerStaysWhateverTheDirectorySays(t *testing.T) {
 	d := newDirectory(t, `{"group":"Admins","role":"owner","entity":"acme"}`)
 	id := d.create("ada@acme.test")

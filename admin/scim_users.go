@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"cmp"
 	"net/http"
 	"slices"
 	"time"
@@ -23,7 +22,7 @@ func (h scimUsers) Create(r *http.Request, attributes scim.Resource) (scim.Resou
 	c := people.ListMember{
 		Digest: directory(r).digest, Member: "mem_" + ulid.Make().String(), Fresh: true, Person: "per_" + ulid.Make().String(),
 		Invitation: people.Invitation{Digest: digest, ExpiresAt: time.Now().Add(invitationTTL).UnixMilli()},
-		Set:        userSet(attributes),
+		Set:        h.storable(userSet(attributes)),
 	}
 	if err := h.a.proposeSCIM(r, c); err != nil {
 		return nil, err
@@ -93,11 +92,19 @@ func (h scimUsers) Patch(r *http.Request, id string, ops []scim.Operation) (scim
 }
 
 func (h scimUsers) change(r *http.Request, c people.ListMember) (scim.Resource, error) {
-	c.Digest = directory(r).digest
+	c.Digest, c.Set = directory(r).digest, h.storable(c.Set)
 	if err := h.a.proposeSCIM(r, c); err != nil {
 		return nil, err
 	}
 	return h.Get(r, c.Member)
+}
+
+// storable leaves out what a cluster in the middle of an upgrade cannot keep. Those attributes show their defaults.
+func (h scimUsers) storable(set people.ListedSet) people.ListedSet {
+	if h.a.machine.Version() < fsm.Version3 {
+		set.Unset, set.Primary = 0, nil
+	}
+	return set
 }
 
 // Delete suspends a member and takes him off the list.
@@ -114,11 +121,16 @@ func scimUser(v *fsm.View, l *people.Listed) scim.Resource {
 		}
 	}
 	attributes := scim.Resource{
-		"userName": l.UserName, "displayName": cmp.Or(l.Display, l.UserName), "active": l.Active, "groups": groups,
-		"emails": []any{map[string]any{"value": l.Email, "type": "work", "primary": true}},
+		"userName": l.UserName, "displayName": l.Display, "active": l.Active, "groups": groups,
+		"emails": []any{map[string]any{"value": l.Email, "type": "work", "primary": !l.Secondary}},
 	}
 	if l.Given != "" || l.Family != "" {
 		attributes["name"] = map[string]any{"formatted": l.Display, "givenName": l.Given, "familyName": l.Family}
+	}
+	for name, bit := range removable {
+		if l.Unset&bit != 0 {
+			delete(attributes, name)
+		}
 	}
 	return scimResource(l.Member, l.ExternalID, attributes, l.CreatedAt, l.UpdatedAt)
 }

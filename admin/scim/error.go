@@ -13,6 +13,7 @@ const (
 	InvalidPath   = "invalidPath"
 	InvalidSyntax = "invalidSyntax"
 	InvalidValue  = "invalidValue"
+	Mutability    = "mutability"
 	NoTarget      = "noTarget"
 	Uniqueness    = "uniqueness"
 )

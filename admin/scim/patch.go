@@ -64,6 +64,9 @@ func (t *ResourceType) operations(r *http.Request) (ops []Operation, err error) 
 			if err != nil || a == nil {
 				continue
 			}
+			if op == Remove && a.Required {
+				return nil, badRequest(Mutability, "%s is required, and cannot be removed", a.Name)
+			}
 			value, err := a.accept(changes[key])
 			if err != nil {
 				return nil, err

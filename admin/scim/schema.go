@@ -50,8 +50,7 @@ type Attribute struct {
 	Description string
 	Type        string // empty: String
 	Multi       bool   // a list
-	Required    bool   // it always has a value
-	Defaulted   bool   // although Required, a client may leave it out or remove it: the handler has a default
+	Required    bool
 	CaseExact   bool
 	ReadOnly    bool
 	Unique      bool
@@ -101,7 +100,7 @@ func (t *ResourceType) accept(body Resource) (Resource, error) {
 		}
 	}
 	for _, a := range t.Attributes {
-		if a.Required && !a.Defaulted && kept[a.Name] == nil {
+		if a.Required && kept[a.Name] == nil {
 			return nil, badRequest(InvalidValue, "%s is required", a.Name)
 		}
 	}

@@ -52,7 +52,20 @@ type Listed struct {
 	Groups     []string `msgpack:"r"` // ids
 	CreatedAt  int64    `msgpack:"c"`
 	UpdatedAt  int64    `msgpack:"u"`
+	Unset      Unset    `msgpack:"z,omitempty"`
+	Secondary  bool     `msgpack:"y,omitempty"` // the directory does not call Email primary
 }
+
+// Unset is a set of attributes that the directory has removed. A member still needs each, so its field has a
+// default or its last value, which the directory is not shown.
+type Unset uint8
+
+// The attributes that can be unset.
+const (
+	UnsetDisplay Unset = 1 << iota
+	UnsetEmail
+	UnsetActive
+)
 
 // Group is a group of the directory.
 type Group struct {
