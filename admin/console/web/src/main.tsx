@@ -7,6 +7,7 @@ import { createRoot } from "react-dom/client";
 import { session, type Problem } from "./api/client";
 import { Owner } from "./pages/setup/Owner";
 import { Accept } from "./parts/Accept";
+import { ResetPassword } from "./parts/ForgotPassword";
 import { SignIn } from "./parts/SignIn";
 import { router } from "./router";
 import { theme, variables } from "./theme";
@@ -26,10 +27,11 @@ function secretOfLink(pattern: RegExp): string | undefined {
 
 const silent = { code: "unreachable", title: "No answer", detail: "The node does not answer. Is it running?" } as Problem;
 
-function Console({ token, invitation: invited, setup }: { token?: string; invitation?: string; setup?: string }) {
+function Console({ token, invitation: invited, setup, reset }: { token?: string; invitation?: string; setup?: string; reset?: string }) {
   const [state, setState] = useState<"asking" | "in" | "out">("asking");
   const [invitation, setInvitation] = useState(invited);
   const [link, setLink] = useState(setup);
+  const [resetting, setResetting] = useState(reset);
   const [problem, setProblem] = useState<Problem>();
   useEffect(() => {
     session.onEnd(() => { queries.clear(); setLink(undefined); setState("out"); });
@@ -40,18 +42,19 @@ function Console({ token, invitation: invited, setup }: { token?: string; invita
   }, [token]);
   const enter = () => { queries.clear(); setProblem(undefined); setInvitation(undefined); setState("in"); };
   if (state === "asking") return null;
+  if (resetting) return <ResetPassword token={resetting} back={() => { setResetting(undefined); setState("out"); }} />;
   if (invitation) return <Accept invitation={invitation} then={enter} />;
   if (link && state === "out") return <main className="sign-in"><Owner link={link} leave={() => setLink(undefined)} /></main>;
   return state === "in" ? <RouterProvider router={router} /> : <SignIn problem={problem} then={enter} />;
 }
 
 // A link that is pasted into a tab with the console changes only what stands after the #.
-addEventListener("hashchange", () => { if (/token=bt_|\/invitation\/inv_|\/setup\/bs_/.test(location.hash)) location.reload(); });
+addEventListener("hashchange", () => { if (/token=bt_|\/invitation\/inv_|\/setup\/bs_|\/reset\/rst_/.test(location.hash)) location.reload(); });
 
 createRoot(document.getElementById("root")!).render(
   <MantineProvider theme={theme} cssVariablesResolver={variables} defaultColorScheme="auto" getStyleNonce={() => nonce}>
     <QueryClientProvider client={queries}>
-      <Console token={secretOfLink(/(?<=[#?&])token=(bt_[\w-]+)&?/)} invitation={secretOfLink(/\/invitation\/(inv_[\w-]+)/)} setup={secretOfLink(/\/setup\/(bs_[\w-]+)/)} />
+      <Console token={secretOfLink(/(?<=[#?&])token=(bt_[\w-]+)&?/)} invitation={secretOfLink(/\/invitation\/(inv_[\w-]+)/)} setup={secretOfLink(/\/setup\/(bs_[\w-]+)/)} reset={secretOfLink(/\/reset\/(rst_[\w-]+)/)} />
     </QueryClientProvider>
   </MantineProvider>,
 );
