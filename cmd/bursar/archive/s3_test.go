@@ -28,7 +28,9 @@ func testBucket(t *testing.T, endpoint string) (*bucket, S3Options) {
 
 // startSeaweed starts SeaweedFS on loopback, and returns the URL of its S3 port.
 func startSeaweed(t *testing.T) string {
-	e2e.NotShort(t)
+	if !e2e.Long() {
+		t.Skip("the server takes long to start; set BURSAR_LONG=1")
+	}
 	weed, err := exec.LookPath("weed")
 	if err != nil {
 		e2e.NotInstalled(t, "SeaweedFS (weed) is not installed")
