@@ -4,8 +4,10 @@ import (
 	"context"
 	"net/http"
 	"slices"
+	"time"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cluster"
 	"github.com/bursar-dev/bursar/fsm"
 )
 
@@ -21,6 +23,8 @@ func (a *api) clusterRoutes() {
 		summary: "Give up what a dead or removed node holds, when its disk is known to be gone: charge says whether it counts as used or is set free", reach: ofAll}, a.forfeitNode)
 	handle(a, route{method: http.MethodPost, path: "/v1/cluster/transfer-leadership", id: "transfer-leadership", tag: "cluster",
 		summary: "Hand leadership to another node", reach: ofAll}, a.transferLeadership)
+	handle(a, route{method: http.MethodPost, path: "/v1/cluster/reset-time", id: "reset-time", tag: "cluster",
+		summary: "Set the cluster's time back to its nodes' clocks, after a wrong clock has moved it ahead", reach: ofAll}, a.resetTime)
 }
 
 func (a *api) getCluster(context.Context, *nothing) (*answer[client.Cluster], error) {
@@ -76,6 +80,20 @@ func (a *api) transferLeadership(ctx context.Context, in *transferInput) (*answe
 	return a.readCluster()
 }
 
+type resetTimeInput struct{ Body client.ResetTime }
+
+// resetTime asks for the caller's clock as a witness: the nodes' own may all be behind.
+func (a *api) resetTime(ctx context.Context, in *resetTimeInput) (*answer[client.Cluster], error) {
+	if here := time.UnixMilli(now()); here.Sub(in.Body.Now).Abs() > time.Minute {
+		return nil, invalidField("now", "is %s, and this node's clock says %s; they may differ by a minute: synchronize the one that is wrong with NTP",
+			in.Body.Now.UTC().Format(time.RFC3339), here.UTC().Format(time.RFC3339))
+	}
+	if err := a.propose(ctx, fsm.ResetTime{}); err != nil {
+		return nil, err
+	}
+	return a.readCluster()
+}
+
 func (a *api) mustHaveNode(name string) error {
 	_, err := a.view(func(v *fsm.View) error {
 		if !slices.ContainsFunc(v.Nodes(), func(n *fsm.Node) bool { return n.Name == name }) {
@@ -110,6 +128,9 @@ func (a *api) nodeStates() []client.ClusterNode {
 		if m.Version != 0 {
 			w.Version = new(int(m.Version))
 		}
+		if m.ClockAhead != nil {
+			w.ClockOffsetMS = new(m.ClockAhead.Milliseconds())
+		}
 		if !m.LastHeard.IsZero() {
 			t := m.LastHeard.UTC()
 			w.LastHeard = &t
@@ -123,17 +144,18 @@ func (a *api) nodeStates() []client.ClusterNode {
 				out = append(out, client.ClusterNode{InDoubt: map[string]int64{}, ID: n.Name, Address: n.Addr, Boot: n.Boot})
 				i = len(out) - 1
 			}
-			out[i].Status = nodeStatus(n)
+			out[i].Status = nodeStatus(n, &s)
 		}
 	})
 	return out
 }
 
-func nodeStatus(n *fsm.Node) string {
+// nodeStatus goes by the replica, and without a leader by who answers this node.
+func nodeStatus(n *fsm.Node, s *cluster.Status) string {
 	switch {
 	case n.RemovedAt != 0:
 		return "removed"
-	case n.Dead:
+	case n.Dead, slices.ContainsFunc(s.Nodes, func(x cluster.NodeStatus) bool { return x.Num == n.Num && x.Silent }):
 		return "dead"
 	case n.Drained:
 		return "drained"

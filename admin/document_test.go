@@ -181,6 +181,7 @@ var contract = []string{
 	"GET /v1/cluster/backup",
 	"POST /v1/cluster/backup/report",
 	"POST /v1/cluster/transfer-leadership",
+	"POST /v1/cluster/reset-time",
 	"GET /metrics",
 	"GET /healthz",
 	"GET /readyz",

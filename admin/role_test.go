@@ -208,6 +208,7 @@ var roleMatrix = []roleCase{
 	{"POST", "/v1/cluster/backup/report", `{"location":"/backups"}`, 403, 403, 403, 204, 403, 403, 403, 403},
 	{"POST", "/v1/tokens", `{"name":"x","role":"backup"}`, 403, 403, 403, 200, 403, 403, 403, 403},
 	{"POST", "/v1/cluster/backup", "", 403, 403, 403, 200, 403, 403, 403, 403},
+	{"POST", "/v1/cluster/reset-time", `{"now":"2001-01-01T00:00:00Z"}`, 403, 403, 400, 400, 403, 403, 403, 403},
 	{"POST", "/v1/cluster/transfer-leadership", "", 403, 403, 200, 200, 403, 403, 403, 403},
 }
 

@@ -320,6 +320,8 @@ type ClusterNode struct {
 	InDoubt   map[string]int64 `json:"in_doubt" nullable:"false" doc:"amounts leased to a dead or removed node, by capability"`
 	Version   *int             `json:"cluster_version" doc:"the highest that the node's program has; null: it has not said"`
 
+	ClockOffsetMS *int64 `json:"clock_offset_ms,omitempty" doc:"how far its clock is ahead of the answering node's; absent: unknown, or it is that node"`
+
 	// Session is a copy of Boot, made when the node is read from JSON.
 	//
 	// Deprecated: Use Boot.

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"errors"
 	"math"
 	"sync"
 	"time"
@@ -135,6 +136,9 @@ func (l *leadership) watchBoots() {
 			_, err := l.commit(l.ctx, &fsm.Command{ID: newCommandID(), Actor: l.n.actor(), Body: fsm.DeadNode{Node: m.Num}})
 			if l.ctx.Err() != nil {
 				return
+			}
+			if errors.Is(err, ErrClockWrong) {
+				break
 			}
 			l.n.log.Warn("a node is silent: declared dead", "peer", m.Name, "silence", silence, "error", err)
 		}

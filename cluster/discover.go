@@ -41,6 +41,8 @@ type introduction struct {
 	Leader     string      `msgpack:"l,omitempty"`
 	LeaderAddr string      `msgpack:"d,omitempty"`
 	Version    fsm.Version `msgpack:"v,omitempty"` // the highest that its program has; 0: Version1
+	Wall       int64       `msgpack:"w,omitempty"` // its clock, in Unix milliseconds; 0: an older program
+	WrongClock bool        `msgpack:"x,omitempty"`
 }
 
 // joining is a node's state while it looks for its cluster.
@@ -124,6 +126,8 @@ func (n *Node) introduction() *introduction {
 		Name: n.cfg.Name, Run: n.run, Addr: n.port.Advertise, Cluster: id.Cluster,
 		Fresh: n.fresh(), Expect: n.cfg.BootstrapExpect, Version: n.cfg.Tuning.Version,
 	}
+	now := time.Now()
+	i.Wall, i.WrongClock = n.cfg.Wall(now), errors.Is(n.CheckClock(now), ErrClockWrong)
 	if i.Fresh {
 		i.Promised, i.Sees = id.Promised, n.join.seen()
 	}
@@ -257,6 +261,7 @@ func (n *Node) probe(ctx context.Context, to peer.Target) (*introduction, error)
 	if err != nil {
 		return nil, err
 	}
+	sent := time.Now()
 	answer, who, err := n.rpc.CallRaw(ctx, to, methodProbe, body)
 	if err != nil {
 		return nil, err
@@ -269,6 +274,7 @@ func (n *Node) probe(ctx context.Context, to peer.Target) (*introduction, error)
 		return nil, peer.ErrHello
 	}
 	n.versions.heard(i)
+	n.clocks.heard(i, sent)
 	return i, nil
 }
 

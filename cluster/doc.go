@@ -35,5 +35,6 @@
 //	bootstrap.go  forming a cluster, once                join.go, remove.go, promote.go, transfer.go
 //	restore.go    a cluster from a backup                salvage.go    a backup from the disks that are left
 //	checksum.go   replicas compared                      status.go
+//	clock.go      clocks compared; who may stamp an entry
 //	late.go       parts that depend on each other in a circle
 package cluster

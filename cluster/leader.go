@@ -74,6 +74,7 @@ func (n *Node) beginTerm() *leadership {
 	l.batch = newBatcher(l.ctx, l.commitParts)
 	l.verifier = newVerifier(l.confirm, func() bool { return n.raft.CurrentTerm() == l.term })
 	n.wg.Go(l.run)
+	n.wg.Go(l.watchOwnClock)
 	return l
 }
 
@@ -137,7 +138,7 @@ func (l *leadership) insist(step func() error) bool {
 			l.n.fail(errors.New("raft is stuck in an earlier transfer of leadership and refuses every write: start the node again"))
 			return false
 		}
-		if !l.n.closing.Load() { // a node that stops hands leadership on at once
+		if !l.n.closing.Load() && !errors.Is(err, ErrClockWrong) { // both hand leadership on at once
 			l.n.log.Warn("taking over as leader goes on", "error", err)
 		}
 		select {

@@ -36,7 +36,16 @@ type NodeStatus struct {
 	Applied   uint64      // as last heard; exact for this node
 	LastHeard time.Time   // zero: never
 	Version   fsm.Version // the highest that its program has; 0: unknown
+
+	// Silent: no leader can declare it dead, and it does not answer this node.
+	Silent bool
+	// ClockAhead is how far its clock is ahead of this node's; nil: unknown, or it is this node.
+	ClockAhead *time.Duration
 }
+
+// silentAfter is how long a node must not have answered to count as dead while there is no leader. It is
+// asked every clockEvery, and a round may wait for probeTimeout.
+const silentAfter = 2 * (clockEvery + probeTimeout)
 
 // Status returns the present status. What it says about other nodes comes from the leader: directly
 // if this node leads, otherwise with the leader's last answer to a heartbeat.
@@ -70,10 +79,29 @@ func (n *Node) Status() Status {
 		}
 		if m.Name == n.cfg.Name {
 			x.Applied, x.LastHeard = s.Applied, now
+		} else {
+			n.addOwnView(&x, s.Leader != "", now)
 		}
 		s.Nodes = append(s.Nodes, x)
 	}
 	return s
+}
+
+// addOwnView adds what this node has heard from another one directly.
+func (n *Node) addOwnView(x *NodeStatus, hasLeader bool, now time.Time) {
+	r, answered := n.clocks.of(x.Name)
+	if r.wall != 0 {
+		offset, _ := r.offset(now, n.cfg.Wall(now))
+		x.ClockAhead = new(-offset)
+	}
+	if hasLeader {
+		return
+	}
+	last := *n.startedAt.Load()
+	if answered {
+		last, x.LastHeard = r.at, r.at
+	}
+	x.Silent = now.Sub(last) > silentAfter
 }
 
 func (n *Node) heardOf() map[fsm.NodeNum]heardOf {

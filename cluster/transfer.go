@@ -51,6 +51,12 @@ func (l *leadership) handOver(ctx context.Context, to string) error {
 		if s.Suffrage != raft.Voter || name == l.n.cfg.Name || to != "" && name != to {
 			continue
 		}
+		if l.n.clockIsWrong(name) {
+			if to != "" {
+				return &fsm.Error{Code: fsm.CodeConflict, Message: fmt.Sprintf("the clock of %q disagrees with the other nodes, so it cannot lead: synchronize it with NTP", to)}
+			}
+			continue
+		}
 		asked++
 		go func() {
 			if !l.caughtUp(name) {

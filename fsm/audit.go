@@ -78,6 +78,7 @@ const (
 	actionNodeForfeit      = "node.forfeit"
 	actionClusterBackup    = "cluster.backup"
 	actionClusterRestore   = "cluster.restore"
+	actionClusterResetTime = "cluster.reset_time"
 	actionClusterUpgrade   = "cluster.upgrade"
 	actionClusterEndDoubt  = "cluster.end_doubt"
 )

@@ -30,11 +30,11 @@ func (f *AuditFilter) match(e *AuditEntry) bool {
 		(f.From == 0 || e.At >= f.From) && (f.To == 0 || e.At < f.To)
 }
 
-// judge says what a list does with an entry. The log's clock never goes back, so once an entry is
-// beyond the filter's times, so are all that follow.
-func (f *AuditFilter) judge(e AuditEntry) (AuditEntry, verdict, error) {
+// judge says what a list does with an entry. If the entries are in the order of their times, then
+// once one is beyond the filter's times, so are all that follow.
+func (f *AuditFilter) judge(e AuditEntry, inOrder bool) (AuditEntry, verdict, error) {
 	switch {
-	case !f.OldestFirst && f.From != 0 && e.At < f.From, f.OldestFirst && f.To != 0 && e.At >= f.To:
+	case inOrder && (!f.OldestFirst && f.From != 0 && e.At < f.From || f.OldestFirst && f.To != 0 && e.At >= f.To):
 		return e, stop, nil
 	case !f.match(&e):
 		return e, leave, nil
@@ -47,12 +47,13 @@ func (f *AuditFilter) judge(e AuditEntry) (AuditEntry, verdict, error) {
 // and still have a next.
 func (m *Machine) ListAudit(f AuditFilter, after uint64, limit int) (items []AuditEntry, next uint64, err error) {
 	lower, upper := auditRange([]byte{tableAudit}, after, f.OldestFirst)
+	inOrder := m.timeNeverReset()
 	return sequence(m, lower, upper, !f.OldestFirst, limit, func(value []byte) (AuditEntry, verdict, error) {
 		var e AuditEntry
 		if err := decodeValue(value, &e); err != nil {
 			return e, leave, err
 		}
-		return f.judge(e)
+		return f.judge(e, inOrder)
 	})
 }
 
@@ -60,12 +61,13 @@ func (m *Machine) ListAudit(f AuditFilter, after uint64, limit int) (items []Aud
 // trail. Its time depends on that account's entries only.
 func (m *Machine) ListAccountAudit(f AuditFilter, after uint64, limit int) (items []AuditEntry, next uint64, err error) {
 	lower, upper := auditRange(accountPrefix(tableAccountAudit, f.Account), after, f.OldestFirst)
+	inOrder := m.timeNeverReset()
 	return sequence(m, lower, upper, !f.OldestFirst, limit, func(value []byte) (AuditEntry, verdict, error) {
 		e, err := m.auditEntry(value)
 		if err != nil {
 			return e, leave, err
 		}
-		return f.judge(e)
+		return f.judge(e, inOrder)
 	})
 }
 

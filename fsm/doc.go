@@ -30,6 +30,7 @@
 //	birth.go, limit.go        what a period begins with; changes of terms
 //	reconcile.go, settle.go, releases.go    what nodes send
 //	nodes.go, drain.go, restore.go          nodes that come, stop and are lost
+//	reset_time.go             the way back for a log whose time has run ahead
 //	invariants.go             assertions, with the build tag "invariants"
 //
 // # Configuration

@@ -12,6 +12,8 @@ type Settings struct {
 	// when the leases of those nodes are freed; 0: they are free already.
 	FirstNode  NodeNum `msgpack:"f,omitempty"`
 	DoubtUntil int64   `msgpack:"d,omitempty"`
+
+	TimeWas int64 `msgpack:"t,omitempty"` // the log's time before the latest ResetTime; 0: there was none
 }
 
 // Node is a node of the cluster, or a former one whose leases may still be in doubt.

@@ -216,12 +216,7 @@ func (s *State) make(v fsm.ModuleView, k *Token) (fsm.Plan, *fsm.Error) {
 			if len(s.expiry) == 0 || s.expiry[0].ExpiresAt > k.CreatedAt {
 				break
 			}
-			gone := heap.Pop(&s.expiry).(*Token)
-			delete(s.tokens, gone.Digest)
-			if s.count[gone.Account]--; s.count[gone.Account] == 0 {
-				delete(s.count, gone.Account)
-			}
-			t.Delete(rowToken + string(gone.Digest[:]))
+			s.remove(t, heap.Pop(&s.expiry).(*Token))
 		}
 		s.add(k)
 		t.Put(rowToken+string(k.Digest[:]), k)

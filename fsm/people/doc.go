@@ -27,7 +27,7 @@
 //	commands                           command.go
 //	who may do what                    judge.go, own.go, permission.go, role.go
 //	who belongs to an account          member.go, invite.go, change_member.go, put_role.go
-//	who signs in, and with what        person.go, factor.go, session.go, own_token.go, expiry.go
+//	who signs in, and with what        person.go, factor.go, session.go, own_token.go, expiry.go, reset_time.go
 //	signing in, also from elsewhere    signin.go, reset.go, provider.go, signin_oidc.go, require.go
 //	what a company's directory says    scim.go, scim_command.go
 //	the first owner, and operators     setup.go

@@ -6,6 +6,22 @@ var bugs = append(coreBugs, defaultBugs...)
 var coreBugs = []bug{
 	// Never overspend.
 	{
+		name:   "clock: a leader stamps entries with a clock that disagrees",
+		breaks: "the log's time runs ahead for good, and new limits miss the present period",
+		file:   "cluster/clock.go",
+		old:    "case len(disagree) >= agree:",
+		new:    "case len(disagree) >= agree && answered == 0:",
+		test:   "TestALeaderWhoseClockJumpsStampsNothingAndHandsOver",
+	},
+	{
+		name:   "clock: a reset of the time leaves old budgets on disk",
+		breaks: "INV5: the present period begins anew, and what was used is spent again",
+		file:   "fsm/reset_time.go",
+		old:    "\t\tt.loadRecent(r)\n",
+		new:    "",
+		test:   "TestAResetOfTheTimeKeepsWhatWasSpentAndAppliesWhatWasMissed",
+	},
+	{
 		name:   "barrier: admit before the boot is applied",
 		breaks: "N13: a release of the boot before may still take what the new boot gives out",
 		file:   "enforcer/applied.go",

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/alecthomas/kong"
 
@@ -13,10 +14,11 @@ import (
 )
 
 type clusterCmd struct {
-	Status   clusterStatusCmd   `cmd:"" default:"1" help:"Show the nodes."`
-	Remove   clusterRemoveCmd   `cmd:"" help:"End a node's membership. What it holds stays in doubt until it is forfeited."`
-	Forfeit  clusterForfeitCmd  `cmd:"" help:"Give up what a lost node holds, once its disk is known to be gone."`
-	Transfer clusterTransferCmd `cmd:"" help:"Hand leadership to another node."`
+	Status    clusterStatusCmd    `cmd:"" default:"1" help:"Show the nodes."`
+	Remove    clusterRemoveCmd    `cmd:"" help:"End a node's membership. What it holds stays in doubt until it is forfeited."`
+	Forfeit   clusterForfeitCmd   `cmd:"" help:"Give up what a lost node holds, once its disk is known to be gone."`
+	Transfer  clusterTransferCmd  `cmd:"" help:"Hand leadership to another node."`
+	ResetTime clusterResetTimeCmd `cmd:"" help:"Set the cluster's time back to its nodes' clocks, after a wrong clock has moved it ahead."`
 }
 
 type nodeRow struct {
@@ -55,9 +57,38 @@ func (c *clusterStatusCmd) Run(ctx context.Context, k *kong.Context) error {
 		if err := tableOf(s, nodeColumns, row).list(cl.Members, nil); err != nil || cl.Version == 0 {
 			return err
 		}
+		fmt.Fprint(s.Out, troubleText(&cl))
 		_, err = fmt.Fprintf(s.Out, "\nCluster version %d.%s\n", cl.Version, upgradeText(cl.Version, cl.Members))
 		return err
 	})
+}
+
+// troubleText says what the table cannot: that there is no quorum, and whose clock is off.
+func troubleText(c *client.Cluster) (s string) {
+	const notableOffset = time.Second
+	voters, up := 0, 0
+	for _, n := range c.Members {
+		if n.Voter {
+			voters++
+		}
+		if n.Voter && n.Status != "dead" {
+			up++
+		}
+		if n.ClockOffsetMS == nil {
+			continue
+		}
+		offset, side := time.Duration(*n.ClockOffsetMS)*time.Millisecond, "ahead of"
+		if offset < 0 {
+			offset, side = -offset, "behind"
+		}
+		if offset >= notableOffset {
+			s += fmt.Sprintf("\nThe clock of %s is %v %s that of %s.\n", visible(n.ID), offset.Round(time.Second), side, visible(c.Node))
+		}
+	}
+	if c.Leader == nil && up <= voters/2 {
+		s += fmt.Sprintf("\nNo quorum: %s reaches %d of %d voters, and %d are needed.\n", visible(c.Node), up, voters, voters/2+1)
+	}
+	return s
 }
 
 // upgradeText says which nodes a rolling upgrade waits for, if one is under way.
@@ -132,4 +163,16 @@ type clusterTransferCmd struct {
 
 func (c *clusterTransferCmd) Run(ctx context.Context, k *kong.Context) error {
 	return c.With(k, func(s *Conn) error { return s.TransferLeadership(ctx, c.To) })
+}
+
+type clusterResetTimeCmd struct {
+	Yes bool `short:"y" env:"-" help:"Do not ask."`
+	AdminFlags
+}
+
+func (c *clusterResetTimeCmd) Run(ctx context.Context, k *kong.Context) error {
+	if err := confirm(k, c.Yes, fmt.Sprintf("Is it %s, and should the cluster's time be set back to that?", time.Now().UTC().Format(time.RFC3339))); err != nil {
+		return err
+	}
+	return c.With(k, func(s *Conn) error { return s.ResetTime(ctx, time.Now()) })
 }

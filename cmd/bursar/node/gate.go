@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"net/http"
+	"strings"
 	"sync"
 	"sync/atomic"
 
@@ -28,15 +29,29 @@ type cause int
 const (
 	causeStopping cause = iota
 	causeDisk
+	causeClock
 	causeStarting
 	causeToken
 	causeCount
 )
 
-// obstacle is one reason. It makes /readyz fail. With shut it also refuses calls.
+// obstacle is one reason. It makes /readyz fail, and may refuse requests.
 type obstacle struct {
-	why  error
-	shut bool
+	why     error
+	refuses refusal
+}
+
+// refusal says which requests an obstacle refuses.
+type refusal int
+
+const (
+	refuseNothing   refusal = iota
+	refuseDecisions         // calls under way are still extended, released and recorded
+	refuseAll
+)
+
+func (r refusal) covers(path string) bool {
+	return r == refuseAll || r == refuseDecisions && (strings.HasPrefix(path, "/v1/check") || strings.HasPrefix(path, pathAuthorize))
 }
 
 var (
@@ -53,7 +68,7 @@ func (g *gate) set(c cause, o *obstacle) {
 	g.causes[c] = o
 	var worst *obstacle
 	for _, o := range g.causes {
-		if o != nil && (worst == nil || o.shut && !worst.shut) {
+		if o != nil && (worst == nil || o.refuses > worst.refuses) {
 			worst = o
 		}
 	}
@@ -77,7 +92,7 @@ func (g *gate) guard(next fasthttp.RequestHandler) fasthttp.RequestHandler {
 			return
 		}
 		path := string(ctx.URI().PathOriginal())
-		if path == pathHealth || path != PathReady && !o.shut {
+		if path == pathHealth || path != PathReady && !o.refuses.covers(path) {
 			next(ctx)
 			return
 		}
@@ -95,16 +110,21 @@ func (g *gate) startingHandler() http.Handler {
 			w.WriteHeader(http.StatusOK)
 			return
 		}
-		w.Header().Set("Content-Type", problemType)
-		w.WriteHeader(http.StatusServiceUnavailable)
-		w.Write(unavailable(errStarting))
+		writeUnavailable(w, errStarting)
 	})
 }
 
+func writeUnavailable(w http.ResponseWriter, why error) {
+	w.Header().Set("Content-Type", problemType)
+	w.WriteHeader(http.StatusServiceUnavailable)
+	w.Write(unavailable(why))
+}
+
 const (
-	pathHealth  = "/healthz"
-	PathReady   = "/readyz"
-	problemType = "application/problem+json" // RFC 9457
+	pathHealth    = "/healthz"
+	pathAuthorize = "/v1/authorize"
+	PathReady     = "/readyz"
+	problemType   = "application/problem+json" // RFC 9457
 )
 
 // unavailable is the body of a 503.

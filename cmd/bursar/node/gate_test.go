@@ -24,12 +24,12 @@ func TestGateTurnsReadinessRedBeforeItRefusesCalls(t *testing.T) {
 		detail       string
 	}{
 		{"open", causeStarting, nil, 200, 200, ""},
-		{"starting", causeStarting, &obstacle{errStarting, true}, 503, 503, errStarting.Error()},
+		{"starting", causeStarting, &obstacle{errStarting, refuseAll}, 503, 503, errStarting.Error()},
 		{"started", causeStarting, nil, 200, 200, ""},
-		{"disk", causeDisk, &obstacle{low, true}, 503, 503, low.Error()},
-		{"stopping while the disk is full", causeStopping, &obstacle{errStopping, false}, 503, 503, low.Error()},
+		{"disk", causeDisk, &obstacle{low, refuseAll}, 503, 503, low.Error()},
+		{"stopping while the disk is full", causeStopping, &obstacle{errStopping, refuseNothing}, 503, 503, low.Error()},
 		{"room again while stopping", causeDisk, nil, 503, 200, errStopping.Error()},
-		{"drained", causeStopping, &obstacle{errStopping, true}, 503, 503, errStopping.Error()},
+		{"drained", causeStopping, &obstacle{errStopping, refuseAll}, 503, 503, errStopping.Error()},
 		{"room does not open what stops", causeDisk, nil, 503, 503, errStopping.Error()},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

@@ -52,8 +52,9 @@ type NodeConfig struct {
 	Outside         admin.Outside
 	SetupLink       io.Writer // gets a setup link while the cluster has no owner; nil: none is made
 	NoBuiltinPrices bool
-	PricesURL       *url.URL     // nil: prices are not refreshed
-	Logger          *slog.Logger // without the node's name, which is added
+	PricesURL       *url.URL               // nil: prices are not refreshed
+	Metrics         []prometheus.Collector // of the process, served with the node's own
+	Logger          *slog.Logger           // without the node's name, which is added
 }
 
 // Node is one running node. Start brings it up, Failed says that it cannot go
@@ -82,12 +83,14 @@ type NodeConfig struct {
 // cluster stops before the enforcer closes, because its goroutines call it, and
 // the machine closes last.
 type Node struct {
-	C        NodeConfig
-	log      *slog.Logger
-	gate     gate
-	observer cluster.LateObserver
-	peers    cluster.LatePeers
-	registry *prometheus.Registry
+	C         NodeConfig
+	log       *slog.Logger
+	gate      gate
+	clock     steadyClock
+	clockGood chan struct{} // closed when the clock has agreed with the other nodes
+	observer  cluster.LateObserver
+	peers     cluster.LatePeers
+	registry  *prometheus.Registry
 
 	own       string // the token by which the node's gateway calls its data plane
 	lock      *os.File
@@ -125,9 +128,9 @@ const (
 
 func NewNode(c NodeConfig) *Node {
 	own, _ := admin.NewToken()
-	n := &Node{C: c, own: own, log: c.Logger.With("node", c.Name), failed: make(chan error, 1), registry: prometheus.NewRegistry()}
-	n.gate.set(causeStarting, &obstacle{errStarting, true})
-	n.gate.set(causeToken, &obstacle{errNoToken, false})
+	n := &Node{C: c, own: own, log: c.Logger.With("node", c.Name), failed: make(chan error, 1), clockGood: make(chan struct{}), registry: prometheus.NewRegistry()}
+	n.gate.set(causeStarting, &obstacle{errStarting, refuseAll})
+	n.gate.set(causeToken, &obstacle{errNoToken, refuseNothing})
 	return n
 }
 
@@ -192,6 +195,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 	n.cancel = cancel
 	n.serveStarting()
 	n.goRun(running, boundGarbage)
+	n.goRun(running, n.watchClock)
 	n.goRun(running, n.join)
 	n.goRun(running, n.watchCluster)
 	n.goRun(running, newDiskWatch(n.C.DataDir, n.lowDisk, n.log).run)
@@ -279,8 +283,8 @@ func (n *Node) join(ctx context.Context) error {
 	e := n.enforcer.Load()
 	n.cluster.Serve(e)
 	// Heartbeats begin first: on a busy machine the control plane takes longer to build than a node may be silent.
-	n.goRun(ctx, func(ctx context.Context) error { return e.Run(ctx, n.propose) })
-	n.answering.set(n.controlPlane(e))
+	n.goRun(ctx, n.runEnforcer)
+	n.answering.set(n.whileClockAgrees(n.controlPlane(e)))
 	if err := n.Vault.Check(); err != nil { // of a node that has just joined
 		return fmt.Errorf("--master-key-file: %w", err)
 	}
@@ -290,6 +294,16 @@ func (n *Node) join(ctx context.Context) error {
 	n.gate.set(causeStarting, nil)
 	n.serve("--http-addr", func() error { return n.data.Serve(server.Linger(newTurn(n.httpPort))) })
 	return n.openGateway()
+}
+
+// runEnforcer waits for a clock that can be trusted: a wrong one would expire the reservations of the last boot.
+func (n *Node) runEnforcer(ctx context.Context) error {
+	select {
+	case <-n.clockGood:
+		return n.enforcer.Load().Run(ctx, n.propose)
+	case <-ctx.Done():
+		return nil
+	}
 }
 
 // becomeMember waits until the cluster has the node and sees to its enforcer.
@@ -334,6 +348,7 @@ func (n *Node) openEnforcer(num fsm.NodeNum) error {
 		Node:    num,
 		DataDir: n.C.DataDir,
 		Logger:  n.C.Logger,
+		Wall:    n.clock.wall,
 
 		ConsoleURL: n.C.Outside.ConsoleURL(),
 
@@ -351,6 +366,8 @@ func (n *Node) openEnforcer(num fsm.NodeNum) error {
 // controlPlane returns the admin API over the opened node.
 func (n *Node) controlPlane(e *enforcer.Enforcer) http.Handler {
 	n.registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	n.registry.MustRegister(clockMetrics{n})
+	n.registry.MustRegister(n.C.Metrics...)
 	admin.Metrics(n.registry, n.Machine, n.cluster)
 	return admin.New(admin.Config{
 		Cluster:   n.cluster,
@@ -406,7 +423,7 @@ func (n *Node) lowDisk(why error) {
 		n.gate.set(causeDisk, nil)
 		return
 	}
-	n.gate.set(causeDisk, &obstacle{why, true})
+	n.gate.set(causeDisk, &obstacle{why, refuseAll})
 }
 
 // goRun runs f until ctx ends. If f returns an error before that, the node has failed.
@@ -437,7 +454,7 @@ func (n *Node) fail(err error) {
 // Leave takes a failed node out of service at once, and waits for nothing. A hung disk may hold the
 // process, and with it the open ports, long after it was killed.
 func (n *Node) Leave() {
-	n.gate.set(causeStopping, &obstacle{errFailed, true})
+	n.gate.set(causeStopping, &obstacle{errFailed, refuseAll})
 	n.httpPort.Close()
 	n.adminPort.Close()
 }
@@ -461,7 +478,7 @@ func (n *Node) AdminAddr() string { return n.adminPort.Addr().String() }
 // Drain takes the node out of service while the cluster still runs. /readyz turns red, and after
 // StopDelay calls are refused. Then the enforcer ships its outbox and gives its leases back.
 func (n *Node) Drain(ctx context.Context) error {
-	n.gate.set(causeStopping, &obstacle{errStopping, false})
+	n.gate.set(causeStopping, &obstacle{errStopping, refuseNothing})
 	e := n.enforcer.Load()
 	if e == nil {
 		return nil
@@ -471,7 +488,10 @@ func (n *Node) Drain(ctx context.Context) error {
 	case <-ctx.Done():
 	}
 	n.closeGateway(ctx)
-	n.gate.set(causeStopping, &obstacle{errStopping, true})
+	n.gate.set(causeStopping, &obstacle{errStopping, refuseAll})
+	if n.clock.good.Load() == nil {
+		return nil // the enforcer has never run
+	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	go n.watchLeaderless(ctx, cancel)
@@ -523,7 +543,7 @@ func (n *Node) Close(ctx context.Context) error {
 }
 
 func (n *Node) closeAll(ctx context.Context) error {
-	n.gate.set(causeStopping, &obstacle{errStopping, true})
+	n.gate.set(causeStopping, &obstacle{errStopping, refuseAll})
 	if n.cancel != nil {
 		n.cancel()
 		n.work.Wait()
