@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"io"
@@ -39,15 +40,15 @@ type keptConn struct {
 	asked atomic.Bool // something was written after the last byte that came
 	ended atomic.Bool
 	begun atomic.Bool
-	// secure: it has begun with a TLS handshake. Then it may carry HTTP/2, which writes without asking, and
+	// secure: it has begun with a TLS handshake or a tunnel. Then it may carry HTTP/2, which writes without asking, and
 	// which would be given more requests while a reset is awaited.
 	secure atomic.Bool
 }
 
 func (c *keptConn) Write(p []byte) (int, error) {
-	const tlsHandshake = 0x16
+	const tlsHandshake, socksGreeting = 0x16, 0x05
 	if len(p) > 0 && !c.begun.Swap(true) {
-		c.secure.Store(p[0] == tlsHandshake)
+		c.secure.Store(p[0] == tlsHandshake || p[0] == socksGreeting || bytes.HasPrefix(p, []byte("CONNECT ")))
 	}
 	if c.asked.Store(true); c.ended.Load() {
 		return 0, net.ErrClosed

@@ -2,6 +2,6 @@
 // identity providers. Such an address must not lead into the operator's own network.
 //
 // So only public addresses are reached, unless the operator allows more. An address is judged when it
-// is dialled, after its name has been resolved, so no name can lead inside. There is no proxy, which
-// would do the resolving itself, and redirects are not followed.
+// is dialled, after its name has been resolved, so no name can lead inside. Redirects are not followed.
+// Behind a proxy, a name is judged before the proxy is asked (proxy.go).
 package outbound

@@ -25,22 +25,36 @@ const (
 	maxAnswerWaiting = 30 * time.Second // of Client
 )
 
-// Transport returns what makes the calls.
+// Transport returns what makes the calls. It goes by HTTPS_PROXY, HTTP_PROXY and NO_PROXY.
 func Transport(allow Addresses) *http.Transport {
+	return transportOver(allow, net.DefaultResolver.LookupNetIP)
+}
+
+func transportOver(allow Addresses, resolve resolver) *http.Transport {
 	var v4, v6 []netip.Prefix
 	for _, p := range allow {
 		if p.Addr().Is4() {
 			v4 = append(v4, p)
-		} else {
+		} else if p.IsValid() {
 			v6 = append(v6, p)
 		}
 	}
 	guard := ssrf.New(ssrf.WithAnyPort(), ssrf.WithAllowedV4Prefixes(v4...), ssrf.WithAllowedV6Prefixes(v6...))
 	dialer := &net.Dialer{Timeout: dialTimeout, KeepAlive: keepAlive, Control: guard.Safe}
-	return &http.Transport{
+	t := &http.Transport{
 		DialContext: dialer.DialContext, ForceAttemptHTTP2: true, TLSHandshakeTimeout: dialTimeout,
 		MaxIdleConnsPerHost: idlePerHost, IdleConnTimeout: idleTime, MaxResponseHeaderBytes: maxAnswerHeader,
 	}
+	safe := func(a netip.Addr) error {
+		if a = a.Unmap(); a.Is4() {
+			return guard.Safe("tcp4", netip.AddrPortFrom(a, 443).String(), nil)
+		}
+		return guard.Safe("tcp6", netip.AddrPortFrom(a.WithZone(""), 443).String(), nil)
+	}
+	if p := newProxies(allow, safe, resolve); p != nil {
+		p.use(t)
+	}
+	return t
 }
 
 // ErrPlain is the error of a call over plain HTTP to an address that is not allowed by name.
@@ -58,7 +72,7 @@ func (a Addresses) And(more Addresses) Addresses { return slices.Concat(a, more)
 func IsProhibited(err error) bool { return errors.Is(err, ssrf.ErrProhibitedIP) }
 
 // PlainClient is Client for calls without TLS, which anybody on the way can read. So it reaches only the
-// networks that are allowed by name.
+// networks that are allowed by name, and uses no proxy.
 func PlainClient(allow Addresses) *http.Client {
 	c, t := Client(allow), Transport(allow)
 	dialer := &net.Dialer{Timeout: dialTimeout, KeepAlive: keepAlive, Control: func(_, address string, _ syscall.RawConn) error {
@@ -67,7 +81,7 @@ func PlainClient(allow Addresses) *http.Client {
 		}
 		return nil
 	}}
-	t.DialContext, c.Transport = dialer.DialContext, t
+	t.DialContext, t.Proxy, c.Transport = dialer.DialContext, nil, t
 	return c
 }
 

@@ -16,8 +16,9 @@ func TestNothingInsideIsReachedUnlessItIsAllowed(t *testing.T) {
 	defer inside.Close()
 	hop := httptest.NewServer(http.RedirectHandler(inside.URL, http.StatusTemporaryRedirect))
 	defer hop.Close()
-	if Transport(nil).Proxy != nil { // a proxy would resolve names itself
-		t.Error("calls may go by way of a proxy")
+	setProxy(t, "", "")
+	if Transport(nil).Proxy != nil {
+		t.Error("calls may go by way of a proxy that nobody has named")
 	}
 	if _, err := Client(nil).Get(inside.URL); !errors.Is(err, ssrf.ErrProhibitedIP) {
 		t.Errorf("loopback: %v", err)
