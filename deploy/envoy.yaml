@@ -14,6 +14,7 @@ static_resources:
         typed_config:
           "@type": type.googleapis.com/envoy.extensions.filters.network.http_connection_manager.v3.HttpConnectionManager
           stat_prefix: ingress
+          stream_idle_timeout: 3600s  # a model may reason for a long time before its first byte
           use_remote_address: true  # or a caller could name its own address in X-Forwarded-For
           route_config:
             virtual_hosts:
@@ -21,7 +22,7 @@ static_resources:
               domains: ["*"]
               routes:
               - match: {prefix: "/"}
-                route: {cluster: models}
+                route: {cluster: models, timeout: 0s}  # the default would cut a stream after 15 s
                 request_headers_to_remove: [authorization, x-api-key]  # the caller's key goes no further
           http_filters:
           - name: envoy.filters.http.header_mutation
@@ -35,6 +36,8 @@ static_resources:
                 # From the route or from the body, never from a header that the caller sets.
                 - append: {header: {key: x-bursar-model, value: "gpt-4o"}, append_action: OVERWRITE_IF_EXISTS_OR_ADD}
                 - append: {header: {key: x-bursar-usage, value: "requests=1"}, append_action: OVERWRITE_IF_EXISTS_OR_ADD}
+                # Charges that usage for each request that passes. Set it to "false" if something else ingests it.
+                - append: {header: {key: x-bursar-charge, value: "true"}, append_action: OVERWRITE_IF_EXISTS_OR_ADD}
                 - append: {header: {key: x-bursar-ip, value: "%DOWNSTREAM_REMOTE_ADDRESS_WITHOUT_PORT%"}, append_action: OVERWRITE_IF_EXISTS_OR_ADD}
           - name: envoy.filters.http.ext_authz
             typed_config:

@@ -21,6 +21,7 @@ http:
           X-Bursar-Token: "bt_replace_me"
           X-Bursar-Model: "gpt-4o"
           X-Bursar-Usage: "requests=1"
+          X-Bursar-Charge: "true"  # charges that usage for each request that passes; "false" if something else ingests it
           X-Bursar-Member: ""
           X-Bursar-Subjects: ""
     # One address: put a load balancer before several nodes (deploy/haproxy.cfg). Traefik cannot set X-Bursar-IP, so
@@ -28,7 +29,7 @@ http:
     bursar:
       forwardAuth:
         address: http://127.0.0.1:7070/v1/authorize
-        authRequestHeaders: [Authorization, X-Api-Key, X-Bursar-Token, X-Bursar-Model, X-Bursar-Usage]
+        authRequestHeaders: [Authorization, X-Api-Key, X-Bursar-Token, X-Bursar-Model, X-Bursar-Usage, X-Bursar-Charge]
         authResponseHeaders: [X-Bursar-Entity, X-Bursar-Account]
     # The caller's key and the proxy's token go no further.
     no-key:

@@ -65,3 +65,27 @@ func TestAProxyIsToldByStatusAndHeaders(t *testing.T) {
 		}
 	}
 }
+
+func TestAProxyIsChargedWhatItStatesOncePerRequest(t *testing.T) {
+	n := newSoloNode(t)
+	n.commit(makeKey("acme", "alice", "key_1", 1))
+	key, _ := testSecret(1)
+	for i, c := range []struct {
+		charge, usage string
+		status        int
+	}{
+		{"yes", "requests=1", 400},
+		{"false", "requests=100", 200},
+		{"true", "requests=30", 200},
+		{"request-000000001", "requests=30", 200},
+		{"request-000000001", "requests=30", 200}, // asked again
+		{"true", "requests=41", 402},
+		{"true", "requests=40", 200},
+		{"true", "requests=1", 402},
+	} {
+		a := n.do("GET", "/v1/authorize", "", "", "X-Bursar-Token", tokenAcme, "X-Api-Key", key, "X-Bursar-Usage", c.usage, "X-Bursar-Charge", c.charge)
+		if a.status != c.status || strings.Contains(a.text, `"reservation"`) {
+			t.Fatalf("request %d, %+v: %d %s", i, c, a.status, a.text)
+		}
+	}
+}

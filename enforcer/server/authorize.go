@@ -52,8 +52,7 @@ func isAuthorize(path []byte) bool {
 	return ok && (len(rest) == 0 || rest[0] == '/')
 }
 
-// authorize answers a proxy. Every answer bears its code and its status in headers. With ?deny=403 the status of
-// every refusal is 403, because nginx makes a 500 of the others. A 503 stays one: the proxy should ask another node.
+// authorize answers a proxy. Every answer bears its code and its status in headers.
 func (s *server) authorize(ctx *fasthttp.RequestCtx, at time.Time) {
 	r := requestPool.Get().(*request)
 	r.ctx, r.at, r.parser = ctx, at, acquireParser()
@@ -76,12 +75,20 @@ func (s *server) authorize(ctx *fasthttp.RequestCtx, at time.Time) {
 		r.send(status)
 		r.tell()
 	}
-	h := &ctx.Response.Header
-	h.Set(headerCode, code)
-	h.Set(headerStatus, strconv.Itoa(status))
-	if status != fasthttp.StatusOK && status != fasthttp.StatusServiceUnavailable && string(ctx.QueryArgs().Peek("deny")) == "403" {
-		ctx.SetStatusCode(fasthttp.StatusForbidden)
+	query := ctx.QueryArgs()
+	ctx.SetStatusCode(ForProxy(status, code, query.Peek("deny"), query.Peek("unavailable"), ctx.Response.Header.Set))
+}
+
+// ForProxy sets the headers of every answer to a proxy, and returns the status to send. With ?deny=403 that of
+// every refusal is 403, because nginx makes a 500 of the others. With &unavailable=503 too, a 503 stays one, so
+// that the proxy can ask another node.
+func ForProxy(status int, code string, deny, unavailable []byte, set func(name, value string)) int {
+	set(headerCode, code)
+	set(headerStatus, strconv.Itoa(status))
+	if status == fasthttp.StatusOK || string(deny) != "403" || status == fasthttp.StatusServiceUnavailable && string(unavailable) == "503" {
+		return status
 	}
+	return fasthttp.StatusForbidden
 }
 
 // authorized decides the call that the headers describe.
@@ -103,6 +110,10 @@ func (s *server) authorized(r *request) *problem {
 			r.parser.problem(headerIP, "must be an IPv4 or IPv6 address")
 		}
 	}
+	event := r.parser.chargeHeader(h.Peek(headerCharge))
+	if event != "" {
+		c.ReserveTTL = chargeTTL
+	}
 	if p := r.wrong(nil); p != nil {
 		return p
 	}
@@ -118,6 +129,9 @@ func (s *server) authorized(r *request) *problem {
 	}
 	if err := s.decide(&c, &r.decision, r.at); err != nil {
 		return s.problem(err, "")
+	}
+	if event != "" && r.decision.Allowed {
+		return s.charge(r, &c, event)
 	}
 	return nil
 }

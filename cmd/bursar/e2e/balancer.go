@@ -9,12 +9,22 @@ import (
 	"syscall"
 )
 
-// balancerConfig is the configuration that users are given, seen from a package below this one.
-const balancerConfig = "../../../../deploy/haproxy.cfg"
+// deployDir has the configurations that users are given, seen from a package below this one.
+const deployDir = "../../../../deploy/"
 
 // StartBalancer runs the real haproxy over the cluster's nodes and returns its
 // base URL. Without haproxy on this machine the test is skipped.
 func (c *Cluster) StartBalancer() string {
+	c.T.Helper()
+	var addrs []string
+	for _, node := range c.Nodes {
+		addrs = append(addrs, node.HTTP)
+	}
+	return c.StartBalancerOver("haproxy.cfg", addrs)
+}
+
+// StartBalancerOver is StartBalancer with a file of deploy/ and the servers behind it.
+func (c *Cluster) StartBalancerOver(config string, servers []string) string {
 	c.T.Helper()
 	program, err := exec.LookPath("haproxy")
 	if err != nil {
@@ -25,10 +35,10 @@ func (c *Cluster) StartBalancer() string {
 	if err != nil {
 		c.T.Fatal(err)
 	}
-	cmd := exec.Command(program, "-W", "-f", balancerConfig)
+	cmd := exec.Command(program, "-W", "-f", deployDir+config)
 	cmd.Env = []string{"BURSAR_LB=" + addr}
-	for i, node := range c.Nodes {
-		cmd.Env = append(cmd.Env, fmt.Sprintf("BURSAR_%d=%s", i+1, node.HTTP))
+	for i, server := range servers {
+		cmd.Env = append(cmd.Env, fmt.Sprintf("BURSAR_%d=%s", i+1, server))
 	}
 	cmd.Stdout, cmd.Stderr = log, log
 	cmd.SysProcAttr = DieWithParent()

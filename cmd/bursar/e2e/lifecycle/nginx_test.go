@@ -153,6 +153,11 @@ func TestNginxAsksBeforeItPassesARequestOn(t *testing.T) {
 	ask("once", "POST", "/", fast.Secret, 200, "")
 	ask("too fast", "POST", "/", fast.Secret, 429, "rate_limited")
 
+	two := make("team", client.Budget{Capability: "requests", Limit: new(int64(2)), Cadence: client.Cadence{Every: "never"}})
+	ask("the first of two", "POST", "/", two.Secret, 200, "")
+	ask("the second of two", "POST", "/", two.Secret, 200, "")
+	ask("a third", "POST", "/", two.Secret, 402, "budget_exhausted")
+
 	c.Nodes[0].Kill()
 	for range 6 {
 		ask("with a node less", "POST", "/", good.Secret, 200, "")
