@@ -37,6 +37,8 @@ type Governed struct {
 	decision *CheckResponse
 	event    Event // as the journal has it; Usage is what is held
 	began    time.Time
+	at       time.Time // of its event
+	standIn  bool      // the standby has admitted it, and nothing is held
 
 	reservation *Reservation
 	unstoppable bool   // the provider bills all of the response, whatever happens to the connection
@@ -55,11 +57,13 @@ type Governed struct {
 	mu      sync.Mutex
 	ended   bool
 	renew   *time.Timer
-	decided func() // lets the next call count on a cache; nil: this one does not
+	spares  []*Reservation // see spare.go
+	decided func()         // lets the next call count on a cache; nil: this one does not
 }
 
 func (t *Transport) newGoverned(r *provider.Request, who CheckRequest, to Route) *Governed {
 	g := &Governed{t: t, request: r, said: r.Model, asked: who, began: time.Now(), turn: make(chan struct{}, 1)}
+	g.at = g.began
 	g.take(to)
 	return g
 }
@@ -111,6 +115,9 @@ func (g *Governed) keepAlive(reservation string) {
 	g.renew = time.AfterFunc(aiRenewEvery, func() {
 		g.keepAlive(reservation)
 		_, _ = g.t.Client.ExtendReservation(context.Background(), reservation, aiHoldTTL)
+		for _, spare := range g.spareHolds() {
+			_ = spare.Extend(context.Background(), aiHoldTTL)
+		}
 	})
 }
 
@@ -122,6 +129,7 @@ func (g *Governed) end() bool {
 		return false
 	}
 	g.ended = true
+	g.releaseSpares()
 	if g.renew != nil {
 		g.renew.Stop()
 	}

@@ -22,7 +22,7 @@ func (t *Transport) Admit(ctx context.Context, r *provider.Request, who CheckReq
 // AdmitTo is Admit for a call that goes to one of several providers. It holds what the call takes there;
 // Reroute moves it to another. It sets r.Model to the provider's name for the model.
 func (t *Transport) AdmitTo(ctx context.Context, r *provider.Request, who CheckRequest, to Route) (*Governed, error) {
-	return t.newGoverned(r, who, to).admit(ctx)
+	return t.admitOrStandIn(ctx, t.newGoverned(r, who, to))
 }
 
 func (g *Governed) admit(ctx context.Context) (_ *Governed, err error) {
@@ -150,6 +150,9 @@ func (g *Governed) reserve(ctx context.Context) error {
 	if noRoom != nil && !g.unstoppable && !g.full && g.hold.begin(g.request, g.guess) {
 		_, err = try(onlyHeld)
 	}
+	if err == nil {
+		g.at = timeOf(g.began, reservation.Decision())
+	}
 	e := g.held(id)
 	if err != nil {
 		g.cacheDecided(0)
@@ -170,7 +173,7 @@ func (g *Governed) held(id string) Event {
 	return Event{
 		ID: id, Account: c.Account, Entities: c.Entities, Key: cmp.Or(c.KeyID, c.Key), Member: c.Member, Subjects: c.Subjects,
 		Model: c.Model, ServiceTier: c.ServiceTier, Conditions: c.Conditions, Usage: c.Usage, Parts: c.Parts,
-		At: g.began.UTC().Truncate(time.Millisecond), Reservation: g.event.Reservation, Metadata: g.event.Metadata,
+		At: g.at.UTC().Truncate(time.Millisecond), Uncertain: g.marks(), Reservation: g.event.Reservation, Metadata: g.event.Metadata,
 	}
 }
 
@@ -226,6 +229,9 @@ func (g *Governed) As(ctx context.Context, model string) error {
 // Reroute asks whether a call that has cost nothing so far may go to another provider, and holds what it
 // takes there. After an error the call is as it was. Errors: as Admit.
 func (g *Governed) Reroute(ctx context.Context, to Route) (err error) {
+	if g.standIn {
+		return ErrUnavailable // nobody knows what it costs there
+	}
 	from, guess, unstoppable, held := g.route, g.guess, g.unstoppable, g.hold
 	defer func() {
 		if err != nil {

@@ -38,6 +38,7 @@ func (g *Governed) Send(base http.RoundTripper, out *http.Request, model string)
 	if billed {
 		g.start()
 	}
+	g.heedInterrupt(ctx, hangUp)
 	resp, err := g.exchange(base, out, model)
 	if err != nil {
 		defer hangUp()

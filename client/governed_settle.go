@@ -108,7 +108,10 @@ func (g *Governed) lost() {
 // bill returns the event of a response: its reported usage or an estimate, and all that decides its price.
 func (g *Governed) bill(a *provider.Answer) Event {
 	e, parts := g.event, a.Parts(g.request)
-	e.Basis, e.Parts, e.Uncertain = BasisTold, nil, slices.Clone(a.Uncertain)
+	e.Basis, e.Parts, e.Uncertain = BasisTold, nil, g.marks()
+	for _, reason := range a.Uncertain {
+		e.mark(reason)
+	}
 	if !g.guess.told(a) {
 		e.Basis, parts[0].Usage = BasisCounted, g.counted(a, a.Counted(g.t.Count))
 	}

@@ -95,6 +95,9 @@ func (s *governedStream) refusal() []byte {
 	if denied, ok := errors.AsType[*DeniedError](s.g.stopped); ok {
 		kind, message = kindOf(denied.Decision.Code), "The answer ends here. "+explain(denied.Decision)
 	}
+	if errors.Is(s.g.stopped, errInterrupted) {
+		message = interruptedMessage
+	}
 	return provider.ErrorEvent(s.g.request, kind, message)
 }
 

@@ -1,7 +1,6 @@
 package client
 
 import (
-	"context"
 	"errors"
 	"time"
 
@@ -159,6 +158,7 @@ func (g *Governed) goOn() {
 		g.beyond = !g.first.IsZero() // to ask again would hold up each event
 	case g.mustStop(err):
 		g.stopped = err
+		g.tellStandby(err)
 		g.hangUp()
 		return
 	}
@@ -191,7 +191,7 @@ func (g *Governed) coverInput(u provider.Usage) error {
 	if grown.input == g.hold.input {
 		return nil
 	}
-	err := g.reservation.Grow(context.Background(), aiHoldTTL, beyond(grown.amounts(), g.hold.amounts()))
+	err := g.grower(beyond(grown.amounts(), g.hold.amounts()))()
 	if err == nil {
 		g.hold = grown
 	}
@@ -210,7 +210,7 @@ type growth struct {
 // why the call must end: a *DeniedError, or that Bursar cannot be asked.
 func (g *Governed) makeRoom(made int64, rate float64) error {
 	if g.event.Reservation == "" {
-		return nil // no budget applies
+		return g.withinStandIn(made) // no budget applies
 	}
 	for {
 		add, inTime := g.hold.next(made, rate)
@@ -249,9 +249,10 @@ func (g *Governed) mayAsk() bool { return g.grown.IsZero() || time.Since(g.grown
 // grow asks for add more output tokens in the background.
 func (g *Governed) grow(add int64) *growth {
 	a := &growth{add: add, done: make(chan struct{})}
+	ask := g.grower(Usage{"output_tokens": add})
 	go func() {
 		defer close(a.done)
-		a.err = g.reservation.Grow(context.Background(), aiHoldTTL, Usage{"output_tokens": add})
+		a.err = ask()
 	}()
 	return a
 }

@@ -55,16 +55,19 @@ type Transport struct {
 	Count func(model, text string) int64
 	// Watcher hears of the calls; nil: nobody does. gateway.NewWatcher makes one that tells sinks.
 	Watcher Watcher
+	// Standby may admit what AdmitTo gets no decision on; nil: such calls are refused.
+	Standby Standby
 
-	once     sync.Once
-	recorder *Recorder
-	habits   habits
-	prefixes memo[prefixKey, prefix]
-	gambles  gambles
-	strict   memo[[2]string, bool] // servers that reject stream_options, by account and address
-	late     late
-	waiting  atomic.Int64 // calls that wait until other calls' holds end
-	voids    atomic.Int64 // see maxVoids
+	once        sync.Once
+	recorder    *Recorder
+	habits      habits
+	prefixes    memo[prefixKey, prefix]
+	gambles     gambles
+	strict      memo[[2]string, bool] // servers that reject stream_options, by account and address
+	late        late
+	interrupted interruption
+	waiting     atomic.Int64 // calls that wait until other calls' holds end
+	voids       atomic.Int64 // see maxVoids
 }
 
 // Journal hears of every call, so that each is recorded once even if the process crashes. Its
@@ -250,6 +253,9 @@ func Refused(req *http.Request, d provider.Dialect, err error) *http.Response {
 		after = u.After
 	}
 	message := "Bursar could not decide in time whether this call may be spent. Try again."
+	if errors.Is(err, errInterrupted) {
+		message = interruptedMessage
+	}
 	if errors.Is(err, errOlderNode) {
 		message = "Bursar cannot decide this call: " + errOlderNode.Error() + "."
 	}

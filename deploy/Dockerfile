@@ -7,15 +7,15 @@ COPY . .
 RUN CGO_ENABLED=0 go build -trimpath -ldflags="-s -w" -o /out/bursar ./cmd/bursar \
  && install -d -m 0700 /out/data
 
-# Nothing but the binary: it is static and carries its own time zones.
+# Nothing but the binary: it is static and carries its own time zones and CA roots.
 FROM scratch
 COPY --from=build /out/bursar /bursar
 COPY --from=build --chown=65532:65532 /out/data /var/lib/bursar
 COPY --from=build --chown=65532:65532 /out/data /certs
 USER 65532:65532
 VOLUME /var/lib/bursar
-EXPOSE 7070 7080 7090 7091
-# SIGTERM drains; give it more than the default ten seconds (docker stop -t 45).
+EXPOSE 7060 7070 7080 7090 7091
+# SIGTERM drains; give it more than the default ten seconds (docker stop -t 660 with a gateway).
 STOPSIGNAL SIGTERM
 ENTRYPOINT ["/bursar"]
 CMD ["serve", "--data-dir", "/var/lib/bursar"]

@@ -22,7 +22,7 @@ x-node: &node
     BURSAR_BOOTSTRAP_EXPECT: "3"
     BURSAR_TLS_CA: /certs/ca.pem
     BURSAR_ROOT_TOKEN: ${BURSAR_ROOT_TOKEN:?choose one, for example bt_ and 48 hex digits}
-  stop_grace_period: 45s
+  stop_grace_period: 11m
   restart: unless-stopped
   read_only: true
   cap_drop: [ALL]

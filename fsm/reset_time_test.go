@@ -46,7 +46,7 @@ func TestAResetOfTheTimeTakesBackWhatWasCarriedOverTooEarly(t *testing.T) {
 	r.now += minute
 	next := r.period(a)
 	r.must(ask(1, Ask{Budget: next, NeedMin: 1, NeedSum: 1}))
-	r.wantLimit(next, 200, 100)
+	r.wantLimit(next, 200, 0)
 	r.now -= minute
 	r.must(ResetTime{})
 	r.must(settle(1, r.event("e1", first, 100, 0, 1)))

@@ -32,6 +32,12 @@
 // the price book. Each cloud has a file (kind_azure.go, kind_bedrock.go, kind_google.go). A credential that is more than
 // a key becomes a token or a signature just before a request leaves (signin.go, package credential).
 //
+// # When the cluster is away
+//
+// /readyz is red and calls are refused while no node can decide, or while this machine's clock is wrong
+// (ready.go, metrics_state.go). An operator may let it fail open within bounds (fail_open.go,
+// fail_open_cost.go). No event is dropped for its time (journal_keep.go).
+//
 // # What it keeps
 //
 // It keeps no prompt and no answer: they are in memory while a call runs. The journal has ids,

@@ -35,6 +35,11 @@ type Options struct {
 	Origins []string
 	// Objects gives accounts the stored objects that were made at a shared provider without the gateway.
 	Objects []ObjectGrant
+	// FailOpen says what the gateway may admit while no node can decide. Default: nothing.
+	FailOpen FailOpen
+	// Unfit returns why the machine should get no calls, or nil. While it does, /readyz is red and the gateway
+	// does not fail open. Nil: there is never a reason.
+	Unfit func() error
 	// Registerer gets the gateway's metrics; nil: there are none.
 	Registerer prometheus.Registerer
 	Logger     *slog.Logger // Required.
@@ -62,6 +67,9 @@ type Gateway struct {
 	pauses    pauses
 	fared     *fared
 	bodies    room
+	nodes     nodes
+	standby   *standby // nil: the gateway fails closed
+	stopping  atomic.Bool
 }
 
 // New opens a gateway. It also records the calls that an earlier gateway in Options.Dir left open.
@@ -76,18 +84,25 @@ func newOver(out http.RoundTripper, o Options) (*Gateway, error) {
 	g.sources = newSources()
 	g.health.failing = g.reportFailing
 	g.exposed.client, g.exposed.log = o.Client, o.Logger
+	g.nodes.client, g.nodes.log = o.Client, o.Logger
+	var err error
+	if g.standby, err = openStandby(g); err != nil {
+		return nil, err
+	}
+	g.metrics.all = append(g.metrics.all, g.stateMetrics()...)
+	g.metrics.expectRefusals()
 	if o.Registerer != nil {
 		if err := o.Registerer.Register(g.metrics); err != nil {
 			return nil, err
 		}
 	}
-	var err error
 	if g.journal, err = openJournal(o.Dir, o.Client, o.Logger); err != nil {
 		return nil, err
 	}
 	g.responses = newResponses(o.Client, o.Logger)
 	g.fared = newFared(o.Client)
 	g.transport = &client.Transport{Client: o.Client, Journal: witness{g.journal, g}, Count: count}
+	g.standby.attach(g.transport)
 	g.teller = newTeller(g.outbound, g.metrics, o.Logger)
 	g.journal.finish(g.resume)
 	return g, nil
@@ -136,6 +151,7 @@ func (g *Gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	e := provider.Match(r.URL.EscapedPath())
 	switch {
 	case g.crossOrigin(w, r):
+	case g.answersItself(w, r):
 	case wantsWebSocket(r):
 		g.refuseWebSocket(w, r)
 	case headersHaveSecret(r.Header):
@@ -201,7 +217,7 @@ func (g *Gateway) refuse(w http.ResponseWriter, r *http.Request, d provider.Dial
 
 // answer sends an answer of the gateway's own.
 func (g *Gateway) answer(w http.ResponseWriter, resp *http.Response) {
-	g.metrics.refused.WithLabelValues(resp.Header.Get(client.HeaderCode)).Inc()
+	g.metrics.refusal(resp)
 	forAgent(resp)
 	relay(w, resp, false, nil)
 }

@@ -189,7 +189,7 @@ func (j *journal) end(id string) {
 // rejected forgets an event that the ledger will never take. If it has one under the same id with other amounts, the
 // process before has sent that, or a node has charged what was held. An adjustment can correct it.
 func (j *journal) rejected(e client.Event, why client.Rejection) {
-	if j.keepForNewerNode(e.ID, why) {
+	if j.keepWithoutTime(e, why) || j.keepForNewerNode(e.ID, why) {
 		return
 	}
 	if why.Code == "id_conflict" {

@@ -35,12 +35,12 @@ func mustMakeCerts(t *testing.T, dir string, force bool, ids ...string) {
 }
 
 // peerTLSOf loads the files that makeCerts made for id.
-func peerTLSOf(dir, id, name string, log *slog.Logger) (*node.PeerTLS, error) {
+func peerTLSOf(dir, id, name string, log *slog.Logger) (*node.Certificate, error) {
 	return node.NewPeerTLS(filepath.Join(dir, "ca.pem"), filepath.Join(dir, id+".pem"), filepath.Join(dir, id+"-key.pem"), name, log)
 }
 
 // handshake connects two nodes; the client expects to meet name.
-func handshake(t *testing.T, server, client *node.PeerTLS, name string) error {
+func handshake(t *testing.T, server, client *node.Certificate, name string) error {
 	t.Helper()
 	serverConfig, err := server.Config()
 	if err != nil {
@@ -79,7 +79,7 @@ func TestCertsLetNodesKnowOneAnother(t *testing.T) {
 	mustMakeCerts(t, dir, false, "node-3") // later, by the same authority
 	mustMakeCerts(t, foreign, false, "node-1")
 	log := slog.New(slog.DiscardHandler)
-	nodes := map[string]*node.PeerTLS{}
+	nodes := map[string]*node.Certificate{}
 	for _, id := range []string{"node-1", "node-2", "node-3"} {
 		p, err := peerTLSOf(dir, id, id, log)
 		if err != nil {

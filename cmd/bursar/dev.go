@@ -200,6 +200,7 @@ func (c *devCmd) start(ctx context.Context, token string, printed io.Writer, log
 		config := c.nodeConfig(i, token, log)
 		config.MasterKey = master
 		config.Outside = c.outside(printed)
+		config.Metrics = append(config.Metrics, node.BuildInfo(buildVersion()))
 		nodes[i] = node.NewNode(config)
 		starting.Go(func() { errs[i] = nodes[i].Start(ctx) })
 	}

@@ -49,7 +49,7 @@ func (c *devCmd) startGateway(nodes []*node.Node, token string, log *slog.Logger
 	}
 	demo := gateway.Fixed{{ID: "demo", Kind: gateway.KindDemo, Priority: math.MaxInt}} // for models that no other provider has
 	providers := &node.ReplicatedProviders{Machine: nodes[0].Machine, Vault: nodes[0].Vault, Also: demo, Log: log}
-	return node.StartGateway("--base-port", c.addr(devGatewayOffset), gateway.Options{
+	return node.StartGateway("--base-port", c.addr(devGatewayOffset), node.Edge{}, gateway.Options{
 		Client:    bursar,
 		Providers: providers,
 		Sinks:     providers,

@@ -11,6 +11,7 @@
 //	init.go                   the files of a new cluster
 //	serve.go                  the flags of a node
 //	gateway.go                a gateway by itself
+//	edge.go, roots.go         flags of both: TLS, proxies, draining, failing open; whom the process trusts
 //	dev*.go, demo*.go         three nodes in one process, and the company that they begin with
 //	backup.go, restore.go, salvage.go    everything out of a cluster, and into a new one
 //	backups.go, archive/      encrypted backups on a schedule

@@ -29,11 +29,13 @@ import (
 // gatewayCmd is `bursar gateway`.
 type gatewayCmd struct {
 	Endpoint      []string      `help:"Data plane of a node; several for several nodes." env:"BURSAR_ENDPOINT" default:"http://127.0.0.1:7070" placeholder:"URL"`
-	GatewayAddr   string        `help:"Where AI clients call. Plain HTTP; put a load balancer with TLS before it." default:"127.0.0.1:7060"`
+	GatewayAddr   string        `help:"Where AI clients call." default:"127.0.0.1:7060"`
 	MetricsAddr   string        `help:"Serve metrics at /metrics there. Default: not at all." placeholder:"HOST:PORT"`
 	DataDir       string        `help:"Where calls under way are kept, so that a crash neither loses nor doubles one; a gateway's alone. Default: bursar/gateway in the user's cache directory." placeholder:"DIR" type:"path"`
-	StopTimeout   time.Duration `help:"How long answers under way may take to end at SIGTERM." default:"1m"`
+	StopTimeout   time.Duration `help:"Deprecated: use --drain-timeout, which this replaces if it is given."`
+	StopDelay     time.Duration `help:"At a stop, how long to go on answering with a red /readyz first, so that load balancers look away." default:"0s"`
 	MasterKeyFile string        `help:"The nodes' master key. With it the gateway also uses the providers and sinks that the cluster keeps; its token must be for all accounts." placeholder:"FILE" type:"path"`
+	edgeFlags
 	providerFlags
 	ctl.TokenFlags
 }
@@ -41,7 +43,7 @@ type gatewayCmd struct {
 // providerFlags choose the AI companies that a gateway calls.
 type providerFlags struct {
 	Providers     string   `help:"YAML file of the AI companies that the gateway calls. Default: those whose OPENAI_API_KEY or ANTHROPIC_API_KEY is set, and a demo." placeholder:"FILE" type:"path"`
-	OutboundAllow []string `help:"Network that may be called although it is not public, as 10.0.0.0/8; repeatable." placeholder:"CIDR"`
+	OutboundAllow []string `help:"Network that may be called although it is not public, as 10.0.0.0/8; repeatable. The word unresolved allows names that only HTTPS_PROXY can resolve." placeholder:"CIDR"`
 	ProviderAllow []string `help:"Like --outbound-allow, but only for the providers of the whole cluster: accounts' own providers, webhooks and sinks do not reach it." placeholder:"CIDR"`
 	callerFlags
 }
@@ -78,27 +80,25 @@ func (*gatewayCmd) Help() string {
 func (c *gatewayCmd) Validate() error {
 	_, _, err := c.allowed()
 	err = errors.Join(err, c.callerFlags.check())
-	if c.StopTimeout <= 0 || c.StopTimeout > maxStopTimeout {
+	if c.StopDelay < 0 || c.StopDelay > maxStopTimeout {
+		err = errors.Join(err, fmt.Errorf("--stop-delay %v: give 0 to %v", c.StopDelay, maxStopTimeout))
+	}
+	if c.StopTimeout < 0 || c.StopTimeout > maxStopTimeout {
 		err = errors.Join(err, fmt.Errorf("--stop-timeout %v: give more than 0 and at most %v", c.StopTimeout, maxStopTimeout))
 	}
-	return err
+	return errors.Join(err, c.checkEdge())
 }
 
-// networks reads the values of a flag. A single address is a network of one.
+// networks reads the values of a flag.
 func networks(flag string, texts []string) (all outbound.Addresses, err error) {
 	for _, text := range texts {
-		p, bad := netip.ParsePrefix(text)
-		if bad != nil {
-			var a netip.Addr
-			if a, bad = netip.ParseAddr(text); bad == nil {
-				p = netip.PrefixFrom(a, a.BitLen())
-			}
+		if text == "unresolved" {
+			all = append(all, outbound.Unresolved)
+		} else if p, bad := parseNetwork(flag, text); bad != nil {
+			err = errors.Join(err, bad)
+		} else {
+			all = append(all, p)
 		}
-		if bad != nil {
-			err = errors.Join(err, fmt.Errorf("%s %q: give a network like 10.0.0.0/8", flag, text))
-			continue
-		}
-		all = append(all, p.Masked())
 	}
 	return all, err
 }
@@ -124,16 +124,21 @@ func (c *gatewayCmd) Run(ctx context.Context, root *cli) error {
 		if err != nil {
 			return ctl.UsageError{Err: fmt.Errorf("--master-key-file: %w", err)}
 		}
-		remote := &node.RemoteProviders{Client: options.Client, Master: master, Also: options.Providers, Log: log}
+		remote := &node.RemoteProviders{Client: options.Client, Master: master, Also: options.Providers, Log: log, KeepWhileAway: c.FailOpenFor > 0}
 		options.Providers, options.Sinks = remote, remote
 	} else {
 		log.Info("the providers and sinks that the cluster keeps are not used: that takes --master-key-file")
 	}
-	s, err := node.StartGateway("--gateway-addr", c.GatewayAddr, options)
+	edge, metrics, err := c.openEdge(log)
 	if err != nil {
 		return err
 	}
-	if err := c.serveMetrics(options.Registerer.(*prometheus.Registry), log); err != nil {
+	options.Registerer.MustRegister(metrics...)
+	s, err := node.StartGateway("--gateway-addr", c.GatewayAddr, edge, options)
+	if err != nil {
+		return err
+	}
+	if err := c.serveMetrics(options.Registerer.(*prometheus.Registry), edge, log); err != nil {
 		return err
 	}
 	log.Info("the gateway is up", "addr", s.Addr(), "version", buildVersion(), "endpoints", strings.Join(c.Endpoint, " "))
@@ -142,10 +147,9 @@ func (c *gatewayCmd) Run(ctx context.Context, root *cli) error {
 	case err := <-s.Failed:
 		return err
 	}
-	log.Info("stopping: answers under way end first", "timeout", c.StopTimeout)
-	ctx, cancel := context.WithTimeout(context.Background(), c.StopTimeout)
-	defer cancel()
-	return s.Close(ctx)
+	drain := cmp.Or(c.StopTimeout, c.DrainTimeout)
+	log.Info("stopping: responses under way end first", "delay", c.StopDelay, "timeout", drain)
+	return s.Stop(c.StopDelay, drain)
 }
 
 // options returns the gateway's options according to the flags.
@@ -170,6 +174,7 @@ func (c *gatewayCmd) options(log *slog.Logger) (o gateway.Options, err error) {
 	}
 	o.Providers, err = c.open(c.GatewayAddr, log)
 	o.Origins, o.Objects = c.GatewayOrigins, c.grants()
+	o.FailOpen, _ = c.failOpen() // Validate has refused bad bounds
 	o.Sinks, _ = o.Providers.(gateway.Sinks)
 	return o, err
 }
@@ -214,7 +219,7 @@ func isAt(text, addr string) bool {
 
 // serveMetrics serves the metrics on a port of their own, because callers of AI models need not see
 // them.
-func (c *gatewayCmd) serveMetrics(from *prometheus.Registry, log *slog.Logger) error {
+func (c *gatewayCmd) serveMetrics(from *prometheus.Registry, edge node.Edge, log *slog.Logger) error {
 	if c.MetricsAddr == "" {
 		return nil
 	}
@@ -224,9 +229,9 @@ func (c *gatewayCmd) serveMetrics(from *prometheus.Registry, log *slog.Logger) e
 	}
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", promhttp.HandlerFor(from, promhttp.HandlerOpts{}))
-	s := &http.Server{Handler: mux, ReadHeaderTimeout: node.GatewayHeaderTimeout}
+	s := &http.Server{Handler: mux, ReadHeaderTimeout: node.GatewayHeaderTimeout, ErrorLog: node.QuietLog(log)}
 	go func() {
-		if err := s.Serve(port); err != nil && !errors.Is(err, net.ErrClosed) {
+		if err := s.Serve(edge.Listener(port)); err != nil && !errors.Is(err, net.ErrClosed) {
 			log.Error("metrics are not served any more", "error", err)
 		}
 	}()

@@ -23,6 +23,7 @@ const (
 type cli struct {
 	Config   configFile `help:"YAML file with flags: at the top level for every command, or below the command's name." placeholder:"FILE"`
 	LogLevel string     `help:"Least severe log line that is written: debug, info, warn or error." enum:"debug,info,warn,error,default" default:"default" placeholder:"LEVEL"`
+	CAFile   string     `name:"ca-file" help:"PEM file of certificate authorities to trust besides the public ones: for the cluster, providers, webhooks, SSO and mail." placeholder:"FILE" type:"path"`
 
 	Init    initCmd    `cmd:"" help:"Write the settings, master key and certificates of a new cluster."`
 	Serve   serveCmd   `cmd:"" help:"Run a node of a cluster."`
@@ -64,6 +65,9 @@ func run(args []string) int {
 	kctx, err := parser.Parse(args)
 	if err != nil {
 		return report(fmt.Errorf("%w\nTry: %s --help", err, usedCommand(err)), ctl.ExitUsage)
+	}
+	if err := trustRoots(c.CAFile); err != nil {
+		return report(err, ctl.ExitUsage)
 	}
 	if err := kctx.Run(&c, ctl.LogLevel(c.LogLevel)); err != nil {
 		return report(err, exitFailed)

@@ -30,11 +30,11 @@ type serveCmd struct {
 	NodeID  string `help:"Name of this node, unlike any other's and the same for ever. Certificates carry it." placeholder:"ID"`
 	DataDir string `help:"Directory of this node's state." placeholder:"DIR" type:"path"`
 
-	HTTPAddr    string `name:"http-addr" help:"Data plane: check and ingest. Plain HTTP; put a load balancer with TLS before it." default:"127.0.0.1:7070"`
-	AdminAddr   string `help:"Control plane and metrics. Plain HTTP, as above." default:"127.0.0.1:7080"`
+	HTTPAddr    string `name:"http-addr" help:"Data plane: check and ingest." default:"127.0.0.1:7070"`
+	AdminAddr   string `help:"Control plane and metrics." default:"127.0.0.1:7080"`
 	PeerAddr    string `help:"Raft and requests between nodes. The others dial exactly this, unless --peer-advertise-addr says otherwise." default:"127.0.0.1:7090"`
 	GossipAddr  string `help:"Gossip, TCP and UDP, by which nodes find one another." default:"127.0.0.1:7091"`
-	GatewayAddr string `help:"Gateway for AI clients, who have it as their base URL. Plain HTTP, as above. Default: none." placeholder:"HOST:PORT"`
+	GatewayAddr string `help:"Gateway for AI clients, who have it as their base URL. Default: none." placeholder:"HOST:PORT"`
 	PprofAddr   string `help:"Serve the runtime's profiles below /debug/pprof/; only on loopback. Default: not at all." placeholder:"HOST:PORT"`
 
 	PeerAdvertiseAddr string `name:"peer-advertise-addr" help:"What the others dial in place of --peer-addr, where a forwarder stands between them." placeholder:"HOST:PORT"`
@@ -48,6 +48,7 @@ type serveCmd struct {
 	GossipKey     string `help:"Key that encrypts gossip, the same on all nodes; better given as BURSAR_GOSSIP_KEY." placeholder:"BASE64"`
 	InsecurePeers bool   `help:"Plain TCP between nodes, for trying things out: only with loopback addresses."`
 
+	edgeFlags
 	outsideFlags
 	providerFlags
 	MasterKeyFile string `help:"File of 32 random bytes that encrypts the secrets which must be read back, such as providers' credentials. The same on all nodes; keep a copy apart from the backups." placeholder:"FILE" type:"path"`
@@ -58,7 +59,7 @@ type serveCmd struct {
 	PricesURL     string `name:"prices-url" help:"Replace the imported prices daily with the price map at this address. The same on all nodes. Default: never." placeholder:"URL"`
 
 	StopDelay   time.Duration `help:"At a stop, how long to go on answering with a red /readyz first, so that load balancers look away." default:"0s"`
-	StopTimeout time.Duration `help:"At a stop, how long shipping what is here and handing over may take in all." default:"30s"`
+	StopTimeout time.Duration `help:"At a stop, how long shipping what is here and handing over may take, with --stop-delay and without --drain-timeout." default:"30s"`
 }
 
 // Help implements kong's HelpProvider.
@@ -68,13 +69,13 @@ func (*serveCmd) Help() string {
 The first root token is taken from BURSAR_ROOT_TOKEN, or made by the node that leads first and
 written to root-token in its data directory.
 
-SIGTERM stops gracefully: /readyz turns red, the outbox is shipped, leases are given back, leadership is handed over.`
+SIGTERM stops gracefully: /readyz turns red, the gateway's responses end, the outbox is shipped, leases are given back, leadership is handed over.`
 }
 
 // Validate implements kong's hook. It reports all errors at once. Each line names the flag and the
 // fix.
 func (c *serveCmd) Validate() error {
-	return errors.Join(c.validateIdentity(), c.validateAddresses(), c.validateCluster(), c.validateSecurity(), c.validateOutside(), c.validatePrices(), c.validateStop())
+	return errors.Join(c.validateIdentity(), c.validateAddresses(), c.validateCluster(), c.validateSecurity(), c.validateOutside(), c.validatePrices(), c.validateStop(), c.checkEdge())
 }
 
 func (c *serveCmd) validateIdentity() error {
@@ -216,6 +217,9 @@ func (c *serveCmd) validatePrices() error {
 }
 
 func (c *serveCmd) validateStop() error {
+	if c.FailOpenFor != 0 && c.GatewayAddr == "" {
+		return errors.New("--fail-open-for is for a gateway, and this node has none: give --gateway-addr, or give the flag to `bursar gateway`")
+	}
 	if c.StopDelay < 0 || c.StopTimeout <= 0 || c.StopDelay >= c.StopTimeout || c.StopTimeout > maxStopTimeout {
 		return fmt.Errorf("--stop-delay %v, --stop-timeout %v: the delay is part of the timeout and shorter, the timeout at most %v", c.StopDelay, c.StopTimeout, maxStopTimeout)
 	}
@@ -250,13 +254,15 @@ func (c *serveCmd) Run(ctx context.Context, root *cli) error {
 	}
 }
 
-// stop drains and closes n within --stop-timeout. Anything that cannot be handed over in time is
+// stop lets calls end, then drains and closes n within --stop-timeout. Anything that cannot be handed over in time is
 // durable here, so it is a warning and no failure.
 func (c *serveCmd) stop(n *node.Node, log *slog.Logger) error {
-	log.Info("stopping", "timeout", c.StopTimeout)
-	ctx, cancel := context.WithTimeout(context.Background(), c.StopTimeout)
+	log.Info("stopping", "timeout", c.StopTimeout, "drain_timeout", c.DrainTimeout)
+	n.StopCalls()
+	left := c.StopTimeout - c.StopDelay
+	ctx, cancel := context.WithTimeout(context.Background(), left)
 	defer cancel()
-	drain, cancelDrain := context.WithTimeout(ctx, c.StopTimeout-c.StopTimeout/closeShare)
+	drain, cancelDrain := context.WithTimeout(ctx, left-left/closeShare)
 	defer cancelDrain()
 	if err := n.Drain(drain); err != nil {
 		log.Warn("stopping without having drained", "error", err)
@@ -309,13 +315,17 @@ func (c *serveCmd) nodeConfig(log *slog.Logger) (node.NodeConfig, error) {
 	if c.SetupLink {
 		config.SetupLink = os.Stdout
 	}
+	if config.Edge, config.Metrics, err = c.openEdge(log); err != nil {
+		return node.NodeConfig{}, err
+	}
 	if c.MasterKeyFile != "" {
 		if config.MasterKey, err = vault.ReadMasterKey(c.MasterKeyFile); err != nil {
 			return node.NodeConfig{}, ctl.UsageError{Err: fmt.Errorf("--master-key-file: %w", err)}
 		}
 	}
 	if c.GatewayAddr != "" {
-		config.Gateway.Addr = c.GatewayAddr
+		config.Gateway.Addr, config.Gateway.Drain = c.GatewayAddr, c.DrainTimeout
+		config.Gateway.FailOpen, _ = c.failOpen() // Validate has refused bad bounds
 		config.Gateway.Origins, config.Gateway.Objects = c.GatewayOrigins, c.grants()
 		if config.Gateway.Providers, err = c.providerFlags.open(c.GatewayAddr, log); err != nil {
 			return node.NodeConfig{}, err
@@ -332,6 +342,6 @@ func (c *serveCmd) nodeConfig(log *slog.Logger) (node.NodeConfig, error) {
 	if err != nil {
 		return node.NodeConfig{}, ctl.UsageError{Err: err}
 	}
-	config.TLS = peers.Config
+	config.TLS, config.Metrics = peers.Config, append(config.Metrics, peers.Metrics()...)
 	return config, nil
 }

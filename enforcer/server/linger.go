@@ -1,6 +1,7 @@
 package server
 
 import (
+	"crypto/tls"
 	"io"
 	"net"
 	"sync/atomic"
@@ -54,7 +55,35 @@ func (c *lingerConn) Close() error {
 
 // leaveUnread notes that the rest of a request will not be read.
 func leaveUnread(ctx *fasthttp.RequestCtx) {
-	if c, ok := ctx.Conn().(*lingerConn); ok {
+	switch c := ctx.Conn().(type) {
+	case *lingerConn:
 		c.unread.Store(true)
+	case *tls.Conn:
+		if below, ok := c.NetConn().(eagerConn); ok {
+			below.linger.unread.Store(true)
+		}
 	}
 }
+
+// LingerBelowTLS is Linger for a listener that TLS will wrap.
+func LingerBelowTLS(l net.Listener) net.Listener { return eagerListener{lingerListener{l}} }
+
+type eagerListener struct{ lingerListener }
+
+// Accept implements net.Listener.
+func (l eagerListener) Accept() (net.Conn, error) {
+	c, err := l.lingerListener.Accept()
+	if linger, ok := c.(*lingerConn); ok {
+		return eagerConn{linger.TCPConn, linger}, nil
+	}
+	return c, err
+}
+
+// eagerConn lingers, and has no lazy deadlines: TLS writes from whichever goroutine closes it.
+type eagerConn struct {
+	*net.TCPConn
+	linger *lingerConn
+}
+
+// Close implements net.Conn.
+func (c eagerConn) Close() error { return c.linger.Close() }

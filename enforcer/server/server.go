@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net"
 	"runtime/debug"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -16,6 +17,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/valyala/fasthttp"
 
+	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/fsm"
 )
@@ -244,6 +246,7 @@ func (s *server) route(ctx *fasthttp.RequestCtx) *problem {
 	case pathHealth:
 		return s.probe(ctx, nil)
 	case pathReady:
+		ctx.Response.Header.Set(client.HeaderTime, strconv.FormatInt(s.e.Wall(time.Now()), 10))
 		return s.probe(ctx, s.e.Health())
 	}
 	at := time.Now()

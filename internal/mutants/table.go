@@ -6,6 +6,14 @@ var bugs = append(coreBugs, defaultBugs...)
 var coreBugs = []bug{
 	// Never overspend.
 	{
+		name:   "fail open: a restart forgets the allowance",
+		breaks: "each restart of a gateway lets the whole allowance be spent again",
+		file:   "client/gateway/fail_open_cost.go",
+		old:    "err = json.Unmarshal(text, a)",
+		new:    "err = json.Unmarshal(text, new(allowance))",
+		test:   "TestTheDollarsOfFailingOpenOutlastARestartAndAShortReturn",
+	},
+	{
 		name:   "clock: a leader stamps entries with a clock that disagrees",
 		breaks: "the log's time runs ahead for good, and new limits miss the present period",
 		file:   "cluster/clock.go",

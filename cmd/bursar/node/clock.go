@@ -98,7 +98,7 @@ func (n *Node) whileClockAgrees(next http.Handler) http.Handler {
 		case pathHealth, PathReady, "/metrics", "/v1/cluster":
 		default:
 			if why := n.cluster.CheckClock(time.Now()); errors.Is(why, cluster.ErrClockWrong) {
-				writeUnavailable(w, why)
+				writeUnavailable(w, r, why)
 				return
 			}
 		}

@@ -3,7 +3,7 @@
 //
 //	node.go                            the order of starting and stopping
 //	datadir.go disk.go                 the data directory, its lock, and room on its disk
-//	listen.go tls.go                   ports and certificates
+//	listen.go tls.go edge.go           ports, certificates, and the client behind a proxy
 //	outside.go                         the addresses that the console shows
 //	gate.go                            why a node does not decide, as /readyz says
 //	roottoken.go setup_link.go         the first token of a cluster, and the link for its first owner

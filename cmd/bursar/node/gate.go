@@ -11,6 +11,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/enforcer/server"
 )
 
 // gate says whether the node's data plane answers, for reasons that the enforcer cannot know: the
@@ -97,7 +98,7 @@ func (g *gate) guard(next fasthttp.RequestHandler) fasthttp.RequestHandler {
 			return
 		}
 		ctx.Response.Header.SetContentType(problemType)
-		ctx.Response.SetStatusCode(fasthttp.StatusServiceUnavailable)
+		ctx.Response.SetStatusCode(unavailableStatus(path, ctx.QueryArgs().Peek, ctx.Response.Header.Set))
 		ctx.Response.SetBody(unavailable(o.why))
 	}
 }
@@ -110,14 +111,23 @@ func (g *gate) startingHandler() http.Handler {
 			w.WriteHeader(http.StatusOK)
 			return
 		}
-		writeUnavailable(w, errStarting)
+		writeUnavailable(w, r, errStarting)
 	})
 }
 
-func writeUnavailable(w http.ResponseWriter, why error) {
+func writeUnavailable(w http.ResponseWriter, r *http.Request, why error) {
+	query := func(name string) []byte { return []byte(r.URL.Query().Get(name)) }
 	w.Header().Set("Content-Type", problemType)
-	w.WriteHeader(http.StatusServiceUnavailable)
+	w.WriteHeader(unavailableStatus(r.URL.Path, query, w.Header().Set))
 	w.Write(unavailable(why))
+}
+
+// unavailableStatus is 503, or what a proxy has asked for in its place.
+func unavailableStatus(path string, query func(string) []byte, set func(name, value string)) int {
+	if !strings.HasPrefix(path, pathAuthorize) {
+		return http.StatusServiceUnavailable
+	}
+	return server.ForProxy(http.StatusServiceUnavailable, string(client.CodeUnavailable), query("deny"), query("unavailable"), set)
 }
 
 const (

@@ -6,9 +6,11 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"sync/atomic"
 	"time"
 
 	"github.com/bursar-dev/bursar/client/gateway"
+	"github.com/bursar-dev/bursar/internal/pause"
 )
 
 // Bounds of a gateway's connections. There is none for the duration of an answer.
@@ -17,6 +19,10 @@ const (
 	gatewayBodyTimeout   = 5 * time.Minute // of a request, its body included
 	gatewayIdleTimeout   = 2 * time.Minute
 	gatewayMaxHeader     = 64 << 10 // bytes
+
+	// After the drain:
+	interruptWait = 5 * time.Second  // for calls to send their error events and end
+	recordWait    = 10 * time.Second // for the ledger to take the last calls
 )
 
 // GatewayServer is a gateway on a port.
@@ -24,16 +30,18 @@ type GatewayServer struct {
 	gateway *gateway.Gateway
 	server  *http.Server
 	port    *net.TCPListener
+	log     *slog.Logger
+	running atomic.Int64 // handlers; one outlives its connection if the provider bills the whole response
 	Failed  chan error
 }
 
 // StartGateway opens the port and serves. flag names the address in errors.
-func StartGateway(flag, addr string, o gateway.Options) (*GatewayServer, error) {
+func StartGateway(flag, addr string, edge Edge, o gateway.Options) (*GatewayServer, error) {
 	port, err := Listen(flag, addr)
 	if err != nil {
 		return nil, err
 	}
-	s, err := serveGateway(port, o)
+	s, err := serveGateway(port, edge, o)
 	if err != nil {
 		port.Close()
 	}
@@ -41,21 +49,22 @@ func StartGateway(flag, addr string, o gateway.Options) (*GatewayServer, error) 
 }
 
 // serveGateway serves on a port that is open.
-func serveGateway(port *net.TCPListener, o gateway.Options) (*GatewayServer, error) {
+func serveGateway(port *net.TCPListener, edge Edge, o gateway.Options) (*GatewayServer, error) {
 	g, err := gateway.New(o)
 	if err != nil {
 		return nil, err
 	}
-	s := &GatewayServer{gateway: g, port: port, Failed: make(chan error, 1)}
+	s := &GatewayServer{gateway: g, port: port, log: o.Logger, Failed: make(chan error, 1)}
 	var protocols http.Protocols
 	protocols.SetHTTP1(true)
+	protocols.SetHTTP2(true)
 	protocols.SetUnencryptedHTTP2(true)
 	s.server = &http.Server{
-		Handler: s.gateway, Protocols: &protocols, ReadHeaderTimeout: GatewayHeaderTimeout, ReadTimeout: gatewayBodyTimeout,
-		IdleTimeout: gatewayIdleTimeout, MaxHeaderBytes: gatewayMaxHeader, ErrorLog: slog.NewLogLogger(o.Logger.Handler(), slog.LevelDebug),
+		Handler: edge.handler(s), Protocols: &protocols, ReadHeaderTimeout: GatewayHeaderTimeout, ReadTimeout: gatewayBodyTimeout,
+		IdleTimeout: gatewayIdleTimeout, MaxHeaderBytes: gatewayMaxHeader, ErrorLog: QuietLog(o.Logger),
 	}
 	go func() {
-		if err := s.server.Serve(port); !errors.Is(err, http.ErrServerClosed) {
+		if err := s.server.Serve(edge.Listener(port)); !errors.Is(err, http.ErrServerClosed) {
 			s.Failed <- err
 		}
 	}()
@@ -65,10 +74,46 @@ func serveGateway(port *net.TCPListener, o gateway.Options) (*GatewayServer, err
 // Addr returns where it listens.
 func (s *GatewayServer) Addr() string { return s.port.Addr().String() }
 
-// Close lets calls end until ctx ends, cuts off the rest, and records all of them.
+// ServeHTTP implements http.Handler.
+func (s *GatewayServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	s.running.Add(1)
+	defer s.running.Add(-1)
+	s.gateway.ServeHTTP(w, r)
+}
+
+// Stop turns /readyz red and goes on serving for delay. Then it closes, with drain for the calls to end.
+func (s *GatewayServer) Stop(delay, drain time.Duration) error {
+	s.gateway.Stopping()
+	time.Sleep(delay)
+	ctx, cancel := context.WithTimeout(context.Background(), drain)
+	defer cancel()
+	return s.Close(ctx)
+}
+
+// Close takes no more calls and lets those under way end until ctx does. It interrupts the rest. Then it
+// records all of them; what the ledger does not take in time stays in the journal.
 func (s *GatewayServer) Close(ctx context.Context) error {
-	if err := s.server.Shutdown(ctx); err != nil {
-		s.server.Close()
+	s.gateway.Stopping()
+	if !s.drained(ctx) && s.running.Load() > 0 {
+		s.log.Warn("the drain time is over: responses under way are ended", "requests", s.running.Load())
 	}
-	return s.gateway.Close(ctx)
+	s.gateway.Interrupt()
+	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), interruptWait)
+	defer cancel()
+	s.drained(last)
+	s.server.Close() // a client that does not read holds its handler until now
+
+	record, cancel := context.WithTimeout(context.WithoutCancel(ctx), recordWait)
+	defer cancel()
+	s.drained(record)
+	return s.gateway.Close(record)
+}
+
+// drained closes the port, and reports whether all connections and handlers end before ctx does.
+func (s *GatewayServer) drained(ctx context.Context) bool {
+	const poll = 10 * time.Millisecond
+	_ = s.server.Shutdown(ctx) // its error is that of ctx, or of a port that is closed
+	for s.running.Load() > 0 && pause.For(ctx, poll) {
+	}
+	return ctx.Err() == nil
 }

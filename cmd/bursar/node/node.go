@@ -45,8 +45,9 @@ type NodeConfig struct {
 	BootstrapExpect int
 	TLS             func() (*tls.Config, error) // nil: plain TCP between nodes
 	GossipKey       []byte
-	RootToken       string           // the cluster's first root token; empty: one is made
-	StopDelay       time.Duration    // how long Drain still answers calls while /readyz is red
+	RootToken       string        // the cluster's first root token; empty: one is made
+	StopDelay       time.Duration // how long StopCalls still answers calls while /readyz is red
+	Edge            Edge
 	Gateway         gatewayConfig    // zero: no gateway
 	MasterKey       *vault.MasterKey // nil: none
 	Outside         admin.Outside
@@ -264,16 +265,18 @@ func (n *Node) clusterConfig() (cluster.Config, error) {
 // serveStarting answers probes on both planes until join takes over.
 func (n *Node) serveStarting() {
 	n.answering.set(n.gate.startingHandler())
-	n.admin = admin.NewServer(&n.answering)
-	n.serve("--admin-addr", func() error { return n.admin.Serve(n.adminPort) })
+	n.admin = admin.NewServer(n.C.Edge.handler(&n.answering))
+	n.admin.ErrorLog = QuietLog(n.log)
+	n.serve("--admin-addr", func() error { return n.admin.Serve(n.C.Edge.Listener(n.adminPort)) })
 	n.starting = admin.NewServer(n.gate.startingHandler())
+	n.starting.ErrorLog = n.admin.ErrorLog
 }
 
 // join waits until the cluster has the node, opens the enforcer and runs its boot.
 func (n *Node) join(ctx context.Context) error {
 	first := newTurn(n.httpPort)
 	firstOver := make(chan struct{})
-	go func() { defer close(firstOver); n.starting.Serve(first) }()
+	go func() { defer close(firstOver); n.starting.Serve(n.C.Edge.secure(first, onlyHTTP1)) }()
 
 	err := n.becomeMember(ctx)
 	n.endStarting(firstOver)
@@ -292,7 +295,7 @@ func (n *Node) join(ctx context.Context) error {
 	n.data = server.New(e, n.log, n.registry, server.WithHolders(holders), server.OnExposed(admin.MailExposed(n.Machine, n.C.Outside, n.log)))
 	n.data.Handler = n.gate.guard(n.data.Handler)
 	n.gate.set(causeStarting, nil)
-	n.serve("--http-addr", func() error { return n.data.Serve(server.Linger(newTurn(n.httpPort))) })
+	n.serve("--http-addr", func() error { return n.data.Serve(n.C.Edge.dataListener(newTurn(n.httpPort))) })
 	return n.openGateway()
 }
 
@@ -475,21 +478,12 @@ func (n *Node) Ready() error {
 func (n *Node) HTTPAddr() string  { return n.httpPort.Addr().String() }
 func (n *Node) AdminAddr() string { return n.adminPort.Addr().String() }
 
-// Drain takes the node out of service while the cluster still runs. /readyz turns red, and after
-// StopDelay calls are refused. Then the enforcer ships its outbox and gives its leases back.
+// Drain takes the node out of service while the cluster still runs. Calls are refused, and the enforcer
+// ships its outbox and gives its leases back. StopCalls comes before it.
 func (n *Node) Drain(ctx context.Context) error {
-	n.gate.set(causeStopping, &obstacle{errStopping, refuseNothing})
-	e := n.enforcer.Load()
-	if e == nil {
-		return nil
-	}
-	select {
-	case <-time.After(n.C.StopDelay):
-	case <-ctx.Done():
-	}
-	n.closeGateway(ctx)
 	n.gate.set(causeStopping, &obstacle{errStopping, refuseAll})
-	if n.clock.good.Load() == nil {
+	e := n.enforcer.Load()
+	if e == nil || n.clock.good.Load() == nil {
 		return nil // the enforcer has never run
 	}
 	ctx, cancel := context.WithCancelCause(ctx)

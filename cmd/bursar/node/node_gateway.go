@@ -19,12 +19,11 @@ import (
 type gatewayConfig struct {
 	Addr      string // empty: the node has none
 	Providers gateway.Providers
+	FailOpen  gateway.FailOpen
+	Drain     time.Duration // how long running responses may take at a stop
 	Origins   []string
 	Objects   []gateway.ObjectGrant
 }
-
-// gatewayShare is the part of a drain's time, one n-th, in which running answers may end.
-const gatewayShare = 2
 
 // openGateway opens the node's gateway. It calls the data plane as any gateway does, but through
 // memory. So it needs neither a port nor a token of the cluster.
@@ -45,9 +44,9 @@ func (n *Node) openGateway() error {
 		return err
 	}
 	providers := &ReplicatedProviders{Machine: n.Machine, Vault: n.Vault, Also: n.C.Gateway.Providers, Log: n.log}
-	s, err := serveGateway(n.gatewayPort, gateway.Options{
+	s, err := serveGateway(n.gatewayPort, n.C.Edge, gateway.Options{
 		Client: c, Providers: providers, Sinks: providers, Allow: n.C.Outside.Allow, AllowShared: n.C.Outside.ProviderAllow, Dir: filepath.Join(n.C.DataDir, gatewayDir), Registerer: n.registry, Logger: n.log,
-		Origins: n.C.Gateway.Origins, Objects: n.C.Gateway.Objects,
+		Origins: n.C.Gateway.Origins, Objects: n.C.Gateway.Objects, FailOpen: n.C.Gateway.FailOpen, Unfit: n.gate.reason,
 	})
 	if err != nil {
 		return fmt.Errorf("--gateway-addr: %w", err)
@@ -57,18 +56,18 @@ func (n *Node) openGateway() error {
 	return nil
 }
 
-// closeGateway lets running answers end while the node can still record them.
-func (n *Node) closeGateway(ctx context.Context) {
+// StopCalls is the first step of a graceful stop. /readyz turns red, and after StopDelay the gateway takes no more
+// calls. Those under way end while the node can still hold and record for them.
+func (n *Node) StopCalls() {
+	n.gate.set(causeStopping, &obstacle{errStopping, refuseNothing})
 	s := n.gateway.Swap(nil)
 	if s == nil {
+		if n.enforcer.Load() != nil {
+			time.Sleep(n.C.StopDelay)
+		}
 		return
 	}
-	if end, ok := ctx.Deadline(); ok {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, time.Until(end)/gatewayShare)
-		defer cancel()
-	}
-	if err := s.Close(ctx); err != nil {
+	if err := s.Stop(n.C.StopDelay, n.C.Gateway.Drain); err != nil {
 		n.log.Warn("the gateway has not recorded all calls; it will at its next start", "error", err)
 	}
 }

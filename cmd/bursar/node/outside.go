@@ -6,9 +6,9 @@ import "github.com/bursar-dev/bursar/admin"
 // precedence over the node's own gateway.
 func (n *Node) outside() admin.Outside {
 	o := n.C.Outside
-	o.DataURL = "http://" + n.HTTPAddr()
+	o.DataURL = n.C.Edge.Scheme() + "://" + n.HTTPAddr()
 	if o.GatewayURL == "" && n.gatewayPort != nil {
-		o.GatewayURL = "http://" + n.gatewayPort.Addr().String()
+		o.GatewayURL = n.C.Edge.Scheme() + "://" + n.gatewayPort.Addr().String()
 	}
 	if n.gatewayPort != nil {
 		o.Gateway = ownGateway{n}

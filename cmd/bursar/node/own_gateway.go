@@ -22,7 +22,7 @@ func (o ownGateway) RoundTrip(r *http.Request) (*http.Response, error) {
 	w, ended := &keptResponse{header: http.Header{}, status: http.StatusOK}, make(chan any, 1)
 	go func() {
 		defer func() { ended <- recover() }() // a handler aborts a broken response by panicking
-		s.gateway.ServeHTTP(w, r)
+		s.ServeHTTP(w, r)
 	}()
 	select {
 	case <-r.Context().Done():

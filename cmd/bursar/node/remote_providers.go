@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"sync"
@@ -22,6 +23,8 @@ type RemoteProviders struct {
 	Master *vault.MasterKey
 	Also   gateway.Providers // asked last: those of the command line
 	Log    *slog.Logger
+	// KeepWhileAway goes by what was last told while the cluster does not answer, for a gateway that fails open.
+	KeepWhileAway bool
 
 	accounts sync.Map // account → toldSetup; only accounts whose keys have called
 	asking   sync.Map // account → *sync.Mutex: one call asks, and the others wait for it
@@ -49,7 +52,10 @@ func (r *RemoteProviders) Refresh(ctx context.Context, account string) error {
 		return t.err
 	}
 	var t toldSetup
-	if t.setup, t.err = r.ask(context.WithoutCancel(ctx), account); t.err != nil { // other calls get the outcome, too
+	t.setup, t.err = r.ask(context.WithoutCancel(ctx), account) // other calls get the outcome, too
+	if last := r.told(account); r.KeepWhileAway && errors.Is(t.err, client.ErrUnavailable) && !last.at.IsZero() {
+		t = last
+	} else if t.err != nil {
 		r.Log.Error("the cluster's providers cannot be read: calls are refused", "account", account, "error", t.err)
 		t.setup, t.err = r.told(account).setup, client.ErrUnavailable // calls under way keep theirs
 	}

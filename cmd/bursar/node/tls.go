@@ -3,28 +3,35 @@ package node
 import (
 	"crypto/tls"
 	"crypto/x509"
-	"errors"
 	"fmt"
 	"log/slog"
 	"os"
+	"slices"
 	"sync"
 	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
 )
 
 // certExpirySoon is how long before its end the node begins to warn of a certificate.
 const certExpirySoon = 30 * 24 * time.Hour
 
-// PeerTLS has the node's certificate, and the authority that signs those of other nodes. It checks
-// the files for every handshake, so a renewed certificate is used without a restart. If the new
-// files cannot be used, it logs that once and keeps the old ones.
-type PeerTLS struct {
-	ca, cert, key string // paths, PEM
-	log           *slog.Logger
+// Certificate has a certificate from files. It checks them for every handshake, so a renewed one is used
+// without a restart. If the new files cannot be used, it logs that once and keeps the old ones.
+type Certificate struct {
+	use   string   // "peer" or "https"
+	files []string // PEM; the certificate's is the first
+	load  func() (*tls.Config, expiries, error)
+	log   *slog.Logger
 
 	mu     sync.Mutex
-	stamp  [3]fileStamp
+	stamps []fileStamp
 	loaded *tls.Config
+	ends   expiries
 }
+
+// expiries says when certificates end, by their label in the metric.
+type expiries map[string]time.Time
 
 // fileStamp notices a change of a file without reading it.
 type fileStamp struct {
@@ -32,10 +39,12 @@ type fileStamp struct {
 	size     int64
 }
 
-// NewPeerTLS loads the files. The certificate must have name as a DNS name.
-func NewPeerTLS(ca, cert, key, name string, log *slog.Logger) (*PeerTLS, error) {
-	p := &PeerTLS{ca: ca, cert: cert, key: key, log: log}
-	config, err := p.Config()
+// NewPeerTLS loads the node's certificate, which must have name as a DNS name, and the authority that signs
+// those of other nodes.
+func NewPeerTLS(ca, cert, key, name string, log *slog.Logger) (*Certificate, error) {
+	c := &Certificate{use: "peer", files: []string{cert, key, ca}, log: log}
+	c.load = func() (*tls.Config, expiries, error) { return loadPeer(ca, cert, key) }
+	config, err := c.Config()
 	if err != nil {
 		return nil, err
 	}
@@ -43,68 +52,99 @@ func NewPeerTLS(ca, cert, key, name string, log *slog.Logger) (*PeerTLS, error) 
 	if err := leaf.VerifyHostname(name); err != nil {
 		return nil, fmt.Errorf("--tls-cert %s is for %v, not for --node-id %s: make one with: bursar certs %s", cert, leaf.DNSNames, name, name)
 	}
-	return p, nil
+	return c, nil
+}
+
+// NewHTTPS loads the certificate of the public ports.
+func NewHTTPS(cert, key string, log *slog.Logger) (*Certificate, error) {
+	c := &Certificate{use: "https", files: []string{cert, key}, log: log}
+	c.load = func() (*tls.Config, expiries, error) {
+		pair, err := tls.LoadX509KeyPair(cert, key)
+		if err != nil {
+			return nil, nil, fmt.Errorf("--https-cert, --https-key: %w; give a PEM certificate chain and its key", err)
+		}
+		if end := pair.Leaf.NotAfter; time.Now().After(end) {
+			return nil, nil, fmt.Errorf("--https-cert %s expired at %s: renew it, or check this machine's clock", cert, end.UTC().Format(time.RFC3339))
+		}
+		return &tls.Config{Certificates: []tls.Certificate{pair}}, expiries{c.use: pair.Leaf.NotAfter}, nil
+	}
+	if _, err := c.Config(); err != nil {
+		return nil, err
+	}
+	return c, nil
 }
 
 // Config returns the present configuration, for either side of a handshake.
-func (p *PeerTLS) Config() (*tls.Config, error) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	stamp, err := p.stat()
-	if err == nil && p.loaded != nil && stamp == p.stamp {
-		return p.loaded, nil
+func (c *Certificate) Config() (*tls.Config, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	stamps := c.stat()
+	if c.loaded != nil && slices.Equal(stamps, c.stamps) {
+		return c.loaded, nil
 	}
-	var config *tls.Config
-	if err == nil {
-		config, err = p.load()
-	}
-	if err != nil && p.loaded == nil {
+	config, ends, err := c.load()
+	if err != nil && c.loaded == nil {
 		return nil, err
 	}
-	if err != nil {
-		if stamp != p.stamp {
-			p.log.Error("the new certificate files cannot be used; the ones before stay in use", "error", err)
-		}
-		p.stamp = stamp
-		return p.loaded, nil
+	if c.stamps = stamps; err != nil {
+		c.log.Error("the new certificate files cannot be used; the ones before stay in use", "error", err)
+		return c.loaded, nil
 	}
-	p.stamp, p.loaded = stamp, config
-	end := config.Certificates[0].Leaf.NotAfter
-	p.log.Info("peer certificate loaded", "file", p.cert, "not_after", end.UTC())
+	c.loaded, c.ends = config, ends
+	end := ends[c.use]
+	c.log.Info(c.use+" certificate loaded", "file", c.files[0], "not_after", end.UTC())
 	if time.Until(end) < certExpirySoon {
-		p.log.Warn("the peer certificate ends soon; renew it, no restart is needed", "file", p.cert, "not_after", end.UTC())
+		c.log.Warn("the "+c.use+" certificate ends soon; renew it, no restart is needed", "file", c.files[0], "not_after", end.UTC())
 	}
 	return config, nil
 }
 
-func (p *PeerTLS) stat() (stamp [3]fileStamp, err error) {
-	for i, path := range []string{p.ca, p.cert, p.key} {
-		info, statErr := os.Stat(path)
-		if statErr != nil {
-			err = errors.Join(err, statErr)
-			continue
+// stat returns a zero stamp for a file that is missing; load says so.
+func (c *Certificate) stat() []fileStamp {
+	stamps := make([]fileStamp, len(c.files))
+	for i, path := range c.files {
+		if info, err := os.Stat(path); err == nil {
+			stamps[i] = fileStamp{info.ModTime(), info.Size()}
 		}
-		stamp[i] = fileStamp{info.ModTime(), info.Size()}
 	}
-	return stamp, err
+	return stamps
 }
 
-func (p *PeerTLS) load() (*tls.Config, error) {
-	pem, err := os.ReadFile(p.ca)
+// Metrics returns gauges of when the certificates in use end. A scrape notices new files, as a handshake does.
+func (c *Certificate) Metrics() (all []prometheus.Collector) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for label := range c.ends {
+		all = append(all, prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+			Name: "bursar_certificate_expiry_timestamp_seconds", Help: "When a certificate in use expires, in Unix seconds.",
+			ConstLabels: prometheus.Labels{"certificate": label},
+		}, func() float64 {
+			_, _ = c.Config() // one is loaded, so it does not fail
+			c.mu.Lock()
+			defer c.mu.Unlock()
+			return float64(c.ends[label].Unix())
+		}))
+	}
+	return all
+}
+
+func loadPeer(ca, cert, key string) (*tls.Config, expiries, error) {
+	authorities, err := os.ReadFile(ca)
 	if err != nil {
-		return nil, fmt.Errorf("--tls-ca: %w", err)
+		return nil, nil, fmt.Errorf("--tls-ca: %w", err)
 	}
 	pool := x509.NewCertPool()
-	if !pool.AppendCertsFromPEM(pem) {
-		return nil, fmt.Errorf("--tls-ca %s holds no PEM certificate", p.ca)
+	if !pool.AppendCertsFromPEM(authorities) {
+		return nil, nil, fmt.Errorf("--tls-ca %s holds no PEM certificate", ca)
 	}
-	pair, err := tls.LoadX509KeyPair(p.cert, p.key)
+	pair, err := tls.LoadX509KeyPair(cert, key)
 	if err != nil {
-		return nil, fmt.Errorf("--tls-cert, --tls-key: %w", err)
+		return nil, nil, fmt.Errorf("--tls-cert, --tls-key: %w", err)
 	}
+	var chains [][]*x509.Certificate
 	for _, usage := range []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth} {
-		if _, err := pair.Leaf.Verify(x509.VerifyOptions{Roots: pool, KeyUsages: []x509.ExtKeyUsage{usage}}); err != nil {
-			return nil, fmt.Errorf("--tls-cert %s does not stand up to --tls-ca: %w", p.cert, err)
+		if chains, err = pair.Leaf.Verify(x509.VerifyOptions{Roots: pool, KeyUsages: []x509.ExtKeyUsage{usage}}); err != nil {
+			return nil, nil, fmt.Errorf("--tls-cert %s does not stand up to --tls-ca: %w", cert, err)
 		}
 	}
 	return &tls.Config{
@@ -113,5 +153,5 @@ func (p *PeerTLS) load() (*tls.Config, error) {
 		RootCAs:      pool,
 		ClientCAs:    pool,
 		ClientAuth:   tls.RequireAndVerifyClientCert,
-	}, nil
+	}, expiries{"peer": pair.Leaf.NotAfter, "peer_ca": chains[0][len(chains[0])-1].NotAfter}, nil
 }

@@ -1,0 +1,106 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"math/big"
+	"net/netip"
+	"regexp"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/bursar-dev/bursar/client/gateway"
+	"github.com/bursar-dev/bursar/client/outbound"
+	"github.com/bursar-dev/bursar/cmd/bursar/ctl"
+	"github.com/bursar-dev/bursar/cmd/bursar/node"
+)
+
+// Bounds of the flags.
+const (
+	maxDrainTimeout = 2 * time.Hour // no call runs longer
+	maxFailOpenFor  = 24 * time.Hour
+	maxFailOpenUSD  = 1_000_000
+)
+
+// edgeFlags say how a node or a gateway meets its callers, and what happens to them when it stops or the cluster fails.
+type edgeFlags struct {
+	HTTPSCert      string   `name:"https-cert" help:"Certificate chain for TLS on every public port. Reloaded when it changes. Default: plain HTTP." placeholder:"FILE" type:"path"`
+	HTTPSKey       string   `name:"https-key" help:"Key of --https-cert." placeholder:"FILE" type:"path"`
+	TrustedProxies []string `help:"Network of load balancers whose X-Forwarded-For names the client, as 10.0.0.0/24; repeatable." placeholder:"CIDR"`
+
+	DrainTimeout time.Duration `help:"At a stop, how long the gateway's running responses may take to end. Streams that take longer get an error event." default:"10m"`
+
+	FailOpenFor time.Duration `help:"While no node can decide, let the gateway admit requests of recently allowed keys for this long. Needs --fail-open-usd. Default: refuse them." placeholder:"DURATION"`
+	FailOpenUSD string        `name:"fail-open-usd" help:"What those requests may cost in one outage, at this gateway." placeholder:"DOLLARS"`
+}
+
+// checkEdge reports all that is wrong with the flags and the proxy variables. It reads no file.
+func (f *edgeFlags) checkEdge() error {
+	_, proxies := f.proxies()
+	_, failOpen := f.failOpen()
+	errs := []error{proxies, failOpen, outbound.CheckProxy()}
+	if (f.HTTPSCert == "") != (f.HTTPSKey == "") {
+		errs = append(errs, errors.New("--https-cert and --https-key go together: give both, or neither for plain HTTP"))
+	}
+	if f.DrainTimeout < 0 || f.DrainTimeout > maxDrainTimeout {
+		errs = append(errs, fmt.Errorf("--drain-timeout %v: give 0 to %v", f.DrainTimeout, maxDrainTimeout))
+	}
+	return errors.Join(errs...)
+}
+
+func (f *edgeFlags) proxies() (all []netip.Prefix, err error) {
+	for _, text := range f.TrustedProxies {
+		p, bad := parseNetwork("--trusted-proxies", text)
+		if bad == nil && p.Bits() == 0 {
+			bad = fmt.Errorf("--trusted-proxies %q would let every client choose its address: name the network of the load balancers", text)
+		}
+		all, err = append(all, p), errors.Join(err, bad)
+	}
+	return all, err
+}
+
+// parseNetwork reads the value of a flag. A single address is a network of one.
+func parseNetwork(flag, text string) (netip.Prefix, error) {
+	if p, err := netip.ParsePrefix(text); err == nil {
+		return p.Masked(), nil
+	}
+	a, err := netip.ParseAddr(text)
+	if err != nil {
+		return netip.Prefix{}, fmt.Errorf("%s %q: give a network like 10.0.0.0/8", flag, text)
+	}
+	return netip.PrefixFrom(a, a.BitLen()), nil
+}
+
+func (f *edgeFlags) failOpen() (o gateway.FailOpen, err error) {
+	if f.FailOpenFor == 0 && f.FailOpenUSD == "" {
+		return o, nil
+	}
+	if o.For = f.FailOpenFor; o.For <= 0 || o.For > maxFailOpenFor {
+		err = fmt.Errorf("--fail-open-for %v: failing open needs a time limit of at most %v, as 15m", o.For, maxFailOpenFor)
+	}
+	if plainDecimal.MatchString(f.FailOpenUSD) {
+		usd, _ := new(big.Rat).SetString(f.FailOpenUSD)
+		o.USD = usd.Mul(usd, big.NewRat(1e9, 1)).Num().Int64()
+	}
+	if o.USD <= 0 || o.USD > maxFailOpenUSD*1e9 {
+		err = errors.Join(err, fmt.Errorf("--fail-open-usd %q: failing open needs a limit in dollars, above 0 and at most %d, as 50.00", f.FailOpenUSD, maxFailOpenUSD))
+	}
+	return o, err
+}
+
+var plainDecimal = regexp.MustCompile(`^\d{1,9}(\.\d{1,9})?$`)
+
+// openEdge loads the certificate. It also returns the metrics of the process.
+func (f *edgeFlags) openEdge(log *slog.Logger) (e node.Edge, metrics []prometheus.Collector, err error) {
+	metrics = []prometheus.Collector{node.BuildInfo(buildVersion())}
+	e.Proxies, _ = f.proxies() // Validate has refused bad ones
+	if f.HTTPSCert == "" {
+		return e, metrics, nil
+	}
+	if e.TLS, err = node.NewHTTPS(f.HTTPSCert, f.HTTPSKey, log); err != nil {
+		return e, nil, ctl.UsageError{Err: err}
+	}
+	return e, append(metrics, e.TLS.Metrics()...), nil
+}

@@ -1,0 +1,113 @@
+package node
+
+import (
+	"crypto/tls"
+	"log"
+	"log/slog"
+	"net"
+	"net/http"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"github.com/bursar-dev/bursar/enforcer/server"
+)
+
+// Edge is how the public ports of a process meet their callers. The zero value is plain HTTP, with no proxy
+// before it.
+type Edge struct {
+	TLS     *Certificate   // nil: plain HTTP
+	Proxies []netip.Prefix // whose X-Forwarded-For is believed
+}
+
+// Protocols that a port offers in its handshake.
+var (
+	onlyHTTP1 = []string{"http/1.1"}
+	alsoHTTP2 = []string{"h2", "http/1.1"}
+)
+
+// Scheme returns "https" or "http".
+func (e Edge) Scheme() string {
+	if e.TLS != nil {
+		return "https"
+	}
+	return "http"
+}
+
+// Listener returns l for a net/http server, with TLS if the edge has it.
+func (e Edge) Listener(l net.Listener) net.Listener { return e.secure(l, alsoHTTP2) }
+
+// dataListener returns l for the data plane's server.
+func (e Edge) dataListener(l net.Listener) net.Listener {
+	if e.TLS == nil {
+		return server.Linger(l)
+	}
+	return e.secure(server.LingerBelowTLS(l), onlyHTTP1)
+}
+
+// QuietLog is the ErrorLog of a public port, where anybody can cause a failed handshake.
+func QuietLog(l *slog.Logger) *log.Logger { return slog.NewLogLogger(l.Handler(), slog.LevelDebug) }
+
+func (e Edge) secure(l net.Listener, protocols []string) net.Listener {
+	if e.TLS == nil {
+		return l
+	}
+	return tls.NewListener(l, &tls.Config{
+		MinVersion: tls.VersionTLS12, NextProtos: protocols,
+		GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) {
+			c, err := e.TLS.Config()
+			if err != nil {
+				return nil, err
+			}
+			return &c.Certificates[0], nil
+		},
+	})
+}
+
+// handler gives next the client's address as the request's RemoteAddr. So policies, sign-in limits, the log
+// and the audit trail all judge the same address.
+func (e Edge) handler(next http.Handler) http.Handler {
+	if len(e.Proxies) == 0 {
+		return next
+	}
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if peer, err := netip.ParseAddrPort(r.RemoteAddr); err == nil && e.trusts(peer.Addr()) {
+			r = r.WithContext(r.Context()) // a copy
+			r.RemoteAddr = netip.AddrPortFrom(e.clientOf(peer.Addr(), r.Header.Values("X-Forwarded-For")), peer.Port()).String()
+		}
+		next.ServeHTTP(w, r)
+	})
+}
+
+func (e Edge) trusts(a netip.Addr) bool {
+	a = a.Unmap().WithZone("")
+	return slices.ContainsFunc(e.Proxies, func(p netip.Prefix) bool { return p.Contains(a) })
+}
+
+// clientOf returns the last address in X-Forwarded-For that is no trusted proxy. Each proxy appends the address
+// that has called it, so everything before that one is the client's own claim. If a proxy has written
+// something that is no address, the proxy counts as the client.
+func (e Edge) clientOf(peer netip.Addr, forwardedFor []string) netip.Addr {
+	for rest := strings.Join(forwardedFor, ","); rest != "" && e.trusts(peer); {
+		i := strings.LastIndexByte(rest, ',')
+		hop, ok := parseHop(strings.TrimSpace(rest[i+1:]))
+		if !ok {
+			break
+		}
+		peer, rest = hop, rest[:max(i, 0)]
+	}
+	return peer
+}
+
+// parseHop reads an address, to which some load balancers add a port.
+func parseHop(text string) (netip.Addr, bool) {
+	a, err := netip.ParseAddr(text)
+	if err != nil {
+		withPort, err := netip.ParseAddrPort(text)
+		if err != nil {
+			return a, false
+		}
+		a = withPort.Addr()
+	}
+	return a.Unmap().WithZone(""), true
+}

@@ -1,0 +1,56 @@
+//go:debug x509usefallbackroots=1
+
+package main
+
+import (
+	"crypto/x509"
+	"fmt"
+	"runtime"
+	"sync"
+
+	"golang.org/x/crypto/x509roots/fallback/bundle"
+
+	"github.com/bursar-dev/bursar/internal/input"
+)
+
+// The directive above makes x509.SetFallbackRoots replace the system's roots. So one pool serves every TLS
+// client of the process, those of libraries too: providers, webhooks, SSO, mail, and the cluster itself.
+
+const maxCABytes = 4 << 20
+
+// rootsOnce: x509 takes roots once in a process.
+var rootsOnce sync.Once
+
+// trustRoots adds the authorities in caFile, if there is one, to those that the process trusts. A machine
+// without any, such as an empty container, gets Mozilla's.
+func trustRoots(caFile string) error {
+	platform := runtime.GOOS == "darwin" || runtime.GOOS == "windows" // verifies by itself, and takes no more roots
+	if platform && caFile == "" {
+		return nil
+	}
+	pool, err := x509.SystemCertPool()
+	if platform || err != nil || pool.Equal(x509.NewCertPool()) {
+		pool = mozillaRoots()
+	}
+	if caFile != "" {
+		text, err := input.ReadFile(caFile, maxCABytes)
+		if err != nil {
+			return fmt.Errorf("--ca-file: %w", err)
+		}
+		if !pool.AppendCertsFromPEM(text) {
+			return fmt.Errorf("--ca-file %s holds no PEM certificate: give the certificate of the authority", caFile)
+		}
+	}
+	rootsOnce.Do(func() { x509.SetFallbackRoots(pool) })
+	return nil
+}
+
+func mozillaRoots() *x509.CertPool {
+	pool := x509.NewCertPool()
+	for root := range bundle.Roots() {
+		if cert, err := x509.ParseCertificate(root.Certificate); err == nil {
+			pool.AddCertWithConstraint(cert, root.Constraint)
+		}
+	}
+	return pool
+}
