@@ -25,6 +25,7 @@ var defaultBugs = []bug{
 		old:    "	t.changes.account(tn.ID)\n",
 		new:    "",
 		test:   "TestAChangedDefaultAppliesToTheNextCall",
+		in:     "enforcer",
 	},
 	{
 		name:   "defaults: an early event does not wait for its subject's budget",
