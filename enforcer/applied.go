@@ -1,6 +1,7 @@
 package enforcer
 
 import (
+	"slices"
 	"time"
 
 	"github.com/bursar-dev/bursar/enforcer/hold"
@@ -78,7 +79,7 @@ func (e *Enforcer) Applied(c *fsm.Changes) {
 	for key, ch := range cs {
 		e.changeSlot(key, ch, c.Index)
 	}
-	if c.Full || c.Nodes || len(c.Terms) > 0 {
+	if c.Full || c.Nodes || len(c.Terms)+len(c.Deleted) > 0 {
 		e.reread(c)
 	}
 	e.applied.Store(c.Index)
@@ -249,6 +250,10 @@ func (e *Enforcer) reread(c *fsm.Changes) {
 			}
 			if a != nil {
 				s.setBudget(v.Budget(a, s.key.Start), v.Index(), r)
+			} else { // deleted: like a budget that has become soft it has no leases, so the slot goes idle
+				b := s.b
+				b.Leased, b.Leases, b.Holder, b.Acks = false, nil, 0, nil
+				s.setBudget(b, v.Index(), r)
 			}
 			s.setRoster(r)
 			s.settleDrain(r)
@@ -264,7 +269,7 @@ func (e *Enforcer) reread(c *fsm.Changes) {
 			e.book.each(again)
 			return
 		}
-		for _, num := range c.Terms {
+		for _, num := range slices.Concat(c.Terms, c.Deleted) {
 			e.book.of(num, again)
 		}
 	})

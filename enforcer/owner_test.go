@@ -138,3 +138,26 @@ func TestUsageOfARemovedChildIsChargedToTheKeysAboveIt(t *testing.T) {
 	}
 	n.verified()
 }
+
+func TestANodeLetsGoOfTheBudgetOfARemovedChild(t *testing.T) {
+	n := newEvesNode(t)
+	var reservations []string
+	for range 2 { // the refusal makes this node the holder
+		held, _ := n.post("/v1/check", fmt.Sprintf(`{"key":%q,"usage":{"tokens":60},"reserve_ttl_ms":60000}`, secretOf(3))).json["reservation"].(string)
+		reservations = append(reservations, held)
+	}
+	var s *slot
+	n.m.View(func(v *fsm.View) { n.e.book.of(v.Assignments("acme", "key_3")[0].Num, func(x *slot) { s = x }) })
+	kept := func() bool { // by the agent, which looks at it on every tick
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		return s.b.Leased && s.b.Holder == s.me || !s.idle()
+	}
+	if !kept() {
+		t.Fatal("the node does not hold the rest of the budget to begin with")
+	}
+	n.commit(access.Body(access.RevokeKey{Account: "acme", ID: "key_3"}))
+	n.commitAt(access.ChildGrace+time.Second, access.Body(access.SweepChildren{Account: "acme", Top: "key_1"}))
+	n.post("/v1/ingest", fmt.Sprintf(`{"events":[{"id":"e","key":%q,"reservation":%q,"usage":{"tokens":60}}]}`, secretOf(3), reservations[0]))
+	n.await("let go", func() bool { return !kept() })
+}
