@@ -17,6 +17,21 @@ import (
 // envKey has the secret of an API key. No flag takes it, because other users can read a command line.
 const envKey = "BURSAR_KEY"
 
+// isOwnSecret reports whether a flag has the secret in BURSAR_KEY, from which every --key takes its default.
+func isOwnSecret(flag string) bool {
+	_, secret := access.Digest([]byte(flag))
+	return secret && flag == os.Getenv(envKey)
+}
+
+// keyID returns the value of a --key that takes an id. The secret in BURSAR_KEY is not meant for it: as a
+// filter it would match nothing, and be sent in a URL.
+func keyID(flag string) string {
+	if isOwnSecret(flag) {
+		return ""
+	}
+	return flag
+}
+
 // holderFlags reach a gateway with an API key.
 type holderFlags struct {
 	GatewayURL string `help:"Address of the gateway." env:"BURSAR_GATEWAY_URL" default:"http://127.0.0.1:7060" placeholder:"URL"`

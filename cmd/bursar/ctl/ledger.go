@@ -120,7 +120,7 @@ func usageText(ctx context.Context, s *Conn, usage map[string]int64) string {
 func (c *ledgerListCmd) Run(ctx context.Context, k *kong.Context) error {
 	return withAdmin(c.Admin, &c.TokenFlags, c.Output, k, func(s *Conn) error {
 		f := client.LedgerFilter{
-			Entity: c.Entity, Key: c.Key, Model: c.Model, Capability: c.Capability, EventID: c.EventID,
+			Entity: c.Entity, Key: keyID(c.Key), Model: c.Model, Capability: c.Capability, EventID: c.EventID,
 			Member: c.Member, Subject: c.Subject, From: c.From.Time, To: c.To.Time, Unattributed: c.Unattributed, Unpriced: c.Unpriced, Uncertain: c.Uncertain, Basis: c.Basis, OldestFirst: c.OldestFirst,
 		}
 		switch c.Output {

@@ -92,7 +92,7 @@ func (c *ledgerExportCmd) toFile(ctx context.Context, s *Conn, format string, sh
 
 func (c *ledgerExportCmd) filter() client.LedgerFilter {
 	return client.LedgerFilter{
-		Entity: c.Entity, Key: c.Key, Model: c.Model, Member: c.Member, Subject: c.Subject, Capability: c.Capability, From: c.From.Time, To: c.To.Time,
+		Entity: c.Entity, Key: keyID(c.Key), Model: c.Model, Member: c.Member, Subject: c.Subject, Capability: c.Capability, From: c.From.Time, To: c.To.Time,
 		Unattributed: c.Unattributed, Unpriced: c.Unpriced, Uncertain: c.Uncertain, Basis: c.Basis, OldestFirst: true,
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -202,7 +203,7 @@ type policyBindCmd struct {
 
 func (c *policyBindCmd) Run(ctx context.Context, k *kong.Context) error {
 	return c.With(k, func(s *Conn) error {
-		return table(s, bindingColumns).one(s.BindPolicy(ctx, c.Account, c.ID, client.Bindings{Keys: c.Key, Entities: c.Entities}))
+		return table(s, bindingColumns).one(s.BindPolicy(ctx, c.Account, c.ID, client.Bindings{Keys: slices.DeleteFunc(c.Key, isOwnSecret), Entities: c.Entities}))
 	})
 }
 
@@ -301,6 +302,6 @@ func orDash(s *string) string {
 
 func (c *refusalsCmd) Run(ctx context.Context, k *kong.Context) error {
 	return c.With(k, func(s *Conn) error {
-		return table(s, refusalColumns).list(s.Refusals(ctx, c.Account, client.RefusalFilter{Entity: c.Entity, Key: c.Key, Code: c.Code, Limit: c.Limit}))
+		return table(s, refusalColumns).list(s.Refusals(ctx, c.Account, client.RefusalFilter{Entity: c.Entity, Key: keyID(c.Key), Code: c.Code, Limit: c.Limit}))
 	})
 }

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/bursar-dev/bursar/fsm/access"
 )
 
 func TestARunsCommandGetsItsOwnKeyAndNoOther(t *testing.T) {
@@ -28,6 +30,15 @@ func TestARunsCommandGetsItsOwnKeyAndNoOther(t *testing.T) {
 		}
 		if strings.Contains(strings.Join(args, " "), "bk_") {
 			t.Errorf("a key is among the arguments: %v", args)
+		}
+	}
+}
+
+func TestOnesOwnSecretInTheEnvironmentFiltersNothing(t *testing.T) {
+	for value, want := range map[string]string{access.NewSecret([32]byte{1}): "", "key_1": "key_1"} {
+		t.Setenv(envKey, value)
+		if got := keyID(value); got != want {
+			t.Errorf("--key is %q, want %q", got, want)
 		}
 	}
 }
