@@ -2,6 +2,7 @@ package console
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -48,6 +49,8 @@ func TestConsoleInABrowser(t *testing.T) {
 	cmd.Dir = web
 	cmd.Env = append(os.Environ(), "CHROMIUM="+chromium, "BURSAR_TOKEN="+token,
 		"BURSAR_ADMIN=http://"+e2e.Loopback(port+e2e.DevAdminOffset), "BURSAR_DATA=http://"+e2e.Loopback(port), "FORCE_COLOR=0")
+	// setup.spec.ts starts nodes of its own, one in each of the runner's two workers.
+	cmd.Env = append(cmd.Env, "BURSAR_PROGRAM="+e2e.Program(t), fmt.Sprintf("BURSAR_SPARE_PORTS=%d,%d", e2e.FreeDevPorts(t), e2e.FreeDevPorts(t)))
 	cmd.WaitDelay = 5 * time.Second
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGINT) } // the runner then closes its browsers
 	out, err := cmd.CombinedOutput()

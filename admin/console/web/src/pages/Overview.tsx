@@ -17,7 +17,6 @@ import { budgetName } from "../api/words";
 import { Chart } from "../charts";
 import { Amount } from "../parts/Amount";
 import { Card, Head } from "../parts/Card";
-import { FirstStep } from "../parts/FirstStep";
 import { forecast } from "../parts/forecast";
 import { Bar } from "../parts/Bar";
 import { Holder, placeOf } from "../parts/BudgetCells";
@@ -28,6 +27,7 @@ import { RangePicker, useSpan, useZoom } from "../parts/RangePicker";
 import { Empty, Failure, Waiting } from "../parts/Say";
 import { useTypes } from "../parts/useTypes";
 import { useRequests } from "./Requests";
+import { Checklist } from "./setup/Checklist";
 
 export function Overview() {
   const { query } = useAddress();
@@ -41,7 +41,7 @@ export function Overview() {
 
   if (!me.can("ledger:read")) return <Page><RunsOut /></Page>;
   const total = models.data?.total;
-  if (total && Number(total.events) === 0 && !query.range) return <Page range><First /></Page>;
+  if (total && Number(total.events) === 0 && !query.range) return <Page range><Checklist /></Page>;
   return (
     <Page range>
       <Failure error={models.error} />
@@ -206,11 +206,3 @@ function Decisions({ span }: { span: Span }) {
 }
 
 /** What to do before there is anything to see. */
-function First() {
-  return (
-    <Empty title="No call has been recorded this month">
-      <Text size="sm" c="dimmed" maw="34rem">Calls appear here within seconds. An application asks before each one whether it may be spent, and says afterwards what it used.</Text>
-      <FirstStep to="call" />
-    </Empty>
-  );
-}

@@ -10,6 +10,7 @@ import { useMe } from "../api/me";
 import { useAccount, useAccounts, useCapabilities } from "../api/queries";
 import { pages, type PageEntry } from "../pages";
 import { NoAccount } from "../pages/setup/NoAccount";
+import { Setup } from "../pages/setup/Setup";
 import { noAccount } from "../place";
 import { Guarded } from "./Guarded";
 import { Mark } from "./Mark";
@@ -59,6 +60,7 @@ export function Page() {
   const { missing } = useAccount();
   const found = pages.find((p) => p.id === page);
   if (missing || account === noAccount) return <NoAccount />;
+  if (page === "setup") return <Setup key={account} />;
   if (!found) return <Empty title="There is no such page"><Text size="sm" c="dimmed">The menu on the left lists those that there are.</Text></Empty>;
   return <Guarded key={account + page} page={found} />;
 }

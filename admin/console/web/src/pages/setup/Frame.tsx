@@ -7,7 +7,7 @@ import "./setup.css";
 
 export function Steps({ at, done }: { at?: Step; done?: Partial<Record<Step, boolean>> }) {
   return (
-    <ol className="setup-steps" aria-label="Steps">
+    <ol className="wizard-steps" aria-label="Steps">
       {steps.map((s, i) => (
         <li key={s.id} aria-current={s.id === at ? "step" : undefined}><Tick n={i + 1} done={done?.[s.id]} /><span>{s.name}</span></li>
       ))}
@@ -16,7 +16,7 @@ export function Steps({ at, done }: { at?: Step; done?: Partial<Record<Step, boo
 }
 
 export const Tick = ({ n, done }: { n: number; done?: boolean }) => (
-  <b className={done ? "setup-tick done" : "setup-tick"}>{done ? <IconCheck size={13} stroke={3} role="img" aria-label="Done" /> : n}</b>
+  <b className={done ? "wizard-tick done" : "wizard-tick"}>{done ? <IconCheck size={13} stroke={3} role="img" aria-label="Done" /> : n}</b>
 );
 
 export function StepForm({ title, about, submit, actions, children }: { title: string; about: ReactNode; submit: () => void; actions: ReactNode; children?: ReactNode }) {

@@ -20,5 +20,5 @@ export function NoAccount() {
   if (first) return <Empty title={`There is no account “${account}”, or not for you`}><Text size="sm"><To account={first.id} page="overview">Go to {first.name}</To></Text></Empty>;
   if (page === "cluster" && me.operator) return <Cluster />;
   if (!me.operates) return <Empty title="There is no account yet"><Text size="sm" c="dimmed">An operator of the cluster creates the first one.</Text></Empty>;
-  return <div className="page"><Owner /><div className="setup"><FirstStep to="account" /></div></div>;
+  return <div className="page"><Owner /><div className="wizard"><FirstStep to="account" /></div></div>;
 }

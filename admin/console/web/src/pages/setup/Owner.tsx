@@ -1,5 +1,5 @@
 // The first step of the setup: the account and its owner. It takes the one-time link, or an operator's token.
-import { Anchor, Button, Group, PasswordInput, SimpleGrid, TextInput, Title } from "@mantine/core";
+import { Anchor, Autocomplete, Button, Group, PasswordInput, SimpleGrid, TextInput, Title } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { useState } from "react";
 import { session, type Problem } from "../../api/client";
@@ -10,24 +10,27 @@ import { StepForm, Steps } from "./Frame";
 /** "Acme Café, Inc." becomes "acme-cafe-inc". */
 const idOf = (name: string) => name.normalize("NFKD").replace(/\p{M}/gu, "").toLowerCase().match(/[a-z0-9]+/g)?.join("-").slice(0, 40) ?? (name.trim() && "main");
 
+const zones = [...new Set(["UTC", ...Intl.supportedValuesOf("timeZone")])];
+
 export function Owner({ link, leave }: { link?: string; leave?: () => void }) {
   const [name, setName] = useState("");
   const [email, setEmail] = useState("");
   const [password, setPassword] = useState("");
   const [company, setCompany] = useState("");
   const [typedID, setID] = useState<string>();
+  const [zone, setZone] = useState(() => Intl.DateTimeFormat().resolvedOptions().timeZone);
   const account = typedID ?? idOf(company);
   const create = useMutation<unknown, Problem>({
-    mutationFn: () => session.setUp({ token: link, account, account_name: company.trim(), name: name.trim(), email: email.trim(), password }),
+    mutationFn: () => session.setUp({ token: link, account, account_name: company.trim(), timezone: zone.trim() || undefined, name: name.trim(), email: email.trim(), password }),
     onSuccess: () => { // a fresh page has only the owner's cookie, and nothing of an operator's token
       history.replaceState(null, "", `#/${encodeURIComponent(account)}/setup`);
       location.reload();
     },
   });
   const wrong = (field: string) => create.error?.errors?.find((e) => e.field === field)?.message;
-  const atFields = ["name", "email", "password", "account", "account_name"].some(wrong);
+  const atFields = ["name", "email", "password", "account", "account_name", "timezone"].some(wrong);
   return (
-    <div className="setup">
+    <div className="wizard">
       <Group gap="xs">{link && <Mark size={30} />}<Title order={1} size="h3">Set up Bursar</Title></Group>
       <Steps at="owner" />
       <StepForm title="Create your account" about="You become its owner and an operator of this cluster: you manage providers, prices and nodes." submit={() => create.mutate()}
@@ -45,6 +48,7 @@ export function Owner({ link, leave }: { link?: string; leave?: () => void }) {
           <TextInput label="Company" description="The account’s name" autoComplete="organization" required withAsterisk={false} value={company} error={wrong("account_name")} onChange={(e) => setCompany(e.currentTarget.value)} />
           <TextInput label="Account id" description="Used in the API; it cannot be changed" required withAsterisk={false} value={account} error={wrong("account")} onChange={(e) => setID(e.currentTarget.value)} />
         </SimpleGrid>
+        <Autocomplete label="Time zone" description="Days and months begin in it. It cannot be changed after the first call." placeholder="UTC" data={zones} limit={20} value={zone} error={wrong("timezone")} onChange={setZone} />
         {!atFields && <Failure error={create.error} />}
       </StepForm>
     </div>

@@ -1,0 +1,31 @@
+// One default budget for every member.
+import { Button, Group, NativeSelect, TextInput } from "@mantine/core";
+import { useState } from "react";
+import { exact, parseAmount } from "../../api/amount";
+import { api, take } from "../../api/client";
+import { useAccount, useChange } from "../../api/queries";
+import { Failure } from "../../parts/Say";
+import { StepForm } from "./Frame";
+
+export function BudgetStep({ next }: { next: () => void }) {
+  const [amount, setAmount] = useState("20");
+  const [every, setEvery] = useState<"day" | "week" | "month">("day");
+  const { zone } = useAccount();
+  const limit = parseAmount("usd", amount);
+  const save = useChange((_: void, account) => take(api.PUT("/v1/accounts/{account}/defaults/{id}", {
+    params: { path: { account, id: "everybody" } }, body: { subject: "member", budgets: [{ capability: "usd", limit: limit as unknown as number, cadence: { every, timezone: zone } }] },
+  })), next);
+  return (
+    <StepForm title="Set a budget" about="Each member gets this budget across all of their own keys, including people who join later. Calls beyond it are refused until it resets." submit={() => { if (limit) save.mutate(); }}
+      actions={<>
+        <Button type="submit" size="sm" loading={save.isPending} disabled={!limit}>{limit ? `Everybody gets $${exact("usd", limit)} a ${every}` : "Save"}</Button>
+        <Button size="sm" variant="subtle" onClick={next}>Skip</Button>
+      </>}>
+      <Group grow align="start">
+        <TextInput label="Amount per person" leftSection="$" inputMode="decimal" autoFocus value={amount} error={!limit && "Enter an amount above 0, such as 20"} onChange={(e) => setAmount(e.currentTarget.value)} />
+        <NativeSelect label="Resets" value={every} onChange={(e) => setEvery(e.currentTarget.value as typeof every)} data={[{ value: "day", label: "Daily" }, { value: "week", label: "Weekly" }, { value: "month", label: "Monthly" }]} />
+      </Group>
+      <Failure error={save.error} />
+    </StepForm>
+  );
+}

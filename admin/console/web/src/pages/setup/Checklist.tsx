@@ -1,0 +1,32 @@
+// What the Overview shows in a month without calls: for the owner of an account that has never had one, what is left to do.
+import { Button, Text } from "@mantine/core";
+import { To, useAddress } from "../../address";
+import { useMe } from "../../api/me";
+import { Card } from "../../parts/Card";
+import { Empty, Failure, Waiting } from "../../parts/Say";
+import { Tick } from "./Frame";
+import { useProgress } from "./progress";
+import { steps } from "./steps";
+
+export function Checklist() {
+  return useMe().holds("account:write") ? <Progress /> : <NoCalls />;
+}
+
+const NoCalls = () => <Empty title="No calls this month"><Text size="sm" c="dimmed">Calls appear here within seconds.</Text></Empty>;
+
+function Progress() {
+  const { go } = useAddress();
+  const { done, error } = useProgress();
+  if (!done) return error ? <Failure error={error} /> : <Waiting rows={5} />;
+  if (done.call) return <NoCalls />;
+  return (
+    <div className="wizard">
+      <Card title="Finish setting up" note={`${steps.filter((s) => done[s.id]).length} of ${steps.length} done`}>
+        <ol className="wizard-list">
+          {steps.map((s, i) => <li key={s.id}><Tick n={i + 1} done={done[s.id]} />{done[s.id] ? s.task : <To page="setup" q={{ step: s.id }}>{s.task}</To>}</li>)}
+        </ol>
+        <Button size="sm" mt="sm" onClick={() => go("setup")}>Continue setup</Button>
+      </Card>
+    </div>
+  );
+}

@@ -1,0 +1,56 @@
+// Tests a provider, and saves it if the test passes.
+import { Button, Group, PasswordInput, Radio, Text, TextInput } from "@mantine/core";
+import { useState } from "react";
+import { To } from "../../address";
+import { api, take, type Schemas } from "../../api/client";
+import { useMe } from "../../api/me";
+import { useChange } from "../../api/queries";
+import { testConnection, TestResult } from "../../parts/ConnectionTest";
+import { Failure } from "../../parts/Say";
+import { StepForm } from "./Frame";
+
+const presets = {
+  openai: { label: "OpenAI", kind: "openai", base_url: "https://api.openai.com/v1", models: ["gpt-*", "o*", "text-embedding-*"] },
+  anthropic: { label: "Anthropic", kind: "anthropic", base_url: "https://api.anthropic.com", models: ["claude-*"] },
+  custom: { label: "OpenAI-compatible", kind: "openai", base_url: "", models: [] },
+  demo: { label: "Demo", kind: "demo", base_url: "", models: ["demo"] },
+} as const;
+
+export function ProviderStep({ next }: { next: () => void }) {
+  const me = useMe();
+  const [preset, setPreset] = useState<keyof typeof presets>("openai");
+  const [name, setName] = useState("custom");
+  const [url, setURL] = useState("");
+  const [key, setKey] = useState("");
+  const { kind, base_url, models } = presets[preset];
+  const custom = preset === "custom", id = custom ? name.trim() : preset;
+  const provider: Schemas["Provider"] = { kind, base_url: (custom ? url.trim() : base_url) || undefined, credential: (kind !== "demo" && key.trim()) || undefined, models: [...models] };
+  // An operator's provider serves all accounts, and may be in the networks of --provider-allow.
+  const save = useChange(async (tested: boolean, account) => {
+    const result = tested ? await testConnection({ account: me.operates ? undefined : account, id, provider }) : undefined;
+    if (result?.ok === false) return result;
+    await take(me.operates ? api.PUT("/v1/providers/{id}", { params: { path: { id } }, body: provider })
+      : api.PUT("/v1/accounts/{account}/providers/{id}", { params: { path: { account, id } }, body: provider }));
+  }, (failed) => { if (!failed) next(); });
+  return (
+    <StepForm title="Connect a provider" about="The gateway forwards calls to it with this API key. People and applications get Bursar’s keys, and never see this one." submit={() => save.mutate(true)}
+      actions={<>
+        <Button type="submit" size="sm" loading={save.isPending}>Test and save</Button>
+        {save.data && <Button size="sm" variant="default" onClick={() => save.mutate(false)}>Save anyway</Button>}
+        <Button size="sm" variant="subtle" onClick={next}>Skip</Button>
+      </>}>
+      <Radio.Group aria-label="Provider" value={preset} onChange={(v) => { setPreset(v); setKey(""); save.reset(); }}>
+        <Group gap="md">{Object.entries(presets).map(([value, p]) => <Radio key={value} value={value} label={p.label} />)}</Group>
+      </Radio.Group>
+      {custom && <TextInput type="url" label="Base URL" description="Ollama, vLLM, OpenRouter and others" placeholder="http://localhost:11434/v1" autoFocus required withAsterisk={false} value={url} onChange={(e) => setURL(e.currentTarget.value)} />}
+      {kind === "demo" ? <Text size="sm">The demo provider is built in. It makes up its responses, and needs no API key.</Text> : (
+        <PasswordInput label="API key" description={`${custom ? "Leave it empty if the server needs none. " : ""}It is stored encrypted.`} autoComplete="off" autoFocus={!custom} required={!custom} withAsterisk={false}
+          value={key} onChange={(e) => setKey(e.currentTarget.value)} visibilityToggleButtonProps={{ "aria-label": "Show what is typed" }} />
+      )}
+      {custom && <TextInput label="Name" required withAsterisk={false} value={name} onChange={(e) => setName(e.currentTarget.value)} />}
+      {save.data && <TestResult result={save.data} />}
+      <Failure error={save.error} />
+      <Text size="xs" c="dimmed">Other providers and settings are on the <To page="providers">Providers</To> page. The Overview leads back here.</Text>
+    </StepForm>
+  );
+}
