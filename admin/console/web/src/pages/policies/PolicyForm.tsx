@@ -11,6 +11,7 @@ import { budgetFlags, useBudgetList } from "../../parts/BudgetFields";
 import { Replay } from "../../parts/Replay";
 import { flags, quote, Same } from "../../parts/Same";
 import { Failure } from "../../parts/Say";
+import { complete, Fallbacks } from "./Fallbacks";
 import type { Policy, Rate } from "./rules";
 
 export function PolicyForm({ of: was, bindings, close }: { of?: Policy; bindings?: Schemas["Bindings"]; close: () => void }) {
@@ -22,7 +23,7 @@ export function PolicyForm({ of: was, bindings, close }: { of?: Policy; bindings
   const change = (to: Policy) => setPolicy({ ...p, ...to });
   const rates = useRates(was?.rate_limits);
   const list = useBudgetList(was?.budgets, { note: p.default ? undefined : "Each key or entity that the policy is bound to gets its own." });
-  const id = was?.id ?? slug(p.name ?? ""), valid = rates.valid && list.valid;
+  const id = was?.id ?? slug(p.name ?? ""), valid = rates.valid && list.valid && complete(p.fallbacks);
   const body: Policy = { ...p, rate_limits: rates.limits, budgets: list.budgets };
   const save = useChange((_: void, a) => take(api.PUT("/v1/accounts/{account}/policies/{id}", { params: { path: { account: a, id } }, body })), () => { set({ new: undefined, policy: id }, { replace: true }); close(); });
   const tags = (label: string, example: string, value: string[] | undefined, to: (all: string[]) => Policy) => (
@@ -48,6 +49,7 @@ export function PolicyForm({ of: was, bindings, close }: { of?: Policy; bindings
           </SimpleGrid>
           {rates.fields}
           {list.fields}
+          <Fallbacks value={p.fallbacks} onChange={(fallbacks) => change({ fallbacks })} />
           {whole && box("Default policy", "Applies to every call in the account, after all other policies.", p.default, (on) => ({ default: on }))}
           {p.default && list.budgets.length > 0 && <OnePot />}
           <SimpleGrid cols={{ base: 1, sm: 2 }} verticalSpacing="sm">
@@ -106,6 +108,6 @@ function command(account: string, id: string, p: Policy): string | undefined {
     name: p.name, "allow-model": p.models?.allow, "block-model": p.models?.block, "allow-ip": p.ips?.allow, "block-ip": p.ips?.block, "allow-member": p.members?.allow, "deny-member": p.members?.deny,
     rate: p.rate_limits?.map((r) => `${r.capability}=${typed(r.capability, r.limit)}/${r.every}${r.burst ? `,${typed(r.capability, r.burst)}` : ""}`), budget,
     concurrent: p.concurrent, observe: p.mode === "observe", "full-holds": !!p.holds, default: p.default, "forbid-child-keys": p.forbid_child_keys,
-    "allow-unpriced": p.allow_unpriced, "refuse-unpriced-tools": p.refuse_unpriced_tools,
+    fallback: p.fallbacks?.map((f) => `${f.from}=${f.to}`), "allow-unpriced": p.allow_unpriced, "refuse-unpriced-tools": p.refuse_unpriced_tools,
   })}`;
 }
