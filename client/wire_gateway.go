@@ -19,7 +19,7 @@ type Provider struct {
 	PriceFactor   string            `json:"price_factor,omitempty" doc:"a decimal that multiplies its prices, as 0.85"`
 	Headers       map[string]string `json:"headers,omitzero" required:"false" writeOnly:"true" doc:"sent with each request; encrypted at rest and never returned. Left out: the stored ones stay; {}: none"`
 	HeaderNames   []string          `json:"header_names,omitempty" readOnly:"true"`
-	Weight        int               `json:"weight,omitempty" minimum:"0" maximum:"1000" doc:"its share of the requests among providers of equal priority. Default 1"`
+	Weight        int               `json:"weight,omitempty" minimum:"0" maximum:"1000" doc:"its share of the requests among providers of equal priority. If none of them has a weight they are tried in order; otherwise the default is 1"`
 	Region        string            `json:"region,omitempty" doc:"bedrock: the AWS region. vertex: the location. azure: the data zone whose prices apply (global, us, eu, us-gov)"`
 	Project       string            `json:"project,omitempty" doc:"vertex: the Google Cloud project. azure: the resource's name, in place of base_url"`
 	CreatedAt     *time.Time        `json:"created_at,omitempty" readOnly:"true"`

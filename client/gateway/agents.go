@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"io"
 	"net/http"
+	"strconv"
 	"strings"
 	"time"
 
@@ -34,21 +35,27 @@ func isCodex(h http.Header) bool {
 func isFinal(resp *http.Response) bool { return resp.Header.Get("X-Should-Retry") == "false" }
 
 // forCodex deals with 429, whose message Codex never shows. A spent budget goes as a usage limit, for which
-// it shows a header. A rate limit goes as 503, which it retries and then shows.
+// it shows a header. A rate limit goes as 503, which it waits out, unless that would look like a hang.
 func forCodex(resp *http.Response) {
 	if resp.StatusCode != http.StatusTooManyRequests {
 		return
 	}
+	const longestWait = 60 // seconds
+	resets, _ := time.Parse(time.RFC3339, resp.Header.Get(client.HeaderResetsAt))
 	if !isFinal(resp) {
-		resp.StatusCode = http.StatusServiceUnavailable
-		return
+		wait, _ := strconv.Atoi(resp.Header.Get("Retry-After"))
+		if wait <= longestWait {
+			resp.StatusCode = http.StatusServiceUnavailable
+			return
+		}
+		resets = time.Now().Add(time.Duration(wait) * time.Second)
 	}
 	rewriteError(resp, func(e map[string]any) {
 		message, _ := e["message"].(string)
 		resp.Header.Set("X-Codex-Promo-Message", strings.TrimSuffix(printable(message), ".")) // it goes on after a comma
 		e["type"] = "usage_limit_reached"
-		if at, err := time.Parse(time.RFC3339, resp.Header.Get(client.HeaderResetsAt)); err == nil {
-			e["resets_at"] = at.Unix()
+		if !resets.IsZero() {
+			e["resets_at"] = resets.Unix()
 		}
 	})
 }

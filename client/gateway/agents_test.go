@@ -7,6 +7,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/client/gateway/demo"
+	"github.com/bursar-dev/bursar/client/provider"
 )
 
 func TestAgentsGetTheRefusalThatTheyShow(t *testing.T) {
@@ -25,6 +26,16 @@ func TestAgentsGetTheRefusalThatTheyShow(t *testing.T) {
 	q, _ := http.NewRequest(http.MethodGet, r.url+"/v1/responses", nil)
 	if status, _, body := r.do(q, "Connection", "Upgrade", "Upgrade", "websocket"); status != http.StatusUpgradeRequired {
 		t.Errorf("a WebSocket: %d %s", status, body)
+	}
+}
+
+func TestCodexWaitsOnlyForAShortRateLimit(t *testing.T) {
+	q := &http.Request{Header: http.Header{"Originator": {"codex_cli_rs"}}}
+	for waitMS, want := range map[int64]int{2_000: http.StatusServiceUnavailable, 3_600_000: http.StatusTooManyRequests} {
+		resp := client.Refused(q, provider.OpenAI, &client.DeniedError{Decision: &client.CheckResponse{Code: client.CodeRateLimited, RetryAfterMS: waitMS}})
+		if forAgent(resp); resp.StatusCode != want || (resp.Header.Get("X-Codex-Promo-Message") != "") != (want == http.StatusTooManyRequests) {
+			t.Errorf("a wait of %d ms: %d %v", waitMS, resp.StatusCode, resp.Header)
+		}
 	}
 }
 

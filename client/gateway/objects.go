@@ -234,7 +234,8 @@ func (g *Gateway) mayRead(r *http.Request, who client.CheckRequest, model string
 const headerModel = "Bursar-Model"
 
 // storing returns the providers that can be asked to store an object. The order never varies, so an account's
-// objects are at one provider and can be used together. Few compatible servers store anything, so they come last.
+// objects are at one provider and can be used together. Few compatible servers store anything, so they come
+// last within their priority.
 func storing(all []Provider, r *http.Request) (to []route) {
 	e := conversing(r)
 	if model := r.Header.Get(headerModel); model != "" {
@@ -247,16 +248,19 @@ func storing(all []Provider, r *http.Request) (to []route) {
 		}
 	}
 	to = slices.DeleteFunc(to, func(t route) bool { return t.Kind != KindOpenAI && t.Kind != KindAnthropic && t.Kind != KindAzure })
-	rank := func(t route) (n int) {
-		if !t.Own {
-			n += 2
+	later := func(is bool) int {
+		if is {
+			return 1
 		}
-		if u, err := url.Parse(t.BaseURL); t.Kind == KindOpenAI && (err != nil || !strings.HasSuffix(u.Hostname(), "api.openai.com")) {
-			n++
-		}
-		return n
+		return 0
 	}
-	slices.SortStableFunc(to, func(a, b route) int { return cmp.Or(rank(a)-rank(b), cmp.Compare(a.Priority, b.Priority)) })
+	isCompatible := func(t route) bool {
+		u, err := url.Parse(t.BaseURL)
+		return t.Kind == KindOpenAI && (err != nil || !strings.HasSuffix(u.Hostname(), "api.openai.com"))
+	}
+	slices.SortStableFunc(to, func(a, b route) int {
+		return cmp.Or(later(b.Own)-later(a.Own), cmp.Compare(a.Priority, b.Priority), later(isCompatible(a))-later(isCompatible(b)))
+	})
 	return to
 }
 
