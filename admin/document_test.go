@@ -69,6 +69,8 @@ var contract = []string{
 	"POST /v1/accounts/{account}/keys/{id}/disable",
 	"POST /v1/accounts/{account}/keys/{id}/enable",
 	"GET /v1/providers",
+	"GET /v1/provider-health",
+	"GET /v1/accounts/{account}/provider-health",
 	"GET /v1/providers/{id}",
 	"PUT /v1/providers/{id}",
 	"DELETE /v1/providers/{id}",

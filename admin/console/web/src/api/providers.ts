@@ -1,4 +1,4 @@
-// The AI companies that the gateway calls, and which of them answers for a model.
+// The providers that the gateway calls, their health, and which of them serves a model.
 import { api, take, type Schemas } from "./client";
 import { useMe } from "./me";
 import { useAsk } from "./queries";
@@ -16,6 +16,16 @@ export function useProviders() {
   return { items, error: own.error ?? all.error, mayBeMore: !me.operator };
 }
 
+export type Health = Schemas["ProviderHealth"];
+
+/** The last hour of each provider. An operator sees all accounts' requests to the cluster's providers, anybody else the account's. */
+export function useHealth(): Health[] {
+  const { operator } = useMe();
+  const own = useAsk(["provider health"], (account) => take(api.GET("/v1/accounts/{account}/provider-health", { params: { path: { account } } })));
+  const all = useAsk(["provider health", "all"], () => take(api.GET("/v1/provider-health")), { enabled: operator });
+  return [...(own.data?.items ?? []).filter((h) => h.own || !operator), ...(all.data?.items ?? [])];
+}
+
 /** Whether a name fits a pattern such as gpt-*. */
 function fits(pattern: string, model: string): boolean {
   const text = pattern.replace(/[.+^${}()|\\]/g, "\\$&").replace(/\*/g, ".*").replace(/\?/g, ".");
@@ -31,3 +41,14 @@ export const answering = (all: Provider[], model: string): Answering[] =>
     if (real !== undefined) return [{ provider, as: real }];
     return !provider.models?.length || provider.models.some((m) => fits(m, model)) ? [{ provider, as: model }] : [];
   });
+
+/** The steps in which providers are tried. Those of equal priority share a step if any of them has a weight. */
+export function routing(found: Answering[]): (Answering & { percent: number })[][] {
+  const peers = (a: Answering) => found.filter(({ provider: p }) => p.own === a.provider.own && p.priority === a.provider.priority);
+  const weight = (a: Answering) => Number(a.provider.weight) || 1;
+  return found.flatMap((a) => {
+    const step = peers(a).some((b) => b.provider.weight) ? peers(a) : [a];
+    const total = step.reduce((sum, b) => sum + weight(b), 0);
+    return step[0] === a ? [step.map((b) => ({ ...b, percent: Math.round((100 * weight(b)) / total) }))] : [];
+  });
+}

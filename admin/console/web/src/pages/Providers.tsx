@@ -1,116 +1,141 @@
-// What the gateway reaches: the companies that answer, who is asked for a model, and who hears of the calls.
-import { Badge, Button, Code, Group, Text, TextInput } from "@mantine/core";
+// What the gateway reaches: the providers and their health, the routing of a model, and log export.
+import { Badge, Button, Group, Text, TextInput } from "@mantine/core";
 import { IconPlus } from "@tabler/icons-react";
 import { useState } from "react";
 import { useAddress } from "../address";
 import { api, take } from "../api/client";
 import { useMe } from "../api/me";
-import { answering, useProviders, type Provider } from "../api/providers";
+import { answering, routing, useHealth, useProviders, type Health, type Provider } from "../api/providers";
 import { useAccount, useChange } from "../api/queries";
 import { Card, Head } from "../parts/Card";
+import { ClientSetup } from "../parts/ClientSetup";
 import { Confirm } from "../parts/Confirm";
 import { FirstStep } from "../parts/FirstStep";
 import { ProviderForm } from "../parts/ProviderForm";
+import { HealthCells, healthHeads } from "../parts/ProviderHealth";
 import { Empty, Failure, Waiting } from "../parts/Say";
-import { Copyable, quote } from "../parts/Same";
+import { quote } from "../parts/Same";
 import { Sinks } from "../parts/Sinks";
+
+const isOf = (p: Provider, h: Health) => h.provider === p.id && h.own === p.own;
 
 export function Providers() {
   const { query, set } = useAddress();
   const me = useMe();
   const { items, error, mayBeMore } = useProviders();
+  const health = useHealth();
   const [editing, setEditing] = useState<Provider>();
   const [deleting, setDeleting] = useState<Provider>();
   const mayChange = (p: Provider) => (p.own ? me.can("provider:write") : me.operates);
   const close = () => { setEditing(undefined); set({ new: undefined }, { replace: true }); };
   const add = me.can("provider:write") && <Button leftSection={<IconPlus size={15} />} onClick={() => set({ new: "provider" })}>New provider</Button>;
+  const unlisted = items ? health.filter((h) => !h.own && !items.some((p) => isOf(p, h))) : [];
+  const rows = (items?.length ?? 0) + unlisted.length;
   return (
     <div className="page">
       <Head title="Providers">{add}</Head>
       <div className="stack">
-        <Card title="Who answers" note="the gateway asks from the top, and goes on where one is not reached">
+        <Card title="Routing" note="tried from the top; health covers the last hour">
           <Failure error={error} />
           {!items && !error && <Waiting rows={4} />}
-          {items?.length === 0 && (
+          {items && rows === 0 && (
             <Empty title="No provider yet">
-              <Text size="sm" c="dimmed" maw="36rem">With the credential of an AI company here, applications call the gateway with keys of Bursar: each call is held to its budgets, and stands in the ledger with its cost.{mayBeMore ? " The operator of the cluster may have set up some for everybody." : ""}</Text>
+              <Text size="sm" c="dimmed" maw="36rem">Add a provider’s API key here. Applications then call the gateway with Bursar’s keys, and each request is checked against its budgets and recorded with its cost.{mayBeMore ? " The cluster’s operator may have set up providers for all accounts." : ""}</Text>
               {add}
               {add && <FirstStep to="provider" />}
             </Empty>
           )}
-          {!!items?.length && (
+          {rows > 0 && (
             <div className="table-scroll"><table aria-label="Providers">
-              <thead><tr><th scope="col">Name</th><th scope="col" className="text">Server</th><th scope="col" className="text">Models</th><th scope="col" className="text">For</th><th scope="col" className="text">Credential</th><th scope="col"><span className="unseen">Actions</span></th></tr></thead>
-              <tbody>{items.map((p) => (
-                <tr key={`${p.own} ${p.id}`}>
-                  <th scope="row">{p.id} <Badge size="xs" variant="light" color="gray">{p.kind}</Badge></th>
-                  <td className="text dim">{p.base_url?.replace(/^https:\/\//, "") ?? "answers by itself"}</td>
-                  <td className="text">{[...(p.models ?? []), ...Object.entries(p.aliases ?? {}).map(([name, real]) => `${name} → ${real}`)].join(", ") || "all"}</td>
-                  <td className="text">{p.own ? "this account" : "all accounts"}</td>
-                  <td className="text">{p.credential_set ? <Badge size="sm" variant="light" color="teal">kept encrypted</Badge> : <span className="dim">none</span>}</td>
-                  <td>{mayChange(p) && (
-                    <Group gap={2} justify="end" wrap="nowrap">
-                      <Button size="compact-xs" variant="subtle" aria-label={`Edit ${p.id}`} onClick={() => setEditing(p)}>Edit</Button>
-                      <Button size="compact-xs" variant="subtle" color="red" aria-label={`Delete ${p.id}`} onClick={() => setDeleting(p)}>Delete</Button>
-                    </Group>
-                  )}</td>
-                </tr>
-              ))}</tbody>
+              <thead><tr><th scope="col">Name</th><th scope="col" className="text">Models</th><th scope="col">Priority</th><th scope="col">Weight</th>{healthHeads}<th scope="col"><span className="unseen">Actions</span></th></tr></thead>
+              <tbody>
+                {items?.map((p) => (
+                  <tr key={`${p.own} ${p.id}`}>
+                    <th scope="row">{p.id} <Badge size="xs" variant="light" color="gray">{p.kind}</Badge><Details of={p} /></th>
+                    <td className="text"><Text size="sm" maw="16rem" style={{ whiteSpace: "normal" }}>{[...(p.models?.length ? p.models : ["All"]), ...Object.entries(p.aliases ?? {}).map(([name, real]) => `${name} → ${real}`)].join(", ")}</Text></td>
+                    <td>{Number(p.priority ?? 0)}</td>
+                    <td>{p.weight ? Number(p.weight) : ""}</td>
+                    <HealthCells of={health.find((h) => isOf(p, h))} />
+                    <td>{mayChange(p) && (
+                      <Group gap={2} justify="end" wrap="nowrap">
+                        <Button size="compact-xs" variant="subtle" aria-label={`Edit ${p.id}`} onClick={() => setEditing(p)}>Edit</Button>
+                        <Button size="compact-xs" variant="subtle" color="red" aria-label={`Delete ${p.id}`} onClick={() => setDeleting(p)}>Delete</Button>
+                      </Group>
+                    )}</td>
+                  </tr>
+                ))}
+                {unlisted.map((h) => (
+                  <tr key={h.provider}>
+                    <th scope="row">{h.provider}<Text size="xs" c="dimmed" fw={400}>{mayBeMore ? "Set up by the operator" : "From a gateway’s own settings, or deleted"}</Text></th>
+                    <td /><td /><td /><HealthCells of={h} /><td />
+                  </tr>
+                ))}
+              </tbody>
             </table></div>
           )}
-          {!!items?.length && <Which all={items} />}
+          {!!items?.length && <Which all={items} mayBeMore={mayBeMore} />}
         </Card>
         {me.holds("content:read") && <Sinks />}
-        <Use />
+        <Card title="Call through the gateway" note="a client needs the gateway’s URL and a Bursar key"><ClientSetup /></Card>
       </div>
       {(editing || query.new === "provider") && <ProviderForm of={editing} close={close} />}
-      {deleting && items && <Delete of={deleting} all={items} close={() => setDeleting(undefined)} />}
+      {deleting && items && <Delete of={deleting} all={items} mayBeMore={mayBeMore} close={() => setDeleting(undefined)} />}
     </div>
   );
 }
 
-/** Who would be asked for a model, one after the other. */
-function Which({ all }: { all: Provider[] }) {
+/** Where a provider is and whom it serves, below its name. */
+function Details({ of: p }: { of: Provider }) {
+  const where = [p.base_url?.replace(/^https:\/\//, ""), p.project, p.region].filter(Boolean).join(", ");
+  const credential = p.kind !== "demo" && (p.credential_set ? "credential encrypted" : "no credential");
+  return (
+    <>
+      {where && <Text size="xs" c="dimmed" fw={400}>{where}</Text>}
+      <Text size="xs" c="dimmed" fw={400}>{[p.own ? "This account" : "All accounts", credential].filter(Boolean).join(" · ")}</Text>
+    </>
+  );
+}
+
+/** The providers that a model's requests go to, in order. */
+function Which({ all, mayBeMore }: { all: Provider[]; mayBeMore: boolean }) {
   const { query, set } = useAddress();
   const model = query.model ?? "";
-  const found = answering(all, model);
+  const steps = routing(answering(all, model));
   return (
     <div className="which">
-      <TextInput size="xs" w={220} label="Who would answer for" placeholder="A model, as gpt-4o" value={model} onChange={(e) => set({ model: e.currentTarget.value }, { replace: true })} />
+      <TextInput size="xs" w={220} label="Route for a model" placeholder="gpt-4o" value={model} onChange={(e) => set({ model: e.currentTarget.value }, { replace: true })} />
       {model && (
         <Text size="sm" role="status">
-          {found.length === 0 ? <>Nobody: the client is told that there is no model “{model}”.</> : found.map((f, i) => <span key={`${f.provider.own} ${f.provider.id}`}>{i > 0 && ", then "}<b>{f.provider.id}</b>{f.as !== model && <> as {f.as}</>}</span>)}
+          {steps.length === 0 && (mayBeMore ? `None of this account’s providers has “${model}”. One of the operator’s may.` : `No provider has “${model}”: clients get a 404.`)}
+          {steps.map((step, i) => step.map((f, k) => (
+            <span key={`${f.provider.own} ${f.provider.id}`}>
+              {k > 0 ? " or " : i > 0 && ", then "}<b>{f.provider.id}</b>{f.as !== model && <> as {f.as}</>}{step.length > 1 && ` (${f.percent}%)`}
+            </span>
+          )))}
+          {steps.flat().length > 1 && <Text span inherit c="dimmed">. Providers that lack the client’s API are skipped.</Text>}
         </Text>
       )}
     </div>
   );
 }
 
-function Delete({ of: p, all, close }: { of: Provider; all: Provider[]; close: () => void }) {
+function Delete({ of: p, all, mayBeMore, close }: { of: Provider; all: Provider[]; mayBeMore: boolean; close: () => void }) {
   const { id: account } = useAccount();
   const others = all.filter((o) => o.id !== p.id || o.own !== p.own);
   const names = [...Object.keys(p.aliases ?? {}), ...(p.models ?? [])];
   const lost = names.filter((m) => answering(others, m.replace("*", "")).length === 0 && answering(others, m).length === 0);
+  const unless = mayBeMore ? ", unless the operator has a provider for them" : "";
   const remove = useChange((_: void, a) => take(p.own ? api.DELETE("/v1/accounts/{account}/providers/{id}", { params: { path: { account: a, id: p.id! } } }) : api.DELETE("/v1/providers/{id}", { params: { path: { id: p.id! } } })));
   return (
     <Confirm title={`Delete the provider “${p.id}”?`} action="Delete" close={close} change={remove}
       same={{ cli: `provider delete ${quote(p.id!)}${p.own ? ` --account ${quote(account)}` : ""}`, call: { method: "DELETE", path: `${p.own ? `/v1/accounts/${account}` : "/v1"}/providers/${p.id}` } }}>
       <ul className="says">
-        <li>{p.own ? "The calls of this account go" : <b>The calls of all accounts go</b>} elsewhere from the next one on; those under way end as they would have.</li>
-        <li>{others.length === 0 ? <b>No other provider is left: every call is refused.</b> : lost.length ? <><b>Nobody else has {lost.join(", ")}:</b> calls of {lost.length === 1 ? "it" : "them"} are refused.</> : <>{others.map((o) => o.id).join(", ")} {others.length === 1 ? "answers" : "answer"} instead.</>}</li>
-        {p.credential_set && <li>Its credential is forgotten.</li>}
+        <li>{p.own ? "This account’s requests stop" : <b>All accounts’ requests stop</b>} going to it. Those in progress finish.</li>
+        <li>{others.length === 0 ? <><b>No other provider is left:</b> all requests are refused{unless}.</>
+          : lost.length ? <><b>No other provider has {lost.join(", ")}:</b> those requests are refused{unless}.</> : <>Requests go to {others.map((o) => o.id).join(", ")} instead.</>}</li>
+        <li>Files, conversations and responses stored there can no longer be used.</li>
+        {p.credential_set && <li>Its credential is deleted.</li>}
       </ul>
     </Confirm>
-  );
-}
-
-/** What an application changes to be governed. */
-function Use() {
-  const gateway = `http://${location.hostname || "HOST"}:7060`;
-  return (
-    <Card title="Call through the gateway" note="an application changes its address and its key, and nothing else">
-      <Copyable text={`export OPENAI_BASE_URL=${gateway}/v1 OPENAI_API_KEY=bk_…\nexport ANTHROPIC_BASE_URL=${gateway} ANTHROPIC_API_KEY=bk_…`} />
-      <Text size="xs" c="dimmed" mt="xs">This is the usual port on this host. <Code>--gateway-addr</Code> of <Code>bursar gateway</Code> and <Code>bursar serve</Code> sets another.</Text>
-    </Card>
   );
 }

@@ -1,78 +1,105 @@
-import { Button, Code, Group, Modal, NumberInput, PasswordInput, SegmentedControl, Select, Stack, TagsInput, Text, TextInput } from "@mantine/core";
+import { Button, Code, Group, Modal, NumberInput, SegmentedControl, Select, Stack, TagsInput, Text, TextInput } from "@mantine/core";
 import { useState } from "react";
 import { api, take, type Schemas } from "../api/client";
 import { useMe } from "../api/me";
+import { isCloud, prefixFor, presetGroups, presets, type Kind } from "../api/presets";
 import type { Provider } from "../api/providers";
 import { useAccount, useChange } from "../api/queries";
+import { ConnectionTest } from "./ConnectionTest";
+import { useCredential } from "./ProviderCredential";
 import { useProviderOptions } from "./ProviderOptions";
 import { Failure } from "./Say";
-import { quote, Same } from "./Same";
+import { flags, quote, Same } from "./Same";
 
-type Kind = Provider["kind"];
-const companies: Record<string, { label: string; kind: Kind; url: string; models: string[] }> = {
-  openai: { label: "OpenAI", kind: "openai", url: "https://api.openai.com/v1", models: ["gpt-*", "o*", "text-embedding-*"] },
-  anthropic: { label: "Anthropic", kind: "anthropic", url: "https://api.anthropic.com", models: ["claude-*"] },
-  other: { label: "Another that speaks as OpenAI does", kind: "openai", url: "", models: [] },
-  demo: { label: "Demo: answers by itself", kind: "demo", url: "", models: ["demo"] },
+/** What each cloud calls `project` and `region`. One of the required ones, or a base URL, says where it is. */
+type Place = { label: string; placeholder: string; required?: boolean };
+const places: Partial<Record<Kind, { project?: Place; region?: Place }>> = {
+  azure: { project: { label: "Resource name", placeholder: "my-resource", required: true }, region: { label: "Data zone, for prices", placeholder: "global, us, eu or us-gov" } },
+  bedrock: { region: { label: "Region", placeholder: "us-east-1", required: true } },
+  vertex: { project: { label: "Project ID", placeholder: "my-project", required: true }, region: { label: "Location", placeholder: "global, eu or us-east5" } },
 };
-const companyOf = (p?: Provider) => (!p ? "openai" : (Object.keys(companies).find((c) => companies[c]!.kind === p.kind && companies[c]!.url === (p.base_url ?? "")) ?? "other"));
+
+const aliasExamples: Partial<Record<Kind, string>> = { azure: "gpt-4o = my-deployment", bedrock: "claude-opus-5 = us.anthropic.claude-opus-5" };
 
 /** "fast = gpt-4o-mini", as a tag. */
 const aliasOf = (text: string) => text.split("=").map((s) => s.trim()) as [string, string?];
 
 export function ProviderForm({ of: p, close }: { of?: Provider; close: () => void }) {
+  const [preset, setPreset] = useState("openai");
+  return (
+    <Modal opened onClose={close} title={p ? `Edit “${p.id}”` : "New provider"} size="lg" closeButtonProps={{ "aria-label": "Close" }}>
+      {!p && <Select label="Provider" mb="sm" value={preset} allowDeselect={false} maxDropdownHeight={420} onChange={(v) => v && setPreset(v)} data={presetGroups} />}
+      {/* Another preset starts from nothing, so that no credential goes to another provider. */}
+      <Fields key={preset} of={p} preset={p ? "other" : preset} close={close} />
+    </Modal>
+  );
+}
+
+function Fields({ of: p, preset, close }: { of?: Provider; preset: string; close: () => void }) {
   const { id: account } = useAccount();
   const me = useMe();
-  const [company, setCompany] = useState(companyOf(p));
-  const start = companies[company]!;
-  const [id, setID] = useState(p?.id ?? company);
-  const [url, setURL] = useState(p?.base_url ?? start.url);
-  const [credential, setCredential] = useState("");
+  const start = presets[preset]!;
+  const kind = p?.kind ?? start.kind;
+  const [id, setID] = useState(p?.id ?? (preset === "other" ? "" : preset));
+  const [url, setURL] = useState(p?.base_url ?? start.url ?? "");
+  const [place, setPlace] = useState({ project: p?.project ?? "", region: p?.region ?? "" });
   const [models, setModels] = useState(p?.models ?? start.models);
   const [aliases, setAliases] = useState(Object.entries(p?.aliases ?? {}).map(([name, real]) => `${name} = ${real}`));
   const [priority, setPriority] = useState<number | string>(Number(p?.priority ?? 0));
-  const [finish, setFinish] = useState(p?.on_hangup ?? "cancel");
+  const [weight, setWeight] = useState<number | string>(p?.weight ? Number(p.weight) : "");
+  const [finish, setFinish] = useState(p?.on_hangup ?? (start.finishes ? "finish" : "cancel"));
   const [own, setOwn] = useState(p ? p.own : !me.operates);
-  const options = useProviderOptions(p);
-  const choose = (to: string) => {
-    const c = companies[to]!;
-    setCompany(to); setURL(c.url); setModels(c.models); setID(to === "other" ? "" : to);
-  };
-  const kind = company === "other" && p ? p.kind : start.kind;
+  const credential = useCredential(kind, own, !!p?.credential_set);
+  const options = useProviderOptions(p, prefixFor(preset, id));
+
+  const pairs = aliases.map(aliasOf);
   const body: Schemas["Provider"] = {
-    kind, base_url: kind === "demo" ? undefined : url, credential: credential.trim() || undefined, models, aliases: Object.fromEntries(aliases.map(aliasOf).filter(([, real]) => real)) as Record<string, string>,
-    priority: Number(priority) || 0, on_hangup: finish, ...options.body,
+    kind, base_url: url.trim() || undefined, project: place.project.trim() || undefined, region: place.region.trim() || undefined, credential: credential.value,
+    models, aliases: Object.fromEntries(pairs.filter(([, real]) => real)) as Record<string, string>,
+    priority: Number(priority) || 0, weight: Number(weight) || undefined, on_hangup: finish, ...options.body,
   };
   const save = useChange((_: void, a) => take(own ? api.PUT("/v1/accounts/{account}/providers/{id}", { params: { path: { account: a, id } }, body }) : api.PUT("/v1/providers/{id}", { params: { path: { id } }, body })), close);
-  const cli = `provider set ${quote(id || "ID")} --kind ${kind}${own ? ` --account ${quote(account)}` : ""}${kind === "demo" ? "" : ` --base-url ${quote(url || "URL")}${credential ? " --credential-file -" : ""}`}${models.length ? ` --models ${quote(models.join(","))}` : ""}${Object.entries(body.aliases ?? {}).map(([n, r]) => ` --alias ${quote(`${n}=${r}`)}`).join("")}${body.priority ? ` --priority ${body.priority}` : ""}${finish === "finish" ? " --on-hangup finish" : ""}${options.cli}`;
+  const cli = `provider set ${quote(id || "ID")}${flags({
+    kind, account: own && account, "base-url": body.base_url, project: body.project, region: body.region, "credential-file": credential.value && "-", models: models.join(","),
+    alias: Object.entries(body.aliases ?? {}).map((a) => a.join("=")), weight: Number(weight), "on-hangup": finish === "finish" && finish,
+  })}${body.priority ? ` --priority=${Number(body.priority)}` : ""}${options.cli}`;
+
+  const asked = (["project", "region"] as const).flatMap((name) => { const field = places[kind]?.[name]; return field ? [{ name, ...field }] : []; });
+  const located = kind === "demo" || !!body.base_url || (isCloud(kind) && asked.every((f) => !f.required || body[f.name]));
+  const badAlias = pairs.some(([, real]) => !real);
+  const ready = !!id && located && credential.valid && options.valid && !badAlias;
   return (
-    <Modal opened onClose={close} title={p ? `Edit “${p.id}”` : "New provider"} size="lg" closeButtonProps={{ "aria-label": "Close" }}>
-      <form onSubmit={(e) => { e.preventDefault(); save.mutate(); }}>
-        <Stack gap="sm">
-          {!p && <Select label="Company" value={company} allowDeselect={false} onChange={(v) => v && choose(v)} data={Object.entries(companies).map(([value, c]) => ({ value, label: c.label }))} />}
-          <Group grow align="start">
-            {!p && <TextInput label="Name" placeholder="as azure-eu" value={id} onChange={(e) => setID(e.currentTarget.value)} required />}
-            {kind !== "demo" && <TextInput label="Server" placeholder="https://api.example.com/v1" value={url} onChange={(e) => setURL(e.currentTarget.value)} required />}
-          </Group>
+    <form onSubmit={(e) => { e.preventDefault(); save.mutate(); }}>
+      <Stack gap="sm">
+        <Group grow align="start">
+          {!p && <TextInput label="Name" placeholder="azure-eu" value={id} onChange={(e) => setID(e.currentTarget.value)} required />}
           {kind !== "demo" && (
-            <PasswordInput label="Credential" placeholder={p?.credential_set ? "The one that is stored stays" : "sk-…"} autoComplete="off" data-autofocus value={credential} onChange={(e) => setCredential(e.currentTarget.value)}
-              description="Encrypted at rest. No answer, log or backup shows it." visibilityToggleButtonProps={{ "aria-label": "Show the credential" }} />
+            <TextInput label="Base URL" placeholder={isCloud(kind) ? "Only for a private endpoint" : "https://api.example.com/v1"} value={url} onChange={(e) => setURL(e.currentTarget.value)} required={!isCloud(kind)} />
           )}
-          <TagsInput label="Models" placeholder={models.length ? "" : "All. Or names and patterns, as gpt-*"} value={models} onChange={setModels} />
-          <TagsInput label="Other names for them" placeholder={aliases.length ? "" : "as fast = gpt-4o-mini"} value={aliases} onChange={setAliases}
-            error={aliases.some((a) => !aliasOf(a)[1]) ? "Write what clients may say, =, and what the provider calls it" : undefined} />
-          {!p && me.operates && <SegmentedControl aria-label="For" value={own ? "own" : "all"} onChange={(v) => setOwn(v === "own")} data={[{ value: "all", label: "For all accounts" }, { value: "own", label: "Only for this account, asked first" }]} />}
+        </Group>
+        {asked.length > 0 && (
           <Group grow align="start">
-            <NumberInput label="Priority" description="The lowest is asked first" value={priority} onChange={setPriority} />
-            <Select label="When a client leaves" description="in the middle of an answer" value={finish} allowDeselect={false} onChange={(v) => setFinish(v as typeof finish)} data={[{ value: "cancel", label: "Stop, and pay for what was made" }, { value: "finish", label: "Read on: it bills all of it anyway" }]} />
+            {asked.map((f) => <TextInput key={f.name} label={f.label} placeholder={f.placeholder} required={f.required && !url} value={place[f.name]} onChange={(e) => setPlace({ ...place, [f.name]: e.currentTarget.value })} />)}
           </Group>
-          {options.fields}
-          <Failure error={save.error} />
-          <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" loading={save.isPending} disabled={!id || !options.valid || (kind !== "demo" && !url)}>{p ? "Save" : "Create"}</Button></Group>
-          <Text size="xs" c="dimmed">Calls go to public addresses only, unless the node was started with <Code>--outbound-allow</Code>.</Text>
-          <Same cli={cli} call={{ method: "PUT", path: `${own ? `/v1/accounts/${account}` : "/v1"}/providers/${id || "ID"}`, body: { ...body, ...options.shown, credential: credential ? "sk-…" : undefined } }} />
-        </Stack>
-      </form>
-    </Modal>
+        )}
+        {!p && me.operates && <SegmentedControl aria-label="Scope" value={own ? "own" : "all"} onChange={(v) => setOwn(v === "own")} data={[{ value: "all", label: "For all accounts" }, { value: "own", label: "Only for this account, tried first" }]} />}
+        {credential.fields}
+        <TagsInput label={kind === "azure" ? "Deployments" : "Models"} placeholder={models.length ? "" : "All, or names and patterns such as gpt-*"} value={models} onChange={setModels} />
+        <TagsInput label="Model aliases" placeholder={aliases.length ? "" : aliasExamples[kind] ?? "fast = gpt-4o-mini"} value={aliases} onChange={setAliases}
+          error={badAlias && "Write the name that clients send, =, and the provider’s name for it"} />
+        <Group grow align="start">
+          <NumberInput label="Priority" description="Lowest is tried first" allowDecimal={false} value={priority} onChange={setPriority} />
+          <NumberInput label="Weight" description="Share at equal priority" placeholder="None" min={1} max={1000} allowDecimal={false} value={weight} onChange={setWeight} />
+          <Select label="On disconnect" description="Finish if it bills it all" value={finish} allowDeselect={false} onChange={(v) => setFinish(v as typeof finish)}
+            data={[{ value: "cancel", label: "Cancel the stream" }, { value: "finish", label: "Finish the stream" }]} />
+        </Group>
+        {options.fields}
+        <ConnectionTest account={own ? account : undefined} id={id} provider={body} disabled={!ready} />
+        <Failure error={save.error} />
+        <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" loading={save.isPending} disabled={!ready}>{p ? "Save" : "Create"}</Button></Group>
+        <Text size="xs" c="dimmed">A private or loopback address works only if the operator allows its network with <Code>{own ? "--outbound-allow" : "--provider-allow"}</Code>.</Text>
+        <Same cli={cli} call={{ method: "PUT", path: `${own ? `/v1/accounts/${account}` : "/v1"}/providers/${id || "ID"}`, body: { ...body, ...options.shown, credential: credential.value && "…" } }} />
+      </Stack>
+    </form>
   );
 }

@@ -13,8 +13,9 @@ function pair(text: string, separator: string): [string, string] {
 
 const incomplete = (pairs: [string, string][]) => pairs.some(([name, value]) => !name || !value);
 
-/** The fields, and what they add to the request and to the command. Header values are secret, so neither `shown` nor `cli` has them. */
-export function useProviderOptions(p?: Provider) {
+/** The fields, and what they add to the request and to the command. Header values are secret, so neither `shown` nor `cli` has them.
+ * `usualPrefix` applies while the prefix is left empty. */
+export function useProviderOptions(p?: Provider, usualPrefix?: string) {
   const [prefix, setPrefix] = useState(p?.price_prefix ?? "");
   const [factor, setFactor] = useState(p?.price_factor ?? "");
   const [priceAs, setPriceAs] = useState(Object.entries(p?.price_as ?? {}).map(([model, entry]) => `${model} = ${entry}`));
@@ -28,7 +29,7 @@ export function useProviderOptions(p?: Provider) {
     headers: incomplete(sent) && "Write the name, a colon and the value",
   };
   const body = {
-    price_prefix: prefix.trim() || undefined, price_factor: parseDecimal(factor), price_as: entries.length ? Object.fromEntries(entries) : undefined,
+    price_prefix: prefix.trim() || usualPrefix, price_factor: parseDecimal(factor), price_as: entries.length ? Object.fromEntries(entries) : undefined,
     headers: sent.length || remove ? Object.fromEntries(sent) : undefined, // left out, the stored ones stay
   };
   const shown = { ...body, headers: body.headers && Object.fromEntries(sent.map(([name]) => [name, "…"])) };
@@ -41,7 +42,7 @@ export function useProviderOptions(p?: Provider) {
       <summary>Pricing and headers</summary>
       <Stack gap="sm" mt={6}>
         <Group grow align="start">
-          <TextInput label="Price prefix" description="PREFIX/MODEL is looked up first" placeholder="The provider’s name" value={prefix} onChange={(e) => setPrefix(e.currentTarget.value)} />
+          <TextInput label="Price prefix" description="PREFIX/MODEL is looked up first" placeholder={usualPrefix ?? "The provider’s name"} value={prefix} onChange={(e) => setPrefix(e.currentTarget.value)} />
           <TextInput label="Price factor" description="0.85 is a discount of 15%" placeholder="1" inputMode="decimal" value={factor} onChange={(e) => setFactor(e.currentTarget.value)} error={errors.factor} />
         </Group>
         <TagsInput label="Price models as" description="For models that have another name in the price book" placeholder={priceAs.length ? "" : "prod-chat = azure/eu/gpt-4o"} value={priceAs} onChange={setPriceAs} error={errors.priceAs} />

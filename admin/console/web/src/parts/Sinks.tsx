@@ -21,19 +21,19 @@ export function Sinks() {
   const remove = useChange((_: void, a) => take(api.DELETE("/v1/accounts/{account}/sinks/{id}", { params: { path: { account: a, id: deleting!.id! } } })));
   const writes = me.can("content:write");
   return (
-    <Card title="Who hears of the calls" tools={writes && <Button variant="light" size="compact-xs" onClick={() => setEditing("new")}>New sink</Button>}>
+    <Card title="Log export" tools={writes && <Button variant="light" size="compact-xs" onClick={() => setEditing("new")}>New export</Button>}>
       <Failure error={error} />
       {!data && !error && <Waiting rows={2} />}
-      {data?.items.length === 0 && <Text size="sm" c="dimmed">Nobody. A sink gets a copy of each call as it ends: time, tokens, cost, latency. Langfuse, Grafana and whatever reads OpenTelemetry take it as it is.</Text>}
+      {data?.items.length === 0 && <Text size="sm" c="dimmed">None. An export (a sink, in the API) sends each request’s time, tokens, cost and latency to Langfuse, Grafana or anything that reads OpenTelemetry.</Text>}
       {!!data?.items.length && (
-        <div className="table-scroll"><table aria-label="Sinks">
-          <thead><tr><th scope="col">Name</th><th scope="col" className="text">Where</th><th scope="col" className="text">Calls</th><th scope="col" className="text">Gets</th><th scope="col"><span className="unseen">Actions</span></th></tr></thead>
+        <div className="table-scroll"><table aria-label="Log exports">
+          <thead><tr><th scope="col">Name</th><th scope="col" className="text">URL</th><th scope="col" className="text">Requests</th><th scope="col" className="text">Content</th><th scope="col"><span className="unseen">Actions</span></th></tr></thead>
           <tbody>{data.items.map((s) => (
             <tr key={s.id}>
               <th scope="row">{s.id} <Badge size="xs" variant="light" color="gray">{s.type}</Badge></th>
               <td className="text dim">{s.url}</td>
               <td className="text">{s.sample == null || s.sample === 1 ? "All" : `${Math.round(s.sample * 1000) / 10} %`}{s.entity ? ` of ${s.entity}` : ""}</td>
-              <td className="text">{s.privacy === false ? <Badge size="sm" variant="light" color="orange">prompts and answers, too</Badge> : "no content"}</td>
+              <td className="text">{s.privacy === false ? <Badge size="sm" variant="light" color="orange">prompts and responses</Badge> : "no content"}</td>
               <td>{writes && (
                 <Group gap={2} justify="end" wrap="nowrap">
                   <Button size="compact-xs" variant="subtle" aria-label={`Edit ${s.id}`} onClick={() => setEditing(s)}>Edit</Button>
@@ -46,8 +46,8 @@ export function Sinks() {
       )}
       {editing && <SinkForm of={editing === "new" ? undefined : editing} close={() => setEditing(undefined)} />}
       {deleting && (
-        <Confirm title={`Delete the sink “${deleting.id}”?`} action="Delete" close={() => setDeleting(undefined)} change={remove} same={{ cli: `sink delete ${quote(account)} ${quote(deleting.id!)}`, call: { method: "DELETE", path: `/v1/accounts/${account}/sinks/${deleting.id}` } }}>
-          {new URL(deleting.url).host} hears of no further call. What it has got, it keeps.
+        <Confirm title={`Delete the export “${deleting.id}”?`} action="Delete" close={() => setDeleting(undefined)} change={remove} same={{ cli: `sink delete ${quote(account)} ${quote(deleting.id!)}`, call: { method: "DELETE", path: `/v1/accounts/${account}/sinks/${deleting.id}` } }}>
+          {new URL(deleting.url).host} gets no more requests. It keeps what it has received.
         </Confirm>
       )}
     </Card>
@@ -69,19 +69,19 @@ function SinkForm({ of: s, close }: { of?: Sink; close: () => void }) {
   const save = useChange((_: void, a) => take(api.PUT("/v1/accounts/{account}/sinks/{id}", { params: { path: { account: a, id } }, body })), close);
   const cli = `sink set ${quote(account)} ${quote(id || "ID")} --type ${type} --url ${quote(url || "URL")}${headers.map((h) => ` --header ${quote(headerOf(h).join("="))}`).join("")}${entity ? ` --entity ${quote(entity)}` : ""}${percent < 100 ? ` --sample ${percent / 100}` : ""}${content ? " --content" : ""}`;
   return (
-    <Modal opened onClose={close} title={s ? `Edit “${s.id}”` : "New sink"} size="lg" closeButtonProps={{ "aria-label": "Close" }}>
+    <Modal opened onClose={close} title={s ? `Edit “${s.id}”` : "New export"} size="lg" closeButtonProps={{ "aria-label": "Close" }}>
       <form onSubmit={(e) => { e.preventDefault(); save.mutate(); }}>
         <Stack gap="sm">
           <SegmentedControl aria-label="Format" value={type} onChange={(v) => setType(v as typeof type)} data={[{ value: "otlp", label: "OpenTelemetry" }, { value: "http", label: "JSON" }]} />
           <Group grow align="start">
-            {!s && <TextInput label="Name" placeholder="as langfuse" value={id} onChange={(e) => setID(e.currentTarget.value)} required data-autofocus />}
-            <TextInput label="Address" placeholder={type === "otlp" ? "https://cloud.langfuse.com/api/public/otel/v1/traces" : "https://example.com/calls"} value={url} onChange={(e) => setURL(e.currentTarget.value)} required />
+            {!s && <TextInput label="Name" placeholder="langfuse" value={id} onChange={(e) => setID(e.currentTarget.value)} required data-autofocus />}
+            <TextInput label="URL" placeholder={type === "otlp" ? "https://cloud.langfuse.com/api/public/otel/v1/traces" : "https://example.com/calls"} value={url} onChange={(e) => setURL(e.currentTarget.value)} required />
           </Group>
-          <TagsInput label="Headers" placeholder={headers.length ? "" : s?.header_names?.length ? `Those that are stored stay: ${s.header_names.join(", ")}` : "as Authorization: Basic …"} value={headers} onChange={setHeaders} splitChars={[]}
+          <TagsInput label="Headers" placeholder={headers.length ? "" : s?.header_names?.length ? `Those that are stored stay: ${s.header_names.join(", ")}` : "Authorization: Basic …"} value={headers} onChange={setHeaders} splitChars={[]}
             description="Encrypted at rest, and never shown again." error={headers.some((h) => !headerOf(h)[0] || !headerOf(h)[1]) ? "Write a name, a colon and the value" : undefined} />
-          <EntityField label="Only calls of" placeholder="everybody" value={entity} onChange={setEntity} />
-          <div><Text size="sm" fw={500} id="part">How many of the calls: {percent} %</Text><Slider mt={6} mb={4} aria-labelledby="part" thumbLabel="Part of the calls" min={1} max={100} value={percent} onChange={setPercent} label={(v) => `${v} %`} /></div>
-          <Checkbox label="Send prompts and answers, too" description={content ? `All that people write to a model, and all that it answers, goes to ${url || "that address"}. The audit trail says that you chose this.` : "Otherwise only time, tokens, cost, model, key and latency."} checked={content} onChange={(e) => setContent(e.currentTarget.checked)} color="orange" />
+          <EntityField label="Only requests of" placeholder="Everyone" value={entity} onChange={setEntity} />
+          <div><Text size="sm" fw={500} id="part">Sample rate: {percent} %</Text><Slider mt={6} mb={4} aria-labelledby="part" thumbLabel="Sample rate" min={1} max={100} value={percent} onChange={setPercent} label={(v) => `${v} %`} /></div>
+          <Checkbox label="Include prompts and responses" description={content ? `Every prompt and response goes to ${url || "that URL"}. The audit trail records that you chose this.` : "Otherwise only time, tokens, cost, model, key and latency."} checked={content} onChange={(e) => setContent(e.currentTarget.checked)} color="orange" />
           <Failure error={save.error} />
           <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" color={content ? "orange" : undefined} loading={save.isPending} disabled={!id || !url}>{s ? "Save" : "Create"}</Button></Group>
           <Same cli={cli} call={{ method: "PUT", path: `/v1/accounts/${account}/sinks/${id || "ID"}`, body: { ...body, headers: headers.length ? Object.fromEntries(headers.map((h) => [headerOf(h)[0], "…"])) : undefined } }} />

@@ -1,0 +1,33 @@
+// How requests to a provider have gone in the last hour, as cells of its row.
+import { Badge, Text } from "@mantine/core";
+import type { Health } from "../api/providers";
+import { fromNow } from "../api/time";
+
+const statuses = { ok: { label: "Healthy", color: "teal" }, failing: { label: "Failing", color: "red" }, paused: { label: "Paused", color: "orange" } };
+
+const count = new Intl.NumberFormat("en"), percent = new Intl.NumberFormat("en", { style: "percent", maximumSignificantDigits: 2 });
+
+const duration = (ms: number) => (ms < 1000 ? `${ms} ms` : `${(ms / 1000).toFixed(1)} s`);
+
+export const healthHeads = (
+  <>
+    <th scope="col" className="text">Status</th><th scope="col">Requests</th><th scope="col">Errors</th><th scope="col">Latency p50 / p95</th>
+  </>
+);
+
+export function HealthCells({ of: h }: { of?: Health }) {
+  if (!h) return <><td className="text dim">No requests</td><td /><td /><td /></>;
+  const requests = Number(h.requests), errors = Number(h.errors), status = statuses[h.status];
+  return (
+    <>
+      <td className="text">
+        <Badge size="sm" variant="light" color={status.color}>{status.label}</Badge>
+        {h.paused_until && <Text span size="xs" c="dimmed"> tried last; back {fromNow(h.paused_until)}</Text>}
+        {h.last_error && h.last_error_at && <Text size="xs" maw="22rem" mt={2} style={{ whiteSpace: "normal" }}>Last error, {fromNow(h.last_error_at)}: {h.last_error}</Text>}
+      </td>
+      <td>{count.format(requests)}</td>
+      <td>{errors ? `${count.format(errors)} (${percent.format(errors / requests)})` : "0"}</td>
+      <td>{h.latency_p50_ms ? `${duration(Number(h.latency_p50_ms))} / ${duration(Number(h.latency_p95_ms))}` : ""}</td>
+    </>
+  );
+}
