@@ -13,7 +13,7 @@ import (
 	"github.com/bursar-dev/bursar/client/gateway/demo"
 )
 
-// The companies' own clients are governed when two environment variables have changed, and the ledger has what they were told.
+// The companies' own clients are governed once they have the gateway's URL and a key, and the ledger has what they were told.
 // BURSAR_PYTHON is a Python that has their packages, and BURSAR_NODE_DIR a folder with node_modules.
 func TestRealClients(t *testing.T) {
 	script := func(name string) string {

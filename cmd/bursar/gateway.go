@@ -73,7 +73,9 @@ func (*gatewayCmd) Help() string {
 	return `Any OpenAI or Anthropic client whose base URL is the gateway's, with a key of Bursar's, is governed:
 
   OPENAI_BASE_URL=http://127.0.0.1:7060/v1 OPENAI_API_KEY=bk_…
-  ANTHROPIC_BASE_URL=http://127.0.0.1:7060 ANTHROPIC_API_KEY=bk_…`
+  ANTHROPIC_BASE_URL=http://127.0.0.1:7060 ANTHROPIC_API_KEY=bk_…
+
+Some coding agents need more: Codex a config file, the OpenAI Agents SDK OPENAI_AGENTS_DISABLE_TRACING=1.`
 }
 
 // Validate implements kong's hook.

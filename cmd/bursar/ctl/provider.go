@@ -40,7 +40,7 @@ type providerSetCmd struct {
 	Models         []string          `help:"Models that it has, as gpt-*. Default: all." placeholder:"PATTERN"`
 	Alias          map[string]string `help:"What clients may say for a model, as fast=gpt-4o-mini; repeatable." placeholder:"NAME=MODEL"`
 	Priority       int               `help:"The lowest is asked first."`
-	Weight         int               `help:"Its share of the requests among providers of equal priority, 1 to 1000. Default: 1." placeholder:"N"`
+	Weight         int               `help:"Its share of the requests among providers of equal priority, 1 to 1000. Default: 1, or tried in order if none has a weight." placeholder:"N"`
 	OnHangup       string            `enum:"cancel,finish" default:"cancel" help:"When a client leaves: cancel the answer, or finish reading it."`
 	PricePrefix    string            `help:"Look for PREFIX/MODEL in the price book before MODEL. Default: the provider's id, then its kind." placeholder:"PREFIX"`
 	PriceAs        map[string]string `help:"The price book's entry for a model, as prod-chat=azure/eu/gpt-4o; repeatable." placeholder:"MODEL=ENTRY"`
