@@ -18,7 +18,6 @@ import (
 // A provider's own list has the files of every account, and so have its cursors. So a list is made from the
 // cluster's records, and the provider that has a file is asked for its description.
 const (
-	defaultFilePage = 20
 	maxFilePage     = 100
 	maxFilesSkipped = 2_000 // of other purposes or dialects, before a page has its first file
 	describedAtOnce = 8
@@ -45,7 +44,7 @@ type described struct {
 // listFiles lists the account's files at the providers of the client's dialect.
 func (g *Gateway) listFiles(c *objectCall) error {
 	ask := c.r.URL.Query()
-	limit, err := strconv.Atoi(cmp.Or(ask.Get("limit"), strconv.Itoa(defaultFilePage)))
+	limit, err := strconv.Atoi(cmp.Or(ask.Get("limit"), strconv.Itoa(maxFilePage)))
 	if err != nil || limit < 1 {
 		return &provider.BodyError{Param: "limit", Message: "limit must be a whole number from 1."}
 	}

@@ -1,3 +1,5 @@
+import { once } from "node:events";
+import { createServer, type AddressInfo } from "node:net";
 import { ask, expect, test } from "./console";
 
 test("a provider is set up with a credential that nobody sees again, and its end says who answers instead", async ({ open }) => {
@@ -5,35 +7,72 @@ test("a provider is set up with a credential that nobody sees again, and its end
   await page.getByRole("button", { name: "New provider" }).first().click();
   const dialog = page.getByRole("dialog");
   await dialog.getByRole("textbox", { name: "Name" }).fill("eu");
-  await dialog.getByLabel("Credential", { exact: true }).fill("sk-very-secret");
+  await dialog.getByLabel("API key", { exact: true }).fill("sk-very-secret");
   await dialog.getByText("Only for this account").click();
   await dialog.getByRole("button", { name: "Create" }).click();
   const row = page.getByRole("table", { name: "Providers" }).getByRole("row", { name: /^eu/ });
-  await expect(row).toContainText("kept encrypted");
+  await expect(row).toContainText("credential encrypted");
   expect(await page.content()).not.toContain("sk-very-secret");
-  const { items } = await ask("/v1/accounts/acme/providers");
-  expect(items).toMatchObject([{ id: "eu", kind: "openai", credential_set: true, base_url: "https://api.openai.com/v1" }]);
+  expect(await ask("/v1/accounts/acme/providers")).toMatchObject({ items: [{ id: "eu", kind: "openai", credential_set: true, base_url: "https://api.openai.com/v1" }] });
 
-  await page.getByLabel("Who would answer for").fill("gpt-4o");
+  await page.getByLabel("Route for a model").fill("gpt-4o");
   await expect(page.getByRole("status").filter({ hasText: "eu" })).toBeVisible();
   await row.getByRole("button", { name: "Delete eu" }).click();
-  await expect(dialog).toContainText("every call is refused");
+  await expect(dialog).toContainText("all requests are refused");
   await dialog.getByRole("button", { name: "Delete" }).click();
   await expect(row).toHaveCount(0);
-  expect((await ask("/v1/accounts/acme/providers")).items).toEqual([]);
+  expect(await ask("/v1/accounts/acme/providers")).toMatchObject({ items: [] });
 });
 
 test("a sink gets no content unless somebody says so", async ({ open }) => {
   const page = await open("/acme/providers");
-  await page.getByRole("button", { name: "New sink" }).click();
+  await page.getByRole("button", { name: "New export" }).click();
   const dialog = page.getByRole("dialog");
   await dialog.getByRole("textbox", { name: "Name" }).fill("traces");
-  await dialog.getByLabel("Address").fill("https://traces.example/v1/traces");
+  await dialog.getByRole("textbox", { name: "URL" }).fill("https://traces.example/v1/traces");
   await dialog.getByRole("button", { name: "Create" }).click();
-  const row = page.getByRole("table", { name: "Sinks" }).getByRole("row", { name: /^traces/ });
+  const row = page.getByRole("table", { name: "Log exports" }).getByRole("row", { name: /^traces/ });
   await expect(row).toContainText("no content");
-  expect((await ask("/v1/accounts/acme/sinks")).items[0].privacy).toBe(true);
+  expect(await ask("/v1/accounts/acme/sinks")).toMatchObject({ items: [{ privacy: true }] });
   await row.getByRole("button", { name: "Delete traces" }).click();
   await dialog.getByRole("button", { name: "Delete" }).click();
   await expect(row).toHaveCount(0);
+});
+
+test("a cloud's preset asks for its own fields, and a provider that fails shows the cause", async ({ open }) => {
+  const account = `cloud-${Date.now()}`, path = `/v1/accounts/${account}`;
+  await ask(path, "PUT", { name: account });
+  const closed = createServer().listen(0, "127.0.0.1");
+  await once(closed, "listening");
+  const nowhere = `http://127.0.0.1:${(closed.address() as AddressInfo).port}`;
+  closed.close();
+  await ask(`${path}/providers/down`, "PUT", { kind: "openai", base_url: `${nowhere}/v1`, models: ["m"], weight: 1 });
+
+  const page = await open(`/${account}/providers?new=provider`);
+  const dialog = page.getByRole("dialog");
+  await dialog.getByRole("combobox", { name: "Provider" }).click();
+  await page.getByRole("option", { name: "Amazon Bedrock" }).click();
+  await dialog.getByText("Only for this account").click();
+  await expect(dialog.getByRole("button", { name: "Create" })).toBeDisabled();
+  await dialog.getByLabel("Region").fill("eu-west-1");
+  await dialog.getByLabel("Base URL").fill(nowhere);
+  await dialog.getByText("Access keys").click();
+  await dialog.getByLabel("Access key ID").fill("AKIAINVENTED");
+  await dialog.getByLabel("Secret access key").fill("invented-secret");
+  await dialog.getByLabel("Model aliases").first().fill("m = us.anthropic.m");
+  await page.keyboard.press("Enter");
+  await dialog.getByLabel("Weight").fill("3");
+  await dialog.getByRole("button", { name: "Test connection" }).click();
+  await expect(dialog.getByRole("alert")).toContainText("Connection refused");
+  await dialog.getByRole("button", { name: "Create" }).click();
+  await expect(dialog).toHaveCount(0);
+  expect(await ask(`${path}/providers/bedrock`)).toMatchObject({ kind: "bedrock", region: "eu-west-1", weight: 3, credential_set: true, on_hangup: "finish" });
+  await page.getByLabel("Route for a model").fill("m");
+  await expect(page.getByRole("status").filter({ hasText: "bedrock" })).toContainText("bedrock as us.anthropic.m (75%) or down (25%)");
+
+  const { secret } = await ask(`${path}/keys`, "POST", { name: "k", entity: account }) as { secret: string };
+  const { gateway_url: gateway } = await ask("/v1/me") as { gateway_url: string };
+  const call = () => fetch(`${gateway}/v1/chat/completions`, { method: "POST", headers: { Authorization: `Bearer ${secret}` }, body: '{"model":"m","messages":[]}' });
+  await expect.poll(async () => (await call()).status).toBe(502);
+  await expect(page.getByRole("table", { name: "Providers" }).getByRole("row", { name: /^down/ })).toContainText("it refused the connection");
 });

@@ -52,7 +52,7 @@ export function Providers() {
                 {items?.map((p) => (
                   <tr key={`${p.own} ${p.id}`}>
                     <th scope="row">{p.id} <Badge size="xs" variant="light" color="gray">{p.kind}</Badge><Details of={p} /></th>
-                    <td className="text"><Text size="sm" maw="16rem" style={{ whiteSpace: "normal" }}>{[...(p.models?.length ? p.models : ["All"]), ...Object.entries(p.aliases ?? {}).map(([name, real]) => `${name} → ${real}`)].join(", ")}</Text></td>
+                    <td className="text"><Text size="xs" maw="16rem" style={{ whiteSpace: "pre-line" }}>{[p.models?.join(", ") || "All", ...Object.entries(p.aliases ?? {}).map(([name, real]) => `${name} → ${real}`)].join("\n")}</Text></td>
                     <td>{Number(p.priority ?? 0)}</td>
                     <td>{p.weight ? Number(p.weight) : ""}</td>
                     <HealthCells of={health.find((h) => isOf(p, h))} />

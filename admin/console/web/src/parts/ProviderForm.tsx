@@ -90,7 +90,7 @@ function Fields({ of: p, preset, close }: { of?: Provider; preset: string; close
         <Group grow align="start">
           <NumberInput label="Priority" description="Lowest is tried first" allowDecimal={false} value={priority} onChange={setPriority} />
           <NumberInput label="Weight" description="Share at equal priority" placeholder="None" min={1} max={1000} allowDecimal={false} value={weight} onChange={setWeight} />
-          <Select label="On disconnect" description="Finish if it bills it all" value={finish} allowDeselect={false} onChange={(v) => setFinish(v as typeof finish)}
+          <Select label="On disconnect" description="Finish if it is billed anyway" value={finish} allowDeselect={false} onChange={(v) => setFinish(v as typeof finish)}
             data={[{ value: "cancel", label: "Cancel the stream" }, { value: "finish", label: "Finish the stream" }]} />
         </Group>
         {options.fields}

@@ -23,7 +23,7 @@ export function HealthCells({ of: h }: { of?: Health }) {
       <td className="text">
         <Badge size="sm" variant="light" color={status.color}>{status.label}</Badge>
         {h.paused_until && <Text span size="xs" c="dimmed"> tried last; back {fromNow(h.paused_until)}</Text>}
-        {h.last_error && h.last_error_at && <Text size="xs" maw="22rem" mt={2} style={{ whiteSpace: "normal" }}>Last error, {fromNow(h.last_error_at)}: {h.last_error}</Text>}
+        {h.last_error && h.last_error_at && <Text size="xs" miw="13rem" maw="22rem" mt={2} style={{ whiteSpace: "normal" }}>Last error, {fromNow(h.last_error_at)}: {h.last_error}</Text>}
       </td>
       <td>{count.format(requests)}</td>
       <td>{errors ? `${count.format(errors)} (${percent.format(errors / requests)})` : "0"}</td>
