@@ -66,7 +66,7 @@ func hint(err error) string {
 	case errors.Is(err, client.ErrUnauthorized):
 		return "The token is unknown, expired or revoked: set BURSAR_TOKEN or --token-file to another."
 	case errors.Is(err, client.ErrForbidden):
-		return "Of access tokens, root and admin write, auditor reads, and service asks the data plane. Members have roles: see bursar member explain."
+		return "Of access tokens, root and admin write, auditor reads, service asks the data plane, and backup takes backups. Members have roles: see bursar member explain."
 	}
 	return ""
 }
