@@ -272,7 +272,7 @@ func TestARequiredFieldSaysWhatItWants(t *testing.T) {
 	p := newPlane(t)
 	for _, c := range []struct{ path, field, message string }{
 		{"/v1/cluster/nodes/n2/forfeit", "charge", "is required: true counts what the lost node held as used, for it may have been spent; false sets it free, for it is known not to have been"},
-		{"/v1/tokens", "role", "is required: one of root, admin, auditor, service"},
+		{"/v1/tokens", "role", "is required: one of root, admin, auditor, service, backup"},
 		{"/v1/accounts/acme/entities/team-a/move", "parent", "is required: entity to hang it under, with its subtree"},
 		{"/v1/tokens", "name", "is required"},
 	} {
