@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -165,6 +166,9 @@ func (g *Governed) counted(a *provider.Answer, text int64) provider.Usage {
 	}
 	if text > 0 {
 		hidden = max(hidden, g.guess.reasoning*g.request.Choices)
+	}
+	if a.Current { // the provider's own counts are better than ours
+		text, hidden = u.Output-u.Reasoning, cmp.Or(u.Reasoning, hidden)
 	}
 	u.Reasoning = g.withinLimit(text, hidden)
 	u.Output = max(u.Output, text+u.Reasoning)

@@ -234,6 +234,18 @@ func TestStreamThatIsCutIsChargedAndBreaksForItsClient(t *testing.T) {
 	}, streamCalls)
 }
 
+func TestStreamOfGeminiThatEndsEarlyIsChargedItsLastUsage(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, on network) {
+		r := newScripted(t, on, dollar, func(w http.ResponseWriter, _ *http.Request, _ string) {
+			send(w, geminiChunk(strings.Repeat(" qzx", 30), "", 30, ""))
+		}, func(p *Provider) { p.Kind = KindGemini })
+		r.post("/v1beta/models/m:streamGenerateContent?alt=sse", sayGemini)
+		if lines := r.node.lines(t, 1); booked(lines) != (cloudBill{cloudInput, cloudCached, 30 + cloudThoughts}) || lines[0].Usage["reasoning_tokens"] != cloudThoughts {
+			t.Errorf("%+v", lines)
+		}
+	})
+}
+
 func TestMalformedFrameIsAnErrorAndIsCharged(t *testing.T) {
 	eachCall(t, 0, func(t *testing.T, r *cloudRig, c cloudCall) {
 		if c.header != signedIn {

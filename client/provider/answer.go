@@ -31,6 +31,7 @@ type Answer struct {
 	Uncertain     []string // what was not understood, such as "usage.foo"; at most 16
 	Broken        bool     // the body is not a complete JSON object
 	Thinking      bool     // a stream is in the middle of reasoning
+	Current       bool     // Usage has all output that has come, though more may have been made
 
 	reported
 	tools     toolUse
@@ -61,7 +62,7 @@ func (a *Answer) say(piece []byte) {
 	n := Estimate(piece)
 	a.made += n
 	if n > 0 {
-		a.Told, a.Final, a.CostStated = false, false, false // what was told before does not have it
+		a.Told, a.Final, a.CostStated, a.Current = false, false, false, false // what was told before does not have it
 	}
 	if len(a.text)+len(piece) > maxText {
 		a.rest += n

@@ -181,6 +181,7 @@ func (g gemini) readEvent(s *Stream, _, d []byte) {
 		s.readGeminiUsage(c.usage)
 		s.Told = s.Ended && s.believable(r)
 		s.Final = s.Told
+		s.Current = s.report.n[slotOutput]-s.report.n[slotReasoning] > s.made/2 // not so if it counts this chunk alone
 	}
 	if counts || s.Ended || s.tools.searches != searches {
 		s.compose(r)
