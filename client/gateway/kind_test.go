@@ -162,7 +162,11 @@ func TestRefusalsReachNoCloudAndAreNotRetried(t *testing.T) {
 			t.Errorf("a spent budget: %d %v %s", status, h, body)
 		}
 		r.node.with(func() { r.node.limit, r.node.blocks = 0, c.model })
-		if status, h, body := r.post(c.path, c.body); status != 403 || h.Get(client.HeaderCode) != string(client.CodeModelBlocked) {
+		blocked := 403
+		if strings.HasPrefix(c.path, "/model/") {
+			blocked = 400 // Claude Code retries a 403 of Bedrock's
+		}
+		if status, h, body := r.post(c.path, c.body); status != blocked || h.Get(client.HeaderCode) != string(client.CodeModelBlocked) {
 			t.Errorf("a blocked model: %d %v %s", status, h, body)
 		}
 		if heard := r.cloud.heard(); len(heard) > 0 {

@@ -83,16 +83,17 @@ func (bedrockAPI) name() string          { return "bedrock" }
 func (bedrockAPI) cachesOnRequest() bool { return true }
 
 // bedrockWords are a refusal's status, its code, and its exception in a stream. AWS's SDKs retry by the
-// code, too, so a spent budget is no ThrottlingException.
+// code, too, so a spent budget is no ThrottlingException. Claude Code takes a 403 for expired keys and retries
+// it for minutes, whatever the headers say.
 var bedrockWords = map[Kind]struct {
 	status          int
 	code, exception string
 }{
 	BadRequest:  {400, "ValidationException", "validationException"},
-	BadKey:      {403, "AccessDeniedException", "validationException"},
+	BadKey:      {400, "AccessDeniedException", "validationException"},
 	NoBudget:    {400, "ServiceQuotaExceededException", "validationException"},
 	TooFast:     {429, "ThrottlingException", "throttlingException"},
-	NotAllowed:  {403, "AccessDeniedException", "validationException"},
+	NotAllowed:  {400, "AccessDeniedException", "validationException"},
 	NotFound:    {404, "ResourceNotFoundException", "validationException"},
 	TooLarge:    {413, "ValidationException", "validationException"},
 	NoDecision:  {503, "ServiceUnavailableException", "serviceUnavailableException"},
