@@ -432,6 +432,19 @@ func TestCloudSettingsThatCannotWorkAreRefused(t *testing.T) {
 	}
 }
 
+func TestConnectionTestSignsInToACloud(t *testing.T) {
+	c := &cloud{refuse: map[string]int{"/v1/models": 404, "/bad/": 401}}
+	url := ports{}.serve(t, c)
+	for want, p := range map[string]Provider{
+		"Connected. This cloud lists no models":       {Kind: KindBedrock, BaseURL: url, Region: "r", Credential: awsKeys},
+		"cannot sign in to the provider: the token s": {Kind: KindAzure, BaseURL: url, Credential: entraAt(url + "/bad")},
+	} {
+		if got := (Probe{Allow: loopback}).Test(t.Context(), &p); !strings.Contains(got.Message, want) || got.OK != (p.Kind == KindBedrock) {
+			t.Errorf("%+v, want %s", got, want)
+		}
+	}
+}
+
 func TestSpansNameProvidersByTheConventions(t *testing.T) {
 	b, _ := json.Marshal(spans([]*Told{{Provider: "aws-east", Kind: KindBedrock, Usage: client.Usage{"cache_creation_tokens": 3, "reasoning_tokens": 4}}}))
 	for _, want := range []string{

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"net/url"
+	"slices"
 	"strings"
 )
 
@@ -17,6 +18,9 @@ var bedrockActions = map[string]Endpoint{
 	"invoke-with-response-stream": {kind: conversation, format: invoke{}, streams: true},
 	"count-tokens":                {kind: countTokens, format: converse{}, Free: true},
 }
+
+// notByToken are parts of the ids of models that are billed by the image or the query, which no response counts.
+var notByToken = []string{"stability.", "-canvas", "-image-generator", "rerank"}
 
 // BedrockHeaders are the request headers of Bedrock's clients that change what a model does.
 func BedrockHeaders() []string {
@@ -47,6 +51,9 @@ func (bedrockAPI) match(path string) *Endpoint {
 		return nil
 	}
 	e.Path, e.Dialect, e.Action = "/model/{model}/"+action, Bedrock, action
+	if e.format == (invoke{}) && slices.ContainsFunc(notByToken, func(word string) bool { return strings.Contains(id, word) }) {
+		return nil
+	}
 	if action == "invoke" && strings.Contains(id, "embed") {
 		e.kind = embeddings
 	}
@@ -127,7 +134,7 @@ func (bedrockAPI) readRequestHeader(r *Request, header Header, _ string) error {
 
 // readAnswerHeader reads the terms of an invoked model, and its usage if the body has none that is understood.
 func (bedrockAPI) readAnswerHeader(a *Answer, r *Request, header Header) {
-	a.Tier, a.Speed = cmp.Or(header(headerTier), a.Tier), cmp.Or(speedOf(header(headerLatency)), a.Speed)
+	a.billedTier, a.Speed = header(headerTier), cmp.Or(speedOf(header(headerLatency)), a.Speed)
 	if !a.Told && a.Ended {
 		var usage []byte
 		for name, member := range countHeaders {

@@ -12,6 +12,8 @@ type reported struct {
 	listMarks   marks // of the iterations
 	otherMarks  marks // of usage objects under unknown names
 
+	billedTier string // as a cloud reports it; it wins over the one in the model's own usage
+
 	refused bool
 	refusal string // its category
 	kept    [keptObjects][]byte
@@ -104,7 +106,7 @@ func (a *Answer) believable(r *Request) bool {
 // compose works out the usage, parts, cost and marks from all that has been read.
 func (a *Answer) compose(r *Request) {
 	var m marks
-	a.Extra = nil
+	a.Extra, a.Tier = nil, cmp.Or(a.billedTier, a.Tier)
 	a.Usage = a.report.usage(r.Endpoint, cmp.Or(a.Model, r.Model), &m)
 	if a.least = 0; a.Usage.Input == 0 {
 		a.least = a.Usage.Output

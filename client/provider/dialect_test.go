@@ -35,7 +35,7 @@ var matches = map[string]string{
 	vertexPath + "anthropic/models/c%401:rawPredict":             "anthropic vertex c@1",
 	vertexPath + "anthropic/models/count-tokens:rawPredict":      "anthropic vertex ",
 
-	"/x/v1/chat/completions": "", "/openai/v1/messages": "", "/anthropic/v1/responses": "", "/openai/deployments//embeddings": "",
+	"/model/amazon.nova-canvas-v1:0/invoke": "", "/x/v1/chat/completions": "", "/openai/v1/messages": "", "/anthropic/v1/responses": "", "/openai/deployments//embeddings": "",
 	"/openai/deployments/..%2Fd/embeddings": "", "/model/%2E%2E/invoke": "", "/model/m/invoke-with-bidirectional-stream": "",
 	"/v1beta/models/m:batchGenerateContent": "", "/v1beta/models/a%2Fb:generateContent": "", "/v1beta/tunedModels/m:generateContent": "",
 	vertexPath + "google/models/imagen:predict": "", vertexPath + "meta/models/m:rawPredict": "",

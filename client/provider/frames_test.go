@@ -89,6 +89,15 @@ func TestFramesBecomeEventsForAnthropicsClients(t *testing.T) {
 	}
 }
 
+func TestBedrocksTierWinsOverTheModels(t *testing.T) {
+	r := cloudRequest(t, invokePath+"-with-response-stream", `{"anthropic_version":"v"}`)
+	s := OpenStream(r, http.Header{headerTier: {"priority"}}.Get)
+	feed(s, chunkFrame(`{"type":"message_start","message":{"usage":{"input_tokens":3,"service_tier":"standard"}}}`), 64)
+	if main := s.Parts(r)[0]; main.Tier != "priority" || main.Usage.Input != 3 {
+		t.Errorf("%+v", main)
+	}
+}
+
 // sealed returns a frame with any bytes for headers, and checksums that are right.
 func sealed(headers []byte) []byte {
 	b := binary.BigEndian.AppendUint32(nil, uint32(minFrame+len(headers)))

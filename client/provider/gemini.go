@@ -135,7 +135,7 @@ func (gemini) open(a *Answer, b []byte) (c geminiChunk) {
 		case "error":
 			a.Failed = a.Failed || isError(value)
 		default:
-			if bytes.Contains(name, []byte("sage")) { // usage or Usage
+			if bytes.Contains(name, []byte("usage")) || bytes.Contains(name, []byte("Usage")) {
 				unknown := report{root: string(name)}
 				unknown.markNonZero(&a.otherMarks, value, path{}, 0)
 			}

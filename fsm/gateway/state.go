@@ -34,7 +34,7 @@ type Provider struct {
 	Headers       []string          `msgpack:"hn,omitempty"` // their names, ascending
 
 	// From cluster version 3 on.
-	Weight  int64  `msgpack:"w,omitempty"` // its share among providers of equal priority; 0: 1
+	Weight  int64  `msgpack:"w,omitempty"` // its share among providers of equal priority; 0: none is set
 	Region  string `msgpack:"rg,omitempty"`
 	Project string `msgpack:"pj,omitempty"`
 }

@@ -1,0 +1,25 @@
+package gateway
+
+import (
+	"testing"
+
+	"github.com/bursar-dev/bursar/fsm"
+)
+
+func TestCloudsAndWeightsNeedVersion3(t *testing.T) {
+	for _, p := range []Provider{{Kind: "azure"}, {Kind: "bedrock"}, {Kind: "vertex"}, {Kind: "gemini"}, {Kind: "openai", Weight: 2}, {Region: "r"}, {Project: "p"}} {
+		if got := (Command{PutProvider: &p}).Needs(); got != fsm.Version3 {
+			t.Errorf("%+v needs version %v", p, got)
+		}
+	}
+	if got := (Command{PutProvider: &Provider{Kind: "openai"}}).Needs(); got != fsm.Version1 {
+		t.Errorf("a plain provider needs version %v", got)
+	}
+}
+
+func TestAnotherAzureResourceIsAnotherServer(t *testing.T) {
+	azure, vertex := Provider{Kind: "azure", Project: "ours"}, Provider{Kind: "vertex", Project: "ours"}
+	if !azure.Moved("azure", "", "theirs") || azure.Moved("azure", "", "ours") || vertex.Moved("vertex", "", "theirs") {
+		t.Error("only Azure's project names a host")
+	}
+}
