@@ -112,8 +112,8 @@ func (d *demoTenant) spendAndAsk(ctx context.Context, own *client.Admin) error {
 	events := make([]client.Event, demoMemberCalls)
 	for i := range events {
 		events[i] = client.Event{
-			ID: fmt.Sprintf("demo-member-%d", i+1), Key: key.Secret, Model: "claude-opus-4-5",
-			Usage: client.Usage{"requests": 1, "input_tokens": 60_000 + int64(i)*2_500, "output_tokens": 4_500},
+			ID: fmt.Sprintf("demo-member-%d", i+1), Key: key.Secret, Model: "gpt-4.1",
+			Usage: client.Usage{"requests": 1, "input_tokens": 250_000 + int64(i)*1_000, "output_tokens": 8_000},
 		}
 	}
 	if err := d.record(ctx, events); err != nil {

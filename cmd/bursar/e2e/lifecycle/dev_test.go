@@ -122,6 +122,7 @@ func TestDevPrintsCallsThatWorkWhenPasted(t *testing.T) {
 
 func TestDevRunsAloneAndNamesThePortInUse(t *testing.T) {
 	t.Parallel()
+	testclock.SameDay(time.Minute)
 	dir, port := e2e.DataDir(t), e2e.FreeDevPorts(t)
 	dev := e2e.StartDev(t, dir, port, 1)
 	_, token := e2e.PastedLines(dev.Stdout.String())
@@ -162,6 +163,9 @@ func signInAsEveryRole(t *testing.T, welcome string, port int) {
 		if as[role.ID] == nil {
 			t.Fatalf("nobody in the welcome is %s", role.ID)
 		}
+	}
+	if home, err := as["member"].Home(ctx, "acme"); err != nil || home.Spend.Today["usd"] < 15e9 || home.Spend.Today["usd"] > 20e9 {
+		t.Errorf("the member is not close to $20: %+v, %v", home.Spend, err)
 	}
 	defaults, err1 := client.Collect(as["auditor"].Defaults(ctx, "acme"))
 	policies, err2 := client.Collect(as["auditor"].Policies(ctx, "acme"))
