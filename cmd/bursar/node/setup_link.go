@@ -53,7 +53,7 @@ func (n *Node) consoleURL() string {
 	if n.C.Outside.PublicURL != "" {
 		return n.C.Outside.PublicURL
 	}
-	u := url.URL{Scheme: "http", Host: n.AdminAddr()}
+	u := url.URL{Scheme: n.C.Edge.Scheme(), Host: n.AdminAddr()}
 	if ip, err := netip.ParseAddr(u.Hostname()); err == nil && ip.IsUnspecified() {
 		u.Host = "localhost" + u.Host[strings.LastIndexByte(u.Host, ':'):]
 	}
