@@ -67,7 +67,7 @@ func TestAChannelSaysWhichFieldIsWrong(t *testing.T) {
 			t.Errorf("%s: %d %s, want a 400 about %s", body, r.status, r.body, field)
 		}
 	}
-	if r := p.call(p.root, "PUT", "/v1/accounts/acme/channels/x", `{"type":"webhook","url":"https://example.com/"}`); r.status != http.StatusServiceUnavailable || !strings.Contains(string(r.body), "--master-key-file") {
+	if r := p.call(p.root, "PUT", "/v1/accounts/acme/channels/x", `{"type":"webhook","url":"https://example.com/"}`); r.status != http.StatusServiceUnavailable || !strings.Contains(string(r.body), "--master-key-file") || r.json["missing"] != "master-key-file" {
 		t.Errorf("without a master key: %d %s", r.status, r.body)
 	}
 }

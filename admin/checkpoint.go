@@ -86,7 +86,7 @@ func (a *api) checkpoint(ctx context.Context, account string) ([]byte, error) {
 	return note.Sign(&note.Note{Text: text}, signer)
 }
 
-var errNoSigner = newProblem(http.StatusServiceUnavailable, codeUnavailable,
+var errNoSigner = startedWithout("master-key-file",
 	"this node has no master key, and without one nothing can be signed: start it with --master-key-file, or ask a node that has one")
 
 // signer returns the cluster's signer. The first call makes it.

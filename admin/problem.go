@@ -123,6 +123,14 @@ func conflict(format string, args ...any) *problem {
 	return newProblem(http.StatusConflict, codeConflict, format, args...)
 }
 
+// startedWithout is the problem of a node that lacks a flag for a request. The cluster is well, and nothing
+// was proposed.
+func startedWithout(flag, detail string) *problem {
+	p := newProblem(http.StatusServiceUnavailable, codeUnavailable, "%s", detail)
+	p.Missing = flag
+	return p
+}
+
 // invalidField is the problem of one wrong field.
 func invalidField(field, format string, args ...any) *problem {
 	return invalidFields([]client.FieldError{{Field: field, Message: fmt.Sprintf(format, args...)}})

@@ -169,7 +169,7 @@ func (a *api) relyingParty(ctx context.Context, account, id string) (p *people.P
 		return nil, nil, nil, notFound("there is no such way to sign in")
 	}
 	if a.outside.PublicURL == "" {
-		return nil, nil, nil, newProblem(http.StatusServiceUnavailable, codeUnavailable, "identity providers need the address that people have: start the nodes with --public-url")
+		return nil, nil, nil, startedWithout("public-url", "identity providers need the address that people have: start the nodes with --public-url")
 	}
 	if i, err = a.issuer(a.outsideContext(ctx), p.Issuer); err != nil {
 		return nil, nil, nil, noIssuer(err)

@@ -41,7 +41,7 @@ type webAuthn map[string]any
 func (a *api) passkeys() (*webauthn.WebAuthn, error) {
 	u, err := url.Parse(a.outside.PublicURL)
 	if err != nil || u.Host == "" {
-		return nil, newProblem(http.StatusServiceUnavailable, codeUnavailable, "passkeys need the address that people have: start the nodes with --public-url")
+		return nil, startedWithout("public-url", "passkeys need the address that people have: start the nodes with --public-url")
 	}
 	if _, err := netip.ParseAddr(u.Hostname()); err == nil {
 		return nil, conflict("passkeys need a host name, and --public-url has the IP address %s: start the nodes with a name there, such as localhost", u.Hostname())

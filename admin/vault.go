@@ -82,7 +82,7 @@ func (v *Vault) Open(secret []byte, account, field string) (string, error) {
 // seal encrypts a secret for the log. The first secret of a cluster makes its keyset.
 func (a *api) seal(ctx context.Context, secret, account, field string) ([]byte, error) {
 	if a.vault == nil || a.vault.master == nil {
-		return nil, newProblem(http.StatusServiceUnavailable, codeUnavailable,
+		return nil, startedWithout("master-key-file",
 			"this node has no master key to encrypt the secret with: start it with --master-key-file, or ask a node that has one")
 	}
 	k, _, err := a.vault.open()
@@ -131,7 +131,7 @@ func (a *api) vaultRoutes() {
 
 func (a *api) rotateKeyset(ctx context.Context, _ *struct{}) (*done, error) {
 	if a.vault == nil || a.vault.master == nil {
-		return nil, newProblem(http.StatusServiceUnavailable, codeUnavailable, "this node has no master key: ask a node that has one")
+		return nil, startedWithout("master-key-file", "this node has no master key: ask a node that has one")
 	}
 	k, version, err := a.vault.open()
 	if err == nil {

@@ -283,7 +283,8 @@ func (c *caller) judge(e *endpoint, r *request, resp *http.Response, a *answer) 
 	if resp.StatusCode/100 == 2 {
 		return nil
 	}
-	f := &failure{err: problem(resp, a)}
+	p := problem(resp, a)
+	f := &failure{err: p}
 	switch {
 	case resp.StatusCode == http.StatusTooManyRequests && !c.dataPlane && retryAfter(resp.Header, 0) > maxAdminRest:
 		f.final = true // the person is locked, and not the node busy
@@ -294,8 +295,8 @@ func (c *caller) judge(e *endpoint, r *request, resp *http.Response, a *answer) 
 		c.pool.resting(e, f.after, r.ingests)
 	case resp.StatusCode == http.StatusServiceUnavailable:
 		// The data plane has done nothing then. A write of the control plane may have been
-		// proposed.
-		f.turned = c.dataPlane
+		// proposed, unless the node lacks a setting for it.
+		f.turned = c.dataPlane || p.Missing != ""
 		f.after = retryAfter(resp.Header, 0)
 		c.pool.suspect(e, false)
 	case resp.StatusCode == http.StatusRequestTimeout && c.dataPlane:

@@ -24,6 +24,7 @@ type Problem struct {
 	Detail  string           `json:"detail"`
 	Errors  []FieldError     `json:"errors,omitempty"`
 	Numbers map[string]int64 `json:"numbers,omitempty"`
+	Missing string           `json:"missing,omitempty" doc:"of a 503: the flag that this node was started without, as master-key-file; the request has changed nothing"`
 }
 
 // FieldError names one wrong field of a request.
