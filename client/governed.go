@@ -5,6 +5,7 @@ import (
 	"errors"
 	"maps"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/bursar-dev/bursar/client/provider"
@@ -49,6 +50,9 @@ type Governed struct {
 	hold  hold
 	tools toolHolds
 	progress
+
+	traceParent, traceState string
+	failure                 atomic.Pointer[string] // of the latest Send
 
 	again  askAgain // asks the provider for a response that it stores; nil: it stores none
 	resent bool     // it was sent again after a reset that does not prove that it was unread

@@ -9,6 +9,7 @@ import (
 	"io"
 	"net/http"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/bursar-dev/bursar/client/provider"
@@ -24,9 +25,12 @@ const (
 // caller may Send again, elsewhere, or must Release. After any other error the call has been recorded by an estimate.
 // Refused makes an answer of one that matches ErrStopped.
 func (g *Governed) Send(base http.RoundTripper, out *http.Request, model string) (*http.Response, error) {
+	g.traceParent, g.traceState = out.Header.Get("Traceparent"), strings.Join(out.Header.Values("Tracestate"), ",")
+	g.failure.Store(nil)
 	billed := g.event.ID != ""
 	if billed {
 		if err := g.t.journal().Begin(g.event); err != nil {
+			g.fail(string(CodeUnavailable))
 			return nil, &nothingDoneError{err}
 		}
 	}
@@ -42,7 +46,9 @@ func (g *Governed) Send(base http.RoundTripper, out *http.Request, model string)
 	resp, err := g.exchange(base, out, model)
 	if err != nil {
 		defer hangUp()
-		return nil, g.failed(ctx, err)
+		err = g.failed(ctx, err)
+		g.fail(breakCause(err))
+		return nil, err
 	}
 	resp.Body = &body{resp.Body, resp.Body, hangUp}
 	resp.Header.Del(HeaderEvent) // a provider's own must not pass for ours
@@ -177,6 +183,9 @@ func beginsAsStream(resp *http.Response) bool {
 
 // finishWith records a response that came in one piece, and puts its cost into its header.
 func (g *Governed) finishWith(a *provider.Answer, resp *http.Response) {
+	if a.Failed {
+		g.fail(FailureProvider)
+	}
 	g.lock()
 	g.answer = a
 	e := g.finish()

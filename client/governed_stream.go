@@ -79,9 +79,15 @@ func (s *governedStream) fill(more []byte, err error) {
 	}
 	switch {
 	case g.stopped != nil && !s.stream.Ended:
+		g.fail(stopCause(g.stopped))
 		s.last, err = s.refusal(), io.EOF
 	case malformed != nil:
+		g.fail(FailureProvider)
 		s.last, err = provider.ErrorEvent(g.request, provider.BadProvider, "The response ends here: "+malformed.Error()+"."), io.EOF
+	case s.stream.Failed:
+		g.fail(FailureProvider)
+	case err != nil && err != io.EOF && !s.stream.Ended:
+		g.fail(breakCause(err))
 	}
 	if s.err = err; err != nil {
 		s.from.Close()
@@ -107,6 +113,9 @@ func (s *governedStream) Close() error {
 	err := s.from.Close()
 	s.g.lock()
 	defer s.g.unlock()
+	if s.g.answer != nil && !s.stream.Ended {
+		s.g.fail(FailureCanceled)
+	}
 	s.g.finish()
 	return err
 }

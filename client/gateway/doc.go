@@ -41,6 +41,6 @@
 // # What it keeps
 //
 // It keeps no prompt and no answer: they are in memory while a call runs. The journal has ids,
-// amounts and times. Only a sink that asks for content gets any (sink.go). The cluster keeps which
+// amounts and times. Only a sink that asks for content gets any (sink.go; spans: otlp.go, trace.go). The cluster keeps which
 // account made which stored object (responses.go).
 package gateway

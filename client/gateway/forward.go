@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
@@ -40,6 +41,7 @@ func (g *Gateway) forward(w http.ResponseWriter, r *http.Request, request *provi
 	call.Note(noted)
 	defer g.metrics.began()()
 	f := &forwarding{w, r, request, call, g.listen(request, call)}
+	f.heard.continues(r.Header.Get("Traceparent"), strings.Join(r.Header.Values("Tracestate"), ","))
 	for i, t := range to {
 		if i > 0 {
 			if err = call.Reroute(r.Context(), t.billing()); err != nil {
@@ -51,6 +53,9 @@ func (g *Gateway) forward(w http.ResponseWriter, r *http.Request, request *provi
 		}
 	}
 	call.Release()
+	if denied, ok := errors.AsType[*client.DeniedError](err); ok {
+		f.heard.fails(string(denied.Decision.Code))
+	}
 	g.teller.failed(f.heard, to[len(to)-1].ID, nil, call.Age())
 	return err
 }
@@ -84,6 +89,7 @@ func (g *Gateway) try(f *forwarding, to route, last bool) (answered bool) {
 	}
 	began, makes := time.Now(), g.watchMade(f.request, call.Event().Account, to)
 	resp, err := g.send(ctx, f, to)
+	f.heard.fails(call.Failure())
 	if errors.Is(err, client.ErrStopped) {
 		g.teller.failed(f.heard, to.ID, nil, call.Age())
 		g.answer(f.w, client.Refused(f.r, f.request.Endpoint.Dialect, err))
@@ -97,7 +103,10 @@ func (g *Gateway) try(f *forwarding, to route, last bool) (answered bool) {
 		makes.watch(resp, resp.ContentLength < 0)
 		g.metrics.answered(to.ID, call.Age())
 		f.heard.answered(to.ID, resp.StatusCode, call.Age())
-		defer func() { g.teller.passed(f.heard, call.Age()) }()
+		defer func() {
+			f.heard.fails(call.Failure())
+			g.teller.passed(f.heard, call.Age())
+		}()
 		if relay(f.w, resp, finish, f.heard) {
 			g.metrics.hangups.WithLabelValues(to.ID).Inc()
 		}

@@ -30,13 +30,19 @@ type (
 		Spans []otlpSpan `json:"spans"`
 	}
 	otlpSpan struct {
-		TraceID string `json:"traceId"`
-		SpanID  string `json:"spanId"`
-		Name    string `json:"name"`
-		Kind    int    `json:"kind"`
-		Start   string `json:"startTimeUnixNano"`
-		End     string `json:"endTimeUnixNano"`
+		TraceID string     `json:"traceId"`
+		SpanID  string     `json:"spanId"`
+		Parent  string     `json:"parentSpanId,omitempty"`
+		State   string     `json:"traceState,omitempty"`
+		Status  otlpStatus `json:"status,omitzero"`
+		Name    string     `json:"name"`
+		Kind    int        `json:"kind"`
+		Start   string     `json:"startTimeUnixNano"`
+		End     string     `json:"endTimeUnixNano"`
 		otlpAttributes
+	}
+	otlpStatus struct {
+		Code int `json:"code"`
 	}
 	otlpAttributes struct {
 		Attributes []otlpAttribute `json:"attributes"`
@@ -47,7 +53,10 @@ type (
 	}
 )
 
-const otlpClient = 3 // the kind of a span that calls another system
+const (
+	otlpClient = 3 // the kind of a span that calls another system
+	otlpError  = 2 // the status of one that failed; that of others stays unset
+)
 
 func (a *otlpAttributes) text(key, value string) {
 	if value != "" {
@@ -61,9 +70,16 @@ func (a *otlpAttributes) number(key string, n int64) {
 
 // operations are endpoints as the conventions name them.
 var operations = map[string]string{
-	"/v1/embeddings": "embeddings", "/v1/completions": "text_completion", "/v1/images/generations": "generate_content",
+	"/v1/embeddings": "embeddings", "/v1/completions": "text_completion", "/v1/moderations": "moderation",
+	"/v1/images/generations": "generate_content", "/v1/images/edits": "generate_content", "/v1/images/variations": "generate_content",
+	"/v1/audio/speech": "generate_content", "/v1/audio/transcriptions": "generate_content", "/v1/audio/translations": "generate_content",
 	"/models/{model}:generateContent": "generate_content", "/models/{model}:streamGenerateContent": "generate_content",
 	"/models/{model}:embedContent": "embeddings", "/models/{model}:batchEmbedContents": "embeddings", "/models/{model}:predict": "embeddings",
+}
+
+// outputTypes are those that an endpoint implies.
+var outputTypes = map[string]string{
+	"/v1/images/generations": "image", "/v1/images/edits": "image", "/v1/images/variations": "image", "/v1/audio/speech": "speech",
 }
 
 // cloudNames are the clouds as the conventions name them.
@@ -90,16 +106,16 @@ func spans(calls []*Told) *otlpTraces {
 			operation = "chat"
 		}
 		s := otlpSpan{
-			TraceID: randomID(16), SpanID: randomID(8), Name: operation + " " + c.Model, Kind: otlpClient,
+			SpanID: randomID(8), Name: operation + " " + c.Model, Kind: otlpClient,
 			Start: nano(c.At), End: nano(c.At.Add(time.Duration(c.TookMS) * time.Millisecond)),
 		}
-		if trace := c.Metadata["trace"]; len(trace) == 32 && strings.Trim(trace, "0123456789abcdef") == "" {
-			s.TraceID = trace
-		}
+		s.place(c)
+		s.outcome(c)
 		s.text("gen_ai.operation.name", operation)
 		s.text("gen_ai.provider.name", providerName(c))
 		s.text("bursar.provider", c.Provider)
 		s.text("gen_ai.request.model", c.Model)
+		s.text("gen_ai.output.type", outputTypes[c.Endpoint])
 		s.text("gen_ai.response.id", c.Metadata["answer"])
 		s.bill(c)
 		s.number("http.response.status_code", int64(c.Status))
@@ -119,6 +135,32 @@ func spans(calls []*Told) *otlpTraces {
 	}
 	r.ScopeSpans = []otlpScope{scope}
 	return &otlpTraces{[]otlpResource{r}}
+}
+
+// place puts the span below its caller's. A trace that the metadata names takes precedence.
+func (s *otlpSpan) place(c *Told) {
+	s.TraceID = cmp.Or(c.TraceID, randomID(16))
+	if trace := c.Metadata["trace"]; isTraceID(trace) {
+		s.TraceID = trace
+	}
+	if s.TraceID == c.TraceID {
+		s.Parent, s.State = c.ParentSpanID, c.TraceState
+	}
+}
+
+// outcome adds how the response came, or why it did not.
+func (s *otlpSpan) outcome(c *Told) {
+	if c.Error != "" {
+		s.Status.Code = otlpError
+		s.text("error.type", c.Error)
+	}
+	if !c.Stream {
+		return
+	}
+	s.Attributes = append(s.Attributes, otlpAttribute{"gen_ai.request.stream", map[string]any{"boolValue": true}})
+	if c.Status/100 == 2 {
+		s.Attributes = append(s.Attributes, otlpAttribute{"gen_ai.response.time_to_first_chunk", map[string]any{"doubleValue": float64(c.FirstMS) / 1000}})
+	}
 }
 
 // bill adds what a call was billed for. The token counts are of all its parts together.

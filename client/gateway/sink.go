@@ -92,6 +92,15 @@ type Told struct {
 	Answer    string            `json:"answer,omitempty"`
 	Truncated bool              `json:"truncated,omitempty"` // of Prompt and Answer only the beginnings are there
 
+	// Error is empty for a call that succeeded. Otherwise it is the provider's status, the code of the
+	// refusal that stopped it, or one of client.FailureCanceled and its siblings.
+	Error string `json:"error,omitempty"`
+
+	// From the request's traceparent and tracestate.
+	TraceID      string `json:"trace_id,omitempty"`
+	ParentSpanID string `json:"parent_span_id,omitempty"`
+	TraceState   string `json:"trace_state,omitempty"`
+
 	// As in the call's event. Usage is that of Model; Parts come on top.
 	ServedModel   string               `json:"served_model,omitempty"`
 	ServiceTier   string               `json:"service_tier,omitempty"`

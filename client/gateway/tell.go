@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"slices"
+	"strconv"
 	"sync"
 	"time"
 
@@ -137,8 +139,9 @@ func (t *teller) failed(c *told, provider string, resp *http.Response, after tim
 		return
 	}
 	if resp != nil {
-		c.Status = resp.StatusCode
+		c.Status, c.Error = resp.StatusCode, strconv.Itoa(resp.StatusCode)
 	}
+	c.Error = cmp.Or(c.Error, client.FailureConnection)
 	c.Provider = provider
 	t.dropped(c.Event)
 	t.passed(c, after)

@@ -35,6 +35,8 @@ func (w *Watcher) Began(r *provider.Request, call *client.Governed) func(*http.R
 	}
 	heard := w.teller.begin(w.sinks, e, append([]string{e.Key}, e.Entities...), Told{Kind: by, Endpoint: r.Endpoint.Path, Stream: r.Stream}, r.Body(r.Model))
 	return func(resp *http.Response) {
+		heard.continues(call.Trace())
+		heard.fails(call.Failure())
 		if resp == nil || resp.StatusCode/100 != 2 {
 			w.teller.failed(heard, by, resp, call.Age())
 			return
@@ -67,7 +69,7 @@ func (b *watchedBody) Read(p []byte) (int, error) {
 }
 
 func (b *watchedBody) Close() error {
-	b.pass(nil, true)
+	defer b.pass(nil, true)
 	return b.ReadCloser.Close()
 }
 
@@ -75,6 +77,7 @@ func (b *watchedBody) pass(piece []byte, last bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.heard.keep(piece); last {
+		b.heard.fails(b.call.Failure())
 		b.teller.passed(b.heard, b.call.Age())
 		b.heard = nil
 	}
