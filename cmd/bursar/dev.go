@@ -198,7 +198,7 @@ func (c *devCmd) start(ctx context.Context, token string, printed io.Writer, log
 	var starting sync.WaitGroup
 	for i := range nodes {
 		config := c.nodeConfig(i, token, log)
-		config.MasterKey = master
+		config.MasterKey, config.SpendMetrics = master, node.SpendAccounts
 		config.Outside = c.outside(printed)
 		config.Metrics = append(config.Metrics, node.BuildInfo(buildVersion()))
 		nodes[i] = node.NewNode(config)

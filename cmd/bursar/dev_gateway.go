@@ -56,6 +56,8 @@ func (c *devCmd) startGateway(nodes []*node.Node, token string, log *slog.Logger
 		Dir:       filepath.Join(c.DataDir, "gateway"),
 		Allow:     nodes[0].C.Outside.Allow,
 		Logger:    log,
+
+		Registerer: nodes[0].Registerer(),
 	})
 }
 

@@ -58,6 +58,8 @@ type serveCmd struct {
 	BuiltinPrices bool   `help:"Price calls by the built-in catalog where no override or import has the model; --builtin-prices=false leaves it out. The same on all nodes." default:"true"`
 	PricesURL     string `name:"prices-url" help:"Replace the imported prices daily with the price map at this address. The same on all nodes. Default: never." placeholder:"URL"`
 
+	SpendMetrics string `help:"What /metrics, which needs no token, shows of spend: off, models, or accounts as well." enum:"off,models,accounts" default:"models"`
+
 	StopDelay   time.Duration `help:"At a stop, how long to go on answering with a red /readyz first, so that load balancers look away." default:"0s"`
 	StopTimeout time.Duration `help:"At a stop, how long shipping what is here and handing over may take, with --stop-delay and without --drain-timeout." default:"30s"`
 }
@@ -309,6 +311,7 @@ func (c *serveCmd) nodeConfig(log *slog.Logger) (node.NodeConfig, error) {
 		RootToken:       token,
 		StopDelay:       c.StopDelay,
 		Logger:          log,
+		SpendMetrics:    c.SpendMetrics,
 		NoBuiltinPrices: !c.BuiltinPrices,
 	}
 	config.PricesURL, _ = node.ParsePricesURL(c.PricesURL) // nil without one; Validate has refused a bad one

@@ -55,6 +55,7 @@ type NodeConfig struct {
 	NoBuiltinPrices bool
 	PricesURL       *url.URL               // nil: prices are not refreshed
 	Metrics         []prometheus.Collector // of the process, served with the node's own
+	SpendMetrics    string                 // SpendOff, SpendAccounts, or else by model
 	Logger          *slog.Logger           // without the node's name, which is added
 }
 
@@ -247,7 +248,7 @@ func (n *Node) clusterConfig() (cluster.Config, error) {
 		TLS:             n.C.TLS,
 		GossipKey:       n.C.GossipKey,
 		Logger:          n.C.Logger,
-		MetricsSink:     sink,
+		MetricsSink:     &libraryNames{MetricSink: sink},
 		Duties: []cluster.Duty{
 			duty.Retention{Machine: n.Machine, Log: n.log}.Run, duty.Raises{Machine: n.Machine, Log: n.log}.Run,
 			duty.Children{Machine: n.Machine, Log: n.log}.Run, duty.Defaults{Machine: n.Machine, Log: n.log}.Run, deliverer.Run, n.catalog.Run,
@@ -371,6 +372,7 @@ func (n *Node) controlPlane(e *enforcer.Enforcer) http.Handler {
 	n.registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	n.registry.MustRegister(clockMetrics{n})
 	n.registry.MustRegister(n.C.Metrics...)
+	n.registerSetupAndSpend()
 	admin.Metrics(n.registry, n.Machine, n.cluster)
 	return admin.New(admin.Config{
 		Cluster:   n.cluster,

@@ -5,6 +5,7 @@ import (
 	"crypto/x509"
 	"fmt"
 	"log/slog"
+	"maps"
 	"os"
 	"slices"
 	"sync"
@@ -108,6 +109,13 @@ func (c *Certificate) stat() []fileStamp {
 		}
 	}
 	return stamps
+}
+
+// Expiries returns when the loaded certificates end, by their label in the metric.
+func (c *Certificate) Expiries() map[string]time.Time {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return maps.Clone(c.ends)
 }
 
 // Metrics returns gauges of when the certificates in use end. A scrape notices new files, as a handshake does.

@@ -1,0 +1,178 @@
+package admin
+
+import (
+	"cmp"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/period"
+)
+
+// Bounds of the spend metrics.
+const (
+	maxSpendSeries = 100             // models, and accounts, with a series of their own
+	spendRest      = 50              // after a reading, the next waits this many times as long as it took
+	spendWait      = 2 * time.Second // a scrape waits for a reading; then it gets the one before
+	otherSpend     = "(other)"       // no id has parentheses
+)
+
+// Gauges and not counters, because voids and corrections lower them.
+var (
+	descSpend        = prometheus.NewDesc("bursar_spend_usd", "Dollars in the ledgers of all accounts, since the cluster began. Every node has the same value: take the maximum.", nil, nil)
+	descModelSpend   = prometheus.NewDesc("bursar_model_spend_usd", "bursar_spend_usd by model, for the 100 models of the price book that have cost most.", []string{"model"}, nil)
+	descAccountSpend = prometheus.NewDesc("bursar_account_spend_usd", "bursar_spend_usd by account, for the 100 accounts that have spent most.", []string{"account"}, nil)
+)
+
+// SpendMetrics returns a collector of what the ledger adds up to. It reads the replicated sums, so no restart or
+// retention changes its values. /metrics needs no token: accounts are named only with byAccount, and a model only
+// if the price book lists it, because a tenant can choose any other name.
+func SpendMetrics(m *fsm.Machine, byAccount bool, log *slog.Logger) prometheus.Collector {
+	return &spendCollector{machine: m, byAccount: byAccount, log: log}
+}
+
+// spendCollector runs at most one reading at a time, however often it is scraped.
+type spendCollector struct {
+	machine   *fsm.Machine
+	byAccount bool
+	log       *slog.Logger
+
+	mu      sync.Mutex
+	last    *spend        // nil: the last reading failed, or there was none
+	reading chan struct{} // closed when the running reading ends; nil: none runs
+	next    time.Time     // no reading begins before it
+}
+
+// spend has sums in nano-dollars. They are floats as in Prometheus, which keeps the sum of all accounts from overflowing.
+type spend struct {
+	total            float64
+	models, accounts map[string]float64
+}
+
+// Describe implements prometheus.Collector.
+func (*spendCollector) Describe(to chan<- *prometheus.Desc) {
+	to <- descSpend
+	to <- descModelSpend
+	to <- descAccountSpend
+}
+
+// Collect implements prometheus.Collector.
+func (c *spendCollector) Collect(to chan<- prometheus.Metric) {
+	s := c.latest()
+	if s == nil {
+		return
+	}
+	gauge := func(d *prometheus.Desc, nano float64, labels ...string) {
+		to <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, nano/1e9, labels...)
+	}
+	gauge(descSpend, s.total)
+	for model, nano := range s.models {
+		gauge(descModelSpend, nano, model)
+	}
+	if c.byAccount {
+		for account, nano := range s.accounts {
+			gauge(descAccountSpend, nano, account)
+		}
+	}
+}
+
+func (c *spendCollector) latest() *spend {
+	c.mu.Lock()
+	if c.reading == nil && !time.Now().Before(c.next) {
+		c.reading = make(chan struct{})
+		go c.refresh()
+	}
+	reading := c.reading
+	c.mu.Unlock()
+	if reading != nil {
+		select {
+		case <-reading:
+		case <-time.After(spendWait):
+		}
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.last
+}
+
+func (c *spendCollector) refresh() {
+	began := time.Now()
+	s, err := readSpend(c.machine)
+	if err != nil {
+		c.log.Warn("the spend metrics cannot be read", "error", err)
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	close(c.reading)
+	c.last, c.reading, c.next = s, nil, time.Now().Add(spendRest*time.Since(began))
+}
+
+func readSpend(m *fsm.Machine) (*spend, error) {
+	var edition fsm.PriceEdition
+	m.View(func(v *fsm.View) { edition = v.PriceEditionAt(now()) })
+	book, err := m.Book(edition)
+	if err != nil {
+		return nil, err
+	}
+	s := &spend{models: map[string]float64{}, accounts: map[string]float64{}}
+	for after := ""; ; {
+		accounts, next, err := m.ListAccounts(after, pageMax)
+		if err != nil {
+			return nil, err
+		}
+		for i := range accounts {
+			if err := s.add(m, accounts[i].ID, book.Has); err != nil {
+				return nil, err
+			}
+		}
+		if after = next; next == "" {
+			s.models, s.accounts = largest(s.models), largest(s.accounts)
+			return s, nil
+		}
+	}
+}
+
+// add adds the monthly sums of an account.
+func (s *spend) add(m *fsm.Machine, account string, listed func(model string) bool) error {
+	q := fsm.UsageQuery{Bucket: fsm.BucketMonth, From: period.MinTime, To: period.MaxTime, GroupBy: []fsm.Dimension{fsm.ByModel}, Capability: fsm.CapUSD, Limit: fsm.MaxPage}
+	for {
+		rows, next, err := m.Usage(account, q)
+		if err != nil {
+			return err
+		}
+		for _, row := range rows {
+			model := row.Model
+			if !listed(model) {
+				model = otherSpend
+			}
+			for _, usd := range row.Usage {
+				s.total += float64(usd.Amount)
+				s.models[model] += float64(usd.Amount)
+				s.accounts[account] += float64(usd.Amount)
+			}
+		}
+		if q.After = next; next == "" {
+			return nil
+		}
+	}
+}
+
+// largest keeps the maxSpendSeries largest sums and adds the rest to otherSpend, which is always present.
+func largest(sums map[string]float64) map[string]float64 {
+	kept := map[string]float64{otherSpend: sums[otherSpend]}
+	delete(sums, otherSpend)
+	names := slices.SortedFunc(maps.Keys(sums), func(a, b string) int { return cmp.Or(cmp.Compare(sums[b], sums[a]), cmp.Compare(a, b)) })
+	for i, name := range names {
+		if i < maxSpendSeries {
+			kept[name] = sums[name]
+		} else {
+			kept[otherSpend] += sums[name]
+		}
+	}
+	return kept
+}
