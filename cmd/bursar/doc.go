@@ -15,6 +15,7 @@
 //	dev*.go, demo*.go         three nodes in one process, and the company that they begin with
 //	backup.go, restore.go, salvage.go    everything out of a cluster, and into a new one
 //	backups.go, archive/      encrypted backups on a schedule
+//	doctor*.go, doctor/       checks of settings and of a running cluster
 //	certs.go, pprof.go        certificates for nodes; profiles
 //	bench*.go                 measuring a cluster
 package main

@@ -30,6 +30,7 @@ type cli struct {
 	Dev     devCmd     `cmd:"" help:"Run a cluster on this machine to try things out."`
 	Gateway gatewayCmd `cmd:"" help:"Govern the calls of AI clients that have this as their base URL."`
 	Certs   certsCmd   `cmd:"" help:"Make the certificates and the key that nodes know one another by."`
+	Doctor  doctorCmd  `cmd:"" help:"Check settings or a running cluster, and say what to fix."`
 	Bench   benchCmd   `cmd:"" help:"Put load on a cluster, measure it and prove the books."`
 	Backup  backupCmd  `cmd:"" help:"Copy everything out of a running cluster."`
 	Backups backupsCmd `cmd:"" help:"Keep encrypted backups in a directory or a bucket, on a schedule."`

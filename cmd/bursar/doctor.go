@@ -1,0 +1,68 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/alecthomas/kong"
+
+	"github.com/bursar-dev/bursar/cmd/bursar/ctl"
+	"github.com/bursar-dev/bursar/cmd/bursar/doctor"
+)
+
+// doctorCmd is `bursar doctor`.
+type doctorCmd struct {
+	Settings  []string      `arg:"" optional:"" help:"--config files of nodes or gateways to check, in place of a running cluster." type:"path"`
+	Account   []string      `help:"Also test this account's own providers; repeatable." placeholder:"ID"`
+	BackupAge time.Duration `help:"How old the last backup may be." default:"25h"`
+	Strict    bool          `help:"Exit with 1 for warnings too."`
+	ctl.AdminFlags
+}
+
+// Help implements kong's HelpProvider.
+func (*doctorCmd) Help() string {
+	return `It changes nothing, and exits with 1 if a check fails.
+
+  bursar doctor --admin 10.0.0.1:7080,10.0.0.2:7080,10.0.0.3:7080    a running cluster
+  bursar doctor node-1.yaml                                          settings, before a start
+
+Check settings on the node's machine, as its user and with its environment.`
+}
+
+// Run prints the report. --config counts as a file to check if it has the settings of a node or a gateway.
+func (c *doctorCmd) Run(ctx context.Context, k *kong.Context, root *cli) error {
+	if c.BackupAge <= 0 {
+		return ctl.UsageError{Err: fmt.Errorf("--backup-age %v: give a duration above 0, as 25h", c.BackupAge)}
+	}
+	if len(c.Settings) == 0 && root.Config != "" {
+		if commands, _ := commandsIn(string(root.Config)); len(commands) > 0 { // kong has read the file
+			c.Settings = []string{string(root.Config)}
+		}
+	}
+	report, err := c.examine(ctx)
+	if err != nil {
+		return err
+	}
+	if c.Output == ctl.OutputJSON {
+		err = ctl.WriteJSON(k.Stdout, report)
+	} else {
+		err = report.Print(k.Stdout)
+	}
+	if err == nil && (report.Failures > 0 || c.Strict && report.Warnings > 0) {
+		return ctl.ExitStatus(exitFailed)
+	}
+	return err
+}
+
+func (c *doctorCmd) examine(ctx context.Context) (*doctor.Report, error) {
+	if len(c.Settings) > 0 {
+		return checkSettings(c.Settings), nil
+	}
+	token, err := c.Secret()
+	if err != nil && c.TokenFile != "" {
+		return nil, ctl.UsageError{Err: err}
+	}
+	report := doctor.Cluster(ctx, doctor.Options{Admin: ctl.WithScheme(c.Admin), Token: token, Accounts: c.Account, BackupAge: c.BackupAge})
+	return report, ctx.Err()
+}

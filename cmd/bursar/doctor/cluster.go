@@ -1,0 +1,186 @@
+package doctor
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/bursar-dev/bursar/client"
+)
+
+// clockDrift is the offset at which a clock gets a warning.
+const clockDrift = time.Second
+
+// Options say which running cluster to check.
+type Options struct {
+	Admin     []string      // URLs of control planes
+	Token     string        // empty: only what needs none is checked
+	Accounts  []string      // whose own providers are tested too
+	BackupAge time.Duration // the last backup may be this old
+}
+
+// Cluster checks a running cluster.
+func Cluster(ctx context.Context, o Options) *Report {
+	r := &Report{}
+	nodes := make([]*nodeState, len(o.Admin))
+	var reading sync.WaitGroup
+	for i, url := range o.Admin {
+		reading.Go(func() { nodes[i] = readNode(ctx, url) })
+	}
+	reading.Wait()
+	if nodes = slices.DeleteFunc(nodes, func(n *nodeState) bool { return !n.check(r) }); len(nodes) == 0 {
+		return r
+	}
+	asked := nodes[max(0, slices.IndexFunc(nodes, func(n *nodeState) bool { return n.readyz.ok() }))]
+	admin, cluster := connect(ctx, r.Check("token", ""), asked.url, o.Token)
+	if admin != nil {
+		defer admin.Close()
+		checkMembers(r, cluster, nodes)
+	}
+	checkVersions(r.Check("versions", ""), cluster, nodes)
+	checkClocks(r, cluster, nodes)
+	checkPublicURL(ctx, r, nodes)
+	switch {
+	case admin == nil:
+	case cluster.Leader == nil:
+		r.Check("providers", "").Skip("gateway, providers, prices and backups are not checked without a leader", "")
+	default:
+		checkGatewayURL(ctx, r, admin)
+		checkProviders(ctx, r, admin, o.Accounts)
+		checkPrices(ctx, r.Check("prices", ""), admin)
+		checkBackups(ctx, r.Check("backups", ""), admin, o.BackupAge)
+	}
+	return r
+}
+
+// connect returns nil if the token does not show the cluster.
+func connect(ctx context.Context, c Check, url, token string) (*client.Admin, client.Cluster) {
+	const fix = "set BURSAR_TOKEN or --token-file to a root token, or an admin token for all accounts"
+	if token == "" {
+		c.Warn("none is given, so quorum, gateway, providers, prices and backups are not checked", fix)
+		return nil, client.Cluster{}
+	}
+	admin, err := client.NewAdmin([]string{url}, token)
+	if err != nil {
+		c.Fail(err.Error(), "correct --admin")
+		return nil, client.Cluster{}
+	}
+	cluster, err := within(ctx, admin.Cluster)
+	if err == nil {
+		return admin, cluster
+	}
+	admin.Close()
+	if s := statusOf(err); s == 401 || s == 403 || s == 404 {
+		c.Fail("it may not read the cluster: "+err.Error(), fix)
+	} else {
+		c.unread(err)
+	}
+	return nil, client.Cluster{}
+}
+
+// checkMembers judges the quorum, and how many more nodes may fail.
+func checkMembers(r *Report, cluster client.Cluster, nodes []*nodeState) {
+	voters, live := 0, 0
+	var unseen []string
+	for _, m := range cluster.Members {
+		c := r.Check("nodes", m.ID)
+		switch {
+		case m.Status == "dead":
+			c.Fail("dead", fmt.Sprintf("start it again; if its disk is lost, run `bursar cluster remove %s` and `bursar cluster forfeit %[1]s --charge`, and add a new node", m.ID))
+		case m.Status == "drained":
+			c.Warn("stopped", fmt.Sprintf("start it again, or run `bursar cluster remove %s`", m.ID))
+		case m.Status == "removed" && len(m.InDoubt) > 0:
+			c.Warn("removed, and still holds parts of budgets", fmt.Sprintf("run `bursar cluster forfeit %s --charge`", m.ID))
+		case m.Status == "live" && !slices.ContainsFunc(nodes, func(n *nodeState) bool { return n.id() == m.ID }):
+			unseen = append(unseen, m.ID)
+		}
+		if m.Voter && m.Status != "removed" {
+			if voters++; m.Status == "live" {
+				live++
+			}
+		}
+	}
+	if len(unseen) > 0 {
+		r.Check("nodes", strings.Join(unseen, ", ")).Skip("readiness, certificates, disk and master key are not checked", "name every node in --admin, separated by commas")
+	}
+	spare, state := live-(voters/2+1), fmt.Sprintf("%d of %s live", live, count(voters, "voter"))
+	if cluster.Leader == nil || spare < 0 {
+		r.Check("quorum", "").Fail("lost: "+state, "bring back a majority, and check that nodes reach each other's --peer-addr; if it is gone for good, see `bursar salvage --help`")
+		return
+	}
+	r.Check("quorum", "").OK(fmt.Sprintf("%s leads; %s", *cluster.Leader, state))
+	switch c := r.Check("redundancy", ""); {
+	case spare == 0:
+		c.Warn("the next node that fails stops all requests", "run three or five nodes, each on its own machine")
+	case voters%2 == 0:
+		c.Warn(fmt.Sprintf("%d voters survive no more failures than %d", voters, voters-1), "add a node, or remove one")
+	default:
+		c.OK(count(spare, "node") + " may fail")
+	}
+}
+
+func checkVersions(c Check, cluster client.Cluster, nodes []*nodeState) {
+	const fix = "finish the upgrade: run the same release on every node"
+	versions := distinct(nodes, "bursar_build_info", "version")
+	ahead := slices.IndexFunc(cluster.Members, func(m client.ClusterNode) bool {
+		return m.Status != "removed" && m.Version != nil && *m.Version > cluster.Version
+	})
+	switch {
+	case len(versions) > 1:
+		c.Warn("nodes run "+strings.Join(versions, " and "), fix)
+	case ahead >= 0:
+		m := cluster.Members[ahead]
+		c.Warn(fmt.Sprintf("the cluster is at version %d, and %s has %d", cluster.Version, m.ID, *m.Version), fix)
+	case len(versions) == 1:
+		c.OK(versions[0])
+	default:
+		c.Skip("no node tells its release", "")
+	}
+}
+
+// distinct returns the values that nodes have for a label, sorted.
+func distinct(nodes []*nodeState, metric, label string) []string {
+	values := map[string]bool{}
+	for _, n := range nodes {
+		if n.metrics[metric] != nil {
+			values[n.label(metric, label)] = true
+		}
+	}
+	return slices.Sorted(maps.Keys(values))
+}
+
+func checkClocks(r *Report, cluster client.Cluster, nodes []*nodeState) {
+	const fix = "synchronize the wrong clock with NTP"
+	before := len(r.Findings)
+	for _, m := range cluster.Members {
+		if m.ClockOffsetMS == nil || m.Status != "live" {
+			continue
+		}
+		c, offset := r.Check("clocks", m.ID), (time.Duration(*m.ClockOffsetMS) * time.Millisecond).Abs()
+		if message := fmt.Sprintf("its clock differs from that of %s by %v", cluster.Node, offset); offset > client.MaxClockOffset {
+			c.Fail(message, fix)
+		} else if offset > clockDrift {
+			c.Warn(message, fix+"; at 5s its node stops serving")
+		}
+	}
+	for _, n := range nodes {
+		c := r.Check("clocks", n.name())
+		seconds, _ := n.gauge("bursar_cluster_time_ahead_seconds")
+		good, told := n.gauge("bursar_clock_ok")
+		switch ahead := time.Duration(seconds * float64(time.Second)); {
+		case ahead > client.MaxClockOffset:
+			c.Fail(fmt.Sprintf("the cluster's time is %v ahead of its clock", ahead.Round(time.Second)), fix+"; if all are right, run `bursar cluster reset-time`")
+		case told && good == 0:
+			c.Fail("its clock disagrees with the other nodes", fix)
+		case n.clockAhead.Abs() > client.MaxClockOffset: // the only sign if all nodes are wrong alike
+			c.Warn(fmt.Sprintf("its clock differs from this machine's by %v", n.clockAhead.Abs().Round(time.Second)), fix)
+		}
+	}
+	if len(r.Findings) == before {
+		r.Check("clocks", "").OK("they agree")
+	}
+}

@@ -1,0 +1,12 @@
+// Package doctor checks an installation and says what to fix. It changes nothing in the cluster, and sends the token only
+// to the addresses that it is given.
+//
+//	report.go    findings, and how they are printed
+//	machine.go   limits for certificates and disks, which settings and running nodes share
+//	node.go      what one node tells without a token: readiness and metrics
+//	cluster.go   quorum, redundancy, versions and clocks
+//	service.go   providers, prices and backups
+//	urls.go      the addresses that people and AI clients use
+//
+// Package main checks settings files, because it has the flags.
+package doctor

@@ -1,0 +1,53 @@
+package doctor
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/bursar-dev/bursar/cmd/bursar/node"
+)
+
+// The same limits as in deploy/monitoring/alerts.yaml.
+const (
+	day          = 24 * time.Hour
+	certWarn     = 30 * day
+	certFail     = 7 * day
+	diskLowBytes = 1 << 30
+)
+
+// renewals say how to renew a certificate, by its label in the metric.
+var renewals = map[string]string{
+	"peer":    "run `bursar certs --dir DIR --force NODE` and copy the files to the node; no restart is needed",
+	"peer_ca": "make a new authority and certificates with `bursar certs`, and add it to every node's --tls-ca before any node uses them",
+	"https":   "renew it; --https-cert and --https-key are reloaded without a restart",
+}
+
+// Certificate judges when a certificate ends. use is peer, peer_ca or https.
+func (r *Report) Certificate(subject, use string, end time.Time) {
+	c, left := r.Check("certificates", subject), time.Until(end)
+	message := fmt.Sprintf("the %s certificate expires on %s, in %s", use, end.UTC().Format(time.DateOnly), count(int(left/day), "day"))
+	switch {
+	case left <= 0:
+		c.Fail(fmt.Sprintf("the %s certificate expired on %s", use, end.UTC().Format(time.DateOnly)), renewals[use])
+	case left < certFail:
+		c.Fail(message, renewals[use])
+	case left < certWarn:
+		c.Warn(message, renewals[use])
+	default:
+		c.OK(message)
+	}
+}
+
+// Disk judges the free space of a data directory.
+func (r *Report) Disk(subject string, freeBytes uint64) {
+	const fix = "enlarge the volume of --data-dir, or drop old ledger lines with `bursar retention set`"
+	c := r.Check("disk", subject)
+	switch message := fmt.Sprintf("%d MiB free; a node stops serving below %d MiB", freeBytes>>20, node.DiskFreeMin>>20); {
+	case freeBytes < node.DiskFreeBack:
+		c.Fail(message, fix)
+	case freeBytes < diskLowBytes:
+		c.Warn(message, fix)
+	default:
+		c.OK(fmt.Sprintf("%.1f GiB free", float64(freeBytes)/(1<<30)))
+	}
+}

@@ -1,0 +1,190 @@
+package doctor
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/tls"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	dto "github.com/prometheus/client_model/go"
+	"github.com/prometheus/common/expfmt"
+	"github.com/prometheus/common/model"
+
+	"github.com/bursar-dev/bursar/client"
+)
+
+// Bounds of a request.
+const (
+	requestTimeout = 10 * time.Second
+	maxPageBytes   = 4 << 20
+)
+
+// page is the response to a GET without a token.
+type page struct {
+	*http.Response
+	body []byte
+	err  error
+}
+
+func fetch(ctx context.Context, base, path string) (p page) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, strings.TrimRight(base, "/")+path, nil)
+	if err == nil {
+		p.Response, err = http.DefaultTransport.RoundTrip(req) // which follows no redirect
+	}
+	if err != nil {
+		return page{err: err}
+	}
+	defer p.Body.Close()
+	p.body, p.err = io.ReadAll(io.LimitReader(p.Body, maxPageBytes))
+	return p
+}
+
+func (p page) ok() bool { return p.err == nil && p.StatusCode == http.StatusOK }
+
+// probe reads the answer to /healthz or /readyz. ours is false if it is not Bursar's.
+func (p page) probe() (whyNot string, ours bool) {
+	var said struct {
+		Status any    `json:"status"`
+		Detail string `json:"detail"`
+	}
+	if p.err != nil || json.Unmarshal(p.body, &said) != nil {
+		return "", false
+	}
+	if p.ok() {
+		return "", said.Status == "ok"
+	}
+	return said.Detail, p.StatusCode == http.StatusServiceUnavailable && said.Detail != ""
+}
+
+// failForeign reports a page that did not come from Bursar.
+func (p page) failForeign(c Check, fix string) {
+	if _, untrusted := errors.AsType[*tls.CertificateVerificationError](p.err); untrusted {
+		fix = "serve a valid certificate for this name, or name its authority with --ca-file"
+	}
+	if p.err != nil {
+		c.Fail("no response: "+p.err.Error(), fix)
+		return
+	}
+	c.Fail(fmt.Sprintf("%s answers with status %d, and not as Bursar does", p.Request.URL.Path, p.StatusCode), fix)
+}
+
+// nodeState is what one control plane tells without a token.
+type nodeState struct {
+	url        string
+	readyz     page
+	clockAhead time.Duration // of this machine, to within a second and a round trip
+	metrics    map[string]*dto.MetricFamily
+}
+
+func readNode(ctx context.Context, base string) *nodeState {
+	sent := time.Now()
+	n := &nodeState{url: base, readyz: fetch(ctx, base, "/readyz")}
+	if n.readyz.err != nil {
+		return n
+	}
+	if theirs, err := http.ParseTime(n.readyz.Header.Get("Date")); err == nil {
+		n.clockAhead = max(0, sent.Sub(theirs.Add(time.Second))) + min(0, time.Since(theirs))
+	}
+	if p := fetch(ctx, base, "/metrics"); p.ok() {
+		parser := expfmt.NewTextParser(model.UTF8Validation)
+		if all, err := parser.TextToMetricFamilies(bytes.NewReader(p.body)); err == nil {
+			n.metrics = all
+		}
+	}
+	return n
+}
+
+// gauge returns the value of a metric that has one series.
+func (n *nodeState) gauge(name string) (v float64, ok bool) {
+	for _, m := range n.metrics[name].GetMetric() {
+		return m.GetGauge().GetValue(), true
+	}
+	return 0, false
+}
+
+// label returns a label of a metric that has one series.
+func (n *nodeState) label(metric, name string) string {
+	for _, m := range n.metrics[metric].GetMetric() {
+		return labelOf(m, name)
+	}
+	return ""
+}
+
+func labelOf(m *dto.Metric, name string) string {
+	for _, l := range m.GetLabel() {
+		if l.GetName() == name {
+			return l.GetValue()
+		}
+	}
+	return ""
+}
+
+// id is empty if the node's metrics do not tell it.
+func (n *nodeState) id() string { return n.label("bursar_node_info", "node") }
+
+func (n *nodeState) name() string { return cmp.Or(n.id(), redacted(n.url)) }
+
+func redacted(address string) string {
+	u, err := url.Parse(address)
+	if err != nil {
+		return "an invalid URL"
+	}
+	return u.Redacted()
+}
+
+// check reports whether a control plane answered at all.
+func (n *nodeState) check(r *Report) bool {
+	c := r.Check("readiness", n.name())
+	switch whyNot, ours := n.readyz.probe(); {
+	case !ours:
+		n.readyz.failForeign(c, "start the node, or correct --admin: it takes the address of --admin-addr, with https:// if the node has --https-cert")
+		return false
+	case n.readyz.Header.Get(client.HeaderTime) != "":
+		c.Fail("this is a data plane", "give --admin the address of the node's --admin-addr, port 7080 by default")
+		return false
+	case whyNot != "":
+		c.Fail("not ready: "+whyNot, "fix that cause; the node's log has details")
+	default:
+		c.OK("ready")
+	}
+	if n.id() == "" {
+		r.Check("metrics", n.name()).Skip("its /metrics does not tell of certificates, disk and master key",
+			"give --admin the node's own address; a node that is starting, or of an earlier release, cannot tell")
+		return true
+	}
+	for _, m := range n.metrics["bursar_certificate_expiry_timestamp_seconds"].GetMetric() {
+		r.Certificate(n.name(), labelOf(m, "certificate"), time.Unix(int64(m.GetGauge().GetValue()), 0))
+	}
+	if free, ok := n.gauge("bursar_disk_free_bytes"); ok {
+		r.Disk(n.name(), uint64(free))
+	}
+	n.checkMasterKey(r.Check("master-key", n.name()))
+	return true
+}
+
+// NoMasterKey adds the finding for a node without --master-key-file.
+func (c Check) NoMasterKey() {
+	c.Warn("none is set, so providers' credentials cannot be stored", "give every node the same file of 32 random bytes as --master-key-file")
+}
+
+func (n *nodeState) checkMasterKey(c Check) {
+	loaded, _ := n.gauge("bursar_master_key_loaded")
+	switch readable, _ := n.gauge("bursar_secrets_readable"); {
+	case readable == 0:
+		c.Fail("it cannot decrypt the cluster's secrets", "give it the other nodes' file as --master-key-file, and restart it")
+	case loaded == 0:
+		c.NoMasterKey()
+	default:
+		c.OK("loaded")
+	}
+}

@@ -1,0 +1,123 @@
+package doctor
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/bursar-dev/bursar/client"
+)
+
+const (
+	providerTimeout = 30 * time.Second // longer than the node's own limit, whose message is better
+	maxModelsNamed  = 5
+)
+
+// within makes one call of the control plane in bounded time.
+func within[T any](ctx context.Context, call func(context.Context) (T, error)) (T, error) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	return call(ctx)
+}
+
+// statusOf returns 0 for an error that is not a response.
+func statusOf(err error) int {
+	if p, ok := errors.AsType[*client.Problem](err); ok {
+		return p.Status
+	}
+	return 0
+}
+
+// unread reports a call of the control plane that failed.
+func (c Check) unread(err error) {
+	switch statusOf(err) {
+	case http.StatusForbidden:
+		c.Skip("this token may not check it: "+err.Error(), "use a root token")
+	case http.StatusNotFound, http.StatusMethodNotAllowed:
+		c.Warn("cannot be checked: "+err.Error(), "check the name; a node of an earlier release may lack the route")
+	default:
+		c.Fail("cannot be checked: "+err.Error(), "fix the other failures, then retry")
+	}
+}
+
+// checkProviders has a node list each provider's models, which costs nothing.
+func checkProviders(ctx context.Context, r *Report, admin *client.Admin, accounts []string) {
+	before := len(r.Findings)
+	for _, account := range append([]string{""}, accounts...) {
+		all, err := within(ctx, func(ctx context.Context) ([]client.Provider, error) {
+			return client.Collect(admin.Providers(ctx, account))
+		})
+		if err != nil {
+			r.Check("providers", account).unread(err)
+		}
+		for _, p := range all {
+			checkProvider(ctx, r.Check("providers", strings.TrimPrefix(account+"/"+p.ID, "/")), admin, account, p.ID)
+		}
+	}
+	if len(r.Findings) == before {
+		r.Check("providers", "").Skip("the cluster stores none; those in gateways' files and environment are not tested",
+			"add one with `bursar provider set`, or test an account's own with --account")
+	}
+}
+
+func checkProvider(ctx context.Context, c Check, admin *client.Admin, account, id string) {
+	ctx, cancel := context.WithTimeout(ctx, providerTimeout)
+	defer cancel()
+	switch test, err := admin.TestProvider(ctx, account, id, nil); {
+	case err != nil:
+		c.unread(err)
+	case test.OK:
+		c.OK(fmt.Sprintf("answered in %d ms", test.LatencyMS))
+	default:
+		c.Fail("the connection test failed ("+test.Cause+")", test.Message)
+	}
+}
+
+func checkPrices(ctx context.Context, c Check, admin *client.Admin) {
+	layers, err := within(ctx, admin.PriceLayers)
+	if err != nil {
+		c.unread(err)
+		return
+	}
+	if layers.Builtin == nil && layers.Imported == nil && layers.Overrides == 0 {
+		c.Warn("no model has a price, so budgets in dollars cannot count requests", "start the nodes with --builtin-prices, or run `bursar prices import`")
+		return
+	}
+	uncertain, err := within(ctx, func(ctx context.Context) (client.Uncertain, error) {
+		return admin.Uncertain(ctx, "", time.Now().Add(-day))
+	})
+	switch unpriced := uncertain.UnpricedModels; {
+	case err != nil:
+		c.unread(err)
+	case len(unpriced) > 0:
+		var names []string
+		for _, m := range unpriced[:min(len(unpriced), maxModelsNamed)] {
+			names = append(names, fmt.Sprintf("%q in %s", m.Model, m.Account))
+		}
+		c.Warn(fmt.Sprintf("%s lacked a price in the last day: %s", count(len(unpriced), "model"), strings.Join(names, ", ")),
+			"run `bursar prices set MODEL`, then `bursar ledger reprice ACCOUNT --model MODEL`")
+	case uncertain.Events > 0:
+		c.Warn(count(int(uncertain.Events), "event")+" of the last day may differ from the provider's bill", "see `bursar ledger list ACCOUNT --uncertain`")
+	default:
+		c.OK("no event of the last day lacks a price")
+	}
+}
+
+func checkBackups(ctx context.Context, c Check, admin *client.Admin, maxAge time.Duration) {
+	switch s, err := within(ctx, admin.BackupStatus); {
+	case err != nil:
+		c.unread(err)
+	case s.Error != "":
+		c.Fail("the last one failed: "+s.Error, "fix that cause; `bursar backups run` retries every five minutes")
+	case s.LastSuccessAt == nil:
+		c.Warn("none has been reported", "schedule them with `bursar backups run --every 6h`")
+	case time.Since(*s.LastSuccessAt) > maxAge:
+		c.Fail(fmt.Sprintf("the last one is %v old; --backup-age is %v", time.Since(*s.LastSuccessAt).Round(time.Second), maxAge),
+			"check that `bursar backups run` is running and that its token is valid")
+	default:
+		c.OK(fmt.Sprintf("the last one is %v old, in %s", time.Since(*s.LastSuccessAt).Round(time.Second), s.Location))
+	}
+}

@@ -1,0 +1,108 @@
+package doctor
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"net"
+	"net/url"
+
+	"github.com/bursar-dev/bursar/client"
+)
+
+// NoPublicURL adds the finding for nodes without --public-url.
+func (c Check) NoPublicURL() {
+	c.Warn("none is set, so links in mails, passkeys and SSO do not work", "give every node the console's address as --public-url")
+}
+
+// NoGatewayURL adds the finding for a gateway that listens on all addresses and has no --gateway-url.
+func (c Check) NoGatewayURL() {
+	c.Warn("the console shows members the gateway's listening address, which they cannot call", "give every node the gateway's public address as --gateway-url")
+}
+
+func checkPublicURL(ctx context.Context, r *Report, nodes []*nodeState) {
+	urls := distinct(nodes, "bursar_node_info", "public_url")
+	if len(urls) > 1 {
+		r.Check("public-url", "").Fail(fmt.Sprintf("nodes differ: %q", urls), "give every node the same --public-url")
+		return
+	}
+	for _, address := range urls {
+		c := r.Check("public-url", address)
+		if address == "" {
+			c.NoPublicURL()
+			continue
+		}
+		const fix = "point its DNS name and load balancer at the nodes' --admin-addr, or correct --public-url"
+		health := fetch(ctx, address, "/healthz")
+		_, ours := health.probe()
+		switch {
+		case !ours:
+			health.failForeign(c, fix)
+			continue
+		case !hasConsole(ctx, address):
+			c.Fail("it does not serve the console", fix)
+		case !isLoopback(address) && bytes.Contains(fetch(ctx, address, "/metrics").body, []byte("\nbursar_spend_usd")):
+			c.Warn("anyone who reaches it can read spend at /metrics", "block /metrics at the load balancer, or start the nodes with --spend-metrics off")
+		default:
+			c.OK("serves the console")
+		}
+		checkTLS(r, address, health)
+	}
+}
+
+func checkGatewayURL(ctx context.Context, r *Report, admin *client.Admin) {
+	me, err := within(ctx, admin.Me)
+	address := me.GatewayURL
+	c := r.Check("gateway-url", address)
+	switch {
+	case err != nil:
+		c.unread(err)
+		return
+	case address == "":
+		c.Skip("the nodes know of no gateway", "to govern AI clients, set --gateway-addr, or --gateway-url for gateways beside the nodes")
+		return
+	case net.ParseIP(hostOf(address)).IsUnspecified():
+		c.NoGatewayURL()
+		return
+	}
+	const fix = "start the gateways, point the DNS name and load balancer at their --gateway-addr, or correct --gateway-url"
+	ready := fetch(ctx, address, "/readyz")
+	switch whyNot, ours := ready.probe(); {
+	case !ours:
+		ready.failForeign(c, fix)
+		return
+	case ready.Header.Get(client.HeaderTime) != "" || hasConsole(ctx, address):
+		c.Fail("it leads to another port of a node, not to a gateway", fix)
+	case whyNot != "":
+		c.Fail("not ready: "+whyNot, "fix that cause; the gateway's log has details")
+	case ready.TLS == nil && !isLoopback(address):
+		c.Warn("API keys and prompts reach it unencrypted", "add TLS with --https-cert or at the load balancer")
+	default:
+		c.OK("ready")
+	}
+	checkTLS(r, address, ready)
+}
+
+// checkTLS judges the certificate that callers see, which may be a load balancer's.
+func checkTLS(r *Report, address string, p page) {
+	if p.TLS != nil && len(p.TLS.PeerCertificates) > 0 {
+		r.Certificate(address, "https", p.TLS.PeerCertificates[0].NotAfter)
+	}
+}
+
+func hasConsole(ctx context.Context, address string) bool {
+	return fetch(ctx, address, "/console/").ok()
+}
+
+func hostOf(address string) string {
+	u, err := url.Parse(address)
+	if err != nil {
+		return ""
+	}
+	return u.Hostname()
+}
+
+func isLoopback(address string) bool {
+	host := hostOf(address)
+	return host == "localhost" || net.ParseIP(host).IsLoopback()
+}

@@ -1,0 +1,239 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"maps"
+	"net"
+	"os"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+
+	"github.com/alecthomas/kong"
+
+	"github.com/bursar-dev/bursar/client/gateway"
+	"github.com/bursar-dev/bursar/cmd/bursar/doctor"
+	"github.com/bursar-dev/bursar/cmd/bursar/node"
+	"github.com/bursar-dev/bursar/internal/input"
+	"github.com/bursar-dev/bursar/internal/vault"
+)
+
+// settingsCheck checks one --config file. It opens no port and no state, so the node may be running.
+type settingsCheck struct {
+	report *doctor.Report
+	path   string
+}
+
+func (s settingsCheck) check(name string) doctor.Check { return s.report.Check(name, s.path) }
+
+// checkSettings checks each file as its command would read it, and then whether the nodes agree.
+func checkSettings(paths []string) *doctor.Report {
+	report := &doctor.Report{}
+	var first *serveCmd
+	var firstPath string
+	ids := map[string]string{}
+	for _, path := range paths {
+		s := settingsCheck{report, path}
+		commands, err := commandsIn(path)
+		if err != nil {
+			s.check("settings").Fail(err.Error(), "name a YAML file such as `bursar init` writes")
+			continue
+		}
+		if len(commands) == 0 {
+			commands = []string{"serve"} // the environment may have the rest
+		}
+		for _, command := range commands {
+			switch c := s.parse(command); {
+			case c == nil:
+			case command == "gateway":
+				s.gateway(&c.Gateway)
+			default:
+				s.node(&c.Serve)
+				if other, taken := ids[c.Serve.NodeID]; taken {
+					s.check("nodes").Fail("its node-id is also that of "+other, "give each node an id of its own")
+				}
+				if ids[c.Serve.NodeID] = path; first == nil {
+					first, firstPath = &c.Serve, path
+				}
+				s.agrees(&c.Serve, first, firstPath)
+			}
+		}
+	}
+	return report
+}
+
+// commandsIn returns which of serve and gateway a file configures.
+func commandsIn(path string) (commands []string, err error) {
+	keys := map[string]any{}
+	text, err := input.ReadFile(path, maxConfigBytes)
+	if err == nil {
+		err = input.YAML(text, &keys)
+	}
+	if keys["serve"] != nil || keys["node-id"] != nil {
+		commands = append(commands, "serve")
+	}
+	if keys["gateway"] != nil || len(commands) == 0 && keys["gateway-addr"] != nil {
+		commands = append(commands, "gateway")
+	}
+	return commands, err
+}
+
+// parse returns nil if the command would refuse its flags.
+func (s settingsCheck) parse(command string) *cli {
+	var c cli
+	parser, err := kong.New(&c, kong.DefaultEnvars("BURSAR"))
+	if err == nil {
+		_, err = parser.Parse([]string{command, "--config", s.path})
+	}
+	if err == nil {
+		s.check("settings").OK("valid for `bursar " + command + "`")
+		return &c
+	}
+	for line := range strings.Lines(err.Error()) {
+		s.check("settings").Fail(strings.TrimSpace(strings.TrimPrefix(line, command+": ")), "correct it in the file or the environment; see `bursar "+command+" --help`")
+	}
+	return nil
+}
+
+func (s settingsCheck) node(c *serveCmd) {
+	if _, err := node.RootTokenFromEnv(); err != nil {
+		s.check("token").Fail(err.Error(), "correct the variable, or unset it to have a token made")
+	}
+	if n := c.BootstrapExpect; n > 0 && (n < 3 || n%2 == 0) {
+		s.check("redundancy").Warn(fmt.Sprintf("--bootstrap-expect is %d", n), "run three or five nodes, each on its own machine")
+	}
+	if c.InsecurePeers {
+		s.check("certificates").Warn("nodes talk over plain TCP", "make certificates with `bursar certs`, and remove --insecure-peers")
+	} else {
+		s.certificate(node.NewPeerTLS(c.TLSCA, c.TLSCert, c.TLSKey, c.NodeID, slog.New(slog.DiscardHandler)))
+		if c.GossipKey == "" {
+			s.check("gossip").Warn("it is not encrypted", "give every node the same --gossip-key, from `bursar certs gossip-key`")
+		}
+	}
+	s.edge(&c.edgeFlags, c.HTTPAddr, c.AdminAddr, c.GatewayAddr)
+	s.masterKey(c.MasterKeyFile)
+	if c.PublicURL == "" {
+		s.check("public-url").NoPublicURL()
+	}
+	if c.GatewayAddr != "" {
+		if host, _, _ := node.SplitAddr(c.GatewayAddr); c.GatewayURL == "" && (host == "" || net.ParseIP(host).IsUnspecified()) {
+			s.check("gateway-url").NoGatewayURL()
+		}
+		s.providers(c.Providers)
+	}
+	s.dataDir(c.DataDir)
+}
+
+func (s settingsCheck) gateway(c *gatewayCmd) {
+	if _, err := c.Secret(); err != nil {
+		s.check("token").Fail(err.Error(), "give the gateway a token from `bursar token create`")
+	}
+	s.edge(&c.edgeFlags, c.GatewayAddr)
+	if c.MasterKeyFile == "" {
+		s.check("master-key").Warn("none is set, so the cluster's providers and sinks are not used", "give it the nodes' file as --master-key-file")
+	} else {
+		s.masterKey(c.MasterKeyFile)
+	}
+	s.providers(c.Providers)
+	if c.DataDir == "" {
+		s.check("disk").Warn("its journal is in the user's cache directory, where charges can be lost", "give --data-dir a directory that lasts")
+	} else {
+		s.dataDir(c.DataDir)
+	}
+}
+
+// agrees compares what must be the same on all nodes. It shows no value, because some are secrets.
+func (s settingsCheck) agrees(c, first *serveCmd, firstPath string) {
+	content := func(path string) string {
+		text, _ := input.ReadFile(path, maxConfigBytes) // its own check reports a file that cannot be read
+		return string(text)
+	}
+	for _, f := range []struct {
+		flag string
+		same bool
+	}{
+		{"gossip-key", c.GossipKey == first.GossipKey},
+		{"tls-ca", content(c.TLSCA) == content(first.TLSCA)},
+		{"master-key-file", content(c.MasterKeyFile) == content(first.MasterKeyFile)},
+		{"public-url", strings.TrimRight(c.PublicURL, "/") == strings.TrimRight(first.PublicURL, "/")},
+		{"builtin-prices", c.BuiltinPrices == first.BuiltinPrices},
+		{"prices-url", c.PricesURL == first.PricesURL},
+	} {
+		if !f.same {
+			s.check("nodes").Fail("its "+f.flag+" differs from that of "+firstPath, "give every node the same")
+		}
+	}
+}
+
+func (s settingsCheck) certificate(c *node.Certificate, err error) {
+	if err != nil {
+		s.check("certificates").Fail(err.Error(), "name files that are valid, belong together, and that the service's user can read")
+		return
+	}
+	ends := c.Expiries()
+	for _, use := range slices.Sorted(maps.Keys(ends)) {
+		s.report.Certificate(s.path, use, ends[use])
+	}
+}
+
+// edge checks the TLS of the public ports.
+func (s settingsCheck) edge(f *edgeFlags, addrs ...string) {
+	switch {
+	case f.HTTPSCert != "":
+		s.certificate(node.NewHTTPS(f.HTTPSCert, f.HTTPSKey, slog.New(slog.DiscardHandler)))
+	case len(f.TrustedProxies) == 0 && slices.ContainsFunc(addrs, func(a string) bool { return !isLoopback(a) }):
+		s.check("certificates").Warn("its ports speak plain HTTP to the network", "set --https-cert, or end TLS at a load balancer and name that in --trusted-proxies")
+	}
+}
+
+func (s settingsCheck) masterKey(path string) {
+	c := s.check("master-key")
+	if path == "" {
+		c.NoMasterKey()
+		return
+	}
+	if _, err := vault.ReadMasterKey(path); err != nil {
+		c.Fail(err.Error(), "copy the cluster's master key there, readable by the service's user")
+	} else if info, err := os.Stat(path); err == nil && runtime.GOOS != "windows" && info.Mode().Perm()&0o004 != 0 {
+		c.Warn("every user of this machine can read it", "chmod o-r "+shellWord(path))
+	} else {
+		c.OK("readable")
+	}
+}
+
+func (s settingsCheck) providers(path string) {
+	if path == "" {
+		return
+	}
+	file, err := gateway.OpenFile(path, slog.New(slog.DiscardHandler))
+	if err != nil {
+		s.check("providers").Fail(err.Error(), "correct the file of --providers, and set the variables that it names")
+		return
+	}
+	file.Close()
+	s.check("providers").OK("the file is valid")
+}
+
+// dataDir checks the directory, or the nearest one above it, in which the start would create it.
+func (s settingsCheck) dataDir(dir string) {
+	for dir != filepath.Dir(dir) {
+		if _, err := os.Stat(dir); !errors.Is(err, fs.ErrNotExist) {
+			break
+		}
+		dir = filepath.Dir(dir)
+	}
+	probe, err := os.CreateTemp(dir, ".doctor-")
+	if err == nil {
+		err = errors.Join(probe.Close(), os.Remove(probe.Name()))
+	}
+	free, unknown := node.FreeBytes(dir)
+	if err != nil || unknown != nil {
+		s.check("disk").Fail("--data-dir cannot be written: "+errors.Join(err, unknown).Error(), "create the directory, and give it to the service's user")
+		return
+	}
+	s.report.Disk(s.path, free)
+}
