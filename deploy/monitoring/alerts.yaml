@@ -1,0 +1,199 @@
+# Alert rules for Prometheus. Each alert has a section in docs/runbook.md.
+# They expect scrape jobs whose names begin with "bursar", and tell clusters apart by namespace and job.
+# Test a change with: promtool test rules *_test.yaml
+groups:
+  - name: bursar-availability
+    rules:
+      - alert: BursarUnreachable
+        expr: max by (namespace, job) (up{job=~"bursar.*"}) == 0 or on () absent(bursar_raft_has_leader)
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "Prometheus reaches no Bursar node, or no gateway."
+          runbook_url: https://github.com/bursar-dev/bursar/blob/main/docs/runbook.md#bursarunreachable
+
+      - alert: BursarTargetDown
+        expr: up{job=~"bursar.*"} == 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Prometheus cannot scrape {{ $labels.instance }}."
+          runbook_url: https://github.com/bursar-dev/bursar/blob/main/docs/runbook.md#bursartargetdown
+
+      - alert: BursarQuorumLost
+        expr: max by (namespace, job) (bursar_raft_has_leader) == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The cluster has no leader, so it refuses requests."
+          runbook_url: https://github.com/bursar-dev/bursar/blob/main/docs/runbook.md#bursarquorumlost
+
+      - alert: BursarNodeDown
+        expr: max by (namespace, job) (sum without (status) (bursar_cluster_members{status=~"dead|drained"})) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Nodes that are dead or stopped: {{ $value }}."
+          runbook_url: https://github.com/bursar-dev/bursar/blob/main/docs/runbook.md#bursarnodedown
+
+      - alert: BursarNotReady
+        expr: bursar_ready == 0 or bursar_gateway_ready == 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} serves no requests. Its /readyz says why."
+          runbook_url: https://github.com/bursar-dev/bursar/blob/main/docs/runbook.md#bursarnotready
+
+      - alert: BursarRequestsUnavailable
+        expr: |
+          sum by (namespace, job) (rate(bursar_checks_total{code="unavailable"}[5m]))
+            > 0.01 * sum by (namespace, job) (rate(bursar_checks_total[5m]))
+          or
+          sum by (namespace, job) (rate(bursar_gateway_refusals_total{code="unavailable"}[5m])) > 0.1
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "Requests get 503 because Bursar cannot decide them in time."
+          runbook_url: https://github.com/bursar-dev/bursar/blob/main/docs/runbook.md#bursarrequestsunavailable
+
+      - alert: BursarFailingOpen
+        expr: increase(bursar_gateway_fail_open_calls_total[5m]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} admits requests without checking budgets."
+          runbook_url: https://github.com/bursar-dev/bursar/blob/main/docs/runbook.md#bursarfailingopen
+
+      - alert: BursarProviderFailing
+        expr: |
+          sum by (namespace, job, provider) (rate(bursar_gateway_calls_total{status=~"0|40[123]|429|5.."}[5m]))
+            > 0.25 * sum by (namespace, job, provider) (rate(bursar_gateway_calls_total[5m]))
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Over a quarter of the requests to {{ $labels.provider }} fail."
+          runbook_url: https://github.com/bursar-dev/bursar/blob/main/docs/runbook.md#bursarproviderfailing
+
+  - name: bursar-ledger
+    rules:
+      - alert: BursarLedgerBehind
+        expr: bursar_outbox_age_seconds > 60 or sum without (cause) (rate(bursar_ingest_refused_total[5m])) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} receives events faster than the cluster settles them."
+          runbook_url: https://github.com/bursar-dev/bursar/blob/main/docs/runbook.md#bursarledgerbehind
+
+      - alert: BursarCostUncertain
+        expr: |
+          sum by (namespace, job) (increase(bursar_ingest_unpriced_total[1h])) > 0
+          or
+          sum by (namespace, job) (increase(bursar_ingest_uncertain_total[1h])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Some requests of the last hour have no price or an uncertain cost."
+          runbook_url: https://github.com/bursar-dev/bursar/blob/main/docs/runbook.md#bursarcostuncertain
+
+      - record: job:bursar_spend_usd:delta1h
+        expr: max by (namespace, job) (bursar_spend_usd) - max by (namespace, job) (bursar_spend_usd offset 1h)
+
+      - alert: BursarSpendSpike
+        expr: |
+          job:bursar_spend_usd:delta1h > 50
+          and job:bursar_spend_usd:delta1h > 2 * max_over_time(job:bursar_spend_usd:delta1h[7d] offset 1h)
+          and job:bursar_spend_usd:delta1h offset 1d
+        labels: {severity: warning}
+        annotations:
+          summary: 'The last hour cost ${{ $value | printf "%.2f" }}, over twice the busiest hour of the week before.'
+          runbook_url: https://github.com/bursar-dev/bursar/blob/main/docs/runbook.md#bursarspendspike
+
+      - alert: BursarAlertsUndelivered
+        expr: max by (namespace, job) (bursar_deliveries_oldest_pending_seconds) > 900
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A budget alert has been waiting for delivery for {{ $value | humanizeDuration }}."
+          runbook_url: https://github.com/bursar-dev/bursar/blob/main/docs/runbook.md#bursaralertsundelivered
+
+  - name: bursar-upkeep
+    rules:
+      - alert: BursarDiskLow
+        expr: |
+          bursar_disk_free_bytes < 2^30
+          or
+          bursar_disk_free_bytes < 10 * 2^30 and predict_linear(bursar_disk_free_bytes[6h], 24 * 3600) < 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has {{ $value | humanize1024 }}B of disk space left."
+          runbook_url: https://github.com/bursar-dev/bursar/blob/main/docs/runbook.md#bursardisklow
+
+      - alert: BursarDiskFailing
+        expr: increase(bursar_journal_errors_total[10m]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} refuses writes."
+          runbook_url: https://github.com/bursar-dev/bursar/blob/main/docs/runbook.md#bursardiskfailing
+
+      - alert: BursarClockSkew
+        expr: |
+          bursar_clock_ok == 0
+          or max without (peer) (abs(bursar_clock_offset_seconds)) > 1
+          or abs(bursar_gateway_clock_offset_seconds) > 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The clock of {{ $labels.instance }} disagrees with another machine's."
+          runbook_url: https://github.com/bursar-dev/bursar/blob/main/docs/runbook.md#bursarclockskew
+
+      - alert: BursarClusterTimeAhead
+        expr: min by (namespace, job) (bursar_cluster_time_ahead_seconds) > 5
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The cluster's time is {{ $value | humanizeDuration }} ahead of the nodes' clocks, so it refuses requests."
+          runbook_url: https://github.com/bursar-dev/bursar/blob/main/docs/runbook.md#bursarclustertimeahead
+
+      - alert: BursarCertificateExpiring
+        expr: bursar_certificate_expiry_timestamp_seconds - time() < 30 * 86400
+        labels: {severity: warning}
+        annotations:
+          summary: "The {{ $labels.certificate }} certificate of {{ $labels.instance }} expires within 30 days."
+          runbook_url: https://github.com/bursar-dev/bursar/blob/main/docs/runbook.md#bursarcertificateexpiring
+
+      - alert: BursarCertificateExpiring
+        expr: bursar_certificate_expiry_timestamp_seconds - time() < 7 * 86400
+        labels: {severity: critical}
+        annotations:
+          summary: "The {{ $labels.certificate }} certificate of {{ $labels.instance }} expires within 7 days, or has expired."
+          runbook_url: https://github.com/bursar-dev/bursar/blob/main/docs/runbook.md#bursarcertificateexpiring
+
+      - alert: BursarMasterKeyWrong
+        expr: bursar_secrets_readable == 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot decrypt providers' credentials."
+          runbook_url: https://github.com/bursar-dev/bursar/blob/main/docs/runbook.md#bursarmasterkeywrong
+
+      - alert: BursarBackupMissing
+        expr: time() - max by (namespace, job) (bursar_backup_last_success_timestamp_seconds) > 25 * 3600
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "No backup has been stored for over a day."
+          runbook_url: https://github.com/bursar-dev/bursar/blob/main/docs/runbook.md#bursarbackupmissing
+
+      - alert: BursarBackupFailing
+        expr: delta(max by (namespace, job) (bursar_backup_failures_total)[1h:1m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "A backup failed in the last hour."
+          runbook_url: https://github.com/bursar-dev/bursar/blob/main/docs/runbook.md#bursarbackupfailing
+
+      - alert: BursarVersionsDiffer
+        expr: count by (namespace) (count by (namespace, version) (bursar_build_info)) > 1
+        for: 6h
+        labels: {severity: warning}
+        annotations:
+          summary: "Nodes and gateways run {{ $value }} different versions."
+          runbook_url: https://github.com/bursar-dev/bursar/blob/main/docs/runbook.md#bursarversionsdiffer

@@ -1,0 +1,43 @@
+# Tests for promtool of the rules that look back for hours. Each case lists all alerts that fire, so an extra one fails it.
+rule_files: [alerts.yaml]
+evaluation_interval: 10m
+tests:
+  - name: a day of $60 an hour, in which a node joins, then $600 an hour
+    interval: 1m
+    input_series:
+      - {series: 'bursar_raft_has_leader{job="bursar", instance="a"}', values: 1x1620}
+      - {series: 'bursar_spend_usd{job="bursar", instance="a"}', values: 0+1x1560 1570+10x59}
+      - {series: 'bursar_spend_usd{job="bursar", instance="b"}', values: _x1529 0 1530+1x30 1570+10x59}
+    promql_expr_test:
+      - eval_time: 26h
+        expr: &firing count by (alertname) (ALERTS{alertstate="firing"})
+        exp_samples: []
+      - eval_time: 26h30m
+        expr: *firing
+        exp_samples: [{labels: '{alertname="BursarSpendSpike"}', value: 1}]
+    alert_rule_test:
+      - eval_time: 26h30m
+        alertname: BursarSpendSpike
+        exp_alerts:
+          - exp_labels: {job: bursar, severity: warning}
+            exp_annotations:
+              summary: The last hour cost $330.00, over twice the busiest hour of the week before.
+              runbook_url: https://github.com/bursar-dev/bursar/blob/main/docs/runbook.md#bursarspendspike
+
+  - name: backups stop and an upgrade is left unfinished
+    interval: 1m
+    input_series:
+      - {series: 'bursar_raft_has_leader{job="bursar", instance="a"}', values: 1x1620}
+      - {series: 'bursar_backup_last_success_timestamp_seconds{job="bursar", instance="a"}', values: 60x1620}
+      - {series: 'bursar_build_info{job="bursar", instance="a", version="1"}', values: 1x1620}
+      - {series: 'bursar_build_info{job="bursar", instance="b", version="2"}', values: 1x1620}
+    promql_expr_test:
+      - eval_time: 5h
+        expr: *firing
+        exp_samples: []
+      - eval_time: 25h
+        expr: *firing
+        exp_samples: [{labels: '{alertname="BursarVersionsDiffer"}', value: 1}]
+      - eval_time: 26h30m
+        expr: *firing
+        exp_samples: [{labels: '{alertname="BursarBackupMissing"}', value: 1}, {labels: '{alertname="BursarVersionsDiffer"}', value: 1}]
