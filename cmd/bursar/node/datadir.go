@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
-	"syscall"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -38,12 +37,12 @@ func LockDataDir(dir string) (*os.File, error) {
 	if err != nil {
 		return nil, fmt.Errorf("--data-dir: %w", err)
 	}
-	err = syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
+	err = tryLock(f)
 	if err == nil {
 		return f, nil
 	}
 	f.Close()
-	if errors.Is(err, syscall.EWOULDBLOCK) {
+	if errors.Is(err, errLocked) {
 		return nil, fmt.Errorf("--data-dir %s is in use by another bursar process; stop that one or give this node a directory of its own", dir)
 	}
 	return nil, fmt.Errorf("--data-dir %s cannot be locked (a network file system?): %w", dir, err)

@@ -10,6 +10,8 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
+
 	"github.com/bursar-dev/bursar/cluster"
 )
 
@@ -149,9 +151,6 @@ func writeProbe(path string) error {
 
 // FreeBytes returns how much an unprivileged user may still write below dir.
 func FreeBytes(dir string) (uint64, error) {
-	var s syscall.Statfs_t
-	if err := syscall.Statfs(dir, &s); err != nil {
-		return 0, err
-	}
-	return s.Bavail * uint64(s.Bsize), nil
+	usage, err := vfs.Default.GetDiskUsage(dir)
+	return usage.AvailBytes, err
 }

@@ -3,6 +3,7 @@
 //
 //	node.go                            the order of starting and stopping
 //	datadir.go disk.go                 the data directory, its lock, and room on its disk
+//	lock_unix.go lock_windows.go       that lock on each system
 //	listen.go tls.go edge.go           ports, certificates, and the client behind a proxy
 //	outside.go                         the addresses that the console shows
 //	gate.go                            why a node does not decide, as /readyz says
