@@ -20,6 +20,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/cmd/bursar/node"
+	"github.com/bursar-dev/bursar/internal/vault"
 )
 
 // Terms of what is issued.
@@ -33,6 +34,7 @@ const (
 type certsCmd struct {
 	Make      certsMakeCmd `cmd:"" default:"withargs" help:"Make certificates for nodes, and the authority that signs them if there is none yet."`
 	GossipKey gossipKeyCmd `cmd:"" help:"Print a new key for --gossip-key."`
+	MasterKey masterKeyCmd `cmd:"" help:"Write a new key for --master-key-file. An existing file is never replaced."`
 }
 
 // certsMakeCmd is `bursar certs NODE-ID …`.
@@ -264,4 +266,24 @@ func newGossipKey() string {
 	var key [gossipKeyBytes]byte
 	rand.Read(key[:]) // never fails
 	return base64.StdEncoding.EncodeToString(key[:])
+}
+
+// masterKeyCmd is `bursar certs master-key FILE`.
+type masterKeyCmd struct {
+	File         string `arg:"" help:"Where the key goes." placeholder:"FILE" type:"path"`
+	SkipExisting bool   `help:"Succeed if the file holds a master key already."`
+}
+
+// Run writes the key.
+func (c *masterKeyCmd) Run() error {
+	switch _, err := os.Lstat(c.File); {
+	case errors.Is(err, os.ErrNotExist):
+		return node.WritePrivate(c.File, vault.NewMasterKey())
+	case err != nil:
+		return err
+	case !c.SkipExisting:
+		return fmt.Errorf("%s exists, and stored secrets may depend on it: choose another file, or --skip-existing to keep it", c.File)
+	}
+	_, err := vault.ReadMasterKey(c.File)
+	return err
 }

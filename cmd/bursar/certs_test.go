@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"io"
 	"log/slog"
 	"net"
@@ -233,5 +234,22 @@ func TestCertificatesAreReloadedAndBadOnesIgnored(t *testing.T) {
 	mustMakeCerts(t, dir, true, "node-1")
 	if third := serial(); third == second {
 		t.Error("a repaired certificate was not used")
+	}
+}
+
+func TestAMasterKeyIsNeverReplaced(t *testing.T) {
+	c := masterKeyCmd{File: filepath.Join(t.TempDir(), "master-key")}
+	if err := c.Run(); err != nil {
+		t.Fatal(err)
+	}
+	first, _ := os.ReadFile(c.File)
+	refused := c.Run()
+	c.SkipExisting = true
+	kept := c.Run()
+	if last, _ := os.ReadFile(c.File); refused == nil || kept != nil || len(first) != 32 || string(last) != string(first) {
+		t.Errorf("again: %v; with --skip-existing: %v; key %x, then %x", refused, kept, first, last)
+	}
+	if err := errors.Join(os.Truncate(c.File, 5), c.Run()); err == nil || !strings.Contains(err.Error(), "is no master key") {
+		t.Errorf("a damaged key with --skip-existing: %v", err)
 	}
 }
