@@ -69,7 +69,8 @@ func (*serveCmd) Help() string {
 	return `The same command line starts a node for the first time, starts it again, and makes it join.
 
 The first root token is taken from BURSAR_ROOT_TOKEN, or made by the node that leads first and
-written to root-token in its data directory.
+written to root-token in its data directory. A new cluster also gets the tokens in
+BURSAR_FIRST_SERVICE_TOKEN and BURSAR_FIRST_BACKUP_TOKEN, for gateways and backup jobs.
 
 SIGTERM stops gracefully: /readyz turns red, the gateway's responses end, the outbox is shipped, leases are given back, leadership is handed over.`
 }
@@ -285,6 +286,10 @@ func (c *serveCmd) nodeConfig(log *slog.Logger) (node.NodeConfig, error) {
 	if err != nil {
 		return node.NodeConfig{}, ctl.UsageError{Err: err}
 	}
+	first, err := node.FirstTokensFromEnv(token)
+	if err != nil {
+		return node.NodeConfig{}, ctl.UsageError{Err: err}
+	}
 	key, err := c.gossipKey()
 	if err != nil {
 		return node.NodeConfig{}, ctl.UsageError{Err: err}
@@ -309,6 +314,7 @@ func (c *serveCmd) nodeConfig(log *slog.Logger) (node.NodeConfig, error) {
 		BootstrapExpect: c.BootstrapExpect,
 		GossipKey:       key,
 		RootToken:       token,
+		FirstTokens:     first,
 		StopDelay:       c.StopDelay,
 		Logger:          log,
 		SpendMetrics:    c.SpendMetrics,

@@ -46,6 +46,7 @@ type NodeConfig struct {
 	TLS             func() (*tls.Config, error) // nil: plain TCP between nodes
 	GossipKey       []byte
 	RootToken       string        // the cluster's first root token; empty: one is made
+	FirstTokens     []FirstToken  // made along with it
 	StopDelay       time.Duration // how long StopCalls still answers calls while /readyz is red
 	Edge            Edge
 	Gateway         gatewayConfig    // zero: no gateway
@@ -400,7 +401,7 @@ func (n *Node) propose(ctx context.Context, body fsm.Body) error {
 
 // ensureRootToken keeps /readyz red until the cluster has a root token.
 func (n *Node) ensureRootToken(ctx context.Context) error {
-	r := &rootToken{given: n.C.RootToken, dir: n.C.DataDir, machine: n.Machine, cluster: n.cluster, log: n.log}
+	r := &rootToken{given: n.C.RootToken, others: n.C.FirstTokens, dir: n.C.DataDir, machine: n.Machine, cluster: n.cluster, log: n.log}
 	r.first = func(ctx context.Context) error { // so that a new cluster has prices when it is ready
 		_, err := n.catalog.ensure(ctx, n.propose)
 		return err

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -29,15 +30,43 @@ const (
 
 // RootTokenFromEnv returns BURSAR_ROOT_TOKEN. There is no flag for it, because every user of a
 // machine can read command lines.
-func RootTokenFromEnv() (string, error) {
-	token := strings.TrimSpace(os.Getenv(RootTokenEnv))
+func RootTokenFromEnv() (string, error) { return tokenFromEnv(RootTokenEnv) }
+
+// FirstToken is a token for all accounts that a new cluster gets along with its root token. An installer can
+// so give gateways and backup jobs their own before the cluster exists.
+type FirstToken struct {
+	Name   string
+	Role   fsm.Role
+	Secret string
+}
+
+// FirstTokensFromEnv returns the tokens in BURSAR_FIRST_SERVICE_TOKEN and BURSAR_FIRST_BACKUP_TOKEN.
+func FirstTokensFromEnv(root string) (all []FirstToken, err error) {
+	taken := map[string]string{root: RootTokenEnv}
+	for _, t := range []FirstToken{{Name: "BURSAR_FIRST_SERVICE_TOKEN", Role: fsm.RoleService}, {Name: "BURSAR_FIRST_BACKUP_TOKEN", Role: fsm.RoleBackup}} {
+		if t.Secret, err = tokenFromEnv(t.Name); err != nil {
+			return nil, err
+		}
+		if t.Secret == "" {
+			continue
+		}
+		if other := taken[t.Secret]; other != "" {
+			return nil, fmt.Errorf("%s and %s are the same; give each a token of its own", other, t.Name)
+		}
+		taken[t.Secret], all = t.Name, append(all, t)
+	}
+	return all, nil
+}
+
+func tokenFromEnv(name string) (string, error) {
+	token := strings.TrimSpace(os.Getenv(name))
 	switch {
 	case token == "":
 		return "", nil
 	case len(token) < MinRootTokenBytes:
-		return "", fmt.Errorf("%s is shorter than %d bytes and could be guessed; make one with: openssl rand -base64 32", RootTokenEnv, MinRootTokenBytes)
+		return "", fmt.Errorf("%s is shorter than %d bytes and could be guessed; make one with: openssl rand -base64 32", name, MinRootTokenBytes)
 	case len(token) > maxRootTokenBytes:
-		return "", fmt.Errorf("%s is longer than %d bytes", RootTokenEnv, maxRootTokenBytes)
+		return "", fmt.Errorf("%s is longer than %d bytes", name, maxRootTokenBytes)
 	}
 	return token, nil
 }
@@ -47,7 +76,8 @@ func RootTokenFromEnv() (string, error) {
 // does not come back because an old environment still has it. A new token is in the file before it
 // is in the log. Otherwise a crash in between could lock everybody out.
 type rootToken struct {
-	given   string // empty: make one
+	given   string       // empty: make one
+	others  []FirstToken // made before the root token, and so never after it
 	dir     string
 	machine *fsm.Machine
 	cluster *cluster.Node
@@ -79,15 +109,18 @@ func (r *rootToken) ensure(ctx context.Context) error {
 
 // present reports whether the local replica has a root token.
 func (r *rootToken) present() (bool, error) {
+	return r.has(func(t fsm.Token) bool { return t.Role == fsm.RoleRoot })
+}
+
+// has reports whether the local replica has a token for which match is true.
+func (r *rootToken) has(match func(fsm.Token) bool) (bool, error) {
 	for after := ""; ; {
 		items, next, err := r.machine.ListTokens("", after, rootTokenPage)
 		if err != nil {
 			return false, err
 		}
-		for i := range items {
-			if items[i].Role == fsm.RoleRoot {
-				return true, nil
-			}
+		if slices.ContainsFunc(items, match) {
+			return true, nil
 		}
 		if next == "" {
 			return false, nil
@@ -108,6 +141,15 @@ func (r *rootToken) create(ctx context.Context) error {
 	if err := r.first(ctx); err != nil {
 		return err
 	}
+	for _, t := range r.others {
+		done, err := r.has(func(stored fsm.Token) bool { return stored.Digest == admin.TokenDigest(t.Secret) }) // by an earlier attempt
+		if !done && err == nil {
+			err = r.put(ctx, t)
+		}
+		if err != nil {
+			return fmt.Errorf("%s: %w", t.Name, err)
+		}
+	}
 	secret, name := r.given, RootTokenEnv
 	if secret == "" {
 		var err error
@@ -116,15 +158,20 @@ func (r *rootToken) create(ctx context.Context) error {
 		}
 		name = "first start"
 	}
-	_, err := r.cluster.ProposeQuick(ctx, nodeActor(r.cluster.Status().Name), fsm.PutToken{Token: fsm.Token{
-		ID:     "tok_" + ulid.Make().String(),
-		Name:   name,
-		Role:   fsm.RoleRoot,
-		Digest: admin.TokenDigest(secret),
-	}})
+	err := r.put(ctx, FirstToken{Name: name, Role: fsm.RoleRoot, Secret: secret})
 	if err == nil && r.given == "" {
 		r.log.Info("a root token was made; it is in the data directory", "file", r.path())
 	}
+	return err
+}
+
+func (r *rootToken) put(ctx context.Context, t FirstToken) error {
+	_, err := r.cluster.ProposeQuick(ctx, nodeActor(r.cluster.Status().Name), fsm.PutToken{Token: fsm.Token{
+		ID:     "tok_" + ulid.Make().String(),
+		Name:   t.Name,
+		Role:   t.Role,
+		Digest: admin.TokenDigest(t.Secret),
+	}})
 	return err
 }
 
