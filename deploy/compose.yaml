@@ -1,23 +1,28 @@
-# Three nodes and a load balancer on one host, to try a real cluster:
+# Three nodes with their gateways, behind load balancers on one host, to try a real cluster:
 #
-#   export BURSAR_ROOT_TOKEN=bt_$(openssl rand -hex 24)
+#   echo BURSAR_ROOT_TOKEN=bt_$(openssl rand -hex 24) > deploy/.env
 #   docker compose -f deploy/compose.yaml up --build
-#   curl -H "Authorization: Bearer $BURSAR_ROOT_TOKEN" localhost:7080/v1/cluster
 #
-# Data plane on localhost:7000 (through HAProxy), control plane on localhost:7080.
+# Open the setup link that a node prints. The console is on localhost:7080, the gateway on localhost:7060,
+# and the data plane on localhost:7000.
 
 x-node: &node
   image: bursar
-  build:
-    context: ..
-    dockerfile: deploy/Dockerfile
+  pull_policy: never
   depends_on:
-    certs:
+    master-key:
       condition: service_completed_successfully
   environment: &env
     BURSAR_DATA_DIR: /var/lib/bursar
     BURSAR_HTTP_ADDR: 0.0.0.0:7070
     BURSAR_ADMIN_ADDR: 0.0.0.0:7080
+    BURSAR_GATEWAY_ADDR: 0.0.0.0:7060
+    BURSAR_PUBLIC_URL: http://localhost:7080
+    BURSAR_GATEWAY_URL: http://localhost:7060
+    BURSAR_SETUP_LINK: "true"
+    BURSAR_PROVIDER_ALLOW: 10.0.0.0/8,172.16.0.0/12,192.168.0.0/16
+    BURSAR_STOP_DELAY: 3s
+    BURSAR_MASTER_KEY_FILE: /certs/master-key
     BURSAR_JOIN: node1:7091,node2:7091,node3:7091
     BURSAR_BOOTSTRAP_EXPECT: "3"
     BURSAR_TLS_CA: /certs/ca.pem
@@ -36,6 +41,15 @@ services:
       context: ..
       dockerfile: deploy/Dockerfile
     command: [certs, make, --dir, /certs, --skip-existing, node1, node2, node3]
+    volumes: ["certs:/certs"]
+
+  master-key:
+    image: bursar
+    pull_policy: never
+    depends_on:
+      certs:
+        condition: service_completed_successfully
+    command: [certs, master-key, --skip-existing, /certs/master-key]
     volumes: ["certs:/certs"]
 
   node1:
@@ -60,5 +74,14 @@ services:
     environment: { BURSAR_LB: ":7000", BURSAR_1: "node1:7070", BURSAR_2: "node2:7070", BURSAR_3: "node3:7070" }
     volumes: ["./haproxy.cfg:/usr/local/etc/haproxy/haproxy.cfg:ro"]
     ports: ["127.0.0.1:7000:7000"]
+
+  gateway:
+    image: haproxy:2.8
+    depends_on: [node1, node2, node3]
+    environment: { BURSAR_LB: ":7060", BURSAR_1: "node1:7060", BURSAR_2: "node2:7060", BURSAR_3: "node3:7060" }
+    volumes: ["./haproxy-gateway.cfg:/usr/local/etc/haproxy/haproxy.cfg:ro"]
+    ports: ["127.0.0.1:7060:7060"]
+    # HAProxy's image stops with SIGUSR1, which lets streams end.
+    stop_grace_period: 11m
 
 volumes: { certs: {}, node1: {}, node2: {}, node3: {} }
