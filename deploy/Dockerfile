@@ -4,11 +4,13 @@ WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download
 COPY . .
-RUN CGO_ENABLED=0 go build -trimpath -ldflags="-s -w" -o /out/bursar ./cmd/bursar \
+ARG VERSION
+RUN CGO_ENABLED=0 go build -trimpath -ldflags="-s -w -X main.version=$VERSION" -o /out/bursar ./cmd/bursar \
  && install -d -m 0700 /out/data
 
-# Nothing but the binary: it is static and carries its own time zones and CA roots.
+# The binary is static and carries its own time zones. The CA roots here are as recent as the build.
 FROM scratch
+COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/ca-certificates.crt
 COPY --from=build /out/bursar /bursar
 COPY --from=build --chown=65532:65532 /out/data /var/lib/bursar
 COPY --from=build --chown=65532:65532 /out/data /certs
