@@ -219,7 +219,7 @@ func (c *Cluster) Call(method, url string, body, answer any) error {
 	if err != nil {
 		return err
 	}
-	if status != http.StatusOK && status != http.StatusAccepted && status != http.StatusCreated {
+	if status != http.StatusOK && status != http.StatusAccepted && status != http.StatusCreated && status != http.StatusNoContent {
 		err := fmt.Errorf("%s %s: %d %s", method, url, status, data)
 		if status == http.StatusServiceUnavailable {
 			err = fmt.Errorf("%w: %w", errUnavailable, err)
