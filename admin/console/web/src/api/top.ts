@@ -26,7 +26,7 @@ export function toChart(t: Top, span: Span, zone: string, capability: string, no
   const units = (a: Amount | undefined) => toUnits(capability, a ?? 0);
   const series = t.items.map((item, i) => ({ name: nameOfItem(item, none), colour: palette[i % palette.length]!, values: buckets.map((b) => units(at.get(b.getTime())?.amounts[i])) }));
   const rest = buckets.map((b) => units(at.get(b.getTime())?.rest));
-  if (rest.some((v) => v > 0)) series.push({ name: t.groups > t.items.length ? `${t.groups - t.items.length} others` : "Others", colour: restColour, values: rest });
+  if (rest.some((v) => v > 0)) series.push({ name: t.groups > t.items.length ? `${t.groups - t.items.length} others` : none, colour: restColour, values: rest });
   const label = (b: Date) => (bucket === "month" ? monthName(isoDay(b, zone).slice(0, 7)) : bucket === "day" ? shortDate(b, zone)
     : bucket === "hour" && buckets.length > 25 ? `${shortDate(b, zone)}, ${hourMinute(b, zone)}` : hourMinute(b, zone));
   return { buckets, times: buckets.map(label), series };

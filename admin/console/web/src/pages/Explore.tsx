@@ -129,7 +129,7 @@ export function Explore() {
 function withRest(t?: Top): TopItem[] {
   if (!t) return [];
   const left = t.groups - t.items.length;
-  return left || t.rest.events ? [...t.items, { ...t.rest, name: left ? `${left} others` : "Others" }] : t.items;
+  return left || t.rest.events ? [...t.items, { ...t.rest, name: left ? `${left} others` : none }] : t.items;
 }
 
 type RowProps = { item: TopItem; name?: ReactNode; before?: bigint; total: TopItem; capability: string; colour?: string; part?: boolean; lines?: Query; children?: ReactNode };

@@ -90,7 +90,7 @@ function Cached({ usage }: { usage?: Record<string, number> }) {
   return input && cached ? <>{Math.round((cached / input) * 100)} % of input from a cache</> : null;
 }
 
-/** Who spent most. Unless a level is chosen, it is the first at which anybody has spent. */
+/** Who spent most. Unless a level is chosen, it is the first that accounts for half of the spend. */
 function Spenders({ span }: { span: Span }) {
   const { query, set } = useAddress();
   const entity = useScope("ledger:read");
@@ -101,7 +101,7 @@ function Spenders({ span }: { span: Span }) {
     for (const [i, who] of tried.entries()) {
       const last = i === tried.length - 1;
       const found = await top(a, span, { ...(who === "member" || who === "key" ? { by: who } : { by: "entity", type: who }), entity, limit: 8 }).catch((e) => { if (last) throw e; });
-      if (found && (found.items.length || last)) return { ...found, who };
+      if (found && (last || found.groups > found.items.length || 2 * Number(found.rest.usage.usd ?? 0) <= Number(found.total.usage.usd ?? 0))) return { ...found, who };
     }
   }, entity ? { refetchInterval: 30_000 } : {}); // members within an entity are added up from lines
   const most = Number(data?.items[0]?.usage.usd ?? 0);

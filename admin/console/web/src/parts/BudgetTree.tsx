@@ -134,7 +134,7 @@ export function BudgetTree({ account, roots, capability, open, selected, empty, 
       <div role="row" className="row head-row">
         <span role="columnheader">Entity</span>
         <span role="columnheader" className="right wide-only">This month</span>
-        <span role="columnheader">Highest utilization</span>
+        <span role="columnheader">Utilization</span>
         <span role="columnheader" className="right">Used</span>
         <span role="columnheader" className="right mid-only">Limit</span>
         <span role="columnheader" className="wide-only">Budget</span>

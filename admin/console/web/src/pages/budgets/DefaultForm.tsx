@@ -64,8 +64,8 @@ export function DefaultForm({ of: was, close }: { of?: Default; close: (id?: str
           {list.valid && name && <Text size="sm" role="status">Each {each(who)} gets <b>{budgets.map(limitText).join(" and ")}</b>, new ones included.{was && " The change applies at once, and usage so far is kept."}</Text>}
           <Failure error={save.error} />
           <Group justify="end"><Button variant="default" onClick={() => close()}>Cancel</Button><Button type="submit" loading={save.isPending} disabled={!id || !list.valid || wrongTag || duplicate || (!whole && !under)}>{was ? "Save" : "Create"}</Button></Group>
-          <Same cli={budget && `default set ${quote(account)} ${quote(id || "ID")}${flags({ type: body.type, subject: body.subject, under, budget, max: body.max, "idle-days": body.idle_days })}`}
-            call={{ method: "PUT", path: `/v1/accounts/${account}/defaults/${id || "ID"}`, body }} />
+          {list.valid && <Same cli={budget && `default set ${quote(account)} ${quote(id || "ID")}${flags({ type: body.type, subject: body.subject, under, budget, max: body.max, "idle-days": body.idle_days })}`}
+            call={{ method: "PUT", path: `/v1/accounts/${account}/defaults/${id || "ID"}`, body }} />}
         </Stack>
       </form>
     </Modal>

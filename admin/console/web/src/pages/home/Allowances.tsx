@@ -14,7 +14,7 @@ export const whose = (a: Allowance) => ({ member: "Across all your keys", key: `
 
 export function Resets({ at }: { at: string | null }) {
   const { zone } = useAccount();
-  return at ? <>Resets {fromNow(at)} ({shortDate(at, zone)}, {hourMinute(at, zone)} {zone})</> : <>Does not reset</>;
+  return at ? <>Resets {fromNow(at)} ({shortDate(at, zone)}, {hourMinute(at, zone)}&nbsp;{zone})</> : <>Does not reset</>;
 }
 
 export function Allowances({ all }: { all: Allowance[] }) {
