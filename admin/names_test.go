@@ -99,6 +99,15 @@ func TestListsSayWhatTheCallerMayNotChange(t *testing.T) {
 	}
 }
 
+func TestBindingsThatTheCallerCannotReadStay(t *testing.T) {
+	w := newWalk(t)
+	const path = "/v1/accounts/acme/policies/common/bindings"
+	w.must("PUT", "/v1/accounts/acme/policies/common", `{}`)
+	w.must("PUT", path, fmt.Sprintf(`{"entities":["eng","alice"],"keys":[%q]}`, w.victims["keys"]))
+	sameJSON(t, w.call(holding(people.ProjectAdmin, "search"), "PUT", path, `{"entities":["search"]}`), `{"keys":[],"entities":["search"]}`)
+	sameJSON(t, w.must("GET", path, ""), fmt.Sprintf(`{"keys":[%q],"entities":["eng","search"]}`, w.victims["keys"]))
+}
+
 func TestHealthCountsVotersAndNeedsALeader(t *testing.T) {
 	node := func(status string) client.ClusterNode { return client.ClusterNode{Voter: true, Status: status} }
 	for _, c := range []struct {

@@ -25,7 +25,7 @@ func (a *api) policyRoutes() {
 	handle(a, route{method: http.MethodDelete, path: one, id: "delete-policy", tag: "policies",
 		summary: "Delete a policy with its bindings and the budgets that it brought", reach: ofAccount, needs: "policy:write", at: inHandler}, a.deletePolicy)
 	handle(a, route{method: http.MethodPut, path: one + "/bindings", id: "put-policy-bindings", tag: "policies",
-		summary: "Replace all that a policy is bound to, keys and entities, in one write", reach: ofAccount, needs: "policy:write", at: inHandler}, a.putBindings)
+		summary: "Replace all that a policy is bound to, keys and entities, in one write; bindings that the caller may not read stay", reach: ofAccount, needs: "policy:write", at: inHandler}, a.putBindings)
 	handle(a, route{method: http.MethodGet, path: one + "/bindings", id: "get-policy-bindings", tag: "policies",
 		summary: "What a policy is bound to", reach: ofAccount, needs: "policy:read", at: inHandler}, a.getBindings)
 }
@@ -144,9 +144,15 @@ type putBindingsInput struct {
 }
 
 func (a *api) putBindings(ctx context.Context, in *putBindingsInput) (*answer[client.Bindings], error) {
+	who := whoAsks(ctx)
 	var changed []string // bound or unbound
 	a.machine.View(func(v *fsm.View) {
-		before, after := access.Of(v).Bindings(in.Account, in.ID), slices.Concat(in.Body.Keys, in.Body.Entities)
+		before := access.Of(v).Bindings(in.Account, in.ID)
+		// A caller sends back the bindings that they can read. The others stay.
+		if p, may := access.Of(v).Policy(in.Account, in.ID), sees(ctx, v, in.Account, "policy:read"); p != nil && may != nil && policyMet(v, who.in(in.Account), p) {
+			in.Body.Entities = append(in.Body.Entities, slices.DeleteFunc(slices.Clone(before), may)...)
+		}
+		after := slices.Concat(in.Body.Keys, in.Body.Entities)
 		for _, id := range slices.Concat(before, after) {
 			if slices.Contains(before, id) != slices.Contains(after, id) {
 				changed = append(changed, id)

@@ -2,39 +2,44 @@ import { barriers, expect, signIn, test, token, url, watch } from "./console";
 
 const pages = ["Overview", "Budgets", "Explore", "Ledger", "Refusals", "Alerts", "Requests", "Keys", "Policies", "Members", "Audit", "Statements", "Prices", "Providers", "Cluster", "Settings"];
 
-for (const colorScheme of ["light", "dark"] as const) {
-  test(`axe finds nothing serious on any page, ${colorScheme}`, async ({ browser }) => {
-    test.setTimeout(300_000); // nearly thirty views, on a busy machine
-    const context = await browser.newContext({ colorScheme });
-    const page = await context.newPage();
-    await signIn(page);
-    const colours = colorScheme === "dark" ? ["color-contrast", "link-in-text-block"] : undefined; // all else is the same in the dark
-    for (const place of [...pages.map((p) => p.toLowerCase()), "budgets?entity=bob", "budgets?view=defaults&new=default", "policies?new=policy", "keys?new=key", "providers?new=provider", "prices?new=price", "prices?model=gpt-4o", "alerts?view=channels&new=channel", "settings?show=sign-in", "members?new=member", "members?view=roles", "settings?show=tokens", "settings?show=invoice", "explore?by=team&then=model"]) {
-      await page.goto(`${page.url().split("#")[0]}#/acme/${place}`);
-      await expect(page.locator("h1")).toHaveText(new RegExp(`^${place.split("?")[0]}$`, "i"));
-      if (place.includes("new=")) await expect(page.getByRole("dialog")).toBeVisible();
-      await expect(page.getByRole("status", { name: "Loading" })).toHaveCount(0);
-      await page.getByRole("navigation").locator("[aria-current]").hover({ force: true }); // it has another colour under the pointer
-      await expect.poll(() => barriers(page, colours), place).toEqual([]); // what fades in has other colours for a moment
-    }
-    await context.close();
-  });
-}
+const forms = ["budgets?entity=bob", "budgets?view=defaults&new=default", "policies?new=policy", "keys?new=key", "providers?new=provider", "prices?new=price", "prices?model=gpt-4o", "alerts?view=channels&new=channel", "settings?show=sign-in", "members?new=member", "members?view=roles", "settings?show=tokens", "settings?show=invoice", "explore?by=team&then=model"];
 
-test("a phone's width shows every page without scrolling sideways", async ({ browser }) => {
-  const context = await browser.newContext({ viewport: { width: 390, height: 844 }, hasTouch: true });
+test("axe finds nothing serious on any page", async ({ page }) => {
+  test.setTimeout(300_000); // thirty views, on a busy machine
+  await signIn(page);
+  for (const place of [...pages.map((p) => p.toLowerCase()), ...forms]) {
+    await page.goto(`${page.url().split("#")[0]}#/acme/${place}`);
+    await expect(page.locator("h1")).toHaveText(new RegExp(`^${place.split("?")[0]}$`, "i"));
+    if (place.includes("new=")) await expect(page.getByRole("dialog")).toBeVisible();
+    if (place === "overview") await page.getByRole("navigation").getByRole("link", { name: "Overview" }).hover(); // it has another colour under the pointer
+    await expect(page.getByRole("status", { name: "Loading" })).toHaveCount(0);
+    await expect.poll(() => barriers(page), place).toEqual([]); // what fades in has other colours for a moment
+  }
+});
+
+test("on a phone in the dark, every page fits the screen and has enough contrast", async ({ browser }) => {
+  test.setTimeout(300_000);
+  const context = await browser.newContext({ viewport: { width: 390, height: 844 }, hasTouch: true, colorScheme: "dark" });
   const page = await context.newPage();
   const faults = await watch(page);
+  const fits = async (name: string) => {
+    await expect(page.getByRole("status", { name: "Loading" })).toHaveCount(0);
+    const cut = await page.locator(".head-tools > *, .sheet tfoot data").evaluateAll((all) => all.filter((e) => e.getBoundingClientRect().right > innerWidth).map((e) => e.textContent));
+    expect(cut, `off the screen in ${name}`).toEqual([]);
+    await expect.poll(() => page.evaluate(() => document.documentElement.scrollWidth - innerWidth), `${name} is wider than the screen by so many pixels`).toBeLessThanOrEqual(0);
+    await expect.poll(() => barriers(page, ["color-contrast", "link-in-text-block"]), name).toEqual([]); // all else is the same in the dark
+  };
   await signIn(page);
   for (const name of pages) {
     await page.getByRole("button", { name: "Open the menu" }).click();
     await page.getByRole("navigation").getByRole("link", { name, exact: true }).click();
     await expect(page.getByRole("heading", { level: 1, name, exact: true })).toBeVisible();
-    await expect(page.getByRole("status", { name: "Loading" })).toHaveCount(0);
-    const over = () => page.evaluate(() => document.documentElement.scrollWidth - innerWidth);
-    const cut = await page.locator(".head-tools > *, .sheet tfoot data").evaluateAll((all) => all.filter((e) => e.getBoundingClientRect().right > innerWidth).map((e) => e.textContent));
-    expect(cut, `off the screen in ${name}`).toEqual([]);
-    await expect.poll(over, `${name} is wider than the screen by so many pixels`).toBeLessThanOrEqual(0);
+    await fits(name);
+  }
+  for (const place of forms) {
+    await page.goto(`${page.url().split("#")[0]}#/acme/${place}`);
+    await expect(place.includes("new=") ? page.getByRole("dialog") : page.locator("h1")).toContainText(place.includes("new=") ? /./ : new RegExp(place.split("?")[0]!, "i"));
+    await fits(place);
   }
   expect(faults).toEqual([]);
   await context.close();

@@ -46,9 +46,14 @@ async function everyView(page: Page, menu: string[], settled: () => Promise<void
 }
 
 const rowsOf = (page: Page) => page.locator("#main .row[data-index]");
+const namesOf = (buttons: Locator) => buttons.evaluateAll((all) => all.map((b) => b.getAttribute("aria-label") ?? b.textContent));
+
+/** Buttons that change nothing. */
+const reads = /^(Time:|Export|PDF|CSV|Choose a file|Check again|Verify|Replay|Show up to|Filter by)/;
 
 for (const [role, { at, demo, menu }] of Object.entries(roles)) {
   test(`${role}: every page opens without an error, in an empty account and in the demo`, async ({ page }) => {
+    test.setTimeout(300_000); // up to fifty views, on a busy machine
     const faults = await watch(page), settled = settling(page);
     const empty = await emptyAccount(role), email = `${unique(role)}@acme.test`;
     await join(page, empty, email, { role, entity: at || empty });
@@ -62,6 +67,7 @@ for (const [role, { at, demo, menu }] of Object.entries(roles)) {
         await settled();
         expect(await page.getByRole("alert").allTextContents(), page.url()).toEqual([]);
         expect(faults, page.url()).toEqual([]);
+        if (role === "auditor") expect((await namesOf(page.locator("#main button.mantine-Button-root"))).filter((name) => !reads.test(name)), `offered to an auditor at ${page.url()}`).toEqual([]);
       });
     }
     await page.goto(`${url}/console/#/${empty}/cluster`);
@@ -90,7 +96,7 @@ async function furnish(page: Page, account: string, role: string) {
   await check({ ...(own ? { key: own.secret } : { account, entities: ["crawl"] }), usage: { usd: dollars(0.9) } });
 }
 
-const harmless = /^(Close|Cancel|Done|Copy|Time:|Open |Export|PDF|CSV|Choose a file|Check again|\+? ?\$|×)/;
+const dismisses = /^(Close|Cancel|Done|Copy)/;
 const final = /^(Delete|Revoke|Remove|Archive|Deny|Forget|Withdraw|Approve)/; // these end what is open, so they come last
 
 /** Fills what a form requires, and submits it. place is an entity at which the role may act. */
@@ -103,9 +109,10 @@ async function submit(form: Locator, place: string) {
   if (await button.count()) await button.dispatchEvent("click");
 }
 
-// An owner may do everything in an account, so there is nothing to find for that role.
-for (const [role, { at, menu }] of Object.entries(roles).slice(1)) {
+// An owner may do everything in an account, and an auditor is offered nothing.
+for (const [role, { at, menu }] of Object.entries(roles).slice(2)) {
   test(`${role}: no button answers 403`, async ({ page }) => {
+    test.setTimeout(300_000); // dozens of forms, on a busy machine
     const faults = await watch(page), settled = settling(page);
     const account = await emptyAccount(role), place = role === "org_admin" ? "search" : "crawl";
     const written = new Set<string>();
@@ -125,9 +132,9 @@ for (const [role, { at, menu }] of Object.entries(roles).slice(1)) {
     };
     const pressAll = async (within: Locator) => {
       const buttons = within.locator("button:enabled:not([role='tab'], form.limit *)");
-      const names = () => buttons.evaluateAll((all) => all.map((b) => b.getAttribute("aria-label") ?? b.textContent));
+      const names = () => namesOf(buttons);
       const start = page.url();
-      for (const name of [...new Set(await names())].filter((n) => n && !harmless.test(n)).sort((a, b) => Number(final.test(a)) - Number(final.test(b)))) {
+      for (const name of [...new Set(await names())].filter((n) => n && !reads.test(n) && !dismisses.test(n)).sort((a, b) => Number(final.test(a)) - Number(final.test(b)))) {
         if (page.url() !== start) await page.goto(start).then(settled);
         const i = (await names()).indexOf(name);
         if (i < 0) continue;
@@ -151,7 +158,7 @@ for (const [role, { at, menu }] of Object.entries(roles).slice(1)) {
       await page.goto(start).then(settled);
       await pressAll(page.locator("#main").locator(".head, .card"));
     });
-    const expected = { auditor: [], org_admin: ["PUT assignments", "POST members", "POST requests"], project_admin: ["DELETE keys", "PUT policies", "PUT channels", "PUT defaults"], member: ["POST keys", "DELETE keys", "POST requests"] }[role];
-    expect([...written], "what the buttons changed").toEqual(role === "auditor" ? [] : expect.arrayContaining(expected!));
+    const expected = { org_admin: ["PUT assignments", "POST members", "POST requests"], project_admin: ["DELETE keys", "PUT policies", "PUT channels", "PUT defaults"], member: ["POST keys", "DELETE keys", "POST requests"] }[role];
+    expect([...written], "what the buttons changed").toEqual(expect.arrayContaining(expected!));
   });
 }

@@ -66,7 +66,7 @@ export function Audit() {
           <Beside title={open.action} sub={moment(open.at, zone)} close={() => set({ entry: undefined })}>
             <dl className="parts">
               <div><dt>Target</dt><dd><Target of={open} /><br /><small>{open.target}</small></dd></div>
-              <div><dt>Actor</dt><dd><Button variant="subtle" size="compact-xs" onClick={() => set({ actor: open.actor.id })}><Actor of={open} /></Button><small>{open.actor.type}</small></dd></div>
+              <div><dt>Actor</dt><dd><Button variant="subtle" size="compact-xs" aria-label="Filter by this actor" onClick={() => set({ actor: open.actor.id })}><Actor of={open} /></Button><small>{open.actor.type}</small></dd></div>
               {open.ip && <div><dt>IP address</dt><dd>{open.ip}</dd></div>}
             </dl>
             <Difference from={open.from} to={open.to} />

@@ -30,7 +30,7 @@ export function BudgetTree({ account, roots, capability, open, selected, empty, 
   const [seen, setSeen] = useState<string>(""); // which of them are in view now
   const wanted = useMemo(() => [
     ...roots.map((root) => ({ parent: "", after: root })), // the roots themselves
-    ...[...roots, ...open].flatMap((parent) => (pages[parent] ?? [""]).map((after) => ({ parent, after }))),
+    ...[...new Set([...roots, ...open])].flatMap((parent) => (pages[parent] ?? [""]).map((after) => ({ parent, after }))),
   ], [roots, open, pages]);
 
   const { rows, error, waiting } = useQueries({

@@ -19,7 +19,7 @@ export function Tokens() {
   const me = useMe();
   const [making, setMaking] = useState(false);
   const [revoking, setRevoking] = useState<Token>();
-  const { data, error } = useAsk(["tokens"], () => take(api.GET("/v1/tokens", { params: { query: { limit: 1000 } } })));
+  const { data, error } = useAsk(["tokens"], () => take(api.GET("/v1/tokens", { params: { query: { account: me.everywhere ? undefined : account, limit: 1000 } } })));
   const rows = data?.items.filter((t) => !t.account || t.account === account);
   return (
     <Box>
