@@ -77,11 +77,12 @@ function MemberPanel({ of: m, close }: { of: Member; close: () => void }) {
   const suspend = useChange((_: void, a) => take(api.POST("/v1/accounts/{account}/members/{id}/suspend", { params: { path: { account: a, ...path } } })));
   const signOut = useChange((_: void, a) => take(api.POST("/v1/accounts/{account}/members/{id}/sign-out", { params: { path: { account: a, ...path } } })));
   const remove = useChange((_: void, a) => take(api.DELETE("/v1/accounts/{account}/members/{id}", { params: { path: { account: a, ...path } } })), close);
-  const held = m.roles ?? [], name = m.name || m.email, writes = me.can("member:write");
+  const held = m.roles ?? [], name = m.name || m.email, own = m.id === me.member;
+  const writes = own ? me.holds("member:write") : me.can("member:write"); // nobody appoints themselves below the account
   const call = (what: string) => ({ cli: `member ${what} ${quote(account)} ${m.id}`, call: { method: "POST", path: `/v1/accounts/${account}/members/${m.id}/${what}` } });
   return (
     <Beside title={name} sub={m.email} close={close}>
-      <Group gap={8}><Status of={m} />{m.invitation && <Text size="sm" c="dimmed">the invitation expires {fromNow(m.invitation.expires_at)}</Text>}{m.created_at && !m.invitation && <Text size="sm" c="dimmed">since {date(m.created_at, zone)}</Text>}</Group>
+      <Group gap={8}><Status of={m} />{own && <Badge size="sm" variant="light" color="gray">you</Badge>}{m.invitation && <Text size="sm" c="dimmed">the invitation expires {fromNow(m.invitation.expires_at)}</Text>}{m.created_at && !m.invitation && <Text size="sm" c="dimmed">since {date(m.created_at, zone)}</Text>}</Group>
       <div className="section"><h3>Roles</h3>{writes && <Button variant="light" size="compact-xs" onClick={() => setDoing("give")}>Add role</Button>}</div>
       <dl className="parts">
         {held.map((r) => (
@@ -94,7 +95,7 @@ function MemberPanel({ of: m, close }: { of: Member; close: () => void }) {
       {!held.length && <Text size="sm" c="dimmed">None: {name} sees nothing here.</Text>}
       <Failure error={put.error ?? resume.error} />
       <Explain member={m.id!} name={name!} />
-      {writes && !m.read_only && (
+      {writes && !m.read_only && !own && (
         <Group gap={8} mt={4}>
           {m.status === "suspended" ? <Button variant="default" loading={resume.isPending} onClick={() => resume.mutate()}>Reinstate</Button> : m.status === "active" && <Button variant="default" onClick={() => setDoing("suspend")}>Suspend</Button>}
           {m.status === "active" && <Button variant="default" onClick={() => setDoing("sign-out")}>Sign out</Button>}
