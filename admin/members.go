@@ -217,8 +217,14 @@ func (a *api) removeMember(ctx context.Context, in *keyInput) (*done, error) {
 }
 
 func (a *api) changeMember(ctx context.Context, account, id string, c people.Command) (*answer[client.Member], error) {
+	before, unseen := a.readMember(ctx, account, id)
 	if err := a.propose(ctx, people.Body(c)); err != nil {
 		return nil, err
 	}
-	return a.readMember(ctx, account, id)
+	out, err := a.readMember(ctx, account, id)
+	if err != nil && unseen == nil { // the caller took the last role that they could see
+		out.Body, err = before.Body, nil
+		out.Body.Roles = []client.HeldRole{}
+	}
+	return out, err
 }

@@ -108,6 +108,18 @@ func TestBindingsThatTheCallerCannotReadStay(t *testing.T) {
 	sameJSON(t, w.must("GET", path, ""), fmt.Sprintf(`{"keys":[%q],"entities":["eng","search"]}`, w.victims["keys"]))
 }
 
+func TestTakingTheLastVisibleRoleSucceeds(t *testing.T) {
+	f := newFront(t)
+	f.must("PUT", "/v1/entity-types", `{"entity_types":[{"id":"project"}]}`)
+	f.must("PUT", "/v1/accounts/acme/entities", `{"entities":[{"id":"search","type":"project"}]}`)
+	admin := f.browser()
+	admin.must(0, "POST", "/v1/invitations/accept", fmt.Sprintf(`{"token":%q,"password":%q}`, f.invite("ada@acme.test", "project_admin", "search"), goodPassword))
+	id := f.must("POST", "/v1/accounts/acme/members", `{"email":"bob@acme.test","roles":[{"role":"member","entity":"search"}]}`).json["id"]
+	if r := admin.must(0, "PUT", fmt.Sprintf("/v1/accounts/acme/members/%s/roles", id), `{"roles":[]}`); r.json["email"] != "bob@acme.test" || len(r.json["roles"].([]any)) != 0 {
+		t.Errorf("%s", r.body)
+	}
+}
+
 func TestHealthCountsVotersAndNeedsALeader(t *testing.T) {
 	node := func(status string) client.ClusterNode { return client.ClusterNode{Voter: true, Status: status} }
 	for _, c := range []struct {

@@ -11,7 +11,7 @@ export const events: Record<string, string> = {
 };
 
 const others: Record<string, string> = {
-  "request.created": "requested more", "request.approved": "had a request approved", "request.denied": "had a request denied", "key.created": "has a new key", "key.revoked": "had a key revoked", "key.exposed": "had a key exposed in a request to a model: rotate it", "member.invited": "has a new member",
+  "request.created": "has a request for more", "request.approved": "had a request approved", "request.denied": "had a request denied", "key.created": "has a new key", "key.revoked": "had a key revoked", "key.exposed": "had a key exposed in a request to a model: rotate it", "member.invited": "has a new member",
   "member.locked": "has a member who is locked out", "statement.finalized": "has a final statement", "provider.failing": "has a provider that fails", "backup.failed": "could not back up the cluster",
 };
 

@@ -26,7 +26,7 @@ export function useMe() {
     /** Whether something is allowed in the whole account, not only in a part of it. */
     holds: (permission: string) => places(permission).includes(account),
     /** Whether a page has something for them. */
-    sees: (page: string) => (everywhere || (page === "cluster" && !!data?.operator) || !!here?.menus.includes(page)) && (page !== "home" || !!here?.member),
+    sees: (page: string) => (everywhere || (page === "cluster" && !!data?.operator) || (page === "setup" && places("account:write").includes(account)) || !!here?.menus.includes(page)) && (page !== "home" || !!here?.member),
   };
 }
 

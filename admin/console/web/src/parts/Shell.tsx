@@ -46,7 +46,7 @@ export function Shell() {
           <Person help={helpIs.open} />
         </Group>
       </AppShell.Header>
-      <AppShell.Navbar p="xs" aria-label="Pages"><Pages close={close} /></AppShell.Navbar>
+      <AppShell.Navbar p="xs" aria-label="Pages" className={menu ? undefined : "folded"}><Pages close={close} /></AppShell.Navbar>
       <AppShell.Main id="main" tabIndex={-1}><Reachable value={(to) => me.sees(to) || pages.some((p) => p.id === to && p.own)}><Banner /><Outlet /></Reachable></AppShell.Main>
       <Palette />
       <Keys opened={help} close={helpIs.close} />
