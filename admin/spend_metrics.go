@@ -17,7 +17,7 @@ import (
 // Bounds of the spend metrics.
 const (
 	maxSpendSeries = 100             // models, and accounts, with a series of their own
-	spendRest      = 50              // after a reading, the next waits this many times as long as it took
+	spendRest      = 20              // after a reading, the next waits this many times as long as it took
 	spendWait      = 2 * time.Second // a scrape waits for a reading; then it gets the one before
 	otherSpend     = "(other)"       // no id has parentheses
 )
