@@ -27,7 +27,9 @@ func TestAProgramTellsSinksOfItsOwnCalls(t *testing.T) {
 	secret := "bk_" + strings.Repeat("Ab3", 17)
 	governed := &client.Transport{Client: r.gateway.opts.Client, Base: demo.New(demo.Options{Orders: true}), Call: client.CheckRequest{Key: secret}, Watcher: w}
 	defer governed.Close(t.Context())
-	a, err := (&http.Client{Transport: governed}).Post("http://demo/v1/chat/completions", "application/json", strings.NewReader(`{"model":"m","stream":true,`+ask+`}`))
+	q, _ := http.NewRequest("POST", "http://demo/v1/chat/completions", strings.NewReader(`{"model":"m","stream":true,`+ask+`}`))
+	q.Header = http.Header{"Content-Type": {"application/json"}, "Traceparent": {someParent}}
+	a, err := (&http.Client{Transport: governed}).Do(q)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -39,7 +41,7 @@ func TestAProgramTellsSinksOfItsOwnCalls(t *testing.T) {
 	for range 2 {
 		text := <-heard
 		has, all := func(s string) bool { return strings.Contains(text, s) }, strings.HasPrefix(text, "/all")
-		if !has(`"output_tokens":47`) || has(secret) || has("Say something") != all || has("[DONE]") != all {
+		if !has(`"output_tokens":47`) || !has(`"parent_span_id":"`+someSpan) || has(`"error":`) || has(secret) || has("Say something") != all || has("[DONE]") != all {
 			t.Errorf("%.600s", text)
 		}
 	}

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -58,6 +59,9 @@ func (c *doctorCmd) Run(ctx context.Context, k *kong.Context, root *cli) error {
 func (c *doctorCmd) examine(ctx context.Context) (*doctor.Report, error) {
 	if len(c.Settings) > 0 {
 		return checkSettings(c.Settings), nil
+	}
+	if len(c.Admin) == 0 {
+		return nil, ctl.UsageError{Err: errors.New("--admin is empty: name the nodes' control planes, or a settings file")}
 	}
 	token, err := c.Secret()
 	if err != nil && c.TokenFile != "" {

@@ -44,16 +44,21 @@ func Cluster(ctx context.Context, o Options) *Report {
 	checkVersions(r.Check("versions", ""), cluster, nodes)
 	checkClocks(r, cluster, nodes)
 	checkPublicURL(ctx, r, nodes)
-	switch {
-	case admin == nil:
-	case cluster.Leader == nil:
-		r.Check("providers", "").Skip("gateway, providers, prices and backups are not checked without a leader", "")
-	default:
-		checkGatewayURL(ctx, r, admin)
-		checkProviders(ctx, r, admin, o.Accounts)
-		checkPrices(ctx, r.Check("prices", ""), admin)
-		checkBackups(ctx, r.Check("backups", ""), admin, o.BackupAge)
+	if admin == nil {
+		return r
 	}
+	if cluster.Leader != nil {
+		me, err := within(ctx, admin.Me) // a majority confirms this read, unlike that of the cluster
+		if err == nil {
+			checkGatewayURL(ctx, r, me.GatewayURL)
+			checkProviders(ctx, r, admin, o.Accounts)
+			checkPrices(ctx, r.Check("prices", ""), admin)
+			checkBackups(ctx, r.Check("backups", ""), admin, o.BackupAge)
+			return r
+		}
+		r.Check("quorum", "").Fail("the cluster does not confirm a read: "+err.Error(), "retry; the quorum may just have been lost")
+	}
+	r.Check("quorum", "").Skip("gateway, providers, prices and backups are not checked without it", "")
 	return r
 }
 

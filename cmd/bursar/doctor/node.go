@@ -38,10 +38,10 @@ func fetch(ctx context.Context, base, path string) (p page) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, strings.TrimRight(base, "/")+path, nil)
-	if err == nil {
-		p.Response, err = http.DefaultTransport.RoundTrip(req) // which follows no redirect
+	if err != nil { // its text would repeat a password in the URL
+		return page{err: errors.New("the address cannot be parsed")}
 	}
-	if err != nil {
+	if p.Response, err = http.DefaultTransport.RoundTrip(req); err != nil { // it follows no redirect
 		return page{err: err}
 	}
 	defer p.Body.Close()

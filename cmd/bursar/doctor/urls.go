@@ -50,14 +50,9 @@ func checkPublicURL(ctx context.Context, r *Report, nodes []*nodeState) {
 	}
 }
 
-func checkGatewayURL(ctx context.Context, r *Report, admin *client.Admin) {
-	me, err := within(ctx, admin.Me)
-	address := me.GatewayURL
+func checkGatewayURL(ctx context.Context, r *Report, address string) {
 	c := r.Check("gateway-url", address)
 	switch {
-	case err != nil:
-		c.unread(err)
-		return
 	case address == "":
 		c.Skip("the nodes know of no gateway", "to govern AI clients, set --gateway-addr, or --gateway-url for gateways beside the nodes")
 		return

@@ -1,0 +1,54 @@
+package doctor
+
+import (
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"time"
+)
+
+// fakeNode is a ready control plane with a clock that is off by skew.
+func fakeNode(t *testing.T, metrics string, skew time.Duration) string {
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Date", time.Now().Add(skew).UTC().Format(http.TimeFormat))
+		if r.URL.Path != "/metrics" {
+			io.WriteString(w, `{"status":"ok"}`)
+			return
+		}
+		for line := range strings.Lines(metrics + "\nbursar_node_info{node=\"n\"} 1") {
+			name, _, _ := strings.Cut(strings.ReplaceAll(line, "{", " "), " ")
+			io.WriteString(w, "# TYPE "+name+" gauge\n"+line)
+		}
+		io.WriteString(w, "\n")
+	}))
+	t.Cleanup(s.Close)
+	return s.URL
+}
+
+// These faults need a wrong clock, a full disk or another release, which a test of real nodes cannot arrange.
+func TestFaultsInMetricsAreFound(t *testing.T) {
+	for _, c := range []struct {
+		metrics string
+		skew    time.Duration
+		want    string
+	}{
+		{"bursar_clock_ok 0", 0, "FAIL  clocks        n: its clock disagrees"},
+		{"bursar_cluster_time_ahead_seconds 7200", 0, "FAIL  clocks        n: the cluster's time is 2h0m0s ahead"},
+		{"bursar_clock_ok 1", time.Hour, "WARN  clocks        n: its clock differs from this machine's"},
+		{"bursar_disk_free_bytes 1e8", 0, "FAIL  disk          n: 95 MiB free"},
+		{"bursar_disk_free_bytes 5e8", 0, "WARN  disk"},
+		{"bursar_secrets_readable 0", 0, "FAIL  master-key"},
+		{"bursar_secrets_readable 1", 0, "WARN  master-key"},
+		{`bursar_certificate_expiry_timestamp_seconds{certificate="peer"} 86400`, 0, "FAIL  certificates  n: the peer certificate expired on 1970-01-02"},
+		{"bursar_build_info{version=\"v2\x1b[2J\"} 1", 0, "WARN  versions      nodes run v1 and v2 [2J"},
+	} {
+		other := fakeNode(t, "bursar_secrets_readable 1\nbursar_master_key_loaded 1\n"+`bursar_build_info{version="v1"} 1`, 0)
+		var got strings.Builder
+		Cluster(t.Context(), Options{Admin: []string{fakeNode(t, c.metrics, c.skew), other}}).Print(&got)
+		if !strings.Contains(got.String(), c.want) {
+			t.Errorf("%s: want %q in\n%s", c.metrics, c.want, &got)
+		}
+	}
+}
