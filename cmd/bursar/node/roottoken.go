@@ -21,6 +21,8 @@ import (
 // Bounds of the first token.
 const (
 	RootTokenEnv      = "BURSAR_ROOT_TOKEN"
+	firstServiceEnv   = "BURSAR_FIRST_SERVICE_TOKEN"
+	firstBackupEnv    = "BURSAR_FIRST_BACKUP_TOKEN"
 	RootTokenFile     = "root-token"
 	MinRootTokenBytes = 16
 	maxRootTokenBytes = 512
@@ -30,7 +32,7 @@ const (
 
 // RootTokenFromEnv returns BURSAR_ROOT_TOKEN. There is no flag for it, because every user of a
 // machine can read command lines.
-func RootTokenFromEnv() (string, error) { return tokenFromEnv(RootTokenEnv) }
+func RootTokenFromEnv() (string, error) { return checkToken(RootTokenEnv, os.Getenv(RootTokenEnv)) }
 
 // FirstToken is a token for all accounts that a new cluster gets along with its root token. An installer can
 // so give gateways and backup jobs their own before the cluster exists.
@@ -43,8 +45,11 @@ type FirstToken struct {
 // FirstTokensFromEnv returns the tokens in BURSAR_FIRST_SERVICE_TOKEN and BURSAR_FIRST_BACKUP_TOKEN.
 func FirstTokensFromEnv(root string) (all []FirstToken, err error) {
 	taken := map[string]string{root: RootTokenEnv}
-	for _, t := range []FirstToken{{Name: "BURSAR_FIRST_SERVICE_TOKEN", Role: fsm.RoleService}, {Name: "BURSAR_FIRST_BACKUP_TOKEN", Role: fsm.RoleBackup}} {
-		if t.Secret, err = tokenFromEnv(t.Name); err != nil {
+	for _, t := range []FirstToken{
+		{firstServiceEnv, fsm.RoleService, os.Getenv(firstServiceEnv)},
+		{firstBackupEnv, fsm.RoleBackup, os.Getenv(firstBackupEnv)},
+	} {
+		if t.Secret, err = checkToken(t.Name, t.Secret); err != nil {
 			return nil, err
 		}
 		if t.Secret == "" {
@@ -58,8 +63,9 @@ func FirstTokensFromEnv(root string) (all []FirstToken, err error) {
 	return all, nil
 }
 
-func tokenFromEnv(name string) (string, error) {
-	token := strings.TrimSpace(os.Getenv(name))
+// checkToken returns the token in the value of a variable, if it has one.
+func checkToken(name, value string) (string, error) {
+	token := strings.TrimSpace(value)
 	switch {
 	case token == "":
 		return "", nil
