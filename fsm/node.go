@@ -14,6 +14,9 @@ type Settings struct {
 	DoubtUntil int64   `msgpack:"d,omitempty"`
 
 	TimeWas int64 `msgpack:"t,omitempty"` // the log's time before the latest ResetTime; 0: there was none
+	// TimeResets has the number of each ResetTime's audit entry, in decimal and followed by a space: settings are
+	// compared with ==. Only at those entries do times fall along the trail.
+	TimeResets string `msgpack:"tr,omitempty"`
 }
 
 // Node is a node of the cluster, or a former one whose leases may still be in doubt.

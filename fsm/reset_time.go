@@ -3,6 +3,8 @@ package fsm
 import (
 	"maps"
 	"slices"
+	"strconv"
+	"strings"
 	"time"
 )
 
@@ -44,7 +46,8 @@ func (t *txn) applyResetTime(ResetTime) *Error {
 	}
 	t.s.now = now
 	s := *t.s.settings
-	s.TimeWas = was
+	t.audit(actionClusterResetTime, "", s.ClusterID, timeDocument{timestamp(was)}, timeDocument{timestamp(now)}) // before what follows from it
+	s.TimeWas, s.TimeResets = was, s.TimeResets+strconv.FormatUint(t.s.auditSeq, 10)+" "
 	s.DoubtUntil = min(s.DoubtUntil, now+(MaxReserveTTL+doubtMargin).Milliseconds())
 	t.putSettings(&s)
 	t.resetNodes()
@@ -57,7 +60,6 @@ func (t *txn) applyResetTime(ResetTime) *Error {
 			l.TimeWasReset(&Txn{t, id}, now)
 		}
 	}
-	t.audit(actionClusterResetTime, "", s.ClusterID, timeDocument{timestamp(was)}, timeDocument{timestamp(now)})
 	return nil
 }
 
@@ -117,6 +119,15 @@ func (t *txn) resetBudgets(r *record) {
 		}
 		t.touch(b)
 	}
+}
+
+// timeResets returns the numbers in TimeResets.
+func (s *Settings) timeResets() (all []uint64) {
+	for text := range strings.FieldsSeq(s.TimeResets) {
+		seq, _ := strconv.ParseUint(text, 10, 64) // applyResetTime has written it
+		all = append(all, seq)
+	}
+	return all
 }
 
 // timeWas returns the log's time before it was last reset, or 0.

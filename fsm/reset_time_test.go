@@ -1,6 +1,9 @@
 package fsm
 
-import "testing"
+import (
+	"fmt"
+	"testing"
+)
 
 const twoDays = 48 * 60 * minute
 
@@ -94,5 +97,40 @@ func TestWhatWasLoggedAheadIsStillFoundAfterAReset(t *testing.T) {
 	}
 	if n := r.m.s.nodeNamed("n4"); !n.BornWith(r.now+minute, r.m.s.maxStaleness()) || n.BornWith(r.now, r.m.s.maxStaleness()) {
 		t.Errorf("the new node has births from %d on; it is %d", n.AdmittedAt, r.now)
+	}
+}
+
+func TestALedgerVerifiesAfterResetsOfTheTime(t *testing.T) {
+	r := newRig(t)
+	k, present := r.period(r.assign(100_000)), r.now
+	r.must(PutEntityTypes{Items: []EntityType{{ID: "team", Name: "Team"}}})
+	var backfilled []*Assignment
+	line := func() {
+		e := r.event(fmt.Sprint("e", r.index), k, 3, 0, 1)
+		e.At, e.Chain = present, []string{"t0", "t1", "t2", "t3", "alice", "acme"}
+		for _, a := range backfilled {
+			start, _ := a.Cadence.Period(e.At)
+			e.Charges = append(e.Charges, Charge{Budget: BudgetKey{a.Num, start}, Amount: 3})
+		}
+		r.must(settle(1, e))
+		r.now++
+	}
+	team := func() {
+		id := fmt.Sprint("t", len(backfilled))
+		line()
+		r.must(PutEntities{Account: "acme", Items: []Entity{{ID: id, Type: "team"}}})
+		line()
+		r.must(PutAssignments{Account: "acme", Items: []AssignmentPut{{Backfill: true, Assignment: Assignment{
+			ID: "asg_" + id, Entity: id, Capability: CapRequests, Cadence: Cadence{Every: EveryMonth}, Limit: 1000, Enforcement: Soft, Mode: Cap}}}})
+		r.m.View(func(v *View) { backfilled = append(backfilled, v.Assignments("acme", id)[0]) })
+		line()
+	}
+	for range 2 {
+		r.now += 60 * minute
+		team()
+		r.now -= 60 * minute
+		r.must(ResetTime{})
+		team()
+		sound(t, r.m)
 	}
 }

@@ -156,7 +156,7 @@ func (c *budgetCheck) count(l *Line) {
 			continue
 		}
 		for _, a := range c.backfilled[id] {
-			if l.Settled > a.CreatedAt || l.Settled == a.CreatedAt && l.Index > a.made || e.At < a.start || e.At >= a.end {
+			if !c.v.settledBefore(l, a.CreatedAt, a.made) || e.At < a.start || e.At >= a.end {
 				continue
 			}
 			for _, q := range e.Usage {
@@ -232,6 +232,15 @@ func (a *checkedAssignment) name(start int64) string {
 	return fmt.Sprintf("budget of %s of %q (%s), %s from %s", a.Capability, a.Entity, a.ID, a.Cadence.Every, timestamp(start))
 }
 
+// settledBefore reports whether a line is older than what was made at a time, by the log entry with an index;
+// 0: that is not known. Once the log's time was reset, only the index tells.
+func (v *verifier) settledBefore(l *Line, at int64, index uint64) bool {
+	if l.Settled == at || len(v.resets) > 0 && index != 0 {
+		return l.Index <= index
+	}
+	return l.Settled < at
+}
+
 // auditIndex returns the log index of the entry that made target, according to the audit trail; 0:
 // the trail does not have it.
 func (v *verifier) auditIndex(action, target string, at int64) (index uint64, err error) {
@@ -240,36 +249,39 @@ func (v *verifier) auditIndex(action, target string, at int64) (index uint64, er
 }
 
 // auditEntry returns the first audit entry at a time with this action and target that had nothing
-// before. It is zero if there is none.
+// before. It is zero if there is none. An empty action is any.
 func (v *verifier) auditEntry(action, target string, at int64) (found AuditEntry, err error) {
-	low, err := v.auditAt(at)
-	if err != nil {
-		return found, err
-	}
-	lower, upper := auditKey(low), []byte{tableAudit + 1}
-	return found, v.scan(lower, upper, false, func(_, value []byte) (bool, error) {
-		var e AuditEntry
-		if decodeValue(value, &e) != nil || e.At > at {
-			return false, nil
-		}
-		if e.At == at && e.Action == action && e.Target == target && e.Account == v.account && e.From == nil {
-			found = e
-			return false, nil
-		}
-		return true, v.step()
-	})
-}
-
-// auditAt returns the number of the first audit entry at or after a time. Times never fall along
-// the trail.
-func (v *verifier) auditAt(at int64) (seq uint64, err error) {
-	low, high := uint64(1), uint64(1)
+	end := uint64(1)
 	err = v.scan(auditKey(0), []byte{tableAudit + 1}, true, func(_, value []byte) (bool, error) {
 		var e AuditEntry
 		err := decodeValue(value, &e)
-		high = e.Seq + 1
+		end = e.Seq + 1
 		return false, err
 	})
+	bounds := slices.Concat([]uint64{1}, v.resets, []uint64{end})
+	for i := 1; i < len(bounds) && found.Seq == 0 && err == nil; i++ {
+		var low uint64
+		if low, err = v.auditAt(at, bounds[i-1], bounds[i]); err != nil || low >= bounds[i] {
+			continue
+		}
+		err = v.scan(auditKey(low), auditKey(bounds[i]), false, func(_, value []byte) (bool, error) {
+			var e AuditEntry
+			if decodeValue(value, &e) != nil || e.At > at {
+				return false, nil
+			}
+			if e.At == at && (action == "" || e.Action == action) && e.Target == target && e.Account == v.account && e.From == nil {
+				found = e
+				return false, nil
+			}
+			return true, v.step()
+		})
+	}
+	return found, err
+}
+
+// auditAt returns the number of the first audit entry in [low, high) that is at or after a time, or high.
+// Times must not fall between the two.
+func (v *verifier) auditAt(at int64, low, high uint64) (seq uint64, err error) {
 	for err == nil && low < high {
 		middle := low + (high-low)/2
 		var e AuditEntry

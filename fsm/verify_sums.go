@@ -43,9 +43,10 @@ type sumRange struct {
 
 // entityMade is what is known of an entity.
 type entityMade struct {
-	kind  string // its type; empty: it never existed
-	at    int64
-	index uint64 // log index of the entry that made it; 0: not looked up yet
+	kind   string // its type; empty: it never existed
+	at     int64
+	index  uint64 // log index of the entry that made it; 0: not known
+	sought bool   // index was looked up
 }
 
 // maxEntitiesKnown bounds the entities that are remembered.
@@ -191,15 +192,21 @@ func (c *sumCheck) types(l *Line) error {
 			}
 		}
 		kind := x.kind
-		if kind != "" && x.at == l.Settled && x.index == 0 && id != c.v.account {
-			index, err := c.v.auditIndex(actionEntityPut, id, x.at)
-			if err != nil {
-				return err
+		if kind != "" && id != c.v.account {
+			if reset := len(c.v.resets) > 0; !x.sought && (reset || x.at == l.Settled) {
+				action := actionEntityPut
+				if reset {
+					action = "" // a key's entity has the key's entry
+				}
+				index, err := c.v.auditIndex(action, id, x.at)
+				if err != nil {
+					return err
+				}
+				x.index, x.sought = index, true
 			}
-			x.index = max(index, 1)
-		}
-		if kind != "" && (x.at > l.Settled || x.at == l.Settled && x.index > l.Index) {
-			kind = ""
+			if c.v.settledBefore(l, x.at, x.index) {
+				kind = ""
+			}
 		}
 		if len(c.made) >= maxEntitiesKnown {
 			clear(c.made)

@@ -107,3 +107,11 @@ func (s *State) alert(t *fsm.Txn, v fsm.ModuleView) {
 	s.status.AlertedAt = v.Now()
 	t.Alert(fsm.Alert{Event: fsm.EventBackupFailed, Account: account}, nil)
 }
+
+// TimeWasReset implements fsm.TimeListener. Times from ahead would hide that backups fail or have stopped.
+func (s *State) TimeWasReset(t *fsm.Txn, now int64) {
+	if x := &s.status; max(x.SucceededAt, x.FailedAt) > now {
+		x.SucceededAt, x.FailedAt, x.AlertedAt = min(x.SucceededAt, now), min(x.FailedAt, now), 0
+		t.Put(rowStatus, x)
+	}
+}

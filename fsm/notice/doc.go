@@ -14,7 +14,7 @@
 // Files:
 //
 //	channels                    channel.go, put.go
-//	deliveries                  delivery.go, outcome.go
+//	deliveries                  delivery.go, outcome.go, reset_time.go
 //	the module and its rows     state.go
 //	commands                    command.go
 package notice
