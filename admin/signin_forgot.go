@@ -44,7 +44,7 @@ func (a *api) forgotRoutes() {
 		summary: "Mail a link to reset a password; the response is the same whether or not the address has one", reach: ofNobody},
 		func(ctx context.Context, in *forgotInput) (*done, error) { return a.forgotPassword(ctx, in, requests) })
 	handle(a, route{method: http.MethodPost, path: "/v1/password/reset", id: "reset-password", tag: "signing in",
-		summary: "Set a password by the mailed link; all sessions and personal tokens end, and 2FA stays on", reach: ofNobody}, a.resetPassword)
+		summary: "Set a password by the mailed link; all sessions, personal tokens and passkeys end, and 2FA stays on", reach: ofNobody}, a.resetPassword)
 }
 
 type forgotInput struct{ Body client.ForgotPassword }
@@ -144,6 +144,7 @@ func (a *api) resetPassword(ctx context.Context, in *resetPasswordInput) (*done,
 		return nil, invalidField("password", "%s", wrong)
 	}
 	set := people.SetPassword{Person: p.ID, Epoch: p.Epoch, Short: password.Characters(chosen) < people.MinPassword}
+	set.DropPasskeys = len(p.Passkeys) > 0 || a.machine.Version() >= fsm.Version3 // also one that is being added
 	if err := a.hash(ctx, a.unknown, func() { set.Password = string(password.New(chosen)) }); err != nil {
 		return nil, err
 	}

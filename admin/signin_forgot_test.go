@@ -81,6 +81,14 @@ func TestAResetLeavesTheSecondFactorOn(t *testing.T) {
 	}
 }
 
+func TestAResetLocksOutAPasskeyFromBefore(t *testing.T) {
+	f, mails := newMailingFront(t)
+	device := f.join("ada@acme.test").newAuthenticator() // of the inviter, who had the link too
+	wantStatus(t, "the reset", f.reset(f.resetToken(mails, "ada@acme.test"), nextPassword), 204)
+	p := f.browser()
+	wantStatus(t, "the passkey", p.do(1, "POST", "/v1/session/passkey/finish", device.sign(p, 1)), 401)
+}
+
 func TestResetRequestsAreLimitedAndRevealNobody(t *testing.T) {
 	f, mails := newMailingFront(t)
 	f.join("ada@acme.test")

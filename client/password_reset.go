@@ -21,7 +21,7 @@ type PasswordReset struct {
 	Password string `json:"password" minLength:"1" writeOnly:"true"`
 }
 
-// Send sets the password. It signs nobody in, and ends the person's sessions and personal tokens.
+// Send sets the password. It signs nobody in, and ends the person's sessions, personal tokens and passkeys.
 func (x PasswordReset) Send(ctx context.Context, endpoints []string, options ...AdminOption) error {
 	return postWithoutToken(ctx, endpoints, "/v1/password/reset", x, options)
 }

@@ -44,9 +44,21 @@ type SetPassword struct {
 	Password string   `msgpack:"w"` // argon2id in PHC form
 	Short    bool     `msgpack:"s"`
 	Keep     [32]byte `msgpack:"k"` // digest of the session that stays
+
+	// DropPasskeys is for a reset by mail. Any account can invite any address and accept in its name, so a passkey
+	// may be a stranger's, and would open every account that the address's owner joins later.
+	DropPasskeys bool `msgpack:"d,omitempty"`
 }
 
 func (SetPassword) kind() kind { return kindSetPassword }
+
+// Needs implements fsm.Versioned.
+func (c SetPassword) Needs() fsm.Version {
+	if c.DropPasskeys {
+		return fsm.Version3
+	}
+	return fsm.Version1
+}
 
 func (c SetPassword) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.Error) {
 	p, err := s.owner(v, c.Person, c.Epoch)
@@ -57,10 +69,17 @@ func (c SetPassword) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm.E
 		return plan, errShort
 	}
 	p.Password, p.Short = c.Password, c.Short
+	var dropped []Passkey
+	if c.DropPasskeys {
+		dropped, p.Passkeys = p.Passkeys, nil
+	}
 	plan.Do = func(t *fsm.Txn) {
 		s.renew(t, p, c.Keep)
 		s.storePerson(t, p)
 		s.audit(t, p, "password.put", nil)
+		for _, k := range dropped {
+			s.audit(t, p, "passkey.delete", passkeyDocument{k.Name})
+		}
 	}
 	return plan, nil
 }
