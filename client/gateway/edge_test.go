@@ -203,6 +203,17 @@ func TestFailingOpenIsOnlyForWhatWasLatelyAllowed(t *testing.T) {
 	})
 }
 
+func TestFailingOpenIsNotForASecretThatWasRotatedOut(t *testing.T) {
+	inEdgeRig(t, 0, FailOpen{For: time.Hour, USD: 1e9}, func(r *edgeRig) {
+		r.gateway.known.keep("leaked", identity{"acme", "key_acme"}) // it called before the rotation
+		r.chat(200)
+		r.away(true)
+		r.chat(200)
+		r.chat(503, "Authorization", "Bearer leaked")
+		r.away(false)
+	})
+}
+
 func TestTheDollarsOfFailingOpenOutlastARestartAndAShortReturn(t *testing.T) {
 	inEdgeRig(t, 0, FailOpen{For: time.Hour, USD: 550_000}, func(r *edgeRig) {
 		r.chat(200)

@@ -60,11 +60,11 @@ type standIn struct {
 	taken  int64
 }
 
-// callKind stands for all that a policy may judge a call by.
+// callKind stands for all that a policy may judge a call by, and for the secret: a rotation keeps the key's id.
 type callKind [sha256.Size]byte
 
 func kindOfCall(c client.CheckRequest) callKind {
-	text, _ := json.Marshal([]any{c.Entities, c.Member, c.IP, c.Subjects[client.SubjectEndUser], priceKeyOf(c)}) // strings do not fail
+	text, _ := json.Marshal([]any{c.Key, c.Entities, c.Member, c.IP, c.Subjects[client.SubjectEndUser], priceKeyOf(c)}) // strings do not fail
 	return sha256.Sum256(text)
 }
 
