@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"slices"
 
 	"github.com/oklog/ulid/v2"
 
@@ -34,17 +35,23 @@ func (p *requestParser) chargeHeader(text []byte) string {
 	return "authorize_" + string(text)
 }
 
-// charge records the usage of a call that d has allowed. After a problem the request must not pass.
-func (s *server) charge(r *request, c *enforcer.Call, id string) *problem {
-	d, now := &r.decision, s.e.Wall(r.at)
+// chargedEvent returns the event of an allowed call. It outlives the request, so it shares no memory with c or d.
+func chargedEvent(c *enforcer.Call, d *enforcer.Decision, id string, now int64) *fsm.Event {
 	e := &fsm.Event{
-		ID: id, Account: string(d.Account), Key: string(d.Key), Member: string(c.Member), Model: string(c.Model), Subjects: c.Subjects,
+		ID: id, Account: string(d.Account), Key: string(d.Key), Member: string(c.Member), Model: string(c.Model), Subjects: slices.Clone(c.Subjects),
 		Reservation: string(d.Reservation[:d.ReservationN]), At: now, ReceivedAt: now,
 	}
 	for _, u := range c.Usage {
 		e.Usage = append(e.Usage, fsm.Quantity{Capability: string(u.Capability), Amount: u.Amount})
 	}
 	e.Hash = enforcer.CanonicalHash(e, false)
+	return e
+}
+
+// charge records the usage of a call that d has allowed. After a problem the request must not pass.
+func (s *server) charge(r *request, c *enforcer.Call, id string) *problem {
+	d := &r.decision
+	e := chargedEvent(c, d, id, s.e.Wall(r.at))
 	items := []enforcer.IngestItem{{Event: e, SentID: id}}
 	err := s.e.Ingest(context.Background(), items, false)
 	it := &items[0]
