@@ -39,7 +39,7 @@ type Job struct {
 func (j *Job) Once(ctx context.Context) (Backup, error) {
 	work, cancel := context.WithTimeout(ctx, j.Timeout)
 	defer cancel()
-	b, others, err := j.store(work)
+	b, older, err := j.store(work)
 	if err != nil {
 		if ctx.Err() != nil {
 			return b, err // it was stopped, which is no reason for an alert
@@ -51,14 +51,15 @@ func (j *Job) Once(ctx context.Context) (Backup, error) {
 		return b, err
 	}
 	j.report(ctx, client.BackupReport{Location: b.Location, Bytes: b.Bytes}, nil)
-	if err = j.prune(work, others); err != nil && ctx.Err() == nil {
+	if err = j.prune(work, older); err != nil && ctx.Err() == nil {
 		j.report(ctx, client.BackupReport{Location: j.Store.Location("")}, err) // or the store fills up unnoticed
 	}
 	return b, err
 }
 
-// store returns the backup that it has stored, and all others, the newest first.
-func (j *Job) store(ctx context.Context) (b Backup, others []Backup, err error) {
+// store returns the backup that it has stored, and those that are dated before it, the newest first. One that
+// is dated later is of another job, which may be pruning too, or of a wrong clock, and must push no good one out.
+func (j *Job) store(ctx context.Context) (b Backup, older []Backup, err error) {
 	name, written := newName(time.Now()), counter{}
 	err = j.Store.Put(ctx, name, func(w io.Writer) error {
 		written.w = w
@@ -83,16 +84,18 @@ func (j *Job) store(ctx context.Context) (b Backup, others []Backup, err error) 
 		// Left there, it would count as a good one for retention and for a restore.
 		return b, nil, errors.Join(fmt.Errorf("%s is not listed with the %d bytes that were written", j.Store.Location(name), written.n), j.Store.Delete(ctx, name))
 	}
-	b = all[i]
-	return b, slices.Delete(all, i, i+1), nil
+	if all[0].isAhead() {
+		j.Log.Warn("a backup is dated ahead of this clock, so retention leaves it: set the clock right, or delete it", "location", all[0].Location)
+	}
+	return all[i], all[i+1:], nil
 }
 
 // prune never sees the new backup, so that one stays whatever the clock has named it.
-func (j *Job) prune(ctx context.Context, others []Backup) error {
+func (j *Job) prune(ctx context.Context, older []Backup) error {
 	if j.Keep == 0 {
 		return nil
 	}
-	for _, b := range others[min(j.Keep-1, len(others)):] {
+	for _, b := range older[min(j.Keep-1, len(older)):] {
 		if err := j.Store.Delete(ctx, b.Name); err != nil {
 			return fmt.Errorf("the backup is stored, but an old one cannot be deleted: %w", err)
 		}

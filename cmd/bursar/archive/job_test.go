@@ -101,11 +101,29 @@ func TestADirectoryKeepsTheNewestGoodBackups(t *testing.T) {
 	newRig(t, dir(t.TempDir())).exercise(S3Options{})
 }
 
-func TestTheNewBackupStaysAmongOthersFromTheFuture(t *testing.T) {
+func TestBackupsFromTheFutureNeitherPushOutNorPassForTheNewest(t *testing.T) {
 	r := newRig(t, dir(t.TempDir()))
-	r.put(newName(time.Now().Add(time.Hour)))
-	later := r.put(newName(time.Now().Add(2 * time.Hour)))
-	r.wantFiles(later, must(r.Once(t.Context())).Name)
+	r.put(newName(time.Now().Add(-2 * time.Hour)))
+	good, ahead := r.put(newName(time.Now().Add(-time.Hour))), r.put(newName(time.Now().Add(2*time.Hour)))
+	r.wantFiles(good, ahead, must(r.Once(t.Context())).Name)
+	if _, name, err := Find(t.Context(), r.Store.Location(""), S3Options{}); err == nil || !strings.Contains(err.Error(), ahead) {
+		t.Errorf("the newest backup is %q: %v", name, err)
+	}
+}
+
+func TestTwoJobsAtOnceDoNotDeleteEachOthersBackups(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t, dir(t.TempDir()))
+		r.Keep = 1
+		other, later := r.Job, Backup{}
+		r.Take = func(ctx context.Context, _ io.Writer) error {
+			time.Sleep(time.Second)
+			later, _, _ = other.store(ctx)
+			return nil
+		}
+		b := must(r.Once(t.Context()))
+		r.wantFiles(b.Name, later.Name) // the other job may delete the first now
+	})
 }
 
 func TestOnlyAbandonedPartialFilesAreSweptUp(t *testing.T) {

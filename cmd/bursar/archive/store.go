@@ -42,6 +42,9 @@ type Backup struct {
 	Bytes    int64     `json:"bytes"`
 }
 
+// isAhead reports whether a backup is dated later than clocks that are right can differ.
+func (b Backup) isAhead() bool { return time.Until(b.TakenAt) > 5*time.Minute }
+
 // A name is like bursar-20260301T120000.000Z-k3q7.age, so names sort by time.
 const (
 	namePrefix = "bursar-"
@@ -88,6 +91,9 @@ func Find(ctx context.Context, location string, s3 S3Options) (s Store, name str
 	}
 	if len(all) == 0 {
 		return nil, "", fmt.Errorf("%s holds no scheduled backup; check the location, or name a file", location)
+	}
+	if all[0].isAhead() {
+		return nil, "", fmt.Errorf("%s is dated ahead of this machine's clock, so it may not be the newest; name a file from `bursar backups list`", all[0].Location)
 	}
 	return s, all[0].Name, nil
 }
