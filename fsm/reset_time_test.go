@@ -103,7 +103,6 @@ func TestWhatWasLoggedAheadIsStillFoundAfterAReset(t *testing.T) {
 func TestALedgerVerifiesAfterResetsOfTheTime(t *testing.T) {
 	r := newRig(t)
 	k, present := r.period(r.assign(100_000)), r.now
-	r.must(PutEntityTypes{Items: []EntityType{{ID: "team", Name: "Team"}}})
 	var backfilled []*Assignment
 	line := func() {
 		e := r.event(fmt.Sprint("e", r.index), k, 3, 0, 1)
@@ -118,7 +117,8 @@ func TestALedgerVerifiesAfterResetsOfTheTime(t *testing.T) {
 	team := func() {
 		id := fmt.Sprint("t", len(backfilled))
 		line()
-		r.must(PutEntities{Account: "acme", Items: []Entity{{ID: id, Type: "team"}}})
+		r.must(PutEntityTypes{Items: []EntityType{{ID: id, Name: id}}}) // a line counts once for a type
+		r.must(PutEntities{Account: "acme", Items: []Entity{{ID: id, Type: id}}})
 		line()
 		r.must(PutAssignments{Account: "acme", Items: []AssignmentPut{{Backfill: true, Assignment: Assignment{
 			ID: "asg_" + id, Entity: id, Capability: CapRequests, Cadence: Cadence{Every: EveryMonth}, Limit: 1000, Enforcement: Soft, Mode: Cap}}}})
