@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 
+	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/price"
 	"github.com/bursar-dev/bursar/internal/unpack"
 )
@@ -168,6 +169,23 @@ func (b caller) event() []byte {
 	r.long()
 	r.short()
 	return r.short()
+}
+
+// spenders returns the member and the subjects of the call. They point into b.
+func (b caller) spenders() (member []byte, subjects fsm.Subjects) {
+	r := callerReader{unpack.New(b)}
+	r.Take(callerTierAt + 1)
+	r.long()
+	if member = r.long(); !b.hasSubjects() {
+		return member, nil
+	}
+	r.short()
+	r.short()
+	for range r.Uint8() {
+		r.short()
+		r.Int64()
+	}
+	return member, r.long()
 }
 
 // withoutSubjects returns a copy of b that lacks its subjects.

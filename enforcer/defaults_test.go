@@ -292,3 +292,33 @@ func TestABudgetForSomeModelsHoldsAndChargesOnlyThose(t *testing.T) {
 		}
 	})
 }
+
+func TestAnEventChargesTheSubjectsAndTheMemberOfItsReservation(t *testing.T) {
+	inSim(t, func(t *testing.T) {
+		s := newSim(t, 3, 1)
+		defer s.close()
+		s.commit(defaultOf("", "end_user", 1000))
+		s.commit(defaultOf("", fsm.SubjectMember, 1000))
+		s.settle()
+		for i, step := range []struct {
+			at       fsm.NodeNum // takes the event
+			subjects fsm.Subjects
+			user     int64
+		}{{1, nil, 1}, {2, fsm.Subjects("task:7\n"), 2}, {1, endUser("other"), 2}} {
+			d, err := s.node(1).checkAs(func(c *Call) { c.Model, c.Subjects, c.Member = []byte("m"), endUser("u"), []byte("ada") })
+			if err != nil || !d.Allowed {
+				t.Fatalf("%+v, %v", d, err)
+			}
+			now := time.Now().UnixMilli()
+			items := []IngestItem{{Event: &fsm.Event{
+				Account: simAccount, ID: fmt.Sprint("e", i), Entities: []string{"alice"}, Subjects: step.subjects, At: now, ReceivedAt: now,
+				Reservation: string(d.Reservation[:d.ReservationN]), Usage: []fsm.Quantity{{Capability: fsm.CapRequests, Amount: 1}},
+			}}}
+			mustDo(t, s.node(step.at).e.Ingest(context.Background(), items, true))
+			user, member := s.usedBy(fsm.Spender{Entity: simAccount, Subject: "end_user:u"}), s.usedBy(fsm.Spender{Entity: simAccount, Subject: "member:ada"})
+			if user[0] != step.user || member[0] != int64(i+1) {
+				t.Errorf("after event %d the end user has used %v and the member %v; want %d and %d", i, user, member, step.user, i+1)
+			}
+		}
+	})
+}

@@ -131,6 +131,7 @@ func (e *Enforcer) resolveItems(ctx context.Context, items []IngestItem) error {
 		if len(it.Event.Subjects) > 0 && !e.keepsSubjects() {
 			it.Event.Subjects = nil // its hash stays, so a retry after the upgrade is a duplicate
 		}
+		e.inherit(it.Event)
 		it.early = !upToDate && !e.knowsCall(it.Event)
 		behind, err := e.resolve(it.Event)
 		if err != nil && !caughtUp && e.decidedElsewhere(it.Event) {
@@ -430,6 +431,7 @@ func (e *Enforcer) handleIngest(ctx context.Context, req *IngestRequest) (*Inges
 	var items []*IngestItem
 	for i := range req.Events {
 		all[i].Event = &req.Events[i]
+		e.inherit(all[i].Event)
 		all[i].early = !e.knowsCall(all[i].Event)
 		if behind, err := e.resolve(all[i].Event); err == nil {
 			all[i].early = all[i].early || len(behind) > 0
