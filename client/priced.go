@@ -56,7 +56,15 @@ func (g *Governed) affordable(ctx context.Context, q quoted) error {
 	}
 	c := g.asked
 	c.Model, c.Usage, c.Explain = g.route.Model, Usage{"requests": 0, "usd": 0}, true // takes nothing, and shows which budgets there are
-	d, err := g.t.Client.Check(ctx, c)
+	named := c                                                                        // a budget for some models may list the call under an alias, or only its model without a price
+	named.PriceAs = g.requested().PriceAs
+	if q.UnpricedModel != "" && q.UnpricedModel != c.Model {
+		named.Alternatives = []Part{{Model: q.UnpricedModel}}
+	}
+	d, err := g.t.Client.Check(ctx, named)
+	if RefusesNewFields(err) { // an older node has no such budgets
+		d, err = g.t.Client.Check(ctx, c)
+	}
 	switch {
 	case err != nil:
 		return err

@@ -27,11 +27,23 @@ func NewModels(list []string) (m Models) {
 	return slices.Compact(m)
 }
 
-// Has reports whether a model is listed. As with a policy's blocked models, neither a provider's prefix
-// nor a snapshot's date gets a call around the budget.
+// Has reports whether a model is listed. Neither a provider's prefix nor a snapshot's date gets a call around
+// the budget. Nor does the region or the maker in us.anthropic.claude-opus-5: the response may lack them, and
+// a call that is charged to a budget must have been checked against it.
 func (m Models) Has(name string) bool {
-	bare := withoutProvider(name)
-	return name != "" && (m.match(name) || m.match(bare) || m.match(modelname.Undated(name)) || m.match(modelname.Undated(bare)))
+	for name != "" {
+		if m.match(name) || m.match(modelname.Undated(name)) {
+			return true
+		}
+		if bare := withoutProvider(name); bare != name {
+			name = bare
+		} else if word, rest, _ := strings.Cut(name, "."); !strings.ContainsAny(word, "0123456789") {
+			name = rest
+		} else {
+			break // the dot is in a version number
+		}
+	}
+	return false
 }
 
 func (m Models) match(name string) bool {
@@ -70,6 +82,9 @@ func (f *faults) models(field string, m Models) {
 // usage that belongs to no part counts under the event's own model.
 func (e *Event) Share(capability string, listed func(model string, c *Conditions) bool) (sum int64) {
 	own, rest := e.whole(), amountOf(e.Usage, capability)
+	if parts := e.Parts(); len(parts) > 0 && parts[0].Model == own.Model {
+		own.Conditions = parts[0].Conditions // JoinParts has moved them there
+	}
 	for _, p := range e.Parts() {
 		amount := amountOf(p.Usage, capability)
 		if rest -= amount; listed(p.Model, &p.Conditions) {

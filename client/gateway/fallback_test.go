@@ -108,3 +108,13 @@ func TestAFallbackReplacesAModelInThePath(t *testing.T) {
 		t.Errorf("the provider was asked for %s, and the line has %s", path, e.Model)
 	}
 }
+
+func TestABudgetForAnAliasRefusesItsModelWithoutAPrice(t *testing.T) {
+	r := newRig(t, 0, demo.Options{}, func(p *Provider) { p.Aliases = map[string]string{"smart": "m"} })
+	r.node.set(func(n *node) { n.unpriced, n.dollarsOf = "m", "smart" })
+	for model, want := range map[string]string{"smart": string(client.CodeModelUnpriced), "m": ""} {
+		if status, h, body := r.post("/v1/chat/completions", `{"model":"`+model+`",`+ask+`}`); (status == 200) != (want == "") || want != "" && h.Get(client.HeaderCode) != want {
+			t.Errorf("%s: %d %s", model, status, body)
+		}
+	}
+}

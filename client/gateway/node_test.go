@@ -39,6 +39,7 @@ type node struct {
 	settings  *client.GatewaySettings        // nil: the node is too old to have any
 	refusals  []client.GatewayRefusal
 	fallbacks map[string]string // models whose own budget is spent, each with its fallback
+	dollarsOf string            // an alias that has a hard budget in dollars
 	older     bool              // it refuses the fields of cluster version 2
 }
 
@@ -79,7 +80,7 @@ func (n *node) check(c client.CheckRequest) *client.CheckResponse {
 	}
 	if c.Explain && c.Key != "nobody" { // whose key is named as his account
 		d.Account, d.Key = c.Key, "key_"+c.Key
-		if _, asked := c.Usage["usd"]; asked && n.dollars {
+		if _, asked := c.Usage["usd"]; asked && (n.dollars || n.dollarsOf != "" && slices.Contains(c.PriceAs, n.dollarsOf)) {
 			limit := int64(5)
 			d.Chain = []client.ChainRow{{Entity: "acme", Capability: "usd", Enforcement: "hard", Limit: &limit}}
 		}
