@@ -355,3 +355,17 @@ func TestRefusalsAreCountedFromTheStartAndAlwaysByACode(t *testing.T) {
 		}
 	})
 }
+
+func TestTheFirstCallWithASessionFailsOpenToo(t *testing.T) {
+	inEdgeRig(t, 0, FailOpen{For: time.Hour, USD: 1e9}, func(r *edgeRig) {
+		r.node.set(func(n *node) { n.settings = &client.GatewaySettings{Subjects: true, DetectSubjects: true} })
+		r.chat(200)
+		r.away(true)
+		r.chat(200, "Session-Id", "s-1")
+		r.away(false)
+		time.Sleep(time.Minute)
+		if lines := r.node.lines(r.T, 2); !slices.ContainsFunc(lines, func(e client.Event) bool { return e.Subjects["session"] == "s-1" }) {
+			r.Errorf("no line has the session: %+v", lines)
+		}
+	})
+}

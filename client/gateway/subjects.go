@@ -32,8 +32,14 @@ func (g *Gateway) subjectsOf(r *http.Request, request *provider.Request, account
 	if detected {
 		subjects = detectSubjects(r.Header, request)
 	}
-	if err != nil || len(subjects) == 0 {
+	if err != nil {
 		return nil, err
+	}
+	if len(subjects) == 0 {
+		if g.standby != nil { // during an outage it is too late to ask
+			g.settings.learn(r.Context(), g.opts.Client, account)
+		}
+		return nil, nil
 	}
 	settings, err := g.settings.of(r.Context(), g.opts.Client, account)
 	if err != nil || !settings.Subjects || detected && !settings.DetectSubjects {
@@ -142,12 +148,26 @@ type knownSettings struct {
 	at time.Time
 }
 
-func (s *settings) of(ctx context.Context, c *client.Client, account string) (client.GatewaySettings, error) {
+func (s *settings) entry(account string) *accountSettings {
 	found, ok := s.accounts.Load(account)
 	if !ok {
 		found, _ = s.accounts.LoadOrStore(account, new(accountSettings))
 	}
-	a := found.(*accountSettings)
+	return found.(*accountSettings)
+}
+
+// learn asks for an account's settings if nothing is known about them. After a failure the next call asks.
+func (s *settings) learn(ctx context.Context, c *client.Client, account string) {
+	if a := s.entry(account); a.known.Load() == nil && a.asking.TryLock() {
+		defer a.asking.Unlock()
+		ctx, cancel := context.WithTimeout(ctx, settingsWait)
+		defer cancel()
+		_, _ = a.ask(ctx, c, account)
+	}
+}
+
+func (s *settings) of(ctx context.Context, c *client.Client, account string) (client.GatewaySettings, error) {
+	a := s.entry(account)
 	known := a.known.Load()
 	if known == nil {
 		return a.ask(ctx, c, account)
