@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net"
 	"runtime/debug"
 	"strconv"
 	"strings"
@@ -166,16 +165,23 @@ func invalidFraming(part, message string) *problem {
 
 // handleBroken answers a request that could not be read. Its connection is closed afterwards.
 func (s *server) handleBroken(ctx *fasthttp.RequestCtx, err error) {
+	var late interface{ Timeout() bool } // that of a connection in memory is no net.Error
+	timedOut := errors.As(err, &late) && late.Timeout()
+	if _, plain := ctx.Conn().(*lingerConn); timedOut && !plain {
+		// Only a lingerConn knows whether a request has begun. If none has, the client could take a
+		// response for that of its next request.
+		_ = ctx.Conn().Close()
+		return
+	}
 	leaveUnread(ctx)
 	var small *fasthttp.ErrSmallBuffer
-	var netErr net.Error
 	var p *problem
 	switch {
 	case errors.Is(err, fasthttp.ErrBodyTooLarge): // fasthttp has dropped the headers by now
 		p = newProblem(codeTooLarge, fmt.Sprintf("a body has at most %d bytes, or %d for ingest and checks", maxBodyBytes, maxListBodyBytes))
 	case errors.As(err, &small):
 		p = invalidFraming("headers", fmt.Sprintf("are larger than %d bytes", maxHeaderBytes))
-	case errors.As(err, &netErr) && netErr.Timeout():
+	case timedOut:
 		p = newProblem(codeTimeout, fmt.Sprintf("the request did not arrive within %v", readTimeout))
 	default:
 		p = invalidFraming("request", "is not valid HTTP/1.1")
