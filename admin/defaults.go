@@ -65,13 +65,9 @@ func (a *api) putDefault(ctx context.Context, in *putDefaultInput) (*answer[clie
 		Account: in.Account, ID: in.ID, Under: cmp.Or(x.Under, in.Account), Type: x.Type, Subject: x.Subject,
 		Budgets: domainBudgets(x.Budgets), Max: x.Max, IdleDays: x.IdleDays,
 	}
-	places := []string{d.Under}
-	a.machine.View(func(v *fsm.View) {
-		if old := v.Default(in.Account, in.ID); old != nil {
-			places = append(places, old.Under)
-		}
-	})
-	if err := a.allow(ctx, in.Account, "assignment:write", places...); err != nil {
+	var old *fsm.Default
+	a.machine.View(func(v *fsm.View) { old = cmp.Or(v.Default(in.Account, in.ID), &d) })
+	if err := cmp.Or(a.allowDefault(ctx, &d, "assignment:write"), a.allowDefault(ctx, old, "assignment:write")); err != nil {
 		return nil, err
 	}
 	if err := a.propose(ctx, fsm.PutDefault{Default: d}); err != nil {
@@ -106,17 +102,22 @@ type defaultInput struct {
 	ID      string `path:"id"`
 }
 
-// defaultFor returns a default if the caller has a permission at the entity that it is under.
+// allowDefault refuses the caller unless they have a permission for the budgets that a default gives. Those
+// of a type are below its entity; those of a subject's values are the entity's own.
+func (a *api) allowDefault(ctx context.Context, d *fsm.Default, needs people.Permission) error {
+	if d.Type != "" {
+		return a.allowBelow(ctx, d.Account, needs, d.Under)
+	}
+	return a.allow(ctx, d.Account, needs, d.Under)
+}
+
+// defaultFor returns a default if the caller has a permission for it.
 func (a *api) defaultFor(ctx context.Context, account, id string, needs people.Permission) (d *fsm.Default, err error) {
 	_, err = a.view(func(v *fsm.View) error {
 		d = v.Default(account, id)
 		return mustHaveAccount(v, account)
 	})
-	under := account
-	if d != nil {
-		under = d.Under
-	}
-	if err := cmp.Or(a.allow(ctx, account, needs, under), err); err != nil {
+	if err := cmp.Or(a.allowDefault(ctx, cmp.Or(d, &fsm.Default{Account: account, Under: account}), needs), err); err != nil {
 		return nil, err
 	}
 	if d == nil {

@@ -1,0 +1,65 @@
+package ctl
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/alecthomas/kong"
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/bursar-dev/bursar/client"
+)
+
+func TestFlagsAndAFileWriteTheSameDefault(t *testing.T) {
+	puts := make(chan client.Default, 1)
+	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		var d client.Default
+		if r.Method != http.MethodPut || r.URL.Path != "/v1/accounts/acme/defaults/users" || json.NewDecoder(r.Body).Decode(&d) != nil {
+			fmt.Fprint(w, "{}")
+			return
+		}
+		puts <- d
+		d.Values = new(3)
+		json.NewEncoder(w).Encode(d)
+	}))
+	defer node.Close()
+	file := filepath.Join(t.TempDir(), "acme.yaml")
+	if err := os.WriteFile(file, []byte(`accounts: [{id: acme, defaults: [{id: users, subject: end_user, under: bot, max: 50, idle_days: 7,
+  timezone: Europe/Berlin, budgets: [usd=20/day, "usd=5/day@opus-*,gpt-5*"]}]}]`), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	day := client.Cadence{Every: "day", Timezone: "Europe/Berlin"}
+	want := client.Default{ID: "users", Subject: "end_user", Under: "bot", Max: 50, IdleDays: 7, Budgets: []client.Budget{
+		{Capability: "usd", Limit: new(int64(20e9)), Cadence: day}, {Capability: "usd", Limit: new(int64(5e9)), Cadence: day, Models: []string{"opus-*", "gpt-5*"}},
+	}}
+	t.Setenv("BURSAR_TOKEN", "bt_test")
+	for prints, args := range map[string][]string{
+		"defaults 1.": {"apply", "-f", file},
+		"3 of 50": strings.Fields("default set acme users --subject end_user --under bot --max 50 --idle-days 7 --timezone Europe/Berlin " +
+			"--budget usd=20/day --budget usd=5/day@opus-*,gpt-5*"),
+	} {
+		var out strings.Builder
+		var commands struct {
+			Default defaultCmd `cmd:""`
+			Apply   applyCmd   `cmd:""`
+		}
+		k, err := kong.Must(&commands, kong.Writers(&out, &out), kong.BindTo(t.Context(), (*context.Context)(nil))).Parse(append(args, "--admin", node.URL))
+		if err == nil {
+			err = k.Run()
+		}
+		if err != nil || len(puts) == 0 || !strings.Contains(out.String(), prints) {
+			t.Fatalf("%s: %v, %d writes, printed %q", args[0], err, len(puts), out.String())
+		}
+		if diff := cmp.Diff(want, <-puts); diff != "" {
+			t.Errorf("%s (-want +got):\n%s", args[0], diff)
+		}
+	}
+}
