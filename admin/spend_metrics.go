@@ -45,6 +45,7 @@ type spendCollector struct {
 	mu      sync.Mutex
 	last    *spend        // nil: the last reading failed, or there was none
 	reading chan struct{} // closed when the running reading ends; nil: none runs
+	took    time.Duration // of the last reading
 	next    time.Time     // no reading begins before it
 }
 
@@ -109,7 +110,9 @@ func (c *spendCollector) refresh() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	close(c.reading)
-	c.last, c.reading, c.next = s, nil, time.Now().Add(spendRest*time.Since(began))
+	took := time.Since(began)
+	c.next = time.Now().Add(spendRest * min(took, c.took)) // one slow reading, such as the first, does not show a large ledger
+	c.last, c.reading, c.took = s, nil, took
 }
 
 func readSpend(m *fsm.Machine) (*spend, error) {
