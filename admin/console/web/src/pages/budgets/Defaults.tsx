@@ -4,7 +4,7 @@ import { useState } from "react";
 import { To, useAddress } from "../../address";
 import { api, take } from "../../api/client";
 import { each, useDefaults, type Default } from "../../api/defaults";
-import { useMay, useMe } from "../../api/me";
+import { useMay, useMayBelow, useMe } from "../../api/me";
 import { useAccount, useChange } from "../../api/queries";
 import { count, limitText } from "../../api/words";
 import { Beside } from "../../parts/Beside";
@@ -49,7 +49,8 @@ const columns: Column<Default>[] = [
 
 function DefaultPanel({ of: d, close }: { of: Default; close: () => void }) {
   const { id: account } = useAccount();
-  const may = useMay("assignment:write", d.under);
+  const mayThere = useMay("assignment:write", d.under), mayBelow = useMayBelow("assignment:write", d.under);
+  const may = d.type ? mayBelow : mayThere; // a subject's budgets are the entity's own
   const [doing, setDoing] = useState<"edit" | "delete">();
   const remove = useChange((_: void, a) => take(api.DELETE("/v1/accounts/{account}/defaults/{id}", { params: { path: { account: a, id: d.id! } } })), close);
   return (
