@@ -43,7 +43,7 @@ export function Cluster() {
             <section className="tile" aria-label="Health"><h2>Health</h2><strong className={health && tones[health.status]}>{health ? statuses[health.status] : "–"}</strong><span className="note">{health && (health.status === "unavailable" ? "Calls fail" : redundancy(health))}</span></section>
             <section className="tile" aria-label="Leader"><h2>Leader</h2><strong>{data.leader ?? "None"}</strong><span className="note">term {String(data.term)}</span></section>
             <section className="tile" aria-label="Log"><h2>Log</h2><strong>{Number(data.commit).toLocaleString("en")}</strong><span className="note">entries committed</span></section>
-            <section className="tile" aria-label="In doubt"><h2>In doubt</h2><strong>{doubtful.length ? `${doubtful.length} ${doubtful.length === 1 ? "node" : "nodes"}` : "Nothing"}</strong><span className="note">{doubtful.length ? "Leased amounts that cannot be spent" : "Every amount is accounted for"}</span></section>
+            <section className="tile" aria-label="In doubt"><h2>In doubt</h2><strong>{!data.leader ? "Unknown" : doubtful.length ? counted(doubtful.length, "node") : "Nothing"}</strong><span className="note">{!data.leader ? "Until there is a leader" : doubtful.length ? "Leases that cannot be spent" : "Every amount is accounted for"}</span></section>
           </div>
           <section className="card" aria-label="Nodes">
             <div className="table-scroll">
@@ -101,7 +101,7 @@ function Row({ of: m, commit, led }: { of: Member; commit: number; led: boolean 
       <td>{m.cluster_version ?? <span className="dim">unknown</span>}</td>
       <td>{Number(m.applied).toLocaleString("en")}{behind > 20 && <small> {behind} behind</small>}</td>
       <td>{m.last_heard ? (Date.now() - new Date(m.last_heard).getTime() < 5_000 ? "now" : fromNow(m.last_heard)) : "never"}</td>
-      <td>{doubt.length ? doubt.map(([c, n]) => <div key={c}><Amount capability={c} value={n} /> <small>{noun(c)}</small></div>) : <span className="dim">nothing</span>}</td>
+      <td>{doubt.length ? doubt.map(([c, n]) => <div key={c}><Amount capability={c} value={n} /> <small>{c !== "usd" && noun(c)}</small></div>) : <span className="dim">{led || m.status === "live" ? "nothing" : "unknown"}</span>}</td>
       <td>
         {me.operates && led && (
           <Menu position="bottom-end" shadow="md">

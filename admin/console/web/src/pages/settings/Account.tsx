@@ -32,7 +32,7 @@ export function Account() {
       {me.can("account:write") && (
         <div className="danger">
           <h3>{frozen ? "The account is frozen" : "Freeze the account"}</h3>
-          <Text size="sm">{frozen ? "Every check is refused. What calls under way use is still recorded." : "Every check of everybody is refused, on every node, until you end it. Calls under way still settle."}</Text>
+          <Text size="sm">{frozen ? "Every check is refused. What calls in progress use is still recorded." : "Every check of everybody is refused, on every node, until you end it. Calls in progress still settle."}</Text>
           {!asking && <Failure error={freeze.error} />}
           <Button mt="xs" variant="light" color={frozen ? undefined : "red"} loading={freeze.isPending} onClick={() => { if (frozen) freeze.mutate(); else setAsking(true); }}>{frozen ? "Let calls pass again" : "Freeze"}</Button>
         </div>

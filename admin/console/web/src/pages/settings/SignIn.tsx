@@ -15,9 +15,9 @@ type Provider = Schemas["IdentityProvider"];
 type GroupRole = Schemas["GroupRole"];
 
 const ways = [
-  { value: "", label: "A password is enough", description: "Whoever has turned codes on, or has a passkey, shows them all the same." },
-  { value: "second_factor", label: "A second factor as well", description: "An authenticator app, a passkey, or the company’s own sign-in." },
-  { value: "oidc", label: "Only by the company’s own sign-in", description: "Nobody comes in with a password." },
+  { value: "", label: "A password is enough", description: "Members who have enabled 2FA still use it." },
+  { value: "second_factor", label: "A second factor as well", description: "An authenticator app, a passkey, or SSO." },
+  { value: "oidc", label: "SSO only", description: "Passwords are not accepted." },
 ] as const;
 
 export function SignInSettings() {
@@ -33,12 +33,12 @@ function Rule() {
   const want = (chosen ?? now) as typeof now;
   const save = useChange((_: void, a) => take(api.PUT("/v1/accounts/{account}", { params: { path: { account: a } }, body: { name: data!.name, sign_in: { require: want } } })), () => setChosen(undefined));
   return (
-    <Card title="To come in, people need">
+    <Card title="Sign-in requirement">
       <Failure error={error ?? save.error} />
       {!data && !error && <Waiting rows={3} />}
       {data && (
         <form onSubmit={(e) => { e.preventDefault(); save.mutate(); }}>
-          <Radio.Group aria-label="To come in, people need" value={want} onChange={setChosen}><Stack gap="xs">{ways.map((w) => <Radio key={w.value} {...w} disabled={!me.can("account:write")} />)}</Stack></Radio.Group>
+          <Radio.Group aria-label="Sign-in requirement" value={want} onChange={setChosen}><Stack gap="xs">{ways.map((w) => <Radio key={w.value} {...w} disabled={!me.can("account:write")} />)}</Stack></Radio.Group>
           {me.can("account:write") && <Button mt="md" type="submit" loading={save.isPending} disabled={want === now}>Save</Button>}
           <Same call={{ method: "PUT", path: `/v1/accounts/${account}`, body: { name: data.name, sign_in: { require: want } } }} />
         </form>
@@ -56,7 +56,7 @@ function Providers() {
   const [deleting, setDeleting] = useState<Provider>();
   const remove = useChange((_: void, a) => take(api.DELETE("/v1/accounts/{account}/identity-providers/{id}", { params: { path: { account: a, id: deleting!.id! } } })));
   return (
-    <Card title="The company’s own sign-in" note="OpenID Connect: Okta, Entra, Google, Keycloak…" tools={writes && <Button variant="light" size="compact-xs" onClick={() => setEditing("new")}>New sign-in</Button>}>
+    <Card title="SSO" note="OpenID Connect: Okta, Entra, Google, Keycloak…" tools={writes && <Button variant="light" size="compact-xs" onClick={() => setEditing("new")}>New sign-in</Button>}>
       <Failure error={error} />
       {data?.items.length === 0 && <Text size="sm" c="dimmed">None yet. With one, people come in as they do everywhere else, and their groups can give them roles.</Text>}
       <Stack gap="md">{data?.items.map((p) => (

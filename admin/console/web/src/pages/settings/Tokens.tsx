@@ -50,7 +50,7 @@ function Revoke({ of: t, close }: { of: Token; close: () => void }) {
   const revoke = useChange((_: void) => take(api.DELETE("/v1/tokens/{id}", { params: { path: { id: t.id! } } })));
   return (
     <Confirm title={`Revoke “${t.name}”?`} action="Revoke" close={close} change={revoke} same={{ cli: `token delete ${t.id}`, call: { method: "DELETE", path: `/v1/tokens/${t.id}` } }}>
-      {opens[t.role] ?? "Whoever uses it"} will be refused on every node, {t.account ? `in ${t.account}` : "in every account"}, for good. {t.role === "service" && "Calls under way cannot be settled with it: have the application use another one first."}
+      {opens[t.role] ?? "Whoever uses it"} will be refused on every node, {t.account ? `in ${t.account}` : "in every account"}, permanently. {t.role === "service" && "Calls in progress cannot be settled with it: have the application use another one first."}
     </Confirm>
   );
 }
