@@ -31,7 +31,7 @@ test("a webhook is told of a threshold once, the alert shows it on the budget's 
     await expect.poll(() => heard.slice(before).some((id) => heard.indexOf(id) < before), "the receiver can tell that it has had it").toBe(true);
 
     await page.goto(page.url().replace(/#.*/, `#/acme/alerts?entity=${entity}`));
-    await page.getByRole("grid", { name: "Alerts" }).getByRole("row", { name: /80 %/ }).filter({ hasText: entity }).first().click();
+    await page.getByRole("grid", { name: "Alerts" }).getByRole("row", { name: /80%/ }).filter({ hasText: entity }).first().click();
     await expect(details.getByRole("img", { name: /with its thresholds/ })).toBeVisible();
     expect((await ask(`/v1/accounts/acme/alerts?entity=${entity}&event=budget.threshold_reached`)).items.map((a: { threshold: number }) => a.threshold)).toEqual([80]);
   } finally {

@@ -37,7 +37,7 @@ test("a member joins, makes a key, sees what is left, and gets the amount that t
   const admin = await (await browser.newContext()).newPage();
   await join(admin, account, `${unique("owner")}@acme.test`, { role: "owner", entity: account });
   await admin.goto(`${url}/console/#/${account}`);
-  await expect(admin.getByRole("region", { name: "Top spenders" })).toContainText("Grace Hopper$21.00");
+  await expect(admin.getByRole("region", { name: "Top spenders" })).toContainText("Grace Hopper$21.00"); // no user has spent, so members are ranked
   await admin.getByRole("region", { name: "Needs attention" }).getByRole("link", { name: "for more" }).click();
   await expect(admin.getByRole("heading", { name: "Grace Hopper requests $8.00 more" })).toBeVisible();
   await expect(admin.getByText("After approval: $7.00 remaining")).toBeVisible(); // the overage comes first

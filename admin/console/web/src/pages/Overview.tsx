@@ -87,7 +87,7 @@ function Change({ span, now }: { span: Span; now?: number }) {
 
 function Cached({ usage }: { usage?: Record<string, number> }) {
   const input = Number(usage?.input_tokens ?? 0), cached = Number(usage?.cached_tokens ?? 0);
-  return input && cached ? <>{Math.round((cached / input) * 100)} % of input from a cache</> : null;
+  return input && cached ? <>{Math.round((cached / input) * 100)}% of input from a cache</> : null;
 }
 
 /** Who spent most. Unless a level is chosen, it is the first that accounts for half of the spend. */
@@ -98,10 +98,12 @@ function Spenders({ span }: { span: Span }) {
   const levels = [...types.filter((t) => t.value === "user"), { value: "member", label: "Member" }, { value: "key", label: "Key" }, ...types.filter((t) => t.value !== "user")];
   const tried = levels.map((l) => l.value).filter((l, _, all) => l === query.who || !all.includes(query.who ?? ""));
   const { data, error } = useAsk(["spenders", tried, entity, span.name, span.from], async (a) => {
+    const all = tried.length > 1 ? Number((await top(a, span, { by: "model", entity, limit: 1 })).total.usage.usd ?? 0) : 0; // the total of a ranking by type is that type's
     for (const [i, who] of tried.entries()) {
       const last = i === tried.length - 1;
       const found = await top(a, span, { ...(who === "member" || who === "key" ? { by: who } : { by: "entity", type: who }), entity, limit: 8 }).catch((e) => { if (last) throw e; });
-      if (found && (last || found.groups > found.items.length || 2 * Number(found.rest.usage.usd ?? 0) <= Number(found.total.usage.usd ?? 0))) return { ...found, who };
+      const sum = found?.items.reduce((n, item) => n + Number(item.usage.usd ?? 0), 0) ?? 0;
+      if (found && (last || found.groups > found.items.length || (found.groups > 0 && 2 * sum >= all))) return { ...found, who };
     }
   }, entity ? { refetchInterval: 30_000 } : {}); // members within an entity are added up from lines
   const most = Number(data?.items[0]?.usage.usd ?? 0);
