@@ -158,9 +158,12 @@ func (rs *responses) look(ctx context.Context, account string, refs []provider.R
 	rs.mu.Lock()
 	for _, ref := range refs {
 		key := responseKey{account, ref.ID, string(ref.Kind)}
-		if r, ok := rs.unsent[key]; ok {
+		r, unsent := rs.unsent[key]
+		if unsent {
 			k.own[key] = r
-		} else if plain(ref.ID) {
+		}
+		// An account's own provider may have chosen the id of another account's object.
+		if (!unsent || ref.Replayed && r.Scope != "all") && plain(ref.ID) {
 			ids = append(ids, ref.ID)
 		}
 	}

@@ -105,6 +105,8 @@ const maxPartHead = 4 << 10 // bytes
 
 func (r *Request) readFormField(name string, file bool, value []byte) error {
 	switch {
+	case strings.Contains(strings.ToLower(name), "file_id"):
+		return refuse(name, "The form names a stored file in %q. Upload the file itself, or send the body as JSON.", name)
 	case name == "file":
 		r.media.millis = playTime(value)
 	case file:

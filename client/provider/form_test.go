@@ -65,6 +65,13 @@ func TestAFormThatCanBeReadInTwoWaysIsRefused(t *testing.T) {
 }
 
 // If the standard library can read a form that was taken, it finds the same model, once.
+func TestAFormCannotNameAStoredFile(t *testing.T) {
+	_, err := readForm("/v1/images/edits", modelPart+part(`name="images[0][file_id]"`, "file-1")+formEnd)
+	if err == nil || !strings.Contains(err.Error(), "names a stored file") {
+		t.Error(err)
+	}
+}
+
 func FuzzForm(f *testing.F) {
 	f.Add(modelPart + part(`name="image[]"; filename="a"`, "x") + formEnd)
 	f.Add(modelPart + formEnd)

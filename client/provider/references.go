@@ -100,16 +100,15 @@ func notPublic(name string) bool {
 
 // inCloud reports whether an address that is usually public is one of a bucket or of Gemini's files.
 func inCloud(address string) bool {
-	const head = 100 // it may be a large data URL
-	address = strings.ToLower(strings.TrimSpace(address[:min(len(address), head)]))
-	return strings.HasPrefix(address, "gs:") || strings.HasPrefix(address, "s3:") ||
-		strings.Contains(address, "//generativelanguage.googleapis.com") && strings.Contains(address, "/files/")
+	scheme, rest, _ := strings.Cut(strings.TrimSpace(address), ":")
+	host, _, _ := strings.Cut(strings.TrimLeft(rest, "/"), "/")
+	return strings.EqualFold(scheme, "gs") || strings.EqualFold(scheme, "s3") || strings.Contains(strings.ToLower(host), "generativelanguage.googleapis.com")
 }
 
 // References returns the stored objects that the request names, besides Previous. The error is a *BodyError.
 func (r *Request) References() ([]Reference, error) {
 	if r.boundary != "" {
-		return nil, nil
+		return nil, nil // readForm refuses them
 	}
 	if r.references == nil {
 		w := walkReferences(r.body)
@@ -208,7 +207,8 @@ func (w *referenceWalk) object(i int, at where) int {
 	isItem := at.depth == 1 && (at.name == "input" || at.name == "items")
 	var ids [][]byte
 	var kind []byte
-	kinds, hasRole, first := 0, false, len(w.found)
+	var files []int // in w.found: the object's own file_id
+	kinds, hasRole := 0, false
 	for i = space(w.b, i+1); i < len(w.b) && w.b[i] != '}'; {
 		end := stringEnd(w.b, i)
 		if end < 0 {
@@ -221,7 +221,7 @@ func (w *referenceWalk) object(i int, at where) int {
 		if i = space(w.b, end); i >= len(w.b) || w.b[i] != ':' {
 			return -1
 		}
-		start := space(w.b, i+1)
+		start, before := space(w.b, i+1), len(w.found)
 		if opaque[in.name] && (in.depth > 1 || in.name != "input") && at.name != "datasources" {
 			end = valueEnd(w.b, start)
 		} else {
@@ -238,14 +238,16 @@ func (w *referenceWalk) object(i int, at where) int {
 			hasRole = true
 		case in.name == "id" && isItem:
 			ids = append(ids, value)
+		case in.name == "fileid" && value[0] == '"' && len(w.found) > before:
+			files = append(files, before)
 		}
 		if i = next(w.b, end, '}'); i < 0 {
 			return -1
 		}
 	}
 	if kinds == 1 && bytes.HasSuffix(kind, []byte("code_execution_output")) {
-		for k := range w.found[first:] {
-			w.found[first+k].Replayed = true
+		for _, k := range files { // and nothing below: a provider may ignore a type that has no business there
+			w.found[k].Replayed = true
 		}
 	}
 	replayed := kinds == 0 && hasRole || kinds == 1 && len(kind) > 0 && !bytes.EqualFold(kind, []byte("item_reference"))

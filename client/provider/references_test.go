@@ -25,6 +25,8 @@ var referenceCases = []struct{ body, want string }{
 	{`{"messages":[{"content":[{"type":"tool_result","content":[{"source":{"type":"file","file_id":"f"}}]}]}]}`, "file:f"},
 	{`{"messages":[{"content":[{"content":{"content":[{"type":"bash_code_execution_output","file_id":"f"}]}}]}]}`, "file:f?"},
 	{`{"messages":[{"content":[{"type":"code_execution_output","type":"file","file_id":"f"}]}]}`, "file:f"},
+	{`{"type":"code_execution_output","messages":[{"content":[{"document":{"source":{"s3Location":{"uri":"s3://b/o"}}}},{"file_id":"f"}]}]}`, "other:s3://b/o file:f"},
+	{`{"messages":[{"content":[{"image_url":{"url":"https://u@GenerativeLanguage.googleapis.com/v1beta/%66iles/x"}}]}]}`, "other:https://u@GenerativeLanguage.googleapis.com/v1beta/%66iles/x"},
 	{`{"cachedContent":"c","contents":[{"parts":[{"file_data":{"file_uri":"gs://b/o"}},{"fileData":{"fileUri":"https://generativelanguage.googleapis.com/v1beta/files/x"}}]}]}`,
 		"other:c other:gs://b/o other:https://generativelanguage.googleapis.com/v1beta/files/x"},
 	{`{"messages":[{"content":[{"video":{"source":{"s3Location":{"uri":"s3://b/o"}}}},{"image_url":{"url":"GS://b/p"}}]}]}`, "other:s3://b/o other:GS://b/p"},
