@@ -1,7 +1,6 @@
 package gateway
 
 import (
-	"bytes"
 	"errors"
 	"net/http"
 	"net/url"
@@ -78,7 +77,7 @@ func (s *sources) of(p *Provider, over http.RoundTripper) (credential.Source, er
 
 // signing returns over, so that it signs each request in at p.
 func (s *sources) signing(p *Provider, over http.RoundTripper) http.RoundTripper {
-	if !p.signsIn() {
+	if over = (discreet{over}); !p.signsIn() {
 		return over
 	}
 	return signingTransport{s, p, over}
@@ -105,12 +104,7 @@ func (t signingTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 		}
 		return nil, err
 	}
-	resp, err := t.over.RoundTrip(&signed)
-	if session := signed.Header.Get(credential.SessionHeader); err == nil && session != "" && resp.StatusCode/100 == 4 {
-		// AWS quotes the request whose signature it refuses.
-		rewriteBody(resp, func(body []byte) []byte { return bytes.ReplaceAll(body, []byte(session), []byte("…")) })
-	}
-	return resp, err
+	return t.over.RoundTrip(&signed)
 }
 
 // whyUnreached returns what a caller is told of a provider that gave no response.
