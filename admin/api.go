@@ -126,6 +126,7 @@ func build(c Config) (*api, *http.ServeMux) {
 	a.mux, a.openapi = mux, newDocument()
 	describeCadence(a.openapi.Components.Schemas)
 	describeAccount(a.openapi.Components.Schemas)
+	describeProvider(a.openapi.Components.Schemas)
 	a.openapi.Components.Schemas.RegisterTypeAlias(reflect.TypeFor[json.Number](), reflect.TypeFor[float64]())
 
 	a.accountRoutes()

@@ -3,7 +3,10 @@ package admin
 import (
 	"context"
 	"net/http"
+	"reflect"
 	"strings"
+
+	"github.com/danielgtaylor/huma/v2"
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/client/gateway"
@@ -52,6 +55,14 @@ func (a *api) providerRoutes() {
 		func(ctx context.Context, in *keyInput) (*done, error) {
 			return a.deleteProvider(ctx, in.Account, in.ID)
 		})
+}
+
+// describeProvider documents the kinds that the gateway has.
+func describeProvider(registry huma.Registry) {
+	kind := registry.SchemaFromRef(registry.Schema(reflect.TypeFor[client.Provider](), true, "").Ref).Properties["kind"]
+	for _, name := range gateway.Kinds() {
+		kind.Enum = append(kind.Enum, name)
+	}
 }
 
 type idInput struct {
@@ -123,11 +134,8 @@ func (a *api) putProvider(ctx context.Context, account, id string, x *client.Pro
 	}
 	p := &stored.Provider{
 		Account: account, ID: id, Kind: x.Kind, BaseURL: strings.TrimRight(x.BaseURL, "/"), Models: x.Models, Aliases: x.Aliases,
-		Priority: int64(x.Priority), OnHangup: x.OnHangup, PricePrefix: x.PricePrefix, PriceAs: x.PriceAs, PriceFactor: x.PriceFactor,
+		Priority: int64(x.Priority), OnHangup: check.Hangup(), PricePrefix: x.PricePrefix, PriceAs: x.PriceAs, PriceFactor: x.PriceFactor,
 		Weight: int64(x.Weight), Region: x.Region, Project: x.Project,
-	}
-	if p.OnHangup == "" {
-		p.OnHangup = gateway.OnHangupCancel
 	}
 	if x.Credential != "" {
 		var err error

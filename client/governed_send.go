@@ -118,7 +118,9 @@ func (g *Governed) failed(ctx context.Context, err error) error {
 	switch {
 	case g.answer == nil:
 	case errors.Is(err, ErrNothingDone):
-		g.stop()
+		if g.stop(); g.stopped != nil { // the caller tries no other provider, and takes the call for ended
+			g.Release()
+		}
 	case ctx.Err() != nil: // the provider was told to stop, so it bills what it had made by then
 		g.finish()
 	default:

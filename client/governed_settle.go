@@ -15,6 +15,9 @@ const (
 	BasisHeld    = "held"    // not at all: it is what was held
 )
 
+// markCut says that the provider may have gone on, and billed more than had come.
+const markCut = "response.cut"
+
 // finish ends a running call with what has come of its response. It returns the event, or nil if the call
 // has cost nothing, has ended before or is recorded later. The caller has the turn.
 func (g *Governed) finish() *Event {
@@ -133,6 +136,9 @@ func (g *Governed) bill(a *provider.Answer) Event {
 	if !isName(a.Model, maxModelBytes) {
 		e.mark("model")
 	}
+	if (g.route.Drains || g.route.Finishes) && !a.Told && !a.Ended && !a.Failed && g.request.Stream {
+		e.mark(markCut)
+	}
 	if g.resent {
 		e.mark(markResent)
 	}
@@ -172,6 +178,13 @@ func (g *Governed) counted(a *provider.Answer, text int64) provider.Usage {
 	}
 	u.Reasoning = g.withinLimit(text, hidden)
 	u.Output = max(u.Output, text+u.Reasoning)
+	if u.OutputImage == 0 && !a.Current {
+		u.OutputImage = a.Images() * g.request.ImageTokens()
+		u.Output = max(u.Output, u.OutputImage+u.Reasoning)
+	}
+	if u.OutputAudio == 0 && g.request.Speaks() {
+		u.OutputAudio = u.Output - u.Reasoning - u.OutputImage
+	}
 	return u
 }
 

@@ -150,11 +150,14 @@ func (g *Governed) goOn() {
 		err = g.coverTools(a)
 	}
 	if err == nil {
+		err = g.coverImages(a)
+	}
+	if err == nil {
 		err = g.makeRoom(max(made+g.withinLimit(made, hidden), a.Usage.Output), rate)
 	}
 	switch {
 	case err == nil:
-	case g.route.Finishes: // to hang up would save nothing, and lose the usage of what is billed
+	case g.route.Finishes, g.route.Drains && !g.request.Stream: // to hang up would save nothing, and lose the usage of what is billed
 		g.beyond = !g.first.IsZero() // to ask again would hold up each event
 	case g.mustStop(err):
 		g.stopped = err
@@ -194,6 +197,22 @@ func (g *Governed) coverInput(u provider.Usage) error {
 	err := g.grower(beyond(grown.amounts(), g.hold.amounts()))()
 	if err == nil {
 		g.hold = grown
+	}
+	return err
+}
+
+// coverImages holds the images of a stream beyond those that it began with. Nothing announces one.
+func (g *Governed) coverImages(a *provider.Answer) error {
+	if a.Images() == 0 || g.event.Reservation == "" {
+		return nil
+	}
+	more := max(a.Images()*g.request.ImageTokens(), a.Usage.OutputImage) - g.hold.images
+	if more <= 0 {
+		return nil
+	}
+	err := g.grower(Usage{"output_tokens": more, "output_image_tokens": more})()
+	if err == nil {
+		g.hold.output, g.hold.images = g.hold.output+more, g.hold.images+more
 	}
 	return err
 }
@@ -249,7 +268,11 @@ func (g *Governed) mayAsk() bool { return g.grown.IsZero() || time.Since(g.grown
 // grow asks for add more output tokens in the background.
 func (g *Governed) grow(add int64) *growth {
 	a := &growth{add: add, done: make(chan struct{})}
-	ask := g.grower(Usage{"output_tokens": add})
+	more := Usage{"output_tokens": add}
+	if g.hold.audio {
+		more["output_audio_tokens"] = add
+	}
+	ask := g.grower(more)
 	go func() {
 		defer close(a.done)
 		a.err = ask()

@@ -32,6 +32,8 @@ type hold struct {
 	cached    int64         // of input, held at the cached price
 	writesFor time.Duration // the rest of input is held as written to a cache that lasts so long; 0: as plain input
 	output    int64         // tokens held so far
+	images    int64         // of output, held at the price of images
+	audio     bool          // all of output is held at the price of audio
 	limit     int64         // the most output tokens that can come; 0: unknown
 	media     Usage         // of a call for pictures or sound, in place of the others; it does not grow
 	parts     []Part        // of models that may run in addition; they do not grow
@@ -55,8 +57,13 @@ func newHold(r *provider.Request, g guess, all bool) hold {
 	default:
 		h.output = g.whole * r.Choices
 	}
-	if h.limit > 0 {
-		h.output = min(h.output, h.limit)
+	if h.audio, h.images = r.Speaks(), r.ImageTokens()*r.Choices; h.images > 0 && all {
+		h.images = max(h.images, h.output)
+	} else if h.images > 0 {
+		h.output = max(h.output, h.images+minGrowth*r.Choices)
+	}
+	if h.output = max(h.output, h.images); h.limit > 0 {
+		h.output, h.images = min(h.output, h.limit), min(h.images, h.limit)
 	}
 	return h
 }
@@ -101,6 +108,7 @@ func (h *hold) union(o hold) hold {
 	fresh := max(h.input-h.cached, o.input-o.cached)
 	u.cached = max(h.cached, o.input-fresh)
 	u.input, u.output, u.writesFor = fresh+u.cached, max(h.output, o.output), max(h.writesFor, o.writesFor)
+	u.images = max(h.images, o.images)
 	return u
 }
 
@@ -118,7 +126,7 @@ func beyond(u, held Usage) Usage {
 // begin makes the hold of a stream as small as one can begin with: half of all answers would fit, as
 // far as is known. It reports false if the hold is no larger.
 func (h *hold) begin(r *provider.Request, g guess) bool {
-	least := max(minGrowth, g.half) * r.Choices
+	least := max(max(minGrowth, g.half)*r.Choices, h.images+minGrowth)
 	if !r.Stream || least >= h.output {
 		return false
 	}
@@ -131,7 +139,10 @@ func (h *hold) amounts() Usage {
 	if h.media != nil {
 		return h.media
 	}
-	u := provider.Usage{Input: h.input, Cached: h.cached, Output: h.output}
+	u := provider.Usage{Input: h.input, Cached: h.cached, Output: h.output, OutputImage: h.images}
+	if h.audio {
+		u.OutputAudio = h.output - h.images
+	}
 	if h.writesFor > 0 {
 		u.CacheCreation = h.input - h.cached
 	}

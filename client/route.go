@@ -20,6 +20,8 @@ type Route struct {
 	Model    string // the provider's name for the request's model
 	// Finishes: the provider goes on after a disconnect and bills all of the response.
 	Finishes bool
+	// Drains: it may do so. A stream is still held step by step, and ended at a hard limit.
+	Drains bool
 
 	PriceAs     map[string]string // the price book's entry for a model
 	PricePrefix string            // PREFIX/MODEL is looked up before MODEL

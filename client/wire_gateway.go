@@ -6,14 +6,14 @@ import "time"
 // Headers are only ever sent: no answer has them.
 type Provider struct {
 	ID            string            `json:"id,omitempty" readOnly:"true"`
-	Kind          string            `json:"kind" enum:"openai,anthropic,azure,bedrock,vertex,gemini,demo" doc:"openai is also every OpenAI-compatible server"`
+	Kind          string            `json:"kind" doc:"openai is also every OpenAI-compatible server"`
 	BaseURL       string            `json:"base_url,omitempty" doc:"OpenAI's with /v1, Anthropic's without. Optional for the clouds"`
 	Credential    string            `json:"credential,omitempty" writeOnly:"true" doc:"an API key, or for a cloud a JSON object as text, whose type is aws_keys, entra, service_account or workload_identity. Encrypted at rest and never returned. Left out: the stored one stays"`
 	CredentialSet bool              `json:"credential_set" required:"false" readOnly:"true"`
 	Models        []string          `json:"models" required:"false" nullable:"false" doc:"names and patterns such as gpt-*; empty: all"`
 	Aliases       map[string]string `json:"aliases" required:"false" nullable:"false" doc:"what clients may say, and what the provider calls it"`
 	Priority      int               `json:"priority" required:"false" doc:"the lowest is asked first"`
-	OnHangup      string            `json:"on_hangup,omitempty" enum:"cancel,finish" doc:"what happens when a client leaves: cancel ends the answer and counts it, finish reads it to its end. Default cancel"`
+	OnHangup      string            `json:"on_hangup,omitempty" enum:"cancel,drain,finish" doc:"when a client disconnects, cancel ends the stream and estimates it; drain reads on while the budgets allow; finish reads to the end, and reserves the whole output limit. Default: drain for bedrock, vertex and gemini, else cancel"`
 	PricePrefix   string            `json:"price_prefix,omitempty" doc:"PREFIX/MODEL is looked up in the price book before MODEL. Default: the provider's id, then its kind"`
 	PriceAs       map[string]string `json:"price_as,omitempty" doc:"the price book's entry for a model, as {\"prod-chat\":\"azure/eu/gpt-4o\"}"`
 	PriceFactor   string            `json:"price_factor,omitempty" doc:"a decimal that multiplies its prices, as 0.85"`

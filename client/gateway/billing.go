@@ -23,7 +23,8 @@ const (
 // billing returns how the provider names and bills the model.
 func (r route) billing() client.Route {
 	to := client.Route{
-		Provider: r.scope() + "/" + r.ID, Own: r.Own, Model: r.model, Finishes: r.OnHangup == OnHangupFinish,
+		Provider: r.scope() + "/" + r.ID, Own: r.Own, Model: r.model,
+		Finishes: r.Hangup() == OnHangupFinish, Drains: r.Hangup() == OnHangupDrain,
 		PriceAs: r.PriceAs, PricePrefix: cmp.Or(r.PricePrefix, r.ID), PriceFactor: r.PriceFactor,
 	}
 	if r.PricePrefix == "" && r.ID == r.Kind { // the kind knows where its name stands

@@ -24,7 +24,7 @@ func TestCloudsOwnClients(t *testing.T) {
 	if os.Getenv("BURSAR_REQUIRE_TOOLS") == "" && exec.Command(python, "-c", installed).Run() != nil {
 		t.Skip("no clients here: testdata/clients/requirements.txt and BURSAR_PYTHON")
 	}
-	r := newCloudRig(t, ports{}, 0, cloudProviders)
+	r := newCloudRig(t, ports{}, 0, cancelling)
 	r.cloud.pause = 200 * time.Microsecond
 	control := ports{}.serve(t, http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
 		if q.URL.Path == "/requests" {

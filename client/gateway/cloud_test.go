@@ -20,6 +20,7 @@ import (
 // cloud answers as every provider does, by the path, and keeps books. Words in the prompt give it orders:
 //
 //	ENDLESS  a stream has 5,000 tokens, and then waits for the gateway to hang up
+//	SLOW     a stream pauses between its events, and is made to its end whatever the gateway does
 //	CUT      the connection breaks in the middle of an event
 //	GARBLE   a frame has a wrong checksum
 //	NOVEL    the usage has a member that nobody knows
@@ -233,7 +234,9 @@ func (c *cloud) stream(w http.ResponseWriter, q *http.Request, body string, form
 		if pause > 0 {
 			lasts(q, pause)
 		}
-		if q.Context().Err() != nil {
+		if strings.Contains(body, "SLOW") {
+			time.Sleep(10 * c.pause)
+		} else if q.Context().Err() != nil {
 			return
 		}
 		write(word)
@@ -282,6 +285,7 @@ func booked(lines []client.Event) (all cloudBill) {
 type cloudRig struct {
 	*rig
 	cloud *cloud
+	on    network
 }
 
 const awsKeys = `{"type":"aws_keys","access_key_id":"AKIDINVENTED","secret_access_key":"invented/secret","session_token":"invented-session"}`
@@ -296,9 +300,18 @@ func cloudProviders(url string) Fixed {
 	}
 }
 
+// cancelling is cloudProviders, but a client's disconnect ends the call.
+func cancelling(url string) Fixed {
+	all := cloudProviders(url)
+	for i := range all {
+		all[i].OnHangup = OnHangupCancel
+	}
+	return all
+}
+
 // newCloudRig has a budget of so many tokens; 0: none.
 func newCloudRig(t *testing.T, on network, limit int64, providers func(url string) Fixed) *cloudRig {
-	r := &cloudRig{rig: newRigOn(t, on, limit, demo.Options{}, nil), cloud: &cloud{pause: 10 * time.Millisecond}}
+	r := &cloudRig{rig: newRigOn(t, on, limit, demo.Options{}, nil), cloud: &cloud{pause: 10 * time.Millisecond}, on: on}
 	r.cloud.url = on.serve(t, r.cloud)
 	r.open(t.TempDir(), providers(r.cloud.url))
 	r.gateway.sources.machine, r.gateway.sources.getenv = nowhere{}, func(string) string { return "" }

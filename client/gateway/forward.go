@@ -83,7 +83,7 @@ func (g *Gateway) try(f *forwarding, to route, last bool) (answered bool) {
 	call := f.call
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(f.r.Context()), maxCall)
 	defer cancel()
-	finish := to.OnHangup == OnHangupFinish || !f.request.Stream
+	finish := to.Hangup() != OnHangupCancel || !f.request.Stream
 	if !finish {
 		defer context.AfterFunc(f.r.Context(), cancel)()
 	}

@@ -1,8 +1,10 @@
 package gateway
 
 import (
+	"maps"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 
 	"github.com/bursar-dev/bursar/client"
@@ -39,10 +41,21 @@ type adapter interface {
 	restore(h hop, resp *http.Response)
 }
 
+// billsUnread is a kind that may finish and bill a response after a disconnect.
+type billsUnread interface{ billsUnread() }
+
+// namer is a kind that takes several spellings of one model. Policies and budgets must see only one.
+type namer interface {
+	plainName(model string) string
+}
+
 var kinds = map[string]kind{
 	KindOpenAI: openAIKind{}, KindAnthropic: anthropicKind{}, KindDemo: demoKind{},
 	KindAzure: azureKind{}, KindBedrock: bedrockKind{}, KindVertex: vertexKind{}, KindGemini: geminiKind{},
 }
+
+// Kinds returns the names of the kinds of providers, in ascending order.
+func Kinds() []string { return slices.Sorted(maps.Keys(kinds)) }
 
 // hop is a request on its way from a client to a provider.
 type hop struct {
@@ -181,7 +194,7 @@ func (demoKind) address(h hop) (string, string) { return "http://demo" + h.path(
 type unknownKind struct{ openAIKind }
 
 func (unknownKind) validate(p *Provider, bad func(field, format string, a ...any)) {
-	bad("kind", "%q is none of openai, anthropic, azure, bedrock, vertex, gemini, demo", p.Kind)
+	bad("kind", "%q is none of %s", p.Kind, strings.Join(Kinds(), ", "))
 }
 
 func (unknownKind) serves(*Provider, *provider.Endpoint, string) bool { return false }

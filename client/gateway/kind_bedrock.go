@@ -23,8 +23,13 @@ func (bedrockKind) validate(p *Provider, bad func(field, format string, a ...any
 }
 
 func (bedrockKind) serves(_ *Provider, e *provider.Endpoint, model string) bool {
-	return (e.Dialect == provider.Bedrock || e.Dialect == provider.Anthropic) && provider.FitsPath(model, ":/")
+	return (e.Dialect == provider.Bedrock || e.Dialect == provider.Anthropic) && provider.FitsPath(model, ":/") &&
+		(e.Dialect == provider.Bedrock || provider.BedrockCounts(model))
 }
+
+func (bedrockKind) plainName(model string) string { return provider.BedrockModel(model) }
+
+func (bedrockKind) billsUnread() {}
 
 func (bedrockKind) address(h hop) (string, string) {
 	root := h.to.root("https://bedrock-runtime." + h.to.Region + ".amazonaws.com")

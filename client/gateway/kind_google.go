@@ -37,6 +37,8 @@ func (vertexKind) serves(p *Provider, e *provider.Endpoint, model string) bool {
 		provider.FitsPath(model, "") && model != provider.VertexCountTokens
 }
 
+func (vertexKind) billsUnread() {}
+
 func vertexLocation(r route) string {
 	if r.endpoint == nil {
 		return cmp.Or(r.Region, "global")
@@ -106,6 +108,16 @@ func (geminiKind) validate(p *Provider, bad func(field, format string, a ...any)
 func (geminiKind) serves(_ *Provider, e *provider.Endpoint, model string) bool {
 	return e.Dialect == provider.Gemini && provider.FitsPath(model, "") || e.Path == "/v1/chat/completions"
 }
+
+// plainName drops what Gemini's chat allows before a model.
+func (geminiKind) plainName(model string) string {
+	for strings.HasPrefix(model, "models/") {
+		model = strings.TrimPrefix(model, "models/")
+	}
+	return model
+}
+
+func (geminiKind) billsUnread() {}
 
 // inGeminisForm reports whether a request is in Gemini's own format, and not in OpenAI's.
 func (h hop) inGeminisForm() bool {

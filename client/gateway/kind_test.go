@@ -208,6 +208,9 @@ func TestHardLimitEndsAStreamInEveryFraming(t *testing.T) {
 			t.Errorf("the stream ends with %s", last)
 		}
 		r.nearBooks()
+		if marks := r.node.lines(t, 1)[0].Uncertain; slices.Contains(marks, "response.cut") == strings.HasSuffix(c.header, "azure-key") {
+			t.Errorf("the line is marked %v", marks)
+		}
 		billed, _ := r.cloud.billed()
 		if spent := r.node.spent(); spent > limit || r.node.peak() > limit || billed.output < limit*3/4 {
 			t.Errorf("%d of %d tokens are spent, and the provider made %d", spent, limit, billed.output)
@@ -217,6 +220,7 @@ func TestHardLimitEndsAStreamInEveryFraming(t *testing.T) {
 
 func TestStreamThatItsClientLeavesIsCharged(t *testing.T) {
 	eachCall(t, 0, func(t *testing.T, r *cloudRig, c cloudCall) {
+		r = newCloudRig(t, r.on, 0, cancelling)
 		r.giveUp(c.path, c.with("ENDLESS"), 3*time.Second)
 		r.nearBooks()
 	}, streamCalls)

@@ -17,12 +17,13 @@ const (
 )
 
 // price is in dollars for a million tokens, times 1,000: nano-dollars a token.
-type price struct{ input, cached, written, output, search int64 }
+type price struct{ input, cached, written, output, search, media int64 }
 
 var testPrices = map[string]price{
 	"m":       {input: 1000, cached: 100, written: 1250, output: 5000, search: cent},
 	"opus":    {input: 5000, cached: 500, written: 6250, output: 25_000},
 	"advisor": {input: 8000, output: 40_000},
+	"artist":  {input: 1000, output: 5000, media: 100_000},
 	"pro":     {input: 30_000, output: 180_000},
 }
 
@@ -67,6 +68,9 @@ func (n *node) cost(parts ...client.Part) (sum int64) {
 		p, _ := n.find(part)
 		read, written := u["cached_tokens"], u["cache_creation_tokens"]
 		sum += (u["input_tokens"]-read-written)*p.input + read*p.cached + written*p.written + u["output_tokens"]*p.output + u["search_queries"]*p.search
+		if p.media > 0 {
+			sum += (u["output_image_tokens"] + u["output_audio_tokens"]) * (p.media - p.output)
+		}
 		sum += u["cache_creation_1h_tokens"] * (2*p.input - p.written)
 	}
 	return sum

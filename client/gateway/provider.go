@@ -24,6 +24,9 @@ const (
 const (
 	OnHangupCancel = "cancel" // the provider is told to stop; what has come until then is charged
 	OnHangupFinish = "finish" // the answer is read to its end: for providers that go on and bill all of it
+	// OnHangupDrain reads the response to its end, too, but reserves it step by step. So a hard limit can
+	// still end a stream, whose line is then marked uncertain.
+	OnHangupDrain = "drain"
 )
 
 // Provider is an AI company, or a server that speaks like one, and how to call it.
@@ -46,6 +49,14 @@ type Provider struct {
 	Weight  int    `json:"weight" yaml:"weight"`   // its share of the calls among providers of equal priority; 0: none is set, see spread
 	Region  string `json:"region" yaml:"region"`   // Bedrock's region, Vertex's location, or Azure's data zone
 	Project string `json:"project" yaml:"project"` // Vertex's project, or the name of Azure's resource
+}
+
+// Hangup returns OnHangup, or the default of p's kind.
+func (p *Provider) Hangup() string {
+	if _, goesOn := p.kind().(billsUnread); goesOn {
+		return cmp.Or(p.OnHangup, OnHangupDrain)
+	}
+	return cmp.Or(p.OnHangup, OnHangupCancel)
 }
 
 // scope tells apart providers of the same id. An account chooses the ids and the servers of its own.
@@ -113,9 +124,9 @@ func (p *Provider) Validate() error {
 		}
 	}
 	switch p.OnHangup {
-	case "", OnHangupCancel, OnHangupFinish:
+	case "", OnHangupCancel, OnHangupDrain, OnHangupFinish:
 	default:
-		bad("on_hangup", "%q is neither cancel nor finish", p.OnHangup)
+		bad("on_hangup", "%q is neither cancel nor finish nor drain", p.OnHangup)
 	}
 	p.validatePrices(bad)
 	p.validateHeaders(bad)
@@ -138,7 +149,10 @@ func routes(all []Provider, e *provider.Endpoint, model string) []route {
 		if !aliased {
 			real = model
 		}
-		if (aliased || p.has(model)) && p.serves(e, real) {
+		if n, ok := p.kind().(namer); ok && !aliased {
+			real = n.plainName(model)
+		}
+		if (aliased || p.has(real)) && p.serves(e, real) {
 			found = append(found, route{Provider: p, model: real, endpoint: e})
 		}
 	}

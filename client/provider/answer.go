@@ -42,7 +42,8 @@ type Answer struct {
 	text []byte // of the output, the first maxText bytes
 	rest int64  // tokens after that, roughly
 
-	heard int64 // milliseconds that it takes to say a transcript
+	heard  int64 // milliseconds that it takes to say a transcript
+	images int64 // that have come within a conversation
 }
 
 // Made returns roughly how many output tokens have come.

@@ -47,11 +47,11 @@ func (bedrockAPI) match(path string) *Endpoint {
 	action := rest[cut+1:]
 	e, known := bedrockActions[action]
 	id, err := url.PathUnescape(rest[:cut])
-	if id = bedrockModel(id); !known || err != nil || !FitsPath(id, ":/") {
+	if id = BedrockModel(id); !known || err != nil || !FitsPath(id, ":/") {
 		return nil
 	}
 	e.Path, e.Dialect, e.Action = "/model/{model}/"+action, Bedrock, action
-	if e.format == (invoke{}) && slices.ContainsFunc(notByToken, func(word string) bool { return strings.Contains(id, word) }) {
+	if e.format == (invoke{}) && !BedrockCounts(id) {
 		return nil
 	}
 	if action == "invoke" && strings.Contains(id, "embed") {
@@ -60,14 +60,21 @@ func (bedrockAPI) match(path string) *Endpoint {
 	return e.in(CloudBedrock, id)
 }
 
-// bedrockModel returns the id in the ARN of a model or of one of AWS's inference profiles, so that policies
+// BedrockModel returns the id in the ARN of a model or of one of AWS's inference profiles, so that policies
 // and prices know one name for it. Any other name stays.
-func bedrockModel(name string) string {
-	arn, id, _ := strings.Cut(name, "/")
-	if strings.HasPrefix(arn, "arn:") && (strings.HasSuffix(arn, ":foundation-model") || strings.HasSuffix(arn, ":inference-profile")) {
-		return id
+func BedrockModel(name string) string {
+	for { // what one ARN has in it may be another
+		arn, id, _ := strings.Cut(name, "/")
+		if !strings.HasPrefix(arn, "arn:") || !strings.HasSuffix(arn, ":foundation-model") && !strings.HasSuffix(arn, ":inference-profile") {
+			return name
+		}
+		name = id
 	}
-	return name
+}
+
+// BedrockCounts reports whether the response of an invoked model counts what is billed.
+func BedrockCounts(id string) bool {
+	return !slices.ContainsFunc(notByToken, func(word string) bool { return strings.Contains(id, word) })
 }
 
 func (bedrockAPI) owns(path string) (Dialect, bool) {

@@ -88,7 +88,7 @@ func (converse) open(a *Answer, body []byte) (output []byte, err error) {
 		case "performanceConfig":
 			a.Speed = speedOf(shortString(member(value, "latency")))
 		case "trace":
-			a.Model = bedrockModel(shortString(at(value, "promptRouter", "invokedModelId")))
+			a.Model = BedrockModel(shortString(at(value, "promptRouter", "invokedModelId")))
 		}
 		return true
 	})

@@ -15,13 +15,7 @@ type gemini struct{}
 func eachProtoField(object []byte, read func(name string, value []byte) error) error {
 	var names []string
 	return eachField(object, nil, func(name string, value []byte) error {
-		words := strings.Split(name, "_")
-		for i, word := range words[1:] {
-			if word != "" {
-				words[i+1] = strings.ToUpper(word[:1]) + word[1:]
-			}
-		}
-		camel := strings.Join(words, "")
+		camel := camelCase(name)
 		if slices.Contains(names, camel) {
 			return refuse(name, "The body has %q in two spellings, and parsers differ in which they read. Send one.", camel)
 		}
@@ -31,6 +25,19 @@ func eachProtoField(object []byte, read func(name string, value []byte) error) e
 		}
 		return read(camel, value)
 	})
+}
+
+func camelCase(name string) string {
+	if !strings.Contains(name, "_") {
+		return name
+	}
+	words := strings.Split(name, "_")
+	for i, word := range words[1:] {
+		if word != "" {
+			words[i+1] = strings.ToUpper(word[:1]) + word[1:]
+		}
+	}
+	return strings.Join(words, "")
 }
 
 func protoInteger(value []byte) int64 {
@@ -80,6 +87,15 @@ func (r *Request) readGenerationConfig(name string, value []byte) error {
 		r.Choices = max(r.Choices, protoInteger(value))
 	case "responseSchema", "responseJsonSchema":
 		r.Input += r.prompt.read(value, false)
+	case "responseModalities":
+		return eachOf(value, func(one []byte) error { r.makes.read(one); return nil })
+	case "imageConfig":
+		return eachProtoField(value, func(name string, value []byte) error {
+			if name == "imageSize" {
+				r.makes.size = strings.ToUpper(unquote(value))
+			}
+			return nil
+		})
 	case "routingConfig":
 		return refuse("generationConfig.routingConfig", "generationConfig.routingConfig may choose another model than the path names. Leave it out.")
 	case "thinkingConfig":
@@ -209,11 +225,14 @@ func (a *Answer) readCandidate(r *Request, candidate []byte, count bool) (finish
 }
 
 func (a *Answer) sayGemini(b []byte) {
+	audio := false
 	_ = eachString(b, func(name, s []byte) {
 		switch string(name) {
-		case "role", "thoughtSignature", "mimeType", "id", "modelVersion", "responseId":
-		case "data": // an image or audio
-			a.made, a.rest = a.made+mediaTokens, a.rest+mediaTokens
+		case "role", "thoughtSignature", "id", "modelVersion", "responseId":
+		case "mimeType":
+			audio = bytes.HasPrefix(s, []byte("audio"))
+		case "data":
+			a.sayMedia(audio, len(s))
 		default:
 			a.say(s)
 		}

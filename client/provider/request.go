@@ -58,6 +58,7 @@ type Request struct {
 	body       []byte
 	boundary   string // of a form; empty: the body is JSON
 	media      media
+	makes      makes
 	asked      string // the model as it was sent
 	forgotten  bool   // store is false
 	modelValue span   // of the body

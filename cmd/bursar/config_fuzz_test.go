@@ -7,6 +7,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"github.com/bursar-dev/bursar/cmd/bursar/ctl"
 	"github.com/bursar-dev/bursar/cmd/bursar/node"
 )
 
@@ -23,7 +24,7 @@ func FuzzConfig(f *testing.F) {
 			t.Fatal(err)
 		}
 		var c cli
-		parser, err := kong.New(&c, kong.Name("bursar"), kong.DefaultEnvars("BURSAR_FUZZ"), kong.Exit(func(int) {}))
+		parser, err := kong.New(&c, ctl.Vars(), kong.Name("bursar"), kong.DefaultEnvars("BURSAR_FUZZ"), kong.Exit(func(int) {}))
 		if err != nil {
 			t.Fatal(err)
 		}

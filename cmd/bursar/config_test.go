@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/alecthomas/kong"
+
+	"github.com/bursar-dev/bursar/cmd/bursar/ctl"
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/bursar-dev/bursar/cmd/bursar/node"
@@ -38,7 +40,7 @@ func parseConfigCLI(t *testing.T, file string, args ...string) (*configCLI, erro
 		t.Fatal(err)
 	}
 	var c configCLI
-	parser, err := kong.New(&c, kong.DefaultEnvars("BURSAR"), kong.Name("bursar"))
+	parser, err := kong.New(&c, ctl.Vars(), kong.DefaultEnvars("BURSAR"), kong.Name("bursar"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -95,7 +97,7 @@ func TestFlagsComeFromCommandLineThenEnvironmentThenFile(t *testing.T) {
 		}
 		t.Setenv("BURSAR_CONFIG", path)
 		var c configCLI
-		parser, err := kong.New(&c, kong.DefaultEnvars("BURSAR"))
+		parser, err := kong.New(&c, ctl.Vars(), kong.DefaultEnvars("BURSAR"))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -11,12 +11,14 @@ import (
 	"testing"
 
 	"github.com/alecthomas/kong"
+
+	"github.com/bursar-dev/bursar/cmd/bursar/ctl"
 )
 
 // parseLine parses a command line, and returns its flags and what runs it.
 func parseLine(out *strings.Builder, args ...string) (*cli, *kong.Context, error) {
 	c := new(cli)
-	parser, err := kong.New(c, kong.Writers(out, out))
+	parser, err := kong.New(c, ctl.Vars(), kong.Writers(out, out))
 	if err != nil {
 		return nil, nil, err
 	}

@@ -52,7 +52,7 @@ func run(args []string) int {
 	context.AfterFunc(ctx, stop)
 
 	var c cli
-	parser, err := kong.New(&c,
+	parser, err := kong.New(&c, ctl.Vars(),
 		kong.Name("bursar"),
 		kong.Description("Decides before each AI call whether it may be spent, and records what it cost."),
 		kong.UsageOnError(),

@@ -7,7 +7,7 @@ import (
 )
 
 func TestCloudsAndWeightsNeedVersion3(t *testing.T) {
-	for _, p := range []Provider{{Kind: "azure"}, {Kind: "bedrock"}, {Kind: "vertex"}, {Kind: "gemini"}, {Kind: "openai", Weight: 2}, {Region: "r"}, {Project: "p"}} {
+	for _, p := range []Provider{{Kind: "azure"}, {Kind: "bedrock"}, {Kind: "vertex"}, {Kind: "gemini"}, {Kind: "openai", Weight: 2}, {Kind: "openai", OnHangup: "drain"}, {Kind: "another"}, {Region: "r"}, {Project: "p"}} {
 		if got := (Command{PutProvider: &p}).Needs(); got != fsm.Version3 {
 			t.Errorf("%+v needs version %v", p, got)
 		}

@@ -25,15 +25,15 @@ type Command struct {
 	Expose         *Exposure  `msgpack:"ex,omitempty"`
 }
 
-// cloudKinds are the kinds of providers that came with cluster version 3.
-var cloudKinds = []string{"azure", "bedrock", "vertex", "gemini"}
+// firstKinds are the kinds of providers that the cluster versions before 3 know.
+var firstKinds = []string{"", "openai", "anthropic", "demo"}
 
 // Needs implements fsm.Versioned.
 func (c Command) Needs() fsm.Version {
 	if c.PutSettings != nil || c.Expose != nil || hasObjects(c.PutResponses) {
 		return fsm.Version3
 	}
-	if p := c.PutProvider; p != nil && (slices.Contains(cloudKinds, p.Kind) || p.Weight != 0 || p.Region != "" || p.Project != "") {
+	if p := c.PutProvider; p != nil && (!slices.Contains(firstKinds, p.Kind) || p.OnHangup == "drain" || p.Weight != 0 || p.Region != "" || p.Project != "") {
 		return fsm.Version3
 	}
 	if p := c.PutProvider; p != nil && (p.PricePrefix != "" || len(p.PriceAs) > 0 || p.PriceFactor != "" || len(p.SealedHeaders) > 0) {

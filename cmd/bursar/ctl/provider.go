@@ -9,6 +9,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/client/gateway"
 )
 
 type providerCmd struct {
@@ -29,10 +30,13 @@ var providerColumns = []column[client.Provider]{
 	{title: "ON HANGUP", cell: func(p client.Provider) string { return p.OnHangup }},
 }
 
+// Vars returns what the commands' tags refer to. Every parser of them needs it.
+func Vars() kong.Vars { return kong.Vars{"provider_kinds": strings.Join(gateway.Kinds(), ", ")} }
+
 type providerSetCmd struct {
 	ID             string            `arg:"" help:"Id of the provider, of your choice."`
 	Account        string            `help:"Only for this account, which is then asked first. Default: for all." placeholder:"ID"`
-	Kind           string            `required:"" enum:"openai,anthropic,azure,bedrock,vertex,gemini,demo" help:"Its API: openai, anthropic, azure, bedrock, vertex, gemini or demo." placeholder:"KIND"`
+	Kind           string            `required:"" enum:"${provider_kinds}" help:"Its API: ${provider_kinds}." placeholder:"KIND"`
 	BaseURL        string            `name:"base-url" help:"OpenAI's with /v1, Anthropic's without. Optional for the clouds." placeholder:"URL"`
 	Region         string            `help:"bedrock: the AWS region. vertex: the location. azure: the data zone whose prices apply (global, us, eu, us-gov)." placeholder:"NAME"`
 	Project        string            `help:"vertex: the Google Cloud project. azure: the resource's name, in place of --base-url." placeholder:"NAME"`
@@ -41,7 +45,7 @@ type providerSetCmd struct {
 	Alias          map[string]string `help:"What clients may say for a model, as fast=gpt-4o-mini; repeatable." placeholder:"NAME=MODEL"`
 	Priority       int               `help:"The lowest is asked first."`
 	Weight         int               `help:"Its share of the requests among providers of equal priority, 1 to 1000. Default: 1, or tried in order if none has a weight." placeholder:"N"`
-	OnHangup       string            `enum:"cancel,finish" default:"cancel" help:"When a client leaves: cancel the answer, or finish reading it."`
+	OnHangup       string            `enum:",cancel,drain,finish" default:"" help:"When a client disconnects: cancel the stream, drain it while the budgets allow, or finish it. Default: drain for bedrock, vertex and gemini, else cancel." placeholder:"MODE"`
 	PricePrefix    string            `help:"Look for PREFIX/MODEL in the price book before MODEL. Default: the provider's id, then its kind." placeholder:"PREFIX"`
 	PriceAs        map[string]string `help:"The price book's entry for a model, as prod-chat=azure/eu/gpt-4o; repeatable." placeholder:"MODEL=ENTRY"`
 	PriceFactor    string            `help:"Multiply its prices, as 0.85 for a discount of 15 percent." placeholder:"DECIMAL"`

@@ -66,7 +66,7 @@ test("a cloud's preset asks for its own fields, and a provider that fails shows 
   await expect(dialog.getByRole("alert")).toContainText("Connection refused");
   await dialog.getByRole("button", { name: "Create" }).click();
   await expect(dialog).toHaveCount(0);
-  expect(await ask(`${path}/providers/bedrock`)).toMatchObject({ kind: "bedrock", region: "eu-west-1", weight: 3, credential_set: true, on_hangup: "finish" });
+  expect(await ask(`${path}/providers/bedrock`)).toMatchObject({ kind: "bedrock", region: "eu-west-1", weight: 3, credential_set: true, on_hangup: "drain" });
   await page.getByLabel("Route for a model").fill("m");
   await expect(page.getByRole("status").filter({ hasText: "bedrock" })).toContainText("bedrock as us.anthropic.m (75%) or down (25%)");
 

@@ -3,8 +3,8 @@ import type { Provider } from "./providers";
 
 export type Kind = Provider["kind"];
 
-/** `finishes`: it goes on and bills a whole response after the client has disconnected. */
-export type Preset = { label: string; group: string; kind: Kind; url?: string; models: string[]; prefix?: string; finishes?: boolean };
+/** `hangup` is set if it may go on and bill a whole response after the client has disconnected. */
+export type Preset = { label: string; group: string; kind: Kind; url?: string; models: string[]; prefix?: string; hangup?: "drain" | "finish" };
 
 const makers = "Model makers", clouds = "Clouds", compatible = "OpenAI-compatible";
 
@@ -12,13 +12,13 @@ const makers = "Model makers", clouds = "Clouds", compatible = "OpenAI-compatibl
 export const presets: Record<string, Preset> = {
   openai: { label: "OpenAI", group: makers, kind: "openai", url: "https://api.openai.com/v1", models: ["gpt-*", "o*", "text-embedding-*"] },
   anthropic: { label: "Anthropic", group: makers, kind: "anthropic", url: "https://api.anthropic.com", models: ["claude-*"] },
-  gemini: { label: "Google Gemini API", group: makers, kind: "gemini", models: ["gemini-*", "gemma-*"], finishes: true },
+  gemini: { label: "Google Gemini API", group: makers, kind: "gemini", models: ["gemini-*", "gemma-*"], hangup: "drain" },
   azure: { label: "Azure OpenAI and Foundry", group: clouds, kind: "azure", models: [] },
-  bedrock: { label: "Amazon Bedrock", group: clouds, kind: "bedrock", models: ["*.anthropic.*", "anthropic.*", "*amazon.*", "arn:*"], finishes: true },
-  vertex: { label: "Google Vertex AI", group: clouds, kind: "vertex", models: ["gemini-*", "claude-*"], finishes: true },
+  bedrock: { label: "Amazon Bedrock", group: clouds, kind: "bedrock", models: ["*.anthropic.*", "anthropic.*", "*amazon.*", "arn:*"], hangup: "drain" },
+  vertex: { label: "Google Vertex AI", group: clouds, kind: "vertex", models: ["gemini-*", "claude-*"], hangup: "drain" },
   openrouter: { label: "OpenRouter", group: compatible, kind: "openai", url: "https://openrouter.ai/api/v1", models: ["*/*"] },
-  groq: { label: "Groq", group: compatible, kind: "openai", url: "https://api.groq.com/openai/v1", models: [], finishes: true },
-  mistral: { label: "Mistral", group: compatible, kind: "openai", url: "https://api.mistral.ai/v1", models: ["*stral-*"], finishes: true },
+  groq: { label: "Groq", group: compatible, kind: "openai", url: "https://api.groq.com/openai/v1", models: [], hangup: "finish" },
+  mistral: { label: "Mistral", group: compatible, kind: "openai", url: "https://api.mistral.ai/v1", models: ["*stral-*"], hangup: "finish" },
   deepseek: { label: "DeepSeek", group: compatible, kind: "openai", url: "https://api.deepseek.com/v1", models: ["deepseek-*"] },
   xai: { label: "xAI", group: compatible, kind: "openai", url: "https://api.x.ai/v1", models: ["grok-*"] },
   together: { label: "Together AI", group: compatible, kind: "openai", url: "https://api.together.xyz/v1", models: ["*/*"], prefix: "together_ai" },

@@ -47,7 +47,7 @@ function Fields({ of: p, preset, close }: { of?: Provider; preset: string; close
   const [aliases, setAliases] = useState(Object.entries(p?.aliases ?? {}).map(([name, real]) => `${name} = ${real}`));
   const [priority, setPriority] = useState<number | string>(Number(p?.priority ?? 0));
   const [weight, setWeight] = useState<number | string>(p?.weight ? Number(p.weight) : "");
-  const [finish, setFinish] = useState(p?.on_hangup ?? (start.finishes ? "finish" : "cancel"));
+  const [finish, setFinish] = useState(p?.on_hangup ?? start.hangup ?? "cancel");
   const [own, setOwn] = useState(p ? p.own : !me.operates);
   const credential = useCredential(kind, own, !!p?.credential_set);
   const options = useProviderOptions(p, prefixFor(preset, id));
@@ -61,7 +61,7 @@ function Fields({ of: p, preset, close }: { of?: Provider; preset: string; close
   const save = useChange((_: void, a) => take(own ? api.PUT("/v1/accounts/{account}/providers/{id}", { params: { path: { account: a, id } }, body }) : api.PUT("/v1/providers/{id}", { params: { path: { id } }, body })), close);
   const cli = `provider set ${quote(id || "ID")}${flags({
     kind, account: own && account, "base-url": body.base_url, project: body.project, region: body.region, "credential-file": credential.value && "-", models: models.join(","),
-    alias: Object.entries(body.aliases ?? {}).map((a) => a.join("=")), weight: Number(weight), "on-hangup": finish === "finish" && finish,
+    alias: Object.entries(body.aliases ?? {}).map((a) => a.join("=")), weight: Number(weight), "on-hangup": (finish !== "cancel" || isCloud(kind)) && finish,
   })}${body.priority ? ` --priority=${Number(body.priority)}` : ""}${options.cli}`;
 
   const asked = (["project", "region"] as const).flatMap((name) => { const field = places[kind]?.[name]; return field ? [{ name, ...field }] : []; });
@@ -90,8 +90,8 @@ function Fields({ of: p, preset, close }: { of?: Provider; preset: string; close
         <Group grow align="start">
           <NumberInput label="Priority" description="Lowest is tried first" allowDecimal={false} value={priority} onChange={setPriority} />
           <NumberInput label="Weight" description="Share at equal priority" placeholder="None" min={1} max={1000} allowDecimal={false} value={weight} onChange={setWeight} />
-          <Select label="On disconnect" description="Finish if it is billed anyway" value={finish} allowDeselect={false} onChange={(v) => setFinish(v as typeof finish)}
-            data={[{ value: "cancel", label: "Cancel the stream" }, { value: "finish", label: "Finish the stream" }]} />
+          <Select label="On disconnect" description="Read on if it is billed anyway" value={finish} allowDeselect={false} onChange={(v) => setFinish(v as typeof finish)}
+            data={[{ value: "cancel", label: "Cancel the stream" }, { value: "drain", label: "Read on within budget" }, { value: "finish", label: "Finish the stream" }]} />
         </Group>
         {options.fields}
         <ConnectionTest account={own ? account : undefined} id={id} provider={body} disabled={!ready} />
