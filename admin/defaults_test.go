@@ -136,3 +136,13 @@ func TestAWrongDefaultIsRefusedByItsField(t *testing.T) {
 		}
 	}
 }
+
+func TestInventedMembersDoNotTakeARealOnesPlace(t *testing.T) {
+	f := newFront(t)
+	f.invite("ada@acme.test", "auditor", "acme")
+	f.must("PUT", "/v1/accounts/acme/defaults/members", requestsADay(`"subject":"member","max":1`, 10))
+	for _, name := range []string{"invented", "another", "ada@acme.test"} {
+		f.apply(fsm.ApplyDefaults{Account: "acme", Spenders: []fsm.Spender{{Entity: "acme", Subject: "member:" + name}}, Called: true})
+	}
+	f.wantBalances("balances", "acme member:ada@acme.test 0/10 members", "acme member:invented 0/10 members")
+}

@@ -66,7 +66,7 @@ func (t *txn) applyApplyDefaults(c ApplyDefaults) *Error {
 		return err
 	}
 	for _, sp := range c.Spenders {
-		if sp.Subject != "" && tn.value(sp) == nil && !(c.Called && tn.admits(sp)) {
+		if sp.Subject != "" && tn.value(sp) == nil && !(c.Called && t.s.admits(tn, sp)) {
 			continue
 		}
 		t.follow(tn, sp)

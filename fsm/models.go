@@ -31,16 +31,9 @@ func NewModels(list []string) (m Models) {
 // the budget. Nor does the region or the maker in us.anthropic.claude-opus-5: the response may lack them, and
 // a call that is charged to a budget must have been checked against it.
 func (m Models) Has(name string) bool {
-	for name != "" {
+	for ; name != ""; name = modelname.Shorter(name) {
 		if m.match(name) || m.match(modelname.Undated(name)) {
 			return true
-		}
-		if bare := withoutProvider(name); bare != name {
-			name = bare
-		} else if word, rest, _ := strings.Cut(name, "."); !strings.ContainsAny(word, "0123456789") {
-			name = rest
-		} else {
-			break // the dot is in a version number
 		}
 	}
 	return false

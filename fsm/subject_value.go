@@ -82,10 +82,22 @@ func (tn *tenant) bounds(k poolKey) (most, idleDays int) {
 	return most, idleDays
 }
 
-// admits reports whether a new value gets budgets from a default.
-func (tn *tenant) admits(sp Spender) bool {
+// admits reports whether a new value gets budgets from a default. The account's members always do, so names
+// that callers invent cannot take their places.
+func (s *state) admits(tn *tenant, sp Spender) bool {
 	most, _ := tn.bounds(sp.pool())
-	return len(tn.pools[sp.pool()]) < most && len(sp.Subject) <= MaxSubjectNameBytes+1+MaxSubjectValueBytes
+	if len(tn.pools[sp.pool()]) < most {
+		return len(sp.Subject) <= MaxSubjectNameBytes+1+MaxSubjectValueBytes
+	}
+	email, isMember := strings.CutPrefix(sp.Subject, SubjectMember+":")
+	for _, m := range s.modules {
+		if people, ok := m.(interface {
+			HasMember(account, email string) bool
+		}); ok && isMember && most > 0 {
+			return people.HasMember(tn.ID, email)
+		}
+	}
+	return false
 }
 
 // seen notes that a value is in use. It writes once a day, and reads nothing, so events may call it.
@@ -197,14 +209,12 @@ func (v *View) SubjectNames(account, entity string) (names []string) {
 // Value is what the state knows of a subject's value at an entity.
 type Value struct {
 	Known    bool  // it has assignments
+	Full     bool  // it is new, and there is no place for it
 	SeenAt   int64 // start of the day, in UTC, of its last charge or first call
 	IdleFrom int64 // from this time on it counts as behind
 	Values   int   // how many its subject has there
 	Max      int   // how many it may have; 0: no default gives them budgets
 }
-
-// Full reports whether the value is new, and there is no place for it.
-func (v Value) Full() bool { return !v.Known && v.Max > 0 && v.Values >= v.Max }
 
 // Value looks up a spender that has a Subject.
 func (v *View) Value(account string, sp Spender) Value {
@@ -218,6 +228,7 @@ func (v *View) Value(account string, sp Spender) Value {
 	if known := tn.value(sp); known != nil {
 		x.Known, x.SeenAt, x.IdleFrom = true, (int64(known.day)-1)*msPerDay, tn.idleFrom(sp, known)
 	}
+	x.Full = !x.Known && x.Max > 0 && !v.s.admits(tn, sp)
 	return x
 }
 

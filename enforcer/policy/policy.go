@@ -9,6 +9,7 @@ import (
 	"github.com/gaissmai/bart"
 
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/internal/modelname"
 )
 
 // Policy is the lists of an access.Policy, compiled. It is immutable.
@@ -160,12 +161,20 @@ func (p *Policy) judgeModel(f *Facts) Verdict {
 			return Passes
 		}
 		return ModelMissing
-	case l.block.knows(f) || bare != "" && l.block.Has(bare):
+	case l.block.knows(f) || bare != "" && l.block.Has(bare) || l.block.hasShorter(f.Model):
 		return ModelBlocked
 	case !l.allow.Empty() && !l.allow.knows(f):
 		return ModelNotAllowed
 	}
 	return Passes
+}
+
+// hasShorter reports whether the list has a name without its prefixes, as claude-opus-5 is
+// us.anthropic.claude-opus-5.
+func (n *Names) hasShorter(name string) bool {
+	for name = modelname.Shorter(name); name != "" && !n.Has(name); name = modelname.Shorter(name) {
+	}
+	return name != ""
 }
 
 // knows reports whether the list has one of the names of a call's model.

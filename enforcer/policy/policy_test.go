@@ -44,6 +44,7 @@ func TestAModelIsJudgedByAllItsNames(t *testing.T) {
 		{"openai/*", "", "gpt-4o omni openai/gpt-9 gpt-4o-2026 GPT-5", "claude anthropic/gpt-4o"},
 		{"gpt-4o", "", "gpt-4o omni openai/gpt-4o", "mine/gpt-4o gpt-4o-mini"},
 		{"openai/* *-mini", "gpt-4o", "gpt-4o-mini claude-mini", "gpt-4o omni"},
+		{"", "claude-opus-* 1", "us.anthropic.claude-haiku-5 gpt-4.1", "us.anthropic.claude-opus-5 bedrock/anthropic.claude-opus-5"},
 		{"*", "", "anything", ""},
 		{"", "*", "", "anything gpt-4o"},
 		{"g*o", "", "gpt-4o go", "gpt-4"},

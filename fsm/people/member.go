@@ -68,6 +68,9 @@ func (s *State) Email(account, member string) string {
 	return ""
 }
 
+// HasMember reports whether an account has a member with an email. The core asks it.
+func (s *State) HasMember(account, email string) bool { return s.MemberByEmail(account, email) != nil }
+
 // Invited returns the member whose invitation has the digest, or nil.
 func (s *State) Invited(digest [32]byte) *Member {
 	at := s.invitations[digest]

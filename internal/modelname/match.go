@@ -40,3 +40,16 @@ func lower(c byte) byte {
 	}
 	return c
 }
+
+// Shorter returns a name without its provider's prefix or, if it has none, without the region or the maker
+// at its start: anthropic.claude-opus-5 for us.anthropic.claude-opus-5. It is empty if there is neither.
+func Shorter(name string) string {
+	if i := strings.LastIndexByte(name, '/'); i >= 0 {
+		return name[i+1:]
+	}
+	word, rest, _ := strings.Cut(name, ".")
+	if strings.ContainsAny(word, "0123456789") {
+		return "" // the dot is in a version number
+	}
+	return rest
+}
