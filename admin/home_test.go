@@ -70,7 +70,7 @@ func TestAMemberAsksForMoreOfADefaultBudget(t *testing.T) {
 	}
 	before := mine().Assignment // before her first call
 	made := decoded[client.Request](t, f.call(ada, "POST", requests, fmt.Sprintf(`{"assignment":%q,"amount":10}`, before)).body)
-	if r := made.Review; r == nil || made.By.Name != "Ada" || made.BudgetName != "Ada" || r.MayDecide || !r.MayWithdraw || *r.RemainingAfter != 30 ||
+	if r := made.Review; r == nil || made.ByName != "Ada" || made.By.Name != "" || made.BudgetName != "Ada" || r.MayDecide || !r.MayWithdraw || *r.RemainingAfter != 30 ||
 		len(r.Approvers) != 1 || r.Approvers[0].Email != "boss@acme.test" {
 		t.Fatalf("%+v\n%+v", made, r)
 	}
@@ -109,5 +109,25 @@ func TestAMembersKeyDoesNotReplaceTheDefaultForKeysWithMore(t *testing.T) {
 		body := `{"name":"k","entity":"search","budgets":[{"capability":"usd",` + budget + `}]}`
 		wantStatus(t, budget, w.call(ada, "POST", "/v1/accounts/acme/keys", body), want)
 		w.must("POST", "/v1/accounts/acme/keys", body)
+	}
+}
+
+func TestARequestTellsAMemberNothingOfOthers(t *testing.T) {
+	w := newWalk(t)
+	ada := w.member(people.Ordinary)
+	for entity, shown := range map[string]bool{"alice": false, "search": true} {
+		budget := w.must("PUT", "/v1/accounts/acme/assignments", `{"assignments":[{"entity":"`+entity+`","capability":"usd","limit":7,"cadence":"week"}]}`)
+		id := budget.json["assignments"].([]any)[0].(map[string]any)["id"]
+		r := w.call(ada, "POST", requests, fmt.Sprintf(`{"assignment":%q,"amount":1}`, id))
+		made := decoded[client.Request](t, r.body)
+		if made.Review == nil || (made.Review.Remaining != nil) != shown {
+			t.Fatalf("what is left of %s's budget is shown: %v, want %v: %s", entity, !shown, shown, r.body)
+		}
+		if denied := w.must("POST", requests+"/"+made.ID+"/deny", `{}`); denied.json["decided_by_name"] == nil {
+			t.Errorf("the cluster's token does not see its own name: %s", denied.body)
+		}
+	}
+	if r := w.call(ada, "GET", requests, ""); r.status != 200 || strings.Contains(string(r.body), "decided_by_name") {
+		t.Errorf("a member sees the name of the cluster's token: %d %s", r.status, r.body)
 	}
 }

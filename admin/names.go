@@ -132,10 +132,16 @@ func (n *namer) member(ctx context.Context, id string) client.Name {
 
 func (n *namer) token(id string) client.Name {
 	t := n.v.Token(id)
-	if t == nil || !n.audits || t.Account != n.account && (n.who.token == nil || n.who.bound() != "") {
+	if t == nil || !n.audits || !n.who.knowsToken(t, n.account) {
 		return client.Name{}
 	}
 	return client.Name{Kind: "token", Name: cmp.Or(t.Name, id)}
+}
+
+// knowsToken reports whether the caller may learn a token's name in an account. The names of the cluster's
+// tokens are not for tenants.
+func (i *identity) knowsToken(t *fsm.Token, account string) bool {
+	return t.Account == account || i.token != nil && i.bound() == ""
 }
 
 // entityName returns an entity's name, or its id if it has none. The root has the account's.

@@ -72,6 +72,7 @@ type reviewer struct {
 	who        identity
 	account    string
 	candidates []*people.Member // who may approve somewhere
+	met        []held           // the budgets of the caller's home; nil: not looked up yet
 }
 
 func newReviewer(ctx context.Context, v *fsm.View, account string) *reviewer {
@@ -87,7 +88,7 @@ func (r *reviewer) wire(x *request.Request) client.Request {
 	out := wireRequest(x)
 	budget := r.v.AssignmentByNum(x.Number)
 	out.BudgetName = r.budgetName(x, budget)
-	out.By.Name, out.DecidedByName = r.name(x.By), r.name(x.DecidedBy)
+	out.ByName, out.DecidedByName = r.name(x.By), r.name(x.DecidedBy)
 	if x.StatusAt(now()) != request.Pending {
 		return out
 	}
@@ -101,13 +102,31 @@ func (r *reviewer) wire(x *request.Request) client.Request {
 			out.Review.Approvers = append(out.Review.Approvers, *wireOwner(r.v, r.account, m.ID))
 		}
 	}
-	if budget != nil && !budget.Unlimited {
+	if budget != nil && !budget.Unlimited && (out.Review.MayDecide || r.reads(budget)) {
 		start, _ := budget.Cadence.Period(now())
 		b := r.v.Budget(budget, start)
 		out.Review.Remaining, out.Review.RemainingAfter = new(remaining(b.Limit, b.Used)), new(remaining(min(b.Limit+x.Amount, fsm.MaxAmount), b.Used))
 		out.Review.Overage = max(0, b.Used-b.Limit)
 	}
 	return out
+}
+
+// reads reports whether the caller may know what is left of a budget. A member may ask for more of a
+// colleague's, and must not learn by that what the colleague has spent.
+func (r *reviewer) reads(budget *fsm.Assignment) bool {
+	if r.who.token != nil || r.who.key != nil { // a key asks only for budgets that its calls meet
+		return true
+	}
+	if j := people.Of(r.v).Judge(r.v, r.who.in(r.account), people.Read("assignment"), budget.Entity); j.Allowed() {
+		return true
+	}
+	if r.met == nil {
+		r.met = []held{}
+		if h := homeOf(r.v, &r.who, r.account); h != nil {
+			r.met = append(r.met, slices.Concat(h.lists...)...)
+		}
+	}
+	return slices.ContainsFunc(r.met, func(h held) bool { return h.ID == budget.ID })
 }
 
 func (r *reviewer) approves(rights *people.Rights, x *request.Request) bool {
@@ -147,7 +166,7 @@ func (r *reviewer) name(id string) string {
 		}
 		return k.Name
 	}
-	if t := r.v.Token(id); t != nil {
+	if t := r.v.Token(id); t != nil && r.who.knowsToken(t, r.account) {
 		return t.Name
 	}
 	return ""

@@ -23,6 +23,7 @@ type Request struct {
 	Raise      string     `json:"raise,omitempty" readOnly:"true" doc:"that the approval has made"`
 	CreatedAt  *time.Time `json:"created_at,omitempty" readOnly:"true"`
 
+	ByName        string  `json:"by_name,omitempty" readOnly:"true" doc:"name of the member, the key or the token that asks"`
 	BudgetName    string  `json:"budget_name,omitempty" readOnly:"true" doc:"name of the key, the member or the entity that has the budget"`
 	DecidedByName string  `json:"decided_by_name,omitempty" readOnly:"true"`
 	Review        *Review `json:"review,omitempty" readOnly:"true" doc:"of a pending request"`
@@ -33,7 +34,7 @@ type Review struct {
 	Approvers      []Owner `json:"approvers" nullable:"false" doc:"members who may decide it, at most 20; an administrator's access token always may"`
 	MayDecide      bool    `json:"may_decide" doc:"the caller may approve or deny it"`
 	MayWithdraw    bool    `json:"may_withdraw" doc:"it is the caller's own"`
-	Remaining      *int64  `json:"remaining" doc:"of the budget now; null: the budget is gone or unlimited"`
+	Remaining      *int64  `json:"remaining" doc:"of the budget now; null: the budget is gone, unlimited, or not for the caller to read"`
 	RemainingAfter *int64  `json:"remaining_after" doc:"with the amount that was asked for"`
 	Overage        int64   `json:"overage" doc:"used beyond the limit; an approval covers this first"`
 }

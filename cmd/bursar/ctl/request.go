@@ -31,7 +31,7 @@ func (r requestRow) by() string {
 	if r.By == nil {
 		return ""
 	}
-	return cmp.Or(r.By.Name, r.By.ID)
+	return cmp.Or(r.ByName, r.By.ID)
 }
 
 // decides names who may decide the request, or who has.

@@ -182,7 +182,7 @@ function Decisions({ span }: { span: Span }) {
   const since = span.to ? between(span.from) : span.name; // these are counted up to now
   const lost = Object.values(rejected.data?.codes ?? {}).reduce((n, c) => n + Number(c), 0);
   const all: { n: string; what: string; why: string; page: string; q: Query }[] = [];
-  if (pending.length) all.push({ n: String(pending.length), what: `${pending.length === 1 ? "request" : "requests"} for more`, why: `${pending[0]!.by?.name || pending[0]!.budget_name || pending[0]!.entity}: ${pending[0]!.reason || "no reason given"}`, page: "requests", q: { request: pending[0]!.id! } });
+  if (pending.length) all.push({ n: String(pending.length), what: `${pending.length === 1 ? "request" : "requests"} for more`, why: `${pending[0]!.by_name || pending[0]!.budget_name || pending[0]!.entity}: ${pending[0]!.reason || "no reason given"}`, page: "requests", q: { request: pending[0]!.id! } });
   for (const r of refused) {
     all.push({ n: `${r.times.length}×`, what: `${whoWas(r).map(name).join(", ") || "A call"} refused`, why: reason(r, name), page: "refusals", q: { refusal: r.id } });
   }

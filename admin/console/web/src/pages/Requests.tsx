@@ -51,7 +51,7 @@ export function Requests() {
   );
 }
 
-const Requester = ({ of: r }: { of: Request }) => <>{r.by?.name || <Name id={r.by?.id} />}</>;
+const Requester = ({ of: r }: { of: Request }) => <>{r.by_name || <Name id={r.by?.id} />}</>;
 const Holder = ({ of: r }: { of: Request }) => <>{r.budget_name || <Name id={r.entity} />}</>;
 
 const columnsOf = (zone: string): Column<Request>[] => [
