@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/oklog/ulid/v2"
@@ -96,12 +97,19 @@ func (a *api) completeSetup(ctx context.Context, in *setupInput) (*answer[client
 // beforeFirstOwner checks a setup, and returns the commands that create what is missing for it. What
 // exists stays as it is.
 func (a *api) beforeFirstOwner(first *people.FirstOwner, x *client.Setup) (steps []fsm.Body, err error) {
+	heir, err := a.otherHeir(x)
+	if err != nil {
+		return nil, err
+	}
 	_, err = a.view(func(v *fsm.View) error {
 		if err := first.Check(people.Of(v), v); err != nil {
 			return err
 		}
 		if err := v.Version().Require(first.Needs()); err != nil {
 			return err
+		}
+		if heir != "" {
+			return conflict("the owners of account %q would operate the cluster, and %s could become one; choose another account id, or remove that first", x.Account, heir)
 		}
 		var f fsm.Faults
 		if f.Name("account_name", x.AccountName); f.Err() != nil {
@@ -122,6 +130,35 @@ func (a *api) beforeFirstOwner(first *people.FirstOwner, x *client.Setup) (steps
 		return nil
 	})
 	return steps, err
+}
+
+// otherHeir names something that already leads to the role owner in the account of a setup, or returns "". On an
+// upgraded cluster the id may be a tenant's, who would gain the cluster by it.
+func (a *api) otherHeir(x *client.Setup) (heir string, err error) {
+	for after, more := "", x.Account != ""; more; more = after != "" {
+		var tokens []fsm.Token
+		if tokens, after, err = a.machine.ListTokens(x.Account, after, fsm.MaxPage); err != nil {
+			return "", err
+		}
+		if i := slices.IndexFunc(tokens, func(t fsm.Token) bool { return power(t.Role) > 0 }); i >= 0 {
+			return "its admin token " + tokens[i].ID, nil
+		}
+	}
+	for after, more := "", true; more && heir == ""; more = after != "" {
+		var members []people.Member
+		if members, after, err = people.ListMembers(a.machine, x.Account, after, fsm.MaxPage); err != nil {
+			return "", err
+		}
+		a.machine.View(func(v *fsm.View) {
+			for _, m := range members {
+				s := people.Of(v)
+				if s.Rules(v, &people.Rights{Account: m.Account, ID: m.ID, Grants: m.Grants}) && !strings.EqualFold(s.Email(m.Account, m.ID), x.Email) {
+					heir = "its member " + m.ID
+				}
+			}
+		})
+	}
+	return heir, nil
 }
 
 // operates reports whether the caller reaches the cluster's own routes.

@@ -180,3 +180,25 @@ func TestAConnectionTestSendsStoredSecretsOnlyToTheirServer(t *testing.T) {
 		}
 	}
 }
+
+func TestASetupDoesNotHandTheClusterToATenant(t *testing.T) {
+	f := newFront(t)
+	f.must("PUT", "/v1/accounts/initech", `{"name":"A tenant"}`)
+	setup := setupOf(f.setupLink("n1"), "ada@initech.test")
+	invite := func(email string) string {
+		return "/v1/accounts/initech/members/" + f.must("POST", "/v1/accounts/initech/members", `{"email":"`+email+`","roles":[{"role":"owner","entity":"initech"}]}`).json["id"].(string)
+	}
+	token := func() string {
+		return "/v1/tokens/" + f.must("POST", "/v1/tokens", `{"name":"theirs","role":"admin","account":"initech"}`).json["id"].(string)
+	}
+	for _, give := range []func() string{token, func() string { return invite("tenant@initech.test") }} {
+		path := give()
+		if r := f.call("", "POST", "/v1/setup", setup); r.status != 409 || !strings.Contains(string(r.body), path[strings.LastIndexByte(path, '/')+1:]) {
+			t.Fatalf("with %s: %d %s", path, r.status, r.body)
+		}
+		wantStatus(t, "without a link", f.call("", "POST", "/v1/setup", setupOf("bs_unknown", "ada@initech.test")), 404)
+		f.must("DELETE", path, "")
+	}
+	invite("ada@initech.test")
+	wantStatus(t, "with her own invitation alone", f.call("", "POST", "/v1/setup", setup), 200)
+}
