@@ -254,6 +254,7 @@ func (a *api) wireKey(k *access.Key) (client.Key, error) {
 	}
 	a.machine.View(func(v *fsm.View) {
 		x.Status, x.Owner = string(access.Of(v).Standing(k, now())), wireOwner(v, k.Account, k.Member)
+		x.Misplaced = misplaced(v, k)
 		for _, b := range access.Of(v).Bound(k.Account, k.ID) {
 			x.Policies = append(x.Policies, b.Policy)
 		}

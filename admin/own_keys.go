@@ -7,6 +7,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/people"
 )
 
@@ -30,6 +31,19 @@ func (a *api) ownerOfNew(ctx context.Context, account string, x *client.Key) (me
 		}
 	})
 	return who.actor.ID, err
+}
+
+// misplaced reports whether an active member has a key that ownerOfNew would refuse them: it is older than
+// that rule, or their roles have changed. Its calls are not refused, because its entity may well be the
+// member's without saying so.
+func misplaced(v *fsm.View, k *access.Key) bool {
+	s := people.Of(v)
+	m := s.Member(k.Account, k.Member)
+	if m == nil || m.Status != people.Active || m.Removed || k.RevokedAt != 0 || k.Parent != "" {
+		return false
+	}
+	j := s.Judge(v, m.Rights(), people.Write("key"), k.Entity)
+	return !j.Allowed() && !s.MayOwnKeyAt(v, m.Rights(), k.Entity)
 }
 
 // wireOwner names a member, or returns nil if there is none with the id.

@@ -5,7 +5,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/people"
 )
 
@@ -62,4 +64,28 @@ func TestExplainKnowsPersonalTokens(t *testing.T) {
 	}
 	f.must("PUT", "/v1/accounts/other", `{"name":"Other"}`)
 	wantStatus(t, "in another account", f.call(f.root, "POST", "/v1/accounts/other/explain", fmt.Sprintf(`{"token":%q,"action":"key:read","entity":"other"}`, token)), 404)
+}
+
+func TestAnOlderKeyOnAColleaguesEntityIsPointedOut(t *testing.T) {
+	f := newFront(t)
+	f.join("boss@acme.test")
+	f.must("PUT", "/v1/entity-types", `{"entity_types":[{"id":"project"},{"id":"person"}]}`)
+	f.must("PUT", "/v1/accounts/acme/entities", `{"entities":[{"id":"search","type":"project"},{"id":"bo","type":"person","parent":"search"},
+		{"id":"u-7","type":"person","parent":"search","metadata":{"email":"ada@acme.test"}}]}`)
+	ada := f.join("ada@acme.test").must(0, "GET", "/v1/accounts/acme/me", "").json["member"].(map[string]any)["id"].(string)
+	for i, entity := range []string{"search", "u-7", "bo"} {
+		f.apply(access.Body(access.MakeKey{Key: access.Key{ID: "key_" + entity, Account: "acme", Entity: entity, Member: ada, Secrets: []access.Secret{{Digest: [32]byte{9, byte(i)}}}}}))
+	}
+	for role, want := range map[string]string{people.ProjectAdmin: "", people.Ordinary: "bo"} {
+		f.must("PUT", "/v1/accounts/acme/members/"+ada+"/roles", `{"roles":[{"role":"`+role+`","entity":"search"}]}`)
+		got := ""
+		for _, k := range decoded[client.List[client.Key]](t, f.must("GET", "/v1/accounts/acme/keys", "").body).Items {
+			if k.Misplaced {
+				got += k.Entity
+			}
+		}
+		if got != want {
+			t.Errorf("as %s: misplaced on %q, want %q", role, got, want)
+		}
+	}
 }

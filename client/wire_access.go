@@ -25,6 +25,8 @@ type Key struct {
 	Own    bool   `json:"own,omitempty" writeOnly:"true" doc:"make it the caller's own key, whose calls count for the caller; always so with key:own alone"`
 	Owner  *Owner `json:"owner,omitempty" readOnly:"true" doc:"member, by name and email"`
 	Parent string `json:"parent,omitempty" readOnly:"true" doc:"of a child key: the key that made it"`
+
+	Misplaced bool `json:"misplaced,omitempty" readOnly:"true" doc:"its owner could not make it for this entity, which may be a colleague's; it still works"`
 }
 
 // Budget is an Assignment without its entity, which is where it stands. Limit nil is unlimited but metered.

@@ -47,6 +47,9 @@ var keyColumns = []column[client.Key]{
 		if k.Owner == nil {
 			return ""
 		}
+		if k.Misplaced {
+			return k.Owner.Email + " (misplaced)"
+		}
 		return k.Owner.Email
 	}},
 	{title: "PARENT", cell: func(k client.Key) string { return k.Parent }},
