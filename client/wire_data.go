@@ -73,6 +73,7 @@ type CheckResponse struct {
 	Code         Code       `json:"code"`
 	Account      string     `json:"account,omitempty"`     // of the key that the call showed; only with Explain
 	Key          string     `json:"key,omitempty"`         // its id; only with Explain
+	Owner        string     `json:"owner,omitempty"`       // email of the member whose own key it is; only with Explain
 	Reservation  string     `json:"reservation,omitempty"` // id of the hold; empty: none was asked for
 	ExpiresAt    *time.Time `json:"expires_at,omitempty"`  // of the hold
 	Holds        string     `json:"holds,omitempty"`       // HoldsFull: a policy wants calls to hold the most that their answers can take

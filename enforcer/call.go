@@ -98,6 +98,7 @@ type Decision struct {
 	Denied       Row         // set iff Code is budget_exhausted or exceeds_limit
 	Requested    int64       // the amount that did not fit
 	KeyOf        string      // the entity that Key was made for
+	Owner        []byte      // email of the member whose own key it is
 	Policy       string      // that refused the call, if one did
 	BoundTo      string      // the entity or key that Policy was met at
 	Detail       string      // why Policy refused, in words

@@ -69,7 +69,7 @@ func (e *Enforcer) answerCall(ctx context.Context, c *Call, d *Decision, sc *scr
 		return err
 	}
 	if g := sc.path[0].guard; len(c.key) > 0 && g != nil && g.key != nil {
-		d.KeyOf = g.key.Entity
+		d.KeyOf, d.Owner = g.key.Entity, g.member
 	}
 	now := e.c.Wall(at)
 	if d.Code = gate(c, ap, sc, now); d.Code != "" {

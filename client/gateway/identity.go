@@ -21,8 +21,8 @@ type identities struct {
 	known map[[sha256.Size]byte]identity
 }
 
-// identity is the account of a key, and the key's id.
-type identity struct{ account, key string }
+// identity is the account of a key, the key's id, and the email of the member whose own it is, if any.
+type identity struct{ account, key, owner string }
 
 func (i *identities) of(secret string) (id identity, ok bool) {
 	i.mu.RLock()
@@ -56,6 +56,9 @@ func (g *Gateway) identify(r *http.Request) (client.CheckRequest, error) {
 		g.known.keep(who.Key, id)
 	}
 	who.Account, who.KeyID = id.account, id.key
+	if id.owner != "" { // as the nodes have it, so that the caller chooses neither the sinks nor what they are told
+		who.Member, who.Entities = id.owner, nil
+	}
 	return who, g.refresh(r.Context(), who.Account)
 }
 
@@ -69,5 +72,5 @@ func (g *Gateway) ask(ctx context.Context, secret string) (identity, error) {
 	if err != nil {
 		return identity{}, err
 	}
-	return identity{d.Account, d.Key}, nil
+	return identity{d.Account, d.Key, d.Owner}, nil
 }

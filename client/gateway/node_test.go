@@ -80,6 +80,9 @@ func (n *node) check(c client.CheckRequest) *client.CheckResponse {
 	}
 	if c.Explain && c.Key != "nobody" { // whose key is named as his account
 		d.Account, d.Key = c.Key, "key_"+c.Key
+		if c.Key == "adas" {
+			d.Owner = "ada@acme.test"
+		}
 		if _, asked := c.Usage["usd"]; asked && (n.dollars || n.dollarsOf != "" && slices.Contains(c.PriceAs, n.dollarsOf)) {
 			limit := int64(5)
 			d.Chain = []client.ChainRow{{Entity: "acme", Capability: "usd", Enforcement: "hard", Limit: &limit}}

@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 
@@ -83,8 +84,8 @@ func (t *teller) begin(sinks []Sink, e client.Event, chain []string, first Told,
 	}
 	first.Event, first.At, first.Account, first.Key, first.Entities, first.Member, first.Model = e.ID, e.At, e.Account, e.Key, e.Entities, e.Member, e.Model
 	first.Subjects = e.Subjects
-	if len(e.Entities) == 0 && len(chain) > 1 {
-		first.Entities = chain[1:2]
+	if at := slices.IndexFunc(chain, func(id string) bool { return id != e.Key && !isKeyID(id) }); len(e.Entities) == 0 && at >= 0 {
+		first.Entities = chain[at : at+1]
 	}
 	c := &told{Told: first, to: to, content: slices.ContainsFunc(to, func(s Sink) bool { return s.Content }), waits: 2}
 	if c.content {
@@ -99,6 +100,13 @@ func (t *teller) begin(sinks []Sink, e client.Event, chain []string, first Told,
 	}
 	t.calls[e.ID] = c
 	return c
+}
+
+// isKeyID reports whether an id has the form of a key's. The keys above a child key stand between it and its entity.
+func isKeyID(id string) bool {
+	const ulidBytes = 26
+	rest, ok := strings.CutPrefix(id, "key_")
+	return ok && len(rest) == ulidBytes
 }
 
 // keep adds a piece of an answer.

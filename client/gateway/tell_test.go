@@ -52,6 +52,29 @@ func TestSinkOfATeamHearsOfItsPeoplesKeys(t *testing.T) {
 	}
 }
 
+// sinksOfAChild know that every key is a child of a key of alice's.
+type sinksOfAChild struct{ theseSinks }
+
+func (sinksOfAChild) Chain(_ string, ids []string) []string {
+	return append(ids, "key_01ARZ3NDEKTSV4RRFFQ69G5FAV", "alice")
+}
+
+func TestSinksHearWhoseAMembersKeyIsAndNotWhatItClaims(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, on network) {
+		r := newRigOn(t, on, 0, demo.Options{}, nil)
+		all, heard := listener(t, on)
+		bos, nothing := listener(t, on)
+		r.gateway.opts.Sinks = sinksOfAChild{theseSinks{{ID: "a", Type: SinkHTTP, URL: all}, {ID: "b", Type: SinkHTTP, URL: bos, Entity: "bo"}}}
+		r.post("/v1/chat/completions", chat("out=5"), "Authorization", "Bearer adas", headerMember, "bo@acme.test", headerEntities, "bo")
+		if said := <-heard; !strings.Contains(said, `"entities":["alice"],"member":"ada@acme.test"`) {
+			t.Errorf("%s, want the key's entity and owner", said)
+		}
+		if time.Sleep(2 * tellEvery); len(nothing) > 0 {
+			t.Error("the sink of an entity that the call only names hears of it")
+		}
+	})
+}
+
 func TestSinksHearWhatTheyMay(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, on network) { // both calls are told in one batch
 		r := newRigOn(t, on, 0, demo.Options{}, nil)

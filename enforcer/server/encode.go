@@ -144,6 +144,7 @@ func (w *encoder) decision(d *enforcer.Decision, explain bool) {
 		w.bytes(d.Account)
 		w.key("key")
 		w.bytes(d.Key)
+		w.optional("owner", string(d.Owner))
 	}
 	if d.Allowed {
 		w.granted(d)
