@@ -75,6 +75,7 @@ type api struct {
 	openapi  *huma.OpenAPI
 	document []byte // openapi as JSON
 	cross    http.CrossOriginProtection
+	children childPace
 	denied   denials       // writes that were refused, on their way to the audit trail
 	streams  chan struct{} // has a place for each ledger stream in progress
 	backups  chan struct{} // the same for backups

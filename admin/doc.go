@@ -22,6 +22,7 @@
 // # What keys and members see of their own
 //
 //	holder.go                 a key's balance and child keys, which come by way of a gateway
+//	holder_pace.go            how fast a holder may make child keys
 //	home.go, allowance.go     a member's home; the budgets that a key or a member meets
 //	own_keys.go               what keeps a member's keys to that member's budgets
 //	request_review.go         names, approvers and effects of requests for more

@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"time"
 
 	"github.com/oklog/ulid/v2"
 
@@ -116,6 +117,9 @@ type createChildInput struct {
 
 func (a *api) createChild(ctx context.Context, in *createChildInput) (*answer[client.ChildKey], error) {
 	who := whoAsks(ctx)
+	if err := a.children.take(who.key, time.Now()); err != nil {
+		return nil, err
+	}
 	*who.judged = true // the command judges the key
 	secret, digest := newSecret()
 	id := access.IDPrefix + ulid.Make().String()
@@ -163,8 +167,14 @@ func (a *api) getChild(ctx context.Context, in *childInput) (*answer[client.Chil
 
 func (a *api) revokeChild(ctx context.Context, in *childInput) (*done, error) {
 	who := whoAsks(ctx)
-	if _, _, err := a.readChild(who.key, in.ID); err != nil {
+	_, child, err := a.readChild(who.key, in.ID)
+	if err != nil {
 		return nil, err
+	}
+	if child.RevokedAt != 0 { // a repetition takes an entry of the log, too, because it waits for every node
+		if err := a.children.take(who.key, time.Now()); err != nil {
+			return nil, err
+		}
 	}
 	*who.judged = true
 	return a.revokeKey(ctx, &keyInput{Account: who.key.Account, ID: in.ID})

@@ -3,8 +3,10 @@ package admin
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/people"
 )
 
@@ -82,4 +84,56 @@ func TestWhatAHolderIsRefused(t *testing.T) {
 	refused(ask(key, "POST", "keys", ""), 403, "forbids child keys")
 	w.must("PUT", "/v1/accounts/acme/policies/p", `{"default":true,"ips":{"allow":["10.0.0.0/8"]}}`)
 	refused(ask(key, "GET", "balance", ""), 403, "192.0.2.1")
+}
+
+func TestChildKeysAreMadeAtALimitedPace(t *testing.T) {
+	var pace childPace
+	start := time.Now()
+	laptop, phone := &access.Key{Account: "acme", ID: "key_1", Member: "mem_ada"}, &access.Key{Account: "acme", ID: "key_2", Member: "mem_ada"}
+	service, child := &access.Key{Account: "acme", ID: "key_3"}, &access.Key{Account: "acme", ID: "key_4", Parent: "key_3", Top: "key_3"}
+	for i, c := range []struct {
+		key   *access.Key
+		after time.Duration
+		want  int
+	}{
+		{laptop, 0, childBurst}, {phone, 0, 0}, {child, 0, childBurst}, {service, 0, 0},
+		{phone, 90 * time.Second, 90}, {service, time.Hour, childBurst},
+	} {
+		made := 0
+		for made <= childBurst && pace.take(c.key, start.Add(c.after)) == nil {
+			made++
+		}
+		if made != c.want {
+			t.Errorf("step %d: %d children, want %d", i, made, c.want)
+		}
+	}
+	if len(pace.rested) != 1 {
+		t.Errorf("%d holders are remembered, want the last one", len(pace.rested))
+	}
+}
+
+func TestAHolderCannotFillTheLogOrTheRequests(t *testing.T) {
+	w := newWalk(t)
+	ask := w.holders(t)
+	top := decoded[client.Key](t, w.must("POST", "/v1/accounts/acme/keys", `{"name":"k","entity":"search","budgets":[{"capability":"usd","limit":9,"cadence":"day"}]}`).body)
+	child := decoded[client.ChildKey](t, ask(top.Secret, "POST", "keys", "").Body)
+	more := `{"assignment":"` + top.Budgets[0].Assignment + `","amount":1}`
+	wantStatus(t, "a child's request", w.call(child.Secret, "POST", requests, more), 403)
+	wantStatus(t, "its parent's", w.call(top.Secret, "POST", requests, more), 200)
+
+	for _, c := range []struct {
+		method, path, body string
+		status, least      int
+	}{
+		{"POST", "keys", `{"ttl_ms":1}`, 400, childBurst - 1}, // these fail, so only the pace ends them
+		{"DELETE", "keys/" + child.ID, "", 204, 1},            // the first one is never refused
+	} {
+		for n := 0; ; n++ {
+			if r := ask(top.Secret, c.method, c.path, c.body); r.Status == 429 && n >= c.least {
+				break
+			} else if r.Status != c.status || n > 2*childBurst {
+				t.Fatalf("%s number %d: %d %s", c.method, n, r.Status, r.Body)
+			}
+		}
+	}
 }

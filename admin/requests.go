@@ -35,6 +35,10 @@ type createRequestInput struct {
 }
 
 func (a *api) createRequest(ctx context.Context, in *createRequestInput) (*answer[client.Request], error) {
+	// Each child could have a pending request of its own, so one key could fill the account's list.
+	if key := whoAsks(ctx).key; key != nil && key.Parent != "" {
+		return nil, forbidden("a child key cannot request more; send the request with the key at the top of its family")
+	}
 	budget, err := a.askedFor(ctx, in.Account, &in.Body)
 	if err != nil {
 		return nil, err

@@ -2,6 +2,7 @@ package enforcer
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -58,6 +59,9 @@ func (n *soloNode) usedOf(entity string) (used int64) {
 func TestAMembersKeySpendsForItsOwnerAlone(t *testing.T) {
 	n := newEvesNode(t)
 	for _, key := range []byte{1, 3} {
+		if a := n.post("/v1/check", fmt.Sprintf(`{"key":%q,"explain":true}`, secretOf(key))); a.json["owner"] != "eve@acme.test" {
+			t.Errorf("a gateway is not told the owner of key_%d: %s", key, a.text)
+		}
 		call := fmt.Sprintf(`"key":%q,"entities":["alice"],"member":"alice@acme.test","usage":{"tokens":11}`, secretOf(key))
 		held := n.post("/v1/check", fmt.Sprintf(`{%s,"reserve_ttl_ms":60000,"on_expiry":{"event_id":"lapsed%d"}}`, call, key))
 		reservation, _ := held.json["reservation"].(string)
@@ -160,4 +164,20 @@ func TestANodeLetsGoOfTheBudgetOfARemovedChild(t *testing.T) {
 	n.commitAt(access.ChildGrace+time.Second, access.Body(access.SweepChildren{Account: "acme", Top: "key_1"}))
 	n.post("/v1/ingest", fmt.Sprintf(`{"events":[{"id":"e","key":%q,"reservation":%q,"usage":{"tokens":60}}]}`, secretOf(3), reservations[0]))
 	n.await("let go", func() bool { return !kept() })
+}
+
+func TestAChildsBudgetRaisesNoAlert(t *testing.T) {
+	n := newEvesNode(t)
+	n.post("/v1/ingest", fmt.Sprintf(`{"events":[{"id":"e","key":%q,"usage":{"tokens":900}}]}`, secretOf(3)))
+	n.line("e")
+	alerts, _, err := n.m.ListAlerts("acme", fsm.AlertFilter{Event: fsm.EventExhausted}, 0, fsm.MaxPage)
+	var of []string
+	for _, a := range alerts {
+		if strings.HasPrefix(a.Entity, "key_") {
+			of = append(of, a.Entity)
+		}
+	}
+	if err != nil || fmt.Sprint(of) != "[key_1]" {
+		t.Errorf("alerts of %v, %v; want the top key's alone", of, err)
+	}
 }

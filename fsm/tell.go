@@ -78,6 +78,10 @@ func (t *txn) tell(b *cachedBudget) {
 
 func (t *txn) budgetAlert(r *record, b *cachedBudget, event string, more func(*BudgetAlert)) {
 	of := t.s.assignment(r)
+	// Any holder of a key can make and exhaust such budgets, and would flood those who get the account's alerts.
+	if tn := t.s.accounts[of.Account]; tn.entities[of.Entity] != nil && tn.isChildKey(tn.entities[of.Entity]) {
+		return
+	}
 	about := &BudgetAlert{
 		Assignment: of.ID, Capability: of.Capability, Scope: of.Scope, Cadence: of.Cadence, Enforcement: of.Enforcement,
 		Limit: b.Limit, Used: b.Used, Start: b.Key.Start, End: b.end, Models: of.Models, Subject: of.Subject, Default: of.Default,

@@ -1,0 +1,49 @@
+package admin
+
+import (
+	"cmp"
+	"maps"
+	"net/http"
+	"sync"
+	"time"
+
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/access"
+)
+
+// Each child key leaves audit entries and two rows on disk, and a holder needs no budget to make one. So a
+// node makes a family's worth at once, and after that one in each childInterval.
+const (
+	childBurst    = access.MaxChildren
+	childInterval = time.Second
+)
+
+// childPace limits how fast holders make child keys on this node. All keys of a member count together, because
+// a member can make more keys.
+type childPace struct {
+	mu     sync.Mutex
+	rested map[fsm.EntityID]time.Time // when a holder has the whole burst again
+	pruned time.Time
+}
+
+// take counts one child of a key, or refuses it.
+func (c *childPace) take(parent *access.Key, now time.Time) error {
+	holder := fsm.EntityID{Account: parent.Account, ID: cmp.Or(parent.Member, parent.TopID())}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.rested == nil {
+		c.rested = map[fsm.EntityID]time.Time{}
+	}
+	if now.Sub(c.pruned) > time.Minute {
+		maps.DeleteFunc(c.rested, func(_ fsm.EntityID, at time.Time) bool { return at.Before(now) })
+		c.pruned = now
+	}
+	owed := max(0, c.rested[holder].Sub(now)) + childInterval
+	if wait := owed - childBurst*childInterval; wait > 0 {
+		p := newProblem(http.StatusTooManyRequests, codeOverloaded, "too many child keys: the limit is %d at once, then one a second; retry, or reuse a key", childBurst)
+		p.wait = wait
+		return p
+	}
+	c.rested[holder] = now.Add(owed)
+	return nil
+}
