@@ -50,7 +50,9 @@ func (e *Enforcer) resolveIn(sc *scratch, ev *fsm.Event) error {
 			return err
 		}
 	}
-	sc.addNamed(e, cat, ap, ev)
+	if err := sc.addNamed(e, cat, ap, ev); err != nil {
+		return err
+	}
 	if owner := sc.owner(); len(owner) > 0 {
 		ev.Member = view(owner) // which never changes
 	}

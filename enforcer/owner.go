@@ -3,6 +3,7 @@ package enforcer
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
@@ -42,23 +43,29 @@ func (sc *scratch) member(named []byte) []byte {
 	return named
 }
 
-// addNamed adds the entities that an event names, unless its key is a member's own.
-func (sc *scratch) addNamed(e *Enforcer, cat *catalog, ap *accountPlans, ev *fsm.Event) {
+// addNamed adds the entities that an event names, unless its key is a member's own. Errors: those of addKey.
+func (sc *scratch) addNamed(e *Enforcer, cat *catalog, ap *accountPlans, ev *fsm.Event) error {
 	if len(sc.owner()) > 0 {
-		return
+		return nil
 	}
 	for _, id := range ev.Entities {
-		sc.addEntity(e, cat, ap, []byte(id))
+		if ev.Key != "" || !strings.HasPrefix(id, access.IDPrefix) { // a holder must not charge, unchecked, the parent of a key that is gone
+			sc.addEntity(e, cat, ap, []byte(id))
+		} else if err := sc.addKey(e, cat, ap, id); err != nil {
+			return err
+		}
 	}
+	return nil
 }
 
-// addKey begins the path of an event with its key. In place of a child key that has been removed it
+// addKey adds a key to the path of an event. In place of a child key that has been removed it
 // takes the nearest key that was above it. Errors: ErrUnavailable.
 func (sc *scratch) addKey(e *Enforcer, cat *catalog, ap *accountPlans, key string) error {
+	levels, named := len(sc.path), len(sc.named)
 	whole := func(id string) bool {
-		sc.path, sc.named = sc.path[:0], sc.named[:0]
+		sc.path, sc.named = sc.path[:levels], sc.named[:named]
 		sc.addEntity(e, cat, ap, []byte(id))
-		return !slices.ContainsFunc(sc.path, func(at *compiled) bool { return !at.provisioned })
+		return !slices.ContainsFunc(sc.path[levels:], func(at *compiled) bool { return !at.provisioned })
 	}
 	if whole(key) {
 		return nil

@@ -126,19 +126,19 @@ func TestUsageOfARemovedChildIsChargedToTheKeysAboveIt(t *testing.T) {
 		if a := n.post("/v1/reservations/"+held+"/extend", `{"ttl_ms":60000,"add":{"tokens":1}}`); a.code() != "key_expired" {
 			t.Errorf("%s: growth: %s", when, a.text)
 		}
-		for i, key := range []string{secretOf(3), "key_3"} {
+		for i, who := range []string{`"key":"` + secretOf(3) + `"`, `"key":"key_3"`, `"entities":["key_3"]`} {
 			id := fmt.Sprint("e", round, i)
-			if a := n.post("/v1/ingest", fmt.Sprintf(`{"events":[{"id":%q,"account":"acme","key":%q,"usage":{"tokens":5}}]}`, id, key)); a.json["accepted"] != 1.0 {
+			if a := n.post("/v1/ingest", fmt.Sprintf(`{"events":[{"id":%q,"account":"acme",%s,"usage":{"tokens":5}}]}`, id, who)); a.json["accepted"] != 1.0 {
 				t.Fatalf("%s: %s", when, a.text)
 			}
-			if e := n.line(id).Event; fmt.Sprint(e.Key, " ", e.Member, " ", e.Chain, " ", e.Unattributed) != "key_3 eve@acme.test [key_1 team acme] false" {
+			if e := n.line(id).Event; fmt.Sprint(e.Key+strings.Join(e.Entities, ""), " ", e.Member, " ", e.Chain, " ", e.Unattributed) != "key_3 eve@acme.test [key_1 team acme] false" {
 				t.Errorf("%s: %+v", when, e)
 			}
 		}
 		n.e.catalog.Store(newCatalog())
 	}
-	if parent, top := n.usedOf("key_2"), n.usedOf("key_1"); parent != 20 || top != 20 {
-		t.Errorf("its parent has used %d and the top key %d, want 20", parent, top)
+	if parent, top := n.usedOf("key_2"), n.usedOf("key_1"); parent != 30 || top != 30 {
+		t.Errorf("its parent has used %d and the top key %d, want 30", parent, top)
 	}
 	n.verified()
 }
