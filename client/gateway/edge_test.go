@@ -205,7 +205,7 @@ func TestFailingOpenIsOnlyForWhatWasLatelyAllowed(t *testing.T) {
 
 func TestFailingOpenIsNotForASecretThatWasRotatedOut(t *testing.T) {
 	inEdgeRig(t, 0, FailOpen{For: time.Hour, USD: 1e9}, func(r *edgeRig) {
-		r.gateway.known.keep("leaked", identity{"acme", "key_acme"}) // it called before the rotation
+		r.gateway.known.keep("leaked", identity{account: "acme", key: "key_acme"}) // it called before the rotation
 		r.chat(200)
 		r.away(true)
 		r.chat(200)
