@@ -1,4 +1,4 @@
 // Package archtest holds no code, only tests of the module's structure: which
-// package may import which, and that the replicated state machine reads no clock
-// and no network. They fail the build when an arrow runs back.
+// package may import which, that the replicated state machine reads no clock
+// and no network, and that the program type-checks for Windows and macOS.
 package archtest
