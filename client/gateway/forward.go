@@ -101,18 +101,18 @@ func (g *Gateway) try(f *forwarding, to route, last bool) (answered bool) {
 	}
 	if err == nil && resp.StatusCode/100 == 2 {
 		makes.watch(resp, resp.ContentLength < 0)
-		g.metrics.answered(to.ID, call.Age())
+		g.metrics.answered(to.label(), call.Age())
 		f.heard.answered(to.ID, resp.StatusCode, call.Age())
 		defer func() {
 			f.heard.fails(call.Failure())
 			g.teller.passed(f.heard, call.Age())
 		}()
 		if relay(f.w, resp, finish, f.heard) {
-			g.metrics.hangups.WithLabelValues(to.ID).Inc()
+			g.metrics.hangups.WithLabelValues(to.label()).Inc()
 		}
 		return true
 	}
-	g.metrics.failed(to.ID, resp)
+	g.metrics.failed(to.label(), resp)
 	if !last && nothingDone(resp, err) {
 		if resp != nil {
 			resp.Body.Close()

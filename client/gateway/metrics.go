@@ -62,6 +62,18 @@ func (m *metrics) Collect(to chan<- prometheus.Metric) {
 	}
 }
 
+// ownLabel stands for all providers of accounts' own. /metrics needs no token, and an account chooses their ids:
+// they could tell of it, add series without bound, or count its failures as those of a provider of the cluster.
+const ownLabel = "(own)"
+
+// label names the provider in metrics.
+func (p *Provider) label() string {
+	if p.Own {
+		return ownLabel
+	}
+	return p.ID
+}
+
 // began counts a call in, and returns what counts it out.
 func (m *metrics) began() func() {
 	m.running.Inc()
@@ -85,6 +97,9 @@ func (m *metrics) settled(e client.Event) {
 	provider := e.Metadata["provider"]
 	if provider == "" {
 		return // the call was never made
+	}
+	if e.Metadata["provider_scope"] == ownScope {
+		provider = ownLabel
 	}
 	total := sum(e.Usage, e.Parts)
 	for _, capability := range []string{"input_tokens", "cached_tokens", "output_tokens"} {

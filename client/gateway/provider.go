@@ -62,10 +62,12 @@ func (p *Provider) Hangup() string {
 // scope tells apart providers of the same id. An account chooses the ids and the servers of its own.
 func (p *Provider) scope() string {
 	if p.Own {
-		return "account"
+		return ownScope
 	}
 	return "all"
 }
+
+const ownScope = "account"
 
 // is reports whether p is the provider of that id and scope.
 func (p *Provider) is(id, scope string) bool { return p.ID == id && p.scope() == scope }
