@@ -5,7 +5,11 @@ groups:
   - name: bursar-availability
     rules:
       - alert: BursarUnreachable
-        expr: max by (namespace, job) (up{job=~"bursar.*"}) == 0 or on () absent(bursar_raft_has_leader)
+        # A pod that cannot be scheduled has no address, and so no series of up at all.
+        expr: |
+          group by (namespace, job) (max_over_time(up{job=~"bursar.*"}[1h]))
+            unless group by (namespace, job) (up{job=~"bursar.*"} == 1)
+          or on () absent(bursar_raft_has_leader)
         for: 2m
         labels: {severity: critical}
         annotations:
@@ -65,7 +69,7 @@ groups:
 
       - alert: BursarProviderFailing
         expr: |
-          sum by (namespace, job, provider) (rate(bursar_gateway_calls_total{status=~"0|40[123]|429|5.."}[5m]))
+          sum by (namespace, job, provider) (rate(bursar_gateway_calls_total{provider!="(own)", status=~"0|40[123]|429|5.."}[5m]))
             > 0.25 * sum by (namespace, job, provider) (rate(bursar_gateway_calls_total[5m]))
         for: 10m
         labels: {severity: warning}

@@ -19,6 +19,7 @@ tests:
       - {series: 'bursar_gateway_calls_total{job="bursar", instance="a", provider="openai", status="200"}', values: 0+60x90}
       - {series: 'bursar_gateway_calls_total{job="bursar", instance="a", provider="openai", status="400"}', values: 0+60x90}
       - {series: 'bursar_gateway_calls_total{job="bursar", instance="a", provider="openai", status="500"}', values: 0+6x90}
+      - {series: 'bursar_gateway_calls_total{job="bursar", instance="a", provider="(own)", status="401"}', values: 0+60x90}
       - {series: 'bursar_gateway_fail_open_calls_total{job="bursar", instance="a"}', values: 7x90}
       - {series: 'bursar_outbox_age_seconds{job="bursar", instance="a"}', values: 1x90}
       - {series: 'bursar_ingest_unpriced_total{job="bursar", instance="a"}', values: 9x90}
@@ -58,6 +59,21 @@ tests:
       - eval_time: 3m
         expr: *firing
         exp_samples: [{labels: '{alertname="BursarUnreachable"}', value: 1}]
+
+  - name: the gateways' targets vanish, and so do those of one of two clusters
+    interval: 1m
+    input_series:
+      - {series: 'bursar_raft_has_leader{namespace="x", job="bursar", instance="a"}', values: 1x20}
+      - {series: 'up{namespace="x", job="bursar", instance="a"}', values: 1x20}
+      - {series: 'up{namespace="x", job="bursar-gateway", instance="g"}', values: 1x4 stale}
+      - {series: 'up{namespace="y", job="bursar", instance="a"}', values: 1x4 stale}
+    promql_expr_test:
+      - eval_time: 6m
+        expr: *firing
+        exp_samples: []
+      - eval_time: 8m
+        expr: *firing
+        exp_samples: [{labels: '{alertname="BursarUnreachable"}', value: 2}]
 
   - name: one node dies and stays away
     interval: 1m
