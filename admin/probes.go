@@ -37,7 +37,14 @@ func (a *api) probeRoutes(mux *http.ServeMux, g prometheus.Gatherer) {
 	if g == nil {
 		g = prometheus.NewRegistry()
 	}
-	mux.Handle("GET /metrics", promhttp.HandlerFor(g, promhttp.HandlerOpts{}))
+	metrics := promhttp.HandlerFor(g, promhttp.HandlerOpts{})
+	mux.HandleFunc("GET /metrics", func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.RawPath != "" { // /%6detrics passes a load balancer that blocks the path without decoding it
+			http.NotFound(w, r)
+			return
+		}
+		metrics.ServeHTTP(w, r)
+	})
 }
 
 func ok(w http.ResponseWriter) {

@@ -68,12 +68,14 @@ services:
     environment: { <<: *env, BURSAR_NODE_ID: node3, BURSAR_PEER_ADDR: "node3:7090", BURSAR_GOSSIP_ADDR: "node3:7091", BURSAR_TLS_CERT: /certs/node3.pem, BURSAR_TLS_KEY: /certs/node3-key.pem }
     volumes: ["certs:/certs:ro", "node3:/var/lib/bursar"]
 
+  # HAProxy resolves the nodes' names only at its start. If their addresses change: docker compose restart lb gateway
   lb:
     image: haproxy:2.8
     depends_on: [node1, node2, node3]
     environment: { BURSAR_LB: ":7000", BURSAR_1: "node1:7070", BURSAR_2: "node2:7070", BURSAR_3: "node3:7070" }
     volumes: ["./haproxy.cfg:/usr/local/etc/haproxy/haproxy.cfg:ro"]
     ports: ["127.0.0.1:7000:7000"]
+    restart: unless-stopped
 
   gateway:
     image: haproxy:2.8
@@ -81,6 +83,7 @@ services:
     environment: { BURSAR_LB: ":7060", BURSAR_1: "node1:7060", BURSAR_2: "node2:7060", BURSAR_3: "node3:7060" }
     volumes: ["./haproxy-gateway.cfg:/usr/local/etc/haproxy/haproxy.cfg:ro"]
     ports: ["127.0.0.1:7060:7060"]
+    restart: unless-stopped
     # HAProxy's image stops with SIGUSR1, which lets streams end.
     stop_grace_period: 11m
 

@@ -62,7 +62,9 @@ nodes:
   # The grace period follows from these and from gateway.drainTimeoutSeconds.
   stopDelaySeconds: 5
   stopTimeoutSeconds: 30
-  service: {type: ClusterIP, annotations: {}}
+  # Another type also exposes /metrics, which needs no token. With the policy Cluster, IP allowlists and
+  # sign-in limits see a machine of Kubernetes in place of the client.
+  service: {type: ClusterIP, externalTrafficPolicy: Local, annotations: {}}
   # Further flags of `bursar serve`.
   extraArgs: []
   podAnnotations: {}
@@ -78,7 +80,7 @@ gateway:
   drainTimeoutSeconds: 600
   # Admit requests while no node can decide, within both bounds, as {minutes: 15, usd: 50}. Default: refuse them.
   failOpen: {}
-  service: {type: ClusterIP, annotations: {}}
+  service: {type: ClusterIP, externalTrafficPolicy: Local, annotations: {}}
 
   # The rest is for the standalone mode.
   replicas: 2
@@ -97,6 +99,7 @@ gateway:
   priorityClassName: ""
 
 # Routes the hosts of publicURL and gatewayURL. Turn off the controller's buffering, and raise its timeouts and body limit.
+# With tls.existingSecret, also tell it that the backends use HTTPS.
 ingress:
   enabled: false
   className: ""

@@ -106,6 +106,27 @@ func TestGracePeriodsOutlastAStop(t *testing.T) {
 	}
 }
 
+func TestGatewaysOutlastTheNodesAddresses(t *testing.T) {
+	t.Parallel()
+	c := render(t)["StatefulSet/bursar-gateway"].Spec.Template.Spec.Containers[0]
+	if !slices.Contains(c.Args, "--endpoint=http://bursar.ai.svc:7070") {
+		t.Errorf("every endpoint depends on a pod's address: %v", c.Args)
+	}
+	const waitForNodes = 2 // seconds, in client.Client.Readiness
+	if c.Readiness.Timeout <= waitForNodes || c.Liveness.Timeout <= waitForNodes {
+		t.Errorf("the probes give up after %d and %d s, while the gateway waits for nodes that are gone", c.Readiness.Timeout, c.Liveness.Timeout)
+	}
+}
+
+func TestAnExposedServiceKeepsTheClientsAddress(t *testing.T) {
+	t.Parallel()
+	m := render(t, "--set", "gateway.service.type=LoadBalancer")
+	// The API server refuses the field for a ClusterIP.
+	if exposed, inner := m["Service/bursar-gateway"].Spec.Traffic, m["Service/bursar"].Spec.Traffic; exposed != "Local" || inner != "" {
+		t.Errorf("externalTrafficPolicy is %q for the exposed Service and %q for the other", exposed, inner)
+	}
+}
+
 // onLoopback returns the values with which pods reach the site's provider and stop without a delay.
 func (s *site) onLoopback(more ...string) []string {
 	return slices.Concat([]string{"--set", "providerAllow={127.0.0.0/8},nodes.stopDelaySeconds=0,gateway.stopDelaySeconds=0",
@@ -128,7 +149,10 @@ func TestTheChartsClusterGovernsCallsAndIsRestoredFromItsBackup(t *testing.T) {
 	if call := s.expect(http.StatusOK, "POST", admin+"/v1/accounts/acme/gateway/test", root, `{"key":"`+key+`","model":"gpt-4o-mini"}`); !strings.Contains(call, `"ok":true`) {
 		t.Errorf("the console's test call: %s", call)
 	}
-	s.expect(http.StatusNotFound, "GET", gateway+"/metrics", "", "") // the Ingress counts on it
+	// The Ingress counts on both.
+	s.expect(http.StatusNotFound, "GET", gateway+"/metrics", "", "")
+	s.expect(http.StatusNotFound, "GET", admin+"/%6detrics", "", "")
+	s.expect(http.StatusOK, "GET", admin+"/metrics", "", "")
 	for _, token := range []string{"gateway-token", "backup-token"} {
 		s.expect(http.StatusForbidden, "GET", admin+"/v1/tokens", m.secret("bursar", token), "")
 	}

@@ -13,7 +13,7 @@ import (
 )
 
 type service struct {
-	Image          string
+	Image, Restart string
 	Command        []string
 	Environment    map[string]string
 	Volumes, Ports []string
@@ -30,6 +30,9 @@ func TestTheComposeFileGovernsCalls(t *testing.T) {
 	published := map[string]string{} // URLs by the host's port
 	for name, service := range file.Services {
 		s.addHost(name)
+		if service.Command == nil && service.Restart != "unless-stopped" {
+			t.Errorf("%s does not come back after a reboot", name)
+		}
 		for _, port := range service.Ports {
 			parts := strings.Split(port, ":")
 			published[parts[1]] = "http://" + name + ":" + parts[2]

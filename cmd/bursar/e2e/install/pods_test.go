@@ -30,6 +30,7 @@ type object struct {
 		Replicas    int
 		ServiceName string `yaml:"serviceName"`
 		Selector    map[string]any
+		Traffic     string `yaml:"externalTrafficPolicy"`
 		Ports       []struct {
 			Port       int
 			TargetPort string `yaml:"targetPort"`
@@ -70,7 +71,8 @@ type container struct {
 }
 
 type probe struct {
-	Get struct{ Path, Port, Scheme string } `yaml:"httpGet"`
+	Get     struct{ Path, Port, Scheme string } `yaml:"httpGet"`
+	Timeout int                                 `yaml:"timeoutSeconds"`
 }
 
 type volume struct {

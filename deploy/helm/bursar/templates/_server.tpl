@@ -74,6 +74,13 @@ priorityClassName: {{ quote .priorityClassName }}
 {{- end }}
 {{- end }}
 
+{{- define "bursar.serviceType" -}}
+type: {{ .type }}
+{{- if ne .type "ClusterIP" }}
+externalTrafficPolicy: {{ .externalTrafficPolicy }}
+{{- end }}
+{{- end }}
+
 {{/* Takes (list $ component suffix). */}}
 {{- define "bursar.disruptionBudget" -}}
 apiVersion: policy/v1

@@ -33,6 +33,8 @@ spec:
             {{- range until (int .Values.nodes.replicas) }}
             - --endpoint={{ $scheme }}://{{ include "bursar.nodeHost" (list $ .) }}:7070
             {{- end }}
+            {{- /* A rolling update can replace every node before cached DNS has their new addresses. The Service keeps its own. */}}
+            - --endpoint={{ $scheme }}://{{ include "bursar.name" . }}.{{ .Release.Namespace }}.svc:7070
             {{- include "bursar.gatewayArgs" . | nindent 12 }}
             {{- include "bursar.serverArgs" . | nindent 12 }}
             {{- range $gateway.extraArgs }}
@@ -53,7 +55,8 @@ spec:
           readinessProbe:
             httpGet: {path: /readyz, port: gateway, scheme: {{ upper $scheme }}}
             periodSeconds: 2
-            timeoutSeconds: 2
+            # It waits 2 s for nodes that are gone, and must then still say that it fails open.
+            timeoutSeconds: 5
           resources: {{ toJson $gateway.resources }}
           volumeMounts:
             {{- include "bursar.serverMounts" . | nindent 12 }}

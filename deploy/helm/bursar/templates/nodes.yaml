@@ -11,7 +11,7 @@ spec:
   replicas: {{ ternary 0 $nodes.replicas .Values.restore.enabled }}
   # No node is ready before a majority runs.
   podManagementPolicy: Parallel
-  # Longer than DNS is cached, so that gateways have found a restarted node before the next one stops.
+  # Longer than DNS is cached. With Parallel, many versions of Kubernetes do not wait for it in an update.
   minReadySeconds: 35
   selector:
     matchLabels:

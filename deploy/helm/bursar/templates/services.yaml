@@ -5,7 +5,7 @@ metadata:
   {{- include "bursar.metadata" (list . "node" "") | nindent 2 }}
   annotations: {{ toJson .Values.nodes.service.annotations }}
 spec:
-  type: {{ .Values.nodes.service.type }}
+  {{- include "bursar.serviceType" .Values.nodes.service | nindent 2 }}
   selector:
     {{- include "bursar.selector" (list . "node") | nindent 4 }}
   ports:
@@ -18,7 +18,7 @@ metadata:
   {{- include "bursar.metadata" (list . "gateway" "-gateway") | nindent 2 }}
   annotations: {{ toJson .Values.gateway.service.annotations }}
 spec:
-  type: {{ .Values.gateway.service.type }}
+  {{- include "bursar.serviceType" .Values.gateway.service | nindent 2 }}
   selector:
     {{- include "bursar.selector" (list . (ternary "gateway" "node" $standalone)) | nindent 4 }}
   ports:
