@@ -101,8 +101,10 @@ func (s settingsCheck) parse(command string) *cli {
 }
 
 func (s settingsCheck) node(c *serveCmd) {
-	if _, err := node.RootTokenFromEnv(); err != nil {
+	if root, err := node.RootTokenFromEnv(); err != nil {
 		s.check("token").Fail(err.Error(), "correct the variable, or unset it to have a token made")
+	} else if _, err := node.FirstTokensFromEnv(root); err != nil {
+		s.check("token").Fail(err.Error(), "correct the variable, or unset it")
 	}
 	if n := c.BootstrapExpect; n > 0 && (n < 3 || n%2 == 0) {
 		s.check("redundancy").Warn(fmt.Sprintf("--bootstrap-expect is %d", n), "run three or five nodes, each on its own machine")

@@ -15,11 +15,14 @@ const (
 	diskLowBytes = 1 << 30
 )
 
+// The units in deploy/ give the process copies of its files, which systemd makes at the start.
+const reloaded = "restart only if systemd passes them with LoadCredential, as Bursar's units do"
+
 // renewals say how to renew a certificate, by its label in the metric.
 var renewals = map[string]string{
-	"peer":    "run `bursar certs --dir DIR --force NODE` and copy the files to the node; no restart is needed",
+	"peer":    "run `bursar certs --dir DIR --force NODE` and copy the files to the node; " + reloaded,
 	"peer_ca": "make a new authority and certificates with `bursar certs`, and add it to every node's --tls-ca before any node uses them",
-	"https":   "renew it; --https-cert and --https-key are reloaded without a restart",
+	"https":   "replace the files of --https-cert and --https-key; " + reloaded,
 }
 
 // Certificate judges when a certificate ends. use is peer, peer_ca or https.

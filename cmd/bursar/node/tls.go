@@ -95,7 +95,7 @@ func (c *Certificate) Config() (*tls.Config, error) {
 	end := ends[c.use]
 	c.log.Info(c.use+" certificate loaded", "file", c.files[0], "not_after", end.UTC())
 	if time.Until(end) < certExpirySoon {
-		c.log.Warn("the "+c.use+" certificate ends soon; renew it, no restart is needed", "file", c.files[0], "not_after", end.UTC())
+		c.log.Warn("the "+c.use+" certificate ends soon; renew it", "file", c.files[0], "not_after", end.UTC())
 	}
 	return config, nil
 }

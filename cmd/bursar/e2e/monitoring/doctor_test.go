@@ -77,6 +77,7 @@ func TestDoctorChecksSettings(t *testing.T) {
 		"of two clusters":       {"", []string{in.settings(1), stranger.settings(0)}, []string{"fail nodes", "warn redundancy"}},
 		"no such file":          {"", []string{filepath.Join(in.dir, "none.yaml")}, []string{"fail settings"}},
 		"a bad flag":            {"BURSAR_PUBLIC_URL=bursar", one, []string{"fail settings"}},
+		"a short first token":   {"BURSAR_FIRST_BACKUP_TOKEN=short", one, []string{"fail token"}},
 		"expiring certificate":  {"", []string{in.settings(2)}, []string{"fail certificates"}},
 		"another's certificate": {"BURSAR_NODE_ID=node-9", one, []string{"fail certificates"}},
 		"no master key there":   {"BURSAR_MASTER_KEY_FILE=" + open + "-not", one, []string{"fail master-key"}},
