@@ -9,5 +9,6 @@
 //	load.go, books.go      clients that keep their own books, and the comparison with the cluster's
 //	peernet.go             the network between the nodes, cut and delayed
 //	issuer.go              an identity provider that can be saved
+//	browser.go             the console's tests in Chromium
 //	balancer.go            the real haproxy in front of the nodes
 package e2e

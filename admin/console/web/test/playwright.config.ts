@@ -1,4 +1,4 @@
-// The console in a real browser against a real cluster. `go test ./cmd/bursar/e2e/console -run Console` starts the cluster and runs this.
+// The console in a real browser against a real cluster. `go test ./cmd/bursar/e2e/console ./cmd/bursar/e2e/roles` starts clusters and runs this.
 import { defineConfig } from "@playwright/test";
 
 const root = process.getuid?.() === 0; // Chromium's sandbox does not work for root, as in a container of CI
