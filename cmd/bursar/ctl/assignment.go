@@ -73,7 +73,7 @@ type assignmentSetCmd struct {
 	Limit      string `arg:"" help:"Amount per period, as 250.00 or 1_000_000, or unlimited."`
 
 	Every           string   `required:"" enum:"minute,hour,day,week,month,quarter,year,never" help:"When the budget starts anew: ${enum}." placeholder:"PERIOD"`
-	Timezone        string   `help:"IANA time zone that periods begin in; UTC if left out." placeholder:"ZONE"`
+	Timezone        string   `help:"IANA time zone that periods begin in. If left out: UTC, or with --subject the zone of the default that it replaces." placeholder:"ZONE"`
 	Anchor          moment   `help:"A moment at which a period begins; calendar boundaries if left out." placeholder:"TIME"`
 	Hard            bool     `xor:"enforcement" help:"Refuse at the limit (the default)."`
 	Soft            bool     `xor:"enforcement" help:"Grant past the limit and mark the overage."`
@@ -99,6 +99,11 @@ func (c *assignmentSetCmd) Run(ctx context.Context, k *kong.Context) error {
 			return UsageError{fmt.Errorf("limit: %w", err)}
 		}
 		put := c.assignment(limit)
+		if c.Subject != "" && c.Timezone == "" {
+			if put.Cadence.Timezone, err = exceptionZone(ctx, s, c.Account, put); err != nil {
+				return err
+			}
+		}
 		if c.CarryOver != "" || c.Debt {
 			put.CarryOver = &client.CarryOver{Debt: c.Debt}
 		}

@@ -1,9 +1,11 @@
 package ctl
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -59,7 +61,7 @@ type defaultSpec struct {
 	Subject         string   `yaml:"subject" xor:"each" help:"For each value of this subject: member, end_user, session, or a tag's name." placeholder:"NAME"`
 	Under           string   `yaml:"under" help:"Only below this entity." placeholder:"ENTITY"`
 	Budgets         []string `yaml:"budgets" name:"budget" sep:"none" required:"" help:"A budget, as usd=20/day or usd=5/day@claude-opus-*; repeatable." placeholder:"CAPABILITY=LIMIT/PERIOD"`
-	Timezone        string   `yaml:"timezone" help:"IANA time zone that periods begin in; UTC if left out." placeholder:"ZONE"`
+	Timezone        string   `yaml:"timezone" help:"IANA time zone that periods begin in. If left out, the default keeps its zone; a new one has UTC." placeholder:"ZONE"`
 	Soft            bool     `yaml:"soft" help:"Allow calls past the limits, and mark the overage."`
 	AlertThresholds []int    `yaml:"alert_thresholds" help:"Percentages of a limit at which to alert." placeholder:"PERCENT"`
 	Max             int      `yaml:"max" help:"How many values the subject may have; 100,000 if left out." placeholder:"N"`
@@ -74,13 +76,54 @@ func (d *defaultSpec) put(ctx context.Context, s *Conn, account string) (client.
 	if err != nil {
 		return client.Default{}, err
 	}
+	var was client.Default
+	if d.Timezone == "" { // a budget in another zone is another budget: everybody would start at zero
+		if was, err = s.Default(ctx, account, d.ID); err != nil && !errors.Is(err, client.ErrNotFound) {
+			return client.Default{}, fmt.Errorf("reading the default's time zone, since none is given: %w", err)
+		}
+	}
 	for i := range budgets {
-		budgets[i].Cadence.Timezone, budgets[i].AlertThresholds = d.Timezone, d.AlertThresholds
+		budgets[i].Cadence.Timezone, budgets[i].AlertThresholds = cmp.Or(d.Timezone, zoneFor(budgets[i], was)), d.AlertThresholds
 		if d.Soft {
 			budgets[i].Enforcement = "soft"
 		}
 	}
 	return s.PutDefault(ctx, account, client.Default{ID: d.ID, Under: d.Under, Type: d.Type, Subject: d.Subject, Budgets: budgets, Max: d.Max, IdleDays: d.IdleDays})
+}
+
+// zoneFor returns the time zone of the budget in d that is most like b, or "" if d has none that resets.
+func zoneFor(b client.Budget, d client.Default) (zone string) {
+	for _, other := range d.Budgets {
+		if sameKind(b, other) {
+			return other.Cadence.Timezone
+		}
+		if b.Cadence.Every != "never" && other.Cadence.Every != "never" {
+			zone = cmp.Or(zone, other.Cadence.Timezone)
+		}
+	}
+	return zone
+}
+
+// sameKind reports whether two budgets have the same capability, period and models.
+func sameKind(a, b client.Budget) bool {
+	models := func(b client.Budget) []string { return slices.Sorted(slices.Values(mapped(b.Models, strings.ToLower))) }
+	return a.Capability == b.Capability && a.Cadence.Every == b.Cadence.Every && slices.Equal(models(a), models(b))
+}
+
+// exceptionZone returns the time zone of the default's budget that a subject's budget is to replace, or "" if
+// there is none. In any other zone it would apply besides the default's, and lift nothing.
+func exceptionZone(ctx context.Context, s *Conn, account string, a client.Assignment) (string, error) {
+	name, _, _ := strings.Cut(a.Subject, ":")
+	own := client.Budget{Capability: a.Capability, Cadence: a.Cadence, Models: a.Models}
+	for d, err := range s.Defaults(ctx, account) {
+		if err != nil {
+			return "", fmt.Errorf("reading the default's time zone, since none is given: %w", err)
+		}
+		if d.Subject == name && d.Under == a.Entity && slices.ContainsFunc(d.Budgets, func(b client.Budget) bool { return sameKind(own, b) }) {
+			return zoneFor(own, d), nil
+		}
+	}
+	return "", nil
 }
 
 type defaultSetCmd struct {

@@ -63,3 +63,55 @@ func TestFlagsAndAFileWriteTheSameDefault(t *testing.T) {
 		}
 	}
 }
+
+func TestWithoutATimeZoneADefaultAndItsExceptionsKeepTheDefaults(t *testing.T) {
+	const stored = `{"id":"all","under":"acme","subject":"member","budgets":[{"capability":"usd","limit":1,"cadence":{"every":"day","timezone":"Europe/Berlin"}}]}`
+	puts := make(chan []client.Budget, 1)
+	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		switch path := strings.TrimPrefix(r.URL.Path, "/v1/accounts/acme"); {
+		case r.Method == http.MethodPut:
+			var body struct{ Budgets, Assignments []client.Budget }
+			json.NewDecoder(r.Body).Decode(&body)
+			puts <- append(body.Budgets, body.Assignments...)
+			fmt.Fprint(w, "{}")
+		case path == "/defaults":
+			fmt.Fprint(w, `{"items":[`+stored+`]}`)
+		case path == "/defaults/all":
+			fmt.Fprint(w, stored)
+		case path == "/defaults/fresh":
+			w.Header().Set("Content-Type", "application/problem+json")
+			w.WriteHeader(http.StatusNotFound)
+			fmt.Fprint(w, `{"status":404,"code":"not_found"}`)
+		default:
+			fmt.Fprint(w, "{}")
+		}
+	}))
+	defer node.Close()
+	t.Setenv("BURSAR_TOKEN", "bt_test")
+	for args, want := range map[string]string{
+		"default set acme all --subject member --budget usd=30/day --budget usd=5/week@opus-*": "day in Europe/Berlin, week in Europe/Berlin",
+		"default set acme all --subject member --budget usd=30/day --timezone UTC":             "day",
+		"default set acme fresh --subject member --budget usd=30/day":                          "day",
+		"budget set acme acme usd 100 --every day --subject member:ada@example.com":            "day in Europe/Berlin",
+		"budget set acme acme usd 100 --every week --subject member:ada@example.com":           "week",
+		"budget set acme acme usd 100 --every day --subject end_user:u-17":                     "day",
+		"budget set acme acme usd 100 --every day":                                             "day",
+	} {
+		var out strings.Builder
+		var commands struct {
+			Default defaultCmd    `cmd:""`
+			Budget  assignmentCmd `cmd:""`
+		}
+		k, err := kong.Must(&commands, kong.Writers(&out, &out), kong.BindTo(t.Context(), (*context.Context)(nil))).Parse(append(strings.Fields(args), "--admin", node.URL))
+		if err == nil {
+			err = k.Run()
+		}
+		if err != nil || len(puts) == 0 {
+			t.Fatalf("%s: %v, %d writes", args, err, len(puts))
+		}
+		if got := strings.Join(mapped(<-puts, func(b client.Budget) string { return describeCadence(b.Cadence) }), ", "); got != want {
+			t.Errorf("%s: every %s, want %s", args, got, want)
+		}
+	}
+}

@@ -13,7 +13,7 @@ import (
 )
 
 type providerCmd struct {
-	Set    providerSetCmd    `cmd:"" help:"Make or change an AI company that gateways call."`
+	Set    providerSetCmd    `cmd:"" help:"Create or change a provider that gateways call."`
 	List   providerListCmd   `cmd:"" help:"List providers, without their credentials."`
 	Test   providerTestCmd   `cmd:"" help:"Test the connection to a provider, and name the cause of a failure."`
 	Health providerHealthCmd `cmd:"" help:"Show providers' errors and latency in the last hour."`
