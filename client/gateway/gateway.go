@@ -190,9 +190,10 @@ func (g *Gateway) call(w http.ResponseWriter, r *http.Request, e *provider.Endpo
 // dispatch finds the providers of a call and forwards it. If it returns an error, it has written no response.
 func (g *Gateway) dispatch(w http.ResponseWriter, r *http.Request, request *provider.Request, who client.CheckRequest) error {
 	e := request.Endpoint
-	to := routes(g.opts.Providers.Providers(who.Account), e, request.Model)
+	all := g.opts.Providers.Providers(who.Account)
+	to := routes(all, e, request.Model)
 	if len(to) == 0 {
-		return &noProviderError{"model", "No provider is configured for the model " + request.Model + "."}
+		return noRoute(all, e, request.Model)
 	}
 	to, err := g.place(r, request, who.Account, to)
 	if err != nil {

@@ -180,3 +180,12 @@ func (p *Provider) has(model string) bool {
 		return ok && err == nil
 	})
 }
+
+// noRoute says why routes found nothing. The list of models may well have the model, in another API.
+func noRoute(all []Provider, e *provider.Endpoint, model string) *noProviderError {
+	text := "No provider is configured for the model " + model
+	if e.Cloud == "" && slices.ContainsFunc(all, func(p Provider) bool { return p.has(model) && !p.speaks(e.Dialect) }) {
+		text += " at " + e.Path + ". A provider with another API matches it, but the gateway does not translate between APIs"
+	}
+	return &noProviderError{"model", text + "."}
+}
