@@ -30,6 +30,10 @@ test("a member joins, makes a key, sees what is left, and gets the amount that t
   await expect(page.getByRole("row", { name: "laptop" })).toContainText("$21.00");
   await expect.poll(() => barriers(page)).toEqual([]);
   await page.getByRole("button", { name: "Request more" }).click();
+  await dialog.getByLabel("Amount").fill("7,50"); // not $750
+  await expect(dialog.getByRole("button", { name: "Send request" })).toBeDisabled();
+  await dialog.getByLabel("Amount").fill("1,200.50");
+  await expect(dialog).toContainText("The limit would be $1,220.50");
   await dialog.getByLabel("Amount").fill("8");
   await dialog.getByRole("button", { name: "Send request" }).click();
   await dialog.getByRole("button", { name: "Done" }).click();
@@ -38,8 +42,10 @@ test("a member joins, makes a key, sees what is left, and gets the amount that t
   await join(admin, account, `${unique("owner")}@acme.test`, { role: "owner", entity: account });
   await admin.goto(`${url}/console/#/${account}`);
   await expect(admin.getByRole("region", { name: "Top spenders" })).toContainText("Grace Hopper$21.00"); // no user has spent, so members are ranked
+  await expect(admin.getByRole("region", { name: "Runs out first" })).toContainText("Each member: $20.00/year");
   await admin.getByRole("region", { name: "Needs attention" }).getByRole("link", { name: "for more" }).click();
   await expect(admin.getByRole("heading", { name: "Grace Hopper requests $8.00 more" })).toBeVisible();
+  await expect(admin.getByRole("complementary")).toContainText("Yearly spend");
   await expect(admin.getByText("After approval: $7.00 remaining")).toBeVisible(); // the overage comes first
   await admin.getByRole("button", { name: "Approve" }).click();
   await expect(page.getByRole("region", { name: "Your requests" })).toContainText("approved");

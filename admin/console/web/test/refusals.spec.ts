@@ -13,7 +13,7 @@ test("why bob was refused: the proof, the level that is full, and a limit that l
   expect(used + reserved + requested).toBeGreaterThan(limit);
   await expect(details.getByRole("table", { name: "Proof" })).toContainText("$20.00");
   await expect(details.getByRole("status").filter({ hasText: "refused again" })).toContainText("Bob");
-  await expect(details.getByText(/bursar assignment set/)).toContainText("--alert-thresholds 50,80,100"); // the command keeps what the form keeps
+  await expect(details.getByText(/bursar budget set/)).toContainText("--alert-thresholds 50,80,100"); // the command keeps what the form keeps
   await expect(details.getByText("It would have refused")).toBeVisible(); // the button has its final place then
   await details.getByRole("button", { name: "Save" }).click(); // what is proposed has room
   await expect(details.getByRole("status").filter({ hasText: "It would pass now" })).toBeVisible();

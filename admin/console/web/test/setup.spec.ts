@@ -124,6 +124,13 @@ test("two commands and at most 12 clicks lead from an empty directory to a gover
     await expect(page.getByRole("heading", { level: 1, name })).toBeVisible();
     await expect(page.locator("#main")).toContainText(shows);
   }
+
+  await page.goto(page.url().replace(/#.*/, "#/initech/budgets?view=defaults&default=everybody"));
+  await button(page, "Edit").click();
+  await expect(page.getByRole("dialog")).toContainText("--budget usd=20/day --timezone Asia/Tokyo");
+  await page.goto(page.url().replace(/#.*/, "#/initech/members"));
+  await button(page, "Invite").click();
+  await expect(page.getByRole("combobox", { name: /^At/ })).toHaveValue("general"); // the only project
 });
 
 test("an empty install works with the root token, a failed connection names its cause, and the setup resumes from the Overview", async ({ page, install }) => {

@@ -55,12 +55,12 @@ export const toUnits = (capability: string, amount: Amount) => Number(amount) / 
 /** Dollars on a chart, as `show` has them. An axis has no need of ".00". */
 export const dollars = (v: number) => show("usd", BigInt(Math.round(v * 1e9))).replace(/\.00$/, "");
 
-/** What a person types, in whole units: "250", "1,200.50". Undefined: not an amount of this capability. */
+/** What a person types, in whole units: "250", "1,200.50". Undefined: not an amount of this capability. A comma only groups thousands, so "7,50" is not 750. */
 export function parseAmount(capability: string, text: string): bigint | undefined {
   const decimals = decimalsOf(capability);
-  const match = /^\$?(\d+)(?:\.(\d+))?$/.exec(text.replace(/[,_\s]/g, ""));
+  const match = /^\$?(\d+|[1-9]\d{0,2}(?:,\d{3})+)(?:\.(\d+))?$/.exec(text.replace(/[_\s]/g, ""));
   if (!match || (match[2]?.length ?? 0) > decimals) return undefined;
-  const value = BigInt(match[1]! + (match[2] ?? "").padEnd(decimals, "0"));
+  const value = BigInt(match[1]!.replaceAll(",", "") + (match[2] ?? "").padEnd(decimals, "0"));
   return value <= 10n ** 18n ? value : undefined;
 }
 

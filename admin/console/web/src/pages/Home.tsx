@@ -98,7 +98,7 @@ function OwnRequests() {
         {own.map((r) => (
           <li key={r.id}>
             <To plain page="requests" q={{ request: r.id }}>
-              <span>{quantity(r.capability ?? "usd", r.amount ?? 0)} more<small>{[fromNow(r.created_at!), r.answer || r.reason].filter(Boolean).join(" · ")}</small></span><State of={r} ml="auto" flex="none" />
+              <span>{quantity(r.capability ?? "usd", r.amount ?? 0)} requested<small>{[fromNow(r.created_at!), r.answer || r.reason].filter(Boolean).join(" · ")}</small></span><State of={r} ml="auto" flex="none" />
             </To>
           </li>
         ))}

@@ -6,6 +6,7 @@ import { To, useAddress, type Query } from "../address";
 import { dollars } from "../api/amount";
 import { api, take } from "../api/client";
 import { changeText, previous } from "../api/compare";
+import { each, useDefaults } from "../api/defaults";
 import { useMe, useScope } from "../api/me";
 import { useNames } from "../api/names";
 import { useAccount, useAsk } from "../api/queries";
@@ -13,7 +14,7 @@ import { between, periodOf, type Span } from "../api/time";
 import { reason, useRefusals, whoWas } from "../api/refusals";
 import { nameOfItem, toChart, top, type Top } from "../api/top";
 import { explain, useUncertain } from "../api/uncertain";
-import { budgetName } from "../api/words";
+import { budgetName, limitText } from "../api/words";
 import { Chart } from "../charts";
 import { Amount } from "../parts/Amount";
 import { Card, Head } from "../parts/Card";
@@ -142,11 +143,17 @@ function RunsOut() {
   const me = useMe();
   const { data, error } = useAsk(["fullest", subtree], (account) => take(api.GET("/v1/accounts/{account}/tree", { params: { path: { account }, query: { subtree, sort_by: "utilization", order: "desc", limit: 30 } } })));
   const rows = data?.items.filter((r) => r.limit != null && !["minute", "hour"].includes(periodOf(r.cadence))).slice(0, 7);
+  const defaults = useDefaults(rows?.length === 0).data?.items; // the tree has no rows for members' and end users' budgets
   return (
     <Card title="Runs out first" wide tools={<To page="budgets" q={{ view: "fullest" }} size="sm">All budgets</To>}>
       <Failure error={error} />
       {!rows && !error && <Waiting rows={6} />}
-      {rows?.length === 0 && <Empty title="No budget has a limit yet">{me.can("assignment:write") && <To page="budgets" q={{ new: "budget" }} size="sm">Create a budget</To>}</Empty>}
+      {rows?.length === 0 && !!defaults?.length && (
+        <Empty title="Default budgets apply">
+          {defaults.slice(0, 5).map((d) => <To key={d.id} page="budgets" q={{ view: "defaults", default: d.id }} size="sm">Each {each(d)}: {d.budgets.map(limitText).join(" and ")}</To>)}
+        </Empty>
+      )}
+      {rows?.length === 0 && defaults?.length === 0 && <Empty title="No budget has a limit yet">{me.can("assignment:write") && <To page="budgets" q={{ new: "budget" }} size="sm">Create a budget</To>}</Empty>}
       <ul className="soon">
         {rows?.map((r) => {
           const f = forecast(r, zone);

@@ -38,7 +38,7 @@ function Password() {
             <PasswordInput label="Current password" autoComplete="current-password" value={old} onChange={(e) => setOld(e.currentTarget.value)} visibilityToggleButtonProps={{ "aria-label": "Show current" }} />
             <PasswordInput label="New password" autoComplete="new-password" value={next} onChange={(e) => setNext(e.currentTarget.value)} visibilityToggleButtonProps={{ "aria-label": "Show new" }} />
           </Group>
-          <Text size="xs" c="dimmed">15 characters at least, or 8 beside a second factor. All other sessions and all personal tokens end.</Text>
+          <Text size="xs" c="dimmed">At least 15 characters, or 8 with 2FA. All other sessions and all personal tokens end.</Text>
           <Failure error={save.error} />
           {save.isSuccess && <Text size="sm" role="status">It is changed.</Text>}
           <Group><Button type="submit" loading={save.isPending} disabled={!next}>Save</Button></Group>
@@ -148,7 +148,7 @@ function Tokens() {
   const end = useChange((id: string) => take(api.DELETE("/v1/me/tokens/{id}", { params: { path: { id } } })));
   const close = () => { setMaking(false); setName(""); setMay([]); make.reset(); };
   return (
-    <Card title="Tokens of your own" note="for your programs: never more than you may yourself" tools={<Button variant="light" size="compact-xs" onClick={() => setMaking(true)}>New token</Button>}>
+    <Card title="Personal tokens" note="for the CLI and the API, with at most your own permissions" tools={<Button variant="light" size="compact-xs" onClick={() => setMaking(true)}>New token</Button>}>
       <Failure error={error ?? end.error} />
       {data?.items.length === 0 && <Text size="sm" c="dimmed">None yet.</Text>}
       <dl className="parts">{data?.items.map((t) => <div key={t.id}><dt><b>{t.name}</b> <small>{t.account}: {t.permissions.map((p) => permissions[p] ?? p).join(", ")}{t.expires_at ? `; ends ${fromNow(t.expires_at)}` : ""}{t.created_at ? `; made ${date(t.created_at, zone)}` : ""}</small></dt><dd><Button size="compact-xs" variant="subtle" color="red" aria-label={`Revoke ${t.name}`} onClick={() => end.mutate(t.id!)}>Revoke</Button></dd></div>)}</dl>

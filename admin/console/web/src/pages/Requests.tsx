@@ -5,7 +5,7 @@ import { useState } from "react";
 import { To, useAddress } from "../address";
 import { parseAmount, show, typed } from "../api/amount";
 import { api, take, type Schemas } from "../api/client";
-import { useChain, useMe } from "../api/me";
+import { useChain, useMay, useMe } from "../api/me";
 import { useAccount, useAsk, useChange } from "../api/queries";
 import { fromNow, moment } from "../api/time";
 import { budgetName, quantity } from "../api/words";
@@ -72,6 +72,11 @@ function RequestPanel({ of: r, close }: { of: Request; close: () => void }) {
   const params = { path: { account, id: r.id! } };
   const chain = useChain(r.entity);
   const budget = chain.data?.items.at(-1)?.budgets.find((b) => b.assignment === r.assignment);
+  // The chain has no budgets of members and subjects.
+  const reads = useMay("assignment:read", r.entity);
+  const ofSubject = useAsk(["assignment", r.assignment], (a) => take(api.GET("/v1/accounts/{account}/assignments/{id}", { params: { path: { account: a, id: r.assignment! } } })),
+    { enabled: reads && r.state === "pending" && !!chain.data && !budget, refetchInterval: false, placeholderData: undefined }).data;
+  const named = budget ?? ofSubject;
   const approve = useChange(() => take(api.POST("/v1/accounts/{account}/requests/{id}/approve", { params, body: { amount: amount as unknown as number, until: r.until } })));
   const deny = useChange(() => take(api.POST("/v1/accounts/{account}/requests/{id}/deny", { params, body: { reason: why } })));
   const withdraw = useChange(() => take(api.POST("/v1/accounts/{account}/requests/{id}/withdraw", { params })));
@@ -82,7 +87,7 @@ function RequestPanel({ of: r, close }: { of: Request; close: () => void }) {
       {r.reason && <Text size="sm">“{r.reason}”</Text>}
       {r.answer && <Text size="sm" c="dimmed">Response: {r.answer}</Text>}
       <dl className="parts">
-        <div><dt>Budget of</dt><dd>{budget ? <To page="budgets" q={{ entity: r.entity }}><Holder of={r} /></To> : <Holder of={r} />}{budget && <small>{budgetName(budget)}</small>}</dd></div>
+        <div><dt>Budget of</dt><dd>{budget ? <To page="budgets" q={{ entity: r.entity }}><Holder of={r} /></To> : <Holder of={r} />}{named && <small>{budgetName(named)}</small>}</dd></div>
         {!!r.limit && <div><dt>Limit when requested</dt><dd>{show(capability, r.limit)}</dd></div>}
         <div><dt>Until</dt><dd>{r.until ? moment(r.until, zone) : "The budget resets"}</dd></div>
       </dl>

@@ -8,7 +8,7 @@ function steps(account: string) {
   return {
     account: { cli: "account create acme Acme", call: { method: "PUT", path: "/v1/accounts/acme", body: { name: "Acme" } } },
     call: { cli: `ingest ${a} somebody --usage requests=1,input_tokens=800,output_tokens=400 --model gpt-4o`, call: { method: "POST", data: true, path: "/v1/ingest", body: { events: [event] } } },
-    budget: { cli: `assignment set ${a} ${a} usd 100 --every month`, call: { method: "PUT", path: `${path}/assignments`, body: { assignments: [{ entity: account, capability: "usd", limit: 100_000_000_000, cadence: "month" }] } } },
+    budget: { cli: `budget set ${a} ${a} usd 100 --every month`, call: { method: "PUT", path: `${path}/assignments`, body: { assignments: [{ entity: account, capability: "usd", limit: 100_000_000_000, cadence: "month" }] } } },
     key: { cli: `key create ${a} ${a} first`, call: { method: "POST", path: `${path}/keys`, body: { name: "first", entity: account } } },
     policy: { cli: `policy set ${a} steady --rate requests=60/minute`, call: { method: "PUT", path: `${path}/policies/steady`, body: { rate_limits: [{ capability: "requests", limit: 60, every: "minute" }] } } },
     member: { cli: `member invite ${a} you@example.com --role owner`, call: { method: "POST", path: `${path}/members`, body: { email: "you@example.com", roles: [{ role: "owner", entity: account }] } } },

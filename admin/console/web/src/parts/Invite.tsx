@@ -7,7 +7,7 @@ import { useMe } from "../api/me";
 import { useAccount, useChange } from "../api/queries";
 import { nameOfRole, permissions, useRoles, type Held } from "../api/roles";
 import { fromNow } from "../api/time";
-import { EntityField } from "./EntityField";
+import { EntityField, useFirstOfType } from "./EntityField";
 import { Failure } from "./Say";
 import { Copyable, quote, Same } from "./Same";
 import { useTypes } from "./useTypes";
@@ -24,8 +24,10 @@ function useGrant() {
   const [id, setID] = useState("member");
   const [typed, setEntity] = useState<string>();
   const role = roles.find((r) => r.id === id);
-  const entity = typed ?? own.find((h) => h.tier === role?.tier)?.entity ?? "";
   const whole = role?.tier === "account";
+  const places = useFirstOfType(whole ? undefined : role?.tier);
+  const only = places.all && places.items.length === 1 ? places.items[0]!.id : undefined;
+  const entity = typed ?? own.find((h) => h.tier === role?.tier)?.entity ?? only ?? "";
   const grant: Held = { role: id, entity: whole ? account : entity.trim() };
   const says = role?.permissions.map((p) => permissions[p] ?? p) ?? [];
   const fields = (
@@ -34,7 +36,7 @@ function useGrant() {
         <Select label="Role" value={id} allowDeselect={false} onChange={(v) => v && setID(v)} data={roles.map((r) => ({ value: r.id!, label: nameOfRole(roles, r.id!) }))} />
         {whole ? <TextInput label="At" value={account} readOnly /> : <EntityField label="At" placeholder={`a ${role?.tier ?? "place"}`} type={role?.tier} value={entity} onChange={setEntity} required />}
       </Group>
-      {says.length > 0 && <Text size="xs" c="dimmed">May {says.slice(0, 6).join(", ")}{says.length > 6 ? ` and ${says.length - 6} things more` : ""}.</Text>}
+      {says.length > 0 && <Text size="xs" c="dimmed">May {says.slice(0, 6).join(", ")}{says.length > 6 ? ` and ${says.length - 6} more` : ""}.</Text>}
     </>
   );
   return { grant, fields, ready: !!grant.entity };

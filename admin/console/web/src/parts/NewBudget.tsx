@@ -24,7 +24,7 @@ export function NewBudget({ entity: given, close }: { entity?: string; close: ()
   const budget = { ...budgetOf(draft, zone), entity, backfill: wanted, alert_thresholds: [50, 80, 100] };
   const body = { assignments: [budget] };
   const create = useChange((_: void, account) => take(api.PUT("/v1/accounts/{account}/assignments", { params: { path: { account } }, body })), () => set({ new: undefined, entity }, { replace: true }));
-  const cli = `assignment set ${quote(account)} ${quote(entity || "ENTITY")} ${draft.capability} ${limit === undefined ? "LIMIT" : typed(draft.capability, limit)}${flags({
+  const cli = `budget set ${quote(account)} ${quote(entity || "ENTITY")} ${draft.capability} ${limit === undefined ? "LIMIT" : typed(draft.capability, limit)}${flags({
     every: draft.every, timezone: typeof budget.cadence !== "string" && zone, models: draft.models.join(), soft: draft.soft, backfill: budget.backfill, "alert-thresholds": "50,80,100",
   })}`;
   return (

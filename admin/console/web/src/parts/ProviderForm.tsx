@@ -90,8 +90,8 @@ function Fields({ of: p, preset, close }: { of?: Provider; preset: string; close
         <Group grow align="start">
           <NumberInput label="Priority" description="Lowest is tried first" allowDecimal={false} value={priority} onChange={setPriority} />
           <NumberInput label="Weight" description="Share at equal priority" placeholder="None" min={1} max={1000} allowDecimal={false} value={weight} onChange={setWeight} />
-          <Select label="On disconnect" description="Read on if it is billed anyway" value={finish} allowDeselect={false} onChange={(v) => setFinish(v as typeof finish)}
-            data={[{ value: "cancel", label: "Cancel the stream" }, { value: "drain", label: "Read on within budget" }, { value: "finish", label: "Finish the stream" }]} />
+          <Select label="On disconnect" description="Drain if it is billed anyway" value={finish} allowDeselect={false} onChange={(v) => setFinish(v as typeof finish)}
+            data={[{ value: "cancel", label: "Cancel the stream" }, { value: "drain", label: "Drain the stream" }, { value: "finish", label: "Finish the stream" }]} />
         </Group>
         {options.fields}
         <ConnectionTest account={own ? account : undefined} id={id} provider={body} disabled={!ready} />

@@ -9,7 +9,7 @@ import { quantity } from "../api/words";
 import { flags, quote, Same } from "./Same";
 import { Failure } from "./Say";
 
-const ends = [{ value: "", label: "Until the budget resets" }, { value: "1", label: "1 hour" }, { value: "24", label: "1 day" }, { value: "168", label: "1 week" }, { value: "720", label: "30 days" }];
+const ends = [{ value: "", label: "Until it resets" }, { value: "1", label: "1 hour" }, { value: "24", label: "1 day" }, { value: "168", label: "1 week" }, { value: "720", label: "30 days" }];
 
 type Raised = { assignment: string; capability: string; limit?: number | null; resets_at: string | null };
 

@@ -10,9 +10,12 @@ type Call = { method: string; path: string; body?: unknown; data?: boolean };
 /** A word as a shell takes it. */
 export const quote = (word: string) => (/^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replace(/'/g, `'\\''`)}'`);
 
+/** A command's last argument, which others may have chosen: one that begins with a dash must not be read as a flag. */
+export const lastArgument = (word: string) => `${word.startsWith("-") ? "-- " : ""}${quote(word)}`;
+
 /** Flags of a command. A list repeats its flag, true is the flag alone, and what is empty is left out. */
 export const flags = (all: Record<string, string | string[] | number | boolean | null | undefined>) =>
-  Object.entries(all).flatMap(([name, values]) => [values].flat().filter(Boolean).map((v) => ` --${name}${v === true ? "" : ` ${quote(String(v))}`}`)).join("");
+  Object.entries(all).flatMap(([name, values]) => [values].flat().filter(Boolean).map((v) => ` --${name}${v === true ? "" : `${String(v).startsWith("-") ? "=" : " "}${quote(String(v))}`}`)).join("");
 
 const curl = ({ method, path, body, data }: Call, dataPlane = "http://DATA_PLANE") =>
   `curl -s ${method === "GET" ? "" : `-X ${method} `}${quote((data ? dataPlane : node) + path)} -H "Authorization: Bearer $BURSAR_TOKEN"${body === undefined ? "" : ` -d ${quote(toJSON(body))}`}`;

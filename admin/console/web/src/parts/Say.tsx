@@ -6,7 +6,7 @@ import type { Problem } from "../api/client";
 
 const next: Record<string, string> = {
   unreachable: "The page goes on by itself once the node is back.",
-  forbidden: "Whoever manages members or tokens can give you a role that may.",
+  forbidden: "Ask an admin for a role that allows this.",
   overloaded: "The node is busy. It tries again by itself.",
 };
 

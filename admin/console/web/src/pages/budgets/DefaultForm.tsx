@@ -4,6 +4,7 @@ import { api, take } from "../../api/client";
 import { each, useDefaults, type Default } from "../../api/defaults";
 import { useMe } from "../../api/me";
 import { useAccount, useChange } from "../../api/queries";
+import { periodOf } from "../../api/time";
 import { limitText, slug } from "../../api/words";
 import { budgetFlags, useBudgetList } from "../../parts/BudgetFields";
 import { EntityField } from "../../parts/EntityField";
@@ -22,12 +23,15 @@ const hints: Record<string, string> = {
 /** close gets the id of the default that was saved. */
 export function DefaultForm({ of: was, close }: { of?: Default; close: (id?: string) => void }) {
   const { id: account } = useAccount();
-  const whole = useMe().holds("assignment:write");
+  const me = useMe();
+  const whole = me.holds("assignment:write");
+  // Under their own project, its admin may only write a default for a type.
+  const project = was || whole ? undefined : me.roles.find((h) => h.role === "project_admin")?.entity;
   const types = useTypes();
   const taken = useDefaults().data?.items.map((d) => d.id) ?? [];
-  const [kind, setKind] = useState(was?.type ? `type:${was.type}` : (was?.subject ?? "member") in subjects ? `subject:${was?.subject ?? "member"}` : "tag:");
+  const [kind, setKind] = useState(project ? "type:key" : was?.type ? `type:${was.type}` : (was?.subject ?? "member") in subjects ? `subject:${was?.subject ?? "member"}` : "tag:");
   const [tag, setTag] = useState(was?.subject ?? "");
-  const [under, setUnder] = useState(was?.under === account ? "" : (was?.under ?? ""));
+  const [under, setUnder] = useState(was?.under === account ? "" : (was?.under ?? project ?? ""));
   const [max, setMax] = useState<number | string>(was?.max ?? "");
   const [idle, setIdle] = useState<number | string>(was?.idle_days ?? "");
   const [typedID, setID] = useState<string>();
@@ -39,7 +43,10 @@ export function DefaultForm({ of: was, close }: { of?: Default; close: (id?: str
   const body: Default = { under: under || undefined, ...who, budgets };
   const save = useChange((_: void, a) => take(api.PUT("/v1/accounts/{account}/defaults/{id}", { params: { path: { account: a, id } }, body })), () => close(id));
   const wrongTag = kind === "tag:" && !/^[a-z0-9_]{1,32}$/.test(tag), duplicate = !was && !save.isSuccess && taken.includes(id);
-  const budget = budgetFlags(budgets);
+  const tooHigh = !!project && !kind.startsWith("type:") && under === project && me.places("assignment:write").length === 1;
+  // The command has one --timezone for all budgets.
+  const zones = [...new Set(budgets.filter((b) => periodOf(b.cadence) !== "never").map((b) => (typeof b.cadence === "string" ? "UTC" : (b.cadence.timezone ?? "UTC"))))];
+  const budget = zones.length > 1 ? undefined : budgetFlags(budgets.map((b) => (typeof b.cadence === "string" ? b : { ...b, cadence: { ...b.cadence, timezone: undefined } })));
   return (
     <Modal opened onClose={() => close()} title={was ? `Edit “${was.id}”` : "New default budget"} size="lg" closeButtonProps={{ "aria-label": "Close" }}>
       <form onSubmit={(e) => { e.preventDefault(); save.mutate(); }}>
@@ -49,9 +56,10 @@ export function DefaultForm({ of: was, close }: { of?: Default; close: (id?: str
               ...Object.entries(subjects).map(([value, label]) => ({ value: `subject:${value}`, label })), { value: "tag:", label: "Each value of a tag" }, { value: "type:key", label: "Each key" },
               ...types.map((t) => ({ value: `type:${t.id}`, label: `Each ${(t.name || t.id).toLowerCase()}` })),
             ]} />
-            <EntityField label="Under" placeholder={whole ? "The whole account" : "An entity below your own"} required={!whole} disabled={!!was} value={under} onChange={setUnder} />
+            <EntityField label="Under" placeholder={whole ? "The whole account" : kind.startsWith("type:") ? "Your project, or a part of it" : "An entity below your own"} required={!whole} disabled={!!was} value={under} onChange={setUnder} />
           </SimpleGrid>
           {hints[kind] && <Text size="xs" c="dimmed" mt={-6}>{hints[kind]}</Text>}
+          {tooHigh && <Text size="sm" role="alert">For a whole project, only an admin above it can set this default. Choose an entity inside the project, or a default for each key.</Text>}
           {kind === "tag:" && <TextInput label="Tag" placeholder="task" required disabled={!!was} value={tag} onChange={(e) => setTag(e.currentTarget.value)} error={tag && wrongTag && "Use up to 32 lowercase letters, digits and underscores"} />}
           {list.fields}
           {"subject" in who && (
@@ -61,10 +69,10 @@ export function DefaultForm({ of: was, close }: { of?: Default; close: (id?: str
             </SimpleGrid>
           )}
           {!was && <TextInput label="ID" required value={id} onChange={(e) => setID(e.currentTarget.value)} error={duplicate && "A default with this ID exists. Edit it, or choose another ID"} />}
-          {list.valid && name && <Text size="sm" role="status">Each {each(who)} gets <b>{budgets.map(limitText).join(" and ")}</b>, new ones included.{was && " The change applies at once, and usage so far is kept."}</Text>}
+          {list.valid && name && <Text size="sm" role="status">Each {each(who)} gets <b>{budgets.map(limitText).join(" and ")}</b>, new ones included.{was && " The change applies at once. Usage so far is kept, unless you change the metric, period or models."}</Text>}
           <Failure error={save.error} />
-          <Group justify="end"><Button variant="default" onClick={() => close()}>Cancel</Button><Button type="submit" loading={save.isPending} disabled={!id || !list.valid || wrongTag || duplicate || (!whole && !under)}>{was ? "Save" : "Create"}</Button></Group>
-          {list.valid && <Same cli={budget && `default set ${quote(account)} ${quote(id || "ID")}${flags({ type: body.type, subject: body.subject, under, budget, max: body.max, "idle-days": body.idle_days })}`}
+          <Group justify="end"><Button variant="default" onClick={() => close()}>Cancel</Button><Button type="submit" loading={save.isPending} disabled={!id || !list.valid || wrongTag || duplicate || tooHigh || (!whole && !under)}>{was ? "Save" : "Create"}</Button></Group>
+          {list.valid && <Same cli={budget && `default set ${quote(account)} ${quote(id || "ID")}${flags({ type: body.type, subject: body.subject, under, budget, timezone: (zones[0] !== "UTC" || !!was) && zones[0], max: body.max, "idle-days": body.idle_days })}`}
             call={{ method: "PUT", path: `/v1/accounts/${account}/defaults/${id || "ID"}`, body }} />}
         </Stack>
       </form>

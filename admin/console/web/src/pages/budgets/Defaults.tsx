@@ -17,7 +17,8 @@ import { ValuePanel, Values } from "./Values";
 
 export function Defaults() {
   const { query, set } = useAddress();
-  const writes = useMe().can("assignment:write");
+  const me = useMe();
+  const writes = me.can("assignment:write"), whole = me.holds("assignment:read");
   const { data, error } = useDefaults();
   // An exception names no default, so a link to one has its subject and entity.
   const open = data?.items.find((d) => (query.default ? d.id === query.default : d.under === query.under && query.subject?.startsWith(`${d.subject}:`)));
@@ -28,8 +29,8 @@ export function Defaults() {
         <Grid label="Default budgets" rows={data?.items} error={error} columns={columns} id={(d) => d.id!} selected={(d) => d === open} onSelect={choose}
           empty={(
             <div className="empty">
-              <b>No default budgets yet</b>
-              <span>A default gives each member, key, team or end user a budget of their own, such as $20/day. New ones get it automatically.</span>
+              <b>{whole ? "No default budgets yet" : "No default budgets in your part of the account"}</b>
+              <span>A default gives each member, key, team or end user a budget of their own, such as $20/day. New ones get it automatically.{!whole && " Defaults that are set further up apply too, but are not listed here."}</span>
               {writes && <Button onClick={() => set({ new: "default" })}>New default</Button>}
             </div>
           )} />

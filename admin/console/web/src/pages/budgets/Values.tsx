@@ -17,7 +17,7 @@ import { Holder, valueOf } from "../../parts/BudgetCells";
 import { useBudgetList } from "../../parts/BudgetFields";
 import { tightest } from "../../parts/BudgetTree";
 import { Confirm } from "../../parts/Confirm";
-import { quote, Same } from "../../parts/Same";
+import { lastArgument, quote, Same } from "../../parts/Same";
 import { Failure, Waiting } from "../../parts/Say";
 
 const useValues = (d: Default, prefix: string, limit: number) =>
@@ -101,7 +101,7 @@ export function ValuePanel({ of: d, subject, close }: { of: Default; subject: st
       )}
       {forgetting && (
         <Confirm title={`Forget ${value}?`} action="Forget" close={() => setForgetting(false)} change={forget}
-          same={{ cli: `default forget ${quote(account)} ${quote(d.id!)} ${quote(value)}`, call: { method: "DELETE", path: `/v1/accounts/${account}/defaults/${d.id}/subjects?${new URLSearchParams({ value }).toString()}` } }}>
+          same={{ cli: `default forget ${quote(account)} ${quote(d.id!)} ${lastArgument(value)}`, call: { method: "DELETE", path: `/v1/accounts/${account}/defaults/${d.id}/subjects?${new URLSearchParams({ value }).toString()}` } }}>
           Its budgets and exceptions are deleted, so <b>its next call starts with a full budget</b>. The ledger keeps its calls.
         </Confirm>
       )}
