@@ -38,4 +38,8 @@ var irregularActions = map[string]string{
 	"sign-out":                "session.delete",
 	"sign-out-member":         "member.sign_out",
 	"test-account-provider":   "provider.test",
+
+	"delete-account-cost-report": "cost_report.delete",
+	"put-account-cost-report":    "cost_report.put",
+	"run-account-cost-report":    "cost_report.run",
 }

@@ -168,6 +168,7 @@ func build(c Config) (*api, *http.ServeMux) {
 	a.askRoutes()
 	a.simulationRoutes()
 	a.reconciliationRoutes()
+	a.costReportRoutes()
 	a.roleRoutes()
 	a.memberRoutes()
 	a.explainRoutes()

@@ -35,6 +35,8 @@
 //	guesses.go, failures.go   how many guesses there are, and what the audit trail says of them
 //	ceremony.go               what a browser carries between two requests, so that any node finishes
 //
+// CostReports (cost_reports*.go) is the leader's daily comparison of the ledger with providers' cost reports.
+//
 // Package deliver carries alerts to people, package scim speaks SCIM, package statement lays out statements, package bill
 // compares them with a provider's bill, and package console has the pages.
 //

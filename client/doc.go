@@ -91,6 +91,7 @@
 //	gateway_calls.go         an account's settings for gateways, and the refusals that they report
 //	for_gateways.go          what gateways ask the data plane
 //	gateway_reports.go       exposed keys, and providers' errors and latency
+//	cost_reports.go          daily reconciliation with providers' cost reports
 //	holder.go                Holder: a key's balance and child keys, at a gateway
 //	reservation.go           Reserve, Commit, Release, Extend, and more room for a hold
 //	recorder.go, recorder_send.go    Recorder

@@ -27,13 +27,16 @@ const (
 	EventStatement     = "statement.finalized"
 	EventProvider      = "provider.failing"
 	EventBackupFailed  = "backup.failed" // since Version3
+
+	EventReconciliationDiffers = "reconciliation.differs" // since Version3
+	EventReconciliationFailed  = "reconciliation.failed"  // since Version3
 )
 
 // AlertEvents has every event that an alert can have.
 var AlertEvents = []string{
 	EventThreshold, EventExhausted, EventSoftExceeded, EventPace, EventRequestMade, EventApproved, EventDenied,
 	EventKeyCreated, EventKeyRevoked, EventKeyExposed, EventMemberInvited, EventMemberLocked, EventStatement, EventProvider,
-	EventBackupFailed,
+	EventBackupFailed, EventReconciliationDiffers, EventReconciliationFailed,
 }
 
 // MatchEvent reports whether an event is the named one, or one of a group, as budget.* and *.

@@ -28,10 +28,14 @@ func ParseAlias(s string) (Alias, error) {
 type Names struct {
 	Aliases []Alias  // the first match counts
 	Only    []string // patterns of the names to compare; none: all
+	Undated bool     // compare all dated snapshots of a model as one
 }
 
 // Of returns the name under which a model is compared, and whether it is to be compared at all.
 func (n *Names) Of(model string) (name string, wanted bool) {
+	if n.Undated {
+		model = family(model)
+	}
 	for _, a := range n.Aliases {
 		if matches(a.Pattern, model) {
 			model = a.Name

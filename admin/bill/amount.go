@@ -86,6 +86,9 @@ func (a *Amount) Sign() int { return a.n.Sign() }
 // Within reports whether the number is at most limit away from zero.
 func (a *Amount) Within(limit *Amount) bool { return a.n.CmpAbs(&limit.n) <= 0 }
 
+// CompareSize compares the numbers' distances from zero, as cmp.Compare does.
+func (a *Amount) CompareSize(b *Amount) int { return a.n.CmpAbs(&b.n) }
+
 // HasAtMost reports whether the number needs no more than this many decimals.
 func (a *Amount) HasAtMost(decimals int) bool {
 	unit := new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(scale-decimals)), nil)

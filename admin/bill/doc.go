@@ -25,6 +25,7 @@
 //	row.go       one row's day, model, amounts and currency
 //	numbers.go   decimal and thousands separators, signs and symbols
 //	twice.go     the same bill given twice
+//	report.go    pages of OpenAI's and Anthropic's cost APIs
 //	days.go      dates as days of the provider
 //	sheet.go     the comparison
 package bill

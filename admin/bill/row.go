@@ -25,6 +25,11 @@ func (r *reader) field(column int) string {
 	return text
 }
 
+// null reports whether a field says that its value is unknown.
+func (r *reader) null(column int) bool {
+	return column >= 0 && column < len(r.rec) && strings.EqualFold(strings.TrimSpace(r.rec[column]), "null")
+}
+
 // row reads the record. It returns nil for one that is skipped.
 func (r *reader) row() (*Row, error) {
 	x := &Row{Line: r.line, Empty: true, Amounts: make([]Amount, len(r.at.amounts))}
@@ -34,6 +39,9 @@ func (r *reader) row() (*Row, error) {
 	}
 	if err := r.amounts(x); err != nil {
 		return nil, err
+	}
+	if x.Empty && r.field(r.at.model) != "" || slices.ContainsFunc(r.at.amounts, r.null) {
+		r.skip(skipMissing, r.line)
 	}
 	if err := r.model(x); err != nil {
 		return nil, err

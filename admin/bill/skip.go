@@ -18,6 +18,7 @@ const (
 	skipNote    = "notes"
 	skipHeader  = "repeated headers"
 	skipService = "services other than AI"
+	skipMissing = "missing amounts"
 	skipCharge  = "taxes and fees for more than a day"
 )
 

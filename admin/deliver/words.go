@@ -52,6 +52,10 @@ func sentence(a *client.Alert, n Names) string {
 		return fmt.Sprintf("%s: the API key %s was found in a request to a model. The gateway masked it, but it is probably in a transcript on disk: rotate it.", n.Entity, a.Target)
 	case fsm.EventBackupFailed:
 		return "A backup of the cluster failed. To see why, run: bursar backups status"
+	case fsm.EventReconciliationDiffers:
+		return fmt.Sprintf("The ledger differs from the cost report %s. Spend may have bypassed Bursar. The days and models are on the console's Providers page.", a.Target)
+	case fsm.EventReconciliationFailed:
+		return fmt.Sprintf("Reconciliation with the cost report %s keeps failing. The cause is on the console's Providers page.", a.Target)
 	case "channel.test":
 		return "This is a test. Alerts of this account will come here."
 	}

@@ -6,6 +6,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/backup"
+	"github.com/bursar-dev/bursar/fsm/costreport"
 	"github.com/bursar-dev/bursar/fsm/embed"
 	"github.com/bursar-dev/bursar/fsm/gateway"
 	"github.com/bursar-dev/bursar/fsm/notice"
@@ -25,5 +26,7 @@ func All() map[uint8]fsm.Module {
 		notice.ID:  notice.New(),
 		request.ID: request.New(),
 		embed.ID:   embed.New(),
+
+		costreport.ID: costreport.New(),
 	}
 }

@@ -24,7 +24,7 @@ type Command struct {
 
 // Needs implements fsm.Versioned.
 func (c Command) Needs() fsm.Version {
-	if c.Put != nil && slices.Contains(c.Put.Events, fsm.EventKeyExposed) {
+	if c.Put != nil && slices.ContainsFunc(c.Put.Events, sinceVersion3) {
 		return fsm.Version3
 	}
 	return fsm.Version1

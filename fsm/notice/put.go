@@ -82,7 +82,7 @@ func (c *Channel) check(f *fsm.Faults, v fsm.ModuleView) {
 		f.Add("events", "has %d items; give 1 to %d", len(c.Events), MaxEvents)
 	}
 	for _, pattern := range c.Events {
-		if !fsm.ValidEventPattern(pattern) || (pattern == fsm.EventKeyExposed || strings.HasPrefix(pattern, "backup.")) && v.Version() < fsm.Version3 {
+		if !fsm.ValidEventPattern(pattern) || sinceVersion3(pattern) && v.Version() < fsm.Version3 {
 			f.Add("events", "has %q, which no alert has; use events such as %s, groups such as budget.*, or *", pattern, fsm.EventThreshold)
 		}
 	}
@@ -137,4 +137,9 @@ func (s *State) rotate(v fsm.ModuleView, r *Rotate) (fsm.Plan, *fsm.Error) {
 		return fsm.Plan{}, conflict("%d secrets of channel %q would sign at once, and at most %d can; rotate with overlap_ms 0, or wait until an overlap is over", len(c.Secrets), c.ID, MaxSecrets)
 	}
 	return fsm.Plan{Do: func(t *fsm.Txn) { l.store(t, &c, "channel.rotate", l.channel) }}, nil
+}
+
+// sinceVersion3 reports whether a pattern matches only events that earlier cluster versions lack.
+func sinceVersion3(pattern string) bool {
+	return pattern == fsm.EventKeyExposed || strings.HasPrefix(pattern, "backup.") || strings.HasPrefix(pattern, "reconciliation.")
 }

@@ -3,6 +3,7 @@ package ctl
 import (
 	"errors"
 	"fmt"
+	"regexp"
 	"strconv"
 	"strings"
 
@@ -44,6 +45,19 @@ func parseLimit(s string, decimals int) (*int64, error) {
 		return nil, err
 	}
 	return &n, nil
+}
+
+// thousands matches 12.000 and 1.250, which are thousands in much of the world. As a decimal, the last zero
+// would be needless.
+var thousands = regexp.MustCompile(`^[1-9]\d{0,2}\.\d\d0$`)
+
+// unambiguous refuses a limit whose point may separate thousands.
+func unambiguous(s string) error {
+	if !thousands.MatchString(s) {
+		return nil
+	}
+	return fmt.Errorf("%q may have a decimal or a thousands separator: write %s or %s",
+		s, strings.TrimSuffix(strings.TrimRight(s, "0"), "."), strings.Replace(s, ".", "_", 1))
 }
 
 // digits reports whether s is decimal digits, with single underscores only between them.

@@ -40,6 +40,8 @@ func (*applyCmd) Help() string {
     - {id: audio, unit: second, decimals: 3}
   providers:
     - {id: groq, kind: openai, base_url: "https://api.groq.com/openai/v1", credential: $GROQ_API_KEY, price_factor: "0.9"}
+  cost_reports:
+    - {id: openai, kind: openai, admin_key: $OPENAI_ADMIN_KEY, models: [gpt-*], tolerance: 1.00}
   accounts:
     - id: acme
       name: Acme
@@ -55,7 +57,7 @@ func (*applyCmd) Help() string {
         - {name: ci, entity: team-a, policies: [careful]}
 
 A key is known by its entity and its name. The secret of one that is made is printed once.
-An account may list providers of its own. A credential or a header that begins with $ is read from the environment.
+An account may list providers and cost reports of its own. A credential, admin key or header that begins with $ is read from the environment.
 
 A file of lines has one JSON object a line and may be of any size. Parents come before their children or at most some
 hundred lines after; entities and assignments belong to the account named last. Applying it again changes nothing:
@@ -72,6 +74,7 @@ type configuration struct {
 	EntityTypes  []entityTypeSpec `yaml:"entity_types"`
 	Capabilities []capabilitySpec `yaml:"capabilities"`
 	Providers    []providerSpec   `yaml:"providers"`
+	CostReports  []costReportSpec `yaml:"cost_reports"`
 	Accounts     []accountSpec    `yaml:"accounts"`
 }
 
@@ -97,6 +100,7 @@ type accountSpec struct {
 	Policies    []policySpec     `yaml:"policies" json:"-"`
 	Keys        []keySpec        `yaml:"keys" json:"-"`
 	Providers   []providerSpec   `yaml:"providers" json:"-"`
+	CostReports []costReportSpec `yaml:"cost_reports" json:"-"`
 
 	DetectSubjects *bool `yaml:"detect_subjects" json:"-"` // left out: it stays
 }
@@ -140,6 +144,9 @@ type amountSpec struct {
 func (a *amountSpec) UnmarshalYAML(n *yaml.Node) error {
 	if n.Kind != yaml.ScalarNode {
 		return fmt.Errorf("line %d: a limit is an amount or %s", n.Line, unlimited)
+	}
+	if err := unambiguous(n.Value); err != nil {
+		return fmt.Errorf("line %d: %w", n.Line, err)
 	}
 	a.text, a.line = n.Value, n.Line
 	return nil
@@ -239,6 +246,7 @@ type applied struct {
 	Keys         int `json:"keys"`
 	Providers    int `json:"providers,omitempty"`
 	Defaults     int `json:"defaults,omitempty"`
+	CostReports  int `json:"cost_reports,omitempty"`
 
 	Secrets []newSecret `json:"secrets,omitempty"` // of keys that were made
 }
@@ -267,6 +275,9 @@ func (a *applied) String() string {
 	if a.Providers > 0 {
 		text = fmt.Sprintf("%s, providers %d.", strings.TrimSuffix(text, "."), a.Providers)
 	}
+	if a.CostReports > 0 {
+		text = fmt.Sprintf("%s, cost reports %d.", strings.TrimSuffix(text, "."), a.CostReports)
+	}
 	for _, k := range a.Secrets {
 		text += fmt.Sprintf("\nNew key %s of %s in %s: %s", k.Name, k.Entity, k.Account, k.Secret)
 	}
@@ -293,11 +304,17 @@ func (f *configuration) apply(ctx context.Context, s *Conn, done *applied) error
 		if err == nil {
 			err = applyProviders(ctx, s, a.ID, a.Providers, done)
 		}
+		if err == nil {
+			err = applyCostReports(ctx, s, a.ID, a.CostReports, done)
+		}
 		if err != nil {
 			return fmt.Errorf("account %s: %w", a.ID, err)
 		}
 	}
-	return applyProviders(ctx, s, "", f.Providers, done)
+	if err := applyProviders(ctx, s, "", f.Providers, done); err != nil {
+		return err
+	}
+	return applyCostReports(ctx, s, "", f.CostReports, done)
 }
 
 func (a *accountSpec) apply(ctx context.Context, s *Conn, done *applied) error {

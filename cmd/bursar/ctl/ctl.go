@@ -20,6 +20,7 @@ type Commands struct {
 	Policy     policyCmd     `cmd:"" group:"Configure:" help:"Policies: which models, from where, how fast, for how much."`
 	Provider   providerCmd   `cmd:"" group:"Configure:" help:"Providers: the AI companies that gateways call."`
 	Sink       sinkCmd       `cmd:"" group:"Configure:" help:"Sinks: where copies of AI calls go."`
+	CostReport costReportCmd `cmd:"" group:"Configure:" help:"Cost reports: daily reconciliation with OpenAI and Anthropic."`
 	Channel    channelCmd    `cmd:"" group:"Configure:" help:"Channels: who is told of alerts."`
 	Prices     pricesCmd     `cmd:"" group:"Configure:" help:"The price book: what models cost."`
 	Retention  retentionCmd  `cmd:"" group:"Configure:" help:"How long ledger lines are kept."`

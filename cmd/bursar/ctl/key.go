@@ -97,6 +97,9 @@ func (f *budgetFlags) budgets(ctx context.Context, s *Conn) (out []client.Budget
 			return nil, err
 		}
 		limit, err := parseLimit(amount, capability.Decimals)
+		if err == nil {
+			err = unambiguous(amount)
+		}
 		if err != nil {
 			return nil, UsageError{fmt.Errorf("--budget %s: %w", text, err)}
 		}

@@ -1,6 +1,6 @@
 import { once } from "node:events";
 import { createServer, type AddressInfo } from "node:net";
-import { ask, expect, test } from "./console";
+import { ask, expect, test, url } from "./console";
 
 test("a provider is set up with a credential that nobody sees again, and its end says who answers instead", async ({ open }) => {
   const page = await open("/acme/providers");
@@ -75,4 +75,26 @@ test("a cloud's preset asks for its own fields, and a provider that fails shows 
   const call = () => fetch(`${gateway}/v1/chat/completions`, { method: "POST", headers: { Authorization: `Bearer ${secret}` }, body: '{"model":"m","messages":[]}' });
   await expect.poll(async () => (await call()).status).toBe(502);
   await expect(page.getByRole("table", { name: "Providers" }).getByRole("row", { name: /^down/ })).toContainText("it refused the connection");
+});
+
+test("a cost report runs when it is saved, and its results say why it failed", async ({ open }) => {
+  const page = await open("/acme/providers");
+  await page.getByRole("button", { name: "New cost report" }).click();
+  const dialog = page.getByRole("dialog");
+  await dialog.getByRole("textbox", { name: "Name" }).fill("bill");
+  await dialog.getByLabel("Admin key", { exact: true }).fill("sk-admin-secret");
+  await dialog.getByPlaceholder("gpt-*").fill("gpt-*");
+  await dialog.getByPlaceholder("gpt-*").press("Enter");
+  await dialog.getByRole("textbox", { name: "Base URL" }).fill(url); // has no cost report
+  await dialog.getByRole("button", { name: "Create" }).click();
+  const row = page.getByRole("table", { name: "Cost reports" }).getByRole("row", { name: /^bill/ });
+  await row.getByRole("button", { name: "Results of bill" }).click();
+  await expect(dialog.getByRole("status")).toContainText("The run failed");
+  expect(await page.content()).not.toContain("sk-admin-secret");
+  await dialog.getByRole("button", { name: "Close" }).click();
+  await row.getByRole("button", { name: "Run now: bill" }).click();
+  await expect.poll(async () => (await ask("/v1/cost-reports/bill/runs")).items.length).toBe(2);
+  await row.getByRole("button", { name: "Delete cost report bill" }).click();
+  await dialog.getByRole("button", { name: "Delete" }).click();
+  await expect(row).toHaveCount(0);
 });

@@ -160,6 +160,10 @@ func (r *recorder) fill() {
 	if strings.Contains(r.help("serve"), "--setup-link") {
 		r.fillSetup()
 	}
+	if r.has("cost-report", "set") { // not among the paths: its status changes with each run
+		r.run("cost-report", "set", "bill", "--account", "north", "--kind", "openai", "--models", "gpt-*",
+			"--base-url", "http://"+r.Nodes[r.via].Admin, "--admin-key-file", r.input("admin-key", "invented"))
+	}
 	if r.has("backups", "run") {
 		r.run("token", "create", "nightly", "--role", "backup")
 		r.post("http://"+r.Nodes[r.via].Admin+"/v1/cluster/backup/report", client.BackupReport{Location: "s3://backups/one.age", Bytes: 1})

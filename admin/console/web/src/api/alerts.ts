@@ -8,11 +8,13 @@ export type Alert = Schemas["Alert"];
 export const events: Record<string, string> = {
   "budget.*": "Everything about budgets", "budget.threshold_reached": "A threshold is reached", "budget.exhausted": "A budget is used up", "budget.soft_limit_exceeded": "A soft limit is passed", "budget.pace": "A budget will not last",
   "request.*": "Requests for more", "key.*": "Keys created, revoked and exposed", "member.*": "Members invited and locked", "statement.finalized": "A statement is final", "provider.failing": "A provider fails", "backup.failed": "A backup fails",
+  "reconciliation.*": "A provider’s bill differs or cannot be read",
 };
 
 const others: Record<string, string> = {
   "request.created": "has a request for more", "request.approved": "had a request approved", "request.denied": "had a request denied", "key.created": "has a new key", "key.revoked": "had a key revoked", "key.exposed": "had a key exposed in a request to a model: rotate it", "member.invited": "has a new member",
   "member.locked": "has a member who is locked out", "statement.finalized": "has a final statement", "provider.failing": "has a provider that fails", "backup.failed": "could not back up the cluster",
+  "reconciliation.differs": "has a provider’s bill that differs from the ledger", "reconciliation.failed": "cannot read a provider’s cost report",
 };
 
 /** An event's name. */
@@ -31,4 +33,4 @@ export function says(a: Alert, zone: string): string {
   return others[a.event] ?? a.event;
 }
 
-export const toneOf = (a: Alert) => (a.event === "budget.exhausted" || a.event === "provider.failing" || a.event === "backup.failed" ? "full" : a.event.startsWith("budget.") ? "warm" : "");
+export const toneOf = (a: Alert) => (a.event === "budget.exhausted" || a.event === "provider.failing" || a.event === "backup.failed" || a.event.startsWith("reconciliation.") ? "full" : a.event.startsWith("budget.") ? "warm" : "");

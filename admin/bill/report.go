@@ -1,0 +1,108 @@
+package bill
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+)
+
+const reportDay = 24 * time.Hour
+
+// openAIBucket is a day of /v1/organization/costs, in dollars.
+type openAIBucket struct {
+	Start   int64 `json:"start_time"`
+	End     int64 `json:"end_time"`
+	Results []struct {
+		Model    string `json:"model"`
+		LineItem string `json:"line_item"`
+		Amount   struct {
+			Value    json.Number `json:"value"`
+			Currency string      `json:"currency"`
+		} `json:"amount"`
+	} `json:"results"`
+}
+
+// anthropicBucket is a day of /v1/organizations/cost_report, in cents.
+type anthropicBucket struct {
+	Start   time.Time `json:"starting_at"`
+	End     time.Time `json:"ending_at"`
+	Results []struct {
+		Model       string      `json:"model"`
+		Description string      `json:"description"`
+		Amount      json.Number `json:"amount"`
+		Currency    string      `json:"currency"`
+	} `json:"results"`
+}
+
+// Errors about a report repeat nothing of it: the server may have echoed the admin key.
+var errNoReport = errors.New("the response is not a cost report: check kind and base_url")
+
+// OpenAIPage adds a page of OpenAI's cost report. next is the cursor of the following page, or "".
+func (s *Sheet) OpenAIPage(page []byte) (next string, err error) {
+	return eachBucket(page, func(b *openAIBucket) error {
+		for _, r := range b.Results {
+			if item := lineItem.FindStringSubmatch(r.LineItem); item != nil {
+				r.LineItem = item[1]
+			}
+			if err := s.reported(time.Unix(b.Start, 0), time.Unix(b.End, 0), cmp.Or(r.Model, r.LineItem), r.Amount.Value, 0, r.Amount.Currency); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// AnthropicPage is OpenAIPage for Anthropic's cost report.
+func (s *Sheet) AnthropicPage(page []byte) (next string, err error) {
+	return eachBucket(page, func(b *anthropicBucket) error {
+		for _, r := range b.Results {
+			if err := s.reported(b.Start, b.End, cmp.Or(r.Model, r.Description), r.Amount, 2, r.Currency); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+func eachBucket[B any](data []byte, f func(*B) error) (next string, err error) {
+	var page struct {
+		Data    []B    `json:"data"`
+		HasMore *bool  `json:"has_more"`
+		Next    string `json:"next_page"`
+	}
+	if json.Unmarshal(data, &page) != nil || page.Data == nil || page.HasMore == nil || *page.HasMore && page.Next == "" {
+		return "", errNoReport
+	}
+	for i := range page.Data {
+		if err := f(&page.Data[i]); err != nil {
+			return "", err
+		}
+	}
+	if !*page.HasMore {
+		return "", nil
+	}
+	return page.Next, nil
+}
+
+// reported adds one result of a report, whose amount is in 10^-shift dollars.
+func (s *Sheet) reported(start, end time.Time, model string, amount json.Number, shift int, currency string) error {
+	if !start.Truncate(reportDay).Equal(start) || !end.After(start) || end.Sub(start) > reportDay {
+		return errors.New("the report is not by UTC day")
+	}
+	date := start.UTC().Format(time.DateOnly)
+	cost, err := ParseAmount(string(amount), shift)
+	switch {
+	case err != nil:
+		return fmt.Errorf("an amount of %s %w", date, err)
+	case currency != "" && !strings.EqualFold(currency, "usd"):
+		return fmt.Errorf("an amount of %s is not in USD", date)
+	}
+	model = strings.ToValidUTF8(model[:min(len(model), maxModel)], "")
+	return s.Bill(&Row{Day: start.UnixMilli(), Model: model, Amounts: []Amount{cost}}, []Column{{Capability: Cost}})
+}
+
+// CompareCost has the cost compared from From to To, even if no bill has a row.
+func (s *Sheet) CompareCost() { s.cover(Cost, s.From) }

@@ -1,0 +1,49 @@
+// Creates or changes a cost report. Saving starts a run.
+import { Button, Checkbox, Group, Modal, PasswordInput, SegmentedControl, Stack, TagsInput, TextInput } from "@mantine/core";
+import { useState } from "react";
+import { api, take, type Schemas } from "../api/client";
+import { accountFlag, pathOf, type CostReport } from "../api/costReports";
+import { useMe } from "../api/me";
+import { useProviders } from "../api/providers";
+import { useAccount, useChange } from "../api/queries";
+import { quote, Same } from "./Same";
+import { Failure } from "./Say";
+
+export function CostReportForm({ of: r, close }: { of?: CostReport; close: () => void }) {
+  const me = useMe();
+  const { id: account } = useAccount();
+  const known = useProviders().items ?? [];
+  const [own, setOwn] = useState(r?.own ?? !me.operates);
+  const [id, setID] = useState(r?.id ?? "");
+  const [kind, setKind] = useState<CostReport["kind"]>(r?.kind ?? "openai");
+  const [key, setKey] = useState("");
+  const [url, setURL] = useState(r?.base_url ?? "");
+  const [providers, setProviders] = useState(r?.providers ?? []);
+  const [models, setModels] = useState(r?.models ?? []);
+  const [tolerance, setTolerance] = useState(r?.tolerance ?? "1.00");
+  const body: Schemas["CostReport"] = { kind, admin_key: key.trim() || undefined, base_url: url || undefined, providers, models, tolerance };
+  const save = useChange((_: void, a) => take(own ? api.PUT("/v1/accounts/{account}/cost-reports/{id}", { params: { path: { account: a, id } }, body }) : api.PUT("/v1/cost-reports/{id}", { params: { path: { id } }, body })), close);
+  const flags = Object.entries({ kind, "admin-key-file": key && "FILE", "base-url": url, providers: providers.join(","), models: models.join(","), tolerance });
+  const cli = `cost-report set ${quote(id || "ID")}${accountFlag(own, account)}${flags.map(([name, value]) => (value ? ` --${name} ${quote(value)}` : "")).join("")}`;
+  return (
+    <Modal opened onClose={close} title={r ? `Edit “${r.id}”` : "New cost report"} size="lg" closeButtonProps={{ "aria-label": "Close" }}>
+      <form onSubmit={(e) => { e.preventDefault(); save.mutate(); }}>
+        <Stack gap="sm">
+          {!r && <SegmentedControl aria-label="Kind" value={kind} onChange={setKind} data={[{ value: "openai", label: "OpenAI" }, { value: "anthropic", label: "Anthropic" }]} />}
+          {!r && <TextInput label="Name" placeholder={kind} value={id} onChange={(e) => setID(e.currentTarget.value)} required data-autofocus />}
+          <PasswordInput label="Admin key" description="The organization’s admin key, not an API key. Encrypted at rest, and never shown again." placeholder={r && "The stored key stays"} autoComplete="off" value={key} onChange={(e) => setKey(e.currentTarget.value)} />
+          {!r && me.operates && <Checkbox label="Only this account’s own providers" description="Otherwise the cluster’s providers, summed over all accounts." checked={own} onChange={(e) => setOwn(e.currentTarget.checked)} />}
+          <TagsInput label="Providers" description="Whose requests this organization is billed for." data={known.filter((p) => p.own === own).map((p) => p.id!)} value={providers} onChange={setProviders} />
+          <TagsInput label="Models" description="Also count events of these models that did not go through a gateway." placeholder={kind === "openai" ? "gpt-*" : "claude-*"} value={models} onChange={setModels} />
+          <Group grow align="start">
+            <TextInput label="Tolerance in USD a day" inputMode="decimal" value={tolerance} onChange={(e) => setTolerance(e.currentTarget.value)} />
+            <TextInput label="Base URL" placeholder="The provider’s public API" value={url} onChange={(e) => setURL(e.currentTarget.value)} />
+          </Group>
+          <Failure error={save.error} />
+          <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" loading={save.isPending} disabled={!id || (!r && !key)}>{r ? "Save" : "Create"}</Button></Group>
+          <Same cli={cli} call={{ method: "PUT", path: pathOf(own, account, id || "ID"), body: { ...body, admin_key: key ? "…" : undefined } }} />
+        </Stack>
+      </form>
+    </Modal>
+  );
+}

@@ -1,0 +1,205 @@
+package ctl
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/alecthomas/kong"
+
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/internal/input"
+)
+
+// costReportPoll is how often `cost-report run` asks whether the run has ended.
+const costReportPoll = 500 * time.Millisecond
+
+type costReportCmd struct {
+	Set     costReportSetCmd     `cmd:"" help:"Reconcile the ledger daily with OpenAI's or Anthropic's cost report."`
+	List    costReportListCmd    `cmd:"" help:"List cost reports and their status."`
+	Run     costReportRunCmd     `cmd:"" help:"Reconcile now and show the result. Exits with 1 if a day differs or the run fails."`
+	Show    costReportShowCmd    `cmd:"" help:"Show a run by day and model."`
+	History costReportHistoryCmd `cmd:"" help:"List the last 30 runs."`
+	Delete  costReportDeleteCmd  `cmd:"" help:"Delete a cost report with its admin key and runs."`
+}
+
+var costReportColumns = []column[client.CostReport]{
+	{title: "COST REPORT", cell: func(r client.CostReport) string { return r.ID }},
+	{title: "KIND", cell: func(r client.CostReport) string { return r.Kind }},
+	{title: "PROVIDERS", cell: func(r client.CostReport) string { return strings.Join(r.Providers, ",") }},
+	{title: "MODELS", cell: func(r client.CostReport) string { return strings.Join(r.Models, ",") }},
+	{title: "TOLERANCE", number: true, cell: func(r client.CostReport) string { return r.Tolerance }},
+	{title: "STATUS", cell: func(r client.CostReport) string { return r.Status }},
+	{title: "LAST RUN", cell: func(r client.CostReport) string { return at(r.LastRunAt) }},
+}
+
+// costReportName is the arguments that name a cost report.
+type costReportName struct {
+	ID      string `arg:"" help:"Id of the cost report."`
+	Account string `help:"Account whose own providers it bills. Default: the cluster's providers, for all accounts." placeholder:"ID"`
+}
+
+type costReportSetCmd struct {
+	Name         costReportName `embed:""`
+	Kind         string         `required:"" enum:"openai,anthropic" help:"Whose report it is: openai or anthropic." placeholder:"KIND"`
+	AdminKeyFile string         `help:"File with the organization's admin key; - reads standard input. Left out: the stored one stays." placeholder:"FILE"`
+	BaseURL      string         `name:"base-url" help:"OpenAI's with /v1, Anthropic's without. Default: the provider's public API." placeholder:"URL"`
+	Providers    []string       `help:"Providers whose requests it bills. Default without --models: the one with the report's id." placeholder:"ID"`
+	Models       []string       `help:"It also bills events of these models that did not go through a gateway, as gpt-*." placeholder:"PATTERN"`
+	Tolerance    string         `help:"By how much a day's totals may differ. Default: 1.00." placeholder:"USD"`
+	AdminFlags
+}
+
+func (c *costReportSetCmd) Run(ctx context.Context, k *kong.Context) error {
+	key, err := readSecret("--admin-key-file", c.AdminKeyFile)
+	if err != nil {
+		return err
+	}
+	return c.With(k, func(s *Conn) error {
+		return table(s, costReportColumns).one(s.PutCostReport(ctx, c.Name.Account, client.CostReport{
+			ID: c.Name.ID, Kind: c.Kind, BaseURL: c.BaseURL, AdminKey: key, Providers: c.Providers, Models: c.Models, Tolerance: c.Tolerance,
+		}))
+	})
+}
+
+type costReportListCmd struct {
+	Account string `help:"Those of this account. Default: the cluster's." placeholder:"ID"`
+	AdminFlags
+}
+
+func (c *costReportListCmd) Run(ctx context.Context, k *kong.Context) error {
+	return c.With(k, func(s *Conn) error { return table(s, costReportColumns).all(s.CostReports(ctx, c.Account)) })
+}
+
+type costReportDeleteCmd struct {
+	Name costReportName `embed:""`
+	AdminFlags
+}
+
+func (c *costReportDeleteCmd) Run(ctx context.Context, k *kong.Context) error {
+	return c.With(k, func(s *Conn) error { return s.DeleteCostReport(ctx, c.Name.Account, c.Name.ID) })
+}
+
+type costReportHistoryCmd struct {
+	Name costReportName `embed:""`
+	AdminFlags
+}
+
+func (c *costReportHistoryCmd) Run(ctx context.Context, k *kong.Context) error {
+	return c.With(k, func(s *Conn) error {
+		return table(s, []column[client.CostReportRun]{
+			{title: "RUN", number: true, cell: func(r client.CostReportRun) string { return fmt.Sprint(r.Number) }},
+			{title: "AT", cell: func(r client.CostReportRun) string { return at(&r.At) }},
+			{title: "STATUS", cell: func(r client.CostReportRun) string { return r.Status }},
+			{title: "UNRECORDED", number: true, cell: func(r client.CostReportRun) string { return r.Unrecorded }},
+			{title: "ERROR", cell: func(r client.CostReportRun) string { return r.Error }},
+		}).all(s.CostReportRuns(ctx, c.Name.Account, c.Name.ID))
+	})
+}
+
+type costReportShowCmd struct {
+	Name   costReportName `embed:""`
+	Number uint64         `name:"run" help:"Number of the run. Default: the last." placeholder:"N"`
+	AdminFlags
+}
+
+func (c *costReportShowCmd) Run(ctx context.Context, k *kong.Context) error {
+	return c.With(k, func(s *Conn) error { return c.Name.show(ctx, s, c.Number) })
+}
+
+type costReportRunCmd struct {
+	Name costReportName `embed:""`
+	AdminFlags
+}
+
+func (c *costReportRunCmd) Run(ctx context.Context, k *kong.Context) error {
+	return c.With(k, func(s *Conn) error {
+		r, err := s.RunCostReport(ctx, c.Name.Account, c.Name.ID)
+		for err == nil && r.Status == "pending" {
+			select {
+			case <-ctx.Done():
+				return ctx.Err()
+			case <-time.After(costReportPoll):
+				r, err = s.CostReport(ctx, c.Name.Account, c.Name.ID)
+			}
+		}
+		if err == nil {
+			err = c.Name.show(ctx, s, 0)
+		}
+		if err == nil && r.Status != "matches" {
+			err = fmt.Errorf("cost report %s: %s", r.ID, r.Status)
+		}
+		return err
+	})
+}
+
+// show prints a run; number 0: the last.
+func (n costReportName) show(ctx context.Context, s *Conn, number uint64) error {
+	runs, err := client.Collect(s.CostReportRuns(ctx, n.Account, n.ID))
+	if err != nil {
+		return err
+	}
+	i := slices.IndexFunc(runs, func(r client.CostReportRun) bool { return number == 0 || r.Number == number })
+	if i < 0 {
+		return errors.New("there is no such run: bursar cost-report history lists those that are kept")
+	}
+	run := runs[i]
+	if s.Format == OutputJSON {
+		return WriteJSON(s.Out, run)
+	}
+	if run.Error != "" {
+		_, err := fmt.Fprintf(s.Out, "Run %d failed: %s\n", run.Number, visible(run.Error))
+		return err
+	}
+	var rows [][]string
+	for _, d := range run.Days {
+		rows = append(rows, []string{d.Day, "total", d.Amounts.Ours, d.Amounts.Theirs, d.Amounts.Difference, d.Status})
+		for _, m := range d.Models {
+			rows = append(rows, []string{d.Day, m.Model, m.Amounts.Ours, m.Amounts.Theirs, m.Amounts.Difference, ""})
+		}
+	}
+	var columns []column[[]string]
+	for j, title := range []string{"DAY", "MODEL", "OURS", "THEIRS", "DIFFERENCE", "STATUS"} {
+		columns = append(columns, column[[]string]{title: title, number: j >= 2 && j <= 4, cell: func(row []string) string { return row[j] }})
+	}
+	if err := writeTable(s.Out, columns, rows); err != nil {
+		return err
+	}
+	_, err = fmt.Fprintf(s.Out, "\nBilled but not in the ledger: %s USD\n", run.Unrecorded)
+	return err
+}
+
+// costReportSpec is a cost report in a file of `bursar apply`.
+type costReportSpec struct {
+	ID        string   `yaml:"id"`
+	Kind      string   `yaml:"kind"`
+	BaseURL   string   `yaml:"base_url"`
+	AdminKey  string   `yaml:"admin_key"`
+	Providers []string `yaml:"providers"`
+	Models    []string `yaml:"models"`
+	Tolerance string   `yaml:"tolerance"`
+}
+
+// applyCostReports writes the cost reports of an account; account "": those of the cluster.
+func applyCostReports(ctx context.Context, s *Conn, account string, all []costReportSpec, done *applied) error {
+	for _, r := range all {
+		if r.ID == "" {
+			return UsageError{errors.New("a cost report needs an id")}
+		}
+		key, err := input.FromEnvironment(r.AdminKey)
+		if err != nil {
+			return UsageError{fmt.Errorf("cost report %s: admin_key: %w", r.ID, err)}
+		}
+		_, err = s.PutCostReport(ctx, account, client.CostReport{
+			ID: r.ID, Kind: r.Kind, BaseURL: r.BaseURL, AdminKey: key, Providers: r.Providers, Models: r.Models, Tolerance: r.Tolerance,
+		})
+		if err != nil {
+			return fmt.Errorf("cost report %s: %w", r.ID, err)
+		}
+		done.CostReports++
+	}
+	return nil
+}
