@@ -46,6 +46,9 @@ func (a *api) putInvoice(ctx context.Context, in *putInvoiceInput) (*answer[clie
 	if _, err := currency.ParseISO(s.Currency); err != nil {
 		return nil, invalidField("currency", "is %q, which is no currency of ISO 4217; use a code like USD", s.Currency)
 	}
+	if err := a.domainRates(in.Account, &in.Body, &s); err != nil {
+		return nil, err
+	}
 	if err := a.propose(ctx, fsm.PutInvoice{Account: in.Account, Settings: s}); err != nil {
 		return nil, err
 	}
@@ -75,7 +78,10 @@ func wireInvoiceSettings(s *fsm.InvoiceSettings) client.InvoiceSettings {
 	lag, layout := int(time.Duration(s.CloseLagMS)*time.Millisecond/time.Hour), wireLayout(s.Layout)
 	w := client.InvoiceSettings{
 		Seller: wireParty(&s.Seller), Buyer: wireParty(&s.Buyer), TaxNote: s.TaxNote, Currency: s.Currency, Capability: s.Capability,
-		DueDays: s.DueDays, CloseLagHours: &lag, Layout: &layout, UpdatedAt: momentOrNull(s.UpdatedAt),
+		DueDays: s.DueDays, CloseLagHours: &lag, Layout: &layout, UpdatedAt: momentOrNull(s.UpdatedAt), Tax: wireTax(s.Tax),
+	}
+	for _, m := range s.Markups {
+		w.Markups = append(w.Markups, client.Markup{Entity: m.Entity, Model: m.Model, Percent: wireRate(m.Rate)})
 	}
 	if n := s.Numbers; n.Next != 0 {
 		w.Numbers = &client.InvoiceNumbers{Prefix: n.Prefix, Digits: n.Digits, Next: n.Next}

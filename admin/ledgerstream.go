@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/bursar-dev/bursar/admin/statement"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 )
@@ -63,7 +64,7 @@ func (w *ndjsonWriter) flush() error                     { return nil }
 var csvUsage = []string{fsm.CapRequests, fsm.CapInputTokens, fsm.CapOutputTokens, fsm.CapCachedTokens, fsm.CapTokens, fsm.CapUSD}
 
 // csvWriter writes a header, and a row for each line. Lists are joined by spaces, which ids do not
-// have. Maps are JSON.
+// have. Maps are JSON. No text can be taken for a formula; see statement.Inert.
 type csvWriter struct {
 	csv *csv.Writer
 	row []string
@@ -120,7 +121,17 @@ func (c *csvWriter) write(l *client.LedgerLine) error {
 		corrects, orEmpty(l.Correction), l.Reason, strconv.Itoa(l.NodeNumber), string(charges), l.BodyHash, orEmpty(l.Hash))
 	c.row = append(c.row, l.PriceSource, strconv.FormatUint(l.PriceRevision, 10), l.RequestedModel, csvJSON(l.Conditions), strconv.FormatBool(l.CostStated),
 		csvJSON(l.Parts), csvJSON(l.Uncertain), csvJSON(l.ProviderUsage), csvJSON(l.Subjects))
+	for i, cell := range c.row {
+		if safe := statement.Inert(cell); safe != cell && !isInteger(cell) {
+			c.row[i] = safe
+		}
+	}
 	return c.csv.Write(c.row)
+}
+
+func isInteger(s string) bool {
+	_, err := strconv.ParseInt(s, 10, 64)
+	return err == nil && s[0] != '+'
 }
 
 // csvJSON returns a field of a line as JSON, or "" if the line does not have it.

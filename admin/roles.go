@@ -24,7 +24,9 @@ func (a *api) listRoles(_ context.Context, in *accountInput) (*answer[client.Lis
 	var err error
 	out.Index, err = a.view(func(v *fsm.View) error {
 		for _, r := range people.Of(v).Roles(in.Account) {
-			out.Body.Items = append(out.Body.Items, wireRole(r))
+			if r.ExistsAt(v.Version()) {
+				out.Body.Items = append(out.Body.Items, wireRole(r))
+			}
 		}
 		return mustHaveAccount(v, in.Account)
 	})

@@ -49,10 +49,11 @@ func (a *api) statementRoutes() {
 
 // statementFormats has the formats by their names in ?format=.
 var statementFormats = map[string]statementFormat{
-	"json": {typeJSON, func(w io.Writer, s *client.Statement, _ *time.Location) error { return json.NewEncoder(w).Encode(s) }},
-	"csv":  {typeCSV + "; charset=utf-8", statement.CSV},
-	"html": {"text/html; charset=utf-8", statement.HTML},
-	"pdf":  {"application/pdf", statement.PDF},
+	"json":      {typeJSON, func(w io.Writer, s *client.Statement, _ *time.Location) error { return json.NewEncoder(w).Encode(s) }},
+	"csv":       {typeCSV + "; charset=utf-8", statement.CSV},
+	"html":      {"text/html; charset=utf-8", statement.HTML},
+	"pdf":       {"application/pdf", statement.PDF},
+	formatFOCUS: {contentType: typeCSV + "; charset=utf-8"}, // it needs the days, too; see state
 }
 
 type statementFormat struct {
@@ -65,7 +66,7 @@ func formatOf(name, accept string) string {
 	if name != "" {
 		return name
 	}
-	types := map[string]string{typeJSON: "json", typeCSV: "csv", "text/html": "html", "application/pdf": "pdf", "application/*": "json", "*/*": "json"}
+	types := map[string]string{typeJSON: "json", typeCSV: "csv", "text/html": "html", "application/pdf": "pdf", client.FOCUS: formatFOCUS, "application/*": "json", "*/*": "json"}
 	for part := range strings.SplitSeq(accept, ",") {
 		kind, _, _ := strings.Cut(part, ";")
 		if format := types[strings.ToLower(strings.TrimSpace(kind))]; format != "" {
@@ -80,6 +81,7 @@ type stated struct {
 	*fsm.Statement
 	format string
 	index  uint64
+	days   statement.Days // for FOCUS
 }
 
 // handleStatement registers a route that answers with a statement. It may take longer than other
@@ -127,9 +129,12 @@ func (a *api) state(ctx context.Context, w http.ResponseWriter, places chan stru
 		return err
 	}
 	format := statementFormats[s.format]
+	if s.format == formatFOCUS {
+		format.write = s.days.FOCUS
+	}
 	h := w.Header()
 	h.Set("Content-Type", format.contentType)
-	h.Set("Content-Disposition", `inline; filename="`+statementName(s.Statement)+"."+s.format+`"`)
+	h.Set("Content-Disposition", `inline; filename="`+statementName(s.Statement)+"."+extension(s.format)+`"`)
 	h.Set("Content-Security-Policy", "default-src 'none'; style-src 'unsafe-inline'; sandbox")
 	h.Set(headerIndex, strconv.FormatUint(s.index, 10))
 	wire := a.wireStatement(s.Statement)
@@ -197,29 +202,33 @@ type getStatementInput struct {
 	Account string `path:"account"`
 	ID      string `path:"id" doc:"the month, as 2026-10"`
 	Accept  string `header:"Accept" hidden:"true"`
-	Format  string `query:"format" enum:"json,csv,html,pdf" doc:"goes before the Accept header"`
+	Format  string `query:"format" enum:"json,csv,html,pdf,focus" doc:"goes before the Accept header"`
 }
 
-func (a *api) getStatement(_ context.Context, in *getStatementInput) (*stated, error) {
+func (a *api) getStatement(ctx context.Context, in *getStatementInput) (*stated, error) {
 	index, err := a.view(func(v *fsm.View) error { return mustHaveAccount(v, in.Account) })
 	if err != nil {
 		return nil, err
 	}
 	s, err := a.machine.Statement(in.Account, in.ID)
-	return &stated{s, formatOf(in.Format, in.Accept), index}, err
+	if err != nil {
+		return nil, err
+	}
+	return a.withDays(ctx, &stated{Statement: s, format: formatOf(in.Format, in.Accept), index: index}, a.drafts)
 }
 
 type previewStatementInput struct {
 	Account     string    `path:"account"`
 	Accept      string    `header:"Accept" hidden:"true"`
-	Format      string    `query:"format" enum:"json,csv,html,pdf" doc:"goes before the Accept header"`
+	Format      string    `query:"format" enum:"json,csv,html,pdf,focus" doc:"goes before the Accept header"`
 	Month       string    `query:"month" doc:"as 2026-10, in the account's time zone; without month, from and to: the one that is finalized next"`
 	From        time.Time `query:"from" doc:"only events at or after this time"`
 	To          time.Time `query:"to" doc:"only events before this time"`
 	Entity      string    `query:"entity" doc:"only events charged to this entity, as an organization's or a project's part of the account"`
 	EntityType  string    `query:"entity_type" doc:"rows by the first entity of each event's chain that is of this type"`
 	Depth       levels    `query:"depth" doc:"or by the entity so many levels below the root"`
-	MergeModels bool      `query:"merge_models" doc:"one row for all models. Any of entity_type, depth and merge_models replaces the layout of the invoice settings"`
+	GroupBy     string    `query:"group_by" doc:"metadata:KEY for cost centers, or subject:NAME for a tag"`
+	MergeModels bool      `query:"merge_models" doc:"one row for all models. Any of entity_type, depth, group_by and merge_models replaces the layout of the invoice settings"`
 }
 
 // levels is an optional query parameter, for which 0 and missing differ.
@@ -256,10 +265,10 @@ func (in *previewStatementInput) query() (q fsm.StatementQuery, err error) {
 		}
 		return q, invalidField(missing, "is required with the other end of the range")
 	}
-	if in.EntityType == "" && !in.Depth.given && !in.MergeModels {
+	if in.EntityType == "" && !in.Depth.given && !in.MergeModels && in.GroupBy == "" {
 		return q, nil
 	}
-	y := client.StatementLayout{EntityType: in.EntityType, MergeModels: in.MergeModels}
+	y := client.StatementLayout{EntityType: in.EntityType, MergeModels: in.MergeModels, GroupBy: in.GroupBy}
 	if in.Depth.given {
 		y.Depth = &in.Depth.N
 	}
@@ -280,7 +289,7 @@ func (a *api) previewStatement(ctx context.Context, in *previewStatementInput) (
 	if err != nil {
 		return nil, withoutPrefix(err, "layout.")
 	}
-	return &stated{s, formatOf(in.Format, in.Accept), s.Index}, nil
+	return a.withDays(ctx, &stated{Statement: s, format: formatOf(in.Format, in.Accept), index: s.Index}, nil)
 }
 
 type finalizeStatementInput struct {
@@ -328,12 +337,12 @@ func (a *api) finalized(s *fsm.Statement, number string, layout *fsm.StatementLa
 	case layout != nil && *layout != s.Layout:
 		return nil, conflict("statement %s is finalized, and its layout is another; it never changes: preview the month for other rows", s.ID)
 	}
-	return &stated{s, "json", a.applied()}, nil
+	return &stated{Statement: s, format: "json", index: a.applied()}, nil
 }
 
 // domainLayout converts a layout for the store.
 func domainLayout(field string, x *client.StatementLayout) (fsm.StatementLayout, error) {
-	y := fsm.StatementLayout{EntityType: x.EntityType, MergeModels: x.MergeModels}
+	y := fsm.StatementLayout{EntityType: x.EntityType, MergeModels: x.MergeModels, GroupBy: fsm.Dimension(x.GroupBy)}
 	switch {
 	case x.EntityType == "" && x.Depth == nil:
 		y.Depth = fsm.DefaultLayout().Depth
@@ -346,7 +355,7 @@ func domainLayout(field string, x *client.StatementLayout) (fsm.StatementLayout,
 }
 
 func wireLayout(y fsm.StatementLayout) client.StatementLayout {
-	out := client.StatementLayout{EntityType: y.EntityType, MergeModels: y.MergeModels}
+	out := client.StatementLayout{EntityType: y.EntityType, MergeModels: y.MergeModels, GroupBy: string(y.GroupBy)}
 	if y.EntityType == "" {
 		out.Depth = &y.Depth
 	}
@@ -361,7 +370,7 @@ func (a *api) wireStatementHead(s *fsm.StatementHead) client.StatementHead {
 		Totals: make([]client.StatementTotal, len(s.Totals)), FinalizedAt: momentOrNull(s.FinalizedAt), Index: s.Index,
 		Invoice: client.Invoice{
 			Number: orNull(s.Invoice.Number), Date: momentOrNull(s.Invoice.Date), Due: momentOrNull(s.Invoice.Due), Seller: wireParty(&s.Invoice.Seller), Buyer: wireParty(&s.Invoice.Buyer),
-			TaxNote: s.Invoice.TaxNote, Currency: s.Invoice.Currency, Capability: s.Invoice.Capability,
+			TaxNote: s.Invoice.TaxNote, Currency: s.Invoice.Currency, Capability: s.Invoice.Capability, Payable: wirePayable(s.Payable),
 		},
 	}
 	if s.Lines.Count > 0 {
@@ -394,15 +403,16 @@ func (a *api) wireStatement(s *fsm.Statement) client.Statement {
 	}
 	for i := range s.Usage {
 		r := &s.Usage[i]
-		w.Usage[i] = client.StatementUsage{Entity: orNull(r.Entity), Name: r.Name, Model: orNull(r.Model), Events: r.Events, Usage: amountsOf(r.Usage)}
+		w.Usage[i] = client.StatementUsage{Entity: orNull(r.Entity), Name: r.Name, Model: orNull(r.Model), Events: r.Events, Usage: amountsOf(r.Usage), Group: orNull(r.Group)}
 	}
 	for i := range s.Adjustments {
 		r := &s.Adjustments[i]
 		w.Adjustments[i] = client.StatementAdjustment{
 			Kind: r.Kind, Period: moment(r.Period), Entity: orNull(r.Entity), Name: r.Name, Model: orNull(r.Model), Reason: r.Reason,
-			Lines: r.Lines, Events: r.Events, Usage: amountsOf(r.Usage),
+			Lines: r.Lines, Events: r.Events, Usage: amountsOf(r.Usage), Group: orNull(r.Group),
 		}
 	}
+	addCharges(&w, s)
 	return w
 }
 

@@ -25,13 +25,16 @@ func (a *api) describeGroups(path string, names ...any) {
 	for _, p := range a.openapi.Paths[path].Get.Parameters {
 		if s := cmp.Or(p.Schema.Items, p.Schema); p.Name == "group_by" {
 			s.OneOf = []*huma.Schema{{Type: huma.TypeString, Enum: names}, {Type: huma.TypeString, Pattern: "^subject:[a-z0-9_]{1,32}$"}}
+			if p.Schema.Items != nil { // rankings have no sums by metadata
+				s.OneOf = append(s.OneOf, &huma.Schema{Type: huma.TypeString, Pattern: "^metadata:.+$"})
+			}
 		}
 	}
 }
 
 type sumUsageInput struct {
 	Account    string    `path:"account"`
-	GroupBy    []string  `query:"group_by" doc:"one of entity, entity_type, key, member and subject:NAME, with or without model and capability; nothing: the account's total. Events without a member, a key or the subject are in no group by it, and entities that were never provisioned in none by type"`
+	GroupBy    []string  `query:"group_by" doc:"one of entity, entity_type, key, member, subject:NAME and metadata:KEY (a cost center, from at most 250,000 lines; null for events without one), with or without model and capability; nothing: the account's total. Events without a member, a key or the subject are in no group by it, and entities that were never provisioned in none by type"`
 	Bucket     string    `query:"bucket" enum:"minute,hour,day,month" default:"day" doc:"in the account's time zone. Minutes are added up from at most 250,000 lines of at most 25 hours; without from, of the last hour"`
 	From       time.Time `query:"from" doc:"only buckets that begin at or after this time"`
 	To         time.Time `query:"to" doc:"only buckets that begin before this time"`
@@ -68,7 +71,9 @@ func (a *api) sumUsage(ctx context.Context, in *sumUsageInput) (*answer[client.L
 		q.GroupBy = append(q.GroupBy, fsm.Dimension(d))
 	}
 	source := a.storedUsage(in.Account)
-	if q.NeedsLines() {
+	if q.ByMetadata() {
+		source = a.metadataUsage(ctx, in.Account)
+	} else if q.NeedsLines() {
 		if source, err = a.memberUsage(ctx, in.Account, q); err != nil {
 			return nil, err
 		}
@@ -91,6 +96,19 @@ type usageSource func(fsm.UsageQuery) (rows []fsm.UsageRow, next string, err err
 // storedUsage returns the source of hours, days and months.
 func (a *api) storedUsage(account string) usageSource {
 	return func(q fsm.UsageQuery) ([]fsm.UsageRow, string, error) { return a.machine.Usage(account, q) }
+}
+
+// metadataUsage returns the source of sums by cost center.
+func (a *api) metadataUsage(ctx context.Context, account string) usageSource {
+	return func(q fsm.UsageQuery) ([]fsm.UsageRow, string, error) {
+		select {
+		case a.minutes <- struct{}{}:
+			defer func() { <-a.minutes }()
+		case <-ctx.Done():
+			return nil, "", ctx.Err()
+		}
+		return a.machine.UsageByMetadata(ctx, account, q)
+	}
 }
 
 // maxMinuteReaders is how many requests read lines for sums by minute at once. Others wait.
@@ -156,6 +174,8 @@ func wireUsage(r *fsm.UsageRow, by []fsm.Dimension) client.UsageSum {
 	for _, d := range by {
 		if _, ok := d.Subject(); ok {
 			values[d] = r.Subject
+		} else if _, ok := d.Metadata(); ok {
+			values[d] = r.Metadata
 		}
 		out.Group[string(d)] = orNull(values[d])
 	}

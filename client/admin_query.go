@@ -102,7 +102,7 @@ func (a *Admin) Ledger(ctx context.Context, account string, f LedgerFilter) iter
 // UsageFilter selects what Usage sums. Zero fields match all.
 type UsageFilter struct {
 	Bucket     string    // minute, hour, day (if empty) or month, in the account's time zone
-	GroupBy    []string  // one of entity, entity_type, key, member and subject:NAME; model; capability
+	GroupBy    []string  // one of entity, entity_type, key, member, subject:NAME and metadata:KEY; model; capability
 	From, To   time.Time // start of the buckets; To is exclusive
 	Entity     string    // the entity; grouped by entity, also everything below it
 	EntityType string

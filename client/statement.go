@@ -77,6 +77,7 @@ func (p StatementPreview) query() url.Values {
 	setTime(q, "to", p.To)
 	if y := p.Layout; y != nil {
 		setText(q, "entity_type", y.EntityType)
+		setText(q, "group_by", y.GroupBy)
 		if y.Depth != nil {
 			q.Set("depth", strconv.Itoa(*y.Depth))
 		}

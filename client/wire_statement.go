@@ -31,6 +31,7 @@ type Statement struct {
 	StatementHead
 	Usage       []StatementUsage      `json:"usage" nullable:"false"`
 	Adjustments []StatementAdjustment `json:"adjustments" nullable:"false"`
+	Subtotals   []StatementSubtotal   `json:"subtotals,omitempty" doc:"with invoice.payable"`
 }
 
 // StatementLayout says which lines share a row.
@@ -38,6 +39,7 @@ type StatementLayout struct {
 	EntityType  string `json:"entity_type,omitempty" doc:"a line stands under the first entity of its chain that is of this type"`
 	Depth       *int   `json:"depth,omitempty" minimum:"0" maximum:"31" doc:"or under the entity so many levels below the root, or under the one it names if that is higher; 0: the account as a whole; 1 unless an entity_type is given"`
 	MergeModels bool   `json:"merge_models" required:"false" doc:"lines of all models share a row"`
+	GroupBy     string `json:"group_by,omitempty" doc:"metadata:KEY groups the rows by cost center: the value of the nearest entity that has the key. subject:NAME groups them by a tag"`
 }
 
 // StatementLines says which lines of the ledger a statement accounts for.
@@ -68,6 +70,8 @@ type StatementUsage struct {
 	Model  *string          `json:"model"`
 	Events int64            `json:"events"`
 	Usage  map[string]int64 `json:"usage"`
+	Group  *string          `json:"group,omitempty" doc:"by layout.group_by; left out: none"`
+	Charge *RowCharge       `json:"charge,omitempty" doc:"with invoice.payable"`
 }
 
 // StatementAdjustment is the sum of some corrections, or of usage that arrived after its month was finalized.
@@ -81,6 +85,8 @@ type StatementAdjustment struct {
 	Lines  int64            `json:"lines"`
 	Events int64            `json:"events" doc:"a void counts -1, an adjust or a reprice 0"`
 	Usage  map[string]int64 `json:"usage" doc:"differences"`
+	Group  *string          `json:"group,omitempty"`
+	Charge *RowCharge       `json:"charge,omitempty"`
 }
 
 // Invoice is what a statement took from the account's invoice settings when it was finalized.
@@ -95,6 +101,7 @@ type Invoice struct {
 	Capability string     `json:"capability" doc:"the one that is money"`
 	Decimals   int        `json:"decimals" doc:"of capability"`
 	Total      int64      `json:"total" doc:"usage and adjustments of capability, in its smallest unit"`
+	Payable    *Payable   `json:"payable,omitempty" doc:"left out of statements that were finalized before cluster version 3"`
 }
 
 // Party is one side of an invoice.
@@ -117,6 +124,8 @@ type InvoiceSettings struct {
 	CloseLagHours *int             `json:"close_lag_hours,omitempty" minimum:"0" maximum:"744" doc:"a month can be finalized so long after its end; 24 if left out"`
 	Layout        *StatementLayout `json:"layout,omitempty"`
 	UpdatedAt     *time.Time       `json:"updated_at,omitempty" readOnly:"true"`
+	Markups       []Markup         `json:"markups,omitempty" maxItems:"1000"`
+	Tax           *Tax             `json:"tax,omitempty"`
 }
 
 // InvoiceNumbers is a sequence of invoice numbers: the prefix, and 1, 2, 3 … with leading zeros.

@@ -52,6 +52,7 @@
 //	ledger_index.go, ledger_query.go        finding lines
 //	rollup.go, rollup_write.go, usage.go    sums
 //	usage_minute.go                         sums by minute, which are not stored
+//	usage_metadata.go                       sums by cost center, from lines
 //	usage_member.go                         sums by member within an entity, which are not stored either
 //	correct*.go, reprice.go   corrections
 //	retain.go                 dropping old lines

@@ -48,6 +48,9 @@ type StatementLayout struct {
 	Depth int `msgpack:"d,omitempty"`
 	// MergeModels: lines of all models share a row.
 	MergeModels bool `msgpack:"m,omitempty"`
+	// GroupBy, from Version3 on, puts each line into one group, or into none: metadata:KEY by its cost
+	// center, subject:NAME by a tag. Rows are within groups.
+	GroupBy Dimension `msgpack:"g,omitempty"`
 }
 
 // DefaultLayout is the layout of an account that has set none.
@@ -71,9 +74,10 @@ type StatementHead struct {
 	Lines  StatementLines   `msgpack:"l"`
 	Totals []StatementTotal `msgpack:"n"` // ascending by capability
 
-	Invoice     Invoice `msgpack:"v"`
-	FinalizedAt int64   `msgpack:"w,omitempty"` // zero: this is a draft
-	Index       uint64  `msgpack:"x,omitempty"` // log index that finalized it, or at which a draft was read
+	Invoice     Invoice  `msgpack:"v"`
+	Payable     *Payable `msgpack:"b,omitempty"` // nil before Version3
+	FinalizedAt int64    `msgpack:"w,omitempty"` // zero: this is a draft
+	Index       uint64   `msgpack:"x,omitempty"` // log index that finalized it, or at which a draft was read
 }
 
 // StatementLines describes the lines that a statement accounts for.
@@ -113,15 +117,18 @@ type StatementRow struct {
 	Model  string     `msgpack:"m,omitempty"`
 	Reason string     `msgpack:"r,omitempty"`
 	Lines  int64      `msgpack:"l"`
-	Events int64      `msgpack:"v"` // a void counts as -1, an adjustment or a repricing as 0
-	Usage  []Quantity `msgpack:"u"` // ascending by capability
+	Events int64      `msgpack:"v"`           // a void counts as -1, an adjustment or a repricing as 0
+	Usage  []Quantity `msgpack:"u"`           // ascending by capability
+	Group  string     `msgpack:"g,omitempty"` // see StatementLayout.GroupBy
+	Markup Rate       `msgpack:"x,omitempty"` // lines of different rates do not share a row
 }
 
-// StatementRows has the rows of a statement. Each list is sorted by the fields of a row, in their
-// order.
+// StatementRows has the rows of a statement. Each list is sorted; see compareRows.
 type StatementRows struct {
 	Usage       []StatementRow `msgpack:"u,omitempty"`
 	Adjustments []StatementRow `msgpack:"a,omitempty"`
+	// Centers lets the groups be recomputed after the metadata has changed. Ascending by entity.
+	Centers []CostCenter `msgpack:"c,omitempty"`
 }
 
 // Statement is a whole statement.

@@ -84,6 +84,9 @@ func (t *txn) checkStatement(tn *tenant, c *FinalizeStatement, previous *Stateme
 	if err := f.err(); err != nil {
 		return err
 	}
+	if h.Payable != nil && (h.Invoice.Currency != settings.Currency || h.Invoice.Capability != settings.Capability) {
+		return conflict("the invoice's currency or capability changed while the month was added up; try again")
+	}
 	if err := h.mayFinalize(previous, settings.CloseLagMS, t.s.now); err != nil {
 		return err
 	}
@@ -214,12 +217,14 @@ type statementDocument struct {
 	Hash    string           `json:"hash"`
 	Number  string           `json:"number"`
 	Totals  map[string]int64 `json:"totals"`
+	Payable *Payable         `json:"payable,omitempty"`
 }
 
 func (s *StatementHead) document() any {
 	d := statementDocument{
 		ID: s.ID, From: timestamp(s.From), To: timestamp(s.To), Through: s.Through,
 		Lines: s.Lines.Count, Hash: hex.EncodeToString(s.Lines.Hash[:]), Number: s.Invoice.Number, Totals: map[string]int64{},
+		Payable: s.Payable,
 	}
 	for i := range s.Totals {
 		d.Totals[s.Totals[i].Capability] = s.Totals[i].Total()

@@ -37,6 +37,8 @@ type InvoiceSettings struct {
 	CloseLagMS int64           `msgpack:"g"` // how long after its end a month can be finalized, milliseconds
 	Layout     StatementLayout `msgpack:"y"`
 	UpdatedAt  int64           `msgpack:"u,omitempty"` // zero: never set
+	Markups    []Markup        `msgpack:"k,omitempty"` // from Version3 on
+	Tax        *Tax            `msgpack:"x,omitempty"` // from Version3 on
 }
 
 // NumberSequence makes invoice numbers: the prefix, followed by 1, 2, 3 … with leading zeros.
@@ -148,10 +150,14 @@ func (t *txn) checkInvoice(s *InvoiceSettings) *Error {
 		f.add("close_lag_hours", "is %d; use 0 to %d", s.CloseLagMS/hourMS, int64(MaxCloseLag/time.Hour))
 	}
 	t.checkLayout(&f, "layout", s.Layout)
+	checkRates(&f, s)
 	return f.err()
 }
 
 func (t *txn) checkLayout(f *faults, field string, y StatementLayout) {
+	if y.GroupBy != "" {
+		f.check(below(field, "group_by"), groupFault(y.GroupBy))
+	}
 	switch {
 	case y.EntityType != "" && y.EntityType != TypeAccount && t.s.types[y.EntityType] == nil:
 		f.add(below(field, "entity_type"), "is %q, which is no entity type that is defined", y.EntityType)
@@ -197,9 +203,10 @@ func (m *Machine) InvoiceSettings(account string) (InvoiceSettings, error) {
 }
 
 type layoutDocument struct {
-	EntityType  string `json:"entity_type,omitempty"`
-	Depth       int    `json:"depth"`
-	MergeModels bool   `json:"merge_models"`
+	EntityType  string    `json:"entity_type,omitempty"`
+	Depth       int       `json:"depth"`
+	MergeModels bool      `json:"merge_models"`
+	GroupBy     Dimension `json:"group_by,omitempty"`
 }
 
 func (y StatementLayout) document() layoutDocument { return layoutDocument(y) }
@@ -214,12 +221,14 @@ type invoiceDocument struct {
 	Numbers       NumberSequence `json:"numbers"`
 	CloseLagHours int64          `json:"close_lag_hours"`
 	Layout        layoutDocument `json:"layout"`
+	Markups       []Markup       `json:"markups,omitempty"`
+	Tax           *Tax           `json:"tax,omitempty"`
 }
 
 func (s *InvoiceSettings) document() any {
 	return invoiceDocument{
 		Seller: s.Seller, Buyer: s.Buyer, TaxNote: s.TaxNote, Currency: s.Currency, Capability: s.Capability, DueDays: s.DueDays,
-		Numbers: s.Numbers, CloseLagHours: s.CloseLagMS / hourMS, Layout: s.Layout.document(),
+		Numbers: s.Numbers, CloseLagHours: s.CloseLagMS / hourMS, Layout: s.Layout.document(), Markups: s.Markups, Tax: s.Tax,
 	}
 }
 

@@ -114,7 +114,13 @@ func (d *draft) draft(ctx context.Context, q *StatementQuery) (*Statement, error
 	if err := d.kept(&head); err != nil {
 		return nil, err
 	}
-	sum := newStatementSum(head, d.under(head.Layout))
+	d.m.View(func(v *View) {
+		if c := v.Capability(settings.Capability); c != nil && v.Version() >= Version3 {
+			head.Payable = settings.payable(c.Decimals)
+		}
+	})
+	key, _ := head.Layout.GroupBy.Metadata()
+	sum := newStatementSum(head, d.under(head.Layout), d.m.presentCenters(d.account, key))
 	if err := d.read(ctx, sum); err != nil {
 		return nil, err
 	}
@@ -274,6 +280,9 @@ func (m *Machine) checkLayout(y StatementLayout) error {
 	defer m.mu.RUnlock()
 	(&txn{s: m.s}).checkLayout(&f, "layout", y)
 	if err := f.err(); err != nil {
+		return err
+	}
+	if err := m.s.version().Require(Version3); err != nil && y.GroupBy != "" {
 		return err
 	}
 	return nil

@@ -25,6 +25,10 @@ type StatementSum struct {
 	hash     hash.Hash
 	last     uint64 // Seq of the latest line
 	tooLarge *Error
+	centers  *costCenters
+	markups  markups
+	maxRows  int
+	daily    bool // see StatementDays
 }
 
 // rowKey identifies a row: lines with the same key share one.
@@ -34,6 +38,8 @@ type rowKey struct {
 	entity string
 	model  string
 	reason string
+	group  string
+	markup Rate
 }
 
 type rowSum struct {
@@ -42,8 +48,11 @@ type rowSum struct {
 }
 
 // newStatementSum returns an empty sum. under says to which entity a line belongs.
-func newStatementSum(head StatementHead, under func(e *Event) string) *StatementSum {
-	return &StatementSum{head: head, under: under, rows: map[rowKey]*rowSum{}, reasons: true, hash: sha256.New()}
+func newStatementSum(head StatementHead, under func(e *Event) string, centers *costCenters) *StatementSum {
+	return &StatementSum{
+		head: head, under: under, rows: map[rowKey]*rowSum{}, reasons: true, hash: sha256.New(),
+		centers: centers, markups: markupsOf(&head), maxRows: MaxStatementRows,
+	}
 }
 
 // RecomputeStatement returns a sum for a finalized statement. Pass all of the account's lines up to
@@ -51,7 +60,7 @@ func newStatementSum(head StatementHead, under func(e *Event) string) *Statement
 func RecomputeStatement(s *Statement) *StatementSum {
 	head := s.StatementHead
 	if head.Layout.EntityType == "" {
-		return newStatementSum(head, head.Layout.byDepth)
+		return newStatementSum(head, head.Layout.byDepth, frozenCenters(s.Centers))
 	}
 	// Entities may get types at any time, so the present tree cannot tell. When the statement was
 	// made, a line belonged to the first entity of its chain that had the type. Each such entity
@@ -64,7 +73,7 @@ func RecomputeStatement(s *Statement) *StatementSum {
 	}
 	return newStatementSum(head, func(e *Event) string {
 		return firstOfChain(e, func(id string) bool { return had[id] })
-	})
+	}, frozenCenters(s.Centers))
 }
 
 // firstOfChain returns the first wanted entity of an event's chain, or "".
@@ -100,14 +109,18 @@ func (s *StatementSum) Add(l *Line) error {
 		return nil
 	}
 	s.digest(l)
+	if s.daily {
+		s.addDay(l)
+		return nil
+	}
 	if e.At < s.head.From && s.head.Previous == "" {
 		s.opening.addEvent(e, l.counts())
 		return nil
 	}
-	if s.head.Layout.MergeModels {
-		s.addRow(s.keyOf(l, ""), e, l.counts())
-	} else {
-		e.eachShare(l.counts(), func(share *Event, events int64) { s.addRow(s.keyOf(l, share.Model), share, events) })
+	if s.head.Layout.MergeModels && len(s.markups) == 0 {
+		s.addRow(s.keyOf(l, e), e, l.counts())
+	} else { // each model may have a row or a markup of its own
+		e.eachShare(l.counts(), func(share *Event, events int64) { s.addRow(s.keyOf(l, share), share, events) })
 	}
 	return nil
 }
@@ -148,9 +161,12 @@ func (s *StatementSum) digest(l *Line) {
 	s.hash.Write(l.Hash[:])
 }
 
-func (s *StatementSum) keyOf(l *Line, model string) rowKey {
-	e := &l.Event
-	k := rowKey{entity: s.under(e), model: model}
+// keyOf returns the row of e, which is the line's event or one model's share of it.
+func (s *StatementSum) keyOf(l *Line, e *Event) rowKey {
+	k := rowKey{group: s.groupOf(e), entity: s.under(e), markup: s.markups.rate(e)}
+	if !s.head.Layout.MergeModels {
+		k.model = e.Model
+	}
 	if l.Kind == KindUsage && e.At >= s.head.From {
 		return k
 	}
@@ -180,8 +196,8 @@ func (s *StatementSum) newRow(k rowKey) *rowSum {
 		k.reason = ""
 		row = s.rows[k]
 	}
-	if len(s.rows) > MaxStatementRows && s.tooLarge == nil {
-		s.tooLarge = tooLarge("the statement would have more than %d rows", MaxStatementRows)
+	if len(s.rows) > s.maxRows && s.tooLarge == nil {
+		s.tooLarge = tooLarge("the statement would have more than %d rows", s.maxRows)
 	}
 	return row
 }
@@ -255,12 +271,16 @@ func (s *StatementSum) finish(opening []StatementTotal) (*Statement, error) {
 	}
 	var err error
 	out.Totals, err = totalsOf(&before, &usage, &adjustments)
-	return out, err
+	if err != nil {
+		return nil, err
+	}
+	out.Centers = s.centers.used()
+	return out, out.price()
 }
 
 func (r *rowSum) row(k rowKey) (StatementRow, error) {
 	row := StatementRow{
-		Kind: k.kind, Period: k.period, Entity: k.entity, Model: k.model, Reason: k.reason,
+		Kind: k.kind, Period: k.period, Entity: k.entity, Model: k.model, Reason: k.reason, Group: k.group, Markup: k.markup,
 		Lines: r.lines, Events: r.events, Usage: make([]Quantity, 0, len(r.sums)),
 	}
 	for i := range r.sums {
@@ -279,8 +299,8 @@ func beyond(capability string) *Error {
 }
 
 func compareRows(a, b StatementRow) int {
-	return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Period, b.Period), cmp.Compare(a.Entity, b.Entity),
-		cmp.Compare(a.Model, b.Model), cmp.Compare(a.Reason, b.Reason))
+	return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Period, b.Period), cmp.Compare(a.Group, b.Group), cmp.Compare(a.Entity, b.Entity),
+		cmp.Compare(a.Model, b.Model), cmp.Compare(a.Reason, b.Reason), cmp.Compare(a.Markup, b.Markup))
 }
 
 // totalsOf returns a total for every capability in any of the sums.
@@ -339,6 +359,9 @@ func (s *StatementSum) Check(stored *Statement, previous *StatementHead) []strin
 	compareLists(differs, "usage", got.Usage, stored.Usage)
 	compareLists(differs, "adjustments", got.Adjustments, stored.Adjustments)
 	compareTotals(differs, got.Totals, stored.Totals)
+	if a, b := got.Payable.amounts(), stored.Payable.amounts(); a != b {
+		differs("it bills %s, and the ledger gives %s", b, a)
+	}
 	return wrong
 }
 

@@ -315,7 +315,7 @@ func TestRowsAreBounded(t *testing.T) {
 		return &Line{Seq: seq, Kind: kind, Reason: reason, Event: Event{Account: "acme", Chain: []string{"acme"}, Model: model, At: 5, Usage: []Quantity{{CapUSD, 1}}}}
 	}
 	fill := func(y StatementLayout, n int, kind string, unique func(i int) (model, reason string)) (*Statement, error) {
-		s := newStatementSum(StatementHead{Account: "acme", From: 1, To: 10, Through: 1 << 40, Timezone: "UTC", Layout: y}, y.byDepth)
+		s := newStatementSum(StatementHead{Account: "acme", From: 1, To: 10, Through: 1 << 40, Timezone: "UTC", Layout: y}, y.byDepth, frozenCenters(nil))
 		for i := range n {
 			model, reason := unique(i)
 			if err := s.Add(line(uint64(i+1), kind, model, reason)); err != nil {
@@ -347,7 +347,7 @@ func TestRowsAreBounded(t *testing.T) {
 		wide[i] = Quantity{fmt.Sprintf("c%03d", i), 1}
 	}
 	widen := func(kind string, rows int) (*StatementSum, error) {
-		s := newStatementSum(StatementHead{Account: "acme", From: 1, To: 10, Through: 1 << 40, Timezone: "UTC"}, StatementLayout{}.byDepth)
+		s := newStatementSum(StatementHead{Account: "acme", From: 1, To: 10, Through: 1 << 40, Timezone: "UTC"}, StatementLayout{}.byDepth, frozenCenters(nil))
 		for i := range rows {
 			l := line(uint64(i+1), kind, fmt.Sprint("m", i), fmt.Sprint("r", i))
 			l.Event.Usage = wide
@@ -374,7 +374,7 @@ func TestRowsAreBounded(t *testing.T) {
 			t.Errorf("%s: %d rows are kept of a statement that is too large", kind, len(s.rows))
 		}
 	}
-	s := newStatementSum(StatementHead{Account: "acme", From: 1, To: 10, Through: 99}, StatementLayout{}.byDepth)
+	s := newStatementSum(StatementHead{Account: "acme", From: 1, To: 10, Through: 99}, StatementLayout{}.byDepth, frozenCenters(nil))
 	for i := range 10 {
 		l := line(uint64(i+1), KindUsage, "", "")
 		l.Event.Usage = []Quantity{{CapUSD, MaxAmount}}

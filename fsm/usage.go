@@ -59,6 +59,7 @@ type UsageRow struct {
 	Key        string
 	Member     string
 	Subject    string // its value
+	Metadata   string // the value of the key
 	Model      string
 	Capability string
 	Usage      []Quantity // ascending by capability
@@ -134,7 +135,7 @@ func (s *usageScan) plan() error {
 				return invalid("group_by", "has a subject, which %v", err)
 			}
 		} else if !slices.Contains([]Dimension{ByEntity, ByEntityType, ByKey, ByMember, ByModel, ByCapability}, d) {
-			return invalid("group_by", "is %q; choose entity, entity_type, key, member, subject:NAME, model or capability", d)
+			return invalid("group_by", "is %q; choose entity, entity_type, key, member, subject:NAME, metadata:KEY, model or capability", d)
 		}
 	}
 	s.byModel, s.byCap = by(ByModel), by(ByCapability)

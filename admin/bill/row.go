@@ -91,6 +91,9 @@ func (r *reader) model(x *Row) error {
 			x.Model = item[1]
 		}
 	}
+	if r.m.Format == "focus" && len(x.Model) > 1 && x.Model[0] == '\'' && strings.ContainsRune("=+-@", rune(x.Model[1])) {
+		x.Model = x.Model[1:] // an export kept a name such as @cf/llama from being a formula
+	}
 	for _, column := range r.at.services {
 		if service := r.field(column); strings.Contains(service, "Bedrock Edition") {
 			if product := marketplace.FindStringSubmatch(service); product != nil {

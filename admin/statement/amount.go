@@ -47,8 +47,8 @@ func amount(n *big.Int, decimals, digits int) string {
 	return b.String()
 }
 
-// plain is amount without groups, for programs.
-func plain(n int64, decimals int) string {
+// Plain writes n of a smallest unit exactly and without groups of digits, for programs.
+func Plain(n int64, decimals int) string {
 	return strings.ReplaceAll(amount(big.NewInt(n), decimals, 0), ",", "")
 }
 

@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode"
+	"unicode/utf8"
 
 	"github.com/bursar-dev/bursar/client"
 )
@@ -27,7 +29,11 @@ func CSV(w io.Writer, s *client.Statement, in *time.Location) error {
 	for _, t := range s.Totals {
 		c.units[t.Capability] = t.Unit
 	}
-	if err := c.csv.Write(csvHeader); err != nil {
+	header := csvHeader
+	if s.Invoice.Payable != nil {
+		header = slices.Concat(header, csvPayableHeader)
+	}
+	if err := c.csv.Write(header); err != nil {
 		return err
 	}
 	for _, t := range s.Totals {
@@ -35,11 +41,11 @@ func CSV(w io.Writer, s *client.Statement, in *time.Location) error {
 	}
 	for i := range s.Usage {
 		u := &s.Usage[i]
-		c.rows("usage", csvKey{entity: u.Entity, name: u.Name, model: u.Model}, u.Usage, strconv.FormatInt(u.Events, 10), "")
+		c.rows("usage", csvKey{entity: u.Entity, name: u.Name, model: u.Model, group: u.Group, charge: u.Charge}, u.Usage, strconv.FormatInt(u.Events, 10), "")
 	}
 	for i := range s.Adjustments {
 		a := &s.Adjustments[i]
-		k := csvKey{kind: a.Kind, period: a.Period.In(in).Format("2006-01"), entity: a.Entity, name: a.Name, model: a.Model, reason: a.Reason}
+		k := csvKey{kind: a.Kind, period: a.Period.In(in).Format("2006-01"), entity: a.Entity, name: a.Name, model: a.Model, reason: a.Reason, group: a.Group, charge: a.Charge}
 		c.rows("adjustment", k, a.Usage, strconv.FormatInt(a.Events, 10), strconv.FormatInt(a.Lines, 10))
 	}
 	for _, t := range s.Totals {
@@ -48,6 +54,7 @@ func CSV(w io.Writer, s *client.Statement, in *time.Location) error {
 	for _, t := range s.Totals {
 		c.row("closing", csvKey{}, t.Capability, t.Closing, "", "")
 	}
+	c.payable()
 	c.csv.Flush()
 	return c.csv.Error()
 }
@@ -65,6 +72,8 @@ type csvKey struct {
 	name         string
 	model        *string
 	reason       string
+	group        *string
+	charge       *client.RowCharge
 }
 
 func (c *csvTable) rows(section string, k csvKey, usage map[string]int64, events, lines string) {
@@ -76,17 +85,18 @@ func (c *csvTable) rows(section string, k csvKey, usage map[string]int64, events
 // row writes one amount. The writer keeps an error until it is flushed.
 func (c *csvTable) row(section string, k csvKey, capability string, n int64, events, lines string) {
 	s, decimals := c.p.s, c.p.decimals[capability]
-	_ = c.csv.Write([]string{
+	_ = c.csv.Write(append([]string{
 		Inert(s.Account), text(s.ID, ""), s.From.Format(time.RFC3339), s.To.Format(time.RFC3339), section, k.kind, k.period,
 		Inert(text(k.entity, "")), Inert(k.name), Inert(text(k.model, "")), Inert(k.reason),
-		Inert(capability), Inert(c.units[capability]), strconv.Itoa(decimals), plain(n, decimals), strconv.FormatInt(n, 10), events, lines,
-	})
+		Inert(capability), Inert(c.units[capability]), strconv.Itoa(decimals), Plain(n, decimals), strconv.FormatInt(n, 10), events, lines,
+	}, c.charged(k, capability)...))
 }
 
 // Inert makes a text safe for a CSV file that a spreadsheet may open. If it begins like a formula,
-// it gets an apostrophe before it.
+// even after white space, it gets an apostrophe before it.
 func Inert(s string) string {
-	if s != "" && strings.ContainsRune("=+-@\t\r", rune(s[0])) {
+	first, _ := utf8.DecodeRuneInString(strings.TrimLeftFunc(s, unicode.IsSpace))
+	if strings.ContainsRune("=+-@＝＋－＠", first) || s != "" && (s[0] == '\t' || s[0] == '\r') {
 		return "'" + s
 	}
 	return s

@@ -5,6 +5,8 @@
 //	page.go    what stands on the page, as text: shared by HTML and PDF
 //	amount.go  amounts and dates as text
 //	csv.go     a row for each amount
+//	focus.go   daily rows by the FinOps Open Cost and Usage Specification
+//	payable.go subtotals, markup, rounding and tax
 //	html.go    page.html, with its style sheet inside; nothing is loaded from elsewhere
 //	pdf.go     the page in PDF; table.go lays out its tables, glyphs.go what the font cannot show
 //

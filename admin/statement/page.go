@@ -28,6 +28,10 @@ type page struct {
 	Merged  bool // rows have no model
 	TaxNote string
 	Proof   []fact
+
+	GroupedBy string // heads the subtotals
+	Subtotals []subtotal
+	Payable   []fact // from the sum of the rows to the amount due
 }
 
 // fact is a line of the head or the foot.
@@ -125,11 +129,12 @@ func newPage(s *client.Statement, in *time.Location) *page {
 	for i := range s.Adjustments {
 		a := &s.Adjustments[i]
 		out.Changes = append(out.Changes, change{
-			Kind: p.kind(a), Period: a.Period.In(in).Format("2006-01"), Entity: entity(a.Entity, a.Name), Model: text(a.Model, noModel), Reason: a.Reason,
-			Usage: p.rest(a.Usage), Amount: p.money(a.Usage),
+			Kind: p.kind(a) + rate(a.Charge), Period: a.Period.In(in).Format("2006-01"), Entity: p.within(a.Group, entity(a.Entity, a.Name)), Model: text(a.Model, noModel), Reason: a.Reason,
+			Usage: p.rest(a.Usage), Amount: p.charged(a.Usage, a.Charge),
 		})
 	}
 	out.Proof = p.proof()
+	p.payable(out)
 	return out
 }
 
@@ -175,15 +180,18 @@ func (p *printer) proof() []fact {
 func (p *printer) groups() (groups []group) {
 	for i := 0; i < len(p.s.Usage); {
 		first := &p.s.Usage[i]
-		g := group{Entity: entity(first.Entity, first.Name)}
+		g := group{Entity: p.within(first.Group, entity(first.Entity, first.Name))}
 		sum, has := new(big.Int), false
-		for ; i < len(p.s.Usage) && text(p.s.Usage[i].Entity, "") == text(first.Entity, ""); i++ {
+		for ; i < len(p.s.Usage) && text(p.s.Usage[i].Entity, "") == text(first.Entity, "") && text(p.s.Usage[i].Group, "") == text(first.Group, ""); i++ {
 			u := &p.s.Usage[i]
 			if n, ok := u.Usage[p.s.Invoice.Capability]; ok {
+				if u.Charge != nil {
+					n = u.Charge.Amount
+				}
 				sum.Add(sum, big.NewInt(n))
 				has = true
 			}
-			g.Rows = append(g.Rows, row{Model: p.model(u.Model), Usage: p.rest(u.Usage), Events: amount(big.NewInt(u.Events), 0, 0), Amount: p.money(u.Usage)})
+			g.Rows = append(g.Rows, row{Model: p.model(u.Model) + rate(u.Charge), Usage: p.rest(u.Usage), Events: amount(big.NewInt(u.Events), 0, 0), Amount: p.charged(u.Usage, u.Charge)})
 		}
 		if has {
 			g.Amount = p.big(p.s.Invoice.Capability, sum)

@@ -16,6 +16,7 @@ func PDF(w io.Writer, s *client.Statement, in *time.Location) error {
 	p := newPage(s, in)
 	sh := newSheet(p, s)
 	sh.top(p)
+	sh.payable(p)
 	sh.totals(p)
 	sh.usage(p)
 	sh.changes(p)
@@ -135,6 +136,23 @@ func (s *sheet) facts(facts []fact, names float64) {
 		}
 		s.lines(pageMargin+names, s.width-names, f.Value, false, fontSize)
 		s.pdf.SetY(max(below, s.pdf.GetY()))
+	}
+}
+
+func (s *sheet) payable(p *page) {
+	if len(p.Payable) == 0 {
+		return
+	}
+	s.pdf.SetY(s.pdf.GetY() + 3)
+	t := table{s, []column{{p.GroupedBy, .46, false}, {"Cost", .18, true}, {"Markup", .18, true}, {p.Money, .18, true}}}
+	t.head()
+	for _, r := range p.Subtotals {
+		t.row([]string{r.Group, r.Cost, r.Markup, r.Amount}, false)
+	}
+	sums := table{s, []column{{"", .82, true}, {"", .18, true}}}
+	for i, f := range p.Payable {
+		last := i == len(p.Payable)-1
+		sums.write([]string{f.Name, f.Value}, last, last)
 	}
 }
 

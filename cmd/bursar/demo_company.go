@@ -23,11 +23,17 @@ func demoTypes() client.EntityTypes {
 // demoSince is the key in the organization's metadata for the day on which the account was made.
 const demoSince = "demo_since"
 
+// demoCostCenters has the projects' cost centers, which their teams inherit.
+var demoCostCenters = map[string]string{"chatbot": "4100 Support", "search": "4200 Engineering", "reports": "4200 Engineering", "writing": "4300 Marketing"}
+
 func demoEntities(since time.Time) client.Entities {
 	entity := func(typ, id, name, parent string) client.Entity {
 		e := client.Entity{ID: id, Type: typ, Name: name}
 		if parent != "" {
 			e.Parent = &parent
+		}
+		if center := demoCostCenters[id]; center != "" {
+			e.Metadata = map[string]string{"cost_center": center}
 		}
 		return e
 	}

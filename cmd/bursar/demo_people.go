@@ -17,6 +17,7 @@ var (
 	demoMember = demoPerson{"member@acme.test", "Member", "member", "chatbot"}
 	demoStaff  = []demoPerson{
 		{"auditor@acme.test", "Auditor", "auditor", demoAccount},
+		{"finance@acme.test", "Finance", "finance", demoAccount},
 		{"org-admin@acme.test", "Org admin", "org_admin", "acme-inc"},
 		{"project-admin@acme.test", "Project admin", "project_admin", "chatbot"},
 		demoMember,

@@ -89,7 +89,7 @@ func (s *State) invitation(v fsm.ModuleView, by *Rights, m *Member, c *Invite) (
 		return nil, forbidden("inviting somebody without a role needs member:write at %q; name a role and an entity", m.Account)
 	}
 	for _, g := range m.Grants {
-		if role := s.Role(m.Account, g.Role); role == nil || !s.MayGive(v, by, m.ID, role, g.Entity) {
+		if role := s.roleAt(v, m.Account, g.Role); role == nil || !s.MayGive(v, by, m.ID, role, g.Entity) {
 			return nil, forbidden("%s has an invitation with roles that you may not give; he can have more once he has accepted it", c.Person.Email)
 		}
 	}
@@ -136,7 +136,7 @@ func (s *State) add(v fsm.ModuleView, by *Rights, m *Member, have, more []Grant)
 // checkGrant checks a grant's fields, and refuses one that by may not give. Whether an entity exists is
 // told only to somebody who may invite to the whole account.
 func (s *State) checkGrant(v fsm.ModuleView, f *fsm.Faults, field string, by *Rights, to string, g Grant) *fsm.Error {
-	role, e := s.Role(by.Account, g.Role), v.Entity(by.Account, g.Entity)
+	role, e := s.roleAt(v, by.Account, g.Role), v.Entity(by.Account, g.Entity)
 	switch {
 	case role == nil:
 		f.Add(field+".role", "is %q, which is not a role of account %q", g.Role, by.Account)

@@ -214,7 +214,7 @@ func (s *State) followGroups(v fsm.ModuleView, m *Member, source string, rules [
 	x.Grants = slices.DeleteFunc(slices.Clone(m.Grants), func(g Grant) bool { return g.Source == source })
 	for _, r := range rules {
 		g := Grant{Role: r.Role, Entity: r.Entity, Source: source}
-		role, e := s.Role(m.Account, r.Role), v.Entity(m.Account, r.Entity)
+		role, e := s.roleAt(v, m.Account, r.Role), v.Entity(m.Account, r.Entity)
 		if slices.Contains(groups, r.Group) && role != nil && e != nil && e.Type == role.Tier && len(x.Grants) < MaxGrants && !slices.ContainsFunc(x.Grants, g.same) {
 			x.Grants = append(x.Grants, g)
 		}

@@ -58,7 +58,7 @@ func (s *State) checkRole(v fsm.ModuleView, r, old *Role) *fsm.Error {
 	var f fsm.Faults
 	f.ID("id", r.ID)
 	f.Name("name", r.Name)
-	if slices.ContainsFunc(Builtin, func(b *Role) bool { return b.ID == r.ID }) {
+	if known := s.roleAt(v, r.Account, r.ID); known != nil && known.Account == "" {
 		f.Add("id", "is %q, which is a built-in role; choose another", r.ID)
 	}
 	switch {
@@ -129,7 +129,7 @@ type DeleteRole struct {
 func (DeleteRole) kind() kind { return kindDeleteRole }
 
 func (c DeleteRole) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
-	r := s.Role(c.Account, c.ID)
+	r := s.roleAt(v, c.Account, c.ID)
 	switch {
 	case v.Account(c.Account) == nil || r == nil:
 		return p, notFound("account %q has no role %q", c.Account, c.ID)

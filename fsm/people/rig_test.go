@@ -27,12 +27,14 @@ type rig struct {
 	now   int64
 }
 
-func newRig(t testing.TB) *rig {
+func newRig(t testing.TB) *rig { return newRigAt(t, fsm.LatestVersion) }
+
+func newRigAt(t testing.TB, version fsm.Version) *rig {
 	r := &rig{t: t, fs: vfs.NewMem(), now: testStart}
 	r.open()
 	t.Cleanup(func() { _ = r.m.Close() })
 	for _, b := range []fsm.Body{
-		fsm.Init{ClusterID: "c", Shares: fsm.DefaultShares, MaxStalenessMS: 10_000, Version: fsm.LatestVersion}, fsm.PutAccount{ID: "acme"}, fsm.PutAccount{ID: "globex"},
+		fsm.Init{ClusterID: "c", Shares: fsm.DefaultShares, MaxStalenessMS: 10_000, Version: version}, fsm.PutAccount{ID: "acme"}, fsm.PutAccount{ID: "globex"},
 		fsm.PutEntityTypes{Items: []fsm.EntityType{{ID: "org"}, {ID: "project"}, {ID: "user"}}},
 		fsm.PutEntities{Account: "acme", Items: []fsm.Entity{
 			{ID: "eng", Type: "org"}, {ID: "sales", Type: "org"}, {ID: "search", Type: "project", Parent: "eng"}, {ID: "chatbot", Type: "project", Parent: "eng"},

@@ -26,6 +26,7 @@ const (
 	OrgAdmin     = "org_admin"
 	ProjectAdmin = "project_admin"
 	Ordinary     = "member"
+	Finance      = "finance" // from fsm.Version3 on, in accounts without a custom role of that id
 )
 
 // The tiers that every account has. Each custom role adds its own.
@@ -48,25 +49,46 @@ var Builtin = []*Role{
 		"member:read", "member:write", "role:read", "ledger:read", "alert:read", "alert:write", "request:read", "request:write", KeyOwn, RequestApprove,
 	}},
 	{ID: Ordinary, Name: "Member", Tier: TierProject, Permissions: []Permission{"request:write", KeyOwn}},
+	{ID: Finance, Name: "Finance", Tier: TierAccount, Permissions: []Permission{
+		"entity:read", "assignment:read", "ledger:read", "statement:read", "statement:write", StatementFinalize,
+	}},
 }
 
 func reads() []Permission {
 	return slices.DeleteFunc(slices.Clone(Permissions), func(p Permission) bool { return !p.Reads() })
 }
 
-// Role returns a role of an account, or nil.
+// Role returns a role of an account, or nil. A custom role that is older than the built-in one of its
+// id stays in force, so that an upgrade changes nobody's permissions.
 func (s *State) Role(account, id string) *Role {
+	if own := s.in(account).roles[id]; own != nil {
+		return own
+	}
 	if i := slices.IndexFunc(Builtin, func(r *Role) bool { return r.ID == id }); i >= 0 {
 		return Builtin[i]
 	}
-	return s.in(account).roles[id]
+	return nil
+}
+
+// ExistsAt reports whether a cluster of some version has the role.
+func (r *Role) ExistsAt(v fsm.Version) bool {
+	return r.Account != "" || r.ID != Finance || v >= fsm.Version3
+}
+
+// roleAt is Role for a command that names a role. An old entry must not find one that was built in later.
+func (s *State) roleAt(v fsm.ModuleView, account, id string) *Role {
+	if r := s.Role(account, id); r != nil && r.ExistsAt(v.Version()) {
+		return r
+	}
+	return nil
 }
 
 // Roles lists the roles of an account: the built-in ones, then its own by id.
 func (s *State) Roles(account string) []*Role {
 	own := slices.Collect(maps.Values(s.in(account).roles))
 	slices.SortFunc(own, func(a, b *Role) int { return cmp.Compare(a.ID, b.ID) })
-	return append(slices.Clone(Builtin), own...)
+	hidden := func(r *Role) bool { return s.in(account).roles[r.ID] != nil }
+	return append(slices.DeleteFunc(slices.Clone(Builtin), hidden), own...)
 }
 
 // GivenBy lists the roles of a tier that allow an action.
@@ -81,7 +103,9 @@ func (s *State) GivenBy(account string, p Permission, tier string) []string {
 }
 
 // everywhere reports whether the role holds at every tier, and not only at its own.
-func (r *Role) everywhere() bool { return r.Account == "" && (r.ID == Owner || r.ID == Auditor) }
+func (r *Role) everywhere() bool {
+	return r.Account == "" && (r.ID == Owner || r.ID == Auditor || r.ID == Finance)
+}
 
 // isTier reports whether roles may be held at entities of a type.
 func (s *State) isTier(account, entityType string) bool {

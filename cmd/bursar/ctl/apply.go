@@ -102,7 +102,8 @@ type accountSpec struct {
 	Providers   []providerSpec   `yaml:"providers" json:"-"`
 	CostReports []costReportSpec `yaml:"cost_reports" json:"-"`
 
-	DetectSubjects *bool `yaml:"detect_subjects" json:"-"` // left out: it stays
+	DetectSubjects *bool        `yaml:"detect_subjects" json:"-"` // left out: it stays
+	Invoice        *invoiceSpec `yaml:"invoice" json:"-"`
 }
 
 type entitySpec struct {
@@ -247,6 +248,7 @@ type applied struct {
 	Providers    int `json:"providers,omitempty"`
 	Defaults     int `json:"defaults,omitempty"`
 	CostReports  int `json:"cost_reports,omitempty"`
+	Invoices     int `json:"invoice_settings,omitempty"`
 
 	Secrets []newSecret `json:"secrets,omitempty"` // of keys that were made
 }
@@ -271,6 +273,9 @@ func (a *applied) String() string {
 	}
 	if a.Defaults > 0 {
 		text = fmt.Sprintf("%s, defaults %d.", strings.TrimSuffix(text, "."), a.Defaults)
+	}
+	if a.Invoices > 0 {
+		text = fmt.Sprintf("%s, invoice settings %d.", strings.TrimSuffix(text, "."), a.Invoices)
 	}
 	if a.Providers > 0 {
 		text = fmt.Sprintf("%s, providers %d.", strings.TrimSuffix(text, "."), a.Providers)
@@ -348,6 +353,12 @@ func (a *accountSpec) apply(ctx context.Context, s *Conn, done *applied) error {
 			return fmt.Errorf("default %s: %w", a.Defaults[i].ID, err)
 		}
 		done.Defaults++
+	}
+	if a.Invoice != nil {
+		if _, err := s.PutInvoiceSettings(ctx, a.ID, a.Invoice.settings); err != nil {
+			return fmt.Errorf("invoice: %w", err)
+		}
+		done.Invoices++
 	}
 	return a.access(ctx, s, done)
 }

@@ -11,6 +11,7 @@ import (
 	"strconv"
 
 	"github.com/alecthomas/kong"
+	"gopkg.in/yaml.v3"
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cmd/bursar/node"
@@ -22,7 +23,7 @@ type statementCmd struct {
 	Show     statementShowCmd     `cmd:"" help:"Show a finalized statement, or write it as PDF, HTML, CSV or JSON."`
 	Preview  statementPreviewCmd  `cmd:"" help:"Show what a statement would say; nothing is finalized."`
 	Finalize statementFinalizeCmd `cmd:"" help:"Finalize a month. It never changes again; what arrives later is in the next."`
-	Settings statementSettingsCmd `cmd:"" help:"Show or set what an account's next statements take in: parties, numbers, currency, close lag, layout."`
+	Settings statementSettingsCmd `cmd:"" help:"Show or set what an account's next statements take in: parties, numbers, currency, markups, tax, close lag, layout."`
 }
 
 var statementColumns = []column[client.StatementHead]{
@@ -31,7 +32,7 @@ var statementColumns = []column[client.StatementHead]{
 	{title: "FINALIZED", cell: func(s client.StatementHead) string { return at(s.FinalizedAt) }},
 	{title: "LINES", number: true, cell: func(s client.StatementHead) string { return strconv.FormatUint(s.Lines.Count, 10) }},
 	{title: "TOTAL", number: true, cell: func(s client.StatementHead) string {
-		return formatAmount(s.Invoice.Total, s.Invoice.Decimals) + " " + s.Invoice.Currency
+		return amountDue(&s.Invoice)
 	}},
 	{title: "HASH", cell: func(s client.StatementHead) string { return s.Lines.Hash[:min(len(s.Lines.Hash), 12)] }},
 }
@@ -46,7 +47,7 @@ func (c *statementListCmd) Run(ctx context.Context, k *kong.Context) error {
 
 // documentFlags choose the format of a statement and where to write it.
 type documentFlags struct {
-	Format string   `help:"table, json, csv, html or pdf." enum:"table,json,csv,html,pdf" default:"table"`
+	Format string   `help:"table, json, csv, html, pdf or focus." enum:"table,json,csv,html,pdf,focus" default:"table"`
 	Out    string   `short:"o" help:"File to write; standard output if left out." placeholder:"FILE"`
 	Force  bool     `env:"-" help:"Replace the file if there is one."`
 	Admin  []string `help:"Control plane of a node; several for several nodes." env:"BURSAR_ADMIN" default:"http://127.0.0.1:7080" placeholder:"URL"`
@@ -54,7 +55,7 @@ type documentFlags struct {
 }
 
 // documentTypes are the content types of the formats that the server writes.
-var documentTypes = map[string]string{"json": client.PlainJSON, "csv": client.CSV, "html": client.HTML, "pdf": client.PDF}
+var documentTypes = map[string]string{"json": client.PlainJSON, "csv": client.CSV, "html": client.HTML, "pdf": client.PDF, "focus": client.FOCUS}
 
 // write asks for a statement in the chosen format and writes it. It writes the whole file, or none.
 func (f *documentFlags) write(k *kong.Context, ask func(s *Conn, contentType string, w io.Writer) error) error {
@@ -123,8 +124,7 @@ func printStatement(w io.Writer, s *client.Statement) error {
 	if s.Invoice.Number != nil {
 		what += ", invoice " + *s.Invoice.Number
 	}
-	total := formatAmount(s.Invoice.Total, s.Invoice.Decimals) + " " + s.Invoice.Currency
-	fmt.Fprintf(w, "%s of %s, %s to %s: %s\n\n", what, s.Account, at(&s.From), at(&s.To), total)
+	fmt.Fprintf(w, "%s of %s, %s to %s: %s\n\n", what, s.Account, at(&s.From), at(&s.To), amountDue(&s.Invoice))
 	if err := writeTable(w, statementTotalColumns, s.Totals); err != nil {
 		return err
 	}
@@ -137,17 +137,60 @@ func printStatement(w io.Writer, s *client.Statement) error {
 	}
 	var rows []statementRow
 	for _, u := range s.Usage {
-		rows = append(rows, statementRow{"usage", text(u.Entity), text(u.Model), money(u.Usage), u.Events})
+		rows = append(rows, statementRow{"usage", grouped(u.Group, u.Entity), text(u.Model), money(u.Usage), u.Events})
 	}
 	for _, a := range s.Adjustments {
-		rows = append(rows, statementRow{a.Kind, text(a.Entity), text(a.Model), money(a.Usage), a.Events})
+		rows = append(rows, statementRow{a.Kind, grouped(a.Group, a.Entity), text(a.Model), money(a.Usage), a.Events})
 	}
 	fmt.Fprintln(w)
 	if err := writeTable(w, statementRowColumns(s.Invoice.Currency), rows); err != nil {
 		return err
 	}
+	if err := printPayable(w, s); err != nil {
+		return err
+	}
 	_, err := fmt.Fprintf(w, "\n%d ledger lines, read up to line %d, SHA-256 of their hashes %s\n", s.Lines.Count, s.ThroughSeq, s.Lines.Hash)
 	return err
+}
+
+// amountDue returns what an invoice comes to.
+func amountDue(i *client.Invoice) string {
+	n := i.Total
+	if i.Payable != nil {
+		n = i.Payable.Due
+	}
+	return formatAmount(n, i.Decimals) + " " + i.Currency
+}
+
+func grouped(group, entity *string) string {
+	if group == nil {
+		return text(entity)
+	}
+	return text(group) + " / " + text(entity)
+}
+
+// printPayable prints the subtotals, and the lines that lead from them to the amount due.
+func printPayable(w io.Writer, s *client.Statement) error {
+	p := s.Invoice.Payable
+	if p == nil {
+		return nil
+	}
+	money := func(n int64) string { return formatAmount(n, s.Invoice.Decimals) }
+	var rows [][4]string
+	for _, t := range s.Subtotals {
+		rows = append(rows, [4]string{text(t.Group), money(t.Cost), money(t.Markup), money(t.Amount)})
+	}
+	rows = append(rows, [4]string{"Rounding", "", "", money(p.Rounding)}, [4]string{"Net", money(s.Invoice.Total), money(p.Markup), money(p.Net)})
+	if p.TaxRule != nil {
+		rows = append(rows, [4]string{"Tax " + p.TaxRule.Percent + "%", "", "", money(p.Tax)})
+	}
+	rows = append(rows, [4]string{"Amount due", "", "", money(p.Due)})
+	var columns []column[[4]string]
+	for i, title := range []string{"SUBTOTAL", "COST", "MARKUP", s.Invoice.Currency} {
+		columns = append(columns, column[[4]string]{title: title, number: i > 0, cell: func(r [4]string) string { return r[i] }})
+	}
+	fmt.Fprintln(w)
+	return writeTable(w, columns, rows)
 }
 
 type statementShowCmd struct {
@@ -167,15 +210,16 @@ type layoutFlags struct {
 	EntityType  string `help:"Rows by the first entity of each event's chain that is of this type." xor:"rows" placeholder:"TYPE"`
 	Depth       *int   `help:"Rows by the entity so many levels below the account's root; 0: the account as a whole." xor:"rows" placeholder:"N"`
 	MergeModels bool   `help:"One row for all models."`
+	GroupBy     string `help:"Group the rows by cost center (metadata:KEY) or by a tag (subject:NAME)." placeholder:"GROUP"`
 }
 
 // layout returns the layout in the flags. It is nil if there is none, and then the account's
 // settings decide.
 func (f *layoutFlags) layout() *client.StatementLayout {
-	if f.EntityType == "" && f.Depth == nil && !f.MergeModels {
+	if f.EntityType == "" && f.Depth == nil && !f.MergeModels && f.GroupBy == "" {
 		return nil
 	}
-	return &client.StatementLayout{EntityType: f.EntityType, Depth: f.Depth, MergeModels: f.MergeModels}
+	return &client.StatementLayout{EntityType: f.EntityType, Depth: f.Depth, MergeModels: f.MergeModels, GroupBy: f.GroupBy}
 }
 
 type statementPreviewCmd struct {
@@ -249,6 +293,18 @@ func (c *statementSettingsCmd) Run(ctx context.Context, k *kong.Context) error {
 		}
 		return WriteJSON(s.Out, settings)
 	})
+}
+
+// invoiceSpec is an account's invoice settings in a file of `bursar apply`.
+type invoiceSpec struct{ settings client.InvoiceSettings }
+
+// UnmarshalYAML reads the form of `bursar statement settings`.
+func (x *invoiceSpec) UnmarshalYAML(n *yaml.Node) error {
+	text, err := yaml.Marshal(n)
+	if err != nil {
+		return err
+	}
+	return input.YAMLAsJSON(text, &x.settings)
 }
 
 func readInvoiceSettings(path string) (s client.InvoiceSettings, err error) {

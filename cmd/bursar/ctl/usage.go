@@ -15,7 +15,7 @@ import (
 // usageCmd shows sums of the ledger.
 type usageCmd struct {
 	Account    string      `arg:"" help:"Id of the account."`
-	By         []dimension `aliases:"group-by" help:"Group by: one of entity, entity_type, key, member and subject:NAME, and model and capability." enum:"entity,entity_type,key,member,subject:NAME,model,capability" placeholder:"DIMENSION"`
+	By         []dimension `aliases:"group-by" help:"Group by: one of entity, entity_type, key, member, subject:NAME and metadata:KEY, and model and capability." enum:"entity,entity_type,key,member,subject:NAME,metadata:KEY,model,capability" placeholder:"DIMENSION"`
 	Every      string      `aliases:"bucket" help:"Sum by minute, hour, day or month, in the account's time zone. Minutes: the last hour, or up to 25 hours with --from." enum:"minute,hour,day,month" default:"day"`
 	Entity     string      `help:"Only what was charged to this entity; by entity: it and what hangs below it." placeholder:"ID"`
 	EntityType string      `help:"Only of entities of this type." placeholder:"TYPE"`
@@ -34,6 +34,9 @@ type dimension string
 func (d dimension) String() string {
 	if strings.HasPrefix(string(d), "subject:") {
 		return "subject:NAME"
+	}
+	if strings.HasPrefix(string(d), "metadata:") {
+		return "metadata:KEY"
 	}
 	return string(d)
 }

@@ -134,7 +134,8 @@ func (r *recorder) fill() {
 	r.run("ledger", "reprice", "north", "--event", "e-3", "--version", "2")
 	r.run("entity", "move", "north", "bob", "lab")
 	r.run("entity", "archive", "north", "gone")
-	r.run("statement", "settings", "north", r.input("invoice.yaml", "{seller: {name: Example Ltd}, numbers: {prefix: N-, digits: 4, next: 7}, close_lag_hours: 0}"))
+	r.run("statement", "settings", "north", r.input("invoice.yaml", "{seller: {name: Example Ltd}, numbers: {prefix: N-, digits: 4, next: 7}, close_lag_hours: 0,"+
+		" layout: {group_by: 'metadata:cost_center'}, markups: [{percent: 12.5}], tax: {name: VAT, percent: 19}}"))
 	r.run("statement", "finalize", "north", month)
 	r.run("retention", "set", "north", "--days", "36500", "--require-export")
 	r.run("account", "freeze", "south")

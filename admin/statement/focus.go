@@ -1,0 +1,117 @@
+package statement
+
+import (
+	"cmp"
+	"encoding/csv"
+	"encoding/json"
+	"io"
+	"strconv"
+	"time"
+
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/fsm"
+)
+
+// Day is the usage of one group, entity and model on one day, with its corrections.
+type Day struct {
+	Start                time.Time
+	Group, Entity, Model string
+	Events, Cost         int64
+}
+
+// Days are the days of a statement's own range.
+type Days []Day
+
+// focusHeader has the mandatory columns of FOCUS 1.0, then those of its other columns that Bursar can fill.
+var focusHeader = []string{
+	"BillingAccountId", "BillingAccountName", "BillingCurrency", "BillingPeriodStart", "BillingPeriodEnd",
+	"InvoiceIssuerName", "ProviderName", "PublisherName", "ServiceCategory", "ServiceName",
+	"ChargePeriodStart", "ChargePeriodEnd", "ChargeCategory", "ChargeClass", "ChargeDescription",
+	"BilledCost", "EffectiveCost", "ContractedCost", "ListCost", "PricingQuantity", "PricingUnit",
+	"ChargeFrequency", "ConsumedQuantity", "ConsumedUnit", "SubAccountId", "SubAccountName", "Tags", "x_InvoiceNumber",
+}
+
+// focusRow is one charge. Without times, it is for the whole billing period.
+type focusRow struct {
+	from, to                     time.Time
+	category, class, description string
+	group, entity                string
+	events, cost                 int64
+}
+
+// FOCUS writes a statement as CSV by FOCUS 1.0. Usage is at cost and by day, so it can be compared with
+// the ledger. Markups, corrections of earlier months, rounding and tax are rows of other categories, and
+// BilledCost adds up to the amount due.
+func (days Days) FOCUS(w io.Writer, s *client.Statement, in *time.Location) error {
+	f := focusTable{csv: csv.NewWriter(w), s: s, names: map[string]string{}}
+	_ = f.csv.Write(focusHeader) // the writer keeps an error until it is flushed
+	for i := range s.Usage {
+		f.names[text(s.Usage[i].Entity, "")] = s.Usage[i].Name
+	}
+	for i := range s.Adjustments {
+		f.names[text(s.Adjustments[i].Entity, "")] = s.Adjustments[i].Name
+	}
+	for _, d := range days {
+		_, end := fsm.Cadence{Every: fsm.EveryDay, Timezone: in.String()}.Period(d.Start.UnixMilli())
+		f.write(focusRow{from: d.Start, to: time.UnixMilli(end), category: "Usage", description: d.Model, group: d.Group, entity: d.Entity, events: d.Events, cost: d.Cost})
+	}
+	for i := range s.Usage {
+		u := &s.Usage[i]
+		f.markup(focusRow{description: text(u.Model, "Usage"), group: text(u.Group, ""), entity: text(u.Entity, "")}, u.Charge)
+	}
+	for i := range s.Adjustments {
+		a := &s.Adjustments[i]
+		r := focusRow{category: "Adjustment", description: text(a.Model, "Usage"), group: text(a.Group, ""), entity: text(a.Entity, ""), cost: a.Usage[s.Invoice.Capability]}
+		if a.Period.Before(s.From) && s.Previous != nil { // other corrections are in their days
+			r.class, r.description = "Correction", r.description+", "+a.Kind+" in "+a.Period.In(in).Format("2006-01")
+			f.write(r)
+		}
+		f.markup(r, a.Charge)
+	}
+	if x := s.Invoice.Payable; x != nil {
+		if rest := x.Net - s.Invoice.Total - x.Markup; rest != 0 {
+			f.write(focusRow{category: "Adjustment", description: "Rounding", cost: rest})
+		}
+		if x.TaxRule != nil {
+			f.write(focusRow{category: "Tax", description: taxName(x.TaxRule), cost: x.Tax})
+		}
+	}
+	f.csv.Flush()
+	return f.csv.Error()
+}
+
+type focusTable struct {
+	csv   *csv.Writer
+	s     *client.Statement
+	names map[string]string // by entity
+}
+
+func (f *focusTable) markup(r focusRow, c *client.RowCharge) {
+	if c != nil && c.Markup != 0 {
+		r.category, r.description, r.cost = "Adjustment", r.description+rate(c), c.Markup
+		f.write(r)
+	}
+}
+
+func (f *focusTable) write(r focusRow) {
+	s := f.s
+	utc := func(t time.Time) string { return t.UTC().Format(time.RFC3339) }
+	frequency, quantity, unit, tags := "One-Time", "", "", ""
+	if r.category == "Usage" {
+		frequency, quantity, unit = "Usage-Based", strconv.FormatInt(r.events, 10), "Requests"
+	} else {
+		r.from, r.to = s.From, s.To
+	}
+	if r.group != "" {
+		b, _ := json.Marshal(map[string]string{groupKey(s): r.group}) // texts cannot fail
+		tags = string(b)
+	}
+	seller, cost := Inert(cmp.Or(s.Invoice.Seller.Name, "Bursar")), Plain(r.cost, s.Invoice.Decimals)
+	_ = f.csv.Write([]string{
+		Inert(s.Account), Inert(cmp.Or(s.Invoice.Buyer.Name, s.Account)), s.Invoice.Currency, utc(s.From), utc(s.To),
+		seller, seller, seller, "AI and Machine Learning", "AI models",
+		utc(r.from), utc(r.to), r.category, r.class, Inert(r.description),
+		cost, cost, cost, cost, quantity, unit,
+		frequency, quantity, unit, Inert(r.entity), Inert(cmp.Or(f.names[r.entity], r.entity)), tags, Inert(text(s.Invoice.Number, "")),
+	})
+}

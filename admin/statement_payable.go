@@ -1,0 +1,137 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"net/http"
+	"regexp"
+	"slices"
+	"strconv"
+
+	"github.com/bursar-dev/bursar/admin/statement"
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/fsm"
+)
+
+const formatFOCUS = "focus"
+
+var percentForm = regexp.MustCompile(`^([+-]?\d{1,6})(?:\.(\d{1,4}))?$`)
+
+// domainRate reads a percentage.
+func domainRate(field, percent string) (fsm.Rate, error) {
+	m := percentForm.FindStringSubmatch(percent)
+	if m == nil {
+		return 0, invalidField(field, "is %.32q; write a number with at most four decimal places, as 15 or -2.5", percent)
+	}
+	n, err := strconv.ParseInt(m[1]+(m[2] + "0000")[:4], 10, 64)
+	return fsm.Rate(n), err
+}
+
+func wireRate(r fsm.Rate) string { return statement.Plain(int64(r), 4) }
+
+func wireTax(t *fsm.Tax) *client.Tax {
+	if t == nil {
+		return nil
+	}
+	return &client.Tax{Name: t.Name, Percent: wireRate(t.Rate)}
+}
+
+// domainRates adds markups and tax to settings. A mistyped entity would silently bill at another rate, so it is refused.
+func (a *api) domainRates(account string, x *client.InvoiceSettings, s *fsm.InvoiceSettings) error {
+	if x.Tax != nil {
+		rate, err := domainRate("tax.percent", x.Tax.Percent)
+		if err != nil {
+			return err
+		}
+		s.Tax = &fsm.Tax{Name: x.Tax.Name, Rate: rate}
+	}
+	if len(x.Markups) == 0 {
+		return nil
+	}
+	_, err := a.view(func(v *fsm.View) error {
+		if err := mustHaveAccount(v, account); err != nil {
+			return err
+		}
+		for i, m := range x.Markups {
+			field := fmt.Sprintf("markups[%d].", i)
+			rate, err := domainRate(field+"percent", m.Percent)
+			switch {
+			case err != nil:
+				return err
+			case m.Entity == account:
+				m.Entity = ""
+			case m.Entity != "" && v.Entity(account, m.Entity) == nil:
+				return invalidField(field+"entity", "is %.128q, which is not an entity of account %q", m.Entity, account)
+			}
+			s.Markups = append(s.Markups, fsm.Markup{Entity: m.Entity, Model: m.Model, Rate: rate})
+		}
+		return nil
+	})
+	return err
+}
+
+func wirePayable(p *fsm.Payable) *client.Payable {
+	if p == nil {
+		return nil
+	}
+	return &client.Payable{Markup: p.Markup, Lines: p.Lines, Rounding: p.Rounding, Net: p.Net, TaxRule: wireTax(p.TaxRule), Tax: p.Tax, Due: p.Due}
+}
+
+// addCharges adds groups, charges and subtotals to the rows of a statement. The store has checked that the sums fit.
+func addCharges(w *client.Statement, s *fsm.Statement) {
+	if s.Payable == nil {
+		return
+	}
+	subtotals := map[string]client.StatementSubtotal{}
+	charge := func(r *fsm.StatementRow, usage map[string]int64) *client.RowCharge {
+		markup, amount := s.Charge(r)
+		id, name := s.Layout.SubtotalOf(r), ""
+		if s.Layout.GroupBy == "" {
+			name = r.Name
+		}
+		t := subtotals[id]
+		subtotals[id] = client.StatementSubtotal{Group: orNull(id), Name: name, Cost: t.Cost + usage[s.Invoice.Capability], Markup: t.Markup + markup, Amount: t.Amount + amount}
+		return &client.RowCharge{Percent: wireRate(r.Markup), Markup: markup, Amount: amount}
+	}
+	for i := range s.Usage {
+		w.Usage[i].Charge = charge(&s.Usage[i], w.Usage[i].Usage)
+	}
+	for i := range s.Adjustments {
+		w.Adjustments[i].Charge = charge(&s.Adjustments[i], w.Adjustments[i].Usage)
+	}
+	for _, id := range slices.Sorted(maps.Keys(subtotals)) {
+		w.Subtotals = append(w.Subtotals, subtotals[id])
+	}
+}
+
+// withDays reads what FOCUS needs beyond the statement. If places is not nil, it takes one of them meanwhile.
+func (a *api) withDays(ctx context.Context, s *stated, places chan struct{}) (*stated, error) {
+	if s.format != formatFOCUS {
+		return s, nil
+	}
+	if places != nil {
+		select {
+		case places <- struct{}{}:
+			defer func() { <-places }()
+		default:
+			return nil, newProblem(http.StatusTooManyRequests, codeOverloaded, "this node is making %d statements already", cap(places))
+		}
+	}
+	rows, err := a.machine.StatementDays(ctx, s.Statement)
+	for i := range rows {
+		r := &rows[i]
+		day := statement.Day{Start: moment(r.Period), Group: r.Group, Entity: r.Entity, Model: r.Model, Events: r.Events}
+		day.Cost = amountsOf(r.Usage)[s.Invoice.Capability]
+		s.days = append(s.days, day)
+	}
+	return s, err
+}
+
+// extension returns how the name of a statement's file ends.
+func extension(format string) string {
+	if format == formatFOCUS {
+		return "focus.csv"
+	}
+	return format
+}

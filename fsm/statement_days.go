@@ -1,0 +1,52 @@
+package fsm
+
+import (
+	"context"
+	"slices"
+)
+
+// maxDayRows bounds the rows of StatementDays.
+const maxDayRows = 200_000
+
+// StatementDays adds up the lines of a statement's own range again, for each day, group, entity and
+// model. A row's Period is the start of its day, and corrections count for the day of their event.
+// Errors are those of DraftStatement, and CodeConflict if retention has dropped some of the lines.
+func (m *Machine) StatementDays(ctx context.Context, s *Statement) (rows []StatementRow, err error) {
+	d, err := m.pinDraft(s.Account)
+	if err != nil {
+		return nil, err
+	}
+	defer d.st.users.Done()
+	defer guard(&err)
+	sum := RecomputeStatement(s)
+	sum.daily, sum.markups, sum.maxRows = true, nil, maxDayRows
+	if err := d.read(ctx, sum); err != nil {
+		return nil, err
+	}
+	if sum.lines.Count != s.Lines.Count {
+		return nil, conflict("the statement has %d lines and retention has left %d of them, so its days are not known; choose another format", s.Lines.Count, sum.lines.Count)
+	}
+	for k, each := range sum.rows {
+		row, err := each.row(k)
+		if err != nil {
+			return nil, err
+		}
+		rows = append(rows, row)
+	}
+	slices.SortFunc(rows, compareRows)
+	return rows, nil
+}
+
+// addDay is Add for StatementDays.
+func (s *StatementSum) addDay(l *Line) {
+	at := l.Event.At
+	if at < s.head.From {
+		return
+	}
+	if at < s.period.start || at >= s.period.end {
+		s.period.start, s.period.end = bucketOf(BucketDay, s.head.Timezone, at)
+	}
+	l.Event.eachShare(l.counts(), func(e *Event, events int64) {
+		s.addRow(rowKey{period: s.period.start, group: s.groupOf(e), entity: s.under(e), model: e.Model}, e, events)
+	})
+}

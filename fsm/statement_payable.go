@@ -1,0 +1,230 @@
+package fsm
+
+import (
+	"fmt"
+	"math/big"
+	"slices"
+
+	"golang.org/x/text/currency"
+
+	"github.com/bursar-dev/bursar/internal/modelname"
+)
+
+// Rate is a share in millionths: 150,000 is 15%.
+type Rate int64
+
+// The limits of markups and tax.
+const (
+	WholeRate  Rate = 1_000_000 // 100%
+	MaxMarkup       = 100 * WholeRate
+	MaxMarkups      = 1_000 // of an account
+)
+
+// Markup adds a share to the cost of some lines. A negative rate is a discount. Of the rules of a
+// line's nearest entity that has a matching one, the first with a model applies, or else the one without.
+type Markup struct {
+	Entity string `msgpack:"e,omitempty" json:"entity,omitempty"` // empty: the account
+	Model  string `msgpack:"m,omitempty" json:"model,omitempty"`  // a pattern; empty: all
+	Rate   Rate   `msgpack:"r" json:"millionths"`
+}
+
+// Tax is the tax line of an invoice.
+type Tax struct {
+	Name string `msgpack:"n,omitempty" json:"name"`
+	Rate Rate   `msgpack:"r" json:"millionths"`
+}
+
+// Payable turns a statement's exact cost into an amount that can be paid. Statements have it from
+// Version3 on. Amounts are in the smallest unit of the invoice's capability. All but Markup are
+// multiples of Step, and
+//
+//	Net = Lines + Rounding = cost + Markup, rounded once
+//	Due = Net + Tax
+type Payable struct {
+	Markups []Markup `msgpack:"k,omitempty" json:"markups,omitempty"`
+	TaxRule *Tax     `msgpack:"x,omitempty" json:"tax_rule,omitempty"`
+	Step    int64    `msgpack:"s" json:"step"` // one cent, or whatever the currency's minor unit is
+
+	Markup   int64 `msgpack:"m" json:"markup"`
+	Lines    int64 `msgpack:"l" json:"lines"` // sum of the rows, each rounded
+	Rounding int64 `msgpack:"r" json:"rounding"`
+	Net      int64 `msgpack:"n" json:"net"`
+	Tax      int64 `msgpack:"t" json:"tax"`
+	Due      int64 `msgpack:"d" json:"due"`
+}
+
+// Needs implements Versioned.
+func (c PutInvoice) Needs() Version {
+	if s := &c.Settings; len(s.Markups) > 0 || s.Tax != nil || s.Layout.GroupBy != "" {
+		return Version3
+	}
+	return Version1
+}
+
+// Needs implements Versioned.
+func (c FinalizeStatement) Needs() Version {
+	if c.Head.Payable != nil || c.Head.Layout.GroupBy != "" {
+		return Version3
+	}
+	return Version1
+}
+
+func checkRates(f *faults, s *InvoiceSettings) {
+	if t := s.Tax; t != nil {
+		f.name("tax.name", t.Name)
+		if t.Rate < 0 || t.Rate > WholeRate {
+			f.add("tax.percent", "is out of range; use 0 to 100")
+		}
+	}
+	if len(s.Markups) > MaxMarkups {
+		f.add("markups", "has %d rules; use at most %d", len(s.Markups), MaxMarkups)
+		return
+	}
+	seen := map[Markup]int{}
+	for i, m := range s.Markups {
+		field := item("markups", i)
+		f.name(below(field, "entity"), m.Entity)
+		f.name(below(field, "model"), m.Model)
+		if m.Rate < -WholeRate || m.Rate > MaxMarkup {
+			f.add(below(field, "percent"), "is out of range; use -100 to %d", MaxMarkup/WholeRate*100)
+		}
+		m.Rate = 0
+		if j, twice := seen[m]; twice {
+			f.add(field, "has the entity and the model of markups[%d]; keep one of them", j)
+		}
+		seen[m] = i
+	}
+}
+
+// markups has the rules of each entity, in the order in which they are tried.
+type markups map[string][]Markup
+
+func markupsOf(h *StatementHead) markups {
+	if h.Payable == nil {
+		return nil
+	}
+	by := markups{}
+	for _, general := range []bool{false, true} {
+		for _, m := range h.Payable.Markups {
+			if m.Entity == "" {
+				m.Entity = h.Account
+			}
+			if general == (m.Model == "") {
+				by[m.Entity] = append(by[m.Entity], m)
+			}
+		}
+	}
+	return by
+}
+
+func (by markups) rate(e *Event) Rate {
+	if len(by) == 0 {
+		return 0
+	}
+	for id := range nearestFirst(e) {
+		for _, m := range by[id] {
+			if m.Model == "" || modelname.Match(m.Model, e.Model) {
+				return m.Rate
+			}
+		}
+	}
+	return 0
+}
+
+// payable returns the terms of a draft, without amounts.
+func (s *InvoiceSettings) payable(decimals uint8) *Payable {
+	digits := 2
+	if unit, err := currency.ParseISO(s.Currency); err == nil {
+		digits, _ = currency.Standard.Rounding(unit)
+	}
+	p := &Payable{Markups: s.Markups, TaxRule: s.Tax, Step: 1}
+	for range int(decimals) - digits {
+		p.Step *= 10
+	}
+	return p
+}
+
+// scaled returns n × rate, rounded to a multiple of step. Halves round away from zero, so a refund
+// mirrors its charge.
+func scaled(n *big.Int, rate Rate, step int64) *big.Int {
+	unit := new(big.Int).Mul(big.NewInt(int64(WholeRate)), big.NewInt(step))
+	x := new(big.Int).Mul(n, big.NewInt(int64(rate)))
+	half := new(big.Int).Rsh(unit, 1)
+	if x.Sign() < 0 {
+		half.Neg(half)
+	}
+	return x.Mul(x.Quo(x.Add(x, half), unit), big.NewInt(step))
+}
+
+// charge returns the exact cost and markup of a row, and their rounded sum.
+func (h *StatementHead) charge(r *StatementRow) (cost, markup, amount *big.Int) {
+	cost = new(big.Int)
+	if i := slices.IndexFunc(r.Usage, func(q Quantity) bool { return q.Capability == h.Invoice.Capability }); i >= 0 {
+		cost.SetInt64(r.Usage[i].Amount)
+	}
+	markup = scaled(cost, r.Markup, 1)
+	return cost, markup, scaled(new(big.Int).Add(cost, markup), WholeRate, h.Payable.Step)
+}
+
+// Charge returns the exact markup of a row, and its amount in whole cents. The statement must have Payable.
+func (h *StatementHead) Charge(r *StatementRow) (markup, amount int64) {
+	_, m, a := h.charge(r)
+	return m.Int64(), a.Int64()
+}
+
+// SubtotalOf returns in which subtotal a row counts: its group's, or its entity's if there are no groups.
+func (y StatementLayout) SubtotalOf(r *StatementRow) string {
+	if y.GroupBy == "" {
+		return r.Entity
+	}
+	return r.Group
+}
+
+// price sets the amounts of Payable from the rows. It refuses a statement in which a row's charge, a
+// subtotal or a total does not fit into an amount.
+func (s *Statement) price() error {
+	if s.Payable == nil {
+		return nil
+	}
+	p := *s.Payable
+	var cost, markup, lines big.Int
+	subtotals, fits := map[string]*[3]big.Int{}, true
+	for _, rows := range [][]StatementRow{s.Usage, s.Adjustments} {
+		for i := range rows {
+			c, m, a := s.charge(&rows[i])
+			cost.Add(&cost, c)
+			markup.Add(&markup, m)
+			lines.Add(&lines, a)
+			id := s.Layout.SubtotalOf(&rows[i])
+			if subtotals[id] == nil {
+				subtotals[id] = new([3]big.Int)
+			}
+			for j, n := range []*big.Int{c, m, a} {
+				subtotals[id][j].Add(&subtotals[id][j], n)
+				fits = fits && n.IsInt64()
+			}
+		}
+	}
+	net, tax := scaled(cost.Add(&cost, &markup), WholeRate, p.Step), new(big.Int)
+	if p.TaxRule != nil {
+		tax = scaled(net, p.TaxRule.Rate, p.Step)
+	}
+	for _, t := range subtotals {
+		fits = fits && t[0].IsInt64() && t[1].IsInt64() && t[2].IsInt64()
+	}
+	if !fits || !markup.IsInt64() || !lines.IsInt64() || !new(big.Int).Add(net, tax).IsInt64() {
+		return beyond(s.Invoice.Capability)
+	}
+	p.Markup, p.Lines, p.Net, p.Tax = markup.Int64(), lines.Int64(), net.Int64(), tax.Int64()
+	p.Rounding, p.Due = p.Net-p.Lines, p.Net+p.Tax
+	s.Payable = &p
+	return nil
+}
+
+// amounts returns the sums as text, to be compared.
+func (p *Payable) amounts() string {
+	if p == nil {
+		return "nothing"
+	}
+	return fmt.Sprintf("markup %d, lines %d, rounding %d, net %d, tax %d, due %d", p.Markup, p.Lines, p.Rounding, p.Net, p.Tax, p.Due)
+}
