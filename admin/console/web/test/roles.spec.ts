@@ -10,6 +10,7 @@ const all = [...spend, "Keys", "Policies", "Members", "Audit", "Statements", "Pr
 const roles = {
   owner: { at: "", demo: "acme", menu: ["Home", ...all] },
   auditor: { at: "", demo: "acme", menu: all },
+  finance: { at: "", demo: "acme", menu: ["Overview", "Budgets", "Explore", "Ledger", "Refusals", "Statements", "Prices"] },
   org_admin: { at: "eng", demo: "acme-inc", menu: [...spend, "Members", "Statements", "Prices"] },
   project_admin: { at: "search", demo: "chatbot", menu: ["Home", ...spend, "Keys", "Policies", "Members", "Prices"] },
   member: { at: "search", demo: "chatbot", menu: ["Home", "Refusals", "Requests", "Keys"] },
@@ -49,7 +50,7 @@ const rowsOf = (page: Page) => page.locator("#main .row[data-index]");
 const namesOf = (buttons: Locator) => buttons.evaluateAll((all) => all.map((b) => b.getAttribute("aria-label") ?? b.textContent));
 
 /** Buttons that change nothing. */
-const reads = /^(Time:|Export|PDF|CSV|Choose a file|Check again|Verify|Replay|Show up to|Filter by)/;
+const reads = /^(Time:|Export|PDF|CSV|FOCUS|Choose a file|Check again|Verify|Replay|Show up to|Filter by)/;
 
 for (const [role, { at, demo, menu }] of Object.entries(roles)) {
   test(`${role}: every page opens without an error, in an empty account and in the demo`, async ({ page }) => {
@@ -109,8 +110,8 @@ async function submit(form: Locator, place: string) {
   if (await button.count()) await button.dispatchEvent("click");
 }
 
-// An owner may do everything in an account, and an auditor is offered nothing.
-for (const [role, { at, menu }] of Object.entries(roles).slice(2)) {
+// An owner may do everything in an account, and an auditor is offered nothing. What finance may do is in chargeback.spec.ts.
+for (const [role, { at, menu }] of Object.entries(roles).slice(3)) {
   test(`${role}: no button answers 403`, async ({ page }) => {
     test.setTimeout(300_000); // dozens of forms, on a busy machine
     const faults = await watch(page), settled = settling(page);

@@ -151,11 +151,11 @@ function Row({ item, name, before, total, capability, colour, part, lines, child
 
 /** What the table shows, with every digit. A name that a spreadsheet would run gets an apostrophe before it. */
 function saveTable(data: Top & { parts: (Top | undefined)[] }, by: string, then: string | undefined, capability: string, account: string) {
-  const cell = (v?: string | null) => `"${(v ?? "").replace(/^[=+\-@\t\r]/, "'$&").replaceAll('"', '""')}"`;
+  const cell = (v?: string | null) => `"${(v ?? "").replace(/^(\s*[=+\-@＝＋－＠]|[\t\r])/, "'$&").replaceAll('"', '""')}"`;
   const line = (i: TopItem, p: TopItem) => [cell(i.id), cell(i.name), ...(then ? [cell(p === i ? "" : p.id ?? p.name)] : []), typed(capability, p.usage[capability] ?? 0).replace("−", "-"), p.events].join();
   const rows = withRest(data).flatMap((i, n) => (data.parts[n]?.groups ? withRest(data.parts[n]) : [i]).map((p) => line(i, p)));
   const link = document.createElement("a");
-  link.href = URL.createObjectURL(new Blob([[`${by},name,${then ? `${then},` : ""}${capability},calls`, ...rows, ""].join("\n")], { type: "text/csv" }));
+  link.href = URL.createObjectURL(new Blob([[[by, "name", ...(then ? [then] : []), capability, "calls"].map((h) => (/^\w[\w:.-]*$/.test(h) ? h : cell(h))).join(), ...rows, ""].join("\n")], { type: "text/csv" }));
   link.download = `${account}-${capability}-by-${by}.csv`;
   link.click();
   setTimeout(() => URL.revokeObjectURL(link.href), 60_000);

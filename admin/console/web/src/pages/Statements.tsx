@@ -12,8 +12,10 @@ import { Bill } from "../parts/Bill";
 import { Head } from "../parts/Card";
 import { PlacePicker } from "../parts/PlacePicker";
 import { Failure, Waiting } from "../parts/Say";
-import { quote, Same } from "../parts/Same";
+import { flags, quote, Same } from "../parts/Same";
+import { GroupPicker, groupName, Subtotals } from "../parts/StatementGroups";
 import { useTypes } from "../parts/useTypes";
+import { Invoice } from "./settings/Invoice";
 
 type Statement = Schemas["Statement"];
 
@@ -28,29 +30,44 @@ export function Statements() {
   const finals = useAsk(["statements"], (a) => take(api.GET("/v1/accounts/{account}/statements", { params: { path: { account: a } } })), { refetchInterval: 30_000, enabled: !entity });
   const final = entity ? undefined : finals.data?.items.find((s) => s.id === month);
   const rows = query.rows;
-  const { data, error } = useAsk(["statement", month, !!final, rows, entity], async (a) => (await (final
+  const settings = useAsk(["invoice"], (a) => take(api.GET("/v1/accounts/{account}/invoice", { params: { path: { account: a } } })), { refetchInterval: false, enabled: me.holds("statement:read") && !entity });
+  const usual = entity ? undefined : settings.data?.layout;
+  const groups = query.groups === "none" ? "" : query.groups;
+  // A choice on the page changes one part of the account's layout, and keeps the rest.
+  const layout = rows || groups !== undefined
+    ? { entity_type: rows ?? usual?.entity_type, depth: rows || usual?.entity_type ? undefined : usual?.depth ?? 1, merge_models: usual?.merge_models || undefined, group_by: (groups ?? usual?.group_by) || undefined }
+    : {};
+  const { data, error, isPlaceholderData } = useAsk(["statement", month, !!final, layout, entity], async (a) => (await (final
     ? take(api.GET("/v1/accounts/{account}/statements/{id}", { params: { path: { account: a, id: month }, query: { format: "json" } } }))
-    : take(api.GET("/v1/accounts/{account}/statements/preview", { params: { path: { account: a }, query: { month, format: "json", entity_type: rows, entity } } })))) as Statement,
+    : take(api.GET("/v1/accounts/{account}/statements/preview", { params: { path: { account: a }, query: { month, format: "json", ...layout, entity } } })))) as Statement,
   { enabled: !!entity || finals.isSuccess, refetchInterval: final ? false : 15_000 });
   const [problem, setProblem] = useState<Problem>();
   const [closing, setClosing] = useState(false);
+  const [editing, setEditing] = useState(false);
   const base = `/v1/accounts/${encodeURIComponent(account)}/statements/${final ? month : "preview"}`;
-  const save = (format: string, type: string) => void download(`${base}?format=${format}${final ? "" : `&month=${month}${rows ? `&entity_type=${rows}` : ""}${entity ? `&entity=${encodeURIComponent(entity)}` : ""}`}`, type, `${account}-${month}.${format}`).then(() => setProblem(undefined), setProblem);
+  const save = (format: string, type: string) => {
+    const asked = Object.entries({ format, ...(final ? {} : { month, ...layout, entity }) }).flatMap(([name, value]) => (value === undefined ? [] : [[name, String(value)]]));
+    void download(`${base}?${new URLSearchParams(asked)}`, type, `${account}-${month}.${format === "focus" ? "focus.csv" : format}`).then(() => setProblem(undefined), setProblem);
+  };
   return (
     <div className="page">
       <Head title="Statements">
         <PlacePicker permission="statement:read" />
         <Select size="xs" w={170} aria-label="Month" value={month} allowDeselect={false} onChange={(v) => set({ month: v === now ? undefined : v! })}
           data={monthsUntil(now).map((m) => ({ value: m, label: `${monthName(m)}${finals.data?.items.some((s) => s.id === m) ? " · final" : ""}` }))} />
-        {!final && <Select size="xs" w={190} aria-label="Rows" value={rows ?? ""} allowDeselect={false} onChange={(v) => set({ rows: v || undefined })} data={[{ value: "", label: "Default grouping" }, ...types.map((t) => ({ value: t.id, label: `Group by ${(t.name || t.id).toLowerCase()}` }))]} />}
+        {!final && <Select size="xs" w={170} aria-label="Rows" value={rows ?? ""} allowDeselect={false} onChange={(v) => set({ rows: v || undefined })} data={[{ value: "", label: "Default rows" }, ...types.map((t) => ({ value: t.id, label: `Rows by ${(t.name || t.id).toLowerCase()}` }))]} />}
+        {!final && <GroupPicker value={groups ?? usual?.group_by ?? data?.layout.group_by} change={(to) => set({ groups: to || "none" })} />}
+        {me.holds("statement:write") && !entity && <Button variant="default" onClick={() => setEditing(true)}>Invoice settings</Button>}
         <Button variant="default" leftSection={<IconFileTypePdf size={15} />} onClick={() => save("pdf", "application/pdf")}>PDF</Button>
         <Button variant="default" leftSection={<IconTable size={15} />} onClick={() => save("csv", "text/csv")}>CSV</Button>
-        {me.holds("statement:finalize") && !entity && !final && month < now && <Button leftSection={<IconLock size={15} />} onClick={() => setClosing(true)}>Finalize</Button>}
+        <Button variant="default" onClick={() => save("focus", "text/csv")}>FOCUS</Button>
+        {me.holds("statement:finalize") && !entity && !final && month < now && <Button leftSection={<IconLock size={15} />} disabled={!data || isPlaceholderData} onClick={() => setClosing(true)}>Finalize</Button>}
       </Head>
       <Failure error={error ?? finals.error ?? problem} />
       {me.holds("ledger:read") && <Bill />}
       {!data && !error && !finals.error && <section className="card"><Waiting rows={10} /></section>}
       {data && <Sheet of={data} month={month} />}
+      {editing && <Modal opened size="xl" onClose={() => setEditing(false)} title="Invoice settings" closeButtonProps={{ "aria-label": "Close" }}><Invoice /></Modal>}
       {closing && data && <Finalize of={data} month={month} close={() => setClosing(false)} />}
     </div>
   );
@@ -61,23 +78,26 @@ function Sheet({ of: s, month }: { of: Statement; month: string }) {
   const money = s.invoice.capability;
   const total = s.totals.find((t) => t.capability === money);
   const range = `${isoDay(s.from, zone)}..${isoDay(new Date(new Date(s.to).getTime() - 1), zone)}`;
-  const usage = [...s.usage].sort((a, b) => Number(b.usage[money] ?? 0) - Number(a.usage[money] ?? 0));
+  const usage = [...s.usage].sort((a, b) => (a.group ?? "").localeCompare(b.group ?? "") || Number(b.usage[money] ?? 0) - Number(a.usage[money] ?? 0));
+  const within = (r: { group?: string | null }) => (s.layout.group_by ? `${r.group ?? "Unassigned"} · ` : "");
+  const rate = (r: { charge?: Schemas["RowCharge"] }) => (r.charge && r.charge.percent !== "0" ? ` (${r.charge.percent.startsWith("-") ? "" : "+"}${r.charge.percent}%)` : "");
   return (
     <section className="card sheet" aria-label={monthName(month)}>
       <header>
         <h2>{monthName(month)}</h2>
         {s.final ? <Badge color="teal" variant="light" size="sm">final since {s.finalized_at && date(s.finalized_at, zone)}</Badge> : <Badge color="orange" variant="light" size="sm">preview</Badge>}
         {s.invoice.number && <span className="note">Invoice {s.invoice.number}</span>}
-        <strong><Amount capability={money} value={s.invoice.total} /></strong>
+        <strong><Amount capability={money} value={s.invoice.payable?.due ?? s.invoice.total} /></strong>
       </header>
+      <Subtotals of={s} />
       <div className="table-scroll">
         <table>
-          <thead><tr><th scope="col">Who</th><th scope="col" className="text">Model</th><th scope="col" className="roomy">Calls</th><th scope="col" className="roomy">Tokens</th><th scope="col">{s.invoice.currency}</th></tr></thead>
+          <thead><tr><th scope="col">Who</th><th scope="col" className="text">Model</th><th scope="col" className="roomy">Calls</th><th scope="col" className="roomy">Tokens</th><th scope="col">Cost</th></tr></thead>
           <tbody>
-            {usage.map((r) => (
-              <tr key={`${r.entity} ${r.model}`}>
-                <th scope="row">{r.name || r.entity || "Unattributed"}</th>
-                <td className="text">{r.model ?? "all"}</td>
+            {usage.map((r, i) => (
+              <tr key={i}>
+                <th scope="row">{within(r)}{r.name || r.entity || "Unattributed"}</th>
+                <td className="text">{r.model ?? "all"}{rate(r)}</td>
                 <td className="roomy"><Amount capability="requests" value={r.events} /></td>
                 <td className="roomy"><Amount capability="tokens" value={r.usage.tokens ?? 0} /></td>
                 <td><To plain page="ledger" q={{ range, entity: r.entity ?? undefined, model: r.model ?? undefined, flag: r.entity ? undefined : "unattributed" }}><Amount capability={money} value={r.usage[money] ?? 0} /></To></td>
@@ -89,11 +109,11 @@ function Sheet({ of: s, month }: { of: Statement; month: string }) {
             <tbody>
               <tr><th scope="rowgroup" colSpan={5} className="group">Adjustments of earlier months</th></tr>
               {s.adjustments.map((a, i) => (
-                <tr key={i}><th scope="row">{a.name || a.entity || "–"}</th><td className="text">{a.kind}{a.reason ? `: ${a.reason}` : ""}</td><td className="roomy">{String(a.events)}</td><td className="roomy"><Amount capability="tokens" value={a.usage.tokens ?? 0} /></td><td><Amount capability={money} value={a.usage[money] ?? 0} /></td></tr>
+                <tr key={i}><th scope="row">{within(a)}{a.name || a.entity || "–"}</th><td className="text">{a.kind}{a.reason ? `: ${a.reason}` : ""}{rate(a)}</td><td className="roomy">{String(a.events)}</td><td className="roomy"><Amount capability="tokens" value={a.usage.tokens ?? 0} /></td><td><Amount capability={money} value={a.usage[money] ?? 0} /></td></tr>
               ))}
             </tbody>
           )}
-          <tfoot><tr><th scope="row" colSpan={2}>Total</th><td className="roomy" colSpan={2} /><td><To plain page="ledger" q={{ range }}><Amount capability={money} value={total?.total ?? 0} /></To></td></tr></tfoot>
+          <tfoot><tr><th scope="row" colSpan={2}>Total cost</th><td className="roomy" colSpan={2} /><td><To plain page="ledger" q={{ range }}><Amount capability={money} value={total?.total ?? 0} /></To></td></tr></tfoot>
         </table>
       </div>
       <Text size="xs" c="dimmed" mt="sm">
@@ -106,14 +126,18 @@ function Sheet({ of: s, month }: { of: Statement; month: string }) {
 
 function Finalize({ of: s, month, close }: { of: Statement; month: string; close: () => void }) {
   const { id: account } = useAccount();
-  const save = useChange((_: void, a) => take(api.POST("/v1/accounts/{account}/statements", { params: { path: { account: a } }, body: { month } })), close);
+  const { group_by, entity_type, depth, merge_models } = s.layout;
+  const body = { month, layout: s.layout };
+  const rows = entity_type ? `each ${entity_type}` : depth ? `each entity at level ${depth}` : "the account";
+  const save = useChange((_: void, a) => take(api.POST("/v1/accounts/{account}/statements", { params: { path: { account: a } }, body })), close);
   return (
     <Modal opened onClose={close} title={`Finalize ${monthName(month)}?`} closeButtonProps={{ "aria-label": "Close" }}>
       <Stack gap="sm">
-        <Text size="sm">It comes to <b><Amount capability={s.invoice.capability} value={s.invoice.total} /></b> from {Number(s.lines.count).toLocaleString("en")} lines, and never changes again. Calls of {monthName(month)} that arrive later, and corrections, are recorded in the next statement as adjustments.</Text>
+        <Text size="sm">It comes to <b><Amount capability={s.invoice.capability} value={s.invoice.payable?.due ?? s.invoice.total} /></b> from {Number(s.lines.count).toLocaleString("en")} lines, and never changes again. Calls of {monthName(month)} that arrive later, and corrections, are recorded in the next statement as adjustments.</Text>
+        <Text size="sm">It keeps the layout on screen: <b>{group_by ? `grouped by ${groupName(group_by)}, ` : ""}rows for {rows}{merge_models ? "" : " and model"}</b>. The layout, markups and tax cannot be changed afterwards.</Text>
         <Failure error={save.error} />
         <Group justify="end"><Button variant="default" onClick={close} data-autofocus>Cancel</Button><Button loading={save.isPending} onClick={() => save.mutate()}>Finalize</Button></Group>
-        <Same cli={`statement finalize ${quote(account)} ${month}`} call={{ method: "POST", path: `/v1/accounts/${account}/statements`, body: { month } }} />
+        <Same cli={`statement finalize ${quote(account)} ${month}${flags({ "group-by": group_by, "entity-type": entity_type, depth: depth?.toString(), "merge-models": merge_models })}`} call={{ method: "POST", path: `/v1/accounts/${account}/statements`, body }} />
       </Stack>
     </Modal>
   );

@@ -1,18 +1,19 @@
 // What is done to an entity itself: something new below it, another name or place, and its end.
 import { ActionIcon, Button, Group, Menu, Modal, Select, Stack, Text, TextInput } from "@mantine/core";
-import { IconArchive, IconArrowsMove, IconDots, IconPencil } from "@tabler/icons-react";
+import { IconArchive, IconArrowsMove, IconDots, IconPencil, IconTag } from "@tabler/icons-react";
 import { useState } from "react";
 import { useAddress } from "../address";
 import { api, take } from "../api/client";
 import { useAccount, useChange, type Kin } from "../api/queries";
 import { slug } from "../api/words";
 import { Confirm, WhatStops } from "./Confirm";
+import { CostCenter } from "./CostCenter";
 import { EntityField } from "./EntityField";
 import { Failure } from "./Say";
 import { quote, Same } from "./Same";
 import { useTypes } from "./useTypes";
 
-type Doing = "rename" | "move" | "archive";
+type Doing = "rename" | "center" | "move" | "archive";
 
 export function EntityMenu({ of: k }: { of: Kin }) {
   const { id: account } = useAccount();
@@ -26,11 +27,13 @@ export function EntityMenu({ of: k }: { of: Kin }) {
         <Menu.Target><ActionIcon variant="subtle" color="gray" aria-label={`More for ${k.name || k.id}`}><IconDots size={18} /></ActionIcon></Menu.Target>
         <Menu.Dropdown>
           <Menu.Item leftSection={<IconPencil size={15} />} onClick={() => setDoing("rename")}>Rename</Menu.Item>
+          <Menu.Item leftSection={<IconTag size={15} />} onClick={() => setDoing("center")}>Cost center</Menu.Item>
           {!k.archived && <Menu.Item leftSection={<IconArrowsMove size={15} />} onClick={() => setDoing("move")}>Move</Menu.Item>}
           <Menu.Item leftSection={<IconArchive size={15} />} color={k.archived ? undefined : "red"} onClick={() => (k.archived ? archive.mutate() : setDoing("archive"))}>{k.archived ? "Restore" : "Archive"}</Menu.Item>
         </Menu.Dropdown>
       </Menu>
       {doing === "rename" && <Rename of={k} close={close} />}
+      {doing === "center" && <CostCenter of={k} close={close} />}
       {doing === "move" && <Move of={k} close={close} />}
       {doing === "archive" && (
         <Confirm title={`Archive ${k.name || k.id}?`} action="Archive" close={close} change={archive} same={{ cli: `entity archive ${quote(account)} ${quote(k.id)}`, call: { method: "POST", path: `/v1/accounts/${account}/entities/${k.id}/archive` } }}>

@@ -1,4 +1,4 @@
-// What the next statements say as invoices: the parties, the numbers and the due date.
+// What the next statements say as invoices: the parties, the numbers, the due date, markups and tax.
 import { Button, Fieldset, Group, NumberInput, SimpleGrid, Stack, Text, Textarea, TextInput } from "@mantine/core";
 import { useState } from "react";
 import { toJSON } from "../../api/amount";
@@ -8,6 +8,8 @@ import { useAccount, useAsk, useChange } from "../../api/queries";
 import { Box } from "../../parts/Card";
 import { quote, Same } from "../../parts/Same";
 import { Failure, Waiting } from "../../parts/Say";
+import { GroupPicker } from "../../parts/StatementGroups";
+import { Markups } from "./Markups";
 
 type Settings = Schemas["InvoiceSettings"];
 
@@ -26,14 +28,19 @@ export function Invoice() {
     <Box>
       <form onSubmit={(e) => { e.preventDefault(); save.mutate(); }}>
         <Stack gap="sm">
-          <Text size="sm">This stands on the next statements. Those that are final stay as they are.</Text>
+          <Text size="sm">These settings apply to the next statements. Finalized ones stay as they are.</Text>
           <SimpleGrid cols={{ base: 1, sm: 2 }}>
             <Party legend="Seller" of={s.seller} may={may} change={(seller) => change({ seller })} />
             <Party legend="Buyer" of={s.buyer} may={may} change={(buyer) => change({ buyer })} />
             <TextInput label="Numbers begin with" placeholder={s.numbers ? "" : "not numbered"} readOnly={!may} value={s.numbers?.prefix ?? ""}
               onChange={({ currentTarget: { value } }) => change({ numbers: value || data.numbers ? { digits: 4, ...data.numbers, prefix: value } : undefined })} />
             <NumberInput label="Days until it is due" placeholder="no due date" min={0} max={3650} allowDecimal={false} hideControls readOnly={!may} value={s.due_days || ""} onChange={(v) => change({ due_days: Number(v) })} />
+            <TextInput label="Tax rate (%)" placeholder="no tax line" readOnly={!may} value={s.tax?.percent ?? ""}
+              onChange={({ currentTarget: { value } }) => change({ tax: value.trim() ? { ...s.tax, percent: value.trim() } : undefined })} />
+            <TextInput label="Tax name" placeholder="Tax" readOnly={!may} disabled={!s.tax} value={s.tax?.name ?? ""} onChange={(e) => change({ tax: s.tax && { ...s.tax, name: e.currentTarget.value } })} />
           </SimpleGrid>
+          <Markups of={s.markups ?? []} may={may} change={(markups) => change({ markups })} />
+          <Group gap="xs"><Text size="sm">Default groups</Text><GroupPicker readOnly={!may} value={s.layout?.group_by} change={(group_by) => change({ layout: { ...s.layout, group_by } })} /></Group>
           <TextInput label="Note on tax" readOnly={!may} value={s.tax_note ?? ""} onChange={(e) => change({ tax_note: e.currentTarget.value })} />
           <Failure error={save.error} />
           {may && <Group><Button type="submit" loading={save.isPending} disabled={!Object.keys(changes).length}>Save</Button>{save.isSuccess && <Text size="sm" role="status">Saved.</Text>}</Group>}

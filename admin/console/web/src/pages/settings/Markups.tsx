@@ -1,0 +1,25 @@
+// The markups and discounts of an account's next statements.
+import { Button, CloseButton, Fieldset, Group, Stack, Text, TextInput } from "@mantine/core";
+import type { Schemas } from "../../api/client";
+
+type Markup = Schemas["Markup"];
+
+export function Markups({ of: rules, may, change }: { of: Markup[]; may: boolean; change: (to: Markup[]) => void }) {
+  const set = (i: number, to: Partial<Markup>) => change(rules.map((r, n) => (n === i ? { ...r, ...to } : r)));
+  return (
+    <Fieldset legend="Markups and discounts" bg="transparent">
+      <Stack gap={6}>
+        <Text size="xs" c="dimmed">One rule applies to a call: that of its nearest entity, and one for its model first. A negative percentage is a discount.</Text>
+        {rules.map((r, i) => (
+          <Group key={i} gap="xs" align="end" wrap="nowrap">
+            <TextInput size="xs" flex={2} label="Entity id" placeholder="whole account" readOnly={!may} value={r.entity ?? ""} onChange={(e) => set(i, { entity: e.currentTarget.value.trim() })} />
+            <TextInput size="xs" flex={2} label="Model" placeholder="all, or claude-*" readOnly={!may} value={r.model ?? ""} onChange={(e) => set(i, { model: e.currentTarget.value.trim() })} />
+            <TextInput size="xs" flex={1} label="Percent" required readOnly={!may} value={r.percent} onChange={(e) => set(i, { percent: e.currentTarget.value.trim() })} />
+            {may && <CloseButton aria-label={`Remove markup ${i + 1}`} onClick={() => change(rules.filter((_, n) => n !== i))} />}
+          </Group>
+        ))}
+        {may && <Group><Button size="compact-xs" variant="default" onClick={() => change([...rules, { percent: "" }])}>Add markup</Button></Group>}
+      </Stack>
+    </Fieldset>
+  );
+}

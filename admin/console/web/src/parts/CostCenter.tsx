@@ -1,0 +1,33 @@
+// An entity's cost center: a key of its metadata, by which statements group.
+import { Button, Group, Modal, Stack, TextInput } from "@mantine/core";
+import { useState } from "react";
+import { api, take } from "../api/client";
+import { useAccount, useAsk, useChange, type Kin } from "../api/queries";
+import { Failure } from "./Say";
+
+export function CostCenter({ of: k, close }: { of: Kin; close: () => void }) {
+  const { id: account } = useAccount();
+  const read = () => take(api.GET("/v1/accounts/{account}/entities/{id}", { params: { path: { account, id: k.id } } }));
+  const { data, error } = useAsk(["metadata", k.id], read, { refetchInterval: false, placeholderData: undefined });
+  const [key, setKey] = useState("cost_center");
+  const [typed, setTyped] = useState<string>();
+  const value = typed ?? data?.metadata?.[key] ?? "";
+  const save = useChange(async (_: void) => {
+    const now = await read(); // its other metadata stays
+    const others = Object.fromEntries(Object.entries(now.metadata ?? {}).filter(([name]) => name !== key));
+    const metadata = value.trim() ? { ...others, [key]: value.trim() } : others;
+    return take(api.PUT("/v1/accounts/{account}/entities", { params: { path: { account } }, body: { entities: [{ id: k.id, type: k.type, parent: k.parent, name: now.name, metadata }] } }));
+  }, close);
+  return (
+    <Modal opened onClose={close} title={`Cost center of ${k.name || k.id}`} closeButtonProps={{ "aria-label": "Close" }}>
+      <form onSubmit={(e) => { e.preventDefault(); save.mutate(); }}>
+        <Stack gap="sm">
+          <TextInput label="Cost center" description="Entities below inherit it. Leave it empty to inherit from above." value={value} onChange={(e) => setTyped(e.currentTarget.value)} data-autofocus />
+          <TextInput label="Metadata key" required value={key} onChange={(e) => setKey(e.currentTarget.value.trim())} />
+          <Failure error={error ?? save.error} />
+          <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" loading={save.isPending} disabled={typed === undefined}>Save</Button></Group>
+        </Stack>
+      </form>
+    </Modal>
+  );
+}

@@ -1,0 +1,49 @@
+// A statement's groups: the choice of a cost center or a tag, and the subtotals that lead to the amount due.
+import { Group, Select, TextInput } from "@mantine/core";
+import type { Amount as Value } from "../api/amount";
+import type { Schemas } from "../api/client";
+import { Amount } from "./Amount";
+
+const kinds = [{ value: "", label: "No groups" }, { value: "metadata", label: "By cost center" }, { value: "subject", label: "By tag" }];
+const usualKey: Record<string, string> = { metadata: "cost_center", subject: "end_user" };
+
+const split = (by = "") => { const at = by.indexOf(":"); return at < 0 ? ["", ""] as const : [by.slice(0, at), by.slice(at + 1)] as const; };
+
+/** "metadata:cost_center" is "cost center". */
+export const groupName = (by?: string) => split(by)[1].replaceAll("_", " ");
+
+/** Chooses metadata:KEY, subject:NAME or "". */
+export function GroupPicker({ value, change, readOnly }: { value?: string; change: (to: string) => void; readOnly?: boolean }) {
+  const [kind, key] = split(value);
+  const commit = (text: string) => { if (text.trim() && text.trim() !== key) change(`${kind}:${text.trim()}`); };
+  return (
+    <Group gap="xs" wrap="nowrap">
+      <Select size="xs" w={135} aria-label="Groups" readOnly={readOnly} value={kind} allowDeselect={false} data={kinds} onChange={(v) => change(v ? `${v}:${usualKey[v]}` : "")} />
+      {kind && <TextInput key={value} size="xs" w={105} aria-label={kind === "metadata" ? "Metadata key" : "Tag name"} readOnly={readOnly} defaultValue={key}
+        onBlur={(e) => commit(e.currentTarget.value)} onKeyDown={(e) => { if (e.key === "Enter") { e.preventDefault(); commit(e.currentTarget.value); } }} />}
+    </Group>
+  );
+}
+
+export function Subtotals({ of: s }: { of: Schemas["Statement"] }) {
+  const { payable: p, capability, total, currency } = s.invoice;
+  if (!p || !s.subtotals?.length) return null;
+  const cell = (value: Value) => <td><Amount capability={capability} value={value} /></td>;
+  const line = (name: string, value: Value) => <tr><th scope="row" colSpan={3}>{name}</th>{cell(value)}</tr>;
+  return (
+    <div className="table-scroll subtotals">
+      <table aria-label="Subtotals">
+        <thead><tr><th scope="col">By {groupName(s.layout.group_by) || "entity"}</th><th scope="col">Cost</th><th scope="col">Markup</th><th scope="col">{currency}</th></tr></thead>
+        <tbody>
+          {s.subtotals.map((t) => <tr key={t.group ?? ""}><th scope="row">{t.name || t.group || "Unassigned"}</th>{cell(t.cost)}{cell(t.markup)}{cell(t.amount)}</tr>)}
+          {line("Rounding", p.rounding)}
+        </tbody>
+        <tfoot>
+          <tr><th scope="row">Net</th>{cell(total)}{cell(p.markup)}{cell(p.net)}</tr>
+          {p.tax_rule && line(`${p.tax_rule.name || "Tax"} ${p.tax_rule.percent}%`, p.tax)}
+          {line("Amount due", p.due)}
+        </tfoot>
+      </table>
+    </div>
+  );
+}

@@ -1,0 +1,70 @@
+// Closing a month, as the least privileged person who may.
+import { readFileSync } from "node:fs";
+import { emptyAccount, join, unique } from "./company";
+import { ask, barriers, expect, ingest, test, url, watch } from "./console";
+
+test("finance closes a month by cost center with a markup, and its cost is the ledger's", async ({ page }, info) => {
+  const faults = await watch(page), account = await emptyAccount("close"), base = `/v1/accounts/${account}`;
+  await ask(`${base}/entities`, "PUT", { entities: [
+    { id: "eng", type: "org", name: "Engineering", metadata: { cost_center: "4200 Engineering" } },
+    { id: "help", type: "project", parent: "eng", name: "Help desk", metadata: { cost_center: "4100 Support" } },
+    { id: "labs", type: "org", name: "Labs" },
+  ] });
+  const now = new Date(), at = new Date(Date.UTC(now.getUTCFullYear(), now.getUTCMonth() - 1, 28)).toISOString(), month = at.slice(0, 7);
+  await ask(`${base}/invoice`, "PUT", { close_lag_hours: 0, seller: { name: "Initech Platform" }, numbers: { prefix: "AI-", digits: 4 } });
+  const calls = [["search", "gpt-4.1", 11_555_542_500], ["search", "gpt-4o-mini", 1_004_000_000], ["help", "gpt-4.1", 7_003_000_000], ["labs", "gpt-4.1", 403_000_000]] as const;
+  for (const [i, [entity, model, usd]] of calls.entries()) await ingest({ account, id: `call-${i}`, entities: [entity], model, at, usage: { usd } });
+  const lines = async () => (await ask(`${base}/ledger`)).items as { usage: { usd: number } }[];
+  await expect.poll(async () => (await lines()).length).toBe(calls.length);
+  const ledger = (await lines()).reduce((sum, l) => sum + l.usage.usd, 0);
+
+  await join(page, account, `${unique("finance")}@acme.test`, { role: "finance", entity: account });
+  await page.goto(`${url}/console/#/${account}/statements?month=${month}`);
+  const dialog = page.getByRole("dialog");
+  await page.getByRole("button", { name: "Invoice settings" }).click();
+  await dialog.getByRole("button", { name: "Add markup" }).click();
+  await dialog.getByLabel("Percent").fill("15");
+  await dialog.getByLabel("Tax rate").fill("19");
+  await dialog.getByLabel("Tax name").fill("VAT");
+  await dialog.getByRole("button", { name: "Save" }).click();
+  await expect(dialog.getByText("Saved.")).toBeVisible();
+  await page.screenshot({ path: info.outputPath("settings.png") });
+  await dialog.getByRole("button", { name: "Close", exact: true }).click();
+  await expect(dialog).toHaveCount(0);
+
+  await page.getByLabel("Groups").and(page.locator("input")).click();
+  await page.getByRole("option", { name: "By cost center" }).click();
+  const subtotals = page.getByRole("table", { name: "Subtotals" });
+  await expect(subtotals).toContainText("4100 Support");
+  await page.getByRole("button", { name: "Finalize" }).click();
+  await expect(dialog).toContainText("grouped by cost center");
+  await dialog.getByRole("button", { name: "Finalize" }).click();
+  await expect(page.getByText(/^final since/)).toBeVisible();
+
+  await expect(subtotals.locator("tbody th")).toHaveText(["Unassigned", "4100 Support", "4200 Engineering", "Rounding"]);
+  await expect(subtotals.getByRole("row", { name: /^Net/ }).locator("data").first()).toHaveAttribute("value", String(ledger));
+  await expect(subtotals.getByRole("row", { name: /^Rounding/ })).toContainText("$0.01");
+  await expect(subtotals.getByRole("row", { name: /^Amount due/ })).toContainText("$27.32");
+  await expect.poll(() => barriers(page)).toEqual([]);
+  await page.screenshot({ path: info.outputPath("closed.png") });
+  for (const [button, file, text] of [["PDF", "invoice.pdf", "%PDF"], ["FOCUS", "focus.csv", "4200 Engineering"]] as const) {
+    const saved = page.waitForEvent("download");
+    await page.getByRole("button", { name: button, exact: true }).click();
+    await (await saved).saveAs(info.outputPath(file));
+    expect(readFileSync(info.outputPath(file), "latin1")).toContain(text);
+  }
+  expect(await ask(`${base}/ledger/verify`)).toMatchObject({ valid: true, checked: { statements: 1 } });
+  expect(faults).toEqual([]);
+});
+
+test("an entity gets a cost center and keeps its other metadata", async ({ open }) => {
+  const account = await emptyAccount("center"), entities = `/v1/accounts/${account}/entities`;
+  await ask(entities, "PUT", { entities: [{ id: "eng", type: "org", name: "Engineering", metadata: { floor: "3" } }] });
+  const page = await open(`/${account}/budgets?entity=eng`), dialog = page.getByRole("dialog");
+  await page.getByRole("complementary").getByRole("button", { name: "More for Engineering" }).click();
+  await page.getByRole("menuitem", { name: "Cost center" }).click();
+  await dialog.getByRole("textbox", { name: "Cost center" }).fill("4200");
+  await dialog.getByRole("button", { name: "Save" }).click();
+  await expect(dialog).toHaveCount(0);
+  expect(await ask(`${entities}/eng`)).toMatchObject({ name: "Engineering", metadata: { floor: "3", cost_center: "4200" } });
+});
