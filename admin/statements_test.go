@@ -63,7 +63,8 @@ func TestAMonthIsFinalizedOnceAndWhatComesLaterAdjustsTheNext(t *testing.T) {
 		t.Errorf("invoice: %v", invoice)
 	}
 	rows := first["usage"].([]any)
-	want := map[string]any{"entity": "team-a", "name": "Ärzte", "model": "gpt", "events": 1.0, "usage": map[string]any{"requests": 1.0, "usd": 1.5e9}}
+	want := map[string]any{"entity": "team-a", "name": "Ärzte", "model": "gpt", "events": 1.0, "usage": map[string]any{"requests": 1.0, "usd": 1.5e9},
+		"charge": map[string]any{"percent": "0", "markup": 0.0, "amount": 1.5e9}}
 	if diff := cmp.Diff([]any{want}, rows); diff != "" {
 		t.Errorf("rows (-want +got)\n%s", diff)
 	}

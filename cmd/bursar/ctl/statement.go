@@ -137,10 +137,10 @@ func printStatement(w io.Writer, s *client.Statement) error {
 	}
 	var rows []statementRow
 	for _, u := range s.Usage {
-		rows = append(rows, statementRow{"usage", grouped(u.Group, u.Entity), text(u.Model), money(u.Usage), u.Events})
+		rows = append(rows, statementRow{"usage", grouped(u.Group, u.Entity), text(u.Model) + markupOf(u.Charge), money(u.Usage), u.Events})
 	}
 	for _, a := range s.Adjustments {
-		rows = append(rows, statementRow{a.Kind, grouped(a.Group, a.Entity), text(a.Model), money(a.Usage), a.Events})
+		rows = append(rows, statementRow{a.Kind, grouped(a.Group, a.Entity), text(a.Model) + markupOf(a.Charge), money(a.Usage), a.Events})
 	}
 	fmt.Fprintln(w)
 	if err := writeTable(w, statementRowColumns(s.Invoice.Currency), rows); err != nil {
@@ -160,6 +160,13 @@ func amountDue(i *client.Invoice) string {
 		n = i.Payable.Due
 	}
 	return formatAmount(n, i.Decimals) + " " + i.Currency
+}
+
+func markupOf(c *client.RowCharge) string {
+	if c == nil || c.Percent == "0" {
+		return ""
+	}
+	return " (markup " + c.Percent + "%)"
 }
 
 func grouped(group, entity *string) string {

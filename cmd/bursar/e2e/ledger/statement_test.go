@@ -65,7 +65,7 @@ func TestStatementsOfACluster(t *testing.T) {
 	settled(3_500_000_001)
 
 	preview := c.MustBursar(1, "statement", "preview", e2e.Account)
-	if !strings.Contains(preview, "Preview of acme") || !strings.Contains(preview, "1.500000001 USD") {
+	if !strings.Contains(preview, "Preview of acme") || !strings.Contains(preview, ": 1.50 USD") || !strings.Contains(preview, " 1.500000001 ") {
 		t.Errorf("preview:\n%s", preview)
 	}
 	type result struct {
