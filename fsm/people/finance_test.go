@@ -27,8 +27,8 @@ func TestFinanceIsBuiltInFromVersion3AndYieldsToAnOlderCustomRole(t *testing.T) 
 	if got := len(r.state().Roles("globex")); got != len(Builtin) {
 		t.Errorf("globex has %d roles, want %d: each id once", got, len(Builtin))
 	}
-	if r.apply(custom("acme", "key:read")) == nil {
-		t.Error("the built-in role was replaced")
-	}
 	r.must(Body(invite(byRoot, "late", grant)))
+	if r.apply(custom("acme", "key:read")) == nil {
+		t.Error("the built-in role was replaced while a member holds it")
+	}
 }

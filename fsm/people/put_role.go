@@ -58,7 +58,8 @@ func (s *State) checkRole(v fsm.ModuleView, r, old *Role) *fsm.Error {
 	var f fsm.Faults
 	f.ID("id", r.ID)
 	f.Name("name", r.Name)
-	if known := s.roleAt(v, r.Account, r.ID); known != nil && known.Account == "" {
+	// Scripts that are older than the built-in finance role may still make their own, unless members hold that one.
+	if known := s.roleAt(v, r.Account, r.ID); known != nil && known.Account == "" && (r.ID != Finance || s.held(r.Account, r.ID) != nil) {
 		f.Add("id", "is %q, which is a built-in role; choose another", r.ID)
 	}
 	switch {

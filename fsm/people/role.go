@@ -58,8 +58,8 @@ func reads() []Permission {
 	return slices.DeleteFunc(slices.Clone(Permissions), func(p Permission) bool { return !p.Reads() })
 }
 
-// Role returns a role of an account, or nil. A custom role that is older than the built-in one of its
-// id stays in force, so that an upgrade changes nobody's permissions.
+// Role returns a role of an account, or nil. A custom role goes before the built-in one of its
+// id, so that an upgrade changes nobody's permissions.
 func (s *State) Role(account, id string) *Role {
 	if own := s.in(account).roles[id]; own != nil {
 		return own
