@@ -70,6 +70,9 @@ func (a *api) putAssignments(ctx context.Context, in *putAssignmentsInput) (*ans
 			Backfill:   x.Backfill,
 		}
 	}
+	if err := a.allocateFromPools(ctx, &put); err != nil {
+		return nil, err
+	}
 	if err := a.propose(ctx, put); err != nil {
 		return nil, err
 	}

@@ -3,6 +3,7 @@ package admin
 import (
 	"context"
 	"net/http"
+	"slices"
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
@@ -61,11 +62,17 @@ func (a *api) putEntityTypes(ctx context.Context, in *putEntityTypesInput) (*ans
 	return &out, err
 }
 
-func (a *api) listCapabilities(_ context.Context, in *listCatalogInput) (*answer[client.List[client.Capability]], error) {
+func (a *api) listCapabilities(ctx context.Context, in *listCatalogInput) (*answer[client.List[client.Capability]], error) {
 	index := a.applied()
 	items, next, err := a.machine.ListCapabilities(in.After, in.Limit)
 	if err != nil {
 		return nil, err
+	}
+	if s := whoAsks(ctx).screen; s != nil {
+		items = slices.DeleteFunc(items, func(c fsm.Capability) bool { return s.hides(c.ID) })
+		for i := range items {
+			items[i].FromCost = nil // an amount and its rate give the cost
+		}
 	}
 	return &answer[client.List[client.Capability]]{Index: index, Body: listOf(items, next, wireCapability)}, nil
 }
@@ -75,7 +82,11 @@ type putCapabilitiesInput struct{ Body client.Capabilities }
 func (a *api) putCapabilities(ctx context.Context, in *putCapabilitiesInput) (*answer[client.Capabilities], error) {
 	put := fsm.PutCapabilities{Items: make([]fsm.Capability, len(in.Body.Capabilities))}
 	for i, c := range in.Body.Capabilities {
-		put.Items[i] = fsm.Capability{ID: c.ID, Unit: c.Unit, Decimals: uint8(c.Decimals)} // 0 to 18, by the schema
+		from, err := domainDerivation(i, c.FromCost)
+		if err != nil {
+			return nil, err
+		}
+		put.Items[i] = fsm.Capability{ID: c.ID, Unit: c.Unit, Decimals: uint8(c.Decimals), FromCost: from} // 0 to 18, by the schema
 	}
 	if err := a.propose(ctx, put); err != nil {
 		return nil, err

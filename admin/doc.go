@@ -26,6 +26,8 @@
 //	home.go, allowance.go     a member's home; the budgets that a key or a member meets
 //	own_keys.go               what keeps a member's keys to that member's budgets
 //	request_review.go         names, approvers and effects of requests for more
+//	embed_screen.go           what an embedded view may see
+//	embed_pool.go             what it may allocate
 //
 // # Signing in
 //

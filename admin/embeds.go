@@ -3,6 +3,7 @@ package admin
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"net/http"
 	"time"
 
@@ -43,7 +44,7 @@ func (a *api) createEmbed(ctx context.Context, in *createEmbedInput) (*answer[cl
 	secret, digest := newOpaque(embed.TokenPrefix)
 	token := embed.Token{
 		Digest: digest, ID: "emb_" + ulid.Make().String(), Account: in.Account, Entity: x.Entity,
-		By: rights.ID, ExpiresAt: cmp.Or(x.TTL, embedTTL.Milliseconds()),
+		Capabilities: x.Capabilities, By: rights.ID, ExpiresAt: cmp.Or(x.TTL, embedTTL.Milliseconds()),
 	}
 	if who.person != nil {
 		token.Epoch = who.person.Epoch
@@ -83,6 +84,12 @@ func (a *api) mayEmbed(rights *people.Rights, token *embed.Token) (err error) {
 			err = noEntity(token.Account, token.Entity)
 			return
 		}
+		for i, id := range token.Capabilities {
+			if v.Capability(id) == nil {
+				err = invalidField(fmt.Sprintf("capabilities[%d]", i), "is %q, which is not defined; GET /v1/capabilities lists those that are", shown(id))
+				return
+			}
+		}
 		for _, p := range token.Only {
 			if !p.Valid() {
 				return // applying the command says which, and what there is
@@ -106,5 +113,5 @@ func embedToken(v *fsm.View, secret string) (who identity, ok bool) {
 	if rights == nil {
 		return who, false
 	}
-	return identity{rights: []*people.Rights{rights}, actor: fsm.Actor{Type: fsm.ActorEmbed, ID: rights.ID, Name: token.ID}}, true
+	return identity{rights: []*people.Rights{rights}, screen: screenOf(token), actor: fsm.Actor{Type: fsm.ActorEmbed, ID: rights.ID, Name: token.ID}}, true
 }

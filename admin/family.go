@@ -30,10 +30,14 @@ func (a *api) listChildren(ctx context.Context, in *listChildrenInput) (*answer[
 }
 
 func (a *api) getChain(ctx context.Context, in *entityInput) (*answer[client.List[client.Kin]], error) {
-	return a.family(ctx, in.Account, in.ID, func() (items []fsm.Kin, next string) {
+	out, err := a.family(ctx, in.Account, in.ID, func() (items []fsm.Kin, next string) {
 		a.machine.View(func(v *fsm.View) { items = v.Chain(in.Account, in.ID, now()) })
 		return items, ""
 	})
+	if err == nil {
+		a.addUnallocated(ctx, in.Account, out.Body.Items)
+	}
+	return out, err
 }
 
 // family answers with what read returns about an entity that must be there.

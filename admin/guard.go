@@ -52,6 +52,9 @@ func (a *api) guard(rt *route, op *huma.Operation, w http.ResponseWriter, r *htt
 	if err == nil {
 		err = a.judge(&who, rt, r, body)
 	}
+	if err == nil {
+		err = a.screenRequest(&who, rt, body)
+	}
 	if err != nil {
 		a.refusedWrite(r.Context(), rt, who, problemOf(err))
 		return nil, nil, err

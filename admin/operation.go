@@ -50,6 +50,7 @@ func (a *api) register(rt *route, op *huma.Operation, in, out reflect.Type, f fu
 		if err == nil {
 			if made, err = f(ctx, given); err != nil {
 				a.refusedWrite(ctx, rt, whoAsks(ctx), problemOf(err))
+				err = a.screenError(whoAsks(ctx).screen, err)
 			}
 		}
 		if err != nil {
@@ -60,7 +61,7 @@ func (a *api) register(rt *route, op *huma.Operation, in, out reflect.Type, f fu
 			s.write(w, r.WithContext(ctx))
 			return
 		}
-		output.write(w, r, reflect.ValueOf(made).Elem())
+		output.write(w, r, reflect.ValueOf(made).Elem(), whoAsks(ctx).screen)
 	})
 }
 
@@ -222,7 +223,7 @@ func (a *api) bindOutput(op *huma.Operation, t reflect.Type) *outputs {
 	return out
 }
 
-func (out *outputs) write(w http.ResponseWriter, r *http.Request, made reflect.Value) {
+func (out *outputs) write(w http.ResponseWriter, r *http.Request, made reflect.Value, s *screen) {
 	for _, h := range out.headers {
 		w.Header().Set(h.name, strconv.FormatUint(made.FieldByIndex(h.at).Uint(), 10))
 	}
@@ -232,7 +233,7 @@ func (out *outputs) write(w http.ResponseWriter, r *http.Request, made reflect.V
 	}
 	w.Header().Set("Content-Type", typeJSON)
 	body, _ := withoutNulls(made.FieldByIndex(out.body))
-	if err := writeJSON(w, body.Interface()); err != nil && r.Context().Err() == nil {
+	if err := writeJSON(w, s.answer(body.Interface())); err != nil && r.Context().Err() == nil {
 		panic(fmt.Errorf("admin: the answer cannot be written: %w", err)) // harden cuts it off
 	}
 }

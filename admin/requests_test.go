@@ -124,7 +124,7 @@ func TestAnEmbeddedViewReadsItsEntityAndWritesBelowIt(t *testing.T) {
 	if ends, _ := time.Parse(time.RFC3339, fmt.Sprint(made.json["expires_at"])); !strings.HasPrefix(secret, "be_") || time.Until(ends) > time.Minute || ends.Sub(asked) < time.Minute {
 		t.Fatalf("POST: %d %s", made.status, made.body)
 	}
-	if r := p.call(secret, "GET", "/v1/accounts/acme/balances", ""); !slices.Equal(r.items("entity"), []string{"team-a", "alice", "bob"}) && !slices.Equal(r.items("entity"), []string{"team-a"}) {
+	if r := p.call(secret, "GET", "/v1/accounts/acme/balances", ""); !slices.Equal(r.items("entity"), []string{"team-a", "alice"}) { // bob's budget is in dollars
 		t.Errorf("balances: %d %s", r.status, r.body)
 	}
 	put := `{"assignments":[{"entity":%q,"capability":"requests","limit":5,"cadence":"day"}]}`

@@ -63,6 +63,7 @@ func (a *api) getTree(ctx context.Context, in *getTreeInput) (*answer[client.Lis
 	if err != nil {
 		return nil, err
 	}
+	q.screen = whoAsks(ctx).screen
 	var out *answer[client.List[client.TreeRow]]
 	err = retryReserved(ctx, func() (err error) {
 		out, err = a.readTree(ctx, in, q)

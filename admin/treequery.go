@@ -12,6 +12,7 @@ import (
 // treeQuery is a request of the tree, parsed.
 type treeQuery struct {
 	types, capabilities map[string]bool // empty: all
+	screen              *screen         // hides rows before they are paged, because a cursor has the amounts of its row
 	search              string          // lower case; empty: all
 	minUtilization      ratio
 	filtered            bool // minUtilization is above zero, so rows without a limit are left out
@@ -34,6 +35,7 @@ func (q *treeQuery) matchesEntity(e *fsm.Entity) bool {
 func (q *treeQuery) matches(r *fsm.TreeRow) bool {
 	switch {
 	case !q.matchesEntity(&r.Entity),
+		q.screen.hides(r.Assignment.Capability),
 		len(q.capabilities) > 0 && !q.capabilities[r.Assignment.Capability],
 		q.scope == "scoped" && len(r.Assignment.Scope) == 0,
 		q.scope == "unscoped" && len(r.Assignment.Scope) > 0:

@@ -71,7 +71,7 @@ func wireEntityType(x *fsm.EntityType) client.EntityType {
 }
 
 func wireCapability(x *fsm.Capability) client.Capability {
-	return client.Capability{ID: x.ID, Unit: x.Unit, Decimals: int(x.Decimals), Builtin: x.Builtin}
+	return client.Capability{ID: x.ID, Unit: x.Unit, Decimals: int(x.Decimals), Builtin: x.Builtin, FromCost: wireDerivation(x.FromCost)}
 }
 
 func wireEntity(x *fsm.Entity) client.Entity {

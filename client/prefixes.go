@@ -102,7 +102,7 @@ func (g *Governed) inputWith(ratio float64) (input, cached int64) {
 
 // cacheMayHelp reports whether a call that was refused may be tried at the cached price.
 func (g *Governed) cacheMayHelp(d *CheckResponse) bool {
-	return g.known.cached > 0 && !g.full && d.Holds != HoldsFull && d.DeniedBy != nil && d.DeniedBy.Capability == "usd"
+	return g.known.cached > 0 && !g.full && d.Holds != HoldsFull && d.DeniedBy != nil && d.followsCost(d.DeniedBy.Capability)
 }
 
 // countOnCache lowers the hold to the cached price, once no other call does so at that budget. It

@@ -69,8 +69,11 @@ func (g *Governed) affordable(ctx context.Context, q quoted) error {
 	case err != nil:
 		return err
 	case slices.ContainsFunc(d.Chain, func(row ChainRow) bool {
-		return row.Capability == "usd" && row.Enforcement == "hard" && row.Limit != nil
+		return d.followsCost(row.Capability) && row.Enforcement == "hard" && row.Limit != nil
 	}):
+		if len(d.Derived) > 0 {
+			return unpriced(d, "%s, so it cannot be charged to your budget. Use another model.", what)
+		}
 		return unpriced(d, "%s, so the hard dollar budget that applies cannot tell what this call costs. An operator can add a price with `bursar prices set`, or allow such calls in a policy.", what)
 	case !d.Allowed && len(d.Chain) == 0: // it has not shown the budgets
 		return &DeniedError{Decision: d}

@@ -17,12 +17,15 @@ var budgetPeriods = map[string]string{
 //	Daily budget exceeded for key laptop: $19.94 of $20.00 used. It resets at 00:00 UTC. This request needs $0.07.
 func explainBudget(why *CheckResponse) string {
 	d := why.DeniedBy
-	amount := func(n int64) string { return Amount(d.Capability, roundedUp(d.Capability, n)) }
+	if d.Capability == "usd" && len(why.Derived) > 0 { // who pays in credits does not learn the cost
+		return "A spending limit of this service has been reached."
+	}
+	amount := func(n int64) string { return why.amount(d.Capability, roundedUp(d.Capability, n)) }
 	title := strings.TrimSpace(budgetPeriods[string(d.Cadence.Every)] + " budget")
 	if len(d.Models) > 0 {
 		title += " on " + strings.Join(d.Models, ", ")
 	}
-	s := fmt.Sprintf("%s%s exceeded for %s: %s of %s used", strings.ToUpper(title[:1]), title[1:], d.spender(), amount(d.Used), Amount(d.Capability, d.Limit))
+	s := fmt.Sprintf("%s%s exceeded for %s: %s of %s used", strings.ToUpper(title[:1]), title[1:], d.spender(), amount(d.Used), why.amount(d.Capability, d.Limit))
 	if d.Reserved > 0 {
 		s += ", and " + amount(d.Reserved) + " reserved"
 	}
@@ -78,3 +81,20 @@ func roundedUp(capability string, n int64) int64 {
 
 // ofSomeModels reports whether a budget that counts only some models has refused.
 func ofSomeModels(d *CheckResponse) bool { return d.DeniedBy != nil && len(d.DeniedBy.Models) > 0 }
+
+// followsCost reports whether a capability of the call's budgets is its cost, or derived from that.
+func (r *CheckResponse) followsCost(capability string) bool {
+	_, derived := r.Derived[capability]
+	return derived || capability == "usd"
+}
+
+// amount is Amount, with the decimals of a derived capability.
+func (r *CheckResponse) amount(capability string, n int64) string {
+	decimals := r.Derived[capability]
+	if decimals <= 0 || decimals > 18 || n < 0 {
+		return Amount(capability, n)
+	}
+	digits := fmt.Sprintf("%0*d", decimals+1, n)
+	point := len(digits) - decimals
+	return digits[:point] + "." + digits[point:] + " " + strings.ReplaceAll(capability, "_", " ")
+}

@@ -51,6 +51,20 @@ type Capability struct {
 	Unit     string `json:"unit" minLength:"1"`
 	Decimals int    `json:"decimals" required:"false" minimum:"0" maximum:"18" doc:"10^decimals of the smallest unit make one unit"`
 	Builtin  bool   `json:"builtin" required:"false" readOnly:"true"`
+
+	FromCost *FromCost `json:"from_cost,omitempty" required:"false" doc:"derives it from each call's cost; if left out, that stays as it is"`
+}
+
+// FromCost derives a capability from cost. The zero value ends that.
+type FromCost struct {
+	Rate       string          `json:"rate,omitempty" doc:"units for one dollar, a decimal such as 100 or 0.5; amounts are rounded up. An empty object: it is derived no longer"`
+	Exceptions []RateException `json:"exceptions,omitempty" maxItems:"64" doc:"the first that lists a model counts"`
+}
+
+// RateException is the rate of some models.
+type RateException struct {
+	Models []string `json:"models" nullable:"false" doc:"names and patterns such as claude-opus-*"`
+	Rate   string   `json:"rate"`
 }
 
 // Capabilities is the body of PUT /v1/capabilities and its answer.
@@ -164,6 +178,8 @@ type Balance struct {
 	Models  []string `json:"models,omitempty" doc:"it counts only these models"`
 	Subject string   `json:"subject,omitempty" doc:"it is for this value of a subject, such as end_user:u-17"`
 	Default string   `json:"default,omitempty" doc:"the default that it comes from"`
+
+	Unallocated *int64 `json:"unallocated,omitempty" doc:"of a pool, in an entity's chain: its limit less what is allocated below it"`
 }
 
 // TreeRow is one (entity, assignment) of GET …/tree.

@@ -90,6 +90,8 @@ type CheckResponse struct {
 	AllowUnpriced       bool `json:"allow_unpriced,omitempty"`        // a policy allows calls without a price under a hard dollar budget
 	RefuseUnpricedTools bool `json:"refuse_unpriced_tools,omitempty"` // a policy refuses requests that offer a hosted tool without a price
 
+	Derived map[string]int `json:"derived,omitempty"` // the decimals of each capability that is derived from cost and has a budget for the call
+
 	RequestURL string `json:"request_url,omitempty"` // where the member whose key was refused can request more
 	Fallback   string `json:"fallback,omitempty"`    // a budget for some models has refused, and a policy names this model to try
 

@@ -58,4 +58,6 @@ type Embed struct {
 	TTL         int64      `json:"ttl_ms,omitempty" minimum:"60000" maximum:"86400000" doc:"15 minutes if left out"`
 	Token       string     `json:"token,omitempty" readOnly:"true"`
 	ExpiresAt   *time.Time `json:"expires_at,omitempty" readOnly:"true"`
+
+	Capabilities []string `json:"capabilities,omitempty" maxItems:"32" doc:"the only ones that the page shows; if left out, all, but usd only with ledger:read"`
 }

@@ -45,6 +45,7 @@ func (e *Enforcer) resolveIn(sc *scratch, ev *fsm.Event) error {
 	if err := e.priceEvent(ev, sc); err != nil {
 		return err
 	}
+	e.deriveEvent(ev, sc)
 	if ev.Key != "" {
 		if err := sc.addKey(e, cat, ap, ev.Key); err != nil {
 			return err

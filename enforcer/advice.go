@@ -8,8 +8,9 @@ import (
 )
 
 // advise adds to a budget's refusal what its caller needs to go on: the name of the budget's entity, where
-// to request more, and a model to try instead. It leaves every other decision as it is.
+// to request more, and a model to try instead. Every decision learns of its derived capabilities.
 func (e *Enforcer) advise(c *Call, d *Decision, sc *scratch) {
+	e.noteDerived(d, sc)
 	a := d.Denied.Assignment
 	if a == nil {
 		return

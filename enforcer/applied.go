@@ -43,6 +43,9 @@ func (e *Enforcer) Applied(c *fsm.Changes) {
 	if c.Full || c.Removed > 0 && e.catalog.Load().gone.Add(int64(c.Removed)) > maxGone {
 		e.catalog.Store(newCatalog())
 	}
+	if c.Full || c.Global {
+		e.units.derived.Store(nil)
+	}
 	if c.Full || c.Tokens {
 		e.tokens.forget()
 	}

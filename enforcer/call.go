@@ -113,6 +113,14 @@ type Decision struct {
 	// What policies want of a gateway where a price is missing.
 	AllowUnpriced       bool `msgpack:",omitempty"`
 	RefuseUnpricedTools bool `msgpack:",omitempty"`
+
+	Derived []Derived `msgpack:",omitempty"` // that have a budget for the call
+}
+
+// Derived is a capability that is derived from cost.
+type Derived struct {
+	Capability string
+	Decimals   uint8
 }
 
 // Remaining is what is left of one capability.

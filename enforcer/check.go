@@ -125,6 +125,9 @@ func (e *Enforcer) read(cat *catalog, c *Call, sc *scratch) (*accountPlans, erro
 	if err := e.priceCall(c, sc); err != nil {
 		return nil, err
 	}
+	if err := e.deriveCall(c, sc); err != nil {
+		return nil, err
+	}
 	if len(c.key) > 0 {
 		sc.addEntity(e, cat, ap, c.key)
 	}

@@ -104,9 +104,11 @@ func (e *Enforcer) partCost(book *price.Book, p *CallPart, either bool) (price.C
 	return cost, err
 }
 
-func usdOf(usage []Usage) (nano int64, given bool) {
+func usdOf(usage []Usage) (nano int64, given bool) { return givenOf(usage, fsm.CapUSD) }
+
+func givenOf(usage []Usage, capability string) (amount int64, given bool) {
 	for i := range usage {
-		if string(usage[i].Capability) == fsm.CapUSD {
+		if string(usage[i].Capability) == capability {
 			return usage[i].Amount, true
 		}
 	}

@@ -15,6 +15,7 @@
 //	owner.go                  whose the call is: members' keys and child keys
 //	plan.go, match.go         the entity's levels, and the assignments that the call charges
 //	defaults.go, values.go    default budgets at a spender's first call; the levels of subjects
+//	derived.go                what a call uses of a capability that is derived from cost
 //	models.go                 what a call charges a budget for some models
 //	pricing.go, cost.go, quote.go           what an event, a check and a quote cost
 //	book.go, slot.go          the node's account of each budget, and taking from it

@@ -1,6 +1,7 @@
 package enforcer
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm"
@@ -28,7 +29,7 @@ func (e *Enforcer) priceGrowth(c *Call, g *growth, req *ExtendRequest) error {
 	grown.Usage = sumUsage(held.Usage, req.Add)
 	before, err := e.costOf(&held, nil)
 	if err == nil {
-		err = e.sumGiven(&held, &grown, c.Usage)
+		err = cmp.Or(e.sumGiven(&held, &grown, c.Usage), e.sumGivenDerived(&held, &grown, c.Usage))
 	}
 	if err != nil {
 		return err

@@ -61,7 +61,8 @@ type scratch struct {
 type unitAmount struct {
 	unit   uint32
 	amount int64
-	shown  int // 1 + index in Decision.Remaining; 0: no limited assignment seen yet
+	shown  int  // 1 + index in Decision.Remaining; 0: no limited assignment seen yet
+	whole  bool // amount is that of a grown call, with what it holds already
 }
 
 var scratchPool = sync.Pool{New: func() any { return &scratch{seen: make(map[uint64]struct{})} }}
@@ -155,7 +156,9 @@ func (sc *scratch) match(e *Enforcer) error {
 				}
 				var amount int64
 				if !it.listed {
-					amount = sc.usage[u].amount
+					if amount = sc.usage[u].amount; sc.usage[u].whole {
+						amount = max(0, amount-sc.call.growth.holdsOf(it.meter.num))
+					}
 				} else if share, listed, err := sc.share(e, it); err != nil {
 					return err
 				} else if amount = share; !listed || u < 0 && amount == 0 {

@@ -70,6 +70,9 @@ func (sc *scratch) lists(book *price.Book, models fsm.Models, name []byte) bool 
 
 // partUses returns how much of a budget's capability a part uses. ok is false if it names none of it.
 func (e *Enforcer) partUses(book *price.Book, p *CallPart, it *planItem) (amount int64, ok bool, err error) {
+	if of := e.derivedBy(it.unit); of != nil {
+		return e.partDerives(book, p, of)
+	}
 	for i := range p.Usage {
 		switch u := &p.Usage[i]; {
 		case string(u.Capability) == it.terms.Capability:

@@ -269,6 +269,7 @@ type units struct {
 	numbers  *lookup[uint32]
 	decimals *lookup[uint8] // of capabilities that were priced
 	next     atomic.Uint32
+	derived  atomic.Pointer[[]derivation] // nil: not read since the catalog changed
 }
 
 func newUnits() *units {

@@ -272,3 +272,14 @@ func (s *share) overcommitted(tn *tenant, now int64) *Error {
 	err.Numbers = map[string]int64{"limit": s.limit, "allocated": s.others, "requested": s.requested, "available": available}
 	return err
 }
+
+// Unallocated returns what a limited assignment has left to allocate at a time, and what it has allocated.
+func (v *View) Unallocated(a *Assignment, at int64) (left, given int64) {
+	p := prospect{s: v.s, tn: v.s.accounts[a.Account]}
+	for _, child := range p.tn.carved[a.meter()] {
+		if from := p.carvedFrom(child); from != nil && from.Num == a.Num && !p.tn.entities[child.Entity].Archived {
+			given = satAdd(given, child.limitAt(at))
+		}
+	}
+	return max(0, a.limitAt(at)-given), given
+}

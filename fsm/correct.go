@@ -195,7 +195,11 @@ func (t *txn) checkCorrection(account string, c *Correction) (*correction, *Erro
 			x.delta = append(x.delta, Quantity{q.Capability, d})
 		}
 	}
-	return x, x.divide()
+	if err := x.divide(); err != nil {
+		return x, err
+	}
+	t.followCost(x)
+	return x, nil
 }
 
 // reader reads stored values: a txn as of its entry, a Machine as of now.

@@ -38,6 +38,7 @@
 //	put_*.go, move.go, archive.go, remove_entity.go, backfill.go
 //	default.go, follow*.go                  default budgets, and how spenders get them
 //	subject_value.go                        values of subjects that have budgets
+//	derived.go                              capabilities that are derived from cost
 //	models.go                               budgets for some models
 //	allocated.go, allocated_sum.go          limits that are carved out of a parent's
 //	audit*.go, document.go    the audit trail

@@ -32,10 +32,11 @@ type capabilityDocument struct {
 	ID       string `json:"id"`
 	Unit     string `json:"unit"`
 	Decimals uint8  `json:"decimals"`
+	FromCost string `json:"from_cost,omitempty"`
 }
 
 func (c *Capability) document() any {
-	return capabilityDocument{ID: c.ID, Unit: c.Unit, Decimals: c.Decimals}
+	return capabilityDocument{ID: c.ID, Unit: c.Unit, Decimals: c.Decimals, FromCost: c.FromCost.String()}
 }
 
 type entityDocument struct {

@@ -62,6 +62,8 @@ type Capability struct {
 	Unit     string `msgpack:"unit"`
 	Decimals uint8  `msgpack:"decimals"`
 	Builtin  bool   `msgpack:"builtin,omitempty"`
+
+	FromCost *Derivation `msgpack:"from_cost,omitempty"` // nil: callers give its amounts; from Version3 on
 }
 
 // The built-in capabilities.

@@ -99,6 +99,7 @@ func (t *txn) applyPutCapabilities(c PutCapabilities) *Error {
 			f.add(field+".decimals", "is %d; use 0 to %d", e.Decimals, maxDecimals)
 		}
 	}
+	t.checkDerivations(&f, c.Items)
 	if err := f.err(); err != nil {
 		return err
 	}
@@ -133,13 +134,17 @@ func (t *txn) checkRedefinition(c *Capability) *Error {
 }
 
 func (t *txn) storeCapability(c *Capability) {
-	if t.capability(c.ID) != nil {
-		return // equal, otherwise checkRedefinition has refused it
+	var from any
+	if old := t.capability(c.ID); old != nil {
+		if old.FromCost.String() == c.FromCost.String() {
+			return // the rest is equal, otherwise checkRedefinition has refused it
+		}
+		from = old.document()
 	}
 	t.s.caps[c.ID] = c
 	t.put(capabilityKey(c.ID), c)
 	t.changes.c.Global = true
-	t.audit(actionCapabilityPut, "", c.ID, nil, c.document())
+	t.audit(actionCapabilityPut, "", c.ID, from, c.document())
 }
 
 // room refuses a bulk write that would leave the cluster with more than limit things of a kind.

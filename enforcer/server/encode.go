@@ -146,6 +146,14 @@ func (w *encoder) decision(d *enforcer.Decision, explain bool) {
 		w.bytes(d.Key)
 		w.optional("owner", string(d.Owner))
 	}
+	if len(d.Derived) > 0 {
+		w.key("derived")
+		w.begin(true)
+		for _, c := range d.Derived {
+			w.intField(c.Capability, int64(c.Decimals))
+		}
+		w.end(true)
+	}
 	if d.Allowed {
 		w.granted(d)
 	} else {

@@ -43,6 +43,8 @@ type Token struct {
 
 	Epoch    uint64    `msgpack:"p,omitempty"` // of the person who made it; a new password ends it
 	Personal *[32]byte `msgpack:"t,omitempty"` // digest of the personal token that made it, with which it ends
+
+	Capabilities []string `msgpack:"k,omitempty"` // that the view shows; empty: all. From Version3 on
 }
 
 // Rights returns what a token allows now: what its maker may, narrowed. It returns nil if the token has
@@ -164,6 +166,14 @@ type Command struct {
 	Origins *Origins `msgpack:"o,omitempty"`
 }
 
+// Needs implements fsm.Versioned.
+func (c Command) Needs() fsm.Version {
+	if c.Make != nil && len(c.Make.Capabilities) > 0 {
+		return fsm.Version3
+	}
+	return fsm.Version1
+}
+
 // Origins replaces the sites that may frame an account's embedded view.
 type Origins struct {
 	Account string   `msgpack:"a"`
@@ -221,10 +231,11 @@ func (s *State) make(v fsm.ModuleView, k *Token) (fsm.Plan, *fsm.Error) {
 		s.add(k)
 		t.Put(rowToken+string(k.Digest[:]), k)
 		t.Audit("embed.create", k.Account, k.ID, nil, struct {
-			ID          string              `json:"id"`
-			Entity      string              `json:"entity"`
-			Permissions []people.Permission `json:"permissions"`
-		}{k.ID, k.Entity, k.Only})
+			ID           string              `json:"id"`
+			Entity       string              `json:"entity"`
+			Permissions  []people.Permission `json:"permissions"`
+			Capabilities []string            `json:"capabilities,omitempty"`
+		}{k.ID, k.Entity, k.Only, k.Capabilities})
 	}}, nil
 }
 

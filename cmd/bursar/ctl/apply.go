@@ -88,6 +88,8 @@ type capabilitySpec struct {
 	ID       string `yaml:"id" json:"id"`
 	Unit     string `yaml:"unit" json:"unit"`
 	Decimals int    `yaml:"decimals" json:"decimals"`
+
+	FromCost *fromCostSpec `yaml:"from_cost" json:"from_cost"`
 }
 
 type accountSpec struct {
@@ -421,7 +423,7 @@ func (t entityTypeSpec) wire() client.EntityType {
 }
 
 func (c capabilitySpec) wire() client.Capability {
-	return client.Capability{ID: c.ID, Unit: c.Unit, Decimals: c.Decimals}
+	return client.Capability{ID: c.ID, Unit: c.Unit, Decimals: c.Decimals, FromCost: c.FromCost.wire()}
 }
 
 func (e entitySpec) wire() client.Entity {

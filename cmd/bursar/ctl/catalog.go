@@ -48,7 +48,7 @@ func (c *entityTypeListCmd) Run(ctx context.Context, k *kong.Context) error {
 }
 
 type capabilityCmd struct {
-	Set  capabilitySetCmd  `cmd:"" help:"Create a capability. Unit and decimals cannot change later."`
+	Set  capabilitySetCmd  `cmd:"" help:"Create a capability, or change its rate. Unit and decimals cannot change later."`
 	List capabilityListCmd `cmd:"" help:"List capabilities."`
 }
 
@@ -57,18 +57,24 @@ var capabilityColumns = []column[client.Capability]{
 	{title: "UNIT", cell: func(c client.Capability) string { return c.Unit }},
 	{title: "DECIMALS", number: true, cell: func(c client.Capability) string { return strconv.Itoa(c.Decimals) }},
 	{title: "BUILT-IN", cell: func(c client.Capability) string { return yes(c.Builtin) }},
+	{title: "PER USD", cell: func(c client.Capability) string { return ratesText(c.FromCost) }},
 }
 
 type capabilitySetCmd struct {
 	Capability string `arg:"" help:"Id of the capability."`
 	Unit       string `help:"What one of it is called: image, second."`
 	Decimals   int    `help:"Digits after the point that amounts may have." default:"0"`
+	rateFlags
 	AdminFlags
 }
 
 func (c *capabilitySetCmd) Run(ctx context.Context, k *kong.Context) error {
+	from, err := c.fromCost()
+	if err != nil {
+		return err
+	}
 	return c.With(k, func(s *Conn) error {
-		return table(s, capabilityColumns).list(s.PutCapabilities(ctx, []client.Capability{{ID: c.Capability, Unit: c.Unit, Decimals: c.Decimals}}))
+		return table(s, capabilityColumns).list(s.PutCapabilities(ctx, []client.Capability{{ID: c.Capability, Unit: c.Unit, Decimals: c.Decimals, FromCost: from}}))
 	})
 }
 

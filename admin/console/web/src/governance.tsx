@@ -1,7 +1,7 @@
 // The governance view inside a page of somebody else's; public/embed.js is the other side. It knows one subtree, keeps
 // nothing in cookies or storage, and asks the page around it for a token whenever it needs one.
 import { nonce } from "./page";
-import { colorsTuple, createTheme, MantineProvider, mergeThemeOverrides, Text } from "@mantine/core";
+import { createTheme, darken, lighten, MantineProvider, mergeThemeOverrides, Text, type MantineColorsTuple } from "@mantine/core";
 import { QueryClient, QueryClientProvider } from "@tanstack/react-query";
 import { createMemoryHistory, createRootRoute, createRoute, createRouter, Link, Outlet, RouterProvider } from "@tanstack/react-router";
 import { createRoot } from "react-dom/client";
@@ -39,12 +39,12 @@ const pages = [{ id: "budgets", name: "Budgets", component: Budgets }, { id: "re
 function Frame() {
   const { page } = useAddress();
   const me = useMe();
-  useCapabilities();
-  const shown = pages.filter((p) => p.id === "budgets" || me.sees(p.id));
+  const ready = useCapabilities().length > 0;
+  const shown = pages.filter((p) => p.id === "budgets" || (me.sees(p.id) && me.can(p.id === "refusals" ? "ledger:read" : "request:read")) || (p.id === "requests" && me.can("request:write")));
   return (
     <>
       {shown.length > 1 && <nav className="embed-pages" aria-label="Pages">{shown.map((p) => <Link key={p.id} to="/$account/$page" params={{ account, page: p.id }} search={{}} aria-current={p.id === page ? "page" : undefined}>{p.name}</Link>)}</nav>}
-      <main className="embedded"><Reachable value={(id) => shown.some((p) => p.id === id)}>{me.known && <Outlet />}</Reachable></main>
+      <main className="embedded"><Reachable value={(id) => shown.some((p) => p.id === id)}>{me.known && ready && <Outlet />}</Reachable></main>
     </>
   );
 }
@@ -61,13 +61,31 @@ const router = createRouter({ routeTree: frame.addChildren([view]), history: cre
 
 const nowhere = { get: <T,>(standard: T) => standard, set() {}, subscribe() {}, unsubscribe() {}, clear() {} }; // the colours are the other page's to keep
 
-void ask().then(({ token, entity, look }) => {
-  session.embedded(token!, async () => (await ask()).token!);
-  place.root = entity ?? "";
-  const own = mergeThemeOverrides(theme, createTheme({ ...(look.font && { fontFamily: look.font }), ...(look.primary && { colors: { brand: colorsTuple(look.primary) }, primaryColor: "brand" }) }));
+/** Ten shades with the page's colour at the theme's primary one. A canvas reads every way to write a colour. */
+function shades(colour: string) {
+  const canvas = document.createElement("canvas").getContext("2d")!;
+  canvas.fillStyle = colour;
+  canvas.fillRect(0, 0, 1, 1);
+  const rgb = `rgb(${canvas.getImageData(0, 0, 1, 1).data.slice(0, 3).join(", ")})`;
+  return [...[0.93, 0.85, 0.72, 0.58, 0.44, 0.3, 0.15].map((by) => lighten(rgb, by)), rgb, darken(rgb, 0.15), darken(rgb, 0.35)] as unknown as MantineColorsTuple;
+}
+
+const queries = new QueryClient({ defaultOptions: { queries: { staleTime: 4_000, retry: 1 } } });
+
+function render(look: Answer["look"]) {
+  const own = mergeThemeOverrides(theme, createTheme({
+    ...(look.font && { fontFamily: look.font, headings: { fontFamily: look.font } }), ...(look.primary && { colors: { brand: shades(look.primary) }, primaryColor: "brand" }),
+  }));
   root.render(
     <MantineProvider theme={own} cssVariablesResolver={variables} colorSchemeManager={nowhere} forceColorScheme={look.scheme === "dark" ? "dark" : "light"} getStyleNonce={() => nonce}>
-      <QueryClientProvider client={new QueryClient({ defaultOptions: { queries: { staleTime: 4_000, retry: 1 } } })}><RouterProvider router={router as never} /></QueryClientProvider>
+      <QueryClientProvider client={queries}><RouterProvider router={router as never} /></QueryClientProvider>
     </MantineProvider>,
   );
+}
+
+void ask().then(({ token, entity, look }) => {
+  session.embedded(token!, async () => (await ask()).token!);
+  place.root = entity || account;
+  render(look);
+  addEventListener("message", ({ source, data }) => { if (source === parent && data?.bursar === "look") render(data.look); });
 }, (e: Error) => root.render(<MantineProvider getStyleNonce={() => nonce} colorSchemeManager={nowhere}><Text p="md" size="sm" role="alert">The page around this one has given no token: {e.message}</Text></MantineProvider>));

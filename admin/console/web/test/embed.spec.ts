@@ -1,26 +1,80 @@
 import { readFileSync } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
-import { ask, expect, test, url, watch } from "./console";
+import { ask, expect, ingest, test, url, watch } from "./console";
 
-test("a page of somebody else's shows one team's budgets, with a token by callback and no cookie", async ({ page }) => {
-  const { token } = await ask("/v1/accounts/acme/embeds", "POST", { entity: "chatbot", permissions: ["entity:read", "assignment:read", "assignment:write"] });
-  const html = readFileSync(new URL("../../../../docs/embedding.html", import.meta.url), "utf8").replace("https://bursar.example", url); // what the documentation shows is what works
+const doc = (name: string) => readFileSync(new URL(`../../../../docs/${name}`, import.meta.url), "utf8");
+
+test("a customer's admin allocates credits in the documented page, and sees no dollar", async ({ page }, { outputDir }) => {
+  const account = "/v1/accounts/vendor"; // the other tests count what acme has
+  await ask(account, "PUT", { name: "Vendor" });
+  await ask("/v1/entity-types", "PUT", { entity_types: [{ id: "customer" }, { id: "squad", parents: ["customer"] }] });
+  await ask(`${account}/entities`, "PUT", { entities: [{ id: "search", type: "customer", name: "Search Inc." }, { id: "rival", type: "customer" }, ...["Design", "Sales"].map((name) => ({ id: name.toLowerCase(), type: "squad", parent: "search", name }))] });
+  await ask("/v1/capabilities", "PUT", { capabilities: [{ id: "credits", unit: "credit", decimals: 2, from_cost: { rate: "100" } }] });
+  await ask(`${account}/assignments`, "PUT", { assignments: [{ entity: "search", capability: "credits", limit: 100_000_00, cadence: "month" }, { entity: "search", capability: "usd", limit: 900e9, cadence: "month" }] });
+  await ingest({ account: "vendor", id: "embedded-1", entities: ["design"], usage: { usd: 3.5e9 } });
+  const { token } = await ask(`${account}/embeds`, "POST", JSON.parse(/-d '(.*)'/.exec(doc("embedding.md"))![1]!));
+  const html = doc("embedding.html").replace("https://bursar.example", url).replace('"acme"', '"vendor"'); // what the documentation shows is what works
   const site = createServer((asked, answer) => void answer.setHeader("Content-Type", "text/html").end(asked.url === "/bursar-token" ? token : html)).listen(0, "127.0.0.1");
   try {
     await new Promise((up) => site.once("listening", up));
     const origin = `http://localhost:${(site.address() as AddressInfo).port}`; // another site than the node's
-    await ask("/v1/accounts/acme", "PUT", { embed_origins: [origin] });
+    await ask(account, "PUT", { embed_origins: [origin] });
     const faults = await watch(page);
     await page.goto(origin);
     const frame = page.frameLocator("iframe");
-    await expect(frame.getByRole("treegrid").getByRole("row", { name: "Support chatbot" })).toBeVisible();
-    await expect(frame.getByRole("row", { name: "Weekly reports" })).toHaveCount(0);
+    const row = (name: string) => frame.getByRole("treegrid").getByRole("row", { name });
+    await expect(frame.getByText(/100,000.* of 100,000.* unallocated/)).toBeVisible();
+    await expect(row("rival")).toHaveCount(0);
+    await row("Search Inc.").click();
+    await expect(frame.getByText("Unallocated", { exact: true })).toBeVisible();
+    await expect(frame.getByRole("button", { name: /^Change/ })).toHaveCount(0);
+
+    await row("Design").click();
+    await frame.getByRole("button", { name: "New budget" }).last().click();
+    const form = frame.getByRole("dialog", { name: "New budget" });
+    await form.getByLabel("Limit", { exact: true }).fill("900000");
+    await expect(form.getByRole("alert")).toContainText("Only 100,000");
+    await expect(form.getByRole("button", { name: "Create" })).toBeDisabled();
+    await expect(form).not.toContainText(/bursar |curl|Dollars/);
+    await page.screenshot({ path: `${outputDir}/form.png` });
+    await form.getByLabel("Limit", { exact: true }).fill("60000");
+    await form.getByRole("button", { name: "Create" }).click();
+    await expect(frame.getByText(/40,000.* of 100,000.* unallocated/)).toBeVisible();
+    await expect(row("Design")).toContainText("350");
+    await expect(frame.locator("main")).not.toContainText("$");
+    for (const colorScheme of ["light", "dark"] as const) {
+      await page.emulateMedia({ colorScheme });
+      await expect(frame.locator("html")).toHaveAttribute("data-mantine-color-scheme", colorScheme);
+      await expect(frame.locator("body")).toHaveCSS("background-color", colorScheme === "dark" ? "rgb(23, 24, 27)" : "rgb(248, 249, 251)");
+      await frame.locator("body").evaluate(() => new Promise((painted) => requestAnimationFrame(() => requestAnimationFrame(painted))));
+      await page.screenshot({ path: `${outputDir}/${colorScheme}.png` });
+    }
+    await frame.getByRole("link", { name: "Requests" }).click();
+    await expect(frame.getByText("No pending requests")).toBeVisible();
     expect(await page.context().cookies()).toEqual([]);
     expect(faults.filter((f) => !f.includes(origin))).toEqual([]);
   } finally {
     site.close();
     site.closeAllConnections();
-    await ask("/v1/accounts/acme", "PUT", { embed_origins: [] });
+    await ask(account, "PUT", { embed_origins: [] });
+    await ask("/v1/capabilities", "PUT", { capabilities: [{ id: "credits", unit: "credit", decimals: 2, from_cost: {} }] });
   }
+});
+
+test("a rate is set in a form", async ({ open }, { outputDir }) => {
+  await ask("/v1/capabilities", "PUT", { capabilities: [{ id: "points", unit: "point" }] });
+  const page = await open("/acme/settings?show=credits");
+  await page.getByLabel("Metric", { exact: true }).first().click();
+  await page.getByRole("option", { name: "points" }).click();
+  await page.getByLabel("Units per dollar").fill("2.5");
+  await page.getByRole("button", { name: "Add exception" }).click();
+  const exception = page.getByRole("group", { name: "Exception 1" });
+  await exception.getByPlaceholder("claude-opus-*").fill("large-*");
+  await exception.getByLabel("Units per dollar").fill("4");
+  await page.getByRole("button", { name: "Save" }).click();
+  const rates = async () => (await ask("/v1/capabilities")).items.find((c: { id: string }) => c.id === "points").from_cost;
+  await expect.poll(rates).toEqual({ rate: "2.5", exceptions: [{ models: ["large-*"], rate: "4" }] });
+  await page.screenshot({ path: `${outputDir}/rates.png` });
+  await ask("/v1/capabilities", "PUT", { capabilities: [{ id: "points", unit: "point", from_cost: {} }] });
 });

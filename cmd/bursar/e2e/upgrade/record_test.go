@@ -165,6 +165,9 @@ func (r *recorder) fill() {
 		r.run("cost-report", "set", "bill", "--account", "north", "--kind", "openai", "--models", "gpt-*",
 			"--base-url", "http://"+r.Nodes[r.via].Admin, "--admin-key-file", r.input("admin-key", "invented"))
 	}
+	if strings.Contains(r.help("capability", "set"), "--per-usd") {
+		r.fillCredits(north)
+	}
 	if r.has("backups", "run") {
 		r.run("token", "create", "nightly", "--role", "backup")
 		r.post("http://"+r.Nodes[r.via].Admin+"/v1/cluster/backup/report", client.BackupReport{Location: "s3://backups/one.age", Bytes: 1})
@@ -185,6 +188,14 @@ func (r *recorder) fillSubjects(north string) {
 	r.run("policy", "set", "north", "cheaper", "--fallback", "large-*=small")
 	r.run("ingest", "north", "ann", "--id", "for-a-customer", "--subject", "end_user=u-17", "--subject", "task=42")
 	r.paths = append(r.paths, north+"ledger?subject=end_user:u-17", north+"usage?bucket=month&group_by=subject:end_user")
+}
+
+// fillCredits adds a derived capability, a line with it, and a view that names it.
+func (r *recorder) fillCredits(north string) {
+	r.run("capability", "set", "points", "--unit", "point", "--per-usd", "100", "--model-rate", "large-*=150")
+	r.run("ingest", "north", "ann", "--id", "in-points", "--usage", "usd=1")
+	r.post("http://"+r.Nodes[r.via].Admin+north+"embeds", client.Embed{Entity: "north", Permissions: []string{"assignment:read"}, Capabilities: []string{"points"}})
+	r.run("capability", "set", "points", "--unit", "point", "--per-usd", "200")
 }
 
 // fillObjects adds what gateways report: stored objects of each kind, and an exposed key.

@@ -1,6 +1,7 @@
 // Who is signed in, and what they may do. What they may not is not offered; the guard decides all the same.
 import { useQuery } from "@tanstack/react-query";
 import { useAddress } from "../address";
+import { place } from "../place";
 import { api, consistency, take, type Problem, type Schemas } from "./client";
 import { useAsk } from "./queries";
 
@@ -37,14 +38,15 @@ function useJudgement(action: string, entity: string | undefined, enabled: boole
     { enabled, refetchInterval: false, staleTime: 60_000, placeholderData: undefined }).data;
 }
 
-/** Whether the place decides nothing: for tokens, for owners, and for a permission that is held nowhere. */
-const plain = (me: ReturnType<typeof useMe>, permission: string) => !me.member || !me.can(permission) || (me.roles.some((r) => r.role === "owner") && me.holds(permission));
+/** Whether the place decides nothing: for tokens and embedded views, for owners, and for a permission that is held nowhere. */
+const plain = (me: ReturnType<typeof useMe>, permission: string) => !!place.root || !me.member || !me.can(permission) || (me.roles.some((r) => r.role === "owner") && me.holds(permission));
 
 /** Whether something is allowed at an entity. It is false until the node has said so. */
 export function useMay(permission: string, entity: string | undefined): boolean {
   const me = useMe();
   const known = plain(me, permission) || (permission.endsWith(":read") && (me.holds(permission) || me.places(permission).includes(entity ?? "")));
   const said = useJudgement(permission, entity, !known && !!entity);
+  if (place.root && entity === place.root && ["assignment:write", "entity:write"].includes(permission)) return false; // a view changes only what is below its top
   return known ? me.can(permission) : (said?.allowed ?? false);
 }
 

@@ -58,6 +58,12 @@ export function useCapabilities() {
   return data ?? [];
 }
 
+/** The metric that a page begins with: dollars, unless an embedded view does not show them. */
+export function useMainCapability() {
+  const all = useCapabilities();
+  return all.length === 0 || all.some((c) => c.id === "usd") ? "usd" : (all.find((c) => !c.builtin) ?? all[0]!).id;
+}
+
 export type Balance = Schemas["Balance"];
 export type Kin = Schemas["Kin"];
 export type Line = Schemas["LedgerLine"];

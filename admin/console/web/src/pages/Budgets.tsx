@@ -16,6 +16,7 @@ import { EntityPanel } from "../parts/EntityPanel";
 import { FirstStep } from "../parts/FirstStep";
 import { Grid, type Column } from "../parts/Grid";
 import { NewBudget } from "../parts/NewBudget";
+import { Unallocated } from "../parts/Pool";
 import { place } from "../place";
 import { Defaults } from "./budgets/Defaults";
 
@@ -36,13 +37,14 @@ export function Budgets() {
     <div className="page fill">
       <Head title="Budgets">
         {!defaults && <TextInput size="xs" type="search" aria-label="Find an entity" placeholder="Find an entity" leftSection={<IconSearch size={14} />} defaultValue={query.search} onChange={(e) => search(e.currentTarget.value)} w={170} />}
-        {!defaults && <Select size="xs" aria-label="Metric" w={140} clearable placeholder="All metrics" value={query.capability ?? null} onChange={(v) => set({ capability: v ?? undefined })}
+        {!defaults && capabilities.length !== 1 && <Select size="xs" aria-label="Metric" w={140} clearable placeholder="All metrics" value={query.capability ?? null} onChange={(v) => set({ capability: v ?? undefined })}
           data={capabilities.map((c) => ({ value: c.id, label: nameOf(c.id) }))} comboboxProps={{ withinPortal: true }} />}
         <SegmentedControl size="xs" aria-label="View" value={query.view ?? "tree"} onChange={(v) => go("budgets", v === "defaults" ? { view: v } : { ...(!defaults && query), view: v === "tree" ? undefined : v })}
           data={[{ value: "tree", label: "Tree" }, { value: "fullest", label: "Highest utilization" }, ...(place.root ? [] : [{ value: "defaults", label: "Defaults" }])]} />
         {!defaults && roots.length === 1 && <AddBelow id={roots[0]!} />}
         {me.can("assignment:write") && <Button leftSection={<IconPlus size={15} />} onClick={() => set({ new: defaults ? "default" : "budget" })}>{defaults ? "New default" : "New budget"}</Button>}
       </Head>
+      {place.root && <Unallocated />}
       {defaults ? <Defaults /> : <div className={query.entity ? "split open" : "split"}>
         {flat ? <Flat select={select} />
           : <BudgetTree account={account} roots={roots} capability={query.capability} open={open} selected={query.entity} onOpen={(o) => set({ open: o.join(",") }, { replace: true })} onSelect={select}

@@ -7,6 +7,7 @@ import { useMe } from "../api/me";
 import { Head } from "../parts/Card";
 import { Sinks } from "../parts/Sinks";
 import { Account } from "./settings/Account";
+import { Credits } from "./settings/Credits";
 import { Invoice } from "./settings/Invoice";
 import { Rejected } from "./settings/Rejected";
 import { Retention } from "./settings/Retention";
@@ -17,13 +18,13 @@ import { Tokens } from "./settings/Tokens";
 const all: [string, string, ComponentType, string][] = [
   ["account", "Account", Account, "account:read"], ["sign-in", "Sign-in", SignInSettings, "account:read"], ["tokens", "Tokens", Tokens, "token:read"],
   ["retention", "Retention", Retention, "ledger:read"], ["invoice", "Invoice", Invoice, "statement:read"], ["sinks", "Log export", Sinks, "content:read"],
-  ["rejected", "Rejected events", Rejected, "ledger:read"],
+  ["rejected", "Rejected events", Rejected, "ledger:read"], ["credits", "Credits", Credits, "account:read"],
 ];
 
 export function Settings() {
   const { account, query, set } = useAddress();
   const me = useMe();
-  const parts = all.filter(([id, , , needs]) => id === "account" || me.holds(needs));
+  const parts = all.filter(([id, , , needs]) => id === "account" || (me.holds(needs) && (id !== "credits" || me.operator)));
   if (query.show === "prices") return <Navigate to="/$account/$page" params={{ account, page: "prices" }} search={{}} replace />; // where older links lead
   return (
     <div className="page">

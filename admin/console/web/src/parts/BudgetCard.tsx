@@ -8,13 +8,14 @@ import { api, take } from "../api/client";
 import { useChain, useMay, useMe } from "../api/me";
 import { useNames } from "../api/names";
 import { useAccount, useChange, type Balance } from "../api/queries";
-import { between, fromNow, moment } from "../api/time";
+import { between, fromNow, moment, periodOf } from "../api/time";
 import { budgetName, noun } from "../api/words";
 import { Amount } from "./Amount";
 import { Bar } from "./Bar";
 import { Confirm, Held } from "./Confirm";
 import { SameBudget } from "./SameBudget";
 import { forecast } from "./forecast";
+import { Available, measures, usePools } from "./Pool";
 import { RaiseForm, Raises } from "./RaiseForm";
 import { Failure } from "./Say";
 import { quote } from "./Same";
@@ -56,6 +57,7 @@ export function BudgetCard({ budget: b }: { budget: Balance }) {
         {Number(b.reserved) > 0 && <div><dt><i className="held" />Reserved</dt><dd><Amount capability={b.capability} value={b.reserved} /></dd></div>}
         {Number(b.in_doubt) > 0 && <div><dt><i className="doubt" />In doubt</dt><dd><To plain page="cluster"><Amount capability={b.capability} value={b.in_doubt} /></To></dd></div>}
         <div><dt><i className="free" />Remaining</dt><dd>{b.available == null ? "Unlimited" : <Amount capability={b.capability} value={b.available} />}</dd></div>
+        {b.unallocated != null && <div><dt>Unallocated</dt><dd><Amount capability={b.capability} value={b.unallocated} /></dd></div>}
         <div><dt>Limit</dt><dd>
           {b.limit == null ? "None" : <Amount capability={b.capability} value={b.limit} />}
           {asks && !raising && <Button variant="subtle" size="compact-xs" ml={6} onClick={() => setRaising(true)}>Request more</Button>}
@@ -99,6 +101,8 @@ export function LimitForm({ budget: b, needs, close }: { budget: Balance; needs?
   const suggestions = [...new Set([needs && needs > now + now / 4n ? needs : undefined, now + now / 4n, now * 2n].filter((s): s is bigint => s !== undefined && s > now).map((s) => roundUp(b.capability, s)))];
   const [text, setText] = useState(typed(b.capability, (needs && suggestions[0]) || now));
   const limit = parseAmount(b.capability, text);
+  const pool = usePools(b.entity).pools.find((p) => !b.subject && !b.scope.length && measures(p, b.capability, periodOf(b.cadence), b.models));
+  const most = pool && BigInt(pool.unallocated!) + now;
   const save = useChange(async (to: bigint, account) => {
     const path = { account, id: b.assignment };
     const { data } = await api.GET("/v1/accounts/{account}/assignments/{id}", { params: { path } });
@@ -110,7 +114,7 @@ export function LimitForm({ budget: b, needs, close }: { budget: Balance; needs?
     <form className="limit" onSubmit={submit} onKeyDown={(e) => { if (e.key === "Escape" && close) { e.stopPropagation(); close(); } }}>
       <TextInput label="New limit" description={b.default && "An exception. Changes to the default no longer affect it."} value={text} onChange={(e) => setText(e.currentTarget.value)} autoFocus={!needs} leftSection={b.capability === "usd" ? "$" : undefined} inputMode="decimal"
         error={limit === undefined ? `Give a number${decimalsOf(b.capability) ? "" : " without decimals"}, as 250` : undefined} />
-      <Group gap={6} mt={6}>{suggestions.map((s) => <Button key={s.toString()} variant="default" size="compact-xs" onClick={() => setText(typed(b.capability, s))}>{show(b.capability, s)}</Button>)}</Group>
+      <Group gap={6} mt={6}>{suggestions.filter((s) => most === undefined || s <= most).map((s) => <Button key={s.toString()} variant="default" size="compact-xs" onClick={() => setText(typed(b.capability, s))}>{show(b.capability, s)}</Button>)}</Group>
       {limit !== undefined && (
         <Text size="sm" mt={8} role="status">
           {limit + onTop <= taken && b.enforcement === "hard"
@@ -119,8 +123,9 @@ export function LimitForm({ budget: b, needs, close }: { budget: Balance; needs?
         </Text>
       )}
       {limit !== undefined && limit !== now && b.enforcement === "hard" && !b.subject && <WhatIf of={{ entity: b.entity, capability: b.capability, cadence: b.cadence, scope: b.scope, models: b.models, limit, since: b.period_start }} />}
+      {pool && <Available pool={pool} most={most!} asked={limit} />}
       <Failure error={save.error} />
-      <Group gap={8} mt={10}><Button type="submit" loading={save.isPending} disabled={limit === undefined || limit === now}>Save</Button>{close && <Button variant="default" onClick={close}>Cancel</Button>}</Group>
+      <Group gap={8} mt={10}><Button type="submit" loading={save.isPending} disabled={limit === undefined || limit === now || (most !== undefined && limit > most)}>Save</Button>{close && <Button variant="default" onClick={close}>Cancel</Button>}</Group>
       <SameBudget id={b.assignment} change={{ limit: (limit ?? now) as unknown as number }} />
     </form>
   );

@@ -5,7 +5,7 @@ import { useQueries } from "@tanstack/react-query";
 import { defaultRangeExtractor, useVirtualizer } from "@tanstack/react-virtual";
 import { useCallback, useEffect, useMemo, useRef, useState, type KeyboardEvent, type ReactNode } from "react";
 import { api, take, type Problem, type Schemas } from "../api/client";
-import { live, type Balance, type Kin } from "../api/queries";
+import { live, useMainCapability, type Balance, type Kin } from "../api/queries";
 import { BudgetCells } from "./BudgetCells";
 import { fullness } from "./Bar";
 import { Amount } from "./Amount";
@@ -27,6 +27,7 @@ export const tightest = (budgets: Balance[], capability?: string) =>
 
 export function BudgetTree({ account, roots, capability, open, selected, empty, onOpen, onSelect }: Props) {
   const [pages, setPages] = useState<Record<string, string[]>>({}); // cursors of the pages that have been in view, by parent
+  const main = useMainCapability();
   const [seen, setSeen] = useState<string>(""); // which of them are in view now
   const wanted = useMemo(() => [
     ...roots.map((root) => ({ parent: "", after: root })), // the roots themselves
@@ -163,7 +164,7 @@ export function BudgetTree({ account, roots, capability, open, selected, empty, 
                   <b>{kin.name || kin.id}</b>
                   <small>{kin.name && kin.type !== "key" && kin.name.toLowerCase() !== kin.id ? `${kin.id} · ` : ""}{kin.archived ? "archived " : ""}{kin.type}{kin.children ? ` · ${kin.children.toLocaleString("en")}` : ""}</small>
                 </span>
-                <span role="gridcell" className="right wide-only dim"><Amount capability={capability ?? "usd"} value={kin.this_month[capability ?? "usd"] ?? 0} /></span>
+                <span role="gridcell" className="right wide-only dim"><Amount capability={capability ?? main} value={kin.this_month[capability ?? main] ?? 0} /></span>
                 <BudgetCells budget={b} others={kin.budgets.length - 1} />
               </div>
             );

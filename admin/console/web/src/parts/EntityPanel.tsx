@@ -4,7 +4,7 @@ import { useState } from "react";
 import { To, useAddress } from "../address";
 import { api, take } from "../api/client";
 import { useMay, useMayBelow, useMe } from "../api/me";
-import { useAsk } from "../api/queries";
+import { useAsk, useCapabilities, useMainCapability } from "../api/queries";
 import { Amount } from "./Amount";
 import { Beside } from "./Beside";
 import { useRefusals } from "../api/refusals";
@@ -30,6 +30,8 @@ export function EntityPanel({ id, close }: { id: string; close: () => void }) {
   const { data, error } = useAsk(["family", "chain", id], (account) => take(api.GET("/v1/accounts/{account}/entities/{id}/chain", { params: { path: { account, id } } })), { placeholderData: undefined });
   const self = data?.items.at(-1);
   const me = useMe();
+  const main = useMainCapability();
+  const shown = useCapabilities().map((c) => c.id);
   const [adding, setAdding] = useState(false);
   const below = useChildTypes(self).usual;
   const mayAdd = useMayBelow("entity:write", id) && !!below && self?.type !== "key" && !self?.archived;
@@ -47,9 +49,9 @@ export function EntityPanel({ id, close }: { id: string; close: () => void }) {
             </Breadcrumbs>
           )}
           <Group gap="lg" className="facts">
-            <div><small>Spent this month</small><b><To plain page="ledger" q={{ entity: id, range: "month" }}><Amount capability="usd" value={self.this_month.usd ?? 0} /></To></b></div>
-            <div><small>Calls</small><b><To plain page="ledger" q={{ entity: id, range: "month" }}><Amount capability="requests" value={self.this_month.requests ?? 0} /></To></b></div>
-            <div><small>Tokens</small><b><Amount short capability="tokens" value={self.this_month.tokens ?? 0} /></b></div>
+            <div><small>Spent this month</small><b><To plain page="ledger" q={{ entity: id, range: "month" }}><Amount capability={main} value={self.this_month[main] ?? 0} /></To></b></div>
+            {shown.includes("requests") && <div><small>Calls</small><b><To plain page="ledger" q={{ entity: id, range: "month" }}><Amount capability="requests" value={self.this_month.requests ?? 0} /></To></b></div>}
+            {shown.includes("tokens") && <div><small>Tokens</small><b><Amount short capability="tokens" value={self.this_month.tokens ?? 0} /></b></div>}
           </Group>
           {me.can("ledger:read") && <RefusedLately id={id} />}
           {mayAdd && <Group><Button variant="default" onClick={() => setAdding(true)}>Add {(below.name || below.id).toLowerCase()}</Button></Group>}

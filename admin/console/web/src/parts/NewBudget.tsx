@@ -4,10 +4,12 @@ import { To, useAddress } from "../address";
 import { parseAmount, typed } from "../api/amount";
 import { api, take } from "../api/client";
 import { useMay } from "../api/me";
-import { useAccount, useChange } from "../api/queries";
+import { useAccount, useChange, useMainCapability } from "../api/queries";
+import { periodOf } from "../api/time";
 import { place } from "../place";
-import { blank, BudgetFields, budgetOf } from "./BudgetFields";
+import { blank, BudgetFields, budgetOf, type Draft } from "./BudgetFields";
 import { EntityField } from "./EntityField";
+import { Available, measures, usePools } from "./Pool";
 import { flags, quote, Same } from "./Same";
 import { Failure } from "./Say";
 import { WhatIf } from "./WhatIf";
@@ -18,9 +20,17 @@ export function NewBudget({ entity: given, close }: { entity?: string; close: ()
   const [chosen, setEntity] = useState<string>();
   const mayGiven = useMay("assignment:write", given); // a project's own budget is for the level above to set
   const entity = chosen ?? (given && mayGiven ? given : "");
-  const [draft, setDraft] = useState(blank);
+  const main = useMainCapability();
+  const first = usePools(place.root).own.find((b) => b.unallocated != null);
+  const [typedIn, setDraft] = useState<Draft>();
+  const draft = typedIn ?? { ...blank(first && (periodOf(first.cadence) as Draft["every"])), capability: first?.capability ?? main };
   const [wanted, setBackfill] = useState(true);
   const limit = parseAmount(draft.capability, draft.text);
+  const { pools, own } = usePools(entity);
+  const [pool, had] = [pools, own].map((all) => all.find((b) => measures(b, draft.capability, draft.every, draft.models)));
+  const most = pool && BigInt(pool.unallocated!) + BigInt(had?.limit ?? 0);
+  const top = !!place.root && entity === place.root;
+  const refused = top || (most !== undefined && limit !== undefined && limit > most);
   const budget = { ...budgetOf(draft, zone), entity, backfill: wanted, alert_thresholds: [50, 80, 100] };
   const body = { assignments: [budget] };
   const create = useChange((_: void, account) => take(api.PUT("/v1/accounts/{account}/assignments", { params: { path: { account } }, body })), () => set({ new: undefined, entity }, { replace: true }));
@@ -31,12 +41,13 @@ export function NewBudget({ entity: given, close }: { entity?: string; close: ()
     <Modal opened onClose={close} title="New budget" size="lg" closeButtonProps={{ "aria-label": "Close" }}>
       <form onSubmit={(e) => { e.preventDefault(); create.mutate(); }}>
         <Stack gap="sm">
-          <EntityField label="For" placeholder="A team, a project, a user, a key…" value={entity} onChange={setEntity} required data-autofocus={!given || undefined} />
+          <EntityField label="For" placeholder="A team, a project, a user, a key…" value={entity} onChange={setEntity} error={top && "Choose a team or user below it"} required data-autofocus={!given || undefined} />
           <BudgetFields value={draft} onChange={setDraft} autoFocus={!!given} />
+          {pool && <Available pool={pool} most={most!} asked={limit} />}
           <Checkbox label="Count usage so far this period" checked={wanted} onChange={(e) => setBackfill(e.currentTarget.checked)} />
           {entity && limit !== undefined && !draft.soft && draft.every !== "never" && <WhatIf of={{ entity, capability: draft.capability, cadence: budget.cadence, models: budget.models, limit }} />}
           <Failure error={create.error} />
-          <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" loading={create.isPending} disabled={!entity || limit === undefined}>Create</Button></Group>
+          <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" loading={create.isPending} disabled={!entity || limit === undefined || refused}>Create</Button></Group>
           <Text size="xs" c="dimmed">
             Everything below the entity shares this budget, and budgets above it apply too.
             {!place.root && <> To give each member, key or team its own, use a <To page="budgets" q={{ view: "defaults" }}>default budget</To>.</>}

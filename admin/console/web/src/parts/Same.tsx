@@ -4,6 +4,7 @@ import { useState } from "react";
 import { node } from "../api/client";
 import { toJSON } from "../api/amount";
 import { useMe } from "../api/me";
+import { place } from "../place";
 
 type Call = { method: string; path: string; body?: unknown; data?: boolean };
 
@@ -24,6 +25,7 @@ const curl = ({ method, path, body, data }: Call, dataPlane = "http://DATA_PLANE
 export function Same({ cli, call, title = "CLI equivalent", folded }: { cli?: string; call: Call; title?: string; folded?: boolean }) {
   const { dataPlane } = useMe();
   const [as, setAs] = useState("bursar");
+  if (place.root) return null; // a customer has no shell
   const text = cli && as === "bursar" ? `bursar ${cli}` : curl(call, dataPlane);
   if (folded) return <details className="same"><summary>{title}</summary><Copyable text={text} /></details>;
   return (

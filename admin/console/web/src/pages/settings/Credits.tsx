@@ -1,0 +1,56 @@
+// Capabilities that are derived from cost, for those who run the cluster.
+import { Button, Group, NumberInput, Select, Stack, TagsInput, Text, TextInput } from "@mantine/core";
+import { useState } from "react";
+import { api, take, type Schemas } from "../../api/client";
+import { useMe } from "../../api/me";
+import { useCapabilities, useChange } from "../../api/queries";
+import { Box } from "../../parts/Card";
+import { flags, quote, Same } from "../../parts/Same";
+import { Failure } from "../../parts/Say";
+
+export function Credits() {
+  const own = useCapabilities().filter((c) => !c.builtin);
+  const [chosen, setChosen] = useState<string>();
+  const found = own.find((c) => (chosen === undefined ? c.from_cost : c.id === chosen));
+  return (
+    <Box>
+      <Stack gap="sm">
+        <Text size="sm">A metric can be derived from each call's cost, rounded up. Its rate applies to all accounts, and to later calls only.</Text>
+        {own.length > 0 && <Select label="Metric" allowDeselect={false} value={found?.id ?? "*"} onChange={(v) => setChosen(v!)} data={[...own.map((c) => ({ value: c.id, label: c.id })), { value: "*", label: "New metric" }]} />}
+        <Rates key={found?.id} of={found} saved={setChosen} />
+      </Stack>
+    </Box>
+  );
+}
+
+function Rates({ of, saved }: { of?: Schemas["Capability"]; saved: (id: string) => void }) {
+  const { operates } = useMe();
+  const [c, setC] = useState({ id: of?.id ?? "credits", unit: of?.unit ?? "credit", decimals: of?.decimals ?? 2 });
+  const [rate, setRate] = useState(of?.from_cost?.rate ?? "");
+  const [exceptions, setExceptions] = useState(of?.from_cost?.exceptions ?? []);
+  const body = { capabilities: [{ ...c, from_cost: rate ? { rate, exceptions } : {} }] };
+  const save = useChange(() => take(api.PUT("/v1/capabilities", { body })), () => saved(c.id));
+  const cli = `capability set ${quote(c.id)}${flags({ unit: c.unit, decimals: c.decimals, "per-usd": rate, "model-rate": rate ? exceptions.map((x) => `${x.models.join()}=${x.rate}`) : [], "not-derived": !rate })}`;
+  return (
+    <form onSubmit={(e) => { e.preventDefault(); save.mutate(undefined); }}>
+      <Stack gap="sm">
+        <Group grow align="start">
+          <TextInput label="ID" required disabled={!!of} value={c.id} onChange={(e) => setC({ ...c, id: e.currentTarget.value })} />
+          <TextInput label="Unit" required disabled={!!of} value={c.unit} onChange={(e) => setC({ ...c, unit: e.currentTarget.value })} />
+          <NumberInput label="Decimals" min={0} max={18} allowDecimal={false} disabled={!!of} value={c.decimals} onChange={(v) => setC({ ...c, decimals: Number(v) })} />
+          <TextInput label="Units per dollar" placeholder="Not derived" inputMode="decimal" value={rate} onChange={(e) => setRate(e.currentTarget.value.trim())} />
+        </Group>
+        {rate && exceptions.map((x, i) => (
+          <Group key={i} align="end" role="group" aria-label={`Exception ${i + 1}`}>
+            <TagsInput flex={1} label="Models" placeholder="claude-opus-*" value={x.models} onChange={(models) => setExceptions(exceptions.with(i, { ...x, models }))} />
+            <TextInput label="Units per dollar" required inputMode="decimal" value={x.rate} onChange={(e) => setExceptions(exceptions.with(i, { ...x, rate: e.currentTarget.value.trim() }))} />
+            <Button variant="subtle" color="gray" onClick={() => setExceptions(exceptions.toSpliced(i, 1))}>Remove</Button>
+          </Group>
+        ))}
+        <Failure error={save.error} />
+        {operates && <Group><Button type="submit" loading={save.isPending}>Save</Button>{rate && <Button variant="default" onClick={() => setExceptions([...exceptions, { models: [], rate }])}>Add exception</Button>}</Group>}
+        <Same cli={cli} call={{ method: "PUT", path: "/v1/capabilities", body }} />
+      </Stack>
+    </form>
+  );
+}

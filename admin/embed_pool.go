@@ -1,0 +1,75 @@
+package admin
+
+import (
+	"context"
+	"slices"
+
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/fsm"
+)
+
+// allocateFromPools makes the budgets that an embedded view writes allocations of their pools, so the state
+// machine refuses a sum beyond the pool. A budget without a pool in the view is a cap.
+func (a *api) allocateFromPools(ctx context.Context, put *fsm.PutAssignments) (err error) {
+	who := whoAsks(ctx)
+	if who.actor.Type != fsm.ActorEmbed {
+		return nil
+	}
+	top := who.in(put.Account).Within
+	a.machine.View(func(v *fsm.View) {
+		for i := range put.Items {
+			x := &put.Items[i].Assignment
+			was := findAssignment(v, x)
+			pool := poolOf(v, x, top, was == nil)
+			switch {
+			case pool != nil:
+				x.Mode, x.Cadence = fsm.Allocated, pool.Cadence
+			case x.Mode == fsm.Allocated && (was == nil || was.Mode != fsm.Allocated || x.Unlimited || x.Limit > was.Limit):
+				err = forbidden("this view has no budget of %s above %q to allocate from; use mode cap", x.Capability, x.Entity)
+			}
+		}
+	})
+	return err
+}
+
+// poolOf returns the nearest limited budget above x, up to the entity top, that measures the same. A fresh
+// budget needs only the same length of period, so another time zone is no way around the pool.
+func poolOf(v *fsm.View, x *fsm.Assignment, top string, fresh bool) *fsm.Assignment {
+	for e := v.Entity(x.Account, x.Entity); x.Subject == "" && e != nil && e.ID != top; e = v.Entity(x.Account, e.Parent) {
+		var like *fsm.Assignment
+		for _, p := range v.BudgetsOf(x.Account, fsm.Spender{Entity: e.Parent}) {
+			if p.Capability != x.Capability || p.Unlimited || p.Policy != "" || p.Default != "" || !slices.Equal(p.Scope, x.Scope) || !slices.Equal(p.Models, x.Models) {
+				continue
+			}
+			if p.Cadence == x.Cadence {
+				return p
+			}
+			if fresh && p.Cadence.Every == x.Cadence.Every {
+				like = p
+			}
+		}
+		if like != nil {
+			return like
+		}
+	}
+	return nil
+}
+
+// addUnallocated says of each pool what is left to allocate. To an embedded view, every budget that can be
+// one is a pool.
+func (a *api) addUnallocated(ctx context.Context, account string, items []client.Kin) {
+	embedded := whoAsks(ctx).actor.Type == fsm.ActorEmbed
+	a.machine.View(func(v *fsm.View) {
+		for _, kin := range items {
+			for _, x := range v.BudgetsOf(account, fsm.Spender{Entity: kin.ID}) {
+				i := slices.IndexFunc(kin.Budgets, func(b client.Balance) bool { return b.Assignment == x.ID })
+				if i < 0 || x.Unlimited || x.Policy != "" || x.Default != "" {
+					continue
+				}
+				if left, given := v.Unallocated(x, now()); given > 0 || embedded && kin.Children > 0 {
+					kin.Budgets[i].Unallocated = &left
+				}
+			}
+		}
+	})
+}

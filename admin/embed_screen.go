@@ -1,0 +1,183 @@
+package admin
+
+import (
+	"bytes"
+	"encoding/json"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/embed"
+	"github.com/bursar-dev/bursar/fsm/request"
+)
+
+// An embedded view is in the hands of the vendor's customer, who must not learn what the vendor pays. So
+// every request with such a token passes a screen, in api.register: what it asks for, its answer and its error.
+
+// screen is what an embedded view may see. The nil screen hides nothing.
+type screen struct {
+	named []string // the capabilities that the token names; empty: all
+	costs bool     // it has ledger:read
+}
+
+func screenOf(t *embed.Token) *screen {
+	s := &screen{named: t.Capabilities, costs: slices.Contains(t.Only, "ledger:read")}
+	if s.costs && len(s.named) == 0 {
+		return nil
+	}
+	return s
+}
+
+func (s *screen) hides(capability string) bool {
+	switch {
+	case s == nil || capability == "":
+		return false
+	case len(s.named) > 0:
+		return !slices.Contains(s.named, capability)
+	}
+	return capability == fsm.CapUSD
+}
+
+// A view without ledger:read may use only routes whose answers have their amounts where prune finds them.
+// The others have prices, or amounts in texts and files.
+var (
+	screenedResources = []string{"account", "assignment", "entity", "key", "member", "policy", "request", "role"}
+	screenedRoutes    = []string{ // of those that need no permission
+		"create-embed", "explain", "get-account", "get-health", "get-me", "get-member", "get-session",
+		"list-accounts", "list-capabilities", "list-entity-types", "list-names",
+	}
+)
+
+func (s *screen) opens(rt *route) bool {
+	resource, _, _ := strings.Cut(string(rt.needs), ":")
+	return s.costs || slices.Contains(screenedRoutes, rt.id) || slices.Contains(screenedResources, resource) && rt.id != "test-gateway"
+}
+
+// screenRequest refuses a request that could show a cost, or that concerns a hidden capability.
+func (a *api) screenRequest(who *identity, rt *route, body []byte) error {
+	s := who.screen
+	if s == nil {
+		return nil
+	}
+	if !s.opens(rt) {
+		return forbidden("this can show costs, so an embedded view needs ledger:read for it")
+	}
+	ids, doc := []string{who.target}, decodeAny(body)
+	eachText(doc, "assignment", func(id string) { ids = append(ids, id) })
+	for _, id := range ids {
+		if id != "" && s.hides(a.capabilityOf(who.account, id)) {
+			return notFound("no %q in account %q", shown(id), who.account)
+		}
+	}
+	var err error
+	eachText(doc, "capability", func(id string) {
+		if s.hides(id) {
+			err = forbidden("the token of this embedded view does not name the capability %q", shown(id))
+		}
+	})
+	return err
+}
+
+// capabilityOf returns the capability of a budget or of a request for more; of anything else, nothing.
+func (a *api) capabilityOf(account, id string) (capability string) {
+	if x, err := a.machine.Assignment(account, id); err == nil {
+		return x.Capability
+	}
+	a.machine.View(func(v *fsm.View) {
+		if x := request.Of(v).Request(account, id); x != nil {
+			capability = x.Capability
+		}
+	})
+	return capability
+}
+
+// decodeAny returns nil for what is no JSON. Numbers keep their digits.
+func decodeAny(data []byte) (doc any) {
+	d := json.NewDecoder(bytes.NewReader(data))
+	d.UseNumber()
+	if d.Decode(&doc) != nil {
+		return nil
+	}
+	return doc
+}
+
+// eachText calls f with each string that a document has under a name, at any depth outside metadata.
+func eachText(doc any, name string, f func(string)) {
+	switch x := doc.(type) {
+	case []any:
+		for _, item := range x {
+			eachText(item, name, f)
+		}
+	case map[string]any:
+		for key, value := range x {
+			if text, ok := value.(string); ok && key == name {
+				f(text)
+			} else if key != "metadata" {
+				eachText(value, name, f)
+			}
+		}
+	}
+}
+
+// answer returns the body of an answer without what is hidden.
+func (s *screen) answer(body any) any {
+	if s == nil {
+		return body
+	}
+	data, _ := json.Marshal(body) // what cannot be encoded is not shown
+	doc := decodeAny(data)
+	if s.prune(doc) {
+		return struct{}{}
+	}
+	return doc
+}
+
+// prune removes every object of a hidden capability, and every amount of one. It reports whether doc itself
+// is such an object.
+func (s *screen) prune(doc any) (hidden bool) {
+	object, _ := doc.(map[string]any)
+	if id, _ := object["capability"].(string); s.hides(id) {
+		return true
+	}
+	for key, value := range object {
+		switch x := value.(type) {
+		case []any:
+			object[key] = slices.DeleteFunc(x, s.prune)
+		case map[string]any:
+			if key == "this_month" || key == "usage" {
+				for id := range x {
+					if s.hides(id) {
+						delete(x, id)
+					}
+				}
+			} else if key != "metadata" && s.prune(x) {
+				delete(object, key)
+			}
+		default:
+			if !s.costs && s.hides(fsm.CapUSD) && (key == fsm.CapUSD || strings.HasSuffix(key, "_usd")) {
+				delete(object, key)
+			}
+		}
+	}
+	return false
+}
+
+// screenError replaces a conflict that speaks of a hidden capability: it would have that budget's numbers.
+func (a *api) screenError(s *screen, err error) error {
+	if s == nil {
+		return err
+	}
+	p := problemOf(err)
+	if p.Status != http.StatusConflict {
+		return err
+	}
+	a.machine.View(func(v *fsm.View) {
+		for word := range strings.FieldsSeq(p.Detail) {
+			if word = strings.TrimRight(word, ".,;:"); v.Capability(word) != nil && s.hides(word) {
+				err = &fsm.Error{Code: fsm.CodeConflict, Message: "a budget that this view does not show stands in the way"}
+			}
+		}
+	})
+	return err
+}

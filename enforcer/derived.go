@@ -1,0 +1,141 @@
+package enforcer
+
+import (
+	"slices"
+
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/price"
+)
+
+// A capability that is derived from cost is held like usd: the most that the call's model or one of its
+// alternatives would use, and its parts on top. A check allocates nothing here.
+
+// derivation is a capability that is derived from cost.
+type derivation struct {
+	*fsm.Capability
+	unit uint32
+}
+
+// derivations returns them all. They are cached until the catalog changes.
+func (e *Enforcer) derivations() []derivation {
+	if all := e.units.derived.Load(); all != nil {
+		return *all
+	}
+	all := new([]derivation)
+	e.m.View(func(v *fsm.View) {
+		for _, c := range v.Derived() {
+			*all = append(*all, derivation{c, e.units.number(c.ID)})
+		}
+		e.units.derived.Store(all) // under the view, so what forgets them after a change cannot come first
+	})
+	return *all
+}
+
+// derivedBy returns the capability of a unit if that is derived, else nil.
+func (e *Enforcer) derivedBy(unit uint32) *fsm.Capability {
+	for _, d := range e.derivations() {
+		if d.unit == unit {
+			return d.Capability
+		}
+	}
+	return nil
+}
+
+// deriveCall adds the derived amounts of a check. Those of a growth are of the whole grown call, so it is
+// rounded once however many steps it takes.
+func (e *Enforcer) deriveCall(c *Call, sc *scratch) error {
+	grows := c.growth != nil
+	if grows {
+		c = &c.growth.grown
+	} else if sc.find(unitUSD) < 0 {
+		return nil
+	}
+	for _, d := range e.derivations() {
+		amount, known, err := e.derivedOf(c, d.Capability)
+		if err != nil {
+			return err
+		}
+		if known {
+			sc.set(d.unit, amount)
+			sc.usage[sc.find(d.unit)].whole = grows
+		}
+	}
+	return nil
+}
+
+// derivedOf returns what a call uses of a derived capability. known is false if none of it has a cost.
+func (e *Enforcer) derivedOf(c *Call, of *fsm.Capability) (sum int64, known bool, err error) {
+	prices, err := e.pricesAt(e.now())
+	for n := 0; err == nil && n <= c.others(); n++ {
+		p := c.candidate(n)
+		var amount int64
+		var ok bool
+		amount, ok, err = e.partDerives(prices.book, &p, of)
+		if known = known || ok; n > len(c.Alternatives) {
+			sum = satAdd(sum, amount)
+		} else {
+			sum = max(sum, amount)
+		}
+	}
+	return min(sum, fsm.MaxAmount), known, err
+}
+
+// partDerives is derivedOf for one model. An amount that the caller gives wins.
+func (e *Enforcer) partDerives(book *price.Book, p *CallPart, of *fsm.Capability) (amount int64, ok bool, err error) {
+	if amount, ok = givenOf(p.Usage, of.ID); ok {
+		return amount, true, nil
+	}
+	nano, ok := usdOf(p.Usage)
+	if !ok {
+		cost, err := e.partCost(book, p, false)
+		if err != nil {
+			return 0, false, errCost()
+		}
+		nano, ok = cost.Nano, cost.Model != ""
+	}
+	rate := of.FromCost.RateOf(func(m fsm.Models) bool {
+		return m.Has(view(p.Model)) || slices.ContainsFunc(p.Conditions.PriceAs, func(name []byte) bool { return m.Has(view(name)) })
+	})
+	return rate.Of(nano, of.Decimals), ok, nil
+}
+
+// sumGivenDerived is sumGiven for derived capabilities.
+func (e *Enforcer) sumGivenDerived(held, grown *Call, add []Usage) error {
+	was, more := *held, *grown
+	was.Parts, more.Parts, more.Usage = nil, nil, add
+	for _, d := range e.derivations() {
+		_, either := givenOf(grown.Usage, d.ID)
+		for _, half := range []*Call{&was, &more} {
+			if _, given := givenOf(half.Usage, d.ID); either && !given {
+				amount, _, err := e.derivedOf(half, d.Capability)
+				if err != nil {
+					return err
+				}
+				grown.Usage = sumUsage(grown.Usage, []fsm.Quantity{{Capability: d.ID, Amount: amount}})
+			}
+		}
+	}
+	return nil
+}
+
+// deriveEvent adds the derived amounts of a priced event.
+func (e *Enforcer) deriveEvent(ev *fsm.Event, sc *scratch) {
+	for _, d := range e.derivations() {
+		if amount, ok := ev.Derive(d.Capability); ok {
+			sc.set(d.unit, amount)
+		} else {
+			sc.usage = slices.DeleteFunc(sc.usage, func(u unitAmount) bool { return u.unit == d.unit }) // from an earlier pricing
+		}
+	}
+}
+
+// noteDerived tells the caller which derived capabilities have a budget for the call.
+func (e *Enforcer) noteDerived(d *Decision, sc *scratch) {
+	all := e.derivations()
+	d.Derived = d.Derived[:0]
+	for _, x := range all {
+		if slices.ContainsFunc(sc.targets, func(t target) bool { return t.item.unit == x.unit }) {
+			d.Derived = append(d.Derived, Derived{x.ID, x.Decimals})
+		}
+	}
+}

@@ -1,0 +1,245 @@
+package fsm
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"math/bits"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// A capability can be derived from cost: each model of a call uses its usd times a rate, rounded up to the
+// capability's smallest unit. The node that accepts an event adds the amount to its usage and the rates to
+// its metadata. A correction reads the rates from there, so a later change of them alters no history.
+
+// Limits of derived capabilities.
+const (
+	MaxDerived        = 8 // of a cluster; every check computes each
+	MaxRateExceptions = 64
+
+	rateDigits = 9 // on each side of the point
+)
+
+// MetadataRate, followed by a capability, is the name under which a line's metadata has its rates: one for
+// the whole call, or the call's own and then each part's, with commas. An amount that was given has none.
+const MetadataRate = "bursar.rate."
+
+// CostRate is how many units of a capability one dollar of cost uses, in billionths.
+type CostRate uint64
+
+// ParseCostRate reads a decimal such as 100 or 0.5.
+func ParseCostRate(text string) (r CostRate, ok bool) {
+	whole, fraction, _ := strings.Cut(text, ".")
+	if whole == "" || len(whole) > rateDigits || len(fraction) > rateDigits {
+		return 0, false
+	}
+	n, err := strconv.ParseUint(whole+fraction+strings.Repeat("0", rateDigits-len(fraction)), 10, 64)
+	return CostRate(n), err == nil
+}
+
+// String returns the shortest decimal.
+func (r CostRate) String() string {
+	return strings.TrimSuffix(strings.TrimRight(fmt.Sprintf("%d.%09d", r/1e9, r%1e9), "0"), ".")
+}
+
+// Of returns what a cost in nano-dollars uses, in the smallest unit, rounded up; at most MaxAmount.
+func (r CostRate) Of(nano int64, decimals uint8) int64 {
+	divisor := uint64(1)
+	for range maxDecimals - decimals {
+		divisor *= 10
+	}
+	hi, lo := bits.Mul64(uint64(max(0, nano)), uint64(r))
+	if hi >= divisor {
+		return MaxAmount
+	}
+	n, rest := bits.Div64(hi, lo, divisor)
+	return min(int64(min(n, uint64(MaxAmount))+min(rest, 1)), MaxAmount)
+}
+
+// Derivation says how a capability follows from cost.
+type Derivation struct {
+	Rate       CostRate        `msgpack:"r"`
+	Exceptions []RateException `msgpack:"e,omitempty"` // the first that lists a model counts
+	End        bool            `msgpack:"x,omitempty"` // in a command: the capability is derived no longer
+}
+
+// RateException is the rate of some models.
+type RateException struct {
+	Models Models   `msgpack:"m"`
+	Rate   CostRate `msgpack:"r"`
+}
+
+// RateOf returns the rate of the model for which listed speaks.
+func (d *Derivation) RateOf(listed func(Models) bool) CostRate {
+	for _, x := range d.Exceptions {
+		if listed(x.Models) {
+			return x.Rate
+		}
+	}
+	return d.Rate
+}
+
+// String returns the rates as the audit trail has them: "100; claude-opus-*=150". It is empty for nil.
+func (d *Derivation) String() string {
+	if d == nil {
+		return ""
+	}
+	all := []string{d.Rate.String()}
+	for _, x := range d.Exceptions {
+		all = append(all, strings.Join(x.Models, ",")+"="+x.Rate.String())
+	}
+	return strings.Join(all, "; ")
+}
+
+// Needs implements Versioned.
+func (c PutCapabilities) Needs() Version {
+	if slices.ContainsFunc(c.Items, func(x Capability) bool { return x.FromCost != nil }) {
+		return Version3
+	}
+	return Version1
+}
+
+// checkDerivations also gives each item the derivation that it is to have: one that says nothing keeps its own.
+func (t *txn) checkDerivations(f *faults, items []Capability) {
+	count := len((&View{s: t.s}).Derived())
+	for i := range items {
+		c, field := &items[i], item("capabilities", i)+".from_cost"
+		old := cmp.Or(t.capability(c.ID), &Capability{})
+		if old.FromCost != nil {
+			count--
+		}
+		switch d := c.FromCost; {
+		case d == nil:
+			c.FromCost = old.FromCost
+		case d.End:
+			c.FromCost = nil
+		case old.Builtin:
+			f.add(field, "does not go with the built-in capability %q; define one of your own, such as credits", c.ID)
+		case len(d.Exceptions) > MaxRateExceptions:
+			f.add(field+".exceptions", "has %d items; list at most %d, or use patterns such as claude-opus-*", len(d.Exceptions), MaxRateExceptions)
+		default:
+			for n, x := range d.Exceptions {
+				at := item(field+".exceptions", n) + ".models"
+				if f.models(at, x.Models); len(x.Models) == 0 {
+					f.add(at, "is empty; name at least one model")
+				}
+			}
+		}
+		if c.FromCost != nil {
+			count++
+		}
+	}
+	if count > MaxDerived {
+		f.add("capabilities", "would make %d capabilities derived from cost; at most %d can be", count, MaxDerived)
+	}
+}
+
+// Derived returns the capabilities that are derived from cost, by id.
+func (v *View) Derived() (all []*Capability) {
+	for _, c := range v.s.caps {
+		if c.FromCost != nil {
+			all = append(all, c)
+		}
+	}
+	slices.SortFunc(all, func(a, b *Capability) int { return cmp.Compare(a.ID, b.ID) })
+	return all
+}
+
+// lineRates are the texts of a line's rates; see MetadataRate.
+type lineRates []string
+
+// at returns the rate of a part, or for -1 that of the call's own cost.
+func (l lineRates) at(part int) (CostRate, bool) {
+	if len(l) == 1 {
+		return ParseCostRate(l[0])
+	}
+	if part+1 >= len(l) {
+		return 0, false
+	}
+	return ParseCostRate(l[part+1])
+}
+
+// Derive gives a priced event its amount of a derived capability, and returns that. What the sender gave
+// stays; what an earlier Derive added is computed again. ok is false if the event has no amount. An event
+// whose model has no price gets only the rates, for the day when it is repriced.
+func (e *Event) Derive(c *Capability) (amount int64, ok bool) {
+	if e.Model == "" && len(e.Parts()) == 0 && !has(e.Usage, CapUSD) {
+		return amountOf(e.Usage, c.ID), has(e.Usage, c.ID)
+	}
+	name := MetadataRate + c.ID
+	was := lineRates(strings.Split(e.Metadata[name], ","))
+	rateOf := func(p *CallPart) CostRate {
+		return c.FromCost.RateOf(func(m Models) bool { return m.Lists(p.Model, &p.Conditions) })
+	}
+	own, parts := e.whole(), slices.Clone(e.Parts())
+	rest, rates := amountOf(e.Usage, CapUSD), make(lineRates, 1+len(parts))
+	for i := range parts {
+		p := &parts[i]
+		if _, derived := was.at(i); derived {
+			p.Usage = without(p.Usage, c.ID)
+		}
+		if rate := rateOf(p); !has(p.Usage, c.ID) {
+			if rates[i+1] = rate.String(); has(p.Usage, CapUSD) {
+				p.Usage = plus(p.Usage, c.ID, rate.Of(amountOf(p.Usage, CapUSD), c.Decimals))
+			}
+		}
+		rest -= amountOf(p.Usage, CapUSD)
+		amount, ok = satAdd(amount, amountOf(p.Usage, c.ID)), ok || has(p.Usage, c.ID)
+	}
+	if len(parts) > 0 {
+		b := *e.Billing
+		if b.Parts, e.Billing = parts, &b; parts[0].Model == own.Model {
+			own.Conditions = parts[0].Conditions // JoinParts has moved them there
+		}
+	}
+	if _, derived := was.at(-1); derived || !has(e.Usage, c.ID) {
+		rate := rateOf(&own)
+		rates[0], amount, ok = rate.String(), satAdd(amount, rate.Of(rest, c.Decimals)), ok || has(e.Usage, CapUSD)
+	} else if len(parts) == 0 {
+		return amountOf(e.Usage, c.ID), true
+	}
+	if amount, e.Usage = min(amount, MaxAmount), without(e.Usage, c.ID); ok {
+		e.Usage = plus(e.Usage, c.ID, amount)
+	}
+	if len(slices.Compact(slices.Clone(rates))) == 1 {
+		rates = rates[:1]
+	}
+	metadata := make(map[string]string, len(e.Metadata)+1)
+	maps.Copy(metadata, e.Metadata)
+	metadata[name], e.Metadata = strings.Join(rates, ","), metadata
+	return amount, ok
+}
+
+// followCost moves the derived amounts of an event with its cost, at the rates of its line. An amount
+// that the correction gives wins.
+func (t *txn) followCost(x *correction) {
+	e := x.event
+	for _, name := range slices.Sorted(maps.Keys(e.line.Event.Metadata)) {
+		id, derived := strings.CutPrefix(name, MetadataRate)
+		c := t.s.caps[id]
+		if !derived || c == nil || c.Builtin || x.c.Kind == KindVoid || has(x.c.Usage, id) {
+			continue
+		}
+		rates := lineRates(strings.Split(e.line.Event.Metadata[name], ","))
+		moved := func(part int, usd, by, counts int64) int64 {
+			rate, ok := rates.at(part)
+			if !ok {
+				return 0
+			}
+			return max(-counts, rate.Of(usd+by, c.Decimals)-rate.Of(usd, c.Decimals))
+		}
+		sum, rest := int64(0), amountOf(x.delta, CapUSD)
+		for i := range x.parts {
+			was, by := e.parts[i].Usage, amountOf(x.parts[i].Usage, CapUSD)
+			if d := moved(i, amountOf(was, CapUSD), by, amountOf(was, id)); d != 0 {
+				x.parts[i].Usage, sum = plus(x.parts[i].Usage, id, d), satAdd(sum, d)
+			}
+			rest -= by
+		}
+		if sum = satAdd(sum, moved(-1, e.unparted(CapUSD), rest, e.unparted(id))); sum != 0 {
+			x.delta = plus(x.delta, id, sum)
+		}
+	}
+}
