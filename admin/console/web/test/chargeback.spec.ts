@@ -14,7 +14,7 @@ test("finance closes a month by cost center with a markup, and its cost is the l
   await ask(`${base}/invoice`, "PUT", { close_lag_hours: 0, seller: { name: "Initech Platform" }, numbers: { prefix: "AI-", digits: 4 } });
   const calls = [["search", "gpt-4.1", 11_555_542_500], ["search", "gpt-4o-mini", 1_004_000_000], ["help", "gpt-4.1", 7_003_000_000], ["labs", "gpt-4.1", 403_000_000]] as const;
   for (const [i, [entity, model, usd]] of calls.entries()) await ingest({ account, id: `call-${i}`, entities: [entity], model, at, usage: { usd } });
-  const lines = async () => (await ask(`${base}/ledger`)).items as { usage: { usd: number } }[];
+  const lines = async () => ((await ask(`${base}/ledger`)) as { items: { usage: { usd: number } }[] }).items;
   await expect.poll(async () => (await lines()).length).toBe(calls.length);
   const ledger = (await lines()).reduce((sum, l) => sum + l.usage.usd, 0);
 

@@ -12,7 +12,7 @@ export function CostCenter({ of: k, close }: { of: Kin; close: () => void }) {
   const [key, setKey] = useState("cost_center");
   const [typed, setTyped] = useState<string>();
   const value = typed ?? data?.metadata?.[key] ?? "";
-  const save = useChange(async (_: void) => {
+  const save = useChange<void, unknown>(async () => {
     const now = await read(); // its other metadata stays
     const others = Object.fromEntries(Object.entries(now.metadata ?? {}).filter(([name]) => name !== key));
     const metadata = value.trim() ? { ...others, [key]: value.trim() } : others;
