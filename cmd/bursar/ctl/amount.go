@@ -51,13 +51,15 @@ func parseLimit(s string, decimals int) (*int64, error) {
 // would be needless.
 var thousands = regexp.MustCompile(`^[1-9]\d{0,2}\.\d\d0$`)
 
-// unambiguous refuses a limit whose point may separate thousands.
-func unambiguous(s string) error {
-	if !thousands.MatchString(s) {
-		return nil
+// warnOfThousands warns of a limit whose point may separate thousands. It is no error, because scripts have
+// such limits. where is the limit's line or flag.
+func (s *Conn) warnOfThousands(where, limit string, decimals int) {
+	if decimals == 3 || !thousands.MatchString(limit) { // with three decimals, this is the usual spelling
+		return
 	}
-	return fmt.Errorf("%q may have a decimal or a thousands separator: write %s or %s",
-		s, strings.TrimSuffix(strings.TrimRight(s, "0"), "."), strings.Replace(s, ".", "_", 1))
+	read := strings.TrimSuffix(strings.TrimRight(limit, "0"), ".")
+	fmt.Fprintf(s.warnings, "warning: %s: %s is read as %s; write %s, or %s if the point separates thousands\n",
+		where, limit, read, read, strings.Replace(limit, ".", "_", 1))
 }
 
 // digits reports whether s is decimal digits, with single underscores only between them.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -148,11 +149,20 @@ func (a *amountSpec) UnmarshalYAML(n *yaml.Node) error {
 	if n.Kind != yaml.ScalarNode {
 		return fmt.Errorf("line %d: a limit is an amount or %s", n.Line, unlimited)
 	}
-	if err := unambiguous(n.Value); err != nil {
-		return fmt.Errorf("line %d: %w", n.Line, err)
-	}
 	a.text, a.line = n.Value, n.Line
 	return nil
+}
+
+// budgetSpec is a budget as --budget takes it, with its line.
+type budgetSpec struct {
+	text string
+	line int // 0: it is from a flag
+}
+
+// UnmarshalYAML keeps the line.
+func (b *budgetSpec) UnmarshalYAML(n *yaml.Node) error {
+	b.line = n.Line
+	return n.Decode(&b.text)
 }
 
 // cadenceSpec is an object, or a bare word in UTC.
@@ -383,32 +393,36 @@ func (a *accountSpec) assignments(ctx context.Context, s *Conn) ([]client.Assign
 	out := make([]client.Assignment, len(a.Assignments))
 	for i := range a.Assignments {
 		var err error
-		if out[i], err = a.Assignments[i].wire(ctx, s); err != nil {
+		if out[i], err = a.Assignments[i].wire(ctx, s, 0); err != nil {
 			return nil, err
 		}
 	}
 	return out, nil
 }
 
-func (spec *assignmentSpec) wire(ctx context.Context, s *Conn) (client.Assignment, error) {
+// wire reads the amounts. In a file of lines they do not know their line, so line says it.
+func (spec *assignmentSpec) wire(ctx context.Context, s *Conn, line int) (client.Assignment, error) {
 	c, err := s.capability(ctx, spec.Capability)
 	if err != nil {
 		return client.Assignment{}, err
 	}
 	limit, err := parseLimit(spec.Limit.text, c.Decimals)
 	if err != nil {
-		line := ""
+		where := ""
 		if spec.Limit.line > 0 {
-			line = fmt.Sprintf("line %d: ", spec.Limit.line)
+			where = fmt.Sprintf("line %d: ", spec.Limit.line)
 		}
-		return client.Assignment{}, UsageError{fmt.Errorf("assignment of %s to %s: limit: %s%w", spec.Capability, spec.Entity, line, err)}
+		return client.Assignment{}, UsageError{fmt.Errorf("assignment of %s to %s: limit: %s%w", spec.Capability, spec.Entity, where, err)}
 	}
+	warn := func(a amountSpec) { s.warnOfThousands("line "+strconv.Itoa(max(a.line, line)), a.text, c.Decimals) }
+	warn(spec.Limit)
 	var carry *client.CarryOver
 	if x := spec.CarryOver; x != nil {
 		most, err := parseAmount(x.Max.text, c.Decimals)
 		if err != nil {
 			return client.Assignment{}, UsageError{fmt.Errorf("assignment of %s to %s: carry_over.max: %w", spec.Capability, spec.Entity, err)}
 		}
+		warn(x.Max)
 		carry = &client.CarryOver{Max: most, Debt: x.Debt}
 	}
 	return client.Assignment{

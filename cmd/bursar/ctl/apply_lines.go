@@ -175,7 +175,7 @@ func (r *lineReader) take(ctx context.Context, l *configurationLine) error {
 		r.entities.entities = append(r.entities.entities, l.Entity.wire())
 		return r.added(&r.entities, len(r.entities.entities))
 	}
-	a, err := l.Assignment.wire(ctx, r.s)
+	a, err := l.Assignment.wire(ctx, r.s, r.line)
 	if err != nil {
 		return err
 	}

@@ -54,6 +54,8 @@ type Conn struct {
 	Format string
 	caps   map[string]client.Capability // see capability
 	node   string                       // the first endpoint; see absolute
+
+	warnings io.Writer
 }
 
 // With connects, calls do, and explains its error.
@@ -71,7 +73,7 @@ func withAdmin(endpoints []string, t *TokenFlags, format string, k *kong.Context
 		return UsageError{fmt.Errorf("--admin: %w", err)}
 	}
 	defer a.Close()
-	return explain(do(&Conn{Admin: a, Out: k.Stdout, Format: format, node: WithScheme(endpoints)[0]}))
+	return explain(do(&Conn{Admin: a, Out: k.Stdout, Format: format, node: WithScheme(endpoints)[0], warnings: k.Stderr}))
 }
 
 // absolute completes the link of an invitation. A cluster without --public-url does not know its own

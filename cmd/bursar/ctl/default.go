@@ -60,19 +60,21 @@ type defaultSpec struct {
 	Type            string   `yaml:"type" xor:"each" help:"For each entity of this type; key: for each API key."`
 	Subject         string   `yaml:"subject" xor:"each" help:"For each value of this subject: member, end_user, session, or a tag's name." placeholder:"NAME"`
 	Under           string   `yaml:"under" help:"Only below this entity." placeholder:"ENTITY"`
-	Budgets         []string `yaml:"budgets" name:"budget" sep:"none" required:"" help:"A budget, as usd=20/day or usd=5/day@claude-opus-*; repeatable." placeholder:"CAPABILITY=LIMIT/PERIOD"`
+	Budgets         []string `yaml:"-" name:"budget" sep:"none" required:"" help:"A budget, as usd=20/day or usd=5/day@claude-opus-*; repeatable." placeholder:"CAPABILITY=LIMIT/PERIOD"`
 	Timezone        string   `yaml:"timezone" help:"IANA time zone that periods begin in. If left out, the default keeps its zone; a new one has UTC." placeholder:"ZONE"`
 	Soft            bool     `yaml:"soft" help:"Allow calls past the limits, and mark the overage."`
 	AlertThresholds []int    `yaml:"alert_thresholds" help:"Percentages of a limit at which to alert." placeholder:"PERCENT"`
 	Max             int      `yaml:"max" help:"How many values the subject may have; 100,000 if left out." placeholder:"N"`
 	IdleDays        int      `yaml:"idle_days" help:"Days without spend after which a value is forgotten; 35 if left out." placeholder:"N"`
+
+	Listed []budgetSpec `yaml:"budgets" kong:"-"` // a file's Budgets
 }
 
 func (d *defaultSpec) put(ctx context.Context, s *Conn, account string) (client.Default, error) {
 	if d.ID == "" {
 		return client.Default{}, UsageError{errors.New("a default needs an id")}
 	}
-	budgets, err := (&budgetFlags{Budget: d.Budgets}).budgets(ctx, s)
+	budgets, err := parseBudgets(ctx, s, append(flaggedBudgets(d.Budgets), d.Listed...))
 	if err != nil {
 		return client.Default{}, err
 	}

@@ -79,7 +79,7 @@ func (f *keyHolderFlags) with(k *kong.Context, do func(s *Conn, h *client.Holder
 		return err
 	}
 	defer h.Close()
-	return f.explain(do(&Conn{Out: k.Stdout, Format: f.Output}, h))
+	return f.explain(do(&Conn{Out: k.Stdout, Format: f.Output, warnings: k.Stderr}, h))
 }
 
 // allowanceRow is a budget, with the capability that says how to write its amounts.

@@ -85,8 +85,20 @@ type budgetFlags struct {
 	Budget []string `sep:"none" help:"A budget of its own, as usd=5.00/month, or for some models as usd=5.00/month@claude-opus-*; repeatable." placeholder:"CAPABILITY=LIMIT/PERIOD"`
 }
 
-func (f *budgetFlags) budgets(ctx context.Context, s *Conn) (out []client.Budget, err error) {
-	for _, text := range f.Budget {
+func (f *budgetFlags) budgets(ctx context.Context, s *Conn) ([]client.Budget, error) {
+	return parseBudgets(ctx, s, flaggedBudgets(f.Budget))
+}
+
+func flaggedBudgets(texts []string) []budgetSpec {
+	return mapped(texts, func(text string) budgetSpec { return budgetSpec{text: text} })
+}
+
+func parseBudgets(ctx context.Context, s *Conn, specs []budgetSpec) (out []client.Budget, err error) {
+	for _, spec := range specs {
+		text, where := spec.text, "--budget "+spec.text
+		if spec.line > 0 {
+			where = fmt.Sprint("line ", spec.line)
+		}
 		name, rest, named := strings.Cut(text, "=")
 		amount, every, cut := strings.Cut(rest, "/")
 		if !named || !cut {
@@ -97,12 +109,10 @@ func (f *budgetFlags) budgets(ctx context.Context, s *Conn) (out []client.Budget
 			return nil, err
 		}
 		limit, err := parseLimit(amount, capability.Decimals)
-		if err == nil {
-			err = unambiguous(amount)
-		}
 		if err != nil {
 			return nil, UsageError{fmt.Errorf("--budget %s: %w", text, err)}
 		}
+		s.warnOfThousands(where, amount, capability.Decimals)
 		every, models, listed := strings.Cut(every, "@")
 		b := client.Budget{Capability: name, Limit: limit, Cadence: client.Cadence{Every: every}}
 		if listed {

@@ -53,7 +53,7 @@ func (f *personFlags) as(ctx context.Context, k *kong.Context, do func(s *Conn, 
 		return explain(err)
 	}
 	defer a.Close()
-	err = do(&Conn{Admin: a, Out: k.Stdout, Format: f.Output}, password)
+	err = do(&Conn{Admin: a, Out: k.Stdout, Format: f.Output, warnings: k.Stderr}, password)
 	if out := a.SignOut(ctx); err == nil && !errors.Is(out, client.ErrUnauthorized) { // a command may have ended the session
 		err = out
 	}
