@@ -49,7 +49,7 @@ func (c CostReports) runDue(ctx context.Context, now time.Time, propose func(con
 	var due []*costreport.Report
 	c.Machine.View(func(v *fsm.View) { due = costreport.Of(v).Due(now) })
 	for _, r := range due {
-		result := &costreport.Result{Name: r.Name(), Revision: r.Revision}
+		result := &costreport.Result{Name: r.Name(), Revision: r.Revision, Run: costreport.Run{At: now.UnixMilli()}}
 		var err error
 		if result.Run.Days, err = c.compare(ctx, &r.Settings, now); ctx.Err() != nil {
 			return ctx.Err()

@@ -261,3 +261,17 @@ func TestARunIsRecordedOnce(t *testing.T) {
 		t.Error("a cluster of version 2 takes a command of cost reports")
 	}
 }
+
+func TestARunIsNotRepeatedWhileTheLogsTimeLiesAhead(t *testing.T) {
+	r := newCostRig(t)
+	r.put("acme", client.CostReport{ID: "bill", Kind: "anthropic", BaseURL: r.url, AdminKey: testAdminKey, Models: []string{"*"}})
+	clock := time.Now().Add(-2 * time.Hour)
+	for range 3 {
+		if err := r.duty.runDue(t.Context(), clock, r.propose); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if runs, err := client.Collect(r.sdk.CostReportRuns(t.Context(), "acme", "bill")); err != nil || len(runs) != 1 {
+		t.Errorf("%d runs, %v; want 1", len(runs), err)
+	}
+}

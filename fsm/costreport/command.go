@@ -20,7 +20,7 @@ type Command struct {
 	Record  *Result   `msgpack:"r,omitempty"`
 }
 
-// Result is a run that was made from one revision of a report. The module sets its number and time.
+// Result is a run that was made from one revision of a report. The module sets its number.
 type Result struct {
 	Name     Name   `msgpack:"n"`
 	Revision uint64 `msgpack:"v"`
@@ -130,7 +130,8 @@ func (s *State) record(v fsm.ModuleView, r Report, result *Result) (fsm.Plan, *f
 	}
 	return fsm.Plan{Do: func(t *fsm.Txn) {
 		run := &result.Run
-		run.Number, run.At = r.Runs+1, v.Now()
+		// The schedule goes by the leader's clock. By a log time that lies ahead, every run would be due again at once.
+		run.Number, run.At = r.Runs+1, min(cmp.Or(run.At, v.Now()), v.Now())
 		r.Runs, r.RanAt, r.Outcome, r.Revision, r.Requested = run.Number, run.At, run.Outcome(), v.Index(), false
 		if r.Outcome == Failed {
 			if r.Failures++; r.Failures == alertAtFail {
