@@ -55,6 +55,7 @@ type listLedgerInput struct {
 	Order        string    `query:"order" enum:"asc,desc" default:"desc" doc:"by seq; desc: newest first"`
 	Limit        int       `query:"limit" minimum:"1" maximum:"1000" default:"100" doc:"not for streams"`
 	After        string    `query:"after" doc:"next of the page before; a page may be short, or empty, and have a next"`
+	Spreadsheet  bool      `query:"spreadsheet" doc:"for CSV; true: a text that begins like a formula gets an apostrophe before it"`
 }
 
 // filter converts the parameters for the store.
@@ -106,7 +107,7 @@ func (a *api) listLedger(ctx context.Context, in *listLedgerInput) (*stream, err
 		if err := a.exported(ctx, "ledger.export", in.Account, contentType); err != nil {
 			return nil, err
 		}
-		return a.streamLedger(in.Account, filter, after, names, contentType, index)
+		return a.streamLedger(in, filter, after, names, contentType, index)
 	}
 	list := client.List[client.LedgerLine]{Items: []client.LedgerLine{}}
 	for range maxLedgerReads {

@@ -30,14 +30,15 @@ type lineWriter interface {
 }
 
 // streamLedger answers with every matching line.
-func (a *api) streamLedger(account string, filter fsm.LedgerFilter, after uint64, names lineNames, contentType string, index uint64) (*stream, error) {
+func (a *api) streamLedger(in *listLedgerInput, filter fsm.LedgerFilter, after uint64, names lineNames, contentType string, index uint64) (*stream, error) {
 	return a.streamPages(contentType, index, func(w io.Writer) func() (bool, error) {
 		var out lineWriter = &ndjsonWriter{json.NewEncoder(w)}
 		if contentType == typeCSV {
-			out = newCSVWriter(w)
+			c := newCSVWriter(w)
+			c.inert, out = in.Spreadsheet, c
 		}
 		return func() (bool, error) {
-			lines, next, err := a.machine.ListLedger(account, filter, after, streamPage)
+			lines, next, err := a.machine.ListLedger(in.Account, filter, after, streamPage)
 			names.nameCharged(a.machine, lines)
 			for i := range lines {
 				if err == nil {
@@ -64,10 +65,11 @@ func (w *ndjsonWriter) flush() error                     { return nil }
 var csvUsage = []string{fsm.CapRequests, fsm.CapInputTokens, fsm.CapOutputTokens, fsm.CapCachedTokens, fsm.CapTokens, fsm.CapUSD}
 
 // csvWriter writes a header, and a row for each line. Lists are joined by spaces, which ids do not
-// have. Maps are JSON. No text can be taken for a formula; see statement.Inert.
+// have. Maps are JSON.
 type csvWriter struct {
-	csv *csv.Writer
-	row []string
+	csv   *csv.Writer
+	row   []string
+	inert bool // see statement.Inert; programs need texts unchanged
 }
 
 func newCSVWriter(w io.Writer) *csvWriter {
@@ -122,8 +124,8 @@ func (c *csvWriter) write(l *client.LedgerLine) error {
 	c.row = append(c.row, l.PriceSource, strconv.FormatUint(l.PriceRevision, 10), l.RequestedModel, csvJSON(l.Conditions), strconv.FormatBool(l.CostStated),
 		csvJSON(l.Parts), csvJSON(l.Uncertain), csvJSON(l.ProviderUsage), csvJSON(l.Subjects))
 	for i, cell := range c.row {
-		if safe := statement.Inert(cell); safe != cell && !isInteger(cell) {
-			c.row[i] = safe
+		if c.inert && !isInteger(cell) {
+			c.row[i] = statement.Inert(cell)
 		}
 	}
 	return c.csv.Write(c.row)

@@ -162,13 +162,18 @@ func TestFOCUSAddsUpToTheAmountDueAndReconciles(t *testing.T) {
 	}
 }
 
-func TestTheLedgersCSVHasNoFormulaAndKeepsNegativeNumbers(t *testing.T) {
+func TestTheLedgersCSVIsExactUnlessItIsForASpreadsheet(t *testing.T) {
 	p := chargedBack(t)
 	p.must("POST", "/v1/accounts/acme/adjustments", `{"event_id":"evt-1","kind":"void","reason":"=1+2"}`)
-	body := string(p.callWith(p.root, "GET", "/v1/accounts/acme/ledger", "", map[string]string{"Accept": typeCSV}).body)
-	for _, want := range []string{",'@cf/llama,", ",'=1+2,", ",-1004000000,"} {
-		if !strings.Contains(body, want) {
-			t.Errorf("no %q in\n%s", want, body)
+	for query, cells := range map[string][]string{
+		"":                  {",@cf/llama,", ",=1+2,", ",-1004000000,"},
+		"?spreadsheet=true": {",'@cf/llama,", ",'=1+2,", ",-1004000000,"},
+	} {
+		body := string(p.callWith(p.root, "GET", "/v1/accounts/acme/ledger"+query, "", map[string]string{"Accept": typeCSV}).body)
+		for _, want := range cells {
+			if !strings.Contains(body, want) {
+				t.Errorf("ledger%s: no %q in\n%s", query, want, body)
+			}
 		}
 	}
 }

@@ -124,6 +124,7 @@ function Export({ account, filter }: { account: string; filter: LineFilter }) {
   const [busy, setBusy] = useState(false);
   const save = async (type: string, ending: string) => {
     const q = new URLSearchParams(Object.entries(filter).filter(([, v]) => v !== undefined).map(([k, v]) => [k, String(v)]));
+    if (type === "text/csv") q.set("spreadsheet", "true");
     setBusy(true);
     await download(`/v1/accounts/${encodeURIComponent(account)}/ledger?${q}`, type, `${account}-ledger.${ending}`).then(() => setError(undefined), setError);
     setBusy(false);
