@@ -8,7 +8,7 @@ import (
 	"errors"
 	"hash/crc32"
 
-	"github.com/aws/aws-sdk-go-v2/aws/protocol/eventstream"
+	"github.com/aws/smithy-go/eventstream"
 )
 
 // AWS's event stream is a series of frames. Numbers are big-endian.

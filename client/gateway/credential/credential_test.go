@@ -21,7 +21,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"golang.org/x/oauth2/jws"
+	"github.com/go-jose/go-jose/v4"
 )
 
 // service stands for every token service and metadata server. It is a transport without a network, so no
@@ -123,7 +123,7 @@ func TestEachSourceAsksItsServiceAndSignsIn(t *testing.T) {
 					t.Errorf("%s %s %s, want %+v", r.Method, r.URL, got, steps)
 					return
 				}
-				if assertion := r.PostForm.Get("assertion"); assertion != "" && jws.Verify(assertion, &testKey().PublicKey) != nil {
+				if assertion := r.PostForm.Get("assertion"); assertion != "" && verifyAssertion(assertion) != nil {
 					t.Error("the assertion is not signed by the key")
 				}
 				reply(w, steps[0].reply)
@@ -256,4 +256,12 @@ func FuzzParse(f *testing.F) {
 			}
 		}
 	})
+}
+
+func verifyAssertion(assertion string) error {
+	signed, err := jose.ParseSignedCompact(assertion, []jose.SignatureAlgorithm{jose.RS256})
+	if err == nil {
+		_, err = signed.Verify(&testKey().PublicKey)
+	}
+	return err
 }

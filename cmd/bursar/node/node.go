@@ -249,7 +249,7 @@ func (n *Node) clusterConfig() (cluster.Config, error) {
 		TLS:             n.C.TLS,
 		GossipKey:       n.C.GossipKey,
 		Logger:          n.C.Logger,
-		MetricsSink:     &libraryNames{MetricSink: sink},
+		MetricsSink:     sink,
 		Duties: []cluster.Duty{
 			duty.Retention{Machine: n.Machine, Log: n.log}.Run, duty.Raises{Machine: n.Machine, Log: n.log}.Run,
 			duty.Children{Machine: n.Machine, Log: n.log}.Run, duty.Defaults{Machine: n.Machine, Log: n.log}.Run, deliverer.Run, n.catalog.Run,
