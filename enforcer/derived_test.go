@@ -149,3 +149,30 @@ func TestACheckOfCreditsDoesNotAllocate(t *testing.T) {
 		t.Errorf("%v allocations", allocs)
 	}
 }
+
+func TestASenderCannotWriteRates(t *testing.T) {
+	n := creditsNode(t)
+	n.commit(fsm.PutCapabilities{Items: []fsm.Capability{{ID: "seats", Unit: "seat"}}})
+	call := `"model":"large","usage":{"usd":50,"credits":7},"metadata":{"bursar.rate.credits":"0","bursar.rate.seats":"999999999","run":"1"}`
+	if e := n.record("e", call).Event; creditsIn(e.Usage) != 7 || fmt.Sprint(e.Metadata) != "map[run:1]" {
+		t.Errorf("the line has %v and %v", e.Usage, e.Metadata)
+	}
+	if a := n.post("/v1/ingest", events(event("e", ","+call))); strings.Contains(a.text, RejectConflict) {
+		t.Errorf("sent again: %s", a.text)
+	}
+}
+
+func TestAnEarlyEventKeepsTheRateThatItIsChargedAt(t *testing.T) {
+	n := creditsNode(t)
+	ev := &fsm.Event{Account: "acme", ID: "e", Entities: []string{"alice"}, At: n.e.now(), Usage: []fsm.Quantity{{Capability: fsm.CapUSD, Amount: 50}}}
+	_, err := n.e.resolve(ev)
+	mustDo(t, err)
+	n.e.pend(ev)
+	n.sellAt(4)
+	_, err = n.e.chargeEarly(ev)
+	mustDo(t, err)
+	n.e.unpend(ev, true)
+	if rate := ev.Metadata[fsm.MetadataRate+"credits"]; creditsIn(ev.Usage) != 20 || rate != "400000000" {
+		t.Errorf("%v at the rate %s", ev.Usage, rate)
+	}
+}

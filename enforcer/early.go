@@ -3,6 +3,7 @@ package enforcer
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"time"
 
@@ -100,6 +101,9 @@ func (e *Enforcer) chargeEarly(ev *fsm.Event) (surplus, error) {
 		// Its request may still be reading the other fields.
 		ev.Chain, ev.Unattributed, ev.Usage, ev.Pricing, ev.Charges = now.Chain, now.Unattributed, now.Usage, now.Pricing, now.Charges
 		ev.Billing = now.Billing
+		if !maps.Equal(ev.Metadata, now.Metadata) { // its rates are not those that the node knew then
+			ev.Metadata = now.Metadata
+		}
 		if ev.Member != now.Member { // its key is a member's, which the node did not know then
 			ev.Member = now.Member
 		}

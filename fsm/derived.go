@@ -215,6 +215,9 @@ func (e *Event) Derive(c *Capability) (amount int64, ok bool) {
 // followCost moves the derived amounts of an event with its cost, at the rates of its line. An amount
 // that the correction gives wins.
 func (t *txn) followCost(x *correction) {
+	if (&View{s: t.s}).Version() < Version3 {
+		return // a node of the release before sees only metadata there
+	}
 	e := x.event
 	for _, name := range slices.Sorted(maps.Keys(e.line.Event.Metadata)) {
 		id, derived := strings.CutPrefix(name, MetadataRate)

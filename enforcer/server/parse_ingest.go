@@ -306,6 +306,9 @@ func (p *requestParser) eventMetadata(it *enforcer.IngestItem, f value) {
 			p.problem("metadata."+printable(name), "is given twice")
 			return
 		}
+		if bytes.HasPrefix(name, []byte(fsm.MetadataRate)) {
+			return // only a node writes rates; to reject the event instead would leave its call unbilled
+		}
 		m[string(name)] = string(v.bytes())
 		size += len(name) + len(v.bytes())
 	})
