@@ -105,6 +105,10 @@ type defaultInput struct {
 // allowDefault refuses the caller unless they have a permission for the budgets that a default gives. Those
 // of a type are below its entity; those of a subject's values are the entity's own.
 func (a *api) allowDefault(ctx context.Context, d *fsm.Default, needs people.Permission) error {
+	// A default's budgets are no allocations, and it may have some that the view does not show.
+	if whoAsks(ctx).actor.Type == fsm.ActorEmbed && !needs.Reads() {
+		return forbidden("an embedded view cannot change defaults; give each entity a budget of its own")
+	}
 	if d.Type != "" {
 		return a.allowBelow(ctx, d.Account, needs, d.Under)
 	}

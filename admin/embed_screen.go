@@ -7,7 +7,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/embed"
 	"github.com/bursar-dev/bursar/fsm/request"
 )
@@ -27,6 +29,14 @@ func screenOf(t *embed.Token) *screen {
 		return nil
 	}
 	return s
+}
+
+// screenOfKey hides dollars from a key that pays in credits, as the gateway's responses do.
+func screenOfKey(v *fsm.View, k *access.Key) *screen {
+	if len(v.Derived()) > 0 && slices.ContainsFunc(heldByKey(v, k), func(h held) bool { return v.Capability(h.Capability).FromCost != nil }) {
+		return &screen{}
+	}
+	return nil
 }
 
 func (s *screen) hides(capability string) bool {
@@ -51,7 +61,7 @@ var (
 
 func (s *screen) opens(rt *route) bool {
 	resource, _, _ := strings.Cut(string(rt.needs), ":")
-	return s.costs || slices.Contains(screenedRoutes, rt.id) || slices.Contains(screenedResources, resource) && rt.id != "test-gateway"
+	return s.costs || rt.keys || slices.Contains(screenedRoutes, rt.id) || slices.Contains(screenedResources, resource) && rt.id != "test-gateway"
 }
 
 // screenRequest refuses a request that could show a cost, or that concerns a hidden capability.
@@ -72,11 +82,19 @@ func (a *api) screenRequest(who *identity, rt *route, body []byte) error {
 	}
 	var err error
 	eachText(doc, "capability", func(id string) {
-		if s.hides(id) {
+		if s.hides(id) && who.key != nil {
+			err = forbidden("this key pays in credits, so it cannot name usd; use a capability of its balance")
+		} else if s.hides(id) {
 			err = forbidden("the token of this embedded view does not name the capability %q", shown(id))
 		}
 	})
 	return err
+}
+
+// keepHidden adds to a policy what its writer was not shown of the stored one, and so could not send back.
+func (s *screen) keepHidden(p, stored *client.Policy) {
+	p.Budgets = append(p.Budgets, slices.DeleteFunc(stored.Budgets, func(b client.Budget) bool { return !s.hides(b.Capability) })...)
+	p.RateLimits = append(p.RateLimits, slices.DeleteFunc(stored.RateLimits, func(l client.RateLimit) bool { return !s.hides(l.Capability) })...)
 }
 
 // capabilityOf returns the capability of a budget or of a request for more; of anything else, nothing.

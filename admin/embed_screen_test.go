@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm/people"
 )
 
@@ -96,6 +97,50 @@ func TestARateStaysUntilItIsEnded(t *testing.T) {
 	} {
 		if r := p.call(p.root, "PUT", "/v1/capabilities", `{"capabilities":[{"id":`+step.more+`}]}`); !strings.Contains(string(r.body), step.want) {
 			t.Errorf("%s: %s, want %s", step.more, r.body, step.want)
+		}
+	}
+}
+
+func TestAKeyThatPaysInCreditsLearnsNoCost(t *testing.T) {
+	w := newWalk(t)
+	ask := w.holders(t)
+	w.must("PUT", "/v1/capabilities", sellCredits)
+	w.must("PUT", "/v1/accounts/acme/assignments", `{"assignments":[{"entity":"eng","capability":"usd","limit":7654321,"cadence":"month"},{"entity":"search","capability":"credits","limit":9,"cadence":"month"}]}`)
+	key := w.must("POST", "/v1/accounts/acme/keys", `{"name":"k","entity":"search"}`).json["secret"].(string)
+	if got := decoded[items[client.Allowance]](t, ask(key, "GET", "balance", "").Body).Items; len(got) != 1 || got[0].Capability != "credits" {
+		t.Errorf("balance: %+v", got)
+	}
+	for capability, refused := range map[string]bool{"usd": true, "credits": false} { // a child's balance has what it has used
+		if r := ask(key, "POST", "keys", `{"budgets":[{"capability":"`+capability+`","limit":2,"cadence":"never"}]}`); refused && r.Status != 403 || !refused && r.Status >= 300 {
+			t.Errorf("a child with %s: %d %s", capability, r.Status, r.Body)
+		}
+	}
+	if r := w.call(key, "POST", "/v1/accounts/acme/requests", `{"assignment":"`+w.assignment("eng", "usd").ID+`","amount":1}`); r.status != 404 {
+		t.Errorf("a request for dollars: %d %s", r.status, r.body)
+	}
+	if r := w.call(key, "POST", "/v1/accounts/acme/requests", `{"Assignment":"`+w.assignment("eng", "usd").ID+`","amount":1}`); r.status < 400 {
+		t.Errorf("in another case: %d %s", r.status, r.body)
+	}
+}
+
+func TestAViewRemovesNoBudgetThatItDoesNotShow(t *testing.T) {
+	w := newWalk(t)
+	const policy, standard = "/v1/accounts/acme/policies/own", "/v1/accounts/acme/defaults/own"
+	const dollars = `"budgets":[{"capability":"usd","limit":7654321,"cadence":"month"}]`
+	w.must("PUT", policy, `{`+dollars+`}`)
+	w.must("PUT", standard, `{"under":"search","subject":"end_user",`+dollars+`}`)
+	view := w.must("POST", "/v1/accounts/acme/embeds", `{"entity":"acme","permissions":["policy:write","assignment:write"]}`).json["token"].(string)
+	for _, c := range []struct {
+		method, path, body string
+		status             int
+	}{
+		{"PUT", policy, `{"budgets":[]}`, 200},
+		{"PUT", standard, `{"under":"search","subject":"end_user","budgets":[{"capability":"requests","limit":1,"cadence":"month"}]}`, 403},
+		{"DELETE", standard, "", 403},
+	} {
+		r := w.call(view, c.method, c.path, c.body)
+		if left := w.must("GET", c.path, "").body; r.status != c.status || !strings.Contains(string(left), "7654321") {
+			t.Errorf("%s %s: %d %s, want %d; it leaves %s", c.method, c.path, r.status, r.body, c.status, left)
 		}
 	}
 }

@@ -84,6 +84,11 @@ func (a *api) putPolicy(ctx context.Context, in *putPolicyInput) (*answer[client
 	if in.ID == "effective" {
 		return nil, invalidField("id", "is %q, which is the path of another call; choose another", in.ID)
 	}
+	if s := whoAsks(ctx).screen; s != nil {
+		if stored, err := a.readPolicy(in.Account, in.ID); err == nil {
+			s.keepHidden(&in.Body, &stored.Body)
+		}
+	}
 	p, err := domainPolicy(in.Account, in.ID, &in.Body)
 	if err != nil {
 		return nil, err

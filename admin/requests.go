@@ -253,7 +253,7 @@ func apiKey(v *fsm.View, secret string) (who identity, ok bool) {
 		return who, false
 	}
 	return identity{
-		key: key, digest: digest, rights: []*people.Rights{{Account: key.Account, ID: key.ID}},
+		key: key, digest: digest, screen: screenOfKey(v, key), rights: []*people.Rights{{Account: key.Account, ID: key.ID}},
 		actor: fsm.Actor{Type: "key", ID: key.ID, Name: key.Name},
 	}, true
 }

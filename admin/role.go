@@ -36,7 +36,7 @@ type identity struct {
 	key     *access.Key      // that asks for itself; nil: another caller
 	digest  [32]byte         // of the secret that the key has shown
 	shut    []string         // accounts of the person that take another way to sign in
-	screen  *screen          // of an embedded view; may be nil
+	screen  *screen          // of an embedded view, or of a key that pays in credits; may be nil
 
 	actor   fsm.Actor
 	account string // in the request's path

@@ -14,6 +14,7 @@ import { Head } from "../parts/Card";
 import { Curve } from "../parts/Curve";
 import { Grid, type Column } from "../parts/Grid";
 import { Name } from "../parts/Name";
+import { Available, lacks, usePoolOf } from "../parts/Pool";
 import { quote, Same } from "../parts/Same";
 import { Failure } from "../parts/Say";
 
@@ -76,6 +77,7 @@ function RequestPanel({ of: r, close }: { of: Request; close: () => void }) {
   const reads = useMay("assignment:read", r.entity);
   const ofSubject = useAsk(["assignment", r.assignment], (a) => take(api.GET("/v1/accounts/{account}/assignments/{id}", { params: { path: { account: a, id: r.assignment! } } })),
     { enabled: reads && r.state === "pending" && !!chain.data && !budget, refetchInterval: false, placeholderData: undefined }).data;
+  const pool = usePoolOf(budget);
   const named = budget ?? ofSubject;
   const approve = useChange(() => take(api.POST("/v1/accounts/{account}/requests/{id}/approve", { params, body: { amount: amount as unknown as number, until: r.until } })));
   const deny = useChange(() => take(api.POST("/v1/accounts/{account}/requests/{id}/deny", { params, body: { reason: why } })));
@@ -101,9 +103,10 @@ function RequestPanel({ of: r, close }: { of: Request; close: () => void }) {
       <Failure error={approve.error ?? deny.error ?? withdraw.error} />
       {review?.may_decide && (
         <>
+          {pool && <Available pool={pool} most={BigInt(pool.unallocated!)} asked={amount} />}
           <Group align="end" gap={8}>
             <TextInput size="xs" label="Amount" value={text} onChange={(e) => setText(e.currentTarget.value)} leftSection={capability === "usd" ? "$" : undefined} error={!amount} flex={1} />
-            <Button loading={approve.isPending} disabled={!amount} onClick={() => approve.mutate(undefined)}>Approve</Button>
+            <Button loading={approve.isPending} disabled={!amount || lacks(pool, amount)} onClick={() => approve.mutate(undefined)}>Approve</Button>
           </Group>
           <Group align="end" gap={8}>
             <TextInput size="xs" label="Reason for denying" value={why} onChange={(e) => setWhy(e.currentTarget.value)} flex={1} />

@@ -8,14 +8,14 @@ import { api, take } from "../api/client";
 import { useChain, useMay, useMe } from "../api/me";
 import { useNames } from "../api/names";
 import { useAccount, useChange, type Balance } from "../api/queries";
-import { between, fromNow, moment, periodOf } from "../api/time";
+import { between, fromNow, moment } from "../api/time";
 import { budgetName, noun } from "../api/words";
 import { Amount } from "./Amount";
 import { Bar } from "./Bar";
 import { Confirm, Held } from "./Confirm";
 import { SameBudget } from "./SameBudget";
 import { forecast } from "./forecast";
-import { Available, measures, usePools } from "./Pool";
+import { Available, lacks, usePoolOf } from "./Pool";
 import { RaiseForm, Raises } from "./RaiseForm";
 import { Failure } from "./Say";
 import { quote } from "./Same";
@@ -31,6 +31,7 @@ export function BudgetCard({ budget: b }: { budget: Balance }) {
   const name = budgetName(b);
   const names = useNames([b.entity, ...b.scope]);
   const f = forecast(b, zone);
+  const pool = usePoolOf(b);
   return (
     <section className="budget" aria-label={`${name} of ${b.subject ?? names.name(b.entity)}`}>
       <header>
@@ -42,7 +43,7 @@ export function BudgetCard({ budget: b }: { budget: Balance }) {
             <Menu.Target><ActionIcon variant="subtle" color="gray" size="sm" aria-label={`More for ${name}`}><IconDots size={16} /></ActionIcon></Menu.Target>
             <Menu.Dropdown>
               {!b.policy && <Menu.Item leftSection={<IconPencil size={15} />} onClick={() => setEditing(true)}>{b.default ? "Make an exception" : "Change the limit"}</Menu.Item>}
-              {b.limit != null && <Menu.Item leftSection={<IconArrowUp size={15} />} onClick={() => setRaising(true)}>Raise temporarily</Menu.Item>}
+              {b.limit != null && !lacks(pool, 1n) && <Menu.Item leftSection={<IconArrowUp size={15} />} onClick={() => setRaising(true)}>Raise temporarily</Menu.Item>}
               {!b.default && !b.policy && <Menu.Item leftSection={<IconTrash size={15} />} color="red" onClick={() => setDeleting(true)}>Delete</Menu.Item>}
             </Menu.Dropdown>
           </Menu>
@@ -67,7 +68,7 @@ export function BudgetCard({ budget: b }: { budget: Balance }) {
       <Raises budget={b} may={may} />
       {b.resets_at && <Text size="xs" c="dimmed">Resets {fromNow(b.resets_at)}, {moment(b.resets_at, zone)}</Text>}
       {editing && may && <LimitForm budget={b} close={() => setEditing(false)} />}
-      {raising && <RaiseForm budget={b} give={may} close={() => setRaising(false)} />}
+      {raising && <RaiseForm budget={b} pool={may ? pool : undefined} give={may} close={() => setRaising(false)} />}
       {deleting && <Delete budget={b} name={name} close={() => setDeleting(false)} />}
     </section>
   );
@@ -101,7 +102,7 @@ export function LimitForm({ budget: b, needs, close }: { budget: Balance; needs?
   const suggestions = [...new Set([needs && needs > now + now / 4n ? needs : undefined, now + now / 4n, now * 2n].filter((s): s is bigint => s !== undefined && s > now).map((s) => roundUp(b.capability, s)))];
   const [text, setText] = useState(typed(b.capability, (needs && suggestions[0]) || now));
   const limit = parseAmount(b.capability, text);
-  const pool = usePools(b.entity).pools.find((p) => !b.subject && !b.scope.length && measures(p, b.capability, periodOf(b.cadence), b.models));
+  const pool = usePoolOf(b);
   const most = pool && BigInt(pool.unallocated!) + now;
   const save = useChange(async (to: bigint, account) => {
     const path = { account, id: b.assignment };

@@ -17,6 +17,14 @@ export function usePools(entity: string | undefined) {
 export const measures = (b: Balance, capability: string, every: string, models?: string[] | null) =>
   b.capability === capability && periodOf(b.cadence) === every && b.scope.length === 0 && (b.models ?? []).join() === (models ?? []).toSorted().join();
 
+/** The pool that a budget is allocated from. */
+export function usePoolOf(b: Balance | undefined) {
+  return usePools(b?.entity).pools.find((p) => b && !b.subject && !b.scope.length && measures(p, b.capability, periodOf(b.cadence), b.models));
+}
+
+/** Whether a pool has less left to allocate than an amount. */
+export const lacks = (pool: Balance | undefined, amount: bigint | undefined) => !!pool && amount !== undefined && amount > BigInt(pool.unallocated!);
+
 export function Available({ pool, most, asked }: { pool: Balance; most: bigint; asked?: bigint }) {
   const over = asked !== undefined && asked > most;
   return <Text size="sm" role={over ? "alert" : undefined} fw={over ? 650 : undefined}>{over ? "Only" : "Up to"} {show(pool.capability, most)} can be allocated.</Text>;

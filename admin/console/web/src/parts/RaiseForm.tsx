@@ -6,6 +6,7 @@ import { api, take } from "../api/client";
 import { useAccount, useAsk, useChange, type Balance } from "../api/queries";
 import { fromNow, moment } from "../api/time";
 import { quantity } from "../api/words";
+import { Available, lacks } from "./Pool";
 import { flags, quote, Same } from "./Same";
 import { Failure } from "./Say";
 
@@ -14,18 +15,18 @@ const ends = [{ value: "", label: "Until it resets" }, { value: "1", label: "1 h
 type Raised = { assignment: string; capability: string; limit?: number | null; resets_at: string | null };
 
 /** Round amounts that leave room for more than the call that was refused. Of a shared budget, the limit may be unknown. */
-function proposalsFor(b: Raised, lacks: bigint): bigint[] {
+function proposalsFor(b: Raised, missing: bigint): bigint[] {
   const base = BigInt(b.limit ?? 0) || 20n * 10n ** BigInt(decimalsOf(b.capability));
-  const all = [base / 4n, base / 2n, base].filter((n) => n > 0n && n >= 2n * lacks);
-  return [...new Set((all.length ? all : [2n * lacks, 5n * lacks]).map((n) => roundUp(b.capability, n)))];
+  const all = [base / 4n, base / 2n, base].filter((n) => n > 0n && n >= 2n * missing);
+  return [...new Set((all.length ? all : [2n * missing, 5n * missing]).map((n) => roundUp(b.capability, n)))];
 }
 
-/** give: raise it at once, without a request. needs: the limit that a refused call would have needed. */
-export function RaiseForm({ budget: b, give, needs, close }: { budget: Raised; give: boolean; needs?: bigint; close?: () => void }) {
+/** give: raise it at once, without a request. needs: the limit that a refused call would have needed. pool: that the raise comes from. */
+export function RaiseForm({ budget: b, give, needs, pool, close }: { budget: Raised; give: boolean; needs?: bigint; pool?: Balance; close?: () => void }) {
   const { id: account } = useAccount();
   const limit = BigInt(b.limit ?? 0);
-  const proposals = proposalsFor(b, needs && needs > limit ? needs - limit : 0n);
-  const [text, setText] = useState(typed(b.capability, proposals[0] ?? 0n));
+  const proposals = proposalsFor(b, needs && needs > limit ? needs - limit : 0n).filter((p) => !lacks(pool, p));
+  const [text, setText] = useState(typed(b.capability, proposals[0] ?? BigInt(pool?.unallocated ?? 0)));
   const [hours, setHours] = useState(b.resets_at ? "" : "24");
   const [opened] = useState(Date.now);
   const [reason, setReason] = useState("");
@@ -53,8 +54,9 @@ export function RaiseForm({ budget: b, give, needs, close }: { budget: Raised; g
       <Group gap={6} mt={6}>{proposals.map((p) => <Button key={p.toString()} variant="default" size="compact-xs" onClick={() => setText(typed(b.capability, p))}>+ {show(b.capability, p)}</Button>)}</Group>
       <TextInput mt={8} label="Reason" placeholder="Launch week" maxLength={1000} value={reason} onChange={(e) => setReason(e.currentTarget.value)} />
       {!!amount && b.limit != null && <Text size="sm" mt={8} role="status">The limit would be {show(b.capability, limit + amount)} {lasts}.</Text>}
+      {pool && <Available pool={pool} most={BigInt(pool.unallocated!)} asked={amount} />}
       <Failure error={change.error} />
-      <Group gap={8} mt={10}><Button type="submit" loading={change.isPending} disabled={!amount}>{give ? "Raise" : "Send request"}</Button>{close && <Button variant="default" onClick={close}>Cancel</Button>}</Group>
+      <Group gap={8} mt={10}><Button type="submit" loading={change.isPending} disabled={!amount || lacks(pool, amount)}>{give ? "Raise" : "Send request"}</Button>{close && <Button variant="default" onClick={close}>Cancel</Button>}</Group>
       {give
         ? <Same cli={`raise create ${quote(account)} ${b.assignment} ${amount === undefined ? "AMOUNT" : typed(b.capability, amount)}${flags({ for: hours && `${hours}h`, reason })}`} call={{ method: "POST", path: `/v1/accounts/${account}/assignments/${b.assignment}/raises`, body: body(opened) }} />
         : <Same folded call={{ method: "POST", path: `/v1/accounts/${account}/requests`, body: { assignment: b.assignment, ...body(opened) } }} />}
