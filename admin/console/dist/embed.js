@@ -7,14 +7,14 @@
 //   </script>
 //
 // It is a frame, so neither page can read the other. The token, which your server gets from POST …/embeds, goes in by
-// message: never in an address, a cookie or a storage. --bursar-primary, --bursar-font and --bursar-scheme (light or
-// dark) give it your look, and its height is that of the element.
+// message: never in an address, a cookie or a storage. It follows the page's font and color-scheme;
+// --bursar-primary, --bursar-font and --bursar-scheme (light or dark) override them. Its height is that of the element.
 const home = new URL(".", import.meta.url);
-const looks = ["primary", "font", "scheme"];
+const prefersDark = matchMedia("(prefers-color-scheme: dark)");
 
 class BursarGovernance extends HTMLElement {
   /** Returns a fresh token. It is called at the start, and again when the one before has expired. */
-  token = async () => { throw new Error("bursar-governance: set its property token to a function that returns a token (be_…)"); };
+  token = this.token ?? (async () => { throw new Error("bursar-governance: set its property token to a function that returns a token (be_…)"); });
 
   #frame;
 
@@ -23,21 +23,37 @@ class BursarGovernance extends HTMLElement {
     this.#frame.src = new URL(`governance.html?account=${encodeURIComponent(this.getAttribute("account") ?? "")}`, home);
     this.#frame.title = this.getAttribute("title") ?? "Budgets";
     Object.assign(this.#frame.style, { border: 0, width: "100%", height: "100%", display: "block", colorScheme: "normal" });
-    Object.assign(this.style, { display: "block", minHeight: this.style.minHeight || "520px", height: this.style.height || "640px" });
+    this.replaceChildren();
+    this.style.display = "block";
+    if (!parseFloat(getComputedStyle(this).height)) this.style.height = "640px"; // the page's styles give it none
     this.replaceChildren(this.#frame);
     addEventListener("message", this.#answer);
+    prefersDark.addEventListener("change", this.#restyle);
+    for (let above = this.parentElement; above; above = above.parentElement) this.#switches.observe(above, { attributes: true });
   }
 
   disconnectedCallback() {
     removeEventListener("message", this.#answer);
+    prefersDark.removeEventListener("change", this.#restyle);
+    this.#switches.disconnect();
   }
+
+  #look() {
+    const style = getComputedStyle(this);
+    const own = (name) => style.getPropertyValue(`--bursar-${name}`).trim();
+    const dark = style.colorScheme.includes("dark") && (prefersDark.matches || !style.colorScheme.includes("light"));
+    return { primary: own("primary"), font: own("font") || style.fontFamily, scheme: own("scheme") || (dark ? "dark" : "light") };
+  }
+
+  #restyle = () => this.#frame.contentWindow?.postMessage({ bursar: "look", look: this.#look() }, home.origin);
+
+  /** A page switches its theme by a class or an attribute of an element above this one. */
+  #switches = new MutationObserver(this.#restyle);
 
   #answer = async ({ source, origin, data }) => {
     if (source !== this.#frame.contentWindow || origin !== home.origin || data?.bursar !== "token") return;
-    const style = getComputedStyle(this);
-    const look = Object.fromEntries(looks.map((name) => [name, style.getPropertyValue(`--bursar-${name}`).trim()]));
     const answer = await this.token().then((token) => ({ token: token.trim() }), (e) => ({ error: String(e?.message ?? e) }));
-    source.postMessage({ bursar: "token", entity: this.getAttribute("entity"), look, ...answer }, home.origin);
+    source.postMessage({ bursar: "token", entity: this.getAttribute("entity"), look: this.#look(), ...answer }, home.origin);
   };
 }
 
