@@ -93,7 +93,7 @@ test("a cost report runs when it is saved, and its results say why it failed", a
   expect(await page.content()).not.toContain("sk-admin-secret");
   await dialog.getByRole("button", { name: "Close" }).click();
   await row.getByRole("button", { name: "Run now: bill" }).click();
-  await expect.poll(async () => (await ask("/v1/cost-reports/bill/runs")).items.length).toBe(2);
+  await expect.poll(async () => ((await ask("/v1/cost-reports/bill/runs")) as { items: unknown[] }).items.length).toBe(2);
   await row.getByRole("button", { name: "Delete cost report bill" }).click();
   await dialog.getByRole("button", { name: "Delete" }).click();
   await expect(row).toHaveCount(0);

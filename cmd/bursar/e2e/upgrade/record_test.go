@@ -149,6 +149,9 @@ func (r *recorder) fill() {
 	if r.has("prices", "set") {
 		r.fillBilling(north)
 	}
+	if r.has("default", "set") {
+		r.fillDefaults(north)
+	}
 	if r.has("account", "set") {
 		r.fillSubjects(north)
 	}
@@ -399,4 +402,13 @@ func writeFile(t *testing.T, path, text string) string {
 		t.Fatal(err)
 	}
 	return path
+}
+
+// fillDefaults leaves only values that are never forgotten, so that the recording holds on any date.
+func (r *recorder) fillDefaults(north string) {
+	r.run("default", "set", "north", "users", "--type", "user", "--budget", "requests=1000/never")
+	r.run("default", "set", "north", "customers", "--subject", "end_user", "--budget", "requests=100/never", "--budget", "tokens=5000/never@large-*")
+	r.run("budget", "set", "north", "north", "requests", "500", "--every", "never", "--subject", "end_user:vip")
+	r.run("ingest", "north", "ann", "--id", "a-first-call", "--subject", "end_user=u-17", "--usage", "requests=1")
+	r.paths = append(r.paths, north+"defaults", north+"defaults/customers/subjects")
 }
