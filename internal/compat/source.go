@@ -128,6 +128,9 @@ func shape(t types.Type) string {
 	if b, ok := t.Underlying().(*types.Basic); ok {
 		return marks + b.Name()
 	}
+	if s, ok := t.Underlying().(*types.Struct); ok && hasTag(s, "scalar") { // it is read from its first field's form
+		return marks + shape(s.Field(0).Type())
+	}
 	return marks + "object"
 }
 

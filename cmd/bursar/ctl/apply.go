@@ -155,8 +155,8 @@ func (a *amountSpec) UnmarshalYAML(n *yaml.Node) error {
 
 // budgetSpec is a budget as --budget takes it, with its line.
 type budgetSpec struct {
-	text string
-	line int // 0: it is from a flag
+	text string `scalar:""` // all that a file has of it
+	line int    // 0: it is from a flag
 }
 
 // UnmarshalYAML keeps the line.

@@ -100,6 +100,16 @@ async function furnish(page: Page, account: string, role: string) {
 const dismisses = /^(Close|Cancel|Done|Copy)/;
 const final = /^(Delete|Revoke|Remove|Archive|Deny|Forget|Withdraw|Approve)/; // these end what is open, so they come last
 
+/** Opens a menu and chooses its first item. A menu closes when its panel is drawn anew, and hides while its button is out of view. */
+async function chooseFirst(button: Locator) {
+  const item = button.page().getByRole("menuitem").first(), soon = { timeout: 3_000 };
+  await expect(async () => {
+    await button.scrollIntoViewIfNeeded(soon);
+    if ((await button.getAttribute("aria-expanded", soon)) !== "true") await button.dispatchEvent("click", {}, soon);
+    await item.dispatchEvent("click", {}, soon);
+  }).toPass({ timeout: 45_000 });
+}
+
 /** Fills what a form requires, and submits it. place is an entity at which the role may act. */
 async function submit(form: Locator, place: string) {
   for (const field of await form.locator('input[required]:enabled, input[inputmode="decimal"]').all()) {
@@ -139,8 +149,8 @@ for (const [role, { at, menu }] of Object.entries(roles).slice(3)) {
         if (page.url() !== start) await page.goto(start).then(settled);
         const i = (await names()).indexOf(name);
         if (i < 0) continue;
-        await buttons.nth(i).dispatchEvent("click");
-        if (name.startsWith("More for")) await page.getByRole("menuitem").first().dispatchEvent("click"); // the items of a menu need the same permission
+        if (name.startsWith("More for")) await chooseFirst(within.getByRole("button", { name, exact: true }).first()); // the items of a menu need the same permission
+        else await buttons.nth(i).dispatchEvent("click");
         await follow(name);
       }
     };

@@ -32,18 +32,19 @@ export function BudgetCard({ budget: b }: { budget: Balance }) {
   const names = useNames([b.entity, ...b.scope]);
   const f = forecast(b, zone);
   const pool = usePoolOf(b);
+  const raisable = b.limit != null && !lacks(pool, 1n);
   return (
     <section className="budget" aria-label={`${name} of ${b.subject ?? names.name(b.entity)}`}>
       <header>
         <b>{name}</b>
         <span className="note">{b.enforcement === "soft" ? "soft limit" : ""}{b.scope.length ? ` with ${b.scope.map(names.name).join(", ")}` : ""}</span>
         <span className={`soon-when ${f.tone}`}>{f.text}</span>
-        {may && (
+        {may && (!b.policy || raisable) && (
           <Menu position="bottom-end" shadow="md">
             <Menu.Target><ActionIcon variant="subtle" color="gray" size="sm" aria-label={`More for ${name}`}><IconDots size={16} /></ActionIcon></Menu.Target>
             <Menu.Dropdown>
               {!b.policy && <Menu.Item leftSection={<IconPencil size={15} />} onClick={() => setEditing(true)}>{b.default ? "Make an exception" : "Change the limit"}</Menu.Item>}
-              {b.limit != null && !lacks(pool, 1n) && <Menu.Item leftSection={<IconArrowUp size={15} />} onClick={() => setRaising(true)}>Raise temporarily</Menu.Item>}
+              {raisable && <Menu.Item leftSection={<IconArrowUp size={15} />} onClick={() => setRaising(true)}>Raise temporarily</Menu.Item>}
               {!b.default && !b.policy && <Menu.Item leftSection={<IconTrash size={15} />} color="red" onClick={() => setDeleting(true)}>Delete</Menu.Item>}
             </Menu.Dropdown>
           </Menu>
