@@ -143,6 +143,37 @@ func TestAChangedDefaultAppliesToTheNextCall(t *testing.T) {
 	})
 }
 
+func TestAHolderThatLagsDoesNotAnswerByTheOldDefault(t *testing.T) {
+	for _, limit := range []int64{3, 1} {
+		inSim(t, func(t *testing.T) {
+			s := newSim(t, 3, 1)
+			defer s.close()
+			s.commit(defaultOf("", "end_user", 2))
+			s.settle()
+			n, holder := s.node(2), s.node(1)
+			var last *Decision
+			for range 3 { // the refusal makes node 1 the holder
+				if d, err := n.checkUser("u"); err == nil && d.Allowed {
+					last = d
+				}
+			}
+			if limit == 1 { // the old limit has room for one more, and the new one has not
+				id, _ := n.e.ParseReservation(last.Reservation[:last.ReservationN])
+				if _, err := n.e.Release(context.Background(), id, ""); err != nil {
+					t.Fatal(err)
+				}
+			}
+			s.commit(defaultOf("", "end_user", limit))
+			s.settle()
+			holder.set(&holder.late, true)
+			time.AfterFunc(100*time.Millisecond, func() { holder.set(&holder.late, false) })
+			if d, err := n.checkUser("u"); err != nil || d.Allowed != (limit == 3) {
+				t.Errorf("with a limit of %d: allowed %v, %v", limit, d.Allowed, err)
+			}
+		})
+	}
+}
+
 func TestANewValuePastMaxIsRefusedWithoutAnEntry(t *testing.T) {
 	inSim(t, func(t *testing.T) {
 		s := newSim(t, 3, 1)

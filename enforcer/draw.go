@@ -223,7 +223,7 @@ func (e *Enforcer) drawAll(ctx context.Context, sc *scratch, reservation string,
 
 // drawOn sends one draw to one holder.
 func (e *Enforcer) drawOn(ctx context.Context, sc *scratch, reservation string, c *Call, holder fsm.NodeNum, undecided, patient bool, until time.Time) (reply DrawReply, err error) {
-	req := &DrawRequest{Reservation: reservation, Origin: e.c.Node, Boot: e.boot.Load(), TTLMS: c.ReserveTTL, Undecided: undecided}
+	req := &DrawRequest{Reservation: reservation, Origin: e.c.Node, Boot: e.boot.Load(), TTLMS: c.ReserveTTL, Undecided: undecided, Index: sc.ready}
 	boot := e.roster.Load().boots[holder]
 	for i := range sc.targets {
 		if t := &sc.targets[i]; t.drawn == holder {

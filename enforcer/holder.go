@@ -213,7 +213,7 @@ func (t *drawTable) made() map[hold.ID][]hold.Hold {
 // set aside.
 func (e *Enforcer) handleDraw(ctx context.Context, req *DrawRequest) *DrawReply {
 	unavailable := &DrawReply{Status: DrawUnavailable}
-	if e.Ready() != nil || len(req.Holds) == 0 || len(req.Holds) > maxDrawHolds {
+	if !e.reaches(ctx, req.Index) || e.Ready() != nil || len(req.Holds) == 0 || len(req.Holds) > maxDrawHolds {
 		return unavailable
 	}
 	if req.Reservation == "" {

@@ -102,6 +102,7 @@ type DrawRequest struct {
 	Undecided bool   `msgpack:"u,omitempty"`
 	TTLMS     int64  `msgpack:"t,omitempty"` // how long the reservation may live, counted from the sending; 0: there will be none
 	Order     uint64 `msgpack:"n,omitempty"`
+	Index     uint64 `msgpack:"i,omitempty"` // the holder answers once it has applied this; see defaults.go
 }
 
 // FirmRequest says that an undecided draw is to stay, because all other holders have said yes.

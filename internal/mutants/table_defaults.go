@@ -28,6 +28,14 @@ var defaultBugs = []bug{
 		in:     "enforcer",
 	},
 	{
+		name:   "defaults: a holder that lags answers a draw by the old limit",
+		breaks: "INV5: a call is refused after the default was raised, or passes after it was cut",
+		file:   "enforcer/draw.go",
+		old:    "Index: sc.ready}",
+		new:    "Index: 0}",
+		test:   "TestAHolderThatLagsDoesNotAnswerByTheOldDefault",
+	},
+	{
 		name:   "defaults: an early event does not wait for its subject's budget",
 		breaks: "the event charges nothing to the subject, which can spend that again",
 		file:   "enforcer/early.go",
