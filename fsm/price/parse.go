@@ -264,9 +264,11 @@ func (r *reader) price(e *Entry, name string, v value) {
 
 // gap notes a key about money that is no price field.
 func (r *reader) gap(e *Entry, key string) {
-	applies := ruleOf(key).applies != 0
+	// A call is judged by the key as it is stored, which another rule may match.
+	stored := cmp.Or(markText(key), "_")
+	applies := ruleOf(key).applies != 0 && ruleOf(stored).applies != 0
 	if applies {
-		e.Gaps = append(e.Gaps, cmp.Or(markText(key), "_"))
+		e.Gaps = append(e.Gaps, stored)
 	}
 	if applies || !strings.HasPrefix(key, providerEntry) {
 		r.ignored[fmt.Sprintf("%.100s", key)]++

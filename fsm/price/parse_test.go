@@ -195,6 +195,7 @@ func TestModelIsFoundByNameAliasProviderAndGlob(t *testing.T) {
 func FuzzParseMap(f *testing.F) {
 	f.Add([]byte(`{"m": {"input_cost_per_token": 1e-06, "aliases": ["x"], "litellm_provider": "p"}}`))
 	f.Add([]byte(`{"m*": {"search_context_cost_per_query": {"search_context_size_low": 0.01}}}`))
+	f.Add([]byte(`{"m": {" dbu_cost_per_token": 1}}`))
 	f.Add([]byte(conditionPrices))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		m, err := ParseMap(data)
