@@ -67,7 +67,10 @@ func (r *fileResolver) Resolve(_ *kong.Context, parent *kong.Path, flag *kong.Fl
 	value := r.keys[flag.Name]
 	keys := r.keys
 	for _, command := range commandPath(parent.Node()) {
-		below, ok := keys[command].(map[string]any)
+		below, ok := keys[command.Name].(map[string]any)
+		for i := 0; !ok && i < len(command.Aliases); i++ {
+			below, ok = keys[command.Aliases[i]].(map[string]any)
+		}
 		if !ok {
 			break
 		}
@@ -106,12 +109,12 @@ func forFlag(value any, t reflect.Type) any {
 	return value
 }
 
-// commandPath returns the names of the commands that lead to n.
-func commandPath(n *kong.Node) []string {
+// commandPath returns the commands that lead to n.
+func commandPath(n *kong.Node) []*kong.Node {
 	if n == nil || n.Type == kong.ApplicationNode {
 		return nil
 	}
-	return append(commandPath(n.Parent), n.Name)
+	return append(commandPath(n.Parent), n)
 }
 
 // unknownKeys lists the keys that name neither a flag of n or of a command
@@ -134,7 +137,7 @@ func unknownKeys(n *kong.Node, keys map[string]any, prefix string) []string {
 
 func childCommand(n *kong.Node, name string) *kong.Node {
 	for _, child := range n.Children {
-		if child.Name == name {
+		if child.Name == name || slices.Contains(child.Aliases, name) {
 			return child
 		}
 	}

@@ -97,7 +97,11 @@ func usedCommand(err error) string {
 	var parse *kong.ParseError
 	if errors.As(err, &parse) && parse.Context != nil {
 		if node := parse.Context.Selected(); node != nil {
-			return "bursar " + node.Path()
+			name := "bursar" // node.Path would add the aliases, which a shell cannot run
+			for _, command := range commandPath(node) {
+				name += " " + command.Name
+			}
+			return name
 		}
 	}
 	return "bursar"

@@ -9,7 +9,7 @@ type Commands struct {
 	EntityType entityTypeCmd `cmd:"" group:"Configure:" help:"Entity types: the kinds of nodes in a tree."`
 	Capability capabilityCmd `cmd:"" group:"Configure:" help:"Capabilities: what is metered."`
 	Entity     entityCmd     `cmd:"" group:"Configure:" help:"Entities: the nodes of an account's tree."`
-	Assignment assignmentCmd `cmd:"" aliases:"budget" group:"Configure:" help:"Budgets of entities."`
+	Assignment assignmentCmd `cmd:"" name:"budget" aliases:"assignment" group:"Configure:" help:"Budgets of entities."`
 	Default    defaultCmd    `cmd:"" group:"Configure:" help:"Default budgets: for each member, key, entity of a type or end user."`
 	Raise      raiseCmd      `cmd:"" group:"Configure:" help:"Raises: more on top of a limit, for a while."`
 	Request    requestCmd    `cmd:"" group:"Configure:" help:"Requests: asking for more, and deciding on it."`
