@@ -1,0 +1,83 @@
+"""The recorder's queue.
+
+Invariant: an event that add has taken stays in the queue, with the same bytes, until Bursar has acknowledged or
+rejected it. Only one sender runs at a time, so the batch that it sends is always the head of the queue.
+"""
+
+import json
+import secrets
+import threading
+import time
+from collections import deque
+from collections.abc import Mapping
+from datetime import UTC, datetime
+from typing import Any
+
+from .errors import RecorderFullError
+from .wire import Event
+
+MAX_BATCH_EVENTS = 500
+MAX_BATCH_BYTES = (1 << 20) - 1024  # the API's limit, less the commas and brackets
+
+
+def new_event_id() -> str:
+    """Returns a unique id for an event. Ids sort by time."""
+    return f"{time.time_ns() // 1_000_000:012x}{secrets.token_hex(10)}"
+
+
+def now() -> str:
+    return datetime.now(UTC).isoformat(timespec="milliseconds").replace("+00:00", "Z")
+
+
+def encode(value: object) -> bytes:
+    return json.dumps(value, separators=(",", ":"), allow_nan=False, default=_as_dict).encode()
+
+
+def _as_dict(value: object) -> dict[Any, Any]:
+    if not isinstance(value, Mapping):
+        raise TypeError(f"a {type(value).__name__} cannot be sent: amounts are ints, and times are RFC 3339 strings")
+    return dict(value)
+
+
+class Backlog:
+    """Safe for threads."""
+
+    def __init__(self, max_events: int, max_bytes: int) -> None:
+        self._max_events, self._max_bytes = max_events, max_bytes
+        self._queue: deque[bytes] = deque()
+        self._bytes = 0
+        self._lock = threading.Lock()
+        self.added = 0
+        self.resolved = 0
+
+    def add(self, event: bytes) -> None:
+        if len(event) > MAX_BATCH_BYTES:
+            raise ValueError(f"the event has {len(event)} bytes, and the limit is {MAX_BATCH_BYTES}")
+        with self._lock:
+            if len(self._queue) >= self._max_events or self._bytes + len(event) > self._max_bytes:
+                raise RecorderFullError(json.loads(event))
+            self._queue.append(event)
+            self._bytes += len(event)
+            self.added += 1
+
+    def head(self) -> list[bytes]:
+        """Returns as many of the oldest events as one request may carry."""
+        batch: list[bytes] = []
+        size = 0
+        with self._lock:
+            for event in self._queue:
+                size += len(event)
+                if len(batch) == MAX_BATCH_EVENTS or size > MAX_BATCH_BYTES:
+                    break
+                batch.append(event)
+        return batch
+
+    def resolve(self, count: int) -> None:
+        with self._lock:
+            for _ in range(count):
+                self._bytes -= len(self._queue.popleft())
+            self.resolved += count
+
+    def events(self) -> list[Event]:
+        with self._lock:
+            return [json.loads(event) for event in self._queue]

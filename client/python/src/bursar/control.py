@@ -1,0 +1,1864 @@
+# Code generated from the OpenAPI document. DO NOT EDIT.
+"""The control plane's JSON."""
+
+from typing import Any, Literal, NotRequired, TypedDict
+
+Acceptance = TypedDict("Acceptance", {
+    "code": NotRequired[str],
+    "name": NotRequired[str],
+    "password": NotRequired[str],
+    "token": str,
+})
+
+SignInRule = TypedDict("SignInRule", {
+    "require": NotRequired[Literal["", "oidc", "second_factor"]],
+})
+
+Account = TypedDict("Account", {
+    "created_at": NotRequired[str],
+    "detect_subjects": NotRequired[bool],
+    "embed_origins": NotRequired[list[str]],
+    "frozen": NotRequired[bool],
+    "id": NotRequired[str],
+    "name": NotRequired[str],
+    "sign_in": NotRequired[SignInRule],
+    "timezone": NotRequired[str],
+    "updated_at": NotRequired[str],
+})
+
+Actor = TypedDict("Actor", {
+    "id": str,
+    "name": str,
+    "type": Literal["token", "member", "key", "node", "provider"],
+})
+
+Adjustment = TypedDict("Adjustment", {
+    "counts_as": NotRequired[dict[str, int]],
+    "dry_run": NotRequired[bool],
+    "event_id": str,
+    "id": NotRequired[str],
+    "kind": Literal["void", "adjust", "reprice"],
+    "price_version": NotRequired[int],
+    "reason": NotRequired[str],
+    "seq": NotRequired[int | None],
+    "usage": NotRequired[dict[str, int]],
+})
+
+CadenceObject = TypedDict("CadenceObject", {
+    "anchor": NotRequired[str],
+    "every": Literal["minute", "hour", "day", "week", "month", "quarter", "year", "never"],
+    "timezone": NotRequired[str],
+})
+
+Cadence = Literal["minute"] | Literal["hour"] | Literal["day"] | Literal["week"] | Literal["month"] | Literal["quarter"] | Literal["year"] | Literal["never"] | CadenceObject
+
+Alert = TypedDict("Alert", {
+    "also": NotRequired[list[int]],
+    "assignment": NotRequired[str],
+    "at": str,
+    "cadence": NotRequired[Cadence],
+    "capability": NotRequired[str],
+    "default": NotRequired[str],
+    "details": NotRequired[Any],
+    "enforcement": NotRequired[str],
+    "entity": str,
+    "event": str,
+    "exhausted_at": NotRequired[str],
+    "limit": NotRequired[int],
+    "models": NotRequired[list[str] | None],
+    "period_start": NotRequired[str],
+    "resets_at": NotRequired[str],
+    "scope": NotRequired[list[str] | None],
+    "seq": int,
+    "subject": NotRequired[str],
+    "target": NotRequired[str],
+    "threshold": NotRequired[int],
+    "used": NotRequired[int],
+})
+
+Allowance = TypedDict("Allowance", {
+    "assignment": NotRequired[str],
+    "capability": str,
+    "every": NotRequired[str],
+    "limit": NotRequired[int],
+    "models": NotRequired[list[str] | None],
+    "name": str,
+    "of": Literal["key", "parent", "member", "shared"],
+    "remaining": int | None,
+    "reserved": NotRequired[int],
+    "resets_at": str | None,
+    "soft": NotRequired[bool],
+    "used": NotRequired[int],
+})
+
+Approval = TypedDict("Approval", {
+    "amount": NotRequired[int],
+    "until": NotRequired[str],
+})
+
+CarryOver = TypedDict("CarryOver", {
+    "debt": NotRequired[bool],
+    "max": int,
+})
+
+Assignment = TypedDict("Assignment", {
+    "alert_thresholds": NotRequired[list[int]],
+    "backfill": NotRequired[bool],
+    "cadence": Cadence,
+    "capability": str,
+    "carry_over": NotRequired[CarryOver],
+    "created_at": NotRequired[str],
+    "default": NotRequired[str],
+    "enforcement": NotRequired[Literal["hard", "soft"]],
+    "entity": str,
+    "id": NotRequired[str],
+    "limit": int | None,
+    "mode": NotRequired[Literal["cap", "allocated"]],
+    "models": NotRequired[list[str] | None],
+    "policy": NotRequired[str],
+    "scope": NotRequired[list[str]],
+    "subject": NotRequired[str],
+    "updated_at": NotRequired[str],
+})
+
+Assignments = TypedDict("Assignments", {
+    "assignments": list[Assignment],
+})
+
+Attempt = TypedDict("Attempt", {
+    "answer": str,
+    "at": str,
+    "status": int,
+    "took_ms": int,
+})
+
+AuditEntry = TypedDict("AuditEntry", {
+    "account": str | None,
+    "account_hash": str | None,
+    "account_seq": int | None,
+    "action": str,
+    "actor": Actor,
+    "agent": str,
+    "at": str,
+    "count": int,
+    "from": Any,
+    "hash": str,
+    "index": int,
+    "ip": str,
+    "outcome": Literal["ok", "refused"],
+    "reason": str,
+    "seq": int,
+    "target": str,
+    "to": Any,
+})
+
+AuditVerification = TypedDict("AuditVerification", {
+    "broken_at": int | None,
+    "entries": int,
+    "valid": bool,
+})
+
+BackupReport = TypedDict("BackupReport", {
+    "bytes": NotRequired[int],
+    "error": NotRequired[str],
+    "location": str,
+})
+
+BackupStatus = TypedDict("BackupStatus", {
+    "bytes": int,
+    "error": str,
+    "failures": int,
+    "last_failure_at": str | None,
+    "last_success_at": str | None,
+    "location": str,
+})
+
+Balance = TypedDict("Balance", {
+    "assignment": str,
+    "available": int | None,
+    "cadence": Cadence,
+    "capability": str,
+    "carried": NotRequired[int],
+    "default": NotRequired[str],
+    "enforcement": str,
+    "entity": str,
+    "in_doubt": int,
+    "leased": dict[str, int],
+    "limit": int | None,
+    "models": NotRequired[list[str] | None],
+    "period_start": str,
+    "policy": NotRequired[str],
+    "raised": NotRequired[int],
+    "reserved": int,
+    "resets_at": str | None,
+    "scope": list[str],
+    "subject": NotRequired[str],
+    "unallocated": NotRequired[int],
+    "used": int,
+})
+
+Bill = TypedDict("Bill", {
+    "aliases": NotRequired[list[str] | None],
+    "cost_unit": NotRequired[Literal["usd", "cent", "micro", "nano"]],
+    "csv": NotRequired[str],
+    "date_format": NotRequired[str],
+    "decimal": NotRequired[Literal["point", "comma"]],
+    "delimiter": NotRequired[Literal["comma", "semicolon", "tab"]],
+    "exchange_rates": NotRequired[list[str] | None],
+    "file": NotRequired[str],
+    "map": NotRequired[list[str] | None],
+    "only": NotRequired[list[str] | None],
+    "timezone": NotRequired[str],
+    "tolerance": NotRequired[str],
+})
+
+BillAmounts = TypedDict("BillAmounts", {
+    "capability": str,
+    "difference": str,
+    "ours": str,
+    "theirs": str,
+})
+
+BillDifference = TypedDict("BillDifference", {
+    "amounts": BillAmounts,
+    "day": str,
+    "from": str,
+    "model": str,
+    "only": NotRequired[Literal["ours", "theirs"]],
+    "our_models": list[str],
+    "to": str,
+})
+
+Bindings = TypedDict("Bindings", {
+    "entities": NotRequired[list[str]],
+    "keys": NotRequired[list[str]],
+})
+
+Budget = TypedDict("Budget", {
+    "alert_thresholds": NotRequired[list[int]],
+    "assignment": NotRequired[str],
+    "cadence": Cadence,
+    "capability": str,
+    "default": NotRequired[str],
+    "enforcement": NotRequired[Literal["hard", "soft"]],
+    "limit": int | None,
+    "models": NotRequired[list[str] | None],
+})
+
+RateException = TypedDict("RateException", {
+    "models": list[str],
+    "rate": str,
+})
+
+FromCost = TypedDict("FromCost", {
+    "exceptions": NotRequired[list[RateException] | None],
+    "rate": NotRequired[str],
+})
+
+Capability = TypedDict("Capability", {
+    "builtin": NotRequired[bool],
+    "decimals": NotRequired[int],
+    "from_cost": NotRequired[FromCost],
+    "id": str,
+    "unit": str,
+})
+
+Capabilities = TypedDict("Capabilities", {
+    "capabilities": list[Capability],
+})
+
+ChainRow = TypedDict("ChainRow", {
+    "allowed": bool,
+    "cadence": Cadence,
+    "capability": str,
+    "default": NotRequired[str],
+    "enforcement": str,
+    "entity": str,
+    "limit": int | None,
+    "models": NotRequired[list[str] | None],
+    "parent": str | None,
+    "period_start": str,
+    "raised": NotRequired[int],
+    "remaining": int | None,
+    "reserved": int,
+    "resets_at": str | None,
+    "scope": list[str] | None,
+    "subject": NotRequired[str],
+    "type": str,
+    "used": int,
+})
+
+Channel = TypedDict("Channel", {
+    "created_at": NotRequired[str],
+    "entity": NotRequired[str | None],
+    "events": NotRequired[list[str]],
+    "id": NotRequired[str],
+    "reason": NotRequired[str],
+    "secret": NotRequired[str],
+    "status": NotRequired[Literal["active", "disabled"]],
+    "to": NotRequired[list[str] | None],
+    "type": Literal["webhook", "slack", "email"],
+    "updated_at": NotRequired[str],
+    "url": NotRequired[str],
+})
+
+Denial = TypedDict("Denial", {
+    "cadence": Cadence,
+    "capability": str,
+    "default": NotRequired[str],
+    "entity": str,
+    "limit": int,
+    "models": NotRequired[list[str] | None],
+    "name": NotRequired[str],
+    "raised": NotRequired[int],
+    "requested": int,
+    "reserved": int,
+    "resets_at": str | None,
+    "scope": list[str] | None,
+    "subject": NotRequired[str],
+    "type": str,
+    "used": int,
+})
+
+Warning = TypedDict("Warning", {
+    "capability": str,
+    "code": str,
+    "entity": str,
+    "limit": int,
+    "used": int,
+})
+
+CheckResponse = TypedDict("CheckResponse", {
+    "account": NotRequired[str],
+    "allow_unpriced": NotRequired[bool],
+    "allowed": bool,
+    "bound_to": NotRequired[str],
+    "chain": NotRequired[list[ChainRow] | None],
+    "code": str,
+    "denied_by": NotRequired[Denial],
+    "derived": NotRequired[dict[str, int]],
+    "detail": NotRequired[str],
+    "expires_at": NotRequired[str],
+    "fallback": NotRequired[str],
+    "holds": NotRequired[str],
+    "index": NotRequired[int],
+    "key": NotRequired[str],
+    "owner": NotRequired[str],
+    "policy": NotRequired[str],
+    "refuse_unpriced_tools": NotRequired[bool],
+    "remaining": NotRequired[dict[str, int]],
+    "request_url": NotRequired[str],
+    "reservation": NotRequired[str],
+    "retry_after_ms": NotRequired[int],
+    "warnings": NotRequired[list[Warning] | None],
+})
+
+ClusterNode = TypedDict("ClusterNode", {
+    "address": str,
+    "applied": int,
+    "clock_offset_ms": NotRequired[int],
+    "cluster_version": int | None,
+    "id": str,
+    "in_doubt": dict[str, int],
+    "last_heard": str | None,
+    "leader": bool,
+    "session": int,
+    "status": Literal["live", "dead", "drained", "removed"],
+    "voter": bool,
+})
+
+Cluster = TypedDict("Cluster", {
+    "applied": int,
+    "cluster_version": int,
+    "commit": int,
+    "id": str,
+    "leader": str | None,
+    "members": list[ClusterNode],
+    "node": str,
+    "state": str,
+    "term": int,
+})
+
+Contribution = TypedDict("Contribution", {
+    "bound_to": str,
+    "decides": bool,
+    "policy": str,
+    "value": Any,
+})
+
+CostReport = TypedDict("CostReport", {
+    "admin_key": NotRequired[str],
+    "base_url": NotRequired[str],
+    "id": NotRequired[str],
+    "kind": Literal["openai", "anthropic"],
+    "last_run_at": NotRequired[str],
+    "models": NotRequired[list[str] | None],
+    "providers": NotRequired[list[str] | None],
+    "status": NotRequired[Literal["pending", "matches", "differs", "failed"]],
+    "tolerance": NotRequired[str],
+})
+
+CostReportModel = TypedDict("CostReportModel", {
+    "amounts": BillAmounts,
+    "model": str,
+})
+
+CostReportDay = TypedDict("CostReportDay", {
+    "amounts": BillAmounts,
+    "day": str,
+    "models": list[CostReportModel],
+    "status": Literal["matches", "differs", "settling"],
+})
+
+CostReportRun = TypedDict("CostReportRun", {
+    "at": str,
+    "days": list[CostReportDay],
+    "error": NotRequired[str],
+    "number": int,
+    "status": Literal["matches", "differs", "failed"],
+    "unrecorded": str,
+})
+
+Default = TypedDict("Default", {
+    "budgets": list[Budget],
+    "created_at": NotRequired[str],
+    "id": NotRequired[str],
+    "idle_days": NotRequired[int],
+    "max": NotRequired[int],
+    "subject": NotRequired[str],
+    "type": NotRequired[str],
+    "under": NotRequired[str],
+    "updated_at": NotRequired[str],
+    "values": NotRequired[int],
+})
+
+Delivery = TypedDict("Delivery", {
+    "alert": int,
+    "attempts": list[Attempt],
+    "event": str,
+    "id": str,
+    "next_at": str | None,
+    "state": Literal["pending", "delivered", "dead"],
+})
+
+Denied = TypedDict("Denied", {
+    "reason": NotRequired[str],
+})
+
+DirectoryGroup = TypedDict("DirectoryGroup", {
+    "id": str,
+    "members": int,
+    "name": str,
+})
+
+GroupRole = TypedDict("GroupRole", {
+    "entity": str,
+    "group": str,
+    "role": str,
+})
+
+Directory = TypedDict("Directory", {
+    "created_at": NotRequired[str],
+    "groups": NotRequired[list[DirectoryGroup]],
+    "roles": NotRequired[list[GroupRole]],
+    "token": NotRequired[str],
+    "updated_at": NotRequired[str],
+    "url": NotRequired[str],
+})
+
+DiskBytes = TypedDict("DiskBytes", {
+    "events": NotRequired[int],
+    "index": NotRequired[int],
+    "lines": NotRequired[int],
+    "sums": NotRequired[int],
+    "total": NotRequired[int],
+})
+
+Effective = TypedDict("Effective", {
+    "budgets": list[Contribution],
+    "concurrent": list[Contribution],
+    "ips": list[Contribution],
+    "members": list[Contribution],
+    "models": list[Contribution],
+    "rate_limits": list[Contribution],
+    "warnings": list[str],
+})
+
+Embed = TypedDict("Embed", {
+    "capabilities": NotRequired[list[str] | None],
+    "entity": NotRequired[str],
+    "expires_at": NotRequired[str],
+    "permissions": NotRequired[list[str] | None],
+    "token": NotRequired[str],
+    "ttl_ms": NotRequired[int],
+})
+
+Entity = TypedDict("Entity", {
+    "archived": NotRequired[bool],
+    "created_at": NotRequired[str],
+    "id": str,
+    "metadata": NotRequired[dict[str, str]],
+    "name": NotRequired[str],
+    "parent": NotRequired[str | None],
+    "type": str,
+    "updated_at": NotRequired[str],
+})
+
+Entities = TypedDict("Entities", {
+    "entities": list[Entity],
+})
+
+EntityType = TypedDict("EntityType", {
+    "id": str,
+    "name": NotRequired[str],
+    "parents": NotRequired[list[str]],
+})
+
+EntityTypes = TypedDict("EntityTypes", {
+    "entity_types": list[EntityType],
+})
+
+PlaceSaid = TypedDict("PlaceSaid", {
+    "ok": bool,
+    "path": list[str],
+})
+
+HeldRole = TypedDict("HeldRole", {
+    "entity": str,
+    "role": str,
+    "source": NotRequired[str],
+})
+
+RoleSaid = TypedDict("RoleSaid", {
+    "at": str,
+    "given_by": list[str],
+    "held": list[HeldRole],
+    "needs": str,
+    "ok": bool,
+})
+
+Owner = TypedDict("Owner", {
+    "email": str,
+    "id": str,
+    "name": str,
+})
+
+TokenSaid = TypedDict("TokenSaid", {
+    "closed": NotRequired[bool],
+    "ok": bool,
+    "owner": Owner,
+    "permissions": list[str],
+})
+
+Explanation = TypedDict("Explanation", {
+    "allowed": bool,
+    "decided_by": Literal["place", "role", "token"],
+    "place": PlaceSaid,
+    "role": RoleSaid,
+    "status": NotRequired[Literal["invited", "suspended"]],
+    "token": NotRequired[TokenSaid],
+})
+
+ExportMark = TypedDict("ExportMark", {
+    "hash": NotRequired[str | None],
+    "through_seq": int,
+})
+
+Fallback = TypedDict("Fallback", {
+    "from": str,
+    "to": str,
+})
+
+FieldError = TypedDict("FieldError", {
+    "field": str,
+    "message": str,
+})
+
+StatementLayout = TypedDict("StatementLayout", {
+    "depth": NotRequired[int],
+    "entity_type": NotRequired[str],
+    "group_by": NotRequired[str],
+    "merge_models": NotRequired[bool],
+})
+
+FinalizeStatement = TypedDict("FinalizeStatement", {
+    "layout": NotRequired[StatementLayout],
+    "month": NotRequired[str],
+    "number": NotRequired[str],
+})
+
+ForfeitNode = TypedDict("ForfeitNode", {
+    "charge": bool,
+})
+
+ForgotPassword = TypedDict("ForgotPassword", {
+    "email": str,
+})
+
+Found = TypedDict("Found", {
+    "id": str,
+    "kind": Literal["entity", "key", "event"],
+    "name": str,
+    "path": list[str],
+    "type": str,
+})
+
+GatewayTest = TypedDict("GatewayTest", {
+    "code": NotRequired[str],
+    "cost_usd": NotRequired[str],
+    "event": NotRequired[str],
+    "ok": bool,
+    "status": int,
+    "text": str,
+})
+
+GatewayTrial = TypedDict("GatewayTrial", {
+    "api": NotRequired[Literal["openai", "anthropic"]],
+    "key": str,
+    "model": str,
+})
+
+Health = TypedDict("Health", {
+    "leader": bool,
+    "live": int,
+    "nodes": int,
+    "ready": bool,
+    "status": Literal["ok", "degraded", "unavailable"],
+})
+
+Key = TypedDict("Key", {
+    "budgets": NotRequired[list[Budget]],
+    "created_at": NotRequired[str],
+    "entity": NotRequired[str],
+    "expires_at": NotRequired[str | None],
+    "hint": NotRequired[str],
+    "id": NotRequired[str],
+    "last_used_at": NotRequired[str | None],
+    "member": NotRequired[str | None],
+    "misplaced": NotRequired[bool],
+    "name": NotRequired[str],
+    "old_secrets_until": NotRequired[str | None],
+    "own": NotRequired[bool],
+    "owner": NotRequired[Owner],
+    "parent": NotRequired[str],
+    "policies": NotRequired[list[str]],
+    "rotated_at": NotRequired[str | None],
+    "secret": NotRequired[str],
+    "status": NotRequired[Literal["active", "disabled", "expired", "revoked"]],
+    "updated_at": NotRequired[str],
+})
+
+KeyPlace = TypedDict("KeyPlace", {
+    "id": str,
+    "name": str,
+    "type": str,
+})
+
+Spend = TypedDict("Spend", {
+    "month": dict[str, int],
+    "today": dict[str, int],
+})
+
+HomeKey = TypedDict("HomeKey", {
+    "budgets": list[Allowance],
+    "children": int,
+    "key": Key,
+    "place": KeyPlace,
+    "spend": Spend,
+})
+
+Home = TypedDict("Home", {
+    "budgets": list[Allowance],
+    "keys": list[HomeKey],
+    "member": Owner,
+    "places": list[KeyPlace],
+    "spend": Spend,
+})
+
+IPLists = TypedDict("IPLists", {
+    "allow": NotRequired[list[str]],
+    "block": NotRequired[list[str]],
+})
+
+IdentityProvider = TypedDict("IdentityProvider", {
+    "client_id": str,
+    "client_secret": NotRequired[str],
+    "client_secret_set": NotRequired[bool],
+    "created_at": NotRequired[str],
+    "domains": NotRequired[list[str]],
+    "groups_claim": NotRequired[str],
+    "id": NotRequired[str],
+    "issuer": str,
+    "redirect_uri": NotRequired[str],
+    "roles": NotRequired[list[GroupRole]],
+    "updated_at": NotRequired[str],
+})
+
+IgnoredPrice = TypedDict("IgnoredPrice", {
+    "field": str,
+    "models": int,
+})
+
+Invitation = TypedDict("Invitation", {
+    "expires_at": str,
+    "link": NotRequired[str],
+})
+
+InvitedRole = TypedDict("InvitedRole", {
+    "entity": str,
+    "role": str,
+})
+
+InvitationDetails = TypedDict("InvitationDetails", {
+    "account": NotRequired[str],
+    "email": str,
+    "expires_at": str,
+    "invited_by": NotRequired[str],
+    "name": str,
+    "roles": list[InvitedRole],
+    "signs_in": bool,
+})
+
+InvitationQuery = TypedDict("InvitationQuery", {
+    "token": str,
+})
+
+Party = TypedDict("Party", {
+    "address": NotRequired[list[str]],
+    "contact": NotRequired[str],
+    "name": NotRequired[str],
+    "tax_id": NotRequired[str],
+})
+
+Tax = TypedDict("Tax", {
+    "name": NotRequired[str],
+    "percent": str,
+})
+
+Payable = TypedDict("Payable", {
+    "due": int,
+    "lines": int,
+    "markup": int,
+    "net": int,
+    "rounding": int,
+    "tax": int,
+    "tax_rule": NotRequired[Tax],
+})
+
+Invoice = TypedDict("Invoice", {
+    "buyer": Party,
+    "capability": str,
+    "currency": str,
+    "date": str | None,
+    "decimals": int,
+    "due": str | None,
+    "number": str | None,
+    "payable": NotRequired[Payable],
+    "seller": Party,
+    "tax_note": str,
+    "total": int,
+})
+
+InvoiceNumbers = TypedDict("InvoiceNumbers", {
+    "digits": NotRequired[int],
+    "next": NotRequired[int],
+    "prefix": NotRequired[str],
+})
+
+Markup = TypedDict("Markup", {
+    "entity": NotRequired[str],
+    "model": NotRequired[str],
+    "percent": str,
+})
+
+InvoiceSettings = TypedDict("InvoiceSettings", {
+    "buyer": NotRequired[Party],
+    "capability": NotRequired[str],
+    "close_lag_hours": NotRequired[int],
+    "currency": NotRequired[str],
+    "due_days": NotRequired[int],
+    "layout": NotRequired[StatementLayout],
+    "markups": NotRequired[list[Markup] | None],
+    "numbers": NotRequired[InvoiceNumbers | None],
+    "seller": NotRequired[Party],
+    "tax": NotRequired[Tax],
+    "tax_note": NotRequired[str],
+    "updated_at": NotRequired[str],
+})
+
+Kin = TypedDict("Kin", {
+    "archived": bool,
+    "budgets": list[Balance],
+    "children": int,
+    "created_at": NotRequired[str],
+    "depth": int,
+    "id": str,
+    "name": str,
+    "parent": str | None,
+    "this_month": dict[str, int],
+    "type": str,
+})
+
+LeftKey = TypedDict("LeftKey", {
+    "entity": str,
+    "id": str,
+    "name": str,
+    "status": str,
+})
+
+Leaver = TypedDict("Leaver", {
+    "email": str,
+    "keys": list[LeftKey],
+    "left_at": str,
+    "member": str,
+    "name": str,
+    "status": str,
+})
+
+LedgerCharge = TypedDict("LedgerCharge", {
+    "amount": int,
+    "assignment": str | None,
+    "assignment_number": int,
+    "drawn": int,
+    "drawn_on": int,
+    "period_start": str,
+})
+
+LedgerFault = TypedDict("LedgerFault", {
+    "event_id": str,
+    "expected": str,
+    "found": str,
+    "kind": Literal["missing_line", "unreadable", "line_hash", "double_event", "price_terms", "event_row", "correction_row", "index_row", "budget_used", "usage_row", "statement", "ledger_mark", "foreign_account"],
+    "seq": int,
+    "where": str,
+})
+
+PriceTerm = TypedDict("PriceTerm", {
+    "decimals": int,
+    "field": str,
+    "price": str,
+    "quantity": int,
+    "usage": str,
+})
+
+LedgerPart = TypedDict("LedgerPart", {
+    "model": str,
+    "price_as": NotRequired[list[str] | None],
+    "price_factor": NotRequired[str],
+    "price_model": str | None,
+    "price_source": NotRequired[str],
+    "price_terms": list[PriceTerm],
+    "price_version": int | None,
+    "quality": NotRequired[str],
+    "region": NotRequired[str],
+    "service_tier": str,
+    "size": NotRequired[str],
+    "speed": NotRequired[str],
+    "unpriced": bool,
+    "usage": dict[str, int],
+})
+
+LedgerLine = TypedDict("LedgerLine", {
+    "account": str,
+    "at": str,
+    "basis": str,
+    "body_hash": str,
+    "chain": list[str],
+    "charges": list[LedgerCharge],
+    "correction": str | None,
+    "corrects": int | None,
+    "cost_stated": NotRequired[bool],
+    "entities": list[str],
+    "event_id": str,
+    "hash": str | None,
+    "index": int,
+    "key": str | None,
+    "kind": str,
+    "late": bool,
+    "member": str | None,
+    "metadata": dict[str, str],
+    "model": str | None,
+    "node": str,
+    "node_number": int,
+    "overage": bool,
+    "parts": NotRequired[list[LedgerPart] | None],
+    "price_as": NotRequired[list[str] | None],
+    "price_factor": NotRequired[str],
+    "price_model": str | None,
+    "price_revision": NotRequired[int],
+    "price_source": NotRequired[str],
+    "price_terms": list[PriceTerm],
+    "price_version": int | None,
+    "provider_usage": NotRequired[dict[str, float]],
+    "quality": NotRequired[str],
+    "reason": str,
+    "received_at": str,
+    "region": NotRequired[str],
+    "requested_model": NotRequired[str],
+    "reservation": str | None,
+    "seq": int,
+    "service_tier": str,
+    "settled_at": str,
+    "size": NotRequired[str],
+    "speed": NotRequired[str],
+    "subjects": NotRequired[dict[str, str]],
+    "unattributed": bool,
+    "uncertain": NotRequired[list[str] | None],
+    "unpriced": bool,
+    "usage": dict[str, int],
+})
+
+VerifiedRows = TypedDict("VerifiedRows", {
+    "budgets": int,
+    "events": int,
+    "index_rows": int,
+    "statements": int,
+    "sums": int,
+})
+
+LedgerVerification = TypedDict("LedgerVerification", {
+    "account": str,
+    "chain_from": int,
+    "checked": VerifiedRows,
+    "dropped_through": int,
+    "fault_count": int,
+    "faults": list[LedgerFault],
+    "first_seq": int,
+    "head": str,
+    "index": int,
+    "last_seq": int,
+    "lines": int,
+    "unchecked": VerifiedRows,
+    "valid": bool,
+})
+
+ListAccount = TypedDict("ListAccount", {
+    "items": list[Account],
+    "next": str | None,
+})
+
+ListAlert = TypedDict("ListAlert", {
+    "items": list[Alert],
+    "next": str | None,
+})
+
+ListAssignment = TypedDict("ListAssignment", {
+    "items": list[Assignment],
+    "next": str | None,
+})
+
+ListAuditEntry = TypedDict("ListAuditEntry", {
+    "items": list[AuditEntry],
+    "next": str | None,
+})
+
+ListBalance = TypedDict("ListBalance", {
+    "items": list[Balance],
+    "next": str | None,
+})
+
+ListCapability = TypedDict("ListCapability", {
+    "items": list[Capability],
+    "next": str | None,
+})
+
+ListChannel = TypedDict("ListChannel", {
+    "items": list[Channel],
+    "next": str | None,
+})
+
+ListCostReport = TypedDict("ListCostReport", {
+    "items": list[CostReport],
+    "next": str | None,
+})
+
+ListCostReportRun = TypedDict("ListCostReportRun", {
+    "items": list[CostReportRun],
+    "next": str | None,
+})
+
+ListDefault = TypedDict("ListDefault", {
+    "items": list[Default],
+    "next": str | None,
+})
+
+ListDelivery = TypedDict("ListDelivery", {
+    "items": list[Delivery],
+    "next": str | None,
+})
+
+ListEntity = TypedDict("ListEntity", {
+    "items": list[Entity],
+    "next": str | None,
+})
+
+ListEntityType = TypedDict("ListEntityType", {
+    "items": list[EntityType],
+    "next": str | None,
+})
+
+ListFound = TypedDict("ListFound", {
+    "items": list[Found],
+    "next": str | None,
+})
+
+ListIdentityProvider = TypedDict("ListIdentityProvider", {
+    "items": list[IdentityProvider],
+    "next": str | None,
+})
+
+ListKey = TypedDict("ListKey", {
+    "items": list[Key],
+    "next": str | None,
+})
+
+ListKin = TypedDict("ListKin", {
+    "items": list[Kin],
+    "next": str | None,
+})
+
+ListLeaver = TypedDict("ListLeaver", {
+    "items": list[Leaver],
+    "next": str | None,
+})
+
+ListLedgerLine = TypedDict("ListLedgerLine", {
+    "items": list[LedgerLine],
+    "next": str | None,
+})
+
+Member = TypedDict("Member", {
+    "created_at": NotRequired[str],
+    "email": NotRequired[str],
+    "id": NotRequired[str],
+    "invitation": NotRequired[Invitation],
+    "name": NotRequired[str],
+    "person": NotRequired[str],
+    "read_only": NotRequired[bool],
+    "roles": NotRequired[list[HeldRole]],
+    "status": NotRequired[Literal["invited", "active", "suspended"]],
+    "updated_at": NotRequired[str],
+})
+
+ListMember = TypedDict("ListMember", {
+    "items": list[Member],
+    "next": str | None,
+})
+
+ModelPrice = TypedDict("ModelPrice", {
+    "hides": list[str],
+    "model": str,
+    "prices": Any,
+    "source": Literal["override", "imported", "builtin"],
+})
+
+ListModelPrice = TypedDict("ListModelPrice", {
+    "items": list[ModelPrice],
+    "next": str | None,
+})
+
+Name = TypedDict("Name", {
+    "capability": NotRequired[str],
+    "email": NotRequired[str],
+    "entity": NotRequired[str],
+    "every": NotRequired[str],
+    "id": str,
+    "kind": Literal["entity", "key", "budget", "member", "token"],
+    "models": NotRequired[list[str]],
+    "name": str,
+    "subject": NotRequired[str],
+})
+
+ListName = TypedDict("ListName", {
+    "items": list[Name],
+    "next": str | None,
+})
+
+Passkey = TypedDict("Passkey", {
+    "created_at": str,
+    "id": str,
+    "name": str,
+})
+
+ListPasskey = TypedDict("ListPasskey", {
+    "items": list[Passkey],
+    "next": str | None,
+})
+
+PersonalToken = TypedDict("PersonalToken", {
+    "account": str,
+    "created_at": NotRequired[str],
+    "expires_at": NotRequired[str | None],
+    "id": NotRequired[str],
+    "name": str,
+    "permissions": list[str],
+    "token": NotRequired[str],
+})
+
+ListPersonalToken = TypedDict("ListPersonalToken", {
+    "items": list[PersonalToken],
+    "next": str | None,
+})
+
+MemberLists = TypedDict("MemberLists", {
+    "allow": NotRequired[list[str]],
+    "deny": NotRequired[list[str]],
+})
+
+ModelLists = TypedDict("ModelLists", {
+    "allow": NotRequired[list[str]],
+    "block": NotRequired[list[str]],
+})
+
+RateLimit = TypedDict("RateLimit", {
+    "burst": NotRequired[int],
+    "capability": Literal["requests", "tokens", "usd"],
+    "every": Literal["second", "minute", "hour", "day"],
+    "limit": int,
+    "per": NotRequired[Literal["key", "binding", "member"]],
+})
+
+Policy = TypedDict("Policy", {
+    "allow_unpriced": NotRequired[bool],
+    "budgets": NotRequired[list[Budget]],
+    "concurrent": NotRequired[int | None],
+    "created_at": NotRequired[str],
+    "default": NotRequired[bool],
+    "fallbacks": NotRequired[list[Fallback] | None],
+    "forbid_child_keys": NotRequired[bool],
+    "holds": NotRequired[Literal["full"]],
+    "id": NotRequired[str],
+    "ips": NotRequired[IPLists],
+    "members": NotRequired[MemberLists],
+    "mode": NotRequired[Literal["enforce", "observe"]],
+    "models": NotRequired[ModelLists],
+    "name": NotRequired[str],
+    "rate_limits": NotRequired[list[RateLimit]],
+    "read_only": NotRequired[bool],
+    "refuse_unpriced_tools": NotRequired[bool],
+    "updated_at": NotRequired[str],
+    "warnings": NotRequired[list[str] | None],
+})
+
+ListPolicy = TypedDict("ListPolicy", {
+    "items": list[Policy],
+    "next": str | None,
+})
+
+Provider = TypedDict("Provider", {
+    "aliases": NotRequired[dict[str, str]],
+    "base_url": NotRequired[str],
+    "created_at": NotRequired[str],
+    "credential": NotRequired[str],
+    "credential_set": NotRequired[bool],
+    "header_names": NotRequired[list[str] | None],
+    "headers": NotRequired[dict[str, str]],
+    "id": NotRequired[str],
+    "kind": Literal["anthropic", "azure", "bedrock", "demo", "gemini", "openai", "vertex"],
+    "models": NotRequired[list[str]],
+    "on_hangup": NotRequired[Literal["cancel", "drain", "finish"]],
+    "price_as": NotRequired[dict[str, str]],
+    "price_factor": NotRequired[str],
+    "price_prefix": NotRequired[str],
+    "priority": NotRequired[int],
+    "project": NotRequired[str],
+    "region": NotRequired[str],
+    "updated_at": NotRequired[str],
+    "weight": NotRequired[int],
+})
+
+ListProvider = TypedDict("ListProvider", {
+    "items": list[Provider],
+    "next": str | None,
+})
+
+ProviderHealth = TypedDict("ProviderHealth", {
+    "errors": int,
+    "last_error": NotRequired[str],
+    "last_error_at": NotRequired[str],
+    "latency_p50_ms": int,
+    "latency_p95_ms": int,
+    "own": bool,
+    "paused_until": NotRequired[str],
+    "provider": str,
+    "requests": int,
+    "status": Literal["ok", "failing", "paused"],
+})
+
+ListProviderHealth = TypedDict("ListProviderHealth", {
+    "items": list[ProviderHealth],
+    "next": str | None,
+})
+
+Raise = TypedDict("Raise", {
+    "amount": int,
+    "created_at": NotRequired[str],
+    "id": NotRequired[str],
+    "reason": NotRequired[str],
+    "request": NotRequired[str],
+    "until": NotRequired[str],
+})
+
+ListRaise = TypedDict("ListRaise", {
+    "items": list[Raise],
+    "next": str | None,
+})
+
+RefusedBudget = TypedDict("RefusedBudget", {
+    "assignment": NotRequired[str],
+    "cadence": Cadence,
+    "capability": str,
+    "default": NotRequired[str],
+    "entity": str,
+    "limit": int,
+    "models": NotRequired[list[str] | None],
+    "name": NotRequired[str],
+    "raised": NotRequired[int],
+    "requested": int,
+    "reserved": int,
+    "resets_at": str | None,
+    "scope": list[str] | None,
+    "subject": NotRequired[str],
+    "type": str,
+    "used": int,
+})
+
+RefusedCheck = TypedDict("RefusedCheck", {
+    "at": str,
+    "bound_to": str | None,
+    "code": str,
+    "denied_by": RefusedBudget | None,
+    "detail": str | None,
+    "entities": list[str],
+    "key": str | None,
+    "model": str | None,
+    "node": str,
+    "observed": bool,
+    "policy": str | None,
+    "requested": dict[str, int],
+})
+
+ListRefusedCheck = TypedDict("ListRefusedCheck", {
+    "items": list[RefusedCheck],
+    "next": str | None,
+})
+
+Review = TypedDict("Review", {
+    "approvers": list[Owner],
+    "may_decide": bool,
+    "may_withdraw": bool,
+    "overage": int,
+    "remaining": int | None,
+    "remaining_after": int | None,
+})
+
+Request = TypedDict("Request", {
+    "amount": NotRequired[int],
+    "answer": NotRequired[str],
+    "assignment": NotRequired[str],
+    "budget_name": NotRequired[str],
+    "by": NotRequired[Actor],
+    "by_name": NotRequired[str],
+    "capability": NotRequired[str],
+    "created_at": NotRequired[str],
+    "decided_at": NotRequired[str],
+    "decided_by": NotRequired[str],
+    "decided_by_name": NotRequired[str],
+    "entity": NotRequired[str],
+    "id": NotRequired[str],
+    "limit": NotRequired[int],
+    "raise": NotRequired[str],
+    "reason": NotRequired[str],
+    "refusal": NotRequired[RefusedBudget],
+    "review": NotRequired[Review],
+    "state": NotRequired[Literal["pending", "approved", "denied", "withdrawn", "expired"]],
+    "until": NotRequired[str],
+})
+
+ListRequest = TypedDict("ListRequest", {
+    "items": list[Request],
+    "next": str | None,
+})
+
+Role = TypedDict("Role", {
+    "builtin": NotRequired[bool],
+    "created_at": NotRequired[str],
+    "id": NotRequired[str],
+    "name": NotRequired[str],
+    "permissions": list[str],
+    "tier": str,
+    "updated_at": NotRequired[str],
+})
+
+ListRole = TypedDict("ListRole", {
+    "items": list[Role],
+    "next": str | None,
+})
+
+Session = TypedDict("Session", {
+    "agent": str,
+    "created_at": str,
+    "current": bool,
+    "expires_at": str,
+    "factors": list[str],
+    "id": str,
+    "ip": str,
+})
+
+ListSession = TypedDict("ListSession", {
+    "items": list[Session],
+    "next": str | None,
+})
+
+Sink = TypedDict("Sink", {
+    "created_at": NotRequired[str],
+    "entity": NotRequired[str | None],
+    "header_names": NotRequired[list[str]],
+    "headers": NotRequired[dict[str, str]],
+    "id": NotRequired[str],
+    "privacy": NotRequired[bool | None],
+    "sample": NotRequired[float | None],
+    "type": Literal["http", "otlp"],
+    "updated_at": NotRequired[str],
+    "url": str,
+})
+
+ListSink = TypedDict("ListSink", {
+    "items": list[Sink],
+    "next": str | None,
+})
+
+StatementLines = TypedDict("StatementLines", {
+    "count": int,
+    "first_seq": int | None,
+    "hash": str,
+    "last_seq": int | None,
+    "late": int,
+})
+
+StatementTotal = TypedDict("StatementTotal", {
+    "adjustments": int,
+    "capability": str,
+    "closing": int,
+    "decimals": int,
+    "opening": int,
+    "total": int,
+    "unit": str,
+    "usage": int,
+})
+
+StatementHead = TypedDict("StatementHead", {
+    "account": str,
+    "after_seq": int,
+    "chained": bool,
+    "entity": str | None,
+    "final": bool,
+    "finalized_at": str | None,
+    "from": str,
+    "id": str | None,
+    "index": int,
+    "invoice": Invoice,
+    "layout": StatementLayout,
+    "lines": StatementLines,
+    "previous": str | None,
+    "through_seq": int,
+    "timezone": str,
+    "to": str,
+    "totals": list[StatementTotal],
+})
+
+ListStatementHead = TypedDict("ListStatementHead", {
+    "items": list[StatementHead],
+    "next": str | None,
+})
+
+SubjectValue = TypedDict("SubjectValue", {
+    "balances": list[Balance],
+    "last_seen": str,
+    "subject": str,
+    "value": str,
+})
+
+ListSubjectValue = TypedDict("ListSubjectValue", {
+    "items": list[SubjectValue],
+    "next": str | None,
+})
+
+Token = TypedDict("Token", {
+    "account": NotRequired[str | None],
+    "created_at": NotRequired[str],
+    "expires_at": NotRequired[str | None],
+    "id": NotRequired[str],
+    "name": str,
+    "role": Literal["root", "admin", "auditor", "service", "backup"],
+    "token": NotRequired[str],
+})
+
+ListToken = TypedDict("ListToken", {
+    "items": list[Token],
+    "next": str | None,
+})
+
+TreeRow = TypedDict("TreeRow", {
+    "assignment": str,
+    "available": int | None,
+    "cadence": Cadence,
+    "capability": str,
+    "carried": NotRequired[int],
+    "created_at": NotRequired[str],
+    "default": NotRequired[str],
+    "depth": int,
+    "enforcement": str,
+    "entity": str,
+    "id": str,
+    "in_doubt": int,
+    "leased": dict[str, int],
+    "limit": int | None,
+    "models": NotRequired[list[str] | None],
+    "name": str,
+    "parent": str | None,
+    "period_start": str,
+    "policy": NotRequired[str],
+    "raised": NotRequired[int],
+    "reserved": int,
+    "resets_at": str | None,
+    "scope": list[str],
+    "subject": NotRequired[str],
+    "type": str,
+    "unallocated": NotRequired[int],
+    "used": int,
+    "utilization": float | None,
+})
+
+ListTreeRow = TypedDict("ListTreeRow", {
+    "items": list[TreeRow],
+    "next": str | None,
+})
+
+UsageSum = TypedDict("UsageSum", {
+    "bucket": str,
+    "events": int,
+    "group": dict[str, str | None],
+    "usage": dict[str, int],
+})
+
+ListUsageSum = TypedDict("ListUsageSum", {
+    "items": list[UsageSum],
+    "next": str | None,
+})
+
+MyAccount = TypedDict("MyAccount", {
+    "account": str,
+    "member": str | None,
+    "menus": list[str],
+    "permissions": dict[str, list[str] | None],
+    "roles": list[HeldRole],
+})
+
+Person = TypedDict("Person", {
+    "email": str,
+    "id": str,
+    "name": str,
+})
+
+Me = TypedDict("Me", {
+    "accounts": list[MyAccount],
+    "data_url": NotRequired[str],
+    "factors": list[str],
+    "gateway_url": NotRequired[str],
+    "operator": NotRequired[bool],
+    "person": NotRequired[Person],
+    "token": NotRequired[Token],
+})
+
+MemberRoles = TypedDict("MemberRoles", {
+    "roles": list[HeldRole],
+})
+
+MoveEntity = TypedDict("MoveEntity", {
+    "parent": str,
+})
+
+NamesQuery = TypedDict("NamesQuery", {
+    "ids": list[str],
+})
+
+NewPassword = TypedDict("NewPassword", {
+    "new": str,
+    "old": NotRequired[str],
+})
+
+OneTimeCode = TypedDict("OneTimeCode", {
+    "code": str,
+})
+
+PasswordReset = TypedDict("PasswordReset", {
+    "password": NotRequired[str],
+    "token": str,
+})
+
+PriceVersion = TypedDict("PriceVersion", {
+    "created_at": str,
+    "digest": str,
+    "effective_at": str | None,
+    "models": int,
+    "version": int,
+})
+
+PriceBook = TypedDict("PriceBook", {
+    "created_at": str | None,
+    "digest": str | None,
+    "effective_at": str | None,
+    "models": int,
+    "prices": Any,
+    "source": NotRequired[Literal["override", "imported", "builtin"]],
+    "version": int | None,
+    "versions": list[PriceVersion],
+})
+
+PriceCatalog = TypedDict("PriceCatalog", {
+    "created_at": str,
+    "models": int,
+    "serial": int,
+    "source": str,
+})
+
+PriceLayers = TypedDict("PriceLayers", {
+    "builtin": NotRequired[PriceCatalog],
+    "imported": NotRequired[PriceVersion],
+    "overrides": int,
+    "revision": int,
+})
+
+PriceOverride = TypedDict("PriceOverride", {
+    "created_at": str,
+    "effective_at": str | None,
+    "model": str,
+    "prices": Any,
+    "revision": int,
+})
+
+Problem = TypedDict("Problem", {
+    "code": str,
+    "detail": str,
+    "errors": NotRequired[list[FieldError] | None],
+    "missing": NotRequired[str],
+    "numbers": NotRequired[dict[str, int]],
+    "status": int,
+    "title": str,
+    "type": str,
+})
+
+ProposedPolicy = TypedDict("ProposedPolicy", {
+    "bindings": NotRequired[Bindings],
+    "id": str,
+    "policy": Policy,
+})
+
+ProviderTest = TypedDict("ProviderTest", {
+    "cause": NotRequired[Literal["dns", "refused", "unreachable", "private_address", "tls", "timeout", "unauthorized", "wrong_path", "not_an_api", "provider_error"]],
+    "latency_ms": int,
+    "message": str,
+    "models": list[str],
+    "ok": bool,
+    "status": NotRequired[int],
+})
+
+ProviderTrial = TypedDict("ProviderTrial", {
+    "provider": NotRequired[Provider],
+})
+
+Question = TypedDict("Question", {
+    "action": str,
+    "entity": str,
+    "member": NotRequired[str],
+    "token": NotRequired[str],
+})
+
+Reconciliation = TypedDict("Reconciliation", {
+    "beyond_tolerance": int,
+    "compared": int,
+    "format": str,
+    "items": list[BillDifference],
+    "left_out": int,
+    "notes": NotRequired[list[str] | None],
+    "totals": list[BillAmounts],
+})
+
+RecoveryCodes = TypedDict("RecoveryCodes", {
+    "recovery_codes": list[str],
+})
+
+RefusingBy = TypedDict("RefusingBy", {
+    "bound_to": NotRequired[str],
+    "capability": NotRequired[str],
+    "entity": NotRequired[str],
+    "policy": NotRequired[str],
+})
+
+RejectedEvent = TypedDict("RejectedEvent", {
+    "account": str,
+    "at": str,
+    "code": str,
+    "detail": str,
+    "event_id": str,
+    "node": str,
+    "token": str,
+})
+
+RejectingNode = TypedDict("RejectingNode", {
+    "node": str,
+    "since": str | None,
+})
+
+RejectedEvents = TypedDict("RejectedEvents", {
+    "codes": dict[str, int],
+    "items": list[RejectedEvent],
+    "next": str | None,
+    "nodes": list[RejectingNode],
+})
+
+RepricedEvent = TypedDict("RepricedEvent", {
+    "event_id": str,
+    "from": int,
+    "to": int,
+})
+
+Repriced = TypedDict("Repriced", {
+    "dry_run": bool,
+    "items": list[RepricedEvent],
+    "looked": int,
+    "next": str | None,
+})
+
+Repricing = TypedDict("Repricing", {
+    "after": NotRequired[str],
+    "dry_run": NotRequired[bool],
+    "from": NotRequired[str],
+    "limit": NotRequired[int],
+    "model": str,
+    "price_version": NotRequired[int],
+    "reason": NotRequired[str],
+    "to": NotRequired[str],
+})
+
+Reset = TypedDict("Reset", {
+    "email": str,
+})
+
+ResetTime = TypedDict("ResetTime", {
+    "now": str,
+})
+
+Retention = TypedDict("Retention", {
+    "days": int | None,
+    "disk_bytes": NotRequired[DiskBytes],
+    "dropped_through": NotRequired[int],
+    "dropped_until": NotRequired[str | None],
+    "exported_through": NotRequired[int],
+    "last_seq": NotRequired[int],
+    "require_export": NotRequired[bool],
+})
+
+Rotation = TypedDict("Rotation", {
+    "overlap_ms": NotRequired[int],
+})
+
+RowCharge = TypedDict("RowCharge", {
+    "amount": int,
+    "markup": int,
+    "percent": str,
+})
+
+Setup = TypedDict("Setup", {
+    "account": str,
+    "account_name": str,
+    "email": str,
+    "name": NotRequired[str],
+    "password": str,
+    "timezone": NotRequired[str],
+    "token": NotRequired[str],
+})
+
+SignIn = TypedDict("SignIn", {
+    "code": NotRequired[str],
+    "email": str,
+    "password": str,
+})
+
+SignedIn = TypedDict("SignedIn", {
+    "expires_at": str,
+    "person": Person,
+})
+
+SimulatedRefusal = TypedDict("SimulatedRefusal", {
+    "by": RefusingBy,
+    "entity": str,
+    "first_at": str,
+    "refused": int,
+    "usd": int,
+})
+
+Simulated = TypedDict("Simulated", {
+    "calls": int,
+    "items": list[SimulatedRefusal],
+    "lower_bound": bool,
+    "refused": int,
+    "warnings": list[str],
+})
+
+Simulation = TypedDict("Simulation", {
+    "assignments": NotRequired[list[Assignment]],
+    "from": NotRequired[str],
+    "policies": NotRequired[list[ProposedPolicy]],
+    "to": NotRequired[str],
+})
+
+StatementAdjustment = TypedDict("StatementAdjustment", {
+    "charge": NotRequired[RowCharge],
+    "entity": str | None,
+    "events": int,
+    "group": NotRequired[str],
+    "kind": Literal["late", "void", "adjust", "reprice"],
+    "lines": int,
+    "model": str | None,
+    "name": str,
+    "period": str,
+    "reason": str,
+    "usage": dict[str, int],
+})
+
+StatementSubtotal = TypedDict("StatementSubtotal", {
+    "amount": int,
+    "cost": int,
+    "group": str | None,
+    "markup": int,
+    "name": str,
+})
+
+StatementUsage = TypedDict("StatementUsage", {
+    "charge": NotRequired[RowCharge],
+    "entity": str | None,
+    "events": int,
+    "group": NotRequired[str],
+    "model": str | None,
+    "name": str,
+    "usage": dict[str, int],
+})
+
+Statement = TypedDict("Statement", {
+    "account": str,
+    "adjustments": list[StatementAdjustment],
+    "after_seq": int,
+    "chained": bool,
+    "entity": str | None,
+    "final": bool,
+    "finalized_at": str | None,
+    "from": str,
+    "id": str | None,
+    "index": int,
+    "invoice": Invoice,
+    "layout": StatementLayout,
+    "lines": StatementLines,
+    "previous": str | None,
+    "subtotals": NotRequired[list[StatementSubtotal] | None],
+    "through_seq": int,
+    "timezone": str,
+    "to": str,
+    "totals": list[StatementTotal],
+    "usage": list[StatementUsage],
+})
+
+StoredPrices = TypedDict("StoredPrices", {
+    "created_at": str | None,
+    "digest": str | None,
+    "dropped": int,
+    "effective_at": str | None,
+    "ignored": list[IgnoredPrice],
+    "models": int,
+    "prices": Any,
+    "unpriced": int,
+    "version": int | None,
+})
+
+TOTP = TypedDict("TOTP", {
+    "secret": str,
+    "uri": str,
+})
+
+TopItem = TypedDict("TopItem", {
+    "events": int,
+    "id": str | None,
+    "name": str,
+    "usage": dict[str, int],
+})
+
+TopBucket = TypedDict("TopBucket", {
+    "amounts": list[int],
+    "bucket": str,
+    "rest": int,
+    "total": int,
+})
+
+Top = TypedDict("Top", {
+    "groups": int,
+    "items": list[TopItem],
+    "next": str | None,
+    "rest": TopItem,
+    "series": list[TopBucket],
+    "total": TopItem,
+})
+
+TransferLeadership = TypedDict("TransferLeadership", {
+    "to": NotRequired[str],
+})
+
+Trial = TypedDict("Trial", {
+    "entities": list[str],
+    "ip": NotRequired[str],
+    "member": NotRequired[str],
+    "model": NotRequired[str],
+    "subjects": NotRequired[dict[str, str]],
+    "usage": NotRequired[dict[str, int]],
+})
+
+UnattributedSum = TypedDict("UnattributedSum", {
+    "entity": str | None,
+    "events": int,
+    "usage": dict[str, int],
+})
+
+Unattributed = TypedDict("Unattributed", {
+    "events": int,
+    "items": list[UnattributedSum],
+    "next": str | None,
+    "usage": dict[str, int],
+})
+
+UncertainSum = TypedDict("UncertainSum", {
+    "account": str,
+    "events": int,
+    "last_at": str,
+    "model": str,
+    "reason": NotRequired[str],
+    "usd": int,
+})
+
+Uncertain = TypedDict("Uncertain", {
+    "events": int,
+    "from": str,
+    "reasons": list[UncertainSum],
+    "truncated": bool,
+    "unpriced_models": list[UncertainSum],
+    "usd": int,
+})
+
+VerifyProgress = TypedDict("VerifyProgress", {
+    "done": int,
+    "total": int,
+})
+
+VerifyReport = TypedDict("VerifyReport", {
+    "progress": NotRequired[VerifyProgress],
+    "result": NotRequired[LedgerVerification],
+})

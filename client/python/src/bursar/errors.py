@@ -1,0 +1,69 @@
+"""The client's exceptions. No message contains a token or a key."""
+
+from typing import Any
+
+from .wire import Decision, Event, Rejection
+
+
+class BursarError(Exception):
+    """The base of the exceptions below."""
+
+
+class ProblemError(BursarError):
+    """An error response. code is stable; it is http_<status> if the response is not Bursar's."""
+
+    def __init__(self, status: int, problem: dict[str, Any]) -> None:
+        self.status = status
+        self.problem = problem
+        self.code: str = problem.get("code") or f"http_{status}"
+        detail = str(problem.get("detail") or f"status {status}")
+        fields = [f"{e['field']}: {e['message']}" for e in problem.get("errors") or [] if e["message"] not in detail]
+        super().__init__("; ".join([f"{self.code}: {detail}", *fields]))
+
+
+class UnavailableError(BursarError):
+    """No node responded in time. With outcome_unknown, a node may have acted on the request."""
+
+    def __init__(self, tries: int, outcome_unknown: bool, last: str) -> None:
+        self.outcome_unknown = outcome_unknown
+        super().__init__(f"Bursar is unavailable after {tries} tries: {last}")
+
+
+class DeniedError(BursarError):
+    """A reservation or its growth was denied. decision says by which budget or policy."""
+
+    def __init__(self, decision: Decision) -> None:
+        self.decision = decision
+        self.code = decision["code"]
+        why = decision.get("detail")
+        if by := decision.get("denied_by"):
+            why = (
+                f"{by['capability']} of {by['entity']}: limit {by['limit']}, used {by['used']}, "
+                f"reserved {by['reserved']}, requested {by['requested']}"
+            )
+        super().__init__(f"{self.code}: {why}" if why else self.code)
+
+
+class RejectedError(BursarError):
+    """The event that settles a reservation is invalid, and was not recorded."""
+
+    def __init__(self, rejection: Rejection) -> None:
+        self.rejection = rejection
+        self.code = rejection["code"]
+        super().__init__(f"event {rejection['id']} was rejected: {self.code}: {rejection['detail']}")
+
+
+class RecorderFullError(BursarError):
+    """The recorder did not take event. Flush, then record it again."""
+
+    def __init__(self, event: Event) -> None:
+        self.event = event
+        super().__init__("the recorder is full: flush it, or raise max_events and max_bytes")
+
+
+class UnsentError(BursarError):
+    """events were not acknowledged in time. Recording them again as they are counts none twice."""
+
+    def __init__(self, events: list[Event]) -> None:
+        self.events = events
+        super().__init__(f"{len(events)} events are not acknowledged yet")

@@ -1,0 +1,91 @@
+"""The data plane's JSON. Amounts are integers in the capability's smallest unit: $1.50 is 1_500_000_000."""
+
+from collections.abc import Mapping
+from typing import Literal, NotRequired, Required, TypedDict
+
+from .control import CheckResponse
+
+Usage = Mapping[str, int]
+
+
+class Pricing(TypedDict, total=False):
+    """What selects a price."""
+
+    model: str
+    service_tier: str
+    price_as: list[str]
+    speed: str
+    region: str
+    size: str
+    quality: str
+    price_factor: str
+
+
+class Part(Pricing, total=False):
+    """Usage that is priced separately, such as that of a hosted tool."""
+
+    usage: Usage
+
+
+class Caller(TypedDict, total=False):
+    """Whose call it is: an account with entities, or an API key."""
+
+    account: str
+    entities: list[str]
+    key: str
+    member: str
+    subjects: Mapping[str, str]
+
+
+class CheckRequest(Caller, Pricing, total=False):
+    """A call that is about to be made. Without usage, it counts as one request."""
+
+    usage: Usage
+    ip: str
+    wait_ms: int
+    explain: bool
+    parts: list[Part]
+    alternatives: list[Part]
+
+
+class Decision(CheckResponse):
+    """The result of a check. It is degraded if no node responded and fail_open allowed the call."""
+
+    degraded: NotRequired[bool]
+
+
+class EventDetails(Caller, Pricing, total=False):
+    """The fields of an event besides its id and usage."""
+
+    at: str
+    basis: Literal["told", "counted", "held"]
+    metadata: Mapping[str, str]
+    served_model: str
+    parts: list[Part]
+    cost_stated: bool
+    uncertain: list[str]
+    provider_usage: Mapping[str, float]
+
+
+class Event(EventDetails, total=False):
+    """What a call used. An account counts each id once."""
+
+    id: str
+    usage: Required[Usage]
+    reservation: str
+
+
+class Rejection(TypedDict):
+    """Why an event was not recorded. Sending it again has the same result."""
+
+    index: int
+    id: str
+    code: str
+    detail: str
+
+
+class IngestResponse(TypedDict):
+    accepted: int
+    duplicates: int
+    rejected: list[Rejection]
+    durability: Literal["quorum", "node"]

@@ -1,0 +1,1862 @@
+// Code generated from the OpenAPI document. DO NOT EDIT.
+
+/** A bigint only beyond Number.MAX_SAFE_INTEGER. */
+export type Integer = number | bigint;
+
+export type Acceptance = {
+  "code"?: string;
+  "name"?: string;
+  "password"?: string;
+  "token": string;
+};
+
+export type Account = {
+  "created_at"?: string;
+  "detect_subjects"?: boolean;
+  "embed_origins"?: Array<string>;
+  "frozen"?: boolean;
+  "id"?: string;
+  "name"?: string;
+  "sign_in"?: SignInRule;
+  "timezone"?: string;
+  "updated_at"?: string;
+};
+
+export type Actor = {
+  "id": string;
+  "name": string;
+  "type": "token" | "member" | "key" | "node" | "provider";
+};
+
+export type Adjustment = {
+  "counts_as"?: Record<string, Integer>;
+  "dry_run"?: boolean;
+  "event_id": string;
+  "id"?: string;
+  "kind": "void" | "adjust" | "reprice";
+  "price_version"?: Integer;
+  "reason"?: string;
+  "seq"?: Integer | null;
+  "usage"?: Record<string, Integer>;
+};
+
+export type Alert = {
+  "also"?: Array<Integer>;
+  "assignment"?: string;
+  "at": string;
+  "cadence"?: Cadence;
+  "capability"?: string;
+  "default"?: string;
+  "details"?: unknown;
+  "enforcement"?: string;
+  "entity": string;
+  "event": string;
+  "exhausted_at"?: string;
+  "limit"?: Integer;
+  "models"?: Array<string> | null;
+  "period_start"?: string;
+  "resets_at"?: string;
+  "scope"?: Array<string> | null;
+  "seq": Integer;
+  "subject"?: string;
+  "target"?: string;
+  "threshold"?: Integer;
+  "used"?: Integer;
+};
+
+export type Allowance = {
+  "assignment"?: string;
+  "capability": string;
+  "every"?: string;
+  "limit"?: Integer;
+  "models"?: Array<string> | null;
+  "name": string;
+  "of": "key" | "parent" | "member" | "shared";
+  "remaining": Integer | null;
+  "reserved"?: Integer;
+  "resets_at": string | null;
+  "soft"?: boolean;
+  "used"?: Integer;
+};
+
+export type Approval = {
+  "amount"?: Integer;
+  "until"?: string;
+};
+
+export type Assignment = {
+  "alert_thresholds"?: Array<Integer>;
+  "backfill"?: boolean;
+  "cadence": Cadence;
+  "capability": string;
+  "carry_over"?: CarryOver;
+  "created_at"?: string;
+  "default"?: string;
+  "enforcement"?: "hard" | "soft";
+  "entity": string;
+  "id"?: string;
+  "limit": Integer | null;
+  "mode"?: "cap" | "allocated";
+  "models"?: Array<string> | null;
+  "policy"?: string;
+  "scope"?: Array<string>;
+  "subject"?: string;
+  "updated_at"?: string;
+};
+
+export type Assignments = {
+  "assignments": Array<Assignment>;
+};
+
+export type Attempt = {
+  "answer": string;
+  "at": string;
+  "status": Integer;
+  "took_ms": Integer;
+};
+
+export type AuditEntry = {
+  "account": string | null;
+  "account_hash": string | null;
+  "account_seq": Integer | null;
+  "action": string;
+  "actor": Actor;
+  "agent": string;
+  "at": string;
+  "count": Integer;
+  "from": unknown;
+  "hash": string;
+  "index": Integer;
+  "ip": string;
+  "outcome": "ok" | "refused";
+  "reason": string;
+  "seq": Integer;
+  "target": string;
+  "to": unknown;
+};
+
+export type AuditVerification = {
+  "broken_at": Integer | null;
+  "entries": Integer;
+  "valid": boolean;
+};
+
+export type BackupReport = {
+  "bytes"?: Integer;
+  "error"?: string;
+  "location": string;
+};
+
+export type BackupStatus = {
+  "bytes": Integer;
+  "error": string;
+  "failures": Integer;
+  "last_failure_at": string | null;
+  "last_success_at": string | null;
+  "location": string;
+};
+
+export type Balance = {
+  "assignment": string;
+  "available": Integer | null;
+  "cadence": Cadence;
+  "capability": string;
+  "carried"?: Integer;
+  "default"?: string;
+  "enforcement": string;
+  "entity": string;
+  "in_doubt": Integer;
+  "leased": Record<string, Integer>;
+  "limit": Integer | null;
+  "models"?: Array<string> | null;
+  "period_start": string;
+  "policy"?: string;
+  "raised"?: Integer;
+  "reserved": Integer;
+  "resets_at": string | null;
+  "scope": Array<string>;
+  "subject"?: string;
+  "unallocated"?: Integer;
+  "used": Integer;
+};
+
+export type Bill = {
+  "aliases"?: Array<string> | null;
+  "cost_unit"?: "usd" | "cent" | "micro" | "nano";
+  "csv"?: string;
+  "date_format"?: string;
+  "decimal"?: "point" | "comma";
+  "delimiter"?: "comma" | "semicolon" | "tab";
+  "exchange_rates"?: Array<string> | null;
+  "file"?: string;
+  "map"?: Array<string> | null;
+  "only"?: Array<string> | null;
+  "timezone"?: string;
+  "tolerance"?: string;
+};
+
+export type BillAmounts = {
+  "capability": string;
+  "difference": string;
+  "ours": string;
+  "theirs": string;
+};
+
+export type BillDifference = {
+  "amounts": BillAmounts;
+  "day": string;
+  "from": string;
+  "model": string;
+  "only"?: "ours" | "theirs";
+  "our_models": Array<string>;
+  "to": string;
+};
+
+export type Bindings = {
+  "entities"?: Array<string>;
+  "keys"?: Array<string>;
+};
+
+export type Budget = {
+  "alert_thresholds"?: Array<Integer>;
+  "assignment"?: string;
+  "cadence": Cadence;
+  "capability": string;
+  "default"?: string;
+  "enforcement"?: "hard" | "soft";
+  "limit": Integer | null;
+  "models"?: Array<string> | null;
+};
+
+export type Cadence = "minute" | "hour" | "day" | "week" | "month" | "quarter" | "year" | "never" | {
+  "anchor"?: string;
+  "every": "minute" | "hour" | "day" | "week" | "month" | "quarter" | "year" | "never";
+  "timezone"?: string;
+};
+
+export type Capabilities = {
+  "capabilities": Array<Capability>;
+};
+
+export type Capability = {
+  "builtin"?: boolean;
+  "decimals"?: Integer;
+  "from_cost"?: FromCost;
+  "id": string;
+  "unit": string;
+};
+
+export type CarryOver = {
+  "debt"?: boolean;
+  "max": Integer;
+};
+
+export type ChainRow = {
+  "allowed": boolean;
+  "cadence": Cadence;
+  "capability": string;
+  "default"?: string;
+  "enforcement": string;
+  "entity": string;
+  "limit": Integer | null;
+  "models"?: Array<string> | null;
+  "parent": string | null;
+  "period_start": string;
+  "raised"?: Integer;
+  "remaining": Integer | null;
+  "reserved": Integer;
+  "resets_at": string | null;
+  "scope": Array<string> | null;
+  "subject"?: string;
+  "type": string;
+  "used": Integer;
+};
+
+export type Channel = {
+  "created_at"?: string;
+  "entity"?: string | null;
+  "events"?: Array<string>;
+  "id"?: string;
+  "reason"?: string;
+  "secret"?: string;
+  "status"?: "active" | "disabled";
+  "to"?: Array<string> | null;
+  "type": "webhook" | "slack" | "email";
+  "updated_at"?: string;
+  "url"?: string;
+};
+
+export type CheckResponse = {
+  "account"?: string;
+  "allow_unpriced"?: boolean;
+  "allowed": boolean;
+  "bound_to"?: string;
+  "chain"?: Array<ChainRow> | null;
+  "code": string;
+  "denied_by"?: Denial;
+  "derived"?: Record<string, Integer>;
+  "detail"?: string;
+  "expires_at"?: string;
+  "fallback"?: string;
+  "holds"?: string;
+  "index"?: Integer;
+  "key"?: string;
+  "owner"?: string;
+  "policy"?: string;
+  "refuse_unpriced_tools"?: boolean;
+  "remaining"?: Record<string, Integer>;
+  "request_url"?: string;
+  "reservation"?: string;
+  "retry_after_ms"?: Integer;
+  "warnings"?: Array<Warning> | null;
+};
+
+export type Cluster = {
+  "applied": Integer;
+  "cluster_version": Integer;
+  "commit": Integer;
+  "id": string;
+  "leader": string | null;
+  "members": Array<ClusterNode>;
+  "node": string;
+  "state": string;
+  "term": Integer;
+};
+
+export type ClusterNode = {
+  "address": string;
+  "applied": Integer;
+  "clock_offset_ms"?: Integer;
+  "cluster_version": Integer | null;
+  "id": string;
+  "in_doubt": Record<string, Integer>;
+  "last_heard": string | null;
+  "leader": boolean;
+  "session": Integer;
+  "status": "live" | "dead" | "drained" | "removed";
+  "voter": boolean;
+};
+
+export type Contribution = {
+  "bound_to": string;
+  "decides": boolean;
+  "policy": string;
+  "value": unknown;
+};
+
+export type CostReport = {
+  "admin_key"?: string;
+  "base_url"?: string;
+  "id"?: string;
+  "kind": "openai" | "anthropic";
+  "last_run_at"?: string;
+  "models"?: Array<string> | null;
+  "providers"?: Array<string> | null;
+  "status"?: "pending" | "matches" | "differs" | "failed";
+  "tolerance"?: string;
+};
+
+export type CostReportDay = {
+  "amounts": BillAmounts;
+  "day": string;
+  "models": Array<CostReportModel>;
+  "status": "matches" | "differs" | "settling";
+};
+
+export type CostReportModel = {
+  "amounts": BillAmounts;
+  "model": string;
+};
+
+export type CostReportRun = {
+  "at": string;
+  "days": Array<CostReportDay>;
+  "error"?: string;
+  "number": Integer;
+  "status": "matches" | "differs" | "failed";
+  "unrecorded": string;
+};
+
+export type Default = {
+  "budgets": Array<Budget>;
+  "created_at"?: string;
+  "id"?: string;
+  "idle_days"?: Integer;
+  "max"?: Integer;
+  "subject"?: string;
+  "type"?: string;
+  "under"?: string;
+  "updated_at"?: string;
+  "values"?: Integer;
+};
+
+export type Delivery = {
+  "alert": Integer;
+  "attempts": Array<Attempt>;
+  "event": string;
+  "id": string;
+  "next_at": string | null;
+  "state": "pending" | "delivered" | "dead";
+};
+
+export type Denial = {
+  "cadence": Cadence;
+  "capability": string;
+  "default"?: string;
+  "entity": string;
+  "limit": Integer;
+  "models"?: Array<string> | null;
+  "name"?: string;
+  "raised"?: Integer;
+  "requested": Integer;
+  "reserved": Integer;
+  "resets_at": string | null;
+  "scope": Array<string> | null;
+  "subject"?: string;
+  "type": string;
+  "used": Integer;
+};
+
+export type Denied = {
+  "reason"?: string;
+};
+
+export type Directory = {
+  "created_at"?: string;
+  "groups"?: Array<DirectoryGroup>;
+  "roles"?: Array<GroupRole>;
+  "token"?: string;
+  "updated_at"?: string;
+  "url"?: string;
+};
+
+export type DirectoryGroup = {
+  "id": string;
+  "members": Integer;
+  "name": string;
+};
+
+export type DiskBytes = {
+  "events"?: Integer;
+  "index"?: Integer;
+  "lines"?: Integer;
+  "sums"?: Integer;
+  "total"?: Integer;
+};
+
+export type Effective = {
+  "budgets": Array<Contribution>;
+  "concurrent": Array<Contribution>;
+  "ips": Array<Contribution>;
+  "members": Array<Contribution>;
+  "models": Array<Contribution>;
+  "rate_limits": Array<Contribution>;
+  "warnings": Array<string>;
+};
+
+export type Embed = {
+  "capabilities"?: Array<string> | null;
+  "entity"?: string;
+  "expires_at"?: string;
+  "permissions"?: Array<string> | null;
+  "token"?: string;
+  "ttl_ms"?: Integer;
+};
+
+export type Entities = {
+  "entities": Array<Entity>;
+};
+
+export type Entity = {
+  "archived"?: boolean;
+  "created_at"?: string;
+  "id": string;
+  "metadata"?: Record<string, string>;
+  "name"?: string;
+  "parent"?: string | null;
+  "type": string;
+  "updated_at"?: string;
+};
+
+export type EntityType = {
+  "id": string;
+  "name"?: string;
+  "parents"?: Array<string>;
+};
+
+export type EntityTypes = {
+  "entity_types": Array<EntityType>;
+};
+
+export type Explanation = {
+  "allowed": boolean;
+  "decided_by": "place" | "role" | "token";
+  "place": PlaceSaid;
+  "role": RoleSaid;
+  "status"?: "invited" | "suspended";
+  "token"?: TokenSaid;
+};
+
+export type ExportMark = {
+  "hash"?: string | null;
+  "through_seq": Integer;
+};
+
+export type Fallback = {
+  "from": string;
+  "to": string;
+};
+
+export type FieldError = {
+  "field": string;
+  "message": string;
+};
+
+export type FinalizeStatement = {
+  "layout"?: StatementLayout;
+  "month"?: string;
+  "number"?: string;
+};
+
+export type ForfeitNode = {
+  "charge": boolean;
+};
+
+export type ForgotPassword = {
+  "email": string;
+};
+
+export type Found = {
+  "id": string;
+  "kind": "entity" | "key" | "event";
+  "name": string;
+  "path": Array<string>;
+  "type": string;
+};
+
+export type FromCost = {
+  "exceptions"?: Array<RateException> | null;
+  "rate"?: string;
+};
+
+export type GatewayTest = {
+  "code"?: string;
+  "cost_usd"?: string;
+  "event"?: string;
+  "ok": boolean;
+  "status": Integer;
+  "text": string;
+};
+
+export type GatewayTrial = {
+  "api"?: "openai" | "anthropic";
+  "key": string;
+  "model": string;
+};
+
+export type GroupRole = {
+  "entity": string;
+  "group": string;
+  "role": string;
+};
+
+export type Health = {
+  "leader": boolean;
+  "live": Integer;
+  "nodes": Integer;
+  "ready": boolean;
+  "status": "ok" | "degraded" | "unavailable";
+};
+
+export type HeldRole = {
+  "entity": string;
+  "role": string;
+  "source"?: string;
+};
+
+export type Home = {
+  "budgets": Array<Allowance>;
+  "keys": Array<HomeKey>;
+  "member": Owner;
+  "places": Array<KeyPlace>;
+  "spend": Spend;
+};
+
+export type HomeKey = {
+  "budgets": Array<Allowance>;
+  "children": Integer;
+  "key": Key;
+  "place": KeyPlace;
+  "spend": Spend;
+};
+
+export type IPLists = {
+  "allow"?: Array<string>;
+  "block"?: Array<string>;
+};
+
+export type IdentityProvider = {
+  "client_id": string;
+  "client_secret"?: string;
+  "client_secret_set"?: boolean;
+  "created_at"?: string;
+  "domains"?: Array<string>;
+  "groups_claim"?: string;
+  "id"?: string;
+  "issuer": string;
+  "redirect_uri"?: string;
+  "roles"?: Array<GroupRole>;
+  "updated_at"?: string;
+};
+
+export type IgnoredPrice = {
+  "field": string;
+  "models": Integer;
+};
+
+export type Invitation = {
+  "expires_at": string;
+  "link"?: string;
+};
+
+export type InvitationDetails = {
+  "account"?: string;
+  "email": string;
+  "expires_at": string;
+  "invited_by"?: string;
+  "name": string;
+  "roles": Array<InvitedRole>;
+  "signs_in": boolean;
+};
+
+export type InvitationQuery = {
+  "token": string;
+};
+
+export type InvitedRole = {
+  "entity": string;
+  "role": string;
+};
+
+export type Invoice = {
+  "buyer": Party;
+  "capability": string;
+  "currency": string;
+  "date": string | null;
+  "decimals": Integer;
+  "due": string | null;
+  "number": string | null;
+  "payable"?: Payable;
+  "seller": Party;
+  "tax_note": string;
+  "total": Integer;
+};
+
+export type InvoiceNumbers = {
+  "digits"?: Integer;
+  "next"?: Integer;
+  "prefix"?: string;
+};
+
+export type InvoiceSettings = {
+  "buyer"?: Party;
+  "capability"?: string;
+  "close_lag_hours"?: Integer;
+  "currency"?: string;
+  "due_days"?: Integer;
+  "layout"?: StatementLayout;
+  "markups"?: Array<Markup> | null;
+  "numbers"?: InvoiceNumbers | null;
+  "seller"?: Party;
+  "tax"?: Tax;
+  "tax_note"?: string;
+  "updated_at"?: string;
+};
+
+export type Key = {
+  "budgets"?: Array<Budget>;
+  "created_at"?: string;
+  "entity"?: string;
+  "expires_at"?: string | null;
+  "hint"?: string;
+  "id"?: string;
+  "last_used_at"?: string | null;
+  "member"?: string | null;
+  "misplaced"?: boolean;
+  "name"?: string;
+  "old_secrets_until"?: string | null;
+  "own"?: boolean;
+  "owner"?: Owner;
+  "parent"?: string;
+  "policies"?: Array<string>;
+  "rotated_at"?: string | null;
+  "secret"?: string;
+  "status"?: "active" | "disabled" | "expired" | "revoked";
+  "updated_at"?: string;
+};
+
+export type KeyPlace = {
+  "id": string;
+  "name": string;
+  "type": string;
+};
+
+export type Kin = {
+  "archived": boolean;
+  "budgets": Array<Balance>;
+  "children": Integer;
+  "created_at"?: string;
+  "depth": Integer;
+  "id": string;
+  "name": string;
+  "parent": string | null;
+  "this_month": Record<string, Integer>;
+  "type": string;
+};
+
+export type Leaver = {
+  "email": string;
+  "keys": Array<LeftKey>;
+  "left_at": string;
+  "member": string;
+  "name": string;
+  "status": string;
+};
+
+export type LedgerCharge = {
+  "amount": Integer;
+  "assignment": string | null;
+  "assignment_number": Integer;
+  "drawn": Integer;
+  "drawn_on": Integer;
+  "period_start": string;
+};
+
+export type LedgerFault = {
+  "event_id": string;
+  "expected": string;
+  "found": string;
+  "kind": "missing_line" | "unreadable" | "line_hash" | "double_event" | "price_terms" | "event_row" | "correction_row" | "index_row" | "budget_used" | "usage_row" | "statement" | "ledger_mark" | "foreign_account";
+  "seq": Integer;
+  "where": string;
+};
+
+export type LedgerLine = {
+  "account": string;
+  "at": string;
+  "basis": string;
+  "body_hash": string;
+  "chain": Array<string>;
+  "charges": Array<LedgerCharge>;
+  "correction": string | null;
+  "corrects": Integer | null;
+  "cost_stated"?: boolean;
+  "entities": Array<string>;
+  "event_id": string;
+  "hash": string | null;
+  "index": Integer;
+  "key": string | null;
+  "kind": string;
+  "late": boolean;
+  "member": string | null;
+  "metadata": Record<string, string>;
+  "model": string | null;
+  "node": string;
+  "node_number": Integer;
+  "overage": boolean;
+  "parts"?: Array<LedgerPart> | null;
+  "price_as"?: Array<string> | null;
+  "price_factor"?: string;
+  "price_model": string | null;
+  "price_revision"?: Integer;
+  "price_source"?: string;
+  "price_terms": Array<PriceTerm>;
+  "price_version": Integer | null;
+  "provider_usage"?: Record<string, number>;
+  "quality"?: string;
+  "reason": string;
+  "received_at": string;
+  "region"?: string;
+  "requested_model"?: string;
+  "reservation": string | null;
+  "seq": Integer;
+  "service_tier": string;
+  "settled_at": string;
+  "size"?: string;
+  "speed"?: string;
+  "subjects"?: Record<string, string>;
+  "unattributed": boolean;
+  "uncertain"?: Array<string> | null;
+  "unpriced": boolean;
+  "usage": Record<string, Integer>;
+};
+
+export type LedgerPart = {
+  "model": string;
+  "price_as"?: Array<string> | null;
+  "price_factor"?: string;
+  "price_model": string | null;
+  "price_source"?: string;
+  "price_terms": Array<PriceTerm>;
+  "price_version": Integer | null;
+  "quality"?: string;
+  "region"?: string;
+  "service_tier": string;
+  "size"?: string;
+  "speed"?: string;
+  "unpriced": boolean;
+  "usage": Record<string, Integer>;
+};
+
+export type LedgerVerification = {
+  "account": string;
+  "chain_from": Integer;
+  "checked": VerifiedRows;
+  "dropped_through": Integer;
+  "fault_count": Integer;
+  "faults": Array<LedgerFault>;
+  "first_seq": Integer;
+  "head": string;
+  "index": Integer;
+  "last_seq": Integer;
+  "lines": Integer;
+  "unchecked": VerifiedRows;
+  "valid": boolean;
+};
+
+export type LeftKey = {
+  "entity": string;
+  "id": string;
+  "name": string;
+  "status": string;
+};
+
+export type ListAccount = {
+  "items": Array<Account>;
+  "next": string | null;
+};
+
+export type ListAlert = {
+  "items": Array<Alert>;
+  "next": string | null;
+};
+
+export type ListAssignment = {
+  "items": Array<Assignment>;
+  "next": string | null;
+};
+
+export type ListAuditEntry = {
+  "items": Array<AuditEntry>;
+  "next": string | null;
+};
+
+export type ListBalance = {
+  "items": Array<Balance>;
+  "next": string | null;
+};
+
+export type ListCapability = {
+  "items": Array<Capability>;
+  "next": string | null;
+};
+
+export type ListChannel = {
+  "items": Array<Channel>;
+  "next": string | null;
+};
+
+export type ListCostReport = {
+  "items": Array<CostReport>;
+  "next": string | null;
+};
+
+export type ListCostReportRun = {
+  "items": Array<CostReportRun>;
+  "next": string | null;
+};
+
+export type ListDefault = {
+  "items": Array<Default>;
+  "next": string | null;
+};
+
+export type ListDelivery = {
+  "items": Array<Delivery>;
+  "next": string | null;
+};
+
+export type ListEntity = {
+  "items": Array<Entity>;
+  "next": string | null;
+};
+
+export type ListEntityType = {
+  "items": Array<EntityType>;
+  "next": string | null;
+};
+
+export type ListFound = {
+  "items": Array<Found>;
+  "next": string | null;
+};
+
+export type ListIdentityProvider = {
+  "items": Array<IdentityProvider>;
+  "next": string | null;
+};
+
+export type ListKey = {
+  "items": Array<Key>;
+  "next": string | null;
+};
+
+export type ListKin = {
+  "items": Array<Kin>;
+  "next": string | null;
+};
+
+export type ListLeaver = {
+  "items": Array<Leaver>;
+  "next": string | null;
+};
+
+export type ListLedgerLine = {
+  "items": Array<LedgerLine>;
+  "next": string | null;
+};
+
+export type ListMember = {
+  "items": Array<Member>;
+  "next": string | null;
+};
+
+export type ListModelPrice = {
+  "items": Array<ModelPrice>;
+  "next": string | null;
+};
+
+export type ListName = {
+  "items": Array<Name>;
+  "next": string | null;
+};
+
+export type ListPasskey = {
+  "items": Array<Passkey>;
+  "next": string | null;
+};
+
+export type ListPersonalToken = {
+  "items": Array<PersonalToken>;
+  "next": string | null;
+};
+
+export type ListPolicy = {
+  "items": Array<Policy>;
+  "next": string | null;
+};
+
+export type ListProvider = {
+  "items": Array<Provider>;
+  "next": string | null;
+};
+
+export type ListProviderHealth = {
+  "items": Array<ProviderHealth>;
+  "next": string | null;
+};
+
+export type ListRaise = {
+  "items": Array<Raise>;
+  "next": string | null;
+};
+
+export type ListRefusedCheck = {
+  "items": Array<RefusedCheck>;
+  "next": string | null;
+};
+
+export type ListRequest = {
+  "items": Array<Request>;
+  "next": string | null;
+};
+
+export type ListRole = {
+  "items": Array<Role>;
+  "next": string | null;
+};
+
+export type ListSession = {
+  "items": Array<Session>;
+  "next": string | null;
+};
+
+export type ListSink = {
+  "items": Array<Sink>;
+  "next": string | null;
+};
+
+export type ListStatementHead = {
+  "items": Array<StatementHead>;
+  "next": string | null;
+};
+
+export type ListSubjectValue = {
+  "items": Array<SubjectValue>;
+  "next": string | null;
+};
+
+export type ListToken = {
+  "items": Array<Token>;
+  "next": string | null;
+};
+
+export type ListTreeRow = {
+  "items": Array<TreeRow>;
+  "next": string | null;
+};
+
+export type ListUsageSum = {
+  "items": Array<UsageSum>;
+  "next": string | null;
+};
+
+export type Markup = {
+  "entity"?: string;
+  "model"?: string;
+  "percent": string;
+};
+
+export type Me = {
+  "accounts": Array<MyAccount>;
+  "data_url"?: string;
+  "factors": Array<string>;
+  "gateway_url"?: string;
+  "operator"?: boolean;
+  "person"?: Person;
+  "token"?: Token;
+};
+
+export type Member = {
+  "created_at"?: string;
+  "email"?: string;
+  "id"?: string;
+  "invitation"?: Invitation;
+  "name"?: string;
+  "person"?: string;
+  "read_only"?: boolean;
+  "roles"?: Array<HeldRole>;
+  "status"?: "invited" | "active" | "suspended";
+  "updated_at"?: string;
+};
+
+export type MemberLists = {
+  "allow"?: Array<string>;
+  "deny"?: Array<string>;
+};
+
+export type MemberRoles = {
+  "roles": Array<HeldRole>;
+};
+
+export type ModelLists = {
+  "allow"?: Array<string>;
+  "block"?: Array<string>;
+};
+
+export type ModelPrice = {
+  "hides": Array<string>;
+  "model": string;
+  "prices": unknown;
+  "source": "override" | "imported" | "builtin";
+};
+
+export type MoveEntity = {
+  "parent": string;
+};
+
+export type MyAccount = {
+  "account": string;
+  "member": string | null;
+  "menus": Array<string>;
+  "permissions": Record<string, Array<string> | null>;
+  "roles": Array<HeldRole>;
+};
+
+export type Name = {
+  "capability"?: string;
+  "email"?: string;
+  "entity"?: string;
+  "every"?: string;
+  "id": string;
+  "kind": "entity" | "key" | "budget" | "member" | "token";
+  "models"?: Array<string>;
+  "name": string;
+  "subject"?: string;
+};
+
+export type NamesQuery = {
+  "ids": Array<string>;
+};
+
+export type NewPassword = {
+  "new": string;
+  "old"?: string;
+};
+
+export type OneTimeCode = {
+  "code": string;
+};
+
+export type Owner = {
+  "email": string;
+  "id": string;
+  "name": string;
+};
+
+export type Party = {
+  "address"?: Array<string>;
+  "contact"?: string;
+  "name"?: string;
+  "tax_id"?: string;
+};
+
+export type Passkey = {
+  "created_at": string;
+  "id": string;
+  "name": string;
+};
+
+export type PasswordReset = {
+  "password"?: string;
+  "token": string;
+};
+
+export type Payable = {
+  "due": Integer;
+  "lines": Integer;
+  "markup": Integer;
+  "net": Integer;
+  "rounding": Integer;
+  "tax": Integer;
+  "tax_rule"?: Tax;
+};
+
+export type Person = {
+  "email": string;
+  "id": string;
+  "name": string;
+};
+
+export type PersonalToken = {
+  "account": string;
+  "created_at"?: string;
+  "expires_at"?: string | null;
+  "id"?: string;
+  "name": string;
+  "permissions": Array<string>;
+  "token"?: string;
+};
+
+export type PlaceSaid = {
+  "ok": boolean;
+  "path": Array<string>;
+};
+
+export type Policy = {
+  "allow_unpriced"?: boolean;
+  "budgets"?: Array<Budget>;
+  "concurrent"?: Integer | null;
+  "created_at"?: string;
+  "default"?: boolean;
+  "fallbacks"?: Array<Fallback> | null;
+  "forbid_child_keys"?: boolean;
+  "holds"?: "full";
+  "id"?: string;
+  "ips"?: IPLists;
+  "members"?: MemberLists;
+  "mode"?: "enforce" | "observe";
+  "models"?: ModelLists;
+  "name"?: string;
+  "rate_limits"?: Array<RateLimit>;
+  "read_only"?: boolean;
+  "refuse_unpriced_tools"?: boolean;
+  "updated_at"?: string;
+  "warnings"?: Array<string> | null;
+};
+
+export type PriceBook = {
+  "created_at": string | null;
+  "digest": string | null;
+  "effective_at": string | null;
+  "models": Integer;
+  "prices": unknown;
+  "source"?: "override" | "imported" | "builtin";
+  "version": Integer | null;
+  "versions": Array<PriceVersion>;
+};
+
+export type PriceCatalog = {
+  "created_at": string;
+  "models": Integer;
+  "serial": Integer;
+  "source": string;
+};
+
+export type PriceLayers = {
+  "builtin"?: PriceCatalog;
+  "imported"?: PriceVersion;
+  "overrides": Integer;
+  "revision": Integer;
+};
+
+export type PriceOverride = {
+  "created_at": string;
+  "effective_at": string | null;
+  "model": string;
+  "prices": unknown;
+  "revision": Integer;
+};
+
+export type PriceTerm = {
+  "decimals": Integer;
+  "field": string;
+  "price": string;
+  "quantity": Integer;
+  "usage": string;
+};
+
+export type PriceVersion = {
+  "created_at": string;
+  "digest": string;
+  "effective_at": string | null;
+  "models": Integer;
+  "version": Integer;
+};
+
+export type Problem = {
+  "code": string;
+  "detail": string;
+  "errors"?: Array<FieldError> | null;
+  "missing"?: string;
+  "numbers"?: Record<string, Integer>;
+  "status": Integer;
+  "title": string;
+  "type": string;
+};
+
+export type ProposedPolicy = {
+  "bindings"?: Bindings;
+  "id": string;
+  "policy": Policy;
+};
+
+export type Provider = {
+  "aliases"?: Record<string, string>;
+  "base_url"?: string;
+  "created_at"?: string;
+  "credential"?: string;
+  "credential_set"?: boolean;
+  "header_names"?: Array<string> | null;
+  "headers"?: Record<string, string>;
+  "id"?: string;
+  "kind": "anthropic" | "azure" | "bedrock" | "demo" | "gemini" | "openai" | "vertex";
+  "models"?: Array<string>;
+  "on_hangup"?: "cancel" | "drain" | "finish";
+  "price_as"?: Record<string, string>;
+  "price_factor"?: string;
+  "price_prefix"?: string;
+  "priority"?: Integer;
+  "project"?: string;
+  "region"?: string;
+  "updated_at"?: string;
+  "weight"?: Integer;
+};
+
+export type ProviderHealth = {
+  "errors": Integer;
+  "last_error"?: string;
+  "last_error_at"?: string;
+  "latency_p50_ms": Integer;
+  "latency_p95_ms": Integer;
+  "own": boolean;
+  "paused_until"?: string;
+  "provider": string;
+  "requests": Integer;
+  "status": "ok" | "failing" | "paused";
+};
+
+export type ProviderTest = {
+  "cause"?: "dns" | "refused" | "unreachable" | "private_address" | "tls" | "timeout" | "unauthorized" | "wrong_path" | "not_an_api" | "provider_error";
+  "latency_ms": Integer;
+  "message": string;
+  "models": Array<string>;
+  "ok": boolean;
+  "status"?: Integer;
+};
+
+export type ProviderTrial = {
+  "provider"?: Provider;
+};
+
+export type Question = {
+  "action": string;
+  "entity": string;
+  "member"?: string;
+  "token"?: string;
+};
+
+export type Raise = {
+  "amount": Integer;
+  "created_at"?: string;
+  "id"?: string;
+  "reason"?: string;
+  "request"?: string;
+  "until"?: string;
+};
+
+export type RateException = {
+  "models": Array<string>;
+  "rate": string;
+};
+
+export type RateLimit = {
+  "burst"?: Integer;
+  "capability": "requests" | "tokens" | "usd";
+  "every": "second" | "minute" | "hour" | "day";
+  "limit": Integer;
+  "per"?: "key" | "binding" | "member";
+};
+
+export type Reconciliation = {
+  "beyond_tolerance": Integer;
+  "compared": Integer;
+  "format": string;
+  "items": Array<BillDifference>;
+  "left_out": Integer;
+  "notes"?: Array<string> | null;
+  "totals": Array<BillAmounts>;
+};
+
+export type RecoveryCodes = {
+  "recovery_codes": Array<string>;
+};
+
+export type RefusedBudget = {
+  "assignment"?: string;
+  "cadence": Cadence;
+  "capability": string;
+  "default"?: string;
+  "entity": string;
+  "limit": Integer;
+  "models"?: Array<string> | null;
+  "name"?: string;
+  "raised"?: Integer;
+  "requested": Integer;
+  "reserved": Integer;
+  "resets_at": string | null;
+  "scope": Array<string> | null;
+  "subject"?: string;
+  "type": string;
+  "used": Integer;
+};
+
+export type RefusedCheck = {
+  "at": string;
+  "bound_to": string | null;
+  "code": string;
+  "denied_by": RefusedBudget | null;
+  "detail": string | null;
+  "entities": Array<string>;
+  "key": string | null;
+  "model": string | null;
+  "node": string;
+  "observed": boolean;
+  "policy": string | null;
+  "requested": Record<string, Integer>;
+};
+
+export type RefusingBy = {
+  "bound_to"?: string;
+  "capability"?: string;
+  "entity"?: string;
+  "policy"?: string;
+};
+
+export type RejectedEvent = {
+  "account": string;
+  "at": string;
+  "code": string;
+  "detail": string;
+  "event_id": string;
+  "node": string;
+  "token": string;
+};
+
+export type RejectedEvents = {
+  "codes": Record<string, Integer>;
+  "items": Array<RejectedEvent>;
+  "next": string | null;
+  "nodes": Array<RejectingNode>;
+};
+
+export type RejectingNode = {
+  "node": string;
+  "since": string | null;
+};
+
+export type Repriced = {
+  "dry_run": boolean;
+  "items": Array<RepricedEvent>;
+  "looked": Integer;
+  "next": string | null;
+};
+
+export type RepricedEvent = {
+  "event_id": string;
+  "from": Integer;
+  "to": Integer;
+};
+
+export type Repricing = {
+  "after"?: string;
+  "dry_run"?: boolean;
+  "from"?: string;
+  "limit"?: Integer;
+  "model": string;
+  "price_version"?: Integer;
+  "reason"?: string;
+  "to"?: string;
+};
+
+export type Request = {
+  "amount"?: Integer;
+  "answer"?: string;
+  "assignment"?: string;
+  "budget_name"?: string;
+  "by"?: Actor;
+  "by_name"?: string;
+  "capability"?: string;
+  "created_at"?: string;
+  "decided_at"?: string;
+  "decided_by"?: string;
+  "decided_by_name"?: string;
+  "entity"?: string;
+  "id"?: string;
+  "limit"?: Integer;
+  "raise"?: string;
+  "reason"?: string;
+  "refusal"?: RefusedBudget;
+  "review"?: Review;
+  "state"?: "pending" | "approved" | "denied" | "withdrawn" | "expired";
+  "until"?: string;
+};
+
+export type Reset = {
+  "email": string;
+};
+
+export type ResetTime = {
+  "now": string;
+};
+
+export type Retention = {
+  "days": Integer | null;
+  "disk_bytes"?: DiskBytes;
+  "dropped_through"?: Integer;
+  "dropped_until"?: string | null;
+  "exported_through"?: Integer;
+  "last_seq"?: Integer;
+  "require_export"?: boolean;
+};
+
+export type Review = {
+  "approvers": Array<Owner>;
+  "may_decide": boolean;
+  "may_withdraw": boolean;
+  "overage": Integer;
+  "remaining": Integer | null;
+  "remaining_after": Integer | null;
+};
+
+export type Role = {
+  "builtin"?: boolean;
+  "created_at"?: string;
+  "id"?: string;
+  "name"?: string;
+  "permissions": Array<string>;
+  "tier": string;
+  "updated_at"?: string;
+};
+
+export type RoleSaid = {
+  "at": string;
+  "given_by": Array<string>;
+  "held": Array<HeldRole>;
+  "needs": string;
+  "ok": boolean;
+};
+
+export type Rotation = {
+  "overlap_ms"?: Integer;
+};
+
+export type RowCharge = {
+  "amount": Integer;
+  "markup": Integer;
+  "percent": string;
+};
+
+export type Session = {
+  "agent": string;
+  "created_at": string;
+  "current": boolean;
+  "expires_at": string;
+  "factors": Array<string>;
+  "id": string;
+  "ip": string;
+};
+
+export type Setup = {
+  "account": string;
+  "account_name": string;
+  "email": string;
+  "name"?: string;
+  "password": string;
+  "timezone"?: string;
+  "token"?: string;
+};
+
+export type SignIn = {
+  "code"?: string;
+  "email": string;
+  "password": string;
+};
+
+export type SignInRule = {
+  "require"?: "" | "oidc" | "second_factor";
+};
+
+export type SignedIn = {
+  "expires_at": string;
+  "person": Person;
+};
+
+export type Simulated = {
+  "calls": Integer;
+  "items": Array<SimulatedRefusal>;
+  "lower_bound": boolean;
+  "refused": Integer;
+  "warnings": Array<string>;
+};
+
+export type SimulatedRefusal = {
+  "by": RefusingBy;
+  "entity": string;
+  "first_at": string;
+  "refused": Integer;
+  "usd": Integer;
+};
+
+export type Simulation = {
+  "assignments"?: Array<Assignment>;
+  "from"?: string;
+  "policies"?: Array<ProposedPolicy>;
+  "to"?: string;
+};
+
+export type Sink = {
+  "created_at"?: string;
+  "entity"?: string | null;
+  "header_names"?: Array<string>;
+  "headers"?: Record<string, string>;
+  "id"?: string;
+  "privacy"?: boolean | null;
+  "sample"?: number | null;
+  "type": "http" | "otlp";
+  "updated_at"?: string;
+  "url": string;
+};
+
+export type Spend = {
+  "month": Record<string, Integer>;
+  "today": Record<string, Integer>;
+};
+
+export type Statement = {
+  "account": string;
+  "adjustments": Array<StatementAdjustment>;
+  "after_seq": Integer;
+  "chained": boolean;
+  "entity": string | null;
+  "final": boolean;
+  "finalized_at": string | null;
+  "from": string;
+  "id": string | null;
+  "index": Integer;
+  "invoice": Invoice;
+  "layout": StatementLayout;
+  "lines": StatementLines;
+  "previous": string | null;
+  "subtotals"?: Array<StatementSubtotal> | null;
+  "through_seq": Integer;
+  "timezone": string;
+  "to": string;
+  "totals": Array<StatementTotal>;
+  "usage": Array<StatementUsage>;
+};
+
+export type StatementAdjustment = {
+  "charge"?: RowCharge;
+  "entity": string | null;
+  "events": Integer;
+  "group"?: string;
+  "kind": "late" | "void" | "adjust" | "reprice";
+  "lines": Integer;
+  "model": string | null;
+  "name": string;
+  "period": string;
+  "reason": string;
+  "usage": Record<string, Integer>;
+};
+
+export type StatementHead = {
+  "account": string;
+  "after_seq": Integer;
+  "chained": boolean;
+  "entity": string | null;
+  "final": boolean;
+  "finalized_at": string | null;
+  "from": string;
+  "id": string | null;
+  "index": Integer;
+  "invoice": Invoice;
+  "layout": StatementLayout;
+  "lines": StatementLines;
+  "previous": string | null;
+  "through_seq": Integer;
+  "timezone": string;
+  "to": string;
+  "totals": Array<StatementTotal>;
+};
+
+export type StatementLayout = {
+  "depth"?: Integer;
+  "entity_type"?: string;
+  "group_by"?: string;
+  "merge_models"?: boolean;
+};
+
+export type StatementLines = {
+  "count": Integer;
+  "first_seq": Integer | null;
+  "hash": string;
+  "last_seq": Integer | null;
+  "late": Integer;
+};
+
+export type StatementSubtotal = {
+  "amount": Integer;
+  "cost": Integer;
+  "group": string | null;
+  "markup": Integer;
+  "name": string;
+};
+
+export type StatementTotal = {
+  "adjustments": Integer;
+  "capability": string;
+  "closing": Integer;
+  "decimals": Integer;
+  "opening": Integer;
+  "total": Integer;
+  "unit": string;
+  "usage": Integer;
+};
+
+export type StatementUsage = {
+  "charge"?: RowCharge;
+  "entity": string | null;
+  "events": Integer;
+  "group"?: string;
+  "model": string | null;
+  "name": string;
+  "usage": Record<string, Integer>;
+};
+
+export type StoredPrices = {
+  "created_at": string | null;
+  "digest": string | null;
+  "dropped": Integer;
+  "effective_at": string | null;
+  "ignored": Array<IgnoredPrice>;
+  "models": Integer;
+  "prices": unknown;
+  "unpriced": Integer;
+  "version": Integer | null;
+};
+
+export type SubjectValue = {
+  "balances": Array<Balance>;
+  "last_seen": string;
+  "subject": string;
+  "value": string;
+};
+
+export type TOTP = {
+  "secret": string;
+  "uri": string;
+};
+
+export type Tax = {
+  "name"?: string;
+  "percent": string;
+};
+
+export type Token = {
+  "account"?: string | null;
+  "created_at"?: string;
+  "expires_at"?: string | null;
+  "id"?: string;
+  "name": string;
+  "role": "root" | "admin" | "auditor" | "service" | "backup";
+  "token"?: string;
+};
+
+export type TokenSaid = {
+  "closed"?: boolean;
+  "ok": boolean;
+  "owner": Owner;
+  "permissions": Array<string>;
+};
+
+export type Top = {
+  "groups": Integer;
+  "items": Array<TopItem>;
+  "next": string | null;
+  "rest": TopItem;
+  "series": Array<TopBucket>;
+  "total": TopItem;
+};
+
+export type TopBucket = {
+  "amounts": Array<Integer>;
+  "bucket": string;
+  "rest": Integer;
+  "total": Integer;
+};
+
+export type TopItem = {
+  "events": Integer;
+  "id": string | null;
+  "name": string;
+  "usage": Record<string, Integer>;
+};
+
+export type TransferLeadership = {
+  "to"?: string;
+};
+
+export type TreeRow = {
+  "assignment": string;
+  "available": Integer | null;
+  "cadence": Cadence;
+  "capability": string;
+  "carried"?: Integer;
+  "created_at"?: string;
+  "default"?: string;
+  "depth": Integer;
+  "enforcement": string;
+  "entity": string;
+  "id": string;
+  "in_doubt": Integer;
+  "leased": Record<string, Integer>;
+  "limit": Integer | null;
+  "models"?: Array<string> | null;
+  "name": string;
+  "parent": string | null;
+  "period_start": string;
+  "policy"?: string;
+  "raised"?: Integer;
+  "reserved": Integer;
+  "resets_at": string | null;
+  "scope": Array<string>;
+  "subject"?: string;
+  "type": string;
+  "unallocated"?: Integer;
+  "used": Integer;
+  "utilization": number | null;
+};
+
+export type Trial = {
+  "entities": Array<string>;
+  "ip"?: string;
+  "member"?: string;
+  "model"?: string;
+  "subjects"?: Record<string, string>;
+  "usage"?: Record<string, Integer>;
+};
+
+export type Unattributed = {
+  "events": Integer;
+  "items": Array<UnattributedSum>;
+  "next": string | null;
+  "usage": Record<string, Integer>;
+};
+
+export type UnattributedSum = {
+  "entity": string | null;
+  "events": Integer;
+  "usage": Record<string, Integer>;
+};
+
+export type Uncertain = {
+  "events": Integer;
+  "from": string;
+  "reasons": Array<UncertainSum>;
+  "truncated": boolean;
+  "unpriced_models": Array<UncertainSum>;
+  "usd": Integer;
+};
+
+export type UncertainSum = {
+  "account": string;
+  "events": Integer;
+  "last_at": string;
+  "model": string;
+  "reason"?: string;
+  "usd": Integer;
+};
+
+export type UsageSum = {
+  "bucket": string;
+  "events": Integer;
+  "group": Record<string, string | null>;
+  "usage": Record<string, Integer>;
+};
+
+export type VerifiedRows = {
+  "budgets": Integer;
+  "events": Integer;
+  "index_rows": Integer;
+  "statements": Integer;
+  "sums": Integer;
+};
+
+export type VerifyProgress = {
+  "done": Integer;
+  "total": Integer;
+};
+
+export type VerifyReport = {
+  "progress"?: VerifyProgress;
+  "result"?: LedgerVerification;
+};
+
+export type Warning = {
+  "capability": string;
+  "code": string;
+  "entity": string;
+  "limit": Integer;
+  "used": Integer;
+};

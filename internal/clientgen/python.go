@@ -1,0 +1,49 @@
+package main
+
+import (
+	"fmt"
+	"strings"
+)
+
+// python writes each type after those that it refers to. TypedDicts are in the functional form,
+// because some properties are keywords, such as "from".
+func python(schemas map[string]*schema) string {
+	var out strings.Builder
+	fmt.Fprintf(&out, "# %s\n\"\"\"The control plane's JSON.\"\"\"\n\nfrom typing import Any, Literal, NotRequired, TypedDict\n", header)
+	l := &language{
+		scalars: map[string]string{"string": "str", "integer": "int", "number": "float", "boolean": "bool", "null": "None"},
+		unknown: "Any", literal: "Literal[%s]", list: "list[%s]", dict: "dict[str, %s]",
+	}
+	written := map[string]bool{} // false: begun
+	l.ref = func(name string) string {
+		done, begun := written[name]
+		if begun && !done {
+			return "'" + name + "'" // a type that contains itself
+		}
+		if !begun {
+			written[name] = false
+			if t := l.spell(name, schemas[name]); t != name {
+				fmt.Fprintf(&out, "\n%s = %s\n", name, t)
+			}
+			written[name] = true
+		}
+		return name
+	}
+	l.object = func(name string, s *schema) string {
+		var fields strings.Builder
+		for _, property := range sorted(s.Properties) {
+			t := l.spell(name+"_"+property, s.Properties[property])
+			t = strings.ReplaceAll(t, "\"] | Literal[", "\", ")
+			if !s.requires(property) {
+				t = "NotRequired[" + t + "]"
+			}
+			fmt.Fprintf(&fields, "    %q: %s,\n", property, t)
+		}
+		fmt.Fprintf(&out, "\n%s = TypedDict(%q, {\n%s})\n", name, name, &fields)
+		return name
+	}
+	for _, name := range sorted(schemas) {
+		l.ref(name)
+	}
+	return out.String()
+}
