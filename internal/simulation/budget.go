@@ -29,18 +29,27 @@ type budget struct {
 	slack   int64 // what may have been spent over the limit by the contract
 	risks   map[*hold]int64
 	coming  []coming
+
+	// For the sum; see sum.go.
+	holds      []*hold // that may be live
+	overdrafts int64   // what settled events have charged beyond live holds
+	uncharged  int64   // what settled events should have charged, and have not
 }
 
 // hold is a reservation as its caller knows it.
 type hold struct {
-	id      string
-	from    string // the node that granted it: its clock is the reservation's
-	entity  string
-	amount  int64
-	budgets []*budget
-	expires time.Time
-	over    bool // it does not hold any more, as far as its caller is concerned
-	settled bool // quorum was answered in time for the event that settles it
+	id       string
+	from     string // the node that granted it: its clock is the reservation's
+	entity   string
+	amount   int64
+	budgets  []*budget
+	began    time.Time // its check
+	expires  time.Time
+	lapse    *lapse // nil: its check has named no event
+	unsure   int64  // a growth that was not answered
+	released bool   // its caller has tried to release it
+	over     bool   // it does not hold any more, as far as its caller is concerned
+	settled  bool   // quorum was answered in time for the event that settles it
 }
 
 // coming is room that is on its way back until a moment.

@@ -23,8 +23,9 @@ func (h *host) setBusy(is bool) {
 	h.w.history.note("chaos", "the processors of %s are busy: %v", h.name, is)
 }
 
-// turn waits until the host's node gets to run.
+// turn waits until the host's node gets to run. What the node does then is a step of the world.
 func (h *host) turn() {
+	defer h.step()
 	if !h.busy.Load() {
 		return
 	}
@@ -88,11 +89,13 @@ func (n turnNet) Dial(ctx context.Context, addr string) (net.Conn, error) {
 // turnObserver tells of what was applied when the node gets to run.
 type turnObserver struct {
 	to fsm.Observer
-	h  *host
+	p  *process
 }
 
 // Applied implements fsm.Observer.
 func (o turnObserver) Applied(c *fsm.Changes) {
-	o.h.turn()
+	o.p.h.w.oracle.applied(o.p.machine, c)
+	o.p.h.turn()
 	o.to.Applied(c)
+	o.p.informed.Store(c.Index)
 }

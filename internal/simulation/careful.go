@@ -13,7 +13,7 @@ import (
 // checkAgain is check, and tries two more nodes while the answer is that one is unavailable.
 func (c *client) checkAgain(p *process, token, entity string, amount int64, ttl time.Duration) *hold {
 	for try := 0; ; try++ {
-		h, again := c.w.check(p, token, entity, amount, ttl)
+		h, again := c.w.check(p, token, entity, amount, ttl, c.lapse(entity, amount))
 		if !again || !c.w.c.Careful || try == 2 {
 			return h
 		}

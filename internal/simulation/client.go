@@ -10,15 +10,17 @@ import (
 // client is one caller: it reserves, works, reports what it used, and now and
 // then does what callers do that are slow, forgetful or broken.
 type client struct {
-	w    *World
-	d    *dice
-	name string
-	n    int // events so far
+	w     *World
+	d     *dice
+	later *dice // for on_expiry, so that d chooses the same with it and without
+	name  string
+	n     int // events so far
 }
 
 func (w *World) startClients() {
 	for i := range w.c.Clients {
 		c := &client{w: w, d: newDice(w.seed, uint64(streamClients+i)), name: fmt.Sprintf("c%d", i+1)}
+		c.later = newDice(w.seed, uint64(streamLapses+i))
 		w.calls.Go(c.run)
 	}
 	erins := &client{w: w, d: newDice(w.seed, streamErin), name: "erin"}
@@ -48,7 +50,7 @@ func (c *client) run() {
 func (c *client) call() {
 	entity := pick(c.d, "alice", "alice", "alice", "bob", "bob", "carol", "dave", "dave")
 	amount := c.d.between(1, c.w.c.LargestCall)
-	ttl := c.d.wait(2*time.Second, 4*time.Second)
+	ttl := c.ttl()
 	p := c.w.anyone(c.d)
 	if p == nil {
 		time.Sleep(50 * time.Millisecond)
@@ -64,6 +66,9 @@ func (c *client) call() {
 	}
 	if c.w.c.Growing && c.d.chance(20) {
 		c.grow(h)
+	}
+	if ttl > shortTTL {
+		time.Sleep(c.d.wait(0, ttl))
 	}
 	switch fate := c.d.upTo(99); {
 	case fate < 12:
@@ -81,18 +86,21 @@ func (c *client) call() {
 
 // check asks a node for a reservation and has the oracle judge the answer. It
 // returns what was granted, or nil, and whether the caller may try another node at once.
-func (w *World) check(p *process, token, entity string, amount int64, ttl time.Duration) (h *hold, again bool) {
+func (w *World) check(p *process, token, entity string, amount int64, ttl time.Duration, l *lapse) (h *hold, again bool) {
 	o, began := w.oracle, time.Now()
 	o.asks(entity, amount, began)
-	a := p.post("/v1/check", token, checkBody(entity, amount, ttl))
+	a := p.post("/v1/check", token, checkBody(entity, amount, ttl, l))
 	var d decision
 	if a.status == fasthttp.StatusOK {
 		if err := a.into(&d); err != nil {
 			o.fail("%s answered a check with %v", p.h.name, err)
 		}
 	}
-	w.history.note(p.h.name, "check %s %d -> %d %s%s %s (began %.4f)", entity, amount, a.status, d.Code, a.problem(), d.Reservation, began.Sub(w.began).Seconds())
+	w.history.note(p.h.name, "check %s %d%s -> %d %s%s %s (began %.4f)", entity, amount, l.field(), a.status, d.Code, a.problem(), d.Reservation, began.Sub(w.began).Seconds())
 	at := p.h.name
+	if !a.lost() && !d.Allowed {
+		o.never(l, "its check was answered without a reservation")
+	}
 	switch {
 	case a.lost():
 		o.counted("lost")
@@ -109,7 +117,11 @@ func (w *World) check(p *process, token, entity string, amount int64, ttl time.D
 			o.fail("%s answered a check with %d %s", at, a.status, a.body)
 		}
 		// What was drawn elsewhere for it may be on its way back.
-		o.unanswered(entity, amount, began, time.Now().Add(settleTime))
+		until := time.Now().Add(settleTime)
+		if ttl > shortTTL {
+			until = until.Add(ttl + 2*w.c.ClockError) // if its node crashes first
+		}
+		o.unanswered(entity, amount, began, until)
 		return nil, true
 	}
 	o.counted(d.Code)
@@ -117,7 +129,7 @@ func (w *World) check(p *process, token, entity string, amount int64, ttl time.D
 	o.decides(p, began)
 	switch d.Code {
 	case "ok":
-		return o.granted(at, entity, amount, began, &d), false
+		return o.granted(at, entity, amount, began, &d, l), false
 	case "budget_exhausted", "exceeds_limit":
 		o.refused(at, entity, amount, began, &d)
 	case "entity_archived":
@@ -130,23 +142,30 @@ func (w *World) check(p *process, token, entity string, amount int64, ttl time.D
 
 // release gives a reservation back. From the first try on it may be over.
 func (c *client) release(h *hold) {
-	c.w.oracle.ends(h, time.Now().Add(settleTime+patience))
-	for time.Now().Before(h.expires) {
+	c.w.oracle.releases(h)
+	for tried := time.Now(); time.Now().Before(h.expires); {
 		p := c.w.anyone(c.d)
 		if p == nil {
-			return
+			break
 		}
 		a := p.post("/v1/reservations/"+h.id+"/release", rootToken, "")
 		c.w.history.note(p.h.name, "release %s -> %d %s", h.id, a.status, a.problem())
 		if a.status == fasthttp.StatusOK {
 			c.w.oracle.counted("released")
+			if time.Now().Before(h.expires) {
+				c.w.oracle.never(h.lapse, "its release was answered")
+			}
 			return
 		}
 		if !a.lost() && a.status != fasthttp.StatusServiceUnavailable && a.status != fasthttp.StatusNotFound && a.status != fasthttp.StatusGone {
 			c.w.oracle.fail("%s answered a release with %d %s", p.h.name, a.status, a.body)
 		}
+		if time.Since(tried) > shortTTL {
+			break
+		}
 		time.Sleep(50 * time.Millisecond)
 	}
+	c.w.oracle.lingers(h)
 }
 
 // abandon lets a reservation expire.
@@ -194,7 +213,11 @@ func (c *client) settle(h *hold) {
 	if c.d.chance(30) {
 		used = c.d.between(1, h.amount)
 	}
-	c.report(c.event(h.entity, used, h.id), h)
+	e := c.event(h.entity, used, h.id)
+	if h.lapse != nil { // as a gateway does
+		e.id, e.at = h.lapse.id, h.began.Truncate(time.Millisecond)
+	}
+	c.report(e, h)
 }
 
 // report sends an event until a node has acknowledged it, now and then to two
@@ -257,6 +280,9 @@ func (w *World) ingest(p *process, e *event, h *hold) bool {
 	case r.Accepted+r.Duplicates == 1:
 		w.oracle.counted("recorded " + r.Durability)
 		w.oracle.acknowledged(e, h, r.Durability == "quorum")
+		return true
+	case len(r.Rejected) == 1 && r.Rejected[0].Code == "id_conflict" && w.oracle.overtaken(e, h):
+		w.oracle.counted("overtaken by expiry")
 		return true
 	case a.status == fasthttp.StatusServiceUnavailable:
 		w.oracle.counted("ingest " + a.problem())

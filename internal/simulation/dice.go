@@ -33,6 +33,9 @@ const (
 	streamMore = 1<<40 + iota
 	streamRaises
 	streamDefaults
+	streamLater
+	streamLate
+	streamLapses // and above
 )
 
 func newDice(seed, stream uint64) *dice {

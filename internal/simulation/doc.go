@@ -8,7 +8,8 @@
 //
 // One seed decides the shape of the cluster, what goes wrong and when, and what
 // clients and administrators do. An oracle that knows only the callers' side checks
-// every answer; at the end everything is healed and the books must close exactly.
+// every answer, and after every step that no node could grant more than there is.
+// At the end everything is healed and the books must close exactly.
 //
 //	world.go      one run: what there is, in what order    scenario.go  what a seed decides
 //	host.go       a machine and the process on it          disk.go      its disk, and what it can do to it
@@ -20,6 +21,9 @@
 //	oracle.go     what may be true                         budget.go    what callers know of a budget
 //	replicas.go   comparing nodes                          finale.go    healing, and the closing of the books
 //	raises.go     limits that are raised for a while    defaults.go  a limit that a default gives
+//	sum.go        no room is out twice, after every step   ledger.go    when events are settled
+//	lapse.go      events that are recorded on expiry       late.go      a limit that is written in mid-run
+//	long.go       runs of ten minutes                      grow.go      holds that grow
 //	facts.go      what administrators have changed         stats.go    totals
 //	history.go    what happened, for whoever reads a failure
 //	dice.go       choices from the seed                    chatter.go   more log entries than callers explain

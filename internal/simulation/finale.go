@@ -37,11 +37,11 @@ func (w *World) finale() {
 		return
 	}
 	w.calls.Wait()
-	for _, entity := range []string{"red", "alice", "blue"} {
+	for _, entity := range limited {
 		w.settleLimit(d, entity)
 	}
 	time.Sleep(longestReservation / 2)
-	if !w.within(returnWait, "everything in doubt is back", func() bool { return w.setAside() == 0 }) {
+	if !w.awaitLapses() || !w.within(returnWait, "everything in doubt is back", func() bool { return w.setAside() == 0 }) {
 		return
 	}
 	w.judgeErin(d)
@@ -79,7 +79,7 @@ func (w *World) setAside() (sum int64) {
 		p.machine.View(func(v *fsm.View) {
 			roster := v.Roster()
 			rows(v, func(_ string, b fsm.Budget) {
-				sum += e.Reserved(b.Key)
+				sum += e.Reserved(b.Key) + b.Limit - b.Used - b.LeaseSum() - b.Free()
 				for _, l := range b.Leases {
 					if !slices.Contains(roster.Live, l.Node) {
 						sum += l.Amount
@@ -189,7 +189,7 @@ func (w *World) known(e *event) bool {
 // mustGrant asks until a call that fits is granted. It may take some time, and is never refused.
 func (w *World) mustGrant(d *dice, entity string, amount int64) *hold {
 	for deadline := time.Now().Add(spendWait); ; time.Sleep(20 * time.Millisecond) {
-		if h, _ := w.check(w.anyone(d), rootToken, entity, amount, 60*time.Second); h != nil {
+		if h, _ := w.check(w.anyone(d), rootToken, entity, amount, 60*time.Second, nil); h != nil {
 			return h
 		}
 		if time.Now().After(deadline) || w.oracle.hasFailed() {
@@ -202,7 +202,7 @@ func (w *World) mustGrant(d *dice, entity string, amount int64) *hold {
 // mustRefuse asks a node for one more than there is.
 func (w *World) mustRefuse(p *process, entity string, left int64) {
 	for deadline := time.Now().Add(spendWait); ; time.Sleep(20 * time.Millisecond) {
-		a := p.post("/v1/check", rootToken, checkBody(entity, 1, 2*time.Second))
+		a := p.post("/v1/check", rootToken, checkBody(entity, 1, 2*time.Second, nil))
 		var r decision
 		_ = a.into(&r)
 		switch {
@@ -267,11 +267,13 @@ func (w *World) readLedger(p *process) {
 			ev := &lines[i].Event
 			e := o.events[ev.ID]
 			switch {
-			case e == nil:
-				o.failLocked("%s has an event %q that nobody reported", p.h.name, ev.ID)
 			case seen[ev.ID]:
 				o.stats.Doubled++
 				o.failLocked("DOUBLED: %s has %s twice", p.h.name, ev.ID)
+			case ev.Basis == fsm.Held:
+				o.judgeLapse(p, ev)
+			case e == nil:
+				o.failLocked("%s has an event %q that nobody reported", p.h.name, ev.ID)
 			case len(ev.Usage) != 1 || ev.Usage[0].Amount != e.amount || len(ev.Entities) != 1 || ev.Entities[0] != e.entity:
 				o.failLocked("%s has %s of %d for %s as %+v", p.h.name, ev.ID, e.amount, e.entity, ev)
 			}

@@ -58,6 +58,9 @@ func (w *World) grow(p *process, h *hold, add int64, step int) (done, again bool
 	case a.lost(), a.status == fasthttp.StatusServiceUnavailable:
 		// It may be held until the reservation ends, which may be later now than its caller knows.
 		o.unanswered(h.entity, add, began, h.expires.Add(patience+settleTime+2*w.c.ClockError))
+		o.mu.Lock()
+		defer o.mu.Unlock()
+		h.unsure = add
 		return false, true
 	case a.status == fasthttp.StatusNotFound, a.status == fasthttp.StatusGone: // a restart of its origin may have forgotten it
 		o.unanswered(h.entity, add, began, began)
@@ -73,7 +76,12 @@ func (o *oracle) grown(at string, h *hold, add int64, began time.Time, d *decisi
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.doneLocked(h.entity, add, began)
-	h.amount += add
+	h.amount, h.unsure = h.amount+add, 0
+	for _, b := range o.mayTouch(h.entity, h.began) {
+		if b.id.entity == o.w.c.Late && !h.holds(b) {
+			b.maybe += add // the growth holds a budget that was made after the check
+		}
+	}
 	for _, b := range h.budgets {
 		b.holding += add
 		o.covered(at, b, add, began)

@@ -22,12 +22,13 @@ import (
 // host is one machine: a name on the network, a disk, a run of its kernel, and at
 // most one process.
 type host struct {
-	w      *World
-	name   string
-	kernel uint64
-	disk   *disk
-	ahead  atomic.Int64 // of true time its clock is, in nanoseconds; less than nothing: behind
-	busy   atomic.Bool  // its processors are; see busy.go
+	w       *World
+	name    string
+	kernel  uint64
+	disk    *disk
+	ahead   atomic.Int64 // of true time its clock is, in nanoseconds; less than nothing: behind
+	busy    atomic.Bool  // its processors are; see busy.go
+	stepped atomic.Bool  // since the sums were checked
 
 	mu   sync.Mutex
 	proc *process // nil: none runs
@@ -41,6 +42,7 @@ type process struct {
 	dead atomic.Bool
 
 	observer cluster.LateObserver
+	informed atomic.Uint64 // the latest index that its observer has taken over
 	peers    cluster.LatePeers
 	machine  *fsm.Machine
 	cluster  *cluster.Node
@@ -135,7 +137,7 @@ func (h *host) start() error {
 func (p *process) open() (err error) {
 	w, fs := p.h.w, p.disk.fs()
 	log := w.history.logger(p)
-	p.machine, err = fsm.Open("/data/state", fsm.Options{FS: fs, Logger: log, Observer: turnObserver{&p.observer, p.h}, Modules: modules.All()})
+	p.machine, err = fsm.Open("/data/state", fsm.Options{FS: fs, Logger: log, Observer: turnObserver{&p.observer, p}, Modules: modules.All()})
 	if err != nil {
 		return err
 	}

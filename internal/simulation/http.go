@@ -106,14 +106,17 @@ func (a answer) into(v any) error {
 
 // problem returns the code of an error answer.
 func (a answer) problem() string {
+	if a.status == fasthttp.StatusOK {
+		return ""
+	}
 	var p problem
 	_ = a.into(&p)
 	return p.Code
 }
 
-func checkBody(entity string, amount int64, ttl time.Duration) string {
+func checkBody(entity string, amount int64, ttl time.Duration, l *lapse) string {
 	return fmt.Sprintf(`{"account":%q,"entities":[%q],"usage":{"requests":%d},"reserve_ttl_ms":%d,"explain":true%s}`,
-		account, entity, amount, ttl.Milliseconds(), subjectsOf(entity))
+		account, entity, amount, ttl.Milliseconds(), subjectsOf(entity)+l.field())
 }
 
 func (e *event) body() string {

@@ -13,7 +13,7 @@ import (
 // turnKeys makes API keys, shows them to nodes, and revokes them, while things go wrong. They go on being shown.
 func (w *World) turnKeys() {
 	d := newDice(w.seed, streamKeys)
-	for n := 1; w.pause(d.wait(300*time.Millisecond, 1500*time.Millisecond)); n++ {
+	for n := 1; w.pause(w.c.slowly(d.wait(300*time.Millisecond, 1500*time.Millisecond))); n++ {
 		id, secret := fmt.Sprintf("key_%d", n), access.NewSecret(sha256.Sum256([]byte{byte(n), byte(w.seed)}))
 		digest, _ := access.Digest([]byte(secret))
 		f := w.oracle.writes(id, valid)

@@ -35,7 +35,7 @@ type admitted struct{ began, answered time.Time }
 // callErin has a node decide one call. A ttl of 0 holds nothing.
 func (w *World) callErin(p *process, ttl time.Duration) (d decision, call admitted, answered bool) {
 	call.began = time.Now()
-	a := p.post("/v1/check", rootToken, checkBody("erin", 1, ttl))
+	a := p.post("/v1/check", rootToken, checkBody("erin", 1, ttl, nil))
 	call.answered = time.Now()
 	w.history.note(p.h.name, "check erin %v -> %d %s", ttl, a.status, a.body)
 	if a.status != fasthttp.StatusOK {
@@ -94,7 +94,7 @@ func (w *World) judgeErin(d *dice) {
 	end := time.Now().Add(2500 * time.Millisecond)
 	for _, p := range w.up() {
 		calls.Go(func() {
-			for ; time.Now().Before(end); time.Sleep(10 * time.Millisecond) {
+			for ; time.Now().Before(end); time.Sleep(25 * time.Millisecond) {
 				if got, call, _ := w.callErin(p, 0); got.Allowed {
 					mu.Lock()
 					all = append(all, call)

@@ -26,6 +26,8 @@ type Scenario struct {
 	CarryMax                        int64         // of blue
 	Raised                          string        // entity whose limit is raised now and then; empty: none
 	Default                         string        // what gives alice her limit; see defaults.go
+	Late                            string        // entity whose limit is written in mid-run; empty: none
+	OnExpiry                        int64         // percent of the checks that name an event; see lapse.go
 	Edge                            time.Duration // after the start, a minute ends
 	ClockError                      time.Duration // how far a machine's clock is from true time, at most
 
@@ -45,7 +47,10 @@ type Scenario struct {
 //	   └─ dave     is archived and brought back
 const account = "acme"
 
-var teams = []string{"red", "blue"}
+var (
+	teams   = []string{"red", "blue"}
+	limited = []string{"red", "alice", "blue"} // have a hard limit
+)
 
 // moves reports whether an entity is moved between teams.
 func (w *World) moves(entity string) bool { return entity == "carol" }
@@ -123,7 +128,18 @@ func draw(seed uint64) Scenario {
 	if seed >= defaultsFrom {
 		c.defaults(newDice(seed, streamDefaults))
 	}
+	if seed >= lapsesFrom {
+		later := newDice(seed, streamLater)
+		c.OnExpiry = pick(later, int64(0), 50, 100)
+		c.late(later)
+		c.long(later)
+	}
 	return c
+}
+
+// limitAtFirst returns the first limit that is written for an entity.
+func (c *Scenario) limitAtFirst(entity string) int64 {
+	return map[string]int64{"red": c.RedLimit, "alice": c.AliceLimit, "blue": c.BlueLimit}[entity]
 }
 
 // moreFrom is the first seed whose scenario has what more adds. Those below it stay what they were
@@ -145,8 +161,8 @@ func (c *Scenario) more(d *dice) {
 }
 
 func (c Scenario) String() string {
-	return fmt.Sprintf("%d nodes, %d clients, %v, limits red %d alice %d blue %d, calls up to %d, unreserved %v, careful %v, growing %v, pace %v, faults %v every %v, admin %v, edge %v, clocks within %v, snapshots every %d, commit timeout %v, carried up to %d, raised %q, default %q",
-		c.Nodes, c.Clients, c.Duration, c.RedLimit, c.AliceLimit, c.BlueLimit, c.LargestCall, c.Unreserved, c.Careful, c.Growing, c.Pace, c.Faults, c.FaultEvery, c.Admin, c.Edge, c.ClockError, c.SnapshotThreshold, c.CommitTimeout, c.CarryMax, c.Raised, c.Default)
+	return fmt.Sprintf("%d nodes, %d clients, %v, limits red %d alice %d blue %d, calls up to %d, unreserved %v, careful %v, growing %v, pace %v, faults %v every %v, admin %v, edge %v, clocks within %v, snapshots every %d, commit timeout %v, carried up to %d, raised %q, default %q, late %q, on_expiry %d%%",
+		c.Nodes, c.Clients, c.Duration, c.RedLimit, c.AliceLimit, c.BlueLimit, c.LargestCall, c.Unreserved, c.Careful, c.Growing, c.Pace, c.Faults, c.FaultEvery, c.Admin, c.Edge, c.ClockError, c.SnapshotThreshold, c.CommitTimeout, c.CarryMax, c.Raised, c.Default, c.Late, c.OnExpiry)
 }
 
 func assignment(entity string, limit int64, every fsm.Every, e fsm.Enforcement) fsm.AssignmentPut {
@@ -174,7 +190,7 @@ func cadenceOf(entity string) fsm.Every {
 
 // tree returns the commands that build the tree.
 func (w *World) tree() []fsm.Body {
-	return append([]fsm.Body{
+	all := []fsm.Body{
 		fsm.PutAccount{ID: account},
 		fsm.PutEntityTypes{Items: []fsm.EntityType{{ID: "team"}, {ID: "user"}, {ID: aliceType}}},
 		fsm.PutEntities{Account: account, Items: []fsm.Entity{
@@ -182,14 +198,15 @@ func (w *World) tree() []fsm.Body {
 			{ID: "alice", Type: aliceType, Parent: "red"}, {ID: "bob", Type: "user", Parent: "red"},
 			{ID: "carol", Type: "user", Parent: "blue"}, {ID: "dave", Type: "user", Parent: "blue"},
 		}},
-		fsm.PutAssignments{Account: account, Items: []fsm.AssignmentPut{
-			assignment(account, 10, fsm.EveryNever, fsm.Soft),
-			w.budgetOf("red", w.c.RedLimit),
-			w.budgetOf("blue", w.c.BlueLimit),
-		}},
-		w.limitOf("alice", w.c.AliceLimit),
+		fsm.PutAssignments{Account: account, Items: []fsm.AssignmentPut{assignment(account, 10, fsm.EveryNever, fsm.Soft)}},
 		fsm.PutToken{Token: token(rootToken)},
-	}, erinsPolicy()...)
+	}
+	for _, entity := range limited {
+		if entity != w.c.Late {
+			all = append(all, w.limitOf(entity, w.c.limitAtFirst(entity)))
+		}
+	}
+	return append(all, erinsPolicy()...)
 }
 
 // rows calls f for every assignment with its present budget.

@@ -11,6 +11,7 @@ import (
 // Stats are the totals of runs.
 type Stats struct {
 	Seeds, Crowds, Careful int64 // all runs, and those with such callers
+	Long                   int64 // runs of ten minutes
 	Virtual                time.Duration
 
 	Elections, Crashes, Reboots, Restarts, Stops int64
@@ -23,6 +24,8 @@ type Stats struct {
 	Codes  map[string]int64 // answers to calls
 	Events int64            // reported
 	Acked  int64            // of them acknowledged
+	Lapsed int64            // recorded on expiry, and never reported
+	Sums   int64            // steps after which the sums were checked
 	Ends   int64            // budgets that were spent to exactly their limit, and then refused by every node
 
 	// The most log entries between two looks of the watcher.
@@ -51,7 +54,7 @@ func (s *Stats) counters() []*int64 {
 	return []*int64{
 		&s.Seeds, &s.Crowds, &s.Careful, &s.Elections, &s.Crashes, &s.Reboots, &s.Restarts, &s.Stops, &s.Partitions, &s.Stalls, &s.Delays, &s.Resets,
 		&s.SlowDisks, &s.HungDisks, &s.FullDisks, &s.ClockJumps, &s.Busy, &s.Snapshots, &s.Joins, &s.Removals, &s.Transfers,
-		&s.Limits, &s.Raises, &s.Moves, &s.Archives, &s.Revocations, &s.Events, &s.Acked, &s.Ends,
+		&s.Limits, &s.Raises, &s.Moves, &s.Archives, &s.Revocations, &s.Events, &s.Acked, &s.Ends, &s.Long, &s.Lapsed, &s.Sums,
 		&s.Overspent, &s.FalselyDenied, &s.Lost, &s.Doubled, &s.Stale,
 	}
 }
@@ -64,19 +67,19 @@ func (s Stats) String() string {
 		codes = append(codes, fmt.Sprintf("%s %d", code, s.Codes[code]))
 		calls += s.Codes[code]
 	}
-	return fmt.Sprintf(`%d seeds (%d with careful callers, %d with a crowd), %.1f virtual hours, %d elections
+	return fmt.Sprintf(`%d seeds (%d with careful callers, %d with a crowd, %d of ten minutes), %.1f virtual hours, %d elections
 %d crashes of processes, %d of machines, %d restarts, %d graceful stops, %d transfers of leadership
 %d partitions, %d stalls, %d changes of delay, %d resets; disks: %d slow, %d hung, %d full; clocks set %d times, processors busy %d times
 %d snapshots sent, %d nodes joined, %d removed; %d limits written, %d raises, %d moves, %d archives, %d revocations
 %d calls: %s
-%d events reported, %d acknowledged; %d budgets spent to exactly their end
+%d events reported, %d acknowledged, %d recorded on expiry; %d budgets spent to exactly their end; sums checked after %d steps
 at most %d log entries within %v, %d with a crowd
 overspent %d, falsely denied %d, lost %d, doubled %d, stale %d`,
-		s.Seeds, s.Careful, s.Crowds, s.Virtual.Hours(), s.Elections,
+		s.Seeds, s.Careful, s.Crowds, s.Long, s.Virtual.Hours(), s.Elections,
 		s.Crashes, s.Reboots, s.Restarts, s.Stops, s.Transfers,
 		s.Partitions, s.Stalls, s.Delays, s.Resets, s.SlowDisks, s.HungDisks, s.FullDisks, s.ClockJumps, s.Busy,
 		s.Snapshots, s.Joins, s.Removals, s.Limits, s.Raises, s.Moves, s.Archives, s.Revocations,
-		calls, strings.Join(codes, ", "), s.Events, s.Acked, s.Ends,
+		calls, strings.Join(codes, ", "), s.Events, s.Acked, s.Lapsed, s.Ends, s.Sums,
 		s.Busiest, watchEvery, s.BusiestCrowd,
 		s.Overspent, s.FalselyDenied, s.Lost, s.Doubled, s.Stale)
 }

@@ -36,6 +36,7 @@ type World struct {
 	sums    map[uint64]uint64 // checksum of every log index seen anywhere
 	burials sync.WaitGroup    // of processes that have ended
 	stop    chan struct{}     // closed when the chaos is over
+	stepped chan struct{}     // something has happened since the sums were checked
 	calls   sync.WaitGroup    // the clients
 	acts    sync.WaitGroup    // chaos and administrators
 }
@@ -57,7 +58,7 @@ const staleAfter = fsm.DefaultMaxStaleness + 500*time.Millisecond
 func Run(seed uint64, debug bool) *Result {
 	w := &World{
 		seed: seed, c: draw(seed), dice: newDice(seed, streamWorld), links: newLinks(),
-		removed: map[string]bool{}, sums: map[uint64]uint64{}, stop: make(chan struct{}),
+		removed: map[string]bool{}, sums: map[uint64]uint64{}, stop: make(chan struct{}), stepped: make(chan struct{}, 1),
 	}
 	// The bubble's clock begins at midnight; a minute ends at Edge.
 	time.Sleep(2*time.Minute - w.c.Edge)
@@ -75,6 +76,14 @@ func Run(seed uint64, debug bool) *Result {
 	}
 	if w.c.Crowd {
 		o.stats.Crowds = 1
+	}
+	if w.c.Duration == longRun {
+		o.stats.Long = 1
+	}
+	for id := range o.lapses {
+		if o.inLedger[id] && o.events[id] == nil {
+			o.stats.Lapsed++
+		}
 	}
 	return &Result{Seed: seed, Failure: o.first, Stats: o.stats, history: w.history, c: w.c}
 }
@@ -107,6 +116,7 @@ func (w *World) run() {
 	over := make(chan struct{})
 	var watching sync.WaitGroup
 	watching.Go(func() { w.watch(over) })
+	watching.Go(func() { w.audit(over) })
 	w.startClients()
 	w.startChaos()
 	w.startAdmin()
@@ -152,8 +162,12 @@ func (w *World) build() error {
 		}
 	}
 	now := time.Now()
-	for entity, limit := range map[string]int64{"red": w.c.RedLimit, "alice": w.c.AliceLimit, "blue": w.c.BlueLimit} {
-		w.oracle.limits[entity] = &limits{{value: limit, issued: now, acked: now}}
+	for _, entity := range limited {
+		w.oracle.limits[entity] = &limits{{value: w.c.limitAtFirst(entity), issued: now, acked: now}}
+	}
+	if w.c.Late != "" {
+		w.oracle.limits[w.c.Late] = &limits{}
+		w.oracle.wrote(w.oracle.writes("limit of "+w.c.Late, unlimited), done)
 	}
 	for about, value := range map[string]string{
 		"token " + rootToken: valid, "state of dave": active, "parent of carol": "blue",
@@ -169,7 +183,7 @@ var admin = fsm.Actor{Type: "token", ID: "tok_admin", Name: "simulation"}
 func (w *World) all() []*host {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return append([]*host(nil), w.hosts...)
+	return slices.Clip(w.hosts) // which only grow
 }
 
 func (w *World) names() (names []string) {
@@ -180,7 +194,9 @@ func (w *World) names() (names []string) {
 }
 
 // up returns the running processes that can be asked.
-func (w *World) up() (all []*process) {
+func (w *World) up() []*process { return w.appendUp(nil) }
+
+func (w *World) appendUp(all []*process) []*process {
 	for _, h := range w.all() {
 		if p := h.running(); p != nil && p.serve.Load() != nil {
 			all = append(all, p)
@@ -284,6 +300,9 @@ func (w *World) watch(over <-chan struct{}) {
 			w.judgeChatter(now - last)
 		}
 		last = max(last, now)
+		for _, h := range w.all() {
+			h.step() // for what its timers have done
+		}
 		w.mu.Lock()
 		broken := w.broken
 		w.mu.Unlock()
@@ -308,6 +327,9 @@ func (w *World) nodeFailed(p *process, err error) {
 // crashed counts a crash.
 func (w *World) crashed(h *host, reboot bool, why string) {
 	w.history.note(h.name, "crash (reboot %v): %s", reboot, why)
+	if reboot {
+		w.oracle.forgets(h.name)
+	}
 	w.oracle.count(func(s *Stats) *int64 {
 		if reboot {
 			return &s.Reboots
@@ -340,8 +362,7 @@ func (w *World) describe() string {
 				if e := p.enforcer.Load(); e != nil {
 					reserved = e.Reserved(x.Key)
 				}
-				fmt.Fprintf(&b, "    %s: limit %d used %d free %d leases %v holder %d gen %d acks %v, reserved here %d\n", entity,
-					x.Limit, x.Used, x.Free(), x.Leases, x.Holder, x.Gen, x.Acks, reserved)
+				fmt.Fprintf(&b, "    %s: free %d, reserved here %d, %+v\n", entity, x.Free(), reserved, x)
 			})
 		})
 	}
