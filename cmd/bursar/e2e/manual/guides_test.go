@@ -1,0 +1,156 @@
+package manual
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/bursar-dev/bursar/cmd/bursar/e2e"
+)
+
+const (
+	docs       = "../../../../docs/"
+	quickStart = "quick-start.md"
+	governance = "governance.md" // the guide that the others build on
+)
+
+// Each guide starts from an empty install, after only the pages that it tells its reader to follow first.
+func TestTheGuidesWorkAsWritten(t *testing.T) {
+	e2e.NotShort(t)
+	for _, tool := range []string{"bash", "curl"} {
+		if _, err := exec.LookPath(tool); err != nil {
+			t.Skipf("there is no %s", tool)
+		}
+	}
+	t.Run(quickStart, func(t *testing.T) {
+		t.Parallel()
+		newReader(t).follow(quickStart, read(t, quickStart))
+	})
+	guides := regexp.MustCompile(`\]\((\S+\.md)\)`).FindAllStringSubmatch(section(read(t, "README.md"), "Guides"), -1)
+	if len(guides) == 0 {
+		t.Fatal("the index lists no guides")
+	}
+	for _, link := range guides {
+		guide := link[1]
+		t.Run(guide, func(t *testing.T) {
+			t.Parallel()
+			r := newReader(t)
+			r.follow(quickStart, section(read(t, quickStart), "Start a node"))
+			if guide != governance {
+				r.follow(governance, read(t, governance))
+			}
+			r.follow(guide, read(t, guide))
+		})
+	}
+}
+
+func read(t *testing.T, page string) string {
+	t.Helper()
+	text, err := os.ReadFile(docs + page)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
+}
+
+func section(page, heading string) string {
+	_, rest, _ := strings.Cut(page, "\n## "+heading+"\n")
+	text, _, _ := strings.Cut(rest, "\n## ")
+	return text
+}
+
+// A reader has an empty directory and a shell. Its exported variables last from one command to the next.
+type reader struct {
+	t       *testing.T
+	dir     string
+	port    int
+	adapt   *strings.Replacer // puts this test's ports and a recent month in place of the pages'
+	printed map[string]string // the latest secret or id that a command has printed, by its prefix
+}
+
+var (
+	placeholder = regexp.MustCompile(`\b[a-z]{2,3}_…`)
+	secretOrID  = regexp.MustCompile(`\b([a-z]{2,3}_)[\w-]{26,}`)
+	// The gateway records a call after its response, so these may need another look.
+	lagging = regexp.MustCompile(`^bursar (ledger|alert) list `)
+)
+
+func newReader(t *testing.T) *reader {
+	e2e.Program(t) // may take minutes, so before the look at the clock
+	// The pages show what a daily budget has used, which midnight resets.
+	const day, margin = 24 * time.Hour, 2 * time.Minute
+	if left := time.Until(time.Now().Truncate(day).Add(day)); left < margin {
+		time.Sleep(left)
+	}
+	port := e2e.FreeDevPorts(t)
+	return &reader{t: t, dir: t.TempDir(), port: port, printed: map[string]string{}, adapt: strings.NewReplacer(
+		":7060", fmt.Sprint(":", port+e2e.DevGatewayOffset), ":7070", fmt.Sprint(":", port), ":7080", fmt.Sprint(":", port+e2e.DevAdminOffset),
+		"2026-10", time.Now().UTC().AddDate(0, 0, -70).Format("2006-01"))}
+}
+
+func (r *reader) follow(name, page string) {
+	all := steps(r.adapt.Replace(page))
+	if len(all) == 0 {
+		r.t.Fatalf("%s has no commands", name)
+	}
+	for _, s := range all {
+		var err error
+		switch {
+		case s.File != "":
+			err = os.WriteFile(filepath.Join(r.dir, s.File), []byte(s.Content), 0o600)
+		case strings.HasPrefix(s.Command, "bursar serve "):
+			err = r.serve(s)
+		case lagging.MatchString(s.Command):
+			err = e2e.Retry(r.t.Context(), e2e.CommandWithin, func() error { return r.run(s) })
+		default:
+			err = r.run(s)
+		}
+		if err != nil {
+			r.t.Fatalf("%s:\n$ %s%v", name, s.Command, err)
+		}
+	}
+}
+
+// serve leaves the node running, as a reader does in another terminal.
+func (r *reader) serve(s step) error {
+	p := r.shell("exec " + s.Command)
+	return e2e.Retry(r.t.Context(), e2e.ReadyWithin, func() error {
+		if !shows(p.Stdout.String(), s.Output) {
+			return fmt.Errorf("printed\n%s\nbut the page shows\n%s%s", p.Stdout, s.Output, p.Tail())
+		}
+		return nil
+	})
+}
+
+func (r *reader) run(s step) error {
+	command := placeholder.ReplaceAllStringFunc(s.Command, func(p string) string { return r.printed[strings.TrimSuffix(p, "…")] })
+	p := r.shell("trap 'export -p >.variables' EXIT\n" + command)
+	code, want := p.Wait(e2e.CommandWithin), e2e.ExitDone
+	if strings.Contains(s.Command, "# exits with 1") {
+		want = e2e.ExitFailed
+	}
+	output := p.Stdout.String() + p.Logged()
+	if code != want || !shows(output, s.Output) {
+		return fmt.Errorf("exited with %d and printed\n%s\nbut the page says %d and shows\n%s", code, output, want, s.Output)
+	}
+	for _, m := range secretOrID.FindAllStringSubmatch(output, -1) {
+		r.printed[m[1]] = m[0]
+	}
+	return nil
+}
+
+func (r *reader) shell(script string) *e2e.Process {
+	env := []string{
+		"PATH=" + filepath.Dir(e2e.Program(r.t)) + string(os.PathListSeparator) + os.Getenv("PATH"),
+		fmt.Sprint("BURSAR_BASE_PORT=", r.port),
+		"BURSAR_ENDPOINT=http://" + e2e.Loopback(r.port),
+		"BURSAR_ADMIN=http://" + e2e.Loopback(r.port+e2e.DevAdminOffset),
+	}
+	script = "cd \"$1\" || exit\n[ ! -f .variables ] || . ./.variables\n" + script
+	return e2e.LaunchProgram(r.t, "bash", filepath.Join(r.t.TempDir(), "log"), env, "-c", script, "bash", r.dir)
+}
