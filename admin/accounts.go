@@ -20,9 +20,9 @@ func (a *api) accountRoutes() {
 	handle(a, route{method: http.MethodGet, path: path, id: "get-account", tag: "accounts",
 		summary: "Get an account", reach: ofAccount, needs: anyMember}, a.getAccount)
 	handle(a, route{method: http.MethodPost, path: path + "/freeze", id: "freeze-account", tag: "accounts",
-		summary: "Refuse every check of an account; events are still recorded", reach: ofAccount, needs: "account:write"}, a.freeze(true))
+		summary: "Freeze an account: refuse all its checks; events are still recorded", reach: ofAccount, needs: "account:write"}, a.freeze(true))
 	handle(a, route{method: http.MethodPost, path: path + "/unfreeze", id: "unfreeze-account", tag: "accounts",
-		summary: "Let an account's checks pass again", reach: ofAccount, needs: "account:write"}, a.freeze(false))
+		summary: "Unfreeze an account", reach: ofAccount, needs: "account:write"}, a.freeze(false))
 }
 
 type accountInput struct {
@@ -31,7 +31,7 @@ type accountInput struct {
 
 type listAccountsInput struct {
 	Limit int    `query:"limit" minimum:"1" maximum:"1000" default:"100"`
-	After string `query:"after" doc:"next of the page before"`
+	After string `query:"after" doc:"the next cursor of the previous page"`
 }
 
 func (a *api) listAccounts(ctx context.Context, in *listAccountsInput) (*answer[client.List[client.Account]], error) {
@@ -69,7 +69,7 @@ func (a *api) putAccount(ctx context.Context, in *putAccountInput) (*answer[clie
 	if put.Name == "" {
 		old, err := a.readAccount(in.Account)
 		if err != nil || in.Body.SignIn == nil && in.Body.EmbedOrigins == nil && in.Body.DetectSubjects == nil {
-			return nil, invalidField("name", "is required: what people call the account")
+			return nil, invalidField("name", "is required: the account's display name")
 		}
 		put.Name = old.Body.Name
 	}

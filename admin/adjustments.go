@@ -18,9 +18,9 @@ import (
 func (a *api) adjustmentRoutes() {
 	const path = "/v1/accounts/{account}/adjustments"
 	handle(a, route{method: http.MethodPost, path: path, id: "adjust-event", tag: "ledger",
-		summary: "Void an event, make it count as other amounts, or price it anew: a new line in the ledger, never an edit", reach: ofAccount, needs: "ledger:correct"}, a.adjust)
+		summary: "Void, adjust or reprice an event; this adds a ledger line and never edits one", reach: ofAccount, needs: "ledger:correct"}, a.adjust)
 	handle(a, route{method: http.MethodPost, path: path + "/reprice", id: "reprice-events", tag: "ledger",
-		summary: "Price the events of a model and a time anew, a page at a time; a dry run shows the differences", reach: ofAccount, needs: "ledger:correct"}, a.repriceEvents)
+		summary: "Reprice the events of a model and a time range, a page at a time; a dry run shows the differences", reach: ofAccount, needs: "ledger:correct"}, a.repriceEvents)
 }
 
 type adjustInput struct {
@@ -83,7 +83,7 @@ func (a *api) correction(account string, x *client.Adjustment) (fsm.Correction, 
 	c := fsm.Correction{ID: x.ID, Event: x.EventID, Kind: x.Kind, Reason: x.Reason}
 	if x.Kind != fsm.KindReprice {
 		if x.PriceVersion != 0 {
-			return c, invalidField("price_version", "goes with reprice only")
+			return c, invalidField("price_version", "is allowed only with reprice")
 		}
 		for capability, amount := range x.Usage {
 			c.Usage = append(c.Usage, fsm.Quantity{Capability: capability, Amount: amount})
@@ -92,14 +92,14 @@ func (a *api) correction(account string, x *client.Adjustment) (fsm.Correction, 
 		return c, nil
 	}
 	if len(x.Usage) > 0 {
-		return c, invalidField("usage", "does not go with reprice, which computes usd")
+		return c, invalidField("usage", "is not allowed with reprice, which computes usd")
 	}
 	r, err := a.machine.Reprice(account, x.EventID, x.PriceVersion)
 	if err != nil {
 		return c, err
 	}
 	if r.Why != "" {
-		return c, &fsm.Error{Code: fsm.CodeConflict, Message: "event " + x.EventID + " cannot be priced anew: " + r.Why}
+		return c, &fsm.Error{Code: fsm.CodeConflict, Message: "event " + x.EventID + " cannot be repriced: " + r.Why}
 	}
 	return r.Correction(x.ID, x.Reason), nil
 }

@@ -19,20 +19,20 @@ func Deliverer(m *fsm.Machine, v *Vault, o Outside, log *slog.Logger) *deliver.D
 
 func (a *api) alertRoutes() {
 	handle(a, route{method: http.MethodGet, path: "/v1/accounts/{account}/alerts", id: "list-alerts", tag: "alerts",
-		summary: "What people may want to hear of, newest first: thresholds, exhausted budgets, keys, statements; the latest 10,000", reach: ofAccount, needs: "alert:read", at: "query.entity", parts: true}, a.listAlerts)
+		summary: "List alerts, newest first: thresholds, exhausted budgets, keys, statements; the latest 10,000", reach: ofAccount, needs: "alert:read", at: "query.entity", parts: true}, a.listAlerts)
 }
 
 type listAlertsInput struct {
 	Account string `path:"account"`
-	Entity  string `query:"entity" doc:"only alerts of this entity and of what is below it"`
-	Event   string `query:"event" doc:"an event, as budget.exhausted, or a group, as budget.*"`
+	Entity  string `query:"entity" doc:"only alerts for this entity and its descendants"`
+	Event   string `query:"event" doc:"an event, such as budget.exhausted, or a group, such as budget.*"`
 	Limit   int    `query:"limit" minimum:"1" maximum:"1000" default:"100"`
-	After   string `query:"after" doc:"next of the page before"`
+	After   string `query:"after" doc:"the next cursor of the previous page"`
 }
 
 func (a *api) listAlerts(ctx context.Context, in *listAlertsInput) (*answer[client.List[client.Alert]], error) {
 	if in.Event != "" && !fsm.ValidEventPattern(in.Event) {
-		return nil, invalidField("event", "is %q, which no alert has; use events such as %s, or groups such as budget.*", in.Event, fsm.EventThreshold)
+		return nil, invalidField("event", "is %q, which is not an alert event; use events such as %s, or groups such as budget.*", in.Event, fsm.EventThreshold)
 	}
 	if _, err := seqAfter(in.After); err != nil {
 		return nil, err
@@ -94,7 +94,7 @@ func (a *api) tellLocked(p *people.Person) {
 	for _, m := range members {
 		report := notice.Report{Alert: fsm.Alert{Event: fsm.EventMemberLocked, Account: m.Account, Target: m.ID}}
 		if _, err := a.cluster.Propose(ctx, fsm.Actor{Type: "node", ID: a.node, Name: a.node}, notice.Body(notice.Command{Report: &report})); err != nil {
-			a.log.Warn("a member is locked, and that cannot be told", "account", m.Account, "member", m.ID, "error", err)
+			a.log.Warn("a member is locked out, and the alert could not be raised", "account", m.Account, "member", m.ID, "error", err)
 		}
 	}
 }

@@ -206,7 +206,7 @@ func Document() []byte {
 // newDocument returns the OpenAPI document without its operations.
 func newDocument() *huma.OpenAPI {
 	c := huma.DefaultConfig("Bursar control plane", "v1").OpenAPI
-	c.Info.Description = "Configure budgets and read the books, on any node. Amounts are integers in a capability's smallest unit."
+	c.Info.Description = "Configure budgets and read the ledger, on any node. A budget is called an assignment in paths and fields. Amounts are integers in a capability's smallest unit."
 	c.Components.SecuritySchemes = map[string]*huma.SecurityScheme{
 		"token": {Type: "http", Scheme: "bearer", Description: "an access token (bt_…); see /v1/tokens"},
 	}
@@ -259,7 +259,7 @@ func describeCadence(registry huma.Registry) {
 	s := registry.SchemaFromRef(ref.Ref)
 	object := *s
 	*s = huma.Schema{
-		Description: "when a budget starts anew; a bare string is the same in UTC",
+		Description: "when the budget resets; a bare string means that period in UTC",
 		OneOf: []*huma.Schema{
 			{Type: huma.TypeString, Enum: object.Properties["every"].Enum},
 			&object,
@@ -300,7 +300,7 @@ func (a *api) propose(ctx context.Context, body fsm.Body) error {
 	defer cancel()
 	who := whoAsks(ctx)
 	if !*who.judged {
-		panic(fmt.Sprintf("admin: %T is proposed for %s before his rights to it are judged", body, who.actor.ID))
+		panic(fmt.Sprintf("admin: %T is proposed for %s before the caller's permissions are checked", body, who.actor.ID))
 	}
 	index, err := a.cluster.Propose(ctx, who.actor, body)
 	if err == nil {

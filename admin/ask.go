@@ -16,7 +16,7 @@ import (
 
 func (a *api) askRoutes() {
 	handle(a, route{method: http.MethodPost, path: "/v1/accounts/{account}/check", id: "ask", tag: "policies", reads: true,
-		summary: "Would a call pass now? Answered as the data plane's check, with every budget that it meets; nothing is held, and no rate limit counts it",
+		summary: "Dry-run a check: the data plane's decision, with every budget that applies; nothing is reserved, and no rate limit counts it",
 		reach:   ofAccount, needs: "ledger:read", at: "body.entities"}, a.askCheck)
 }
 
@@ -37,7 +37,7 @@ func (a *api) askCheck(ctx context.Context, in *askInput) (*answer[client.CheckR
 	if in.Body.IP != "" {
 		ip, err := netip.ParseAddr(in.Body.IP)
 		if err != nil {
-			return nil, invalidField("ip", "is %q, which is no IP address", in.Body.IP)
+			return nil, invalidField("ip", "is %q, which is not an IP address", in.Body.IP)
 		}
 		call.IP = ip.Unmap()
 	}

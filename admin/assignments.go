@@ -15,22 +15,22 @@ import (
 func (a *api) assignmentRoutes() {
 	const path = "/v1/accounts/{account}/assignments"
 	handle(a, route{method: http.MethodGet, path: path, id: "list-assignments", tag: "assignments",
-		summary: "List an account's assignments, oldest first", reach: ofAccount, needs: "assignment:read", at: "query.entity", parts: true}, a.listAssignments)
+		summary: "List an account's budgets, oldest first", reach: ofAccount, needs: "assignment:read", at: "query.entity", parts: true}, a.listAssignments)
 	handle(a, route{method: http.MethodPut, path: path, id: "put-assignments", tag: "assignments",
-		summary: "Create or change assignments, all or none; one is known by its entity, subject, capability, scope, models and cadence", reach: ofAccount, needs: "assignment:write", at: "body.assignments.entity"}, a.putAssignments)
+		summary: "Create or change budgets, all or none; a budget is identified by its entity, subject, capability, scope, models and cadence", reach: ofAccount, needs: "assignment:write", at: "body.assignments.entity"}, a.putAssignments)
 	handle(a, route{method: http.MethodGet, path: path + "/{id}", id: "get-assignment", tag: "assignments",
-		summary: "Get an assignment", reach: ofAccount, needs: "assignment:read", at: "path.id"}, a.getAssignment)
+		summary: "Get a budget", reach: ofAccount, needs: "assignment:read", at: "path.id"}, a.getAssignment)
 	handle(a, route{method: http.MethodDelete, path: path + "/{id}", id: "delete-assignment", tag: "assignments",
-		summary: "Delete an assignment and its budgets; ledger lines stay", reach: ofAccount, needs: "assignment:write", at: "path.id"}, a.deleteAssignment)
+		summary: "Delete a budget; ledger lines are kept", reach: ofAccount, needs: "assignment:write", at: "path.id"}, a.deleteAssignment)
 }
 
 type listAssignmentsInput struct {
 	Account    string `path:"account"`
-	Entity     string `query:"entity" doc:"only of this entity"`
-	Capability string `query:"capability" doc:"only of this capability"`
-	Subject    string `query:"subject" doc:"only of this value of a subject, such as end_user:u-17"`
+	Entity     string `query:"entity" doc:"only for this entity"`
+	Capability string `query:"capability" doc:"only for this capability"`
+	Subject    string `query:"subject" doc:"only for this value of a subject, such as end_user:u-17"`
 	Limit      int    `query:"limit" minimum:"1" maximum:"1000" default:"100"`
-	After      string `query:"after" doc:"next of the page before"`
+	After      string `query:"after" doc:"the next cursor of the previous page"`
 }
 
 func (a *api) listAssignments(ctx context.Context, in *listAssignmentsInput) (*answer[client.List[client.Assignment]], error) {
@@ -63,7 +63,7 @@ func (a *api) putAssignments(ctx context.Context, in *putAssignmentsInput) (*ans
 	for i := range in.Body.Assignments {
 		x := &in.Body.Assignments[i]
 		if x.Policy != "" { // only a list that is sent back has one; writing it would make a second budget beside the policy's
-			return nil, invalidField(fmt.Sprintf("assignments[%d].policy", i), "is %q: change the policy, or leave the field out to make a budget of its own besides", x.Policy)
+			return nil, invalidField(fmt.Sprintf("assignments[%d].policy", i), "is %q: change the policy, or omit the field to create a separate budget", x.Policy)
 		}
 		put.Items[i] = fsm.AssignmentPut{
 			Assignment: domainAssignment(in.Account, "asg_"+ulid.Make().String(), x),
@@ -83,7 +83,7 @@ func (a *api) putAssignments(ctx context.Context, in *putAssignmentsInput) (*ans
 			want := &put.Items[i].Assignment
 			x := findAssignment(v, want)
 			if x == nil {
-				return goneAgain("the assignment of "+want.Capability+" to", want.Entity)
+				return goneAgain("the budget of "+want.Capability+" to", want.Entity)
 			}
 			out.Body.Assignments[i] = wireAssignment(x)
 		}

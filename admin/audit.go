@@ -42,7 +42,7 @@ func (a *api) auditRoutes() {
 // auditFilter has the parameters of both lists.
 type auditFilter struct {
 	Accept  string    `header:"Accept" hidden:"true"`
-	Action  string    `query:"action" doc:"exact, as entity.move, or a prefix that ends with a dot, as entity."`
+	Action  string    `query:"action" doc:"exact, such as entity.move, or a prefix that ends with a dot, as entity."`
 	Actor   string    `query:"actor" doc:"id of the token, member, key, provider or node"`
 	Target  string    `query:"target"`
 	Outcome string    `query:"outcome" enum:"ok,refused"`
@@ -50,7 +50,7 @@ type auditFilter struct {
 	To      time.Time `query:"to" doc:"only entries before this time"`
 	Order   string    `query:"order" enum:"asc,desc" default:"desc" doc:"desc: newest first"`
 	Limit   int       `query:"limit" minimum:"1" maximum:"1000" default:"100" doc:"not for streams"`
-	After   string    `query:"after" doc:"next of the page before"`
+	After   string    `query:"after" doc:"the next cursor of the previous page"`
 }
 
 type listAuditInput struct {
@@ -147,7 +147,7 @@ func (a *api) streamAudit(ctx context.Context, filter fsm.AuditFilter, after uin
 	case profileOCSF:
 		contentType += "; profile=" + profileOCSF
 	default:
-		return nil, invalidField("Accept", "has the profile %q; there is ocsf, or none for the entries as they are", profile)
+		return nil, invalidField("Accept", "has the profile %q; there is ocsf, or omit it for plain entries", profile)
 	}
 	if err := a.exported(ctx, "audit.export", filter.Account, contentType); err != nil {
 		return nil, err

@@ -126,7 +126,7 @@ func TestATenantVerifiesHisTrailByHimself(t *testing.T) {
 	if _, err := client.VerifyTrail(inOrder(forged)); err != nil {
 		t.Errorf("the forgery should be consistent: %v", err)
 	}
-	if _, err := client.VerifyTrail(inOrder(forged), point); err == nil || !strings.Contains(err.Error(), "written anew") {
+	if _, err := client.VerifyTrail(inOrder(forged), point); err == nil || !strings.Contains(err.Error(), "rewritten") {
 		t.Errorf("a trail that was written anew: %v", err)
 	}
 	if _, err := client.VerifyTrail(inOrder(trail[:point.Seq-1]), point); err == nil || !strings.Contains(err.Error(), "ends with") {

@@ -21,7 +21,7 @@ const typeBackup = "application/octet-stream"
 
 func (a *api) backupRoutes() {
 	rt := route{method: http.MethodPost, path: "/v1/cluster/backup", id: "backup-cluster", tag: "cluster",
-		summary: "A copy of everything, for `bursar restore`, as of an index that no write acknowledged before is behind; for backup and root tokens", reach: ofAll, backs: true}
+		summary: "Download a backup for `bursar restore`, with every write acknowledged so far; needs a backup or root token", reach: ofAll, backs: true}
 	op := a.operation(&rt)
 	op.Responses["200"] = &huma.Response{
 		Description: http.StatusText(http.StatusOK),
@@ -40,7 +40,7 @@ func (a *api) backup(ctx context.Context) (*stream, error) {
 	select {
 	case a.backups <- struct{}{}:
 	default:
-		return nil, newProblem(http.StatusTooManyRequests, codeOverloaded, "this node is sending a backup already")
+		return nil, newProblem(http.StatusTooManyRequests, codeOverloaded, "this node is already sending a backup")
 	}
 	if err := a.propose(ctx, fsm.Backup{}); err != nil {
 		<-a.backups

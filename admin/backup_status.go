@@ -21,7 +21,7 @@ func (a *api) backupStatusRoutes() {
 // mayBackUp refuses all but root and backup tokens.
 func mayBackUp(ctx context.Context) error {
 	if t := whoAsks(ctx).token; t == nil || t.Role != fsm.RoleRoot && t.Role != fsm.RoleBackup {
-		return forbidden("a backup holds everything: it takes a root token, or one with the role backup")
+		return forbidden("a backup needs a root token, or one with the role backup")
 	}
 	return nil
 }

@@ -19,21 +19,21 @@ const (
 )
 
 // errNotAllSaid: a node that counts as live has not said what it has set aside.
-var errNotAllSaid = errors.New("a live node did not say what it has set aside")
+var errNotAllSaid = errors.New("a live node did not report its reservations")
 
 func (a *api) balanceRoutes() {
 	handle(a, route{method: http.MethodGet, path: "/v1/accounts/{account}/balances", id: "list-balances", tag: "budgets",
-		summary: "The present account of each assignment: used, leased and in_doubt exact at the answer's index, reserved and available at most a second old",
+		summary: "List budgets' balances: used, leased and in_doubt are exact at the response's index; reserved and available are at most a second old",
 		reach:   ofAccount, needs: "assignment:read", at: "query.entity", parts: true}, a.listBalances)
 }
 
 type listBalancesInput struct {
 	Account    string `path:"account"`
-	Entity     string `query:"entity" doc:"only of this entity"`
-	Capability string `query:"capability" doc:"only of this capability"`
-	Subject    string `query:"subject" doc:"only of this value of a subject, such as end_user:u-17"`
+	Entity     string `query:"entity" doc:"only for this entity"`
+	Capability string `query:"capability" doc:"only for this capability"`
+	Subject    string `query:"subject" doc:"only for this value of a subject, such as end_user:u-17"`
 	Limit      int    `query:"limit" minimum:"1" maximum:"1000" default:"100"`
-	After      string `query:"after" doc:"next of the page before"`
+	After      string `query:"after" doc:"the next cursor of the previous page"`
 }
 
 // budgetRow is an assignment with its present budget, both from one view.

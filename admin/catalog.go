@@ -25,7 +25,7 @@ func (a *api) catalogRoutes() {
 
 type listCatalogInput struct {
 	Limit int    `query:"limit" minimum:"1" maximum:"1000" default:"100"`
-	After string `query:"after" doc:"next of the page before"`
+	After string `query:"after" doc:"the next cursor of the previous page"`
 }
 
 func (a *api) listEntityTypes(_ context.Context, in *listCatalogInput) (*answer[client.List[client.EntityType]], error) {

@@ -31,7 +31,7 @@ const (
 	maxCeremonyBytes = 3 << 10 // browsers take cookies of 4 KiB
 )
 
-var errCeremony = forbidden("this sign-in was not begun in this browser, was used already, or took too long; begin again")
+var errCeremony = forbidden("this sign-in was started in another browser, was already used, or has expired; start again")
 
 func ceremonyField(kind string) string { return "ceremony/" + kind }
 

@@ -24,21 +24,21 @@ import (
 func (a *api) channelRoutes() {
 	const path, one = "/v1/accounts/{account}/channels", "/v1/accounts/{account}/channels/{id}"
 	handle(a, route{method: http.MethodGet, path: path, id: "list-channels", tag: "alerts",
-		summary: "List who is told of an account's alerts", reach: ofAccount, needs: "alert:read", at: anywhere}, a.listChannels)
+		summary: "List an account's alert channels", reach: ofAccount, needs: "alert:read", at: anywhere}, a.listChannels)
 	handle(a, route{method: http.MethodGet, path: one, id: "get-channel", tag: "alerts",
 		summary: "Get a channel, without its secret", reach: ofAccount, needs: "alert:read", at: inHandler}, a.getChannel)
 	handle(a, route{method: http.MethodPut, path: one, id: "put-channel", tag: "alerts",
-		summary: "Tell somebody of alerts: a webhook, Slack or people by mail. A new webhook's secret is in this answer and nowhere else", reach: ofAccount, needs: "alert:write", at: inHandler}, a.putChannel)
+		summary: "Create or change an alert channel: a webhook, Slack or email. A new webhook's secret is returned only once", reach: ofAccount, needs: "alert:write", at: inHandler}, a.putChannel)
 	handle(a, route{method: http.MethodDelete, path: one, id: "delete-channel", tag: "alerts",
 		summary: "Delete a channel with its deliveries", reach: ofAccount, needs: "alert:write", at: inHandler}, a.deleteChannel)
 	handle(a, route{method: http.MethodPost, path: one + "/rotate", id: "rotate-channel", tag: "alerts",
-		summary: "Give a webhook another secret; those before sign as well until the overlap is over", reach: ofAccount, needs: "alert:write", at: inHandler}, a.rotateChannel)
+		summary: "Rotate a webhook's secret; previous secrets also sign until the overlap ends", reach: ofAccount, needs: "alert:write", at: inHandler}, a.rotateChannel)
 	handle(a, route{method: http.MethodPost, path: one + "/test", id: "test-channel", tag: "alerts",
-		summary: "Send a test, and say how it went", reach: ofAccount, needs: "alert:write", at: inHandler}, a.testChannel)
+		summary: "Send a test alert and return the result", reach: ofAccount, needs: "alert:write", at: inHandler}, a.testChannel)
 	handle(a, route{method: http.MethodGet, path: one + "/deliveries", id: "list-deliveries", tag: "alerts",
 		summary: "A channel's latest deliveries with their attempts, newest first", reach: ofAccount, needs: "alert:read", at: inHandler}, a.listDeliveries)
 	handle(a, route{method: http.MethodPost, path: one + "/deliveries/{delivery}/replay", id: "replay-delivery", tag: "alerts",
-		summary: "Make a delivery again that has ended, under the same id", reach: ofAccount, needs: "alert:write", at: inHandler}, a.replayDelivery)
+		summary: "Retry a finished delivery under the same id", reach: ofAccount, needs: "alert:write", at: inHandler}, a.replayDelivery)
 }
 
 func (a *api) listChannels(ctx context.Context, in *accountInput) (*answer[client.List[client.Channel]], error) {
@@ -97,7 +97,7 @@ func (a *api) putChannel(ctx context.Context, in *putChannelInput) (*answer[clie
 		c.Events = []string{"*"}
 	}
 	if x.Status == "disabled" {
-		c.Disabled = "somebody has disabled it"
+		c.Disabled = "an administrator disabled it"
 	}
 	var old *notice.Channel
 	a.machine.View(func(v *fsm.View) { old = notice.Of(v).Channel(in.Account, in.ID) })
@@ -164,17 +164,17 @@ func (a *api) checkReceiver(c *notice.Channel) error {
 	if c.Type == notice.Email {
 		for _, to := range c.To {
 			if parsed, err := mail.ParseAddress(to); err != nil || parsed.Address != to {
-				return invalidField("to", "has %q, which is no mail address; write it as ada@example.com", to)
+				return invalidField("to", "has %q, which is not an email address; write it as ada@example.com", to)
 			}
 		}
 		return nil
 	}
 	u, err := url.Parse(c.URL)
 	if err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Hostname() == "" {
-		return invalidField("url", "is no address; write it as https://example.com/alerts")
+		return invalidField("url", "is not a URL; write it as https://example.com/alerts")
 	}
 	if u.User != nil {
-		return invalidField("url", "has a user name or a password, which everybody could read who may see channels; webhooks are signed instead")
+		return invalidField("url", "has a user name or a password, which anyone who can list channels could read; webhooks are signed instead")
 	}
 	if u.Scheme == "http" {
 		ip, err := netip.ParseAddr(u.Hostname())
@@ -267,7 +267,7 @@ type listDeliveriesInput struct {
 	Account string `path:"account"`
 	ID      string `path:"id"`
 	Limit   int    `query:"limit" minimum:"1" maximum:"1000" default:"100"`
-	After   string `query:"after" doc:"next of the page before"`
+	After   string `query:"after" doc:"the next cursor of the previous page"`
 }
 
 func (a *api) listDeliveries(ctx context.Context, in *listDeliveriesInput) (*answer[client.List[client.Delivery]], error) {

@@ -24,7 +24,7 @@ const signerField = "signer" // see Vault.Open
 
 func (a *api) checkpointRoutes() {
 	handleText(a, route{method: http.MethodGet, path: "/v1/accounts/{account}/audit/checkpoint", id: "get-audit-checkpoint", tag: "audit",
-		summary: "A signed note of how an account's audit trail ends now; keep it elsewhere, and verify the trail against it later", reach: ofAccount, needs: "audit:read"},
+		summary: "Get a signed checkpoint of an account's audit trail; store it elsewhere, and verify the trail against it later", reach: ofAccount, needs: "audit:read"},
 		func(ctx context.Context, in *accountInput) ([]byte, error) { return a.checkpoint(ctx, in.Account) })
 	handleText(a, route{method: http.MethodGet, path: "/v1/audit/key", id: "get-audit-key", tag: "audit",
 		summary: "The public key that verifies checkpoints of audit trails, the same on every node; needs no token", reach: ofNobody, local: true},
@@ -87,7 +87,7 @@ func (a *api) checkpoint(ctx context.Context, account string) ([]byte, error) {
 }
 
 var errNoSigner = startedWithout("master-key-file",
-	"this node has no master key, and without one nothing can be signed: start it with --master-key-file, or ask a node that has one")
+	"this node has no master key to sign with: start it with --master-key-file, or use a node that has one")
 
 // signer returns the cluster's signer. The first call makes it.
 func (a *api) signer(ctx context.Context) (s *sealed.Signer, err error) {

@@ -18,11 +18,11 @@ func (a *api) clusterRoutes() {
 	handle(a, route{method: http.MethodGet, path: "/v1/cluster", id: "get-cluster", tag: "cluster",
 		summary: "The cluster as this node sees it", reach: ofAll, local: true}, a.getCluster)
 	handle(a, route{method: http.MethodPost, path: node + "/remove", id: "remove-node", tag: "cluster",
-		summary: "End a node's membership; what it holds stays in doubt until it is forfeited", reach: ofAll}, a.removeNode)
+		summary: "Remove a node; its leases stay in doubt until they are forfeited", reach: ofAll}, a.removeNode)
 	handle(a, route{method: http.MethodPost, path: node + "/forfeit", id: "forfeit-node", tag: "cluster",
-		summary: "Give up what a dead or removed node holds, when its disk is known to be gone: charge says whether it counts as used or is set free", reach: ofAll}, a.forfeitNode)
+		summary: "Forfeit the leases of a dead or removed node whose disk is gone; charge says whether they count as used or are released", reach: ofAll}, a.forfeitNode)
 	handle(a, route{method: http.MethodPost, path: "/v1/cluster/transfer-leadership", id: "transfer-leadership", tag: "cluster",
-		summary: "Hand leadership to another node", reach: ofAll}, a.transferLeadership)
+		summary: "Transfer leadership to another node", reach: ofAll}, a.transferLeadership)
 	handle(a, route{method: http.MethodPost, path: "/v1/cluster/reset-time", id: "reset-time", tag: "cluster",
 		summary: "Set the cluster's time back to its nodes' clocks, after a wrong clock has moved it ahead", reach: ofAll}, a.resetTime)
 }

@@ -43,7 +43,7 @@ func (a *api) costReportRoutes() {
 	handleCostReport(a, cluster, account, a.getCostReport)
 	cluster, account = both(http.MethodDelete, "/{id}", "delete", "cost-report", "provider:write", "Delete a cost report with its admin key and runs")
 	handleCostReport(a, cluster, account, a.deleteCostReport)
-	cluster, account = both(http.MethodPost, "/{id}/runs", "run", "cost-report", "provider:write", "Ask for a run; the report is pending until it has ended")
+	cluster, account = both(http.MethodPost, "/{id}/runs", "run", "cost-report", "provider:write", "Request a run; the report is pending until the run ends")
 	handleCostReport(a, cluster, account, a.runCostReport)
 	cluster, account = both(http.MethodGet, "/{id}/runs", "list", "cost-report-runs", "ledger:read", "List the last 30 runs of a cost report, newest first")
 	handleCostReport(a, cluster, account, a.listCostReportRuns)
@@ -100,10 +100,10 @@ func (a *api) putCostReport(ctx context.Context, n costreport.Name, x *client.Co
 		Providers: x.Providers, Models: x.Models, Tolerance: cmp.Or(x.Tolerance, defaultTolerance),
 	}
 	if u, err := url.Parse(s.BaseURL); err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Host == "" || strings.ContainsAny(s.BaseURL, "@?#") {
-		return nil, invalidField("base_url", "must be a URL without a password or query, as %s", costAPIs[x.Kind].baseURL)
+		return nil, invalidField("base_url", "must be a URL without a password or query, such as %s", costAPIs[x.Kind].baseURL)
 	}
 	if tolerance, err := bill.ParseAmount(s.Tolerance, 0); err != nil || tolerance.Sign() < 0 {
-		return nil, invalidField("tolerance", "must be a number of dollars, as 1.00")
+		return nil, invalidField("tolerance", "must be a number of dollars, such as 1.00")
 	}
 	if strings.ContainsFunc(x.AdminKey, func(r rune) bool { return r <= ' ' || r > '~' }) {
 		return nil, invalidField("admin_key", "has a space or a character that is not ASCII: give the key alone")

@@ -21,17 +21,17 @@ func (a *api) defaultRoutes() {
 	handle(a, route{method: http.MethodGet, path: path + "/{id}", id: "get-default", tag: "budgets",
 		summary: "Get a default", reach: ofAccount, needs: "assignment:read", at: inHandler}, a.getDefault)
 	handle(a, route{method: http.MethodDelete, path: path + "/{id}", id: "delete-default", tag: "budgets",
-		summary: "Delete a default and the budgets that it gave; exceptions and ledger lines stay", reach: ofAccount, needs: "assignment:write", at: inHandler}, a.deleteDefault)
+		summary: "Delete a default and the budgets that it created; exceptions and ledger lines are kept", reach: ofAccount, needs: "assignment:write", at: inHandler}, a.deleteDefault)
 	handle(a, route{method: http.MethodGet, path: path + "/{id}/subjects", id: "list-subject-values", tag: "budgets",
 		summary: "List the values of a default's subject with their balances, ascending", reach: ofAccount, needs: "assignment:read", at: inHandler}, a.listValues)
 	handle(a, route{method: http.MethodDelete, path: path + "/{id}/subjects", id: "forget-subject-value", tag: "budgets",
-		summary: "Forget a value with its budgets and exceptions; its next call is a first call again", reach: ofAccount, needs: "assignment:write", at: inHandler}, a.forgetValue)
+		summary: "Forget a value with its budgets and exceptions; its next call starts with full budgets", reach: ofAccount, needs: "assignment:write", at: inHandler}, a.forgetValue)
 }
 
 type listDefaultsInput struct {
 	Account string `path:"account"`
 	Limit   int    `query:"limit" minimum:"1" maximum:"1000" default:"100"`
-	After   string `query:"after" doc:"next of the page before"`
+	After   string `query:"after" doc:"the next cursor of the previous page"`
 }
 
 func (a *api) listDefaults(ctx context.Context, in *listDefaultsInput) (*answer[client.List[client.Default]], error) {
@@ -164,7 +164,7 @@ type listValuesInput struct {
 	ID      string `path:"id"`
 	Prefix  string `query:"prefix" maxLength:"256" doc:"only values that begin with this"`
 	Limit   int    `query:"limit" minimum:"1" maximum:"1000" default:"100"`
-	After   string `query:"after" doc:"next of the page before"`
+	After   string `query:"after" doc:"the next cursor of the previous page"`
 }
 
 func (a *api) listValues(ctx context.Context, in *listValuesInput) (*answer[client.List[client.SubjectValue]], error) {

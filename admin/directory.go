@@ -15,15 +15,15 @@ import (
 func (a *api) directoryRoutes() {
 	const path = "/v1/accounts/{account}/scim"
 	handle(a, route{method: http.MethodPut, path: path, id: "put-directory", tag: "members",
-		summary: "Let a company's directory keep the account's members by SCIM, and say which roles its groups give; the first answer has its token", reach: ofAccount, needs: "member:write"}, a.putDirectory)
+		summary: "Connect a SCIM directory and map its groups to roles; the first response has its token", reach: ofAccount, needs: "member:write"}, a.putDirectory)
 	handle(a, route{method: http.MethodGet, path: path, id: "get-directory", tag: "members",
-		summary: "What the account's directory may do, and the groups that it has sent", reach: ofAccount, needs: "member:read"}, a.getDirectory)
+		summary: "Get the account's SCIM directory and its groups", reach: ofAccount, needs: "member:read"}, a.getDirectory)
 	handle(a, route{method: http.MethodDelete, path: path, id: "delete-directory", tag: "members",
-		summary: "Disconnect the directory: its token is dead and its groups give nothing any more; members stay", reach: ofAccount, needs: "member:write"}, a.deleteDirectory)
+		summary: "Disconnect the directory: its token is revoked and its groups grant no roles; members are kept", reach: ofAccount, needs: "member:write"}, a.deleteDirectory)
 	handle(a, route{method: http.MethodPost, path: path + "/rotate", id: "rotate-directory", tag: "members",
-		summary: "Give the directory another token; the one before is dead when the call returns", reach: ofAccount, needs: "member:write"}, a.rotateDirectory)
+		summary: "Rotate the directory's token; the previous one is revoked when the call returns", reach: ofAccount, needs: "member:write"}, a.rotateDirectory)
 	handle(a, route{method: http.MethodGet, path: "/v1/accounts/{account}/leavers", id: "list-leavers", tag: "members",
-		summary: "Members who were suspended or removed, with the API keys that they left behind and that still work", reach: ofAccount, needs: "member:read"}, a.listLeavers)
+		summary: "List suspended or removed members whose API keys still work", reach: ofAccount, needs: "member:read"}, a.listLeavers)
 }
 
 type putDirectoryInput struct {

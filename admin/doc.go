@@ -13,6 +13,7 @@
 //	one handler           one file for each resource, such as accounts.go or ledger.go
 //	null.go               no null in a response but where the document allows one
 //	problem.go            every error
+//	wording.go            the state machine's refusals, in the words that users know
 //	refused.go            refused writes, on their way to the audit trail
 //	action.go             what the audit trail calls a route
 //

@@ -193,7 +193,7 @@ func (a *api) screenError(s *screen, err error) error {
 	a.machine.View(func(v *fsm.View) {
 		for word := range strings.FieldsSeq(p.Detail) {
 			if word = strings.TrimRight(word, ".,;:"); v.Capability(word) != nil && s.hides(word) {
-				err = &fsm.Error{Code: fsm.CodeConflict, Message: "a budget that this view does not show stands in the way"}
+				err = &fsm.Error{Code: fsm.CodeConflict, Message: "this conflicts with a budget that this view does not show"}
 			}
 		}
 	})

@@ -17,7 +17,7 @@ import (
 
 func (a *api) embedRoutes() {
 	handle(a, route{method: http.MethodPost, path: "/v1/accounts/{account}/embeds", id: "create-embed", tag: "accounts",
-		summary: "Make a short-lived token with which your own page shows one entity's budgets to that customer's admins", reach: ofAccount, needs: anyMember, at: inHandler}, a.createEmbed)
+		summary: "Create a short-lived token with which your own page shows one entity's budgets to that customer's admins", reach: ofAccount, needs: anyMember, at: inHandler}, a.createEmbed)
 }
 
 // embedTTL is how long a token lasts if its maker does not say.
@@ -31,7 +31,7 @@ type createEmbedInput struct {
 func (a *api) createEmbed(ctx context.Context, in *createEmbedInput) (*answer[client.Embed], error) {
 	x := &in.Body
 	if x.Entity == "" {
-		return nil, invalidField("entity", "is required: at the top of what the page shows")
+		return nil, invalidField("entity", "is required: the top entity of the embedded view")
 	}
 	who := whoAsks(ctx)
 	rights := who.in(in.Account)
@@ -39,7 +39,7 @@ func (a *api) createEmbed(ctx context.Context, in *createEmbedInput) (*answer[cl
 		return nil, noAccount(in.Account)
 	}
 	if rights.Within != "" {
-		return nil, forbidden("the token of an embedded view makes no others; make it with the token that made this one")
+		return nil, forbidden("an embedded view's token cannot create tokens; use the token that created it")
 	}
 	secret, digest := newOpaque(embed.TokenPrefix)
 	token := embed.Token{

@@ -20,15 +20,15 @@ func (a *api) entityRoutes() {
 	handle(a, route{method: http.MethodPost, path: path + "/{id}/archive", id: "archive-entity", tag: "entities",
 		summary: "Archive an entity with its subtree", reach: ofAccount, needs: "entity:write", at: "path.id"}, a.archive(true))
 	handle(a, route{method: http.MethodPost, path: path + "/{id}/unarchive", id: "unarchive-entity", tag: "entities",
-		summary: "Bring an archived entity back, with its subtree", reach: ofAccount, needs: "entity:write", at: "path.id"}, a.archive(false))
+		summary: "Restore an archived entity with its subtree", reach: ofAccount, needs: "entity:write", at: "path.id"}, a.archive(false))
 	handle(a, route{method: http.MethodPost, path: path + "/{id}/move", id: "move-entity", tag: "entities",
-		summary: "Hang an entity with its subtree under another parent", reach: ofAccount, needs: "entity:write", at: "path.id"}, a.moveEntity)
+		summary: "Move an entity with its subtree to another parent", reach: ofAccount, needs: "entity:write", at: "path.id"}, a.moveEntity)
 }
 
 type listEntitiesInput struct {
 	Account string `path:"account"`
 	Limit   int    `query:"limit" minimum:"1" maximum:"1000" default:"100"`
-	After   string `query:"after" doc:"next of the page before"`
+	After   string `query:"after" doc:"the next cursor of the previous page"`
 }
 
 func (a *api) listEntities(ctx context.Context, in *listEntitiesInput) (*answer[client.List[client.Entity]], error) {

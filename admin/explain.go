@@ -46,7 +46,7 @@ func tokenGives(role fsm.Role, action string) bool {
 
 func (a *api) explainRoutes() {
 	handle(a, route{method: http.MethodPost, path: "/v1/accounts/{account}/explain", id: "explain", tag: "members", reads: true,
-		summary: "Whether somebody may do something to an entity, and what decides it; for who may read members there, and for everybody about himself",
+		summary: "Explain whether a member or token has a permission on an entity; callers can always ask about themselves, and about others if they can read members there",
 		reach:   ofAccount, needs: anyMember}, a.explain)
 }
 

@@ -14,7 +14,7 @@ import (
 
 const exposedMail = `The secret of your API key %q (%s, account %s) was in a request to a model. This usually happens when a coding agent reads a file or an environment variable that holds it.
 
-Bursar masked it, so it did not reach the provider. It is probably still in the agent's transcript on disk, so rotate the key. You are told once.
+Bursar masked it, so it did not reach the provider. It is probably still in the agent's transcript on disk, so rotate the key. This notice is sent only once.
 `
 
 // MailExposed returns what tells a key's owner, or else the member who made it, of the alert key.exposed.

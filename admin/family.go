@@ -11,16 +11,16 @@ import (
 func (a *api) familyRoutes() {
 	const path = "/v1/accounts/{account}/entities/{id}"
 	handle(a, route{method: http.MethodGet, path: path + "/children", id: "list-children", tag: "entities",
-		summary: "What hangs directly below an entity, with or without budgets, by id; archived entities are included", reach: ofAccount, needs: "entity:read", at: "path.id"}, a.listChildren)
+		summary: "List an entity's children by id, with or without budgets; archived entities are included", reach: ofAccount, needs: "entity:read", at: "path.id"}, a.listChildren)
 	handle(a, route{method: http.MethodGet, path: path + "/chain", id: "get-chain", tag: "entities",
-		summary: "An entity with all those above it, the root first: every budget that its calls are charged to", reach: ofAccount, needs: "entity:read", at: "path.id"}, a.getChain)
+		summary: "Get an entity and its ancestors, root first, with every budget that its calls are charged to", reach: ofAccount, needs: "entity:read", at: "path.id"}, a.getChain)
 }
 
 type listChildrenInput struct {
 	Account string `path:"account"`
 	ID      string `path:"id"`
 	Limit   int    `query:"limit" minimum:"1" maximum:"1000" default:"100"`
-	After   string `query:"after" doc:"next of the page before"`
+	After   string `query:"after" doc:"the next cursor of the previous page"`
 }
 
 func (a *api) listChildren(ctx context.Context, in *listChildrenInput) (*answer[client.List[client.Kin]], error) {

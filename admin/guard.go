@@ -213,7 +213,7 @@ func (a *api) signedIn(r *http.Request) (who identity, ok bool, err error) {
 // sameSite refuses a change that another site's page has asked for.
 func (a *api) sameSite(r *http.Request) error {
 	if err := a.cross.Check(r); err != nil {
-		return forbidden("the request comes from another site, and only this one may sign people in and use their cookies: %v", err)
+		return forbidden("cross-site requests cannot sign in or use session cookies")
 	}
 	return nil
 }

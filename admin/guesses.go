@@ -56,7 +56,7 @@ func (l *locks) news(key guess.Key) bool {
 
 // errLocked is the same for an email that nobody has.
 func errLocked(wait time.Duration) error {
-	p := newProblem(http.StatusTooManyRequests, codeOverloaded, "too many failed tries; try again in %v", wait.Round(time.Second)+time.Second)
+	p := newProblem(http.StatusTooManyRequests, codeOverloaded, "too many failed attempts; retry in %v", wait.Round(time.Second)+time.Second)
 	p.wait = wait
 	return p
 }
@@ -76,7 +76,7 @@ func (a *api) guess(ctx context.Context, q *password.Queue, key guess.Key, look 
 		return true
 	})
 	if err == password.ErrBusy {
-		return newProblem(http.StatusTooManyRequests, codeOverloaded, "%v; try again in a moment", err)
+		return newProblem(http.StatusTooManyRequests, codeOverloaded, "%v; retry in a moment", err)
 	}
 	if err == nil {
 		err = failed
@@ -90,14 +90,14 @@ func (a *api) takeGuess(ctx context.Context, key guess.Key) error {
 		answer, err := a.cluster.Guess(ctx, guess.Request{Key: key, Step: guess.Take})
 		switch {
 		case err != nil:
-			return fmt.Errorf("asking the leader for a guess: %w", err)
+			return fmt.Errorf("asking the leader to allow a sign-in attempt: %w", err)
 		case answer.Locked:
 			a.locks.add(key, answer.Wait)
 			return errLocked(answer.Wait)
 		case answer.Wait == 0:
 			return nil
 		case time.Now().After(end):
-			return newProblem(http.StatusTooManyRequests, codeOverloaded, "others are signing in as the same person; try again in a moment")
+			return newProblem(http.StatusTooManyRequests, codeOverloaded, "other sign-ins for this person are in progress; retry in a moment")
 		}
 		select {
 		case <-time.After(answer.Wait):
@@ -112,6 +112,6 @@ func (a *api) report(ctx context.Context, key guess.Key, step guess.Step) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), barrierWait)
 	defer cancel()
 	if _, err := a.cluster.Guess(ctx, guess.Request{Key: key, Step: step}); err != nil {
-		a.log.Warn("the leader does not know how a sign-in went", "error", err)
+		a.log.Warn("a sign-in's outcome could not be reported to the leader", "error", err)
 	}
 }

@@ -71,7 +71,7 @@ func (a *api) harden(next http.Handler) http.Handler {
 			case places <- struct{}{}:
 				defer func() { <-places }()
 			default:
-				newProblem(http.StatusTooManyRequests, codeOverloaded, "this node is handling %d requests already", maxRequests).write(w)
+				newProblem(http.StatusTooManyRequests, codeOverloaded, "this node is already handling %d requests", maxRequests).write(w)
 				return
 			}
 		}

@@ -79,7 +79,7 @@ func (a *api) getHome(ctx context.Context, in *homeInput) (*answer[client.Home],
 		return nil, err
 	}
 	if h == nil {
-		return nil, notFound("the caller is no member of account %q; sign in, or use a personal token", in.Account)
+		return nil, notFound("the caller is not a member of account %q; sign in, or use a personal token", in.Account)
 	}
 	out.Member, out.Budgets = *h.owner, mergeAllowances(lists[len(h.keys):])
 	if out.Spend, err = a.spendOf(in.Account, fsm.UsageQuery{Member: strings.ToLower(h.owner.Email)}); err != nil {

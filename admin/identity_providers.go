@@ -25,9 +25,9 @@ func (a *api) identityProviderRoutes() {
 	handle(a, route{method: http.MethodGet, path: one, id: "get-identity-provider", tag: "signing in",
 		summary: "Get an identity provider, without its secret", reach: ofAccount, needs: "account:read"}, a.getIdentityProvider)
 	handle(a, route{method: http.MethodPut, path: one, id: "put-identity-provider", tag: "signing in",
-		summary: "Let people sign in to an account by OpenID Connect, with roles that follow their groups", reach: ofAccount, needs: "account:write"}, a.putIdentityProvider)
+		summary: "Set up SSO for an account with OpenID Connect, with roles mapped from groups", reach: ofAccount, needs: "account:write"}, a.putIdentityProvider)
 	handle(a, route{method: http.MethodDelete, path: one, id: "delete-identity-provider", tag: "signing in",
-		summary: "Delete an identity provider; the roles that its groups gave go with it", reach: ofAccount, needs: "account:write"}, a.deleteIdentityProvider)
+		summary: "Delete an identity provider, and the roles granted through its groups", reach: ofAccount, needs: "account:write"}, a.deleteIdentityProvider)
 }
 
 // defaultGroupsClaim is where most providers list a person's groups.
@@ -77,7 +77,7 @@ func (a *api) putIdentityProvider(ctx context.Context, in *putIdentityProviderIn
 	for i, d := range x.Domains {
 		d = strings.ToLower(d)
 		if d == "" || len(d) > maxDomainBytes || strings.ContainsAny(d, "@*/: ") {
-			return nil, invalidField("domains", "has %q in place %d, which is no domain; write the part of the emails after the @, such as acme.test", d, i+1)
+			return nil, invalidField("domains", "has %q in place %d, which is not a domain; write the part of the emails after the @, such as acme.test", d, i+1)
 		}
 		p.Domains = append(p.Domains, d)
 	}
@@ -113,7 +113,7 @@ func wrongIssuer(issuer string) string {
 	u, err := url.Parse(issuer)
 	switch {
 	case err != nil || u.Host == "" || u.User != nil || u.RawQuery != "" || u.Fragment != "" || len(issuer) > maxIssuerBytes:
-		return "is no address of an issuer; write it as the provider does, such as https://login.acme.test"
+		return "is not an issuer URL; write it as the provider does, such as https://login.acme.test"
 	case u.Scheme == "https":
 		return ""
 	}

@@ -50,10 +50,10 @@ func readBody(w http.ResponseWriter, r *http.Request, limit int64) ([]byte, erro
 		return nil, tooLarge
 	}
 	if err != nil {
-		return nil, invalidFields([]client.FieldError{{Field: "body", Message: "did not arrive whole"}})
+		return nil, invalidFields([]client.FieldError{{Field: "body", Message: "was not received completely"}})
 	}
 	if encoding := r.Header.Get("Content-Encoding"); encoding != "" && encoding != "identity" {
-		return nil, invalidField("Content-Encoding", "is %q, which is not accepted: send the body as it is", encoding)
+		return nil, invalidField("Content-Encoding", "is %q, which is not accepted: send the body uncompressed", encoding)
 	}
 	return body, nil
 }

@@ -271,9 +271,9 @@ func TestOptionsOfTheServerNeedsAToken(t *testing.T) {
 func TestARequiredFieldSaysWhatItWants(t *testing.T) {
 	p := newPlane(t)
 	for _, c := range []struct{ path, field, message string }{
-		{"/v1/cluster/nodes/n2/forfeit", "charge", "is required: true counts what the lost node held as used, for it may have been spent; false sets it free, for it is known not to have been"},
+		{"/v1/cluster/nodes/n2/forfeit", "charge", "is required: true counts the lost node's leases as used, since they may have been spent; false releases them, if they are known to be unspent"},
 		{"/v1/tokens", "role", "is required: one of root, admin, auditor, service, backup"},
-		{"/v1/accounts/acme/entities/team-a/move", "parent", "is required: entity to hang it under, with its subtree"},
+		{"/v1/accounts/acme/entities/team-a/move", "parent", "is required: the new parent"},
 		{"/v1/tokens", "name", "is required"},
 	} {
 		r := p.call(p.root, "POST", c.path, `{}`)

@@ -15,9 +15,9 @@ import (
 func (a *api) invoiceRoutes() {
 	const path = "/v1/accounts/{account}/invoice"
 	handle(a, route{method: http.MethodGet, path: path, id: "get-invoice-settings", tag: "statements",
-		summary: "What the account's next statements take in: parties, numbers, currency, close lag, layout", reach: ofAccount, needs: "statement:read"}, a.getInvoice)
+		summary: "Get the account's invoice settings: parties, numbers, currency, close lag, layout", reach: ofAccount, needs: "statement:read"}, a.getInvoice)
 	handle(a, route{method: http.MethodPut, path: path, id: "put-invoice-settings", tag: "statements",
-		summary: "Set all of it; statements that are finalized stay as they are", reach: ofAccount, needs: "statement:write"}, a.putInvoice)
+		summary: "Replace the invoice settings; finalized statements do not change", reach: ofAccount, needs: "statement:write"}, a.putInvoice)
 }
 
 type getInvoiceInput struct {
@@ -44,7 +44,7 @@ func (a *api) putInvoice(ctx context.Context, in *putInvoiceInput) (*answer[clie
 		return nil, err
 	}
 	if _, err := currency.ParseISO(s.Currency); err != nil {
-		return nil, invalidField("currency", "is %q, which is no currency of ISO 4217; use a code like USD", s.Currency)
+		return nil, invalidField("currency", "is %q, which is not an ISO 4217 currency; use a code like USD", s.Currency)
 	}
 	if err := a.domainRates(in.Account, &in.Body, &s); err != nil {
 		return nil, err

@@ -19,21 +19,21 @@ import (
 func (a *api) keyRoutes() {
 	const path, one = "/v1/accounts/{account}/keys", "/v1/accounts/{account}/keys/{id}"
 	handle(a, route{method: http.MethodPost, path: path, id: "create-key", tag: "keys",
-		summary: "Make an API key, with budgets of its own in the same write; its secret is in this answer and nowhere else", reach: ofAccount, needs: "key:write", at: "body.entity", own: people.KeyOwn}, a.createKey)
+		summary: "Create an API key, with budgets of its own in the same write; its secret is returned only once", reach: ofAccount, needs: "key:write", at: "body.entity", own: people.KeyOwn}, a.createKey)
 	handle(a, route{method: http.MethodGet, path: path, id: "list-keys", tag: "keys",
-		summary: "List an account's API keys by id, without their secrets, revoked ones included; child keys only while they live", reach: ofAccount, needs: "key:read", at: "query.entity", parts: true, own: people.KeyOwn}, a.listKeys)
+		summary: "List an account's API keys by id, without their secrets, revoked ones included; child keys only while they are active", reach: ofAccount, needs: "key:read", at: "query.entity", parts: true, own: people.KeyOwn}, a.listKeys)
 	handle(a, route{method: http.MethodGet, path: one, id: "get-key", tag: "keys",
 		summary: "Get an API key, without its secret", reach: ofAccount, needs: "key:read", at: "path.id", own: people.KeyOwn}, a.getKey)
 	handle(a, route{method: http.MethodPut, path: one, id: "put-key", tag: "keys",
-		summary: "Change a key's name, expiry, policies and budgets; what is left out stays", reach: ofAccount, needs: "key:write", at: "path.id"}, a.putKey)
+		summary: "Change a key's name, expiry, policies and budgets; omitted fields are unchanged", reach: ofAccount, needs: "key:write", at: "path.id"}, a.putKey)
 	handle(a, route{method: http.MethodDelete, path: one, id: "revoke-key", tag: "keys",
-		summary: "Revoke a key for good, on every node when the call returns; it stays listed and its spend stays", reach: ofAccount, needs: "key:write", at: "path.id", own: people.KeyOwn}, a.revokeKey)
+		summary: "Revoke a key permanently, on every node when the call returns; it stays listed and its spend stays", reach: ofAccount, needs: "key:write", at: "path.id", own: people.KeyOwn}, a.revokeKey)
 	handle(a, route{method: http.MethodPost, path: one + "/rotate", id: "rotate-key", tag: "keys",
-		summary: "Give a key another secret; those before stay good for the overlap, and never longer than the key", reach: ofAccount, needs: "key:write", at: "path.id", own: people.KeyOwn}, a.rotateKey)
+		summary: "Rotate a key's secret; previous secrets stay valid for the overlap, and never longer than the key", reach: ofAccount, needs: "key:write", at: "path.id", own: people.KeyOwn}, a.rotateKey)
 	handle(a, route{method: http.MethodPost, path: one + "/disable", id: "disable-key", tag: "keys",
-		summary: "Refuse a key until it is enabled again", reach: ofAccount, needs: "key:write", at: "path.id"}, a.disableKey(true))
+		summary: "Disable a key until it is enabled again", reach: ofAccount, needs: "key:write", at: "path.id"}, a.disableKey(true))
 	handle(a, route{method: http.MethodPost, path: one + "/enable", id: "enable-key", tag: "keys",
-		summary: "Let a disabled key through again", reach: ofAccount, needs: "key:write", at: "path.id"}, a.disableKey(false))
+		summary: "Enable a disabled key", reach: ofAccount, needs: "key:write", at: "path.id"}, a.disableKey(false))
 }
 
 // newSecret makes the secret of an API key.
@@ -102,9 +102,9 @@ func (a *api) createKey(ctx context.Context, in *createKeyInput) (*answer[client
 
 type listKeysInput struct {
 	Account string `path:"account"`
-	Entity  string `query:"entity" doc:"only those made for this entity"`
+	Entity  string `query:"entity" doc:"only keys of this entity"`
 	Limit   int    `query:"limit" minimum:"1" maximum:"1000" default:"100"`
-	After   string `query:"after" doc:"next of the page before"`
+	After   string `query:"after" doc:"the next cursor of the previous page"`
 }
 
 func (a *api) listKeys(ctx context.Context, in *listKeysInput) (*answer[client.List[client.Key]], error) {
@@ -154,7 +154,7 @@ func (a *api) putKey(ctx context.Context, in *putKeyInput) (*answer[client.Key],
 	}
 	x := &in.Body
 	if x.Entity != "" && x.Entity != now.Body.Entity {
-		return nil, conflict("the key is for %q, which cannot change; make another key for %q", now.Body.Entity, x.Entity)
+		return nil, conflict("the key is for %q, which cannot change; create another key for %q", now.Body.Entity, x.Entity)
 	}
 	change := access.ChangeKey{Account: in.Account, ID: in.ID, Budgets: domainBudgets(x.Budgets), Seed: newSeed()}
 	if x.Name != "" {

@@ -22,7 +22,7 @@ const maxLedgerReads = 16
 
 func (a *api) ledgerRoutes() {
 	rt := route{method: http.MethodGet, path: "/v1/accounts/{account}/ledger", id: "list-ledger", tag: "ledger",
-		summary: "The account's ledger, a line an event; Accept: text/csv or application/x-ndjson streams all that match",
+		summary: "The account's ledger, one line per event; Accept: text/csv or application/x-ndjson streams all that match",
 		reach:   ofAccount, needs: "ledger:read", at: "query.entity,key", own: people.KeyOwn}
 	op := a.operation(&rt)
 	op.Responses["200"] = &huma.Response{
@@ -43,18 +43,18 @@ type listLedgerInput struct {
 	Key          string    `query:"key"`
 	Model        string    `query:"model" doc:"only events of this model, or with a part of it"`
 	Member       string    `query:"member"`
-	Subject      string    `query:"subject" doc:"only events with this subject, as end_user:u-17"`
+	Subject      string    `query:"subject" doc:"only events with this subject, such as end_user:u-17"`
 	Capability   string    `query:"capability" doc:"only events that used this capability"`
 	EventID      string    `query:"event_id"`
 	From         time.Time `query:"from" doc:"only events at or after this time"`
 	To           time.Time `query:"to" doc:"only events before this time"`
-	Unattributed bool      `query:"unattributed" doc:"true: only events none of whose entities is provisioned"`
+	Unattributed bool      `query:"unattributed" doc:"true: only unattributed events, none of whose entities exists"`
 	Unpriced     bool      `query:"unpriced" doc:"true: only events whose model, or some of whose usage, had no price"`
 	Uncertain    bool      `query:"uncertain" doc:"true: only events whose cost may be wrong"`
-	Basis        string    `query:"basis" enum:"told,counted,held" doc:"only events whose amounts are known in this way"`
+	Basis        string    `query:"basis" enum:"told,counted,held" doc:"only events with this basis: told (reported by the provider), counted (estimated) or held (the reserved amount)"`
 	Order        string    `query:"order" enum:"asc,desc" default:"desc" doc:"by seq; desc: newest first"`
 	Limit        int       `query:"limit" minimum:"1" maximum:"1000" default:"100" doc:"not for streams"`
-	After        string    `query:"after" doc:"next of the page before; a page may be short, or empty, and have a next"`
+	After        string    `query:"after" doc:"the next cursor of the previous page; a page may be short, or empty, and have a next"`
 	Spreadsheet  bool      `query:"spreadsheet" doc:"for CSV; true: a text that begins like a formula gets an apostrophe before it"`
 }
 

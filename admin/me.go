@@ -36,7 +36,7 @@ var menus = []struct {
 
 func (a *api) meRoutes() {
 	handle(a, route{method: http.MethodGet, path: "/v1/me", id: "get-me", tag: "members",
-		summary: "Who asks, what he may do in each of his accounts, and which pages of the console follow from that", reach: ofAny, needs: anyMember}, a.getMe)
+		summary: "Get the caller, their permissions in each account, and the console pages that they can open", reach: ofAny, needs: anyMember}, a.getMe)
 }
 
 func (a *api) getMe(ctx context.Context, _ *struct{}) (*answer[client.Me], error) {

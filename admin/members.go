@@ -25,20 +25,20 @@ const invitationPrefix = "inv_"
 func (a *api) memberRoutes() {
 	const path, one = "/v1/accounts/{account}/members", "/v1/accounts/{account}/members/{id}"
 	handle(a, route{method: http.MethodPost, path: path, id: "invite-member", tag: "members",
-		summary: "Invite somebody, or give a member more roles; another invitation ends the one before", reach: ofAccount, needs: "member:write", at: anywhere}, a.inviteMember)
+		summary: "Invite a member, or give one more roles; a new invitation replaces the previous one", reach: ofAccount, needs: "member:write", at: anywhere}, a.inviteMember)
 	handle(a, route{method: http.MethodGet, path: path, id: "list-members", tag: "members",
 		summary: "List an account's members by id, with the roles that the caller may see", reach: ofAccount, needs: "member:read", at: anywhere}, a.listMembers)
 	handle(a, route{method: http.MethodGet, path: one, id: "get-member", tag: "members",
-		summary: "Get a member; everybody may see himself", reach: ofAccount, needs: anyMember}, a.getMember)
+		summary: "Get a member; members can always read themselves", reach: ofAccount, needs: anyMember}, a.getMember)
 	handle(a, route{method: http.MethodDelete, path: one, id: "remove-member", tag: "members",
-		summary: "Take everything from a member, on every node when the call returns", reach: ofAccount, needs: "member:write", at: anywhere}, a.removeMember)
+		summary: "Remove a member and all their access, on every node when the call returns", reach: ofAccount, needs: "member:write", at: anywhere}, a.removeMember)
 	handle(a, route{method: http.MethodPut, path: one + "/roles", id: "put-member-roles", tag: "members",
 		summary: "Replace a member's roles, as far as the caller may see them; what is taken away is gone on every node when the call returns",
 		reach:   ofAccount, needs: "member:write", at: anywhere}, a.putMemberRoles)
 	handle(a, route{method: http.MethodPost, path: one + "/suspend", id: "suspend-member", tag: "members",
-		summary: "Shut a member out, on every node when the call returns; his roles stay for later", reach: ofAccount, needs: "member:write", at: anywhere}, a.suspendMember(true))
+		summary: "Suspend a member, on every node when the call returns; their roles are kept", reach: ofAccount, needs: "member:write", at: anywhere}, a.suspendMember(true))
 	handle(a, route{method: http.MethodPost, path: one + "/resume", id: "resume-member", tag: "members",
-		summary: "Let a suspended member in again; he has to sign in anew", reach: ofAccount, needs: "member:write", at: anywhere}, a.suspendMember(false))
+		summary: "Reinstate a suspended member; they must sign in again", reach: ofAccount, needs: "member:write", at: anywhere}, a.suspendMember(false))
 	handle(a, route{method: http.MethodPost, path: one + "/sign-out", id: "sign-out-member", tag: "members",
 		summary: "End a member's sessions and personal tokens for the account, on every node when the call returns", reach: ofAccount, needs: "member:write", at: anywhere}, a.signOutMember)
 }
@@ -50,7 +50,7 @@ type inviteMemberInput struct {
 
 func (a *api) inviteMember(ctx context.Context, in *inviteMemberInput) (*answer[client.Member], error) {
 	if in.Body.Email == "" {
-		return nil, invalidField("email", "is required: the address of whoever is invited")
+		return nil, invalidField("email", "is required: the email address to invite")
 	}
 	who := whoAsks(ctx)
 	secret, digest := newOpaque(invitationPrefix)
@@ -92,9 +92,9 @@ func (a *api) invitationLink(secret string) string {
 func (a *api) mailInvitation(ctx context.Context, account string, m *client.Member, link string) bool {
 	return a.mailLink(ctx, mail.Message{
 		To: m.Email, Subject: "Invitation to " + account + " on Bursar",
-		Text: fmt.Sprintf("You are invited to work in the account %s.\n\nAccept here, once, until %s:\n%s\n\nIf you do not expect this, ignore it: nothing happens.\n",
+		Text: fmt.Sprintf("You are invited to join the account %s.\n\nAccept with this link. It works once, until %s:\n%s\n\nIf you did not expect this, you can ignore it.\n",
 			account, m.Invitation.ExpiresAt.Format("2 January 2006, 15:04 MST"), link),
-	}, "an invitation could not be mailed; the one who invites gets its link", "member", m.ID)
+	}, "an invitation could not be mailed; its link is returned to the inviter", "member", m.ID)
 }
 
 // mailLink sends a mail with a link, and reports whether it is on its way. The holder of the link becomes the person
@@ -118,7 +118,7 @@ func domainGrants(roles []client.HeldRole) (out []people.Grant) {
 type listMembersInput struct {
 	Account string `path:"account"`
 	Limit   int    `query:"limit" minimum:"1" maximum:"1000" default:"100"`
-	After   string `query:"after" doc:"next of the page before"`
+	After   string `query:"after" doc:"the next cursor of the previous page"`
 }
 
 func (a *api) listMembers(ctx context.Context, in *listMembersInput) (*answer[client.List[client.Member]], error) {

@@ -25,7 +25,7 @@ var (
 	descCommit    = prometheus.NewDesc("bursar_raft_commit_index", "Log index known to be committed.", nil, nil)
 	descApplied   = prometheus.NewDesc("bursar_raft_applied_index", "Log index applied to the state machine.", nil, nil)
 	descMembers   = prometheus.NewDesc("bursar_cluster_members", "Nodes by status, as this node sees them.", []string{"status"}, nil)
-	descLedger    = prometheus.NewDesc("bursar_ledger_disk_bytes", "About what the ledgers of all accounts take on this node's disk, by part: lines, index, events (the ids that make an event count once) and sums.", []string{"part"}, nil)
+	descLedger    = prometheus.NewDesc("bursar_ledger_disk_bytes", "Approximate size of all ledgers on this node's disk, by part: lines, index, events (the ids that prevent duplicates) and sums.", []string{"part"}, nil)
 	descVersion   = prometheus.NewDesc("bursar_cluster_version", "The cluster version in use, and the highest that this node's program has.", []string{"of"}, nil)
 	descBoot      = prometheus.NewDesc("bursar_node_boot", "How often each node has started.", []string{"node"}, nil)
 	descSession   = prometheus.NewDesc("bursar_node_session", "Deprecated: use bursar_node_boot, which has the same value.", []string{"node"}, nil)

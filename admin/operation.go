@@ -12,6 +12,8 @@ import (
 	"strings"
 
 	"github.com/danielgtaylor/huma/v2"
+
+	"github.com/bursar-dev/bursar/internal/input"
 )
 
 // register adds an operation to the API. The OpenAPI document is made from the types of its input and its
@@ -145,7 +147,7 @@ func (in *inputs) read(r *http.Request, body []byte) (any, error) {
 			continue
 		}
 		if err := setParam(made.Elem().FieldByIndex(p.at), text); err != nil {
-			return nil, invalidField(p.name, "cannot be read: %v", err)
+			return nil, invalidField(p.name, "is %.64q, which is malformed or out of range", text)
 		}
 	}
 	if in.raw != nil {
@@ -155,7 +157,7 @@ func (in *inputs) read(r *http.Request, body []byte) (any, error) {
 		made.Elem().FieldByIndex(in.body).SetBytes(body)
 	} else if in.body != nil {
 		if err := json.Unmarshal(body, made.Elem().FieldByIndex(in.body).Addr().Interface()); err != nil {
-			return nil, invalidField("body", "cannot be read: %v", err)
+			return nil, invalidField("body", "cannot be read: %v", input.Explain(err))
 		}
 	}
 	return made.Interface(), nil

@@ -20,13 +20,13 @@ func (a *api) ownerOfNew(ctx context.Context, account string, x *client.Key) (me
 		case !x.Own:
 			return "", nil
 		case who.token != nil || !who.is(who.actor.ID):
-			return "", invalidField("own", "is for members, and this token is nobody's; sign in, or use a personal token")
+			return "", invalidField("own", "is for members, and this token belongs to no member; sign in, or use a personal token")
 		}
 		return who.actor.ID, nil
 	}
 	a.machine.View(func(v *fsm.View) {
 		if s, rights := people.Of(v), who.in(account); !s.MayOwnKeyAt(v, rights, x.Entity) {
-			err = forbidden("your own keys are made where you hold your role: %s. A key for %q needs key:write",
+			err = forbidden("your own keys are created where you hold your role: %s. A key for %q needs key:write",
 				strings.Join(s.Places(v, rights, people.KeyOwn), ", "), shown(x.Entity))
 		}
 	})
@@ -66,7 +66,7 @@ func (a *api) allowBudgetsOfNew(ctx context.Context, account, entity string, bud
 		for i := range budgets {
 			own := &budgets[i]
 			if d, b := replacedDefault(v, account, entity, own); d != nil && b.Leased() && (!own.Leased() || own.Limit > b.Limit) {
-				err = forbidden("budgets[%d] would replace default %q, which gives each key %d of %s; give a hard limit of at most that, or request more", i, d.ID, b.Limit, b.Capability)
+				err = forbidden("budgets[%d] would replace default %q, which gives each key %s; give a hard limit of at most that, or request more", i, d.ID, client.FormatAmount(b.Capability, b.Limit, 0))
 			}
 		}
 	})

@@ -17,23 +17,23 @@ func (a *api) policyRoutes() {
 	handle(a, route{method: http.MethodGet, path: path, id: "list-policies", tag: "policies",
 		summary: "List an account's policies by id", reach: ofAccount, needs: "policy:read", at: anywhere}, a.listPolicies)
 	handle(a, route{method: http.MethodGet, path: path + "/effective", id: "effective-policies", tag: "policies",
-		summary: "What every policy contributes that the calls of a key or an entity meet, part by part, in the order in which they are asked", reach: ofAccount, needs: "policy:read", at: "query.entity,key"}, a.effective)
+		summary: "Get the effective policy of a key or an entity: each policy's rules, in evaluation order", reach: ofAccount, needs: "policy:read", at: "query.entity,key"}, a.effective)
 	handle(a, route{method: http.MethodPut, path: one, id: "put-policy", tag: "policies",
 		summary: "Create a policy or replace one; its bindings stay", reach: ofAccount, needs: "policy:write", at: inHandler}, a.putPolicy)
 	handle(a, route{method: http.MethodGet, path: one, id: "get-policy", tag: "policies",
 		summary: "Get a policy", reach: ofAccount, needs: "policy:read", at: inHandler}, a.getPolicy)
 	handle(a, route{method: http.MethodDelete, path: one, id: "delete-policy", tag: "policies",
-		summary: "Delete a policy with its bindings and the budgets that it brought", reach: ofAccount, needs: "policy:write", at: inHandler}, a.deletePolicy)
+		summary: "Delete a policy with its bindings and the budgets that it created", reach: ofAccount, needs: "policy:write", at: inHandler}, a.deletePolicy)
 	handle(a, route{method: http.MethodPut, path: one + "/bindings", id: "put-policy-bindings", tag: "policies",
-		summary: "Replace all that a policy is bound to, keys and entities, in one write; bindings that the caller may not read stay", reach: ofAccount, needs: "policy:write", at: inHandler}, a.putBindings)
+		summary: "Replace a policy's bindings to keys and entities in one write; bindings that the caller cannot read are kept", reach: ofAccount, needs: "policy:write", at: inHandler}, a.putBindings)
 	handle(a, route{method: http.MethodGet, path: one + "/bindings", id: "get-policy-bindings", tag: "policies",
-		summary: "What a policy is bound to", reach: ofAccount, needs: "policy:read", at: inHandler}, a.getBindings)
+		summary: "List a policy's bindings", reach: ofAccount, needs: "policy:read", at: inHandler}, a.getBindings)
 }
 
 type listPoliciesInput struct {
 	Account string `path:"account"`
 	Limit   int    `query:"limit" minimum:"1" maximum:"1000" default:"100"`
-	After   string `query:"after" doc:"next of the page before"`
+	After   string `query:"after" doc:"the next cursor of the previous page"`
 }
 
 func (a *api) listPolicies(ctx context.Context, in *listPoliciesInput) (*answer[client.List[client.Policy]], error) {
@@ -109,7 +109,7 @@ func (a *api) putPolicy(ctx context.Context, in *putPolicyInput) (*answer[client
 		}
 		out.Body.Warnings = policy.Advise(p, book)
 		if p.Default && before != nil && before.ID != p.ID {
-			out.Body.Warnings = append(out.Body.Warnings, fmt.Sprintf("default: it took the place of %q, which is the account's default no more", before.ID))
+			out.Body.Warnings = append(out.Body.Warnings, fmt.Sprintf("default: it replaces %q as the account's default policy", before.ID))
 		}
 	}
 	return out, err

@@ -51,7 +51,7 @@ func (priceEntry) Schema(huma.Registry) *huma.Schema {
 }
 
 type putPricesInput struct {
-	EffectiveAt time.Time `query:"effective_at" doc:"time of the first event it prices; left out: now, or for the first version the beginning of time"`
+	EffectiveAt time.Time `query:"effective_at" doc:"time of the first event it prices; if omitted: now, or for the first version the beginning of time"`
 	Body        priceMap  `verbatim:"true"`
 }
 
@@ -125,7 +125,7 @@ func (a *api) importedAt(at int64) (version fsm.PriceVersion, entries []price.En
 const maxPriceVersions = 1_000
 
 type getPricesInput struct {
-	Version uint64 `query:"version" minimum:"1" doc:"a version; left out: the one effective now"`
+	Version uint64 `query:"version" minimum:"1" doc:"a version; if omitted: the one effective now"`
 	Model   string `query:"model" doc:"only the entry that prices this model; without version it may be from any layer"`
 }
 

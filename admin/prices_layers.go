@@ -16,13 +16,13 @@ import (
 func (a *api) priceLayerRoutes() {
 	const override = "/v1/prices/overrides/{model}"
 	handle(a, route{method: http.MethodGet, path: "/v1/prices/layers", id: "get-price-layers", tag: "prices",
-		summary: "What the three layers of the price book have now", reach: ofAny, needs: anyMember}, a.getPriceLayers)
+		summary: "Summarize the price book's three sources: overrides, imported and built-in prices", reach: ofAny, needs: anyMember}, a.getPriceLayers)
 	handle(a, route{method: http.MethodGet, path: "/v1/prices/models", id: "list-model-prices", tag: "prices",
-		summary: "The prices in force now, by model, each with the layer that it is from", reach: ofAny, needs: anyMember}, a.listModelPrices)
+		summary: "List current prices by model, each with its source", reach: ofAny, needs: anyMember}, a.listModelPrices)
 	handle(a, route{method: http.MethodPut, path: override, rest: true, id: "put-price-override", tag: "prices",
 		summary: "Set a model's prices, above the imported and built-in ones", reach: ofAll}, a.putPriceOverride)
 	handle(a, route{method: http.MethodDelete, path: override, rest: true, id: "delete-price-override", tag: "prices",
-		summary: "End a model's override; the imported or built-in prices count again", reach: ofAll}, a.deletePriceOverride)
+		summary: "Remove a model's override; the imported or built-in prices apply again", reach: ofAll}, a.deletePriceOverride)
 }
 
 // priceTime returns the present time for the price book. A change is effective from the cluster's
@@ -68,7 +68,7 @@ func (a *api) getPriceLayers(context.Context, *nothing) (*answer[client.PriceLay
 type listModelPricesInput struct {
 	Query  string `query:"q" maxLength:"256" doc:"only models whose name or provider has all of these words, in any case"`
 	Source string `query:"source" enum:"override,imported,builtin" doc:"only models whose prices are from this layer"`
-	After  string `query:"after" doc:"next of the page before"`
+	After  string `query:"after" doc:"the next cursor of the previous page"`
 	Limit  int    `query:"limit" minimum:"1" maximum:"1000" default:"100"`
 }
 
@@ -115,7 +115,7 @@ type overrideInput struct {
 
 type putOverrideInput struct {
 	overrideInput
-	EffectiveAt time.Time  `query:"effective_at" doc:"time of the first event it prices; left out: now, or the beginning of time for a model that never had a price"`
+	EffectiveAt time.Time  `query:"effective_at" doc:"time of the first event it prices; if omitted: now, or the beginning of time for a model that never had a price"`
 	Body        priceEntry `verbatim:"true"`
 }
 

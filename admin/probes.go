@@ -24,7 +24,7 @@ func (a *api) probeRoutes(mux *http.ServeMux, g prometheus.Gatherer) {
 	a.describePlain("/healthz", "get-healthz", "200 while the process is up", typeJSON)
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, r *http.Request) { ok(w) })
 
-	a.describePlain("/readyz", "get-readyz", "200 while this node may decide; 503 says why not", typeJSON)
+	a.describePlain("/readyz", "get-readyz", "200 while this node can serve checks; otherwise 503 with the reason", typeJSON)
 	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, r *http.Request) {
 		if err := a.ready(); err != nil {
 			newProblem(http.StatusServiceUnavailable, codeUnavailable, "%v", err).write(w)

@@ -172,11 +172,11 @@ func problemOf(err error) *problem {
 	case errors.Is(err, enforcer.ErrNoLeader), errors.Is(err, cluster.ErrNotLeader):
 		p = newProblem(http.StatusServiceUnavailable, codeUnavailable, "the cluster has no leader this node can reach")
 	case errors.Is(err, enforcer.ErrUnreachable):
-		p = newProblem(http.StatusServiceUnavailable, codeUnavailable, "the node that has to answer cannot be reached")
+		p = newProblem(http.StatusServiceUnavailable, codeUnavailable, "the node that handles this request cannot be reached")
 	case errors.Is(err, cluster.ErrStopped):
 		p = newProblem(http.StatusServiceUnavailable, codeUnavailable, "this node is stopping")
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
-		p = newProblem(http.StatusServiceUnavailable, codeUnavailable, "the cluster did not answer in time")
+		p = newProblem(http.StatusServiceUnavailable, codeUnavailable, "the cluster did not respond in time")
 	}
 	p.cause = err
 	return p
@@ -185,22 +185,23 @@ func problemOf(err error) *problem {
 // problemOfRejection maps a rejection by the state machine.
 func problemOfRejection(e *fsm.Error) *problem {
 	var p *problem
+	message := reworded(e.Message)
 	switch e.Code {
 	case fsm.CodeInvalid:
-		p = newProblem(http.StatusBadRequest, codeInvalid, "%s", e.Message)
+		p = newProblem(http.StatusBadRequest, codeInvalid, "%s", message)
 	case fsm.CodeNotFound:
-		p = notFound("%s", e.Message)
+		p = notFound("%s", message)
 	case fsm.CodeConflict:
-		p = conflict("%s", e.Message)
+		p = conflict("%s", message)
 	case fsm.CodeForbid:
-		p = forbidden("%s", e.Message)
+		p = forbidden("%s", message)
 	case fsm.CodeTooLarge:
-		p = newProblem(http.StatusRequestEntityTooLarge, codeTooLarge, "%s", e.Message)
+		p = newProblem(http.StatusRequestEntityTooLarge, codeTooLarge, "%s", message)
 	default: // fsm.CodeCorrupt: the state machine could not read what we sent
 		p = newProblem(http.StatusInternalServerError, codeInternal, "the request could not be completed; the node's log says why")
 	}
 	for _, f := range e.Fields[:min(len(e.Fields), maxFieldErrors)] {
-		p.add(f.Field, f.Message)
+		p.add(f.Field, reworded(f.Message))
 	}
 	p.Numbers = e.Numbers
 	p.cause = e

@@ -17,7 +17,7 @@ import (
 func (a *api) providerRoutes() {
 	const all, own = "/v1/providers", "/v1/accounts/{account}/providers"
 	handle(a, route{method: http.MethodGet, path: all, id: "list-providers", tag: "providers",
-		summary: "List the AI companies that every account's calls may go to, without their credentials", reach: ofAll},
+		summary: "List the providers for all accounts, without their credentials", reach: ofAll},
 		func(_ context.Context, _ *struct{}) (*answer[client.List[client.Provider]], error) {
 			return a.listProviders("")
 		})
@@ -27,7 +27,7 @@ func (a *api) providerRoutes() {
 			return a.getProvider("", in.ID)
 		})
 	handle(a, route{method: http.MethodPut, path: all + "/{id}", id: "put-provider", tag: "providers",
-		summary: "Make or replace a provider of the cluster; without a credential it keeps the one it has, if kind and server stay the same", reach: ofAll},
+		summary: "Create or replace a provider of the cluster; omit the credential to keep it, if kind and base URL are unchanged", reach: ofAll},
 		func(ctx context.Context, in *putProviderInput) (*answer[client.Provider], error) {
 			return a.putProvider(ctx, "", in.ID, &in.Body)
 		})
@@ -36,7 +36,7 @@ func (a *api) providerRoutes() {
 		func(ctx context.Context, in *idInput) (*done, error) { return a.deleteProvider(ctx, "", in.ID) })
 
 	handle(a, route{method: http.MethodGet, path: own, id: "list-account-providers", tag: "providers",
-		summary: "List an account's own providers, which are asked before the cluster's", reach: ofAccount, needs: "provider:read"},
+		summary: "List an account's own providers, which are tried before the cluster's", reach: ofAccount, needs: "provider:read"},
 		func(_ context.Context, in *accountInput) (*answer[client.List[client.Provider]], error) {
 			return a.listProviders(in.Account)
 		})
@@ -46,7 +46,7 @@ func (a *api) providerRoutes() {
 			return a.getProvider(in.Account, in.ID)
 		})
 	handle(a, route{method: http.MethodPut, path: own + "/{id}", id: "put-account-provider", tag: "providers",
-		summary: "Make or replace an account's own provider; without a credential it keeps the one it has, if kind and server stay the same", reach: ofAccount, needs: "provider:write"},
+		summary: "Create or replace an account's own provider; omit the credential to keep it, if kind and base URL are unchanged", reach: ofAccount, needs: "provider:write"},
 		func(ctx context.Context, in *putAccountProviderInput) (*answer[client.Provider], error) {
 			return a.putProvider(ctx, in.Account, in.ID, &in.Body)
 		})

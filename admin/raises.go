@@ -16,11 +16,11 @@ import (
 func (a *api) raiseRoutes() {
 	const path = "/v1/accounts/{account}/assignments/{id}/raises"
 	handle(a, route{method: http.MethodPost, path: path, id: "create-raise", tag: "budgets",
-		summary: "Put an amount on top of a limit until a time; every node can spend it when the call returns", reach: ofAccount, needs: "assignment:write", at: "path.id"}, a.createRaise)
+		summary: "Raise a limit temporarily; it takes effect on every node when the call returns", reach: ofAccount, needs: "assignment:write", at: "path.id"}, a.createRaise)
 	handle(a, route{method: http.MethodGet, path: path, id: "list-raises", tag: "budgets",
-		summary: "List the raises that an assignment has now, oldest first", reach: ofAccount, needs: "assignment:read", at: "path.id"}, a.listRaises)
+		summary: "List a budget's active raises, oldest first", reach: ofAccount, needs: "assignment:read", at: "path.id"}, a.listRaises)
 	handle(a, route{method: http.MethodDelete, path: path + "/{raise}", id: "end-raise", tag: "budgets",
-		summary: "End a raise before its time, which is a cut of the limit", reach: ofAccount, needs: "assignment:write", at: "path.id"}, a.endRaise)
+		summary: "End a raise early, which lowers the limit", reach: ofAccount, needs: "assignment:write", at: "path.id"}, a.endRaise)
 }
 
 // raiseIDPrefix is the start of every raise's id.
@@ -97,7 +97,7 @@ func (a *api) assignment(account, id string) (fsm.Assignment, error) {
 	}
 	x, err := a.machine.Assignment(account, id)
 	if errors.Is(err, fsm.ErrNotFound) {
-		err = notFound("no assignment %q in account %q", id, account)
+		err = notFound("no budget %q in account %q", id, account)
 	}
 	return x, err
 }

@@ -44,7 +44,7 @@ func (a *api) reconcile(ctx context.Context, in *reconcileInput) (*answer[client
 	case a.drafts <- struct{}{}: // a statement costs the same kind of work
 		defer func() { <-a.drafts }()
 	default:
-		return nil, newProblem(http.StatusTooManyRequests, codeOverloaded, "this node is adding up %d things already", maxDrafts)
+		return nil, newProblem(http.StatusTooManyRequests, codeOverloaded, "this node is already running %d reconciliations", maxDrafts)
 	}
 	zone, index, err := a.accountZone(in.Account)
 	if err != nil {
@@ -86,7 +86,7 @@ func newBillComparison(b *client.Bill) (*billComparison, error) {
 	name := cmp.Or(b.Timezone, "UTC")
 	zone, err := period.Location(name)
 	if err != nil {
-		return nil, invalidField("timezone", "is wrong: %v", err)
+		return nil, invalidField("timezone", "is invalid: %v", err)
 	}
 	days := bill.Calendar{Zone: zone, Day: fsm.Cadence{Every: fsm.EveryDay, Timezone: name}.Period}
 	c := &billComparison{
@@ -96,26 +96,26 @@ func newBillComparison(b *client.Bill) (*billComparison, error) {
 	}
 	if len(b.Map) > 0 {
 		if c.read.Map, err = bill.ParseMapping(b.Map); err != nil {
-			return nil, invalidField("map", "is wrong: %v", err)
+			return nil, invalidField("map", "is invalid: %v", err)
 		}
 	}
 	if b.DateFormat != "" {
 		if c.read.Layout, err = bill.DateLayout(b.DateFormat); err != nil {
-			return nil, invalidField("date_format", "is wrong: %v", err)
+			return nil, invalidField("date_format", "is invalid: %v", err)
 		}
 	}
 	if c.read.Rates, err = bill.ParseRates(b.ExchangeRates); err != nil {
-		return nil, invalidField("exchange_rates", "are wrong: %v", err)
+		return nil, invalidField("exchange_rates", "are invalid: %v", err)
 	}
 	for _, text := range b.Aliases {
 		alias, err := bill.ParseAlias(text)
 		if err != nil {
-			return nil, invalidField("aliases", "are wrong: %v", err)
+			return nil, invalidField("aliases", "are invalid: %v", err)
 		}
 		c.sheet.Names.Aliases = append(c.sheet.Names.Aliases, alias)
 	}
 	if c.allowed.Cost, err = bill.ParseAmount(cmp.Or(b.Tolerance, "0"), 0); err != nil || c.allowed.Cost.Sign() < 0 {
-		return nil, invalidField("tolerance", "must be a number of dollars, as 0.01")
+		return nil, invalidField("tolerance", "must be a number of dollars, such as 0.01")
 	}
 	return c, nil
 }

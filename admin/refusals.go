@@ -14,12 +14,12 @@ import (
 
 func (a *api) refusalRoutes() {
 	handle(a, route{method: http.MethodGet, path: "/v1/accounts/{account}/refusals", id: "list-refusals", tag: "policies",
-		summary: "The latest refused checks of all live nodes, newest first; nodes keep some hundred of an account, in memory", reach: ofAccount, needs: "ledger:read", at: "query.entity,key", parts: true, own: people.KeyOwn}, a.listRefusals)
+		summary: "The latest refused checks of all live nodes, newest first; nodes keep a few hundred per account, in memory", reach: ofAccount, needs: "ledger:read", at: "query.entity,key", parts: true, own: people.KeyOwn}, a.listRefusals)
 }
 
 type listRefusalsInput struct {
 	Account string `path:"account"`
-	Entity  string `query:"entity" doc:"that the call named, or that refused it"`
+	Entity  string `query:"entity" doc:"an entity that the call named, or that refused it"`
 	Key     string `query:"key" doc:"id of a key"`
 	Code    string `query:"code" doc:"such as budget_exhausted"`
 	Limit   int    `query:"limit" minimum:"1" maximum:"1000" default:"100"`

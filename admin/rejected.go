@@ -17,7 +17,7 @@ const rejectedWait = time.Second
 
 func (a *api) rejectedRoutes() {
 	handle(a, route{method: http.MethodGet, path: "/v1/accounts/{account}/rejected", id: "list-rejected", tag: "ledger",
-		summary: "The latest events of the account that were rejected, of every live node; nodes keep a few, in memory", reach: ofAccount, needs: "ledger:read"},
+		summary: "List the account's latest rejected events from every live node; nodes keep a few in memory", reach: ofAccount, needs: "ledger:read"},
 		func(ctx context.Context, in *listRejectedInput) (*answer[client.RejectedEvents], error) {
 			if _, err := a.view(func(v *fsm.View) error { return mustHaveAccount(v, in.Account) }); err != nil {
 				return nil, err
@@ -25,7 +25,7 @@ func (a *api) rejectedRoutes() {
 			return a.listRejected(ctx, in.Account, in.Code, in.Limit), nil
 		})
 	handle(a, route{method: http.MethodGet, path: "/v1/rejected", id: "list-rejected-without-account", tag: "ledger",
-		summary: "The latest events that were rejected and name no account there is, of every live node", reach: ofAll},
+		summary: "List the latest rejected events that name an unknown account, from every live node", reach: ofAll},
 		func(ctx context.Context, in *listUnclaimedInput) (*answer[client.RejectedEvents], error) {
 			return a.listRejected(ctx, "", in.Code, in.Limit), nil
 		})

@@ -44,7 +44,7 @@ func (a *api) dueBudget(ctx context.Context, account, due string) (string, error
 	}
 	switch {
 	case h.Assignment == nil:
-		return "", notFound("no assignment %q in account %q", due, account)
+		return "", notFound("no budget %q in account %q", due, account)
 	case h.ID == "":
 		return "", conflict("default %q has as many members as its max allows; ask an administrator to raise that", h.Default)
 	}

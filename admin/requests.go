@@ -18,15 +18,15 @@ import (
 func (a *api) requestRoutes() {
 	const path, one = "/v1/accounts/{account}/requests", "/v1/accounts/{account}/requests/{id}"
 	handle(a, route{method: http.MethodPost, path: path, id: "create-request", tag: "budgets",
-		summary: "Ask for more of a budget for a while; an API key asks with its own secret", reach: ofAccount, needs: people.Write("request"), at: inHandler, keys: true}, a.createRequest)
+		summary: "Request a temporary raise of a budget; an API key authenticates with its own secret", reach: ofAccount, needs: people.Write("request"), at: inHandler, keys: true}, a.createRequest)
 	handle(a, route{method: http.MethodGet, path: path, id: "list-requests", tag: "budgets",
-		summary: "List the requests that the caller has made or may decide on, oldest first", reach: ofAccount, needs: people.Read("request"), own: people.Write("request"), at: inHandler, keys: true}, a.listRequests)
+		summary: "List the requests that the caller made or can approve, oldest first", reach: ofAccount, needs: people.Read("request"), own: people.Write("request"), at: inHandler, keys: true}, a.listRequests)
 	handle(a, route{method: http.MethodPost, path: one + "/approve", id: "approve-request", tag: "budgets",
-		summary: "Give what was asked for, or another amount or end; it can be spent when the call returns", reach: ofAccount, needs: people.RequestApprove, at: inHandler}, a.approveRequest)
+		summary: "Approve a request, optionally with another amount or end; it takes effect when the call returns", reach: ofAccount, needs: people.RequestApprove, at: inHandler}, a.approveRequest)
 	handle(a, route{method: http.MethodPost, path: one + "/deny", id: "deny-request", tag: "budgets",
 		summary: "Deny a request", reach: ofAccount, needs: people.RequestApprove, at: inHandler}, a.denyRequest)
 	handle(a, route{method: http.MethodPost, path: one + "/withdraw", id: "withdraw-request", tag: "budgets",
-		summary: "Take back a request of one's own", reach: ofAccount, needs: people.Write("request"), at: inHandler, keys: true}, a.withdrawRequest)
+		summary: "Withdraw your own request", reach: ofAccount, needs: people.Write("request"), at: inHandler, keys: true}, a.withdrawRequest)
 }
 
 type createRequestInput struct {
@@ -37,7 +37,7 @@ type createRequestInput struct {
 func (a *api) createRequest(ctx context.Context, in *createRequestInput) (*answer[client.Request], error) {
 	// Each child could have a pending request of its own, so one key could fill the account's list.
 	if key := whoAsks(ctx).key; key != nil && key.Parent != "" {
-		return nil, forbidden("a child key cannot request more; send the request with the key at the top of its family")
+		return nil, forbidden("a child key cannot request more; send the request with its top-level parent key")
 	}
 	budget, err := a.askedFor(ctx, in.Account, &in.Body)
 	if err != nil {
@@ -92,13 +92,13 @@ func (a *api) askedFor(ctx context.Context, account string, x *client.Request) (
 		a.machine.View(func(v *fsm.View) {
 			rights := who.in(account)
 			if anothersBudget(v, &who, &found) {
-				err = notFound("no assignment %q in account %q", id, account)
+				err = notFound("no budget %q in account %q", id, account)
 			} else if who.key != nil {
 				if !v.Within(account, who.key.ID, found.Entity) {
-					err = notFound("no assignment %q in account %q", id, account)
+					err = notFound("no budget %q in account %q", id, account)
 				}
 			} else if !people.Of(v).Meets(v, rights, people.Write("request"), found.Entity) {
-				err = notFound("no assignment %q in account %q", id, account)
+				err = notFound("no budget %q in account %q", id, account)
 			}
 		})
 	}
@@ -126,7 +126,7 @@ type listRequestsInput struct {
 	Account string `path:"account"`
 	State   string `query:"state" enum:"pending,approved,denied,withdrawn,expired" doc:"only those in this state"`
 	Limit   int    `query:"limit" minimum:"1" maximum:"1000" default:"100"`
-	After   string `query:"after" doc:"next of the page before"`
+	After   string `query:"after" doc:"the next cursor of the previous page"`
 }
 
 func (a *api) listRequests(ctx context.Context, in *listRequestsInput) (*answer[client.List[client.Request]], error) {

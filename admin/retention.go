@@ -12,9 +12,9 @@ import (
 func (a *api) retentionRoutes() {
 	const path = "/v1/accounts/{account}/retention"
 	handle(a, route{method: http.MethodGet, path: path, id: "get-retention", tag: "ledger",
-		summary: "How long the account's ledger lines are kept, how far they were dropped, and what the ledger takes on this node's disk", reach: ofAccount, needs: "ledger:read"}, a.getRetention)
+		summary: "Get the account's ledger retention, what was dropped, and the ledger's size on this node's disk", reach: ofAccount, needs: "ledger:read"}, a.getRetention)
 	handle(a, route{method: http.MethodPut, path: path, id: "put-retention", tag: "ledger",
-		summary: "Keep ledger lines for so many days; older ones go once they are in a finalized statement", reach: ofAccount, needs: "ledger:write"}, a.putRetention)
+		summary: "Keep ledger lines for a number of days; older ones are dropped once they are in a finalized statement", reach: ofAccount, needs: "ledger:write"}, a.putRetention)
 	handle(a, route{method: http.MethodPost, path: path + "/exported", id: "mark-exported", tag: "ledger",
 		summary: "Acknowledge that all lines up to one have been copied elsewhere", reach: ofAccount, needs: "ledger:write"}, a.markExported)
 }
@@ -36,7 +36,7 @@ func (a *api) putRetention(ctx context.Context, in *putRetentionInput) (*answer[
 	r := fsm.Retention{RequireExport: in.Body.RequireExport}
 	if in.Body.Days != nil {
 		if r.Days = *in.Body.Days; r.Days == 0 {
-			return nil, invalidField("days", "must be null to keep lines for ever, or %d to %d", fsm.MinRetentionDays, fsm.MaxRetentionDays)
+			return nil, invalidField("days", "must be null to keep lines forever, or %d to %d", fsm.MinRetentionDays, fsm.MaxRetentionDays)
 		}
 	}
 	if err := a.propose(ctx, fsm.SetRetention{Account: in.Account, Retention: r}); err != nil {

@@ -171,7 +171,7 @@ func (rt *route) admitOther(v *fsm.View, who *identity, account string) error {
 			who.actor.ID, who.actor.Basis, *who.judged = r.ID, r.Basis, true
 			return nil
 		}
-		return forbidden("this is for those who run the cluster: it takes an access token that covers all accounts")
+		return forbidden("this is for cluster operators: it needs an access token that covers all accounts")
 	case ofAny:
 		return nil
 	}

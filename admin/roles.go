@@ -14,9 +14,9 @@ func (a *api) roleRoutes() {
 	handle(a, route{method: http.MethodGet, path: path, id: "list-roles", tag: "members",
 		summary: "List an account's roles: the built-in ones, then its own", reach: ofAccount, needs: "role:read", at: anywhere}, a.listRoles)
 	handle(a, route{method: http.MethodPut, path: path + "/{id}", id: "put-role", tag: "members",
-		summary: "Make a role or change one, on every node when the call returns; it can allow only what the caller may do himself", reach: ofAccount, needs: "role:write"}, a.putRole)
+		summary: "Create or change a role, on every node when the call returns; it can allow only what the caller may do", reach: ofAccount, needs: "role:write"}, a.putRole)
 	handle(a, route{method: http.MethodDelete, path: path + "/{id}", id: "delete-role", tag: "members",
-		summary: "Delete a role that nobody holds", reach: ofAccount, needs: "role:write"}, a.deleteRole)
+		summary: "Delete a role that no member has", reach: ofAccount, needs: "role:write"}, a.deleteRole)
 }
 
 func (a *api) listRoles(_ context.Context, in *accountInput) (*answer[client.List[client.Role]], error) {

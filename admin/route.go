@@ -67,7 +67,7 @@ type nothing struct{}
 
 // answer is a 200 with a body, and the log index at which it was read.
 type answer[T any] struct {
-	Index uint64 `header:"Bursar-Index" doc:"log index the answer was read at"`
+	Index uint64 `header:"Bursar-Index" doc:"log index the response was read at"`
 	Body  T
 }
 
@@ -95,7 +95,7 @@ func (a *api) operation(rt *route) huma.Operation {
 	if !rt.writes() {
 		op.Parameters = append(op.Parameters, &huma.Param{
 			Name: "consistency", In: "query",
-			Description: "stale: answer from this node's replica without asking the leader, which works without one and may be behind",
+			Description: "stale: read this node's replica without asking the leader; this works without a leader, and may be behind",
 			Schema:      &huma.Schema{Type: huma.TypeString, Enum: []any{"linearizable", "stale"}},
 		})
 	}

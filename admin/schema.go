@@ -37,7 +37,7 @@ func checkDocument(registry huma.Registry, s *huma.Schema, body []byte) []client
 	err := c.value(s, "", 0)
 	if err == nil {
 		if _, end := c.dec.Token(); end != io.EOF {
-			err = errors.New("has something after its end")
+			err = errors.New("has data after its end")
 		}
 	}
 	if err == nil && !jsonescape.Whole(body) {
@@ -64,9 +64,9 @@ func malformed(err error, offset int64) string {
 		return "is not valid JSON: it ends too early"
 	}
 	if s, ok := errors.AsType[*json.SyntaxError](err); ok {
-		return fmt.Sprintf("is not valid JSON: %v at byte %d", s, s.Offset)
+		return fmt.Sprintf("is not valid JSON at byte %d", s.Offset)
 	}
-	return fmt.Sprintf("is not valid JSON: %v at byte %d", err, offset)
+	return fmt.Sprintf("is not valid JSON at byte %d", offset)
 }
 
 // checker walks a document and its schema side by side. Its methods return an error only if the
@@ -344,7 +344,7 @@ func checkString(s *huma.Schema, v string) string {
 	}
 	if s.Format == "date-time" {
 		if _, err := time.Parse(time.RFC3339, v); err != nil {
-			return "must be a time in RFC 3339 form, as 2026-11-22T10:00:00Z"
+			return "must be a time in RFC 3339 form, such as 2026-11-22T10:00:00Z"
 		}
 	}
 	return ""

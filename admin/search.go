@@ -12,12 +12,12 @@ import (
 
 func (a *api) searchRoutes() {
 	handle(a, route{method: http.MethodGet, path: "/v1/accounts/{account}/search", id: "search", tag: "entities",
-		summary: "Find entities and keys by a part of their id or name, and events by their id; best matches first", reach: ofAccount, needs: "entity:read", at: anywhere}, a.search)
+		summary: "Search entities and keys by part of their id or name, and events by id; best matches first", reach: ofAccount, needs: "entity:read", at: anywhere}, a.search)
 }
 
 type searchInput struct {
 	Account string `path:"account"`
-	Text    string `query:"text" required:"true" minLength:"1" maxLength:"128" doc:"in any case; an event's id must be whole"`
+	Text    string `query:"text" required:"true" minLength:"1" maxLength:"128" doc:"case-insensitive; an event's id must be complete"`
 	Limit   int    `query:"limit" minimum:"1" maximum:"100" default:"20"`
 }
 

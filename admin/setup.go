@@ -64,7 +64,7 @@ func (a *api) completeSetup(ctx context.Context, in *setupInput) (*answer[client
 			return nil, err
 		}
 		if who.token == nil {
-			return nil, forbidden("the setup takes its link, or a root or admin token for all accounts")
+			return nil, forbidden("setup needs its link, or a root or admin token for all accounts")
 		}
 		first.Token, actor = who.token.ID, who.actor
 	}

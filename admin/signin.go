@@ -19,13 +19,13 @@ import (
 
 func (a *api) signInRoutes() {
 	handle(a, route{method: http.MethodPost, path: "/v1/session", id: "sign-in", tag: "signing in",
-		summary: "Sign in with email and password; the session is in a cookie, which works wherever a token does", reach: ofNobody}, a.signIn)
+		summary: "Sign in with email and password; the session is a cookie, which works wherever a token does", reach: ofNobody}, a.signIn)
 	handle(a, route{method: http.MethodGet, path: "/v1/session", id: "get-session", tag: "signing in",
-		summary: "Who is signed in, and until when", reach: ofAny, needs: anyMember}, a.getSession)
+		summary: "Get the current session", reach: ofAny, needs: anyMember}, a.getSession)
 	handle(a, route{method: http.MethodDelete, path: "/v1/session", id: "sign-out", tag: "signing in",
 		summary: "Sign out, on every node when the call returns", reach: ofNobody}, a.signOut)
 	handle(a, route{method: http.MethodPost, path: "/v1/invitations/accept", id: "accept-invitation", tag: "signing in",
-		summary: "Become a member and be signed in; an invitation works once", reach: ofNobody}, a.acceptInvitation)
+		summary: "Accept an invitation and sign in; an invitation works once", reach: ofNobody}, a.acceptInvitation)
 }
 
 // The same for an unknown email, a wrong password, a wrong code and a person who is suspended.
@@ -195,7 +195,7 @@ func (a *api) acceptInvitation(ctx context.Context, in *acceptInvitationInput) (
 	accept := people.AcceptInvitation{Invitation: TokenDigest(x.Token), Name: x.Name}
 	p, account := a.invited(accept.Invitation)
 	if p == nil {
-		return nil, notFound("the invitation is not known, was used, or has ended; ask for another")
+		return nil, notFound("the invitation is unknown, was already used, or has expired; ask for another")
 	}
 	b := browserOf(ctx)
 	if session, owner := a.sessionOf(b); owner != nil && owner.ID == p.ID && people.Himself(session.Factors) {
@@ -257,7 +257,7 @@ func (a *api) invited(digest [32]byte) (p *people.Person, account string) {
 func (a *api) hash(ctx context.Context, q *password.Queue, f func()) error {
 	err := q.Do(ctx, func() bool { f(); return true })
 	if errors.Is(err, password.ErrBusy) {
-		return newProblem(http.StatusTooManyRequests, codeOverloaded, "%v; try again in a moment", err)
+		return newProblem(http.StatusTooManyRequests, codeOverloaded, "%v; retry in a moment", err)
 	}
 	return err
 }

@@ -17,26 +17,26 @@ import (
 func (a *api) myRoutes() {
 	const sessions, tokens = "/v1/me/sessions", "/v1/me/tokens"
 	handle(a, route{method: http.MethodPut, path: "/v1/me/password", id: "put-my-password", tag: "signing in",
-		summary: "Choose another password; all other sessions and all personal tokens end", reach: ofAny, needs: anyMember}, a.putPassword)
+		summary: "Change your password; all other sessions and all personal tokens end", reach: ofAny, needs: anyMember}, a.putPassword)
 	handle(a, route{method: http.MethodGet, path: sessions, id: "list-my-sessions", tag: "signing in",
-		summary: "In which browsers I am signed in", reach: ofAny, needs: anyMember}, a.listSessions)
+		summary: "List your sessions", reach: ofAny, needs: anyMember}, a.listSessions)
 	handle(a, route{method: http.MethodDelete, path: sessions, id: "end-my-sessions", tag: "signing in",
-		summary: "Sign out everywhere, here too", reach: ofAny, needs: anyMember}, a.endSessions)
+		summary: "Sign out of all sessions, including this one", reach: ofAny, needs: anyMember}, a.endSessions)
 	handle(a, route{method: http.MethodDelete, path: sessions + "/{id}", id: "end-my-session", tag: "signing in",
-		summary: "Sign out in one browser", reach: ofAny, needs: anyMember}, a.endSession)
+		summary: "Sign out of one session", reach: ofAny, needs: anyMember}, a.endSession)
 	handle(a, route{method: http.MethodPost, path: tokens, id: "create-my-token", tag: "signing in",
-		summary: "Make a token of my own for programs; its secret is in this answer and nowhere else", reach: ofAny, needs: anyMember}, a.createMyToken)
+		summary: "Create a personal token; its secret is returned only once", reach: ofAny, needs: anyMember}, a.createMyToken)
 	handle(a, route{method: http.MethodGet, path: tokens, id: "list-my-tokens", tag: "signing in",
-		summary: "List my own tokens, without their secrets", reach: ofAny, needs: anyMember}, a.listMyTokens)
+		summary: "List your personal tokens, without their secrets", reach: ofAny, needs: anyMember}, a.listMyTokens)
 	handle(a, route{method: http.MethodDelete, path: tokens + "/{id}", id: "delete-my-token", tag: "signing in",
-		summary: "End a token of my own, on every node when the call returns", reach: ofAny, needs: anyMember}, a.deleteMyToken)
+		summary: "Revoke a personal token, on every node when the call returns", reach: ofAny, needs: anyMember}, a.deleteMyToken)
 }
 
 // mySession returns the session that asks, and its person.
 func mySession(ctx context.Context) (*people.Session, *people.Person, error) {
 	who := whoAsks(ctx)
 	if who.person == nil || who.session == nil {
-		return nil, nil, forbidden("this is for people who are signed in, and not for tokens: POST /v1/session")
+		return nil, nil, forbidden("this needs a session, not a token: sign in with POST /v1/session")
 	}
 	return who.session, who.person, nil
 }
@@ -46,7 +46,7 @@ func mySession(ctx context.Context) (*people.Session, *people.Person, error) {
 func me(ctx context.Context) (*people.Session, *people.Person, error) {
 	session, p, err := mySession(ctx)
 	if err == nil && !people.Himself(session.Factors) {
-		return nil, nil, forbidden("an identity provider has signed you in, and speaks for you in its account only; sign in with your password or a passkey")
+		return nil, nil, forbidden("you signed in with SSO, which is valid only for its account; sign in with your password or a passkey")
 	}
 	return session, p, err
 }
@@ -87,7 +87,7 @@ func (a *api) checkOld(ctx context.Context, p *people.Person, old string) error 
 	if !matches {
 		a.report(ctx, key, guess.Wrong)
 		a.failed(p.ID, browserOf(ctx).ip())
-		return newProblem(http.StatusUnauthorized, codeBadCredentials, "the old password is wrong")
+		return newProblem(http.StatusUnauthorized, codeBadCredentials, "the current password is wrong")
 	}
 	a.report(ctx, key, guess.Right)
 	return nil
@@ -95,7 +95,7 @@ func (a *api) checkOld(ctx context.Context, p *people.Person, old string) error 
 
 // passwordRule returns which passwords are good for a person who is to belong to an account, too.
 func (a *api) passwordRule(p *people.Person, account string) password.Rule {
-	r := password.Rule{Min: people.MinPassword, Taken: []string{p.Email, account}, Advice: "; with one-time codes turned on, 8 are enough"}
+	r := password.Rule{Min: people.MinPassword, Taken: []string{p.Email, account}, Advice: "; with 2FA, 8 are enough"}
 	if p.HasSecondFactor() {
 		r.Min, r.Advice = people.MinSecondPassword, ""
 	}
@@ -154,7 +154,7 @@ type createMyTokenInput struct{ Body client.PersonalToken }
 func (a *api) createMyToken(ctx context.Context, in *createMyTokenInput) (*answer[client.PersonalToken], error) {
 	who, x := whoAsks(ctx), &in.Body
 	if who.person == nil || who.session == nil {
-		return nil, forbidden("this is for people who are signed in, and not for tokens: POST /v1/session")
+		return nil, forbidden("this needs a session, not a token: sign in with POST /v1/session")
 	}
 	if who.in(x.Account) == nil {
 		return nil, noAccount(x.Account)

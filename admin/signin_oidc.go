@@ -39,8 +39,8 @@ const (
 )
 
 func (a *api) oidcRoutes(mux *http.ServeMux) {
-	a.describePlain(oidcPath, "begin-oidc", "Send a browser to an identity provider to sign in, and then to ?return=", "text/html")
-	a.describePlain(oidcCallback, "finish-oidc", "Where the identity provider sends the browser back to", "text/html")
+	a.describePlain(oidcPath, "begin-oidc", "Start SSO: redirect to the identity provider, and afterwards to ?return=", "text/html")
+	a.describePlain(oidcCallback, "finish-oidc", "SSO callback: the identity provider redirects here", "text/html")
 	mux.HandleFunc("GET "+oidcPath, a.page(a.beginOIDC))
 	mux.HandleFunc("GET "+oidcCallback, a.page(a.finishOIDC))
 }
@@ -166,10 +166,10 @@ func (a *api) issuer(ctx context.Context, address string) (*oidc.Provider, error
 // relyingParty returns an identity provider, and what speaks to it in our name.
 func (a *api) relyingParty(ctx context.Context, account, id string) (p *people.Provider, c *oauth2.Config, i *oidc.Provider, err error) {
 	if p = a.identityProvider(account, id); p == nil {
-		return nil, nil, nil, notFound("there is no such way to sign in")
+		return nil, nil, nil, notFound("there is no such identity provider")
 	}
 	if a.outside.PublicURL == "" {
-		return nil, nil, nil, startedWithout("public-url", "identity providers need the address that people have: start the nodes with --public-url")
+		return nil, nil, nil, startedWithout("public-url", "SSO needs the console's public URL: start the nodes with --public-url")
 	}
 	if i, err = a.issuer(a.outsideContext(ctx), p.Issuer); err != nil {
 		return nil, nil, nil, noIssuer(err)
@@ -185,7 +185,7 @@ func (a *api) relyingParty(ctx context.Context, account, id string) (p *people.P
 
 // noIssuer is the problem of an identity provider that does not answer as it should.
 func noIssuer(err error) error {
-	p := newProblem(http.StatusServiceUnavailable, codeUnavailable, "the identity provider does not answer as it should; try again, or tell the admin of your account")
+	p := newProblem(http.StatusServiceUnavailable, codeUnavailable, "the identity provider's response is invalid; retry, or contact your account's administrator")
 	p.cause = err
 	return p
 }
@@ -300,7 +300,7 @@ func vouched(ctx context.Context, config *oauth2.Config, issuer *oidc.Provider, 
 		return nil, err
 	}
 	if info.Subject != id.Subject {
-		return nil, errors.New("the provider speaks of two people")
+		return nil, errors.New("the ID token and the user info name different people")
 	}
 	return c, errors.Join(info.Claims(c), info.Claims(&c.all))
 }

@@ -21,17 +21,17 @@ import (
 func (a *api) passkeyRoutes() {
 	const mine, session = "/v1/me/passkeys", "/v1/session/passkey"
 	handle(a, route{method: http.MethodPost, path: mine + "/begin", id: "begin-my-passkey", tag: "signing in",
-		summary: "Begin to add a passkey: the answer is for navigator.credentials.create", reach: ofAny, needs: anyMember}, a.beginNewPasskey)
+		summary: "Begin to add a passkey: the response is for navigator.credentials.create", reach: ofAny, needs: anyMember}, a.beginNewPasskey)
 	handle(a, route{method: http.MethodPost, path: mine + "/finish", id: "finish-my-passkey", tag: "signing in",
-		summary: "Add a passkey: the body is what the browser has made, and may have a name", reach: ofAny, needs: anyMember}, a.finishNewPasskey)
+		summary: "Add a passkey: the body is the browser's credential, with an optional name", reach: ofAny, needs: anyMember}, a.finishNewPasskey)
 	handle(a, route{method: http.MethodGet, path: mine, id: "list-my-passkeys", tag: "signing in",
-		summary: "List my passkeys", reach: ofAny, needs: anyMember}, a.listPasskeys)
+		summary: "List your passkeys", reach: ofAny, needs: anyMember}, a.listPasskeys)
 	handle(a, route{method: http.MethodDelete, path: mine + "/{id}", id: "delete-my-passkey", tag: "signing in",
-		summary: "Remove a passkey of mine", reach: ofAny, needs: anyMember}, a.deletePasskey)
+		summary: "Remove one of your passkeys", reach: ofAny, needs: anyMember}, a.deletePasskey)
 	handle(a, route{method: http.MethodPost, path: session + "/begin", id: "begin-passkey", tag: "signing in",
-		summary: "Begin to sign in with a passkey: the answer is for navigator.credentials.get", reach: ofNobody}, a.beginPasskey)
+		summary: "Begin to sign in with a passkey: the response is for navigator.credentials.get", reach: ofNobody}, a.beginPasskey)
 	handle(a, route{method: http.MethodPost, path: session + "/finish", id: "finish-passkey", tag: "signing in",
-		summary: "Sign in with a passkey: the body is what the browser has made", reach: ofNobody}, a.finishPasskey)
+		summary: "Sign in with a passkey: the body is the browser's credential", reach: ofNobody}, a.finishPasskey)
 }
 
 // webAuthn is a document whose form the WebAuthn standard and the browser agree on.
@@ -41,7 +41,7 @@ type webAuthn map[string]any
 func (a *api) passkeys() (*webauthn.WebAuthn, error) {
 	u, err := url.Parse(a.outside.PublicURL)
 	if err != nil || u.Host == "" {
-		return nil, startedWithout("public-url", "passkeys need the address that people have: start the nodes with --public-url")
+		return nil, startedWithout("public-url", "passkeys need the console's public URL: start the nodes with --public-url")
 	}
 	if _, err := netip.ParseAddr(u.Hostname()); err == nil {
 		return nil, conflict("passkeys need a host name, and --public-url has the IP address %s: start the nodes with a name there, such as localhost", u.Hostname())
@@ -150,7 +150,7 @@ func wrongPasskey(err error) error {
 	if e, ok := errors.AsType[*protocol.Error](err); ok && e.DevInfo != "" {
 		detail += ": " + e.DevInfo
 	}
-	return newProblem(http.StatusBadRequest, codeInvalid, "the passkey's answer does not fit: %s", detail)
+	return newProblem(http.StatusBadRequest, codeInvalid, "the passkey's response is invalid: %s", detail)
 }
 
 func wirePasskey(p *people.Passkey) client.Passkey {

@@ -24,9 +24,9 @@ func (a *api) requireSignIn(ctx context.Context, account string, require people.
 func signInOtherwise(require people.Require, account string) error {
 	switch require {
 	case people.RequireOIDC:
-		return newProblem(http.StatusForbidden, codeForbidden, "account %q takes people who sign in by its identity provider; see GET /v1/me", account)
+		return newProblem(http.StatusForbidden, codeForbidden, "account %q requires SSO; see GET /v1/me", account)
 	case people.RequireSecondFactor:
-		return newProblem(http.StatusForbidden, codeSecondFactor, "account %q takes a second factor; turn on one-time codes (POST /v1/me/totp), or sign in with a passkey", account)
+		return newProblem(http.StatusForbidden, codeSecondFactor, "account %q requires 2FA; enable it (POST /v1/me/totp), or sign in with a passkey", account)
 	}
-	return newProblem(http.StatusForbidden, codeForbidden, "account %q takes another way to sign in: its own identity provider if that has made you a member, else your password or a passkey", account)
+	return newProblem(http.StatusForbidden, codeForbidden, "account %q requires another sign-in method: its SSO if you joined through that, otherwise your password or a passkey", account)
 }

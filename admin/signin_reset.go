@@ -15,7 +15,7 @@ const resetTTL = 24 * time.Hour
 
 func (a *api) resetRoutes() {
 	handle(a, route{method: http.MethodPost, path: "/v1/persons/reset", id: "reset-person", tag: "signing in",
-		summary: "Let somebody who has lost his password or second factor begin anew: all that he signs in with ends, his accounts and roles stay", reach: ofAll}, a.resetPerson)
+		summary: "Reset a person's sign-in: their password, 2FA, passkeys and tokens end; their accounts and roles are kept", reach: ofAll}, a.resetPerson)
 }
 
 type resetPersonInput struct{ Body client.Reset }
@@ -29,8 +29,8 @@ func (a *api) resetPerson(ctx context.Context, in *resetPersonInput) (*answer[cl
 	}
 	link := a.invitationLink(secret)
 	out := answer[client.Invitation]{Index: a.applied(), Body: client.Invitation{ExpiresAt: moment(ends.UnixMilli())}}
-	mailed := a.mailLink(ctx, mail.Message{To: in.Body.Email, Subject: "Choose another password for Bursar",
-		Text: "Your password for Bursar was taken back. Choose another one here, once, within a day:\n" + link + "\n"}, "the link to another password could not be mailed; the one who asks gets it")
+	mailed := a.mailLink(ctx, mail.Message{To: in.Body.Email, Subject: "Choose a new password for Bursar",
+		Text: "An operator has reset your Bursar password. Choose a new one with this link. It works once, for a day:\n" + link + "\n"}, "the password reset link could not be mailed; it is returned to the caller")
 	if !mailed {
 		out.Body.Link = link
 	}

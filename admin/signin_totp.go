@@ -23,11 +23,11 @@ import (
 func (a *api) totpRoutes() {
 	const path = "/v1/me/totp"
 	handle(a, route{method: http.MethodPost, path: path, id: "offer-totp", tag: "signing in",
-		summary: "Get a secret for an authenticator app; codes are asked for once the first was confirmed", reach: ofAny, needs: anyMember}, a.offerTOTP)
+		summary: "Begin 2FA setup: get a secret for an authenticator app; codes are required once the first is confirmed", reach: ofAny, needs: anyMember}, a.offerTOTP)
 	handle(a, route{method: http.MethodPost, path: path + "/confirm", id: "confirm-totp", tag: "signing in",
-		summary: "Turn one-time codes on with the first of them; the recovery codes are in this answer and nowhere else", reach: ofAny, needs: anyMember}, a.confirmTOTP)
+		summary: "Enable 2FA with the first code; the recovery codes are returned only once", reach: ofAny, needs: anyMember}, a.confirmTOTP)
 	handle(a, route{method: http.MethodDelete, path: path, id: "delete-totp", tag: "signing in",
-		summary: "Turn one-time codes off, with one of them or a recovery code", reach: ofAny, needs: anyMember}, a.deleteTOTP)
+		summary: "Disable 2FA, with a code or a recovery code", reach: ofAny, needs: anyMember}, a.deleteTOTP)
 }
 
 // Of one-time codes and their replacements.
@@ -68,7 +68,7 @@ func (a *api) confirmTOTP(ctx context.Context, in *codeInput) (*answer[client.Re
 		return nil, err
 	}
 	if p.TOTP == nil || p.TOTP.Confirmed {
-		return nil, conflict("there are no one-time codes to confirm; begin with POST /v1/me/totp")
+		return nil, conflict("there is no 2FA setup to confirm; begin with POST /v1/me/totp")
 	}
 	step, err := a.stepOf(p, in.Body.Code)
 	if err != nil {
@@ -95,7 +95,7 @@ func (a *api) deleteTOTP(ctx context.Context, in *codeInput) (*done, error) {
 		return nil, err
 	}
 	if p.TOTP == nil {
-		return nil, notFound("one-time codes are off")
+		return nil, notFound("2FA is not enabled")
 	}
 	drop := people.DropTOTP{Proof: people.Proof{Person: p.ID, Epoch: p.Epoch}}
 	if p.HasSecondFactor() {

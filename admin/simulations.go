@@ -23,7 +23,7 @@ const (
 
 func (a *api) simulationRoutes() {
 	handle(a, route{method: http.MethodPost, path: "/v1/accounts/{account}/simulations", id: "simulate", tag: "policies", reads: true,
-		summary: "Replay the ledger's calls against budgets and policies that are only proposed: which would have been refused?", reach: ofAccount, needs: "ledger:read"}, a.simulate)
+		summary: "Replay the ledger against proposed budgets and policies, and list the calls that they would have refused", reach: ofAccount, needs: "ledger:read"}, a.simulate)
 }
 
 type simulateInput struct {
@@ -36,7 +36,7 @@ func (a *api) simulate(ctx context.Context, in *simulateInput) (*answer[client.S
 	case a.drafts <- struct{}{}: // a statement costs the same kind of work
 		defer func() { <-a.drafts }()
 	default:
-		return nil, newProblem(http.StatusTooManyRequests, codeOverloaded, "this node is adding up %d things already", maxDrafts)
+		return nil, newProblem(http.StatusTooManyRequests, codeOverloaded, "this node is already running %d simulations", maxDrafts)
 	}
 	filter := fsm.LedgerFilter{OldestFirst: true} // up to its end: another machine's clock may be ahead of this one's
 	to := time.Now()
@@ -49,7 +49,7 @@ func (a *api) simulate(ctx context.Context, in *simulateInput) (*answer[client.S
 		from = *in.Body.From
 	}
 	if !from.Before(to) {
-		return nil, invalidField("from", "is not before to")
+		return nil, invalidField("from", "must be earlier than the field to")
 	}
 	proposal, warnings, err := a.proposal(in)
 	if err != nil {

@@ -16,16 +16,16 @@ import (
 func (a *api) sinkRoutes() {
 	const path = "/v1/accounts/{account}/sinks"
 	handle(a, route{method: http.MethodGet, path: path, id: "list-sinks", tag: "providers",
-		summary: "List where copies of an account's calls go", reach: ofAccount, needs: "content:read"}, a.listSinks)
+		summary: "List an account's log exports (sinks)", reach: ofAccount, needs: "content:read"}, a.listSinks)
 	handle(a, route{method: http.MethodGet, path: path + "/{id}", id: "get-sink", tag: "providers",
 		summary: "Get a sink, without the values of its headers", reach: ofAccount, needs: "content:read"},
 		func(_ context.Context, in *keyInput) (*answer[client.Sink], error) {
 			return a.getSink(in.Account, in.ID)
 		})
 	handle(a, route{method: http.MethodPut, path: path + "/{id}", id: "put-sink", tag: "providers",
-		summary: "Send copies of an account's calls somewhere: metadata, and content only with privacy false", reach: ofAccount, needs: "content:write"}, a.putSink)
+		summary: "Create or change a log export (sink): metadata, and content only with privacy false", reach: ofAccount, needs: "content:write"}, a.putSink)
 	handle(a, route{method: http.MethodDelete, path: path + "/{id}", id: "delete-sink", tag: "providers",
-		summary: "Send no more copies there", reach: ofAccount, needs: "content:write"}, a.deleteSink)
+		summary: "Delete a log export (sink)", reach: ofAccount, needs: "content:write"}, a.deleteSink)
 }
 
 type putSinkInput struct {

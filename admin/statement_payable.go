@@ -22,7 +22,7 @@ var percentForm = regexp.MustCompile(`^([+-]?\d{1,6})(?:\.(\d{1,4}))?$`)
 func domainRate(field, percent string) (fsm.Rate, error) {
 	m := percentForm.FindStringSubmatch(percent)
 	if m == nil {
-		return 0, invalidField(field, "is %.32q; write a number with at most four decimal places, as 15 or -2.5", percent)
+		return 0, invalidField(field, "is %.32q; write a number with at most four decimal places, such as 15 or -2.5", percent)
 	}
 	n, err := strconv.ParseInt(m[1]+(m[2] + "0000")[:4], 10, 64)
 	return fsm.Rate(n), err
@@ -115,7 +115,7 @@ func (a *api) withDays(ctx context.Context, s *stated, places chan struct{}) (*s
 		case places <- struct{}{}:
 			defer func() { <-places }()
 		default:
-			return nil, newProblem(http.StatusTooManyRequests, codeOverloaded, "this node is making %d statements already", cap(places))
+			return nil, newProblem(http.StatusTooManyRequests, codeOverloaded, "this node is already generating %d statements", cap(places))
 		}
 	}
 	rows, err := a.machine.StatementDays(ctx, s.Statement)

@@ -42,7 +42,7 @@ func (a *api) statementRoutes() {
 	handleStatement(a, route{method: http.MethodPost, path: path, id: "finalize-statement", tag: "statements",
 		summary: "Finalize a month: its statement never changes, and what arrives later is an adjustment of the next", reach: ofAccount, needs: "statement:finalize"}, a.drafts, a.finalizeStatement)
 	handleStatement(a, route{method: http.MethodGet, path: path + "/preview", id: "preview-statement", tag: "statements",
-		summary: "A statement of the next month, of another, or of any range, that is not final", reach: ofAccount, needs: "statement:read", at: "query.entity"}, a.drafts, a.previewStatement)
+		summary: "Preview a statement for a month or any range, without finalizing it", reach: ofAccount, needs: "statement:read", at: "query.entity"}, a.drafts, a.previewStatement)
 	handleStatement(a, route{method: http.MethodGet, path: path + "/{id}", id: "get-statement", tag: "statements",
 		summary: "A finalized statement, as JSON, CSV, HTML to be printed, or PDF", reach: ofAccount, needs: "statement:read"}, nil, a.getStatement)
 }
@@ -117,7 +117,7 @@ func (a *api) state(ctx context.Context, w http.ResponseWriter, places chan stru
 	case a.statements <- struct{}{}:
 		defer func() { <-a.statements }()
 	default:
-		return newProblem(http.StatusTooManyRequests, codeOverloaded, "this node is making or sending %d statements already", maxStatements)
+		return newProblem(http.StatusTooManyRequests, codeOverloaded, "this node is already generating or sending %d statements", maxStatements)
 	}
 	rc := http.NewResponseController(w)
 	s, err := a.made(ctx, rc, places, f)
@@ -161,7 +161,7 @@ func (a *api) made(ctx context.Context, rc *http.ResponseController, places chan
 		case places <- struct{}{}:
 			defer func() { <-places }()
 		default:
-			return nil, newProblem(http.StatusTooManyRequests, codeOverloaded, "this node is making %d statements already", cap(places))
+			return nil, newProblem(http.StatusTooManyRequests, codeOverloaded, "this node is already generating %d statements", cap(places))
 		}
 	}
 	deadline := time.Now().Add(draftTimeout)
@@ -183,7 +183,7 @@ func statementName(s *fsm.Statement) string {
 type listStatementsInput struct {
 	Account string `path:"account"`
 	Limit   int    `query:"limit" minimum:"1" maximum:"1000" default:"100"`
-	After   string `query:"after" doc:"next of the page before"`
+	After   string `query:"after" doc:"the next cursor of the previous page"`
 }
 
 func (a *api) listStatements(_ context.Context, in *listStatementsInput) (*answer[client.List[client.StatementHead]], error) {
@@ -200,9 +200,9 @@ func (a *api) listStatements(_ context.Context, in *listStatementsInput) (*answe
 
 type getStatementInput struct {
 	Account string `path:"account"`
-	ID      string `path:"id" doc:"the month, as 2026-10"`
+	ID      string `path:"id" doc:"the month, such as 2026-10"`
 	Accept  string `header:"Accept" hidden:"true"`
-	Format  string `query:"format" enum:"json,csv,html,pdf,focus" doc:"goes before the Accept header"`
+	Format  string `query:"format" enum:"json,csv,html,pdf,focus" doc:"overrides the Accept header"`
 }
 
 func (a *api) getStatement(ctx context.Context, in *getStatementInput) (*stated, error) {
@@ -220,13 +220,13 @@ func (a *api) getStatement(ctx context.Context, in *getStatementInput) (*stated,
 type previewStatementInput struct {
 	Account     string    `path:"account"`
 	Accept      string    `header:"Accept" hidden:"true"`
-	Format      string    `query:"format" enum:"json,csv,html,pdf,focus" doc:"goes before the Accept header"`
+	Format      string    `query:"format" enum:"json,csv,html,pdf,focus" doc:"overrides the Accept header"`
 	Month       string    `query:"month" doc:"as 2026-10, in the account's time zone; without month, from and to: the one that is finalized next"`
 	From        time.Time `query:"from" doc:"only events at or after this time"`
 	To          time.Time `query:"to" doc:"only events before this time"`
 	Entity      string    `query:"entity" doc:"only events charged to this entity, as an organization's or a project's part of the account"`
-	EntityType  string    `query:"entity_type" doc:"rows by the first entity of each event's chain that is of this type"`
-	Depth       levels    `query:"depth" doc:"or by the entity so many levels below the root"`
+	EntityType  string    `query:"entity_type" doc:"group rows by entities of this type"`
+	Depth       levels    `query:"depth" doc:"or by entities at this depth below the root"`
 	GroupBy     string    `query:"group_by" doc:"metadata:KEY for cost centers, or subject:NAME for a tag"`
 	MergeModels bool      `query:"merge_models" doc:"one row for all models. Any of entity_type, depth, group_by and merge_models replaces the layout of the invoice settings"`
 }
@@ -257,7 +257,7 @@ func (in *previewStatementInput) query() (q fsm.StatementQuery, err error) {
 	}
 	switch {
 	case in.Month != "" && (!in.From.IsZero() || !in.To.IsZero()):
-		return q, invalidField("month", "does not go with from and to")
+		return q, invalidField("month", "cannot be combined with from and to")
 	case in.From.IsZero() != in.To.IsZero():
 		missing := "to"
 		if in.From.IsZero() {
@@ -335,7 +335,7 @@ func (a *api) finalized(s *fsm.Statement, number string, layout *fsm.StatementLa
 	case number != "" && number != s.Invoice.Number:
 		return nil, conflict("statement %s is finalized, and its invoice number is %q", s.ID, s.Invoice.Number)
 	case layout != nil && *layout != s.Layout:
-		return nil, conflict("statement %s is finalized, and its layout is another; it never changes: preview the month for other rows", s.ID)
+		return nil, conflict("statement %s is finalized, with a different layout; it never changes: preview the month for other rows", s.ID)
 	}
 	return &stated{Statement: s, format: "json", index: a.applied()}, nil
 }
@@ -347,7 +347,7 @@ func domainLayout(field string, x *client.StatementLayout) (fsm.StatementLayout,
 	case x.EntityType == "" && x.Depth == nil:
 		y.Depth = fsm.DefaultLayout().Depth
 	case x.EntityType != "" && x.Depth != nil:
-		return y, invalidField(join(field, "depth"), "does not go with entity_type; give one of them")
+		return y, invalidField(join(field, "depth"), "cannot be combined with entity_type; give one of them")
 	case x.Depth != nil:
 		y.Depth = *x.Depth
 	}

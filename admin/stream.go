@@ -14,7 +14,7 @@ func (a *api) streamPages(contentType string, index uint64, open func(w io.Write
 	select {
 	case a.streams <- struct{}{}:
 	default:
-		return nil, newProblem(http.StatusTooManyRequests, codeOverloaded, "this node is sending %d long lists already", maxStreams)
+		return nil, newProblem(http.StatusTooManyRequests, codeOverloaded, "this node is already sending %d long lists", maxStreams)
 	}
 	return &stream{func(w http.ResponseWriter, r *http.Request) {
 		defer func() { <-a.streams }()

@@ -96,7 +96,7 @@ func (a *api) entityOf(account, id string) string {
 }
 
 func mayNot(needs people.Permission, entity string) error {
-	return forbidden("this needs %s for %q, and no role gives it to you there; POST …/explain says which role would", needs, shown(entity))
+	return forbidden("this needs %s for %q, and none of your roles grants it there; bursar member explain shows which role would", needs, shown(entity))
 }
 
 // judgeFilter judges a read that a filter limits to a part of the account. A caller who names no part and
@@ -193,7 +193,7 @@ func (a *api) allowOwner(ctx context.Context, account string) (err error) {
 	if who := whoAsks(ctx); who.token == nil { // the guard has judged a token's role
 		a.machine.View(func(v *fsm.View) {
 			if !people.Of(v).Rules(v, who.in(account)) {
-				err = forbidden("this can take roles from every member, so it needs all that an owner may do")
+				err = forbidden("this can remove roles from every member, so it needs an owner's permissions")
 			}
 		})
 	}

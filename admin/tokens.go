@@ -16,15 +16,15 @@ func (a *api) tokenRoutes() {
 	handle(a, route{method: http.MethodGet, path: "/v1/tokens", id: "list-tokens", tag: "tokens",
 		summary: "List access tokens, without their secrets; a token of one account sees that account's", reach: ofAny, needs: "token:read"}, a.listTokens)
 	handle(a, route{method: http.MethodPost, path: "/v1/tokens", id: "create-token", tag: "tokens",
-		summary: "Make an access token of at most the caller's own power; its secret is in this answer and nowhere else", reach: ofAny, needs: "token:write"}, a.createToken)
+		summary: "Create an access token with at most the caller's permissions; its secret is returned only once", reach: ofAny, needs: "token:write"}, a.createToken)
 	handle(a, route{method: http.MethodDelete, path: "/v1/tokens/{id}", id: "delete-token", tag: "tokens",
 		summary: "Revoke a token on every node", reach: ofAny, needs: "token:write"}, a.deleteToken)
 }
 
 type listTokensInput struct {
-	Account string `query:"account" doc:"only of this account"`
+	Account string `query:"account" doc:"only for this account"`
 	Limit   int    `query:"limit" minimum:"1" maximum:"1000" default:"100"`
-	After   string `query:"after" doc:"next of the page before"`
+	After   string `query:"after" doc:"the next cursor of the previous page"`
 }
 
 func (a *api) listTokens(ctx context.Context, in *listTokensInput) (*answer[client.List[client.Token]], error) {
@@ -96,7 +96,7 @@ func (a *api) createToken(ctx context.Context, in *createTokenInput) (*answer[cl
 func (a *api) mayHandOut(ctx context.Context, t *fsm.Token) error {
 	who := whoAsks(ctx)
 	if who.token != nil && power(t.Role) > power(who.token.Role) {
-		return forbidden("role %s may not hand out or revoke role %s", who.token.Role, t.Role)
+		return forbidden("role %s may not grant or revoke role %s", who.token.Role, t.Role)
 	}
 	rights := who.in(t.Account)
 	switch {
@@ -107,7 +107,7 @@ func (a *api) mayHandOut(ctx context.Context, t *fsm.Token) error {
 	case who.token != nil:
 		return nil
 	case t.Account == "":
-		return invalidField("account", "is required: you may make access tokens of your own accounts")
+		return invalidField("account", "is required: you can create access tokens only for your own accounts")
 	}
 	if err := a.allow(ctx, t.Account, "token:write", t.Account); err != nil || t.Role == fsm.RoleService {
 		return err

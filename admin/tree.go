@@ -13,23 +13,23 @@ import (
 
 func (a *api) treeRoutes() {
 	handle(a, route{method: http.MethodGet, path: "/v1/accounts/{account}/tree", id: "get-tree", tag: "budgets",
-		summary: "Rows of (entity × assignment) with their balances, filtered and sorted; archived entities are left out",
+		summary: "List entities' budgets with their balances, filtered and sorted; archived entities are omitted",
 		reach:   ofAccount, needs: "assignment:read", at: "query.subtree"}, a.getTree)
 }
 
 type getTreeInput struct {
 	Account        string   `path:"account"`
 	EntityTypes    []string `query:"entity_types" nullable:"false" doc:"only entities of these types"`
-	Capabilities   []string `query:"capabilities" nullable:"false" doc:"only assignments of these capabilities"`
+	Capabilities   []string `query:"capabilities" nullable:"false" doc:"only budgets of these capabilities"`
 	Search         string   `query:"search" doc:"part of an entity's id or name, in any case"`
-	Subtree        string   `query:"subtree" doc:"only this entity and what is below it"`
+	Subtree        string   `query:"subtree" doc:"only this entity and its descendants"`
 	Depth          int      `query:"depth" minimum:"0" maximum:"32" default:"32" doc:"at most this many levels below the root of the subtree, or of the account; 0: only that root"`
-	MinUtilization string   `query:"min_utilization" doc:"a decimal ratio, as 0.8: only rows with used/limit at least that; one without a limit has none"`
+	MinUtilization string   `query:"min_utilization" doc:"a decimal ratio, such as 0.8: only rows with used/limit at least that; one without a limit has none"`
 	Scope          string   `query:"scope" enum:"all,unscoped,scoped" default:"all"`
 	SortBy         string   `query:"sort_by" enum:"utilization,used,limit,id,created_at" default:"id" doc:"rows without a limit come last by utilization and limit; ties go by id"`
 	Order          string   `query:"order" enum:"asc,desc" default:"asc"`
 	Limit          int      `query:"limit" minimum:"1" maximum:"1000" default:"100"`
-	After          string   `query:"after" doc:"next of the page before"`
+	After          string   `query:"after" doc:"the next cursor of the previous page"`
 }
 
 // parse converts the parameters to a query.
@@ -41,7 +41,7 @@ func (in *getTreeInput) parse() (*treeQuery, error) {
 	if in.MinUtilization != "" {
 		r, ok := parseRatio(in.MinUtilization)
 		if !ok {
-			return nil, invalidField("min_utilization", "must be a decimal ratio, as 0.8, with at most %d digits on each side of the point", maxRatioDigits)
+			return nil, invalidField("min_utilization", "must be a decimal ratio, such as 0.8, with at most %d digits on each side of the point", maxRatioDigits)
 		}
 		q.minUtilization, q.filtered = r, r.num > 0
 	}

@@ -11,14 +11,14 @@ import (
 
 func (a *api) unattributedRoutes() {
 	handle(a, route{method: http.MethodGet, path: "/v1/accounts/{account}/unattributed", id: "sum-unattributed", tag: "ledger",
-		summary: "How many events named no entity that was provisioned, and what they used, by the entities that they named", reach: ofAccount, needs: "ledger:read"}, a.sumUnattributed)
+		summary: "Count and sum unattributed events, by the unknown entities that they named", reach: ofAccount, needs: "ledger:read"}, a.sumUnattributed)
 }
 
 type sumUnattributedInput struct {
 	Account string    `path:"account"`
 	From    time.Time `query:"from" doc:"only events at or after this time"`
 	To      time.Time `query:"to" doc:"only events before this time"`
-	After   string    `query:"after" doc:"next of the page before, of the same query"`
+	After   string    `query:"after" doc:"the next cursor of the previous page, of the same query"`
 }
 
 func (a *api) sumUnattributed(_ context.Context, in *sumUnattributedInput) (*answer[client.Unattributed], error) {

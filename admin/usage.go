@@ -38,14 +38,14 @@ type sumUsageInput struct {
 	Bucket     string    `query:"bucket" enum:"minute,hour,day,month" default:"day" doc:"in the account's time zone. Minutes are added up from at most 250,000 lines of at most 25 hours; without from, of the last hour"`
 	From       time.Time `query:"from" doc:"only buckets that begin at or after this time"`
 	To         time.Time `query:"to" doc:"only buckets that begin before this time"`
-	Entity     string    `query:"entity" doc:"only events charged to this entity; grouped by entity: only it and what hangs below it. With a member, or grouped by member, the sums are added up from at most 250,000 lines"`
+	Entity     string    `query:"entity" doc:"only events charged to this entity; grouped by entity: only it and its descendants. With a member, or grouped by member, the sums are added up from at most 250,000 lines"`
 	EntityType string    `query:"entity_type"`
 	Member     string    `query:"member"`
-	Subject    string    `query:"subject" doc:"only events with this subject, as end_user:u-17"`
+	Subject    string    `query:"subject" doc:"only events with this subject, such as end_user:u-17"`
 	Model      string    `query:"model"`
 	Capability string    `query:"capability"`
 	Limit      int       `query:"limit" minimum:"1" maximum:"1000" default:"100"`
-	After      string    `query:"after" doc:"next of the page before, of the same query; a page may be short and have a next"`
+	After      string    `query:"after" doc:"the next cursor of the previous page, of the same query; a page may be short and have a next"`
 }
 
 func (a *api) sumUsage(ctx context.Context, in *sumUsageInput) (*answer[client.List[client.UsageSum]], error) {

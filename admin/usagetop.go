@@ -18,7 +18,7 @@ const maxTopGroups = 1 << 20
 
 func (a *api) usageTopRoutes() {
 	handle(a, route{method: http.MethodGet, path: "/v1/accounts/{account}/usage/top", id: "top-usage", tag: "ledger",
-		summary: "Who or what used most in a span of time, with the rest summed, and their course over time", reach: ofAccount, needs: "ledger:read", at: "query.entity", own: people.KeyOwn}, a.topUsage)
+		summary: "Rank the top spenders in a time range, with the rest summed, and their time series", reach: ofAccount, needs: "ledger:read", at: "query.entity", own: people.KeyOwn}, a.topUsage)
 	a.describeGroups("/v1/accounts/{account}/usage/top", "entity", "entity_type", "key", "member", "model")
 }
 
@@ -32,7 +32,7 @@ type topUsageInput struct {
 	Entity     string    `query:"entity" doc:"as in …/usage"`
 	EntityType string    `query:"entity_type" doc:"as in …/usage"`
 	Member     string    `query:"member"`
-	Subject    string    `query:"subject" doc:"only events with this subject, as end_user:u-17"`
+	Subject    string    `query:"subject" doc:"only events with this subject, such as end_user:u-17"`
 	Model      string    `query:"model"`
 	Limit      int       `query:"limit" minimum:"1" maximum:"50" default:"10"`
 }

@@ -83,7 +83,7 @@ func (v *Vault) Open(secret []byte, account, field string) (string, error) {
 func (a *api) seal(ctx context.Context, secret, account, field string) ([]byte, error) {
 	if a.vault == nil || a.vault.master == nil {
 		return nil, startedWithout("master-key-file",
-			"this node has no master key to encrypt the secret with: start it with --master-key-file, or ask a node that has one")
+			"this node has no master key to encrypt the secret with: start it with --master-key-file, or use a node that has one")
 	}
 	k, _, err := a.vault.open()
 	if err == nil && k == nil {
@@ -126,12 +126,12 @@ func (a *api) newKeyset(ctx context.Context, now *vault.Keyset, version uint64) 
 
 func (a *api) vaultRoutes() {
 	handle(a, route{method: http.MethodPost, path: "/v1/keyset/rotate", id: "rotate-keyset", tag: "providers",
-		summary: "Encrypt secrets with a new key from now on; those that are stored stay readable", reach: ofAll}, a.rotateKeyset)
+		summary: "Rotate the data encryption key; stored secrets stay readable", reach: ofAll}, a.rotateKeyset)
 }
 
 func (a *api) rotateKeyset(ctx context.Context, _ *struct{}) (*done, error) {
 	if a.vault == nil || a.vault.master == nil {
-		return nil, startedWithout("master-key-file", "this node has no master key: ask a node that has one")
+		return nil, startedWithout("master-key-file", "this node has no master key: use a node that has one")
 	}
 	k, version, err := a.vault.open()
 	if err == nil {

@@ -223,7 +223,7 @@ func (a *Admin) Backup(ctx context.Context, w io.Writer) (index uint64, err erro
 	}
 	index, err = strconv.ParseUint(resp.Header.Get("Bursar-Index"), 10, 64)
 	if err != nil {
-		return 0, fmt.Errorf("%s: the answer has no Bursar-Index", path)
+		return 0, fmt.Errorf("%s: the response has no Bursar-Index", path)
 	}
 	return index, nil
 }

@@ -10,7 +10,7 @@ import (
 type BackupReport struct {
 	Location string `json:"location" minLength:"1" doc:"where the backup is stored, or was to be"`
 	Bytes    int64  `json:"bytes,omitempty" minimum:"0"`
-	Error    string `json:"error,omitempty" doc:"why it failed; left out: it is stored whole"`
+	Error    string `json:"error,omitempty" doc:"why it failed; omitted on success"`
 }
 
 // BackupStatus sums up the reports of scheduled backups.
@@ -20,7 +20,7 @@ type BackupStatus struct {
 	Bytes         int64      `json:"bytes" doc:"of the last good backup"`
 	LastFailureAt *time.Time `json:"last_failure_at" doc:"null: never"`
 	Error         string     `json:"error" doc:"of the latest attempt; empty: it succeeded"`
-	Failures      int64      `json:"failures" doc:"in all"`
+	Failures      int64      `json:"failures" doc:"total number of failures"`
 }
 
 // ReportBackup tells the cluster how a backup has gone, for its metrics and alerts. It takes a token with

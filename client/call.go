@@ -88,7 +88,7 @@ func newCaller(endpoints []string, token string, h *http.Client, maxTries int, d
 		return nil, err
 	}
 	if token == "" || strings.ContainsAny(token, " \r\n") {
-		return nil, errors.New("client: no token, or one with spaces")
+		return nil, errors.New("the token is empty or contains spaces")
 	}
 	c := &caller{http: h, dataPlane: dataPlane, token: token, maxTries: maxTries, budget: retryBudget{tokens: retryTokens}}
 	if h == nil {
@@ -238,7 +238,7 @@ func (c *caller) accept(r *request, a *answer) error {
 // connections are not used again.
 func (c *caller) foreign(err error) error {
 	c.http.CloseIdleConnections()
-	return fmt.Errorf("the answer is not one to this request: %w", err)
+	return fmt.Errorf("the response does not match the request: %w", err)
 }
 
 // send sends the request. unsent proves that no byte of it has left, because the transport got no
@@ -317,7 +317,7 @@ func readAnswer(resp *http.Response) (*answer, error) {
 		return nil, err
 	}
 	if len(body) > maxAnswerBytes {
-		return nil, fmt.Errorf("the answer is over %d bytes", maxAnswerBytes)
+		return nil, fmt.Errorf("the response is over %d bytes", maxAnswerBytes)
 	}
 	return &answer{contentType: resp.Header.Get("Content-Type"), body: body}, nil
 }

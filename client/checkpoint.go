@@ -37,7 +37,7 @@ func ReadCheckpoint(text []byte, key string) (Checkpoint, error) {
 	seq, err := strconv.ParseUint(lines[1], 10, 64)
 	at, wrongTime := time.Parse(time.RFC3339Nano, lines[3])
 	if _, wrongHash := decodeHash(lines[2]); !ok || err != nil || wrongHash != nil || wrongTime != nil {
-		return Checkpoint{}, errors.New("the note is signed with that key and is no checkpoint of an audit trail")
+		return Checkpoint{}, errors.New("the note is signed with that key but is not an audit checkpoint")
 	}
 	return Checkpoint{Account: account, Seq: seq, Hash: lines[2], At: at}, nil
 }
@@ -63,7 +63,7 @@ func VerifyTrail(trail iter.Seq2[AuditEntry, error], checkpoints ...Checkpoint) 
 		}
 		for _, c := range checkpoints {
 			if c.Seq == seq && c.Hash != hash {
-				return last, fmt.Errorf("the trail was written anew: its entry %d has the hash %s, and had %s when the checkpoint was signed", seq, hash, c.Hash)
+				return last, fmt.Errorf("the trail was rewritten: its entry %d has the hash %s, and had %s when the checkpoint was signed", seq, hash, c.Hash)
 			}
 		}
 		last, before = e, hash

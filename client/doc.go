@@ -95,6 +95,7 @@
 //	holder.go                Holder: a key's balance and child keys, at a gateway
 //	reservation.go           Reserve, Commit, Release, Extend, and more room for a hold
 //	recorder.go, recorder_send.go    Recorder
+//	amount.go                                 amounts as people read them
 //	transport.go, governed*.go, refused*.go   Transport, and one call of it from check to event
 //	hold.go, grow.go, tools.go, prefixes.go, habits.go    what such a call holds, and when it holds more
 //	spare.go, interrupt.go, standby.go, readiness.go    such a call when a node restarts, its process stops, or no node answers

@@ -159,7 +159,7 @@ func (g *Governed) receive(ctx context.Context, resp *http.Response) error {
 	defer resp.Body.Close()
 	whole, err := io.ReadAll(io.LimitReader(resp.Body, maxWholeAnswer+1))
 	if err == nil && len(whole) > maxWholeAnswer {
-		err = errors.New("client: the answer is over " + strconv.Itoa(maxWholeAnswer) + " bytes")
+		err = errors.New("the response is over " + strconv.Itoa(maxWholeAnswer) + " bytes")
 	}
 	a := provider.ReadAnswer(g.request, whole)
 	a.ReadHeader(g.request, resp.Header.Get)

@@ -71,7 +71,7 @@ func (s *governedStream) fill(more []byte, err error) {
 	switch {
 	case malformed != nil:
 	case err == nil && s.stream.Held() > maxEvent:
-		err = errors.New("client: an event of the stream is too long")
+		err = errors.New("an event of the stream is too long")
 	case err == nil:
 		g.goOn()
 	case err == io.EOF && g.stopped == nil:
@@ -97,9 +97,9 @@ func (s *governedStream) fill(more []byte, err error) {
 
 // refusal returns the provider's own form of an error, which says why the stream was stopped.
 func (s *governedStream) refusal() []byte {
-	kind, message := provider.NoDecision, "Bursar could not decide in time whether this answer may go on."
+	kind, message := provider.NoDecision, "Bursar could not decide in time whether this response may continue."
 	if denied, ok := errors.AsType[*DeniedError](s.g.stopped); ok {
-		kind, message = kindOf(denied.Decision.Code), "The answer ends here. "+explain(denied.Decision)
+		kind, message = kindOf(denied.Decision.Code), "The response ends here. "+explain(denied.Decision)
 	}
 	if errors.Is(s.g.stopped, errInterrupted) {
 		message = interruptedMessage

@@ -91,19 +91,19 @@ func orDefault[T int | time.Duration](v, def T) T {
 // baseURLs checks endpoints and removes trailing slashes.
 func baseURLs(endpoints []string) ([]string, error) {
 	if len(endpoints) == 0 {
-		return nil, errors.New("client: no endpoints")
+		return nil, errors.New("no endpoints")
 	}
 	if len(endpoints) > maxEndpoints {
-		return nil, fmt.Errorf("client: %d endpoints, at most %d are allowed", len(endpoints), maxEndpoints)
+		return nil, fmt.Errorf("%d endpoints, at most %d are allowed", len(endpoints), maxEndpoints)
 	}
 	bases := make([]string, 0, len(endpoints))
 	for i, s := range endpoints {
 		u, err := url.Parse(s)
 		if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" {
-			return nil, fmt.Errorf("client: endpoint %d is not a URL like http://host:port", i+1)
+			return nil, fmt.Errorf("endpoint %d is not a URL like http://host:port", i+1)
 		}
 		if u.RawQuery != "" || u.Fragment != "" || u.User != nil {
-			return nil, fmt.Errorf("client: endpoint %q must not have a user, query or fragment", u.Redacted())
+			return nil, fmt.Errorf("endpoint %q must not have a user, query or fragment", u.Redacted())
 		}
 		bases = append(bases, strings.TrimRight(u.String(), "/"))
 	}

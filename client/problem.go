@@ -75,7 +75,7 @@ func (e *UnavailableError) Error() string {
 	if e.Unknown {
 		unknown = ", the outcome is unknown"
 	}
-	return fmt.Sprintf("%s: no answer after %d tries%s: %v", e.Path, e.Tries, unknown, e.Err)
+	return fmt.Sprintf("%s: no response after %d attempts%s: %v", e.Path, e.Tries, unknown, e.Err)
 }
 
 // Unwrap returns the error of the last try.

@@ -22,8 +22,8 @@ const (
 
 // Errors of Record.
 var (
-	ErrRecorderFull  = errors.New("client: the recorder is full")
-	ErrEventTooLarge = errors.New("client: the event is too large for one request")
+	ErrRecorderFull  = errors.New("the recorder is full")
+	ErrEventTooLarge = errors.New("the event is too large for one request")
 )
 
 // RecorderOptions configures a Recorder. A zero field means the default, which its comment gives.
@@ -161,7 +161,7 @@ func (r *Recorder) Record(ctx context.Context, e Event) error {
 		}
 	}
 	if r.closed {
-		return fmt.Errorf("client: recorder: %w", ErrClosed)
+		return fmt.Errorf("recorder: %w", ErrClosed)
 	}
 	r.lastSeq++
 	r.queue = append(r.queue, record{seq: r.lastSeq, id: e.ID, at: time.Now(), bytes: b})
@@ -208,11 +208,11 @@ func (r *Recorder) Flush(ctx context.Context) error {
 	r.nudge()
 	for r.oldest() <= upTo {
 		if err := r.awaitChange(ctx); err != nil {
-			return fmt.Errorf("client: flush: %w", err)
+			return fmt.Errorf("flush: %w", err)
 		}
 	}
 	if n := len(r.unsent); n > 0 {
-		return fmt.Errorf("client: flush: %w with %d events unsent", ErrClosed, n)
+		return fmt.Errorf("flush: %w with %d events unsent", ErrClosed, n)
 	}
 	return nil
 }
@@ -247,7 +247,7 @@ type UnsentError struct {
 }
 
 func (e *UnsentError) Error() string {
-	return fmt.Sprintf("client: %d events were not sent: %v", len(e.Events), e.Cause)
+	return fmt.Sprintf("%d events were not sent: %v", len(e.Events), e.Cause)
 }
 
 // Unwrap returns why Close gave up.
@@ -259,7 +259,7 @@ func (r *Recorder) Close(ctx context.Context) error {
 	r.mu.Lock()
 	if r.closed {
 		r.mu.Unlock()
-		return fmt.Errorf("client: recorder: %w", ErrClosed)
+		return fmt.Errorf("recorder: %w", ErrClosed)
 	}
 	r.closed = true
 	r.announce()

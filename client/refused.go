@@ -62,19 +62,20 @@ func explain(why *CheckResponse) string {
 
 // reasons are refusals without numbers, in a sentence for the one who called.
 var reasons = map[Code]string{
-	CodeKeyUnknown:     "Bursar does not know this API key. It takes keys of its own, which begin with bk_.",
+	CodeKeyUnknown:     "Bursar does not know this API key. Use a Bursar key, which begins with bk_.",
 	CodeKeyRevoked:     "This API key has been revoked.",
 	CodeKeyExpired:     "This API key has expired.",
 	CodeKeyDisabled:    "This API key is disabled.",
 	CodeAccountFrozen:  "The account is frozen.",
-	CodeEntityArchived: "What this API key is for has been archived.",
+	CodeEntityArchived: "The entity that this API key belongs to is archived.",
 	CodeModelBlocked:   "This API key may not use this model.",
 	CodeIPBlocked:      "This API key may not be used from this address.",
 	CodeMemberBlocked:  "This API key may not be used for this member.",
-	CodeRateLimited:    "There are too many calls at once.",
+	CodeRateLimited:    "Rate or concurrency limit exceeded.",
 }
 
-// Amount writes an amount as people read it: dollars for usd, which counts in billionths, else the number and its name.
+// Amount writes an amount exactly: dollars for usd, which counts in billionths, else the number and its name.
+// FormatAmount writes it as the console does.
 func Amount(capability string, n int64) string {
 	if capability != "usd" {
 		return strconv.FormatInt(n, 10) + " " + strings.ReplaceAll(capability, "_", " ")

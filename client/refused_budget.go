@@ -25,7 +25,7 @@ func explainBudget(why *CheckResponse) string {
 	if len(d.Models) > 0 {
 		title += " on " + strings.Join(d.Models, ", ")
 	}
-	s := fmt.Sprintf("%s%s exceeded for %s: %s of %s used", strings.ToUpper(title[:1]), title[1:], d.spender(), amount(d.Used), why.amount(d.Capability, d.Limit))
+	s := fmt.Sprintf("%s%s exceeded for %s: %s of %s used", strings.ToUpper(title[:1]), title[1:], d.spender(), amount(d.Used), why.limit(d.Capability, d.Limit))
 	if d.Reserved > 0 {
 		s += ", and " + amount(d.Reserved) + " reserved"
 	}
@@ -65,17 +65,13 @@ func resetTime(d *Denial) string {
 	return at.Format(layout)
 }
 
-// roundedUp rounds dollars up to whole cents, and less than a cent up to millionths. So the amounts of a
+// roundedUp rounds dollars up to the last digit that FormatAmount shows. So the amounts of a
 // refusal still add up to more than its limit.
 func roundedUp(capability string, n int64) int64 {
-	const cent, millionth = 10_000_000, 1_000
 	if capability != "usd" || n <= 0 {
 		return n
 	}
-	unit := int64(cent)
-	if n < cent {
-		unit = millionth
-	}
+	unit := dollarStep(n)
 	return max(n, (n-1)/unit*unit+unit) // the largest amounts would overflow
 }
 
@@ -88,13 +84,15 @@ func (r *CheckResponse) followsCost(capability string) bool {
 	return derived || capability == "usd"
 }
 
-// amount is Amount, with the decimals of a derived capability.
+// amount is FormatAmount, with the decimals of a derived capability.
 func (r *CheckResponse) amount(capability string, n int64) string {
-	decimals := r.Derived[capability]
-	if decimals <= 0 || decimals > 18 || n < 0 {
-		return Amount(capability, n)
+	return FormatAmount(capability, n, r.Derived[capability])
+}
+
+// limit is amount, but never rounded: the other amounts of a refusal must add up to more.
+func (r *CheckResponse) limit(capability string, n int64) string {
+	if capability == "usd" {
+		return dollarSign(grouped(n, usdDecimals, 2))
 	}
-	digits := fmt.Sprintf("%0*d", decimals+1, n)
-	point := len(digits) - decimals
-	return digits[:point] + "." + digits[point:] + " " + strings.ReplaceAll(capability, "_", " ")
+	return r.amount(capability, n)
 }

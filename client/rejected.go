@@ -20,7 +20,7 @@ type RejectedEvents struct {
 type RejectedEvent struct {
 	At      time.Time `json:"at"`
 	Node    string    `json:"node"`
-	Account string    `json:"account" doc:"as it was sent; empty: it was not"`
+	Account string    `json:"account" doc:"as it was sent; empty if none was"`
 	EventID string    `json:"event_id" doc:"as it was sent, cut short if it was too long to be an id"`
 	Code    string    `json:"code"`
 	Detail  string    `json:"detail"`
@@ -30,7 +30,7 @@ type RejectedEvent struct {
 // RejectingNode says how far back one node's part of RejectedEvents goes.
 type RejectingNode struct {
 	Node  string     `json:"node"`
-	Since *time.Time `json:"since" doc:"since when it counts; null: it did not answer, and its events are missing"`
+	Since *time.Time `json:"since" doc:"since when it counts; null: it did not respond, and its events are missing"`
 }
 
 // RejectedFilter narrows Rejected. Zero fields match all.

@@ -38,7 +38,7 @@ type Reservation struct {
 func (c *Client) Reserve(ctx context.Context, req CheckRequest, ttl time.Duration) (*Reservation, error) {
 	req.ReserveTTLMS = ttl.Milliseconds()
 	if req.ReserveTTLMS <= 0 {
-		return nil, errors.New("client: a reservation needs a ttl of at least a second")
+		return nil, errors.New("a reservation needs a ttl of at least a second")
 	}
 	d, err := c.Check(ctx, req)
 	if err != nil {

@@ -8,10 +8,10 @@ import (
 
 // Setup makes a cluster's first account and its owner. It works once, while no account has an owner.
 type Setup struct {
-	Token       string `json:"token,omitempty" doc:"the secret of the setup link, after its last slash; left out: the request has a root or admin token for all accounts"`
+	Token       string `json:"token,omitempty" doc:"the secret of the setup link, after its last slash; if omitted: the request has a root or admin token for all accounts"`
 	Account     string `json:"account" doc:"id of the account; it is created unless it exists"`
 	AccountName string `json:"account_name" minLength:"1"`
-	Timezone    string `json:"timezone,omitempty" doc:"the account's, as Europe/Berlin. Default: UTC"`
+	Timezone    string `json:"timezone,omitempty" doc:"the account's, such as Europe/Berlin. Default: UTC"`
 	Name        string `json:"name,omitempty" doc:"the owner's"`
 	Email       string `json:"email"`
 	Password    string `json:"password"`
@@ -24,7 +24,7 @@ func (x Setup) Complete(ctx context.Context, endpoints []string, options ...Admi
 
 // ProviderTrial is the request of a connection test.
 type ProviderTrial struct {
-	Provider *Provider `json:"provider,omitempty" doc:"settings to test without saving them; the stored credential and headers are used as a PUT would keep them. Left out: the stored provider"`
+	Provider *Provider `json:"provider,omitempty" doc:"settings to test without saving them; the stored credential and headers are used as a PUT would keep them. If omitted: the stored provider"`
 }
 
 // ProviderTest is the result of a connection test, which asks a provider for its models.
@@ -68,7 +68,7 @@ type GatewayTrial struct {
 type GatewayTest struct {
 	OK      bool   `json:"ok"`
 	Status  int    `json:"status"`
-	Code    string `json:"code,omitempty" doc:"why Bursar refused the call, as model_unpriced"`
+	Code    string `json:"code,omitempty" doc:"why Bursar refused the call, such as model_unpriced"`
 	Text    string `json:"text" doc:"the model's reply, or the error's message"`
 	Event   string `json:"event,omitempty" doc:"id of the call's ledger line"`
 	CostUSD string `json:"cost_usd,omitempty" doc:"in dollars, as a decimal"`

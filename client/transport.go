@@ -110,7 +110,7 @@ func (t *Transport) RoundTrip(req *http.Request) (*http.Response, error) {
 	}
 	e := provider.Find(req.URL.Path)
 	if e == nil {
-		return Refusal(req, dialect, provider.NotFound, "", "Bursar does not know what POST "+req.URL.Path+" costs, so it is not called."), nil
+		return Refusal(req, dialect, provider.NotFound, "", "Bursar cannot price POST "+req.URL.Path+", so the request is not sent."), nil
 	}
 	body, err := readBody(req, MaxBodyOf(e))
 	if err != nil {
@@ -161,11 +161,11 @@ func readBody(req *http.Request, limit int) ([]byte, error) {
 	}
 	defer req.Body.Close()
 	if e := req.Header.Get("Content-Encoding"); e != "" {
-		return nil, fmt.Errorf("client: a body with Content-Encoding %s cannot be read; send it plain", e)
+		return nil, fmt.Errorf("a body with Content-Encoding %s cannot be read; send it uncompressed", e)
 	}
 	body, err := io.ReadAll(io.LimitReader(req.Body, int64(limit)+1))
 	if err == nil && len(body) > limit {
-		err = fmt.Errorf("client: the body is over %d bytes", limit)
+		err = fmt.Errorf("the body is over %d bytes", limit)
 	}
 	return body, err
 }
@@ -244,7 +244,7 @@ func Refused(req *http.Request, d provider.Dialect, err error) *http.Response {
 		return refusedBy(req, d, denied.Decision)
 	}
 	if p, ok := errors.AsType[*Problem](err); ok && !errors.Is(err, ErrUnavailable) {
-		resp := Refusal(req, d, provider.BadRequest, "", "Bursar does not take this call: "+p.Error())
+		resp := Refusal(req, d, provider.BadRequest, "", "Bursar rejects this call: "+p.Error())
 		resp.Header.Set(HeaderCode, p.Code)
 		return resp
 	}
@@ -252,7 +252,7 @@ func Refused(req *http.Request, d provider.Dialect, err error) *http.Response {
 	if u, ok := errors.AsType[*UnavailableError](err); ok && u.After > after {
 		after = u.After
 	}
-	message := "Bursar could not decide in time whether this call may be spent. Try again."
+	message := "Bursar could not check this call against its budgets in time. Retry the request."
 	if errors.Is(err, errInterrupted) {
 		message = interruptedMessage
 	}

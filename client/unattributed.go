@@ -15,8 +15,8 @@ import (
 type Unattributed struct {
 	Items  []UnattributedSum `json:"items" nullable:"false" doc:"by the entities that the events named, those with the most events first"`
 	Next   *string           `json:"next" nullable:"true" doc:"cursor of the next page, whose sums come on top; null at the end"`
-	Events int64             `json:"events" doc:"of this page, each once"`
-	Usage  map[string]int64  `json:"usage" nullable:"false" doc:"of this page, each event once"`
+	Events int64             `json:"events" doc:"events on this page, each counted once"`
+	Usage  map[string]int64  `json:"usage" nullable:"false" doc:"usage on this page, each event counted once"`
 }
 
 // UnattributedSum is the part whose events named one entity. An event that named several is in each

@@ -9,10 +9,10 @@ import (
 // Uncertain sums up the recent events whose cost needs a look. Events that have been corrected are left out.
 type Uncertain struct {
 	From           time.Time      `json:"from"`
-	Events         int64          `json:"events" doc:"that are uncertain, each once"`
-	USD            int64          `json:"usd" doc:"that they were charged, in nano-dollars"`
+	Events         int64          `json:"events" doc:"number of uncertain events, each counted once"`
+	USD            int64          `json:"usd" doc:"their total cost, in nano-dollars"`
 	Reasons        []UncertainSum `json:"reasons" nullable:"false" doc:"by the line's model and the reason, most events first"`
-	UnpricedModels []UncertainSum `json:"unpriced_models" nullable:"false" doc:"that lacked a price for some or all of their usage, most events first"`
+	UnpricedModels []UncertainSum `json:"unpriced_models" nullable:"false" doc:"models that lacked a price for some or all usage, most events first"`
 	Truncated      bool           `json:"truncated" doc:"there is more: only the newest 5,000 lines are read, and a list has at most 100 rows"`
 }
 
@@ -21,7 +21,7 @@ type UncertainSum struct {
 	Model   string    `json:"model"`
 	Reason  string    `json:"reason,omitempty"`
 	Events  int64     `json:"events"`
-	USD     int64     `json:"usd" doc:"that these events were charged, in nano-dollars"`
+	USD     int64     `json:"usd" doc:"total cost of these events, in nano-dollars"`
 	LastAt  time.Time `json:"last_at"`
 	Account string    `json:"account" doc:"of the latest event"`
 }

@@ -24,7 +24,7 @@ type Problem struct {
 	Detail  string           `json:"detail"`
 	Errors  []FieldError     `json:"errors,omitempty"`
 	Numbers map[string]int64 `json:"numbers,omitempty"`
-	Missing string           `json:"missing,omitempty" doc:"of a 503: the flag that this node was started without, as master-key-file; the request has changed nothing"`
+	Missing string           `json:"missing,omitempty" doc:"of a 503: the flag that this node was started without, such as master-key-file; the request has changed nothing"`
 }
 
 // FieldError names one wrong field of a request.
@@ -37,7 +37,7 @@ type FieldError struct {
 type EntityType struct {
 	ID      string   `json:"id"`
 	Name    string   `json:"name" required:"false"`
-	Parents []string `json:"parents" required:"false" nullable:"false" doc:"types it may hang under; empty: any"`
+	Parents []string `json:"parents" required:"false" nullable:"false" doc:"allowed parent types; empty: any"`
 }
 
 // EntityTypes is the body of PUT /v1/entity-types and its answer.
@@ -52,7 +52,7 @@ type Capability struct {
 	Decimals int    `json:"decimals" required:"false" minimum:"0" maximum:"18" doc:"10^decimals of the smallest unit make one unit"`
 	Builtin  bool   `json:"builtin" required:"false" readOnly:"true"`
 
-	FromCost *FromCost `json:"from_cost,omitempty" required:"false" doc:"derives it from each call's cost; if left out, that stays as it is"`
+	FromCost *FromCost `json:"from_cost,omitempty" required:"false" doc:"derives it from each call's cost; if omitted, that stays as it is"`
 }
 
 // FromCost derives a capability from cost. The zero value ends that.
@@ -77,11 +77,11 @@ type Account struct {
 	ID       string      `json:"id,omitempty" readOnly:"true"`
 	Name     string      `json:"name" required:"false" minLength:"1" doc:"required for a new account"`
 	Timezone string      `json:"timezone,omitempty" doc:"IANA name of the time zone that usage is summed in; UTC unless given; fixed once there are ledger lines"`
-	SignIn   *SignInRule `json:"sign_in,omitempty" doc:"how people have to sign in to enter the account; absent: as they like"`
+	SignIn   *SignInRule `json:"sign_in,omitempty" doc:"sign-in requirement; absent: none"`
 
-	DetectSubjects *bool `json:"detect_subjects,omitempty" doc:"false: gateways take no end_user from request bodies and no session from the headers of coding agents. Absent in a response: true; if left out, it stays"`
+	DetectSubjects *bool `json:"detect_subjects,omitempty" doc:"false: gateways take no end_user from request bodies and no session from the headers of coding agents. Absent in a response: true; if omitted, it stays"`
 
-	EmbedOrigins *[]string  `json:"embed_origins,omitempty" doc:"sites whose pages may frame the account's embedded view, such as https://app.example; if left out, they stay"`
+	EmbedOrigins *[]string  `json:"embed_origins,omitempty" doc:"sites whose pages may frame the account's embedded view, such as https://app.example; if omitted, they stay"`
 	Frozen       bool       `json:"frozen" required:"false" readOnly:"true"`
 	CreatedAt    *time.Time `json:"created_at,omitempty" readOnly:"true"`
 	UpdatedAt    *time.Time `json:"updated_at,omitempty" readOnly:"true"`
@@ -131,11 +131,11 @@ type Assignment struct {
 	Cadence         Cadence    `json:"cadence"`
 	Enforcement     string     `json:"enforcement,omitempty" enum:"hard,soft" doc:"default hard"`
 	Mode            string     `json:"mode,omitempty" enum:"cap,allocated" doc:"default cap"`
-	Scope           []string   `json:"scope" required:"false" nullable:"false" doc:"entities that must all be in a call's chain for it to apply"`
+	Scope           []string   `json:"scope" required:"false" nullable:"false" doc:"it applies only to calls that are charged to all of these entities"`
 	AlertThresholds []int      `json:"alert_thresholds" required:"false" nullable:"false" doc:"percent"`
-	CarryOver       *CarryOver `json:"carry_over,omitempty" required:"false" doc:"absent: what is left of a period is gone"`
-	Policy          string     `json:"policy,omitempty" readOnly:"true" doc:"that it belongs to, and goes with"`
-	Backfill        bool       `json:"backfill" required:"false" doc:"count what the period already saw when the assignment is made; not with a scope. Of one that exists it says how that was made, and does not change"`
+	CarryOver       *CarryOver `json:"carry_over,omitempty" required:"false" doc:"absent: unused budget does not carry over"`
+	Policy          string     `json:"policy,omitempty" readOnly:"true" doc:"the policy that it belongs to, and is deleted with"`
+	Backfill        bool       `json:"backfill" required:"false" doc:"count usage so far this period when the budget is created; not with a scope. It cannot be changed later"`
 	CreatedAt       *time.Time `json:"created_at,omitempty" readOnly:"true"`
 	UpdatedAt       *time.Time `json:"updated_at,omitempty" readOnly:"true"`
 
@@ -146,8 +146,8 @@ type Assignment struct {
 
 // CarryOver puts what is left of a period on top of the next.
 type CarryOver struct {
-	Max  int64 `json:"max" minimum:"0" maximum:"1000000000000000000" doc:"at most"`
-	Debt bool  `json:"debt" required:"false" doc:"take off the next period what was used beyond the limit"`
+	Max  int64 `json:"max" minimum:"0" maximum:"1000000000000000000" doc:"the most that carries over"`
+	Debt bool  `json:"debt" required:"false" doc:"deduct overage from the next period"`
 }
 
 // Assignments is the body of PUT …/assignments and its answer.
@@ -163,13 +163,13 @@ type Balance struct {
 	Scope       []string         `json:"scope" nullable:"false"`
 	Cadence     Cadence          `json:"cadence"`
 	Enforcement string           `json:"enforcement"`
-	Policy      string           `json:"policy,omitempty" doc:"that the budget belongs to"`
-	Limit       *int64           `json:"limit" doc:"with what is raised and what was carried over"`
-	Raised      int64            `json:"raised,omitempty" doc:"the part of limit that its raises add; negative: they take it away"`
-	Carried     int64            `json:"carried,omitempty" doc:"the part of limit that the period before has left; negative: a debt"`
+	Policy      string           `json:"policy,omitempty" doc:"the entity that has the budget"`
+	Limit       *int64           `json:"limit" doc:"including raises and carry-over"`
+	Raised      int64            `json:"raised,omitempty" doc:"the part of limit that comes from raises; negative if they lower it"`
+	Carried     int64            `json:"carried,omitempty" doc:"the part of limit carried over from the previous period; negative: overage"`
 	Used        int64            `json:"used"`
 	Reserved    int64            `json:"reserved" doc:"live reservations and events on their way into the ledger, on live nodes"`
-	Leased      map[string]int64 `json:"leased" nullable:"false" doc:"by node"`
+	Leased      map[string]int64 `json:"leased" nullable:"false" doc:"leased amounts by node"`
 	InDoubt     int64            `json:"in_doubt" doc:"leased to nodes that are dead, stopped or removed"`
 	Available   *int64           `json:"available" doc:"limit - used - reserved - in_doubt, at least 0; null: unlimited"`
 	PeriodStart time.Time        `json:"period_start"`
@@ -265,15 +265,15 @@ type LedgerCharge struct {
 
 // Adjustment corrects what one event counts as.
 type Adjustment struct {
-	ID           string           `json:"id" required:"false" maxLength:"128" doc:"of the caller's choice: the same one takes effect once; left out: one is made"`
+	ID           string           `json:"id" required:"false" maxLength:"128" doc:"idempotency key: the same id takes effect once; default: a generated one"`
 	EventID      string           `json:"event_id" minLength:"1"`
-	Kind         string           `json:"kind" enum:"void,adjust,reprice" doc:"void: it counts for nothing; adjust: with the amounts given; reprice: with the usd that the price book gives"`
-	Usage        map[string]int64 `json:"usage,omitempty" doc:"with adjust: what the event counts as, of these capabilities; the others, derived ones too, stay"`
-	PriceVersion uint64           `json:"price_version,omitempty" doc:"with reprice: the version of the price book; left out: the one that is effective at the event's time"`
+	Kind         string           `json:"kind" enum:"void,adjust,reprice" doc:"void: cancel the event; adjust: use the given amounts; reprice: recompute usd from the price book"`
+	Usage        map[string]int64 `json:"usage,omitempty" doc:"with adjust: the corrected amounts; other capabilities, derived ones included, are unchanged"`
+	PriceVersion uint64           `json:"price_version,omitempty" doc:"with reprice: the version of the price book; if omitted: the one that is effective at the event's time"`
 	Reason       string           `json:"reason" required:"false"`
-	DryRun       bool             `json:"dry_run" required:"false" doc:"only show what the event would count as"`
+	DryRun       bool             `json:"dry_run" required:"false" doc:"show the result without changing anything"`
 	Seq          *uint64          `json:"seq" required:"false" readOnly:"true" doc:"of the line in the ledger; null in a dry run, or if nothing changes"`
-	CountsAs     map[string]int64 `json:"counts_as" required:"false" readOnly:"true" doc:"what the event counts as afterwards"`
+	CountsAs     map[string]int64 `json:"counts_as" required:"false" readOnly:"true" doc:"the event's amounts after the correction"`
 }
 
 // Repricing selects the events whose price is computed again.
@@ -281,11 +281,11 @@ type Repricing struct {
 	Model        string     `json:"model" minLength:"1"`
 	From         *time.Time `json:"from,omitempty" doc:"only events at or after this time"`
 	To           *time.Time `json:"to,omitempty" doc:"only events before this time"`
-	PriceVersion uint64     `json:"price_version,omitempty" doc:"left out: the one that is effective at each event's time"`
+	PriceVersion uint64     `json:"price_version,omitempty" doc:"if omitted: the one that is effective at each event's time"`
 	Reason       string     `json:"reason" required:"false"`
 	DryRun       bool       `json:"dry_run" required:"false" doc:"only show the differences"`
-	Limit        int        `json:"limit,omitempty" minimum:"1" maximum:"1000" doc:"lines to look at; 500 if left out"`
-	After        string     `json:"after,omitempty" doc:"next of the page before"`
+	Limit        int        `json:"limit,omitempty" minimum:"1" maximum:"1000" doc:"lines to look at; 500 if omitted"`
+	After        string     `json:"after,omitempty" doc:"the next cursor of the previous page"`
 }
 
 // Repriced is one page of a Repricing.
@@ -337,7 +337,7 @@ type ClusterNode struct {
 	InDoubt   map[string]int64 `json:"in_doubt" nullable:"false" doc:"amounts leased to a dead or removed node, by capability"`
 	Version   *int             `json:"cluster_version" doc:"the highest that the node's program has; null: it has not said"`
 
-	ClockOffsetMS *int64 `json:"clock_offset_ms,omitempty" doc:"how far its clock is ahead of the answering node's; absent: unknown, or it is that node"`
+	ClockOffsetMS *int64 `json:"clock_offset_ms,omitempty" doc:"how far its clock is ahead of the responding node's; absent: unknown, or it is that node"`
 
 	// Session is a copy of Boot, made when the node is read from JSON.
 	//
@@ -355,12 +355,12 @@ func (n *ClusterNode) UnmarshalJSON(data []byte) error {
 
 // MoveEntity is the body of POST …/entities/{id}/move.
 type MoveEntity struct {
-	Parent string `json:"parent" minLength:"1" doc:"entity to hang it under, with its subtree"`
+	Parent string `json:"parent" minLength:"1" doc:"the new parent"`
 }
 
 // ForfeitNode is the body of POST /v1/cluster/nodes/{id}/forfeit.
 type ForfeitNode struct {
-	Charge bool `json:"charge" doc:"true counts what the lost node held as used, for it may have been spent; false sets it free, for it is known not to have been"`
+	Charge bool `json:"charge" doc:"true counts the lost node's leases as used, since they may have been spent; false releases them, if they are known to be unspent"`
 }
 
 // TransferLeadership is the body of POST /v1/cluster/transfer-leadership.

@@ -8,21 +8,21 @@ import "time"
 type Key struct {
 	ID         string     `json:"id,omitempty" readOnly:"true"`
 	Name       string     `json:"name" required:"false"`
-	Entity     string     `json:"entity" required:"false" doc:"that the key is for; never changes"`
-	Member     *string    `json:"member" required:"false" readOnly:"true" doc:"whose own key it is; null: nobody's in particular"`
+	Entity     string     `json:"entity" required:"false" doc:"the entity that the key is charged to; never changes"`
+	Member     *string    `json:"member" required:"false" readOnly:"true" doc:"the member who owns the key; null: a shared key"`
 	Policies   []string   `json:"policies" required:"false" nullable:"false" doc:"bound to the key itself"`
 	ExpiresAt  *time.Time `json:"expires_at" required:"false" doc:"null: never"`
 	Budgets    []Budget   `json:"budgets" required:"false" nullable:"false" doc:"of the key itself, besides those of its entity"`
-	Secret     string     `json:"secret,omitempty" readOnly:"true" doc:"in this answer and nowhere else"`
-	Hint       string     `json:"hint,omitempty" readOnly:"true" doc:"the ends of the secret, to know it by"`
+	Secret     string     `json:"secret,omitempty" readOnly:"true" doc:"returned only once"`
+	Hint       string     `json:"hint,omitempty" readOnly:"true" doc:"the first and last characters of the secret, to identify it"`
 	Status     string     `json:"status,omitempty" enum:"active,disabled,expired,revoked" readOnly:"true"`
 	LastUsedAt *time.Time `json:"last_used_at" required:"false" readOnly:"true" doc:"time of the latest event in the ledger; null: none"`
 	RotatedAt  *time.Time `json:"rotated_at" required:"false" readOnly:"true"`
-	OldUntil   *time.Time `json:"old_secrets_until" required:"false" readOnly:"true" doc:"when the last secret that was replaced ends; null: none is good any more"`
+	OldUntil   *time.Time `json:"old_secrets_until" required:"false" readOnly:"true" doc:"when the last rotated secret expires; null: none is valid"`
 	CreatedAt  *time.Time `json:"created_at,omitempty" readOnly:"true"`
 	UpdatedAt  *time.Time `json:"updated_at,omitempty" readOnly:"true"`
 
-	Own    bool   `json:"own,omitempty" writeOnly:"true" doc:"make it the caller's own key, whose calls count for the caller; always so with key:own alone"`
+	Own    bool   `json:"own,omitempty" writeOnly:"true" doc:"make it the caller's personal key, whose calls count toward the caller's budgets; always true with only key:own"`
 	Owner  *Owner `json:"owner,omitempty" readOnly:"true" doc:"member, by name and email"`
 	Parent string `json:"parent,omitempty" readOnly:"true" doc:"of a child key: the key that made it"`
 
@@ -31,7 +31,7 @@ type Key struct {
 
 // Budget is an Assignment without its entity, which is where it stands. Limit nil is unlimited but metered.
 type Budget struct {
-	Assignment      string  `json:"assignment,omitempty" readOnly:"true" doc:"id of the assignment that it is"`
+	Assignment      string  `json:"assignment,omitempty" readOnly:"true" doc:"id of the budget"`
 	Capability      string  `json:"capability"`
 	Limit           *int64  `json:"limit" minimum:"0" maximum:"1000000000000000000" doc:"in the capability's smallest unit; null: unlimited but metered"`
 	Cadence         Cadence `json:"cadence"`
@@ -44,7 +44,7 @@ type Budget struct {
 
 // Rotation is the body of POST …/keys/{id}/rotate.
 type Rotation struct {
-	OverlapMS int64 `json:"overlap_ms" required:"false" minimum:"0" maximum:"7776000000" doc:"how long the secrets before stay good, in milliseconds; 0: not at all"`
+	OverlapMS int64 `json:"overlap_ms" required:"false" minimum:"0" maximum:"7776000000" doc:"how long previous secrets stay valid, in milliseconds; 0: no overlap"`
 }
 
 // Policy is a set of guardrails. All parts are optional. Each policy that a call meets is asked by
@@ -52,18 +52,18 @@ type Rotation struct {
 type Policy struct {
 	ID         string      `json:"id,omitempty" readOnly:"true"`
 	Name       string      `json:"name" required:"false"`
-	Mode       string      `json:"mode,omitempty" enum:"enforce,observe" doc:"observe: it decides nothing and takes nothing; what it would have refused is listed and counted. Default enforce"`
+	Mode       string      `json:"mode,omitempty" enum:"enforce,observe" doc:"observe: refuse nothing, and list and count what would have been refused. Default enforce"`
 	Models     ModelLists  `json:"models" required:"false" doc:"names and patterns (openai/*); a model is compared by all names that the price book has for it, without regard to case"`
 	IPs        IPLists     `json:"ips" required:"false" doc:"addresses and CIDR ranges"`
 	Members    MemberLists `json:"members" required:"false" doc:"names and patterns (*@acme.test)"`
 	RateLimits []RateLimit `json:"rate_limits" required:"false" nullable:"false"`
-	Concurrent *int64      `json:"concurrent" required:"false" minimum:"1" doc:"most reservations that may live at once; null: no cap"`
-	Budgets    []Budget    `json:"budgets" required:"false" nullable:"false" doc:"of whatever the policy is bound to; they go with the binding"`
+	Concurrent *int64      `json:"concurrent" required:"false" minimum:"1" doc:"concurrency limit: the most open reservations; null: no limit"`
+	Budgets    []Budget    `json:"budgets" required:"false" nullable:"false" doc:"given to each key or entity that the policy is bound to, and deleted with the binding"`
 	Fallbacks  []Fallback  `json:"fallbacks,omitempty" doc:"models that gateways try when a budget for some models refuses a call; the first match decides"`
-	Holds      string      `json:"holds,omitempty" enum:"full" doc:"full: AI calls whose answer comes in one piece hold all that it may take (max_tokens); default: what such calls usually take"`
+	Holds      string      `json:"holds,omitempty" enum:"full" doc:"full: AI calls reserve their maximum cost (max_tokens); default: their usual cost"`
 	Default    bool        `json:"default" required:"false" doc:"it counts for the whole account, after all others; an account has one"`
 	ReadOnly   bool        `json:"read_only,omitempty" readOnly:"true" doc:"in a list: the caller may not change it"`
-	Warnings   []string    `json:"warnings,omitempty" readOnly:"true" doc:"what an author should know: a part that can never match, or that nobody passes"`
+	Warnings   []string    `json:"warnings,omitempty" readOnly:"true" doc:"warnings, such as a rule that can never match or that blocks every call"`
 	CreatedAt  *time.Time  `json:"created_at,omitempty" readOnly:"true"`
 	UpdatedAt  *time.Time  `json:"updated_at,omitempty" readOnly:"true"`
 
@@ -128,7 +128,7 @@ type Contribution struct {
 	Policy  string `json:"policy"`
 	BoundTo string `json:"bound_to"`
 	Value   any    `json:"value" doc:"the part, as the policy has it"`
-	Decides bool   `json:"decides" doc:"it can refuse a call: lists always can; of several numbers for the same thing the tightest does; what only observes never does"`
+	Decides bool   `json:"decides" doc:"the rule can refuse a call: lists always can; of several limits on the same thing only the strictest; never in observe mode"`
 }
 
 // RefusedCheck is a check that was refused.
@@ -140,7 +140,7 @@ type RefusedCheck struct {
 	Entities  []string         `json:"entities" nullable:"false"`
 	Model     *string          `json:"model"`
 	Requested map[string]int64 `json:"requested" doc:"what the call asked for"`
-	DeniedBy  *RefusedBudget   `json:"denied_by" doc:"the budget that had no room"`
+	DeniedBy  *RefusedBudget   `json:"denied_by" doc:"the budget that was exceeded"`
 	Policy    *string          `json:"policy"`
 	BoundTo   *string          `json:"bound_to"`
 	Detail    *string          `json:"detail"`
@@ -156,7 +156,7 @@ type RefusedBudget struct {
 // Trial is a call that nobody makes: would it pass now?
 type Trial struct {
 	Entities []string `json:"entities" nullable:"false" minItems:"1" maxItems:"16" doc:"ids of entities, and of keys, whose policies then count, too"`
-	Usage    Usage    `json:"usage,omitempty" doc:"in each capability's smallest unit; left out: one request"`
+	Usage    Usage    `json:"usage,omitempty" doc:"in each capability's smallest unit; if omitted: one request"`
 	Model    string   `json:"model,omitempty"`
 	IP       string   `json:"ip,omitempty"`
 	Member   string   `json:"member,omitempty"`
@@ -192,23 +192,23 @@ type Simulated struct {
 	Refused    int64              `json:"refused"`
 	LowerBound bool               `json:"lower_bound" doc:"always true: calls that were refused when they were made are in no ledger"`
 	Items      []SimulatedRefusal `json:"items" nullable:"false" doc:"most refused calls first; at most 1,000"`
-	Warnings   []string           `json:"warnings" nullable:"false" doc:"what the ledger cannot tell"`
+	Warnings   []string           `json:"warnings" nullable:"false" doc:"limits of the simulation"`
 }
 
 // SimulatedRefusal is the refused calls of one entity by one rule.
 type SimulatedRefusal struct {
-	Entity  string     `json:"entity" doc:"that called"`
+	Entity  string     `json:"entity" doc:"the calling entity"`
 	Refused int64      `json:"refused"`
 	By      RefusingBy `json:"by"`
 	FirstAt time.Time  `json:"first_at"`
-	USD     int64      `json:"usd" doc:"that the refused calls cost, in nano-dollars"`
+	USD     int64      `json:"usd" doc:"cost of the refused calls, in nano-dollars"`
 }
 
 // RefusingBy is the budget or the policy that would have refused.
 type RefusingBy struct {
 	Entity     string `json:"entity,omitempty" doc:"with the budget"`
 	Policy     string `json:"policy,omitempty"`
-	BoundTo    string `json:"bound_to,omitempty" doc:"where the policy was met"`
+	BoundTo    string `json:"bound_to,omitempty" doc:"the entity or key that the policy is bound to"`
 	Capability string `json:"capability,omitempty" doc:"of the budget or the rate limit"`
 }
 
@@ -216,17 +216,17 @@ type RefusingBy struct {
 type Question struct {
 	Token  string `json:"token,omitempty" doc:"id of an access token, or of a personal token"`
 	Member string `json:"member,omitempty" doc:"id of a member"`
-	Action string `json:"action" minLength:"1" doc:"a permission, as key:write"`
+	Action string `json:"action" minLength:"1" doc:"a permission, such as key:write"`
 	Entity string `json:"entity" minLength:"1"`
 }
 
 // Explanation is the answer, with each dimension judged by itself.
 type Explanation struct {
 	Allowed   bool      `json:"allowed"`
-	DecidedBy string    `json:"decided_by" enum:"place,role,token" doc:"what refuses; of what is allowed, what allows it"`
+	DecidedBy string    `json:"decided_by" enum:"place,role,token" doc:"what allows or refuses the action"`
 	Place     PlaceSaid `json:"place"`
 	Role      RoleSaid  `json:"role"`
-	Status    string    `json:"status,omitempty" enum:"invited,suspended" doc:"of a member who is not active. One who is invited is judged as if he had accepted"`
+	Status    string    `json:"status,omitempty" enum:"invited,suspended" doc:"status of an inactive member. An invited member is evaluated as if they had accepted"`
 
 	Token *TokenSaid `json:"token,omitempty" doc:"of a personal token, which may do what both its permissions and its owner's roles allow"`
 }
@@ -236,7 +236,7 @@ type TokenSaid struct {
 	OK          bool     `json:"ok"`
 	Owner       Owner    `json:"owner"`
 	Permissions []string `json:"permissions" nullable:"false"`
-	Closed      bool     `json:"closed,omitempty" doc:"the account does not take it: its owner was signed out since, or must sign in another way"`
+	Closed      bool     `json:"closed,omitempty" doc:"the account does not accept it: its owner was signed out since, or must sign in another way"`
 }
 
 // PlaceSaid says whether the entity is where the asker reaches.
@@ -258,5 +258,5 @@ type RoleSaid struct {
 type HeldRole struct {
 	Role   string `json:"role"`
 	Entity string `json:"entity"`
-	Source string `json:"source,omitempty" readOnly:"true" doc:"what keeps the role: oidc:<provider> or scim; absent: people"`
+	Source string `json:"source,omitempty" readOnly:"true" doc:"what manages the role: oidc:<provider> or scim; absent: granted manually"`
 }

@@ -15,13 +15,13 @@ type AuditEntry struct {
 	Action      string          `json:"action"`
 	Account     *string         `json:"account"`
 	Target      string          `json:"target"`
-	From        json.RawMessage `json:"from" doc:"as it was; null: there was none, or nothing was changed"`
-	To          json.RawMessage `json:"to" doc:"as it is since; null: it is gone, or nothing was changed"`
-	IP          string          `json:"ip" doc:"empty: it was not asked for over HTTP"`
-	Agent       string          `json:"agent" doc:"the program that asked, as it calls itself"`
+	From        json.RawMessage `json:"from" doc:"the state before; null: there was none, or nothing changed"`
+	To          json.RawMessage `json:"to" doc:"the state after; null: it was deleted, or nothing changed"`
+	IP          string          `json:"ip" doc:"empty: not an HTTP request"`
+	Agent       string          `json:"agent" doc:"the client's User-Agent"`
 	Outcome     string          `json:"outcome" enum:"ok,refused"`
 	Reason      string          `json:"reason" doc:"why it was refused"`
-	Count       uint64          `json:"count" doc:"equal attempts that the entry stands for"`
+	Count       uint64          `json:"count" doc:"number of identical attempts that the entry stands for"`
 	Index       uint64          `json:"index"`
 	Hash        string          `json:"hash" doc:"chains the entry to the one before it"`
 	AccountSeq  *uint64         `json:"account_seq" doc:"its number among the account's entries"`

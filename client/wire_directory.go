@@ -7,8 +7,8 @@ import "time"
 type Directory struct {
 	URL       string           `json:"url,omitempty" readOnly:"true" doc:"the SCIM base URL to give to the directory"`
 	Token     string           `json:"token,omitempty" readOnly:"true" doc:"the bearer token to give to the directory; shown once"`
-	Roles     []GroupRole      `json:"roles" nullable:"false" required:"false" doc:"that its groups give; a group that stands in none gives nothing, whatever its name"`
-	Groups    []DirectoryGroup `json:"groups,omitempty" nullable:"false" readOnly:"true" doc:"that the directory has sent"`
+	Roles     []GroupRole      `json:"roles" nullable:"false" required:"false" doc:"roles granted to groups; an unlisted group grants nothing, whatever its name"`
+	Groups    []DirectoryGroup `json:"groups,omitempty" nullable:"false" readOnly:"true" doc:"groups that the directory has sent"`
 	CreatedAt *time.Time       `json:"created_at,omitempty" readOnly:"true"`
 	UpdatedAt *time.Time       `json:"updated_at,omitempty" readOnly:"true"`
 }

@@ -15,7 +15,7 @@ type Kin struct {
 
 	ThisMonth map[string]int64 `json:"this_month" nullable:"false" doc:"what it and everything below it have used since the month began in the account's time zone, with or without a budget"`
 
-	Budgets []Balance `json:"budgets" nullable:"false" doc:"the present account of each of its assignments; none: it has no budget of its own"`
+	Budgets []Balance `json:"budgets" nullable:"false" doc:"the balance of each of its budgets; empty: it has no budget of its own"`
 }
 
 // Found is one answer of a search.

@@ -7,17 +7,17 @@ import "time"
 type Provider struct {
 	ID            string            `json:"id,omitempty" readOnly:"true"`
 	Kind          string            `json:"kind" doc:"openai is also every OpenAI-compatible server"`
-	BaseURL       string            `json:"base_url,omitempty" doc:"OpenAI's with /v1, Anthropic's without. Optional for the clouds"`
-	Credential    string            `json:"credential,omitempty" writeOnly:"true" doc:"an API key, or for a cloud a JSON object as text, whose type is aws_keys, entra, service_account or workload_identity. Encrypted at rest and never returned. Left out: the stored one stays"`
+	BaseURL       string            `json:"base_url,omitempty" doc:"with /v1 for OpenAI, without for Anthropic. Optional for cloud providers"`
+	Credential    string            `json:"credential,omitempty" writeOnly:"true" doc:"an API key, or for a cloud a JSON object as text, whose type is aws_keys, entra, service_account or workload_identity. Encrypted at rest and never returned. Omit it to keep the stored one"`
 	CredentialSet bool              `json:"credential_set" required:"false" readOnly:"true"`
 	Models        []string          `json:"models" required:"false" nullable:"false" doc:"names and patterns such as gpt-*; empty: all"`
-	Aliases       map[string]string `json:"aliases" required:"false" nullable:"false" doc:"what clients may say, and what the provider calls it"`
-	Priority      int               `json:"priority" required:"false" doc:"the lowest is asked first"`
+	Aliases       map[string]string `json:"aliases" required:"false" nullable:"false" doc:"model aliases: the name that clients send, and the provider's name for it"`
+	Priority      int               `json:"priority" required:"false" doc:"the lowest is tried first"`
 	OnHangup      string            `json:"on_hangup,omitempty" enum:"cancel,drain,finish" doc:"when a client disconnects, cancel ends the stream and estimates it; drain reads on while the budgets allow; finish reads to the end, and reserves the whole output limit. Default: drain for bedrock, vertex and gemini, else cancel"`
 	PricePrefix   string            `json:"price_prefix,omitempty" doc:"PREFIX/MODEL is looked up in the price book before MODEL. Default: the provider's id, then its kind"`
-	PriceAs       map[string]string `json:"price_as,omitempty" doc:"the price book's entry for a model, as {\"prod-chat\":\"azure/eu/gpt-4o\"}"`
-	PriceFactor   string            `json:"price_factor,omitempty" doc:"a decimal that multiplies its prices, as 0.85"`
-	Headers       map[string]string `json:"headers,omitzero" required:"false" writeOnly:"true" doc:"sent with each request; encrypted at rest and never returned. Left out: the stored ones stay; {}: none"`
+	PriceAs       map[string]string `json:"price_as,omitempty" doc:"the price book's entry for a model, such as {\"prod-chat\":\"azure/eu/gpt-4o\"}"`
+	PriceFactor   string            `json:"price_factor,omitempty" doc:"a decimal that multiplies its prices, such as 0.85"`
+	Headers       map[string]string `json:"headers,omitzero" required:"false" writeOnly:"true" doc:"sent with each request; encrypted at rest and never returned. Omit it to keep the stored ones; {}: none"`
 	HeaderNames   []string          `json:"header_names,omitempty" readOnly:"true"`
 	Weight        int               `json:"weight,omitempty" minimum:"0" maximum:"1000" doc:"its share of the requests among providers of equal priority. If none of them has a weight they are tried in order; otherwise the default is 1"`
 	Region        string            `json:"region,omitempty" doc:"bedrock: the AWS region. vertex: the location. azure: the data zone whose prices apply (global, us, eu, us-gov)"`
@@ -31,11 +31,11 @@ type Sink struct {
 	ID          string            `json:"id,omitempty" readOnly:"true"`
 	Type        string            `json:"type" enum:"http,otlp"`
 	URL         string            `json:"url"`
-	Headers     map[string]string `json:"headers,omitempty" writeOnly:"true" doc:"encrypted at rest and never answered; left out: those that are stored stay"`
+	Headers     map[string]string `json:"headers,omitempty" writeOnly:"true" doc:"encrypted at rest and never returned; omit it to keep the stored ones"`
 	HeaderNames []string          `json:"header_names" required:"false" nullable:"false" readOnly:"true"`
-	Entity      *string           `json:"entity" required:"false" doc:"only calls that count for it, which are its own and those of everything below it; null: all"`
-	Sample      *float64          `json:"sample" required:"false" minimum:"0" maximum:"1" doc:"the part of the calls that it hears of; null: all"`
-	Privacy     *bool             `json:"privacy" required:"false" doc:"true, the default: neither prompts nor answers go along"`
+	Entity      *string           `json:"entity" required:"false" doc:"only calls of this entity and its descendants; null: all"`
+	Sample      *float64          `json:"sample" required:"false" minimum:"0" maximum:"1" doc:"sample rate, from 0 to 1; null: all calls"`
+	Privacy     *bool             `json:"privacy" required:"false" doc:"true, the default: prompts and responses are not exported"`
 	CreatedAt   *time.Time        `json:"created_at,omitempty" readOnly:"true"`
 	UpdatedAt   *time.Time        `json:"updated_at,omitempty" readOnly:"true"`
 }

@@ -24,7 +24,7 @@ type Allowance struct {
 	ResetsAt   *time.Time `json:"resets_at" doc:"null: never"`
 	Every      string     `json:"every,omitempty" doc:"its period, as day; absent: shared"`
 	Soft       bool       `json:"soft,omitempty" doc:"it refuses no call"`
-	Assignment string     `json:"assignment,omitempty" doc:"what a request for more names as its assignment"`
+	Assignment string     `json:"assignment,omitempty" doc:"id of the budget, as a request for more names it"`
 }
 
 // ChildKey is a key that another key has made. It spends from its own budgets and from everything that

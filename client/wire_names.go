@@ -15,9 +15,9 @@ type Name struct {
 	Email      string    `json:"email,omitempty" doc:"of a member"`
 	Entity     string    `json:"entity,omitempty" doc:"that has the budget"`
 	Capability string    `json:"capability,omitempty" doc:"of a budget"`
-	Every      string    `json:"every,omitempty" doc:"the period of a budget, as day"`
+	Every      string    `json:"every,omitempty" doc:"the period of a budget, such as day"`
 	Models     *[]string `json:"models,omitempty" doc:"the only models that a budget counts"`
-	Subject    string    `json:"subject,omitempty" doc:"the name of the subject of which one value has the budget, as end_user"`
+	Subject    string    `json:"subject,omitempty" doc:"the name of the subject of which one value has the budget, such as end_user"`
 }
 
 // The statuses of Health.
@@ -33,7 +33,7 @@ type Health struct {
 	Nodes  int    `json:"nodes" doc:"voters of the cluster"`
 	Live   int    `json:"live" doc:"those of them that are live"`
 	Leader bool   `json:"leader" doc:"the node knows a leader; without one, nothing can be changed"`
-	Ready  bool   `json:"ready" doc:"the node may decide calls, as in /readyz"`
+	Ready  bool   `json:"ready" doc:"the node can serve checks, as in /readyz"`
 }
 
 // InvitationQuery is the body of POST /v1/invitations/inspect.

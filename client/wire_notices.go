@@ -8,7 +8,7 @@ import (
 // Alert says that something happened that people may want to hear of. It is also the data of a webhook's
 // message. The fields from Assignment to ExhaustedAt are there if it is about a budget.
 type Alert struct {
-	Seq    uint64    `json:"seq" doc:"counts the account's alerts; 0 in a test"`
+	Seq    uint64    `json:"seq" doc:"sequence number of the account's alerts; 0 in a test"`
 	Event  string    `json:"event" doc:"as budget.threshold_reached"`
 	At     time.Time `json:"at"`
 	Entity string    `json:"entity" doc:"where it happened; the account's id if it concerns all of it"`
@@ -44,12 +44,12 @@ type AlertFilter struct {
 type Channel struct {
 	ID        string     `json:"id,omitempty" readOnly:"true"`
 	Type      string     `json:"type" enum:"webhook,slack,email"`
-	URL       string     `json:"url,omitempty" doc:"of a webhook or of Slack; https, or http to addresses that --outbound-allow names. The end of Slack's is a secret and is answered as …"`
+	URL       string     `json:"url,omitempty" doc:"of a webhook or of Slack; https, or http to addresses that --outbound-allow names. The end of Slack's is a secret and is returned as …"`
 	To        []string   `json:"to,omitempty" doc:"mail addresses, with type email"`
-	Events    []string   `json:"events" required:"false" nullable:"false" doc:"events, and groups as budget.*; left out: all"`
-	Entity    *string    `json:"entity" required:"false" doc:"only alerts of it and of what is below it; null: all"`
-	Secret    string     `json:"secret,omitempty" readOnly:"true" doc:"signs the calls of a webhook; in this answer and nowhere else"`
-	Status    string     `json:"status,omitempty" enum:"active,disabled" doc:"left out: active"`
+	Events    []string   `json:"events" required:"false" nullable:"false" doc:"events, and groups as budget.*; if omitted: all"`
+	Entity    *string    `json:"entity" required:"false" doc:"only alerts for this entity and its descendants; null: all"`
+	Secret    string     `json:"secret,omitempty" readOnly:"true" doc:"signs a webhook's requests; returned only once"`
+	Status    string     `json:"status,omitempty" enum:"active,disabled" doc:"if omitted: active"`
 	Reason    string     `json:"reason,omitempty" readOnly:"true" doc:"why it is disabled"`
 	CreatedAt *time.Time `json:"created_at,omitempty" readOnly:"true"`
 	UpdatedAt *time.Time `json:"updated_at,omitempty" readOnly:"true"`
@@ -62,13 +62,13 @@ type Delivery struct {
 	Alert    uint64     `json:"alert" doc:"seq of the alert; 0: a test"`
 	State    string     `json:"state" enum:"pending,delivered,dead"`
 	Attempts []Attempt  `json:"attempts" nullable:"false"`
-	NextAt   *time.Time `json:"next_at" doc:"when it is tried; null: no more"`
+	NextAt   *time.Time `json:"next_at" doc:"time of the next attempt; null: none"`
 }
 
 // Attempt is how one attempt of a delivery ended.
 type Attempt struct {
 	At     time.Time `json:"at"`
-	Status int       `json:"status" doc:"of HTTP; 0: there was no answer, or it was a mail"`
+	Status int       `json:"status" doc:"HTTP status; 0: no response, or an email"`
 	TookMS int64     `json:"took_ms"`
-	Answer string    `json:"answer" doc:"the beginning of the receiver's answer, or what went wrong"`
+	Answer string    `json:"answer" doc:"the start of the receiver's response, or the error"`
 }

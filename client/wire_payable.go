@@ -3,14 +3,14 @@ package client
 // Markup adds a percentage to the cost of some calls. The rules of a call's nearest entity go first,
 // and among these, a rule with a model goes before the one without. Only one rule applies to a call.
 type Markup struct {
-	Entity  string `json:"entity,omitempty" doc:"it and all below it; left out: the whole account"`
-	Model   string `json:"model,omitempty" doc:"a name or a pattern, as claude-*; left out: all models"`
+	Entity  string `json:"entity,omitempty" doc:"it and all below it; if omitted: the whole account"`
+	Model   string `json:"model,omitempty" doc:"a name or a pattern, as claude-*; if omitted: all models"`
 	Percent string `json:"percent" doc:"a decimal as text, with at most four decimal places, from -100 to 10000; negative: a discount"`
 }
 
 // Tax is the tax line of an invoice.
 type Tax struct {
-	Name    string `json:"name,omitempty" doc:"as VAT; left out: Tax"`
+	Name    string `json:"name,omitempty" doc:"as VAT; if omitted: Tax"`
 	Percent string `json:"percent" doc:"a decimal as text, from 0 to 100"`
 }
 

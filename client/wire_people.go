@@ -6,11 +6,11 @@ import "time"
 type Me struct {
 	Token    *Token      `json:"token,omitempty" doc:"the access token that came with the request, without its secret"`
 	Person   *Person     `json:"person,omitempty" doc:"who is signed in, or whose personal token it is"`
-	Factors  []string    `json:"factors" nullable:"false" doc:"second factors that the person has: totp, passkey"`
+	Factors  []string    `json:"factors" nullable:"false" doc:"the person's second factors: totp, passkey"`
 	Accounts []MyAccount `json:"accounts" nullable:"false" doc:"empty for a token that covers all accounts"`
 
 	Operator   bool   `json:"operator,omitempty" doc:"the caller reaches the cluster's own routes: providers for all accounts, prices, nodes"`
-	GatewayURL string `json:"gateway_url,omitempty" doc:"where AI clients reach the gateway, without /v1; left out: no gateway is on"`
+	GatewayURL string `json:"gateway_url,omitempty" doc:"where AI clients reach the gateway, without /v1; if omitted: no gateway is on"`
 	DataURL    string `json:"data_url,omitempty" doc:"this node's data plane (check and ingest); only for callers who have or may create access tokens"`
 }
 

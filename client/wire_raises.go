@@ -6,9 +6,9 @@ import "time"
 // limit.
 type Raise struct {
 	ID        string     `json:"id,omitempty" readOnly:"true"`
-	Amount    int64      `json:"amount" minimum:"-1000000000000000000" maximum:"1000000000000000000" doc:"on top of the limit, in the capability's smallest unit; negative: it tightens the limit"`
-	Until     *time.Time `json:"until,omitempty" required:"false" doc:"when it ends; if left out, when the budget resets"`
+	Amount    int64      `json:"amount" minimum:"-1000000000000000000" maximum:"1000000000000000000" doc:"added to the limit, in the capability's smallest unit; negative: it lowers the limit"`
+	Until     *time.Time `json:"until,omitempty" required:"false" doc:"when it ends; if omitted, when the budget resets"`
 	Reason    string     `json:"reason,omitempty" maxLength:"1000"`
-	Request   string     `json:"request,omitempty" readOnly:"true" doc:"the request that it answers"`
+	Request   string     `json:"request,omitempty" readOnly:"true" doc:"the approved request that created it"`
 	CreatedAt *time.Time `json:"created_at,omitempty" readOnly:"true"`
 }

@@ -8,8 +8,8 @@ type Request struct {
 	ID         string         `json:"id,omitempty" readOnly:"true"`
 	Assignment string         `json:"assignment,omitempty" doc:"id of the budget, as balances and GET …/me have it; not with refusal"`
 	Refusal    *RefusedBudget `json:"refusal,omitempty" writeOnly:"true" doc:"denied_by of a refused call, as it came"`
-	Amount     int64          `json:"amount,omitempty" minimum:"0" maximum:"1000000000000000000" doc:"how much more; with refusal it may be left out: what was missing"`
-	Until      *time.Time     `json:"until,omitempty" required:"false" doc:"if left out, until the budget resets"`
+	Amount     int64          `json:"amount,omitempty" minimum:"0" maximum:"1000000000000000000" doc:"how much more; with refusal it may be if omitted: what was missing"`
+	Until      *time.Time     `json:"until,omitempty" required:"false" doc:"if omitted, until the budget resets"`
 	Reason     string         `json:"reason,omitempty" maxLength:"1000"`
 
 	Entity     string     `json:"entity,omitempty" readOnly:"true" doc:"that has the budget"`
@@ -20,7 +20,7 @@ type Request struct {
 	DecidedBy  string     `json:"decided_by,omitempty" readOnly:"true"`
 	DecidedAt  *time.Time `json:"decided_at,omitempty" readOnly:"true"`
 	Answer     string     `json:"answer,omitempty" readOnly:"true" doc:"why it was denied"`
-	Raise      string     `json:"raise,omitempty" readOnly:"true" doc:"that the approval has made"`
+	Raise      string     `json:"raise,omitempty" readOnly:"true" doc:"the raise that the approval created"`
 	CreatedAt  *time.Time `json:"created_at,omitempty" readOnly:"true"`
 
 	ByName        string  `json:"by_name,omitempty" readOnly:"true" doc:"name of the member, the key or the token that asks"`
@@ -47,17 +47,17 @@ type Approval struct {
 
 // Denied is the body of POST …/requests/{id}/deny.
 type Denied struct {
-	Reason string `json:"reason,omitempty" maxLength:"1000" doc:"the requester reads it"`
+	Reason string `json:"reason,omitempty" maxLength:"1000" doc:"shown to the requester"`
 }
 
 // Embed makes a token with which a page shows a part of an account. Of the answer, only Token and
 // ExpiresAt are set.
 type Embed struct {
-	Entity      string     `json:"entity,omitempty" doc:"at the top of what the page shows; its own budgets can be read and not changed"`
+	Entity      string     `json:"entity,omitempty" doc:"the top entity of the view; its own budgets are read-only"`
 	Permissions []string   `json:"permissions,omitempty" doc:"at most those of the caller"`
-	TTL         int64      `json:"ttl_ms,omitempty" minimum:"60000" maximum:"86400000" doc:"15 minutes if left out"`
+	TTL         int64      `json:"ttl_ms,omitempty" minimum:"60000" maximum:"86400000" doc:"15 minutes if omitted"`
 	Token       string     `json:"token,omitempty" readOnly:"true"`
 	ExpiresAt   *time.Time `json:"expires_at,omitempty" readOnly:"true"`
 
-	Capabilities []string `json:"capabilities,omitempty" maxItems:"32" doc:"the only ones that the page shows; if left out, all, but usd only with ledger:read"`
+	Capabilities []string `json:"capabilities,omitempty" maxItems:"32" doc:"the only ones that the page shows; if omitted, all, but usd only with ledger:read"`
 }

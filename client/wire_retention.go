@@ -4,14 +4,14 @@ import "time"
 
 // Retention says how long an account's ledger lines are kept.
 type Retention struct {
-	Days          *int `json:"days" nullable:"true" doc:"since a line was settled, 30 to 36500; null: for ever"`
+	Days          *int `json:"days" nullable:"true" doc:"since a line was settled, 30 to 36500; null: forever"`
 	RequireExport bool `json:"require_export" required:"false" doc:"drop only lines that were acknowledged as exported"`
 
 	LastSeq         uint64     `json:"last_seq" required:"false" readOnly:"true"`
 	ExportedThrough uint64     `json:"exported_through" required:"false" readOnly:"true" doc:"lines up to this one were acknowledged as exported"`
 	DroppedThrough  uint64     `json:"dropped_through" required:"false" readOnly:"true" doc:"lines up to this one are gone"`
 	DroppedUntil    *time.Time `json:"dropped_until" required:"false" readOnly:"true" nullable:"true" doc:"the latest time of an event that is gone; new ones of this time and before are refused"`
-	DiskBytes       DiskBytes  `json:"disk_bytes" required:"false" readOnly:"true" doc:"about what the ledger takes on the answering node's disk; what was written or dropped lately is not in it yet"`
+	DiskBytes       DiskBytes  `json:"disk_bytes" required:"false" readOnly:"true" doc:"approximate size of the ledger on the responding node's disk, without recent writes and drops"`
 }
 
 // DiskBytes is what an account's ledger takes on a node's disk.

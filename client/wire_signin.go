@@ -6,7 +6,7 @@ import "time"
 type SignIn struct {
 	Email    string `json:"email" minLength:"1"`
 	Password string `json:"password" minLength:"1"`
-	Code     string `json:"code,omitempty" doc:"of the authenticator app, or a recovery code; only if the person has turned codes on"`
+	Code     string `json:"code,omitempty" doc:"2FA code from the authenticator app, or a recovery code; only if 2FA is enabled"`
 }
 
 // SignedIn is the answer to a sign-in. The session itself is in a cookie.
@@ -20,17 +20,17 @@ type SignedIn struct {
 type Acceptance struct {
 	Token    string `json:"token" minLength:"1" doc:"the secret of the invitation: inv_…"`
 	Name     string `json:"name,omitempty"`
-	Password string `json:"password,omitempty" doc:"at least 15 characters; of somebody who has signed in before, the one that he has"`
+	Password string `json:"password,omitempty" doc:"at least 15 characters; a person who has signed in before sends their existing password"`
 	Code     string `json:"code,omitempty" doc:"as at a sign-in"`
 }
 
 // Session is a browser in which a person is signed in.
 type Session struct {
 	ID        string    `json:"id"`
-	Factors   []string  `json:"factors" nullable:"false" doc:"with what the person has shown who he is: password, totp, recovery, passkey, oidc:<account>/<provider>"`
+	Factors   []string  `json:"factors" nullable:"false" doc:"how the person authenticated: password, totp, recovery, passkey, oidc:<account>/<provider>"`
 	IP        string    `json:"ip"`
-	Agent     string    `json:"agent" doc:"what the browser says it is"`
-	Current   bool      `json:"current" doc:"it is the session that asks"`
+	Agent     string    `json:"agent" doc:"the browser's User-Agent"`
+	Current   bool      `json:"current" doc:"it is the current session"`
 	CreatedAt time.Time `json:"created_at"`
 	ExpiresAt time.Time `json:"expires_at"`
 }
@@ -44,13 +44,13 @@ type PersonalToken struct {
 	Permissions []string   `json:"permissions" minItems:"1" maxItems:"100" nullable:"false" doc:"such as ledger:read"`
 	ExpiresAt   *time.Time `json:"expires_at" required:"false" doc:"null: never"`
 	CreatedAt   *time.Time `json:"created_at,omitempty" readOnly:"true"`
-	Token       string     `json:"token,omitempty" readOnly:"true" doc:"in this answer and nowhere else"`
+	Token       string     `json:"token,omitempty" readOnly:"true" doc:"returned only once"`
 }
 
 // NewPassword is the body of PUT /v1/me/password.
 type NewPassword struct {
-	Old string `json:"old,omitempty" doc:"the present password, if there is one"`
-	New string `json:"new" minLength:"1" doc:"at least 15 characters, or 8 beside a second factor; at most 128 bytes"`
+	Old string `json:"old,omitempty" doc:"the current password, if there is one"`
+	New string `json:"new" minLength:"1" doc:"at least 15 characters, or 8 with 2FA; at most 128 bytes"`
 }
 
 // TOTP is what an authenticator app needs to make one-time codes.
@@ -80,14 +80,14 @@ type Passkey struct {
 // It opens no other account.
 type IdentityProvider struct {
 	ID           string      `json:"id,omitempty" readOnly:"true"`
-	Issuer       string      `json:"issuer" minLength:"1" doc:"its address, under which /.well-known/openid-configuration is"`
+	Issuer       string      `json:"issuer" minLength:"1" doc:"issuer URL, which serves /.well-known/openid-configuration"`
 	ClientID     string      `json:"client_id" minLength:"1"`
-	ClientSecret string      `json:"client_secret,omitempty" writeOnly:"true" doc:"left out: the stored one stays, if issuer and client do"`
+	ClientSecret string      `json:"client_secret,omitempty" writeOnly:"true" doc:"omit it to keep the stored one, if issuer and client are unchanged"`
 	SecretSet    bool        `json:"client_secret_set" required:"false" readOnly:"true"`
-	Domains      []string    `json:"domains" nullable:"false" required:"false" doc:"of the emails whose owners it may name, such as acme.test"`
+	Domains      []string    `json:"domains" nullable:"false" required:"false" doc:"email domains that it may sign in, such as acme.test"`
 	GroupsClaim  string      `json:"groups_claim,omitempty" doc:"the claim that lists a person's groups; default groups"`
-	Roles        []GroupRole `json:"roles" nullable:"false" required:"false" doc:"that groups give. They follow the groups at each sign-in; roles that people gave stay"`
-	RedirectURI  string      `json:"redirect_uri,omitempty" readOnly:"true" doc:"to register with the provider"`
+	Roles        []GroupRole `json:"roles" nullable:"false" required:"false" doc:"roles granted to groups. They are updated at each sign-in; manually granted roles are kept"`
+	RedirectURI  string      `json:"redirect_uri,omitempty" readOnly:"true" doc:"the redirect URI to register with the provider"`
 	CreatedAt    *time.Time  `json:"created_at,omitempty" readOnly:"true"`
 	UpdatedAt    *time.Time  `json:"updated_at,omitempty" readOnly:"true"`
 }
@@ -101,7 +101,7 @@ type GroupRole struct {
 
 // SignInRule is how people have to sign in to enter an account.
 type SignInRule struct {
-	Require string `json:"require" required:"false" enum:",oidc,second_factor" doc:"oidc: one of the account's identity providers; second_factor: a code, a passkey or one of its identity providers; empty: a password is enough"`
+	Require string `json:"require" required:"false" enum:",oidc,second_factor" doc:"oidc: SSO only; second_factor: 2FA, a passkey or SSO; empty: a password is enough"`
 }
 
 // Reset is the body of POST /v1/persons/reset.

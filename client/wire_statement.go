@@ -4,7 +4,7 @@ import "time"
 
 // StatementHead is a statement without its rows. Amounts are integers in the smallest unit of their capability.
 type StatementHead struct {
-	ID      *string         `json:"id" doc:"the month, as 2026-10; null of a preview that is no month"`
+	ID      *string         `json:"id" doc:"the month, such as 2026-10; null of a preview that is no month"`
 	Account string          `json:"account"`
 	Entity  *string         `json:"entity" doc:"of a preview: only what is charged to this entity; null: the whole account"`
 	Final   bool            `json:"final" doc:"it never changes; false: a preview"`
@@ -36,7 +36,7 @@ type Statement struct {
 
 // StatementLayout says which lines share a row.
 type StatementLayout struct {
-	EntityType  string `json:"entity_type,omitempty" doc:"a line stands under the first entity of its chain that is of this type"`
+	EntityType  string `json:"entity_type,omitempty" doc:"group lines by the first entity of their chain that has this type"`
 	Depth       *int   `json:"depth,omitempty" minimum:"0" maximum:"31" doc:"or under the entity so many levels below the root, or under the one it names if that is higher; 0: the account as a whole; 1 unless an entity_type is given"`
 	MergeModels bool   `json:"merge_models" required:"false" doc:"lines of all models share a row"`
 	GroupBy     string `json:"group_by,omitempty" doc:"metadata:KEY groups the rows by cost center: the value of the nearest entity that has the key. subject:NAME groups them by a tag"`
@@ -70,7 +70,7 @@ type StatementUsage struct {
 	Model  *string          `json:"model"`
 	Events int64            `json:"events"`
 	Usage  map[string]int64 `json:"usage"`
-	Group  *string          `json:"group,omitempty" doc:"by layout.group_by; left out: none"`
+	Group  *string          `json:"group,omitempty" doc:"by layout.group_by; if omitted: none"`
 	Charge *RowCharge       `json:"charge,omitempty" doc:"with invoice.payable"`
 }
 
@@ -98,7 +98,7 @@ type Invoice struct {
 	Buyer      Party      `json:"buyer"`
 	TaxNote    string     `json:"tax_note"`
 	Currency   string     `json:"currency"`
-	Capability string     `json:"capability" doc:"the one that is money"`
+	Capability string     `json:"capability" doc:"the capability that is invoiced as money"`
 	Decimals   int        `json:"decimals" doc:"of capability"`
 	Total      int64      `json:"total" doc:"usage and adjustments of capability, in its smallest unit"`
 	Payable    *Payable   `json:"payable,omitempty" doc:"left out of statements that were finalized before cluster version 3"`
@@ -117,11 +117,11 @@ type InvoiceSettings struct {
 	Seller        Party            `json:"seller" required:"false"`
 	Buyer         Party            `json:"buyer" required:"false"`
 	TaxNote       string           `json:"tax_note" required:"false"`
-	Currency      string           `json:"currency,omitempty" doc:"ISO 4217; USD if left out"`
-	Capability    string           `json:"capability,omitempty" doc:"the one that is money; usd if left out"`
+	Currency      string           `json:"currency,omitempty" doc:"ISO 4217; USD if omitted"`
+	Capability    string           `json:"capability,omitempty" doc:"the capability that is invoiced as money; default: usd"`
 	DueDays       int              `json:"due_days" required:"false" minimum:"0" maximum:"3650" doc:"days after the date; 0: no due date"`
-	Numbers       *InvoiceNumbers  `json:"numbers" required:"false" doc:"null: invoices are not numbered by themselves"`
-	CloseLagHours *int             `json:"close_lag_hours,omitempty" minimum:"0" maximum:"744" doc:"a month can be finalized so long after its end; 24 if left out"`
+	Numbers       *InvoiceNumbers  `json:"numbers" required:"false" doc:"null: invoices are not numbered automatically"`
+	CloseLagHours *int             `json:"close_lag_hours,omitempty" minimum:"0" maximum:"744" doc:"how long after its end a month can be finalized; default: 24"`
 	Layout        *StatementLayout `json:"layout,omitempty"`
 	UpdatedAt     *time.Time       `json:"updated_at,omitempty" readOnly:"true"`
 	Markups       []Markup         `json:"markups,omitempty" maxItems:"1000"`
@@ -132,12 +132,12 @@ type InvoiceSettings struct {
 type InvoiceNumbers struct {
 	Prefix string `json:"prefix" required:"false"`
 	Digits int    `json:"digits" required:"false" minimum:"0" maximum:"12"`
-	Next   uint64 `json:"next" required:"false" doc:"left out: as it was, or 1"`
+	Next   uint64 `json:"next" required:"false" doc:"if omitted: as it was, or 1"`
 }
 
 // FinalizeStatement is the body of POST …/statements. Nothing in it: the next month, as the invoice settings say.
 type FinalizeStatement struct {
-	Month  string           `json:"month,omitempty" doc:"as 2026-10, in the account's time zone; left out: the next"`
-	Number string           `json:"number,omitempty" doc:"of the invoice; left out: the next of the sequence, if there is one"`
+	Month  string           `json:"month,omitempty" doc:"as 2026-10, in the account's time zone; if omitted: the next"`
+	Number string           `json:"number,omitempty" doc:"of the invoice; if omitted: the next of the sequence, if there is one"`
 	Layout *StatementLayout `json:"layout,omitempty"`
 }

@@ -5,7 +5,7 @@ import "time"
 // Top is who or what used most in a span of time, and the rest summed: Items and Rest add up to Total,
 // unless groups contain one another.
 type Top struct {
-	Items  []TopItem   `json:"items" nullable:"false" doc:"most first"`
+	Items  []TopItem   `json:"items" nullable:"false" doc:"highest first"`
 	Rest   TopItem     `json:"rest" doc:"what no item accounts for; nothing where groups contain one another and pass the total"`
 	Groups int         `json:"groups" doc:"how many there are, the items included"`
 	Total  TopItem     `json:"total"`

@@ -52,7 +52,7 @@ func (n *Node) apply(ctx context.Context, data []byte) (uint64, fsm.Outcome, err
 		case notApplied:
 			return 0, fsm.Outcome{}, fmt.Errorf("%w: %w", enforcer.ErrUnknownOutcome, v.err)
 		default:
-			return 0, fsm.Outcome{}, fmt.Errorf("%w: raft answered %T", enforcer.ErrUnknownOutcome, v)
+			return 0, fsm.Outcome{}, fmt.Errorf("%w: raft returned %T", enforcer.ErrUnknownOutcome, v)
 		}
 	}
 }

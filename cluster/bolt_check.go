@@ -74,7 +74,7 @@ func checkBolt(path string) error {
 }
 
 // anew says what to do about a raft log that is not whole.
-const anew = "remove this node, empty its data directory and let it join anew"
+const anew = "remove this node, empty its data directory and let it join again"
 
 type boltMeta struct {
 	pageSize          int64

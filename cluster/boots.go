@@ -140,7 +140,7 @@ func (l *leadership) watchBoots() {
 			if errors.Is(err, ErrClockWrong) {
 				break
 			}
-			l.n.log.Warn("a node is silent: declared dead", "peer", m.Name, "silence", silence, "error", err)
+			l.n.log.Warn("a node is not responding: declared dead", "peer", m.Name, "silence", silence, "error", err)
 		}
 	}
 }

@@ -57,12 +57,12 @@ func (n *Node) tryForm(found []*introduction, asked int) {
 	}
 	if turn := n.whoseTurn(names, mates); turn != n.cfg.Name {
 		if !slices.Contains(names, turn) && n.join.say() {
-			n.log.Warn("a founding node was promised to a node that is not here; if that one is gone for good, remove "+identityFile+" of those that say so and start them again", "founder", turn)
+			n.log.Warn("a founding node was promised to a node that is not here; if that one is gone permanently, remove "+identityFile+" of those that say so and start them again", "founder", turn)
 		}
 		return
 	}
 	if err := n.form(mates); err != nil {
-		n.log.Warn("forming the cluster goes on", "error", err)
+		n.log.Warn("still forming the cluster", "error", err)
 	}
 }
 
@@ -75,7 +75,7 @@ func (n *Node) mates(found []*introduction) []*introduction {
 		}
 		if i.Expect != n.cfg.BootstrapExpect {
 			if n.join.say() {
-				n.log.Error("nodes disagree on --bootstrap-expect: give all the same", "here", n.cfg.BootstrapExpect, "peer", i.Name, "there", i.Expect)
+				n.log.Error("nodes disagree on --bootstrap-expect: give every node the same value", "here", n.cfg.BootstrapExpect, "peer", i.Name, "there", i.Expect)
 			}
 			return nil
 		}
@@ -166,7 +166,7 @@ func (n *Node) promise(from peer.Caller, r *formRequest) error {
 		v.Promised = from.Name
 	})
 	if other != "" {
-		return fmt.Errorf("this node has promised itself to %q; if that node is gone for good, remove %s and start again", other, identityFile)
+		return fmt.Errorf("this node has promised itself to %q; if that node is gone permanently, remove %s and start again", other, identityFile)
 	}
 	if err == nil {
 		for _, s := range r.Servers {

@@ -149,7 +149,7 @@ func (g *gossip) rejoin() {
 		return
 	}
 	if reached, err := g.list.Join(addrs); reached == 0 && err != nil {
-		g.log.Debug("gossip reached nobody", "error", err)
+		g.log.Debug("gossip reached no other node", "error", err)
 	}
 }
 

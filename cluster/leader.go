@@ -82,7 +82,7 @@ func (n *Node) beginTerm() *leadership {
 func (l *leadership) end() {
 	l.cancel()
 	l.batch.close()
-	l.n.log.Info("this node leads no more", "term", l.term)
+	l.n.log.Info("this node is no longer the leader", "term", l.term)
 }
 
 // wait waits until the leader may serve.
@@ -139,7 +139,7 @@ func (l *leadership) insist(step func() error) bool {
 			return false
 		}
 		if !l.n.closing.Load() && !errors.Is(err, ErrClockWrong) { // both hand leadership on at once
-			l.n.log.Warn("taking over as leader goes on", "error", err)
+			l.n.log.Warn("still taking over as leader", "error", err)
 		}
 		select {
 		case <-time.After(leaderRetry):

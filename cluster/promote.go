@@ -53,7 +53,7 @@ func (l *leadership) tend(s raft.Server) {
 			return
 		}
 		err := l.n.change(func() raft.IndexFuture { return l.n.raft.AddVoter(s.ID, s.Address, 0, enqueueTimeout) })
-		l.n.log.Info("a node caught up and got its vote", "peer", name, "error", err)
+		l.n.log.Info("a node caught up and became a voter", "peer", name, "error", err)
 	}
 }
 

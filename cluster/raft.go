@@ -122,7 +122,7 @@ func checkLog(stores RaftStores, snapshots *snapshotStore, m *fsm.Machine) error
 		return fmt.Errorf("read raft's log: %w", err)
 	}
 	if applied, _ := m.Applied(); !existing && applied > 0 {
-		return fmt.Errorf("the state holds entries up to %d, but raft's log is empty: raft/ is missing or of another node; remove this node, empty its data directory and let it join anew", applied)
+		return fmt.Errorf("the state holds entries up to %d, but raft's log is empty: raft/ is missing or of another node; remove this node, empty its data directory and let it join again", applied)
 	}
 	return nil
 }

@@ -122,7 +122,7 @@ func (l *leadership) watchDoubt() {
 		}
 		if l.n.cfg.Wall(time.Now()) > s.DoubtUntil {
 			_, err := l.commit(l.ctx, &fsm.Command{ID: newCommandID(), Actor: l.n.actor(), Body: fsm.EndDoubt{}})
-			l.n.log.Info("what the nodes of the cluster that was backed up held is free", "error", err)
+			l.n.log.Info("the leases of the backed-up cluster's nodes are released", "error", err)
 		}
 		select {
 		case <-tick.C:

@@ -85,7 +85,7 @@ func openSnapshots(fs vfs.FS, dir string, m *fsm.Machine, logs raft.LogStore, lo
 	}
 	local = s.local.Load()
 	if applied, _ := m.Applied(); local != nil && applied < local.Index {
-		return nil, fmt.Errorf("the state holds entries up to %d, but the log begins after %d: the state directory is damaged or of another time; remove this node, empty its data directory and let it join anew", applied, local.Index)
+		return nil, fmt.Errorf("the state holds entries up to %d, but the log begins after %d: the state directory is damaged or of another time; remove this node, empty its data directory and let it join again", applied, local.Index)
 	}
 	return s, nil
 }

@@ -69,7 +69,7 @@ func ParseAmount(s string, shift int) (a Amount, err error) {
 	return a, nil
 }
 
-var errNumber = fmt.Errorf("is not a number: digits, with a point and no separators, as 1234.56")
+var errNumber = fmt.Errorf("is not a number: digits, with a point and no separators, such as 1234.56")
 
 // Add adds b.
 func (a *Amount) Add(b *Amount) { a.n.Add(&a.n, &b.n) }

@@ -46,7 +46,7 @@ var (
 	clockLayouts = []string{"15:04:05Z07:00", "15:04:05", "15:04Z07:00", "15:04", "15:04:05Z0700", "15:04:05Z07", "15:04:05 Z07:00", "15:04:05 Z0700", "3:04:05 PM", "3:04 PM"}
 	utcByName    = strings.NewReplacer(" UTC", "Z", " GMT", "Z", "\u202f", " ")
 
-	errDate = errors.New("is neither a date (2026-01-31), nor a moment (2026-01-31T12:00:00Z), nor Unix seconds: say --date-format, as DD.MM.YYYY")
+	errDate = errors.New("is neither a date (2026-01-31), nor a time (2026-01-31T12:00:00Z), nor Unix seconds: use --date-format, such as DD.MM.YYYY")
 )
 
 // when reads a date or a moment. A date is the start of its day. A moment without a zone is in the
@@ -57,7 +57,7 @@ func (c *Calendar) when(s, layout string) (at int64, err error) {
 	case err != nil:
 		return 0, err
 	case y < firstYear || y > lastYear:
-		return 0, fmt.Errorf("lies in the year %d", y)
+		return 0, fmt.Errorf("is in the year %d", y)
 	case moment:
 		return t.UnixMilli(), nil
 	}
@@ -156,14 +156,14 @@ func (r *reader) when(s string) (at int64, err error) {
 	} else if parts := yearLast.FindStringSubmatch(s); layout == "" && parts != nil {
 		switch sep := parts[2]; {
 		case len(parts[4]) == 2:
-			return 0, errors.New("has a year of two digits: say --date-format, as MM/DD/YY or DD.MM.YY")
+			return 0, errors.New("has a year of two digits: use --date-format, such as MM/DD/YY or DD.MM.YY")
 		case r.order == monthFirst:
 			layout = "1" + sep + "2" + sep + "2006"
 		case sep == ".": // the day is first wherever dates have points
 		case r.order == dayFirst:
 			layout = "2" + sep + "1" + sep + "2006"
 		default:
-			return 0, fmt.Errorf("may begin with the month or the day: say --date-format MM%[1]sDD%[1]sYYYY or DD%[1]sMM%[1]sYYYY", sep)
+			return 0, fmt.Errorf("may begin with the month or the day: use --date-format MM%[1]sDD%[1]sYYYY or DD%[1]sMM%[1]sYYYY", sep)
 		}
 	}
 	if at, err = r.o.Days.when(text, layout); err == nil {
@@ -200,7 +200,7 @@ func DateLayout(form string) (string, error) {
 	upper := strings.ToUpper(form)
 	parts := dateForm.FindStringSubmatch(upper)
 	if parts == nil || !strings.Contains(upper, "Y") || !strings.Contains(upper, "M") || !strings.Contains(upper, "D") {
-		return "", fmt.Errorf("%q is no date's form: write YYYY, MM and DD once each, with . / or - between them, as DD.MM.YYYY", form)
+		return "", fmt.Errorf("%q is not a date format: write YYYY, MM and DD once each, with . / or - between them, such as DD.MM.YYYY", form)
 	}
 	month, day := "1", "2"
 	if parts[2] == "" || parts[4] == "" {

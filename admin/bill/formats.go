@@ -84,7 +84,7 @@ func detect(h *header) (*Mapping, error) {
 	}
 	slices.Sort(names)
 	names = slices.DeleteFunc(slices.Compact(names), func(name string) bool { return name == "columns" })
-	return nil, fmt.Errorf("the columns %s are of no format that is known (%s): export by day and model, or say which is which, as --map date=…,model=…,cost=…",
+	return nil, fmt.Errorf("the columns %s match no known format (%s): export by day and model, or name them with --map date=…,model=…,cost=…",
 		listed(h.names), strings.Join(names, ", "))
 }
 

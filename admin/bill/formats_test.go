@@ -38,7 +38,7 @@ func TestProvidersExportsAreKnownByTheirColumns(t *testing.T) {
 		"BilledCost,BillingCurrency,ChargePeriodStart,ChargePeriodEnd,SkuId\n4,USD,2026-03-01T00:00Z,2026-03-02T00:00Z,NULL\n": "focus|2026-03-01  usd=4",
 		"usage_start_time,sku.description,cost\n2026-03-01 23:00:00 UTC,g,1\n":                                                 "google-bigquery|2026-03-01 g usd=1",
 		"Invoice \"7\",\nDate,SKU description,Cost ($),Unrounded subtotal ($)\n2026-03-01,g,1,\"1,000.5\"\n,,Subtotal,1\n,,Tax,0\n": "google|2026-03-01 g usd=1000.5|" +
-			"skipped title rows: line 1|skipped totals: line 4, 5|this provider's days begin in America/Los_Angeles: say --timezone America/Los_Angeles",
+			"skipped title rows: line 1|skipped totals: line 4, 5|this provider's days begin in America/Los_Angeles: use --timezone America/Los_Angeles",
 	} {
 		if got := understood(in, options()); got != want {
 			t.Errorf("%q:\n got %s\nwant %s", in, got, want)
@@ -65,13 +65,13 @@ func TestWhatIsAmbiguousIsSettledByTheFileOrAFlag(t *testing.T) {
 	flags.Decimal, flags.Rates = ',', euro
 	flags.Layout, _ = DateLayout("MM/DD/YYYY")
 	for _, c := range []struct{ in, without, with string }{
-		{h + "3/13/2026;m;1.250\n", "say --decimal", "usd=1250"},
+		{h + "3/13/2026;m;1.250\n", "use --decimal", "usd=1250"},
 		{h + "3/13/2026;m;1.250\n3/13/2026;m;0,5\n", "usd=1250", "usd=1250"},
 		{h + "3/13/2026;m;1.250\n3/13/2026;m;0.5\n", "usd=1.25|", "decimal separator"},
 		{"date,model,cost\n3/13/2026,m,1.250\n", "usd=1.25", "usd=1250"},
-		{"date,model,cost\n3/13/2026,m,\"1,250\"\n", "say --decimal", "usd=1.25"},
+		{"date,model,cost\n3/13/2026,m,\"1,250\"\n", "use --decimal", "usd=1.25"},
 		{"date,model,cost\n3/13/2026,m,1,25\n", "number of fields", "number of fields"},
-		{h + "3/1/2026;m;1\n", "say --date-format", "2026-03-01"},
+		{h + "3/1/2026;m;1\n", "use --date-format", "2026-03-01"},
 		{h + "3/1/2026;m;1\n13/1/2026;m;1\n", "2026-01-03", "not a date"},
 		{h + "3/13/2026;m;10 €\n", "--exchange-rate EUR", "usd=10.8"},
 		{"date;model;cost;Currency\n3/13/2026;m;10;EUR\n", "--exchange-rate EUR", "usd=10.8"},

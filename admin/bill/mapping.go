@@ -57,7 +57,7 @@ func ParseMapping(pairs []string) (*Mapping, error) {
 		key, column, ok := strings.Cut(pair, "=")
 		switch {
 		case !ok || key == "" || column == "":
-			return nil, fmt.Errorf("%q is no mapping: write KEY=COLUMN, as cost=amount", pair)
+			return nil, fmt.Errorf("%q is not a mapping: write KEY=COLUMN, such as cost=amount", pair)
 		case seen[key]:
 			return nil, fmt.Errorf("%s is mapped twice", key)
 		}

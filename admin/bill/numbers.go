@@ -118,7 +118,7 @@ func (t *notation) plain(n number, counted bool) (string, error) {
 		t.mark = '.'
 		return asPoint, nil
 	}
-	return "", errors.New("may have a decimal or a thousands separator: say --decimal point or --decimal comma")
+	return "", errors.New("may have a decimal or a thousands separator: use --decimal point or --decimal comma")
 }
 
 // Rate is what one unit of a currency is worth in USD.
@@ -134,7 +134,7 @@ func ParseRates(texts []string) (rates []Rate, _ error) {
 		usd, err := ParseAmount(text, 0)
 		switch {
 		case err != nil || usd.Sign() <= 0 || len(currency) != 3 || currency == "USD":
-			return nil, fmt.Errorf("%q is no exchange rate: write the currency and its value in USD, as EUR=1.08", s)
+			return nil, fmt.Errorf("%q is not an exchange rate: write the currency and its value in USD, such as EUR=1.08", s)
 		case slices.ContainsFunc(rates, func(r Rate) bool { return r.Currency == currency }):
 			return nil, fmt.Errorf("%s has two rates", currency)
 		}

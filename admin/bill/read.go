@@ -54,7 +54,7 @@ type Equal struct{ Column, Value string }
 func ParseEqual(s string) (Equal, error) {
 	column, value, ok := strings.Cut(s, "=")
 	if !ok || column == "" {
-		return Equal{}, fmt.Errorf("%q is no condition: write COLUMN=VALUE", s)
+		return Equal{}, fmt.Errorf("%q is not a condition: write COLUMN=VALUE", s)
 	}
 	return Equal{column, value}, nil
 }
@@ -256,7 +256,7 @@ func (r *reader) rows(row func(*Row, []Column) error) (*Summary, error) {
 func (r *reader) take(table digest, row func(*Row, []Column) error) error {
 	n := len(r.h.names)
 	if r.epoch == 0 && (len(r.rec) < n || len(r.rec) > r.h.fields && strings.TrimSpace(strings.Join(r.rec[r.h.fields:], "")) != "") {
-		return &FormatError{Line: r.line, Why: fmt.Sprintf("has another number of fields than the header, %d", n)}
+		return &FormatError{Line: r.line, Why: fmt.Sprintf("has a different number of fields than the header, %d", n)}
 	}
 	for i, w := range r.o.Where {
 		if value := strings.TrimSpace(w.Value); r.field(r.where[i]) != value && (r.where[i] >= len(r.rec) || r.rec[r.where[i]] != value) {
@@ -276,7 +276,7 @@ func (r *reader) notes() (notes []string) {
 		notes = append(notes, s.String())
 	}
 	if zone := r.m.zone; zone != "" && zone != r.o.Days.Zone.String() {
-		notes = append(notes, fmt.Sprintf("this provider's days begin in %s: say --timezone %[1]s", zone))
+		notes = append(notes, fmt.Sprintf("this provider's days begin in %s: use --timezone %[1]s", zone))
 	}
 	return notes
 }

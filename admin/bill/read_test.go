@@ -91,7 +91,7 @@ func TestColumnsAreMapped(t *testing.T) {
 		t.Error(err, diff)
 	}
 	for text, want := range map[string]string{
-		"date": "no mapping", "date=": "no mapping", "model=m": "no column is mapped to date", "date=d": "mapped to an amount",
+		"date": "not a mapping", "date=": "not a mapping", "model=m": "no column is mapped to date", "date=d": "mapped to an amount",
 		"date=d,date=e": "twice", "date=d,cost=c,usd=u": "the same",
 	} {
 		if _, err := ParseMapping(strings.Split(text, ",")); err == nil || !strings.Contains(err.Error(), want) {
@@ -107,14 +107,14 @@ func TestBadBillsNameLineColumnAndWhatIsWrong(t *testing.T) {
 		{"day,model,cost,tokens\n", `line 1: there is no column "date", only "day", "model", "cost", "tokens"`},
 		{"date,date,model,cost,tokens\n", `line 1: two columns are called "date"`},
 		{header + "2025-10-05,m,1.5,2\n2025-10-05,m,\"1,50\",2\n", `line 3, column "cost": "1,50" does not have the decimal separator '.', as other numbers or --decimal say`},
-		{header + "2025-10-05,m,1.2.3,2\n", `line 2, column "cost": "1.2.3" is not a number: digits, with a point and no separators, as 1234.56`},
+		{header + "2025-10-05,m,1.2.3,2\n", `line 2, column "cost": "1.2.3" is not a number: digits, with a point and no separators, such as 1234.56`},
 		{header + "2025-10-05,m,1,2.5\n", `line 2, column "tokens": "2.5" is not a whole number, as tokens are`},
 		{header + "2025-10-05,m,1,-2\n", `line 2, column "tokens": "-2" is negative`},
-		{header + "5/10/2025,m,1,2\n", `line 2, column "date": "5/10/2025" may begin with the month or the day: say --date-format MM/DD/YYYY or DD/MM/YYYY`},
-		{header + "1025-10-05,m,1,2\n", `line 2, column "date": "1025-10-05" lies in the year 1025`},
-		{header + "2025-13-05,m,1,2\n", `line 2, column "date": "2025-13-05" is neither a date (2026-01-31), nor a moment (2026-01-31T12:00:00Z), nor Unix seconds: say --date-format, as DD.MM.YYYY`},
+		{header + "5/10/2025,m,1,2\n", `line 2, column "date": "5/10/2025" may begin with the month or the day: use --date-format MM/DD/YYYY or DD/MM/YYYY`},
+		{header + "1025-10-05,m,1,2\n", `line 2, column "date": "1025-10-05" is in the year 1025`},
+		{header + "2025-13-05,m,1,2\n", `line 2, column "date": "2025-13-05" is neither a date (2026-01-31), nor a time (2026-01-31T12:00:00Z), nor Unix seconds: use --date-format, such as DD.MM.YYYY`},
 		{header + "2025-10-05,\x81,1,2\n", `line 2: is neither UTF-8 nor Windows-1252: save the file as UTF-8 text`},
-		{header + "2025-10-05,m,1\n", `line 2: has another number of fields than the header, 4`},
+		{header + "2025-10-05,m,1\n", `line 2: has a different number of fields than the header, 4`},
 		{header + "2025-10-05,m,1,2\n\"2025\n-10\"x,m,1,2\n", `line 4: at character 4: extraneous or missing " in quoted-field`},
 		{header + "\"" + strings.Repeat("x\n", maxRecord), `line 2: the record has more than 1048576 bytes; is a quote not closed?`},
 	} {
@@ -128,10 +128,10 @@ func TestBadBillsNameLineColumnAndWhatIsWrong(t *testing.T) {
 	}
 	day := "start_time,end_time,amount_value,amount_currency,line_item\n"
 	for in, want := range map[string]string{
-		day + "1759622400,1759708800,1,eur,m\n": `line 2, column "amount_currency": "eur" is in the currency "EUR", and the ledger is in USD: say --exchange-rate EUR=RATE, or --map a cost in USD`,
-		day + "1759626000,1759712400,1,usd,m\n": `line 2, column "end_time": "1759712400" is after the day of 1759626000, which is 2025-10-05 in UTC: export by day, or say --timezone`,
+		day + "1759622400,1759708800,1,eur,m\n": `line 2, column "amount_currency": "eur" is in the currency "EUR", and the ledger is in USD: use --exchange-rate EUR=RATE, or --map a cost in USD`,
+		day + "1759626000,1759712400,1,usd,m\n": `line 2, column "end_time": "1759712400" is after the day of 1759626000, which is 2025-10-05 in UTC: export by day, or use --timezone`,
 		day + "1759626000,1759622400,1,usd,m\n": `line 2, column "end_time": "1759622400" is before the row's beginning, 1759626000`,
-		"a,b\n1,2\n":                            `line 1: the columns "a", "b" are of no format that is known (anthropic-costs, anthropic-tokens, aws-cur, azure, focus, google, google-bigquery, openai-costs, openai-usage, openrouter): export by day and model, or say which is which, as --map date=…,model=…,cost=…`,
+		"a,b\n1,2\n":                            `line 1: the columns "a", "b" match no known format (anthropic-costs, anthropic-tokens, aws-cur, azure, focus, google, google-bigquery, openai-costs, openai-usage, openrouter): export by day and model, or name them with --map date=…,model=…,cost=…`,
 	} {
 		if _, _, err := readAll(in, options()); err == nil || err.Error() != want {
 			t.Errorf("%q: %v\nwant %s", in, err, want)

@@ -107,7 +107,7 @@ func (r *reader) model(x *Row) error {
 	case r.m.services != nil: // a cloud's description of a charge
 		x.Model = strings.ToValidUTF8(x.Model[:maxModel], "")
 	default:
-		return r.wrong(r.at.model, "is no model's name: it has more than %d bytes", maxModel)
+		return r.wrong(r.at.model, "is not a model name: it has more than %d bytes", maxModel)
 	}
 	return nil
 }
@@ -137,7 +137,7 @@ func (r *reader) day() (start int64, long, err error) {
 	case until < at:
 		return 0, nil, r.wrong(r.at.end, "is before the row's beginning, %s", r.field(r.at.date))
 	case until > end:
-		long = r.wrong(r.at.end, "is after the day of %s, which is %s in %s: export by day, or say --timezone",
+		long = r.wrong(r.at.end, "is after the day of %s, which is %s in %s: export by day, or use --timezone",
 			r.field(r.at.date), r.o.Days.Label(start), r.o.Days.Zone)
 	}
 	return start, long, nil
@@ -173,7 +173,7 @@ func (r *reader) inDollars(a *Amount, i int) error {
 	currency := splitNumber(r.field(column)).currency
 	if currency == "" && r.at.currency >= 0 {
 		if currency, column = r.field(r.at.currency), r.at.currency; currency == "" && a.Sign() != 0 {
-			return r.wrong(column, "is no currency")
+			return r.wrong(column, "is not a currency")
 		}
 	}
 	currency = strings.ToUpper(cmp.Or(currency, r.at.named[i], r.field(r.at.anyCurrency), r.h.currency, "USD"))
@@ -187,5 +187,5 @@ func (r *reader) inDollars(a *Amount, i int) error {
 			return nil
 		}
 	}
-	return r.wrong(column, "is in the currency %.10q, and the ledger is in USD: say --exchange-rate %.3s=RATE, or --map a cost in USD", currency, strings.ToUpper(fold(currency)))
+	return r.wrong(column, "is in the currency %.10q, and the ledger is in USD: use --exchange-rate %.3s=RATE, or --map a cost in USD", currency, strings.ToUpper(fold(currency)))
 }

@@ -103,7 +103,7 @@ func Handler(frames func(account string) []string) http.Handler {
 		}
 		f, ok := files()[name]
 		if !ok {
-			http.Error(w, "The console has no file of this name. It begins at ./", http.StatusNotFound)
+			http.Error(w, "The console has no such file. Its start page is ./", http.StatusNotFound)
 			return
 		}
 		h.Set("Content-Type", f.kind)

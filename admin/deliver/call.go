@@ -39,7 +39,7 @@ func (r *run) call(c *notice.Channel, d *notice.Delivery) (o notice.Outcome, ok 
 	case err == nil && status/100 == 2:
 		o.State = notice.Delivered
 	case status == http.StatusGone:
-		o.State, o.Disable = notice.Dead, "its receiver answered 410 Gone"
+		o.State, o.Disable = notice.Dead, "its receiver responded with 410 Gone"
 	default:
 		o.State = notice.Dead
 		if at, again := next(r.Schedule, d, time.Now().UnixMilli(), retryAfter); again {
@@ -142,7 +142,7 @@ func waitOf(header string) time.Duration {
 // why says what went wrong. It leaves out the URL, which may be a secret.
 func why(err error) string {
 	if errors.Is(err, context.DeadlineExceeded) {
-		return "there was no answer within " + callTimeout.String()
+		return "there was no response within " + callTimeout.String()
 	}
 	var of *url.Error
 	if errors.As(err, &of) {

@@ -57,7 +57,7 @@ func New(c Config) *Deliverer {
 	return &Deliverer{
 		Config: c, calls: outbound.Client(c.Allow), plain: outbound.PlainClient(c.Allow),
 		ended: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "bursar_delivery_attempts_total", Help: "Attempts to deliver alerts that this node has made as the leader, by type of channel and by what they left: delivered, pending (tried again) or dead.",
+			Name: "bursar_delivery_attempts_total", Help: "Alert delivery attempts that this node made as the leader, by channel type and outcome: delivered, pending (to be retried) or dead.",
 		}, []string{"type", "state"}),
 	}
 }
@@ -243,7 +243,7 @@ func (r *run) commit(all []result) bool {
 			break
 		}
 		if r.ctx.Err() == nil {
-			r.Log.Warn("how deliveries ended cannot be recorded yet", "error", err)
+			r.Log.Warn("delivery outcomes cannot be recorded yet", "error", err)
 		}
 		select {
 		case <-time.After(proposeRetry):
@@ -268,8 +268,8 @@ func (r *run) commit(all []result) bool {
 }
 
 var (
-	descPending = prometheus.NewDesc("bursar_deliveries_pending", "Deliveries of alerts that are still to be made, in the whole cluster.", nil, nil)
-	descOldest  = prometheus.NewDesc("bursar_deliveries_oldest_pending_seconds", "Age of the oldest of them.", nil, nil)
+	descPending = prometheus.NewDesc("bursar_deliveries_pending", "Pending alert deliveries in the whole cluster.", nil, nil)
+	descOldest  = prometheus.NewDesc("bursar_deliveries_oldest_pending_seconds", "Age of the oldest pending alert delivery.", nil, nil)
 )
 
 // Describe implements prometheus.Collector.

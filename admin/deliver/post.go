@@ -101,9 +101,9 @@ func (r *run) compose(l *letter) mail.Message {
 		subject = fmt.Sprintf("%d alerts: %s", n, subject)
 	}
 	if r.PublicURL != "" {
-		fmt.Fprintf(&text, "Have a look, or give more: %s/console/\n", r.PublicURL)
+		fmt.Fprintf(&text, "View or raise budgets: %s/console/\n", r.PublicURL)
 	}
-	fmt.Fprintf(&text, "You get this because a channel of account %s has your address.\n", strings.Join(accounts[:min(len(accounts), maxMailAlerts)], " and of "))
+	fmt.Fprintf(&text, "You receive this because an alert channel of account %s lists your address.\n", strings.Join(accounts[:min(len(accounts), maxMailAlerts)], " and of "))
 	return mail.Message{To: l.to, Subject: subject, Text: text.String()}
 }
 

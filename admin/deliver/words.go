@@ -22,10 +22,13 @@ func sentence(a *client.Alert, n Names) string {
 		if x == nil {
 			return "unlimited"
 		}
-		return grouped(*x, n.Decimals)
+		if a.Capability == fsm.CapUSD {
+			return client.FormatAmount(fsm.CapUSD, *x, n.Decimals)
+		}
+		return client.FormatAmount(n.Unit, *x, n.Decimals)
 	}
 	budget := func() string {
-		text := fmt.Sprintf("%s of %s %s %s", amount(a.Used), amount(a.Limit), n.Unit, each(a.Cadence))
+		text := fmt.Sprintf("%s of %s %s", amount(a.Used), amount(a.Limit), each(a.Cadence))
 		if len(a.Models) > 0 {
 			text += " for " + strings.Join(a.Models, ", ")
 		}
@@ -35,9 +38,9 @@ func sentence(a *client.Alert, n Names) string {
 	switch {
 	case a.ResetsAt == nil:
 	case a.ResetsAt.After(a.At):
-		resets = "; it starts anew on " + a.ResetsAt.Format("2 Jan 15:04 MST")
+		resets = "; it resets on " + a.ResetsAt.Format("2 Jan 15:04 MST")
 	default: // a node handed on late what was used then
-		resets = ", in the time from " + a.PeriodStart.Format("2 Jan 15:04 MST")
+		resets = ", in the period from " + a.PeriodStart.Format("2 Jan 15:04 MST")
 	}
 	switch a.Event {
 	case fsm.EventThreshold:
@@ -47,7 +50,7 @@ func sentence(a *client.Alert, n Names) string {
 	case fsm.EventSoftExceeded:
 		return fmt.Sprintf("%s is over its soft limit: %s%s.", n.Entity, budget(), resets)
 	case fsm.EventPace:
-		return fmt.Sprintf("%s will have used up its budget on %s if it goes on like this: %s%s.", n.Entity, a.ExhaustedAt.Format("2 Jan 15:04 MST"), budget(), resets)
+		return fmt.Sprintf("%s is on pace to use up its budget on %s: %s%s.", n.Entity, a.ExhaustedAt.Format("2 Jan 15:04 MST"), budget(), resets)
 	case fsm.EventKeyExposed:
 		return fmt.Sprintf("%s: the API key %s was found in a request to a model. The gateway masked it, but it is probably in a transcript on disk: rotate it.", n.Entity, a.Target)
 	case fsm.EventBackupFailed:
@@ -65,22 +68,9 @@ func sentence(a *client.Alert, n Names) string {
 
 func each(c *client.Cadence) string {
 	if c == nil || c.Every == string(fsm.EveryNever) {
-		return "in all"
+		return "in total"
 	}
-	return "a " + c.Every
-}
-
-// grouped writes an amount with its decimals, in groups of three digits, without trailing zeros.
-func grouped(n int64, decimals int) string {
-	text := fmt.Sprintf("%0*d", decimals+1, n)
-	whole, fraction := text[:len(text)-decimals], strings.TrimRight(text[len(text)-decimals:], "0")
-	for i := len(whole) - 3; i > 0; i -= 3 {
-		whole = whole[:i] + "," + whole[i:]
-	}
-	if fraction != "" {
-		return whole + "." + fraction
-	}
-	return whole
+	return "per " + c.Every
 }
 
 // unescaped has what Slack would read as a mention or a link. An entity may have any name.

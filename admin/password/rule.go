@@ -24,9 +24,9 @@ func (r Rule) Check(password string) string {
 	password = norm.NFC.String(password)
 	switch n := utf8.RuneCountInString(password); {
 	case !utf8.ValidString(password):
-		return "is no text in UTF-8"
+		return "is not valid UTF-8"
 	case len(password) > MaxBytes:
-		return fmt.Sprintf("has %d bytes; the most are %d", len(password), MaxBytes)
+		return fmt.Sprintf("has %d bytes; the limit is %d", len(password), MaxBytes)
 	case n < r.Min:
 		return fmt.Sprintf("has %d characters; choose at least %d, such as four words%s", n, r.Min, r.Advice)
 	}

@@ -144,7 +144,7 @@ func read(r *http.Request, into any) error {
 		return badRequest(InvalidSyntax, "the body has a JSON %s in the wrong place %s", wrong.Value, wrong.Field)
 	}
 	if err != nil {
-		return badRequest(InvalidSyntax, "the body is not JSON: %v", err)
+		return badRequest(InvalidSyntax, "the body is not valid JSON")
 	}
 	return nil
 }

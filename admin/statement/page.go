@@ -210,7 +210,7 @@ func (p *printer) model(model *string) string {
 
 // kind says what an adjustment is.
 func (p *printer) kind(a *client.StatementAdjustment) string {
-	names := map[string]string{"late": "Arrived late", "void": "Voided", "adjust": "Adjusted", "reprice": "Priced anew"}
+	names := map[string]string{"late": "Arrived late", "void": "Voided", "adjust": "Adjusted", "reprice": "Repriced"}
 	name := cmp.Or(names[a.Kind], a.Kind)
 	if a.Lines == 1 {
 		return name

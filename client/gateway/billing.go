@@ -48,7 +48,7 @@ var ownHeaders = []string{
 // validatePrices reports what is wrong with the settings that choose a price.
 func (p *Provider) validatePrices(bad func(field, format string, a ...any)) {
 	if len(p.PricePrefix) > maxPricePrefix || strings.Trim(p.PricePrefix, "/") != p.PricePrefix || strings.ContainsFunc(p.PricePrefix, isBlank) {
-		bad("price_prefix", "give what stands before the model in the price book, as azure/eu: at most %d bytes, no spaces, no slash at either end", maxPricePrefix)
+		bad("price_prefix", "give the model's prefix in the price book, such as azure/eu: at most %d bytes, no spaces, no slash at either end", maxPricePrefix)
 	}
 	if len(p.PriceAs) > maxPriceAs {
 		bad("price_as", "has %d entries; keep at most %d", len(p.PriceAs), maxPriceAs)
@@ -60,7 +60,7 @@ func (p *Provider) validatePrices(bad func(field, format string, a ...any)) {
 		}
 	}
 	if f := p.PriceFactor; f != "" && (!factorForm.MatchString(f) || strings.Trim(f, "0.") == "") {
-		bad("price_factor", "%.32q is not a decimal above 0 and up to 1000 with at most 9 decimals, as 0.85", f)
+		bad("price_factor", "%.32q is not a decimal above 0 and up to 1000 with at most 9 decimals, such as 0.85", f)
 	}
 }
 
@@ -75,9 +75,9 @@ func (p *Provider) validateHeaders(bad func(field, format string, a ...any)) {
 		case slices.Contains(ownHeaders, canonical):
 			bad("headers", "%s is set by the gateway; leave it out", canonical)
 		case seen[canonical]:
-			bad("headers", "%s stands there twice", canonical)
+			bad("headers", "%s is listed twice", canonical)
 		case strings.ContainsFunc(p.Headers[name], isControl):
-			bad("headers", "the value of %s has a line end or a control character in it", canonical)
+			bad("headers", "the value of %s has a line break or a control character in it", canonical)
 		}
 		size, seen[canonical] = size+len(name)+len(p.Headers[name]), true
 	}

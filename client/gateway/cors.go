@@ -16,7 +16,7 @@ import (
 // CheckOrigin returns what is wrong with an entry of Options.Origins.
 func CheckOrigin(origin string) error {
 	if u, err := url.Parse(origin); origin != "*" && (err != nil || u.Host == "" || strings.Contains(u.Host, "*") || !strings.EqualFold(origin, u.Scheme+"://"+u.Host)) {
-		return fmt.Errorf("%q is not an origin: give a scheme and a host without a path or a wildcard, as https://app.example.com", origin)
+		return fmt.Errorf("%q is not an origin: give a scheme and a host without a path or a wildcard, such as https://app.example.com", origin)
 	}
 	return nil
 }
@@ -34,7 +34,7 @@ func (g *Gateway) crossOrigin(w http.ResponseWriter, r *http.Request) (answered 
 	case slices.ContainsFunc(listed, func(o string) bool { return strings.EqualFold(o, origin) }):
 		h.Set("Access-Control-Allow-Origin", origin)
 	default:
-		g.refuse(w, r, dialectOf(r), provider.NotAllowed, "", "This gateway does not take requests from this origin. Its operator can add it with --gateway-origins.")
+		g.refuse(w, r, dialectOf(r), provider.NotAllowed, "", "This gateway does not accept requests from this origin. Its operator can add it with --gateway-origins.")
 		return true
 	}
 	h.Set("Vary", "Origin")

@@ -45,7 +45,7 @@ func (a *allowance) read(dir string) error {
 		err = errors.New("the amount is negative")
 	}
 	if err != nil {
-		return fmt.Errorf("reading %s: %w; delete the file to begin with a whole fail-open allowance", path, err)
+		return fmt.Errorf("reading %s: %w; delete the file to begin with a full fail-open allowance", path, err)
 	}
 	return nil
 }

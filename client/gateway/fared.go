@@ -117,7 +117,7 @@ func (g *Gateway) tried(account string, at route, resp *http.Response, err error
 	g.fared.note(account, at, cause, took, g.pauses.note(account, at, err != nil))
 }
 
-var errRedirect = errors.New("it answers with a redirect, which is not followed")
+var errRedirect = errors.New("it responds with a redirect, which is not followed")
 
 // statusError is a provider's response that is of no use.
 type statusError int

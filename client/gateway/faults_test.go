@@ -167,7 +167,7 @@ func TestAnotherProviderIsTriedOnlyIfTheFirstDidNothing(t *testing.T) {
 func TestHardBudgetEndsAStream(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, on network) {
 		for _, c := range []struct{ path, body, want string }{
-			{"/v1/chat/completions", chat("out=5000 rate=400"), `data: {"error":{"message":"The answer ends here. Monthly budget exceeded for team team-a`},
+			{"/v1/chat/completions", chat("out=5000 rate=400"), `data: {"error":{"message":"The response ends here. Monthly budget exceeded for team team-a`},
 			{"/v1/messages", `{"max_tokens":9999,` + chat("out=5000 rate=400")[1:], "event: error\ndata: {\"type\":\"error\""},
 		} {
 			r := newRigOn(t, on, 1000, demo.Options{}, nil)
@@ -198,7 +198,7 @@ func TestHardBudgetEndsAStreamThatTellsItsUsageAllTheTime(t *testing.T) {
 		}))
 		r.open(t.TempDir(), Fixed{{ID: "often", Kind: KindOpenAI, BaseURL: url}})
 		_, _, body := r.post("/v1/chat/completions", chat(""))
-		if !strings.Contains(body, "The answer ends here. Monthly budget exceeded for team team-a") || made.Load() > 1000 {
+		if !strings.Contains(body, "The response ends here. Monthly budget exceeded for team team-a") || made.Load() > 1000 {
 			t.Errorf("%d tokens were made on a budget of 1000; the stream ends with …%s", made.Load(), body[max(0, len(body)-300):])
 		}
 	})

@@ -152,7 +152,7 @@ func parseFile(text []byte) (*content, error) {
 		}
 		errs = append(errs, headersFromEnvironment("provider "+p.ID, p.Headers), p.Validate())
 		if seen[p.ID] {
-			errs = append(errs, fmt.Errorf("provider %s: stands there twice", p.ID))
+			errs = append(errs, fmt.Errorf("provider %s: is listed twice", p.ID))
 		}
 		seen[p.ID] = true
 	}

@@ -50,7 +50,7 @@ func TestProvidersThatCannotWorkAreRefusedByField(t *testing.T) {
   - {id: a, kind: anthropic, base_url: "https://api.anthropic.com/v1", credential: $NOT_SET, on_hangup: wait}
   - {id: a, kind: other, models: ["["]}
   - {id: b, kind: openai, base_url: "ftp://x"}`))
-	for _, want := range []string{"without /v1", "$NOT_SET is not set", "neither cancel nor finish", "stands there twice", `"other" is none of`, "not a pattern", "provider b: base_url"} {
+	for _, want := range []string{"omit /v1", "$NOT_SET is not set", "must be cancel, finish or drain", "is listed twice", `"other" is not one of`, "not a pattern", "provider b: base_url"} {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q is missing in: %v", want, err)
 		}

@@ -228,10 +228,10 @@ func TestWhatCannotBeGovernedIsRefused(t *testing.T) {
 		header     []string
 	}{
 		{"/v1/chat/completions", `{"model":"a","model":"b"}`, 400, `both \"model\" and \"model\"`, nil},
-		{"/v1/chat/completions", `{"model":"a"}`, 400, "key or token of Bursar's", []string{"User-Agent", "me " + secret}},
+		{"/v1/chat/completions", `{"model":"a"}`, 400, "Bursar key or token", []string{"User-Agent", "me " + secret}},
 		{"/v1/chat/completions", `x`, 400, "not a JSON object", nil},
 		{"/v1/chat/completions", `x`, 400, "cannot be read", []string{"Content-Encoding", "gzip"}},
-		{"/v1/chat/completions", `x`, 400, "is not understood", []string{"Content-Encoding", "br"}},
+		{"/v1/chat/completions", `x`, 400, "is not supported", []string{"Content-Encoding", "br"}},
 		{"/v1/messages", bomb.String(), 413, "over 32 MiB", []string{"Content-Encoding", "gzip"}},
 		{"/v1/chat/completions", `{"model":"a"}`, 400, "is not name=value", []string{"Bursar-Metadata", "trace"}},
 		{"/v1/batches", `{}`, 404, "does not serve", nil},

@@ -17,7 +17,7 @@ type ObjectGrant struct {
 func ParseObjectGrant(text string) (ObjectGrant, error) {
 	account, id, _ := strings.Cut(text, "=")
 	if account == "" || id == "" || account != "*" && strings.Contains(account, "*") || strings.Contains(strings.TrimSuffix(id, "*"), "*") {
-		return ObjectGrant{}, fmt.Errorf("%q is not ACCOUNT=ID, as acme=vs_123, acme=gs://bucket/* or *=skill_1", text)
+		return ObjectGrant{}, fmt.Errorf("%q is not ACCOUNT=ID, such as acme=vs_123, acme=gs://bucket/* or *=skill_1", text)
 	}
 	return ObjectGrant{account, id}, nil
 }

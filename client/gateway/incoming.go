@@ -61,7 +61,7 @@ func readBody(w http.ResponseWriter, r *http.Request, limit int, room *room) (bo
 			from = z
 		}
 	default:
-		return nil, 0, badBody("Content-Encoding %q is not understood. Send gzip, zstd, or the body as it is.", encoding)
+		return nil, 0, badBody("Content-Encoding %q is not supported. Use gzip, zstd or no encoding.", encoding)
 	}
 	if err == nil {
 		c := &counted{from: io.LimitReader(from, int64(limit)+1), room: room}
@@ -103,7 +103,7 @@ func metadata(r *http.Request) (map[string]string, error) {
 			return nil, badBody("%s: %q is not name=value.", headerMetadata, pair)
 		}
 		if name == "answer" || name == metadataThread { // it says who may read a stored response
-			return nil, badBody("%s: the name %s is the gateway's own. Choose another.", headerMetadata, name)
+			return nil, badBody("%s: the name %s is reserved. Choose another.", headerMetadata, name)
 		}
 		m[name] = value
 	}

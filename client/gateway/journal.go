@@ -87,7 +87,7 @@ func (j *journal) finish(ask func(e client.Event, answer string) bool) {
 	}
 	j.mu.Unlock()
 	if len(left) > 0 {
-		j.log.Info("finishing calls that the gateway before could not", "calls", len(left))
+		j.log.Info("finishing calls left over from the gateway's previous run", "calls", len(left))
 	}
 	j.finishing = make(chan struct{})
 	j.stopped.Go(func() {
@@ -156,7 +156,7 @@ func (j *journal) Progress(id string, used client.Usage, answer string) {
 func (j *journal) Settle(event client.Event) {
 	j.mu.Lock()
 	if err := j.write(line{Settle: &event}); err != nil {
-		j.log.Error("a call is recorded without the journal: if this process ends now, it is charged by what is known of it", "event", event.ID, "error", err)
+		j.log.Error("a call is recorded without the journal: if this process ends now, it is charged an estimate", "event", event.ID, "error", err)
 	}
 	if e := j.calls[event.ID]; e != nil {
 		e.Event, e.Settled, e.noted = event, true, false
@@ -193,7 +193,7 @@ func (j *journal) rejected(e client.Event, why client.Rejection) {
 		return
 	}
 	if why.Code == "id_conflict" {
-		j.log.Warn("the ledger has a call with other amounts than these", "event", e.ID, "account", e.Account, "usage", e.Usage, "basis", e.Basis)
+		j.log.Warn("the ledger already has this call with different amounts", "event", e.ID, "account", e.Account, "usage", e.Usage, "basis", e.Basis)
 	} else {
 		j.log.Error("the ledger refuses a call", "event", e.ID, "account", e.Account, "code", why.Code, "detail", why.Detail)
 	}
@@ -272,7 +272,7 @@ func (j *journal) run() {
 			err = j.rewrite()
 		}
 		if err != nil {
-			j.log.Error("the journal of calls cannot be written: no call is taken until it can", "error", err)
+			j.log.Error("the journal of calls cannot be written: no call is accepted until it can", "error", err)
 		}
 		j.mu.Unlock()
 	}

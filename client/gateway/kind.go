@@ -166,7 +166,7 @@ type anthropicKind struct{ makersPrices }
 func (anthropicKind) validate(p *Provider, bad func(field, format string, a ...any)) {
 	p.validateURL("https://api.anthropic.com", bad)
 	if u, err := url.Parse(p.BaseURL); err == nil && strings.HasSuffix(strings.TrimRight(u.Path, "/"), "/v1") {
-		bad("base_url", "Anthropic's is without /v1")
+		bad("base_url", "for Anthropic, omit /v1")
 	}
 	p.unused("region", p.Region, bad)
 	p.unused("project", p.Project, bad)
@@ -194,7 +194,7 @@ func (demoKind) address(h hop) (string, string) { return "http://demo" + h.path(
 type unknownKind struct{ openAIKind }
 
 func (unknownKind) validate(p *Provider, bad func(field, format string, a ...any)) {
-	bad("kind", "%q is none of %s", p.Kind, strings.Join(Kinds(), ", "))
+	bad("kind", "%q is not one of %s", p.Kind, strings.Join(Kinds(), ", "))
 }
 
 func (unknownKind) serves(*Provider, *provider.Endpoint, string) bool { return false }

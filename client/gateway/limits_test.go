@@ -60,7 +60,7 @@ func TestStreamEndsWhenItsAdvisorRunsOnceTooOften(t *testing.T) {
 		_, _, body := r.post("/v1/messages", withAdvisor+`,"stream":true}`)
 		time.Sleep(5 * time.Second)
 		// Three runs of 16,384 tokens hold $1.97. The fourth has begun when it is refused.
-		if e := r.node.lines(t, 1)[0]; !strings.Contains(body, "The answer ends here") || len(e.Parts) != 4 || len(e.Uncertain) == 0 {
+		if e := r.node.lines(t, 1)[0]; !strings.Contains(body, "The response ends here") || len(e.Parts) != 4 || len(e.Uncertain) == 0 {
 			t.Errorf("%+v after …%s", e, body[max(0, len(body)-200):])
 		}
 	})

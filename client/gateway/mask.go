@@ -34,7 +34,7 @@ const (
 )
 
 // secretInHeader refuses a request that would give a secret away.
-const secretInHeader = "A request header holds a key or token of Bursar's, which must not go to a provider. Take it out, and rotate it: it may have been seen."
+const secretInHeader = "A request header holds a Bursar key or token, which must not go to a provider. Remove it, and rotate it: it may have been seen."
 
 // headersHaveSecret reports whether a header that goes out contains a secret.
 func headersHaveSecret(h http.Header) bool {

@@ -30,17 +30,17 @@ func newMetrics() *metrics {
 		return prometheus.NewCounterVec(prometheus.CounterOpts{Name: "bursar_gateway_" + name, Help: help}, labels)
 	}
 	m := &metrics{
-		running:   prometheus.NewGauge(prometheus.GaugeOpts{Name: "bursar_gateway_calls_running", Help: "Calls that providers are answering."}),
-		masked:    prometheus.NewCounter(prometheus.CounterOpts{Name: "bursar_gateway_masked_secrets_total", Help: "Keys and tokens of Bursar's that were masked in request bodies."}),
-		calls:     counter("calls_total", "Answers of providers by status; 0: none came.", "provider", "status"),
+		running:   prometheus.NewGauge(prometheus.GaugeOpts{Name: "bursar_gateway_calls_running", Help: "Calls in progress at providers."}),
+		masked:    prometheus.NewCounter(prometheus.CounterOpts{Name: "bursar_gateway_masked_secrets_total", Help: "Bursar keys and tokens that were masked in request bodies."}),
+		calls:     counter("calls_total", "Provider responses by status; 0: no response.", "provider", "status"),
 		refused:   counter("refusals_total", "Calls that the gateway refused, by Bursar's code.", "code"),
-		tokens:    counter("tokens_total", "Tokens of calls that have ended.", "provider", "capability"),
-		uncertain: counter("usage_missing_total", "Calls whose provider has not told their usage, by how it is known instead.", "provider", "basis"),
+		tokens:    counter("tokens_total", "Tokens used by finished calls.", "provider", "capability"),
+		uncertain: counter("usage_missing_total", "Calls whose provider reported no usage, by basis: counted (estimated) or held (the reserved amount).", "provider", "basis"),
 		unclear:   counter("uncertain_total", "Calls whose response had something billable that the gateway does not understand.", "provider"),
-		untold:    counter("untold_total", "Calls that a sink wanted to hear of and did not.", "why"),
-		hangups:   counter("hangups_total", "Answers whose clients left before their end.", "provider"),
+		untold:    counter("untold_total", "Calls that could not be delivered to a log export (sink).", "why"),
+		hangups:   counter("hangups_total", "Responses whose client disconnected before the end.", "provider"),
 		first: prometheus.NewHistogramVec(prometheus.HistogramOpts{
-			Name: "bursar_gateway_first_byte_seconds", Help: "From the admission of a call to the beginning of its answer.",
+			Name: "bursar_gateway_first_byte_seconds", Help: "Time from a call's admission to the start of its response.",
 			Buckets: []float64{.01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10, 30, 60, 120},
 		}, []string{"provider"}),
 	}

@@ -16,7 +16,7 @@ func (g *Gateway) stateMetrics() []prometheus.Collector {
 		return prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "bursar_gateway_" + name, Help: help}, f)
 	}
 	all := []prometheus.Collector{
-		gauge("ready", "1 if /readyz answers 200.", func() float64 {
+		gauge("ready", "1 if /readyz returns 200.", func() float64 {
 			if g.ready() != nil {
 				return 0
 			}

@@ -134,7 +134,7 @@ func (t Probe) causeOfError(p *Provider, err error) (cause, message string) {
 	case private && p.Own:
 		return client.CausePrivateAddress, u.Hostname() + " is a private or loopback address. An account's own provider can use one only if the nodes run with --outbound-allow for its network."
 	case private:
-		return client.CausePrivateAddress, u.Hostname() + " is a private or loopback address. Start the nodes with --provider-allow for its network, as --provider-allow 10.0.0.0/8."
+		return client.CausePrivateAddress, u.Hostname() + " is a private or loopback address. Start the nodes with --provider-allow for its network, such as --provider-allow 10.0.0.0/8."
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return client.CauseRefused, u.Host + " refused the connection. Check the port, and that the server is running."
 	case errors.Is(err, context.DeadlineExceeded) || isNetwork && network.Timeout():

@@ -115,7 +115,7 @@ func (p *Provider) Validate() error {
 			bad("credential", "%v", err)
 		}
 	} else if strings.ContainsAny(p.Credential, " \r\n") {
-		bad("credential", "has a space or a line end in it")
+		bad("credential", "contains a space or a line break")
 	}
 	if p.Weight < 0 || p.Weight > maxWeight {
 		bad("weight", "give 1 to %d", maxWeight)
@@ -128,7 +128,7 @@ func (p *Provider) Validate() error {
 	switch p.OnHangup {
 	case "", OnHangupCancel, OnHangupDrain, OnHangupFinish:
 	default:
-		bad("on_hangup", "%q is neither cancel nor finish nor drain", p.OnHangup)
+		bad("on_hangup", "%q must be cancel, finish or drain", p.OnHangup)
 	}
 	p.validatePrices(bad)
 	p.validateHeaders(bad)

@@ -13,7 +13,7 @@ import (
 const maxBodies = 512 << 20
 
 // errNoRoom refuses a call whose body has no room. Its clients try again.
-var errNoRoom = errors.Join(client.ErrUnavailable, errors.New("too many large requests are under way"))
+var errNoRoom = errors.Join(client.ErrUnavailable, errors.New("too many large requests are in progress"))
 
 // room counts bytes that are in use.
 type room struct {

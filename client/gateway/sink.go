@@ -52,7 +52,7 @@ func (s *Sink) Validate() error {
 		errs = append(errs, fmt.Errorf("sink %s: url: give a URL like https://example.com/calls", s.ID))
 	}
 	if s.Sample < 0 || s.Sample > 1 {
-		errs = append(errs, fmt.Errorf("sink %s: sample: give the part of the calls, from 0 to 1", s.ID))
+		errs = append(errs, fmt.Errorf("sink %s: sample: give a sample rate from 0 to 1", s.ID))
 	}
 	return errors.Join(errs...)
 }

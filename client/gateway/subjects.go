@@ -55,7 +55,7 @@ func statedSubjects(h http.Header) (subjects client.Subjects, err error) {
 		value, undecoded := url.PathUnescape(encoded)
 		switch _, twice := subjects[name]; {
 		case hasSecret([]byte(pair)) || hasSecret([]byte(value)):
-			return nil, badBody("%s contains a key or token of Bursar's, which must not go into the ledger. Use another value.", headerSubjects)
+			return nil, badBody("%s contains a Bursar key or token, which must not go into the ledger. Use another value.", headerSubjects)
 		case !named || !isSubjectName(name):
 			return nil, badBody("%s: %.64q is not name=value with a name of 1 to %d characters from a-z, 0-9 and _.", headerSubjects, pair, client.MaxSubjectNameBytes)
 		case name == "member":

@@ -237,7 +237,7 @@ func (t *teller) run(key string, m *mouth) {
 		if len(batch) > 0 {
 			if err := t.send(&m.sink, batch); err != nil {
 				t.metrics.untold.WithLabelValues(tellerFailed).Add(float64(len(batch)))
-				t.log.Warn("a sink does not take what it wants to hear", "sink", m.sink.ID, "calls", len(batch), "error", err)
+				t.log.Warn("a log export (sink) is not accepting calls", "sink", m.sink.ID, "calls", len(batch), "error", err)
 			}
 			continue
 		}
@@ -303,7 +303,7 @@ func (t *teller) send(s *Sink, batch []*Told) error {
 	}
 	resp.Body.Close()
 	if resp.StatusCode/100 != 2 {
-		return fmt.Errorf("it answers %s", resp.Status)
+		return fmt.Errorf("it responds with %s", resp.Status)
 	}
 	return nil
 }

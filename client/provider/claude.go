@@ -89,7 +89,7 @@ func AsAnthropicError(status int, body []byte) []byte {
 	if !known {
 		kind = BadProvider
 	}
-	_, body = Refusal(Anthropic, kind, "", cmp.Or(errorMessage(body), "The provider answered with status "+strconv.Itoa(status)+"."))
+	_, body = Refusal(Anthropic, kind, "", cmp.Or(errorMessage(body), "The provider responded with status "+strconv.Itoa(status)+"."))
 	return body
 }
 

@@ -118,7 +118,7 @@ func Read(e *Endpoint, body []byte) (*Request, error) {
 func (r *Request) complete() (*Request, error) {
 	e := r.Endpoint
 	if r.Choices > maxChoices {
-		return nil, refuse("n", "The call asks for %d answers. Ask for at most %d.", r.Choices, maxChoices)
+		return nil, refuse("n", "The request asks for %d choices. Ask for at most %d.", r.Choices, maxChoices)
 	}
 	r.asked, r.Model = r.Model, cmp.Or(e.Model, r.Model)
 	if r.Model == "" && e.kind != moderations {

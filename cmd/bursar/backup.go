@@ -17,18 +17,18 @@ import (
 // backupCmd is `bursar backup`.
 type backupCmd struct {
 	File  string `arg:"" help:"File to write. - writes to standard output." placeholder:"FILE"`
-	Force bool   `env:"-" help:"Replace the file if there is one."`
+	Force bool   `env:"-" help:"Overwrite the file if it exists."`
 	ctl.AdminFlags
 }
 
 // Help implements kong's HelpProvider.
 func (*backupCmd) Help() string {
-	return `Takes a copy of everything from a running cluster: accounts, trees, budgets with what they
-have used, the ledger, the audit trail, and tokens as digests. It has every write that was
-acknowledged before, and is checked to its end before it counts as done. The cluster goes on
-meanwhile. It takes a root or backup token. The file is not encrypted.
+	return `Copies everything from a running cluster: accounts, entity trees, budgets and their usage, the ledger,
+the audit trail, and token digests. The backup includes every write acknowledged before it began, and is
+verified before the command succeeds. The cluster keeps serving. It needs a root or backup token. The file
+is not encrypted.
 
-bursar restore makes a new cluster from it. bursar backups keeps encrypted ones on a schedule.`
+bursar restore creates a cluster from it. bursar backups stores encrypted backups on a schedule.`
 }
 
 // backupReport is what backup prints.
@@ -41,7 +41,7 @@ type backupReport struct {
 // Run takes the backup.
 func (c *backupCmd) Run(ctx context.Context, k *kong.Context) error {
 	if c.File == ctl.ToStdio && node.IsTerminal(k.Stdout) {
-		return ctl.UsageError{Err: errors.New("a backup is nothing for a terminal: name a file, or send standard output somewhere")}
+		return ctl.UsageError{Err: errors.New("a backup cannot be written to a terminal: name a file, or redirect standard output")}
 	}
 	return c.With(k, func(s *ctl.Conn) error {
 		if c.File == ctl.ToStdio {
@@ -97,7 +97,7 @@ func copyBackup(ctx context.Context, s *ctl.Conn, w, status io.Writer) (fsm.Snap
 		return v.info, err
 	}
 	if v.err != nil {
-		return v.info, fmt.Errorf("what the node sent is not a whole backup: %w", v.err)
+		return v.info, fmt.Errorf("the node sent an incomplete backup: %w", v.err)
 	}
 	return v.info, nil
 }

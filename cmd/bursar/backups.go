@@ -18,7 +18,7 @@ import (
 
 // backupsCmd is `bursar backups`.
 type backupsCmd struct {
-	Keygen backupsKeygenCmd `cmd:"" help:"Make the key that backups are encrypted to."`
+	Keygen backupsKeygenCmd `cmd:"" help:"Create the key that encrypts backups."`
 	Run    backupsRunCmd    `cmd:"" help:"Store an encrypted backup, once or on a schedule, and delete old ones."`
 	List   backupsListCmd   `cmd:"" help:"List the backups in a directory or a bucket."`
 	Status backupsStatusCmd `cmd:"" help:"Show when a backup last succeeded, and last failed."`
@@ -43,19 +43,19 @@ func (c *backupsKeygenCmd) Run(k *kong.Context) error {
 const minBackupInterval = time.Minute
 
 type backupsRunCmd struct {
-	To        string        `required:"" env:"BURSAR_BACKUP_TO" help:"A directory that exists, or s3://bucket/prefix. Use one for each cluster." placeholder:"LOCATION"`
-	EncryptTo []string      `required:"" env:"BURSAR_BACKUP_ENCRYPT_TO" help:"Public key from 'bursar backups keygen'; repeatable. Each private key opens the backup by itself." placeholder:"KEY"`
+	To        string        `required:"" env:"BURSAR_BACKUP_TO" help:"An existing directory, or s3://bucket/prefix. Use a separate one for each cluster." placeholder:"LOCATION"`
+	EncryptTo []string      `required:"" env:"BURSAR_BACKUP_ENCRYPT_TO" help:"Public key from 'bursar backups keygen'; repeatable. Any one of the private keys decrypts the backup." placeholder:"KEY"`
 	Every     time.Duration `env:"BURSAR_BACKUP_EVERY" help:"Keep running, with a backup at this interval, such as 6h. Default: one backup." placeholder:"DURATION"`
-	Keep      int           `env:"BURSAR_BACKUP_KEEP" help:"How many of the newest backups stay; 0 keeps all." default:"14"`
-	Timeout   time.Duration `env:"BURSAR_BACKUP_TIMEOUT" help:"How long one backup may take." default:"1h"`
+	Keep      int           `env:"BURSAR_BACKUP_KEEP" help:"Number of newest backups to keep; 0 keeps all." default:"14"`
+	Timeout   time.Duration `env:"BURSAR_BACKUP_TIMEOUT" help:"Time limit for one backup." default:"1h"`
 	archive.S3Options
 	ctl.AdminFlags
 }
 
 // Help implements kong's HelpProvider.
 func (*backupsRunCmd) Help() string {
-	return `It takes a token with the role backup: bursar token create nightly --role backup.
-A bucket takes AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY from the environment.
+	return `It needs a token with the role backup: bursar token create nightly --role backup.
+A bucket uses AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY from the environment.
 
 Each outcome is reported to the cluster, which has metrics and an alert for it. A failed backup
 deletes nothing. bursar restore reads the newest backup from the same location.`
@@ -150,7 +150,7 @@ func (c *backupsStatusCmd) Run(ctx context.Context, k *kong.Context) error {
 			text = fmt.Sprintf("Last success: %s, %s at %q\n", at.Format(time.RFC3339), ctl.SizeText(status.Bytes), status.Location)
 		}
 		if at := status.LastFailureAt; at != nil {
-			text += fmt.Sprintf("Last failure: %s (%d in all)\n", at.Format(time.RFC3339), status.Failures)
+			text += fmt.Sprintf("Last failure: %s (%d in total)\n", at.Format(time.RFC3339), status.Failures)
 		}
 		if status.Error != "" {
 			text += fmt.Sprintf("The latest attempt failed: %q\n", status.Error)

@@ -19,13 +19,13 @@ import (
 
 // benchCmd is `bursar bench`.
 type benchCmd struct {
-	Replay benchReplayCmd `cmd:"" help:"Replay a trace of model calls and prove that ledger, balances and trace agree."`
-	Load   benchLoadCmd   `cmd:"" help:"Put load on a cluster and hold its latencies against an objective."`
-	Diff   benchDiffCmd   `cmd:"" help:"Compare two reports of load."`
+	Replay benchReplayCmd `cmd:"" help:"Replay a trace of model calls and verify that ledger, balances and trace agree."`
+	Load   benchLoadCmd   `cmd:"" help:"Load-test a cluster and compare its latencies with an objective."`
+	Diff   benchDiffCmd   `cmd:"" help:"Compare two load reports."`
 
-	Gateway  benchGatewayCmd  `cmd:"" help:"Measure what a gateway adds to AI calls, beside direct ones."`
-	Scale    benchScaleCmd    `cmd:"" help:"Measure what a node costs with a million entities, against ten thousand."`
-	Overload benchOverloadCmd `cmd:"" help:"Offer nodes more than they can do, and see what they make of it."`
+	Gateway  benchGatewayCmd  `cmd:"" help:"Measure the gateway's overhead against direct calls."`
+	Scale    benchScaleCmd    `cmd:"" help:"Measure a node with a million entities, compared with ten thousand."`
+	Overload benchOverloadCmd `cmd:"" help:"Measure how nodes behave under overload."`
 
 	Compare benchCompareCmd `cmd:"" help:"Deprecated: print how to run the comparison with Redis and PostgreSQL."`
 }
@@ -35,8 +35,8 @@ type benchTarget struct {
 	Endpoint []string `help:"Data plane base URLs." default:"http://127.0.0.1:7070" sep:","`
 	Admin    []string `help:"Control plane base URLs of all nodes." default:"http://127.0.0.1:7080" sep:","`
 	ctl.TokenFlags
-	Account  string `help:"Account to make for this run. Default: a new one." placeholder:"ID"`
-	InFlight int    `help:"Calls under way at once, at most." default:"256"`
+	Account  string `help:"Account to create for this run. Default: a new one." placeholder:"ID"`
+	InFlight int    `help:"Maximum concurrent calls." default:"256"`
 }
 
 // connect makes the clients and, if none is named, the account's id.
@@ -106,7 +106,7 @@ type benchReport interface {
 // benchOutput says how a report is written.
 type benchOutput struct {
 	Output string   `short:"o" help:"text, json or html, to standard output." enum:"text,json,html" default:"text"`
-	Save   []string `help:"Write the report to a file too; its ending, .txt, .json or .html, says how. Repeatable." placeholder:"FILE" type:"path"`
+	Save   []string `help:"Also write the report to a file; the extension (.txt, .json or .html) sets the format. Repeatable." placeholder:"FILE" type:"path"`
 }
 
 // formats of files by their ending.

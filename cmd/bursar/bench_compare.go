@@ -20,8 +20,8 @@ type benchCompareCmd struct {
 	Redis    []string `help:"Addresses of Redis servers." sep:"," placeholder:"redis://HOST:PORT"`
 	Postgres string   `help:"Address of a PostgreSQL server." placeholder:"URL"`
 
-	Rounds      int           `help:"How often each is measured." default:"5"`
-	Each        time.Duration `help:"How long one measurement takes." default:"2s"`
+	Rounds      int           `help:"Number of measurements of each system." default:"5"`
+	Each        time.Duration `help:"Duration of one measurement." default:"2s"`
 	Connections int           `help:"Concurrent connections." default:"32"`
 	Entities    int           `help:"How many entities make requests." default:"1000"`
 	Depth       int           `help:"Levels of the tree." default:"5"`

@@ -22,18 +22,18 @@ import (
 
 // benchGatewayCmd is `bursar bench gateway`.
 type benchGatewayCmd struct {
-	Streams []int         `help:"How many streams at once; one measurement each." default:"1,64,512"`
-	Each    time.Duration `help:"How long one side is measured at a time." default:"10s"`
-	Rounds  int           `help:"How often the two sides take turns." default:"2"`
-	Idle    int           `help:"Streams that say nothing, to see what each takes of memory. Each needs two files in two processes (ulimit -n)." default:"1000"`
+	Streams []int         `help:"Concurrent streams; one measurement for each number." default:"1,64,512"`
+	Each    time.Duration `help:"Duration of one measurement of each side." default:"10s"`
+	Rounds  int           `help:"Number of rounds." default:"2"`
+	Idle    int           `help:"Idle streams to open, to measure the memory of each. Each needs two file descriptors in two processes (ulimit -n)." default:"1000"`
 	textOutput
 }
 
 // Help implements kong's HelpProvider.
 func (*benchGatewayCmd) Help() string {
-	return `Starts a node, a gateway and an AI company that answers by itself on loopback, and sends the same streams to the company
-directly and through the gateway, in turns. What the gateway adds holds a check, a hold and a line in the ledger for each
-call. All that was started is removed at the end.`
+	return `Starts a node, a gateway and a mock provider on loopback, and sends the same streams to the provider directly and
+through the gateway, in turns. The overhead includes a check, a reservation and a ledger line for each call.
+Everything that was started is removed at the end.`
 }
 
 // Run starts everything, measures, and removes it.
@@ -79,7 +79,7 @@ func startCompany() (*http.Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	port, err := node.Listen("a company's port", addr)
+	port, err := node.Listen("the mock provider's port", addr)
 	if err != nil {
 		return nil, err
 	}

@@ -20,17 +20,17 @@ type benchLoadCmd struct {
 	Spend      bool     `help:"With --entity: write to that account's ledger and use up its budgets."`
 
 	Workload bench.Workload `help:"check, reserve (settled by an event each), ingest, mixed, or weights: check=8,reserve=1,ingest=1." default:"check"`
-	Rate     int            `help:"Calls a second, started whether or not earlier ones have been answered. 0: closed loop of --in-flight callers, each waiting for its answer." default:"1000"`
-	Duration time.Duration  `help:"How long." default:"30s"`
-	WarmUp   time.Duration  `help:"How long to send before counting." default:"2s"`
+	Rate     int            `help:"Calls per second, started whether or not earlier ones have finished. 0: a closed loop of --in-flight callers, each waiting for its response." default:"1000"`
+	Duration time.Duration  `help:"Duration of the run." default:"30s"`
+	WarmUp   time.Duration  `help:"Warm-up time before measuring." default:"2s"`
 	Entities int            `help:"How many entities make calls." default:"1000"`
-	Depth    int            `help:"Levels of the tree, the account's root being the first." default:"5"`
-	Skew     bench.Skew     `help:"Who makes the calls: uniform, zipf, or hot (nine calls of ten from one caller in a hundred, moving on)." default:"uniform"`
-	HotEvery time.Duration  `help:"How long a hot spot stays." default:"5s"`
+	Depth    int            `help:"Levels of the tree, including the account's root." default:"5"`
+	Skew     bench.Skew     `help:"Distribution of callers: uniform, zipf, or hot (90% of calls from a moving 1% of callers)." default:"uniform"`
+	HotEvery time.Duration  `help:"How long a hot spot lasts." default:"5s"`
 	Batch    int            `help:"Events in one ingest." default:"100"`
 	Ack      string         `help:"When an ingest is acknowledged: quorum or node." enum:"quorum,node" default:"quorum"`
-	Retries  int            `help:"How often a call that a node could not take is given to another one." default:"1"`
-	Seed     uint64         `help:"Chooses who makes which call." default:"1"`
+	Retries  int            `help:"How often to retry a call on another node." default:"1"`
+	Seed     uint64         `help:"Random seed for the choice of callers." default:"1"`
 	SLO      bench.SLO      `name:"slo" help:"Objective that decides the exit code: p99=1ms,p99.9=5ms,check.p50=500us,errors=0,refused=0.1%,rate=5000,local=99%." placeholder:"TERMS"`
 	benchOutput
 }
@@ -69,7 +69,7 @@ func (c *benchLoadCmd) Run(ctx context.Context, k *kong.Context) error {
 		return ctl.UsageError{Err: err}
 	}
 	live := ctl.NewBenchProgress(k.Stderr)
-	l.Setup = func(done, all int) { live.Step("making the account: %d of %d", done, all) }
+	l.Setup = func(done, all int) { live.Step("creating the account: %d of %d", done, all) }
 	l.Progress = func(p bench.Progress) { live.Step("%s", liveLine(p)) }
 	rep, err := l.Run(ctx)
 	live.Done()
@@ -100,7 +100,7 @@ func liveLine(p bench.Progress) string {
 // benchDiffCmd is `bursar bench diff`.
 type benchDiffCmd struct {
 	Before string `arg:"" help:"Report that bench load --save wrote as JSON." type:"existingfile"`
-	After  string `arg:"" help:"Another one." type:"existingfile"`
+	After  string `arg:"" help:"The report to compare it with." type:"existingfile"`
 	benchOutput
 }
 

@@ -15,35 +15,35 @@ import (
 // benchOverloadCmd is `bursar bench overload`.
 type benchOverloadCmd struct {
 	Nodes    int            `help:"Nodes to start for this run." default:"1"`
-	Workload bench.Workload `help:"What calls do; see bench load." default:"check"`
-	Steps    []float64      `help:"What is offered, in multiples of the capacity." default:"0.5,1,2,4" sep:","`
-	Each     time.Duration  `help:"How long a step takes." default:"5s"`
+	Workload bench.Workload `help:"Mix of calls; see bench load." default:"check"`
+	Steps    []float64      `help:"Offered load, in multiples of the capacity." default:"0.5,1,2,4" sep:","`
+	Each     time.Duration  `help:"Duration of one step." default:"5s"`
 	Entities int            `help:"How many entities make calls." default:"1000"`
-	Depth    int            `help:"Levels of the tree, the account's root being the first." default:"5"`
+	Depth    int            `help:"Levels of the tree, including the account's root." default:"5"`
 	Batch    int            `help:"Events in one ingest." default:"100"`
 	Scene    []string       `help:"Measure instead whether this slows checks on the other nodes: slow-follower, stopped-follower, backup. Needs --nodes 3." sep:"," enum:"slow-follower,stopped-follower,backup" placeholder:"NAME"`
-	Rate     int            `help:"Calls a second, with --scene." default:"500"`
-	Rounds   int            `help:"How often each scene is compared with quiet, with --scene." default:"3"`
+	Rate     int            `help:"Calls per second, with --scene." default:"500"`
+	Rounds   int            `help:"Rounds of comparing each scene with an undisturbed cluster, with --scene." default:"3"`
 	textOutput
 }
 
 // Help implements kong's HelpProvider.
 func (*benchOverloadCmd) Help() string {
-	return `Starts nodes on loopback, finds how many calls a second they grant to callers that wait for their answers, and offers them
-fractions and multiples of that whether or not they answer. Nodes and generator share the machine's processors, so beyond
-capacity the generator takes from the nodes what it needs itself. The nodes and all they have stored are removed at the end.
+	return `Starts nodes on loopback, measures their capacity in a closed loop, then offers fractions and multiples of it in an
+open loop. Nodes and load generator share the machine's processors, so beyond capacity the generator takes processor
+time from the nodes. The nodes and their data are removed at the end.
 
-With --scene it measures checks at a fixed rate, in rounds, while nothing else happens and while
-  slow-follower     a follower stands still nine tenths of the time (SIGSTOP, SIGCONT)
-  stopped-follower  it stands still, and the cluster declares it dead
-  backup            it sends one backup after the other
-and gives the ratio of the p99 within each round. Calls go to the other nodes; during a backup to all.`
+With --scene it measures checks at a fixed rate, in rounds, both undisturbed and while
+  slow-follower     a follower is paused 90% of the time (SIGSTOP, SIGCONT)
+  stopped-follower  a follower is paused, and the cluster declares it dead
+  backup            a follower sends one backup after another
+and reports the ratio of the p99 in each round. Calls go to the other nodes; during a backup, to all.`
 }
 
 // Run starts the nodes, measures, and removes them.
 func (c *benchOverloadCmd) Run(ctx context.Context, k *kong.Context) (err error) {
 	if len(c.Scene) > 0 && c.Nodes < sceneNodes {
-		return ctl.UsageError{Err: fmt.Errorf("--scene: a follower that stands still must leave a majority: want --nodes %d", sceneNodes)}
+		return ctl.UsageError{Err: fmt.Errorf("--scene: a majority must remain while a follower is paused: use --nodes %d", sceneNodes)}
 	}
 	started := servers{}
 	defer func() { err = errors.Join(err, started.close()) }()
@@ -62,7 +62,7 @@ func (c *benchOverloadCmd) Run(ctx context.Context, k *kong.Context) (err error)
 	load := bench.Load{
 		Workload: c.Workload, Account: target.Account, Ladder: bench.Ladder{Entities: c.Entities, Depth: c.Depth}, Skew: bench.SkewUniform,
 		HotEvery: time.Hour, Batch: c.Batch, Seed: 1, Endpoints: target.Endpoint, Admins: target.Admin, Token: target.Token, Data: data, Admin: admin,
-		Setup: func(done, all int) { live.Step("making the account: %d of %d", done, all) },
+		Setup: func(done, all int) { live.Step("creating the account: %d of %d", done, all) },
 	}
 	say := func(format string, args ...any) { live.Step(format, args...) }
 	var rep textReport

@@ -25,13 +25,13 @@ type benchReplayCmd struct {
 	Speed         float64       `help:"How much faster than the trace: 60 sends an hour in a minute." default:"1"`
 	Share         float64       `help:"Hard limits as a multiple of what the trace needs: below 1 some calls must be refused." default:"2"`
 	ReserveOutput int64         `help:"Output tokens each call reserves, as max_tokens would. Default: the longest output in the trace." placeholder:"N"`
-	Seed          uint64        `help:"Chooses who makes which call." default:"1"`
-	Settle        time.Duration `help:"How long to wait for the last events before the books are compared." default:"15s"`
+	Seed          uint64        `help:"Random seed for the choice of callers." default:"1"`
+	Settle        time.Duration `help:"How long to wait for the last events before ledger and balances are compared." default:"15s"`
 }
 
 // Help implements kong's HelpProvider.
 func (*benchReplayCmd) Help() string {
-	return "The token must be a root token: the run makes an account and reads its ledger. The account stays."
+	return "The token must be a root token: the run creates an account and reads its ledger. The account stays."
 }
 
 // Run replays the trace. It fails if the books do not agree.
@@ -69,7 +69,7 @@ func (c *benchReplayCmd) Run(ctx context.Context, k *kong.Context) error {
 	}
 	err = c.write(k.Stdout, rep)
 	if err == nil && !rep.Proof.Holds() {
-		err = errors.New("the books do not agree: see above")
+		err = errors.New("the ledger, balances and trace do not agree: see above")
 	}
 	return err
 }

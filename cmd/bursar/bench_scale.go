@@ -16,17 +16,17 @@ import (
 type benchScaleCmd struct {
 	Entities    int           `help:"Entities of the large account that make calls; each has three budgets." default:"1000000"`
 	Small       int           `help:"Entities of the small account that it is compared with." default:"10000"`
-	Each        time.Duration `help:"How long one measurement of latency takes." default:"5s"`
+	Each        time.Duration `help:"Duration of one latency measurement." default:"5s"`
 	Rounds      int           `help:"How often the two accounts take turns." default:"3"`
-	Connections int           `help:"Connections, each waiting for its answer." default:"8"`
+	Connections int           `help:"Connections, each waiting for its response." default:"8"`
 	textOutput
 }
 
 // Help implements kong's HelpProvider.
 func (*benchScaleCmd) Help() string {
-	return `Starts a node on loopback, fills an account through its control plane, and measures what the node costs and how it answers,
-against a small account on the same node: memory, start, checks at random entities, pages, and the turn of a period. The
-node and all it has stored are removed at the end. A million entities take some minutes, 2 GB of memory and 8 GB of disk.`
+	return `Starts a node on loopback, fills an account through the control plane, and compares it with a small account on the
+same node: memory, startup time, checks at random entities, list pages, and a period's reset. The node and its data
+are removed at the end. A million entities take several minutes, 2 GB of memory and 8 GB of disk.`
 }
 
 // Run starts the node, measures, and removes it.

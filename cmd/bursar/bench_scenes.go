@@ -80,7 +80,7 @@ func follower(ctx context.Context, t *benchTarget) (int, error) {
 			return i, nil
 		}
 	}
-	return 0, errors.New("no node says that it follows another")
+	return 0, errors.New("no node is a follower")
 }
 
 // sceneNode is the node that has the trouble.

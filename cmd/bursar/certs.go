@@ -32,18 +32,18 @@ const (
 
 // certsCmd is `bursar certs`.
 type certsCmd struct {
-	Make      certsMakeCmd `cmd:"" default:"withargs" help:"Make certificates for nodes, and the authority that signs them if there is none yet."`
+	Make      certsMakeCmd `cmd:"" default:"withargs" help:"Create node certificates, and the certificate authority if there is none yet."`
 	GossipKey gossipKeyCmd `cmd:"" help:"Print a new key for --gossip-key."`
 	MasterKey masterKeyCmd `cmd:"" help:"Write a new key for --master-key-file. An existing file is never replaced."`
 }
 
 // certsMakeCmd is `bursar certs NODE-ID …`.
 type certsMakeCmd struct {
-	NodeIDs      []string `arg:"" name:"node-id" help:"Ids of the nodes; each gets a certificate with its id as the DNS name."`
-	Dir          string   `help:"Where the files go: ca.pem, ca-key.pem, and for each node ID.pem and ID-key.pem." default:"certs" type:"path"`
-	Validity     int      `help:"Days a node's certificate is good for." default:"365" name:"days"`
-	Force        bool     `help:"Replace node certificates that exist. The authority is never replaced: all its certificates would be void." xor:"existing"`
-	SkipExisting bool     `help:"Keep node certificates that exist, and make the others." xor:"existing"`
+	NodeIDs      []string `arg:"" name:"node-id" help:"IDs of the nodes; each gets a certificate with its id as the DNS name."`
+	Dir          string   `help:"Output directory for ca.pem, ca-key.pem, and each node's ID.pem and ID-key.pem." default:"certs" type:"path"`
+	Validity     int      `help:"Days that a node's certificate is valid." default:"365" name:"days"`
+	Force        bool     `help:"Replace existing node certificates. The certificate authority is never replaced: that would invalidate all of them." xor:"existing"`
+	SkipExisting bool     `help:"Keep existing node certificates, and create the others." xor:"existing"`
 }
 
 // Validate implements kong's hook.
@@ -53,7 +53,7 @@ func (c *certsMakeCmd) Validate() error {
 			return fmt.Errorf("%q cannot be a node id: %s", id, nodeIDRule)
 		}
 		if id == "ca" || strings.HasSuffix(id, "-key") {
-			return fmt.Errorf("a node cannot be called %q: its files would have the names of others", id)
+			return fmt.Errorf("a node cannot be called %q: its file names would collide with others", id)
 		}
 	}
 	if limit := int(caValidity.Hours() / 24); c.Validity < 1 || c.Validity > limit {
@@ -136,7 +136,7 @@ func (c *certsMakeCmd) authority(out io.Writer) (*authority, error) {
 		return nil, fmt.Errorf("%s: %w", c.keyPath("ca"), err)
 	}
 	if !key.PublicKey.Equal(cert.PublicKey) {
-		return nil, fmt.Errorf("%s and %s do not belong together", c.certPath("ca"), c.keyPath("ca"))
+		return nil, fmt.Errorf("%s and %s do not match", c.certPath("ca"), c.keyPath("ca"))
 	}
 	return &authority{cert, key}, nil
 }
@@ -270,7 +270,7 @@ func newGossipKey() string {
 
 // masterKeyCmd is `bursar certs master-key FILE`.
 type masterKeyCmd struct {
-	File         string `arg:"" help:"Where the key goes." placeholder:"FILE" type:"path"`
+	File         string `arg:"" help:"File to write the key to." placeholder:"FILE" type:"path"`
 	SkipExisting bool   `help:"Succeed if the file holds a master key already."`
 }
 

@@ -249,7 +249,7 @@ func TestAMasterKeyIsNeverReplaced(t *testing.T) {
 	if last, _ := os.ReadFile(c.File); refused == nil || kept != nil || len(first) != 32 || string(last) != string(first) {
 		t.Errorf("again: %v; with --skip-existing: %v; key %x, then %x", refused, kept, first, last)
 	}
-	if err := errors.Join(os.Truncate(c.File, 5), c.Run()); err == nil || !strings.Contains(err.Error(), "is no master key") {
+	if err := errors.Join(os.Truncate(c.File, 5), c.Run()); err == nil || !strings.Contains(err.Error(), "is not a master key") {
 		t.Errorf("a damaged key with --skip-existing: %v", err)
 	}
 }

@@ -45,7 +45,7 @@ func (configFile) BeforeResolve(k *kong.Kong, ctx *kong.Context, trace *kong.Pat
 		return fmt.Errorf("--config %s: %w", path, err)
 	}
 	if unknown := unknownKeys(k.Model.Node, keys, ""); len(unknown) > 0 {
-		return fmt.Errorf("--config %s: no flag is called %s", path, strings.Join(unknown, ", "))
+		return fmt.Errorf("--config %s: unknown flag %s", path, strings.Join(unknown, ", "))
 	}
 	ctx.AddResolver(&fileResolver{keys: keys})
 	return nil

@@ -30,7 +30,7 @@ import (
 type devCmd struct {
 	Nodes    int    `help:"How many nodes: 1, 3 or 5. A cluster that exists may grow, not shrink." enum:"1,3,5" default:"3"`
 	DataDir  string `help:"Where the state is kept, which survives a restart. Default: bursar/dev in the user's cache directory." placeholder:"DIR" type:"path"`
-	Quiet    bool   `help:"Make no calls: the demo account's ledger stands still but for yours."`
+	Quiet    bool   `help:"Generate no demo traffic: the ledger has only your own calls."`
 	BasePort int    `help:"First of 30 ports: data planes from here, control planes 10 above, peers and gossip 20 above. The gateway is 10 below." default:"7070"`
 }
 
@@ -104,7 +104,7 @@ func (c *devCmd) Run(ctx context.Context, k *kong.Context, root *cli) error {
 	if err := c.waitReady(ctx, nodes, failed, show); err != nil {
 		return errors.Join(err, stopped())
 	}
-	show.Step("making the demo account")
+	show.Step("creating the demo account")
 	data, err := client.New(client.Options{Endpoints: dataPlanes(nodes), Token: token})
 	if err != nil {
 		return errors.Join(err, stopped())
@@ -115,7 +115,7 @@ func (c *devCmd) Run(ctx context.Context, k *kong.Context, root *cli) error {
 		if ctx.Err() != nil {
 			return stopped()
 		}
-		return errors.Join(fmt.Errorf("making the demo account: %w", err), stopped())
+		return errors.Join(fmt.Errorf("creating the demo account: %w", err), stopped())
 	}
 	key, err := c.ensureKey(ctx, demo.url, token)
 	if err != nil {
@@ -361,19 +361,19 @@ func (c *devCmd) welcome(w io.Writer, nodes []*node.Node, gate *node.GatewayServ
 	}
 	data, control := "http://"+nodes[0].HTTPAddr(), "http://"+nodes[0].AdminAddr()
 	fmt.Fprintf(w, `
-See what is spent, in a browser that this link signs in:
+Open the console with this sign-in link:
 
   %[4]s/console/#token=%[2]s
 
-That is you as the operator, who sees everything. As a person, you are the owner of the account acme:
+It signs you in as the operator, who sees everything. To sign in as the owner of the account acme:
 
   %[7]s/console/  %[8]s
 
-The other roles begin with the same password:
+The other roles start with the same password:
 
   %[9]s
 
-Call an AI model and have it governed. Any OpenAI or Anthropic client does the same with this URL and key:
+Call a model through the gateway. Any OpenAI or Anthropic client works with this URL and key:
 
   export OPENAI_BASE_URL=http://%[5]s/v1 OPENAI_API_KEY=%[6]s
   curl -s http://%[5]s/v1/chat/completions -H "Authorization: Bearer %[6]s" -d '{"model":"demo","messages":[{"role":"user","content":"Hello"}]}'
@@ -383,7 +383,7 @@ Root token (also in %[1]s):
 
   export BURSAR_TOKEN=%[2]s
 
-May alice spend 1,200 tokens? Hold them while she does:
+Check and reserve 1,200 tokens for alice:
 
   curl -s %[3]s/v1/check -H "Authorization: Bearer %[2]s" -d '{"account":"acme","entities":["alice"],"usage":{"requests":1,"tokens":1200},"reserve_ttl_ms":60000}'
 
@@ -391,7 +391,7 @@ Record what a call cost; the same id is never counted twice:
 
   curl -s %[3]s/v1/ingest -H "Authorization: Bearer %[2]s" -d '{"events":[{"id":"evt-1","account":"acme","entities":["alice"],"usage":{"requests":1,"input_tokens":800,"output_tokens":400}}]}'
 
-Where does every budget stand?
+Show all balances:
 
   curl -s %[4]s/v1/accounts/acme/balances -H "Authorization: Bearer %[2]s"
 

@@ -36,7 +36,7 @@ func (c *devCmd) ensureKey(ctx context.Context, control, token string) (string, 
 	}
 	k, err := a.CreateKey(ctx, demoAccount, client.Key{Name: "demo", Entity: "alice"})
 	if err != nil {
-		return "", fmt.Errorf("making alice's API key: %w", err)
+		return "", fmt.Errorf("creating alice's API key: %w", err)
 	}
 	return k.Secret, node.WritePrivate(path, []byte(k.ID+" "+k.Secret+"\n"))
 }

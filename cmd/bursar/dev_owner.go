@@ -67,7 +67,7 @@ func (c *devCmd) ensureStaff(ctx context.Context, demo *demoTenant) error {
 		return err
 	}
 	if err := demo.populate(ctx, strings.TrimSpace(string(password))); err != nil {
-		return fmt.Errorf("making the demo account's members: %w", err)
+		return fmt.Errorf("creating the demo account's members: %w", err)
 	}
 	return node.WritePrivate(path, nil)
 }

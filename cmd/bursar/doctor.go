@@ -34,7 +34,7 @@ Check settings on the node's machine, as its user and with its environment.`
 // Run prints the report. --config counts as a file to check if it has the settings of a node or a gateway.
 func (c *doctorCmd) Run(ctx context.Context, k *kong.Context, root *cli) error {
 	if c.BackupAge <= 0 {
-		return ctl.UsageError{Err: fmt.Errorf("--backup-age %v: give a duration above 0, as 25h", c.BackupAge)}
+		return ctl.UsageError{Err: fmt.Errorf("--backup-age %v: give a duration above 0, such as 25h", c.BackupAge)}
 	}
 	if len(c.Settings) == 0 && root.Config != "" {
 		if commands, _ := commandsIn(string(root.Config)); len(commands) > 0 { // kong has read the file

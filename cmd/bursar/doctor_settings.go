@@ -143,7 +143,7 @@ func (s settingsCheck) gateway(c *gatewayCmd) {
 	}
 	s.providers(c.Providers)
 	if c.DataDir == "" {
-		s.check("disk").Warn("its journal is in the user's cache directory, where charges can be lost", "give --data-dir a directory that lasts")
+		s.check("disk").Warn("its journal is in the user's cache directory, where charges can be lost", "give --data-dir a persistent directory")
 	} else {
 		s.dataDir(c.DataDir)
 	}

@@ -28,12 +28,12 @@ const (
 type edgeFlags struct {
 	HTTPSCert      string   `name:"https-cert" help:"Certificate chain for TLS on every public port. Reloaded when it changes. Default: plain HTTP." placeholder:"FILE" type:"path"`
 	HTTPSKey       string   `name:"https-key" help:"Key of --https-cert." placeholder:"FILE" type:"path"`
-	TrustedProxies []string `help:"Network of load balancers whose X-Forwarded-For names the client, as 10.0.0.0/24; repeatable." placeholder:"CIDR"`
+	TrustedProxies []string `help:"Network of load balancers whose X-Forwarded-For names the client, such as 10.0.0.0/24; repeatable." placeholder:"CIDR"`
 
-	DrainTimeout time.Duration `help:"At a stop, how long the gateway's running responses may take to end. Streams that take longer get an error event." default:"10m"`
+	DrainTimeout time.Duration `help:"At shutdown, how long the gateway's running responses may take to finish. Streams that take longer get an error event." default:"10m"`
 
 	FailOpenFor time.Duration `help:"While no node can decide, let the gateway admit requests of recently allowed keys for this long. Needs --fail-open-usd. Default: refuse them." placeholder:"DURATION"`
-	FailOpenUSD string        `name:"fail-open-usd" help:"What those requests may cost in one outage, at this gateway." placeholder:"DOLLARS"`
+	FailOpenUSD string        `name:"fail-open-usd" help:"Maximum cost of those requests in one outage, at this gateway." placeholder:"DOLLARS"`
 }
 
 // checkEdge reports all that is wrong with the flags and the proxy variables. It reads no file.
@@ -42,7 +42,7 @@ func (f *edgeFlags) checkEdge() error {
 	_, failOpen := f.failOpen()
 	errs := []error{proxies, failOpen, outbound.CheckProxy()}
 	if (f.HTTPSCert == "") != (f.HTTPSKey == "") {
-		errs = append(errs, errors.New("--https-cert and --https-key go together: give both, or neither for plain HTTP"))
+		errs = append(errs, errors.New("--https-cert and --https-key must be given together, or neither for plain HTTP"))
 	}
 	if f.DrainTimeout < 0 || f.DrainTimeout > maxDrainTimeout {
 		errs = append(errs, fmt.Errorf("--drain-timeout %v: give 0 to %v", f.DrainTimeout, maxDrainTimeout))
@@ -78,14 +78,14 @@ func (f *edgeFlags) failOpen() (o gateway.FailOpen, err error) {
 		return o, nil
 	}
 	if o.For = f.FailOpenFor; o.For <= 0 || o.For > maxFailOpenFor {
-		err = fmt.Errorf("--fail-open-for %v: failing open needs a time limit of at most %v, as 15m", o.For, maxFailOpenFor)
+		err = fmt.Errorf("--fail-open-for %v: failing open needs a time limit of at most %v, such as 15m", o.For, maxFailOpenFor)
 	}
 	if plainDecimal.MatchString(f.FailOpenUSD) {
 		usd, _ := new(big.Rat).SetString(f.FailOpenUSD)
 		o.USD = usd.Mul(usd, big.NewRat(1e9, 1)).Num().Int64()
 	}
 	if o.USD <= 0 || o.USD > maxFailOpenUSD*1e9 {
-		err = errors.Join(err, fmt.Errorf("--fail-open-usd %q: failing open needs a limit in dollars, above 0 and at most %d, as 50.00", f.FailOpenUSD, maxFailOpenUSD))
+		err = errors.Join(err, fmt.Errorf("--fail-open-usd %q: failing open needs a limit in dollars, above 0 and at most %d, such as 50.00", f.FailOpenUSD, maxFailOpenUSD))
 	}
 	return o, err
 }

@@ -28,12 +28,12 @@ import (
 
 // gatewayCmd is `bursar gateway`.
 type gatewayCmd struct {
-	Endpoint      []string      `help:"Data plane of a node; several for several nodes." env:"BURSAR_ENDPOINT" default:"http://127.0.0.1:7070" placeholder:"URL"`
-	GatewayAddr   string        `help:"Where AI clients call." default:"127.0.0.1:7060"`
-	MetricsAddr   string        `help:"Serve metrics at /metrics there. Default: not at all." placeholder:"HOST:PORT"`
-	DataDir       string        `help:"Where calls under way are kept, so that a crash neither loses nor doubles one; a gateway's alone. Default: bursar/gateway in the user's cache directory." placeholder:"DIR" type:"path"`
+	Endpoint      []string      `help:"Data plane URL of a node; repeatable." env:"BURSAR_ENDPOINT" default:"http://127.0.0.1:7070" placeholder:"URL"`
+	GatewayAddr   string        `help:"Address that the gateway listens on." default:"127.0.0.1:7060"`
+	MetricsAddr   string        `help:"Address to serve /metrics on. Default: off." placeholder:"HOST:PORT"`
+	DataDir       string        `help:"Directory for the journal of calls in progress, so that a crash neither loses nor doubles one. Each gateway needs its own. Default: bursar/gateway in the user's cache directory." placeholder:"DIR" type:"path"`
 	StopTimeout   time.Duration `help:"Deprecated: use --drain-timeout, which this replaces if it is given."`
-	StopDelay     time.Duration `help:"At a stop, how long to go on answering with a red /readyz first, so that load balancers look away." default:"0s"`
+	StopDelay     time.Duration `help:"At shutdown, how long to keep serving while /readyz fails, so that load balancers stop sending traffic." default:"0s"`
 	MasterKeyFile string        `help:"The nodes' master key. With it the gateway also uses the providers and sinks that the cluster keeps; its token must be for all accounts." placeholder:"FILE" type:"path"`
 	edgeFlags
 	providerFlags
@@ -42,8 +42,8 @@ type gatewayCmd struct {
 
 // providerFlags choose the AI companies that a gateway calls.
 type providerFlags struct {
-	Providers     string   `help:"YAML file of the AI companies that the gateway calls. Default: those whose OPENAI_API_KEY or ANTHROPIC_API_KEY is set, and a demo." placeholder:"FILE" type:"path"`
-	OutboundAllow []string `help:"Network that may be called although it is not public, as 10.0.0.0/8; repeatable. The word unresolved allows names that only HTTPS_PROXY can resolve." placeholder:"CIDR"`
+	Providers     string   `help:"YAML file of the providers that the gateway calls. Default: those whose OPENAI_API_KEY or ANTHROPIC_API_KEY is set, and a demo." placeholder:"FILE" type:"path"`
+	OutboundAllow []string `help:"Network that may be called although it is not public, such as 10.0.0.0/8; repeatable. The word unresolved allows names that only HTTPS_PROXY can resolve." placeholder:"CIDR"`
 	ProviderAllow []string `help:"Like --outbound-allow, but only for the providers of the whole cluster: accounts' own providers, webhooks and sinks do not reach it." placeholder:"CIDR"`
 	callerFlags
 }
@@ -70,7 +70,7 @@ func (f *providerFlags) open(own string, log *slog.Logger) (gateway.Providers, e
 
 // Help implements kong's HelpProvider.
 func (*gatewayCmd) Help() string {
-	return `Any OpenAI or Anthropic client whose base URL is the gateway's, with a key of Bursar's, is governed:
+	return `Any OpenAI or Anthropic client whose base URL is the gateway's, with a Bursar API key, is governed:
 
   OPENAI_BASE_URL=http://127.0.0.1:7060/v1 OPENAI_API_KEY=bk_…
   ANTHROPIC_BASE_URL=http://127.0.0.1:7060 ANTHROPIC_API_KEY=bk_…
@@ -129,7 +129,7 @@ func (c *gatewayCmd) Run(ctx context.Context, root *cli) error {
 		remote := &node.RemoteProviders{Client: options.Client, Master: master, Also: options.Providers, Log: log, KeepWhileAway: c.FailOpenFor > 0}
 		options.Providers, options.Sinks = remote, remote
 	} else {
-		log.Info("the providers and sinks that the cluster keeps are not used: that takes --master-key-file")
+		log.Info("the cluster's providers and log exports are not used: they need --master-key-file")
 	}
 	edge, metrics, err := c.openEdge(log)
 	if err != nil {
@@ -150,7 +150,7 @@ func (c *gatewayCmd) Run(ctx context.Context, root *cli) error {
 		return err
 	}
 	drain := cmp.Or(c.StopTimeout, c.DrainTimeout)
-	log.Info("stopping: responses under way end first", "delay", c.StopDelay, "timeout", drain)
+	log.Info("stopping: responses in progress finish first", "delay", c.StopDelay, "timeout", drain)
 	return s.Stop(c.StopDelay, drain)
 }
 
@@ -190,11 +190,11 @@ func usualProviders(own string, log *slog.Logger) gateway.Fixed {
 	} {
 		key, base := os.Getenv(p.name+"_API_KEY"), os.Getenv(p.name+"_BASE_URL")
 		if strings.HasPrefix(key, "bk_") {
-			log.Warn(p.name + "_API_KEY has a key of Bursar's, which is for the gateway's clients. It is left out")
+			log.Warn(p.name + "_API_KEY holds a Bursar key, which is for the gateway's clients. It is ignored")
 			continue
 		}
 		if isAt(base, own) {
-			log.Warn(p.name+"_BASE_URL is for the gateway's clients: it is the gateway itself. The company's own address is used", "url", p.url)
+			log.Warn(p.name+"_BASE_URL points at the gateway itself. The provider's default URL is used", "url", p.url)
 			base = ""
 		}
 		if key != "" {

@@ -26,7 +26,7 @@ import (
 
 // initCmd is `bursar init`.
 type initCmd struct {
-	Dir        string   `help:"Where the files go, and the nodes' data. The settings name it by its absolute path." default:"bursar-cluster" type:"path"`
+	Dir        string   `help:"Directory for the files and the nodes' data. The settings use its absolute path." default:"bursar-cluster" type:"path"`
 	Nodes      int      `help:"How many nodes: 1, 3 or 5. Default: one for each --host, or 1." placeholder:"N"`
 	Host       []string `help:"IP address or name of a node's machine; one for each node. Default: all nodes run on this machine, on loopback." placeholder:"HOST"`
 	PublicURL  string   `name:"public-url" help:"Where people open the console, if it is behind a load balancer." placeholder:"URL"`

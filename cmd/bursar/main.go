@@ -21,21 +21,21 @@ const (
 
 // cli is the command tree.
 type cli struct {
-	Config   configFile `help:"YAML file with flags: at the top level for every command, or below the command's name." placeholder:"FILE"`
-	LogLevel string     `help:"Least severe log line that is written: debug, info, warn or error." enum:"debug,info,warn,error,default" default:"default" placeholder:"LEVEL"`
+	Config   configFile `help:"YAML file of flags: at the top level for every command, or under a command's name." placeholder:"FILE"`
+	LogLevel string     `help:"Minimum log level: debug, info, warn or error." enum:"debug,info,warn,error,default" default:"default" placeholder:"LEVEL"`
 	CAFile   string     `name:"ca-file" help:"PEM file of certificate authorities to trust besides the public ones: for the cluster, providers, webhooks, SSO and mail." placeholder:"FILE" type:"path"`
 
 	Init    initCmd    `cmd:"" help:"Write the settings, master key and certificates of a new cluster."`
 	Serve   serveCmd   `cmd:"" help:"Run a node of a cluster."`
-	Dev     devCmd     `cmd:"" help:"Run a cluster on this machine to try things out."`
-	Gateway gatewayCmd `cmd:"" help:"Govern the calls of AI clients that have this as their base URL."`
-	Certs   certsCmd   `cmd:"" help:"Make the certificates and the key that nodes know one another by."`
+	Dev     devCmd     `cmd:"" help:"Run a local demo cluster."`
+	Gateway gatewayCmd `cmd:"" help:"Run a gateway that enforces budgets and policies on AI calls."`
+	Certs   certsCmd   `cmd:"" help:"Create node certificates, gossip keys and master keys."`
 	Doctor  doctorCmd  `cmd:"" help:"Check settings or a running cluster, and say what to fix."`
-	Bench   benchCmd   `cmd:"" help:"Put load on a cluster, measure it and prove the books."`
-	Backup  backupCmd  `cmd:"" help:"Copy everything out of a running cluster."`
+	Bench   benchCmd   `cmd:"" help:"Run benchmarks and load tests."`
+	Backup  backupCmd  `cmd:"" help:"Back up a running cluster."`
 	Backups backupsCmd `cmd:"" help:"Keep encrypted backups in a directory or a bucket, on a schedule."`
-	Restore restoreCmd `cmd:"" help:"Make a new cluster from a backup."`
-	Salvage salvageCmd `cmd:"" help:"Make a backup from the disks of a cluster that has lost its majority."`
+	Restore restoreCmd `cmd:"" help:"Create a new cluster from a backup."`
+	Salvage salvageCmd `cmd:"" help:"Create a backup from the disks of a cluster that has lost its majority."`
 	Openapi openapiCmd `cmd:"" help:"Print the control plane's OpenAPI document."`
 	Version versionCmd `cmd:"" help:"Print the version."`
 
@@ -54,7 +54,7 @@ func run(args []string) int {
 	var c cli
 	parser, err := kong.New(&c, ctl.Vars(),
 		kong.Name("bursar"),
-		kong.Description("Decides before each AI call whether it may be spent, and records what it cost."),
+		kong.Description("Checks each AI call against budgets before it is made, and records what it cost."),
 		kong.UsageOnError(),
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true, NoExpandSubcommands: true}),
 		kong.DefaultEnvars("BURSAR"),

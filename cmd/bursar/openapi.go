@@ -11,7 +11,7 @@ type openapiCmd struct{}
 
 // Help implements kong's HelpProvider.
 func (openapiCmd) Help() string {
-	return "It is what every node serves at /openapi.json. No node needs to run: it is for generating clients, and for comparing two versions."
+	return "Every node serves the same document at /openapi.json. No node needs to run: use it to generate clients, or to compare two versions."
 }
 
 // Run prints the document.

@@ -12,7 +12,7 @@ import (
 
 // outsideFlags say how people reach the cluster, and how mail reaches them.
 type outsideFlags struct {
-	PublicURL string `name:"public-url" help:"Where people open the console, as https://bursar.example.com. Links in mails, passkeys and identity providers need it; the same on all nodes." placeholder:"URL"`
+	PublicURL string `name:"public-url" help:"Where people open the console, such as https://bursar.example.com. Links in mails, passkeys and identity providers need it; the same on all nodes." placeholder:"URL"`
 	SMTPURL   string `name:"smtp-url" help:"Mail server for invitations and alerts; better given as BURSAR_SMTP_URL, because it may have a password." placeholder:"smtp://USER:PASSWORD@HOST:PORT"`
 	MailFrom  string `help:"Address that mails come from." placeholder:"ADDRESS"`
 
@@ -35,7 +35,7 @@ func gatewayURL(text string) (string, error) {
 	text = strings.TrimRight(text, "/")
 	u, err := url.Parse(text)
 	if err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Host == "" || u.User != nil || strings.ContainsAny(text, "?#") || strings.HasSuffix(u.Path, "/v1") {
-		return "", errors.New("--gateway-url: give the gateway's address without /v1, a query or a password, as https://ai.example.com")
+		return "", errors.New("--gateway-url: give the gateway's address without /v1, a query or a password, such as https://ai.example.com")
 	}
 	return text, nil
 }
@@ -48,10 +48,10 @@ func publicURL(text string) (string, error) {
 	}
 	u, err := url.Parse(text)
 	if err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Host == "" || u.User != nil || u.RawQuery != "" || u.Fragment != "" {
-		return "", fmt.Errorf("--public-url %q: give the address that people's browsers have, as https://bursar.example.com", text)
+		return "", fmt.Errorf("--public-url %q: give the console's public URL, such as https://bursar.example.com", text)
 	}
 	if u.Scheme == "http" && !isLoopbackHost(u.Hostname()) {
-		return "", fmt.Errorf("--public-url %q: use https, which the load balancer before the nodes has; plain http is for loopback", text)
+		return "", fmt.Errorf("--public-url %q: use https; plain http is allowed only on loopback", text)
 	}
 	return strings.TrimRight(text, "/"), nil
 }

@@ -25,9 +25,9 @@ import (
 type restoreCmd struct {
 	File    string `arg:"" help:"A backup: a file, or s3://bucket/prefix/name. A directory or s3://bucket/prefix means its newest backup. - reads standard input." placeholder:"FILE"`
 	NodeID  string `help:"Name of the new cluster's first node." placeholder:"ID"`
-	DataDir string `help:"Its data directory: empty, or none yet." placeholder:"DIR" type:"path"`
-	InDoubt string `help:"What becomes of the part of each budget that the old nodes had when the backup was taken, for calls under way: wait until no reservation of that time can be live (61 minutes after the backup), then free it; free it at once; or charge it as used." enum:"wait,free,charge" default:"wait"`
-	Check   bool   `env:"-" help:"Only check that the backup is whole."`
+	DataDir string `help:"Its data directory, which must be empty or not exist." placeholder:"DIR" type:"path"`
+	InDoubt string `help:"What to do with the old nodes' leases: wait until all their reservations have expired (61 minutes after the backup), then free them; free them at once; or charge them as used." enum:"wait,free,charge" default:"wait"`
+	Check   bool   `env:"-" help:"Only verify the backup."`
 
 	BackupKeyFile string `help:"Private key of an encrypted backup, from 'bursar backups keygen'." placeholder:"FILE" type:"path"`
 	archive.S3Options
@@ -35,15 +35,15 @@ type restoreCmd struct {
 
 // Help implements kong's HelpProvider.
 func (*restoreCmd) Help() string {
-	return `Makes a new cluster from a backup, with an id of its own. The old one's nodes are refused by it.
+	return `Creates a new cluster from a backup. It has a new ID, and refuses the old cluster's nodes.
 
- 1. Stop what is left of the old cluster: both would spend the same budgets.
+ 1. Stop what is left of the old cluster: otherwise both would spend the same budgets.
  2. bursar restore --node-id node-1 --data-dir DIR FILE
- 3. Start node-1 with that directory and the command line it always has.
+ 3. Start node-1 with that directory and its usual command line.
  4. Start the other nodes with empty data directories: they join it.
 
-Tokens are those of the backup. Events are recorded once by their ids: whatever was sent
-since the backup may be sent again.`
+The backup's tokens stay valid. Events are deduplicated by ID, so you can safely resend
+everything that was sent since the backup.`
 }
 
 // Validate implements kong's hook.
@@ -56,7 +56,7 @@ func (c *restoreCmd) Validate() error {
 		errs = append(errs, fmt.Errorf("--node-id %q: %s", c.NodeID, nodeIDRule))
 	}
 	if c.DataDir == "" {
-		errs = append(errs, errors.New("--data-dir is missing: name a directory for the node, empty or none yet"))
+		errs = append(errs, errors.New("--data-dir is missing: name a directory for the node, empty or new"))
 	}
 	return errors.Join(errs...)
 }
@@ -88,7 +88,7 @@ func (c *restoreCmd) Run(ctx context.Context, k *kong.Context, root *cli) error 
 		var info fsm.SnapshotInfo
 		err := read("checking", func(in io.Reader) (err error) {
 			if info, err = fsm.CheckSnapshot(in); err != nil {
-				return fmt.Errorf("%s is not a whole backup: %w", name, err)
+				return fmt.Errorf("%s is not a complete backup: %w", name, err)
 			}
 			return nil
 		})
@@ -97,7 +97,7 @@ func (c *restoreCmd) Run(ctx context.Context, k *kong.Context, root *cli) error 
 		}
 		if c.Check {
 			shown.Done()
-			_, err := fmt.Fprintf(k.Stdout, "%s: a whole backup as of index %d, %s\n", name, info.Index, ctl.SizeText(info.Bytes))
+			_, err := fmt.Fprintf(k.Stdout, "%s: a complete backup as of index %d, %s\n", name, info.Index, ctl.SizeText(info.Bytes))
 			return err
 		}
 	}
@@ -185,7 +185,7 @@ func (c *restoreCmd) report(w io.Writer, made *cluster.Restored) error {
 	_, err := fmt.Fprintf(w, "%s is %s of the new cluster %s, with what %s had at index %d.\nStart it, then start the other nodes with empty data directories.\n",
 		c.DataDir, c.NodeID, made.Cluster, made.From, made.Index)
 	if err == nil && !made.DoubtUntil.IsZero() {
-		_, err = fmt.Fprintf(w, "What the old nodes had for calls under way is in doubt until %s; to decide earlier: bursar cluster forfeit NODE --free or --charge.\n",
+		_, err = fmt.Fprintf(w, "The old nodes' leases are in doubt until %s; to decide earlier: bursar cluster forfeit NODE --free or --charge.\n",
 			made.DoubtUntil.UTC().Format(time.RFC3339))
 	}
 	return err

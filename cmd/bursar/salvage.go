@@ -24,20 +24,19 @@ import (
 type salvageCmd struct {
 	File    string   `arg:"" help:"File to write." placeholder:"FILE"`
 	DataDir []string `help:"Data directory of a stopped node; repeatable: give all that are left." placeholder:"DIR" type:"existingdir" required:""`
-	Force   bool     `env:"-" help:"Replace the file if there is one."`
+	Force   bool     `env:"-" help:"Overwrite the file if it exists."`
 }
 
 // Help implements kong's HelpProvider.
 func (*salvageCmd) Help() string {
-	return `Makes a backup from the disks of nodes that are stopped, for a cluster that has lost so many
-nodes for good that it cannot elect a leader any more. As long as a majority can be brought back, bring
-it back instead: nothing is lost then.
+	return `Creates a backup from the disks of stopped nodes, for a cluster that has permanently lost its majority
+and cannot elect a leader. If a majority can be brought back, do that instead: nothing is lost then.
 
-Of the directories given, the one whose log is longest makes the backup; what the others had recorded and
-not yet handed on is added. The directories are not changed. What was acknowledged with "quorum" is in
-the log of a majority: if all nodes of that majority are lost, so may be the latest of it.
+The backup comes from the directory with the longest log, plus the events that the others had accepted
+and not yet shipped. The directories are not changed. A write acknowledged with "quorum" is in the log
+of a majority: if all nodes of that majority are lost, the latest writes may be lost too.
 
-Stop every node of the old cluster before, those that are cut off too, then:
+First stop every node of the old cluster, including unreachable ones, then:
 
   bursar salvage --data-dir DIR [--data-dir DIR …] FILE
   bursar restore --node-id node-1 --data-dir NEW FILE`
@@ -65,7 +64,7 @@ func (s *salvageable) close() error {
 // directory changes.
 func openSalvageable(dir string, log *slog.Logger) (s *salvageable, err error) {
 	if _, err := os.Stat(filepath.Join(dir, node.StateDir)); err != nil {
-		return nil, fmt.Errorf("--data-dir %s is no node's: %w", dir, err)
+		return nil, fmt.Errorf("--data-dir %s is not a node's data directory: %w", dir, err)
 	}
 	lock, err := node.LockDataDir(dir)
 	if err != nil {
@@ -90,7 +89,7 @@ func openSalvageable(dir string, log *slog.Logger) (s *salvageable, err error) {
 // Run salvages.
 func (c *salvageCmd) Run(k *kong.Context, root *cli) (err error) {
 	if _, err := os.Lstat(c.File); err == nil && !c.Force {
-		return ctl.UsageError{Err: fmt.Errorf("%s exists: say --force to replace it", c.File)}
+		return ctl.UsageError{Err: fmt.Errorf("%s already exists: use --force to replace it", c.File)}
 	}
 	log := node.NewLogger(k.Stderr, node.LogLevel(root.LogLevel, slog.LevelWarn))
 	shown := ctl.NewProgress(k.Stderr)
@@ -117,7 +116,7 @@ func (c *salvageCmd) Run(k *kong.Context, root *cli) (err error) {
 		return err
 	}
 	shown.Done()
-	_, err = fmt.Fprintf(k.Stdout, "%s: cluster %s as of index %d, from %s; %d events that were not handed on yet are in it\n",
+	_, err = fmt.Fprintf(k.Stdout, "%s: cluster %s as of index %d, from %s; it includes %d events that were not shipped yet\n",
 		c.File, out.Cluster, out.Log, best.dir, out.Events)
 	return err
 }

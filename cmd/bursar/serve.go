@@ -27,23 +27,23 @@ const (
 
 // serveCmd is `bursar serve`.
 type serveCmd struct {
-	NodeID  string `help:"Name of this node, unlike any other's and the same for ever. Certificates carry it." placeholder:"ID"`
+	NodeID  string `help:"Unique, permanent name of this node. Its certificate carries it." placeholder:"ID"`
 	DataDir string `help:"Directory of this node's state." placeholder:"DIR" type:"path"`
 
 	HTTPAddr    string `name:"http-addr" help:"Data plane: check and ingest." default:"127.0.0.1:7070"`
 	AdminAddr   string `help:"Control plane and metrics." default:"127.0.0.1:7080"`
 	PeerAddr    string `help:"Raft and requests between nodes. The others dial exactly this, unless --peer-advertise-addr says otherwise." default:"127.0.0.1:7090"`
 	GossipAddr  string `help:"Gossip, TCP and UDP, by which nodes find one another." default:"127.0.0.1:7091"`
-	GatewayAddr string `help:"Gateway for AI clients, who have it as their base URL. Default: none." placeholder:"HOST:PORT"`
-	PprofAddr   string `help:"Serve the runtime's profiles below /debug/pprof/; only on loopback. Default: not at all." placeholder:"HOST:PORT"`
+	GatewayAddr string `help:"Address that the gateway listens on. Default: no gateway." placeholder:"HOST:PORT"`
+	PprofAddr   string `help:"Serve the runtime's profiles below /debug/pprof/; only on loopback. Default: off." placeholder:"HOST:PORT"`
 
-	PeerAdvertiseAddr string `name:"peer-advertise-addr" help:"What the others dial in place of --peer-addr, where a forwarder stands between them." placeholder:"HOST:PORT"`
+	PeerAdvertiseAddr string `name:"peer-advertise-addr" help:"Address that other nodes dial instead of --peer-addr, such as behind NAT or a proxy." placeholder:"HOST:PORT"`
 
 	Join            []string `help:"Gossip address of a node to find the others by; repeatable. Naming all nodes, this one too, is fine." placeholder:"HOST:PORT"`
 	BootstrapExpect int      `help:"Form a new cluster once this many nodes without state have met. 0: only join one." default:"0"`
 
-	TLSCA         string `name:"tls-ca" help:"Authority that the peers' certificates must be signed by." placeholder:"FILE" type:"path"`
-	TLSCert       string `name:"tls-cert" help:"Certificate of this node, with its id as DNS name. Read anew when it changes." placeholder:"FILE" type:"path"`
+	TLSCA         string `name:"tls-ca" help:"Certificate authority that signs the nodes' certificates." placeholder:"FILE" type:"path"`
+	TLSCert       string `name:"tls-cert" help:"Certificate of this node, with its id as DNS name. Reloaded when it changes." placeholder:"FILE" type:"path"`
 	TLSKey        string `name:"tls-key" help:"Key of the certificate." placeholder:"FILE" type:"path"`
 	GossipKey     string `help:"Key that encrypts gossip, the same on all nodes; better given as BURSAR_GOSSIP_KEY." placeholder:"BASE64"`
 	InsecurePeers bool   `help:"Plain TCP between nodes, for trying things out: only with loopback addresses."`
@@ -60,19 +60,19 @@ type serveCmd struct {
 
 	SpendMetrics string `help:"What /metrics, which needs no token, shows of spend: off, models, or accounts as well." enum:"off,models,accounts" default:"models"`
 
-	StopDelay   time.Duration `help:"At a stop, how long to go on answering with a red /readyz first, so that load balancers look away." default:"0s"`
-	StopTimeout time.Duration `help:"At a stop, how long shipping what is here and handing over may take, with --stop-delay and without --drain-timeout." default:"30s"`
+	StopDelay   time.Duration `help:"At shutdown, how long to keep serving while /readyz fails, so that load balancers stop sending traffic." default:"0s"`
+	StopTimeout time.Duration `help:"At shutdown, the time limit for shipping events and handing over leases. It includes --stop-delay, but not --drain-timeout." default:"30s"`
 }
 
 // Help implements kong's HelpProvider.
 func (*serveCmd) Help() string {
 	return `The same command line starts a node for the first time, starts it again, and makes it join.
 
-The first root token is taken from BURSAR_ROOT_TOKEN, or made by the node that leads first and
+The first root token is taken from BURSAR_ROOT_TOKEN, or created by the node that leads first and
 written to root-token in its data directory. A new cluster also gets the tokens in
 BURSAR_FIRST_SERVICE_TOKEN and BURSAR_FIRST_BACKUP_TOKEN, for gateways and backup jobs.
 
-SIGTERM stops gracefully: /readyz turns red, the gateway's responses end, the outbox is shipped, leases are given back, leadership is handed over.`
+SIGTERM stops gracefully: /readyz fails, the gateway's responses end, the outbox is shipped, leases are returned, leadership is handed over.`
 }
 
 // Validate implements kong's hook. It reports all errors at once. Each line names the flag and the
@@ -164,7 +164,7 @@ func (c *serveCmd) validateSecurity() error {
 	}
 	switch {
 	case c.InsecurePeers && given > 0:
-		errs = append(errs, errors.New("--insecure-peers and --tls-… exclude one another: leave out --insecure-peers"))
+		errs = append(errs, errors.New("--insecure-peers and --tls-… cannot be combined: remove --insecure-peers"))
 	case !c.InsecurePeers && given < 3:
 		errs = append(errs, errors.New("--tls-ca, --tls-cert and --tls-key are needed for mTLS between nodes: make them with `bursar certs`; or --insecure-peers to try things out on loopback"))
 	}
@@ -252,7 +252,7 @@ func (c *serveCmd) Run(ctx context.Context, root *cli) error {
 	case err := <-n.Failed():
 		n.Leave()
 		err = node.DiskAdvice(c.DataDir, err)
-		log.Error("the node goes out of service", "error", err)
+		log.Error("the node is out of service", "error", err)
 		return err
 	}
 }

@@ -50,7 +50,7 @@ func TestServeNamesTheFlagAndTheFix(t *testing.T) {
 		{"bootstrap too many", func(c *serveCmd) { c.BootstrapExpect = maxBootstrapExpect + 1 }, []string{"--bootstrap-expect 8"}},
 		{"no security", func(c *serveCmd) { c.InsecurePeers = false }, []string{"--tls-ca, --tls-cert and --tls-key", "bursar certs"}},
 		{"half of TLS", func(c *serveCmd) { c.InsecurePeers, c.TLSCA, c.TLSCert = false, "ca", "cert" }, []string{"--tls-key"}},
-		{"both", func(c *serveCmd) { c.TLSCA = "ca" }, []string{"exclude one another"}},
+		{"both", func(c *serveCmd) { c.TLSCA = "ca" }, []string{"cannot be combined"}},
 		{"profiles on loopback", func(c *serveCmd) { c.PprofAddr = "127.0.0.1:0" }, nil},
 		{"profiles for all", func(c *serveCmd) { c.PprofAddr = ":6060" }, []string{`--pprof-addr ":6060" is refused`, "127.0.0.1:PORT"}},
 		{"profiles elsewhere", func(c *serveCmd) { c.PprofAddr = "10.0.0.1:6060" }, []string{`--pprof-addr "10.0.0.1:6060" is refused`}},

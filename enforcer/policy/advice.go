@@ -24,7 +24,7 @@ func Advise(p *access.Policy, book *price.Book) (warnings []string) {
 		warn("models: everything that is allowed is blocked, %s", everybody)
 	}
 	if shut(p.Members) {
-		warn("members: everybody who is allowed is denied, %s that names a member", everybody)
+		warn("members: every allowed member is also blocked, %s that names a member", everybody)
 	}
 	if shutRanges(p.IPs) {
 		warn("ips: every address that is allowed is blocked, %s", everybody)
@@ -100,7 +100,7 @@ func adviseModels(p *access.Policy, book *price.Book) (warnings []string) {
 				continue
 			}
 			if names, provider := book.Known(Fold(x)); names == nil && provider == "" {
-				warnings = append(warnings, fmt.Sprintf("%s: the price book has no model %q; it counts only for calls that name it so", l.field, x))
+				warnings = append(warnings, fmt.Sprintf("%s: the price book has no model %q; it counts only for calls that use exactly this name", l.field, x))
 			} else if others := slices.DeleteFunc(book.Beginning(Fold(x)+"-"), block.Has); l.field == "models.block" && len(others) > 0 {
 				warnings = append(warnings, fmt.Sprintf("%s: %q does not cover %s; write %q for all of them", l.field, x, some(others), x+"*"))
 			}

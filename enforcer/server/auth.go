@@ -56,7 +56,7 @@ func dataPlane(t *fsm.Token, now int64) (account string, p *problem) {
 		return "", newProblem(codeNoToken, "the token has expired")
 	}
 	if t.Role != fsm.RoleService && t.Role != fsm.RoleRoot {
-		return "", newProblem(codeForbidden, "a token of role "+string(t.Role)+" does not open the data plane: use one of role service")
+		return "", newProblem(codeForbidden, "a token of role "+string(t.Role)+" cannot call the data plane: use one of role service")
 	}
 	return t.Account, nil
 }

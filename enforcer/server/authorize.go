@@ -123,7 +123,7 @@ func (s *server) authorized(r *request) *problem {
 	}
 	r.decision.Reset()
 	if len(c.Key) == 0 {
-		r.decision.Code, r.decision.Detail = enforcer.CodeKeyUnknown, "the request shows no key: send Authorization: Bearer bk_…, or x-api-key"
+		r.decision.Code, r.decision.Detail = enforcer.CodeKeyUnknown, "the request has no key: send Authorization: Bearer bk_…, or x-api-key"
 		r.decision.Index = s.e.Index()
 		return nil
 	}
@@ -183,7 +183,7 @@ func (p *requestParser) usageHeader(text []byte) []enforcer.Usage {
 		name, amount, ok := bytes.Cut(bytes.TrimSpace(item), []byte("="))
 		n, err := strconv.ParseInt(string(amount), 10, 64)
 		if !ok || err != nil || n < 0 || n > fsm.MaxAmount || textProblem(name, fsm.MaxIDBytes) != "" || len(p.amounts) == fsm.MaxCallUsage {
-			p.problem(headerUsage, "must be amounts by capability, as requests=1,tokens=1200")
+			p.problem(headerUsage, "must be amounts by capability, such as requests=1,tokens=1200")
 			return nil
 		}
 		u := enforcer.Usage{Capability: name, Amount: n}

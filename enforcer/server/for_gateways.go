@@ -29,7 +29,7 @@ const (
 
 func (s *server) setup(r *request) *problem {
 	if r.account != "" {
-		return newProblem(codeForbidden, "providers are told only to a token for all accounts")
+		return newProblem(codeForbidden, "listing providers needs a token for all accounts")
 	}
 	return s.query(r, func(v *fsm.View, q client.GatewayQuery) any { return GatewaySetup(v, q.Account) })
 }

@@ -34,28 +34,28 @@ const (
 )
 
 var (
-	descSlow       = describe("checks_slow_total", "Checks that needed more than this node's memory, by what they did.", "path")
-	descLocal      = describe("checks_local_total", "Checks answered from this node's memory.")
+	descSlow       = describe("checks_slow_total", "Checks that could not be decided from this node's memory, by what they needed.", "path")
+	descLocal      = describe("checks_local_total", "Checks decided from this node's memory.")
 	descAsks       = describe("lease_asks_total", "Times this node asked for more of a budget.")
 	descReleases   = describe("lease_releases_total", "Times this node gave part of a budget back.")
-	descExpired    = describe("reservations_expired_total", "Reservations that ended by themselves.")
-	descLapsed     = describe("reservations_lapsed_total", "Reservations that expired without a word, and whose held amounts were recorded (on_expiry).")
-	descGrown      = describe("reservations_grown_total", "Times that the hold of a reservation has grown.")
+	descExpired    = describe("reservations_expired_total", "Reservations that expired.")
+	descLapsed     = describe("reservations_lapsed_total", "Reservations that expired unsettled, and whose reserved amounts were recorded (on_expiry).")
+	descGrown      = describe("reservations_grown_total", "Times that a reservation's amount was increased.")
 	descUncertain  = describe("ingest_uncertain_total", "Events recorded here whose cost may be wrong: something in their usage or their price is not understood.")
 	descUnpriced   = describe("ingest_unpriced_total", "Events recorded here whose model, or some of whose usage, has no price.")
-	descUnattr     = describe("ingest_unattributed_total", "Events recorded here none of whose entities is provisioned; they are charged to the account's root.")
+	descUnattr     = describe("ingest_unattributed_total", "Unattributed events recorded here: none of their entities exists, so they are charged to the account's root.")
 	descObserved   = describe("policy_observed_total", "Times that a policy in mode observe would have refused a check; /v1/accounts/{account}/refusals lists the latest.")
-	descBudgets    = describe("lease_budgets", "Budgets this node has an account of: leased to it in part, held by it (the rest is here), held by another node, or not leased.", "state")
-	descLive       = describe("reservations_live", "Reservations this node has given out that hold something.")
+	descBudgets    = describe("lease_budgets", "Budgets that this node tracks, by state: partly leased to it, held by it, held by another node, or not leased.", "state")
+	descLive       = describe("reservations_live", "Open reservations on this node.")
 	descOutbox     = describe("outbox_events", "Accepted events that are not settled yet.")
 	descOutboxSize = describe("outbox_bytes", "Encoded size of the accepted events that are not settled yet.")
 	descOutboxAge  = describe("outbox_age_seconds", "Age of the oldest accepted event that is not settled yet.")
-	descOutboxMay  = describe("outbox_events_allowed", "Accepted events that may wait to be settled before ingest answers 429: as many as are settled in half a second; without a leader, as many as the outbox holds.")
-	descRefused    = describe("ingest_refused_total", "Requests to ingest answered 429, by what was reached: backlog (outbox_events_allowed), outbox (its size), calls (ingests being answered).", "cause")
+	descOutboxMay  = describe("outbox_events_allowed", "Accepted events that may wait to be settled before ingest returns 429: as many as are settled in half a second; without a leader, as many as the outbox holds.")
+	descRefused    = describe("ingest_refused_total", "Ingest requests refused with 429, by the limit reached: backlog (outbox_events_allowed), outbox (its size), calls (concurrent ingests).", "cause")
 	descWrites     = describe("journal_writes_total", "Writes to the reservation journal.")
 	descRecords    = describe("journal_records_total", "Records written to the reservation journal.")
 	descErrors     = describe("journal_errors_total", "Failed writes of the reservation journal.")
-	descReady      = describe("ready", "1 while this node may decide.")
+	descReady      = describe("ready", "1 while this node can serve checks.")
 )
 
 func describe(name, help string, labels ...string) *prometheus.Desc {
@@ -70,7 +70,7 @@ var checkBuckets = []float64{
 
 func newMetrics(e *enforcer.Enforcer) *metrics {
 	checks := prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "bursar_checks_total", Help: "Checks answered, by code.",
+		Name: "bursar_checks_total", Help: "Checks decided, by code.",
 	}, []string{"code"})
 	events := prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "bursar_ingest_events_total", Help: "Events ingested, by outcome.",
@@ -79,7 +79,7 @@ func newMetrics(e *enforcer.Enforcer) *metrics {
 		Name: "bursar_ingest_rejected_total", Help: "Events rejected, by code; /v1/accounts/{account}/rejected lists the latest.",
 	}, []string{"code"})
 	problems := prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "bursar_problems_total", Help: "Requests of the data plane answered with an error, by code.",
+		Name: "bursar_problems_total", Help: "Data plane requests that failed, by code.",
 	}, []string{"code"})
 	m := &metrics{
 		e: e, checks: make(map[enforcer.Code]prometheus.Counter), problems: make(map[string]prometheus.Counter), rejects: make(map[string]prometheus.Counter),

@@ -93,7 +93,7 @@ func (p *requestParser) call(v value, c *enforcer.Call) {
 		return
 	}
 	if len(c.OnExpiry) > 0 && c.ReserveTTL == 0 {
-		p.problem("on_expiry", "goes with reserve_ttl_ms: nothing expires without a reservation")
+		p.problem("on_expiry", "needs reserve_ttl_ms: nothing expires without a reservation")
 	}
 	switch {
 	case len(c.Key) > 0: // a key has an account and an entity

@@ -60,7 +60,7 @@ func (p *requestParser) extend(body []byte, msgpack bool) (*enforcer.ExtendReque
 	case seen&extendAdd != 0 && len(req.Add) == 0:
 		p.problem("add", "must name at least one amount")
 	case seen&extendStep != 0 && !req.Grows():
-		p.problem("step", "numbers an add, and there is none")
+		p.problem("step", "is allowed only with add")
 	}
 	return req, nil
 }

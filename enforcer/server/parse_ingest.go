@@ -252,16 +252,16 @@ func readTime(it *enforcer.IngestItem, f value) {
 	s, wrong := f.text(maxTimeBytes)
 	var t time.Time
 	if wrong == "" && t.UnmarshalText(s) != nil {
-		wrong = "must be a time as RFC 3339 has it, such as 2026-11-22T10:00:00Z"
+		wrong = "must be an RFC 3339 time, such as 2026-11-22T10:00:00Z"
 	}
 	ms := t.UnixMilli()
 	now := it.Event.ReceivedAt
 	switch {
 	case wrong != "":
 	case ms > now+fsm.MaxFuture.Milliseconds():
-		wrong = fmt.Sprintf("lies more than %v ahead of this node's clock", fsm.MaxFuture)
+		wrong = fmt.Sprintf("is more than %v ahead of this node's clock", fsm.MaxFuture)
 	case ms < now-fsm.MaxPast.Milliseconds():
-		wrong = fmt.Sprintf("lies more than %d days back", int(fsm.MaxPast.Hours()/24))
+		wrong = fmt.Sprintf("is more than %d days in the past", int(fsm.MaxPast.Hours()/24))
 	}
 	if wrong != "" {
 		it.Reject(enforcer.RejectTime, "at %s", wrong)

@@ -40,7 +40,7 @@ func malformedJSON(body []byte) error {
 	var raw json.RawMessage
 	var syntax *json.SyntaxError
 	if errors.As(json.Unmarshal(body, &raw), &syntax) {
-		return fmt.Errorf("%w: at byte %d: %s", errMalformed, syntax.Offset, syntax.Error())
+		return fmt.Errorf("%w: it is not valid JSON at byte %d", errMalformed, syntax.Offset)
 	}
 	return fmt.Errorf("%w: it is not valid JSON", errMalformed)
 }

@@ -93,7 +93,7 @@ func problemOf(err error, field string) *problem {
 	case errors.Is(err, enforcer.ErrAccountNotFound):
 		return newProblem(codeNotFound, "there is no such account")
 	case errors.Is(err, enforcer.ErrOverloaded):
-		return newProblem(codeOverloaded, "this node has as much to do as it can: try again, or another node")
+		return newProblem(codeOverloaded, "this node is overloaded: retry, or use another node")
 	case errors.Is(err, enforcer.ErrUnavailable):
 		return newProblem(codeUnavailable, err.Error())
 	default:

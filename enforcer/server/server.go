@@ -409,7 +409,7 @@ func (r *request) checkQuery(allowed []string) *problem {
 func (r *request) wrong(err error) *problem {
 	switch {
 	case err != nil && len(r.ctx.Request.Header.ContentEncoding()) > 0:
-		return invalidFraming("Content-Encoding", "is not accepted: send the body as it is")
+		return invalidFraming("Content-Encoding", "is not accepted: send the body uncompressed")
 	case err != nil:
 		return invalidBody(err)
 	case len(r.parser.problems) > 0:

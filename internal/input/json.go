@@ -52,12 +52,12 @@ func JSON(text []byte, v any) error {
 		}
 		if err == nil {
 			if _, err := d.Token(); !errors.Is(err, io.EOF) {
-				return errors.New("something follows the object")
+				return errors.New("unexpected data after the object")
 			}
 			return nil
 		}
 		if tries == maxRespellings {
-			return err
+			return Explain(err)
 		}
 		if text, err = respell(text, err); err != nil {
 			return err
@@ -76,7 +76,7 @@ func respell(text []byte, err error) ([]byte, error) {
 		if digits, ok := Whole(number); ok && found && digits != number {
 			return slices.Concat(before, []byte(digits), text[end:]), nil
 		}
-		return nil, fmt.Errorf("%s: %.40s must be a whole number that fits %s, without a point", kind.Field, number, kind.Type.Kind())
+		return nil, fmt.Errorf("%s: %.40s must be a whole number in range, without a point", kind.Field, number)
 	case kind != nil && IsInteger(kind.Type):
 		return nil, fmt.Errorf("%s: must be a whole number without quotes, and is a JSON %s", kind.Field, kind.Value)
 	case errors.Is(err, io.ErrUnexpectedEOF):
@@ -86,9 +86,9 @@ func respell(text []byte, err error) ([]byte, error) {
 		if usual, ok := rfc3339(when.Value); ok && usual != when.Value && bytes.Count(text, old) == 1 {
 			return bytes.Replace(text, old, []byte(strconv.Quote(usual)), 1), nil
 		}
-		return nil, fmt.Errorf("%.40q is not a time with its zone, as 2026-01-31T12:00:00Z", when.Value)
+		return nil, fmt.Errorf("%.40q is not a time with its zone, such as 2026-01-31T12:00:00Z", when.Value)
 	}
-	return nil, err
+	return nil, Explain(err)
 }
 
 // rfc3339 respells a time that has a zone, as databases write it.

@@ -26,7 +26,7 @@ func YAML(text []byte, v any) error {
 	if err != nil {
 		return err
 	}
-	return doc.Decode(v)
+	return Explain(doc.Decode(v))
 }
 
 // YAMLAsJSON is YAML for a type whose fields have json tags.
@@ -37,7 +37,7 @@ func YAMLAsJSON(text []byte, v any) error {
 	}
 	var tree any
 	if err := doc.Decode(&tree); err != nil {
-		return err
+		return Explain(err)
 	}
 	data, err := json.Marshal(tree)
 	if err != nil {
@@ -58,7 +58,7 @@ func document(text []byte, v any, tag string) (*yaml.Node, error) {
 			t := typer{tag: tag, fields: map[reflect.Type]map[string]reflect.Type{}, aliased: map[typed]*yaml.Node{}}
 			return t.node(only, reflect.TypeOf(v))
 		case err != nil:
-			return nil, err
+			return nil, Explain(err)
 		case len(doc.Content) == 0 || doc.Content[0].ShortTag() == "!!null":
 		case only != nil:
 			return nil, fmt.Errorf("it has more than one document: remove the --- before line %d", doc.Content[0].Line)

@@ -47,17 +47,17 @@ func New(smtpURL, from string) (*Sender, error) {
 		return nil, nil
 	}
 	if smtpURL == "" {
-		return nil, errors.New("--mail-from needs --smtp-url: name the mail server, as smtp://mail.example.com:587")
+		return nil, errors.New("--mail-from needs --smtp-url: name the mail server, such as smtp://mail.example.com:587")
 	}
 	s, err := parse(smtpURL)
 	if err != nil {
 		return nil, fmt.Errorf("--smtp-url: %w", err)
 	}
 	if from == "" {
-		return nil, errors.New("--smtp-url needs --mail-from: name the address that mails come from, as bursar@example.com")
+		return nil, errors.New("--smtp-url needs --mail-from: name the address that mails come from, such as bursar@example.com")
 	}
 	if err := mail.NewMsg().From(from); err != nil {
-		return nil, fmt.Errorf("--mail-from %q is no mail address: give it as bursar@example.com, or as Bursar <bursar@example.com>", from)
+		return nil, fmt.Errorf("--mail-from %q is not an email address: give it as bursar@example.com, or as Bursar <bursar@example.com>", from)
 	}
 	return &Sender{server: s, from: from}, nil
 }
@@ -94,7 +94,7 @@ func (s *Sender) Send(ctx context.Context, m Message) error {
 		return err
 	}
 	if err := c.DialAndSendWithContext(ctx, msg); err != nil {
-		return fmt.Errorf("the mail server %s did not take the mail: %w", s.server.host, err)
+		return fmt.Errorf("the mail server %s rejected the message: %w", s.server.host, err)
 	}
 	return nil
 }
@@ -105,7 +105,7 @@ func (s *Sender) compose(m Message) (*mail.Msg, error) {
 		return nil, err
 	}
 	if err := msg.To(m.To); err != nil {
-		return nil, fmt.Errorf("%q is no mail address: %w", m.To, err)
+		return nil, fmt.Errorf("%q is not an email address: %w", m.To, err)
 	}
 	from := msg.GetFrom()[0].Address
 	msg.SetMessageIDWithValue(ulid.Make().String() + from[strings.LastIndexByte(from, '@'):]) // the library's has this machine's name

@@ -28,7 +28,7 @@ const urlForm = "give it as smtp://user:password@mail.example.com:587, or smtps:
 func parse(text string) (server, error) {
 	u, err := url.Parse(text)
 	if err != nil || u.Scheme != "smtp" && u.Scheme != "smtps" || u.Hostname() == "" || u.Path != "" && u.Path != "/" || u.Fragment != "" {
-		return server{}, errors.New("is no URL of a mail server: " + urlForm)
+		return server{}, errors.New("is not a mail server URL: " + urlForm)
 	}
 	s := server{host: u.Hostname(), port: 587, implicit: u.Scheme == "smtps", policy: mail.TLSMandatory}
 	if s.implicit {
@@ -44,7 +44,7 @@ func parse(text string) (server, error) {
 	}
 	for key, values := range u.Query() {
 		if key != "starttls" || len(values) != 1 || values[0] != "off" || s.implicit {
-			return server{}, errors.New("has options that are not known; the only one is ?starttls=off, for a relay in your own network")
+			return server{}, errors.New("has unknown options; the only one is ?starttls=off, for a relay in your own network")
 		}
 		s.policy = mail.NoTLS
 	}
@@ -52,10 +52,10 @@ func parse(text string) (server, error) {
 		s.user = u.User.Username()
 		s.password, _ = u.User.Password()
 		if s.user == "" || s.password == "" {
-			return server{}, errors.New("has a user or a password and not both: " + urlForm)
+			return server{}, errors.New("needs both a user and a password, or neither: " + urlForm)
 		}
 		if s.policy == mail.NoTLS {
-			return server{}, errors.New("has a password and ?starttls=off: anybody on the way could read it")
+			return server{}, errors.New("has a password and ?starttls=off: it would be sent unencrypted")
 		}
 	}
 	return s, nil

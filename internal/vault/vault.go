@@ -56,7 +56,7 @@ func (m *MasterKey) read() ([]tink.AEAD, error) {
 		return nil, err
 	}
 	if len(text) != MasterKeyBytes && len(text) != 2*MasterKeyBytes {
-		return nil, fmt.Errorf("%s is no master key, which is exactly %d bytes, or two keys while it is changed: make one with head -c %d /dev/urandom > FILE", m.path, MasterKeyBytes, MasterKeyBytes)
+		return nil, fmt.Errorf("%s is not a master key, which is exactly %d bytes, or two keys while it is changed: make one with head -c %d /dev/urandom > FILE", m.path, MasterKeyBytes, MasterKeyBytes)
 	}
 	var keys []tink.AEAD
 	for key := range slices.Chunk(text, MasterKeyBytes) {

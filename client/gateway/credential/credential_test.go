@@ -176,12 +176,12 @@ func TestFailureSaysWhyWithoutASecret(t *testing.T) {
 		status     int
 		body, want string
 	}{
-		{401, `{"error":"invalid_client","error_description":"invented-secret is wrong"}`, "the token service answered 401 (invalid_client)"},
-		{302, "", "the token service answered 302"},
+		{401, `{"error":"invalid_client","error_description":"invented-secret is wrong"}`, "the token service responded with 401 (invalid_client)"},
+		{302, "", "the token service responded with 302"},
 		{200, `{"error":"invalid_client","error_description":"invented-secret is wrong"}`, errNoToken.Reason},
 		{200, `{"access_token":"invented-secret\r\nX: y"}`, errNoToken.Reason},
 		{200, `{"access_token":"a","expires_in":-1}`, "the token service gave a token that has expired"},
-		{200, `<html>invented-secret`, "no token could be had"},
+		{200, `<html>invented-secret`, "no token could be obtained"},
 	} {
 		s, _ := Parse(entraSecret, Options{Cloud: "azure", Outbound: service(func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set("Content-Type", "application/json")

@@ -47,7 +47,7 @@ func (x *exchange) RoundTrip(r *http.Request) (*http.Response, error) {
 	case err != nil:
 		x.failure = &Error{"the token service cannot be reached", err}
 	case resp.StatusCode/100 != 2:
-		x.failure = &Error{Reason: fmt.Sprintf("the token service answered %d", resp.StatusCode)}
+		x.failure = &Error{Reason: fmt.Sprintf("the token service responded with %d", resp.StatusCode)}
 		if code := errorCode.FindSubmatch(body); code != nil {
 			x.failure.Reason += " (" + cmp.Or(string(code[1]), string(code[2])) + ")"
 		}
@@ -94,7 +94,7 @@ func (x *exchange) explain(err error) error {
 	if _, quotes := errors.AsType[*oauth2.RetrieveError](err); quotes {
 		return errNoToken
 	}
-	return &Error{"no token could be had", err}
+	return &Error{"no token could be obtained", err}
 }
 
 // readFile reads the file that a variable of the environment names. It is read for each fetch, because

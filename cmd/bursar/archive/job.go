@@ -85,7 +85,7 @@ func (j *Job) store(ctx context.Context) (b Backup, older []Backup, err error) {
 		return b, nil, errors.Join(fmt.Errorf("%s is not listed with the %d bytes that were written", j.Store.Location(name), written.n), j.Store.Delete(ctx, name))
 	}
 	if all[0].isAhead() {
-		j.Log.Warn("a backup is dated ahead of this clock, so retention leaves it: set the clock right, or delete it", "location", all[0].Location)
+		j.Log.Warn("a backup is dated in the future, so retention keeps it: correct the clock, or delete the backup", "location", all[0].Location)
 	}
 	return all[i], all[i+1:], nil
 }
@@ -111,7 +111,7 @@ func (j *Job) report(ctx context.Context, r client.BackupReport, failure error) 
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), reportWait)
 	defer cancel()
 	if err := j.Report(ctx, r); err != nil {
-		j.Log.Warn("the backup's outcome was not reported, so the cluster's metrics miss it", "err", err)
+		j.Log.Warn("the backup's outcome was not reported, so it is missing from the cluster's metrics", "err", err)
 	}
 }
 

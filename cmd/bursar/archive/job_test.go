@@ -179,7 +179,7 @@ func TestAWrongKeyOrDamageIsNamed(t *testing.T) {
 	r, other := newRig(t, dir(t.TempDir())), newRig(t, nil)
 	b := must(r.Once(t.Context()))
 	stored := must(os.ReadFile(b.Location))
-	for keyFile, want := range map[string]string{"": "--backup-key-file", other.keyFile: "another key", b.Location: "has no private key"} {
+	for keyFile, want := range map[string]string{"": "--backup-key-file", other.keyFile: "a different key", b.Location: "has no private key"} {
 		if _, err := Decrypt(bytes.NewReader(stored), keyFile); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("with %q: %v, want %q", keyFile, err, want)
 		}

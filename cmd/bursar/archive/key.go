@@ -62,7 +62,7 @@ func Decrypt(r io.Reader, keyFile string) (io.Reader, error) {
 	}
 	plain, err := age.Decrypt(in, keys...)
 	if _, ok := errors.AsType[*age.NoIdentityMatchError](err); ok {
-		return nil, fmt.Errorf("it is encrypted to another key than that in %s", keyFile)
+		return nil, fmt.Errorf("it is encrypted to a different key than the one in %s", keyFile)
 	}
 	return plain, err
 }

@@ -160,7 +160,7 @@ func decode(resp *http.Response, into any) error {
 		return fmt.Errorf("%.100s: %.300s", refusal.Code, refusal.Message)
 	}
 	if xml.Unmarshal(text, into) != nil {
-		return fmt.Errorf("the response (%s) is not S3's; check --s3-endpoint", resp.Status)
+		return fmt.Errorf("the response (%s) is not from an S3 server; check --s3-endpoint", resp.Status)
 	}
 	return nil
 }

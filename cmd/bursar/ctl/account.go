@@ -14,13 +14,13 @@ import (
 
 type accountCmd struct {
 	Create   accountCreateCmd   `cmd:"" help:"Create an account."`
-	Rename   accountRenameCmd   `cmd:"" help:"Give an account another name."`
+	Rename   accountRenameCmd   `cmd:"" help:"Rename an account."`
 	List     accountListCmd     `cmd:"" help:"List accounts."`
 	Get      accountGetCmd      `cmd:"" help:"Show an account."`
-	SignIn   accountSignInCmd   `cmd:"" help:"Say how people have to sign in to enter an account."`
-	Set      accountSetCmd      `cmd:"" help:"Change how gateways treat the calls of an account."`
-	Freeze   accountFreezeCmd   `cmd:"" help:"Refuse every check of an account; what it uses is still recorded."`
-	Unfreeze accountUnfreezeCmd `cmd:"" help:"End a freeze."`
+	SignIn   accountSignInCmd   `cmd:"" help:"Set an account's sign-in requirement: SSO or 2FA."`
+	Set      accountSetCmd      `cmd:"" help:"Change an account's gateway settings."`
+	Freeze   accountFreezeCmd   `cmd:"" help:"Freeze an account: refuse all its checks. Usage is still recorded."`
+	Unfreeze accountUnfreezeCmd `cmd:"" help:"Unfreeze an account."`
 }
 
 var accountColumns = []column[client.Account]{
@@ -38,9 +38,9 @@ var accountColumns = []column[client.Account]{
 }
 
 type accountCreateCmd struct {
-	Account  string `arg:"" help:"Id of the account."`
-	Name     string `arg:"" optional:"" help:"Name to show; the id if left out."`
-	Timezone string `help:"IANA name of the time zone its usage is summed in, as Europe/Berlin. It stays once there are ledger lines." placeholder:"ZONE"`
+	Account  string `arg:"" help:"ID of the account."`
+	Name     string `arg:"" optional:"" help:"Display name. Default: the ID."`
+	Timezone string `help:"IANA time zone for usage totals, such as Europe/Berlin. It cannot be changed once the ledger has lines." placeholder:"ZONE"`
 	AdminFlags
 }
 
@@ -49,7 +49,7 @@ func (c *accountCreateCmd) Run(ctx context.Context, k *kong.Context) error {
 	return c.With(k, func(s *Conn) error {
 		switch _, err := s.Account(ctx, c.Account); {
 		case err == nil:
-			return fmt.Errorf("account %s exists; bursar account rename gives it another name", c.Account)
+			return fmt.Errorf("account %s already exists; to rename it, use bursar account rename", c.Account)
 		case !errors.Is(err, client.ErrNotFound):
 			return err
 		}
@@ -58,8 +58,8 @@ func (c *accountCreateCmd) Run(ctx context.Context, k *kong.Context) error {
 }
 
 type accountRenameCmd struct {
-	Account string `arg:"" help:"Id of the account."`
-	Name    string `arg:"" help:"Name to show."`
+	Account string `arg:"" help:"ID of the account."`
+	Name    string `arg:"" help:"Display name."`
 	AdminFlags
 }
 
@@ -83,7 +83,7 @@ func (c *accountListCmd) Run(ctx context.Context, k *kong.Context) error {
 
 // accountArg is a command about one account.
 type accountArg struct {
-	Account string `arg:"" help:"Id of the account."`
+	Account string `arg:"" help:"ID of the account."`
 	AdminFlags
 }
 
@@ -94,8 +94,8 @@ func (c *accountArg) do(ctx context.Context, k *kong.Context, call func(*client.
 }
 
 type accountSignInCmd struct {
-	Account string `arg:"" help:"Id of the account."`
-	Require string `required:"" enum:"oidc,second-factor,nothing" help:"oidc: by one of its identity providers; second-factor: with a code, a passkey or one of its identity providers; nothing: as they like." placeholder:"HOW"`
+	Account string `arg:"" help:"ID of the account."`
+	Require string `required:"" enum:"oidc,second-factor,nothing" help:"oidc: SSO only; second-factor: 2FA, a passkey or SSO; nothing: no requirement." placeholder:"HOW"`
 	AdminFlags
 }
 
@@ -105,7 +105,7 @@ func (c *accountSignInCmd) Run(ctx context.Context, k *kong.Context) error {
 }
 
 type accountSetCmd struct {
-	Account        string `arg:"" help:"Id of the account."`
+	Account        string `arg:"" help:"ID of the account."`
 	DetectSubjects *bool  `negatable:"" env:"-" help:"Take end_user from request bodies and session from the headers of coding agents, unless a request has Bursar-Subjects. On for a new account."`
 	AdminFlags
 }

@@ -14,8 +14,8 @@ import (
 
 // correctionFlags are the flags of every command that corrects events.
 type correctionFlags struct {
-	Reason string `help:"Why; it stands on the new line." placeholder:"TEXT"`
-	DryRun bool   `help:"Only show what would come of it."`
+	Reason string `help:"Reason, recorded on the new ledger line." placeholder:"TEXT"`
+	DryRun bool   `help:"Show the result without changing anything."`
 	AdminFlags
 }
 
@@ -47,9 +47,9 @@ func (c *correctionFlags) adjust(ctx context.Context, s *Conn, account string, x
 }
 
 type ledgerVoidCmd struct {
-	Account string `arg:"" help:"Id of the account."`
-	Event   string `arg:"" help:"Id of the event."`
-	ID      string `help:"Id of the correction: the same one takes effect once." placeholder:"ID"`
+	Account string `arg:"" help:"ID of the account."`
+	Event   string `arg:"" help:"ID of the event."`
+	ID      string `help:"Idempotency key: a correction with the same ID takes effect only once." placeholder:"ID"`
 	correctionFlags
 }
 
@@ -61,10 +61,10 @@ func (c *ledgerVoidCmd) Run(ctx context.Context, k *kong.Context) error {
 }
 
 type ledgerAdjustCmd struct {
-	Account string            `arg:"" help:"Id of the account."`
-	Event   string            `arg:"" help:"Id of the event."`
-	Usage   map[string]string `short:"u" mapsep:"," required:"" help:"What it counts as, as tokens=1200 or usd=0.25; capabilities that are not named stay." placeholder:"CAPABILITY=AMOUNT"`
-	ID      string            `help:"Id of the correction: the same one takes effect once." placeholder:"ID"`
+	Account string            `arg:"" help:"ID of the account."`
+	Event   string            `arg:"" help:"ID of the event."`
+	Usage   map[string]string `short:"u" mapsep:"," required:"" help:"Corrected amounts, such as tokens=1200 or usd=0.25; other capabilities are unchanged." placeholder:"CAPABILITY=AMOUNT"`
+	ID      string            `help:"Idempotency key: a correction with the same ID takes effect only once." placeholder:"ID"`
 	correctionFlags
 }
 
@@ -89,12 +89,12 @@ func (c *ledgerAdjustCmd) Run(ctx context.Context, k *kong.Context) error {
 
 // ledgerRepriceCmd computes the price of one event again, or of all events of a model.
 type ledgerRepriceCmd struct {
-	Account string `arg:"" help:"Id of the account."`
+	Account string `arg:"" help:"ID of the account."`
 	Event   string `help:"Only this event." xor:"which" required:"" placeholder:"ID"`
 	Model   string `help:"All events of this model." xor:"which" required:""`
-	From    moment `help:"Only events from this moment on." placeholder:"TIME"`
-	To      moment `help:"Only events before this moment." placeholder:"TIME"`
-	Version uint64 `help:"Version of the price book; left out: the one that is effective at each event's time." placeholder:"N"`
+	From    moment `help:"Only events at or after this time." placeholder:"TIME"`
+	To      moment `help:"Only events before this time." placeholder:"TIME"`
+	Version uint64 `help:"Price book version. Default: the one in effect at each event's time." placeholder:"N"`
 	correctionFlags
 }
 
@@ -124,7 +124,7 @@ func (c *ledgerRepriceCmd) Run(ctx context.Context, k *kong.Context) error {
 				return fmt.Errorf("after %d events: %w", looked, err)
 			}
 			events, looked = append(events, page.Items...), looked+page.Looked
-			shown.Step("looked at %d events, %d differ", looked, len(events))
+			shown.Step("checked %d events, %d differ", looked, len(events))
 			if page.Next == nil {
 				break
 			}
@@ -146,9 +146,9 @@ func (c *ledgerRepriceCmd) report(s *Conn, events []client.RepricedEvent, looked
 	for _, e := range events {
 		from, to = from+e.From, to+e.To
 	}
-	done := "priced anew"
+	done := "repriced"
 	if c.DryRun {
-		done = "would be priced anew"
+		done = "would be repriced"
 	}
 	_, err := fmt.Fprintf(s.Out, "%d of %d events %s: usd %s instead of %s\n", len(events), looked, done, formatAmount(to, usdDecimals), formatAmount(from, usdDecimals))
 	return err

@@ -50,10 +50,10 @@ var alertColumns = []column[alertRow]{
 }
 
 type alertListCmd struct {
-	Account string `arg:"" help:"Id of the account."`
-	Entity  string `help:"Only of this entity and of what is below it."`
-	Event   string `help:"Only this event, or a group as budget.*" placeholder:"EVENT"`
-	Limit   int    `help:"Rows at most; 0: all." default:"100" placeholder:"N"`
+	Account string `arg:"" help:"ID of the account."`
+	Entity  string `help:"Only for this entity and its descendants."`
+	Event   string `help:"Only this event, or a group such as budget.*" placeholder:"EVENT"`
+	Limit   int    `help:"Maximum rows; 0 for all." default:"100" placeholder:"N"`
 	AdminFlags
 }
 

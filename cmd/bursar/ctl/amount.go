@@ -19,7 +19,7 @@ const unlimited = "unlimited"
 func parseAmount(s string, decimals int) (int64, error) {
 	whole, fraction, dotted := strings.Cut(s, ".")
 	if !digits(whole) || dotted && !digits(fraction) {
-		return 0, fmt.Errorf("%q is not an amount: write digits, with _ between them and one point if needed, as 1_000.50", s)
+		return 0, fmt.Errorf("%q is not an amount: use digits, with optional _ separators and one decimal point, such as 1_000.50", s)
 	}
 	whole, fraction = strings.ReplaceAll(whole, "_", ""), strings.ReplaceAll(fraction, "_", "")
 	if len(fraction) > decimals {

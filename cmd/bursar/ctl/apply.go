@@ -25,15 +25,16 @@ const (
 // applyCmd creates or changes what a file lists. To apply it again changes nothing. What the file
 // does not list stays as it is.
 type applyCmd struct {
-	File     string `short:"f" required:"" help:"YAML or JSON with entity_types, capabilities, providers and accounts, or a file of lines (.ndjson, .jsonl) of any size; - reads standard input." placeholder:"FILE"`
-	Lines    bool   `help:"The file is one of lines, whatever its name is."`
-	FromLine int    `help:"Of a file of lines: write from this line on, as a run that was cut off said." default:"1" placeholder:"N"`
+	File     string `short:"f" required:"" help:"YAML or JSON with entity_types, capabilities, providers and accounts, or NDJSON (.ndjson, .jsonl) of any size; - reads standard input." placeholder:"FILE"`
+	Lines    bool   `help:"Read the file as NDJSON, whatever its name."`
+	FromLine int    `help:"Resume an NDJSON file at this line, as an interrupted run printed it." default:"1" placeholder:"N"`
 	AdminFlags
 }
 
 // Help is shown below the flags' summary.
 func (*applyCmd) Help() string {
-	return `The file lists what there shall be; what it does not list stays as it is. Amounts are written as a person writes them:
+	return `Creates or updates what the file lists, and leaves everything else unchanged. Budgets are listed under assignments,
+and amounts are decimals:
 
   entity_types:
     - {id: team, parents: [account]}
@@ -57,11 +58,11 @@ func (*applyCmd) Help() string {
       keys:
         - {name: ci, entity: team-a, policies: [careful]}
 
-A key is known by its entity and its name. The secret of one that is made is printed once.
+A key is identified by its entity and its name. A new key's secret is printed once.
 An account may list providers and cost reports of its own. A credential, admin key or header that begins with $ is read from the environment.
 
-A file of lines has one JSON object a line and may be of any size. Parents come before their children or at most some
-hundred lines after; entities and assignments belong to the account named last. Applying it again changes nothing:
+An NDJSON file has one JSON object per line and may be of any size. Parents come before their children or at most a few
+hundred lines after; entities and budgets belong to the account named last. Applying it again changes nothing:
 
   {"entity_type": {"id": "team"}}
   {"account": {"id": "acme", "name": "Acme"}}
@@ -193,7 +194,7 @@ func (c *applyCmd) Validate() error {
 	case c.FromLine < 1:
 		return fmt.Errorf("--from-line %d: lines are counted from 1", c.FromLine)
 	case c.FromLine > 1 && !c.Lines:
-		return errors.New("--from-line is for a file of lines (.ndjson, .jsonl or --lines)")
+		return errors.New("--from-line needs an NDJSON file (.ndjson, .jsonl or --lines)")
 	}
 	return nil
 }
@@ -278,7 +279,7 @@ func (a *applied) report(s *Conn, err error) error {
 }
 
 func (a *applied) String() string {
-	text := fmt.Sprintf("Applied: entity types %d, capabilities %d, accounts %d, entities %d, assignments %d.",
+	text := fmt.Sprintf("Applied: entity types %d, capabilities %d, accounts %d, entities %d, budgets %d.",
 		a.EntityTypes, a.Capabilities, a.Accounts, a.Entities, a.Assignments)
 	if a.Policies+a.Keys > 0 {
 		text = fmt.Sprintf("%s, policies %d, keys %d.", strings.TrimSuffix(text, "."), a.Policies, a.Keys)
@@ -412,7 +413,7 @@ func (spec *assignmentSpec) wire(ctx context.Context, s *Conn, line int) (client
 		if spec.Limit.line > 0 {
 			where = fmt.Sprintf("line %d: ", spec.Limit.line)
 		}
-		return client.Assignment{}, UsageError{fmt.Errorf("assignment of %s to %s: limit: %s%w", spec.Capability, spec.Entity, where, err)}
+		return client.Assignment{}, UsageError{fmt.Errorf("%s budget of %s: limit: %s%w", spec.Capability, spec.Entity, where, err)}
 	}
 	warn := func(a amountSpec) { s.warnOfThousands("line "+strconv.Itoa(max(a.line, line)), a.text, c.Decimals) }
 	warn(spec.Limit)
@@ -420,7 +421,7 @@ func (spec *assignmentSpec) wire(ctx context.Context, s *Conn, line int) (client
 	if x := spec.CarryOver; x != nil {
 		most, err := parseAmount(x.Max.text, c.Decimals)
 		if err != nil {
-			return client.Assignment{}, UsageError{fmt.Errorf("assignment of %s to %s: carry_over.max: %w", spec.Capability, spec.Entity, err)}
+			return client.Assignment{}, UsageError{fmt.Errorf("%s budget of %s: carry_over.max: %w", spec.Capability, spec.Entity, err)}
 		}
 		warn(x.Max)
 		carry = &client.CarryOver{Max: most, Debt: x.Debt}

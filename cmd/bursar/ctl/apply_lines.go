@@ -156,7 +156,7 @@ func (r *lineReader) take(ctx context.Context, l *configurationLine) error {
 		}
 	}
 	if given != 1 {
-		return errors.New("it has to be one of entity_type, capability, account, entity and assignment")
+		return errors.New("it must be one of entity_type, capability, account, entity and assignment")
 	}
 	switch {
 	case l.Account != nil:
@@ -312,7 +312,7 @@ func applyLines(ctx context.Context, s *Conn, in io.Reader, from int, live *Prog
 		}
 		written = max(written, w.read)
 		if items := done.Entities + done.Assignments; items > 0 {
-			live.Step("line %d: %d entities, %d assignments, %.0f a second", written, done.Entities, done.Assignments, float64(items)/time.Since(began).Seconds())
+			live.Step("line %d: %d entities, %d budgets, %.0f per second", written, done.Entities, done.Assignments, float64(items)/time.Since(began).Seconds())
 		}
 	}
 	if reading != nil {

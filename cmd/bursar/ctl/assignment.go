@@ -13,10 +13,10 @@ import (
 )
 
 type assignmentCmd struct {
-	Set    assignmentSetCmd    `cmd:"" help:"Give an entity a budget, or change one."`
-	List   assignmentListCmd   `cmd:"" help:"List an account's assignments."`
-	Get    assignmentGetCmd    `cmd:"" help:"Show an assignment."`
-	Delete assignmentDeleteCmd `cmd:"" help:"Delete an assignment and its budgets. The ledger stays."`
+	Set    assignmentSetCmd    `cmd:"" help:"Create or change a budget."`
+	List   assignmentListCmd   `cmd:"" help:"List an account's budgets."`
+	Get    assignmentGetCmd    `cmd:"" help:"Show a budget."`
+	Delete assignmentDeleteCmd `cmd:"" help:"Delete a budget. The ledger is kept."`
 }
 
 // assignmentRow is an assignment, with the capability that says how to write its amounts.
@@ -67,24 +67,24 @@ func assignmentTable(ctx context.Context, s *Conn) printer[client.Assignment, as
 }
 
 type assignmentSetCmd struct {
-	Account    string `arg:"" help:"Id of the account."`
+	Account    string `arg:"" help:"ID of the account."`
 	Entity     string `arg:"" help:"Entity that gets the budget."`
-	Capability string `arg:"" help:"What is limited: usd, tokens, requests, …"`
-	Limit      string `arg:"" help:"Amount per period, as 250.00 or 1_000_000, or unlimited."`
+	Capability string `arg:"" help:"Metric to limit: usd, tokens, requests, …"`
+	Limit      string `arg:"" help:"Amount per period, such as 250.00 or 1_000_000, or unlimited."`
 
-	Every           string   `required:"" enum:"minute,hour,day,week,month,quarter,year,never" help:"When the budget starts anew: ${enum}." placeholder:"PERIOD"`
-	Timezone        string   `help:"IANA time zone that periods begin in. If left out: UTC, or with --subject the zone of the default that it replaces." placeholder:"ZONE"`
-	Anchor          moment   `help:"A moment at which a period begins; calendar boundaries if left out." placeholder:"TIME"`
-	Hard            bool     `xor:"enforcement" help:"Refuse at the limit (the default)."`
-	Soft            bool     `xor:"enforcement" help:"Grant past the limit and mark the overage."`
-	Mode            string   `enum:"cap,allocated" default:"cap" help:"cap: a gate of its own; allocated: carved out of the nearest ancestor's."`
-	Scope           []string `help:"Entities that must all be in a call's chain for it to apply." placeholder:"ENTITY"`
+	Every           string   `required:"" enum:"minute,hour,day,week,month,quarter,year,never" help:"How often the budget resets: ${enum}." placeholder:"PERIOD"`
+	Timezone        string   `help:"IANA time zone that periods begin in. If omitted: UTC, or with --subject the zone of the default that it replaces." placeholder:"ZONE"`
+	Anchor          moment   `help:"A time at which a period begins. Default: calendar boundaries." placeholder:"TIME"`
+	Hard            bool     `xor:"enforcement" help:"Hard limit: refuse calls at the limit (the default)."`
+	Soft            bool     `xor:"enforcement" help:"Soft limit: allow calls past the limit, and mark the overage."`
+	Mode            string   `enum:"cap,allocated" default:"cap" help:"cap: an independent limit; allocated: taken out of the nearest ancestor's budget."`
+	Scope           []string `help:"Apply only to calls that are charged to all of these entities." placeholder:"ENTITY"`
 	Models          []string `help:"Count only these models, such as claude-opus-*." placeholder:"PATTERN"`
 	Subject         string   `help:"Only for one member or value of a subject, such as member:ada@example.com." placeholder:"NAME:VALUE"`
 	AlertThresholds []int    `help:"Percentages of the limit at which to alert." placeholder:"PERCENT"`
-	Backfill        bool     `help:"Count what the present period already saw. Only when the budget is made."`
-	CarryOver       string   `help:"What is left of a period is on top of the next, up to this." placeholder:"AMOUNT"`
-	Debt            bool     `help:"What was used beyond the limit is taken off the next period."`
+	Backfill        bool     `help:"Count usage so far this period. Only for a new budget."`
+	CarryOver       string   `help:"Carry unused budget over to the next period, up to this amount." placeholder:"AMOUNT"`
+	Debt            bool     `help:"Deduct overage from the next period."`
 	AdminFlags
 }
 
@@ -130,15 +130,15 @@ func (c *assignmentSetCmd) assignment(limit *int64) client.Assignment {
 }
 
 type assignmentListCmd struct {
-	Account string `arg:"" help:"Id of the account."`
+	Account string `arg:"" help:"ID of the account."`
 	assignmentFilterFlags
 	AdminFlags
 }
 
 type assignmentFilterFlags struct {
-	Entity     string `help:"Only of this entity."`
-	Capability string `help:"Only of this capability."`
-	Subject    string `help:"Only of this member or value of a subject." placeholder:"NAME:VALUE"`
+	Entity     string `help:"Only for this entity."`
+	Capability string `help:"Only for this capability."`
+	Subject    string `help:"Only for this member or value of a subject." placeholder:"NAME:VALUE"`
 }
 
 func (f assignmentFilterFlags) filter() client.AssignmentFilter {
@@ -152,8 +152,8 @@ func (c *assignmentListCmd) Run(ctx context.Context, k *kong.Context) error {
 }
 
 type assignmentGetCmd struct {
-	Account    string `arg:"" help:"Id of the account."`
-	Assignment string `arg:"" help:"Id of the assignment."`
+	Account    string `arg:"" help:"ID of the account."`
+	Assignment string `arg:"" help:"ID of the budget."`
 	AdminFlags
 }
 
@@ -164,14 +164,14 @@ func (c *assignmentGetCmd) Run(ctx context.Context, k *kong.Context) error {
 }
 
 type assignmentDeleteCmd struct {
-	Account    string `arg:"" help:"Id of the account."`
-	Assignment string `arg:"" help:"Id of the assignment."`
-	Yes        bool   `short:"y" env:"-" help:"Do not ask."`
+	Account    string `arg:"" help:"ID of the account."`
+	Assignment string `arg:"" help:"ID of the budget."`
+	Yes        bool   `short:"y" env:"-" help:"Do not ask for confirmation."`
 	AdminFlags
 }
 
 func (c *assignmentDeleteCmd) Run(ctx context.Context, k *kong.Context) error {
-	if err := confirm(k, c.Yes, fmt.Sprintf("Delete assignment %s and what its budget has counted?", c.Assignment)); err != nil {
+	if err := confirm(k, c.Yes, fmt.Sprintf("Delete budget %s and its usage count?", c.Assignment)); err != nil {
 		return err
 	}
 	return c.With(k, func(s *Conn) error { return s.DeleteAssignment(ctx, c.Account, c.Assignment) })

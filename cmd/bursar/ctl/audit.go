@@ -14,10 +14,10 @@ import (
 
 type auditCmd struct {
 	List       auditListCmd       `cmd:"" default:"1" help:"List who changed what, newest first."`
-	Export     auditExportCmd     `cmd:"" help:"Write the trail to a file, oldest entry first."`
-	Checkpoint auditCheckpointCmd `cmd:"" help:"Print a signed note of how an account's trail ends now. Keep it elsewhere."`
+	Export     auditExportCmd     `cmd:"" help:"Export the audit trail to a file, oldest entry first."`
+	Checkpoint auditCheckpointCmd `cmd:"" help:"Print a signed checkpoint of an account's audit trail. Store it outside the cluster."`
 	Key        auditKeyCmd        `cmd:"" help:"Print the key that verifies checkpoints."`
-	Verify     auditVerifyCmd     `cmd:"" help:"Check that no entry of the trail was changed or taken out."`
+	Verify     auditVerifyCmd     `cmd:"" help:"Verify that no audit entry was changed or removed."`
 }
 
 var auditColumns = []column[client.AuditEntry]{
@@ -44,20 +44,20 @@ func outcome(e client.AuditEntry) string {
 }
 
 type auditListCmd struct {
-	Account string `help:"Only of this account."`
-	Action  string `help:"Only this action, or all that begin so: assignment.put, entity."`
+	Account string `help:"Only for this account."`
+	Action  string `help:"Only this action or action prefix, such as assignment.put or entity."`
 	Actor   string `help:"Only by this token, member, key, provider or node." placeholder:"ID"`
-	Target  string `help:"Only about this." placeholder:"ID"`
-	Outcome string `help:"Only what was done, or refused: ok or refused." enum:"ok,refused," default:""`
+	Target  string `help:"Only this target." placeholder:"ID"`
+	Outcome string `help:"Only this outcome: ok or refused." enum:"ok,refused," default:""`
 	rangeFlags
 	AdminFlags
 }
 
 // rangeFlags choose a part of a long list.
 type rangeFlags struct {
-	From  moment `help:"Only from this moment on." placeholder:"TIME"`
-	To    moment `help:"Only before this moment." placeholder:"TIME"`
-	Limit int    `help:"Rows at most; 0: all." default:"100" placeholder:"N"`
+	From  moment `help:"Only at or after this time." placeholder:"TIME"`
+	To    moment `help:"Only before this time." placeholder:"TIME"`
+	Limit int    `help:"Maximum rows; 0 for all." default:"100" placeholder:"N"`
 }
 
 func (c *auditListCmd) Run(ctx context.Context, k *kong.Context) error {

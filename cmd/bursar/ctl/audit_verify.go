@@ -20,8 +20,8 @@ type auditExportCmd struct {
 	File    string `arg:"" help:"File to write; - is standard output." placeholder:"FILE"`
 	Account string `help:"Only the trail of this account."`
 	Format  string `help:"ndjson: the entries, which audit verify --trail reads. ocsf: events for a SIEM." enum:"ndjson,ocsf" default:"ndjson"`
-	From    moment `help:"Only from this moment on. A trail without its beginning cannot be verified." placeholder:"TIME"`
-	Force   bool   `help:"Replace the file if there is one." env:"-"`
+	From    moment `help:"Only at or after this time. A trail without its beginning cannot be verified." placeholder:"TIME"`
+	Force   bool   `help:"Overwrite the file if it exists." env:"-"`
 	AdminFlags
 }
 
@@ -65,9 +65,9 @@ func (c *auditKeyCmd) Run(ctx context.Context, k *kong.Context) error {
 
 type auditVerifyCmd struct {
 	Account    string `help:"Only the trail of this account."`
-	Checkpoint string `help:"Also compare the account's trail with this checkpoint, which audit checkpoint has printed earlier." placeholder:"FILE" type:"existingfile" env:"-"`
-	Trail      string `help:"Verify this file, which audit export --account has written, instead of asking a node." placeholder:"FILE" type:"existingfile" env:"-"`
-	Key        string `help:"What audit key has printed, or a file with it; left out, a node is asked." placeholder:"KEY" env:"-"`
+	Checkpoint string `help:"Also compare the account's trail with this file from audit checkpoint." placeholder:"FILE" type:"existingfile" env:"-"`
+	Trail      string `help:"Verify this file from audit export --account, instead of asking a node." placeholder:"FILE" type:"existingfile" env:"-"`
+	Key        string `help:"The output of audit key, or a file that holds it. Default: ask a node." placeholder:"KEY" env:"-"`
 	AdminFlags
 }
 
@@ -94,7 +94,7 @@ func (c *auditVerifyCmd) Run(ctx context.Context, k *kong.Context) error {
 			if key, err = s.AuditKey(ctx); err != nil {
 				return fmt.Errorf("no --key, and no node to ask for it: %w", err)
 			}
-			fmt.Fprintf(k.Stderr, "The key is the node's own, which a forger would replace, too: keep it with the checkpoint, and give it as --key.\n")
+			fmt.Fprintf(k.Stderr, "This key came from the node, where an attacker could replace it too: store it with the checkpoint, and pass it as --key.\n")
 		}
 		if c.Trail != "" {
 			return c.here(s.Out, key, fileTrail(c.Trail))
@@ -130,7 +130,7 @@ func (c *auditVerifyCmd) onNode(ctx context.Context, s *Conn) error {
 	case !v.Valid:
 		return errors.New("the audit trail is broken")
 	case s.Format == OutputTable:
-		_, err = fmt.Fprintf(s.Out, "%s is whole: %d entries.\n", whose, v.Entries)
+		_, err = fmt.Fprintf(s.Out, "%s is intact: %d entries.\n", whose, v.Entries)
 	}
 	return err
 }
@@ -155,7 +155,7 @@ func (c *auditVerifyCmd) here(out io.Writer, key string, trail func(account stri
 			return fmt.Errorf("%s: %w", c.Checkpoint, err)
 		}
 		if account != "" && account != point.Account {
-			return UsageError{fmt.Errorf("%s is of account %s and not of %s", c.Checkpoint, visible(point.Account), visible(account))}
+			return UsageError{fmt.Errorf("%s belongs to account %s, not %s", c.Checkpoint, visible(point.Account), visible(account))}
 		}
 		account, checkpoints = point.Account, append(checkpoints, point)
 	}
@@ -170,7 +170,7 @@ func (c *auditVerifyCmd) here(out io.Writer, key string, trail func(account stri
 	case c.Output == OutputJSON:
 		return WriteJSON(out, client.AuditVerification{Valid: true, Entries: *last.AccountSeq})
 	}
-	text := fmt.Sprintf("The audit trail of %s is whole: %d entries.", visible(*last.Account), *last.AccountSeq)
+	text := fmt.Sprintf("The audit trail of %s is intact: %d entries.", visible(*last.Account), *last.AccountSeq)
 	for _, p := range checkpoints {
 		text += fmt.Sprintf(" Its first %d are those of %s, as the checkpoint says.", p.Seq, p.At.Format(time.RFC3339))
 	}

@@ -13,7 +13,7 @@ import (
 )
 
 type balanceCmd struct {
-	List balanceListCmd `cmd:"" default:"withargs" help:"List the budgets of an account with what they have used and have left."`
+	List balanceListCmd `cmd:"" default:"withargs" help:"List an account's budgets with their used and remaining amounts."`
 }
 
 // balanceRow is a balance, with the capability that says how to write its amounts.
@@ -57,8 +57,8 @@ func resets(t *time.Time) string {
 }
 
 type balanceListCmd struct {
-	Account string `arg:"" help:"Id of the account."`
-	Leases  bool   `help:"Also show which node holds how much."`
+	Account string `arg:"" help:"ID of the account."`
+	Leases  bool   `help:"Also show each node's lease."`
 	assignmentFilterFlags
 	AdminFlags
 }

@@ -27,9 +27,9 @@ var entityTypeColumns = []column[client.EntityType]{
 }
 
 type entityTypeSetCmd struct {
-	Type    string   `arg:"" help:"Id of the entity type."`
-	Name    string   `help:"Name to show."`
-	Parents []string `help:"Types it may hang under; any if left out." placeholder:"TYPE"`
+	Type    string   `arg:"" help:"ID of the entity type."`
+	Name    string   `help:"Display name."`
+	Parents []string `help:"Allowed parent types. Default: any." placeholder:"TYPE"`
 	AdminFlags
 }
 
@@ -61,9 +61,9 @@ var capabilityColumns = []column[client.Capability]{
 }
 
 type capabilitySetCmd struct {
-	Capability string `arg:"" help:"Id of the capability."`
-	Unit       string `help:"What one of it is called: image, second."`
-	Decimals   int    `help:"Digits after the point that amounts may have." default:"0"`
+	Capability string `arg:"" help:"ID of the capability."`
+	Unit       string `help:"Name of its unit, such as image or second."`
+	Decimals   int    `help:"Decimal places that amounts may have." default:"0"`
 	rateFlags
 	AdminFlags
 }

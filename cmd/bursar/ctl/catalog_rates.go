@@ -11,8 +11,8 @@ import (
 
 // rateFlags derive a capability from cost.
 type rateFlags struct {
-	PerUSD     string   `name:"per-usd" placeholder:"RATE" xor:"derived" help:"Derive it from cost: so many units for one dollar, rounded up."`
-	ModelRate  []string `sep:"none" placeholder:"MODELS=RATE" help:"Another rate for some models, as 'claude-opus-*=150'. Repeatable; the first match counts."`
+	PerUSD     string   `name:"per-usd" placeholder:"RATE" xor:"derived" help:"Derive it from cost at this many units per dollar, rounded up."`
+	ModelRate  []string `sep:"none" placeholder:"MODELS=RATE" help:"Another rate for some models, such as 'claude-opus-*=150'. Repeatable; the first match counts."`
 	NotDerived bool     `xor:"derived" help:"Stop deriving it from cost."`
 }
 
@@ -27,7 +27,7 @@ func (f *rateFlags) fromCost() (*client.FromCost, error) {
 	for _, text := range f.ModelRate {
 		models, rate, ok := strings.Cut(text, "=")
 		if !ok {
-			return nil, UsageError{fmt.Errorf("--model-rate is %q; write models and their rate, as 'claude-opus-*=150'", text)}
+			return nil, UsageError{fmt.Errorf("--model-rate is %q; write models and their rate, such as 'claude-opus-*=150'", text)}
 		}
 		from.Exceptions = append(from.Exceptions, client.RateException{Models: strings.Split(models, ","), Rate: rate})
 	}

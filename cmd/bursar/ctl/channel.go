@@ -14,13 +14,13 @@ import (
 )
 
 type channelCmd struct {
-	Set        channelSetCmd        `cmd:"" help:"Tell a webhook, Slack or people of alerts. A new webhook's secret is printed this once."`
-	List       channelListCmd       `cmd:"" help:"List who is told."`
+	Set        channelSetCmd        `cmd:"" help:"Send alerts to a webhook, Slack or email. A new webhook's secret is printed only once."`
+	List       channelListCmd       `cmd:"" help:"List alert channels."`
 	Delete     channelDeleteCmd     `cmd:"" help:"Delete a channel with its deliveries."`
-	Test       channelTestCmd       `cmd:"" help:"Send a test and say how it went."`
-	Rotate     channelRotateCmd     `cmd:"" help:"Give a webhook another secret, which is printed this once."`
-	Deliveries channelDeliveriesCmd `cmd:"" help:"List what was sent and how it went, newest first."`
-	Replay     channelReplayCmd     `cmd:"" help:"Make a delivery again that has ended."`
+	Test       channelTestCmd       `cmd:"" help:"Send a test alert and show the result."`
+	Rotate     channelRotateCmd     `cmd:"" help:"Rotate a webhook's secret. The new one is printed only once."`
+	Deliveries channelDeliveriesCmd `cmd:"" help:"List deliveries and their results, newest first."`
+	Replay     channelReplayCmd     `cmd:"" help:"Retry a finished delivery."`
 }
 
 var channelColumns = []column[client.Channel]{
@@ -48,18 +48,18 @@ func withSecret(s *Conn, c client.Channel, err error) error {
 
 // channelRef names a channel in a command.
 type channelRef struct {
-	Account string `arg:"" help:"Id of the account."`
-	ID      string `arg:"" name:"channel" help:"Id of the channel, of your choice."`
+	Account string `arg:"" help:"ID of the account."`
+	ID      string `arg:"" name:"channel" help:"ID of the channel, of your choice."`
 }
 
 type channelSetCmd struct {
 	channelRef
-	Webhook string   `xor:"type" help:"Address that gets signed calls." placeholder:"URL"`
-	Slack   string   `xor:"type" help:"Address of an incoming webhook of Slack." placeholder:"URL"`
-	Email   []string `xor:"type" help:"People who get mail, at most one a minute each." placeholder:"ADDRESS"`
-	Events  []string `help:"Only these events, or groups as budget.*. Default: all." placeholder:"EVENT"`
-	Entity  string   `help:"Only alerts of this entity and of what is below it."`
-	Disable bool     `help:"Send nothing until it is set again."`
+	Webhook string   `xor:"type" help:"Webhook URL. Requests to it are signed." placeholder:"URL"`
+	Slack   string   `xor:"type" help:"Slack incoming webhook URL." placeholder:"URL"`
+	Email   []string `xor:"type" help:"Email recipients. Each gets at most one email a minute." placeholder:"ADDRESS"`
+	Events  []string `help:"Only these events, or groups such as budget.*. Default: all." placeholder:"EVENT"`
+	Entity  string   `help:"Only alerts for this entity and its descendants."`
+	Disable bool     `help:"Disable the channel until it is set again."`
 	AdminFlags
 }
 
@@ -73,7 +73,7 @@ func (c *channelSetCmd) Run(ctx context.Context, k *kong.Context) error {
 	case len(c.Email) > 0:
 		x.Type = "email"
 	default:
-		return UsageError{errors.New("say who is told: --webhook URL, --slack URL or --email ADDRESS")}
+		return UsageError{errors.New("name a destination: --webhook URL, --slack URL or --email ADDRESS")}
 	}
 	if c.Entity != "" {
 		x.Entity = &c.Entity
@@ -88,7 +88,7 @@ func (c *channelSetCmd) Run(ctx context.Context, k *kong.Context) error {
 }
 
 type channelListCmd struct {
-	Account string `arg:"" help:"Id of the account."`
+	Account string `arg:"" help:"ID of the account."`
 	AdminFlags
 }
 
@@ -107,7 +107,7 @@ func (c *channelDeleteCmd) Run(ctx context.Context, k *kong.Context) error {
 
 type channelRotateCmd struct {
 	channelRef
-	Overlap time.Duration `help:"How long the present secret signs as well, as 24h; not at all if left out." placeholder:"DURATION"`
+	Overlap time.Duration `help:"How long the current secret also signs, such as 24h. Default: no overlap." placeholder:"DURATION"`
 	AdminFlags
 }
 
@@ -124,7 +124,7 @@ var deliveryColumns = []column[client.Delivery]{
 	{title: "STATE", cell: func(d client.Delivery) string { return d.State }},
 	{title: "ATTEMPTS", number: true, cell: func(d client.Delivery) string { return fmt.Sprint(len(d.Attempts)) }},
 	{title: "NEXT", cell: func(d client.Delivery) string { return at(d.NextAt) }},
-	{title: "LAST ANSWER", cell: func(d client.Delivery) string {
+	{title: "LAST RESPONSE", cell: func(d client.Delivery) string {
 		if len(d.Attempts) == 0 {
 			return ""
 		}
@@ -154,7 +154,7 @@ func (c *channelTestCmd) Run(ctx context.Context, k *kong.Context) error {
 
 type channelDeliveriesCmd struct {
 	channelRef
-	Limit int `help:"Rows at most; 0: all." default:"100" placeholder:"N"`
+	Limit int `help:"Maximum rows; 0 for all." default:"100" placeholder:"N"`
 	AdminFlags
 }
 
@@ -166,7 +166,7 @@ func (c *channelDeliveriesCmd) Run(ctx context.Context, k *kong.Context) error {
 
 type channelReplayCmd struct {
 	channelRef
-	Delivery string `arg:"" help:"Id of the delivery (dlv_…)."`
+	Delivery string `arg:"" help:"ID of the delivery (dlv_…)."`
 	AdminFlags
 }
 

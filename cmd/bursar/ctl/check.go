@@ -18,16 +18,16 @@ import (
 
 // callFlags describe a call.
 type callFlags struct {
-	Account  string   `arg:"" optional:"" help:"Id of the account."`
+	Account  string   `arg:"" optional:"" help:"ID of the account."`
 	Entities []string `arg:"" optional:"" name:"entity" help:"Entities that make the call."`
 
 	Key    string            `help:"The end user's key, instead of account and entities." placeholder:"bk_…"`
-	Usage  map[string]string `short:"u" mapsep:"," help:"Amounts, as tokens=1200 or usd=0.25; one request if left out." placeholder:"CAPABILITY=AMOUNT"`
+	Usage  map[string]string `short:"u" mapsep:"," help:"Amounts, such as tokens=1200 or usd=0.25; one request if omitted." placeholder:"CAPABILITY=AMOUNT"`
 	Raw    bool              `help:"Amounts are integers in the smallest unit."`
 	Model  string            `help:"Model that is called."`
-	Member string            `help:"Person on whose behalf."`
+	Member string            `help:"Member that the call is made for."`
 
-	Subject map[string]string `mapsep:"none" help:"An end user, session or tag of the call, as end_user=u-17; repeatable." placeholder:"NAME=VALUE"`
+	Subject map[string]string `mapsep:"none" help:"An end user, session or tag of the call, such as end_user=u-17; repeatable." placeholder:"NAME=VALUE"`
 }
 
 // usage reads the amounts.
@@ -60,8 +60,8 @@ func (f *callFlags) usage(ctx context.Context, s *Conn) (client.Usage, error) {
 // checkCmd exits with 1 if the call is refused, so that a script can use it.
 type checkCmd struct {
 	callFlags
-	IP      string        `name:"ip" help:"Address that the call comes from."`
-	Reserve time.Duration `help:"Hold the amounts for so long (1s to 1h)." placeholder:"DURATION"`
+	IP      string        `name:"ip" help:"IP address of the caller."`
+	Reserve time.Duration `help:"Reserve the amounts for this long (1s to 1h)." placeholder:"DURATION"`
 	Explain bool          `help:"Show every budget that applies."`
 	dataFlags
 }
@@ -168,12 +168,12 @@ func showChain(ctx context.Context, s *Conn, chain []client.ChainRow) error {
 }
 
 type reservationCmd struct {
-	Release reservationReleaseCmd `cmd:"" help:"Set a hold free."`
-	Extend  reservationExtendCmd  `cmd:"" help:"Make a hold last longer."`
+	Release reservationReleaseCmd `cmd:"" help:"Release a reservation."`
+	Extend  reservationExtendCmd  `cmd:"" help:"Extend a reservation."`
 }
 
 type reservationReleaseCmd struct {
-	Reservation string `arg:"" help:"Id of the reservation."`
+	Reservation string `arg:"" help:"ID of the reservation."`
 	dataFlags
 }
 
@@ -192,7 +192,7 @@ func (c *reservationReleaseCmd) Run(ctx context.Context, k *kong.Context) error 
 }
 
 type reservationExtendCmd struct {
-	Reservation string        `arg:"" help:"Id of the reservation."`
+	Reservation string        `arg:"" help:"ID of the reservation."`
 	TTL         time.Duration `arg:"" name:"ttl" help:"How long from now (1s to 1h)."`
 	dataFlags
 }

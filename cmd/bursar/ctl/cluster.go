@@ -15,9 +15,9 @@ import (
 
 type clusterCmd struct {
 	Status    clusterStatusCmd    `cmd:"" default:"1" help:"Show the nodes."`
-	Remove    clusterRemoveCmd    `cmd:"" help:"End a node's membership. What it holds stays in doubt until it is forfeited."`
-	Forfeit   clusterForfeitCmd   `cmd:"" help:"Give up what a lost node holds, once its disk is known to be gone."`
-	Transfer  clusterTransferCmd  `cmd:"" help:"Hand leadership to another node."`
+	Remove    clusterRemoveCmd    `cmd:"" help:"Remove a node. Its leases stay in doubt until they are forfeited."`
+	Forfeit   clusterForfeitCmd   `cmd:"" help:"Forfeit a lost node's leases, once its disk is known to be gone."`
+	Transfer  clusterTransferCmd  `cmd:"" help:"Transfer leadership to another node."`
 	ResetTime clusterResetTimeCmd `cmd:"" help:"Set the cluster's time back to its nodes' clocks, after a wrong clock has moved it ahead."`
 }
 
@@ -114,8 +114,8 @@ func upgradeText(version int, nodes []client.ClusterNode) string {
 }
 
 type clusterRemoveCmd struct {
-	Node string `arg:"" help:"Id of the node."`
-	Yes  bool   `short:"y" env:"-" help:"Do not ask."`
+	Node string `arg:"" help:"ID of the node."`
+	Yes  bool   `short:"y" env:"-" help:"Do not ask for confirmation."`
 	AdminFlags
 }
 
@@ -127,10 +127,10 @@ func (c *clusterRemoveCmd) Run(ctx context.Context, k *kong.Context) error {
 }
 
 type clusterForfeitCmd struct {
-	Node   string `arg:"" help:"Id of the node."`
-	Charge bool   `xor:"what" required:"" help:"Count all it held as used: it may have been spent."`
-	Free   bool   `xor:"what" required:"" help:"Set all it held free: it is known not to have been spent."`
-	Yes    bool   `short:"y" env:"-" help:"Do not ask."`
+	Node   string `arg:"" help:"ID of the node."`
+	Charge bool   `xor:"what" required:"" help:"Count its leases as used: they may have been spent."`
+	Free   bool   `xor:"what" required:"" help:"Release its leases: they are known not to have been spent."`
+	Yes    bool   `short:"y" env:"-" help:"Do not ask for confirmation."`
 	AdminFlags
 }
 
@@ -139,7 +139,7 @@ func (c *clusterForfeitCmd) Run(ctx context.Context, k *kong.Context) error {
 	if c.Charge {
 		what = "charge"
 	}
-	if err := confirm(k, c.Yes, fmt.Sprintf("Give up what node %s holds and %s it?", c.Node, what)); err != nil {
+	if err := confirm(k, c.Yes, fmt.Sprintf("Forfeit what node %s had leased, and %s it?", c.Node, what)); err != nil {
 		return err
 	}
 	return c.With(k, func(s *Conn) error { return s.ForfeitNode(ctx, c.Node, c.Charge) })
@@ -147,17 +147,17 @@ func (c *clusterForfeitCmd) Run(ctx context.Context, k *kong.Context) error {
 
 // Help is shown below the flags' summary.
 func (*clusterForfeitCmd) Help() string {
-	return `What the node held is in doubt: nobody can say how much of it was spent. Say which it is to be:
+	return `The node's leases are in doubt: it is unknown how much of them was spent. Choose one:
 
-  --charge  it counts as used, as {"charge": true} does in the API. Budgets stay kept, and may seem fuller than they are.
-  --free    it is set free, as {"charge": false} does. Right only if none of it was spent.
+  --charge  count them as used ({"charge": true} in the API). No limit is exceeded, but usage may be overstated.
+  --free    release them ({"charge": false}). Correct only if none of it was spent.
 
-The node must be dead or removed; one that comes back by itself settles what it held, and needs no forfeit.
+The node must be dead or removed. A node that comes back settles its own leases, and needs no forfeit.
 `
 }
 
 type clusterTransferCmd struct {
-	To string `arg:"" optional:"" help:"Id of the node; the most suitable if left out."`
+	To string `arg:"" optional:"" help:"ID of the node; the most suitable if omitted."`
 	AdminFlags
 }
 
@@ -166,7 +166,7 @@ func (c *clusterTransferCmd) Run(ctx context.Context, k *kong.Context) error {
 }
 
 type clusterResetTimeCmd struct {
-	Yes bool `short:"y" env:"-" help:"Do not ask."`
+	Yes bool `short:"y" env:"-" help:"Do not ask for confirmation."`
 	AdminFlags
 }
 

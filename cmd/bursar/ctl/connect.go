@@ -23,7 +23,7 @@ import (
 
 // TokenFlags give the caller's token.
 type TokenFlags struct {
-	Token     string `help:"Access token. Better in the environment or a file, which other users of the machine cannot read." env:"BURSAR_TOKEN" placeholder:"bt_…"`
+	Token     string `help:"Access token. Prefer the environment or a file, which other users of the machine cannot read." env:"BURSAR_TOKEN" placeholder:"bt_…"`
 	TokenFile string `help:"File that holds the access token." env:"BURSAR_TOKEN_FILE" placeholder:"FILE"`
 }
 
@@ -42,7 +42,7 @@ func (f *TokenFlags) Secret() (string, error) {
 
 // AdminFlags reach the control plane. Commands embed it.
 type AdminFlags struct {
-	Admin  []string `help:"Control plane of a node; several for several nodes." env:"BURSAR_ADMIN" default:"http://127.0.0.1:7080" placeholder:"URL"`
+	Admin  []string `help:"Control plane URL of a node; repeatable." env:"BURSAR_ADMIN" default:"http://127.0.0.1:7080" placeholder:"URL"`
 	Output string   `short:"o" help:"table or json." env:"BURSAR_OUTPUT" enum:"table,json" default:"table"`
 	TokenFlags
 }
@@ -87,8 +87,8 @@ func (s *Conn) absolute(i *client.Invitation) {
 // dataFlags reach the data plane. The control plane is needed for the decimals of capabilities that
 // are not built in.
 type dataFlags struct {
-	Endpoint []string `help:"Data plane of a node; several for several nodes." env:"BURSAR_ENDPOINT" default:"http://127.0.0.1:7070" placeholder:"URL"`
-	Admin    []string `help:"Control plane of a node, asked for the decimals of capabilities that are not built in." env:"BURSAR_ADMIN" default:"http://127.0.0.1:7080" placeholder:"URL"`
+	Endpoint []string `help:"Data plane URL of a node; repeatable." env:"BURSAR_ENDPOINT" default:"http://127.0.0.1:7070" placeholder:"URL"`
+	Admin    []string `help:"Control plane URL of a node, to look up the decimals of custom capabilities." env:"BURSAR_ADMIN" default:"http://127.0.0.1:7080" placeholder:"URL"`
 	Output   string   `short:"o" help:"table or json." env:"BURSAR_OUTPUT" enum:"table,json" default:"table"`
 	TokenFlags
 }
@@ -141,7 +141,7 @@ func (s *Conn) capability(ctx context.Context, id string) (client.Capability, er
 		return c, nil
 	}
 	known := strings.Join(slices.Sorted(maps.Keys(s.caps)), ", ")
-	return client.Capability{}, UsageError{fmt.Errorf("there is no capability %s; there are %s", id, known)}
+	return client.Capability{}, UsageError{fmt.Errorf("unknown capability %s; choose from %s", id, known)}
 }
 
 // known returns the capabilities that need not be read from the cluster.
@@ -188,12 +188,12 @@ func confirm(k *kong.Context, given bool, question string) error {
 		return nil
 	}
 	if !node.IsTerminal(os.Stdin) {
-		return UsageError{fmt.Errorf("%s This cannot be undone: say --yes", question)}
+		return UsageError{fmt.Errorf("%s This cannot be undone: confirm with --yes", question)}
 	}
 	fmt.Fprintf(k.Stderr, "%s This cannot be undone. Type yes: ", question)
 	line, err := bufio.NewReader(os.Stdin).ReadString('\n')
 	if err != nil || strings.TrimSpace(line) != "yes" {
-		return errors.New("not done")
+		return errors.New("canceled")
 	}
 	return nil
 }

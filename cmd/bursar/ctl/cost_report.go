@@ -38,18 +38,18 @@ var costReportColumns = []column[client.CostReport]{
 
 // costReportName is the arguments that name a cost report.
 type costReportName struct {
-	ID      string `arg:"" help:"Id of the cost report."`
-	Account string `help:"Account whose own providers it bills. Default: the cluster's providers, for all accounts." placeholder:"ID"`
+	ID      string `arg:"" help:"ID of the cost report."`
+	Account string `help:"Account whose own providers the report covers. Default: the cluster's providers, for all accounts." placeholder:"ID"`
 }
 
 type costReportSetCmd struct {
 	Name         costReportName `embed:""`
-	Kind         string         `required:"" enum:"openai,anthropic" help:"Whose report it is: openai or anthropic." placeholder:"KIND"`
-	AdminKeyFile string         `help:"File with the organization's admin key; - reads standard input. Left out: the stored one stays." placeholder:"FILE"`
-	BaseURL      string         `name:"base-url" help:"OpenAI's with /v1, Anthropic's without. Default: the provider's public API." placeholder:"URL"`
-	Providers    []string       `help:"Providers whose requests it bills. Default without --models: the one with the report's id." placeholder:"ID"`
-	Models       []string       `help:"It also bills events of these models that did not go through a gateway, as gpt-*." placeholder:"PATTERN"`
-	Tolerance    string         `help:"By how much a day's totals may differ. Default: 1.00." placeholder:"USD"`
+	Kind         string         `required:"" enum:"openai,anthropic" help:"Provider of the report: openai or anthropic." placeholder:"KIND"`
+	AdminKeyFile string         `help:"File with the organization's admin key; - reads standard input. Omit it to keep the stored one." placeholder:"FILE"`
+	BaseURL      string         `name:"base-url" help:"Base URL: with /v1 for OpenAI, without for Anthropic. Default: the provider's public API." placeholder:"URL"`
+	Providers    []string       `help:"Providers whose requests the report covers. Default without --models: the one with the report's id." placeholder:"ID"`
+	Models       []string       `help:"Also cover events of these models that did not go through a gateway, such as gpt-*." placeholder:"PATTERN"`
+	Tolerance    string         `help:"Allowed difference between a day's totals. Default: 1.00." placeholder:"USD"`
 	AdminFlags
 }
 
@@ -66,7 +66,7 @@ func (c *costReportSetCmd) Run(ctx context.Context, k *kong.Context) error {
 }
 
 type costReportListCmd struct {
-	Account string `help:"Those of this account. Default: the cluster's." placeholder:"ID"`
+	Account string `help:"Use this account's reports. Default: the cluster's." placeholder:"ID"`
 	AdminFlags
 }
 

@@ -19,7 +19,7 @@ type defaultCmd struct {
 	Set    defaultSetCmd    `cmd:"" help:"Give each member, key, entity of a type or value of a subject its own budgets."`
 	List   defaultListCmd   `cmd:"" help:"List an account's defaults."`
 	Get    defaultGetCmd    `cmd:"" help:"Show a default."`
-	Delete defaultDeleteCmd `cmd:"" help:"Delete a default and the budgets that it gave. Exceptions and the ledger stay."`
+	Delete defaultDeleteCmd `cmd:"" help:"Delete a default and the budgets that it created. Exceptions and the ledger are kept."`
 	Values defaultValuesCmd `cmd:"" help:"List the values of a default's subject with what they have used."`
 	Forget defaultForgetCmd `cmd:"" help:"Forget a value of a default's subject, with its budgets and exceptions."`
 }
@@ -56,16 +56,16 @@ func withSubject(entity, subject string) string { return strings.TrimSpace(entit
 
 // defaultSpec is a default, as flags and in a file for apply.
 type defaultSpec struct {
-	ID              string   `yaml:"id" arg:"" help:"Id of the default."`
+	ID              string   `yaml:"id" arg:"" help:"ID of the default."`
 	Type            string   `yaml:"type" xor:"each" help:"For each entity of this type; key: for each API key."`
 	Subject         string   `yaml:"subject" xor:"each" help:"For each value of this subject: member, end_user, session, or a tag's name." placeholder:"NAME"`
 	Under           string   `yaml:"under" help:"Only below this entity." placeholder:"ENTITY"`
-	Budgets         []string `yaml:"-" name:"budget" sep:"none" required:"" help:"A budget, as usd=20/day or usd=5/day@claude-opus-*; repeatable." placeholder:"CAPABILITY=LIMIT/PERIOD"`
-	Timezone        string   `yaml:"timezone" help:"IANA time zone that periods begin in. If left out, the default keeps its zone; a new one has UTC." placeholder:"ZONE"`
-	Soft            bool     `yaml:"soft" help:"Allow calls past the limits, and mark the overage."`
+	Budgets         []string `yaml:"-" name:"budget" sep:"none" required:"" help:"A budget, such as usd=20/day or usd=5/day@claude-opus-*; repeatable." placeholder:"CAPABILITY=LIMIT/PERIOD"`
+	Timezone        string   `yaml:"timezone" help:"IANA time zone that periods begin in. If omitted, the default keeps its zone; a new one has UTC." placeholder:"ZONE"`
+	Soft            bool     `yaml:"soft" help:"Soft limits: allow calls past the limits, and mark the overage."`
 	AlertThresholds []int    `yaml:"alert_thresholds" help:"Percentages of a limit at which to alert." placeholder:"PERCENT"`
-	Max             int      `yaml:"max" help:"How many values the subject may have; 100,000 if left out." placeholder:"N"`
-	IdleDays        int      `yaml:"idle_days" help:"Days without spend after which a value is forgotten; 35 if left out." placeholder:"N"`
+	Max             int      `yaml:"max" help:"How many values the subject may have; 100,000 if omitted." placeholder:"N"`
+	IdleDays        int      `yaml:"idle_days" help:"Days without spend after which a value is forgotten; 35 if omitted." placeholder:"N"`
 
 	Listed []budgetSpec `yaml:"budgets" kong:"-"` // a file's Budgets
 }
@@ -129,7 +129,7 @@ func exceptionZone(ctx context.Context, s *Conn, account string, a client.Assign
 }
 
 type defaultSetCmd struct {
-	Account string `arg:"" help:"Id of the account."`
+	Account string `arg:"" help:"ID of the account."`
 	defaultSpec
 	AdminFlags
 }
@@ -151,7 +151,7 @@ func (c *defaultSetCmd) Run(ctx context.Context, k *kong.Context) error {
 }
 
 type defaultListCmd struct {
-	Account string `arg:"" help:"Id of the account."`
+	Account string `arg:"" help:"ID of the account."`
 	AdminFlags
 }
 
@@ -160,8 +160,8 @@ func (c *defaultListCmd) Run(ctx context.Context, k *kong.Context) error {
 }
 
 type defaultArgs struct {
-	Account string `arg:"" help:"Id of the account."`
-	ID      string `arg:"" help:"Id of the default."`
+	Account string `arg:"" help:"ID of the account."`
+	ID      string `arg:"" help:"ID of the default."`
 }
 
 type defaultGetCmd struct {
@@ -175,12 +175,12 @@ func (c *defaultGetCmd) Run(ctx context.Context, k *kong.Context) error {
 
 type defaultDeleteCmd struct {
 	defaultArgs
-	Yes bool `short:"y" env:"-" help:"Do not ask."`
+	Yes bool `short:"y" env:"-" help:"Do not ask for confirmation."`
 	AdminFlags
 }
 
 func (c *defaultDeleteCmd) Run(ctx context.Context, k *kong.Context) error {
-	if err := confirm(k, c.Yes, fmt.Sprintf("Delete default %s and the budgets that it gave?", c.ID)); err != nil {
+	if err := confirm(k, c.Yes, fmt.Sprintf("Delete default %s and the budgets that it created?", c.ID)); err != nil {
 		return err
 	}
 	return c.With(k, func(s *Conn) error { return s.DeleteDefault(ctx, c.Account, c.ID) })
@@ -213,12 +213,12 @@ func (c *defaultValuesCmd) Run(ctx context.Context, k *kong.Context) error {
 type defaultForgetCmd struct {
 	defaultArgs
 	Value string `arg:"" help:"The value, such as u-17."`
-	Yes   bool   `short:"y" env:"-" help:"Do not ask."`
+	Yes   bool   `short:"y" env:"-" help:"Do not ask for confirmation."`
 	AdminFlags
 }
 
 func (c *defaultForgetCmd) Run(ctx context.Context, k *kong.Context) error {
-	if err := confirm(k, c.Yes, fmt.Sprintf("Forget %q and what it has used? Its next call gets whole budgets.", c.Value)); err != nil {
+	if err := confirm(k, c.Yes, fmt.Sprintf("Forget %q and its usage? Its next call starts with full budgets.", c.Value)); err != nil {
 		return err
 	}
 	return c.With(k, func(s *Conn) error { return s.ForgetSubjectValue(ctx, c.Account, c.ID, c.Value) })

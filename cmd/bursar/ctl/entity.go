@@ -12,9 +12,9 @@ type entityCmd struct {
 	Set       entitySetCmd       `cmd:"" help:"Create an entity, or change its name and metadata."`
 	List      entityListCmd      `cmd:"" help:"List an account's entities."`
 	Get       entityGetCmd       `cmd:"" help:"Show an entity."`
-	Move      entityMoveCmd      `cmd:"" help:"Hang an entity with all below it under another parent."`
-	Archive   entityArchiveCmd   `cmd:"" help:"Archive an entity with all below it: their checks are refused."`
-	Unarchive entityUnarchiveCmd `cmd:"" help:"End an archiving."`
+	Move      entityMoveCmd      `cmd:"" help:"Move an entity and its descendants to another parent."`
+	Archive   entityArchiveCmd   `cmd:"" help:"Archive an entity and its descendants: their checks are refused."`
+	Unarchive entityUnarchiveCmd `cmd:"" help:"Restore an archived entity."`
 }
 
 var entityColumns = []column[client.Entity]{
@@ -27,12 +27,12 @@ var entityColumns = []column[client.Entity]{
 }
 
 type entitySetCmd struct {
-	Account  string            `arg:"" help:"Id of the account."`
-	Entity   string            `arg:"" help:"Id of the entity."`
+	Account  string            `arg:"" help:"ID of the account."`
+	Entity   string            `arg:"" help:"ID of the entity."`
 	Type     string            `arg:"" help:"Its entity type."`
-	Parent   string            `help:"Entity it hangs under; the account's root if left out."`
-	Name     string            `help:"Name to show."`
-	Metadata map[string]string `help:"Notes of your own." placeholder:"KEY=VALUE"`
+	Parent   string            `help:"Parent entity. Default: the account's root."`
+	Name     string            `help:"Display name."`
+	Metadata map[string]string `help:"Your own metadata." placeholder:"KEY=VALUE"`
 	AdminFlags
 }
 
@@ -45,7 +45,7 @@ func (c *entitySetCmd) Run(ctx context.Context, k *kong.Context) error {
 }
 
 type entityListCmd struct {
-	Account string `arg:"" help:"Id of the account."`
+	Account string `arg:"" help:"ID of the account."`
 	AdminFlags
 }
 
@@ -57,8 +57,8 @@ func (c *entityListCmd) Run(ctx context.Context, k *kong.Context) error {
 
 // entityArg is a command about one entity.
 type entityArg struct {
-	Account string `arg:"" help:"Id of the account."`
-	Entity  string `arg:"" help:"Id of the entity."`
+	Account string `arg:"" help:"ID of the account."`
+	Entity  string `arg:"" help:"ID of the entity."`
 	AdminFlags
 }
 
@@ -87,9 +87,9 @@ func (c *entityUnarchiveCmd) Run(ctx context.Context, k *kong.Context) error {
 }
 
 type entityMoveCmd struct {
-	Account string `arg:"" help:"Id of the account."`
-	Entity  string `arg:"" help:"Id of the entity."`
-	Parent  string `arg:"" help:"Entity to hang it under."`
+	Account string `arg:"" help:"ID of the account."`
+	Entity  string `arg:"" help:"ID of the entity."`
+	Parent  string `arg:"" help:"New parent entity."`
 	AdminFlags
 }
 

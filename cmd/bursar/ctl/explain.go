@@ -60,13 +60,13 @@ func hint(err error) string {
 	_, answered := errors.AsType[*client.Problem](err) // then a node is listening, and has said why
 	switch {
 	case errors.Is(err, client.ErrOutcomeUnknown):
-		return "It may have been done nevertheless: look before you repeat it."
+		return "The change may have taken effect anyway: check before you retry."
 	case errors.Is(err, client.ErrUnavailable) && !answered:
-		return "Is a node listening there? --admin and --endpoint (BURSAR_ADMIN, BURSAR_ENDPOINT) say where to ask."
+		return "Is a node listening there? --admin and --endpoint (BURSAR_ADMIN, BURSAR_ENDPOINT) set the addresses."
 	case errors.Is(err, client.ErrUnauthorized):
 		return "The token is unknown, expired or revoked: set BURSAR_TOKEN or --token-file to another."
 	case errors.Is(err, client.ErrForbidden):
-		return "Of access tokens, root and admin write, auditor reads, service asks the data plane, and backup takes backups. Members have roles: see bursar member explain."
+		return "Access tokens: root and admin can write, auditor can read, service can call the data plane, and backup can take backups. Members have roles: see bursar member explain."
 	}
 	return ""
 }

@@ -119,9 +119,9 @@ func (c *keyBalanceCmd) Run(ctx context.Context, k *kong.Context) error {
 }
 
 type keyChildCmd struct {
-	Create childCreateCmd `cmd:"" help:"Make a child key. Its secret is printed this once."`
-	List   childListCmd   `cmd:"" help:"List the live keys below your key."`
-	Revoke childRevokeCmd `cmd:"" help:"Revoke a key below your key, with its own children."`
+	Create childCreateCmd `cmd:"" help:"Create a child key. Its secret is printed only once."`
+	List   childListCmd   `cmd:"" help:"List your key's active child keys."`
+	Revoke childRevokeCmd `cmd:"" help:"Revoke a child key and its own children."`
 }
 
 var childColumns = []column[client.ChildKey]{
@@ -132,7 +132,7 @@ var childColumns = []column[client.ChildKey]{
 }
 
 type childCreateCmd struct {
-	Name string        `arg:"" help:"What it is called."`
+	Name string        `arg:"" help:"Name of the key."`
 	TTL  time.Duration `help:"How long it lasts, at most 720h." default:"1h" env:"-" placeholder:"DURATION"`
 	budgetFlags
 	keyHolderFlags
@@ -167,7 +167,7 @@ func (c *childListCmd) Run(ctx context.Context, k *kong.Context) error {
 }
 
 type childRevokeCmd struct {
-	ID string `arg:"" name:"key" help:"Id of the child key (key_…), not its secret."`
+	ID string `arg:"" name:"key" help:"ID of the child key (key_…), not its secret."`
 	keyHolderFlags
 }
 
@@ -176,7 +176,7 @@ func (c *childRevokeCmd) Run(ctx context.Context, k *kong.Context) error {
 }
 
 type memberHomeCmd struct {
-	Account string `arg:"" help:"Id of the account."`
+	Account string `arg:"" help:"ID of the account."`
 	AdminFlags
 }
 

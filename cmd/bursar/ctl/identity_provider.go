@@ -11,9 +11,9 @@ import (
 )
 
 type idpCmd struct {
-	Set    idpSetCmd    `cmd:"" help:"Make or change an identity provider (OpenID Connect) of an account."`
-	List   idpListCmd   `cmd:"" help:"List identity providers, with the address that each has to send people back to."`
-	Delete idpDeleteCmd `cmd:"" help:"Delete an identity provider. The roles that its groups gave go with it."`
+	Set    idpSetCmd    `cmd:"" help:"Create or change an account's identity provider for SSO (OpenID Connect)."`
+	List   idpListCmd   `cmd:"" help:"List identity providers with their redirect URIs."`
+	Delete idpDeleteCmd `cmd:"" help:"Delete an identity provider, and the roles granted through its groups."`
 }
 
 var idpColumns = []column[client.IdentityProvider]{
@@ -25,14 +25,14 @@ var idpColumns = []column[client.IdentityProvider]{
 }
 
 type idpSetCmd struct {
-	Account     string   `arg:"" help:"Id of the account."`
-	ID          string   `arg:"" help:"Id of the provider, of your choice."`
-	Issuer      string   `required:"" help:"Its address, as https://login.acme.test." placeholder:"URL"`
-	ClientID    string   `name:"client-id" required:"" help:"What it knows Bursar by." placeholder:"ID"`
-	SecretFile  string   `help:"File with the client's secret; - reads standard input. Left out: the stored one stays." placeholder:"FILE"`
-	Domain      []string `help:"Domain of the emails whose owners it may name, as acme.test; repeatable." placeholder:"DOMAIN"`
+	Account     string   `arg:"" help:"ID of the account."`
+	ID          string   `arg:"" help:"ID of the provider, of your choice."`
+	Issuer      string   `required:"" help:"Issuer URL, such as https://login.acme.test." placeholder:"URL"`
+	ClientID    string   `name:"client-id" required:"" help:"OAuth client ID." placeholder:"ID"`
+	SecretFile  string   `help:"File with the client's secret; - reads standard input. Omit it to keep the stored one." placeholder:"FILE"`
+	Domain      []string `help:"Email domain that it may sign in, such as acme.test; repeatable." placeholder:"DOMAIN"`
 	GroupsClaim string   `help:"Claim that lists a person's groups." default:"groups"`
-	Group       []string `help:"Role that a group gives, as eng=project_admin=chatbot; repeatable." sep:"none" placeholder:"GROUP=ROLE=ENTITY"`
+	Group       []string `help:"Role granted to a group, such as eng=project_admin=chatbot; repeatable." sep:"none" placeholder:"GROUP=ROLE=ENTITY"`
 	AdminFlags
 }
 
@@ -60,8 +60,8 @@ func (c *idpListCmd) Run(ctx context.Context, k *kong.Context) error {
 }
 
 type idpDeleteCmd struct {
-	Account string `arg:"" help:"Id of the account."`
-	ID      string `arg:"" help:"Id of the provider."`
+	Account string `arg:"" help:"ID of the account."`
+	ID      string `arg:"" help:"ID of the provider."`
 	AdminFlags
 }
 

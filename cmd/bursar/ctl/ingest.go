@@ -26,17 +26,17 @@ const (
 type ingestCmd struct {
 	callFlags
 	File        string            `short:"f" help:"Events to record, one JSON object a line; - reads standard input. Events need ids, so that repeating the file counts nothing twice. Amounts are in the smallest unit, as in the API: usd in nano-dollars." placeholder:"FILE"`
-	ID          string            `name:"id" help:"Id of the event; made up if left out."`
-	At          moment            `help:"When it happened; now if left out." placeholder:"TIME"`
+	ID          string            `name:"id" help:"ID of the event. Default: a generated one."`
+	At          moment            `help:"When it happened; now if omitted." placeholder:"TIME"`
 	Reservation string            `help:"Reservation that it settles." placeholder:"ID"`
-	Metadata    map[string]string `help:"Notes of your own." placeholder:"KEY=VALUE"`
+	Metadata    map[string]string `help:"Your own metadata." placeholder:"KEY=VALUE"`
 	Part        []string          `sep:"none" help:"Usage of a further model, on top of --usage, as claude-opus-4-8:input_tokens=900,output_tokens=40; repeatable." placeholder:"MODEL:CAPABILITY=AMOUNT,…"`
 	dataFlags
 }
 
 func (c *ingestCmd) Run(ctx context.Context, k *kong.Context) error {
 	if c.File != "" && (c.Account != "" || len(c.Usage)+len(c.Part) > 0 || c.ID != "") {
-		return UsageError{errors.New("--file has whole events: give it without account, --usage, --part and --id")}
+		return UsageError{errors.New("--file holds complete events: omit the account, --usage, --part and --id")}
 	}
 	return c.with(k, func(s *Conn, cl *client.Client) error {
 		if c.File != "" {
@@ -121,7 +121,7 @@ func (c *ingestCmd) file(ctx context.Context, s *Conn, cl *client.Client, progre
 			sum.Rejected = append(sum.Rejected, r)
 		},
 		OnFailure: func(err error, _ int) {
-			told.Do(func() { fmt.Fprintf(progress, "still trying: %v\n", err) })
+			told.Do(func() { fmt.Fprintf(progress, "retrying: %v\n", err) })
 		},
 	})
 	readErr := recordLines(ctx, rec, in)

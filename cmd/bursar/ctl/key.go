@@ -12,15 +12,15 @@ import (
 )
 
 type keyCmd struct {
-	Create  keyCreateCmd  `cmd:"" help:"Make an API key. Its secret is printed this once."`
+	Create  keyCreateCmd  `cmd:"" help:"Create an API key. Its secret is printed only once."`
 	List    keyListCmd    `cmd:"" help:"List an account's API keys."`
 	Get     keyGetCmd     `cmd:"" help:"Show an API key."`
 	Set     keySetCmd     `cmd:"" help:"Change a key's name, expiry or budgets."`
-	Rotate  keyRotateCmd  `cmd:"" help:"Give a key another secret, which is printed this once."`
-	Disable keyDisableCmd `cmd:"" help:"Refuse a key until it is enabled again."`
-	Enable  keyEnableCmd  `cmd:"" help:"Let a disabled key through again."`
-	Revoke  keyRevokeCmd  `cmd:"" help:"Revoke a key for good, on every node."`
-	Balance keyBalanceCmd `cmd:"" help:"Show what the key in BURSAR_KEY has left."`
+	Rotate  keyRotateCmd  `cmd:"" help:"Rotate a key's secret. The new one is printed only once."`
+	Disable keyDisableCmd `cmd:"" help:"Disable a key until it is enabled again."`
+	Enable  keyEnableCmd  `cmd:"" help:"Enable a disabled key."`
+	Revoke  keyRevokeCmd  `cmd:"" help:"Revoke a key permanently, on every node."`
+	Balance keyBalanceCmd `cmd:"" help:"Show the remaining budgets of the key in BURSAR_KEY."`
 	Child   keyChildCmd   `cmd:"" help:"Child keys of the key in BURSAR_KEY."`
 }
 
@@ -59,14 +59,14 @@ var keySecretColumn = column[client.Key]{title: "SECRET (shown once)", cell: fun
 
 // keyRef names a key in a command.
 type keyRef struct {
-	Account string `arg:"" help:"Id of the account."`
-	ID      string `arg:"" name:"key" help:"Id of the key (key_…), not its secret."`
+	Account string `arg:"" help:"ID of the account."`
+	ID      string `arg:"" name:"key" help:"ID of the key (key_…), not its secret."`
 }
 
 // expiryFlags say when something ends.
 type expiryFlags struct {
-	ExpiresAt moment        `xor:"expiry" help:"When it ends; never if left out." placeholder:"TIME"`
-	ExpiresIn time.Duration `xor:"expiry" help:"How long it lasts, as 720h." placeholder:"DURATION"`
+	ExpiresAt moment        `xor:"expiry" help:"Expiry time. Default: never." placeholder:"TIME"`
+	ExpiresIn time.Duration `xor:"expiry" help:"How long it lasts, such as 720h." placeholder:"DURATION"`
 }
 
 func (f *expiryFlags) time() (*time.Time, error) {
@@ -82,7 +82,7 @@ func (f *expiryFlags) time() (*time.Time, error) {
 
 // budgetFlags are budgets as a person writes them.
 type budgetFlags struct {
-	Budget []string `sep:"none" help:"A budget of its own, as usd=5.00/month, or for some models as usd=5.00/month@claude-opus-*; repeatable." placeholder:"CAPABILITY=LIMIT/PERIOD"`
+	Budget []string `sep:"none" help:"A budget of its own, such as usd=5.00/month, or for some models as usd=5.00/month@claude-opus-*; repeatable." placeholder:"CAPABILITY=LIMIT/PERIOD"`
 }
 
 func (f *budgetFlags) budgets(ctx context.Context, s *Conn) ([]client.Budget, error) {
@@ -124,11 +124,11 @@ func parseBudgets(ctx context.Context, s *Conn, specs []budgetSpec) (out []clien
 }
 
 type keyCreateCmd struct {
-	Account string   `arg:"" help:"Id of the account."`
+	Account string   `arg:"" help:"ID of the account."`
 	Entity  string   `arg:"" help:"Who or what the key is for."`
-	Name    string   `arg:"" help:"What it is called."`
+	Name    string   `arg:"" help:"Name of the key."`
 	Policy  []string `help:"Policies that are bound to it." placeholder:"POLICY"`
-	Own     bool     `help:"Make it your own key, whose calls count for you. With key:own alone it always is."`
+	Own     bool     `help:"Make it your personal key, whose calls count toward your budgets. Always on if you have only key:own."`
 	expiryFlags
 	budgetFlags
 	AdminFlags
@@ -150,8 +150,8 @@ func (c *keyCreateCmd) Run(ctx context.Context, k *kong.Context) error {
 }
 
 type keyListCmd struct {
-	Account string `arg:"" help:"Id of the account."`
-	Entity  string `help:"Only those made for this entity."`
+	Account string `arg:"" help:"ID of the account."`
+	Entity  string `help:"Only keys of this entity."`
 	AdminFlags
 }
 
@@ -170,10 +170,10 @@ func (c *keyGetCmd) Run(ctx context.Context, k *kong.Context) error {
 
 type keySetCmd struct {
 	keyRef
-	Name         string   `help:"Another name."`
-	Policy       []string `xor:"policy" help:"Policies that are bound to it from now on, in place of those that were." placeholder:"POLICY"`
-	NoPolicy     bool     `xor:"policy" help:"Bind no policy to it."`
-	NeverExpires bool     `xor:"expiry" help:"Let it last until it is revoked."`
+	Name         string   `help:"New name."`
+	Policy       []string `xor:"policy" help:"Policies to bind to it, replacing the current ones." placeholder:"POLICY"`
+	NoPolicy     bool     `xor:"policy" help:"Unbind all its policies."`
+	NeverExpires bool     `xor:"expiry" help:"Remove its expiry."`
 	expiryFlags
 	budgetFlags
 	AdminFlags
@@ -207,7 +207,7 @@ func (c *keySetCmd) Run(ctx context.Context, k *kong.Context) error {
 
 type keyRotateCmd struct {
 	keyRef
-	Overlap time.Duration `help:"How long the present secret stays good, as 24h; not at all if left out." placeholder:"DURATION"`
+	Overlap time.Duration `help:"How long the current secret stays valid, such as 24h. Default: no overlap." placeholder:"DURATION"`
 	AdminFlags
 }
 
@@ -237,12 +237,12 @@ func (c *keyEnableCmd) Run(ctx context.Context, k *kong.Context) error {
 
 type keyRevokeCmd struct {
 	keyRef
-	Yes bool `short:"y" env:"-" help:"Do not ask."`
+	Yes bool `short:"y" env:"-" help:"Do not ask for confirmation."`
 	AdminFlags
 }
 
 func (c *keyRevokeCmd) Run(ctx context.Context, k *kong.Context) error {
-	if err := confirm(k, c.Yes, fmt.Sprintf("Revoke key %s for good?", c.ID)); err != nil {
+	if err := confirm(k, c.Yes, fmt.Sprintf("Revoke key %s permanently?", c.ID)); err != nil {
 		return err
 	}
 	return c.With(k, func(s *Conn) error { return s.RevokeKey(ctx, c.Account, c.ID) })

@@ -16,33 +16,33 @@ import (
 type ledgerCmd struct {
 	List         ledgerListCmd         `cmd:"" help:"List an account's ledger, newest first."`
 	Export       ledgerExportCmd       `cmd:"" help:"Write a ledger to a file: Parquet, CSV or NDJSON."`
-	Rejected     ledgerRejectedCmd     `cmd:"" help:"List events that were rejected and are in no ledger."`
-	Unattributed ledgerUnattributedCmd `cmd:"" help:"Add up events no entity of which was provisioned, by the entities that they named."`
-	Void         ledgerVoidCmd         `cmd:"" help:"Make an event count for nothing, by a new line."`
-	Adjust       ledgerAdjustCmd       `cmd:"" help:"Make an event count as other amounts, by a new line."`
-	Reprice      ledgerRepriceCmd      `cmd:"" help:"Price events anew, by new lines."`
-	Verify       LedgerVerifyCmd       `cmd:"" help:"Recompute balances, sums, statements and hashes from the lines, and name what differs."`
+	Rejected     ledgerRejectedCmd     `cmd:"" help:"List rejected events, which are not in the ledger."`
+	Unattributed ledgerUnattributedCmd `cmd:"" help:"Sum unattributed events by the unknown entities that they named."`
+	Void         ledgerVoidCmd         `cmd:"" help:"Void an event with a correcting ledger line."`
+	Adjust       ledgerAdjustCmd       `cmd:"" help:"Change an event's amounts with a correcting ledger line."`
+	Reprice      ledgerRepriceCmd      `cmd:"" help:"Reprice events with correcting ledger lines."`
+	Verify       LedgerVerifyCmd       `cmd:"" help:"Recompute balances, totals, statements and hashes from the ledger, and report differences."`
 }
 
 // ledgerListCmd shows lines. Its --output has the formats that the server streams, too.
 type ledgerListCmd struct {
-	Account      string `arg:"" help:"Id of the account."`
-	Entity       string `help:"Only of this entity and what is below it."`
-	Key          string `help:"Only of this key." placeholder:"ID"`
-	Model        string `help:"Only of this model, or with a part of it."`
-	Member       string `help:"Only of this member."`
-	Subject      string `help:"Only of this subject, as end_user:u-17." placeholder:"NAME:VALUE"`
+	Account      string `arg:"" help:"ID of the account."`
+	Entity       string `help:"Only for this entity and its descendants."`
+	Key          string `help:"Only for this key." placeholder:"ID"`
+	Model        string `help:"Only events that used this model."`
+	Member       string `help:"Only for this member."`
+	Subject      string `help:"Only for this subject, such as end_user:u-17." placeholder:"NAME:VALUE"`
 	Capability   string `help:"Only lines that used this capability."`
 	EventID      string `help:"Only this event." placeholder:"ID"`
-	Unattributed bool   `help:"Only events no entity of which was provisioned."`
+	Unattributed bool   `help:"Only unattributed events: none of their entities exists."`
 	Unpriced     bool   `help:"Only events whose model, or some of whose usage, had no price."`
 	Uncertain    bool   `help:"Only events whose cost may be wrong."`
-	Basis        string `help:"Only events whose amounts are known in this way: told, counted or held." enum:",told,counted,held" default:"" placeholder:"BASIS"`
+	Basis        string `help:"Only events with this basis: told (reported by the provider), counted (estimated) or held (the reserved amount)." enum:",told,counted,held" default:"" placeholder:"BASIS"`
 	OldestFirst  bool   `help:"Oldest first."`
 	Parts        bool   `help:"In a table, show the usage of each part of a call after the sum."`
 	rangeFlags
 
-	Admin  []string `help:"Control plane of a node; several for several nodes." env:"BURSAR_ADMIN" default:"http://127.0.0.1:7080" placeholder:"URL"`
+	Admin  []string `help:"Control plane URL of a node; repeatable." env:"BURSAR_ADMIN" default:"http://127.0.0.1:7080" placeholder:"URL"`
 	Output string   `short:"o" help:"table or json (--limit lines), csv or ndjson (all lines, streamed)." env:"BURSAR_OUTPUT" enum:"table,json,csv,ndjson" default:"table"`
 	TokenFlags
 }

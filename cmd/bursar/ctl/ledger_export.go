@@ -24,22 +24,22 @@ const formatParquet = "parquet"
 
 // ledgerExportCmd writes lines into a file, oldest first.
 type ledgerExportCmd struct {
-	Account      string `arg:"" help:"Id of the account."`
+	Account      string `arg:"" help:"ID of the account."`
 	File         string `arg:"" help:"File to write." placeholder:"FILE"`
-	Format       string `help:"parquet, csv or ndjson; left out: what the file's name ends in." enum:"parquet,csv,ndjson," default:"" env:"-"`
-	Entity       string `help:"Only of this entity and what is below it." placeholder:"ID"`
-	Key          string `help:"Only of this key." placeholder:"ID"`
-	Model        string `help:"Only of this model."`
-	Member       string `help:"Only of this member."`
-	Subject      string `help:"Only of this subject, as end_user:u-17." placeholder:"NAME:VALUE"`
+	Format       string `help:"parquet, csv or ndjson. Default: the file's extension." enum:"parquet,csv,ndjson," default:"" env:"-"`
+	Entity       string `help:"Only for this entity and its descendants." placeholder:"ID"`
+	Key          string `help:"Only for this key." placeholder:"ID"`
+	Model        string `help:"Only for this model."`
+	Member       string `help:"Only for this member."`
+	Subject      string `help:"Only for this subject, such as end_user:u-17." placeholder:"NAME:VALUE"`
 	Capability   string `help:"Only lines that used this capability." placeholder:"ID"`
-	Unattributed bool   `help:"Only events no entity of which was provisioned."`
+	Unattributed bool   `help:"Only unattributed events: none of their entities exists."`
 	Unpriced     bool   `help:"Only events whose model, or some of whose usage, had no price."`
 	Uncertain    bool   `help:"Only events whose cost may be wrong."`
-	Basis        string `help:"Only events whose amounts are known in this way: told, counted or held." enum:",told,counted,held" default:"" placeholder:"BASIS"`
-	From         moment `help:"Only from this moment on." placeholder:"TIME"`
-	To           moment `help:"Only before this moment." placeholder:"TIME"`
-	Force        bool   `env:"-" help:"Replace the file if there is one."`
+	Basis        string `help:"Only events with this basis: told (reported by the provider), counted (estimated) or held (the reserved amount)." enum:",told,counted,held" default:"" placeholder:"BASIS"`
+	From         moment `help:"Only at or after this time." placeholder:"TIME"`
+	To           moment `help:"Only before this time." placeholder:"TIME"`
+	Force        bool   `env:"-" help:"Overwrite the file if it exists."`
 	AdminFlags
 }
 
@@ -54,7 +54,7 @@ type ExportReport struct {
 func (c *ledgerExportCmd) Run(ctx context.Context, k *kong.Context) error {
 	format := cmp.Or(c.Format, strings.TrimPrefix(strings.ToLower(filepath.Ext(c.File)), "."))
 	if !slices.Contains([]string{formatParquet, outputCSV, outputNDJSON}, format) {
-		return UsageError{fmt.Errorf("%s ends in no format: say --format parquet, csv or ndjson", c.File)}
+		return UsageError{fmt.Errorf("%s has no known extension: use --format parquet, csv or ndjson", c.File)}
 	}
 	if err := NotThere(c.File, c.Force); err != nil {
 		return err

@@ -21,17 +21,17 @@ import (
 // meCmd is about what a person signs in with. Only the person may change it, so each command signs in, and
 // out again.
 type meCmd struct {
-	Token    myTokenCmd    `cmd:"" help:"Tokens of my own, for the command line and for programs."`
-	Session  mySessionCmd  `cmd:"" help:"Browsers in which I am signed in."`
-	Password myPasswordCmd `cmd:"" help:"Choose another password. All my sessions and tokens end."`
-	Codes    myCodesCmd    `cmd:"" help:"One-time codes as a second factor."`
+	Token    myTokenCmd    `cmd:"" help:"Your personal tokens, for the CLI and programs."`
+	Session  mySessionCmd  `cmd:"" help:"Your browser sessions."`
+	Password myPasswordCmd `cmd:"" help:"Change your password. All your sessions and personal tokens end."`
+	Codes    myCodesCmd    `cmd:"" help:"Two-factor authentication (2FA) with an authenticator app."`
 }
 
 // personFlags say who signs in.
 type personFlags struct {
 	Email  string   `required:"" env:"BURSAR_EMAIL" help:"Email that you sign in with." placeholder:"EMAIL"`
-	Code   string   `env:"-" help:"One-time or recovery code, if you have turned codes on. Asked for if it is left out." placeholder:"CODE"`
-	Admin  []string `help:"Control plane of a node; several for several nodes." env:"BURSAR_ADMIN" default:"http://127.0.0.1:7080" placeholder:"URL"`
+	Code   string   `env:"-" help:"2FA or recovery code, if 2FA is enabled. Prompted for if omitted." placeholder:"CODE"`
+	Admin  []string `help:"Control plane URL of a node; repeatable." env:"BURSAR_ADMIN" default:"http://127.0.0.1:7080" placeholder:"URL"`
 	Output string   `short:"o" help:"table or json." env:"BURSAR_OUTPUT" enum:"table,json" default:"table"`
 }
 
@@ -82,9 +82,9 @@ func askSecret(k *kong.Context, question string) (string, error) {
 }
 
 type myTokenCmd struct {
-	Create myTokenCreateCmd `cmd:"" help:"Make a token. Its secret is printed this once."`
-	List   myTokenListCmd   `cmd:"" help:"List my tokens."`
-	Delete myTokenDeleteCmd `cmd:"" help:"End a token."`
+	Create myTokenCreateCmd `cmd:"" help:"Create a token. Its secret is printed only once."`
+	List   myTokenListCmd   `cmd:"" help:"List your personal tokens."`
+	Delete myTokenDeleteCmd `cmd:"" help:"Revoke a personal token."`
 }
 
 var myTokenColumns = []column[client.PersonalToken]{
@@ -108,8 +108,8 @@ var myTokenColumns = []column[client.PersonalToken]{
 
 type myTokenCreateCmd struct {
 	Name      string        `arg:"" help:"What it is for."`
-	Account   string        `required:"" help:"The one account that it opens." placeholder:"ID"`
-	May       []string      `help:"What it may do, as ledger:read; repeatable. Default: all that you may." placeholder:"PERMISSION"`
+	Account   string        `required:"" help:"The account that it can access." placeholder:"ID"`
+	May       []string      `help:"Permission, such as ledger:read; repeatable. Default: all of yours." placeholder:"PERMISSION"`
 	ExpiresIn time.Duration `help:"How long it lasts." default:"720h"`
 	personFlags
 }
@@ -153,7 +153,7 @@ func (c *myTokenListCmd) Run(ctx context.Context, k *kong.Context) error {
 }
 
 type myTokenDeleteCmd struct {
-	ID string `arg:"" help:"Id of the token (tok_…), not its secret."`
+	ID string `arg:"" help:"ID of the token (tok_…), not its secret."`
 	personFlags
 }
 
@@ -162,7 +162,7 @@ func (c *myTokenDeleteCmd) Run(ctx context.Context, k *kong.Context) error {
 }
 
 type mySessionCmd struct {
-	List mySessionListCmd `cmd:"" help:"List the browsers in which I am signed in."`
+	List mySessionListCmd `cmd:"" help:"List your browser sessions."`
 	End  mySessionEndCmd  `cmd:"" help:"Sign out in one browser, or everywhere."`
 }
 
@@ -182,7 +182,7 @@ func (c *mySessionListCmd) Run(ctx context.Context, k *kong.Context) error {
 }
 
 type mySessionEndCmd struct {
-	ID string `arg:"" optional:"" help:"Id of the session (ses_…); all if left out."`
+	ID string `arg:"" optional:"" help:"ID of the session (ses_…); all if omitted."`
 	personFlags
 }
 
@@ -198,16 +198,16 @@ func (c *myPasswordCmd) Run(ctx context.Context, k *kong.Context) error {
 		if err != nil {
 			return err
 		}
-		if again, err := askSecret(k, "Once more: "); err != nil || again != next {
-			return errors.Join(err, errors.New("the two are not the same; nothing has changed"))
+		if again, err := askSecret(k, "Repeat it: "); err != nil || again != next {
+			return errors.Join(err, errors.New("the passwords do not match; nothing has changed"))
 		}
 		return s.SetPassword(ctx, client.NewPassword{Old: old, New: next})
 	})
 }
 
 type myCodesCmd struct {
-	On  myCodesOnCmd  `cmd:"" help:"Turn one-time codes on: prints what an authenticator app needs, asks for its first code, and prints the recovery codes."`
-	Off myCodesOffCmd `cmd:"" help:"Turn one-time codes off."`
+	On  myCodesOnCmd  `cmd:"" help:"Enable 2FA: prints the secret for an authenticator app, asks for its first code, and prints recovery codes."`
+	Off myCodesOffCmd `cmd:"" help:"Disable 2FA."`
 }
 
 type myCodesOnCmd struct{ personFlags }
@@ -227,7 +227,7 @@ func (c *myCodesOnCmd) Run(ctx context.Context, k *kong.Context) error {
 		if err != nil {
 			return err
 		}
-		fmt.Fprintln(k.Stderr, "Codes are on. Keep these; each signs you in once without the app:")
+		fmt.Fprintln(k.Stderr, "2FA is enabled. Keep these recovery codes; each signs you in once without the app:")
 		_, err = fmt.Fprintln(k.Stdout, strings.Join(codes.RecoveryCodes, "\n"))
 		return err
 	})

@@ -11,16 +11,16 @@ import (
 )
 
 type memberCmd struct {
-	Invite  memberInviteCmd  `cmd:"" help:"Invite somebody, or give a member more roles."`
+	Invite  memberInviteCmd  `cmd:"" help:"Invite a member, or give one more roles."`
 	List    memberListCmd    `cmd:"" help:"List an account's members."`
 	Roles   memberRolesCmd   `cmd:"" help:"Replace a member's roles."`
 	Home    memberHomeCmd    `cmd:"" help:"Show your own budgets and spend."`
-	Explain memberExplainCmd `cmd:"" help:"May a member do something to an entity, and what decides it?"`
-	Suspend memberSuspendCmd `cmd:"" help:"Shut a member out, on every node; his roles stay."`
-	Resume  memberResumeCmd  `cmd:"" help:"Let a suspended member in again."`
+	Explain memberExplainCmd `cmd:"" help:"Explain whether a member has a permission on an entity, and why."`
+	Suspend memberSuspendCmd `cmd:"" help:"Suspend a member, on every node. Their roles are kept."`
+	Resume  memberResumeCmd  `cmd:"" help:"Reinstate a suspended member."`
 	SignOut memberSignOutCmd `cmd:"" help:"End a member's sessions and personal tokens, on every node."`
-	Reset   memberResetCmd   `cmd:"" help:"Let somebody who has lost his password or second factor begin anew. For those who run the cluster."`
-	Remove  memberRemoveCmd  `cmd:"" help:"Take everything from a member, on every node."`
+	Reset   memberResetCmd   `cmd:"" help:"Reset a person's password and 2FA. For cluster operators."`
+	Remove  memberRemoveCmd  `cmd:"" help:"Remove a member and all their access, on every node."`
 }
 
 var memberColumns = []column[client.Member]{
@@ -51,7 +51,7 @@ func heldText(roles []client.HeldRole) string {
 
 // roleFlags are roles as a person writes them.
 type roleFlags struct {
-	Role []string `sep:"none" help:"A role and where it is held, as project_admin=chatbot; repeatable. Without an entity: at the account." placeholder:"ROLE=ENTITY"`
+	Role []string `sep:"none" help:"A role and where it is held, such as project_admin=chatbot; repeatable. Without an entity: at the account." placeholder:"ROLE=ENTITY"`
 }
 
 func (f *roleFlags) held(account string) (roles []client.HeldRole) {
@@ -66,9 +66,9 @@ func (f *roleFlags) held(account string) (roles []client.HeldRole) {
 }
 
 type memberInviteCmd struct {
-	Account string `arg:"" help:"Id of the account."`
-	Email   string `arg:"" help:"Address of whoever is invited."`
-	Name    string `help:"His or her name." placeholder:"NAME"`
+	Account string `arg:"" help:"ID of the account."`
+	Email   string `arg:"" help:"Email address to invite."`
+	Name    string `help:"Their name." placeholder:"NAME"`
 	roleFlags
 	AdminFlags
 }
@@ -82,7 +82,7 @@ func (c *memberInviteCmd) Run(ctx context.Context, k *kong.Context) error {
 }
 
 type memberListCmd struct {
-	Account string `arg:"" help:"Id of the account."`
+	Account string `arg:"" help:"ID of the account."`
 	AdminFlags
 }
 
@@ -92,8 +92,8 @@ func (c *memberListCmd) Run(ctx context.Context, k *kong.Context) error {
 
 // memberRef names a member in a command.
 type memberRef struct {
-	Account string `arg:"" help:"Id of the account."`
-	Member  string `arg:"" help:"Id of the member (mem_…), or the email."`
+	Account string `arg:"" help:"ID of the account."`
+	Member  string `arg:"" help:"ID of the member (mem_…), or the email."`
 }
 
 // id returns the member's id. People know each other by their emails.
@@ -126,13 +126,13 @@ func (r *memberRef) change(ctx context.Context, f *AdminFlags, k *kong.Context, 
 type memberRolesCmd struct {
 	memberRef
 	roleFlags
-	None bool `help:"Take all roles away."`
+	None bool `help:"Remove all roles."`
 	AdminFlags
 }
 
 func (c *memberRolesCmd) Run(ctx context.Context, k *kong.Context) error {
 	if c.None == (len(c.Role) > 0) {
-		return UsageError{fmt.Errorf("say which roles the member has from now on with --role, or --none")}
+		return UsageError{fmt.Errorf("give the member's new roles with --role, or use --none")}
 	}
 	return c.change(ctx, &c.AdminFlags, k, func(s *Conn, id string) (client.Member, error) {
 		return s.PutMemberRoles(ctx, c.Account, id, c.held(c.Account))
@@ -141,8 +141,8 @@ func (c *memberRolesCmd) Run(ctx context.Context, k *kong.Context) error {
 
 type memberExplainCmd struct {
 	memberRef
-	Action string `arg:"" help:"A permission, as key:write or ledger:read."`
-	Entity string `arg:"" help:"What it would be done to."`
+	Action string `arg:"" help:"A permission, such as key:write or ledger:read."`
+	Entity string `arg:"" help:"Entity to check the permission on."`
 	AdminFlags
 }
 
@@ -185,12 +185,12 @@ func (c *memberSignOutCmd) Run(ctx context.Context, k *kong.Context) error {
 
 type memberRemoveCmd struct {
 	memberRef
-	Yes bool `short:"y" env:"-" help:"Do not ask."`
+	Yes bool `short:"y" env:"-" help:"Do not ask for confirmation."`
 	AdminFlags
 }
 
 func (c *memberRemoveCmd) Run(ctx context.Context, k *kong.Context) error {
-	if err := confirm(k, c.Yes, fmt.Sprintf("Take everything in %s from %s?", c.Account, c.Member)); err != nil {
+	if err := confirm(k, c.Yes, fmt.Sprintf("In %s, remove %s and all their access?", c.Account, c.Member)); err != nil {
 		return err
 	}
 	return c.With(k, func(s *Conn) error {

@@ -14,14 +14,14 @@ import (
 )
 
 type policyCmd struct {
-	Set       policySetCmd       `cmd:"" help:"Create a policy, or replace one. What it is bound to stays."`
+	Set       policySetCmd       `cmd:"" help:"Create or replace a policy. Its bindings are kept."`
 	List      policyListCmd      `cmd:"" help:"List an account's policies."`
 	Get       policyGetCmd       `cmd:"" help:"Show a policy."`
-	Delete    policyDeleteCmd    `cmd:"" help:"Delete a policy with its bindings and the budgets that it brought."`
-	Bind      policyBindCmd      `cmd:"" help:"Say what a policy is bound to, in place of all that it was."`
+	Delete    policyDeleteCmd    `cmd:"" help:"Delete a policy with its bindings and the budgets that it created."`
+	Bind      policyBindCmd      `cmd:"" help:"Bind a policy to entities and keys, replacing its current bindings."`
 	Bindings  policyBindingsCmd  `cmd:"" help:"Show what a policy is bound to."`
-	Simulate  policySimulateCmd  `cmd:"" help:"Replay the ledger against policies and budgets that are only proposed."`
-	Effective policyEffectiveCmd `cmd:"" help:"What counts for the calls of a key or an entity, and which number is the tightest."`
+	Simulate  policySimulateCmd  `cmd:"" help:"Replay the ledger against proposed policies and budgets."`
+	Effective policyEffectiveCmd `cmd:"" help:"Show the effective policy of a key or an entity, and which limit is strictest."`
 }
 
 var policyColumns = []column[client.Policy]{
@@ -61,29 +61,29 @@ func describeRates(p client.Policy) string {
 
 // policyRef names a policy in a command.
 type policyRef struct {
-	Account string `arg:"" help:"Id of the account."`
-	ID      string `arg:"" name:"policy" help:"Id of the policy, of your choice."`
+	Account string `arg:"" help:"ID of the account."`
+	ID      string `arg:"" name:"policy" help:"ID of the policy, of your choice."`
 }
 
 type policySetCmd struct {
 	policyRef
-	Name        string   `help:"What people call it."`
-	AllowModel  []string `help:"Let only these models pass, as openai/* or gpt-4o." placeholder:"MODEL"`
-	BlockModel  []string `help:"Let these models not pass." placeholder:"MODEL"`
-	AllowIP     []string `name:"allow-ip" help:"Let only these addresses pass, as 10.0.0.0/8." placeholder:"RANGE"`
-	BlockIP     []string `name:"block-ip" help:"Let these addresses not pass." placeholder:"RANGE"`
-	AllowMember []string `help:"Let only these people pass, as *@acme.test." placeholder:"MEMBER"`
-	DenyMember  []string `help:"Let these people not pass." placeholder:"MEMBER"`
-	Rate        []string `sep:"none" help:"A rate limit, as requests=60/minute; repeatable. Up to as much again may pass at once: write requests=60/minute,10 for a burst of 10." placeholder:"CAPABILITY=LIMIT/PERIOD"`
-	Fallback    []string `help:"A model for the gateway to try when a budget for some models refuses a call, as 'claude-opus-*=claude-sonnet-5'; repeatable." placeholder:"FROM=TO"`
-	Concurrent  int64    `help:"Most reservations that may live at once." placeholder:"N"`
+	Name        string   `help:"Display name."`
+	AllowModel  []string `help:"Allow only these models, such as openai/* or gpt-4o." placeholder:"MODEL"`
+	BlockModel  []string `help:"Block these models." placeholder:"MODEL"`
+	AllowIP     []string `name:"allow-ip" help:"Allow only these IP addresses, such as 10.0.0.0/8." placeholder:"RANGE"`
+	BlockIP     []string `name:"block-ip" help:"Block these IP addresses." placeholder:"RANGE"`
+	AllowMember []string `help:"Allow only these members, such as *@acme.test." placeholder:"MEMBER"`
+	DenyMember  []string `help:"Block these members." placeholder:"MEMBER"`
+	Rate        []string `sep:"none" help:"A rate limit, such as requests=60/minute; repeatable. The burst defaults to the limit: write requests=60/minute,10 for a burst of 10." placeholder:"CAPABILITY=LIMIT/PERIOD"`
+	Fallback    []string `help:"A model for the gateway to try when a budget for some models refuses a call, such as 'claude-opus-*=claude-sonnet-5'; repeatable." placeholder:"FROM=TO"`
+	Concurrent  int64    `help:"Concurrency limit: the most open reservations." placeholder:"N"`
 	Observe     bool     `help:"Refuse nothing, and list what would have been refused."`
-	FullHolds   bool     `help:"Let AI calls, streams too, reserve their whole output limit and all input at the uncached price, and not what such calls usually take."`
-	Default     bool     `help:"Make it the account's default, which counts for every call, after all other policies. The whole account shares its budgets; for a budget each, see the command default."`
+	FullHolds   bool     `help:"Reserve the maximum cost of AI calls, streams included: the whole output limit and all input at the uncached price, instead of their usual cost."`
+	Default     bool     `help:"Make it the account's default policy, which applies to every call after all other policies. The whole account shares its budgets; for a budget each, see bursar default."`
 
 	AllowUnpriced       bool `help:"Let the gateway pass calls whose model, tier or speed has no price, even under a hard dollar budget."`
 	RefuseUnpricedTools bool `help:"Have the gateway refuse requests that offer a hosted tool without a price."`
-	ForbidChildKeys     bool `help:"Let keys make no child keys, and refuse those that exist."`
+	ForbidChildKeys     bool `help:"Forbid child keys, and refuse existing ones."`
 
 	budgetFlags
 	AdminFlags
@@ -91,7 +91,7 @@ type policySetCmd struct {
 
 // Help is shown below the flags' summary.
 func (*policySetCmd) Help() string {
-	return "The policy is replaced as a whole: what no flag says, it does not have any more."
+	return "The whole policy is replaced: rules that no flag sets are removed."
 }
 
 func (c *policySetCmd) Run(ctx context.Context, k *kong.Context) error {
@@ -159,7 +159,7 @@ func parseRate(ctx context.Context, s *Conn, text string) (l client.RateLimit, e
 }
 
 type policyListCmd struct {
-	Account string `arg:"" help:"Id of the account."`
+	Account string `arg:"" help:"ID of the account."`
 	AdminFlags
 }
 
@@ -178,12 +178,12 @@ func (c *policyGetCmd) Run(ctx context.Context, k *kong.Context) error {
 
 type policyDeleteCmd struct {
 	policyRef
-	Yes bool `short:"y" env:"-" help:"Do not ask."`
+	Yes bool `short:"y" env:"-" help:"Do not ask for confirmation."`
 	AdminFlags
 }
 
 func (c *policyDeleteCmd) Run(ctx context.Context, k *kong.Context) error {
-	if err := confirm(k, c.Yes, fmt.Sprintf("Delete policy %s, with its bindings and what its budgets have counted?", c.ID)); err != nil {
+	if err := confirm(k, c.Yes, fmt.Sprintf("Delete policy %s, with its bindings and its budgets' usage counts?", c.ID)); err != nil {
 		return err
 	}
 	return c.With(k, func(s *Conn) error { return s.DeletePolicy(ctx, c.Account, c.ID) })
@@ -196,7 +196,7 @@ var bindingColumns = []column[client.Bindings]{
 
 type policyBindCmd struct {
 	policyRef
-	Entities []string `arg:"" optional:"" name:"entity" help:"Entities, each with all below it. None, and no --key: it is bound to nothing any more."`
+	Entities []string `arg:"" optional:"" name:"entity" help:"Entities, each with its descendants. Without entities or --key, the policy is unbound."`
 	Key      []string `help:"Keys, by id." placeholder:"key_…"`
 	AdminFlags
 }
@@ -217,8 +217,8 @@ func (c *policyBindingsCmd) Run(ctx context.Context, k *kong.Context) error {
 }
 
 type policyEffectiveCmd struct {
-	Account string `arg:"" help:"Id of the account."`
-	Entity  string `arg:"" help:"Id of an entity, or of a key."`
+	Account string `arg:"" help:"ID of the account."`
+	Entity  string `arg:"" help:"ID of an entity, or of a key."`
 	AdminFlags
 }
 
@@ -265,11 +265,11 @@ func (c *policyEffectiveCmd) Run(ctx context.Context, k *kong.Context) error {
 }
 
 type refusalsCmd struct {
-	Account string `arg:"" help:"Id of the account."`
-	Entity  string `help:"Only of this entity."`
-	Key     string `help:"Only of this key, by id." placeholder:"key_…"`
+	Account string `arg:"" help:"ID of the account."`
+	Entity  string `help:"Only for this entity."`
+	Key     string `help:"Only for this key, by id." placeholder:"key_…"`
 	Code    string `help:"Only with this code, as budget_exhausted."`
-	Limit   int    `default:"20" help:"Most that are shown."`
+	Limit   int    `default:"20" help:"Maximum rows."`
 	AdminFlags
 }
 
@@ -287,7 +287,8 @@ var refusalColumns = []column[client.RefusedCheck]{
 	{title: "POLICY", cell: func(r client.RefusedCheck) string { return orDash(r.Policy) }},
 	{title: "WHY", cell: func(r client.RefusedCheck) string {
 		if d := r.DeniedBy; d != nil {
-			return fmt.Sprintf("%s has used %d and reserved %d of %d %s, and %d more were asked for", d.Entity, d.Used, d.Reserved, d.Limit, d.Capability, d.Requested)
+			amount := func(n int64) string { return client.FormatAmount(d.Capability, n, 0) }
+			return fmt.Sprintf("%s: %s of %s used, %s reserved, %s requested", d.Entity, amount(d.Used), amount(d.Limit), amount(d.Reserved), amount(d.Requested))
 		}
 		return orDash(r.Detail)
 	}},

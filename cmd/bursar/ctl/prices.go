@@ -24,7 +24,7 @@ type pricesCmd struct {
 	List     pricesListCmd     `cmd:"" help:"List the models, what a million tokens cost, and where each price is from."`
 	Show     pricesShowCmd     `cmd:"" help:"Show all prices of a model."`
 	Set      pricesSetCmd      `cmd:"" help:"Override the prices of a model."`
-	Unset    pricesUnsetCmd    `cmd:"" help:"End the override of a model."`
+	Unset    pricesUnsetCmd    `cmd:"" help:"Remove a model's price override."`
 	Import   pricesImportCmd   `cmd:"" help:"Merge a price map in LiteLLM's format into the imported prices."`
 	Versions pricesVersionsCmd `cmd:"" help:"List the versions of the imported prices, newest first."`
 }
@@ -32,7 +32,7 @@ type pricesCmd struct {
 type pricesImportCmd struct {
 	File        string `arg:"" help:"Price map, as LiteLLM's model_prices_and_context_window.json; - reads standard input."`
 	Replace     bool   `help:"Drop the imported models that the file does not have, and say how many lose their price."`
-	EffectiveAt moment `help:"Time of the first event it prices; now if left out." placeholder:"TIME"`
+	EffectiveAt moment `help:"Time of the first event it prices; now if omitted." placeholder:"TIME"`
 	AdminFlags
 }
 
@@ -92,12 +92,12 @@ func readPriceMap(path string) (json.RawMessage, error) {
 
 // versionFlag chooses a version.
 type versionFlag struct {
-	Version uint64 `help:"Only this version of the imported prices; all layers as they are now if left out." placeholder:"N"`
+	Version uint64 `help:"Only this version of the imported prices. Default: the current prices from all sources." placeholder:"N"`
 }
 
 type pricesListCmd struct {
 	Search []string `arg:"" optional:"" help:"Only models whose name or provider has these words."`
-	Source string   `help:"Only prices from this layer: override, imported or builtin." placeholder:"LAYER"`
+	Source string   `help:"Only prices from this source: override, imported or builtin." placeholder:"LAYER"`
 	versionFlag
 	AdminFlags
 }

@@ -17,15 +17,15 @@ import (
 )
 
 type pricesSetCmd struct {
-	Model       string            `arg:"" help:"Model, as NAME or PROVIDER/NAME; a star stands for any text."`
+	Model       string            `arg:"" help:"Model, as NAME or PROVIDER/NAME; * matches any text."`
 	In          string            `aliases:"input" help:"USD for a million input tokens." placeholder:"USD"`
 	Out         string            `help:"USD for a million output tokens." placeholder:"USD"`
 	Cached      string            `help:"USD for a million tokens read from a cache." placeholder:"USD"`
 	CacheWrite  string            `help:"USD for a million tokens written to a cache." placeholder:"USD"`
-	Price       map[string]string `help:"Any other key of a price map, in USD for one unit, as output_cost_per_image=0.04; repeatable." placeholder:"KEY=USD"`
+	Price       map[string]string `help:"Any other key of a price map, in USD for one unit, such as output_cost_per_image=0.04; repeatable." placeholder:"KEY=USD"`
 	AliasOf     string            `help:"Use the prices of this model instead." placeholder:"MODEL"`
-	Keep        bool              `help:"Keep the model's present prices where no flag gives another."`
-	EffectiveAt moment            `help:"Time of the first event it prices; now if left out, and always for a model that never had a price." placeholder:"TIME"`
+	Keep        bool              `help:"Keep the model's current prices where no flag sets another."`
+	EffectiveAt moment            `help:"Time of the first event it prices; now if omitted, and always for a model that never had a price." placeholder:"TIME"`
 	AdminFlags
 }
 

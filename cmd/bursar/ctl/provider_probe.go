@@ -10,7 +10,7 @@ import (
 )
 
 type providerTestCmd struct {
-	ID      string `arg:"" help:"Id of the provider."`
+	ID      string `arg:"" help:"ID of the provider."`
 	Account string `help:"Account that the provider belongs to. Default: the whole cluster." placeholder:"ID"`
 	AdminFlags
 }

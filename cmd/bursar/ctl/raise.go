@@ -11,9 +11,9 @@ import (
 )
 
 type raiseCmd struct {
-	Create raiseCreateCmd `cmd:"" help:"Put an amount on top of a limit until a time. Every node can spend it at once."`
-	List   raiseListCmd   `cmd:"" help:"List the raises that an assignment has now."`
-	End    raiseEndCmd    `cmd:"" help:"End a raise before its time."`
+	Create raiseCreateCmd `cmd:"" help:"Raise a limit temporarily. It takes effect on every node at once."`
+	List   raiseListCmd   `cmd:"" help:"List a budget's active raises."`
+	End    raiseEndCmd    `cmd:"" help:"End a raise early."`
 }
 
 // raiseRow is a raise, with the capability that says how to write its amount.
@@ -38,8 +38,8 @@ func raiseTable(s *Conn, c client.Capability) printer[client.Raise, raiseRow] {
 
 // endFlags say when a raise ends.
 type endFlags struct {
-	Until moment        `xor:"until" help:"When it ends; if left out, when the budget resets." placeholder:"TIME"`
-	For   time.Duration `xor:"until" help:"How long it lasts, as 72h." placeholder:"DURATION"`
+	Until moment        `xor:"until" help:"When it ends; if omitted, when the budget resets." placeholder:"TIME"`
+	For   time.Duration `xor:"until" help:"How long it lasts, such as 72h." placeholder:"DURATION"`
 }
 
 func (f *endFlags) time() (*time.Time, error) {
@@ -54,11 +54,11 @@ func (f *endFlags) time() (*time.Time, error) {
 }
 
 type raiseCreateCmd struct {
-	Account    string `arg:"" help:"Id of the account."`
-	Assignment string `arg:"" help:"Id of the assignment; bursar assignment list shows it."`
-	Amount     string `arg:"" help:"How much is added to the limit, as 250.00."`
-	Tighten    bool   `help:"Take the amount away from the limit instead."`
-	Reason     string `help:"Why; it is shown with the budget." placeholder:"TEXT"`
+	Account    string `arg:"" help:"ID of the account."`
+	Assignment string `arg:"" help:"ID of the budget, from bursar budget list."`
+	Amount     string `arg:"" help:"How much is added to the limit, such as 250.00."`
+	Tighten    bool   `help:"Lower the limit by the amount instead."`
+	Reason     string `help:"Reason, shown with the budget." placeholder:"TEXT"`
 	endFlags
 	AdminFlags
 }
@@ -94,8 +94,8 @@ func (s *Conn) capabilityOf(ctx context.Context, account, assignment string) (cl
 }
 
 type raiseListCmd struct {
-	Account    string `arg:"" help:"Id of the account."`
-	Assignment string `arg:"" help:"Id of the assignment."`
+	Account    string `arg:"" help:"ID of the account."`
+	Assignment string `arg:"" help:"ID of the budget."`
 	AdminFlags
 }
 
@@ -110,10 +110,10 @@ func (c *raiseListCmd) Run(ctx context.Context, k *kong.Context) error {
 }
 
 type raiseEndCmd struct {
-	Account    string `arg:"" help:"Id of the account."`
-	Assignment string `arg:"" help:"Id of the assignment."`
-	Raise      string `arg:"" help:"Id of the raise."`
-	Yes        bool   `short:"y" env:"-" help:"Do not ask."`
+	Account    string `arg:"" help:"ID of the account."`
+	Assignment string `arg:"" help:"ID of the budget."`
+	Raise      string `arg:"" help:"ID of the raise."`
+	Yes        bool   `short:"y" env:"-" help:"Do not ask for confirmation."`
 	AdminFlags
 }
 

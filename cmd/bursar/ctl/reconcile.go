@@ -18,21 +18,21 @@ import (
 
 // reconcileCmd compares the ledger with a provider's bill; docs/reconcile.md is its manual.
 type reconcileCmd struct {
-	Account     string   `arg:"" help:"Id of the account."`
+	Account     string   `arg:"" help:"ID of the account."`
 	ProviderCSV []string `name:"provider-csv" required:"" sep:"none" help:"The provider's bill, CSV or .xlsx; several files add up; - reads standard input." placeholder:"FILE"`
 
 	Map          []string `help:"Which columns hold what: date, model, cost, currency, end, or the id of a capability. Not needed for the exports of OpenAI, Anthropic, OpenRouter, Azure, AWS, Google and FOCUS." placeholder:"KEY=COLUMN"`
 	Delimiter    string   `help:"Delimiter to try first: ${enum}. The header decides." enum:"comma,semicolon,tab" default:"comma"`
-	DateFormat   string   `help:"Form of dates that are not ISO 8601, as DD.MM.YYYY." placeholder:"FORM"`
+	DateFormat   string   `help:"Form of dates that are not ISO 8601, such as DD.MM.YYYY." placeholder:"FORM"`
 	Decimal      string   `help:"Decimal separator, if the numbers leave it open: point or comma." placeholder:"point|comma"`
-	ExchangeRate []string `help:"What one unit of the bill's currency is worth in USD, as EUR=1.08." placeholder:"CURRENCY=USD"`
+	ExchangeRate []string `help:"What one unit of the bill's currency is worth in USD, such as EUR=1.08." placeholder:"CURRENCY=USD"`
 	CostUnit     string   `help:"What a cost of 1 in the bill is: ${enum}." enum:"usd,cent,micro,nano" default:"usd"`
 	Timezone     string   `help:"Time zone of the provider's days." default:"UTC" placeholder:"ZONE"`
 
-	Alias  []string `sep:"none" help:"Compare models that match PATTERN, theirs and ours, under NAME. The first that matches counts." placeholder:"PATTERN=NAME"`
+	Alias  []string `sep:"none" help:"Compare models that match PATTERN, in the bill and the ledger, under NAME. The first match applies." placeholder:"PATTERN=NAME"`
 	Only   []string `help:"Compare only models that match one of these." placeholder:"PATTERN"`
 	Where  []string `sep:"none" help:"Read only rows of the bill with this value in the column." placeholder:"COLUMN=VALUE"`
-	Entity string   `help:"Compare only what was charged to this entity and what is below it." placeholder:"ID"`
+	Entity string   `help:"Compare only what was charged to this entity and its descendants." placeholder:"ID"`
 	From   date     `help:"Only from this day on, in the provider's time zone." placeholder:"DATE"`
 	To     date     `help:"Only before this day." placeholder:"DATE"`
 
@@ -41,7 +41,7 @@ type reconcileCmd struct {
 	Differences     bool   `help:"Show only what differs by more than that."`
 	Lines           int    `help:"Show up to N ledger lines behind each difference." placeholder:"N"`
 
-	Admin  []string `help:"Control plane of a node; several for several nodes." env:"BURSAR_ADMIN" default:"http://127.0.0.1:7080" placeholder:"URL"`
+	Admin  []string `help:"Control plane URL of a node; repeatable." env:"BURSAR_ADMIN" default:"http://127.0.0.1:7080" placeholder:"URL"`
 	Output string   `short:"o" help:"table, json or csv." env:"BURSAR_OUTPUT" enum:"table,json,csv" default:"table"`
 	TokenFlags
 }
@@ -57,7 +57,7 @@ type date struct{ time.Time }
 // UnmarshalText implements encoding.TextUnmarshaler.
 func (d *date) UnmarshalText(b []byte) (err error) {
 	if d.Time, err = time.Parse(time.DateOnly, string(b)); err != nil {
-		return fmt.Errorf("%q is no date, as 2026-01-31", b)
+		return fmt.Errorf("%q is not a date such as 2026-01-31", b)
 	}
 	return nil
 }
@@ -290,8 +290,8 @@ func (rc *comparison) split(ctx context.Context, hours map[int64]int64) error {
 	}
 	if until := kept.DroppedUntil; until != nil && starts[0] <= until.UnixMilli() {
 		_, day := rc.sheet.Days.Day(starts[0])
-		return fmt.Errorf("%s begins within an hour of the account's time zone, and only that hour's lines say what was used before and what after: "+
-			"retention has dropped lines of events until %s; compare days after that, with --from",
+		return fmt.Errorf("%s begins in the middle of an hour of the account's time zone, so it needs that hour's ledger lines, and retention has "+
+			"dropped those until %s; compare later days with --from",
 			rc.sheet.Days.Label(day), until.UTC().Format(time.RFC3339))
 	}
 	return nil

@@ -86,9 +86,9 @@ func (rc *comparison) guessedOf(t *bill.Total) *guessedDoc {
 func (rc *comparison) writeGuesses(all []guessedDoc) {
 	for i, g := range all {
 		if i == 0 {
-			fmt.Fprintln(rc.Out, "\nGuessed, because the provider never told:")
+			fmt.Fprintln(rc.Out, "\nEstimated, because the provider reported no usage:")
 		}
-		fmt.Fprintf(rc.Out, "  %s: %s of ours, in %d events that were counted and %d that were held. Where there are any, the difference is %s.\n",
+		fmt.Fprintf(rc.Out, "  %s: %s in the ledger, from %d estimated events and %d charged as reserved. Where there are any, the difference is %s.\n",
 			g.Capability, g.Amount, g.Counted, g.Held, g.Difference)
 	}
 }

@@ -14,9 +14,9 @@ import (
 
 // ledgerRejectedCmd lists rejected events, which are in no ledger.
 type ledgerRejectedCmd struct {
-	Account string `arg:"" optional:"" help:"Id of the account. Left out: events that name no account there is."`
-	Code    string `help:"Only those that were rejected by this code." placeholder:"CODE"`
-	Limit   int    `help:"Rows at most." default:"100" placeholder:"N"`
+	Account string `arg:"" optional:"" help:"ID of the account. If omitted: events that name an unknown account."`
+	Code    string `help:"Only events rejected with this code." placeholder:"CODE"`
+	Limit   int    `help:"Maximum rows." default:"100" placeholder:"N"`
 	AdminFlags
 }
 
@@ -49,7 +49,7 @@ func (c *ledgerRejectedCmd) Run(ctx context.Context, k *kong.Context) error {
 		}
 		for _, n := range all.Nodes {
 			if n.Since == nil {
-				fmt.Fprintf(s.Out, "%s did not answer: what it rejected is missing.\n", n.Node)
+				fmt.Fprintf(s.Out, "%s did not respond: its rejected events are missing.\n", n.Node)
 				continue
 			}
 			fmt.Fprintf(s.Out, "%s counts since %s.\n", n.Node, at(n.Since))

@@ -14,11 +14,11 @@ import (
 )
 
 type requestCmd struct {
-	Create   requestCreateCmd   `cmd:"" help:"Ask for more of a budget, for a while."`
-	List     requestListCmd     `cmd:"" help:"List the requests that you have made or may decide on."`
-	Approve  requestApproveCmd  `cmd:"" help:"Give what was asked for, or another amount. Every node can spend it at once."`
+	Create   requestCreateCmd   `cmd:"" help:"Request a temporary raise of a budget."`
+	List     requestListCmd     `cmd:"" help:"List the requests that you made or can approve."`
+	Approve  requestApproveCmd  `cmd:"" help:"Approve a request, for the requested amount or another. It takes effect on every node at once."`
 	Deny     requestDenyCmd     `cmd:"" help:"Deny a request."`
-	Withdraw requestWithdrawCmd `cmd:"" help:"Take back a request of your own."`
+	Withdraw requestWithdrawCmd `cmd:"" help:"Withdraw your own request."`
 }
 
 // requestRow is a request, with the capability that says how to write its amounts.
@@ -70,19 +70,19 @@ func requestTable(ctx context.Context, s *Conn) printer[client.Request, requestR
 }
 
 type requestCreateCmd struct {
-	Account    string `arg:"" help:"Id of the account."`
-	Assignment string `arg:"" optional:"" help:"Id of the budget, from bursar member home or bursar key balance. Default: your own budget that has least left."`
-	Amount     string `arg:"" optional:"" help:"How much more, as 250.00."`
+	Account    string `arg:"" help:"ID of the account."`
+	Assignment string `arg:"" optional:"" help:"ID of the budget, from bursar member home or bursar key balance. Default: your own budget with the least remaining."`
+	Amount     string `arg:"" optional:"" help:"How much more, such as 250.00."`
 	More       string `name:"amount" help:"How much more, in place of the argument." env:"-" placeholder:"AMOUNT"`
-	Capability string `help:"Of your own budget, or of one that you cannot read." default:"usd" env:"-"`
-	Reason     string `help:"Why; the approver reads it." placeholder:"TEXT"`
+	Capability string `help:"Capability of your own budget, or of one that you cannot read." default:"usd" env:"-"`
+	Reason     string `help:"Reason, shown to the approver." placeholder:"TEXT"`
 	endFlags
 	AdminFlags
 }
 
 func (c *requestCreateCmd) Run(ctx context.Context, k *kong.Context) error {
 	if (c.Amount == "") == (c.More == "") {
-		return UsageError{errors.New("say once how much more you need, as --amount 5")}
+		return UsageError{errors.New("give the amount exactly once, such as --amount 5")}
 	}
 	until, err := c.time()
 	if err != nil {
@@ -132,7 +132,7 @@ func (c *requestCreateCmd) budget(ctx context.Context, s *Conn) (client.Capabili
 }
 
 type requestListCmd struct {
-	Account string `arg:"" help:"Id of the account."`
+	Account string `arg:"" help:"ID of the account."`
 	State   string `enum:"pending,approved,denied,withdrawn,expired,all" default:"pending" help:"Only those in this state: ${enum}."`
 	AdminFlags
 }
@@ -147,14 +147,14 @@ func (c *requestListCmd) Run(ctx context.Context, k *kong.Context) error {
 
 // requestRef names a request in a command.
 type requestRef struct {
-	Account string `arg:"" help:"Id of the account."`
-	ID      string `arg:"" name:"request" help:"Id of the request (req_…)."`
+	Account string `arg:"" help:"ID of the account."`
+	ID      string `arg:"" name:"request" help:"ID of the request (req_…)."`
 }
 
 type requestApproveCmd struct {
 	requestRef
-	Amount string        `help:"Another amount than was asked for, as 250.00." placeholder:"AMOUNT"`
-	For    time.Duration `help:"How long it lasts from now, as 72h; if left out, as long as was asked for." placeholder:"DURATION"`
+	Amount string        `help:"Approve this amount instead of the requested one, such as 250.00." placeholder:"AMOUNT"`
+	For    time.Duration `help:"How long it lasts from now, such as 72h. Default: as requested." placeholder:"DURATION"`
 	AdminFlags
 }
 
@@ -194,7 +194,7 @@ func (s *Conn) requested(ctx context.Context, account, id string) (client.Capabi
 
 type requestDenyCmd struct {
 	requestRef
-	Reason string `help:"Why; the requester reads it." placeholder:"TEXT"`
+	Reason string `help:"Reason, shown to the requester." placeholder:"TEXT"`
 	AdminFlags
 }
 

@@ -11,12 +11,12 @@ import (
 
 type memberResetCmd struct {
 	Email string `arg:"" help:"Email that the person signs in with."`
-	Yes   bool   `short:"y" env:"-" help:"Do not ask."`
+	Yes   bool   `short:"y" env:"-" help:"Do not ask for confirmation."`
 	AdminFlags
 }
 
 func (c *memberResetCmd) Run(ctx context.Context, k *kong.Context) error {
-	if err := confirm(k, c.Yes, fmt.Sprintf("Take password, codes, passkeys and tokens from %s?", c.Email)); err != nil {
+	if err := confirm(k, c.Yes, fmt.Sprintf("Reset the password, 2FA, passkeys and tokens of %s?", c.Email)); err != nil {
 		return err
 	}
 	link := column[client.Invitation]{title: "LINK (shown once)", cell: func(i client.Invitation) string {

@@ -11,8 +11,8 @@ import (
 )
 
 type retentionCmd struct {
-	Show     retentionShowCmd     `cmd:"" help:"Show how long an account's lines are kept, how far they were dropped, and what the ledger takes on disk."`
-	Set      retentionSetCmd      `cmd:"" help:"Keep an account's lines for so many days; older ones go once they are in a finalized statement."`
+	Show     retentionShowCmd     `cmd:"" help:"Show an account's ledger retention, what was dropped, and the ledger's size on disk."`
+	Set      retentionSetCmd      `cmd:"" help:"Keep an account's ledger lines for a number of days. Older ones are dropped once they are in a finalized statement."`
 	Exported retentionExportedCmd `cmd:"" help:"Verify an export and acknowledge that its lines are kept elsewhere."`
 }
 
@@ -26,7 +26,7 @@ var retentionColumns = []column[retentionRow]{
 	{title: "ACCOUNT", cell: func(r retentionRow) string { return r.account }},
 	{title: "DAYS", number: true, cell: func(r retentionRow) string {
 		if r.Days == nil {
-			return "for ever"
+			return "forever"
 		}
 		return strconv.Itoa(*r.Days)
 	}},
@@ -60,7 +60,7 @@ type retentionSetCmd struct {
 
 func (c *retentionSetCmd) Run(ctx context.Context, k *kong.Context) error {
 	if c.Days == 0 && !c.ForEver {
-		return UsageError{fmt.Errorf("say --days, or --for-ever")}
+		return UsageError{fmt.Errorf("use --days, or --for-ever")}
 	}
 	return c.With(k, func(s *Conn) error {
 		want := client.Retention{RequireExport: c.RequireExport}
@@ -75,7 +75,7 @@ func (c *retentionSetCmd) Run(ctx context.Context, k *kong.Context) error {
 // retentionExportedCmd verifies a whole file before it acknowledges the file's lines.
 type retentionExportedCmd struct {
 	accountArg
-	File string `arg:"" help:"File that ledger export has written as NDJSON, from the first line that is not acknowledged yet, or before." placeholder:"FILE" type:"existingfile"`
+	File string `arg:"" help:"NDJSON file from ledger export, beginning at or before the first unacknowledged line." placeholder:"FILE" type:"existingfile"`
 }
 
 func (c *retentionExportedCmd) Run(ctx context.Context, k *kong.Context) error {
@@ -94,7 +94,7 @@ func (c *retentionExportedCmd) Run(ctx context.Context, k *kong.Context) error {
 	shown.Done()
 	switch {
 	case !found.Valid:
-		return fmt.Errorf("%s is not sound: %d faults; bursar ledger verify --export %s names them", c.File, found.FaultCount, c.File)
+		return fmt.Errorf("%s failed verification: %d faults; bursar ledger verify --export %s lists them", c.File, found.FaultCount, c.File)
 	case found.Lines == 0:
 		return fmt.Errorf("%s has no lines", c.File)
 	case found.Account != c.Account:

@@ -11,8 +11,8 @@ import (
 
 type roleCmd struct {
 	List   roleListCmd   `cmd:"" help:"List an account's roles, built-in ones included."`
-	Set    roleSetCmd    `cmd:"" help:"Make a role of your own, or change it."`
-	Delete roleDeleteCmd `cmd:"" help:"Delete a role that nobody holds."`
+	Set    roleSetCmd    `cmd:"" help:"Create or change a custom role."`
+	Delete roleDeleteCmd `cmd:"" help:"Delete a role that no member has."`
 }
 
 var roleColumns = []column[client.Role]{
@@ -41,7 +41,7 @@ func allows(permissions []string) string {
 }
 
 type roleListCmd struct {
-	Account string `arg:"" help:"Id of the account."`
+	Account string `arg:"" help:"ID of the account."`
 	AdminFlags
 }
 
@@ -50,11 +50,11 @@ func (c *roleListCmd) Run(ctx context.Context, k *kong.Context) error {
 }
 
 type roleSetCmd struct {
-	Account string   `arg:"" help:"Id of the account."`
-	ID      string   `arg:"" name:"role" help:"Id of the role, of your choice."`
-	Name    string   `help:"What it is called." placeholder:"NAME"`
-	Tier    string   `required:"" help:"At which entities it is held: account, org, project or another entity type." placeholder:"TYPE"`
-	Allow   []string `required:"" help:"What it allows, as key:read,key:write." placeholder:"PERMISSION"`
+	Account string   `arg:"" help:"ID of the account."`
+	ID      string   `arg:"" name:"role" help:"ID of the role, of your choice."`
+	Name    string   `help:"Display name." placeholder:"NAME"`
+	Tier    string   `required:"" help:"Where it can be granted: account, org, project or another entity type." placeholder:"TYPE"`
+	Allow   []string `required:"" help:"Permissions, such as key:read,key:write." placeholder:"PERMISSION"`
 	AdminFlags
 }
 
@@ -65,8 +65,8 @@ func (c *roleSetCmd) Run(ctx context.Context, k *kong.Context) error {
 }
 
 type roleDeleteCmd struct {
-	Account string `arg:"" help:"Id of the account."`
-	ID      string `arg:"" name:"role" help:"Id of the role."`
+	Account string `arg:"" help:"ID of the account."`
+	ID      string `arg:"" name:"role" help:"ID of the role."`
 	AdminFlags
 }
 

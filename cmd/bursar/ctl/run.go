@@ -39,8 +39,8 @@ func (s ExitStatus) Error() string { return fmt.Sprintf("exit status %d", int(s)
 
 type runCmd struct {
 	Budget string        `help:"Most that the run may spend, in dollars. Default: only your key's budgets apply." env:"-" placeholder:"USD"`
-	Name   string        `help:"What the run's key is called. Default: the command's name." env:"-"`
-	TTL    time.Duration `help:"When the run's key ends at the latest, at most 720h." default:"24h" env:"-" placeholder:"DURATION"`
+	Name   string        `help:"Name of the run's key. Default: the command's name." env:"-"`
+	TTL    time.Duration `help:"Maximum lifetime of the run's key, at most 720h." default:"24h" env:"-" placeholder:"DURATION"`
 	holderFlags
 	Command []string `arg:"" passthrough:"partial" help:"The command and its arguments, after --."`
 }
@@ -202,4 +202,4 @@ func settled(ctx context.Context, h *client.Holder, id string) (last *client.All
 	}
 }
 
-func dollars(nanos int64) string { return "$" + formatAmount(nanos, usdDecimals) }
+func dollars(nanos int64) string { return client.FormatAmount(fsm.CapUSD, nanos, usdDecimals) }

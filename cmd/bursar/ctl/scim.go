@@ -12,16 +12,16 @@ import (
 )
 
 type scimCmd struct {
-	Connect    scimConnectCmd    `cmd:"" help:"Let the directory keep an account's members, and say which roles its groups give."`
-	Show       scimShowCmd       `cmd:"" help:"Show which groups the directory has sent, and what they give."`
-	Rotate     scimRotateCmd     `cmd:"" help:"Give the directory another token."`
-	Disconnect scimDisconnectCmd `cmd:"" help:"End what the directory may do; members stay."`
-	Leavers    scimLeaversCmd    `cmd:"" help:"List who has left, with API keys that still work."`
+	Connect    scimConnectCmd    `cmd:"" help:"Connect a SCIM directory, and map its groups to roles."`
+	Show       scimShowCmd       `cmd:"" help:"Show the directory's groups and their roles."`
+	Rotate     scimRotateCmd     `cmd:"" help:"Rotate the directory's token."`
+	Disconnect scimDisconnectCmd `cmd:"" help:"Disconnect the directory. Members are kept."`
+	Leavers    scimLeaversCmd    `cmd:"" help:"List suspended or removed members whose API keys still work."`
 }
 
 type scimConnectCmd struct {
 	accountArg
-	Group []string `sep:"none" help:"A role for a group, as Engineers=project_admin@chatbot; repeatable. Without an entity: at the account. Those that there were are replaced." placeholder:"GROUP=ROLE@ENTITY" env:"-"`
+	Group []string `sep:"none" help:"A role for a group, as Engineers=project_admin@chatbot; repeatable. Without an entity: at the account. Replaces the current mapping." placeholder:"GROUP=ROLE@ENTITY" env:"-"`
 }
 
 func (c *scimConnectCmd) Run(ctx context.Context, k *kong.Context) error {

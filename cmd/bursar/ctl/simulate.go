@@ -13,9 +13,9 @@ import (
 )
 
 type policySimulateCmd struct {
-	Account string `arg:"" help:"Id of the account."`
-	File    string `arg:"" help:"JSON with assignments and policies, as the API takes it; - reads standard input."`
-	From    moment `help:"Only calls from this time on; 30 days if left out." placeholder:"TIME"`
+	Account string `arg:"" help:"ID of the account."`
+	File    string `arg:"" help:"JSON with budgets (as assignments) and policies, in the API's format; - reads standard input."`
+	From    moment `help:"Only calls from this time on; 30 days if omitted." placeholder:"TIME"`
 	To      moment `help:"Only calls before this time." placeholder:"TIME"`
 	AdminFlags
 }
@@ -70,10 +70,10 @@ var simulatedColumns = []column[client.SimulatedRefusal]{
 }
 
 type tokenExplainCmd struct {
-	Account string `arg:"" help:"Id of the account."`
-	Token   string `arg:"" help:"Id of the token (tok_…), not its secret."`
-	Action  string `arg:"" help:"A permission, as key:write or ledger:read."`
-	Entity  string `arg:"" help:"What it would be done to."`
+	Account string `arg:"" help:"ID of the account."`
+	Token   string `arg:"" help:"ID of the token (tok_…), not its secret."`
+	Action  string `arg:"" help:"A permission, such as key:write or ledger:read."`
+	Entity  string `arg:"" help:"Entity to check the permission on."`
 	AdminFlags
 }
 

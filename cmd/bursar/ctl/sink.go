@@ -10,9 +10,9 @@ import (
 )
 
 type sinkCmd struct {
-	Set    sinkSetCmd    `cmd:"" help:"Send copies of an account's AI calls somewhere: metadata, and content only with --content."`
-	List   sinkListCmd   `cmd:"" help:"List where copies go."`
-	Delete sinkDeleteCmd `cmd:"" help:"Send no more copies there."`
+	Set    sinkSetCmd    `cmd:"" help:"Export logs of an account's AI calls: metadata, and content only with --content."`
+	List   sinkListCmd   `cmd:"" help:"List log exports."`
+	Delete sinkDeleteCmd `cmd:"" help:"Delete a log export."`
 }
 
 var sinkColumns = []column[client.Sink]{
@@ -25,14 +25,14 @@ var sinkColumns = []column[client.Sink]{
 }
 
 type sinkSetCmd struct {
-	Account string            `arg:"" help:"Id of the account."`
-	ID      string            `arg:"" help:"Id of the sink, of your choice."`
+	Account string            `arg:"" help:"ID of the account."`
+	ID      string            `arg:"" help:"ID of the sink, of your choice."`
 	Type    string            `required:"" enum:"http,otlp" help:"http for JSON, otlp for OpenTelemetry spans." placeholder:"TYPE"`
-	URL     string            `name:"url" required:"" help:"Where copies go; OTLP's ends with /v1/traces." placeholder:"URL"`
-	Header  map[string]string `help:"Header to send, as X-Key=VALUE; repeatable. Left out: the stored ones stay." placeholder:"NAME=VALUE"`
-	Entity  string            `help:"Only calls that count for it: its own, and those of everything below it." placeholder:"ID"`
-	Sample  float64           `help:"The part of the calls that it hears of, from 0 to 1." default:"1"`
-	Content bool              `help:"Send prompts and answers, too."`
+	URL     string            `name:"url" required:"" help:"Destination URL; for OTLP it ends with /v1/traces." placeholder:"URL"`
+	Header  map[string]string `help:"Header to send, such as X-Key=VALUE; repeatable. Omit it to keep the stored ones." placeholder:"NAME=VALUE"`
+	Entity  string            `help:"Only calls of this entity and its descendants." placeholder:"ID"`
+	Sample  float64           `help:"Sample rate, from 0 to 1." default:"1"`
+	Content bool              `help:"Include prompts and responses."`
 	AdminFlags
 }
 
@@ -46,7 +46,7 @@ func (c *sinkSetCmd) Run(ctx context.Context, k *kong.Context) error {
 }
 
 type sinkListCmd struct {
-	Account string `arg:"" help:"Id of the account."`
+	Account string `arg:"" help:"ID of the account."`
 	AdminFlags
 }
 
@@ -55,8 +55,8 @@ func (c *sinkListCmd) Run(ctx context.Context, k *kong.Context) error {
 }
 
 type sinkDeleteCmd struct {
-	Account string `arg:"" help:"Id of the account."`
-	ID      string `arg:"" help:"Id of the sink."`
+	Account string `arg:"" help:"ID of the account."`
+	ID      string `arg:"" help:"ID of the sink."`
 	AdminFlags
 }
 

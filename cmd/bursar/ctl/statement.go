@@ -21,9 +21,9 @@ import (
 type statementCmd struct {
 	List     statementListCmd     `cmd:"" help:"List an account's finalized statements, latest first."`
 	Show     statementShowCmd     `cmd:"" help:"Show a finalized statement, or write it as PDF, HTML, CSV or JSON."`
-	Preview  statementPreviewCmd  `cmd:"" help:"Show what a statement would say; nothing is finalized."`
-	Finalize statementFinalizeCmd `cmd:"" help:"Finalize a month. It never changes again; what arrives later is in the next."`
-	Settings statementSettingsCmd `cmd:"" help:"Show or set what an account's next statements take in: parties, numbers, currency, markups, tax, close lag, layout."`
+	Preview  statementPreviewCmd  `cmd:"" help:"Preview a statement without finalizing it."`
+	Finalize statementFinalizeCmd `cmd:"" help:"Finalize a month. It never changes again; later events go into the next statement."`
+	Settings statementSettingsCmd `cmd:"" help:"Show or set an account's invoice settings: parties, numbers, currency, markups, tax, close lag, layout."`
 }
 
 var statementColumns = []column[client.StatementHead]{
@@ -48,9 +48,9 @@ func (c *statementListCmd) Run(ctx context.Context, k *kong.Context) error {
 // documentFlags choose the format of a statement and where to write it.
 type documentFlags struct {
 	Format string   `help:"table, json, csv, html, pdf or focus." enum:"table,json,csv,html,pdf,focus" default:"table"`
-	Out    string   `short:"o" help:"File to write; standard output if left out." placeholder:"FILE"`
-	Force  bool     `env:"-" help:"Replace the file if there is one."`
-	Admin  []string `help:"Control plane of a node; several for several nodes." env:"BURSAR_ADMIN" default:"http://127.0.0.1:7080" placeholder:"URL"`
+	Out    string   `short:"o" help:"File to write; standard output if omitted." placeholder:"FILE"`
+	Force  bool     `env:"-" help:"Overwrite the file if it exists."`
+	Admin  []string `help:"Control plane URL of a node; repeatable." env:"BURSAR_ADMIN" default:"http://127.0.0.1:7080" placeholder:"URL"`
 	TokenFlags
 }
 
@@ -60,7 +60,7 @@ var documentTypes = map[string]string{"json": client.PlainJSON, "csv": client.CS
 // write asks for a statement in the chosen format and writes it. It writes the whole file, or none.
 func (f *documentFlags) write(k *kong.Context, ask func(s *Conn, contentType string, w io.Writer) error) error {
 	if f.Format == "pdf" && f.Out == "" && node.IsTerminal(k.Stdout) {
-		return UsageError{errors.New("a PDF is nothing for a terminal: name a file with -o, or send standard output somewhere")}
+		return UsageError{errors.New("a PDF cannot be written to a terminal: name a file with -o, or redirect standard output")}
 	}
 	if f.Out != "" {
 		if err := NotThere(f.Out, f.Force); err != nil {
@@ -201,8 +201,8 @@ func printPayable(w io.Writer, s *client.Statement) error {
 }
 
 type statementShowCmd struct {
-	Account   string `arg:"" help:"Id of the account."`
-	Statement string `arg:"" help:"The month, as 2026-10."`
+	Account   string `arg:"" help:"ID of the account."`
+	Statement string `arg:"" help:"The month, such as 2026-10."`
 	documentFlags
 }
 
@@ -214,8 +214,8 @@ func (c *statementShowCmd) Run(ctx context.Context, k *kong.Context) error {
 
 // layoutFlags say which lines share a row.
 type layoutFlags struct {
-	EntityType  string `help:"Rows by the first entity of each event's chain that is of this type." xor:"rows" placeholder:"TYPE"`
-	Depth       *int   `help:"Rows by the entity so many levels below the account's root; 0: the account as a whole." xor:"rows" placeholder:"N"`
+	EntityType  string `help:"Group rows by entities of this type." xor:"rows" placeholder:"TYPE"`
+	Depth       *int   `help:"Group rows by entities at this depth below the account's root; 0: the whole account." xor:"rows" placeholder:"N"`
 	MergeModels bool   `help:"One row for all models."`
 	GroupBy     string `help:"Group the rows by cost center (metadata:KEY) or by a tag (subject:NAME)." placeholder:"GROUP"`
 }
@@ -230,10 +230,10 @@ func (f *layoutFlags) layout() *client.StatementLayout {
 }
 
 type statementPreviewCmd struct {
-	Account string `arg:"" help:"Id of the account."`
-	Month   string `arg:"" optional:"" help:"The month, as 2026-10; the next if left out."`
-	From    moment `help:"Instead of a month: from this moment on." placeholder:"TIME"`
-	To      moment `help:"Before this moment." placeholder:"TIME"`
+	Account string `arg:"" help:"ID of the account."`
+	Month   string `arg:"" optional:"" help:"The month, such as 2026-10; the next if omitted."`
+	From    moment `help:"Instead of a month: from this time on." placeholder:"TIME"`
+	To      moment `help:"Before this time." placeholder:"TIME"`
 	Entity  string `help:"Only what is charged to this entity: an organization's or a project's part." placeholder:"ENTITY"`
 	layoutFlags
 	documentFlags
@@ -247,9 +247,9 @@ func (c *statementPreviewCmd) Run(ctx context.Context, k *kong.Context) error {
 }
 
 type statementFinalizeCmd struct {
-	Account string `arg:"" help:"Id of the account."`
-	Month   string `arg:"" optional:"" help:"The month, as 2026-10; the next if left out."`
-	Number  string `help:"Invoice number; the next of the account's sequence if left out." placeholder:"NUMBER"`
+	Account string `arg:"" help:"ID of the account."`
+	Month   string `arg:"" optional:"" help:"The month, such as 2026-10; the next if omitted."`
+	Number  string `help:"Invoice number; the next of the account's sequence if omitted." placeholder:"NUMBER"`
 	layoutFlags
 	documentFlags
 }
@@ -257,7 +257,7 @@ type statementFinalizeCmd struct {
 // Help implements kong's HelpProvider.
 func (*statementFinalizeCmd) Help() string {
 	return `A month can be finalized once it is over and its close lag (24 hours, unless the settings say otherwise) has
-passed, and only after the months before it. Finalizing it again answers with the statement that is there.`
+passed, and only after the months before it. Finalizing it again returns the existing statement.`
 }
 
 func (c *statementFinalizeCmd) Run(ctx context.Context, k *kong.Context) error {
@@ -271,9 +271,9 @@ func (c *statementFinalizeCmd) Run(ctx context.Context, k *kong.Context) error {
 }
 
 type statementSettingsCmd struct {
-	Account string   `arg:"" help:"Id of the account."`
-	File    string   `arg:"" optional:"" help:"YAML or JSON with all settings, as the command shows them; - reads standard input. Left out: they are shown." placeholder:"FILE"`
-	Admin   []string `help:"Control plane of a node; several for several nodes." env:"BURSAR_ADMIN" default:"http://127.0.0.1:7080" placeholder:"URL"`
+	Account string   `arg:"" help:"ID of the account."`
+	File    string   `arg:"" optional:"" help:"YAML or JSON with all settings, as the command shows them; - reads standard input. If omitted: they are shown." placeholder:"FILE"`
+	Admin   []string `help:"Control plane URL of a node; repeatable." env:"BURSAR_ADMIN" default:"http://127.0.0.1:7080" placeholder:"URL"`
 	TokenFlags
 }
 

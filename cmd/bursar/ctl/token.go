@@ -11,8 +11,8 @@ import (
 )
 
 type tokenCmd struct {
-	Create  tokenCreateCmd  `cmd:"" help:"Make an access token. Its secret is printed this once."`
-	Explain tokenExplainCmd `cmd:"" help:"May a token do something to an entity, and what decides it?"`
+	Create  tokenCreateCmd  `cmd:"" help:"Create an access token. Its secret is printed only once."`
+	Explain tokenExplainCmd `cmd:"" help:"Explain whether a token has a permission on an entity, and why."`
 	List    tokenListCmd    `cmd:"" help:"List access tokens."`
 	Delete  tokenDeleteCmd  `cmd:"" help:"Revoke an access token."`
 }
@@ -41,9 +41,9 @@ var secretColumn = column[client.Token]{title: "SECRET (shown once)", cell: func
 type tokenCreateCmd struct {
 	Name      string        `arg:"" help:"What it is for."`
 	Role      string        `required:"" enum:"root,admin,auditor,service,backup" help:"root: everything; admin: the control plane; auditor: reads of it; service: the data plane; backup: backups only." placeholder:"ROLE"`
-	Account   string        `help:"The one account it covers; all if left out."`
-	ExpiresAt moment        `xor:"expiry" help:"When it ends; never if left out." placeholder:"TIME"`
-	ExpiresIn time.Duration `xor:"expiry" help:"How long it lasts, as 720h." placeholder:"DURATION"`
+	Account   string        `help:"The one account it covers; all if omitted."`
+	ExpiresAt moment        `xor:"expiry" help:"Expiry time. Default: never." placeholder:"TIME"`
+	ExpiresIn time.Duration `xor:"expiry" help:"How long it lasts, such as 720h." placeholder:"DURATION"`
 	AdminFlags
 }
 
@@ -71,8 +71,8 @@ func (c *tokenListCmd) Run(ctx context.Context, k *kong.Context) error {
 }
 
 type tokenDeleteCmd struct {
-	ID  string `arg:"" name:"id" help:"Id of the token (tok_…), not its secret."`
-	Yes bool   `short:"y" env:"-" help:"Do not ask."`
+	ID  string `arg:"" name:"id" help:"ID of the token (tok_…), not its secret."`
+	Yes bool   `short:"y" env:"-" help:"Do not ask for confirmation."`
 	AdminFlags
 }
 

@@ -19,17 +19,17 @@ import (
 const maxDrawnRows = 500
 
 type treeCmd struct {
-	Account        string   `arg:"" help:"Id of the account."`
+	Account        string   `arg:"" help:"ID of the account."`
 	EntityTypes    []string `help:"Only entities of these types." placeholder:"TYPE"`
 	Capabilities   []string `help:"Only budgets of these capabilities." placeholder:"CAPABILITY"`
 	Search         string   `help:"Only entities with this in id or name." placeholder:"TEXT"`
-	Subtree        string   `help:"Only this entity and what is below it." placeholder:"ENTITY"`
-	Depth          *int     `help:"Levels below that; all if left out." placeholder:"N"`
-	MinUtilization string   `help:"Only budgets used to at least this ratio, as 0.8." placeholder:"RATIO"`
+	Subtree        string   `help:"Only this entity and its descendants." placeholder:"ENTITY"`
+	Depth          *int     `help:"Levels below that; all if omitted." placeholder:"N"`
+	MinUtilization string   `help:"Only budgets with at least this utilization, such as 0.8." placeholder:"RATIO"`
 	Scope          string   `help:"all, unscoped or scoped." enum:"all,unscoped,scoped" default:"all"`
 	SortBy         string   `help:"List by utilization, used, limit, id or created_at instead of drawing the tree." enum:"utilization,used,limit,id,created_at," default:"" placeholder:"FIELD"`
 	Order          string   `help:"asc or desc." enum:"asc,desc," default:"" placeholder:"ORDER"`
-	Limit          int      `help:"Rows at most; 0: all." default:"0" placeholder:"N"`
+	Limit          int      `help:"Maximum rows; 0 for all." default:"0" placeholder:"N"`
 	AdminFlags
 }
 

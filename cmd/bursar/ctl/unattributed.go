@@ -12,9 +12,9 @@ import (
 
 // ledgerUnattributedCmd adds up the events of unknown entities.
 type ledgerUnattributedCmd struct {
-	Account string `arg:"" help:"Id of the account."`
-	From    moment `help:"Only events from this moment on." placeholder:"TIME"`
-	To      moment `help:"Only events before this moment." placeholder:"TIME"`
+	Account string `arg:"" help:"ID of the account."`
+	From    moment `help:"Only events at or after this time." placeholder:"TIME"`
+	To      moment `help:"Only events before this time." placeholder:"TIME"`
 	AdminFlags
 }
 

@@ -14,15 +14,15 @@ import (
 
 // usageCmd shows sums of the ledger.
 type usageCmd struct {
-	Account    string      `arg:"" help:"Id of the account."`
+	Account    string      `arg:"" help:"ID of the account."`
 	By         []dimension `aliases:"group-by" help:"Group by: one of entity, entity_type, key, member, subject:NAME and metadata:KEY, and model and capability." enum:"entity,entity_type,key,member,subject:NAME,metadata:KEY,model,capability" placeholder:"DIMENSION"`
 	Every      string      `aliases:"bucket" help:"Sum by minute, hour, day or month, in the account's time zone. Minutes: the last hour, or up to 25 hours with --from." enum:"minute,hour,day,month" default:"day"`
-	Entity     string      `help:"Only what was charged to this entity; by entity: it and what hangs below it." placeholder:"ID"`
+	Entity     string      `help:"Only usage charged to this entity; with --by entity, it and its descendants." placeholder:"ID"`
 	EntityType string      `help:"Only of entities of this type." placeholder:"TYPE"`
-	Member     string      `help:"Only of this member."`
-	Subject    string      `help:"Only of this subject, as end_user:u-17." placeholder:"NAME:VALUE"`
-	Model      string      `help:"Only of this model."`
-	Capability string      `help:"Only of this capability." placeholder:"ID"`
+	Member     string      `help:"Only for this member."`
+	Subject    string      `help:"Only for this subject, such as end_user:u-17." placeholder:"NAME:VALUE"`
+	Model      string      `help:"Only for this model."`
+	Capability string      `help:"Only for this capability." placeholder:"ID"`
 	rangeFlags
 	AdminFlags
 }

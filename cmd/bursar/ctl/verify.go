@@ -20,20 +20,19 @@ import (
 
 // LedgerVerifyCmd is `bursar ledger verify`.
 type LedgerVerifyCmd struct {
-	Account string `arg:"" optional:"" help:"Id of the account; left out: all accounts."`
-	DataDir string `help:"Verify on the disk of a node that is stopped, instead of on a running one." placeholder:"DIR" type:"existingdir" xor:"where" env:"-"`
+	Account string `arg:"" optional:"" help:"ID of the account; if omitted: all accounts."`
+	DataDir string `help:"Verify the data directory of a stopped node, instead of a running one." placeholder:"DIR" type:"existingdir" xor:"where" env:"-"`
 	Export  string `help:"Verify a file that ledger list --output ndjson has written." placeholder:"FILE" type:"existingfile" xor:"where" env:"-"`
 	AdminFlags
 }
 
 // Help implements kong's HelpProvider.
 func (*LedgerVerifyCmd) Help() string {
-	return `Recomputes from the lines of a ledger what is derived from them, and names whatever differs: the
-chain of the lines' hashes, the ids that make an event count once, balances, sums of usage, the ledger's index, and
-finalized statements. Exit code 1: something differs.
+	return `Recomputes everything that is derived from a ledger's lines, and reports differences: the hash chain, the event IDs
+that prevent duplicates, balances, usage totals, the ledger's index, and finalized statements. Exit code 1: something differs.
 
-With --data-dir the node must be stopped; nothing in the directory changes. With --export the file's lines are checked: that
-none is missing, doubled or changed, and what they add up to. It must have all lines of an account, from any one on.`
+With --data-dir the node must be stopped; the directory is not changed. With --export it checks that no line of the file is
+missing, duplicated or changed, and prints the totals. The file must hold all of an account's lines from some line on.`
 }
 
 var faultColumns = []column[client.LedgerFault]{
@@ -97,7 +96,7 @@ func (c *LedgerVerifyCmd) verifyOnline(ctx context.Context, v *Verification, s *
 
 func (c *LedgerVerifyCmd) VerifyDir(ctx context.Context, v *Verification, log *slog.Logger) (err error) {
 	if _, err := os.Stat(filepath.Join(c.DataDir, node.StateDir)); err != nil {
-		return fmt.Errorf("--data-dir %s is no node's: %w", c.DataDir, err)
+		return fmt.Errorf("--data-dir %s is not a node's data directory: %w", c.DataDir, err)
 	}
 	lock, err := node.LockDataDir(c.DataDir)
 	if err != nil {

@@ -15,7 +15,7 @@ import (
 // anything is fetched.
 func NotThere(path string, force bool) error {
 	if _, err := os.Lstat(path); err == nil && !force {
-		return UsageError{fmt.Errorf("%s exists: say --force to replace it", path)}
+		return UsageError{fmt.Errorf("%s already exists: use --force to replace it", path)}
 	}
 	return nil
 }

@@ -99,7 +99,7 @@ func checkMembers(r *Report, cluster client.Cluster, nodes []*nodeState) {
 		case m.Status == "drained":
 			c.Warn("stopped", fmt.Sprintf("start it again, or run `bursar cluster remove %s`", m.ID))
 		case m.Status == "removed" && len(m.InDoubt) > 0:
-			c.Warn("removed, and still holds parts of budgets", fmt.Sprintf("run `bursar cluster forfeit %s --charge`", m.ID))
+			c.Warn("removed, and still holds leases", fmt.Sprintf("run `bursar cluster forfeit %s --charge`", m.ID))
 		case m.Status == "live" && !slices.ContainsFunc(nodes, func(n *nodeState) bool { return n.id() == m.ID }):
 			unseen = append(unseen, m.ID)
 		}
@@ -114,7 +114,7 @@ func checkMembers(r *Report, cluster client.Cluster, nodes []*nodeState) {
 	}
 	spare, state := live-(voters/2+1), fmt.Sprintf("%d of %s live", live, count(voters, "voter"))
 	if cluster.Leader == nil || spare < 0 {
-		r.Check("quorum", "").Fail("lost: "+state, "bring back a majority, and check that nodes reach each other's --peer-addr; if it is gone for good, see `bursar salvage --help`")
+		r.Check("quorum", "").Fail("lost: "+state, "bring back a majority, and check that nodes reach each other's --peer-addr; if it is gone permanently, see `bursar salvage --help`")
 		return
 	}
 	r.Check("quorum", "").OK(fmt.Sprintf("%s leads; %s", *cluster.Leader, state))
@@ -143,7 +143,7 @@ func checkVersions(c Check, cluster client.Cluster, nodes []*nodeState) {
 	case len(versions) == 1:
 		c.OK(versions[0])
 	default:
-		c.Skip("no node tells its release", "")
+		c.Skip("no node reports its release", "")
 	}
 }
 

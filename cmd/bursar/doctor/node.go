@@ -75,7 +75,7 @@ func (p page) failForeign(c Check, fix string) {
 		c.Fail("no response: "+p.err.Error(), fix)
 		return
 	}
-	c.Fail(fmt.Sprintf("%s answers with status %d, and not as Bursar does", p.Request.URL.Path, p.StatusCode), fix)
+	c.Fail(fmt.Sprintf("%s responds with status %d, and does not look like Bursar", p.Request.URL.Path, p.StatusCode), fix)
 }
 
 // nodeState is what one control plane tells without a token.
@@ -158,8 +158,8 @@ func (n *nodeState) check(r *Report) bool {
 		c.OK("ready")
 	}
 	if n.id() == "" {
-		r.Check("metrics", n.name()).Skip("its /metrics does not tell of certificates, disk and master key",
-			"give --admin the node's own address; a node that is starting, or of an earlier release, cannot tell")
+		r.Check("metrics", n.name()).Skip("its /metrics does not report certificates, disk and master key",
+			"give --admin the node's own address; a node that is starting, or of an earlier release, does not report them")
 		return true
 	}
 	for _, m := range n.metrics["bursar_certificate_expiry_timestamp_seconds"].GetMetric() {

@@ -70,7 +70,7 @@ func checkProvider(ctx context.Context, c Check, admin *client.Admin, account, i
 	case err != nil:
 		c.unread(err)
 	case test.OK:
-		c.OK(fmt.Sprintf("answered in %d ms", test.LatencyMS))
+		c.OK(fmt.Sprintf("responded in %d ms", test.LatencyMS))
 	default:
 		c.Fail("the connection test failed ("+test.Cause+")", test.Message)
 	}

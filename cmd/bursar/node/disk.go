@@ -90,12 +90,12 @@ func (w *diskWatch) checkRoom(wasLow bool) bool {
 	}
 	switch {
 	case !wasLow && free < DiskFreeMin:
-		w.log.Error("the data directory is nearly full: the node goes out of service; make room and it comes back by itself",
+		w.log.Error("the data directory is nearly full: the node is out of service until disk space is freed",
 			"data_dir", w.dir, "free_bytes", free, "back_at_bytes", DiskFreeBack)
-		w.low(fmt.Errorf("the data directory %s has %d bytes left, fewer than %d: make room", w.dir, free, DiskFreeMin))
+		w.low(fmt.Errorf("the data directory %s has %d bytes left, fewer than %d: free some disk space", w.dir, free, DiskFreeMin))
 		return true
 	case wasLow && free >= DiskFreeBack:
-		w.log.Info("the data directory has room again: the node is back in service", "data_dir", w.dir, "free_bytes", free)
+		w.log.Info("the data directory has free space again: the node is back in service", "data_dir", w.dir, "free_bytes", free)
 		w.low(nil)
 		return false
 	}
@@ -109,11 +109,11 @@ func DiskAdvice(dir string, why error) error {
 	case why == nil:
 		return nil
 	case errors.Is(why, cluster.ErrDiskStalled):
-		return fmt.Errorf("%w; see to the disk of --data-dir %s, then start the node again", why, dir)
+		return fmt.Errorf("%w; check the disk of --data-dir %s, then start the node again", why, dir)
 	case errors.Is(why, syscall.ENOSPC) || errors.Is(why, syscall.EDQUOT) || isFull(dir):
-		return fmt.Errorf("%w; make room in --data-dir %s, then start the node again", why, dir)
+		return fmt.Errorf("%w; free some disk space in --data-dir %s, then start the node again", why, dir)
 	case errors.Is(why, syscall.EIO) || errors.Is(why, syscall.EROFS):
-		return fmt.Errorf("%w; see to the disk of --data-dir %s, then start the node again", why, dir)
+		return fmt.Errorf("%w; check the disk of --data-dir %s, then start the node again", why, dir)
 	}
 	return why
 }

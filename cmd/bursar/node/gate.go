@@ -58,8 +58,8 @@ func (r refusal) covers(path string) bool {
 var (
 	errStarting = errors.New("the node is starting: it waits to be admitted to the cluster")
 	errStopping = errors.New("the node is stopping")
-	errFailed   = errors.New("the node has failed and ends")
-	errNoToken  = errors.New("the cluster has no root token yet: nobody could call")
+	errFailed   = errors.New("the node has failed and is exiting")
+	errNoToken  = errors.New("the cluster has no root token yet")
 )
 
 // set sets the obstacle of a cause; nil removes it.

@@ -95,7 +95,7 @@ func (s *GatewayServer) Stop(delay, drain time.Duration) error {
 func (s *GatewayServer) Close(ctx context.Context) error {
 	s.gateway.Stopping()
 	if !s.drained(ctx) && s.running.Load() > 0 {
-		s.log.Warn("the drain time is over: responses under way are ended", "requests", s.running.Load())
+		s.log.Warn("the drain timeout has passed: responses in progress are ended", "requests", s.running.Load())
 	}
 	s.gateway.Interrupt()
 	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), interruptWait)

@@ -494,7 +494,7 @@ func (n *Node) Drain(ctx context.Context) error {
 	defer cancel(nil)
 	go n.watchLeaderless(ctx, cancel)
 	if err := e.Drain(ctx); err != nil {
-		return fmt.Errorf("not everything could be handed over; it is kept for the next start: %w", errors.Join(err, context.Cause(ctx)))
+		return fmt.Errorf("some events or leases could not be handed over; they are kept for the next start: %w", errors.Join(err, context.Cause(ctx)))
 	}
 	return nil
 }

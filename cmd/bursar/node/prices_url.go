@@ -35,7 +35,7 @@ const actionRefresh = "prices.refresh"
 func ParsePricesURL(text string) (*url.URL, error) {
 	u, err := url.Parse(text)
 	if err != nil || u.Host == "" || u.Scheme != "https" && u.Scheme != "http" {
-		return nil, errors.New("give the address of a price map, as https://example.com/prices.json")
+		return nil, errors.New("give the address of a price map, such as https://example.com/prices.json")
 	}
 	if u.Scheme == "http" && u.Hostname() != "localhost" && !net.ParseIP(u.Hostname()).IsLoopback() {
 		return nil, errors.New("use https; plain http is for loopback")
@@ -138,7 +138,7 @@ func (p priceRefresh) download(ctx context.Context) ([]byte, error) {
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("the server answers with status %d", resp.StatusCode)
+		return nil, fmt.Errorf("the server responds with status %d", resp.StatusCode)
 	}
 	return io.ReadAll(io.LimitReader(resp.Body, price.MaxMapBytes+1))
 }

@@ -166,7 +166,7 @@ func (r *rootToken) create(ctx context.Context) error {
 	}
 	err := r.put(ctx, FirstToken{Name: name, Role: fsm.RoleRoot, Secret: secret})
 	if err == nil && r.given == "" {
-		r.log.Info("a root token was made; it is in the data directory", "file", r.path())
+		r.log.Info("a root token was created; it is in the data directory", "file", r.path())
 	}
 	return err
 }

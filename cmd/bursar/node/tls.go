@@ -88,14 +88,14 @@ func (c *Certificate) Config() (*tls.Config, error) {
 		return nil, err
 	}
 	if c.stamps = stamps; err != nil {
-		c.log.Error("the new certificate files cannot be used; the ones before stay in use", "error", err)
+		c.log.Error("the new certificate files cannot be used; the previous ones stay in use", "error", err)
 		return c.loaded, nil
 	}
 	c.loaded, c.ends = config, ends
 	end := ends[c.use]
 	c.log.Info(c.use+" certificate loaded", "file", c.files[0], "not_after", end.UTC())
 	if time.Until(end) < certExpirySoon {
-		c.log.Warn("the "+c.use+" certificate ends soon; renew it", "file", c.files[0], "not_after", end.UTC())
+		c.log.Warn("the "+c.use+" certificate expires soon; renew it", "file", c.files[0], "not_after", end.UTC())
 	}
 	return config, nil
 }
@@ -152,7 +152,7 @@ func loadPeer(ca, cert, key string) (*tls.Config, expiries, error) {
 	var chains [][]*x509.Certificate
 	for _, usage := range []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth} {
 		if chains, err = pair.Leaf.Verify(x509.VerifyOptions{Roots: pool, KeyUsages: []x509.ExtKeyUsage{usage}}); err != nil {
-			return nil, nil, fmt.Errorf("--tls-cert %s does not stand up to --tls-ca: %w", cert, err)
+			return nil, nil, fmt.Errorf("--tls-cert %s cannot be verified with --tls-ca: %w", cert, err)
 		}
 	}
 	return &tls.Config{

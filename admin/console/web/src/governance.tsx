@@ -88,4 +88,4 @@ void ask().then(({ token, entity, look }) => {
   place.root = entity || account;
   render(look);
   addEventListener("message", ({ source, data }) => { if (source === parent && data?.bursar === "look") render(data.look); });
-}, (e: Error) => root.render(<MantineProvider getStyleNonce={() => nonce} colorSchemeManager={nowhere}><Text p="md" size="sm" role="alert">The page around this one has given no token: {e.message}</Text></MantineProvider>));
+}, (e: Error) => root.render(<MantineProvider getStyleNonce={() => nonce} colorSchemeManager={nowhere}><Text p="md" size="sm" role="alert">The host page provided no token: {e.message}</Text></MantineProvider>));

@@ -25,7 +25,7 @@ function secretOfLink(pattern: RegExp): string | undefined {
   return found?.[1];
 }
 
-const silent = { code: "unreachable", title: "No answer", detail: "The node does not answer. Is it running?" } as Problem;
+const silent = { code: "unreachable", title: "No response", detail: "The node is not responding. Is it running?" } as Problem;
 
 function Console({ token, invitation: invited, setup, reset }: { token?: string; invitation?: string; setup?: string; reset?: string }) {
   const [state, setState] = useState<"asking" | "in" | "out">("asking");

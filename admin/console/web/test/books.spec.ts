@@ -47,7 +47,7 @@ test("a bill in UTF-16 with unknown columns and euros is read once the rate is g
 test("an invoice gets its seller and its numbers", async ({ open }) => {
   const page = await open("/acme/settings?show=invoice");
   await page.getByRole("group", { name: "Seller" }).getByLabel("Name").fill("Acme Platform");
-  await page.getByLabel("Numbers begin with").fill("AI-");
+  await page.getByLabel("Invoice number prefix").fill("AI-");
   await page.getByRole("button", { name: "Save" }).click();
   await expect(page.getByText("Saved.")).toBeVisible();
   expect(await ask("/v1/accounts/acme/invoice")).toMatchObject({ seller: { name: "Acme Platform" }, numbers: { prefix: "AI-", next: 1 } });

@@ -41,5 +41,5 @@ test("the audit trail names people, is filtered by actor and exported, and its c
   await page.getByRole("menuitem", { name: "NDJSON" }).click();
   expect(JSON.parse(readFileSync(await (await saved).path(), "utf8"))).toMatchObject({ action: "invitation.accept", actor: { id: owner.person } });
   await page.getByRole("button", { name: "Verify" }).click();
-  await expect(page.getByText("are as they were written")).toBeVisible();
+  await expect(page.getByText("entries are intact")).toBeVisible();
 });

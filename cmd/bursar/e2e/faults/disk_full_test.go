@@ -64,7 +64,7 @@ func TestFullDiskTakesOneNodeOutAndLosesNothing(t *testing.T) {
 	if code := tn.Wait(e2e.ReadyWithin); code != e2e.ExitFailed {
 		t.Errorf("started on a full disk the node ended with code %d, want %d\n%s", code, e2e.ExitFailed, tn.Tail())
 	}
-	if said := tn.Logged()[refused:]; !strings.Contains(said, tn.Dir) || !strings.Contains(said, "make room") {
+	if said := tn.Logged()[refused:]; !strings.Contains(said, tn.Dir) || !strings.Contains(said, "free some disk space") {
 		t.Errorf("started on a full disk the node says nothing of %s and of making room:\n%s", tn.Dir, said)
 	}
 	empty(t, filler)
@@ -115,7 +115,7 @@ func TestStalledDiskEndsOneNodeAndLosesNothing(t *testing.T) {
 		return nil
 	})
 	t.Logf("out of service after %v", time.Since(began).Round(time.Millisecond))
-	saysWhatToDo(c, victim, "does not answer")
+	saysWhatToDo(c, victim, "does not respond")
 	l.othersGoOn(victim)
 	thaw()
 	if code := tn.Wait(e2e.ReadyWithin); code != e2e.ExitFailed {
@@ -243,7 +243,7 @@ func saysWhatToDo(c *e2e.Cluster, i int, what string) {
 	tn := c.Nodes[i]
 	for line := range strings.Lines(tn.Logged()) {
 		if strings.Contains(line, `"ERROR"`) && strings.Contains(line, what) && strings.Contains(line, tn.Dir) &&
-			(strings.Contains(line, "make room") || strings.Contains(line, "then start the node again")) {
+			(strings.Contains(line, "free some disk space") || strings.Contains(line, "then start the node again")) {
 			return
 		}
 	}

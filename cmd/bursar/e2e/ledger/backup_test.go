@@ -274,10 +274,10 @@ func TestBadBackupsAndRestoresAreRefused(t *testing.T) {
 		code int
 		want []string
 	}{
-		{"cut short", restore(write("cut", whole[:len(whole)-9]), target("a")...), e2e.ExitFailed, []string{"not a whole backup", "ends early"}},
-		{"damaged", restore(write("flipped", flipped), target("b")...), e2e.ExitFailed, []string{"not a whole backup"}},
-		{"something else", restore(write("foreign", []byte(strings.Repeat("hello, world\n", 100))), target("c")...), e2e.ExitFailed, []string{"not a whole backup", "begin like one"}},
-		{"empty", restore(write("nothing", nil), target("d")...), e2e.ExitFailed, []string{"not a whole backup"}},
+		{"cut short", restore(write("cut", whole[:len(whole)-9]), target("a")...), e2e.ExitFailed, []string{"not a complete backup", "ends early"}},
+		{"damaged", restore(write("flipped", flipped), target("b")...), e2e.ExitFailed, []string{"not a complete backup"}},
+		{"something else", restore(write("foreign", []byte(strings.Repeat("hello, world\n", 100))), target("c")...), e2e.ExitFailed, []string{"not a complete backup", "begin like one"}},
+		{"empty", restore(write("nothing", nil), target("d")...), e2e.ExitFailed, []string{"not a complete backup"}},
 		{"of another format", restore(write("newer", newer), target("e")...), e2e.ExitFailed, []string{"format"}},
 		{"more than a backup", restore(write("longer", append(bytes.Clone(whole), 0)), target("f")...), e2e.ExitFailed, []string{"goes on after its end"}},
 		{"no such file", restore(filepath.Join(dir, "none"), target("g")...), e2e.ExitFailed, []string{"no such file"}},
@@ -285,8 +285,8 @@ func TestBadBackupsAndRestoresAreRefused(t *testing.T) {
 		{"directory with something in it", restore(file, "--node-id", "node-1", "--data-dir", dir), e2e.ExitFailed, []string{"empty directory"}},
 		{"no node id", restore(file, "--data-dir", filepath.Join(dir, "h")), ctl.ExitUsage, []string{"--node-id"}},
 		{"unknown fate", append(restore(file, target("i")...), "--in-doubt", "maybe"), ctl.ExitUsage, []string{"--in-doubt"}},
-		{"checked", restore(file, "--check"), e2e.ExitDone, []string{"a whole backup as of index"}},
-		{"checked and damaged", restore(filepath.Join(dir, "flipped"), "--check"), e2e.ExitFailed, []string{"not a whole backup"}},
+		{"checked", restore(file, "--check"), e2e.ExitDone, []string{"a complete backup as of index"}},
+		{"checked and damaged", restore(filepath.Join(dir, "flipped"), "--check"), e2e.ExitFailed, []string{"not a complete backup"}},
 		{"backup over a file", []string{"backup", file, "--admin", c.Nodes[0].Admin}, ctl.ExitUsage, []string{"--force"}},
 		{"backup with an admin's token", []string{"backup", filepath.Join(dir, "j"), "--admin", c.Nodes[0].Admin, "--token", auditor.Token}, e2e.ExitFailed, []string{"root token"}},
 		{"backup of nobody", []string{"backup", filepath.Join(dir, "k"), "--admin", e2e.Loopback(1)}, e2e.ExitFailed, []string{e2e.Loopback(1)}},

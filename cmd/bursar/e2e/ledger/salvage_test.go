@@ -84,7 +84,7 @@ func TestSalvageRefusesWhatIsNoNodes(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	p := e2e.Launch(t, filepath.Join(t.TempDir(), "log"), nil, "salvage", filepath.Join(dir, "file"), "--data-dir", dir)
-	if code := p.Wait(e2e.CommandWithin); code != e2e.ExitFailed || !strings.Contains(p.Logged(), "is no node's") {
+	if code := p.Wait(e2e.CommandWithin); code != e2e.ExitFailed || !strings.Contains(p.Logged(), "is not a node's") {
 		t.Errorf("exit code %d\n%s", code, p.Logged())
 	}
 	if entries, _ := os.ReadDir(dir); len(entries) > 0 {

@@ -6,9 +6,9 @@ import { limitText } from "./words";
 export type Alert = Schemas["Alert"];
 
 export const events: Record<string, string> = {
-  "budget.*": "Everything about budgets", "budget.threshold_reached": "A threshold is reached", "budget.exhausted": "A budget is used up", "budget.soft_limit_exceeded": "A soft limit is passed", "budget.pace": "A budget will not last",
-  "request.*": "Requests for more", "key.*": "Keys created, revoked and exposed", "member.*": "Members invited and locked", "statement.finalized": "A statement is final", "provider.failing": "A provider fails", "backup.failed": "A backup fails",
-  "reconciliation.*": "A provider’s bill differs or cannot be read",
+  "budget.*": "All budget events", "budget.threshold_reached": "Threshold reached", "budget.exhausted": "Budget exhausted", "budget.soft_limit_exceeded": "Soft limit exceeded", "budget.pace": "Budget forecast to run out",
+  "request.*": "Budget requests", "key.*": "Keys created, revoked and exposed", "member.*": "Members invited and locked", "statement.finalized": "Statement finalized", "provider.failing": "Provider failing", "backup.failed": "Backup failed",
+  "reconciliation.*": "Cost report differs or fails",
 };
 
 const others: Record<string, string> = {

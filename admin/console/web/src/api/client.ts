@@ -20,7 +20,7 @@ let stale = false;
 export const consistency = () => (stale ? { consistency: "stale" as const } : {});
 
 const reach = (request: Request) => fetch(request).catch(() => {
-  throw { status: 0, code: "unreachable", title: "No answer", detail: "The node does not answer. Is it running?" } as Problem;
+  throw { status: 0, code: "unreachable", title: "No response", detail: "The node is not responding. Is it running?" } as Problem;
 });
 
 /** Reads numbers that a double cannot hold as bigint. */

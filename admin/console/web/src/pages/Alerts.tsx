@@ -64,7 +64,7 @@ function AlertPanel({ of: a, close }: { of: Alert; close: () => void }) {
       {a.assignment && <Failure error={chain.error} />}
       {a.assignment && chain.isLoading && <Waiting rows={6} />}
       {budget && <Curve budget={budget} />}
-      {budget && !same && <Text size="sm" c="dimmed">The curve is that of the present period; the alert is of an earlier one.</Text>}
+      {budget && !same && <Text size="sm" c="dimmed">The chart shows the current period; the alert is from an earlier one.</Text>}
       {a.assignment && chain.data && !budget && !a.subject && <Text size="sm" c="dimmed">The budget has been deleted.</Text>}
       <Text size="sm"><To page="budgets" q={placeOf(a)}>View budgets</To>{a.event.startsWith("request.") && <> · <To page="requests" q={{ request: a.target }}>View request</To></>}</Text>
       {!!a.also?.length && <Text size="sm" c="dimmed">It also passed {a.also.join("%, ")}% at that moment. One alert covers them all.</Text>}

@@ -56,7 +56,7 @@ export function Audit() {
       <Failure error={verify.error ?? save.error} />
       {verify.data && (
         <Alert role="status" mb="sm" p="sm" variant="light" color={verify.data.valid ? "teal" : "red"} withCloseButton closeButtonLabel="Close" onClose={() => verify.reset()}>
-          {verify.data.valid ? `All ${verify.data.entries.toLocaleString("en")} entries are as they were written, and none is missing: every hash follows from the one before.` : `The chain is broken at entry ${verify.data.broken_at}. Compare this node's disk with another's before you trust it.`}
+          {verify.data.valid ? `All ${verify.data.entries.toLocaleString("en")} entries are intact: none was changed or removed.` : `The chain is broken at entry ${verify.data.broken_at}. Compare this node's disk with another's before you trust it.`}
         </Alert>
       )}
       <div className={open ? "split open" : "split"}>

@@ -68,9 +68,9 @@ function Leases({ nodes }: { nodes: string[] }) {
   const { data, error } = useAsk(["leases"], (account) => take(api.GET("/v1/accounts/{account}/tree", { params: { path: { account }, query: { sort_by: "utilization", order: "desc", limit: fullest } } })));
   const rows = data?.items.filter((b) => Object.values(b.leased).some(Boolean));
   return (
-    <Card title="Leases" note={`what each node may grant by itself, of this account’s ${data?.next ? `${fullest} fullest ` : ""}budgets`}>
+    <Card title="Leases" note={`what each node can grant without the leader, for this account’s ${data?.next ? `${fullest} most used ` : ""}budgets`}>
       <Failure error={error} />
-      {rows?.length === 0 && <Text size="sm" c="dimmed">None. A node takes a lease when it is asked for a call.</Text>}
+      {rows?.length === 0 && <Text size="sm" c="dimmed">None. A node takes a lease when it checks a call.</Text>}
       {!!rows?.length && (
         <div className="table-scroll"><table>
           <thead><tr><th scope="col">Budget</th>{nodes.map((n) => <th key={n} scope="col">{n}</th>)}</tr></thead>
@@ -107,9 +107,9 @@ function Row({ of: m, commit, led }: { of: Member; commit: number; led: boolean 
           <Menu position="bottom-end" shadow="md">
             <Menu.Target><Button variant="subtle" color="gray" size="compact-xs" aria-label={`Actions for ${m.id}`}><IconDots size={16} /></Button></Menu.Target>
             <Menu.Dropdown>
-              {m.status === "live" && !m.leader && m.voter && <Menu.Item onClick={() => setDoing("lead")}>Make it the leader</Menu.Item>}
+              {m.status === "live" && !m.leader && m.voter && <Menu.Item onClick={() => setDoing("lead")}>Transfer leadership here</Menu.Item>}
               {m.status !== "removed" && <Menu.Item color="red" onClick={() => setDoing("remove")}>Remove</Menu.Item>}
-              {m.status !== "live" && doubt.length > 0 && <Menu.Item color="red" onClick={() => setDoing("forfeit")}>Forfeit what it held</Menu.Item>}
+              {m.status !== "live" && doubt.length > 0 && <Menu.Item color="red" onClick={() => setDoing("forfeit")}>Forfeit its leases</Menu.Item>}
               {m.leader && <Menu.Label>The leader can be removed, too: another takes over</Menu.Label>}
             </Menu.Dropdown>
           </Menu>
@@ -130,9 +130,9 @@ function Act({ what, of: m, close }: { what: Doing; of: Member; close: () => voi
     return true;
   }, close);
   const says = {
-    lead: ["Make the leader", `${m.id} leads from now on. Decisions go on meanwhile; writes wait for a moment.`],
-    remove: ["Remove", `${m.id} ends to be a member${m.status === "live" ? ", and decides nothing any more" : ""}. What it holds stays in doubt until it is forfeited: nobody else may spend it.`],
-    forfeit: ["Forfeit", `Only once its disk is known to be gone: if ${m.id} came back, it would have given out what others spend then.`],
+    lead: ["Transfer leadership", `${m.id} becomes the leader. Checks continue meanwhile; writes pause briefly.`],
+    remove: ["Remove", `${m.id} leaves the cluster${m.status === "live" ? " and stops serving checks" : ""}. Its leases stay in doubt, and cannot be spent, until they are forfeited.`],
+    forfeit: ["Forfeit", `Do this only if its disk is gone: if ${m.id} came back, the same amounts could be spent twice.`],
   }[what] as [string, string];
   const cli = what === "remove" ? `cluster remove ${m.id}` : what === "lead" ? `cluster transfer ${m.id}` : `cluster forfeit ${m.id}${charge === "true" ? " --charge" : " --free"}`;
   const call = what === "lead" ? { method: "POST", path: "/v1/cluster/transfer-leadership", body: { to: m.id } } : { method: "POST", path: `/v1/cluster/nodes/${m.id}/${what}`, body: what === "forfeit" ? { charge: charge === "true" } : undefined };
@@ -141,8 +141,8 @@ function Act({ what, of: m, close }: { what: Doing; of: Member; close: () => voi
       <Stack gap="sm">
         <Text size="sm">{says[1]}</Text>
         {what === "forfeit" && (
-          <Radio.Group value={charge} onChange={setCharge} label="What it held">
-            <Stack gap={6} mt={6}><Radio value="true" label="may have been spent: count it as used" /><Radio value="false" label="was not spent, for certain: set it free" /></Stack>
+          <Radio.Group value={charge} onChange={setCharge} label="Its leases">
+            <Stack gap={6} mt={6}><Radio value="true" label="May have been spent: count them as used" /><Radio value="false" label="Were certainly not spent: release them" /></Stack>
           </Radio.Group>
         )}
         <Failure error={act.error} />

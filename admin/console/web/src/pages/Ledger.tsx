@@ -1,5 +1,5 @@
 // Every call, found in a second, with what it cost and why; corrected from here.
-import { Badge, Button, Menu, Select } from "@mantine/core";
+import { Button, Menu, Select } from "@mantine/core";
 import { IconDownload } from "@tabler/icons-react";
 import { useMemo, useState } from "react";
 import { To, useAddress } from "../address";
@@ -14,6 +14,7 @@ import { Amount } from "../parts/Amount";
 import { Head } from "../parts/Card";
 import { EntityFilter } from "../parts/EntityFilter";
 import { FirstStep } from "../parts/FirstStep";
+import { Flags } from "../parts/Flags";
 import { Grid, type Column } from "../parts/Grid";
 import { LinePanel } from "../parts/LinePanel";
 import { Name } from "../parts/Name";
@@ -64,7 +65,7 @@ export function Ledger() {
       <div className={open ? "split open" : "split"}>
         <Grid label="Calls" rows={lines} error={error} columns={columns} id={(l) => String(l.seq)} more={more}
           selected={(l) => l.seq === open?.seq} onSelect={(l) => set({ line: l ? String(l.seq) : undefined }, { replace: !!query.line })}
-          empty={looking ? "Looking through the ledger…" : <NoCalls filtered={Object.keys(query).length > 0} />} />
+          empty={looking ? "Searching the ledger…" : <NoCalls filtered={Object.keys(query).length > 0} />} />
         {open && <LinePanel key={open.event_id} line={open} close={() => set({ line: undefined, event: undefined })} />}
       </div>
     </div>
@@ -103,14 +104,6 @@ const columnsOf = (zone: string, model?: string): Column<Line>[] => [
   { name: "Output", width: "5.5rem", right: true, wide: true, cell: (l) => <Amount capability="output_tokens" value={amountOf(l, "output_tokens", model)} /> },
   { name: "Cost", width: "8rem", right: true, cell: (l) => <Cost line={l} model={model} /> },
 ];
-
-export function Flags({ line: l }: { line: Line }) {
-  const uncertain = !!l.uncertain && (!l.unpriced || l.usage.usd !== undefined); // without any cost, "no price" says more
-  const all: [boolean, string, string][] = [
-    [l.kind !== "usage", l.kind, "grape"], [l.unpriced && !uncertain, "no price", "orange"], [uncertain, "uncertain", "orange"], [l.unattributed, "unattributed", "orange"], [l.overage, "over a limit", "red"], [l.late, "late", "gray"],
-  ];
-  return <>{all.filter(([is]) => is).map(([, text, colour]) => <Badge key={text} size="xs" variant="light" color={colour} ml={6}>{text}</Badge>)}</>;
-}
 
 function NoCalls({ filtered }: { filtered: boolean }) {
   const me = useMe();

@@ -103,11 +103,11 @@ function MemberPanel({ of: m, close }: { of: Member; close: () => void }) {
         </Group>
       )}
       {doing === "give" && <GiveRole name={name!} close={done} give={(r) => put.mutateAsync([...held, r])} error={put.error} />}
-      {doing === "suspend" && <Confirm title={`Suspend ${name}?`} action="Suspend" close={done} change={suspend} same={call("suspend")}>Every browser and every personal token of {name} is shut out of this account, on every node. The {held.length === 1 ? "role stays" : `${held.length} roles stay`} for later. Their API keys keep working until you revoke them on the Keys page.</Confirm>}
+      {doing === "suspend" && <Confirm title={`Suspend ${name}?`} action="Suspend" close={done} change={suspend} same={call("suspend")}>All sessions and personal tokens of {name} lose access to this account, on every node. The {held.length === 1 ? "role stays" : `${held.length} roles stay`} for later. Their API keys keep working until you revoke them on the Keys page.</Confirm>}
       {doing === "sign-out" && <Confirm title={`Sign ${name} out?`} action="Sign out" close={done} change={signOut} same={call("sign-out")}>Every session and every personal token for this account ends at once, on every node. {name} may sign in again.</Confirm>}
       {doing === "remove" && (
         <Confirm title={`Remove ${name}?`} action="Remove" close={done} change={remove} same={{ cli: `member remove ${quote(account)} ${m.id}`, call: { method: "DELETE", path: `/v1/accounts/${account}/members/${m.id}` } }}>
-          {held.length ? <><b>{held.length} {held.length === 1 ? "role is" : "roles are"}</b> taken away</> : "The invitation ends"}, on every node when the call returns. What {name} has changed stays in the audit trail, by name. Their API keys keep working until you revoke them on the Keys page.
+          {held.length ? <><b>{held.length} {held.length === 1 ? "role is" : "roles are"}</b> removed</> : "The invitation is canceled"}, on every node at once. What {name} has changed stays in the audit trail, by name. Their API keys keep working until you revoke them on the Keys page.
         </Confirm>
       )}
     </Beside>

@@ -15,7 +15,7 @@ import { Copyable } from "../parts/Same";
 export function Profile() {
   const me = useMe();
   if (!me.known) return <div className="page"><Head title="Profile" /><section className="card"><Waiting /></section></div>;
-  if (!me.person) return <div className="page"><Head title="Profile" /><Empty title="You are signed in with an access token"><Text size="sm" c="dimmed">A token has no profile. Somebody who was invited signs in by email, and manages their password, 2FA and sessions here.</Text></Empty></div>;
+  if (!me.person) return <div className="page"><Head title="Profile" /><Empty title="You are signed in with an access token"><Text size="sm" c="dimmed">A token has no profile. Members sign in by email, and manage their password, 2FA and sessions here.</Text></Empty></div>;
   return (
     <div className="page">
       <Head title="Profile" note={me.person.email} />
@@ -40,7 +40,7 @@ function Password() {
           </Group>
           <Text size="xs" c="dimmed">At least 15 characters, or 8 with 2FA. All other sessions and all personal tokens end.</Text>
           <Failure error={save.error} />
-          {save.isSuccess && <Text size="sm" role="status">It is changed.</Text>}
+          {save.isSuccess && <Text size="sm" role="status">Password changed.</Text>}
           <Group><Button type="submit" loading={save.isPending} disabled={!next}>Save</Button></Group>
         </Stack>
       </form>
@@ -51,7 +51,7 @@ function Password() {
 /** A QR code as a picture of one path. */
 function Code({ text }: { text: string }) {
   const { size, data } = encode(text, { border: 2 });
-  return <svg className="qr" viewBox={`0 0 ${size} ${size}`} role="img" aria-label="Picture for an authenticator app to scan" shapeRendering="crispEdges"><rect width={size} height={size} fill="#fff" /><path d={data.flatMap((row, y) => row.map((on, x) => (on ? `M${x} ${y}h1v1h-1z` : ""))).join("")} /></svg>;
+  return <svg className="qr" viewBox={`0 0 ${size} ${size}`} role="img" aria-label="QR code for an authenticator app" shapeRendering="crispEdges"><rect width={size} height={size} fill="#fff" /><path d={data.flatMap((row, y) => row.map((on, x) => (on ? `M${x} ${y}h1v1h-1z` : ""))).join("")} /></svg>;
 }
 
 function SecondFactor() {
@@ -62,7 +62,7 @@ function SecondFactor() {
   const confirm = useChange((_: void) => take(api.POST("/v1/me/totp/confirm", { body: { code: code.trim() } })), () => { setCode(""); offer.reset(); });
   const end = useChange((_: void) => take(api.DELETE("/v1/me/totp", { body: { code: code.trim() } })), () => setCode(""));
   return (
-    <Card title="Authenticator app" note={has ? <Badge size="sm" color="teal" variant="light">on</Badge> : "a code beside the password"}>
+    <Card title="Authenticator app" note={has ? <Badge size="sm" color="teal" variant="light">on</Badge> : "two-factor authentication (2FA)"}>
       {confirm.data && (
         <Alert color="teal" variant="light" title="2FA is on. Keep these recovery codes" withCloseButton closeButtonLabel="Done" onClose={() => confirm.reset()} mb="sm">
           <Text size="sm" mb={8}>Each signs you in once if the app is lost. They are shown only now.</Text>
@@ -76,7 +76,7 @@ function SecondFactor() {
             {offer.data && <Code text={offer.data.uri} />}
             <Stack gap="sm" flex={1} miw={220}>
               {offer.data && <Text size="sm">Scan this with an authenticator app, or type the secret into it: <code>{offer.data.secret}</code></Text>}
-              <TextInput label="Code" description={has ? "Enter a code from the app, or a recovery code" : "The first that the app shows"} inputMode="numeric" autoComplete="one-time-code" value={code} onChange={(e) => setCode(e.currentTarget.value)} />
+              <TextInput label="Code" description={has ? "Enter a code from the app, or a recovery code" : "The code that the app shows"} inputMode="numeric" autoComplete="one-time-code" value={code} onChange={(e) => setCode(e.currentTarget.value)} />
               <Failure error={confirm.error ?? end.error} />
               <Group><Button type="submit" variant={has ? "light" : "filled"} color={has ? "red" : undefined} disabled={!code.trim()} loading={confirm.isPending || end.isPending}>{has ? "Disable 2FA" : "Enable 2FA"}</Button></Group>
             </Stack>
@@ -151,17 +151,17 @@ function Tokens() {
     <Card title="Personal tokens" note="for the CLI and the API, with at most your own permissions" tools={<Button variant="light" size="compact-xs" onClick={() => setMaking(true)}>New token</Button>}>
       <Failure error={error ?? end.error} />
       {data?.items.length === 0 && <Text size="sm" c="dimmed">None yet.</Text>}
-      <dl className="parts">{data?.items.map((t) => <div key={t.id}><dt><b>{t.name}</b> <small>{t.account}: {t.permissions.map((p) => permissions[p] ?? p).join(", ")}{t.expires_at ? `; ends ${fromNow(t.expires_at)}` : ""}{t.created_at ? `; made ${date(t.created_at, zone)}` : ""}</small></dt><dd><Button size="compact-xs" variant="subtle" color="red" aria-label={`Revoke ${t.name}`} onClick={() => end.mutate(t.id!)}>Revoke</Button></dd></div>)}</dl>
+      <dl className="parts">{data?.items.map((t) => <div key={t.id}><dt><b>{t.name}</b> <small>{t.account}: {t.permissions.map((p) => permissions[p] ?? p).join(", ")}{t.expires_at ? `; expires ${fromNow(t.expires_at)}` : ""}{t.created_at ? `; created ${date(t.created_at, zone)}` : ""}</small></dt><dd><Button size="compact-xs" variant="subtle" color="red" aria-label={`Revoke ${t.name}`} onClick={() => end.mutate(t.id!)}>Revoke</Button></dd></div>)}</dl>
       {making && (
         <Modal opened onClose={close} title={make.data ? `The token “${make.data.name}”` : "New token"} closeOnClickOutside={!make.data} closeButtonProps={{ "aria-label": "Close" }}>
           {make.data ? (
-            <Stack gap="sm"><Text size="sm">This is the only time that it is shown.</Text><Copyable text={make.data.token!} label="Secret" /><Group justify="end"><Button onClick={close}>Done</Button></Group></Stack>
+            <Stack gap="sm"><Text size="sm">Copy it now. It is not shown again.</Text><Copyable text={make.data.token!} label="Secret" /><Group justify="end"><Button onClick={close}>Done</Button></Group></Stack>
           ) : (
             <form onSubmit={(e) => { e.preventDefault(); make.mutate(); }}>
               <Stack gap="sm">
-                <TextInput label="Name" placeholder="What uses it, as nightly-export" value={name} onChange={(e) => setName(e.currentTarget.value)} required data-autofocus />
-                <MultiSelect label="May" searchable value={may} onChange={setMay} data={Object.entries(permissions).filter(([p]) => me.can(p)).map(([value, label]) => ({ value, label }))} />
-                <Select label="Ends" value={hours} allowDeselect={false} onChange={(v) => setHours(v ?? "")} data={lives} />
+                <TextInput label="Name" placeholder="e.g. nightly-export" value={name} onChange={(e) => setName(e.currentTarget.value)} required data-autofocus />
+                <MultiSelect label="Permissions" searchable value={may} onChange={setMay} data={Object.entries(permissions).filter(([p]) => me.can(p)).map(([value, label]) => ({ value, label }))} />
+                <Select label="Expires" value={hours} allowDeselect={false} onChange={(v) => setHours(v ?? "")} data={lives} />
                 <Failure error={make.error} />
                 <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" loading={make.isPending} disabled={!name || !may.length}>Create</Button></Group>
               </Stack>

@@ -75,19 +75,19 @@ function Comparison({ name, at, bytes }: Required<Dropped>) {
   const ready = known || !!(map.date && map.cost);
   const { data, error } = useAsk(["bill", at, how], (a) => take(api.POST("/v1/accounts/{account}/reconciliations", { params: { path: { account: a } }, body: { file, ...how } })),
     { enabled: ready, refetchInterval: false, refetchOnWindowFocus: false, placeholderData: undefined });
-  if (known && columns.length > 1 && error?.errors?.some((e) => e.message.includes("of no format that is known"))) {
+  if (known && columns.length > 1 && error?.errors?.some((e) => e.message.includes("no known format"))) {
     setMap(Object.fromEntries(Object.entries(columnHints).map(([key, hint]) => [key, columns.find((c) => hint.test(c)) ?? null])));
   }
   return (
     <>
       <div className="fields">
         {Object.keys(map).map((key) => <Select key={key} size="xs" label={`Column of the ${key}`} data={columns} value={map[key]} onChange={(v) => setMap({ ...map, [key]: v })} />)}
-        <Select size="xs" label="Form of dates" placeholder="As the file shows" data={["DD.MM.YYYY", "DD/MM/YYYY", "MM/DD/YYYY", "DD.MM.YY", "DD/MM/YY", "MM/DD/YY"]} value={dates} onChange={setDates} />
-        <Select size="xs" label="Decimal separator" placeholder="As the file shows" data={["point", "comma"]} value={mark} onChange={(v) => setMark(v as typeof mark)} />
+        <Select size="xs" label="Date format" placeholder="Detect from the file" data={["DD.MM.YYYY", "DD/MM/YYYY", "MM/DD/YYYY", "DD.MM.YY", "DD/MM/YY", "MM/DD/YY"]} value={dates} onChange={setDates} />
+        <Select size="xs" label="Decimal separator" placeholder="Detect from the file" data={["point", "comma"]} value={mark} onChange={(v) => setMark(v as typeof mark)} />
         <TagsInput size="xs" label="Exchange rate" placeholder="EUR=1.08" value={rates} onChange={setRates} />
         <TagsInput size="xs" label="Only these models" placeholder="gpt-*" value={only} onChange={setOnly} />
-        <TagsInput size="xs" label="Other names of a model" placeholder="gpt-4o-2024*=gpt-4o" value={aliases} onChange={setAliases} />
-        <Select size="xs" label="Its days begin in" searchable limit={20} allowDeselect={false} data={zones} value={timezone} onChange={(v) => setTimezone(v!)} />
+        <TagsInput size="xs" label="Model aliases" placeholder="gpt-4o-2024*=gpt-4o" value={aliases} onChange={setAliases} />
+        <Select size="xs" label="Time zone of the bill" searchable limit={20} allowDeselect={false} data={zones} value={timezone} onChange={(v) => setTimezone(v!)} />
         <TextInput size="xs" label="Ignore differences up to" leftSection="$" inputMode="decimal" value={typed} onChange={(e) => setTyped(e.currentTarget.value)} />
       </div>
       <Failure error={error} />

@@ -108,14 +108,14 @@ export function LimitForm({ budget: b, needs, close }: { budget: Balance; needs?
   const save = useChange(async (to: bigint, account) => {
     const path = { account, id: b.assignment };
     const { data } = await api.GET("/v1/accounts/{account}/assignments/{id}", { params: { path } });
-    if (!data) throw { title: "The budget is gone", detail: "Somebody has deleted it since.", code: "not_found" };
+    if (!data) throw { title: "Budget not found", detail: "It has been deleted.", code: "not_found" };
     return take(api.PUT("/v1/accounts/{account}/assignments", { params: { path: { account } }, body: { assignments: [{ ...data, id: undefined, default: undefined, limit: to as unknown as number }] } }));
   }, close);
   const submit = (e: FormEvent) => { e.preventDefault(); if (limit !== undefined) save.mutate(limit); };
   return (
     <form className="limit" onSubmit={submit} onKeyDown={(e) => { if (e.key === "Escape" && close) { e.stopPropagation(); close(); } }}>
       <TextInput label="New limit" description={b.default && "An exception. Changes to the default no longer affect it."} value={text} onChange={(e) => setText(e.currentTarget.value)} autoFocus={!needs} leftSection={b.capability === "usd" ? "$" : undefined} inputMode="decimal"
-        error={limit === undefined ? `Give a number${decimalsOf(b.capability) ? "" : " without decimals"}, as 250` : undefined} />
+        error={limit === undefined ? `Enter a number${decimalsOf(b.capability) ? "" : " without decimals"}, such as 250` : undefined} />
       <Group gap={6} mt={6}>{suggestions.filter((s) => most === undefined || s <= most).map((s) => <Button key={s.toString()} variant="default" size="compact-xs" onClick={() => setText(typed(b.capability, s))}>{show(b.capability, s)}</Button>)}</Group>
       {limit !== undefined && (
         <Text size="sm" mt={8} role="status">

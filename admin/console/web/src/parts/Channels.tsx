@@ -70,8 +70,8 @@ function ChannelPanel({ of: c, close }: { of: Channel; close: () => void }) {
           <Button variant="light" color="red" onClick={() => setDeleting(true)}>Delete</Button>
         </Group>
       )}
-      {test.data && <Box role="status" p="xs" variant="light" color={colours[test.data.state]}>{test.data.state === "delivered" ? "It has arrived" : "It has not arrived"}{last ? `${last.status ? `, with ${last.status}` : ""} after ${last.took_ms} ms${last.answer ? `: ${last.answer}` : ""}` : ""}.</Box>}
-      {rotate.data?.secret && <Box color="teal" variant="light" p="xs">The new secret, shown only now. The old one signs along for a day.<Copyable text={rotate.data.secret} label="Secret" /></Box>}
+      {test.data && <Box role="status" p="xs" variant="light" color={colours[test.data.state]}>{test.data.state === "delivered" ? "Delivered" : "Not delivered"}{last ? `${last.status ? `, with ${last.status}` : ""} after ${last.took_ms} ms${last.answer ? `: ${last.answer}` : ""}` : ""}.</Box>}
+      {rotate.data?.secret && <Box color="teal" variant="light" p="xs">The new secret, shown only now. The old one also signs for one more day.<Copyable text={rotate.data.secret} label="Secret" /></Box>}
       <Failure error={error ?? test.error ?? replay.error ?? rotate.error ?? again.error} />
       <div className="section"><h3>Deliveries</h3></div>
       {!data && !error && <Waiting rows={4} />}
@@ -86,8 +86,8 @@ function Sent({ of: d, zone, replay }: { of: Delivery; zone: string; replay?: ()
   return (
     <li>
       <div><Badge size="sm" variant="light" color={colours[d.state]}>{d.state}</Badge> <b>{nameOfEvent(d.event)}</b>{replay && <Button size="compact-xs" variant="subtle" aria-label={`Send ${d.id} again`} onClick={replay}>Send again</Button>}</div>
-      {d.attempts.slice(-3).map((a, i) => <small key={i}>{moment(a.at, zone)}: {a.status || "no answer"} after {a.took_ms} ms{a.answer ? `, “${a.answer.slice(0, 80)}”` : ""}</small>)}
-      {d.next_at && <small>tried again {fromNow(d.next_at)}</small>}
+      {d.attempts.slice(-3).map((a, i) => <small key={i}>{moment(a.at, zone)}: {a.status || "no response"} after {a.took_ms} ms{a.answer ? `, “${a.answer.slice(0, 80)}”` : ""}</small>)}
+      {d.next_at && <small>next retry {fromNow(d.next_at)}</small>}
     </li>
   );
 }
@@ -109,13 +109,13 @@ function ChannelForm({ close }: { close: (id?: string) => void }) {
   return (
     <Modal opened onClose={() => close(create.data?.id)} title={create.data?.secret ? `The secret of “${id}”` : "New channel"} size="lg" closeOnClickOutside={!create.data} closeButtonProps={{ "aria-label": "Close" }}>
       {create.data?.secret ? (
-        <Stack gap="sm"><Text size="sm">It signs every call, so that the receiver knows who sends (Standard Webhooks). This is the only time that it is shown.</Text><Copyable text={create.data.secret} label="Secret" /><Group justify="end"><Button onClick={() => close(id)}>Done</Button></Group></Stack>
+        <Stack gap="sm"><Text size="sm">It signs every request, so that the receiver can verify the sender (Standard Webhooks). Copy it now. It is not shown again.</Text><Copyable text={create.data.secret} label="Secret" /><Group justify="end"><Button onClick={() => close(id)}>Done</Button></Group></Stack>
       ) : (
         <form onSubmit={(e) => { e.preventDefault(); create.mutate(); }}>
           <Stack gap="sm">
             <SegmentedControl aria-label="By" value={type} onChange={(v) => setType(v as typeof type)} data={[{ value: "slack", label: "Slack" }, { value: "email", label: "Email" }, { value: "webhook", label: "Webhook" }]} />
-            <TextInput label="Name" placeholder="as finance" value={id} onChange={(e) => setID(e.currentTarget.value)} required data-autofocus />
-            {mail ? <TagsInput label="To" placeholder={to.length ? "" : "ada@acme.test"} value={to} onChange={setTo} description="At most one mail a minute to each" /> : <TextInput label="Address" placeholder={type === "slack" ? "https://hooks.slack.com/services/…" : "https://example.com/bursar"} value={url} onChange={(e) => setURL(e.currentTarget.value)} required />}
+            <TextInput label="Name" placeholder="e.g. finance" value={id} onChange={(e) => setID(e.currentTarget.value)} required data-autofocus />
+            {mail ? <TagsInput label="To" placeholder={to.length ? "" : "ada@acme.test"} value={to} onChange={setTo} description="Each gets at most one email a minute" /> : <TextInput label="Address" placeholder={type === "slack" ? "https://hooks.slack.com/services/…" : "https://example.com/bursar"} value={url} onChange={(e) => setURL(e.currentTarget.value)} required />}
             <MultiSelect label="Events" placeholder={hears.length ? "" : "everything"} value={hears} onChange={setHears} data={Object.entries(events).map(([value, label]) => ({ value, label }))} />
             <EntityField label="Only for" placeholder={whole ? "The whole account" : ""} required={!whole} value={entity} onChange={setEntity} />
             <Failure error={create.error} />

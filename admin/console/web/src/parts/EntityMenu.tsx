@@ -71,7 +71,7 @@ export function NewEntity({ parent, close }: { parent: Pick<Kin, "id" | "name" |
             <TextInput label="Name" placeholder="Research" value={name} onChange={(e) => setName(e.currentTarget.value)} required data-autofocus />
             <Select label="Type" value={type} allowDeselect={false} onChange={(v) => v && setType(v)} data={types.map((t) => ({ value: t.id, label: t.name || t.id }))} />
           </Group>
-          <TextInput label="ID" description="What applications call it. It cannot be changed." value={id} onChange={(e) => setID(e.currentTarget.value)} required />
+          <TextInput label="ID" description="Applications use it in API calls. It cannot be changed." value={id} onChange={(e) => setID(e.currentTarget.value)} required />
           <Failure error={create.error} />
           <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" loading={create.isPending} disabled={!id || !type}>Create</Button></Group>
           <Same cli={`entity set ${quote(account)} ${quote(id || "ID")} ${quote(type || "TYPE")} --parent ${quote(parent.id)}${name ? ` --name ${quote(name)}` : ""}`} call={{ method: "PUT", path: `/v1/accounts/${account}/entities`, body }} />
@@ -110,7 +110,7 @@ function Move({ of: k, close }: { of: Kin; close: () => void }) {
       <form onSubmit={(e) => { e.preventDefault(); move.mutate(); }}>
         <Stack gap="sm">
           <EntityField label="New parent" value={parent} onChange={setParent} required data-autofocus />
-          <Text size="sm">Everything below it comes along. From the next call on, the budgets of its new place are charged; what it has spent stays where it was.</Text>
+          <Text size="sm">Everything below it moves too. Later calls are charged to the budgets of its new parents; past spend stays where it was.</Text>
           <Failure error={move.error} />
           <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" loading={move.isPending} disabled={!parent}>Move</Button></Group>
           <Same cli={`entity move ${quote(account)} ${quote(k.id)} ${quote(parent || "PARENT")}`} call={{ method: "POST", path: `/v1/accounts/${account}/entities/${k.id}/move`, body: { parent } }} />

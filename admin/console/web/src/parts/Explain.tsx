@@ -21,9 +21,9 @@ export function Explain({ member, name }: { member: string; name: string }) {
   const held = data?.role.held.map((h) => `${nameOfRole(roles, h.role)} at ${place(h.entity)}`) ?? [];
   return (
     <div className="explain">
-      <div className="section"><h3>May {name} …?</h3></div>
+      <div className="section"><h3>Check a permission of {name}</h3></div>
       <Group gap={8} grow align="end">
-        <Select size="xs" aria-label="Do what" searchable value={action} allowDeselect={false} onChange={(v) => v && setAction(v)} data={Object.entries(permissions).map(([value, label]) => ({ value, label }))} />
+        <Select size="xs" aria-label="Permission" searchable value={action} allowDeselect={false} onChange={(v) => v && setAction(v)} data={Object.entries(permissions).map(([value, label]) => ({ value, label }))} />
         <EntityField size="xs" aria-label="Where" placeholder={`at ${account}, a team, a project…`} value={entity} onChange={setEntity} onOptionSubmit={setAsked} onBlur={() => setAsked(entity.trim())} onKeyDown={(e) => { if (e.key === "Enter") setAsked(entity.trim()); }} />
       </Group>
       <Failure error={error} />
@@ -32,7 +32,7 @@ export function Explain({ member, name }: { member: string; name: string }) {
           {data.allowed && <Text size="sm">{name} is {held.join(", ")}, and that allows it.</Text>}
           {!data.allowed && data.decided_by === "place" && <Text size="sm">{asked} is at {data.place.path.map(place).join(" › ")}, where {name} has no role{held.length ? <>: only {held.join(", ")}</> : ""}.</Text>}
           {!data.allowed && data.decided_by === "role" && (
-            <Text size="sm">It takes a role at <b>{place(data.role.at)}</b>{data.role.given_by.length ? <>: {data.role.given_by.map((r) => nameOfRole(roles, r)).join(" or ")}</> : ""}. {name} {held.length ? `is ${held.join(", ")}` : "has no role in force"}.</Text>
+            <Text size="sm">It needs a role at <b>{place(data.role.at)}</b>{data.role.given_by.length ? <>: {data.role.given_by.map((r) => nameOfRole(roles, r)).join(" or ")}</> : ""}. {name} {held.length ? `is ${held.join(", ")}` : "has no active role"}.</Text>
           )}
         </Alert>
       )}

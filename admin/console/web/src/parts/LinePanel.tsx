@@ -9,7 +9,7 @@ import { useNames } from "../api/names";
 import { ledger, useAccount, useAsk, useChange, whoOf, type Line } from "../api/queries";
 import { date, moment } from "../api/time";
 import { budgetName } from "../api/words";
-import { Flags } from "../pages/Ledger";
+import { Flags } from "./Flags";
 import { Amount } from "./Amount";
 import { Beside } from "./Beside";
 import { Holder, placeOf } from "./BudgetCells";
@@ -63,7 +63,7 @@ export function LinePanel({ line, close }: { line: Line; close: () => void }) {
         </dl>
         <Text size="xs" c="dimmed" mt={6}>Hash, which covers the line and the one before it:</Text>
         <Copyable text={line.hash ?? "older than the account's chain"} />
-        <Text size="xs" c="dimmed" mt={6}>Everything, as the API has it:</Text>
+        <Text size="xs" c="dimmed" mt={6}>Full API record:</Text>
         <Same cli={undefined} call={{ method: "GET", path: `/v1/accounts/${line.account}/ledger?event_id=${encodeURIComponent(line.event_id)}` }} />
       </details>
     </Beside>
@@ -120,7 +120,7 @@ function Correct({ line, close }: { line: Line; close: () => void }) {
         <SegmentedControl size="xs" aria-label="Correction" value={kind} onChange={(v) => setKind(v as Kind)} data={[{ value: "void", label: "Void" }, { value: "adjust", label: "Change the cost" }, { value: "reprice", label: "Reprice", disabled: line.cost_stated }]} />
         {kind === "adjust" && <TextInput label="It cost" leftSection="$" value={usd} onChange={(e) => setUsd(e.currentTarget.value)} error={amount === undefined ? `An amount with at most ${decimalsOf("usd")} decimals` : undefined} />}
         <TextInput label="Reason" placeholder="Recorded in the ledger" value={reason} onChange={(e) => setReason(e.currentTarget.value)} />
-        {after && <Text size="sm" role="status">It counts as {show("usd", after.usd ?? 0)} then, instead of {show("usd", line.usage.usd ?? 0)}. The line stays; a new one states the difference, and every budget follows.</Text>}
+        {after && <Text size="sm" role="status">It will count as {show("usd", after.usd ?? 0)} instead of {show("usd", line.usage.usd ?? 0)}. The original line is kept; a new one records the difference, and budgets are updated.</Text>}
         <Failure error={preview.error ?? save.error} />
         <Group gap={8}><Button type="submit" color={kind === "void" ? "red" : undefined} loading={save.isPending} disabled={!ready || !after}>{kind === "void" ? "Void" : "Save"}</Button><Button variant="default" onClick={close}>Cancel</Button></Group>
         <Same cli={`${cli}${reason ? ` --reason ${quote(reason)}` : ""}`} call={{ method: "POST", path: `/v1/accounts/${account}/adjustments`, body }} />

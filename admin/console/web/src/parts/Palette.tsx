@@ -34,8 +34,8 @@ export function Palette() {
   const actions: Action[] = [
     ...[["budget", "assignment:write"], ["key", "key:write"], ["policy", "policy:write"], ["provider", "provider:write"]].filter(([, needs]) => me.can(needs!))
       .map(([what]): Action => ({ id: `new-${what}`, label: `New ${what}`, icon: IconBolt, run: () => go(pageOf[what!]!, { new: what! }) })),
-    { id: "light", label: "Use light colours", icon: IconBolt, run: () => setColorScheme("light") },
-    { id: "dark", label: "Use dark colours", icon: IconBolt, run: () => setColorScheme("dark") },
+    { id: "light", label: "Use light theme", icon: IconBolt, run: () => setColorScheme("light") },
+    { id: "dark", label: "Use dark theme", icon: IconBolt, run: () => setColorScheme("dark") },
     { id: "out", label: "Sign out", icon: IconBolt, run: () => void session.end() },
   ];
   const fits = (a: Action) => `${a.label} ${a.hint ?? ""}`.toLowerCase().includes(text.trim().toLowerCase());
@@ -54,7 +54,7 @@ export function Palette() {
             ))}
           </Spotlight.ActionsGroup>
         ))}
-        {none && <Spotlight.Empty>{found.isFetching ? "Looking…" : `Nothing has “${text.trim()}” in its id or name`}</Spotlight.Empty>}
+        {none && <Spotlight.Empty>{found.isFetching ? "Searching…" : `No ID or name contains “${text.trim()}”`}</Spotlight.Empty>}
       </Spotlight.ActionsList>
     </Spotlight.Root>
   );

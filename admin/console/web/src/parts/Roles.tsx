@@ -20,9 +20,9 @@ export function Roles() {
   const writes = me.can("role:write");
   return (
     <section className="card" aria-label="Roles">
-      <header><Text size="sm" c="dimmed">A role is held at one place of its kind, and allows things there and below.</Text>{writes && <div className="card-tools"><Button variant="light" size="compact-xs" onClick={() => setEditing("new")}>New role</Button></div>}</header>
+      <header><Text size="sm" c="dimmed">A role is granted at one entity, and applies there and below.</Text>{writes && <div className="card-tools"><Button variant="light" size="compact-xs" onClick={() => setEditing("new")}>New role</Button></div>}</header>
       <div className="table-scroll"><table aria-label="Roles">
-        <thead><tr><th scope="col">Role</th><th scope="col" className="text">Held at</th><th scope="col" className="text">May</th><th scope="col"><span className="unseen">Actions</span></th></tr></thead>
+        <thead><tr><th scope="col">Role</th><th scope="col" className="text">Held at</th><th scope="col" className="text">Permissions</th><th scope="col"><span className="unseen">Actions</span></th></tr></thead>
         <tbody>{roles.map((r) => (
           <tr key={r.id}>
             <th scope="row">{nameOfRole(roles, r.id!)} {r.builtin && <Badge size="xs" variant="light" color="gray">built in</Badge>}</th>
@@ -33,7 +33,7 @@ export function Roles() {
         ))}</tbody>
       </table></div>
       {editing && <RoleForm of={editing === "new" ? undefined : editing} close={() => setEditing(undefined)} />}
-      {deleting && <Confirm title={`Delete the role “${deleting.name}”?`} action="Delete" close={() => setDeleting(undefined)} change={remove} same={{ cli: `role delete ${quote(account)} ${quote(deleting.id!)}`, call: { method: "DELETE", path: `/v1/accounts/${account}/roles/${deleting.id}` } }}>Only a role that nobody holds can be deleted: take it away from its members first.</Confirm>}
+      {deleting && <Confirm title={`Delete the role “${deleting.name}”?`} action="Delete" close={() => setDeleting(undefined)} change={remove} same={{ cli: `role delete ${quote(account)} ${quote(deleting.id!)}`, call: { method: "DELETE", path: `/v1/accounts/${account}/roles/${deleting.id}` } }}>A role in use cannot be deleted: remove it from its members first.</Confirm>}
     </section>
   );
 }
@@ -63,10 +63,10 @@ function RoleForm({ of: r, close }: { of?: Role; close: () => void }) {
       <form onSubmit={(e) => { e.preventDefault(); save.mutate(); }}>
         <Stack gap="sm">
           <Group grow align="start">
-            <TextInput label="Name" placeholder="Key keeper" value={name} onChange={(e) => setName(e.currentTarget.value)} required data-autofocus />
+            <TextInput label="Name" placeholder="Key manager" value={name} onChange={(e) => setName(e.currentTarget.value)} required data-autofocus />
             <Select label="Held at" value={tier} allowDeselect={false} onChange={(v) => v && setTier(v)} data={[{ value: "account", label: "the account" }, ...types.map((t) => ({ value: t.id, label: `a ${(t.name || t.id).toLowerCase()}` }))]} />
           </Group>
-          <MultiSelect label="May" searchable placeholder={chosen.length ? "" : "Find a permission"} value={chosen} onChange={setChosen} data={Object.entries(permissions).map(([value, label]) => ({ value, label }))} />
+          <MultiSelect label="Permissions" searchable placeholder={chosen.length ? "" : "Find a permission"} value={chosen} onChange={setChosen} data={Object.entries(permissions).map(([value, label]) => ({ value, label }))} />
           <Failure error={save.error} />
           <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" loading={save.isPending} disabled={!id || !chosen.length}>{r ? "Save" : "Create"}</Button></Group>
           <Same cli={`role set ${quote(account)} ${quote(id || "ID")} --name ${quote(name || "NAME")} --tier ${tier} --allow ${chosen.join(",")}`} call={{ method: "PUT", path: `/v1/accounts/${account}/roles/${id || "ID"}`, body }} />

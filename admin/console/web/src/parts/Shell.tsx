@@ -61,7 +61,7 @@ export function Page() {
   const found = pages.find((p) => p.id === page);
   if (missing || account === noAccount) return <NoAccount />;
   if (page === "setup") return <Setup key={account} />;
-  if (!found) return <Empty title="There is no such page"><Text size="sm" c="dimmed">The menu on the left lists those that there are.</Text></Empty>;
+  if (!found) return <Empty title="Page not found"><Text size="sm" c="dimmed">Choose a page from the menu.</Text></Empty>;
   return <Guarded key={account + page} page={found} />;
 }
 
@@ -140,7 +140,7 @@ function Keys({ opened, close }: { opened: boolean; close: () => void }) {
   const rows: [string[], string][] = [
     [["Ctrl", "K"], "Search: entities, keys, events, pages, actions"],
     ...pages.map((p): [string[], string] => [["G", p.key.toUpperCase()], p.name]),
-    [["J"], "Next row"], [["K"], "Row before"], [["Enter"], "Open a row"], [["→", "←"], "Open and close a branch of the tree"], [["Esc"], "Close what is open"],
+    [["J"], "Next row"], [["K"], "Previous row"], [["Enter"], "Open a row"], [["→", "←"], "Open and close a branch of the tree"], [["Esc"], "Close the panel or dialog"],
   ];
   return (
     <Modal opened={opened} onClose={close} title="Keyboard shortcuts" size="sm" closeButtonProps={{ "aria-label": "Close" }}>

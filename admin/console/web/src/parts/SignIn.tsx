@@ -18,7 +18,7 @@ export function SignIn({ problem, then }: { problem?: Problem; then: () => void 
   const asksCode = wrong?.code === "second_factor_required" || code !== "";
   const enter = (way: Promise<unknown>) => {
     setBusy(true);
-    way.then(then, (e: Problem | Error) => setWrong("code" in e && e.code ? (e as Problem) : ({ code: "", detail: e instanceof DOMException ? "The browser has shown no passkey." : "The node does not answer. Is it running?" } as Problem))).finally(() => setBusy(false));
+    way.then(then, (e: Problem | Error) => setWrong("code" in e && e.code ? (e as Problem) : ({ code: "", detail: e instanceof DOMException ? "The browser provided no passkey." : "The node is not responding. Is it running?" } as Problem))).finally(() => setBusy(false));
   };
   const submit = (e: FormEvent) => {
     e.preventDefault();
@@ -31,7 +31,7 @@ export function SignIn({ problem, then }: { problem?: Problem; then: () => void 
         <Stack gap="sm">
           <Mark size={34} />
           <Title order={1} size="h3">Sign in to Bursar</Title>
-          {wrong?.code === "second_factor_required" ? <Text size="sm" role="alert">Now the code that your authenticator app shows, or one of your recovery codes.</Text> : <Failure error={wrong} />}
+          {wrong?.code === "second_factor_required" ? <Text size="sm" role="alert">Enter the code from your authenticator app, or a recovery code.</Text> : <Failure error={wrong} />}
           <TextInput type="email" label="Email" autoComplete="username webauthn" autoFocus value={email} onChange={(e) => setEmail(e.currentTarget.value)} />
           <PasswordInput label="Password" autoComplete="current-password" value={password} onChange={(e) => setPassword(e.currentTarget.value)} visibilityToggleButtonProps={{ "aria-label": "Show what is typed" }} />
           {asksCode && <TextInput label="Code" inputMode="numeric" autoComplete="one-time-code" autoFocus value={code} onChange={(e) => setCode(e.currentTarget.value)} />}

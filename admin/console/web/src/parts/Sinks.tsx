@@ -77,7 +77,7 @@ function SinkForm({ of: s, close }: { of?: Sink; close: () => void }) {
             {!s && <TextInput label="Name" placeholder="langfuse" value={id} onChange={(e) => setID(e.currentTarget.value)} required data-autofocus />}
             <TextInput label="URL" placeholder={type === "otlp" ? "https://cloud.langfuse.com/api/public/otel/v1/traces" : "https://example.com/calls"} value={url} onChange={(e) => setURL(e.currentTarget.value)} required />
           </Group>
-          <TagsInput label="Headers" placeholder={headers.length ? "" : s?.header_names?.length ? `Those that are stored stay: ${s.header_names.join(", ")}` : "Authorization: Basic …"} value={headers} onChange={setHeaders} splitChars={[]}
+          <TagsInput label="Headers" placeholder={headers.length ? "" : s?.header_names?.length ? `Leave empty to keep: ${s.header_names.join(", ")}` : "Authorization: Basic …"} value={headers} onChange={setHeaders} splitChars={[]}
             description="Encrypted at rest, and never shown again." error={headers.some((h) => !headerOf(h)[0] || !headerOf(h)[1]) ? "Write a name, a colon and the value" : undefined} />
           <EntityField label="Only requests of" placeholder="Everyone" value={entity} onChange={setEntity} />
           <div><Text size="sm" fw={500} id="part">Sample rate: {percent} %</Text><Slider mt={6} mb={4} aria-labelledby="part" thumbLabel="Sample rate" min={1} max={100} value={percent} onChange={setPercent} label={(v) => `${v} %`} /></div>

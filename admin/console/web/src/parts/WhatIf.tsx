@@ -23,7 +23,7 @@ export function WhatIf({ of: { since, limit, ...budget } }: { of: Proposed }) {
   })), { refetchInterval: false, staleTime: 60_000, enabled: whole });
   const { name } = useNames(data?.items.slice(0, named).map((i) => i.entity) ?? []);
   if (!whole) return null;
-  if (error) return error.errors?.some((e) => e.field === "from") ? <Text size="sm" c="dimmed" className="what-if">There are too many calls to say whom it would have refused.</Text> : null; // the form says what else is wrong
+  if (error) return error.errors?.some((e) => e.field === "from") ? <Text size="sm" c="dimmed" className="what-if">There are too many calls to simulate.</Text> : null; // the form says what else is wrong
   const day = shortDate(from, zone);
   if (!data || isFetching || asked !== limit) return <Text size="sm" c="dimmed" className="what-if"><Loader size={12} mr={8} />Replaying the calls since {day}…</Text>;
   if (!Number(data.refused)) return <Text size="sm" className="what-if" role="status">It would have refused <b>none</b> of the {data.calls.toLocaleString("en")} calls since {day}.</Text>;

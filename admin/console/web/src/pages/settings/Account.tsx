@@ -32,14 +32,14 @@ export function Account() {
       {me.can("account:write") && (
         <div className="danger">
           <h3>{frozen ? "The account is frozen" : "Freeze the account"}</h3>
-          <Text size="sm">{frozen ? "Every check is refused. What calls in progress use is still recorded." : "Every check of everybody is refused, on every node, until you end it. Calls in progress still settle."}</Text>
+          <Text size="sm">{frozen ? "All checks are refused. Calls in progress are still recorded." : "All checks are refused, on every node, until you unfreeze it. Calls in progress still settle."}</Text>
           {!asking && <Failure error={freeze.error} />}
-          <Button mt="xs" variant="light" color={frozen ? undefined : "red"} loading={freeze.isPending} onClick={() => { if (frozen) freeze.mutate(); else setAsking(true); }}>{frozen ? "Let calls pass again" : "Freeze"}</Button>
+          <Button mt="xs" variant="light" color={frozen ? undefined : "red"} loading={freeze.isPending} onClick={() => { if (frozen) freeze.mutate(); else setAsking(true); }}>{frozen ? "Unfreeze" : "Freeze"}</Button>
         </div>
       )}
       {asking && (
         <Confirm title={`Freeze ${name}?`} action="Freeze" close={() => setAsking(false)} change={freeze} same={{ cli: `account freeze ${quote(id)}`, call: { method: "POST", path: `/v1/accounts/${id}/freeze` } }}>
-          Everybody is refused, on every node, until you end it.<WhatStops entity={id} />
+          All calls are refused, on every node, until you unfreeze it.<WhatStops entity={id} />
         </Confirm>
       )}
     </Box>

@@ -12,7 +12,7 @@ export function Rejected() {
   const { data, error } = useAsk(["rejected"], (a) => take(api.GET("/v1/accounts/{account}/rejected", { params: { path: { account: a } } })));
   return (
     <Box>
-      <Text size="sm" c="dimmed" mb="sm">Events that a node turned away, because something in them was wrong. They are in no ledger: fix the client, and send them again.</Text>
+      <Text size="sm" c="dimmed" mb="sm">Events that a node rejected as invalid. They are not in the ledger: fix the client, and resend them.</Text>
       <Failure error={error} />
       {!data && !error && <Waiting rows={4} />}
       {data?.items.length === 0 && <Text size="sm">None since the nodes started.</Text>}

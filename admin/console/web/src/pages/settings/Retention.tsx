@@ -29,8 +29,8 @@ function Keep({ of: r }: { of: Schemas["Retention"] }) {
       <form onSubmit={(e) => { e.preventDefault(); save.mutate(); }}>
         <Stack gap="sm">
           <Text size="sm">The ledger has {Number(r.last_seq ?? 0).toLocaleString("en")} lines and takes about {size(Number(r.disk_bytes?.total ?? 0))} on this node's disk.{r.dropped_until ? ` Those up to ${moment(r.dropped_until, zone)} were dropped.` : ""}</Text>
-          <Checkbox label="Keep every line for ever" checked={days === null} disabled={!me.holds("ledger:write")} onChange={(e) => setDays(e.currentTarget.checked ? null : 400)} />
-          {days !== null && <NumberInput label="Days to keep a line" description="30 at least. Only lines of finalized months are dropped." min={30} max={36500} value={days} disabled={!me.holds("ledger:write")} onChange={(v) => setDays(Number(v) || 30)} />}
+          <Checkbox label="Keep all lines forever" checked={days === null} disabled={!me.holds("ledger:write")} onChange={(e) => setDays(e.currentTarget.checked ? null : 400)} />
+          {days !== null && <NumberInput label="Days to keep a line" description="At least 30. Only lines of finalized months are dropped." min={30} max={36500} value={days} disabled={!me.holds("ledger:write")} onChange={(v) => setDays(Number(v) || 30)} />}
           {days !== null && <Checkbox label="Only drop what was exported and acknowledged" checked={exported} disabled={!me.holds("ledger:write")} onChange={(e) => setExported(e.currentTarget.checked)} />}
           <Failure error={save.error} />
           {me.holds("ledger:write") && <Group><Button type="submit" loading={save.isPending} disabled={days === r.days && exported === (r.require_export ?? false)}>Save</Button></Group>}

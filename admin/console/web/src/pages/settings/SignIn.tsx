@@ -16,7 +16,7 @@ type GroupRole = Schemas["GroupRole"];
 
 const ways = [
   { value: "", label: "A password is enough", description: "Members who have enabled 2FA still use it." },
-  { value: "second_factor", label: "A second factor as well", description: "An authenticator app, a passkey, or SSO." },
+  { value: "second_factor", label: "Require 2FA", description: "An authenticator app, a passkey, or SSO." },
   { value: "oidc", label: "SSO only", description: "Passwords are not accepted." },
 ] as const;
 
@@ -56,18 +56,18 @@ function Providers() {
   const [deleting, setDeleting] = useState<Provider>();
   const remove = useChange((_: void, a) => take(api.DELETE("/v1/accounts/{account}/identity-providers/{id}", { params: { path: { account: a, id: deleting!.id! } } })));
   return (
-    <Card title="SSO" note="OpenID Connect: Okta, Entra, Google, Keycloak…" tools={writes && <Button variant="light" size="compact-xs" onClick={() => setEditing("new")}>New sign-in</Button>}>
+    <Card title="SSO" note="OpenID Connect: Okta, Entra, Google, Keycloak…" tools={writes && <Button variant="light" size="compact-xs" onClick={() => setEditing("new")}>New identity provider</Button>}>
       <Failure error={error} />
-      {data?.items.length === 0 && <Text size="sm" c="dimmed">None yet. With one, people come in as they do everywhere else, and their groups can give them roles.</Text>}
+      {data?.items.length === 0 && <Text size="sm" c="dimmed">None yet. With an identity provider, members sign in through SSO, and their groups can grant roles.</Text>}
       <Stack gap="md">{data?.items.map((p) => (
         <div key={p.id}>
           <Group justify="space-between"><Text fw={600} size="sm">{p.id} <Badge size="xs" variant="light" color="gray">{new URL(p.issuer).host}</Badge></Text>{writes && <Group gap={2}><Button size="compact-xs" variant="subtle" aria-label={`Edit ${p.id}`} onClick={() => setEditing(p)}>Edit</Button><Button size="compact-xs" variant="subtle" color="red" aria-label={`Delete ${p.id}`} onClick={() => setDeleting(p)}>Delete</Button></Group>}</Group>
-          <Text size="sm" c="dimmed" mb={6}>People of {p.domains?.join(", ") || "any domain"} come in by this link:</Text>
+          <Text size="sm" c="dimmed" mb={6}>Users of {p.domains?.join(", ") || "any domain"} sign in with this link:</Text>
           <Copyable text={`${node}/v1/session/oidc/${account}/${p.id}`} />
         </div>
       ))}</Stack>
       {editing && <ProviderForm of={editing === "new" ? undefined : editing} close={() => setEditing(undefined)} />}
-      {deleting && <Confirm title={`Delete the sign-in “${deleting.id}”?`} action="Delete" close={() => setDeleting(undefined)} change={remove} same={{ cli: `identity-provider delete ${quote(account)} ${deleting.id}`, call: { method: "DELETE", path: `/v1/accounts/${account}/identity-providers/${deleting.id}` } }}>Nobody comes in by it any more{deleting.roles?.length ? <>, and the roles that its <b>{deleting.roles.length} {deleting.roles.length === 1 ? "group" : "groups"}</b> gave are taken away</> : ""}. Who has a password or a passkey keeps them.</Confirm>}
+      {deleting && <Confirm title={`Delete the identity provider “${deleting.id}”?`} action="Delete" close={() => setDeleting(undefined)} change={remove} same={{ cli: `identity-provider delete ${quote(account)} ${deleting.id}`, call: { method: "DELETE", path: `/v1/accounts/${account}/identity-providers/${deleting.id}` } }}>It can no longer be used to sign in{deleting.roles?.length ? <>, and the roles that its <b>{deleting.roles.length} {deleting.roles.length === 1 ? "group" : "groups"}</b> granted are removed</> : ""}. Passwords and passkeys keep working.</Confirm>}
     </Card>
   );
 }
@@ -86,19 +86,19 @@ function ProviderForm({ of: p, close }: { of?: Provider; close: () => void }) {
   const body: Provider = { issuer, client_id: client, client_secret: secret || undefined, domains, groups_claim: claim, roles: groups };
   const save = useChange((_: void, a) => take(api.PUT("/v1/accounts/{account}/identity-providers/{id}", { params: { path: { account: a, id } }, body })), close);
   return (
-    <Modal opened onClose={close} title={p ? `Edit “${p.id}”` : "New sign-in"} size="lg" closeButtonProps={{ "aria-label": "Close" }}>
+    <Modal opened onClose={close} title={p ? `Edit “${p.id}”` : "New identity provider"} size="lg" closeButtonProps={{ "aria-label": "Close" }}>
       <form onSubmit={(e) => { e.preventDefault(); save.mutate(); }}>
         <Stack gap="sm">
           <Group grow align="start">
-            {!p && <TextInput label="Name" placeholder="as okta" value={id} onChange={(e) => setID(e.currentTarget.value)} required data-autofocus />}
+            {!p && <TextInput label="Name" placeholder="e.g. okta" value={id} onChange={(e) => setID(e.currentTarget.value)} required data-autofocus />}
             <TextInput label="Issuer" placeholder="https://acme.okta.com" value={issuer} onChange={(e) => setIssuer(e.currentTarget.value)} required />
           </Group>
           <Group grow align="start">
             <TextInput label="Client ID" value={client} onChange={(e) => setClient(e.currentTarget.value)} required />
-            <PasswordInput label="Client secret" autoComplete="off" placeholder={p?.client_secret_set ? "The one that is stored stays" : ""} value={secret} onChange={(e) => setSecret(e.currentTarget.value)} visibilityToggleButtonProps={{ "aria-label": "Show the client secret" }} />
+            <PasswordInput label="Client secret" autoComplete="off" placeholder={p?.client_secret_set ? "Leave empty to keep the stored one" : ""} value={secret} onChange={(e) => setSecret(e.currentTarget.value)} visibilityToggleButtonProps={{ "aria-label": "Show the client secret" }} />
           </Group>
-          {p?.redirect_uri && <div><Text size="sm" fw={500}>Register this address with it</Text><Copyable text={p.redirect_uri} /></div>}
-          <TagsInput label="Domains of the emails that it may name" placeholder={domains.length ? "" : "acme.test"} value={domains} onChange={setDomains} />
+          {p?.redirect_uri && <div><Text size="sm" fw={500}>Redirect URI</Text><Copyable text={p.redirect_uri} /></div>}
+          <TagsInput label="Allowed email domains" placeholder={domains.length ? "" : "acme.test"} value={domains} onChange={setDomains} />
           <div>
             <Group justify="space-between" mb={4}><Text size="sm" fw={500}>Roles by group</Text><Button variant="light" size="compact-xs" onClick={() => setGroups([...groups, { group: "", role: "member", entity: account }])}>Add</Button></Group>
             {groups.map((g, i) => (
@@ -109,7 +109,7 @@ function ProviderForm({ of: p, close }: { of?: Provider; close: () => void }) {
                 <Button variant="subtle" color="gray" size="compact-xs" aria-label={`Remove the role of ${g.group || "this group"}`} onClick={() => setGroups(groups.filter((_, at) => at !== i))}>×</Button>
               </Group>
             ))}
-            {groups.length > 0 && <TextInput size="xs" label="The claim that lists groups" value={claim} onChange={(e) => setClaim(e.currentTarget.value)} w={220} />}
+            {groups.length > 0 && <TextInput size="xs" label="Groups claim" value={claim} onChange={(e) => setClaim(e.currentTarget.value)} w={220} />}
           </div>
           <Failure error={save.error} />
           <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" loading={save.isPending} disabled={!id || !issuer || !client}>{p ? "Save" : "Create"}</Button></Group>

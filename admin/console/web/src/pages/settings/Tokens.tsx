@@ -12,7 +12,7 @@ import { Copyable, quote, Same } from "../../parts/Same";
 
 type Token = Schemas["Token"];
 
-const roles = { service: "service: asks and records, for applications", auditor: "auditor: reads everything here", admin: "admin: changes everything here", root: "root: everything", backup: "backup: takes backups, and nothing else" };
+const roles = { service: "service: checks and records calls, for applications", auditor: "auditor: read-only", admin: "admin: read and write", root: "root: everything", backup: "backup: backups only" };
 
 export function Tokens() {
   const { id: account, zone } = useAccount();
@@ -23,7 +23,7 @@ export function Tokens() {
   const rows = data?.items.filter((t) => !t.account || t.account === account);
   return (
     <Box>
-      <Group justify="space-between" mb="sm"><Text size="sm" c="dimmed">Access tokens open the API: applications ask with them, people and scripts administer.</Text>{me.can("token:write") && <Button onClick={() => setMaking(true)}>New token</Button>}</Group>
+      <Group justify="space-between" mb="sm"><Text size="sm" c="dimmed">Access tokens authenticate to the API: applications use them to check and record calls, people and scripts to administer.</Text>{me.can("token:write") && <Button onClick={() => setMaking(true)}>New token</Button>}</Group>
       <Failure error={error} />
       {!rows && !error && <Waiting rows={4} />}
       {rows && (
@@ -44,13 +44,13 @@ export function Tokens() {
   );
 }
 
-const opens: Record<string, string> = { backup: "Backup jobs that use it", service: "Applications that ask and record with it", auditor: "Whoever reads with it", admin: "Whoever administers with it", root: "Whoever administers the cluster with it" };
+const opens: Record<string, string> = { backup: "Backup jobs that use it", service: "Applications that use it", auditor: "Clients that read with it", admin: "Clients that administer with it", root: "Clients that administer the cluster with it" };
 
 function Revoke({ of: t, close }: { of: Token; close: () => void }) {
   const revoke = useChange((_: void) => take(api.DELETE("/v1/tokens/{id}", { params: { path: { id: t.id! } } })));
   return (
     <Confirm title={`Revoke “${t.name}”?`} action="Revoke" close={close} change={revoke} same={{ cli: `token delete ${t.id}`, call: { method: "DELETE", path: `/v1/tokens/${t.id}` } }}>
-      {opens[t.role] ?? "Whoever uses it"} will be refused on every node, {t.account ? `in ${t.account}` : "in every account"}, permanently. {t.role === "service" && "Calls in progress cannot be settled with it: have the application use another one first."}
+      {opens[t.role] ?? "Clients that use it"} will be refused on every node, {t.account ? `in ${t.account}` : "in every account"}, permanently. {t.role === "service" && "Calls in progress cannot be settled with it: have the application use another one first."}
     </Confirm>
   );
 }
@@ -67,11 +67,11 @@ function NewToken({ close }: { close: () => void }) {
   return (
     <Modal opened onClose={close} title={create.data ? `The token “${create.data.name}”` : "New token"} closeOnClickOutside={!create.data} closeButtonProps={{ "aria-label": "Close" }}>
       {create.data ? (
-        <Stack gap="sm"><Text size="sm">This is the only time that it is shown.</Text><Copyable text={create.data.token!} label="Secret" /><Group justify="end"><Button onClick={close}>Done</Button></Group></Stack>
+        <Stack gap="sm"><Text size="sm">Copy it now. It is not shown again.</Text><Copyable text={create.data.token!} label="Secret" /><Group justify="end"><Button onClick={close}>Done</Button></Group></Stack>
       ) : (
         <form onSubmit={(e) => { e.preventDefault(); create.mutate(); }}>
           <Stack gap="sm">
-            <TextInput label="Name" placeholder="What uses it, as chat-backend" value={name} onChange={(e) => setName(e.currentTarget.value)} required data-autofocus />
+            <TextInput label="Name" placeholder="e.g. chat-backend" value={name} onChange={(e) => setName(e.currentTarget.value)} required data-autofocus />
             <Select label="Role" value={role} allowDeselect={false} onChange={(v) => setRole(v as typeof role)} data={Object.entries(roles).filter(([r]) => (r === "backup" ? me.role === "root" && me.everywhere : r !== "root" || me.role === "root")).map(([value, label]) => ({ value, label }))} />
             {me.everywhere && role !== "backup" && <Checkbox label={`Only for ${account}`} checked={own} onChange={(e) => setOwn(e.currentTarget.checked)} />}
             <Failure error={create.error} />

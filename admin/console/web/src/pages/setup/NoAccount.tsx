@@ -17,7 +17,7 @@ export function NoAccount() {
   const arrived = account === noAccount ? first?.id : undefined;
   useEffect(() => { if (arrived) go(page, {}, arrived); }, [arrived, go, page]);
   if (arrived || !me.known) return null;
-  if (first) return <Empty title={`There is no account “${account}”, or not for you`}><Text size="sm"><To account={first.id} page="overview">Go to {first.name}</To></Text></Empty>;
+  if (first) return <Empty title={`The account “${account}” does not exist, or you have no access to it`}><Text size="sm"><To account={first.id} page="overview">Go to {first.name}</To></Text></Empty>;
   if (page === "cluster" && me.operator) return <Cluster />;
   if (!me.operates) return <Empty title="There is no account yet"><Text size="sm" c="dimmed">An operator of the cluster creates the first one.</Text></Empty>;
   return <div className="page"><Owner /><div className="wizard"><FirstStep to="account" /></div></div>;
