@@ -206,7 +206,7 @@ func Document() []byte {
 // newDocument returns the OpenAPI document without its operations.
 func newDocument() *huma.OpenAPI {
 	c := huma.DefaultConfig("Bursar control plane", "v1").OpenAPI
-	c.Info.Description = "Configure budgets and read the ledger, on any node. A budget is called an assignment in paths and fields. Amounts are integers in a capability's smallest unit."
+	c.Info.Description = "Configure budgets and read the ledger, on any node. Paths and fields call budgets assignments. Amounts are integers in a capability's smallest unit."
 	c.Components.SecuritySchemes = map[string]*huma.SecurityScheme{
 		"token": {Type: "http", Scheme: "bearer", Description: "an access token (bt_…); see /v1/tokens"},
 	}

@@ -236,7 +236,7 @@ func (out *outputs) write(w http.ResponseWriter, r *http.Request, made reflect.V
 	w.Header().Set("Content-Type", typeJSON)
 	body, _ := withoutNulls(made.FieldByIndex(out.body))
 	if err := writeJSON(w, s.answer(body.Interface())); err != nil && r.Context().Err() == nil {
-		panic(fmt.Errorf("admin: the answer cannot be written: %w", err)) // harden cuts it off
+		panic(fmt.Errorf("admin: the response cannot be written: %w", err)) // harden cuts it off
 	}
 }
 

@@ -10,19 +10,19 @@ func TestARefusalNamesItsBudgetInWords(t *testing.T) {
 	const cent = 10_000_000
 	midnight := time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC)
 	for want, change := range map[string]func(why *CheckResponse, d *Denial){
-		"Daily budget exceeded for key laptop: $19.94 of $20.00 used. It resets at 00:00 UTC. This request needs $0.07. Request more: https://b.test/": func(why *CheckResponse, _ *Denial) {
+		"Daily budget exceeded for key laptop: $19.94 of $20.00 used. It resets at 00:00 UTC. This request needs $0.061. Request more: https://b.test/": func(why *CheckResponse, _ *Denial) {
 			why.RequestURL = "https://b.test/"
 		},
-		"Monthly budget exceeded for cost center c-7: $19.94 of $20.00 used, and $0.000002 reserved. It resets on 2027-01-01 at 00:00 UTC. This request needs $0.07.": func(_ *CheckResponse, d *Denial) {
+		"Monthly budget exceeded for cost center c-7: $19.94 of $20.00 used, and $0.0000011 reserved. It resets on 2027-01-01 at 00:00 UTC. This request needs $0.061.": func(_ *CheckResponse, d *Denial) {
 			d.Cadence.Every, d.Type, d.Entity, d.Name, d.Reserved = "month", "cost_center", "c-7", "", 1_001
 		},
-		"Daily budget on claude-opus-*, o3 exceeded for end user u:17: $19.94 of $20.00 used. It resets at 00:00:30 UTC. This request needs $0.07.": func(_ *CheckResponse, d *Denial) {
+		"Daily budget on claude-opus-*, o3 exceeded for end user u:17: $19.94 of $20.00 used. It resets at 00:00:30 UTC. This request needs $0.061.": func(_ *CheckResponse, d *Denial) {
 			d.Subject, d.Models, d.ResetsAt = "end_user:u:17", []string{"claude-opus-*", "o3"}, new(midnight.Add(30*time.Second))
 		},
 		"Budget exceeded for key laptop: 9 input tokens of 10 input tokens used. This request needs 2 input tokens.": func(_ *CheckResponse, d *Denial) {
 			d.Cadence.Every, d.ResetsAt, d.Capability, d.Used, d.Limit, d.Requested = "never", nil, "input_tokens", 9, 10, 2
 		},
-		"Daily budget exceeded for key laptop: $0.00 of $20.00 used. This request needs $9223372036.854775807, which is more than the whole budget.": func(why *CheckResponse, d *Denial) {
+		"Daily budget exceeded for key laptop: $0.00 of $20.00 used. This request needs $9,223,372,036.85, which is more than the whole budget.": func(why *CheckResponse, d *Denial) {
 			why.Code, d.Used, d.Requested = CodeExceedsLimit, 0, math.MaxInt64
 		},
 		"Too many subjects to give this request a budget: it is full.": func(why *CheckResponse, _ *Denial) {

@@ -188,7 +188,7 @@ func (c *boltChecker) page(p *boltPage, from []byte, depth int) error {
 		return fmt.Errorf("it is of no kind that belongs there (%#x)", flags)
 	}
 	if len(page) < boltPageHead+count*boltElement || count == 0 && flags == boltBranchPage {
-		return fmt.Errorf("it has no room for its %d elements", count)
+		return fmt.Errorf("it is too small for its %d elements", count)
 	}
 	last := from
 	var keys [2][]byte // of an element and the one before

@@ -117,7 +117,7 @@ func walk(root *kong.Node, words []string) (node *kong.Node, args int, open *kon
 				open = f
 			}
 		default:
-			i := slices.IndexFunc(node.Children, func(n *kong.Node) bool { return n.Name == word })
+			i := slices.IndexFunc(node.Children, func(n *kong.Node) bool { return n.Name == word || slices.Contains(n.Aliases, word) })
 			if i < 0 {
 				args++
 				continue

@@ -21,7 +21,7 @@ test("a webhook is told of a threshold once, the alert shows it on the budget's 
     await expect(dialog.getByLabel("Secret")).toHaveText(/^whsec_/);
     await dialog.getByRole("button", { name: "Done" }).click();
     await details.getByRole("button", { name: "Send a test" }).click();
-    await expect(details.getByRole("status").filter({ hasText: "Delivered" })).toBeVisible();
+    await expect(details.getByRole("status").filter({ hasText: /Delivered/ })).toBeVisible();
 
     await ingest({ id: entity, account: "acme", entities: [entity], usage: { requests: 8 } });
     const sent = details.getByRole("list", { name: "Deliveries" }).getByRole("listitem").filter({ hasText: "Threshold reached" });

@@ -33,7 +33,7 @@ func TestAnEncryptedBackupByABackupTokenBecomesACluster(t *testing.T) {
 	if list := c.MustBursar(0, "backups", "list", store); strings.Count(list, ".age") != 2 {
 		t.Errorf("want two backups:\n%s", list)
 	}
-	if status := c.MustBursar(0, "backups", "status"); strings.Contains(status, "never") || !strings.Contains(status, "(1 in all)") || !strings.Contains(status, "unmounted") {
+	if status := c.MustBursar(0, "backups", "status"); strings.Contains(status, "never") || !strings.Contains(status, "(1 in total)") || !strings.Contains(status, "unmounted") {
 		t.Errorf("status:\n%s", status)
 	}
 	if _, said, code := c.Bursar(0, "restore", "--check", store); code != e2e.ExitFailed || !strings.Contains(said, "--backup-key-file") {
