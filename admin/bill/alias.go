@@ -37,13 +37,13 @@ func (n *Names) Of(model string) (name string, wanted bool) {
 		model = family(model)
 	}
 	for _, a := range n.Aliases {
-		if matches(a.Pattern, model) {
+		if modelname.MatchCase(a.Pattern, model) {
 			model = a.Name
 			break
 		}
 	}
 	for _, only := range n.Only {
-		if matches(only, model) || matches(only, modelname.Undated(model)) {
+		if modelname.MatchCase(only, model) || modelname.MatchCase(only, modelname.Undated(model)) {
 			return model, true
 		}
 	}
@@ -57,29 +57,6 @@ func (n *Names) displayed(model string) bool {
 	}
 	all := slices.DeleteFunc(words(model), monthDay.MatchString)
 	return slices.ContainsFunc(n.Only, func(only string) bool {
-		return matches(only, strings.Join(all, "-")) || !strings.Contains(only, "*") && likeness(words(only)) == likeness(all)
+		return modelname.MatchCase(only, strings.Join(all, "-")) || !strings.Contains(only, "*") && likeness(words(only)) == likeness(all)
 	})
-}
-
-// matches reports whether * in the pattern can stand for texts that make it s.
-func matches(pattern, s string) bool {
-	first, rest, glob := strings.Cut(pattern, "*")
-	if !glob {
-		return pattern == s
-	}
-	s, ok := strings.CutPrefix(s, first)
-	if !ok {
-		return false
-	}
-	for {
-		part, more, again := strings.Cut(rest, "*")
-		if !again {
-			return strings.HasSuffix(s, rest)
-		}
-		i := strings.Index(s, part)
-		if i < 0 {
-			return false
-		}
-		s, rest = s[i+len(part):], more
-	}
 }

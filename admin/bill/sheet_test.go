@@ -127,20 +127,6 @@ func TestASheetIsBounded(t *testing.T) {
 	}
 }
 
-func TestPatterns(t *testing.T) {
-	for _, c := range []struct {
-		pattern, s string
-		want       bool
-	}{
-		{"*", "", true}, {"*", "a/b", true}, {"gpt-*", "gpt-4o", true}, {"gpt-*", "o-gpt-4o", false}, {"*mini", "gpt-4o-mini", true}, {"a*b*c", "aXbYc", true},
-		{"a*b*c", "acb", false}, {"a*a", "a", false}, {"gpt-4o", "gpt-4o-mini", false}, {"", "", true}, {"*-*-*", "a-b-c", true}, {"*ab", "aab", true}, {"*", "x", true},
-	} {
-		if got := matches(c.pattern, c.s); got != c.want {
-			t.Errorf("matches(%q, %q) = %v", c.pattern, c.s, got)
-		}
-	}
-}
-
 func TestDatedNamesMatchByThemselves(t *testing.T) {
 	s := Sheet{Days: utcDays, Names: Names{Only: []string{"gpt-4o", "haiku*", "o1*", "mini"}}}
 	const bill = "date,model,cost\n2025-10-05,gpt-4o-2024-08-06,1\n2025-10-05,gpt-4o-2024-11-20,2\n2025-10-05,haiku-20251001,3\n" +

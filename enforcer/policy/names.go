@@ -69,14 +69,7 @@ func (n *Names) Has(name string) bool {
 }
 
 // Fold returns a name with ASCII letters in lower case, which is how names are compared.
-func Fold(name string) string {
-	return strings.Map(func(r rune) rune {
-		if r >= 'A' && r <= 'Z' {
-			return r + 'a' - 'A'
-		}
-		return r
-	}, name)
-}
+func Fold(name string) string { return modelname.Fold(name) }
 
 // FoldInto appends a folded name to b. It allocates nothing if b has room.
 func FoldInto(b, name []byte) []byte {

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"sync"
+
+	"github.com/bursar-dev/bursar/internal/modelname"
 )
 
 // Bounds of a price map.
@@ -202,36 +204,11 @@ func (b *Book) Find(name []byte) *Model {
 
 func findGlob[T Text](l *layer, name T) *Model {
 	for _, g := range l.globs {
-		if matches(g.Name, name) {
+		if modelname.MatchCase(g.Name, name) {
 			return g
 		}
 	}
 	return nil
-}
-
-// matches reports whether a name matches a pattern, in which a star stands for any text.
-func matches[T Text](pattern string, name T) bool {
-	p, n := 0, 0
-	star, from := -1, 0 // the last star seen, and where it was last tried
-	for n < len(name) {
-		switch {
-		case p < len(pattern) && pattern[p] == '*':
-			star, from = p, n
-			p++
-		case p < len(pattern) && pattern[p] == name[n]:
-			p++
-			n++
-		case star >= 0:
-			from++
-			p, n = star+1, from
-		default:
-			return false
-		}
-	}
-	for p < len(pattern) && pattern[p] == '*' {
-		p++
-	}
-	return p == len(pattern)
 }
 
 // find returns the price of a usage in a call of a tier with that many input tokens, or nil.

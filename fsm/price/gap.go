@@ -1,6 +1,10 @@
 package price
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/bursar-dev/bursar/internal/modelname"
+)
 
 // A gap is a key about money that is no price field. It stays with its entry, and a call that it
 // applies to is marked as uncertain.
@@ -57,7 +61,7 @@ var gapRules = []gapRule{
 // ruleOf returns the rule of a key. A key without one may apply to any call.
 func ruleOf(key string) gapRule {
 	for _, r := range gapRules {
-		if matches(r.pattern, key) {
+		if modelname.MatchCase(r.pattern, key) {
 			return r
 		}
 	}

@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/bursar-dev/bursar/internal/modelname"
 )
 
 // folded has a book's names in lower case. It is made at the first use.
@@ -40,7 +42,7 @@ func (b *layer) known(name string) (names []string, provider string) {
 		return names, ""
 	}
 	for _, g := range b.folded.globs {
-		if matches(g.pattern, name) {
+		if modelname.MatchCase(g.pattern, name) {
 			return nil, g.provider
 		}
 	}

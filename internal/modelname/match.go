@@ -4,15 +4,24 @@ import "strings"
 
 // Match reports whether a name matches a pattern in lower case whose stars stand for any text. The case
 // of the name's ASCII letters does not matter. It allocates nothing.
-func Match(pattern, name string) bool {
+func Match(pattern, name string) bool { return match(pattern, name, true) }
+
+// MatchCase is Match where the case of letters matters, as in a price map or a provider's bill.
+func MatchCase[T ~string | ~[]byte](pattern string, name T) bool { return match(pattern, name, false) }
+
+func match[T ~string | ~[]byte](pattern string, name T, fold bool) bool {
 	p, i := 0, 0
 	star, from := -1, 0 // the last star seen, and where it was last tried
 	for i < len(name) {
+		c := name[i]
+		if fold {
+			c = lower(c)
+		}
 		switch {
 		case p < len(pattern) && pattern[p] == '*':
 			star, from = p, i
 			p++
-		case p < len(pattern) && pattern[p] == lower(name[i]):
+		case p < len(pattern) && pattern[p] == c:
 			p++
 			i++
 		case star >= 0:
@@ -25,8 +34,12 @@ func Match(pattern, name string) bool {
 	return strings.Trim(pattern[p:], "*") == ""
 }
 
-// Fold returns a name with ASCII letters in lower case, which is how names are compared.
+// Fold returns a name with ASCII letters in lower case, which is how names are compared. It allocates
+// only if there is a capital.
 func Fold(name string) string {
+	if !strings.ContainsFunc(name, func(r rune) bool { return r >= 'A' && r <= 'Z' }) {
+		return name
+	}
 	b := []byte(name)
 	for i, c := range b {
 		b[i] = lower(c)
