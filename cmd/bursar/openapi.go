@@ -4,18 +4,25 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/admin"
+	"github.com/bursar-dev/bursar/enforcer/server"
 )
 
 // openapiCmd is `bursar openapi`.
-type openapiCmd struct{}
+type openapiCmd struct {
+	Plane string `help:"Which API: control, or data for check and ingest." enum:"control,data" default:"control" placeholder:"PLANE"`
+}
 
 // Help implements kong's HelpProvider.
 func (openapiCmd) Help() string {
-	return "Every node serves the same document at /openapi.json. No node needs to run: use it to generate clients, or to compare two versions."
+	return "Every node serves the same document at /openapi.json, on that plane's address. No node needs to run: use it to generate clients, or to compare two versions."
 }
 
 // Run prints the document.
-func (openapiCmd) Run(k *kong.Context) error {
-	_, err := k.Stdout.Write(append(admin.Document(), '\n'))
+func (c openapiCmd) Run(k *kong.Context) error {
+	document := admin.Document
+	if c.Plane == "data" {
+		document = server.Document
+	}
+	_, err := k.Stdout.Write(append(document(), '\n'))
 	return err
 }

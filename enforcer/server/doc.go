@@ -13,6 +13,7 @@
 //	gateway_calls.go          an account's settings for gateways, and the refusals that they report
 //	gateway_reports.go        other stored objects, exposed keys, and how providers fare
 //	encode*.go, problem.go    answers and errors
+//	openapi.go                the OpenAPI document, from openapi.yaml
 //	metrics.go                what was answered, and the enforcer's figures
 //	deadline.go, linger.go    connections
 //

@@ -254,6 +254,8 @@ func (s *server) route(ctx *fasthttp.RequestCtx) *problem {
 	case pathReady:
 		ctx.Response.Header.Set(client.HeaderTime, strconv.FormatInt(s.e.Wall(time.Now()), 10))
 		return s.probe(ctx, s.e.Health())
+	case pathDocument:
+		return serveDocument(ctx)
 	}
 	at := time.Now()
 	if isAuthorize(path) {

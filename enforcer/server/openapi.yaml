@@ -1,0 +1,748 @@
+# The data plane's OpenAPI document. openapi.go fills in each ${name} from the constants that the
+# parsers use, and makes an enum of each x-enumDescriptions.
+openapi: 3.1.0
+info:
+  title: Bursar data plane
+  version: v1
+  description: |
+    Check a call against its budgets before you make it, and record what it used afterwards. Any node
+    answers, on `--http-addr`.
+
+    - Send `Authorization: Bearer` with a token of role `service` or `root`.
+    - Amounts are integers in a capability's smallest unit. `usd` has 9 decimals, so $1.50 is 1500000000.
+    - Times are RFC 3339. Lengths of strings count bytes of UTF-8. Ids and names have no control characters.
+    - An unknown or repeated request field is an error, and `null` counts as absent. Responses may gain fields and codes.
+    - Bodies are JSON, or msgpack with `Content-Type: application/msgpack` and the same field names.
+      The response has the request's encoding, unless `Accept` names the other. Errors are always JSON.
+    - A body has at most ${bodyKiB} KiB, or ${listBodyKiB} KiB for `/v1/checks` and `/v1/ingest`; headers at most ${headerKiB} KiB.
+      Send a `Content-Length`. Chunked and compressed bodies are refused.
+
+    The routes below `/v1/gateway/` serve Bursar's own gateway and are not described here.
+servers:
+  - url: /
+security:
+  - token: []
+tags:
+  - name: checks
+    description: Ask before a call.
+  - name: events
+    description: Record usage after a call.
+  - name: reservations
+    description: |
+      A reservation holds amounts from a check until it is settled by an event, released or expires.
+      Any node takes these requests.
+  - name: proxies
+    description: Let nginx, Envoy or Traefik ask for the application.
+  - name: node
+    description: These routes need no token.
+
+paths:
+  /v1/check:
+    post:
+      operationId: check
+      tags: [checks]
+      summary: Decide whether a call may be made, and optionally reserve its usage
+      description: |
+        The call is allowed if the policies permit it and every matching hard limit has room, from the
+        named entities up to the account. A denial is a 200, too: read `allowed`.
+
+        Without `reserve_ttl_ms` nothing is held, so concurrent calls can pass a hard limit together.
+        Such a check changes no state, except that rate limits count its `requests`.
+      requestBody:
+        required: true
+        content:
+          application/json: &check
+            schema: {$ref: '#/components/schemas/Check'}
+            example: {account: acme, entities: [alice], usage: {requests: 1, tokens: 1200}, reserve_ttl_ms: 60000}
+          application/msgpack: *check
+      responses:
+        '200':
+          description: Allowed or denied.
+          content:
+            application/json: &decision
+              schema: {$ref: '#/components/schemas/Decision'}
+              example:
+                allowed: true
+                code: ok
+                reservation: rsv_…
+                expires_at: '2026-11-22T10:01:00Z'
+                remaining: {tokens: 8800}
+                warnings: []
+                index: 4711
+            application/msgpack: *decision
+        <<: &errors
+          '400': &error {$ref: '#/components/responses/Error'}
+          '401': *error
+          '403': *error
+          '404': *error
+          '408': *error
+          '413': *error
+          '429': *error
+          '500': *error
+          '503': *error
+
+  /v1/checks:
+    post:
+      operationId: check-many
+      tags: [checks]
+      summary: Decide several calls in order
+      description: |
+        What an earlier check reserves is gone for the later ones. If one cannot be decided, its error is
+        the response to all, and nothing stays reserved.
+      requestBody:
+        required: true
+        content:
+          application/json: &checks
+            schema: {$ref: '#/components/schemas/Checks'}
+            example: {checks: [{account: acme, entities: [alice]}, {account: acme, entities: [bob]}]}
+          application/msgpack: *checks
+      responses:
+        '200':
+          description: One decision for each, in the order of the checks.
+          content:
+            application/json: &decisions
+              schema: {$ref: '#/components/schemas/Decisions'}
+            application/msgpack: *decisions
+        <<: *errors
+
+  /v1/quote:
+    post:
+      operationId: quote
+      tags: [checks]
+      summary: Price usage without deciding or charging anything
+      requestBody:
+        required: true
+        content:
+          application/json: &quoteRequest
+            schema: {$ref: '#/components/schemas/QuoteRequest'}
+            example: {model: gpt-4o, usage: {input_tokens: 800, output_tokens: 400}}
+          application/msgpack: *quoteRequest
+      responses:
+        '200':
+          description: The cost at the current prices.
+          content:
+            application/json: &quote
+              schema: {$ref: '#/components/schemas/Quote'}
+            application/msgpack: *quote
+        <<: *errors
+
+  /v1/ingest:
+    post:
+      operationId: ingest
+      tags: [events]
+      summary: Record what calls used, and settle their reservations
+      description: |
+        Usage is always recorded, even over a limit. An event counts once for each account and `id`, on any
+        node, so after a timeout, a 429 or a 503 send the same events again.
+
+        Malformed JSON or an unknown field fails the whole request with 400, and nothing is recorded.
+        An event with a wrong value is rejected alone: read `rejected`.
+      parameters:
+        - name: ack
+          in: query
+          description: '`quorum` waits for the disks of a majority, `node` only for the disk of this node.'
+          schema: {type: string, enum: [quorum, node], default: quorum}
+      requestBody:
+        required: true
+        content:
+          application/json: &events
+            schema: {$ref: '#/components/schemas/Events'}
+            example:
+              events:
+                - {id: evt-1, account: acme, entities: [alice], model: gpt-4o, reservation: rsv_…, usage: {requests: 1, input_tokens: 800, output_tokens: 400}}
+          application/msgpack: *events
+      responses:
+        '200':
+          description: The events are on the disks of a majority.
+          content:
+            application/json: &ingested
+              schema: {$ref: '#/components/schemas/IngestResult'}
+              example: {accepted: 1, duplicates: 0, rejected: [], durability: quorum}
+            application/msgpack: *ingested
+        '202':
+          description: The events are on this node's disk and will be replicated. This is the response with `ack=node`, or while the cluster has no leader.
+          content:
+            application/json: &spooled
+              schema: {$ref: '#/components/schemas/IngestResult'}
+            application/msgpack: *spooled
+        <<: *errors
+
+  /v1/reservations/{id}/extend:
+    post:
+      operationId: extend-reservation
+      tags: [reservations]
+      summary: Keep a reservation for longer, and optionally add to it
+      description: It is safe to retry without `add`, or with `add` and a `step`.
+      parameters:
+        - &reservationID
+          name: id
+          in: path
+          required: true
+          description: The `reservation` of the check's response.
+          schema: {type: string}
+      requestBody:
+        required: true
+        content:
+          application/json: &extension
+            schema: {$ref: '#/components/schemas/Extension'}
+            example: {ttl_ms: 60000, add: {tokens: 512}, step: 1}
+          application/msgpack: *extension
+      responses:
+        '200':
+          description: The new expiry, or a denial if `add` does not fit. After a denial the reservation still holds what it held.
+          content:
+            application/json: &extended
+              schema:
+                anyOf:
+                  - {$ref: '#/components/schemas/Extended'}
+                  - {$ref: '#/components/schemas/Decision'}
+              example: {allowed: true, expires_at: '2026-11-22T10:02:00Z'}
+            application/msgpack: *extended
+        '410': *error
+        <<: *errors
+
+  /v1/reservations/{id}/release:
+    post:
+      operationId: release-reservation
+      tags: [reservations]
+      summary: Free a reservation whose call was not made
+      description: The request needs no body. It is safe to retry.
+      parameters: [*reservationID]
+      responses:
+        '200':
+          description: The amounts that were freed.
+          content:
+            application/json: &released
+              schema: {$ref: '#/components/schemas/Released'}
+              example: {released: {tokens: 1200}}
+            application/msgpack: *released
+        '410': *error
+        <<: *errors
+
+  /v1/authorize:
+    get:
+      operationId: authorize
+      tags: [proxies]
+      summary: Decide a request that a proxy describes in headers
+      description: |
+        This is a check for nginx's `auth_request`, Envoy's `ext_authz` and Traefik's `forwardAuth`. It takes
+        any method, and any path below this one. The user's API key comes in `Authorization: Bearer` or
+        `X-Api-Key`. The proxy must set or clear every `X-Bursar-` header, so that users cannot send their own.
+      security:
+        - proxyToken: []
+      parameters:
+        - {name: X-Api-Key, in: header, schema: {type: string}, description: 'The API key, if `Authorization` does not have it.'}
+        - {name: X-Bursar-Usage, in: header, schema: {type: string}, description: 'Amounts, as `requests=1,tokens=1200`. Default: one request.'}
+        - {name: X-Bursar-Model, in: header, schema: {type: string, maxLength: ${modelBytes}}, description: The model to be called.}
+        - {name: X-Bursar-IP, in: header, schema: {type: string}, description: The user's IPv4 or IPv6 address.}
+        - {name: X-Bursar-Member, in: header, schema: {type: string, maxLength: ${memberBytes}}, description: The person who makes the call.}
+        - {name: X-Bursar-Subjects, in: header, schema: {type: string}, description: 'Subjects with percent-encoded values, as `end_user=u-17,task=42`.'}
+        - name: X-Bursar-Charge
+          in: header
+          schema: {type: string}
+          description: |
+            `true` records the usage before the request passes. So does an id of ${minChargeIDBytes} to ${chargeIDBytes} bytes that
+            the proxy makes for each request, and then a retry is not charged twice. Default: `false`.
+        - {name: deny, in: query, schema: {type: string, enum: ['403']}, description: 'Use this status for every denial and error, as nginx needs.'}
+        - {name: unavailable, in: query, schema: {type: string, enum: ['503']}, description: 'With `deny`, keep a 503, so that the proxy can ask another node.'}
+      responses:
+        '200':
+          description: Allowed.
+          headers:
+            X-Bursar-Code: {schema: {type: string}, description: 'The code of the decision or error, in every response.'}
+            X-Bursar-Status: {schema: {type: integer}, description: 'The status that it would have without `deny`, in every response.'}
+            X-Bursar-Account: {schema: {type: string}, description: The key's account.}
+            X-Bursar-Entity: {schema: {type: string}, description: The key's entity.}
+            X-Bursar-Key: {schema: {type: string}, description: The key's id.}
+            X-Bursar-Remaining: {schema: {type: string}, description: 'What remains, as `requests=99,tokens=8800`.'}
+          content: &verdict
+            application/json:
+              schema: {$ref: '#/components/schemas/Decision'}
+        '401':
+          description: The API key is missing, unknown, revoked, expired or disabled, or the proxy's token is not valid.
+          content: &verdictOrError
+            <<: *verdict
+            application/problem+json:
+              schema: {$ref: '#/components/schemas/Problem'}
+        '402': {description: A budget is exceeded., content: *verdict}
+        '403': {description: 'A policy, a frozen account or an archived entity denies the call, or the token has the wrong role.', content: *verdictOrError}
+        '429': {description: 'A rate limit is reached, or the node is overloaded.', content: *verdictOrError}
+        <<: *errors
+
+  /healthz:
+    get:
+      operationId: get-health
+      tags: [node]
+      summary: Tell whether the process is up
+      security: []
+      responses:
+        '200':
+          description: It is up.
+          content: &status
+            application/json:
+              schema: {$ref: '#/components/schemas/Status'}
+        '429': *error
+
+  /readyz:
+    get:
+      operationId: get-readiness
+      tags: [node]
+      summary: Tell a load balancer whether this node can decide
+      security: []
+      responses:
+        '200':
+          description: It can. Otherwise the response is a 503 that says why not.
+          headers:
+            ${timeHeader}: {schema: {type: integer, format: int64}, description: 'The node''s clock, in Unix milliseconds.'}
+          content: *status
+        '429': *error
+        '503': *error
+
+  /openapi.json:
+    get:
+      operationId: get-openapi
+      tags: [node]
+      summary: Get this API's OpenAPI document
+      security: []
+      responses:
+        '200':
+          description: The document, in OpenAPI 3.1.
+          content:
+            application/json:
+              schema: {type: object}
+        '429': *error
+        '503': *error
+
+components:
+  securitySchemes:
+    token: {type: http, scheme: bearer, description: An access token (bt_…) of role service or root.}
+    proxyToken: {type: apiKey, in: header, name: X-Bursar-Token, description: The proxy's access token of role service or root.}
+
+  responses:
+    Error:
+      description: An error. Its `code` says which.
+      headers:
+        Retry-After: {schema: {type: integer}, description: 'Seconds to wait, with 429 and 503.'}
+      content:
+        application/problem+json:
+          schema: {$ref: '#/components/schemas/Problem'}
+
+  schemas:
+    Check:
+      type: object
+      description: A call to be decided. It needs `key`, or `account` and `entities`.
+      additionalProperties: false
+      anyOf: &caller
+        - required: [key]
+        - required: [account, entities]
+      properties:
+        account: &account {type: string, minLength: 1, maxLength: ${idBytes}, description: The account's id.}
+        entities: &entities
+          type: array
+          minItems: 1
+          maxItems: ${entities}
+          items: {type: string, minLength: 1, maxLength: ${idBytes}}
+          description: Ids of the entities that the call is for. Their budgets and those of all their ancestors apply. An unknown id counts as a child of the account.
+        key: {type: string, minLength: 1, maxLength: ${keyBytes}, description: An API key (bk_…). It implies an account and an entity.}
+        usage: {$ref: '#/components/schemas/Usage', description: 'What the call is expected to use. Default: one request.'}
+        model: &model {type: string, minLength: 1, maxLength: ${modelBytes}, description: 'The model. Unless `usage` has `usd`, the cost comes from its prices.'}
+        service_tier: &tier
+          type: string
+          enum: [standard, batch, flex, priority, fast, ultrafast]
+          default: standard
+          description: The provider's service tier. `fast` means `priority`.
+        ip: {type: string, description: 'The user''s IPv4 or IPv6 address, for policies.'}
+        member: &member {type: string, minLength: 1, maxLength: ${memberBytes}, description: 'The person who makes the call, usually an email address.'}
+        subjects: {$ref: '#/components/schemas/Subjects'}
+        reserve_ttl_ms:
+          type: integer
+          anyOf:
+            - {minimum: 0, maximum: 0}
+            - {minimum: ${minTTL}, maximum: ${ttl}}
+          default: 0
+          description: Reserve the usage for this long, from ${minTTL} to ${ttl} milliseconds. 0 reserves nothing.
+        on_expiry: {$ref: '#/components/schemas/OnExpiry', description: It needs `reserve_ttl_ms`.}
+        wait_ms:
+          type: integer
+          minimum: 0
+          maximum: ${wait}
+          default: ${defaultWait}
+          description: How long the decision may take when it needs another node, which happens near a limit. After that the response is a 503.
+        explain: {type: boolean, default: false, description: 'Add `chain` to the response, with every matching budget.'}
+        parts: &parts
+          type: array
+          maxItems: ${parts}
+          items: {$ref: '#/components/schemas/Part'}
+          description: Further models or tools that are billed in the same call. Their usage is added.
+        alternatives: &alternatives
+          type: array
+          maxItems: ${parts}
+          items: {$ref: '#/components/schemas/Alternative'}
+          description: Models that may serve instead of `model`, with the same usage. Policies judge each, and the most expensive one counts.
+        <<: &conditions
+          price_as:
+            type: array
+            maxItems: ${priceNames}
+            items: {type: string, minLength: 1, maxLength: ${modelBytes}}
+            description: Names to look up in the price book, in order, before the model's own. It needs a model.
+          price_factor:
+            type: string
+            pattern: '^[0-9]{1,4}(\.[0-9]{1,9})?$'
+            description: A decimal above 0 and at most 1000 that multiplies every price, as `"0.85"`.
+          speed: {type: string, minLength: 1, maxLength: ${conditionBytes}, description: 'A speed with its own price, as `fast`.'}
+          region: {type: string, minLength: 1, maxLength: ${conditionBytes}, description: 'A region with its own price, as `us`.'}
+          size: {type: string, minLength: 1, maxLength: ${conditionBytes}, description: 'An image''s size, as `1024x1024`.'}
+          quality: {type: string, minLength: 1, maxLength: ${conditionBytes}, description: 'An image''s quality, as `hd`.'}
+
+    Checks:
+      type: object
+      additionalProperties: false
+      required: [checks]
+      properties:
+        checks: {type: array, minItems: 1, maxItems: ${checks}, items: {$ref: '#/components/schemas/Check'}}
+
+    Usage:
+      type: object
+      description: |
+        Amounts by capability, as `{"requests":1,"input_tokens":800}`. Every capability must be built in or defined.
+        If left out, `tokens` is `input_tokens` plus `output_tokens`. Write no fraction or exponent.
+      maxProperties: ${capabilities}
+      additionalProperties: {type: integer, format: int64, minimum: 0, maximum: ${amount}}
+
+    Subjects:
+      type: object
+      description: |
+        Values that budgets can count separately, as `{"end_user":"u-17"}`. A name has 1 to ${subjectNameBytes} lowercase letters,
+        digits and underscores, and is not `member`.
+      maxProperties: ${subjects}
+      additionalProperties: {type: string, minLength: 1, maxLength: ${subjectValueBytes}}
+
+    OnExpiry:
+      type: object
+      description: If the reservation expires, its amounts are recorded as used. This covers a caller that crashes during the call.
+      additionalProperties: false
+      required: [event_id]
+      properties:
+        event_id: {type: string, minLength: 1, maxLength: ${idBytes}, description: 'The id of that event. Use the id that you will ingest, so that the call counts once.'}
+
+    Part:
+      type: object
+      description: A part of a call that has its own price.
+      additionalProperties: false
+      required: [usage]
+      properties:
+        model: &partModel {type: string, minLength: 1, maxLength: ${modelBytes}, description: 'Default: the call''s model.'}
+        service_tier: *tier
+        usage: {$ref: '#/components/schemas/Usage', description: At least one amount.}
+        <<: *conditions
+
+    Alternative:
+      type: object
+      description: Another way in which a call may be priced.
+      additionalProperties: false
+      properties:
+        model: *partModel
+        service_tier: *tier
+        <<: *conditions
+
+    Decision:
+      type: object
+      required: [allowed, code, index]
+      properties:
+        allowed: {type: boolean, description: Whether to make the call.}
+        code: {$ref: '#/components/schemas/DecisionCode'}
+        index: {type: integer, format: int64, description: The log index of the state that was decided on.}
+        reservation: {type: string, description: 'The reservation''s id. Settle it with an event, or release it.'}
+        expires_at: {type: string, format: date-time, description: When the reservation expires.}
+        remaining:
+          type: object
+          additionalProperties: {type: integer, format: int64}
+          description: If allowed, the least that remains in any matching budget, for each limited capability.
+        warnings: {type: array, items: {$ref: '#/components/schemas/Warning'}, description: 'If allowed, the soft limits that are exceeded.'}
+        denied_by: {$ref: '#/components/schemas/Denial', description: With `budget_exhausted` and `exceeds_limit`.}
+        retry_after_ms: {type: integer, format: int64, description: 'If denied, when a retry may succeed.'}
+        policy: {type: string, description: The policy that denied the call.}
+        bound_to: {type: string, description: The entity or key through which that policy applies.}
+        detail: {type: string, description: 'The reason for the denial, for people.'}
+        request_url: {type: string, description: Where the key's owner can request a raise.}
+        fallback: {type: string, description: A model that a policy names to try instead.}
+        holds: {type: string, enum: [full], description: A policy asks you to reserve the whole output limit.}
+        allow_unpriced: {type: boolean, description: A policy allows calls without a price under a hard dollar limit.}
+        refuse_unpriced_tools: {type: boolean, description: A policy asks you to refuse requests that offer a hosted tool without a price.}
+        derived:
+          type: object
+          additionalProperties: {type: integer}
+          description: The decimals of each capability that is derived from cost and has a matching budget.
+        chain: {type: array, items: {$ref: '#/components/schemas/ChainRow'}, description: 'With `explain`, every matching budget.'}
+        account: {type: string, description: 'With `explain`, the key''s account.'}
+        key: {type: string, description: 'With `explain`, the key''s id.'}
+        owner: {type: string, description: 'With `explain`, the email of the member who owns the key.'}
+
+    Decisions:
+      type: object
+      required: [items]
+      properties:
+        items: {type: array, items: {$ref: '#/components/schemas/Decision'}}
+
+    DecisionCode:
+      type: string
+      x-enumDescriptions:
+        ok: Allowed.
+        ungoverned: Allowed, because no budget matches.
+        budget_exhausted: A hard limit has too little left. See `denied_by`.
+        exceeds_limit: The amount is larger than the whole limit, so a retry will not help.
+        rate_limited: A policy's rate or concurrency limit is reached. See `retry_after_ms`.
+        model_blocked: A policy blocks the model.
+        ip_blocked: A policy blocks the address.
+        member_blocked: A policy blocks the member.
+        key_unknown: There is no such API key.
+        key_revoked: The key was revoked, or rotated and the overlap has ended.
+        key_expired: The key has expired.
+        key_disabled: The key is disabled.
+        account_frozen: The account is frozen.
+        entity_archived: An entity of the call is archived.
+        too_many_subjects: A default budget already tracks as many values of a subject as it may.
+
+    Denial:
+      type: object
+      description: The budget that denied a call. With `budget_exhausted`, `used` + `reserved` + `requested` is more than `limit`.
+      required: [entity, type, capability, scope, cadence, limit, used, reserved, requested, resets_at]
+      properties:
+        name: {type: string, description: The entity's name.}
+        limit: {type: integer, format: int64, description: 'The limit, with `raised`.'}
+        requested: {type: integer, format: int64, description: The amount that did not fit.}
+        <<: &budget
+          entity: &entity {type: string, description: The entity that has the budget.}
+          type: {type: string, description: The entity's type.}
+          capability: &capability {type: string, description: What is limited.}
+          scope: {type: array, items: {type: string}, description: Entities that a call must also have for the budget to apply.}
+          cadence: {$ref: '#/components/schemas/Cadence'}
+          raised: {type: integer, format: int64, description: The part of the limit that raises add.}
+          used: &used {type: integer, format: int64, description: Usage in this period.}
+          reserved: {type: integer, format: int64, description: 'Neither used nor available: reservations, events on their way to the ledger, and amounts in doubt.'}
+          resets_at: {type: [string, 'null'], format: date-time, description: The end of the period; `null` if it has none.}
+          models: {type: array, items: {type: string}, description: The budget counts only these models.}
+          subject: {type: string, description: 'The budget is for this value of a subject, as `end_user:u-17`.'}
+          default: {type: string, description: The default that the budget comes from.}
+
+    ChainRow:
+      type: object
+      description: A budget that matches a call.
+      required: [entity, type, parent, capability, scope, cadence, enforcement, limit, used, reserved, remaining, period_start, resets_at, allowed]
+      properties:
+        parent: {type: [string, 'null'], description: The entity's parent; `null` for the account.}
+        enforcement: {type: string, enum: [hard, soft], description: A soft limit warns and does not deny.}
+        limit: {type: [integer, 'null'], format: int64, description: 'The limit, with `raised`; `null` if unlimited.'}
+        remaining: {type: [integer, 'null'], format: int64, description: What is left; `null` if unlimited.}
+        period_start: {type: string, format: date-time, description: The start of the period.}
+        allowed: {type: boolean, description: Whether this budget allows the call.}
+        <<: *budget
+
+    Cadence:
+      type: object
+      description: When a budget resets.
+      required: [every, timezone]
+      properties:
+        every: {type: string, enum: [minute, hour, day, week, month, quarter, year, never]}
+        timezone: {type: string, description: An IANA time zone.}
+        anchor: {type: string, format: date-time, description: 'A moment at which a period starts. Without it, periods follow the calendar.'}
+
+    Warning:
+      type: object
+      required: [code, entity, capability, limit, used]
+      properties:
+        code: {type: string, enum: [soft_limit_exceeded]}
+        entity: *entity
+        capability: *capability
+        limit: {type: integer, format: int64, description: The soft limit.}
+        used: *used
+
+    QuoteRequest:
+      type: object
+      description: It needs a model and usage, of its own or in `parts`.
+      additionalProperties: false
+      anyOf:
+        - required: [model, usage]
+        - required: [parts]
+      properties:
+        model: *model
+        usage: {$ref: '#/components/schemas/Usage'}
+        service_tier: {type: string, minLength: 1, maxLength: ${conditionBytes}, description: 'As in a check, but an unknown tier is reported in `unpriced`.'}
+        parts: *parts
+        alternatives: *alternatives
+        <<: *conditions
+
+    Quote:
+      type: object
+      required: [usd, priced, price_version]
+      properties:
+        usd: {type: integer, format: int64, description: 'The cost, in billionths of a dollar.'}
+        priced: {type: boolean, description: False if the model or some of the usage has no price.}
+        price_version: {type: integer, format: int64, description: The version of the price book.}
+        price_model: {type: string, description: The entry of the price book that was used.}
+        unpriced: {type: string, enum: [model, service_tier, speed, region, usage], description: The first kind of thing without a price.}
+        unpriced_model: {type: string, description: The model that lacks the price.}
+        unpriced_name: {type: string, description: 'The tier, speed, region or capability that lacks it.'}
+
+    Events:
+      type: object
+      additionalProperties: false
+      required: [events]
+      properties:
+        events: {type: array, minItems: 1, maxItems: ${events}, items: {$ref: '#/components/schemas/Event'}}
+
+    Event:
+      type: object
+      description: What one call used. It needs `key`, or `account` and `entities`.
+      additionalProperties: false
+      required: [id]
+      anyOf: *caller
+      properties:
+        id: {type: string, minLength: 1, maxLength: ${idBytes}, description: 'Your id for the event, unique in its account. The same id with the same content is a duplicate.'}
+        account: *account
+        entities: *entities
+        key: {type: string, description: 'An API key (bk_…), or its id (key_…) together with `account`.'}
+        usage: {$ref: '#/components/schemas/Usage', description: 'What the call used. Default: one request.'}
+        model: *model
+        service_tier: *tier
+        member: *member
+        subjects: {$ref: '#/components/schemas/Subjects'}
+        at: {type: string, format: date-time, description: 'When the call was made: at most ${pastDays} days ago and ${futureMinutes} minutes ahead. Default: when the event arrives.'}
+        reservation:
+          type: string
+          minLength: 1
+          maxLength: ${idBytes}
+          description: The reservation to settle. The usage is charged and the rest is freed. If it has expired, the usage is still charged.
+        metadata:
+          type: object
+          maxProperties: ${metadataPairs}
+          additionalProperties: {type: string}
+          description: Kept in the ledger. Keys and values have at most ${metadataBytes} bytes together.
+        basis:
+          type: string
+          enum: [told, counted, held]
+          default: told
+          description: 'How the usage is known: reported by the provider (`told`), estimated (`counted`), or as reserved (`held`).'
+        parts: *parts
+        served_model: {type: string, minLength: 1, maxLength: ${modelBytes}, description: 'The model that the provider says it ran. If it has a price, that price is used.'}
+        cost_stated: {type: boolean, default: false, description: '`usage.usd` is the cost of the whole call as the provider reported it.'}
+        uncertain:
+          type: array
+          maxItems: ${uncertain}
+          items: {type: string, minLength: 1, maxLength: ${providerNameBytes}}
+          description: Reasons why the cost may be wrong, as `usage.foo` for a field that you do not understand.
+        provider_usage:
+          type: object
+          maxProperties: ${providerUsage}
+          additionalProperties: {type: [number, string]}
+          description: The numbers of the provider's usage object, by path, as `details.cached_tokens`. A string may hold a number. They are kept if the cost is uncertain.
+        <<: *conditions
+
+    IngestResult:
+      type: object
+      required: [accepted, duplicates, rejected, durability]
+      properties:
+        accepted: {type: integer, description: Events that were new.}
+        duplicates: {type: integer, description: Events that were already recorded.}
+        rejected: {type: array, items: {$ref: '#/components/schemas/Rejection'}, description: Events that were not recorded. A retry does not help.}
+        durability: {type: string, enum: [quorum, node], description: '`quorum` with 200, `node` with 202.'}
+
+    Rejection:
+      type: object
+      required: [index, id, code, detail]
+      properties:
+        index: {type: integer, description: 'The event''s position in the request, from 0.'}
+        id: {type: string, description: The event's id.}
+        code: {$ref: '#/components/schemas/RejectionCode'}
+        detail: {type: string, description: 'What is wrong, for people.'}
+
+    RejectionCode:
+      type: string
+      x-enumDescriptions:
+        id_conflict: The id was used before for an event with other content.
+        key_unknown: There is no such API key.
+        account_unknown: There is no such account.
+        capability_unknown: A capability is not defined.
+        invalid_id: '`id` is missing or not valid.'
+        invalid_account: '`account` is missing or not valid.'
+        invalid_entities: '`entities` is missing or not valid.'
+        invalid_usage: '`usage` is not an object, or has too many capabilities.'
+        invalid_amount: An amount is negative, too large or not an integer.
+        invalid_time: '`at` is not a time, is out of range, or lies in a period that retention has dropped.'
+        invalid_model: '`model` is not valid, or is missing where a price needs it.'
+        invalid_service_tier: '`service_tier` is not known.'
+        invalid_basis: '`basis` is not known.'
+        invalid_member: '`member` is not valid.'
+        invalid_subjects: '`subjects` is not valid.'
+        invalid_reservation: '`reservation` is not valid.'
+        invalid_metadata: '`metadata` is not valid, or too large.'
+        invalid_parts: '`parts` is not valid.'
+        invalid_billing: Another field that affects the price is not valid.
+
+    Extension:
+      type: object
+      additionalProperties: false
+      required: [ttl_ms]
+      properties:
+        ttl_ms: {type: integer, minimum: ${minTTL}, maximum: ${ttl}, description: Keep the reservation for this long from now. It never expires earlier than it would have.}
+        add: {$ref: '#/components/schemas/Usage', description: 'Amounts to reserve in addition, at least one. They are decided like a check.'}
+        step:
+          type: integer
+          minimum: 1
+          maximum: ${step}
+          description: Number your additions 1, 2, 3 and so on. One whose number is not above the last allowed one adds nothing, which makes a retry safe.
+        as: {$ref: '#/components/schemas/Alternative', description: Price the reservation this way from here on.}
+
+    Extended:
+      type: object
+      required: [expires_at]
+      properties:
+        expires_at: {type: string, format: date-time, description: When the reservation expires.}
+        allowed: {type: boolean, description: 'True, if the request added to the reservation.'}
+
+    Released:
+      type: object
+      required: [released]
+      properties:
+        released: {type: object, additionalProperties: {type: integer, format: int64}, description: Amounts by capability.}
+
+    Status:
+      type: object
+      required: [status]
+      properties:
+        status: {type: string, enum: [ok]}
+
+    Problem:
+      type: object
+      description: An error, as in RFC 9457.
+      required: [type, title, status, code, detail]
+      properties:
+        type: {type: string, description: Always `about:blank`.}
+        title: {type: string, description: The name of the status.}
+        status: {type: integer, description: The HTTP status.}
+        code: {$ref: '#/components/schemas/ErrorCode'}
+        detail: {type: string, description: 'What is wrong, for people.'}
+        errors: {type: array, maxItems: ${problems}, items: {$ref: '#/components/schemas/FieldError'}, description: 'With `invalid_request`, the wrong fields.'}
+
+    FieldError:
+      type: object
+      required: [field, message]
+      properties:
+        field: {type: string, description: 'Its path, as `checks[2].usage.tokens`.'}
+        message: {type: string, description: What is wrong with it.}
+
+    ErrorCode:
+      type: string
+      x-enumDescriptions:
+        invalid_request: '400: The request is malformed, or a field is wrong. See `errors`.'
+        unauthorized: '401: The token is missing, unknown or expired.'
+        forbidden: '403: The token''s role does not open the data plane.'
+        not_found: '404: There is no such path or account, or the token does not cover the account.'
+        reservation_unknown: '404: There is no such reservation.'
+        method_not_allowed: '405: The path takes another method. See `Allow`.'
+        request_timeout: '408: The request did not arrive within ${readSeconds} seconds.'
+        reservation_expired: '410: The reservation has expired, or was settled or released.'
+        too_large: '413: The body is too large.'
+        overloaded: '429: The node is busy. Retry after `Retry-After`, or on another node.'
+        internal: '500: An unexpected error. The node''s log has it.'
+        unavailable: '503: The node cannot reach the cluster, or could not decide in time. This is not a denial: retry on another node.'
