@@ -13,6 +13,8 @@ import (
 	"github.com/bursar-dev/bursar/cmd/bursar/ctl"
 )
 
+//go:generate go test -count=1 -run TestReferenceIsCurrent . -write-reference
+
 // Exit codes of every command.
 const (
 	exitDone   = 0
@@ -36,7 +38,7 @@ type cli struct {
 	Backups backupsCmd `cmd:"" help:"Keep encrypted backups in a directory or a bucket, on a schedule."`
 	Restore restoreCmd `cmd:"" help:"Create a new cluster from a backup."`
 	Salvage salvageCmd `cmd:"" help:"Create a backup from the disks of a cluster that has lost its majority."`
-	Openapi openapiCmd `cmd:"" help:"Print the control plane's OpenAPI document."`
+	Openapi openapiCmd `cmd:"" help:"Print the OpenAPI document of the control plane or the data plane."`
 	Version versionCmd `cmd:"" help:"Print the version."`
 
 	ctl.Commands
@@ -52,14 +54,7 @@ func run(args []string) int {
 	context.AfterFunc(ctx, stop)
 
 	var c cli
-	parser, err := kong.New(&c, ctl.Vars(),
-		kong.Name("bursar"),
-		kong.Description("Checks each AI call against budgets before it is made, and records what it cost."),
-		kong.UsageOnError(),
-		kong.ConfigureHelp(kong.HelpOptions{Compact: true, NoExpandSubcommands: true}),
-		kong.DefaultEnvars("BURSAR"),
-		kong.BindTo(ctx, (*context.Context)(nil)),
-	)
+	parser, err := newParser(ctx, &c)
 	if err != nil {
 		return report(err, exitFailed)
 	}
@@ -74,6 +69,17 @@ func run(args []string) int {
 		return report(err, exitFailed)
 	}
 	return exitDone
+}
+
+func newParser(ctx context.Context, c *cli) (*kong.Kong, error) {
+	return kong.New(c, ctl.Vars(),
+		kong.Name("bursar"),
+		kong.Description("Checks each AI call against budgets before it is made, and records what it cost."),
+		kong.UsageOnError(),
+		kong.ConfigureHelp(kong.HelpOptions{Compact: true, NoExpandSubcommands: true}),
+		kong.DefaultEnvars("BURSAR"),
+		kong.BindTo(ctx, (*context.Context)(nil)),
+	)
 }
 
 // report prints an error. It returns the error's own exit code, or code.

@@ -1,0 +1,73 @@
+package main
+
+import (
+	"errors"
+	"flag"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/bursar-dev/bursar/admin"
+	"github.com/bursar-dev/bursar/enforcer/server"
+	"github.com/bursar-dev/bursar/internal/reference"
+)
+
+var writeReference = flag.Bool("write-reference", false, "write the pages of docs/reference")
+
+func referencePages(t *testing.T) map[string]string {
+	parser, err := newParser(t.Context(), &cli{})
+	data, dataErr := reference.DataAPI(server.Document())
+	control, controlErr := reference.ControlAPI(admin.Document())
+	metrics, metricsErr := reference.Metrics(os.DirFS("../.."))
+	if err := errors.Join(err, dataErr, controlErr, metricsErr); err != nil {
+		t.Fatal(err)
+	}
+	return map[string]string{
+		"data-api.md": data, "control-api.md": control, "metrics.md": metrics,
+		"cli.md": reference.CLI(parser.Model), "settings.md": reference.Settings(parser.Model),
+	}
+}
+
+func TestReferenceIsCurrent(t *testing.T) {
+	for name, want := range referencePages(t) {
+		path := filepath.Join("../../docs/reference", name)
+		if *writeReference {
+			if err := os.WriteFile(path, []byte(want), 0o644); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if got, _ := os.ReadFile(path); string(got) != want {
+			t.Errorf("docs/reference/%s is stale. Run: %s\n%.2000s", name, reference.Command, cmp.Diff(string(got), want))
+		}
+	}
+}
+
+func TestReferenceNamesEveryVariable(t *testing.T) {
+	parser, err := newParser(t.Context(), &cli{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	pages := reference.CLI(parser.Model) + reference.Settings(parser.Model)
+	top, _ := filepath.Glob("*.go")
+	below, _ := filepath.Glob("*/*.go")
+	variable := regexp.MustCompile(`"BURSAR_([A-Z_]+)"`)
+	for _, name := range append(top, below...) {
+		if strings.HasSuffix(name, "_test.go") || filepath.Dir(name) == "e2e" {
+			continue
+		}
+		source, err := os.ReadFile(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, m := range variable.FindAllStringSubmatch(string(source), -1) {
+			ofFlag := strings.ToLower(strings.ReplaceAll(m[1], "_", "-"))
+			if !strings.Contains(pages, "`BURSAR_"+m[1]+"`") && !strings.Contains(pages, "--"+ofFlag+"=") {
+				t.Errorf("%s reads %s: add it to internal/reference/settings.go", name, m[0])
+			}
+		}
+	}
+}

@@ -1,0 +1,14 @@
+// Package reference writes the pages of docs/reference. They depend on the source alone, never on the
+// machine or the date. The program does not import this package: a test in cmd/bursar calls it, and
+//
+//	go generate ./cmd/bursar
+//
+// has that test write the pages.
+//
+//	api.go        an API, from its OpenAPI document
+//	schema.go     its types
+//	cli.go        commands, from the parser's model
+//	settings.go   the flags of servers, and the environment
+//	metrics.go    metrics, from their declarations in the source
+//	markdown.go   pages, tables and escapes
+package reference
