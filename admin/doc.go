@@ -5,12 +5,15 @@
 //
 // # A request, in the order in which it is handled
 //
+//	api.go, outside.go    what the API is made of, and how it reaches people
 //	harden.go             limits, request ids, panics
-//	mux.go, route.go      which operation it is
+//	mux.go, route.go, operation.go   which operation it is
+//	target.go             which entities it concerns
 //	guard.go, role.go     who the caller is, and whether the caller may
 //	browser.go, secret.go cookies; secrets
 //	input.go, schema.go, param.go    the form: what the OpenAPI document says is what is accepted
-//	one handler           one file for each resource, such as accounts.go or ledger.go
+//	one handler           one file for each resource; see below
+//	wire.go, page.go, stream.go      types of the wire; pages and streams of lists
 //	null.go               no null in a response but where the document allows one
 //	problem.go            every error
 //	wording.go            the state machine's refusals, in the words that users know
@@ -19,6 +22,31 @@
 //
 // Whatever is done is on the audit trail, because the command that does it writes the entry. What changes
 // nothing, an export or a secret that is shown, calls api.note before its answer begins.
+//
+// # Resources
+//
+//	accounts.go, entities.go, family.go       accounts and their trees
+//	catalog.go, derived.go                    entity types and capabilities
+//	search.go, names.go                       finding things, and the names of ids
+//	assignments.go, defaults.go, balances.go  budgets
+//	raises.go, requests.go                    raises, and requests for them
+//	tree.go, treequery.go, ratio.go           entities with their budgets, filtered and sorted
+//	ask.go, simulations.go, refusals.go       dry runs, replays of the ledger, and recent denials
+//	keys.go, exposed.go                       API keys, and mail about one that has leaked
+//	policies.go, policy_rights.go, effective.go    policies, who may change them, and which apply
+//	members.go, roles.go, tokens.go, me.go, explain.go    who may do what, and why
+//	identity_providers.go, directory.go, scim*.go         SSO and SCIM
+//	embeds.go, frames.go                      embedded views, and the sites that may frame them
+//	provider*.go, gateway_trial.go, sinks.go  providers, their health and tests; log exports
+//	prices*.go                                the price book
+//	ledger*.go, adjustments.go, retention.go, verify.go   the ledger
+//	rejected.go, unattributed.go, uncertain.go            events that need attention
+//	usage.go, usagetop*.go                    sums and rankings
+//	statement*.go, invoice.go, reconciliations.go         statements, invoices, and providers' bills
+//	alerts.go, channels.go                    alerts and who gets them
+//	audit.go, checkpoint.go                   the audit trail
+//	cluster.go, health.go, backup*.go, vault.go           nodes, backups, and the key for secrets
+//	probes.go, metrics.go, spend_metrics.go   health checks and metrics
 //
 // # What keys and members see of their own
 //

@@ -39,6 +39,8 @@
 //	generator*.go    what the generator used; machine_*.go: what everybody used
 //	scale*.go        what a node costs with a million entities; process_*.go: memory and processor time of it
 //	overload.go      more than a cluster can do
+//	scenes.go        checks while something else goes on in the cluster
+//	gateway*.go      what a gateway adds to a call
 //	compare.go       Bursar and others in alternating rounds; store.go: what the others can do; compare_report.go: ratios with their spread
 //	loop.go          the open and the closed loop; pace*.go: starting calls on time
 //	latency.go       histograms

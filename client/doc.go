@@ -103,9 +103,12 @@
 //	deliver.go, later.go, watch.go, void.go, older.go    stale connections, stored responses, lost checks, older nodes
 //	admin*.go, prices.go, statement.go, rejected.go, unattributed.go, uncertain.go        Admin: the control plane
 //	setup.go                 the first owner of a cluster; tests of providers and of the gateway
+//	signin.go, password_reset.go    Admin as a person who signs in
+//	defaults.go, backup.go   default budgets; reports of scheduled backups
+//	ledger_chain.go, audit_chain.go, legacy_chain.go, checkpoint.go    the hashes of the ledger and the audit trail, and signed checkpoints
 //	call.go, stream.go       one call: tries, retries, and what an answer means
 //	endpoint.go              the choice of an endpoint
-//	problem.go, codec.go, options.go, id.go, memo.go, ledger_chain.go
+//	problem.go, codec.go, options.go, id.go, memo.go
 //
 // Package gateway has Transport as a server, and package parquet writes ledger lines. This package
 // imports no other package of Bursar but provider, which knows the companies' APIs.

@@ -30,6 +30,7 @@
 //	batch.go      many parts, one entry                  reconcile.go  what nodes send all the time
 //	verify.go     proof that this node still leads       barrier.go    linearizable reads
 //	rates.go      the buckets of rate limits             confirm.go    which answers count for that proof
+//	guesses.go    wrong passwords and codes, counted by the leader
 //
 //	discover.go   finding other nodes                    gossip.go     memberlist
 //	bootstrap.go  forming a cluster, once                join.go, remove.go, promote.go, transfer.go

@@ -40,6 +40,7 @@
 //	subject_value.go                        values of subjects that have budgets
 //	derived.go                              capabilities that are derived from cost
 //	models.go                               budgets for some models
+//	raise.go, carry.go                      temporary raises, and what a period carries over
 //	allocated.go, allocated_sum.go          limits that are carved out of a parent's
 //	audit*.go, document.go    the audit trail
 //	alert.go, tell.go         what people may want to hear of, and when a budget is worth telling
@@ -48,6 +49,7 @@
 // # The ledger
 //
 //	billing.go, billing_price.go, shares.go parts of a call, their prices, their place in sums by model
+//	basis.go, cost_by_model.go              how an event's amounts are known; each model's share of its cost
 //	subjects.go               the end user, session and tags of a call
 //	chain*.go                 the hash of each line
 //	ledger_index.go, ledger_query.go        finding lines

@@ -8,7 +8,8 @@
 // machine.
 //
 // Servers are used at an address that is given, or started on loopback if they are installed
-// (servers.go). The measuring itself is bench.Comparison.
+// (servers.go; owner_*.go keeps PostgreSQL from running as root). main.go has the flags. The measuring
+// itself is bench.Comparison.
 //
 // It is a program of its own so that no driver of a database is linked into bursar.
 package main

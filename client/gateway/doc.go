@@ -44,4 +44,15 @@
 // It keeps no prompt and no answer: they are in memory while a call runs. The journal has ids,
 // amounts and times. Only a sink that asks for content gets any (sink.go; spans: otlp.go, trace.go). The cluster keeps which
 // account made which stored object (responses.go).
+//
+// # Other files
+//
+//	gateway.go             Gateway, its options and its routes
+//	file.go, catalog.go    the providers file, and the models that providers list
+//	room.go                a bound on the memory that bodies take
+//	count.go               token counts of streams that broke off
+//	journal_file.go, journal_check.go    the journal's format, and whether this version can read it
+//	witness.go             who made which response, and how calls went
+//	tell.go, watcher.go    delivery to sinks, also for a client.Transport
+//	metrics.go             counters of calls
 package gateway

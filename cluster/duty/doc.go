@@ -5,4 +5,9 @@
 // nothing by itself: it proposes commands, and applying them decides.
 //
 // Package cluster does what keeps the cluster itself alive.
+//
+//	children.go    removes child keys that have ended
+//	defaults.go    keeps idle spenders in line with their default budgets
+//	raises.go      ends raises when their time has come
+//	retention.go   drops old ledger lines
 package duty

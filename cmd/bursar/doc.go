@@ -9,8 +9,8 @@
 //	ctl/                      the clients of the API, one file for each resource
 //	e2e/                      tests that run the program as real processes
 //	init.go                   the files of a new cluster
-//	serve.go                  the flags of a node
-//	gateway.go                a gateway by itself
+//	serve.go, outside.go      the flags of a node; its public URL and mail
+//	gateway*.go               a gateway by itself, and what its callers may reach
 //	edge.go, roots.go         flags of both: TLS, proxies, draining, failing open; whom the process trusts
 //	dev*.go, demo*.go         three nodes in one process, and the company that they begin with
 //	backup.go, restore.go, salvage.go    everything out of a cluster, and into a new one
@@ -18,4 +18,5 @@
 //	doctor*.go, doctor/       checks of settings and of a running cluster
 //	certs.go, pprof.go        certificates for nodes; profiles
 //	bench*.go                 measuring a cluster
+//	openapi.go, version.go    what the program says of itself
 package main

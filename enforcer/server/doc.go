@@ -7,7 +7,7 @@
 //	auth.go                   its token
 //	parse*.go, value.go       bodies to calls and events; parse_plain.go reads the usual check
 //	endpoints.go              checks, events, reservations, quotes
-//	authorize.go              checks as proxies ask for them
+//	authorize*.go             checks as proxies ask for them
 //	for_gateways.go           providers and stored responses, as gateways ask for them
 //	holder.go                 a key's balance and child keys, on their way to the control plane
 //	gateway_calls.go          an account's settings for gateways, and the refusals that they report

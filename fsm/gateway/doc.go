@@ -2,6 +2,7 @@
 // go to (providers), and where copies of calls are sent (sinks). Each belongs to an account, or to the
 // whole cluster. It also keeps which account made which stored response (response.go) or other object
 // (object.go), each account's settings for gateways (settings.go), and which keys were seen in requests (exposed.go).
+// state.go has the module and its rows, and command.go what changes them.
 //
 // Credentials are sealed before they are proposed (package internal/vault). So no replica, log, backup or
 // audit entry can show them, and the state machine never sees them.

@@ -16,7 +16,8 @@
 //	raftlog.go    raft's log on that disk                  network.go   links, and what can happen to them
 //	chaos.go      what goes wrong                          admin.go     limits, entities, tokens, nodes
 //	client.go     callers                                  http.go      their requests
-//	rates.go      calls that a policy counts
+//	rates.go      calls that a policy counts               keys.go      API keys that are made and revoked
+//	alerts.go     alerts, which nobody gets twice
 //	careful.go    callers who do more than they have to    busy.go      a node that gets a third of its time
 //	oracle.go     what may be true                         budget.go    what callers know of a budget
 //	replicas.go   comparing nodes                          finale.go    healing, and the closing of the books

@@ -6,6 +6,25 @@
 //	input.go whole_file.go           what is read from files, and files that are written whole or not at all
 //	holder.go run.go run_clients.go  what is done with an API key alone, at a gateway
 //	progress.go usage_error.go       what is shown of long work, and errors that the caller can correct
+//	explain.go                       errors of the API, with what to do about them
+//
+// The commands:
+//
+//	account.go entity.go catalog*.go               accounts, their trees, entity types and capabilities
+//	assignment.go default.go raise.go request.go   budgets, default budgets, raises and requests for them
+//	key.go policy.go simulate.go                   API keys, policies, and what a proposed one would deny
+//	member.go role.go token.go me.go reset.go      people, their roles and tokens
+//	identity_provider.go scim.go                   SSO and directories
+//	provider*.go sink.go prices*.go                what gateways call, where they export logs, and prices
+//	alert.go channel.go                            alerts and who gets them
+//	apply*.go                                      configuration from a file
+//	check.go ingest.go                             the data plane: checks, reservations and events
+//	balance.go tree.go usage.go                    balances and sums
+//	ledger*.go adjust.go retention.go              ledger lines, corrections, and how long they are kept
+//	rejected.go unattributed.go                    events that need attention
+//	statement.go reconcile*.go cost_report.go      statements, and comparisons with providers' bills
+//	audit*.go verify*.go                           the audit trail; verification of it and of the ledger
+//	cluster.go                                     nodes
 //
 // It is not for: running nodes, which package node does.
 package ctl

@@ -2,7 +2,7 @@
 // those has one subject and stays far below the ten minutes that `go test` gives a package.
 //
 //	program.go             building the program once for all packages; Main, Long, NotShort, NotInstalled
-//	process.go, ports.go   one run of the program; ports that no other test gets
+//	process*.go, ports.go  one run of the program; ports that no other test gets
 //	datadir.go             where nodes keep their state
 //	cluster.go             nodes that are started, killed and asked
 //	command.go, dev.go     commands against a cluster; `bursar dev`
