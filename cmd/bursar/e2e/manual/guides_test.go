@@ -76,8 +76,8 @@ type reader struct {
 var (
 	placeholder = regexp.MustCompile(`\b[a-z]{2,3}_…`)
 	secretOrID  = regexp.MustCompile(`\b([a-z]{2,3}_)[\w-]{26,}`)
-	// The gateway records a call after its response, so these may need another look.
-	lagging = regexp.MustCompile(`^bursar (ledger|alert) list `)
+	// These may be repeated: a list can lag behind a call, and a check that a busy node cannot decide in time holds nothing.
+	repeatable = regexp.MustCompile(`^bursar (ledger list|alert list|check) |/v1/check `)
 )
 
 func newReader(t *testing.T) *reader {
@@ -88,7 +88,7 @@ func newReader(t *testing.T) *reader {
 		time.Sleep(left)
 	}
 	port := e2e.FreeDevPorts(t)
-	return &reader{t: t, dir: t.TempDir(), port: port, printed: map[string]string{}, adapt: strings.NewReplacer(
+	return &reader{t: t, dir: e2e.DataDir(t), port: port, printed: map[string]string{}, adapt: strings.NewReplacer(
 		":7060", fmt.Sprint(":", port+e2e.DevGatewayOffset), ":7070", fmt.Sprint(":", port), ":7080", fmt.Sprint(":", port+e2e.DevAdminOffset),
 		"2026-10", time.Now().UTC().AddDate(0, 0, -70).Format("2006-01"))}
 }
@@ -105,7 +105,7 @@ func (r *reader) follow(name, page string) {
 			err = os.WriteFile(filepath.Join(r.dir, s.File), []byte(s.Content), 0o600)
 		case strings.HasPrefix(s.Command, "bursar serve "):
 			err = r.serve(s)
-		case lagging.MatchString(s.Command):
+		case repeatable.MatchString(s.Command):
 			err = e2e.Retry(r.t.Context(), e2e.CommandWithin, func() error { return r.run(s) })
 		default:
 			err = r.run(s)
@@ -123,7 +123,9 @@ func (r *reader) serve(s step) error {
 		if !shows(p.Stdout.String(), s.Output) {
 			return fmt.Errorf("printed\n%s\nbut the page shows\n%s%s", p.Stdout, s.Output, p.Tail())
 		}
-		return nil
+		// A reader is slower than the rest of the node's start.
+		return r.run(step{Command: r.adapt.Replace(
+			"curl -sSf http://127.0.0.1:7070/readyz && curl -sSf http://127.0.0.1:7060/readyz && test -s bursar-cluster/data/node-1/root-token")})
 	})
 }
 
