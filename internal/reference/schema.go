@@ -14,7 +14,7 @@ import (
 type schema struct {
 	Ref                             string `json:"$ref"`
 	Type                            typeList
-	Format, Description, Pattern    string
+	Format, Description             string
 	Default                         json.RawMessage
 	Enum                            []any
 	EnumDescriptions                map[string]string `json:"x-enumDescriptions"`

@@ -67,7 +67,7 @@ func newPlane(t *testing.T, c *e2e.Cluster) (_ *plane, printed object) {
 	return &plane{Cluster: c, document: d, asked: map[string]bool{}}, printed
 }
 
-// ask sends a request to a route of the document, again while the node answers 503. It validates
+// ask sends a request to a route of the document, again while the node answers 429 or 503. It validates
 // each response, and returns the last. headers are names and values.
 func (p *plane) ask(route, body string, status int, headers ...string) (answer object) {
 	t := p.T
@@ -93,7 +93,7 @@ func (p *plane) ask(route, body string, status int, headers ...string) (answer o
 			t.Fatalf("%s: the document has no %d of type %s", route, res.StatusCode, media)
 		}
 		mustDo(t, described.Value.Content[media].Schema.Value.VisitJSON(answer))
-		if res.StatusCode == http.StatusServiceUnavailable {
+		if res.StatusCode == http.StatusServiceUnavailable || res.StatusCode == http.StatusTooManyRequests {
 			return fmt.Errorf("%s: %s", route, text)
 		}
 		// An ingest answers 202 if the log is slow.
@@ -124,6 +124,7 @@ func responses(t *testing.T, c *e2e.Cluster) {
 	c.Put(0, "/v1/accounts/acme/assignments", json.RawMessage(`{"assignments":[
 		{"entity":"team","capability":"tokens","limit":1,"cadence":"year","enforcement":"soft"},
 		{"entity":"acme","capability":"tokens","limit":null,"cadence":"month"}]}`))
+	c.Put(0, "/v1/prices", json.RawMessage(`{"own":{"input_cost_per_token":1e-6,"output_cost_per_token":1e-6}}`))
 	var key struct{ Secret string }
 	mustDo(t, c.Insist(http.MethodPost, "http://"+c.Nodes[0].Admin+"/v1/accounts/acme/keys", object{"name": "k", "entity": "team"}, &key))
 	const (
@@ -152,7 +153,7 @@ func responses(t *testing.T, c *e2e.Cluster) {
 	p.has(p.ask(check, `{`+who+`,"colour":1}`, 400), "errors")
 	p.ask(check, `{`+who+`}`, 401, "Authorization", "")
 	p.ask(check, `{"account":"none","entities":["x"]}`, 404)
-	p.has(p.ask("POST /v1/quote", `{"model":"gpt-4o","service_tier":"odd","usage":{"input_tokens":1}}`, 200), "price_model", "unpriced", "unpriced_model", "unpriced_name")
+	p.has(p.ask("POST /v1/quote", `{"model":"own","service_tier":"odd","usage":{"input_tokens":1}}`, 200), "price_model", "unpriced", "unpriced_model", "unpriced_name")
 
 	p.ask(extend, `{"ttl_ms":600000}`, 200)
 	p.has(p.ask(extend, `{"ttl_ms":600000,"add":{"requests":1},"step":1}`, 200), "allowed")
