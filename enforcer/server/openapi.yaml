@@ -715,9 +715,9 @@ components:
     Problem:
       type: object
       description: An error, as in RFC 9457.
-      required: [title, status, code, detail]
+      required: [type, title, status, code, detail]
       properties:
-        type: {type: string, description: '`about:blank`, if present.'}
+        type: {type: string, description: Always `about:blank`.}
         title: {type: string, description: The name of the status.}
         status: {type: integer, description: The HTTP status.}
         code: {$ref: '#/components/schemas/ErrorCode'}

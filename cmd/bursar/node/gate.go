@@ -140,6 +140,7 @@ const (
 // unavailable is the body of a 503.
 func unavailable(why error) []byte {
 	body, _ := json.Marshal(client.Problem{
+		Type:   "about:blank",
 		Title:  http.StatusText(http.StatusServiceUnavailable),
 		Status: http.StatusServiceUnavailable,
 		Code:   "unavailable",

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"testing"
 
 	"github.com/valyala/fasthttp"
@@ -74,5 +75,11 @@ func checkProblem(t *testing.T, contentType string, body []byte, detail string) 
 	}
 	if p.Code != "unavailable" || p.Status != 503 || p.Detail != detail {
 		t.Errorf("%+v, want unavailable, 503, %q", p, detail)
+	}
+}
+
+func TestTheGatesProblemHasAType(t *testing.T) {
+	if body := string(unavailable(errStopping)); !strings.Contains(body, `"type":"about:blank"`) {
+		t.Error(body)
 	}
 }
