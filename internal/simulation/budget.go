@@ -94,6 +94,7 @@ func (b *budget) transit(now time.Time, removed func(node string) bool) (sum int
 // limitWrite is one write of a limit.
 type limitWrite struct {
 	value  int64
+	ends   int64 // the raise that it ends, if that added to the limit
 	issued time.Time
 	acked  time.Time // zero: its outcome is not known
 	void   bool      // it was rejected

@@ -21,11 +21,13 @@ var known = []struct {
 	{"a node had missed a join, refused the new node its vote, and nobody was elected", []uint64{250052416684}},
 	{"a heartbeat that had waited for the disk gave a candidate a leader, and nobody was elected", []uint64{250052447248}},
 	{"a restarted node took its earlier event for a new one under the same id", []uint64{477664405003}},
+	{"a release was answered while the origin's disk was full, and charged on expiry after a restart", []uint64{4000001835}},
 	{"a removal that was repeated was refused", []uint64{6017239}},
 	{"the simulation took a node for cut off that reached one that had joined", []uint64{6002375, 6004492}},
 	{"the simulation demanded a write of a cluster without a majority", []uint64{
 		6001806, 6003365, 6008405, 6009665, 6011481, 6013099, 6013207, 6014973, 6018626,
 	}},
 	{"the simulation did not know that the draws of a removed node outlast their reservations", []uint64{173780271910}},
+	{"the simulation forgot a raise whose outcome was unknown, and took its end for an overspend", []uint64{5000000213}},
 	{"the simulation failed a write as full after the disk was freed", []uint64{6004140}},
 }

@@ -52,7 +52,7 @@ func (w *World) raiseLimit(d *dice) {
 	*o.limits[entity] = append(all, raised)
 	o.stats.Raises++
 	o.mu.Unlock()
-	ended := &limitWrite{value: was}
+	ended := &limitWrite{value: was, ends: max(0, amount)}
 	w.acts.Go(func() {
 		time.Sleep(time.Until(until.Add(-w.c.ClockError - time.Millisecond)))
 		o.mu.Lock()

@@ -128,8 +128,7 @@ func (a *auditor) look(now time.Time) string {
 		for _, p := range a.nodes {
 			s.grantable += st.grantable(p, now)
 		}
-		_, most := o.limit(b.id.entity, time.Time{})
-		s.overdrafts = b.overdrafts + max(0, most-s.limit)
+		s.overdrafts = b.overdrafts + max(0, o.highest(b.id.entity)-s.limit)
 		s.informed = !slices.ContainsFunc(a.nodes, func(p *process) bool {
 			return p.informed.Load() < o.furthest && p.enforcer.Load().Ready() == nil
 		})
@@ -138,6 +137,22 @@ func (a *auditor) look(now time.Time) string {
 		}
 	}
 	return ""
+}
+
+// highest returns the highest limit that anybody has tried to give an entity. Raises add up if the end of
+// one is not known to have come before the next.
+func (o *oracle) highest(entity string) (most int64) {
+	var lingering int64
+	for _, w := range *o.limits[entity] {
+		most = max(most, w.value+lingering)
+		if w.acked.IsZero() {
+			lingering += w.ends
+		}
+	}
+	if entity == "blue" {
+		most += o.w.c.CarryMax
+	}
+	return most
 }
 
 // grantable returns what a node could grant of the budget. That is nothing outside its period.
