@@ -6,40 +6,55 @@ import (
 
 	"github.com/bursar-dev/bursar/enforcer/hold"
 	"github.com/bursar-dev/bursar/enforcer/rate"
+	"github.com/bursar-dev/bursar/enforcer/room"
 	"github.com/bursar-dev/bursar/fsm"
 )
 
-// change is what a batch of log entries does to one slot.
-type change struct {
-	pending   int64 // charges that were settled, or belong to a duplicate
-	overdraft int64
-	releasing int64 // releases seen applied
-	final     bool  // a final release is among them
-	freed     int64 // what ended reservations and draws had held
-	ending    int64 // what was known to be free soon
-	uncovered int64 // drawn on this node's lease beyond what was pending or held for it
-	budget    *fsm.Budget
+// batch collects what log entries do to this node. Only the apply goroutine uses it.
+type batch struct {
+	e       *Enforcer
+	changes map[fsm.BudgetKey]*room.Change
+	ended   []hold.ID
 }
 
-// changes collects a batch's changes by budget. Only the apply goroutine uses it.
-type changes map[fsm.BudgetKey]*change
-
-func (cs changes) at(key fsm.BudgetKey) *change {
-	c := cs[key]
+func (b *batch) at(key fsm.BudgetKey) *room.Change {
+	c := b.changes[key]
 	if c == nil {
-		c = &change{}
-		cs[key] = c
+		c = &room.Change{}
+		b.changes[key] = c
 	}
 	return c
 }
 
 // Applied implements fsm.Observer. It is the one place where this node learns what the log has
-// done. Everything that a batch does to one slot happens in one step. So nobody sees a lease that
-// has shrunk while the charges that shrank it still count as pending.
+// done, and the one place where a reservation's room is freed. Everything that a batch does to one slot
+// happens in one step.
 func (e *Enforcer) Applied(c *fsm.Changes) {
+	hadRows := e.roster.Load().Rows
 	if c.Full || c.Global || c.Nodes {
 		e.readNodes()
 	}
+	e.forgetCompiled(c)
+	b := &batch{e: e, changes: make(map[fsm.BudgetKey]*room.Change, len(c.Budgets))}
+	b.collect(c)
+	b.follow(c.Witness)
+	all := c.Full || hadRows != e.roster.Load().Rows
+	if all || c.Nodes || len(c.Terms)+len(c.Deleted) > 0 {
+		e.reread(c, all || c.Nodes)
+	}
+	e.applied.Store(c.Index)
+	if !e.begun.Load() {
+		e.beginBoot(b, c.Witness)
+	} else if all {
+		e.review(b)
+		b.follow(c.Witness)
+		e.payDebts()
+	}
+	e.ship.complete()
+}
+
+// forgetCompiled drops what this node has compiled from things that have changed.
+func (e *Enforcer) forgetCompiled(c *fsm.Changes) {
 	if c.Full || c.Removed > 0 && e.catalog.Load().gone.Add(int64(c.Removed)) > maxGone {
 		e.catalog.Store(newCatalog())
 	}
@@ -62,177 +77,176 @@ func (e *Enforcer) Applied(c *fsm.Changes) {
 	for _, id := range c.Values {
 		cat.forgetValue(id)
 	}
-	cs := make(changes, len(c.Budgets))
-	var ended []hold.ID
+}
+
+// collect notes what entries have done. Rows come first, because no row is made after its end.
+func (b *batch) collect(c *fsm.Changes) {
+	e := b.e
+	for _, m := range c.Made {
+		if m.Row.Node == e.c.Node && e.begun.Load() {
+			b.made(m.Row)
+			for _, a := range m.Amounts {
+				b.at(a.Budget).Lost += a.Own
+			}
+		}
+	}
 	for i := range c.Events {
-		ended = e.collectEvent(&c.Events[i], cs, ended)
+		b.event(&c.Events[i])
+	}
+	for _, text := range c.Ended {
+		if id, ok := hold.ParseID([]byte(text)); ok {
+			b.over(id)
+		}
 	}
 	for _, r := range c.Seen {
-		if r.Node == e.c.Node && r.Boot == e.boot.Load() {
-			if given, ok := e.agent.seen(r.Seq); ok {
-				ch := cs.at(given.Budget)
-				ch.releasing += given.Amount
-				ch.final = ch.final || given.Final
-			}
+		if r.Node != e.c.Node || r.Boot != e.boot.Load() {
+			continue
+		}
+		if given := e.agent.seen(r.Seq); given != nil && given.ends != (hold.ID{}) {
+			b.over(given.ends)
+		} else if given != nil {
+			b.at(given.release.Budget).Released += given.release.Amount
 		}
 	}
 	for i := range c.Budgets {
-		cs.at(c.Budgets[i].Key).budget = &c.Budgets[i]
-	}
-	for key, ch := range cs {
-		e.changeSlot(key, ch, c.Index)
-	}
-	if c.Full || c.Nodes || len(c.Terms)+len(c.Deleted) > 0 {
-		e.reread(c)
-	}
-	e.applied.Store(c.Index)
-	e.beginBoot()
-	e.ship.complete()
-	e.journalEnded(ended)
-	if c.Full {
-		e.agent.reviewSoon()
+		b.at(c.Budgets[i].Key).Budget = &c.Budgets[i]
 	}
 }
 
-// collectEvent notes what an event does: its pending charges are settled, and everything held for
-// the reservation that it names is over, whatever its charges say.
-func (e *Enforcer) collectEvent(ev *fsm.EventApplied, cs changes, ended []hold.ID) []hold.ID {
-	var used []rate.Claim // of rate limits
-	if own, ok := e.ship.applied(ev); ok {
-		if ev.Outcome == fsm.Settled {
-			used = e.limitsUsed(own)
+// made notes that a reservation of this node has a row, which takes the place of what it has on the leases.
+func (b *batch) made(row *fsm.Reservation) {
+	id, ok := hold.ParseID([]byte(row.ID))
+	known := false
+	b.e.table.with(id, func(_ *tableShard, r *reservation, _ *ending) {
+		if known = r != nil; known {
+			r.logged = true
+			b.free(r)
 		}
-		for i := range own.Charges {
-			l := &own.Charges[i]
-			ch := cs.at(l.Budget)
-			ch.pending += drawnOn(l, e.c.Node)
-			ch.overdraft += l.Amount - l.Drawn
-			ch.ending += e.countedTwice(own, l)
-			if ev.Outcome == fsm.Settled {
-				ch.uncovered -= drawnOn(l, e.c.Node)
-			}
+	})
+	if ok && !known {
+		b.e.disown(id, row.Account)
+	}
+}
+
+// event notes what an event does: its pending charges are settled, and the reservation that it names is
+// over, whatever its charges say.
+func (b *batch) event(ev *fsm.EventApplied) {
+	e := b.e
+	var used []rate.Claim // of rate limits
+	if own := e.ship.applied(ev); own != nil {
+		if ev.Outcome == fsm.Settled {
+			used = e.limitsUsed(own.ev)
+		}
+		for i := range own.pending {
+			b.at(own.pending[i].s.key).Settle(&own.pending[i].Pending)
 		}
 	}
 	if id, ok := hold.ParseID([]byte(ev.Reservation)); ok {
-		if e.collectReservation(id, ev, cs, used) {
-			ended = append(ended, id)
-		}
+		e.table.with(id, func(sh *tableShard, r *reservation, _ *ending) {
+			if r != nil && r.account == ev.Account {
+				b.end(sh, r, ending{settled: true}, used...)
+			}
+		})
 	}
 	e.rates.untie(nil, used) // usage that no reservation had estimated
-	if ev.Outcome == fsm.Settled {
-		for i := range ev.Charges {
-			if l := &ev.Charges[i]; l.On == e.c.Node {
-				cs.at(l.Budget).uncovered += l.Drawn
-			}
+	for i := range ev.Charges {
+		if l := &ev.Charges[i]; l.On == e.c.Node {
+			b.at(l.Budget).Lost += l.Drawn
 		}
 	}
-	return ended
 }
 
-// collectReservation ends what this node holds for a reservation, as its origin or as a holder. It
-// reports whether there was anything to end.
-func (e *Enforcer) collectReservation(id hold.ID, ev *fsm.EventApplied, cs changes, used []rate.Claim) (ended bool) {
-	if id.Node != e.c.Node {
-		d := e.draws.settle(id, e.now(), func(h hold.Hold) bool { return e.owns(ev.Account, h.Budget) })
-		if d == nil {
-			return false
+// over notes that a reservation has ended without an event.
+func (b *batch) over(id hold.ID) {
+	b.e.table.with(id, func(sh *tableShard, r *reservation, _ *ending) {
+		if r != nil {
+			b.end(sh, r, expired)
 		}
-		for _, h := range d.holds {
-			cs.at(h.Budget).free(h.Amount)
-		}
-		e.firm(d)
-		return true
-	}
-	e.table.with(id, func(sh *tableShard, r *reservation, _ *ending) {
-		if r == nil || r.account != ev.Account {
-			return
-		}
-		for _, h := range r.holds {
-			if h.On == e.c.Node {
-				ch := cs.at(h.Budget)
-				ch.free(h.Amount)
-				if r.event != "" || r.over != nil {
-					ch.ending += h.Amount
-				}
-			} else {
-				e.notices.settled(id, h.On)
-			}
-		}
-		e.table.end(sh, r, ending{settled: true}, used...)
-		ended = true
 	})
-	return ended
 }
 
-// free notes a hold that is over. It covers what the same batch draws on the budget.
-func (ch *change) free(amount int64) {
-	ch.freed += amount
-	ch.uncovered -= amount
+// end removes a reservation. One that was over keeps its own ending, unless this is an event's.
+func (b *batch) end(sh *tableShard, r *reservation, how ending, used ...rate.Claim) {
+	if r.over != nil && !how.settled {
+		how = *r.over
+	}
+	b.free(r)
+	b.ended = append(b.ended, r.id)
+	b.e.table.end(sh, r, how, used...)
 }
 
-// owns reports whether a budget belongs to the account. An event ends only holds of its own
-// account.
-func (e *Enforcer) owns(account string, key fsm.BudgetKey) bool {
-	s := e.book.find(key)
-	return s == nil || s.account == account
+func (b *batch) free(r *reservation) {
+	for i := range r.holds {
+		if h := &r.holds[i]; h.leased.Amount() > 0 {
+			b.at(h.Budget).Free(&h.leased)
+		}
+	}
 }
 
-// changeSlot makes all of a batch's changes to one slot in one step.
-func (e *Enforcer) changeSlot(key fsm.BudgetKey, ch *change, index uint64) {
-	if e.book.find(key) == nil && ch.budget != nil && e.owes(ch.budget) {
-		e.slot(key)
+// follow makes the changes that were collected. The journal comes first, or a restart could restore both a
+// reservation and the next one in its room.
+func (b *batch) follow(w fsm.Witness) {
+	e := b.e
+	if err := e.journal.End(b.ended...); err != nil {
+		e.log.Warn("the end of reservations could not be journaled", "reservations", len(b.ended), "first", b.ended[0], "error", err)
 	}
-	s := e.book.findOr(key, claim{held: ch.freed, pending: ch.pending, overdraft: ch.overdraft, ending: ch.ending})
-	if s == nil {
-		return
+	r := e.roster.Load()
+	for key, ch := range b.changes {
+		s := e.book.find(key)
+		if s == nil && ch.Budget != nil && e.owes(ch.Budget) {
+			s, ch.Lost = e.slot(key), 0
+		}
+		if s == nil {
+			continue
+		}
+		s.mu.Lock()
+		if !s.gone {
+			s.Follow(w, ch, &r.Roster, r.self.Drained)
+			e.changed(s)
+		}
+		s.mu.Unlock()
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.gone {
-		return
-	}
-	s.pending -= ch.pending
-	s.overdraft -= ch.overdraft
-	s.releasing -= ch.releasing
-	s.ending = max(0, s.ending-ch.ending)
-	s.returned += ch.releasing
-	s.debt += max(0, ch.uncovered)
-	s.settleDrain(e.roster.Load())
-	if ch.budget != nil {
-		s.setBudget(*ch.budget, index, e.roster.Load())
-	}
-	if ch.final && !s.b.Acked(s.me) {
-		s.finalSent = false // the final word was acknowledged and forgotten within one batch
-	}
-	s.rebase(ch.freed)
-	e.changed(s)
+	clear(b.changes)
+	b.ended = nil
 }
 
-// owes reports whether another node is the holder of a budget of which this node still has a lease.
-// This node must give back what it does not hold of that lease. It may be a birth slice that the
-// node has never looked at. After the final word it may be what a reservation held that the node
-// has forgotten in a crash of its machine.
+// owes reports whether this node has a lease of a tight budget. It may be a birth slice that the node has
+// never looked at.
 func (e *Enforcer) owes(b *fsm.Budget) bool {
-	return b.Holder != 0 && b.Holder != e.c.Node && b.LeaseOf(e.c.Node) > 0
+	return e.begun.Load() && room.IsTight(b, e.c.Node, &e.roster.Load().Roster) && b.LeaseOf(e.c.Node) > 0
+}
+
+// payDebts has the agent give back every such lease. It covers what follow has not seen become tight.
+func (e *Enforcer) payDebts() {
+	var owed []fsm.BudgetKey
+	e.m.View(func(v *fsm.View) {
+		v.Tight(func(b *fsm.Budget) {
+			if e.owes(b) {
+				owed = append(owed, b.Key)
+			}
+		})
+	})
+	for _, key := range owed {
+		if s := e.slot(key); s != nil {
+			e.agent.attend(s)
+		}
+	}
 }
 
 // changed follows every change of a slot's terms. It checks the invariant, wakes waiting checks and
 // tells the agent. s.mu is held.
 func (e *Enforcer) changed(s *slot) {
-	if now := e.now(); !e.mayGive(now) || e.seen(now) < e.opened || s.end <= now {
-		// After a crash of the machine, the journal may lack the ends of reservations, while the
-		// log that is applied again has the releases that came after them.
-		//
-		// After any restart the state is older than the journal. Until the log has been applied again,
-		// a lease may lack what was granted, and lose what was given back later.
+	if now := e.now(); !e.mayGive(now) || s.end <= now {
+		// After a crash of the machine, the journal may lack the ends of reservations.
 		//
 		// What a node derives of a period that no entry has touched follows the present limit. After
 		// a cut, that may be less than what calls of a period that is over still hold.
-		s.debt = max(s.debt, s.shortfall())
+		s.Excuse()
 	}
-	if !s.checkInvariant() {
+	if !s.Sound() {
 		e.alarm(s)
 	}
+	s.watch()
 	s.wakeReady()
 	if e.agent.hasWork(s, time.Now()) {
 		e.agent.attend(s)
@@ -240,8 +254,8 @@ func (e *Enforcer) changed(s *slot) {
 }
 
 // reread reads slots again that a change of an assignment or of membership may touch although no
-// entry touches their budget: birth slices that are only derived, and which nodes are dead.
-func (e *Enforcer) reread(c *fsm.Changes) {
+// entry touches their budget: birth slices that are only derived, and which nodes are live.
+func (e *Enforcer) reread(c *fsm.Changes, all bool) {
 	r := e.roster.Load()
 	e.m.View(func(v *fsm.View) {
 		again := func(s *slot) {
@@ -251,24 +265,21 @@ func (e *Enforcer) reread(c *fsm.Changes) {
 			if s.gone {
 				return
 			}
+			b := *s.Budget()
 			if a != nil {
-				s.setBudget(v.Budget(a, s.key.Start), v.Index(), r)
+				b = v.Budget(a, s.key.Start)
 			} else { // deleted: like a budget that has become soft it has no leases, so the slot goes idle
-				b := s.b
-				b.Leased, b.Leases, b.Holder, b.Acks = false, nil, 0, nil
-				s.setBudget(b, v.Index(), r)
+				b.Leased, b.Leases = false, nil
 			}
-			s.setRoster(r)
-			s.settleDrain(r)
-			s.rebase(0)
+			s.Follow(c.Witness, &room.Change{Budget: &b}, &r.Roster, r.self.Drained)
 			if c.Full {
 				// A snapshot does not tell which charges and releases it has swallowed. They still
 				// count here until they are sent again.
-				s.debt = max(s.debt, s.shortfall())
+				s.Excuse()
 			}
 			e.changed(s)
 		}
-		if c.Full || c.Nodes {
+		if all {
 			e.book.each(again)
 			return
 		}
@@ -278,22 +289,9 @@ func (e *Enforcer) reread(c *fsm.Changes) {
 	})
 }
 
-// journalEnded journals the end of settled reservations and draws. It reorders ids.
-func (e *Enforcer) journalEnded(ids []hold.ID) {
-	own := 0 // ids[:own] are of this node
-	for i, id := range ids {
-		if id.Node == e.c.Node {
-			ids[own], ids[i] = id, ids[own]
-			own++
-		}
-	}
-	e.journalEnd(ids[:own]...)
-	e.journalEndDraw(ids[own:]...)
-}
-
 // readNodes copies membership and settings from the replica.
 func (e *Enforcer) readNodes() {
-	r := &roster{me: e.c.Node, boots: make(map[fsm.NodeNum]uint64), gone: make(map[fsm.NodeNum]struct{})}
+	r := &roster{}
 	staleness := fsm.DefaultMaxStaleness
 	e.m.View(func(v *fsm.View) {
 		if set, ok := v.Settings(); ok {
@@ -301,9 +299,8 @@ func (e *Enforcer) readNodes() {
 		}
 		r.Roster = v.Roster()
 		for _, n := range v.Nodes() {
-			r.boots[n.Num] = n.Boot
-			if n.RemovedAt != 0 {
-				r.gone[n.Num] = struct{}{}
+			if n.RemovedAt == 0 {
+				r.members++
 			}
 			if n.Num == e.c.Node {
 				r.self = *n
@@ -316,16 +313,17 @@ func (e *Enforcer) readNodes() {
 	e.removed.Store(r.self.RemovedAt != 0)
 }
 
-// beginBoot opens the node for calls once its boot is seen applied. From that entry on, everything
-// that earlier boots sent is void. It runs after the slots have taken over all changes up to that
-// entry; before that, a slot may show a lease that an old release or an old charge has shrunk
-// since.
-func (e *Enforcer) beginBoot() {
-	if boot := e.boot.Load(); boot == 0 || e.roster.Load().self.Boot != boot {
+// beginBoot opens the node for calls once its boot is applied. From that entry on, everything that earlier
+// boots sent is void.
+func (e *Enforcer) beginBoot(b *batch, w fsm.Witness) {
+	if e.roster.Load().self.Boot != e.boot.Load() {
 		return
 	}
-	e.beginOnce.Do(func() {
-		e.begun.Store(true)
-		close(e.begin)
-	})
+	e.resuming.Lock()
+	defer e.resuming.Unlock()
+	e.resume(b)
+	b.follow(w)
+	e.begun.Store(true)
+	close(e.begin)
+	e.payDebts()
 }

@@ -3,15 +3,14 @@ package enforcer
 import (
 	"sync"
 	"sync/atomic"
-	"time"
 
+	"github.com/bursar-dev/bursar/enforcer/room"
 	"github.com/bursar-dev/bursar/fsm"
 )
 
 // book holds this node's slots by budget.
 //
-// Lock order: fsm view, then a shard, then a slot's mu. Nothing takes a view
-// while it holds a shard or a slot.
+// Lock order: a shard of the table, an fsm view, a shard of the book, a slot's mu, the agent's mu.
 type book struct {
 	shards [bookShards]bookShard
 }
@@ -19,9 +18,8 @@ type book struct {
 const bookShards = 64 // a power of two
 
 type bookShard struct {
-	mu     sync.Mutex
-	slots  map[uint64]*slot        // the latest slot of each assignment; those of other periods are linked behind it by slot.next
-	claims map[fsm.BudgetKey]claim // on slots that do not exist yet
+	mu    sync.Mutex
+	slots map[uint64]*slot // the latest slot of each assignment; those of other periods are linked behind it by slot.next
 }
 
 // meter leads from an assignment to the slot of its present period. A check follows it without a
@@ -92,8 +90,8 @@ func (sh *bookShard) all(yield func(*slot) bool) {
 
 // of calls f for every slot of an assignment.
 func (b *book) of(num uint64, f func(*slot)) {
-	var room [4]*slot
-	slots := room[:0]
+	var few [4]*slot
+	slots := few[:0]
 	sh := b.shard(fsm.BudgetKey{Assignment: num})
 	sh.mu.Lock()
 	for s := sh.slots[num]; s != nil; s = s.next {
@@ -122,21 +120,17 @@ func (b *book) each(f func(*slot)) {
 	}
 }
 
-// states counts the slots by which node hands out their budgets.
+// states counts the slots by how their budgets are handed out. The names are values of a metric's label.
 func (b *book) states() map[string]int {
 	n := map[string]int{"leased": 0, "held": 0, "held_elsewhere": 0, "not_leased": 0}
 	b.each(func(s *slot) {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		switch {
-		case !s.b.Leased:
-			n["not_leased"]++
-		case s.b.Holder == 0:
+		switch s.Kind() {
+		case room.Leased:
 			n["leased"]++
-		case s.elsewhere():
+		case room.Tight:
 			n["held_elsewhere"]++
 		default:
-			n["held"]++
+			n["not_leased"]++
 		}
 	})
 	return n
@@ -163,7 +157,7 @@ func (b *book) sweep(f func(*slot) bool) (dropped int) {
 // slotAt returns the slot of an assignment for the period that contains now. Usually that is two
 // loads and two comparisons.
 func (e *Enforcer) slotAt(m *meter, t *fsm.Terms, now int64) *slot {
-	if s := m.now.Load(); s != nil && s.start <= now && now < s.end && s.avail.Load() > closed/2 {
+	if s := m.now.Load(); s != nil && s.start <= now && now < s.end && !s.Closed() {
 		return s
 	}
 	return e.turn(m, t, now)
@@ -174,7 +168,7 @@ func (e *Enforcer) slotAt(m *meter, t *fsm.Terms, now int64) *slot {
 func (e *Enforcer) turn(m *meter, t *fsm.Terms, now int64) *slot {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if s := m.now.Load(); s != nil && s.start <= now && now < s.end && s.avail.Load() > closed/2 {
+	if s := m.now.Load(); s != nil && s.start <= now && now < s.end && !s.Closed() {
 		return s
 	}
 	start, _ := t.Cadence.Period(now)
@@ -183,7 +177,7 @@ func (e *Enforcer) turn(m *meter, t *fsm.Terms, now int64) *slot {
 		return nil
 	}
 	// If the clock steps back, checks must not flap between the slots of two periods.
-	if old := m.now.Load(); old == nil || old.start <= s.start || old.avail.Load() <= closed/2 {
+	if old := m.now.Load(); old == nil || old.start <= s.start || old.Closed() {
 		m.now.Store(s)
 	}
 	return s
@@ -203,17 +197,14 @@ func (e *Enforcer) slot(key fsm.BudgetKey) *slot {
 			return
 		}
 		_, end := a.Cadence.Period(key.Start)
-		fresh := newSlot(key, key.Start, end, a.Account, e.c.Node)
-		fresh.lastMoved = time.Now().UnixMilli()
-		fresh.setBudget(v.Budget(a, key.Start), v.Index(), e.roster.Load())
-		fresh.debt = 0
-		fresh.rebase(0)
+		fresh := newSlot(key, end, a.Account)
+		fresh.Open(e.c.Node, v.Budget(a, key.Start), v.Index(), &e.roster.Load().Roster)
+		fresh.watch()
 		// Inserted under the view, so every later change finds it.
 		sh := e.book.shard(key)
 		sh.mu.Lock()
 		defer sh.mu.Unlock()
 		if s = sh.find(key); s == nil {
-			sh.honour(fresh)
 			sh.add(fresh)
 			s = fresh
 		}
@@ -233,15 +224,6 @@ func (e *Enforcer) lockSlot(key fsm.BudgetKey) *slot {
 			return s
 		}
 		s.mu.Unlock()
-	}
-}
-
-// give puts an amount back into a slot, and wakes the checks and the agent if somebody waits for
-// it.
-func (e *Enforcer) give(s *slot, a int64) {
-	s.put(a)
-	if s.watched.Load() {
-		e.stir(s)
 	}
 }
 

@@ -161,6 +161,9 @@ func (b caller) read(c *Call) (at, surplus int64) {
 	return at, surplus
 }
 
+// at returns when the call was admitted.
+func (b caller) at() int64 { return int64(binary.LittleEndian.Uint64(b)) }
+
 // event returns the id of the event to record on expiry; empty: none.
 func (b caller) event() []byte {
 	r := callerReader{unpack.New(b)}

@@ -1,6 +1,9 @@
 package enforcer
 
-import "github.com/bursar-dev/bursar/fsm"
+import (
+	"github.com/bursar-dev/bursar/enforcer/room"
+	"github.com/bursar-dev/bursar/fsm"
+)
 
 // Reset empties a decision for reuse, keeping its memory.
 func (d *Decision) Reset() {
@@ -17,28 +20,38 @@ func (e *Enforcer) fill(c *Call, d *Decision, sc *scratch) {
 	d.Allowed = true
 	for i := range sc.targets {
 		t := &sc.targets[i]
-		kind := t.slot.kind.Load()
-		if kind == kindUnlimited {
+		kind := t.slot.Kind()
+		if kind == room.Unlimited {
 			continue
 		}
-		left := t.slot.avail.Load() + t.slot.beyond.Load()
-		if t.drawn != 0 {
-			left -= t.amount
+		left := t.slot.Remaining()
+		if sc.logged != 0 {
+			left = t.leftAfter(sc.logged)
 		}
 		if t.item.observed {
-			if kind == kindSoft && c.growth == nil && t.exceeds(c, left) {
+			if kind == room.Soft && c.growth == nil && t.exceeds(c, left) {
 				e.observeBudget(c, sc, t)
 			}
 			continue
 		}
 		d.remain(t, &sc.usage[t.use], max(0, left))
-		if kind == kindSoft && t.exceeds(c, left) {
+		if kind == room.Soft && t.exceeds(c, left) {
 			d.Warnings = append(d.Warnings, t.row(e))
 		}
 	}
 	if c.Explain {
 		d.explain(e, sc, nil, Row{})
 	}
+}
+
+// leftAfter returns what remains once the entry with a target's row is applied.
+func (t *target) leftAfter(index uint64) int64 {
+	t.slot.mu.Lock()
+	defer t.slot.mu.Unlock()
+	if t.slot.Index() < index {
+		return t.slot.Remaining() - t.amount
+	}
+	return t.slot.Remaining()
 }
 
 // observeBudget notes that a budget would have refused a call, if its policy did more than observe.
@@ -102,6 +115,10 @@ func (d *Decision) explain(e *Enforcer, sc *scratch, decisive *target, row Row) 
 		if t == decisive {
 			r = row
 		}
+		if sc.logged != 0 {
+			left := t.leftAfter(sc.logged)
+			r.Reserved, r.Remaining = max(0, r.Limit-r.Used-left), max(0, left)
+		}
 		r.Allowed = r.Allowed || d.Allowed
 		d.Chain = append(d.Chain, r)
 	}
@@ -110,14 +127,14 @@ func (d *Decision) explain(e *Enforcer, sc *scratch, decisive *target, row Row) 
 // row shows a target as this node sees it now.
 func (t *target) row(e *Enforcer) Row {
 	s := t.slot
-	kind, limit, used := s.kind.Load(), s.limit.Load(), s.used.Load()
-	left := s.avail.Load() + s.beyond.Load()
+	limit, raised, used := s.Shown()
+	left := s.Remaining()
 	r := Row{
 		Assignment: t.assignment(e), EntityType: t.level.kind, Parent: t.level.parent,
-		Limit: limit, Raised: s.raised.Load(), Used: used, Reserved: max(0, limit-used-left), Remaining: max(0, left),
+		Limit: limit, Raised: raised, Used: used, Reserved: max(0, limit-used-left), Remaining: max(0, left),
 		Start: s.start, End: s.end,
 	}
-	r.Allowed = kind != kindLeased || left >= t.amount
+	r.Allowed = s.Kind() > room.Tight || left >= t.amount
 	return r
 }
 
@@ -130,9 +147,10 @@ func (t *target) assignment(e *Enforcer) (a *fsm.Assignment) {
 	e.m.View(func(v *fsm.View) { a = v.AssignmentByNum(t.item.meter.num) })
 	if a == nil {
 		terms := t.item.terms
+		limit, _, _ := t.slot.Shown()
 		a = &fsm.Assignment{
 			Num: t.item.meter.num, Account: t.slot.account, Entity: t.level.id, Capability: terms.Capability, Scope: terms.Scope,
-			Cadence: terms.Cadence, Limit: t.slot.limit.Load(), Unlimited: terms.Unlimited, Enforcement: terms.Enforcement, Mode: terms.Mode,
+			Cadence: terms.Cadence, Limit: limit, Unlimited: terms.Unlimited, Enforcement: terms.Enforcement, Mode: terms.Mode,
 			Models: terms.Models, Default: terms.Default,
 		}
 	}

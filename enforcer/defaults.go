@@ -17,9 +17,6 @@ import (
 // The replica shows an entry a moment before the slots have taken it over. A level that is compiled in that
 // moment is not behind any more, while its slots still have the old limit. So a level with budgets from a
 // default names the index that the slots must have reached.
-//
-// That goes for another node's slots, too. ApplyDefaults waits for no node but the caller's, so the holder of a
-// budget's rest may still have the old limit. A draw names the same index, and the holder waits for it.
 
 // behind is the compiled.ready of a spender that needs an ApplyDefaults.
 const behind = math.MaxUint64
@@ -57,19 +54,6 @@ func (e *Enforcer) awaitDefaults(ctx context.Context, c *Call, sc *scratch, ap *
 		}
 	}
 	return errOutdated
-}
-
-// reachWait is how long a holder waits for the index of a draw. After that the origin asks again.
-const reachWait = 2 * tick
-
-// reaches reports whether the slots show an index, now or soon.
-func (e *Enforcer) reaches(ctx context.Context, index uint64) bool {
-	if index <= e.applied.Load() {
-		return true
-	}
-	ctx, cancel := context.WithTimeout(ctx, reachWait)
-	defer cancel()
-	return e.m.WaitApplied(ctx, index) == nil
 }
 
 func outdatedUnless(err error) error {

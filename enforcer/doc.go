@@ -10,7 +10,7 @@
 //
 // # A check, in the order in which it is decided
 //
-//	check.go                  reads the call and decides it: grant, refuse, or wait
+//	check.go, call.go, ask.go  reads the call, and asks its key, policies and budgets in turn
 //	key.go, limit.go          which API key it shows; what its rate limits say
 //	owner.go                  whose the call is: members' keys and child keys
 //	plan.go, match.go         the entity's levels, and the assignments that the call charges
@@ -18,11 +18,13 @@
 //	derived.go                what a call uses of a capability that is derived from cost
 //	models.go                 what a call charges a budget for some models
 //	pricing.go, cost.go, quote.go           what an event, a check and a quote cost
-//	book.go, slot.go          the node's account of each budget, and taking from it
-//	judge.go, undecided.go    the proof behind a refusal
-//	queue.go                  waiting for room
-//	draw.go                   asking the node that holds the rest of a budget
+//	decide.go                 grants on the leases, or goes the slow way
+//	book.go, slot.go          the node's account of each budget; package room has its numbers
+//	judge.go                  the proof behind a refusal
+//	queue.go, patience.go     waiting for room, and for how long
+//	logged.go                 reservations that are rows of the state
 //	reserve.go, reservation.go  what is held from then on; package hold has its words, package journal keeps it on disk
+//	release.go                its end without an event
 //	decision.go               the answer
 //	advice.go                 what a refusal says besides numbers: a name, a link, a fallback
 //	grow.go, caller.go        a call that goes on: later ends, larger holds
@@ -35,7 +37,8 @@
 //	item.go                   one event of a request, and why it may be rejected
 //	ingest.go, canonical.go   from a request to its outcomes; duplicates and conflicts
 //	intake.go, admit.go       how many events may wait
-//	accept.go, early.go       drawing an event on leases; events on a node that is not up to date
+//	resolve.go                what an event charges
+//	charge.go, early.go       what that is drawn on; events on a node that is not up to date
 //	outbox.go                 accepted events on disk; recorded.go reads them on a stopped node
 //	ship.go, ship_run.go      from the outbox to the log
 //	rejected.go               the latest events that were rejected
@@ -45,11 +48,6 @@
 //
 //	applied.go                what the log has done, and how slots follow
 //	agent.go, want.go         what the node asks for and gives back
-//	holder.go, drawlife.go, raise.go    draws of other nodes on this one
-//	recall.go                 draws that a crash of the machine has made this node forget
-//	notices.go                cancels, repeated until they arrive
-//	over.go                   freeing what a reservation held, once the log is seen
-//	transit.go                waiting until freed room can be used everywhere
 //	holds.go                  what all nodes have set aside of a budget
 //	rates.go, tie.go          rate limits: reports to the leader, and what reservations have taken
 //	peers.go, handle.go       the requests between nodes
@@ -58,9 +56,9 @@
 //
 //	enforcer.go, errors.go    Config, Open, Ready
 //	tokens.go, replica.go     what a server reads of the replica
-//	figures.go                what it reads for the metrics
+//	figures.go                what it reads for the metrics; grantable.go, for simulations
 //	boot.go, boot_file.go     beginning a boot
-//	claims.go                 what the disk knows of budgets that the replica does not know yet
+//	resume.go                 slots and reservations after a restart or a snapshot
 //	fresh.go                  up to when this node has seen everything
 //	drain.go                  giving everything back at a stop
 package enforcer

@@ -23,7 +23,7 @@ func (e *Enforcer) Drain(ctx context.Context) error {
 	}
 	// Calls that passed the gate before it closed are through after this pause.
 	e.closed.Store(true)
-	if !pause.For(ctx, drawPatience+drawTimeout+tick) {
+	if !pause.For(ctx, 3*tick) {
 		return fmt.Errorf("drain: %w", ctx.Err())
 	}
 	if err := e.ship.drained(ctx); err != nil {
@@ -59,21 +59,14 @@ func (e *Enforcer) Drain(ctx context.Context) error {
 
 // keep closes every slot's room and returns what is still set aside.
 func (e *Enforcer) keep() []fsm.Keep {
-	for _, key := range e.book.claimed() {
-		e.slot(key) // it starts with what is held of it
-	}
 	var keep []fsm.Keep
 	e.book.each(func(s *slot) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		if s.gone || !s.b.Leased {
+		if s.gone || !s.Budget().Leased {
 			return
 		}
-		got := s.takeUpTo(max(0, s.avail.Load()))
-		s.releasing += got
-		s.drained += got
-		s.floor -= got
-		if held := max(0, s.heldNow()+s.pending); held > 0 {
+		if held := s.Drain(); held > 0 {
 			keep = append(keep, fsm.Keep{Budget: s.key, Amount: held})
 		}
 	})

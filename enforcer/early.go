@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"maps"
-	"slices"
 	"time"
 
 	"github.com/bursar-dev/bursar/enforcer/hold"
@@ -20,14 +19,13 @@ import (
 // Nor does such a node know what the event charges: it may have missed a budget, an entity or a
 // price. The same goes for a node that has been cut off beyond its staleness bound, and for one that
 // stands in for the origin of a reservation. The event would end its reservation and leave that
-// budget uncharged, and the room would be spent twice (rule N17).
+// budget uncharged, and the room would be spent twice (rule N10).
 //
 // So an early event draws on nothing. It is stored as undrawn and counts as an overdraft. The
-// reservation that it settles keeps all its holds and no longer expires. The call thus counts twice,
-// so a refusal must not rest on those holds (N5).
+// reservation that it settles keeps all its holds and no longer expires.
 //
 // Once the node has caught up, the event is resolved and drawn as if it had arrived then
-// (accept.go), and stored with its draws. Only after that is it sent for the first time. So the log
+// (charge.go), and stored with its draws. Only after that is it sent for the first time. So the log
 // and the outbox never disagree about an event's draws, not even after another restart.
 //
 //	undrawn ───caught up───▶ drawn ──durable──▶ queued
@@ -53,51 +51,20 @@ func (e *Enforcer) decidedElsewhere(ev *fsm.Event) bool {
 	return ok && id.Node != e.c.Node
 }
 
-// countedTwice returns how much of a pending charge may also be held for its call. A stand-in does
-// not know the reservation, whose holds last until the event is applied.
-func (e *Enforcer) countedTwice(ev *fsm.Event, l *fsm.Charge) int64 {
-	if e.decidedElsewhere(ev) {
-		return l.Amount
-	}
-	return 0
-}
-
-// acceptEarly counts an early event, and claims the reservation that it settles, which keeps all its
-// holds. restored says that an earlier process has accepted the event in time.
-func (e *Enforcer) acceptEarly(ev *fsm.Event, restored bool) (left surplus) {
-	defer e.pend(ev) // last, or a refusal could count it and the holds
-	id, own := e.ownReservation(ev)
-	if !own {
-		return left
-	}
-	e.table.with(id, func(sh *tableShard, r *reservation, _ *ending) {
-		if r != nil && r.account == ev.Account && (r.live(e.now()) || r.lapsesTo(ev.ID) || restored && r.event == "") {
-			r.event = ev.ID
-			sh.expiry.remove(r)
-			left.id, left.before = id, slices.Clone(r.holds)
-			left.over = left.before
-			e.noteEnding(left.over, 1)
-		}
-	})
-	return left
-}
-
 // chargeEarly resolves an early event again, and draws it. The event was acknowledged, so if it would
 // be rejected now, it keeps the charges that it has. Errors: ErrUnavailable, errBehind; nothing has changed then.
-func (e *Enforcer) chargeEarly(ev *fsm.Event) (surplus, error) {
+func (e *Enforcer) chargeEarly(sh *shipment) error {
+	ev := sh.ev
 	now := *ev
 	now.Unprice()
 	behind, err := e.resolve(&now)
 	if err == nil && len(behind) > 0 {
-		return surplus{}, errBehind{ev.Account: behind}
+		return errBehind{ev.Account: behind}
 	}
 	if errors.Is(err, ErrUnavailable) {
-		return surplus{}, err
+		return err
 	}
 	if err == nil {
-		if !slices.Equal(now.Charges, ev.Charges) {
-			e.repend(ev, &now)
-		}
 		// Its request may still be reading the other fields.
 		ev.Chain, ev.Unattributed, ev.Usage, ev.Pricing, ev.Charges = now.Chain, now.Unattributed, now.Usage, now.Pricing, now.Charges
 		ev.Billing = now.Billing
@@ -108,20 +75,10 @@ func (e *Enforcer) chargeEarly(ev *fsm.Event) (surplus, error) {
 			ev.Member = now.Member
 		}
 	}
-	return e.charge(ev, true), nil
-}
-
-// repend replaces the pending charges of an undrawn event. For a moment both count, so that nothing
-// is granted in between. No refusal rests on the old ones.
-func (e *Enforcer) repend(was, now *fsm.Event) {
-	old := make([]hold.Placed, len(was.Charges))
-	for i, l := range was.Charges {
-		old[i] = hold.Placed{Budget: l.Budget, Amount: l.Amount, On: e.c.Node}
-	}
-	e.noteEnding(old, 1)
-	e.pend(now)
-	e.unpend(was, true)
-	e.noteEnding(old, -1)
+	was := sh.pending
+	sh.pending = e.accept(ev) // for a moment both count, so that nothing is granted in between
+	e.unpend(was)
+	return nil
 }
 
 // runEarly draws the undrawn events whenever the node can catch up, until ctx ends. Other events do
@@ -172,7 +129,7 @@ func (s *shipper) drawEarly(n int) error {
 		if !sh.drawn {
 			// s.mu is held, because the apply goroutine reads the charges of an event that it has
 			// seen settled.
-			left, err := s.draw(sh.ev)
+			err := s.draw(sh)
 			if behind, ok := err.(errBehind); ok {
 				lacking[sh.ev.Account] = append(lacking[sh.ev.Account], behind[sh.ev.Account]...)
 				continue
@@ -181,7 +138,7 @@ func (s *shipper) drawEarly(n int) error {
 				s.mu.Unlock()
 				return err
 			}
-			sh.drawn, sh.over = true, left.over
+			sh.drawn = true
 			size := len(appendOutboxEvents(nil, []*outboxEntry{&sh.outboxEntry}))
 			s.bytes, sh.size = s.bytes+int64(size-sh.size), size
 		}
@@ -206,14 +163,4 @@ func (s *shipper) drawEarly(n int) error {
 	s.undrawn = dropFront(s.undrawn, n)
 	s.kick()
 	return nil
-}
-
-// freedBy returns what became free because a shipment was applied; nothing before that.
-func (s *shipper) freedBy(sh *shipment) []hold.Placed {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if !sh.announced {
-		return nil
-	}
-	return sh.over
 }

@@ -6,7 +6,7 @@ import "errors"
 var (
 	// ErrUnavailable: this node cannot know in time whether there is room, or it may not decide at
 	// all (see Ready). The caller may retry on another node at once.
-	ErrUnavailable = errors.New("cannot be decided here and now")
+	ErrUnavailable = errors.New("this node cannot decide the call")
 	// ErrOverloaded: this node has reached one of its bounds, on waiting checks, reservations or
 	// the outbox.
 	ErrOverloaded = errors.New("overloaded")

@@ -1,6 +1,9 @@
 package enforcer
 
-import "github.com/bursar-dev/bursar/fsm"
+import (
+	"github.com/bursar-dev/bursar/enforcer/room"
+	"github.com/bursar-dev/bursar/fsm"
+)
 
 // Grantable returns how much of a hard budget this node would reserve now without a message to
 // anybody. A node that is not ready grants nothing. It changes nothing and makes no slot, so a
@@ -10,7 +13,7 @@ func (e *Enforcer) Grantable(key fsm.BudgetKey) (avail int64) {
 		return 0
 	}
 	if s := e.book.find(key); s != nil {
-		return max(0, s.avail.Load())
+		return max(0, s.Avail())
 	}
 	e.m.View(func(v *fsm.View) {
 		a := v.AssignmentByNum(key.Assignment)
@@ -18,13 +21,9 @@ func (e *Enforcer) Grantable(key fsm.BudgetKey) (avail int64) {
 			return
 		}
 		// The slot that the first call would make.
-		s := slot{me: e.c.Node, b: v.Budget(a, key.Start)}
-		sh := e.book.shard(key)
-		sh.mu.Lock()
-		defer sh.mu.Unlock()
-		c := sh.claims[key]
-		s.pending, s.overdraft = c.pending, c.overdraft
-		avail = s.terms() - c.held
+		var r room.Room
+		r.Open(e.c.Node, v.Budget(a, key.Start), v.Index(), &e.roster.Load().Roster)
+		avail = r.Avail()
 	})
 	return max(0, avail)
 }

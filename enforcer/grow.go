@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"slices"
 	"strings"
 	"time"
@@ -17,22 +16,24 @@ import (
 )
 
 // This file changes live reservations at their origin: their ends move, and what they hold grows.
-// DESIGN.md says why a hold that grows is never less than was promised and never more than there is room for.
+// The table changes first and the journal next, and the answer comes last. A failure in between leaves too much
+// held, never too little.
 
 // growth is a change of a reservation that is under way. There is one at a time.
 type growth struct {
-	rec    journal.Reservation // as the reservation is; it grows by join
-	at     int64               // of the periods in which it holds
-	caller caller              // as it is once the hold has grown
-	grown  Call                // the whole call by then
-	order  uint64              // of the latest request to raise its draws; see raise.go
+	rec      journal.Reservation // as the reservation is to be
+	at       int64               // of the periods in which it holds
+	caller   caller              // as it is once the hold has grown
+	grown    Call                // the whole call by then
+	sent     bool                // it has to change through the log
+	outgrown bool                // see reservation
 }
-
-// lastOrder is after every request to raise a draw.
-const lastOrder = math.MaxUint64
 
 // errOver says that a reservation has ended while it was to grow.
 var errOver = errors.New("the reservation is over")
+
+// errFixed says that a reservation has to stay as it is.
+var errFixed = fmt.Errorf("%w: after a restart of its node, this reservation cannot be extended; make a new one", ErrUnavailable)
 
 const (
 	changeWait = forwardWait / 2 // for another change of the same reservation
@@ -79,40 +80,59 @@ func (e *Enforcer) extendHere(ctx context.Context, id hold.ID, req *ExtendReques
 		return ExtendReply{Code: code}, err
 	}
 	defer e.endChange(g)
-	if !e.waitedOut(e.now()) {
-		// The crash may have taken a growth or an end. So the reservation must end with the watermark (N18).
-		return ExtendReply{}, fmt.Errorf("%w: the machine of the reservation's node has crashed, so this reservation cannot be extended any more; make a new one on another node", ErrUnavailable)
+	longest := fsm.MaxReserveTTL
+	if !e.roster.Load().Rows {
+		longest = fsm.MaxLeasedTTL
 	}
-	ttl := min(max(req.TTLMS, fsm.MinReserveTTL.Milliseconds()), fsm.MaxReserveTTL.Milliseconds())
-	// The answer names the later end, so every holder has to know that one.
-	life := min(max(ttl, g.rec.Expires-e.now()), fsm.MaxReserveTTL.Milliseconds())
-	keep, cancel := context.WithTimeout(ctx, forwardWait/2)
-	defer cancel()
-	if err := e.keepDraws(keep, id, g.rec.Holds, life); err != nil {
-		return ExtendReply{}, err
-	}
+	ttl := min(max(req.TTLMS, fsm.MinReserveTTL.Milliseconds()), longest.Milliseconds())
 	g.rec.Expires = max(g.rec.Expires, e.now()+ttl)
 	if req.Grows() && (req.Step == 0 || req.Step > g.rec.Step) {
-		g.rec.Step = max(g.rec.Step, req.Step)
-		if refusal, err := e.grow(ctx, g, req, life); refusal != nil || err != nil {
-			return *cmp.Or(refusal, &ExtendReply{}), err
+		var refusal *ExtendReply
+		if refusal, err = e.grow(ctx, g, req, ttl); refusal != nil {
+			return *refusal, nil
 		}
-	} else if err := e.journal.Extend(id, g.rec.Expires); err != nil {
+		g.rec.Step, g.rec.Caller = max(g.rec.Step, req.Step), g.caller
+	} else {
+		err = e.lengthen(ctx, g, ttl)
+	}
+	if errors.Is(err, errOver) {
+		return ExtendReply{Code: CodeReservationExpired}, nil
+	}
+	if err != nil {
+		return ExtendReply{}, err
+	}
+	rec := g.rec
+	rec.Caller = e.journalled(rec.Caller)
+	if err := e.journal.Grow(&rec); err != nil {
 		return ExtendReply{}, fmt.Errorf("%w: journal: %w", ErrUnavailable, err)
 	}
-	e.table.with(id, func(sh *tableShard, r *reservation, past *ending) {
+	e.table.with(id, func(_ *tableShard, r *reservation, past *ending) {
 		if reply.Code = extendCode(r, past, req.Account, 0); reply.Code == "" {
-			r.expires, r.step = g.rec.Expires, g.rec.Step
+			r.step, r.caller = g.rec.Step, append(r.caller[:0], g.rec.Caller...)
 			e.rates.lengthen(r.ties, ttl)
-			reply.ExpiresAt = r.expires
-			sh.expiry.fix(r.heap)
+			reply.ExpiresAt = g.rec.Expires
 		}
 	})
 	return reply, nil
 }
 
+// lengthen moves a reservation's end and nothing else.
+func (e *Enforcer) lengthen(ctx context.Context, g *growth, ttl int64) (err error) {
+	c := &Call{ReserveTTL: ttl, growth: g}
+	if !e.needsRow(c) {
+		err = e.growOnLease(g, nil)
+	}
+	if e.needsRow(c) { // it may have been sent just now
+		_, err = e.growInLog(ctx, g, nil, time.Now().Add(e.tripWait(c)))
+	}
+	return err
+}
+
 // beginChange waits for its turn to change a reservation. code says why that cannot be changed. Errors: ErrUnavailable.
 func (e *Enforcer) beginChange(ctx context.Context, id hold.ID, account string) (g *growth, code string, err error) {
+	if !e.begun.Load() {
+		return nil, "", errStarting // only then does it know which reservations are rows
+	}
 	ctx, cancel := context.WithTimeout(ctx, changeWait)
 	defer cancel()
 	for {
@@ -120,14 +140,18 @@ func (e *Enforcer) beginChange(ctx context.Context, id hold.ID, account string) 
 			if code = extendCode(r, past, account, e.now()); code != "" || r.changing {
 				return
 			}
+			if r.fixed || !r.logged && !e.mayGive(e.now()) { // a crash of the machine may have taken a growth or an end (N8)
+				err = errFixed
+				return
+			}
 			r.changing = true
-			g = &growth{order: e.boot.Load()<<32 | uint64(r.order), rec: journal.Reservation{
+			g = &growth{sent: r.sent, outgrown: r.outgrown, rec: journal.Reservation{
 				ID: id, Account: r.account, Expires: r.expires, Step: r.step,
-				Holds: slices.Clone(r.holds), Ties: slices.Clone(r.ties), Caller: slices.Clone(r.caller),
+				Holds: placed(r.holds), Ties: slices.Clone(r.ties), Caller: slices.Clone(r.caller),
 			}}
 		})
-		if g != nil || code != "" {
-			return g, code, nil
+		if g != nil || code != "" || err != nil {
+			return g, code, err
 		}
 		if !pause.For(ctx, changePoll) {
 			return nil, "", fmt.Errorf("%w: another request is changing the reservation", ErrUnavailable)
@@ -138,7 +162,7 @@ func (e *Enforcer) beginChange(ctx context.Context, id hold.ID, account string) 
 func (e *Enforcer) endChange(g *growth) {
 	e.table.with(g.rec.ID, func(_ *tableShard, r *reservation, _ *ending) {
 		if r != nil {
-			r.changing, r.order = false, uint32(g.order)
+			r.changing = false
 		}
 	})
 }
@@ -163,6 +187,9 @@ func (e *Enforcer) grow(ctx context.Context, g *growth, req *ExtendRequest, ttl 
 	if err := e.readyAt(at); err != nil {
 		return nil, err
 	}
+	if g.outgrown {
+		return nil, errFixed
+	}
 	if len(g.rec.Caller) == 0 { // the first release did not keep whose budgets it holds
 		return &ExtendReply{Field: "add", Message: "this reservation is from before the upgrade and cannot grow; reserve the rest with a new check"}, nil
 	}
@@ -174,8 +201,6 @@ func (e *Enforcer) grow(ctx context.Context, g *growth, req *ExtendRequest, ttl 
 		err = e.decideGrowth(ctx, c, d, at)
 	}
 	switch {
-	case errors.Is(err, errOver):
-		return &ExtendReply{Code: CodeReservationExpired}, nil
 	case errors.As(err, &bad):
 		return &ExtendReply{Field: strings.Replace(bad.Field, "usage.", "add.", 1), Message: bad.Message}, nil
 	case err != nil:
@@ -217,48 +242,70 @@ func (e *Enforcer) decideGrowth(ctx context.Context, c *Call, d *Decision, at ti
 	return err
 }
 
-// join makes what is set aside for a growth part of its reservation. On an error the caller still owns
-// what is set aside.
-//
-// It stands in the table first, in the journal next, and is answered last: see drawsStand for the
-// first. The request that ends the reservation in between gives all of it back.
-func (e *Enforcer) join(g *growth, sc *scratch) error {
-	was := g.rec.Holds
-	grown := addHolds(was, sc.holds)
-	if len(grown) > journal.MaxHolds {
-		return fmt.Errorf("%w: the reservation holds of too many budgets", ErrOverloaded)
-	}
-	before := g.rec.Caller
-	if !e.setHolds(g.rec.ID, grown, g.caller) {
-		return errOver
-	}
-	g.rec.Holds, g.rec.Caller = grown, g.caller
-	err := fmt.Errorf("%w: a node that was drawn on has restarted", ErrUnavailable)
-	if e.drawsStand(sc) {
-		rec := g.rec
-		rec.Caller = e.journalled(rec.Caller)
-		if err = e.journal.Grow(&rec); err == nil {
+// growOnLease gives a reservation its later end, and what its growth has taken of the leases. Errors: errOver,
+// ErrOverloaded, and errOutdated if it has been sent to the log meanwhile.
+func (e *Enforcer) growOnLease(g *growth, targets []target) error {
+	return e.change(g, targets, func(sh *tableShard, r *reservation) error {
+		if g.sent = r.sent; g.sent {
+			return errOutdated
+		}
+		for i := range targets {
+			if t := &targets[i]; t.amount > 0 {
+				holdIn(&r.holds, t.slot.key).leased.Keep(&t.taken)
+			}
+		}
+		g.apply(sh, r, targets)
+		return nil
+	})
+}
+
+// growInLog does the same with room from the free pools, and makes the reservation a row if it is none. It
+// returns the index of the entry. Errors: ErrOverloaded, and those of commitHold.
+func (e *Enforcer) growInLog(ctx context.Context, g *growth, targets []target, until time.Time) (index uint64, err error) {
+	var h fsm.Hold
+	if err = e.giveUp(until); err == nil { // without a leader it can still be extended on the lease
+		err = e.change(g, targets, func(_ *tableShard, r *reservation) error {
+			r.sent, g.sent = true, true
+			h = newHold(r.id, r.account, g.rec.Expires, withTargets(r.holds, targets))
 			return nil
-		}
-		err = fmt.Errorf("%w: journal: %w", ErrUnavailable, err)
+		})
 	}
-	g.rec.Holds, g.rec.Caller = was, before
-	if !e.setHolds(g.rec.ID, was, before) {
-		for i := range sc.targets {
-			sc.targets[i].amount = 0 // the request that has ended the reservation owns it
-		}
+	if err == nil {
+		index, err = e.commitHold(ctx, h, until)
 	}
+	if err != nil {
+		return 0, err
+	}
+	return index, e.change(g, nil, func(sh *tableShard, r *reservation) error {
+		r.logged, g.rec.Logged = true, true
+		g.apply(sh, r, targets)
+		return nil
+	})
+}
+
+// change calls f with a reservation that is still live, and may hold the targets, too.
+func (e *Enforcer) change(g *growth, targets []target, f func(*tableShard, *reservation) error) (err error) {
+	e.table.with(g.rec.ID, func(sh *tableShard, r *reservation, _ *ending) {
+		switch {
+		case r == nil || !r.live(0):
+			err = errOver
+		case len(r.holds)+len(targets) > fsm.MaxHoldBudgets:
+			err = fmt.Errorf("%w: the reservation spans too many budgets", ErrOverloaded)
+		default:
+			err = f(sh, r)
+		}
+	})
 	return err
 }
 
-// setHolds changes what a live reservation holds. It returns false if that has ended, or an event is settling it.
-func (e *Enforcer) setHolds(id hold.ID, holds []hold.Placed, from caller) (live bool) {
-	e.table.with(id, func(_ *tableShard, r *reservation, _ *ending) {
-		if live = r != nil && r.event == "" && r.over == nil; live {
-			r.holds, r.caller = append(r.holds[:0], holds...), append(r.caller[:0], from...)
-		}
-	})
-	return live
+// apply makes the reservation as large and as long as the growth wants it.
+func (g *growth) apply(sh *tableShard, r *reservation, targets []target) {
+	r.holds, r.expires = withTargets(r.holds, targets), g.rec.Expires
+	for i := range r.holds {
+		r.holds[i].On = r.id.Node
+	}
+	sh.expiry.fix(r.heap)
+	g.rec.Holds = placed(r.holds)
 }
 
 // sumUsage returns the amounts of a call with more, ascending by capability.
@@ -274,47 +321,4 @@ func sumUsage(us []Usage, more []fsm.Quantity) []Usage {
 		}
 	}
 	return sum
-}
-
-// addHolds returns holds with more. A budget stands once for each node that something of it is held on.
-func addHolds(holds, more []hold.Placed) []hold.Placed {
-	sum := slices.Clone(holds)
-	for _, m := range more {
-		i := slices.IndexFunc(sum, func(h hold.Placed) bool { return h.Budget == m.Budget && h.On == m.On })
-		if i < 0 {
-			sum = append(sum, m)
-		} else {
-			sum[i].Amount += m.Amount
-		}
-	}
-	return sum
-}
-
-// begin numbers the next request to raise the reservation's draws and returns its id.
-func (g *growth) begin() hold.ID {
-	g.order++
-	return g.rec.ID
-}
-
-// on returns what the reservation holds on a node, with what it is to hold there besides.
-func (g *growth) on(node fsm.NodeNum, more []hold.Hold) (all []hold.Hold) {
-	add := make([]hold.Placed, len(more))
-	for i, m := range more {
-		add[i] = hold.Placed{Budget: m.Budget, Amount: m.Amount, On: node}
-	}
-	for _, h := range addHolds(g.rec.Holds, add) {
-		if h.On == node {
-			all = append(all, hold.Hold{Budget: h.Budget, Amount: h.Amount})
-		}
-	}
-	return all
-}
-
-// undo tells the nodes that were to hold more that they are not.
-func (g *growth) undo(e *Enforcer, asked []hold.Placed) {
-	for i, h := range asked {
-		if !slices.ContainsFunc(asked[:i], func(o hold.Placed) bool { return o.On == h.On }) {
-			e.notices.lower(g.rec.ID, h.On, g.order, g.on(h.On, nil))
-		}
-	}
 }

@@ -15,42 +15,8 @@ import (
 
 // Handle answers a request of another node's enforcer. It returns an error if the request cannot be
 // decoded or the method is not known.
-func (e *Enforcer) Handle(ctx context.Context, from fsm.NodeNum, method Method, body []byte) ([]byte, error) {
+func (e *Enforcer) Handle(ctx context.Context, _ fsm.NodeNum, method Method, body []byte) ([]byte, error) {
 	switch method {
-	case MethodDraw:
-		return answer(body, func(req *DrawRequest) (*DrawReply, error) {
-			if req.Origin != from {
-				return nil, fmt.Errorf("node %d draws for node %d", from, req.Origin)
-			}
-			return e.handleDraw(ctx, req), nil
-		})
-	case MethodCancel:
-		return answer(body, func(req *CancelRequest) (*Empty, error) {
-			if req.Origin != from {
-				return nil, fmt.Errorf("node %d cancels for node %d", from, req.Origin)
-			}
-			e.handleCancel(req)
-			return &Empty{}, nil
-		})
-	case MethodLower:
-		return answer(body, func(req *LowerRequest) (*Empty, error) {
-			id, ok := hold.ParseID([]byte(req.Reservation))
-			if !ok || id.Node != from {
-				return nil, fmt.Errorf("node %d lowers a draw that is not its own", from)
-			}
-			return &Empty{}, e.handleLower(id, req)
-		})
-	case MethodFirm:
-		return answer(body, func(req *FirmRequest) (*Empty, error) {
-			id, ok := hold.ParseID([]byte(req.Reservation))
-			if !ok || id.Node != from {
-				return nil, fmt.Errorf("node %d makes a draw firm that is not its own", from)
-			}
-			if d := e.draws.find(id); d != nil && req.Order >= d.order {
-				e.firm(d)
-			}
-			return &Empty{}, nil
-		})
 	case MethodExtend:
 		return answer(body, func(req *ExtendRequest) (*ExtendReply, error) {
 			id, ok := hold.ParseID([]byte(req.Reservation))
@@ -66,8 +32,8 @@ func (e *Enforcer) Handle(ctx context.Context, from fsm.NodeNum, method Method, 
 			if !ok || id.Node != e.c.Node {
 				return &ReleaseReply{Code: CodeReservationUnknown}, nil
 			}
-			reply := e.releaseHere(ctx, id, req.Account)
-			return &reply, nil
+			reply, err := e.releaseHere(ctx, id, req.Account)
+			return &reply, err
 		})
 	case MethodIngest:
 		return answer(body, func(req *IngestRequest) (*IngestReply, error) { return e.handleIngest(ctx, req) })
@@ -86,22 +52,15 @@ func (e *Enforcer) Handle(ctx context.Context, from fsm.NodeNum, method Method, 
 		return answer(body, e.handleProviders)
 	case MethodRefusals:
 		return answer(body, e.handleRefusals)
-	case MethodSyncDraws:
-		return answer(body, func(req *SyncDrawsRequest) (*Empty, error) {
-			if req.Origin != from {
-				return nil, fmt.Errorf("node %d syncs draws of node %d", from, req.Origin)
-			}
-			return &Empty{}, e.handleSyncDraws(ctx, req)
-		})
 	}
-	return e.handleDrawLife(ctx, from, method, body)
+	return nil, fmt.Errorf("method %d is not known", method)
 }
 
 // answer decodes a request, handles it and encodes the reply.
 func answer[Req, Reply any](body []byte, handle func(*Req) (*Reply, error)) ([]byte, error) {
 	req := new(Req)
 	if err := unpack.Msgpack(body, req); err != nil {
-		return nil, fmt.Errorf("decode %T: %w", req, err)
+		return nil, fmt.Errorf("a request of another node cannot be read: %w", err)
 	}
 	reply, err := handle(req)
 	if err != nil {

@@ -12,8 +12,8 @@ import (
 // maxHoldsBudgets bounds the budgets of one HoldsRequest.
 const maxHoldsBudgets = 10_000
 
-// Reserved returns what this node has set aside of a budget: for live reservations, for draws of
-// other nodes, and for accepted events that are not settled yet.
+// Reserved returns what this node has set aside of a budget: for reservations on its lease, and for
+// accepted events that are not settled yet.
 func (e *Enforcer) Reserved(b fsm.BudgetKey) int64 {
 	s := e.book.find(b)
 	if s == nil {
@@ -24,15 +24,16 @@ func (e *Enforcer) Reserved(b fsm.BudgetKey) int64 {
 	if s.gone {
 		return 0
 	}
-	return s.reserved()
+	return s.Reserved()
 }
 
-// ClusterReserved asks every live node what it has set aside of the budgets. If some nodes do not
+// ClusterReserved returns what rows hold of the budgets, and what every live node has set aside. If some nodes do not
 // answer, it returns what the others say, together with the error.
 func (e *Enforcer) ClusterReserved(ctx context.Context, budgets []fsm.BudgetKey) (reserved []int64, err error) {
 	reserved = make([]int64, len(budgets))
 	for i, b := range budgets {
-		reserved[i] = e.Reserved(b)
+		e.m.View(func(v *fsm.View) { reserved[i] = v.Held(b) })
+		reserved[i] = satAdd(reserved[i], e.Reserved(b))
 	}
 	var (
 		mu   sync.Mutex

@@ -135,7 +135,7 @@ func (e *Enforcer) resolveItems(ctx context.Context, items []IngestItem) error {
 		it.early = !upToDate && !e.knowsCall(it.Event)
 		behind, err := e.resolve(it.Event)
 		if err != nil && !caughtUp && e.decidedElsewhere(it.Event) {
-			if caughtUp = e.catchUp(ctx); !caughtUp {
+			if caughtUp = e.catchUpTo(ctx, time.Now()); !caughtUp {
 				return fmt.Errorf("%w: this node cannot catch up with the one that made the reservation", ErrUnavailable)
 			}
 			it.Event.Unprice()
@@ -237,9 +237,9 @@ func (it *IngestItem) settle(outcome fsm.EventOutcome, quorum bool) {
 func refusal(ev *fsm.Event, outcome fsm.EventOutcome) (code, detail string) {
 	switch outcome {
 	case fsm.IDConflict:
-		return RejectConflict, fmt.Sprintf("id %s was used before with another body", ev.ID)
+		return RejectConflict, fmt.Sprintf("id %s was already used for a different event", ev.ID)
 	case fsm.TooOld:
-		return RejectTime, "at lies in a time whose lines were dropped by retention: the event may have been charged then"
+		return RejectTime, "at is in a period that retention has dropped: the event may already have been charged"
 	case fsm.Dropped:
 		return RejectNoAccount, fmt.Sprintf("account %s does not exist", ev.Account)
 	}
@@ -294,7 +294,7 @@ func (e *Enforcer) record(ctx context.Context, items []*IngestItem, admitted *ad
 	}
 	if quorum {
 		e.awaitQuorum(ctx, recs)
-		e.awaitFreed(ctx, recs)
+		e.awaitPermits(ctx)
 	}
 	for _, r := range recs {
 		if err := e.conclude(r); err != nil {
@@ -328,21 +328,24 @@ func (e *Enforcer) claim(items []*IngestItem, batch *shipBatch) (recs []recordin
 
 // storeClaimed makes the claimed events pending, and then durable.
 func (e *Enforcer) storeClaimed(recs []recording) error {
+	if !e.begun.Load() {
+		e.resuming.RLock()
+		defer e.resuming.RUnlock()
+	}
 	var fresh []*shipment
-	var left []surplus // one for each event of fresh
 	var unpriced, uncertain, unattributed uint64
 	for i := range recs {
 		r := &recs[i]
 		if !r.mine || r.sh.done {
 			continue
 		}
-		var over surplus
-		if r.sh.undrawn = r.it.early || e.decidedElsewhere(r.sh.ev); r.sh.undrawn {
-			over = e.acceptEarly(r.sh.ev, false)
-		} else {
-			over = e.accept(r.sh.ev)
+		switch r.sh.undrawn = r.it.early || e.decidedElsewhere(r.sh.ev); {
+		case !e.begun.Load(): // resume counts it
+		case r.sh.undrawn:
+			r.sh.pending = e.pend(r.sh.ev, false)
+		default:
+			r.sh.pending = e.accept(r.sh.ev)
 		}
-		r.sh.over = over.over
 		// Read now: once it is stored, the shipper may resolve it again.
 		if p := r.sh.ev.Pricing; p != nil && p.Unpriced {
 			unpriced++
@@ -353,15 +356,15 @@ func (e *Enforcer) storeClaimed(recs []recording) error {
 		if r.sh.ev.Unattributed {
 			unattributed++
 		}
-		fresh, left = append(fresh, r.sh), append(left, over)
+		fresh = append(fresh, r.sh)
 	}
 	if len(fresh) == 0 {
 		return nil
 	}
 	err := e.ship.store(fresh)
 	if err != nil {
-		for i, sh := range fresh {
-			e.unaccept(sh.ev, left[i])
+		for _, sh := range fresh {
+			e.unaccept(sh.ev, sh.pending)
 		}
 		return err
 	}
@@ -386,16 +389,12 @@ func (e *Enforcer) awaitQuorum(ctx context.Context, recs []recording) {
 	}
 }
 
-// awaitFreed waits until every node can use what the settled reservations held beyond their events'
-// usage.
-func (e *Enforcer) awaitFreed(ctx context.Context, recs []recording) {
-	var freed []hold.Placed
-	for _, r := range recs {
-		freed = append(freed, e.ship.freedBy(r.sh)...)
-	}
-	ctx, cancel := context.WithTimeout(ctx, transitWait)
+// permitWait bounds how long an answer waits for the leader to know of the permits that have come back.
+const permitWait = 500 * time.Millisecond
+
+func (e *Enforcer) awaitPermits(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, permitWait)
 	defer cancel()
-	e.arrive(ctx, freed)
 	e.rates.arrived(ctx)
 }
 

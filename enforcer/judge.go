@@ -1,79 +1,91 @@
 package enforcer
 
-import "github.com/bursar-dev/bursar/fsm"
+import "github.com/bursar-dev/bursar/enforcer/room"
+
+// route is where a call gets its room.
+type route uint8
+
+const (
+	viaNothing route = iota // it reserves nothing, so any room will do
+	viaLease                // before Version4, every reservation is on its node's leases
+	viaLog                  // a row takes it from the free pool
+)
 
 // verdict is what one budget says to an amount.
 type verdict uint8
 
 const (
-	fits      verdict = iota
-	elsewhere         // another node holds the rest: ask it
-	short             // more may come: ask for it and wait
-	refused           // proven: there is no room
-	tooLarge          // proven: the amount is larger than the limit
+	fits     verdict = iota // or, via the log, it is worth an entry
+	short                   // more may come: wait
+	refused                 // proven: there is no room
+	tooLarge                // proven: the amount is larger than the limit
 )
 
 // proof has the numbers behind a verdict. room is everything that can be spent, so a refusal of an
 // amount always has room below that amount.
 type proof struct {
 	limit, used, room int64
-	holder            fsm.NodeNum
-	byHearsay         bool // valid only while a leader answers: it depends on who is dead, or on room on its way
+	recent            bool // the verdict rests on rows or on who is live, so the replica has to catch up first
 }
 
-// judge says whether an amount fits, or why it does not. It refuses only on a proof:
+// judge says whether an amount fits, or why it does not. It refuses on one proof (rule N2):
 //
-//	N1  limit − used − Σlease[dead] < a
-//	N5  this node holds the rest, every live node has given up what it had, and
-//	    free + avail + releasing + undecided < a
+//	limit − used − held − Σ leases in doubt < a
 //
-// (A refusal by N3 rests on the N1 or N5 of another holder.) Everything else may still change.
-//
-// A check that reserves nothing also fits if the free pool has room and no node holds the rest. An
-// ask would get that room, so there is no need to send one.
-//
-// s.mu is held.
-func (s *slot) judge(a int64, reserve bool) (verdict, proof) {
-	p := proof{limit: s.shownLimit(), used: s.b.Used, holder: s.b.Holder}
-	avail := s.avail.Load()
-	p.room = max(0, avail+s.beyond.Load())
-	if !s.b.Leased || a == 0 || avail >= a {
+// A live node's lease counts as room, whatever that node has given out of it. s.mu is held.
+func (s *slot) judge(a int64, via route) (verdict, proof) {
+	b, tight := s.Budget(), s.Kind() == room.Tight
+	p := proof{used: b.Used, room: max(0, min(s.Remaining(), s.Most()))}
+	p.limit, _, _ = s.Shown()
+	switch {
+	case !b.Leased || a == 0 || !tight && s.Avail() >= a:
 		return fits, p
-	}
-	if s.b.Open && !s.elsewhere() {
-		// What is carried into the period is still to be decided. The entry that an ask makes does that.
-		if !reserve && satAdd(s.freePool(), avail) >= a {
-			return fits, p
-		}
-		return short, p
-	}
-	if !s.b.Open && a > p.limit {
+	case b.Open: // what is carried into the period is still to be decided, by the next entry (N9)
+	case a > p.limit:
 		return tooLarge, p
-	}
-	if left := satSub(s.b.Left(), s.dead); left < a && !s.b.Open {
-		p.room = max(0, min(p.room, left))
-		p.byHearsay = s.b.Left() >= a
+	case a > s.Most():
+		p.recent = a <= b.Left()
 		return refused, p
 	}
-	if s.elsewhere() {
-		return elsewhere, p
-	}
-	if !reserve && satAdd(s.freePool(), avail) >= a {
+	if a <= s.pool(via) || via == viaLog && (!tight || b.Open) {
+		p.recent = tight && via == viaNothing
 		return fits, p
-	}
-	if refuses, room := s.proves(a); refuses {
-		p.room, p.byHearsay = room, true
-		return refused, p
 	}
 	return short, p
 }
 
+// pool returns the room that calls of a route can have now. s.mu is held.
+func (s *slot) pool(via route) int64 {
+	switch {
+	case via == viaNothing:
+		return satAdd(s.FreePool(), s.Avail())
+	case via == viaLog:
+		return s.FreePool()
+	case s.Kind() == room.Tight:
+		return 0
+	}
+	return s.Avail()
+}
+
 // judgeNow is judge for callers that do not hold s.mu.
-func (s *slot) judgeNow(a int64, reserve bool) (verdict, proof) {
+func (s *slot) judgeNow(a int64, via route) (verdict, proof) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.gone {
 		return short, proof{}
 	}
-	return s.judge(a, reserve)
+	return s.judge(a, via)
+}
+
+// worst judges all targets and returns the one that decides the call: one that can never fit; else
+// the first that is refused; else the first that is short.
+func (sc *scratch) worst(via route) (v verdict, t *target, p proof) {
+	for i := range sc.targets {
+		ti := &sc.targets[i]
+		vi, pi := ti.slot.judgeNow(ti.amount, via)
+		if t == nil || vi > v || v == fits && pi.recent {
+			v, t, p = vi, ti, pi
+		}
+	}
+	return v, t, p
 }

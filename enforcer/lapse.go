@@ -70,26 +70,16 @@ func (e *Enforcer) lapsed(it *IngestItem) {
 	over := false
 	e.table.with(id, func(sh *tableShard, r *reservation, _ *ending) {
 		switch {
-		case r == nil || r.event != "":
+		case r == nil || r.event != "" || r.over != nil:
 		case it.Code != "" || it.Outcome != 0:
 			over = true
-			e.endLater(sh, r, &expired)
+			e.endSoon(sh, r, &expired)
 		default:
 			r.expires = e.now() + lapseAgain.Milliseconds()
 			sh.expiry.push(r)
 		}
 	})
-	if over {
-		e.overs.add(id)
-	} else if it.Outcome != 0 {
+	if !over && it.Outcome != 0 {
 		e.counters.Lapsed.Add(1)
-	}
-}
-
-// neverLapse makes the end of a reservation durable, before its room is free. A crash of the machine
-// could otherwise bring it back, and charge a call that was not made (N18).
-func (e *Enforcer) neverLapse(id hold.ID) {
-	if err := e.journal.Sync(); err != nil {
-		e.log.Warn("a release could not be synced; after a crash of the machine its reservation may be charged", "reservation", id, "error", err)
 	}
 }

@@ -91,9 +91,9 @@ func (e *Enforcer) limited(d *Decision, c *rate.Claim, by claimed, wait int64) {
 func (l *limiter) reached(c *rate.Claim) string {
 	switch {
 	case l.rule == nil:
-		return fmt.Sprintf("%d calls are under way at once, and no more may be", l.limit.Burst)
+		return fmt.Sprintf("the concurrency limit of %d calls is reached", l.limit.Burst)
 	case c.Amount > l.limit.Burst:
-		return fmt.Sprintf("%d %s at once are more than the limit ever lets through, which is %d", c.Amount, l.rule.Capability, l.limit.Burst)
+		return fmt.Sprintf("%d %s exceed the rate limit's burst of %d", c.Amount, l.rule.Capability, l.limit.Burst)
 	}
 	return fmt.Sprintf("the limit of %d %s %s is reached", l.rule.Limit, l.rule.Capability, everyWords[l.rule.Every])
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/bursar-dev/bursar/enforcer/hold"
 	"github.com/bursar-dev/bursar/enforcer/policy"
 	"github.com/bursar-dev/bursar/enforcer/rate"
+	"github.com/bursar-dev/bursar/enforcer/room"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/price"
 )
@@ -18,13 +19,8 @@ type target struct {
 	level  *compiled // the entity that the assignment belongs to
 	slot   *slot
 	amount int64
-	// undecided is what the slot counts as undecided for this call.
-	undecided int64
-	use       uint16      // index in scratch.usage of the capability that it charges
-	drawn     fsm.NodeNum // the node that has set the amount aside; 0: none
-	// boot is the boot of that node when it was asked. If the node has begun another boot by the
-	// time that the reservation is made, it may not know the draw.
-	boot uint64
+	taken  room.Taken
+	use    uint16 // index in scratch.usage of the capability that it charges
 }
 
 // scratch is the working memory of one decision, pooled.
@@ -38,6 +34,7 @@ type scratch struct {
 	claims  []rate.Claim // what the call costs of the rate limits in its policies
 	ties    []hold.Tie
 	caller  caller
+	logged  uint64 // index of the entry that has granted the call; 0: the leases have
 
 	guarded   bool         // some level of path has a guard
 	bound     []*bound     // the policies that the call meets, in the order in which they are asked
@@ -73,6 +70,7 @@ func getScratch() *scratch { return scratchPool.Get().(*scratch) }
 // overwritten, they keep the levels and slots of one call alive.
 func putScratch(sc *scratch) {
 	clear(sc.seen)
+	sc.logged = 0
 	sc.claims, sc.ties, sc.watched, sc.watchedBy = sc.claims[:0], sc.ties[:0], sc.watched[:0], sc.watchedBy[:0]
 	sc.guarded, sc.bound, sc.claimed, sc.facts = false, sc.bound[:0], sc.claimed[:0], policy.Facts{}
 	sc.usage, sc.path, sc.named, sc.targets, sc.holds = sc.usage[:0], sc.path[:0], sc.named[:0], sc.targets[:0], sc.holds[:0]
@@ -167,7 +165,7 @@ func (sc *scratch) match(e *Enforcer) error {
 					u, sc.usage = len(sc.usage), append(sc.usage, unitAmount{unit: it.unit})
 				}
 				if len(sc.targets) == fsm.MaxCallAssignments {
-					return &RequestError{Field: "entities", Message: fmt.Sprintf("more than %d assignments match", fsm.MaxCallAssignments)}
+					return &RequestError{Field: "entities", Message: fmt.Sprintf("more than %d budgets apply", fsm.MaxCallAssignments)}
 				}
 				// Filled in place: to build it on the stack and copy it stalls the processor.
 				sc.targets = append(sc.targets, target{})

@@ -7,9 +7,9 @@ import (
 	"time"
 )
 
-// A check that this node cannot decide alone waits: for a grant, for what others give
-// back, for the word of the node that holds the rest of a budget. Each takes an entry of
-// the log or two. That is milliseconds on a quiet cluster and may be a hundred of them on a busy one.
+// A check that this node cannot decide alone waits: for its row, for a grant, for what others give back.
+// Each takes an entry of the log or two. That is milliseconds on a quiet cluster and may be a hundred of them
+// on a busy one.
 // The AI call behind the check takes seconds, so the check waits as long as its caller says (wait_ms).
 //
 // It gives up sooner where waiting is pointless. A node that is cut off, or has no
@@ -22,8 +22,10 @@ const (
 	DefaultWait = time.Second
 	// MaxWait bounds what one check, or a list of checks, may ask for.
 	MaxWait = 10 * time.Second
-	// NoWait is the Call.Wait of a call that only this node's knowledge may decide.
+	// NoWait is the Call.Wait of a call that waits in no queue.
 	NoWait = -1
+	// leastTrip is how long even such a call waits for the leader. A small budget could never admit it otherwise.
+	leastTrip = 50 * time.Millisecond
 
 	// leaderSilence is how long checks still wait for a leader that does not answer this node. The
 	// node asks on each tick, so five answers are missing by then. Followers wait as long before
@@ -33,9 +35,10 @@ const (
 
 // Reasons why a check was not decided.
 var (
-	errUndecided  = fmt.Errorf("%w: the cluster did not decide within wait_ms; try again", ErrUnavailable)
-	errLeaderless = fmt.Errorf("%w: this node has not heard a leader for %v, and cannot know whether there is room; try another node", ErrUnavailable, leaderSilence)
-	errCrowded    = fmt.Errorf("%w: too many checks wait for a decision on this node; try another node", ErrUnavailable)
+	errUndecided  = fmt.Errorf("%w: the cluster did not decide within wait_ms; retry", ErrUnavailable)
+	errLeaderless = fmt.Errorf("%w: this node has had no leader for %v, and cannot check the budget; retry on another node", ErrUnavailable, leaderSilence)
+	errCrowded    = fmt.Errorf("%w: too many checks wait for a decision on this node; retry on another node", ErrUnavailable)
+	errUpgrading  = fmt.Errorf("%w: until every node is upgraded, another node decides the rest of this budget; retry on another node", ErrUnavailable)
 )
 
 // wait returns how long the call may wait.
@@ -48,6 +51,18 @@ func (e *Enforcer) wait(c *Call) time.Duration {
 	}
 	return time.Duration(c.Wait) * time.Millisecond
 }
+
+// tripWait returns how long a call may wait for the leader's answers. A long reservation always needs one,
+// so wait_ms, which is meant for the end of a budget, does not shorten that.
+func (e *Enforcer) tripWait(c *Call) time.Duration {
+	if c.ReserveTTL > maxLocalTTL {
+		return max(e.wait(c), e.c.CheckWait)
+	}
+	return max(e.wait(c), leastTrip)
+}
+
+// heardLately reports whether a leader has answered lately.
+func (e *Enforcer) heardLately() bool { return time.Since(e.peers.HeardLeader()) <= leaderSilence }
 
 // WaitAtMost shortens the call's wait to d.
 func (e *Enforcer) WaitAtMost(c *Call, d time.Duration) {

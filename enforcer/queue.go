@@ -12,18 +12,18 @@ import (
 // keeps its place in the queue until it leaves.
 //
 // A check that needs several budgets stands in one queue at a time, and moves on as room comes.
-// Meanwhile all its budgets know what it needs, and none gives that much back (N9, N11). Otherwise
+// Meanwhile all its budgets know what it needs, and none gives that much back. Otherwise
 // the first budget could be trimmed each time the second has room, and the check would go round
 // until its time is up.
 //
-// Invariant: a call that is left in a queue will be woken. If no grant, release or undecided call is
+// Invariant: a call that is left in a queue will be woken. If no grant, release or row is
 // still to come, a slot has told as many waiters as fit that there is room. Each of them passes the word on
-// once it has taken the room or gone elsewhere, and the next are told that there is more, or none.
+// once it has taken the room or given up, and the next are told that there is more, or none.
 
-// waiter is one waiting check, of this node or of another node's draw.
+// waiter is one waiting check.
 type waiter struct {
 	need    int64
-	reserve bool
+	via     route
 	arrived uint64
 	woken   chan struct{} // buffered 1
 	told    *slot         // it has woken w because there is room, and others may wait behind w; nil: none has. Under its mu while w is in its queue
@@ -98,14 +98,13 @@ func (q *waitQueue) least() int64 {
 // wakeReady wakes the oldest waiters that fit together into the present room, and every waiter
 // whose verdict has changed. They decide again. mu is held.
 func (s *slot) wakeReady() {
-	avail := s.avail.Load()
-	room := avail
+	var told int64
 	for _, w := range s.queue.waiters {
-		switch v, _ := s.judge(w.need, w.reserve); {
+		switch v, _ := s.judge(w.need, w.via); {
 		case v == short:
-		case v == fits && w.need <= avail:
-			if w.need <= room {
-				room -= w.need
+		case v == fits && w.via != viaNothing && w.need <= s.pool(w.via):
+			if told+w.need <= s.pool(w.via) {
+				told += w.need
 				w.told = s
 				w.wake()
 			}
@@ -123,6 +122,7 @@ func (e *Enforcer) newWaiter() (*waiter, error) {
 		e.waiting.Add(-1)
 		return nil, errCrowded
 	}
+	e.counters.Waited.Add(1)
 	return &waiter{arrived: e.arrivals.Add(1), woken: make(chan struct{}, 1)}, nil
 }
 
@@ -167,23 +167,27 @@ func (e *Enforcer) doneWaiting(w *waiter) {
 	e.waiting.Add(-1)
 }
 
-// await waits in s's queue until s may no longer be short of need, or until the given time. It
+// await waits in a target's queue until its slot may no longer be short, or until the given time. It
 // judges the slot again under its lock once w stands in the queue, so no change is lost between the
 // decision and the wait.
-func (e *Enforcer) await(ctx context.Context, s *slot, w *waiter, need int64, reserve bool, until time.Time) error {
+func (e *Enforcer) await(ctx context.Context, sc *scratch, t *target, w *waiter, via route, until time.Time) error {
+	for i := range sc.targets {
+		w.count(sc.targets[i].slot, sc.targets[i].amount)
+	}
 	w.passOn()
+	s := t.slot
 	s.mu.Lock()
 	if s.gone {
 		s.mu.Unlock()
 		return nil
 	}
-	w.need, w.reserve = need, reserve
+	w.need, w.via = t.amount, via
 	if !s.queue.join(w) {
 		s.mu.Unlock()
 		return errCrowded
 	}
 	s.watched.Store(true)
-	v, _ := s.judge(need, reserve)
+	v, _ := s.judge(w.need, via)
 	s.mu.Unlock()
 
 	var err error
@@ -194,7 +198,7 @@ func (e *Enforcer) await(ctx context.Context, s *slot, w *waiter, need int64, re
 	}
 	s.mu.Lock()
 	s.queue.leave(w)
-	s.publish()
+	s.watch()
 	s.mu.Unlock()
 	return err
 }

@@ -132,7 +132,7 @@ func (r *rates) take(ctx context.Context, claims []rate.Claim, came, until time.
 		select {
 		case <-over:
 		case <-timer.C:
-			err = fmt.Errorf("%w: the leader did not say in time whether a rate limit has room", ErrUnavailable)
+			err = fmt.Errorf("%w: the leader did not say in time whether the rate limit allows the call", ErrUnavailable)
 		case <-ctx.Done():
 			err = ctx.Err()
 		}
@@ -147,4 +147,4 @@ func (r *rates) take(ctx context.Context, claims []rate.Claim, came, until time.
 }
 
 // nodes returns the number of nodes in the cluster.
-func (r *roster) nodes() int { return max(1, len(r.boots)-len(r.gone)) }
+func (r *roster) nodes() int { return max(1, r.members) }

@@ -1,39 +1,69 @@
 package enforcer
 
 import (
+	"slices"
 	"sync"
 	"sync/atomic"
 
 	"github.com/bursar-dev/bursar/enforcer/hold"
 	"github.com/bursar-dev/bursar/enforcer/journal"
 	"github.com/bursar-dev/bursar/enforcer/rate"
+	"github.com/bursar-dev/bursar/enforcer/room"
 	"github.com/bursar-dev/bursar/fsm"
 )
 
 // reservation is an amount that is held from admission until the real cost is known.
 //
-//	live ──accept──▶ settling ──applied──▶ ended(settled)
-//	  │                                        ▲
-//	  ├──applied, though accepted elsewhere────┤
-//	  └──release, expiry──▶ over ──────────────┴──the log is seen up to there──▶ ended
+//	live ──accept──▶ settling ──┐
+//	  ├──release, expiry──▶ over ──┼──applied──▶ ended
+//	  └──an event elsewhere─────┘
 //
-// Several goroutines may try to settle, expire, extend and release a reservation at once. The one
-// that takes the holds out of it under the shard's lock owns them, and that decides the race.
+// It is on this node's leases or a row, and may move from the first to the second. Only Applied ends it, and
+// only Applied frees what it has on the leases.
 type reservation struct {
 	id      hold.ID
 	account string
 	expires int64 // Unix milliseconds
-	holds   []hold.Placed
+	holds   []holdOf
 	ties    []hold.Tie
 	caller  caller
-	event   string  // id of the event that is settling it; empty: none is
-	over    *ending // it was released or has expired, and still holds something (over.go); nil: neither
-	heap    int     // index in the shard's heap; −1: not in it
+	event   string        // id of the event that is settling it; empty: none is
+	over    *ending       // it was released or has expired, and its end is on its way; nil: neither
+	ended   chan struct{} // closed at its end; nil: nobody waits for that
+	heap    int           // index in the shard's heap; −1: not in it
+	movedAt int64         // when it was last sent to become a row, Unix milliseconds
 
 	step     uint32 // the highest number that the caller has given to a growth
-	order    uint32 // of the latest request in this boot to raise the reservation's draws
+	sent     bool   // a Hold has gone out, so it changes only through the log
+	logged   bool   // it is known to be a row
+	fixed    bool   // it is from before Version4, and held by another node than made it. It never changes
+	outgrown bool   // its row has more than the journal knew, so caller may be too small a base for a growth
 	lapsed   bool   // its time has come, and its event (on_expiry) is to settle it; see lapse.go
 	changing bool   // a request is changing the reservation's end or holds; there is one at a time
+}
+
+// holdOf is what a reservation holds of one budget.
+type holdOf struct {
+	hold.Placed
+	leased room.Held // the part that is still set aside of this node's lease
+}
+
+// holdIn returns the hold of a budget, and adds an empty one if there is none.
+func holdIn(holds *[]holdOf, key fsm.BudgetKey) *holdOf {
+	i := slices.IndexFunc(*holds, func(h holdOf) bool { return h.Budget == key })
+	if i < 0 {
+		i, *holds = len(*holds), append(*holds, holdOf{Placed: hold.Placed{Budget: key}})
+	}
+	return &(*holds)[i]
+}
+
+// placed returns holds as the journal has them.
+func placed(holds []holdOf) []hold.Placed {
+	all := make([]hold.Placed, len(holds))
+	for i := range holds {
+		all[i] = holds[i].Placed
+	}
+	return all
 }
 
 // live reports whether the reservation can still be settled, extended and released.
@@ -101,26 +131,40 @@ func (t *table) newID(rnd uint32) hold.ID {
 	return hold.ID{Node: t.node, Boot: t.boot.Load(), Seq: t.seq.Add(1), Rnd: rnd}
 }
 
-// add makes a reservation live. It fails if the node has too many.
-func (t *table) add(rec *journal.Reservation) bool {
-	if t.count.Add(1) > maxReservations {
-		t.count.Add(-1)
+// add files a new reservation, which fill sets up under its lock. It fails if the node has too many.
+func (t *table) add(id hold.ID, account string, fill func(*tableShard, *reservation)) bool {
+	if t.count.Load() >= maxReservations {
 		return false
 	}
-	sh := t.shard(rec.ID)
-	sh.mu.Lock()
-	defer sh.mu.Unlock()
-	r := sh.fresh()
-	r.id, r.account, r.expires, r.step = rec.ID, rec.Account, rec.Expires, rec.Step
-	r.holds = append(r.holds[:0], rec.Holds...)
-	r.ties = append(r.ties[:0], rec.Ties...)
-	r.caller = append(r.caller[:0], rec.Caller...)
-	sh.byID[rec.ID] = r
-	sh.expiry.push(r)
+	t.adopt(id, account, fill)
 	return true
 }
 
-// forget removes a reservation whose id no caller has learned.
+// adopt is add for a reservation that exists already. It does nothing if the table has it.
+func (t *table) adopt(id hold.ID, account string, fill func(*tableShard, *reservation)) {
+	sh := t.shard(id)
+	sh.mu.Lock()
+	defer sh.mu.Unlock()
+	if sh.byID[id] == nil {
+		r := sh.fresh()
+		r.id, r.account, sh.byID[id] = id, account, r
+		t.count.Add(1)
+		fill(sh, r)
+	}
+}
+
+// begin makes a reservation live.
+func (sh *tableShard) begin(r *reservation, rec *journal.Reservation) {
+	r.expires, r.step = rec.Expires, rec.Step
+	for i := range rec.Holds {
+		r.holds = append(r.holds, holdOf{Placed: rec.Holds[i]})
+	}
+	r.ties = append(r.ties, rec.Ties...)
+	r.caller = append(r.caller, rec.Caller...)
+	sh.expiry.push(r)
+}
+
+// forget removes a reservation that has not begun.
 func (t *table) forget(id hold.ID) {
 	t.with(id, func(sh *tableShard, r *reservation, _ *ending) {
 		if r != nil {
@@ -149,11 +193,14 @@ func (t *table) with(id hold.ID, f func(sh *tableShard, r *reservation, past *en
 	f(sh, nil, nil)
 }
 
-// end removes a reservation and remembers how it ended. The caller must have taken out its holds.
+// end removes a reservation and remembers how it ended. The caller must have freed its holds.
 // used is what the settling event costs of each rate limit, if this node has recorded that event.
 func (t *table) end(sh *tableShard, r *reservation, how ending, used ...rate.Claim) {
 	t.untie(r.ties, used)
 	how.account = r.account
+	if r.ended != nil {
+		close(r.ended)
+	}
 	delete(sh.byID, r.id)
 	sh.expiry.remove(r)
 	sh.remember(r.id, how)

@@ -11,7 +11,6 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/bursar-dev/bursar/enforcer/hold"
 	"github.com/bursar-dev/bursar/fsm"
 )
 
@@ -34,7 +33,7 @@ type shipper struct {
 	index         func() uint64                         // returns the log index that the replica has applied
 	begun         func() bool                           // reports whether the boot has begun, so events may be sent
 	catchUpTo     func(context.Context, time.Time) bool // applies all that was committed by then, if it can
-	draw          func(*fsm.Event) (surplus, error)
+	draw          func(*shipment) error
 	applyDefaults func(context.Context, map[string][]fsm.Spender) bool // see awaitDefaultsOf
 	refused       func([]*shipment)
 	outbox        *outbox
@@ -71,14 +70,14 @@ type eventKey struct{ account, id string }
 // shipment is one event on its way.
 type shipment struct {
 	outboxEntry
-	key    eventKey
-	batch  *shipBatch
-	taken  time.Time // when it began to wait
-	older  *shipment // its neighbours in the list of waiting events
-	newer  *shipment
-	stored bool          // durable here
-	drawn  bool          // its charges are drawn, but the disk still has it undrawn
-	over   []hold.Placed // what it does not use of the reservation that it settles
+	key     eventKey
+	batch   *shipBatch
+	taken   time.Time // when it began to wait
+	older   *shipment // its neighbours in the list of waiting events
+	newer   *shipment
+	stored  bool            // durable here
+	drawn   bool            // its charges are drawn, but the disk still has it undrawn
+	pending []pendingCharge // what the slots count for it
 
 	sends     int
 	sentAt    time.Time // zero: not sent since it was queued
@@ -142,7 +141,7 @@ type shipConfig struct {
 	index         func() uint64
 	begun         func() bool
 	catchUpTo     func(context.Context, time.Time) bool // applies all that was committed by then, if it can
-	draw          func(*fsm.Event) (surplus, error)     // draws an undrawn event
+	draw          func(*shipment) error                 // draws an undrawn event
 	applyDefaults func(context.Context, map[string][]fsm.Spender) bool
 	knownAs       func(*fsm.Event) (fsm.EventOutcome, error) // looks an event up in the ledger; 0: its id is new
 	refused       func([]*shipment)                          // is told of acknowledged events that the ledger has refused; may be nil
@@ -287,20 +286,20 @@ func (s *shipper) result(sh *shipment) fsm.EventOutcome {
 }
 
 // applied notes an event of the log. If the event is in this node's outbox, it returns the node's
-// own copy, whose amounts are then no longer pending. The apply goroutine calls it, and calls
+// own copy, and otherwise nil. The apply goroutine calls it, and calls
 // complete once it has changed the slots.
-func (s *shipper) applied(ev *fsm.EventApplied) (own *fsm.Event, ok bool) {
+func (s *shipper) applied(ev *fsm.EventApplied) *shipment {
 	if ev.Node != s.node {
-		return nil, false // another node's copy; ours will be seen as its duplicate
+		return nil // another node's copy; ours will be seen as its duplicate
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	sh := s.events[eventKey{ev.Account, ev.ID}]
 	if sh == nil || !sh.stored {
-		return nil, false
+		return nil
 	}
 	if sh.ev.Hash != ev.Hash {
-		return nil, false // an earlier event under this id, which the replica applies again after a crash
+		return nil // an earlier event under this id, which the replica applies again after a crash
 	}
 	outcome := ev.Outcome
 	if outcome == fsm.Duplicate && (sh.sends > 1 || sh.restored) {
@@ -308,7 +307,7 @@ func (s *shipper) applied(ev *fsm.EventApplied) (own *fsm.Event, ok bool) {
 	}
 	s.finish(sh, outcome)
 	s.settled = append(s.settled, sh)
-	return sh.ev, true
+	return sh
 }
 
 // complete answers the callers that wait for events which were seen applied since the last call.
@@ -360,11 +359,7 @@ func (s *shipper) announce(sh *shipment) {
 	sh.waiters = nil
 }
 
-// pending calls f for every durable event that has not been seen applied, in no particular order.
-func (s *shipper) pending(f func(ev *fsm.Event)) {
-	s.each(func(sh *shipment) { f(sh.ev) })
-}
-
+// each calls f for every durable event that has not been seen applied, in no particular order.
 func (s *shipper) each(f func(*shipment)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

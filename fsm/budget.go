@@ -1,6 +1,9 @@
 package fsm
 
-import "math"
+import (
+	"cmp"
+	"math"
+)
 
 // NodeNum is the number of a node. It is given at admission and never reused. Zero is no node.
 type NodeNum uint16
@@ -9,6 +12,11 @@ type NodeNum uint16
 type BudgetKey struct {
 	Assignment uint64 `msgpack:"a"` // Assignment.Num
 	Start      int64  `msgpack:"s"` // first millisecond of the period
+}
+
+// Compare orders keys by assignment, then by start.
+func (k BudgetKey) Compare(o BudgetKey) int {
+	return cmp.Or(cmp.Compare(k.Assignment, o.Assignment), cmp.Compare(k.Start, o.Start))
 }
 
 // Lease is the part of a budget that one node may give out.
@@ -20,10 +28,10 @@ type Lease struct {
 // Budget is the replicated account of one period of one assignment. A budget that no log entry has
 // touched is not stored; View.Budget derives it (see birth.go).
 //
-//	free = Limit − Used − Σ Leases            negative after a limit cut or an overage
-//	INV1   Used + Σ Leases ≤ max(Limit, its value before the entry, plus what the entry overdrew)
+//	free = Limit − Used − Held − Σ Leases     negative after a limit cut or an overage
+//	INV1   Used + Held + Σ Leases ≤ max(Limit, its value before the entry, plus what the entry overdrew)
 //
-// If the assignment is not Leased(), the budget has no leases, no holder and no generation.
+// If the assignment is not Leased(), the budget has no leases and is never tight.
 type Budget struct {
 	Key       BudgetKey `msgpack:"k"`
 	Limit     int64     `msgpack:"l"`           // with Raised and Carried; see ceiling
@@ -37,9 +45,11 @@ type Budget struct {
 	Forfeited int64     `msgpack:"w,omitempty"` // the part of Used that no ledger line charged: leases of lost nodes that were counted as spent
 	Leases    []Lease   `msgpack:"e,omitempty"` // ascending by node, without zeros
 	Avg       int64     `msgpack:"v,omitempty"` // running mean of the charges, weight 1/16
-	Holder    NodeNum   `msgpack:"h,omitempty"` // the node that has the rest, or 0
-	Gen       uint32    `msgpack:"g,omitempty"` // counts changes of Holder
-	Acks      []NodeNum `msgpack:"c,omitempty"` // nodes that gave up what they had in this generation, ascending
+	Held      int64     `msgpack:"z,omitempty"` // by rows; see holds.go
+	TightAt   int64     `msgpack:"y,omitempty"` // the log's time when it was last found short of room; 0: it is not tight
+	Holder    NodeNum   `msgpack:"h,omitempty"` // these three are from before Version4; see lease_holder.go
+	Gen       uint32    `msgpack:"g,omitempty"`
+	Acks      []NodeNum `msgpack:"c,omitempty"`
 	Heard     *Heard    `msgpack:"t,omitempty"` // what people were told; nil: nothing to remember
 }
 
@@ -62,8 +72,14 @@ func (b *Budget) LeaseSum() int64 {
 	return s
 }
 
-// Free returns Limit − Used − Σ Leases. It is negative after a limit cut or an overage.
-func (b *Budget) Free() int64 { return satSub(satSub(b.Limit, b.Used), b.LeaseSum()) }
+// Free returns Limit − Used − Held − Σ Leases. It is negative after a limit cut or an overage.
+func (b *Budget) Free() int64 { return satSub(b.Unheld(), b.LeaseSum()) }
+
+// Unheld returns Limit − Used − Held: what is free or on a lease.
+func (b *Budget) Unheld() int64 { return satSub(b.Left(), b.Held) }
+
+// Tight reports whether nodes have to give their leases back, so that the log decides every call.
+func (b *Budget) Tight() bool { return b.TightAt != 0 || b.Holder != 0 }
 
 // Excess returns max(0, −Free()), which every node holds back of its own lease.
 func (b *Budget) Excess() int64 { return max(0, -b.Free()) }
@@ -74,14 +90,9 @@ func (b *Budget) Left() int64 { return satSub(b.Limit, b.Used) }
 // over reports whether more was used than the limit allows. Nothing is while the limit is still open.
 func (b *Budget) over() bool { return !b.Unlimited && !b.Open && b.Used > b.Limit }
 
-// Acked reports whether n is among Acks.
-func (b *Budget) Acked(n NodeNum) bool {
-	for _, a := range b.Acks {
-		if a == n {
-			return true
-		}
-	}
-	return false
+// forfeit counts an amount as used that no ledger line charges.
+func (b *Budget) forfeit(amount int64) {
+	b.Used, b.Forfeited = satAdd(b.Used, amount), satAdd(b.Forfeited, amount)
 }
 
 // satAdd and satSub stop at the ends of int64 instead of wrapping. So an absurd sum can only make a

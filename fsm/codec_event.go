@@ -385,7 +385,7 @@ func (t *blockTables) appendTables(b []byte) []byte {
 	for _, i := range t.order {
 		b = appendString(b, t.texts[i])
 	}
-	t.rank = t.number(t.rank, len(t.budgets), func(x, y uint32) int { return compareKeys(t.budgets[x], t.budgets[y]) })
+	t.rank = t.number(t.rank, len(t.budgets), func(x, y uint32) int { return t.budgets[x].Compare(t.budgets[y]) })
 	b = binary.AppendUvarint(b, uint64(len(t.budgets)))
 	var last BudgetKey
 	for _, i := range t.order {

@@ -8,12 +8,17 @@ import (
 // A packed part, and the packed body of a Reconcile:
 //
 //	part     node | boot | release floor | blocks of events, each after its length in bytes (see codec_event.go)
-//	         | releases: sequence, budget, amount, flags, generation | asks: budget, least need, all need, want | exits: budget, generation
+//	         | releases: sequence, budget, amount, flags, generation, and with releaseEnds: reservation, account
+//	         | asks: budget, least need, all need, want | exits: budget, generation
+//	         | only if there are any, holds: reservation, account, expiry, amounts: budget, total, own
 //	body     id | at | leader | actor: type, id, name, ip | parts, each after its length in bytes
 //
 // A part is complete in itself, so a leader copies the bytes that a node has sent into its entry.
 
-const releaseFinal byte = 1
+const (
+	releaseFinal byte = 1 << iota
+	releaseEnds
+)
 
 // The fewest bytes that elements of lists take.
 const (
@@ -21,6 +26,8 @@ const (
 	minReleaseBytes = 6
 	minAskBytes     = 5
 	minExitBytes    = 3
+	minHoldBytes    = 4
+	minAmountBytes  = 4
 	minPartBytes    = 8
 )
 
@@ -46,7 +53,13 @@ func appendPart(b []byte, p *Part) []byte {
 		if r.Final {
 			flags = releaseFinal
 		}
+		if r.Ends != "" {
+			flags |= releaseEnds
+		}
 		b = binary.AppendUvarint(append(binary.AppendVarint(b, r.Amount), flags), uint64(r.Gen))
+		if r.Ends != "" {
+			b = appendString(appendString(b, r.Ends), r.Account)
+		}
 	}
 	b = binary.AppendUvarint(b, uint64(len(p.Asks)))
 	for i := range p.Asks {
@@ -58,7 +71,49 @@ func appendPart(b []byte, p *Part) []byte {
 	for i := range p.Exits {
 		b = binary.AppendUvarint(appendBudgetKey(b, p.Exits[i].Budget), uint64(p.Exits[i].Gen))
 	}
+	return appendHolds(b, p.Holds)
+}
+
+func appendHolds(b []byte, holds []Hold) []byte {
+	if len(holds) == 0 {
+		return b
+	}
+	b = binary.AppendUvarint(b, uint64(len(holds)))
+	for i := range holds {
+		h := &holds[i]
+		b = binary.AppendVarint(appendString(appendString(b, h.Reservation), h.Account), h.Expires)
+		b = binary.AppendUvarint(b, uint64(len(h.Amounts)))
+		for _, a := range h.Amounts {
+			b = binary.AppendVarint(binary.AppendVarint(appendBudgetKey(b, a.Budget), a.Total), a.Own)
+		}
+	}
 	return b
+}
+
+func (u *unpacker) holds() []Hold {
+	if u.left() == 0 {
+		return nil
+	}
+	holds := make([]Hold, u.count(minHoldBytes))
+	u.must(len(holds) > 0)
+	for i := range holds {
+		holds[i] = Hold{Reservation: u.string(), Account: u.string(), Expires: u.varint()}
+		for n := u.count(minAmountBytes); n > 0; n-- {
+			holds[i].Amounts = append(holds[i].Amounts, HoldAmount{Budget: u.budgetKey(), Total: u.varint(), Own: u.varint()})
+		}
+	}
+	return holds
+}
+
+func (u *unpacker) release() Release {
+	r := Release{Seq: u.uvarint(), Budget: u.budgetKey(), Amount: u.varint()}
+	flags := u.flags(releaseFinal | releaseEnds)
+	r.Final, r.Gen = flags&releaseFinal != 0, uint32(u.number(32))
+	if flags&releaseEnds != 0 {
+		r.Ends, r.Account = u.string(), u.string()
+		u.must(r.Ends != "")
+	}
+	return r
 }
 
 // appendBlocks packs events, maxBlockEvents at a time.
@@ -127,9 +182,7 @@ func unpackPart(u *unpacker, m *unpackMemory, p *Part) {
 	}
 	p.Releases = m.releases.take(u.count(minReleaseBytes))
 	for i := range p.Releases {
-		p.Releases[i] = Release{
-			Seq: u.uvarint(), Budget: u.budgetKey(), Amount: u.varint(), Final: u.flags(releaseFinal) != 0, Gen: uint32(u.number(32)),
-		}
+		p.Releases[i] = u.release()
 	}
 	p.Asks = m.asks.take(u.count(minAskBytes))
 	for i := range p.Asks {
@@ -139,6 +192,7 @@ func unpackPart(u *unpacker, m *unpackMemory, p *Part) {
 	for i := range p.Exits {
 		p.Exits[i] = Exit{Budget: u.budgetKey(), Gen: uint32(u.number(32))}
 	}
+	p.Holds = u.holds()
 }
 
 // within reads a length and returns an unpacker for that many bytes.

@@ -141,7 +141,7 @@ func (x *eventUnpacker) readTables() {
 	var last BudgetKey
 	for i := range m.budget {
 		k := BudgetKey{last.Assignment + x.uvarint(), last.Start + x.varint()}
-		x.must(i == 0 || compareKeys(last, k) < 0)
+		x.must(i == 0 || last.Compare(k) < 0)
 		m.budget[i], last = k, k
 	}
 }

@@ -342,9 +342,7 @@ func (t *txn) charge(tn *tenant, key BudgetKey, amount int64) *cachedBudget {
 		t.noteDrawn(b, 0, amount, min(amount, 0)) // lowering used frees no more than the amount
 	}
 	b.Used = max(0, satAdd(b.Used, amount))
-	if b.Leased && b.Holder == 0 && b.Free() < 0 {
-		b.consolidate(t.roster.Leader, t.roster)
-	}
+	b.tightenIfOver(t.roster)
 	t.touch(&b.Budget)
 	return b
 }

@@ -22,7 +22,7 @@ func (c touched) assignment() uint64 {
 }
 
 // applyDrainNode shrinks a stopping node's leases to what its live reservations hold, and ends its
-// births. Another node takes over the budgets that it is the holder of.
+// births.
 func (t *txn) applyDrainNode(c DrainNode) *Error {
 	n, err := t.liveNode(c.Node)
 	if err != nil {

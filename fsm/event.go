@@ -12,9 +12,9 @@ type Quantity struct {
 // state machine applies it as it is, unless the assignment is gone.
 //
 // Amount is what was used. Drawn is the part that comes out of the lease of node On: out of the
-// hold of the reservation that the event settles, or out of room that the accepting node had. The
-// rest (Amount − Drawn) is an overdraft. It was spent without having been set aside, so it may take
-// the budget over its limit.
+// hold of the reservation that the event settles, or out of room that the accepting node had. If On
+// is 0, it comes out of the reservation's row. The rest (Amount − Drawn) is an overdraft. It was spent without
+// having been set aside, so it may take the budget over its limit.
 type Charge struct {
 	Budget BudgetKey `msgpack:"b"`
 	Amount int64     `msgpack:"a"`

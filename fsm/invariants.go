@@ -7,7 +7,7 @@ import (
 // With the build tag "invariants", this file asserts the rules that the promises rest on, for every
 // budget, after every entry:
 //
-//	INV1  used' + Σlease' ≤ max(limit', used + Σlease) + Σ(amount − drawn from a lease)
+//	INV1  used' + held' + Σlease' ≤ max(limit', used + held + Σlease) + Σ(amount − drawn from a lease)
 //	R2    used' = used + Σ amount (+ what was forfeited and charged)
 //	R4    lease'[n] ≥ lease[n] − what n's charges drew, n gave back, or was forfeited
 //
@@ -15,7 +15,7 @@ import (
 
 // obligation is what a budget was before an entry, and what the entry did to it.
 type obligation struct {
-	used, committed int64             // committed = used + Σlease
+	used, committed int64             // committed = used + held + Σlease
 	leases          map[NodeNum]int64 // before
 	gone            map[NodeNum]int64 // rightly taken out of leases
 	charged         int64             // added to used
@@ -32,7 +32,7 @@ func (t *txn) note(b *cachedBudget) {
 	}
 	o := &obligation{
 		used:      b.Used,
-		committed: satAdd(b.Used, b.LeaseSum()),
+		committed: satSub(b.Limit, b.Free()),
 		leases:    map[NodeNum]int64{},
 		gone:      map[NodeNum]int64{},
 	}
@@ -59,6 +59,16 @@ func (t *txn) noteGiven(b *cachedBudget, n NodeNum, amount int64) {
 	}
 }
 
+// noteHeld records that a row has taken over own from n, fromLease of it out of n's lease. What is held while a budget is
+// soft has no lease, and counts as overdrawn when it becomes a row.
+func (t *txn) noteHeld(b *cachedBudget, n NodeNum, own, fromLease int64) {
+	if invariants.Enabled {
+		o := t.before[b.Key]
+		o.gone[n] += fromLease
+		o.overdrawn = satAdd(o.overdrawn, own-fromLease)
+	}
+}
+
 // noteForfeit records that an amount of n's lease was forfeited.
 func (t *txn) noteForfeit(b *cachedBudget, n NodeNum, amount int64, charge bool) {
 	if invariants.Enabled {
@@ -80,8 +90,8 @@ func (t *txn) checkInvariants() {
 			continue
 		}
 		bound := satAdd(max(b.Limit, o.committed), o.overdrawn)
-		committed := satAdd(b.Used, b.LeaseSum())
-		invariants.Check(committed <= bound, "INV1: entry %d, budget %+v: used+leases %d > %d (limit %d, before %d, overdrawn %d)",
+		committed := satSub(b.Limit, b.Free())
+		invariants.Check(committed <= bound, "INV1: entry %d, budget %+v: used+held+leases %d > %d (limit %d, before %d, overdrawn %d)",
 			t.index, k, committed, bound, b.Limit, o.committed, o.overdrawn)
 		invariants.Check(b.Used >= satAdd(o.used, o.charged), "R2: entry %d, budget %+v: used %d, was %d, charged %d",
 			t.index, k, b.Used, o.used, o.charged)

@@ -74,12 +74,11 @@ func (b *Budget) beginWith(used int64, r Roster) {
 	for _, l := range b.Leases {
 		b.addLease(l.Node, slice-l.Amount)
 	}
-	b.setLimit(b.Limit, r) // consolidates the budget if it is over the limit
+	b.setLimit(b.Limit, r) // makes the budget tight if it is over the limit
 }
 
 // adopt gives the budget the terms of its assignment. If it is no longer leased, it loses its
-// leases and its holder. If it is leased from now on, it starts without leases. Gen keeps counting,
-// so a release from before is not taken for one of the new generation. What is raised stays.
+// leases. If it is leased from now on, it starts without leases. What is raised or held stays.
 func (b *Budget) adopt(a *Assignment, r Roster) {
 	b.Unlimited = a.Unlimited
 	b.Leased = a.Leased()
@@ -87,7 +86,7 @@ func (b *Budget) adopt(a *Assignment, r Roster) {
 		if b.Holder != 0 {
 			b.Gen++
 		}
-		b.Leases, b.Holder, b.Acks = nil, 0, nil
+		b.Leases, b.TightAt, b.Holder, b.Acks = nil, 0, 0, nil
 	}
 	b.Open = b.Open && a.Carries()
 	b.setLimit(b.ownLimit(a.Limit, a.CarryDebt), r)

@@ -20,6 +20,7 @@ const (
 	MaxCallEntities    = 16                               // that one call may name
 	MaxCallUsage       = 32                               // that one call may carry
 	MaxCallAssignments = 512                              // that one call may charge
+	MaxHoldBudgets     = 3 * MaxCallAssignments           // that one reservation may hold once it has grown
 	MaxBackfillLines   = 1_000_000                        // that one backfill may read
 	MaxAgentBytes      = 256                              // of a program's name in the audit trail
 	MaxRefusalBytes    = 512                              // why something was refused, in the audit trail
@@ -39,5 +40,7 @@ const (
 	MaxPast = 400 * 24 * time.Hour
 	// MinReserveTTL and MaxReserveTTL bound a reservation's life.
 	MinReserveTTL = time.Second
-	MaxReserveTTL = time.Hour
+	MaxReserveTTL = 48 * time.Hour
+	// MaxLeasedTTL bounds the life of a reservation that is no row. Only before Version4 are there such long ones.
+	MaxLeasedTTL = time.Hour
 )

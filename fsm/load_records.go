@@ -117,7 +117,7 @@ func (l *loader) fileRecords(p *recordPart) {
 		}
 	}
 	for _, b := range p.own {
-		l.s.hold(b)
+		l.s.noteTight(b)
 		l.s.rest(b)
 	}
 }

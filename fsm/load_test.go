@@ -61,7 +61,7 @@ func (s *state) hot() map[string]any {
 	}
 	return map[string]any{
 		"assignments": s.list(), "count": s.records.count, "next": s.nextAssignment, "odd": s.oddIDs,
-		"budgets": budgets, "seeds": seeds, "held": s.held, "terms": len(s.terms), "to forget": forgotten,
+		"budgets": budgets, "seeds": seeds, "tight": s.tight, "rows": s.reservations, "terms": len(s.terms), "to forget": forgotten,
 	}
 }
 

@@ -61,7 +61,7 @@ func (m *model) tell() (all []modelAlert) {
 
 func sortAlerts(all []modelAlert) {
 	slices.SortFunc(all, func(a, b modelAlert) int {
-		return cmp.Or(compareKeys(a.budget, b.budget), cmp.Compare(a.event, b.event), cmp.Compare(a.threshold, b.threshold))
+		return cmp.Or(a.budget.Compare(b.budget), cmp.Compare(a.event, b.event), cmp.Compare(a.threshold, b.threshold))
 	})
 }
 

@@ -94,7 +94,12 @@ func (RaiseLimit) kind() kind { return kindRaiseLimit }
 func (EndRaise) kind() kind   { return kindEndRaise }
 func (Tick) kind() kind       { return kindTick }
 
-func (t *txn) applyTick(Tick) *Error { return nil }
+func (t *txn) applyTick(Tick) *Error {
+	if slices.ContainsFunc(t.s.nodes, func(n *Node) bool { return n.RemovedAt != 0 }) {
+		t.endRows(func(row *Reservation) bool { return t.s.orphaned(row, t.s.now) }, false)
+	}
+	return nil
+}
 
 func (t *txn) applyRaiseLimit(c RaiseLimit) *Error {
 	write, err := t.checkRaise(&c)

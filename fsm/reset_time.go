@@ -44,11 +44,11 @@ func (t *txn) applyResetTime(ResetTime) *Error {
 	if was-now <= clockSlack {
 		return conflict("the cluster's time is %s, which is not ahead of the leader's clock: there is nothing to reset", timestamp(was))
 	}
-	t.s.now = now
+	t.s.now, t.roster.Now = now, now
 	s := *t.s.settings
 	t.audit(actionClusterResetTime, "", s.ClusterID, timeDocument{timestamp(was)}, timeDocument{timestamp(now)}) // before what follows from it
 	s.TimeWas, s.TimeResets = was, s.TimeResets+strconv.FormatUint(t.s.auditSeq, 10)+" "
-	s.DoubtUntil = min(s.DoubtUntil, now+(MaxReserveTTL+doubtMargin).Milliseconds())
+	s.DoubtUntil = min(s.DoubtUntil, now+(MaxLeasedTTL+doubtMargin).Milliseconds())
 	t.putSettings(&s)
 	t.resetNodes()
 	for r := range t.s.records.all() {
@@ -94,7 +94,7 @@ func (t *txn) loadRecent(r *record) {
 		b.peak = b.Budget.peak()
 		r.cache(b)
 		t.s.enqueue(b)
-		t.s.hold(b)
+		t.s.noteTight(b)
 		return true, nil
 	})
 }
@@ -110,6 +110,7 @@ func (t *txn) resetBudgets(r *record) {
 			b.open()
 			b.Carried = 0
 		}
+		b.TightAt = min(b.TightAt, max(1, t.s.now))
 		b.adopt(a, t.roster)
 		switch { // nodes may have died and come back, so a holder begins anew
 		case slices.Contains(t.roster.Live, b.Holder):

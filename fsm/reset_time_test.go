@@ -86,7 +86,7 @@ func TestWhatWasLoggedAheadIsStillFoundAfterAReset(t *testing.T) {
 	r.must(settle(1, e))
 	r.must(AdmitNode{Name: "n4", Addr: "x"})
 	r.must(ResetTime{})
-	if ok, err := r.m.ReservationSettled("acme", "rsv_1"); !ok || err != nil {
+	if ok, err := r.m.ReservationEnded("acme", "rsv_1"); !ok || err != nil {
 		t.Errorf("the reservation is settled: %v, %v", ok, err)
 	}
 	if found, _, err := r.m.ListAudit(AuditFilter{From: r.now + minute}, 0, 10); err != nil || len(found) != 1 || found[0].Action != actionNodeAdmit {

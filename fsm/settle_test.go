@@ -195,7 +195,7 @@ func TestSettledReservationIsRememberedForItsLife(t *testing.T) {
 	}
 	settled := func(id string) bool {
 		t.Helper()
-		ok, err := r.m.ReservationSettled("acme", id)
+		ok, err := r.m.ReservationEnded("acme", id)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -210,7 +210,7 @@ func TestSettledReservationIsRememberedForItsLife(t *testing.T) {
 	if !settled("rsv_1") || !settled("rsv_2") || !settled("rsv_3") || settled("rsv_4") {
 		t.Error("a reservation settled two hours ago is forgotten, or one never settled is known")
 	}
-	r.now += settledHours * hourMS
+	r.now += endedHours * hourMS
 	mark("rsv_5")
 	if settled("rsv_1") || settled("rsv_3") || !settled("rsv_5") {
 		t.Error("reservations settled long ago are still known")

@@ -122,7 +122,7 @@ func (tn *tenant) idleFrom(sp Spender, v *subjectValue) int64 {
 const idleGrace = hourMS
 
 // forgettable reports whether a value has been idle for long enough, has nothing of its own, and has spent
-// nothing in a period that goes on.
+// and holds nothing in a period that goes on.
 func (tn *tenant) forgettable(sp Spender, now int64) bool {
 	v := tn.value(sp)
 	if v == nil || now < satAdd(tn.idleFrom(sp, v), msPerDay) {
@@ -133,7 +133,7 @@ func (tn *tenant) forgettable(sp Spender, now int64) bool {
 			return false
 		}
 		for b := r.budgets; b != nil; b = b.next {
-			if b.Used > 0 && b.end > now-budgetKeep {
+			if (b.Used > 0 || b.Held > 0) && b.end > now-budgetKeep {
 				return false
 			}
 		}

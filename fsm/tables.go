@@ -35,7 +35,8 @@ import (
 //	'd' account NUL dimension u8, value, NUL, block u64   block of the ledger that has a line with the value: nothing (see ledger_index.go)
 //	'z' account NUL level u8, stride u64   times of the lines of a stride of the ledger
 //	'v' account NUL event-id        event dedup: body hash and ledger sequence
-//	'r' hour u32, account/reservation  reservation settled in that hour: the time
+//	'r' hour u32, account/reservation  reservation that ended in that hour: the time
+//	'R' reservation                 row of a live reservation
 //	'q' slot u16                    command memory: a ring of the latest outcomes
 //	'x' account NUL seq u64, seq u64   the second of these ledger lines corrects the first
 //	'k' account NUL correction-id   correction: its hash and ledger sequence
@@ -74,6 +75,7 @@ const (
 	tableTimes        = 'z'
 	tableEvent        = 'v'
 	tableReservation  = 'r'
+	tableHeld         = 'R'
 	tableMemory       = 'q'
 	tableRollup       = 'w'
 	tableCorrection   = 'x'
@@ -129,6 +131,7 @@ func accountKey(id string) []byte    { return stringKey(tableAccount, id) }
 func ledgerMarkKey(id string) []byte { return stringKey(tableLedgerMark, id) }
 func entityTypeKey(id string) []byte { return stringKey(tableEntityType, id) }
 func capabilityKey(id string) []byte { return stringKey(tableCapability, id) }
+func heldKey(id string) []byte       { return stringKey(tableHeld, id) }
 func tokenKey(id string) []byte      { return stringKey(tableToken, id) }
 
 func entityKey(account, id string) []byte {

@@ -192,7 +192,7 @@ func (c *budgetCheck) compare() error {
 			return err
 		}
 	}
-	for _, k := range slices.SortedFunc(keysOf(c.used), compareKeys) {
+	for _, k := range slices.SortedFunc(keysOf(c.used), BudgetKey.Compare) {
 		if want := c.used[k]; want.used != 0 && k.Start > v.unsureBudgets() {
 			v.fault(LedgerFault{Kind: FaultBudget, Where: c.assignments[k.Assignment].name(k.Start), Want: fmt.Sprintf("used %d", want.used), Found: "no budget"})
 		}

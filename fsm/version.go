@@ -12,8 +12,9 @@ const (
 	Version1 Version = iota + 1
 	Version2         // parts of a call, layers of prices, providers' price settings
 	Version3         // default budgets, subjects, budgets for some models, child keys, cloud providers
+	Version4         // reservations as rows of the state, tight budgets, batches
 
-	LatestVersion = Version3
+	LatestVersion = Version4
 )
 
 // formats has the numbers that each version writes to disk. A number is never used twice: log
@@ -25,6 +26,7 @@ var formats = [LatestVersion + 1]struct {
 	Version1: {log: 1, store: 1},
 	Version2: {log: 4, store: 2},
 	Version3: {log: 6, store: 3},
+	Version4: {log: 7, store: 4},
 }
 
 // versionOfLog returns the version that has a log format, or 0.

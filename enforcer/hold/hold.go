@@ -5,14 +5,8 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 )
 
-// Hold is an amount set aside of one budget.
-type Hold struct {
-	Budget fsm.BudgetKey `msgpack:"b"`
-	Amount int64         `msgpack:"a"`
-}
-
-// Placed is an amount of one budget that is set aside for a reservation, on the lease of one
-// node.
+// Placed is an amount of one budget that is set aside for a reservation, unless that is a
+// row, on the lease of one node. Only before Version4 was that ever another node than the one that made it.
 type Placed struct {
 	Budget fsm.BudgetKey
 	Amount int64

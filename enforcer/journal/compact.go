@@ -100,12 +100,6 @@ func (j *Journal) writeBase(seq uint64, live *liveRecords) error {
 				return err
 			}
 		}
-		for _, d := range live.draws {
-			buf = appendDraw(buf, *d)
-			if err := flush(baseWriteBytes); err != nil {
-				return err
-			}
-		}
 		return flush(0)
 	})
 	if err != nil {

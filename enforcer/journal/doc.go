@@ -1,13 +1,12 @@
-// Package journal keeps on disk what a node has set aside: its own reservations, and what other nodes
-// have drawn here for theirs.
+// Package journal keeps on disk the reservations that a node has made.
 //
 // # What it promises
 //
 // What was recorded is there after the process has crashed. It is handed to the kernel before a caller
-// is answered. It is synced only if the caller asks for that.
+// is answered. It is not synced.
 //
 // A crash of the machine may lose the latest records. State.Rebooted says so, and the watermark is a
-// time on disk by which everything that may be lost has ended. Until then the node must treat each
+// time on disk by which every lost reservation on a lease has ended. Until then the node must treat each
 // lease as if it were held.
 //
 // Damage that no crash can leave behind is an error of Open, never a reservation that is missing.
@@ -19,7 +18,6 @@
 //	journal.go    recording, with writes that callers share    watermark.go  the time on disk
 //	segment.go    the format of a file                         live.go       what stands after the records of a file
 //	restore.go    reading it at a start                        compact.go    dropping what has ended
-//	forgot.go     what a crash of the machine leaves to ask    kernel.go     how such a crash is noticed
-//	sync.go       the records that such a crash must not take
+//	forgot.go     what a crash of the machine leaves to do     kernel.go     how such a crash is noticed
 //	format.go     files of a newer program
 package journal

@@ -10,11 +10,11 @@ import (
 )
 
 // forgotName is an empty file in the journal's directory. It exists from the first start after a
-// crash of the machine until every other node has been asked what it has drawn here, however often
+// crash of the machine until the node has copied its rows from the state, however often
 // the process restarts meanwhile.
 const forgotName = "forgot"
 
-// markForgot notes durably that the journal may lack draws.
+// markForgot notes durably that the journal may lack rows.
 func (j *Journal) markForgot() error {
 	f, err := j.fs.Create(j.fs.PathJoin(j.dir, forgotName), vfs.WriteCategoryUnspecified)
 	if err != nil {
@@ -23,7 +23,7 @@ func (j *Journal) markForgot() error {
 	return errors.Join(f.Close(), durable.SyncDir(j.fs, j.dir))
 }
 
-// Forgot reports whether the journal may lack draws.
+// Forgot reports whether the journal may lack rows.
 func (j *Journal) Forgot() (bool, error) {
 	_, err := j.fs.Stat(j.fs.PathJoin(j.dir, forgotName))
 	if errors.Is(err, iofs.ErrNotExist) {
@@ -32,7 +32,10 @@ func (j *Journal) Forgot() (bool, error) {
 	return err == nil, err
 }
 
-// Remembered notes that the journal lacks no draws any more.
+// Remembered notes that the journal lacks no rows any more.
 func (j *Journal) Remembered() error {
-	return errors.Join(j.fs.Remove(j.fs.PathJoin(j.dir, forgotName)), durable.SyncDir(j.fs, j.dir))
+	if err := j.fs.Remove(j.fs.PathJoin(j.dir, forgotName)); !errors.Is(err, iofs.ErrNotExist) {
+		return errors.Join(err, durable.SyncDir(j.fs, j.dir))
+	}
+	return nil
 }

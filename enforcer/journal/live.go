@@ -18,23 +18,12 @@ type Reservation struct {
 	Ties    []hold.Tie
 	Step    uint32 // the last growth that its caller has numbered
 	Caller  []byte // what the node keeps of the check that made it
+	Logged  bool   // it is a row of the state, so the watermark need not cover it
 }
 
 // Over is the expiry of a reservation that was released and still holds its room. It is final: an
 // extension or a growth that was under way may be written after it.
 const Over = 0
-
-// Draw is a draw held here for another node's reservation.
-type Draw struct {
-	ID     hold.ID
-	Origin fsm.NodeNum
-	Boot   uint64 // the origin's boot
-	Order  uint64 // of the request that made it what it is; see raise.go of package enforcer
-	Holds  []hold.Hold
-	// Expires is when the reservation has ended by this node's clock. The watermark uses it; it is
-	// not written.
-	Expires int64
-}
 
 // liveReservation is a reservation as read from a journal file. Most of them turn out to have ended
 // further on in the file, so the rest of a record is decoded only on demand.
@@ -46,14 +35,14 @@ type liveReservation struct {
 // liveRecords is what is live after a sequence of records. It keeps the files' bytes in memory.
 type liveRecords struct {
 	reservations map[hold.ID]liveReservation
-	draws        map[hold.ID]*Draw
+	draws        map[hold.ID][]hold.Placed
 	clean        bool  // the last record was an orderly stop
 	torn         int   // bytes dropped at the end of the last file
 	doubt        int64 // the latest doubt of any header
 }
 
 func newLiveRecords() *liveRecords {
-	return &liveRecords{reservations: map[hold.ID]liveReservation{}, draws: map[hold.ID]*Draw{}}
+	return &liveRecords{reservations: map[hold.ID]liveReservation{}, draws: map[hold.ID][]hold.Placed{}}
 }
 
 // apply takes in one record. It reports whether the payload could be read.
@@ -65,7 +54,8 @@ func (l *liveRecords) apply(kind recordKind, payload []byte) bool {
 		id, expires := readID(&c), c.Int64()
 		r := liveReservation{expires: expires, rest: c.Rest()}
 		c.Take(int(c.Uint8()))
-		c.Take(readCount(&c, reserveHoldBytes) * reserveHoldBytes)
+		n, _ := readHolds(&c)
+		c.Take(n * reserveHoldBytes)
 		if len(c.Rest()) > 0 { // the first release wrote no more
 			c.Take(readCount(&c, tieBytes) * tieBytes)
 			c.Uint32()
@@ -83,16 +73,17 @@ func (l *liveRecords) apply(kind recordKind, payload []byte) bool {
 	case recordEnd:
 		delete(l.reservations, readID(&c))
 	case recordDraw:
-		d := &Draw{ID: readID(&c), Origin: fsm.NodeNum(c.Uint16()), Boot: uint64(c.Int64())}
+		id := readID(&c)
+		c.Take(2 + 8)                         // origin and boot
 		if len(c.Rest())%drawHoldBytes != 2 { // the first release wrote only the count and the holds
-			d.Order = uint64(c.Int64())
+			c.Int64()
 		}
-		d.Holds = make([]hold.Hold, readCount(&c, drawHoldBytes))
-		for i := range d.Holds {
-			d.Holds[i] = hold.Hold{Budget: readBudget(&c), Amount: c.Int64()}
+		holds := make([]hold.Placed, readCount(&c, drawHoldBytes))
+		for i := range holds {
+			holds[i] = hold.Placed{Budget: readBudget(&c), Amount: c.Int64()}
 		}
 		if c.Done() {
-			l.draws[d.ID] = d
+			l.draws[id] = holds
 		}
 	case recordEndDraw:
 		delete(l.draws, readID(&c))
@@ -103,7 +94,8 @@ func (l *liveRecords) apply(kind recordKind, payload []byte) bool {
 func (r liveReservation) decode(id hold.ID) Reservation {
 	c := unpack.New(r.rest)
 	d := Reservation{ID: id, Expires: r.expires, Account: string(c.Take(int(c.Uint8())))}
-	d.Holds = make([]hold.Placed, readCount(&c, reserveHoldBytes))
+	n, logged := readHolds(&c)
+	d.Holds, d.Logged = make([]hold.Placed, n), logged
 	for i := range d.Holds {
 		d.Holds[i] = hold.Placed{Budget: readBudget(&c), Amount: c.Int64(), On: fsm.NodeNum(c.Uint16())}
 	}
@@ -119,17 +111,22 @@ func (r liveReservation) decode(id hold.ID) Reservation {
 	return d
 }
 
-// sorted returns the live reservations and draws, by id.
-func (l *liveRecords) sorted() (reservations []Reservation, draws []Draw) {
+// keepDraws turns draws into reservations without an account, which end at a time. On is 0 in their holds.
+func (l *liveRecords) keepDraws(until int64) {
+	for id, holds := range l.draws {
+		record := appendReserve(nil, recordReserve, &Reservation{ID: id, Expires: until, Holds: holds})
+		l.apply(recordReserve, record[recordHeaderBytes:])
+	}
+	clear(l.draws)
+}
+
+// sorted returns the live reservations, by id.
+func (l *liveRecords) sorted() (reservations []Reservation) {
 	for id, r := range l.reservations {
 		reservations = append(reservations, r.decode(id))
 	}
-	for _, d := range l.draws {
-		draws = append(draws, *d)
-	}
 	slices.SortFunc(reservations, func(a, b Reservation) int { return a.ID.Compare(b.ID) })
-	slices.SortFunc(draws, func(a, b Draw) int { return a.ID.Compare(b.ID) })
-	return reservations, draws
+	return reservations
 }
 
 // readID, readBudget and readCount read what records are made of.
@@ -144,3 +141,9 @@ func readBudget(c *unpack.Reader) fsm.BudgetKey {
 
 // readCount reads the number of items that follow, each size bytes long.
 func readCount(c *unpack.Reader, size int) int { return c.Fits(int(c.Uint16()), size) }
+
+// readHolds reads the number of a reserve's holds, and its flag.
+func readHolds(c *unpack.Reader) (n int, logged bool) {
+	count := c.Uint16()
+	return c.Fits(int(count&^loggedFlag), reserveHoldBytes), count&loggedFlag != 0
+}

@@ -95,7 +95,7 @@ func (j *Journal) restore() (*liveRecords, State, error) {
 		if !marked {
 			// The watermark itself is lost. No reservation lives longer than this unless a running
 			// node extends it.
-			mark = j.now() + fsm.MaxReserveTTL.Milliseconds()
+			mark = j.now() + fsm.MaxLeasedTTL.Milliseconds()
 		}
 		j.doubt = max(j.doubt, mark)
 		if err := j.markForgot(); err != nil {
@@ -114,10 +114,12 @@ func (j *Journal) restore() (*liveRecords, State, error) {
 	if s.Forgot, err = j.Forgot(); err != nil {
 		return nil, State{}, err
 	}
-	s.Reservations, s.Draws = live.sorted()
+	s.Forgot = s.Forgot || len(files) == 0 // the directory may have been lost
+	live.keepDraws(mark)
+	s.Reservations = live.sorted()
 	if s.Rebooted {
 		j.log.Warn("the machine may have crashed: leases wait for the watermark",
-			"dir", j.dir, "wait_ms", j.doubt-j.now(), "reservations", len(s.Reservations), "draws", len(s.Draws))
+			"dir", j.dir, "wait_ms", j.doubt-j.now(), "reservations", len(s.Reservations))
 	} else {
 		j.doubt, s.Watermark = 0, mark
 	}

@@ -21,7 +21,7 @@ import (
 // A file is a header and records. All integers are little endian.
 //
 //	header (64 bytes)
-//	  magic    8   "bursarJ1"
+//	  magic    8   "bursarJ2"; J1 lacks the flag of a row
 //	  seq      u64
 //	  prev     u64  bytes of segment seq−1 that count; what follows them there is a
 //	                write that failed. Not used where seq−1 is a base: all of it counts.
@@ -46,6 +46,9 @@ import (
 //	clean   (6)  nothing; the last record of an orderly stop, made durable
 //	grow    (7)  as reserve: what a reservation is from here on
 //
+// The top bit of a reserve's number of holds says that the reservation is a row.
+//
+// Only older programs wrote extend, draw and endDraw. A draw is what a node held for another node's reservation.
 // The first release wrote a reserve that ends after its holds, and a draw without an order.
 //
 // A later reserve or draw with the same id replaces the earlier one. An extend, grow or end of an
@@ -57,7 +60,9 @@ import (
 // leave such holes, because the kernel writes pages back in any order. After one, every lease waits
 // for the watermark anyway.
 const (
-	segmentMagic       = "bursarJ1"
+	segmentMagic       = "bursarJ2"
+	firstMagic         = "bursarJ1"
+	loggedFlag         = 1 << 15 // in the number of holds
 	segmentHeaderBytes = 64
 	recordHeaderBytes  = 7
 	reserveHoldBytes   = 26
@@ -108,7 +113,7 @@ func appendSegmentHeader(b []byte, h segmentHeader) []byte {
 
 // parseSegmentHeader returns the header. ok is false if it is incomplete or damaged.
 func parseSegmentHeader(b []byte) (h segmentHeader, ok bool) {
-	if len(b) < segmentHeaderBytes || string(b[:8]) != segmentMagic ||
+	if len(b) < segmentHeaderBytes || string(b[:8]) != segmentMagic && string(b[:8]) != firstMagic ||
 		binary.LittleEndian.Uint32(b[60:]) != crc32.Checksum(b[:60], castagnoli) {
 		return h, false
 	}
@@ -137,7 +142,11 @@ func appendReserve(b []byte, kind recordKind, r *Reservation) []byte {
 	b = binary.LittleEndian.AppendUint64(b, uint64(r.Expires))
 	b = append(b, byte(len(r.Account)))
 	b = append(b, r.Account...)
-	b = binary.LittleEndian.AppendUint16(b, uint16(len(r.Holds)))
+	count := uint16(len(r.Holds))
+	if r.Logged {
+		count |= loggedFlag
+	}
+	b = binary.LittleEndian.AppendUint16(b, count)
 	for i := range r.Holds {
 		b = appendHold(b, r.Holds[i].Budget, r.Holds[i].Amount)
 		b = binary.LittleEndian.AppendUint16(b, uint16(r.Holds[i].On))
@@ -163,29 +172,8 @@ func appendLive(b []byte, id hold.ID, r liveReservation) []byte {
 	return endRecord(append(b, r.rest...), start)
 }
 
-func appendExtend(b []byte, id hold.ID, expires int64) []byte {
-	b, start := beginRecord(b, recordExtend)
-	b = appendID(b, id)
-	b = binary.LittleEndian.AppendUint64(b, uint64(expires))
-	return endRecord(b, start)
-}
-
-func appendDraw(b []byte, d Draw) []byte {
-	b, start := beginRecord(b, recordDraw)
-	b = appendID(b, d.ID)
-	b = binary.LittleEndian.AppendUint16(b, uint16(d.Origin))
-	b = binary.LittleEndian.AppendUint64(b, d.Boot)
-	b = binary.LittleEndian.AppendUint64(b, d.Order)
-	b = binary.LittleEndian.AppendUint16(b, uint16(len(d.Holds)))
-	for i := range d.Holds {
-		b = appendHold(b, d.Holds[i].Budget, d.Holds[i].Amount)
-	}
-	return endRecord(b, start)
-}
-
-// appendEnd appends an end or endDraw record.
-func appendEnd(b []byte, kind recordKind, id hold.ID) []byte {
-	b, start := beginRecord(b, kind)
+func appendEnd(b []byte, id hold.ID) []byte {
+	b, start := beginRecord(b, recordEnd)
 	return endRecord(appendID(b, id), start)
 }
 

@@ -16,8 +16,8 @@ import (
 	"github.com/bursar-dev/bursar/internal/durable"
 )
 
-// watermark is a time, durable on disk, that is later than the expiry of every reservation that
-// this node has made. After a crash of the machine, the journal may lack its latest records. Once
+// watermark is a time, durable on disk, that is later than the expiry of every reservation on
+// this node's leases. After a crash of the machine, the journal may lack its latest records. Once
 // the watermark has passed, every reservation in them has expired.
 //
 // The journal's background goroutine moves it ahead of need. A reservation that would pass it waits

@@ -56,6 +56,7 @@ var walls = map[string][]string{
 	"enforcer/journal": {"enforcer/hold", "enforcer/rate"},
 	"enforcer/policy":  {},
 	"enforcer/rate":    {},
+	"enforcer/room":    {},
 	"enforcer/server":  {"enforcer", "enforcer/hold"},
 }
 

@@ -1,0 +1,141 @@
+package enforcer
+
+import (
+	"context"
+	"time"
+
+	"github.com/bursar-dev/bursar/enforcer/room"
+)
+
+// maxLocalTTL is the longest life of a reservation on a lease, in milliseconds. After a crash of its machine
+// a node waits that long, and journal.MarkAhead more. Longer reservations are rows.
+const maxLocalTTL = 60_000
+
+// decide grants a call, refuses it with a proof, or gives up in time.
+//
+// The usual call fits at once and returns before any defer.
+func (e *Enforcer) decide(ctx context.Context, c *Call, d *Decision, sc *scratch, ap *accountPlans, at time.Time) error {
+	now := c.periodsAt(e.c.Wall(at))
+	sc.place(e, now)
+	if !e.needsRow(c) && sc.fit(e, c.ReserveTTL > 0) {
+		e.counters.Local.Add(1)
+		return e.grant(c, d, sc, ap, now)
+	}
+	return e.decideLater(ctx, c, d, sc, ap, at)
+}
+
+// needsRow reports whether a call's reservation has to be a row, however much the leases have.
+func (e *Enforcer) needsRow(c *Call) bool {
+	return c.growth != nil && c.growth.sent || c.ReserveTTL > maxLocalTTL && e.roster.Load().Rows
+}
+
+func (e *Enforcer) routeOf(c *Call) route {
+	switch {
+	case c.ReserveTTL == 0:
+		return viaNothing
+	case e.roster.Load().Rows:
+		return viaLog
+	}
+	return viaLease
+}
+
+// decideLater decides a call that the leases do not. The call holds nothing until it is granted.
+func (e *Enforcer) decideLater(ctx context.Context, c *Call, d *Decision, sc *scratch, ap *accountPlans, at time.Time) error {
+	via, arrived, now := e.routeOf(c), at, c.periodsAt(e.c.Wall(at))
+	until, lastTrip := at.Add(e.wait(c)), at.Add(e.tripWait(c))
+	caughtUp, alone := false, true
+	var w *waiter
+	for first := true; ; first = false {
+		v, t, p := sc.worst(via)
+		if first && via == viaLog && c.growth != nil && v != tooLarge {
+			v, p = fits, proof{} // its row may have the room already, from a request whose answer was lost
+		}
+		var err error
+		switch {
+		case p.recent && !caughtUp:
+			caughtUp, err = true, e.awaitLog(ctx, arrived, lastTrip)
+		case v >= refused:
+			if alone {
+				e.counters.Local.Add(1)
+			}
+			e.deny(c, d, sc, t, p, v, now)
+			return nil
+		case v == fits && via == viaNothing:
+			return e.grant(c, d, sc, ap, now)
+		case v == fits && via == viaLog:
+			if err = e.reserveInLog(ctx, c, d, sc, ap, now, lastTrip); err != errShort {
+				return err
+			}
+			caughtUp, err = true, nil
+		case v == short && via == viaLease && t.slot.Kind() == room.Tight:
+			err = errUpgrading
+		case v == short:
+			if w == nil {
+				if w, err = e.newWaiter(); err != nil {
+					return err
+				}
+				defer e.doneWaiting(w)
+			}
+			err = e.await(ctx, sc, t, w, via, until)
+		default: // another call has taken the room just now
+			err = e.giveUp(lastTrip)
+		}
+		if err != nil {
+			return err
+		}
+		if sc.outdated(e, ap) || via != e.routeOf(c) {
+			return errOutdated
+		}
+		alone = false
+		now = c.periodsAt(e.now()) // the call's periods, and the life of its reservation, are those of its decision
+		sc.place(e, now)
+		if !e.needsRow(c) && sc.fit(e, c.ReserveTTL > 0) {
+			return e.grant(c, d, sc, ap, now)
+		}
+	}
+}
+
+// fit reports whether all targets fit on this node now, and takes them if reserve is set. It looks
+// at all of them before it takes anything. So a call that does not fit everywhere does not make
+// others see less room than there is.
+func (sc *scratch) fit(e *Enforcer, reserve bool) bool {
+	for i := range sc.targets {
+		t := &sc.targets[i]
+		if kind := t.slot.Kind(); t.amount > 0 && (kind == room.Tight || kind == room.Leased && t.slot.Avail() < t.amount) {
+			return false
+		}
+	}
+	return !reserve || sc.take(e)
+}
+
+// take sets aside every target on this node's leases, all or none.
+func (sc *scratch) take(e *Enforcer) bool {
+	for i := range sc.targets {
+		t := &sc.targets[i]
+		if t.amount == 0 {
+			continue
+		}
+		taken, left, ok := t.slot.Take(t.amount)
+		if !ok {
+			sc.undo(e)
+			return false
+		}
+		if t.taken = taken; left < t.slot.low.Load() {
+			e.agent.attend(t.slot)
+		}
+		if !t.slot.active.Load() {
+			e.agent.activate(t.slot)
+		}
+	}
+	return true
+}
+
+// undo gives back what take has taken and no reservation has kept.
+func (sc *scratch) undo(e *Enforcer) {
+	for i := range sc.targets {
+		t := &sc.targets[i]
+		if t.slot.Undo(&t.taken); t.slot.watched.Load() {
+			e.stir(t.slot)
+		}
+	}
+}

@@ -1,0 +1,205 @@
+package enforcer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/bursar-dev/bursar/enforcer/hold"
+	"github.com/bursar-dev/bursar/enforcer/room"
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/pause"
+)
+
+// This file makes reservations rows of the state: new ones that the leases do not cover (rule N3), and
+// those on the leases of a budget that has become tight (N4).
+
+// errShort says that the log had too little free for a call, and that the slots show it.
+var errShort = errors.New("the free pool is short")
+
+// holding is a Hold on its way to the leader.
+type holding struct {
+	fsm.Hold
+	answer atomic.Pointer[holdAnswer] // the first that came
+	over   atomic.Bool                // nobody waits for it any more
+	tried  chan struct{}              // an attempt has ended; holds one
+}
+
+type holdAnswer struct {
+	fsm.Grant
+	index uint64
+}
+
+// newHold returns the Hold that gives a reservation a row with these amounts.
+func newHold(id hold.ID, account string, expires int64, holds []holdOf) fsm.Hold {
+	h := fsm.Hold{Reservation: id.String(), Account: account, Expires: expires, Amounts: make([]fsm.HoldAmount, len(holds))}
+	for i, x := range holds {
+		h.Amounts[i] = fsm.HoldAmount{Budget: x.Budget, Total: x.Amount, Own: x.leased.Amount()}
+	}
+	slices.SortFunc(h.Amounts, func(a, b fsm.HoldAmount) int { return a.Budget.Compare(b.Budget) })
+	return h
+}
+
+// commitHold sends a Hold until the leader answers, and returns the index of its entry. Errors: errShort,
+// errOver, and ErrUnavailable or the context's, after which the outcome is unknown.
+func (e *Enforcer) commitHold(ctx context.Context, hold fsm.Hold, until time.Time) (index uint64, err error) {
+	h := &holding{Hold: hold, tried: make(chan struct{}, 1)}
+	defer h.over.Store(true)
+	for h.answer.Load() == nil {
+		if err := e.giveUp(until); err != nil {
+			return 0, err
+		}
+		e.agent.submit(h)
+		if err := e.waitFor(ctx, h.tried, earlier(until, time.Now().Add(askAgain))); err != nil && err != errUndecided {
+			return 0, err
+		}
+		if h.answer.Load() == nil && !pause.For(ctx, min(askSoon, time.Until(until))) {
+			return 0, ctx.Err()
+		}
+	}
+	switch a := h.answer.Load(); a.Hold {
+	case fsm.HoldDone:
+		return a.index, nil
+	case fsm.HoldOver:
+		return 0, errOver
+	case fsm.HoldShort:
+		return 0, e.awaitShort(ctx, a, until)
+	}
+	return 0, fmt.Errorf("%w: the cluster did not take the reservation from this node; retry on another node", ErrUnavailable)
+}
+
+// awaitShort returns errShort once it is worth judging a call again that the log had too little for.
+func (e *Enforcer) awaitShort(ctx context.Context, a *holdAnswer, until time.Time) error {
+	wait, cancel := context.WithDeadline(ctx, until)
+	defer cancel()
+	if e.m.WaitApplied(wait, a.index) != nil {
+		return errUndecided
+	}
+	if s := e.lockSlot(a.Budget); s != nil {
+		early := s.Budget().Open || !s.Budget().Tight() && s.start > e.now()
+		s.mu.Unlock()
+		if early && !pause.For(wait, tick) { // the period has not begun by the log's time
+			return errUndecided
+		}
+	}
+	return errShort
+}
+
+// reserveInLog grants a call if the free pools have room for it. The errors are those of commitHold.
+func (e *Enforcer) reserveInLog(ctx context.Context, c *Call, d *Decision, sc *scratch, ap *accountPlans, now int64, until time.Time) (err error) {
+	if err := e.giveUp(until); err != nil {
+		return err
+	}
+	e.counters.Drawn.Add(1)
+	for i := range sc.targets {
+		if t := &sc.targets[i]; c.ReserveTTL <= maxLocalTTL && t.slot.Avail() < t.amount {
+			t.slot.Want(t.amount) // so that the next such call finds a lease
+			e.agent.activate(t.slot)
+		}
+	}
+	if g := c.growth; g != nil {
+		sc.logged, err = e.growInLog(ctx, g, sc.targets, until)
+	} else {
+		sc.logged, err = e.makeRow(ctx, c, d, sc, ap, now, until)
+	}
+	if err == nil {
+		e.fill(c, d, sc)
+	}
+	return err
+}
+
+// makeRow makes a reservation that is a row from its beginning. The table has its id all the while, so that
+// the row is not taken for one that nobody knows.
+func (e *Enforcer) makeRow(ctx context.Context, c *Call, d *Decision, sc *scratch, ap *accountPlans, now int64, until time.Time) (index uint64, err error) {
+	id := e.table.newID(rand.Uint32())
+	if !e.table.add(id, ap.id, func(_ *tableShard, r *reservation) { r.sent = true }) {
+		return 0, ErrOverloaded
+	}
+	index, err = e.commitHold(ctx, newHold(id, ap.id, now+c.ReserveTTL, withTargets(nil, sc.targets)), until)
+	if err == nil && sc.outdated(e, ap) { // its key may have been revoked meanwhile
+		err = errOutdated
+	}
+	if err != nil {
+		e.table.forget(id)
+		if index != 0 || e.hasRow(id) { // otherwise Applied sees the row come, if it does
+			e.disown(id, ap.id)
+			_ = e.awaitEnd(ctx, id) // so that the caller's next try is not refused because of this one
+		}
+		if err == errOver {
+			err = errUndecided
+		}
+		return 0, err
+	}
+	rec, live := sc.record(c, id, ap, now, e.c.Node), false
+	rec.Logged = true
+	e.table.with(id, func(sh *tableShard, r *reservation, _ *ending) {
+		if live = r != nil; live {
+			r.logged = true
+			sh.begin(r, &rec)
+		}
+	})
+	if !live {
+		return 0, errUndecided
+	}
+	return index, e.announce(&rec, d)
+}
+
+func (e *Enforcer) hasRow(id hold.ID) (has bool) {
+	e.m.View(func(v *fsm.View) { has = v.Reservation(id.String()) != nil })
+	return has
+}
+
+// disown ends a row of this node that no caller was told of, unless the table has it (rule N7).
+func (e *Enforcer) disown(id hold.ID, account string) {
+	e.table.adopt(id, account, func(sh *tableShard, r *reservation) {
+		r.sent, r.logged = true, true
+		e.endSoon(sh, r, &expired)
+	})
+}
+
+// withTargets returns holds with the amounts of a call added.
+func withTargets(holds []holdOf, targets []target) []holdOf {
+	holds = slices.Clone(holds)
+	for i := range targets {
+		if t := &targets[i]; t.amount > 0 {
+			holdIn(&holds, t.slot.key).Amount += t.amount
+		}
+	}
+	return holds
+}
+
+// move adds Holds to a part for the reservations that are on the leases of tight budgets. It reads the whole
+// table, so after one look it rests ten times as long; the tick asks again.
+func (a *agent) move(part *fsm.Part, now time.Time) {
+	if len(a.tight) == 0 {
+		return
+	}
+	defer clear(a.tight)
+	if now.Before(a.moveAfter) {
+		return
+	}
+	wall := a.e.c.Wall(now)
+	isTight := func(h holdOf) bool { return a.tight[h.Budget] }
+	a.e.table.each(func(_ *tableShard, r *reservation) {
+		if len(part.Holds) < maxPartHolds && !r.logged && !r.fixed && r.live(wall) &&
+			wall-r.movedAt >= askAgain.Milliseconds() && slices.ContainsFunc(r.holds, isTight) {
+			r.sent, r.movedAt = true, wall
+			part.Holds = append(part.Holds, newHold(r.id, r.account, r.expires, r.holds))
+		}
+	})
+	a.moveAfter = now.Add(10 * time.Since(now))
+}
+
+// mustMove reports whether reservations are on the lease of a tight budget. s.mu is held.
+func (s *slot) mustMove(r *roster) bool { return r.Rows && s.Kind() == room.Tight && s.Held() > 0 }
+
+func earlier(a, b time.Time) time.Time {
+	if b.Before(a) {
+		return b
+	}
+	return a
+}

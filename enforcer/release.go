@@ -1,0 +1,189 @@
+package enforcer
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/bursar-dev/bursar/enforcer/hold"
+	"github.com/bursar-dev/bursar/enforcer/journal"
+	"github.com/bursar-dev/bursar/fsm"
+)
+
+// The hazard: if the origin of a reservation cannot be reached, any other node accepts the event that
+// settles it. The room is spent then, and the origin does not know. If a release or the clock freed the
+// room there, it would be spent twice.
+//
+// So a release or an expiry only sends the end to the log (rule N5). The room is free when that is applied,
+// which is after every event that came in time.
+
+const (
+	// forwardWait is how long this node waits for the origin of a reservation.
+	forwardWait = time.Second
+	// endWait is how long a release waits for its entry. It leaves time for the way back to a node that forwards it.
+	endWait = forwardWait * 9 / 10
+)
+
+// errNotEnded answers a release whose entry has not been seen. The node goes on sending it.
+var errNotEnded = fmt.Errorf("%w: the release is not committed yet; retry to confirm it", ErrUnavailable)
+
+// expired is how a reservation ends whose time has come.
+var expired = ending{code: CodeReservationExpired}
+
+// Release frees a reservation, here or at its origin. account is the one that the caller's token
+// covers; empty: all. Errors: ErrUnavailable.
+func (e *Enforcer) Release(ctx context.Context, id hold.ID, account string) (reply ReleaseReply, err error) {
+	node, self := e.originOf(id)
+	if self {
+		return e.releaseHere(ctx, id, account)
+	}
+	ctx, cancel := context.WithTimeout(ctx, forwardWait)
+	defer cancel()
+	if err := e.peers.Call(ctx, node, MethodRelease, &ReleaseRequest{Reservation: id.String(), Account: account}, &reply); err != nil {
+		return ReleaseReply{}, fmt.Errorf("%w: release at its origin: %w", ErrUnavailable, err)
+	}
+	return reply, nil
+}
+
+// releaseHere ends a reservation of this node, and waits until the log has that. A repeated release gets
+// the answer of the first.
+func (e *Enforcer) releaseHere(ctx context.Context, id hold.ID, account string) (reply ReleaseReply, err error) {
+	if !e.begun.Load() {
+		return reply, errStarting // the log may have a row that the journal lacks
+	}
+	var over *journal.Reservation
+	waits := false
+	e.table.with(id, func(sh *tableShard, r *reservation, past *ending) {
+		switch {
+		case past != nil && covers(account, past.account):
+			reply = past.reply()
+		case r == nil || !covers(account, r.account):
+			reply.Code = CodeReservationUnknown
+		case r.event != "": // an event is settling it: nothing is left to release
+		case r.over != nil:
+			reply, waits = r.over.reply(), r.over.code == ""
+		case !r.live(e.now()):
+			reply.Code = CodeReservationExpired
+		default:
+			reply.Released, waits = e.quantities(r.holds), true
+			if len(r.caller.event()) > 0 {
+				over = &journal.Reservation{ID: id, Account: r.account, Expires: journal.Over, Holds: placed(r.holds), Logged: r.logged}
+			}
+			e.endSoon(sh, r, &ending{released: reply.Released})
+		}
+	})
+	if over != nil { // so that a restart does not charge it, even if the end has not reached the log
+		if err := e.journal.Grow(over); err != nil {
+			e.log.Warn("a release could not be journaled", "reservation", id, "error", err)
+		}
+	}
+	if !waits {
+		return reply, nil
+	}
+	if err := e.awaitEnd(ctx, id); err != nil {
+		return ReleaseReply{}, err
+	}
+	e.table.with(id, func(_ *tableShard, _ *reservation, past *ending) {
+		if past != nil {
+			reply = past.reply() // an event may have settled it after all
+		}
+	})
+	return reply, nil
+}
+
+// Undo ends a reservation that no caller was told of.
+func (e *Enforcer) Undo(id hold.ID) {
+	_, _ = e.releaseHere(context.Background(), id, "") // its end goes out until it arrives
+}
+
+// endSoon notes that a reservation is over, and how, and has its end sent. The shard is locked.
+func (e *Enforcer) endSoon(sh *tableShard, r *reservation, how *ending) {
+	if r.over == nil && r.event == "" {
+		r.over = how
+		sh.expiry.remove(r)
+		e.agent.end(r.id, r.account)
+	}
+}
+
+// awaitEnd waits until a reservation that is over has ended, and the slots and the rate limits know.
+func (e *Enforcer) awaitEnd(ctx context.Context, id hold.ID) error {
+	var ended chan struct{}
+	e.table.with(id, func(_ *tableShard, r *reservation, _ *ending) {
+		if r != nil && r.ended == nil {
+			r.ended = make(chan struct{})
+		}
+		if r != nil {
+			ended = r.ended
+		}
+	})
+	ctx, cancel := context.WithTimeout(ctx, endWait)
+	defer cancel()
+	if ended != nil {
+		if !e.heardLately() {
+			return errNotEnded
+		}
+		select {
+		case <-ended:
+		case <-ctx.Done():
+			return errNotEnded
+		}
+	}
+	index, _ := e.m.Applied()
+	if e.m.WaitApplied(ctx, index) != nil {
+		return errNotEnded
+	}
+	e.rates.arrived(ctx)
+	return nil
+}
+
+// expire sends the ends of the reservations that have expired by now. It returns those whose usage is to be
+// recorded instead.
+func (e *Enforcer) expire(now int64) (lapsed []hold.ID) {
+	e.table.overdue(now, func(sh *tableShard, r *reservation) {
+		sh.expiry.remove(r)
+		if len(r.caller.event()) > 0 {
+			r.lapsed = true // nothing extends it any more, whatever r.expires says
+			lapsed = append(lapsed, r.id)
+			return
+		}
+		e.endSoon(sh, r, &expired)
+		e.counters.Expired.Add(1)
+	})
+	return lapsed
+}
+
+// reply returns the answer to a release of a reservation that has ended like this.
+func (how *ending) reply() ReleaseReply { return ReleaseReply{Code: how.code, Released: how.released} }
+
+// covers reports whether a token for account (empty: all) covers a thing that belongs to owner.
+func covers(account, owner string) bool { return account == "" || account == owner }
+
+// quantities returns the amounts of holds by capability. Every level holds the same amount of a
+// capability, so the largest counts.
+func (e *Enforcer) quantities(holds []holdOf) (out []fsm.Quantity) {
+	e.m.View(func(v *fsm.View) {
+		for _, h := range holds {
+			if a := v.AssignmentByNum(h.Budget.Assignment); a != nil {
+				out = addQuantity(out, a.Capability, h.Amount)
+			}
+		}
+	})
+	return out
+}
+
+// addQuantity adds an amount to qs, which stays ascending by capability and keeps the larger amount
+// of each.
+func addQuantity(qs []fsm.Quantity, capability string, amount int64) []fsm.Quantity {
+	i := 0
+	for i < len(qs) && qs[i].Capability < capability {
+		i++
+	}
+	if i < len(qs) && qs[i].Capability == capability {
+		qs[i].Amount = max(qs[i].Amount, amount)
+		return qs
+	}
+	qs = append(qs, fsm.Quantity{})
+	copy(qs[i+1:], qs[i:])
+	qs[i] = fsm.Quantity{Capability: capability, Amount: amount}
+	return qs
+}

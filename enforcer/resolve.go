@@ -1,0 +1,114 @@
+package enforcer
+
+import (
+	"slices"
+
+	"github.com/bursar-dev/bursar/fsm"
+)
+
+// resolve fills in what an event charges, as the tree stands now: Chain, Unattributed, derived
+// usage, Pricing, and the Budget and Amount of its Charges. Errors: ErrAccountNotFound,
+// *RequestError, ErrUnavailable. If it returns spenders, their defaults have to be applied, and the
+// event has to be resolved again.
+func (e *Enforcer) resolve(ev *fsm.Event) (behind []fsm.Spender, err error) {
+	sc := getScratch()
+	defer putScratch(sc)
+	err = e.resolveIn(sc, ev)
+	return sc.behind, err
+}
+
+func (e *Enforcer) resolveIn(sc *scratch, ev *fsm.Event) error {
+	cat := e.catalog.Load()
+	ap := e.account(cat, []byte(ev.Account))
+	if ap == nil {
+		return ErrAccountNotFound
+	}
+	if ev.At < ev.ReceivedAt-minRetention && e.timeClosed(ev) {
+		return &RequestError{Field: fieldAt, Message: "is in a period that retention has dropped: the event may already have been charged"}
+	}
+	if len(ev.Entities) > fsm.MaxCallEntities {
+		return &RequestError{Field: "entities", Message: "names too many entities"}
+	}
+	for i := range ev.Usage {
+		if err := sc.addUsage(e, []byte(ev.Usage[i].Capability), ev.Usage[i].Amount); err != nil {
+			return err
+		}
+	}
+	given := len(sc.usage)
+	if err := sc.deriveTokens(); err != nil {
+		return err
+	}
+	if len(sc.usage) > given {
+		ev.Usage = addQuantity(slices.Clone(ev.Usage), fsm.CapTokens, sc.usage[given].amount)
+	}
+	if err := e.priceEvent(ev, sc); err != nil {
+		return err
+	}
+	e.deriveEvent(ev, sc)
+	if ev.Key != "" {
+		if err := sc.addKey(e, cat, ap, ev.Key); err != nil {
+			return err
+		}
+	}
+	if err := sc.addNamed(e, cat, ap, ev); err != nil {
+		return err
+	}
+	if owner := sc.owner(); len(owner) > 0 {
+		ev.Member = view(owner) // which never changes
+	}
+	if len(sc.named) == 0 {
+		sc.addEntity(e, cat, ap, []byte(ap.id))
+	}
+	sc.event = ev
+	sc.addSpenders(e, ap, ev.Subjects, sc.member([]byte(ev.Member)), e.now()) // a value without a place has no budget to charge
+	if err := sc.match(e); err != nil {
+		return err
+	}
+	ev.Chain, ev.Unattributed = sc.chain()
+	ev.Unattributed = ev.Unattributed || len(ev.Entities) == 0 && ev.Key == ""
+	ev.Charges = nil
+	for i := range sc.targets {
+		t := &sc.targets[i]
+		if t.amount == 0 {
+			continue
+		}
+		start, _ := t.item.terms.Cadence.Period(ev.At)
+		ev.Charges = append(ev.Charges, fsm.Charge{Budget: fsm.BudgetKey{Assignment: t.item.meter.num, Start: start}, Amount: t.amount})
+	}
+	return nil
+}
+
+// fieldAt is the field of an event's time.
+const fieldAt = "at"
+
+// minRetention is the least age, in milliseconds, of an event whose time retention may have closed.
+// It is a day less than the shortest retention, because an event's time may lie a little after the
+// moment at which it was settled.
+const minRetention = (fsm.MinRetentionDays - 1) * 24 * 60 * 60 * 1000
+
+// timeClosed reports whether retention has closed the event's time and the ledger does not know its
+// id.
+func (e *Enforcer) timeClosed(ev *fsm.Event) (closed bool) {
+	e.m.View(func(v *fsm.View) { closed = v.Closed(ev.Account, ev.At) })
+	if closed {
+		_, _, known, err := e.m.Event(ev.Account, ev.ID)
+		closed = !known && err == nil
+	}
+	return closed
+}
+
+// chain returns every entity that the call charges, each once: each named entity, followed by its
+// ancestors. unattributed says that none of the named ones exists. Child keys are left out, so that
+// sums and statements count their usage once, for the top key, and do not change when they are removed.
+func (sc *scratch) chain() (ids []string, unattributed bool) {
+	unattributed = true
+	for _, at := range sc.named {
+		unattributed = unattributed && !sc.path[at].provisioned
+	}
+	for _, at := range sc.path {
+		if !at.isChild() && !slices.Contains(ids, at.id) {
+			ids = append(ids, at.id)
+		}
+	}
+	return ids, unattributed
+}

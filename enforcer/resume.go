@@ -1,0 +1,157 @@
+package enforcer
+
+import (
+	"slices"
+
+	"github.com/bursar-dev/bursar/enforcer/hold"
+	"github.com/bursar-dev/bursar/enforcer/journal"
+	"github.com/bursar-dev/bursar/fsm"
+)
+
+// After a restart the replica may be older than the journal, and a snapshot does not say what has ended on
+// the way to it. So the node makes its slots only when its boot is applied (rule N6), and compares its table
+// with the state then and after every snapshot.
+
+// restoreTable takes up the reservations of the journal. They are in no slot yet, and do not expire.
+func (e *Enforcer) restoreTable(restored journal.State) {
+	e.forgot = restored.Forgot
+	for i := range restored.Reservations {
+		rec := &restored.Reservations[i]
+		if restored.Rebooted && rec.Expires != journal.Over && !rec.Logged {
+			rec.Expires = max(rec.Expires, restored.Watermark) // the crash may have taken an extension (N8)
+		}
+		e.rates.restoreTies(rec.Ties, rec.Expires)
+		e.table.adopt(rec.ID, rec.Account, func(sh *tableShard, r *reservation) {
+			sh.begin(r, rec)
+			r.logged, r.sent, r.fixed = rec.Logged, rec.Logged, rec.ID.Node != e.c.Node
+			for i := range r.holds {
+				if h := &r.holds[i]; h.On == 0 {
+					h.On = e.c.Node
+				} else if h.On != e.c.Node {
+					r.fixed = true
+				}
+			}
+		})
+	}
+}
+
+// resume builds the slots from table, outbox and replica. It runs in Applied, when the replica has everything
+// that earlier boots have done.
+func (e *Enforcer) resume(b *batch) {
+	var rows map[string]*fsm.Reservation
+	e.m.View(func(v *fsm.View) { rows = v.ReservationsOf(e.c.Node) })
+	e.table.each(func(sh *tableShard, r *reservation) {
+		if r.account == "" {
+			r.account = e.accountOf(r.holds)
+		}
+		row := rows[r.id.String()]
+		delete(rows, r.id.String())
+		switch {
+		case row != nil:
+			r.follow(row, e.c.Node)
+			sh.expiry.fix(r.heap)
+		case r.logged || e.hasEnded(r):
+			b.end(sh, r, ending{settled: true})
+		default:
+			e.restoreOnLease(r)
+		}
+	})
+	e.takeUpRows(rows)
+	e.ship.each(func(sh *shipment) { sh.pending = e.pend(sh.ev, true) })
+}
+
+// follow makes a restored reservation what its row says. The journal may lack an extension or a growth.
+func (r *reservation) follow(row *fsm.Reservation, node fsm.NodeNum) {
+	r.logged, r.sent = true, true
+	if r.expires != journal.Over {
+		r.expires = max(r.expires, row.Expires)
+	}
+	for _, k := range row.Holds {
+		if h := holdIn(&r.holds, k.Budget); h.Amount < k.Amount {
+			h.Amount, h.On, r.outgrown = k.Amount, node, true
+		}
+	}
+}
+
+// restoreOnLease sets aside what a restored reservation holds on this node.
+func (e *Enforcer) restoreOnLease(r *reservation) {
+	for i := range r.holds {
+		if h := &r.holds[i]; h.On == e.c.Node {
+			if s := e.lockSlot(h.Budget); s != nil {
+				h.leased = s.Restore(h.Amount)
+				s.mu.Unlock()
+			}
+		}
+	}
+	if e.forgot && len(r.caller) > 0 && r.caller.at() < e.now()-fsm.MarkerLife.Milliseconds() {
+		r.caller = nil // the crash may have taken its release, and the log no longer knows: it must not be charged
+	}
+}
+
+// takeUpRows deals with rows of this node that the journal lacks. If the journal is whole, no caller was told
+// of them (rule N7).
+func (e *Enforcer) takeUpRows(rows map[string]*fsm.Reservation) {
+	var failed error
+	for _, row := range rows {
+		id, ok := hold.ParseID([]byte(row.ID))
+		switch {
+		case ok && !e.forgot:
+			e.disown(id, row.Account)
+		case ok:
+			rec := journal.Reservation{ID: id, Account: row.Account, Expires: row.Expires, Logged: true}
+			e.table.adopt(id, row.Account, func(sh *tableShard, r *reservation) {
+				sh.begin(r, &rec)
+				r.follow(row, e.c.Node)
+			})
+			if err := e.journal.Reserve(&rec); err != nil {
+				failed = err
+			}
+		}
+	}
+	if e.forgot && failed == nil {
+		failed = e.journal.Remembered()
+	}
+	if failed != nil {
+		e.log.Warn("reservations could not be copied from the log to the journal; the next start does it again", "error", failed)
+	}
+}
+
+// review finds what the entries that a snapshot has replaced did to this node's reservations.
+func (e *Enforcer) review(b *batch) {
+	var rows map[string]*fsm.Reservation
+	e.m.View(func(v *fsm.View) { rows = v.ReservationsOf(e.c.Node) })
+	e.table.each(func(sh *tableShard, r *reservation) {
+		if rows[r.id.String()] == nil && e.hasEnded(r) {
+			b.end(sh, r, ending{settled: true})
+		}
+	})
+	for _, row := range rows {
+		b.made(row)
+	}
+}
+
+// hasEnded reports whether the log has a reservation's end. If it cannot tell, the reservation lives on.
+func (e *Enforcer) hasEnded(r *reservation) bool {
+	ended, err := e.m.ReservationEnded(r.account, r.id.String())
+	if err != nil {
+		e.log.Error("a reservation could not be looked up", "reservation", r.id, "error", err)
+	}
+	return ended && err == nil
+}
+
+// accountOf returns the account that holds belong to. It is empty if none of their budgets exists any more.
+func (e *Enforcer) accountOf(holds []holdOf) (account string) {
+	e.m.View(func(v *fsm.View) {
+		if i := slices.IndexFunc(holds, func(h holdOf) bool { return v.AssignmentByNum(h.Budget.Assignment) != nil }); i >= 0 {
+			account = v.AssignmentByNum(holds[i].Budget.Assignment).Account
+		}
+	})
+	return account
+}
+
+// mayGive reports whether this node knows everything that its leases owe: every reservation is over that a
+// crash of the machine may have made it forget, and everything is applied that was committed until then (N8).
+func (e *Enforcer) mayGive(now int64) bool {
+	from := e.admitFrom.Load()
+	return from == 0 || min(now, e.c.Wall(e.fresh.moment())) >= from
+}

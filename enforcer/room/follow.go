@@ -1,0 +1,63 @@
+package room
+
+import (
+	"slices"
+
+	"github.com/bursar-dev/bursar/fsm"
+)
+
+// Change is what a batch of log entries does to one room.
+type Change struct {
+	Budget   *fsm.Budget // as it is now; nil: as before
+	Lost     int64       // what charges and rows have taken off this node's lease
+	Released int64       // releases seen applied
+
+	freed   int64
+	pending Pending
+}
+
+// Free notes that a reservation no longer holds on the lease: it has ended, or has become a row.
+func (c *Change) Free(h *Held) {
+	c.freed += h.amount
+	h.amount = 0
+}
+
+// Settle notes that an event was applied.
+func (c *Change) Settle(p *Pending) {
+	c.pending.drawn += p.drawn
+	c.pending.overdraft += p.overdraft
+	*p = Pending{}
+}
+
+// Follow makes a change in one step. So nobody sees a hold freed while the lease still has what its event has
+// spent. drained says that this node's DrainNode is applied.
+func (r *Room) Follow(w fsm.Witness, c *Change, roster *fsm.Roster, drained bool) {
+	r.pending -= c.pending.drawn
+	r.overdraft -= c.pending.overdraft
+	r.releasing -= c.Released
+	r.debt += max(0, c.Lost-c.freed-c.pending.drawn)
+	if drained {
+		r.releasing -= r.drained
+		r.drained = 0
+	}
+	wasLeased := r.b.Leased
+	if index := w.Index(); c.Budget != nil && index >= r.index {
+		r.b, r.index = *c.Budget, index
+		r.credits = slices.DeleteFunc(r.credits, func(c credit) bool { return c.index <= index })
+	}
+	r.setRoster(roster)
+	r.rebase(c.freed)
+	if r.b.Leased && !wasLeased {
+		r.Excuse() // what is held already was held without a lease
+	}
+}
+
+func (r *Room) setRoster(roster *fsm.Roster) {
+	r.doubt = r.b.InDoubt(roster.Live, r.me)
+	r.tight = IsTight(&r.b, r.me, roster)
+}
+
+// IsTight reports whether a node has to give its lease of a budget back. Before Version4 the holder keeps it.
+func IsTight(b *fsm.Budget, me fsm.NodeNum, roster *fsm.Roster) bool {
+	return b.Leased && b.Tight() && (roster.Rows || b.Holder != me)
+}

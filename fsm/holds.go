@@ -1,0 +1,258 @@
+package fsm
+
+import (
+	"slices"
+	"strings"
+	"time"
+)
+
+// A reservation that its node's leases do not cover is a row of the state, from Version4 on. What the rows
+// hold of a budget is its Held. The node that made a reservation still manages it: only that node sends its
+// Hold and its end. Any node may report its event.
+//
+//	INV6  A budget's Held is the sum of what the rows hold of it. It grows only out of Free, or out of the
+//	      lease that covered the amount before.
+//	INV7  A reservation that has ended never gets a row again: every end leaves a marker (ended.go).
+
+// Hold makes the row of a reservation, or raises its amounts and its expiry. Both only rise, so a Hold may
+// be repeated or overtaken.
+type Hold struct {
+	Reservation string       `msgpack:"r"`
+	Account     string       `msgpack:"a"`
+	Expires     int64        `msgpack:"x"` // Unix milliseconds, by its node's clock
+	Amounts     []HoldAmount `msgpack:"m"` // ascending by budget
+}
+
+// HoldAmount is what a reservation is to hold of one budget.
+type HoldAmount struct {
+	Budget BudgetKey `msgpack:"b"`
+	Total  int64     `msgpack:"t"`
+	// Own is the part of Total that the sender holds on its lease. It leaves the lease when the row is made,
+	// and means nothing afterwards.
+	Own int64 `msgpack:"o,omitempty"`
+}
+
+// HoldResult says what a Hold did.
+type HoldResult uint8
+
+// The results of a Hold. Only HoldDone has changed the row.
+const (
+	HoldVoid  HoldResult = iota // malformed, of an earlier boot, or before Version4
+	HoldDone                    // the row has at least what was asked for
+	HoldShort                   // a budget has too little free, and is tight now
+	HoldOver                    // the reservation has ended
+)
+
+// Reservation is a row. It is replaced, never changed.
+type Reservation struct {
+	ID      string  `msgpack:"i"`
+	Account string  `msgpack:"a"`
+	Node    NodeNum `msgpack:"n"`
+	Expires int64   `msgpack:"x"`
+	Holds   []Keep  `msgpack:"h,omitempty"` // ascending by budget
+}
+
+// orphanRest is how long a removed node's row outlives its expiry and the removal. It covers clocks that
+// differ, and events that are on their way.
+const orphanRest = 30 * time.Second
+
+// Of returns what the row holds of a budget. r may be nil.
+func (r *Reservation) Of(k BudgetKey) int64 {
+	if r != nil {
+		if i, found := r.place(k); found {
+			return r.Holds[i].Amount
+		}
+	}
+	return 0
+}
+
+func (r *Reservation) place(k BudgetKey) (int, bool) {
+	return slices.BinarySearchFunc(r.Holds, k, func(h Keep, k BudgetKey) int { return h.Budget.Compare(k) })
+}
+
+func (h *Hold) sound() bool {
+	for i, a := range h.Amounts {
+		if a.Own < 0 || a.Own > a.Total || i > 0 && h.Amounts[i-1].Budget.Compare(a.Budget) >= 0 {
+			return false
+		}
+	}
+	return h.Reservation != "" && len(h.Reservation) <= MaxIDBytes && len(h.Amounts) <= MaxHoldBudgets
+}
+
+// taking is what a Hold takes of one budget: more in all. The sender held own of that, and its lease
+// has fromLease of that.
+type taking struct {
+	b                    *cachedBudget
+	more, own, fromLease int64
+}
+
+// applyHold decides a Hold of node n, for all its budgets or for none.
+func (t *txn) applyHold(n NodeNum, h *Hold) Grant {
+	row := t.s.reservations[h.Reservation]
+	switch {
+	case !t.roster.Rows || !h.sound() || t.s.accounts[h.Account] == nil || row != nil && (row.Node != n || row.Account != h.Account):
+		return Grant{}
+	case row == nil && t.hasEnded(h.Account, h.Reservation):
+		return Grant{Hold: HoldOver}
+	}
+	takings, answer := t.planHold(n, h, row)
+	if answer.Hold != HoldDone {
+		return answer
+	}
+	next := &Reservation{ID: strings.Clone(h.Reservation), Account: strings.Clone(h.Account), Node: n, Expires: h.Expires}
+	if row != nil {
+		next.Expires, next.Holds = max(row.Expires, h.Expires), slices.Clone(row.Holds)
+	} else {
+		t.changes.c.Made = append(t.changes.c.Made, Made{Row: next, Amounts: slices.Clone(h.Amounts)})
+	}
+	for _, x := range takings {
+		t.take(n, next, x)
+	}
+	t.s.reservations[next.ID] = next
+	t.put(heldKey(next.ID), next)
+	return answer
+}
+
+// planHold returns what a Hold has to take, and makes every budget tight that lacks it. What the sender
+// holds already is never refused: a caller has been told of it.
+func (t *txn) planHold(n NodeNum, h *Hold, row *Reservation) (takings []taking, answer Grant) {
+	answer.Hold = HoldDone
+	for _, a := range h.Amounts {
+		r := t.s.records.get(a.Budget.Assignment)
+		x := taking{more: a.Total - row.Of(a.Budget)}
+		if r == nil || r.account() != h.Account || x.more <= 0 {
+			continue
+		}
+		if row != nil {
+			a.Own = 0
+		}
+		if a.Own == 0 && a.Budget.Start > satAdd(t.s.now, MaxFuture.Milliseconds()) {
+			return nil, Grant{Budget: a.Budget, Hold: HoldShort} // no call can be in that period yet
+		}
+		if x.b = t.budget(r, a.Budget); x.b == nil {
+			return nil, Grant{}
+		}
+		x.own, x.fromLease = a.Own, min(a.Own, x.b.LeaseOf(n))
+		if x.b.Leased && x.more > a.Own && x.more-x.fromLease > x.b.Free() {
+			x.b.tighten(t.roster)
+			t.touchCached(x.b)
+			if answer.Hold == HoldDone {
+				answer = Grant{Budget: a.Budget, Hold: HoldShort}
+			}
+		}
+		takings = append(takings, x)
+	}
+	return takings, answer
+}
+
+// take adds to what a row holds.
+func (t *txn) take(n NodeNum, row *Reservation, x taking) {
+	t.noteHeld(x.b, n, x.own, x.fromLease)
+	x.b.addLease(n, -x.fromLease)
+	x.b.Held = satAdd(x.b.Held, x.more)
+	x.b.tightenIfOver(t.roster) // what was held while the budget was soft had no lease
+	t.touchCached(x.b)
+	if i, found := row.place(x.b.Key); found {
+		row.Holds[i].Amount += x.more
+	} else {
+		row.Holds = slices.Insert(row.Holds, i, Keep{Budget: x.b.Key, Amount: x.more})
+	}
+}
+
+// applyEnd ends a reservation that its node has released, or whose time has come.
+func (t *txn) applyEnd(n NodeNum, account, id string) {
+	if row := t.s.reservations[id]; !t.roster.Rows || len(id) > MaxIDBytes || row != nil && row.Node != n {
+		return
+	}
+	t.endReservation(account, id)
+	t.changes.c.Ended = append(t.changes.c.Ended, strings.Clone(id))
+}
+
+// endReservation marks a reservation of an account as ended, and frees what its row holds. It returns the
+// row, or nil.
+func (t *txn) endReservation(account, id string) *Reservation {
+	t.markEnded(account, id)
+	row := t.s.reservations[id]
+	if row == nil || row.Account != account {
+		return nil
+	}
+	delete(t.s.reservations, id)
+	t.del(heldKey(id))
+	t.eachHeld(row, func(b *cachedBudget, amount int64) { b.Held = max(0, b.Held-amount) })
+	return row
+}
+
+// eachHeld calls change for each budget of a row that still exists.
+func (t *txn) eachHeld(row *Reservation, change func(b *cachedBudget, amount int64)) {
+	for _, h := range row.Holds {
+		if r := t.s.records.get(h.Budget.Assignment); r != nil {
+			b := t.materialized(r, h.Budget.Start)
+			change(b, h.Amount)
+			t.touchCached(b)
+		}
+	}
+}
+
+// endRows ends the rows that match, without their nodes. With charge, what they held counts as used.
+func (t *txn) endRows(match func(*Reservation) bool, charge bool) {
+	var ids []string
+	for id, row := range t.s.reservations {
+		if match(row) {
+			ids = append(ids, id)
+		}
+	}
+	slices.Sort(ids)
+	for _, id := range ids {
+		row := t.endReservation(t.s.reservations[id].Account, id)
+		t.changes.c.Ended = append(t.changes.c.Ended, id)
+		if charge {
+			t.eachHeld(row, func(b *cachedBudget, amount int64) {
+				if b.Leased && b.end > t.s.now {
+					t.noteForfeit(b, 0, amount, true)
+					b.forfeit(amount)
+				}
+			})
+		}
+	}
+}
+
+// orphaned reports whether a row is over at a time although nobody is left to say so.
+func (s *state) orphaned(row *Reservation, now int64) bool {
+	removed := s.node(row.Node).RemovedAt
+	return removed != 0 && now >= satAdd(max(row.Expires, removed), orphanRest.Milliseconds())
+}
+
+// HasOrphans reports whether a Tick at a time would end rows of removed nodes.
+func (v *View) HasOrphans(now int64) bool {
+	if !slices.ContainsFunc(v.s.nodes, func(n *Node) bool { return n.RemovedAt != 0 }) {
+		return false
+	}
+	for _, row := range v.s.reservations {
+		if v.s.orphaned(row, now) {
+			return true
+		}
+	}
+	return false
+}
+
+// ReservationsOf returns the rows of a node's reservations, by id.
+func (v *View) ReservationsOf(n NodeNum) map[string]*Reservation {
+	rows := map[string]*Reservation{}
+	for id, row := range v.s.reservations {
+		if row.Node == n {
+			rows[id] = row
+		}
+	}
+	return rows
+}
+
+// Reservation returns a row, or nil.
+func (v *View) Reservation(id string) *Reservation { return v.s.reservations[id] }
+
+// Held returns what rows hold of a budget.
+func (v *View) Held(k BudgetKey) int64 {
+	if a := v.AssignmentByNum(k.Assignment); a != nil {
+		return v.Budget(a, k.Start).Held
+	}
+	return 0
+}
