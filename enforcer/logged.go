@@ -24,9 +24,37 @@ var errShort = errors.New("the free pool is short")
 // holding is a Hold on its way to the leader.
 type holding struct {
 	fsm.Hold
-	answer atomic.Pointer[holdAnswer] // the first that came
+	answer atomic.Pointer[holdAnswer] // set once, under the agent's mu
+	copies int                        // submitted so far; under the agent's mu
 	over   atomic.Bool                // nobody waits for it any more
 	tried  chan struct{}              // an attempt has ended; holds one
+}
+
+// holdCopy is one attempt to deliver a Hold.
+type holdCopy struct {
+	*holding
+	n int
+}
+
+// submit has a Hold sent, unless it is answered.
+func (a *agent) submit(h *holding) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if h.answer.Load() == nil {
+		h.copies++
+		a.holds = append(a.holds, holdCopy{h, h.copies})
+		a.kick()
+	}
+}
+
+// answer takes the leader's word on a Hold. Short counts only for the latest copy: a later one may still make
+// the row, and the call would be refused because of its own room.
+func (a *agent) answer(h holdCopy, g fsm.Grant, index uint64) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if g.Hold != fsm.HoldShort || h.n == h.copies {
+		h.answer.CompareAndSwap(nil, &holdAnswer{g, index})
+	}
 }
 
 type holdAnswer struct {
