@@ -14,7 +14,7 @@ import (
 // A command of this file is obeyed by every replica at its place in the log. The
 // promises that it has to keep are in model_invariants_test.go and are checked after
 // every command; property_test.go draws the commands and holds a Machine to the
-// model. fsm/spec/Lease.tla explores the same core together with what nodes do.
+// model. Package fsm/spec explores the lease protocol together with what nodes do.
 
 // model is the replicated state.
 type model struct {
