@@ -110,7 +110,7 @@ func (x *steps) report(i int) {
 		t := &x.may("call %d reports %d to its origin", i, int(cost)).call[i]
 		t.stage, t.cost, t.atOrigin = reported, cost, true
 		if k.known && !k.ending {
-			t.drawn = min(cost, k.local)
+			t.settling, t.drawn = true, min(cost, k.local)
 			if !nd.frozen || k.local == 0 {
 				t.clock = last // the origin knows all that the call holds, so the event is never late
 			}

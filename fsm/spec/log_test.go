@@ -106,13 +106,16 @@ func (c *config) hold(s *state, i int, h term, own int8) {
 	if k.row.total > 0 && c.keeps(ownOnce) || !c.keeps(ownLeavesLease) {
 		own = 0
 	}
-	if need := h.total - k.row.total - own; need > 0 {
-		for l := range p.levels {
-			if c.free(s, l) < need && (l == 0 || c.keeps(holdOnAllLevels)) {
-				s.tight[l] = c.refusals && c.keeps(shortMakesTight)
-				return
-			}
+	more, short := h.total-k.row.total, false
+	for l := range p.levels {
+		// What the sender holds already is never short, however little is free.
+		lacks := more > own && more-min(own, s.node[p.origin].lease[l]) > c.free(s, l)
+		if lacks && (l == 0 || c.keeps(holdOnAllLevels)) {
+			short, s.tight[l] = true, c.refusals && c.keeps(shortMakesTight)
 		}
+	}
+	if short {
+		return
 	}
 	for l := range p.levels {
 		s.node[p.origin].shrink(l, own)
@@ -142,6 +145,9 @@ func (c *config) settle(s *state, i int, drawn int8) {
 	if c.keeps(eventDeletesRow) {
 		k.row = term{}
 	}
-	k.ended, k.claim, k.cost, k.atStandIn, k.atOrigin = true, 0, 0, false, false
+	for l := range p.levels {
+		s.tight[l] = s.tight[l] || c.refusals && c.free(s, l) < 0
+	}
+	k.ended, k.claim, k.cost, k.atStandIn, k.atOrigin, k.drawn = true, 0, 0, false, false, 0
 	k.finish()
 }

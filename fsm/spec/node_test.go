@@ -60,12 +60,10 @@ func (c *config) applyBatch(s *state, n int) {
 		}
 		if k.seen = k.batchSeen; k.seen > 0 {
 			k.local = 0
-			if !c.keeps(chargeOutlastsMove) {
-				k.drawn = 0
-			}
 		}
 		if k.batchEnded {
-			k.known, k.local, k.until, k.sent, k.ending, k.drawn = false, 0, 0, false, false, 0
+			k.known, k.local, k.until = false, 0, 0
+			k.sent, k.ending, k.settling, k.pending = false, false, false, 0
 		}
 		k.batchSeen, k.batchEnded = 0, false
 	}
@@ -141,7 +139,7 @@ func (c *config) crash(s *state, n int) {
 	nd := &s.node[n]
 	for i, p := range c.calls {
 		if k := &s.call[i]; p.origin == n {
-			k.sent, k.batchSeen, k.batchEnded = false, 0, false
+			k.sent, k.settling, k.pending, k.batchSeen, k.batchEnded = false, false, 0, 0, false
 			c.stopWaiting(k)
 			if !c.keeps(journalFirst) {
 				k.known, k.local, k.until = false, 0, 0
@@ -182,7 +180,7 @@ func (x *steps) crashMachine(n int) {
 		}
 		t := x.may("the machine of node %d crashes; the calls lose %d and %d (1: growth, 2: extension, 4: all)", n, lost[0], lost[1])
 		x.crash(t, n)
-		t.node[n].frozen = true
+		t.node[n].forgot, t.node[n].frozen = true, true
 		for i, loss := range lost {
 			k := &t.call[i]
 			if loss&lostGrowth != 0 {
@@ -205,7 +203,6 @@ func (c *config) boot(s *state, n int) {
 	if !c.keeps(bootFencesGiveBacks) {
 		nd.stray = nd.giving
 	}
-	nd.down, nd.dead, nd.giving = false, false, amounts{}
 	for i, p := range c.calls {
 		k := &s.call[i]
 		if p.origin != n {
@@ -214,20 +211,33 @@ func (c *config) boot(s *state, n int) {
 		if c.keeps(bootFencesHolds) {
 			k.holds, k.ending = [most][last]uint8{}, false
 		}
-		if k.known && nd.frozen {
-			k.until = max(k.until, k.mark)
-		}
-		if k.known && c.keeps(restoreRowExpiry) {
-			k.until = max(k.until, k.row.until)
-		}
+		c.resume(nd, k)
 	}
+	nd.down, nd.dead, nd.forgot, nd.giving = false, false, false, amounts{}
 	c.apply(s, n)
+}
+
+// resume rebuilds what a node knows of a call from journal, outbox and replica.
+func (c *config) resume(nd *node, k *call) {
+	if k.known && nd.frozen {
+		k.until = max(k.until, k.mark)
+	}
+	if k.known && c.keeps(restoreRowExpiry) {
+		k.until = max(k.until, k.row.until)
+	}
+	if !k.known && k.row.total > 0 && nd.forgot && c.keeps(adoptForgottenRows) {
+		k.known, k.until = true, k.row.until
+	}
+	k.settling = k.known && k.atOrigin && c.keeps(restoredEventClaims)
+	if c.keeps(restoredEventCounts) {
+		k.pending = k.drawn
+	}
 }
 
 // originSteps are what a running origin does for a call by itself.
 func (x *steps) originSteps(i int) {
 	k, nd := &x.from.call[i], x.origin(i)
-	if k.known && k.local > 0 && (!nd.frozen || !x.keeps(frozenMovesNothing)) {
+	if k.known && k.local > 0 && !k.settling && !k.ending && (!nd.frozen || !x.keeps(frozenMovesNothing)) {
 		tight := nd.tight[0] || x.calls[i].levels > 1 && nd.tight[1]
 		if tight || !x.refusals {
 			t := &x.step(tight && x.keeps(tightMoves), "the origin moves call %d", i).call[i]
@@ -243,18 +253,15 @@ func (x *steps) originSteps(i int) {
 	if k.ending {
 		return
 	}
-	settling := k.atOrigin || k.drawn > 0
-	if k.known && k.clock >= k.until && (!settling || !x.keeps(eventStopsExpiry)) && x.keeps(expirySendsEnd) {
+	if k.known && k.clock >= k.until && (!k.settling || !x.keeps(eventStopsExpiry)) && x.keeps(expirySendsEnd) {
 		t := &x.must("the origin sends End for call %d, which is released or expired", i).call[i]
 		t.ending = true
 		if !x.keeps(endFreesWhenApplied) {
 			t.local = 0
 		}
 	}
-	// A row of this boot that nobody waits for has a caller that is done, so its time has passed.
-	awaited := k.waits == reserve
-	due := !awaited && (k.clock >= k.seen || !x.keeps(oldRowsLast)) || awaited && !x.keeps(awaitedRowsStay)
-	if !k.known && k.seen > 0 && due && (!settling || !x.keeps(outboxKeepsRow)) && x.keeps(endUnknownRows) {
+	awaited := k.waits == reserve && x.keeps(awaitedRowsStay)
+	if !k.known && !awaited && k.seen > 0 && x.keeps(endUnknownRows) {
 		x.must("the origin sends End for the unknown row of call %d", i).call[i].ending = true
 	}
 }

@@ -35,7 +35,6 @@ const (
 	endFreesWhenApplied  rule = "End frees nothing until the replica has the marker"
 	expirySendsEnd       rule = "release and expiry send End"
 	eventStopsExpiry     rule = "a reservation with an event does not expire"
-	chargeOutlastsMove   rule = "a charge counts until its event is applied"
 	noGrantAfterEnd      rule = "no grant is passed on after End"
 	endUnknownRows       rule = "a node ends its unknown rows"
 	awaitedRowsStay      rule = "a row whose Hold is awaited is not unknown"
@@ -57,8 +56,9 @@ const (
 const (
 	journalFirst              rule = "the journal has a grant before the caller"
 	bootBarrier               rule = "a node waits for its boot to be applied"
-	oldRowsLast               rule = "an unknown row of an earlier boot lasts until its expiry"
-	outboxKeepsRow            rule = "an unknown row lasts while its event is in the outbox"
+	adoptForgottenRows        rule = "after a crash of the machine an unknown row is a live reservation"
+	restoredEventClaims       rule = "an event in the outbox keeps its reservation from expiring"
+	restoredEventCounts       rule = "an event in the outbox counts against the lease"
 	restoreRowExpiry          rule = "a restored reservation lasts as long as its row"
 	watermarkCoversExtensions rule = "the watermark covers local extensions"
 	frozenGrantsNothing       rule = "a frozen node grants nothing of its leases"
@@ -70,17 +70,16 @@ const (
 
 func TestEveryOmissionIsCaught(t *testing.T) {
 	var (
-		apart     = []plan{simple, simple.elsewhere()}
-		one       = config{limit: amounts{2}, calls: []plan{growing}, standIn: true}
-		stacked   = config{limit: amounts{2, 1}, calls: []plan{nested}}
-		extended  = config{limit: amounts{2}, calls: []plan{{levels: 1, extends: true}}}
-		refused   = config{limit: amounts{2}, calls: []plan{growing}, refusals: true}
-		dying     = config{limit: amounts{2}, calls: []plan{growing}, refusals: true, crashes: 1}
-		rivals    = config{limit: amounts{1}, calls: apart, refusals: true}
-		pair      = config{limit: amounts{2}, calls: apart, refusals: true}
-		crashing  = config{limit: amounts{2}, calls: []plan{growing}, crashes: 1}
-		forgetful = config{limit: amounts{3}, calls: []plan{growing}, crashes: 1, machine: true}
-		lossy     = config{limit: amounts{2}, calls: []plan{lasting}, crashes: 1, machine: true}
+		apart    = []plan{simple, simple.elsewhere()}
+		one      = config{limit: amounts{2}, calls: []plan{growing}, standIn: true}
+		stacked  = config{limit: amounts{2, 1}, calls: []plan{nested}}
+		extended = config{limit: amounts{2}, calls: []plan{{levels: 1, extends: true}}}
+		refused  = config{limit: amounts{2}, calls: []plan{growing}, refusals: true}
+		dying    = config{limit: amounts{2}, calls: []plan{growing}, refusals: true, crashes: 1}
+		rivals   = config{limit: amounts{1}, calls: apart, refusals: true}
+		pair     = config{limit: amounts{2}, calls: apart, refusals: true}
+		crashing = config{limit: amounts{2}, calls: []plan{growing}, crashes: 1}
+		lossy    = config{limit: amounts{2}, calls: []plan{lasting}, crashes: 1, machine: true}
 	)
 	for _, tc := range []struct {
 		omit rule
@@ -111,7 +110,6 @@ func TestEveryOmissionIsCaught(t *testing.T) {
 		{endFreesWhenApplied, one, overspend},
 		{expirySendsEnd, one, leak},
 		{eventStopsExpiry, one, overspend},
-		{chargeOutlastsMove, forgetful, overspend},
 		{noGrantAfterEnd, extended, overspend},
 		{endUnknownRows, one, leak},
 		{awaitedRowsStay, one, overspend},
@@ -127,8 +125,9 @@ func TestEveryOmissionIsCaught(t *testing.T) {
 
 		{journalFirst, crashing, overspend},
 		{bootBarrier, crashing, overspend},
-		{oldRowsLast, lossy, overspend},
-		{outboxKeepsRow, lossy, overspend},
+		{adoptForgottenRows, lossy, overspend},
+		{restoredEventClaims, crashing, overspend},
+		{restoredEventCounts, lossy, overspend},
 		{restoreRowExpiry, lossy, overspend},
 		{watermarkCoversExtensions, lossy, overspend},
 		{frozenGrantsNothing, lossy, overspend},

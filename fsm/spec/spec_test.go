@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-var large = flag.Bool("large", false, "also explore the large configurations, which need about 1 GB")
+var large = flag.Bool("large", false, "also explore the large configurations, which need about 1.5 GB")
 
 // size says in which runs a configuration is explored.
 type size int
@@ -41,24 +41,24 @@ func TestNoOrderOfEventsBreaksAnInvariant(t *testing.T) {
 		states int
 		config
 	}{
-		{"extension", always, 32_446, config{limit: amounts{2}, calls: []plan{lasting}, standIn: true, crashes: 1, machine: true}},
-		{"refusals", always, 23_932, config{limit: amounts{2}, calls: []plan{growing, growing.elsewhere()}, refusals: true}},
-		{"levels", always, 40_279, config{limit: amounts{2, 1}, calls: []plan{nested, nested.elsewhere()}, refusals: true}},
-		{"batches", always, 36_852, config{limit: amounts{2}, calls: []plan{simple, simple.elsewhere()}, standIn: true, batches: true}},
+		{"extension", always, 31_455, config{limit: amounts{2}, calls: []plan{lasting}, standIn: true, crashes: 1, machine: true}},
+		{"refusals", always, 23_545, config{limit: amounts{2}, calls: []plan{growing, growing.elsewhere()}, refusals: true}},
+		{"levels", always, 39_911, config{limit: amounts{2, 1}, calls: []plan{nested, nested.elsewhere()}, refusals: true}},
+		{"batches", always, 36_598, config{limit: amounts{2}, calls: []plan{simple, simple.elsewhere()}, standIn: true, batches: true}},
 
-		{"together", unlessShort, 1_858_761, config{limit: amounts{2, 1}, calls: []plan{growing, nested.elsewhere()}, refusals: true, crashes: 1, machine: true}},
-		{"stand-ins", unlessShort, 148_786, config{limit: amounts{3}, calls: []plan{growing, growing.elsewhere()}, standIn: true}},
-		{"one origin", unlessShort, 299_121, config{limit: amounts{2}, calls: []plan{growing, simple}, standIn: true, crashes: 1, machine: true}},
-		{"growth on two levels", unlessShort, 194_416, config{limit: amounts{2, 2}, calls: []plan{deep}, standIn: true, refusals: true}},
-		{"two growths on two levels", unlessShort, 628_233, config{limit: amounts{2, 2}, calls: []plan{deep, deep.elsewhere()}, refusals: true}},
-		{"one call in full", unlessShort, 565_784, config{limit: amounts{3}, calls: []plan{lasting}, standIn: true, refusals: true, crashes: 1, machine: true}},
-		{"two crashes", unlessShort, 299_634, config{limit: amounts{3}, calls: []plan{lasting}, standIn: true, crashes: 2, machine: true}},
-		{"batches and a crash", unlessShort, 55_821, config{limit: amounts{3}, calls: []plan{growing}, standIn: true, batches: true, crashes: 1, machine: true}},
-		{"unreduced", unlessShort, 140_188, config{limit: amounts{2}, calls: []plan{growing}, standIn: true, refusals: true, crashes: 1, machine: true, plain: true}},
+		{"together", unlessShort, 1_768_626, config{limit: amounts{2, 1}, calls: []plan{growing, nested.elsewhere()}, refusals: true, crashes: 1, machine: true}},
+		{"stand-ins", unlessShort, 147_239, config{limit: amounts{3}, calls: []plan{growing, growing.elsewhere()}, standIn: true}},
+		{"one origin", unlessShort, 274_426, config{limit: amounts{2}, calls: []plan{growing, simple}, standIn: true, crashes: 1, machine: true}},
+		{"growth on two levels", unlessShort, 190_333, config{limit: amounts{2, 2}, calls: []plan{deep}, standIn: true, refusals: true}},
+		{"two growths on two levels", unlessShort, 638_416, config{limit: amounts{2, 2}, calls: []plan{deep, deep.elsewhere()}, refusals: true}},
+		{"one call in full", unlessShort, 550_897, config{limit: amounts{3}, calls: []plan{lasting}, standIn: true, refusals: true, crashes: 1, machine: true}},
+		{"two crashes", unlessShort, 295_527, config{limit: amounts{3}, calls: []plan{lasting}, standIn: true, crashes: 2, machine: true}},
+		{"batches and a crash", unlessShort, 53_946, config{limit: amounts{3}, calls: []plan{growing}, standIn: true, batches: true, crashes: 1, machine: true}},
+		{"unreduced", unlessShort, 137_854, config{limit: amounts{2}, calls: []plan{growing}, standIn: true, refusals: true, crashes: 1, machine: true, plain: true}},
 
-		{"together with stand-ins", onRequest, 7_565_407, config{limit: amounts{2, 1}, calls: []plan{growing, nested.elsewhere()}, standIn: true, refusals: true, crashes: 1, machine: true}},
-		{"two growths and a crash", onRequest, 1_384_107, config{limit: amounts{3}, calls: []plan{growing, growing.elsewhere()}, standIn: true, crashes: 1, machine: true}},
-		{"two growths at one origin", onRequest, 901_794, config{limit: amounts{3}, calls: []plan{growing, growing}, standIn: true, refusals: true}},
+		{"together with stand-ins", onRequest, 6_511_988, config{limit: amounts{2, 1}, calls: []plan{growing, nested.elsewhere()}, standIn: true, refusals: true, crashes: 1, machine: true}},
+		{"two growths and a crash", onRequest, 1_259_311, config{limit: amounts{3}, calls: []plan{growing, growing.elsewhere()}, standIn: true, crashes: 1, machine: true}},
+		{"two growths at one origin", onRequest, 755_813, config{limit: amounts{3}, calls: []plan{growing, growing}, standIn: true, refusals: true}},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			if tc.size == onRequest && !*large {

@@ -28,7 +28,7 @@ type config struct {
 
 	omit   rule
 	strict bool // a Hold that its caller has stopped waiting for justifies no refusal
-	plain  bool // no reductions and no symmetry
+	plain  bool // no reductions
 }
 
 // plan is what one caller may do.
@@ -71,6 +71,7 @@ type node struct {
 	giving amounts // give-backs under way
 	stray  amounts // give-backs of an earlier boot that nothing fences
 	down   bool
+	forgot bool // its machine has crashed since its last boot
 	frozen bool // its machine has crashed, and the watermark has not passed
 }
 
@@ -131,8 +132,10 @@ type call struct {
 	mark  int8 // this call's share of the watermark: the latest expiry that was granted locally
 
 	// The origin's memory.
-	sent bool // a Hold has left in this boot
-	seen int8 // the row's expiry in the replica; 0: no row
+	sent     bool // a Hold has left in this boot
+	settling bool // an event has claimed the reservation
+	pending  int8 // what an event of an earlier boot draws on the lease
+	seen     int8 // the row's expiry in the replica; 0: no row
 
 	// The origin's batch.
 	batchSeen  int8
@@ -168,7 +171,7 @@ func (c *call) wanted() term {
 
 // held returns what the call takes of its origin's lease, as the origin counts it.
 func (c *call) held() int8 {
-	return max(c.local, c.drawn)
+	return max(c.local, c.pending)
 }
 
 // finish ends the caller's part. Nobody relies on the call's time from here on, so all of it
@@ -226,7 +229,7 @@ func (c *call) forgetTime() {
 
 // symmetric reports whether the two calls can be exchanged, together with their origins.
 func (c *config) symmetric() bool {
-	if c.plain || len(c.calls) != calls {
+	if len(c.calls) != calls {
 		return false
 	}
 	a, b := c.calls[0], c.calls[1]
