@@ -260,7 +260,7 @@ type LedgerCharge struct {
 	PeriodStart      time.Time `json:"period_start"`
 	Amount           int64     `json:"amount"`
 	Drawn            int64     `json:"drawn"`    // the part of Amount that had been set aside
-	DrawnOn          int       `json:"drawn_on"` // number of the node that had set it aside; 0: none
+	DrawnOn          int       `json:"drawn_on"` // number of the node that had set it aside; 0: none, or the log
 }
 
 // Adjustment corrects what one event counts as.

@@ -46,7 +46,7 @@ type CheckRequest struct {
 	IP           string   `json:"ip,omitempty"`
 	Member       string   `json:"member,omitempty"`
 	Subjects     Subjects `json:"subjects,omitempty"`
-	ReserveTTLMS int64    `json:"reserve_ttl_ms,omitempty"` // 0: decide without holding the amounts; else 1,000 to 3,600,000
+	ReserveTTLMS int64    `json:"reserve_ttl_ms,omitempty"` // 0: decide without holding the amounts; else 1,000 to 172,800,000
 	WaitMS       *int64   `json:"wait_ms,omitempty"`        // how long the decision may take where it needs another node, 0 to 10,000; nil: 1,000
 	Explain      bool     `json:"explain,omitempty"`        // answer with Chain
 	// OnExpiry has the usage recorded if the reservation expires because its caller is lost.

@@ -25,7 +25,7 @@ func (s stuckIngest) Handle(ctx context.Context, _ fsm.NodeNum, m enforcer.Metho
 	return []byte{0x80}, nil // an empty map
 }
 
-func TestForwardedCallsThatWaitHoldUpNoHeartbeatAndNoDraw(t *testing.T) {
+func TestForwardedCallsThatWaitHoldUpNoHeartbeatAndNoRateReport(t *testing.T) {
 	inBubble(t, 3, func(r *rig) {
 		r.startAll()
 		leader, follower := r.leader(), r.followers()[0]
@@ -46,8 +46,8 @@ func TestForwardedCallsThatWaitHoldUpNoHeartbeatAndNoDraw(t *testing.T) {
 				t.Errorf("the boot was not answered for %v", quiet)
 				break
 			}
-			if err := follower.node.Call(r.within(50*time.Millisecond), to, enforcer.MethodDraw, enforcer.DrawRequest{}, &enforcer.DrawReply{}); err != nil {
-				t.Errorf("a draw: %v", err)
+			if err := follower.node.Call(r.within(50*time.Millisecond), to, enforcer.MethodKeepRates, enforcer.KeepRatesRequest{}, &enforcer.Empty{}); err != nil {
+				t.Errorf("a copy of rate limits: %v", err)
 				break
 			}
 		}
@@ -64,7 +64,7 @@ func TestForwardedCallsThatWaitHoldUpNoHeartbeatAndNoDraw(t *testing.T) {
 func TestWhatANodeLivesByAndWhatChecksWaitForHaveLanesOfTheirOwn(t *testing.T) {
 	for m, want := range map[peer.Method]peer.Purpose{
 		methodReconcile: peer.ForBoots, methodProposeQuick: peer.ForBoots, methodJoin: peer.ForBoots,
-		methodRates: peer.ForLeases, methodEnforcer + peer.Method(enforcer.MethodDraw): peer.ForLeases,
+		methodRates: peer.ForLeases, methodEnforcer + peer.Method(enforcer.MethodKeepRates): peer.ForLeases,
 		methodPropose: peer.ForRPC, methodReadIndex: peer.ForRPC, methodEnforcer + peer.Method(enforcer.MethodIngest): peer.ForRPC,
 	} {
 		if got := laneOf(m); got != want {

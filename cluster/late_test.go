@@ -77,7 +77,7 @@ func TestPeersBeforeTheClusterAreOutOfReach(t *testing.T) {
 	if _, err := p.Reconcile(t.Context(), &fsm.Part{}); !errors.Is(err, enforcer.ErrNoLeader) {
 		t.Errorf("Reconcile: %v", err)
 	}
-	if err := p.Call(t.Context(), 1, enforcer.MethodDraw, nil, nil); !errors.Is(err, enforcer.ErrUnreachable) {
+	if err := p.Call(t.Context(), 1, enforcer.MethodRelease, nil, nil); !errors.Is(err, enforcer.ErrUnreachable) {
 		t.Errorf("Call: %v", err)
 	}
 	if !p.HeardLeader().IsZero() {

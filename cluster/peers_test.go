@@ -19,16 +19,21 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 )
 
-// echo answers a CancelRequest with a DrawReply that tells who asked.
+type echoed struct {
+	Method enforcer.Method
+	From   int64
+}
+
+// echo answers a ReleaseRequest with what was asked, and by whom.
 type echo struct{ delay time.Duration }
 
 func (e echo) Handle(ctx context.Context, from fsm.NodeNum, m enforcer.Method, body []byte) ([]byte, error) {
-	var req enforcer.CancelRequest
+	var req enforcer.ReleaseRequest
 	if err := msgpack.Unmarshal(body, &req); err != nil {
 		return nil, err
 	}
 	time.Sleep(e.delay)
-	return msgpack.Marshal(enforcer.DrawReply{Status: enforcer.DrawStatus(m), Used: int64(from)})
+	return msgpack.Marshal(echoed{Method: m, From: int64(from)})
 }
 
 func TestCallReachesTheEnforcerOfTheNodeAndTellsWhoAsks(t *testing.T) {
@@ -36,27 +41,27 @@ func TestCallReachesTheEnforcerOfTheNodeAndTellsWhoAsks(t *testing.T) {
 		r.startAll()
 		a, b := r.peers["n1"], r.peers["n2"]
 		numA, numB := a.node.Status().Num, b.node.Status().Num
-		var reply enforcer.DrawReply
+		var reply echoed
 		ctx := r.within(time.Second)
 		done := make(chan error, 1)
-		go func() { done <- a.node.Call(ctx, numB, enforcer.MethodCancel, enforcer.CancelRequest{}, &reply) }()
+		go func() { done <- a.node.Call(ctx, numB, enforcer.MethodHolds, enforcer.ReleaseRequest{}, &reply) }()
 		time.Sleep(100 * time.Millisecond)
 		b.node.Serve(echo{}) // what came before waits
 		if err := <-done; err != nil {
 			t.Fatal(err)
 		}
-		if reply.Used != int64(numA) || reply.Status != enforcer.DrawStatus(enforcer.MethodCancel) {
-			t.Errorf("the handler saw node %d and method %d, want %d and %d", reply.Used, reply.Status, numA, enforcer.MethodCancel)
+		if reply.From != int64(numA) || reply.Method != enforcer.MethodHolds {
+			t.Errorf("the handler saw node %d and method %d, want %d and %d", reply.From, reply.Method, numA, enforcer.MethodHolds)
 		}
 		b.node.Serve(echo{time.Hour}) // only the first counts
-		if err := b.node.Call(r.within(time.Second), numB, enforcer.MethodDraw, enforcer.CancelRequest{}, &reply); err != nil || reply.Used != int64(numB) {
-			t.Errorf("a call to itself: node %d, %v", reply.Used, err)
+		if err := b.node.Call(r.within(time.Second), numB, enforcer.MethodRelease, enforcer.ReleaseRequest{}, &reply); err != nil || reply.From != int64(numB) {
+			t.Errorf("a call to itself: node %d, %v", reply.From, err)
 		}
-		if err := a.node.Call(r.within(time.Second), 99, enforcer.MethodDraw, enforcer.CancelRequest{}, &reply); !errors.Is(err, enforcer.ErrUnreachable) {
+		if err := a.node.Call(r.within(time.Second), 99, enforcer.MethodRelease, enforcer.ReleaseRequest{}, &reply); !errors.Is(err, enforcer.ErrUnreachable) {
 			t.Errorf("a call to no node: %v", err)
 		}
 		b.crash()
-		if err := a.node.Call(r.within(time.Second), numB, enforcer.MethodDraw, enforcer.CancelRequest{}, &reply); !errors.Is(err, enforcer.ErrUnreachable) && !errors.Is(err, enforcer.ErrUnknownOutcome) {
+		if err := a.node.Call(r.within(time.Second), numB, enforcer.MethodRelease, enforcer.ReleaseRequest{}, &reply); !errors.Is(err, enforcer.ErrUnreachable) && !errors.Is(err, enforcer.ErrUnknownOutcome) {
 			t.Errorf("a call to a crashed node: %v", err)
 		}
 	})
@@ -221,7 +226,7 @@ func TestStrangerIsRefusedEverythingButToJoin(t *testing.T) {
 			}
 		}
 		if _, err := n.handle(t.Context(), peer.Caller{Name: "stranger"}, methodEnforcer+1, nil); !errors.Is(err, peer.ErrUnknownNode) {
-			t.Errorf("a draw from a stranger: %v", err)
+			t.Errorf("a request from a stranger: %v", err)
 		}
 		if _, err := n.handle(t.Context(), peer.Caller{Name: "n1"}, 100, nil); err == nil {
 			t.Error("an unknown method was answered")

@@ -34,7 +34,7 @@ const (
 )
 
 var (
-	descSlow       = describe("checks_slow_total", "Checks that could not be decided from this node's memory, by what they needed.", "path")
+	descSlow       = describe("checks_slow_total", "Checks that could not be decided from this node's memory, by what they needed: to wait in a queue (waited), or an entry of the log (drawn).", "path")
 	descLocal      = describe("checks_local_total", "Checks decided from this node's memory.")
 	descAsks       = describe("lease_asks_total", "Times this node asked for more of a budget.")
 	descReleases   = describe("lease_releases_total", "Times this node gave part of a budget back.")
@@ -45,7 +45,7 @@ var (
 	descUnpriced   = describe("ingest_unpriced_total", "Events recorded here whose model, or some of whose usage, has no price.")
 	descUnattr     = describe("ingest_unattributed_total", "Unattributed events recorded here: none of their entities exists, so they are charged to the account's root.")
 	descObserved   = describe("policy_observed_total", "Times that a policy in mode observe would have refused a check; /v1/accounts/{account}/refusals lists the latest.")
-	descBudgets    = describe("lease_budgets", "Budgets that this node tracks, by state: partly leased to it, held by it, held by another node, or not leased.", "state")
+	descBudgets    = describe("lease_budgets", "Budgets that this node tracks, by state: leased, low and decided through the log (held_elsewhere), or not_leased. The state held is always 0.", "state")
 	descLive       = describe("reservations_live", "Open reservations on this node.")
 	descOutbox     = describe("outbox_events", "Accepted events that are not settled yet.")
 	descOutboxSize = describe("outbox_bytes", "Encoded size of the accepted events that are not settled yet.")

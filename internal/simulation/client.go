@@ -116,7 +116,7 @@ func (w *World) check(p *process, token, entity string, amount int64, ttl time.D
 		if a.status != fasthttp.StatusServiceUnavailable {
 			o.fail("%s answered a check with %d %s", at, a.status, a.body)
 		}
-		// What was drawn elsewhere for it may be on its way back.
+		// A row that was made for it may not have ended yet.
 		until := time.Now().Add(settleTime)
 		if ttl > shortTTL {
 			until = until.Add(ttl + 2*w.c.ClockError) // if its node crashes first

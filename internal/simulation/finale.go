@@ -13,8 +13,7 @@ const (
 	// recoverWait is for every node to serve again. A node whose machine went down
 	// first waits until whatever it had reserved has expired.
 	recoverWait = 45 * time.Second
-	// returnWait is for everything in doubt to be back. A draw whose end was lost with
-	// its holder's process is asked after when it is five minutes old.
+	// returnWait is for everything in doubt to be back. The longest reservations last minutes.
 	returnWait = 6 * time.Minute
 	// spendWait is for a call that fits to be granted.
 	spendWait = 10 * time.Second

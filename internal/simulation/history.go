@@ -74,13 +74,6 @@ func (l *logHandler) Handle(_ context.Context, r slog.Record) error {
 		l.p.h.w.oracle.count(func(s *Stats) *int64 { return &s.Elections })
 	case sentSnapshot:
 		l.p.h.w.oracle.count(func(s *Stats) *int64 { return &s.Snapshots })
-	case unjournaled, unsynced:
-		r.Attrs(func(a slog.Attr) bool {
-			if a.Key == "reservation" {
-				l.p.h.w.oracle.releaseNotKept(a.Value.String())
-			}
-			return true
-		})
 	case brokenBooks:
 		l.h.note(l.p.h.name, "its log:\n%s", l.p.latestEntries())
 		l.p.h.w.oracle.fail("%s says that its books do not add up: %v", l.p.h.name, logLine{r, l.attrs})
@@ -92,8 +85,6 @@ func (l *logHandler) Handle(_ context.Context, r slog.Record) error {
 const (
 	wonElection  = "this node leads"
 	sentSnapshot = "streaming the state to a follower"
-	unjournaled  = "a release could not be journaled; after a restart its reservation is held until it expires"
-	unsynced     = "a release could not be synced; after a crash of the machine its reservation may be charged"
 	brokenBooks  = "a budget's books do not add up; this node stops admitting until it is restarted"
 )
 

@@ -26,8 +26,6 @@ type lapse struct {
 	amount int64  // that the check asked for
 	hold   *hold  // nil: its caller knows of none
 	never  string // why it must not be recorded; empty: it may be
-
-	excused bool // see releaseNotKept
 }
 
 // lapse returns what a caller's next check names, or nil.
@@ -58,16 +56,6 @@ func (o *oracle) never(l *lapse, why string) {
 	defer o.mu.Unlock()
 	if l != nil {
 		l.never = why
-	}
-}
-
-// releaseNotKept notes an origin's warning that its disk has not taken a release. It answers the
-// release all the same, and may record the event after a restart. Only that reservation is excused.
-func (o *oracle) releaseNotKept(reservation string) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	if h := o.holds[reservation]; h != nil && h.lapse != nil {
-		h.lapse.excused = true
 	}
 }
 
@@ -124,7 +112,7 @@ func (o *oracle) judgeLapse(p *process, ev *fsm.Event) {
 		o.failLocked("%s has recorded on expiry what no check has named: %+v", p.h.name, ev)
 		return
 	}
-	if l.never != "" && !l.excused {
+	if l.never != "" {
 		o.failLocked("FALSELY CHARGED: %s has %s, although %s", p.h.name, l.id, l.never)
 	}
 	if e := o.events[l.id]; e != nil && e.quorum {
