@@ -102,8 +102,8 @@ func TestLimitChangeMaterializesWhatNodesMayAlreadyGiveOut(t *testing.T) {
 		t.Errorf("before %v, after %v", seen, got)
 	}
 	for _, k := range []BudgetKey{now, next} {
-		if b := r.budget(k); b.Limit != 200 || b.Excess() != 100 || b.Holder != 1 {
-			t.Errorf("limit %d, excess %d, holder %d; want 200, 100, 1", b.Limit, b.Excess(), b.Holder)
+		if b := r.budget(k); b.Limit != 200 || b.Excess() != 100 || !b.Tight() {
+			t.Errorf("limit %d, excess %d, tight %v; want 200, 100, true", b.Limit, b.Excess(), b.Tight())
 		}
 	}
 	later := r.next(a)

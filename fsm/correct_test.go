@@ -45,7 +45,7 @@ func TestACorrectionIsALineOfItsOwnAndBalancesFollow(t *testing.T) {
 	d.must(assign("a", CapTokens, 1000))
 	a := d.assignment("a")
 	d.spend("e1", d.now, []Quantity{{CapRequests, 1}, {CapTokens, 1500}}, a)
-	if b := d.budget("a"); b.Used != 1500 || b.Holder == 0 {
+	if b := d.budget("a"); b.Used != 1500 || !b.Tight() {
 		t.Fatalf("%+v", b)
 	}
 	before := d.lines()

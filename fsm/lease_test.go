@@ -1,8 +1,11 @@
 package fsm
 
-import "testing"
+import (
+	"fmt"
+	"testing"
+)
 
-// threeLive is a roster of three live nodes led by node 1, with S = 5.
+// threeLive is a roster of three live nodes led by node 1, with S = 5, before Version4.
 var threeLive = Roster{Shares: 5, Leader: 1, Live: []NodeNum{1, 2, 3}}
 
 func TestAsk(t *testing.T) {
@@ -43,44 +46,82 @@ func TestAsk(t *testing.T) {
 	}
 }
 
-// LEASES.md, trap 1: what decides on consolidation only falls within a period, so
-// slices that come and go cannot make it alternate; and leaving asks for twice what entering does.
-func TestConsolidationDoesNotOscillate(t *testing.T) {
-	b := Budget{Limit: 1280, Leased: true}
-	flaps := 0
-	for i := range 1275 {
-		holder := b.Holder
-		n := NodeNum(i%3 + 1)
-		b.ask(n, 1, 1, 50, threeLive)
-		if i%2 == 0 {
-			b.release(n, b.LeaseOf(n), false, b.Gen) // the pool breathes
-		}
-		b.exit(b.Holder, b.Gen, threeLive)
-		b.settle(Charge{Amount: 1, Drawn: 1, On: n}, threeLive)
-		if b.Holder != holder {
-			flaps++
+func TestAskFromVersion4On(t *testing.T) {
+	roster := threeLive
+	roster.Rows, roster.Now = true, 9000
+	born := []Lease{{1, 100}, {2, 100}, {3, 100}}
+	for name, tc := range map[string]struct {
+		b              Budget
+		need, want     int64
+		grant, tightAt int64
+	}{
+		"a wish within the reserve":      {Budget{Limit: 1000, Leases: born}, 0, 40, 40, 0},
+		"what rows hold is not shared":   {Budget{Limit: 1000, Held: 600}, 0, 0, 5, 0},
+		"nor granted":                    {Budget{Limit: 1000, Held: 600, Leases: born}, 101, 0, 0, 9000},
+		"all that rows leave":            {Budget{Limit: 1000, Held: 600, Leases: born}, 100, 0, 100, 0},
+		"under the threshold":            {Budget{Limit: 1280, Used: 1275}, 1, 0, 1, 9000},
+		"tight, and rested":              {Budget{Limit: 1000, TightAt: 9000 - tightRest}, 0, 40, 40, 0},
+		"tight, and not rested":          {Budget{Limit: 1000, TightAt: 9001 - tightRest}, 0, 40, 0, 9001 - tightRest},
+		"twice the threshold is free":    {Budget{Limit: 1280, Held: 1260, TightAt: 1}, 1, 0, 1, 0},
+		"one less":                       {Budget{Limit: 1280, Held: 1261, TightAt: 1}, 1, 0, 0, 1},
+		"nothing is free of a small one": {Budget{Limit: 10, Held: 10, TightAt: 1}, 0, 5, 0, 1},
+		"a call needs more than is free": {Budget{Limit: 1000, TightAt: 1}, 1001, 0, 0, 1},
+	} {
+		b := tc.b
+		b.Leased = true
+		grant, short := b.ask(2, tc.need, tc.need, tc.want, roster)
+		if grant != tc.grant || short != (grant < tc.need) || b.TightAt != tc.tightAt || b.Holder != 0 || b.LeaseSum() != tc.b.LeaseSum()+grant {
+			t.Errorf("%s: granted %d, short %v, %+v; want %d, tight at %d", name, grant, short, b, tc.grant, tc.tightAt)
 		}
 	}
-	if flaps != 1 || b.Holder == 0 {
-		t.Errorf("the holder changed %d times and is %d at last, want once and somebody", flaps, b.Holder)
+}
+
+// What makes a budget tight only falls within a period, so slices that come and go cannot make it
+// alternate; and leaving asks for twice what entering does.
+func TestConsolidationDoesNotOscillate(t *testing.T) {
+	for _, v := range []Version{Version3, Version4} {
+		r := newRigAt(t, v)
+		k := r.period(r.assign(1280))
+		flaps, tight := 0, false
+		step := func(body Body) {
+			r.must(body)
+			if b := r.budget(k); b.Tight() != tight {
+				flaps, tight = flaps+1, !tight
+			}
+		}
+		for i := range 1275 {
+			r.now += tightRest
+			n := NodeNum(i%3 + 1)
+			step(ask(n, Ask{Budget: k, NeedMin: 1, NeedSum: 1, Want: 50}))
+			step(release(n, Release{Seq: uint64(i), Budget: k, Amount: r.lease(k, n) - 1})) // the pool breathes
+			b := r.budget(k)
+			step(part(b.Holder, func(p *Part) { p.Exits = []Exit{{k, b.Gen}} }))
+			step(settle(n, r.event(fmt.Sprint("e", i), k, 1, 1, n)))
+		}
+		if flaps != 1 {
+			t.Errorf("version %d: the state changed %d times, want once", v, flaps)
+		}
 	}
 }
 
 func TestExitNeedsTwiceTheThreshold(t *testing.T) {
 	for _, tc := range []struct {
-		used   int64
+		limit  int64
 		n      NodeNum
 		gen    uint32
 		leaves bool
 	}{
-		{1260, 1, 3, true},  // left 20 = 2·max(1280/128, 2·5·1)
-		{1261, 1, 3, false}, // one less
-		{1260, 2, 3, false}, // not the holder
-		{1260, 1, 2, false}, // of an older generation
+		{1100, 1, 1, true},  // left 1000 = 2·2·5·50
+		{1099, 1, 1, false}, // one less
+		{1100, 2, 1, false}, // not the holder
+		{1100, 1, 0, false}, // of an older generation
 	} {
-		b := Budget{Limit: 1280, Used: tc.used, Avg: 1, Leased: true, Holder: 1, Gen: 3, Acks: []NodeNum{1}}
-		b.exit(tc.n, tc.gen, threeLive)
-		if left := b.Holder == 0; left != tc.leaves || left != (b.Gen == 4) || left != (b.Acks == nil) {
+		r, k := consolidated(t)
+		r.must(settle(1, r.event("e1", k, 50, 50, 1), r.event("e2", k, 50, 50, 1)))
+		r.assign(tc.limit)
+		r.must(part(tc.n, func(p *Part) { p.Exits = []Exit{{k, tc.gen}} }))
+		b := r.budget(k)
+		if left := b.Holder == 0; left != tc.leaves || left != (b.Gen == 2) || left != (len(b.Acks) == 0) {
 			t.Errorf("%+v: holder %d, gen %d, acks %v", tc, b.Holder, b.Gen, b.Acks)
 		}
 	}
@@ -116,7 +157,6 @@ func TestBudgetHandedOutKeepsItsSlices(t *testing.T) {
 	b.release(2, 50, true, 1)
 	b.addLease(1, 5)
 	b.addLease(2, -50)
-	b.unack(1)
 	if leases(seen) != "1:100 2:100" || len(seen.Acks) != 1 {
 		t.Errorf("a copy changed with the original: %s, acks %v", leases(seen), seen.Acks)
 	}

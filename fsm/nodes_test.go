@@ -4,9 +4,9 @@ import (
 	"testing"
 )
 
-// consolidated returns a rig with a budget of 1000, held by node 1.
+// consolidated returns a rig with a budget of 1000, held by node 1. Only before Version4 are there holders.
 func consolidated(t *testing.T) (*rig, BudgetKey) {
-	r := newRig(t)
+	r := newRigAt(t, Version3)
 	k := r.period(r.assign(1000))
 	if o := r.must(ask(2, Ask{Budget: k, NeedMin: 800, NeedSum: 800})); !o.Grants[0][0].Short {
 		t.Fatalf("800 of 700 free were granted: %+v", o.Grants)
@@ -34,16 +34,24 @@ func TestDeadHolderPassesItsBudgetsOnAndKeepsItsLease(t *testing.T) {
 	r.expect(k, "node 1 dead", 0, "1:450 2:275 3:100", 2, 2)
 	r.must(RecoverNode{Node: 1, Boot: 1})
 	r.expect(k, "node 1 back", 0, "1:450 2:275 3:100", 2, 1)
-	var live []NodeNum
-	r.m.View(func(v *View) { live = v.Roster().Live })
 	b := r.budget(k)
-	if b.AllAcked(live) {
-		t.Error("with 450 on node 1 and 100 on node 3 everyone counts as having given up")
+	if b.acked(1) || b.acked(3) {
+		t.Error("with 450 on node 1 and 100 on node 3 one of them counts as having given up")
 	}
 	r.must(release(1, Release{Seq: 1, Budget: k, Amount: 450, Final: true, Gen: b.Gen}))
 	r.must(release(3, Release{Seq: 1, Budget: k, Amount: 100, Final: true, Gen: b.Gen}))
-	if b := r.budget(k); !b.AllAcked(live) || leases(b) != "2:275" {
+	if b := r.budget(k); len(b.Acks) != 3 || leases(b) != "2:275" {
 		t.Errorf("after both gave up: leases %s, acks %v", leases(b), b.Acks)
+	}
+}
+
+func TestHolderBeginsAnewAfterAResetOfTheTime(t *testing.T) {
+	r, k := consolidated(t)
+	r.runAhead()
+	r.must(ResetTime{})
+	r.expect(k, "reset", 0, "1:625 2:100 3:100", 1, 1)
+	if b := r.budget(k); b.Gen != 2 {
+		t.Errorf("generation %d, want 2", b.Gen)
 	}
 }
 

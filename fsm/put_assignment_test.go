@@ -107,7 +107,7 @@ func TestRaisingALimitKeepsWhatIsHandedOut(t *testing.T) {
 	d.must(assign("a", "tokens", 1000))
 	d.settle("a", 50)
 	d.must(assign("a", "tokens", 5000))
-	if b := d.budget("a"); b.Limit != 5000 || b.Used != 50 || !slices.Equal(leaseAmounts(b), []int64{100, 100, 100}) || b.Holder != 0 {
+	if b := d.budget("a"); b.Limit != 5000 || b.Used != 50 || !slices.Equal(leaseAmounts(b), []int64{100, 100, 100}) || b.Tight() {
 		t.Errorf("%+v", b)
 	}
 	if got := d.seen.Budgets; len(got) != 1 || got[0].Limit != 5000 {
@@ -120,7 +120,7 @@ func TestACutBelowWhatIsCommittedConsolidatesTheBudget(t *testing.T) {
 	d.must(assign("a", "tokens", 1000))
 	d.settle("a", 600)
 	d.must(assign("a", "tokens", 700))
-	if b := d.budget("a"); b.Limit != 700 || b.Holder != 1 || b.Free() != -200 {
+	if b := d.budget("a"); b.Limit != 700 || !b.Tight() || b.Free() != -200 {
 		t.Errorf("%+v", b)
 	}
 	d.must(assign("a", "tokens", 100))
@@ -159,13 +159,13 @@ func TestAChangedLimitKeepsTheOldBirthsOfPeriodsAboutToBegin(t *testing.T) {
 func TestHardToSoftAndBack(t *testing.T) {
 	d := newAcme(t)
 	d.must(assign("a", "tokens", 1000, every(EveryMinute)))
-	d.settle("a", 950) // overdrawn with the births: consolidated
+	d.settle("a", 950) // overdrawn with the births
 	held := d.budget("a")
-	if held.Holder == 0 {
-		t.Fatalf("not consolidated: %+v", held)
+	if !held.Tight() {
+		t.Fatalf("not tight: %+v", held)
 	}
 	d.must(assign("a", "tokens", 1000, every(EveryMinute), soft))
-	if b := d.budget("a"); b.Leased || len(b.Leases) != 0 || b.Holder != 0 || len(b.Acks) != 0 || b.Used != 950 || b.Gen <= held.Gen {
+	if b := d.budget("a"); b.Leased || len(b.Leases) != 0 || b.Tight() || b.Used != 950 {
 		t.Errorf("soft: %+v", b)
 	}
 	d.must(assign("a", "tokens", 1000, every(EveryMinute)))
@@ -200,7 +200,7 @@ func TestUnlimitedAndBack(t *testing.T) {
 	}
 	d.settle("a", 5000)
 	d.must(assign("a", "tokens", 1000))
-	if b := d.budget("a"); b.Unlimited || !b.Leased || b.Used != 5000 || b.Limit != 1000 || b.Holder == 0 {
+	if b := d.budget("a"); b.Unlimited || !b.Leased || b.Used != 5000 || b.Limit != 1000 || !b.Tight() {
 		t.Errorf("%+v", b)
 	}
 }
@@ -253,7 +253,7 @@ func TestBackfillCountsWhatThePeriodSaw(t *testing.T) {
 		}
 	}
 	d.must(assign("a", "requests", 1, backfilled))
-	if b := d.budget("a"); b.Used != 2 || len(b.Leases) != 0 || b.Holder == 0 {
+	if b := d.budget("a"); b.Used != 2 || len(b.Leases) != 0 || !b.Tight() {
 		t.Errorf("past its limit from the start: %+v", b)
 	}
 	d.must(assign("p", "requests", 10, backfilled, soft, func(a *AssignmentPut) { a.Assignment.ID = "asg_soft" }))

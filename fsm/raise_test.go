@@ -59,7 +59,7 @@ func TestTheEndOfARaiseIsALimitCut(t *testing.T) {
 	r.now += minute
 	r.must(Tick{})
 	b := r.budget(k)
-	if b.Limit != 100 || b.LeaseOf(2) < 550 || b.Free() >= 0 || b.Holder == 0 {
+	if b.Limit != 100 || b.LeaseOf(2) < 550 || b.Free() >= 0 || !b.Tight() {
 		t.Errorf("after the end: %+v; want the limit as written, the lease untouched, and a holder that collects the excess", b)
 	}
 }
@@ -114,7 +114,7 @@ func TestARaiseThatIsEndedEarlyStoresWhatNodesMayGiveOut(t *testing.T) {
 	before := leases(r.budget(next))
 	r.must(EndRaise{Account: "acme", Assignment: a.ID, Raise: id})
 	b := r.budget(next)
-	if before != "1:100 2:100 3:100" || leases(b)[:5] != before[:5] || b.LeaseOf(3) != 100 || b.Limit != 100 || b.Holder == 0 {
+	if before != "1:100 2:100 3:100" || leases(b)[:5] != before[:5] || b.LeaseOf(3) != 100 || b.Limit != 100 || !b.Tight() {
 		t.Errorf("born with %s; after the end: %+v", before, b)
 	}
 	r.refused(CodeNotFound, EndRaise{Account: "acme", Assignment: a.ID, Raise: id})

@@ -31,8 +31,8 @@ func TestAResetOfTheTimeKeepsWhatWasSpentAndAppliesWhatWasMissed(t *testing.T) {
 
 		r.must(ResetTime{})
 		for range 2 {
-			if b := r.budget(today); b.Limit != 10 || b.Used != 7 || leases(b) != leases(before) || b.Holder != 1 {
-				t.Errorf("restarts=%v: %+v, want a limit of 10, 7 used, the leases %s and node 1 as holder", restarts, b, leases(before))
+			if b := r.budget(today); b.Limit != 10 || b.Used != 7 || leases(b) != leases(before) || b.TightAt != r.now {
+				t.Errorf("restarts=%v: %+v, want a limit of 10, 7 used, the leases %s and tight from now", restarts, b, leases(before))
 			}
 			r.reopen()
 		}

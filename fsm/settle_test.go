@@ -202,9 +202,9 @@ func TestSettledReservationIsRememberedForItsLife(t *testing.T) {
 		return ok
 	}
 	mark("rsv_1")
-	r.now += MaxReserveTTL.Milliseconds()
+	r.now += MaxLeasedTTL.Milliseconds()
 	mark("rsv_2")
-	r.now += MaxReserveTTL.Milliseconds()
+	r.now += MaxLeasedTTL.Milliseconds()
 	mark("rsv_3")
 	r.reopen()
 	if !settled("rsv_1") || !settled("rsv_2") || !settled("rsv_3") || settled("rsv_4") {

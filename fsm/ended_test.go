@@ -1,0 +1,217 @@
+package fsm
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// ended reports whether a reservation of acme has a marker.
+func (r *rig) ended(id string) bool {
+	r.t.Helper()
+	ok, err := r.m.ReservationEnded("acme", id)
+	if err != nil {
+		r.t.Fatal(err)
+	}
+	return ok
+}
+
+func TestEndFreesTheRowOnce(t *testing.T) {
+	r, k := oneBudget(t)
+	r.must(holds(1, r.hold("a", HoldAmount{k, 50, 30}), r.hold("b", HoldAmount{k, 7, 0})))
+	for _, seq := range []uint64{1, 2} {
+		if r.must(ends(1, seq, "a")); !slices.Equal(r.last().Ended, []string{"a"}) || r.row("a") != nil {
+			t.Errorf("the observer was told %v, and the row is %+v", r.last().Ended, r.row("a"))
+		}
+		r.stands(k, "used 0 held 7 [1:70 2:100 3:100]")
+	}
+	long := strings.Repeat("a", MaxIDBytes+1)
+	if r.must(ends(1, 3, long)); r.ended(long) {
+		t.Error("an id that is too long has a marker")
+	}
+}
+
+func TestEventOfARowDrawsOnNoLease(t *testing.T) {
+	for _, amount := range []int64{0, 20, 50, 90} {
+		r, month := oneBudget(t)
+		day := r.period(r.assign(1000, per(EveryDay)))
+		r.answers(HoldDone, 1, r.hold("a", HoldAmount{month, 50, 30}, HoldAmount{day, 50, 30}))
+		r.must(settle(2, r.eventOf("a", month, amount)))
+		if got, want := r.last().Events[0].Charges, []Charge{{Budget: month, Amount: amount, Drawn: min(amount, 50)}}; !slices.Equal(got, want) {
+			t.Errorf("charged %+v, want %+v", got, want)
+		}
+		r.stands(month, fmt.Sprintf("used %d held 0 [1:70 2:100 3:100]", amount))
+		r.stands(day, "used 0 held 0 [1:70 2:100 3:100]")
+		sound(t, r.m)
+	}
+}
+
+func TestEventThatIsNotSettledStillEndsItsReservation(t *testing.T) {
+	for want, edit := range map[EventOutcome]func(*Event){
+		Duplicate: func(*Event) {}, IDConflict: func(e *Event) { e.Hash[31]++ }, Dropped: func(e *Event) { e.ID = "" },
+	} {
+		r, k := oneBudget(t)
+		e := r.eventOf("first", k, 10)
+		r.must(settle(1, e))
+		r.answers(HoldDone, 1, r.hold("a", HoldAmount{k, 50, 0}))
+		e.Reservation = "a"
+		edit(&e)
+		if r.must(settle(1, e)); r.last().Events[0].Outcome != want {
+			t.Errorf("outcome %v, want %v", r.last().Events[0].Outcome, want)
+		}
+		r.answers(HoldOver, 1, r.hold("a", HoldAmount{k, 50, 0}))
+		r.stands(k, "used 10 held 0 [1:90 2:100 3:100]")
+	}
+}
+
+func TestMarkerVoidsALateHold(t *testing.T) {
+	for where, between := range map[string]func(*rig){
+		"in the tail":   func(*rig) {},
+		"in the store":  func(r *rig) { committed(r.t, r.m) },
+		"after a start": (*rig).reopen,
+		"hours later": func(r *rig) {
+			r.now += MarkerLife.Milliseconds()
+			r.must(ends(1, 9, "other"))
+			r.reopen()
+		},
+		"hours later in the tail": func(r *rig) { r.now += MarkerLife.Milliseconds() },
+	} {
+		t.Run(where, func(t *testing.T) {
+			r, k := oneBudget(t)
+			r.now = testStart + hourMS - 1 // the hour's last moment has the shortest life
+			r.must(holds(1, r.hold("released row", HoldAmount{k, 5, 0}), r.hold("settled row", HoldAmount{k, 5, 0})))
+			r.apply(ends(1, 1, "released row"), ends(1, 2, "released"), settle(2, r.eventOf("settled row", k, 5), r.eventOf("settled", k, 5)))
+			between(r)
+			for _, id := range []string{"released row", "released", "settled row", "settled"} {
+				r.answers(HoldOver, 1, r.hold(id, HoldAmount{k, 5, 5}))
+			}
+			r.stands(k, "used 10 held 0 [1:95 2:100 3:100]")
+		})
+	}
+}
+
+func TestOldMarkersAreDeleted(t *testing.T) {
+	r := newRig(t)
+	for i := range uint64(12) {
+		r.must(ends(1, i, fmt.Sprint(i)))
+		r.now += hourMS
+	}
+	markers := 0
+	for key := range dump(t, r.m) {
+		if key[0] == tableReservation {
+			markers++
+		}
+	}
+	if markers != endedHours {
+		t.Errorf("%d markers are stored, want %d", markers, endedHours)
+	}
+}
+
+func TestMarkersAndRowsSurviveAResetOfTheTime(t *testing.T) {
+	r, k := oneBudget(t)
+	r.answers(HoldDone, 1, r.hold("live", HoldAmount{k, 30, 0}))
+	r.runAhead()
+	r.must(ends(1, 1, "ahead"))
+	r.answers(HoldShort, 1, r.hold("large", HoldAmount{k, 900, 0}))
+	r.must(ResetTime{})
+	r.must(ends(1, 2, "after"))
+	for range 2 {
+		r.answers(HoldOver, 1, r.hold("ahead", HoldAmount{k, 5, 0}))
+		r.answers(HoldOver, 1, r.hold("after", HoldAmount{k, 5, 0}))
+		r.reopen()
+	}
+	r.now += tightRest // counts from the reset
+	r.must(ask(2, Ask{Budget: k, Want: 40}))
+	r.stands(k, "used 0 held 30 [1:100 2:140 3:100]")
+}
+
+// While the time is ahead, a marker is deleted. After the reset its hour is looked at again.
+func TestReplicasAgreeOnMarkersAcrossAResetOfTheTime(t *testing.T) {
+	r, k := oneBudget(t)
+	after := r.index
+	r.must(Tick{})
+	r.must(ends(1, 1, "before"))
+	r.runAhead()
+	r.must(ends(1, 2, "ahead"))
+	r.must(ResetTime{})
+	r.must(holds(1, r.hold("before", HoldAmount{k, 5, 0})))
+	r.replaysAlike(after)
+}
+
+func TestForfeitEndsTheRowsOfTheLostNode(t *testing.T) {
+	for charge, used := range map[bool]int64{false: 0, true: 130} {
+		r, k := oneBudget(t)
+		past, soft := r.period(r.assign(1000, per(EveryMinute))), r.period(r.assign(1000, per(EveryDay), softly))
+		r.answers(HoldDone, 3, r.hold("lost", HoldAmount{k, 50, 20}, HoldAmount{past, 50, 0}, HoldAmount{soft, 50, 0}))
+		r.answers(HoldDone, 1, r.hold("live", HoldAmount{k, 7, 0}))
+		r.now += minute
+		r.must(DeadNode{Node: 3})
+		if r.must(Forfeit{Name: "n3", Charge: charge}); !slices.Equal(r.last().Ended, []string{"lost"}) {
+			t.Errorf("the observer was told %v", r.last().Ended)
+		}
+		r.answers(HoldOver, 3, r.hold("lost", HoldAmount{k, 50, 20}))
+		r.stands(k, fmt.Sprintf("used %d held 7 [1:100 2:100]", used))
+		r.stands(past, "used 0 held 0 [1:100 2:100 3:100]")
+		r.stands(soft, "used 0 held 0 []")
+		sound(t, r.m)
+	}
+}
+
+func TestRestoreKeepsFreesOrChargesRows(t *testing.T) {
+	for fate, want := range map[InDoubt]string{DoubtWaits: "used 0 held 50 []", DoubtFreed: "used 0 held 0 []", DoubtCharged: "used 330 held 0 []"} {
+		r, k := oneBudget(t)
+		h := r.hold("a", HoldAmount{k, 50, 20})
+		h.Expires = r.now + MaxReserveTTL.Milliseconds()
+		r.answers(HoldDone, 1, h)
+		to := backedUp(t, r)
+		to.must(Restore{ClusterID: "second", Node: "n1", InDoubt: fate})
+		to.now += doubtMS
+		to.apply(EndDoubt{}, Tick{})
+		to.stands(k, want)
+		sound(t, to.m)
+		to.now = h.Expires + orphanRest.Milliseconds()
+		if to.must(Tick{}); to.budget(k).Held != 0 {
+			t.Errorf("%v: the row outlives its time", fate)
+		}
+	}
+}
+
+func TestAValueIsKeptWhileARowHoldsOfItsBudget(t *testing.T) {
+	r := newRig(t)
+	sp := endUser("a")
+	r.apply(eachEndUser(EveryNever, 0, 1), called(sp))
+	r.answers(HoldDone, 1, r.hold("a", HoldAmount{r.period(r.has(sp)[0]), 5, 0}))
+	r.now += 4 * msPerDay
+	r.reopen()
+	forget := ForgetValues{Account: "acme", Spenders: []Spender{sp}}
+	r.must(forget)
+	r.shows(sp, "0/100 users")
+	r.apply(ends(1, 1, "a"), forget)
+	r.shows(sp, "")
+}
+
+func TestRowOfARemovedNodeEndsAfterItsExpiryAndTheRemoval(t *testing.T) {
+	for _, removedAfter := range []int64{0, hourMS} {
+		r, k := oneBudget(t)
+		h := r.hold("orphan", HoldAmount{k, 50, 0})
+		r.answers(HoldDone, 3, h)
+		r.answers(HoldDone, 2, r.hold("of a dead node", HoldAmount{k, 7, 0}))
+		r.now += removedAfter
+		r.apply(DeadNode{Node: 2}, RemoveNode{Name: "n3"})
+		due := max(h.Expires, r.now) + orphanRest.Milliseconds()
+		r.m.View(func(v *View) {
+			if v.HasOrphans(due-1) || !v.HasOrphans(due) {
+				t.Errorf("removed after %d ms: the orphan is not due exactly at %d", removedAfter, due)
+			}
+		})
+		r.now = due - 1
+		r.must(Tick{})
+		r.stands(k, "used 0 held 57 [1:100 2:100 3:100]")
+		r.now++
+		if r.must(Tick{}); !slices.Equal(r.last().Ended, []string{"orphan"}) || !r.ended("orphan") {
+			t.Errorf("the observer was told %v, or there is no marker", r.last().Ended)
+		}
+		r.stands(k, "used 0 held 7 [1:100 2:100 3:100]")
+	}
+}
