@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
 	gocmp "github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 
@@ -21,6 +22,7 @@ import (
 	"github.com/bursar-dev/bursar/cmd/bursar/e2e"
 	"github.com/bursar-dev/bursar/cmd/bursar/node"
 	"github.com/bursar-dev/bursar/enforcer"
+	"github.com/bursar-dev/bursar/enforcer/journal"
 	"github.com/bursar-dev/bursar/fsm"
 )
 
@@ -69,14 +71,35 @@ func readNode(dir string, kernel [16]byte) (c content, err error) {
 	if err != nil {
 		return c, err
 	}
-	defer func() { err = errors.Join(err, e.Close()) }()
+	if err := e.Close(); err != nil {
+		return c, err
+	}
+	// A node makes its slots only in a cluster, so this reads what it has kept for them.
+	j, kept, err := journal.Open(vfs.Default, filepath.Join(dir, "journal"), quiet, kernel, func() int64 { return time.Now().UnixMilli() })
+	if err != nil {
+		return c, err
+	}
+	events, err := enforcer.RecordedEvents(nil, dir, quiet)
+	reserved := map[fsm.BudgetKey]int64{}
+	for _, r := range kept.Reservations {
+		for _, h := range r.Holds {
+			reserved[h.Budget] += h.Amount
+		}
+	}
+	for _, ev := range events {
+		if _, _, settled, _ := m.Event(ev.Account, ev.ID); !settled {
+			for _, l := range ev.Charges {
+				reserved[l.Budget] += l.Amount
+			}
+		}
+	}
 	m.View(func(v *fsm.View) {
 		for _, a := range v.Assignments(e2e.Account, goldenTeam) {
 			b := v.Budget(a, 0)
-			c.Used, c.Reserved = append(c.Used, b.Used), append(c.Reserved, e.Reserved(b.Key))
+			c.Used, c.Reserved = append(c.Used, b.Used), append(c.Reserved, reserved[b.Key])
 		}
 	})
-	return c, nil
+	return c, errors.Join(err, j.Close())
 }
 
 // damages are what may happen to a file of so many bytes.
@@ -106,11 +129,11 @@ func TestDamagedDataDirectoriesAreRefusedOrUnchanged(t *testing.T) {
 	release := releases[len(releases)-1].Name()
 	sound := t.TempDir()
 	files := unpackGolden(t, release, sound)
-	journal, err := os.ReadFile(filepath.Join(sound, "node-3", "journal", "0000000000000001.journal"))
+	segment, err := os.ReadFile(filepath.Join(sound, "node-3", "journal", "0000000000000001.journal"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	kernel := [16]byte(journal[24:]) // as if no machine had crashed since, which would excuse holes
+	kernel := [16]byte(segment[24:]) // as if no machine had crashed since, which would excuse holes
 	want, err := readNode(copyDir(t, filepath.Join(sound, "node-3")), kernel)
 	if err != nil {
 		t.Fatal(err)
