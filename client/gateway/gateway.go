@@ -55,6 +55,7 @@ type Gateway struct {
 	demo      *demo.Provider
 	journal   *journal
 	responses *responses
+	batches   *batches
 	known     identities
 	settings  settings
 	reports   atomic.Int64 // see maxReports
@@ -96,6 +97,10 @@ func newOver(out http.RoundTripper, o Options) (*Gateway, error) {
 			return nil, err
 		}
 	}
+	var left []*batch
+	if g.batches, left, err = openBatches(g); err != nil {
+		return nil, err
+	}
 	if g.journal, err = openJournal(o.Dir, o.Client, o.Logger); err != nil {
 		return nil, err
 	}
@@ -105,6 +110,9 @@ func newOver(out http.RoundTripper, o Options) (*Gateway, error) {
 	g.standby.attach(g.transport)
 	g.teller = newTeller(g.outbound, g.metrics, o.Logger)
 	g.journal.finish(g.resume)
+	for _, b := range left {
+		g.batches.follow(b)
+	}
 	return g, nil
 }
 
@@ -140,6 +148,7 @@ func (g *Gateway) resume(e client.Event, answer string) bool {
 
 // Close waits until every call that has ended is recorded. Shut the server down first.
 func (g *Gateway) Close(ctx context.Context) error {
+	g.batches.close()
 	err := errors.Join(g.transport.Close(ctx), g.journal.close(ctx), g.responses.close(ctx))
 	g.teller.close(ctx)
 	g.fared.close()

@@ -13,6 +13,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -32,6 +33,7 @@ type rig struct {
 	node    *node
 	company *demo.Provider
 	gateway *Gateway
+	stop    func() // closes the gateway
 }
 
 const companyKey = "sk-company"
@@ -84,7 +86,13 @@ func (r *rig) open(dir string, providers Providers) {
 	if err != nil {
 		r.Fatal(err)
 	}
-	r.Cleanup(func() { g.Close(context.Background()); c.Close() })
+	r.stop = sync.OnceFunc(func() {
+		ctx, cancel := context.WithTimeout(context.Background(), time.Minute) // the node may be away
+		defer cancel()
+		g.Close(ctx)
+		c.Close()
+	})
+	r.Cleanup(r.stop)
 	r.gateway, r.url = g, r.on.serve(r.T, g)
 }
 
@@ -234,7 +242,7 @@ func TestWhatCannotBeGovernedIsRefused(t *testing.T) {
 		{"/v1/chat/completions", `x`, 400, "is not supported", []string{"Content-Encoding", "br"}},
 		{"/v1/messages", bomb.String(), 413, "over 32 MiB", []string{"Content-Encoding", "gzip"}},
 		{"/v1/chat/completions", `{"model":"a"}`, 400, "is not name=value", []string{"Bursar-Metadata", "trace"}},
-		{"/v1/batches", `{}`, 404, "does not serve", nil},
+		{"/v1/fine_tuning/jobs", `{}`, 404, "does not serve", nil},
 		{"/x/v1/chat/completions", `{"model":"a"}`, 404, "does not serve", nil},
 		{"/v1/responses", `{"model":"a","input":"x","previous_response_id":"resp_other"}`, 404, "not found", nil},
 		{"/v1/messages", `{"model":"a","MODEL":"b"}`, 400, `{"type":"error","error":{"type":"invalid_request_error"`, nil},

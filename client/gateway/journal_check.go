@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"errors"
 	"log/slog"
 	"path/filepath"
 )
@@ -9,5 +10,6 @@ import (
 // version wrote it. It changes nothing.
 func CheckDir(dir string) error {
 	j := &journal{path: filepath.Join(dir, journalFile), calls: map[string]*entry{}, log: slog.New(slog.DiscardHandler)}
-	return j.read()
+	_, _, err := batchDirIn(dir).records()
+	return errors.Join(j.read(), err)
 }

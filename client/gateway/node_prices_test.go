@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/http"
 	"slices"
+	"time"
 
 	"github.com/bursar-dev/bursar/client"
 )
@@ -104,7 +105,7 @@ func (n *node) grow(id string, by client.ExtendRequest) *client.CheckResponse {
 	}
 	d := n.take(id, max(0, n.worst(c)-n.holds[id]))
 	if d.Allowed {
-		n.checks[id] = c
+		n.checks[id], d.ExpiresAt = c, new(time.Now().Add(time.Duration(by.TTLMS)*time.Millisecond))
 	}
 	return d
 }

@@ -16,7 +16,7 @@ import (
 	"github.com/bursar-dev/bursar/client/provider"
 )
 
-// objectRoute is a request about stored objects. None costs anything.
+// objectRoute is a request about stored objects. None costs anything but a new batch.
 type objectRoute struct {
 	methods string
 	path    string // the first * is an object of the account, a second one is a part of it
@@ -40,7 +40,7 @@ var objectRoutes = []objectRoute{
 	{"POST", "/v1/files", provider.ObjectFile, (*Gateway).create},
 	{"GET", "/v1/files", provider.ObjectFile, (*Gateway).listFiles},
 	{"GET", "/v1/files/*", provider.ObjectFile, (*Gateway).pass},
-	{"DELETE", "/v1/files/*", provider.ObjectFile, (*Gateway).remove},
+	{"DELETE", "/v1/files/*", provider.ObjectFile, (*Gateway).removeResults},
 	{"GET", "/v1/files/*/content", provider.ObjectFile, (*Gateway).pass},
 
 	// A container is made, and billed, by a response.
@@ -49,6 +49,17 @@ var objectRoutes = []objectRoute{
 	{"GET", "/v1/containers/*/files", provider.ObjectContainer, (*Gateway).pass},
 	{"GET", "/v1/containers/*/files/*", provider.ObjectContainer, (*Gateway).pass},
 	{"GET", "/v1/containers/*/files/*/content", provider.ObjectContainer, (*Gateway).pass},
+
+	{"POST", openAIBatches, provider.ObjectBatch, (*Gateway).submitFile},
+	{"GET", openAIBatches, provider.ObjectBatch, (*Gateway).listFiles},
+	{"GET", openAIBatches + "/*", provider.ObjectBatch, (*Gateway).readBatch},
+	{"POST", openAIBatches + "/*/cancel", provider.ObjectBatch, (*Gateway).readBatch},
+	{"POST", anthropicBatches, provider.ObjectBatch, (*Gateway).submitMessages},
+	{"GET", anthropicBatches, provider.ObjectBatch, (*Gateway).listFiles},
+	{"GET", anthropicBatches + "/*", provider.ObjectBatch, (*Gateway).readBatch},
+	{"DELETE", anthropicBatches + "/*", provider.ObjectBatch, (*Gateway).removeResults},
+	{"POST", anthropicBatches + "/*/cancel", provider.ObjectBatch, (*Gateway).readBatch},
+	{"GET", anthropicBatches + "/*/results", provider.ObjectBatch, (*Gateway).pass},
 }
 
 // objectParameters are the client's parameters that a provider gets: they page a list or resume a stream.
@@ -156,7 +167,7 @@ func (g *Gateway) serveObject(c *objectCall, o *objectRoute, ids []string) (err 
 // findObject finds the object that a path names, and its provider.
 func (g *Gateway) findObject(c *objectCall, ids []string) (err error) {
 	ref := provider.Reference{Kind: c.kind, ID: ids[0]}
-	if c.object, err = g.responses.of(c.r.Context(), c.who.Account, ref); err != nil {
+	if c.object, err = g.objectOf(c.r.Context(), c.who.Account, ref); err != nil {
 		return err
 	}
 	at, ok := g.providerOf(c.object)
@@ -167,7 +178,7 @@ func (g *Gateway) findObject(c *objectCall, ids []string) (err error) {
 	for _, part := range ids[1:] {
 		c.named = append(c.named, provider.Reference{Kind: provider.ObjectItem, ID: part, Replayed: true})
 	}
-	return g.mayRead(c.r, c.who, c.object.Model)
+	return g.mayRead(c.r, c.who, modelOf(c.object))
 }
 
 // providerOf returns the provider that has an object, if there is an object and still such a provider.
@@ -185,7 +196,7 @@ func (g *Gateway) providerOf(object *client.StoredResponse) (route, bool) {
 // readObject reads the body. It takes room, which done gives back, even after an error.
 func (g *Gateway) readObject(c *objectCall) (done func(), err error) {
 	limit := client.MaxAIBody
-	if c.kind == provider.ObjectFile {
+	if c.kind == provider.ObjectFile || c.path == anthropicBatches {
 		limit = maxUpload
 	}
 	body, taken, err := readBody(c.w, c.r, limit, &g.bodies)
@@ -199,6 +210,9 @@ func (g *Gateway) readObject(c *objectCall) (done func(), err error) {
 			err = badBody("Send the file as multipart/form-data.")
 		}
 		return done, err
+	}
+	if c.kind == provider.ObjectBatch { // its requests are read one by one
+		return done, nil
 	}
 	if !json.Valid(body) {
 		return done, badBody("The body is not valid JSON.")

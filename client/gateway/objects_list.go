@@ -41,7 +41,7 @@ type described struct {
 	err  error
 }
 
-// listFiles lists the account's files at the providers of the client's dialect.
+// listFiles lists the account's files or batches at the providers of the client's dialect.
 func (g *Gateway) listFiles(c *objectCall) error {
 	ask := c.r.URL.Query()
 	limit, err := strconv.Atoi(cmp.Or(ask.Get("limit"), strconv.Itoa(maxFilePage)))
@@ -53,13 +53,13 @@ func (g *Gateway) listFiles(c *objectCall) error {
 	}
 	limit = min(limit, maxFilePage)
 	q := client.ObjectQuery{
-		Account: c.who.Account, Kind: string(provider.ObjectFile), OldestFirst: ask.Get("order") == "asc",
+		Account: c.who.Account, Kind: string(storedKind(c.kind)), OldestFirst: ask.Get("order") == "asc",
 		After: cmp.Or(ask.Get("after"), ask.Get("after_id"), ask.Get("page")),
 	}
 	page := filePage{Object: "list", Data: []json.RawMessage{}, HasMore: true}
 	for seen := 0; page.HasMore && len(page.Data) == 0; { // SDKs stop at an empty page
 		if seen > maxFilesSkipped {
-			return badBody("More than %d files in a row do not match. List them without a filter.", maxFilesSkipped)
+			return badBody("More than %d objects in a row do not match. List them without a filter.", maxFilesSkipped)
 		}
 		found, err := g.opts.Client.Objects(c.r.Context(), q)
 		if err != nil {
@@ -92,7 +92,7 @@ func (g *Gateway) describe(c *objectCall, files []client.StoredResponse) []descr
 	var asks sync.WaitGroup
 	for i, f := range files {
 		k := slices.IndexFunc(c.to, func(t route) bool { return t.is(f.Provider, f.Scope) })
-		if k < 0 || !isPathID(f.ID) || len(only) > 0 && !slices.Contains(only, f.ID) {
+		if k < 0 || !isPathID(f.ID) || !isOfKind(&f, c.kind) || len(only) > 0 && !slices.Contains(only, f.ID) {
 			continue
 		}
 		turns <- struct{}{}
@@ -102,6 +102,8 @@ func (g *Gateway) describe(c *objectCall, files []client.StoredResponse) []descr
 			var file struct{ Purpose string }
 			if json.Unmarshal(body, &file) != nil || purpose != "" && file.Purpose != purpose {
 				body = nil
+			} else if c.kind == provider.ObjectBatch {
+				body = g.shownBatch(c, &f, body)
 			}
 			all[i] = described{c.to[k], body, err}
 		})
@@ -114,7 +116,7 @@ func (g *Gateway) describe(c *objectCall, files []client.StoredResponse) []descr
 func (g *Gateway) description(c *objectCall, at route, id string) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(c.r.Context(), catalogTimeout)
 	defer cancel()
-	resp, err := g.exchange(ctx, c.r, at, objectRequest{method: http.MethodGet, path: "/v1/files/" + id})
+	resp, err := g.exchange(ctx, c.r, at, objectRequest{method: http.MethodGet, path: c.path + "/" + id})
 	if err != nil {
 		return nil, err
 	}
@@ -125,5 +127,5 @@ func (g *Gateway) description(c *objectCall, at route, id string) ([]byte, error
 	case http.StatusNotFound:
 		return nil, nil
 	}
-	return nil, fmt.Errorf("describing a file: %w", statusError(resp.StatusCode))
+	return nil, fmt.Errorf("describing a %s: %w", c.kind, statusError(resp.StatusCode))
 }

@@ -46,5 +46,7 @@
 //
 // Stored objects: references.go (those that a request names) · made.go (those that a response has made).
 //
+// Batches: batch.go (their requests) · batch_results.go (their state and results).
+//
 // JSON: scan.go · number.go.
 package provider

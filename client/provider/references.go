@@ -21,6 +21,7 @@ const (
 	ObjectContainer    ObjectKind = "container"
 	ObjectFile         ObjectKind = "file"
 	ObjectConversation ObjectKind = "conversation"
+	ObjectBatch        ObjectKind = "batch"
 	ObjectOther        ObjectKind = "other" // vector stores, prompts, skills, caches, buckets: no request that can be priced makes one
 )
 

@@ -1,0 +1,193 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"fmt"
+	"slices"
+
+	"github.com/bursar-dev/bursar/client/provider"
+)
+
+// maxBatchKinds bounds the kinds of requests in a batch. Each is judged by itself, and may need a reservation.
+const maxBatchKinds = 1_000
+
+// Batch is what a gateway must know to charge the results of a provider's batch. It has no content and no
+// secret, and is stored as JSON. Applications do not need it.
+type Batch struct {
+	ID       string                  `json:"id"`
+	Caller   CheckRequest            `json:"caller"` // with the key's id
+	Route    Route                   `json:"route"`
+	Kinds    []batchKind             `json:"kinds"`
+	Requests map[string]batchRequest `json:"requests"` // by the digest of their custom_id
+}
+
+// batchKind has what requests that differ only in content and size have in common.
+type batchKind struct {
+	Terms    provider.BatchTerms `json:"terms"`
+	Said     string              `json:"said"` // the model as the client named it
+	Subjects Subjects            `json:"subjects,omitempty"`
+	Hold     int                 `json:"hold"` // the index of the hold for its own model
+	Pieces   bool                `json:"pieces,omitempty"`
+	Tokens   bool                `json:"tokens,omitempty"` // with Pieces, its measures
+}
+
+type batchRequest struct {
+	Kind  int   `json:"k"`
+	Input int64 `json:"i"` // estimated tokens
+}
+
+func digestOf(customID string) string {
+	sum := sha256.Sum256([]byte(customID))
+	return hex.EncodeToString(sum[:12])
+}
+
+// Has reports whether the batch has a request with that custom_id.
+func (b *Batch) Has(customID string) bool {
+	_, ok := b.Requests[digestOf(customID)]
+	return ok
+}
+
+// BatchDraft is a batch before it is reserved. It is not safe for concurrent use.
+type BatchDraft struct {
+	Batch
+
+	t       *Transport
+	who     CheckRequest
+	kinds   map[string]int
+	needs   []*batchNeed // one for each hold
+	needsOf map[string]int
+}
+
+// NewBatch begins a batch. who.KeyID must be set if who.Key is.
+func (t *Transport) NewBatch(who CheckRequest) *BatchDraft {
+	caller := CheckRequest{Account: who.Account, Entities: who.Entities, Key: who.KeyID, Member: who.Member}
+	return &BatchDraft{
+		Batch: Batch{ID: NewEventID(), Caller: caller, Requests: map[string]batchRequest{}},
+		t:     t, who: who, kinds: map[string]int{}, needsOf: map[string]int{},
+	}
+}
+
+// Add has the policies judge a request, and adds the most that it can use to what the batch needs. All requests
+// go to one provider. It sets r.Model to the provider's name for the model. Errors: as Transport.Admit.
+func (d *BatchDraft) Add(ctx context.Context, r provider.BatchRequest, to Route, subjects Subjects) error {
+	who := d.who
+	who.Subjects = subjects
+	g := d.t.newGoverned(r.Request, who, to)
+	g.full = true // nothing can stop a request once the provider has it
+	if outputLimit(r.Request) > maxHeldTokens {
+		return &provider.BodyError{Message: fmt.Sprintf("The output limit is over %d tokens. Lower it.", int64(maxHeldTokens))}
+	}
+	kind := batchKind{Terms: r.Terms(), Said: g.said, Subjects: subjects}
+	key := jsonKey(kind)
+	n, known := d.kinds[key]
+	if known {
+		g.guess.measures = measures{d.Kinds[n].Pieces, d.Kinds[n].Tokens}
+	} else {
+		if n = len(d.Kinds); n == maxBatchKinds {
+			return &provider.BodyError{TooLarge: true, Message: fmt.Sprintf(
+				"A batch may have %d combinations of model, tools and end user. Split it, or name its subjects in Bursar-Subjects.", maxBatchKinds)}
+		}
+		if err := g.judgeInBatch(ctx); err != nil {
+			return err
+		}
+		kind.Pieces, kind.Tokens = g.guess.pieces, g.guess.tokens
+		d.kinds[key], d.Kinds, d.Route = n, append(d.Kinds, kind), to
+	}
+	d.Requests[digestOf(r.CustomID)] = batchRequest{Kind: n, Input: r.Input + r.Past}
+	if !r.Endpoint.Free {
+		d.Kinds[n].Hold = d.need(g)
+	}
+	return nil
+}
+
+// jsonKey returns a text that is equal for equal values.
+func jsonKey(v any) string {
+	b, _ := json.Marshal(v) // strings and integers do not fail
+	return string(b)
+}
+
+// judgeInBatch asks the policies about every model of a request, and whether the budgets can price it.
+func (g *Governed) judgeInBatch(ctx context.Context) (err error) {
+	if g.decision, err = g.judge(ctx); err != nil || g.request.Endpoint.Free {
+		return err
+	}
+	if _, err = g.judgeImplied(ctx); err != nil {
+		return err
+	}
+	for _, o := range g.request.Others {
+		if !o.Implied && o.Model != "" {
+			if _, err = g.judgeModel(ctx, o.Model); err != nil {
+				return err
+			}
+		}
+	}
+	if err = g.measure(ctx); err != nil {
+		return err
+	}
+	return g.affordable(ctx, <-g.quoteHold(ctx, g.wanted()))
+}
+
+// need adds a request to the needs of its models, and returns the index of that of its own. A model that runs
+// in addition has a hold of its own, because the parts of a hold cannot grow.
+func (d *BatchDraft) need(g *Governed) int {
+	add := func(c CheckRequest) int {
+		usage := c.Usage
+		c.Usage, c.Parts = nil, nil
+		key := jsonKey(c)
+		n, known := d.needsOf[key]
+		if !known {
+			n = len(d.needs)
+			d.needsOf[key], d.needs = n, append(d.needs, &batchNeed{check: c, total: Usage{}, sizes: map[string]*batchSize{}})
+		}
+		d.needs[n].add(usage)
+		return n
+	}
+	h := g.wanted()
+	own := add(g.check(h))
+	extras := slices.DeleteFunc(slices.Clone(g.request.Others), func(o provider.OtherModel) bool { return !o.Extra })
+	for i, p := range h.parts {
+		c := g.asked
+		c.Model, c.Conditions, c.Usage = cmp.Or(extras[i].Model, g.route.Model), p.Conditions, p.Usage
+		add(c)
+	}
+	return own
+}
+
+// BatchCharge is the event of one result.
+type BatchCharge struct {
+	Event Event `json:"event"`
+	Hold  int   `json:"hold"` // the index of the hold that covers it
+
+	Stored     bool     `json:"-"` // the provider stores the response, so a later request can continue it
+	Containers []string `json:"-"` // that the request names, so the response has not made them
+}
+
+// ChargeFor returns the event of a result, if it is billed. holds are the batch's. Its time is that of its hold, so it is charged
+// to the period that has room for it. It names no reservation, which would end with the first event.
+func (t *Transport) ChargeFor(b *Batch, holds []BatchHold, result provider.BatchResult, metadata map[string]string) (c BatchCharge, billed bool) {
+	digest := digestOf(result.CustomID)
+	request, known := b.Requests[digest]
+	kind := &b.Kinds[request.Kind]
+	r := kind.Terms.Request()
+	if result.Response == nil || r.Endpoint.Free {
+		return c, false
+	}
+	r.Input = request.Input
+	a := result.Answer(r)
+	if a.Unbilled() {
+		return c, false
+	}
+	g := &Governed{t: t, request: r, said: kind.Said, asked: b.Caller, route: b.Route, at: holds[kind.Hold].At}
+	g.asked.Subjects, g.route.Model, g.event.Metadata = kind.Subjects, r.Model, metadata
+	g.guess = guess{inputRatio: inputReserve, measures: measures{kind.Pieces, kind.Tokens}}
+	g.event = g.held(b.ID + "-" + digest)
+	e := g.bill(a)
+	if !known { // the provider bills it all the same
+		e.mark("custom_id")
+	}
+	return BatchCharge{Event: e, Hold: kind.Hold, Stored: r.Stores(), Containers: kind.Terms.Containers}, true
+}

@@ -1,0 +1,177 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"math/bits"
+	"time"
+
+	"github.com/bursar-dev/bursar/client/provider"
+)
+
+// The hazard: a reservation whose answer is lost, or whose gateway dies, has an id that nobody knows. If it had a
+// batch's cost, it would hold that for two days and then charge it. So a hold begins with one request for a short
+// time, and grows to the batch's cost only after its id is stored.
+const (
+	// BatchTTL is how long a batch's holds last after each extension.
+	BatchTTL = 48 * time.Hour
+
+	batchOpenTTL  = 2 * time.Minute
+	maxBatchSizes = 10_000 // that are quoted for one batch
+	maxBatchUSD   = 1e18   // the API's limit of an amount
+)
+
+// BatchHold is one of the reservations of a batch: that for one model and one set of subjects.
+type BatchHold struct {
+	Reservation string    `json:"reservation"`
+	EventID     string    `json:"event_id"` // under which a node charges all of it if it expires
+	At          time.Time `json:"at"`       // it holds in the periods of this time
+}
+
+// batchNeed is what one hold must cover.
+type batchNeed struct {
+	check    CheckRequest // without usage
+	requests int64
+	total    Usage
+	sizes    map[string]*batchSize
+}
+
+// batchSize has requests whose inputs differ by at most a sixteenth. They are quoted as one, because the price
+// of a token depends on the length of its request: the sum of all would have the price of a long context.
+type batchSize struct {
+	requests int64
+	most     Usage // of one request
+	output   int64 // tokens of all
+}
+
+func (n *batchNeed) add(u Usage) {
+	const exactBits = 5
+	rough := make(Usage, len(u))
+	for name, amount := range u {
+		n.total[name] += amount
+		drop := max(0, bits.Len64(uint64(amount))-exactBits)
+		rough[name] = amount >> drop << drop
+	}
+	delete(rough, "output_tokens") // their price does not depend on their number
+	key := jsonKey(rough)
+	size := n.sizes[key]
+	if size == nil {
+		size = &batchSize{most: Usage{}}
+		n.sizes[key] = size
+	}
+	for name, amount := range u {
+		size.most[name] = max(size.most[name], amount)
+	}
+	n.requests, size.requests, size.output = n.requests+1, size.requests+1, size.output+u["output_tokens"]
+}
+
+// price adds the cost of all requests to the total.
+func (n *batchNeed) price(ctx context.Context, t *Transport) error {
+	var usd int64
+	for _, size := range n.sizes {
+		if size.output > 0 {
+			size.most["output_tokens"] = (size.output + size.requests - 1) / size.requests
+		}
+		c := &n.check
+		q, err := t.quote(ctx, QuoteRequest{Model: c.Model, ServiceTier: c.ServiceTier, Conditions: c.Conditions, Usage: size.most, Alternatives: c.Alternatives})
+		if err != nil {
+			return err
+		}
+		if q.USD > (maxBatchUSD-usd)/size.requests {
+			return &provider.BodyError{TooLarge: true, Message: "The batch may cost more than a budget can hold. Lower its output limits."}
+		}
+		usd += q.USD * size.requests
+	}
+	n.total["usd"] = usd
+	return nil
+}
+
+// Reserve holds the whole cost of the batch for BatchTTL. It calls store with the holds before they have that cost.
+// After an error the caller releases the holds that are returned. Errors: as Transport.Admit, and store's.
+func (d *BatchDraft) Reserve(ctx context.Context, store func([]BatchHold) error) (holds []BatchHold, err error) {
+	sizes := 0
+	for _, n := range d.needs {
+		if sizes += len(n.sizes); sizes > maxBatchSizes {
+			return nil, &provider.BodyError{TooLarge: true, Message: "The batch has requests of too many models and sizes. Split it by model."}
+		}
+		if err := n.price(ctx, d.t); err != nil {
+			return nil, err
+		}
+	}
+	var opened []*Reservation
+	for _, n := range d.needs {
+		r, h, err := d.open(ctx, n)
+		if err != nil {
+			return holds, err
+		}
+		opened, holds = append(opened, r), append(holds, h)
+	}
+	if err := store(holds); err != nil {
+		return holds, err
+	}
+	for i, r := range opened {
+		if err := d.needs[i].fill(ctx, r); err != nil {
+			return holds, err
+		}
+		if r.ID() != "" && r.ExpiresAt().Sub(holds[i].At) < BatchTTL/2 { // it would be charged while the batch runs
+			return holds, errors.Join(ErrUnavailable, errOlderNode)
+		}
+	}
+	return holds, nil
+}
+
+// open makes a hold of one request. A lost answer is not retried: both reservations would name the same event,
+// and the unknown one would record it while the batch runs.
+func (d *BatchDraft) open(ctx context.Context, n *batchNeed) (*Reservation, BatchHold, error) {
+	c, h, decision := n.check, BatchHold{EventID: NewEventID()}, new(CheckResponse)
+	c.Usage, c.ReserveTTLMS, c.OnExpiry = Usage{"requests": min(n.total["requests"], 1)}, batchOpenTTL.Milliseconds(), &OnExpiry{EventID: h.EventID}
+	opts := &d.t.Client.opts
+	err := d.t.Client.post(ctx, &request{
+		path: "/v1/check", safety: once, tryTimeout: opts.Timeout, timeout: opts.Timeout,
+		read: func(a *answer) error { return unmarshal(a.contentType, a.body, decision) },
+	}, c)
+	if errors.Is(err, ErrOutcomeUnknown) || err != nil && ctx.Err() != nil {
+		go d.t.void(Event{ID: h.EventID, Account: d.Caller.Account, Entities: d.Caller.Entities, Key: d.Caller.Key, At: time.Now().UTC().Truncate(time.Millisecond)})
+	}
+	if err != nil {
+		return nil, h, err
+	}
+	if !decision.Allowed {
+		return nil, h, &DeniedError{Decision: decision}
+	}
+	if h.Reservation, h.At = decision.Reservation, time.Now(); decision.ExpiresAt != nil {
+		h.At = decision.ExpiresAt.Add(-batchOpenTTL)
+	}
+	return &Reservation{client: d.t.Client, request: c, decision: decision}, h, nil
+}
+
+// fill grows a hold to all that is needed.
+func (n *batchNeed) fill(ctx context.Context, r *Reservation) error {
+	rest := beyond(n.total, r.request.Usage)
+	// A capability that is derived from cost is rounded up for each event, and only once for a hold.
+	rounding := Usage{}
+	for name := range r.decision.Derived {
+		rounding[name] = n.requests - 1
+	}
+	maps.DeleteFunc(rounding, func(_ string, amount int64) bool { return amount == 0 })
+	if len(rest) == 0 {
+		return r.Extend(ctx, BatchTTL)
+	}
+	if err := growPatiently(ctx, r, rest); err != nil || len(rounding) == 0 {
+		return err
+	}
+	return r.Grow(ctx, BatchTTL, rounding)
+}
+
+// growPatiently waits a while for room that running calls hold and will not use.
+func growPatiently(ctx context.Context, r *Reservation, add Usage) error {
+	until := time.Now().Add(holdWait)
+	for try := 0; ; try++ {
+		err := r.Grow(ctx, BatchTTL, add)
+		denied, ok := errors.AsType[*DeniedError](err)
+		if !ok || !onlyHeld(denied.Decision) || time.Now().After(until) || !sleep(ctx, backoff(holdPoll, time.Second, try)) {
+			return err
+		}
+	}
+}

@@ -1,0 +1,140 @@
+package gateway
+
+import (
+	"context"
+	"net"
+	"net/http"
+	"net/netip"
+	"strings"
+	"time"
+
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/client/provider"
+)
+
+// Only the gateway that submitted a batch charges it. Any gateway shows it to its account, by the cluster's record:
+//
+//	Model      tagBatch, or tagFound
+//	Unsettled  its results are not charged yet, so they must not be deleted
+//	Tokens     the Unix time at which nobody will charge them any more
+//
+// The record of an output or error file has tagFileOf and the batch's id as its Model.
+const (
+	// objectBatch is the kind of a batch's record. The log has none of its own for batches.
+	objectBatch = provider.ObjectContainer
+
+	tagBatch  = "bursar:batch"
+	tagFound  = "bursar:batch?" // probably the account's, which is enough to charge it but not to show it
+	tagFileOf = "bursar:batch/"
+
+	openAIBatches    = "/v1/batches"
+	anthropicBatches = "/v1/messages/batches"
+)
+
+// storedKind returns the kind under which the cluster has such objects.
+func storedKind(kind provider.ObjectKind) provider.ObjectKind {
+	if kind == provider.ObjectBatch {
+		return objectBatch
+	}
+	return kind
+}
+
+// isOfKind reports whether a record of storedKind(kind) is an object of that kind.
+func isOfKind(object *client.StoredResponse, kind provider.ObjectKind) bool {
+	if kind == provider.ObjectBatch {
+		return object.Model == tagBatch
+	}
+	return object.Model != tagBatch && object.Model != tagFound
+}
+
+// objectOf returns an object if the account has made it, or nil.
+func (g *Gateway) objectOf(ctx context.Context, account string, ref provider.Reference) (*client.StoredResponse, error) {
+	object, err := g.responses.of(ctx, account, provider.Reference{Kind: storedKind(ref.Kind), ID: ref.ID})
+	if object == nil || !isOfKind(object, ref.Kind) {
+		return nil, err
+	}
+	return object, err
+}
+
+// modelOf returns the model that has made an object, if one has.
+func modelOf(object *client.StoredResponse) string {
+	if object.Kind != "" {
+		return ""
+	}
+	return object.Model
+}
+
+// readBatch passes on a request that is answered with a batch object.
+func (g *Gateway) readBatch(c *objectCall) error {
+	return g.passThen(c.r.Context(), c, func(resp *http.Response) {
+		replaceBody(resp, g.shownBatch(c, c.object, peek(resp)))
+	})
+}
+
+// shownBatch returns a batch object as the client gets it. The files that it names are the account's from then on.
+func (g *Gateway) shownBatch(c *objectCall, batch *client.StoredResponse, object []byte) []byte {
+	state, err := provider.ReadBatchState(object)
+	if err != nil {
+		return object
+	}
+	if state.Ended {
+		g.batches.wake(batch.Account, batch.ID)
+	}
+	g.keepBatchFiles(c.r.Context(), batch, state)
+	return provider.WithResultsURL(object, originOf(c.r)+anthropicBatches+"/"+batch.ID+"/results")
+}
+
+func (g *Gateway) keepBatchFiles(ctx context.Context, batch *client.StoredResponse, state provider.BatchState) {
+	for _, id := range []string{state.OutputFile, state.ErrorFile} {
+		if id == "" {
+			continue
+		}
+		ref := provider.Reference{Kind: provider.ObjectFile, ID: id}
+		if k, err := g.responses.look(ctx, batch.Account, []provider.Reference{ref}); err == nil {
+			if _, known := k.find(batch.Account, ref); known {
+				continue // each report is a write of the cluster
+			}
+		}
+		g.keep(ctx, client.StoredResponse{ID: id, Kind: string(ref.Kind), Account: batch.Account, Provider: batch.Provider, Scope: batch.Scope, Model: tagFileOf + batch.ID})
+	}
+}
+
+// originOf returns the scheme and host at which the client has reached the gateway. Behind a proxy that does not
+// tell the scheme it returns nothing, and SDKs add their base URL: a guess could have them send a key unencrypted.
+func originOf(r *http.Request) string {
+	host, _, err := net.SplitHostPort(r.Host)
+	if err != nil {
+		host = r.Host
+	}
+	addr, _ := netip.ParseAddr(host) // the zero value is not loopback
+	switch scheme := r.Header.Get("X-Forwarded-Proto"); {
+	case r.TLS != nil || scheme == "https":
+		return "https://" + r.Host
+	case scheme == "http" || host == "localhost" || addr.IsLoopback():
+		return "http://" + r.Host
+	}
+	return ""
+}
+
+// removeResults deletes a batch or a file. If that has results which are not charged yet, it waits a while for that.
+func (g *Gateway) removeResults(c *objectCall) error {
+	ref := provider.Reference{Kind: provider.ObjectBatch, ID: c.object.ID}
+	if c.kind == provider.ObjectFile {
+		var ofBatch bool
+		if ref.ID, ofBatch = strings.CutPrefix(c.object.Model, tagFileOf); !ofBatch {
+			return g.remove(c)
+		}
+	}
+	g.batches.wake(c.who.Account, ref.ID)
+	for end := time.Now().Add(settleWait); ; time.Sleep(settleLook) {
+		batch, err := g.objectOf(c.r.Context(), c.who.Account, ref)
+		switch {
+		case err != nil:
+			return err
+		case batch == nil || !batch.Unsettled || time.Now().Unix() > batch.Tokens:
+			return g.remove(c)
+		case time.Now().After(end):
+			return badBody("The results of the batch are not charged yet, and their usage would be lost. Retry a minute after the batch has ended.")
+		}
+	}
+}
