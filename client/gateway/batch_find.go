@@ -73,7 +73,7 @@ func (g *Gateway) isBatch(ctx context.Context, b *batch, state provider.BatchSta
 	if b.others[state.ID] || state.Requests != b.Requests || state.Created.Before(b.Sent.Add(-providerClock)) || state.Created.After(b.Sent.Add(findFor)) {
 		return false, false, nil
 	}
-	ref := provider.Reference{Kind: objectBatch, ID: state.ID}
+	ref := provider.Reference{Kind: provider.ObjectBatch, ID: state.ID}
 	k, err := g.responses.look(ctx, b.Account, []provider.Reference{ref})
 	if err != nil {
 		return false, false, err

@@ -238,7 +238,7 @@ func (g *Gateway) awaitResults(ctx context.Context, b *batch) (read bool, err er
 // object returns the cluster's record of the batch.
 func (b *batch) object(unsettled bool) *client.StoredResponse {
 	object := &client.StoredResponse{
-		ID: b.Remote, Kind: string(objectBatch), Account: b.Account, Provider: b.Provider, Scope: b.Scope,
+		ID: b.Remote, Kind: string(provider.ObjectBatch), Account: b.Account, Provider: b.Provider, Scope: b.Scope,
 		Model: tagBatch, Unsettled: unsettled, Tokens: b.Sent.Add(followFor).Unix(),
 	}
 	if b.Hidden {

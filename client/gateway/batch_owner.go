@@ -20,9 +20,6 @@ import (
 //
 // The record of an output or error file has tagFileOf and the batch's id as its Model.
 const (
-	// objectBatch is the kind of a batch's record. The log has none of its own for batches.
-	objectBatch = provider.ObjectContainer
-
 	tagBatch  = "bursar:batch"
 	tagFound  = "bursar:batch?" // probably the account's, which is enough to charge it but not to show it
 	tagFileOf = "bursar:batch/"
@@ -31,26 +28,14 @@ const (
 	anthropicBatches = "/v1/messages/batches"
 )
 
-// storedKind returns the kind under which the cluster has such objects.
-func storedKind(kind provider.ObjectKind) provider.ObjectKind {
-	if kind == provider.ObjectBatch {
-		return objectBatch
-	}
-	return kind
-}
 
-// isOfKind reports whether a record of storedKind(kind) is an object of that kind.
-func isOfKind(object *client.StoredResponse, kind provider.ObjectKind) bool {
-	if kind == provider.ObjectBatch {
-		return object.Model == tagBatch
-	}
-	return object.Model != tagBatch && object.Model != tagFound
-}
+// isShown reports whether an account may see an object that is recorded as its own.
+func isShown(object *client.StoredResponse) bool { return object.Model != tagFound }
 
 // objectOf returns an object if the account has made it, or nil.
 func (g *Gateway) objectOf(ctx context.Context, account string, ref provider.Reference) (*client.StoredResponse, error) {
-	object, err := g.responses.of(ctx, account, provider.Reference{Kind: storedKind(ref.Kind), ID: ref.ID})
-	if object == nil || !isOfKind(object, ref.Kind) {
+	object, err := g.responses.of(ctx, account, ref)
+	if object == nil || !isShown(object) {
 		return nil, err
 	}
 	return object, err

@@ -53,7 +53,7 @@ func (g *Gateway) listFiles(c *objectCall) error {
 	}
 	limit = min(limit, maxFilePage)
 	q := client.ObjectQuery{
-		Account: c.who.Account, Kind: string(storedKind(c.kind)), OldestFirst: ask.Get("order") == "asc",
+		Account: c.who.Account, Kind: string(c.kind), OldestFirst: ask.Get("order") == "asc",
 		After: cmp.Or(ask.Get("after"), ask.Get("after_id"), ask.Get("page")),
 	}
 	page := filePage{Object: "list", Data: []json.RawMessage{}, HasMore: true}
@@ -92,7 +92,7 @@ func (g *Gateway) describe(c *objectCall, files []client.StoredResponse) []descr
 	var asks sync.WaitGroup
 	for i, f := range files {
 		k := slices.IndexFunc(c.to, func(t route) bool { return t.is(f.Provider, f.Scope) })
-		if k < 0 || !isPathID(f.ID) || !isOfKind(&f, c.kind) || len(only) > 0 && !slices.Contains(only, f.ID) {
+		if k < 0 || !isPathID(f.ID) || !isShown(&f) || len(only) > 0 && !slices.Contains(only, f.ID) {
 			continue
 		}
 		turns <- struct{}{}

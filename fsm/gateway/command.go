@@ -30,6 +30,9 @@ var firstKinds = []string{"", "openai", "anthropic", "demo"}
 
 // Needs implements fsm.Versioned.
 func (c Command) Needs() fsm.Version {
+	if slices.ContainsFunc(c.PutResponses, func(r Response) bool { return r.Kind == kindBatch }) {
+		return fsm.Version4
+	}
 	if c.PutSettings != nil || c.Expose != nil || hasObjects(c.PutResponses) {
 		return fsm.Version3
 	}

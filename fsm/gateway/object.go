@@ -10,7 +10,10 @@ import (
 
 // ObjectKinds are what providers store besides responses. Each kind has a bound of its own, so that the
 // many responses of an account do not push its files out.
-var ObjectKinds = []string{"item", "container", "file", "conversation"}
+var ObjectKinds = []string{"item", "container", "file", "conversation", kindBatch}
+
+// kindBatch came with cluster version 4.
+const kindBatch = "batch"
 
 // Limits of the cluster.
 const (

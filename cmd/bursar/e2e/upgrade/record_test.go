@@ -204,7 +204,7 @@ func (r *recorder) fillCredits(north string) {
 // fillObjects adds what gateways report: stored objects of each kind, and an exposed key.
 func (r *recorder) fillObjects() {
 	var objects client.List[client.StoredResponse]
-	for _, kind := range []string{"", "item", "container", "file", "conversation"} {
+	for _, kind := range []string{"", "item", "container", "file", "conversation", "batch"} {
 		objects.Items = append(objects.Items, client.StoredResponse{ID: "made-" + kind, Kind: kind, Account: "north", Provider: "reseller", Scope: "all", Unsettled: kind == ""})
 	}
 	objects.Items = append(objects.Items, client.StoredResponse{ID: "made-container", Kind: "container", Account: "north", Deleted: true})
