@@ -84,22 +84,18 @@ func ids(rs []Reservation) (seqs []int) {
 func TestJournalRestoresWhatStands(t *testing.T) {
 	jt := newRig(t, vfs.Default)
 	j, s := jt.open()
-	if len(s.Reservations)+len(s.Draws) != 0 || s.Rebooted {
+	if len(s.Reservations) != 0 || s.Rebooted {
 		t.Fatalf("a new journal holds %+v", s)
 	}
 	exp := jt.now.Load() + 60_000
-	draw := Draw{ID: testID(20), Origin: 2, Boot: 9, Holds: []hold.Hold{{Budget: fsm.BudgetKey{Assignment: 4, Start: -5}, Amount: 7}}}
 	mustDo(t,
 		holdIn(j, testID(1), "acme", exp, testHolds(2)),
 		holdIn(j, testID(2), "acme", exp, testHolds(1)),
 		holdIn(j, testID(3), "", exp, nil),
-		j.Extend(testID(2), exp+5000),
+		j.Grow(&Reservation{ID: testID(2), Account: "acme", Expires: exp + 5000, Holds: testHolds(1)}),
 		j.End(testID(1)),
-		j.Extend(testID(1), exp), // of one that has ended: nothing
+		j.Grow(&Reservation{ID: testID(1), Account: "acme", Expires: exp}), // of one that has ended: nothing
 		j.End(testID(99)),
-		j.Draw(draw),
-		j.Draw(Draw{ID: testID(21), Origin: 1}),
-		j.EndDraw(testID(21)),
 		holdIn(j, testID(3), "acme", exp, testHolds(3)), // replaces
 	)
 	want := []Reservation{
@@ -113,7 +109,7 @@ func TestJournalRestoresWhatStands(t *testing.T) {
 			t.Fatal("a crash of the process was taken for one of the machine")
 		}
 		allow := cmp.AllowUnexported(hold.ID{}, hold.Tie{})
-		if d := cmp.Diff(want, s.Reservations, allow) + cmp.Diff([]Draw{draw}, s.Draws, allow); d != "" {
+		if d := cmp.Diff(want, s.Reservations, allow); d != "" {
 			t.Fatal(d)
 		}
 	}
@@ -124,7 +120,7 @@ func TestWhatIsOverStaysOver(t *testing.T) {
 	j, _ := jt.open()
 	live := Reservation{ID: testID(1), Account: "acme", Expires: jt.now.Load() + 60_000, Holds: testHolds(1), Caller: []byte("on expiry")}
 	over := Reservation{ID: live.ID, Account: live.Account, Expires: Over, Holds: live.Holds}
-	mustDo(t, j.Reserve(&live), j.Grow(&over), j.Grow(&live), j.Extend(live.ID, live.Expires))
+	mustDo(t, j.Reserve(&live), j.Grow(&over), j.Grow(&live))
 	j.Crash()
 	_, s := jt.open()
 	if d := cmp.Diff([]Reservation{over}, s.Reservations); d != "" {
@@ -310,7 +306,7 @@ func TestJournalWithoutItsWatermarkAssumesTheLongestLife(t *testing.T) {
 	j, _ := jt.open()
 	j.Crash()
 	mustDo(t, os.Remove(filepath.Join(jt.dir, markName)))
-	if _, s := jt.open(); !s.Rebooted || s.Watermark < jt.now.Load()+fsm.MaxReserveTTL.Milliseconds() {
+	if _, s := jt.open(); !s.Rebooted || s.Watermark != jt.now.Load()+fsm.MaxLeasedTTL.Milliseconds() {
 		t.Fatalf("%+v", s)
 	}
 }
@@ -626,29 +622,17 @@ func TestJournalSurvivesKill(t *testing.T) {
 	}
 }
 
-// An extension to an earlier time than the reservation has changes nothing, as it does while the node runs.
-func TestAnExtensionBringsNoEndNearer(t *testing.T) {
-	jt := newRig(t, vfs.NewMem())
-	j, _ := jt.open()
-	late := jt.now.Load() + 60_000
-	mustDo(t, holdIn(j, testID(1), "acme", late, testHolds(1)), j.Extend(testID(1), late-30_000))
-	j.Crash()
-	if _, s := jt.open(); len(s.Reservations) != 1 || s.Reservations[0].Expires != late {
-		t.Errorf("read again: %+v, want one until %d", s.Reservations, late)
-	}
-}
-
 func FuzzJournalRecords(f *testing.F) {
 	var good []byte
 	good = appendReserve(good, recordReserve, &Reservation{
 		ID: testID(1), Account: "acme", Expires: 1000, Holds: testHolds(2), Step: 3, Caller: []byte("who it is for"),
 		Ties: []hold.Tie{{Key: rate.KeyOf("a"), Amount: 7}, {Key: rate.KeyOf("b"), Amount: 1, Permit: true}},
 	})
-	good = appendReserve(good, recordGrow, &Reservation{ID: testID(1), Account: "acme", Expires: 1500, Holds: testHolds(3)})
-	good = appendDraw(good, Draw{ID: testID(2), Origin: 1, Boot: 2, Holds: []hold.Hold{{Amount: 3}}})
+	good = appendReserve(good, recordGrow, &Reservation{ID: testID(1), Account: "acme", Expires: 1500, Holds: testHolds(3), Logged: true})
+	good = appendDraw(good, testID(2), testHolds(1))
 	good = appendExtend(good, testID(1), 2000)
 	f.Add(good)
-	f.Add(appendClean(appendEnd(appendEnd(nil, recordEnd, testID(1)), recordEndDraw, testID(2))))
+	f.Add(appendClean(appendBare(appendEnd(nil, testID(1)), recordEndDraw, testID(2))))
 	f.Add(good[:len(good)-3])
 	f.Add([]byte{})
 	f.Fuzz(func(t *testing.T, data []byte) {
@@ -662,20 +646,17 @@ func FuzzJournalRecords(f *testing.F) {
 		}
 		// What was read, written and read again, is the same.
 		var again []byte
-		rs, ds := live.sorted()
+		live.keepDraws(3000)
+		rs := live.sorted()
 		for i := range rs {
 			again = appendReserve(again, recordReserve, &rs[i])
-		}
-		for _, d := range ds {
-			again = appendDraw(again, d)
 		}
 		second := newLiveRecords()
 		if m, err := readRecords(again, second); err != nil || m != len(again) {
 			t.Fatalf("what was written cannot be read: %d of %d, %v", m, len(again), err)
 		}
-		rs2, ds2 := second.sorted()
 		allow := cmp.AllowUnexported(hold.ID{}, hold.Tie{})
-		if d := cmp.Diff(rs, rs2, allow) + cmp.Diff(ds, ds2, allow); d != "" {
+		if d := cmp.Diff(rs, second.sorted(), allow); d != "" {
 			t.Fatal(d)
 		}
 	})
