@@ -10,8 +10,8 @@ import (
 )
 
 // forgotName is an empty file in the journal's directory. It exists from the first start after a
-// crash of the machine until the node has copied its rows from the state, however often
-// the process restarts meanwhile.
+// crash of the machine, or in an empty directory, until the node has copied its rows from the state,
+// however often the process restarts meanwhile.
 const forgotName = "forgot"
 
 // markForgot notes durably that the journal may lack rows.

@@ -91,13 +91,16 @@ func (j *Journal) restore() (*liveRecords, State, error) {
 		}
 		j.seq, j.doubt = files[len(files)-1].seq+1, live.doubt
 	}
-	if lost := !live.clean && !sameKernel; lost || len(files) == 0 && marked || len(files) > 0 && !marked {
+	lost := !live.clean && !sameKernel || len(files) == 0 && marked || len(files) > 0 && !marked
+	if lost {
 		if !marked {
 			// The watermark itself is lost. No reservation lives longer than this unless a running
 			// node extends it.
 			mark = j.now() + fsm.MaxLeasedTTL.Milliseconds()
 		}
 		j.doubt = max(j.doubt, mark)
+	}
+	if lost || len(files) == 0 { // the whole directory may have been lost
 		if err := j.markForgot(); err != nil {
 			return nil, State{}, err
 		}
@@ -114,7 +117,6 @@ func (j *Journal) restore() (*liveRecords, State, error) {
 	if s.Forgot, err = j.Forgot(); err != nil {
 		return nil, State{}, err
 	}
-	s.Forgot = s.Forgot || len(files) == 0 // the directory may have been lost
 	live.keepDraws(mark)
 	s.Reservations = live.sorted()
 	if s.Rebooted {
