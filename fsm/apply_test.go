@@ -165,7 +165,8 @@ func TestChangesNameWhatChangedOnce(t *testing.T) {
 			{Account: "acme", ID: "e1", Hash: [32]byte{'e', '1'}, Node: 1, Outcome: Settled, Charges: []Charge{{k, 10, 10, 1}}},
 			{Account: "acme", ID: "e2", Hash: [32]byte{'e', '2'}, Node: 1, Outcome: Settled, Charges: []Charge{{r.period(gone), 10, 10, 1}}},
 		},
-		Seen: []ReleaseResult{{2, 1, 1}, {2, 1, 1}},
+		Seen:    []ReleaseResult{{2, 1, 1}, {2, 1, 1}},
+		Witness: witness(r.index),
 	}
 	if diff := cmp.Diff(want, r.last(), cmpopts.EquateEmpty()); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)

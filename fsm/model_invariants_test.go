@@ -4,12 +4,14 @@ package fsm
 // order of commands. The driver compares a Machine's budgets before and after every
 // command; how the commands work plays no part in it.
 //
-//	INV1  used' + Σlease' ≤ max(limit', used + Σlease) + what was charged and not set aside
+//	INV1  used' + held' + Σlease' ≤ max(limit', used + held + Σlease) + what was charged and not set aside
+//	INV6  held is the sum of what the rows hold
 //	R2    used' = used + what was charged, nothing else
-//	R4    a lease shrinks only by what its own node drew, gave back, or lost by forfeit
+//	R4    a lease shrinks only by what its own node drew, gave back, moved into a row, or lost by forfeit
 //	      or because the budget is handed out no more; a birth nobody has touched ends
 //	      with its node's orderly stop
-//	G     a generation never runs back, and moves exactly when the holder changes or is confirmed
+//	G     a generation never runs back, and moves exactly when the holder changes or is confirmed;
+//	      from Version4 on, no node becomes a holder
 //	L     the ledger's lines of a budget, with what was forfeited as spent, add up to used
 
 // deed is what the command under way does to a budget, told by the rules as they act.
@@ -30,6 +32,7 @@ func (m *model) deed(k BudgetKey) *deed {
 func (d *driver) checkPromises() {
 	after := d.budgets()
 	for k, now := range after {
+		d.checkHeld(k)
 		was, did := d.was[k], d.model.deed(k)
 		if was.Key != k { // as it was born, with the terms of before the command
 			continue
@@ -37,17 +40,18 @@ func (d *driver) checkPromises() {
 		if now.Used != was.Used+did.charged {
 			d.t.Fatalf("R2: budget %+v: used %d, was %d, and %d was charged", k, now.Used, was.Used, did.charged)
 		}
-		if now.Gen < was.Gen || now.Holder != was.Holder && now.Gen == was.Gen {
+		if v4 := d.model.version4; v4 && now.Holder != 0 && now.Holder != was.Holder ||
+			!v4 && (now.Gen < was.Gen || now.Holder != was.Holder && now.Gen == was.Gen) {
 			d.t.Fatalf("G: budget %+v: holder %d in generation %d, was %d in %d", k, now.Holder, now.Gen, was.Holder, was.Gen)
 		}
 		if !now.Leased {
-			if now.LeaseSum() != 0 || now.Holder != 0 {
-				d.t.Fatalf("soft budget %+v has leases or a holder: %+v", k, now)
+			if now.LeaseSum() != 0 || now.Tight() {
+				d.t.Fatalf("soft budget %+v has leases or is tight: %+v", k, now)
 			}
 			continue
 		}
-		if committed, bound := now.Used+now.LeaseSum(), max(now.Limit, was.Used+was.LeaseSum())+did.overdrawn; was.Leased && committed > bound {
-			d.t.Fatalf("INV1: budget %+v: used and leases %d, at most %d (limit %d)", k, committed, bound, now.Limit)
+		if committed, bound := now.Used+now.Held+now.LeaseSum(), max(now.Limit, was.Used+was.Held+was.LeaseSum())+did.overdrawn; was.Leased && committed > bound {
+			d.t.Fatalf("INV1: budget %+v: used, rows and leases %d, at most %d (limit %d)", k, committed, bound, now.Limit)
 		}
 		untouched := d.model.budgets[k] == nil
 		for _, l := range was.Leases {

@@ -27,6 +27,9 @@ type model struct {
 	budgets     map[BudgetKey]*modelBudget // those that a command has touched
 	events      map[string]bool            // ids that were settled
 	released    map[modelRelease]bool      // releases that were applied
+	version4    bool                       // reservations may be rows, and a budget that runs low is tight instead of having a holder
+	rows        map[string]*modelRow       // see model_rows_test.go
+	ended       map[string]int64           // when a reservation last ended
 	did         map[BudgetKey]*deed        // by the command under way; see model_invariants_test.go
 }
 
@@ -86,7 +89,7 @@ func (m *model) fix(k BudgetKey, b *modelBudget) {
 	if a := m.assignments[k.Assignment]; b.open && k.Start <= m.now {
 		b.open, b.carried = false, m.carried(k.Assignment, k.Start, maxCarryBack)
 		b.limit = max(0, a.limit+b.raised+b.carried)
-		if b.hard && b.free() < 0 && b.holder == 0 {
+		if b.hard && b.free() < 0 && !b.tight() {
 			m.consolidate(b, m.leader(1))
 		}
 	}
@@ -125,7 +128,9 @@ type modelBudget struct {
 	used    int64             // what was settled
 	avg     int64             // running mean of line sizes
 	lease   map[NodeNum]int64 // what each node may give out
-	holder  NodeNum           // the one node that has the rest and can prove a refusal; 0: nobody
+	held    int64             // by rows
+	tightAt int64             // when it was last short of room; 0: it is not tight
+	holder  NodeNum           // before Version4, the one node that has the rest and can prove a refusal; 0: nobody
 	gen     uint32            // counts changes of holder
 	acks    map[NodeNum]bool  // nodes that gave up what they had in this gen
 
@@ -139,18 +144,20 @@ func newModel(now int64) *model {
 		now: now, shares: DefaultShares, staleness: DefaultMaxStaleness.Milliseconds(), slack: clockSlack,
 		nodes: map[NodeNum]*modelNode{}, assignments: map[uint64]*modelAssignment{},
 		budgets: map[BudgetKey]*modelBudget{}, events: map[string]bool{}, released: map[modelRelease]bool{},
-		did: map[BudgetKey]*deed{},
+		did: map[BudgetKey]*deed{}, rows: map[string]*modelRow{}, ended: map[string]int64{},
 	}
 }
 
 // free is what belongs to nobody. It is below 0 after a cut of the limit or an overdraft.
 func (b *modelBudget) free() int64 {
-	free := b.limit - b.used
+	free := b.limit - b.used - b.held
 	for _, l := range b.lease {
 		free -= l
 	}
 	return free
 }
+
+func (b *modelBudget) tight() bool { return b.tightAt != 0 || b.holder != 0 }
 
 // leader is the proposer, or the first live node if the proposer is not live.
 func (m *model) leader(proposer NodeNum) NodeNum {
@@ -211,8 +218,13 @@ func (m *model) leased(k BudgetKey) *modelBudget {
 
 // settle charges a line, once for an event id. What was set aside for it comes out of
 // the lease it was set aside on; what was not is an overdraft, and while used and
-// leases exceed the limit everybody holds the excess back, so one node collects the rest.
-func (m *model) settle(id string, l Charge, leader NodeNum) {
+// leases exceed the limit everybody holds the excess back, so the budget becomes tight.
+// A row takes the place of the lease.
+func (m *model) settle(id, reservation string, l Charge, leader NodeNum) {
+	var row *modelRow
+	if reservation != "" && (m.version4 || !m.events[id]) {
+		row = m.end(reservation)
+	}
 	if m.events[id] {
 		return
 	}
@@ -227,8 +239,12 @@ func (m *model) settle(id string, l Charge, leader NodeNum) {
 		return
 	}
 	taken := min(l.Drawn, b.lease[l.On])
+	aside := taken
+	if row != nil {
+		taken, aside = 0, min(l.Amount, row.holds[l.Budget])
+	}
 	b.lease[l.On] -= taken
-	m.deed(l.Budget).overdrawn += l.Amount - taken
+	m.deed(l.Budget).overdrawn += l.Amount - aside
 	m.deed(l.Budget).gone[l.On] += taken
 	switch {
 	case l.Amount == 0:
@@ -237,7 +253,7 @@ func (m *model) settle(id string, l Charge, leader NodeNum) {
 	default:
 		b.avg = max(1, b.avg+(l.Amount-b.avg)/16)
 	}
-	if b.free() < 0 && b.holder == 0 {
+	if b.free() < 0 && !b.tight() {
 		m.consolidate(b, leader)
 	}
 }
@@ -251,6 +267,9 @@ func (m *model) release(n NodeNum, boot uint64, r Release) {
 		return
 	}
 	m.released[id] = true
+	if row := m.rows[r.Ends]; m.version4 && r.Ends != "" && (row == nil || row.node == n) {
+		m.end(r.Ends)
+	}
 	b := m.leased(r.Budget)
 	if b == nil {
 		return
@@ -263,9 +282,9 @@ func (m *model) release(n NodeNum, boot uint64, r Release) {
 	}
 }
 
-// ask grants from what is free, and never more. The holder gets generously, other
-// nodes nothing while there is one. A budget that cannot meet an ask, or has little
-// left, gets a holder.
+// ask grants from what is free, and never more. A budget that cannot meet an ask, or has
+// little left, becomes tight and grants nothing, until it has rested and twice the
+// threshold is free. Before Version4 its holder gets generously.
 func (m *model) ask(n NodeNum, boot uint64, a Ask, leader NodeNum) Grant {
 	refused := Grant{Budget: a.Budget}
 	if node := m.nodes[n]; boot != node.boot || !node.live() {
@@ -277,11 +296,14 @@ func (m *model) ask(n NodeNum, boot uint64, a Ask, leader NodeNum) Grant {
 	}
 	free := b.free()
 	var g int64
-	switch b.holder {
-	case n:
+	if m.version4 && b.tight() && free >= max(1, a.NeedMin, 2*m.threshold(b)) && m.now >= b.tightAt+500 {
+		b.tightAt, b.holder, b.gen, b.acks = 0, 0, 0, map[NodeNum]bool{}
+	}
+	switch {
+	case b.holder == n && !m.version4:
 		g = max(a.NeedSum, free/2, 4*b.avg)
-	case 0:
-		g = max(a.NeedSum, min(max(a.Want, (b.limit-b.used)/(16*m.shares)), max(8*b.avg, free/(2*m.shares))))
+	case !b.tight():
+		g = max(a.NeedSum, min(max(a.Want, (b.limit-b.used-b.held)/(16*m.shares)), max(8*b.avg, free/(2*m.shares))))
 	}
 	g = max(0, min(g, free))
 	short := g < a.NeedMin
@@ -289,15 +311,20 @@ func (m *model) ask(n NodeNum, boot uint64, a Ask, leader NodeNum) Grant {
 		g = 0
 	}
 	b.lease[n] += g
-	if b.holder == 0 && (short || b.limit-b.used < m.threshold(b)) {
+	if !b.tight() && (short || b.limit-b.used < m.threshold(b)) {
 		m.consolidate(b, leader)
 	}
 	return Grant{Budget: a.Budget, Amount: g, Short: short}
 }
 
-// consolidate makes h the holder. Nodes that cannot have anything to give up count as
+// consolidate makes a budget tight. Before Version4, h becomes its holder, and
+// nodes that cannot have anything to give up count as
 // having said so: the dead, whose leases are in doubt anyway, and those without a lease.
 func (m *model) consolidate(b *modelBudget, h NodeNum) {
+	if m.version4 {
+		b.tightAt, b.holder, b.gen, b.acks = m.now, 0, 0, map[NodeNum]bool{}
+		return
+	}
 	if h == 0 {
 		return
 	}
@@ -427,7 +454,7 @@ func (m *model) adopt(num uint64, over int64, leader NodeNum) {
 		}
 		if !b.hard {
 			m.disband(b)
-		} else if b.free() < 0 && b.holder == 0 {
+		} else if b.free() < 0 && !b.tight() {
 			m.consolidate(b, leader)
 		}
 	}
@@ -439,7 +466,7 @@ func (m *model) disband(b *modelBudget) {
 	if b.holder != 0 {
 		b.gen++
 	}
-	b.lease, b.holder, b.acks = map[NodeNum]int64{}, 0, map[NodeNum]bool{}
+	b.lease, b.tightAt, b.holder, b.acks = map[NodeNum]int64{}, 0, 0, map[NodeNum]bool{}
 }
 
 // removeAssignment takes an assignment away with all its budgets.
@@ -458,7 +485,7 @@ func (m *model) removeAssignment(num uint64) {
 // passOn makes the leader the holder of what n was the holder of. Nobody takes n's lease.
 func (m *model) passOn(n, proposer NodeNum) {
 	for k, b := range m.budgets {
-		if b.holder == n && m.matters(k) {
+		if b.holder == n && m.matters(k) && m.leader(proposer) != 0 {
 			m.consolidate(b, m.leader(proposer))
 		}
 	}
@@ -531,6 +558,7 @@ func (m *model) drain(n NodeNum, boot uint64, keep map[BudgetKey]int64, proposer
 // forfeit is an operator's word that the lost nodes of a name do not come back: what
 // they have in periods that have not ended counts as spent, or is free.
 func (m *model) forfeit(name string, charge bool) {
+	m.forfeitRows(name, charge)
 	for num, n := range m.nodes {
 		if n.name != name || n.removed == 0 && !n.dead {
 			continue
@@ -557,7 +585,7 @@ func (m *model) forfeit(name string, charge bool) {
 
 // budget returns b in the state machine's form.
 func (b *modelBudget) budget(k BudgetKey) Budget {
-	out := Budget{Key: k, Limit: b.limit, Raised: b.raised, Carried: b.carried, Allowed: b.allowed, Open: b.open, Leased: b.hard, Used: b.used, Avg: b.avg, Holder: b.holder, Gen: b.gen}
+	out := Budget{Key: k, Limit: b.limit, Raised: b.raised, Carried: b.carried, Allowed: b.allowed, Open: b.open, Leased: b.hard, Used: b.used, Avg: b.avg, Held: b.held, TightAt: b.tightAt, Holder: b.holder, Gen: b.gen}
 	for _, n := range slices.Sorted(maps.Keys(b.lease)) {
 		if b.lease[n] != 0 {
 			out.Leases = append(out.Leases, Lease{n, b.lease[n]})

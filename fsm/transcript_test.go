@@ -18,16 +18,25 @@ import (
 //
 //	assign limit=1000 [every=day]         makes the assignment and shows its budget
 //	ask node=1 [need=5] [sum=9] [want=40] needMin, needSum and want of one ask
-//	settle node=1 id=e1 amount=30 [drawn=30] [on=1] [boot=1] [body=other] [ago=24h]
+//	settle node=1 id=e1 amount=30 [drawn=30] [on=1] [boot=1] [body=other] [ago=24h] [rsv=a]
 //	release node=2 seq=1 amount=100 [final] [gen=1] [boot=1]
+//	hold node=1 rsv=a total=50 [own=30]
+//	end node=1 seq=1 rsv=a
 //	exit node=1 gen=1
 //	boot, dead, recover, drain, remove, forfeit   node=1 [boot=2] [keep=10] [charge]
-//	limit to=500        advance by=24h        show
+//	limit to=500        advance by=24h        tick        upgrade        show        checksum
 //
 // leader=2 on any of them has node 2 propose it.
+//
+// Those in version3 begin at that cluster version. Their checksums are the ones that the last
+// program of that version computed, and must never be rewritten.
 func TestTranscripts(t *testing.T) {
 	datadriven.Walk(t, "testdata/transcripts", func(t *testing.T, path string) {
-		s := &transcript{rig: newRig(t)}
+		version := LatestVersion
+		if strings.Contains(path, "version3") {
+			version = Version3
+		}
+		s := &transcript{rig: newRigAt(t, version)}
 		datadriven.RunTest(t, path, func(t *testing.T, d *datadriven.TestData) string {
 			s.t = t
 			s.leader = NodeNum(s.number(d, "leader", 1))
@@ -64,6 +73,17 @@ func (s *transcript) run(d *datadriven.TestData) string {
 		return s.show("")
 	case "show":
 		return s.show("")
+	case "checksum":
+		_, sum := s.m.Checksum()
+		return fmt.Sprintf("%x\n", sum)
+	case "tick":
+		return s.propose(Tick{})
+	case "upgrade":
+		return s.propose(Upgrade{To: Version4})
+	case "hold":
+		part.Holds = []Hold{s.hold(s.word(d, "rsv", ""), HoldAmount{s.shown, s.number(d, "total", 0), s.number(d, "own", 0)})}
+	case "end":
+		part.Releases = []Release{{Seq: uint64(s.number(d, "seq", 1)), Ends: s.word(d, "rsv", ""), Account: "acme"}}
 	case "ask":
 		part.Asks = []Ask{{Budget: s.shown, NeedMin: s.number(d, "need", 0), NeedSum: s.number(d, "sum", s.number(d, "need", 0)), Want: s.number(d, "want", 0)}}
 	case "release":
@@ -99,7 +119,7 @@ func (s *transcript) spending(d *datadriven.TestData, node NodeNum) Event {
 		budget.Start, _ = s.assignment.Cadence.Period(at)
 	}
 	e := s.event(s.word(d, "id", ""), budget, amount, s.number(d, "drawn", 0), NodeNum(s.number(d, "on", int64(node))))
-	e.At, e.Node = at, node
+	e.At, e.Node, e.Reservation = at, node, s.word(d, "rsv", "")
 	copy(e.Hash[:], s.word(d, "body", e.ID))
 	return e
 }
@@ -121,6 +141,10 @@ func (s *transcript) propose(body Body) string {
 	var said []string
 	for _, grants := range out[0].Grants {
 		for _, g := range grants {
+			if len(body.(Reconcile).Parts[0].Holds) > 0 {
+				said = append(said, [...]string{HoldVoid: "void", HoldDone: "done", HoldShort: "short", HoldOver: "over"}[g.Hold])
+				continue
+			}
 			said = append(said, fmt.Sprintf("granted %d", g.Amount))
 			if g.Short {
 				said = append(said, "short")
@@ -140,6 +164,12 @@ func (s *transcript) show(said string) string {
 		said += "\n"
 	}
 	line := fmt.Sprintf("%slimit %d  used %d  leases [%s]  free %d", said, b.Limit, b.Used, leases(b), b.Free())
+	if s.checkHeld(s.shown); b.Held != 0 {
+		line += fmt.Sprintf("  held %d", b.Held)
+	}
+	if b.TightAt != 0 {
+		line += "  tight"
+	}
 	if b.Holder != 0 {
 		line += fmt.Sprintf("  holder %d gen %d acks %d", b.Holder, b.Gen, b.Acks)
 	}
