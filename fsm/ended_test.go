@@ -198,6 +198,11 @@ func TestRowOfARemovedNodeEndsAfterItsExpiryAndTheRemoval(t *testing.T) {
 		r.answers(HoldDone, 3, h)
 		r.answers(HoldDone, 2, r.hold("of a dead node", HoldAmount{k, 7, 0}))
 		r.now += removedAfter
+		r.m.View(func(v *View) {
+			if v.HasOrphans(Forever) {
+				t.Error("there are orphans before any node is removed")
+			}
+		})
 		r.apply(DeadNode{Node: 2}, RemoveNode{Name: "n3"})
 		due := max(h.Expires, r.now) + orphanRest.Milliseconds()
 		r.m.View(func(v *View) {

@@ -58,7 +58,7 @@ func (r *rig) stands(k BudgetKey, want string) {
 	r.checkHeld(k)
 }
 
-// checkHeld checks INV6 for a budget whose assignment exists.
+// checkHeld checks INV6 for a budget.
 func (r *rig) checkHeld(k BudgetKey) {
 	r.t.Helper()
 	var held, sum int64
@@ -321,6 +321,7 @@ func TestRowOutlivesABudgetThatIsDeleted(t *testing.T) {
 	r.must(ends(1, 1, "a"))
 	r.stands(month, "used 0 held 0 [1:100 2:100 3:100]")
 	r.stands(day, "used 0 held 0 [1:100 2:100 3:100]")
+	r.checkHeld(gone)
 }
 
 func TestRowHoldsOfAPeriodThatMemoryHasForgotten(t *testing.T) {

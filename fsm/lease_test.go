@@ -135,6 +135,13 @@ func TestOverdraftConsolidatesAndHoldsBackTheExcess(t *testing.T) {
 	}
 }
 
+func TestLeasesOfOthersThatAreNotLiveAreInDoubt(t *testing.T) {
+	b := Budget{Leases: []Lease{{1, 1}, {2, 10}, {3, 100}, {4, 1000}}}
+	if got := b.InDoubt([]NodeNum{1}, 2); got != 1100 {
+		t.Errorf("%d in doubt, want 1100", got)
+	}
+}
+
 func TestMeanLineIsNeverZeroOnceSet(t *testing.T) {
 	var b Budget
 	for _, a := range []int64{0, 1, 1, 0, 160, 1, 1} {
