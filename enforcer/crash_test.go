@@ -7,38 +7,12 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/enforcer/hold"
-	"github.com/bursar-dev/bursar/enforcer/journal"
 	"github.com/bursar-dev/bursar/fsm"
 )
 
-// The journal has the reservation, and has lost its extension.
-func TestAnExtensionThatACrashTookKeepsItsDraw(t *testing.T) {
-	inSim(t, func(t *testing.T) {
-		s := newSim(t, 3, 71)
-		defer s.close()
-		s.consolidate(s.assign("team", 10, fsm.EveryNever), 11)
-		holder, origin := s.node(1), s.node(2)
-		id, _ := origin.reserveFor(6, 5*time.Second)
-		restarted(origin) // makes the journal durable
-		if reply, err := origin.e.Extend(t.Context(), id, &ExtendRequest{TTLMS: 30_000}); err != nil || reply.Code != "" {
-			t.Fatal(reply, err)
-		}
-		origin.powerCut(0)
-		origin.start()
-		time.Sleep(10 * time.Second)
-		if n := holder.admits(); n != 4 {
-			t.Errorf("%d more are admitted, and a caller works under 6 of 10", n)
-		}
-		time.Sleep(time.Until(time.UnixMilli(origin.e.admitFrom.Load())) + time.Second)
-		if n := holder.admits(); n != 6 {
-			t.Errorf("%d are admitted once the reservation has surely expired, want 6", n)
-		}
-	})
-}
-
 func TestACallThatWasGivenUpIsNotChargedAfterACrashOfTheMachine(t *testing.T) {
 	for name, giveUp := range map[string]func(*Enforcer, hold.ID){
-		"released": func(e *Enforcer, id hold.ID) { e.releaseHere(context.Background(), id, "") },
+		"released": func(e *Enforcer, id hold.ID) { _, _ = e.releaseHere(context.Background(), id, "") },
 		"undone":   (*Enforcer).Undo,
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -61,17 +35,12 @@ func TestACallThatWasGivenUpIsNotChargedAfterACrashOfTheMachine(t *testing.T) {
 	}
 }
 
-// After a crash the replica lacked the budget, and no call has touched it since.
-func TestAStopKeepsWhatIsHeldOfABudgetThatHasNoSlot(t *testing.T) {
-	inSim(t, func(t *testing.T) {
-		s := newSim(t, 3, 73)
-		defer s.close()
+// After a restart no call has touched the budget.
+func TestAStopKeepsWhatAnEarlierBootHasReserved(t *testing.T) {
+	onSim(t, 1_000, func(t *testing.T, s *sim, num uint64) {
 		nd := s.node(2)
-		nd.set(&nd.late, true)
-		num := s.assign("team", 1_000, fsm.EveryNever)
-		nd.e.restoreHold(s.budget(num).Key, 60)
-		nd.set(&nd.late, false)
-		s.settle()
+		nd.mustReserve(60)
+		restarted(nd)
 		mustDo(t, nd.e.Drain(t.Context()))
 		if b := s.budget(num); b.LeaseOf(2) != 60 {
 			t.Errorf("a call holds 60, and its node keeps %d", b.LeaseOf(2))
@@ -79,61 +48,20 @@ func TestAStopKeepsWhatIsHeldOfABudgetThatHasNoSlot(t *testing.T) {
 	})
 }
 
-// The state shows that a draw is settled, and the slot still shows the lease of before.
-func TestAReviewFreesNothingBeforeTheSlotsShowItsEvent(t *testing.T) {
-	inSim(t, func(t *testing.T) {
-		s := newSim(t, 3, 74)
-		defer s.close()
-		num, id := drawn(t, s)
-		holder := s.node(1)
-		s.elect(3)
-		time.Sleep(time.Second)
-		holder.set(&holder.slow, true)
-		go func() { _ = s.node(2).ingest("evt", 6, id.String()) }()
-		time.Sleep(tick)
-		holder.e.agent.reviewSoon()
-		time.Sleep(tick)
-		if d, err := holder.check(5, 60_000); err == nil && d.Allowed {
-			t.Errorf("5 are granted, and 6 of 10 are spent\n%s", s.state(num))
-		}
-		holder.set(&holder.slow, false)
-		time.Sleep(2 * time.Second)
-	})
-}
-
-// An event that could not be stored puts its reservation back, and so does the lapse that made it.
-func TestAReservationIsDueOnce(t *testing.T) {
-	var due expiryHeap
-	r := &reservation{heap: -1}
-	due.push(r)
-	due.push(r)
-	if due.remove(r); len(due) != 0 {
-		t.Error("a reservation that was taken out is still due")
-	}
-}
-
-// This is the bound that docs/guarantees.md states: a node that is behind cannot give room back.
+// A node that is behind cannot give room back. Until it has, that room is neither granted nor refused.
 func TestWhatANodeThatIsBehindHoldsIsRoomOnceItHasCaughtUp(t *testing.T) {
-	inSim(t, func(t *testing.T) {
-		s := newSim(t, 3, 75)
-		defer s.close()
-		num := s.assign("team", 10, fsm.EveryNever)
-		holder, origin := s.node(1), s.node(2)
+	onSim(t, 100, func(t *testing.T, s *sim, num uint64) {
+		other, origin := s.node(1), s.node(2)
 		res := origin.mustReserve(6)
-		mustDo(t, holder.ingest("first", 4, holder.mustReserve(4)))
-		holder.mustRefuseAsHolder(num, 1)
 		origin.set(&origin.deaf, true)
 		origin.set(&origin.late, true)
-		mustDo(t, holder.ingest("second", 1, res))
-		time.Sleep(time.Second)
-		if n := holder.admits(); n != 0 {
-			t.Errorf("%d are admitted, and the origin has given nothing back", n)
+		mustDo(t, other.ingest("evt", 1, res))
+		if d, err := other.check(99, 60_000); !errors.Is(err, ErrUnavailable) {
+			t.Errorf("%s, %v, and the origin has given nothing back", d.Code, err)
 		}
 		origin.set(&origin.late, false)
 		time.Sleep(2 * tick)
-		if n := holder.admits(); n != 5 {
-			t.Errorf("%d are admitted two ticks after the origin has caught up, want 5", n)
-		}
+		s.wantRoom(num, 99)
 	})
 }
 
@@ -142,7 +70,7 @@ func TestNothingIsExtendedPastTheWatermarkOfACrash(t *testing.T) {
 	inSim(t, func(t *testing.T) {
 		s := newSim(t, 3, 76)
 		defer s.close()
-		s.assign("team", 10, fsm.EveryNever)
+		s.assign("team", 100, fsm.EveryNever)
 		nd := s.node(2)
 		id, _ := nd.reserveFor(6, time.Minute)
 		restarted(nd) // makes the journal durable
@@ -155,109 +83,27 @@ func TestNothingIsExtendedPastTheWatermarkOfACrash(t *testing.T) {
 	})
 }
 
-// The reservation began on its node's own lease, so its growth is the first that the holder hears of it.
-func TestADrawForAGrowthLivesAsLongAsItsReservation(t *testing.T) {
-	inSim(t, func(t *testing.T) {
-		s := newSim(t, 3, 77)
-		defer s.close()
-		num := s.assign("team", 10, fsm.EveryNever)
-		holder, origin := s.node(1), s.node(2)
-		id, _ := origin.reserveFor(1, 10*time.Minute)
-		s.consolidate(num, 11)
-		reply, err := origin.e.Extend(t.Context(), id, &ExtendRequest{TTLMS: 2_000, Add: []fsm.Quantity{{Capability: fsm.CapRequests, Amount: 2}}})
-		if _, drawn := holder.e.draws.record(id); err != nil || reply.ExpiresAt == 0 || !drawn {
-			t.Fatalf("no draw: %+v, %v\n%s", reply, err, s.state(num))
-		}
-		if until := holder.e.journal.Watermark(); until < reply.ExpiresAt {
-			t.Errorf("after a crash the holder waits until %d, and the reservation lives until %d", until, reply.ExpiresAt)
-		}
-	})
-}
-
-// The origin has applied the event of a draw, and its holder has not. No word of the origin frees the draw.
-func TestAHolderThatIsBehindKeepsASettledDraw(t *testing.T) {
-	for name, speak := range map[string]func(origin *Enforcer, r *journal.Reservation, before uint64){
-		"its boot lists what it has drawn while it applies the event": func(origin *Enforcer, _ *journal.Reservation, before uint64) {
-			ctx, cancel := context.WithTimeout(context.Background(), time.Second)
-			defer cancel()
-			origin.applied.Store(before) // as it is until the end of Applied
-			origin.syncDraws(ctx)
-		},
-		"a snapshot hid the event, and the reservation expires": func(origin *Enforcer, r *journal.Reservation, _ uint64) {
-			origin.table.add(r)
-			time.Sleep(time.Second)
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			inSim(t, func(t *testing.T) {
-				s := newSim(t, 3, 78)
-				defer s.close()
-				num, id := drawn(t, s)
-				holder, origin := s.node(1), s.node(2)
-				restarted(origin)
-				s.elect(3)
-				time.Sleep(time.Second)
-				holder.set(&holder.late, true)
-				before := holder.e.applied.Load()
-				mustDo(t, origin.ingest("evt", 6, id.String()))
-				speak(origin.e, &journal.Reservation{
-					ID: id, Account: simAccount, Expires: origin.e.now(), Holds: []hold.Placed{{Budget: s.budget(num).Key, Amount: 6, On: 1}},
-				}, before)
-				if _, held := holder.e.draws.record(id); !held {
-					t.Errorf("the holder takes 6 for free that are spent\n%s", s.state(num))
-				}
-			})
-		})
-	}
-}
-
 // Its event waits for a leader. A crash may have taken a growth, so it must not live on meanwhile.
 func TestAReservationThatWaitsToLapseIsNotExtended(t *testing.T) {
-	inSim(t, func(t *testing.T) {
-		s := newSim(t, 3, 79)
-		defer s.close()
-		s.assign("team", 100, fsm.EveryNever)
+	onSim(t, 100, func(t *testing.T, s *sim, _ uint64) {
 		nd := s.node(2)
 		id := nd.abandoned("evt", 7)
-		nd.kill()
-		s.elect(0)
-		time.Sleep(2 * time.Minute)
-		nd.start()
-		time.Sleep(3 * expireEvery / 2)
+		if ids := nd.e.expire(nd.e.now() + 2_000); len(ids) != 1 { // and nobody records its event yet
+			t.Fatalf("lapsed: %v", ids)
+		}
 		if reply, err := nd.e.Extend(t.Context(), id, &ExtendRequest{TTLMS: 60_000}); err != nil || reply.Code != CodeReservationExpired {
 			t.Errorf("%+v, %v, want %s", reply, err, CodeReservationExpired)
 		}
-		if reply := nd.e.releaseHere(t.Context(), id, ""); reply.Code != CodeReservationExpired {
-			t.Errorf("released: %+v, want %s", reply, CodeReservationExpired)
+		if reply, err := nd.e.Release(t.Context(), id, ""); err != nil || reply.Code != CodeReservationExpired {
+			t.Errorf("released: %+v, %v, want %s", reply, err, CodeReservationExpired)
 		}
+		s.elect(0)
 		nd.early("evt", 7, id.String())
 		nd.e.table.with(id, func(_ *tableShard, r *reservation, _ *ending) {
 			if r.event != "evt" {
 				t.Error("its caller's own event does not settle it")
 			}
 		})
-	})
-}
-
-// The holder's process ends while it waits out a crash of its machine. If the origin is removed, until ends the draw.
-func TestADrawThatWasExtendedAfterACrashIsRestoredForAllItsLife(t *testing.T) {
-	inSim(t, func(t *testing.T) {
-		s := newSim(t, 3, 80)
-		defer s.close()
-		_, id := drawn(t, s)
-		holder := s.node(1)
-		restarted(holder) // makes the journal durable
-		holder.powerCut(0)
-		holder.start()
-		reply, err := s.node(2).e.Extend(t.Context(), id, &ExtendRequest{TTLMS: fsm.MaxReserveTTL.Milliseconds()})
-		if err != nil || reply.Code != "" {
-			t.Fatal(reply, err)
-		}
-		holder.kill()
-		holder.start()
-		if until := holder.e.draws.find(id).until; until < reply.ExpiresAt {
-			t.Errorf("the draw ends %d ms before its reservation", reply.ExpiresAt-until)
-		}
 	})
 }
 
@@ -278,6 +124,50 @@ func TestAStartListsAnEventWhoseIDIsTakenAsRejected(t *testing.T) {
 		nd.start()
 		if got := nd.e.rejections.of(simAccount).Events; len(got) != 1 || got[0].Code != RejectConflict {
 			t.Errorf("rejected: %+v, want one %s", got, RejectConflict)
+		}
+	})
+}
+
+func TestAfterACrashOfTheMachineEventsDrawOnNothing(t *testing.T) {
+	inSim(t, func(t *testing.T) {
+		s := newSim(t, 3, 24)
+		defer s.close()
+		num := s.assign("team", 1_000, fsm.EveryNever)
+		s.node(1).reserveFor(50, time.Minute)
+		s.node(1).powerCut(0)
+		s.elect(3)
+		time.Sleep(200 * time.Millisecond)
+		s.node(1).start()
+		time.Sleep(2 * time.Second)
+		if err := s.node(1).e.Ready(); !errors.Is(err, errWaiting) {
+			t.Fatalf("%v, want %v", err, errWaiting)
+		}
+		lease := s.budget(num)
+		if err := s.node(1).ingest("evt", 60, ""); err != nil {
+			t.Fatal(err)
+		}
+		s.settle()
+		if b := s.budget(num); b.LeaseOf(1) != lease.LeaseOf(1) || b.Used != 60 {
+			t.Errorf("the lease went from %d to %d: what was reserved on it is forgotten, not free", lease.LeaseOf(1), b.LeaseOf(1))
+		}
+	})
+}
+
+// After a crash of its machine a node does not know what it has given out, so a stop returns nothing.
+func TestANodeThatHasForgottenItsHoldsKeepsItsLeasesAtAStop(t *testing.T) {
+	inSim(t, func(t *testing.T) {
+		s := newSim(t, 3, 45)
+		defer s.close()
+		num := s.assign("team", 100, fsm.EveryNever)
+		nd := s.node(2)
+		nd.mustReserve(5)
+		nd.powerCut(0)
+		nd.start()
+		time.Sleep(time.Second)
+		mustDo(t, nd.e.Drain(t.Context()))
+		s.settle()
+		if b := s.budget(num); b.LeaseOf(2) < 5 {
+			t.Errorf("a caller still holds 5\n%s", s.state(num))
 		}
 	})
 }

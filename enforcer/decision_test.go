@@ -16,21 +16,19 @@ func TestARefusalIsAProofInItsOwnNumbers(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	refusals, past := 0, 0
 	for range 20_000 {
-		b := fsm.Budget{Limit: rng.Int64N(100), Used: rng.Int64N(150), Gen: 1}
+		b := fsm.Budget{Limit: rng.Int64N(100), Used: rng.Int64N(150)}
 		for node := fsm.NodeNum(1); node <= 4; node++ {
 			if rng.IntN(2) == 0 {
 				b.Leases = append(b.Leases, fsm.Lease{Node: node, Amount: 1 + rng.Int64N(60)})
 			}
 		}
-		if b.Holder = fsm.NodeNum(rng.IntN(4)); b.Holder != 0 {
-			b.Acks = []fsm.NodeNum{1, 2, 3}[:rng.IntN(4)]
-		}
+		b.TightAt, b.Held = rng.Int64N(2), rng.Int64N(2)*rng.Int64N(50)
 		s := testSlot(b)
 		item := new(planItem)
 		item.shown.Store(&fsm.Assignment{Limit: b.Limit})
 		sc := &scratch{targets: []target{{item: item, level: new(compiled), slot: s, amount: rng.Int64N(120)}}}
 		to := &sc.targets[0]
-		v, p := s.judgeNow(to.amount, rng.IntN(2) == 0)
+		v, p := s.judgeNow(to.amount, route(rng.IntN(3)))
 		if v != refused && v != tooLarge {
 			continue
 		}

@@ -167,11 +167,11 @@ func TestAnEarlyEventKeepsTheRateThatItIsChargedAt(t *testing.T) {
 	ev := &fsm.Event{Account: "acme", ID: "e", Entities: []string{"alice"}, At: n.e.now(), Usage: []fsm.Quantity{{Capability: fsm.CapUSD, Amount: 50}}}
 	_, err := n.e.resolve(ev)
 	mustDo(t, err)
-	n.e.pend(ev)
+	sh := &shipment{pending: n.e.pend(ev, false)}
+	sh.ev = ev
 	n.sellAt(4)
-	_, err = n.e.chargeEarly(ev)
-	mustDo(t, err)
-	n.e.unpend(ev, true)
+	mustDo(t, n.e.chargeEarly(sh))
+	n.e.unpend(sh.pending)
 	if rate := ev.Metadata[fsm.MetadataRate+"credits"]; creditsIn(ev.Usage) != 20 || rate != "400000000" {
 		t.Errorf("%v at the rate %s", ev.Usage, rate)
 	}

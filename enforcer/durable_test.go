@@ -1,8 +1,8 @@
 package enforcer
 
 import (
-	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"strings"
 	"sync/atomic"
@@ -10,9 +10,7 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
-	"github.com/vmihailenco/msgpack/v5"
 
-	"github.com/bursar-dev/bursar/enforcer/hold"
 	"github.com/bursar-dev/bursar/fsm"
 )
 
@@ -22,7 +20,7 @@ func TestNothingIsDecidedBeforeTheBootIsApplied(t *testing.T) {
 	inSim(t, func(t *testing.T) {
 		s := newSim(t, 3, 21)
 		defer s.close()
-		num := s.assign("team", 1_000, fsm.EveryNever)
+		s.assign("team", 1_000, fsm.EveryNever)
 		nd := s.node(2)
 		nd.mustReserve(1)
 		nd.kill()
@@ -34,7 +32,7 @@ func TestNothingIsDecidedBeforeTheBootIsApplied(t *testing.T) {
 			t.Errorf("decided before the boot had begun: %+v, %v", d, err)
 		}
 		nd.early("early", 1, "")
-		if s := nd.e.slot(s.budget(num).Key); s.pending != 0 {
+		if nd.drawnEarly() {
 			t.Error("an event drew on a lease before the boot had begun")
 		}
 		s.elect(1)
@@ -58,56 +56,23 @@ func newSoloNodeOnFailingDisk(t *testing.T) (n *soloNode, broken *atomic.Bool) {
 }
 
 func TestAReservationIsAnsweredOnlyOnceItIsInTheJournal(t *testing.T) {
-	n, broken := newSoloNodeOnFailingDisk(t)
-	const body = `{"account":"acme","entities":["alice"],"usage":{"tokens":10},"reserve_ttl_ms":60000}`
-	broken.Store(true)
-	if a := n.post("/v1/check", body); a.status != 503 {
-		t.Errorf("answered %d %s without having written it down", a.status, a.text)
-	}
-	broken.Store(false)
-	n.await("healed", func() bool { return n.e.journal.Health() == nil })
-	for range 100 { // what the failed one had set aside is room again
-		if a := n.post("/v1/check", body); a.status != 200 || a.json["allowed"] != true {
-			t.Fatalf("answered %d %s", a.status, a.text)
-		}
-	}
-}
-
-func TestADrawIsGrantedOnlyOnceItIsInTheJournal(t *testing.T) {
-	n, broken := newSoloNodeOnFailingDisk(t)
-	n.commit(fsm.AdmitNode{Name: "n2", Addr: "y"})
-	n.commit(fsm.BootNode{Node: 2, Boot: 1})
-	var key fsm.BudgetKey
-	n.m.View(func(v *fsm.View) {
-		for _, a := range v.Assignments("acme", "team") {
-			if a.Capability == fsm.CapTokens {
-				start, _ := a.Cadence.Period(time.Now().UnixMilli())
-				key = fsm.BudgetKey{Assignment: a.Num, Start: start}
+	for _, ttl := range []time.Duration{time.Minute, long} {
+		inSim(t, func(t *testing.T) {
+			n, broken := newSoloNodeOnFailingDisk(t)
+			body := fmt.Sprintf(`{"account":"acme","entities":["alice"],"usage":{"tokens":10},"reserve_ttl_ms":%d}`, ttl.Milliseconds())
+			broken.Store(true)
+			if a := n.post("/v1/check", body); a.status != 503 {
+				t.Errorf("answered %d %s without having written it down", a.status, a.text)
 			}
-		}
-	})
-	n.commit(fsm.Reconcile{Parts: []fsm.Part{{Node: 2, Boot: 1, Asks: []fsm.Ask{{Budget: key, NeedMin: 1_001}}}}}) // short: n1 has the rest
-	draw := func(seq uint64) DrawStatus {
-		t.Helper()
-		req, err := msgpack.Marshal(&DrawRequest{
-			Reservation: hold.ID{Node: 2, Boot: 1, Seq: seq}.String(), Origin: 2, Boot: 1,
-			Holds: []hold.Hold{{Budget: key, Amount: 10}}, WaitMS: 1, TTLMS: 60_000,
+			broken.Store(false)
+			n.await("healed", func() bool { return n.e.journal.Health() == nil && n.e.table.count.Load() == 0 })
+			for range 100 { // what the failed one had set aside is room again
+				if a := n.post("/v1/check", body); a.status != 200 || a.json["allowed"] != true {
+					t.Fatalf("answered %d %s", a.status, a.text)
+				}
+			}
 		})
-		mustDo(t, err)
-		answer, err := n.e.Handle(context.Background(), 2, MethodDraw, req)
-		if err != nil {
-			return DrawUnavailable
-		}
-		var reply DrawReply
-		mustDo(t, msgpack.Unmarshal(answer, &reply))
-		return reply.Status
 	}
-	n.await("the holder", func() bool { return draw(1) == DrawOK })
-	broken.Store(true)
-	if got := draw(2); got == DrawOK {
-		t.Error("a draw was granted and not written down")
-	}
-	broken.Store(false)
 }
 
 func TestAnAcceptedEventSurvivesAPowerCut(t *testing.T) {

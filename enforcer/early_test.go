@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -12,7 +13,6 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/bursar-dev/bursar/enforcer/hold"
 	"github.com/bursar-dev/bursar/fsm"
 )
 
@@ -43,6 +43,14 @@ func (nd *simNode) early(id string, amount int64, reservation string) (outcome f
 	return items[0].Outcome
 }
 
+// drawnEarly reports whether an event in the node's outbox draws on anything.
+func (nd *simNode) drawnEarly() (drawn bool) {
+	nd.e.ship.each(func(sh *shipment) {
+		drawn = drawn || slices.ContainsFunc(sh.ev.Charges, func(l fsm.Charge) bool { return l.Drawn > 0 })
+	})
+	return drawn
+}
+
 func TestEventsAreTakenBeforeTheBootBegins(t *testing.T) {
 	for _, crash := range []string{"of the process", "of the machine"} {
 		for _, again := range []bool{false, true} {
@@ -69,17 +77,17 @@ func TestEventsAreTakenBeforeTheBootBegins(t *testing.T) {
 						time.Sleep(100 * time.Millisecond)
 						nd.early("later", 3, "")
 					}
-					time.Sleep(11 * time.Minute) // the reservation is settling: it does not expire
+					time.Sleep(2 * time.Minute) // the reservation is settling: it does not expire
 					nd.set(&nd.shut, true)
 					s.elect(1)
 					time.Sleep(time.Second)
 					// Drawn on what was held, and the process's own room once that is known.
-					sl := nd.e.slot(s.budget(num).Key)
-					sl.mu.Lock()
-					if crash == "of the process" && sl.overdraft != 0 || sl.pending < 30 || sl.heldNow() != 10 {
-						t.Errorf("not drawn: pending %d, overdraft %d, held %d", sl.pending, sl.overdraft, sl.heldNow())
-					}
-					sl.mu.Unlock()
+					nd.e.ship.each(func(sh *shipment) {
+						l := sh.ev.Charges[0]
+						if (sh.ev.ID == "with" || crash == "of the process") && (l.Drawn != l.Amount || l.On != nd.num) {
+							t.Errorf("%s is not drawn: %+v", sh.ev.ID, l)
+						}
+					})
 					nd.set(&nd.shut, false)
 					time.Sleep(5 * time.Second)
 					want := int64(37)
@@ -116,7 +124,7 @@ func TestAnEarlyEventDrawsOnNoLeaseThatIsGone(t *testing.T) {
 		for i := range 9 {
 			nd.early(fmt.Sprint("evt-", i), 10, "")
 		}
-		if nd.e.slot(key).pending != 0 {
+		if nd.drawnEarly() {
 			t.Error("early events are drawn")
 		}
 		nd.set(&nd.late, false)
@@ -138,12 +146,12 @@ func TestAnEarlyEventIsDurableWithItsDrawsBeforeItIsSent(t *testing.T) {
 	var begun atomic.Bool
 	st.s.begun = begun.Load
 	draws := 0
-	st.s.draw = func(ev *fsm.Event) (left surplus, err error) {
+	st.s.draw = func(sh *shipment) error {
 		if draws++; draws == 1 {
-			return left, ErrUnavailable
+			return ErrUnavailable
 		}
-		ev.Charges = []fsm.Charge{{Amount: 5, Drawn: 5, On: 1}}
-		return left, nil
+		sh.ev.Charges = []fsm.Charge{{Amount: 5, Drawn: 5, On: 1}}
+		return nil
 	}
 	sh, _ := st.s.claim(&fsm.Event{Account: "acme", ID: "a"}, admitBatch(t, st.s, 1))
 	sh.undrawn = true
@@ -182,17 +190,17 @@ func TestAnEarlyEventIsDurableWithItsDrawsBeforeItIsSent(t *testing.T) {
 
 // Node 2 misses a new budget, and then takes the event of a call that another node has held on it.
 func TestAnEventChargesABudgetThatItsNodeHadMissed(t *testing.T) {
-	const long = fsm.DefaultMaxStaleness + time.Second
+	const ages = fsm.DefaultMaxStaleness + time.Second
 	for _, c := range []struct {
 		name          string
 		away          time.Duration
 		before, after func(*simNode) // the event
 	}{
-		{"restarted", long, restarted, func(*simNode) {}},
-		{"restarted twice", long, restarted, restarted},
+		{"restarted", ages, restarted, func(*simNode) {}},
+		{"restarted twice", ages, restarted, restarted},
 		{"cut off a moment ago", 0, func(*simNode) {}, func(*simNode) {}},
-		{"cut off", long, func(*simNode) {}, func(*simNode) {}},
-		{"cut off, then restarted", long, func(*simNode) {}, restarted},
+		{"cut off", ages, func(*simNode) {}, func(*simNode) {}},
+		{"cut off, then restarted", ages, func(*simNode) {}, restarted},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			inSim(t, func(t *testing.T) {
@@ -285,7 +293,7 @@ func TestNoRefusalCountsAnEarlyEventTwice(t *testing.T) {
 		num := s.assign("team", 100, fsm.EveryNever)
 		nd := s.node(1)
 		res := nd.mustReserve(60)
-		nd.mustRefuseAsHolder(num, 41)
+		nd.mustRefuse(41)
 		s.elect(0)
 		restarted(nd)
 		nd.early("evt", 60, res)
@@ -305,45 +313,26 @@ func TestNoRefusalCountsAnEarlyEventTwice(t *testing.T) {
 	})
 }
 
-// The holder takes the event of a call of another node, because the origin does not answer.
+// A node takes the event of a call of another node, because the origin does not answer.
 func TestNoRefusalCountsTheEventOfAStandInTwice(t *testing.T) {
 	inSim(t, func(t *testing.T) {
 		s := newSim(t, 3, 49)
 		defer s.close()
 		num := s.assign("team", 100, fsm.EveryNever)
-		holder, origin := s.node(1), s.node(2)
+		standIn, origin := s.node(1), s.node(2)
 		res := origin.mustReserve(60)
-		holder.mustRefuseAsHolder(num, 41)
+		standIn.mustRefuse(41)
 		origin.set(&origin.deaf, true)
-		holder.set(&holder.shut, true)
-		holder.early("evt", 60, res)
-		if d, err := holder.check(40, 0); err == nil && !d.Allowed {
+		standIn.set(&standIn.shut, true)
+		standIn.early("evt", 60, res)
+		if d, err := standIn.check(40, 0); err == nil && !d.Allowed {
 			t.Fatalf("40 are free, and refused\n%s", s.state(num))
 		}
-		holder.set(&holder.shut, false)
+		standIn.set(&standIn.shut, false)
 		time.Sleep(5 * time.Second)
-		holder.mustReserve(40)
-		if d, err := holder.check(1, 60_000); err != nil || d.Allowed {
+		standIn.mustReserve(40)
+		if d, err := standIn.check(1, 60_000); err != nil || d.Allowed {
 			t.Errorf("nothing is free, want a refusal: %+v, %v\n%s", d, err, s.state(num))
-		}
-	})
-}
-
-func TestASlotStartsWithWhatWasEndingBeforeItsBudgetWasKnown(t *testing.T) {
-	inSim(t, func(t *testing.T) {
-		s := newSim(t, 3, 50)
-		defer s.close()
-		nd := s.node(2)
-		nd.set(&nd.late, true)
-		key := s.budget(s.assign("team", 1_000, fsm.EveryNever)).Key
-		nd.e.restoreHold(key, 60)
-		nd.e.noteEnding([]hold.Placed{{Budget: key, Amount: 60, On: 2}}, 1)
-		nd.set(&nd.late, false)
-		s.settle()
-		sl := nd.e.lockSlot(key)
-		defer sl.mu.Unlock()
-		if sl.ending != 60 {
-			t.Errorf("%d is about to be free, want 60", sl.ending)
 		}
 	})
 }

@@ -1,8 +1,8 @@
 package enforcer
 
 import (
+	"errors"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
@@ -37,40 +37,36 @@ func TestALimitCutLeavesHoldsOfAPeriodThatHasEnded(t *testing.T) {
 	})
 }
 
-// After a restart the log is applied again. On the way, a lease may be smaller than what this node held already.
+// The replica has lost its tail, so the node applies the log again. On the way, its lease is smaller than what it holds.
 func TestALeaseMayBeTooSmallUntilTheLogHasBeenAppliedAgain(t *testing.T) {
-	for _, caughtUp := range []bool{false, true} {
-		if caughtUp && invariants.Enabled {
-			continue // that build panics where the node would take itself out of service
+	onSim(t, 1_000, func(t *testing.T, s *sim, num uint64) {
+		nd := s.node(2)
+		mustDo(t, nd.m.Flush())
+		for range 80 { // more than is applied at once
+			s.commit(fsm.Tick{})
 		}
-		inSim(t, func(t *testing.T) {
-			n := newSoloNode(t)
-			if a := n.post("/v1/check", `{"account":"acme","entities":["alice"],"usage":{"tokens":600},"reserve_ttl_ms":60000}`); a.json["allowed"] != true {
-				t.Fatal(a.text)
-			}
-			time.Sleep(tick)
-			synctest.Wait() // the node has heard the leader, and reads nothing of what is changed here
-			if !caughtUp {
-				n.e.opened = n.e.now() + time.Hour.Milliseconds() // nothing that was committed since is applied yet
-			}
-			n.e.book.each(func(s *slot) {
-				if s.limit.Load() != 1000 {
-					return
-				}
-				s.mu.Lock()
-				defer s.mu.Unlock()
-				b := s.b
-				b.Leases = []fsm.Lease{{Node: n.e.c.Node, Amount: 100}}
-				s.setBudget(b, s.index+1, n.e.roster.Load())
-				s.rebase(0)
-				n.e.changed(s)
-				if avail := s.avail.Load(); avail > 0 {
-					t.Errorf("%d are given out beside what is held", avail)
-				}
-			})
-			if broken := n.e.broken.Load(); broken != caughtUp {
-				t.Errorf("caught up: %v, out of service: %v", caughtUp, broken)
-			}
-		})
+		nd.send(fsm.Part{Asks: []fsm.Ask{{Budget: s.budget(num).Key, NeedSum: 90}}})
+		s.settle()
+		nd.mustReserve(150)
+		mustDo(t, nd.e.journal.Close())
+		nd.powerCut(0)
+		nd.start()
+		nd.awaitReady()
+		s.wantRoom(num, 850)
+	})
+}
+
+// A node whose lease has shrunk under its reservations cannot know what it may give.
+func TestANodeWhoseBooksDoNotAddUpStopsAdmitting(t *testing.T) {
+	if invariants.Enabled {
+		t.Skip("this build panics instead")
+	}
+	n := newSoloNode(t)
+	if a := n.post("/v1/check", `{"account":"acme","entities":["alice"],"usage":{"tokens":60},"reserve_ttl_ms":60000}`); a.json["allowed"] != true {
+		t.Fatal(a.text)
+	}
+	n.commit(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: n.e.boot.Load(), Releases: []fsm.Release{{Seq: 99, Budget: n.tokens(), Amount: 1_000}}}}})
+	if err := n.e.Ready(); !errors.Is(err, errBroken) {
+		t.Errorf("%v, want %v", err, errBroken)
 	}
 }

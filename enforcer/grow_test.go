@@ -95,12 +95,12 @@ func (nd *simNode) grow(id hold.ID, step uint32, add int64) ExtendReply {
 	}
 }
 
-// What a hold has grown by on another node is still set aside there after that node has restarted, and after its origin has.
-func TestAHoldThatGrewElsewhereOutlivesBothProcesses(t *testing.T) {
+func TestWhatARowHasGrownByOutlivesAllProcesses(t *testing.T) {
 	inSim(t, func(t *testing.T) {
 		s := newSim(t, 3, 7)
 		defer s.close()
-		num, id := drawn(t, s) // 6 of 10
+		num := s.assign("team", 10, fsm.EveryNever)
+		id, _ := s.node(2).reserveFor(6, long)
 		s.node(3).mustGrow(id, 1, 3)
 		s.node(3).mustGrow(id, 1, 3) // the same
 		for _, n := range []fsm.NodeNum{1, 2} {
@@ -127,78 +127,16 @@ func TestAHoldThatGrewElsewhereOutlivesBothProcesses(t *testing.T) {
 	})
 }
 
-// A hold that began on its node's own lease and grew on another's is charged where it is held.
-func TestAHoldOnTwoNodesIsChargedOnBoth(t *testing.T) {
-	inSim(t, func(t *testing.T) {
-		s := newSim(t, 3, 8)
-		defer s.close()
-		num := s.assign("team", 100, fsm.EveryNever)
-		id, _ := hold.ParseID([]byte(s.node(2).mustReserve(5)))
-		s.consolidate(num, 90) // on node 1
-		s.node(2).mustGrow(id, 1, 60)
-		var holds []hold.Placed
-		s.node(2).e.table.with(id, func(_ *tableShard, r *reservation, _ *ending) { holds = append(holds, r.holds...) })
-		if len(holds) != 2 {
-			t.Fatalf("held is %+v, want some on each of two nodes\n%s", holds, s.state(num))
+func TestAHoldThatOutgrowsItsLeaseBecomesOneRow(t *testing.T) {
+	onSim(t, 100, func(t *testing.T, s *sim, num uint64) {
+		nd := s.node(2)
+		id, _ := nd.reserveFor(5, time.Minute)
+		nd.mustGrow(id, 1, 60)
+		if key := s.budget(num).Key; s.row(id).Of(key) != 65 || nd.e.Reserved(key) != 0 {
+			t.Fatalf("want a row of 65, and nothing on the lease\n%s", s.state(num))
 		}
-		if err := s.node(2).ingest("e", 63, id.String()); err != nil {
-			t.Fatal(err)
-		}
-		s.settle()
-		time.Sleep(time.Second)
-		b := s.budget(num)
-		if b.Used != 63 || b.Free() < 0 {
-			t.Errorf("used %d, want 63\n%s", b.Used, s.state(num))
-		}
-		for _, nd := range s.nodes {
-			if r := nd.e.Reserved(b.Key); r != 0 {
-				t.Errorf("node %d still has %d set aside\n%s", nd.num, r, s.state(num))
-			}
-		}
-	})
-}
-
-// A request to raise a draw that comes after it was taken back, or after a later one, does nothing.
-func TestALateRequestToGrowDoesNothing(t *testing.T) {
-	inSim(t, func(t *testing.T) {
-		s := newSim(t, 3, 9)
-		defer s.close()
-		num, id := drawn(t, s)
-		holder := s.node(1).e
-		held := func() (sum int64) {
-			r, _ := holder.draws.record(id)
-			for _, h := range r.Holds {
-				sum += h.Amount
-			}
-			return sum
-		}
-		key := s.budget(num).Key
-		raise := func(order uint64, to int64) DrawStatus {
-			return holder.handleDraw(t.Context(), &DrawRequest{Reservation: id.String(), Origin: 2, Boot: s.node(2).e.boot.Load(), Order: order, Holds: []hold.Hold{{Budget: key, Amount: to}}, TTLMS: 60_000, WaitMS: 1_000}).Status
-		}
-		lower := func(order uint64, to int64) {
-			mustDo(t, holder.handleLower(id, &LowerRequest{Order: order, Holds: []hold.Hold{{Budget: key, Amount: to}}}))
-		}
-		boot := s.node(2).e.boot.Load() << 32
-		for i, step := range []struct {
-			do   func()
-			want int64
-		}{
-			{func() { raise(boot+1, 8) }, 8},
-			{func() { raise(boot+1, 8) }, 8},
-			{func() { lower(boot+1, 6) }, 6},
-			{func() { raise(boot+1, 8) }, 6}, // late
-			{func() { lower(boot+2, 6) }, 6}, // of a request that has not come
-			{func() { raise(boot+2, 8) }, 6},
-			{func() { raise(boot+3, 9) }, 9},
-			{func() { lower(boot+2, 6) }, 9}, // late
-			{func() { lower(lastOrder, 1) }, 1},
-			{func() { raise(boot+4, 9) }, 1},
-		} {
-			if step.do(); held() != step.want {
-				t.Fatalf("step %d: %d are held, want %d\n%s", i, held(), step.want, s.state(num))
-			}
-		}
+		mustDo(t, nd.ingest("e", 63, id.String()))
+		s.wantRoom(num, 37)
 	})
 }
 
@@ -206,21 +144,12 @@ func TestWhatAHoldHasGrownByOutlivesTheProcess(t *testing.T) {
 	inSim(t, func(t *testing.T) {
 		s := newSim(t, 3, 10)
 		defer s.close()
-		num := s.assign("team", 10, fsm.EveryNever)
+		num := s.assign("team", 100, fsm.EveryNever)
 		id, _ := hold.ParseID([]byte(s.node(2).mustReserve(1)))
 		s.node(2).mustGrow(id, 1, 8)
 		s.node(2).kill()
 		s.node(2).start()
 		s.node(2).awaitReady()
-		for _, want := range []bool{true, false} {
-			d, err := s.node(3).check(1, 60_000)
-			for try := 0; err != nil && try < 50; try++ {
-				time.Sleep(20 * time.Millisecond)
-				d, err = s.node(3).check(1, 60_000)
-			}
-			if err != nil || d.Allowed != want {
-				t.Fatalf("9 of 10 are held: %+v, %v, want allowed %v\n%s", d, err, want, s.state(num))
-			}
-		}
+		s.wantRoom(num, 91)
 	})
 }

@@ -19,15 +19,11 @@ func FuzzPeerRequest(f *testing.F) {
 	key := fsm.BudgetKey{Assignment: 1}
 	id := hold.ID{Node: 2, Boot: 1, Seq: 7}.String()
 	for method, req := range map[Method]any{
-		MethodDraw:      &DrawRequest{Reservation: id, Origin: 2, Boot: 1, Holds: []hold.Hold{{Budget: key, Amount: 5}}, WaitMS: 1, TTLMS: 1_000},
-		MethodCancel:    &CancelRequest{Reservation: id, Origin: 2},
 		MethodExtend:    &ExtendRequest{Reservation: id, TTLMS: 5_000},
 		MethodRelease:   &ReleaseRequest{Reservation: id},
 		MethodIngest:    &IngestRequest{Events: []fsm.Event{{Account: "acme", ID: "e", Entities: []string{"alice"}, Usage: []fsm.Quantity{{Capability: fsm.CapTokens, Amount: 5}}}}},
-		MethodSyncDraws: &SyncDrawsRequest{Origin: 2, Boot: 1, Keep: []string{id}},
-		MethodKeepDraw:  &KeepDrawRequest{Reservation: id, TTLMS: 5_000},
-		MethodLive:      &LiveRequest{Reservations: []string{id}},
-		MethodFirm:      &FirmRequest{Reservation: id},
+		MethodHolds:     &HoldsRequest{Budgets: []fsm.BudgetKey{key}},
+		1:               &ReleaseRequest{Reservation: id}, // a method of older programs
 		MethodRejected:  &RejectedRequest{Account: "acme"},
 		MethodKeepRates: &KeepRatesRequest{Copies: []rate.Copy{{Limit: rate.Limit{Amount: 1, Every: 1, Burst: 1}}}},
 		MethodRefusals:  &RefusalsRequest{Account: "acme", Limit: 10},

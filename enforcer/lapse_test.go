@@ -12,9 +12,14 @@ import (
 // abandoned has a node reserve for a call that nobody will report, and returns the reservation.
 func (nd *simNode) abandoned(event string, amount int64) hold.ID {
 	nd.s.t.Helper()
+	return nd.abandonedFor(event, amount, 2*time.Second)
+}
+
+func (nd *simNode) abandonedFor(event string, amount int64, ttl time.Duration) hold.ID {
+	nd.s.t.Helper()
 	d := new(Decision)
 	c := &Call{
-		Account: []byte(simAccount), Entities: [][]byte{[]byte("alice")}, ReserveTTL: 2_000, OnExpiry: []byte(event),
+		Account: []byte(simAccount), Entities: [][]byte{[]byte("alice")}, ReserveTTL: ttl.Milliseconds(), OnExpiry: []byte(event),
 		Usage: []Usage{{Capability: []byte(fsm.CapRequests), Amount: amount}},
 	}
 	if err := nd.e.Check(context.Background(), c, d); err != nil || !d.Allowed {

@@ -146,7 +146,7 @@ func TestUsageOfARemovedChildIsChargedToTheKeysAboveIt(t *testing.T) {
 func TestANodeLetsGoOfTheBudgetOfARemovedChild(t *testing.T) {
 	n := newEvesNode(t)
 	var reservations []string
-	for range 2 { // the refusal makes this node the holder
+	for range 2 { // the refusal makes the budget tight
 		held, _ := n.post("/v1/check", fmt.Sprintf(`{"key":%q,"usage":{"tokens":60},"reserve_ttl_ms":60000}`, secretOf(3))).json["reservation"].(string)
 		reservations = append(reservations, held)
 	}
@@ -155,10 +155,10 @@ func TestANodeLetsGoOfTheBudgetOfARemovedChild(t *testing.T) {
 	kept := func() bool { // by the agent, which looks at it on every tick
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		return s.b.Leased && s.b.Holder == s.me || !s.idle()
+		return s.Budget().Leased || s.Reserved() > 0
 	}
 	if !kept() {
-		t.Fatal("the node does not hold the rest of the budget to begin with")
+		t.Fatal("the node has no slot of the budget to begin with")
 	}
 	n.commit(access.Body(access.RevokeKey{Account: "acme", ID: "key_3"}))
 	n.commitAt(access.ChildGrace+time.Second, access.Body(access.SweepChildren{Account: "acme", Top: "key_1"}))

@@ -3,7 +3,6 @@ package enforcer
 import (
 	"errors"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/bursar-dev/bursar/enforcer/hold"
@@ -32,34 +31,19 @@ func TestANodeWithoutALeaderSaysSoonThatItCannotKnow(t *testing.T) {
 	})
 }
 
-// waiting is a node on which half of a budget of 1000 tokens is undecided, so that a check for more than that waits.
-// It needs virtual time: on a busy machine, the node gives back what nobody uses, and checks lose their patience.
+// waiting is a node of whose budget of 1000 tokens another node has half, so that a check for more than that
+// waits until decide gives it back. It needs virtual time: on a busy machine, checks lose their patience.
 func waiting(t *testing.T) (n *soloNode, check func(*Call) (*Decision, error), decide func()) {
 	n = newSoloNode(t)
 	check = func(c *Call) (*Decision, error) {
 		d := new(Decision)
 		return d, n.e.Check(t.Context(), c, d)
 	}
-	all := fsm.Quantity{Capability: fsm.CapTokens, Amount: 1000}
-	d, err := check(callFor([]string{"alice"}, 60_000, all))
-	id, _ := hold.ParseID(d.Reservation[:d.ReservationN])
-	if _, released := n.e.Release(t.Context(), id, ""); err != nil || !d.Allowed || released != nil {
-		t.Fatalf("%+v, %v, %v", d, err, released)
-	}
-	synctest.Wait()
-	var s *slot
-	n.e.book.each(func(other *slot) {
-		if other.limit.Load() == 1000 {
-			s = other
-		}
-	})
-	s.undecide(500)
-	if _, ok := s.take(500); !ok {
-		t.Fatalf("%d of 1000 are there", s.avail.Load())
-	}
+	n.commit(fsm.AdmitNode{Name: "n2", Addr: "y"})
+	n.commit(fsm.BootNode{Node: 2, Boot: 1})
+	n.commit(fsm.Reconcile{Parts: []fsm.Part{{Node: 2, Boot: 1, Asks: []fsm.Ask{{Budget: n.tokens(), NeedSum: 500}}}}})
 	return n, check, func() {
-		n.e.give(s, 500)
-		n.e.decided(s, 500)
+		n.commit(fsm.Reconcile{Parts: []fsm.Part{{Node: 2, Boot: 1, Releases: []fsm.Release{{Seq: 1, Budget: n.tokens(), Amount: 1_000}}}}})
 	}
 }
 

@@ -69,7 +69,7 @@ func (p *soloPeers) Reconcile(_ context.Context, part *fsm.Part) (*ReconcileRepl
 	}
 	p.heard.Store(time.Now().UnixNano())
 	reply := &ReconcileReply{Leader: 1}
-	if len(part.Events)+len(part.Releases)+len(part.Asks)+len(part.Exits) == 0 {
+	if part.Empty() {
 		return reply, nil
 	}
 	p.parts.Add(1)
@@ -341,4 +341,17 @@ func mustDo(t testing.TB, errs ...error) {
 	if err := errors.Join(errs...); err != nil {
 		t.Fatal(err)
 	}
+}
+
+// tokens returns the team's present budget of tokens.
+func (n *soloNode) tokens() (key fsm.BudgetKey) {
+	n.m.View(func(v *fsm.View) {
+		for _, a := range v.Assignments("acme", "team") {
+			if a.Capability == fsm.CapTokens {
+				key.Assignment = a.Num
+				key.Start, _ = a.Cadence.Period(time.Now().UnixMilli())
+			}
+		}
+	})
+	return key
 }

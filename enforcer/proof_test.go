@@ -25,26 +25,26 @@ func TestNoAnswerInTimeIsNoRefusal(t *testing.T) {
 	})
 }
 
-func TestAHolderWithoutALeaderRefusesNothingByHearsay(t *testing.T) {
+func TestANodeWithoutALeaderRefusesNothingByHearsay(t *testing.T) {
 	inSim(t, func(t *testing.T) {
 		s := newSim(t, 3, 32)
 		defer s.close()
 		num := s.assign("team", 100, fsm.EveryNever)
-		s.consolidate(num, 101)
-		holder := s.node(1)
-		holder.mustReserve(100)
-		if d, err := holder.check(1, 60_000); err != nil || d.Code != CodeBudgetExhausted {
+		s.tighten(num)
+		nd := s.node(1)
+		nd.mustReserve(100)
+		if d, err := nd.check(1, 60_000); err != nil || d.Code != CodeBudgetExhausted {
 			t.Fatalf("answered %s, %v with everything given out", d.Code, err)
 		}
 		s.elect(0)
 		time.Sleep(600 * time.Millisecond) // what is set free elsewhere does not arrive any more
-		if d, err := holder.check(1, 60_000); !errors.Is(err, ErrUnavailable) {
+		if d, err := nd.check(1, 60_000); !errors.Is(err, ErrUnavailable) {
 			t.Errorf("answered %s, %v without having heard a leader", d.Code, err)
 		}
 	})
 }
 
-func TestRoomThatWasAnsweredAsFreeIsNotRefusedByTheHolder(t *testing.T) {
+func TestRoomThatWasAnsweredAsFreeIsNotRefused(t *testing.T) {
 	inSim(t, func(t *testing.T) {
 		s := newSim(t, 3, 33)
 		defer s.close()
@@ -53,12 +53,15 @@ func TestRoomThatWasAnsweredAsFreeIsNotRefusedByTheHolder(t *testing.T) {
 		if !ok {
 			t.Fatal("not a reservation id")
 		}
-		s.consolidate(num, 1_001)
+		s.tighten(num)
 		s.node(1).mustReserve(900)
+		behind := s.node(3)
+		s.settle()
+		behind.set(&behind.late, true)
 		if reply, err := s.node(2).e.Release(t.Context(), held, simAccount); err != nil || reply.Code != "" {
 			t.Fatalf("release: %+v, %v", reply, err)
 		}
-		if d, err := s.node(1).check(1, 60_000); err == nil && !d.Allowed {
+		if d, err := behind.check(1, 60_000); err == nil && !d.Allowed {
 			t.Errorf("refused after 100 were answered as free: %+v\n%s", d.Denied, s.state(num))
 		}
 	})

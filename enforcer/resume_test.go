@@ -1,7 +1,6 @@
 package enforcer
 
 import (
-	"bytes"
 	"testing"
 	"time"
 
@@ -9,8 +8,8 @@ import (
 )
 
 // A node whose machine has crashed gives nothing back until its watermark has
-// passed and it knows what others had drawn on it. What another node became the
-// holder of meanwhile, it gives up then, though nothing touches those budgets any more.
+// passed. Its leases of budgets that became tight meanwhile
+// go back then, though nothing touches those budgets any more.
 func TestNodePaysItsDebtsOnceItsWatermarkHasPassed(t *testing.T) {
 	inSim(t, func(t *testing.T) {
 		s := newSim(t, 3, 1)
@@ -20,21 +19,18 @@ func TestNodePaysItsDebtsOnceItsWatermarkHasPassed(t *testing.T) {
 		back.kill()
 		back.start()
 		back.e.admitFrom.Store(time.Now().Add(3 * time.Second).UnixMilli())
-		back.e.recalling.Store(true)
 		time.Sleep(time.Second)
 		if d, err := s.node(3).check(95, 60_000); err == nil {
 			t.Fatalf("95 of 100 were decided while a node keeps 10 that it may have given out: %+v", d)
 		}
 		time.Sleep(4 * time.Second)
-		back.e.recalling.Store(false)
-		time.Sleep(time.Second)
 		if d, err := s.node(3).check(95, 60_000); err != nil || !d.Allowed {
 			t.Errorf("95 of 100, nothing used: %+v, %v\n%s", d, err, s.state(num))
 		}
 	})
 }
 
-// A limit is cut shortly before a period begins, so that its budget is consolidated
+// A limit is cut shortly before a period begins, so that its budget is tight
 // before anybody may use it, in entries that a node never sees: it gets a snapshot. The
 // node gives up what it was born with all the same.
 func TestNodePaysWhatItOwesOfAPeriodThatHasNotBegun(t *testing.T) {
@@ -50,13 +46,7 @@ func TestNodePaysWhatItOwesOfAPeriodThatHasNotBegun(t *testing.T) {
 			Cadence: fsm.Cadence{Every: fsm.EveryMinute, Timezone: "UTC"}, Enforcement: fsm.Hard, Mode: fsm.Cap,
 		}}}})
 		time.Sleep(500 * time.Millisecond) // the others have paid: nothing will touch that budget any more
-		var snap bytes.Buffer
-		if _, err := ahead.m.WriteSnapshot(&snap); err != nil {
-			t.Fatal(err)
-		}
-		s.mu.Lock()
-		behind.snap, behind.late = snap.Bytes(), false
-		s.mu.Unlock()
+		behind.catchUpBySnapshot(ahead)
 		time.Sleep(8 * time.Second)
 		if d, err := ahead.check(14, 60_000); err != nil || !d.Allowed {
 			t.Errorf("14 of 15, nothing used: %+v, %v\n%s", d, err, s.state(num))

@@ -122,7 +122,7 @@ func (st *shipTest) put(t *testing.T, ids ...string) []*shipment {
 }
 
 func (st *shipTest) see(id string, outcome fsm.EventOutcome) bool {
-	_, ok := st.s.applied(&fsm.EventApplied{Account: "acme", ID: id, Node: 1, Outcome: outcome})
+	ok := st.s.applied(&fsm.EventApplied{Account: "acme", ID: id, Node: 1, Outcome: outcome}) != nil
 	st.s.complete()
 	return ok
 }
@@ -275,7 +275,7 @@ func TestAnEarlierEventUnderItsIDDoesNotSettleAnother(t *testing.T) {
 	st := openShipTest(t, vfs.NewMem())
 	earlier := fsm.EventApplied{Account: "acme", ID: "a", Hash: st.put(t, "a")[0].ev.Hash, Node: 1, Outcome: fsm.Settled}
 	earlier.Hash[0]++
-	if _, ok := st.s.applied(&earlier); ok {
+	if st.s.applied(&earlier) != nil {
 		t.Error("an event is acknowledged because one with another body is in the ledger")
 	}
 	if !st.see("a", fsm.IDConflict) {
@@ -318,15 +318,15 @@ func TestOfTwoRestoredEventsWithOneIDTheLaterIsSent(t *testing.T) {
 func TestOnlyItsOwnCopySettlesAnEvent(t *testing.T) {
 	st := openShipTest(t, vfs.NewMem())
 	sh := st.put(t, "a")[0]
-	if _, ok := st.s.applied(&fsm.EventApplied{Account: "acme", ID: "a", Node: 2, Outcome: fsm.Settled}); ok {
+	if st.s.applied(&fsm.EventApplied{Account: "acme", ID: "a", Node: 2, Outcome: fsm.Settled}) != nil {
 		t.Error("another node's copy was taken for its own")
 	}
-	if _, ok := st.s.applied(&fsm.EventApplied{Account: "other", ID: "a", Node: 1, Outcome: fsm.Settled}); ok {
+	if st.s.applied(&fsm.EventApplied{Account: "other", ID: "a", Node: 1, Outcome: fsm.Settled}) != nil {
 		t.Error("another account's event was taken for its own")
 	}
 	seen := st.s.watch([]*shipment{sh})
-	own, ok := st.s.applied(&fsm.EventApplied{Account: "acme", ID: "a", Node: 1, Outcome: fsm.IDConflict})
-	if !ok || own != sh.ev {
+	own := st.s.applied(&fsm.EventApplied{Account: "acme", ID: "a", Node: 1, Outcome: fsm.IDConflict})
+	if own != sh {
 		t.Fatal("its own was not found")
 	}
 	select {
@@ -400,7 +400,7 @@ func TestARestartTakesUpWhatIsNotSettled(t *testing.T) {
 	mustDo(t, st.s.close())
 	st = openShipTest(t, fs, "c") // the replica has c, although nobody was told
 	pending := map[string]bool{}
-	st.s.pending(func(ev *fsm.Event) { pending[ev.ID] = true })
+	st.s.each(func(sh *shipment) { pending[sh.ev.ID] = true })
 	if d := cmp.Diff(map[string]bool{"b": true, "d": true}, pending); d != "" {
 		t.Error(d)
 	}

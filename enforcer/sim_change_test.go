@@ -54,7 +54,7 @@ func TestNothingIsOverspentOrLostWhenMachinesCrash(t *testing.T) {
 }
 
 // A node stops applying for a moment and gets a snapshot instead of what it has
-// missed, with holds, draws and pending lines of its own.
+// missed, with holds, rows and pending lines of its own.
 func TestNothingIsOverspentOrLostWhenSnapshotsAreInstalled(t *testing.T) {
 	for _, limit := range []int64{900, 300} {
 		underChange(t, 3, "team", &driver{limit: limit}, 24, 6*time.Second, func(s *sim, stop <-chan struct{}) {

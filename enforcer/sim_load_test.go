@@ -80,7 +80,7 @@ func (d *driver) granted(amount int64) {
 	}
 }
 
-// lost lists the live reservations that their origin, or a holder, does not know.
+// lost lists the live reservations that their origin does not know.
 func (d *driver) lost() (out string) {
 	for res, amount := range d.live {
 		id, _ := hold.ParseID([]byte(res))
@@ -88,20 +88,6 @@ func (d *driver) lost() (out string) {
 		origin.e.table.with(id, func(_ *tableShard, r *reservation, past *ending) {
 			if r == nil {
 				out += fmt.Sprintf("\n  %s of %d: gone at its origin: %+v", res, amount, past)
-				return
-			}
-			for _, h := range r.holds {
-				if h.On == id.Node {
-					continue
-				}
-				holder := d.s.node(h.On)
-				holder.e.draws.mu.Lock()
-				draw := holder.e.draws.byID[id]
-				over := holder.e.draws.over[id]
-				holder.e.draws.mu.Unlock()
-				if draw == nil {
-					out += fmt.Sprintf("\n  %s of %d: %+v is gone at its holder: over %d event %q", res, amount, h, over, r.event)
-				}
 			}
 		})
 	}
@@ -167,8 +153,8 @@ func (d *driver) call(id string, on func() *simNode, amount int64) (refused bool
 		d.unknown++
 		d.untold = d.untold || errors.Is(err, errEnded)
 		if s.lossy() {
-			// The answer of a draw was lost, perhaps: what it set aside is on its way
-			// back until a cancel has got through.
+			// The answer to a hold was lost, perhaps: its row stays
+			// until its end has got through.
 			d.returned = append(d.returned, giving{time.Now(), amount})
 		}
 		if !errors.Is(err, ErrUnavailable) {

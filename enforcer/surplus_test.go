@@ -24,7 +24,7 @@ func TestWhatAReservationHeldTooMuchIsHeldUntilItsEventIsApplied(t *testing.T) {
 	n.e.table.with(id, func(_ *tableShard, r *reservation, _ *ending) {
 		for _, h := range r.holds {
 			s := n.e.slot(h.Budget)
-			slots, before = append(slots, s), append(before, s.avail.Load())
+			slots, before = append(slots, s), append(before, s.Avail())
 		}
 	})
 	if len(slots) == 0 {
@@ -33,7 +33,7 @@ func TestWhatAReservationHeldTooMuchIsHeldUntilItsEventIsApplied(t *testing.T) {
 	free := func(what string, want int64) {
 		t.Helper()
 		for i, s := range slots {
-			if got := s.avail.Load() - before[i]; got != want {
+			if got := s.Avail() - before[i]; got != want {
 				t.Errorf("%s: %d more are free, want %d", what, got, want)
 			}
 		}
@@ -85,11 +85,11 @@ func TestWhatAnEventDrewBeyondItsReservationIsGivenBackWithIt(t *testing.T) {
 	mustDo(t, n.e.resolveIn(getScratch(), ev))
 	var before []int64
 	for _, l := range ev.Charges {
-		before = append(before, n.e.slot(l.Budget).avail.Load())
+		before = append(before, n.e.slot(l.Budget).Avail())
 	}
 	n.e.unaccept(ev, n.e.accept(ev))
 	for i, l := range ev.Charges {
-		if got := n.e.slot(l.Budget).avail.Load(); got != before[i] {
+		if got := n.e.slot(l.Budget).Avail(); got != before[i] {
 			t.Errorf("%v: %d are free, want %d as before", l.Budget, got, before[i])
 		}
 	}

@@ -13,47 +13,7 @@ import (
 
 // The traps that the simulation of the protocol found, by their numbers.
 
-// mustReserve reserves on a node, trying while it cannot know, and returns the reservation's text.
-func (nd *simNode) mustReserve(amount int64) string {
-	nd.s.t.Helper()
-	for range 100 {
-		d, err := nd.check(amount, 600_000)
-		if err == nil && d.Allowed {
-			return string(d.Reservation[:d.ReservationN])
-		}
-		if err == nil {
-			nd.s.t.Fatalf("node %d refuses %d: %s %+v", nd.num, amount, d.Code, d.Denied)
-		}
-		time.Sleep(10 * time.Millisecond)
-	}
-	nd.s.t.Fatalf("node %d cannot decide", nd.num)
-	return ""
-}
-
-// mustRefuseAsHolder asks for more than is left of a budget, which makes the node its holder.
-func (nd *simNode) mustRefuseAsHolder(budget uint64, amount int64) {
-	nd.s.t.Helper()
-	if d, err := nd.check(amount, 60_000); err != nil || d.Allowed || nd.s.budget(budget).Holder != nd.num {
-		nd.s.t.Fatalf("want a refusal by node %d as the holder: %+v, %v\n%s", nd.num, d, err, nd.s.state(budget))
-	}
-}
-
-// consolidate makes the leader the holder of a budget by asking for more than is free,
-// and waits until all others have given up what they had.
-func (s *sim) consolidate(num, limit uint64) {
-	s.t.Helper()
-	key, leader := s.budget(num).Key, s.leader
-	s.commit(fsm.Reconcile{Parts: []fsm.Part{{Node: 2, Boot: s.node(2).e.boot.Load(), Asks: []fsm.Ask{{Budget: key, NeedMin: int64(limit)}}}}})
-	for range 100 {
-		time.Sleep(20 * time.Millisecond)
-		if b := s.budget(num); b.Holder == leader && b.AllAcked([]fsm.NodeNum{1, 2, 3}) {
-			return
-		}
-	}
-	s.t.Fatalf("not consolidated\n%s", s.state(num))
-}
-
-func TestTrap2LevelsHeldOnDifferentNodesDoNotDeadlock(t *testing.T) {
+func TestTrap2TightLevelsDoNotDeadlock(t *testing.T) {
 	inSim(t, func(t *testing.T) {
 		s := newSim(t, 3, 2)
 		defer s.close()
@@ -113,43 +73,7 @@ func TestTrap4AReleaseOfTheBootBeforeIsVoid(t *testing.T) {
 	})
 }
 
-func TestTrap5AHolderThatRestartsRemembersDraws(t *testing.T) {
-	inSim(t, func(t *testing.T) {
-		s := newSim(t, 3, 5)
-		defer s.close()
-		num := s.assign("team", 10, fsm.EveryNever)
-		s.consolidate(num, 11)
-		res := s.node(2).mustReserve(6)
-		if s.node(2).e.Stats().Drawn.Load() == 0 {
-			t.Fatal("node 2 did not draw on the holder")
-		}
-		s.node(1).kill()
-		s.elect(3)
-		time.Sleep(200 * time.Millisecond)
-		s.node(1).start()
-		s.node(1).awaitReady()
-		s.elect(1)
-		time.Sleep(2 * time.Second)
-		admitted := int64(6)
-		for range 20 {
-			if d, err := s.node(1).check(1, 600_000); err == nil && d.Allowed {
-				admitted++
-			}
-		}
-		if admitted != 10 {
-			t.Errorf("%d admitted of 10\n%s", admitted, s.state(num))
-		}
-		if err := s.node(3).ingest("evt", 6, res); err != nil {
-			t.Error(err)
-		}
-		s.settle()
-		if b := s.budget(num); b.Used != 6 {
-			t.Errorf("used %d, want 6\n%s", b.Used, s.state(num))
-		}
-	})
-}
-
-func TestTrap6WhatADrawDidNotUseIsRoomOnceThatIsAnswered(t *testing.T) {
+func TestTrap6WhatARowDidNotUseIsRoomOnceThatIsAnswered(t *testing.T) {
 	inSim(t, func(t *testing.T) {
 		s := newSim(t, 3, 6)
 		defer s.close()
@@ -157,11 +81,11 @@ func TestTrap6WhatADrawDidNotUseIsRoomOnceThatIsAnswered(t *testing.T) {
 		if err := s.node(1).ingest("warm", 1, ""); err != nil { // lines of 1 put the threshold above what is left
 			t.Fatal(err)
 		}
-		s.consolidate(num, 11)
+		s.tighten(num)
 		s.node(1).mustReserve(1)
 		res := s.node(2).mustReserve(8)
 		if s.node(2).e.Stats().Drawn.Load() == 0 {
-			t.Fatal("node 2 did not draw on the holder")
+			t.Fatal("the reservation is no row")
 		}
 		if d, err := s.node(1).check(1, 60_000); err != nil || d.Allowed {
 			t.Fatalf("more than all is there: %+v, %v", d, err)
@@ -184,7 +108,7 @@ func TestTrap7RoomThatReturnsIsSeenByEveryNodeAtOnce(t *testing.T) {
 		s := newSim(t, 3, 7)
 		defer s.close()
 		num := s.assign("team", 10, fsm.EveryNever)
-		s.consolidate(num, 11)
+		s.tighten(num)
 		res := s.node(1).mustReserve(10)
 		for _, nd := range s.nodes {
 			d, err := nd.check(1, 60_000)
@@ -388,49 +312,6 @@ func TestTheLastUnitIsReachedFromOneNode(t *testing.T) {
 	}
 }
 
-// Found by model checking (fsm/spec). Node 2 trims, the message is lost, and another node
-// becomes the holder. If node 2's final word overtook the trim, the holder would count
-// all as given up and refuse what is in truth on its way to it.
-func TestTheFinalWordDoesNotOvertakeAnEarlierRelease(t *testing.T) {
-	inSim(t, func(t *testing.T) {
-		s := newSim(t, 3, 12)
-		defer s.close()
-		num := s.assign("team", 1_000, fsm.EveryNever)
-		nd := s.node(2)
-		nd.mustReserve(1)
-		s.disturb(faults{lose: 100})
-		key := s.budget(num).Key
-		s.commit(fsm.Reconcile{Parts: []fsm.Part{{Node: 2, Boot: nd.e.boot.Load(), Asks: []fsm.Ask{{Budget: key, NeedSum: 500}}}}})
-		slot := nd.e.book.find(key)
-		trimmed := func() int64 {
-			slot.mu.Lock()
-			defer slot.mu.Unlock()
-			return slot.releasing
-		}
-		for trimmed() == 0 {
-			time.Sleep(10 * time.Millisecond)
-		}
-		time.Sleep(20 * time.Millisecond) // the message is gone
-		s.disturb(faults{})
-		s.commit(fsm.Reconcile{Parts: []fsm.Part{{Node: 3, Boot: s.node(3).e.boot.Load(), Asks: []fsm.Ask{{Budget: key, NeedMin: 1_001}}}}})
-		s.settle()
-		for range 500 {
-			b := s.budget(num)
-			if b.Holder != 1 {
-				t.Fatalf("node 1 is to be the holder\n%s", s.state(num))
-			}
-			if d, err := s.node(1).check(999, 0); err == nil && !d.Allowed {
-				t.Fatalf("refused while %d are on their way\n%s", trimmed(), s.state(num))
-			}
-			if b.AllAcked([]fsm.NodeNum{1, 2, 3}) && trimmed() == 0 {
-				return
-			}
-			time.Sleep(time.Millisecond)
-		}
-		t.Fatalf("node 2 has not given up what it has\n%s", s.state(num))
-	})
-}
-
 // No event has charged the budget yet, and what is free is too little to share.
 func TestAnAskThatBringsNothingIsNotRepeated(t *testing.T) {
 	inSim(t, func(t *testing.T) {
@@ -452,26 +333,22 @@ func TestAnAskThatBringsNothingIsNotRepeated(t *testing.T) {
 	})
 }
 
-func TestANodeThatIsBehindAsksOnceATick(t *testing.T) {
-	inSim(t, func(t *testing.T) {
-		s := newSim(t, 3, 51)
-		defer s.close()
-		num := s.assign("team", 8, fsm.EveryNever)
+func TestANodeThatIsBehindDoesNotFloodTheLog(t *testing.T) {
+	onSim(t, 8, func(t *testing.T, s *sim, _ uint64) {
 		nd := s.node(2)
 		nd.set(&nd.late, true)
 		s.node(1).mustReserve(8)
-		s.node(1).mustRefuseAsHolder(num, 1)
+		s.node(1).mustRefuse(1)
+		before := s.commit(fsm.Tick{})
 		if d, err := nd.check(1, 60_000); err == nil {
 			t.Fatalf("decided while it is behind: %+v", d)
 		}
-		time.Sleep((quietTicks + 2) * tick) // the agent stops looking at the slot
-		before := nd.e.counters.Asks.Load()
 		time.AfterFunc(3*tick, func() { nd.set(&nd.late, false) })
 		if d, err := nd.check(1, 60_000); err != nil || d.Allowed {
 			t.Errorf("want a refusal once it has caught up: %+v, %v", d, err)
 		}
-		if asks := nd.e.counters.Asks.Load() - before; asks < 2 || asks > 4 {
-			t.Errorf("%d asks in three ticks", asks)
+		if n := s.commit(fsm.Tick{}) - before; n > 8 {
+			t.Errorf("two calls made %d entries", n)
 		}
 	})
 }
