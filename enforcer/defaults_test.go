@@ -143,16 +143,16 @@ func TestAChangedDefaultAppliesToTheNextCall(t *testing.T) {
 	})
 }
 
-func TestAHolderThatLagsDoesNotAnswerByTheOldDefault(t *testing.T) {
+func TestALeaderThatLagsDoesNotAnswerByTheOldDefault(t *testing.T) {
 	for _, limit := range []int64{3, 1} {
 		inSim(t, func(t *testing.T) {
 			s := newSim(t, 3, 1)
 			defer s.close()
 			s.commit(defaultOf("", "end_user", 2))
 			s.settle()
-			n, holder := s.node(2), s.node(1)
+			n, leader := s.node(2), s.node(1)
 			var last *Decision
-			for range 3 { // the refusal makes node 1 the holder
+			for range 3 { // the refusal makes the budget tight
 				if d, err := n.checkUser("u"); err == nil && d.Allowed {
 					last = d
 				}
@@ -165,8 +165,8 @@ func TestAHolderThatLagsDoesNotAnswerByTheOldDefault(t *testing.T) {
 			}
 			s.commit(defaultOf("", "end_user", limit))
 			s.settle()
-			holder.set(&holder.late, true)
-			time.AfterFunc(100*time.Millisecond, func() { holder.set(&holder.late, false) })
+			leader.set(&leader.late, true)
+			time.AfterFunc(100*time.Millisecond, func() { leader.set(&leader.late, false) })
 			if d, err := n.checkUser("u"); err != nil || d.Allowed != (limit == 3) {
 				t.Errorf("with a limit of %d: allowed %v, %v", limit, d.Allowed, err)
 			}
@@ -278,7 +278,11 @@ func TestABudgetForSomeModelsHoldsAndChargesOnlyThose(t *testing.T) {
 		s.settle()
 		n := s.node(1)
 		out := func(n int64) []Usage { return []Usage{{Capability: []byte(fsm.CapOutputTokens), Amount: n}} }
-		held := func() int64 { return n.e.Reserved(fsm.BudgetKey{Assignment: 1, Start: s.budget(1).Key.Start}) }
+		held := func() int64 {
+			s.settle()
+			b := s.budget(1)
+			return b.Held + n.e.Reserved(b.Key)
+		}
 		var last *Decision
 		for _, step := range []struct {
 			name string

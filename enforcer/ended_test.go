@@ -37,19 +37,18 @@ func TestALimitCutLeavesHoldsOfAPeriodThatHasEnded(t *testing.T) {
 	})
 }
 
-// The replica has lost its tail, so the node applies the log again. On the way, its lease is smaller than what it holds.
+// The replica has lost its state, so the node applies the log again. On the way, its lease is smaller than what it holds.
 func TestALeaseMayBeTooSmallUntilTheLogHasBeenAppliedAgain(t *testing.T) {
 	onSim(t, 1_000, func(t *testing.T, s *sim, num uint64) {
 		nd := s.node(2)
-		mustDo(t, nd.m.Flush())
 		for range 80 { // more than is applied at once
 			s.commit(fsm.Tick{})
 		}
 		nd.send(fsm.Part{Asks: []fsm.Ask{{Budget: s.budget(num).Key, NeedSum: 90}}})
 		s.settle()
 		nd.mustReserve(150)
-		mustDo(t, nd.e.journal.Close())
-		nd.powerCut(0)
+		nd.kill()
+		mustDo(t, nd.fs.RemoveAll("state"))
 		nd.start()
 		nd.awaitReady()
 		s.wantRoom(num, 850)

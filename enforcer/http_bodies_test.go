@@ -75,7 +75,7 @@ func TestWrongChecksAreRefusedByField(t *testing.T) {
 		{"nothing that could expire", check(`,"on_expiry":{"event_id":"e"}`), "on_expiry"},
 		{"no event to record", check(`,"reserve_ttl_ms":1000,"on_expiry":{}`), "on_expiry.event_id"},
 		{"something else to record", check(`,"reserve_ttl_ms":1000,"on_expiry":{"event_id":"e","x":1}`), "on_expiry.x"},
-		{"ttl too long", check(`,"reserve_ttl_ms":3600001`), "reserve_ttl_ms"},
+		{"ttl too long", check(`,"reserve_ttl_ms":172800001`), "reserve_ttl_ms"},
 		{"ttl negative", check(`,"reserve_ttl_ms":-1`), "reserve_ttl_ms"},
 		{"ttl fractional", check(`,"reserve_ttl_ms":1000.5`), "reserve_ttl_ms"},
 		{"ttl a string", check(`,"reserve_ttl_ms":"1000"`), "reserve_ttl_ms"},

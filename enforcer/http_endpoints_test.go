@@ -123,7 +123,7 @@ func TestReservationsAreReleasedAndExtended(t *testing.T) {
 		{"extend without ttl", id + "/extend", tokenAll, `{}`, 400, "invalid_request", "ttl_ms"},
 		{"extend for too short", id + "/extend", tokenAll, `{"ttl_ms":999}`, 400, "invalid_request", "ttl_ms"},
 		{"extend by 0", id + "/extend", tokenAll, `{"ttl_ms":0}`, 400, "invalid_request", "ttl_ms"},
-		{"extend for too long", id + "/extend", tokenAll, `{"ttl_ms":3600001}`, 400, "invalid_request", "ttl_ms"},
+		{"extend for too long", id + "/extend", tokenAll, `{"ttl_ms":172800001}`, 400, "invalid_request", "ttl_ms"},
 		{"extend without body", id + "/extend", tokenAll, ``, 400, "invalid_request", "body"},
 		{"another verb", id + "/renew", tokenAll, ``, 404, "not_found", ""},
 	} {

@@ -326,6 +326,7 @@ func TestWhatIsHeldOfASoftBudgetCountsWhenItTurnsHard(t *testing.T) {
 			row, _ := s.node(2).reserveFor(80, long)
 			s.node(3).mustReserve(5)
 			num := s.assign("alice", limit, fsm.EveryNever)
+			time.Sleep(time.Second) // node 3 asks for a lease of what it holds
 			s.wantRoom(num, left)
 			s.node(2).mustRelease(row)
 			s.wantRoom(num, limit-5)

@@ -57,7 +57,7 @@ func TestPlainChecksAreReadInOnePass(t *testing.T) {
 		{check(`,"ip":"300.1.1.1"`), false},
 		{check(`,"service_tier":"turbo"`), false},
 		{check(`,"reserve_ttl_ms":999`), false},
-		{check(`,"reserve_ttl_ms":3600001`), false},
+		{check(`,"reserve_ttl_ms":172800001`), false},
 		{check(`,"explain":"true"`), false},
 		{check(`,"account":"acme"`), false},
 		{check(`,"more":1`), false},

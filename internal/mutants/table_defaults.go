@@ -28,14 +28,6 @@ var defaultBugs = []bug{
 		in:     "enforcer",
 	},
 	{
-		name:   "defaults: a holder that lags answers a draw by the old limit",
-		breaks: "INV5: a call is refused after the default was raised, or passes after it was cut",
-		file:   "enforcer/draw.go",
-		old:    "Index: sc.ready}",
-		new:    "Index: 0}",
-		test:   "TestAHolderThatLagsDoesNotAnswerByTheOldDefault",
-	},
-	{
 		name:   "defaults: an early event does not wait for its subject's budget",
 		breaks: "the event charges nothing to the subject, which can spend that again",
 		file:   "enforcer/early.go",
@@ -55,8 +47,8 @@ var defaultBugs = []bug{
 		name:   "defaults: a value is forgotten in a period in which it has spent",
 		breaks: "it spends its limit twice",
 		file:   "fsm/subject_value.go",
-		old:    "if b.Used > 0 && b.end > now-budgetKeep {",
-		new:    "if b.Used < 0 {",
+		old:    "(b.Used > 0 || b.Held > 0)",
+		new:    "b.Held > 0",
 		test:   "TestAValueIsKeptWhileItsSpendOrItsExceptionCounts",
 	},
 }

@@ -1,6 +1,7 @@
 package enforcer
 
 import (
+	"errors"
 	"fmt"
 	"testing"
 	"time"
@@ -36,7 +37,7 @@ var plannedCalls = rapid.Custom(func(t *rapid.T) plannedCall {
 // cutOffPlan is one history. Each of the takers in turn reserves all that it can get. Those before
 // the cut also settle it.
 type cutOffPlan struct {
-	Leads                                      bool // node 2 leads until it is cut off, and so may be the holder
+	Leads                                      bool // node 2 leads until it is cut off
 	Calls                                      []plannedCall
 	TakersBefore, TakersCutOff, TakersWhenBack []fsm.NodeNum
 }
@@ -62,7 +63,7 @@ func TestCallersOfACutOffOriginGetExactlyTheLimit(t *testing.T) {
 
 // play returns what callers have spent or hold at the end.
 func (p cutOffPlan) play(t *testing.T) (got int64) {
-	const short, long = 5 * time.Second, 10 * time.Minute
+	const short = 5 * time.Second
 	s := newSim(t, 3, 67)
 	defer s.close()
 	s.assign("team", callersLimit, fsm.EveryNever)
@@ -70,7 +71,7 @@ func (p cutOffPlan) play(t *testing.T) (got int64) {
 	take := func(takers []fsm.NodeNum, settle bool) {
 		for _, n := range takers {
 			for got <= callersLimit {
-				d, err := s.node(n).check(1, long.Milliseconds())
+				d, err := s.node(n).check(1, maxLocalTTL)
 				if err != nil || !d.Allowed {
 					break
 				}
@@ -86,7 +87,7 @@ func (p cutOffPlan) play(t *testing.T) (got int64) {
 	}
 	ids := make([]hold.ID, len(p.Calls))
 	for i, c := range p.Calls {
-		ttl := long
+		ttl := time.Minute
 		if c.Expires {
 			ttl = short
 		}
@@ -108,7 +109,7 @@ func (p cutOffPlan) play(t *testing.T) (got int64) {
 	}
 	for i, c := range p.Calls {
 		if c.Released {
-			if _, err := origin.e.Release(t.Context(), ids[i], ""); err != nil {
+			if _, err := origin.e.Release(t.Context(), ids[i], ""); !errors.Is(err, ErrUnavailable) {
 				t.Fatal(err)
 			}
 		}
