@@ -84,10 +84,10 @@ func TestGrantedCallsAllocateNothing(t *testing.T) {
 		run(reserve)()
 	}
 	e.expireAll() // what has been is reused
-	if n := testing.AllocsPerRun(500, run(check)); n != 0 {
+	if n := leastAllocs(run(check)); n != 0 {
 		t.Errorf("a granted check allocates %v times", n)
 	}
-	if n := testing.AllocsPerRun(500, run(reserve)); n != 0 {
+	if n := leastAllocs(run(reserve)); n != 0 {
 		t.Errorf("a granted reservation allocates %v times", n)
 	}
 	if len(d.Remaining) != 2 || d.ReservationN != hold.IDLen {

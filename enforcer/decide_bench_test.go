@@ -357,6 +357,12 @@ func (e *Enforcer) expireAll() {
 	for e.expire(e.now() + 120_000); e.table.count.Load() > 0; {
 		time.Sleep(100 * time.Microsecond)
 	}
+	_ = e.m.Flush() // their markers would be written while something else is measured
+}
+
+// leastAllocs returns what run allocates. The count includes the node's background work, which can only add to it.
+func leastAllocs(run func()) float64 {
+	return min(testing.AllocsPerRun(500, run), testing.AllocsPerRun(500, run), testing.AllocsPerRun(500, run))
 }
 
 // request fills in a check of the first caller.
@@ -415,12 +421,11 @@ func TestHotPathsAllocateNothing(t *testing.T) {
 // pin fails the test if run allocates once what it reuses has been made.
 func pin(t *testing.T, name string, g *grove, run func()) {
 	t.Helper()
-	const first, runs = 2_000, 500
-	for range first {
+	for range 2_000 {
 		run()
 	}
 	g.e.expireAll()
-	if n := testing.AllocsPerRun(runs, run); n != 0 {
+	if n := leastAllocs(run); n != 0 {
 		t.Errorf("%s: %v allocations", name, n)
 	}
 	g.e.expireAll()

@@ -16,7 +16,7 @@ func (n *soloNode) sellAt(factor fsm.CostRate) {
 }
 
 func creditsNode(t *testing.T) *soloNode {
-	n := pricedNode(t, fsm.Version3)
+	n := pricedNode(t, fsm.LatestVersion)
 	n.sellAt(1)
 	n.assign("team", "credits", 500, fsm.EveryMonth, fsm.Hard)
 	return n

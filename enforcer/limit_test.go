@@ -171,7 +171,7 @@ func TestCallsWithTwoRateLimitsAllocateNothing(t *testing.T) {
 			run()
 		}
 		e.expireAll() // what has been is reused
-		if n := testing.AllocsPerRun(500, run); n != 0 {
+		if n := leastAllocs(run); n != 0 {
 			t.Errorf("ttl %d: %v allocations", ttl, n)
 		}
 	}
