@@ -319,11 +319,9 @@ func (e *Enforcer) beginBoot(b *batch, w fsm.Witness) {
 	if e.roster.Load().self.Boot != e.boot.Load() {
 		return
 	}
-	e.resuming.Lock()
-	defer e.resuming.Unlock()
 	e.resume(b)
 	b.follow(w)
-	e.begun.Store(true)
+	e.ship.resume(func(ev *fsm.Event) []pendingCharge { return e.pend(ev, true) }, &e.begun)
 	close(e.begin)
 	e.payDebts()
 }

@@ -328,10 +328,6 @@ func (e *Enforcer) claim(items []*IngestItem, batch *shipBatch) (recs []recordin
 
 // storeClaimed makes the claimed events pending, and then durable.
 func (e *Enforcer) storeClaimed(recs []recording) error {
-	if !e.begun.Load() {
-		e.resuming.RLock()
-		defer e.resuming.RUnlock()
-	}
 	var fresh []*shipment
 	var unpriced, uncertain, unattributed uint64
 	for i := range recs {
@@ -340,7 +336,7 @@ func (e *Enforcer) storeClaimed(recs []recording) error {
 			continue
 		}
 		switch r.sh.undrawn = r.it.early || e.decidedElsewhere(r.sh.ev); {
-		case !e.begun.Load(): // resume counts it
+		case !e.begun.Load() && e.ship.postpone(r.sh):
 		case r.sh.undrawn:
 			r.sh.pending = e.pend(r.sh.ev, false)
 		default:
@@ -364,7 +360,7 @@ func (e *Enforcer) storeClaimed(recs []recording) error {
 	err := e.ship.store(fresh)
 	if err != nil {
 		for _, sh := range fresh {
-			e.unaccept(sh.ev, sh.pending)
+			e.unaccept(sh.ev, e.ship.takePending(sh))
 		}
 		return err
 	}

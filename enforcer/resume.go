@@ -35,29 +35,26 @@ func (e *Enforcer) restoreTable(restored journal.State) {
 	}
 }
 
-// resume builds the slots from table, outbox and replica. It runs in Applied, when the replica has everything
+// resume builds the slots from table and replica. It runs in Applied, when the replica has everything
 // that earlier boots have done.
 func (e *Enforcer) resume(b *batch) {
 	var rows map[string]*fsm.Reservation
 	e.m.View(func(v *fsm.View) { rows = v.ReservationsOf(e.c.Node) })
+	ended := e.endedOf(rows)
 	e.table.each(func(sh *tableShard, r *reservation) {
-		if r.account == "" {
-			r.account = e.accountOf(r.holds)
-		}
 		row := rows[r.id.String()]
 		delete(rows, r.id.String())
 		switch {
 		case row != nil:
 			r.follow(row, e.c.Node)
 			sh.expiry.fix(r.heap)
-		case r.logged || e.hasEnded(r):
+		case r.logged || ended[r.id]:
 			b.end(sh, r, ending{settled: true})
 		default:
 			e.restoreOnLease(r)
 		}
 	})
 	e.takeUpRows(rows)
-	e.ship.each(func(sh *shipment) { sh.pending = e.pend(sh.ev, true) })
 }
 
 // follow makes a restored reservation what its row says. The journal may lack an extension or a growth.
@@ -120,8 +117,9 @@ func (e *Enforcer) takeUpRows(rows map[string]*fsm.Reservation) {
 func (e *Enforcer) review(b *batch) {
 	var rows map[string]*fsm.Reservation
 	e.m.View(func(v *fsm.View) { rows = v.ReservationsOf(e.c.Node) })
+	ended := e.endedOf(rows)
 	e.table.each(func(sh *tableShard, r *reservation) {
-		if rows[r.id.String()] == nil && e.hasEnded(r) {
+		if ended[r.id] {
 			b.end(sh, r, ending{settled: true})
 		}
 	})
@@ -130,13 +128,26 @@ func (e *Enforcer) review(b *batch) {
 	}
 }
 
-// hasEnded reports whether the log has a reservation's end. If it cannot tell, the reservation lives on.
-func (e *Enforcer) hasEnded(r *reservation) bool {
-	ended, err := e.m.ReservationEnded(r.account, r.id.String())
-	if err != nil {
-		e.log.Error("a reservation could not be looked up", "reservation", r.id, "error", err)
+// endedOf returns the reservations of the table whose end the log has. One that cannot be looked up lives on.
+func (e *Enforcer) endedOf(rows map[string]*fsm.Reservation) map[hold.ID]bool {
+	accounts := map[hold.ID]string{}
+	e.table.each(func(_ *tableShard, r *reservation) {
+		if r.account == "" { // an older program has held it for another node
+			r.account = e.accountOf(r.holds)
+		}
+		if rows[r.id.String()] == nil {
+			accounts[r.id] = r.account
+		}
+	})
+	ended := map[hold.ID]bool{}
+	for id, account := range accounts { // without a lock, because it reads the disk
+		if is, err := e.m.ReservationEnded(account, id.String()); err != nil {
+			e.log.Error("a reservation could not be looked up", "reservation", id, "error", err)
+		} else if is {
+			ended[id] = true
+		}
 	}
-	return ended && err == nil
+	return ended
 }
 
 // accountOf returns the account that holds belong to. It is empty if none of their budgets exists any more.

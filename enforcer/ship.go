@@ -83,6 +83,7 @@ type shipment struct {
 	sentAt    time.Time // zero: not sent since it was queued
 	committed uint64    // log index at which a leader has committed it; 0: unknown
 	restored  bool      // an earlier process accepted it
+	postponed bool      // accepted before the boot began
 	done      bool
 	announced bool // done, and the slots show that
 	// acknowledged: this node has acknowledged it before it was in the ledger
@@ -359,15 +360,32 @@ func (s *shipper) announce(sh *shipment) {
 	sh.waiters = nil
 }
 
-// each calls f for every durable event that has not been seen applied, in no particular order.
-func (s *shipper) each(f func(*shipment)) {
+// postpone leaves it to resume to count a claimed event, unless that has run already.
+func (s *shipper) postpone(sh *shipment) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, sh := range s.events {
-		if sh.stored {
-			f(sh)
+	sh.postponed = !s.begun()
+	return sh.postponed
+}
+
+// resume has the slots count the events from before the boot, and sets begun in the same step.
+func (s *shipper) resume(pend func(*fsm.Event) []pendingCharge, begun *atomic.Bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for sh := s.oldest; sh != nil; sh = sh.newer {
+		if sh.restored || sh.postponed {
+			sh.pending = pend(sh.ev)
 		}
 	}
+	begun.Store(true)
+}
+
+// takePending returns what the slots count for an event that could not be stored.
+func (s *shipper) takePending(sh *shipment) []pendingCharge {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	sh.postponed = false
+	return sh.pending
 }
 
 // drained waits until every event is seen applied.
