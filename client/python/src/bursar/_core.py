@@ -50,6 +50,8 @@ class Core:
         for name, value in options.items():
             if name not in Options.__annotations__:
                 raise TypeError(f"{name} is not an option; the options are {', '.join(Options.__annotations__)}")
+            if name == "fail_open" and not isinstance(value, bool):
+                raise TypeError("fail_open must be True or False")
             if name not in ("fail_open", "on_rejected") and not (isinstance(value, int | float) and value > 0):
                 raise ValueError(f"{name} must be a number above 0")
         self.nodes = Nodes(endpoints, token)

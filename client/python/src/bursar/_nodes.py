@@ -13,7 +13,6 @@ import time
 from collections.abc import Callable, Generator, Sequence
 from dataclasses import dataclass, field
 from typing import Any, TypeVar
-from urllib.parse import urlsplit
 
 import httpx
 
@@ -61,8 +60,7 @@ class Nodes:
         if not urls:
             raise ValueError("endpoints: give at least one, such as http://127.0.0.1:7070")
         for i, url in enumerate(urls, 1):
-            u = urlsplit(url)
-            if u.scheme not in ("http", "https") or not u.hostname or "@" in u.netloc or u.query or u.fragment:
+            if not re.fullmatch(r"https?://([\w.-]+|\[[\w:.%]+\])(:[0-9]{1,5})?(/[^\s?#]*)?", url):
                 raise ValueError(f"endpoints: number {i} must be like http://host:port, without a user or a query")
         if not re.fullmatch(r"[!-~]+", token or ""):
             raise ValueError("token: give a service token, without spaces or line breaks")

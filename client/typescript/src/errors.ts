@@ -1,0 +1,95 @@
+import type { Problem } from "./control.js";
+import type { Decision, Rejection, UsageEvent } from "./wire.js";
+
+/** The base of the client's errors. Logging one shows no token or key. */
+export class BursarError extends Error {
+  override name = "BursarError";
+}
+
+/** An error response. `code` is stable; it is `http_<status>` if the response is not Bursar's. */
+export class ProblemError extends BursarError {
+  override name = "ProblemError";
+  readonly code: string;
+
+  constructor(
+    readonly status: number,
+    readonly problem: Partial<Problem>,
+  ) {
+    const code = problem.code ?? `http_${status}`;
+    const detail = problem.detail ?? `status ${status}`;
+    const fields = (problem.errors ?? []).filter((e) => !detail.includes(e.message));
+    super([`${code}: ${detail}`, ...fields.map((e) => `${e.field}: ${e.message}`)].join("; "));
+    this.code = code;
+  }
+}
+
+/** No node responded in time. With `outcomeUnknown`, a node may have acted on the request. */
+export class UnavailableError extends BursarError {
+  override name = "UnavailableError";
+
+  constructor(
+    tries: number,
+    public outcomeUnknown: boolean,
+    last: string,
+  ) {
+    super(`Bursar is unavailable after ${tries} tries: ${last}`);
+  }
+}
+
+/** A reservation or its growth was denied. `decision` says by which budget or policy. */
+export class DeniedError extends BursarError {
+  override name = "DeniedError";
+  readonly code: string;
+
+  constructor(readonly decision: Decision) {
+    const by = decision.denied_by;
+    const why = by
+      ? `${by.capability} of ${by.entity}: limit ${by.limit}, used ${by.used}, reserved ${by.reserved}, requested ${by.requested}`
+      : decision.detail;
+    super(why ? `${decision.code}: ${why}` : decision.code);
+    this.code = decision.code;
+  }
+}
+
+/** The event that settles a reservation is invalid, and was not recorded. */
+export class RejectedError extends BursarError {
+  override name = "RejectedError";
+  readonly code: string;
+
+  constructor(readonly rejection: Rejection) {
+    super(`event ${rejection.id} was rejected: ${rejection.code}: ${rejection.detail}`);
+    this.code = rejection.code;
+  }
+}
+
+// Events may name a key. They are behind getters, which loggers do not print.
+
+/** The recorder did not take `event`. Flush, then record it again. */
+export class RecorderFullError extends BursarError {
+  override name = "RecorderFullError";
+  readonly #event: UsageEvent;
+
+  constructor(event: UsageEvent) {
+    super("the recorder is full: flush it, or raise maxEvents and maxBytes");
+    this.#event = event;
+  }
+
+  get event(): UsageEvent {
+    return this.#event;
+  }
+}
+
+/** `events` were not acknowledged in time. Recording them again as they are counts none twice. */
+export class UnsentError extends BursarError {
+  override name = "UnsentError";
+  readonly #events: UsageEvent[];
+
+  constructor(events: UsageEvent[]) {
+    super(`${events.length} events are not acknowledged yet`);
+    this.#events = events;
+  }
+
+  get events(): UsageEvent[] {
+    return this.#events;
+  }
+}

@@ -1,0 +1,79 @@
+import type { CheckResponse, Integer } from "./control.js";
+
+export type { Integer };
+
+/** An amount per capability, in its smallest unit: $1.50 is 1_500_000_000. */
+export type Usage = Record<string, Integer>;
+
+/** What selects a price. */
+export interface Pricing {
+  model?: string;
+  service_tier?: string;
+  price_as?: string[];
+  speed?: string;
+  region?: string;
+  size?: string;
+  quality?: string;
+  price_factor?: string;
+}
+
+/** Usage that is priced separately, such as that of a hosted tool. */
+export interface Part extends Pricing {
+  usage?: Usage;
+}
+
+/** Whose call it is: an account with entities, or an API key. */
+export interface Caller {
+  account?: string;
+  entities?: string[];
+  key?: string;
+  member?: string;
+  subjects?: Record<string, string>;
+}
+
+/** A call that is about to be made. Without usage, it counts as one request. */
+export interface CheckRequest extends Caller, Pricing {
+  usage?: Usage;
+  ip?: string;
+  wait_ms?: number;
+  explain?: boolean;
+  parts?: Part[];
+  alternatives?: Part[];
+}
+
+/** The result of a check. It is degraded if no node responded and failOpen allowed the call. */
+export type Decision = CheckResponse & { degraded?: true };
+
+/** The fields of an event besides its id and usage. */
+export interface EventDetails extends Caller, Pricing {
+  at?: string;
+  basis?: "told" | "counted" | "held";
+  metadata?: Record<string, string>;
+  served_model?: string;
+  parts?: Part[];
+  cost_stated?: boolean;
+  uncertain?: string[];
+  provider_usage?: Record<string, number>;
+}
+
+/** What a call used. An account counts each id once. */
+export interface UsageEvent extends EventDetails {
+  id?: string;
+  usage: Usage;
+  reservation?: string;
+}
+
+/** Why an event was not recorded. Sending it again has the same result. */
+export interface Rejection {
+  index: number;
+  id: string;
+  code: string;
+  detail: string;
+}
+
+export interface IngestResponse {
+  accepted: number;
+  duplicates: number;
+  rejected: Rejection[];
+  durability: "quorum" | "node";
+}

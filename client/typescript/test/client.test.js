@@ -1,0 +1,134 @@
+// What the scenarios in cmd/bursar/e2e/clients cannot stage with a real cluster.
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { inspect } from "node:util";
+
+import { Client, parseJSON, RejectedError, stringifyJSON, UnavailableError, UnsentError } from "@bursar-dev/client";
+
+const call = { key: "bk_secret", usage: { tokens: 10 } };
+const lost = () => Promise.reject(new TypeError("fetch failed"));
+const problem = (status, code, headers) =>
+  new Response(JSON.stringify({ code }), { status, headers: { "Content-Type": "application/problem+json", ...headers } });
+
+/** A client whose nodes grant everything, unless `fault` returns a response. `seen` lists its requests. */
+function setUp(fault = () => {}, options = {}) {
+  const seen = [];
+  const fetch = async (url, init) => {
+    const request = { url, verb: url.split("/").at(-1), body: init.body && parseJSON(init.body), signal: init.signal };
+    seen.push(request);
+    const good = {
+      check: { allowed: true, code: "ok", reservation: "rsv_1" },
+      extend: { allowed: true, expires_at: "" },
+      release: { released: {} },
+      ingest: { accepted: request.body.events?.length, duplicates: 0, rejected: [] },
+    };
+    return fault(request, seen) ?? Response.json(good[request.verb]);
+  };
+  const endpoints = ["http://127.0.0.1:1", "http://127.0.0.1:2"];
+  const client = new Client({ endpoints, token: "bt_secret", fetch, log() {}, timeoutMs: 60_000, ...options });
+  return { client, seen, events: () => seen.flatMap((request) => request.body.events ?? []) };
+}
+
+test("a reservation whose response is lost is voided, and retried under another id", async () => {
+  const { client, seen, events } = setUp((_, seen) => (seen.length === 1 ? lost() : undefined));
+  await client.withReservation(call, (r) => r.report({ tokens: 7 }), { chargeOnExpiry: true });
+  await client.close();
+  const [first, second] = seen.filter((r) => r.verb === "check").map((r) => r.body.on_expiry.event_id);
+  const charged = Object.fromEntries(events().map((event) => [event.id, event.usage]));
+  assert.deepEqual(charged, { [first]: { requests: 0 }, [second]: { tokens: 7 } });
+});
+
+test("only one lost reservation is retried", async () => {
+  const { client, seen } = setUp(lost);
+  await assert.rejects(client.reserve(call), { name: "UnavailableError", outcomeUnknown: true });
+  assert.equal(seen.length, 2);
+});
+
+test("a release that fails voids the charge on expiry", async () => {
+  const { client, events } = setUp((r) => (r.verb === "release" ? lost() : undefined));
+  const id = await client.withReservation(call, (r) => r.eventID, { chargeOnExpiry: true });
+  await client.close();
+  assert.deepEqual(events(), [{ key: call.key, id, usage: { requests: 0 }, reservation: "rsv_1" }]);
+});
+
+test("a rejected settlement throws once and releases", async () => {
+  const { client, seen } = setUp((r) => (r.verb === "ingest" ? problem(400, "invalid_request") : undefined));
+  await client.withReservation(call, (r) => assert.rejects(r.settle({ tokens: 1 }), RejectedError));
+  assert.deepEqual(seen.map((r) => r.verb), ["check", "ingest", "release"]);
+});
+
+test("the event follows the model that the reservation grew as", async () => {
+  const { client, events } = setUp();
+  await client.withReservation({ ...call, model: "a", region: "us" }, async (r) => {
+    await r.grow({}, { pricedAs: { model: "b" } });
+    r.report({ tokens: 1 }, { model: undefined });
+  });
+  assert.deepEqual([events()[0].model, events()[0].region], ["b", undefined]);
+});
+
+test("a node that hangs is left for another", async () => {
+  const hang = ({ signal }) => new Promise((_, reject) => signal.addEventListener("abort", () => reject(signal.reason)));
+  const { client, seen } = setUp((r, seen) => (seen.length === 1 ? hang(r) : undefined), { ingestTimeoutMs: 100 });
+  client.record(call);
+  await client.close();
+  assert.deepEqual(seen[1].body, seen[0].body);
+});
+
+test("an overloaded node gets no calls for as long as it asks", async () => {
+  const { client, seen } = setUp((_, seen) => (seen.length === 1 ? problem(429, "overloaded", { "Retry-After": "30" }) : undefined));
+  for (let i = 0; i < 20; i++) await client.check(call);
+  assert.equal(seen.filter((r) => r.url === seen[0].url).length, 1);
+});
+
+test("retries add at most a fifth to a cluster that is down", async () => {
+  const { client, seen } = setUp(() => problem(503, "unavailable"));
+  for (let i = 0; i < 200; i++) await assert.rejects(client.check(call), UnavailableError);
+  assert.ok(seen.length <= 200 + 40 + 20, `${seen.length} requests`);
+});
+
+test("a response that is no decision allows nothing", async () => {
+  const another = { headers: { "Bursar-Request": "another" } };
+  for (const respond of [() => new Response("<html>"), () => Response.json(null), () => Response.json({ allowed: true }, another)]) {
+    await assert.rejects(setUp(respond).client.check(call), UnavailableError);
+  }
+});
+
+test("an invalid event does not take its batch along", async () => {
+  const rejected = [];
+  const invalid = (r) => (r.body.events.some((event) => event.bad) ? problem(400, "invalid_request") : undefined);
+  const { client, seen } = setUp(invalid, { onRejected: (event) => Promise.reject(new Error(rejected.push(event.id))) });
+  for (const id of "abcde") client.record({ ...call, id, bad: id === "d" });
+  await client.close();
+  assert.deepEqual(rejected, ["d"]);
+  assert.deepEqual(seen.filter((r) => !invalid(r)).flatMap((r) => r.body.events.map((event) => event.id)), [..."abce"]);
+});
+
+test("close returns what it could not send, and shows no secret", async () => {
+  const { client } = setUp(() => problem(401, "unauthorized"));
+  const id = client.record(call);
+  const error = await client.close(100).catch((error) => error);
+  assert.ok(error instanceof UnsentError);
+  assert.deepEqual(error.events.map((event) => event.id), [id]);
+  assert.doesNotMatch(inspect([error, client], { depth: null }), /_secret/);
+  assert.throws(() => client.record(call), UnsentError);
+});
+
+test("bad options are named", () => {
+  for (const [name, value] of [["endpoints", []], ["endpoints", "localhost:7070"], ["endpoints", "http://u:p@h"], ["token", undefined], ["token", "a\n"], ["maxEvents", 0]]) {
+    assert.throws(() => setUp(undefined, { [name]: value }), new RegExp(`Error: ${name}`));
+  }
+});
+
+test("JSON keeps every integer and every string", () => {
+  assert.throws(() => stringifyJSON({ usd: 2 ** 53 }), RangeError);
+  assert.throws(() => stringifyJSON({ usd: NaN }), RangeError);
+  let seed = 1;
+  const next = (n) => (seed = (seed * 48271) % 2147483647) % n;
+  const pieces = ['"', "\\", "9007199254740993", ":", "-", "\n", "é"];
+  const text = () => Array.from({ length: next(6) }, () => pieces[next(pieces.length)]).join("");
+  const numbers = [0, -1, 0.12345678901234568, 1e-7, Number.MAX_SAFE_INTEGER, 2n ** 53n, 10n ** 18n - 1n, -(2n ** 63n)];
+  for (let i = 0; i < 2000; i++) {
+    const value = { [text()]: [text(), numbers[next(numbers.length)], text()] };
+    assert.deepEqual(parseJSON(stringifyJSON(value)), value);
+  }
+});

@@ -1,0 +1,94 @@
+package clients
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+
+	"github.com/bursar-dev/bursar/cmd/bursar/e2e"
+)
+
+// driver performs steps with one client, one step at a time.
+type driver struct {
+	name string
+	do   func(step) (result, error)
+}
+
+// startDrivers leaves out a language whose tools are missing, with a skipped subtest.
+func startDrivers(t *testing.T) []driver {
+	drivers := []driver{{"go", new(goDriver).do}}
+	t.Run("python", func(sub *testing.T) {
+		python := os.Getenv("BURSAR_CLIENT_PYTHON")
+		if python == "" {
+			e2e.NotInstalled(sub, "BURSAR_CLIENT_PYTHON does not name a Python with httpx")
+		}
+		dir := sources(sub, "client/python", "src", "tests")
+		env := []string{"PYTHONPATH=" + filepath.Join(dir, "src"), "PYTHONDONTWRITEBYTECODE=1"}
+		for _, kind := range []string{"sync", "async"} {
+			drivers = append(drivers, launch(t, "python-"+kind, env, python, filepath.Join(dir, "tests/driver.py"), kind))
+		}
+	})
+	t.Run("typescript", func(sub *testing.T) {
+		dir, out := sources(sub, "client/typescript", "src", "test"), t.TempDir()
+		tsc := filepath.Join(dir, "node_modules/typescript/bin/tsc")
+		node, err := exec.LookPath("node")
+		if _, missing := os.Stat(tsc); err != nil || missing != nil {
+			e2e.NotInstalled(sub, "Node is missing, or `npm ci` has not run in client/typescript")
+		}
+		if text, err := exec.Command(node, tsc, "-p", dir, "--noCheck", "--outDir", out).CombinedOutput(); err != nil {
+			sub.Fatalf("tsc: %v\n%s", err, text)
+		}
+		if err := os.WriteFile(filepath.Join(out, "package.json"), []byte(`{"type":"module"}`), 0o644); err != nil {
+			sub.Fatal(err)
+		}
+		drivers = append(drivers, launch(t, "typescript", nil, node, filepath.Join(dir, "test/driver.js"), filepath.Join(out, "index.js")))
+	})
+	return drivers
+}
+
+// sources returns a client's directory. It looks at the files in folders, so that `go test` uses no
+// cached result after one of them has changed.
+func sources(t *testing.T, client string, folders ...string) string {
+	dir, err := filepath.Abs(filepath.Join(root, client))
+	for _, folder := range folders {
+		if err == nil {
+			err = filepath.WalkDir(filepath.Join(dir, folder), func(_ string, _ fs.DirEntry, err error) error { return err })
+		}
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return dir
+}
+
+// launch starts a program that reads a step from each line, and writes a line with its result. It gets
+// none of the test's environment, so no proxy setting leads it away from loopback.
+func launch(t *testing.T, name string, env []string, program string, args ...string) driver {
+	cmd := exec.CommandContext(t.Context(), program, args...)
+	stderr := new(e2e.LockedBuffer)
+	cmd.Env, cmd.Stderr, cmd.SysProcAttr = append(env, "PATH="+os.Getenv("PATH")), stderr, e2e.DieWithParent()
+	stdin, errIn := cmd.StdinPipe()
+	stdout, errOut := cmd.StdoutPipe()
+	err := errors.Join(errIn, errOut)
+	if err == nil {
+		err = cmd.Start()
+	}
+	if err == nil {
+		t.Cleanup(func() { _ = cmd.Wait() }) // it is killed
+	}
+	steps, results := json.NewEncoder(stdin), json.NewDecoder(stdout)
+	return driver{name, func(s step) (r result, _ error) {
+		if err != nil {
+			return r, err
+		}
+		if err := errors.Join(steps.Encode(s), results.Decode(&r)); err != nil {
+			return r, fmt.Errorf("%s: %w\n%s", name, err, stderr)
+		}
+		return r, nil
+	}}
+}

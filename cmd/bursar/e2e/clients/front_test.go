@@ -1,0 +1,101 @@
+package clients
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"net/http/httptest"
+	"path"
+	"sync"
+	"sync/atomic"
+
+	"github.com/bursar-dev/bursar/cmd/bursar/e2e"
+)
+
+// front stands before all nodes, so that a fault hits whichever node a client picks. It hides the
+// nodes' own 503s: a busy machine causes elections, which would change a scenario's outcome.
+type front struct {
+	outage atomic.Bool
+
+	mu     sync.Mutex
+	faults map[string][]string
+}
+
+func newFront(faults map[string][]string) *front { return &front{faults: maps.Clone(faults)} }
+
+func (f *front) next(verb string) string {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.outage.Load() {
+		return "unavailable"
+	}
+	faults := f.faults[verb]
+	if len(faults) == 0 {
+		return ""
+	}
+	if f.faults[verb] = faults[1:]; len(faults) == 1 {
+		delete(f.faults, verb)
+	}
+	return faults[0]
+}
+
+func (f *front) unused() map[string][]string {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return maps.Clone(f.faults)
+}
+
+// before returns the URL that leads to node.
+func (f *front) before(c *e2e.Cluster, node *e2e.Node) string {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		fault := f.next(path.Base(r.URL.Path))
+		if status := map[string]int{"unavailable": 503, "overloaded": 429}[fault]; status != 0 {
+			w.Header().Set("Content-Type", "application/problem+json")
+			w.Header().Set("Retry-After", "0")
+			w.WriteHeader(status)
+			fmt.Fprintf(w, `{"code":%q}`, fault)
+			return
+		}
+		response, err := forward(c, node, r)
+		if err != nil {
+			panic(http.ErrAbortHandler)
+		}
+		defer response.Body.Close()
+		if fault == "lose response" {
+			panic(http.ErrAbortHandler)
+		}
+		maps.Copy(w.Header(), response.Header)
+		w.WriteHeader(response.StatusCode)
+		_, _ = io.Copy(w, response.Body)
+	}))
+	c.T.Cleanup(server.Close)
+	return server.URL
+}
+
+func forward(c *e2e.Cluster, node *e2e.Node, r *http.Request) (response *http.Response, err error) {
+	body, err := io.ReadAll(r.Body)
+	if err != nil {
+		return nil, err
+	}
+	ctx := context.WithoutCancel(r.Context())
+	err = e2e.Retry(r.Context(), e2e.ReadyWithin, func() error {
+		out, err := http.NewRequestWithContext(ctx, r.Method, "http://"+node.HTTP+r.URL.RequestURI(), bytes.NewReader(body))
+		if err != nil {
+			return err
+		}
+		out.Header = r.Header
+		if response, err = c.HTTP.Do(out); err != nil {
+			return err
+		}
+		// After a 202 the event is not in the ledger yet, so a later step would not see it.
+		if response.StatusCode == http.StatusServiceUnavailable || response.StatusCode == http.StatusAccepted {
+			response.Body.Close()
+			return fmt.Errorf("%s: %s", node.Name, response.Status)
+		}
+		return nil
+	})
+	return response, err
+}

@@ -1,0 +1,149 @@
+package clients
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/bursar-dev/bursar/client"
+)
+
+type goDriver struct {
+	client   *client.Client
+	recorder *client.Recorder
+
+	mu     sync.Mutex
+	result result
+}
+
+var errProvider = errors.New("failed")
+
+func (g *goDriver) do(s step) (result, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
+	defer cancel()
+	g.result = result{Outcomes: map[string]int{}}
+	var workers sync.WaitGroup
+	var begun atomic.Int64
+	for range max(s.Workers, 1) {
+		workers.Go(func() {
+			for begun.Add(1) <= int64(max(s.Times, 1)) {
+				outcome, id, err := g.once(ctx, s)
+				if err != nil {
+					outcome = outcomeOf(err)
+				}
+				g.mu.Lock()
+				g.result.Outcomes[outcome]++
+				if id != "" {
+					g.result.IDs = append(g.result.IDs, id)
+				}
+				g.mu.Unlock()
+			}
+		})
+	}
+	workers.Wait()
+	return g.result, nil
+}
+
+func (g *goDriver) once(ctx context.Context, s step) (outcome, id string, err error) {
+	switch s.Do {
+	case "open":
+		return "ok", "", g.open(s)
+	case "check":
+		d, err := g.client.Check(ctx, *s.Request)
+		if err != nil {
+			return "", "", err
+		}
+		g.result.Remaining = d.Remaining
+		return codeOf(d, string(d.Code)), "", nil
+	case "call":
+		return g.call(ctx, s)
+	case "abandon":
+		request := *s.Request
+		request.OnExpiry = &client.OnExpiry{EventID: client.NewEventID()}
+		_, err := g.client.Reserve(ctx, request, time.Duration(s.TTLMS)*time.Millisecond)
+		return "ok", request.OnExpiry.EventID, err
+	case "record":
+		e := *s.Event
+		e.ID = client.NewEventID()
+		if err := g.recorder.Record(ctx, e); err != nil {
+			return "", "", err
+		}
+		return "ok", e.ID, nil
+	case "ingest":
+		response, err := g.client.Ingest(ctx, []client.Event{*s.Event})
+		if err == nil && len(response.Rejected) > 0 {
+			return response.Rejected[0].Code, "", nil
+		}
+		return "ok", s.Event.ID, err
+	default:
+		defer g.client.Close()
+		return "ok", "", g.recorder.Close(ctx)
+	}
+}
+
+func (g *goDriver) open(s step) (err error) {
+	timeout := time.Duration(s.TimeoutMS) * time.Millisecond
+	o := client.Options{
+		Endpoints: s.Endpoints, Token: s.Token,
+		Timeout: timeout, TryTimeout: timeout / 2, IngestTimeout: timeout, IngestTryTimeout: timeout / 2,
+	}
+	if s.FailOpen {
+		o.WhenAway = client.FailOpen
+	}
+	if g.client, err = client.New(o); err == nil {
+		g.recorder = g.client.NewRecorder(client.RecorderOptions{MaxEvents: s.MaxEvents, WhenFull: client.Refuse})
+	}
+	return err
+}
+
+func (g *goDriver) call(ctx context.Context, s step) (outcome, id string, err error) {
+	ttl := time.Duration(s.TTLMS) * time.Millisecond
+	r, err := g.client.Reserve(ctx, *s.Request, ttl)
+	if err != nil {
+		return "", "", err
+	}
+	defer r.Release(ctx)
+	for _, add := range s.Grow {
+		if err == nil {
+			err = r.Grow(ctx, ttl, add)
+		}
+	}
+	if err == nil && s.Extend {
+		err = r.Extend(ctx, ttl)
+	}
+	if err == nil && s.Fail {
+		err = errProvider
+	}
+	if s.Report != nil {
+		e := r.Event(s.Report)
+		if id = e.ID; r.Commit(ctx, s.Report) != nil {
+			err = errors.Join(err, g.recorder.Record(ctx, e))
+		}
+	}
+	return codeOf(r.Decision(), "ok"), id, err
+}
+
+func codeOf(d *client.CheckResponse, otherwise string) string {
+	if d.Degraded {
+		return "degraded"
+	}
+	return otherwise
+}
+
+func outcomeOf(err error) string {
+	if errors.Is(err, client.ErrUnavailable) {
+		return "unavailable"
+	}
+	if errors.Is(err, client.ErrRecorderFull) {
+		return "full"
+	}
+	if denied, ok := errors.AsType[*client.DeniedError](err); ok {
+		return string(denied.Decision.Code)
+	}
+	if problem, ok := errors.AsType[*client.Problem](err); ok {
+		return problem.Code
+	}
+	return err.Error()
+}

@@ -1,0 +1,20 @@
+// Package clients runs testdata/scenarios.json against a real cluster with the Go, Python and
+// TypeScript clients.
+//
+//	scenario_test.go   the file's format, and what a scenario must leave in the ledger
+//	driver_test.go     one program for each language, which performs steps
+//	go_test.go         the same for Go, in this process
+//	front_test.go      faults between a client and the nodes
+//	kill_test.go       a node that is killed under load
+//	types_test.go      the clients' types against the API's
+package clients
+
+import (
+	"testing"
+
+	"github.com/bursar-dev/bursar/cmd/bursar/e2e"
+)
+
+const root = "../../../.."
+
+func TestMain(m *testing.M) { e2e.Main(m) }

@@ -1,0 +1,272 @@
+package clients
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"os"
+	"reflect"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/e2e"
+)
+
+// scenario has a new client and a team of its own, with a hard limit on tokens. When its steps are
+// done and the client is closed, the ledger must have each event of the client once, and no other.
+type scenario struct {
+	Name  string
+	Limit int64
+	Used  int64          // at the end
+	Held  int64          // at the end, by reservations that the client never learned of
+	Line  map[string]any // fields of each ledger line
+	Steps []step
+
+	ByKey     bool `json:"by_key"` // calls name a key instead of the team
+	FailOpen  bool `json:"fail_open"`
+	MaxEvents int  `json:"max_events"`
+	Token     string
+
+	DeadEndpoints int                 `json:"dead_endpoints"`
+	Faults        map[string][]string // for the first requests whose path ends like this
+	Kill          bool                // the steps are repeated while the leader is killed; see kill_test.go
+}
+
+// step is what a driver does, Times times with Workers at once:
+//
+//	open, close   the client
+//	check         Request
+//	call          reserve Request, report Report, grow by each of Grow, Extend, Fail, and end the reservation
+//	abandon       reserve Request with a charge on expiry, and never end it
+//	record        Event, with the recorder
+//	ingest        Event
+type step struct {
+	Do      string               `json:"do"`
+	Times   int                  `json:"times,omitempty"`
+	Workers int                  `json:"workers,omitempty"`
+	Request *client.CheckRequest `json:"request,omitempty"`
+	Event   *client.Event        `json:"event,omitempty"`
+	TTLMS   int64                `json:"ttl_ms,omitempty"`
+	Report  client.Usage         `json:"report,omitempty"`
+	Grow    []client.Usage       `json:"grow,omitempty"`
+	Extend  bool                 `json:"extend,omitempty"`
+	Fail    bool                 `json:"fail,omitempty"`
+
+	Endpoints []string `json:"endpoints,omitempty"`
+	Token     string   `json:"token,omitempty"`
+	FailOpen  bool     `json:"fail_open,omitempty"`
+	MaxEvents int      `json:"max_events,omitempty"`
+	TimeoutMS int64    `json:"timeout_ms,omitempty"`
+
+	Outage    bool           `json:"outage,omitempty"` // every node responds 503 meanwhile
+	Want      map[string]int `json:"want,omitempty"`   // outcomes; default: one "ok"
+	Remaining client.Usage   `json:"remaining,omitempty"`
+}
+
+// result is what came of a step.
+type result struct {
+	Outcomes  map[string]int // by a decision's or an error's code, or "failed", "unavailable", "degraded" or "full"
+	IDs       []string       // of the events that must reach the ledger
+	Remaining client.Usage   // of a check
+}
+
+func TestScenarios(t *testing.T) {
+	e2e.NotShort(t)
+	f, err := os.Open("testdata/scenarios.json")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer f.Close()
+	var scenarios []scenario
+	d := json.NewDecoder(f)
+	d.DisallowUnknownFields()
+	if err := d.Decode(&scenarios); err != nil {
+		t.Fatal(err)
+	}
+	drivers := startDrivers(t)
+	c := e2e.StartCluster(t, 3, nil)
+	c.MakeTeam("unused", 1)
+	var token client.Token
+	create(c, "/v1/tokens", client.Token{Name: "app", Role: "service", Account: new(e2e.Account)}, &token)
+	for i, s := range scenarios {
+		s.Token = cmp.Or(s.Token, token.Token)
+		t.Run(s.Name, func(t *testing.T) {
+			var runs []*run
+			for _, d := range drivers {
+				runs = append(runs, newRun(c.In(t), s, d, fmt.Sprintf("%s-%d", d.name, i)))
+			}
+			if s.Kill {
+				killUnderLoad(c.In(t), runs)
+			} else {
+				var all sync.WaitGroup
+				for _, r := range runs {
+					all.Go(func() { r.err = r.withClient(r.steps) })
+				}
+				all.Wait()
+			}
+			for _, r := range runs {
+				t.Run(r.driver.name, func(t *testing.T) { r.verify(c.In(t)) })
+			}
+		})
+	}
+}
+
+func create(c *e2e.Cluster, path string, body, created any) {
+	c.T.Helper()
+	if err := c.Insist(http.MethodPost, "http://"+c.Nodes[0].Admin+path, body, created); err != nil {
+		c.T.Fatal(err)
+	}
+}
+
+// run is one scenario in one language.
+type run struct {
+	scenario
+	driver    driver
+	team      string
+	caller    client.CheckRequest
+	front     *front
+	endpoints []string
+	ids       map[string]bool
+	err       error
+}
+
+func newRun(c *e2e.Cluster, s scenario, d driver, team string) *run {
+	r := &run{scenario: s, driver: d, team: team, ids: map[string]bool{}, front: newFront(s.Faults)}
+	const account = "/v1/accounts/" + e2e.Account
+	c.Put(0, account+"/entities", client.Entities{Entities: []client.Entity{{ID: team, Type: "team"}}})
+	c.Put(0, account+"/assignments", client.Assignments{Assignments: []client.Assignment{{
+		Entity: team, Capability: "tokens", Limit: &s.Limit, Cadence: client.Cadence{Every: "never"},
+		Enforcement: "hard", Scope: []string{}, AlertThresholds: []int{},
+	}}})
+	r.caller = client.CheckRequest{Account: e2e.Account, Entities: []string{team}}
+	if s.ByKey {
+		var key client.Key
+		create(c, account+"/keys", map[string]string{"name": team, "entity": team}, &key)
+		r.caller = client.CheckRequest{Key: key.Secret}
+	}
+	for range s.DeadEndpoints {
+		r.endpoints = append(r.endpoints, "http://"+e2e.Loopback(e2e.FreePorts(c.T, 1)))
+	}
+	for _, node := range c.Nodes {
+		if s.Kill {
+			r.endpoints = append(r.endpoints, "http://"+node.HTTP)
+		} else {
+			r.endpoints = append(r.endpoints, r.front.before(c, node))
+		}
+	}
+	return r
+}
+
+func (r *run) withClient(work func() error) error {
+	open := step{Do: "open", Endpoints: r.endpoints, Token: r.Token, FailOpen: r.FailOpen, MaxEvents: r.MaxEvents, TimeoutMS: 60_000}
+	if err := r.expect(open); err != nil {
+		return err
+	}
+	return errors.Join(work(), r.expect(step{Do: "close"}))
+}
+
+func (r *run) steps() error {
+	for _, s := range r.Steps {
+		if err := r.expect(s); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (r *run) expect(s step) error {
+	got, err := r.do(s)
+	if s.Want == nil {
+		s.Want = map[string]int{"ok": 1}
+	}
+	switch {
+	case err != nil:
+		return err
+	case !maps.Equal(got.Outcomes, s.Want):
+		return fmt.Errorf("%s: got %v, want %v", s.Do, got.Outcomes, s.Want)
+	case s.Remaining != nil && !maps.Equal(got.Remaining, s.Remaining):
+		return fmt.Errorf("%s: remaining %v, want %v", s.Do, got.Remaining, s.Remaining)
+	}
+	return nil
+}
+
+func (r *run) do(s step) (result, error) {
+	if s.Request != nil {
+		s.Request = new(*s.Request)
+		s.Request.Account, s.Request.Entities, s.Request.Key = r.caller.Account, r.caller.Entities, r.caller.Key
+		s.TTLMS = cmp.Or(s.TTLMS, time.Hour.Milliseconds()) // so that verify finds a reservation that was left
+	}
+	if s.Event != nil {
+		s.Event = new(*s.Event)
+		s.Event.Account, s.Event.Entities, s.Event.Key = r.caller.Account, r.caller.Entities, r.caller.Key
+		if s.Event.ID != "" {
+			s.Event.ID = r.team + "-" + s.Event.ID
+		}
+	}
+	r.front.outage.Store(s.Outage)
+	got, err := r.driver.do(s)
+	for _, id := range got.IDs {
+		r.ids[id] = true
+	}
+	return got, err
+}
+
+func (r *run) verify(c *e2e.Cluster) {
+	t := c.T
+	if r.err != nil {
+		t.Fatal(r.err)
+	}
+	if left := r.front.unused(); len(left) > 0 {
+		t.Errorf("no request met the faults %v", left)
+	}
+	e2e.Eventually(t, e2e.ReadyWithin, func() error { return r.ledgerIsExact(c) })
+	// The rest of the budget fits, and one more token does not: nothing else is held.
+	e2e.Eventually(t, e2e.ReadyWithin, func() error {
+		rest := r.Limit - r.Used - r.Held
+		for _, tokens := range []int64{rest, rest + 1} {
+			var d client.CheckResponse
+			request := r.caller
+			request.Usage = client.Usage{"tokens": tokens}
+			if c.Decided(0, "/v1/check", request, &d); tokens > 0 && d.Allowed != (tokens == rest) {
+				return fmt.Errorf("%d tokens should remain, and a check of %d is %s: %+v", rest, tokens, d.Code, d.DeniedBy)
+			}
+		}
+		return nil
+	})
+}
+
+func (r *run) ledgerIsExact(c *e2e.Cluster) error {
+	var used int64
+	ledger := c.Ledger(0)
+	for id := range r.ids {
+		if len(ledger[id]) != 1 || !slices.Contains(ledger[id][0].Chain, r.team) {
+			return fmt.Errorf("event %s should have one line of %s, and has %+v", id, r.team, ledger[id])
+		}
+		used += ledger[id][0].Usage["tokens"]
+		var line map[string]any
+		text, err := json.Marshal(ledger[id][0])
+		if err = errors.Join(err, json.Unmarshal(text, &line)); err != nil {
+			return err
+		}
+		for field, want := range r.Line {
+			if !reflect.DeepEqual(line[field], want) {
+				return fmt.Errorf("%s of event %s is %v, want %v", field, id, line[field], want)
+			}
+		}
+	}
+	for id, lines := range ledger {
+		if !r.ids[id] && slices.Contains(lines[0].Chain, r.team) {
+			return fmt.Errorf("event %s is in the ledger, and the client does not know it", id)
+		}
+	}
+	if used != r.Used {
+		return fmt.Errorf("the ledger has %d tokens, want %d", used, r.Used)
+	}
+	return nil
+}
