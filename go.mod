@@ -136,4 +136,7 @@ require (
 
 tool honnef.co/go/tools/cmd/staticcheck
 
-ignore ./admin/console/web/node_modules
+ignore (
+	./admin/console/web/node_modules
+	./client/typescript/node_modules
+)
