@@ -123,8 +123,8 @@ func showDecision(ctx context.Context, s *Conn, d *client.CheckResponse) error {
 	}
 	for _, w := range d.Warnings {
 		dec := s.decimals(ctx, w.Capability).Decimals
-		fmt.Fprintf(s.Out, "warning: %s: %s of %s: used %s of %s\n", visible(w.Code), visible(w.Capability), visible(w.Entity),
-			formatAmount(w.Used, dec), formatAmount(w.Limit, dec))
+		fmt.Fprintf(s.Out, "warning: %s: %s has used %s of %s\n", visible(w.Code), visible(w.Entity),
+			visible(client.FormatAmount(w.Capability, w.Used, dec)), visible(client.FormatAmount(w.Capability, w.Limit, dec)))
 	}
 	if len(d.Chain) == 0 {
 		return nil
@@ -134,10 +134,11 @@ func showDecision(ctx context.Context, s *Conn, d *client.CheckResponse) error {
 }
 
 func writeDenial(ctx context.Context, s *Conn, n *client.Denial) {
-	c := s.decimals(ctx, n.Capability)
-	fmt.Fprintf(s.Out, "%s (%s) may use %s %s of %s per %s: used %s, reserved %s, requested %s; resets %s\n",
-		visible(n.Entity), visible(n.Type), formatAmount(n.Limit, c.Decimals), c.Unit, visible(n.Capability), visible(describeCadence(n.Cadence)),
-		formatAmount(n.Used, c.Decimals), formatAmount(n.Reserved, c.Decimals), formatAmount(n.Requested, c.Decimals), resets(n.ResetsAt))
+	decimals := s.decimals(ctx, n.Capability).Decimals
+	amount := func(x int64) string { return visible(client.FormatAmount(n.Capability, x, decimals)) }
+	fmt.Fprintf(s.Out, "%s (%s) may use %s per %s: used %s, reserved %s, requested %s; resets %s\n",
+		visible(n.Entity), visible(n.Type), amount(n.Limit), visible(describeCadence(n.Cadence)),
+		amount(n.Used), amount(n.Reserved), amount(n.Requested), resets(n.ResetsAt))
 }
 
 type chainRow struct {

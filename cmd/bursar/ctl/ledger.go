@@ -102,8 +102,11 @@ func marks(l client.LedgerLine) string {
 	if l.Unattributed {
 		m = append(m, "unattributed")
 	}
-	if l.Basis != "" && l.Basis != client.BasisTold {
-		m = append(m, l.Basis)
+	switch l.Basis {
+	case client.BasisCounted:
+		m = append(m, "estimated")
+	case client.BasisHeld:
+		m = append(m, "reserved")
 	}
 	return strings.Join(m, ",")
 }

@@ -34,7 +34,7 @@ function ask(): Promise<Answer> {
   });
 }
 
-const pages = [{ id: "budgets", name: "Budgets", component: Budgets }, { id: "refusals", name: "Refusals", component: Refusals }, { id: "requests", name: "Requests", component: Requests }];
+const pages = [{ id: "budgets", name: "Budgets", component: Budgets }, { id: "refusals", name: "Refusals", component: Refusals }, { id: "requests", name: "Approvals", component: Requests }];
 
 function Frame() {
   const { page } = useAddress();

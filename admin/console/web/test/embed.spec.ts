@@ -50,7 +50,7 @@ test("a customer's admin allocates credits in the documented page, and sees no d
       await frame.locator("body").evaluate(() => new Promise((painted) => requestAnimationFrame(() => requestAnimationFrame(painted))));
       await page.screenshot({ path: `${outputDir}/${colorScheme}.png` });
     }
-    await frame.getByRole("link", { name: "Requests" }).click();
+    await frame.getByRole("link", { name: "Approvals" }).click();
     await expect(frame.getByText("No pending requests")).toBeVisible();
     expect(await page.context().cookies()).toEqual([]);
     expect(faults.filter((f) => !f.includes(origin))).toEqual([]);

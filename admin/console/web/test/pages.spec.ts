@@ -1,15 +1,16 @@
 import { barriers, expect, signIn, test, token, url, watch } from "./console";
 
-const pages = ["Overview", "Budgets", "Explore", "Ledger", "Refusals", "Alerts", "Requests", "Keys", "Policies", "Members", "Audit", "Statements", "Prices", "Providers", "Cluster", "Settings"];
+const pages = ["Overview", "Budgets", "Explore", "Ledger", "Refusals", "Alerts", "Approvals", "Keys", "Policies", "Members", "Audit", "Statements", "Prices", "Providers", "Cluster", "Settings"];
+const pathOf = (name: string) => (name === "Approvals" ? "requests" : name.toLowerCase());
 
 const forms = ["budgets?entity=bob", "budgets?view=defaults&new=default", "policies?new=policy", "keys?new=key", "providers?new=provider", "prices?new=price", "prices?model=gpt-4o", "alerts?view=channels&new=channel", "settings?show=sign-in", "members?new=member", "members?view=roles", "settings?show=tokens", "settings?show=invoice", "explore?by=team&then=model"];
 
 test("axe finds nothing serious on any page", async ({ page }) => {
   test.setTimeout(300_000); // thirty views, on a busy machine
   await signIn(page);
-  for (const place of [...pages.map((p) => p.toLowerCase()), ...forms]) {
+  for (const place of [...pages.map(pathOf), ...forms]) {
     await page.goto(`${page.url().split("#")[0]}#/acme/${place}`);
-    await expect(page.locator("h1")).toHaveText(new RegExp(`^${place.split("?")[0]}$`, "i"));
+    await expect(page.locator("h1")).toHaveText(new RegExp(`^${place === "requests" ? "Approvals" : place.split("?")[0]}$`, "i"));
     if (place.includes("new=")) await expect(page.getByRole("dialog")).toBeVisible();
     if (place === "overview") await page.getByRole("navigation").getByRole("link", { name: "Overview" }).hover(); // it has another colour under the pointer
     await expect(page.getByRole("status", { name: "Loading" })).toHaveCount(0);

@@ -3,7 +3,7 @@ import type { Locator, Page, Request } from "@playwright/test";
 import { as, dollars, emptyAccount, invite, join, unique } from "./company";
 import { ask, check, expect, ingest, test, url, watch } from "./console";
 
-const spend = ["Overview", "Budgets", "Explore", "Ledger", "Refusals", "Alerts", "Requests"];
+const spend = ["Overview", "Budgets", "Explore", "Ledger", "Refusals", "Alerts", "Approvals"];
 const all = [...spend, "Keys", "Policies", "Members", "Audit", "Statements", "Prices", "Providers", "Settings"];
 
 /** Where each role is held in a new account and in the demo, and the menu that it has. */
@@ -13,7 +13,7 @@ const roles = {
   finance: { at: "", demo: "acme", menu: ["Overview", "Budgets", "Explore", "Ledger", "Refusals", "Statements", "Prices"] },
   org_admin: { at: "eng", demo: "acme-inc", menu: [...spend, "Members", "Statements", "Prices"] },
   project_admin: { at: "search", demo: "chatbot", menu: ["Home", ...spend, "Keys", "Policies", "Members", "Prices"] },
-  member: { at: "search", demo: "chatbot", menu: ["Home", "Refusals", "Requests", "Keys"] },
+  member: { at: "search", demo: "chatbot", menu: ["Home", "Refusals", "Approvals", "Keys"] },
 };
 
 /** Returns a wait for a page that has drawn all its answers, and asks for no more. */

@@ -40,11 +40,11 @@ export function Requests() {
   const open = data?.find((r) => r.id === query.request);
   return (
     <div className="page fill">
-      <Head title="Requests">
+      <Head title="Approvals">
         <SegmentedControl size="xs" aria-label="View" value={view} onChange={(v) => set({ view: v === standard ? undefined : v, request: undefined })} data={[{ value: "open", label: "Pending" }, { value: "all", label: "All" }]} />
       </Head>
       <div className={open ? "split open" : "split"}>
-        <Grid label="Requests" rows={rows} error={error} columns={columnsOf(zone)} id={(r) => r.id!} selected={(r) => r === open} onSelect={(r) => set({ request: r?.id }, { replace: !!query.request })}
+        <Grid label="Approvals" rows={rows} error={error} columns={columnsOf(zone)} id={(r) => r.id!} selected={(r) => r === open} onSelect={(r) => set({ request: r?.id }, { replace: !!query.request })}
           empty={<div className="empty"><IconMoodCheck size={30} stroke={1.4} /><b>{view === "all" ? "No requests yet" : "No pending requests"}</b><span>Members request more budget from <To page="home">Home</To> or from a refusal. An approval takes effect at once.</span></div>} />
         {open && <RequestPanel key={open.id} of={open} close={() => set({ request: undefined })} />}
       </div>

@@ -34,7 +34,7 @@ export const pages: PageEntry[] = [
   { id: "ledger", name: "Ledger", hint: "every call and what it cost", icon: IconReceipt, component: Ledger, group: "Spend", key: "l" },
   { id: "refusals", name: "Refusals", hint: "why a call was refused", icon: IconBan, component: Refusals, group: "Spend", key: "r" },
   { id: "alerts", name: "Alerts", hint: "events and channels", icon: IconBell, component: Alerts, group: "Spend", key: "n" },
-  { id: "requests", name: "Requests", hint: "requests for more budget", icon: IconMessage2Question, component: Requests, group: "Spend", key: "q" },
+  { id: "requests", name: "Approvals", hint: "requests for more budget", icon: IconMessage2Question, component: Requests, group: "Spend", key: "q" },
   { id: "keys", name: "Keys", hint: "API keys and their budgets", icon: IconKey, component: Keys, group: "Access", key: "k" },
   { id: "policies", name: "Policies", hint: "models, rates and addresses that are allowed", icon: IconShield, component: Policies, group: "Access", key: "p" },
   { id: "members", name: "Members", hint: "who may do what, and why", icon: IconUsers, component: Members, group: "Access", key: "m" },
