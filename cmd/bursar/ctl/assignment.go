@@ -26,7 +26,7 @@ type assignmentRow struct {
 }
 
 var assignmentColumns = []column[assignmentRow]{
-	{title: "ASSIGNMENT", cell: func(r assignmentRow) string { return r.ID }},
+	{title: "BUDGET", cell: func(r assignmentRow) string { return r.ID }},
 	{title: "ENTITY", cell: func(r assignmentRow) string { return withSubject(r.Entity, r.Subject) }},
 	{title: "CAPABILITY", cell: func(r assignmentRow) string { return withModels(r.Capability, r.Models) }},
 	{title: "LIMIT", number: true, cell: func(r assignmentRow) string { return formatLimit(r.Limit, r.capability.Decimals) }},

@@ -27,7 +27,7 @@ var providerColumns = []column[client.Provider]{
 	{title: "CREDENTIAL", cell: func(p client.Provider) string { return yes(p.CredentialSet) }},
 	{title: "MODELS", cell: func(p client.Provider) string { return strings.Join(p.Models, ",") }},
 	{title: "PRIORITY", number: true, cell: func(p client.Provider) string { return fmt.Sprint(p.Priority) }},
-	{title: "ON HANGUP", cell: func(p client.Provider) string { return p.OnHangup }},
+	{title: "ON DISCONNECT", cell: func(p client.Provider) string { return p.OnHangup }},
 }
 
 // Vars returns what the commands' tags refer to. Every parser of them needs it.

@@ -27,7 +27,7 @@ test("somebody who is invited signs in, and comes in again with a second factor"
   await page.getByRole("button", { name: "Enable 2FA" }).click();
   const app = page.getByRole("region", { name: "Authenticator app" });
   const secret = (await app.locator("code").textContent())!;
-  await app.getByLabel("Code").fill(codeOf(secret));
+  await app.getByRole("textbox", { name: "Code" }).fill(codeOf(secret));
   await app.getByRole("button", { name: "Enable 2FA" }).click();
   const codes = app.getByLabel("Secret").getByRole("listitem");
   await expect(codes.nth(4)).toBeVisible();
