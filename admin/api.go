@@ -163,6 +163,7 @@ func build(c Config) (*api, *http.ServeMux) {
 	a.invoiceRoutes()
 	a.priceRoutes()
 	a.keyRoutes()
+	a.importedKeyRoutes()
 	a.policyRoutes()
 	a.refusalRoutes()
 	a.askRoutes()

@@ -33,6 +33,7 @@
 //	tree.go, treequery.go, ratio.go           entities with their budgets, filtered and sorted
 //	ask.go, simulations.go, refusals.go       dry runs, replays of the ledger, and recent denials
 //	keys.go, exposed.go                       API keys, and mail about one that has leaked
+//	keys_imported.go                          keys whose secrets another gateway issued
 //	policies.go, policy_rights.go, effective.go    policies, who may change them, and which apply
 //	members.go, roles.go, tokens.go, me.go, explain.go    who may do what, and why
 //	identity_providers.go, directory.go, scim*.go         SSO and SCIM

@@ -61,6 +61,8 @@ var contract = []string{
 	"POST /v1/accounts/{account}/requests/{id}/withdraw",
 	"POST /v1/accounts/{account}/embeds",
 	"POST /v1/accounts/{account}/keys",
+	"POST /v1/keys/import",
+	"POST /v1/keys/lookup",
 	"GET /v1/accounts/{account}/keys",
 	"GET /v1/accounts/{account}/keys/{id}",
 	"PUT /v1/accounts/{account}/keys/{id}",

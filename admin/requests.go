@@ -244,7 +244,7 @@ func wireRequest(x *request.Request) client.Request {
 // apiKey recognises an API key. It opens only the routes that say so: those to ask for more, and
 // those of holder.go.
 func apiKey(v *fsm.View, secret string) (who identity, ok bool) {
-	digest, ok := access.Digest([]byte(secret))
+	digest, ok := access.KeyDigest([]byte(secret))
 	if !ok {
 		return who, false
 	}

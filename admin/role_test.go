@@ -72,6 +72,8 @@ var roleMatrix = []roleCase{
 	{"POST", "/v1/accounts/acme/embeds", `{"entity":"team-a","permissions":["assignment:read"]}`, 403, 403, 200, 200, 403, 403, 200, 404},
 
 	{"POST", "/v1/accounts/acme/keys", `{"name":"ci","entity":"alice"}`, 403, 403, 200, 200, 403, 403, 200, 404},
+	{"POST", "/v1/keys/import", `{"account":"acme","sha256":"` + strings.Repeat("ab", 32) + `","name":"ci","entity":"nobody"}`, 403, 403, 400, 400, 403, 403, 403, 403},
+	{"POST", "/v1/keys/lookup", `{"sha256":["` + strings.Repeat("ab", 32) + `"]}`, 403, 200, 200, 200, 403, 403, 403, 403},
 	{"GET", "/v1/accounts/acme/keys", "", 403, 200, 200, 200, 403, 200, 200, 404},
 	{"GET", "/v1/accounts/acme/keys/{key}", "", 403, 200, 200, 200, 403, 200, 200, 404},
 	{"PUT", "/v1/accounts/acme/keys/{key}", `{"name":"ci"}`, 403, 403, 200, 200, 403, 403, 200, 404},

@@ -93,6 +93,7 @@
 //	gateway_reports.go       exposed keys, and providers' errors and latency
 //	cost_reports.go          daily reconciliation with providers' cost reports
 //	holder.go                Holder: a key's balance and child keys, at a gateway
+//	imported_keys.go         keys whose secrets another gateway issued
 //	reservation.go           Reserve, Commit, Release, Extend, and more room for a hold
 //	recorder.go, recorder_send.go    Recorder
 //	amount.go                                 amounts as people read them

@@ -17,7 +17,7 @@ type keyRef struct{ account, id []byte }
 // takes no lock for a secret that it has seen before.
 func (e *Enforcer) identify(cat *catalog, c *Call) bool {
 	var ok bool
-	if c.digest, ok = access.Digest(c.Key); !ok {
+	if c.digest, ok = access.KeyDigest(c.Key); !ok {
 		return false
 	}
 	ref := e.keyOf(cat, &c.digest)

@@ -6,7 +6,7 @@
 // # One call
 //
 //  1. The request is read whole. It must be one that can be priced (incoming.go). Bursar's own secrets in it
-//     are masked (mask.go).
+//     are masked (mask.go, imported.go).
 //  2. Its key tells who calls (identity.go). Its model tells which providers can answer (provider.go),
 //     and each has its own names and factor in the price book (billing.go). Weights and pauses order
 //     them (spread.go), and stored objects that the request names choose among them (locate.go, grant.go).

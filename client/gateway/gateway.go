@@ -154,7 +154,7 @@ func (g *Gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case g.answersItself(w, r):
 	case wantsWebSocket(r):
 		g.refuseWebSocket(w, r)
-	case headersHaveSecret(r.Header):
+	case headersHaveSecret(r.Header), headersHaveOwnKey(r):
 		g.refuse(w, r, dialectOf(r), provider.BadRequest, "", secretInHeader)
 	case strings.HasPrefix(r.URL.Path, client.HolderPrefix):
 		g.holder(w, r)

@@ -25,9 +25,6 @@ const (
 // dialectOf returns the API that a request speaks.
 func dialectOf(r *http.Request) provider.Dialect { return provider.DialectOf(r.URL.Path, r.Header.Get) }
 
-// keyOf returns the caller's key. Of several, Bursar's counts.
-func keyOf(r *http.Request) string { return provider.Key(r.Header.Get, r.URL.RawQuery, "bk_") }
-
 // readRequest reads the request of a call. Its body takes room, which done gives back once the call is
 // over, even after an error. The error is a *provider.BodyError or errNoRoom.
 func (g *Gateway) readRequest(w http.ResponseWriter, r *http.Request, e *provider.Endpoint) (request *provider.Request, done func(), err error) {
@@ -35,6 +32,7 @@ func (g *Gateway) readRequest(w http.ResponseWriter, r *http.Request, e *provide
 	done = func() { g.bodies.give(taken) }
 	if err == nil {
 		g.mask(body)
+		g.maskOwnKey(r, body)
 		request, err = provider.ReadAs(e, r.Header.Get("Content-Type"), body)
 	}
 	if err == nil {

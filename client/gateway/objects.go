@@ -194,6 +194,7 @@ func (g *Gateway) readObject(c *objectCall) (done func(), err error) {
 		return done, err
 	}
 	g.mask(body)
+	g.maskOwnKey(c.r, body)
 	if c.body = body; c.kind == provider.ObjectFile {
 		if !strings.HasPrefix(strings.ToLower(c.r.Header.Get("Content-Type")), "multipart/form-data") {
 			err = badBody("Send the file as multipart/form-data.")

@@ -30,7 +30,7 @@ func NewWatcher(log *slog.Logger, sinks ...Sink) (*Watcher, error) {
 // Began implements client.Watcher.
 func (w *Watcher) Began(r *provider.Request, call *client.Governed) func(*http.Response) {
 	e, by := call.Event(), r.Endpoint.Dialect.String()
-	if hasSecret([]byte(e.Key)) { // a program names its key by the secret
+	if hasSecret([]byte(e.Key)) || mayBeImported(e.Key) { // a program names its key by the secret
 		e.Key = ""
 	}
 	heard := w.teller.begin(w.sinks, e, append([]string{e.Key}, e.Entities...), Told{Kind: by, Endpoint: r.Endpoint.Path, Stream: r.Stream}, r.Body(r.Model))

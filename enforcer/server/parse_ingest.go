@@ -150,7 +150,7 @@ func (p *requestParser) eventField(it *enforcer.IngestItem, bit fieldSet, f valu
 		readEntities(it, f)
 	case eventKeyField:
 		text, _ := f.text(maxKeyBytes)
-		if it.Digest, it.Keyed = access.Digest(text); it.Keyed {
+		if it.Digest, it.Keyed = access.KeyDigest(text); it.Keyed {
 			return
 		}
 		if !bytes.HasPrefix(text, []byte(access.IDPrefix)) {

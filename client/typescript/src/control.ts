@@ -695,6 +695,28 @@ export type Key = {
   "updated_at"?: string;
 };
 
+export type KeyImport = {
+  "account": string;
+  "budgets"?: Array<Budget> | null;
+  "disabled"?: boolean;
+  "ends_with"?: string;
+  "entity": string;
+  "expires_at"?: string;
+  "name": string;
+  "policies"?: Array<string> | null;
+  "sha256": string;
+};
+
+export type KeyLookup = {
+  "sha256": Array<string>;
+};
+
+export type KeyMatch = {
+  "account": string;
+  "key": string;
+  "sha256": string;
+};
+
 export type KeyPlace = {
   "id": string;
   "name": string;
@@ -908,6 +930,11 @@ export type ListIdentityProvider = {
 
 export type ListKey = {
   "items": Array<Key>;
+  "next": string | null;
+};
+
+export type ListKeyMatch = {
+  "items": Array<KeyMatch>;
   "next": string | null;
 };
 

@@ -19,7 +19,7 @@ const envKey = "BURSAR_KEY"
 
 // isOwnSecret reports whether a flag has the secret in BURSAR_KEY, from which every --key takes its default.
 func isOwnSecret(flag string) bool {
-	_, secret := access.Digest([]byte(flag))
+	_, secret := access.KeyDigest([]byte(flag))
 	return secret && flag == os.Getenv(envKey)
 }
 
@@ -50,7 +50,7 @@ func (f *holderFlags) open() (h *client.Holder, secret string, err error) {
 			return nil, "", UsageError{err}
 		}
 	}
-	if _, ok := access.Digest([]byte(secret)); !ok { // anything else may be another service's secret, and is not sent
+	if _, ok := access.KeyDigest([]byte(secret)); !ok { // anything else may be another service's secret, and is not sent
 		return nil, "", UsageError{errors.New("no API key: set BURSAR_KEY to a whole key (bk_…), or give --key-file")}
 	}
 	if h, err = client.NewHolder([]string{f.gateway()}, secret); err != nil {

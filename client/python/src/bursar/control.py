@@ -786,6 +786,28 @@ InvoiceSettings = TypedDict("InvoiceSettings", {
     "updated_at": NotRequired[str],
 })
 
+KeyImport = TypedDict("KeyImport", {
+    "account": str,
+    "budgets": NotRequired[list[Budget] | None],
+    "disabled": NotRequired[bool],
+    "ends_with": NotRequired[str],
+    "entity": str,
+    "expires_at": NotRequired[str],
+    "name": str,
+    "policies": NotRequired[list[str] | None],
+    "sha256": str,
+})
+
+KeyLookup = TypedDict("KeyLookup", {
+    "sha256": list[str],
+})
+
+KeyMatch = TypedDict("KeyMatch", {
+    "account": str,
+    "key": str,
+    "sha256": str,
+})
+
 Kin = TypedDict("Kin", {
     "archived": bool,
     "budgets": list[Balance],
@@ -1009,6 +1031,11 @@ ListIdentityProvider = TypedDict("ListIdentityProvider", {
 
 ListKey = TypedDict("ListKey", {
     "items": list[Key],
+    "next": str | None,
+})
+
+ListKeyMatch = TypedDict("ListKeyMatch", {
+    "items": list[KeyMatch],
     "next": str | None,
 })
 
