@@ -7,6 +7,7 @@
 //	main.go, config.go        the command tree, exit codes, signals; flags from a YAML file
 //	node/                     one node, from its data directory to its open ports, and back
 //	ctl/                      the clients of the API, one file for each resource
+//	litellm/                  what a LiteLLM installation becomes, for ctl to write
 //	e2e/                      tests that run the program as real processes
 //	init.go                   the files of a new cluster
 //	serve.go, outside.go      the flags of a node; its public URL and mail

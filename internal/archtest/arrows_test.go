@@ -47,7 +47,7 @@ var walls = map[string][]string{
 	"admin/bill":       {},
 	"admin/password":   {},
 	"admin/scim":       {},
-	"cmd/bursar/ctl":   {"cmd/bursar/node"},
+	"cmd/bursar/ctl":   {"cmd/bursar/node", "cmd/bursar/litellm"},
 	"cmd/bursar/node":  {},
 	"fsm/period":       {},
 	"fsm/price":        {},

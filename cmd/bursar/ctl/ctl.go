@@ -25,6 +25,7 @@ type Commands struct {
 	Prices     pricesCmd     `cmd:"" group:"Configure:" help:"The price book: what models cost."`
 	Retention  retentionCmd  `cmd:"" group:"Configure:" help:"How long ledger lines are kept."`
 	Apply      applyCmd      `cmd:"" group:"Configure:" help:"Apply a configuration file."`
+	Import     importCmd     `cmd:"" group:"Configure:" help:"Import keys, teams and budgets from another gateway."`
 	IDP        idpCmd        `cmd:"" name:"identity-provider" group:"Configure:" help:"Identity providers for SSO."`
 	Me         meCmd         `cmd:"" group:"Configure:" help:"Your password, 2FA, sessions and personal tokens."`
 	Token      tokenCmd      `cmd:"" group:"Configure:" help:"Access tokens."`

@@ -18,6 +18,7 @@
 //	provider*.go sink.go prices*.go                what gateways call, where they export logs, and prices
 //	alert.go channel.go                            alerts and who gets them
 //	apply*.go                                      configuration from a file
+//	import*.go                                     a LiteLLM installation: what is missing, and in which order it is written
 //	check.go ingest.go                             the data plane: checks, reservations and events
 //	balance.go tree.go usage.go                    balances and sums
 //	ledger*.go adjust.go retention.go              ledger lines, corrections, and how long they are kept

@@ -1,0 +1,131 @@
+package ctl
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/alecthomas/kong"
+
+	"github.com/bursar-dev/bursar/cmd/bursar/litellm"
+	"github.com/bursar-dev/bursar/fsm"
+)
+
+const (
+	maxExportFile    = 256 << 20 // bytes
+	maxProblemsShown = 50
+)
+
+type importCmd struct {
+	LiteLLM importLiteLLMCmd `cmd:"" name:"litellm" help:"Import a LiteLLM proxy's providers, teams, users, keys and budgets. Callers keep their keys."`
+}
+
+type importLiteLLMCmd struct {
+	Account     string   `arg:"" help:"Id of the account to import into. It is created if it does not exist."`
+	Files       []string `arg:"" help:"LiteLLM's config.yaml, and the responses of its list endpoints, in any order; - reads standard input."`
+	DryRun      bool     `help:"Only show what would be imported, and what has no counterpart."`
+	NoProviders bool     `help:"Leave out the providers, as when LiteLLM goes on calling them."`
+	AdminFlags
+}
+
+// Help is shown below the flags' summary.
+func (*importLiteLLMCmd) Help() string {
+	return `Save the responses of /key/list?return_full_object=true, /user/list and /customer/list (every page), /team/list,
+/organization/list, /project/list and /budget/list, then:
+
+  bursar import litellm acme config.yaml export/*.json --dry-run
+
+Every row is checked before anything is written, and keys are enabled last. The import adds what is missing and
+changes nothing that exists, so it can be run again. It needs an admin token for all accounts.
+`
+}
+
+// Validate implements kong's hook.
+func (c *importLiteLLMCmd) Validate() error {
+	if _, err := os.Stat(c.Account); err == nil && strings.Contains(c.Account, ".") || !fsm.ValidID(c.Account) {
+		return fmt.Errorf("%q is not an account's id: name the account first, then the files", c.Account)
+	}
+	return nil
+}
+
+// Run implements kong's command.
+func (c *importLiteLLMCmd) Run(ctx context.Context, k *kong.Context) error {
+	var export litellm.Export
+	for _, name := range c.Files {
+		text, err := readInput(name, maxExportFile)
+		if err != nil {
+			return UsageError{fmt.Errorf("%s: %w", name, err)}
+		}
+		export.Read(name, text)
+	}
+	plan := export.Plan(litellm.Options{Account: c.Account, Now: time.Now(), Getenv: os.Getenv, NoProviders: c.NoProviders})
+	if len(plan.Problems) > 0 {
+		return refuseImport(plan.Problems)
+	}
+	return c.With(k, func(s *Conn) error {
+		m := &migration{Conn: s, account: c.Account, plan: plan, live: NewProgress(k.Stderr)}
+		if err := m.compare(ctx); err != nil {
+			return err
+		}
+		if len(plan.Problems) > 0 {
+			return refuseImport(plan.Problems)
+		}
+		if !c.DryRun {
+			err := m.write(ctx)
+			if m.live.Done(); err != nil {
+				return fmt.Errorf("%w\nThe import is incomplete. No key was enabled before its limits were in place. Run the same command again to finish", err)
+			}
+		}
+		return m.report(c.DryRun)
+	})
+}
+
+func refuseImport(problems []litellm.Remark) error {
+	var text strings.Builder
+	text.WriteString("nothing was imported; fix this first:")
+	for _, p := range problems[:min(len(problems), maxProblemsShown)] {
+		text.WriteString("\n  " + p.String())
+	}
+	if more := len(problems) - maxProblemsShown; more > 0 {
+		fmt.Fprintf(&text, "\n  and %d more", more)
+	}
+	return UsageError{errors.New(text.String())}
+}
+
+// importCount counts one kind of thing in an export.
+type importCount struct {
+	What     string `json:"what"`
+	New      int    `json:"new"`
+	Existing int    `json:"existing"`
+}
+
+var importColumns = []column[importCount]{
+	{title: "WHAT", cell: func(c importCount) string { return c.What }},
+	{title: "NEW", number: true, cell: func(c importCount) string { return fmt.Sprint(c.New) }},
+	{title: "EXISTING", number: true, cell: func(c importCount) string { return fmt.Sprint(c.Existing) }},
+}
+
+func (m *migration) report(dryRun bool) error {
+	if m.Format == OutputJSON {
+		return WriteJSON(m.Out, map[string]any{"dry_run": dryRun, "items": m.counts, "notes": append([]litellm.Remark{}, m.plan.Notes...)})
+	}
+	if err := writeTable(m.Out, importColumns, m.counts); err != nil {
+		return err
+	}
+	var text strings.Builder
+	if len(m.plan.Notes) > 0 {
+		text.WriteString("\nLeft out or changed:\n")
+	}
+	for _, n := range m.plan.Notes {
+		text.WriteString("  " + n.String() + "\n")
+	}
+	end := "Imported into " + m.account + "."
+	if dryRun {
+		end = "Dry run: nothing was written."
+	}
+	_, err := fmt.Fprintf(m.Out, "%s\n%s\n", &text, end)
+	return err
+}

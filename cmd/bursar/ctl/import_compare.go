@@ -1,0 +1,247 @@
+package ctl
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"slices"
+	"strings"
+
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/litellm"
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/gateway"
+)
+
+// migration is one run of an import. compare finds what the cluster lacks and whatever would stop a write;
+// write adds it.
+//
+// Invariant: a key is created disabled, and is enabled only when all budgets, spend and policies are in place.
+// A key that is disabled and was never changed is one that a run has not finished.
+type migration struct {
+	*Conn
+	account string
+	plan    *litellm.Plan
+	live    *Progress
+	counts  []importCount
+
+	newAccount bool
+	types      []client.EntityType
+	providers  []client.Provider
+	entities   []client.Entity
+	policies   []client.Policy
+	budgets    []litellm.Budget
+	endUsers   *client.Default
+	newKeys    []*litellm.Key
+	keys       map[string]client.Key // by digest
+}
+
+func (m *migration) problem(where, format string, args ...any) {
+	m.plan.Problems = append(m.plan.Problems, litellm.Remark{Where: where, What: fmt.Sprintf(format, args...)})
+}
+
+func (m *migration) note(where, format string, args ...any) {
+	m.plan.Notes = append(m.plan.Notes, litellm.Remark{Where: where, What: fmt.Sprintf(format, args...)})
+}
+
+// stored reads a list of the account into a map.
+func stored[T any](m *migration, list iter.Seq2[T, error], id func(T) string) (map[string]T, error) {
+	all := map[string]T{}
+	if m.newAccount {
+		return all, nil
+	}
+	for item, err := range list {
+		if err != nil {
+			return nil, err
+		}
+		all[id(item)] = item
+	}
+	return all, nil
+}
+
+// missing returns and counts the planned items that the account does not have, and returns those that it has.
+func missing[T any](m *migration, what string, planned []T, list iter.Seq2[T, error], id func(T) string) ([]T, map[string]T, error) {
+	have, err := stored(m, list, id)
+	lacks := slices.DeleteFunc(slices.Clone(planned), func(x T) bool { _, ok := have[id(x)]; return ok })
+	m.counts = append(m.counts, importCount{what, len(lacks), len(planned) - len(lacks)})
+	return lacks, have, err
+}
+
+func (m *migration) compare(ctx context.Context) error {
+	_, err := m.Account(ctx, m.account)
+	if m.newAccount = errors.Is(err, client.ErrNotFound); err != nil && !m.newAccount {
+		return err
+	}
+	for _, step := range []func(context.Context) error{m.compareKeys, m.compareEntities, m.compareBudgets, m.comparePolicies, m.compareProviders} {
+		if err := step(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (m *migration) compareKeys(ctx context.Context) error {
+	found := map[string]client.KeyMatch{}
+	for batch := range slices.Chunk(m.plan.Keys, maxBulk) {
+		matches, err := m.LookUpKeys(ctx, mapped(batch, func(k litellm.Key) string { return k.SHA256 }))
+		if err != nil {
+			return fmt.Errorf("importing keys needs an admin token for all accounts: %w", err)
+		}
+		for _, match := range matches {
+			found[match.SHA256] = match
+		}
+	}
+	have, err := stored(m, m.Keys(ctx, m.account, ""), func(k client.Key) string { return k.ID })
+	m.keys = map[string]client.Key{}
+	for i := range m.plan.Keys {
+		k := &m.plan.Keys[i]
+		switch match, ok := found[k.SHA256]; {
+		case !ok:
+			m.newKeys = append(m.newKeys, k)
+		case match.Account != m.account:
+			m.problem(k.Where, "is key %s of account %s already; a secret belongs to one account", match.Key, match.Account)
+		default:
+			if m.keys[k.SHA256] = have[match.Key]; k.Disabled && have[match.Key].Status == string(access.Active) {
+				m.note(k.Where, "is blocked in LiteLLM, but active here: run `bursar key disable %s %s`", m.account, match.Key)
+			}
+		}
+	}
+	m.counts = append(m.counts, importCount{"keys", len(m.newKeys), len(m.keys)})
+	return err
+}
+
+func (m *migration) compareEntities(ctx context.Context) error {
+	lacks, have, err := missing(m, "entities", m.plan.Entities, m.Entities(ctx, m.account), func(e client.Entity) string { return e.ID })
+	if err != nil {
+		return err
+	}
+	m.entities = lacks
+	for _, e := range m.plan.Entities {
+		if have[e.ID].Archived {
+			m.problem("entity "+e.ID, "is archived; unarchive it, or take it out of the export")
+		}
+	}
+	types, err := client.Collect(m.EntityTypes(ctx))
+	for _, usual := range litellm.EntityTypes {
+		m.chooseType(usual, types, have)
+	}
+	return err
+}
+
+// chooseType gives the new entities of one type a type that may hang where they do. All accounts share the
+// types, so one that exists is never changed.
+func (m *migration) chooseType(usual string, types []client.EntityType, have map[string]client.Entity) {
+	for _, e := range m.entities {
+		have[e.ID] = e
+	}
+	var parents []string
+	for _, e := range m.entities {
+		if e.Type == usual && e.Parent == nil {
+			parents = append(parents, fsm.TypeAccount)
+		} else if e.Type == usual {
+			parents = append(parents, have[*e.Parent].Type)
+		}
+	}
+	if len(parents) == 0 {
+		return
+	}
+	for _, id := range []string{usual, "litellm-" + usual} {
+		at := slices.IndexFunc(types, func(t client.EntityType) bool { return t.ID == id })
+		if at < 0 {
+			m.types = append(m.types, client.EntityType{ID: id, Name: strings.ToUpper(usual[:1]) + usual[1:]})
+		} else if allowed := types[at].Parents; len(allowed) > 0 && slices.ContainsFunc(parents, func(p string) bool { return !slices.Contains(allowed, p) }) {
+			continue
+		}
+		if id != usual {
+			m.note("entity type "+usual, "does not allow LiteLLM's tree, so the type %s is used", id)
+		}
+		for i := range m.entities {
+			if m.entities[i].Type == usual {
+				m.entities[i].Type = id
+			}
+		}
+		return
+	}
+	m.problem("entity type litellm-"+usual, "does not allow LiteLLM's tree; allow any parent for it")
+}
+
+// ownBalances returns the account's budgets in usd that an import could have made, by litellm.Identity.
+func (m *migration) ownBalances(ctx context.Context) (map[string]client.Balance, error) {
+	return stored(m, m.Balances(ctx, m.account, client.AssignmentFilter{Capability: fsm.CapUSD}), func(b client.Balance) string {
+		if b.Policy != "" || b.Default != "" || len(b.Scope) > 0 {
+			return ""
+		}
+		return litellm.Identity(client.Assignment{Entity: b.Entity, Subject: b.Subject, Capability: b.Capability, Cadence: b.Cadence, Models: b.Models})
+	})
+}
+
+func (m *migration) compareBudgets(ctx context.Context) error {
+	have, err := m.ownBalances(ctx)
+	if err != nil {
+		return err
+	}
+	count := importCount{What: "budgets"}
+	for _, k := range m.newKeys {
+		count.New += len(k.Budgets)
+	}
+	for i, b := range m.allBudgets() {
+		if balance, ok := have[litellm.Identity(b.Assignment)]; ok {
+			if count.Existing++; inUse(balance) && b.Spent > 0 && balance.Raised == 0 {
+				m.note(b.Where, "its spend is left out: the budget is in use here already")
+			}
+		} else if i < len(m.plan.Budgets) { // those of a key are made only with the key
+			m.budgets = append(m.budgets, b)
+			count.New++
+		}
+	}
+	if d := m.plan.EndUsers; d != nil {
+		if _, err = m.Default(ctx, m.account, d.ID); errors.Is(err, client.ErrNotFound) {
+			m.endUsers, err = d, nil
+			count.New += len(d.Budgets)
+		} else {
+			count.Existing += len(d.Budgets)
+		}
+	}
+	m.counts = append(m.counts, count)
+	return err
+}
+
+// inUse reports whether Bursar counts a budget's spend itself. LiteLLM's figure may include the same calls then.
+func inUse(b client.Balance) bool { return b.Used > 0 || b.Reserved > 0 }
+
+// allBudgets returns the plan's budgets, then those of the keys that exist and are not revoked.
+func (m *migration) allBudgets() []litellm.Budget {
+	all := slices.Clone(m.plan.Budgets)
+	for _, k := range m.plan.Keys {
+		if key, ok := m.keys[k.SHA256]; ok && key.Status != string(access.Revoked) {
+			for _, b := range k.Spending {
+				b.Entity = key.ID
+				all = append(all, b)
+			}
+		}
+	}
+	return all
+}
+
+func (m *migration) comparePolicies(ctx context.Context) error {
+	lacks, have, err := missing(m, "policies", m.plan.Policies, m.Policies(ctx, m.account), func(p client.Policy) string { return p.ID })
+	if m.policies = lacks; len(have)+len(lacks) > access.MaxPolicies {
+		m.problem("account "+m.account, "would have %d policies, and can have %d", len(have)+len(lacks), access.MaxPolicies)
+	}
+	return err
+}
+
+func (m *migration) compareProviders(ctx context.Context) error {
+	lacks, have, err := missing(m, "providers", m.plan.Providers, m.Providers(ctx, m.account), func(p client.Provider) string { return p.ID })
+	if m.providers = lacks; len(have)+len(lacks) > gateway.MaxProviders {
+		m.problem("account "+m.account, "would have %d providers, and can have %d", len(have)+len(lacks), gateway.MaxProviders)
+	}
+	for _, p := range m.plan.Providers {
+		if old, ok := have[p.ID]; ok && (old.BaseURL != p.BaseURL || !slices.Equal(old.Models, p.Models)) {
+			m.note("provider "+p.ID, "exists with another address or other models, and stays as it is")
+		}
+	}
+	return err
+}

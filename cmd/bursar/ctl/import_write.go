@@ -1,0 +1,179 @@
+package ctl
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/litellm"
+	"github.com/bursar-dev/bursar/fsm/access"
+)
+
+const (
+	importWriters = 16 // a write waits for every node, so several share that wait
+
+	// spentReason marks the raises that take LiteLLM's spend off a limit. Events would put that spend on
+	// statements a second time, and would charge a key's spend of all time to its team's month.
+	spentReason = "Spent in LiteLLM before the import"
+)
+
+func (m *migration) write(ctx context.Context) error {
+	if m.newAccount {
+		if _, err := m.PutAccount(ctx, client.Account{ID: m.account, Name: m.account}); err != nil {
+			return err
+		}
+		m.newAccount = false
+	}
+	// Providers come first, since a cluster without a master key refuses them.
+	for _, step := range []func(context.Context) error{m.writeProviders, m.writeTree, m.writePolicies, m.writeKeys, m.writeSpend, m.enableKeys} {
+		if err := step(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// writeEach writes items concurrently, and stops at the first error.
+func writeEach[T any](ctx context.Context, m *migration, what string, items []T, write func(context.Context, T) error) error {
+	g, ctx := errgroup.WithContext(ctx)
+	g.SetLimit(importWriters)
+	for i := 0; i < len(items) && ctx.Err() == nil; i++ {
+		m.live.Step("%s: %d of %d", what, i+1, len(items))
+		g.Go(func() error { return write(ctx, items[i]) })
+	}
+	stopped := ctx.Err()
+	if err := g.Wait(); err != nil {
+		return err
+	}
+	return stopped
+}
+
+func about(what string, err error) error {
+	if err != nil {
+		return fmt.Errorf("%s: %w", what, err)
+	}
+	return nil
+}
+
+func (m *migration) writeProviders(ctx context.Context) error {
+	for _, p := range m.providers {
+		if _, err := m.PutProvider(ctx, m.account, p); err != nil {
+			return about("provider "+p.ID, err)
+		}
+	}
+	return nil
+}
+
+func (m *migration) writeTree(ctx context.Context) error {
+	if len(m.types) > 0 {
+		if _, err := m.PutEntityTypes(ctx, m.types); err != nil {
+			return about("entity types", err)
+		}
+	}
+	for batch := range slices.Chunk(m.entities, maxBulk) {
+		if _, err := m.PutEntities(ctx, m.account, batch); err != nil {
+			return about("entities", err)
+		}
+	}
+	if m.endUsers != nil {
+		if _, err := m.PutDefault(ctx, m.account, *m.endUsers); err != nil {
+			return about("the default budget of end users", err)
+		}
+	}
+	for batch := range slices.Chunk(m.budgets, maxBulk) {
+		if _, err := m.PutAssignments(ctx, m.account, mapped(batch, func(b litellm.Budget) client.Assignment { return b.Assignment })); err != nil {
+			return about("budgets", err)
+		}
+	}
+	return nil
+}
+
+// writePolicies binds each entity that has no imported policy yet.
+func (m *migration) writePolicies(ctx context.Context) error {
+	if err := writeEach(ctx, m, "policies", m.policies, func(ctx context.Context, p client.Policy) error {
+		_, err := m.PutPolicy(ctx, m.account, p)
+		return about("policy "+p.Name, err)
+	}); err != nil {
+		return err
+	}
+	unbound, bindings := maps.Clone(m.plan.Bound), map[string]client.Bindings{}
+	for p, err := range m.Policies(ctx, m.account) {
+		if err == nil && strings.HasPrefix(p.ID, litellm.PolicyPrefix) {
+			bindings[p.ID], err = m.Bindings(ctx, m.account, p.ID)
+		}
+		if err != nil {
+			return about("policies", err)
+		}
+		for _, entity := range bindings[p.ID].Entities {
+			delete(unbound, entity)
+		}
+	}
+	for entity, policy := range unbound {
+		b := bindings[policy]
+		b.Entities = append(b.Entities, entity)
+		bindings[policy] = b
+	}
+	return writeEach(ctx, m, "bindings", slices.Compact(slices.Sorted(maps.Values(unbound))), func(ctx context.Context, policy string) error {
+		_, err := m.BindPolicy(ctx, m.account, policy, bindings[policy])
+		return about("policy "+policy, err)
+	})
+}
+
+func (m *migration) writeKeys(ctx context.Context) error {
+	var mu sync.Mutex
+	return writeEach(ctx, m, "keys", m.newKeys, func(ctx context.Context, k *litellm.Key) error {
+		x := k.KeyImport
+		x.Disabled = true
+		made, err := m.ImportKey(ctx, x)
+		mu.Lock()
+		defer mu.Unlock()
+		m.keys[k.SHA256] = made
+		return about(k.Where, err)
+	})
+}
+
+// writeSpend lowers each limit by what LiteLLM has counted and no earlier run has taken off, until it resets.
+func (m *migration) writeSpend(ctx context.Context) error {
+	balances, err := m.ownBalances(ctx)
+	if err != nil {
+		return about("budgets", err)
+	}
+	return writeEach(ctx, m, "spend", m.allBudgets(), func(ctx context.Context, b litellm.Budget) error {
+		balance := balances[litellm.Identity(b.Assignment)]
+		if b.Spent == 0 || balance.Limit == nil || inUse(balance) {
+			return nil
+		}
+		for r, err := range m.Raises(ctx, m.account, balance.Assignment) {
+			if err != nil {
+				return about(b.Where, err)
+			}
+			if r.Reason == spentReason {
+				b.Spent += r.Amount
+			}
+		}
+		amount := min(b.Spent, *balance.Limit)
+		if amount <= 0 || !b.Until.After(time.Now()) {
+			return nil
+		}
+		_, err := m.Raise(ctx, m.account, balance.Assignment, client.Raise{Amount: -amount, Until: &b.Until, Reason: spentReason})
+		return about(b.Where, err)
+	})
+}
+
+func (m *migration) enableKeys(ctx context.Context) error {
+	return writeEach(ctx, m, "enabling keys", m.plan.Keys, func(ctx context.Context, k litellm.Key) error {
+		key := m.keys[k.SHA256]
+		if k.Disabled || key.Status != string(access.Disabled) || !key.UpdatedAt.Equal(*key.CreatedAt) {
+			return nil
+		}
+		_, err := m.EnableKey(ctx, m.account, key.ID)
+		return about(k.Where, err)
+	})
+}

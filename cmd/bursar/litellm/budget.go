@@ -1,0 +1,194 @@
+package litellm
+
+import (
+	"cmp"
+	"maps"
+	"math"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/internal/modelname"
+)
+
+const (
+	day = 24 * time.Hour
+	// minLifetime is how long a key must still be valid, so that it does not expire while it is imported.
+	minLifetime = 10 * time.Minute
+	// foreverYears is how long the spend counts against a budget that never resets.
+	foreverYears = 100
+)
+
+// Identity is equal for budgets that an import takes for the same. The time of the reset is not in it,
+// since a later export may have another.
+func Identity(a client.Assignment) string {
+	models := slices.Clone(a.Models)
+	for i := range models {
+		models[i] = modelname.Fold(models[i])
+	}
+	slices.Sort(models)
+	return strings.Join(append([]string{a.Entity, a.Subject, a.Capability, a.Cadence.Every}, slices.Compact(models)...), "\x00")
+}
+
+func (b *Budget) terms() client.Budget {
+	return client.Budget{Capability: b.Capability, Limit: b.Limit, Cadence: b.Cadence, Enforcement: b.Enforcement, AlertThresholds: b.AlertThresholds, Models: b.Models}
+}
+
+// or fills what l leaves open from other.
+func (l limits) or(other limits) limits {
+	l.MaxBudget, l.SoftBudget = cmp.Or(l.MaxBudget, other.MaxBudget), cmp.Or(l.SoftBudget, other.SoftBudget)
+	l.RPM, l.TPM, l.TPD, l.Parallel = cmp.Or(l.RPM, other.RPM), cmp.Or(l.TPM, other.TPM), cmp.Or(l.TPD, other.TPD), cmp.Or(l.Parallel, other.Parallel)
+	if l.Duration == "" {
+		l.Duration, l.ResetAt = other.Duration, other.ResetAt
+	}
+	if len(l.Windows) == 0 {
+		l.Windows = other.Windows
+	}
+	if len(l.PerModel) == 0 {
+		l.PerModel = other.PerModel
+	}
+	return l
+}
+
+// withTable returns a copy of r that has the limits of the shared budget which r refers to.
+func (p *planner) withTable(r *row) *row {
+	own := *r
+	table := cmp.Or(r.Table, p.export.rows[kindBudget][r.BudgetID])
+	if table != nil {
+		if own.limits = own.or(table.limits); len(own.Models) == 0 {
+			own.Models = table.AllowedModels
+		}
+	} else if r.BudgetID != "" {
+		p.problem(r.where, "has budget %.60q, which is not in the export; add the response of /budget/list", r.BudgetID)
+	}
+	return &own
+}
+
+// budgets returns a row's budgets, without an entity.
+func (p *planner) budgets(r *row) (all []Budget) {
+	add := func(field string, w window, spend float64, models []string) *Budget {
+		b, ok := p.budget(r.where, field, w, spend)
+		if !ok {
+			return nil
+		}
+		if b.Models = models; len(models) > fsm.MaxModels {
+			p.problem(r.where, "%s names a group of %d models; a budget can have %d", field, len(models), fsm.MaxModels)
+		}
+		at := slices.IndexFunc(all, func(o Budget) bool { return Identity(o.Assignment) == Identity(b.Assignment) })
+		if at < 0 {
+			at, all = len(all), append(all, b)
+		} else {
+			p.note(r.where, "%s has the period of another of its budgets; the lower limit counts", field)
+			all[at].Limit, all[at].Enforcement = new(min(*all[at].Limit, *b.Limit)), ""
+		}
+		return &all[at]
+	}
+	main := window{MaxBudget: r.MaxBudget, Duration: r.Duration, ResetAt: r.ResetAt}
+	switch b := add("max_budget", main, r.Spend, nil); {
+	case r.SoftBudget == nil:
+	case r.MaxBudget == nil:
+		main.MaxBudget = r.SoftBudget
+		if b = add("soft_budget", main, r.Spend, nil); b != nil {
+			b.Enforcement = string(fsm.Soft)
+		}
+	case b != nil && *r.SoftBudget < *r.MaxBudget:
+		b.AlertThresholds = []int{max(1, int(math.Round(100**r.SoftBudget / *r.MaxBudget)))}
+	}
+	for _, w := range r.Windows {
+		add("budget_limits", w, 0, nil)
+	}
+	for _, model := range slices.Sorted(maps.Keys(r.PerModel)) {
+		add("model_max_budget", r.PerModel[model], 0, p.models(r.where, []string{model}))
+	}
+	if len(r.Windows)+len(r.PerModel) > 0 {
+		p.note(r.where, "budget_limits and model_max_budget start at zero: the export does not have their spend")
+	}
+	if len(all) > access.MaxBudgets {
+		p.problem(r.where, "has %d budgets; keep at most %d", len(all), access.MaxBudgets)
+	}
+	return all
+}
+
+func (p *planner) budget(where, field string, w window, spend float64) (b Budget, ok bool) {
+	limit, duration := cmp.Or(w.MaxBudget, w.Limit), cmp.Or(w.Duration, w.Period)
+	if limit == nil {
+		return b, false
+	}
+	if *limit < 0 || math.IsNaN(*limit) {
+		p.problem(where, "%s is %v; it must be 0 or more", field, *limit)
+		return b, false
+	}
+	every, exact := everyOf(duration)
+	if every == "" {
+		p.problem(where, "%s has the duration %.40q; use one like 30m, 24h, 7d or 1mo", field, duration)
+		return b, false
+	}
+	if !exact {
+		p.note(where, "%s resets every %s, which has no counterpart; the same limit applies per %s", field, duration, strings.Replace(string(every), "never", "lifetime", 1))
+	}
+	b = Budget{Where: where, Spent: nanos(spend), Until: p.Now.AddDate(foreverYears, 0, 0), Assignment: client.Assignment{
+		Capability: fsm.CapUSD, Limit: new(nanos(*limit)), Cadence: client.Cadence{Every: string(every)},
+	}}
+	if every == period.EveryNever {
+		return b, true
+	}
+	_, end := fsm.Cadence{Every: every, Timezone: p.timezone}.Period(p.Now.UnixMilli())
+	b.Cadence.Timezone, b.Until = p.timezone, time.UnixMilli(end).UTC()
+	switch reset := w.ResetAt.Time; {
+	case reset.IsZero():
+	case !reset.After(p.Now): // LiteLLM resets some minutes late
+		b.Spent = 0
+	case reset.UnixMilli() > period.MaxTime:
+		p.problem(where, "%s resets after the year 9998", field)
+	case !reset.Equal(b.Until):
+		b.Cadence.Anchor, b.Until = &reset, reset
+	}
+	return b, true
+}
+
+// nanos converts the floats in which LiteLLM keeps dollars to the nearest amount of usd.
+func nanos(dollars float64) int64 {
+	if dollars >= float64(fsm.MaxAmount)/1e9 {
+		return fsm.MaxAmount
+	}
+	n, _ := strconv.ParseInt(strings.Replace(strconv.FormatFloat(max(dollars, 0), 'f', 9, 64), ".", "", 1), 10, 64) // at most 18 digits
+	return n
+}
+
+var (
+	durationForm  = regexp.MustCompile(`^([1-9][0-9]{0,8})(s|m|h|d|w|mo)$`)
+	durationWords = map[string]string{"hourly": "1h", "daily": "24h", "weekly": "7d", "monthly": "30d", "12mo": "365d"}
+	unitSeconds   = map[string]int64{"s": 1, "m": 60, "h": 3600, "d": 86400, "w": 7 * 86400, "mo": 30 * 86400}
+)
+
+// everyOf returns the shortest period that is no shorter than a budget_duration, so the same limit never
+// allows more. It is empty for what is no duration. LiteLLM takes 30d for the calendar month.
+func everyOf(duration string) (every period.Every, exact bool) {
+	if duration = strings.ToLower(strings.TrimSpace(duration)); duration == "" {
+		return period.EveryNever, true
+	}
+	m := durationForm.FindStringSubmatch(cmp.Or(durationWords[duration], duration))
+	if m == nil {
+		return "", false
+	}
+	n, _ := strconv.ParseInt(m[1], 10, 64) // at most 9 digits
+	seconds := n * unitSeconds[m[2]]
+	for _, c := range []struct {
+		every  period.Every
+		length time.Duration
+	}{
+		{period.EveryMinute, time.Minute}, {period.EveryHour, time.Hour}, {period.EveryDay, day}, {period.EveryWeek, 7 * day},
+		{period.EveryMonth, 30 * day}, {period.EveryQuarter, 90 * day}, {period.EveryYear, 365 * day},
+	} {
+		if length := int64(c.length / time.Second); seconds <= length {
+			return c.every, seconds == length
+		}
+	}
+	return period.EveryNever, false
+}

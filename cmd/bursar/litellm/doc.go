@@ -1,0 +1,14 @@
+// Package litellm translates a LiteLLM proxy's configuration, and the responses of its management API,
+// into what Bursar needs to take its place. It does no I/O: `bursar import litellm` writes the plan.
+//
+// A limit that Bursar cannot express exactly becomes a stricter one, or a note. No secret appears in
+// a note or a problem.
+//
+//	export.go     the rows of /key/list, /team/list and the other lists
+//	config.go     config.yaml
+//	plan.go       the result, and what is reported with it
+//	tree.go       organizations, teams, projects, users, keys and end users
+//	budget.go     budgets, their periods, and what was spent
+//	policy.go     allowed models and rate limits
+//	providers.go  model_list
+package litellm
