@@ -8,6 +8,7 @@ Make one Client or AsyncClient for the process, and close it before the process 
     _nodes.py                    the choice of a node, and retries
     _backlog.py                  the recorder's queue
     wire.py, errors.py           the data plane's JSON; exceptions
+    litellm.py, _litellm_call.py the callback for a LiteLLM proxy; whose a request is, and what it may cost
     control.py                   the control plane's JSON, generated from its OpenAPI document
 """
 
