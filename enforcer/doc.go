@@ -12,8 +12,10 @@
 //
 //	check.go, call.go, ask.go  reads the call, and asks its key, policies and budgets in turn
 //	key.go, limit.go          which API key it shows; what its rate limits say
+//	guard.go, limiter.go      the policies of a level, and their rate limits
 //	owner.go                  whose the call is: members' keys and child keys
 //	plan.go, match.go         the entity's levels, and the assignments that the call charges
+//	lookup.go                 finding a name without a lock
 //	defaults.go, values.go    default budgets at a spender's first call; the levels of subjects
 //	derived.go                what a call uses of a capability that is derived from cost
 //	models.go                 what a call charges a budget for some models
@@ -26,6 +28,7 @@
 //	reserve.go, reservation.go  what is held from then on; package hold has its words, package journal keeps it on disk
 //	release.go                its end without an event
 //	decision.go               the answer
+//	refusals.go               the latest calls that were refused
 //	advice.go                 what a refusal says besides numbers: a name, a link, a fallback
 //	grow.go, caller.go        a call that goes on: later ends, larger holds
 //	held.go                   what a reservation costs when it grows or expires
@@ -59,6 +62,8 @@
 //	figures.go                what it reads for the metrics; grantable.go, for simulations
 //	boot.go, boot_file.go     beginning a boot
 //	resume.go                 slots and reservations after a restart or a snapshot
+//	format.go                 files of a newer program
 //	fresh.go                  up to when this node has seen everything
 //	drain.go                  giving everything back at a stop
+//	kick.go, saturate.go      waking a goroutine; sums that do not overflow
 package enforcer
