@@ -7,7 +7,7 @@ import (
 
 // Causes of ErrOverloaded at ingest.
 var (
-	errBacklog    = fmt.Errorf("%w: as many events wait as can be settled in good time", ErrOverloaded)
+	errBacklog    = fmt.Errorf("%w: too many events are waiting to be settled", ErrOverloaded)
 	errOutboxFull = fmt.Errorf("%w: the outbox is full", ErrOverloaded)
 )
 

@@ -191,7 +191,7 @@ func (s *shipper) checkDisk() {
 		s.log.Error("the disk is nearly full; this node takes no events", "dir", s.dir, "free_bytes", usage.AvailBytes)
 		s.diskErr.Store(&errDiskFull)
 	case !full && was:
-		s.log.Info("the disk has room again", "dir", s.dir)
+		s.log.Info("the disk has free space again", "dir", s.dir)
 		s.diskErr.Store(nil)
 	}
 }

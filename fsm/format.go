@@ -94,7 +94,7 @@ func (s *store) format() (uint32, error) {
 	}
 	defer closer.Close()
 	if len(v) != 4 {
-		return 0, fmt.Errorf("the format number of %s is damaged: restore the node by removing it and joining it anew", s.dir)
+		return 0, fmt.Errorf("the format number of %s is damaged: restore the node by removing it and joining it again", s.dir)
 	}
 	format := binary.BigEndian.Uint32(v)
 	return format, checkStoreFormat("the state in "+s.dir, format)

@@ -19,7 +19,7 @@ func OpenBooks(dir string, o Options) (*Books, error) {
 	o.defaults()
 	name, err := readCurrent(o.FS, dir)
 	if err != nil {
-		return nil, fmt.Errorf("%s is no node's state: %w", dir, err)
+		return nil, fmt.Errorf("%s is not a node's state: %w", dir, err)
 	}
 	fail := newFailure(o.Logger)
 	options := pebbleOptions(o.FS, fail, true)

@@ -12,7 +12,7 @@ const (
 	Version1 Version = iota + 1
 	Version2         // parts of a call, layers of prices, providers' price settings
 	Version3         // default budgets, subjects, budgets for some models, child keys, cloud providers
-	Version4         // reservations as rows of the state, tight budgets, batches
+	Version4         // reservations as rows of the state, tight budgets, batches, imported keys
 
 	LatestVersion = Version4
 )

@@ -117,4 +117,9 @@ func (s Seed) assignment(now int64, n int) string {
 }
 
 // Needs implements fsm.Versioned.
-func (c MakeKey) Needs() fsm.Version { return fsm.VersionFor(c.Budgets...) }
+func (c MakeKey) Needs() fsm.Version {
+	if c.Key.Imported() { // an older node would not recognize its secret
+		return fsm.Version4
+	}
+	return fsm.VersionFor(c.Budgets...)
+}
