@@ -507,3 +507,14 @@ func TestOutboxSurvivesKill(t *testing.T) {
 		t.Errorf("%d acknowledged events are gone; %d sequences for %d events", len(acked), len(seqs), len(entries))
 	}
 }
+
+// each calls f for every durable event that has not been seen applied.
+func (s *shipper) each(f func(*shipment)) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, sh := range s.events {
+		if sh.stored {
+			f(sh)
+		}
+	}
+}
