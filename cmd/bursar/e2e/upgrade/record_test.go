@@ -158,6 +158,9 @@ func (r *recorder) fill() {
 	if r.has("provider", "health") {
 		r.fillObjects()
 	}
+	if r.has("import", "litellm") {
+		r.fillRows()
+	}
 	if r.has("key", "child") {
 		r.fillChildKeys()
 	}
@@ -201,10 +204,27 @@ func (r *recorder) fillCredits(north string) {
 	r.run("capability", "set", "points", "--unit", "point", "--per-usd", "200")
 }
 
+// fillRows adds an imported key, a batch, and a tight budget with a row and with the marker of another.
+func (r *recorder) fillRows() {
+	r.post("http://"+r.Nodes[r.via].Admin+"/v1/keys/import", client.KeyImport{
+		Account: "north", Entity: "ann", Name: "imported", SHA256: fmt.Sprintf("%x", sha256.Sum256([]byte("sk-imported-from-elsewhere"))),
+	})
+	batch := client.StoredResponse{ID: "made-batch", Kind: "batch", Account: "north", Provider: "reseller", Scope: "all"}
+	r.Decided(r.via, "/v1/gateway/put-responses", client.List[client.StoredResponse]{Items: []client.StoredResponse{batch}}, nil)
+	r.run("budget", "set", spareAccount, spareAccount, "tokens", "100", "--every", "never")
+	check := client.CheckRequest{Account: spareAccount, Entities: []string{spareAccount}, Usage: client.Usage{"tokens": 95}, ReserveTTLMS: 120_000}
+	var d client.CheckResponse
+	r.Decided(r.via, "/v1/check", check, &d)
+	r.Decided(r.via, "/v1/reservations/"+d.Reservation+"/release", struct{}{}, nil)
+	if r.Decided(r.via, "/v1/check", check, &d); !d.Allowed {
+		r.T.Fatalf("the released amount is refused: %+v", d)
+	}
+}
+
 // fillObjects adds what gateways report: stored objects of each kind, and an exposed key.
 func (r *recorder) fillObjects() {
 	var objects client.List[client.StoredResponse]
-	for _, kind := range []string{"", "item", "container", "file", "conversation", "batch"} {
+	for _, kind := range []string{"", "item", "container", "file", "conversation"} {
 		objects.Items = append(objects.Items, client.StoredResponse{ID: "made-" + kind, Kind: kind, Account: "north", Provider: "reseller", Scope: "all", Unsettled: kind == ""})
 	}
 	objects.Items = append(objects.Items, client.StoredResponse{ID: "made-container", Kind: "container", Account: "north", Deleted: true})
