@@ -171,3 +171,22 @@ func TestANodeThatHasForgottenItsHoldsKeepsItsLeasesAtAStop(t *testing.T) {
 		}
 	})
 }
+
+// The call has passed the gate before the stop began, and reaches the lease after the node has said what it keeps.
+func TestACallThatIsSlowerThanAStopTakesNoLeaseThatWasGivenBack(t *testing.T) {
+	onSim(t, 100, func(t *testing.T, s *sim, num uint64) {
+		nd := s.node(2)
+		nd.set(&nd.late, true)
+		mustDo(t, nd.e.Drain(t.Context()))
+		c := &Call{
+			Account: []byte(simAccount), Entities: [][]byte{[]byte("alice")}, ReserveTTL: 60_000,
+			Usage: []Usage{{Capability: []byte(fsm.CapRequests), Amount: 10}},
+		}
+		d, sc := new(Decision), getScratch()
+		defer putScratch(sc)
+		if err := nd.e.answerCall(t.Context(), c, d, sc, time.Now()); !errors.Is(err, errDraining) {
+			t.Errorf("allowed %v, %v; want %v", d.Allowed, err, errDraining)
+		}
+		s.wantRoom(num, 100)
+	})
+}

@@ -59,6 +59,7 @@ func (e *Enforcer) Drain(ctx context.Context) error {
 
 // keep closes every slot's room and returns what is still set aside.
 func (e *Enforcer) keep() []fsm.Keep {
+	e.sealed.Store(true)
 	var keep []fsm.Keep
 	e.book.each(func(s *slot) {
 		s.mu.Lock()
