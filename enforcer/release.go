@@ -52,7 +52,7 @@ func (e *Enforcer) releaseHere(ctx context.Context, id hold.ID, account string) 
 		return reply, errStarting // the log may have a row that the journal lacks
 	}
 	var over *journal.Reservation
-	waits := false
+	waits, marked := false, e.roster.Load().Rows
 	e.table.with(id, func(sh *tableShard, r *reservation, past *ending) {
 		switch {
 		case past != nil && covers(account, past.account):
@@ -73,7 +73,11 @@ func (e *Enforcer) releaseHere(ctx context.Context, id hold.ID, account string) 
 		}
 	})
 	if over != nil { // so that a restart does not charge it, even if the end has not reached the log
-		if err := e.journal.Grow(over); err != nil {
+		err := e.journal.Grow(over)
+		if err == nil && !marked { // before Version4 an end leaves no marker, so nothing else would know
+			err = e.journal.Sync()
+		}
+		if err != nil {
 			e.log.Warn("a release could not be journaled", "reservation", id, "error", err)
 		}
 	}

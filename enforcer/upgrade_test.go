@@ -78,3 +78,19 @@ func TestNothingIsOverspentOrLostWhenTheClusterIsUpgraded(t *testing.T) {
 		d.exhaust()
 	})
 }
+
+// Before Version4 a release leaves no marker, so only the journal knows of it.
+func TestBeforeTheUpgradeAReleasedCallIsNotChargedAfterACrashOfTheMachine(t *testing.T) {
+	beforeRows(t, func(t *testing.T, s *sim, num uint64) {
+		nd := s.node(2)
+		released := nd.abandoned("released", 7)
+		nd.abandoned("lost", 2)
+		restarted(nd) // makes the journal durable
+		nd.mustRelease(released)
+		s.cutPower(2)
+		time.Sleep(5 * time.Second)
+		if used := s.budget(num).Used; used != 2 {
+			t.Errorf("used %d, want the 2 of the call that was not released", used)
+		}
+	})
+}

@@ -19,5 +19,5 @@
 //	segment.go    the format of a file                         live.go       what stands after the records of a file
 //	restore.go    reading it at a start                        compact.go    dropping what has ended
 //	forgot.go     what a crash of the machine leaves to do     kernel.go     how such a crash is noticed
-//	format.go     files of a newer program
+//	format.go     files of a newer program                     sync.go       making records durable
 package journal
