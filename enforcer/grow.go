@@ -103,6 +103,9 @@ func (e *Enforcer) extendHere(ctx context.Context, id hold.ID, req *ExtendReques
 	}
 	rec := g.rec
 	rec.Caller = e.journalled(rec.Caller)
+	if g.outgrown {
+		rec.Holds = nil // so that the next boot, too, finds the row larger than the journal
+	}
 	if err := e.journal.Grow(&rec); err != nil {
 		return ExtendReply{}, fmt.Errorf("%w: journal: %w", ErrUnavailable, err)
 	}

@@ -265,3 +265,23 @@ func TestTheRowsOfARemovedNodeEndAfterTheirExpiry(t *testing.T) {
 		s.wantRoom(num, 7)
 	})
 }
+
+// What the journal has of the call is smaller than what its caller was told. A growth that is priced on that holds too little.
+func TestARowWhoseGrowthACrashTookNeverGrowsAgain(t *testing.T) {
+	onSim(t, 100, func(t *testing.T, s *sim, num uint64) {
+		nd := s.node(2)
+		id, _ := nd.reserveFor(6, long)
+		restarted(nd) // makes the journal durable
+		nd.mustGrow(id, 1, 50)
+		s.cutPower(2)
+		nd.mustExtend(id, 2*long)
+		restarted(nd)
+		nd.awaitReady()
+		if reply, err := nd.e.Extend(t.Context(), id, &ExtendRequest{TTLMS: 60_000, Add: []fsm.Quantity{reqs(5)}, Step: 2}); !errors.Is(err, errFixed) {
+			t.Errorf("%+v, %v; want %v", reply, err, errFixed)
+		}
+		s.wantRoom(num, 44)
+		mustDo(t, nd.ingest("e", 55, id.String()))
+		s.wantRoom(num, 45)
+	})
+}
