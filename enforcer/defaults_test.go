@@ -251,13 +251,13 @@ func TestACallKeepsAnIdleValue(t *testing.T) {
 		var idleFrom int64
 		n.m.View(func(v *fsm.View) { idleFrom = v.Value(simAccount, sp).IdleFrom })
 		n.kill()
-		time.Sleep(time.Until(time.UnixMilli(idleFrom).Add(24*time.Hour - time.Minute)))
+		time.Sleep(time.Until(time.UnixMilli(idleFrom).Add(24*time.Hour - 20*time.Second)))
 		n.start()
 		n.awaitReady()
-		if d, err := n.checkUser("u"); err != nil || !d.Allowed {
+		if d, err := n.checkAs(func(c *Call) { c.Subjects, c.ReserveTTL = endUser("u"), maxLocalTTL }); err != nil || !d.Allowed {
 			t.Fatalf("%+v, %v", d, err)
 		}
-		time.Sleep(2 * time.Minute)
+		time.Sleep(30 * time.Second)
 		s.commit(fsm.ForgetValues{Account: simAccount, Spenders: []fsm.Spender{sp}})
 		s.settle()
 		n.m.View(func(v *fsm.View) {

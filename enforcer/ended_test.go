@@ -21,7 +21,7 @@ func TestALimitCutLeavesHoldsOfAPeriodThatHasEnded(t *testing.T) {
 		s := newSim(t, 3, 41)
 		defer s.close()
 		num := s.assign("team", 1000, fsm.EveryMinute)
-		nextMinute(time.Second)
+		nextMinute(50 * time.Second)
 		nd := s.node(2)
 		res := nd.mustReserve(5)
 		nextMinute(10 * time.Second)

@@ -210,6 +210,20 @@ func TestATightBudgetMovesItsReservationsIntoRows(t *testing.T) {
 	})
 }
 
+func TestAMoveNeedsNothingFree(t *testing.T) {
+	onSim(t, 100, func(_ *testing.T, s *sim, num uint64) {
+		nd := s.node(2)
+		nd.set(&nd.cut, true)
+		nd.mustReserve(10)
+		s.node(3).mustReserve(90)
+		nd.set(&nd.cut, false)
+		time.Sleep(time.Second)
+		if d, err := s.node(1).check(1, 60_000); err != nil || d.Allowed {
+			s.t.Errorf("%s, %v, want a refusal\n%s", d.Code, err, s.state(num))
+		}
+	})
+}
+
 // A reservation of 5 is on its way into a row while something else happens to it.
 func TestAMoveRacesWithWhatItsCallerDoes(t *testing.T) {
 	for _, c := range []struct {

@@ -67,17 +67,19 @@ func TestACheckWaitsAsLongAsItsCallerSays(t *testing.T) {
 
 // Who is told that an account is frozen, or a key revoked, is told that nobody gets in any more.
 func TestACheckThatWaitedIsDecidedByWhatHoldsThen(t *testing.T) {
-	inSim(t, func(t *testing.T) {
-		n, check, decide := waiting(t)
-		time.AfterFunc(50*time.Millisecond, func() {
-			n.commit(fsm.FreezeAccount{ID: "acme", Frozen: true})
-			decide()
+	for _, ttl := range []int64{0, 60_000} {
+		inSim(t, func(t *testing.T) {
+			n, check, decide := waiting(t)
+			time.AfterFunc(50*time.Millisecond, func() {
+				n.commit(fsm.FreezeAccount{ID: "acme", Frozen: true})
+				decide()
+			})
+			d, err := check(callFor([]string{"alice"}, ttl, fsm.Quantity{Capability: fsm.CapTokens, Amount: 600}))
+			if err != nil || d.Code != CodeAccountFrozen {
+				t.Errorf("%s, %v, want %s", d.Code, err, CodeAccountFrozen)
+			}
 		})
-		d, err := check(callFor([]string{"alice"}, 60_000, fsm.Quantity{Capability: fsm.CapTokens, Amount: 600}))
-		if err != nil || d.Code != CodeAccountFrozen {
-			t.Errorf("%s, %v, want %s", d.Code, err, CodeAccountFrozen)
-		}
-	})
+	}
 }
 
 // A hold of an API key that grows is looked at once more in the same way: the key still counts.

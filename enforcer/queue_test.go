@@ -109,3 +109,22 @@ func TestTheLastRoomIsTakenBeforeAllWhoWait(t *testing.T) {
 		}
 	})
 }
+
+// The oldest is told of the room, and is refused for another reason. Nothing else happens to the budget.
+func TestRoomThatTheOldestLeavesIsOfferedToTheNext(t *testing.T) {
+	inSim(t, func(t *testing.T) {
+		n, check, decide := waiting(t)
+		var all sync.WaitGroup
+		for _, c := range []struct{ entity, code string }{{"alice", CodeEntityArchived}, {"team", CodeOK}} {
+			all.Go(func() {
+				if d, err := check(callFor([]string{c.entity}, 60_000, toks(600))); err != nil || d.Code != c.code {
+					t.Errorf("%s: %s, %v, want %s", c.entity, d.Code, err, c.code)
+				}
+			})
+			time.Sleep(10 * time.Millisecond)
+		}
+		n.commit(fsm.ArchiveEntity{Account: "acme", ID: "alice", Archived: true})
+		decide()
+		all.Wait()
+	})
+}

@@ -317,11 +317,11 @@ func TestAnAskThatBringsNothingIsNotRepeated(t *testing.T) {
 	inSim(t, func(t *testing.T) {
 		s := newSim(t, 3, 52)
 		defer s.close()
-		s.assign("team", 40, fsm.EveryNever)
+		s.assign("team", 400, fsm.EveryNever)
 		nd := s.node(2)
-		s.node(1).mustReserve(27)
+		s.node(1).mustReserve(275)
 		for range 4 {
-			nd.mustReserve(1)
+			nd.mustReserve(10)
 			time.Sleep(tick / 4)
 		}
 		time.Sleep(tick)

@@ -205,7 +205,7 @@ var coreBugs = []bug{
 		file:   "enforcer/journal/live.go",
 		old:    "r.expires = max(r.expires, expires)",
 		new:    "r.expires = expires",
-		test:   "TestAnExtensionBringsNoEndNearer",
+		test:   "TestAFileWithExtensionsAndDrawsOpensWhole",
 	},
 	{
 		name:   "seeds: an unknown outcome is taken for nothing done",
@@ -935,7 +935,7 @@ var coreBugs = []bug{
 		file:   "enforcer/queue.go",
 		old:    "	s := w.told\n	if s == nil {",
 		new:    "	s := w.told\n	if s == nil || true {",
-		test:   "TestTheLastRoomIsTakenBeforeAllWhoWait",
+		test:   "TestRoomThatTheOldestLeavesIsOfferedToTheNext",
 	},
 	{
 		name:   "patience: a check that waited is decided by what held when it came",

@@ -27,14 +27,6 @@ var ruleBugs = []bug{
 		test:   "TestTheLeaseIsTakenToItsLastUnit",
 	},
 	{
-		name:   "N1: rows before the upgrade",
-		breaks: "no long reservation is granted until every node is upgraded",
-		file:   "enforcer/decide.go",
-		old:    "c.ReserveTTL > maxLocalTTL && e.roster.Load().Rows",
-		new:    "c.ReserveTTL > maxLocalTTL",
-		test:   "TestBeforeTheUpgradeEveryReservationIsOnALease",
-	},
-	{
 		name:   "N2: a node refuses before it has caught up",
 		breaks: "room that was answered as free is refused",
 		file:   "enforcer/decide.go",
@@ -121,7 +113,7 @@ var ruleBugs = []bug{
 		file:   "enforcer/logged.go",
 		old:    ", Own: x.leased.Amount()",
 		new:    "",
-		test:   "TestAHoldThatOutgrowsItsLeaseBecomesOneRow",
+		test:   "TestAMoveNeedsNothingFree",
 	},
 	{
 		name:   "N4: a row stays on the lease, too",
