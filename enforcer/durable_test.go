@@ -122,7 +122,14 @@ func TestWhatExpiresAtOnceIsJournaledAtOnce(t *testing.T) {
 		reserve()
 	}
 	writes, records := n.e.journal.Writes.Load(), n.e.journal.Records.Load()
-	n.e.expireAll()
+	for range maxSends { // so that no part leaves with only some of the ends
+		n.e.agent.sends <- struct{}{}
+	}
+	n.e.expire(n.e.now() + 2*maxLocalTTL)
+	for range maxSends {
+		<-n.e.agent.sends
+	}
+	n.await("all are journaled", func() bool { return n.e.journal.Records.Load() >= records+50 })
 	if w, r := n.e.journal.Writes.Load()-writes, n.e.journal.Records.Load()-records; w != 1 || r != 50 {
 		t.Errorf("%d records in %d writes, want 50 in one", r, w)
 	}

@@ -115,7 +115,10 @@ func TestRoomThatTheOldestLeavesIsOfferedToTheNext(t *testing.T) {
 	inSim(t, func(t *testing.T) {
 		n, check, decide := waiting(t)
 		var all sync.WaitGroup
-		for _, c := range []struct{ entity, code string }{{"alice", CodeEntityArchived}, {"team", CodeOK}} {
+		for _, c := range []struct {
+			entity string
+			code   Code
+		}{{"alice", CodeEntityArchived}, {"team", CodeOK}} {
 			all.Go(func() {
 				if d, err := check(callFor([]string{c.entity}, 60_000, toks(600))); err != nil || d.Code != c.code {
 					t.Errorf("%s: %s, %v, want %s", c.entity, d.Code, err, c.code)

@@ -14,7 +14,7 @@ func (s *sim) raise(entity string, every fsm.Every, amount int64, lasts time.Dur
 	}})
 }
 
-// A budget that is used up has a holder, and every node refuses by proof. The raise turns that
+// A budget that is used up is tight, and every node refuses by proof. The raise turns that
 // around at once, on every node, for exactly its amount.
 func TestARaiseIsSpendableOnEveryNodeAtOnceAndToTheLastUnit(t *testing.T) {
 	if testing.Short() {

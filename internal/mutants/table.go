@@ -281,7 +281,7 @@ var coreBugs = []bug{
 	},
 	{
 		name:   "early: an event is not resolved again",
-		breaks: "N17: an event charges nothing to a budget that its node had missed",
+		breaks: "N10: an event charges nothing to a budget that its node had missed",
 		file:   "enforcer/early.go",
 		old:    "if err == nil {",
 		new:    "if false {",
@@ -289,7 +289,7 @@ var coreBugs = []bug{
 	},
 	{
 		name:   "early: a node that is cut off trusts its replica",
-		breaks: "N17: an event charges nothing to a budget that its node had missed",
+		breaks: "N10: an event charges nothing to a budget that its node had missed",
 		file:   "enforcer/early.go",
 		old:    "e.begun.Load() && !e.stale(time.Now())",
 		new:    "e.begun.Load() && !time.Now().IsZero()",
@@ -297,7 +297,7 @@ var coreBugs = []bug{
 	},
 	{
 		name:   "early: a node stands in for an origin without catching up",
-		breaks: "N17: an event charges nothing to a budget that its node had missed",
+		breaks: "N10: an event charges nothing to a budget that its node had missed",
 		file:   "enforcer/early.go",
 		old:    "!s.catchUpTo(ctx, counted);",
 		new:    "counted.IsZero();",
@@ -313,7 +313,7 @@ var coreBugs = []bug{
 	},
 	{
 		name:   "early: reject a name that the origin knows",
-		breaks: "N17: a call that was granted is never charged",
+		breaks: "N10: a call that was granted is never charged",
 		file:   "enforcer/ingest.go",
 		old:    "err != nil && !caughtUp &&",
 		new:    "false &&",

@@ -159,8 +159,8 @@ var ruleBugs = []bug{
 		name:   "N6: a restart does not look up markers",
 		breaks: "what has ended holds its room again",
 		file:   "enforcer/resume.go",
-		old:    "case r.logged || e.hasEnded(r):",
-		new:    "case r.logged:",
+		old:    "case r.logged || ended[r.id]:",
+		new:    "case r.logged || ended[r.id] && false:",
 		test:   "TestANodeLearnsWhatHappenedWhileItWasAway",
 	},
 	{
@@ -175,8 +175,8 @@ var ruleBugs = []bug{
 		name:   "N6: a snapshot hides an end",
 		breaks: "room stays held until the reservation expires",
 		file:   "enforcer/resume.go",
-		old:    "if rows[r.id.String()] == nil && e.hasEnded(r) {",
-		new:    "if false {",
+		old:    "if ended[r.id] {",
+		new:    "if ended[r.id] && false {",
 		test:   "TestANodeLearnsWhatHappenedWhileItWasAway",
 	},
 	{
