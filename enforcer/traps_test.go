@@ -1,6 +1,7 @@
 package enforcer
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"sync"
@@ -312,23 +313,21 @@ func TestTheLastUnitIsReachedFromOneNode(t *testing.T) {
 	}
 }
 
-// No event has charged the budget yet, and what is free is too little to share.
+// The log grants nothing, as it does of a pool that is too small to share.
 func TestAnAskThatBringsNothingIsNotRepeated(t *testing.T) {
-	inSim(t, func(t *testing.T) {
-		s := newSim(t, 3, 52)
-		defer s.close()
-		s.assign("team", 400, fsm.EveryNever)
+	onSim(t, 10_000, func(t *testing.T, s *sim, _ uint64) {
 		nd := s.node(2)
-		s.node(1).mustReserve(275)
-		for range 4 {
-			nd.mustReserve(10)
-			time.Sleep(tick / 4)
-		}
-		time.Sleep(tick)
-		before := nd.e.counters.Asks.Load()
+		nd.sendThrough(func(ctx context.Context, part *fsm.Part) (*ReconcileReply, error) {
+			reply, err := nd.deliver(ctx, &fsm.Part{})
+			if err == nil && len(part.Asks) > 0 {
+				reply.Index, reply.Grants = reply.Commit, []fsm.Grant{{Budget: part.Asks[0].Budget}}
+			}
+			return reply, err
+		})
+		nd.mustReserve(900)
 		time.Sleep(10 * tick)
-		if asks := nd.e.counters.Asks.Load() - before; asks > 2 {
-			t.Errorf("%d asks in ten ticks, and nothing has changed", asks)
+		if asks := nd.e.counters.Asks.Load(); asks != 1 {
+			t.Errorf("%d asks in ten ticks, and nothing has changed; want 1", asks)
 		}
 	})
 }
