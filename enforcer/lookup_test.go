@@ -70,3 +70,16 @@ func TestLookupIsReadWhileItGrows(t *testing.T) {
 		t.Errorf("%d keys in %d places", l.count, places)
 	}
 }
+
+func TestAnEntryIsFoundOnlyOnceItHasItsValue(t *testing.T) {
+	l := newLookup[int]()
+	l.put("a", func(v *int) {
+		if l.get([]byte("a")) != nil {
+			t.Error("found before its value is set")
+		}
+		*v = 1
+	})
+	if v := l.get([]byte("a")); v == nil || *v != 1 {
+		t.Errorf("found %v, want 1", v)
+	}
+}

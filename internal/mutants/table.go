@@ -821,7 +821,7 @@ var coreBugs = []bug{
 		file:   "enforcer/lookup.go",
 		old:    "	if set != nil {\n		set(&en.value)\n	}\n	fillPlace(places, maphash.String(l.seed, key), en)\n",
 		new:    "	fillPlace(places, maphash.String(l.seed, key), en)\n	if set != nil {\n		set(&en.value)\n	}\n",
-		test:   "TestLookupIsReadWhileItGrows",
+		test:   "TestAnEntryIsFoundOnlyOnceItHasItsValue",
 	},
 	{
 		name:   "store: a failed log is taken for a good one",
