@@ -4,6 +4,6 @@
 //	pip download --no-deps litellm==VERSION
 //	go run ./cmd/pricecatalog litellm-VERSION-*.whl fsm/price/catalog/catalog.txt
 //
-// It takes names and prices only. The serial rises by one if the result differs from the file that
-// is there. Afterwards the tests of fsm/price/catalog name every new key about money.
+// It takes names and prices only, and adds a few that the map lacks. The serial rises by one if the result
+// differs from the file that is there. Afterwards the tests of fsm/price/catalog name every new key about money.
 package main

@@ -2,6 +2,7 @@ package main
 
 import (
 	"archive/zip"
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -70,6 +71,7 @@ func generate(priceMap []byte, source string, old catalog.Catalog) (string, erro
 		return "", err
 	}
 	entries := slices.DeleteFunc(price.Merge(fees.Entries, m.Entries), func(e price.Entry) bool { return !e.Priced() && len(e.Gaps) == 0 })
+	addBatchWrites(entries)
 	body, err := price.AppendCompact(nil, entries)
 	if err != nil {
 		return "", err
@@ -78,4 +80,27 @@ func generate(priceMap []byte, source string, old catalog.Catalog) (string, erro
 		return same, nil
 	}
 	return catalog.Header(old.Serial+1, source) + string(body), nil
+}
+
+// addBatchWrites adds the batch price of Anthropic's one-hour cache writes, which the map lacks, wherever the
+// five-minute write has one. A batch costs half, and that includes the cache.
+func addBatchWrites(entries []price.Entry) {
+	const write, hour, batch = "cache_creation_input_token_cost", "_above_1hr", "_batches"
+	for i := range entries {
+		e := &entries[i]
+		has := func(name string) bool {
+			return slices.ContainsFunc(e.Prices, func(p price.Price) bool { return p.Field.String() == name })
+		}
+		for _, p := range e.Prices {
+			threshold, hourly := strings.CutPrefix(p.Field.String(), write+hour)
+			field, ok := price.ParseField(write + hour + threshold + batch)
+			if e.Provider != "anthropic" || !hourly || !ok || !has(write+threshold+batch) || has(field.String()) {
+				continue
+			}
+			if half, err := price.ParseDecimal(fmt.Sprintf("%de-%d", 5*p.Value.Coef, p.Value.Scale+1)); err == nil {
+				e.Prices = append(e.Prices, price.Price{Field: field, Value: half})
+			}
+		}
+		slices.SortFunc(e.Prices, func(a, b price.Price) int { return cmp.Compare(a.Field, b.Field) })
+	}
 }

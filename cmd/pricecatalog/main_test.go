@@ -22,3 +22,11 @@ func TestSerialRisesOnlyWhenTheCatalogChanges(t *testing.T) {
 		t.Error(c.Text)
 	}
 }
+
+func TestAnthropicsOneHourCacheWriteCostsHalfInABatch(t *testing.T) {
+	const prices = `"cache_creation_input_token_cost_batches": 1e-6, "cache_creation_input_token_cost_above_1hr": 3e-6`
+	text, err := generate([]byte(`{"a": {"litellm_provider": "anthropic", `+prices+`}, "b": {"litellm_provider": "other", `+prices+`}}`), "Test 1", catalog.Catalog{})
+	if err != nil || !strings.Contains(text, " write1h:batch=1.5\n\ta\n") || strings.Count(text, "write1h:batch") != 1 {
+		t.Error(text, err)
+	}
+}

@@ -65,6 +65,8 @@ func TestCatalogPricesKnownCalls(t *testing.T) {
 		{call{Model: "gpt-6-astra"}, used{price.FileSearches: 2, price.Containers: 1}, 35_000},
 		{call{Model: "claude-opus-5-5", Speed: "fast"}, chat, 1_200_000},
 		{call{Model: "claude-opus-5-5", Region: "us"}, chat, 660_000},
+		{call{Model: "claude-opus-5-5", Tier: price.Batch}, used{price.CacheCreation1hTokens: 100_000}, 400_000},
+		{call{Model: "claude-haiku-5-5", Tier: price.Batch}, used{price.CacheCreation1hTokens: 200_000}, 100_000},
 		{call{Model: "ft:gpt-4o-mini-2024-07-18:acme::abc123"}, chat, 42_000},
 		{call{Model: "gpt-image-1", Size: "1024x1536", Quality: "high"}, used{price.OutputImages: 2}, 500_000},
 	} {
