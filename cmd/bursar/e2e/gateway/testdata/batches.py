@@ -41,10 +41,8 @@ def run_openai() -> None:
 
 def run_anthropic() -> None:
     submits, reads = (anthropic.Anthropic(base_url=url, max_retries=0) for url in (first, second))
-    requests = [
-        Request(custom_id=i, params={"model": "small", "max_tokens": 100, "messages": [{"role": "user", "content": "Hello"}]})
-        for i in IDS
-    ]
+    params = {"model": "small", "max_tokens": 100, "messages": [{"role": "user", "content": "Hello"}]}
+    requests = [Request(custom_id=i, params=params) for i in IDS]
     whole, cancelled = (submits.messages.batches.create(requests=requests).id for _ in range(2))
     assert reads.beta.messages.batches.cancel(cancelled).processing_status == "ended"
     urllib.request.urlopen(end).close()
