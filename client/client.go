@@ -202,14 +202,14 @@ func (c *Client) ingest(ctx context.Context, encoded [][]byte, query string) (*I
 }
 
 // ReleaseReservation frees a hold by its id, on any node. It may be repeated. Errors:
-// ErrReservationUnknown, ErrReservationExpired.
+// ErrReservationUnknown, ErrReservationExpired, and ErrUnavailable, after which the hold may still end.
 func (c *Client) ReleaseReservation(ctx context.Context, id string) (Usage, error) {
 	var out ReleaseResponse
 	err := c.post(ctx, c.reservationRequest(id, "release", &out), nil)
 	return out.Released, err
 }
 
-// ExtendReservation makes a hold last for ttl from now (1 s to 1 h), and returns when it expires.
+// ExtendReservation makes a hold last for ttl from now (1 s to 48 h), and returns when it expires.
 // It may be repeated. Errors are those of ReleaseReservation.
 func (c *Client) ExtendReservation(ctx context.Context, id string, ttl time.Duration) (time.Time, error) {
 	var out ExtendResponse

@@ -28,7 +28,7 @@ type Reservation struct {
 	step    int64      // of the latest Grow
 }
 
-// Reserve asks whether a call may be made, and holds its amounts for ttl (1 s to 1 h). A refusal is
+// Reserve asks whether a call may be made, and holds its amounts for ttl (1 s to 48 h). A refusal is
 // a *DeniedError, which matches ErrDenied. After any other error there is no decision.
 //
 // Reserve is not idempotent. If its answer is lost, the hold may exist without anybody knowing its

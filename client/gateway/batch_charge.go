@@ -143,7 +143,11 @@ func (g *Gateway) keepMadeBy(b *batch, c client.BatchCharge, result provider.Bat
 func (g *Gateway) chargeBatch(ctx context.Context, b *batch) error {
 	isFirst := func(c client.BatchCharge) bool { return c.Event.ID == b.Holds[c.Hold].EventID }
 	expired := map[string]bool{} // holds, by their events
-	if err := g.sendCharges(ctx, b, isFirst, func(_ int, conflicts []string) {
+	b.taken = map[string]bool{}
+	if err := g.sendCharges(ctx, b, func(c client.BatchCharge) bool {
+		b.taken[b.Holds[c.Hold].EventID] = true
+		return isFirst(c)
+	}, func(_ int, conflicts []string) {
 		for _, id := range conflicts {
 			expired[id] = true
 			g.log.Error("a batch's reservation has expired and was charged in place of its results: correct that line with `bursar ledger adjust`", "batch", b.Remote, "account", b.Account, "event", id)

@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -45,6 +46,7 @@ type batch struct {
 	extended   time.Time       // when its holds were last extended
 	released   int             // of its holds
 	charged    int             // of its charges
+	taken      map[string]bool // the event ids of its holds that a charge has
 	others     map[string]bool // batches at the provider that are known not to be this one
 
 	woken chan struct{}
@@ -264,6 +266,7 @@ func unlessOver(err error) error {
 	return err
 }
 
+// extendBatch tries every hold: they may be at different nodes, of which one is away.
 func (g *Gateway) extendBatch(ctx context.Context, b *batch) (err error) {
 	if time.Since(b.extended) < extendEvery {
 		return nil
@@ -271,24 +274,43 @@ func (g *Gateway) extendBatch(ctx context.Context, b *batch) (err error) {
 	for _, h := range b.Holds[b.released:] {
 		if h.Reservation != "" {
 			_, failed := g.opts.Client.ExtendReservation(ctx, h.Reservation, client.BatchTTL)
-			if err = unlessOver(failed); err != nil {
-				return err
-			}
+			err = cmp.Or(err, unlessOver(failed))
 		}
 	}
-	b.extended = time.Now()
-	return nil
+	if err == nil {
+		b.extended = time.Now()
+	}
+	return err
 }
 
 func (g *Gateway) releaseBatch(ctx context.Context, b *batch) error {
 	for ; b.released < len(b.Holds); b.released++ {
-		if id := b.Holds[b.released].Reservation; id != "" {
-			if _, err := g.opts.Client.ReleaseReservation(ctx, id); unlessOver(err) != nil {
-				return err
-			}
+		h := b.Holds[b.released]
+		if h.Reservation == "" {
+			continue
+		}
+		_, err := g.opts.Client.ReleaseReservation(ctx, h.Reservation)
+		if errors.Is(err, client.ErrUnavailable) {
+			_, err = g.record(ctx, []client.Event{b.ending(h)})
+		}
+		if unlessOver(err) != nil {
+			return err
 		}
 	}
 	return nil
+}
+
+// ending returns an event without amounts that ends a hold. Only the node that has made a hold can release it, but
+// any node takes its event. Unless a charge has the hold's event id, this takes it, so that an expiry charges nothing.
+func (b *batch) ending(h client.BatchHold) client.Event {
+	e := client.Event{
+		ID: h.EventID, Reservation: h.Reservation, Account: b.Account, Entities: []string{b.Account},
+		At: h.At.UTC().Truncate(time.Millisecond), Usage: client.Usage{"requests": 0}, Basis: client.BasisTold,
+	}
+	if b.taken[e.ID] {
+		e.ID += "-end"
+	}
+	return e
 }
 
 // fetch returns the body of a GET at the batch's provider.

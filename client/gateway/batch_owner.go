@@ -28,6 +28,15 @@ const (
 	anthropicBatches = "/v1/messages/batches"
 )
 
+// keepsBatches returns an error unless the cluster has version 4, and with it long reservations and records of
+// batches. It asks by deleting a record that does not exist, which older nodes refuse as well.
+func (g *Gateway) keepsBatches(ctx context.Context, account string) error {
+	err := g.opts.Client.PutResponses(ctx, []client.StoredResponse{{ID: tagFound, Kind: string(provider.ObjectBatch), Account: account, Deleted: true}})
+	if isRefusal(err) {
+		return badBody("Batches need cluster version 4. An operator must finish the upgrade of every node.")
+	}
+	return err
+}
 
 // isShown reports whether an account may see an object that is recorded as its own.
 func isShown(object *client.StoredResponse) bool { return object.Model != tagFound }

@@ -10,7 +10,9 @@ import (
 	"maps"
 	"net"
 	"net/http"
+	"net/http/httptrace"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
@@ -68,18 +70,13 @@ func (g *Gateway) submitFile(c *objectCall) error {
 		g.notReached(c, at, err)
 		return nil
 	case len(content) > maxUpload:
-		return batchTooLarge(content[:maxUpload])
+		return batchTooLarge(provider.LastLine(content[:maxUpload]))
 	}
 	all, err := provider.ReadBatchFile(order.Endpoint, content)
 	if err != nil {
 		return err
 	}
 	return g.submit(c, all, []route{at}, order.Body)
-}
-
-func batchTooLarge(fits []byte) error {
-	place := fmt.Sprint("line ", 1+bytes.Count(fits, []byte("\n")))
-	return provider.InBatch(place, &provider.BodyError{TooLarge: true, Message: fmt.Sprintf("The batch passes %d MiB. Split it.", maxUpload>>20)})
 }
 
 // inBatch makes a refusal name the request that it is about.
@@ -157,12 +154,19 @@ func (g *Gateway) submit(c *objectCall, all []provider.BatchRequest, to []route,
 	if err != nil {
 		return err
 	}
+	if !g.bodies.take(len(all) * batchRequestBytes) {
+		return errNoRoom
+	}
+	defer g.bodies.give(len(all) * batchRequestBytes)
 	at, err := g.placeBatch(c, all, to)
 	if err != nil {
 		return err
 	}
 	draft, err := g.draftBatch(c, all, at)
 	if err != nil {
+		return err
+	}
+	if err := g.keepsBatches(c.r.Context(), c.who.Account); err != nil {
 		return err
 	}
 	maps.Copy(noted, map[string]string{"provider": at.ID, "provider_scope": at.scope()})
@@ -210,13 +214,18 @@ func (g *Gateway) abandon(ctx context.Context, b *batch) {
 
 // sendBatch sends a batch that is reserved and stored, and answers the client.
 func (g *Gateway) sendBatch(ctx context.Context, c *objectCall, b *batch, at route) {
-	resp, err := g.exchange(ctx, c.r, at, c.objectRequest)
-	if dial, ok := errors.AsType[*net.OpError](err); ok && dial.Op == "dial" {
+	var sought, connected atomic.Bool
+	resp, err := g.exchange(httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
+		GetConn: func(string) { sought.Store(true) },
+		GotConn: func(httptrace.GotConnInfo) { connected.Store(true) },
+	}), c.r, at, c.objectRequest)
+	// A provider that cannot be reached cannot be searched either, so the whole hold would be charged in the end.
+	if dial, ok := errors.AsType[*net.OpError](err); ok && dial.Op == "dial" || err != nil && sought.Load() && !connected.Load() || errors.Is(err, errRedirect) {
 		g.abandon(ctx, b)
 		g.notReached(c, at, err)
 		return
 	}
-	if err == nil && (resp.StatusCode/100 == 4 && resp.StatusCode != http.StatusRequestTimeout || nothingDone(resp, nil)) {
+	if err == nil && refusesBatch(resp) {
 		g.abandon(ctx, b)
 		relay(c.w, resp, false, nil)
 		return
@@ -239,6 +248,13 @@ func (g *Gateway) sendBatch(ctx context.Context, c *objectCall, b *batch, at rou
 	c.w.Header().Set("X-Should-Retry", "false") // an SDK would pay for the batch twice
 	g.refuse(c.w, c.r, dialectOf(c.r), provider.BadProvider, "", "The provider "+at.ID+" has not confirmed the batch, and may have it. "+
 		"Its cost stays reserved while the gateway looks for it, and it is charged if it is found.")
+}
+
+// refusesBatch reports whether a response proves that the provider has not taken a batch. A 503 does not: a proxy
+// also sends one if its connection breaks after the request.
+func refusesBatch(resp *http.Response) bool {
+	status := resp.StatusCode
+	return status != http.StatusRequestTimeout && status != http.StatusServiceUnavailable && (status/100 == 4 || nothingDone(resp, nil))
 }
 
 // isBatchID reports whether an id fits a path, and the records of the batch and its files.

@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -246,6 +247,124 @@ func TestABatchIsRefusedWithItsLine(t *testing.T) {
 	})
 }
 
+func TestABatchThatIsTooLargeIsRefusedWithItsLine(t *testing.T) {
+	if testing.Short() {
+		t.Skip("reads 128 MiB twice; runs without -short")
+	}
+	forBatches(t, func(t *testing.T, r *batchRig) {
+		before, place, kind := `{"requests":[`+r.entry("a", "m")+`,{"custom_id":"`, "requests[1]", "application/json"
+		path := r.path
+		if path == openAIBatches {
+			path, place, kind = "/v1/files", "line 2", "multipart/form-data; boundary=B"
+			before = "--B\r\nContent-Disposition: form-data; name=\"purpose\"\r\n\r\nbatch\r\n" +
+				"--B\r\nContent-Disposition: form-data; name=\"file\"; filename=\"f\"\r\n\r\n" + r.entry("a", "m") + "\n" + `{"custom_id":"`
+		}
+		q, w := httptest.NewRequest("POST", path, strings.NewReader(before+strings.Repeat("x", maxUpload))), httptest.NewRecorder()
+		q.Header.Set("Authorization", "Bearer acme")
+		q.Header.Set("Content-Type", kind)
+		if r.gateway.ServeHTTP(w, q); w.Code != http.StatusRequestEntityTooLarge || !strings.Contains(w.Body.String(), "In "+place+" of the batch: The batch passes 128 MiB") {
+			t.Errorf("%d %s", w.Code, w.Body)
+		}
+	})
+	if got := lastUploadedLine("multipart/form-data; boundary=B", []byte("--B\r\nContent-Disposition: form-data; name=\"file\"\r\n\r\n%PDF\n")); got != "" {
+		t.Errorf("a document is cut off in %s", got)
+	}
+}
+
+func TestTheRequestsOfABatchTakeRoomInMemory(t *testing.T) {
+	forBatches(t, func(t *testing.T, r *batchRig) {
+		const others = maxBodies - 3*batchRequestBytes
+		r.gateway.bodies.take(others)
+		if status, header, body := r.try("a", "b", "c"); header.Get(client.HeaderCode) != string(client.CodeUnavailable) {
+			t.Errorf("%d %s", status, body)
+		}
+		r.submit("a", "b")
+		if r.after(0, 0, 2); r.gateway.bodies.used.Load() != others {
+			t.Errorf("%d bytes are not given back", r.gateway.bodies.used.Load()-others)
+		}
+	})
+}
+
+// nodeFails restarts the gateway with a node that answers some requests with a status.
+func (r *batchRig) nodeFails(status int, chosen func(path, body string) bool) {
+	plain := r.http
+	r.stop()
+	r.http = &http.Client{Transport: roundTrip(func(q *http.Request) (*http.Response, error) {
+		if q.Body == nil {
+			return plain.Transport.RoundTrip(q)
+		}
+		body, _ := io.ReadAll(q.Body)
+		if q.Body = io.NopCloser(bytes.NewReader(body)); !chosen(q.URL.Path, string(body)) {
+			return plain.Transport.RoundTrip(q)
+		}
+		w := httptest.NewRecorder()
+		w.WriteHeader(status)
+		return w.Result(), nil
+	})}
+	r.start()
+	r.http = plain
+}
+
+func TestABatchIsRefusedBeforeClusterVersion4(t *testing.T) {
+	forBatches(t, func(t *testing.T, r *batchRig) {
+		for _, refusal := range []int{http.StatusBadRequest, http.StatusForbidden} { // of an older node, and of one that waits for the others
+			r.nodeFails(refusal, func(path, body string) bool {
+				return path == "/v1/gateway/put-responses" && strings.Contains(body, `"kind":"batch"`)
+			})
+			if status, _, body := r.try("a"); status != http.StatusBadRequest || !strings.Contains(body, "cluster version 4") {
+				t.Errorf("%d %s", status, body)
+			}
+			if r.after(0, 0, 0); len(r.mock.Models())+len(r.files()) > 0 {
+				t.Errorf("the provider has got %q; stored: %s", r.mock.Models(), r.files())
+			}
+		}
+	})
+}
+
+func TestHoldsThatCannotBeReleasedAreEndedByEvents(t *testing.T) {
+	forBatches(t, func(t *testing.T, r *batchRig) {
+		r.nodeFails(http.StatusServiceUnavailable, func(path, _ string) bool { return strings.HasSuffix(path, "/release") })
+		r.send(r.entry("a", "m"), r.entry("fail", "opus"))
+		r.mock.End()
+		r.after(2*lastBatchLook, 1, 0)
+		r.failsSubmissions(http.StatusTooManyRequests, false)
+		r.try("a")
+		r.after(2*lastBatchLook, 1, 0)
+		r.node.with(func() {
+			for _, c := range r.node.checks {
+				if _, taken := r.node.ledger[c.OnExpiry.EventID]; !taken {
+					t.Errorf("the expiry of the hold for %s would be charged", c.Model)
+				}
+			}
+		})
+		if len(r.files()) > 0 {
+			t.Errorf("left over: %s", r.files())
+		}
+	})
+}
+
+func TestAHoldIsExtendedAlthoughAnotherCannotBe(t *testing.T) {
+	forBatches(t, func(t *testing.T, r *batchRig) {
+		r.send(r.entry("a", "m"), r.entry("b", "opus"))
+		var tried sync.Map
+		r.nodeFails(http.StatusServiceUnavailable, func(path, _ string) bool {
+			if !strings.HasSuffix(path, "/extend") {
+				return false
+			}
+			tried.Store(path, true)
+			return true
+		})
+		r.after(lastBatchLook, 0, 2)
+		r.node.with(func() {
+			for id, c := range r.node.checks {
+				if _, ok := tried.Load("/v1/reservations/" + id + "/extend"); !ok {
+					t.Errorf("the hold for %s is left to expire", c.Model)
+				}
+			}
+		})
+	})
+}
+
 func TestABatchThatDoesNotFitHoldsNothing(t *testing.T) {
 	forBatches(t, func(t *testing.T, r *batchRig) {
 		r.node.with(func() { r.node.limit = 3 * batchLimit / 2 })
@@ -472,6 +591,38 @@ func TestABatchThatTheProviderRefusesIsReleasedAtOnce(t *testing.T) {
 			t.Errorf("%d %s", status, body)
 		}
 		r.after(0, 0, 0)
+	})
+}
+
+func TestABatchThatCannotHaveArrivedIsReleasedAtOnce(t *testing.T) {
+	forBatches(t, func(t *testing.T, r *batchRig) {
+		r.failsSubmissions(http.StatusMovedPermanently, false)
+		if status, _, body := r.try("a"); status != http.StatusBadGateway || !strings.Contains(body, "redirect") {
+			t.Errorf("%d %s", status, body)
+		}
+		r.after(0, 0, 0)
+	})
+}
+
+func TestABatchForAProviderWithoutTLSIsReleasedAtOnce(t *testing.T) {
+	on := ports{}
+	url := on.serve(t, http.NotFoundHandler())
+	r := &batchRig{path: anthropicBatches, rig: newRigOn(t, on, 1_000_000, demo.Options{}, func(p *Provider) {
+		p.BaseURL = strings.Replace(url, "http:", "https:", 1)
+	})}
+	if status, _, body := r.try("a"); status != http.StatusBadGateway || strings.Contains(body, "may have it") {
+		t.Errorf("%d %s", status, body)
+	}
+	r.node.lines(t, 0)
+}
+
+func TestABatchThatIsTakenDespiteA503IsCharged(t *testing.T) {
+	forBatches(t, func(t *testing.T, r *batchRig) {
+		r.failsSubmissions(http.StatusServiceUnavailable, true)
+		r.try("a", "b")
+		r.after(0, 0, 2)
+		r.mock.End()
+		r.after(lastBatchLook, 2, 0)
 	})
 }
 

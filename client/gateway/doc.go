@@ -24,7 +24,7 @@
 // and agents.go words refusals for coding agents. health.go and fared.go tell the cluster how providers do.
 // probe.go tests the connection to a provider without a call.
 //
-// A batch is judged and reserved (batch_submit.go), stored (batch_store.go), followed to its end (batch_follow.go, batch_find.go)
+// A batch is judged and reserved (batch_submit.go, batch_size.go), stored (batch_store.go), followed to its end (batch_follow.go, batch_find.go)
 // and charged (batch_charge.go) by one gateway. Any gateway shows it to its account (batch_owner.go).
 //
 // A key's balance and its child keys are served by a node, to which the gateway hands the request (holder.go).

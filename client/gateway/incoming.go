@@ -45,7 +45,8 @@ func badBody(format string, a ...any) error {
 	return &provider.BodyError{Message: fmt.Sprintf(format, a...)}
 }
 
-// readBody returns the body, decompressed, and how much room it has taken.
+// readBody returns the body, decompressed, and how much room it has taken. Of one that is too large it returns what
+// fits, with the error.
 func readBody(w http.ResponseWriter, r *http.Request, limit int, room *room) (body []byte, taken int, err error) {
 	var from io.Reader = http.MaxBytesReader(w, r.Body, int64(limit))
 	switch encoding := strings.ToLower(r.Header.Get("Content-Encoding")); encoding {
@@ -71,7 +72,7 @@ func readBody(w http.ResponseWriter, r *http.Request, limit int, room *room) (bo
 	}
 	_, over := errors.AsType[*http.MaxBytesError](err)
 	if over || len(body) > limit || errors.Is(err, zstd.ErrDecoderSizeExceeded) {
-		return nil, taken, &provider.BodyError{TooLarge: true, Message: fmt.Sprintf("The request is over %d MiB.", limit>>20)}
+		return body[:min(len(body), limit)], taken, &provider.BodyError{TooLarge: true, Message: fmt.Sprintf("The request is over %d MiB.", limit>>20)}
 	}
 	if err != nil {
 		return nil, taken, badBody("The body cannot be read: %v.", err)

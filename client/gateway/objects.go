@@ -202,7 +202,7 @@ func (g *Gateway) readObject(c *objectCall) (done func(), err error) {
 	body, taken, err := readBody(c.w, c.r, limit, &g.bodies)
 	done = func() { g.bodies.give(taken) }
 	if err != nil || len(body) == 0 {
-		return done, err
+		return done, withPlace(c, body, err)
 	}
 	g.mask(body)
 	g.maskOwnKey(c.r, body)

@@ -149,6 +149,9 @@ func ReadBatchFile(e *Endpoint, file []byte) ([]BatchRequest, error) {
 			continue
 		}
 		place := fmt.Sprint("line ", n)
+		if bytes.ContainsRune(bytes.TrimSpace(line), '\r') { // a provider that ends lines there would read other requests
+			return nil, InBatch(place, refuse("", "The line has a carriage return in it. End lines with a line feed."))
+		}
 		if err := b.add(place, line, "body"); err != nil {
 			return nil, InBatch(place, err)
 		}
@@ -199,4 +202,19 @@ func MessageBatchBody(body []byte, all []BatchRequest) []byte {
 		return body
 	}
 	return append(out, body[from:]...)
+}
+
+// LastLine returns the place at which an input file of OpenAI's is cut off.
+func LastLine(file []byte) string { return fmt.Sprint("line ", 1+bytes.Count(file, []byte("\n"))) }
+
+// LastMessage returns the place at which the body of a batch of Anthropic's is cut off, or "" if that is before its requests.
+func LastMessage(body []byte) string {
+	_, rest, _ := bytes.Cut(body, []byte(`"requests"`))
+	rest, found := bytes.CutPrefix(rest[space(rest, 0):], []byte(":"))
+	if !found {
+		return ""
+	}
+	whole := 0
+	_ = elements(rest, func([]byte) bool { whole++; return true }) // it fails where the body ends
+	return fmt.Sprintf("requests[%d]", whole)
 }

@@ -27,6 +27,7 @@ func TestAMalformedBatchFileIsRefusedWithItsLine(t *testing.T) {
 		{changed(`"body"`, `"Body"`), "In line 3 of the batch: The body has"},
 		{changed(`"body"`, `"body":{},"body"`), "In line 3 of the batch: The body has both"},
 		{changed(`"model":"m",`, ""), "In line 3 of the batch: Missing required parameter: 'model'"},
+		{changed(`"input":"x"`, "\"input\":\r"+`{"custom_id":"c"}`+"\r"), "In line 3 of the batch: The line has a carriage return"},
 		{"\n", "The file has no requests"},
 	} {
 		if _, err := ReadBatchFile(exactly("/v1/embeddings"), []byte(c[0])); err == nil || !strings.HasPrefix(err.Error(), c[1]) {
@@ -35,6 +36,18 @@ func TestAMalformedBatchFileIsRefusedWithItsLine(t *testing.T) {
 	}
 	if _, err := ReadMessageBatch([]byte("{\"requests\":[\n{},\n{,}]}")); err == nil || !strings.Contains(err.Error(), "in line 3") {
 		t.Error(err)
+	}
+}
+
+func TestABodyThatIsCutOffNamesTheRequestAtItsEnd(t *testing.T) {
+	const first, second = `{ "requests" : [{"custom_id":"a\"}"},`, ` {"params":{"n":[1,"\\"]}}`
+	for n := range len(second) {
+		if got := LastMessage([]byte(first + second[:n])); got != "requests[1]" {
+			t.Errorf("%s: %q", first+second[:n], got)
+		}
+	}
+	if got := LastMessage([]byte(`{"other":"`)); got != "" {
+		t.Error(got)
 	}
 }
 
@@ -79,6 +92,7 @@ func FuzzBatch(f *testing.F) {
 	f.Add([]byte(`{"id":"b","input_file_id":"f","endpoint":"/v1/responses","metadata":{},"results_url":"x","request_counts":{"total":1}}`))
 	f.Add([]byte(`{"custom_id":"a","result":{"type":"succeeded","message":{"usage":{"input_tokens":1}}}}`))
 	f.Fuzz(func(t *testing.T, b []byte) {
+		LastMessage(b)
 		if _, err := ReadBatchFile(exactly("/v1/embeddings"), b); err != nil {
 			if _, ok := errors.AsType[*BodyError](err); !ok {
 				t.Errorf("%T", err)

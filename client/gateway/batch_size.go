@@ -1,0 +1,58 @@
+package gateway
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"mime"
+	"mime/multipart"
+
+	"github.com/bursar-dev/bursar/client/provider"
+)
+
+// batchRequestBytes is about the memory that a request of a batch takes besides its text, which may be far shorter.
+const batchRequestBytes = 1 << 10
+
+func batchTooLarge(place string) error {
+	return provider.InBatch(place, &provider.BodyError{TooLarge: true, Message: fmt.Sprintf("The batch passes %d MiB. Split it.", maxUpload>>20)})
+}
+
+// withPlace makes the refusal of a body that is too large name the request that passes the limit, if the body is a
+// batch or the upload of one. fits is the part of it that was read.
+func withPlace(c *objectCall, fits []byte, err error) error {
+	if bad, ok := errors.AsType[*provider.BodyError](err); !ok || !bad.TooLarge {
+		return err
+	}
+	place := ""
+	if c.path == anthropicBatches {
+		place = provider.LastMessage(fits)
+	} else if c.kind == provider.ObjectFile {
+		place = lastUploadedLine(c.r.Header.Get("Content-Type"), fits)
+	}
+	if place == "" {
+		return err
+	}
+	return batchTooLarge(place)
+}
+
+// lastUploadedLine returns the line at which a form is cut off, or "" if its file is no batch. The form's purpose
+// may come after the file.
+func lastUploadedLine(contentType string, fits []byte) string {
+	_, params, _ := mime.ParseMediaType(contentType) // without a boundary there are no parts
+	for form := multipart.NewReader(bytes.NewReader(fits), params["boundary"]); ; {
+		part, err := form.NextRawPart()
+		if err != nil {
+			return ""
+		}
+		if part.FormName() != "file" {
+			continue
+		}
+		const enough = 1 << 20
+		head, _ := io.ReadAll(io.LimitReader(part, enough)) // the form is known to be cut off
+		if !bytes.HasPrefix(bytes.TrimSpace(head), []byte("{")) || !bytes.Contains(head, []byte(`"custom_id"`)) {
+			return ""
+		}
+		return provider.LastLine(fits[max(0, bytes.Index(fits, head)):])
+	}
+}
