@@ -26,7 +26,7 @@ type restoreCmd struct {
 	File    string `arg:"" help:"A backup: a file, or s3://bucket/prefix/name. A directory or s3://bucket/prefix means its newest backup. - reads standard input." placeholder:"FILE"`
 	NodeID  string `help:"Name of the new cluster's first node." placeholder:"ID"`
 	DataDir string `help:"Its data directory, which must be empty or not exist." placeholder:"DIR" type:"path"`
-	InDoubt string `help:"What to do with the old nodes' leases: wait until all their reservations have expired (61 minutes after the backup), then free them; free them at once; or charge them as used." enum:"wait,free,charge" default:"wait"`
+	InDoubt string `help:"What to do with the old nodes' leases: wait until 61 minutes after the backup, then free them; free them at once; or charge them as used. The last two also end their reservations in the log, which otherwise end at their own time." enum:"wait,free,charge" default:"wait"`
 	Check   bool   `env:"-" help:"Only verify the backup."`
 
 	BackupKeyFile string `help:"Private key of an encrypted backup, from 'bursar backups keygen'." placeholder:"FILE" type:"path"`

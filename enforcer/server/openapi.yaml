@@ -206,7 +206,7 @@ paths:
       operationId: release-reservation
       tags: [reservations]
       summary: Free a reservation whose call was not made
-      description: The request needs no body. It is safe to retry.
+      description: The request needs no body. It is safe to retry. Without a leader, or the node that made the reservation, the response is 503.
       parameters: [*reservationID]
       responses:
         '200':
@@ -360,7 +360,7 @@ components:
             - {minimum: 0, maximum: 0}
             - {minimum: ${minTTL}, maximum: ${ttl}}
           default: 0
-          description: Reserve the usage for this long, from ${minTTL} to ${ttl} milliseconds. 0 reserves nothing.
+          description: Reserve the usage for this long, from ${minTTL} to ${ttl} milliseconds. 0 reserves nothing. Over 60000, the check needs a leader.
         on_expiry: {$ref: '#/components/schemas/OnExpiry', description: It needs `reserve_ttl_ms`.}
         wait_ms:
           type: integer

@@ -61,7 +61,7 @@ func (f *callFlags) usage(ctx context.Context, s *Conn) (client.Usage, error) {
 type checkCmd struct {
 	callFlags
 	IP      string        `name:"ip" help:"IP address of the caller."`
-	Reserve time.Duration `help:"Reserve the amounts for this long (1s to 1h)." placeholder:"DURATION"`
+	Reserve time.Duration `help:"Reserve the amounts for this long (1s to 48h)." placeholder:"DURATION"`
 	Explain bool          `help:"Show every budget that applies."`
 	dataFlags
 }
@@ -194,7 +194,7 @@ func (c *reservationReleaseCmd) Run(ctx context.Context, k *kong.Context) error 
 
 type reservationExtendCmd struct {
 	Reservation string        `arg:"" help:"ID of the reservation."`
-	TTL         time.Duration `arg:"" name:"ttl" help:"How long from now (1s to 1h)."`
+	TTL         time.Duration `arg:"" name:"ttl" help:"How long from now (1s to 48h)."`
 	dataFlags
 }
 

@@ -152,6 +152,8 @@ func (*clusterForfeitCmd) Help() string {
   --charge  count them as used ({"charge": true} in the API). No limit is exceeded, but usage may be overstated.
   --free    release them ({"charge": false}). Correct only if none of it was spent.
 
+The choice also ends the node's reservations in the log, which otherwise end at their own time.
+
 The node must be dead or removed. A node that comes back settles its own leases, and needs no forfeit.
 `
 }
