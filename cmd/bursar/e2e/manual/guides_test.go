@@ -20,6 +20,7 @@ const (
 )
 
 // Each guide starts from an empty install, after only the pages that it tells its reader to follow first.
+// One more reader follows them all in one shell, where what a guide leaves behind must not change the next.
 func TestTheGuidesWorkAsWritten(t *testing.T) {
 	e2e.NotShort(t)
 	for _, tool := range []string{"bash", "curl"} {
@@ -27,14 +28,18 @@ func TestTheGuidesWorkAsWritten(t *testing.T) {
 			t.Skipf("there is no %s", tool)
 		}
 	}
-	t.Run(quickStart, func(t *testing.T) {
-		t.Parallel()
-		newReader(t).follow(quickStart, read(t, quickStart))
-	})
 	guides := regexp.MustCompile(`\]\((\S+\.md)\)`).FindAllStringSubmatch(section(read(t, "README.md"), "Guides"), -1)
 	if len(guides) == 0 {
 		t.Fatal("the index lists no guides")
 	}
+	t.Run("all in order", func(t *testing.T) {
+		t.Parallel()
+		r := newReader(t)
+		r.follow(quickStart, read(t, quickStart))
+		for _, link := range guides {
+			r.follow(link[1], read(t, link[1]))
+		}
+	})
 	for _, link := range guides {
 		guide := link[1]
 		t.Run(guide, func(t *testing.T) {
