@@ -36,3 +36,11 @@ def test_the_output_limit_is_found_in_every_api():
         assert call.output_limit(request) == 70
     assert call.output_limit({"max_tokens": -1}) == call.output_limit({"max_tokens": float("inf")}) == 0
     assert call.choices({"n": 3, "prompt": ["a", "b"]}) == 6
+
+
+def test_a_request_is_tagged_whatever_its_caller_sent_as_metadata():
+    for data in ({}, {"metadata": None}, {"litellm_metadata": None, "metadata": {}}, {"litellm_metadata": "text"}):
+        assert call.put_tag(data) == call.metadata(data, call.TAG)
+    data = {"litellm_metadata": {call.TAG: "chosen"}, "metadata": {}}
+    assert call.put_tag(data) == call.metadata(data, call.TAG) != "chosen"
+    assert data["metadata"] == {}

@@ -5,10 +5,12 @@ import re
 from collections.abc import Mapping
 from typing import Any
 
+from ._backlog import new_event_id
 from .wire import Caller
 
 Fields = Mapping[str, Any]
 
+TAG = "bursar_request"  # in a request's metadata; LiteLLM's own call id is the caller's to choose
 PROMPT_FIELDS = ("messages", "system", "input", "instructions", "prompt", "contents", "tools", "functions")
 FORMAT_FIELDS = ("response_format", "text", "systemInstruction")
 OUTPUT_FIELDS = ("max_tokens", "max_completion_tokens", "max_output_tokens")
@@ -22,6 +24,21 @@ def entity_id(kind: str, name: str) -> str:
     if not re.fullmatch(r"[A-Za-z0-9._@+|=-]{1,56}", name):
         name = "~" + hashlib.sha256(name.encode()).hexdigest()[:32]
     return f"{kind}:{name}"
+
+
+def put_tag(data: dict[str, Any]) -> str:
+    """Gives a request a new tag. Where LiteLLM uses litellm_metadata, metadata may go to the provider."""
+    own = "litellm_metadata" if isinstance(data.get("litellm_metadata"), dict) else "metadata"
+    if not isinstance(data.get(own), dict):
+        data[own] = {}
+    tag = data[own][TAG] = new_event_id()
+    return tag
+
+
+def metadata(data: Fields, name: str) -> object:
+    """Callers may send any JSON in either field."""
+    fields = (data.get("litellm_metadata"), data.get("metadata"))
+    return next((field[name] for field in fields if isinstance(field, Mapping) and field.get(name)), None)
 
 
 def secret_of(auth: Any, data: Fields) -> str | None:

@@ -24,14 +24,12 @@ from fastapi import HTTPException
 from litellm.integrations.custom_logger import CustomLogger
 
 from . import _litellm_call as call
-from ._backlog import new_event_id
 from ._core import log
-from ._litellm_call import Fields
+from ._litellm_call import TAG, Fields
 from .async_client import AsyncClient, AsyncReservation
 from .errors import BursarError, DeniedError, ProblemError
 from .wire import Caller, CheckRequest, EventDetails, Usage
 
-TAG = "bursar_request"  # in a request's metadata; LiteLLM's own call id is the caller's to choose
 TTL_SECONDS = 60
 WAIT_MS = 5_000  # for a decision; a busy proxy is late, and a check that is given up may leave a reservation behind
 REPORT_SECONDS = 30  # for LiteLLM to report the cost once a response has ended
@@ -70,14 +68,12 @@ class BursarCallback(CustomLogger):
             return  # it manages files or stored responses
         deployments = _deployments(str(data.get("model") or ""), user_api_key_dict.team_id)
         need = max((_most(data, d, call_type) for d in deployments), key=lambda c: c["usage"].get("usd", 0))
+        models = {_plain(d["litellm_params"]) for d in deployments}
+        tag = call.put_tag(data)  # nothing may fail between the reservation and its keeper
         try:
             caller, reservation = await self._admit(user_api_key_dict, data, need)
         except BursarError as error:
             raise _refusal(error) from None
-        models = {_plain(d["litellm_params"]) for d in deployments}
-        tag = new_event_id()
-        own = "litellm_metadata" if "litellm_metadata" in data else "metadata"  # the other may go to the provider
-        data.setdefault(own, {})[TAG] = tag
         r = self._requests[tag] = _Request(caller, data.get("litellm_call_id"), reservation, need["usage"], models)
         r.keeper = asyncio.create_task(self._keep(tag, r))
 
@@ -147,7 +143,8 @@ class BursarCallback(CustomLogger):
         elif not usage["input_tokens"] and "usd" not in usage:
             await _end(r, r.held, "held")
         else:
-            await _end(r, usage, "counted" if _metadata(kwargs["litellm_params"], "client_disconnected") else "told")
+            disconnected = call.metadata(kwargs["litellm_params"], "client_disconnected")
+            await _end(r, usage, "counted" if disconnected else "told")
 
     async def async_post_call_failure_hook(
         self, request_data: Fields, original_exception: Exception, user_api_key_dict: Any, traceback_str: Any = None
@@ -168,12 +165,12 @@ class BursarCallback(CustomLogger):
 
     def _find(self, data: Fields) -> _Request | None:
         """Calls that LiteLLM makes for itself, as for a guardrail, may have a request's metadata but not its id."""
-        r = self._requests.get(str(_metadata(data, TAG)))
+        r = self._requests.get(str(call.metadata(data, TAG)))
         return r if r and r.call_id in (None, data.get("litellm_call_id")) else None
 
     def _take(self, data: Fields) -> _Request | None:
         if r := self._find(data):
-            del self._requests[str(_metadata(data, TAG))]
+            del self._requests[str(call.metadata(data, TAG))]
             if r.keeper:
                 r.keeper.cancel()
         return r
@@ -197,10 +194,6 @@ async def _end(r: _Request, usage: Usage | None, basis: Literal["told", "counted
         await (r.reservation.settle(usage, **details) if usage else r.reservation.close())
     except BursarError as error:
         log.error("event %s was not settled: %s", r.reservation.event_id, error)
-
-
-def _metadata(data: Fields, name: str) -> object:
-    return (data.get("litellm_metadata") or {}).get(name) or (data.get("metadata") or {}).get(name)
 
 
 def _plain(params: Fields) -> str:
