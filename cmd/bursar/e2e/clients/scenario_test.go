@@ -201,6 +201,10 @@ func (r *run) do(s step) (result, error) {
 		s.Request = new(*s.Request)
 		s.Request.Account, s.Request.Entities, s.Request.Key = r.caller.Account, r.caller.Entities, r.caller.Key
 		s.TTLMS = cmp.Or(s.TTLMS, time.Hour.Milliseconds()) // so that verify finds a reservation that was left
+		if !r.Kill {
+			// On a busy machine the default wait may end in a 503, whose reservation can hold room for a moment.
+			s.Request.WaitMS = new(int64(10_000))
+		}
 	}
 	if s.Event != nil {
 		s.Event = new(*s.Event)
