@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+import pickle
 from contextlib import suppress
 from typing import NamedTuple
 
@@ -73,9 +74,48 @@ def test_only_one_lost_reservation_is_retried():
     assert len(cluster.seen) == 2
 
 
-def test_a_release_that_fails_voids_the_charge_on_expiry():
-    cluster = Cluster(lambda seen: lose() if seen.verb == "release" else None)
-    with cluster.client() as client, client.reserve(**CALL, charge_on_expiry=True) as reservation:
+def test_a_reservation_may_last_48_hours():
+    cluster = Cluster()
+    cluster.client().reserve(**CALL, ttl=48 * 3600)
+    assert cluster.seen[0].body["reserve_ttl_ms"] == 172_800_000
+    with pytest.raises(ValueError, match=r"^ttl"):
+        cluster.client().reserve(**CALL, ttl=48 * 3600 + 1)
+
+
+def test_a_settlement_finds_room_in_a_full_recorder():
+    def ingest(seen):
+        if down and seen.verb == "ingest":
+            return problem(503, "unavailable")
+        charged.extend(event["usage"]["tokens"] for event in seen.body.get("events", []))
+
+    cluster, down, charged = Cluster(ingest), True, []
+    with cluster.client(max_events=1) as client:
+        client.record(CALL)
+        client.reserve(**CALL).settle({"tokens": 7})
+        with pytest.raises(bursar.RecorderFullError):
+            client.reserve(**CALL).settle({"tokens": 8})
+        down = False
+    assert charged == [10, 7]
+
+
+def test_a_batch_that_is_too_large_for_a_proxy_is_halved():
+    cluster = Cluster(lambda seen: httpx.Response(413, text="<html>") if len(seen.body["events"]) > 1 else None)
+    with cluster.client() as client:
+        ids = [client.record(CALL) for _ in range(3)]
+    assert [seen.body["events"][0]["id"] for seen in cluster.seen if len(seen.body["events"]) == 1] == ids
+
+
+def test_errors_survive_pickling():
+    for error in (bursar.DeniedError({"code": "rate_limited"}), bursar.UnavailableError(3, True, "no leader")):
+        copy = pickle.loads(pickle.dumps(error))
+        assert (type(copy), str(copy), vars(copy)) == (type(error), str(error), vars(error))
+
+
+@pytest.mark.parametrize("charge_on_expiry", [False, True])
+@pytest.mark.parametrize("fault", [lose, lambda: problem(503, "unavailable")])
+def test_a_release_that_is_not_confirmed_goes_to_the_recorder(fault, charge_on_expiry):
+    cluster = Cluster(lambda seen: fault() if seen.verb == "release" else None)
+    with cluster.client() as client, client.reserve(**CALL, charge_on_expiry=charge_on_expiry) as reservation:
         pass
     void = {"key": CALL["key"], "id": reservation.event_id, "usage": {"requests": 0}, "reservation": "rsv_1"}
     assert cluster.events() == [void]

@@ -8,8 +8,11 @@ const maxBatchBytes = 2 ** 20 - 1024; // the API's limit, less the commas and br
 const lingerMs = 50; // an event waits this long for others to share its request
 const flushPollMs = 10;
 
+/** Times the bounds. The caller of a settlement may be getting another error, and could not record it again. */
+export const settlementRoom = 2;
+
 // A refused token is not among these: it is not the events' fault.
-const refusesBody = ["invalid_request", "too_large", "not_found", "conflict"];
+const refusesBody = ["invalid_request", "too_large", "http_413", "not_found", "conflict"];
 
 export interface RecorderOptions {
   ingestTimeoutMs: number;
@@ -69,11 +72,11 @@ export class Recorder {
     return [...first, ...second.map((why) => ({ ...why, index: why.index + half }))];
   }
 
-  add(text: string): void {
+  add(text: string, room = 1): void {
     const bytes = new TextEncoder().encode(text).length;
     if (bytes > maxBatchBytes) throw new RangeError(`the event has ${bytes} bytes, and the limit is ${maxBatchBytes}`);
     if (this.#closed.signal.aborted) throw new UnsentError([decode(text)]);
-    if (this.#queue.length >= this.#options.maxEvents || this.#bytes + bytes > this.#options.maxBytes) {
+    if (this.#queue.length >= room * this.#options.maxEvents || this.#bytes + bytes > room * this.#options.maxBytes) {
       throw new RecorderFullError(decode(text));
     }
     this.#queue.push({ text, bytes });

@@ -1,11 +1,11 @@
 import { BursarError, DeniedError, ProblemError, RejectedError, UnavailableError } from "./errors.js";
 import { stringifyJSON } from "./json.js";
 import type { Nodes } from "./nodes.js";
-import { newEventID, type Recorder } from "./recorder.js";
+import { newEventID, settlementRoom, type Recorder } from "./recorder.js";
 import type { Caller, CheckRequest, Decision, EventDetails, Pricing, Usage } from "./wire.js";
 
 export interface ReserveOptions {
-  /** 1,000 to 3,600,000. Default: 60,000. */
+  /** A second to 48 hours. Default: 60,000. */
   ttlMs?: number;
   /** Charge the reserved amount if the reservation expires, as when this process dies. Default: false. */
   chargeOnExpiry?: boolean;
@@ -26,6 +26,8 @@ export interface Core {
   failOpen: boolean;
   log: (message: string) => void;
 }
+
+const maxTTLMs = 48 * 3_600_000;
 
 const callerFields = ["account", "entities", "key", "member", "subjects"] as const;
 const pricingFields = ["model", "service_tier", "price_as", "speed", "region", "size", "quality", "price_factor"] as const;
@@ -54,25 +56,25 @@ export function degrade(core: Core, error: unknown): Decision {
   throw error;
 }
 
-/** Uses up the id under which a reservation would be charged when it expires, for a call that was never made. */
+/** Records that a call was never made. That ends its reservation, and uses up the id that an expiry would charge. */
 function voidEvent(core: Core, caller: Caller, id: string, reservation?: string): void {
   try {
     core.recorder.add(stringifyJSON({ ...pick(caller, callerFields), id, usage: { requests: 0 }, reservation }));
   } catch (error) {
-    core.log(`event ${id} may be charged for a call that was not made: ${String(error)}`);
+    core.log(`a call that was not made may stay reserved, or be charged as event ${id}: ${String(error)}`);
   }
 }
 
 /** A lost response may leave a reservation that nobody knows, so only one is retried, under another event id. */
 export async function reserve(core: Core, request: CheckRequest, options: ReserveOptions): Promise<Reservation> {
   const { ttlMs = 60_000, chargeOnExpiry = false } = options;
-  if (!(ttlMs >= 1000 && ttlMs <= 3_600_000)) throw new RangeError("ttlMs must be 1,000 to 3,600,000");
+  if (!(ttlMs >= 1000 && ttlMs <= maxTTLMs)) throw new RangeError(`ttlMs must be 1000 to ${maxTTLMs}`);
   for (let lost = false; ; lost = true) {
     let eventID = newEventID();
     let decision: Decision;
     try {
       const on_expiry = chargeOnExpiry ? { event_id: eventID } : undefined;
-      decision = await decide(core, { ...request, reserve_ttl_ms: ttlMs, on_expiry });
+      decision = await decide(core, { ...request, reserve_ttl_ms: Math.round(ttlMs), on_expiry });
     } catch (error) {
       if (!(error instanceof UnavailableError)) throw error;
       if (error.outcomeUnknown && chargeOnExpiry) voidEvent(core, request, eventID);
@@ -138,7 +140,7 @@ export class Reservation {
 
   /** Makes the reservation last for ttlMs from now; by default, for its original ttl. */
   async extend(ttlMs = this.#options.ttlMs): Promise<void> {
-    if (this.id) await this.#post("extend", { ttl_ms: ttlMs }, (response) => "expires_at" in response);
+    if (this.id) await this.#post("extend", { ttl_ms: Math.round(ttlMs) }, (response) => "expires_at" in response);
   }
 
   /** Charges usage and frees the rest. If no node responds, the recorder takes the event over. */
@@ -159,7 +161,7 @@ export class Reservation {
     const adds = Object.keys(add).length > 0;
     if (!adds && !pricedAs) return this.extend(ttlMs);
     if (this.id) {
-      const body = { ttl_ms: ttlMs, step: ++this.#step, add: adds ? add : undefined, as: pricedAs };
+      const body = { ttl_ms: Math.round(ttlMs), step: ++this.#step, add: adds ? add : undefined, as: pricedAs };
       const decision = await this.#post<Decision>("extend", body, isDecision);
       if (!decision.allowed) throw new DeniedError(decision);
     }
@@ -168,9 +170,9 @@ export class Reservation {
 
   async #settle(event: string): Promise<void> {
     const { recorder, timeoutMs } = this.#core;
-    if (this.decision.degraded) return recorder.add(event);
+    if (this.decision.degraded) return recorder.add(event, settlementRoom);
     const [rejection] = await recorder.deliver([event], timeoutMs).catch((error: unknown) => {
-      recorder.add(event);
+      recorder.add(event, settlementRoom);
       if (error instanceof UnavailableError) return [];
       throw error;
     });
@@ -184,10 +186,12 @@ export class Reservation {
     try {
       await this.#post("release", undefined, (response) => "released" in response);
     } catch (error) {
-      if (!(error instanceof ProblemError && error.code === "reservation_expired")) {
+      const refused = error instanceof ProblemError;
+      if (refused && error.code !== "reservation_expired") {
         this.#core.log(`reservation ${this.id} could not be released, and will expire: ${String(error)}`);
       }
-      if (this.#options.chargeOnExpiry) voidEvent(this.#core, this.#caller, this.eventID, this.id);
+      // Without a response, the recorder ends the reservation: it might last for days.
+      if (!refused || this.#options.chargeOnExpiry) voidEvent(this.#core, this.#caller, this.eventID, this.id);
     }
   }
 

@@ -44,11 +44,41 @@ test("only one lost reservation is retried", async () => {
   assert.equal(seen.length, 2);
 });
 
-test("a release that fails voids the charge on expiry", async () => {
-  const { client, events } = setUp((r) => (r.verb === "release" ? lost() : undefined));
-  const id = await client.withReservation(call, (r) => r.eventID, { chargeOnExpiry: true });
+test("a release that is not confirmed goes to the recorder", async () => {
+  for (const fault of [lost, () => problem(503, "unavailable")]) {
+    for (const chargeOnExpiry of [false, true]) {
+      const { client, events } = setUp((r) => (r.verb === "release" ? fault() : undefined));
+      const id = await client.withReservation(call, (r) => r.eventID, { chargeOnExpiry });
+      await client.close();
+      assert.deepEqual(events(), [{ key: call.key, id, usage: { requests: 0 }, reservation: "rsv_1" }]);
+    }
+  }
+});
+
+test("a reservation may last 48 hours", async () => {
+  const { client, seen } = setUp();
+  await client.reserve(call, { ttlMs: 172_799_999.9 });
+  assert.equal(seen[0].body.reserve_ttl_ms, 172_800_000);
+  await assert.rejects(client.reserve(call, { ttlMs: 172_800_001 }), RangeError);
+});
+
+test("the settlement of a failed call finds room in a full recorder", async () => {
+  let down = true;
+  const { client, events } = setUp((r) => (down && r.verb === "ingest" ? problem(503, "unavailable") : undefined), { maxEvents: 1 });
+  client.record(call);
+  const broken = (r) => (r.report({ tokens: 7 }), Promise.reject(new Error("broken")));
+  await assert.rejects(client.withReservation(call, broken), /broken/);
+  await assert.rejects(client.withReservation(call, (r) => r.report({ tokens: 8 })), { name: "RecorderFullError" });
+  down = false;
   await client.close();
-  assert.deepEqual(events(), [{ key: call.key, id, usage: { requests: 0 }, reservation: "rsv_1" }]);
+  assert.deepEqual(events().at(-1).usage, { tokens: 7 });
+});
+
+test("a batch that is too large for a proxy is halved", async () => {
+  const { client, seen } = setUp((r) => (r.body.events.length > 1 ? new Response("<html>", { status: 413 }) : undefined));
+  const ids = [1, 2, 3].map(() => client.record(call));
+  await client.close();
+  assert.deepEqual(seen.filter((r) => r.body.events.length === 1).map((r) => r.body.events[0].id), ids);
 });
 
 test("a rejected settlement throws once and releases", async () => {

@@ -18,6 +18,7 @@ from .wire import Event
 
 MAX_BATCH_EVENTS = 500
 MAX_BATCH_BYTES = (1 << 20) - 1024  # the API's limit, less the commas and brackets
+SETTLEMENT_ROOM = 2  # times the bounds: the caller of a settlement may be gone, and could not record it again
 
 
 def new_event_id() -> str:
@@ -50,15 +51,20 @@ class Backlog:
         self.added = 0
         self.resolved = 0
 
-    def add(self, event: bytes) -> None:
+    def add(self, event: bytes, room: int) -> None:
         if len(event) > MAX_BATCH_BYTES:
             raise ValueError(f"the event has {len(event)} bytes, and the limit is {MAX_BATCH_BYTES}")
         with self._lock:
-            if len(self._queue) >= self._max_events or self._bytes + len(event) > self._max_bytes:
+            if len(self._queue) >= room * self._max_events or self._bytes + len(event) > room * self._max_bytes:
                 raise RecorderFullError(json.loads(event))
             self._queue.append(event)
             self._bytes += len(event)
             self.added += 1
+
+    def forked(self) -> None:
+        """Another thread may have been in the middle of a change. Both processes send the events, which count once."""
+        self._lock = threading.Lock()
+        self._bytes, self.added = sum(map(len, self._queue)), self.resolved + len(self._queue)
 
     def head(self) -> list[bytes]:
         """Returns as many of the oldest events as one request may carry."""

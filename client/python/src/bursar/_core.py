@@ -2,6 +2,7 @@
 
 import json
 import logging
+import math
 import time
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
@@ -101,7 +102,7 @@ class Core:
         try:
             return (yield from self._ingest(events, timeout)).get("rejected") or []
         except ProblemError as error:
-            if error.code not in ("invalid_request", "too_large", "not_found", "conflict"):
+            if error.code not in ("invalid_request", "too_large", "http_413", "not_found", "conflict"):
                 raise  # a refused token is not the events' fault
             if len(events) == 1:
                 return [{"index": 0, "id": json.loads(events[0])["id"], "code": error.code, "detail": str(error)}]
@@ -118,17 +119,25 @@ class Core:
         self.enqueue(encode(event))
         return event["id"]
 
-    def enqueue(self, event: bytes) -> None:
+    def enqueue(self, event: bytes, room: int = 1) -> None:
         if self.closed:
             raise UnsentError([json.loads(event)])
-        self.backlog.add(event)
+        self.backlog.add(event, room)
         self._wake()
 
-    def drain(self) -> Steps[None]:
-        """Sends the backlog until it is empty or the client is closed."""
+    def drain(self, exiting: Callable[[], bool]) -> Steps[bool]:
+        """Sends the backlog until it is empty or the client is closed.
+
+        While the program is exiting, it gives up after ingest_timeout without progress, and returns False.
+        """
         yield LINGER_SECONDS
-        failures = 0
+        failures, deadline = 0, math.inf
         while not self.closed and (batch := self.backlog.head()):
+            if time.monotonic() >= deadline:
+                log.error("the program is exiting with %d events unsent", self.backlog.added - self.backlog.resolved)
+                return False
+            if exiting():
+                deadline = min(deadline, time.monotonic() + self.ingest_timeout)
             try:
                 rejections = yield from self.deliver(batch, self.ingest_timeout)
             except Exception as error:  # whatever it was, the events must stay and be retried
@@ -137,13 +146,14 @@ class Core:
                 yield backoff(0.05, 5, failures)
                 failures += 1
                 continue
-            failures = 0
+            failures, deadline = 0, math.inf
             for why in rejections:
                 try:
                     self._on_rejected(json.loads(batch[why["index"]]), why)
                 except Exception:
                     log.exception("on_rejected failed for event %s", why["id"])
             self.backlog.resolve(len(batch))
+        return True
 
     def flush(self, timeout: float) -> Steps[None]:
         target, deadline = self.backlog.added, time.monotonic() + timeout

@@ -6,11 +6,12 @@ delivered at once goes to the recorder, so a settled hold is never released.
 
 import threading
 from collections.abc import Callable, Mapping
+from contextlib import suppress
 from copy import deepcopy
 from typing import Any, Unpack
 from urllib.parse import quote
 
-from ._backlog import encode, new_event_id, now
+from ._backlog import SETTLEMENT_ROOM, encode, new_event_id, now
 from ._core import Core, is_decision, log
 from ._nodes import Steps
 from .errors import BursarError, DeniedError, ProblemError, RejectedError, UnavailableError
@@ -18,6 +19,7 @@ from .wire import Caller, CheckRequest, Decision, EventDetails, Part, Pricing, U
 
 CALLER = tuple(Caller.__annotations__)
 PRICING = tuple(Pricing.__annotations__)
+MAX_TTL_SECONDS = 48 * 3600
 
 
 def _pick(source: Mapping[str, Any], names: tuple[str, ...]) -> dict[str, Any]:
@@ -25,18 +27,18 @@ def _pick(source: Mapping[str, Any], names: tuple[str, ...]) -> dict[str, Any]:
 
 
 def _void(core: Core, request: Mapping[str, Any], event_id: str, reservation: str = "") -> None:
-    """Uses up the id under which a hold would be charged when it expires, for a call that was never made."""
+    """Records that a call was never made. That ends its hold, and uses up the id that an expiry would charge."""
     event = {**_pick(request, CALLER), "id": event_id, "usage": {"requests": 0}}
     try:
         core.enqueue(encode({**event, "reservation": reservation} if reservation else event))
     except BursarError as error:
-        log.error("event %s may be charged for a call that was not made: %s", event_id, error)
+        log.error("a call that was not made may stay reserved, or be charged as event %s: %s", event_id, error)
 
 
 def reserve(core: Core, request: CheckRequest, ttl: float, charge_on_expiry: bool) -> Steps["Hold"]:
     """A lost response may leave a hold that nobody knows, so only one is retried, under another event id."""
-    if not 1 <= ttl <= 3600:
-        raise ValueError("ttl must be 1 to 3600 seconds")
+    if not 1 <= ttl <= MAX_TTL_SECONDS:
+        raise ValueError(f"ttl must be 1 to {MAX_TTL_SECONDS} seconds")
     lost = False
     while True:
         event_id = new_event_id()
@@ -100,12 +102,12 @@ class Hold:
             yield from self._release()
             return
         if self.decision.get("degraded"):
-            self._core.enqueue(self._event)
+            self._core.enqueue(self._event, SETTLEMENT_ROOM)
             return
         try:
             rejections = yield from self._core.deliver([self._event], self._core.timeout)
         except BaseException as error:
-            self._core.enqueue(self._event)
+            self._core.enqueue(self._event, SETTLEMENT_ROOM)
             if isinstance(error, UnavailableError):
                 return
             raise
@@ -117,15 +119,17 @@ class Hold:
     def _release(self) -> Steps[None]:
         if not self.id:
             return
-        released = False
+        void = True  # without a response, the recorder ends the hold: it might last for days
         try:
-            yield from self._post("release", b"", lambda response: "released" in response)
-            released = True
-        except (ProblemError, UnavailableError) as error:
-            if not (isinstance(error, ProblemError) and error.code == "reservation_expired"):
+            with suppress(UnavailableError):
+                yield from self._post("release", b"", lambda response: "released" in response)
+                void = False
+        except ProblemError as error:
+            void = self._charge_on_expiry
+            if error.code != "reservation_expired":
                 log.warning("reservation %s could not be released, and will expire: %s", self.id, error)
         finally:
-            if self._charge_on_expiry and not released:
+            if void:
                 _void(self._core, self._caller, self.event_id, self.id)
 
     def extend(self, ttl: float | None) -> Steps[None]:

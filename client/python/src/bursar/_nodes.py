@@ -74,6 +74,9 @@ class Nodes:
         self._retries = RETRY_BURST
         self._lock = threading.Lock()
 
+    def forked(self) -> None:
+        self._lock = threading.Lock()
+
     def post(
         self, path: str, body: bytes, fits: Callable[[Any], bool], timeout: float, *, repeatable: bool = True
     ) -> Steps[Any]:

@@ -80,7 +80,15 @@ class AsyncClient:
 
     def _wake(self) -> None:
         if self._sender is None or self._sender.done():
-            self._sender = asyncio.create_task(self._run(self._core.drain()))
+            self._sender = asyncio.create_task(self._send_backlog())
+
+    async def _send_backlog(self) -> None:
+        try:
+            await self._run(self._core.drain(exiting=lambda: False))
+        except asyncio.CancelledError:
+            if not self._core.closed:  # asyncio.run is ending, and waits for this task
+                await self._run(self._core.drain(exiting=lambda: True))
+            raise
 
     def _spawn(self, work: Coroutine[Any, Any, T]) -> asyncio.Task[T]:
         """Starts work that must outlive a cancelled caller. close waits for it."""

@@ -1,7 +1,9 @@
 """The sync client."""
 
+import os
 import threading
 import time
+import weakref
 from collections.abc import Sequence
 from contextlib import closing
 from typing import Self, TypeVar, Unpack
@@ -32,10 +34,12 @@ class Client:
         **options: Unpack[Options],
     ) -> None:
         self._core = Core(endpoints, token, options, self._wake)
-        self._http = http or httpx.Client(limits=httpx.Limits(max_connections=None, max_keepalive_connections=64))
         self._owns_http = http is None
+        self._tls = http is not None or httpx.create_ssl_context()  # loaded once, because a fork must stay cheap
+        self._http = http or self._new_http()
         self._sender: threading.Thread | None = None
         self._sender_lock = threading.Lock()
+        _clients.add(self)
 
     def check(self, **request: Unpack[CheckRequest]) -> Decision:
         """Asks whether a call fits, and holds nothing. A denial is a decision, not an exception."""
@@ -76,17 +80,29 @@ class Client:
     def __exit__(self, *_: object) -> None:
         self.close()
 
+    def _new_http(self) -> httpx.Client:
+        return httpx.Client(verify=self._tls, limits=httpx.Limits(max_connections=None, max_keepalive_connections=64))
+
+    def _forked(self) -> None:
+        """A child must not read its parent's connections, or wait for a lock whose thread it does not have."""
+        self._sender, self._sender_lock = None, threading.Lock()
+        self._core.nodes.forked()
+        self._core.backlog.forked()
+        if self._owns_http and not self._core.closed:
+            self._http = self._new_http()
+
     def _wake(self) -> None:
         with self._sender_lock:
-            if self._sender is None or not self._sender.is_alive():  # a fork leaves it dead
-                self._sender = threading.Thread(target=self._send_backlog, name="bursar-recorder", daemon=True)
+            if self._sender is None or not self._sender.is_alive():
+                # Not a daemon, so that an exit waits for it. Workers of multiprocessing do not run atexit.
+                self._sender = threading.Thread(target=self._send_backlog, name="bursar-recorder", daemon=False)
                 self._sender.start()
 
     def _send_backlog(self) -> None:
         while True:
-            self._run(self._core.drain())
+            drained = self._run(self._core.drain(exiting=lambda: not threading.main_thread().is_alive()))
             with self._sender_lock:  # so that an event queued right now either is seen here or starts a sender
-                if self._core.closed or not self._core.backlog.head():
+                if not drained or self._core.closed or not self._core.backlog.head():
                     self._sender = None
                     return
 
@@ -111,6 +127,18 @@ class Client:
             )
         except httpx.RequestError as error:
             return error
+
+
+_clients: weakref.WeakSet[Client] = weakref.WeakSet()
+
+
+def _after_fork() -> None:
+    for client in _clients:
+        client._forked()
+
+
+if hasattr(os, "register_at_fork"):
+    os.register_at_fork(after_in_child=_after_fork)
 
 
 class Reservation(_hold.BaseReservation):

@@ -8,6 +8,10 @@ from .wire import Decision, Event, Rejection
 class BursarError(Exception):
     """The base of the exceptions below."""
 
+    def __reduce__(self) -> tuple[Any, ...]:
+        """For pickle, by which a process pool returns an error. The default passes the message to __init__."""
+        return Exception.__new__, (type(self), *self.args), self.__dict__
+
 
 class ProblemError(BursarError):
     """An error response. code is stable; it is http_<status> if the response is not Bursar's."""
