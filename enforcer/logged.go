@@ -201,7 +201,7 @@ func withTargets(holds []holdOf, targets []target) []holdOf {
 }
 
 // move adds Holds to a part for the reservations that are on the leases of tight budgets. It reads the whole
-// table, so after one look it rests ten times as long; the tick asks again.
+// table, so after one look it rests up to ten times as long; the tick asks again.
 func (a *agent) move(part *fsm.Part, now time.Time) {
 	if len(a.tight) == 0 {
 		return
@@ -219,7 +219,7 @@ func (a *agent) move(part *fsm.Part, now time.Time) {
 			part.Holds = append(part.Holds, newHold(r.id, r.account, r.expires, r.holds))
 		}
 	})
-	a.moveAfter = now.Add(10 * time.Since(now))
+	a.moveAfter = now.Add(min(10*time.Since(now), askAgain))
 }
 
 // mustMove reports whether reservations are on the lease of a tight budget. s.mu is held.

@@ -8,6 +8,6 @@
 // The tree is never changed: a planted bug is compiled from an overlay. It exits with 1
 // if a bug survives, cannot be planted any more, or does not compile.
 //
-// table*.go hold the bugs. A developer who changes a line that one of them changes is told by
+// main.go plants and runs them. table*.go hold the bugs. A developer who changes a line that one of them changes is told by
 // TestEveryBugCanBePlanted, and moves it along.
 package main
