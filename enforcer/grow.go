@@ -148,7 +148,7 @@ func (e *Enforcer) beginChange(ctx context.Context, id hold.ID, account string) 
 				return
 			}
 			r.changing = true
-			g = &growth{sent: r.sent, outgrown: r.outgrown, rec: journal.Reservation{
+			g = &growth{sent: r.sent || e.aged(r), outgrown: r.outgrown, rec: journal.Reservation{
 				ID: id, Account: r.account, Expires: r.expires, Step: r.step,
 				Holds: placed(r.holds), Ties: slices.Clone(r.ties), Caller: slices.Clone(r.caller),
 			}}
@@ -160,6 +160,15 @@ func (e *Enforcer) beginChange(ctx context.Context, id hold.ID, account string) 
 			return nil, "", fmt.Errorf("%w: another request is changing the reservation", ErrUnavailable)
 		}
 	}
+}
+
+// maxLeaseAge is how long a reservation may be extended on a lease. The log does not know of it there, and
+// after a day it may forget an idle value of a subject with its budgets.
+const maxLeaseAge = 12 * time.Hour
+
+// aged reports whether a reservation has to become a row at its next change.
+func (e *Enforcer) aged(r *reservation) bool {
+	return len(r.caller) > 0 && e.now()-r.caller.at() > maxLeaseAge.Milliseconds() && e.roster.Load().Rows
 }
 
 func (e *Enforcer) endChange(g *growth) {

@@ -152,7 +152,7 @@ func TestForfeitEndsTheRowsOfTheLostNode(t *testing.T) {
 		}
 		r.answers(HoldOver, 3, r.hold("lost", HoldAmount{k, 50, 20}))
 		r.stands(k, fmt.Sprintf("used %d held 7 [1:100 2:100]", used))
-		r.stands(past, "used 0 held 0 [1:100 2:100 3:100]")
+		r.stands(past, fmt.Sprintf("used %d held 0 [1:100 2:100 3:100]", min(used, 50)))
 		r.stands(soft, "used 0 held 0 []")
 		sound(t, r.m)
 	}
@@ -219,4 +219,38 @@ func TestRowOfARemovedNodeEndsAfterItsExpiryAndTheRemoval(t *testing.T) {
 		}
 		r.stands(k, "used 0 held 7 [1:100 2:100 3:100]")
 	}
+}
+
+// A reservation grows in the period in which it began, so that period's room must not come back.
+func TestAForfeitedRowIsChargedInAPeriodThatHasEnded(t *testing.T) {
+	r := newRig(t)
+	k := r.period(r.assign(1000, per(EveryMinute)))
+	r.answers(HoldDone, 3, r.hold("lost", HoldAmount{k, 600, 0}))
+	r.answers(HoldDone, 1, r.hold("live", HoldAmount{k, 100, 0}))
+	r.now += minute
+	r.apply(DeadNode{Node: 3}, Forfeit{Name: "n3", Charge: true})
+	r.answers(HoldShort, 1, r.hold("live", HoldAmount{k, 101, 0}))
+	sound(t, r.m)
+}
+
+func TestAValueIsKeptWhileARowHoldsOfAPeriodThatHasEnded(t *testing.T) {
+	r := newRig(t)
+	sp := endUser("a")
+	r.apply(eachEndUser(EveryDay, 0, 1), called(sp))
+	k := r.period(r.has(sp)[0])
+	r.answers(HoldDone, 1, r.hold("a", HoldAmount{k, 70, 0}))
+	r.now += 4 * msPerDay
+	r.must(Tick{})
+	r.reopen()
+	forget := ForgetValues{Account: "acme", Spenders: []Spender{sp}}
+	r.must(forget)
+	r.shows(sp, "0/100 users")
+	r.stands(k, "used 0 held 70 [1:10 2:10 3:10]")
+	before := r.index
+	if r.tidy(); r.index != before {
+		t.Error("tidying proposes to forget a value that has to stay")
+	}
+	r.must(ends(1, 1, "a"))
+	r.tidy()
+	r.shows(sp, "")
 }

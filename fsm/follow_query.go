@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"slices"
+	"sync"
 )
 
 // DefaultsChanged returns, by account, the index of the last entry that may have left spenders behind. It
@@ -62,13 +63,13 @@ func (v *View) entitiesBehind(account, after string) (behind []Spender, last str
 func (m *Machine) tidyValues(account string, values []Spender, now int64, commit func(Body) error) error {
 	var behind, idle []Spender
 	m.View(func(v *View) {
-		tn := v.s.accounts[account]
+		tn, held := v.s.accounts[account], sync.OnceValue(v.s.heldAssignments)
 		for _, sp := range values {
 			switch {
 			case tn == nil || tn.value(sp) == nil:
 			case len(tn.steps(sp)) > 0:
 				behind = append(behind, sp)
-			case tn.forgettable(sp, now):
+			case tn.forgettable(sp, now, held):
 				idle = append(idle, sp)
 			}
 		}

@@ -207,7 +207,7 @@ func (t *txn) endRows(match func(*Reservation) bool, charge bool) {
 		t.changes.c.Ended = append(t.changes.c.Ended, id)
 		if charge {
 			t.eachHeld(row, func(b *cachedBudget, amount int64) {
-				if b.Leased && b.end > t.s.now {
+				if b.Leased { // also in a period that has ended: other reservations still grow there
 					t.noteForfeit(b, 0, amount, true)
 					b.forfeit(amount)
 				}
@@ -244,6 +244,17 @@ func (v *View) ReservationsOf(n NodeNum) map[string]*Reservation {
 		}
 	}
 	return rows
+}
+
+// heldAssignments returns the assignments of which rows hold something, in any period.
+func (s *state) heldAssignments() map[uint64]bool {
+	held := map[uint64]bool{}
+	for _, row := range s.reservations {
+		for _, h := range row.Holds {
+			held[h.Budget.Assignment] = true
+		}
+	}
+	return held
 }
 
 // Reservation returns a row, or nil.

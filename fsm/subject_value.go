@@ -3,13 +3,15 @@ package fsm
 import (
 	"slices"
 	"strings"
+	"sync"
 )
 
 // A value of a subject exists while it has assignments. One that is idle is forgotten.
 //
 // The hazard: a node may hold a reservation on its birth slice without any entry. If the value were
 // forgotten then, its next call would find a whole new budget. So a value counts as behind for the last
-// day before it may be forgotten. A call in that day goes through the log, which keeps the value.
+// day before it may be forgotten. A call in that day goes through the log, which keeps the value. A
+// reservation that lives longer than that is a row, which keeps it, too.
 
 // subjectValue is one value of a subject at an entity.
 type subjectValue struct {
@@ -121,19 +123,19 @@ func (tn *tenant) idleFrom(sp Spender, v *subjectValue) int64 {
 // is ahead of the log's.
 const idleGrace = hourMS
 
-// forgettable reports whether a value has been idle for long enough, has nothing of its own, and has spent
-// and holds nothing in a period that goes on.
-func (tn *tenant) forgettable(sp Spender, now int64) bool {
+// forgettable reports whether a value has been idle for long enough, has nothing of its own, has spent
+// nothing in a period that goes on, and is in no row. held is heldAssignments, which reads every row.
+func (tn *tenant) forgettable(sp Spender, now int64, held func() map[uint64]bool) bool {
 	v := tn.value(sp)
 	if v == nil || now < satAdd(tn.idleFrom(sp, v), msPerDay) {
 		return false
 	}
 	for r := v.first; r != nil; r = r.next {
-		if r.terms.Default == "" || len(r.raises()) > 0 {
+		if r.terms.Default == "" || len(r.raises()) > 0 || held()[r.num] {
 			return false
 		}
 		for b := r.budgets; b != nil; b = b.next {
-			if (b.Used > 0 || b.Held > 0) && b.end > now-budgetKeep {
+			if b.Used > 0 && b.end > now-budgetKeep {
 				return false
 			}
 		}
@@ -158,9 +160,10 @@ func (t *txn) applyForgetValues(c ForgetValues) *Error {
 	if err != nil {
 		return err
 	}
+	held := sync.OnceValue(t.s.heldAssignments)
 	for _, sp := range c.Spenders {
 		v := tn.value(sp)
-		if v == nil || !c.Force && !tn.forgettable(sp, t.s.now) {
+		if v == nil || !c.Force && !tn.forgettable(sp, t.s.now, held) {
 			continue
 		}
 		for v.first != nil {

@@ -47,8 +47,8 @@ var defaultBugs = []bug{
 		name:   "defaults: a value is forgotten in a period in which it has spent",
 		breaks: "it spends its limit twice",
 		file:   "fsm/subject_value.go",
-		old:    "(b.Used > 0 || b.Held > 0)",
-		new:    "b.Held > 0",
+		old:    "if b.Used > 0 &&",
+		new:    "if false &&",
 		test:   "TestAValueIsKeptWhileItsSpendOrItsExceptionCounts",
 	},
 }
