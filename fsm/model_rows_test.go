@@ -96,18 +96,14 @@ func (m *model) endOrphans() {
 	}
 }
 
-// forfeitRows ends the rows of the lost nodes of a name. They are charged where a lease would be.
+// forfeitRows ends the rows of the lost nodes of a name. They are charged to hard budgets, of any period.
 func (m *model) forfeitRows(name string, charge bool) {
 	for _, id := range sortedKeys(m.rows) {
 		if n := m.nodes[m.rows[id].node]; n.name != name || n.removed == 0 && !n.dead {
 			continue
 		}
 		for k, amount := range m.end(id).holds {
-			b := m.budgets[k]
-			if !charge || b == nil || !b.hard {
-				continue
-			}
-			if _, end := m.assignments[k.Assignment].cadence.Period(k.Start); end > m.now {
+			if b := m.budgets[k]; charge && b != nil && b.hard {
 				b.used += amount
 				m.deed(k).charged += amount
 			}
