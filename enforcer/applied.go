@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/enforcer/hold"
+	"github.com/bursar-dev/bursar/enforcer/journal"
 	"github.com/bursar-dev/bursar/enforcer/rate"
 	"github.com/bursar-dev/bursar/enforcer/room"
 	"github.com/bursar-dev/bursar/fsm"
@@ -143,7 +144,7 @@ func (b *batch) event(ev *fsm.EventApplied) {
 	}
 	if id, ok := hold.ParseID([]byte(ev.Reservation)); ok {
 		e.table.with(id, func(sh *tableShard, r *reservation, _ *ending) {
-			if r != nil && r.account == ev.Account {
+			if r != nil && r.account == ev.Account && !r.awaitsOwn(ev.ID) {
 				b.end(sh, r, ending{settled: true}, used...)
 			}
 		})
@@ -159,7 +160,11 @@ func (b *batch) event(ev *fsm.EventApplied) {
 // over notes that a reservation has ended without an event.
 func (b *batch) over(id hold.ID) {
 	b.e.table.with(id, func(sh *tableShard, r *reservation, _ *ending) {
-		if r != nil {
+		switch {
+		case r == nil || r.awaitsOwn(""):
+		case r.expires == journal.Over || r.expires > b.e.now(): // an earlier boot has released it, or an operator
+			b.end(sh, r, ending{})
+		default:
 			b.end(sh, r, expired)
 		}
 	})

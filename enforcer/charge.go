@@ -109,14 +109,16 @@ func (e *Enforcer) unpend(pending []pendingCharge) {
 }
 
 // unaccept undoes accept or pend for an event that could not be written to the outbox: its reservation is
-// live again.
+// live again, unless the log has ended it meanwhile.
 func (e *Enforcer) unaccept(ev *fsm.Event, pending []pendingCharge) {
 	e.unpend(pending)
 	if id, ok := hold.ParseID([]byte(ev.Reservation)); ok {
 		e.table.with(id, func(sh *tableShard, r *reservation, _ *ending) {
 			if r != nil && r.event == ev.ID && r.account == ev.Account {
 				r.event = ""
-				sh.expiry.push(r)
+				if sh.expiry.push(r); r.closed {
+					e.endSoon(sh, r, &ending{settled: true})
+				}
 			}
 		})
 	}

@@ -38,6 +38,7 @@ type reservation struct {
 	logged   bool   // it is known to be a row
 	fixed    bool   // it is from before Version4, and held by another node than made it. It never changes
 	outgrown bool   // its row has more than the journal knew, so caller may be too small a base for a growth
+	closed   bool   // the log has ended it; see awaitsOwn
 	lapsed   bool   // its time has come, and its event (on_expiry) is to settle it; see lapse.go
 	changing bool   // a request is changing the reservation's end or holds; there is one at a time
 }
@@ -69,6 +70,13 @@ func placed(holds []holdOf) []hold.Placed {
 // live reports whether the reservation can still be settled, extended and released.
 func (r *reservation) live(now int64) bool {
 	return r.event == "" && r.over == nil && !r.lapsed && r.expires > now
+}
+
+// awaitsOwn notes that the log has ended the reservation, by an event or (with an empty id) without. It reports
+// whether another event of this node is still on its way, which draws on what is held. That stays held until then.
+func (r *reservation) awaitsOwn(event string) bool {
+	r.closed = true
+	return r.event != "" && r.event != event
 }
 
 // lapsesTo reports whether the reservation has lapsed, and waits for this event to settle it.

@@ -285,3 +285,26 @@ func TestARowWhoseGrowthACrashTookNeverGrowsAgain(t *testing.T) {
 		s.wantRoom(num, 45)
 	})
 }
+
+func TestAReleaseCanBeRepeatedAfterARestart(t *testing.T) {
+	for _, committed := range []bool{true, false} {
+		onSim(t, 100, func(t *testing.T, s *sim, num uint64) {
+			nd := s.node(2)
+			id := nd.abandonedFor("never", 10, long)
+			s.settle()
+			fault := map[bool]*bool{true: &nd.late, false: &nd.cut}[committed]
+			nd.set(fault, true)
+			if _, err := nd.e.Release(t.Context(), id, ""); !errors.Is(err, errNotEnded) {
+				t.Fatalf("%v, want %v", err, errNotEnded)
+			}
+			nd.kill()
+			nd.set(fault, false)
+			nd.start()
+			nd.awaitReady()
+			if reply, err := nd.e.Release(t.Context(), id, ""); err != nil || reply.Code != "" {
+				t.Errorf("committed %v: %+v, %v, want it released", committed, reply, err)
+			}
+			s.wantRoom(num, 100)
+		})
+	}
+}

@@ -53,6 +53,9 @@ func (e *Enforcer) resume(b *batch) {
 		default:
 			e.restoreOnLease(r)
 		}
+		if r.expires == journal.Over && sh.byID[r.id] == r { // its release was not committed, and may be repeated
+			e.endSoon(sh, r, &ending{})
+		}
 	})
 	e.takeUpRows(rows)
 }
@@ -119,7 +122,7 @@ func (e *Enforcer) review(b *batch) {
 	e.m.View(func(v *fsm.View) { rows = v.ReservationsOf(e.c.Node) })
 	ended := e.endedOf(rows)
 	e.table.each(func(sh *tableShard, r *reservation) {
-		if ended[r.id] {
+		if ended[r.id] && !r.awaitsOwn("") {
 			b.end(sh, r, ending{settled: true})
 		}
 	})

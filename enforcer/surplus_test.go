@@ -94,3 +94,29 @@ func TestWhatAnEventDrewBeyondItsReservationIsGivenBackWithIt(t *testing.T) {
 		}
 	}
 }
+
+// A node that is behind accepts a second event for a reservation that another node's event has settled.
+func TestAnEventOnItsWayKeepsWhatItDrawsOn(t *testing.T) {
+	for _, snapshot := range []bool{false, true} {
+		onSim(t, 1000, func(t *testing.T, s *sim, num uint64) {
+			nd, key := s.node(2), s.budget(num).Key
+			id := nd.mustReserve(10)
+			for _, fault := range []*bool{&nd.late, &nd.deaf, &nd.shut} {
+				nd.set(fault, true)
+			}
+			mustDo(t, s.node(1).ingest("first", 10, id), nd.ingest("second", 4, id))
+			if snapshot {
+				nd.catchUpBySnapshot(s.node(1))
+			}
+			nd.set(&nd.late, false)
+			s.settle()
+			if held := nd.e.Reserved(key); held < 4 {
+				t.Errorf("%d are set aside for an event that draws 4\n%s", held, s.state(num))
+			}
+			nd.set(&nd.shut, false)
+			nd.set(&nd.deaf, false)
+			time.Sleep(2 * time.Second)
+			s.wantRoom(num, 986)
+		})
+	}
+}

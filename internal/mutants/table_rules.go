@@ -27,6 +27,14 @@ var ruleBugs = []bug{
 		test:   "TestTheLeaseIsTakenToItsLastUnit",
 	},
 	{
+		name:   "N5: another node's event frees what this node's event draws on",
+		breaks: "the lease shrinks under other reservations",
+		file:   "enforcer/reservation.go",
+		old:    `return r.event != "" && r.event != event`,
+		new:    "return false",
+		test:   "TestAnEventOnItsWayKeepsWhatItDrawsOn",
+	},
+	{
 		name:   "N2: a node refuses before it has caught up",
 		breaks: "room that was answered as free is refused",
 		file:   "enforcer/decide.go",
@@ -175,8 +183,8 @@ var ruleBugs = []bug{
 		name:   "N6: a snapshot hides an end",
 		breaks: "room stays held until the reservation expires",
 		file:   "enforcer/resume.go",
-		old:    "if ended[r.id] {",
-		new:    "if ended[r.id] && false {",
+		old:    "if ended[r.id] &&",
+		new:    "if ended[r.id] && false &&",
 		test:   "TestANodeLearnsWhatHappenedWhileItWasAway",
 	},
 	{
