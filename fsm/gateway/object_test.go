@@ -49,7 +49,7 @@ func TestObjectsHaveAnOwnerAnOrderAndABoundOfTheirOwn(t *testing.T) {
 		}
 		r.open()
 	}
-	if r.apply(Body(Command{PutResponses: []Response{{Account: "acme", ID: "a", Kind: "batch"}}})) == nil {
+	if r.apply(Body(Command{PutResponses: []Response{{Account: "acme", ID: "a", Kind: "assistant"}}})) == nil {
 		t.Error("an unknown kind is taken")
 	}
 }

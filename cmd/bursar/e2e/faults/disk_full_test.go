@@ -243,7 +243,8 @@ func saysWhatToDo(c *e2e.Cluster, i int, what string) {
 	tn := c.Nodes[i]
 	for line := range strings.Lines(tn.Logged()) {
 		if strings.Contains(line, `"ERROR"`) && strings.Contains(line, what) && strings.Contains(line, tn.Dir) &&
-			(strings.Contains(line, "free some disk space") || strings.Contains(line, "then start the node again")) {
+			(strings.Contains(line, "free some disk space") || strings.Contains(line, "until disk space is freed") ||
+				strings.Contains(line, "then start the node again")) {
 			return
 		}
 	}

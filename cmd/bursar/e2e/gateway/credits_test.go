@@ -29,7 +29,7 @@ func TestCreditsCountLikeDollarsAndShowNone(t *testing.T) {
 		}
 	}
 	g.prints("credits=3", "usage", "acme", "--every", "month", "--subject", "end_user:u-1")
-	if a, body := g.chatFor(g.addr, "u-1", "large"); a.StatusCode != 429 || !strings.Contains(body, "3.00 credits of 3.00 credits used") {
+	if a, body := g.chatFor(g.addr, "u-1", "large"); a.StatusCode != 429 || !strings.Contains(body, "3 credits of 3 credits used") {
 		t.Errorf("the third call: %d %s", a.StatusCode, body)
 	}
 	if a, body := g.chatFor(g.addr, "u-2", "unheard-of"); a.Header.Get(client.HeaderCode) != "model_unpriced" {

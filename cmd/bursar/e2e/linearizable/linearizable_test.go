@@ -3,12 +3,14 @@ package linearizable
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"net/http"
 	"slices"
 	"strconv"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -243,18 +245,19 @@ func (b *budgets) use(ctx context.Context, who, group int) {
 
 func (b *budgets) anyNode() *e2e.Node { return b.c.Nodes[rand.IntN(len(b.c.Nodes))] }
 
-// reserve asks for some requests, for longer than the test lasts.
+// reserve asks for some requests: for a minute, which a lease can hold, or for an hour, which only the log can.
 func (b *budgets) reserve(ctx context.Context, who int, name string) (reservation string, amount int64) {
 	in := draw{1 + rand.Int64N(budgetMost), budgetLimit}
-	call := b.h.now()
+	call, ttl := b.h.now(), []time.Duration{time.Minute, time.Hour}[rand.IntN(2)]
 	status, data, err := b.c.Do(context.WithoutCancel(ctx), http.MethodPost, "http://"+b.anyNode().HTTP+"/v1/check", client.CheckRequest{
-		Account: e2e.Account, Entities: []string{name}, Usage: client.Usage{"requests": in.amount}, ReserveTTLMS: time.Hour.Milliseconds(),
+		Account: e2e.Account, Entities: []string{name}, Usage: client.Usage{"requests": in.amount}, ReserveTTLMS: ttl.Milliseconds(),
 	})
 	var answer client.CheckResponse
 	switch {
-	case err != nil:
+	case errors.Is(err, syscall.ECONNREFUSED): // no node has seen it
+	case err != nil && ttl == time.Hour:
 		b.h.add(who, name, call, in, maybe, true)
-	case status == http.StatusServiceUnavailable || status == http.StatusTooManyRequests:
+	case err != nil || status == http.StatusServiceUnavailable || status == http.StatusTooManyRequests:
 		b.h.add(who, name, call, in, maybe, true)
 		b.h.add(who, name, call, draw{-in.amount, in.limit}, undone, true)
 	case status != http.StatusOK || json.Unmarshal(data, &answer) != nil:
