@@ -121,6 +121,9 @@ func TestWhatIsOverStaysOver(t *testing.T) {
 	live := Reservation{ID: testID(1), Account: "acme", Expires: jt.now.Load() + 60_000, Holds: testHolds(1), Caller: []byte("on expiry")}
 	over := Reservation{ID: live.ID, Account: live.Account, Expires: Over, Holds: live.Holds}
 	mustDo(t, j.Reserve(&live), j.Grow(&over), j.Grow(&live))
+	j.mu.Lock()
+	j.next.buf = appendExtend(j.next.buf, live.ID, live.Expires) // as an older program may have written it
+	mustDo(t, j.commit(1))
 	j.Crash()
 	_, s := jt.open()
 	if d := cmp.Diff([]Reservation{over}, s.Reservations); d != "" {

@@ -772,7 +772,7 @@ var coreBugs = []bug{
 		file:   "cluster/barrier.go",
 		old:    "if err := n.machine.WaitApplied(ctx, index); err != nil {",
 		new:    "if err := ctx.Err(); err != nil {",
-		test:   "TestLinearizableReadSeesEveryAcknowledgedWrite",
+		test:   "TestALinearizableReadWaitsForAReplicaThatIsBehind",
 	},
 	{
 		name:   "audit: the chain leaves the target out",
