@@ -3,7 +3,6 @@ package provider
 import (
 	"bytes"
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -98,7 +97,7 @@ func refuse(param, format string, a ...any) error {
 // Read reads the JSON body of a call of e. The request keeps the body, which must not change. The
 // error is a *BodyError.
 func Read(e *Endpoint, body []byte) (*Request, error) {
-	if !json.Valid(body) || body[space(body, 0)] != '{' {
+	if !valid(body) || body[space(body, 0)] != '{' {
 		return nil, refuse("", "The body is not a JSON object.")
 	}
 	r := &Request{Endpoint: e, Choices: 1, body: body}
