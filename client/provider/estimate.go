@@ -15,9 +15,11 @@ func Estimate(s []byte) int64 {
 		switch {
 		case isLetter(c):
 			// A word, or a part of one as in camelCase. Common words are one token, whatever their length.
-			for i++; i < len(s) && isLetter(s[i]) && !(s[i] < 'a' && s[i-1] >= 'a'); i++ {
+			for ; i < len(s) && s[i]-'A' < 26; i++ {
 			}
-			quarters += 4 + 4*((i-start-1)/8)
+			for ; i < len(s) && s[i]-'a' < 26; i++ {
+			}
+			quarters += 4 + 4*((i-start-1)>>3)
 		case c >= '0' && c <= '9':
 			for i++; i < len(s) && s[i] >= '0' && s[i] <= '9'; i++ {
 			}
@@ -48,7 +50,7 @@ func Estimate(s []byte) int64 {
 	return int64(quarters+3) / 4
 }
 
-func isLetter(c byte) bool { return c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' }
+func isLetter(c byte) bool { return (c|0x20)-'a' < 26 }
 
 // estimateString returns roughly how many tokens a string of a request is, by the name that it stands
 // under. An image or a file counts by the piece. Base64 in a text is billed as text, so the name decides.

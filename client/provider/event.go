@@ -23,7 +23,7 @@ func (e *Events) Write(p []byte) {
 // Next returns the next whole event, or nil. It is valid until the next Write.
 func (e *Events) Next() []byte {
 	for i := e.seen; i < len(e.buf); {
-		n := bytes.IndexAny(e.buf[i:], "\r\n")
+		n := lineBreak(e.buf[i:])
 		if n < 0 {
 			e.seen = len(e.buf)
 			return nil
@@ -52,6 +52,26 @@ func (e *Events) Next() []byte {
 	}
 	e.seen = len(e.buf)
 	return nil
+}
+
+// lineBreak returns the index of the first \r or \n, or -1. It is several times as fast as bytes.IndexAny. It looks at a
+// window at a time, so that a text with only one of the two is not searched to its end for each line.
+func lineBreak(b []byte) int {
+	const window = 512
+	for from := 0; from < len(b); from += window {
+		part := b[from:min(from+window, len(b))]
+		n := bytes.IndexByte(part, '\n')
+		if n >= 0 {
+			part = part[:n]
+		}
+		if r := bytes.IndexByte(part, '\r'); r >= 0 {
+			return from + r
+		}
+		if n >= 0 {
+			return from + n
+		}
+	}
+	return -1
 }
 
 // lineEnd returns the index after the line end that begins at i: \n, \r\n or \r. A \r at the very end
@@ -96,7 +116,7 @@ func Sniff(head []byte) (stream, sure bool) {
 // data returns what an event says: the text of its data lines. Nearly all have one, of which it is a part.
 func data(event []byte) (data []byte) {
 	for rest := bytes.TrimPrefix(event, byteOrderMark); len(rest) > 0; {
-		n := bytes.IndexAny(rest, "\r\n")
+		n := lineBreak(rest)
 		line := rest
 		if n >= 0 {
 			line, rest = rest[:n], rest[n+1:]

@@ -78,3 +78,17 @@ func FuzzEvents(f *testing.F) {
 		}
 	})
 }
+
+func TestLineBreakIsTheFirstOfEither(t *testing.T) {
+	const size = 1100 // over two windows
+	places := []int{0, 1, 510, 511, 512, 513, 1023, 1024, size - 1, size}
+	for _, r := range places {
+		for _, n := range places {
+			b := bytes.Repeat([]byte{'x'}, size+1)
+			b[r], b[n] = '\r', '\n'
+			if got, want := lineBreak(b[:size]), bytes.IndexAny(b[:size], "\r\n"); got != want {
+				t.Errorf(`\r at %d and \n at %d: got %d, want %d`, r, n, got, want)
+			}
+		}
+	}
+}
