@@ -20,8 +20,10 @@ type governedStream struct {
 	from   io.ReadCloser
 	stream *provider.Stream
 	ready  []byte // bytes that the reader can have
+	events []byte // the memory of ready, which is used again
 	last   []byte // the error that ends the stream; Google's JavaScript SDK sees it only in a piece of its own
-	buf    []byte
+	buf    []byte // for a reader whose own is small
+	begun  int    // bytes of the next event that have come
 	err    error
 }
 
@@ -43,15 +45,30 @@ func (s *governedStream) Read(p []byte) (int, error) {
 		if s.err != nil {
 			return 0, s.err
 		}
-		if s.buf == nil {
-			s.buf = make([]byte, streamRead)
-		}
-		n, err := s.from.Read(s.buf)
-		s.fill(s.buf[:n], err)
+		into := s.scratch(p)
+		n, err := s.from.Read(into)
+		s.fill(into[:n], err)
 	}
 	n := copy(p, s.ready)
 	s.ready = s.ready[n:]
 	return n, nil
+}
+
+// scratch returns where to read the provider's next bytes. That is p, so that a stream which waits has no buffer of its
+// own, and leaves room for the event that has begun, so that one read from the provider is one write to the client.
+func (s *governedStream) scratch(p []byte) []byte {
+	const least = streamRead / 2
+	if len(p) < least {
+		if s.buf == nil {
+			s.buf = make([]byte, streamRead)
+		}
+		return s.buf
+	}
+	size := min(len(p), streamRead)
+	if s.begun < size/2 {
+		size -= s.begun
+	}
+	return p[:size]
 }
 
 // fill splits more of the answer into events. err is that of reading it.
@@ -64,13 +81,16 @@ func (s *governedStream) fill(more []byte, err error) {
 		return
 	}
 	var malformed error
-	s.ready, malformed = s.stream.Feed(s.ready[:0], more)
+	s.ready, malformed = s.stream.Feed(s.events[:0], more)
+	if s.begun = s.stream.Held(); cap(s.ready) <= 2*streamRead { // that of a long event is not kept
+		s.events = s.ready
+	}
 	if g.first.IsZero() && len(s.ready) > 0 {
 		g.first = time.Now()
 	}
 	switch {
 	case malformed != nil:
-	case err == nil && s.stream.Held() > maxEvent:
+	case err == nil && s.begun > maxEvent:
 		err = errors.New("an event of the stream is too long")
 	case err == nil:
 		g.goOn()

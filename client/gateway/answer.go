@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	copyBuffer = 4 << 10
+	copyBuffer = 4<<10 - 8        // with the frame of a chunk, it fits net/http's buffer and goes out in one write
 	writeWait  = 30 * time.Second // until a client that takes nothing of a piece counts as one that has left
 )
 
