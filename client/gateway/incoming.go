@@ -49,8 +49,10 @@ func badBody(format string, a ...any) error {
 // fits, with the error.
 func readBody(w http.ResponseWriter, r *http.Request, limit int, room *room) (body []byte, taken int, err error) {
 	var from io.Reader = http.MaxBytesReader(w, r.Body, int64(limit))
+	var declared int64 // the length, unless the body is compressed
 	switch encoding := strings.ToLower(r.Header.Get("Content-Encoding")); encoding {
 	case "", "identity":
+		declared = r.ContentLength
 	case "gzip":
 		from, err = gzip.NewReader(from)
 	case "zstd":
@@ -64,7 +66,7 @@ func readBody(w http.ResponseWriter, r *http.Request, limit int, room *room) (bo
 	}
 	if err == nil {
 		c := &counted{from: io.LimitReader(from, int64(limit)+1), room: room}
-		body, err = io.ReadAll(c)
+		body, err = c.readAll(declared)
 		taken = c.taken
 	}
 	if errors.Is(err, errNoRoom) {
