@@ -9,7 +9,7 @@ import (
 	"github.com/valyala/fasthttp/fasthttputil"
 )
 
-// A node's own gateway calls it in memory, and opens connections in reserve.
+// Clients open connections in reserve. Like one under TLS, this one is no lingerConn.
 func TestAnUnusedConnectionInMemoryEndsWithoutAResponse(t *testing.T) {
 	door := fasthttputil.NewInmemoryListener()
 	defer door.Close()

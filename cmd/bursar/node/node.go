@@ -109,6 +109,7 @@ type Node struct {
 	cluster   *cluster.Node
 	starting  *http.Server // on httpPort until data takes over
 	data      *fasthttp.Server
+	local     *server.Local // the way of its own gateway to data; nil: it has none
 	admin     *http.Server
 	answering swapHandler // what admin serves
 
@@ -580,6 +581,9 @@ func (n *Node) endData(ctx context.Context) error {
 	patience, cancel := shareOf(ctx)
 	defer cancel()
 	err := n.data.ShutdownWithContext(patience)
+	if n.local != nil {
+		err = cmp.Or(err, n.local.Close(patience))
+	}
 	if errors.Is(err, context.DeadlineExceeded) {
 		n.log.Warn("connections to the data plane are cut off: the node is stopping")
 		return nil

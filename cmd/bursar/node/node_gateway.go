@@ -1,14 +1,10 @@
 package node
 
 import (
-	"context"
 	"fmt"
-	"net"
 	"net/http"
 	"path/filepath"
 	"time"
-
-	"github.com/valyala/fasthttp/fasthttputil"
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/client/gateway"
@@ -31,15 +27,8 @@ func (n *Node) openGateway() error {
 	if n.C.Gateway.Addr == "" {
 		return nil
 	}
-	door := fasthttputil.NewInmemoryListener()
-	n.serve("--gateway-addr", func() error { return n.data.Serve(server.Linger(door)) })
-	c, err := client.New(client.Options{
-		Endpoints: []string{"http://" + n.C.Name}, Token: n.own,
-		HTTPClient: &http.Client{Transport: &http.Transport{
-			DialContext:         func(context.Context, string, string) (net.Conn, error) { return door.Dial() },
-			MaxIdleConnsPerHost: 256, IdleConnTimeout: 30 * time.Second,
-		}},
-	})
+	n.local = server.NewLocal(n.data)
+	c, err := client.New(client.Options{Endpoints: []string{"http://" + n.C.Name}, Token: n.own, HTTPClient: &http.Client{Transport: n.local}})
 	if err != nil {
 		return err
 	}
