@@ -18,7 +18,7 @@ const maxFallbacks = 3
 
 // dispatchOrFallBack makes a call. If a budget refuses it and a policy names a fallback, it makes the call of
 // that model instead, from the beginning: every policy and budget is asked again. No model is tried twice.
-func (g *Gateway) dispatchOrFallBack(w http.ResponseWriter, r *http.Request, request *provider.Request, who client.CheckRequest) {
+func (g *Gateway) dispatchOrFallBack(w http.ResponseWriter, r *http.Request, request *provider.Request, who *client.CheckRequest) {
 	tried := []string{request.Model}
 	err := g.admitAndForward(w, r, request, who)
 	for len(tried) <= maxFallbacks {
@@ -68,15 +68,19 @@ func isAboutModel(err error) bool {
 }
 
 // admitAndForward is dispatch, and reports a refusal that no node has seen.
-func (g *Gateway) admitAndForward(w http.ResponseWriter, r *http.Request, request *provider.Request, who client.CheckRequest) error {
+func (g *Gateway) admitAndForward(w http.ResponseWriter, r *http.Request, request *provider.Request, who *client.CheckRequest) error {
 	model := request.Model // dispatch replaces an alias
 	err := g.dispatch(w, r, request, who)
-	if missing, ok := errors.AsType[*noProviderError](err); ok {
-		g.report(who, model, client.CodeNoProvider, missing.message)
-	} else if d := decisionOf(err); d.Code == client.CodeModelUnpriced {
-		g.report(who, model, d.Code, d.Detail)
-	}
+	g.reportUnseen(who, model, err)
 	return err
+}
+
+func (g *Gateway) reportUnseen(who *client.CheckRequest, model string, err error) {
+	if missing, ok := errors.AsType[*noProviderError](err); ok {
+		g.report(*who, model, client.CodeNoProvider, missing.message)
+	} else if d := decisionOf(err); d.Code == client.CodeModelUnpriced {
+		g.report(*who, model, d.Code, d.Detail)
+	}
 }
 
 // Bounds of the reports of refusals. They are for people to read, so some may be lost.

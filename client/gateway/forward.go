@@ -26,22 +26,13 @@ type forwarding struct {
 
 // forward makes the call, at the first provider that takes it. It holds what the call takes at the provider
 // that is being tried. If it returns an error, the call has cost nothing and has no response yet.
-func (g *Gateway) forward(w http.ResponseWriter, r *http.Request, request *provider.Request, who client.CheckRequest, to []route) error {
-	noted, err := metadata(r)
+func (g *Gateway) forward(w http.ResponseWriter, r *http.Request, request *provider.Request, who *client.CheckRequest, to []route) error {
+	f, err := g.admit(w, r, request, who, &to[0])
 	if err != nil {
 		return err
 	}
-	call, err := g.transport.AdmitTo(r.Context(), request, who, to[0].billing())
-	if err != nil {
-		return err
-	}
-	if thread := threadOf(request); thread != "" {
-		noted[metadataThread] = thread
-	}
-	call.Note(noted)
 	defer g.metrics.began()()
-	f := &forwarding{w, r, request, call, g.listen(request, call)}
-	f.heard.continues(r.Header.Get("Traceparent"), strings.Join(r.Header.Values("Tracestate"), ","))
+	call := f.call
 	for i, t := range to {
 		if i > 0 {
 			if err = call.Reroute(r.Context(), t.billing()); err != nil {
@@ -58,6 +49,25 @@ func (g *Gateway) forward(w http.ResponseWriter, r *http.Request, request *provi
 	}
 	g.teller.failed(f.heard, to[len(to)-1].ID, nil, call.Age())
 	return err
+}
+
+// admit holds what the call takes at its first provider.
+func (g *Gateway) admit(w http.ResponseWriter, r *http.Request, request *provider.Request, who *client.CheckRequest, to *route) (*forwarding, error) {
+	noted, err := metadata(r)
+	if err != nil {
+		return nil, err
+	}
+	call, err := g.transport.AdmitTo(r.Context(), request, *who, to.billing())
+	if err != nil {
+		return nil, err
+	}
+	if thread := threadOf(request); thread != "" {
+		noted[metadataThread] = thread
+	}
+	call.Note(noted)
+	f := &forwarding{w, r, request, call, g.listen(request, call)}
+	f.heard.continues(r.Header.Get("Traceparent"), strings.Join(r.Header.Values("Tracestate"), ","))
+	return f, nil
 }
 
 // listen returns a record for the sinks that want to hear of a call, or nil if there are none.

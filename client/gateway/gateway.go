@@ -193,11 +193,13 @@ func (g *Gateway) call(w http.ResponseWriter, r *http.Request, e *provider.Endpo
 		g.answer(w, client.Refused(r, e.Dialect, err))
 		return
 	}
-	g.dispatchOrFallBack(w, r, request, who)
+	// A stream waits below the frames of this call. Go halves a stack only if under a quarter of it is in use, and
+	// copies of who would keep that from happening.
+	g.dispatchOrFallBack(w, r, request, &who)
 }
 
 // dispatch finds the providers of a call and forwards it. If it returns an error, it has written no response.
-func (g *Gateway) dispatch(w http.ResponseWriter, r *http.Request, request *provider.Request, who client.CheckRequest) error {
+func (g *Gateway) dispatch(w http.ResponseWriter, r *http.Request, request *provider.Request, who *client.CheckRequest) error {
 	e := request.Endpoint
 	all := g.opts.Providers.Providers(who.Account)
 	to := routes(all, e, request.Model)
