@@ -28,8 +28,9 @@ type Gateway struct {
 
 // GatewayReport is what Run found. Times are in microseconds.
 type GatewayReport struct {
-	Rows []GatewayRow `json:"streams"`
-	Idle *GatewayIdle `json:"idle,omitempty"`
+	Rows []GatewayRow      `json:"streams"`
+	Idle *GatewayIdle      `json:"idle,omitempty"`
+	CPU  *GatewayCPUReport `json:"cpu,omitempty"` // the caller adds it
 }
 
 // GatewayRow compares one number of streams at once.
@@ -180,10 +181,20 @@ func (g *Gateway) idle(ctx context.Context) (*GatewayIdle, error) {
 	return &GatewayIdle{Streams: g.Idle, Before: before.Resident, After: after.Resident}, errors.Join(errs...)
 }
 
-// WriteText writes the report as a table.
+// WriteText writes the report as tables.
 func (r *GatewayReport) WriteText(w io.Writer) error {
+	if err := r.writeStreams(w); err != nil || r.CPU == nil {
+		return err
+	}
+	fmt.Fprintln(w)
+	return r.CPU.WriteText(w)
+}
+
+func (r *GatewayReport) writeStreams(w io.Writer) error {
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', tabwriter.AlignRight)
-	fmt.Fprintln(t, "streams at once\tcalls\tfirst byte p50\tp99\twhole p50\tp99\t")
+	if len(r.Rows) > 0 {
+		fmt.Fprintln(t, "streams at once\tcalls\tfirst byte p50\tp99\twhole p50\tp99\t")
+	}
 	ms := func(us int64) string { return fmt.Sprintf("%.2f ms", float64(us)/1000) }
 	for _, row := range r.Rows {
 		for _, s := range []struct {

@@ -33,8 +33,8 @@ func (c *Cluster) Close() (err error) {
 }
 
 // StartNodes starts a cluster of the program bursar, all nodes at once: they form a cluster when all
-// have met. After an error nothing is left.
-func StartNodes(ctx context.Context, bursar string, nodes int) (*Cluster, error) {
+// have met. After an error nothing is left. Each node gets flags, too.
+func StartNodes(ctx context.Context, bursar string, nodes int, flags ...string) (*Cluster, error) {
 	if nodes < 1 || nodes > MaxNodes {
 		return nil, fmt.Errorf("%d nodes: want 1 to %d", nodes, MaxNodes)
 	}
@@ -55,7 +55,7 @@ func StartNodes(ctx context.Context, bursar string, nodes int) (*Cluster, error)
 	results := make(chan result)
 	for i := range gossip {
 		go func() {
-			server, admin, err := startNode(ctx, bursar, i, gossip, c.Token)
+			server, admin, err := startNode(ctx, bursar, i, gossip, c.Token, flags)
 			results <- result{server, admin, err}
 		}()
 	}
@@ -75,7 +75,7 @@ func StartNodes(ctx context.Context, bursar string, nodes int) (*Cluster, error)
 }
 
 // startNode starts one node and returns where its control plane listens.
-func startNode(ctx context.Context, bursar string, i int, gossip []string, token string) (*Server, string, error) {
+func startNode(ctx context.Context, bursar string, i int, gossip []string, token string, flags []string) (*Server, string, error) {
 	var more [2]string
 	for j := range more {
 		addr, err := FreeAddr()
@@ -88,6 +88,7 @@ func startNode(ctx context.Context, bursar string, i int, gossip []string, token
 		cmd := exec.Command(bursar, "serve", "--node-id", "bench-"+strconv.Itoa(i+1), "--data-dir", filepath.Join(dir, "data"), "--log-level", "warn",
 			"--http-addr", addr, "--admin-addr", more[0], "--peer-addr", more[1], "--gossip-addr", gossip[i],
 			"--join", strings.Join(gossip, ","), "--bootstrap-expect", strconv.Itoa(len(gossip)), "--insecure-peers")
+		cmd.Args = append(cmd.Args, flags...)
 		cmd.Env = append(os.Environ(), "BURSAR_ROOT_TOKEN="+token)
 		return cmd
 	})

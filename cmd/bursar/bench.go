@@ -23,7 +23,8 @@ type benchCmd struct {
 	Load   benchLoadCmd   `cmd:"" help:"Load-test a cluster and compare its latencies with an objective."`
 	Diff   benchDiffCmd   `cmd:"" help:"Compare two load reports."`
 
-	Gateway  benchGatewayCmd  `cmd:"" help:"Measure the gateway's overhead against direct calls."`
+	Gateway  benchGatewayCmd  `cmd:"" help:"Measure the gateway's overhead against direct calls and a bare proxy."`
+	Proxy    benchProxyCmd    `cmd:"" hidden:"" help:"Serve the bare proxy that bench gateway starts."`
 	Scale    benchScaleCmd    `cmd:"" help:"Measure a node with a million entities, compared with ten thousand."`
 	Overload benchOverloadCmd `cmd:"" help:"Measure how nodes behave under overload."`
 

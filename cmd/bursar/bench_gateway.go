@@ -22,10 +22,11 @@ import (
 
 // benchGatewayCmd is `bursar bench gateway`.
 type benchGatewayCmd struct {
-	Streams []int         `help:"Concurrent streams; one measurement for each number." default:"1,64,512"`
+	Streams []int         `help:"Concurrent streams; one measurement for each number. Empty: none." default:"1,64,512"`
 	Each    time.Duration `help:"Duration of one measurement of each side." default:"10s"`
 	Rounds  int           `help:"Number of rounds." default:"2"`
 	Idle    int           `help:"Idle streams to open, to measure the memory of each. Each needs two file descriptors in two processes (ulimit -n)." default:"1000"`
+	benchCPUFlags
 	textOutput
 }
 
@@ -33,7 +34,8 @@ type benchGatewayCmd struct {
 func (*benchGatewayCmd) Help() string {
 	return `Starts a node, a gateway and a mock provider on loopback, and sends the same streams to the provider directly and
 through the gateway, in turns. The overhead includes a check, a reservation and a ledger line for each call.
-Everything that was started is removed at the end.`
+It also compares the CPU time per call (on Linux) of a bare reverse proxy, the node's own gateway, and the standalone gateway
+with its node, and exits with 1 unless the ledger equals those calls. Everything that was started is removed at the end.`
 }
 
 // Run starts everything, measures, and removes it.
@@ -42,54 +44,84 @@ func (c *benchGatewayCmd) Run(ctx context.Context, k *kong.Context) (err error) 
 	defer func() { err = errors.Join(err, started.close()) }()
 	live := ctl.NewBenchProgress(k.Stderr)
 	defer live.Done()
-	target, err := started.startNodes(ctx, 1, live)
-	if err != nil {
-		return err
-	}
-	company, err := startCompany()
+	company, err := startCompany(c.MockAddr)
 	if err != nil {
 		return err
 	}
 	defer company.Close()
-	key, err := benchKey(ctx, target)
+	own, err := sandbox.New() // the port of the node's gateway, and a place for the providers
+	if err != nil {
+		return err
+	}
+	started = append(started, own)
+	providers := filepath.Join(own.Dir, "providers.yaml")
+	text := fmt.Sprintf("providers: [{id: company, kind: openai, base_url: %q}]\n", "http://"+company.Addr+"/v1")
+	if err := os.WriteFile(providers, []byte(text), node.ModePrivate); err != nil {
+		return err
+	}
+	flags := []string{"--providers", providers, "--outbound-allow", "127.0.0.0/8,::1/128"}
+	target, err := started.startNodes(ctx, 1, live, append(flags, "--gateway-addr", own.Addr)...)
+	if err != nil {
+		return err
+	}
+	nodePID := started[len(started)-1].PID()
+	key, err := benchKey(ctx, target, "tokens")
 	if err != nil {
 		return err
 	}
 	live.Step("starting a gateway")
-	gate, err := startBenchGateway(ctx, target, "http://"+company.Addr)
+	gate, err := startBenchGateway(ctx, target, flags)
 	if err != nil {
 		return err
 	}
 	started = append(started, gate)
+	say := func(format string, args ...any) { live.Step(format, args...) }
+	var cpu *bench.GatewayCPUReport
+	if len(c.shapes()) > 0 {
+		if cpu, err = c.measureCPU(ctx, *target, company.Addr, []bench.GatewayTarget{
+			{Name: "node's gateway", URL: "http://" + own.Addr, Processes: []int{nodePID}},
+			{Name: "gateway and node", URL: gate.URL, Processes: []int{gate.PID(), nodePID}},
+		}, say); err != nil {
+			return fmt.Errorf("bench gateway: %w", err)
+		}
+		gate.Stop() // the memory that it has taken would hide that of idle streams
+		if err := gate.Start(ctx); err != nil {
+			return err
+		}
+	}
 	g := &bench.Gateway{
-		Direct: "http://" + company.Addr, Through: gate.URL, Key: key, Process: gate.PID(), Streams: c.Streams, Each: c.Each, Rounds: c.Rounds, Idle: c.Idle,
-		Say: func(format string, args ...any) { live.Step(format, args...) },
+		Direct: "http://" + company.Addr, Through: gate.URL, Key: key, Process: gate.PID(), Streams: c.Streams, Each: c.Each, Rounds: c.Rounds, Idle: c.Idle, Say: say,
 	}
 	rep, err := g.Run(ctx)
 	live.Done()
 	if err != nil {
 		return fmt.Errorf("bench gateway: %w", err)
 	}
-	return c.write(k.Stdout, rep)
+	rep.CPU = cpu
+	if err := c.write(k.Stdout, rep); err != nil || cpu == nil || cpu.Holds() {
+		return err
+	}
+	return errors.New("bench gateway: the ledger does not equal the calls that were sent")
 }
 
-// startCompany serves an AI company on a port of its own.
-func startCompany() (*http.Server, error) {
-	addr, err := sandbox.FreeAddr()
+// startCompany serves an AI company at addr, or on a free port.
+func startCompany(addr string) (_ *http.Server, err error) {
+	if addr == "" {
+		if addr, err = sandbox.FreeAddr(); err != nil {
+			return nil, err
+		}
+	}
+	port, err := node.Listen("--mock-addr", addr)
 	if err != nil {
 		return nil, err
 	}
-	port, err := node.Listen("the mock provider's port", addr)
-	if err != nil {
-		return nil, err
-	}
-	s := &http.Server{Addr: addr, Handler: demo.New(demo.Options{Orders: true, Forget: true})}
+	s := &http.Server{Addr: addr, Handler: bench.ShapeProvider(demo.New(demo.Options{Orders: true, Forget: true}))}
 	go s.Serve(port) // until it is closed
 	return s, nil
 }
 
 // benchKey makes an account with a budget and an API key.
-func benchKey(ctx context.Context, t *benchTarget) (secret string, err error) {
+func benchKey(ctx context.Context, t *benchTarget, capability string) (secret string, err error) {
 	data, admin, err := t.connect("")
 	if err != nil {
 		return "", err
@@ -100,22 +132,19 @@ func benchKey(ctx context.Context, t *benchTarget) (secret string, err error) {
 		return "", err
 	}
 	limit := int64(1e15)
-	k, err := admin.CreateKey(ctx, t.Account, client.Key{Name: "bench", Entity: t.Account, Budgets: []client.Budget{{Capability: "tokens", Limit: &limit, Cadence: client.Cadence{Every: "month"}}}})
+	k, err := admin.CreateKey(ctx, t.Account, client.Key{Name: "bench", Entity: t.Account, Budgets: []client.Budget{{Capability: capability, Limit: &limit, Cadence: client.Cadence{Every: "month"}}}})
 	return k.Secret, err
 }
 
-// startBenchGateway starts this program as a gateway that knows only the company.
-func startBenchGateway(ctx context.Context, t *benchTarget, company string) (*sandbox.Server, error) {
+// startBenchGateway starts this program as a gateway with more flags.
+func startBenchGateway(ctx context.Context, t *benchTarget, flags []string) (*sandbox.Server, error) {
 	self, err := os.Executable()
 	if err != nil {
 		return nil, err
 	}
 	return sandbox.StartProgram(ctx, "/healthz", func(dir, addr string) *exec.Cmd {
-		providers := filepath.Join(dir, "providers.yaml")
-		text := fmt.Sprintf("providers: [{id: company, kind: openai, base_url: %q}]\n", company+"/v1")
-		_ = os.WriteFile(providers, []byte(text), node.ModePrivate) // without it the gateway does not start, and says so
-		cmd := exec.Command(self, "gateway", "--gateway-addr", addr, "--providers", providers, "--outbound-allow", "127.0.0.0/8",
-			"--data-dir", filepath.Join(dir, "data"), "--log-level", "warn", "--endpoint", t.Endpoint[0])
+		cmd := exec.Command(self, "gateway", "--gateway-addr", addr, "--data-dir", filepath.Join(dir, "data"), "--log-level", "warn", "--endpoint", t.Endpoint[0])
+		cmd.Args = append(cmd.Args, flags...)
 		cmd.Env = append(os.Environ(), "BURSAR_TOKEN="+t.Token)
 		return cmd
 	})

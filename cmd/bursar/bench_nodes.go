@@ -22,7 +22,7 @@ func (s servers) close() (err error) {
 }
 
 // startNodes starts a cluster of this program for this run. servers[i] answers at the target's Endpoint[i].
-func (s *servers) startNodes(ctx context.Context, nodes int, live *ctl.Progress) (*benchTarget, error) {
+func (s *servers) startNodes(ctx context.Context, nodes int, live *ctl.Progress, flags ...string) (*benchTarget, error) {
 	if nodes < 1 || nodes > sandbox.MaxNodes {
 		return nil, ctl.UsageError{Err: fmt.Errorf("--nodes %d: want 1 to %d", nodes, sandbox.MaxNodes)}
 	}
@@ -31,7 +31,7 @@ func (s *servers) startNodes(ctx context.Context, nodes int, live *ctl.Progress)
 		return nil, err
 	}
 	live.Step("starting %s of Bursar", nodesOf(nodes))
-	c, err := sandbox.StartNodes(ctx, self, nodes)
+	c, err := sandbox.StartNodes(ctx, self, nodes, flags...)
 	if err != nil {
 		return nil, err
 	}

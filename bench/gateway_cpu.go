@@ -1,0 +1,233 @@
+package bench
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"text/tabwriter"
+	"time"
+
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/internal/pause"
+)
+
+// GatewayCPU measures the processor time that gateways take for a call. They take turns, and each is compared with
+// the first within a round, so that all meet the same machine.
+type GatewayCPU struct {
+	Targets []GatewayTarget // the first is the floor; all forward to ShapeProvider
+	Shapes  []string        // small, stream, agent
+	Callers int
+	Each    time.Duration // of one turn
+	Rounds  int
+	Admin   *client.Admin
+	Account string        // whose ledger must equal what the targets with Ledger were sent; it has no other lines
+	Settle  time.Duration // how long the ledger may take for that
+	Say     func(format string, args ...any)
+
+	serial atomic.Int64
+}
+
+// GatewayTarget is a server of OpenAI's chat API.
+type GatewayTarget struct {
+	Name      string
+	URL       string // the base, without /v1
+	Key       string
+	Model     string // its name for ShapeModel; empty: the same
+	Processes []int  // whose processor time counts
+	Ledger    bool   // it records to GatewayCPU.Account
+}
+
+// GatewayCPUReport is what GatewayCPU found.
+type GatewayCPUReport struct {
+	Rows   []GatewayCPURow `json:"shapes"`
+	Sent   sums            `json:"sent"` // to the targets with a ledger
+	Ledger sums            `json:"ledger"`
+}
+
+// GatewayCPURow is one target with one shape. Processor time is known on Linux only; elsewhere it is 0.
+type GatewayCPURow struct {
+	Shape     string `json:"shape"`
+	Target    string `json:"target"`
+	PerSecond Spread `json:"calls_per_second"`
+	CPU       Spread `json:"cpu_us_per_call"`
+	OverFloor Spread `json:"cpu_over_floor"`
+}
+
+// Spread is a figure over the rounds.
+type Spread struct {
+	Median float64 `json:"median"`
+	Least  float64 `json:"least"`
+	Most   float64 `json:"most"`
+}
+
+func spreadOf(values []float64) Spread {
+	if len(values) == 0 {
+		return Spread{}
+	}
+	return Spread{median(values), slices.Min(values), slices.Max(values)}
+}
+
+// Holds reports whether the ledger equals the load.
+func (r *GatewayCPUReport) Holds() bool { return r.Sent == r.Ledger }
+
+// Run measures. A call that fails ends it.
+func (g *GatewayCPU) Run(ctx context.Context) (*GatewayCPUReport, error) {
+	report := new(GatewayCPUReport)
+	h := &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: g.Callers, DisableCompression: true}, Timeout: time.Minute}
+	defer h.CloseIdleConnections()
+	for _, name := range g.Shapes {
+		if err := g.measure(ctx, h, name, report); err != nil {
+			return nil, err
+		}
+	}
+	g.Say("reading the ledger")
+	for until := time.Now().Add(g.Settle); ; {
+		report.Ledger = sums{}
+		for l, err := range g.Admin.Ledger(ctx, g.Account, client.LedgerFilter{}) {
+			if err != nil {
+				return nil, fmt.Errorf("reading the ledger: %w", err)
+			}
+			report.Ledger.add(l.Usage["requests"], l.Usage["input_tokens"], l.Usage["output_tokens"])
+		}
+		if report.Holds() || time.Now().After(until) || !pause.For(ctx, time.Second) {
+			return report, ctx.Err()
+		}
+	}
+}
+
+// measure adds the rows of one shape.
+func (g *GatewayCPU) measure(ctx context.Context, h *http.Client, name string, report *GatewayCPUReport) error {
+	s, ok := shapes[name]
+	if !ok {
+		return fmt.Errorf("there is no shape %q: use small, stream or agent", name)
+	}
+	rates, cpu := make([][]float64, len(g.Targets)), make([][]float64, len(g.Targets))
+	for round := range g.Rounds + 1 { // round 0 warms up
+		length := g.Each
+		if round == 0 {
+			length /= 10
+		}
+		g.Say("%s calls, round %d of %d", name, max(round, 1), g.Rounds)
+		for n := range g.Targets {
+			i := (n + round) % len(g.Targets)
+			t := &g.Targets[i]
+			before, began := t.restedCPU(ctx), time.Now()
+			calls, err := g.turn(ctx, h, t, s, length)
+			if err != nil {
+				return fmt.Errorf("%s, %s call: %w", t.Name, name, err)
+			}
+			if t.Ledger {
+				report.Sent.add(calls, calls*s.input, calls*s.output)
+			}
+			if round > 0 {
+				rates[i] = append(rates[i], float64(calls)/time.Since(began).Seconds())
+				cpu[i] = append(cpu[i], float64((t.restedCPU(ctx)-before).Microseconds())/float64(calls))
+			}
+		}
+	}
+	for i, t := range g.Targets {
+		var over []float64
+		for round, floor := range cpu[0] {
+			if floor > 0 {
+				over = append(over, cpu[i][round]/floor)
+			}
+		}
+		report.Rows = append(report.Rows, GatewayCPURow{name, t.Name, spreadOf(rates[i]), spreadOf(cpu[i]), spreadOf(over)})
+	}
+	return nil
+}
+
+// restedCPU returns the target's processor time once it has done what it put off, such as recording calls.
+func (t *GatewayTarget) restedCPU(ctx context.Context) time.Duration {
+	const look, looks, quiet = 50 * time.Millisecond, 40, 10 * time.Millisecond
+	read := func() (sum time.Duration) {
+		for _, pid := range t.Processes {
+			sum += processCPU(pid)
+		}
+		return sum
+	}
+	now := read()
+	for n := 0; n < looks && pause.For(ctx, look); n++ {
+		before := now
+		if now = read(); now-before <= quiet {
+			break
+		}
+	}
+	return now
+}
+
+// turn has each caller call at least once, and again as soon as it has its response.
+func (g *GatewayCPU) turn(ctx context.Context, h *http.Client, t *GatewayTarget, s shape, length time.Duration) (int64, error) {
+	ctx, fail := context.WithCancelCause(ctx)
+	defer fail(nil)
+	template := s.body(cmp.Or(t.Model, ShapeModel))
+	serial := bytes.Index(template, []byte(shapeSerial))
+	var calls atomic.Int64
+	var all sync.WaitGroup
+	until := time.Now().Add(length)
+	for range g.Callers {
+		all.Go(func() {
+			body, response := bytes.Clone(template), new(bytes.Buffer)
+			for more := true; more; more = time.Now().Before(until) {
+				copy(body[serial:], fmt.Sprintf("%0*d", len(shapeSerial), g.serial.Add(1)))
+				if err := t.call(ctx, h, body, response, s); err != nil {
+					fail(err)
+					return
+				}
+				calls.Add(1)
+			}
+		})
+	}
+	all.Wait()
+	return calls.Load(), context.Cause(ctx)
+}
+
+func (t *GatewayTarget) call(ctx context.Context, h *http.Client, body []byte, response *bytes.Buffer, s shape) error {
+	const maxResponse = 1 << 20
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, t.URL+"/v1/chat/completions", bytes.NewReader(body))
+	if err != nil {
+		return err
+	}
+	req.Header.Set("Content-Type", "application/json")
+	req.Header.Set("Authorization", "Bearer "+cmp.Or(t.Key, "none"))
+	resp, err := h.Do(req)
+	if err != nil {
+		return err
+	}
+	defer resp.Body.Close()
+	response.Reset()
+	if _, err := response.ReadFrom(io.LimitReader(resp.Body, maxResponse)); err != nil {
+		return err
+	}
+	if got := bytes.Count(response.Bytes(), []byte(shapeWord)); resp.StatusCode != http.StatusOK || int64(got) != s.output {
+		return fmt.Errorf("%s, with %d of the mock provider's %d tokens: %.300q", resp.Status, got, s.output, response)
+	}
+	return nil
+}
+
+// WriteText writes the report as a table.
+func (r *GatewayCPUReport) WriteText(w io.Writer) error {
+	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', tabwriter.AlignRight)
+	fmt.Fprintln(t, "shape\ttarget\tcalls a second\tCPU µs a call\tCPU / bare proxy\t")
+	cell := func(s Spread, decimals int) string {
+		if s.Most == 0 {
+			return "-"
+		}
+		return fmt.Sprintf("%.*f (%.*f–%.*f)", decimals, s.Median, decimals, s.Least, decimals, s.Most)
+	}
+	for _, row := range r.Rows {
+		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\t\n", row.Shape, row.Target, cell(row.PerSecond, 0), cell(row.CPU, 0), cell(row.OverFloor, 1))
+	}
+	if err := t.Flush(); err != nil {
+		return err
+	}
+	const counts = "%-7s %d calls, %d input tokens, %d output tokens\n"
+	_, err := fmt.Fprintf(w, "\n"+counts+counts, "sent:", r.Sent.Requests, r.Sent.Input, r.Sent.Output, "ledger:", r.Ledger.Requests, r.Ledger.Input, r.Ledger.Output)
+	return err
+}

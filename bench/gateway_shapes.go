@@ -1,0 +1,121 @@
+package bench
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+)
+
+// ShapeModel is the model that the shapes ask for. It has a price, so that a budget in dollars applies.
+const ShapeModel = "gpt-4o-mini"
+
+const (
+	shapeWord   = " token"     // each token of a response; callers count it
+	shapeSerial = "##########" // is overwritten for each call, so that no cache knows the request
+	agentBytes  = 400_000
+)
+
+// shape is a kind of call, with the tokens that the mock reports for it.
+type shape struct {
+	input, output int64
+	stream        bool
+}
+
+var (
+	smallCall = shape{input: 30, output: 20}
+	longReply = shape{input: 30, output: 200, stream: true}
+	agentTurn = shape{input: 100_000, output: 200, stream: true}
+
+	shapes = map[string]shape{"small": smallCall, "stream": longReply, "agent": agentTurn}
+)
+
+// body returns a request of OpenAI's chat API.
+func (s shape) body(model string) []byte {
+	type object = map[string]any
+	request := object{"model": model, "max_tokens": 256}
+	if s.stream {
+		request["stream"], request["stream_options"] = true, object{"include_usage": true}
+	}
+	messages := []object{{"role": "system", "content": "You help with a program's source code."}}
+	if s == agentTurn {
+		const calls, line = 120, "\tif err := save(row, %d); err != nil {\n\t\treturn errors.New(\"the row was not saved\")\n\t}\n"
+		request["tools"] = []object{{"type": "function", "function": object{"name": "read", "parameters": object{"type": "object"}}}}
+		for n := range calls {
+			var file strings.Builder
+			for file.Len() < agentBytes/calls*5/6 { // escapes and the rest of the two messages are a sixth
+				fmt.Fprintf(&file, line, n*file.Len())
+			}
+			id := fmt.Sprint("call_", n)
+			call := object{"id": id, "type": "function", "function": object{"name": "read", "arguments": fmt.Sprintf(`{"file":%d}`, n)}}
+			messages = append(messages, object{"role": "assistant", "tool_calls": []object{call}}, object{"role": "tool", "tool_call_id": id, "content": file.String()})
+		}
+	}
+	request["messages"] = append(messages, object{"role": "user", "content": "What does test " + shapeSerial + " show?"})
+	b, _ := json.Marshal(request) // strings and numbers
+	return b
+}
+
+// ShapeProvider is a mock of OpenAI's chat API that responds at once, in the shape of the request. It leaves
+// requests for other models than ShapeModel to rest.
+func ShapeProvider(rest http.Handler) http.Handler {
+	const maxBody = 8 << 20
+	responses := map[shape][][]byte{}
+	for _, s := range shapes {
+		responses[s] = s.response()
+	}
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		read := bytes.NewBuffer(make([]byte, 0, min(max(r.ContentLength, 0), maxBody)+bytes.MinRead))
+		if _, err := read.ReadFrom(http.MaxBytesReader(w, r.Body, maxBody)); err != nil {
+			http.Error(w, err.Error(), http.StatusBadRequest)
+			return
+		}
+		// To parse the body would take processor time from what is measured.
+		s, body := smallCall, read.Bytes()
+		switch {
+		case !bytes.Contains(body, []byte(ShapeModel)):
+			r.Body = io.NopCloser(read)
+			rest.ServeHTTP(w, r)
+			return
+		case len(body) > agentBytes/2:
+			s = agentTurn
+		case bytes.Contains(body, []byte(`"include_usage"`)):
+			s = longReply
+		}
+		if !s.stream {
+			w.Header().Set("Content-Type", "application/json")
+			w.Write(responses[s][0])
+			return
+		}
+		w.Header().Set("Content-Type", "text/event-stream")
+		conn := http.NewResponseController(w)
+		for _, event := range responses[s] {
+			if _, err := w.Write(event); err != nil || conn.Flush() != nil {
+				return
+			}
+		}
+	})
+}
+
+// response returns the whole response, or the events of a stream.
+func (s shape) response() (pieces [][]byte) {
+	const head = `{"id":"chatcmpl-0123456789abcdefghijklmnopqrs","created":1767225600,"model":"` + ShapeModel + `","service_tier":"default","system_fingerprint":"fp_0123456789"`
+	usage := fmt.Sprintf(`,"usage":{"prompt_tokens":%d,"completion_tokens":%d,"total_tokens":%d}`, s.input, s.output, s.input+s.output)
+	if !s.stream {
+		return [][]byte{fmt.Appendf(nil, `%s,"object":"chat.completion","choices":[{"index":0,"message":{"role":"assistant","content":%q},"finish_reason":"stop"}]%s}`,
+			head, strings.Repeat(shapeWord, int(s.output)), usage)}
+	}
+	add := func(choice, usage string) {
+		pieces = append(pieces, fmt.Appendf(nil, "data: %s,\"object\":\"chat.completion.chunk\",\"choices\":[%s]%s}\n\n", head, choice, usage))
+	}
+	const choice = `{"index":0,"delta":{%s},"logprobs":null,"finish_reason":%s}`
+	add(fmt.Sprintf(choice, `"role":"assistant","content":""`, "null"), "")
+	for n := range int(s.output) { // some gateways end a stream that repeats one event
+		add(fmt.Sprintf(choice, `"content":"`+shapeWord+strings.Repeat("s", n%2)+`"`, "null"), "")
+	}
+	add(fmt.Sprintf(choice, "", `"stop"`), "")
+	add("", usage)
+	return append(pieces, []byte("data: [DONE]\n\n"))
+}

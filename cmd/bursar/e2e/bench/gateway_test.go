@@ -1,0 +1,32 @@
+package bench
+
+import (
+	"encoding/json"
+	"strings"
+	"testing"
+
+	"github.com/bursar-dev/bursar/bench"
+	"github.com/bursar-dev/bursar/bench/sandbox"
+	"github.com/bursar-dev/bursar/cmd/bursar/ctl"
+	"github.com/bursar-dev/bursar/cmd/bursar/e2e"
+)
+
+// The mock provider itself stands in for another gateway.
+func TestGatewayShapesEndInTheLedger(t *testing.T) {
+	t.Parallel()
+	mock, err := sandbox.FreeAddr()
+	if err != nil {
+		t.Fatal(err)
+	}
+	runBench(t, nil, ctl.ExitUsage, "gateway", "--other", "http://"+mock)
+	out := runBench(t, nil, e2e.ExitDone, "gateway", "--streams=", "--idle", "0", "--each", "1ms", "--rounds", "1", "--callers", "1",
+		"--mock-addr", mock, "--other", "http://"+mock+"/v1", "-o", "json")
+	var r bench.GatewayReport
+	if err := json.NewDecoder(strings.NewReader(out)).Decode(&r); err != nil || r.CPU == nil {
+		t.Fatalf("%v in %s", err, out)
+	}
+	const shapes, targets, ours, turns = 3, 4, 2, 2
+	if len(r.CPU.Rows) != shapes*targets || r.CPU.Ledger.Requests < shapes*ours*turns || r.CPU.Ledger != r.CPU.Sent {
+		t.Errorf("the report: %s", out)
+	}
+}
