@@ -266,11 +266,11 @@ func TestRefusalIsTheCompanysOwn(t *testing.T) {
 	if status, _, body := r.post("/v1/chat/completions", `{"model":"m",`+ask+`}`, "Authorization", "Bearer nobody"); status != 401 || !strings.Contains(body, `"invalid_api_key"`) {
 		t.Errorf("%d %s", status, body)
 	}
-	r.node.blocks = "m"
+	r.node.with(func() { r.node.blocks = "m" })
 	if status, _, body := r.post("/v1/messages", `{"model":"m","max_tokens":9,`+ask+`}`); status != 403 || !strings.Contains(body, `"permission_error"`) || !strings.Contains(body, `The policy \"strict\" refuses this call: the model is blocked.`) {
 		t.Errorf("%d %s", status, body)
 	}
-	r.node.away = true
+	r.node.with(func() { r.node.away = true })
 	if status, h, body := r.post("/v1/messages", `{"model":"m","max_tokens":9,`+ask+`}`); status != 529 || h.Get("Retry-After") == "" {
 		t.Errorf("%d %v %s", status, h, body)
 	}
