@@ -38,7 +38,7 @@ func TestCallWithoutAPriceIsRefusedByName(t *testing.T) {
 	} {
 		inVirtualTime(t, func(t *testing.T, on network) {
 			r := newScripted(t, on, dollar, says(`{"id":"r","usage":{"input_tokens":1,"output_tokens":1}}`))
-			r.node.policy = c.policy
+			r.node.with(func() { r.node.policy = c.policy })
 			status, h, body := r.post("/v1/responses", `{"input":"x",`+c.body+`}`)
 			if c.want == "" && status != 200 || c.want != "" && (status != 403 || h.Get(client.HeaderCode) != "model_unpriced" || !strings.Contains(body, c.want) || r.posts.Load() > 0) {
 				t.Errorf("%s: %d %s, want %q", c.body, status, body, c.want)

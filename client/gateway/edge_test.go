@@ -170,7 +170,7 @@ func TestFailingOpenIsOnlyForWhatWasLatelyAllowed(t *testing.T) {
 		r.chat(200)
 		r.chat(200, "Authorization", "Bearer refused")
 		r.node.mu.Lock()
-		r.node.blocks = "m"
+		r.node.with(func() { r.node.blocks = "m" })
 		r.node.mu.Unlock()
 		r.chat(403, "Authorization", "Bearer refused")
 

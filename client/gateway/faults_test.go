@@ -156,7 +156,7 @@ func TestAnotherProviderIsTriedOnlyIfTheFirstDidNothing(t *testing.T) {
 			t.Errorf("after %s the spare company has been asked %d times", c.order, asked)
 		}
 	}
-	r.node.blocks = "spare-model"
+	r.node.with(func() { r.node.blocks = "spare-model" })
 	r.post("/v1/chat/completions", chat("status=429"))
 	if n := len(second.Calls()); n != 2 {
 		t.Errorf("a model that the policy refuses was asked for at the spare company")

@@ -280,7 +280,7 @@ func TestModelsAreThoseThatTheKeyMayUse(t *testing.T) {
 	r := newRig(t, 0, demo.Options{}, func(p *Provider) {
 		p.Models, p.Aliases = []string{"gpt-4o", "gpt-5", "demo*"}, map[string]string{"fast": "gpt-4o", "best": "gpt-5"}
 	})
-	r.node.blocks = "gpt-5"
+	r.node.with(func() { r.node.blocks = "gpt-5" })
 	q, _ := http.NewRequest(http.MethodGet, r.url+"/v1/models", nil)
 	_, _, body := r.do(q)
 	var page struct{ Data []struct{ ID string } }
@@ -315,11 +315,11 @@ func TestResponseBelongsToWhoeverMadeIt(t *testing.T) {
 	if status, _, _ := r.post("/v1/responses", strings.TrimSuffix(next, "}")+`,"conversation":null}`, "Authorization", "Bearer globex"); status != 404 {
 		t.Errorf("another account goes on with %d if it names no conversation", status)
 	}
-	r.node.bars = "127.0.0.1"
+	r.node.with(func() { r.node.bars = "127.0.0.1" })
 	if status, _, body := r.do(get, "Authorization", "Bearer acme"); status != 403 {
 		t.Errorf("its maker gets %d %s from an address that the policy refuses", status, body)
 	}
-	r.node.bars = ""
+	r.node.with(func() { r.node.bars = "" })
 	r.equal(2)
 }
 

@@ -72,7 +72,7 @@ func TestJournalOfANewerGatewayStopsThisOne(t *testing.T) {
 func TestOlderNodeLosesNoEvent(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, on network) {
 		r := newScripted(t, on, 5*dollar, says(chatReply, "m-2026-01-02", ""))
-		r.node.older = true
+		r.node.with(func() { r.node.older = true })
 		if status, _, body := r.post("/v1/chat/completions", `{"model":"m",`+hello+`}`); status != 200 || r.node.lines(t, 1)[0].Usage["output_tokens"] != 20 {
 			t.Fatalf("a plain call: %d %s", status, body)
 		}

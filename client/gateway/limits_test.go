@@ -33,7 +33,7 @@ func TestAdvisorIsJudgedHeldAndCharged(t *testing.T) {
 	} {
 		inVirtualTime(t, func(t *testing.T, on network) {
 			r := newScripted(t, on, c.budget, says(advisorReply))
-			r.node.blocks = c.blocks
+			r.node.with(func() { r.node.blocks = c.blocks })
 			status, h := http.StatusOK, http.Header{}
 			for i := 0; status == http.StatusOK && i < 333; i++ {
 				if status, h, _ = r.post("/v1/messages", withAdvisor+"}"); status == http.StatusOK && h.Get(client.HeaderCost) != "0.80815" {
@@ -114,7 +114,7 @@ func TestHardLimitEndsSilentReasoning(t *testing.T) {
 func TestFullHoldsCoverStreams(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, on network) {
 		r := newScripted(t, on, 10*cent, says(""))
-		r.node.full = true
+		r.node.with(func() { r.node.full = true })
 		for _, c := range silentCalls {
 			if status, _, body := r.post(c.path, c.body); status != 429 || r.posts.Load() > 0 {
 				t.Errorf("%s: %d %s", c.name, status, body)
@@ -128,7 +128,7 @@ func TestFullHoldsCoverACacheWrite(t *testing.T) {
 	for _, path := range []string{"/v1/messages", "/v1/chat/completions"} {
 		inVirtualTime(t, func(t *testing.T, on network) {
 			r := newScripted(t, on, dollar, says(`{"error":{"message":"busy"}}`))
-			r.node.full = true
+			r.node.with(func() { r.node.full = true })
 			r.post(path, `{"model":"m","max_tokens":1,"cache_control":{"type":"ephemeral"},"messages":[{"role":"user","content":"`+strings.Repeat("a ", 10_000)+`"}]}`)
 			if held := r.node.peak(); held < 10_000*1250 {
 				t.Errorf("%s: %d are held for 10,000 tokens that cost 1,250 each to write", path, held)
@@ -140,7 +140,7 @@ func TestFullHoldsCoverACacheWrite(t *testing.T) {
 func TestFullHoldsCoverTheDearestCacheLifetime(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, on network) {
 		r := newScripted(t, on, dollar, says(`{"error":{"message":"busy"}}`))
-		r.node.full = true
+		r.node.with(func() { r.node.full = true })
 		r.post("/v1/messages", `{"model":"m","max_tokens":1,"system":[{"type":"text","text":"`+strings.Repeat("a ", 10_000)+
 			`","cache_control":{"type":"ephemeral","ttl":"1h"}}],"cache_control":{"type":"ephemeral"},`+hello+`}`)
 		if held := r.node.peak(); held < 10_000*2000 {
@@ -217,7 +217,7 @@ func TestDisconnectBeforeTheFirstByteIsChargedAnEstimate(t *testing.T) {
 	for reasoning, want := range map[string]int64{`"reasoning_effort":"none",`: 0, "": 200, `"reasoning_effort":"high",`: 300} {
 		inVirtualTime(t, func(t *testing.T, on network) {
 			r := newScripted(t, on, dollar, func(_ http.ResponseWriter, q *http.Request, _ string) { lasts(q, time.Hour) })
-			r.node.full = true
+			r.node.with(func() { r.node.full = true })
 			r.giveUp("/v1/chat/completions", `{"model":"m","stream":true,`+reasoning+hello+`}`, 3*time.Second)
 			if e := r.node.lines(t, 1)[0]; e.Usage["output_tokens"] != want || e.Usage["input_tokens"] == 0 || e.Basis != client.BasisCounted {
 				t.Errorf("%s after 3 s: %+v, want %d output tokens", reasoning, e, want)
@@ -293,7 +293,7 @@ func TestCachedConversationUsesItsBudget(t *testing.T) {
 	for full, turns := range map[bool]int{false: 30, true: 20} {
 		inVirtualTime(t, func(t *testing.T, on network) {
 			a := newAgent(t, on, 2*dollar)
-			a.node.full = full
+			a.node.with(func() { a.node.full = full })
 			n := 0
 			for n < 40 && a.turn(n) == http.StatusOK {
 				n++

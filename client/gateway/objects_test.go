@@ -285,7 +285,7 @@ func TestAnOlderNodeStillKnowsResponses(t *testing.T) {
 		s.must("acme", `POST /v1/responses {"model":"m","input":"x"}`)
 		time.Sleep(time.Second)
 		s.node.mu.Lock()
-		s.node.older = true
+		s.node.with(func() { s.node.older = true })
 		s.node.mu.Unlock()
 		s.must("acme", `GET /v1/responses/resp_1`)
 	})
@@ -295,7 +295,7 @@ func TestOneModelIsDescribedIfTheKeyMayUseIt(t *testing.T) {
 	r := newScripted(t, ports{}, 0, says(`{"id":"m","owned_by":"the provider"}`), func(p *Provider) {
 		p.Models, p.Aliases = []string{"m", "org/big", "blocked"}, map[string]string{"fast": "m"}
 	})
-	r.node.blocks = "blocked"
+	r.node.with(func() { r.node.blocks = "blocked" })
 	for id, want := range map[string]string{"m": "the provider", "fast": `"id":"fast"`, "org/big": `"id":"org/big"`, "blocked": "does not exist", "other": "does not exist"} {
 		if status, _, body := r.get("/v1/models/" + id); !strings.Contains(body, want) || (status == http.StatusOK) == (want == "does not exist") {
 			t.Errorf("%s: %d %s", id, status, body)

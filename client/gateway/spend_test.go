@@ -10,14 +10,14 @@ import (
 
 func TestAModelWithoutAPriceIsNoWayPastABudgetInDollars(t *testing.T) {
 	r := newRig(t, 0, demo.Options{}, nil)
-	r.node.unpriced = "mystery"
+	r.node.with(func() { r.node.unpriced = "mystery" })
 	for _, step := range []struct {
 		dollars bool
 		model   string
 		status  int
 		code    string
 	}{{false, "mystery", 200, ""}, {true, "mystery", 403, "model_unpriced"}, {true, "gpt-4o", 200, ""}} {
-		r.node.dollars = step.dollars
+		r.node.with(func() { r.node.dollars = step.dollars })
 		status, h, body := r.post("/v1/chat/completions", `{"model":"`+step.model+`",`+ask+`}`)
 		if status != step.status || h.Get(client.HeaderCode) != step.code || step.code != "" && !strings.Contains(body, "has no price") {
 			t.Errorf("%+v: %d %s %s", step, status, h.Get(client.HeaderCode), body)
@@ -28,14 +28,14 @@ func TestAModelWithoutAPriceIsNoWayPastABudgetInDollars(t *testing.T) {
 func TestAPolicyMayWantAWholeAnswerHeld(t *testing.T) {
 	for _, full := range []bool{false, true} {
 		r := newRig(t, 50_000, demo.Options{}, nil)
-		r.node.full = full
+		r.node.with(func() { r.node.full = full })
 		if status, _, body := r.post("/v1/chat/completions", `{"model":"m","max_tokens":9000,`+ask+`}`); status != 200 {
 			t.Fatalf("%d %s", status, body)
 		}
 		if held := r.node.peak(); held >= 9000 != full {
 			t.Errorf("full %v: at most %d tokens were held for an answer of up to 9000", full, held)
 		}
-		r.node.limit = 8000 // more than such answers take
+		r.node.with(func() { r.node.limit = 8000 }) // more than such answers take
 		if status, h, body := r.post("/v1/chat/completions", `{"model":"m","max_tokens":9000,`+ask+`}`); full != (h.Get(client.HeaderCode) == "budget_exhausted") {
 			t.Errorf("full %v, with room for less than the whole answer: %d %s", full, status, body)
 		}

@@ -66,7 +66,7 @@ func TestAProviderThatFailsIsTriedLastForAWhile(t *testing.T) {
 			}
 			says(chatReply, "m", "")(w, q, body)
 		})
-		r.node.dollars = false // any model will do
+		r.node.with(func() { r.node.dollars = false }) // any model will do
 		first := r.gateway.opts.Providers.Providers("")[0]
 		spare := Provider{ID: "spare", Kind: KindOpenAI, BaseURL: strings.TrimSuffix(first.BaseURL, "/v1") + "/spare", Priority: 1}
 		r.open(t.TempDir(), Fixed{first, spare})
