@@ -17,13 +17,17 @@ type Policy struct {
 	Parts   Parts // parts for which the policy has lists
 	models  lists
 	members lists
-	allow   *bart.Lite // addresses; nil: any
-	block   *bart.Lite // nil: none
+	allow   addresses // nil: any
+	block   addresses // nil: none
 
 	fallbacks []fallback
 }
 
 type lists struct{ allow, block Names }
+
+// addresses is a *bart.Lite. If Policy named that type, each package that uses a Policy would compile the
+// library's generic code again.
+type addresses interface{ Contains(netip.Addr) bool }
 
 // Parts are the facts of a call that a policy looks at, one bit each.
 type Parts uint8
@@ -65,7 +69,7 @@ func Compile(p *access.Policy) *Policy {
 	return c
 }
 
-func ranges(list []string) *bart.Lite {
+func ranges(list []string) addresses {
 	if len(list) == 0 {
 		return nil
 	}
