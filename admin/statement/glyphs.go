@@ -1,8 +1,10 @@
 package statement
 
 import (
+	"compress/gzip"
 	_ "embed"
 	"fmt"
+	"io"
 	"strings"
 	"sync"
 	"unicode"
@@ -14,15 +16,31 @@ import (
 
 // The font of the PDF: Latin, Greek, Cyrillic, Armenian, Georgian and some more, and many symbols.
 var (
-	//go:embed font/DejaVuSansCondensed.ttf
-	regularFont []byte
-	//go:embed font/DejaVuSansCondensed-Bold.ttf
-	boldFont []byte
+	//go:embed font/DejaVuSansCondensed.ttf.gz
+	regularFile string
+	//go:embed font/DejaVuSansCondensed-Bold.ttf.gz
+	boldFile string
+
+	regularFont, boldFont = unzipped(regularFile), unzipped(boldFile)
 )
+
+// unzipped unpacks a font at its first use.
+func unzipped(file string) func() []byte {
+	return sync.OnceValue(func() (font []byte) {
+		r, err := gzip.NewReader(strings.NewReader(file))
+		if err == nil {
+			font, err = io.ReadAll(r)
+		}
+		if err != nil {
+			panic("the embedded font is damaged: " + err.Error())
+		}
+		return font
+	})
+}
 
 // parsedFonts are both, to look glyphs up in. They are immutable.
 var parsedFonts = sync.OnceValue(func() (fonts [2]*sfnt.Font) {
-	for i, data := range [][]byte{regularFont, boldFont} {
+	for i, data := range [][]byte{regularFont(), boldFont()} {
 		f, err := sfnt.Parse(data)
 		if err != nil {
 			panic("the embedded font is damaged: " + err.Error())

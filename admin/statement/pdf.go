@@ -41,8 +41,8 @@ func newSheet(p *page, s *client.Statement) *sheet {
 	pdf.SetMargins(pageMargin, pageMargin, pageMargin)
 	pdf.SetAutoPageBreak(false, 0)
 	pdf.SetCellMargin(0)
-	pdf.AddUTF8FontFromBytes(fontName, "", regularFont)
-	pdf.AddUTF8FontFromBytes(fontName, "B", boldFont)
+	pdf.AddUTF8FontFromBytes(fontName, "", regularFont())
+	pdf.AddUTF8FontFromBytes(fontName, "B", boldFont())
 	pdf.AliasNbPages("{pages}")
 	pdf.SetFooterFunc(func() {
 		pdf.SetY(-12)

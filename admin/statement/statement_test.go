@@ -204,7 +204,7 @@ func pdfText(t *testing.T, data []byte) string {
 
 func TestLongWordsAreBroken(t *testing.T) {
 	pdf := fpdf.New("P", "mm", "A4", "")
-	pdf.AddUTF8FontFromBytes(fontName, "", regularFont)
+	pdf.AddUTF8FontFromBytes(fontName, "", regularFont())
 	pdf.SetFont(fontName, "", fontSize)
 	s := &sheet{pdf: pdf}
 	for _, text := range []string{"", "a", strings.Repeat("m", 200), "short " + strings.Repeat("Ж", 90) + " end", strings.Repeat("word ", 50)} {
