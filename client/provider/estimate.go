@@ -9,43 +9,12 @@ const longData = 100
 // Estimate returns roughly how many tokens s is, without a vocabulary: English, code and JSON come out up to a
 // tenth too high, and random characters about right. s may be JSON-escaped.
 func Estimate(s []byte) int64 {
+	const leastForLanes = 256
 	quarters := 0 // of a token
-	for i := 0; i < len(s); {
-		start, c := i, s[i]
-		switch {
-		case isLetter(c):
-			// A word, or a part of one as in camelCase. Common words are one token, whatever their length.
-			for ; i < len(s) && s[i]-'A' < 26; i++ {
-			}
-			for ; i < len(s) && s[i]-'a' < 26; i++ {
-			}
-			quarters += 4 + 4*((i-start-1)>>3)
-		case c >= '0' && c <= '9':
-			for i++; i < len(s) && s[i] >= '0' && s[i] <= '9'; i++ {
-			}
-			quarters += 4 * ((i - start + 2) / 3)
-		case c == ' ': // belongs to the word after it
-			i++
-			if i < len(s) && s[i] == ' ' {
-				for ; i < len(s) && s[i] == ' '; i++ {
-				}
-				quarters += 4
-			}
-		case c >= 0xF0:
-			quarters += 8
-			i++
-		case c >= 0xE0:
-			quarters += 4
-			i++
-		case c >= 0xC0:
-			quarters += 3
-			i++
-		case c >= 0x80: // the rest of a character
-			i++
-		default:
-			quarters += 3
-			i++
-		}
+	if len(s) < leastForLanes {
+		quarters = steps.run(0, s)
+	} else {
+		quarters = steps.runLanes(s)
 	}
 	return int64(quarters+3) / 4
 }

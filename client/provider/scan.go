@@ -2,8 +2,10 @@ package provider
 
 import (
 	"bytes"
+	"encoding/binary"
 	"encoding/json"
 	"errors"
+	"math/bits"
 	"unicode/utf8"
 )
 
@@ -97,11 +99,13 @@ func stringEnd(b []byte, i int) int {
 		return -1
 	}
 	for i++; ; {
-		n := bytes.IndexByte(b[i:], '"')
-		if n < 0 {
+		if n := quoteAmong16(b[i:]); n >= 0 {
+			i += n + 1
+		} else if n = bytes.IndexByte(b[i:], '"'); n >= 0 {
+			i += n + 1
+		} else {
 			return -1
 		}
-		i += n + 1
 		escapes := 0
 		for k := i - 2; b[k] == '\\'; k-- { // ends at the opening quote at the latest
 			escapes++
@@ -110,6 +114,20 @@ func stringEnd(b []byte, i int) int {
 			return i
 		}
 	}
+}
+
+// quoteAmong16 returns the index of the first quote if it is among the first 16 of at least as many bytes, or else -1.
+// Names and the pieces of a stream are mostly that short, and a call of bytes.IndexByte takes longer.
+func quoteAmong16(b []byte) int {
+	if len(b) >= 16 {
+		for at := 0; at < 16; at += 8 {
+			w := binary.LittleEndian.Uint64(b[at:]) ^ '"'*ones
+			if found := (w - ones) &^ w & tops; found != 0 {
+				return at + bits.TrailingZeros64(found)>>3
+			}
+		}
+	}
+	return -1
 }
 
 // valueEnd returns the index after the value that begins at i, or -1.

@@ -9,6 +9,9 @@ import (
 // maxValidDepth is how deeply encoding/json lets arrays and objects nest.
 const maxValidDepth = 10_000
 
+// The lowest and the highest bit of each of eight bytes.
+const ones, tops = 0x0101010101010101, 0x8080808080808080
+
 // valid is json.Valid. Most of a prompt is strings, which it reads eight bytes at a time.
 func valid(b []byte) bool {
 	open := make([]byte, 0, 64) // the closing brackets that are due, the innermost last
@@ -108,7 +111,6 @@ func validString(b []byte, i int) int {
 
 // plainEnd returns the index of the first quote, backslash or control character from i on, or len(b).
 func plainEnd(b []byte, i int) int {
-	const ones, tops = 0x0101010101010101, 0x8080808080808080
 	for ; len(b)-i >= 8; i += 8 {
 		// A difference has its top bit set in a byte that was too small. The borrow spoils only later bytes.
 		w := binary.LittleEndian.Uint64(b[i:])
