@@ -128,7 +128,7 @@ func (g *Governed) judgeInBatch(ctx context.Context) (err error) {
 	if err = g.measure(ctx); err != nil {
 		return err
 	}
-	return g.affordable(ctx, <-g.quoteHold(ctx, g.wanted()))
+	return g.affordable(ctx, g.wanted(), false)
 }
 
 // need adds a request to the needs of its models, and returns the index of that of its own. A model that runs
@@ -183,6 +183,7 @@ func (t *Transport) ChargeFor(b *Batch, holds []BatchHold, result provider.Batch
 	}
 	g := &Governed{t: t, request: r, said: kind.Said, asked: b.Caller, route: b.Route, at: holds[kind.Hold].At}
 	g.asked.Subjects, g.route.Model, g.event.Metadata = kind.Subjects, r.Model, metadata
+	g.main = g.mainPart()
 	g.guess = guess{inputRatio: inputReserve, measures: measures{kind.Pieces, kind.Tokens}}
 	g.event = g.held(b.ID + "-" + digest)
 	e := g.bill(a)

@@ -67,7 +67,9 @@ type request struct {
 
 // answer is an endpoint's answer.
 type answer struct {
+	status      int
 	contentType string
+	retryAfter  string
 	body        []byte
 }
 
@@ -75,6 +77,7 @@ type answer struct {
 type caller struct {
 	pool      *pool
 	http      *http.Client
+	local     LocalTransport // nil: the node is in another process
 	ownHTTP   bool
 	dataPlane bool // the endpoints have /readyz, and a 503 means that nothing was done
 	token     string
@@ -94,6 +97,7 @@ func newCaller(endpoints []string, token string, h *http.Client, maxTries int, d
 	if h == nil {
 		c.http, c.ownHTTP = newHTTPClient(), true
 	}
+	c.local, _ = c.http.Transport.(LocalTransport)
 	c.pool = newPool(bases, c.http, dataPlane)
 	return c, nil
 }
@@ -124,9 +128,7 @@ type failure struct {
 // caller's context has ended, and *UnavailableError otherwise.
 func (c *caller) do(ctx context.Context, r *request) error {
 	c.budget.earn()
-	parent := ctx
-	ctx, cancel := context.WithTimeout(ctx, r.timeout)
-	defer cancel()
+	deadline := time.Now().Add(r.timeout)
 	var tried attempts
 	lost := 0
 	var last failure
@@ -134,17 +136,17 @@ func (c *caller) do(ctx context.Context, r *request) error {
 	for try < c.maxTries {
 		e, rest, fresh := c.pool.pick(tried, r.ingests)
 		if try == 0 && r.ingests {
-			c.pause(ctx, rest, true, try) // every node has asked for a pause; if there is no time for it, do not wait
+			c.pause(ctx, deadline, rest, true, try) // every node has asked for a pause; if there is no time for it, do not wait
 		}
 		if try > 0 {
-			if !c.pause(ctx, rest, fresh, try) || !c.budget.spend() {
+			if !c.pause(ctx, deadline, rest, fresh, try) || !c.budget.spend() {
 				c.pool.abandoned(e)
 				break
 			}
 		}
 		try++
 		tried |= e.bit
-		f := c.try(ctx, parent, e, r)
+		f := c.try(ctx, deadline, e, r)
 		if f == nil {
 			return nil
 		}
@@ -158,11 +160,11 @@ func (c *caller) do(ctx context.Context, r *request) error {
 		if !f.unsent && !f.turned {
 			lost++
 		}
-		if parent.Err() != nil || !retryable(r.safety, f, lost) {
+		if ctx.Err() != nil || !retryable(r.safety, f, lost) {
 			break
 		}
 	}
-	if err := parent.Err(); err != nil {
+	if err := ctx.Err(); err != nil {
 		return fmt.Errorf("%s: %w (last try: %v)", r.path, err, last.err)
 	}
 	return &UnavailableError{Path: r.path, Tries: try, Unknown: lost > 0, After: last.after, Err: last.err}
@@ -182,44 +184,55 @@ func retryable(s safety, f *failure, lost int) bool {
 // pause waits before a retry. If the node has asked for a pause, it waits that long and up to a
 // quarter longer, so that not all refused callers come back at once. If this call has tried the
 // node before, it backs off. A node that was not tried yet is asked at once. pause returns false if
-// ctx would end first, without waiting for that.
-func (c *caller) pause(ctx context.Context, rest time.Duration, fresh bool, try int) bool {
+// ctx would end or the deadline, unless it is zero, would pass first, without waiting for that.
+func (c *caller) pause(ctx context.Context, deadline time.Time, rest time.Duration, fresh bool, try int) bool {
 	wait := spread(rest)
 	if !fresh {
 		wait = max(wait, backoff(retryDelayMin, retryDelayMax, try-1))
 	}
-	if deadline, ok := ctx.Deadline(); ok && time.Until(deadline) <= wait {
-		return false
+	callers, _ := ctx.Deadline()
+	for _, end := range [...]time.Time{deadline, callers} {
+		if !end.IsZero() && time.Until(end) <= wait {
+			return false
+		}
 	}
 	return sleep(ctx, wait)
 }
 
-// try sends r to e once. parent is the caller's context. If that has ended, the endpoint is not to
-// blame.
-func (c *caller) try(ctx, parent context.Context, e *endpoint, r *request) *failure {
-	ctx, cancel := context.WithTimeout(ctx, r.tryTimeout)
-	defer cancel()
+// try sends r to e once, and waits until deadline at the latest. If ctx has ended, the endpoint is not to blame.
+func (c *caller) try(ctx context.Context, deadline time.Time, e *endpoint, r *request) *failure {
 	start := time.Now()
-	resp, unsent, err := c.send(ctx, e.base, r)
+	a, unsent, err := c.exchange(ctx, min(r.tryTimeout, deadline.Sub(start)), e.base, r)
 	if err == nil {
-		defer discard(resp.Body)
-		var a *answer
-		if a, err = readAnswer(resp); err == nil {
-			if f := c.judge(e, r, resp, a); f != nil {
-				return f
-			}
-			if err = c.accept(r, a); err == nil {
-				c.pool.answered(e, time.Since(start))
-				return nil
-			}
+		if f := c.judge(e, r, a); f != nil {
+			return f
+		}
+		if err = c.accept(r, a); err == nil {
+			c.pool.answered(e, time.Since(start))
+			return nil
 		}
 	}
-	if parent.Err() != nil {
+	if ctx.Err() != nil {
 		c.pool.abandoned(e)
 	} else {
 		c.pool.suspect(e, true)
 	}
 	return &failure{err: err, unsent: unsent}
+}
+
+// exchange sends r and reads the response. unsent is as of send.
+func (c *caller) exchange(ctx context.Context, timeout time.Duration, base string, r *request) (a *answer, unsent bool, err error) {
+	if c.local != nil && r.method == http.MethodPost {
+		return c.exchangeLocally(ctx, r)
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	resp, unsent, err := c.send(ctx, base, r)
+	if err != nil {
+		return nil, unsent, err
+	}
+	a, err = readAnswer(resp)
+	return a, false, err
 }
 
 // accept decodes a good answer.
@@ -279,30 +292,30 @@ func (c *caller) send(ctx context.Context, base string, r *request) (resp *http.
 
 // judge returns nil for a good answer. Otherwise it returns what the answer means for r, and notes
 // what it means for the endpoint.
-func (c *caller) judge(e *endpoint, r *request, resp *http.Response, a *answer) *failure {
-	if resp.StatusCode/100 == 2 {
+func (c *caller) judge(e *endpoint, r *request, a *answer) *failure {
+	if a.status/100 == 2 {
 		return nil
 	}
-	p := problem(resp, a)
+	p := problem(a)
 	f := &failure{err: p}
 	switch {
-	case resp.StatusCode == http.StatusTooManyRequests && !c.dataPlane && retryAfter(resp.Header, 0) > maxAdminRest:
+	case a.status == http.StatusTooManyRequests && !c.dataPlane && retryAfter(a.retryAfter, 0) > maxAdminRest:
 		f.final = true // the person is locked, and not the node busy
 		c.pool.verdict(e)
-	case resp.StatusCode == http.StatusTooManyRequests:
+	case a.status == http.StatusTooManyRequests:
 		f.turned = true
-		f.after = retryAfter(resp.Header, defaultRest)
+		f.after = retryAfter(a.retryAfter, defaultRest)
 		c.pool.resting(e, f.after, r.ingests)
-	case resp.StatusCode == http.StatusServiceUnavailable:
+	case a.status == http.StatusServiceUnavailable:
 		// The data plane has done nothing then. A write of the control plane may have been
 		// proposed, unless the node lacks a setting for it.
 		f.turned = c.dataPlane || p.Missing != ""
-		f.after = retryAfter(resp.Header, 0)
+		f.after = retryAfter(a.retryAfter, 0)
 		c.pool.suspect(e, false)
-	case resp.StatusCode == http.StatusRequestTimeout && c.dataPlane:
+	case a.status == http.StatusRequestTimeout && c.dataPlane:
 		f.turned = true // the node has not read the request, as after a pause of its process
 		c.pool.suspect(e, false)
-	case resp.StatusCode >= 500:
+	case a.status >= 500:
 		c.pool.suspect(e, true)
 	default:
 		f.final = true
@@ -311,7 +324,9 @@ func (c *caller) judge(e *endpoint, r *request, resp *http.Response, a *answer) 
 	return f
 }
 
+// readAnswer reads and closes a response.
 func readAnswer(resp *http.Response) (*answer, error) {
+	defer resp.Body.Close()
 	body, err := io.ReadAll(io.LimitReader(resp.Body, maxAnswerBytes+1))
 	if err != nil {
 		return nil, err
@@ -319,24 +334,23 @@ func readAnswer(resp *http.Response) (*answer, error) {
 	if len(body) > maxAnswerBytes {
 		return nil, fmt.Errorf("the response is over %d bytes", maxAnswerBytes)
 	}
-	return &answer{contentType: resp.Header.Get("Content-Type"), body: body}, nil
+	return &answer{resp.StatusCode, resp.Header.Get("Content-Type"), resp.Header.Get("Retry-After"), body}, nil
 }
 
 // problem makes a *Problem from an error answer. If the answer is not Bursar's but a proxy's, for
 // example, the code is "http_<status>".
-func problem(resp *http.Response, a *answer) *Problem {
+func problem(a *answer) *Problem {
 	p := new(Problem)
 	isJSON := strings.HasPrefix(a.contentType, typeProblem) || strings.HasPrefix(a.contentType, typeJSON)
 	if !isJSON || json.Unmarshal(a.body, p) != nil || p.Code == "" {
-		p = &Problem{Code: "http_" + strconv.Itoa(resp.StatusCode), Title: http.StatusText(resp.StatusCode)}
+		p = &Problem{Code: "http_" + strconv.Itoa(a.status), Title: http.StatusText(a.status)}
 	}
-	p.Status = resp.StatusCode
+	p.Status = a.status
 	return p
 }
 
 // retryAfter reads Retry-After, in seconds or as a date. It returns def if there is none.
-func retryAfter(h http.Header, def time.Duration) time.Duration {
-	v := h.Get("Retry-After")
+func retryAfter(v string, def time.Duration) time.Duration {
 	if s, err := strconv.ParseUint(v, 10, 31); err == nil {
 		return min(time.Duration(s)*time.Second, maxRest)
 	}

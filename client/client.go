@@ -36,7 +36,7 @@ func (c *Client) Close() { c.caller.close() }
 // a rate limit, but never against a budget.
 func (c *Client) Check(ctx context.Context, req CheckRequest) (*CheckResponse, error) {
 	var d *CheckResponse
-	err := c.decide(ctx, "/v1/check", req, req.ReserveTTLMS > 0, req.wait(), func(a *answer) error {
+	err := c.decide(ctx, "/v1/check", &req, req.ReserveTTLMS > 0, req.wait(), func(a *answer) error {
 		d = new(CheckResponse)
 		if err := unmarshal(a.contentType, a.body, d); err != nil {
 			return err

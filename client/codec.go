@@ -41,7 +41,7 @@ func (e Encoding) accept() string {
 
 func (e Encoding) marshal(v any) ([]byte, error) {
 	if e == JSON {
-		return json.Marshal(v)
+		return marshalJSON(v)
 	}
 	var b bytes.Buffer
 	enc := msgpack.NewEncoder(&b)
@@ -55,6 +55,9 @@ func (e Encoding) marshal(v any) ([]byte, error) {
 // newer server may add some.
 func unmarshal(contentType string, data []byte, v any) error {
 	if !strings.HasPrefix(contentType, typeMsgPack) {
+		if readPlain(data, v) {
+			return nil
+		}
 		return json.Unmarshal(data, v)
 	}
 	// Decoded by way of JSON, because the msgpack library does not read times from text, as the API

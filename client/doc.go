@@ -109,7 +109,8 @@
 //	defaults.go, backup.go   default budgets; reports of scheduled backups
 //	ledger_chain.go, audit_chain.go, legacy_chain.go, checkpoint.go    the hashes of the ledger and the audit trail, and signed checkpoints
 //	call.go, stream.go       one call: tries, retries, and what an answer means
-//	endpoint.go              the choice of an endpoint
+//	endpoint.go, local.go    the choice of an endpoint; a node in the same process
+//	json_write.go, json_read.go    the JSON of every call, without reflection
 //	problem.go, codec.go, options.go, id.go, memo.go
 //
 // Package gateway has Transport as a server, and package parquet writes ledger lines. This package

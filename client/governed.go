@@ -33,6 +33,7 @@ type Governed struct {
 	request  *provider.Request
 	said     string // the model as the client named it
 	route    Route
+	main     Part // see requested
 	guess    guess
 	asked    CheckRequest // who calls
 	decision *CheckResponse
@@ -75,6 +76,7 @@ func (t *Transport) newGoverned(r *provider.Request, who CheckRequest, to Route)
 // take makes the call one of that provider.
 func (g *Governed) take(to Route) {
 	g.route, g.request.Model = to, to.Model
+	g.main = g.mainPart()
 	g.unstoppable = to.Finishes && g.request.Stream || g.request.Background
 	g.guess, g.known = g.t.habits.of(g.habit(to.Model)), g.knownPrefix()
 }

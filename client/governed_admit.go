@@ -45,10 +45,9 @@ func (g *Governed) admit(ctx context.Context) (_ *Governed, err error) {
 		return nil, err
 	}
 	g.hold = g.wanted()
-	quoted := g.quoteHold(ctx, g.hold)
 	err = g.reserve(ctx)
 	if err == nil {
-		err = g.affordable(ctx, <-quoted)
+		err = g.affordable(ctx, g.hold, g.checkHasPriced())
 	}
 	if err == nil && g.decision.Holds == HoldsFull && !g.full {
 		err = g.holdFull(ctx)
@@ -252,7 +251,7 @@ func (g *Governed) Reroute(ctx context.Context, to Route) (err error) {
 		return err
 	}
 	want := g.wanted()
-	if err := g.affordable(ctx, <-g.quoteHold(ctx, want)); err != nil {
+	if err := g.affordable(ctx, want, false); err != nil {
 		return err
 	}
 	if g.event.Reservation == "" { // no budget applied at the last provider's prices

@@ -13,44 +13,43 @@ import (
 // The hazard: a model without a price uses nothing of a budget in dollars, so such a budget would never
 // end, and the caller chooses the model. So a call with such a model, tier or speed is refused where a hard
 // budget in dollars applies. Prices can be removed at any time, so no answer is remembered: each call
-// is quoted while it is checked.
+// is quoted, unless its own check has found every price.
 
-// quoted is the outcome of a quote.
-type quoted struct {
-	Quote
-	err error
-}
-
-// quoteHold asks in the background what a hold of the call costs.
-func (g *Governed) quoteHold(ctx context.Context, h hold) <-chan quoted {
+// quoteHold asks what a hold of the call costs.
+func (g *Governed) quoteHold(ctx context.Context, h hold) (Quote, error) {
 	c := g.check(h)
 	q := QuoteRequest{Model: c.Model, ServiceTier: g.requested().ServiceTier, Conditions: c.Conditions, Usage: c.Usage, Alternatives: c.Alternatives}
 	q.Parts = slices.DeleteFunc(slices.Clone(c.Parts), func(p Part) bool { return p.Model == "" }) // only offered
-	done := make(chan quoted, 1)
-	go func() {
-		quote, err := g.t.quote(ctx, q)
-		done <- quoted{quote, err}
-	}()
-	return done
+	return g.t.quote(ctx, q)
 }
 
-// affordable returns why the budgets in dollars cannot judge the call, or nil. Errors: as Transport.Admit.
-func (g *Governed) affordable(ctx context.Context, q quoted) error {
+// checkHasPriced reports whether the decision on the call's hold makes a quote needless. A check
+// prices an unknown tier as standard.
+func (g *Governed) checkHasPriced() bool {
+	_, known := provider.TierOf(g.requested().ServiceTier)
+	return g.decision.Priced && known
+}
+
+// affordable returns why the budgets in dollars cannot judge a call that holds h, or nil. priced: h is known
+// to lack no price. Errors: as Transport.Admit.
+func (g *Governed) affordable(ctx context.Context, h hold, priced bool) (err error) {
 	if g.decision.Degraded {
 		return nil // the client's options let calls pass while Bursar is away
 	}
-	if errors.Is(q.err, ErrNotFound) {
-		return nil // the node has no quotes
-	}
-	if q.err != nil {
-		return q.err
+	q := Quote{Priced: true}
+	if !priced {
+		if q, err = g.quoteHold(ctx, h); errors.Is(err, ErrNotFound) {
+			return nil // the node has no quotes
+		} else if err != nil {
+			return err
+		}
 	}
 	if g.decision.RefuseUnpricedTools {
 		if err := g.toolsPriced(ctx); err != nil {
 			return err
 		}
 	}
-	what := g.lacksPrice(q.Quote)
+	what := g.lacksPrice(q)
 	if what == "" || g.decision.AllowUnpriced {
 		return nil
 	}

@@ -41,6 +41,6 @@ func (c *Client) Quote(ctx context.Context, req QuoteRequest) (Quote, error) {
 	err := c.post(ctx, &request{
 		path: "/v1/quote", safety: repeatable, tryTimeout: c.opts.TryTimeout, timeout: c.opts.Timeout,
 		read: func(a *answer) error { return unmarshal(a.contentType, a.body, &out) },
-	}, req)
+	}, &req)
 	return out, err
 }

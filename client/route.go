@@ -136,9 +136,9 @@ func (g *Governed) part(p provider.Part) Part {
 }
 
 // requested returns how the request's own model is priced.
-func (g *Governed) requested() Part {
-	return g.part(new(provider.Answer).Parts(g.request)[0])
-}
+func (g *Governed) requested() Part { return g.main }
+
+func (g *Governed) mainPart() Part { return g.part(new(provider.Answer).Parts(g.request)[0]) }
 
 // other returns how a further model of the request is priced.
 func (g *Governed) other(o provider.OtherModel) Part {

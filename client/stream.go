@@ -15,7 +15,7 @@ func (c *caller) stream(ctx context.Context, r *request) (*http.Response, error)
 	var last error
 	for try := 1; try <= c.maxTries; try++ {
 		e, rest, fresh := c.pool.pick(tried, r.ingests)
-		if try > 1 && (!c.pause(ctx, rest, fresh, try-1) || !c.budget.spend()) {
+		if try > 1 && (!c.pause(ctx, time.Time{}, rest, fresh, try-1) || !c.budget.spend()) {
 			c.pool.abandoned(e)
 			break
 		}
@@ -36,13 +36,12 @@ func (c *caller) stream(ctx context.Context, r *request) (*http.Response, error)
 			return resp, nil
 		}
 		a, err := readAnswer(resp)
-		discard(resp.Body)
 		if err != nil {
 			c.pool.suspect(e, true)
 			last = err
 			continue
 		}
-		f := c.judge(e, r, resp, a)
+		f := c.judge(e, r, a)
 		if f.final {
 			return nil, f.err
 		}

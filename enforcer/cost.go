@@ -14,6 +14,7 @@ import (
 type callCost struct {
 	nano    int64
 	known   bool // some of it has a price, or was given its usd
+	priced  bool // all of it has a price in the price book
 	dearest int  // the model that counts, as Call.candidate numbers them
 }
 
@@ -54,14 +55,17 @@ func (e *Enforcer) costOf(c *Call, each func(CallPart, price.Cost)) (sum callCos
 	if err != nil {
 		return sum, err
 	}
+	sum.priced = true
 	for n := 0; n <= c.others(); n++ {
 		p := c.candidate(n)
 		nano, given := usdOf(p.Usage)
+		sum.priced = sum.priced && !given
 		if sum.known = sum.known || given; !given {
 			cost, err := e.partCost(prices.book, &p, prices.old() && !c.extended())
 			if err != nil {
 				return sum, errCost()
 			}
+			sum.priced = sum.priced && cost.Model != "" && cost.Complete && !cost.NoTier && !cost.NoSpeed && !cost.NoRegion
 			if nano, sum.known = cost.Nano, sum.known || cost.Model != ""; each != nil {
 				each(p, cost)
 			}

@@ -17,7 +17,7 @@ func (d *Decision) Reset() {
 // fill completes a granted decision with what remains, the soft limits that are exceeded, and the
 // chain if the caller wants an explanation.
 func (e *Enforcer) fill(c *Call, d *Decision, sc *scratch) {
-	d.Allowed = true
+	d.Allowed, d.Priced = true, sc.priced
 	for i := range sc.targets {
 		t := &sc.targets[i]
 		kind := t.slot.Kind()

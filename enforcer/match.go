@@ -34,6 +34,7 @@ type scratch struct {
 	claims  []rate.Claim // what the call costs of the rate limits in its policies
 	ties    []hold.Tie
 	caller  caller
+	priced  bool   // see Decision.Priced
 	logged  uint64 // index of the entry that has granted the call; 0: the leases have
 
 	guarded   bool         // some level of path has a guard

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 )
 
@@ -12,6 +13,8 @@ const (
 	copyBuffer = 4<<10 - 8        // with the frame of a chunk, it fits net/http's buffer and goes out in one write
 	writeWait  = 30 * time.Second // until a client that takes nothing of a piece counts as one that has left
 )
+
+var copyBuffers = sync.Pool{New: func() any { return new([copyBuffer]byte) }}
 
 // kept are the headers of a provider's answer that stay here: those of the connection.
 var kept = []string{"Alt-Svc", "Connection", "Content-Length", "Keep-Alive", "Set-Cookie", "Strict-Transport-Security", "Trailer", "Transfer-Encoding", "Upgrade"}
@@ -41,9 +44,10 @@ func relay(w http.ResponseWriter, resp *http.Response, finish bool, heard *told)
 	}
 	w.WriteHeader(resp.StatusCode)
 	conn := http.NewResponseController(w)
-	buf := make([]byte, copyBuffer)
+	buf := copyBuffers.Get().(*[copyBuffer]byte)
+	defer copyBuffers.Put(buf)
 	for {
-		n, err := resp.Body.Read(buf)
+		n, err := resp.Body.Read(buf[:])
 		heard.keep(buf[:n])
 		if n > 0 && !left {
 			_ = conn.SetWriteDeadline(time.Now().Add(writeWait)) // a server always can

@@ -39,8 +39,17 @@ type line struct {
 }
 
 func appendLine(to []byte, l line) []byte {
-	b, _ := json.Marshal(l) // strings, numbers and times of this century do not fail
-	return append(append(to, b...), '\n')
+	// Strings, numbers and times of this century do not fail.
+	switch {
+	case l.Begin != nil:
+		to, _ = l.Begin.AppendJSON(append(to, `{"begin":`...))
+	case l.Settle != nil:
+		to, _ = l.Settle.AppendJSON(append(to, `{"settle":`...))
+	default:
+		b, _ := json.Marshal(l)
+		return append(append(to, b...), '\n')
+	}
+	return append(to, "}\n"...)
 }
 
 // write hands a line to the kernel, with those that were pending.

@@ -182,6 +182,9 @@ func (w *encoder) granted(d *enforcer.Decision) {
 	if d.FullHold {
 		w.stringField("holds", "full")
 	}
+	if d.Priced {
+		w.boolField("priced", true)
+	}
 	if d.AllowUnpriced {
 		w.boolField("allow_unpriced", true)
 	}

@@ -3,7 +3,7 @@ package server
 import (
 	"bytes"
 	"context"
-	"io"
+	"errors"
 	"net/http"
 	"sync"
 	"sync/atomic"
@@ -11,136 +11,87 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/internal/pause"
 )
 
-// maxIdleWorkers bounds the goroutines that Local keeps for later requests.
-const maxIdleWorkers = 128
-
-// Local is an http.RoundTripper that calls a server's handler in the same process, without writing and parsing HTTP.
-// The limits of bodies are the server's. It is safe for concurrent use.
-//
-// A handler may wait for a disk or for the cluster, and cannot be interrupted. So it runs in a worker, and a caller
-// that gives up has lost the response, as over a network. Workers are kept because a new goroutine must grow its stack.
+// Local calls a server's handler from the same process, in the caller's goroutine. The limits of bodies are the
+// server's. It is safe for concurrent use.
 //
 // Invariant: running counts a request from before the handler sees it until the handler has returned.
 type Local struct {
-	server  *fasthttp.Server
-	running atomic.Int64
-
-	mu     sync.Mutex
-	idle   []chan localCall // one for each waiting worker; the last is taken first, because its memory is in the cache
-	closed bool
+	server   *fasthttp.Server
+	running  atomic.Int64
+	contexts sync.Pool
 }
 
-type localCall struct {
-	request  *http.Request
-	body     []byte
-	response chan *http.Response // has room for it
-}
+var _ client.LocalTransport = (*Local)(nil)
 
 // NewLocal returns a transport to a server that New has made.
-func NewLocal(s *fasthttp.Server) *Local { return &Local{server: s} }
-
-// RoundTrip implements http.RoundTripper.
-func (l *Local) RoundTrip(r *http.Request) (*http.Response, error) {
-	c := localCall{request: r, response: make(chan *http.Response, 1)}
-	if r.Body != nil {
-		defer r.Body.Close()
-		if r.ContentLength < 0 || r.ContentLength == 0 && r.Body != http.NoBody {
-			return nil, http.ErrMissingContentLength
-		}
-		c.body = make([]byte, r.ContentLength)
-		if _, err := io.ReadFull(r.Body, c.body); err != nil {
-			return nil, err
-		}
-	}
-	if err := r.Context().Err(); err != nil {
-		return nil, err
-	}
-	l.running.Add(1)
-	l.worker() <- c
-	select {
-	case resp := <-c.response:
-		return resp, nil
-	case <-r.Context().Done():
-		return nil, r.Context().Err()
-	}
+func NewLocal(s *fasthttp.Server) *Local {
+	return &Local{server: s, contexts: sync.Pool{New: func() any {
+		ctx := new(fasthttp.RequestCtx)
+		ctx.Init(new(fasthttp.Request), nil, s.Logger)
+		return ctx
+	}}}
 }
 
-// Close ends the workers. It returns when no handler runs, or with the error of ctx. Later requests still reach the handler.
-func (l *Local) Close(ctx context.Context) error {
-	const poll = 5 * time.Millisecond
-	l.mu.Lock()
-	for _, calls := range l.idle {
-		close(calls)
+// Post implements client.LocalTransport.
+func (l *Local) Post(path, token, contentType string, body []byte) (status int, responseType, retryAfter string, response []byte) {
+	ctx := l.begin(http.MethodPost, path)
+	defer l.end(ctx)
+	h := &ctx.Request.Header
+	h.Set(fasthttp.HeaderAuthorization, "Bearer "+token)
+	h.SetContentType(contentType)
+	h.SetContentLength(len(body))
+	if len(body) > l.server.HeaderReceived(h).MaxRequestBodySize {
+		l.server.ErrorHandler(ctx, fasthttp.ErrBodyTooLarge)
+	} else {
+		ctx.Request.SetBody(body) // a copy, which the parser may change
+		l.server.Handler(ctx)
 	}
-	l.idle, l.closed = nil, true
-	l.mu.Unlock()
+	r := &ctx.Response
+	return r.StatusCode(), string(r.Header.ContentType()), string(r.Header.Peek(fasthttp.HeaderRetryAfter)), bytes.Clone(r.Body())
+}
+
+// RoundTrip implements http.RoundTripper for probes, which have no body in either direction.
+func (l *Local) RoundTrip(r *http.Request) (*http.Response, error) {
+	if r.Method != http.MethodGet {
+		return nil, errors.New("only a GET is passed to the node as HTTP")
+	}
+	ctx := l.begin(r.Method, r.URL.RequestURI())
+	defer l.end(ctx)
+	l.server.Handler(ctx)
+	resp := &http.Response{StatusCode: ctx.Response.StatusCode(), Header: http.Header{}, Body: http.NoBody, Request: r}
+	for name, value := range ctx.Response.Header.All() {
+		resp.Header.Add(string(name), string(value))
+	}
+	return resp, nil
+}
+
+func (l *Local) begin(method, uri string) *fasthttp.RequestCtx {
+	l.running.Add(1)
+	ctx := l.contexts.Get().(*fasthttp.RequestCtx)
+	ctx.Request.Header.SetMethod(method)
+	ctx.Request.Header.SetRequestURI(uri)
+	ctx.Request.Header.SetHost("localhost")
+	return ctx
+}
+
+func (l *Local) end(ctx *fasthttp.RequestCtx) {
+	ctx.Request.Reset()
+	ctx.Response.Reset()
+	l.contexts.Put(ctx)
+	l.running.Add(-1)
+}
+
+// Wait returns when no handler runs, or with the error of ctx. Later requests still reach the handler.
+func (l *Local) Wait(ctx context.Context) error {
+	const poll = 5 * time.Millisecond
 	for l.running.Load() > 0 {
 		if !pause.For(ctx, poll) {
 			return ctx.Err()
 		}
 	}
 	return nil
-}
-
-// worker returns the channel of a worker that waits for one call.
-func (l *Local) worker() (calls chan localCall) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if last := len(l.idle) - 1; last >= 0 {
-		calls, l.idle = l.idle[last], l.idle[:last]
-		return calls
-	}
-	calls = make(chan localCall, 1)
-	go l.work(calls)
-	return calls
-}
-
-func (l *Local) work(calls chan localCall) {
-	var ctx fasthttp.RequestCtx
-	ctx.Init(new(fasthttp.Request), nil, l.server.Logger)
-	for c := range calls {
-		resp := l.serve(&ctx, c)
-		l.mu.Lock()
-		if l.closed || len(l.idle) == maxIdleWorkers {
-			close(calls)
-		} else {
-			l.idle = append(l.idle, calls)
-		}
-		l.mu.Unlock()
-		l.running.Add(-1)
-		c.response <- resp
-	}
-}
-
-func (l *Local) serve(ctx *fasthttp.RequestCtx, c localCall) *http.Response {
-	defer ctx.Request.Reset()
-	defer ctx.Response.Reset()
-	h := &ctx.Request.Header
-	h.SetMethod(c.request.Method)
-	h.SetRequestURI(c.request.URL.RequestURI())
-	h.SetHost(c.request.URL.Host)
-	for name, values := range c.request.Header {
-		for _, value := range values {
-			h.Add(name, value)
-		}
-	}
-	h.SetContentLength(len(c.body))
-	if len(c.body) > l.server.HeaderReceived(h).MaxRequestBodySize {
-		l.server.ErrorHandler(ctx, fasthttp.ErrBodyTooLarge)
-	} else {
-		ctx.Request.SetBodyRaw(c.body)
-		l.server.Handler(ctx)
-	}
-	body := bytes.Clone(ctx.Response.Body())
-	resp := &http.Response{
-		StatusCode: ctx.Response.StatusCode(), Header: http.Header{}, Request: c.request,
-		Body: io.NopCloser(bytes.NewReader(body)), ContentLength: int64(len(body)),
-	}
-	for name, value := range ctx.Response.Header.All() {
-		resp.Header.Add(string(name), string(value))
-	}
-	return resp
 }

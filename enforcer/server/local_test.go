@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"strings"
 	"sync"
@@ -14,53 +13,37 @@ import (
 )
 
 // localTo returns a Local to handler, behind the data plane's answer to a body over maxBodyBytes.
-func localTo(t *testing.T, handler fasthttp.RequestHandler) *Local {
+func localTo(handler fasthttp.RequestHandler) *Local {
 	s := &server{log: quiet, metrics: newMetrics(nil)}
-	l := NewLocal(&fasthttp.Server{Handler: handler, ErrorHandler: s.handleBroken, HeaderReceived: func(*fasthttp.RequestHeader) fasthttp.RequestConfig {
+	return NewLocal(&fasthttp.Server{Handler: handler, ErrorHandler: s.handleBroken, HeaderReceived: func(*fasthttp.RequestHeader) fasthttp.RequestConfig {
 		return fasthttp.RequestConfig{MaxRequestBodySize: maxBodyBytes}
 	}})
-	t.Cleanup(func() { mustDo(t, l.Close(context.Background())) })
-	return l
 }
 
 // postLocal returns the response's status, Retry-After and body.
-func postLocal(ctx context.Context, l *Local, token, body string) (string, error) {
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://n1/v1/a%2Fb?ack=node", strings.NewReader(body))
-	if err != nil {
-		return "", err
-	}
-	if token != "" {
-		req.Header.Set("Authorization", token)
-	}
-	resp, err := l.RoundTrip(req)
-	if err != nil {
-		return "", err
-	}
-	defer resp.Body.Close()
-	got, err := io.ReadAll(resp.Body)
-	return fmt.Sprintf("%d|%s|%s", resp.StatusCode, resp.Header.Get("Retry-After"), got), err
+func postLocal(l *Local, token, body string) string {
+	status, _, retryAfter, got := l.Post("/v1/a%2Fb?ack=node", token, typeJSON, []byte(body))
+	return fmt.Sprintf("%d|%s|%s", status, retryAfter, got)
 }
 
 func TestLocalRequestsSeeNothingOfEachOther(t *testing.T) {
-	l := localTo(t, func(ctx *fasthttp.RequestCtx) {
-		token := ctx.Request.Header.Peek("Authorization")
-		if len(token) > 0 {
+	l := localTo(func(ctx *fasthttp.RequestCtx) {
+		if len(ctx.Request.Body()) > 0 {
 			ctx.SetStatusCode(http.StatusTooManyRequests)
-			ctx.Response.Header.SetBytesV("Retry-After", token)
+			ctx.Response.Header.SetBytesV("Retry-After", ctx.Request.Header.Peek("Authorization"))
 		}
 		fmt.Fprintf(ctx, "%s %s %s %s", ctx.Method(), ctx.URI().PathOriginal(), ctx.QueryArgs().Peek("ack"), ctx.Request.Body())
 	})
 	var all sync.WaitGroup
-	for caller := range 2 * maxIdleWorkers {
+	for caller := range 64 {
 		all.Go(func() {
 			for n := range 6 {
-				token, body, status := "", "", http.StatusOK
+				body, want := "", "200||POST /v1/a%2Fb node "
 				if n%2 == 0 {
-					token, body, status = fmt.Sprint(caller), fmt.Sprint(caller, n), http.StatusTooManyRequests
+					body, want = fmt.Sprint(caller, n), fmt.Sprintf("429|Bearer %d|POST /v1/a%%2Fb node %[1]d %d", caller, n)
 				}
-				want := fmt.Sprintf("%d|%s|POST /v1/a%%2Fb node %s", status, token, body)
-				if got, err := postLocal(t.Context(), l, token, body); got != want || err != nil {
-					t.Errorf("got %q, %v; want %q", got, err, want)
+				if got := postLocal(l, fmt.Sprint(caller), body); got != want {
+					t.Errorf("got %q, want %q", got, want)
 				}
 			}
 		})
@@ -69,26 +52,26 @@ func TestLocalRequestsSeeNothingOfEachOther(t *testing.T) {
 }
 
 func TestLocalKeepsTheLimitOfABody(t *testing.T) {
-	l := localTo(t, func(*fasthttp.RequestCtx) {})
+	l := localTo(func(*fasthttp.RequestCtx) {})
 	for size, want := range map[int]string{maxBodyBytes: "200|", maxBodyBytes + 1: "413|"} {
-		if got, err := postLocal(t.Context(), l, "", strings.Repeat(" ", size)); !strings.HasPrefix(got, want) || err != nil {
-			t.Errorf("%d bytes: %q, %v; want %s", size, got, err, want)
+		if got := postLocal(l, "", strings.Repeat(" ", size)); !strings.HasPrefix(got, want) {
+			t.Errorf("%d bytes: %q, want %s", size, got, want)
 		}
 	}
 }
 
-func TestALocalCallerCanGiveUpAndCloseWaitsForItsHandler(t *testing.T) {
-	ctx, giveUp := context.WithCancel(t.Context())
+func TestLocalWaitsForItsHandlers(t *testing.T) {
+	running, began := context.WithCancel(t.Context())
 	release := make(chan struct{})
-	defer close(release)
-	l := localTo(t, func(*fasthttp.RequestCtx) {
-		giveUp()
+	l := localTo(func(*fasthttp.RequestCtx) {
+		began()
 		<-release
 	})
-	if _, err := postLocal(ctx, l, "", ""); !errors.Is(err, context.Canceled) {
-		t.Errorf("the caller got %v", err)
+	go postLocal(l, "", "")
+	<-running.Done()
+	if err := l.Wait(running); !errors.Is(err, context.Canceled) {
+		t.Errorf("Wait returned %v while a handler runs", err)
 	}
-	if err := l.Close(ctx); !errors.Is(err, context.Canceled) {
-		t.Errorf("Close returned %v while a handler runs", err)
-	}
+	close(release)
+	mustDo(t, l.Wait(t.Context()))
 }

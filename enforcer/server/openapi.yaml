@@ -467,6 +467,7 @@ components:
         request_url: {type: string, description: Where the key's owner can request a raise.}
         fallback: {type: string, description: A model that a policy names to try instead.}
         holds: {type: string, enum: [full], description: A policy asks you to reserve the whole output limit.}
+        priced: {type: boolean, description: 'If allowed, the price book has a price for all of the call''s usage.'}
         allow_unpriced: {type: boolean, description: A policy allows calls without a price under a hard dollar limit.}
         refuse_unpriced_tools: {type: boolean, description: A policy asks you to refuse requests that offer a hosted tool without a price.}
         derived:

@@ -189,9 +189,18 @@ func (s *server) handleBroken(ctx *fasthttp.RequestCtx, err error) {
 	s.fail(ctx, p)
 }
 
+// A response repeats this header, so that a client notices one that belongs to another request.
+const (
+	headerRequest = "Bursar-Request"
+	maxRequestID  = 64 // bytes
+)
+
 // handle answers one request.
 func (s *server) handle(ctx *fasthttp.RequestCtx) {
 	defer s.recover(ctx)
+	if id := ctx.Request.Header.Peek(headerRequest); len(id) > 0 && len(id) <= maxRequestID {
+		ctx.Response.Header.SetBytesV(headerRequest, id)
+	}
 	if hasTransferEncoding(ctx.Request.Header.RawHeaders()) {
 		ctx.SetConnectionClose()
 		s.fail(ctx, errChunked)

@@ -582,7 +582,7 @@ func (n *Node) endData(ctx context.Context) error {
 	defer cancel()
 	err := n.data.ShutdownWithContext(patience)
 	if n.local != nil {
-		err = cmp.Or(err, n.local.Close(patience))
+		err = cmp.Or(err, n.local.Wait(patience))
 	}
 	if errors.Is(err, context.DeadlineExceeded) {
 		n.log.Warn("connections to the data plane are cut off: the node is stopping")
