@@ -63,28 +63,35 @@ var steps = func() (t stepTable) {
 }()
 
 // run returns the quarters of s, which follows the entry at.
-func (t *stepTable) run(at uint16, s []byte) (quarters int) {
+func (t *stepTable) run(at uint, s []byte) (quarters int) {
 	for _, c := range s {
-		at = t[at&stateMask|uint16(c)]
+		at = uint(t[at&stateMask|uint(c)])
 		quarters += int(byte(at))
 	}
 	return quarters
 }
 
 // runLanes is run from the start, over four parts of s at once: each step has to wait for the one before it.
-func (t *stepTable) runLanes(s []byte) (quarters int) {
+func (t *stepTable) runLanes(s []byte) int {
 	i := cutFrom(s, len(s)/4)
 	j := cutFrom(s, max(i, len(s)/2))
 	k := cutFrom(s, max(j, len(s)/4*3))
 	n := min(i, j-i, k-j, len(s)-k)
-	a, b, c, d := s[:n], s[i:][:n], s[j:][:n], s[k:][:n]
-	var w, x, y, z uint16
+	quarters, w, x, y, z := t.abreast(s[:n], s[i:], s[j:], s[k:])
+	return quarters + t.run(w, s[n:i]) + t.run(x, s[i+n:j]) + t.run(y, s[j+n:k]) + t.run(z, s[k+n:])
+}
+
+// abreast runs over a and as much of the others, and returns their last entries, too. By itself it has enough registers.
+func (t *stepTable) abreast(a, b, c, d []byte) (quarters int, w, x, y, z uint) {
+	b, c, d = b[:len(a)], c[:len(a)], d[:len(a)]
 	for m := range a {
-		w, x = t[w&stateMask|uint16(a[m])], t[x&stateMask|uint16(b[m])]
-		y, z = t[y&stateMask|uint16(c[m])], t[z&stateMask|uint16(d[m])]
+		w = uint(t[w&stateMask|uint(a[m])])
+		x = uint(t[x&stateMask|uint(b[m])])
+		y = uint(t[y&stateMask|uint(c[m])])
+		z = uint(t[z&stateMask|uint(d[m])])
 		quarters += int(byte(w + x + y + z))
 	}
-	return quarters + t.run(w, s[n:i]) + t.run(x, s[i+n:j]) + t.run(y, s[j+n:k]) + t.run(z, s[k+n:])
+	return quarters, w, x, y, z
 }
 
 // cutFrom returns the first index from i on where the text before makes no difference, or len(s). i is not 0.

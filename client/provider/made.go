@@ -7,7 +7,7 @@ const maxMadeLine = 1 << 20
 
 // MayMakeObjects reports whether the response can bring stored objects besides itself.
 func (r *Request) MayMakeObjects() bool {
-	return r.Kept() || r.Background || len(r.Tools) > 0 || r.Endpoint.kind == chat && bytes.Contains(r.body, []byte(`"modalities"`))
+	return r.Kept() || r.Background || len(r.Tools) > 0 || r.Endpoint.kind == chat && r.hasModalities
 }
 
 // Made finds the stored objects that a response has made. It looks only where the provider writes: what a

@@ -50,6 +50,7 @@ type Request struct {
 	references     *referenceWalk // nil: not looked for yet
 	threaded       bool           // Anthropic stores the conversation
 	alwaysSearches bool           // a chat with web_search_options
+	hasModalities  bool           // a chat that may be answered with audio, which is stored
 	largeContainer bool           // with more memory than the price book's
 	discounted     bool           // a background response with a completion window
 	marks          marks          // what it asks for that is billed and has no price
@@ -246,6 +247,8 @@ func (r *Request) readTerm(name string, value []byte) error {
 	case "web_search_options":
 		r.alwaysSearches = !isNull(value)
 		r.SearchContext = cmp.Or(unquote(member(value, "search_context_size")), r.SearchContext)
+	case "modalities":
+		r.hasModalities = true
 	case "background_options":
 		window := unquote(member(value, "completion_window"))
 		r.discounted = window != "" && window != "soonest"
