@@ -31,6 +31,7 @@ type gatewayCmd struct {
 	Endpoint      []string      `help:"Data plane URL of a node; repeatable." env:"BURSAR_ENDPOINT" default:"http://127.0.0.1:7070" placeholder:"URL"`
 	GatewayAddr   string        `help:"Address that the gateway listens on." default:"127.0.0.1:7060"`
 	MetricsAddr   string        `help:"Address to serve /metrics on. Default: off." placeholder:"HOST:PORT"`
+	PprofAddr     string        `help:"Serve the runtime's profiles below /debug/pprof/; only on loopback. Default: off." name:"gateway-pprof-addr" placeholder:"HOST:PORT"`
 	DataDir       string        `help:"Directory for the journal of calls in progress, so that a crash neither loses nor doubles one. Each gateway needs its own. Default: bursar/gateway in the user's cache directory." placeholder:"DIR" type:"path"`
 	StopTimeout   time.Duration `help:"Deprecated: use --drain-timeout, which this replaces if it is given."`
 	StopDelay     time.Duration `help:"At shutdown, how long to keep serving while /readyz fails, so that load balancers stop sending traffic." default:"0s"`
@@ -81,7 +82,7 @@ Some coding agents need more: Codex a config file, the OpenAI Agents SDK OPENAI_
 // Validate implements kong's hook.
 func (c *gatewayCmd) Validate() error {
 	_, _, err := c.allowed()
-	err = errors.Join(err, c.callerFlags.check())
+	err = errors.Join(err, c.callerFlags.check(), validPprofAddr("--gateway-pprof-addr", c.PprofAddr))
 	if c.StopDelay < 0 || c.StopDelay > maxStopTimeout {
 		err = errors.Join(err, fmt.Errorf("--stop-delay %v: give 0 to %v", c.StopDelay, maxStopTimeout))
 	}
@@ -108,6 +109,7 @@ func networks(flag string, texts []string) (all outbound.Addresses, err error) {
 // Run runs the gateway until ctx ends.
 func (c *gatewayCmd) Run(ctx context.Context, root *cli) error {
 	log := node.NewLogger(os.Stderr, node.LogLevel(root.LogLevel, slog.LevelInfo))
+	defer node.GatewayGarbage()()
 	options, err := c.options(log)
 	if err != nil {
 		return err
@@ -131,6 +133,11 @@ func (c *gatewayCmd) Run(ctx context.Context, root *cli) error {
 	} else {
 		log.Info("the cluster's providers and log exports are not used: they need --master-key-file")
 	}
+	profiles, err := startPprof("--gateway-pprof-addr", c.PprofAddr, log)
+	if err != nil {
+		return err
+	}
+	defer profiles.close()
 	edge, metrics, err := c.openEdge(log)
 	if err != nil {
 		return err

@@ -25,27 +25,27 @@ const (
 type pprofServer struct{ server *http.Server }
 
 // validPprofAddr returns why an address may not serve profiles, or nil. An empty address is valid.
-func validPprofAddr(addr string) error {
+func validPprofAddr(flag, addr string) error {
 	if addr == "" {
 		return nil
 	}
 	if _, _, err := node.SplitAddr(addr); err != nil {
-		return fmt.Errorf("--pprof-addr %q: %w", addr, err)
+		return fmt.Errorf("%s %q: %w", flag, addr, err)
 	}
 	if !isLoopback(addr) {
-		return fmt.Errorf("--pprof-addr %q is refused because it is not a loopback address: profiles show what the node holds in memory; use 127.0.0.1:PORT and reach it over SSH", addr)
+		return fmt.Errorf("%s %q is refused because it is not a loopback address: profiles show what the process holds in memory; use 127.0.0.1:PORT and reach it over SSH", flag, addr)
 	}
 	return nil
 }
 
 // startPprof serves profiles on addr. Without an address it does nothing.
-func startPprof(addr string, log *slog.Logger) (*pprofServer, error) {
+func startPprof(flag, addr string, log *slog.Logger) (*pprofServer, error) {
 	if addr == "" {
 		return &pprofServer{}, nil
 	}
 	l, err := net.Listen("tcp", addr)
 	if err != nil {
-		return nil, fmt.Errorf("--pprof-addr: %w", err)
+		return nil, fmt.Errorf("%s: %w", flag, err)
 	}
 	runtime.SetMutexProfileFraction(mutexSampled)
 	runtime.SetBlockProfileRate(int(blockSampled))

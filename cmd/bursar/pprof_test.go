@@ -10,7 +10,7 @@ import (
 
 func TestProfilesAreServedUntilClosed(t *testing.T) {
 	var logged bytes.Buffer
-	p, err := startPprof("127.0.0.1:0", slog.New(slog.NewJSONHandler(&logged, nil)))
+	p, err := startPprof("--pprof-addr", "127.0.0.1:0", slog.New(slog.NewJSONHandler(&logged, nil)))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -32,7 +32,7 @@ func TestProfilesAreServedUntilClosed(t *testing.T) {
 		resp.Body.Close()
 		t.Errorf("%s answers after the end", url)
 	}
-	if none, err := startPprof("", nil); err != nil || none.close() != nil {
+	if none, err := startPprof("--pprof-addr", "", nil); err != nil || none.close() != nil {
 		t.Errorf("no address: %v", err)
 	}
 }

@@ -129,7 +129,7 @@ func (c *serveCmd) validateAddresses() error {
 	if host, port, err := node.SplitAddr(c.PeerAdvertiseAddr); c.PeerAdvertiseAddr != "" && (err != nil || host == "" || port == 0) {
 		errs = append(errs, fmt.Errorf("--peer-advertise-addr %q: give what the other nodes dial as host:port", c.PeerAdvertiseAddr))
 	}
-	errs = append(errs, validPprofAddr(c.PprofAddr))
+	errs = append(errs, validPprofAddr("--pprof-addr", c.PprofAddr))
 	for _, addr := range c.Join {
 		if host, port, err := node.SplitAddr(addr); err != nil || host == "" || port == 0 {
 			errs = append(errs, fmt.Errorf("--join %q: give the gossip address of a node as host:port", addr))
@@ -236,7 +236,7 @@ func (c *serveCmd) Run(ctx context.Context, root *cli) error {
 	if err != nil {
 		return err
 	}
-	profiles, err := startPprof(c.PprofAddr, log)
+	profiles, err := startPprof("--pprof-addr", c.PprofAddr, log)
 	if err != nil {
 		return err
 	}

@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"os"
+	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
 	"time"
@@ -34,6 +35,21 @@ func gcPercent(live uint64) int {
 
 // garbageGiven reports whether the operator has set GOGC.
 func garbageGiven() bool { return os.Getenv("GOGC") != "" }
+
+// GatewayGarbage sets how much garbage a process may have that is only a gateway, until undo is called: 32 MiB and
+// half of what is live. Go's own setting would collect every hundred calls while there are few streams, and
+// double the memory of many. Nothing touches the ballast, so it is not resident.
+func GatewayGarbage() (undo func()) {
+	const percent, ballastBytes = 50, 64 << 20
+	if garbageGiven() || os.Getenv("GOMEMLIMIT") != "" { // the ballast would count against that limit
+		return func() {}
+	}
+	ballast, before := make([]byte, ballastBytes), debug.SetGCPercent(percent)
+	return func() {
+		debug.SetGCPercent(before)
+		runtime.KeepAlive(ballast)
+	}
+}
 
 // whileLoading calls f, which reads memory that stays, and lets the heap grow meanwhile.
 func whileLoading(f func() error) error {
