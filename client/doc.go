@@ -101,7 +101,7 @@
 //	hold.go, grow.go, tools.go, prefixes.go, habits.go    what such a call holds, and when it holds more
 //	spare.go, interrupt.go, standby.go, readiness.go    such a call when a node restarts, its process stops, or no node answers
 //	batch.go, batch_hold.go  a provider's batch at a gateway: its holds, and the events of its results
-//	route.go, priced.go      the names that price it, and calls without a price
+//	route.go, priced.go, quote_queue.go    the names that price it, calls without a price, and its cost header
 //	deliver.go, later.go, watch.go, void.go, older.go    stale connections, stored responses, lost checks, older nodes
 //	admin*.go, prices.go, statement.go, rejected.go, unattributed.go, uncertain.go        Admin: the control plane
 //	setup.go                 the first owner of a cluster; tests of providers and of the gateway

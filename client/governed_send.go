@@ -206,7 +206,7 @@ func (g *Governed) finishWith(a *provider.Answer, resp *http.Response) {
 		if _, plain := e.Plain(); plain { // an older node can price it, too
 			quote = g.t.quote
 		}
-		if q, err := quote(ctx, quoteOf(e)); err == nil && q.Priced {
+		if q, err := g.t.quotes.ask(ctx, g.t.Client, quoteOf(e), quote); err == nil && q.Priced {
 			resp.Header.Set(HeaderCost, Dollars(q.USD))
 		}
 	}

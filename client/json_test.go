@@ -55,7 +55,7 @@ func fillIn(r *rand.Rand, v reflect.Value, text string) {
 }
 
 func writesAsTheLibrary(t *testing.T, seed uint64, text string) {
-	for _, v := range []any{new(Event), new(CheckRequest), new(QuoteRequest)} {
+	for _, v := range []any{new(Event), new(CheckRequest), new(QuoteRequest), new(quoteRequests)} {
 		fillIn(rand.New(rand.NewPCG(seed, 0)), reflect.ValueOf(v).Elem(), text)
 		got, err := marshalJSON(v)
 		want, wantErr := json.Marshal(v)

@@ -22,6 +22,10 @@ func marshalJSON(v any) ([]byte, error) {
 		w.check(v)
 	case *QuoteRequest:
 		w.quote(v)
+	case *quoteRequests:
+		w.b = append(w.b, '{')
+		writeList(&w, "items", v.Items, func(q QuoteRequest) { w.quote(&q) })
+		w.b = append(w.b, '}')
 	default:
 		return json.Marshal(v)
 	}
@@ -140,14 +144,16 @@ func (w *jsonWriter) flag(name string, set bool) {
 	}
 }
 
-func (w *jsonWriter) list(name string, all []string) {
+func (w *jsonWriter) list(name string, all []string) { writeList(w, name, all, w.string) }
+
+func writeList[V any](w *jsonWriter, name string, all []V, value func(V)) {
 	if len(all) == 0 {
 		return
 	}
 	w.key(name)
-	for i, s := range all {
+	for i, v := range all {
 		w.b = append(w.b, "[,"[min(i, 1)])
-		w.string(s)
+		value(v)
 	}
 	w.b = append(w.b, ']')
 }

@@ -64,6 +64,7 @@ type Transport struct {
 	prefixes    memo[prefixKey, prefix]
 	gambles     gambles
 	strict      memo[[2]string, bool] // servers that reject stream_options, by account and address
+	quotes      quoteQueue
 	late        late
 	interrupted interruption
 	waiting     atomic.Int64 // calls that wait until other calls' holds end

@@ -169,9 +169,7 @@ func TestFailingOpenIsOnlyForWhatWasLatelyAllowed(t *testing.T) {
 		time.Sleep(recentlyAllowed)
 		r.chat(200)
 		r.chat(200, "Authorization", "Bearer refused")
-		r.node.mu.Lock()
 		r.node.with(func() { r.node.blocks = "m" })
-		r.node.mu.Unlock()
 		r.chat(403, "Authorization", "Bearer refused")
 
 		r.refuses.Store(new("/v1/check")) // busy, and not away

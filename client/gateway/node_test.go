@@ -31,6 +31,7 @@ type node struct {
 
 	unpriced string // a model without a price
 	dollars  bool   // a hard budget in dollars applies
+	quotes   int    // that were asked for
 	full     bool   // a policy wants whole answers held
 
 	prices    map[string]price               // not nil: the budget is one of dollars; see node_prices_test.go
@@ -69,7 +70,7 @@ func (n *node) take(id string, amount int64) *client.CheckResponse {
 	n.most = max(n.most, n.used+n.held())
 	until := time.Now().Add(time.Minute)
 	d := &client.CheckResponse{Allowed: true, Code: client.CodeOK, Reservation: id, ExpiresAt: &until}
-	d.AllowUnpriced, d.RefuseUnpricedTools = n.policy.AllowUnpriced, n.policy.RefuseUnpricedTools
+	d.Priced, d.AllowUnpriced, d.RefuseUnpricedTools = n.policy.Priced, n.policy.AllowUnpriced, n.policy.RefuseUnpricedTools
 	return d
 }
 
@@ -181,12 +182,15 @@ func (n *node) serve(w http.ResponseWriter, r *http.Request) {
 	case r.URL.Path == "/v1/quote":
 		var q client.QuoteRequest
 		read.Decode(&q)
-		if answer = (client.Quote{USD: 1500 * (tokens(q.Usage) + q.Usage["output_images"]), Priced: true}); q.Model == n.unpriced {
-			answer = client.Quote{}
+		answer = n.anyQuote(q)
+	case r.URL.Path == "/v1/gateway/quotes":
+		var in client.List[client.QuoteRequest]
+		read.Decode(&in)
+		var out client.List[client.Quote]
+		for _, q := range in.Items {
+			out.Items = append(out.Items, n.anyQuote(q))
 		}
-		if n.prices != nil {
-			answer = n.quote(q)
-		}
+		answer = out
 	case strings.HasSuffix(id, "/extend"):
 		var grow client.ExtendRequest
 		read.Decode(&grow)
@@ -197,6 +201,16 @@ func (n *node) serve(w http.ResponseWriter, r *http.Request) {
 	}
 	w.Header().Set("Content-Type", "application/json")
 	json.NewEncoder(w).Encode(answer)
+}
+
+func (n *node) anyQuote(q client.QuoteRequest) client.Quote {
+	switch n.quotes++; {
+	case n.prices != nil:
+		return n.quote(q)
+	case q.Model == n.unpriced:
+		return client.Quote{}
+	}
+	return client.Quote{USD: 1500 * (tokens(q.Usage) + q.Usage["output_images"]), Priced: true}
 }
 
 func (n *node) ingest(events []client.Event) client.IngestResponse {

@@ -284,9 +284,7 @@ func TestAnOlderNodeStillKnowsResponses(t *testing.T) {
 		s := newStore(t, on)
 		s.must("acme", `POST /v1/responses {"model":"m","input":"x"}`)
 		time.Sleep(time.Second)
-		s.node.mu.Lock()
 		s.node.with(func() { s.node.older = true })
-		s.node.mu.Unlock()
 		s.must("acme", `GET /v1/responses/resp_1`)
 	})
 }

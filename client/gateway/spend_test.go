@@ -25,6 +25,23 @@ func TestAModelWithoutAPriceIsNoWayPastABudgetInDollars(t *testing.T) {
 	}
 }
 
+func TestACallIsQuotedUnlessItsCheckHasPricedAllOfIt(t *testing.T) {
+	for _, c := range []struct {
+		priced bool
+		tier   string
+		quotes int
+	}{{false, "auto", 1}, {true, "auto", 0}, {true, "flex", 0}, {true, "unheard-of", 1}} {
+		r := newRig(t, 0, demo.Options{}, nil)
+		r.node.with(func() { r.node.policy.Priced = c.priced })
+		status, _, body := r.post("/v1/chat/completions", `{"model":"m","stream":true,"service_tier":"`+c.tier+`",`+ask+`}`)
+		r.node.with(func() {
+			if status != 200 || r.node.quotes != c.quotes {
+				t.Errorf("%+v: %d quotes, %d %s", c, r.node.quotes, status, body)
+			}
+		})
+	}
+}
+
 func TestAPolicyMayWantAWholeAnswerHeld(t *testing.T) {
 	for _, full := range []bool{false, true} {
 		r := newRig(t, 50_000, demo.Options{}, nil)

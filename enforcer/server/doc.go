@@ -16,6 +16,7 @@
 //	openapi.go                the OpenAPI document, from openapi.yaml
 //	metrics.go                what was answered, and the enforcer's figures
 //	deadline.go, linger.go    connections
+//	quote.go                  what usage costs
 //	local.go                  requests from the same process, without a connection
 //
 // The tests that need a running enforcer are the http_*_test.go files of package enforcer.

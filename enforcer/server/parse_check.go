@@ -371,35 +371,3 @@ func (p *requestParser) emptyBody(body []byte, msgpack bool) error {
 	}
 	return err
 }
-
-// quote reads the body of a quote. It has the fields of a check that matter for the price.
-func (p *requestParser) quote(body []byte, msgpack bool) (*enforcer.Call, error) {
-	p.calls = append(p.calls, enforcer.Call{})
-	c := &p.calls[0]
-	v, err := p.parse(body, msgpack)
-	if err != nil {
-		return nil, err
-	}
-	var seen fieldSet
-	p.quoting = true
-	v.fields(func(name []byte, f value) {
-		bit := checkField(name)
-		if bit&(checkModel|checkTier|checkUsage|checkParts|checkAlternatives|conditionFields) == 0 {
-			p.unknown(name)
-		} else if p.once(&seen, bit, name) && f.kind() != kindNull {
-			p.callField(c, bit, f)
-		}
-	})
-	if p.noteOddTier(c.Model); len(p.problems) == 0 {
-		p.modelOfCall(c)
-	}
-	for _, needed := range []struct {
-		field  string
-		absent bool
-	}{{"model", len(c.Model) == 0}, {"usage", len(c.Usage)+len(c.Parts) == 0}} {
-		if needed.absent && len(p.problems) == 0 {
-			p.problem(needed.field, "is required")
-		}
-	}
-	return c, nil
-}

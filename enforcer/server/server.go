@@ -131,7 +131,7 @@ func (s *server) limits(h *fasthttp.RequestHeader) fasthttp.RequestConfig {
 		uri = uri[:i]
 	}
 	switch string(uri) {
-	case pathIngest, pathChecks, pathPutResponses, pathProviderHealth:
+	case pathIngest, pathChecks, pathQuotes, pathPutResponses, pathProviderHealth:
 		c.MaxRequestBodySize = maxListBodyBytes
 	}
 	return c
@@ -284,6 +284,8 @@ func (s *server) route(ctx *fasthttp.RequestCtx) *problem {
 		return s.post(ctx, account, at, (*server).ingest, queryAck)
 	case pathQuote:
 		return s.post(ctx, account, at, (*server).quote)
+	case pathQuotes:
+		return s.post(ctx, account, at, (*server).quotes)
 	case pathSetup:
 		return s.post(ctx, account, at, (*server).setup)
 	case pathHolder:

@@ -82,3 +82,15 @@ func TestMoreThanCanBeAnsweredIsTurnedAway(t *testing.T) {
 		}
 	}
 }
+
+func TestAResponseRepeatsTheRequestsNumber(t *testing.T) {
+	s := &server{log: quiet, metrics: newMetrics(nil)}
+	for sent, want := range map[string]string{"": "", "1x2": "1x2", strings.Repeat("7", maxRequestID+1): ""} {
+		var ctx fasthttp.RequestCtx
+		ctx.Request.SetRequestURI(pathHealth)
+		ctx.Request.Header.Set("bursar-request", sent)
+		if s.handle(&ctx); string(ctx.Response.Header.Peek("Bursar-Request")) != want {
+			t.Errorf("for %q: %s", sent, &ctx.Response.Header)
+		}
+	}
+}

@@ -1,0 +1,113 @@
+package server
+
+import (
+	"cmp"
+
+	"github.com/valyala/fasthttp"
+
+	"github.com/bursar-dev/bursar/enforcer"
+)
+
+// pathQuotes is for gateways, which quote every call that ends and send those of a moment together.
+const pathQuotes = "/v1/gateway/quotes"
+
+// quote answers POST /v1/quote: what usage of a model costs at the present prices. It decides
+// nothing and charges nothing.
+func (s *server) quote(r *request) *problem {
+	c, err := r.parser.quote(r.ctx.Request.Body(), r.msgpack)
+	if p := r.wrong(err); p != nil {
+		return p
+	}
+	if p := s.writeQuote(r, c); p != nil {
+		return p
+	}
+	r.send(fasthttp.StatusOK)
+	return nil
+}
+
+// quotes answers {"items":[…]} with the quotes in their order, or with the first problem.
+func (s *server) quotes(r *request) (failed *problem) {
+	p, w := r.parser, &r.answer
+	v, err := p.parse(r.ctx.Request.Body(), r.msgpack)
+	if err != nil {
+		return r.wrong(err)
+	}
+	w.begin(true)
+	w.key("items")
+	w.begin(false)
+	p.list(v, "items", maxChecks, func(item value) {
+		if item.kind() != kindObject {
+			p.problem("", "must be an object")
+		} else if c := p.quoted(item); failed == nil && len(p.problems) == 0 {
+			w.item()
+			failed = s.writeQuote(r, c)
+		}
+	})
+	if failed = cmp.Or(failed, r.wrong(nil)); failed == nil {
+		w.end(false)
+		w.end(true)
+		r.send(fasthttp.StatusOK)
+	}
+	return failed
+}
+
+// writeQuote prices the call that the parser has read last.
+func (s *server) writeQuote(r *request, c *enforcer.Call) *problem {
+	q, err := s.e.Quote(c)
+	if err != nil {
+		return s.problem(err, "")
+	}
+	if m := r.parser.missing; m.What != "" {
+		m.Model = cmp.Or(m.Model, string(c.Model))
+		q.Lacks(m)
+	}
+	w := &r.answer
+	w.begin(true)
+	w.intField("usd", q.Nano)
+	w.boolField("priced", q.Complete)
+	w.intField("price_version", int64(q.Version))
+	for _, f := range [...][2]string{{"price_model", q.Model}, {"unpriced", q.Missing.What}, {"unpriced_model", q.Missing.Model}, {"unpriced_name", q.Missing.Name}} {
+		if f[1] != "" {
+			w.stringField(f[0], f[1])
+		}
+	}
+	w.end(true)
+	return nil
+}
+
+// quote reads the body of a quote.
+func (p *requestParser) quote(body []byte, msgpack bool) (*enforcer.Call, error) {
+	v, err := p.parse(body, msgpack)
+	if err != nil {
+		return nil, err
+	}
+	return p.quoted(v), nil
+}
+
+// quoted reads an object with the fields of a check that matter for the price. The call is valid until the next.
+func (p *requestParser) quoted(v value) *enforcer.Call {
+	p.calls, p.oddTier, p.missing = append(p.calls[:0], enforcer.Call{}), nil, enforcer.Missing{}
+	c := &p.calls[0]
+	var seen fieldSet
+	p.quoting = true
+	v.fields(func(name []byte, f value) {
+		bit := checkField(name)
+		if bit&(checkModel|checkTier|checkUsage|checkParts|checkAlternatives|conditionFields) == 0 {
+			p.unknown(name)
+		} else if p.once(&seen, bit, name) && f.kind() != kindNull {
+			p.callField(c, bit, f)
+		}
+	})
+	if p.noteOddTier(c.Model); len(p.problems) == 0 {
+		p.modelOfCall(c)
+	}
+	for _, needed := range []struct {
+		field  string
+		absent bool
+	}{{"model", len(c.Model) == 0}, {"usage", len(c.Usage)+len(c.Parts) == 0}} {
+		if needed.absent && len(p.problems) == 0 {
+			p.problem(needed.field, "is required")
+		}
+	}
+	return c
+}
