@@ -21,6 +21,7 @@
 //
 //	machine.go, view.go       open, close, read
 //	apply.go, txn.go          entries to outcomes; one entry
+//	id_filter.go              which event ids are certainly new
 //	tail.go                   what was applied and is not in the store yet
 //	pending.go, wait.go, memory.go, checksum.go
 //
