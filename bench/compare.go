@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/oklog/ulid/v2"
+
+	"github.com/bursar-dev/bursar/internal/pause"
 )
 
 // Comparison measures a Bursar cluster and what people use in its place in one
@@ -35,6 +37,7 @@ const (
 	maxRounds      = 100
 	maxConnections = 512
 	compareWarmUp  = 300 * time.Millisecond // before each measurement
+	compareRest    = 2 * time.Second        // so that what one has put off does not slow the next
 	compareHoldMS  = 1_000                  // reservations end by themselves: nothing settles them
 )
 
@@ -55,11 +58,12 @@ func (c *Comparison) Validate() error {
 
 // contender is one thing that is measured.
 type contender struct {
-	name   string
-	bursar bool
-	record bool // it records batches; else it decides calls
-	do     func(ctx context.Context, w *loadWorker, i int) error
-	next   atomic.Int64 // numbers calls over all rounds, so that no event id comes twice
+	name    string
+	bursar  bool
+	lingers bool // it goes on working afterwards: reservations expire, and the store compacts
+	record  bool // it records batches; else it decides calls
+	do      func(ctx context.Context, w *loadWorker, i int) error
+	next    atomic.Int64 // numbers calls over all rounds, so that no event id comes twice
 }
 
 // Run measures everybody in every round.
@@ -100,6 +104,9 @@ func (c *Comparison) Run(ctx context.Context) (*CompareReport, error) {
 				return nil, fmt.Errorf("%s: %w", all[i].name, err)
 			}
 			rep.Contenders[i].Measured = append(rep.Contenders[i].Measured, m)
+			if all[i].lingers && !pause.For(ctx, min(c.Each, compareRest)) {
+				return nil, ctx.Err()
+			}
 		}
 	}
 	return rep, nil
@@ -162,7 +169,7 @@ func (c *Comparison) contenders(ctx context.Context) ([]*contender, error) {
 	}
 	all := []*contender{
 		{name: "Bursar check", bursar: true, do: decide(bursar, KindCheck)},
-		{name: "Bursar check + reserve", bursar: true, do: decide(bursar, KindReserve)},
+		{name: "Bursar check + reserve", bursar: true, lingers: true, do: decide(bursar, KindReserve)},
 		{name: "bare fasthttp handler (the floor)", do: decide(floor, KindCheck)},
 	}
 	tree := StoreBudgets{Chains: l.Ladder.chains(l.Account), Limit: ladderLimit}
@@ -173,7 +180,7 @@ func (c *Comparison) contenders(ctx context.Context) ([]*contender, error) {
 		all = append(all, &contender{name: s.Name(), do: charge(s)})
 	}
 	run := ulid.Make().String()
-	all = append(all, &contender{name: "Bursar ingest, quorum", bursar: true, record: true, do: func(_ context.Context, w *loadWorker, i int) error {
+	all = append(all, &contender{name: "Bursar ingest, quorum", bursar: true, lingers: true, record: true, do: func(_ context.Context, w *loadWorker, i int) error {
 		bursar.ingest(&w.call, run, i*c.Batch, c.Batch, func() int { return w.pick.pick(0) })
 		return granted(bursar.send(&w.call, KindIngest, i))
 	}})
