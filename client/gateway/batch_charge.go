@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 
 	"github.com/bursar-dev/bursar/client"
@@ -182,8 +183,8 @@ func (g *Gateway) sendCharges(ctx context.Context, b *batch, wanted func(client.
 		for _, why := range answer.Rejected {
 			if why.Code == codeConflict {
 				conflicts = append(conflicts, why.ID)
-			} else {
-				g.log.Error("the ledger refuses a result of a batch", "event", why.ID, "batch", b.Remote, "account", b.Account, "code", why.Code, "detail", why.Detail)
+			} else if i := slices.IndexFunc(some, func(e client.Event) bool { return e.ID == why.ID }); i >= 0 {
+				logRejected(g.log.With("batch", b.Remote), some[i], why)
 			}
 		}
 		if answer.Accepted == len(some) { // a repetition is not counted again

@@ -1,8 +1,6 @@
 package gateway
 
 import (
-	"bufio"
-	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -59,23 +57,7 @@ func (d batchDir) path(id, ext string) string { return filepath.Join(string(d), 
 
 // write replaces a file by what fill writes, unless that fails.
 func (d batchDir) write(id, ext string, fill func(*json.Encoder) error) error {
-	next := d.path(id, ext+"-next")
-	f, err := os.OpenFile(next, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
-	if err != nil {
-		return err
-	}
-	w := bufio.NewWriter(f)
-	if err := cmp.Or(fill(json.NewEncoder(w)), w.Flush(), f.Sync(), f.Close()); err != nil {
-		return errors.Join(err, os.Remove(next))
-	}
-	if err := os.Rename(next, d.path(id, ext)); err != nil {
-		return err
-	}
-	folder, err := os.Open(string(d))
-	if err != nil {
-		return err
-	}
-	return cmp.Or(folder.Sync(), folder.Close())
+	return replaceFile(d.path(id, ext), fill)
 }
 
 func (d batchDir) save(r *batchRecord) error {

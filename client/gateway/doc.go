@@ -52,6 +52,7 @@
 //
 //	gateway.go             Gateway, its options and its routes
 //	file.go, catalog.go    the providers file, and the models that providers list
+//	replace.go             files that outlive a crash of the machine
 //	room.go                a bound on the memory that bodies take
 //	count.go               token counts of streams that broke off
 //	journal_file.go, journal_check.go    the journal's format, and whether this version can read it

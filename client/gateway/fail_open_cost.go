@@ -53,34 +53,11 @@ func (a *allowance) read(dir string) error {
 // write changes the allowance once its file has the change.
 func (a *allowance) write(since time.Time, spent int64) error {
 	next := allowance{since, spent, a.dir}
-	text, err := json.Marshal(next)
-	if err == nil {
-		err = replaceFile(filepath.Join(a.dir, allowanceFile), text)
-	}
+	err := replaceFile(filepath.Join(a.dir, allowanceFile), func(to *json.Encoder) error { return to.Encode(next) })
 	if err == nil {
 		*a = next
 	}
 	return err
-}
-
-// replaceFile writes a file whole or not at all, so that it outlives a crash of the machine.
-func replaceFile(path string, text []byte) error {
-	f, err := os.OpenFile(path+".next", os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(text)
-	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
-		return err
-	}
-	if err := os.Rename(f.Name(), path); err != nil {
-		return err
-	}
-	if dir, err := os.Open(filepath.Dir(path)); err == nil {
-		_ = dir.Sync() // Windows cannot
-		dir.Close()
-	}
-	return nil
 }
 
 // tokenPrices bound what a model's calls cost, in billionths of a dollar. They are those of a prompt of a million

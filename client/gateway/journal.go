@@ -195,9 +195,15 @@ func (j *journal) rejected(e client.Event, why client.Rejection) {
 	if why.Code == "id_conflict" {
 		j.log.Warn("the ledger already has this call with different amounts", "event", e.ID, "account", e.Account, "usage", e.Usage, "basis", e.Basis)
 	} else {
-		j.log.Error("the ledger refuses a call", "event", e.ID, "account", e.Account, "code", why.Code, "detail", why.Detail)
+		logRejected(j.log, e, why)
 	}
 	j.end(e.ID)
+}
+
+// logRejected keeps the amounts of a call that the provider bills and the ledger does not have. Nothing else does.
+func logRejected(log *slog.Logger, e client.Event, why client.Rejection) {
+	log.Error("the ledger refuses a call: send it to /v1/ingest once the cause is fixed", "event", e.ID, "account", e.Account, "code", why.Code, "detail", why.Detail,
+		"at", e.At, "key", e.Key, "model", e.Model, "service_tier", e.ServiceTier, "usage", e.Usage, "parts", e.Parts)
 }
 
 // keepForNewerNode reports whether an event was refused because the node is older than this gateway. It
