@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"os"
+	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -103,6 +105,7 @@ func (g *GatewayCPU) Run(ctx context.Context) (*GatewayCPUReport, error) {
 
 // measure adds the rows of one shape.
 func (g *GatewayCPU) measure(ctx context.Context, h *http.Client, name string, report *GatewayCPUReport) error {
+	const storeDelay = 1100 * time.Millisecond
 	s, ok := shapes[name]
 	if !ok {
 		return fmt.Errorf("there is no shape %q: use small, stream or agent", name)
@@ -122,11 +125,17 @@ func (g *GatewayCPU) measure(ctx context.Context, h *http.Client, name string, r
 			if err != nil {
 				return fmt.Errorf("%s, %s call: %w", t.Name, name, err)
 			}
+			if at := slices.IndexFunc(t.Processes, func(pid int) bool { return runtime.GOOS == "linux" && !processRuns(pid) }); at >= 0 {
+				return fmt.Errorf("%s: there is no process %d", t.Name, t.Processes[at])
+			}
 			if t.Ledger {
 				report.Sent.add(calls, calls*s.input, calls*s.output)
 			}
 			if round > 0 {
 				rates[i] = append(rates[i], float64(calls)/time.Since(began).Seconds())
+				if t.Ledger { // a node writes to its store once a second
+					pause.For(ctx, min(length, storeDelay))
+				}
 				cpu[i] = append(cpu[i], float64((t.restedCPU(ctx)-before).Microseconds())/float64(calls))
 			}
 		}
@@ -141,6 +150,11 @@ func (g *GatewayCPU) measure(ctx context.Context, h *http.Client, name string, r
 		report.Rows = append(report.Rows, GatewayCPURow{name, t.Name, spreadOf(rates[i]), spreadOf(cpu[i]), spreadOf(over)})
 	}
 	return nil
+}
+
+func processRuns(pid int) bool {
+	_, err := os.Stat(fmt.Sprint("/proc/", pid))
+	return err == nil
 }
 
 // restedCPU returns the target's processor time once it has done what it put off, such as recording calls.

@@ -223,7 +223,7 @@ func (c *caller) try(ctx context.Context, deadline time.Time, e *endpoint, r *re
 // exchange sends r and reads the response. unsent is as of send.
 func (c *caller) exchange(ctx context.Context, timeout time.Duration, base string, r *request) (a *answer, unsent bool, err error) {
 	if c.local != nil && r.method == http.MethodPost {
-		return c.exchangeLocally(ctx, r)
+		return c.exchangeLocally(ctx, timeout, r)
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()

@@ -2,6 +2,8 @@ package client
 
 import "context"
 
+const pathQuote = "/v1/quote"
+
 // QuoteRequest is the body of POST /v1/quote.
 type QuoteRequest struct {
 	Model       string `json:"model"`
@@ -39,7 +41,7 @@ const (
 func (c *Client) Quote(ctx context.Context, req QuoteRequest) (Quote, error) {
 	var out Quote
 	err := c.post(ctx, &request{
-		path: "/v1/quote", safety: repeatable, tryTimeout: c.opts.TryTimeout, timeout: c.opts.Timeout,
+		path: pathQuote, safety: repeatable, tryTimeout: c.opts.TryTimeout, timeout: c.opts.Timeout,
 		read: func(a *answer) error { return unmarshal(a.contentType, a.body, &out) },
 	}, &req)
 	return out, err

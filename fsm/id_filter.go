@@ -16,12 +16,14 @@ import (
 // from its beginning on, and becomes whole only after a pass over the store has ended without an error. No
 // filter is ever stored, so none can be stale or damaged: a start or a snapshot begins without one.
 const (
-	filterAfter     = 10_000   // events until a pass begins, so that a tool or a quiet node reads nothing
-	filterWordIDs   = 4        // in a word of a full filter, which then is wrong about one new id in 150
-	maxFilterWords  = 16 << 20 // 128 MiB; with more ids than fit, the store is asked more often
-	filterChunk     = 8 << 10  // ids that a pass reads at a time; it holds neither the store nor the lock for long
-	storedIDBytes   = 40       // of an id's row on disk, at least: it has a hash of 32
-	filterUnflushed = 1 << 18  // about the most ids that are in no file yet
+	filterAfter     = 10_000    // events until a pass begins, so that a tool or a quiet node reads nothing
+	filterRetry     = 1_000_000 // events until the next, after one has failed
+	filterWordIDs   = 4         // in a word of a full filter, which then is wrong about one new id in 150
+	maxFilterWords  = 16 << 20  // 128 MiB; with more ids than fit, the store is asked more often
+	filterChunk     = 8 << 10   // ids that a pass reads at a time; it holds neither the store nor the lock for long
+	storedIDBytes   = 40        // of an id's row on disk, at least: it has a hash of 32
+	pageWords       = 512
+	filterUnflushed = 1 << 18 // about the most ids that are in no file yet
 )
 
 // idFilter tells which event ids are certainly not in a tail or its store.
@@ -77,7 +79,7 @@ func (m *Machine) renewFilter() {
 		m.mu.Lock()
 		defer m.mu.Unlock()
 		f := &t.filter
-		if f.due = filterAfter; err == nil {
+		if f.due = filterRetry; err == nil {
 			f.whole, f.due = f.next, max(len(f.next)*filterWordIDs-ids, ids)
 		} else if m.tail == t && m.fail.err() == nil {
 			m.log.Warn("the event ids could not be read for a filter, so events are recorded more slowly", "error", err)
@@ -97,6 +99,9 @@ func (m *Machine) fillFilter(t *tail) (ids int, err error) {
 		return 0, err
 	}
 	next := make(idBits, min(2*(size/storedIDBytes+filterUnflushed)/filterWordIDs, maxFilterWords))
+	for i := 0; i < len(next); i += pageWords {
+		next[i] = 0 // or its page faults would be taken under the lock
+	}
 	m.beginFilter(t, next)
 	hashes := make([]uint64, 0, filterChunk)
 	for more := true; more; {

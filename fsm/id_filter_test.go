@@ -133,7 +133,7 @@ func TestAPassThatFailsLeavesNoFilter(t *testing.T) {
 	for passing := true; passing; time.Sleep(time.Millisecond) {
 		f.with(func(*idFilter) { passing = old.filter.passing })
 	}
-	if old.filter.whole != nil || old.filter.due != filterAfter {
+	if old.filter.whole != nil || old.filter.due != filterRetry {
 		t.Errorf("a filter of %d words, and the next pass after %d events", len(old.filter.whole), old.filter.due)
 	}
 	f.send(3)

@@ -200,10 +200,11 @@ func (j *journal) rejected(e client.Event, why client.Rejection) {
 	j.end(e.ID)
 }
 
-// logRejected keeps the amounts of a call that the provider bills and the ledger does not have. Nothing else does.
+// logRejected keeps a call that the provider bills and the ledger does not have. Nothing else does.
 func logRejected(log *slog.Logger, e client.Event, why client.Rejection) {
-	log.Error("the ledger refuses a call: send it to /v1/ingest once the cause is fixed", "event", e.ID, "account", e.Account, "code", why.Code, "detail", why.Detail,
-		"at", e.At, "key", e.Key, "model", e.Model, "service_tier", e.ServiceTier, "usage", e.Usage, "parts", e.Parts)
+	e.Metadata = nil             // the caller's text
+	body, _ := e.AppendJSON(nil) // it has been sent
+	log.Error("the ledger refuses a call: send its body to /v1/ingest once the cause is fixed", "event", e.ID, "account", e.Account, "code", why.Code, "detail", why.Detail, "body", string(body))
 }
 
 // keepForNewerNode reports whether an event was refused because the node is older than this gateway. It

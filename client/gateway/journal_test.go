@@ -100,7 +100,7 @@ func TestARejectedCallLeavesItsAmountsInTheLog(t *testing.T) {
 	var logged strings.Builder
 	j := &journal{log: slog.New(slog.NewTextHandler(&logged, nil))}
 	j.rejected(client.Event{ID: "e1", Account: "acme", Model: "m", Usage: client.Usage{"output_tokens": 417}}, client.Rejection{Code: "unknown_capability"})
-	for _, want := range []string{"level=ERROR", "event=e1", "account=acme", "model=m", "output_tokens:417", "code=unknown_capability"} {
+	for _, want := range []string{"level=ERROR", "event=e1", "account=acme", `\"model\":\"m\"`, `\"output_tokens\":417`, "code=unknown_capability"} {
 		if !strings.Contains(logged.String(), want) {
 			t.Errorf("%s lacks %s", &logged, want)
 		}

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"syscall"
 )
 
 // replaceFile replaces a file by what fill writes, whole or not at all, so that it outlives a crash of the machine.
@@ -28,5 +29,9 @@ func replaceFile(path string, fill func(*json.Encoder) error) error {
 	if err != nil {
 		return err
 	}
-	return cmp.Or(folder.Sync(), folder.Close())
+	defer folder.Close()
+	if err := folder.Sync(); !errors.Is(err, syscall.EINVAL) && !errors.Is(err, errors.ErrUnsupported) { // nor can some mounts
+		return err
+	}
+	return nil
 }

@@ -28,7 +28,7 @@ type benchCPUFlags struct {
 	Other      string   `help:"Base URL of another OpenAI-compatible gateway to measure. It must forward gpt-4o-mini to http://<mock-addr>/v1." placeholder:"URL"`
 	OtherKey   string   `help:"API key of the other gateway." placeholder:"KEY"`
 	OtherModel string   `help:"The other gateway's name for gpt-4o-mini, if it differs." placeholder:"NAME"`
-	OtherPID   []int    `help:"Process ids of the other gateway and its database. Without them, only its throughput is measured." name:"other-pid" placeholder:"PID"`
+	OtherPID   []int    `help:"Process IDs of the other gateway, each of its workers, and its database. Without them, only its throughput is measured." name:"other-pid" placeholder:"PID"`
 }
 
 func (f *benchCPUFlags) shapes() []string {

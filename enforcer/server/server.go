@@ -165,7 +165,7 @@ func invalidFraming(part, message string) *problem {
 
 // handleBroken answers a request that could not be read. Its connection is closed afterwards.
 func (s *server) handleBroken(ctx *fasthttp.RequestCtx, err error) {
-	var late interface{ Timeout() bool } // that of a connection in memory is no net.Error
+	var late interface{ Timeout() bool } // not every connection's is a net.Error
 	timedOut := errors.As(err, &late) && late.Timeout()
 	if _, plain := ctx.Conn().(*lingerConn); timedOut && !plain {
 		// Only a lingerConn knows whether a request has begun. If none has, the client could take a

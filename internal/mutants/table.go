@@ -738,8 +738,8 @@ var coreBugs = []bug{
 		name:   "dedup: a pass that has failed counts",
 		breaks: "an event counts twice",
 		file:   "fsm/id_filter.go",
-		old:    "f.due = filterAfter; err == nil {",
-		new:    "f.due = filterAfter; m != nil {",
+		old:    "f.due = filterRetry; err == nil {",
+		new:    "f.due = filterRetry; m != nil {",
 		test:   "TestAPassThatFailsLeavesNoFilter",
 	},
 	{
