@@ -25,7 +25,7 @@ const invitationPrefix = "inv_"
 func (a *api) memberRoutes() {
 	const path, one = "/v1/accounts/{account}/members", "/v1/accounts/{account}/members/{id}"
 	handle(a, route{method: http.MethodPost, path: path, id: "invite-member", tag: "members",
-		summary: "Invite a member, or give one more roles; a new invitation replaces the previous one", reach: ofAccount, needs: "member:write", at: anywhere}, a.inviteMember)
+		summary: "Invite a member, or add roles to an existing one; a new invitation replaces the previous one", reach: ofAccount, needs: "member:write", at: anywhere}, a.inviteMember)
 	handle(a, route{method: http.MethodGet, path: path, id: "list-members", tag: "members",
 		summary: "List an account's members by id, with the roles that the caller may see", reach: ofAccount, needs: "member:read", at: anywhere}, a.listMembers)
 	handle(a, route{method: http.MethodGet, path: one, id: "get-member", tag: "members",

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/bursar-dev/bursar/client/gateway/demo"
 	"github.com/bursar-dev/bursar/client/provider"
 )
 
@@ -13,6 +14,15 @@ func TestAModelInAnotherAPIIsNotCalledMissing(t *testing.T) {
 		text := noRoute(all, provider.Find("/v1/messages"), model).Error()
 		if strings.Contains(text, "at /v1/messages. A provider with another API") != want {
 			t.Errorf("%s: %s", model, text)
+		}
+	}
+}
+
+func TestAWrongBaseURLIsNamedAsTheCause(t *testing.T) {
+	r := newRig(t, 0, demo.Options{}, nil)
+	for path, want := range map[string]string{"/chat/completions": "Add /v1", "/v1/v1/messages": "Remove /v1", "/v1/v1/other": "what it can price"} {
+		if status, _, body := r.post(path, `{}`); status != 404 || !strings.Contains(body, want) {
+			t.Errorf("%s: %d %s", path, status, body)
 		}
 	}
 }

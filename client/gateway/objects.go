@@ -127,7 +127,13 @@ func (g *Gateway) serveFree(w http.ResponseWriter, r *http.Request) {
 			return
 		}
 	}
-	g.refuse(w, r, dialectOf(r), provider.NotFound, "", "Bursar's gateway does not serve "+r.Method+" "+r.URL.Path+". It serves only what it can price, because anything else would bypass budgets.")
+	why := "It serves only what it can price, because anything else would bypass budgets."
+	if rest, twice := strings.CutPrefix(r.URL.EscapedPath(), "/v1/v1/"); twice && provider.Match("/v1/"+rest) != nil {
+		why = "Remove /v1 from the base URL: this client adds it."
+	} else if provider.Match("/v1"+r.URL.EscapedPath()) != nil {
+		why = "Add /v1 to the base URL."
+	}
+	g.refuse(w, r, dialectOf(r), provider.NotFound, "", "Bursar's gateway does not serve "+r.Method+" "+r.URL.Path+". "+why)
 }
 
 func (g *Gateway) serveObject(c *objectCall, o *objectRoute, ids []string) (err error) {

@@ -209,7 +209,7 @@ func usualProviders(own string, log *slog.Logger) gateway.Fixed {
 		}
 	}
 	for _, p := range all {
-		log.Info("a provider", "provider", p.ID, "url", p.BaseURL)
+		log.Info("provider configured", "provider", p.ID, "url", p.BaseURL)
 	}
 	return all
 }

@@ -98,9 +98,9 @@ func (p *requestParser) call(v value, c *enforcer.Call) {
 	switch {
 	case len(c.Key) > 0: // a key has an account and an entity
 	case len(c.Account) == 0:
-		p.problem("account", "is required, or a key")
+		p.problem("account", "is required unless key is set")
 	case len(c.Entities) == 0:
-		p.problem("entities", "is required, or a key: name 1 to %d", fsm.MaxCallEntities)
+		p.problem("entities", "is required unless key is set: name 1 to %d", fsm.MaxCallEntities)
 	}
 }
 

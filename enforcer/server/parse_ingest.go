@@ -118,9 +118,9 @@ func (p *requestParser) event(v value, now int64) enforcer.IngestItem {
 		it.Reject(enforcer.RejectID, "id is required: a string of 1 to %d bytes", fsm.MaxIDBytes)
 	case it.Keyed: // a key has an account and an entity
 	case ev.Account == "":
-		it.Reject(enforcer.RejectAccount, "account is required, or a key")
+		it.Reject(enforcer.RejectAccount, "account is required unless key is set")
 	case len(ev.Entities) == 0 && ev.Key == "":
-		it.Reject(enforcer.RejectEntities, "entities is required, or a key: name 1 to %d", fsm.MaxCallEntities)
+		it.Reject(enforcer.RejectEntities, "entities is required unless key is set: name 1 to %d", fsm.MaxCallEntities)
 	}
 	if len(ev.Usage) == 0 && !billing.countsRequests() {
 		ev.Usage = []fsm.Quantity{{Capability: fsm.CapRequests, Amount: 1}}

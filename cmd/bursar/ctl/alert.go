@@ -36,7 +36,7 @@ func (r alertRow) says() string {
 		words = fmt.Sprintf("%d%%: %s", r.Threshold, words)
 	}
 	if r.ExhaustedAt != nil {
-		words += ", used up by " + at(r.ExhaustedAt)
+		words += ", on pace to run out at " + at(r.ExhaustedAt)
 	}
 	return words
 }

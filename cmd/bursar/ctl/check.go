@@ -21,7 +21,7 @@ type callFlags struct {
 	Account  string   `arg:"" optional:"" help:"ID of the account."`
 	Entities []string `arg:"" optional:"" name:"entity" help:"Entities that make the call."`
 
-	Key    string            `help:"The end user's key, instead of account and entities." placeholder:"bk_…"`
+	Key    string            `help:"The caller's API key, instead of account and entities." placeholder:"bk_…"`
 	Usage  map[string]string `short:"u" mapsep:"," help:"Amounts, such as tokens=1200 or usd=0.25; one request if omitted." placeholder:"CAPABILITY=AMOUNT"`
 	Raw    bool              `help:"Amounts are integers in the smallest unit."`
 	Model  string            `help:"Model that is called."`
@@ -114,6 +114,8 @@ func showDecision(ctx context.Context, s *Conn, d *client.CheckResponse) error {
 	}
 	if d.Detail != "" {
 		fmt.Fprintf(s.Out, "why: %s\n", visible(d.Detail))
+	} else if d.Code == client.CodeUngoverned {
+		fmt.Fprintln(s.Out, "why: no budget applies; if one should, compare the entity IDs with bursar tree")
 	}
 	if d.Reservation != "" {
 		fmt.Fprintf(s.Out, "reservation: %s until %s\n", visible(d.Reservation), at(d.ExpiresAt))

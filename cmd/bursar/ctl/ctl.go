@@ -30,16 +30,16 @@ type Commands struct {
 	Me         meCmd         `cmd:"" group:"Configure:" help:"Your password, 2FA, sessions and personal tokens."`
 	Token      tokenCmd      `cmd:"" group:"Configure:" help:"Access tokens."`
 
-	Balance   balanceCmd   `cmd:"" group:"Look:" help:"Used and remaining amounts of budgets."`
-	Tree      treeCmd      `cmd:"" group:"Look:" help:"Entities with their budgets."`
-	Ledger    ledgerCmd    `cmd:"" group:"Look:" help:"Every event that was recorded."`
-	Usage     usageCmd     `cmd:"" group:"Look:" help:"Usage totals by time and group."`
-	Statement statementCmd `cmd:"" group:"Look:" help:"Monthly statements and invoices."`
-	Reconcile reconcileCmd `cmd:"" group:"Look:" help:"Compare the ledger with a provider's bill."`
-	Alert     alertCmd     `cmd:"" group:"Look:" help:"Alerts: thresholds, exhausted budgets, keys, statements."`
-	Refusals  refusalsCmd  `cmd:"" group:"Look:" help:"The latest refused checks, and why."`
-	Audit     auditCmd     `cmd:"" group:"Look:" help:"The audit trail: who changed what."`
-	Cluster   clusterCmd   `cmd:"" group:"Look:" help:"Nodes and their leases."`
+	Balance   balanceCmd   `cmd:"" group:"Report and operate:" help:"Used and remaining amounts of budgets."`
+	Tree      treeCmd      `cmd:"" group:"Report and operate:" help:"Entities with their budgets."`
+	Ledger    ledgerCmd    `cmd:"" group:"Report and operate:" help:"Every event that was recorded."`
+	Usage     usageCmd     `cmd:"" group:"Report and operate:" help:"Usage totals by time and group."`
+	Statement statementCmd `cmd:"" group:"Report and operate:" help:"Monthly statements and invoices."`
+	Reconcile reconcileCmd `cmd:"" group:"Report and operate:" help:"Compare the ledger with a provider's bill."`
+	Alert     alertCmd     `cmd:"" group:"Report and operate:" help:"Alerts: thresholds, exhausted budgets, keys, statements."`
+	Refusals  refusalsCmd  `cmd:"" group:"Report and operate:" help:"The latest refused checks, and why."`
+	Audit     auditCmd     `cmd:"" group:"Report and operate:" help:"The audit trail: who changed what."`
+	Cluster   clusterCmd   `cmd:"" group:"Report and operate:" help:"Nodes and their leases."`
 
 	Run         runCmd         `cmd:"" group:"Call:" help:"Run a command through the gateway with a budget of its own, and print what it cost."`
 	Check       checkCmd       `cmd:"" group:"Call:" help:"Check whether a call is allowed."`

@@ -57,14 +57,16 @@ func problemText(p *client.Problem) string {
 
 // hint returns what to do about an error.
 func hint(err error) string {
-	_, answered := errors.AsType[*client.Problem](err) // then a node is listening, and has said why
+	p, answered := errors.AsType[*client.Problem](err) // then a node is listening, and has said why
 	switch {
 	case errors.Is(err, client.ErrOutcomeUnknown):
 		return "The change may have taken effect anyway: check before you retry."
 	case errors.Is(err, client.ErrUnavailable) && !answered:
 		return "Is a node listening there? --admin and --endpoint (BURSAR_ADMIN, BURSAR_ENDPOINT) set the addresses."
+	case answered && (p.Code == "http_404" || p.Detail == "there is no such path"):
+		return "Is that the right port? By default --admin (the control plane) has 7080, and --endpoint (the data plane) 7070."
 	case errors.Is(err, client.ErrUnauthorized):
-		return "The token is unknown, expired or revoked: set BURSAR_TOKEN or --token-file to another."
+		return "Set BURSAR_TOKEN or --token-file to a valid access token (bt_…). An API key (bk_…) is for the gateway."
 	case errors.Is(err, client.ErrForbidden):
 		return "Access tokens: root and admin can write, auditor can read, service can call the data plane, and backup can take backups. Members have roles: see bursar member explain."
 	}

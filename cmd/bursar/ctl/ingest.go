@@ -98,7 +98,7 @@ func (c *ingestCmd) report(s *Conn, sum ingestSummary) error {
 		return err
 	}
 	if n := len(sum.Rejected); n > 0 {
-		return fmt.Errorf("%d events were rejected", n)
+		return fmt.Errorf("rejected events: %d", n)
 	}
 	return nil
 }

@@ -11,7 +11,7 @@ import (
 )
 
 type memberCmd struct {
-	Invite  memberInviteCmd  `cmd:"" help:"Invite a member, or give one more roles."`
+	Invite  memberInviteCmd  `cmd:"" help:"Invite a member, or add roles to an existing one."`
 	List    memberListCmd    `cmd:"" help:"List an account's members."`
 	Roles   memberRolesCmd   `cmd:"" help:"Replace a member's roles."`
 	Home    memberHomeCmd    `cmd:"" help:"Show your own budgets and spend."`

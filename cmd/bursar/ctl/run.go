@@ -38,7 +38,7 @@ type ExitStatus int
 func (s ExitStatus) Error() string { return fmt.Sprintf("exit status %d", int(s)) }
 
 type runCmd struct {
-	Budget string        `help:"Most that the run may spend, in dollars. Default: only your key's budgets apply." env:"-" placeholder:"USD"`
+	Budget string        `help:"Spending limit for the run, in dollars. Default: only your key's budgets apply." env:"-" placeholder:"USD"`
 	Name   string        `help:"Name of the run's key. Default: the command's name." env:"-"`
 	TTL    time.Duration `help:"Maximum lifetime of the run's key, at most 720h." default:"24h" env:"-" placeholder:"DURATION"`
 	holderFlags

@@ -40,7 +40,7 @@ var secretColumn = column[client.Token]{title: "SECRET (shown once)", cell: func
 
 type tokenCreateCmd struct {
 	Name      string        `arg:"" help:"What it is for."`
-	Role      string        `required:"" enum:"root,admin,auditor,service,backup" help:"root: everything; admin: the control plane; auditor: reads of it; service: the data plane; backup: backups only." placeholder:"ROLE"`
+	Role      string        `required:"" enum:"root,admin,auditor,service,backup" help:"root: everything; admin: the control plane; auditor: the same, read-only; service: the data plane; backup: backups only." placeholder:"ROLE"`
 	Account   string        `help:"The one account it covers; all if omitted."`
 	ExpiresAt moment        `xor:"expiry" help:"Expiry time. Default: never." placeholder:"TIME"`
 	ExpiresIn time.Duration `xor:"expiry" help:"How long it lasts, such as 720h." placeholder:"DURATION"`

@@ -18,7 +18,7 @@ type usageCmd struct {
 	By         []dimension `aliases:"group-by" help:"Group by: one of entity, entity_type, key, member, subject:NAME and metadata:KEY, and model and capability." enum:"entity,entity_type,key,member,subject:NAME,metadata:KEY,model,capability" placeholder:"DIMENSION"`
 	Every      string      `aliases:"bucket" help:"Sum by minute, hour, day or month, in the account's time zone. Minutes: the last hour, or up to 25 hours with --from." enum:"minute,hour,day,month" default:"day"`
 	Entity     string      `help:"Only usage charged to this entity; with --by entity, it and its descendants." placeholder:"ID"`
-	EntityType string      `help:"Only of entities of this type." placeholder:"TYPE"`
+	EntityType string      `help:"Only entities of this type." placeholder:"TYPE"`
 	Member     string      `help:"Only for this member."`
 	Subject    string      `help:"Only for this subject, such as end_user:u-17." placeholder:"NAME:VALUE"`
 	Model      string      `help:"Only for this model."`

@@ -117,7 +117,7 @@ function Sheet({ of: s, month }: { of: Statement; month: string }) {
         </table>
       </div>
       <Text size="xs" c="dimmed" mt="sm">
-        {Number(s.lines.count).toLocaleString("en")} ledger lines, up to line {String(s.lines.last_seq ?? 0)}. Days begin at midnight in {s.timezone}. {s.final ? " It never changes: what arrives later is an adjustment of the next." : " It changes with every call until it is finalized."}
+        {Number(s.lines.count).toLocaleString("en")} ledger lines, up to line {String(s.lines.last_seq ?? 0)}. Days begin at midnight in {s.timezone}. {s.final ? " It never changes: late events go into the next statement as adjustments." : " It changes with every call until it is finalized."}
       </Text>
     </section>
   );

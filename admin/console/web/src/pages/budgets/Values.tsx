@@ -91,7 +91,7 @@ export function ValuePanel({ of: d, subject, close }: { of: Default; subject: st
     <Beside title={<Holder of={{ entity: "", subject }} />} sub={<code>{subject}</code>} close={close}>
       <Failure error={error} />
       {!data && !error && <Waiting rows={4} />}
-      {data && !found && <Text size="sm" c="dimmed">It has made no call yet, or was forgotten.</Text>}
+      {data && !found && <Text size="sm" c="dimmed">No recent calls.</Text>}
       {found && (
         <>
           <Text size="sm">Last seen {date(found.last_seen, "UTC")}. <To page="ledger" q={{ entity: d.under, ...(d.subject === "member" ? { member: value } : { subject }) }}>View calls</To></Text>
