@@ -5,7 +5,7 @@ COPY go.mod go.sum ./
 RUN go mod download
 COPY . .
 ARG VERSION
-RUN CGO_ENABLED=0 go build -trimpath -ldflags="-s -w -X main.version=$VERSION" -o /out/bursar ./cmd/bursar \
+RUN CGO_ENABLED=0 go build -trimpath -pgo=cmd/bursar/release.pgo -ldflags="-s -w -X main.version=$VERSION" -o /out/bursar ./cmd/bursar \
  && install -d -m 0700 /out/data
 
 # The binary is static and carries its own time zones. The CA roots here are as recent as the build.
