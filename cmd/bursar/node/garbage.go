@@ -40,11 +40,15 @@ func garbageGiven() bool { return os.Getenv("GOGC") != "" }
 // half of what is live. Go's own setting would collect every hundred calls while there are few streams, and
 // double the memory of many. Nothing touches the ballast, so it is not resident.
 func GatewayGarbage() (undo func()) {
-	const percent, ballastBytes = 50, 64 << 20
+	const percent, pieces, pieceBytes = 50, 64, 1 << 20
 	if garbageGiven() || os.Getenv("GOMEMLIMIT") != "" { // the ballast would count against that limit
 		return func() {}
 	}
-	ballast, before := make([]byte, ballastBytes), debug.SetGCPercent(percent)
+	ballast := make([][]byte, pieces)
+	for i := range ballast { // Go clears all of an object if any of its memory was used before
+		ballast[i] = make([]byte, pieceBytes)
+	}
+	before := debug.SetGCPercent(percent)
 	return func() {
 		debug.SetGCPercent(before)
 		runtime.KeepAlive(ballast)
