@@ -184,21 +184,20 @@ func (l *leadership) initialize() error {
 	return err
 }
 
-// admitConfigured adds every server in raft's configuration to the cluster, with its present
-// address, the leader itself included.
+// admitConfigured adds every server in raft's configuration to the cluster, and notes the leader's present
+// address. The others tell theirs when they join.
 func (l *leadership) admitConfigured() error {
 	for _, s := range l.n.configuration().Servers {
 		name, addr := string(s.ID), string(s.Address)
-		if name == l.n.cfg.Name && addr != l.n.port.Advertise {
+		self := name == l.n.cfg.Name
+		if self {
 			addr = l.n.port.Advertise
-			if err := l.n.change(func() raft.IndexFuture {
-				return l.n.raft.AddVoter(s.ID, raft.ServerAddress(addr), 0, enqueueTimeout)
-			}); err != nil {
+			if err := l.move(s, addr); err != nil {
 				return err
 			}
 		}
 		t := l.n.nodes.Load()
-		if m := t.named(name); t.wasRemoved(name) || m != nil && m.Addr == addr {
+		if m := t.named(name); t.wasRemoved(name) || m != nil && (!self || m.Addr == addr) {
 			continue
 		}
 		if err := l.admit(l.ctx, name, addr); err != nil {

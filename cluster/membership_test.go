@@ -3,6 +3,7 @@ package cluster
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -287,6 +288,40 @@ func TestNodeRestartsAtAnotherAddress(t *testing.T) {
 			return false
 		})
 		r.sameState()
+	})
+}
+
+func TestNodesRestartAtEachOthersAddresses(t *testing.T) {
+	if raceEnabled {
+		t.Skip("raft reads a peer's address without its lock where it logs a failure: hashicorp/raft issue 681")
+	}
+	inBubble(t, 3, func(r *rig) {
+		r.startAll()
+		restartAt := func(addrs ...string) {
+			for _, p := range r.peers {
+				p.close()
+			}
+			for i, name := range r.names() {
+				r.peers[name].config.PeerAddr = addrs[i]
+			}
+			r.startAll()
+			r.eventually(5*time.Second, "every node is accepted at its address", func() bool {
+				return !slices.ContainsFunc(r.names(), func(name string) bool {
+					p := r.peers[name]
+					return !p.node.join.isAccepted() || p.node.nodes.Load().named(name).Addr != p.config.PeerAddr
+				})
+			})
+			r.followers()[0].mustPut("acme", addrs[0])
+			r.sameState()
+		}
+		restartAt("n2:7000", "n3:7000", "n1:7000") // no address is free to begin with
+		restartAt("n2:7000", "n3:7000", "n1:7000")
+		restartAt("n2:7000", "n3:7000", "n3:7999") // now one is, and then the next
+		r.eventually(5*time.Second, "raft's configuration has the present addresses", func() bool {
+			return !slices.ContainsFunc(r.leader().node.configuration().Servers, func(s raft.Server) bool {
+				return string(s.Address) != r.peers[string(s.ID)].config.PeerAddr
+			})
+		})
 	})
 }
 

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -54,6 +55,15 @@ func (l *leadership) tend(s raft.Server) {
 		}
 		err := l.n.change(func() raft.IndexFuture { return l.n.raft.AddVoter(s.ID, s.Address, 0, enqueueTimeout) })
 		l.n.log.Info("a node caught up and became a voter", "peer", name, "error", err)
+	case t.named(name) != nil && t.named(name).Addr != string(s.Address):
+		if l.lockMembership(l.ctx) != nil {
+			return
+		}
+		defer l.unlockMembership()
+		servers := l.n.configuration().Servers
+		if m := l.n.nodes.Load().named(name); m != nil && slices.Contains(servers, s) {
+			_ = l.move(s, m.Addr) // the next tick repeats it
+		}
 	}
 }
 

@@ -256,6 +256,14 @@ var coreBugs = []bug{
 		test:   "TestATransferToANodeThatIsAwayHoldsUpNoWrite",
 	},
 	{
+		name:   "membership: a node's address is changed to one that raft has for another",
+		breaks: "nodes that restart at each other's addresses never have a leader that serves",
+		file:   "cluster/join.go",
+		old:    "{ return other.Address == at }",
+		new:    "{ return other.Address == at && other.ID == s.ID }",
+		test:   "TestNodesRestartAtEachOthersAddresses",
+	},
+	{
 		name:   "transfer: a leader that is stuck in one goes on",
 		breaks: "a leader sends heartbeats and refuses every write",
 		file:   "cluster/leader.go",
