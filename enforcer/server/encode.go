@@ -182,9 +182,6 @@ func (w *encoder) granted(d *enforcer.Decision) {
 	if d.FullHold {
 		w.stringField("holds", "full")
 	}
-	if d.Priced {
-		w.boolField("priced", true)
-	}
 	if d.AllowUnpriced {
 		w.boolField("allow_unpriced", true)
 	}
@@ -211,6 +208,9 @@ func (w *encoder) granted(d *enforcer.Decision) {
 		w.end(true)
 	}
 	w.end(false)
+	if d.Priced {
+		w.boolField("priced", true)
+	}
 }
 
 func (w *encoder) refused(d *enforcer.Decision) {

@@ -303,6 +303,7 @@ export type CheckResponse = {
   "key"?: string;
   "owner"?: string;
   "policy"?: string;
+  "priced"?: boolean;
   "refuse_unpriced_tools"?: boolean;
   "remaining"?: Record<string, Integer>;
   "request_url"?: string;

@@ -345,6 +345,7 @@ CheckResponse = TypedDict("CheckResponse", {
     "key": NotRequired[str],
     "owner": NotRequired[str],
     "policy": NotRequired[str],
+    "priced": NotRequired[bool],
     "refuse_unpriced_tools": NotRequired[bool],
     "remaining": NotRequired[dict[str, int]],
     "request_url": NotRequired[str],
