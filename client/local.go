@@ -20,6 +20,9 @@ func (c *caller) exchangeLocally(ctx context.Context, timeout time.Duration, r *
 	if err := ctx.Err(); err != nil {
 		return nil, true, err
 	}
+	if timeout <= 0 {
+		return nil, true, context.DeadlineExceeded
+	}
 	post := func() *answer {
 		a := new(answer)
 		a.status, a.contentType, a.retryAfter, a.body = c.local.Post(r.path, c.token, r.contentType, r.body)

@@ -311,17 +311,28 @@ func TestNodesRestartAtEachOthersAddresses(t *testing.T) {
 					return !p.node.join.isAccepted() || p.node.nodes.Load().named(name).Addr != p.config.PeerAddr
 				})
 			})
+			r.eventually(5*time.Second, "raft's configuration has the present addresses", func() bool {
+				l := r.leader()
+				return l != nil && !slices.ContainsFunc(l.node.configuration().Servers, func(s raft.Server) bool {
+					return string(s.Address) != r.peers[string(s.ID)].config.PeerAddr
+				})
+			})
 			r.followers()[0].mustPut("acme", addrs[0])
 			r.sameState()
 		}
 		restartAt("n2:7000", "n3:7000", "n1:7000") // no address is free to begin with
-		restartAt("n2:7000", "n3:7000", "n1:7000")
-		restartAt("n2:7000", "n3:7000", "n3:7999") // now one is, and then the next
-		r.eventually(5*time.Second, "raft's configuration has the present addresses", func() bool {
-			return !slices.ContainsFunc(r.leader().node.configuration().Servers, func(s raft.Server) bool {
-				return string(s.Address) != r.peers[string(s.ID)].config.PeerAddr
-			})
-		})
+		restartAt("n3:7000", "n2:7000", "n1:7000")
+
+		// n1 has the address of n2, which stays down, and a new node has the one that n1 had.
+		r.peers["n1"].close()
+		r.peers["n2"].close()
+		r.peers["n1"].config.PeerAddr = "n2:7000"
+		r.peers["n1"].start()
+		r.settle(2)
+		n4 := r.add("n4", 0, []string{"n1:7000", "n2:7000"})
+		n4.config.PeerAddr = "n3:7000"
+		n4.start()
+		r.settle(3)
 	})
 }
 

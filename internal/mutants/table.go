@@ -259,8 +259,8 @@ var coreBugs = []bug{
 		name:   "membership: a node's address is changed to one that raft has for another",
 		breaks: "nodes that restart at each other's addresses never have a leader that serves",
 		file:   "cluster/join.go",
-		old:    "{ return other.Address == at }",
-		new:    "{ return other.Address == at && other.ID == s.ID }",
+		old:    "!free || err != nil {",
+		new:    "free && err != nil {",
 		test:   "TestNodesRestartAtEachOthersAddresses",
 	},
 	{
