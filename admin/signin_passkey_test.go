@@ -14,12 +14,23 @@ type authenticator struct {
 	at  virtualwebauthn.RelyingParty
 }
 
+// newPasskey returns a key whose coordinates have 32 bytes. The library drops their leading zeros, so one of its
+// keys in 128 is invalid.
+func newPasskey() virtualwebauthn.Credential {
+	const wholeKeyBytes = 77 // in CBOR
+	for {
+		if c := virtualwebauthn.NewCredential(virtualwebauthn.KeyTypeEC2); len(c.Key.AttestationData()) == wholeKeyBytes {
+			return c
+		}
+	}
+}
+
 // newAuthenticator adds a passkey to a person who is signed in. The request begins on one node and ends on another.
 func (p *person) newAuthenticator() *authenticator {
 	p.f.t.Helper()
 	me := p.must(0, "GET", "/v1/me", "").json["person"].(map[string]any)["id"].(string)
 	a := &authenticator{
-		virtualwebauthn.NewAuthenticatorWithOptions(virtualwebauthn.AuthenticatorOptions{UserHandle: []byte(me)}), virtualwebauthn.NewCredential(virtualwebauthn.KeyTypeEC2),
+		virtualwebauthn.NewAuthenticatorWithOptions(virtualwebauthn.AuthenticatorOptions{UserHandle: []byte(me)}), newPasskey(),
 		virtualwebauthn.RelyingParty{Name: "Bursar", ID: "localhost", Origin: "http://localhost:7080"},
 	}
 	options, err := virtualwebauthn.ParseAttestationOptions(string(p.must(1, "POST", "/v1/me/passkeys/begin", "").body))
