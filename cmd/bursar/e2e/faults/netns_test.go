@@ -29,6 +29,7 @@ func newHostNet(t *testing.T) *hostNet {
 	if _, err := exec.LookPath("ip"); err != nil || os.Geteuid() != 0 {
 		t.Skip("needs root and the ip command, for network namespaces")
 	}
+	e2e.HoldInterfaces(t)
 	h := &hostNet{t, 100 + rand.IntN(100)}
 	for net, name := range []string{"peers", "callers"} {
 		if out, err := exec.Command("ip", "link", "add", h.name(name), "type", "bridge").CombinedOutput(); err != nil {
