@@ -62,7 +62,7 @@ func (f *documentFlags) write(k *kong.Context, ask func(s *Conn, contentType str
 	if f.Format == "pdf" && f.Out == "" && node.IsTerminal(k.Stdout) {
 		return UsageError{errors.New("a PDF cannot be written to a terminal: name a file with -o, or redirect standard output")}
 	}
-	if f.Out == "table" || documentTypes[f.Out] != "" { // other commands take the format from -o
+	if f.Format == "table" && documentTypes[f.Out] != "" { // other commands take the format from -o
 		return UsageError{fmt.Errorf("-o names a file here: use --format %s, or -o ./%[1]s for a file of that name", f.Out)}
 	}
 	if f.Out != "" {
