@@ -103,6 +103,7 @@
 //	batch.go, batch_hold.go  a provider's batch at a gateway: its holds, and the events of its results
 //	route.go, priced.go, quote_queue.go    the names that price it, calls without a price, and its cost header
 //	deliver.go, later.go, watch.go, void.go, older.go    stale connections, stored responses, lost checks, older nodes
+//	payload.go                                           letting go of a prompt while its response streams
 //	admin*.go, prices.go, statement.go, rejected.go, unattributed.go, uncertain.go        Admin: the control plane
 //	setup.go                 the first owner of a cluster; tests of providers and of the gateway
 //	signin.go, password_reset.go    Admin as a person who signs in

@@ -55,9 +55,10 @@ type Governed struct {
 	traceParent, traceState string
 	failure                 atomic.Pointer[string] // of the latest Send
 
-	again  askAgain // asks the provider for a response that it stores; nil: it stores none
-	resent bool     // it was sent again after a reset that does not prove that it was unread
-	hangUp func()   // ends the call at the provider
+	again   askAgain // asks the provider for a response that it stores; nil: it stores none
+	resent  bool     // it was sent again after a reset that does not prove that it was unread
+	payload *payload // of the latest request
+	hangUp  func()   // ends the call at the provider
 
 	mu      sync.Mutex
 	ended   bool

@@ -174,7 +174,7 @@ func (g *Governed) receive(ctx context.Context, resp *http.Response) error {
 
 // beginsAsStream looks at the first bytes of a response: some servers send events under another Content-Type.
 func beginsAsStream(resp *http.Response) bool {
-	ahead := readAhead(resp, max(streamRead, provider.SniffLen))
+	ahead := readAhead(resp, provider.SniffLen)
 	for n := 1; ; n++ {
 		head, err := ahead.Peek(n)
 		if stream, sure := provider.Sniff(head); sure || err != nil {

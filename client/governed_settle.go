@@ -31,7 +31,7 @@ func (g *Governed) finish() *Event {
 		return nil
 	case !a.Told && answerID(a) != "" && g.again != nil:
 		g.t.journal().Progress(g.event.ID, g.soFar(a), a.ID)
-		g.request.Forget() // that may take hours
+		g.forget() // that may take hours
 		go g.settleLater(a, g.await(a.ID))
 		return nil
 	}

@@ -3,15 +3,24 @@ package client
 import (
 	"errors"
 	"io"
+	"sync"
 	"time"
 
 	"github.com/bursar-dev/bursar/client/provider"
 )
 
 const (
-	streamRead = 4 << 10  // bytes read at once
+	streamRead = 16 << 10 // bytes read at once
 	maxEvent   = 32 << 20 // bytes of one event; the last event of a response has all of its text
 )
+
+// streamBuffer is what a stream borrows while it has bytes to pass on.
+type streamBuffer struct {
+	in  [streamRead]byte
+	out [streamRead + 4<<10]byte // also for an event that had begun
+}
+
+var streamBuffers = sync.Pool{New: func() any { return new(streamBuffer) }}
 
 // governedStream is the body of a streamed answer. It passes events on as they come. It records the
 // call when the stream ends or the reader closes it.
@@ -19,11 +28,9 @@ type governedStream struct {
 	g      *Governed
 	from   io.ReadCloser
 	stream *provider.Stream
-	ready  []byte // bytes that the reader can have
-	events []byte // the memory of ready, which is used again
-	last   []byte // the error that ends the stream; Google's JavaScript SDK sees it only in a piece of its own
-	buf    []byte // for a reader whose own is small
-	begun  int    // bytes of the next event that have come
+	ready  []byte        // bytes that the reader can have
+	lent   *streamBuffer // the memory of ready; nil while the stream waits
+	last   []byte        // the error that ends the stream; Google's JavaScript SDK sees it only in a piece of its own
 	err    error
 }
 
@@ -35,40 +42,51 @@ func newGovernedStream(g *Governed, stream *provider.Stream, from io.ReadCloser)
 	return s
 }
 
-// Read implements io.Reader. It returns as many whole events as fit into p.
+// Read implements io.Reader. It returns as many whole events as fit into p. With an empty p it waits for the
+// next event, and holds no buffer meanwhile.
 func (s *governedStream) Read(p []byte) (int, error) {
 	for len(s.ready) == 0 {
 		if s.last != nil {
 			s.ready, s.last = s.last, nil
 			break
 		}
-		if s.err != nil {
+		if s.returnBuffer(); s.err != nil {
 			return 0, s.err
 		}
-		into := s.scratch(p)
-		n, err := s.from.Read(into)
-		s.fill(into[:n], err)
+		s.fill(s.receive(p))
 	}
 	n := copy(p, s.ready)
 	s.ready = s.ready[n:]
 	return n, nil
 }
 
-// scratch returns where to read the provider's next bytes. That is p, so that a stream which waits has no buffer of its
-// own, and leaves room for the event that has begun, so that one read from the provider is one write to the client.
-func (s *governedStream) scratch(p []byte) []byte {
-	const least = streamRead / 2
-	if len(p) < least {
-		if s.buf == nil {
-			s.buf = make([]byte, streamRead)
+// receive reads the provider's next bytes, into p unless that is small.
+func (s *governedStream) receive(p []byte) (more []byte, err error) {
+	const least = 2 << 10
+	if len(p) == 0 {
+		if _, err := s.from.Read(nil); err != nil {
+			return nil, err
 		}
-		return s.buf
 	}
-	size := min(len(p), streamRead)
-	if s.begun < size/2 {
-		size -= s.begun
+	if len(p) < least {
+		p = s.buffer().in[:]
 	}
-	return p[:size]
+	n, err := s.from.Read(p[:min(len(p), streamRead)])
+	return p[:n], err
+}
+
+func (s *governedStream) buffer() *streamBuffer {
+	if s.lent == nil {
+		s.lent = streamBuffers.Get().(*streamBuffer)
+	}
+	return s.lent
+}
+
+func (s *governedStream) returnBuffer() {
+	if s.lent != nil {
+		streamBuffers.Put(s.lent)
+	}
+	s.lent, s.ready = nil, nil
 }
 
 // fill splits more of the answer into events. err is that of reading it.
@@ -81,16 +99,13 @@ func (s *governedStream) fill(more []byte, err error) {
 		return
 	}
 	var malformed error
-	s.ready, malformed = s.stream.Feed(s.events[:0], more)
-	if s.begun = s.stream.Held(); cap(s.ready) <= 2*streamRead { // that of a long event is not kept
-		s.events = s.ready
-	}
+	s.ready, malformed = s.stream.Feed(s.buffer().out[:0], more)
 	if g.first.IsZero() && len(s.ready) > 0 {
 		g.first = time.Now()
 	}
 	switch {
 	case malformed != nil:
-	case err == nil && s.begun > maxEvent:
+	case err == nil && s.stream.Held() > maxEvent:
 		err = errors.New("an event of the stream is too long")
 	case err == nil:
 		g.goOn()

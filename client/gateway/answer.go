@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	copyBuffer = 4<<10 - 8        // with the frame of a chunk, it fits net/http's buffer and goes out in one write
+	copyBuffer = 20 << 10         // for all the events of one read from the provider
 	writeWait  = 30 * time.Second // until a client that takes nothing of a piece counts as one that has left
 )
 
@@ -33,42 +33,77 @@ func copyHeader(to, from http.Header) {
 	}
 }
 
-// relay passes an answer on. When the client has left it goes on reading if finish is set, because the
-// provider bills all of it in any case. heard: sinks want to know what passes. Without finish it
-// stops, and closing the body ends the call at the provider.
+// relay passes an answer on, and reports whether the client has left. For finish and heard, see relaying.
 func relay(w http.ResponseWriter, resp *http.Response, finish bool, heard *told) (left bool) {
 	defer resp.Body.Close()
+	r := beginRelay(w, resp, finish, heard)
+	for r.next(pieces{w, r.streams}) {
+	}
+	return r.left
+}
+
+// relaying is the body of an answer that is being passed on.
+type relaying struct {
+	body    io.Reader
+	streams bool // its length is not known
+	// finish: it is read to its end even if the client leaves, because the provider bills all of it in any case.
+	finish bool
+	heard  *told // sinks want to know what passes
+	begun  bool  // a piece has been written
+	left   bool
+}
+
+// beginRelay writes the header of an answer.
+func beginRelay(w http.ResponseWriter, resp *http.Response, finish bool, heard *told) *relaying {
 	copyHeader(w.Header(), resp.Header)
 	if resp.ContentLength < 0 {
 		w.Header().Set("X-Accel-Buffering", "no") // nginx would hold events back
 	}
 	w.WriteHeader(resp.StatusCode)
-	conn := http.NewResponseController(w)
+	return &relaying{body: resp.Body, streams: resp.ContentLength < 0, finish: finish, heard: heard}
+}
+
+// next passes a piece on, and reports whether more are to be read.
+func (r *relaying) next(to io.Writer) bool {
+	var err error
+	if r.streams {
+		_, err = r.body.Read(nil) // waits without a buffer
+	}
+	if err == nil {
+		err = r.copy(to)
+	}
+	if err != nil && err != io.EOF && !r.left {
+		panic(http.ErrAbortHandler) // the client sees a broken answer as one
+	}
+	return err == nil && (r.finish || !r.left)
+}
+
+// copy returns the error of reading.
+func (r *relaying) copy(to io.Writer) error {
 	buf := copyBuffers.Get().(*[copyBuffer]byte)
 	defer copyBuffers.Put(buf)
-	for {
-		n, err := resp.Body.Read(buf[:])
-		heard.keep(buf[:n])
-		if n > 0 && !left {
-			_ = conn.SetWriteDeadline(time.Now().Add(writeWait)) // a server always can
-			_, failed := w.Write(buf[:n])
-			if failed == nil && resp.ContentLength < 0 {
-				failed = conn.Flush()
-			}
-			_ = conn.SetWriteDeadline(time.Time{}) // the next piece may take its time
-			left = failed != nil
-		}
-		if err == io.EOF {
-			return left
-		}
-		if err != nil {
-			if !left {
-				panic(http.ErrAbortHandler) // the client sees a broken answer as one
-			}
-			return left
-		}
-		if left && !finish {
-			return left
-		}
+	n, err := r.body.Read(buf[:])
+	r.heard.keep(buf[:n])
+	if n > 0 && !r.left {
+		_, failed := to.Write(buf[:n])
+		r.begun, r.left = true, failed != nil
 	}
+	return err
+}
+
+// pieces writes to a client that must not stop reading.
+type pieces struct {
+	w     http.ResponseWriter
+	flush bool
+}
+
+func (p pieces) Write(piece []byte) (int, error) {
+	conn := http.NewResponseController(p.w)
+	_ = conn.SetWriteDeadline(time.Now().Add(writeWait)) // a server always can
+	n, err := p.w.Write(piece)
+	if err == nil && p.flush {
+		err = conn.Flush()
+	}
+	_ = conn.SetWriteDeadline(time.Time{}) // the next piece may take its time
+	return n, err
 }

@@ -15,8 +15,8 @@
 //  4. The journal has the call before it goes out (journal.go).
 //  5. The first provider that can be reached gets it, with the provider's credential and only
 //     the client's headers that are on a list (outgoing.go, headers.go). Another provider is tried only if
-//     it is certain that the first has done nothing (forward.go, conn.go); the hold then follows.
-//  6. Events pass as they come (answer.go). If the client leaves, the answer is read to its end
+//     it is certain that the first has done nothing (forward.go); the hold then follows.
+//  6. Events pass as they come (answer.go, passing.go). If the client leaves, the answer is read to its end
 //     or stopped, as the provider is configured.
 //  7. The cost is recorded under the id that the journal has.
 //

@@ -100,7 +100,7 @@ func (r *edgeRig) restart() {
 	if err != nil {
 		r.Fatal(err)
 	}
-	out := noticeResets(outbound.Transport(loopback))
+	out := outbound.Transport(loopback)
 	r.on.join(out)
 	r.registry = prometheus.NewRegistry()
 	g, err := newOver(out, Options{

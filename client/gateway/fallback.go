@@ -18,9 +18,9 @@ const maxFallbacks = 3
 
 // dispatchOrFallBack makes a call. If a budget refuses it and a policy names a fallback, it makes the call of
 // that model instead, from the beginning: every policy and budget is asked again. No model is tried twice.
-func (g *Gateway) dispatchOrFallBack(w http.ResponseWriter, r *http.Request, request *provider.Request, who *client.CheckRequest) {
+func (g *Gateway) dispatchOrFallBack(w http.ResponseWriter, r *http.Request, request *provider.Request, who *client.CheckRequest) *passing {
 	tried := []string{request.Model}
-	err := g.admitAndForward(w, r, request, who)
+	rest, err := g.admitAndForward(w, r, request, who)
 	for len(tried) <= maxFallbacks {
 		model := decisionOf(err).Fallback
 		if model == "" || slices.Contains(tried, model) {
@@ -32,9 +32,9 @@ func (g *Gateway) dispatchOrFallBack(w http.ResponseWriter, r *http.Request, req
 			break
 		}
 		w.Header().Set(client.HeaderFallback, model)
-		again := g.admitAndForward(w, r, other, who)
+		rest, again := g.admitAndForward(w, r, other, who)
 		if again == nil {
-			return
+			return rest
 		}
 		w.Header().Del(client.HeaderFallback)
 		if isAboutModel(again) { // the caller did not choose that model, so the budget is the reason to give
@@ -45,6 +45,7 @@ func (g *Gateway) dispatchOrFallBack(w http.ResponseWriter, r *http.Request, req
 	if err != nil {
 		g.deny(w, r, request.Endpoint.Dialect, err)
 	}
+	return rest
 }
 
 // noProviderError refuses a call that no provider can serve.
@@ -68,11 +69,11 @@ func isAboutModel(err error) bool {
 }
 
 // admitAndForward is dispatch, and reports a refusal that no node has seen.
-func (g *Gateway) admitAndForward(w http.ResponseWriter, r *http.Request, request *provider.Request, who *client.CheckRequest) error {
+func (g *Gateway) admitAndForward(w http.ResponseWriter, r *http.Request, request *provider.Request, who *client.CheckRequest) (*passing, error) {
 	model := request.Model // dispatch replaces an alias
-	err := g.dispatch(w, r, request, who)
+	rest, err := g.dispatch(w, r, request, who)
 	g.reportUnseen(who, model, err)
-	return err
+	return rest, err
 }
 
 func (g *Gateway) reportUnseen(who *client.CheckRequest, model string, err error) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"strings"
 	"time"
@@ -25,13 +26,21 @@ type forwarding struct {
 }
 
 // forward makes the call, at the first provider that takes it. It holds what the call takes at the provider
-// that is being tried. If it returns an error, the call has cost nothing and has no response yet.
-func (g *Gateway) forward(w http.ResponseWriter, r *http.Request, request *provider.Request, who *client.CheckRequest, to []route) error {
+// that is being tried. If it returns an error, the call has cost nothing and has no response yet. Of a response with success
+// it writes the header and returns the rest; others it writes whole.
+func (g *Gateway) forward(w http.ResponseWriter, r *http.Request, request *provider.Request, who *client.CheckRequest, to []route) (rest *passing, err error) {
 	f, err := g.admit(w, r, request, who, &to[0])
 	if err != nil {
-		return err
+		return nil, err
 	}
-	defer g.metrics.began()()
+	ended := g.metrics.began()
+	defer func() {
+		if rest != nil {
+			rest.atEnd(ended)
+		} else {
+			ended()
+		}
+	}()
 	call := f.call
 	for i, t := range to {
 		if i > 0 {
@@ -39,8 +48,8 @@ func (g *Gateway) forward(w http.ResponseWriter, r *http.Request, request *provi
 				continue
 			}
 		}
-		if g.try(f, t, i == len(to)-1) {
-			return nil
+		if rest, answered := g.try(f, t, i == len(to)-1); answered {
+			return rest, nil
 		}
 	}
 	call.Release()
@@ -48,7 +57,7 @@ func (g *Gateway) forward(w http.ResponseWriter, r *http.Request, request *provi
 		f.heard.fails(string(denied.Decision.Code))
 	}
 	g.teller.failed(f.heard, to[len(to)-1].ID, nil, call.Age())
-	return err
+	return nil, err
 }
 
 // admit holds what the call takes at its first provider.
@@ -89,21 +98,26 @@ func (g *Gateway) listen(request *provider.Request, call *client.Governed) *told
 
 // try makes the call at one provider. It returns false if that provider has certainly done nothing,
 // so that another may be tried.
-func (g *Gateway) try(f *forwarding, to route, last bool) (answered bool) {
+func (g *Gateway) try(f *forwarding, to route, last bool) (rest *passing, answered bool) {
 	call := f.call
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(f.r.Context()), maxCall)
-	defer cancel()
-	finish := to.Hangup() != OnHangupCancel || !f.request.Stream
-	if !finish {
-		defer context.AfterFunc(f.r.Context(), cancel)()
+	defer func() {
+		if rest == nil {
+			cancel()
+		}
+	}()
+	finish, hangUp := to.Hangup() != OnHangupCancel || !f.request.Stream, cancel
+	if finish {
+		hangUp = func() {}
 	}
+	defer context.AfterFunc(f.r.Context(), hangUp)()
 	began, makes := time.Now(), g.watchMade(f.request, call.Event().Account, to)
 	resp, err := g.send(ctx, f, to)
 	f.heard.fails(call.Failure())
 	if errors.Is(err, client.ErrStopped) {
 		g.teller.failed(f.heard, to.ID, nil, call.Age())
 		g.answer(f.w, client.Refused(f.r, f.request.Endpoint.Dialect, err))
-		return true
+		return nil, true
 	}
 	if ctx.Err() == nil || !errors.Is(err, context.Canceled) { // a client that leaves is not the provider's fault
 		g.health.note(call.Event().Account, to.ID, resp)
@@ -113,31 +127,40 @@ func (g *Gateway) try(f *forwarding, to route, last bool) (answered bool) {
 		makes.watch(resp, resp.ContentLength < 0)
 		g.metrics.answered(to.label(), call.Age())
 		f.heard.answered(to.ID, resp.StatusCode, call.Age())
-		defer func() {
-			f.heard.fails(call.Failure())
-			g.teller.passed(f.heard, call.Age())
-		}()
-		if relay(f.w, resp, finish, f.heard) {
-			g.metrics.hangups.WithLabelValues(to.label()).Inc()
-		}
-		return true
+		rest = &passing{relaying: beginRelay(f.w, resp, finish, f.heard), call: call, hangUp: hangUp}
+		rest.atEnd(cancel)
+		g.closeAtEnd(rest, resp.Body, to.label())
+		resp.Header, resp.Request = nil, nil // the body refers to them
+		return rest, true
 	}
 	g.metrics.failed(to.label(), resp)
 	if !last && nothingDone(resp, err) {
 		if resp != nil {
 			resp.Body.Close()
 		}
-		return false
+		return nil, false
 	}
 	call.Release()
 	g.teller.failed(f.heard, to.ID, resp, call.Age())
 	if err != nil {
 		g.log.Warn("a provider cannot be reached", "provider", to.ID, "error", err)
 		g.refuse(f.w, f.r, f.request.Endpoint.Dialect, provider.BadProvider, "", whyUnreached(to, err))
-		return true
+		return nil, true
 	}
 	relay(f.w, resp, false, nil)
-	return true
+	return nil, true
+}
+
+// closeAtEnd has the body closed, which ends the call at the provider, and tells how it went.
+func (g *Gateway) closeAtEnd(p *passing, body io.Closer, provider string) {
+	p.atEnd(func() {
+		body.Close()
+		if p.left {
+			g.metrics.hangups.WithLabelValues(provider).Inc()
+		}
+		p.heard.fails(p.call.Failure())
+		g.teller.passed(p.heard, p.call.Age())
+	})
 }
 
 func (g *Gateway) send(ctx context.Context, f *forwarding, to route) (*http.Response, error) {

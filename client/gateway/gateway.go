@@ -16,6 +16,7 @@ import (
 	"github.com/bursar-dev/bursar/client/gateway/demo"
 	"github.com/bursar-dev/bursar/client/outbound"
 	"github.com/bursar-dev/bursar/client/provider"
+	"github.com/bursar-dev/bursar/internal/plainhttp"
 )
 
 // Options configures a Gateway.
@@ -74,13 +75,14 @@ type Gateway struct {
 }
 
 // New opens a gateway. It also records the calls that an earlier gateway in Options.Dir left open.
-func New(o Options) (*Gateway, error) { return newOver(noticeResets(outbound.Transport(o.Allow)), o) }
+func New(o Options) (*Gateway, error) { return newOver(outbound.Transport(o.Allow), o) }
 
 // newOver is New with the transport to providers, which calls in the journal use at once.
-func newOver(out http.RoundTripper, o Options) (*Gateway, error) {
+func newOver(over *http.Transport, o Options) (*Gateway, error) {
+	out := plainhttp.Over(over)
 	g := &Gateway{opts: o, log: o.Logger, outbound: out, demo: demo.New(demo.Options{Forget: true}), metrics: newMetrics(), bodies: room{most: maxBodies}}
 	if g.shared = out; len(o.AllowShared) > 0 {
-		g.shared = noticeResets(outbound.Transport(o.Allow.And(o.AllowShared)))
+		g.shared = plainhttp.Over(outbound.Transport(o.Allow.And(o.AllowShared)))
 	}
 	g.sources = newSources()
 	g.health.failing = g.reportFailing
@@ -170,45 +172,49 @@ func (g *Gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case r.Method == http.MethodGet && r.URL.Path == "/healthz":
 		w.WriteHeader(http.StatusOK)
 	case r.Method == http.MethodPost && e != nil:
-		g.call(w, r, e)
+		if rest := g.call(w, r, e); rest != nil {
+			rest.run(w, r)
+		}
 	default:
 		g.serveFree(w, r)
 	}
 }
 
-// call serves one call that can be billed.
-func (g *Gateway) call(w http.ResponseWriter, r *http.Request, e *provider.Endpoint) {
+// call makes one call that can be billed. It returns the rest of the response, if there is one, so that a stream does not wait
+// below its frames.
+func (g *Gateway) call(w http.ResponseWriter, r *http.Request, e *provider.Endpoint) *passing {
 	who, err := g.identify(r)
 	if err != nil {
 		g.answer(w, client.Refused(r, e.Dialect, err))
-		return
+		return nil
 	}
 	request, done, err := g.readRequest(w, r, e)
 	defer done()
+	if err == nil {
+		who.Subjects, err = g.subjectsOf(r, request, who.Account)
+	}
 	if err != nil {
 		g.answer(w, client.Refused(r, e.Dialect, err))
-		return
+		return nil
 	}
-	if who.Subjects, err = g.subjectsOf(r, request, who.Account); err != nil {
-		g.answer(w, client.Refused(r, e.Dialect, err))
-		return
+	rest := g.dispatchOrFallBack(w, r, request, &who)
+	if rest != nil {
+		rest.call.Forget()
 	}
-	// A stream waits below the frames of this call. Go halves a stack only if under a quarter of it is in use, and
-	// copies of who would keep that from happening.
-	g.dispatchOrFallBack(w, r, request, &who)
+	return rest
 }
 
 // dispatch finds the providers of a call and forwards it. If it returns an error, it has written no response.
-func (g *Gateway) dispatch(w http.ResponseWriter, r *http.Request, request *provider.Request, who *client.CheckRequest) error {
+func (g *Gateway) dispatch(w http.ResponseWriter, r *http.Request, request *provider.Request, who *client.CheckRequest) (*passing, error) {
 	e := request.Endpoint
 	all := g.opts.Providers.Providers(who.Account)
 	to := routes(all, e, request.Model)
 	if len(to) == 0 {
-		return noRoute(all, e, request.Model)
+		return nil, noRoute(all, e, request.Model)
 	}
 	to, err := g.place(r, request, who.Account, to)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	return g.forward(w, r, request, who, to)
 }

@@ -78,7 +78,7 @@ func (r *rig) open(dir string, providers Providers) {
 	if err != nil {
 		r.Fatal(err)
 	}
-	out := noticeResets(outbound.Transport(loopback))
+	out := outbound.Transport(loopback)
 	r.on.join(out)
 	g, err := newOver(out, Options{
 		Client: c, Providers: providers, Dir: dir, Allow: loopback, Logger: slog.New(slog.NewTextHandler(r.Output(), nil)),

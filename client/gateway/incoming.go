@@ -25,8 +25,8 @@ const (
 // dialectOf returns the API that a request speaks.
 func dialectOf(r *http.Request) provider.Dialect { return provider.DialectOf(r.URL.Path, r.Header.Get) }
 
-// readRequest reads the request of a call. Its body takes room, which done gives back once the call is
-// over, even after an error. The error is a *provider.BodyError or errNoRoom.
+// readRequest reads the request of a call. Its body takes room, which done gives back once the response has
+// begun, and after an error. The error is a *provider.BodyError or errNoRoom.
 func (g *Gateway) readRequest(w http.ResponseWriter, r *http.Request, e *provider.Endpoint) (request *provider.Request, done func(), err error) {
 	body, taken, err := readBody(w, r, client.MaxBodyOf(e), &g.bodies)
 	done = func() { g.bodies.give(taken) }

@@ -5,10 +5,13 @@ import (
 	"fmt"
 	"net"
 	"net/http"
-	"net/http/httptest"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
+	"time"
+
+	"github.com/bursar-dev/bursar/internal/takeover"
 )
 
 // network connects the parts of a rig.
@@ -19,13 +22,28 @@ type network interface {
 	join(*http.Transport)
 }
 
-// ports is loopback.
+// ports is loopback. Its servers take streams over, as a gateway's does; those of pipes do not.
 type ports struct{}
 
 func (ports) serve(t *testing.T, h http.Handler) string {
-	s := httptest.NewServer(h)
-	t.Cleanup(s.Close)
-	return s.URL
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var handlers atomic.Int64
+	s := takeover.NewServer(&http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		handlers.Add(1)
+		defer handlers.Add(-1)
+		h.ServeHTTP(w, r)
+	})})
+	go s.Serve(l)
+	t.Cleanup(func() {
+		s.Close()
+		for handlers.Load()+s.Streams() > 0 {
+			time.Sleep(time.Millisecond)
+		}
+	})
+	return fmt.Sprint("http://", l.Addr())
 }
 
 func (ports) join(*http.Transport) {}

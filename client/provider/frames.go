@@ -118,6 +118,9 @@ func (s *Stream) feedFrames(to, more []byte) ([]byte, error) {
 	for {
 		f, err := s.frames.next()
 		if err != nil || f.raw == nil {
+			if s.frames.held() == 0 { // between two frames, a stream keeps no buffer
+				*s.frames = frames{}
+			}
 			return to, err
 		}
 		if to, err = s.passFrame(to, f); err != nil {

@@ -34,9 +34,17 @@ func (s *Stream) Feed(to, more []byte) ([]byte, error) {
 		to, err := s.feedFrames(to, more)
 		return to, s.broke(err)
 	}
-	s.events.Write(more)
+	borrowed := s.events.Held() == 0
+	if borrowed {
+		s.events = Events{buf: more}
+	} else {
+		s.events.Write(more)
+	}
 	for event := s.events.Next(); event != nil; event = s.events.Next() {
 		to = append(to, s.Pass(event)...)
+	}
+	if borrowed || s.events.Held() == 0 { // between two events, a stream keeps no buffer
+		s.events = Events{buf: append([]byte(nil), s.events.Rest()...)}
 	}
 	return to, nil
 }

@@ -33,7 +33,9 @@ func (m *Made) Write(p []byte) (int, error) {
 		if data, ok := bytes.CutPrefix(m.line, []byte("data:")); ok && !m.tooLong && !bytes.HasSuffix(typeOf(data), []byte(".delta")) {
 			m.Read(data)
 		}
-		m.line, m.tooLong = m.line[:0], false
+		if m.line, m.tooLong = m.line[:0], false; cap(m.line) > 1<<10 { // a stream that waits keeps no long line
+			m.line = nil
+		}
 	}
 	return len(p), nil
 }

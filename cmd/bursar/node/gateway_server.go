@@ -11,6 +11,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client/gateway"
 	"github.com/bursar-dev/bursar/internal/pause"
+	"github.com/bursar-dev/bursar/internal/takeover"
 )
 
 // Bounds of a gateway's connections. There is none for the duration of an answer.
@@ -27,12 +28,12 @@ const (
 
 // GatewayServer is a gateway on a port.
 type GatewayServer struct {
-	gateway *gateway.Gateway
-	server  *http.Server
-	port    *net.TCPListener
-	log     *slog.Logger
-	running atomic.Int64 // handlers; one outlives its connection if the provider bills the whole response
-	Failed  chan error
+	gateway  *gateway.Gateway
+	server   *takeover.Server
+	port     *net.TCPListener
+	log      *slog.Logger
+	handlers atomic.Int64 // one outlives its connection if the provider bills the whole response
+	Failed   chan error
 }
 
 // StartGateway opens the port and serves. flag names the address in errors.
@@ -59,10 +60,10 @@ func serveGateway(port *net.TCPListener, edge Edge, o gateway.Options) (*Gateway
 	protocols.SetHTTP1(true)
 	protocols.SetHTTP2(true)
 	protocols.SetUnencryptedHTTP2(true)
-	s.server = &http.Server{
+	s.server = takeover.NewServer(&http.Server{
 		Handler: edge.handler(s), Protocols: &protocols, ReadHeaderTimeout: GatewayHeaderTimeout, ReadTimeout: gatewayBodyTimeout,
 		IdleTimeout: gatewayIdleTimeout, MaxHeaderBytes: gatewayMaxHeader, ErrorLog: QuietLog(o.Logger),
-	}
+	})
 	go func() {
 		if err := s.server.Serve(edge.Listener(port)); !errors.Is(err, http.ErrServerClosed) {
 			s.Failed <- err
@@ -76,10 +77,13 @@ func (s *GatewayServer) Addr() string { return s.port.Addr().String() }
 
 // ServeHTTP implements http.Handler.
 func (s *GatewayServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	s.running.Add(1)
-	defer s.running.Add(-1)
+	s.handlers.Add(1)
+	defer s.handlers.Add(-1)
 	s.gateway.ServeHTTP(w, r)
 }
+
+// running returns how many requests are being served.
+func (s *GatewayServer) running() int64 { return s.handlers.Load() + s.server.Streams() }
 
 // Stop turns /readyz red and goes on serving for delay. Then it closes, with drain for the calls to end.
 func (s *GatewayServer) Stop(delay, drain time.Duration) error {
@@ -94,8 +98,8 @@ func (s *GatewayServer) Stop(delay, drain time.Duration) error {
 // records all of them; what the ledger does not take in time stays in the journal.
 func (s *GatewayServer) Close(ctx context.Context) error {
 	s.gateway.Stopping()
-	if !s.drained(ctx) && s.running.Load() > 0 {
-		s.log.Warn("the drain timeout has passed: responses in progress are ended", "requests", s.running.Load())
+	if !s.drained(ctx) && s.running() > 0 {
+		s.log.Warn("the drain timeout has passed: responses in progress are ended", "requests", s.running())
 	}
 	s.gateway.Interrupt()
 	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), interruptWait)
@@ -113,7 +117,7 @@ func (s *GatewayServer) Close(ctx context.Context) error {
 func (s *GatewayServer) drained(ctx context.Context) bool {
 	const poll = 10 * time.Millisecond
 	_ = s.server.Shutdown(ctx) // its error is that of ctx, or of a port that is closed
-	for s.running.Load() > 0 && pause.For(ctx, poll) {
+	for s.running() > 0 && pause.For(ctx, poll) {
 	}
 	return ctx.Err() == nil
 }
