@@ -15,22 +15,25 @@ import (
 // Gateway measures what a gateway adds to AI calls: the same calls go to a company directly and through the gateway, in
 // turns, so that both meet the same machine.
 type Gateway struct {
-	Direct  string // the company's base URL
-	Through string // the gateway's
-	Key     string // of the gateway
-	Process int    // the gateway's, whose memory is read; 0: it is not
-	Streams []int  // how many at once, one measurement each
-	Each    time.Duration
-	Rounds  int // in which the two take turns
-	Idle    int // streams that are held open without a word
-	Say     func(format string, args ...any)
+	Direct     string // the company's base URL
+	Through    string // the gateway's
+	Key        string // of the gateway
+	Process    int    // the gateway's, whose memory is read; 0: it is not
+	Streams    []int  // how many at once, one measurement each
+	Each       time.Duration
+	Rounds     int // in which the two take turns
+	Idle       int // streams that are held open without a word
+	IdlePrompt int // further bytes in the prompt of each
+	Say        func(format string, args ...any)
 }
 
 // GatewayReport is what Run found. Times are in microseconds.
 type GatewayReport struct {
-	Rows []GatewayRow      `json:"streams"`
-	Idle *GatewayIdle      `json:"idle,omitempty"`
-	CPU  *GatewayCPUReport `json:"cpu,omitempty"` // the caller adds it
+	Rows []GatewayRow `json:"streams"`
+	Idle *GatewayIdle `json:"idle,omitempty"`
+	// IdleHTTPS is Idle with a provider that speaks HTTP/2 over TLS; the caller adds it.
+	IdleHTTPS *GatewayIdle      `json:"idle_https,omitempty"`
+	CPU       *GatewayCPUReport `json:"cpu,omitempty"` // the caller adds it
 }
 
 // GatewayRow compares one number of streams at once.
@@ -157,6 +160,7 @@ func (g *Gateway) idle(ctx context.Context) (*GatewayIdle, error) {
 	defer hangUp()
 	before := readMemory(g.Process)
 	h := &http.Client{Transport: &http.Transport{}}
+	prompt := strings.Repeat("word ", g.IdlePrompt/len("word ")) + gatewaySilent
 	bodies := make(chan io.Closer, g.Idle)
 	errs := make([]error, openers)
 	var all sync.WaitGroup
@@ -164,7 +168,7 @@ func (g *Gateway) idle(ctx context.Context) (*GatewayIdle, error) {
 		all.Go(func() {
 			for n := i; n < g.Idle && errs[i] == nil; n += openers {
 				var resp *http.Response
-				if resp, errs[i] = g.open(ctx, h, g.Through, gatewaySilent); errs[i] == nil {
+				if resp, errs[i] = g.open(ctx, h, g.Through, prompt); errs[i] == nil {
 					bodies <- resp.Body
 				}
 			}
@@ -206,10 +210,14 @@ func (r *GatewayReport) writeStreams(w io.Writer) error {
 		d, g := row.Direct, row.Through
 		fmt.Fprintf(t, "added\t\t%s\t%s\t%s\t%s\t\n", ms(g.First.P50-d.First.P50), ms(g.First.P99-d.First.P99), ms(g.Whole.P50-d.Whole.P50), ms(g.Whole.P99-d.Whole.P99))
 	}
-	if err := t.Flush(); err != nil || r.Idle == nil {
-		return err
+	return errors.Join(t.Flush(), r.Idle.write(w, "HTTP/1.1"), r.IdleHTTPS.write(w, "HTTP/2 over TLS"))
+}
+
+func (i *GatewayIdle) write(w io.Writer, protocol string) error {
+	if i == nil {
+		return nil
 	}
-	_, err := fmt.Fprintf(w, "\n%d silent streams: %d MB of memory, %d MB before, so %.0f KB each\n", r.Idle.Streams, r.Idle.After>>20, r.Idle.Before>>20,
-		float64(r.Idle.After-r.Idle.Before)/1024/float64(r.Idle.Streams))
+	_, err := fmt.Fprintf(w, "\n%d silent streams: %d MB of memory, %d MB before, so %.0f KB each (provider: %s)\n", i.Streams, i.After>>20, i.Before>>20,
+		float64(i.After-i.Before)/1024/float64(i.Streams), protocol)
 	return err
 }

@@ -2,12 +2,18 @@ package main
 
 import (
 	"context"
+	"encoding/pem"
 	"errors"
 	"fmt"
+	"io"
+	"log"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
+	"slices"
 	"time"
 
 	"github.com/alecthomas/kong"
@@ -22,10 +28,11 @@ import (
 
 // benchGatewayCmd is `bursar bench gateway`.
 type benchGatewayCmd struct {
-	Streams []int         `help:"Concurrent streams; one measurement for each number. Empty: none." default:"1,64,512"`
-	Each    time.Duration `help:"Duration of one measurement of each side." default:"10s"`
-	Rounds  int           `help:"Number of rounds." default:"2"`
-	Idle    int           `help:"Idle streams to open, to measure the memory of each. Each needs two file descriptors in two processes (ulimit -n)." default:"1000"`
+	Streams    []int         `help:"Concurrent streams; one measurement for each number. Empty: none." default:"1,64,512"`
+	Each       time.Duration `help:"Duration of one measurement of each side." default:"10s"`
+	Rounds     int           `help:"Number of rounds." default:"2"`
+	Idle       int           `help:"Idle streams to open, to measure the memory of each. Each needs two file descriptors in two processes (ulimit -n)." default:"1000"`
+	IdlePrompt int           `help:"Bytes of prompt to add to each idle stream, up to 4 MiB." placeholder:"BYTES"`
 	benchCPUFlags
 	textOutput
 }
@@ -54,12 +61,10 @@ func (c *benchGatewayCmd) Run(ctx context.Context, k *kong.Context) (err error) 
 		return err
 	}
 	started = append(started, own)
-	providers := filepath.Join(own.Dir, "providers.yaml")
-	text := fmt.Sprintf("providers: [{id: company, kind: openai, base_url: %q}]\n", "http://"+company.Addr+"/v1")
-	if err := os.WriteFile(providers, []byte(text), node.ModePrivate); err != nil {
+	flags, err := benchProviders(own.Dir, "http://"+company.Addr)
+	if err != nil {
 		return err
 	}
-	flags := []string{"--providers", providers, "--outbound-allow", "127.0.0.0/8,::1/128"}
 	target, err := started.startNodes(ctx, 1, live, append(flags, "--gateway-addr", own.Addr)...)
 	if err != nil {
 		return err
@@ -90,9 +95,14 @@ func (c *benchGatewayCmd) Run(ctx context.Context, k *kong.Context) (err error) 
 		}
 	}
 	g := &bench.Gateway{
-		Direct: "http://" + company.Addr, Through: gate.URL, Key: key, Process: gate.PID(), Streams: c.Streams, Each: c.Each, Rounds: c.Rounds, Idle: c.Idle, Say: say,
+		Direct: "http://" + company.Addr, Through: gate.URL, Key: key, Process: gate.PID(), Streams: c.Streams, Each: c.Each, Rounds: c.Rounds, Idle: c.Idle,
+		IdlePrompt: c.IdlePrompt, Say: say,
 	}
 	rep, err := g.Run(ctx)
+	if err == nil && c.Idle > 0 {
+		gate.Stop()
+		rep.IdleHTTPS, err = idleOverHTTPS(ctx, *g, target, own.Dir, company.Handler)
+	}
 	live.Done()
 	if err != nil {
 		return fmt.Errorf("bench gateway: %w", err)
@@ -102,6 +112,46 @@ func (c *benchGatewayCmd) Run(ctx context.Context, k *kong.Context) (err error) 
 		return err
 	}
 	return errors.New("bench gateway: the ledger does not equal the calls that were sent")
+}
+
+// benchProviders writes a providers file for a mock, and returns a gateway's flags for it.
+func benchProviders(dir, mock string) (flags []string, err error) {
+	file := filepath.Join(dir, "providers.yaml")
+	text := fmt.Sprintf("providers: [{id: company, kind: openai, base_url: %q}]\n", mock+"/v1")
+	return []string{"--providers", file, "--outbound-allow", "127.0.0.0/8,::1/128"}, os.WriteFile(file, []byte(text), node.ModePrivate)
+}
+
+// idleOverHTTPS measures g's idle streams with a new gateway, whose provider speaks as the public ones do.
+func idleOverHTTPS(ctx context.Context, g bench.Gateway, t *benchTarget, dir string, mock http.Handler) (_ *bench.GatewayIdle, err error) {
+	if runtime.GOOS != "linux" { // only there can memory be read, and SSL_CERT_FILE is heeded
+		return nil, nil
+	}
+	secure := httptest.NewUnstartedServer(mock)
+	secure.EnableHTTP2, secure.Config.ErrorLog = true, log.New(io.Discard, "", 0)
+	secure.StartTLS()
+	defer secure.Close()
+	if dir, err = os.MkdirTemp(dir, "https"); err != nil {
+		return nil, err
+	}
+	roots := filepath.Join(dir, "roots.pem")
+	if err := os.WriteFile(roots, pem.EncodeToMemory(&pem.Block{Type: pemCertificate, Bytes: secure.Certificate().Raw}), node.ModePrivate); err != nil {
+		return nil, err
+	}
+	flags, err := benchProviders(dir, secure.URL)
+	if err != nil {
+		return nil, err
+	}
+	gate, err := startBenchGateway(ctx, t, flags, "SSL_CERT_FILE="+roots)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, gate.Close()) }()
+	g.Through, g.Process, g.Streams = gate.URL, gate.PID(), nil
+	rep, err := g.Run(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return rep.Idle, nil
 }
 
 // startCompany serves an AI company at addr, or on a free port.
@@ -136,8 +186,8 @@ func benchKey(ctx context.Context, t *benchTarget, capability string) (secret st
 	return k.Secret, err
 }
 
-// startBenchGateway starts this program as a gateway with more flags.
-func startBenchGateway(ctx context.Context, t *benchTarget, flags []string) (*sandbox.Server, error) {
+// startBenchGateway starts this program as a gateway with more flags and variables.
+func startBenchGateway(ctx context.Context, t *benchTarget, flags []string, env ...string) (*sandbox.Server, error) {
 	self, err := os.Executable()
 	if err != nil {
 		return nil, err
@@ -145,7 +195,7 @@ func startBenchGateway(ctx context.Context, t *benchTarget, flags []string) (*sa
 	return sandbox.StartProgram(ctx, "/healthz", func(dir, addr string) *exec.Cmd {
 		cmd := exec.Command(self, "gateway", "--gateway-addr", addr, "--data-dir", filepath.Join(dir, "data"), "--log-level", "warn", "--endpoint", t.Endpoint[0])
 		cmd.Args = append(cmd.Args, flags...)
-		cmd.Env = append(os.Environ(), "BURSAR_TOKEN="+t.Token)
+		cmd.Env = slices.Concat(os.Environ(), env, []string{"BURSAR_TOKEN=" + t.Token})
 		return cmd
 	})
 }

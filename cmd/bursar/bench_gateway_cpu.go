@@ -37,13 +37,15 @@ func (f *benchCPUFlags) shapes() []string {
 
 // Validate implements kong's hook.
 func (c *benchGatewayCmd) Validate() error {
-	const maxCallers = 4096
+	const maxCallers, maxIdlePrompt = 4096, 4 << 20
 	other, err := url.Parse(c.Other)
 	switch {
 	case len(c.shapes()) > 0 && c.Rounds < 1:
 		return fmt.Errorf("--rounds %d: want at least 1", c.Rounds)
 	case c.Callers < 1 || c.Callers > maxCallers:
 		return fmt.Errorf("--callers %d: want 1 to %d", c.Callers, maxCallers)
+	case c.IdlePrompt < 0 || c.IdlePrompt > maxIdlePrompt:
+		return fmt.Errorf("--idle-prompt %d: want 0 to %d bytes", c.IdlePrompt, maxIdlePrompt)
 	case c.MockAddr != "" && !isLoopbackPort(c.MockAddr):
 		return fmt.Errorf("--mock-addr %s: want a loopback address and a port, such as 127.0.0.1:9900", c.MockAddr)
 	case c.Other == "":
