@@ -21,6 +21,7 @@ import (
 // else happens on the machine meets all of them; a ratio is taken within a round.
 type Comparison struct {
 	Load   *Load   // Bursar: endpoints, token, account and Ladder
+	Old    *Load   // a cluster of another build, likewise; may be nil
 	Floor  string  // base URL of a handler that answers every check alike, with Bursar's token
 	Stores []Store // empty: Bursar against the floor alone
 
@@ -68,7 +69,11 @@ type contender struct {
 
 // Run measures everybody in every round.
 func (c *Comparison) Run(ctx context.Context) (*CompareReport, error) {
-	all, err := c.contenders(ctx)
+	clusters := []*compared{{name: "Bursar", load: c.Load}}
+	if c.Old != nil {
+		clusters = append(clusters, &compared{name: "old Bursar", load: c.Old})
+	}
+	all, err := c.contenders(ctx, clusters)
 	if err != nil {
 		return nil, err
 	}
@@ -108,6 +113,13 @@ func (c *Comparison) Run(ctx context.Context) (*CompareReport, error) {
 				return nil, ctx.Err()
 			}
 		}
+	}
+	for _, cluster := range clusters {
+		books, err := cluster.books(ctx)
+		if err != nil {
+			return nil, err
+		}
+		rep.Books = append(rep.Books, books)
 	}
 	return rep, nil
 }
@@ -149,45 +161,64 @@ func (c *Comparison) measure(ctx context.Context, t *contender, workers []loadWo
 }
 
 // contenders sets everybody up.
-func (c *Comparison) contenders(ctx context.Context) ([]*contender, error) {
-	l := c.Load
-	l.InFlight = c.Connections
-	callers, err := l.callers(ctx)
-	if err != nil {
-		return nil, err
+func (c *Comparison) contenders(ctx context.Context, clusters []*compared) ([]*contender, error) {
+	var deciding, recording []*contender
+	var floor *contender
+	run := ulid.Make().String()
+	for _, cluster := range clusters {
+		l := cluster.load
+		l.InFlight = c.Connections
+		callers, err := l.callers(ctx)
+		if err != nil {
+			return nil, err
+		}
+		bursar, err := newSender(l, callers)
+		if err != nil {
+			return nil, err
+		}
+		bursar.holdMS = compareHoldMS
+		deciding = append(deciding,
+			&contender{name: cluster.name + " check", bursar: true, do: decide(bursar, KindCheck)},
+			&contender{name: cluster.name + " check + reserve", bursar: true, lingers: true, do: decide(bursar, KindReserve)})
+		recording = append(recording, &contender{name: cluster.name + " ingest, quorum", bursar: true, lingers: true, record: true, do: c.ingest(bursar, run, cluster)})
+		if l == c.Load {
+			if floor, err = c.floor(callers); err != nil {
+				return nil, err
+			}
+		}
 	}
-	bursar, err := newSender(l, callers)
-	if err != nil {
-		return nil, err
-	}
-	bursar.holdMS = compareHoldMS
-	bare := *l
-	bare.Endpoints = []string{c.Floor}
-	floor, err := newSender(&bare, callers)
-	if err != nil {
-		return nil, err
-	}
-	all := []*contender{
-		{name: "Bursar check", bursar: true, do: decide(bursar, KindCheck)},
-		{name: "Bursar check + reserve", bursar: true, lingers: true, do: decide(bursar, KindReserve)},
-		{name: "bare fasthttp handler (the floor)", do: decide(floor, KindCheck)},
-	}
-	tree := StoreBudgets{Chains: l.Ladder.chains(l.Account), Limit: ladderLimit}
+	deciding = append(deciding, floor)
+	tree := StoreBudgets{Chains: c.Load.Ladder.chains(c.Load.Account), Limit: ladderLimit}
 	for _, s := range c.Stores {
 		if err := s.Setup(ctx, tree); err != nil {
 			return nil, fmt.Errorf("%s: %w", s.Name(), err)
 		}
-		all = append(all, &contender{name: s.Name(), do: charge(s)})
+		deciding = append(deciding, &contender{name: s.Name(), do: charge(s)})
+		recording = append(recording, &contender{name: s.Name(), record: true, do: c.recordTo(s, run)})
 	}
-	run := ulid.Make().String()
-	all = append(all, &contender{name: "Bursar ingest, quorum", bursar: true, lingers: true, record: true, do: func(_ context.Context, w *loadWorker, i int) error {
-		bursar.ingest(&w.call, run, i*c.Batch, c.Batch, func() int { return w.pick.pick(0) })
-		return granted(bursar.send(&w.call, KindIngest, i))
-	}})
-	for _, s := range c.Stores {
-		all = append(all, &contender{name: s.Name(), record: true, do: c.recordTo(s, run)})
+	return append(deciding, recording...), nil
+}
+
+func (c *Comparison) floor(callers []string) (*contender, error) {
+	bare := *c.Load
+	bare.Endpoints = []string{c.Floor}
+	s, err := newSender(&bare, callers)
+	return &contender{name: "bare fasthttp handler (the floor)", do: decide(s, KindCheck)}, err
+}
+
+// ingest sends a batch again if it has no answer, since the books can be compared only with a load that is known.
+func (c *Comparison) ingest(s *sender, run string, to *compared) func(context.Context, *loadWorker, int) error {
+	return func(_ context.Context, w *loadWorker, i int) error {
+		s.ingest(&w.call, run, i*c.Batch, c.Batch, func() int { return w.pick.pick(0) })
+		first := s.send(&w.call, KindIngest, i)
+		last := first
+		for try := 1; try <= maxRetries && last.code != accepted && last.code != rejected; try++ {
+			time.Sleep(turnedAwayPause)
+			last = s.send(&w.call, KindIngest, i+try)
+		}
+		to.accepted.Add(int64(last.events))
+		return granted(first)
 	}
-	return all, nil
 }
 
 func decide(s *sender, kind Kind) func(context.Context, *loadWorker, int) error {

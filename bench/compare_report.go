@@ -20,6 +20,7 @@ type CompareReport struct {
 	Entities    int           `json:"entities"`
 	Depth       int           `json:"depth"`
 	Contenders  []Contender   `json:"contenders"`
+	Books       []Books       `json:"books"`
 	Missing     []string      `json:"missing,omitempty"` // what was not measured, and how to get it
 }
 
@@ -90,6 +91,10 @@ func (r *CompareReport) WriteText(w io.Writer) error {
 	}
 	fmt.Fprint(w, "\nRatios are Bursar's figure over the other's within each round: median (least–most). More is better for a rate, less for a p99.\n")
 	fmt.Fprint(w, "For a call Bursar charges two budgets a level, requests and tokens; Redis and PostgreSQL one.\n")
+	for _, b := range r.Books {
+		fmt.Fprintf(w, "%s accepted %d events of %d tokens; its ledger has %d and %d, the root's budgets %d and %d.\n",
+			b.Name, b.Sent.Requests, b.Sent.Tokens, b.Ledger.Requests, b.Ledger.Tokens, b.Budgets.Requests, b.Budgets.Tokens)
+	}
 	for _, m := range r.Missing {
 		fmt.Fprintf(w, "NOT MEASURED: %s\n", m)
 	}

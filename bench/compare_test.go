@@ -46,3 +46,12 @@ func TestComparisonNamesRatiosAndWhatIsMissing(t *testing.T) {
 		}
 	}
 }
+
+func TestBooksHoldOnlyIfAllSumsAreEqual(t *testing.T) {
+	sent, other := Booked{2, 1000}, Booked{2, 999}
+	for books, want := range map[Books]bool{{"", sent, sent, sent}: true, {"", sent, other, sent}: false, {"", sent, sent, other}: false, {"", sent, other, other}: false} {
+		if r := (&CompareReport{Books: []Books{{}, books}}); r.Holds() != want {
+			t.Errorf("%+v: want %t", books, want)
+		}
+	}
+}

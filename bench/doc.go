@@ -41,7 +41,8 @@
 //	overload.go      more than a cluster can do
 //	scenes.go        checks while something else goes on in the cluster
 //	gateway*.go      what a gateway adds to a call
-//	compare.go       Bursar and others in alternating rounds; store.go: what the others can do; compare_report.go: ratios with their spread
+//	compare.go       Bursar and others in alternating rounds; store.go: what the others can do; compare_report.go: ratios with their spread;
+//	                 compare_books.go: whether the ledger equals the load
 //	loop.go          the open and the closed loop; pace*.go: starting calls on time
 //	latency.go       histograms
 //	account.go       making an account

@@ -45,6 +45,7 @@ type compareCmd struct {
 	Admin    []string `help:"Control plane base URLs of that cluster." sep:"," placeholder:"URL"`
 	Token    string   `help:"Access token of that cluster." env:"BURSAR_TOKEN" placeholder:"bt_…"`
 	Bursar   string   `help:"Program whose nodes are started. Default: this checkout's, built for the run." type:"existingfile" placeholder:"FILE"`
+	Old      string   `help:"Another build of Bursar, whose nodes are measured in the same rounds." type:"existingfile" placeholder:"FILE"`
 	Nodes    int      `help:"Nodes to start when no --endpoint is given." default:"1"`
 	Redis    []string `help:"Addresses of Redis servers. Default: two are started if redis-server is installed, with appendfsync always and everysec." sep:"," placeholder:"redis://HOST:PORT"`
 	Postgres string   `help:"Address of a PostgreSQL server, where a schema is made and removed. Default: one is started if it is installed." placeholder:"URL"`
@@ -63,7 +64,7 @@ func (*compareCmd) Help() string {
 	return `Measures Bursar, a bare HTTP handler that decides nothing (the floor), Redis with a check-and-charge in Lua, and PostgreSQL
 with conditional updates in a transaction, over the same chains, one after the other in alternating order, and gives
 Bursar's ratio to each with its spread. Servers are started on loopback, with their state in temporary directories
-that are removed; what is not installed is named and left out.`
+that are removed; what is not installed is named and left out. It exits with 1 unless Bursar's ledger and budgets equal the load.`
 }
 
 // Run starts what is needed, measures, and stops it.
@@ -85,6 +86,14 @@ func (c *compareCmd) Run(ctx context.Context, k *kong.Context) (err error) {
 		return err
 	}
 	defer closeClients()
+	if c.Old != "" {
+		comparison.Old = new(*comparison.Load)
+		closeOld, err := (&compareCmd{Bursar: c.Old, Nodes: c.Nodes}).target(ctx, k.Stderr, &started, comparison.Old)
+		if err != nil {
+			return fmt.Errorf("--old: %w", err)
+		}
+		defer closeOld()
+	}
 	floor, err := startFloor(ctx, comparison.Load.Token)
 	if err != nil {
 		return fmt.Errorf("starting the floor: %w", err)
@@ -104,7 +113,10 @@ func (c *compareCmd) Run(ctx context.Context, k *kong.Context) (err error) {
 		return err
 	}
 	rep.Missing = missing
-	return c.write(k.Stdout, rep)
+	if err := c.write(k.Stdout, rep); err != nil || rep.Holds() {
+		return err
+	}
+	return errors.New("the books do not equal the load")
 }
 
 func (c *compareCmd) write(w io.Writer, rep *bench.CompareReport) error {

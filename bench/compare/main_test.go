@@ -23,11 +23,11 @@ func TestComparisonStartsWhatItNeedsAndNamesWhatIsMissing(t *testing.T) {
 		out, err := cmd.CombinedOutput()
 		return string(out), err
 	}
-	out, err := run("--rounds", "2", "--each", "200ms", "--connections", "4", "--entities", "10", "--batch", "5")
+	out, err := run("--rounds", "2", "--each", "200ms", "--connections", "4", "--entities", "10", "--batch", "5", "--old", filepath.Join(programs, "bursar"))
 	if err != nil {
 		t.Errorf("%v\n%s", err, out)
 	}
-	for _, want := range []string{"Bursar check + reserve", "the floor", "Bursar ingest", "NOT MEASURED: redis-server is not installed", "NOT MEASURED: initdb is not installed"} {
+	for _, want := range []string{"Bursar check + reserve", "the floor", "Bursar ingest", "old Bursar ingest", "old Bursar accepted", "NOT MEASURED: redis-server is not installed", "NOT MEASURED: initdb is not installed"} {
 		if !strings.Contains(out, want) {
 			t.Errorf("no %q in\n%s", want, out)
 		}
