@@ -37,7 +37,7 @@ func (g *Governed) Send(base http.RoundTripper, out *http.Request, model string)
 	ctx, hangUp := context.WithCancel(out.Context())
 	out = out.Clone(ctx)
 	out.Header.Set("Content-Type", g.request.ContentType())
-	out.Header.Del("Accept-Encoding") // the transport asks for gzip itself, and undoes it
+	out.Header.Del("Accept-Encoding") // the transport chooses, and undoes it
 	g.hangUp, g.again = hangUp, askAgainFor(g.request, base, out)
 	if billed {
 		g.start()

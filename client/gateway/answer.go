@@ -33,18 +33,17 @@ func copyHeader(to, from http.Header) {
 	}
 }
 
-// relay passes an answer on, and reports whether the client has left. For finish and heard, see relaying.
-func relay(w http.ResponseWriter, resp *http.Response, finish bool, heard *told) (left bool) {
+// relay passes an answer on, until the client leaves.
+func relay(w http.ResponseWriter, resp *http.Response) {
 	defer resp.Body.Close()
-	r := beginRelay(w, resp, finish, heard)
+	r := beginRelay(w, resp)
 	for r.next(pieces{w, r.streams}) {
 	}
-	return r.left
 }
 
 // relaying is the body of an answer that is being passed on.
 type relaying struct {
-	body    io.Reader
+	body    io.ReadCloser
 	streams bool // its length is not known
 	// finish: it is read to its end even if the client leaves, because the provider bills all of it in any case.
 	finish bool
@@ -54,13 +53,13 @@ type relaying struct {
 }
 
 // beginRelay writes the header of an answer.
-func beginRelay(w http.ResponseWriter, resp *http.Response, finish bool, heard *told) *relaying {
+func beginRelay(w http.ResponseWriter, resp *http.Response) relaying {
 	copyHeader(w.Header(), resp.Header)
 	if resp.ContentLength < 0 {
 		w.Header().Set("X-Accel-Buffering", "no") // nginx would hold events back
 	}
 	w.WriteHeader(resp.StatusCode)
-	return &relaying{body: resp.Body, streams: resp.ContentLength < 0, finish: finish, heard: heard}
+	return relaying{body: resp.Body, streams: resp.ContentLength < 0}
 }
 
 // next passes a piece on, and reports whether more are to be read.

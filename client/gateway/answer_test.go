@@ -27,8 +27,12 @@ func (s *stuck) Write([]byte) (int, error) {
 func TestClientThatStopsReadingHasLeft(t *testing.T) {
 	w := &stuck{ResponseRecorder: httptest.NewRecorder()}
 	answer := &http.Response{StatusCode: http.StatusOK, ContentLength: -1, Body: io.NopCloser(strings.NewReader("data: x"))}
-	if left := relay(w, answer, true, nil); !left || w.endless {
-		t.Errorf("left %t; a write without an end: %t", left, w.endless)
+	r := beginRelay(w, answer)
+	r.finish = true
+	for r.next(pieces{w, true}) {
+	}
+	if !r.left || w.endless {
+		t.Errorf("left %t; a write without an end: %t", r.left, w.endless)
 	}
 	if !w.deadline.IsZero() {
 		t.Error("a pause between two pieces ends the answer")

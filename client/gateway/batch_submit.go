@@ -56,7 +56,7 @@ func (g *Gateway) submitFile(c *objectCall) error {
 		return nil
 	}
 	if resp.StatusCode != http.StatusOK {
-		relay(c.w, resp, false, nil)
+		relay(c.w, resp)
 		return nil
 	}
 	from := &counted{from: io.LimitReader(resp.Body, maxUpload+1), room: &g.bodies}
@@ -227,7 +227,7 @@ func (g *Gateway) sendBatch(ctx context.Context, c *objectCall, b *batch, at rou
 	}
 	if err == nil && refusesBatch(resp) {
 		g.abandon(ctx, b)
-		relay(c.w, resp, false, nil)
+		relay(c.w, resp)
 		return
 	}
 	if err == nil {
@@ -239,7 +239,7 @@ func (g *Gateway) sendBatch(ctx context.Context, c *objectCall, b *batch, at rou
 				g.log.Warn("a batch is submitted, but not recorded yet", "batch", b.Remote, "error", err)
 			}
 			replaceBody(resp, g.shownBatch(c, b.object(true), object))
-			relay(c.w, resp, false, nil)
+			relay(c.w, resp)
 			return
 		}
 		err = statusError(resp.StatusCode)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"strings"
 	"time"
@@ -33,12 +32,10 @@ func (g *Gateway) forward(w http.ResponseWriter, r *http.Request, request *provi
 	if err != nil {
 		return nil, err
 	}
-	ended := g.metrics.began()
+	g.metrics.running.Inc()
 	defer func() {
-		if rest != nil {
-			rest.atEnd(ended)
-		} else {
-			ended()
+		if rest == nil {
+			g.metrics.running.Dec()
 		}
 	}()
 	call := f.call
@@ -106,11 +103,10 @@ func (g *Gateway) try(f *forwarding, to route, last bool) (rest *passing, answer
 			cancel()
 		}
 	}()
-	finish, hangUp := to.Hangup() != OnHangupCancel || !f.request.Stream, cancel
-	if finish {
-		hangUp = func() {}
+	finish := to.Hangup() != OnHangupCancel || !f.request.Stream
+	if !finish {
+		defer context.AfterFunc(f.r.Context(), cancel)()
 	}
-	defer context.AfterFunc(f.r.Context(), hangUp)()
 	began, makes := time.Now(), g.watchMade(f.request, call.Event().Account, to)
 	resp, err := g.send(ctx, f, to)
 	f.heard.fails(call.Failure())
@@ -127,9 +123,8 @@ func (g *Gateway) try(f *forwarding, to route, last bool) (rest *passing, answer
 		makes.watch(resp, resp.ContentLength < 0)
 		g.metrics.answered(to.label(), call.Age())
 		f.heard.answered(to.ID, resp.StatusCode, call.Age())
-		rest = &passing{relaying: beginRelay(f.w, resp, finish, f.heard), call: call, hangUp: hangUp}
-		rest.atEnd(cancel)
-		g.closeAtEnd(rest, resp.Body, to.label())
+		rest = &passing{relaying: beginRelay(f.w, resp), gateway: g, call: call, provider: to.label(), cancel: cancel}
+		rest.finish, rest.heard = finish, f.heard
 		resp.Header, resp.Request = nil, nil // the body refers to them
 		return rest, true
 	}
@@ -147,20 +142,8 @@ func (g *Gateway) try(f *forwarding, to route, last bool) (rest *passing, answer
 		g.refuse(f.w, f.r, f.request.Endpoint.Dialect, provider.BadProvider, "", whyUnreached(to, err))
 		return nil, true
 	}
-	relay(f.w, resp, false, nil)
+	relay(f.w, resp)
 	return nil, true
-}
-
-// closeAtEnd has the body closed, which ends the call at the provider, and tells how it went.
-func (g *Gateway) closeAtEnd(p *passing, body io.Closer, provider string) {
-	p.atEnd(func() {
-		body.Close()
-		if p.left {
-			g.metrics.hangups.WithLabelValues(provider).Inc()
-		}
-		p.heard.fails(p.call.Failure())
-		g.teller.passed(p.heard, p.call.Age())
-	})
 }
 
 func (g *Gateway) send(ctx context.Context, f *forwarding, to route) (*http.Response, error) {

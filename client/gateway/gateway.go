@@ -237,5 +237,5 @@ func (g *Gateway) refuse(w http.ResponseWriter, r *http.Request, d provider.Dial
 func (g *Gateway) answer(w http.ResponseWriter, resp *http.Response) {
 	g.metrics.refusal(resp)
 	forAgent(resp)
-	relay(w, resp, false, nil)
+	relay(w, resp)
 }

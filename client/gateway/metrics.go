@@ -74,12 +74,6 @@ func (p *Provider) label() string {
 	return p.ID
 }
 
-// began counts a call in, and returns what counts it out.
-func (m *metrics) began() func() {
-	m.running.Inc()
-	return m.running.Dec
-}
-
 func (m *metrics) answered(provider string, after time.Duration) {
 	m.calls.WithLabelValues(provider, "200").Inc()
 	m.first.WithLabelValues(provider).Observe(after.Seconds())

@@ -46,7 +46,7 @@ func (g *Gateway) model(w http.ResponseWriter, r *http.Request, id string) {
 	if len(allowed) > 0 && to[0].model == id && !to[0].isCloud() && isPathID(id) {
 		if resp, err := g.exchange(r.Context(), r, to[0], objectRequest{method: http.MethodGet, path: "/v1/models/" + id}); err == nil {
 			if resp.StatusCode == http.StatusOK {
-				relay(w, resp, false, nil)
+				relay(w, resp)
 				return
 			}
 			resp.Body.Close()

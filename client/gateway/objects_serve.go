@@ -38,7 +38,7 @@ func (g *Gateway) passThen(ctx context.Context, c *objectCall, then func(*http.R
 	if then != nil && resp.StatusCode/100 == 2 {
 		then(resp)
 	}
-	relay(c.w, resp, false, nil)
+	relay(c.w, resp)
 	return nil
 }
 
@@ -68,7 +68,7 @@ func (g *Gateway) deleteResponse(c *objectCall) error {
 		return nil
 	}
 	if resp.StatusCode != http.StatusOK {
-		relay(c.w, resp, false, nil)
+		relay(c.w, resp)
 		return nil
 	}
 	resp.Body = g.transport.Watch(c.who.Account, c.object.ID, resp.Body)
@@ -116,7 +116,7 @@ func (g *Gateway) create(c *objectCall) error {
 			}
 			g.keep(ctx, object)
 		}
-		relay(c.w, resp, false, nil)
+		relay(c.w, resp)
 		return nil
 	}
 	return &noProviderError{"", "No provider is configured that stores " + string(c.kind) + "s."}

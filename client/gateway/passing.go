@@ -4,7 +4,6 @@ import (
 	"context"
 	"io"
 	"net/http"
-	"slices"
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/internal/takeover"
@@ -13,19 +12,33 @@ import (
 // passing is the successful response of a call, on its way to the client. It may wait for hours, so it
 // refers neither to the client's request nor to a body.
 type passing struct {
-	*relaying
-	call   *client.Governed
-	hangUp func() // is told that the client has left
-	ends   []func()
+	relaying
+	gateway  *Gateway
+	call     *client.Governed
+	provider string // as metrics name it
+	cancel   func() // of the request to the provider
 }
 
-// atEnd has f called once the response is over, as if it were deferred.
-func (p *passing) atEnd(f func()) { p.ends = append(p.ends, f) }
-
-func (p *passing) end() {
-	for _, f := range slices.Backward(p.ends) {
-		f()
+// hangUp is called when the client has left.
+func (p *passing) hangUp() {
+	if !p.finish {
+		p.cancel()
 	}
+}
+
+// end closes the body, which ends the call at the provider and records it.
+func (p *passing) end() {
+	g := p.gateway
+	defer g.metrics.running.Dec()
+	defer p.cancel()
+	defer func() {
+		p.heard.fails(p.call.Failure())
+		g.teller.passed(p.heard, p.call.Age())
+	}()
+	if p.left {
+		g.metrics.hangups.WithLabelValues(p.provider).Inc()
+	}
+	p.body.Close()
 }
 
 // run passes the body on. Where it can, it leaves the rest of a stream to another goroutine.
@@ -37,12 +50,10 @@ func (p *passing) run(w http.ResponseWriter, r *http.Request) {
 		}
 	}()
 	defer context.AfterFunc(r.Context(), p.hangUp)()
-	to := pieces{w, p.streams}
-	if !p.next(to) {
-		return
-	}
-	continued = p.streams && p.begun && !p.left && takeover.Continue(w, r, takeover.Rest{Write: p.rest, Wait: writeWait, Left: p.hangUp})
-	for !continued && p.next(to) {
+	for to, tried := (pieces{w, p.streams}), !p.streams; !continued && p.next(to); {
+		if p.begun && !p.left && !tried {
+			tried, continued = true, takeover.Continue(w, r, takeover.Rest{Write: p.rest, Wait: writeWait, Left: p.hangUp})
+		}
 	}
 }
 

@@ -30,6 +30,7 @@ func (a *Answer) readUsage(r *Request, e envelope) {
 		if usage := a.toolReport.imageTool; usage != nil {
 			a.imageReport = readReport("tool_usage.image_gen", usageFields, usage)
 		}
+		a.toolReport.usageParts, a.imageReport.usageParts = usageParts{}, usageParts{}
 	}
 	if !isNull(e.svgUsage) {
 		a.keepObject(keptSVG, e.svgUsage)
@@ -70,6 +71,7 @@ func (a *Answer) readMainUsage(r *Request, usage []byte) {
 		now.marks.addAll(a.report.marks)
 	}
 	a.report = now
+	a.report.usageParts = usageParts{}
 }
 
 // readStop reads Anthropic's stop_details.

@@ -73,10 +73,14 @@ type report struct {
 	marks    marks
 	unpriced marks // that a stated cost resolves
 	garbled  bool  // its input or output cannot be read
+	ownKey   bool
+	usageParts
+}
 
-	kind, model, tier, speed, region []byte // parts of the object
+// usageParts are parts of the object, whose memory other calls use next. An Answer does not keep them.
+type usageParts struct {
+	kind, model, tier, speed, region []byte
 	iterations, imageTool            []byte
-	ownKey                           bool
 }
 
 // path is where a member stands below the root.

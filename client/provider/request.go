@@ -360,4 +360,4 @@ func (r *Request) Kept() bool {
 }
 
 // Forget lets go of the body, which may be large. Body must not be called after it.
-func (r *Request) Forget() { r.body, r.prompt.addTools = nil, nil }
+func (r *Request) Forget() { r.body = nil }

@@ -88,7 +88,7 @@ func (c *conn) exchange(r *http.Request, proxied bool) (*http.Response, error) {
 func (c *conn) write(r *http.Request, proxied bool, s *sending) {
 	defer close(s.done)
 	w := writers.Get().(*bufio.Writer)
-	w.Reset(c.Conn)
+	w.Reset(c) // not the socket, whose ReadFrom would bypass the buffer
 	if proxied {
 		s.err = r.WriteProxy(w)
 	} else {

@@ -204,8 +204,12 @@ func TestBodyThatFailsEndsTheRequest(t *testing.T) {
 	url, _ := rawServer(t, func(_ *net.TCPConn, r *http.Request) bool { io.Copy(io.Discard, r.Body); return false })
 	var wrote error
 	ctx := httptrace.WithClientTrace(t.Context(), &httptrace.ClientTrace{WroteRequest: func(w httptrace.WroteRequestInfo) { wrote = w.Err }})
-	if _, err := send(ctx, newTransport(t), url, iotest.ErrReader(errors.New("no disk"))); err == nil || wrote == nil {
-		t.Errorf("%v; the trace has %v", err, wrote)
+	for _, length := range []int64{-1, 10, 1 << 20} {
+		r, _ := http.NewRequestWithContext(ctx, http.MethodPost, url, iotest.ErrReader(errors.New("no disk")))
+		r.ContentLength, wrote = length, nil
+		if _, err := newTransport(t).RoundTrip(r); err == nil || wrote == nil {
+			t.Errorf("%d bytes: %v; the trace has %v", length, err, wrote)
+		}
 	}
 }
 

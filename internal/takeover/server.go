@@ -19,6 +19,7 @@ import (
 // the connection's watcher, which closes it or gives it back. It is in away as long as net/http does not have it.
 type Server struct {
 	http    *http.Server
+	again   *http.Server // of the connections that come back; without HTTP/2, which only a new one may begin
 	back    chan net.Conn
 	streams atomic.Int64
 
@@ -30,10 +31,14 @@ type Server struct {
 
 type serverKey struct{}
 
-// NewServer takes the BaseContext of s, which must not be used directly any more.
+// NewServer serves by s, which must not be used directly any more, and must have no hooks of its own.
 func NewServer(s *http.Server) *Server {
 	t := &Server{http: s, back: make(chan net.Conn), away: map[net.Conn]bool{}, stopping: make(chan struct{})}
 	s.BaseContext = func(net.Listener) context.Context { return context.WithValue(context.Background(), serverKey{}, t) }
+	t.again = &http.Server{
+		Handler: s.Handler, ReadTimeout: s.ReadTimeout, ReadHeaderTimeout: s.ReadHeaderTimeout, WriteTimeout: s.WriteTimeout,
+		IdleTimeout: s.IdleTimeout, MaxHeaderBytes: s.MaxHeaderBytes, ErrorLog: s.ErrorLog, BaseContext: s.BaseContext,
+	}
 	return t
 }
 
@@ -46,20 +51,22 @@ func (s *Server) logf(format string, a ...any) {
 
 // Serve is http.Server.Serve. It may be called once.
 func (s *Server) Serve(l net.Listener) error {
-	go s.http.Serve(wayBack{s, l.Addr()}) // until it is closed
+	go s.again.Serve(wayBack{s, l.Addr()}) // until it is closed
 	return s.http.Serve(l)
 }
 
 // Shutdown is http.Server.Shutdown, but does not wait for Streams.
 func (s *Server) Shutdown(ctx context.Context) error {
 	s.stop(false)
-	return s.http.Shutdown(ctx)
+	again := make(chan error, 1)
+	go func() { again <- s.again.Shutdown(ctx) }()
+	return cmp.Or(s.http.Shutdown(ctx), <-again)
 }
 
 // Close closes all connections.
 func (s *Server) Close() error {
 	s.stop(true)
-	return s.http.Close()
+	return cmp.Or(s.http.Close(), s.again.Close())
 }
 
 // stop closes the connections that wait for a request, or all.

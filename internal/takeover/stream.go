@@ -29,11 +29,11 @@ type Rest struct {
 // Continue takes over a response of which a piece has been written and flushed, and has rest written by a new goroutine. The
 // handler must then return, which ends the request's context. It must not have closed the request's body. Trailers are not sent.
 //
-// It does nothing and returns false unless the server is a Server, the protocol HTTP/1.1, the request read to its end and
-// the response chunked.
+// It does nothing and returns false unless the server is a Server, the protocol HTTP/1.1, the response chunked, and the
+// request of a declared length and read to its end.
 func Continue(w http.ResponseWriter, r *http.Request, rest Rest) bool {
 	server, ok := r.Context().Value(serverKey{}).(*Server)
-	if !ok || !isChunked(w.Header(), r) || !wasRead(r.Body) {
+	if !ok || !isChunked(w.Header(), r) || !wasRead(r) {
 		return false
 	}
 	control := http.NewResponseController(w)
@@ -64,10 +64,13 @@ func isChunked(h http.Header, r *http.Request) bool {
 		h["Content-Length"] == nil && h["Transfer-Encoding"] == nil && h["Connection"] == nil
 }
 
-// wasRead reports whether a body is at its end. A rest would pass for the next request. With the response's
-// header, net/http closes a body whose end it reaches.
-func wasRead(body io.Reader) bool {
-	_, err := body.Read(nil)
+// wasRead reports whether a request's body is at its end. A rest would pass for the next request. With the response's
+// header, net/http closes a body whose end it reaches, but also a chunked one that is malformed.
+func wasRead(r *http.Request) bool {
+	if r.ContentLength < 0 {
+		return false
+	}
+	_, err := r.Body.Read(nil)
 	return err == io.EOF || err == http.ErrBodyReadAfterClose
 }
 

@@ -150,7 +150,7 @@ func TestConnectionServesRequestsInOrder(t *testing.T) {
 		c.expect("POST /c HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n2\r\n{}\r\n0\r\n\r\n", "first /c")
 		c.expect(post("/last", "Connection: close\r\n")+post("/never"), "first /last")
 		c.expectClosed()
-		if r.taken.Load() != many+4 || r.plain.Load() != 0 {
+		if r.taken.Load() != many+3 || r.plain.Load() != 1 {
 			t.Errorf("%d taken over, %d not", r.taken.Load(), r.plain.Load())
 		}
 	})
@@ -171,7 +171,10 @@ func TestRestOfABodyIsNoRequest(t *testing.T) {
 	c.expect(post("/next"), "first /next")
 	io.ReadAll(c.begin(fmt.Sprintf(head, 1<<20) + inner))
 	c.expectClosed()
-	if r.taken.Load() != 2 || r.plain.Load() != 1 {
+	c = r.dial()
+	io.ReadAll(c.begin("POST / HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n0\r\nbad trailer\r\n" + inner))
+	c.expectClosed()
+	if r.taken.Load() != 2 || r.plain.Load() != 2 {
 		t.Errorf("%d taken over, %d not", r.taken.Load(), r.plain.Load())
 	}
 }
@@ -192,6 +195,9 @@ func TestOtherProtocolsStayWithNetHTTP(t *testing.T) {
 	if got, _ := io.ReadAll(resp.Body); string(got) != "first /new" || r.taken.Load() != 0 {
 		t.Errorf("%q; %d taken over", got, r.taken.Load())
 	}
+	c := r.dial()
+	c.expect(post("/a"), "first /a")
+	c.begin("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n") // too late to begin HTTP/2, so the response is of HTTP/1
 }
 
 func TestPanicBreaksTheResponseOff(t *testing.T) {
