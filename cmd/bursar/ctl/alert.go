@@ -46,7 +46,7 @@ var alertColumns = []column[alertRow]{
 	{title: "AT", cell: func(r alertRow) string { return r.At.UTC().Format(time.RFC3339) }},
 	{title: "EVENT", cell: func(r alertRow) string { return r.Event }},
 	{title: "ENTITY", cell: func(r alertRow) string { return r.Entity }},
-	{title: "WHAT", cell: alertRow.says},
+	{title: "DETAIL", cell: alertRow.says},
 }
 
 type alertListCmd struct {

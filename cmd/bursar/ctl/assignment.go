@@ -80,7 +80,7 @@ type assignmentSetCmd struct {
 	Mode            string   `enum:"cap,allocated" default:"cap" help:"cap: an independent limit; allocated: taken out of the nearest ancestor's budget."`
 	Scope           []string `help:"Apply only to calls that are charged to all of these entities." placeholder:"ENTITY"`
 	Models          []string `help:"Count only these models, such as claude-opus-*." placeholder:"PATTERN"`
-	Subject         string   `help:"Only for one member or value of a subject, such as member:ada@example.com." placeholder:"NAME:VALUE"`
+	Subject         subject  `help:"Only for one member or value of a subject, such as member:ada@example.com." placeholder:"NAME:VALUE"`
 	AlertThresholds []int    `help:"Percentages of the limit at which to alert." placeholder:"PERCENT"`
 	Backfill        bool     `help:"Count usage so far this period. Only for a new budget."`
 	CarryOver       string   `help:"Carry unused budget over to the next period, up to this amount." placeholder:"AMOUNT"`
@@ -125,7 +125,7 @@ func (c *assignmentSetCmd) assignment(limit *int64) client.Assignment {
 		Entity: c.Entity, Capability: c.Capability, Limit: limit,
 		Cadence:     client.Cadence{Every: c.Every, Timezone: c.Timezone, Anchor: c.Anchor.orNil()},
 		Enforcement: enforcement, Mode: c.Mode, Scope: c.Scope, AlertThresholds: c.AlertThresholds, Backfill: c.Backfill,
-		Models: c.Models, Subject: c.Subject,
+		Models: c.Models, Subject: string(c.Subject),
 	}
 }
 
@@ -136,13 +136,13 @@ type assignmentListCmd struct {
 }
 
 type assignmentFilterFlags struct {
-	Entity     string `help:"Only for this entity."`
-	Capability string `help:"Only for this capability."`
-	Subject    string `help:"Only for this member or value of a subject." placeholder:"NAME:VALUE"`
+	Entity     string  `help:"Only for this entity."`
+	Capability string  `help:"Only for this capability."`
+	Subject    subject `help:"Only for this member or value of a subject." placeholder:"NAME:VALUE"`
 }
 
 func (f assignmentFilterFlags) filter() client.AssignmentFilter {
-	return client.AssignmentFilter{Entity: f.Entity, Capability: f.Capability, Subject: f.Subject}
+	return client.AssignmentFilter{Entity: f.Entity, Capability: f.Capability, Subject: string(f.Subject)}
 }
 
 func (c *assignmentListCmd) Run(ctx context.Context, k *kong.Context) error {

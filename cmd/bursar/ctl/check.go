@@ -27,7 +27,7 @@ type callFlags struct {
 	Model  string            `help:"Model that is called."`
 	Member string            `help:"Member that the call is made for."`
 
-	Subject map[string]string `mapsep:"none" help:"An end user, session or tag of the call, such as end_user=u-17; repeatable." placeholder:"NAME=VALUE"`
+	Subject subjects `help:"An end user, session or tag of the call, such as end_user:u-17; repeatable." placeholder:"NAME:VALUE"`
 }
 
 // usage reads the amounts.
@@ -81,7 +81,7 @@ func (c *checkCmd) Run(ctx context.Context, k *kong.Context) error {
 			return err
 		}
 		d, err := cl.Check(ctx, client.CheckRequest{
-			Account: c.Account, Entities: c.Entities, Key: c.Key, Usage: usage, Model: c.Model, IP: c.IP, Member: c.Member, Subjects: c.Subject,
+			Account: c.Account, Entities: c.Entities, Key: c.Key, Usage: usage, Model: c.Model, IP: c.IP, Member: c.Member, Subjects: client.Subjects(c.Subject),
 			ReserveTTLMS: c.Reserve.Milliseconds(), Explain: c.Explain,
 		})
 		if err != nil {

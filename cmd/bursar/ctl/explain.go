@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net/url"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -21,12 +23,61 @@ func explain(err error) error {
 	}
 	text := err.Error()
 	if !unavailable {
-		text = strings.Replace(text, problem.Error(), problemText(problem), 1) // the wrapping errors say where it happened
+		said := inCommands(problemText(problem))
+		if text == problem.Error() && !laterItem.MatchString(said) { // the command has sent a list of one
+			said = firstItem.ReplaceAllString(said, "$1")
+		}
+		text = strings.Replace(text, problem.Error(), said, 1) // the wrapping errors say where it happened
+	} else if u, ok := errors.AsType[*client.UnavailableError](err); ok {
+		text = strings.Replace(text, u.Error(), unavailableText(u), 1)
 	}
 	if h := hint(err); h != "" {
 		text += "\n" + h
 	}
 	return explained{text: text, err: err}
+}
+
+// The fields of a list's items, as problemText writes them.
+var (
+	firstItem = regexp.MustCompile(`(: |\n  )(?:assignments|entities|entity_types|capabilities)\[0\]\.`)
+	laterItem = regexp.MustCompile(`\w\[[1-9]\d*\]\.`)
+)
+
+// routeCommands are the commands for the routes that errors of the API recommend.
+var routeCommands = []struct {
+	route   *regexp.Regexp
+	command string
+}{
+	{regexp.MustCompile(`PUT /v1/capabilities`), "bursar capability set"},
+	{regexp.MustCompile(`GET /v1/capabilities`), "bursar capability list"},
+	{regexp.MustCompile(`PUT /v1/entity-types`), "bursar entity-type set"},
+	{regexp.MustCompile(`PUT /v1/accounts/\{account\}`), "bursar account create"},
+	{regexp.MustCompile(`POST /v1/accounts/\S+/keys/\S+/disable or DELETE`), "bursar key disable or bursar key revoke"},
+	{regexp.MustCompile(`PUT /v1/accounts/\S+/keys/\S+`), "bursar key set"},
+	{regexp.MustCompile(`POST /v1/accounts/\S+/keys\b`), "bursar key create"},
+	{regexp.MustCompile(`POST /v1/accounts/\S+/entities/\S+/move`), "bursar entity move"},
+	{regexp.MustCompile(`(?m)PUT /v1/accounts/[^\s/]+$`), "bursar account rename"},
+}
+
+func inCommands(text string) string {
+	for _, r := range routeCommands {
+		text = r.route.ReplaceAllLiteralString(text, r.command)
+	}
+	return text
+}
+
+// unavailableText leaves out the request's path and URL.
+func unavailableText(u *client.UnavailableError) string {
+	cause := u.Err
+	if failed, ok := errors.AsType[*url.Error](cause); ok {
+		cause = failed.Err
+		if at, err := url.Parse(failed.URL); err == nil && !strings.Contains(cause.Error(), at.Host) {
+			cause = fmt.Errorf("%s: %w", at.Host, cause)
+		}
+	}
+	short := *u
+	short.Path, short.Err = "", cause
+	return strings.TrimPrefix(short.Error(), ": ")
 }
 
 // explained is an error with a text of its own.
@@ -65,6 +116,8 @@ func hint(err error) string {
 		return "Is a node listening there? --admin and --endpoint (BURSAR_ADMIN, BURSAR_ENDPOINT) set the addresses."
 	case answered && (p.Code == "http_404" || p.Detail == "there is no such path"):
 		return "Is that the right port? By default --admin (the control plane) has 7080, and --endpoint (the data plane) 7070."
+	case errors.Is(err, client.ErrNotFound) && strings.Contains(p.Detail, " has no key "):
+		return "Name a key by its ID (key_…), which bursar key list shows."
 	case errors.Is(err, client.ErrUnauthorized):
 		return "Set BURSAR_TOKEN or --token-file to a valid access token (bt_…). An API key (bk_…) is for the gateway."
 	case errors.Is(err, client.ErrForbidden):

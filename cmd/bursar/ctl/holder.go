@@ -98,7 +98,7 @@ func (r allowanceRow) shown(n *int64) string {
 
 var allowanceColumns = []column[allowanceRow]{
 	{title: "BUDGET", cell: func(r allowanceRow) string { return r.Name }},
-	{title: "OF", cell: func(r allowanceRow) string { return r.Of }},
+	{title: "SCOPE", cell: func(r allowanceRow) string { return r.Of }},
 	{title: "CAPABILITY", cell: func(r allowanceRow) string { return r.Capability }},
 	{title: "MODELS", cell: func(r allowanceRow) string { return strings.Join(r.Models, ",") }},
 	{title: "LIMIT", number: true, cell: func(r allowanceRow) string { return r.shown(r.Limit) }},

@@ -103,7 +103,7 @@ type importCount struct {
 }
 
 var importColumns = []column[importCount]{
-	{title: "WHAT", cell: func(c importCount) string { return c.What }},
+	{title: "KIND", cell: func(c importCount) string { return c.What }},
 	{title: "NEW", number: true, cell: func(c importCount) string { return fmt.Sprint(c.New) }},
 	{title: "EXISTING", number: true, cell: func(c importCount) string { return fmt.Sprint(c.Existing) }},
 }

@@ -59,7 +59,7 @@ func (c *ingestCmd) one(ctx context.Context, s *Conn, cl *client.Client) error {
 		return err
 	}
 	resp, err := cl.Ingest(ctx, []client.Event{{
-		ID: c.ID, Account: c.Account, Entities: c.Entities, Key: c.Key, Usage: usage, Model: c.Model, Member: c.Member, Subjects: c.Subject,
+		ID: c.ID, Account: c.Account, Entities: c.Entities, Key: c.Key, Usage: usage, Model: c.Model, Member: c.Member, Subjects: client.Subjects(c.Subject),
 		At: c.At.Time, Reservation: c.Reservation, Metadata: c.Metadata, Parts: parts,
 	}})
 	if err != nil {

@@ -26,20 +26,20 @@ type ledgerCmd struct {
 
 // ledgerListCmd shows lines. Its --output has the formats that the server streams, too.
 type ledgerListCmd struct {
-	Account      string `arg:"" help:"ID of the account."`
-	Entity       string `help:"Only for this entity and its descendants."`
-	Key          string `help:"Only for this key." placeholder:"ID"`
-	Model        string `help:"Only events that used this model."`
-	Member       string `help:"Only for this member."`
-	Subject      string `help:"Only for this subject, such as end_user:u-17." placeholder:"NAME:VALUE"`
-	Capability   string `help:"Only lines that used this capability."`
-	EventID      string `help:"Only this event." placeholder:"ID"`
-	Unattributed bool   `help:"Only unattributed events: none of their entities exists."`
-	Unpriced     bool   `help:"Only events whose model, or some of whose usage, had no price."`
-	Uncertain    bool   `help:"Only events whose cost may be wrong."`
-	Basis        string `help:"Only events with this basis: told (reported by the provider), counted (estimated) or held (the reserved amount)." enum:",told,counted,held" default:"" placeholder:"BASIS"`
-	OldestFirst  bool   `help:"Oldest first."`
-	Parts        bool   `help:"In a table, show the usage of each part of a call after the sum."`
+	Account      string  `arg:"" help:"ID of the account."`
+	Entity       string  `help:"Only for this entity and its descendants."`
+	Key          string  `help:"Only for this key." placeholder:"ID"`
+	Model        string  `help:"Only events that used this model."`
+	Member       string  `help:"Only for this member."`
+	Subject      subject `help:"Only for this subject, such as end_user:u-17." placeholder:"NAME:VALUE"`
+	Capability   string  `help:"Only lines that used this capability."`
+	EventID      string  `help:"Only this event." placeholder:"ID"`
+	Unattributed bool    `help:"Only unattributed events: none of their entities exists."`
+	Unpriced     bool    `help:"Only events whose model, or some of whose usage, had no price."`
+	Uncertain    bool    `help:"Only events whose cost may be wrong."`
+	Basis        string  `help:"Only events with this basis: told (reported by the provider), counted (estimated) or held (the reserved amount)." enum:",told,counted,held" default:"" placeholder:"BASIS"`
+	OldestFirst  bool    `help:"Oldest first."`
+	Parts        bool    `help:"In a table, show the usage of each part of a call after the sum."`
 	rangeFlags
 
 	Admin  []string `help:"Control plane URL of a node; repeatable." env:"BURSAR_ADMIN" default:"http://127.0.0.1:7080" placeholder:"URL"`
@@ -60,7 +60,7 @@ var ledgerColumns = []column[ledgerRow]{
 	{title: "MODEL", cell: func(r ledgerRow) string { return strings.Join(models(r.LedgerLine), ",") }},
 	{title: "USAGE", cell: func(r ledgerRow) string { return r.usage }},
 	{title: "NODE", cell: func(r ledgerRow) string { return r.Node }},
-	{title: "MARKS", cell: func(r ledgerRow) string { return marks(r.LedgerLine) }},
+	{title: "FLAGS", cell: func(r ledgerRow) string { return marks(r.LedgerLine) }},
 }
 
 // callers returns the entities that a call named, or else the one that its key is for.
@@ -124,7 +124,7 @@ func (c *ledgerListCmd) Run(ctx context.Context, k *kong.Context) error {
 	return withAdmin(c.Admin, &c.TokenFlags, c.Output, k, func(s *Conn) error {
 		f := client.LedgerFilter{
 			Entity: c.Entity, Key: keyID(c.Key), Model: c.Model, Capability: c.Capability, EventID: c.EventID,
-			Member: c.Member, Subject: c.Subject, From: c.From.Time, To: c.To.Time, Unattributed: c.Unattributed, Unpriced: c.Unpriced, Uncertain: c.Uncertain, Basis: c.Basis, OldestFirst: c.OldestFirst,
+			Member: c.Member, Subject: string(c.Subject), From: c.From.Time, To: c.To.Time, Unattributed: c.Unattributed, Unpriced: c.Unpriced, Uncertain: c.Uncertain, Basis: c.Basis, OldestFirst: c.OldestFirst,
 		}
 		switch c.Output {
 		case outputCSV:

@@ -24,22 +24,22 @@ const formatParquet = "parquet"
 
 // ledgerExportCmd writes lines into a file, oldest first.
 type ledgerExportCmd struct {
-	Account      string `arg:"" help:"ID of the account."`
-	File         string `arg:"" help:"File to write." placeholder:"FILE"`
-	Format       string `help:"parquet, csv or ndjson. Default: the file's extension." enum:"parquet,csv,ndjson," default:"" env:"-"`
-	Entity       string `help:"Only for this entity and its descendants." placeholder:"ID"`
-	Key          string `help:"Only for this key." placeholder:"ID"`
-	Model        string `help:"Only for this model."`
-	Member       string `help:"Only for this member."`
-	Subject      string `help:"Only for this subject, such as end_user:u-17." placeholder:"NAME:VALUE"`
-	Capability   string `help:"Only lines that used this capability." placeholder:"ID"`
-	Unattributed bool   `help:"Only unattributed events: none of their entities exists."`
-	Unpriced     bool   `help:"Only events whose model, or some of whose usage, had no price."`
-	Uncertain    bool   `help:"Only events whose cost may be wrong."`
-	Basis        string `help:"Only events with this basis: told (reported by the provider), counted (estimated) or held (the reserved amount)." enum:",told,counted,held" default:"" placeholder:"BASIS"`
-	From         moment `help:"Only at or after this time." placeholder:"TIME"`
-	To           moment `help:"Only before this time." placeholder:"TIME"`
-	Force        bool   `env:"-" help:"Overwrite the file if it exists."`
+	Account      string  `arg:"" help:"ID of the account."`
+	File         string  `arg:"" help:"File to write." placeholder:"FILE"`
+	Format       string  `help:"parquet, csv or ndjson. Default: the file's extension." enum:"parquet,csv,ndjson," default:"" env:"-"`
+	Entity       string  `help:"Only for this entity and its descendants." placeholder:"ID"`
+	Key          string  `help:"Only for this key." placeholder:"ID"`
+	Model        string  `help:"Only for this model."`
+	Member       string  `help:"Only for this member."`
+	Subject      subject `help:"Only for this subject, such as end_user:u-17." placeholder:"NAME:VALUE"`
+	Capability   string  `help:"Only lines that used this capability." placeholder:"ID"`
+	Unattributed bool    `help:"Only unattributed events: none of their entities exists."`
+	Unpriced     bool    `help:"Only events whose model, or some of whose usage, had no price."`
+	Uncertain    bool    `help:"Only events whose cost may be wrong."`
+	Basis        string  `help:"Only events with this basis: told (reported by the provider), counted (estimated) or held (the reserved amount)." enum:",told,counted,held" default:"" placeholder:"BASIS"`
+	From         moment  `help:"Only at or after this time." placeholder:"TIME"`
+	To           moment  `help:"Only before this time." placeholder:"TIME"`
+	Force        bool    `env:"-" help:"Overwrite the file if it exists."`
 	AdminFlags
 }
 
@@ -92,7 +92,7 @@ func (c *ledgerExportCmd) toFile(ctx context.Context, s *Conn, format string, sh
 
 func (c *ledgerExportCmd) filter() client.LedgerFilter {
 	return client.LedgerFilter{
-		Entity: c.Entity, Key: keyID(c.Key), Model: c.Model, Member: c.Member, Subject: c.Subject, Capability: c.Capability, From: c.From.Time, To: c.To.Time,
+		Entity: c.Entity, Key: keyID(c.Key), Model: c.Model, Member: c.Member, Subject: string(c.Subject), Capability: c.Capability, From: c.From.Time, To: c.To.Time,
 		Unattributed: c.Unattributed, Unpriced: c.Unpriced, Uncertain: c.Uncertain, Basis: c.Basis, OldestFirst: true,
 	}
 }

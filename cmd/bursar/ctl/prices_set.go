@@ -33,7 +33,32 @@ var overrideColumns = []column[client.PriceOverride]{
 	{title: "MODEL", cell: func(o client.PriceOverride) string { return o.Model }},
 	{title: "REVISION", number: true, cell: func(o client.PriceOverride) string { return strconv.FormatUint(o.Revision, 10) }},
 	{title: "EFFECTIVE", cell: func(o client.PriceOverride) string { return effective(o.EffectiveAt) }},
-	{title: "USD PER UNIT", cell: func(o client.PriceOverride) string { return string(o.Prices) }},
+	{title: "PRICES", cell: func(o client.PriceOverride) string { return overrideText(o.Prices) }},
+}
+
+// tokenPrices are the keys of a price map that have flags, which take the price of a million tokens.
+var tokenPrices = map[string]string{
+	"input_cost_per_token": "input", "output_cost_per_token": "output", "cache_read_input_token_cost": "cached", "cache_creation_input_token_cost": "cache write",
+}
+
+// overrideText writes an entry of a price map in the units of the flags.
+func overrideText(prices json.RawMessage) string {
+	var entry map[string]json.RawMessage
+	if json.Unmarshal(prices, &entry) != nil {
+		return string(prices)
+	}
+	var tokens, others []string
+	for _, key := range slices.Sorted(maps.Keys(entry)) {
+		if name, ok := tokenPrices[key]; ok {
+			tokens = append(tokens, name+" "+perMillion(json.Number(entry[key])))
+		} else {
+			others = append(others, key+"="+strings.Trim(string(entry[key]), `"`))
+		}
+	}
+	if len(tokens) > 0 {
+		others = slices.Insert(others, 0, strings.Join(tokens, ", ")+" (USD per million tokens)")
+	}
+	return strings.Join(others, "; ")
 }
 
 func (c *pricesSetCmd) Run(ctx context.Context, k *kong.Context) error {

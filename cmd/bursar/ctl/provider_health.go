@@ -11,7 +11,7 @@ import (
 
 var providerHealthColumns = []column[client.ProviderHealth]{
 	{title: "PROVIDER", cell: func(h client.ProviderHealth) string { return h.Provider }},
-	{title: "OWN", cell: func(h client.ProviderHealth) string { return yes(h.Own) }},
+	{title: "SHARED", cell: func(h client.ProviderHealth) string { return yes(!h.Own) }},
 	{title: "STATUS", cell: func(h client.ProviderHealth) string { return h.Status }},
 	{title: "REQUESTS", number: true, cell: func(h client.ProviderHealth) string { return fmt.Sprint(h.Requests) }},
 	{title: "ERRORS", number: true, cell: func(h client.ProviderHealth) string { return fmt.Sprint(h.Errors) }},

@@ -20,7 +20,7 @@ type usageCmd struct {
 	Entity     string      `help:"Only usage charged to this entity; with --by entity, it and its descendants." placeholder:"ID"`
 	EntityType string      `help:"Only entities of this type." placeholder:"TYPE"`
 	Member     string      `help:"Only for this member."`
-	Subject    string      `help:"Only for this subject, such as end_user:u-17." placeholder:"NAME:VALUE"`
+	Subject    subject     `help:"Only for this subject, such as end_user:u-17." placeholder:"NAME:VALUE"`
 	Model      string      `help:"Only for this model."`
 	Capability string      `help:"Only for this capability." placeholder:"ID"`
 	rangeFlags
@@ -63,7 +63,7 @@ func (c *usageCmd) Run(ctx context.Context, k *kong.Context) error {
 	return c.With(k, func(s *Conn) error {
 		f := client.UsageFilter{
 			Bucket: c.Every, GroupBy: mapped(c.By, func(d dimension) string { return string(d) }), From: c.From.Time, To: c.To.Time, Entity: c.Entity, EntityType: c.EntityType,
-			Member: c.Member, Subject: c.Subject, Model: c.Model, Capability: c.Capability,
+			Member: c.Member, Subject: string(c.Subject), Model: c.Model, Capability: c.Capability,
 		}
 		row := func(u client.UsageSum) usageRow { return usageRow{UsageSum: u, usage: usageText(ctx, s, u.Usage)} }
 		return tableOf(s, c.columns(), row).list(first(s.Usage(ctx, c.Account, f), c.Limit))

@@ -1,0 +1,56 @@
+package ctl
+
+import (
+	"encoding/json"
+	"fmt"
+	"strings"
+
+	"github.com/alecthomas/kong"
+)
+
+// cutSubject splits NAME:VALUE or NAME=VALUE. A name has neither sign, and a value may have both.
+func cutSubject(text string) (name, value string, err error) {
+	i := strings.IndexAny(text, ":=")
+	if i < 0 {
+		return "", "", fmt.Errorf("%q has no value: write NAME:VALUE, such as end_user:u-17", text)
+	}
+	return text[:i], text[i+1:], nil
+}
+
+// subject is a flag with one subject, as the API writes it.
+type subject string
+
+// UnmarshalText implements encoding.TextUnmarshaler.
+func (s *subject) UnmarshalText(text []byte) error {
+	if len(text) == 0 {
+		*s = ""
+		return nil
+	}
+	name, value, err := cutSubject(string(text))
+	*s = subject(name + ":" + value)
+	return err
+}
+
+// subjects is a repeatable flag with the subjects of a call.
+type subjects map[string]string
+
+// Decode implements kong.MapperValue.
+func (s *subjects) Decode(ctx *kong.DecodeContext) error {
+	token, err := ctx.Scan.PopValue("subject")
+	if err != nil {
+		return err
+	}
+	if *s == nil {
+		*s = subjects{}
+	}
+	if text, ok := token.Value.(string); ok {
+		name, value, err := cutSubject(text)
+		(*s)[name] = value
+		return err
+	}
+	object, err := json.Marshal(token.Value) // of a file of flags
+	if err != nil || json.Unmarshal(object, s) != nil {
+		return fmt.Errorf("want names with a text each, not %v", token.Value)
+	}
+	return nil
+}
