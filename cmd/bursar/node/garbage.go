@@ -37,10 +37,10 @@ func gcPercent(live uint64) int {
 func garbageGiven() bool { return os.Getenv("GOGC") != "" }
 
 // GatewayGarbage sets how much garbage a process may have that is only a gateway, until undo is called: 32 MiB and
-// half of what is live. Go's own setting would collect every hundred calls while there are few streams, and
+// 40% of what is live. Go's own setting would collect every hundred calls while there are few streams, and
 // double the memory of many. Nothing touches the ballast, so it is not resident.
 func GatewayGarbage() (undo func()) {
-	const percent, pieces, pieceBytes = 50, 64, 1 << 20
+	const percent, pieces, pieceBytes = 40, 80, 1 << 20
 	if garbageGiven() || os.Getenv("GOMEMLIMIT") != "" { // the ballast would count against that limit
 		return func() {}
 	}
