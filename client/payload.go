@@ -31,6 +31,15 @@ func (r *readOnce) Read(p []byte) (int, error) {
 	return n, nil
 }
 
+// WriteTo spares io.Copy its buffer, as when the body is hashed for a signature.
+func (r *readOnce) WriteTo(w io.Writer) (int64, error) {
+	n, err := w.Write(r.rest)
+	if r.rest = r.rest[n:]; len(r.rest) == 0 {
+		r.rest = nil
+	}
+	return int64(n), err
+}
+
 // Forget lets go of the request's body, once Send has returned the response that is passed on. The call cannot be sent again.
 func (g *Governed) Forget() {
 	g.lock()
