@@ -71,7 +71,7 @@ type contender struct {
 func (c *Comparison) Run(ctx context.Context) (*CompareReport, error) {
 	clusters := []*compared{{name: "Bursar", load: c.Load}}
 	if c.Old != nil {
-		clusters = append(clusters, &compared{name: "old Bursar", load: c.Old})
+		clusters = append(clusters, &compared{name: oldPrefix + "Bursar", load: c.Old})
 	}
 	all, err := c.contenders(ctx, clusters)
 	if err != nil {

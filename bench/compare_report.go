@@ -24,6 +24,9 @@ type CompareReport struct {
 	Missing     []string      `json:"missing,omitempty"` // what was not measured, and how to get it
 }
 
+// oldPrefix begins the names of the other build's contenders.
+const oldPrefix = "old "
+
 // Contender is one thing that was measured, once a round.
 type Contender struct {
 	Name     string        `json:"name"`
@@ -126,7 +129,8 @@ func (r *CompareReport) writeGroup(w io.Writer, records bool) error {
 	fmt.Fprintln(tw)
 	for _, b := range mine {
 		fmt.Fprintf(tw, "%s against\trate\t\tp99\t\t\n", strings.TrimPrefix(b.Name, "Bursar "))
-		for _, o := range others {
+		old := slices.DeleteFunc(slices.Clone(mine), func(c *Contender) bool { return c.Name != oldPrefix+b.Name })
+		for _, o := range append(old, others...) {
 			rate, late := ratio(b, o, perSecond), ratio(b, o, p99)
 			fmt.Fprintf(tw, "%s\t%.2f\t(%.2f–%.2f)\t%.2f\t(%.2f–%.2f)\t\n", o.Name, rate.Median, rate.Least, rate.Most, late.Median, late.Least, late.Most)
 		}

@@ -33,6 +33,7 @@ func TestComparisonNamesRatiosAndWhatIsMissing(t *testing.T) {
 		Rounds: 2, Batch: 100, Missing: []string{"Redis: get it"},
 		Contenders: []Contender{
 			{Name: "Bursar check", Bursar: true, Measured: measured(90, 80)}, {Name: "floor", Measured: measured(100, 100)},
+			{Name: "old Bursar check", Bursar: true, Measured: measured(30, 20)},
 			{Name: "Bursar ingest", Bursar: true, Records: true, Measured: measured(500, 500)}, {Name: "PG", Records: true, Measured: measured(50, 50)},
 		},
 	}
@@ -40,7 +41,7 @@ func TestComparisonNamesRatiosAndWhatIsMissing(t *testing.T) {
 	if err := r.WriteText(&b); err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"0.85", "(0.80–0.90)", "10.00", "NOT MEASURED: Redis: get it", "events in batches of 100"} {
+	for _, want := range []string{"0.85", "(0.80–0.90)", "10.00", "(3.00–4.00)", "NOT MEASURED: Redis: get it", "events in batches of 100"} {
 		if !strings.Contains(b.String(), want) {
 			t.Errorf("no %q in\n%s", want, b.String())
 		}

@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -31,7 +32,7 @@ type Gateway struct {
 type GatewayReport struct {
 	Rows []GatewayRow `json:"streams"`
 	Idle *GatewayIdle `json:"idle,omitempty"`
-	// IdleHTTPS is Idle with a provider that speaks HTTP/2 over TLS; the caller adds it.
+	// IdleHTTPS is Idle with a provider that speaks HTTP/2 over TLS. The caller adds both.
 	IdleHTTPS *GatewayIdle      `json:"idle_https,omitempty"`
 	CPU       *GatewayCPUReport `json:"cpu,omitempty"` // the caller adds it
 }
@@ -52,6 +53,7 @@ type GatewaySide struct {
 // GatewayIdle is what streams cost that say nothing.
 type GatewayIdle struct {
 	Streams int   `json:"streams"`
+	Prompt  int   `json:"prompt_bytes"`
 	Before  int64 `json:"bytes_before"`
 	After   int64 `json:"bytes_after"`
 }
@@ -64,7 +66,7 @@ const (
 	gatewaySettle = 2 * time.Second // before memory is read
 )
 
-// Run measures.
+// Run measures the Streams.
 func (g *Gateway) Run(ctx context.Context) (*GatewayReport, error) {
 	report := &GatewayReport{}
 	for _, n := range g.Streams {
@@ -79,13 +81,7 @@ func (g *Gateway) Run(ctx context.Context) (*GatewayReport, error) {
 		row.Direct, row.Through = direct.side(), through.side()
 		report.Rows = append(report.Rows, row)
 	}
-	if g.Idle == 0 {
-		return report, nil
-	}
-	g.Say("%d silent streams", g.Idle)
-	var err error
-	report.Idle, err = g.idle(ctx)
-	return report, err
+	return report, nil
 }
 
 type gatewayTimes struct{ first, whole *Latency }
@@ -153,9 +149,11 @@ func (g *Gateway) open(ctx context.Context, h *http.Client, url, order string) (
 	return resp, nil
 }
 
-// idle opens streams that say nothing, and reads what the gateway's memory has become.
-func (g *Gateway) idle(ctx context.Context) (*GatewayIdle, error) {
+// RunIdle opens streams that say nothing, and reads what the gateway's memory has become. The gateway must be new: memory
+// that it has taken before would hide theirs.
+func (g *Gateway) RunIdle(ctx context.Context) (*GatewayIdle, error) {
 	const openers = 64
+	g.Say("%d silent streams", g.Idle)
 	ctx, hangUp := context.WithCancel(ctx)
 	defer hangUp()
 	before := readMemory(g.Process)
@@ -182,7 +180,10 @@ func (g *Gateway) idle(ctx context.Context) (*GatewayIdle, error) {
 	for b := range bodies {
 		b.Close()
 	}
-	return &GatewayIdle{Streams: g.Idle, Before: before.Resident, After: after.Resident}, errors.Join(errs...)
+	if err := cmp.Or(errs...); err != nil {
+		return nil, err
+	}
+	return &GatewayIdle{Streams: g.Idle, Prompt: g.IdlePrompt, Before: before.Resident, After: after.Resident}, nil
 }
 
 // WriteText writes the report as tables.

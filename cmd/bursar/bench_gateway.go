@@ -89,29 +89,29 @@ func (c *benchGatewayCmd) Run(ctx context.Context, k *kong.Context) (err error) 
 		}, say); err != nil {
 			return fmt.Errorf("bench gateway: %w", err)
 		}
-		gate.Stop() // the memory that it has taken would hide that of idle streams
-		if err := gate.Start(ctx); err != nil {
-			return err
-		}
 	}
 	g := &bench.Gateway{
-		Direct: "http://" + company.Addr, Through: gate.URL, Key: key, Process: gate.PID(), Streams: c.Streams, Each: c.Each, Rounds: c.Rounds, Idle: c.Idle,
+		Direct: "http://" + company.Addr, Through: gate.URL, Key: key, Streams: c.Streams, Each: c.Each, Rounds: c.Rounds, Idle: c.Idle,
 		IdlePrompt: c.IdlePrompt, Say: say,
 	}
 	rep, err := g.Run(ctx)
-	if err == nil && c.Idle > 0 {
-		gate.Stop()
-		rep.IdleHTTPS, err = idleOverHTTPS(ctx, *g, target, own.Dir, company.Handler)
-	}
-	live.Done()
 	if err != nil {
 		return fmt.Errorf("bench gateway: %w", err)
 	}
-	rep.CPU = cpu
-	if err := c.write(k.Stdout, rep); err != nil || cpu == nil || cpu.Holds() {
-		return err
+	gate.Stop()
+	if rep.CPU = cpu; c.Idle > 0 {
+		if rep.Idle, err = idleOnNewGateway(ctx, *g, target, flags); err == nil {
+			rep.IdleHTTPS, err = idleOverHTTPS(ctx, *g, target, own.Dir, company.Handler)
+		}
 	}
-	return errors.New("bench gateway: the ledger does not equal the calls that were sent")
+	if cpu != nil && !cpu.Holds() {
+		err = errors.Join(err, errors.New("the ledger does not equal the calls that were sent"))
+	}
+	live.Done()
+	if err = errors.Join(err, c.write(k.Stdout, rep)); err != nil {
+		return fmt.Errorf("bench gateway: %w", err)
+	}
+	return nil
 }
 
 // benchProviders writes a providers file for a mock, and returns a gateway's flags for it.
@@ -121,8 +121,8 @@ func benchProviders(dir, mock string) (flags []string, err error) {
 	return []string{"--providers", file, "--outbound-allow", "127.0.0.0/8,::1/128"}, os.WriteFile(file, []byte(text), node.ModePrivate)
 }
 
-// idleOverHTTPS measures g's idle streams with a new gateway, whose provider speaks as the public ones do.
-func idleOverHTTPS(ctx context.Context, g bench.Gateway, t *benchTarget, dir string, mock http.Handler) (_ *bench.GatewayIdle, err error) {
+// idleOverHTTPS measures g's idle streams with a provider that speaks as the public ones do.
+func idleOverHTTPS(ctx context.Context, g bench.Gateway, t *benchTarget, dir string, mock http.Handler) (*bench.GatewayIdle, error) {
 	if runtime.GOOS != "linux" { // only there can memory be read, and SSL_CERT_FILE is heeded
 		return nil, nil
 	}
@@ -130,7 +130,8 @@ func idleOverHTTPS(ctx context.Context, g bench.Gateway, t *benchTarget, dir str
 	secure.EnableHTTP2, secure.Config.ErrorLog = true, log.New(io.Discard, "", 0)
 	secure.StartTLS()
 	defer secure.Close()
-	if dir, err = os.MkdirTemp(dir, "https"); err != nil {
+	dir, err := os.MkdirTemp(dir, "https")
+	if err != nil {
 		return nil, err
 	}
 	roots := filepath.Join(dir, "roots.pem")
@@ -141,17 +142,17 @@ func idleOverHTTPS(ctx context.Context, g bench.Gateway, t *benchTarget, dir str
 	if err != nil {
 		return nil, err
 	}
-	gate, err := startBenchGateway(ctx, t, flags, "SSL_CERT_FILE="+roots)
+	return idleOnNewGateway(ctx, g, t, flags, "SSL_CERT_FILE="+roots)
+}
+
+func idleOnNewGateway(ctx context.Context, g bench.Gateway, t *benchTarget, flags []string, env ...string) (_ *bench.GatewayIdle, err error) {
+	gate, err := startBenchGateway(ctx, t, flags, env...)
 	if err != nil {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, gate.Close()) }()
-	g.Through, g.Process, g.Streams = gate.URL, gate.PID(), nil
-	rep, err := g.Run(ctx)
-	if err != nil {
-		return nil, err
-	}
-	return rep.Idle, nil
+	g.Through, g.Process = gate.URL, gate.PID()
+	return g.RunIdle(ctx)
 }
 
 // startCompany serves an AI company at addr, or on a free port.

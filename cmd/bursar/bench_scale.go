@@ -26,7 +26,7 @@ type benchScaleCmd struct {
 func (*benchScaleCmd) Help() string {
 	return `Starts a node on loopback, fills an account through the control plane, and compares it with a small account on the
 same node: memory, startup time, checks at random entities, list pages, and a period's reset. The node and its data
-are removed at the end. A million entities take several minutes, 2 GB of memory and 8 GB of disk.`
+are removed at the end. A million entities take several minutes, 2.5 GB of memory and 8 GB of disk.`
 }
 
 // Run starts the node, measures, and removes it.

@@ -2,6 +2,7 @@ package bench
 
 import (
 	"encoding/json"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -19,7 +20,7 @@ func TestGatewayShapesEndInTheLedger(t *testing.T) {
 		t.Fatal(err)
 	}
 	runBench(t, nil, ctl.ExitUsage, "gateway", "--other", "http://"+mock)
-	out := runBench(t, nil, e2e.ExitDone, "gateway", "--streams=", "--idle", "0", "--each", "1ms", "--rounds", "1", "--callers", "1",
+	out := runBench(t, nil, e2e.ExitDone, "gateway", "--streams=", "--idle", "3", "--idle-prompt", "5000", "--each", "1ms", "--rounds", "1", "--callers", "1",
 		"--mock-addr", mock, "--other", "http://"+mock+"/v1", "-o", "json")
 	var r bench.GatewayReport
 	if err := json.NewDecoder(strings.NewReader(out)).Decode(&r); err != nil || r.CPU == nil {
@@ -28,5 +29,8 @@ func TestGatewayShapesEndInTheLedger(t *testing.T) {
 	const shapes, targets, ours, turns = 3, 4, 2, 2
 	if len(r.CPU.Rows) != shapes*targets || r.CPU.Ledger.Requests < shapes*ours*turns || r.CPU.Ledger != r.CPU.Sent {
 		t.Errorf("the report: %s", out)
+	}
+	if runtime.GOOS == "linux" && (r.Idle == nil || r.IdleHTTPS == nil || r.Idle.After == 0 || r.IdleHTTPS.Streams != 3) {
+		t.Errorf("idle streams: %s", out)
 	}
 }
