@@ -53,7 +53,7 @@ func (l *leadership) tend(s raft.Server) {
 		if l.n.nodes.Load().named(name) == nil {
 			return
 		}
-		err := l.n.change(func() raft.IndexFuture { return l.n.raft.AddVoter(s.ID, s.Address, 0, enqueueTimeout) })
+		err := l.place(raft.Server{ID: s.ID, Suffrage: raft.Voter}, string(s.Address))
 		l.n.log.Info("a node caught up and became a voter", "peer", name, "error", err)
 	case t.named(name) != nil && t.named(name).Addr != string(s.Address):
 		if l.lockMembership(l.ctx) != nil {
