@@ -153,7 +153,7 @@ func (g *Gateway) open(ctx context.Context, h *http.Client, url, order string) (
 // that it has taken before would hide theirs.
 func (g *Gateway) RunIdle(ctx context.Context) (*GatewayIdle, error) {
 	const openers = 64
-	g.Say("%d silent streams", g.Idle)
+	g.Say("%d idle streams", g.Idle)
 	ctx, hangUp := context.WithCancel(ctx)
 	defer hangUp()
 	before := readMemory(g.Process)
@@ -218,7 +218,7 @@ func (i *GatewayIdle) write(w io.Writer, protocol string) error {
 	if i == nil {
 		return nil
 	}
-	_, err := fmt.Fprintf(w, "\n%d silent streams: %d MB of memory, %d MB before, so %.0f KB each (provider: %s)\n", i.Streams, i.After>>20, i.Before>>20,
+	_, err := fmt.Fprintf(w, "\n%d idle streams: %d MB of memory, %d MB before, so %.0f KB each (provider: %s)\n", i.Streams, i.After>>20, i.Before>>20,
 		float64(i.After-i.Before)/1024/float64(i.Streams), protocol)
 	return err
 }
