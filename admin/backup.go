@@ -51,7 +51,7 @@ func (a *api) backup(ctx context.Context) (*stream, error) {
 		began := time.Now()
 		w.Header().Set("Content-Type", typeBackup)
 		w.Header().Set(headerIndex, strconv.FormatUint(a.applied(), 10))
-		index, err := a.machine.WriteSnapshot(&pacedWriter{w: w, rc: http.NewResponseController(w)})
+		index, err := a.machine.WriteBackup(r.Context(), &pacedWriter{w: w, rc: http.NewResponseController(w)})
 		if err != nil {
 			a.log.Warn("backup cut off", "request", w.Header().Get(headerRequestID), "err", err)
 			panic(http.ErrAbortHandler)

@@ -24,7 +24,7 @@ func TestBackupIsACopyAsOfItsOwnRecord(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	info, err := fsm.CheckSnapshot(bytes.NewReader(out.Bytes()))
+	info, err := fsm.CheckBackup(bytes.NewReader(out.Bytes()))
 	if applied, _ := p.machine.Applied(); err != nil || info.Index != applied || info.Index != index {
 		t.Fatalf("%+v, %v; want index %d, which the header says is %d", info, err, applied, index)
 	}
@@ -32,7 +32,7 @@ func TestBackupIsACopyAsOfItsOwnRecord(t *testing.T) {
 		t.Error("the root token is in the backup")
 	}
 	copied := openMachine(t)
-	if err := copied.InstallSnapshot(&out); err != nil {
+	if err := copied.InstallBackup(&out); err != nil {
 		t.Fatal(err)
 	}
 	list, _, err := copied.ListAudit(fsm.AuditFilter{Action: "cluster.backup"}, 0, 10)
@@ -67,7 +67,7 @@ func TestBackupsAreSentOneAtATime(t *testing.T) {
 	if second.StatusCode != http.StatusTooManyRequests || second.Header.Get("Retry-After") == "" {
 		t.Errorf("while it is sent, another is answered %d, want 429", second.StatusCode)
 	}
-	if _, err := fsm.CheckSnapshot(first.Body); err != nil {
+	if _, err := fsm.CheckBackup(first.Body); err != nil {
 		t.Errorf("the first: %v", err)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/json"
+	"errors"
 	"net/http"
 	"time"
 
@@ -14,6 +15,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/segment"
 )
 
 func (a *api) keyRoutes() {
@@ -270,7 +272,13 @@ func (a *api) wireKey(k *access.Key) (client.Key, error) {
 	if k.Parent != "" { // which is in no line's chain
 		lines = fsm.LedgerFilter{Key: k.ID}
 	}
-	last, _, err := a.machine.ListLedger(k.Account, lines, 0, 1)
+	last, next, err := a.machine.ListLedger(k.Account, lines, 0, 1)
+	for reads := 1; err == nil && len(last) == 0 && next != 0 && reads < maxLedgerReads; reads++ {
+		last, next, err = a.machine.ListLedger(k.Account, lines, next, 1)
+	}
+	if _, sealed := errors.AsType[*segment.UnavailableError](err); sealed {
+		return x, nil // a key can be managed while the archive is down
+	}
 	if len(last) > 0 {
 		x.LastUsedAt = momentOrNull(last[0].Event.At)
 	}

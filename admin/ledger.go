@@ -34,6 +34,7 @@ func (a *api) ledgerRoutes() {
 		},
 	}
 	register(a, &rt, op, a.listLedger)
+	a.segmentRoutes()
 }
 
 type listLedgerInput struct {

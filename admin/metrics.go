@@ -11,6 +11,7 @@ import (
 func Metrics(reg prometheus.Registerer, m *fsm.Machine, c Cluster) {
 	reg.MustRegister(&raftCollector{machine: m, cluster: c})
 	backupMetrics(reg, m)
+	segmentMetrics(reg, c)
 }
 
 type raftCollector struct {

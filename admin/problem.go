@@ -16,6 +16,7 @@ import (
 	"github.com/bursar-dev/bursar/cluster"
 	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/segment"
 )
 
 // The codes of problems, as in the API's documentation. codeInternal is not in it, because it is
@@ -175,7 +176,9 @@ func problemOf(err error) *problem {
 		return problemOfRejection(e)
 	}
 	p := newProblem(http.StatusInternalServerError, codeInternal, "the request could not be completed; the node's log says why")
-	switch {
+	switch lost, sealed := errors.AsType[*segment.UnavailableError](err); {
+	case sealed: // the cause names nodes and locations, which are not the account's to know
+		p = newProblem(http.StatusServiceUnavailable, codeUnavailable, "ledger lines %d to %d cannot be read: this node cannot get segment %s; its log says why", lost.File.From, lost.File.Through, lost.File.Name())
 	case errors.Is(err, errNotAllSaid): // only reads return it
 		p = newProblem(http.StatusServiceUnavailable, codeUnavailable, "%v", errNotAllSaid)
 	case errors.Is(err, enforcer.ErrUnknownOutcome):

@@ -34,11 +34,11 @@ func (a *api) describeGroups(path string, names ...any) {
 
 type sumUsageInput struct {
 	Account    string    `path:"account"`
-	GroupBy    []string  `query:"group_by" doc:"one of entity, entity_type, key, member, subject:NAME and metadata:KEY (a cost center, from at most 250,000 lines; null for events without one), with or without model and capability; nothing: the account's total. Events without a member, a key or the subject are in no group by it, and entities that were never provisioned in none by type"`
+	GroupBy    []string  `query:"group_by" doc:"one of entity, entity_type, key, member, subject:NAME and metadata:KEY (a cost center; null for events without one), with or without model and capability; nothing: the account's total. Events without a member, a key or the subject are in no group by it, and entities that were never provisioned in none by type"`
 	Bucket     string    `query:"bucket" enum:"minute,hour,day,month" default:"day" doc:"in the account's time zone. Minutes are added up from at most 250,000 lines of at most 25 hours; without from, of the last hour"`
 	From       time.Time `query:"from" doc:"only buckets that begin at or after this time"`
 	To         time.Time `query:"to" doc:"only buckets that begin before this time"`
-	Entity     string    `query:"entity" doc:"only events charged to this entity; grouped by entity: only it and its descendants. With a member, or grouped by member, the sums are added up from at most 250,000 lines"`
+	Entity     string    `query:"entity" doc:"only events charged to this entity; grouped by entity: only it and its descendants. With a member, or grouped by member, the sums are added up from the subtotals of sealed lines, and from at most 10 million other lines"`
 	EntityType string    `query:"entity_type"`
 	Member     string    `query:"member"`
 	Subject    string    `query:"subject" doc:"only events with this subject, such as end_user:u-17"`

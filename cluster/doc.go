@@ -33,6 +33,9 @@
 //	rates.go      the buckets of rate limits             confirm.go    which answers count for that proof
 //	guesses.go    wrong passwords and codes, counted by the leader
 //
+//	sealing.go    ledger lines into segments, by the leader
+//	segments.go   each node's files, fetched and checked  archive.go    the archive, and the cache before it
+//
 //	discover.go   finding other nodes                    gossip.go     memberlist
 //	bootstrap.go  forming a cluster, once                join.go, remove.go, promote.go, transfer.go
 //	restore.go    a cluster from a backup                salvage.go    a backup from the disks that are left

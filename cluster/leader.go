@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"errors"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -25,6 +26,8 @@ type leadership struct {
 	rates    *rates
 	guesses  guesses
 	joins    chan struct{} // capacity 1: one membership change at a time
+
+	sealing atomic.Pointer[sealingFailures] // nil before the first round
 }
 
 const (
@@ -113,6 +116,7 @@ func (l *leadership) run() {
 	l.n.wg.Go(l.watchDoubt)
 	l.n.wg.Go(l.watchChecksums)
 	l.n.wg.Go(l.watchVersion)
+	l.n.wg.Go(l.watchSealing)
 	for _, duty := range l.n.cfg.Duties {
 		l.n.wg.Go(func() { duty(l.ctx, l.proposeDuty) })
 	}

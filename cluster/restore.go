@@ -42,7 +42,7 @@ func Restore(c Config, m *fsm.Machine, r io.Reader, inDoubt fsm.InDoubt) (*Resto
 	if index, _ := m.Applied(); index != 0 {
 		return nil, fmt.Errorf("%s holds a state already: restore into an empty directory", c.DataDir)
 	}
-	if err := m.InstallSnapshot(r); err != nil {
+	if err := m.InstallBackup(r); err != nil {
 		return nil, err
 	}
 	out := &Restored{Cluster: cluster, From: readNodes(m).settings.ClusterID}

@@ -20,7 +20,7 @@ func (p *machine) backup() []byte {
 		p.r.t.Fatal(err)
 	}
 	var b bytes.Buffer
-	if _, err := p.machine.WriteSnapshot(&b); err != nil {
+	if _, err := p.machine.WriteBackup(p.r.t.Context(), &b); err != nil {
 		p.r.t.Fatal(err)
 	}
 	return b.Bytes()
@@ -137,7 +137,7 @@ func TestHalfRestoredDirectoryIsRefused(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := m.InstallSnapshot(bytes.NewReader(backup)); err != nil {
+		if err := m.InstallBackup(bytes.NewReader(backup)); err != nil {
 			t.Fatal(err)
 		}
 		m.Close()

@@ -34,6 +34,7 @@ type machine struct {
 	name   string
 	addr   string
 	fs     *vfs.MemFS
+	wrapFS func(vfs.FS) vfs.FS // of the state machine; nil: none
 	stores *memStores
 	config Config // as given to Open; changed by tests between starts
 
@@ -112,7 +113,11 @@ func testLogger() *slog.Logger {
 
 // open opens the peer's state machine and node and returns what Open said.
 func (p *machine) open() error {
-	m, err := fsm.Open("/data/state", fsm.Options{FS: p.fs, Logger: testLogger()})
+	var disk vfs.FS = p.fs
+	if p.wrapFS != nil {
+		disk = p.wrapFS(disk)
+	}
+	m, err := fsm.Open("/data/state", fsm.Options{FS: disk, Logger: testLogger()})
 	if err != nil {
 		p.r.t.Fatal(err)
 	}

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -29,7 +30,7 @@ const salvageBatch = 512
 // when so many nodes are lost that no node can lead.
 //
 // m is the state machine of the data directory, which is only read. scratch is an empty one, in
-// which Salvage builds the backup. It applies
+// which Salvage builds the backup; it needs a source of segments if lines are sealed. Salvage applies
 //
 //   - all of raft's log. Its tail may never have been committed. But what was committed is in the
 //     logs of a majority, and so in the longest log of all nodes.
@@ -60,7 +61,7 @@ func Salvage(c Config, m, scratch *fsm.Machine, events []fsm.Event, w io.Writer)
 	if err := applyNext(scratch, c.Name, fsm.Backup{}); err != nil {
 		return nil, err
 	}
-	out.Index, err = scratch.WriteSnapshot(w)
+	out.Index, err = scratch.WriteBackup(context.Background(), w)
 	return out, err
 }
 

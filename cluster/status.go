@@ -21,6 +21,7 @@ type Status struct {
 	Applied   uint64
 	Version   fsm.Version
 	Nodes     []NodeStatus
+	Segments  SegmentStatus
 }
 
 // NodeStatus is one node of Status.
@@ -54,7 +55,7 @@ func (n *Node) Status() Status {
 	s := Status{
 		ClusterID: t.settings.ClusterID, Name: n.cfg.Name, Num: t.num(n.cfg.Name), Leader: n.leader(),
 		State: strings.ToLower(n.raft.State().String()), Term: n.raft.CurrentTerm(), Commit: n.raft.CommitIndex(),
-		Version: t.settings.ClusterVersion(),
+		Version: t.settings.ClusterVersion(), Segments: n.segmentStatus(),
 	}
 	s.Applied, _ = n.machine.Applied()
 	voters := make(map[string]bool)

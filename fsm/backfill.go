@@ -1,6 +1,9 @@
 package fsm
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // backfillSlack is how much earlier than its own time a line can have been settled, by the log's
 // clock. An event's time may be up to MaxFuture ahead of the clock of the node that accepted it,
@@ -17,7 +20,7 @@ type backfillTarget struct {
 // backfill returns, by index of change, what the present periods of the new assignments that ask
 // for it have used already: the usage of every ledger line of the period whose chain has the
 // entity. It reads the ledger once, from the end back to the earliest line that can lie in one of
-// the periods.
+// the periods, or to the last line that the proposer has summed.
 func (p *assignmentPut) backfill() (map[int]int64, *Error) {
 	targets := map[string][]backfillTarget{} // by entity
 	oldest := Forever
@@ -36,11 +39,13 @@ func (p *assignmentPut) backfill() (map[int]int64, *Error) {
 		return nil, conflict("the present period begins at %s, and lines of events until %s were dropped by retention; make the assignment without backfill",
 			timestamp(oldest), timestamp(p.tn.mark.DroppedLast))
 	}
-	used := map[int]int64{}
+	used, summed, stale := p.sealedUse(targets)
+	if stale != nil {
+		return nil, stale
+	}
 	lines := 0
 	var line lineReader
-	lower, upper := prefixRange(accountPrefix(tableLedger, p.tn.ID))
-	err := p.t.scan(lower, upper, true, func(_, value []byte) (bool, error) {
+	err := p.t.scan(ledgerKey(p.tn.ID, summed+1), ledgerKey(p.tn.ID, allLines), true, func(_, value []byte) (bool, error) {
 		if err := line.read(value); err != nil {
 			return false, err
 		}
@@ -72,4 +77,92 @@ func (l *lineReader) add(target backfillTarget, used map[int]int64) {
 			used[target.change] = satAdd(used[target.change], q.Amount)
 		}
 	}
+}
+
+// BackfillSum is what an entity has used of a capability in [Start, End), in the lines up to History.Through.
+type BackfillSum struct {
+	Entity     string `msgpack:"e"`
+	Capability string `msgpack:"c"`
+	Start      int64  `msgpack:"s"`
+	End        int64  `msgpack:"n"`
+	Amount     int64  `msgpack:"a"`
+}
+
+// sealedUse returns the sums that the command carries, by index of change, and the last line in them.
+func (p *assignmentPut) sealedUse(targets map[string][]backfillTarget) (used map[int]int64, through uint64, stale *Error) {
+	used = map[int]int64{}
+	if p.tn.mark.Evicted <= p.tn.mark.Dropped {
+		return used, 0, nil
+	}
+	c, _ := p.t.cmd.Body.(PutAssignments)
+	if c.History == nil || c.History.Through < p.tn.mark.Evicted {
+		return nil, 0, staleHistory(p.tn)
+	}
+	for entity, list := range targets {
+		for _, target := range list {
+			i := slices.IndexFunc(c.History.Used, func(s BackfillSum) bool {
+				return s == BackfillSum{entity, target.capability, target.start, target.end, s.Amount}
+			})
+			if i < 0 { // the period has ended meanwhile
+				return nil, 0, staleHistory(p.tn)
+			}
+			used[target.change] = c.History.Used[i].Amount
+		}
+	}
+	return used, c.History.Through, nil
+}
+
+// backfillsOf returns the sums that a command needs now, without amounts.
+func (m *Machine) backfillsOf(c *PutAssignments) (sums []BackfillSum) {
+	m.View(func(v *View) {
+		p := assignmentPut{t: &txn{s: v.s}, tn: v.s.accounts[c.Account]}
+		for _, item := range c.Items {
+			a := &item.Assignment
+			if !item.Backfill || p.tn == nil || p.tn.entities[a.Entity] == nil {
+				continue
+			}
+			var wrong faults
+			p.normalize(a)
+			if wrong.cadence("cadence", a.Cadence); wrong.err() == nil && p.existing(a) == nil {
+				start, end := a.Cadence.Period(v.s.now)
+				sums = append(sums, BackfillSum{Entity: a.Entity, Capability: a.Capability, Start: start, End: end})
+			}
+		}
+	})
+	return sums
+}
+
+// sumBackfills adds up all lines for the sums, with one pass for each period.
+func (r *lineRecorder) sumBackfills(sums []BackfillSum) (err error) {
+	if r.into.Through, err = r.last(); err != nil {
+		return err
+	}
+	r.into.Used = sums
+	periods := map[stretch]map[string][]*BackfillSum{} // by entity
+	for i := range sums {
+		s := &sums[i]
+		period := stretch{start: s.Start, end: s.End}
+		if periods[period] == nil {
+			periods[period] = map[string][]*BackfillSum{}
+		}
+		periods[period][s.Entity] = append(periods[period][s.Entity], s)
+	}
+	for period, entities := range periods {
+		f := LedgerFilter{From: period.start, To: period.end}
+		if len(sums) == 1 {
+			f.Entity = sums[0].Entity
+		}
+		err := r.eachTotal(&f, r.into.Through, func(l *Line, _ int64) error {
+			for _, id := range l.Event.Chain {
+				for _, s := range entities[id] {
+					s.Amount = satAdd(s.Amount, amountOf(l.Event.Usage, s.Capability))
+				}
+			}
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }

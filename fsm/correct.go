@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"cmp"
+	"context"
 	"crypto/sha256"
 	"encoding/binary"
 	"maps"
@@ -31,6 +32,7 @@ const (
 type Correct struct {
 	Account string       `msgpack:"account"`
 	Items   []Correction `msgpack:"items"`
+	History *History     `msgpack:"history,omitempty"` // the sealed lines of the events
 }
 
 // Correction corrects one event.
@@ -114,8 +116,9 @@ func (t *txn) checkCorrections(c *Correct) ([]correction, *Error) {
 		return nil, err
 	}
 	var todo []correction
+	lines := t.linesOf(t.s.accounts[c.Account], c.History)
 	for i := range c.Items {
-		x, err := t.checkCorrection(c.Account, &c.Items[i])
+		x, err := t.checkCorrection(lines, c.Account, &c.Items[i])
 		if err != nil {
 			return nil, err
 		}
@@ -154,7 +157,7 @@ func (t *txn) checkAmounts(f *faults, at string, x *Correction) {
 }
 
 // checkCorrection returns one correction to make, or nil if it was made before.
-func (t *txn) checkCorrection(account string, c *Correction) (*correction, *Error) {
+func (t *txn) checkCorrection(lines lineSource, account string, c *Correction) (*correction, *Error) {
 	x := &correction{c: c}
 	data, err := encodeValue(c)
 	if err != nil {
@@ -170,8 +173,8 @@ func (t *txn) checkCorrection(account string, c *Correction) (*correction, *Erro
 	} else if ok {
 		return nil, nil
 	}
-	if x.event, err = correctedEventOf(t, account, c.Event); err != nil {
-		return nil, nil // so does this one
+	if x.event, err = correctedEventOf(lines, account, c.Event); err != nil {
+		return nil, rejection(err)
 	}
 	switch e := x.event; {
 	case e == nil:
@@ -209,28 +212,31 @@ type reader interface {
 }
 
 // correctedEventOf reads an event with its corrections. It returns nil if there is no such event.
-func correctedEventOf(r reader, account, id string) (*correctedEvent, error) {
-	var known dedup
-	ok, err := r.get(eventKey(account, id), &known)
-	e := &correctedEvent{usage: map[string]int64{}, amounts: map[BudgetKey]int64{}}
-	if err == nil && ok {
-		ok, err = r.get(ledgerKey(account, known.Seq), &e.line)
+func correctedEventOf(r lineSource, account, id string) (*correctedEvent, error) {
+	seq, err := r.eventLine(id)
+	e, ok := &correctedEvent{usage: map[string]int64{}, amounts: map[BudgetKey]int64{}}, false
+	if err == nil && seq != 0 {
+		ok, err = r.line(seq, &e.line)
 	}
 	if err != nil || !ok {
 		return nil, err
 	}
 	e.count(&e.line)
 	lower, upper := prefixRange(correctionPrefix(account, e.line.Seq))
+	var corrections []uint64
 	err = r.scan(lower, upper, false, func(key, _ []byte) (bool, error) {
+		corrections = append(corrections, binary.BigEndian.Uint64(key[len(key)-8:]))
+		return true, nil
+	})
+	for _, seq := range corrections {
 		var l Line
-		if ok, err := r.get(ledgerKey(account, binary.BigEndian.Uint64(key[len(key)-8:])), &l); err != nil || !ok {
-			return false, err
+		if ok, err := r.line(seq, &l); err != nil || !ok {
+			return e, err
 		}
 		e.count(&l)
 		e.void = e.void || l.Kind == KindVoid
 		e.times++
-		return true, nil
-	})
+	}
 	return e, err
 }
 
@@ -362,7 +368,10 @@ func (m *Machine) Correction(account, id string) (line Line, err error) {
 	var known corrected
 	ok, err := m.get(correctionIDKey(account, id), &known)
 	if err == nil && ok && known.Seq != 0 {
-		_, err = m.get(ledgerKey(account, known.Seq), &line)
+		err = m.readHistory(context.Background(), account, func(h *history) error {
+			_, err := h.line(known.Seq, &line)
+			return err
+		})
 	}
 	if err == nil && !ok {
 		return line, notFound("account %q has no correction %q", account, id)
@@ -380,8 +389,11 @@ func (m *Machine) CorrectedEvent(account, id string) (line Line, counts []Quanti
 	return e.line, e.counts(), e.void, nil
 }
 
-func (m *Machine) correctedEvent(account, id string) (*correctedEvent, error) {
-	e, err := correctedEventOf(m, account, id)
+func (m *Machine) correctedEvent(account, id string) (e *correctedEvent, err error) {
+	err = m.readHistory(context.Background(), account, func(h *history) (err error) {
+		e, err = correctedEventOf(h, account, id)
+		return err
+	})
 	if err == nil && e == nil {
 		m.View(func(v *View) {
 			if tn := v.s.accounts[account]; tn != nil {

@@ -15,10 +15,10 @@ type RepricedPart struct {
 func (c Correct) Needs() Version {
 	for i := range c.Items {
 		if x := &c.Items[i]; len(x.Parts) > 0 || x.Pricing.needs() > Version1 {
-			return Version2
+			return c.History.needs(Version2)
 		}
 	}
-	return Version1
+	return c.History.needs(Version1)
 }
 
 // countParts adds the parts of a line to what the event's parts count as.

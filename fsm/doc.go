@@ -62,7 +62,11 @@
 //	usage_metadata.go                       sums by cost center, from lines
 //	usage_member.go                         sums by member within an entity, which are not stored either
 //	correct*.go, reprice.go   corrections
-//	retain.go                 dropping old lines
+//	retain*.go                dropping old lines
+//	seal.go, seal_build.go    moving lines into segments; package segment has their files
+//	subtotal.go               the sums that a segment has of its lines
+//	history.go, history_sealed.go           reading lines, sealed or not
+//	history_command.go        sealed lines for commands that need them
 //	unattributed.go           events of unknown entities
 //	uncertain.go              events whose cost needs a look
 //	verify*.go                recomputing everything from the lines
@@ -83,4 +87,5 @@
 //	load*.go, hot_reader.go, line_reader.go reading it
 //	format.go, legacy.go      formats that are too new; what the first release wrote
 //	snapshot.go, install.go   copies of it
+//	backup.go                 a copy with the segments
 package fsm

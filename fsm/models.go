@@ -110,5 +110,5 @@ func (c PutAssignments) Needs() (v Version) {
 	for i := range c.Items {
 		v = max(v, VersionFor(c.Items[i].Assignment))
 	}
-	return v
+	return c.History.needs(v)
 }

@@ -174,19 +174,19 @@ func TestBackupAndRestoreAreOnRecord(t *testing.T) {
 	}
 }
 
-func TestCheckSnapshot(t *testing.T) {
+func TestCheckBackup(t *testing.T) {
 	r := filled(t)
 	stream := snapshot(t, r.m)
-	info, err := CheckSnapshot(bytes.NewReader(stream))
+	info, err := CheckBackup(bytes.NewReader(stream))
 	if err != nil || info.Index != r.index || info.Bytes != int64(len(stream)) || info.Pairs == 0 {
 		t.Errorf("%+v, %v; want index %d and %d bytes", info, err, r.index, len(stream))
 	}
 	for _, n := range []int{0, 7, 30, len(stream) / 2, len(stream) - 1} {
-		if _, err := CheckSnapshot(bytes.NewReader(stream[:n])); !errors.Is(err, ErrSnapshot) {
+		if _, err := CheckBackup(bytes.NewReader(stream[:n])); !errors.Is(err, ErrSnapshot) {
 			t.Errorf("%d bytes of it: %v, want %v", n, err, ErrSnapshot)
 		}
 	}
-	if _, err := CheckSnapshot(bytes.NewReader(append(bytes.Clone(stream), 0))); !errors.Is(err, ErrSnapshot) {
+	if _, err := CheckBackup(bytes.NewReader(append(bytes.Clone(stream), 0))); !errors.Is(err, ErrSnapshot) {
 		t.Errorf("with a byte more: %v, want %v", err, ErrSnapshot)
 	}
 }

@@ -42,8 +42,13 @@ type snapshotHeader struct {
 }
 
 // WriteSnapshot streams a consistent copy of the state, with its applied index, while entries are
-// applied. Its memory does not grow with the state.
+// applied. Its memory does not grow with the state. It lists the segments and lacks their files; see WriteBackup.
 func (m *Machine) WriteSnapshot(w io.Writer) (index uint64, err error) {
+	return m.writeSnapshot(w, func(_, _ []byte) error { return nil })
+}
+
+// writeSnapshot shows each pair to note before it is written.
+func (m *Machine) writeSnapshot(w io.Writer, note func(key, value []byte) error) (index uint64, err error) {
 	err = m.read(func(st *store) (err error) {
 		snap := st.db.NewSnapshot()
 		defer func() { err = errors.Join(err, snap.Close()) }()
@@ -61,6 +66,9 @@ func (m *Machine) WriteSnapshot(w io.Writer) (index uint64, err error) {
 		err = scan(snap, nil, nil, false, func(key, value []byte) (bool, error) {
 			if bytes.Equal(key, keyFormat) {
 				value = formatValue(version)
+			}
+			if err := note(key, value); err != nil {
+				return false, err
 			}
 			return sw.pair(key, value)
 		})
@@ -148,33 +156,6 @@ func readSnapshot(r io.Reader, pair func(key, value []byte) error) (h snapshotHe
 	}
 }
 
-// SnapshotInfo describes a snapshot.
-type SnapshotInfo struct {
-	Index uint64 // up to which its state was applied
-	Pairs uint64 // keys with their values
-	Bytes int64
-}
-
-// CheckSnapshot reads a snapshot to its end and reports whether it is whole. Its error wraps
-// ErrSnapshot, or says that this program does not read the format, or comes from r. Bytes after the
-// end are damage, too. Its memory does not grow with the snapshot.
-func CheckSnapshot(r io.Reader) (info SnapshotInfo, err error) {
-	h, err := readSnapshot(io.TeeReader(r, (*byteCount)(&info.Bytes)), func(_, _ []byte) error {
-		info.Pairs++
-		return nil
-	})
-	if err != nil {
-		return info, err
-	}
-	info.Index = h.Index
-	if n, err := io.ReadFull(r, make([]byte, 1)); n > 0 {
-		return info, badSnapshot("it goes on after its end")
-	} else if !errors.Is(err, io.EOF) {
-		return info, fmt.Errorf("read snapshot: %w", err)
-	}
-	return info, nil
-}
-
 // byteCount counts what is written to it.
 type byteCount int64
 
@@ -199,6 +180,9 @@ func (s *snapshotReader) read(n int64) ([]byte, error) {
 	if _, err := io.CopyN(&s.buf, s.r, n); err != nil {
 		if errors.Is(err, io.EOF) {
 			return nil, badSnapshot("it ends early")
+		}
+		if errors.Is(err, ErrSnapshot) {
+			return nil, err
 		}
 		return nil, fmt.Errorf("read snapshot: %w", err)
 	}

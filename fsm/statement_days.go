@@ -38,7 +38,7 @@ func (m *Machine) StatementDays(ctx context.Context, s *Statement) (rows []State
 }
 
 // addDay is Add for StatementDays.
-func (s *StatementSum) addDay(l *Line) {
+func (s *StatementSum) addDay(l *Line, lines int64) {
 	at := l.Event.At
 	if at < s.head.From {
 		return
@@ -46,7 +46,7 @@ func (s *StatementSum) addDay(l *Line) {
 	if at < s.period.start || at >= s.period.end {
 		s.period.start, s.period.end = bucketOf(BucketDay, s.head.Timezone, at)
 	}
-	l.Event.eachShare(l.counts(), func(e *Event, events int64) {
-		s.addRow(rowKey{period: s.period.start, group: s.groupOf(e), entity: s.under(e), model: e.Model}, e, events)
+	l.Event.eachShare(lines*l.counts(), func(e *Event, events int64) {
+		s.addRow(rowKey{period: s.period.start, group: s.groupOf(e), entity: s.under(e), model: e.Model}, e, events, lines)
 	})
 }

@@ -1,8 +1,8 @@
 package fsm
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"time"
 )
 
@@ -20,14 +20,12 @@ type StatementQuery struct {
 	FinalizeAt int64
 }
 
-// draftPage is how many lines a draft holds in memory at once.
-const draftPage = MaxPage
-
 // DraftStatement adds up an account's lines as a statement that is not finalized. The month that is
 // next in the account's chain is drafted as it would be finalized. So is any range, as long as
 // there is no chain. Any other range is loose: it has only its own lines.
 //
-// It reads every line of the range from one consistent point, without holding up Apply. ctx ends
+// It adds up the range from one consistent point: segments by their subtotals where those can tell,
+// and the rest line by line. It does so without holding up Apply. ctx ends
 // it. Errors: *Error with CodeNotFound for an unknown account, CodeInvalid, CodeTooLarge beyond
 // MaxStatementRows or MaxStatementBytes, and CodeConflict for a sum beyond int64, or if there is
 // neither a line nor a range.
@@ -228,49 +226,20 @@ func (d *draft) under(y StatementLayout) func(e *Event) string {
 // read passes to a sum all lines that may belong to it: first those of its range, up to the end of
 // the statement before, then everything before the end of its range.
 func (d *draft) read(ctx context.Context, sum *StatementSum) error {
-	h := &sum.head
-	inRange := LedgerFilter{From: h.From, To: h.To, OldestFirst: true, Entity: h.Entity}
-	if h.Loose {
-		return d.readLines(ctx, sum, &inRange, 0, h.Through)
-	}
-	if err := d.readLines(ctx, sum, &inRange, 0, h.After); err != nil {
-		return err
-	}
-	return d.readLines(ctx, sum, &LedgerFilter{To: h.To, OldestFirst: true}, h.After, h.Through)
-}
-
-// readLines passes to a sum the lines in (after, through] that match a filter.
-func (d *draft) readLines(ctx context.Context, sum *StatementSum, f *LedgerFilter, after, through uint64) (err error) {
-	for after < through {
-		if err := ctx.Err(); err != nil {
+	defer d.m.segments.Hold()()
+	return withHistory(ctx, d.st.db, d.m.segments, d.account, func(h *history) error {
+		head := &sum.head
+		whole := func(s *Segment) (bool, error) { return sum.addSegment(h, s) }
+		add := func(l *Line) error { return cmp.Or(sum.Add(l), sum.err()) }
+		inRange := LedgerFilter{From: head.From, To: head.To, Entity: head.Entity}
+		if head.Loose {
+			return h.walk(&inRange, 0, head.Through, whole, add)
+		}
+		if err := h.walk(&inRange, 0, head.After, whole, add); err != nil {
 			return err
 		}
-		q := &ledgerQuery{r: d.st.db, account: d.account, f: f, limit: draftPage}
-		var lines []Line
-		next := uint64(0)
-		if err = q.open(); err == nil {
-			lines, next, err = q.page(after)
-		}
-		if err = errors.Join(err, q.close()); err != nil {
-			return err
-		}
-		for i := range lines {
-			if lines[i].Seq > through {
-				return nil
-			}
-			if err := sum.Add(&lines[i]); err != nil {
-				return err
-			}
-		}
-		if err := sum.err(); err != nil {
-			return err
-		}
-		if next == 0 {
-			return nil
-		}
-		after = next
-	}
-	return nil
+		return h.walk(&LedgerFilter{To: head.To}, head.After, head.Through, whole, add)
+	})
 }
 
 // checkLayout refuses a layout that names an unknown type.

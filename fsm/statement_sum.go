@@ -104,36 +104,64 @@ func (s *StatementSum) Add(l *Line) error {
 		return fmt.Errorf("line %d comes after line %d", l.Seq, s.last)
 	}
 	s.last = l.Seq
-	e := &l.Event
 	if !s.wants(l) || s.tooLarge != nil { // bounds memory until the caller notices
 		return nil
 	}
 	s.digest(l)
-	if s.daily {
-		s.addDay(l)
-		return nil
-	}
-	if e.At < s.head.From && s.head.Previous == "" {
-		s.opening.addEvent(e, l.counts())
-		return nil
-	}
-	if s.head.Layout.MergeModels && len(s.markups) == 0 {
-		s.addRow(s.keyOf(l, e), e, l.counts())
-	} else { // each model may have a row or a markup of its own
-		e.eachShare(l.counts(), func(share *Event, events int64) { s.addRow(s.keyOf(l, share), share, events) })
-	}
+	s.addAmounts(l, 1)
 	return nil
 }
 
-// addRow adds a line, or its share of one model, to a row.
-func (s *StatementSum) addRow(k rowKey, e *Event, events int64) {
+// addSegment is Add for all lines of a segment, by its subtotals and its hashes. It adds nothing, and returns
+// false, unless every line is in the statement's own range, none is late, and the subtotals can tell its row.
+func (s *StatementSum) addSegment(h *history, x *Segment) (added bool, err error) {
+	head, f := &s.head, &x.File
+	if _, bySubject := head.Layout.GroupBy.Subject(); bySubject || head.Entity != "" || f.From <= s.last || f.Through > head.Through ||
+		x.FirstAt < head.From || max(x.LastAt, x.LastSettled) >= head.To {
+		return false, nil
+	}
+	added, err = h.eachSubtotal(x, func(l *Line, lines int64) error {
+		s.addAmounts(l, lines)
+		return s.err()
+	})
+	if err != nil || !added {
+		return false, err
+	}
+	if s.lines.Count == 0 {
+		s.lines.First = f.From
+	}
+	s.lines.Count, s.lines.Last, s.last = s.lines.Count+f.Through-f.From+1, f.Through, f.Through
+	if s.daily { // the days have no hash
+		return true, nil
+	}
+	hashes, err := h.files.Hashes(h.ctx, f)
+	s.hash.Write(hashes)
+	return true, err
+}
+
+// addAmounts adds a line to its rows, or a subtotal of so many lines.
+func (s *StatementSum) addAmounts(l *Line, lines int64) {
+	switch e, events := &l.Event, lines*l.counts(); {
+	case s.daily:
+		s.addDay(l, lines)
+	case e.At < s.head.From && s.head.Previous == "":
+		s.opening.addEvent(e, events)
+	case s.head.Layout.MergeModels && len(s.markups) == 0:
+		s.addRow(s.keyOf(l, e), e, events, lines)
+	default: // each model may have a row or a markup of its own
+		e.eachShare(events, func(share *Event, events int64) { s.addRow(s.keyOf(l, share), share, events, lines) })
+	}
+}
+
+// addRow adds lines, or their share of one model, to a row.
+func (s *StatementSum) addRow(k rowKey, e *Event, events, lines int64) {
 	row := s.rows[k]
 	if row == nil {
 		row = s.newRow(k)
 	}
 	before := len(row.sums)
 	row.addEvent(e, events)
-	row.lines++
+	row.lines += lines
 	if k.kind == "" || !s.reasons {
 		s.amounts += len(row.sums) - before
 	}

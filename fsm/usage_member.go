@@ -1,7 +1,6 @@
 package fsm
 
 import (
-	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -9,7 +8,7 @@ import (
 )
 
 // MemberSums holds the usage of members within one entity. No rollup has both a member and an entity,
-// so it is added up from the ledger's lines, within the bounds of Machine.Minutes.
+// so it is added up from the subtotals of segments, and from lines.
 type MemberSums struct {
 	buckets map[Bucket]*Minutes
 }
@@ -45,7 +44,7 @@ func (m *Machine) MemberSums(ctx context.Context, account string, q UsageQuery) 
 	for _, b := range lengths {
 		x.buckets[b] = &Minutes{m: m, account: account, rows: map[minuteRow]*rollup{}}
 	}
-	if err := x.read(ctx, m, account, zone, f); err != nil {
+	if err := x.read(ctx, m, account, zone, q.Bucket, &f); err != nil {
 		return nil, err
 	}
 	// Retention is looked at last, so that lines which were dropped meanwhile are noticed.
@@ -73,39 +72,31 @@ func bucketOf(b Bucket, zone string, at int64) (start, end int64) {
 	return start, start + minuteMS
 }
 
-func (x *MemberSums) read(ctx context.Context, m *Machine, account, zone string, f LedgerFilter) error {
-	for after, read := uint64(0), 0; ; {
-		lines, next, err := m.ListLedger(account, f, after, MaxPage)
-		if err = cmp.Or(err, ctx.Err()); err != nil {
-			return err
-		}
-		rows := 0
-		for b, sums := range x.buckets {
-			var start, end int64
-			for i := range lines {
-				if at := lines[i].Event.At; at < start || at >= end {
-					start, end = bucketOf(b, zone, at)
-				}
-				lines[i].Event.eachShare(lines[i].counts(), func(e *Event, events int64) {
-					if e.Member == "" {
-						return
-					}
-					row := minuteRow{start: start, value: e.Member, model: e.Model, dimension: dimMember}
-					if sums.rows[row] == nil {
-						sums.rows[row] = &rollup{}
-					}
-					sums.rows[row].addEvent(e, events)
-				})
-			}
-			rows += len(sums.rows)
-		}
-		if read += len(lines); read > maxMinuteLines || rows > maxMinuteRows {
-			return invalid("from", "is too early: sums by member within an entity add up at most %d lines into %d sums; choose a shorter time or one model, or group by key", maxMinuteLines, maxMinuteRows)
-		}
-		if after = next; next == 0 {
+func (x *MemberSums) read(ctx context.Context, m *Machine, account, zone string, bucket Bucket, f *LedgerFilter) error {
+	present, rows := map[Bucket]stretch{}, 0
+	return m.addUp(ctx, account, f, bucket, func(l *Line, lines int64) error {
+		if l.Event.Member == "" {
 			return nil
 		}
-	}
+		for b, sums := range x.buckets {
+			s := present[b]
+			if at := l.Event.At; at < s.start || at >= s.end {
+				s.start, s.end = bucketOf(b, zone, at)
+				present[b] = s
+			}
+			l.Event.eachShare(lines*l.counts(), func(e *Event, events int64) {
+				row := minuteRow{start: s.start, value: e.Member, model: e.Model, dimension: dimMember}
+				if sums.rows[row] == nil {
+					sums.rows[row], rows = &rollup{}, rows+1
+				}
+				sums.rows[row].addEvent(e, events)
+			})
+		}
+		if rows > maxMinuteRows {
+			return invalid("from", "is too early: sums by member within an entity have at most %d rows; choose a shorter time or one model, or group by key", maxMinuteRows)
+		}
+		return nil
+	})
 }
 
 // Usage is Machine.Usage for the query that was read, and for narrower ones.

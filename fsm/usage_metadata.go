@@ -48,7 +48,7 @@ func (q *UsageQuery) metadataKey() (string, error) {
 
 // UsageByMetadata is Machine.Usage for a query by cost center. Each line counts once, under the value
 // of its nearest entity that has the key, or under "". The rollups count a line for every entity of its
-// chain, so this reads lines, within the bounds of Machine.Minutes.
+// chain, so this adds up the subtotals of segments, and lines.
 func (m *Machine) UsageByMetadata(ctx context.Context, account string, q UsageQuery) (rows []UsageRow, next string, err error) {
 	key, err := q.metadataKey()
 	if err != nil {
@@ -106,41 +106,58 @@ func (m *Machine) sumCenters(ctx context.Context, account, key string, q *UsageQ
 	})
 	sums, centers, byModel := map[centerRow]*rowSum{}, m.presentCenters(account, key), slices.Contains(q.GroupBy, ByModel)
 	var start, end int64
-	for after, read := uint64(0), 0; ; {
-		lines, next, err := m.ListLedger(account, f, after, MaxPage)
-		if err = cmp.Or(err, ctx.Err()); err != nil {
-			return nil, err
+	err := m.addUp(ctx, account, &f, q.Bucket, func(l *Line, lines int64) error {
+		if at := l.Event.At; at < start || at >= end {
+			start, end = bucketOf(q.Bucket, zone, at)
 		}
-		for i := range lines {
-			if at := lines[i].Event.At; at < start || at >= end {
-				start, end = bucketOf(q.Bucket, zone, at)
+		l.Event.eachShare(lines*l.counts(), func(e *Event, events int64) {
+			if start < q.From || start >= q.To || q.Model != "" && e.Model != q.Model {
+				return
 			}
-			lines[i].Event.eachShare(lines[i].counts(), func(e *Event, events int64) {
-				if start < q.From || start >= q.To || q.Model != "" && e.Model != q.Model {
-					return
-				}
-				k := centerRow{Start: start, Value: centers.of(e)}
-				if byModel {
-					k.Model = e.Model
-				}
-				if sums[k] == nil {
-					sums[k] = &rowSum{}
-				}
-				sums[k].addEvent(e, events)
-			})
+			k := centerRow{Start: start, Value: centers.of(e)}
+			if byModel {
+				k.Model = e.Model
+			}
+			if sums[k] == nil {
+				sums[k] = &rowSum{}
+			}
+			sums[k].addEvent(e, events)
+		})
+		if len(sums) > maxMinuteRows {
+			return invalid("from", "is too early: sums by metadata have at most %d rows; choose a shorter time or a longer bucket", maxMinuteRows)
 		}
-		if read += len(lines); read > maxMinuteLines || len(sums) > maxMinuteRows {
-			return nil, invalid("from", "is too early: sums by metadata add up at most %d lines into %d sums; choose a shorter time, or preview a statement", maxMinuteLines, maxMinuteRows)
-		}
-		if after = next; next == 0 {
-			break
-		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
 	}
 	// Retention is looked at last, so that lines which were dropped meanwhile are noticed.
 	var kept RetentionState
-	var err error
 	if m.View(func(v *View) { kept, err = v.Retention(account) }); err == nil && kept.Dropped != 0 && f.From <= kept.DroppedUntil {
 		return nil, conflict("sums by metadata are added up from lines, and retention has dropped lines until %s; ask for a later time", timestamp(kept.DroppedUntil))
 	}
 	return sums, err
+}
+
+// maxReportLines bounds the lines that a report reads one by one. Those in subtotals do not count.
+const maxReportLines = 10_000_000
+
+// addUp passes to visit the subtotals and lines that a report with a filter and a bucket needs.
+func (m *Machine) addUp(ctx context.Context, account string, f *LedgerFilter, bucket Bucket, visit func(l *Line, lines int64) error) error {
+	read := 0
+	bounded := func(l *Line, lines int64) error {
+		if l.Seq != 0 {
+			read++
+		}
+		if read > maxReportLines {
+			return invalid("from", "is too early: this query would read more than %d lines one by one; choose a shorter time, or query the archive with the views of `bursar ledger sql`", maxReportLines)
+		}
+		return visit(l, lines)
+	}
+	return m.readHistory(ctx, account, func(h *history) error {
+		if bucket == BucketMinute {
+			return h.each(f, 0, allLines, func(l *Line) error { return bounded(l, 1) })
+		}
+		return h.eachTotal(f, allLines, bounded)
+	})
 }

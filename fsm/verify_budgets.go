@@ -7,9 +7,14 @@ import (
 	"maps"
 	"math"
 	"slices"
+
+	"github.com/bursar-dev/bursar/fsm/segment"
 )
 
-func isStore(err error) bool { return errors.Is(err, errStoreUnreadable) }
+func isStore(err error) bool {
+	_, sealed := errors.AsType[*segment.UnavailableError](err)
+	return sealed || errors.Is(err, errStoreUnreadable)
+}
 
 func keysOf[K comparable, V any](m map[K]V) iter.Seq[K] { return maps.Keys(m) }
 

@@ -6,12 +6,15 @@ import (
 	"fmt"
 
 	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/bursar-dev/bursar/fsm/segment"
 )
 
 // Books is the state of a stopped node, open for reading. It shows what the node had applied, and
 // changes nothing in the node's directory. It is safe for concurrent use.
 type Books struct {
-	store *store
+	store    *store
+	segments *segment.Dir
 }
 
 // OpenBooks opens the state directory of a node that is not running. Options.Observer is not used.
@@ -25,7 +28,7 @@ func OpenBooks(dir string, o Options) (*Books, error) {
 	options := pebbleOptions(o.FS, fail, true)
 	options.ReadOnly = true
 	path := o.FS.PathJoin(dir, name)
-	b := &Books{store: &store{dir: path, fail: fail}}
+	b := &Books{store: &store{dir: path, fail: fail}, segments: segment.OpenReadOnly(o.FS, o.FS.PathJoin(dir, segmentsDir), o.Logger)}
 	err = func() (err error) {
 		defer guard(&err)
 		b.store.db, err = pebble.Open(path, options)
@@ -57,5 +60,5 @@ func (b *Books) Accounts() (ids []string, err error) {
 // VerifyLedger verifies an account's ledger; see Machine.VerifyLedger.
 func (b *Books) VerifyLedger(ctx context.Context, account string, o VerifyOptions) (out *LedgerVerification, err error) {
 	defer guard(&err)
-	return verifyLedger(ctx, b.store.db, account, &o)
+	return verifyLedger(ctx, b.store.db, b.segments, account, &o)
 }

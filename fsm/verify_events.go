@@ -60,7 +60,7 @@ func (h *historyCheck) links() error {
 	return v.scan(lower, upper, false, func(key, _ []byte) (bool, error) {
 		by, of := binary.BigEndian.Uint64(key[len(key)-8:]), binary.BigEndian.Uint64(key[len(key)-16:])
 		var l Line
-		ok, err := v.get(ledgerKey(v.account, by), &l)
+		ok, err := v.line(by, &l)
 		if isStore(err) {
 			return false, err
 		}
@@ -74,6 +74,6 @@ func (h *historyCheck) links() error {
 // records reports whether a line records the event.
 func (v *verifier) records(seq uint64, id string) bool {
 	var l Line
-	ok, err := v.get(ledgerKey(v.account, seq), &l)
+	ok, err := v.line(seq, &l)
 	return err == nil && ok && l.Kind == KindUsage && l.Event.ID == id
 }

@@ -64,7 +64,7 @@ func (v *verifier) recompute(s *Statement, previous *StatementHead) (wrong []str
 	for i := range parts {
 		p := &parts[i]
 		for after := p.after; after < p.through; {
-			lines, next, err := v.page(&p.f, after)
+			lines, next, err := v.lines.page(&p.f, after, MaxPage)
 			if isStore(err) {
 				return nil, err
 			}
@@ -89,15 +89,6 @@ func (v *verifier) recompute(s *Statement, previous *StatementHead) (wrong []str
 		}
 	}
 	return sum.Check(s, previous), nil
-}
-
-// page reads some lines that pass a filter.
-func (v *verifier) page(f *LedgerFilter, after uint64) (lines []Line, next uint64, err error) {
-	q := &ledgerQuery{r: v.r, account: v.account, f: f, limit: MaxPage}
-	if err = q.open(); err == nil {
-		lines, next, err = q.page(after)
-	}
-	return lines, next, errors.Join(err, q.close())
 }
 
 // recorded compares a statement with its entry in the audit trail.

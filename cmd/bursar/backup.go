@@ -75,17 +75,17 @@ func (c *backupCmd) toFile(ctx context.Context, s *ctl.Conn, status io.Writer) (
 
 // copyBackup streams a backup into w and checks it on the way. It returns an error unless the
 // backup is whole.
-func copyBackup(ctx context.Context, s *ctl.Conn, w, status io.Writer) (fsm.SnapshotInfo, error) {
+func copyBackup(ctx context.Context, s *ctl.Conn, w, status io.Writer) (fsm.BackupInfo, error) {
 	shown := ctl.NewProgress(status)
 	defer shown.Done()
 	type verdict struct {
-		info fsm.SnapshotInfo
+		info fsm.BackupInfo
 		err  error
 	}
 	check, feed := io.Pipe()
 	checked := make(chan verdict, 1)
 	go func() {
-		info, err := fsm.CheckSnapshot(check)
+		info, err := fsm.CheckBackup(check)
 		check.CloseWithError(err) // a damaged backup need not be read to its end
 		checked <- verdict{info, err}
 	}()

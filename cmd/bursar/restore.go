@@ -85,9 +85,9 @@ func (c *restoreCmd) Run(ctx context.Context, k *kong.Context, root *cli) error 
 		return use(io.TeeReader(in, &ctl.Transferred{Shown: shown, What: what}))
 	}
 	if c.Check || c.File != ctl.ToStdio {
-		var info fsm.SnapshotInfo
+		var info fsm.BackupInfo
 		err := read("checking", func(in io.Reader) (err error) {
-			if info, err = fsm.CheckSnapshot(in); err != nil {
+			if info, err = fsm.CheckBackup(in); err != nil {
 				return fmt.Errorf("%s is not a complete backup: %w", name, err)
 			}
 			return nil

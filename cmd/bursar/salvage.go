@@ -17,6 +17,7 @@ import (
 	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/modules"
+	"github.com/bursar-dev/bursar/fsm/segment"
 	"github.com/bursar-dev/bursar/internal/durable"
 )
 
@@ -25,6 +26,7 @@ type salvageCmd struct {
 	File    string   `arg:"" help:"File to write." placeholder:"FILE"`
 	DataDir []string `help:"Data directory of a stopped node; repeatable: give all that are left." placeholder:"DIR" type:"existingdir" required:""`
 	Force   bool     `env:"-" help:"Overwrite the file if it exists."`
+	archiveFlags
 }
 
 // Help implements kong's HelpProvider.
@@ -33,7 +35,7 @@ func (*salvageCmd) Help() string {
 and cannot elect a leader. If a majority can be brought back, do that instead: nothing is lost then.
 
 The backup comes from the directory with the longest log, plus the events that the others had accepted
-and not yet shipped. The directories are not changed. A write acknowledged with "quorum" is in the log
+and not yet shipped. Sealed ledger lines come from any of the directories, or from --archive. The directories are not changed. A write acknowledged with "quorum" is in the log
 of a majority: if all nodes of that majority are lost, the latest writes may be lost too.
 
 First stop every node of the old cluster, including unreachable ones, then:
@@ -96,6 +98,7 @@ func (c *salvageCmd) Run(k *kong.Context, root *cli) (err error) {
 	defer shown.Done()
 	var best *salvageable
 	var events []fsm.Event
+	var sources []segment.Source
 	for _, dir := range c.DataDir {
 		shown.Step("reading %s", dir)
 		s, err := openSalvageable(dir, log)
@@ -110,8 +113,17 @@ func (c *salvageCmd) Run(k *kong.Context, root *cli) (err error) {
 			best = s
 		}
 		events = append(events, s.events...)
+		sources = append(sources, s.machine.SegmentFiles().Offer)
 	}
-	out, err := c.write(best, events, shown, log)
+	if store, err := c.openArchive(); err != nil {
+		return ctl.UsageError{Err: err}
+	} else if store != nil {
+		sources = append(sources, cluster.ArchiveSource(store))
+	}
+	out, err := c.write(best, events, segment.FirstOf(sources...), shown, log)
+	if _, lost := errors.AsType[*segment.UnavailableError](err); lost {
+		return fmt.Errorf("%w; give the directories of more nodes, or the cluster's --archive", err)
+	}
 	if err != nil {
 		return err
 	}
@@ -122,7 +134,7 @@ func (c *salvageCmd) Run(k *kong.Context, root *cli) (err error) {
 }
 
 // write builds the backup beside the file and renames it. So the file is whole, or does not exist.
-func (c *salvageCmd) write(from *salvageable, events []fsm.Event, shown *ctl.Progress, log *slog.Logger) (out *cluster.Salvaged, err error) {
+func (c *salvageCmd) write(from *salvageable, events []fsm.Event, segments segment.Source, shown *ctl.Progress, log *slog.Logger) (out *cluster.Salvaged, err error) {
 	dir := filepath.Dir(c.File)
 	work, err := os.MkdirTemp(dir, "."+filepath.Base(c.File)+"-*") // mode 0700
 	if err != nil {
@@ -134,6 +146,7 @@ func (c *salvageCmd) write(from *salvageable, events []fsm.Event, shown *ctl.Pro
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, scratch.Close()) }()
+	scratch.SegmentFiles().SetSource(segments)
 	path := filepath.Join(work, "backup")
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_WRONLY|os.O_EXCL, node.ModePrivate)
 	if err != nil {

@@ -51,6 +51,7 @@ type serveCmd struct {
 	edgeFlags
 	outsideFlags
 	providerFlags
+	sealingFlags
 	MasterKeyFile string `help:"File of 32 random bytes that encrypts the secrets which must be read back, such as providers' credentials. The same on all nodes; keep a copy apart from the backups." placeholder:"FILE" type:"path"`
 
 	SetupLink bool `help:"While the cluster has no owner, print a one-time link that creates the first one. Anyone who reads it on standard output can take over the cluster."`
@@ -78,7 +79,7 @@ SIGTERM stops gracefully: /readyz fails, the gateway's responses end, the outbox
 // Validate implements kong's hook. It reports all errors at once. Each line names the flag and the
 // fix.
 func (c *serveCmd) Validate() error {
-	return errors.Join(c.validateIdentity(), c.validateAddresses(), c.validateCluster(), c.validateSecurity(), c.validateOutside(), c.validatePrices(), c.validateStop(), c.checkEdge())
+	return errors.Join(c.validateIdentity(), c.validateAddresses(), c.validateCluster(), c.validateSecurity(), c.validateOutside(), c.validatePrices(), c.validateSealing(), c.validateStop(), c.checkEdge())
 }
 
 func (c *serveCmd) validateIdentity() error {
@@ -301,7 +302,12 @@ func (c *serveCmd) nodeConfig(log *slog.Logger) (node.NodeConfig, error) {
 	if outside.Allow, outside.ProviderAllow, err = c.allowed(); err != nil {
 		return node.NodeConfig{}, ctl.UsageError{Err: err}
 	}
+	sealing, err := c.sealing()
+	if err != nil {
+		return node.NodeConfig{}, ctl.UsageError{Err: err}
+	}
 	config := node.NodeConfig{
+		Sealing:         sealing,
 		Outside:         outside,
 		Name:            c.NodeID,
 		DataDir:         c.DataDir,

@@ -41,3 +41,22 @@ tests:
       - eval_time: 26h30m
         expr: *firing
         exp_samples: [{labels: '{alertname="BursarBackupMissing"}', value: 1}, {labels: '{alertname="BursarVersionsDiffer"}', value: 1}]
+
+  - name: sealing and the archive fail, one node lacks segments, and another is catching up
+    interval: 1m
+    input_series:
+      - {series: 'bursar_raft_has_leader{job="bursar", instance="a"}', values: 1x60}
+      - {series: 'bursar_ledger_archive_failing{job="bursar", instance="a"}', values: 0x25 1x35}
+      - {series: 'bursar_ledger_sealing_failing{job="bursar", instance="a"}', values: 0x25 1x35}
+      - {series: 'bursar_ledger_segments_missing{job="bursar", instance="a"}', values: 0x25 2x35}
+      - {series: 'bursar_ledger_segments_missing{job="bursar", instance="b"}', values: 900-10x60}
+    promql_expr_test:
+      - eval_time: 20m
+        expr: *firing
+        exp_samples: []
+      - eval_time: 50m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="BursarArchiveFailing"}', value: 1}
+          - {labels: '{alertname="BursarSealingFailing"}', value: 1}
+          - {labels: '{alertname="BursarSegmentsMissing"}', value: 1}

@@ -54,6 +54,7 @@ var walls = map[string][]string{
 	"cmd/bursar/node":  {},
 	"fsm/period":       {},
 	"fsm/price":        {},
+	"fsm/segment":      {},
 	"cluster/peer":     {},
 	"enforcer/hold":    {"enforcer/rate"},
 	"enforcer/journal": {"enforcer/hold", "enforcer/rate"},

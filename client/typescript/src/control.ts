@@ -836,6 +836,18 @@ export type LedgerPart = {
   "usage": Record<string, Integer>;
 };
 
+export type LedgerSegment = {
+  "archived": boolean;
+  "bytes": Integer;
+  "first_at": string;
+  "from": Integer;
+  "hash": string;
+  "last_at": string;
+  "last_line_hash": string;
+  "name": string;
+  "through": Integer;
+};
+
 export type LedgerVerification = {
   "account": string;
   "chain_from": Integer;
@@ -956,6 +968,11 @@ export type ListLeaver = {
 
 export type ListLedgerLine = {
   "items": Array<LedgerLine>;
+  "next": string | null;
+};
+
+export type ListLedgerSegment = {
+  "items": Array<LedgerSegment>;
   "next": string | null;
 };
 

@@ -585,6 +585,11 @@ export class Operations extends ControlPlane {
     return this._iterate({ method: "GET", path: "/v1/accounts/{account}/ledger", ids: { "account": account }, query });
   }
 
+  /** Iterates over the items of all pages. The files that hold the account's sealed ledger lines, oldest first. */
+  iterLedgerSegments(account: string, query?: { "consistency"?: "linearizable" | "stale"; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.LedgerSegment, void> {
+    return this._iterate({ method: "GET", path: "/v1/accounts/{account}/ledger/segments", ids: { "account": account }, query });
+  }
+
   /** Iterates over the items of all pages. List an account's members by id, with the roles that the caller may see. */
   iterMembers(account: string, query?: { "consistency"?: "linearizable" | "stale"; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.Member, void> {
     return this._iterate({ method: "GET", path: "/v1/accounts/{account}/members", ids: { "account": account }, query });
@@ -803,6 +808,11 @@ export class Operations extends ControlPlane {
   /** The account's ledger, one line per event; Accept: text/csv or application/x-ndjson streams all that match. */
   listLedger(account: string, query?: { "consistency"?: "linearizable" | "stale"; "entity"?: string; "key"?: string; "model"?: string; "member"?: string; "subject"?: string; "capability"?: string; "event_id"?: string; "from"?: string | Date; "to"?: string | Date; "unattributed"?: boolean; "unpriced"?: boolean; "uncertain"?: boolean; "basis"?: "told" | "counted" | "held"; "order"?: "asc" | "desc"; "limit"?: c.Integer; "after"?: string; "spreadsheet"?: boolean }): Promise<c.ListLedgerLine> {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/ledger", ids: { "account": account }, query });
+  }
+
+  /** The files that hold the account's sealed ledger lines, oldest first. */
+  listLedgerSegments(account: string, query?: { "consistency"?: "linearizable" | "stale"; "limit"?: c.Integer; "after"?: string }): Promise<c.ListLedgerSegment> {
+    return this._json({ method: "GET", path: "/v1/accounts/{account}/ledger/segments", ids: { "account": account }, query });
   }
 
   /** List an account's members by id, with the roles that the caller may see. */

@@ -12,7 +12,11 @@ import (
 	"strings"
 	"time"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
+
 	"github.com/bursar-dev/bursar/cmd/bursar/ctl"
+	"github.com/bursar-dev/bursar/fsm/segment"
+	"github.com/bursar-dev/bursar/internal/durable"
 )
 
 // dir is a Store in a directory. The directory has to exist: one made in place of a missing mount would
@@ -24,19 +28,35 @@ const abandonedAfter = 24 * time.Hour
 
 // Put implements Store, as the methods below do.
 func (d dir) Put(_ context.Context, name string, write func(io.Writer) error) error {
-	entries, err := os.ReadDir(string(d))
+	if _, err := os.Stat(string(d)); err != nil {
+		return err
+	}
+	folder, _ := path.Split(name)
+	if folder != "" {
+		if err := durable.MakeDir(vfs.Default, d.Location(folder)); err != nil {
+			return err
+		}
+	}
+	entries, err := os.ReadDir(d.Location(folder))
 	if err != nil {
 		return err
 	}
 	for _, e := range entries {
-		of, _, _ := strings.Cut(strings.TrimPrefix(e.Name(), "."), ".age-") // WriteWhole writes to .NAME-123
-		if _, ours := timeOf(of + ".age"); ours && strings.HasPrefix(e.Name(), ".") {
+		if isPartial(e.Name()) {
 			if info, err := e.Info(); err == nil && time.Since(info.ModTime()) > abandonedAfter {
-				_ = d.Delete(context.Background(), e.Name()) // the next backup tries again
+				_ = d.Delete(context.Background(), folder+e.Name()) // the next Put tries again
 			}
 		}
 	}
 	return ctl.WriteWhole(d.Location(name), func(f *os.File) error { return write(f) })
+}
+
+// isPartial reports whether a file is a backup or a segment under way. WriteWhole writes to .NAME-123.
+func isPartial(base string) bool {
+	name, hidden := strings.CutPrefix(base[:max(strings.LastIndex(base, "-"), 0)], ".")
+	_, isBackup := timeOf(name)
+	_, _, isSegment := segment.Range(name)
+	return hidden && (isBackup || isSegment)
 }
 
 func (d dir) Get(_ context.Context, name string) (io.ReadCloser, error) {
@@ -50,11 +70,15 @@ func (d dir) Delete(_ context.Context, name string) error {
 	return nil
 }
 
-func (d dir) Files(_ context.Context, _ string, found func(string, int64)) error {
-	entries, err := os.ReadDir(string(d))
+func (d dir) Files(_ context.Context, prefix string, found func(string, int64)) error {
+	folder, begins := path.Split(prefix)
+	entries, err := os.ReadDir(d.Location(folder))
 	for _, e := range entries {
+		if !strings.HasPrefix(e.Name(), begins) {
+			continue
+		}
 		if info, err := e.Info(); err == nil && info.Mode().IsRegular() {
-			found(e.Name(), info.Size())
+			found(folder+e.Name(), info.Size())
 		}
 	}
 	return err

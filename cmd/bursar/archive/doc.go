@@ -1,4 +1,5 @@
-// Package archive keeps encrypted backups in a directory or in an S3-compatible bucket, on a schedule.
+// Package archive keeps encrypted backups in a directory or in an S3-compatible bucket, on a schedule. Its stores
+// also serve as the ledger's archive (cluster.Archive).
 //
 // It is not for: what a backup holds (package fsm), or restoring one (package cluster).
 //

@@ -3,15 +3,17 @@ package archive
 import (
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"io"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"time"
 )
 
-// Store is a flat place for files.
+// Store is a place for files. A name has at most one slash.
 type Store interface {
 	// Put stores what write writes. If either fails, nothing appears under the name.
 	Put(ctx context.Context, name string, write func(io.Writer) error) error
@@ -33,6 +35,17 @@ func Open(location string, s3 S3Options) (Store, error) {
 		return nil, fmt.Errorf("%q is neither a directory nor s3://bucket/prefix", location)
 	}
 	return dir(location), nil
+}
+
+// OpenURL is Open for s3://bucket/prefix or file:///directory.
+func OpenURL(location string, s3 S3Options) (Store, error) {
+	if strings.HasPrefix(location, s3Scheme) {
+		return Open(location, s3)
+	}
+	if path, ok := strings.CutPrefix(location, "file://"); ok && filepath.IsAbs(path) {
+		return dir(path), nil
+	}
+	return nil, errors.New("give s3://bucket/prefix, or file:// and an absolute path, as file:///mnt/ledger")
 }
 
 // Backup is a stored backup.

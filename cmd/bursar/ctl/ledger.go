@@ -21,6 +21,8 @@ type ledgerCmd struct {
 	Void         ledgerVoidCmd         `cmd:"" help:"Void an event with a correcting ledger line."`
 	Adjust       ledgerAdjustCmd       `cmd:"" help:"Change an event's amounts with a correcting ledger line."`
 	Reprice      ledgerRepriceCmd      `cmd:"" help:"Reprice events with correcting ledger lines."`
+	Segments     ledgerSegmentsCmd     `cmd:"" help:"List the files that hold an account's sealed lines."`
+	SQL          ledgerSQLCmd          `cmd:"" name:"sql" help:"Print views of the ledger's archive for ClickHouse and DuckDB."`
 	Verify       LedgerVerifyCmd       `cmd:"" help:"Recompute balances, totals, statements and hashes from the ledger, and report differences."`
 }
 

@@ -53,6 +53,7 @@ type NodeConfig struct {
 	MasterKey       *vault.MasterKey // nil: none
 	Outside         admin.Outside
 	SetupLink       io.Writer // gets a setup link while the cluster has no owner; nil: none is made
+	Sealing         cluster.Sealing
 	NoBuiltinPrices bool
 	PricesURL       *url.URL               // nil: prices are not refreshed
 	Metrics         []prometheus.Collector // of the process, served with the node's own
@@ -251,6 +252,7 @@ func (n *Node) clusterConfig() (cluster.Config, error) {
 		GossipKey:       n.C.GossipKey,
 		Logger:          n.C.Logger,
 		MetricsSink:     sink,
+		Sealing:         n.C.Sealing,
 		Duties: []cluster.Duty{
 			duty.Retention{Machine: n.Machine, Log: n.log}.Run, duty.Raises{Machine: n.Machine, Log: n.log}.Run,
 			duty.Children{Machine: n.Machine, Log: n.log}.Run, duty.Defaults{Machine: n.Machine, Log: n.log}.Run, deliverer.Run, n.catalog.Run,

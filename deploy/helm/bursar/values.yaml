@@ -107,6 +107,10 @@ ingress:
   # A Secret with a certificate for both hosts.
   tlsSecret: ""
 
+# Where sealed ledger lines live, as s3://bucket/prefix; empty: on each node's volume. Credentials come from
+# envFrom, or from the service account's role.
+archive: {url: "", region: "", endpoint: ""}
+
 backup:
   enabled: false
   schedule: "17 */6 * * *"

@@ -477,6 +477,10 @@ class Operations(ControlPlane):
         """Iterates over the items of all pages. The account's ledger, one line per event; Accept: text/csv or application/x-ndjson streams all that match."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/ledger", ids={"account": account}, query={"consistency": consistency, "entity": entity, "key": key, "model": model, "member": member, "subject": subject, "capability": capability, "event_id": event_id, "from": from_, "to": to, "unattributed": unattributed, "unpriced": unpriced, "uncertain": uncertain, "basis": basis, "order": order, "limit": limit, "after": after, "spreadsheet": spreadsheet}))
 
+    def iter_ledger_segments(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> Iterator[c.LedgerSegment]:
+        """Iterates over the items of all pages. The files that hold the account's sealed ledger lines, oldest first."""
+        return self._iterate(Operation("GET", "/v1/accounts/{account}/ledger/segments", ids={"account": account}, query={"consistency": consistency, "limit": limit, "after": after}))
+
     def iter_members(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> Iterator[c.Member]:
         """Iterates over the items of all pages. List an account's members by id, with the roles that the caller may see."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/members", ids={"account": account}, query={"consistency": consistency, "limit": limit, "after": after}))
@@ -652,6 +656,10 @@ class Operations(ControlPlane):
     def list_ledger(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, key: str | None = None, model: str | None = None, member: str | None = None, subject: str | None = None, capability: str | None = None, event_id: str | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, unattributed: bool | None = None, unpriced: bool | None = None, uncertain: bool | None = None, basis: Literal["told", "counted", "held"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None, spreadsheet: bool | None = None) -> c.ListLedgerLine:
         """The account's ledger, one line per event; Accept: text/csv or application/x-ndjson streams all that match."""
         return self._json(Operation("GET", "/v1/accounts/{account}/ledger", ids={"account": account}, query={"consistency": consistency, "entity": entity, "key": key, "model": model, "member": member, "subject": subject, "capability": capability, "event_id": event_id, "from": from_, "to": to, "unattributed": unattributed, "unpriced": unpriced, "uncertain": uncertain, "basis": basis, "order": order, "limit": limit, "after": after, "spreadsheet": spreadsheet}))
+
+    def list_ledger_segments(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListLedgerSegment:
+        """The files that hold the account's sealed ledger lines, oldest first."""
+        return self._json(Operation("GET", "/v1/accounts/{account}/ledger/segments", ids={"account": account}, query={"consistency": consistency, "limit": limit, "after": after}))
 
     def list_members(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListMember:
         """List an account's members by id, with the roles that the caller may see."""
@@ -1471,6 +1479,10 @@ class AsyncOperations(AsyncControlPlane):
         """Iterates over the items of all pages. The account's ledger, one line per event; Accept: text/csv or application/x-ndjson streams all that match."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/ledger", ids={"account": account}, query={"consistency": consistency, "entity": entity, "key": key, "model": model, "member": member, "subject": subject, "capability": capability, "event_id": event_id, "from": from_, "to": to, "unattributed": unattributed, "unpriced": unpriced, "uncertain": uncertain, "basis": basis, "order": order, "limit": limit, "after": after, "spreadsheet": spreadsheet}))
 
+    def iter_ledger_segments(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> AsyncIterator[c.LedgerSegment]:
+        """Iterates over the items of all pages. The files that hold the account's sealed ledger lines, oldest first."""
+        return self._iterate(Operation("GET", "/v1/accounts/{account}/ledger/segments", ids={"account": account}, query={"consistency": consistency, "limit": limit, "after": after}))
+
     def iter_members(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> AsyncIterator[c.Member]:
         """Iterates over the items of all pages. List an account's members by id, with the roles that the caller may see."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/members", ids={"account": account}, query={"consistency": consistency, "limit": limit, "after": after}))
@@ -1646,6 +1658,10 @@ class AsyncOperations(AsyncControlPlane):
     async def list_ledger(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, key: str | None = None, model: str | None = None, member: str | None = None, subject: str | None = None, capability: str | None = None, event_id: str | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, unattributed: bool | None = None, unpriced: bool | None = None, uncertain: bool | None = None, basis: Literal["told", "counted", "held"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None, spreadsheet: bool | None = None) -> c.ListLedgerLine:
         """The account's ledger, one line per event; Accept: text/csv or application/x-ndjson streams all that match."""
         return await self._json(Operation("GET", "/v1/accounts/{account}/ledger", ids={"account": account}, query={"consistency": consistency, "entity": entity, "key": key, "model": model, "member": member, "subject": subject, "capability": capability, "event_id": event_id, "from": from_, "to": to, "unattributed": unattributed, "unpriced": unpriced, "uncertain": uncertain, "basis": basis, "order": order, "limit": limit, "after": after, "spreadsheet": spreadsheet}))
+
+    async def list_ledger_segments(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListLedgerSegment:
+        """The files that hold the account's sealed ledger lines, oldest first."""
+        return await self._json(Operation("GET", "/v1/accounts/{account}/ledger/segments", ids={"account": account}, query={"consistency": consistency, "limit": limit, "after": after}))
 
     async def list_members(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListMember:
         """List an account's members by id, with the roles that the caller may see."""

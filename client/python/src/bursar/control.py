@@ -938,6 +938,18 @@ LedgerLine = TypedDict("LedgerLine", {
     "usage": dict[str, int],
 })
 
+LedgerSegment = TypedDict("LedgerSegment", {
+    "archived": bool,
+    "bytes": int,
+    "first_at": str,
+    "from": int,
+    "hash": str,
+    "last_at": str,
+    "last_line_hash": str,
+    "name": str,
+    "through": int,
+})
+
 VerifiedRows = TypedDict("VerifiedRows", {
     "budgets": int,
     "events": int,
@@ -1059,6 +1071,11 @@ ListLeaver = TypedDict("ListLeaver", {
 
 ListLedgerLine = TypedDict("ListLedgerLine", {
     "items": list[LedgerLine],
+    "next": str | None,
+})
+
+ListLedgerSegment = TypedDict("ListLedgerSegment", {
+    "items": list[LedgerSegment],
     "next": str | None,
 })
 

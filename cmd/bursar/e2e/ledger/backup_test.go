@@ -14,6 +14,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/klauspost/compress/zstd"
+
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cmd/bursar/ctl"
 	"github.com/bursar-dev/bursar/cmd/bursar/e2e"
@@ -285,7 +287,10 @@ func TestBadBackupsAndRestoresAreRefused(t *testing.T) {
 	}
 	flipped := bytes.Clone(whole)
 	flipped[len(flipped)/2] ^= 1
-	newer := bytes.Clone(whole)
+	newer, err := zstd.DecodeTo(nil, whole)
+	if err != nil {
+		t.Fatal(err)
+	}
 	newer[11] = 99 // the format's last byte
 	target := func(name string) []string {
 		return []string{"--node-id", "node-1", "--data-dir", filepath.Join(dir, name)}

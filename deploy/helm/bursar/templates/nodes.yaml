@@ -48,6 +48,11 @@ spec:
             {{- with .Values.publicURL }}
             - {{ print "--public-url=" . | quote }}
             {{- end }}
+            {{- range $flag, $value := dict "archive" .Values.archive.url "s3-region" .Values.archive.region "s3-endpoint" .Values.archive.endpoint }}
+            {{- with $value }}
+            - {{ print "--" $flag "=" . | quote }}
+            {{- end }}
+            {{- end }}
             {{- if .Values.setupLink }}
             - --setup-link
             {{- end }}

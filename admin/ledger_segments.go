@@ -1,0 +1,61 @@
+package admin
+
+import (
+	"context"
+	"encoding/hex"
+	"net/http"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cluster"
+	"github.com/bursar-dev/bursar/fsm"
+)
+
+func (a *api) segmentRoutes() {
+	handle(a, route{method: http.MethodGet, path: "/v1/accounts/{account}/ledger/segments", id: "list-ledger-segments", tag: "ledger",
+		summary: "The files that hold the account's sealed ledger lines, oldest first", reach: ofAccount, needs: "ledger:read"}, a.listSegments)
+}
+
+type listSegmentsInput struct {
+	Account string `path:"account"`
+	Limit   int    `query:"limit" minimum:"1" maximum:"1000" default:"1000"`
+	After   string `query:"after" doc:"the next cursor of the previous page"`
+}
+
+func (a *api) listSegments(_ context.Context, in *listSegmentsInput) (*answer[client.List[client.LedgerSegment]], error) {
+	after, err := seqAfter(in.After)
+	if err != nil {
+		return nil, err
+	}
+	index, err := a.view(func(v *fsm.View) error { return mustHaveAccount(v, in.Account) })
+	if err != nil {
+		return nil, err
+	}
+	segments, next, err := a.machine.ListSegments(in.Account, after, in.Limit)
+	list := client.List[client.LedgerSegment]{Items: []client.LedgerSegment{}, Next: orNull(seqCursor(next))}
+	for i := range segments {
+		s := &segments[i]
+		list.Items = append(list.Items, client.LedgerSegment{
+			From: s.File.From, Through: s.File.Through, Bytes: s.File.Bytes, Hash: hex.EncodeToString(s.File.Hash[:]), Archived: s.Archive != "",
+			Name: s.File.Name(), LastLineHash: hex.EncodeToString(s.LastHash[:]), FirstAt: moment(s.FirstAt), LastAt: moment(s.LastAt),
+		})
+	}
+	return &answer[client.List[client.LedgerSegment]]{Index: index, Body: list}, err
+}
+
+func segmentMetrics(reg prometheus.Registerer, c Cluster) {
+	gauge := func(opts prometheus.GaugeOpts, value func(s cluster.SegmentStatus) float64) {
+		reg.MustRegister(prometheus.NewGaugeFunc(opts, func() float64 { return value(c.Status().Segments) }))
+	}
+	gauge(prometheus.GaugeOpts{Name: "bursar_ledger_segments", Help: "Files of sealed ledger lines, in the whole cluster."},
+		func(s cluster.SegmentStatus) float64 { return float64(s.Segments) })
+	gauge(prometheus.GaugeOpts{Name: "bursar_ledger_segments_missing", Help: "Segments that are not in the archive and of which this node has no sound copy."},
+		func(s cluster.SegmentStatus) float64 { return float64(s.Missing) })
+	gauge(prometheus.GaugeOpts{Name: "bursar_ledger_segments_unarchived", Help: "Segments that the archive does not have yet; 0 without an archive."},
+		func(s cluster.SegmentStatus) float64 { return float64(s.Unarchived) })
+	gauge(prometheus.GaugeOpts{Name: "bursar_ledger_sealing_failing", Help: "1 if this node leads and its latest attempt to seal ledger lines failed."},
+		func(s cluster.SegmentStatus) float64 { return flag(s.SealingError != nil) })
+	gauge(prometheus.GaugeOpts{Name: "bursar_ledger_archive_failing", Help: "1 if this node leads and cannot write to the archive."},
+		func(s cluster.SegmentStatus) float64 { return flag(s.ArchiveError != nil) })
+}

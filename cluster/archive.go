@@ -1,0 +1,212 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/segment"
+)
+
+// With an archive, a node's segments are a cache.
+//
+// Invariants:
+//   - Only listed segments are uploaded. So no line is in two files, and SQL over all files counts it once.
+//   - A segment is marked as archived only after the leader has read it back.
+//   - A node deletes its copy only if the segment is marked, and the node itself finds the file in the archive.
+//     So a directory that the nodes do not share loses nothing.
+
+// Archive is a place for files that all nodes share. Names have at most one slash.
+type Archive interface {
+	// Put stores what write writes. If either fails, nothing appears under the name.
+	Put(ctx context.Context, name string, write func(io.Writer) error) error
+	Get(ctx context.Context, name string) (io.ReadCloser, error)
+	Delete(ctx context.Context, name string) error
+	// Files calls found at least for each file whose name begins with prefix.
+	Files(ctx context.Context, prefix string, found func(name string, bytes int64)) error
+	// Location returns a file's path or URL. Without a name it is the archive's.
+	Location(name string) string
+}
+
+const (
+	archiveFileWait = 5 * time.Minute  // for one segment
+	archiveListWait = 30 * time.Second // for a small request
+	// archiveProbe is written now and then, so that an outage is known before a segment is due.
+	archiveProbe      = "bursar-archive.txt"
+	archiveProbeEvery = 5 * time.Minute
+	// archiveGrace is how long a dropped segment stays in the archive, for backups and reports under way.
+	archiveGrace = time.Hour
+)
+
+func (s *Sealing) archived(x *fsm.Segment) bool {
+	return s.Archive != nil && x.Archive == s.Archive.Location("")
+}
+
+// ArchiveSource returns an archive as a source of segments.
+func ArchiveSource(a Archive) segment.Source {
+	return func(ctx context.Context, f *segment.File, receive func(io.Reader) error) error {
+		ctx, cancel := context.WithTimeout(ctx, archiveFileWait)
+		defer cancel()
+		r, err := a.Get(ctx, f.Name())
+		if err != nil {
+			return err
+		}
+		defer r.Close()
+		if err := receive(r); err != nil {
+			return fmt.Errorf("%s: %w", a.Location(f.Name()), err)
+		}
+		return nil
+	}
+}
+
+// archiver is the leader's work on the archive, in one term.
+type archiver struct {
+	*leadership
+	archive  Archive
+	probed   time.Time
+	accounts map[string]*archiveProgress
+}
+
+type archiveProgress struct {
+	uploaded  uint64 // all segments up to this line are in the archive
+	dropped   uint64 // lines up to this one were gone at droppedAt
+	droppedAt time.Time
+	deleted   uint64 // the files up to this line have left the archive
+}
+
+func newArchiver(l *leadership) archiver {
+	return archiver{leadership: l, archive: l.n.cfg.Sealing.Archive, accounts: map[string]*archiveProgress{}}
+}
+
+func (a *archiver) probe() error {
+	if a.archive == nil || time.Since(a.probed) < min(archiveProbeEvery, a.n.cfg.Sealing.After/4) {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(a.ctx, archiveListWait)
+	defer cancel()
+	err := a.archive.Put(ctx, archiveProbe, func(w io.Writer) error {
+		_, err := io.WriteString(w, "This is the ledger archive of a Bursar cluster. It may have the only copy of its files: do not change or delete them.\n")
+		return err
+	})
+	if err == nil {
+		a.probed = time.Now()
+	}
+	return err
+}
+
+// update brings an account's files in the archive in step with the list.
+func (a *archiver) update(x fsm.LedgerExtent) error {
+	if a.archive == nil {
+		return nil
+	}
+	p := a.accounts[x.Account]
+	if p == nil {
+		p = &archiveProgress{}
+		a.accounts[x.Account] = p
+	}
+	for p.uploaded < x.Sealed {
+		page, _, err := a.n.machine.ListSegments(x.Account, p.uploaded, 1)
+		if err != nil {
+			return err
+		}
+		if len(page) == 0 {
+			break
+		}
+		if !a.n.cfg.Sealing.archived(&page[0]) {
+			if err := a.upload(&page[0].File); err != nil {
+				return err
+			}
+		}
+		p.uploaded = page[0].File.Through
+	}
+	return a.deleteDropped(x, p)
+}
+
+func (a *archiver) upload(f *segment.File) error {
+	ctx, cancel := context.WithTimeout(a.ctx, archiveFileWait)
+	defer cancel()
+	check := func() error {
+		return ArchiveSource(a.archive)(ctx, f, func(r io.Reader) error { return f.Copy(io.Discard, r) })
+	}
+	if check() != nil { // an earlier leader may have got this far, or the archive was copied to here
+		if err := a.archive.Put(ctx, f.Name(), func(w io.Writer) error { return a.n.machine.SegmentFiles().Export(ctx, f, w) }); err != nil {
+			return err
+		}
+		if err := check(); err != nil {
+			return err
+		}
+	}
+	return a.proposeDuty(ctx, fsm.MarkArchived{File: *f, Archive: a.archive.Location("")})
+}
+
+// deleteDropped deletes the files whose lines retention has all dropped, archiveGrace ago or more.
+func (a *archiver) deleteDropped(x fsm.LedgerExtent, p *archiveProgress) error {
+	if p.dropped == p.deleted {
+		p.dropped, p.droppedAt = x.Dropped, time.Now()
+	}
+	if p.dropped == p.deleted || time.Since(p.droppedAt) < archiveGrace {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(a.ctx, archiveFileWait)
+	defer cancel()
+	var names []string
+	folder := segment.Folder(x.Account) + "/"
+	err := a.archive.Files(ctx, folder, func(name string, _ int64) {
+		if base, ours := strings.CutPrefix(name, folder); ours {
+			if _, through, ok := segment.Range(base); ok && through <= p.dropped {
+				names = append(names, name)
+			}
+		}
+	})
+	for _, name := range names {
+		err = cmp.Or(err, a.archive.Delete(ctx, name))
+	}
+	if err == nil {
+		p.deleted = p.dropped
+	} else if a.ctx.Err() == nil { // no reason to stop sealing: the bucket may forbid deletions
+		a.n.log.Warn("segments that retention has dropped stay in the archive", "account", x.Account, "error", err)
+		p.droppedAt = time.Now()
+	}
+	return nil
+}
+
+// trimCache deletes the least recently read of this node's archived segments while they take too much disk.
+// listed has the newest first.
+func (n *Node) trimCache(listed []fsm.Segment) {
+	files, excess := n.machine.SegmentFiles(), -n.cfg.Sealing.CacheBytes
+	var cached []*segment.File
+	lastUse := map[*segment.File]uint64{}
+	for i := range slices.Backward(listed) {
+		if f := &listed[i].File; n.cfg.Sealing.archived(&listed[i]) && files.Has(f) {
+			cached, excess, lastUse[f] = append(cached, f), excess+f.Bytes, files.LastUse(f)
+		}
+	}
+	slices.SortStableFunc(cached, func(a, b *segment.File) int { return cmp.Compare(lastUse[a], lastUse[b]) })
+	for _, f := range cached {
+		if excess <= 0 {
+			return
+		}
+		there, err := n.archiveHas(f)
+		if there {
+			err, excess = files.Evict(f), excess-f.Bytes
+		} else if err == nil {
+			n.log.Error("a ledger segment is not in the archive, so this node keeps its copy; all nodes must share one archive", "location", n.cfg.Sealing.Archive.Location(f.Name()))
+		}
+		if err != nil {
+			n.log.Warn("the cache of ledger segments stays over its size", "error", err)
+			return
+		}
+	}
+}
+
+func (n *Node) archiveHas(f *segment.File) (there bool, err error) {
+	ctx, cancel := context.WithTimeout(n.ctx, archiveListWait)
+	defer cancel()
+	err = n.cfg.Sealing.Archive.Files(ctx, f.Name(), func(name string, bytes int64) { there = there || name == f.Name() && bytes == f.Bytes })
+	return there && err == nil, err
+}

@@ -1,0 +1,99 @@
+package ctl
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/alecthomas/kong"
+
+	"github.com/bursar-dev/bursar/client"
+)
+
+type ledgerSegmentsCmd struct {
+	Account string `arg:"" help:"ID of the account."`
+	AdminFlags
+}
+
+// Run implements kong's command.
+func (c *ledgerSegmentsCmd) Run(ctx context.Context, k *kong.Context) error {
+	return c.With(k, func(s *Conn) error {
+		all, err := client.Collect(s.LedgerSegments(ctx, c.Account))
+		if err != nil {
+			return err
+		}
+		if s.Format == OutputJSON {
+			return WriteJSON(s.Out, append([]client.LedgerSegment{}, all...))
+		}
+		return writeTable(s.Out, []column[client.LedgerSegment]{
+			{title: "FROM", number: true, cell: func(x client.LedgerSegment) string { return strconv.FormatUint(x.From, 10) }},
+			{title: "THROUGH", number: true, cell: func(x client.LedgerSegment) string { return strconv.FormatUint(x.Through, 10) }},
+			{title: "LATEST EVENT", cell: func(x client.LedgerSegment) string { return x.LastAt.Format(time.RFC3339) }},
+			{title: "SIZE", number: true, cell: func(x client.LedgerSegment) string { return SizeText(x.Bytes) }},
+			{title: "ARCHIVED", cell: func(x client.LedgerSegment) string { return strconv.FormatBool(x.Archived) }},
+			{title: "FILE", cell: func(x client.LedgerSegment) string { return x.Name }},
+		}, all)
+	})
+}
+
+type ledgerSQLCmd struct {
+	Engine     string `help:"clickhouse, duckdb, or both." enum:"clickhouse,duckdb,both" default:"both" env:"-"`
+	Archive    string `help:"The nodes' --archive. Default: a placeholder." env:"BURSAR_ARCHIVE" placeholder:"URL"`
+	S3Endpoint string `name:"s3-endpoint" help:"URL of an S3-compatible server. Default: Amazon S3." env:"BURSAR_S3_ENDPOINT,AWS_ENDPOINT_URL_S3" placeholder:"URL"`
+	S3Region   string `name:"s3-region" help:"Region of the bucket." env:"BURSAR_S3_REGION,AWS_REGION" default:"us-east-1" placeholder:"REGION"`
+}
+
+// Help implements kong's HelpProvider.
+func (*ledgerSQLCmd) Help() string {
+	return `The view bursar_ledger has a row for each archived line, and bursar_ledger_models a row for each model of
+a line. usd is in nano-dollars. The engine needs its own access to the archive. No cluster is needed.`
+}
+
+// The views have the same columns in both engines. %s stands for the table function that reads the files.
+const (
+	ledgerView = `CREATE OR REPLACE VIEW bursar_ledger AS
+SELECT account, seq, event_id, kind, corrects, "at", settled_at, chain, "key", member, model, subjects, events, usd, usage, models
+FROM %s;
+`
+	duckDBModelsView = `CREATE OR REPLACE VIEW bursar_ledger_models AS
+SELECT account, seq, "at", chain, share.model AS model, share.usd AS usd
+FROM (SELECT account, seq, "at", chain, unnest(if(len(models) = 0, [{'model': model, 'usd': usd}], models)) AS share FROM bursar_ledger);
+`
+	clickHouseModelsView = `CREATE OR REPLACE VIEW bursar_ledger_models AS
+SELECT account, seq, "at", chain, share.1 AS model, share.2 AS usd
+FROM (SELECT account, seq, "at", chain, arrayJoin(if(empty(models), [(model, usd)], arrayMap(m -> (m.1, m.2), models))) AS share FROM bursar_ledger);
+`
+)
+
+// Run implements kong's command.
+func (c *ledgerSQLCmd) Run(k *kong.Context) error {
+	location := strings.TrimRight(cmp.Or(c.Archive, "s3://BUCKET/PREFIX"), "/")
+	// The engines differ in how they escape and expand these.
+	if strings.ContainsFunc(location+c.S3Endpoint+c.S3Region, func(r rune) bool { return r < ' ' || strings.ContainsRune(`'\*?{}`, r) }) {
+		return UsageError{Err: errors.New(`the archive's location must have none of ' \ * ? { }`)}
+	}
+	files := location + "/*/*.parquet"
+	var duckDB, clickHouse string
+	if path, ok := strings.CutPrefix(files, "file://"); ok {
+		duckDB, clickHouse = "read_parquet('"+path+"')", "file('"+path+"', 'Parquet')"
+	} else if path, ok := strings.CutPrefix(files, "s3://"); ok {
+		endpoint := cmp.Or(strings.TrimRight(c.S3Endpoint, "/"), "https://s3."+c.S3Region+".amazonaws.com")
+		duckDB, clickHouse = "read_parquet('"+files+"')", "s3('"+endpoint+"/"+path+"', 'Parquet')"
+	} else {
+		return UsageError{Err: errors.New("--archive: give s3://bucket/prefix or file:///directory")}
+	}
+	var scripts []string
+	if c.Engine != "duckdb" {
+		scripts = append(scripts, "-- ClickHouse\n"+fmt.Sprintf(ledgerView, clickHouse)+clickHouseModelsView)
+	}
+	if c.Engine != "clickhouse" {
+		scripts = append(scripts, "-- DuckDB\n"+fmt.Sprintf(ledgerView, duckDB)+duckDBModelsView)
+	}
+	_, err := io.WriteString(k.Stdout, strings.Join(scripts, "\n"))
+	return err
+}

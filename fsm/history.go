@@ -1,0 +1,170 @@
+package fsm
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"math"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/bursar-dev/bursar/fsm/segment"
+)
+
+// history is one account's ledger at one index, wherever its lines are: in segments, or in the store. Everything
+// that reads lines outside Apply reads them here. A segment that cannot be read is a *segment.UnavailableError.
+type history struct {
+	ctx     context.Context // of the one call that the history serves
+	r       pebble.Reader   // a snapshot
+	files   *segment.Dir
+	account string
+	mark    ledgerMark
+}
+
+// allLines is a bound beyond every line.
+const allLines = math.MaxUint64 - 1
+
+// readHistory calls f with an account's history as it is now. Entries are applied meanwhile.
+func (m *Machine) readHistory(ctx context.Context, account string, f func(h *history) error) error {
+	return m.read(func(st *store) error { return withHistory(ctx, st.db, m.segments, account, f) })
+}
+
+func withHistory(ctx context.Context, db *pebble.DB, files *segment.Dir, account string, f func(h *history) error) error {
+	snap := db.NewSnapshot()
+	defer snap.Close()
+	h := &history{ctx: ctx, r: snap, files: files, account: account}
+	if _, err := h.get(ledgerMarkKey(account), &h.mark); err != nil {
+		return err
+	}
+	return f(h)
+}
+
+func (h *history) get(key []byte, into any) (bool, error) { return getFrom(h.r, key, into) }
+
+func (h *history) scan(lower, upper []byte, reverse bool, f func(key, value []byte) (bool, error)) error {
+	return scan(h.r, lower, upper, reverse, f)
+}
+
+// last returns the number of the last line.
+func (h *history) last() (seq uint64, err error) {
+	seq = h.mark.Dropped
+	err = h.scan(ledgerKey(h.account, 0), ledgerKey(h.account, math.MaxUint64), true, func(key, _ []byte) (bool, error) {
+		seq = max(seq, binary.BigEndian.Uint64(key[len(key)-8:]))
+		return false, nil
+	})
+	return seq, err
+}
+
+// line reads one line. ok is false if it does not exist, or was dropped.
+func (h *history) line(seq uint64, into *Line) (ok bool, err error) {
+	if seq <= h.mark.Dropped || seq > h.mark.Evicted {
+		return h.get(ledgerKey(h.account, seq), into)
+	}
+	err = newSealedScan(h, &LedgerFilter{OldestFirst: true}, seq, seq, func(l *Line, packed []byte) (_ bool, err error) {
+		*into, err = ownLine(l, packed)
+		ok = err == nil
+		return false, err
+	}).run()
+	return ok, err
+}
+
+// eventLine returns the number of an event's line, or 0.
+func (h *history) eventLine(id string) (uint64, error) {
+	var known dedup
+	_, err := h.get(eventKey(h.account, id), &known)
+	return known.Seq, err
+}
+
+// page is Machine.ListLedger without an event ID.
+func (h *history) page(f *LedgerFilter, after uint64, limit int) (items []Line, next uint64, err error) {
+	edge := h.mark.Evicted
+	if edge <= h.mark.Dropped {
+		return h.storedPage(f, after, limit)
+	}
+	first, second := h.storedPage, h.sealedPage
+	crossed, crossing := after != 0 && after <= edge+1, edge+1
+	if f.OldestFirst {
+		first, second, crossed, crossing = h.sealedPage, h.storedPage, after >= edge, edge
+	}
+	if crossed {
+		return second(f, after, limit)
+	}
+	if items, next, err = first(f, after, limit); err != nil || next != 0 {
+		return items, next, err
+	}
+	if len(items) == limit {
+		return items, crossing, nil
+	}
+	more, next, err := second(f, crossing, limit-len(items))
+	return append(items, more...), next, err
+}
+
+func (h *history) storedPage(f *LedgerFilter, after uint64, limit int) (items []Line, next uint64, err error) {
+	q := &ledgerQuery{r: h.r, account: h.account, f: f, limit: limit}
+	if err = q.open(); err == nil {
+		items, next, err = q.page(after)
+	}
+	return items, next, errors.Join(err, q.close())
+}
+
+// each calls visit with the lines in (after, through] that pass a filter, the oldest first. A line is valid
+// during the call only; its texts stay valid.
+func (h *history) each(f *LedgerFilter, after, through uint64, visit func(*Line) error) error {
+	ascending := *f
+	ascending.OldestFirst = true
+	err := newSealedScan(h, &ascending, max(after, h.mark.Dropped)+1, min(through, h.mark.Evicted), func(l *Line, _ []byte) (bool, error) {
+		return true, visit(l)
+	}).run()
+	if err != nil {
+		return err
+	}
+	for after = max(after, h.mark.storedAfter()); after < through; {
+		lines, next, err := h.storedPage(&ascending, after, MaxPage)
+		if err = errors.Join(err, h.ctx.Err()); err != nil {
+			return err
+		}
+		for i := range lines {
+			if lines[i].Seq > through {
+				return nil
+			}
+			if err := visit(&lines[i]); err != nil {
+				return err
+			}
+		}
+		if after = next; next == 0 {
+			break
+		}
+	}
+	return nil
+}
+
+// walk is each, but first offers whole each segment that lies in the range and touches the filter's time. If
+// whole takes the segment, its lines are not read.
+func (h *history) walk(f *LedgerFilter, after, through uint64, whole func(*Segment) (taken bool, err error), visit func(*Line) error) error {
+	after = max(after, h.mark.Dropped)
+	err := eachSegment(h, h.account, after+1, func(s *Segment) (_ bool, err error) {
+		if s.File.Through > through {
+			return false, nil
+		}
+		taken := !f.touches(s.FirstAt, s.LastAt)
+		if !taken && s.File.From > after {
+			taken, err = whole(s)
+		}
+		if err == nil && !taken {
+			err = h.each(f, after, s.File.Through, visit)
+		}
+		if after = s.File.Through; err != nil {
+			return false, err
+		}
+		return true, h.ctx.Err()
+	})
+	if err != nil {
+		return err
+	}
+	return h.each(f, after, through, visit)
+}
+
+// touches reports whether the filter's time overlaps a span, whose ends are both included.
+func (f *LedgerFilter) touches(first, last int64) bool {
+	return (f.From == 0 || last >= f.From) && (f.To == 0 || first < f.To)
+}

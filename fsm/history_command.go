@@ -1,0 +1,150 @@
+package fsm
+
+import (
+	"context"
+	"errors"
+)
+
+// Applying an entry reads no segment: a replica may lack the file, and must not wait for it. So the node that
+// proposes a command looks up what the command needs of sealed lines, and sends that along. If more lines
+// have left the store by the time it is applied, the command is rejected, and the node looks again.
+
+// History is what a command carries of sealed lines.
+type History struct {
+	Through uint64        `msgpack:"t"`           // the proposer has looked at the lines up to this one
+	Lines   [][]byte      `msgpack:"l,omitempty"` // as they are stored
+	Used    []BackfillSum `msgpack:"u,omitempty"`
+}
+
+// needs returns the cluster version for a command that has h, which may be nil, and otherwise needs v.
+func (h *History) needs(v Version) Version {
+	if h != nil {
+		return max(v, Version5)
+	}
+	return v
+}
+
+// Needs implements Versioned.
+func (c MarkExported) Needs() Version { return c.History.needs(Version1) }
+
+const numberSealed = "sealed_through"
+
+func staleHistory(tn *tenant) *Error {
+	err := conflict("ledger lines were sealed while the request was under way; send it again")
+	err.Numbers = map[string]int64{numberSealed: int64(tn.mark.Sealed)}
+	return err
+}
+
+// IsStaleHistory reports whether a command was rejected only because it lacks sealed lines. It can succeed after
+// another call of WithHistory.
+func IsStaleHistory(err error) bool {
+	e, ok := errors.AsType[*Error](err)
+	return ok && e.Numbers[numberSealed] != 0
+}
+
+// WithHistory returns a command with what it needs of sealed lines. Most commands need nothing.
+func (m *Machine) WithHistory(ctx context.Context, body Body) (_ Body, err error) {
+	switch c := body.(type) {
+	case Correct:
+		c.History, err = m.collect(ctx, c.Account, func(r *lineRecorder) error {
+			for i := range c.Items[:min(len(c.Items), MaxBulk)] {
+				if _, err := correctedEventOf(r, c.Account, c.Items[i].Event); err != nil {
+					return err
+				}
+			}
+			return nil
+		})
+		return c, err
+	case MarkExported:
+		c.History, err = m.collect(ctx, c.Account, func(r *lineRecorder) error {
+			_, err := r.line(c.Through, new(Line))
+			return err
+		})
+		return c, err
+	case PutAssignments:
+		if sums := m.backfillsOf(&c); len(sums) > 0 {
+			c.History, err = m.collect(ctx, c.Account, func(r *lineRecorder) error { return r.sumBackfills(sums) })
+		}
+		return c, err
+	}
+	return body, nil
+}
+
+// collect returns the History that read gathers, or nil if no line of the account is sealed.
+func (m *Machine) collect(ctx context.Context, account string, read func(*lineRecorder) error) (out *History, err error) {
+	err = m.readHistory(ctx, account, func(h *history) error {
+		if h.mark.Sealed == 0 {
+			return nil
+		}
+		out = &History{Through: h.mark.Sealed}
+		return read(&lineRecorder{history: h, into: out})
+	})
+	return out, err
+}
+
+// lineSource finds the lines of one account.
+type lineSource interface {
+	reader
+	line(seq uint64, into *Line) (bool, error)
+	eventLine(id string) (uint64, error)
+}
+
+// lineRecorder is a lineSource that copies the sealed lines which are read into a History.
+type lineRecorder struct {
+	*history
+	into   *History
+	packer eventPacker
+}
+
+func (r *lineRecorder) line(seq uint64, into *Line) (bool, error) {
+	ok, err := r.history.line(seq, into)
+	if ok && seq <= r.mark.Sealed {
+		r.into.Lines = append(r.into.Lines, appendLedgerLine(nil, &r.packer, into))
+	}
+	return ok, err
+}
+
+// entryLines is the lineSource of an entry: the store, and what its command carries. Its errors are a *Error,
+// which rejects the command, or the failure of the store.
+type entryLines struct {
+	*txn
+	tn      *tenant
+	carried map[uint64]*Line
+}
+
+func (t *txn) linesOf(tn *tenant, h *History) *entryLines {
+	e := &entryLines{txn: t, tn: tn, carried: map[uint64]*Line{}}
+	if h == nil {
+		return e
+	}
+	for _, value := range h.Lines {
+		if l := new(Line); decodeValue(value, l) == nil && l.Event.Account == tn.ID {
+			e.carried[l.Seq] = l
+		}
+	}
+	return e
+}
+
+func (e *entryLines) line(seq uint64, into *Line) (bool, error) {
+	if seq <= e.tn.mark.Dropped || seq > e.tn.mark.Evicted {
+		return e.get(ledgerKey(e.tn.ID, seq), into)
+	}
+	l := e.carried[seq]
+	if l == nil {
+		return false, staleHistory(e.tn)
+	}
+	*into = *l
+	return true, nil
+}
+
+func (e *entryLines) eventLine(id string) (uint64, error) {
+	var known dedup
+	_, err := e.get(eventKey(e.tn.ID, id), &known)
+	return known.Seq, err
+}
+
+// rejection returns the rejection that an error of entryLines is, or nil if the whole Apply call fails.
+func rejection(err error) *Error {
+	e, _ := errors.AsType[*Error](err)
+	return e
+}

@@ -1,0 +1,238 @@
+package fsm
+
+import (
+	"encoding/binary"
+	"maps"
+	"slices"
+
+	"github.com/bursar-dev/bursar/fsm/segment"
+)
+
+// Sealing moves an account's lines out of the replicated state into segment files, in two steps:
+//
+//	SealLines    lists a segment. The leader proposes it once a majority has the file durably
+//	EvictLines   deletes sealed lines and their index rows from the store, some thousand at a time
+//
+// The invariant, for each account: the segments hold exactly the lines after Dropped up to Sealed, besides
+// dropped ones in the first. The store holds the lines after both Dropped and Evicted. Evicted ≤ Sealed.
+//
+// Evicted is the end of a block, and never the last line. So the store always has what the next line is
+// chained and indexed from.
+//
+// Applying never reads a segment. A command that needs sealed lines carries them (history_command.go).
+
+// Segment is an entry of the replicated list of segments.
+type Segment struct {
+	File         segment.File `msgpack:"f"`
+	LastHash     [32]byte     `msgpack:"h"`           // of its last line
+	FirstAt      int64        `msgpack:"a"`           // the earliest time of its events, in Unix milliseconds
+	LastAt       int64        `msgpack:"b"`           // the latest
+	FirstSettled int64        `msgpack:"s"`           // the earliest time at which one of its lines was settled
+	LastSettled  int64        `msgpack:"t"`           // the latest
+	Archive      string       `msgpack:"r,omitempty"` // the location of an archive that has the file
+}
+
+// SealLines lists the segment of an account's next lines.
+type SealLines struct {
+	Segment Segment `msgpack:"s"`
+}
+
+// EvictLines deletes an account's sealed lines up to Through from the store.
+type EvictLines struct {
+	Account string `msgpack:"a"`
+	Through uint64 `msgpack:"t"`
+}
+
+// MarkArchived records that an archive has a segment's file.
+type MarkArchived struct {
+	File    segment.File `msgpack:"f"`
+	Archive string       `msgpack:"r"`
+}
+
+func (SealLines) kind() kind    { return kindSealLines }
+func (EvictLines) kind() kind   { return kindEvictLines }
+func (MarkArchived) kind() kind { return kindMarkArchived }
+
+// Needs implements Versioned.
+func (SealLines) Needs() Version { return Version5 }
+
+// Needs implements Versioned.
+func (EvictLines) Needs() Version { return Version5 }
+
+// Needs implements Versioned.
+func (MarkArchived) Needs() Version { return Version5 }
+
+// maxEvictLines bounds one EvictLines, because applying reads each of its lines.
+const maxEvictLines = 4096
+
+// segmentKey has the last line, so that the first key from a line on is the segment with that line.
+func segmentKey(account string, through uint64) []byte {
+	return binary.BigEndian.AppendUint64(accountPrefix(tableSegment, account), through)
+}
+
+// unsealedAfter returns the line after which the next segment begins.
+func (k *ledgerMark) unsealedAfter() uint64 { return max(k.Sealed, k.Dropped) }
+
+// storedAfter returns the line after which the store has all lines.
+func (k *ledgerMark) storedAfter() uint64 { return max(k.Evicted, k.Dropped) }
+
+// evictable returns how far the next EvictLines may go.
+func (t *tenant) evictable() uint64 {
+	return min(t.mark.Sealed, max(t.ledgerSeq, 1)-1, t.mark.storedAfter()+maxEvictLines) &^ (blockLines - 1)
+}
+
+func (t *txn) applySealLines(c SealLines) *Error {
+	f := &c.Segment.File
+	tn, err := t.account(f.Account)
+	if err != nil {
+		return err
+	}
+	if f.From != tn.mark.unsealedAfter()+1 || f.Through < f.From || f.Through > tn.ledgerSeq || f.Bytes <= 0 {
+		return conflict("lines %d to %d of account %q are not the next to seal: those up to %d are sealed or dropped", f.From, f.Through, tn.ID, tn.mark.unsealedAfter())
+	}
+	var last Line
+	if _, bad := t.get(ledgerKey(tn.ID, f.Through), &last); bad != nil {
+		return nil // the whole Apply call fails
+	}
+	if last.Hash != c.Segment.LastHash {
+		return conflict("line %d of account %q has another hash: the segment is not of this ledger", f.Through, tn.ID)
+	}
+	t.put(segmentKey(tn.ID, f.Through), &c.Segment)
+	tn.mark.Sealed = f.Through
+	t.putMark(tn)
+	return nil
+}
+
+func (t *txn) applyEvictLines(c EvictLines) *Error {
+	tn, err := t.account(c.Account)
+	if err != nil {
+		return err
+	}
+	from := tn.mark.storedAfter()
+	if c.Through&(blockLines-1) != 0 || c.Through <= from || c.Through > tn.evictable() {
+		return conflict("lines up to %d of account %q cannot leave the store now: those up to %d have left, and those up to %d are sealed", c.Through, tn.ID, from, tn.mark.Sealed)
+	}
+	var packed packedLine
+	var key []byte
+	rows := map[string]struct{}{}
+	bad := t.scan(ledgerKey(tn.ID, from+1), ledgerKey(tn.ID, c.Through+1), false, func(_, value []byte) (bool, error) {
+		l, err := packed.decode(value)
+		if err != nil {
+			return false, err
+		}
+		eachIndexed(&l.Event, func(dimension byte, value string) {
+			key = append(append(append(appendAccount(key[:0], tableIndex, tn.ID), dimension), value...), 0)
+			key = binary.BigEndian.AppendUint64(key, blockOf(l.Seq))
+			if _, known := rows[string(key)]; !known {
+				rows[string(key)] = struct{}{}
+			}
+		})
+		return true, nil
+	})
+	if bad != nil {
+		return nil
+	}
+	for _, row := range slices.Sorted(maps.Keys(rows)) {
+		t.del([]byte(row))
+	}
+	// The ranges of successive entries do not overlap: overlapping tombstones slow down every read.
+	t.delRange(ledgerKey(tn.ID, from+1), ledgerKey(tn.ID, c.Through+1))
+	for level := range spanLevels {
+		if lower, upper := firstNeededStride(level, from), firstNeededStride(level, c.Through); lower < upper {
+			t.delRange(timesKey(tn.ID, level, lower), timesKey(tn.ID, level, upper))
+		}
+	}
+	tn.mark.Evicted = c.Through
+	t.putMark(tn)
+	return nil
+}
+
+func (t *txn) applyMarkArchived(c MarkArchived) *Error {
+	var s Segment
+	key := segmentKey(c.File.Account, c.File.Through)
+	switch ok, err := t.get(key, &s); {
+	case err != nil:
+		return nil // the whole Apply call fails
+	case !ok || s.File != c.File:
+		return notFound("there is no segment %s", c.File.Name())
+	}
+	s.Archive = c.Archive
+	t.put(key, &s)
+	return nil
+}
+
+// LedgerExtent says where an account's lines are.
+type LedgerExtent struct {
+	Account string
+	Dropped uint64 // lines up to this one are gone
+	Sealed  uint64 // lines up to this one are in segments, or gone
+	Last    uint64
+}
+
+// Ledgers returns the extent of each ledger that has had a line, in no particular order.
+func (v *View) Ledgers() (all []LedgerExtent) {
+	for id, tn := range v.s.accounts {
+		if tn.ledgerSeq > 0 {
+			all = append(all, LedgerExtent{id, tn.mark.Dropped, tn.mark.unsealedAfter(), tn.ledgerSeq})
+		}
+	}
+	return all
+}
+
+// NextEviction returns the EvictLines that is due for an account, or nil.
+func (v *View) NextEviction(account string) *EvictLines {
+	tn := v.s.accounts[account]
+	if tn == nil || tn.evictable() <= tn.mark.storedAfter() {
+		return nil
+	}
+	return &EvictLines{Account: account, Through: tn.evictable()}
+}
+
+// SegmentFiles returns this node's directory of segments.
+func (m *Machine) SegmentFiles() *segment.Dir { return m.segments }
+
+// ListSegments lists an account's segments, the oldest first. It continues after the one that ends with line after.
+func (m *Machine) ListSegments(account string, after uint64, limit int) (items []Segment, next uint64, err error) {
+	limit = pageSize(limit)
+	err = eachSegment(m, account, after+1, func(s *Segment) (bool, error) {
+		if len(items) == limit {
+			next = items[limit-1].File.Through
+			return false, nil
+		}
+		items = append(items, *s)
+		return true, nil
+	})
+	return items, next, err
+}
+
+// eachSegment calls f with the segments from the one with a line on, until f returns false.
+func eachSegment(r reader, account string, from uint64, f func(*Segment) (bool, error)) error {
+	_, upper := prefixRange(accountPrefix(tableSegment, account))
+	return r.scan(segmentKey(account, from), upper, false, func(_, value []byte) (bool, error) {
+		var s Segment
+		if err := decodeValue(value, &s); err != nil {
+			return false, err
+		}
+		return f(&s)
+	})
+}
+
+// PruneSegments deletes the files of an account that the list does not have and can never have: those of
+// dropped lines, and those that lost to another segment of the same lines. It returns the list.
+func (m *Machine) PruneSegments(account string) (listed []Segment, err error) {
+	var decided uint64
+	var files []segment.File
+	m.View(func(v *View) { // before the list is read, so that the list has every segment up to there
+		if tn := v.s.accounts[account]; tn != nil {
+			decided = tn.mark.unsealedAfter()
+		}
+	})
+	err = eachSegment(m, account, 0, func(s *Segment) (bool, error) {
+		listed, files = append(listed, *s), append(files, s.File)
+		return true, nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	return listed, m.segments.Prune(account, decided, files)
+}

@@ -1,0 +1,182 @@
+package fsm
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"hash"
+	"math"
+
+	"github.com/bursar-dev/bursar/fsm/segment"
+)
+
+// Bounds of one segment.
+const (
+	maxSegmentLines = 1 << 18
+	maxSegmentBytes = 128 << 20 // of stored lines, before compression
+	maxSegmentSpan  = dayMS     // between its first and its last line, so that retention can soon delete its file
+)
+
+// OldestUnsealed returns when the account's first unsealed line was settled. ok is false if there is none.
+func (m *Machine) OldestUnsealed(x LedgerExtent) (settled int64, ok bool, err error) {
+	var l Line
+	ok, err = m.get(ledgerKey(x.Account, x.Sealed+1), &l)
+	return l.Settled, ok, err
+}
+
+// BuildSegment writes an account's next unsealed lines to a file on this node, and reads it back. It changes
+// nothing in the state: propose SealLines for that. It fails if the lines do not continue the hash chain.
+func (m *Machine) BuildSegment(ctx context.Context, account string) (s *Segment, err error) {
+	err = m.readHistory(ctx, account, func(h *history) error {
+		w, err := h.files.Create(account, h.mark.unsealedAfter()+1)
+		if err != nil {
+			return err
+		}
+		defer w.Discard()
+		b := &segmentBuilder{h: h, w: w, stored: sha256.New()}
+		if err := b.write(); err != nil {
+			return err
+		}
+		s = &b.segment
+		if s.File, err = w.Finish(b.subtotals.encode()); err != nil {
+			return err
+		}
+		if err = b.readBack(); errors.Is(err, errUnfaithful) { // after any other error, the same file may be a listed one
+			_ = h.files.Evict(&s.File) // or every attempt would leave a file
+		}
+		return err
+	})
+	if err != nil {
+		return nil, fmt.Errorf("seal lines of account %q: %w", account, err)
+	}
+	return s, nil
+}
+
+// segmentBuilder turns stored lines into a segment.
+type segmentBuilder struct {
+	h         *history
+	w         *segment.Writer
+	segment   Segment
+	subtotals subtotals
+	lines     int64
+	bytes     int
+	stored    hash.Hash // of the lines as the store has them
+	total     rollup
+
+	packer eventPacker
+	chain  chainScratch
+	row    segment.Row
+	terms  []uint64
+	term   []byte
+}
+
+func (b *segmentBuilder) write() (err error) {
+	h := b.h
+	var a Account
+	if _, err := h.get(accountKey(h.account), &a); err != nil {
+		return err
+	}
+	b.subtotals.zone = a.Zone()
+	b.segment = Segment{LastHash: h.mark.DroppedHash, FirstAt: math.MaxInt64, LastAt: math.MinInt64, FirstSettled: math.MaxInt64}
+	if h.mark.Sealed > h.mark.Dropped {
+		var before Segment
+		if _, err := h.get(segmentKey(h.account, h.mark.Sealed), &before); err != nil {
+			return err
+		}
+		b.segment.LastHash = before.LastHash
+	}
+	var packed packedLine
+	err = h.scan(ledgerKey(h.account, h.mark.unsealedAfter()+1), ledgerKey(h.account, math.MaxUint64), false, func(_, value []byte) (bool, error) {
+		l, err := packed.decode(value)
+		if err != nil || b.lines > 0 && l.Settled-b.segment.FirstSettled > maxSegmentSpan {
+			return false, err
+		}
+		b.stored.Write(value)
+		b.lines, b.bytes = b.lines+1, b.bytes+len(value)
+		return b.lines < maxSegmentLines && b.bytes < maxSegmentBytes, errors.Join(b.add(l), h.ctx.Err())
+	})
+	if err == nil && b.lines == 0 {
+		return errors.New("there are none")
+	}
+	return err
+}
+
+func (b *segmentBuilder) add(l *Line) error {
+	s, e := &b.segment, &l.Event
+	if b.chain.hash(&s.LastHash, l, false) != l.Hash && b.chain.hash(&s.LastHash, l, true) != l.Hash {
+		return fmt.Errorf("line %d does not continue the hash chain; run `bursar ledger verify`", l.Seq)
+	}
+	s.LastHash, s.FirstAt, s.LastAt = l.Hash, min(s.FirstAt, e.At), max(s.LastAt, e.At)
+	s.FirstSettled, s.LastSettled = min(s.FirstSettled, l.Settled), max(s.LastSettled, l.Settled)
+	b.subtotals.add(l)
+	b.total.addEvent(e, l.counts())
+	b.terms = b.terms[:0]
+	eachIndexed(e, func(dimension byte, value string) {
+		b.term = append(append(b.term[:0], dimension), value...)
+		b.terms = append(b.terms, segment.Key(b.term))
+	})
+	b.fillRow(l)
+	return b.w.Add(&b.row, b.terms)
+}
+
+func (b *segmentBuilder) fillRow(l *Line) {
+	e, rest := &l.Event, *l
+	rest.Hash, rest.Event.ID = [32]byte{}, "" // they have columns of their own, and do not compress
+	b.row = segment.Row{
+		Seq: int64(l.Seq), Account: e.Account, EventID: e.ID, Kind: l.Kind, Corrects: int64(l.Corrects), At: e.At, Settled: l.Settled,
+		Chain: e.Chain, Key: e.Key, Member: e.Member, Model: e.Model, Subjects: e.Subjects.Map(),
+		Events: l.counts(), USD: amountOf(e.Usage, CapUSD), Usage: make(map[string]int64, len(e.Usage)),
+		Hash: l.Hash, Line: appendLedgerLine(b.row.Line[:0], &b.packer, &rest),
+	}
+	for _, q := range e.Usage {
+		b.row.Usage[q.Capability] = q.Amount
+	}
+	if len(e.Parts()) > 0 {
+		e.eachShare(0, func(share *Event, _ int64) {
+			b.row.Shares = append(b.row.Shares, segment.Share{Model: share.Model, USD: amountOf(share.Usage, CapUSD)})
+		})
+	}
+}
+
+var errUnfaithful = errors.New("differ from the lines in the store")
+
+// readBack proves that the file gives back every byte of the stored lines, and that its subtotals add up to them.
+func (b *segmentBuilder) readBack() error {
+	read := sha256.New()
+	var value []byte
+	scan := newSealedScan(b.h, &LedgerFilter{OldestFirst: true}, b.segment.File.From, b.segment.File.Through, func(l *Line, _ []byte) (bool, error) {
+		value = appendLedgerLine(value[:0], &b.packer, l)
+		read.Write(value)
+		return true, nil
+	})
+	if _, err := scan.segment(&b.segment); err != nil {
+		return err
+	}
+	if [32]byte(read.Sum(nil)) != [32]byte(b.stored.Sum(nil)) {
+		return fmt.Errorf("the lines of segment %s %w", b.segment.File.Name(), errUnfaithful)
+	}
+	var lines int64
+	ok, err := b.h.eachSubtotal(&b.segment, func(l *Line, n int64) error {
+		lines += n
+		for i := range l.Event.Usage {
+			l.Event.Usage[i].Amount *= -1
+		}
+		b.total.addEvent(&l.Event, -n*l.counts())
+		return nil
+	})
+	if ok && err == nil && (lines != b.lines || !b.total.cancels()) {
+		return fmt.Errorf("the subtotals of segment %s %w", b.segment.File.Name(), errUnfaithful)
+	}
+	return err
+}
+
+// cancels reports whether everything that was added has been subtracted again.
+func (r *rollup) cancels() bool {
+	for _, s := range r.sums {
+		if s.hi != 0 || s.lo != 0 || s.events != 0 {
+			return false
+		}
+	}
+	return r.events == 0
+}

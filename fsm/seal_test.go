@@ -1,0 +1,448 @@
+package fsm
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"strings"
+	"testing"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/bursar-dev/bursar/fsm/segment"
+)
+
+// twins are two machines with the same log, except that only one seals. They must give the same answers.
+type twins struct {
+	t             *testing.T
+	plain, sealed *desk
+	dice          *rand.Rand
+	sent          []Event
+}
+
+func newTwins(t *testing.T, seed uint64) *twins {
+	w := &twins{t: t, plain: newAcme(t), sealed: newAcme(t), dice: rand.New(rand.NewPCG(seed, 0))}
+	t.Cleanup(func() { w.plain.close(); w.sealed.close() })
+	w.both(PutAccount{ID: "acme", Name: "Acme", Timezone: "Asia/Kolkata"})
+	w.both(PutEntities{Account: "acme", Items: []Entity{{ID: "a", Type: "team", Parent: "p", Metadata: map[string]string{"cc": "4711"}}}})
+	w.both(PutInvoice{Account: "acme", Settings: defaultInvoiceSettings()})
+	return w
+}
+
+// both proposes a command as a node does, and compares the outcomes.
+func (w *twins) both(body Body) *Error {
+	w.t.Helper()
+	whole, err := w.sealed.m.WithHistory(w.t.Context(), body)
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	want, got := w.plain.do(body), w.sealed.do(whole)
+	if diff := cmp.Diff(fmt.Sprint(want), fmt.Sprint(got)); diff != "" {
+		w.t.Fatalf("%T (-plain +sealed):\n%s", body, diff)
+	}
+	return got
+}
+
+// only applies a command of sealing, and keeps the other log in step.
+func (w *twins) only(body Body) {
+	w.t.Helper()
+	w.sealed.must(body)
+	w.plain.must(Tick{})
+}
+
+func (w *twins) wait(ms int64) { w.plain.now, w.sealed.now = w.plain.now+ms, w.sealed.now+ms }
+
+// record settles events of many shapes. One in late has a time up to 40 days ago; 0: none has.
+func (w *twins) record(n, late int) {
+	var events []Event
+	for range n {
+		pick, now := w.dice.IntN, w.plain.now
+		e := Event{
+			Account: "acme", ID: fmt.Sprintf("evt-%d", len(w.sent)), Node: 1, At: now - w.dice.Int64N(90*minuteMS) - 1, ReceivedAt: now,
+			Chain:  [][]string{{"alice", "a", "p", "o", "acme"}, {"b", "p", "o", "acme"}, {"acme"}}[pick(3)],
+			Member: []string{"", "mem_1", "mem_2"}[pick(3)], Model: []string{"small", "large"}[pick(2)], Key: fmt.Sprintf("key_%d", pick(50)),
+			Usage: []Quantity{{CapRequests, 1}, {CapUSD, 100 + w.dice.Int64N(1e6)}}, Subjects: fmt.Appendf(nil, "end_user:u-%d\n", pick(9)),
+		}
+		copy(e.Hash[:], e.ID)
+		switch pick(12) {
+		case 0:
+			e.Billing = &Billing{Parts: []CallPart{
+				{Model: e.Model, Usage: []Quantity{{CapRequests, 1}, {CapUSD, e.Usage[1].Amount - 70}}}, {Model: "judge", Usage: []Quantity{{CapUSD, 70}}},
+			}}
+		case 1:
+			e.Metadata, e.Unattributed, e.Basis = map[string]string{"note": "é"}, true, Held
+		case 2:
+			e.At = now // it had no time of its own
+		}
+		if late > 0 && pick(late) == 0 {
+			e.At -= w.dice.Int64N(40 * dayMS)
+		}
+		events, w.sent = append(events, e), append(w.sent, e)
+	}
+	w.both(Reconcile{Parts: []Part{{Node: 1, Events: events}}})
+}
+
+func (w *twins) extent() (x LedgerExtent) {
+	w.sealed.m.View(func(v *View) { x = v.Ledgers()[0] })
+	return x
+}
+
+func (w *twins) sealAll() {
+	w.t.Helper()
+	for x := w.extent(); x.Sealed < x.Last; x = w.extent() {
+		s, err := w.sealed.m.BuildSegment(w.t.Context(), "acme")
+		if err != nil {
+			w.t.Fatal(err)
+		}
+		w.only(SealLines{*s})
+	}
+}
+
+func (w *twins) evictAll() {
+	for {
+		var due *EvictLines
+		if w.sealed.m.View(func(v *View) { due = v.NextEviction("acme") }); due == nil {
+			return
+		}
+		w.only(*due)
+	}
+}
+
+func (w *twins) correct() {
+	c := Correction{ID: fmt.Sprint("c-", w.plain.index), Event: w.sent[w.dice.IntN(min(len(w.sent), 40))].ID, Kind: KindVoid, Reason: "twice"}
+	if w.dice.IntN(4) > 0 {
+		c.Kind, c.Usage = KindAdjust, []Quantity{{CapUSD, 100 + w.dice.Int64N(1000)}}
+	}
+	w.both(Correct{Account: "acme", Items: []Correction{c}})
+	w.same("correction", func(m *Machine) (any, error) { return m.Correction("acme", c.ID) })
+}
+
+func (w *twins) backfill() {
+	every := []Every{EveryHour, EveryDay, EveryMonth, EveryNever}[w.dice.IntN(4)]
+	a := Assignment{ID: fmt.Sprint("asg_", w.plain.index), Entity: "a", Capability: CapUSD, Cadence: Cadence{Every: every, Timezone: "UTC"}, Limit: 1e15}
+	if w.both(PutAssignments{Account: "acme", Items: []AssignmentPut{{a, true}}}) != nil {
+		return
+	}
+	w.same("backfill", func(m *Machine) (used any, _ error) {
+		m.View(func(v *View) {
+			x := v.Assignments("acme", "a")[0]
+			start, _ := x.Cadence.Period(v.Now())
+			used = v.Budget(x, start).Used
+		})
+		return used, nil
+	})
+	w.both(DeleteAssignment{"acme", a.ID})
+}
+
+func (w *twins) finalizeAndDrop() {
+	if s, err := w.sealed.m.DraftStatement(w.t.Context(), "acme", StatementQuery{FinalizeAt: w.sealed.now}); err == nil {
+		w.both(FinalizeStatement{Head: s.StatementHead, Rows: s.StatementRows})
+	}
+	for {
+		due, err := w.sealed.m.NextDrop("acme", w.sealed.now)
+		if err != nil {
+			w.t.Fatal(err)
+		}
+		if due == nil {
+			break
+		}
+		w.sealed.must(*due)
+		w.plain.must(DropLines{Account: "acme", Through: due.Through})
+	}
+	w.same("the next drop", func(m *Machine) (any, error) { return m.NextDrop("acme", w.sealed.now) })
+}
+
+// same compares what both machines answer.
+func (w *twins) same(what string, ask func(m *Machine) (any, error)) {
+	w.t.Helper()
+	want, wantErr := ask(w.plain.m)
+	got, gotErr := ask(w.sealed.m)
+	a, _ := encodeValue(want)
+	b, _ := encodeValue(got)
+	if fmt.Sprint(wantErr) != fmt.Sprint(gotErr) || !bytes.Equal(a, b) {
+		w.t.Fatalf("%s: errors %v and %v; (-plain +sealed):\n%.3000s", what, wantErr, gotErr, cmp.Diff(want, got))
+	}
+}
+
+func allPages(m *Machine, f LedgerFilter, limit int) (all []byte, err error) {
+	var packer eventPacker
+	for after := uint64(0); ; {
+		lines, next, err := m.ListLedger("acme", f, after, limit)
+		for i := range lines {
+			all = appendLedgerLine(all, &packer, &lines[i])
+		}
+		if after = next; next == 0 || err != nil {
+			return all, err
+		}
+	}
+}
+
+func (w *twins) compareReads() {
+	w.t.Helper()
+	ctx, now := w.t.Context(), w.plain.now
+	from := now - w.dice.Int64N(50*dayMS)
+	for _, f := range []LedgerFilter{
+		{}, {Entity: "a", Model: "judge"}, {Key: "key_7"}, {Key: "absent"}, {Subject: "end_user:u-3", Member: "mem_1"}, {Basis: "held"}, {Unattributed: true},
+		{From: from, To: from + 20*dayMS}, {EventID: w.sent[w.dice.IntN(40)].ID}, {EventID: "absent"},
+	} {
+		f.OldestFirst = w.dice.IntN(2) == 0
+		limit := []int{7, 64, 1000}[w.dice.IntN(3)]
+		w.same(fmt.Sprintf("pages of %d with %+v", limit, f), func(m *Machine) (any, error) { return allPages(m, f, limit) })
+	}
+	for _, q := range []StatementQuery{
+		{}, {Layout: &StatementLayout{Depth: 3, MergeModels: true}}, {Layout: &StatementLayout{EntityType: "team", GroupBy: "metadata:cc"}},
+		{Layout: &StatementLayout{GroupBy: "subject:end_user"}}, {From: from, To: now + dayMS}, {From: from, To: now + dayMS, Entity: "b"},
+	} {
+		w.same(fmt.Sprintf("statement %+v", q), func(m *Machine) (any, error) {
+			s, err := m.DraftStatement(ctx, "acme", q)
+			if err != nil {
+				return nil, err
+			}
+			days, err := m.StatementDays(ctx, s)
+			return []any{s, days}, err
+		})
+	}
+	for _, bucket := range []Bucket{BucketMinute, BucketHour, BucketMonth} {
+		q := UsageQuery{GroupBy: []Dimension{"metadata:cc", ByModel}, Bucket: bucket, From: from, To: now + dayMS, Limit: MaxPage}
+		w.same("cost centers by "+string(bucket), func(m *Machine) (any, error) { rows, _, err := m.UsageByMetadata(ctx, "acme", q); return rows, err })
+		q.GroupBy, q.Entity = []Dimension{ByMember}, "p"
+		w.same("members by "+string(bucket), func(m *Machine) (any, error) {
+			sums, err := m.MemberSums(ctx, "acme", q)
+			if err != nil {
+				return nil, err
+			}
+			rows, _, err := sums.Usage(q)
+			return rows, err
+		})
+	}
+	sound(w.t, w.sealed.m)
+}
+
+func TestSealingChangesNoAnswer(t *testing.T) {
+	for seed := range uint64(3) {
+		w := newTwins(t, seed)
+		w.both(SetRetention{"acme", Retention{Days: 30}})
+		w.record(64, 0)
+		for step := range 90 {
+			switch w.dice.IntN(12) {
+			case 0, 1, 2:
+				w.record(1+w.dice.IntN(130), 200*int(seed))
+			case 3:
+				w.sealAll()
+			case 4:
+				w.sealAll()
+				w.evictAll()
+			case 5, 6:
+				w.correct()
+			case 7:
+				w.backfill()
+			case 8:
+				w.wait(w.dice.Int64N(25 * dayMS))
+				w.finalizeAndDrop()
+			case 9:
+				w.both(settle(1, w.sent[w.dice.IntN(len(w.sent))]))
+				w.sealed.close()
+				w.sealed.open()
+			case 10:
+				lines, _, _ := w.plain.m.ListLedger("acme", LedgerFilter{OldestFirst: true}, w.dice.Uint64N(w.extent().Last), 1)
+				for _, l := range lines {
+					w.both(MarkExported{Account: "acme", Through: l.Seq, Hash: l.Hash})
+				}
+			}
+			if step%15 == 14 {
+				w.compareReads()
+			}
+		}
+		if x := w.extent(); x.Dropped == 0 || x.Sealed == 0 {
+			t.Errorf("seed %d has not both sealed and dropped: %+v", seed, x)
+		}
+	}
+}
+
+// sealedTwins have 9,000 lines in one segment of three row groups, and 200 in a second.
+func sealedTwins(t *testing.T) (*twins, []Segment) {
+	w := newTwins(t, 1)
+	for _, n := range []int{9000, 200} {
+		w.record(n, 0)
+		w.sealAll()
+	}
+	w.evictAll()
+	list, _, err := w.sealed.m.ListSegments("acme", 0, 10)
+	if err != nil || len(list) != 2 {
+		t.Fatalf("%d segments: %v", len(list), err)
+	}
+	return w, list
+}
+
+func TestSealedLinesLeaveTheStateAndReturnFromABackup(t *testing.T) {
+	w, list := sealedTwins(t)
+	rows := map[byte]int{}
+	for key := range w.sealed.dump() {
+		rows[key[0]]++
+	}
+	if rows[tableLedger] != 9200%blockLines || rows[tableIndex] > 100 || rows[tableTimes] > 64 {
+		t.Errorf("the store still has %d lines, %d index rows and %d time ranges", rows[tableLedger], rows[tableIndex], rows[tableTimes])
+	}
+	var backup bytes.Buffer
+	if _, err := w.sealed.m.WriteBackup(t.Context(), &backup); err != nil {
+		t.Fatal(err)
+	}
+	if info, err := CheckBackup(bytes.NewReader(backup.Bytes())); err != nil || info.Segments != 2 || info.Bytes != int64(backup.Len()) {
+		t.Errorf("%+v of %d bytes: %v", info, backup.Len(), err)
+	}
+	var bare bytes.Buffer
+	if _, err := w.sealed.m.WriteSnapshot(&bare); err != nil {
+		t.Fatal(err)
+	}
+	flipped := bytes.Clone(backup.Bytes())
+	flipped[len(flipped)-int(list[1].File.Bytes)/2] ^= 1
+	for name, damaged := range map[string][]byte{"without segments": bare.Bytes(), "cut": backup.Bytes()[:backup.Len()-9], "changed": flipped} {
+		if _, err := CheckBackup(bytes.NewReader(damaged)); !errors.Is(err, ErrSnapshot) {
+			t.Errorf("a backup %s: %v", name, err)
+		}
+	}
+	w.sealed.close()
+	w.sealed.fs = vfs.NewMem()
+	w.sealed.open()
+	if err := w.sealed.m.InstallBackup(&backup); err != nil {
+		t.Fatal(err)
+	}
+	w.correct()
+	w.compareReads()
+}
+
+func TestACommandWithoutItsSealedLinesIsRejected(t *testing.T) {
+	w, _ := sealedTwins(t)
+	a := Assignment{ID: "asg_1", Entity: "a", Capability: CapUSD, Cadence: Cadence{Every: EveryNever}, Limit: 1}
+	for _, c := range []Body{
+		Correct{Account: "acme", Items: []Correction{{ID: "c", Event: "evt-1", Kind: KindVoid}}},
+		MarkExported{Account: "acme", Through: 5},
+		PutAssignments{Account: "acme", Items: []AssignmentPut{{a, true}}},
+		PutAssignments{Account: "acme", Items: []AssignmentPut{{a, true}}, History: &History{Through: 64}},
+	} {
+		if err := w.sealed.refuse(CodeConflict, c); !IsStaleHistory(err) {
+			t.Errorf("%T: %v", c, err)
+		}
+	}
+}
+
+func TestOnlyTheNextLinesOfThisLedgerAreSealedAndEvicted(t *testing.T) {
+	w := newTwins(t, 1)
+	w.record(200, 0)
+	d := w.sealed
+	d.refuse(CodeConflict, EvictLines{"acme", 64})
+	loser, _ := d.m.BuildSegment(t.Context(), "acme")
+	w.record(56, 0)
+	s, err := d.m.BuildSegment(t.Context(), "acme")
+	if err != nil {
+		t.Fatal(err)
+	}
+	foreign := *s
+	foreign.LastHash[0]++
+	d.refuse(CodeConflict, SealLines{foreign})
+	if _, err := d.m.PruneSegments("acme"); err != nil || !d.m.segments.Has(&loser.File) {
+		t.Errorf("a file that may still be listed is deleted: %v", err)
+	}
+	d.must(SealLines{*s})
+	d.refuse(CodeConflict, SealLines{*loser})
+	d.refuse(CodeConflict, EvictLines{"acme", 256}) // the last line stays
+	if _, err := d.m.PruneSegments("acme"); err != nil || d.m.segments.Has(&loser.File) || !d.m.segments.Has(&s.File) {
+		t.Errorf("after pruning, the listed file is there: %v, the other: %v; %v", d.m.segments.Has(&s.File), d.m.segments.Has(&loser.File), err)
+	}
+}
+
+func TestALostSegmentIsNamedAndThenRepaired(t *testing.T) {
+	w, list := sealedTwins(t)
+	d, file := w.sealed, &list[0].File
+	path := "state/segments/" + file.Name()
+	var good bytes.Buffer
+	if err := d.m.segments.Export(t.Context(), file, &good); err != nil {
+		t.Fatal(err)
+	}
+	overwrite := func(path string, content []byte) {
+		f, _ := d.fs.Create(path, vfs.WriteCategoryUnspecified)
+		f.Write(bytes.Clone(content))
+		f.Close()
+	}
+	flipped := bytes.Clone(good.Bytes())
+	flipped[len(flipped)/2] ^= 1
+	for name, damage := range map[string]func(){
+		"deleted":             func() { d.fs.Remove(path) },
+		"changed":             func() { overwrite(path, flipped) },
+		"cut, with its index": func() { overwrite(path, flipped[:100]); overwrite(path+".index", flipped[:100]) },
+	} {
+		damage()
+		d.close()
+		d.open()
+		_, pages := allPages(d.m, LedgerFilter{}, MaxPage)
+		_, statement := d.m.DraftStatement(t.Context(), "acme", StatementQuery{})
+		_, backup := d.m.WriteBackup(t.Context(), io.Discard)
+		for _, err := range []error{pages, statement, backup} {
+			if lost, ok := errors.AsType[*segment.UnavailableError](err); !ok || lost.File != *file {
+				t.Errorf("%s: %v", name, err)
+			}
+		}
+		if out, err := d.m.VerifyLedger(t.Context(), "acme", VerifyOptions{}); err != nil || out.FaultCount != 1 || !strings.Contains(out.Faults[0].Where, file.Name()) {
+			t.Errorf("%s: verification finds %+v, %v", name, out, err)
+		}
+		d.m.segments.SetSource(func(_ context.Context, _ *segment.File, receive func(io.Reader) error) error {
+			if receive(bytes.NewReader(flipped)) == nil {
+				t.Error("a damaged copy is accepted")
+			}
+			return receive(bytes.NewReader(good.Bytes()))
+		})
+		w.same(name, func(m *Machine) (any, error) { return m.DraftStatement(t.Context(), "acme", StatementQuery{}) })
+	}
+}
+
+func TestAReportOfWholeSegmentsReadsNoLine(t *testing.T) {
+	w, list := sealedTwins(t)
+	for i := range list {
+		if err := w.sealed.m.segments.Evict(&list[i].File); err != nil {
+			t.Fatal(err)
+		}
+	}
+	q := UsageQuery{GroupBy: []Dimension{"metadata:cc"}, Bucket: BucketDay, From: testNow - 2*dayMS, To: testNow + dayMS, Limit: 10}
+	rows, _, err := w.sealed.m.UsageByMetadata(t.Context(), "acme", q)
+	if err != nil || len(rows) != 2 || rows[0].Events+rows[1].Events != 9200 {
+		t.Errorf("%+v, %v", rows, err)
+	}
+}
+
+// BenchmarkSegments compares a statement of sealed lines with one of the same lines in the store.
+func BenchmarkSegments(b *testing.B) {
+	const lines = 100_000
+	d := newAcme(b)
+	defer d.close()
+	for i := 0; i < lines; i += 1000 {
+		events := make([]Event, 1000)
+		for j := range events {
+			e := Event{Account: "acme", ID: fmt.Sprintf("evt_%026x", rand.Uint64()), Node: 1, At: d.now - 5, ReceivedAt: d.now, Model: "large",
+				Chain: []string{fmt.Sprint("user-", j), "a", "p", "o", "acme"}, Usage: []Quantity{{CapRequests, 1}, {CapUSD, rand.Int64N(1e7)}}}
+			e.Hash = (&Line{Event: e}).ChainHash(e.Hash)
+			events[j] = e
+		}
+		d.must(settle(1, events...))
+	}
+	statement := func(b *testing.B) {
+		for b.Loop() {
+			if _, err := d.m.DraftStatement(b.Context(), "acme", StatementQuery{}); err != nil {
+				b.Fatal(err)
+			}
+		}
+	}
+	b.Run("stored", statement)
+	var s *Segment
+	b.Run("seal", func(b *testing.B) {
+		for b.Loop() {
+			s, _ = d.m.BuildSegment(b.Context(), "acme")
+		}
+		b.ReportMetric(float64(s.File.Bytes)/lines, "bytes/line")
+	})
+	d.must(SealLines{*s})
+	b.Run("sealed", statement)
+}

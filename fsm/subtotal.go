@@ -1,0 +1,169 @@
+package fsm
+
+import (
+	"encoding/binary"
+	"slices"
+)
+
+// A subtotal stands for the lines of a segment that differ only in their amounts, as far as reports can tell:
+// those of one hour, kind, reason, chain and member, with the same models and capabilities. It is a line with
+// the sums of their amounts, and their number. So a report adds it up as it adds up a line.
+//
+// A segment has them one after the other: the number, the length of the line, and the line as it is stored.
+
+const (
+	// maxSubtotals bounds the memory of sealing. A segment with more has none, and reports read its lines.
+	maxSubtotals = 1 << 16
+	// maxSubtotalAmount is where a subtotal is closed. One more line cannot take it, or a share of it, beyond int64.
+	maxSubtotalAmount = 1 << 52
+)
+
+type segmentSubtotal struct {
+	line  Line
+	lines int64
+}
+
+// subtotals adds up the lines of one segment.
+type subtotals struct {
+	zone      string
+	hour, day stretch
+	open      map[string]*segmentSubtotal
+	all       []*segmentSubtotal
+	key       []byte
+}
+
+func (s *subtotals) add(l *Line) {
+	if len(s.all) > maxSubtotals {
+		return
+	}
+	s.setKey(l)
+	t := s.open[string(s.key)]
+	if t == nil || isLarge(&t.line.Event) || isLarge(&l.Event) {
+		if s.open == nil {
+			s.open = map[string]*segmentSubtotal{}
+		}
+		t = &segmentSubtotal{line: reportedPart(l), lines: 1}
+		s.open[string(s.key)], s.all = t, append(s.all, t)
+		return
+	}
+	t.lines++
+	addAmounts(t.line.Event.Usage, l.Event.Usage)
+	for i, p := range l.Event.Parts() {
+		addAmounts(t.line.Event.Billing.Parts[i].Usage, p.Usage)
+	}
+}
+
+func (s *subtotals) setKey(l *Line) {
+	e := &l.Event
+	if e.At < max(s.hour.start, s.day.start) || e.At >= min(s.hour.end, s.day.end) {
+		s.hour.start, s.hour.end = bucketOf(BucketHour, s.zone, e.At)
+		s.day.start, s.day.end = bucketOf(BucketDay, s.zone, e.At)
+	}
+	b := appendNumber(s.key[:0], uint64(max(s.hour.start, s.day.start)))
+	b = appendText(appendTexts(appendText(appendText(b, l.Kind), l.Reason), e.Chain), e.Member)
+	shape := func(model string, usage []Quantity) {
+		b = appendNumber(appendText(b, model), uint64(len(usage)))
+		for _, q := range usage {
+			b = appendText(b, q.Capability)
+		}
+	}
+	shape(e.Model, e.Usage)
+	for _, p := range e.Parts() {
+		shape(p.Model, p.Usage)
+	}
+	s.key = b
+}
+
+// reportedPart copies the fields of a line that a subtotal has.
+func reportedPart(l *Line) Line {
+	e := &l.Event
+	part := Line{Kind: l.Kind, Reason: l.Reason, Event: Event{
+		Account: e.Account, Chain: slices.Clone(e.Chain), Member: e.Member, Model: e.Model, Usage: slices.Clone(e.Usage), At: e.At,
+	}}
+	if len(e.Parts()) > 0 {
+		part.Event.Billing = &Billing{}
+	}
+	for _, p := range e.Parts() {
+		part.Event.Billing.Parts = append(part.Event.Billing.Parts, CallPart{Model: p.Model, Usage: slices.Clone(p.Usage)})
+	}
+	return part
+}
+
+func addAmounts(sums, usage []Quantity) {
+	for i, q := range usage {
+		sums[i].Amount += q.Amount
+	}
+}
+
+func isLarge(e *Event) bool {
+	large := func(q Quantity) bool { return q.Amount > maxSubtotalAmount || q.Amount < -maxSubtotalAmount }
+	return slices.ContainsFunc(e.Usage, large) || slices.ContainsFunc(e.Parts(), func(p CallPart) bool { return slices.ContainsFunc(p.Usage, large) })
+}
+
+func (s *subtotals) encode() (b []byte) {
+	if len(s.all) > maxSubtotals {
+		return nil
+	}
+	var packer eventPacker
+	var line []byte
+	for _, t := range s.all {
+		line = appendLedgerLine(line[:0], &packer, &t.line)
+		b = append(binary.AppendUvarint(binary.AppendUvarint(b, uint64(t.lines)), uint64(len(line))), line...)
+	}
+	return b
+}
+
+// eachSubtotal calls visit with each subtotal of a segment and the number of its lines. ok is false if the
+// segment has none.
+func (h *history) eachSubtotal(s *Segment, visit func(l *Line, lines int64) error) (ok bool, err error) {
+	b, err := h.files.Subtotals(h.ctx, &s.File)
+	if err != nil || len(b) == 0 {
+		return false, err
+	}
+	var packed packedLine
+	for len(b) > 0 {
+		lines, size := binary.Uvarint(b)
+		value, rest, whole := cutUvarint(b[max(size, 0):])
+		if size <= 0 || !whole {
+			return false, errLine
+		}
+		l, err := packed.decode(value)
+		if err == nil {
+			err = visit(l, int64(lines))
+		}
+		if err != nil {
+			return false, err
+		}
+		b = rest
+	}
+	return true, nil
+}
+
+// eachTotal calls visit with what the lines up to through that pass a filter add up to: subtotals where they
+// can tell, and otherwise lines, for which n is 1. The time of a subtotal is exact to the hour.
+func (h *history) eachTotal(f *LedgerFilter, through uint64, visit func(l *Line, n int64) error) error {
+	var a Account
+	if _, err := h.get(accountKey(h.account), &a); err != nil {
+		return err
+	}
+	splitsNoHour := func(at int64, s *Segment) bool {
+		if at == 0 || at <= s.FirstAt || at > s.LastAt {
+			return true
+		}
+		start, _ := bucketOf(BucketHour, a.Zone(), at)
+		return start == at
+	}
+	coarse := *f == LedgerFilter{Entity: f.Entity, Member: f.Member, Model: f.Model, From: f.From, To: f.To, OldestFirst: f.OldestFirst}
+	whole := func(s *Segment) (bool, error) {
+		if !coarse || !splitsNoHour(f.From, s) || !splitsNoHour(f.To, s) {
+			return false, nil
+		}
+		return h.eachSubtotal(s, func(l *Line, n int64) error {
+			if !f.match(&l.Event) {
+				return nil
+			}
+			return visit(l, n)
+		})
+	}
+	return h.walk(f, 0, through, whole, func(l *Line) error { return visit(l, 1) })
+}
