@@ -43,6 +43,7 @@ type introduction struct {
 	Version    fsm.Version `msgpack:"v,omitempty"` // the highest that its program has; 0: Version1
 	Wall       int64       `msgpack:"w,omitempty"` // its clock, in Unix milliseconds; 0: an older program
 	WrongClock bool        `msgpack:"x,omitempty"`
+	Number     fsm.NodeNum `msgpack:"u,omitempty"` // as in peer.Hello
 }
 
 // joining is a node's state while it looks for its cluster.
@@ -124,7 +125,7 @@ func (n *Node) introduction() *introduction {
 	id := n.identity.get()
 	i := &introduction{
 		Name: n.cfg.Name, Run: n.run, Addr: n.port.Advertise, Cluster: id.Cluster,
-		Fresh: n.fresh(), Expect: n.cfg.BootstrapExpect, Version: n.cfg.Tuning.Version,
+		Fresh: n.fresh(), Expect: n.cfg.BootstrapExpect, Version: n.cfg.Tuning.Version, Number: n.number(),
 	}
 	now := time.Now()
 	i.Wall, i.WrongClock = n.cfg.Wall(now), errors.Is(n.CheckClock(now), ErrClockWrong)
@@ -187,10 +188,13 @@ func (n *Node) seek() {
 	found, foreign := n.probeAll(addrs)
 	for _, i := range found {
 		if i.Name == n.cfg.Name {
+			if !i.Fresh && n.checkCurrent(i.Name, i.Number) != nil {
+				continue // the removed node whose name this one has taken
+			}
 			n.meetTwin(i)
 			return
 		}
-		if !i.Fresh {
+		if !i.Fresh && n.checkCurrent(i.Name, i.Number) == nil {
 			n.dir.set(i.Name, i.Addr)
 		}
 	}

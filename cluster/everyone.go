@@ -42,7 +42,7 @@ func (l *leadership) awaitEveryone(ctx context.Context, index uint64) error {
 	var skipped, unfinished atomic.Bool
 	t := l.n.nodes.Load()
 	for _, m := range t.nodes {
-		if m.Name == l.n.cfg.Name && m.RemovedAt == 0 || l.forgotten(&m, t) {
+		if m.Name == l.n.cfg.Name && m.RemovedAt == 0 || l.forgotten(&m) {
 			continue
 		}
 		wg.Go(func() {
@@ -98,6 +98,9 @@ func (l *leadership) awaitMember(ctx context.Context, m *fsm.Node, index uint64)
 
 // askMember asks a node once, for no longer than the node can matter.
 func (l *leadership) askMember(ctx context.Context, m *fsm.Node, index uint64, bound time.Duration) bool {
+	if m.RemovedAt != 0 && l.n.nodes.Load().named(m.Name) != nil {
+		return false // the node that has taken its name would answer
+	}
 	left := bound - l.boots.silence(m.Num, time.Now())
 	ctx, cancel := context.WithTimeout(ctx, max(askAppliedAgain, min(askApplied, left)))
 	defer cancel()
@@ -118,9 +121,15 @@ func (n *Node) awaitIndex(ctx context.Context, index uint64) (*indexAnswer, erro
 	if err := n.machine.WaitApplied(ctx, index); err != nil {
 		return nil, err
 	}
-	if readNodes(n.machine).wasRemoved(n.cfg.Name) {
+	t := readNodes(n.machine)
+	if n.removedIn(t) {
 		n.fail(peer.ErrRemoved)
 		return nil, peer.ErrRemoved
+	}
+	if !t.equal(n.nodes.Load()) { // refreshNodes has not recorded them yet, and knownToVoters counts on it
+		if err := n.recordNumbers(t); err != nil {
+			return nil, err
+		}
 	}
 	applied, _ := n.machine.Applied()
 	return &indexAnswer{applied}, nil
@@ -135,12 +144,12 @@ func (l *leadership) idle(num fsm.NodeNum) bool {
 
 // forgotten reports whether a node was removed so long ago that its staleness bound has passed. It
 // decides nothing any more, whether it knows of its removal or not.
-func (l *leadership) forgotten(m *fsm.Node, t *nodeTable) bool {
+func (l *leadership) forgotten(m *fsm.Node) bool {
 	if m.RemovedAt == 0 {
 		return false
 	}
 	ago := time.Duration(l.n.cfg.Wall(time.Now())-m.RemovedAt) * time.Millisecond
-	return ago > l.staleAfter()+removedSlack || t.named(m.Name) != nil && l.boots.applied(t.num(m.Name)) > 0
+	return ago > l.staleAfter()+removedSlack
 }
 
 // staleAfter returns the silence after which a node is known not to decide.

@@ -25,10 +25,11 @@ type heartbeatTransport struct {
 	ctx      context.Context // ends with Close
 	cancel   context.CancelFunc
 	snapshot func() *raft.SnapshotMeta // the latest one, or nil
+	joined   *joinPoint
 }
 
-func newHeartbeatTransport(inner *noticeTransport, snapshot func() *raft.SnapshotMeta) *heartbeatTransport {
-	t := &heartbeatTransport{noticeTransport: inner, snapshot: snapshot, requests: make(chan raft.RPC, 1)}
+func newHeartbeatTransport(inner *noticeTransport, snapshot func() *raft.SnapshotMeta, joined *joinPoint) *heartbeatTransport {
+	t := &heartbeatTransport{noticeTransport: inner, snapshot: snapshot, joined: joined, requests: make(chan raft.RPC, 1)}
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	go t.run()
 	return t
@@ -52,6 +53,9 @@ func (t *heartbeatTransport) run() {
 	for {
 		select {
 		case rpc := <-t.noticeTransport.Consumer():
+			if t.refused(rpc) {
+				continue
+			}
 			switch req := rpc.Command.(type) {
 			case *raft.AppendEntriesRequest:
 				t.joinToSnapshot(req)
@@ -87,6 +91,9 @@ func (t *heartbeatTransport) handOver(rpc raft.RPC) {
 }
 
 func (t *heartbeatTransport) heartbeat(rpc raft.RPC) {
+	if t.refused(rpc) {
+		return
+	}
 	r, req := t.raft.Load(), rpc.Command.(*raft.AppendEntriesRequest)
 	if r == nil || r.State() != raft.Follower || r.CurrentTerm() != req.Term {
 		t.handOver(rpc)

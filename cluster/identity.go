@@ -7,10 +7,12 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"reflect"
 	"sync"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/internal/durable"
 )
 
@@ -32,6 +34,11 @@ type identityFields struct {
 	// Promised is the founder to whose cluster this node has promised itself. A node promises once,
 	// so that two clusters cannot both count on it.
 	Promised string `json:"promised,omitempty"`
+
+	// The rest tells nodes with one name apart; see reused_name.go.
+	Number fsm.NodeNum            `json:"number,omitempty"`
+	Joined logPosition            `json:"joined,omitzero"`  // if a removed node had this one's name
+	Reused map[string]fsm.NodeNum `json:"reused,omitempty"` // the latest number of each reused name; replaced, never changed
 }
 
 // openIdentity reads the data directory's identity, or gives it one. It refuses the directory of
@@ -94,7 +101,7 @@ func (id *identity) update(f func(*identityFields)) error {
 	defer id.mu.Unlock()
 	v := id.v
 	f(&v)
-	if v == id.v {
+	if reflect.DeepEqual(v, id.v) {
 		return nil
 	}
 	b, err := json.Marshal(v)

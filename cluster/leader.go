@@ -27,7 +27,8 @@ type leadership struct {
 	guesses  guesses
 	joins    chan struct{} // capacity 1: one membership change at a time
 
-	sealing atomic.Pointer[sealingFailures] // nil before the first round
+	sealing   atomic.Pointer[sealingFailures] // nil before the first round
+	voteWaits repeated                        // that a node waits for its vote; see knownToVoters
 }
 
 const (

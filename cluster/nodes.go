@@ -92,6 +92,9 @@ func (n *Node) refreshNodes() {
 	if old != nil && old.equal(now) {
 		return
 	}
+	if err := n.recordNumbers(now); err != nil {
+		n.fail(err)
+	}
 	for i := range now.nodes {
 		if m := &now.nodes[i]; m.RemovedAt == 0 {
 			var before *fsm.Node
@@ -113,7 +116,7 @@ func (n *Node) refreshNodes() {
 			n.fail(err)
 		}
 	}
-	if now.wasRemoved(n.cfg.Name) {
+	if n.removedIn(now) {
 		n.fail(peer.ErrRemoved)
 	}
 }

@@ -45,7 +45,7 @@ func (l *leadership) tend(s raft.Server) {
 		}
 		err := l.n.change(func() raft.IndexFuture { return l.n.raft.RemoveServer(s.ID, 0, enqueueTimeout) })
 		l.n.log.Info("a removed node left the configuration", "peer", name, "error", err)
-	case t.named(name) != nil && s.Suffrage == raft.Nonvoter && l.caughtUp(name) && l.n.clockAgrees(l.ctx, name):
+	case t.named(name) != nil && s.Suffrage == raft.Nonvoter && l.caughtUp(name) && l.n.clockAgrees(l.ctx, name) && l.knownToVoters(name):
 		if l.lockMembership(l.ctx) != nil {
 			return
 		}

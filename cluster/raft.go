@@ -36,10 +36,11 @@ type raftNode struct {
 	stores    RaftStores
 	snapshots *snapshotStore
 	notify    chan bool
+	joined    *joinPoint
 }
 
 // startRaft opens raft's stores and starts it on the peer port.
-func startRaft(c *Config, log hclog.Logger, t *peer.Port, dir *directory, m *fsm.Machine, sm *stateMachine) (*raftNode, error) {
+func startRaft(c *Config, log hclog.Logger, t *peer.Port, dir *directory, m *fsm.Machine, sm *stateMachine, joined logPosition) (*raftNode, error) {
 	base := filepath.Join(c.DataDir, raftDir)
 	if err := durable.MakeDir(c.FS, base); err != nil {
 		return nil, err
@@ -49,7 +50,7 @@ func startRaft(c *Config, log hclog.Logger, t *peer.Port, dir *directory, m *fsm
 		return nil, err
 	}
 	guarded := newWatchdog(stores, c.Tuning.DiskStall, sm.failed)
-	r, err := newRaft(c, log, t, dir, m, sm, guarded)
+	r, err := newRaft(c, log, t, dir, m, sm, guarded, joined)
 	if err != nil {
 		stores.Close()
 		return nil, err
@@ -57,7 +58,7 @@ func startRaft(c *Config, log hclog.Logger, t *peer.Port, dir *directory, m *fsm
 	return r, nil
 }
 
-func newRaft(c *Config, log hclog.Logger, t *peer.Port, dir *directory, m *fsm.Machine, sm *stateMachine, stores RaftStores) (*raftNode, error) {
+func newRaft(c *Config, log hclog.Logger, t *peer.Port, dir *directory, m *fsm.Machine, sm *stateMachine, stores RaftStores, at logPosition) (*raftNode, error) {
 	cache, err := raft.NewLogCache(raftLogCache, stores)
 	if err != nil {
 		return nil, err
@@ -87,14 +88,16 @@ func newRaft(c *Config, log hclog.Logger, t *peer.Port, dir *directory, m *fsm.M
 	held.limitBytes = func() int64 { return max(holdSnapshots*c.Tuning.SnapshotBytes, m.DiskUsage()) }
 	nt.held = held
 	notify := make(chan bool, raftNotifications)
-	transport := newHeartbeatTransport(nt, snapshots.local.Load)
-	r, err := raft.NewRaft(raftConfig(c, log, notify), sm, held, stores, snapshots, transport)
+	joined := new(joinPoint)
+	joined.set(at)
+	transport := newHeartbeatTransport(nt, snapshots.local.Load, joined)
+	r, err := raft.NewRaft(raftConfig(c, log, notify), sm, joinedLog{held, joined}, stores, snapshots, transport)
 	if err != nil {
 		transport.Close()
 		return nil, fmt.Errorf("start raft: %w", err)
 	}
 	nt.raft.Store(r)
-	return &raftNode{Raft: r, transport: nt, stores: stores, snapshots: snapshots, notify: notify}, nil
+	return &raftNode{Raft: r, transport: nt, stores: stores, snapshots: snapshots, notify: notify, joined: joined}, nil
 }
 
 func raftConfig(c *Config, log hclog.Logger, notify chan<- bool) *raft.Config {

@@ -6,12 +6,17 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"net"
+	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/bursar-dev/bursar/fsm"
 )
 
 const (
@@ -33,6 +38,7 @@ type Port struct {
 	Self       func() Hello                                       // returns this node's introduction, without Want
 	Admit      func(p Purpose, h Hello) error                     // returns why a caller is refused, or nil
 	Compatible func(name string, reads uint8) error               // returns why the other end of a connection is refused; may be nil
+	Current    func(name string, number fsm.NodeNum) error        // returns why raft must not dial a node; may be nil
 	Welcome    func(h Hello)                                      // is called for every accepted caller
 	Serve      func(ctx context.Context, c net.Conn, from Caller) // handles a request connection
 
@@ -165,7 +171,7 @@ func (t *Port) greet(conn *trackedConn) (h Hello, p Purpose, secure net.Conn, er
 	p = Purpose(first)
 	refused := t.judge(p, &h, &state)
 	me := t.Self()
-	w := Welcome{Name: me.Name, Run: me.Run, Cluster: me.Cluster, Reads: me.Reads}
+	w := Welcome{Name: me.Name, Run: me.Run, Cluster: me.Cluster, Reads: me.Reads, Number: me.Number}
 	var status byte
 	if refused != nil {
 		status, w.Refusal = 1, refused.Error()
@@ -247,11 +253,27 @@ func (t *Port) Dial(ctx context.Context, p Purpose, to Target) (net.Conn, Welcom
 	if !stop() && err == nil {
 		err = ctx.Err()
 	}
+	if err == nil && p == ForRaft && t.Current != nil {
+		conn.raftPeer.Store(&w) // first, so that DropReplaced sees it if Current changes its mind
+		err = t.Current(w.Name, w.Number)
+	}
 	if err != nil {
 		conn.Close()
 		return nil, w, err
 	}
 	return conn, w, nil
+}
+
+// DropReplaced closes the connections that raft has dialed to nodes which Current now refuses.
+func (t *Port) DropReplaced() {
+	t.mu.Lock()
+	open := slices.Collect(maps.Keys(t.conns))
+	t.mu.Unlock()
+	for _, c := range open {
+		if w := c.raftPeer.Load(); w != nil && t.Current(w.Name, w.Number) != nil {
+			c.Close()
+		}
+	}
 }
 
 // introduce performs the dialer's half of the introduction.
@@ -330,6 +352,8 @@ type trackedConn struct {
 	net.Conn
 	raw net.Conn
 	t   *Port
+
+	raftPeer atomic.Pointer[Welcome] // whom raft has dialed; nil for other connections
 }
 
 // secure makes c use s, which runs over c's raw connection. Nobody else may use c yet.
