@@ -18,7 +18,8 @@ import (
 // no number until its first call.
 type held struct {
 	*fsm.Assignment
-	of, name string // as in client.Allowance
+	of, name string          // as in client.Allowance
+	rest     *fsm.Assignment // its unallocated rest, if the calls are held to that
 }
 
 // duePrefix begins what stands for the id of such a budget.
@@ -74,7 +75,7 @@ func heldAbove(v *fsm.View, account, entity, leaf, member string) (all []held) {
 func heldOf(v *fsm.View, account string, sp fsm.Spender, leaf, of, name string) (all []held) {
 	for _, x := range v.BudgetsOf(account, sp) {
 		if !slices.ContainsFunc(x.Scope, func(id string) bool { return !v.Within(account, leaf, id) }) {
-			all = append(all, held{x, of, name})
+			all = append(all, held{x, of, name, v.RestFor(x, leaf)})
 		}
 	}
 	return all
@@ -102,7 +103,8 @@ func (a *api) allowances(ctx context.Context, pick func(*fsm.View) [][]held) (in
 			index, known, lists = v.Index(), membersOf(v), pick(v)
 			for _, h := range slices.Concat(lists...) {
 				start, end := h.Cadence.Period(at)
-				rows = append(rows, budgetRow{*h.Assignment, cloneBudget(v.Budget(h.Assignment, start)), start, end})
+				x := cmp.Or(h.rest, h.Assignment)
+				rows = append(rows, budgetRow{*x, cloneBudget(v.Budget(x, start)), start, end})
 			}
 		})
 		balances, err = a.balances(ctx, rows, known)

@@ -84,7 +84,7 @@ func wireDecision(d *enforcer.Decision) client.CheckResponse {
 	if a := d.Denied.Assignment; a != nil {
 		out.DeniedBy = &client.Denial{
 			Entity: a.Entity, Name: d.DeniedName, Type: d.Denied.EntityType, Capability: a.Capability, Scope: orNone(a.Scope), Cadence: wireCadence(a.Cadence),
-			Models: a.Models, Subject: a.Subject, Default: a.Default,
+			Models: a.Models, Subject: a.Subject, Default: a.Default, Unallocated: a.RestOf != 0,
 			Limit: d.Denied.Limit, Used: d.Denied.Used, Reserved: d.Denied.Reserved, Requested: d.Requested, ResetsAt: endOrNull(d.Denied.End),
 		}
 	}
@@ -92,7 +92,7 @@ func wireDecision(d *enforcer.Decision) client.CheckResponse {
 		r := &d.Chain[i]
 		row := client.ChainRow{
 			Entity: r.Assignment.Entity, Type: r.EntityType, Parent: orNull(r.Parent), Capability: r.Assignment.Capability, Scope: orNone(r.Assignment.Scope),
-			Models: r.Assignment.Models, Subject: r.Assignment.Subject, Default: r.Assignment.Default,
+			Models: r.Assignment.Models, Subject: r.Assignment.Subject, Default: r.Assignment.Default, Unallocated: r.Assignment.RestOf != 0,
 			Cadence: wireCadence(r.Assignment.Cadence), Enforcement: string(r.Assignment.Enforcement), Used: r.Used, Reserved: r.Reserved,
 			PeriodStart: moment(r.Start), ResetsAt: endOrNull(r.End), Allowed: r.Allowed,
 		}

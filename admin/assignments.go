@@ -22,6 +22,8 @@ func (a *api) assignmentRoutes() {
 		summary: "Get a budget", reach: ofAccount, needs: "assignment:read", at: "path.id"}, a.getAssignment)
 	handle(a, route{method: http.MethodDelete, path: path + "/{id}", id: "delete-assignment", tag: "assignments",
 		summary: "Delete a budget; ledger lines are kept", reach: ofAccount, needs: "assignment:write", at: "path.id"}, a.deleteAssignment)
+	handle(a, route{method: http.MethodPut, path: path + "/{id}/guarantee", id: "put-guarantee", tag: "assignments",
+		summary: "Turn a budget's guarantee_allocations on or off; needs only the permission to write budgets below its entity", reach: ofAccount, needs: "assignment:write", at: inHandler}, a.putGuarantee)
 }
 
 type listAssignmentsInput struct {

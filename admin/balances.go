@@ -169,7 +169,7 @@ func balanceOf(r *budgetRow, reserved int64, known members) client.Balance {
 		Assignment: x.ID, Entity: x.Entity, Capability: x.Capability, Scope: orNone(x.Scope),
 		Cadence: wireCadence(x.Cadence), Enforcement: string(x.Enforcement), Policy: x.Policy, Models: x.Models, Subject: x.Subject, Default: x.Default,
 		Limit: wireLimit(r.budget.Limit, r.budget.Unlimited), Raised: r.budget.Raised, Carried: r.budget.Carried, Used: r.budget.Used, Reserved: reserved,
-		Leased: map[string]int64{}, PeriodStart: moment(r.start),
+		Leased: map[string]int64{}, PeriodStart: moment(r.start), GuaranteeAllocations: x.Guarantee,
 	}
 	if r.end != fsm.Forever {
 		t := moment(r.end)

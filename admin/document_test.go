@@ -51,6 +51,7 @@ var contract = []string{
 	"GET /v1/accounts/{account}/assignments",
 	"GET /v1/accounts/{account}/assignments/{id}",
 	"DELETE /v1/accounts/{account}/assignments/{id}",
+	"PUT /v1/accounts/{account}/assignments/{id}/guarantee",
 	"POST /v1/accounts/{account}/assignments/{id}/raises",
 	"GET /v1/accounts/{account}/assignments/{id}/raises",
 	"DELETE /v1/accounts/{account}/assignments/{id}/raises/{raise}",

@@ -66,8 +66,11 @@ func (a *api) addUnallocated(ctx context.Context, account string, items []client
 				if i < 0 || x.Unlimited || x.Policy != "" || x.Default != "" {
 					continue
 				}
-				if left, given := v.Unallocated(x, now()); given > 0 || embedded && kin.Children > 0 {
+				if left, given := v.Unallocated(x, now()); given > 0 || x.Guarantee || embedded && kin.Children > 0 {
 					kin.Budgets[i].Unallocated = &left
+				}
+				if rest := v.Rest(x); rest != nil {
+					kin.Budgets[i].UnallocatedUsed = new(v.Budget(rest, kin.Budgets[i].PeriodStart.UnixMilli()).Used)
 				}
 			}
 		}

@@ -80,6 +80,19 @@ func TestAViewAllocatesNoMoreThanItsPool(t *testing.T) {
 	if r := p.call(view, "GET", "/v1/accounts/acme/entities/team-a/chain", ""); !strings.Contains(string(r.body), `"unallocated":25`) {
 		t.Errorf("the pool: %s", r.body)
 	}
+	others := p.must("PUT", "/v1/accounts/acme/assignments", `{"assignments":[{"entity":"acme","capability":"credits","limit":500,"cadence":"month"},
+		{"entity":"team-a","capability":"usd","limit":500,"cadence":"month"},{"entity":"team-a","capability":"credits","limit":100,"cadence":"month"}]}`)
+	for i, a := range decoded[client.Assignments](t, others.body).Assignments { // above the view, hidden from it, and its pool
+		if r, want := p.call(view, "PUT", "/v1/accounts/acme/assignments/"+a.ID+"/guarantee", `{"guarantee_allocations":true}`), []int{403, 404, 200}[i]; r.status != want {
+			t.Errorf("a guarantee for %s of %s: %d %s, want %d", a.Capability, a.Entity, r.status, r.body, want)
+		}
+	}
+	if r := p.call(view, "GET", "/v1/accounts/acme/entities/team-a/chain", ""); !strings.Contains(string(r.body), `"unallocated_used":0`) {
+		t.Errorf("the pool with its guarantee: %s", r.body)
+	}
+	if r := p.must("GET", "/v1/audit?action=assignment.put", ""); strings.Count(string(r.body), `"guarantee_allocations":true`) != 1 {
+		t.Errorf("the audit trail: %s", r.body)
+	}
 	if r := p.call(view, "GET", "/v1/capabilities", ""); !slices.Equal(r.items("id"), []string{"credits"}) {
 		t.Errorf("capabilities: %s", r.body)
 	}

@@ -70,9 +70,9 @@ func wireRefusal(x *enforcer.NodeRefusal, node string) client.RefusedCheck {
 		out.Requested[q.Capability] = q.Amount
 	}
 	if d := x.DeniedBy; d != nil {
-		out.DeniedBy = &client.RefusedBudget{Assignment: d.Assignment.ID, Denial: client.Denial{
+		out.DeniedBy = &client.RefusedBudget{Assignment: d.Assignment.ConfiguredID(), Denial: client.Denial{
 			Entity: d.Assignment.Entity, Type: d.EntityType, Capability: d.Assignment.Capability, Scope: orNone(d.Assignment.Scope),
-			Models: d.Assignment.Models, Subject: d.Assignment.Subject, Default: d.Assignment.Default,
+			Models: d.Assignment.Models, Subject: d.Assignment.Subject, Default: d.Assignment.Default, Unallocated: d.Assignment.RestOf != 0,
 			Cadence: wireCadence(d.Assignment.Cadence), Limit: d.Limit, Raised: d.Raised, Used: d.Used, Reserved: d.Reserved, Requested: d.Requested,
 			ResetsAt: endOrNull(d.ResetsAt),
 		}}

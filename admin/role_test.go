@@ -60,6 +60,7 @@ var roleMatrix = []roleCase{
 	{"DELETE", "/v1/accounts/acme/defaults/{default}/subjects?value=a", "", 403, 403, 204, 204, 403, 403, 204, 404},
 	{"GET", "/v1/accounts/acme/assignments", "", 403, 200, 200, 200, 403, 200, 200, 404},
 	{"GET", "/v1/accounts/acme/assignments/{assignment}", "", 403, 200, 200, 200, 403, 200, 200, 404},
+	{"PUT", "/v1/accounts/acme/assignments/{assignment}/guarantee", `{"guarantee_allocations":true}`, 403, 403, 200, 200, 403, 403, 200, 404},
 	{"DELETE", "/v1/accounts/acme/assignments/{assignment}", "", 403, 403, 204, 204, 403, 403, 204, 404},
 	{"POST", "/v1/accounts/acme/assignments/{assignment}/raises", `{"amount":1}`, 403, 403, 200, 200, 403, 403, 200, 404},
 	{"GET", "/v1/accounts/acme/assignments/{assignment}/raises", "", 403, 200, 200, 200, 403, 200, 200, 404},

@@ -112,6 +112,11 @@ func (a *Admin) DeleteAssignment(ctx context.Context, account, id string) error 
 	return a.remove(ctx, accountPath(account)+"/assignments/"+url.PathEscape(id))
 }
 
+// SetGuarantee turns an assignment's GuaranteeAllocations on or off, and changes nothing else.
+func (a *Admin) SetGuarantee(ctx context.Context, account, id string, on bool) (Assignment, error) {
+	return write[Assignment](ctx, a, http.MethodPut, accountPath(account)+"/assignments/"+url.PathEscape(id)+"/guarantee", repeatable, Guarantee{GuaranteeAllocations: on})
+}
+
 // CreateToken makes an access token. Only this answer has the secret, in Token.
 func (a *Admin) CreateToken(ctx context.Context, t Token) (Token, error) {
 	return write[Token](ctx, a, http.MethodPost, "/v1/tokens", once, t)

@@ -22,6 +22,9 @@ func explainBudget(why *CheckResponse) string {
 	}
 	amount := func(n int64) string { return why.amount(d.Capability, roundedUp(d.Capability, n)) }
 	title := strings.TrimSpace(budgetPeriods[string(d.Cadence.Every)] + " budget")
+	if d.Unallocated {
+		title = "unallocated " + strings.ToLower(title)
+	}
 	if len(d.Models) > 0 {
 		title += " on " + strings.Join(d.Models, ", ")
 	}

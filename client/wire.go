@@ -142,6 +142,13 @@ type Assignment struct {
 	Models  []string `json:"models,omitempty" doc:"names and patterns such as claude-opus-*; only these models count against it"`
 	Subject string   `json:"subject,omitempty" doc:"it is for one value of a subject in calls of the entity, such as member:ada@example.com"`
 	Default string   `json:"default,omitempty" doc:"the default that it comes from; sent back with other terms, it becomes an exception"`
+
+	GuaranteeAllocations bool `json:"guarantee_allocations,omitempty" doc:"calls without one of the budgets that are allocated from it share only the unallocated rest; needs a hard limit"`
+}
+
+// Guarantee is the body of PUT …/assignments/{id}/guarantee.
+type Guarantee struct {
+	GuaranteeAllocations bool `json:"guarantee_allocations"`
 }
 
 // CarryOver puts what is left of a period on top of the next.
@@ -180,6 +187,9 @@ type Balance struct {
 	Default string   `json:"default,omitempty" doc:"the default that it comes from"`
 
 	Unallocated *int64 `json:"unallocated,omitempty" doc:"of a pool, in an entity's chain: its limit less what is allocated below it"`
+
+	GuaranteeAllocations bool   `json:"guarantee_allocations,omitempty" doc:"calls without an allocation share only the unallocated rest"`
+	UnallocatedUsed      *int64 `json:"unallocated_used,omitempty" doc:"with guarantee_allocations, in an entity's chain: the part of used that no allocation covers"`
 }
 
 // TreeRow is one (entity, assignment) of GET …/tree.

@@ -136,6 +136,8 @@ type Denial struct {
 	Models  []string `json:"models,omitempty" doc:"it counts only these models"`
 	Subject string   `json:"subject,omitempty" doc:"it is for this value of a subject, such as end_user:u-17"`
 	Default string   `json:"default,omitempty" doc:"the default that it comes from"`
+
+	Unallocated bool `json:"unallocated,omitempty" doc:"the amounts are those of the unallocated rest of a budget that guarantees its allocations"`
 }
 
 // ChainRow is one matching assignment as the decision saw it.
@@ -159,6 +161,8 @@ type ChainRow struct {
 	Models  []string `json:"models,omitempty" doc:"it counts only these models"`
 	Subject string   `json:"subject,omitempty" doc:"it is for this value of a subject, such as end_user:u-17"`
 	Default string   `json:"default,omitempty" doc:"the default that it comes from"`
+
+	Unallocated bool `json:"unallocated,omitempty" doc:"the amounts are those of the unallocated rest of a budget that guarantees its allocations"`
 }
 
 // ChecksRequest is the body of POST /v1/checks: 1 to 100 checks, decided in order.

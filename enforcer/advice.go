@@ -24,7 +24,7 @@ func (e *Enforcer) advise(c *Call, d *Decision, sc *scratch) {
 		}
 	})
 	if e.c.ConsoleURL != "" && len(sc.owner()) > 0 && a.ID != "" && ofMember {
-		d.RequestURL = e.c.ConsoleURL + "#/" + url.PathEscape(a.Account) + "/home?budget=" + url.QueryEscape(a.ID)
+		d.RequestURL = e.c.ConsoleURL + "#/" + url.PathEscape(a.Account) + "/home?budget=" + url.QueryEscape(a.ConfiguredID())
 	}
 	if len(a.Models) > 0 {
 		d.Fallback = e.fallback(c, sc)

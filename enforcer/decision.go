@@ -151,7 +151,7 @@ func (t *target) assignment(e *Enforcer) (a *fsm.Assignment) {
 		a = &fsm.Assignment{
 			Num: t.item.meter.num, Account: t.slot.account, Entity: t.level.id, Capability: terms.Capability, Scope: terms.Scope,
 			Cadence: terms.Cadence, Limit: limit, Unlimited: terms.Unlimited, Enforcement: terms.Enforcement, Mode: terms.Mode,
-			Models: terms.Models, Default: terms.Default,
+			Models: terms.Models, Default: terms.Default, RestOf: terms.RestOf,
 		}
 	}
 	t.item.shown.Store(a)

@@ -154,7 +154,7 @@ func (sc *scratch) match(e *Enforcer) error {
 			for i := range at.items {
 				it := &at.items[i]
 				u := sc.find(it.unit)
-				if u < 0 && !it.listed || (it.scoped && !sc.inChain(it.terms.Scope)) {
+				if u < 0 && !it.listed || (it.scoped && !sc.inChain(it.terms.Scope)) || it.rest && sc.hasAllocation(at, it.terms) {
 					continue
 				}
 				if !single {

@@ -84,6 +84,7 @@ type planItem struct {
 	scoped   bool                           // it applies only if the call's chain has every id of its scope
 	carries  bool                           // its periods carry over what they have left
 	listed   bool                           // it applies only to some models
+	rest     bool                           // it applies only to calls without an allocation from its pool
 	shown    atomic.Pointer[fsm.Assignment] // cached once a decision has shown it
 }
 
@@ -256,6 +257,7 @@ func (e *Enforcer) compileItems(v *fsm.View, ap *accountPlans, sp fsm.Spender) *
 		}
 		it.carries = t.Carries()
 		it.meter.num, it.terms, it.unit, it.scoped = num, t, e.units.number(t.Capability), len(t.Scope) > 0
+		it.rest = t.RestOf != 0
 		if t.Policy != "" {
 			p := access.Of(v).Policy(ap.id, t.Policy)
 			it.observed = p != nil && p.Observe

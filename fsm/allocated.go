@@ -128,7 +128,7 @@ func (p prospect) shares(meters map[meter]bool) (map[meter]*given, *Error) {
 func (p prospect) sharesAt(meters map[meter]bool, at int64, ends map[int64]bool) (map[meter]*given, *Error) {
 	shares := map[uint64]*share{}
 	byMeter := map[meter]*given{}
-	var orphan, above *Assignment
+	var orphan, above, soft *Assignment
 	for m := range meters {
 		g, raised := newGiven(), false
 		note := func(a *Assignment) {
@@ -146,6 +146,9 @@ func (p prospect) sharesAt(meters map[meter]bool, at int64, ends map[int64]bool)
 					orphan, above = a, parent
 				}
 				continue
+			}
+			if parent.Guarantee && a.Enforcement == Soft && (soft == nil || a.Num < soft.Num) {
+				soft = a
 			}
 			s := shares[parent.Num]
 			if s == nil {
@@ -169,6 +172,9 @@ func (p prospect) sharesAt(meters map[meter]bool, at int64, ends map[int64]bool)
 	}
 	if orphan != nil {
 		return nil, orphaned(orphan, above)
+	}
+	if soft != nil {
+		return nil, softAllocation(soft, p.carvedFrom(soft))
 	}
 	for _, num := range slices.Sorted(maps.Keys(shares)) {
 		if s := shares[num]; satAdd(s.others, s.requested) > s.limit {

@@ -72,7 +72,7 @@ func (p prospect) fits(changes []assignmentChange) (_ map[meter]*givenChange, ok
 			continue // it has no children, unless they are in the same command, and those look at their parent
 		}
 		kept := p.tn.given[m]
-		if kept == nil || len(next.Raises) > 0 || !kept.keepsPlaces(old, next) {
+		if kept == nil || len(next.Raises) > 0 || next.Guarantee || !kept.keepsPlaces(old, next) {
 			return nil, false
 		}
 		if old != nil {
@@ -82,7 +82,7 @@ func (p prospect) fits(changes []assignmentChange) (_ map[meter]*givenChange, ok
 			continue
 		}
 		parent := p.carvedFrom(next)
-		if parent == nil || parent.Unlimited || len(parent.Raises) > 0 {
+		if parent == nil || parent.Unlimited || len(parent.Raises) > 0 || parent.Guarantee && next.Enforcement == Soft {
 			return nil, false
 		}
 		c := all[m]

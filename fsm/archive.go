@@ -60,6 +60,7 @@ func (t *txn) unarchive(tn *tenant, e *Entity) *Error {
 // archived.
 func (t *txn) setArchived(tn *tenant, e *Entity, from, to string, action string) {
 	tn.forgetGiven()
+	t.subtreeChanged(tn, e.ID)
 	before := e.document()
 	var change []*Entity
 	tn.walk(e.ID, func(d *Entity, _ int) bool {

@@ -41,8 +41,10 @@ type Assignment struct {
 	Raises      []Raise     `msgpack:"raises,omitempty"`     // oldest first; those that have ended are gone
 	Policy      string      `msgpack:"policy,omitempty"`     // the policy that it belongs to, part of its identity; empty: none
 	Models      Models      `msgpack:"models,omitempty"`
-	Subject     string      `msgpack:"subject,omitempty"` // it is for this value of a subject in calls of the entity; see Spender
-	Default     string      `msgpack:"default,omitempty"` // the default that it follows; empty: it is the spender's own
+	Subject     string      `msgpack:"subject,omitempty"`   // it is for this value of a subject in calls of the entity; see Spender
+	Default     string      `msgpack:"default,omitempty"`   // the default that it follows; empty: it is the spender's own
+	Guarantee   bool        `msgpack:"guarantee,omitempty"` // what is allocated from it is kept for those allocations
+	RestOf      uint64      `msgpack:"rest_of,omitempty"`   // it is the unallocated rest of the assignment with this number; see allocated_rest.go
 	// BirthFrom is a time. Nodes are born with slices of each period that starts after it, without
 	// a log entry. It is the time of creation. It moves forward when a change gives the assignment
 	// leases that it did not have before (soft to hard, unlimited to limited).

@@ -72,6 +72,13 @@ type carry struct{ start, amount int64 }
 // carriedInto returns what is carried into r's period that starts at start, as of now, and the stored budgets
 // that it has come through, oldest first. db is where budgets that are not in memory are.
 func (s *state) carriedInto(r *record, start int64, db pebble.Reader) (carried int64, through []carry, err error) {
+	if pool := s.records.get(r.terms.RestOf); pool != nil { // a rest gets all that is carried into its pool
+		if b, ok, err := s.stored(pool, start, db); err != nil || ok && !b.Open {
+			return b.Carried, nil, err
+		}
+		carried, _, err = s.carriedInto(pool, start, db)
+		return carried, nil, err
+	}
 	type period struct {
 		start, used, held int64
 		stored            bool
@@ -129,6 +136,9 @@ func (s *state) stored(r *record, start int64, db pebble.Reader) (b Budget, ok b
 func (t *txn) fixCarried(r *record, b *cachedBudget) {
 	if !b.Open || b.Key.Start > t.s.now {
 		return
+	}
+	if pool := t.s.records.get(r.terms.RestOf); pool != nil {
+		t.materialize(pool, b.Key.Start) // so that both are fixed at the same amount
 	}
 	carried, through, err := t.s.carriedInto(r, b.Key.Start, t.tail.reader())
 	t.fail(err)

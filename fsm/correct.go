@@ -284,6 +284,7 @@ func (t *txn) correctionLine(tn *tenant, x *correction) (seq uint64) {
 			}
 		}
 	}
+	t.chargeRests(tn, line.Event.Charges, true)
 	t.appendLine(tn, &line)
 	t.put(correctionKey(tn.ID, was.Seq, line.Seq), true)
 	events := int64(0)

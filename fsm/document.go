@@ -88,6 +88,7 @@ type assignmentDocument struct {
 	Subject     string          `json:"subject,omitempty"`
 	Default     string          `json:"default,omitempty"`
 	CarryOver   *carryDocument  `json:"carry_over,omitempty"`
+	Guarantee   bool            `json:"guarantee_allocations,omitempty"`
 	CreatedAt   string          `json:"created_at"`
 	UpdatedAt   string          `json:"updated_at"`
 }
@@ -101,7 +102,7 @@ func (a *Assignment) document() any {
 	d := assignmentDocument{
 		ID: a.ID, Entity: a.Entity, Capability: a.Capability, Cadence: cadenceDocumentOf(a.Cadence),
 		Enforcement: a.Enforcement, Mode: a.Mode, Scope: list(a.Scope), Thresholds: list(a.Thresholds), Backfill: a.Backfill, Policy: a.Policy,
-		Models: a.Models, Subject: a.Subject, Default: a.Default,
+		Models: a.Models, Subject: a.Subject, Default: a.Default, Guarantee: a.Guarantee,
 		CreatedAt: timestamp(a.CreatedAt), UpdatedAt: timestamp(a.UpdatedAt),
 	}
 	if !a.Unlimited {

@@ -66,6 +66,7 @@ func (t *txn) storeAssignment(a *Assignment) *record {
 	t.put(assignmentKey(a.Num), a)
 	t.changes.spender(a.Account, a.Spender())
 	t.changes.c.Terms = append(t.changes.c.Terms, a.Num)
+	t.assignmentChanged(r)
 	return r
 }
 

@@ -103,6 +103,10 @@ func (l *loader) fileRecords(p *recordPart) {
 	for _, page := range p.pages {
 		rs.append(page)
 		for r := range page.all() {
+			if r.terms.RestOf != 0 { // its raises end with those that they mirror
+				l.s.accounts[r.account()].keepRest(r)
+				continue
+			}
 			if r.value != nil {
 				l.s.accounts[r.account()].hangValue(r, r.value.subject)
 			} else {

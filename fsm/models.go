@@ -97,6 +97,9 @@ func (m Models) Lists(model string, c *Conditions) bool {
 
 // VersionFor returns the lowest cluster version that can hold budgets.
 func VersionFor(budgets ...Assignment) Version {
+	if slices.ContainsFunc(budgets, func(b Assignment) bool { return b.Guarantee }) {
+		return Version5
+	}
 	for i := range budgets {
 		if b := &budgets[i]; len(b.Models) > 0 || b.Subject != "" || b.Default != "" {
 			return Version3

@@ -29,7 +29,9 @@ func (t *txn) applyMoveEntity(c MoveEntity) *Error {
 	tn.forgetGiven()
 	from, to := e.document(), *e
 	to.Parent, to.UpdatedAt = c.Parent, t.s.now
+	t.subtreeChanged(tn, to.ID)
 	t.storeEntity(tn, &to)
+	t.subtreeChanged(tn, to.ID)
 	if tn.defaults.typed > 0 { // other defaults may apply to what is below it
 		t.defaultsChanged(tn)
 	}

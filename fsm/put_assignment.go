@@ -115,6 +115,7 @@ func (p *assignmentPut) validate() *Error {
 		if a.Subject != "" {
 			p.checkSubjectOf(&f, i, a)
 		}
+		f.check(p.field(i, "guarantee_allocations"), a.guaranteeFault())
 		id := identity{a.Spender(), a.meter()}
 		if first, ok := seen[id]; ok {
 			f.add(item(p.list, i), "has the entity, capability, scope and cadence of %s; send each identity once", item(p.list, first))
@@ -132,7 +133,7 @@ func (p *assignmentPut) normalize(a *Assignment) {
 	a.Mode = cmp.Or(a.Mode, Cap)
 	a.Cadence = a.Cadence.Normal()
 	a.Scope = slices.Sorted(slices.Values(a.Scope))
-	a.Raises, a.Models = nil, NewModels(a.Models)
+	a.Raises, a.RestOf, a.Models = nil, 0, NewModels(a.Models)
 	a.Subject = NormalSubject(a.Subject)
 	if a.Unlimited {
 		a.Limit = 0
@@ -231,7 +232,7 @@ func (p *assignmentPut) plan() *Error {
 			}
 			next.ID, next.Num, next.BirthFrom, next.CreatedAt, next.UpdatedAt = old.ID, old.Num, old.BirthFrom, old.CreatedAt, now
 			next.Backfill, next.Raises = old.Backfill, old.Raises
-			if !old.limitsAs(&next) || old.Mode != next.Mode || !old.carriesAs(&next) || old.Default != "" && follows == "" {
+			if !old.limitsAs(&next) || old.Mode != next.Mode || !old.carriesAs(&next) || old.Guarantee != next.Guarantee || old.Default != "" && follows == "" {
 				p.changes = append(p.changes, assignmentChange{old: old, next: &next})
 			}
 			continue
@@ -321,6 +322,8 @@ func (t *txn) applyDeleteAssignment(c DeleteAssignment) *Error {
 func (t *txn) deleteAssignment(tn *tenant, r *record) {
 	a := t.s.assignment(r)
 	tn.forgetGiven()
+	t.assignmentChanged(r)
+	t.deleteRest(tn, r.num)
 	t.deleteBudgets(r)
 	t.s.removeAssignment(r)
 	t.del(assignmentKey(a.Num))

@@ -42,6 +42,8 @@ type Terms struct {
 	CarryDebt   bool
 	Models      Models
 	Default     string
+	Guarantee   bool
+	RestOf      uint64
 }
 
 // amendment is what a record needs in addition once its assignment has changed or was raised.
@@ -76,6 +78,7 @@ func (s *state) assignment(r *record) *Assignment {
 		Limit: r.limit, Unlimited: r.terms.Unlimited, Enforcement: r.terms.Enforcement, Mode: r.terms.Mode,
 		Thresholds: r.terms.Thresholds, Backfill: r.terms.Backfill, Policy: r.terms.Policy, CarryMax: r.terms.CarryMax, CarryDebt: r.terms.CarryDebt,
 		BirthFrom: r.birthFrom(), CreatedAt: r.created, UpdatedAt: r.created, Models: r.terms.Models, Default: r.terms.Default,
+		Guarantee: r.terms.Guarantee, RestOf: r.terms.RestOf,
 	}
 	if r.value != nil {
 		a.Subject = r.value.subject
@@ -134,24 +137,24 @@ func parseAssignmentID(id string) (u ulid.ULID, ok bool) {
 
 // termsKey identifies terms that may be shared.
 type termsKey struct {
-	capability, policy  string
-	models, follows     string
-	cadence             Cadence
-	unlimited, backfill bool
-	enforcement         Enforcement
-	mode                Mode
-	thresholds          [MaxThresholds]uint16
-	carryMax            int64
-	carryDebt           bool
+	capability, policy   string
+	models, follows      string
+	cadence              Cadence
+	unlimited, backfill  bool
+	enforcement          Enforcement
+	mode                 Mode
+	thresholds           [MaxThresholds]uint16
+	carryMax             int64
+	carryDebt, guarantee bool
 }
 
 // newTermsKey returns the key of a's terms. ok is false if they are not shared.
 func newTermsKey(a *Assignment) (k termsKey, ok bool) {
-	if len(a.Scope) > 0 || len(a.Thresholds) > MaxThresholds {
+	if len(a.Scope) > 0 || len(a.Thresholds) > MaxThresholds || a.RestOf != 0 {
 		return k, false
 	}
 	k = termsKey{capability: a.Capability, policy: a.Policy, cadence: a.Cadence, unlimited: a.Unlimited, backfill: a.Backfill, enforcement: a.Enforcement, mode: a.Mode, carryMax: a.CarryMax, carryDebt: a.CarryDebt}
-	k.models, k.follows = a.Models.key(), a.Default
+	k.models, k.follows, k.guarantee = a.Models.key(), a.Default, a.Guarantee
 	for i, percent := range a.Thresholds {
 		k.thresholds[i] = uint16(percent)
 	}
@@ -166,7 +169,7 @@ func newTerms(a *Assignment) *Terms {
 	return &Terms{
 		Capability: a.Capability, Scope: a.Scope, Cadence: a.Cadence, Unlimited: a.Unlimited,
 		Enforcement: a.Enforcement, Mode: a.Mode, Thresholds: a.Thresholds, Backfill: a.Backfill, Policy: a.Policy,
-		CarryMax: a.CarryMax, CarryDebt: a.CarryDebt, Models: a.Models, Default: a.Default,
+		CarryMax: a.CarryMax, CarryDebt: a.CarryDebt, Models: a.Models, Default: a.Default, Guarantee: a.Guarantee, RestOf: a.RestOf,
 	}
 }
 
@@ -292,9 +295,12 @@ func (s *state) addAssignment(a *Assignment) *record {
 	r := s.records.place(a.Num)
 	s.set(r, a, of)
 	t.carved.replace(nil, a)
-	if a.Subject != "" {
+	switch {
+	case a.RestOf != 0:
+		t.keepRest(r)
+	case a.Subject != "":
 		t.hangValue(r, a.Subject)
-	} else {
+	default:
 		of.hang(r)
 	}
 	return r

@@ -56,8 +56,8 @@ func (t *txn) tell(b *cachedBudget) {
 		return
 	}
 	r := t.s.records.get(b.Key.Assignment)
-	if r == nil {
-		return // deleted by the same entry
+	if r == nil || r.terms.RestOf != 0 {
+		return // deleted by the same entry, or a rest, whose pool has the alerts
 	}
 	n := b.news(r.terms, b.peak, b.end, t.s.now)
 	b.peak, b.quiet, b.Heard = max(b.peak, b.Used), n.quiet, n.told

@@ -290,6 +290,9 @@ func (w *encoder) origin(a *fsm.Assignment) {
 	if a.Subject != "" {
 		w.stringField("subject", a.Subject)
 	}
+	if a.RestOf != 0 {
+		w.boolField("unallocated", true)
+	}
 	if a.Default != "" {
 		w.stringField("default", a.Default)
 	}

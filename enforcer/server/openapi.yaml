@@ -548,6 +548,7 @@ components:
           models: {type: array, items: {type: string}, description: The budget counts only these models.}
           subject: {type: string, description: 'The budget is for this value of a subject, as `end_user:u-17`.'}
           default: {type: string, description: The default that the budget comes from.}
+          unallocated: {type: boolean, description: The amounts are those of the unallocated rest of a budget that guarantees its allocations.}
 
     ChainRow:
       type: object

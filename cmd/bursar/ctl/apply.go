@@ -133,6 +133,8 @@ type assignmentSpec struct {
 	AlertThresholds []int       `yaml:"alert_thresholds" json:"alert_thresholds"`
 	Backfill        bool        `yaml:"backfill" json:"backfill"`
 	CarryOver       *carrySpec  `yaml:"carry_over" json:"carry_over"`
+
+	GuaranteeAllocations bool `yaml:"guarantee_allocations" json:"guarantee_allocations"`
 }
 
 // carrySpec says what a period carries over to the next.
@@ -439,7 +441,7 @@ func (spec *assignmentSpec) wire(ctx context.Context, s *Conn, line int) (client
 	return client.Assignment{
 		Entity: spec.Entity, Capability: spec.Capability, Limit: limit, Cadence: client.Cadence(spec.Cadence), CarryOver: carry,
 		Enforcement: spec.Enforcement, Mode: spec.Mode, Scope: spec.Scope, AlertThresholds: spec.AlertThresholds, Backfill: spec.Backfill,
-		Models: spec.Models, Subject: spec.Subject,
+		Models: spec.Models, Subject: spec.Subject, GuaranteeAllocations: spec.GuaranteeAllocations,
 	}, nil
 }
 

@@ -33,7 +33,12 @@ var assignmentColumns = []column[assignmentRow]{
 	{title: "UNIT", cell: func(r assignmentRow) string { return r.capability.Unit }},
 	{title: "EVERY", cell: func(r assignmentRow) string { return describeCadence(r.Cadence) }},
 	{title: "ENFORCEMENT", cell: func(r assignmentRow) string { return r.Enforcement }},
-	{title: "MODE", cell: func(r assignmentRow) string { return r.Mode }},
+	{title: "MODE", cell: func(r assignmentRow) string {
+		if r.GuaranteeAllocations {
+			return r.Mode + ", guarantees allocations"
+		}
+		return r.Mode
+	}},
 	{title: "SCOPE", cell: func(r assignmentRow) string { return strings.Join(r.Scope, ",") }},
 	{title: "ALERTS", cell: func(r assignmentRow) string { return describeThresholds(r.AlertThresholds) }},
 	{title: "POLICY", cell: func(r assignmentRow) string { return r.Policy }},
@@ -85,6 +90,8 @@ type assignmentSetCmd struct {
 	Backfill        bool     `help:"Count usage so far this period. Only for a new budget."`
 	CarryOver       string   `help:"Carry unused budget over to the next period, up to this amount." placeholder:"AMOUNT"`
 	Debt            bool     `help:"Deduct overage from the next period."`
+
+	GuaranteeAllocations bool `help:"Keep what is allocated from this budget for those allocations. Other calls share only the rest."`
 	AdminFlags
 }
 
@@ -122,7 +129,7 @@ func (c *assignmentSetCmd) assignment(limit *int64) client.Assignment {
 		enforcement = "soft"
 	}
 	return client.Assignment{
-		Entity: c.Entity, Capability: c.Capability, Limit: limit,
+		Entity: c.Entity, Capability: c.Capability, Limit: limit, GuaranteeAllocations: c.GuaranteeAllocations,
 		Cadence:     client.Cadence{Every: c.Every, Timezone: c.Timezone, Anchor: c.Anchor.orNil()},
 		Enforcement: enforcement, Mode: c.Mode, Scope: c.Scope, AlertThresholds: c.AlertThresholds, Backfill: c.Backfill,
 		Models: c.Models, Subject: string(c.Subject),

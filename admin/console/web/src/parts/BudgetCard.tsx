@@ -10,13 +10,14 @@ import { useNames } from "../api/names";
 import { useAccount, useChange, type Balance } from "../api/queries";
 import { between, fromNow, moment } from "../api/time";
 import { budgetName, noun } from "../api/words";
+import { place } from "../place";
 import { Amount } from "./Amount";
 import { Bar } from "./Bar";
 import { Boundary } from "./Boundary";
 import { Confirm, Held } from "./Confirm";
 import { SameBudget } from "./SameBudget";
 import { forecast } from "./forecast";
-import { Available, lacks, usePoolOf } from "./Pool";
+import { Available, Guarantee, lacks, usePoolOf } from "./Pool";
 import { RaiseForm, Raises } from "./RaiseForm";
 import { Failure } from "./Say";
 import { quote } from "./Same";
@@ -69,6 +70,7 @@ function BudgetDetails({ budget: b }: { budget: Balance }) {
           {may && !editing && !b.policy && <Button variant="subtle" size="compact-xs" ml={6} onClick={() => setEditing(true)} aria-label={`Change ${name}`}>Change</Button>}
         </dd></div>
       </dl>
+      {b.entity !== place.root && <Guarantee pool={b} />}
       <Raises budget={b} may={may} />
       {b.resets_at && <Text size="xs" c="dimmed">Resets {fromNow(b.resets_at)}, {moment(b.resets_at, zone)}</Text>}
       {editing && may && <LimitForm budget={b} close={() => setEditing(false)} />}

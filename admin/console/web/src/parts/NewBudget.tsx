@@ -1,7 +1,7 @@
 import { Button, Checkbox, Group, Modal, Stack, Text } from "@mantine/core";
 import { useState } from "react";
 import { To, useAddress } from "../address";
-import { parseAmount, typed } from "../api/amount";
+import { parseAmount, show, typed } from "../api/amount";
 import { api, take } from "../api/client";
 import { useMay } from "../api/me";
 import { useAccount, useChange, useMainCapability } from "../api/queries";
@@ -9,7 +9,8 @@ import { periodOf } from "../api/time";
 import { place } from "../place";
 import { blank, BudgetFields, budgetOf, type Draft } from "./BudgetFields";
 import { EntityField } from "./EntityField";
-import { Available, measures, usePools } from "./Pool";
+import { Name } from "./Name";
+import { Available, measures, useBudgetAbove, usePools } from "./Pool";
 import { flags, quote, Same } from "./Same";
 import { Failure } from "./Say";
 import { WhatIf } from "./WhatIf";
@@ -31,11 +32,15 @@ export function NewBudget({ entity: given, close }: { entity?: string; close: ()
   const most = pool && BigInt(pool.unallocated!) + BigInt(had?.limit ?? 0);
   const top = !!place.root && entity === place.root;
   const refused = top || (most !== undefined && limit !== undefined && limit > most);
-  const budget = { ...budgetOf(draft, zone), entity, backfill: wanted, alert_thresholds: [50, 80, 100] };
+  const above = useBudgetAbove(entity, draft.capability, draft.every, draft.models);
+  const [allocating, setAllocating] = useState(false);
+  const allocation = allocating && above ? { mode: "allocated" as const, cadence: above.cadence } : undefined;
+  const budget = { ...budgetOf(draft, zone), entity, backfill: wanted, alert_thresholds: [50, 80, 100], ...allocation };
+  const { timezone, anchor } = (typeof budget.cadence === "string" ? {} : budget.cadence) as { timezone?: string; anchor?: string };
   const body = { assignments: [budget] };
   const create = useChange((_: void, account) => take(api.PUT("/v1/accounts/{account}/assignments", { params: { path: { account } }, body })), () => set({ new: undefined, entity }, { replace: true }));
   const cli = `budget set ${quote(account)} ${quote(entity || "ENTITY")} ${draft.capability} ${limit === undefined ? "LIMIT" : typed(draft.capability, limit)}${flags({
-    every: draft.every, timezone: typeof budget.cadence !== "string" && zone, models: draft.models.join(), soft: draft.soft, backfill: budget.backfill, "alert-thresholds": "50,80,100",
+    every: draft.every, timezone: timezone !== "UTC" && timezone, anchor, mode: allocation?.mode, models: draft.models.join(), soft: draft.soft, backfill: budget.backfill, "alert-thresholds": "50,80,100",
   })}`;
   return (
     <Modal opened onClose={close} title="New budget" size="lg" closeButtonProps={{ "aria-label": "Close" }}>
@@ -44,6 +49,8 @@ export function NewBudget({ entity: given, close }: { entity?: string; close: ()
           <EntityField label="For" placeholder="A team, a project, a user, a key…" value={entity} onChange={setEntity} error={top && "Choose a team or user below it"} required data-autofocus={!given || undefined} />
           <BudgetFields value={draft} onChange={setDraft} autoFocus={!!given} />
           {pool && <Available pool={pool} most={most!} asked={limit} />}
+          {above && <Checkbox label={<>Allocate it from the budget of <Name id={above.entity} /></>} checked={allocating} onChange={(e) => setAllocating(e.currentTarget.checked)}
+            description={`${show(above.capability, above.unallocated ?? above.limit!)} is unallocated.${above.guarantee_allocations ? " Other calls cannot use an allocation up." : ""}`} />}
           <Checkbox label="Count usage so far this period" checked={wanted} onChange={(e) => setBackfill(e.currentTarget.checked)} />
           {entity && limit !== undefined && !draft.soft && draft.every !== "never" && <WhatIf of={{ entity, capability: draft.capability, cadence: budget.cadence, models: budget.models, limit }} />}
           <Failure error={create.error} />

@@ -1,11 +1,13 @@
-// In an embedded view, a budget below a pool is an allocation from it; admin/embed_pool.go has the rule.
-import { Text } from "@mantine/core";
+// Pools and their allocations. In an embedded view, a budget below a pool is always one; admin/embed_pool.go has the rule.
+import { Switch, Text } from "@mantine/core";
 import { show } from "../api/amount";
-import { useChain } from "../api/me";
-import type { Balance } from "../api/queries";
+import { api, take } from "../api/client";
+import { useChain, useMayBelow } from "../api/me";
+import { useChange, type Balance } from "../api/queries";
 import { periodOf } from "../api/time";
 import { budgetName } from "../api/words";
 import { place } from "../place";
+import { Failure } from "./Say";
 
 /** The pools above an entity, the nearest first, and the entity's own budgets. */
 export function usePools(entity: string | undefined) {
@@ -33,5 +35,34 @@ export function Available({ pool, most, asked }: { pool: Balance; most: bigint; 
 /** What the top of the view has left to allocate. */
 export function Unallocated() {
   const pools = usePools(place.root).own.filter((b) => b.unallocated != null);
-  return pools.map((b) => <Text key={b.assignment} size="sm" mb="xs">{budgetName(b)}: <b>{show(b.capability, b.unallocated!)}</b> of {show(b.capability, b.limit!)} unallocated</Text>);
+  return pools.map((b) => (
+    <div key={b.assignment} className="pool">
+      <Text size="sm">{budgetName(b)}: <b>{show(b.capability, b.unallocated!)}</b> of {show(b.capability, b.limit!)} unallocated</Text>
+      <Guarantee pool={b} />
+    </div>
+  ));
+}
+
+/** Says whether a pool keeps its allocations for those who have them, and lets whoever allocates change that. */
+export function Guarantee({ pool: b }: { pool: Balance }) {
+  const may = useMayBelow("assignment:write", b.entity);
+  const save = useChange((on: boolean, account) => take(api.PUT("/v1/accounts/{account}/assignments/{id}/guarantee", { params: { path: { account, id: b.assignment } }, body: { guarantee_allocations: on } })));
+  if (b.unallocated == null || b.enforcement !== "hard") return null;
+  const says = b.guarantee_allocations
+    ? `Calls without an allocation share the unallocated ${show(b.capability, b.unallocated)}, and have used ${show(b.capability, b.unallocated_used ?? 0)}.`
+    : "Allocations are only ceilings: calls without one can use up the whole budget.";
+  if (!may) return <Text size="xs" c="dimmed" my={6}>{says}</Text>;
+  return (
+    <>
+      <Switch size="xs" my={8} label="Guarantee allocations" description={says} checked={save.isPending ? save.variables : !!b.guarantee_allocations} onChange={(e) => save.mutate(e.currentTarget.checked)} />
+      <Failure error={save.error} />
+    </>
+  );
+}
+
+/** The nearest budget above an entity that a new one could be allocated from. An embedded view has no choice. */
+export function useBudgetAbove(entity: string, capability: string, every: string, models: string[]) {
+  const chain = useChain(place.root ? undefined : entity).data?.items ?? [];
+  const nearest = chain.slice(0, -1).reverse().flatMap((k) => k.budgets).find((b) => measures(b, capability, every, models) && !b.default && !b.policy);
+  return nearest?.limit == null ? undefined : nearest;
 }

@@ -1,0 +1,264 @@
+package fsm
+
+import (
+	"maps"
+	"slices"
+	"strings"
+)
+
+// A pool that guarantees its allocations has a rest: a hard assignment that the state machine keeps beside
+// it, and that only calls without one of the pool's allocations match. Nodes lease it like any other. In
+// each period
+//
+//	rest.Limit = pool.Limit − Σ allocation.Limit                 with raises and what was carried over
+//	rest.Used  = pool.Used − Σ min(allocation.Used, its Limit)   what no allocation covers; at least 0
+//
+// so the rest has room for what the pool has left, less what the allocations have left. With a pool of 100
+// that has used 30, and an allocation of 60 that has used 10, the rest has used 20 of 40.
+//
+// An entry that changes one of these limits, or which allocations there are, counts the rest anew at its
+// end. A charge updates it by its difference. All calls still match the pool, so its limit holds whatever
+// the rest says.
+//
+// A rest is in no entity's list of assignments and in no index by id, so lists do not show it. Its raises
+// mirror those of the pool and the allocations, so that nodes can derive its future periods.
+
+// restSuffix follows the pool's id in the id of its rest.
+const restSuffix = ":unallocated"
+
+// ConfiguredID returns the id under which users know the assignment: for a rest, its pool's.
+func (a *Assignment) ConfiguredID() string {
+	if a.RestOf == 0 {
+		return a.ID
+	}
+	return strings.TrimSuffix(a.ID, restSuffix)
+}
+
+// Divides reports whether an assignment with terms t is part of the same tree of pools and allocations as
+// one with terms o. A default's budget is part of none.
+func (t *Terms) Divides(o *Terms) bool {
+	return t.Capability == o.Capability && t.Cadence == o.Cadence && t.Policy == o.Policy && t.Default == "" && t.RestOf == 0 &&
+		slices.Equal(t.Scope, o.Scope) && slices.Equal(t.Models, o.Models)
+}
+
+// nearestAbove returns the assignment that one with these terms on an entity would be allocated from, or nil.
+func (tn *tenant) nearestAbove(e *treeNode, terms *Terms) *record {
+	for e = tn.entities[e.Parent]; e != nil; e = tn.entities[e.Parent] {
+		for r := range e.records() {
+			if r.terms.Divides(terms) {
+				return r
+			}
+		}
+	}
+	return nil
+}
+
+// poolOf returns the assignment that r is allocated from, or nil. An archived entity has given its part back.
+func (tn *tenant) poolOf(r *record) *record {
+	if r.terms.Mode != Allocated || r.of.Archived {
+		return nil
+	}
+	return tn.nearestAbove(r.of, r.terms)
+}
+
+func (tn *tenant) keepRest(r *record) {
+	if tn.rests == nil {
+		tn.rests = map[uint64]*record{}
+	}
+	tn.rests[r.terms.RestOf] = r
+}
+
+// Rest returns the rest of a pool, or nil if it does not guarantee its allocations.
+func (v *View) Rest(pool *Assignment) *Assignment {
+	if tn := v.s.accounts[pool.Account]; tn != nil && tn.rests[pool.Num] != nil {
+		return v.s.assignment(tn.rests[pool.Num])
+	}
+	return nil
+}
+
+// RestFor returns the rest of a pool if the calls of an entity match it, and otherwise nil.
+func (v *View) RestFor(pool *Assignment, entity string) *Assignment {
+	rest := v.Rest(pool)
+	if rest == nil {
+		return nil
+	}
+	tn := v.s.accounts[pool.Account]
+	for e := tn.entities[entity]; e != nil; e = tn.entities[e.Parent] {
+		for r := range e.records() {
+			if from := tn.poolOf(r); from != nil && from.num == pool.Num {
+				return nil
+			}
+		}
+	}
+	return rest
+}
+
+// recountLater notes that the entry has changed what the rest of a pool depends on.
+func (t *txn) recountLater(pool uint64) {
+	if t.changedPools == nil {
+		t.changedPools = map[uint64]bool{}
+	}
+	t.changedPools[pool] = true
+}
+
+// assignmentChanged notes the rests that depend on an assignment that is stored or about to be deleted: its
+// own, and that of the pool above it, whose allocations it may have, or stand between.
+func (t *txn) assignmentChanged(r *record) {
+	tn := t.s.accounts[r.account()]
+	if len(tn.rests) == 0 && !r.terms.Guarantee || r.terms.RestOf != 0 || r.value != nil {
+		return
+	}
+	if r.terms.Guarantee || tn.rests[r.num] != nil {
+		t.recountLater(r.num)
+	}
+	if above := tn.nearestAbove(r.of, r.terms); above != nil && above.terms.Guarantee {
+		t.recountLater(above.num)
+	}
+}
+
+// subtreeChanged notes the rests above and below an entity that is moved, archived or restored.
+func (t *txn) subtreeChanged(tn *tenant, entity string) {
+	v := View{s: t.s}
+	for pool, rest := range tn.rests {
+		if v.Within(tn.ID, entity, rest.of.ID) || v.Within(tn.ID, rest.of.ID, entity) {
+			t.recountLater(pool)
+		}
+	}
+}
+
+// recountRests makes, changes and deletes the rests that the entry has noted.
+func (t *txn) recountRests() {
+	if len(t.changedPools) == 0 {
+		return
+	}
+	type group struct {
+		tn    *tenant
+		meter meter
+	}
+	seen, allocations := map[group]bool{}, map[*record][]*record{} // by pool; only sums are taken, so their order is free
+	for _, num := range slices.Sorted(maps.Keys(t.changedPools)) {
+		pool := t.s.records.get(num)
+		if pool == nil {
+			continue // its rest has gone with it
+		}
+		tn := t.s.accounts[pool.account()]
+		if !pool.terms.Guarantee {
+			t.deleteRest(tn, num)
+			continue
+		}
+		if g := (group{tn, pool.terms.meter()}); !seen[g] {
+			seen[g] = true
+			for num := range tn.carved[g.meter] {
+				r := t.s.records.get(num)
+				from := tn.poolOf(r)
+				allocations[from] = append(allocations[from], r)
+			}
+		}
+		t.recountRest(tn, pool, allocations[pool])
+	}
+}
+
+func (t *txn) recountRest(tn *tenant, pool *record, allocations []*record) {
+	next := t.s.restTerms(pool, allocations)
+	if r := tn.rests[pool.num]; r == nil {
+		next.Num, next.BirthFrom, next.CreatedAt, next.UpdatedAt = t.nextAssignment(), t.s.now, t.s.now, t.s.now
+		t.materializeAhead(t.storeAssignment(next))
+	} else {
+		t.s.sprout(r)
+		t.materializeAhead(r) // what nodes may have derived from the old terms
+		next.Num, next.BirthFrom, next.CreatedAt, next.UpdatedAt = r.num, r.birthFrom(), r.created, t.s.now
+		t.storeAssignment(next)
+	}
+	t.s.sprout(pool)
+	for _, b := range t.budgetsOf(tn.rests[pool.num]) {
+		whole := t.materialize(pool, b.Key.Start)
+		limit, used := ceiling(pool.limit, whole.Raised, 0), whole.Used
+		for _, r := range allocations {
+			part, stored := t.s.peek(BudgetKey{Assignment: r.num, Start: b.Key.Start})
+			if !stored {
+				part.Limit = ceiling(r.limit, raisedIn(r.raises(), b.Key.Start), 0)
+			}
+			limit, used = max(0, limit-part.Limit), max(0, used-min(part.Used, part.Limit))
+		}
+		b.Raised, b.Carried, b.Open = limit-next.Limit, whole.Carried, whole.Open
+		b.adopt(next, t.roster)
+		t.charge(tn, b.Key, used-b.Used)
+	}
+}
+
+// restTerms returns the rest of a pool, without a number and times.
+func (s *state) restTerms(pool *record, allocations []*record) *Assignment {
+	p := s.assignment(pool)
+	rest := &Assignment{
+		ID: p.ID + restSuffix, Account: p.Account, Entity: p.Entity, Capability: p.Capability, Scope: p.Scope, Cadence: p.Cadence, Models: p.Models,
+		Limit: p.Limit, Enforcement: Hard, Mode: Cap, CarryMax: p.CarryMax, CarryDebt: p.CarryDebt, RestOf: p.Num,
+	}
+	steps := map[int64]int64{} // by time: how much the rest's limit falls then
+	addRaises := func(r *record, sign int64) {
+		raises := r.raises()
+		for i, g := range raises {
+			if !slices.ContainsFunc(raises[:i], func(o Raise) bool { return o.Until == g.Until }) {
+				steps[g.Until] += sign * (ceiling(r.limit, raisedIn(raises, g.Until-1), 0) - ceiling(r.limit, raisedIn(raises, g.Until), 0))
+			}
+		}
+	}
+	addRaises(pool, 1)
+	for _, r := range allocations {
+		rest.Limit = max(0, rest.Limit-r.limit)
+		addRaises(r, -1)
+	}
+	for _, until := range slices.Sorted(maps.Keys(steps)) {
+		rest.Raises = append(rest.Raises, Raise{Amount: steps[until], Until: until})
+	}
+	return rest
+}
+
+// deleteRest deletes the rest of a pool, if it has one.
+func (t *txn) deleteRest(tn *tenant, pool uint64) {
+	r := tn.rests[pool]
+	if r == nil {
+		return
+	}
+	t.changes.spender(tn.ID, Spender{Entity: r.of.ID})
+	t.deleteBudgets(r)
+	t.del(assignmentKey(r.num))
+	delete(t.s.oddIDs, r.num)
+	delete(tn.rests, pool)
+	t.s.records.remove(r.num)
+}
+
+// chargeRests charges each rest what a ledger line has charged its pool, and neither an allocation nor the
+// rest itself has covered: the overage of an allocation, or a call that began before its budgets changed.
+// The charges have been made. Only a correction can lower a rest.
+func (t *txn) chargeRests(tn *tenant, charges []Charge, correction bool) {
+	if len(tn.rests) == 0 {
+		return
+	}
+	owed := make([]Charge, 0, 4)
+	add := func(pool uint64, start, amount int64) {
+		rest := tn.rests[pool]
+		if rest == nil {
+			return
+		}
+		key := BudgetKey{Assignment: rest.num, Start: start}
+		if i := slices.IndexFunc(owed, func(c Charge) bool { return c.Budget == key }); i >= 0 {
+			owed[i].Amount = satAdd(owed[i].Amount, amount)
+		} else {
+			owed = append(owed, Charge{Budget: key, Amount: amount})
+		}
+	}
+	for _, c := range charges {
+		r := t.s.records.get(c.Budget.Assignment)
+		add(r.num, c.Budget.Start, c.Amount)
+		add(r.terms.RestOf, c.Budget.Start, -c.Amount)
+		if pool := tn.poolOf(r); pool != nil {
+			b := t.s.cached(c.Budget)
+			add(pool.num, c.Budget.Start, min(satSub(b.Used, c.Amount), b.Limit)-min(b.Used, b.Limit))
+		}
+	}
+	for _, c := range owed {
+		if c.Amount > 0 || c.Amount < 0 && correction {
+			t.charge(tn, c.Budget, c.Amount)
+		}
+	}
+}
