@@ -166,8 +166,8 @@ type BatchCharge struct {
 	Containers []string `json:"-"` // that the request names, so the response has not made them
 }
 
-// ChargeFor returns the event of a result, if it is billed. holds are the batch's. Its time is that of its hold, so it is charged
-// to the period that has room for it. It names no reservation, which would end with the first event.
+// ChargeFor returns the event of a result, if it is billed. holds are the batch's. It is a part of its hold, so it is charged
+// to the budgets and the period that have room for it, and does not end the hold.
 func (t *Transport) ChargeFor(b *Batch, holds []BatchHold, result provider.BatchResult, metadata map[string]string) (c BatchCharge, billed bool) {
 	if result.Response == nil {
 		return c, false
@@ -190,6 +190,9 @@ func (t *Transport) chargeFor(b *Batch, holds []BatchHold, digest string, metada
 	}
 	g := &Governed{t: t, request: r, said: kind.Said, asked: b.Caller, route: b.Route, at: holds[kind.Hold].At}
 	g.asked.Subjects, g.route.Model, g.event.Metadata = kind.Subjects, r.Model, metadata
+	if id := holds[kind.Hold].Reservation; id != "" {
+		g.event.Reservation = id + "/part"
+	}
 	g.main = g.mainPart()
 	g.guess = guess{inputRatio: inputReserve, measures: measures{kind.Pieces, kind.Tokens}}
 	g.event = g.held(b.ID + "-" + digest)

@@ -1,15 +1,12 @@
 package enforcer
 
-import (
-	"encoding/binary"
-	"slices"
-)
+import "encoding/binary"
 
 // chain is where in the tree a reservation was granted. Its growths and its event concern these entities,
 // wherever they have moved since.
 //
 //	newest    u64: the highest number of an assignment that the call has met
-//	entities  flags u8 | id u8+bytes, for each; ancestors follow the entity that the call names
+//	entities  flags u8 | id u8+bytes, for each; all its ancestors follow each entity that the call names
 //
 // Assignments are numbered as they are made. So one with a higher number than newest came after the call, and
 // has no room set aside for it.
@@ -37,8 +34,6 @@ func (sc *scratch) pinChain() chain {
 		var flags byte
 		if len(named) > 0 && named[0] == i {
 			flags, named = chainNamed, named[1:]
-		} else if len(sc.named) > 1 && slices.ContainsFunc(sc.path[:i], func(o *compiled) bool { return o.id == at.id }) {
-			continue
 		}
 		if at.isChild() {
 			flags |= chainChild

@@ -14,7 +14,8 @@
 //	key.go, limit.go          which API key it shows; what its rate limits say
 //	guard.go, limiter.go      the policies of a level, and their rate limits
 //	owner.go                  whose the call is: members' keys and child keys
-//	plan.go, match.go, allocation.go         the entity's levels, and the assignments that the call charges
+//	plan.go, match.go         the entity's levels, and the assignments that the call charges
+//	allocation.go             whether a call has an allocation from a pool
 //	lookup.go                 finding a name without a lock
 //	defaults.go, values.go    default budgets at a spender's first call; the levels of subjects
 //	derived.go                what a call uses of a capability that is derived from cost

@@ -20,6 +20,10 @@ import (
 // reservation, if a budget was charged for that: entity, subject, member or model.
 const MetadataUnreserved = "bursar.unreserved"
 
+// partSuffix follows a reservation's id in an event that is one of several, such as a batch's results. The
+// reservation decides what the event charges, and stays live: nothing else reads the name as an id.
+const partSuffix = "/part"
+
 // reservedLevels says which levels of an event are those of its reservation.
 type reservedLevels struct {
 	count  [2]int // of scratch.values and of scratch.path, from their beginnings
@@ -30,7 +34,7 @@ type reservedLevels struct {
 // reservedCall reads the call whose reservation an event names, and returns when it was admitted. ok is false if
 // this node knows of none: the reservation has ended, or is on another node's leases.
 func (e *Enforcer) reservedCall(ev *fsm.Event, c *Call) (at int64, ok bool) {
-	id, ok := hold.ParseID([]byte(ev.Reservation))
+	id, ok := hold.ParseID([]byte(strings.TrimSuffix(ev.Reservation, partSuffix)))
 	if !ok || !e.keepsSubjects() {
 		return 0, false
 	}

@@ -643,7 +643,7 @@ components:
           type: string
           minLength: 1
           maxLength: ${idBytes}
-          description: The reservation to settle. The usage is charged and the rest is freed. If it has expired, the usage is still charged.
+          description: The reservation to settle. The usage is charged and the rest is freed. If it has expired, the usage is still charged. With `/part` after the id, the event is charged to the reservation's budgets and periods, and the reservation keeps all that it holds.
         metadata:
           type: object
           maxProperties: ${metadataPairs}

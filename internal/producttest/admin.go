@@ -17,7 +17,9 @@ func budgetOf(entity, metric string, s step) oracle.Budget {
 }
 
 func termsOf(limit string, s step) oracle.Terms {
-	return oracle.Terms{Limit: number(limit), Soft: s.has("soft"), CarryMax: s.number("carry", 0), Debt: s.has("debt"), Allocated: s.has("allocated")}
+	return oracle.Terms{
+		Limit: number(limit), Soft: s.has("soft"), CarryMax: s.number("carry", 0), Debt: s.has("debt"), Allocated: s.has("allocated"), Guarantee: s.has("guarantee"),
+	}
 }
 
 // budgetBody returns the fields that budgets, defaults and keys share.
@@ -64,6 +66,9 @@ func (t *tenant) putBudget(s step) {
 	}
 	if terms.Allocated {
 		body["mode"] = "allocated"
+	}
+	if terms.Guarantee {
+		body["guarantee_allocations"] = true
 	}
 	t.change(http.MethodPut, "/assignments", object{"assignments": []object{body}}, func(setup oracle.Setup) { setup.Written[b] = terms })
 }

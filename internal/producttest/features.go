@@ -72,7 +72,6 @@ var features = []feature{
 	}},
 	{name: "batches", percent: 20, calls: true, weight: 3, act: func(g *generator) {
 		if g.chance(60) {
-			g.batched = true
 			s := newStep("batch", g.name("b"), g.key(), pick(g, "large", "small"))
 			g.running = append(g.running, g.add(s.set("times", pick(g, 1, 2, 4)).set("gateway", pick(g, gatewayNames...))))
 		} else if b, ok := take(g, &g.running); ok {
@@ -138,10 +137,14 @@ var features = []feature{
 	{name: "soft limits", percent: 10, verbs: []string{"budget", "default"}, vary: sometimes(40, "soft", "")},
 	{name: "several entities", percent: 15, verbs: callVerbs, vary: sometimes(50, "also", "app", "lee")},
 	{name: "scopes", percent: 10, verbs: []string{"budget"}, vary: sometimes(40, "scope", "app", "lee")},
-	{name: "allocations", percent: 15, setUp: func(g *generator) {
-		pool := g.add(newStep("budget", oracle.Root, g.metric, g.amount(g.metric, 6, 10)))
-		g.budgets = append(g.budgets, pool, g.addAsIs(about(pool, "budget", g.amount(g.metric, 2, 4)).set("allocated", "")))
-		g.budgets[len(g.budgets)-1].args[0] = pick(g, "web", "app", "kim")
+	{name: "allocations", percent: 10, setUp: func(g *generator) { g.allocate(g.budgetOfRoot()) }},
+	{name: "guaranteed allocations", percent: 20, setUp: func(g *generator) { g.allocate(g.budgetOfRoot().set("guarantee", "")) }, weight: 1, act: func(g *generator) {
+		if g.chance(30) {
+			s := g.pool.clone()
+			delete(s.options, "guarantee")
+			sometimes(60, "guarantee", "")(g, s)
+			g.addAsIs(s)
+		}
 	}},
 	{name: "defaults", percent: 25, setUp: defaultFor("user", "project", "key"), weight: 1, act: defaultFor("user", "key")},
 	subject("end_user"),
@@ -158,12 +161,7 @@ var features = []feature{
 
 	// Changes while calls run.
 	{name: "moves", percent: 25, weight: 2, act: func(g *generator) {
-		s := pick(g, newStep("move", "kim", "app"), newStep("move", "kim", "web"), newStep("move", "max", "web"), newStep("move", "web", "app"))
-		// A known fault of the product is left out: a batch's results name no reservation, so after a move they are charged
-		// to the new ancestors, where nothing was reserved. A script cannot tell when a gateway has collected them.
-		if !g.batched {
-			g.add(s)
-		}
+		g.add(pick(g, newStep("move", "kim", "app"), newStep("move", "kim", "web"), newStep("move", "max", "web"), newStep("move", "web", "app")))
 	}},
 	{name: "changed limits", percent: 25, weight: 2, act: func(g *generator) {
 		s := pick(g, g.budgets...).clone()

@@ -25,9 +25,9 @@ type generator struct {
 	keys     []string
 	children []string
 	budgets  []step
+	pool     step   // the budget that allocations are taken from
 	reserved []step // that have not ended
 	running  []step // batches
-	batched  bool   // it has submitted one
 }
 
 // Generate returns the script of a seed.
@@ -142,6 +142,21 @@ func (g *generator) budget() step {
 }
 
 func (g *generator) addBudget(s step) { g.budgets = append(g.budgets, g.add(s)) }
+
+func (g *generator) budgetOfRoot() step {
+	return newStep("budget", oracle.Root, g.metric, g.amount(g.metric, 6, 10))
+}
+
+// allocate adds a pool, and one or two allocations from it.
+func (g *generator) allocate(pool step) {
+	g.pool = g.add(pool)
+	g.budgets = append(g.budgets, pool)
+	for range pick(g, 1, 1, 2) {
+		s := about(pool, "budget", g.amount(g.metric, 2, 4)).set("allocated", "")
+		s.args[0] = pick(g, "web", "app", "app", "kim", "lee")
+		g.budgets = append(g.budgets, g.addAsIs(s))
+	}
+}
 
 // about returns a step about the budget of another step.
 func about(budget step, verb string, args ...any) step {

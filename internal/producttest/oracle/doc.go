@@ -12,5 +12,6 @@
 //	ledger.go     the ledger equals the bills; lines charge the right budgets; balances equal the charges
 //	limit.go      the least and the most that a limit can have been, with raises and carry-over
 //	overspend.go  no grant passes a hard limit
+//	guarantee.go  no call without an allocation takes what allocations have left
 //	refusal.go    each refusal is true
 package oracle

@@ -59,6 +59,9 @@ func (j *judge) checkLimits() {
 				j.report(Overspend, "%v has allowed %d by %v, and its hard limit is at most %d", p, spent, last.To, limit)
 				break
 			}
+			if !j.checkGuarantee(p, t, last) {
+				break
+			}
 		}
 	}
 }

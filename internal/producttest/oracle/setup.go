@@ -30,6 +30,7 @@ type Terms struct {
 	CarryMax  int64
 	Debt      bool
 	Allocated bool
+	Guarantee bool // of the allocations from it
 }
 
 // Default gives a budget to each entity of a type, or to each value of a subject, below an entity.
