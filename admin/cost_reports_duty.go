@@ -11,6 +11,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/costreport"
 	"github.com/bursar-dev/bursar/internal/modelname"
+	"github.com/bursar-dev/bursar/internal/pause"
 )
 
 // costReportsPoll is how often the leader looks for a run that is due.
@@ -27,19 +28,10 @@ type CostReports struct {
 
 // Run implements cluster.Config.Duties.
 func (c CostReports) Run(ctx context.Context, propose func(context.Context, fsm.Body) error) {
-	tick := time.NewTicker(costReportsPoll)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-			if err := c.runDue(ctx, time.Now(), propose); err != nil && ctx.Err() == nil {
-				c.Log.Warn("a reconciliation was not recorded", "error", err)
-				tick.Reset(10 * costReportsPoll) // each try calls the provider again
-			} else {
-				tick.Reset(costReportsPoll)
-			}
+	for pause.ForTick(ctx, costReportsPoll) {
+		if err := c.runDue(ctx, time.Now(), propose); err != nil && ctx.Err() == nil {
+			c.Log.Warn("a reconciliation was not recorded", "error", err)
+			pause.For(ctx, 10*costReportsPoll) // each try calls the provider again
 		}
 	}
 }

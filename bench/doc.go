@@ -38,6 +38,7 @@
 //	load_report.go   text and JSON; diff.go: two reports; html.go, plot.go: a page with curves
 //	generator*.go    what the generator used; machine_*.go: what everybody used
 //	scale*.go        what a node costs with a million entities; process_*.go: memory and processor time of it
+//	idle.go          what nodes cost while nothing calls them
 //	overload.go      more than a cluster can do
 //	scenes.go        checks while something else goes on in the cluster
 //	gateway*.go      what a gateway adds to a call

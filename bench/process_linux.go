@@ -49,3 +49,34 @@ func processCPU(pid int) time.Duration {
 	s, _ := strconv.ParseInt(f[system], 10, 64)
 	return time.Duration(u+s) * clockTick
 }
+
+// threadActivity returns what each thread of a process has used, by thread ID. The scheduler's statistics
+// count nanoseconds, while processCPU is too coarse for an idle process.
+func threadActivity(pid int) (map[string]activity, error) {
+	dir := fmt.Sprintf("/proc/%d/task/", pid)
+	threads, err := os.ReadDir(dir)
+	if err != nil {
+		return nil, err
+	}
+	all := make(map[string]activity)
+	for _, thread := range threads {
+		times, err := os.ReadFile(dir + thread.Name() + "/schedstat")
+		status, statusErr := os.ReadFile(dir + thread.Name() + "/status")
+		if err != nil || statusErr != nil {
+			continue // it has ended
+		}
+		var a activity
+		_, switches, _ := strings.Cut(string(status), "\nvoluntary_ctxt_switches:")
+		if _, err := fmt.Sscan(string(times), &a.cpu); err != nil {
+			return nil, fmt.Errorf("reading %s%s/schedstat: %w", dir, thread.Name(), err)
+		}
+		if _, err := fmt.Sscan(switches, &a.wakeUps); err != nil {
+			return nil, fmt.Errorf("reading %s%s/status: %w", dir, thread.Name(), err)
+		}
+		all[thread.Name()] = a
+	}
+	if len(all) == 0 {
+		return nil, fmt.Errorf("no thread in %s has scheduler statistics", dir)
+	}
+	return all, nil
+}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/bursar-dev/bursar/cluster/peer"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/pause"
 )
 
 // boots is what a leader knows, in its term, of which nodes are alive. No other node has it. A new
@@ -116,11 +117,9 @@ func (s *boots) all(now time.Time) []heardOf {
 // watchBoots declares nodes dead that have been silent for DeadAfter. The leader itself counts as
 // alive without a boot.
 func (l *leadership) watchBoots() {
-	tick := time.NewTicker(leaderTick)
-	defer tick.Stop()
 	for {
 		select {
-		case <-tick.C:
+		case <-pause.Tick(leaderTick):
 		case <-l.ctx.Done():
 			return
 		}

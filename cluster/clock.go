@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/pause"
 )
 
 // The hazard: the log's time is the highest that any leader has stamped, and a node finds the present
@@ -163,12 +164,12 @@ func (n *Node) readClocks(ctx context.Context) {
 func (n *Node) watchClocks() {
 	for {
 		n.readClocks(n.ctx)
-		pause := clockEvery
+		every := clockEvery
 		if errors.Is(n.CheckClock(time.Now()), ErrClockUnknown) {
-			pause = clockSoon
+			every = clockSoon
 		}
 		select {
-		case <-time.After(pause):
+		case <-pause.Tick(every):
 		case <-n.ctx.Done():
 			return
 		}
@@ -195,11 +196,9 @@ func (n *Node) clockAgrees(ctx context.Context, name string) bool {
 // watchOwnClock hands leadership on while this node's clock is wrong. The node may still win an election:
 // its log may be the longest, and nobody else could lead before having that.
 func (l *leadership) watchOwnClock() {
-	tick := time.NewTicker(leaderTick)
-	defer tick.Stop()
 	for {
 		select {
-		case <-tick.C:
+		case <-pause.Tick(leaderTick):
 		case <-l.ctx.Done():
 			return
 		}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/pause"
 )
 
 // commitEvery bounds how long applied entries are only in raft's log and in memory. If few events
@@ -22,11 +23,9 @@ func (n *Node) watchFailure() {
 
 // watchStore commits what was applied to the state's store, now and then.
 func (n *Node) watchStore() {
-	tick := time.NewTicker(commitEvery)
-	defer tick.Stop()
 	for {
 		select {
-		case <-tick.C:
+		case <-pause.Tick(commitEvery):
 			if err := n.machine.Commit(); err != nil {
 				if !errors.Is(err, fsm.ErrClosed) {
 					n.fail(err)

@@ -32,8 +32,12 @@ type confirmations struct {
 
 // AppendEntries implements raft.Transport. Every heartbeat is sent through it.
 func (t *noticeTransport) AppendEntries(id raft.ServerID, at raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+	if isHeartbeat(req) {
+		t.pacer.wait(id)
+	}
 	number := t.confirmed.sent.Add(1)
 	err := t.NetworkTransport.AppendEntries(id, at, req, resp)
+	t.parking.heartbeat(id, err == nil && resp.Success)
 	if err == nil && resp.Success {
 		t.confirmed.note(id, req.Term, number)
 		t.held.accepted(id, req)
@@ -108,6 +112,7 @@ func (c *confirmations) majority(servers []raft.Server, leader raft.ServerID, te
 func (l *leadership) confirm() error {
 	n, confirmed := l.n, &l.n.raft.transport.confirmed
 	asked := confirmed.sent.Load()
+	defer n.raft.transport.pacer.hurry()()
 	recheck := time.NewTicker(confirmRecheck)
 	defer recheck.Stop()
 	err := l.askRaft(recheck.C)

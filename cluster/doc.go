@@ -22,6 +22,7 @@
 //	seal.go       checksums in raft's stores             bolt_check.go  the pages of a bbolt file
 //	raft_log.go   warnings of raft that are normal       committer.go  the state's store, committed now and then
 //	log_size.go   a bound on the size of the log         snapshot_seam.go  requests that a snapshot covers
+//	parking.go    no empty requests while idle           heartbeat_pace.go  heartbeats on a shared tick
 //	snapshot_tail.go  old entries below a received snapshot
 //	log_hold.go   entries kept for a follower that gets a snapshot
 //	log_format.go  logs of a newer program, and of the first release

@@ -16,6 +16,7 @@ import (
 	"github.com/hashicorp/memberlist"
 	"github.com/vmihailenco/msgpack/v5"
 
+	"github.com/bursar-dev/bursar/internal/pause"
 	"github.com/bursar-dev/bursar/internal/unpack"
 )
 
@@ -120,8 +121,6 @@ func decodeMeta(b []byte) (m gossipMeta, err error) {
 // rejoinLoop keeps contact until ctx ends.
 func (g *gossip) rejoinLoop(ctx context.Context) {
 	var lastJoin time.Time
-	tick := time.NewTicker(metaEvery)
-	defer tick.Stop()
 	for {
 		if time.Since(lastJoin) >= rejoinEvery || g.list.NumMembers() < 2 {
 			lastJoin = time.Now()
@@ -129,7 +128,7 @@ func (g *gossip) rejoinLoop(ctx context.Context) {
 		}
 		g.updateMeta()
 		select {
-		case <-tick.C:
+		case <-pause.Tick(metaEvery):
 		case <-ctx.Done():
 			return
 		}

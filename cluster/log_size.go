@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/bursar-dev/bursar/internal/pause"
 )
 
 // The hazard: raft counts entries, and ours have from 50 bytes to some hundred thousand. If only
@@ -46,11 +48,9 @@ func trailing(entries, bytes, limit int64, most uint64) uint64 {
 
 // watchLogSize bounds the size of raft's log.
 func (n *Node) watchLogSize() {
-	tick := time.NewTicker(logSizeEvery)
-	defer tick.Stop()
 	for {
 		select {
-		case <-tick.C:
+		case <-pause.Tick(logSizeEvery):
 			n.trimLog()
 		case <-n.ctx.Done():
 			return

@@ -25,6 +25,8 @@ type noticeTransport struct {
 	*raft.NetworkTransport
 	raft      atomic.Pointer[raft.Raft] // nil until raft has started
 	confirmed confirmations
+	parking   parking
+	pacer     heartbeatPacer
 	held      *heldLog
 
 	mu        sync.Mutex
@@ -70,6 +72,9 @@ func (t *noticeTransport) AppendEntriesPipeline(id raft.ServerID, addr raft.Serv
 	counted := &confirmingPipeline{AppendPipeline: inner, to: id, confirmed: &t.confirmed, held: t.held}
 	p := newNoticePipeline(counted, t.committedIn)
 	p.answered = counted.answered
+	p.park = func(req *raft.AppendEntriesRequest) {
+		t.parking.park(id, req.PrevLogEntry, func() bool { return t.committedIn(req.Term) != 0 })
+	}
 	t.mu.Lock()
 	t.pipelines[p] = struct{}{}
 	t.mu.Unlock()
@@ -92,6 +97,7 @@ type noticePipeline struct {
 	once        sync.Once
 	closed      func() // called once, by Close
 	answered    func(raft.AppendFuture)
+	park        func(*raft.AppendEntriesRequest) // may delay a request that tells nothing
 
 	unanswered atomic.Int32
 	over       atomic.Bool // a request has failed or was refused, so raft will close the pipeline
@@ -103,6 +109,7 @@ type noticePipeline struct {
 func newNoticePipeline(inner raft.AppendPipeline, committedIn func(uint64) uint64) *noticePipeline {
 	p := &noticePipeline{
 		AppendPipeline: inner, committedIn: committedIn, closed: func() {}, answered: func(raft.AppendFuture) {},
+		park:    func(*raft.AppendEntriesRequest) {},
 		answers: make(chan raft.AppendFuture), wake: make(chan struct{}, 1), turn: make(chan struct{}, 1), done: make(chan struct{}),
 	}
 	go p.forward()
@@ -112,9 +119,20 @@ func newNoticePipeline(inner raft.AppendPipeline, committedIn func(uint64) uint6
 
 // AppendEntries implements raft.AppendPipeline.
 func (p *noticePipeline) AppendEntries(req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
+	if len(req.Entries) == 0 && p.knows(req) {
+		p.park(req)
+	}
 	p.turn <- struct{}{}
 	defer func() { <-p.turn }()
 	return p.send(req, resp)
+}
+
+// knows reports whether the follower has confirmed that it has the entries before req, all of them committed.
+func (p *noticePipeline) knows(req *raft.AppendEntriesRequest) bool {
+	p.turn <- struct{}{}
+	defer func() { <-p.turn }()
+	return p.last != nil && p.unanswered.Load() == 0 && !p.over.Load() &&
+		p.last.PrevLogEntry == req.PrevLogEntry && p.last.LeaderCommitIndex == req.PrevLogEntry
 }
 
 // send passes a request on. The caller holds turn.

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/bursar-dev/bursar/internal/pause"
 )
 
 // catchUpWithin is how soon a node without a vote must have applied what is committed now, to count
@@ -16,11 +18,9 @@ const catchUpWithin = time.Second
 // So a new leader finishes what the last one has begun. Removed nodes leave the configuration, and
 // nodes that have caught up get a vote.
 func (l *leadership) watchMembership() {
-	tick := time.NewTicker(leaderTick)
-	defer tick.Stop()
 	for {
 		select {
-		case <-tick.C:
+		case <-pause.Tick(leaderTick):
 		case <-l.ctx.Done():
 			return
 		}

@@ -82,6 +82,8 @@ func newRaft(c *Config, log hclog.Logger, t *peer.Port, dir *directory, m *fsm.M
 		Timeout:                 raftIOTimeout,
 		MsgpackUseNewTimeFormat: true,
 	}))
+	nt.parking.init(c.HeartbeatTimeout)
+	nt.pacer.init(c.HeartbeatTimeout)
 	sm.committed = nt.committed
 	held := snapshots.held
 	held.leads = func() bool { r := nt.raft.Load(); return r != nil && r.State() == raft.Leader }
@@ -91,11 +93,12 @@ func newRaft(c *Config, log hclog.Logger, t *peer.Port, dir *directory, m *fsm.M
 	joined := new(joinPoint)
 	joined.set(at)
 	transport := newHeartbeatTransport(nt, snapshots.local.Load, joined)
-	r, err := raft.NewRaft(raftConfig(c, log, notify), sm, joinedLog{held, joined}, stores, snapshots, transport)
+	r, err := raft.NewRaft(raftConfig(c, log, notify), sm, joinedLog{releasingLog{held, &nt.parking}, joined}, stores, snapshots, transport)
 	if err != nil {
 		transport.Close()
 		return nil, fmt.Errorf("start raft: %w", err)
 	}
+	r.RegisterObserver(nt.roleObserver())
 	nt.raft.Store(r)
 	return &raftNode{Raft: r, transport: nt, stores: stores, snapshots: snapshots, notify: notify, joined: joined}, nil
 }

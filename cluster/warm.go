@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/cluster/peer"
+	"github.com/bursar-dev/bursar/internal/pause"
 )
 
 // warmEvery is how often a node looks whether it has the connections that checks need.
@@ -13,11 +14,9 @@ const warmEvery = time.Second
 // no other node, so minutes may pass until one does. Without this, that one would wait for a dial and
 // two handshakes, and with it all that come at the same moment.
 func (n *Node) keepWarm() {
-	tick := time.NewTicker(warmEvery)
-	defer tick.Stop()
 	for {
 		select {
-		case <-tick.C:
+		case <-pause.Tick(warmEvery):
 		case <-n.ctx.Done():
 			return
 		}

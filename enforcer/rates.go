@@ -47,15 +47,14 @@ func (r *rates) at(t time.Time) int64 { return t.Sub(r.began).Milliseconds() }
 
 // run sends reports until ctx ends.
 func (r *rates) run(ctx context.Context) {
-	ticker := time.NewTicker(rate.Tick * time.Millisecond)
-	defer ticker.Stop()
-	for {
+	const every = rate.Tick * time.Millisecond
+	for next := pause.Tick(every); ; {
 		tick := false
 		select {
 		case <-ctx.Done():
 			return
-		case <-ticker.C:
-			tick = true
+		case <-next:
+			next, tick = pause.Tick(every), true
 		case <-r.wake:
 		}
 		for again := true; again; tick = false {

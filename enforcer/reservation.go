@@ -268,6 +268,20 @@ func (t *table) overdue(now int64, f func(sh *tableShard, r *reservation)) {
 	}
 }
 
+// empty reports whether the table has no reservation.
+func (t *table) empty() bool {
+	for i := range t.shards {
+		sh := &t.shards[i]
+		sh.mu.Lock()
+		held := len(sh.byID)
+		sh.mu.Unlock()
+		if held > 0 {
+			return false
+		}
+	}
+	return true
+}
+
 // each calls f for every reservation, under its lock.
 func (t *table) each(f func(sh *tableShard, r *reservation)) {
 	for i := range t.shards {

@@ -18,14 +18,13 @@ func (s *shipper) run(ctx context.Context) {
 	var parts sync.WaitGroup
 	defer parts.Wait()
 	parts.Go(func() { s.runEarly(ctx) })
-	tick := time.NewTicker(shipTick)
-	defer tick.Stop()
 	diskDue := time.Now()
-	for {
+	for next := pause.Tick(shipTick); ; {
 		select {
 		case <-ctx.Done():
 			return
-		case <-tick.C:
+		case <-next:
+			next = pause.Tick(shipTick)
 			if now := time.Now(); now.After(diskDue) {
 				diskDue = now.Add(diskCheckPeriod)
 				s.checkDisk()

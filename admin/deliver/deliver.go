@@ -13,9 +13,11 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/client/outbound"
+	"github.com/bursar-dev/bursar/cluster/duty"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/notice"
 	"github.com/bursar-dev/bursar/internal/mail"
+	"github.com/bursar-dev/bursar/internal/pause"
 )
 
 // Config configures a Deliverer.
@@ -97,17 +99,27 @@ func (d *Deliverer) Run(ctx context.Context, propose func(context.Context, fsm.B
 	}
 	r.work.Go(r.record)
 	defer r.work.Wait()
-	tick := time.NewTicker(lookEvery)
-	defer tick.Stop()
 	for {
-		r.look()
+		index, _ := d.Machine.Applied()
+		if r.look(); !r.dueSoon() {
+			duty.AwaitEntry(ctx, d.Machine, index)
+		}
 		select {
-		case <-tick.C:
+		case <-pause.Tick(lookEvery):
 		case <-r.freed:
 		case <-ctx.Done():
 			return
 		}
 	}
+}
+
+// dueSoon reports whether a delivery is due, or will be within duty.Horizon.
+func (r *run) dueSoon() (soon bool) {
+	r.Machine.View(func(v *fsm.View) {
+		now := max(time.Now().UnixMilli(), v.Now())
+		notice.Of(v).Due(now+duty.Horizon.Milliseconds(), func(*notice.Channel, []*notice.Delivery) { soon = true })
+	})
+	return soon
 }
 
 // look starts an attempt of each delivery that is due and has a place.

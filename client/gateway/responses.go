@@ -37,6 +37,7 @@ type responses struct {
 	log    *slog.Logger
 	stop   context.CancelFunc
 	done   sync.WaitGroup
+	noted  chan struct{} // capacity 1: there are unsent responses
 
 	mu     sync.Mutex
 	unsent map[responseKey]client.StoredResponse
@@ -44,13 +45,30 @@ type responses struct {
 
 func newResponses(c *client.Client, log *slog.Logger) *responses {
 	ctx, stop := context.WithCancel(context.Background())
-	rs := &responses{client: c, log: log, stop: stop, unsent: map[responseKey]client.StoredResponse{}}
+	rs := &responses{client: c, log: log, stop: stop, noted: make(chan struct{}, 1), unsent: map[responseKey]client.StoredResponse{}}
 	rs.done.Go(func() {
-		for tick := time.Tick(sendEvery); ctx.Err() == nil; <-tick {
-			_ = rs.send(ctx) // the next turn tries again
+		for sent := time.Now(); ; {
+			select {
+			case <-rs.noted:
+			case <-ctx.Done():
+				return
+			}
+			time.Sleep(sendEvery - time.Since(sent)) // responses that end meanwhile share the request
+			sent = time.Now()
+			if rs.send(ctx) != nil {
+				rs.wake()
+			}
 		}
 	})
 	return rs
+}
+
+// wake has the unsent responses sent soon.
+func (rs *responses) wake() {
+	select {
+	case rs.noted <- struct{}{}:
+	default:
+	}
 }
 
 // made notes a response. The provider chooses its id, so one that the cluster would refuse is left out.
@@ -59,6 +77,7 @@ func (rs *responses) made(r client.StoredResponse) {
 	defer rs.mu.Unlock()
 	if len(rs.unsent) < maxUnsent && r.ID != "" && plain(r.ID) && plain(r.Provider) && plain(r.Model) {
 		rs.unsent[keyOfObject(r)] = r
+		rs.wake()
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/internal/pause"
 )
 
 const (
@@ -23,11 +24,9 @@ type Children struct {
 
 // Run implements cluster.Config.Duties.
 func (c Children) Run(ctx context.Context, propose func(context.Context, fsm.Body) error) {
-	tick := time.NewTicker(childrenPoll)
-	defer tick.Stop()
 	for {
 		select {
-		case <-tick.C:
+		case <-pause.Tick(childrenPoll):
 		case <-ctx.Done():
 			return
 		}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/pause"
 )
 
 const (
@@ -26,13 +27,11 @@ func (d Defaults) Run(ctx context.Context, propose func(context.Context, fsm.Bod
 	if d.Wall == nil {
 		d.Wall = time.Time.UnixMilli
 	}
-	tick := time.NewTicker(defaultsPoll)
-	defer tick.Stop()
 	var done map[string]uint64 // by account: the change up to which it is tidy
 	var began time.Time
 	for {
 		select {
-		case <-tick.C:
+		case <-pause.Tick(defaultsPoll):
 		case <-ctx.Done():
 			return
 		}

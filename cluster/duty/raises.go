@@ -6,9 +6,10 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/pause"
 )
 
-// raisesPoll is how often a leader checks whether a raise is over.
+// raisesPoll is how often a leader checks whether a raise is over, while the log grows or one ends soon.
 const raisesPoll = 100 * time.Millisecond
 
 // Raises ends raises whose time has come. Any log entry does that, so this matters only while no
@@ -24,16 +25,16 @@ func (r Raises) Run(ctx context.Context, propose func(context.Context, fsm.Body)
 	if r.Wall == nil {
 		r.Wall = time.Time.UnixMilli
 	}
-	tick := time.NewTicker(raisesPoll)
-	defer tick.Stop()
-	for {
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return
+	for pause.ForTick(ctx, raisesPoll) {
+		index, _ := r.Machine.Applied()
+		due, soon := false, false
+		r.Machine.View(func(v *fsm.View) {
+			now := r.Wall(time.Now())
+			due, soon = v.RaisesDue(now), v.RaisesDue(now+Horizon.Milliseconds())
+		})
+		if !soon {
+			AwaitEntry(ctx, r.Machine, index)
 		}
-		due := false
-		r.Machine.View(func(v *fsm.View) { due = v.RaisesDue(r.Wall(time.Now())) })
 		if !due {
 			continue
 		}

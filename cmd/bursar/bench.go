@@ -27,6 +27,7 @@ type benchCmd struct {
 	Proxy    benchProxyCmd    `cmd:"" hidden:"" help:"Serve the bare proxy that bench gateway starts."`
 	Scale    benchScaleCmd    `cmd:"" help:"Measure a node with a million entities, compared with ten thousand."`
 	Overload benchOverloadCmd `cmd:"" help:"Measure how nodes behave under overload."`
+	Idle     benchIdleCmd     `cmd:"" help:"Measure the CPU time and wake-ups of idle nodes."`
 
 	Compare benchCompareCmd `cmd:"" help:"Deprecated: print how to run the comparison with Redis and PostgreSQL."`
 }

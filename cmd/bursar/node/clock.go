@@ -10,10 +10,11 @@ import (
 
 	"github.com/bursar-dev/bursar/cluster"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/pause"
 )
 
 // clockPoll is how often the node's clock is judged.
-const clockPoll = 50 * time.Millisecond
+const clockPoll = 100 * time.Millisecond
 
 // steadyClock is the enforcer's clock: the last reading of the machine's clock that agreed with the other
 // nodes, plus the monotonic time since. So a wrong step neither expires reservations nor changes the period.
@@ -43,8 +44,6 @@ func (n *Node) checkTime() error {
 // watchClock keeps the node from deciding while its clock or the cluster's time is wrong. It closes
 // n.clockGood when the clock has agreed with the others for the first time.
 func (n *Node) watchClock(ctx context.Context) error {
-	tick := time.NewTicker(clockPoll)
-	defer tick.Stop()
 	var said error // what the log says is wrong
 	for {
 		now := time.Now()
@@ -66,7 +65,7 @@ func (n *Node) watchClock(ctx context.Context) error {
 		}
 		said = n.logClock(said, why)
 		select {
-		case <-tick.C:
+		case <-pause.Tick(clockPoll):
 		case <-ctx.Done():
 			return nil
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/bursar-dev/bursar/cluster"
+	"github.com/bursar-dev/bursar/internal/pause"
 )
 
 // Bounds of the disk watchdog.
@@ -53,8 +54,6 @@ func newDiskWatch(dir string, low func(error), log *slog.Logger) *diskWatch {
 
 // run watches until ctx ends, or returns why the disk cannot be trusted any more.
 func (w *diskWatch) run(ctx context.Context) error {
-	ticker := time.NewTicker(DiskCheckInterval)
-	defer ticker.Stop()
 	isLow := false
 	for {
 		wrote, stalled := make(chan error, 1), make(chan struct{})
@@ -76,7 +75,7 @@ func (w *diskWatch) run(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-ticker.C:
+		case <-pause.Tick(DiskCheckInterval):
 		}
 	}
 }

@@ -7,6 +7,8 @@ import (
 	"runtime/debug"
 	"runtime/metrics"
 	"time"
+
+	"github.com/bursar-dev/bursar/internal/pause"
 )
 
 // Most of a node's memory is its replica's state, which stays. Go lets the heap grow to twice its
@@ -74,8 +76,6 @@ func boundGarbage(ctx context.Context) error {
 	set := mostGCPercent
 	heap := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/memory/classes/heap/free:bytes"}}
 	returned, started := time.Now(), false
-	tick := time.NewTicker(gcPercentEvery)
-	defer tick.Stop()
 	for {
 		metrics.Read(heap)
 		live, idle := heap[0].Value.Uint64(), heap[1].Value.Uint64()
@@ -92,7 +92,7 @@ func boundGarbage(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-tick.C:
+		case <-pause.Tick(gcPercentEvery):
 		}
 	}
 }
