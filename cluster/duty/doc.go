@@ -10,4 +10,5 @@
 //	defaults.go    keeps idle spenders in line with their default budgets
 //	raises.go      ends raises when their time has come
 //	retention.go   drops old ledger lines
+//	wait.go        waits for an entry while nothing is due
 package duty

@@ -94,6 +94,7 @@ export type Assignment = {
   "default"?: string;
   "enforcement"?: "hard" | "soft";
   "entity": string;
+  "guarantee_allocations"?: boolean;
   "id"?: string;
   "limit": Integer | null;
   "mode"?: "cap" | "allocated";
@@ -165,6 +166,7 @@ export type Balance = {
   "default"?: string;
   "enforcement": string;
   "entity": string;
+  "guarantee_allocations"?: boolean;
   "in_doubt": Integer;
   "leased": Record<string, Integer>;
   "limit": Integer | null;
@@ -177,6 +179,7 @@ export type Balance = {
   "scope": Array<string>;
   "subject"?: string;
   "unallocated"?: Integer;
+  "unallocated_used"?: Integer;
   "used": Integer;
 };
 
@@ -269,6 +272,7 @@ export type ChainRow = {
   "scope": Array<string> | null;
   "subject"?: string;
   "type": string;
+  "unallocated"?: boolean;
   "used": Integer;
 };
 
@@ -417,6 +421,7 @@ export type Denial = {
   "scope": Array<string> | null;
   "subject"?: string;
   "type": string;
+  "unallocated"?: boolean;
   "used": Integer;
 };
 
@@ -563,6 +568,10 @@ export type GroupRole = {
   "entity": string;
   "group": string;
   "role": string;
+};
+
+export type Guarantee = {
+  "guarantee_allocations": boolean;
 };
 
 export type Health = {
@@ -1412,6 +1421,7 @@ export type RefusedBudget = {
   "scope": Array<string> | null;
   "subject"?: string;
   "type": string;
+  "unallocated"?: boolean;
   "used": Integer;
 };
 
@@ -1825,6 +1835,7 @@ export type TreeRow = {
   "depth": Integer;
   "enforcement": string;
   "entity": string;
+  "guarantee_allocations"?: boolean;
   "id": string;
   "in_doubt": Integer;
   "leased": Record<string, Integer>;
@@ -1841,6 +1852,7 @@ export type TreeRow = {
   "subject"?: string;
   "type": string;
   "unallocated"?: Integer;
+  "unallocated_used"?: Integer;
   "used": Integer;
   "utilization": number | null;
 };

@@ -995,6 +995,11 @@ export class Operations extends ControlPlane {
     return this._json({ method: "PUT", path: "/v1/entity-types", body });
   }
 
+  /** Turn a budget's guarantee_allocations on or off; needs only the permission to write budgets below its entity. */
+  putGuarantee(account: string, id: string, body: c.Guarantee): Promise<c.Assignment> {
+    return this._json({ method: "PUT", path: "/v1/accounts/{account}/assignments/{id}/guarantee", ids: { "account": account, "id": id }, body });
+  }
+
   /** Set up SSO for an account with OpenID Connect, with roles mapped from groups. */
   putIdentityProvider(account: string, id: string, body: c.IdentityProvider): Promise<c.IdentityProvider> {
     return this._json({ method: "PUT", path: "/v1/accounts/{account}/identity-providers/{id}", ids: { "account": account, "id": id }, body });

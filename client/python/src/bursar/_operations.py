@@ -805,6 +805,10 @@ class Operations(ControlPlane):
         """Create or change entity types, all or none."""
         return self._json(Operation("PUT", "/v1/entity-types", body=body))
 
+    def put_guarantee(self, account: str, id: str, body: c.Guarantee) -> c.Assignment:
+        """Turn a budget's guarantee_allocations on or off; needs only the permission to write budgets below its entity."""
+        return self._json(Operation("PUT", "/v1/accounts/{account}/assignments/{id}/guarantee", ids={"account": account, "id": id}, body=body))
+
     def put_identity_provider(self, account: str, id: str, body: c.IdentityProvider) -> c.IdentityProvider:
         """Set up SSO for an account with OpenID Connect, with roles mapped from groups."""
         return self._json(Operation("PUT", "/v1/accounts/{account}/identity-providers/{id}", ids={"account": account, "id": id}, body=body))
@@ -1806,6 +1810,10 @@ class AsyncOperations(AsyncControlPlane):
     async def put_entity_types(self, body: c.EntityTypes) -> c.EntityTypes:
         """Create or change entity types, all or none."""
         return await self._json(Operation("PUT", "/v1/entity-types", body=body))
+
+    async def put_guarantee(self, account: str, id: str, body: c.Guarantee) -> c.Assignment:
+        """Turn a budget's guarantee_allocations on or off; needs only the permission to write budgets below its entity."""
+        return await self._json(Operation("PUT", "/v1/accounts/{account}/assignments/{id}/guarantee", ids={"account": account, "id": id}, body=body))
 
     async def put_identity_provider(self, account: str, id: str, body: c.IdentityProvider) -> c.IdentityProvider:
         """Set up SSO for an account with OpenID Connect, with roles mapped from groups."""

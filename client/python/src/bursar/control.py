@@ -111,6 +111,7 @@ Assignment = TypedDict("Assignment", {
     "default": NotRequired[str],
     "enforcement": NotRequired[Literal["hard", "soft"]],
     "entity": str,
+    "guarantee_allocations": NotRequired[bool],
     "id": NotRequired[str],
     "limit": int | None,
     "mode": NotRequired[Literal["cap", "allocated"]],
@@ -182,6 +183,7 @@ Balance = TypedDict("Balance", {
     "default": NotRequired[str],
     "enforcement": str,
     "entity": str,
+    "guarantee_allocations": NotRequired[bool],
     "in_doubt": int,
     "leased": dict[str, int],
     "limit": int | None,
@@ -194,6 +196,7 @@ Balance = TypedDict("Balance", {
     "scope": list[str],
     "subject": NotRequired[str],
     "unallocated": NotRequired[int],
+    "unallocated_used": NotRequired[int],
     "used": int,
 })
 
@@ -285,6 +288,7 @@ ChainRow = TypedDict("ChainRow", {
     "scope": list[str] | None,
     "subject": NotRequired[str],
     "type": str,
+    "unallocated": NotRequired[bool],
     "used": int,
 })
 
@@ -319,6 +323,7 @@ Denial = TypedDict("Denial", {
     "scope": list[str] | None,
     "subject": NotRequired[str],
     "type": str,
+    "unallocated": NotRequired[bool],
     "used": int,
 })
 
@@ -623,6 +628,10 @@ GatewayTrial = TypedDict("GatewayTrial", {
     "api": NotRequired[Literal["openai", "anthropic"]],
     "key": str,
     "model": str,
+})
+
+Guarantee = TypedDict("Guarantee", {
+    "guarantee_allocations": bool,
 })
 
 Health = TypedDict("Health", {
@@ -1276,6 +1285,7 @@ RefusedBudget = TypedDict("RefusedBudget", {
     "scope": list[str] | None,
     "subject": NotRequired[str],
     "type": str,
+    "unallocated": NotRequired[bool],
     "used": int,
 })
 
@@ -1466,6 +1476,7 @@ TreeRow = TypedDict("TreeRow", {
     "depth": int,
     "enforcement": str,
     "entity": str,
+    "guarantee_allocations": NotRequired[bool],
     "id": str,
     "in_doubt": int,
     "leased": dict[str, int],
@@ -1482,6 +1493,7 @@ TreeRow = TypedDict("TreeRow", {
     "subject": NotRequired[str],
     "type": str,
     "unallocated": NotRequired[int],
+    "unallocated_used": NotRequired[int],
     "used": int,
     "utilization": float | None,
 })

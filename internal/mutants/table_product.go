@@ -1,0 +1,68 @@
+package main
+
+// productBugs pass a limit where two features meet. The test of the whole product has to find them.
+var productBugs = []bug{
+	{
+		name:   "product: a call that waits is charged at its arrival",
+		breaks: "the next period's limit is never reached",
+		file:   "enforcer/resolve.go",
+		old:    "Cadence.Period(admitted)",
+		new:    "Cadence.Period(admitted - 10_000)",
+		test:   "TestScripts",
+		in:     "internal/producttest",
+	},
+	{
+		name:   "product: a gateway learns no served model",
+		breaks: "a model's budget refuses no call to a deployment",
+		file:   "client/served.go",
+		old:    "g.t.served.add(g.tenant(), g.servedKey(), m)",
+		new:    "_ = m",
+		test:   "TestScripts",
+		in:     "internal/producttest",
+	},
+	{
+		name:   "product: a growth holds only what it adds",
+		breaks: "a reservation of credits grows past its limit",
+		file:   "enforcer/held.go",
+		old:    "c.Usage = sumUsage(held.Usage, req.Add)",
+		new:    "c.Usage = sumUsage(nil, req.Add)",
+		test:   "TestScripts",
+		in:     "internal/producttest",
+	},
+	{
+		name:   "product: held room is carried over",
+		breaks: "the same room is spent in two periods",
+		file:   "fsm/carry.go",
+		old:    "p.held = b.Held",
+		new:    "p.held = 0",
+		test:   "TestScripts",
+		in:     "internal/producttest",
+	},
+	{
+		name:   "product: a forfeit takes running calls",
+		breaks: "a call counts twice",
+		file:   "fsm/forfeit.go",
+		old:    "\tif old {\n",
+		new:    "\tif true {\n",
+		test:   "TestScripts",
+		in:     "internal/producttest",
+	},
+	{
+		name:   "product: a batch's results name no reservation",
+		breaks: "a move charges budgets on which nothing was reserved",
+		file:   "client/batch.go",
+		old:    "id + \"/part\"",
+		new:    "id[:0]",
+		test:   "TestScripts",
+		in:     "internal/producttest",
+	},
+	{
+		name:   "product: no call matches a pool's rest",
+		breaks: "a sibling uses up a guaranteed allocation",
+		file:   "enforcer/match.go",
+		old:    "it.rest && sc.hasAllocation(at, it.terms)",
+		new:    "it.rest",
+		test:   "TestScripts",
+		in:     "internal/producttest",
+	},
+}
