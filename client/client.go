@@ -30,9 +30,9 @@ func New(o Options) (*Client, error) {
 }
 
 // Close releases the reservations that are still open, repeats the commits that have failed, and logs what no node
-// confirms in time. It leaves a reservation alone that has OnExpiry, or whose Event or Detach was called. Then it ends
-// background work and closes idle connections. It does not interrupt calls under way, and a later Commit still
-// charges. Close recorders first.
+// confirms in time. It leaves a reservation alone that has OnExpiry, or whose ID, Event or Detach was called: another
+// process may end it. Then it ends background work and closes idle connections. It does not interrupt calls under way,
+// and a later Commit still charges. Close recorders first.
 func (c *Client) Close() {
 	ctx, cancel := context.WithTimeout(context.Background(), c.opts.Timeout)
 	defer cancel()

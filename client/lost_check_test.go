@@ -63,6 +63,9 @@ func TestCloseEndsOpenReservations(t *testing.T) {
 		t.Fatal("a context that has ended is no error")
 	}
 	reserve(oneCall).Detach()
+	if reserve(oneCall).ID() == "" { // as in a program that hands the id to a worker
+		t.Fatal("nothing is reserved")
+	}
 	reserve(oneCall).Event(client.Usage{"tokens": 1})
 	charged := oneCall
 	charged.OnExpiry = &client.OnExpiry{EventID: "e"}

@@ -51,12 +51,17 @@ func (o *openReservations) remove(r *Reservation) bool {
 	return open
 }
 
-// end repeats the commits that have failed, and releases the other reservations, until ctx ends.
+// end repeats the commits that have failed, and releases the reservations that nobody else can end, until ctx ends.
 func (o *openReservations) end(ctx context.Context) {
 	o.mu.Lock()
 	open := slices.Collect(maps.Keys(o.all))
 	o.all = nil
 	o.mu.Unlock()
+	all := len(open)
+	open = slices.DeleteFunc(open, func(r *Reservation) bool { return r.idRead.Load() && r.sealed() == nil })
+	if left := all - len(open); left > 0 {
+		slog.Warn("bursar: reservations whose ids were read stay until they are ended or expire; call Release or Detach before Close", "count", left)
+	}
 	var workers sync.WaitGroup
 	for share := range slices.Chunk(open, len(open)/closeWorkers+1) {
 		workers.Go(func() {

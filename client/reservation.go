@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -18,6 +19,7 @@ type Reservation struct {
 	request  CheckRequest
 	decision *CheckResponse
 	granted  time.Time
+	idRead   atomic.Bool // the program may have given the id to another process
 
 	mu       sync.Mutex
 	expires  time.Time
@@ -74,8 +76,11 @@ func (r *Reservation) sealed() *Event {
 }
 
 // ID returns the reservation's id. It is empty if nothing is held: under FailOpen, or if no budget
-// applies.
-func (r *Reservation) ID() string { return r.decision.Reservation }
+// applies. From then on the client's Close does not release the reservation, since another process may end it by its id.
+func (r *Reservation) ID() string {
+	r.idRead.Store(true)
+	return r.decision.Reservation
+}
 
 // Decision returns the decision that granted the reservation.
 func (r *Reservation) Decision() *CheckResponse { return r.decision }

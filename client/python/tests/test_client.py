@@ -149,6 +149,17 @@ def test_close_ends_open_reservations_and_later_usage_is_charged_too():
     assert len({e["id"] for e in events}) == 3
 
 
+def test_close_keeps_a_reservation_whose_id_may_be_with_another_process(caplog):
+    cluster = Cluster()
+    client = cluster.client()
+    assert client.reserve(**CALL).id
+    with client.reserve(**CALL) as in_block:
+        assert in_block.id
+        client.close()
+        assert cluster.verbs()[2:] == ["release"]
+    assert caplog.text.count("its id was read") == 1
+
+
 def test_expired_reservations_that_nobody_ends_take_no_memory():
     client = Cluster().client()
     for _ in range(3000):

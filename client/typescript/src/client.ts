@@ -2,7 +2,7 @@ import { Core } from "./core.js";
 import { stringifyJSON } from "./json.js";
 import { Nodes } from "./nodes.js";
 import { newEventID } from "./recorder.js";
-import { reserve, type Reservation, type ReserveOptions } from "./reservation.js";
+import { inBlock, reserve, type Reservation, type ReserveOptions } from "./reservation.js";
 import type { CheckRequest, Decision, IngestResponse, Rejection, UsageEvent } from "./wire.js";
 
 export interface Options {
@@ -63,6 +63,7 @@ export class Client {
     options?: ReserveOptions,
   ): Promise<T> {
     const reservation = await this.reserve(request, options);
+    inBlock.add(reservation);
     let result: T;
     try {
       result = await call(reservation);

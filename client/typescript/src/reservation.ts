@@ -32,6 +32,9 @@ const forgottenMs = 3_600_000; // after its expiry, a reservation with a report 
 const callerFields = ["account", "entities", "key", "member", "subjects"] as const;
 const pricingFields = ["model", "service_tier", "price_as", "speed", "region", "size", "quality", "price_factor"] as const;
 
+/** The reservations that withReservation will end, so that no other process does. */
+export const inBlock = new WeakSet<Reservation>();
+
 /** Copies the named fields that are set. */
 function pick<T extends object, K extends keyof T>(source: T, names = Object.keys(source) as readonly PropertyKey[] as readonly K[]) {
   const set = names.filter((name) => source[name] !== undefined);
@@ -98,8 +101,9 @@ export async function reserve(core: Core, request: CheckRequest, options: Reserv
  * reservation before its caller does, what the caller reports beyond that is a second event.
  */
 export class Reservation {
-  /** Empty if nothing is held, as under failOpen. */
-  readonly id: string;
+  /** Empty if nothing is held, as under failOpen. Once it is read, the client's close does not release the reservation. */
+  declare readonly id: string;
+  readonly #id: string;
   readonly #core: Core;
   readonly #options: Required<ReserveOptions>;
   readonly #caller: Caller;
@@ -114,6 +118,7 @@ export class Reservation {
   #charged?: Reported; // when the client ended the reservation early
   #earlyEvents = 0;
   #detached = false;
+  #idRead = false; // the program may have given the id to another process
   #ended?: Promise<unknown>;
   #growing: Promise<unknown> = Promise.resolve();
   #step = 0;
@@ -126,7 +131,9 @@ export class Reservation {
     readonly eventID: string,
     options: Required<ReserveOptions>,
   ) {
-    this.id = decision.reservation ?? "";
+    this.#id = decision.reservation ?? "";
+    // Not a getter of the class, which JSON.stringify and a spread would leave out.
+    Object.defineProperty(this, "id", { enumerable: true, get: () => ((this.#idRead = true), this.#id) });
     this.#core = core;
     this.#options = options;
     this.#caller = pick(request, callerFields);
@@ -153,7 +160,7 @@ export class Reservation {
     const event = { ...this.#caller, ...pricing, at: this.#granted, ...details, usage: reading.usage };
     this.#event = this.#charged
       ? remainder({ ...event, id: `${this.eventID}-${this.#earlyEvents}` }, this.#charged)
-      : stringifyJSON({ ...event, id: this.eventID, reservation: this.id || undefined });
+      : stringifyJSON({ ...event, id: this.eventID, reservation: this.#id || undefined });
     this.#reported = { usage: { ...reading.usage }, parts: details.parts?.length ?? 0 };
     if (!this.#detached) this.#core.track(this.#open);
   }
@@ -180,7 +187,7 @@ export class Reservation {
 
   /** Makes the reservation last for ttlMs from now; by default, for its original ttl. */
   async extend(ttlMs = this.#options.ttlMs): Promise<void> {
-    if (this.id) await this.#post("extend", { ttl_ms: Math.round(ttlMs) }, (response) => "expires_at" in response);
+    if (this.#id) await this.#post("extend", { ttl_ms: Math.round(ttlMs) }, (response) => "expires_at" in response);
     this.#expires = Math.max(this.#expires, performance.now() + ttlMs);
   }
 
@@ -209,11 +216,15 @@ export class Reservation {
     const unused = event === undefined && !this.#charged;
     this.#core.untrack(this.#open);
     if (unused && this.#options.chargeOnExpiry) return true; // that call may have been made, and its expiry charges it
+    if (unused && this.#id && this.#idRead && !inBlock.has(this)) {
+      this.#core.options.log(`reservation ${this.#id} is not released, because its id was read: close or detach it`);
+      return true;
+    }
     this.#event = undefined;
     this.#charged = this.#reported ?? { usage: {}, parts: 0 };
     this.#earlyEvents++;
     if (unused && release) return this.#release();
-    if (unused && this.id) voidEvent(this.#core, this.#caller, this.eventID, this.id);
+    if (unused && this.#id) voidEvent(this.#core, this.#caller, this.eventID, this.#id);
     try {
       if (event !== undefined) this.#queue(event, Infinity);
     } catch {
@@ -242,7 +253,7 @@ export class Reservation {
   async #grow(add: Usage, { ttlMs = this.#options.ttlMs, pricedAs }: GrowOptions): Promise<void> {
     const adds = Object.keys(add).length > 0;
     if (!adds && !pricedAs) return this.extend(ttlMs);
-    if (this.id) {
+    if (this.#id) {
       const body = { ttl_ms: Math.round(ttlMs), step: ++this.#step, add: adds ? add : undefined, as: pricedAs };
       const decision = await this.#post<Decision>("extend", body, isDecision);
       if (!decision.allowed) throw new DeniedError(decision);
@@ -267,23 +278,23 @@ export class Reservation {
 
   /** Returns false if no node responds. */
   async #release(): Promise<boolean> {
-    if (!this.id) return true;
+    if (!this.#id) return true;
     try {
       await this.#post("release", undefined, (response) => "released" in response);
     } catch (error) {
       const refused = error instanceof ProblemError;
       if (refused && error.code !== "reservation_expired") {
-        this.#core.options.log(`reservation ${this.id} could not be released, and will expire: ${String(error)}`);
+        this.#core.options.log(`reservation ${this.#id} could not be released, and will expire: ${String(error)}`);
       }
       // Without a response, the recorder ends the reservation: it might last for days.
-      if (!refused || this.#options.chargeOnExpiry) voidEvent(this.#core, this.#caller, this.eventID, this.id);
+      if (!refused || this.#options.chargeOnExpiry) voidEvent(this.#core, this.#caller, this.eventID, this.#id);
       return refused;
     }
     return true;
   }
 
   #post<T = object>(verb: string, body: object | undefined, fits: (response: Partial<T>) => boolean): Promise<T> {
-    const path = `/v1/reservations/${encodeURIComponent(this.id)}/${verb}`;
+    const path = `/v1/reservations/${encodeURIComponent(this.#id)}/${verb}`;
     return this.#core.nodes.post({ path, body: body ? stringifyJSON(body) : "", fits, timeoutMs: this.#core.options.timeoutMs });
   }
 }

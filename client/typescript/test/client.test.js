@@ -106,6 +106,18 @@ test("close ends open reservations, and later usage is charged too", async () =>
   assert.equal(new Set(events().map((event) => event.id)).size, 3);
 });
 
+test("close keeps a reservation whose id may be with another process", async () => {
+  const logged = [];
+  const { client, seen } = setUp(undefined, { log: (line) => logged.push(line) });
+  assert.ok(JSON.parse(JSON.stringify(await client.reserve(call))).id);
+  await client.withReservation(call, async (inBlock) => {
+    assert.ok(inBlock.id);
+    await client.close();
+    assert.deepEqual(seen.slice(2).map((r) => r.verb), ["release"]);
+  });
+  assert.equal(logged.filter((line) => line.includes("its id was read")).length, 1);
+});
+
 test("an unpriced model is logged once", async () => {
   const logged = [];
   const warned = () => Response.json({ allowed: true, warnings: [{ code: "model_unpriced", entity: "acme" }] });

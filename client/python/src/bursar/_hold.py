@@ -109,6 +109,8 @@ class Hold:
         self._early_events = 0
         self._swept = self._detached = False
         self.ended = False  # by its caller
+        self.id_read = False  # the program may have given the id to another process
+        self.in_block = False  # a with block will end it, so no other process does
         core.track(self)
 
     def report(self, usage: Usage | ProviderUsage | None, details: EventDetails) -> None:
@@ -173,7 +175,9 @@ class Hold:
                 return False
             event, self._event = self._event, None
             unused = event is None and self._charged is None
-            if not (unused and self._charge_on_expiry):  # that call may have been made, and its expiry charges it
+            handed_on = unused and bool(self.id) and self.id_read and not self.in_block and not self._charge_on_expiry
+            kept = handed_on or (unused and self._charge_on_expiry)  # that call may be made elsewhere, or have been
+            if not kept:
                 self._charged = self._reported
                 self._early_events += 1
             self._swept = True
@@ -181,7 +185,9 @@ class Hold:
             with suppress(BursarError):  # which is logged
                 self._queue(event, math.inf)
         self._core.untrack(self)
-        return unused and not self._charge_on_expiry
+        if handed_on:
+            log.warning("reservation %s is not released, because its id was read: close or detach it", self.id)
+        return unused and not kept
 
     def sweep(self) -> None:
         """Lets go of a hold that has expired, so that one which its caller never ends takes no memory."""
@@ -279,7 +285,11 @@ class BaseReservation:
 
     @property
     def id(self) -> str:
-        """Empty if nothing is held, as under fail_open."""
+        """Empty if nothing is held, as under fail_open.
+
+        Once it is read outside a with block, the client's close does not release the reservation.
+        """
+        self._hold.id_read = True
         return self._hold.id
 
     @property

@@ -150,9 +150,14 @@ class PendingReservation:
         self._client, self._steps = client, steps
 
     def __await__(self) -> Generator[Any, None, AsyncReservation]:
-        return self.__aenter__().__await__()
+        return self._reserve().__await__()
 
     async def __aenter__(self) -> AsyncReservation:
+        reservation = await self._reserve()
+        reservation._hold.in_block = True
+        return reservation
+
+    async def _reserve(self) -> AsyncReservation:
         task = self._client._connections.state().spawn(self._client._run(self._steps))
         try:
             self._reservation = AsyncReservation(self._client, await asyncio.shield(task))

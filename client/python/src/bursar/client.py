@@ -151,6 +151,7 @@ class Reservation(_hold.BaseReservation):
         self._run(self._hold.end())
 
     def __enter__(self) -> Self:
+        self._hold.in_block = True
         return self
 
     def __exit__(self, *_: object) -> None:
