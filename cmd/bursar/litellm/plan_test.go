@@ -222,6 +222,20 @@ model_list:
 	}
 }
 
+func TestTheReportSaysWhatADifferenceMeans(t *testing.T) {
+	p := planOf(map[string]string{"config.yaml": `
+model_list:
+  - {model_name: chat, litellm_params: {model: openai/gpt-4o, api_key: a, tags: [eu]}}
+  - {model_name: "*", litellm_params: {model: "*"}}
+  - {model_name: claude, litellm_params: {model: bedrock/us.claude, aws_access_key_id: c, aws_secret_access_key: d}}
+`, "keys.json": `[{"token": "` + strings.Repeat("a", 64) + `", "metadata": {"end_user_budget_id": "trial"}}]`})
+	for _, want := range []string{"all calls for its model_name, whatever its tags", "list each provider", "set aws_region_name", "its customers do not get the budget"} {
+		if report := fmt.Sprint(p.Notes, p.Problems); !strings.Contains(report, want) {
+			t.Errorf("no %q in %s", want, report)
+		}
+	}
+}
+
 // A plan without problems has nothing in it that the cluster would refuse halfway.
 func FuzzPlan(f *testing.F) {
 	files := sample(f)

@@ -128,6 +128,8 @@ func (p *planner) leftOut(d *deployment) string {
 	switch stars := strings.Count(d.model, "*"); {
 	case d.blocked:
 		return "it is blocked"
+	case d.written == "*":
+		return "no counterpart for choosing the provider by the name; list each provider, as in model_name: openai/* with model: openai/*"
 	case !known:
 		return fmt.Sprintf("no counterpart for the provider of %.80q", d.written)
 	case d.info.text("team_id") != "":
@@ -180,6 +182,10 @@ func (p *planner) server(d *deployment) (x client.Provider, ok bool) {
 		p.note(d.where, "is left out: its credential is neither in config.yaml nor in the environment; add it with `bursar provider set`")
 		return x, false
 	}
+	if d.provider == "bedrock" && x.Region == "" && x.BaseURL == "" {
+		p.problem(d.where, "has no region; set aws_region_name, or the environment variable AWS_REGION_NAME")
+		return x, false
+	}
 	if x.Kind == gateway.KindOpenAI && d.provider != "openai" {
 		x.PricePrefix = d.provider
 	}
@@ -229,6 +235,11 @@ func (p *planner) noteDifferences(d *deployment, x *client.Provider) {
 	}
 	if slices.ContainsFunc(d.unknown, isPrice) {
 		p.note(d.where, "has its own prices, which are left out because all accounts share the price book; see `bursar prices set`")
+	}
+	for _, filter := range []string{"tags", "tag_regex", "region_name"} {
+		if d.params[filter] != nil {
+			p.note(d.where, "gets its share of all calls for its model_name, whatever its %s; give it a model_name of its own to keep them apart", filter)
+		}
 	}
 	if d.params["rpm"] != nil || d.params["tpm"] != nil {
 		p.note(d.where, "rpm and tpm only share out the calls of its model_name; they are not enforced as limits")

@@ -216,6 +216,9 @@ func (p *planner) key(digest string, r *row) {
 	if len(r.Routes) > 0 && !slices.Contains(r.Routes, "llm_api_routes") {
 		p.note(r.where, "no counterpart for allowed_routes: the key can use every API of the gateway")
 	}
+	if isSet(r.Metadata["end_user_budget_id"]) {
+		p.note(r.where, "its customers do not get the budget that end_user_budget_id names; `bursar default set` gives one to the customers of all keys")
+	}
 	_, name := r.identity(kindKey)
 	k := Key{Where: r.where, KeyImport: client.KeyImport{
 		Account: p.Account, SHA256: digest, EndsWith: r.end(), Name: displayName(name), Entity: p.Account, Disabled: r.Blocked,
