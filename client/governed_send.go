@@ -130,8 +130,8 @@ func (g *Governed) exchange(base http.RoundTripper, out *http.Request, model str
 	if !r.HideUsage {
 		return g.deliver(base, out, r.Body(model))
 	}
-	server := [2]string{g.asked.Account, out.URL.Host + out.URL.Path + " " + model}
-	if _, strict := g.t.strict.get(server); strict {
+	server := out.URL.Host + out.URL.Path + " " + model
+	if _, strict := g.t.strict.get(g.tenant(), server); strict {
 		return g.deliver(base, out, r.PlainBody(model))
 	}
 	resp, err := g.deliver(base, out, r.Body(model))
@@ -143,7 +143,7 @@ func (g *Governed) exchange(base http.RoundTripper, out *http.Request, model str
 	}
 	resp.Body.Close()
 	if resp, err = g.deliver(base, out, r.PlainBody(model)); err == nil && resp.StatusCode/100 == 2 {
-		g.t.strict.put(server, true, strictFor)
+		g.t.strict.put(g.tenant(), server, true, strictFor)
 	}
 	return resp, err
 }

@@ -63,14 +63,12 @@ func askAgainFor(r *provider.Request, base http.RoundTripper, out *http.Request)
 
 // late has the stored responses whose usage is not known yet.
 type late struct {
-	awaited memo[lateKey, *awaited]
+	awaited memo[string, *awaited] // by the response's id
 
 	once   sync.Once
 	closed chan struct{}
 	stop   sync.Once
 }
-
-type lateKey struct{ account, response string }
 
 // awaited is a call whose response has not reported its usage.
 //
@@ -97,7 +95,7 @@ func (l *late) close() {
 // await has Transport.Watch look out for a response.
 func (g *Governed) await(id string) *awaited {
 	w := &awaited{g: g, shown: make(chan *provider.Answer, 1)}
-	g.t.late.awaited.put(lateKey{g.event.Account, id}, w, laterKept)
+	g.t.late.awaited.put(g.event.Account, id, w, laterKept)
 	return w
 }
 
@@ -168,7 +166,7 @@ func (w *awaited) settle(id string, estimate func() *Event) {
 	} else {
 		g.book(a)
 	}
-	g.t.late.awaited.forget(lateKey{g.event.Account, id})
+	g.t.late.awaited.forget(g.event.Account, id)
 }
 
 // Resume records a call that an earlier process has begun, at a provider that keeps its answers. It

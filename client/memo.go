@@ -3,48 +3,52 @@ package client
 import (
 	"sync"
 	"time"
+
+	"github.com/bursar-dev/bursar/client/internal/fair"
 )
 
-// memoGeneration bounds a memo: it has at most twice as many entries.
-const memoGeneration = 50_000
+// maxMemoEntries bounds a memo.
+const maxMemoEntries = 100_000
 
-// memo remembers values for a while. Callers choose the keys, so it forgets the older half when it is
-// full. The zero value is ready, and safe for concurrent use.
+// memo remembers values of accounts for a while. Callers choose the keys, so an account that fills it evicts its
+// own. The zero value is ready, and safe for concurrent use.
 type memo[K comparable, V any] struct {
-	mu         sync.Mutex
-	young, old map[K]memoEntry[V]
+	mu      sync.Mutex
+	entries fair.Map[K, memoEntry[V]]
+	swept   time.Time
 }
+
+// sweepEvery is how often a memo drops what has expired, so that a full one evicts live entries only if it must.
+const sweepEvery = time.Minute
 
 type memoEntry[V any] struct {
 	value V
 	until time.Time
 }
 
-func (m *memo[K, V]) get(key K) (value V, ok bool) {
+func (m *memo[K, V]) get(account string, key K) (value V, ok bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	e, ok := m.young[key]
-	if !ok {
-		e = m.old[key]
-	}
+	e, _ := m.entries.Get(account, key)
 	if !time.Now().Before(e.until) {
 		return value, false
 	}
 	return e.value, true
 }
 
-func (m *memo[K, V]) put(key K, value V, lifetime time.Duration) {
+func (m *memo[K, V]) put(account string, key K, value V, lifetime time.Duration) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.young == nil || len(m.young) >= memoGeneration {
-		m.old, m.young = m.young, map[K]memoEntry[V]{}
+	now := time.Now()
+	if now.Sub(m.swept) >= sweepEvery {
+		m.swept = now
+		m.entries.DeleteFunc(func(e memoEntry[V]) bool { return !now.Before(e.until) })
 	}
-	m.young[key] = memoEntry[V]{value, time.Now().Add(lifetime)}
+	m.entries.Put(account, key, memoEntry[V]{value, now.Add(lifetime)}, maxMemoEntries)
 }
 
-func (m *memo[K, V]) forget(key K) {
+func (m *memo[K, V]) forget(account string, key K) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	delete(m.young, key)
-	delete(m.old, key)
+	m.entries.Delete(account, key)
 }

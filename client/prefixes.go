@@ -31,21 +31,17 @@ type prefix struct {
 	estimated int64 // as Request.Input and Request.Past count them
 }
 
-// prefixKey has the account, so that no tenant learns what another has sent.
+// prefixKey names a prefix among those of one account. No account learns what another has sent.
 type prefixKey uint64
 
 var prefixSeed = maphash.MakeSeed()
 
 func (g *Governed) prefixKey(hash uint64, response string) prefixKey {
-	type whose struct {
-		account, key, provider, model, response string
-		hash                                    uint64
+	type of struct {
+		provider, model, response string
+		hash                      uint64
 	}
-	w := whose{account: g.asked.Account, provider: g.route.Provider, model: g.route.Model, response: response, hash: hash}
-	if w.account == "" {
-		w.key = g.asked.Key
-	}
-	return prefixKey(maphash.Comparable(prefixSeed, w))
+	return prefixKey(maphash.Comparable(prefixSeed, of{g.route.Provider, g.route.Model, response, hash}))
 }
 
 // knownPrefix returns the longest prefix of the request that the provider has cached, as far as is known.
@@ -55,14 +51,14 @@ func (g *Governed) knownPrefix() prefix {
 		return prefix{}
 	}
 	for _, p := range slices.Backward(r.Prefixes()) {
-		if known, ok := g.t.prefixes.get(g.prefixKey(p.Hash, "")); ok {
+		if known, ok := g.t.prefixes.get(g.tenant(), g.prefixKey(p.Hash, "")); ok {
 			return known
 		}
 	}
 	if r.Previous == "" {
 		return prefix{}
 	}
-	known, _ := g.t.prefixes.get(g.prefixKey(0, r.Previous))
+	known, _ := g.t.prefixes.get(g.tenant(), g.prefixKey(0, r.Previous))
 	return known
 }
 
@@ -85,11 +81,11 @@ func (g *Governed) rememberPrompt(a *provider.Answer) {
 		estimated := p.Tokens + r.Past
 		tokens := int64(float64(whole.tokens) * min(1, float64(estimated)/float64(whole.estimated)))
 		if tokens >= minPrefix {
-			g.t.prefixes.put(g.prefixKey(p.Hash, ""), prefix{tokens, min(tokens, whole.cached), estimated}, lifetime)
+			g.t.prefixes.put(g.tenant(), g.prefixKey(p.Hash, ""), prefix{tokens, min(tokens, whole.cached), estimated}, lifetime)
 		}
 	}
 	if r.Stores() && a.ID != "" {
-		g.t.prefixes.put(g.prefixKey(0, a.ID), prefix{whole.tokens, whole.cached, whole.tokens}, lifetime)
+		g.t.prefixes.put(g.tenant(), g.prefixKey(0, a.ID), prefix{whole.tokens, whole.cached, whole.tokens}, lifetime)
 	}
 }
 

@@ -65,7 +65,7 @@ type Transport struct {
 	served      servedModels
 	prefixes    memo[prefixKey, prefix]
 	gambles     gambles
-	strict      memo[[2]string, bool] // servers that reject stream_options, by account and address
+	strict      memo[string, bool] // servers that reject stream_options, by address and model
 	quotes      quoteQueue
 	late        late
 	interrupted interruption

@@ -26,7 +26,7 @@ func (w *awaited) show(a *provider.Answer) {
 	}
 	g := w.g
 	if rest, err := g.t.rest(g.bill(a), w.booked); err == nil { // otherwise the next reader tries again
-		g.t.late.awaited.forget(lateKey{g.event.Account, a.ID})
+		g.t.late.awaited.forget(g.event.Account, a.ID)
 		w.booked = nil
 		if j := g.t.journal(); len(rest.Usage) > 0 && j.Begin(rest) == nil {
 			j.Settle(rest)
@@ -62,7 +62,7 @@ func (t *Transport) rest(e Event, estimate *Event) (Event, error) {
 // response. If the response's usage is not in the ledger yet and passes through the returned body, the call
 // is settled with it; if the call was recorded by an estimate, what that lacks is recorded.
 func (t *Transport) Watch(account, id string, from io.ReadCloser) io.ReadCloser {
-	w, ok := t.late.awaited.get(lateKey{account, id})
+	w, ok := t.late.awaited.get(account, id)
 	if !ok {
 		return from
 	}

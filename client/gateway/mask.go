@@ -54,13 +54,20 @@ func hasSecret(b []byte) bool {
 // secrets yields the parts of b that look like secrets, each with its prefix. They may be overwritten.
 func secrets(b []byte) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
-		for _, prefix := range [...]string{keyPrefix, tokenPrefix} {
-			for at := 0; ; at += len(prefix) {
-				i := bytes.Index(b[at:], []byte(prefix))
-				if i < 0 {
-					break
+		for end := 0; ; { // one pass finds both prefixes by their last byte
+			i := bytes.IndexByte(b[end:], '_')
+			if i < 0 {
+				return
+			}
+			end += i + 1
+			at := end - len(keyPrefix)
+			if at < 0 || b[at] != keyPrefix[0] {
+				continue
+			}
+			for _, prefix := range [...]string{keyPrefix, tokenPrefix} {
+				if string(b[at:end]) != prefix {
+					continue
 				}
-				at += i
 				if s := secretAt(b, at, prefix); s != nil && !yield(s) {
 					return
 				}

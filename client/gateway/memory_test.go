@@ -1,8 +1,11 @@
 package gateway
 
 import (
+	"bufio"
 	"errors"
+	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -13,6 +16,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/client/gateway/demo"
 )
 
 func callOfSize(bytes int) string {
@@ -79,5 +83,25 @@ func TestAResponseThatDoesNotFitNamesTheCause(t *testing.T) {
 				t.Errorf("a response of %s bytes gives %d %s, and %+v", c.length, status, body, e)
 			}
 		})
+	}
+}
+
+// TCP's resets decide, so this needs real sockets.
+func TestAClientThatSendsItsWholeBodyFirstGetsItsRefusal(t *testing.T) {
+	r := newRig(t, 0, demo.Options{}, nil)
+	r.gateway.bodies.Bytes = 1 << 20
+	for size, want := range map[int]int{16 << 20: http.StatusServiceUnavailable, client.MaxAIBody + 1: http.StatusRequestEntityTooLarge} {
+		conn, err := net.Dial("tcp", strings.TrimPrefix(r.url, "http://"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer conn.Close()
+		fmt.Fprintf(conn, "POST /v1/embeddings HTTP/1.1\r\nHost: gateway\r\nAuthorization: Bearer acme\r\nContent-Length: %d\r\n\r\n", size)
+		if _, err := conn.Write(make([]byte, size)); err != nil {
+			t.Fatalf("sending %d bytes: %v", size, err)
+		}
+		if resp, err := http.ReadResponse(bufio.NewReader(conn), nil); err != nil || resp.StatusCode != want {
+			t.Errorf("after %d bytes: %+v, %v; want %d", size, resp, err, want)
+		}
 	}
 }

@@ -3,8 +3,11 @@ package gateway
 import (
 	"context"
 	"errors"
+	"io"
 	"net/http"
+	"strconv"
 	"syscall"
+	"time"
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/client/internal/bodies"
@@ -39,6 +42,12 @@ func (e *badProviderError) Error() string { return e.message }
 
 var errLargeResponse = &badProviderError{"The provider's response is over 64 MiB, the most that the gateway passes on in one piece. Ask for less in one request, or for a stream.", true}
 
+// Bounds of a refused body that is read and thrown away.
+const (
+	discardFor   = 10 * time.Second
+	maxDiscarded = 256 << 20
+)
+
 // deny answers with the refusal that an error stands for.
 func (g *Gateway) deny(w http.ResponseWriter, r *http.Request, d provider.Dialect, err error) {
 	if errors.Is(err, bodies.ErrFull) {
@@ -47,7 +56,22 @@ func (g *Gateway) deny(w http.ResponseWriter, r *http.Request, d provider.Dialec
 	if own, ok := errors.AsType[*gatewayError](err); ok {
 		g.lacked(own)
 	}
-	g.answer(w, refusalOf(r, d, err))
+	resp := refusalOf(r, d, err)
+	if err != errMemory && resp.StatusCode != http.StatusRequestEntityTooLarge {
+		g.answer(w, resp)
+		return
+	}
+	// The body may still be coming. Many clients read nothing until they have sent it all, and would see only a reset.
+	conn := http.NewResponseController(w)
+	_ = conn.EnableFullDuplex() // HTTP/2 always is
+	w.Header().Set("Content-Length", strconv.FormatInt(resp.ContentLength, 10))
+	if r.ProtoMajor == 1 {
+		w.Header().Set("Connection", "close")
+	}
+	g.answer(w, resp)
+	if conn.Flush() == nil && r.ProtoMajor == 1 && conn.SetReadDeadline(time.Now().Add(discardFor)) == nil {
+		_, _ = io.CopyN(io.Discard, r.Body, maxDiscarded) // the client has its refusal
+	}
 }
 
 func refusalOf(r *http.Request, d provider.Dialect, err error) *http.Response {

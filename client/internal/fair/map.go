@@ -47,6 +47,17 @@ func (m *Map[K, V]) Delete(account string, key K) {
 	}
 }
 
+// DeleteFunc removes the entries whose values match.
+func (m *Map[K, V]) DeleteFunc(match func(V) bool) {
+	for account, own := range m.accounts {
+		for key, value := range own {
+			if match(value) {
+				m.Delete(account, key)
+			}
+		}
+	}
+}
+
 // evictFor removes a random entry of the largest among the account and a random sample of others.
 func (m *Map[K, V]) evictFor(account string) {
 	largest, sampled := account, 0

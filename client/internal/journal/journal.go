@@ -17,9 +17,10 @@ import (
 
 // Bounds of the journal.
 const (
-	FlushEvery      = 500 * time.Millisecond // how much of a stream's progress a crash may forget
-	minRewriteBytes = 4 << 20                // bytes, below which the file is not written anew
-	ResendEvery     = 15 * time.Second       // until an event that an older node has refused is sent again
+	FlushEvery       = 500 * time.Millisecond // how much of a stream's progress a crash may forget
+	minRewriteBytes  = 4 << 20                // bytes, below which the file is not written anew
+	ResendEvery      = 15 * time.Second       // until an event that an older node has refused is sent again
+	maxPromptBacklog = 256                    // events of one account that are sent along with those of all others
 
 	markEstimated = "usage.estimated" // as client.Transport marks its estimates
 )
@@ -33,13 +34,15 @@ type Journal struct {
 	log      *slog.Logger
 	client   *client.Client
 	recorder *client.Recorder
+	bulk     *client.Recorder // of the accounts with a backlog, so that others' events do not wait behind it
 
 	mu      sync.Mutex
 	file    *os.File
 	size    int64
 	calls   map[string]*entry
-	pending []byte // lines that need not be in the file before anything else happens
-	failed  error  // of the file; no call begins while there is one
+	backlog map[string]int // by account, the settled calls that the ledger does not have yet; without zeros
+	pending []byte         // lines that need not be in the file before anything else happens
+	failed  error          // of the file; no call begins while there is one
 	stop    chan struct{}
 	stopped sync.WaitGroup
 
@@ -53,6 +56,7 @@ type entry struct {
 	Answer  string
 	Settled bool
 	noted   bool // Used has changed since it was written
+	queued  bool // it counts in backlog
 	plain   bool // it was last sent in the form of older nodes
 	waits   bool // an older node has refused it, and it is not on its way
 }
@@ -63,11 +67,14 @@ func Open(dir string, c *client.Client, log *slog.Logger) (*Journal, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, err
 	}
-	j := &Journal{path: filepath.Join(dir, FileName), log: log, client: c, calls: map[string]*entry{}, stop: make(chan struct{})}
+	j := &Journal{path: filepath.Join(dir, FileName), log: log, client: c, calls: map[string]*entry{}, backlog: map[string]int{}, stop: make(chan struct{})}
 	if err := j.read(); err != nil {
 		return nil, fmt.Errorf("reading the journal of calls: %w", err)
 	}
-	j.recorder = c.NewRecorder(client.RecorderOptions{FlushEvery: 2 * time.Millisecond, Senders: 4, OnRecorded: j.end, OnRejected: j.rejected})
+	sending := client.RecorderOptions{FlushEvery: 2 * time.Millisecond, Senders: 4, OnRecorded: j.end, OnRejected: j.rejected}
+	j.recorder = c.NewRecorder(sending)
+	sending.Senders = 2
+	j.bulk = c.NewRecorder(sending)
 	if err := j.rewrite(); err != nil {
 		return nil, fmt.Errorf("writing the journal of calls: %w", err)
 	}
@@ -151,7 +158,8 @@ func (j *Journal) Begin(e client.Event) error {
 	if err := j.write(line{Begin: &e}); err != nil {
 		return fmt.Errorf("%w: %w", ErrUnwritable, err)
 	}
-	j.calls[e.ID] = &entry{Event: e}
+	before := j.calls[e.ID]
+	j.calls[e.ID] = &entry{Event: e, queued: before != nil && before.queued}
 	return nil
 }
 
@@ -178,9 +186,17 @@ func (j *Journal) Settle(event client.Event) {
 	}
 	if e := j.calls[event.ID]; e != nil {
 		e.Event, e.Settled, e.noted = event, true, false
+		if !e.queued {
+			e.queued = true
+			j.backlog[event.Account]++
+		}
+	}
+	recorder := j.recorder
+	if j.backlog[event.Account] > maxPromptBacklog {
+		recorder = j.bulk
 	}
 	j.mu.Unlock()
-	if err := j.recorder.Record(context.Background(), event); err != nil {
+	if err := recorder.Record(context.Background(), event); err != nil {
 		j.log.Warn("a call is recorded at the next start", "event", event.ID, "error", err)
 	}
 }
@@ -197,8 +213,14 @@ func (j *Journal) Drop(id string) {
 func (j *Journal) end(id string) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	if j.calls[id] == nil {
+	e := j.calls[id]
+	if e == nil {
 		return
+	}
+	if account := e.Event.Account; e.queued {
+		if j.backlog[account]--; j.backlog[account] == 0 {
+			delete(j.backlog, account)
+		}
 	}
 	delete(j.calls, id)
 	j.pending = appendLine(j.pending, line{End: id})
@@ -309,7 +331,7 @@ func (j *Journal) Close(ctx context.Context) error {
 	case <-j.finishing:
 	case <-ctx.Done():
 	}
-	err := j.recorder.Close(ctx)
+	err := errors.Join(j.recorder.Close(ctx), j.bulk.Close(ctx))
 	close(j.stop)
 	j.stopped.Wait()
 	j.mu.Lock()

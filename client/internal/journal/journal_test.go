@@ -1,9 +1,14 @@
 package journal
 
 import (
+	"encoding/json"
 	"errors"
+	"fmt"
 	"log/slog"
+	"net/http"
+	"net/http/httptest"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -44,4 +49,62 @@ func TestARejectedCallLeavesItsAmountsInTheLog(t *testing.T) {
 			t.Errorf("%s lacks %s", &logged, want)
 		}
 	}
+}
+
+// slowLedger takes a millisecond for each event, one request at a time, and notes when each account's last came.
+type slowLedger struct {
+	busy chan struct{}
+	last sync.Map
+}
+
+func (l *slowLedger) RoundTrip(r *http.Request) (*http.Response, error) {
+	var in client.IngestRequest
+	if err := json.NewDecoder(r.Body).Decode(&in); err != nil {
+		return nil, err
+	}
+	l.busy <- struct{}{}
+	time.Sleep(time.Duration(len(in.Events)) * time.Millisecond)
+	<-l.busy
+	for _, e := range in.Events {
+		l.last.Store(e.Account, time.Now())
+	}
+	w := httptest.NewRecorder()
+	w.Header().Set("Content-Type", "application/json")
+	err := json.NewEncoder(w).Encode(client.IngestResponse{Durability: client.DurabilityQuorum, Accepted: len(in.Events)})
+	return w.Result(), err
+}
+
+func TestOneAccountsBacklogDoesNotDelayAnothersEvents(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ledger := &slowLedger{busy: make(chan struct{}, 1)}
+		c, err := client.New(client.Options{Endpoints: []string{"http://node"}, Token: "bt_test", HTTPClient: &http.Client{Transport: ledger}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer c.Close()
+		j, err := Open(t.TempDir(), c, slog.New(slog.DiscardHandler))
+		if err != nil {
+			t.Fatal(err)
+		}
+		j.Finish(nil)
+		const backlog = 5000
+		began := time.Now()
+		for i := range backlog + 1 {
+			e := client.Event{ID: fmt.Sprint(i), Account: "busy", Usage: client.Usage{"requests": 1}}
+			if i == backlog {
+				e.Account = "quiet"
+			}
+			if err := j.Begin(e); err != nil {
+				t.Fatal(err)
+			}
+			j.Settle(e)
+		}
+		if err := j.Close(t.Context()); err != nil || len(j.calls)+len(j.backlog) > 0 {
+			t.Fatalf("%v, with %d calls and the backlogs %v left", err, len(j.calls), j.backlog)
+		}
+		quiet, _ := ledger.last.Load("quiet")
+		if took := quiet.(time.Time).Sub(began); took > 1500*time.Millisecond {
+			t.Errorf("the quiet account's event takes %v, beside a backlog of 5 s", took)
+		}
+	})
 }
