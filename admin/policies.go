@@ -213,7 +213,7 @@ func wirePolicy(p *access.Policy) client.Policy {
 		Models:     client.ModelLists{Allow: orNone(p.Models.Allow), Block: orNone(p.Models.Block)},
 		IPs:        client.IPLists{Allow: orNone(p.IPs.Allow), Block: orNone(p.IPs.Block)},
 		Members:    client.MemberLists{Allow: orNone(p.Members.Allow), Deny: orNone(p.Members.Block)},
-		RateLimits: []client.RateLimit{}, Budgets: []client.Budget{},
+		RateLimits: []client.RateLimit{}, Budgets: []client.Budget{}, ConfineObjects: p.ConfineObjects,
 		CreatedAt: momentOrNull(p.CreatedAt), UpdatedAt: momentOrNull(p.UpdatedAt),
 	}
 	if p.Observe {
@@ -248,7 +248,7 @@ func domainPolicy(account, id string, x *client.Policy) (*access.Policy, error) 
 		ID: id, Account: account, Name: x.Name, Observe: x.Mode == observe, Default: x.Default, FullHold: x.Holds == client.HoldsFull,
 		AllowUnpriced: x.AllowUnpriced, RefuseUnpriced: x.RefuseUnpriced, RefuseUnpricedTools: x.RefuseUnpricedTools, ForbidChildKeys: x.ForbidChildKeys,
 		Models: access.Lists{Allow: x.Models.Allow, Block: x.Models.Block}, IPs: access.Lists{Allow: x.IPs.Allow, Block: x.IPs.Block},
-		Members: access.Lists{Allow: x.Members.Allow, Block: x.Members.Deny}, Budgets: domainBudgets(x.Budgets),
+		Members: access.Lists{Allow: x.Members.Allow, Block: x.Members.Deny}, Budgets: domainBudgets(x.Budgets), ConfineObjects: x.ConfineObjects,
 	}
 	if x.Concurrent != nil {
 		p.Concurrent = *x.Concurrent

@@ -52,6 +52,9 @@ func refuseUnpriced(account string) []fsm.Body {
 	}
 }
 
+// privateObjects is the policy that confines a new account's stored objects to their projects.
+const privateObjects = "private-objects"
+
 func (a *api) setupRoutes() {
 	handle(a, route{method: http.MethodPost, path: "/v1/setup", id: "complete-setup", tag: "signing in",
 		summary: "Create the first account, the usual entity types and the first owner, who is signed in; it works once, while no account has an owner", reach: ofNobody}, a.completeSetup)
@@ -112,6 +115,10 @@ func (a *api) beforeFirstOwner(first *people.FirstOwner, x *client.Setup) (steps
 	if err != nil {
 		return nil, err
 	}
+	keys, _, err := access.List(a.machine, x.Account, "", "", 1, now())
+	if err != nil {
+		return nil, err
+	}
 	_, err = a.view(func(v *fsm.View) error {
 		if err := first.Check(people.Of(v), v); err != nil {
 			return err
@@ -141,9 +148,26 @@ func (a *api) beforeFirstOwner(first *people.FirstOwner, x *client.Setup) (steps
 		if fits && x.Account != firstProject && v.Entity(x.Account, firstProject) == nil {
 			steps = append(steps, fsm.PutEntities{Account: x.Account, Items: []fsm.Entity{{ID: firstProject, Type: people.TierProject, Name: "General"}}})
 		}
+		if len(keys) == 0 && v.Version() >= fsm.Version5 { // keys that are in use may share objects between projects
+			steps = append(steps, confineObjects(v, x.Account)...)
+		}
 		return nil
 	})
 	return steps, err
+}
+
+// confineObjects returns the commands that create and bind privateObjects, as far as they are missing.
+func confineObjects(v *fsm.View, account string) (steps []fsm.Body) {
+	s := access.Of(v)
+	p := s.Policy(account, privateObjects)
+	if p == nil {
+		p = &access.Policy{ID: privateObjects, Account: account, Name: "Private objects", ConfineObjects: true}
+		steps = append(steps, access.Body(access.PutPolicy{Policy: *p, Seed: newSeed()}))
+	}
+	if p.ConfineObjects && len(s.Bindings(account, p.ID)) == 0 {
+		steps = append(steps, access.Body(access.BindPolicy{Account: account, ID: p.ID, Entities: []string{account}, Seed: newSeed()}))
+	}
+	return steps
 }
 
 // otherHeir names something that already leads to the role owner in the account of a setup, or returns "". On an

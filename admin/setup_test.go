@@ -212,3 +212,21 @@ func TestASetupDoesNotHandTheClusterToATenant(t *testing.T) {
 	invite("ada@initech.test")
 	wantStatus(t, "with her own invitation alone", f.call("", "POST", "/v1/setup", setup), 200)
 }
+
+func TestSetupConfinesObjectsUnlessTheAccountHasKeys(t *testing.T) {
+	for _, inUse := range []bool{false, true} {
+		f := newFront(t)
+		if inUse {
+			f.must("PUT", "/v1/accounts/initech", `{"name":"Initech"}`)
+			f.must("POST", "/v1/accounts/initech/keys", `{"name":"k","entity":"initech"}`)
+		}
+		f.must("POST", "/v1/setup", setupOf("", "ada@initech.test"))
+		effective := f.must("GET", "/v1/accounts/initech/policies/effective?entity=general", "").body
+		trail := f.must("GET", "/v1/accounts/initech/audit", "").body
+		for _, body := range [][]byte{effective, trail} {
+			if strings.Contains(string(body), `"confine_objects":true`) == inUse {
+				t.Errorf("with keys: %v: %s", inUse, body)
+			}
+		}
+	}
+}

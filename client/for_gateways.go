@@ -3,7 +3,10 @@ package client
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"net/http"
+	"slices"
+	"strings"
 )
 
 // These calls of the data plane are for gateways. Applications do not need them. They are always JSON.
@@ -48,6 +51,9 @@ type StoredResponse struct {
 	Kind      string `json:"kind,omitempty"`      // item, container, file or conversation; empty: a response
 	Unsettled bool   `json:"unsettled,omitempty"` // its usage is not in the ledger yet
 	Deleted   bool   `json:"deleted,omitempty"`   // the cluster is to forget it
+
+	Project string `json:"project,omitempty"` // that has made it; empty: unknown
+	Key     string `json:"key,omitempty"`     // in a report without Project: the id of the API key that has made it
 }
 
 // ObjectQuery asks for an account's stored objects: those with some ids, or without IDs a page of one kind.
@@ -57,6 +63,7 @@ type ObjectQuery struct {
 	Kind        string   `json:"kind,omitempty"`
 	After       string   `json:"after,omitempty"` // the last id of the page before
 	OldestFirst bool     `json:"oldest_first,omitempty"`
+	Key         string   `json:"key,omitempty"` // the id of the API key that asks; policies may hide other projects' objects from it
 }
 
 // StoredObjects answers an ObjectQuery.
@@ -64,12 +71,21 @@ type StoredObjects struct {
 	Items   []StoredResponse `json:"items"`
 	Foreign []string         `json:"foreign,omitempty"` // ids that another account has at a provider of the cluster
 	More    bool             `json:"more,omitempty"`    // there is another page
+	Hidden  []string         `json:"hidden,omitempty"`  // ids of the account's objects that a policy hides from the key
 }
 
 // Objects looks stored objects up, as far as the answering node knows them.
 func (c *Client) Objects(ctx context.Context, q ObjectQuery) (out StoredObjects, err error) {
-	err = c.forGateway(ctx, "objects", q, &out)
+	if err = c.forGateway(ctx, "objects", q, &out); q.Key != "" && refusesKey(err) {
+		q.Key = ""
+		return c.Objects(ctx, q)
+	}
 	return out, err
+}
+
+// refusesKey reports whether a node is from before cluster version 5. While there is one, no policy confines objects.
+func refusesKey(err error) bool {
+	return errors.Is(err, ErrInvalidRequest) && strings.Contains(err.Error(), `unknown field "key"`)
 }
 
 // GatewaySetup returns the providers and sinks of an account. It needs a token for all accounts.
@@ -87,6 +103,14 @@ func (c *Client) Chain(ctx context.Context, account string, ids []string) ([]str
 
 // PutResponses tells the cluster of 1 to 100 responses, whose fields have at most 256 bytes each.
 func (c *Client) PutResponses(ctx context.Context, all []StoredResponse) error {
+	err := c.forGateway(ctx, "put-responses", List[StoredResponse]{Items: all}, &struct{}{})
+	if !refusesKey(err) {
+		return err
+	}
+	all = slices.Clone(all)
+	for i := range all {
+		all[i].Key = ""
+	}
 	return c.forGateway(ctx, "put-responses", List[StoredResponse]{Items: all}, &struct{}{})
 }
 

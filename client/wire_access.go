@@ -73,6 +73,7 @@ type Policy struct {
 	RefuseUnpriced      bool `json:"refuse_unpriced,omitempty" doc:"under a hard dollar budget, every check whose model, tier or speed has no price is refused, as in a gateway, unless another policy of the call has allow_unpriced"`
 	RefuseUnpricedTools bool `json:"refuse_unpriced_tools,omitempty" doc:"gateways refuse requests that offer a hosted tool without a price"`
 	ForbidChildKeys     bool `json:"forbid_child_keys,omitempty" doc:"keys under this policy make no child keys, and those that exist are refused"`
+	ConfineObjects      bool `json:"confine_objects,omitempty" doc:"files, batches and stored responses can be used only by keys of the project that made them; outside any project, of the team"`
 }
 
 // Fallback names the model that a gateway tries in place of others.

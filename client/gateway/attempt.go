@@ -55,7 +55,7 @@ func (g *Gateway) attempt(c *call, to route, spare bool) *providerAttempt {
 	defer context.AfterFunc(c.r.Context(), a.watchdog.clientLeft)()
 	g.metrics.running.Inc()
 
-	began, maker := time.Now(), g.watchMade(c.request, a.Account, to)
+	began, maker := time.Now(), g.watchMade(c.request, ownerOf(c.who), to)
 	resp, err := a.send(ctx, c, to, spare)
 	a.Latency, a.FirstByte = time.Since(began), c.governed.Age()
 	if err != nil {

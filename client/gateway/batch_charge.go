@@ -146,13 +146,14 @@ func (g *Gateway) keepMadeBy(b *batch, c client.BatchCharge, result provider.Bat
 	if e := c.Event; c.Stored {
 		g.responses.made(client.StoredResponse{
 			ID: e.Metadata["answer"], Account: b.Account, Provider: b.Provider, Scope: b.Scope, Model: e.Model, Tokens: e.Usage["input_tokens"] + e.Usage["output_tokens"],
+			Key: b.key, Project: b.project,
 		})
 	}
 	named := make([]provider.Reference, len(c.Containers))
 	for i, id := range c.Containers {
 		named[i].ID = id
 	}
-	g.newMaker(b.Account, at, false, named).made.Read(result.Response)
+	g.newMaker(owner{b.Account, b.key, b.project}, at, false, named).made.Read(result.Response)
 }
 
 // chargeBatch has the ledger take the batch's charges.

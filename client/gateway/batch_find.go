@@ -74,7 +74,7 @@ func (g *Gateway) isBatch(ctx context.Context, b *batch, state provider.BatchSta
 		return false, false, nil
 	}
 	ref := provider.Reference{Kind: provider.ObjectBatch, ID: state.ID}
-	k, err := g.responses.look(ctx, b.Account, []provider.Reference{ref})
+	k, err := g.responses.look(ctx, owner{account: b.Account}, []provider.Reference{ref})
 	if err != nil {
 		return false, false, err
 	}

@@ -42,12 +42,13 @@ const (
 // batch is a batch that has not been charged yet.
 type batch struct {
 	batchRecord
-	registered bool            // the cluster knows whose it is
-	extended   time.Time       // when its holds were last extended
-	released   int             // of its holds
-	charged    int             // of its charges
-	taken      map[string]bool // the event ids of its holds that a charge has
-	others     map[string]bool // batches at the provider that are known not to be this one
+	key, project string          // of its maker; see owner
+	registered   bool            // the cluster knows whose it is
+	extended     time.Time       // when its holds were last extended
+	released     int             // of its holds
+	charged      int             // of its charges
+	taken        map[string]bool // the event ids of its holds that a charge has
+	others       map[string]bool // batches at the provider that are known not to be this one
 
 	woken chan struct{}
 	known string // Remote, for other goroutines; under batches.mu
@@ -220,6 +221,9 @@ func (g *Gateway) awaitResults(ctx context.Context, b *batch) (read bool, err er
 		}
 	}
 	if !b.registered {
+		if err := g.findMaker(ctx, b); err != nil {
+			return false, err
+		}
 		if err := g.register(ctx, b, true); err != nil {
 			return false, err
 		}
@@ -232,6 +236,9 @@ func (g *Gateway) awaitResults(ctx context.Context, b *batch) (read bool, err er
 	if err != nil || !state.Ended {
 		return false, err
 	}
+	if err := g.findProject(ctx, b); err != nil {
+		return false, err
+	}
 	g.keepBatchFiles(ctx, b.object(true), state)
 	err = g.collect(ctx, b, state)
 	return err == nil, err
@@ -241,7 +248,7 @@ func (g *Gateway) awaitResults(ctx context.Context, b *batch) (read bool, err er
 func (b *batch) object(unsettled bool) *client.StoredResponse {
 	object := &client.StoredResponse{
 		ID: b.Remote, Kind: string(provider.ObjectBatch), Account: b.Account, Provider: b.Provider, Scope: b.Scope,
-		Model: tagBatch, Unsettled: unsettled, Tokens: b.Sent.Add(followFor).Unix(),
+		Model: tagBatch, Unsettled: unsettled, Tokens: b.Sent.Add(followFor).Unix(), Key: b.key, Project: b.project,
 	}
 	if b.Hidden {
 		object.Model = tagFound

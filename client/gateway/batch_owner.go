@@ -38,12 +38,38 @@ func (g *Gateway) keepsBatches(ctx context.Context, account string) error {
 	return err
 }
 
+// findMaker finds the key of a batch that an earlier process has submitted.
+func (g *Gateway) findMaker(ctx context.Context, b *batch) error {
+	if b.key != "" {
+		return nil
+	}
+	return g.withPlan(ctx, b, func(plan *client.Batch) error {
+		b.key = plan.Caller.Key
+		return nil
+	})
+}
+
+// findProject has what a batch has made belong where the batch does: its key may have been moved or deleted since.
+func (g *Gateway) findProject(ctx context.Context, b *batch) error {
+	ref := provider.Reference{Kind: provider.ObjectBatch, ID: b.Remote}
+	k, err := g.responses.look(ctx, owner{account: b.Account}, []provider.Reference{ref})
+	if err != nil {
+		return err
+	}
+	if object, known := k.find(b.Account, ref); known {
+		if b.project = object.Project; b.project == "" { // the whole account's
+			b.key = ""
+		}
+	}
+	return nil
+}
+
 // isShown reports whether an account may see an object that is recorded as its own.
 func isShown(object *client.StoredResponse) bool { return object.Model != tagFound }
 
-// objectOf returns an object if the account has made it, or nil.
-func (g *Gateway) objectOf(ctx context.Context, account string, ref provider.Reference) (*client.StoredResponse, error) {
-	object, err := g.responses.of(ctx, account, ref)
+// objectOf returns an object if who may use it, or nil.
+func (g *Gateway) objectOf(ctx context.Context, who owner, ref provider.Reference) (*client.StoredResponse, error) {
+	object, err := g.responses.of(ctx, who, ref)
 	if object == nil || !isShown(object) {
 		return nil, err
 	}
@@ -84,12 +110,14 @@ func (g *Gateway) keepBatchFiles(ctx context.Context, batch *client.StoredRespon
 			continue
 		}
 		ref := provider.Reference{Kind: provider.ObjectFile, ID: id}
-		if k, err := g.responses.look(ctx, batch.Account, []provider.Reference{ref}); err == nil {
+		if k, err := g.responses.look(ctx, owner{account: batch.Account}, []provider.Reference{ref}); err == nil {
 			if _, known := k.find(batch.Account, ref); known {
 				continue // each report is a write of the cluster
 			}
 		}
-		g.keep(ctx, client.StoredResponse{ID: id, Kind: string(ref.Kind), Account: batch.Account, Provider: batch.Provider, Scope: batch.Scope, Model: tagFileOf + batch.ID})
+		g.keep(ctx, client.StoredResponse{
+			ID: id, Kind: string(ref.Kind), Account: batch.Account, Key: batch.Key, Project: batch.Project, Provider: batch.Provider, Scope: batch.Scope, Model: tagFileOf + batch.ID,
+		})
 	}
 }
 
@@ -121,7 +149,7 @@ func (g *Gateway) removeResults(c *objectCall) error {
 	}
 	g.batches.wake(c.who.Account, ref.ID)
 	for end := time.Now().Add(settleWait); ; time.Sleep(settleLook) {
-		batch, err := g.objectOf(c.r.Context(), c.who.Account, ref)
+		batch, err := g.objectOf(c.r.Context(), ownerOf(c.who), ref)
 		switch {
 		case err != nil:
 			return err

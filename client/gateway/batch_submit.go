@@ -39,7 +39,7 @@ func (g *Gateway) submitFile(c *objectCall) error {
 		return err
 	}
 	ref := provider.Reference{Kind: provider.ObjectFile, ID: order.File}
-	file, err := g.objectOf(c.r.Context(), c.who.Account, ref)
+	file, err := g.objectOf(c.r.Context(), ownerOf(c.who), ref)
 	if err != nil {
 		return err
 	}
@@ -113,9 +113,9 @@ func (g *Gateway) placeBatch(c *objectCall, all []provider.BatchRequest, to []ro
 			named[ref] = true
 		}
 		if r.Previous != "" && err == nil {
-			to, err = g.place(c.r, r.Request, c.who.Account, to)
+			to, err = g.place(c.r, r.Request, ownerOf(c.who), to)
 		} else if err == nil {
-			to, err = g.locate(ctx, c.who.Account, refs, to)
+			to, err = g.locate(ctx, ownerOf(c.who), refs, to)
 		}
 		if err != nil {
 			return route{}, inBatch(r, err)
@@ -167,7 +167,7 @@ func (g *Gateway) submit(c *objectCall, all []provider.BatchRequest, to []route,
 		return err
 	}
 	maps.Copy(noted, map[string]string{"provider": at.ID, "provider_scope": at.scope()})
-	b := &batch{batchRecord: batchRecord{
+	b := &batch{key: c.who.KeyID, batchRecord: batchRecord{
 		ID: draft.ID, Account: c.who.Account, Provider: at.ID, Scope: at.scope(), Path: c.path, Requests: int64(len(all)), Metadata: noted,
 		APIVersion: c.r.Header.Get("Anthropic-Version"), Betas: c.r.Header.Values("Anthropic-Beta"),
 	}}

@@ -71,7 +71,7 @@ func (g *Gateway) route(c *call) ([]route, error) {
 	if len(to) == 0 {
 		return nil, noRoute(all, e, c.request.Model)
 	}
-	to, err := g.place(c.r, c.request, c.who.Account, to)
+	to, err := g.place(c.r, c.request, ownerOf(c.who), to)
 	if err != nil {
 		return nil, err
 	}

@@ -134,7 +134,7 @@ func TestOwnProviderCannotHideThatAnIDIsAnotherAccounts(t *testing.T) {
 		})
 		rs := &responses{client: r.gateway.opts.Client, unsent: map[responseKey]client.StoredResponse{}}
 		rs.made(client.StoredResponse{Account: "acme", ID: "rs_1", Kind: "item", Provider: "mine", Scope: "account"})
-		k, err := rs.look(t.Context(), "acme", []provider.Reference{{Kind: provider.ObjectItem, ID: "rs_1", Replayed: true}})
+		k, err := rs.look(t.Context(), owner{account: "acme"}, []provider.Reference{{Kind: provider.ObjectItem, ID: "rs_1", Replayed: true}})
 		if err != nil || !k.foreign["rs_1"] {
 			t.Errorf("%+v, %v", k, err)
 		}

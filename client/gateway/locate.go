@@ -17,7 +17,8 @@ import (
 // it, or that the operator has given it to. There is one exception: an id that is replayed with its content
 // passes unless another account is known to have it, because most such ids were never stored.
 //
-// An account's own provider has only that account's objects, so any id may go there.
+// An account's own provider has only that account's objects, so any id may go there. No provider gets an id that a
+// policy confines to another project.
 
 // noObjectError refuses a request for an object. It reads the same whether or not another account has the object.
 type noObjectError struct{ param, message string }
@@ -35,11 +36,12 @@ func notFound(ref provider.Reference) error {
 	}
 	const most = 256 // bytes of the id
 	return &noObjectError{ref.Param, "'" + ref.ID[:min(len(ref.ID), most)] + "' in " + ref.Param + " was not found. At a shared provider, an account can use only what it has " +
-		"created through the gateway. For other objects, add a provider to the account, or have the operator grant them with --gateway-objects."}
+		"created through the gateway, and a policy may confine that to one project. For other objects, add a provider to the account, or have the operator grant them with --gateway-objects."}
 }
 
 // place returns the providers that a call may go to, in the order in which they are tried. It sets request.Past.
-func (g *Gateway) place(r *http.Request, request *provider.Request, account string, to []route) ([]route, error) {
+func (g *Gateway) place(r *http.Request, request *provider.Request, who owner, to []route) ([]route, error) {
+	account := who.account
 	refs, err := request.References()
 	if err != nil {
 		return nil, err
@@ -51,7 +53,7 @@ func (g *Gateway) place(r *http.Request, request *provider.Request, account stri
 		if ref.Param == "conversation" {
 			ref.Kind = provider.ObjectConversation
 		}
-		before, err := g.responses.of(r.Context(), account, ref)
+		before, err := g.responses.of(r.Context(), who, ref)
 		if err != nil {
 			return nil, err
 		}
@@ -63,7 +65,7 @@ func (g *Gateway) place(r *http.Request, request *provider.Request, account stri
 		}
 		request.Past = before.Tokens
 	}
-	return g.locate(r.Context(), account, refs, to)
+	return g.locate(r.Context(), who, refs, to)
 }
 
 func (r route) rank() routing.Rank {
@@ -79,12 +81,12 @@ func onlyAt(to []route, object *client.StoredResponse, ref provider.Reference, o
 }
 
 // locate returns those of the providers that may get a request with these references.
-func (g *Gateway) locate(ctx context.Context, account string, refs []provider.Reference, to []route) (left []route, refusal error) {
+func (g *Gateway) locate(ctx context.Context, who owner, refs []provider.Reference, to []route) (left []route, refusal error) {
 	if len(refs) == 0 {
 		return to, nil
 	}
-	_, err := g.responses.await(ctx, account, refs, func(k *known) bool {
-		left, refusal = g.narrow(k, account, refs, to)
+	_, err := g.responses.await(ctx, who, refs, func(k *known) bool {
+		left, refusal = g.narrow(k, who.account, refs, to)
 		return refusal == nil
 	})
 	if errors.Is(err, client.ErrUnavailable) && !slices.ContainsFunc(refs, func(ref provider.Reference) bool { return !ref.Replayed }) {
@@ -105,6 +107,8 @@ func (g *Gateway) narrow(k *known, account string, refs []provider.Reference, al
 			if to, err = onlyAt(to, &object, ref, "is not configured for this model or does not have the request's other objects"); err != nil {
 				return nil, err
 			}
+		case !own && k.hidden[ref.ID]:
+			return nil, notFound(ref)
 		case k.foreign[ref.ID] || !ref.Replayed && !granted(g.opts.Objects, account, ref.ID):
 			if to = slices.DeleteFunc(to, func(t route) bool { return !t.Own }); len(to) == 0 {
 				return nil, notFound(ref)
@@ -128,7 +132,7 @@ type maker struct {
 
 // newMaker returns a maker for a response of a provider. An id that the request names is not a new object,
 // even if the response repeats it.
-func (g *Gateway) newMaker(account string, at route, items bool, named []provider.Reference) *maker {
+func (g *Gateway) newMaker(who owner, at route, items bool, named []provider.Reference) *maker {
 	seen := make(map[string]bool, len(named))
 	for _, ref := range named {
 		seen[ref.ID] = true
@@ -138,18 +142,18 @@ func (g *Gateway) newMaker(account string, at route, items bool, named []provide
 	return &maker{provider.Made{Items: items, Found: func(kind provider.ObjectKind, id string) {
 		if !seen[id] && found < most {
 			seen[id], found = true, found+1
-			g.responses.made(client.StoredResponse{ID: id, Kind: string(kind), Account: account, Provider: at.ID, Scope: at.scope()})
+			g.responses.made(who.object(kind, id, at))
 		}
 	}}}
 }
 
 // watchMade returns the maker for a call, or nil if it makes no objects. The request must still have its body.
-func (g *Gateway) watchMade(request *provider.Request, account string, at route) *maker {
-	if account == "" || !request.MayMakeObjects() {
+func (g *Gateway) watchMade(request *provider.Request, who owner, at route) *maker {
+	if who.account == "" || !request.MayMakeObjects() {
 		return nil
 	}
 	named, _ := request.References() // place has refused a body with an error
-	return g.newMaker(account, at, request.Kept() || request.Background, named)
+	return g.newMaker(who, at, request.Kept() || request.Background, named)
 }
 
 // watch has the body of a response read as it passes.

@@ -166,7 +166,7 @@ func (g *Gateway) serveObject(c *objectCall, o *objectRoute, ids []string) (err 
 			return err
 		}
 	}
-	if c.to, err = g.locate(ctx, c.who.Account, c.named, c.to); err != nil {
+	if c.to, err = g.locate(ctx, ownerOf(c.who), c.named, c.to); err != nil {
 		return err
 	}
 	return o.serve(g, c)
@@ -175,7 +175,7 @@ func (g *Gateway) serveObject(c *objectCall, o *objectRoute, ids []string) (err 
 // findObject finds the object that a path names, and its provider.
 func (g *Gateway) findObject(c *objectCall, ids []string) (err error) {
 	ref := provider.Reference{Kind: c.kind, ID: ids[0]}
-	if c.object, err = g.objectOf(c.r.Context(), c.who.Account, ref); err != nil {
+	if c.object, err = g.objectOf(c.r.Context(), ownerOf(c.who), ref); err != nil {
 		return err
 	}
 	at, ok := g.providerOf(c.object)
@@ -183,6 +183,9 @@ func (g *Gateway) findObject(c *objectCall, ids []string) (err error) {
 		return notFound(ref)
 	}
 	c.to = []route{at}
+	if c.kind == provider.ObjectConversation { // so that this key finds its own change before the cluster has it
+		c.object.Key = c.who.KeyID
+	}
 	for _, part := range ids[1:] {
 		c.named = append(c.named, provider.Reference{Kind: provider.ObjectItem, ID: part, Replayed: true})
 	}

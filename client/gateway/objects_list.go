@@ -56,7 +56,7 @@ func (g *Gateway) listFiles(c *objectCall) error {
 	}
 	limit = min(limit, maxFilePage)
 	q := client.ObjectQuery{
-		Account: c.who.Account, Kind: string(c.kind), OldestFirst: ask.Get("order") == "asc",
+		Account: c.who.Account, Key: c.who.KeyID, Kind: string(c.kind), OldestFirst: ask.Get("order") == "asc",
 		After: cmp.Or(ask.Get("after"), ask.Get("after_id"), ask.Get("page")),
 	}
 	page := filePage{Object: "list", Data: []json.RawMessage{}, HasMore: true}

@@ -52,7 +52,7 @@ func (g *Gateway) notReached(c *objectCall, at route, err error) {
 func (g *Gateway) readResponse(c *objectCall) error {
 	return g.passThen(c.r.Context(), c, func(resp *http.Response) {
 		resp.Body = g.transport.Watch(c.who.Account, c.object.ID, resp.Body)
-		g.newMaker(c.who.Account, c.to[0], true, nil).watch(resp, strings.HasPrefix(resp.Header.Get("Content-Type"), "text/event-stream"))
+		g.newMaker(ownerOf(c.who), c.to[0], true, nil).watch(resp, strings.HasPrefix(resp.Header.Get("Content-Type"), "text/event-stream"))
 	})
 }
 
@@ -80,7 +80,7 @@ func (g *Gateway) deleteResponse(c *objectCall) error {
 	}
 	for end := time.Now().Add(settleWait); c.object != nil && c.object.Unsettled && time.Now().Before(end) && ctx.Err() == nil; {
 		time.Sleep(settleLook)
-		if c.object, err = g.responses.of(ctx, c.who.Account, provider.Reference{ID: c.object.ID}); err != nil {
+		if c.object, err = g.responses.of(ctx, ownerOf(c.who), provider.Reference{ID: c.object.ID}); err != nil {
 			return err
 		}
 	}
@@ -110,7 +110,7 @@ func (g *Gateway) create(c *objectCall) error {
 		}
 		var made struct{ ID string }
 		if resp.StatusCode/100 == 2 && json.Unmarshal(peek(resp), &made) == nil {
-			object := client.StoredResponse{ID: made.ID, Kind: string(c.kind), Account: c.who.Account, Provider: at.ID, Scope: at.scope()}
+			object := ownerOf(c.who).object(c.kind, made.ID, at)
 			if c.kind == provider.ObjectConversation {
 				object.Tokens = provider.Estimate(c.body)
 			}
@@ -133,7 +133,7 @@ func (g *Gateway) addItems(c *objectCall) error {
 	ctx, cancel := c.changing()
 	defer cancel()
 	return g.passThen(ctx, c, func(resp *http.Response) {
-		g.newMaker(c.who.Account, c.to[0], true, c.named).watch(resp, false)
+		g.newMaker(ownerOf(c.who), c.to[0], true, c.named).watch(resp, false)
 		c.object.Tokens += provider.Estimate(c.body)
 		g.responses.made(*c.object)
 	})

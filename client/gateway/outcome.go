@@ -105,7 +105,7 @@ func threadOf(request *provider.Request) string {
 func (g *Gateway) noteStored(e client.Event, answer string, used client.Usage, unsettled bool) {
 	r := client.StoredResponse{
 		ID: answer, Account: e.Account, Provider: e.Metadata[metadataProvider], Scope: e.Metadata[metadataScope],
-		Model: e.Model, Tokens: used["input_tokens"] + used["output_tokens"], Unsettled: unsettled,
+		Model: e.Model, Tokens: used["input_tokens"] + used["output_tokens"], Unsettled: unsettled, Key: e.Key,
 	}
 	thread := e.Metadata[metadataThread]
 	if strings.HasPrefix(answer, "resp_") || answer != "" && thread != "" {

@@ -27,6 +27,20 @@ const (
 	responseLooks    = 10          // in that time
 )
 
+// owner is who makes a stored object, or asks for one. The cluster finds a key's project, and hides from the key what
+// policies confine to other projects. Without a key it is the gateway that asks, and nothing is hidden.
+type owner struct {
+	account, key string
+	project      string // of a new object, if it is another object's
+}
+
+func ownerOf(who client.CheckRequest) owner { return owner{account: who.Account, key: who.KeyID} }
+
+// object returns the record of a new object of o's at a provider.
+func (o owner) object(kind provider.ObjectKind, id string, at route) client.StoredResponse {
+	return client.StoredResponse{ID: id, Kind: string(kind), Account: o.account, Key: o.key, Project: o.project, Provider: at.ID, Scope: at.scope()}
+}
+
 type responseKey struct{ account, id, kind string }
 
 func keyOfObject(r client.StoredResponse) responseKey { return responseKey{r.Account, r.ID, r.Kind} }
@@ -158,6 +172,7 @@ func (rs *responses) flush(ctx context.Context, r client.StoredResponse) {
 type known struct {
 	own     map[responseKey]client.StoredResponse
 	foreign map[string]bool // ids that another account has at a shared provider
+	hidden  map[string]bool // ids that another project has, and a policy confines to it
 }
 
 // find returns the account's object that a reference names. A cluster of version 2 has no kinds.
@@ -170,15 +185,18 @@ func (k *known) find(account string, ref provider.Reference) (client.StoredRespo
 }
 
 // look asks the cluster about references. What this gateway has not reported yet counts, too: it is read
-// first, so that nothing is missed that is reported meanwhile.
-func (rs *responses) look(ctx context.Context, account string, refs []provider.Reference) (*known, error) {
-	k := &known{own: map[responseKey]client.StoredResponse{}, foreign: map[string]bool{}}
+// first, so that nothing is missed that is reported meanwhile. If another key has made it, the cluster must show it first.
+func (rs *responses) look(ctx context.Context, who owner, refs []provider.Reference) (*known, error) {
+	k := &known{own: map[responseKey]client.StoredResponse{}, foreign: map[string]bool{}, hidden: map[string]bool{}}
+	account, ofOthers := who.account, map[responseKey]client.StoredResponse{}
 	var ids []string
 	rs.mu.Lock()
 	for _, ref := range refs {
 		key := responseKey{account, ref.ID, string(ref.Kind)}
 		r, unsent := rs.unsent[key]
-		if unsent {
+		if unsent && who.key != "" && r.Key != who.key {
+			ofOthers[key], unsent = r, false
+		} else if unsent {
 			k.own[key] = r
 		}
 		// An account's own provider may have chosen the id of another account's object.
@@ -189,7 +207,7 @@ func (rs *responses) look(ctx context.Context, account string, refs []provider.R
 	rs.mu.Unlock()
 	slices.Sort(ids)
 	for some := range slices.Chunk(slices.Compact(ids), responsesAtOnce) {
-		found, err := rs.client.Objects(ctx, client.ObjectQuery{Account: account, IDs: some})
+		found, err := rs.client.Objects(ctx, client.ObjectQuery{Account: account, Key: who.key, IDs: some})
 		if errors.Is(err, client.ErrNotFound) { // an older node
 			found.Items, err = rs.client.Responses(ctx, account, some...)
 		}
@@ -197,6 +215,10 @@ func (rs *responses) look(ctx context.Context, account string, refs []provider.R
 			return nil, err
 		}
 		for _, r := range found.Items {
+			if later, ok := ofOthers[keyOfObject(r)]; ok {
+				later.Project = r.Project
+				r = later
+			}
 			if _, later := k.own[keyOfObject(r)]; !later {
 				k.own[keyOfObject(r)] = r
 			}
@@ -204,14 +226,17 @@ func (rs *responses) look(ctx context.Context, account string, refs []provider.R
 		for _, id := range found.Foreign {
 			k.foreign[id] = true
 		}
+		for _, id := range found.Hidden {
+			k.hidden[id] = true
+		}
 	}
 	return k, nil
 }
 
 // await is look, repeated while satisfied reports false: another gateway may still be reporting an object.
-func (rs *responses) await(ctx context.Context, account string, refs []provider.Reference, satisfied func(*known) bool) (*known, error) {
+func (rs *responses) await(ctx context.Context, who owner, refs []provider.Reference, satisfied func(*known) bool) (*known, error) {
 	for look := 1; ; look++ {
-		k, err := rs.look(ctx, account, refs)
+		k, err := rs.look(ctx, who, refs)
 		if err != nil || satisfied(k) || look == responseLooks {
 			return k, err
 		}
@@ -219,10 +244,10 @@ func (rs *responses) await(ctx context.Context, account string, refs []provider.
 	}
 }
 
-// of returns an object if the account has made it, or nil. Errors: those of client.Transport.Admit.
-func (rs *responses) of(ctx context.Context, account string, ref provider.Reference) (found *client.StoredResponse, err error) {
-	_, err = rs.await(ctx, account, []provider.Reference{ref}, func(k *known) bool {
-		if r, ok := k.find(account, ref); ok {
+// of returns an object if who may use it, or nil. Errors: those of client.Transport.Admit.
+func (rs *responses) of(ctx context.Context, who owner, ref provider.Reference) (found *client.StoredResponse, err error) {
+	_, err = rs.await(ctx, who, []provider.Reference{ref}, func(k *known) bool {
+		if r, ok := k.find(who.account, ref); ok {
 			found = &r
 		}
 		return found != nil

@@ -37,7 +37,7 @@ type Option func(*server)
 func OnExposed(f func(account, key string)) Option { return func(s *server) { s.onExposed = f } }
 
 func wireObject(x *gateway.Response) client.StoredResponse {
-	return client.StoredResponse{ID: x.ID, Account: x.Account, Provider: x.Provider, Scope: x.Scope, Model: x.Model, Tokens: x.Tokens, Kind: x.Kind, Unsettled: x.Unsettled}
+	return client.StoredResponse{ID: x.ID, Account: x.Account, Provider: x.Provider, Scope: x.Scope, Model: x.Model, Tokens: x.Tokens, Kind: x.Kind, Unsettled: x.Unsettled, Project: x.Project}
 }
 
 func (s *server) objects(r *request) *problem {
@@ -48,8 +48,12 @@ func (s *server) objects(r *request) *problem {
 	return s.answerFor(r, q.Account, q.IDs, func(v *fsm.View) any {
 		out := client.StoredObjects{Items: []client.StoredResponse{}}
 		var found []*gateway.Response
+		visible := func(*gateway.Response) bool { return true }
+		if q.Key != "" {
+			visible = gateway.VisibleTo(v, q.Account, q.Key)
+		}
 		if len(q.IDs) == 0 {
-			found, out.More = gateway.Of(v).Page(q.Account, q.Kind, q.After, q.OldestFirst, maxQueryIDs)
+			found, out.More = gateway.Of(v).Page(q.Account, q.Kind, q.After, q.OldestFirst, maxQueryIDs, visible)
 		}
 		for _, id := range q.IDs {
 			own, foreign := gateway.Of(v).Objects(q.Account, id)
@@ -58,7 +62,11 @@ func (s *server) objects(r *request) *problem {
 			}
 		}
 		for _, x := range found {
-			if !x.ByAccount || r.account != "" {
+			switch {
+			case x.ByAccount && r.account == "":
+			case !visible(x):
+				out.Hidden = append(out.Hidden, x.ID)
+			default:
 				out.Items = append(out.Items, wireObject(x))
 			}
 		}

@@ -53,6 +53,7 @@ type policyDocument struct {
 	RefuseUnpriced      bool `json:"refuse_unpriced,omitempty"`
 	RefuseUnpricedTools bool `json:"refuse_unpriced_tools,omitempty"`
 	ForbidChildKeys     bool `json:"forbid_child_keys,omitempty"`
+	ConfineObjects      bool `json:"confine_objects,omitempty"`
 }
 
 type listsDocument struct {
@@ -83,6 +84,7 @@ func (p *Policy) document() any {
 		ID: p.ID, Name: p.Name, Mode: "enforce", Models: p.Models.document(), IPs: p.IPs.document(), Members: p.Members.document(),
 		RateLimits: []limitDocument{}, Concurrent: p.Concurrent, Budgets: []budgetDocument{}, Default: p.Default, Fallbacks: p.Fallbacks,
 		AllowUnpriced: p.AllowUnpriced, RefuseUnpriced: p.RefuseUnpriced, RefuseUnpricedTools: p.RefuseUnpricedTools, ForbidChildKeys: p.ForbidChildKeys,
+		ConfineObjects: p.ConfineObjects,
 	}
 	if p.Observe {
 		d.Mode = "observe"

@@ -22,6 +22,7 @@ type Policy struct {
 	RefuseUnpriced      bool `msgpack:"refuse_unpriced,omitempty"` // nodes refuse them for every caller; from cluster version 5 on
 	RefuseUnpricedTools bool `msgpack:"refuse_tools,omitempty"`    // gateways refuse requests that offer a hosted tool without a price
 	ForbidChildKeys     bool `msgpack:"no_children,omitempty"`     // keys make no child keys, and those that exist are refused
+	ConfineObjects      bool `msgpack:"confine_objects,omitempty"` // stored objects belong to a project; from cluster version 5 on
 
 	Models  Lists `msgpack:"models"` // names and patterns with stars
 	IPs     Lists `msgpack:"ips"`    // CIDR ranges, as the control plane has normalised them

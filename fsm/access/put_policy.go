@@ -29,7 +29,7 @@ func (PutPolicy) kind() kind { return kindPutPolicy }
 
 // Needs implements fsm.Versioned.
 func (c PutPolicy) Needs() fsm.Version {
-	if c.Policy.RefuseUnpriced {
+	if c.Policy.RefuseUnpriced || c.Policy.ConfineObjects {
 		return fsm.Version5
 	}
 	if len(c.Policy.Fallbacks) > 0 || c.Policy.ForbidChildKeys || fsm.VersionFor(c.Policy.Budgets...) == fsm.Version3 {

@@ -30,6 +30,9 @@ var firstKinds = []string{"", "openai", "anthropic", "demo"}
 
 // Needs implements fsm.Versioned.
 func (c Command) Needs() fsm.Version {
+	if slices.ContainsFunc(c.PutResponses, func(r Response) bool { return r.Project != "" || r.Key != "" }) {
+		return fsm.Version5
+	}
 	if p := c.PutProvider; p != nil && (p.AliasesOnly || p.FirstByteTimeoutMS != 0) {
 		return fsm.Version5
 	}

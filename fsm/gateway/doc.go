@@ -1,7 +1,8 @@
 // Package gateway keeps what gateways are told in the replicated state: the AI companies that calls may
 // go to (providers), and where copies of calls are sent (sinks). Each belongs to an account, or to the
 // whole cluster. It also keeps which account made which stored response (response.go) or other object
-// (object.go), each account's settings for gateways (settings.go), and which keys were seen in requests (exposed.go).
+// (object.go) and in which project (project.go),
+// each account's settings for gateways (settings.go), and which keys were seen in requests (exposed.go).
 // state.go has the module and its rows, and command.go what changes them.
 //
 // Credentials are sealed before they are proposed (package internal/vault). So no replica, log, backup or

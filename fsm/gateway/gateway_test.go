@@ -13,6 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/access"
 )
 
 // rig is a state with the account acme.
@@ -36,7 +37,7 @@ func newRig(t testing.TB) *rig {
 }
 
 func (r *rig) open() {
-	m, err := fsm.Open("state", fsm.Options{FS: r.fs, Logger: slog.New(slog.NewTextHandler(io.Discard, nil)), Modules: map[uint8]fsm.Module{ID: New()}})
+	m, err := fsm.Open("state", fsm.Options{FS: r.fs, Logger: slog.New(slog.NewTextHandler(io.Discard, nil)), Modules: map[uint8]fsm.Module{ID: New(), access.ID: access.New()}})
 	if err != nil {
 		r.t.Fatal(err)
 	}

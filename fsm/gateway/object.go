@@ -69,9 +69,9 @@ func (s *State) Objects(account, id string) (own []*Response, foreign bool) {
 	return own, foreign && !slices.ContainsFunc(own, (*Response).isShared)
 }
 
-// Page returns up to limit of an account's objects of a kind, the newest first. It goes on behind the one
+// Page returns up to limit of an account's visible objects of a kind, the newest first. It goes on behind the one
 // with the id after, or from the start if that is empty or forgotten.
-func (s *State) Page(account, kind, after string, oldestFirst bool, limit int) (page []*Response, more bool) {
+func (s *State) Page(account, kind, after string, oldestFirst bool, limit int, visible func(*Response) bool) (page []*Response, more bool) {
 	rs := s.ofKind(kind)
 	if rs == nil {
 		return nil, false
@@ -81,14 +81,18 @@ func (s *State) Page(account, kind, after string, oldestFirst bool, limit int) (
 	if oldestFirst {
 		i, step = 0, 1
 	}
-	if last := rs.known[place{account, after}]; last != nil {
+	if last := rs.known[place{account, after}]; last != nil && visible(last) {
 		i = rs.index(last) + step
 	}
 	for ; i >= 0 && i < len(order); i += step {
+		r := rs.known[place{account, order[i]}]
+		if !visible(r) {
+			continue
+		}
 		if len(page) == limit {
 			return page, true
 		}
-		page = append(page, rs.known[place{account, order[i]}])
+		page = append(page, r)
 	}
 	return page, false
 }

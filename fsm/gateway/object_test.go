@@ -26,7 +26,7 @@ func TestObjectsHaveAnOwnerAnOrderAndABoundOfTheirOwn(t *testing.T) {
 	for range 2 { // the second time from the store
 		r.m.View(func(v *fsm.View) {
 			page := func(after string, oldestFirst bool) (ids string) {
-				some, more := Of(v).Page("acme", "file", after, oldestFirst, 2)
+				some, more := Of(v).Page("acme", "file", after, oldestFirst, 2, func(*Response) bool { return true })
 				for _, x := range some {
 					ids += x.ID
 				}

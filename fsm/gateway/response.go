@@ -38,6 +38,10 @@ type Response struct {
 	Kind      string `msgpack:"k,omitempty"` // one of ObjectKinds; empty: a response
 	Unsettled bool   `msgpack:"u,omitempty"` // its usage is not in the ledger yet
 	Deleted   bool   `msgpack:"d,omitempty"` // only in a command: it is forgotten
+
+	// From cluster version 5 on.
+	Project string `msgpack:"j,omitempty"` // that has made it (project.go); empty: unknown
+	Key     string `msgpack:"y,omitempty"` // only in a command: the id of the API key whose project that is, unless Project is given
 }
 
 // responses has the objects of one kind.
@@ -63,7 +67,7 @@ func CheckResponses(all []Response) *fsm.Error {
 		f.Add("items", "has %d items; send 1 to %d", len(all), maxResponsesAtOnce)
 	}
 	if slices.ContainsFunc(all, func(r Response) bool {
-		return r.ID == "" || r.Tokens < 0 || max(len(r.Account), len(r.ID), len(r.Provider), len(r.Scope), len(r.Model)) > maxResponseField
+		return r.ID == "" || r.Tokens < 0 || max(len(r.Account), len(r.ID), len(r.Provider), len(r.Scope), len(r.Model), len(r.Project), len(r.Key)) > maxResponseField
 	}) {
 		f.Add("items", "each needs an id, tokens that are not negative, and fields of at most %d bytes", maxResponseField)
 	}
@@ -79,6 +83,14 @@ func (s *State) planResponses(v fsm.ModuleView, all []Response) (fsm.Plan, *fsm.
 	}
 	if slices.ContainsFunc(all, func(r Response) bool { return v.Account(r.Account) == nil }) {
 		return fsm.Plan{}, &fsm.Error{Code: fsm.CodeNotFound, Message: "there is no such account"}
+	}
+	all = slices.Clone(all)
+	for i := range all {
+		r := &all[i]
+		if r.Project == "" && r.Key != "" {
+			r.Project = projectOf(v, r.Account, r.Key)
+		}
+		r.Key = ""
 	}
 	return fsm.Plan{Do: func(t *fsm.Txn) {
 		for _, r := range all {
@@ -107,7 +119,7 @@ func (rs *responses) put(t *fsm.Txn, r Response) {
 		t.Delete(at.row(rs.row))
 		return
 	case old != nil:
-		r.Seq = old.Seq
+		r.Seq, r.Project = old.Seq, old.Project
 	default:
 		if r.Seq = 0; len(order) > 0 {
 			r.Seq = rs.known[place{r.Account, order[len(order)-1]}].Seq + 1

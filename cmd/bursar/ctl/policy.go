@@ -85,6 +85,7 @@ type policySetCmd struct {
 	RefuseUnpriced      bool `help:"Under a hard dollar budget, refuse every check whose model, tier or speed has no price, as the gateway does. Otherwise the decision only warns."`
 	RefuseUnpricedTools bool `help:"Have the gateway refuse requests that offer a hosted tool without a price."`
 	ForbidChildKeys     bool `help:"Forbid child keys, and refuse existing ones."`
+	ConfineObjects      bool `help:"Confine files, batches and stored responses to the project that made them."`
 
 	budgetFlags
 	AdminFlags
@@ -101,6 +102,7 @@ func (c *policySetCmd) Run(ctx context.Context, k *kong.Context) error {
 			ID: c.ID, Name: c.Name, Default: c.Default, Models: client.ModelLists{Allow: c.AllowModel, Block: c.BlockModel},
 			IPs: client.IPLists{Allow: c.AllowIP, Block: c.BlockIP}, Members: client.MemberLists{Allow: c.AllowMember, Deny: c.DenyMember},
 			AllowUnpriced: c.AllowUnpriced, RefuseUnpriced: c.RefuseUnpriced, RefuseUnpricedTools: c.RefuseUnpricedTools, ForbidChildKeys: c.ForbidChildKeys,
+			ConfineObjects: c.ConfineObjects,
 		}
 		if c.Observe {
 			p.Mode = "observe"

@@ -230,6 +230,11 @@ func (r *recorder) fillObjects() {
 	for _, kind := range []string{"", "item", "container", "file", "conversation"} {
 		objects.Items = append(objects.Items, client.StoredResponse{ID: "made-" + kind, Kind: kind, Account: "north", Provider: "reseller", Scope: "all", Unsettled: kind == ""})
 	}
+	if strings.Contains(r.help("policy", "set"), "--confine-objects") {
+		r.run("policy", "set", "north", "private", "--confine-objects")
+		key := r.field(r.run("key", "create", "north", "ann", "uploads", "-o", "json"), "id")
+		objects.Items = append(objects.Items, client.StoredResponse{ID: "made-private", Kind: "file", Account: "north", Provider: "reseller", Scope: "all", Key: key})
+	}
 	objects.Items = append(objects.Items, client.StoredResponse{ID: "made-container", Kind: "container", Account: "north", Deleted: true})
 	r.Decided(r.via, "/v1/gateway/put-responses", objects, nil)
 	secret := r.field(r.run("key", "create", "north", "ann", "exposed", "-o", "json"), "secret")

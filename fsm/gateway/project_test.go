@@ -1,0 +1,62 @@
+package gateway
+
+import (
+	"testing"
+
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/access"
+)
+
+func TestAPolicyConfinesObjectsToTheirProject(t *testing.T) {
+	r := newRig(t)
+	must := func(b fsm.Body) {
+		t.Helper()
+		if err := r.apply(b); err != nil {
+			t.Fatal(err)
+		}
+	}
+	must(fsm.PutEntityTypes{Items: []fsm.EntityType{{ID: typeProject}, {ID: typeTeam}, {ID: "user"}}})
+	must(fsm.PutEntities{Account: "acme", Items: []fsm.Entity{ // users stand for keys, which are entities, too
+		{ID: "chat", Type: typeProject}, {ID: "search", Type: typeProject}, {ID: "web", Type: typeTeam, Parent: "chat"}, {ID: "ops", Type: typeTeam},
+		{ID: "c1", Type: "user", Parent: "chat"}, {ID: "c2", Type: "user", Parent: "web"}, {ID: "s", Type: "user", Parent: "search"},
+		{ID: "o", Type: "user", Parent: "ops"}, {ID: "root", Type: "user"},
+	}})
+	file := func(id, key string) Response { return Response{Account: "acme", ID: id, Kind: "file", Key: key} }
+	put := Command{PutResponses: []Response{file("C", "c2"), file("S", "s"), file("O", "o"), file("R", "root"), file("L", ""), file("G", "gone")}}
+	if put.Needs() != fsm.Version5 {
+		t.Errorf("an object with a key needs version %d", put.Needs())
+	}
+	must(Body(put))
+	must(Body(Command{PutResponses: []Response{file("C", "s"), file("L", "s")}})) // a change takes no object over
+	if err := r.m.Close(); err != nil {
+		t.Fatal(err)
+	}
+	r.open()
+	const all = "CSORLG"
+	for _, c := range []struct {
+		boundTo string
+		observe bool
+		want    map[string]string // by key
+	}{
+		{"acme", true, map[string]string{"c1": all, "s": all, "unknown": all}},
+		{"acme", false, map[string]string{"c1": "CL", "c2": "CL", "s": "SL", "o": "OL", "root": "RL", "unknown": "L"}},
+		{"chat", false, map[string]string{"c1": "CL", "s": "SORLG", "unknown": "SORLG"}},
+		{"web", false, map[string]string{"c1": all, "c2": "CL", "s": all}},
+	} {
+		must(access.Body(access.PutPolicy{Policy: access.Policy{Account: "acme", ID: "p", ConfineObjects: true, Observe: c.observe}}))
+		must(access.Body(access.BindPolicy{Account: "acme", ID: "p", Entities: []string{c.boundTo}}))
+		r.m.View(func(v *fsm.View) {
+			for key, want := range c.want {
+				got := ""
+				for after, more := "", true; more; after = got[len(got)-1:] {
+					var page []*Response
+					page, more = Of(v).Page("acme", "file", after, true, 1, VisibleTo(v, "acme", key))
+					got += page[0].ID
+				}
+				if got != want {
+					t.Errorf("bound to %s, observing %v: %s lists %s, want %s", c.boundTo, c.observe, key, got, want)
+				}
+			}
+		})
+	}
+}
