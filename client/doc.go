@@ -112,7 +112,7 @@
 //	route.go, price_names.go               its provider, and the names that price it
 //	priced.go, quote_queue.go              calls without a price, and its cost header
 //	deliver.go, later.go, watch.go, void.go, older.go    stale connections, stored responses, lost checks, older nodes
-//	stream_failover.go                                   a stream that fails before any output
+//	stream_failover.go, backlog.go                       a stream that fails before any output, or ends after a wait for the cluster
 //	payload.go                                           letting go of a prompt while its response streams
 //	admin*.go, prices.go, statement.go, rejected.go, unattributed.go, uncertain.go        Admin: the control plane
 //	setup.go                 the first owner of a cluster; tests of providers and of the gateway

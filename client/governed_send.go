@@ -49,7 +49,7 @@ func (g *Governed) SendForGateway(base http.RoundTripper, out *http.Request, mod
 	out = out.Clone(ctx)
 	out.Header.Set("Content-Type", g.request.ContentType())
 	out.Header.Del("Accept-Encoding") // the transport chooses, and undoes it
-	g.hangUp, g.again = hangUp, askAgainFor(g.request, base, out)
+	g.hangUp, g.again = hangUp, askAgainFor(g.request, base, out, memory)
 	if billed {
 		g.start()
 	}

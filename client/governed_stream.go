@@ -120,10 +120,13 @@ func (s *governedStream) fill(more []byte, err error) {
 	case malformed != nil:
 	case err == nil:
 		g.goOn()
-	case err == io.EOF && g.stopped == nil:
+	case err == io.EOF && (g.stopped == nil || g.backlog.reading):
 		s.ready, malformed = s.stream.Finish(s.ready)
 	}
 	switch {
+	case g.backlog.reading && err == nil && malformed == nil:
+	case g.stopped != nil && s.stream.Ended && !s.stream.Failed && err != nil: // the stop came too late to cut anything off
+		err = io.EOF
 	case g.stopped != nil && !s.stream.Ended:
 		g.fail(stopCause(g.stopped))
 		s.last, err = s.refusal(), io.EOF

@@ -32,6 +32,7 @@ type progress struct {
 	growing *growth     // nil: none is under way
 	grown   time.Time   // when the last one was answered
 	steps   growthSteps
+	backlog backlog
 	stopped error // why the call must end
 	beyond  bool  // its hold could not grow, and it cannot be stopped
 }
@@ -94,7 +95,7 @@ func (g *Governed) start() {
 	g.lock()
 	defer g.unlock()
 	g.progress = progress{answer: new(provider.Answer), sent: time.Now(), silence: silence{sure: g.request.Reasoning == provider.ReasoningOn}}
-	g.steps.remaining = g.decision.Remaining
+	g.steps = growthStepsFrom(g.decision.Remaining)
 	g.look()
 	g.wind()
 }
@@ -162,6 +163,7 @@ func (g *Governed) goOn() {
 	if err == nil {
 		err = g.makeRoom(max(made+g.withinLimit(made, hidden), a.Usage.Output), rate)
 	}
+	g.backlog.waitedSince(now)
 	switch {
 	case err == nil:
 	case g.route.Finishes, g.route.Drains && !g.request.Stream: // to hang up would save nothing, and lose the usage of what is billed
@@ -169,7 +171,7 @@ func (g *Governed) goOn() {
 	case g.mustStop(err):
 		g.stopped = err
 		g.tellStandby(err)
-		g.hangUp()
+		g.backlog.readThen(g.hangUp)
 		return
 	}
 	g.wind()

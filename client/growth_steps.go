@@ -1,32 +1,41 @@
 package client
 
-// stepsOfHeadroom is how many times over a budget must still have what went during the last step, for the next
-// step to double.
-const stepsOfHeadroom = 16
+// stepsOfHeadroom is how many steps of a call must fit into what a budget has left, while all other calls go on
+// beside it. A step is sized one step ahead, and the others may not have asked for theirs yet, so two are too few.
+const stepsOfHeadroom = 8
 
 // growthSteps sizes the growths of a running call's reservation. Steps double, so that a minute of reasoning takes
 // about eight growths.
 //
-// The hazard: what a call reserves and does not use can end another call, which cannot wait. So the steps halve when
-// a budget's end is near. It is near when little remains beside what went during the last step, to all calls together.
+// The hazard: what a call reserves and does not use can end another call, which cannot wait. So a step lasts only a
+// small part of the time in which a budget would run out, and steps shrink as that time does.
+//
+// The pace of a budget is what has gone from it, to all calls together, for each token that this call was granted. The
+// last step shows a new load, but it may lie between two growths of the others and show none of them. So the pace
+// since the call's admission counts, too.
 type growthSteps struct {
-	size      int64 // output tokens of the next step; 0: the least that the call needs
-	remaining Usage // of the budgets, after the last grant
-	tight     bool  // a large step was refused
+	size        int64 // output tokens of the next step; 0: the least that the call needs
+	tokens      int64 // of all steps so far
+	first, last Usage // what the budgets had left after the admission, and after the last grant
+	tight       bool  // a large step was refused
+}
+
+// growthStepsFrom returns the steps of a call whose admission has left so much of its budgets.
+func growthStepsFrom(remaining Usage) growthSteps {
+	return growthSteps{first: remaining, last: remaining}
 }
 
 // granted sizes the next step after one of so many tokens. An older node does not say what remains.
 func (s *growthSteps) granted(tokens int64, remaining Usage) {
-	near := s.tight
+	s.tokens += tokens
+	size := float64(min(2*tokens, maxOutput))
 	for capability, left := range remaining {
-		if before, known := s.remaining[capability]; known && before-left > left/stepsOfHeadroom {
-			near = true
+		pace := max(float64(s.last[capability]-left)/float64(tokens), float64(s.first[capability]-left)/float64(s.tokens))
+		if pace > 0 {
+			size = min(size, float64(left)/pace/stepsOfHeadroom)
 		}
 	}
-	s.remaining = remaining
-	if !near {
-		s.size = min(2*tokens, maxOutput)
-	} else if s.size /= 2; s.size <= minGrowth {
+	if s.last, s.size = remaining, int64(size); s.tight || s.size <= minGrowth {
 		s.size = 0
 	}
 }

@@ -175,6 +175,9 @@ func (h *hold) next(made int64, rate float64, step int64) (add int64, inTime boo
 	return add, left >= notice
 }
 
+// noWaitingPlace is the Detail of a refusal for which the call would have waited.
+const noWaitingPlace = "Too many of the account's requests are already waiting for running requests to end"
+
 // reserve holds what the call needs. After a refusal that waits accepts, it tries again for a while.
 func (t *Transport) reserve(ctx context.Context, account string, c CheckRequest, waits func(*CheckResponse) bool) (*Reservation, error) {
 	until := time.Now().Add(holdWait)
@@ -191,6 +194,7 @@ func (t *Transport) reserve(ctx context.Context, account string, c CheckRequest,
 		}
 		if try == 0 {
 			if !t.waiting.Take(account, 1, holdWaits) {
+				denied.Decision.Detail = noWaitingPlace
 				return r, err
 			}
 			defer t.waiting.Give(account, 1)

@@ -3,11 +3,11 @@ package client
 import (
 	"context"
 	"errors"
-	"io"
 	"net/http"
 	"sync"
 	"time"
 
+	"github.com/bursar-dev/bursar/client/internal/bodies"
 	"github.com/bursar-dev/bursar/client/provider"
 )
 
@@ -30,7 +30,7 @@ const (
 type askAgain func(id string) (a *provider.Answer, status int)
 
 // askAgainFor returns an askAgain that uses the headers of the call itself, or nil.
-func askAgainFor(r *provider.Request, base http.RoundTripper, out *http.Request) askAgain {
+func askAgainFor(r *provider.Request, base http.RoundTripper, out *http.Request, like *bodies.Lease) askAgain {
 	if !r.Kept() && (!r.Background || r.Endpoint.Path != responsesPath) { // one in the background is kept for a while in any case
 		return nil
 	}
@@ -46,10 +46,14 @@ func askAgainFor(r *provider.Request, base http.RoundTripper, out *http.Request)
 			return nil, 0
 		}
 		defer resp.Body.Close()
-		body, err := io.ReadAll(io.LimitReader(resp.Body, maxWholeAnswer))
+		memory := like.Another()
+		defer memory.Release()
+		body, err := memory.ReadAll(resp.Body, resp.ContentLength, maxWholeAnswer)
 		switch {
 		case resp.StatusCode != http.StatusOK:
 			return nil, resp.StatusCode
+		case errors.Is(err, bodies.ErrFull): // that says nothing about the response, so it is asked for again
+			return nil, http.StatusTooManyRequests
 		case err != nil:
 			return nil, 0
 		}
@@ -185,7 +189,7 @@ func (t *Transport) ResumeAt(to Route, e Event, answer string, base http.RoundTr
 	}
 	to.Model = e.Model
 	g := t.newGoverned(r, CheckRequest{Account: e.Account}, to)
-	g.event, g.again = e, askAgainFor(r, base, out)
+	g.event, g.again = e, askAgainFor(r, base, out, nil)
 	if !e.At.IsZero() {
 		g.began = e.At
 	}

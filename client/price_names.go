@@ -197,7 +197,7 @@ func (r *Route) routerFee(said string, inputTokens int64) []Part {
 func withoutSnapshotDate(model string) string {
 	for _, layout := range [...]string{"-2006-01-02", "-20060102", "@20060102", "-0102", "-0601"} {
 		if at := len(model) - len(layout); at > 0 {
-			if t, err := time.Parse(layout, model[at:]); err == nil && t.Year() < 2100 {
+			if t, err := time.Parse(layout, model[at:]); err == nil && t.Year() < 2100 && t.Format(layout) == model[at:] { // Parse takes signs
 				return model[:at]
 			}
 		}

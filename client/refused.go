@@ -20,8 +20,10 @@ func refusedBy(req *http.Request, d provider.Dialect, why *CheckResponse) *http.
 	if by := why.DeniedBy; by != nil && by.ResetsAt != nil {
 		resp.Header.Set(HeaderResetsAt, by.ResetsAt.UTC().Format(time.RFC3339))
 	}
-	switch kind {
-	case provider.TooFast:
+	switch {
+	case lackedWaitingPlace(why):
+		setRetryAfter(resp.Header, time.Second)
+	case kind == provider.TooFast:
 		setRetryAfter(resp.Header, max(time.Duration(why.RetryAfterMS)*time.Millisecond, time.Millisecond))
 	default:
 		resp.Header.Set("X-Should-Retry", "false")

@@ -41,6 +41,9 @@ func explainBudget(why *CheckResponse) string {
 	default:
 		s += needs + "."
 	}
+	if lackedWaitingPlace(why) {
+		s += " " + noWaitingPlace + ". Retry the request."
+	}
 	if why.RequestURL != "" {
 		s += " Request more: " + why.RequestURL
 	}
@@ -77,6 +80,8 @@ func roundedUp(capability string, n int64) int64 {
 	unit := dollarStep(n)
 	return max(n, (n-1)/unit*unit+unit) // the largest amounts would overflow
 }
+
+func lackedWaitingPlace(d *CheckResponse) bool { return strings.HasPrefix(d.Detail, noWaitingPlace) }
 
 // ofSomeModels reports whether a budget that counts only some models has refused.
 func ofSomeModels(d *CheckResponse) bool { return d.DeniedBy != nil && len(d.DeniedBy.Models) > 0 }

@@ -7,6 +7,7 @@ import (
 	"io"
 	"sync"
 
+	"github.com/bursar-dev/bursar/client/internal/bodies"
 	"github.com/bursar-dev/bursar/client/provider"
 )
 
@@ -66,32 +67,36 @@ func (t *Transport) Watch(account, id string, from io.ReadCloser) io.ReadCloser 
 	if !ok {
 		return from
 	}
-	seen := &boundedBuffer{room: maxWholeAnswer}
+	seen := &boundedBuffer{memory: w.g.memory.Another()}
 	return &body{io.TeeReader(from, seen), from, sync.OnceFunc(func() {
+		defer seen.memory.Release()
 		if a := provider.ReadAnswer(w.g.request, seen.take()); a.Told && a.ID == id {
 			w.show(a)
 		}
 	})}
 }
 
-// boundedBuffer keeps the first bytes that are written to it. It is safe for concurrent use.
+// boundedBuffer keeps the first bytes that are written to it, as far as its memory allows. It is safe for concurrent use.
 type boundedBuffer struct {
-	mu   sync.Mutex
-	kept bytes.Buffer
-	room int
+	mu     sync.Mutex
+	kept   bytes.Buffer
+	memory *bodies.Lease
+	full   bool
 }
 
 func (b *boundedBuffer) Write(p []byte) (int, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.kept.Write(p[:min(len(p), b.room)])
-	b.room = max(0, b.room-len(p))
+	size := int64(b.kept.Len() + len(p))
+	if b.full = b.full || size > maxWholeAnswer || b.memory.Resize(2*size) != nil; !b.full { // the buffer grows by doubling
+		b.kept.Write(p)
+	}
 	return len(p), nil
 }
 
 func (b *boundedBuffer) take() []byte {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.room = 0
+	b.full = true
 	return b.kept.Bytes()
 }

@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/client/internal/journal"
@@ -29,14 +30,19 @@ const (
 	maxLedgerID   = 64        // bytes of a custom_id that its ledger line shows
 )
 
-// withPlan calls f with the batch's plan, once few enough others are in memory.
+const collectPoll = 100 * time.Millisecond
+
+// withPlan calls f with the batch's plan, once few enough others are in memory. An account's own provider may take an
+// hour to send results, so no account gets all places.
 func (g *Gateway) withPlan(ctx context.Context, b *batch, f func(*client.Batch) error) error {
-	select {
-	case g.batches.collecting <- struct{}{}:
-		defer func() { <-g.batches.collecting }()
-	case <-ctx.Done():
-		return ctx.Err()
+	for !g.batches.collecting.Take(b.Account, 1, collectPlaces) {
+		select {
+		case <-time.After(collectPoll):
+		case <-ctx.Done():
+			return ctx.Err()
+		}
 	}
+	defer g.batches.collecting.Give(b.Account, 1)
 	plan := new(client.Batch)
 	if err := g.batches.dir.read(b.ID, extPlan, plan); err != nil {
 		return err

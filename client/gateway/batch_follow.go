@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/client/internal/fair"
 	"github.com/bursar-dev/bursar/client/provider"
 )
 
@@ -33,10 +34,10 @@ const (
 	// followFor is how long results are waited for. Then the holds are left to expire, which charges them.
 	followFor = 5 * 24 * time.Hour
 
-	maxOpenBatches  = 1_000 // of an account at one gateway
-	collectedAtOnce = 4     // batches, each with its plan in memory
-	resultsTimeout  = time.Hour
-	maxBatchList    = 16 << 20 // bytes of a page of batch objects
+	maxOpenBatches = 1_000 // of an account at one gateway
+	collectPlaces  = 5     // for batches with their plans in memory. At most four are taken, three by one account
+	resultsTimeout = time.Hour
+	maxBatchList   = 16 << 20 // bytes of a page of batch objects
 )
 
 // batch is a batch that has not been charged yet.
@@ -58,7 +59,7 @@ type batch struct {
 type batches struct {
 	g          *Gateway
 	dir        batchDir
-	collecting chan struct{}
+	collecting fair.Quota // of collectPlaces
 	stop       chan struct{}
 	followers  sync.WaitGroup
 
@@ -68,7 +69,7 @@ type batches struct {
 
 // openBatches reads the batches that the gateway before has left. They are for follow.
 func openBatches(g *Gateway) (*batches, []*batch, error) {
-	bs := &batches{g: g, dir: batchDirIn(g.opts.Dir), collecting: make(chan struct{}, collectedAtOnce), stop: make(chan struct{}), open: map[string]map[*batch]bool{}}
+	bs := &batches{g: g, dir: batchDirIn(g.opts.Dir), stop: make(chan struct{}), open: map[string]map[*batch]bool{}}
 	records, leftOver, err := bs.dir.records()
 	if err = errors.Join(err, os.MkdirAll(string(bs.dir), 0o700)); err != nil {
 		return nil, nil, fmt.Errorf("reading the batches: %w", err)
@@ -353,5 +354,7 @@ func (g *Gateway) askAbout(ctx context.Context, b *batch, path string, query url
 		return nil, err
 	}
 	defer body.Close()
-	return io.ReadAll(io.LimitReader(body, maxBatchList))
+	memory := g.bodies.Lease(b.Account, 0)
+	defer memory.Release() // the caller keeps the text only while it parses it
+	return memory.ReadAll(body, -1, maxBatchList)
 }

@@ -229,6 +229,9 @@ func (g *Gateway) sendBatch(ctx context.Context, c *objectCall, b *batch, at rou
 	}
 	if err == nil {
 		defer resp.Body.Close()
+		err = c.readWhole(resp)
+	}
+	if err == nil {
 		object := peek(resp)
 		if state, _ := provider.ReadBatchState(object); resp.StatusCode/100 == 2 && isBatchID(state.ID) {
 			b.Remote = state.ID

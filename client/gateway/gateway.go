@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net/http"
 	"net/url"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -210,5 +211,6 @@ func (g *Gateway) refuse(w http.ResponseWriter, r *http.Request, d provider.Dial
 func (g *Gateway) answer(w http.ResponseWriter, resp *http.Response) {
 	g.metrics.refusal(resp)
 	forAgent(resp)
+	w.Header().Set("Content-Length", strconv.FormatInt(resp.ContentLength, 10)) // it is whole before the handler returns
 	relay(w, resp)
 }

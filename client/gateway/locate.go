@@ -175,10 +175,10 @@ type readCloser struct {
 // maxPeek bounds a response that is searched for objects.
 const maxPeek = 64 << 20
 
-// peek returns the body of a response, or its beginning, and leaves it to be read.
+// peek returns the body of a response, and leaves it to be read. The caller has had it read into counted memory.
 func peek(resp *http.Response) []byte {
-	if inMemory, ok := resp.Body.(interface{ Bytes() []byte }); ok {
-		return inMemory.Bytes()
+	if whole, ok := resp.Body.(interface{ Bytes() []byte }); ok {
+		return whole.Bytes()
 	}
 	return peekUpTo(resp, maxPeek)
 }

@@ -105,3 +105,19 @@ func TestAClientThatSendsItsWholeBodyFirstGetsItsRefusal(t *testing.T) {
 		}
 	}
 }
+
+func TestAStoredResponseCountsAgainstItsAccountsMemory(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, on network) {
+		r := newScripted(t, on, dollar, says(storedResponse, 1))
+		r.gateway.bodies.Bytes = 4 << 20
+		r.post("/v1/responses", `{"model":"m","input":"x"}`)
+		for size, want := range map[int]int{500_000: http.StatusOK, 8 << 20: http.StatusServiceUnavailable} {
+			r.follow(says(`{"id":"resp_1","output_text":%q}`, strings.Repeat("x", size)))
+			q, _ := http.NewRequest(http.MethodGet, r.url+"/v1/responses/resp_1", nil)
+			status, _, body := r.do(q)
+			if synctest.Wait(); status != want || (len(body) > size) != (want == http.StatusOK) || r.gateway.bodies.Used() != 0 {
+				t.Errorf("%d bytes: %d %.100s, with %d bytes not given back", size, status, body, r.gateway.bodies.Used())
+			}
+		}
+	})
+}

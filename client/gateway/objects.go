@@ -102,10 +102,11 @@ type objectCall struct {
 	who  client.CheckRequest
 	kind provider.ObjectKind
 	objectRequest
-	memory *bodies.Lease          // of a POST
-	named  []provider.Reference   // in the body, and parts in the path
-	object *client.StoredResponse // that the path names; nil: none
-	to     []route                // the provider that has it, or those that can store one
+	memory         *bodies.Lease          // of a POST
+	responseMemory *bodies.Lease          // of what providers respond, as far as the gateway reads it
+	named          []provider.Reference   // in the body, and parts in the path
+	object         *client.StoredResponse // that the path names; nil: none
+	to             []route                // the provider that has it, or those that can store one
 }
 
 // serveFree serves the requests that are no calls of a model.
@@ -169,6 +170,8 @@ func (g *Gateway) serveObject(c *objectCall, o *objectRoute, ids []string) (err 
 	if c.to, err = g.locate(ctx, ownerOf(c.who), c.named, c.to); err != nil {
 		return err
 	}
+	c.responseMemory = g.bodies.Lease(c.who.Account, responsePatience)
+	defer c.responseMemory.Release()
 	return o.serve(g, c)
 }
 

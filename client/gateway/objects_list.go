@@ -70,6 +70,9 @@ func (g *Gateway) listFiles(c *objectCall) error {
 		}
 		some := found.Items[:min(len(found.Items), limit)]
 		page.HasMore, seen = found.More || len(some) < len(found.Items), seen+max(len(some), 1)
+		if err := c.responseMemory.Resize(int64(len(some)) * maxDescription); err != nil {
+			return err
+		}
 		for i, d := range g.describe(c, some) {
 			if limited, ok := errors.AsType[*rateLimitError](d.err); ok {
 				c.w.Header().Set("Retry-After", limited.retryAfter)
@@ -159,7 +162,7 @@ func (g *Gateway) descriptions(c *objectCall, at route, ids []string) ([][]byte,
 // describeTogether fills in bodies with one request, by Anthropic's filter: it allows only some hundred requests about
 // files a minute. A compatible server may refuse or ignore the filter, so a file that is left out is asked for by itself.
 func (g *Gateway) describeTogether(c *objectCall, at route, ids []string, bodies [][]byte) error {
-	body, err := g.description(c, at, objectRequest{path: c.path, query: url.Values{"ids[]": ids}}, maxFilePage*maxDescription)
+	body, err := g.description(c, at, objectRequest{path: c.path, query: url.Values{"ids[]": ids}}, int64(len(ids))*maxDescription)
 	if errors.Is(err, statusError(http.StatusBadRequest)) {
 		return nil
 	}

@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/client/internal/bodies"
 	"github.com/bursar-dev/bursar/client/provider"
 )
 
@@ -28,7 +30,7 @@ const (
 // pass forwards a request to the provider that has the object.
 func (g *Gateway) pass(c *objectCall) error { return g.passThen(c.r.Context(), c, nil) }
 
-// passThen is pass. then sees a successful response before the client does.
+// passThen is pass. then sees a successful response before the client does, and can peek at one that is no stream.
 func (g *Gateway) passThen(ctx context.Context, c *objectCall, then func(*http.Response)) error {
 	resp, err := g.exchange(ctx, c.r, c.to[0], c.objectRequest)
 	if err != nil {
@@ -36,9 +38,43 @@ func (g *Gateway) passThen(ctx context.Context, c *objectCall, then func(*http.R
 		return nil
 	}
 	if then != nil && resp.StatusCode/100 == 2 {
+		if c.kind != provider.ObjectResponse || !isEventStream(resp) {
+			if err := c.readWhole(resp); err != nil {
+				return g.notRead(c, c.to[0], err)
+			}
+		}
 		then(resp)
 	}
 	relay(c.w, resp)
+	return nil
+}
+
+// wholeBody is a body in memory.
+type wholeBody struct{ *bytes.Buffer }
+
+func (wholeBody) Close() error { return nil }
+
+func isEventStream(resp *http.Response) bool {
+	return strings.HasPrefix(resp.Header.Get("Content-Type"), "text/event-stream")
+}
+
+// readWhole moves the body of a response into the account's share of memory.
+func (c *objectCall) readWhole(resp *http.Response) error {
+	defer resp.Body.Close()
+	body, err := c.responseMemory.ReadAll(resp.Body, resp.ContentLength, maxPeek)
+	resp.Body, resp.ContentLength = wholeBody{bytes.NewBuffer(body)}, int64(len(body))
+	return err
+}
+
+// notRead returns the refusal for an error of readWhole, or answers the client.
+func (g *Gateway) notRead(c *objectCall, at route, err error) error {
+	switch {
+	case errors.Is(err, bodies.ErrFull):
+		return err
+	case errors.Is(err, bodies.ErrTooLarge):
+		return errLargeResponse
+	}
+	g.notReached(c, at, err)
 	return nil
 }
 
@@ -51,8 +87,8 @@ func (g *Gateway) notReached(c *objectCall, at route, err error) {
 // the call is still waiting for its usage and the copy shows it, the call is settled with it.
 func (g *Gateway) readResponse(c *objectCall) error {
 	return g.passThen(c.r.Context(), c, func(resp *http.Response) {
+		g.newMaker(ownerOf(c.who), c.to[0], true, nil).watch(resp, isEventStream(resp))
 		resp.Body = g.transport.Watch(c.who.Account, c.object.ID, resp.Body)
-		g.newMaker(ownerOf(c.who), c.to[0], true, nil).watch(resp, strings.HasPrefix(resp.Header.Get("Content-Type"), "text/event-stream"))
 	})
 }
 
@@ -72,6 +108,9 @@ func (g *Gateway) deleteResponse(c *objectCall) error {
 		return nil
 	}
 	resp.Body = g.transport.Watch(c.who.Account, c.object.ID, resp.Body)
+	if err := c.readWhole(resp); err != nil {
+		return g.notRead(c, c.to[0], err)
+	}
 	var state struct{ Status string }
 	_ = json.Unmarshal(peek(resp), &state) // without a status it is waited for
 	resp.Body.Close()
@@ -107,6 +146,9 @@ func (g *Gateway) create(c *objectCall) error {
 		if (resp.StatusCode == http.StatusNotFound || resp.StatusCode == http.StatusMethodNotAllowed) && i < len(c.to)-1 {
 			resp.Body.Close()
 			continue
+		}
+		if err := c.readWhole(resp); err != nil {
+			return g.notRead(c, at, err)
 		}
 		var made struct{ ID string }
 		if resp.StatusCode/100 == 2 && json.Unmarshal(peek(resp), &made) == nil {

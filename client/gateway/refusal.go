@@ -5,7 +5,6 @@ import (
 	"errors"
 	"io"
 	"net/http"
-	"strconv"
 	"syscall"
 	"time"
 
@@ -64,7 +63,6 @@ func (g *Gateway) deny(w http.ResponseWriter, r *http.Request, d provider.Dialec
 	// The body may still be coming. Many clients read nothing until they have sent it all, and would see only a reset.
 	conn := http.NewResponseController(w)
 	_ = conn.EnableFullDuplex() // HTTP/2 always is
-	w.Header().Set("Content-Length", strconv.FormatInt(resp.ContentLength, 10))
 	if r.ProtoMajor == 1 {
 		w.Header().Set("Connection", "close")
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -162,6 +163,47 @@ func TestLargeStepsEndNoStreamThatItsBudgetCovers(t *testing.T) {
 			}
 			calls.Wait()
 			r.node.lines(t, int(streams))
+		})
+	}
+}
+
+// writesAhead streams words at 100 a second, whether or not the gateway reads them. made counts them.
+func writesAhead(words int64, made *atomic.Int64) script {
+	return func(w http.ResponseWriter, q *http.Request, _ string) {
+		events := make(chan string, words+2)
+		go func() {
+			defer close(events)
+			for ; made.Load() < words; made.Add(1) {
+				if lasts(q, 10*time.Millisecond); q.Context().Err() != nil {
+					return
+				}
+				events <- `{"choices":[{"delta":{"content":" word"}}]}`
+			}
+			events <- fmt.Sprintf(`{"choices":[{"delta":{},"finish_reason":"stop"}],"usage":{"prompt_tokens":10,"completion_tokens":%d}}`, words)
+			events <- "[DONE]"
+		}()
+		for e := range events {
+			send(w, e)
+		}
+	}
+}
+
+func TestAStreamThatAnOutageEndsIsChargedWhatArrivedMeanwhile(t *testing.T) {
+	for words, basis := range map[int64]string{300: client.BasisTold, 5000: client.BasisCounted} {
+		inVirtualTime(t, func(t *testing.T, on network) {
+			var made atomic.Int64
+			r := newScripted(t, on, dollar, writesAhead(words, &made))
+			time.AfterFunc(time.Second, func() { r.node.with(func() { r.node.away = true }) })
+			_, _, body := r.post(chatPath, `{"model":"m","stream":true,`+hello+`}`)
+			r.node.with(func() { r.node.away = false })
+			e, shown := r.node.lines(t, 1)[0], int64(strings.Count(body, " word"))
+			if charged := e.Usage["output_tokens"]; e.Basis != basis || made.Load() < 300 || charged < made.Load()-1 || charged > made.Load() || shown != charged {
+				t.Errorf("the provider has made %d tokens, the client has %d, and the ledger %d, %s", made.Load(), shown, charged, e.Basis)
+			}
+			if strings.Contains(body, "[DONE]") != (basis == client.BasisTold) || strings.Contains(body, "could not decide") == (basis == client.BasisTold) {
+				t.Errorf("of %d words, the stream ends with %s", words, body[len(body)-200:])
+			}
+			time.Sleep(time.Minute) // the growths that were under way end
 		})
 	}
 }

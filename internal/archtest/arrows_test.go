@@ -20,6 +20,9 @@ const (
 	seeded = module + "/internal/seeded"
 )
 
+// forTests are the packages that every test may import. What a test imports reaches no user.
+var forTests = []string{seeded, module + "/internal/modelname"}
+
 // mayImport is the whole drawing: for each folder, the folders of ours it may
 // import directly. cmd → admin, bench, cluster → enforcer → fsm; client stands
 // alone, so that callers who import the SDK get nothing else. Folders below one
@@ -142,7 +145,7 @@ func TestImportsPointOneWay(t *testing.T) {
 		for _, spec := range s.ast.Imports {
 			imported, _ := strconv.Unquote(spec.Path.Value)
 			below, ours := strings.CutPrefix(imported, module+"/")
-			if s.test && imported == seeded {
+			if s.test && slices.Contains(forTests, imported) {
 				continue
 			}
 			folder, _, _ := strings.Cut(below, "/")

@@ -108,9 +108,6 @@ func (c *chat) bill() {
 	bill := oracle.Bill{Least: billed, Most: billed}
 	if c.step.has("stream") && !strings.Contains(c.response.Body.String(), `"finish_reason":"length"`) { // so it is estimated
 		bill.Least.Input, bill.Least.Output, bill.Most.Input = 1, books.output-chunkTokens, mostPromptTokens
-		if c.t.faults.During(c.span) { // the gateway does not read the stream while it waits for a growth
-			bill.Least.Output = 0
-		}
 	}
 	if c.gateway.crashedIn(c.span) && books.arrived != 0 { // it is charged what the journal has, or else its reservation
 		const forgotten = chunkTokens * int64(time.Second/chunkTime+1)

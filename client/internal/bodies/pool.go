@@ -55,6 +55,14 @@ type Lease struct {
 	bytes    int64
 }
 
+// Another returns an empty lease like l, for a further body of the same account. It is safe for concurrent use.
+func (l *Lease) Another() *Lease {
+	if l == nil {
+		return nil
+	}
+	return l.pool.Lease(l.account, l.patience)
+}
+
 func counted(bytes int64) int64 { return max(0, bytes-freeBytes) }
 
 // Resize makes the lease cover so many bytes. Errors: ErrFull, and the lease stays as it was.

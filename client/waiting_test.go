@@ -1,0 +1,46 @@
+package client
+
+import (
+	"encoding/json"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/bursar-dev/bursar/client/provider"
+)
+
+// reservedByOthers is a node whose budget has room only once running calls end.
+type reservedByOthers struct{}
+
+func (reservedByOthers) RoundTrip(*http.Request) (*http.Response, error) {
+	w := httptest.NewRecorder()
+	w.Header().Set("Content-Type", "application/json")
+	err := json.NewEncoder(w).Encode(CheckResponse{Code: CodeBudgetExhausted, DeniedBy: &Denial{Entity: "team", Capability: "tokens", Limit: 10, Reserved: 10, Requested: 5}})
+	return w.Result(), err
+}
+
+func TestAnAccountWithoutAWaitingPlaceIsToldSoAndAnotherStillWaits(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, err := New(Options{Endpoints: []string{"http://node"}, Token: "bt_test", HTTPClient: &http.Client{Transport: reservedByOthers{}}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer c.Close()
+		transport := &Transport{Client: c}
+		for transport.waiting.Take("busy", 1, holdWaits) {
+		}
+		for account, waits := range map[string]bool{"busy": false, "quiet": true} {
+			began := time.Now()
+			_, err := transport.reserve(t.Context(), account, CheckRequest{Account: account, Usage: Usage{"tokens": 5}}, onlyHeld)
+			resp := Refused(nil, provider.OpenAI, err)
+			body, _ := io.ReadAll(resp.Body)
+			if time.Since(began) >= holdWait != waits || strings.Contains(string(body), noWaitingPlace) == waits || (resp.Header.Get("X-Should-Retry") == "false") != waits {
+				t.Errorf("%s gets %v %s after %v", account, resp.Header, body, time.Since(began))
+			}
+		}
+	})
+}
