@@ -221,11 +221,11 @@ func TestSetupConfinesObjectsUnlessTheAccountHasKeys(t *testing.T) {
 			f.must("POST", "/v1/accounts/initech/keys", `{"name":"k","entity":"initech"}`)
 		}
 		f.must("POST", "/v1/setup", setupOf("", "ada@initech.test"))
-		effective := f.must("GET", "/v1/accounts/initech/policies/effective?entity=general", "").body
-		trail := f.must("GET", "/v1/accounts/initech/audit", "").body
-		for _, body := range [][]byte{effective, trail} {
-			if strings.Contains(string(body), `"confine_objects":true`) == inUse {
-				t.Errorf("with keys: %v: %s", inUse, body)
+		for path, want := range map[string]string{
+			"/policies/private-objects": `"confine_objects":true`, "/policies/private-objects/bindings": `"entities":["initech"]`, "/audit": `"confine_objects":true`,
+		} {
+			if body := f.call(f.root, "GET", "/v1/accounts/initech"+path, "").body; strings.Contains(string(body), want) == inUse {
+				t.Errorf("with keys: %v: %s has %s", inUse, path, body)
 			}
 		}
 	}

@@ -42,17 +42,40 @@ func (l *nameList) addUnder(prefix string, names ...string) {
 	}
 }
 
-// limit shortens the list to n names. Approximate names with a prefix go first, from the end: a bare name is
-// the likeliest to have any price.
-func (l nameList) limit(n int) nameList {
-	if from := slices.Index(l, PriceApproximate); from >= 0 {
-		for i := len(l) - 1; i > from && len(l) > n; i-- {
-			if strings.Contains(l[i], "/") {
+// limit shortens the list to n names. Approximate names go first, from the end: those that the first test matches,
+// then those of the next.
+func (l nameList) limit(n int, spare ...func(name string) bool) nameList {
+	from := slices.Index(l, PriceApproximate)
+	for _, isSpare := range spare {
+		for i := len(l) - 1; from >= 0 && i > from && len(l) > n; i-- {
+			if isSpare(l[i]) {
 				l = slices.Delete(l, i, i+1)
 			}
 		}
 	}
 	return l[:min(len(l), n)]
+}
+
+func hasPrefix(name string) bool { return strings.Contains(name, "/") }
+
+// fit shortens the names of a call to MaxPriceNames. A node tries served and asked last in any case. The names that
+// are likely to have priced the reservation stay longest, so that a call that was admitted with a price is charged one.
+func (r *Route) fit(l nameList, served, asked string) nameList {
+	for _, name := range [...]string{asked, served} {
+		if len(l) > MaxPriceNames && l[len(l)-1] == name {
+			l = l[:len(l)-1]
+		}
+	}
+	if len(l) <= MaxPriceNames {
+		return l
+	}
+	reservedBy := func(name string) bool {
+		return name == r.PricePrefix+"/"+asked || isSnapshot(served, asked) && strings.HasSuffix(name, "/"+asked)
+	}
+	return l.limit(MaxPriceNames,
+		func(name string) bool { return hasPrefix(name) && !reservedBy(name) },
+		func(name string) bool { return name == asked || name == served },
+		hasPrefix)
 }
 
 // priceNames returns the names to look up in the price book, in order. asked is the name that the
@@ -72,14 +95,11 @@ func (r *Route) priceNames(served, asked, said string) []string {
 		l.add(served)
 	}
 	r.addPrefixed(&l, asked, asked)
-	l.add(served)
-	if len(l) < MaxPriceNames || said != "" && said != asked { // otherwise it needs no place: a node tries it last
-		l.add(asked)
-	}
+	l.add(served, asked)
 	l.addUnder(r.KindPrefix, asked)
 	r.addPrefixed(&l, said, said)
 	l.add(said)
-	return l.limit(MaxPriceNames)
+	return r.fit(l, served, asked)
 }
 
 // addPrefixed adds a model under the provider's and the cloud's prefixes. A zone often has a price only for the
@@ -158,7 +178,7 @@ func (r *Route) routedNames(served, asked, said string) []string {
 		l.add(PriceApproximate, served)
 	}
 	l.add(PriceApproximate)
-	l = l.limit(MaxPriceNames - len(standIns))
+	l = l.limit(MaxPriceNames-len(standIns), hasPrefix)
 	l.add(standIns...)
 	return l
 }
