@@ -108,7 +108,7 @@ type Node struct {
 	Machine   *fsm.Machine
 	catalog   *builtinPrices
 	cluster   *cluster.Node
-	starting  *http.Server // on httpPort until data takes over
+	starting  *http.Server // on httpPort and gatewayPort until their own servers take over
 	data      *fasthttp.Server
 	local     *server.Local // the way of its own gateway to data; nil: it has none
 	admin     *http.Server
@@ -280,12 +280,16 @@ func (n *Node) serveStarting() {
 
 // join waits until the cluster has the node, opens the enforcer and runs its boot.
 func (n *Node) join(ctx context.Context) error {
-	first := newTurn(n.httpPort)
-	firstOver := make(chan struct{})
-	go func() { defer close(firstOver); n.starting.Serve(n.C.Edge.secure(first, onlyHTTP1)) }()
+	var turns sync.WaitGroup
+	for _, port := range []*net.TCPListener{n.httpPort, n.gatewayPort} {
+		if port != nil {
+			first := newTurn(port)
+			turns.Go(func() { n.starting.Serve(n.C.Edge.secure(first, onlyHTTP1)) })
+		}
+	}
 
 	err := n.becomeMember(ctx)
-	n.endStarting(firstOver)
+	n.endStarting(&turns)
 	if err != nil {
 		return err
 	}
@@ -341,14 +345,14 @@ func (n *Node) numberInReplica() (num fsm.NodeNum) {
 	return num
 }
 
-// endStarting ends the starting server's turn on the data plane's port.
-func (n *Node) endStarting(over <-chan struct{}) {
+// endStarting ends the starting server's turns on the ports of the data plane and the gateway.
+func (n *Node) endStarting(turns *sync.WaitGroup) {
 	ctx, cancel := context.WithTimeout(context.Background(), takeoverTimeout)
 	defer cancel()
 	if err := n.starting.Shutdown(ctx); err != nil {
 		n.starting.Close()
 	}
-	<-over
+	turns.Wait()
 }
 
 func (n *Node) openEnforcer(num fsm.NodeNum) error {

@@ -33,6 +33,7 @@ func (n *Node) openGateway() error {
 		return err
 	}
 	providers := &ReplicatedProviders{Machine: n.Machine, Vault: n.Vault, Also: n.C.Gateway.Providers, Log: n.log}
+	_ = n.gatewayPort.SetDeadline(time.Time{}) // the starting server's turn has left one; only a closed port fails
 	s, err := serveGateway(n.gatewayPort, n.C.Edge, gateway.Options{
 		Client: c, Providers: providers, Sinks: providers, Allow: n.C.Outside.Allow, AllowShared: n.C.Outside.ProviderAllow, Dir: filepath.Join(n.C.DataDir, gatewayDir), Registerer: n.registry, Logger: n.log,
 		Origins: n.C.Gateway.Origins, Objects: n.C.Gateway.Objects, FailOpen: n.C.Gateway.FailOpen, Unfit: n.gate.reason,

@@ -1,6 +1,7 @@
 package lifecycle
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -58,4 +59,38 @@ func TestTheGatewaysBalancerNeverRepeatsARequest(t *testing.T) {
 			t.Errorf("with a gateway less: %s", got)
 		}
 	}
+}
+
+// A model that reasons sends nothing, and is billed until the gateway learns that its client has left.
+func TestTheGatewaysBalancerPassesOnADisconnectFromASilentStream(t *testing.T) {
+	e2e.NotShort(t)
+	t.Parallel()
+	var left atomic.Bool
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/readyz" {
+			return
+		}
+		io.WriteString(w, ": begun\n\n")
+		http.NewResponseController(w).Flush()
+		<-r.Context().Done()
+		left.Store(true)
+	}))
+	t.Cleanup(s.Close)
+	t.Cleanup(s.CloseClientConnections)
+	c := &e2e.Cluster{T: t, Dir: t.TempDir(), HTTP: &http.Client{Timeout: e2e.CallTimeout}}
+	addr := strings.TrimPrefix(s.URL, "http://")
+	resp, err := c.HTTP.Post(c.StartBalancerOver("haproxy-gateway.cfg", []string{addr, addr, addr})+"/chat", "", nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := io.ReadFull(resp.Body, make([]byte, len(": begun\n\n"))); err != nil {
+		t.Fatal(err)
+	}
+	resp.Body.Close()
+	e2e.Eventually(t, e2e.ReadyWithin, func() error {
+		if !left.Load() {
+			return errors.New("the gateway still has the connection")
+		}
+		return nil
+	})
 }

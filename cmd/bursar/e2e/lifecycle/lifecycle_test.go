@@ -317,3 +317,21 @@ func TestBadStartsSayWhatToDo(t *testing.T) {
 		t.Errorf("the node that was disturbed: %v", err)
 	}
 }
+
+func TestTheGatewayOfANodeThatAwaitsItsClusterAnswersProbes(t *testing.T) {
+	t.Parallel()
+	dir, free := t.TempDir(), e2e.FreePorts(t, 5)
+	e2e.Launch(t, filepath.Join(dir, "log"), nil, "serve", "--insecure-peers", "--bootstrap-expect", "3", "--node-id", "first", "--data-dir", filepath.Join(dir, "data"),
+		"--http-addr", e2e.Loopback(free), "--admin-addr", e2e.Loopback(free+1), "--peer-addr", e2e.Loopback(free+2),
+		"--gossip-addr", e2e.Loopback(free+3), "--join", e2e.Loopback(free+3), "--gateway-addr", e2e.Loopback(free+4))
+	c := &e2e.Cluster{T: t, HTTP: &http.Client{Timeout: e2e.CallTimeout}}
+	for path, want := range map[string]int{"/healthz": http.StatusOK, "/readyz": http.StatusServiceUnavailable} {
+		e2e.Eventually(t, e2e.ReadyWithin, func() error {
+			status, body, err := c.Do(t.Context(), http.MethodGet, "http://"+e2e.Loopback(free+4)+path, nil)
+			if err == nil && status != want {
+				err = fmt.Errorf("%s: %d %s, want %d", path, status, body, want)
+			}
+			return err
+		})
+	}
+}
