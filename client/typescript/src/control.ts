@@ -1227,6 +1227,7 @@ export type Policy = {
   "allow_unpriced"?: boolean;
   "budgets"?: Array<Budget>;
   "concurrent"?: Integer | null;
+  "confine_objects"?: boolean;
   "created_at"?: string;
   "default"?: boolean;
   "fallbacks"?: Array<Fallback> | null;

@@ -1184,6 +1184,7 @@ Policy = TypedDict("Policy", {
     "allow_unpriced": NotRequired[bool],
     "budgets": NotRequired[list[Budget]],
     "concurrent": NotRequired[int | None],
+    "confine_objects": NotRequired[bool],
     "created_at": NotRequired[str],
     "default": NotRequired[bool],
     "fallbacks": NotRequired[list[Fallback] | None],
