@@ -28,7 +28,7 @@
 //	accounts.go, entities.go, family.go       accounts and their trees
 //	catalog.go, derived.go                    entity types and capabilities
 //	search.go, names.go                       finding things, and the names of ids
-//	assignments.go, defaults.go, balances.go  budgets
+//	assignments.go, guarantee.go, defaults.go, balances.go  budgets
 //	raises.go, requests.go                    raises, and requests for them
 //	tree.go, treequery.go, ratio.go           entities with their budgets, filtered and sorted
 //	ask.go, simulations.go, refusals.go       dry runs, replays of the ledger, and recent denials
