@@ -138,6 +138,7 @@ var contract = []string{
 	"GET /v1/accounts/{account}/tree",
 	"GET /v1/accounts/{account}/ledger",
 	"GET /v1/accounts/{account}/ledger/verify",
+	"GET /v1/accounts/{account}/ledger/segments",
 	"GET /v1/accounts/{account}/retention",
 	"PUT /v1/accounts/{account}/retention",
 	"POST /v1/accounts/{account}/retention/exported",

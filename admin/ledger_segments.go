@@ -8,7 +8,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/cluster"
 	"github.com/bursar-dev/bursar/fsm"
 )
 
@@ -45,17 +44,14 @@ func (a *api) listSegments(_ context.Context, in *listSegmentsInput) (*answer[cl
 }
 
 func segmentMetrics(reg prometheus.Registerer, c Cluster) {
-	gauge := func(opts prometheus.GaugeOpts, value func(s cluster.SegmentStatus) float64) {
-		reg.MustRegister(prometheus.NewGaugeFunc(opts, func() float64 { return value(c.Status().Segments) }))
-	}
-	gauge(prometheus.GaugeOpts{Name: "bursar_ledger_segments", Help: "Files of sealed ledger lines, in the whole cluster."},
-		func(s cluster.SegmentStatus) float64 { return float64(s.Segments) })
-	gauge(prometheus.GaugeOpts{Name: "bursar_ledger_segments_missing", Help: "Segments that are not in the archive and of which this node has no sound copy."},
-		func(s cluster.SegmentStatus) float64 { return float64(s.Missing) })
-	gauge(prometheus.GaugeOpts{Name: "bursar_ledger_segments_unarchived", Help: "Segments that the archive does not have yet; 0 without an archive."},
-		func(s cluster.SegmentStatus) float64 { return float64(s.Unarchived) })
-	gauge(prometheus.GaugeOpts{Name: "bursar_ledger_sealing_failing", Help: "1 if this node leads and its latest attempt to seal ledger lines failed."},
-		func(s cluster.SegmentStatus) float64 { return flag(s.SealingError != nil) })
-	gauge(prometheus.GaugeOpts{Name: "bursar_ledger_archive_failing", Help: "1 if this node leads and cannot write to the archive."},
-		func(s cluster.SegmentStatus) float64 { return flag(s.ArchiveError != nil) })
+	reg.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "bursar_ledger_segments", Help: "Files of sealed ledger lines, in the whole cluster."},
+		func() float64 { return float64(c.Status().Segments.Segments) }))
+	reg.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "bursar_ledger_segments_missing", Help: "Segments that are not in the archive and of which this node has no sound copy."},
+		func() float64 { return float64(c.Status().Segments.Missing) }))
+	reg.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "bursar_ledger_segments_unarchived", Help: "Segments that the archive does not have yet; 0 without an archive."},
+		func() float64 { return float64(c.Status().Segments.Unarchived) }))
+	reg.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "bursar_ledger_sealing_failing", Help: "1 if this node leads and its latest attempt to seal ledger lines failed."},
+		func() float64 { return flag(c.Status().Segments.SealingError != nil) }))
+	reg.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "bursar_ledger_archive_failing", Help: "1 if this node leads and cannot write to the archive."},
+		func() float64 { return flag(c.Status().Segments.ArchiveError != nil) }))
 }

@@ -185,7 +185,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The ledger's archive cannot be written, so sealing waits."
-          runbook: docs/runbook.md#bursararchivefailing
+          runbook_url: docs/runbook.md#bursararchivefailing
 
       - alert: BursarSealingFailing
         expr: max by (namespace, job) (bursar_ledger_sealing_failing) == 1
@@ -193,7 +193,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Ledger lines are not being sealed, so the replicated state grows."
-          runbook: docs/runbook.md#bursarsealingfailing
+          runbook_url: docs/runbook.md#bursarsealingfailing
 
       - alert: BursarSegmentsMissing
         expr: bursar_ledger_segments_missing > 0 and delta(bursar_ledger_segments_missing[10m]) >= 0
@@ -201,7 +201,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} lacks ledger segments, and is not catching up."
-          runbook: docs/runbook.md#bursarsegmentsmissing
+          runbook_url: docs/runbook.md#bursarsegmentsmissing
 
       - alert: BursarBackupMissing
         expr: time() - max by (namespace, job) (bursar_backup_last_success_timestamp_seconds) > 25 * 3600

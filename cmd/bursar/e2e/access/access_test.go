@@ -14,6 +14,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/klauspost/compress/zstd"
+
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cmd/bursar/e2e"
 )
@@ -160,6 +162,9 @@ func TestNoSecretIsFoundAnywhere(t *testing.T) {
 		}
 	}
 	status, backup, err := c.Do(t.Context(), http.MethodPost, adminURLs(c)[0]+"/v1/cluster/backup", nil)
+	if err == nil && status == http.StatusOK {
+		backup, err = zstd.DecodeTo(nil, backup) // compression would hide a secret from this search
+	}
 	if err != nil || status != http.StatusOK || !strings.Contains(string(backup), hint) {
 		t.Fatalf("a backup of %d bytes, which must have a key's hint: %d, %v", len(backup), status, err)
 	}
