@@ -255,6 +255,7 @@ func (w *World) readLedger(p *process) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	seen := map[string]bool{}
+	lapsed := map[string]*fsm.Line{} // events on expiry that have not been adjusted
 	used := map[fsm.BudgetKey]int64{}
 	for after := uint64(0); ; {
 		lines, next, err := p.machine.ListLedger(account, fsm.LedgerFilter{OldestFirst: true}, after, fsm.MaxPage)
@@ -266,11 +267,15 @@ func (w *World) readLedger(p *process) {
 			ev := &lines[i].Event
 			e := o.events[ev.ID]
 			switch {
+			case lines[i].Kind == fsm.KindAdjust && lapsed[ev.ID] != nil:
+				o.judgeAdjustment(p, lapsed[ev.ID], &lines[i])
+				delete(lapsed, ev.ID)
 			case seen[ev.ID]:
 				o.stats.Doubled++
 				o.failLocked("DOUBLED: %s has %s twice", p.h.name, ev.ID)
 			case ev.Basis == fsm.Held:
 				o.judgeLapse(p, ev)
+				lapsed[ev.ID] = &lines[i]
 			case e == nil:
 				o.failLocked("%s has an event %q that nobody reported", p.h.name, ev.ID)
 			case len(ev.Usage) != 1 || ev.Usage[0].Amount != e.amount || len(ev.Entities) != 1 || ev.Entities[0] != e.entity:

@@ -134,3 +134,11 @@ func (o *oracle) judgeLapse(p *process, ev *fsm.Event) {
 		o.failLocked("%s has %s with %d, but its reservation held %d to %d", p.h.name, l.id, amount, least, most)
 	}
 }
+
+// judgeAdjustment checks that an event on expiry and its adjustment add up to what the caller has reported.
+func (o *oracle) judgeAdjustment(p *process, lapse, adjustment *fsm.Line) {
+	e, was, delta := o.events[lapse.Event.ID], lapse.Event.Usage, adjustment.Event.Usage
+	if e == nil || adjustment.Corrects != lapse.Seq || len(was) != 1 || len(delta) != 1 || was[0].Amount+delta[0].Amount != e.amount {
+		o.failLocked("%s adjusts %s from %v by %v, and its caller has reported %+v", p.h.name, lapse.Event.ID, was, delta, e)
+	}
+}
