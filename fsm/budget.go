@@ -56,6 +56,7 @@ type Budget struct {
 	CarriedOut int64     `msgpack:"n,omitempty"` // into the next period, so no row may hold it here; see carry.go
 	Awaited    []NodeNum `msgpack:"i,omitempty"` // nodes whose holds are not known yet; see made_hard.go
 	Round      uint32    `msgpack:"j,omitempty"` // tells their answers from those to an earlier change
+	Asked      bool      `msgpack:"q,omitempty"` // a node was granted more than its birth slice, so there were calls
 }
 
 // LeaseOf returns node n's lease.

@@ -25,7 +25,7 @@ func (t *txn) applyForfeit(c Forfeit) *Error {
 	if old {
 		t.endRows(func(row *Reservation) bool { return slices.Contains(lost, row.Node) }, c.Charge)
 	}
-	budgets := t.giveUp(lost, func(b *Budget) bool { return c.Charge && (old || b.inUse(t.roster.Shares)) })
+	budgets := t.giveUp(lost, func(b *Budget) bool { return c.Charge && (old || b.inUse()) })
 	t.audit(actionNodeForfeit, "", c.Name, nil, forfeitDocument{ID: c.Name, Charge: c.Charge, Budgets: budgets})
 	return nil
 }
@@ -52,9 +52,7 @@ func (t *txn) giveUp(nodes []NodeNum, spent func(*Budget) bool) int {
 }
 
 // inUse reports whether the log knows of a call in the budget's period: a charge, a row, or a lease that was asked for.
-func (b *Budget) inUse(shares int64) bool {
-	return b.Used > 0 || b.Held > 0 || slices.ContainsFunc(b.Leases, func(l Lease) bool { return l.Amount > Birth(b.Limit, shares) })
-}
+func (b *Budget) inUse() bool { return b.Used > 0 || b.Held > 0 || b.Asked }
 
 // replaceForfeit lets a charge take the place of what was forfeited, if it draws on a lease that was. Otherwise
 // the call would count twice.

@@ -195,6 +195,21 @@ func TestForfeit(t *testing.T) {
 	}
 }
 
+func TestForfeitChargesOnlyBudgetsThatHadCallsWhateverTheirLimitBecame(t *testing.T) {
+	r := newRig(t)
+	lowered, raised := r.assign(1000), r.assign(1000, per(EveryDay))
+	r.must(ask(3, Ask{Budget: r.period(raised), NeedMin: 10, NeedSum: 70}))
+	for a, limit := range map[*Assignment]int64{lowered: 500, raised: 5000} {
+		next := *a
+		next.Limit = limit
+		r.must(PutAssignments{Account: a.Account, Items: []AssignmentPut{{Assignment: next}}})
+	}
+	r.must(DeadNode{Node: 3})
+	r.must(Forfeit{Name: "n3", Charge: true})
+	r.expect(r.period(lowered), "without a call", 0, "1:100 2:100", 0, 0)
+	r.expect(r.period(raised), "with a lease that was asked for", 170, "1:100 2:100", 0, 0)
+}
+
 func TestForfeitOfARemovedNodeLeavesItsSuccessorAlone(t *testing.T) {
 	r := newRig(t)
 	k := r.period(r.assign(1000))
