@@ -131,7 +131,7 @@ func (w *World) check(p *process, token, entity string, amount int64, ttl time.D
 	case "ok":
 		return o.granted(at, entity, amount, began, &d, l), false
 	case "budget_exhausted", "exceeds_limit":
-		o.refused(at, entity, amount, began, &d)
+		o.refused(at, entity, amount, began, &d, nil)
 	case "entity_archived":
 		o.archivedRefusal(at, entity, amount, began)
 	default:

@@ -54,7 +54,7 @@ func (w *World) grow(p *process, h *hold, add int64, step int) (done, again bool
 		o.archivedRefusal(p.h.name, h.entity, add, began)
 	case a.status == fasthttp.StatusOK:
 		o.counted("not grown")
-		o.refused(p.h.name, h.entity, add, began, &d)
+		o.refused(p.h.name, h.entity, add, began, &d, h)
 	case a.lost(), a.status == fasthttp.StatusServiceUnavailable:
 		// It may be held until the reservation ends, which may be later now than its caller knows.
 		o.unanswered(h.entity, add, began, h.expires.Add(patience+settleTime+2*w.c.ClockError))
@@ -79,7 +79,7 @@ func (o *oracle) grown(at string, h *hold, add int64, began time.Time, d *decisi
 	h.amount, h.unsure = h.amount+add, 0
 	for _, b := range o.mayTouch(h.entity, h.began) {
 		if b.id.entity == o.w.c.Late && !h.holds(b) {
-			b.maybe += add // the growth holds a budget that was made after the check
+			b.maybe += h.amount // a budget that was made after the check now holds the whole call
 		}
 	}
 	for _, b := range h.budgets {
