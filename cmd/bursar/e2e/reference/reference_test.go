@@ -96,9 +96,12 @@ func (p *plane) ask(route, body string, status int, headers ...string) (answer o
 		if res.StatusCode == http.StatusServiceUnavailable || res.StatusCode == http.StatusTooManyRequests {
 			return fmt.Errorf("%s: %s", route, text)
 		}
-		// An ingest answers 202 if the log is slow.
-		if res.StatusCode != status && (path != "/v1/ingest" || res.StatusCode != http.StatusAccepted || status != http.StatusOK) {
-			t.Fatalf("%s: %d %s, want %d", route, res.StatusCode, text, status)
+		want := status
+		if path == "/v1/ingest" && status < http.StatusMultipleChoices { // whatever it waited for, it says how far the log has come
+			want = map[any]int{"quorum": http.StatusOK, "node": http.StatusAccepted}[answer["durability"]]
+		}
+		if res.StatusCode != want {
+			t.Fatalf("%s: %d %s, want %d", route, res.StatusCode, text, want)
 		}
 		for name := range described.Value.Headers {
 			if res.StatusCode == http.StatusOK && res.Header.Values(name) == nil {
