@@ -14,8 +14,11 @@ func TestComparisonStartsWhatItNeedsAndNamesWhatIsMissing(t *testing.T) {
 		t.Skip("builds two programs")
 	}
 	programs, temporary := t.TempDir(), t.TempDir()
-	if out, err := exec.Command("go", "build", "-o", programs+"/", ".", "../../cmd/bursar").CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
+	for name, source := range map[string]string{"compare": ".", "bursar": "../../cmd/bursar"} {
+		// `go run` keeps executables in the build cache, so the process tests share this link.
+		if out, err := exec.Command("go", "run", "-exec", "cp", source, filepath.Join(programs, name)).CombinedOutput(); err != nil {
+			t.Fatalf("%v\n%s", err, out)
+		}
 	}
 	run := func(args ...string) (string, error) {
 		cmd := exec.Command(filepath.Join(programs, "compare"), append([]string{"--bursar", filepath.Join(programs, "bursar")}, args...)...)

@@ -4,12 +4,11 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"io"
 	"log/slog"
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
@@ -43,20 +42,25 @@ func TestSinksHearOfSubjects(t *testing.T) {
 	}
 }
 
+// silentSink never responds.
+type silentSink struct{}
+
+func (silentSink) RoundTrip(r *http.Request) (*http.Response, error) {
+	<-r.Context().Done()
+	return nil, r.Context().Err()
+}
+
 func TestSlowSinkDoesNotHoldUpTheEnd(t *testing.T) {
-	slow := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
-		io.Copy(io.Discard, r.Body)
-		<-r.Context().Done()
-	}))
-	defer slow.Close()
-	x := newExporter()
-	x.Begin([]Sink{{ID: "slow", URL: slow.URL}}, client.Event{ID: "e"}, nil, "", false, nil).End(&attempt.Outcome{})
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
-	defer cancel()
-	began := time.Now()
-	if x.Close(ctx); time.Since(began) > sendTimeout/2 {
-		t.Errorf("closing took %v, and had 10 ms", time.Since(began))
-	}
+	synctest.Test(t, func(t *testing.T) {
+		x := New(silentSink{}, slog.New(slog.DiscardHandler), func(string, int) {})
+		x.Begin([]Sink{{ID: "slow", URL: "http://127.0.0.1:1"}}, client.Event{ID: "e"}, nil, "", false, nil).End(&attempt.Outcome{})
+		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
+		defer cancel()
+		began := time.Now()
+		if x.Close(ctx); time.Since(began) > 10*time.Millisecond {
+			t.Errorf("closing took %v, and had 10 ms", time.Since(began))
+		}
+	})
 }
 
 func TestSpansNameProvidersByTheConventions(t *testing.T) {

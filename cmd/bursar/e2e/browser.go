@@ -9,29 +9,7 @@ import (
 	"syscall"
 	"testing"
 	"time"
-
-	"github.com/cockroachdb/pebble/v2/vfs"
 )
-
-// browseWithin bounds one run of the browser's tests.
-const browseWithin = 8 * time.Minute
-
-// HoldInterfaces keeps tests that change the machine's network interfaces and those that use a browser apart, in all
-// packages, until t ends. Chromium fails its requests whenever an interface comes or goes.
-func HoldInterfaces(t *testing.T) {
-	t.Helper()
-	path := filepath.Join(os.TempDir(), fmt.Sprint("bursar-interfaces-", os.Getuid()))
-	for until := time.Now().Add(browseWithin); ; time.Sleep(100 * time.Millisecond) {
-		lock, err := vfs.Default.Lock(path)
-		if err == nil {
-			t.Cleanup(func() { lock.Close() })
-			return
-		}
-		if time.Now().After(until) {
-			t.Fatalf("locking %s: %v", path, err)
-		}
-	}
-}
 
 // Browse runs specifications of admin/console/web/test in a real Chromium against a real cluster of three
 // nodes. which are the runner's arguments that select them. The test is one of a package below this one.
@@ -56,14 +34,17 @@ func Browse(t *testing.T, which ...string) {
 	if chromium == "" {
 		NotInstalled(t, "no Chromium here: install it, or say where it is in CHROMIUM")
 	}
-	HoldInterfaces(t)
 	port := FreeDevPorts(t)
 	dev := StartDev(t, DataDir(t), port, 3)
 	_, token := PastedLines(dev.Stdout.String())
 	defer dev.Stop(syscall.SIGINT, DevStopTimeout+5*time.Second)
 
-	ctx, cancel := context.WithTimeout(t.Context(), browseWithin)
-	defer cancel()
+	ctx := t.Context()
+	if deadline, ok := t.Deadline(); ok { // so that the runner's output is printed before `go test` gives up
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithDeadline(ctx, deadline.Add(-DevStopTimeout-15*time.Second))
+		defer cancel()
+	}
 	cmd := exec.CommandContext(ctx, runner, append([]string{"test", "--config", "test", "--retries=0", "--output=" + t.TempDir()}, which...)...)
 	cmd.Dir = web
 	cmd.Env = append(os.Environ(), "CHROMIUM="+chromium, "BURSAR_TOKEN="+token,

@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime/debug"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -40,7 +41,7 @@ func Main(m *testing.M) {
 func Long() bool { return os.Getenv("BURSAR_LONG") != "" }
 
 // NotShort skips a test of many seconds under -short, which is how the slow build with
-// the race detector is run after the normal one.
+// the race detector is run after the normal one. Without the race detector, -short skips every test that runs the program.
 func NotShort(t *testing.T) {
 	t.Helper()
 	if testing.Short() {
@@ -51,6 +52,9 @@ func NotShort(t *testing.T) {
 // Program returns the path of the program, built from this source as the test was: with its -race and its -tags.
 func Program(t *testing.T) string {
 	t.Helper()
+	if testing.Short() && !slices.Contains(buildFlags(), "-race=true") {
+		t.Skip("runs the program; runs without -short, or with -race")
+	}
 	path, err := build()
 	if err != nil {
 		t.Fatal(err)
@@ -93,9 +97,8 @@ func dependOnSources() error {
 	return nil
 }
 
-// goCommand runs the go command with the build flags of the test binary.
-func goCommand(verb string, args ...string) (string, error) {
-	flags := []string{verb}
+// buildFlags returns those with which the test binary was built.
+func buildFlags() (flags []string) {
 	if info, ok := debug.ReadBuildInfo(); ok {
 		for _, s := range info.Settings {
 			if s.Key == "-race" || s.Key == "-tags" || s.Key == "-trimpath" {
@@ -103,8 +106,13 @@ func goCommand(verb string, args ...string) (string, error) {
 			}
 		}
 	}
+	return flags
+}
+
+// goCommand runs the go command with the build flags of the test binary.
+func goCommand(verb string, args ...string) (string, error) {
 	var stderr bytes.Buffer
-	cmd := exec.Command("go", append(flags, args...)...)
+	cmd := exec.Command("go", slices.Concat([]string{verb}, buildFlags(), args)...)
 	cmd.Stderr = &stderr
 	out, err := cmd.Output()
 	if err != nil {

@@ -24,13 +24,36 @@ type hostNet struct {
 // unplugged is the address of no interface.
 const unplugged = "02:00:00:00:00:01"
 
+// ranInOwnNetwork runs the test again in a process with a new network namespace, and returns false in that process.
+// The machine's interfaces must not change: Chromium, in another package's test, then fails its requests.
+func ranInOwnNetwork(t *testing.T) bool {
+	const inside = "BURSAR_TEST_OWN_NETWORK"
+	if os.Getenv(inside) != "" {
+		return false
+	}
+	if out, err := exec.Command("unshare", "--net", "ip", "link").CombinedOutput(); err != nil {
+		t.Skipf("needs root, unshare and ip, for network namespaces: %v: %s", err, out)
+	}
+	e2e.Program(t) // built here, where modules can be downloaded
+	cmd := exec.CommandContext(t.Context(), "unshare", "--net", os.Args[0], "-test.v", "-test.run=^"+t.Name()+"$")
+	if deadline, ok := t.Deadline(); ok {
+		cmd.Args = append(cmd.Args, fmt.Sprint("-test.timeout=", time.Until(deadline)*9/10))
+	}
+	cmd.Env, cmd.SysProcAttr = append(os.Environ(), inside+"=1"), e2e.DieWithParent()
+	out, err := cmd.CombinedOutput()
+	switch t.Logf("%s", out); {
+	case err != nil:
+		t.Error(err)
+	case !strings.Contains(string(out), "--- PASS: "+t.Name()):
+		t.SkipNow()
+	}
+	return true
+}
+
 // newHostNet makes the two switches, or skips the test where that is not allowed.
 func newHostNet(t *testing.T) *hostNet {
-	if _, err := exec.LookPath("ip"); err != nil || os.Geteuid() != 0 {
-		t.Skip("needs root and the ip command, for network namespaces")
-	}
-	e2e.HoldInterfaces(t)
 	h := &hostNet{t, 100 + rand.IntN(100)}
+	h.ip("link set lo up")
 	for net, name := range []string{"peers", "callers"} {
 		if out, err := exec.Command("ip", "link", "add", h.name(name), "type", "bridge").CombinedOutput(); err != nil {
 			t.Skipf("no network of its own: %s", out)
@@ -121,6 +144,9 @@ func TestPulledCablesLoseAndDoubleNothing(t *testing.T) {
 		ttl     = 10 * time.Second
 	)
 	t.Parallel()
+	if ranInOwnNetwork(t) {
+		return
+	}
 	h := newHostNet(t)
 	certs := t.TempDir()
 	e2e.MakeCerts(t, certs, false, "node-1", "node-2", "node-3")

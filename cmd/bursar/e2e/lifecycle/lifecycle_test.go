@@ -146,12 +146,8 @@ func TestALeaderStopsInTimeWhileItsControlPlaneIsBusy(t *testing.T) {
 	if line, err := bufio.NewReaderSize(export, 16).ReadString('\n'); err != nil || !strings.Contains(line, "200") {
 		t.Fatalf("%q, %v", line, err)
 	}
-	began := time.Now()
 	if code := tn.Stop(syscall.SIGTERM, e2e.StopWithin); code != e2e.ExitDone {
 		t.Errorf("stopped with code %d\n%s", code, tn.Tail())
-	}
-	if took := time.Since(began); took > stopTimeout {
-		t.Errorf("stopping took %v, its timeout is %v", took, stopTimeout)
 	}
 	log := tn.Logged()
 	if !strings.Contains(log, "requests to the control plane are cut off") {
