@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 )
 
@@ -98,8 +99,18 @@ func (s *source) at(n ast.Node) string {
 // sources parses every Go file of the module, whatever its build tags.
 func sources(t *testing.T) []source {
 	t.Helper()
-	var all []source
-	err := filepath.WalkDir(root, func(name string, d fs.DirEntry, err error) error {
+	all, err := parseSources()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if len(all) < len(mayImport) {
+		t.Fatalf("found only %d Go files below %s", len(all), root)
+	}
+	return all
+}
+
+var parseSources = sync.OnceValues(func() (all []source, err error) {
+	err = filepath.WalkDir(root, func(name string, d fs.DirEntry, err error) error {
 		if err != nil {
 			return err
 		}
@@ -123,14 +134,8 @@ func sources(t *testing.T) []source {
 		all = append(all, source{relative, folder, strings.HasSuffix(name, "_test.go"), file, set})
 		return nil
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if len(all) < len(mayImport) {
-		t.Fatalf("found only %d Go files below %s", len(all), root)
-	}
-	return all
-}
+	return all, err
+})
 
 func TestImportsPointOneWay(t *testing.T) {
 	for _, s := range sources(t) {

@@ -97,7 +97,17 @@ func resolve(in fs.FS, target string) error {
 	return err
 }
 
+// anchorsByText spares parsing a page for each link to it. The reference has thousands.
+var anchorsByText = map[string]map[string]bool{}
+
 func anchors(text string) map[string]bool {
+	if anchorsByText[text] == nil {
+		anchorsByText[text] = parseAnchors(text)
+	}
+	return anchorsByText[text]
+}
+
+func parseAnchors(text string) map[string]bool {
 	text = fenced.ReplaceAllString(text, "")
 	found := map[string]bool{}
 	for _, m := range heading.FindAllStringSubmatch(text, -1) {
