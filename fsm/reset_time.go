@@ -13,7 +13,7 @@ import (
 //
 // ResetTime is the one entry that sets the time back, to that of its leader.
 //
-//	INV5  It changes no budget's used amount, and takes away no lease and no birth slice of a period
+//	INV9  It changes no budget's used amount, and takes away no lease and no birth slice of a period
 //	      that has begun. So nothing that was spent or given out can be spent again. Afterwards every budget
 //	      whose period has not ended has the present terms of its assignment, and nothing is carried
 //	      into a period that has not begun.

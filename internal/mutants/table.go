@@ -25,7 +25,7 @@ var coreBugs = []bug{
 	},
 	{
 		name:   "clock: a reset of the time leaves old budgets on disk",
-		breaks: "INV5: the present period begins anew, and what was used is spent again",
+		breaks: "INV9: the present period begins anew, and what was used is spent again",
 		file:   "fsm/reset_time.go",
 		old:    "\t\tt.loadRecent(r)\n",
 		new:    "",

@@ -1,0 +1,55 @@
+// Takes the manual's screenshots from the demo that `bursar dev` serves. After `npm ci` in admin/console/web:
+//
+//   BURSAR_TOKEN=bt_… node docs/images/screenshots.mjs
+//
+// BURSAR_ADMIN and BURSAR_ENDPOINT are the two planes' URLs, and CHROMIUM the browser's path.
+import { createRequire } from "node:module";
+import { fileURLToPath } from "node:url";
+
+const { chromium } = createRequire(new URL("../../admin/console/web/", import.meta.url))("@playwright/test");
+const { BURSAR_ADMIN: admin = "http://127.0.0.1:7080", BURSAR_TOKEN: token, CHROMIUM: executablePath = "/usr/bin/chromium" } = process.env;
+const { BURSAR_ENDPOINT: data = "http://127.0.0.1:7070" } = process.env;
+if (!token) throw new Error("set BURSAR_TOKEN to the token that `bursar dev` prints");
+
+/** Each file's page, the row of its table to open, and how many rows to expand. */
+const pictures = {
+  "console-overview": { place: "overview" },
+  "console-budgets": { place: "budgets", expand: 5 },
+  "console-refusal": { place: "refusals", row: 1 },
+  "console-ledger": { place: "ledger", row: 1 },
+  "console-explore": { place: "explore?by=model" },
+};
+
+// Bob's budget refuses this.
+await fetch(`${data}/v1/check`, {
+  method: "POST",
+  headers: { Authorization: `Bearer ${token}` },
+  body: JSON.stringify({ account: "acme", entities: ["bob"], model: "claude-sonnet-4-5", usage: { input_tokens: 150_000, output_tokens: 20_000 } }),
+});
+
+const browser = await chromium.launch({ executablePath, args: ["--disable-gpu", "--disable-background-networking"] });
+const page = await browser.newPage({ viewport: { width: 1360, height: 860 }, reducedMotion: "reduce" });
+page.setDefaultTimeout(120_000);
+await page.goto(`${admin}/console/#/acme/overview?token=${token}`);
+await page.locator("#main h1").waitFor();
+
+async function loaded() {
+  await page.waitForTimeout(1500); // for requests to begin, and for charts to be drawn
+  await page.getByRole("status", { name: "Loading" }).first().waitFor({ state: "detached" });
+  await page.waitForTimeout(1500);
+}
+
+for (const [name, { place, row, expand = 0 }] of Object.entries(pictures)) {
+  await page.goto(`${admin}/console/#/acme/${place}`);
+  await loaded();
+  for (let i = 0; i < expand; i++) {
+    await page.locator('#main [role="row"][aria-expanded="false"]').first().getByRole("button").first().click();
+    await loaded();
+  }
+  if (row) {
+    await page.locator("#main").getByRole("row").nth(row).click();
+    await loaded();
+  }
+  await page.screenshot({ path: fileURLToPath(new URL(`${name}.png`, import.meta.url)), animations: "disabled" });
+}
+await browser.close();
