@@ -24,6 +24,11 @@ type deployment struct {
 	unknown      []string // the settings that have no counterpart
 }
 
+// inAccessGroup reports whether a list of models has one of the deployment's access groups.
+func (d *deployment) inAccessGroup(listed ...string) bool {
+	return slices.ContainsFunc(listed, func(item string) bool { return slices.Contains(d.info.list("access_groups"), any(item)) })
+}
+
 // The settings of a deployment that are imported, or that only describe it.
 var (
 	usedFields = []string{"model_name", "litellm_params", "model_info", "rpm", "tpm"}

@@ -18,6 +18,9 @@ type route struct {
 	byID    bool          // the name is a deployment's id, which no access group grants
 	byMaker bool          // the name has matched as MAKER/NAME
 	target  string        // the name that it is an alias of; empty: it is none
+
+	siblings   []*deployment // of an id: all deployments of its model_name
+	lookalikes []*deployment // of an id or a name in model_alias_map: the deployments whose model_name matches it
 }
 
 // model returns a deployment's model for the route.
@@ -60,7 +63,7 @@ func (p *planner) nameRoutes() {
 	p.routes = map[string]route{}
 	for _, d := range p.deployments {
 		if d.id != "" && !strings.Contains(d.id+d.name, "*") {
-			p.routes[d.id] = route{group: []*deployment{d}, byID: true}
+			p.routes[d.id] = route{group: []*deployment{d}, byID: true, siblings: groups[d.name], lookalikes: p.matching(d.id)}
 		}
 	}
 	for name, group := range groups {
@@ -76,6 +79,11 @@ func (p *planner) nameRoutes() {
 	}
 	p.addAliases("router_settings", "model_group_alias")
 	p.addAliases("litellm_settings", "model_alias_map")
+}
+
+// matching returns the deployments whose model_name is a name, or a pattern that has it.
+func (p *planner) matching(name string) []*deployment {
+	return slices.DeleteFunc(slices.Clone(p.deployments), func(d *deployment) bool { return !matches(d.name, name) })
 }
 
 // routeOf returns the route of a name that is no pattern.
@@ -109,6 +117,9 @@ func (p *planner) addAliases(part, setting string) {
 			p.note(where, "%s: %.60q is refused, because no model_name matches %.60q", setting, alias, target)
 		}
 		r.target, r.byMaker = target, false
+		if setting == "model_alias_map" {
+			r.lookalikes = p.matching(alias)
+		}
 		added[alias] = r
 	}
 	maps.Copy(p.routes, added)

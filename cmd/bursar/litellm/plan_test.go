@@ -236,6 +236,36 @@ model_list:
 	}
 }
 
+func TestAnAccessGroupReachesOnlyItsOwnDeployments(t *testing.T) {
+	const config = `
+litellm_settings: {model_alias_map: {smart: chat}}
+model_list:
+  - {model_name: chat, litellm_params: {model: openai/gpt-4o, api_key: a}, model_info: {id: chat-eu, access_groups: [eu]}}
+  - {model_name: chat, litellm_params: {model: openai/gpt-4o, api_key: b}, model_info: {id: chat-us}}
+  - {model_name: "*", litellm_params: {model: groq/llama, api_key: c}, model_info: {access_groups: [beta]}}
+`
+	for _, c := range []struct{ models, blocked, noted string }{
+		{`"all-team-models", "eu"`, "chat chat-us smart", "chat chat-us smart"},
+		{`"all-team-models", "eu", "chat-us"`, "chat smart", "chat smart"},
+		{`"beta"`, "chat chat-eu chat-us smart", "chat-eu chat-us smart"},
+	} {
+		p := planOf(map[string]string{"config.yaml": config, "keys.json": `[{"token": "` + strings.Repeat("a", 64) + `", "models": [` + c.models + `]}]`})
+		if len(p.Problems) > 0 || len(p.Policies) != 1 {
+			t.Fatal(p.Problems, p.Policies)
+		}
+		var noted []string
+		for _, n := range p.Notes {
+			if strings.HasPrefix(n.What, "may not use") {
+				noted = append(noted, strings.Split(n.What, `"`)[1])
+			}
+		}
+		blocked := strings.ReplaceAll(strings.Join(p.Policies[0].Models.Block, " "), client.AliasPrefix, "")
+		if blocked != c.blocked || strings.Join(noted, " ") != c.noted {
+			t.Errorf("a key with %s: %q is blocked and %q reported, want %q and %q", c.models, blocked, noted, c.blocked, c.noted)
+		}
+	}
+}
+
 // A plan without problems has nothing in it that the cluster would refuse halfway.
 func FuzzPlan(f *testing.F) {
 	files := sample(f)

@@ -79,6 +79,7 @@ type grant struct {
 	allow   []string // names and patterns that clients may send
 	block   []string // those among them that belong to another group
 	refused []string // names that LiteLLM allows, and the lists do not
+	leaked  []string // names that LiteLLM allows by the access group of a deployment that does not serve them
 }
 
 // lists returns the model lists of a policy.
@@ -100,6 +101,9 @@ func (p *planner) lists(r *row) client.ModelLists {
 	}
 	for _, name := range g.refused {
 		p.note(where, "may not use %.60q: no counterpart for access to only some of its deployments or names; list the model_name in its models", name)
+	}
+	for _, name := range g.leaked {
+		p.note(where, "may not use %.60q, which LiteLLM allows only by the access group of another model_name that matches it; list it in its models", name)
 	}
 	if all := slices.Concat(lists.Allow, lists.Block); len(all) > access.MaxListed || slices.ContainsFunc(all, func(m string) bool { return len(m) > access.MaxPatternBytes }) {
 		p.problem(where, "models must come to at most %d names of up to %d bytes; use patterns or access groups", access.MaxListed, access.MaxPatternBytes)
@@ -147,6 +151,8 @@ func (p *planner) translate(listed []string) grant {
 		if !whole {
 			if others = append(others, name); len(by) > 0 {
 				g.refused = append(g.refused, name)
+			} else if anyInAccessGroup(r.lookalikes, listed) {
+				g.leaked = append(g.leaked, name)
 			}
 			continue
 		}
@@ -175,7 +181,9 @@ func (p *planner) translateAll(listed []string) (g grant) {
 	for _, name := range slices.Sorted(maps.Keys(p.routes)) {
 		r := p.routes[name]
 		if r.byID && slices.Contains(listed, noIDs) && !catchAll && !slices.Contains(listed, name) {
-			g.block = append(g.block, name)
+			if g.block = append(g.block, name); anyInAccessGroup(r.lookalikes, listed) {
+				g.leaked = append(g.leaked, name)
+			}
 		} else if _, whole := r.grantedBy(name, append([]string{"*"}, listed...)); !whole {
 			g.block, g.refused = append(g.block, name), append(g.refused, name)
 		}
@@ -201,12 +209,13 @@ func (g *grant) blockOthers(others []string) {
 
 // grantedBy returns the items of a list that let a caller use a route. Unless the list has the model_name itself, an
 // access group narrows the route to the deployments that are in it. whole says whether that leaves all of them.
+// An access group does not grant an id, but takes it away if it has only other deployments of the same model_name.
 func (r route) grantedBy(name string, listed []string) (by []string, whole bool) {
 	inGroups := map[*deployment]bool{}
 	for _, item := range listed {
 		grouped := false
 		for _, d := range r.group {
-			if !r.byID && slices.Contains(d.info.list("access_groups"), any(item)) {
+			if !r.byID && d.inAccessGroup(item) {
 				inGroups[d], grouped = true, true
 			}
 		}
@@ -214,9 +223,16 @@ func (r route) grantedBy(name string, listed []string) (by []string, whole bool)
 			by = append(by, item)
 		}
 	}
+	if r.byID && !slices.Contains(listed, cmp.Or(r.target, name)) && anyInAccessGroup(r.siblings, listed) && !anyInAccessGroup(r.group, listed) {
+		return by, false
+	}
 	narrowed := len(inGroups) > 0 && (isPattern(name) || !slices.Contains(listed, cmp.Or(r.target, name))) &&
 		slices.ContainsFunc(r.group, func(d *deployment) bool { return !inGroups[d] && !d.blocked })
 	return by, len(by) > 0 && !narrowed
+}
+
+func anyInAccessGroup(deployments []*deployment, listed []string) bool {
+	return slices.ContainsFunc(deployments, func(d *deployment) bool { return d.inAccessGroup(listed...) })
 }
 
 // matches reports whether an item of a list of models has a name, or the name with its maker, as in openai/*.

@@ -239,7 +239,7 @@ func (c *comparison) judge(t *testing.T, x *installation, notes []importer.Remar
 		return "served by both; " + how, got, true
 	case len(got.Shares) > 0:
 	case got.code == client.CodeModelBlocked && noted(k.Key.Name, `^may not use "(`+regexp.QuoteMeta(k.Model)+`|[^"]*\*)"`):
-		return "reported: a key has only a part of a group", got, true
+		return "reported: a key may not use the name", got, true
 	case strings.HasPrefix(got.Refusal, "404") && slices.Contains(x.written, k.Model) && noted("config.yaml", "a deployment's own model"):
 		return "reported: a deployment's own model", got, true
 	}
