@@ -321,6 +321,9 @@ func TestSlackSeesNoMentions(t *testing.T) {
 	if err := json.Unmarshal([]byte(x.bodies[0]), &body); err != nil || !strings.HasPrefix(body.Text, "&lt;!channel&gt; &amp; co: ") {
 		t.Errorf("text %q, %v", body.Text, err)
 	}
+	if raw := string(x.bodies[0]); !strings.Contains(raw, `"mrkdwn":false`) || !strings.Contains(raw, `"type":"plain_text"`) {
+		t.Errorf("Slack would read names as markup: %s", raw)
+	}
 }
 
 func TestAPersonGetsOneMailAMinute(t *testing.T) {

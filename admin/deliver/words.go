@@ -78,12 +78,14 @@ func each(c *client.Cadence) string {
 // unescaped has what Slack would read as a mention or a link. An entity may have any name.
 var unescaped = strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;")
 
-// slackMessage is the body of a call of Slack.
+// slackMessage is the body of a call of Slack. It is plain text: in markup, Slack takes a bare @here or address in
+// a name for a mention or a link.
 func slackMessage(text string) map[string]any {
 	text = unescaped.Replace(text)
 	return map[string]any{
 		"text":   text,
-		"blocks": []any{map[string]any{"type": "section", "text": map[string]any{"type": "mrkdwn", "text": text}}},
+		"mrkdwn": false,
+		"blocks": []any{map[string]any{"type": "section", "text": map[string]any{"type": "plain_text", "text": text, "emoji": false}}},
 	}
 }
 

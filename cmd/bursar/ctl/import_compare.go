@@ -105,7 +105,7 @@ func (m *migration) compareKeys(ctx context.Context) error {
 			m.problem(k.Where, "is key %s of account %s already; a secret belongs to one account", match.Key, match.Account)
 		default:
 			if m.keys[k.SHA256] = have[match.Key]; k.Disabled && have[match.Key].Status == string(access.Active) {
-				m.note(k.Where, "is blocked in LiteLLM, but active here: run `bursar key disable %s %s`", m.account, match.Key)
+				m.note(k.Where, "is blocked in LiteLLM, but active here: run `bursar key disable %s %s`", Quoted(m.account), match.Key)
 			}
 		}
 	}

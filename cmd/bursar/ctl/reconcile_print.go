@@ -197,12 +197,20 @@ func decimalsOf(capability string) int {
 func (rc *comparison) ledgerCommand(model string, from, to time.Time) string {
 	words := []string{"bursar", "ledger", "list", Quoted(rc.cmd.Account), "--from", from.Format(time.RFC3339), "--to", to.Format(time.RFC3339)}
 	if model != "" {
-		words = append(words, "--model", Quoted(model))
+		words = append(words, flagWithValue("--model", model))
 	}
 	if rc.cmd.Entity != "" {
-		words = append(words, "--entity", Quoted(rc.cmd.Entity))
+		words = append(words, flagWithValue("--entity", rc.cmd.Entity))
 	}
 	return strings.Join(append(words, "--oldest-first", "--limit", "0"), " ")
+}
+
+// flagWithValue writes a flag for a shell. A value that begins with a dash is attached, or it would be read as a flag.
+func flagWithValue(flag, value string) string {
+	if strings.HasPrefix(value, "-") {
+		return flag + "=" + Quoted(value)
+	}
+	return flag + " " + Quoted(value)
 }
 
 // Quoted quotes a word for a shell. Characters that could control the terminal are escaped, in the

@@ -17,7 +17,7 @@ import { FirstStep } from "../parts/FirstStep";
 import { Grid, type Column } from "../parts/Grid";
 import { Name } from "../parts/Name";
 import { Replay } from "../parts/Replay";
-import { quote, Same } from "../parts/Same";
+import { lastArgument, quote, Same } from "../parts/Same";
 import { Failure, Waiting } from "../parts/Say";
 import { OnePot, PolicyForm } from "./policies/PolicyForm";
 import { rules, usePolicies, type Policy } from "./policies/rules";
@@ -97,14 +97,14 @@ function PolicyPanel({ of: p, close }: { of: Policy; close: () => void }) {
       {me.can("policy:write") && p.read_only && <Text size="sm" c="dimmed">This policy belongs to another part of the account, so you cannot edit it.</Text>}
       {doing === "edit" && <PolicyForm of={p} bindings={bound.data} close={() => setDoing(undefined)} />}
       {doing === "delete" && (
-        <Confirm title={`Delete “${p.name || p.id}”?`} action="Delete" close={() => setDoing(undefined)} change={remove} same={{ cli: `policy delete ${quote(account)} ${p.id}`, call: { method: "DELETE", path: `/v1/accounts/${account}/policies/${p.id}` } }}>
+        <Confirm title={`Delete “${p.name || p.id}”?`} action="Delete" close={() => setDoing(undefined)} change={remove} same={{ cli: `policy delete ${quote(account)} ${lastArgument(p.id!)}`, call: { method: "DELETE", path: `/v1/accounts/${account}/policies/${p.id}` } }}>
           <ul className="says">
             <li>{p.default ? "Its rules stop applying to the whole account." : all.length ? <>Its rules stop applying to <b>{count(keys.length, "key")}</b> and <b>{count(entities.length, "entity", "entities")}</b>, with everything below them.</> : "It is not bound to anything."}</li>
             {!!p.budgets?.length && <li>The budgets that it created are deleted too.</li>}
           </ul>
         </Confirm>
       )}
-      <Same cli={`policy get ${quote(account)} ${p.id}`} call={{ method: "GET", path: `/v1/accounts/${account}/policies/${p.id}` }} />
+      <Same cli={`policy get ${quote(account)} ${lastArgument(p.id!)}`} call={{ method: "GET", path: `/v1/accounts/${account}/policies/${p.id}` }} />
     </Beside>
   );
 }

@@ -90,7 +90,7 @@ function Delete({ budget: b, name, close }: { budget: Balance; name: string; clo
   const remove = useChange((_: void, a) => take(api.DELETE("/v1/accounts/{account}/assignments/{id}", { params: { path: { account: a, id: b.assignment } } })));
   return (
     <Confirm title={`Delete “${name}” of ${b.subject ?? names.name(b.entity)}?`} action="Delete" close={close} change={remove}
-      same={{ cli: `budget delete ${quote(account)} ${b.assignment}`, call: { method: "DELETE", path: `/v1/accounts/${account}/assignments/${b.assignment}` } }}>
+      same={{ cli: `budget delete ${quote(account)} ${quote(b.assignment)}`, call: { method: "DELETE", path: `/v1/accounts/${account}/assignments/${b.assignment}` } }}>
       <ul className="says">
         <li>{b.limit == null ? "It has no limit." : <><b>{show(b.capability, b.used)}</b> of {show(b.capability, b.limit)} is used.</>} If a default budget covers it, that one applies again.</li>
         {left && <li>{left[0] ? <>Of the other budgets that apply, {names.name(left[0].entity)} has the least remaining: <b>{show(b.capability, left[0].available!)}</b>.</> : <b>No other budget shown here limits its {noun(b.capability)}.</b>}</li>}

@@ -113,7 +113,7 @@ function Correct({ line, close }: { line: Line; close: () => void }) {
   const preview = useAsk(["correction", line.event_id, kind, kind === "adjust" ? usd : ""], (a) => take(api.POST("/v1/accounts/{account}/adjustments", { params: { path: { account: a } }, body: { ...body, dry_run: true } })), { enabled: ready, refetchInterval: false });
   const save = useChange((_: void, a) => take(api.POST("/v1/accounts/{account}/adjustments", { params: { path: { account: a } }, body })), close);
   const after = preview.data?.counts_as;
-  const cli = kind === "void" ? `ledger void ${account} ${quote(line.event_id)}` : kind === "adjust" ? `ledger adjust ${account} ${quote(line.event_id)} --usage usd=${amount === undefined ? "AMOUNT" : typed("usd", amount)}` : `ledger reprice ${account} --event ${quote(line.event_id)}`;
+  const cli = kind === "void" ? `ledger void ${quote(account)} ${quote(line.event_id)}` : kind === "adjust" ? `ledger adjust ${quote(account)} ${quote(line.event_id)} --usage usd=${amount === undefined ? "AMOUNT" : typed("usd", amount)}` : `ledger reprice ${quote(account)} --event ${quote(line.event_id)}`;
   return (
     <form onSubmit={(e) => { e.preventDefault(); save.mutate(); }}>
       <Stack gap="xs">

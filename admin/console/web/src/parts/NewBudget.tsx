@@ -39,7 +39,7 @@ export function NewBudget({ entity: given, close }: { entity?: string; close: ()
   const { timezone, anchor } = (typeof budget.cadence === "string" ? {} : budget.cadence) as { timezone?: string; anchor?: string };
   const body = { assignments: [budget] };
   const create = useChange((_: void, account) => take(api.PUT("/v1/accounts/{account}/assignments", { params: { path: { account } }, body })), () => set({ new: undefined, entity }, { replace: true }));
-  const cli = `budget set ${quote(account)} ${quote(entity || "ENTITY")} ${draft.capability} ${limit === undefined ? "LIMIT" : typed(draft.capability, limit)}${flags({
+  const cli = `budget set ${quote(account)} ${quote(entity || "ENTITY")} ${quote(draft.capability)} ${limit === undefined ? "LIMIT" : typed(draft.capability, limit)}${flags({
     every: draft.every, timezone: timezone !== "UTC" && timezone, anchor, mode: allocation?.mode, models: draft.models.join(), soft: draft.soft, backfill: budget.backfill, "alert-thresholds": "50,80,100",
   })}`;
   return (

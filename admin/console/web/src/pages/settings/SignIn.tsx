@@ -9,7 +9,7 @@ import { Card } from "../../parts/Card";
 import { Confirm } from "../../parts/Confirm";
 import { EntityField } from "../../parts/EntityField";
 import { Failure, Waiting } from "../../parts/Say";
-import { Copyable, flags, quote, Same } from "../../parts/Same";
+import { Copyable, flags, lastArgument, quote, Same } from "../../parts/Same";
 
 type Provider = Schemas["IdentityProvider"];
 type GroupRole = Schemas["GroupRole"];
@@ -67,7 +67,7 @@ function Providers() {
         </div>
       ))}</Stack>
       {editing && <ProviderForm of={editing === "new" ? undefined : editing} close={() => setEditing(undefined)} />}
-      {deleting && <Confirm title={`Delete the identity provider “${deleting.id}”?`} action="Delete" close={() => setDeleting(undefined)} change={remove} same={{ cli: `identity-provider delete ${quote(account)} ${deleting.id}`, call: { method: "DELETE", path: `/v1/accounts/${account}/identity-providers/${deleting.id}` } }}>It can no longer be used to sign in{deleting.roles?.length ? <>, and the roles that its <b>{deleting.roles.length} {deleting.roles.length === 1 ? "group" : "groups"}</b> granted are removed</> : ""}. Passwords and passkeys keep working.</Confirm>}
+      {deleting && <Confirm title={`Delete the identity provider “${deleting.id}”?`} action="Delete" close={() => setDeleting(undefined)} change={remove} same={{ cli: `identity-provider delete ${quote(account)} ${lastArgument(deleting.id!)}`, call: { method: "DELETE", path: `/v1/accounts/${account}/identity-providers/${deleting.id}` } }}>It can no longer be used to sign in{deleting.roles?.length ? <>, and the roles that its <b>{deleting.roles.length} {deleting.roles.length === 1 ? "group" : "groups"}</b> granted are removed</> : ""}. Passwords and passkeys keep working.</Confirm>}
     </Card>
   );
 }

@@ -76,7 +76,7 @@ function NewToken({ close }: { close: () => void }) {
             {me.everywhere && role !== "backup" && <Checkbox label={`Only for ${account}`} checked={own} onChange={(e) => setOwn(e.currentTarget.checked)} />}
             <Failure error={create.error} />
             <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" loading={create.isPending} disabled={!name}>Create</Button></Group>
-            <Same cli={`token create ${quote(name || "NAME")} --role ${role}${own ? ` --account ${account}` : ""}`} call={{ method: "POST", path: "/v1/tokens", body }} />
+            <Same cli={`token create ${quote(name || "NAME")} --role ${role}${own ? ` --account ${quote(account)}` : ""}`} call={{ method: "POST", path: "/v1/tokens", body }} />
           </Stack>
         </form>
       )}
