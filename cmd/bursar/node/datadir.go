@@ -14,6 +14,7 @@ import (
 	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/internal/durable"
+	"github.com/bursar-dev/bursar/internal/filelock"
 )
 
 // File modes of what a node keeps, and names below its data directory.
@@ -37,12 +38,12 @@ func LockDataDir(dir string) (*os.File, error) {
 	if err != nil {
 		return nil, fmt.Errorf("--data-dir: %w", err)
 	}
-	err = tryLock(f)
+	err = filelock.Try(f)
 	if err == nil {
 		return f, nil
 	}
 	f.Close()
-	if errors.Is(err, errLocked) {
+	if errors.Is(err, filelock.ErrLocked) {
 		return nil, fmt.Errorf("--data-dir %s is in use by another bursar process; stop that one or give this node a directory of its own", dir)
 	}
 	return nil, fmt.Errorf("--data-dir %s cannot be locked (a network file system?): %w", dir, err)
