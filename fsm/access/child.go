@@ -36,16 +36,41 @@ type MakeChild struct {
 	TTLMS   int64            `msgpack:"t,omitempty"` // 0: DefaultChildTTL
 	Budgets []fsm.Assignment `msgpack:"b,omitempty"`
 	Seed    Seed             `msgpack:"s"`
+
+	Trusted *TrustedParent `msgpack:"v,omitempty"` // in place of Parent
+}
+
+// TrustedParent is the key that a trusted token acts as, and when the token expires.
+type TrustedParent struct {
+	Account string `msgpack:"a"`
+	Key     string `msgpack:"k"`
+	Until   int64  `msgpack:"u"`
+}
+
+// parent returns the key that asks, or nil if it is not active.
+func (c *MakeChild) parent(s *State, now int64) *Key {
+	if c.Trusted == nil {
+		return s.Presented(&c.Parent, now)
+	}
+	if k := s.Key(c.Trusted.Account, c.Trusted.Key); k != nil && now < c.Trusted.Until && s.Standing(k, now) == Active {
+		return k
+	}
+	return nil
 }
 
 func (MakeChild) kind() kind { return kindMakeChild }
 
 // Needs implements fsm.Versioned.
-func (MakeChild) Needs() fsm.Version { return fsm.Version3 }
+func (c MakeChild) Needs() fsm.Version {
+	if c.Trusted != nil {
+		return fsm.Version5
+	}
+	return fsm.Version3
+}
 
 func (c MakeChild) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
 	now := v.Now()
-	parent := s.Presented(&c.Parent, now)
+	parent := c.parent(s, now)
 	if parent == nil {
 		return p, forbidden("the key is not active, so it makes no child keys")
 	}
@@ -101,14 +126,18 @@ func (c *MakeChild) check() *fsm.Error {
 	return f.Err()
 }
 
-// expiry returns when the child ends: not after any key above it, nor after the secret that asks.
+// expiry returns when the child ends: not after any key above it, nor after the secret or the trusted
+// token that asks. It may outlast an access token of a login, because it ends with the login.
 func (c *MakeChild) expiry(s *State, parent *Key, now int64) int64 {
 	at := now + cmp.Or(c.TTLMS, DefaultChildTTL.Milliseconds())
 	for k := range s.Lineage(parent) {
 		at = min(at, cmp.Or(k.ExpiresAt, at))
 	}
+	if c.Trusted != nil {
+		at = min(at, c.Trusted.Until)
+	}
 	for _, secret := range parent.Secrets {
-		if secret.Digest == c.Parent {
+		if secret.Digest == c.Parent && parent.Login == "" {
 			at = min(at, cmp.Or(secret.Until, at))
 		}
 	}

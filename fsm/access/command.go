@@ -30,6 +30,11 @@ const (
 	kindMakeChild
 	kindSweepChildren
 	kindHandOverKey
+	kindRequestLogin
+	kindDecideLogin
+	kindBeginLogin
+	kindRefreshLogin
+	kindEndLogin
 )
 
 // commands decodes a command by its kind. Each new command gets a line here.
@@ -44,6 +49,11 @@ var commands = [...]func(*msgpack.Decoder) (Command, error){
 	kindMakeChild:     decode[MakeChild],
 	kindSweepChildren: decode[SweepChildren],
 	kindHandOverKey:   decode[HandOverKey],
+	kindRequestLogin:  decode[RequestLogin],
+	kindDecideLogin:   decode[DecideLogin],
+	kindBeginLogin:    decode[BeginLogin],
+	kindRefreshLogin:  decode[RefreshLogin],
+	kindEndLogin:      decode[EndLogin],
 }
 
 func decode[T Command](d *msgpack.Decoder) (Command, error) {

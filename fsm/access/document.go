@@ -35,6 +35,27 @@ func (k *Key) document(s *State) any {
 	}
 }
 
+// loginDocument is a login, or the program that asks for one, in the audit trail.
+type loginDocument struct {
+	ID      string   `json:"id,omitempty"`
+	Member  string   `json:"member,omitempty"`
+	Key     string   `json:"key,omitempty"`
+	Client  string   `json:"client"`
+	IP      string   `json:"ip"`
+	Control bool     `json:"control"`
+	Factors []string `json:"factors,omitempty"`
+}
+
+func (c Client) document() loginDocument {
+	return loginDocument{Client: c.Name, IP: c.IP, Control: c.Control}
+}
+
+func (l *Login) document() loginDocument {
+	d := l.Client.document()
+	d.ID, d.Member, d.Key, d.Factors = l.ID, l.Member, l.Key, l.Factors
+	return d
+}
+
 type policyDocument struct {
 	ID         string           `json:"id"`
 	Name       string           `json:"name"`

@@ -33,6 +33,9 @@ func (c MakeKey) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
 	if v.Account(k.Account) == nil {
 		return p, notFound("no account %q", k.Account)
 	}
+	if k.SignIn && s.SignInKey(k.Account, k.Member, k.Entity) != nil {
+		return p, nil // another node was first
+	}
 	var f fsm.Faults
 	f.ID("id", k.ID)
 	f.Name("name", k.Name)
@@ -122,6 +125,9 @@ func (s Seed) assignment(now int64, n int) string {
 
 // Needs implements fsm.Versioned.
 func (c MakeKey) Needs() fsm.Version {
+	if c.Key.SignIn {
+		return fsm.Version5
+	}
 	if c.Key.Imported() { // an older node would not recognize its secret
 		return fsm.Version4
 	}

@@ -46,11 +46,15 @@ var (
 // MemberStatusChanged implements fsm.MemberListener: it stops a member's keys, or lets them work again.
 func (s *State) MemberStatusChanged(t *fsm.Txn, v fsm.ModuleView, account, member string) {
 	m := people.Of(v).Member(account, member)
-	if v.Version() < fsm.Version5 || m.Status == people.Invited { // an invitation brings nobody back until it is accepted
+	if v.Version() < fsm.Version5 {
 		return
 	}
 	status := ownerStatusOf(m)
 	for k := range s.Owned(account, member) {
+		// An invitation brings nobody back until it is accepted, but a trusted token needs none to be.
+		if m.Status == people.Invited && !(k.SignIn && people.Of(v).Provisioned(m)) {
+			continue
+		}
 		if k.Stopped() && k.OwnerStatus == OwnerRemoved || k.OwnerStatus == status && !k.Exempt {
 			continue
 		}
@@ -129,6 +133,8 @@ func (c HandOverKey) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Erro
 		return p, conflict("key %q is a child key, which has the owner of the key at its top; hand over %q", old.ID, old.Top)
 	case old.RevokedAt != 0:
 		return p, revoked(old)
+	case old.SignIn:
+		return p, signInKeyFixed(old, "handed over")
 	case old.Member == "":
 		return p, nil
 	}

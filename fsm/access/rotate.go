@@ -42,6 +42,8 @@ func (c RotateKey) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error)
 	switch _, taken := s.ByDigest(c.Digest); {
 	case old.Parent != "":
 		return p, fixed(old, "secret")
+	case old.SignIn:
+		return p, signInKeyFixed(old, "given a secret")
 	case old.Status(now) == Revoked:
 		return p, revoked(old)
 	case old.Status(now) == Expired:

@@ -21,6 +21,11 @@ type State struct {
 	families map[fsm.EntityID]family   // by top key
 	owned    map[fsm.EntityID][]string // ids of keys by member, ascending, without child keys
 
+	requests    map[string]*LoginRequest  // by user code
+	deviceCodes map[[32]byte]string       // user codes by the digest of the device code
+	logins      map[fsm.EntityID][]*Login // by member, ascending by id
+	loginTokens map[[32]byte]*Login       // by refresh tokens and tokens of the control plane
+
 	policies    map[fsm.EntityID]*Policy
 	policyCount map[string]int                   // by account
 	defaults    map[string]string                // default policy by account
@@ -33,6 +38,7 @@ func New() *State {
 	return &State{
 		keys: map[fsm.EntityID]*Key{}, count: map[string]int{}, secrets: map[[32]byte]fsm.EntityID{},
 		families: map[fsm.EntityID]family{}, owned: map[fsm.EntityID][]string{},
+		requests: map[string]*LoginRequest{}, deviceCodes: map[[32]byte]string{}, logins: map[fsm.EntityID][]*Login{}, loginTokens: map[[32]byte]*Login{},
 		policies: map[fsm.EntityID]*Policy{}, policyCount: map[string]int{}, defaults: map[string]string{},
 		bound: map[fsm.EntityID][]Binding{}, bindings: map[fsm.EntityID]map[string]bool{},
 	}
@@ -71,6 +77,9 @@ const (
 	rowPolicy  = "p" // account NUL policy: Policy
 	rowBinding = "b" // account NUL policy NUL entity: Binding
 
+	rowLoginRequest = "r" // user code: LoginRequest
+	rowLogin        = "l" // account NUL login: Login
+
 	// Of removed child keys. They are never in memory.
 	rowGone       = "g" // account NUL key: the ids of the keys above it
 	rowGoneSecret = "x" // digest: secretRow
@@ -96,6 +105,8 @@ func (*State) Load(r fsm.ModuleReader) (fsm.Module, error) {
 		fsm.EachRow(r, rowSecret, func(digest string, row *secretRow) {
 			s.secrets[[32]byte([]byte(digest))] = fsm.EntityID{Account: row.Account, ID: row.Key}
 		}),
+		fsm.EachRow(r, rowLoginRequest, func(_ string, x *LoginRequest) { s.keepRequest(x) }),
+		fsm.EachRow(r, rowLogin, func(_ string, l *Login) { s.keepLogin(l) }),
 		fsm.EachRow(r, rowPolicy, func(_ string, p *Policy) { s.keepPolicy(p) }),
 		fsm.EachRow(r, rowBinding, func(key string, b *Binding) {
 			account, _, _ := strings.Cut(key, "\x00")

@@ -81,7 +81,12 @@ func (s *State) forget(t *fsm.Txn, ended []*Key) {
 		t.Put(goneRow(account, k.ID), idsOf(slices.Collect(s.Lineage(k)))[1:])
 		t.Put(rowGoneSecret+string(digest[:]), secretRow{account, k.ID})
 		t.Delete(keyRow(account, k.ID))
-		s.forgetSecret(t, digest)
+		for _, secret := range k.Secrets { // only a login's key has several
+			s.forgetSecret(t, secret.Digest)
+		}
+		for _, old := range k.Old {
+			s.forgetSecret(t, old)
+		}
 		delete(s.keys, fsm.EntityID{Account: account, ID: k.ID})
 		s.count[account]--
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/notice"
 	"github.com/bursar-dev/bursar/fsm/people"
 	"github.com/bursar-dev/bursar/fsm/request"
+	"github.com/bursar-dev/bursar/fsm/trust"
 	"github.com/bursar-dev/bursar/fsm/vault"
 )
 
@@ -26,6 +27,7 @@ func All() map[uint8]fsm.Module {
 		notice.ID:  notice.New(),
 		request.ID: request.New(),
 		embed.ID:   embed.New(),
+		trust.ID:   trust.New(),
 
 		costreport.ID: costreport.New(),
 	}

@@ -29,6 +29,7 @@
 //	who belongs to an account          member.go, invite.go, change_member.go, put_role.go
 //	who signs in, and with what        person.go, factor.go, session.go, own_token.go, expiry.go, reset_time.go
 //	signing in, also from elsewhere    signin.go, reset.go, provider.go, signin_oidc.go, require.go
+//	whom tokens and logins stand for   trusted.go
 //	what a company's directory says    scim.go, scim_command.go
 //	the first owner, and operators     setup.go
 package people

@@ -248,6 +248,9 @@ func (s *State) storeMember(t *fsm.Txn, m *Member, action string) {
 	if old != nil && (old.Status != m.Status || old.Removed != m.Removed) {
 		t.MemberStatusChanged(m.Account, m.ID)
 	}
+	if old != nil && (m.Removed || m.SignedOutAt > old.SignedOutAt && action != "member.suspend") {
+		t.SignedOut(m.Account, m.ID, anyFactors)
+	}
 }
 
 // memberDocument is a member in the audit trail. People stand in it by their ids, so that a name can be

@@ -185,6 +185,7 @@ func (s *State) ownersNeedProvider(account string) bool {
 
 // endVouched ends the sessions that a provider has begun, and the personal tokens that they have made.
 func (s *State) endVouched(t *fsm.Txn, p *Provider, now int64) {
+	t.SignedOut(p.Account, "", func(factors []string) bool { return slices.Contains(factors, p.factor()) })
 	for _, id := range s.MemberIDs(p.Account) {
 		person := s.Member(p.Account, id).Person
 		for _, x := range s.Sessions(person, now) {

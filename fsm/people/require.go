@@ -96,6 +96,7 @@ func (c RequireSignIn) plan(s *State, v fsm.ModuleView) (plan fsm.Plan, err *fsm
 			s.rules[c.Account] = c.Require
 			t.Put(rowRule+c.Account, rule{c.Account, c.Require})
 		}
+		t.SignedOut(c.Account, "", func(factors []string) bool { return !s.Opens(c.Account, factors) })
 		t.Audit("account.sign_in", c.Account, c.Account, ruleDocument{old}, ruleDocument{c.Require})
 	}
 	return plan, nil

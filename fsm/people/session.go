@@ -127,6 +127,9 @@ func (s *State) end(t *fsm.Txn, owner string, digest [32]byte) {
 // renew ends all sessions and personal tokens of a person but one session, by giving him another epoch.
 func (s *State) renew(t *fsm.Txn, p *Person, keep [32]byte) {
 	p.Epoch++
+	for _, at := range s.memberships[p.ID] {
+		t.SignedOut(at.account, at.id, anyFactors)
+	}
 	digests := make([][32]byte, 0, len(s.digests[p.ID]))
 	for digest := range s.digests[p.ID] {
 		digests = append(digests, digest)

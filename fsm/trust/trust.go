@@ -1,0 +1,161 @@
+package trust
+
+import (
+	"encoding/json"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/people"
+)
+
+// Limits of trusts.
+const (
+	MaxTrusts      = 200 // of one account
+	MaxClaims      = 16  // conditions of one trust
+	MaxTextBytes   = 512 // of an issuer, an audience, a claim's name and a pattern
+	MaxKeySetBytes = 64 << 10
+)
+
+// Trust says which tokens of an issuer an account accepts, and as whom they act. It has either Key or
+// MemberClaim. Times are Unix milliseconds.
+type Trust struct {
+	Account     string `msgpack:"a"`
+	ID          string `msgpack:"i"`
+	Issuer      string `msgpack:"u"`
+	Audience    string `msgpack:"d"`
+	Claims      []Pair `msgpack:"c,omitempty"` // a claim and the pattern that it must match
+	Key         string `msgpack:"k,omitempty"`
+	MemberClaim string `msgpack:"m,omitempty"`
+	Entity      string `msgpack:"e,omitempty"` // where members spend; empty: where they hold their role
+	Subjects    []Pair `msgpack:"s,omitempty"` // a subject and the claim that has its value
+	JWKS        []byte `msgpack:"j,omitempty"` // public keys as JSON; empty: those that the issuer publishes
+	CreatedAt   int64  `msgpack:"t"`
+	UpdatedAt   int64  `msgpack:"p"`
+}
+
+// Pair is an entry of a map. Rows have no maps, because their order would differ between replicas.
+type Pair struct {
+	Name  string `msgpack:"n"`
+	Value string `msgpack:"v"`
+}
+
+// Pairs returns the entries of a map, ascending by name.
+func Pairs(m map[string]string) (pairs []Pair) {
+	for _, name := range slices.Sorted(maps.Keys(m)) {
+		pairs = append(pairs, Pair{name, m[name]})
+	}
+	return pairs
+}
+
+// Map is the inverse of Pairs. It never returns nil.
+func Map(pairs []Pair) map[string]string {
+	m := make(map[string]string, len(pairs))
+	for _, p := range pairs {
+		m[p.Name] = p.Value
+	}
+	return m
+}
+
+// publicIssuers sign tokens for anybody who has an account with them, with any audience that they ask for.
+var publicIssuers = []string{"https://token.actions.githubusercontent.com", "https://gitlab.com", "https://accounts.google.com", "https://agent.buildkite.com", "https://app.terraform.io"}
+
+// CheckForm adds what is wrong with a trust whatever the state is.
+func (x *Trust) CheckForm(f *fsm.Faults) {
+	f.ID("id", x.ID)
+	required := func(field, text, fix string) {
+		if f.Text(field, text, MaxTextBytes); text == "" {
+			f.Add(field, "is required: %s", fix)
+		}
+	}
+	required("issuer", x.Issuer, "the claim iss of the tokens")
+	required("audience", x.Audience, "without it, tokens that were issued for other applications would pass")
+	if len(x.Claims) > MaxClaims {
+		f.Add("claims", "has %d entries; keep at most %d", len(x.Claims), MaxClaims)
+	}
+	for _, c := range x.Claims {
+		required("claims", c.Name, "the name of each claim")
+		required("claims."+c.Name, c.Value, "a value, in which * stands for any text")
+	}
+	if len(x.Subjects) > fsm.MaxSubjects {
+		f.Add("subjects", "has %d entries; keep at most %d", len(x.Subjects), fsm.MaxSubjects)
+	}
+	for _, s := range x.Subjects {
+		if _, err := fsm.Subjects(nil).With([]byte(s.Name), []byte("x")); s.Name == fsm.SubjectMember {
+			f.Add("subjects.member", "is built in; name the member with member_claim")
+		} else if err != nil {
+			f.Add("subjects", "%v", err)
+		}
+		required("subjects."+s.Name, s.Value, "the claim that has the subject's value")
+	}
+	f.Text("member_claim", x.MemberClaim, MaxTextBytes)
+	switch {
+	case (x.Key == "") == (x.MemberClaim == ""):
+		f.Add("key", "or member_claim says as whom a token acts; give exactly one of them")
+	case x.Key != "" && x.Entity != "":
+		f.Add("entity", "goes with member_claim; a key has its own entity")
+	case x.Key != "" && !x.narrowed() && slices.Contains(publicIssuers, x.Issuer):
+		f.Add("claims", `must say whose tokens pass, such as {"sub":"repo:acme/*"}, because anybody can get a token from %s`, x.Issuer)
+	}
+	if len(x.JWKS) > MaxKeySetBytes {
+		f.Add("jwks", "has %d bytes; keep at most %d", len(x.JWKS), MaxKeySetBytes)
+	}
+}
+
+// anyOwner matches a pattern for the claim sub of a public issuer that leaves the organization open.
+var anyOwner = regexp.MustCompile(`^(repo|project_path|organization):?\*`)
+
+// narrowed reports whether a claim keeps out some tokens of the issuer and audience.
+func (x *Trust) narrowed() bool {
+	return slices.ContainsFunc(x.Claims, func(c Pair) bool {
+		open := c.Name == "sub" && anyOwner.MatchString(c.Value) && slices.Contains(publicIssuers, x.Issuer)
+		return c.Name != "iss" && c.Name != "aud" && strings.Trim(c.Value, "*") != "" && !open
+	})
+}
+
+// checkTarget adds what is wrong with the key or the entity that a trust names.
+func (x *Trust) checkTarget(f *fsm.Faults, v fsm.ModuleView) {
+	if e := v.Entity(x.Account, x.Entity); x.Entity != "" && (e == nil || e.Type == fsm.TypeKey) {
+		f.Add("entity", "is not an entity of account %q; create it first", x.Account)
+	}
+	if x.Key == "" {
+		return
+	}
+	switch k := access.Of(v).Key(x.Account, x.Key); {
+	case k == nil: // not repeated, because it may be a secret
+		f.Add("key", "is not the id of a key of account %q; give an id (key_…), not a secret", x.Account)
+	case k.Parent != "":
+		f.Add("key", "is a child key, which ends by itself; name %q", k.Top)
+	case k.SignIn:
+		f.Add("key", "is a member's sign-in key; name another, or use member_claim")
+	case k.RevokedAt != 0:
+		f.Add("key", "is revoked; name another")
+	}
+	signsIn := func(p *people.Provider) bool { return p.Issuer == x.Issuer && p.ClientID == x.Audience }
+	if !x.narrowed() && slices.ContainsFunc(people.Of(v).Providers(x.Account), signsIn) {
+		f.Add("audience", "is the client id of this account's SSO, so the token of everybody who signs in would act as the key; add claims, or use member_claim")
+	}
+}
+
+// document is a trust in the audit trail.
+type document struct {
+	ID          string            `json:"id"`
+	Issuer      string            `json:"issuer"`
+	Audience    string            `json:"audience"`
+	Claims      map[string]string `json:"claims,omitempty"`
+	Key         string            `json:"key,omitempty"`
+	MemberClaim string            `json:"member_claim,omitempty"`
+	Entity      string            `json:"entity,omitempty"`
+	Subjects    map[string]string `json:"subjects,omitempty"`
+	JWKS        json.RawMessage   `json:"jwks,omitempty"`
+}
+
+func (x *Trust) document() any {
+	if x == nil {
+		return nil
+	}
+	return document{x.ID, x.Issuer, x.Audience, Map(x.Claims), x.Key, x.MemberClaim, x.Entity, Map(x.Subjects), x.JWKS}
+}
