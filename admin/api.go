@@ -16,6 +16,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/bursar-dev/bursar/admin/password"
+	"github.com/bursar-dev/bursar/admin/trusted"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cluster"
 	"github.com/bursar-dev/bursar/cluster/guess"
@@ -51,6 +52,7 @@ type Config struct {
 	// Ask decides a call that nobody makes.
 	Ask      func(ctx context.Context, c *enforcer.Call) (*enforcer.Decision, error)
 	Vault    *Vault              // for secrets that are read back later; nil: none can be stored
+	Tokens   *trusted.Verifier   // nil: trusts are stored, and no token is accepted
 	Ready    func() error        // returns why this node may not decide now, or nil
 	Checks   func() uint64       // counts the checks that this node has decided from memory; nil: hashing does not give way to them
 	Gatherer prometheus.Gatherer // nil: no metrics
@@ -69,6 +71,7 @@ type api struct {
 	outside  Outside
 	ask      func(ctx context.Context, c *enforcer.Call) (*enforcer.Decision, error)
 	vault    *Vault
+	tokens   *trusted.Verifier
 	ready    func() error
 	node     string
 	log      *slog.Logger
@@ -105,6 +108,7 @@ func build(c Config) (*api, *http.ServeMux) {
 		cluster: c.Cluster, machine: c.Machine, reserved: c.Reserved, rejected: c.Rejected, refusals: c.Refusals, ask: c.Ask, outside: c.Outside, vault: c.Vault, ready: c.Ready, node: c.NodeName,
 		log:      c.Logger,
 		fared:    c.Providers,
+		tokens:   c.Tokens,
 		streams:  make(chan struct{}, maxStreams),
 		backups:  make(chan struct{}, maxBackups),
 		verifies: make(chan struct{}, maxVerifications),
@@ -165,6 +169,7 @@ func build(c Config) (*api, *http.ServeMux) {
 	a.priceRoutes()
 	a.keyRoutes()
 	a.importedKeyRoutes()
+	a.trustRoutes()
 	a.policyRoutes()
 	a.refusalRoutes()
 	a.askRoutes()
@@ -182,6 +187,8 @@ func build(c Config) (*api, *http.ServeMux) {
 	a.signInRoutes()
 	a.setupRoutes()
 	a.myRoutes()
+	a.loginRoutes()
+	a.oauthRoutes(mux)
 	a.resetRoutes()
 	a.forgotRoutes()
 	a.totpRoutes()

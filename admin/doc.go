@@ -34,6 +34,7 @@
 //	ask.go, simulations.go, refusals.go       dry runs, replays of the ledger, and recent denials
 //	keys.go, exposed.go                       API keys, and mail about one that has leaked
 //	keys_imported.go                          keys whose secrets another gateway issued
+//	trusts.go                                 issuers whose tokens act as keys; package trusted verifies those
 //	policies.go, policy_rights.go, effective.go    policies, who may change them, and which apply
 //	members.go, roles.go, tokens.go, me.go, explain.go    who may do what, and why
 //	identity_providers.go, directory.go, scim*.go         SSO and SCIM
@@ -64,6 +65,7 @@
 //	signin.go, signin_*.go    a password, a code, a passkey, an identity provider; what a person has of these
 //	setup.go                  the first owner of a cluster, and the people who operate it
 //	session.go                an access token in the console
+//	oauth*.go, logins.go      programs that log in or exchange a token; how a person approves and ends logins
 //	guesses.go, failures.go   how many guesses there are, and what the audit trail says of them
 //	ceremony.go               what a browser carries between two requests, so that any node finishes
 //

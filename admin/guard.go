@@ -12,6 +12,7 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
+	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
@@ -95,6 +96,7 @@ func (a *api) barrier(ctx context.Context) error {
 var credentials = []func(v *fsm.View, secret string) (who identity, ok bool){
 	clusterToken,
 	personalToken,
+	loginToken,
 	embedToken,
 	apiKey,
 }
@@ -105,7 +107,9 @@ var errUnknownToken = newProblem(http.StatusUnauthorized, codeUnauthed, "the tok
 // learns no more than 401.
 func (a *api) identify(r *http.Request) (who identity, err error) {
 	header, found := r.Header.Get("Authorization"), false
-	if header == "" {
+	if id, ok := r.Context().Value(trustedKey{}).(*client.TokenIdentity); ok {
+		a.machine.View(func(v *fsm.View) { who, found = trustedToken(v, id) })
+	} else if header == "" {
 		who, found, err = a.signedIn(r)
 	} else {
 		scheme, secret, ok := strings.Cut(header, " ")

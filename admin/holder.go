@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"strings"
 	"time"
 
 	"github.com/oklog/ulid/v2"
@@ -19,23 +20,24 @@ import (
 )
 
 // Holders returns what serves the routes below client.HolderPrefix, which gateways hand to the data plane.
-// They pass the same guard as the control plane's routes, but only API keys open them. Of c it uses
-// Cluster, Machine, Reserved, NodeName and Logger.
+// They pass the same guard as the control plane's routes, but only API keys and trusted tokens open them. It also
+// serves the paths of OAuth. Of c it uses Cluster, Machine, Reserved, Outside, Tokens, Ready, NodeName and Logger.
 func Holders(c Config) func(ctx context.Context, within string, in client.HolderRequest) client.HolderResponse {
 	a := &api{
 		cluster: c.Cluster, machine: c.Machine, reserved: c.Reserved, node: c.NodeName, log: cmp.Or(c.Logger, slog.Default()),
-		mux: http.NewServeMux(), openapi: newDocument(),
+		mux: http.NewServeMux(), openapi: newDocument(), outside: c.Outside, tokens: c.Tokens, ready: c.Ready,
 	}
 	a.denied = denials{node: a.node, propose: c.Cluster.Propose, log: a.log}
 	describeCadence(a.openapi.Components.Schemas)
 	a.holderRoutes()
+	a.oauthRoutes(a.mux)
 	routes := a.harden(router{a.mux, a.identify})
 	return func(ctx context.Context, within string, in client.HolderRequest) client.HolderResponse {
 		w := &recorded{header: http.Header{}, status: http.StatusOK}
 		r, err := http.NewRequestWithContext(ctx, in.Method, in.Target, bytes.NewReader(in.Body))
 		if err != nil {
 			notFound("there is nothing at this path").write(w)
-		} else if err := a.admitHolder(within, &in); err != nil {
+		} else if r, err = a.admitHolder(r, within, &in); err != nil {
 			problemOf(err).write(w)
 		} else {
 			r.RemoteAddr = net.JoinHostPort(in.IP, "0")
@@ -47,12 +49,26 @@ func Holders(c Config) func(ctx context.Context, within string, in client.Holder
 	}
 }
 
-// admitHolder refuses everything but an active API key of an account that the gateway serves, from an
-// address that the key's policies allow.
-func (a *api) admitHolder(within string, in *client.HolderRequest) (err error) {
+// admitHolder refuses everything but an active API key or a trusted token of an account that the gateway serves,
+// from an address that the key's policies allow. It returns the request with what the routes must know.
+func (a *api) admitHolder(r *http.Request, within string, in *client.HolderRequest) (_ *http.Request, err error) {
+	if isOAuth(r.URL.Path) {
+		return r.WithContext(context.WithValue(r.Context(), withinKey{}, within)), nil
+	}
+	recognise := func(v *fsm.View) (identity, bool) { return apiKey(v, in.Key) }
+	if _, isKey := access.KeyDigest([]byte(in.Key)); !isKey && strings.Count(in.Key, ".") == 2 {
+		id, err := a.identifyToken(r.Context(), in.Key, within)
+		if err != nil {
+			return nil, err
+		}
+		if id.Code != client.CodeOK {
+			return nil, newProblem(http.StatusUnauthorized, codeUnauthed, "this token is refused: %s", id.Detail)
+		}
+		r, recognise = r.WithContext(context.WithValue(r.Context(), trustedKey{}, id)), func(v *fsm.View) (identity, bool) { return trustedToken(v, id) }
+	}
 	var policies []*access.Policy
 	a.machine.View(func(v *fsm.View) {
-		who, ok := apiKey(v, in.Key)
+		who, ok := recognise(v)
 		if !ok || within != "" && within != who.key.Account {
 			err = newProblem(http.StatusUnauthorized, codeUnauthed, "send an active API key, as Authorization: Bearer bk_…; this one is missing, unknown, expired, disabled or revoked")
 			return
@@ -65,10 +81,10 @@ func (a *api) admitHolder(within string, in *client.HolderRequest) (err error) {
 	facts := policy.Facts{IP: ip.Unmap().WithZone("")}
 	for _, p := range policies {
 		if verdict := policy.Compile(&access.Policy{IPs: p.IPs}).Judge(&facts); verdict != policy.Passes {
-			return forbidden("policy %q refuses this key: %s", p.ID, verdict.Detail(&facts))
+			return nil, forbidden("policy %q refuses this key: %s", p.ID, verdict.Detail(&facts))
 		}
 	}
-	return err
+	return r, err
 }
 
 // recorded keeps a response in memory.
@@ -117,6 +133,13 @@ type createChildInput struct {
 
 func (a *api) createChild(ctx context.Context, in *createChildInput) (*answer[client.ChildKey], error) {
 	who := whoAsks(ctx)
+	var trusted *access.TrustedParent
+	if t := who.trusted; t != nil {
+		if len(t.Subjects) > 0 {
+			return nil, forbidden("this token sets subjects, whose budgets a child key would escape; make calls with the token itself")
+		}
+		trusted = &access.TrustedParent{Account: t.Account, Key: t.Key, Until: t.ExpiresAt.UnixMilli()}
+	}
 	if err := a.children.take(who.key, time.Now()); err != nil {
 		return nil, err
 	}
@@ -125,7 +148,7 @@ func (a *api) createChild(ctx context.Context, in *createChildInput) (*answer[cl
 	id := access.IDPrefix + ulid.Make().String()
 	if err := a.propose(ctx, access.Body(access.MakeChild{
 		Parent: who.digest, ID: id, Name: cmp.Or(in.Body.Name, "child key"), Digest: digest, Hint: access.Hint(secret),
-		TTLMS: in.Body.TTL, Budgets: domainBudgets(in.Body.Budgets), Seed: newSeed(),
+		TTLMS: in.Body.TTL, Budgets: domainBudgets(in.Body.Budgets), Seed: newSeed(), Trusted: trusted,
 	})); err != nil {
 		return nil, err
 	}
@@ -175,6 +198,9 @@ func (a *api) revokeChild(ctx context.Context, in *childInput) (*done, error) {
 		if err := a.children.take(who.key, time.Now()); err != nil {
 			return nil, err
 		}
+	}
+	if child.Login != "" {
+		return nil, forbidden("this key is a login's; its member can end the login")
 	}
 	*who.judged = true
 	return a.revokeKey(ctx, &keyInput{Account: who.key.Account, ID: in.ID})

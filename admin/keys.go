@@ -250,7 +250,7 @@ func (a *api) readKey(account, id string) (*answer[client.Key], error) {
 func (a *api) wireKey(k *access.Key) (client.Key, error) {
 	x := client.Key{
 		ID: k.ID, Name: k.Name, Entity: k.Entity, Member: orNull(k.Member), ExpiresAt: momentOrNull(k.ExpiresAt), Policies: []string{}, Budgets: []client.Budget{},
-		Hint: k.Hint, Parent: k.Parent, RotatedAt: momentOrNull(k.RotatedAt),
+		Hint: k.Hint, Parent: k.Parent, SignIn: k.SignIn, RotatedAt: momentOrNull(k.RotatedAt),
 		CreatedAt: momentOrNull(k.CreatedAt), UpdatedAt: momentOrNull(k.UpdatedAt),
 	}
 	if until := k.OldUntil(); until > now() {

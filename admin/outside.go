@@ -22,6 +22,7 @@ type Outside struct {
 	// GatewayURL is where AI clients reach a gateway, and DataURL this node's data plane; empty: there is
 	// none. The host of a listener on all interfaces stays unspecified (0.0.0.0) until a request names one.
 	GatewayURL, DataURL string
+	AdminURL            string            // this node's control plane, likewise; logins are approved there if there is no PublicURL
 	Gateway             http.RoundTripper // the node's own gateway, for test calls; nil: they go to GatewayURL
 
 	ProviderAllow outbound.Addresses // besides Allow, for the cluster's providers and never an account's own

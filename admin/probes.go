@@ -15,7 +15,7 @@ func isProbe(path string) bool {
 
 // isOpen reports whether a path is answered without a token.
 func isOpen(path string) bool {
-	return isProbe(path) || path == documentPath || strings.HasPrefix(path, consolePath)
+	return isProbe(path) || path == documentPath || isOAuth(path) || strings.HasPrefix(path, consolePath)
 }
 
 // probeRoutes serves load balancers and monitoring. These paths need no token and say nothing about

@@ -252,8 +252,15 @@ func apiKey(v *fsm.View, secret string) (who identity, ok bool) {
 	if key == nil {
 		return who, false
 	}
+	who = keyAs(v, key)
+	who.digest = digest
+	return who, true
+}
+
+// keyAs returns a key as a caller.
+func keyAs(v *fsm.View, key *access.Key) identity {
 	return identity{
-		key: key, digest: digest, screen: screenOfKey(v, key), rights: []*people.Rights{{Account: key.Account, ID: key.ID}},
+		key: key, screen: screenOfKey(v, key), rights: []*people.Rights{{Account: key.Account, ID: key.ID}},
 		actor: fsm.Actor{Type: "key", ID: key.ID, Name: key.Name},
-	}, true
+	}
 }

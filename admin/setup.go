@@ -207,7 +207,7 @@ func (i *identity) operates(v *fsm.View) bool {
 // operating returns the rights by which a signed-in person operates the cluster, or nil. Personal tokens and
 // embedded views never do.
 func (i *identity) operating(v *fsm.View) *people.Rights {
-	if i.session != nil && i.person != nil {
+	if (i.session != nil || i.login != nil) && i.person != nil {
 		if at := slices.IndexFunc(i.rights, people.Of(v).Operates); at >= 0 {
 			return i.rights[at]
 		}

@@ -18,6 +18,7 @@ import (
 	"github.com/oklog/ulid/v2"
 	"golang.org/x/oauth2"
 
+	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/client/outbound"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
@@ -41,8 +42,21 @@ const (
 func (a *api) oidcRoutes(mux *http.ServeMux) {
 	a.describePlain(oidcPath, "begin-oidc", "Start SSO: redirect to the identity provider, and afterwards to ?return=", "text/html")
 	a.describePlain(oidcCallback, "finish-oidc", "SSO callback: the identity provider redirects here", "text/html")
+	handle(a, route{method: http.MethodGet, path: "/v1/session/oidc/{account}", id: "list-sign-in-providers", tag: "signing in",
+		summary: "List the ids of an account's identity providers, with which SSO starts; empty also for an unknown account", reach: ofNobody}, a.listSignInProviders)
 	mux.HandleFunc("GET "+oidcPath, a.page(a.beginOIDC))
 	mux.HandleFunc("GET "+oidcCallback, a.page(a.finishOIDC))
+}
+
+func (a *api) listSignInProviders(_ context.Context, in *accountInput) (out *answer[client.List[string]], err error) {
+	out = &answer[client.List[string]]{Body: client.List[string]{Items: []string{}}}
+	out.Index, err = a.view(func(v *fsm.View) error {
+		for _, p := range people.Of(v).Providers(in.Account) {
+			out.Body.Items = append(out.Body.Items, p.ID)
+		}
+		return nil
+	})
+	return out, err
 }
 
 // messagePage is for people whose browser was sent here. Nothing of it comes from a stranger unescaped.

@@ -54,6 +54,8 @@ func explain(why *CheckResponse) string {
 		return fmt.Sprintf("The policy %q refuses this call: %s.", why.Policy, why.Detail)
 	case why.Code == CodeKeyDisabled && why.Detail != "":
 		return "This API key is disabled, because " + why.Detail + "."
+	case (why.Code == CodeKeyUnknown || why.Code == CodeKeyExpired) && why.Detail != "":
+		return "This token is refused: " + why.Detail + "."
 	case why.Code == CodeTooManySubjects && why.Detail != "":
 		return "Too many subjects to give this request a budget: " + why.Detail + "."
 	case d == nil && why.Code == CodeModelUnpriced && why.Detail != "":

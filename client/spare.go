@@ -20,7 +20,7 @@ const spareWait = 2 * time.Second
 // grower returns what adds amounts to the call's holds. The caller has the turn; one result runs at a time,
 // and needs no turn. It returns what the budgets have left, if the node says so.
 func (g *Governed) grower(add Usage) func() (Usage, error) {
-	c := g.check(hold{})
+	c := g.check(hold{}).underWay()
 	c.Usage = add
 	return func() (Usage, error) {
 		latest := g.reservation

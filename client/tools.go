@@ -62,7 +62,7 @@ func (g *Governed) coverTools(a *provider.Answer) error {
 }
 
 func (g *Governed) holdRun(o provider.OtherModel) error {
-	t, c, run := &g.tools, g.asked, g.other(o)
+	t, c, run := &g.tools, g.asked.underWay(), g.other(o)
 	run.Usage = extraHold(o, g.hold.input, g.t.estimates.of(g.toolEstimateKey(o.Model)), 1)
 	c.Model, c.Conditions, c.Usage = g.route.Model, g.requested().Conditions, Usage{"requests": 0}
 	c.Parts = append(slices.Clone(t.unheld), run)

@@ -26,6 +26,7 @@ type Key struct {
 	Owner  *Owner `json:"owner,omitempty" readOnly:"true" doc:"member, by name and email"`
 	Parent string `json:"parent,omitempty" readOnly:"true" doc:"of a child key: the key that made it"`
 
+	SignIn    bool `json:"sign_in,omitempty" readOnly:"true" doc:"its member's logins and trusted tokens spend through it; it has no secret"`
 	Misplaced bool `json:"misplaced,omitempty" readOnly:"true" doc:"its owner could not make it for this entity, which may be a colleague's; it still works"`
 
 	OwnerStatus string `json:"owner_status,omitempty" enum:"suspended,removed" readOnly:"true" doc:"how its owner has left, which disables the key; if status is active, they left before cluster version 5"`

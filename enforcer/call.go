@@ -28,6 +28,9 @@ type Call struct {
 	Explain    bool
 	OnExpiry   []byte // id of the event to record with the held amounts if the reservation expires; empty: none
 
+	// TokenKey is the id of the key of Account that Key acts as, if Key is a trusted token that has been verified.
+	TokenKey []byte
+
 	Conditions   Conditions
 	Parts        []CallPart // may run in addition; their usage is added
 	Alternatives []CallPart // may serve instead, with Usage; the most expensive one counts

@@ -177,7 +177,7 @@ func gate(c *Call, ap *accountPlans, sc *scratch, now int64) Code {
 		if g == nil || g.key == nil {
 			return CodeKeyUnknown
 		}
-		if status := g.key.Opens(&c.digest, now); status != access.Active {
+		if status := g.key.Opens(&c.digest, now); status != access.Active && c.TokenKey == nil { // standing judges a token's key
 			return keyCodes[status]
 		}
 	}

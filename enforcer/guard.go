@@ -139,7 +139,7 @@ func (e *Enforcer) judge(c *Call, d *Decision, sc *scratch, now int64) (by int, 
 			d.AllowUnpriced = d.AllowUnpriced || r.AllowUnpriced
 			d.RefuseUnpricedTools = d.RefuseUnpricedTools || r.RefuseUnpricedTools
 		}
-		if r := b.rules; r.ForbidChildKeys && sc.path[0].isChild() {
+		if r := b.rules; r.ForbidChildKeys && sc.path[0].isChild() && sc.path[0].key().Login == "" {
 			const why = "child keys are forbidden"
 			if !r.Observe {
 				d.Code, d.Policy, d.BoundTo, d.Detail = CodeKeyDisabled, r.ID, b.to, why

@@ -12,10 +12,17 @@ import (
 // again after each change of the key.
 type keyRef struct{ account, id []byte }
 
+// maxLoginTokens bounds the access tokens of logins that are kept, since each login gets a new one every hour.
+// Beyond it, a new catalog begins.
+const maxLoginTokens = 1 << 18
+
 // identify finds the key whose secret a call presents, and takes the account from it. It returns
 // false if this caller has no such key. It looks up nothing for a text that cannot be a secret, and
 // takes no lock for a secret that it has seen before.
 func (e *Enforcer) identify(cat *catalog, c *Call) bool {
+	if c.key = c.TokenKey; c.key != nil {
+		return true
+	}
 	var ok bool
 	if c.digest, ok = access.KeyDigest(c.Key); !ok {
 		return false
@@ -34,10 +41,17 @@ func (e *Enforcer) keyOf(cat *catalog, digest *[32]byte) *keyRef {
 		return ref
 	}
 	var id fsm.EntityID
+	var k *access.Key
 	var ok bool
-	e.m.View(func(v *fsm.View) { id, ok = access.Of(v).ByDigest(*digest) })
+	e.m.View(func(v *fsm.View) {
+		id, ok = access.Of(v).ByDigest(*digest)
+		k = access.Of(v).Key(id.Account, id.ID)
+	})
 	if !ok {
 		return nil
+	}
+	if k != nil && k.Login != "" && cat.loginTokens.Add(1) > maxLoginTokens {
+		e.catalog.Store(newCatalog())
 	}
 	return cat.keys.put(string(digest[:]), func(ref *keyRef) { ref.account, ref.id = []byte(id.Account), []byte(id.ID) })
 }

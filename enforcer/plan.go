@@ -95,6 +95,7 @@ type catalog struct {
 	policies      *lookup[rulesRef] // by account and policy
 	unprovisioned atomic.Int64      // number of unprovisioned names, over all accounts
 	gone          atomic.Int64      // number of entities removed since the catalog began
+	loginTokens   atomic.Int64      // number of keys' secrets that are access tokens of logins
 }
 
 // accountRef leads to the present plans of an account. It is nil after a change of the account

@@ -72,3 +72,17 @@ func (c *tokenCache) keep(t fsm.Token, round uint64) {
 	}
 	c.known[t.Digest] = t
 }
+
+// TokenRound returns a number that rises whenever a token or a trust changes.
+func (e *Enforcer) TokenRound() uint64 {
+	e.tokens.mu.RLock()
+	defer e.tokens.mu.RUnlock()
+	return e.tokens.round
+}
+
+// ListTokenRefusal adds a refused trusted token to this node's refusals. It replaces the one with the same
+// Event, so strangers with bad tokens push out nothing else.
+func (e *Enforcer) ListTokenRefusal(account string, x Refusal) {
+	x.At = e.now()
+	e.refusals.add(account, x)
+}

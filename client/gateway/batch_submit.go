@@ -135,7 +135,7 @@ func (g *Gateway) draftBatch(c *objectCall, all []provider.BatchRequest, at rout
 		if found[0].model != r.Model && at.Kind == KindOpenAI {
 			return nil, inBatch(r, &provider.BodyError{Param: "model", Message: fmt.Sprintf("The provider reads the file as it is, and %s is an alias. Write %s.", r.Model, found[0].model)})
 		}
-		subjects, err := g.subjectsOf(c.r, r.Request, c.who.Account)
+		subjects, err := g.subjectsWith(c.r, r.Request, &c.who)
 		if err != nil {
 			return nil, err
 		}

@@ -38,7 +38,7 @@ func (g *Gateway) serveCall(c *call, e *provider.Endpoint) (_ *providerAttempt, 
 	if c.request, err = g.readRequest(c, e); err != nil {
 		return nil, err
 	}
-	if c.who.Subjects, err = g.subjectsOf(c.r, c.request, c.who.Account); err != nil {
+	if c.who.Subjects, err = g.subjectsWith(c.r, c.request, &c.who); err != nil {
 		return nil, err
 	}
 	for { // the requested model, and then each fallback that a policy names
@@ -92,6 +92,9 @@ func (g *Gateway) reserve(c *call, to route) error {
 	}
 	c.request.Model = c.said
 	governed, err := g.transport.AdmitTo(c.r.Context(), c.request, c.who, to.billing())
+	if err != nil && g.identifiedAnew(c, err) {
+		governed, err = g.transport.AdmitTo(c.r.Context(), c.request, c.who, to.billing())
+	}
 	if err != nil {
 		return err
 	}

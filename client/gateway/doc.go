@@ -7,7 +7,7 @@
 //
 // serveCall in call.go is the whole path:
 //
-//  1. Identify. The key tells who calls (identity.go).
+//  1. Identify. The key, or a trusted token, tells who calls (identity.go, token.go).
 //  2. Read. The request is read whole, into its account's share of memory, and must be one that can be priced
 //     (incoming.go). Bursar's own secrets in it are masked (mask.go, imported.go). It has subjects (subjects.go).
 //  3. Route. Its model tells which providers can answer (provider.go, aliases.go). Weights and pauses order them,
@@ -30,6 +30,7 @@
 // and charged (batch_charge.go) by one gateway. Any gateway shows it to its account (batch_owner.go).
 //
 // A key's balance and its child keys are served by a node, to which the gateway hands the request (holder.go).
+// So are logins (oauth.go).
 //
 // # Kinds of providers
 //

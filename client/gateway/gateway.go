@@ -66,6 +66,7 @@ type Gateway struct {
 	responses *responses
 	batches   *batches
 	known     identities
+	tokens    tokenIdentities
 	settings  settings
 	reports   atomic.Int64 // see maxReports
 	catalog   catalog
@@ -180,8 +181,10 @@ func (g *Gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		g.refuseWebSocket(w, r)
 	case headersHaveSecret(r.Header), headersHaveOwnKey(r):
 		g.refuse(w, r, dialectOf(r), provider.BadRequest, "", secretInHeader)
-	case strings.HasPrefix(r.URL.Path, client.HolderPrefix):
+	case strings.HasPrefix(r.URL.Path, client.HolderPrefix), isOAuth(r.URL.Path):
 		g.holder(w, r)
+	case isAgentTelemetry(r):
+		discardTelemetry(w, r)
 	case r.Method == http.MethodGet && r.URL.Path == "/healthz":
 		w.WriteHeader(http.StatusOK)
 	case r.Method == http.MethodPost && e != nil:

@@ -14,11 +14,11 @@ import (
 
 const (
 	maxHolderBody    = 16 << 10
-	maxHolderText    = 1 << 10 // of a key, a target and a user agent
+	maxHolderText    = 1 << 10 // of a target and a user agent
 	holderBodyWithin = 10 * time.Second
 )
 
-// holder serves a key's balance and child keys. A node decides everything about them, so that gateways
+// holder serves a key's balance, its child keys, and logins. A node decides everything about them, so that gateways
 // beside the nodes do what those in them do. Errors are problems, as on Bursar's other ports.
 func (g *Gateway) holder(w http.ResponseWriter, r *http.Request) {
 	_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(holderBodyWithin)) // only recorders cannot
@@ -29,8 +29,12 @@ func (g *Gateway) holder(w http.ResponseWriter, r *http.Request) {
 	}
 	_ = http.NewResponseController(w).SetReadDeadline(time.Time{}) // a write may wait for a node that has died
 	cut := func(s string) string { return s[:min(len(s), maxHolderText)] }
+	key, target := keyOf(r), r.URL.RequestURI()
+	if isOAuth(r.URL.Path) {
+		target = oauthTarget(r)
+	}
 	out, err := g.opts.Client.ForHolder(r.Context(), client.HolderRequest{
-		Key: cut(keyOf(r)), IP: addressOf(r), Agent: cut(r.UserAgent()), Method: r.Method, Target: cut(r.URL.RequestURI()), Body: body,
+		Key: key[:min(len(key), client.MaxTokenBytes+1)], IP: addressOf(r), Agent: cut(r.UserAgent()), Method: r.Method, Target: cut(target), Body: body,
 	})
 	switch {
 	case errors.Is(err, client.ErrNotFound):

@@ -54,6 +54,9 @@ func (g *Gateway) identify(r *http.Request) (client.CheckRequest, error) {
 	if who.Key == "" {
 		return who, &client.DeniedError{Decision: &client.CheckResponse{Code: client.CodeKeyUnknown}}
 	}
+	if isToken(who.Key) {
+		return g.identifyToken(r, who)
+	}
 	id, ok := g.known.of(who.Key)
 	if !ok {
 		var err error

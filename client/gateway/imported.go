@@ -21,7 +21,8 @@ func mayBeImported(key string) bool {
 	return len(key) >= minImportedBytes && strings.HasPrefix(key, importedPrefix)
 }
 
-// keyOf returns the caller's key. Of several, one that Bursar issued counts, then the one that LiteLLM would take.
+// keyOf returns the caller's key. Of several, one that Bursar issued counts, then the one that LiteLLM would take,
+// then a token.
 func keyOf(r *http.Request) string {
 	key := provider.Key(r.Header.Get, r.URL.RawQuery, keyPrefix)
 	if strings.HasPrefix(key, keyPrefix) {
@@ -33,13 +34,18 @@ func keyOf(r *http.Request) string {
 			return value
 		}
 	}
+	if bearer := r.Header.Get("Authorization"); !mayBeImported(key) && !isToken(key) {
+		if bearer = bearer[strings.LastIndexByte(bearer, ' ')+1:]; isToken(bearer) {
+			return bearer
+		}
+	}
 	return key
 }
 
-// headersHaveOwnKey reports whether a header that goes out, or into the ledger, contains the caller's imported key.
+// headersHaveOwnKey reports whether a header that goes out, or into the ledger, contains the caller's imported key or token.
 func headersHaveOwnKey(r *http.Request) bool {
 	key := keyOf(r)
-	if !mayBeImported(key) {
+	if !mayBeImported(key) && !isToken(key) {
 		return false
 	}
 	for name, values := range r.Header {
@@ -55,6 +61,9 @@ func headersHaveOwnKey(r *http.Request) bool {
 // maskOwnKey overwrites the caller's imported key in a body, and has its owner alerted.
 func (g *Gateway) maskOwnKey(r *http.Request, body []byte) {
 	key := keyOf(r)
+	if isToken(key) {
+		g.maskOwnToken(key, body)
+	}
 	if !mayBeImported(key) {
 		return
 	}

@@ -11,6 +11,7 @@
 //	authorize*.go             checks as proxies ask for them
 //	for_gateways.go           providers and stored responses, as gateways ask for them
 //	holder.go                 a key's balance and child keys, on their way to the control plane
+//	trusted.go                trusted tokens, and the checks that present one
 //	gateway_calls.go          an account's settings for gateways, and the refusals that they report
 //	gateway_reports.go        other stored objects, exposed keys, and how providers fare
 //	encode*.go, problem.go    answers and errors

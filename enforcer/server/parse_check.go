@@ -117,7 +117,7 @@ func (p *requestParser) callField(c *enforcer.Call, bit fieldSet, f value) {
 	case checkEntities:
 		c.Entities = p.entities(f)
 	case checkKey:
-		c.Key = p.text("key", f, maxKeyBytes)
+		c.Key = p.text("key", f, maxCredentialBytes)
 	case checkUsage:
 		c.Usage = p.usage("usage", f)
 	case checkModel:

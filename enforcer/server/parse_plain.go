@@ -50,7 +50,7 @@ func (p *requestParser) plainField(s *plainScanner, c *enforcer.Call, bit fieldS
 		c.Entities, ok = p.plainEntities(s)
 		return ok
 	case checkKey:
-		c.Key = s.text(maxKeyBytes)
+		c.Key = s.text(maxCredentialBytes)
 		return c.Key != nil
 	case checkUsage:
 		c.Usage, ok = p.plainUsage(s)

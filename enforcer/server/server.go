@@ -55,6 +55,7 @@ type server struct {
 	log     *slog.Logger
 	metrics *metrics
 	holders Holders // nil: none are served
+	tokens  Tokens  // nil: none are trusted
 
 	onExposed func(account, key string) // nil: there is only the alert
 
@@ -290,6 +291,8 @@ func (s *server) route(ctx *fasthttp.RequestCtx) *problem {
 		return s.post(ctx, account, at, (*server).setup)
 	case pathHolder:
 		return s.post(ctx, account, at, (*server).holder)
+	case pathToken:
+		return s.post(ctx, account, at, (*server).identifyToken)
 	case pathFailing:
 		return s.post(ctx, account, at, (*server).failing)
 	case pathSettings:

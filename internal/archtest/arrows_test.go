@@ -54,7 +54,7 @@ var walls = map[string][]string{
 	"admin/bill":       {},
 	"admin/password":   {},
 	"admin/scim":       {},
-	"cmd/bursar/ctl":   {"cmd/bursar/node", "cmd/bursar/litellm"},
+	"cmd/bursar/ctl":   {"cmd/bursar/node", "cmd/bursar/litellm", "cmd/bursar/login"},
 	"cmd/bursar/node":  {},
 	"fsm/period":       {},
 	"fsm/price":        {},

@@ -706,6 +706,7 @@ export type Key = {
   "policies"?: Array<string>;
   "rotated_at"?: string | null;
   "secret"?: string;
+  "sign_in"?: boolean;
   "status"?: "active" | "disabled" | "expired" | "revoked";
   "updated_at"?: string;
 };
@@ -736,6 +737,10 @@ export type KeyPlace = {
   "id": string;
   "name": string;
   "type": string;
+};
+
+export type KeySet = {
+  "keys": Array<Record<string, unknown>>;
 };
 
 export type Kin = {
@@ -985,6 +990,11 @@ export type ListLedgerSegment = {
   "next": string | null;
 };
 
+export type ListLogin = {
+  "items": Array<Login>;
+  "next": string | null;
+};
+
 export type ListMember = {
   "items": Array<Member>;
   "next": string | null;
@@ -1060,6 +1070,11 @@ export type ListStatementHead = {
   "next": string | null;
 };
 
+export type ListString = {
+  "items": Array<string>;
+  "next": string | null;
+};
+
 export type ListSubjectValue = {
   "items": Array<SubjectValue>;
   "next": string | null;
@@ -1075,9 +1090,51 @@ export type ListTreeRow = {
   "next": string | null;
 };
 
+export type ListTrust = {
+  "items": Array<Trust>;
+  "next": string | null;
+};
+
 export type ListUsageSum = {
   "items": Array<UsageSum>;
   "next": string | null;
+};
+
+export type Login = {
+  "account": string;
+  "agent": string;
+  "client": string;
+  "control": boolean;
+  "created_at": string;
+  "current": boolean;
+  "entity"?: string;
+  "expires_at": string;
+  "id": string;
+  "ip": string;
+  "key"?: string;
+  "refreshed_at": string;
+};
+
+export type LoginAccount = {
+  "id": string;
+  "name": string;
+  "places": Array<KeyPlace>;
+};
+
+export type LoginApproval = {
+  "account"?: string;
+  "entity"?: string;
+};
+
+export type LoginRequest = {
+  "accounts": Array<LoginAccount>;
+  "agent": string;
+  "client": string;
+  "code": string;
+  "control": boolean;
+  "created_at": string;
+  "expires_at": string;
+  "ip": string;
 };
 
 export type Markup = {
@@ -1865,6 +1922,21 @@ export type Trial = {
   "model"?: string;
   "subjects"?: Record<string, string>;
   "usage"?: Record<string, Integer>;
+};
+
+export type Trust = {
+  "audience": string;
+  "claims"?: Record<string, string>;
+  "created_at"?: string;
+  "entity"?: string;
+  "id"?: string;
+  "issuer": string;
+  "jwks"?: KeySet;
+  "key"?: string;
+  "member_claim"?: string;
+  "signing_keys"?: Array<string>;
+  "subjects"?: Record<string, string>;
+  "updated_at"?: string;
 };
 
 export type Unattributed = {

@@ -15,6 +15,11 @@ export class Operations extends ControlPlane {
     return this._json({ method: "POST", path: "/v1/accounts/{account}/adjustments", ids: { "account": account }, body, once: true });
   }
 
+  /** Let the program that shows this code act as you. */
+  approveMyLogin(code: string, body?: c.LoginApproval): Promise<void> {
+    return this._send({ method: "POST", path: "/v1/me/login-requests/{code}/approve", ids: { "code": code }, body, once: true });
+  }
+
   /** Approve a request, optionally with another amount or end; it takes effect when the call returns. */
   approveRequest(account: string, id: string, body: c.Approval): Promise<c.Request> {
     return this._json({ method: "POST", path: "/v1/accounts/{account}/requests/{id}/approve", ids: { "account": account, "id": id }, body, once: true });
@@ -120,6 +125,11 @@ export class Operations extends ControlPlane {
     return this._send({ method: "DELETE", path: "/v1/accounts/{account}/identity-providers/{id}", ids: { "account": account, "id": id } });
   }
 
+  /** End a login and the keys that it has made, on every node when the call returns. */
+  deleteMyLogin(id: string): Promise<void> {
+    return this._send({ method: "DELETE", path: "/v1/me/logins/{id}", ids: { "id": id } });
+  }
+
   /** Remove one of your passkeys. */
   deleteMyPasskey(id: string): Promise<void> {
     return this._send({ method: "DELETE", path: "/v1/me/passkeys/{id}", ids: { "id": id } });
@@ -163,6 +173,16 @@ export class Operations extends ControlPlane {
   /** Disable 2FA, with a code or a recovery code. */
   deleteTotp(body: c.OneTimeCode): Promise<void> {
     return this._send({ method: "DELETE", path: "/v1/me/totp", body });
+  }
+
+  /** Delete a trust; every node refuses its tokens when the call returns. */
+  deleteTrust(account: string, id: string): Promise<void> {
+    return this._send({ method: "DELETE", path: "/v1/accounts/{account}/trusts/{id}", ids: { "account": account, "id": id } });
+  }
+
+  /** Refuse the program that shows this code. */
+  denyMyLogin(code: string): Promise<void> {
+    return this._send({ method: "POST", path: "/v1/me/login-requests/{code}/deny", ids: { "code": code }, once: true });
   }
 
   /** Deny a request. */
@@ -390,6 +410,11 @@ export class Operations extends ControlPlane {
     return this._text({ method: "GET", path: "/metrics" });
   }
 
+  /** Get the login that waits for a code; five wrong codes lock you out temporarily. */
+  getMyLoginRequest(code: string, query?: { "consistency"?: "linearizable" | "stale" }): Promise<c.LoginRequest> {
+    return this._json({ method: "GET", path: "/v1/me/login-requests/{code}", ids: { "code": code }, query });
+  }
+
   /** This document. */
   getOpenapi(): Promise<unknown> {
     return this._json({ method: "GET", path: "/openapi.json" });
@@ -448,6 +473,11 @@ export class Operations extends ControlPlane {
   /** List entities' budgets with their balances, filtered and sorted; archived entities are omitted. */
   getTree(account: string, query?: { "consistency"?: "linearizable" | "stale"; "entity_types"?: Array<string>; "capabilities"?: Array<string>; "search"?: string; "subtree"?: string; "depth"?: c.Integer; "min_utilization"?: string; "scope"?: "all" | "unscoped" | "scoped"; "sort_by"?: "utilization" | "used" | "limit" | "id" | "created_at"; "order"?: "asc" | "desc"; "limit"?: c.Integer; "after"?: string }): Promise<c.ListTreeRow> {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/tree", ids: { "account": account }, query });
+  }
+
+  /** Get a trust. */
+  getTrust(account: string, id: string, query?: { "consistency"?: "linearizable" | "stale" }): Promise<c.Trust> {
+    return this._json({ method: "GET", path: "/v1/accounts/{account}/trusts/{id}", ids: { "account": account, "id": id }, query });
   }
 
   /** Make a member's own key a shared key of its entity, which works whatever becomes of the member. */
@@ -600,6 +630,11 @@ export class Operations extends ControlPlane {
     return this._iterate({ method: "GET", path: "/v1/prices/models", query });
   }
 
+  /** Iterates over the items of all pages. List the programs that are logged in as you, newest first. */
+  iterMyLogins(query?: { "consistency"?: "linearizable" | "stale" }): AsyncGenerator<c.Login, void> {
+    return this._iterate({ method: "GET", path: "/v1/me/logins", query });
+  }
+
   /** Iterates over the items of all pages. List your passkeys. */
   iterMyPasskeys(query?: { "consistency"?: "linearizable" | "stale" }): AsyncGenerator<c.Passkey, void> {
     return this._iterate({ method: "GET", path: "/v1/me/passkeys", query });
@@ -660,6 +695,11 @@ export class Operations extends ControlPlane {
     return this._iterate({ method: "GET", path: "/v1/accounts/{account}/roles", ids: { "account": account }, query });
   }
 
+  /** Iterates over the items of all pages. List the ids of an account's identity providers, with which SSO starts; empty also for an unknown account. */
+  iterSignInProviders(account: string, query?: { "consistency"?: "linearizable" | "stale" }): AsyncGenerator<string, void> {
+    return this._iterate({ method: "GET", path: "/v1/session/oidc/{account}", ids: { "account": account }, query });
+  }
+
   /** Iterates over the items of all pages. List an account's log exports (sinks). */
   iterSinks(account: string, query?: { "consistency"?: "linearizable" | "stale" }): AsyncGenerator<c.Sink, void> {
     return this._iterate({ method: "GET", path: "/v1/accounts/{account}/sinks", ids: { "account": account }, query });
@@ -693,6 +733,11 @@ export class Operations extends ControlPlane {
   /** Iterates over the items of all pages. List entities' budgets with their balances, filtered and sorted; archived entities are omitted. */
   iterTree(account: string, query?: { "consistency"?: "linearizable" | "stale"; "entity_types"?: Array<string>; "capabilities"?: Array<string>; "search"?: string; "subtree"?: string; "depth"?: c.Integer; "min_utilization"?: string; "scope"?: "all" | "unscoped" | "scoped"; "sort_by"?: "utilization" | "used" | "limit" | "id" | "created_at"; "order"?: "asc" | "desc"; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.TreeRow, void> {
     return this._iterate({ method: "GET", path: "/v1/accounts/{account}/tree", ids: { "account": account }, query });
+  }
+
+  /** Iterates over the items of all pages. List the issuers whose tokens an account accepts in place of API keys. */
+  iterTrusts(account: string, query?: { "consistency"?: "linearizable" | "stale" }): AsyncGenerator<c.Trust, void> {
+    return this._iterate({ method: "GET", path: "/v1/accounts/{account}/trusts", ids: { "account": account }, query });
   }
 
   /** An account's own audit trail, newest first; streams as /v1/audit does. */
@@ -825,6 +870,11 @@ export class Operations extends ControlPlane {
     return this._json({ method: "GET", path: "/v1/prices/models", query });
   }
 
+  /** List the programs that are logged in as you, newest first. */
+  listMyLogins(query?: { "consistency"?: "linearizable" | "stale" }): Promise<c.ListLogin> {
+    return this._json({ method: "GET", path: "/v1/me/logins", query });
+  }
+
   /** List your passkeys. */
   listMyPasskeys(query?: { "consistency"?: "linearizable" | "stale" }): Promise<c.ListPasskey> {
     return this._json({ method: "GET", path: "/v1/me/passkeys", query });
@@ -890,6 +940,11 @@ export class Operations extends ControlPlane {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/roles", ids: { "account": account }, query });
   }
 
+  /** List the ids of an account's identity providers, with which SSO starts; empty also for an unknown account. */
+  listSignInProviders(account: string, query?: { "consistency"?: "linearizable" | "stale" }): Promise<c.ListString> {
+    return this._json({ method: "GET", path: "/v1/session/oidc/{account}", ids: { "account": account }, query });
+  }
+
   /** List an account's log exports (sinks). */
   listSinks(account: string, query?: { "consistency"?: "linearizable" | "stale" }): Promise<c.ListSink> {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/sinks", ids: { "account": account }, query });
@@ -908,6 +963,11 @@ export class Operations extends ControlPlane {
   /** List access tokens, without their secrets; a token of one account sees that account's. */
   listTokens(query?: { "consistency"?: "linearizable" | "stale"; "account"?: string; "limit"?: c.Integer; "after"?: string }): Promise<c.ListToken> {
     return this._json({ method: "GET", path: "/v1/tokens", query });
+  }
+
+  /** List the issuers whose tokens an account accepts in place of API keys. */
+  listTrusts(account: string, query?: { "consistency"?: "linearizable" | "stale" }): Promise<c.ListTrust> {
+    return this._json({ method: "GET", path: "/v1/accounts/{account}/trusts", ids: { "account": account }, query });
   }
 
   /** Find the keys of secrets by their SHA-256, in all accounts. */
@@ -1063,6 +1123,11 @@ export class Operations extends ControlPlane {
   /** Create or change a log export (sink): metadata, and content only with privacy false. */
   putSink(account: string, id: string, body: c.Sink): Promise<c.Sink> {
     return this._json({ method: "PUT", path: "/v1/accounts/{account}/sinks/{id}", ids: { "account": account, "id": id }, body });
+  }
+
+  /** Create or replace a trust; it also needs key:write for its key, or an owner's permissions for member_claim. */
+  putTrust(account: string, id: string, body: c.Trust): Promise<c.Trust> {
+    return this._json({ method: "PUT", path: "/v1/accounts/{account}/trusts/{id}", ids: { "account": account, "id": id }, body });
   }
 
   /** Compare a provider's bill with the ledger, by day and model; nothing is stored. */

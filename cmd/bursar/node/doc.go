@@ -3,9 +3,9 @@
 //
 //	node.go                            the order of starting and stopping
 //	datadir.go disk.go                 the data directory, its lock, and room on its disk
-//	lock_unix.go lock_windows.go       that lock on each system
 //	listen.go tls.go edge.go           ports, certificates, and the client behind a proxy
 //	outside.go                         the addresses that the console shows
+//	trusted.go                         what verifies trusted tokens
 //	gate.go                            why a node does not decide, as /readyz says
 //	roottoken.go setup_link.go         the first token of a cluster, and the link for its first owner
 //	own_gateway.go                     the control plane's way to the node's gateway

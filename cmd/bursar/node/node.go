@@ -23,6 +23,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"github.com/bursar-dev/bursar/admin"
+	"github.com/bursar-dev/bursar/admin/trusted"
 	"github.com/bursar-dev/bursar/cluster"
 	"github.com/bursar-dev/bursar/cluster/duty"
 	"github.com/bursar-dev/bursar/enforcer"
@@ -297,12 +298,13 @@ func (n *Node) join(ctx context.Context) error {
 	n.cluster.Serve(e)
 	// Heartbeats begin first: on a busy machine the control plane takes longer to build than a node may be silent.
 	n.goRun(ctx, n.runEnforcer)
-	n.answering.set(n.whileClockAgrees(n.controlPlane(e)))
+	tokens := n.newVerifier(e)
+	n.answering.set(n.whileClockAgrees(n.controlPlane(e, tokens)))
 	if err := n.Vault.Check(); err != nil { // of a node that has just joined
 		return fmt.Errorf("--master-key-file: %w", err)
 	}
-	holders := admin.Holders(admin.Config{Cluster: n.cluster, Machine: n.Machine, Reserved: e.ClusterReserved, NodeName: n.C.Name, Logger: n.log})
-	n.data = server.New(e, n.log, n.registry, server.WithHolders(holders), server.OnExposed(admin.MailExposed(n.Machine, n.C.Outside, n.log)))
+	holders := admin.Holders(admin.Config{Cluster: n.cluster, Machine: n.Machine, Reserved: e.ClusterReserved, Outside: n.outside(), Tokens: tokens, Ready: n.Ready, NodeName: n.C.Name, Logger: n.log})
+	n.data = server.New(e, n.log, n.registry, server.WithHolders(holders), server.WithTokens(tokens), server.OnExposed(admin.MailExposed(n.Machine, n.C.Outside, n.log)))
 	n.data.Handler = n.gate.guard(n.data.Handler)
 	n.gate.set(causeStarting, nil)
 	n.serve("--http-addr", func() error { return n.data.Serve(n.C.Edge.dataListener(newTurn(n.httpPort))) })
@@ -377,7 +379,7 @@ func (n *Node) openEnforcer(num fsm.NodeNum) error {
 }
 
 // controlPlane returns the admin API over the opened node.
-func (n *Node) controlPlane(e *enforcer.Enforcer) http.Handler {
+func (n *Node) controlPlane(e *enforcer.Enforcer, tokens *trusted.Verifier) http.Handler {
 	n.registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	n.registry.MustRegister(clockMetrics{n})
 	n.registry.MustRegister(n.C.Metrics...)
@@ -393,6 +395,7 @@ func (n *Node) controlPlane(e *enforcer.Enforcer) http.Handler {
 		Outside:   n.outside(),
 		Ask:       e.Ask,
 		Vault:     n.Vault,
+		Tokens:    tokens,
 		Ready:     n.Ready,
 		Checks:    e.Stats().Local.Load,
 		Gatherer:  n.registry,

@@ -7,6 +7,7 @@ import "github.com/bursar-dev/bursar/admin"
 func (n *Node) outside() admin.Outside {
 	o := n.C.Outside
 	o.DataURL = n.C.Edge.Scheme() + "://" + n.HTTPAddr()
+	o.AdminURL = n.C.Edge.Scheme() + "://" + n.AdminAddr()
 	if o.GatewayURL == "" && n.gatewayPort != nil {
 		o.GatewayURL = n.C.Edge.Scheme() + "://" + n.gatewayPort.Addr().String()
 	}

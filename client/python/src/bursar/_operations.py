@@ -21,6 +21,10 @@ class Operations(ControlPlane):
         """Void, adjust or reprice an event; this adds a ledger line and never edits one."""
         return self._json(Operation("POST", "/v1/accounts/{account}/adjustments", ids={"account": account}, body=body, repeatable=False))
 
+    def approve_my_login(self, code: str, body: c.LoginApproval | None = None) -> None:
+        """Let the program that shows this code act as you."""
+        self._send(Operation("POST", "/v1/me/login-requests/{code}/approve", ids={"code": code}, body=body, repeatable=False))
+
     def approve_request(self, account: str, id: str, body: c.Approval) -> c.Request:
         """Approve a request, optionally with another amount or end; it takes effect when the call returns."""
         return self._json(Operation("POST", "/v1/accounts/{account}/requests/{id}/approve", ids={"account": account, "id": id}, body=body, repeatable=False))
@@ -105,6 +109,10 @@ class Operations(ControlPlane):
         """Delete an identity provider, and the roles granted through its groups."""
         self._send(Operation("DELETE", "/v1/accounts/{account}/identity-providers/{id}", ids={"account": account, "id": id}))
 
+    def delete_my_login(self, id: str) -> None:
+        """End a login and the keys that it has made, on every node when the call returns."""
+        self._send(Operation("DELETE", "/v1/me/logins/{id}", ids={"id": id}))
+
     def delete_my_passkey(self, id: str) -> None:
         """Remove one of your passkeys."""
         self._send(Operation("DELETE", "/v1/me/passkeys/{id}", ids={"id": id}))
@@ -140,6 +148,14 @@ class Operations(ControlPlane):
     def delete_totp(self, body: c.OneTimeCode) -> None:
         """Disable 2FA, with a code or a recovery code."""
         self._send(Operation("DELETE", "/v1/me/totp", body=body))
+
+    def delete_trust(self, account: str, id: str) -> None:
+        """Delete a trust; every node refuses its tokens when the call returns."""
+        self._send(Operation("DELETE", "/v1/accounts/{account}/trusts/{id}", ids={"account": account, "id": id}))
+
+    def deny_my_login(self, code: str) -> None:
+        """Refuse the program that shows this code."""
+        self._send(Operation("POST", "/v1/me/login-requests/{code}/deny", ids={"code": code}, repeatable=False))
 
     def deny_request(self, account: str, id: str, body: c.Denied) -> c.Request:
         """Deny a request."""
@@ -321,6 +337,10 @@ class Operations(ControlPlane):
         """Prometheus metrics of this node."""
         return self._text(Operation("GET", "/metrics"))
 
+    def get_my_login_request(self, code: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.LoginRequest:
+        """Get the login that waits for a code; five wrong codes lock you out temporarily."""
+        return self._json(Operation("GET", "/v1/me/login-requests/{code}", ids={"code": code}, query={"consistency": consistency}))
+
     def get_openapi(self) -> Any:
         """This document."""
         return self._json(Operation("GET", "/openapi.json"))
@@ -368,6 +388,10 @@ class Operations(ControlPlane):
     def get_tree(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity_types: list[str] | None = None, capabilities: list[str] | None = None, search: str | None = None, subtree: str | None = None, depth: int | None = None, min_utilization: str | None = None, scope: Literal["all", "unscoped", "scoped"] | None = None, sort_by: Literal["utilization", "used", "limit", "id", "created_at"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListTreeRow:
         """List entities' budgets with their balances, filtered and sorted; archived entities are omitted."""
         return self._json(Operation("GET", "/v1/accounts/{account}/tree", ids={"account": account}, query={"consistency": consistency, "entity_types": entity_types, "capabilities": capabilities, "search": search, "subtree": subtree, "depth": depth, "min_utilization": min_utilization, "scope": scope, "sort_by": sort_by, "order": order, "limit": limit, "after": after}))
+
+    def get_trust(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.Trust:
+        """Get a trust."""
+        return self._json(Operation("GET", "/v1/accounts/{account}/trusts/{id}", ids={"account": account, "id": id}, query={"consistency": consistency}))
 
     def hand_over_key(self, account: str, id: str) -> c.Key:
         """Make a member's own key a shared key of its entity, which works whatever becomes of the member."""
@@ -489,6 +513,10 @@ class Operations(ControlPlane):
         """Iterates over the items of all pages. List current prices by model, each with its source."""
         return self._iterate(Operation("GET", "/v1/prices/models", query={"consistency": consistency, "q": q, "source": source, "after": after, "limit": limit}))
 
+    def iter_my_logins(self, *, consistency: Literal["linearizable", "stale"] | None = None) -> Iterator[c.Login]:
+        """Iterates over the items of all pages. List the programs that are logged in as you, newest first."""
+        return self._iterate(Operation("GET", "/v1/me/logins", query={"consistency": consistency}))
+
     def iter_my_passkeys(self, *, consistency: Literal["linearizable", "stale"] | None = None) -> Iterator[c.Passkey]:
         """Iterates over the items of all pages. List your passkeys."""
         return self._iterate(Operation("GET", "/v1/me/passkeys", query={"consistency": consistency}))
@@ -537,6 +565,10 @@ class Operations(ControlPlane):
         """Iterates over the items of all pages. List an account's roles: the built-in ones, then its own."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/roles", ids={"account": account}, query={"consistency": consistency}))
 
+    def iter_sign_in_providers(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> Iterator[str]:
+        """Iterates over the items of all pages. List the ids of an account's identity providers, with which SSO starts; empty also for an unknown account."""
+        return self._iterate(Operation("GET", "/v1/session/oidc/{account}", ids={"account": account}, query={"consistency": consistency}))
+
     def iter_sinks(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> Iterator[c.Sink]:
         """Iterates over the items of all pages. List an account's log exports (sinks)."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/sinks", ids={"account": account}, query={"consistency": consistency}))
@@ -564,6 +596,10 @@ class Operations(ControlPlane):
     def iter_tree(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity_types: list[str] | None = None, capabilities: list[str] | None = None, search: str | None = None, subtree: str | None = None, depth: int | None = None, min_utilization: str | None = None, scope: Literal["all", "unscoped", "scoped"] | None = None, sort_by: Literal["utilization", "used", "limit", "id", "created_at"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> Iterator[c.TreeRow]:
         """Iterates over the items of all pages. List entities' budgets with their balances, filtered and sorted; archived entities are omitted."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/tree", ids={"account": account}, query={"consistency": consistency, "entity_types": entity_types, "capabilities": capabilities, "search": search, "subtree": subtree, "depth": depth, "min_utilization": min_utilization, "scope": scope, "sort_by": sort_by, "order": order, "limit": limit, "after": after}))
+
+    def iter_trusts(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> Iterator[c.Trust]:
+        """Iterates over the items of all pages. List the issuers whose tokens an account accepts in place of API keys."""
+        return self._iterate(Operation("GET", "/v1/accounts/{account}/trusts", ids={"account": account}, query={"consistency": consistency}))
 
     def list_account_audit(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, action: str | None = None, actor: str | None = None, target: str | None = None, outcome: Literal["ok", "refused"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListAuditEntry:
         """An account's own audit trail, newest first; streams as /v1/audit does."""
@@ -669,6 +705,10 @@ class Operations(ControlPlane):
         """List current prices by model, each with its source."""
         return self._json(Operation("GET", "/v1/prices/models", query={"consistency": consistency, "q": q, "source": source, "after": after, "limit": limit}))
 
+    def list_my_logins(self, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListLogin:
+        """List the programs that are logged in as you, newest first."""
+        return self._json(Operation("GET", "/v1/me/logins", query={"consistency": consistency}))
+
     def list_my_passkeys(self, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListPasskey:
         """List your passkeys."""
         return self._json(Operation("GET", "/v1/me/passkeys", query={"consistency": consistency}))
@@ -721,6 +761,10 @@ class Operations(ControlPlane):
         """List an account's roles: the built-in ones, then its own."""
         return self._json(Operation("GET", "/v1/accounts/{account}/roles", ids={"account": account}, query={"consistency": consistency}))
 
+    def list_sign_in_providers(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListString:
+        """List the ids of an account's identity providers, with which SSO starts; empty also for an unknown account."""
+        return self._json(Operation("GET", "/v1/session/oidc/{account}", ids={"account": account}, query={"consistency": consistency}))
+
     def list_sinks(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListSink:
         """List an account's log exports (sinks)."""
         return self._json(Operation("GET", "/v1/accounts/{account}/sinks", ids={"account": account}, query={"consistency": consistency}))
@@ -736,6 +780,10 @@ class Operations(ControlPlane):
     def list_tokens(self, *, consistency: Literal["linearizable", "stale"] | None = None, account: str | None = None, limit: int | None = None, after: str | None = None) -> c.ListToken:
         """List access tokens, without their secrets; a token of one account sees that account's."""
         return self._json(Operation("GET", "/v1/tokens", query={"consistency": consistency, "account": account, "limit": limit, "after": after}))
+
+    def list_trusts(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListTrust:
+        """List the issuers whose tokens an account accepts in place of API keys."""
+        return self._json(Operation("GET", "/v1/accounts/{account}/trusts", ids={"account": account}, query={"consistency": consistency}))
 
     def look_up_keys(self, body: c.KeyLookup, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListKeyMatch:
         """Find the keys of secrets by their SHA-256, in all accounts."""
@@ -860,6 +908,10 @@ class Operations(ControlPlane):
     def put_sink(self, account: str, id: str, body: c.Sink) -> c.Sink:
         """Create or change a log export (sink): metadata, and content only with privacy false."""
         return self._json(Operation("PUT", "/v1/accounts/{account}/sinks/{id}", ids={"account": account, "id": id}, body=body))
+
+    def put_trust(self, account: str, id: str, body: c.Trust) -> c.Trust:
+        """Create or replace a trust; it also needs key:write for its key, or an owner's permissions for member_claim."""
+        return self._json(Operation("PUT", "/v1/accounts/{account}/trusts/{id}", ids={"account": account, "id": id}, body=body))
 
     def reconcile(self, account: str, body: c.Bill, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.Reconciliation:
         """Compare a provider's bill with the ledger, by day and model; nothing is stored."""
@@ -1027,6 +1079,10 @@ class AsyncOperations(AsyncControlPlane):
         """Void, adjust or reprice an event; this adds a ledger line and never edits one."""
         return await self._json(Operation("POST", "/v1/accounts/{account}/adjustments", ids={"account": account}, body=body, repeatable=False))
 
+    async def approve_my_login(self, code: str, body: c.LoginApproval | None = None) -> None:
+        """Let the program that shows this code act as you."""
+        await self._send(Operation("POST", "/v1/me/login-requests/{code}/approve", ids={"code": code}, body=body, repeatable=False))
+
     async def approve_request(self, account: str, id: str, body: c.Approval) -> c.Request:
         """Approve a request, optionally with another amount or end; it takes effect when the call returns."""
         return await self._json(Operation("POST", "/v1/accounts/{account}/requests/{id}/approve", ids={"account": account, "id": id}, body=body, repeatable=False))
@@ -1111,6 +1167,10 @@ class AsyncOperations(AsyncControlPlane):
         """Delete an identity provider, and the roles granted through its groups."""
         await self._send(Operation("DELETE", "/v1/accounts/{account}/identity-providers/{id}", ids={"account": account, "id": id}))
 
+    async def delete_my_login(self, id: str) -> None:
+        """End a login and the keys that it has made, on every node when the call returns."""
+        await self._send(Operation("DELETE", "/v1/me/logins/{id}", ids={"id": id}))
+
     async def delete_my_passkey(self, id: str) -> None:
         """Remove one of your passkeys."""
         await self._send(Operation("DELETE", "/v1/me/passkeys/{id}", ids={"id": id}))
@@ -1146,6 +1206,14 @@ class AsyncOperations(AsyncControlPlane):
     async def delete_totp(self, body: c.OneTimeCode) -> None:
         """Disable 2FA, with a code or a recovery code."""
         await self._send(Operation("DELETE", "/v1/me/totp", body=body))
+
+    async def delete_trust(self, account: str, id: str) -> None:
+        """Delete a trust; every node refuses its tokens when the call returns."""
+        await self._send(Operation("DELETE", "/v1/accounts/{account}/trusts/{id}", ids={"account": account, "id": id}))
+
+    async def deny_my_login(self, code: str) -> None:
+        """Refuse the program that shows this code."""
+        await self._send(Operation("POST", "/v1/me/login-requests/{code}/deny", ids={"code": code}, repeatable=False))
 
     async def deny_request(self, account: str, id: str, body: c.Denied) -> c.Request:
         """Deny a request."""
@@ -1327,6 +1395,10 @@ class AsyncOperations(AsyncControlPlane):
         """Prometheus metrics of this node."""
         return await self._text(Operation("GET", "/metrics"))
 
+    async def get_my_login_request(self, code: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.LoginRequest:
+        """Get the login that waits for a code; five wrong codes lock you out temporarily."""
+        return await self._json(Operation("GET", "/v1/me/login-requests/{code}", ids={"code": code}, query={"consistency": consistency}))
+
     async def get_openapi(self) -> Any:
         """This document."""
         return await self._json(Operation("GET", "/openapi.json"))
@@ -1374,6 +1446,10 @@ class AsyncOperations(AsyncControlPlane):
     async def get_tree(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity_types: list[str] | None = None, capabilities: list[str] | None = None, search: str | None = None, subtree: str | None = None, depth: int | None = None, min_utilization: str | None = None, scope: Literal["all", "unscoped", "scoped"] | None = None, sort_by: Literal["utilization", "used", "limit", "id", "created_at"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListTreeRow:
         """List entities' budgets with their balances, filtered and sorted; archived entities are omitted."""
         return await self._json(Operation("GET", "/v1/accounts/{account}/tree", ids={"account": account}, query={"consistency": consistency, "entity_types": entity_types, "capabilities": capabilities, "search": search, "subtree": subtree, "depth": depth, "min_utilization": min_utilization, "scope": scope, "sort_by": sort_by, "order": order, "limit": limit, "after": after}))
+
+    async def get_trust(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.Trust:
+        """Get a trust."""
+        return await self._json(Operation("GET", "/v1/accounts/{account}/trusts/{id}", ids={"account": account, "id": id}, query={"consistency": consistency}))
 
     async def hand_over_key(self, account: str, id: str) -> c.Key:
         """Make a member's own key a shared key of its entity, which works whatever becomes of the member."""
@@ -1495,6 +1571,10 @@ class AsyncOperations(AsyncControlPlane):
         """Iterates over the items of all pages. List current prices by model, each with its source."""
         return self._iterate(Operation("GET", "/v1/prices/models", query={"consistency": consistency, "q": q, "source": source, "after": after, "limit": limit}))
 
+    def iter_my_logins(self, *, consistency: Literal["linearizable", "stale"] | None = None) -> AsyncIterator[c.Login]:
+        """Iterates over the items of all pages. List the programs that are logged in as you, newest first."""
+        return self._iterate(Operation("GET", "/v1/me/logins", query={"consistency": consistency}))
+
     def iter_my_passkeys(self, *, consistency: Literal["linearizable", "stale"] | None = None) -> AsyncIterator[c.Passkey]:
         """Iterates over the items of all pages. List your passkeys."""
         return self._iterate(Operation("GET", "/v1/me/passkeys", query={"consistency": consistency}))
@@ -1543,6 +1623,10 @@ class AsyncOperations(AsyncControlPlane):
         """Iterates over the items of all pages. List an account's roles: the built-in ones, then its own."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/roles", ids={"account": account}, query={"consistency": consistency}))
 
+    def iter_sign_in_providers(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> AsyncIterator[str]:
+        """Iterates over the items of all pages. List the ids of an account's identity providers, with which SSO starts; empty also for an unknown account."""
+        return self._iterate(Operation("GET", "/v1/session/oidc/{account}", ids={"account": account}, query={"consistency": consistency}))
+
     def iter_sinks(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> AsyncIterator[c.Sink]:
         """Iterates over the items of all pages. List an account's log exports (sinks)."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/sinks", ids={"account": account}, query={"consistency": consistency}))
@@ -1570,6 +1654,10 @@ class AsyncOperations(AsyncControlPlane):
     def iter_tree(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity_types: list[str] | None = None, capabilities: list[str] | None = None, search: str | None = None, subtree: str | None = None, depth: int | None = None, min_utilization: str | None = None, scope: Literal["all", "unscoped", "scoped"] | None = None, sort_by: Literal["utilization", "used", "limit", "id", "created_at"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> AsyncIterator[c.TreeRow]:
         """Iterates over the items of all pages. List entities' budgets with their balances, filtered and sorted; archived entities are omitted."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/tree", ids={"account": account}, query={"consistency": consistency, "entity_types": entity_types, "capabilities": capabilities, "search": search, "subtree": subtree, "depth": depth, "min_utilization": min_utilization, "scope": scope, "sort_by": sort_by, "order": order, "limit": limit, "after": after}))
+
+    def iter_trusts(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> AsyncIterator[c.Trust]:
+        """Iterates over the items of all pages. List the issuers whose tokens an account accepts in place of API keys."""
+        return self._iterate(Operation("GET", "/v1/accounts/{account}/trusts", ids={"account": account}, query={"consistency": consistency}))
 
     async def list_account_audit(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, action: str | None = None, actor: str | None = None, target: str | None = None, outcome: Literal["ok", "refused"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListAuditEntry:
         """An account's own audit trail, newest first; streams as /v1/audit does."""
@@ -1675,6 +1763,10 @@ class AsyncOperations(AsyncControlPlane):
         """List current prices by model, each with its source."""
         return await self._json(Operation("GET", "/v1/prices/models", query={"consistency": consistency, "q": q, "source": source, "after": after, "limit": limit}))
 
+    async def list_my_logins(self, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListLogin:
+        """List the programs that are logged in as you, newest first."""
+        return await self._json(Operation("GET", "/v1/me/logins", query={"consistency": consistency}))
+
     async def list_my_passkeys(self, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListPasskey:
         """List your passkeys."""
         return await self._json(Operation("GET", "/v1/me/passkeys", query={"consistency": consistency}))
@@ -1727,6 +1819,10 @@ class AsyncOperations(AsyncControlPlane):
         """List an account's roles: the built-in ones, then its own."""
         return await self._json(Operation("GET", "/v1/accounts/{account}/roles", ids={"account": account}, query={"consistency": consistency}))
 
+    async def list_sign_in_providers(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListString:
+        """List the ids of an account's identity providers, with which SSO starts; empty also for an unknown account."""
+        return await self._json(Operation("GET", "/v1/session/oidc/{account}", ids={"account": account}, query={"consistency": consistency}))
+
     async def list_sinks(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListSink:
         """List an account's log exports (sinks)."""
         return await self._json(Operation("GET", "/v1/accounts/{account}/sinks", ids={"account": account}, query={"consistency": consistency}))
@@ -1742,6 +1838,10 @@ class AsyncOperations(AsyncControlPlane):
     async def list_tokens(self, *, consistency: Literal["linearizable", "stale"] | None = None, account: str | None = None, limit: int | None = None, after: str | None = None) -> c.ListToken:
         """List access tokens, without their secrets; a token of one account sees that account's."""
         return await self._json(Operation("GET", "/v1/tokens", query={"consistency": consistency, "account": account, "limit": limit, "after": after}))
+
+    async def list_trusts(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListTrust:
+        """List the issuers whose tokens an account accepts in place of API keys."""
+        return await self._json(Operation("GET", "/v1/accounts/{account}/trusts", ids={"account": account}, query={"consistency": consistency}))
 
     async def look_up_keys(self, body: c.KeyLookup, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListKeyMatch:
         """Find the keys of secrets by their SHA-256, in all accounts."""
@@ -1866,6 +1966,10 @@ class AsyncOperations(AsyncControlPlane):
     async def put_sink(self, account: str, id: str, body: c.Sink) -> c.Sink:
         """Create or change a log export (sink): metadata, and content only with privacy false."""
         return await self._json(Operation("PUT", "/v1/accounts/{account}/sinks/{id}", ids={"account": account, "id": id}, body=body))
+
+    async def put_trust(self, account: str, id: str, body: c.Trust) -> c.Trust:
+        """Create or replace a trust; it also needs key:write for its key, or an owner's permissions for member_claim."""
+        return await self._json(Operation("PUT", "/v1/accounts/{account}/trusts/{id}", ids={"account": account, "id": id}, body=body))
 
     async def reconcile(self, account: str, body: c.Bill, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.Reconciliation:
         """Compare a provider's bill with the ledger, by day and model; nothing is stored."""

@@ -661,6 +661,7 @@ Key = TypedDict("Key", {
     "policies": NotRequired[list[str]],
     "rotated_at": NotRequired[str | None],
     "secret": NotRequired[str],
+    "sign_in": NotRequired[bool],
     "status": NotRequired[Literal["active", "disabled", "expired", "revoked"]],
     "updated_at": NotRequired[str],
 })
@@ -823,6 +824,10 @@ KeyMatch = TypedDict("KeyMatch", {
     "account": str,
     "key": str,
     "sha256": str,
+})
+
+KeySet = TypedDict("KeySet", {
+    "keys": list[dict[str, Any]],
 })
 
 Kin = TypedDict("Kin", {
@@ -1085,6 +1090,26 @@ ListLedgerLine = TypedDict("ListLedgerLine", {
 
 ListLedgerSegment = TypedDict("ListLedgerSegment", {
     "items": list[LedgerSegment],
+    "next": str | None,
+})
+
+Login = TypedDict("Login", {
+    "account": str,
+    "agent": str,
+    "client": str,
+    "control": bool,
+    "created_at": str,
+    "current": bool,
+    "entity": NotRequired[str],
+    "expires_at": str,
+    "id": str,
+    "ip": str,
+    "key": NotRequired[str],
+    "refreshed_at": str,
+})
+
+ListLogin = TypedDict("ListLogin", {
+    "items": list[Login],
     "next": str | None,
 })
 
@@ -1439,6 +1464,11 @@ ListStatementHead = TypedDict("ListStatementHead", {
     "next": str | None,
 })
 
+ListString = TypedDict("ListString", {
+    "items": list[str],
+    "next": str | None,
+})
+
 SubjectValue = TypedDict("SubjectValue", {
     "balances": list[Balance],
     "last_seen": str,
@@ -1504,6 +1534,26 @@ ListTreeRow = TypedDict("ListTreeRow", {
     "next": str | None,
 })
 
+Trust = TypedDict("Trust", {
+    "audience": str,
+    "claims": NotRequired[dict[str, str]],
+    "created_at": NotRequired[str],
+    "entity": NotRequired[str],
+    "id": NotRequired[str],
+    "issuer": str,
+    "jwks": NotRequired[KeySet],
+    "key": NotRequired[str],
+    "member_claim": NotRequired[str],
+    "signing_keys": NotRequired[list[str]],
+    "subjects": NotRequired[dict[str, str]],
+    "updated_at": NotRequired[str],
+})
+
+ListTrust = TypedDict("ListTrust", {
+    "items": list[Trust],
+    "next": str | None,
+})
+
 UsageSum = TypedDict("UsageSum", {
     "bucket": str,
     "events": int,
@@ -1514,6 +1564,28 @@ UsageSum = TypedDict("UsageSum", {
 ListUsageSum = TypedDict("ListUsageSum", {
     "items": list[UsageSum],
     "next": str | None,
+})
+
+LoginAccount = TypedDict("LoginAccount", {
+    "id": str,
+    "name": str,
+    "places": list[KeyPlace],
+})
+
+LoginApproval = TypedDict("LoginApproval", {
+    "account": NotRequired[str],
+    "entity": NotRequired[str],
+})
+
+LoginRequest = TypedDict("LoginRequest", {
+    "accounts": list[LoginAccount],
+    "agent": str,
+    "client": str,
+    "code": str,
+    "control": bool,
+    "created_at": str,
+    "expires_at": str,
+    "ip": str,
 })
 
 MyAccount = TypedDict("MyAccount", {

@@ -1,0 +1,194 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/fsm"
+)
+
+// Programs get tokens by OAuth 2.0, at the control plane and at every gateway, which hands these requests to a
+// node. They are public clients, so a client_id only names one. Errors have the form of RFC 6749.
+const (
+	oauthMetadataPath = "/.well-known/oauth-authorization-server"
+	oauthDevicePath   = "/v1/oauth/device"
+	oauthTokenPath    = "/v1/oauth/token"
+	oauthRevokePath   = "/v1/oauth/revoke"
+
+	grantDevice  = "urn:ietf:params:oauth:grant-type:device_code"
+	grantRefresh = "refresh_token"
+	grantJWT     = "urn:ietf:params:oauth:grant-type:jwt-bearer"
+
+	maxOAuthBody = 16 << 10 // bytes
+)
+
+func isOAuth(path string) bool {
+	return path == oauthMetadataPath || path == oauthDevicePath || path == oauthTokenPath || path == oauthRevokePath
+}
+
+// oauthRequest is a request to one of those paths.
+type oauthRequest struct {
+	*http.Request
+	params url.Values
+	within string // the only account that its gateway serves; empty: all
+}
+
+// withinKey is the context key of oauthRequest.within.
+type withinKey struct{}
+
+// oauthError is an error response (RFC 6749, 5.2).
+type oauthError struct {
+	status      int
+	Code        string `json:"error"`
+	Description string `json:"error_description"`
+}
+
+func (e *oauthError) Error() string { return e.Code + ": " + e.Description }
+
+func badGrant(status int, why string) error { return &oauthError{status, "invalid_grant", why} }
+
+func (a *api) oauthRoutes(mux *http.ServeMux) {
+	mux.HandleFunc("GET "+oauthMetadataPath, a.oauth(oauthMetadata))
+	mux.HandleFunc("POST "+oauthDevicePath, a.oauth(a.requestLogin))
+	mux.HandleFunc("POST "+oauthTokenPath, a.oauth(a.grant))
+	mux.HandleFunc("POST "+oauthRevokePath, a.oauth(a.revokeLogin))
+}
+
+// oauth serves a handler that returns a JSON document.
+func (a *api) oauth(f func(context.Context, *oauthRequest) (any, error)) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		var body any
+		params, err := readOAuthParams(w, r)
+		if err == nil {
+			within, _ := r.Context().Value(withinKey{}).(string)
+			body, err = f(r.Context(), &oauthRequest{r, params, within})
+		}
+		status := http.StatusOK
+		if err != nil {
+			e, ok := errors.AsType[*oauthError](err)
+			if !ok {
+				p := problemOf(err)
+				a.logProblem(r.Context(), p, w.Header().Get(headerRequestID))
+				e = &oauthError{http.StatusServiceUnavailable, "temporarily_unavailable", p.Detail}
+			}
+			if body, status = e, e.status; status == http.StatusTooManyRequests || status == http.StatusServiceUnavailable {
+				w.Header().Set("Retry-After", "5")
+			}
+		}
+		w.Header().Set("Content-Type", typeJSON)
+		w.WriteHeader(status)
+		_ = writeJSON(w, body) // fails only if the caller has gone
+	}
+}
+
+// readOAuthParams reads a form, or the JSON object that Anthropic's SDKs send.
+func readOAuthParams(w http.ResponseWriter, r *http.Request) (params url.Values, err error) {
+	_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(bodyTimeout)) // a gateway's request has none
+	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxOAuthBody))
+	_ = http.NewResponseController(w).SetReadDeadline(time.Time{})
+	text := strings.TrimSpace(string(body))
+	var object map[string]any
+	switch {
+	case err != nil:
+	case strings.HasPrefix(text, "{"):
+		params, err = url.Values{}, json.Unmarshal(body, &object)
+	default:
+		params, err = url.ParseQuery(text)
+	}
+	if err != nil {
+		return nil, &oauthError{http.StatusBadRequest, "invalid_request", "the body must be a form or a JSON object of at most 16 KiB"}
+	}
+	for name, value := range object {
+		if text, ok := value.(string); ok {
+			params.Set(name, text)
+		}
+	}
+	return params, nil
+}
+
+// origin returns the address at which the caller has reached us. It is shown to that caller alone.
+func (r *oauthRequest) origin() string {
+	scheme := cmp.Or(r.URL.Scheme, "http") // a gateway names its own
+	if r.TLS != nil || r.Header.Get("X-Forwarded-Proto") == "https" {
+		scheme = "https"
+	}
+	return scheme + "://" + r.Host
+}
+
+func (r *oauthRequest) fromGateway() bool { return r.Context().Value(withinKey{}) != nil }
+
+// oauthMetadata describes the server (RFC 8414).
+func oauthMetadata(_ context.Context, r *oauthRequest) (any, error) {
+	origin := r.origin()
+	return map[string]any{
+		"issuer": origin, "device_authorization_endpoint": origin + oauthDevicePath, "token_endpoint": origin + oauthTokenPath, "revocation_endpoint": origin + oauthRevokePath,
+		"grant_types_supported": []string{grantDevice, grantRefresh, grantJWT}, "scopes_supported": []string{scopeControl}, "response_types_supported": []string{},
+		"token_endpoint_auth_methods_supported": []string{"none"}, "revocation_endpoint_auth_methods_supported": []string{"none"},
+	}, nil
+}
+
+// tokenResponse is the response of every grant (RFC 6749, 5.1). A login's has the fields after RefreshToken.
+type tokenResponse struct {
+	AccessToken  string `json:"access_token"`
+	TokenType    string `json:"token_type"`
+	ExpiresIn    int64  `json:"expires_in"` // seconds
+	RefreshToken string `json:"refresh_token,omitempty"`
+
+	ControlToken string `json:"control_token,omitempty"`
+	ControlURL   string `json:"control_url,omitempty"`
+	GatewayURL   string `json:"gateway_url,omitempty"`
+	Account      string `json:"account,omitempty"`
+	Entity       string `json:"entity,omitempty"`
+	Email        string `json:"email,omitempty"`
+}
+
+func (a *api) grant(ctx context.Context, r *oauthRequest) (any, error) {
+	switch r.params.Get("grant_type") {
+	case grantDevice:
+		return a.beginLogin(ctx, r)
+	case grantRefresh:
+		return a.refreshLogin(ctx, r)
+	case grantJWT:
+		return a.exchangeToken(ctx, r)
+	}
+	return nil, &oauthError{http.StatusBadRequest, "unsupported_grant_type", "grant_type must be " + grantDevice + ", " + grantRefresh + " or " + grantJWT}
+}
+
+// exchangeToken answers the JWT bearer grant (RFC 7523) with the trusted token itself. Gateways accept that, so
+// nothing is stored and no key signs anything.
+func (a *api) exchangeToken(ctx context.Context, r *oauthRequest) (any, error) {
+	token := strings.TrimSpace(r.params.Get("assertion"))
+	id, err := a.identifyToken(ctx, token, r.within)
+	if err != nil {
+		return nil, err
+	}
+	if id.Code != client.CodeOK {
+		return nil, badGrant(http.StatusUnauthorized, "the token is refused: "+id.Detail)
+	}
+	return tokenResponse{AccessToken: token, TokenType: "Bearer", ExpiresIn: max(1, int64(time.Until(id.ExpiresAt)/time.Second))}, nil
+}
+
+// identifyToken verifies a trusted token, as long as this node may decide by its replica.
+func (a *api) identifyToken(ctx context.Context, token, within string) (*client.TokenIdentity, error) {
+	if a.tokens == nil {
+		return &client.TokenIdentity{Code: client.CodeKeyUnknown, Detail: "this node accepts no trusted tokens"}, nil
+	}
+	if err := a.ready(); err != nil {
+		return nil, err
+	}
+	return a.tokens.Identify(ctx, []byte(token), within)
+}
+
+// proposeFor commits a command for a program that has no identity but what the command shows.
+func (a *api) proposeFor(ctx context.Context, r *oauthRequest, actor fsm.Actor, body fsm.Body) error {
+	actor.IP, actor.Agent = sender(r.Request)
+	return a.propose(asActor(ctx, actor), body)
+}

@@ -1,0 +1,216 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"math/big"
+	"net/http"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/oklog/ulid/v2"
+
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/people"
+)
+
+// The device flow (RFC 8628), as the program sees it. logins.go has the person's side.
+const (
+	// scopeControl asks for the control plane too. Its token is another than the access token, which coding
+	// agents get, so that an agent cannot raise its own budget with it.
+	scopeControl = "control"
+
+	userCodeLetters = "BCDFGHJKLMNPQRSTVWXZ" // no vowels, so no words
+	userCodeLength  = 8                      // 34 bits
+	pollInterval    = 2 * time.Second
+	loginPage       = consolePath + "#/login"
+)
+
+func newUserCode() string {
+	code := make([]byte, userCodeLength)
+	for i := range code {
+		n, _ := rand.Int(rand.Reader, big.NewInt(int64(len(userCodeLetters)))) // never fails
+		code[i] = userCodeLetters[n.Int64()]
+	}
+	return string(code)
+}
+
+func shownUserCode(code string) string {
+	return code[:userCodeLength/2] + "-" + code[userCodeLength/2:]
+}
+
+func normalUserCode(typed string) string {
+	return strings.ToUpper(strings.NewReplacer("-", "", " ", "").Replace(typed))
+}
+
+// hostOf returns what counts as one host: an IPv4 address, or an IPv6 network.
+func hostOf(ip string) string {
+	addr, err := netip.ParseAddr(ip)
+	if addr = addr.Unmap(); err != nil || addr.Is4() {
+		return ip
+	}
+	network, _ := addr.WithZone("").Prefix(64)
+	return network.String()
+}
+
+// controlURL returns where the caller reaches the control plane and its console.
+func (a *api) controlURL(r *oauthRequest) string {
+	switch {
+	case a.outside.PublicURL != "":
+		return a.outside.PublicURL
+	case r.fromGateway():
+		return reachedAt(a.outside.AdminURL, r.Request)
+	}
+	return r.origin()
+}
+
+func (a *api) requestLogin(ctx context.Context, r *oauthRequest) (any, error) {
+	code, digest := newOpaque(secretPrefix)
+	ip, agent := sender(r.Request)
+	basicUser, _, _ := r.BasicAuth()
+	product, _, _ := strings.Cut(agent, " ")
+	request := access.LoginRequest{Digest: digest, UserCode: newUserCode(), Host: hostOf(ip), Within: r.within, Client: access.Client{
+		Name: actorName(withoutSecrets(cmp.Or(r.params.Get("client_id"), basicUser, product, "unnamed"))), IP: ip, Agent: agent,
+		Control: slices.Contains(strings.Fields(r.params.Get("scope")), scopeControl),
+	}}
+	room := false
+	if a.machine.View(func(v *fsm.View) { room = access.Of(v).RoomForLoginRequest(request.Host, now()) }); !room {
+		return nil, &oauthError{http.StatusTooManyRequests, "slow_down", "too many logins are waiting for approval; retry in a few minutes"}
+	}
+	if err := a.proposeFor(ctx, r, fsm.Actor{Type: fsm.ActorNode, ID: "logins"}, access.Body(access.RequestLogin{Request: request})); err != nil {
+		return nil, err
+	}
+	page, shown := a.controlURL(r)+loginPage, shownUserCode(request.UserCode)
+	return map[string]any{
+		"device_code": code, "user_code": shown, "verification_uri": page, "verification_uri_complete": page + "?code=" + shown,
+		"expires_in": int(access.LoginRequestTTL / time.Second), "interval": int(pollInterval / time.Second),
+	}, nil
+}
+
+// beginLogin answers a poll. Only the one that finds its request approved writes to the log.
+func (a *api) beginLogin(ctx context.Context, r *oauthRequest) (any, error) {
+	if err := a.barrier(ctx); err != nil {
+		return nil, err
+	}
+	digest := TokenDigest(r.params.Get("device_code"))
+	var request *access.LoginRequest
+	var actor fsm.Actor
+	var wrong *fsm.Error
+	a.machine.View(func(v *fsm.View) {
+		if request = access.Of(v).LoginRequest(digest); request != nil && request.Approval != nil {
+			actor, wrong = memberActor(v, request.Approval.Account, request.Approval.Member), access.Of(v).CheckApproval(v, request)
+		}
+	})
+	switch {
+	case request == nil || r.within != "" && r.within != request.Within:
+		return nil, badGrant(http.StatusBadRequest, "the device code is not known, or has been used")
+	case now() >= request.ExpiresAt():
+		return nil, &oauthError{http.StatusBadRequest, "expired_token", "the code has expired; start the login again"}
+	case request.Denied:
+		return nil, &oauthError{http.StatusBadRequest, "access_denied", "the login was denied"}
+	case request.Approval == nil:
+		return nil, &oauthError{http.StatusBadRequest, "authorization_pending", "the login is not approved yet"}
+	case wrong != nil:
+		return nil, &oauthError{http.StatusBadRequest, "access_denied", wrong.Message}
+	}
+	return a.issueTokens(ctx, r, actor, http.StatusBadRequest, func(t access.LoginTokens) access.Command {
+		return access.BeginLogin{Device: digest, ID: "login_" + ulid.Make().String(), Key: access.IDPrefix + ulid.Make().String(), Tokens: t}
+	})
+}
+
+// loginOf returns the login of a refresh token, or nil, and its member as an actor.
+func (a *api) loginOf(ctx context.Context, r *oauthRequest, digest [32]byte) (l *access.Login, actor fsm.Actor, err error) {
+	if err := a.barrier(ctx); err != nil {
+		return nil, actor, err
+	}
+	a.machine.View(func(v *fsm.View) {
+		if l = access.Of(v).LoginByRefresh(digest, now()); l != nil && r.within != "" && r.within != l.Account {
+			l = nil
+		}
+		if l != nil {
+			actor = memberActor(v, l.Account, l.Member)
+		}
+	})
+	return l, actor, nil
+}
+
+func memberActor(v *fsm.View, account, member string) fsm.Actor {
+	s := people.Of(v)
+	return fsm.Actor{Type: "member", ID: member, Name: personName(s.Person(s.Member(account, member).Person))}
+}
+
+// refreshLogin refuses with 401, at which Claude Code asks for a new login.
+func (a *api) refreshLogin(ctx context.Context, r *oauthRequest) (any, error) {
+	digest := TokenDigest(r.params.Get("refresh_token"))
+	l, actor, err := a.loginOf(ctx, r, digest)
+	if err != nil {
+		return nil, err
+	}
+	if l == nil {
+		return nil, badGrant(http.StatusUnauthorized, "this login has ended")
+	}
+	var wrong *fsm.Error
+	switch a.machine.View(func(v *fsm.View) { wrong = access.Of(v).MayRefresh(v, l, now()) }); {
+	case wrong != nil:
+		return nil, badGrant(http.StatusUnauthorized, wrong.Message)
+	case l.TooQuick(now()):
+		return nil, &oauthError{http.StatusTooManyRequests, "slow_down", "this login is refreshed too often; keep each token until it expires"}
+	}
+	return a.issueTokens(ctx, r, actor, http.StatusUnauthorized, func(t access.LoginTokens) access.Command {
+		return access.RefreshLogin{Refresh: digest, Tokens: t}
+	})
+}
+
+// issueTokens makes a login's tokens and commits the command that stores their digests. refused is the status
+// if the command is rejected.
+func (a *api) issueTokens(ctx context.Context, r *oauthRequest, actor fsm.Actor, refused int, command func(access.LoginTokens) access.Command) (any, error) {
+	var t access.LoginTokens
+	out := tokenResponse{TokenType: "Bearer"}
+	out.AccessToken, t.Access = newSecret()
+	out.ControlToken, t.Control = NewToken()
+	out.RefreshToken, t.Refresh = NewToken()
+	t.Hint = access.Hint(out.AccessToken)
+	err := a.proposeFor(ctx, r, actor, access.Body(command(t)))
+	if rejected, ok := errors.AsType[*fsm.Error](err); ok && (rejected.Code == fsm.CodeNotFound || rejected.Code == fsm.CodeForbid) {
+		return nil, badGrant(refused, rejected.Message)
+	}
+	if err != nil {
+		return nil, err
+	}
+	_, err = a.view(func(v *fsm.View) error {
+		l := access.Of(v).LoginByRefresh(t.Refresh, now())
+		if l == nil {
+			return conflict("the login has just ended or been refreshed again")
+		}
+		out.Account, out.Email = l.Account, people.Of(v).Email(l.Account, l.Member)
+		out.ExpiresIn = min(access.LoginTokenTTL.Milliseconds(), l.ExpiresAt-l.RefreshedAt) / 1000
+		if k := access.Of(v).Key(l.Account, l.Key); k != nil {
+			out.Entity = k.Entity
+		}
+		if out.ControlURL = a.controlURL(r); !l.Client.Control {
+			out.ControlToken = ""
+		}
+		return nil
+	})
+	if out.GatewayURL = reachedAt(a.outside.GatewayURL, r.Request); r.fromGateway() {
+		out.GatewayURL = r.origin()
+	}
+	return out, err
+}
+
+// revokeLogin ends the login of a refresh token. Any other token is no error (RFC 7009).
+func (a *api) revokeLogin(ctx context.Context, r *oauthRequest) (any, error) {
+	l, actor, err := a.loginOf(ctx, r, TokenDigest(r.params.Get("token")))
+	if l != nil {
+		err = a.proposeFor(ctx, r, actor, access.Body(access.EndLogin{Account: l.Account, Member: l.Member, ID: l.ID}))
+	}
+	if rejected, ok := errors.AsType[*fsm.Error](err); ok && rejected.Code == fsm.CodeNotFound {
+		err = nil
+	}
+	return struct{}{}, err
+}

@@ -1,0 +1,130 @@
+package trusted
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/trust"
+	"github.com/bursar-dev/bursar/internal/jwt"
+	"github.com/bursar-dev/bursar/internal/modelname"
+)
+
+// clockSkew is how far an issuer's clock may be ahead. Expiry has no such allowance.
+const clockSkew = time.Minute
+
+// noMatch is all that a bearer learns of trusts that their token does not match.
+const noMatch = "no trust matches its issuer, audience and claims; an admin finds the cause under Refusals if the issuer is trusted"
+
+// candidates returns the trusts of a token's issuer and audiences, by account and id.
+func (v *Verifier) candidates(claims jwt.Claims, within string) (found []*trust.Trust, err error) {
+	var all, others []*trust.Trust
+	issuer, _ := claims["iss"].(string)
+	v.c.Machine.View(func(w *fsm.View) { all = trust.Of(w).OfIssuer(issuer) })
+	audiences := map[string]bool{}
+	for _, a := range claims.Texts("aud") {
+		audiences[a] = true
+	}
+	for _, x := range all {
+		switch {
+		case within != "" && x.Account != within:
+		case audiences[x.Audience]:
+			found = append(found, x)
+		default:
+			others = append(others, x)
+		}
+	}
+	if len(found) > 0 {
+		return found, nil
+	}
+	r := refuse(noMatch, others...)
+	r.detail = "it has the trust's issuer and another audience" // which is not named, because the token may be another tenant's
+	return nil, r
+}
+
+// match returns the first trust that verifies a token and whose claims it has.
+func (v *Verifier) match(ctx context.Context, token *jwt.Token, trusts []*trust.Trust) (*trust.Trust, error) {
+	signed, err := v.verifying(ctx, token, trusts)
+	if err != nil {
+		return nil, err
+	}
+	claims := token.Claims
+	if r := v.checkTimes(claims); r != nil {
+		r.trusts = signed
+		return nil, r
+	}
+	matched := slices.DeleteFunc(slices.Clone(signed), func(x *trust.Trust) bool { return mismatch(x, claims) != nil })
+	switch {
+	case len(matched) == 0:
+		x := signed[0]
+		c := mismatch(x, claims)
+		return nil, refuse(noMatch, x).about(claims, "its claim %s is %.200q, which does not match %q", c.Name, claims.Texts(c.Name), c.Value)
+	case len(accountsOf(matched)) > 1: // otherwise an account could take another's calls by trusting a second audience of its tokens
+		return nil, refuse("several accounts trust its audiences; have it issued for one audience", matched...)
+	}
+	return matched[0], nil
+}
+
+// verifying returns the trusts whose keys verify a token, or else the refusal.
+func (v *Verifier) verifying(ctx context.Context, token *jwt.Token, trusts []*trust.Trust) (signed []*trust.Trust, err error) {
+	results := map[[2]string]error{} // trusts that share their keys are asked once
+	for _, x := range trusts {
+		keys := [2]string{x.Account, string(x.JWKS)}
+		wrong, asked := results[keys]
+		if !asked {
+			wrong = v.verify(ctx, x, token)
+			results[keys] = wrong
+		}
+		if wrong == nil {
+			signed = append(signed, x)
+		} else if err == nil {
+			err = wrong
+		}
+	}
+	if len(signed) > 0 {
+		return signed, nil
+	}
+	r := refuse("its signature cannot be verified", trusts[0])
+	r.detail = err.Error()
+	if errors.Is(err, errNoKeys) { // the token may be right
+		v.list(r)
+		return nil, errNoKeys
+	}
+	return nil, r
+}
+
+func (v *Verifier) checkTimes(claims jwt.Claims) *refusal {
+	now := v.c.Now()
+	expires, ok := claims.Time("exp")
+	if !ok {
+		return refuse("it has no expiry (exp)").about(claims, "")
+	}
+	if !now.Before(expires) {
+		r := refuse("it has expired").about(claims, "it expired at %s", expires.Format(time.RFC3339))
+		r.code = client.CodeKeyExpired
+		return r
+	}
+	if from, ok := claims.Time("nbf"); ok && from.After(now.Add(clockSkew)) {
+		return refuse("it is not valid yet").about(claims, "it is not valid before %s", from.Format(time.RFC3339))
+	}
+	return nil
+}
+
+// mismatch returns the first condition of a trust that the claims do not meet, or nil.
+func mismatch(x *trust.Trust, claims jwt.Claims) *trust.Pair {
+	for i, c := range x.Claims {
+		if !slices.ContainsFunc(claims.Texts(c.Name), func(value string) bool { return modelname.MatchCase(c.Value, value) }) {
+			return &x.Claims[i]
+		}
+	}
+	return nil
+}
+
+// missing refuses a token that lacks a claim.
+func missing(x *trust.Trust, claims jwt.Claims, claim string) *refusal {
+	return refuse(fmt.Sprintf("it lacks the claim %s", claim), x).about(claims, "")
+}

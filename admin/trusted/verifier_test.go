@@ -1,0 +1,402 @@
+package trusted
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/client/outbound"
+	"github.com/bursar-dev/bursar/enforcer"
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/modules"
+	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/trust"
+	"github.com/bursar-dev/bursar/internal/jwt"
+	"github.com/bursar-dev/bursar/internal/testissuer"
+)
+
+type claims = testissuer.Claims
+
+// rig is a state with the accounts acme and globex, each with the project search and the key key_ci.
+type rig struct {
+	*Verifier
+	t      *testing.T
+	issuer *testissuer.Issuer
+	fs     vfs.FS
+	now    atomic.Int64
+	round  atomic.Uint64
+
+	mu      sync.Mutex
+	m       *fsm.Machine
+	index   uint64
+	refused map[string][]string // details by account
+}
+
+func newRig(t *testing.T) *rig {
+	r := &rig{t: t, issuer: testissuer.New(t), fs: vfs.NewMem(), refused: map[string][]string{}}
+	r.now.Store(1795341600000)
+	r.issuer.Now = r.clock
+	r.start()
+	t.Cleanup(r.stop)
+	r.must(fsm.Init{ClusterID: "c", Shares: fsm.DefaultShares, MaxStalenessMS: 10_000, Version: fsm.LatestVersion}, fsm.PutEntityTypes{Items: []fsm.EntityType{{ID: "project"}}})
+	for i, account := range []string{"acme", "globex"} {
+		r.must(fsm.PutAccount{ID: account, Name: account}, fsm.PutEntities{Account: account, Items: []fsm.Entity{{ID: "search", Type: "project"}}},
+			access.Body(access.MakeKey{Key: access.Key{ID: "key_ci", Account: account, Entity: "search", Name: "ci", Secrets: []access.Secret{{Digest: [32]byte{byte(i + 1)}}}}}))
+	}
+	return r
+}
+
+func (r *rig) clock() time.Time     { return time.UnixMilli(r.now.Load()) }
+func (r *rig) pass(d time.Duration) { r.now.Add(d.Milliseconds()) }
+func (r *rig) Applied(c *fsm.Changes) {
+	if c.Tokens {
+		r.round.Add(1)
+	}
+}
+
+func (r *rig) start() {
+	log := slog.New(slog.DiscardHandler)
+	var err error
+	if r.m, err = fsm.Open("state", fsm.Options{FS: r.fs, Logger: log, Modules: modules.All(), Observer: r}); err != nil {
+		r.t.Fatal(err)
+	}
+	r.Verifier = New(Config{
+		Machine: r.m, Propose: r.propose, Round: r.round.Load, Now: r.clock, Logger: log, Fetcher: jwt.Fetcher{HTTP: http.DefaultClient},
+		Refused: func(account string, x enforcer.Refusal) {
+			r.mu.Lock()
+			defer r.mu.Unlock()
+			r.refused[account] = append(r.refused[account], x.Detail)
+		},
+	})
+}
+
+// settle waits for the fetches that are under way.
+func (r *rig) settle() {
+	r.issuers.mu.Lock()
+	var running []chan struct{}
+	for _, i := range r.issuers.known {
+		running = append(running, i.running)
+	}
+	r.issuers.mu.Unlock()
+	for _, fetch := range running {
+		wait(context.Background(), fetch, time.Minute)
+	}
+}
+
+func (r *rig) stop() {
+	r.settle()
+	if err := r.m.Close(); err != nil {
+		r.t.Error(err)
+	}
+}
+
+func (r *rig) propose(_ context.Context, actor fsm.Actor, b fsm.Body) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.index++
+	data, err := fsm.Encode(&fsm.Command{ID: fmt.Sprint("c", r.index), At: r.now.Add(1), Leader: 1, Actor: actor, Body: b})
+	if err != nil {
+		return err
+	}
+	out, err := r.m.Apply([]fsm.Entry{{Index: r.index, Term: 1, Data: data}})
+	if err == nil && out[0].Err != nil {
+		return out[0].Err
+	}
+	return err
+}
+
+func (r *rig) apply(b fsm.Body) error {
+	return r.propose(context.Background(), fsm.Actor{Type: fsm.ActorToken, ID: "t"}, b)
+}
+
+func (r *rig) must(all ...fsm.Body) {
+	r.t.Helper()
+	for _, b := range all {
+		if err := r.apply(b); err != nil {
+			r.t.Fatal(err)
+		}
+	}
+}
+
+// put returns the command for acme's trust ci in the rig's issuer, as change leaves it.
+func (r *rig) put(change func(x *trust.Trust)) fsm.Body {
+	x := &trust.Trust{Account: "acme", ID: "ci", Issuer: r.issuer.URL, Audience: "bursar", Key: "key_ci"}
+	if change != nil {
+		change(x)
+	}
+	return trust.Body(trust.Command{Put: x})
+}
+
+func (r *rig) accepts(token string) *client.TokenIdentity {
+	r.t.Helper()
+	id, err := r.Identify(r.t.Context(), []byte(token), "")
+	if err != nil || id.Code != client.CodeOK {
+		r.t.Fatalf("the token is refused: %+v, %v; %v", id, err, r.refused)
+	}
+	return id
+}
+
+// refuses checks that a token is refused, and that acme's admins find the cause.
+func (r *rig) refuses(token, cause string) *client.TokenIdentity {
+	r.t.Helper()
+	clear(r.refused)
+	id, err := r.Identify(r.t.Context(), []byte(token), "")
+	if err != nil || !strings.HasPrefix(string(id.Code), "key_") || id.Key != "" || r.Known([]byte(token)) != nil {
+		r.t.Fatalf("%s: the token is not refused: %+v, %v", cause, id, err)
+	}
+	if listed := strings.Join(r.refused["acme"], "\n"); !strings.Contains(listed, cause) || strings.Contains(listed+id.Detail, token) {
+		r.t.Errorf("acme's refusals are %q, want %q and no token", listed, cause)
+	}
+	return id
+}
+
+func TestATokenActsAsItsKeyOnlyIfEverythingMatches(t *testing.T) {
+	r := newRig(t)
+	r.must(r.put(func(x *trust.Trust) {
+		x.Claims, x.Subjects = trust.Pairs(map[string]string{"sub": "repo:acme/*", "groups": "ci"}), trust.Pairs(map[string]string{"job": "run_id"})
+	}))
+	token := func(name string, value any) string {
+		all := claims{"aud": []string{"other", "bursar"}, "groups": []string{"eng", "ci"}, "run_id": 4711}
+		all[name] = value
+		return r.issuer.Token(all)
+	}
+	if id := r.accepts(token("nbf", r.clock().Add(clockSkew/2).Unix())); id.Account != "acme" || id.Key != "key_ci" || id.Subjects["job"] != "4711" {
+		t.Errorf("it acts as %+v", id)
+	}
+	written := r.index
+	for range 20 {
+		r.accepts(token("x", nil))
+	}
+	r.refuses(token("aud", "another-app"), "another audience")
+	r.refuses(token("aud", nil), "another audience")
+	r.refuses(token("iss", r.issuer.URL+"/"), "")
+	r.refuses(token("groups", []string{"eng"}), `its claim groups is ["eng"], which does not match "ci"`)
+	r.refuses(token("run_id", nil), "it lacks the claim run_id")
+	r.refuses(token("exp", nil), "no expiry")
+	r.refuses(token("exp", "9999999999"), "no expiry")
+	r.refuses(token("nbf", r.clock().Add(time.Hour).Unix()), "not valid before")
+	r.refuses("eyJhbGciOiJub25lIn0."+strings.Split(token("x", nil), ".")[1]+".", "not signed with RSA")
+	r.refuses(token("padding", strings.Repeat("x", client.MaxTokenBytes)), "")
+	if id := r.refuses(token("sub", "repo:acme-evil/app"), `"repo:acme/*"`); strings.Contains(id.Detail, "repo:") {
+		t.Errorf("the bearer learns of the trust: %s", id.Detail)
+	}
+	if id := r.refuses(token("exp", r.clock().Unix()), "it expired at"); id.Code != client.CodeKeyExpired {
+		t.Errorf("an expired token has the code %s", id.Code)
+	}
+	if r.index != written {
+		t.Errorf("new and refused tokens have written %d entries", r.index-written)
+	}
+}
+
+func TestAKnownTokenIsForgottenWhenItExpiresOrItsTrustGoes(t *testing.T) {
+	r := newRig(t)
+	r.must(r.put(nil))
+	r.accepts(r.issuer.Token(nil)) // publishes the keys
+	short, long := []byte(r.issuer.Token(claims{"exp": r.clock().Unix() + 10})), []byte(r.issuer.Token(nil))
+	r.accepts(string(short))
+	r.accepts(string(long))
+	if r.Known(short) == nil {
+		t.Error("a verified token is not known")
+	}
+	if r.pass(10 * time.Second); r.Known(short) != nil || r.Known(long) == nil {
+		t.Errorf("after 10 s: the expired token is %v, the other %v", r.Known(short), r.Known(long))
+	}
+	if r.must(trust.Body(trust.Command{Delete: &trust.Name{Account: "acme", ID: "ci"}})); r.Known(long) != nil {
+		t.Error("the token outlives its trust")
+	}
+	r.refuses(string(long), "")
+}
+
+func TestKeysRotateWithoutAGapAndOutlastTheirIssuer(t *testing.T) {
+	r := newRig(t)
+	r.must(r.put(nil))
+	old := r.issuer.Token(nil)
+	r.accepts(old)
+	r.issuer.Rotate()
+	r.accepts(r.issuer.Token(nil))
+	r.accepts(old)
+
+	r.issuer.Down.Store(true)
+	r.stop()
+	r.start()
+	r.accepts(r.issuer.Token(nil))
+	r.settle()
+	r.refuses(r.issuer.SignedBy(testissuer.NewKey(), nil), "status 503")
+
+	r.issuer.Down.Store(false)
+	r.issuer.Withdraw()
+	r.pass(refreshAfter)
+	r.accepts(r.issuer.Token(nil))
+	r.settle()
+	if r.Known([]byte(old)) != nil {
+		t.Error("a token of a withdrawn key is still known")
+	}
+	r.refuses(old, "key id")
+}
+
+func TestUnknownKeyIDsInALoopFetchLittle(t *testing.T) {
+	r := newRig(t)
+	r.must(r.put(nil))
+	r.accepts(r.issuer.Token(nil))
+	fetched, written := r.issuer.Fetches.Load(), r.index
+	for range 100 {
+		r.pass(100 * time.Millisecond)
+		r.refuses(r.issuer.SignedBy(testissuer.NewKey(), nil), "key id")
+	}
+	if n := r.issuer.Fetches.Load() - fetched; n > fetchBurst+2 || r.index != written {
+		t.Errorf("100 tokens in 10 s: %d fetches, %d entries", n, r.index-written)
+	}
+	r.issuer.Rotate()
+	r.pass(fetchInterval)
+	r.accepts(r.issuer.Token(nil))
+}
+
+func TestAnIssuerThatWasNeverReachedIsNoVerdictOnTheToken(t *testing.T) {
+	r := newRig(t)
+	r.issuer.Down.Store(true)
+	r.must(r.put(nil))
+	if _, err := r.Identify(t.Context(), []byte(r.issuer.Token(nil)), ""); !errors.Is(err, enforcer.ErrUnavailable) || len(r.refused["acme"]) != 1 {
+		t.Errorf("%v, with the refusals %v", err, r.refused)
+	}
+}
+
+func TestKeysAreFetchedThroughTheOutboundGuard(t *testing.T) {
+	r := newRig(t)
+	r.c.Fetcher = jwt.Fetcher{HTTPS: outbound.Client(nil), HTTP: outbound.PlainClient(nil)}
+	r.must(r.put(nil))
+	if r.refuses(r.issuer.Token(nil), "--outbound-allow"); r.issuer.Fetches.Load() != 0 {
+		t.Error("an issuer on loopback was reached")
+	}
+	r.must(r.put(func(x *trust.Trust) { x.JWKS = r.issuer.JWKS() }))
+	r.accepts(r.issuer.Token(nil))
+}
+
+func TestAnAccountGainsNothingByTrustingAnothersIssuer(t *testing.T) {
+	r := newRig(t)
+	r.must(r.put(nil))
+	if err, _ := errors.AsType[*fsm.Error](r.apply(r.put(func(x *trust.Trust) { x.Account = "globex" }))); err == nil || err.Code != fsm.CodeConflict || strings.Contains(err.Message, "acme") {
+		t.Errorf("the same issuer and audience: %v", err)
+	}
+	own := testissuer.New(t)
+	own.Now = r.clock
+	r.must(r.put(func(x *trust.Trust) { x.Account, x.Audience, x.JWKS = "globex", "account", own.JWKS() }))
+	r.refuses(own.Token(claims{"iss": r.issuer.URL}), "key id")
+	both := claims{"iss": r.issuer.URL, "aud": []string{"bursar", "account"}}
+	if acme, globex := r.accepts(r.issuer.Token(both)), r.accepts(own.Token(both)); acme.Account != "acme" || globex.Account != "globex" {
+		t.Errorf("acme's token acts in %s, globex's in %s", acme.Account, globex.Account)
+	}
+	if r.refuses(r.issuer.Token(claims{"exp": 1}), "expired"); len(r.refused["globex"]) > 0 {
+		t.Errorf("globex sees %v", r.refused["globex"])
+	}
+	if id, _ := r.Identify(t.Context(), []byte(r.issuer.Token(nil)), "globex"); id.Code == client.CodeOK {
+		t.Errorf("globex's own gateway gets %+v", id)
+	}
+	r.must(r.put(func(x *trust.Trust) { x.Account, x.Audience = "globex", "account" }))
+	r.refuses(r.issuer.Token(both), "several accounts")
+}
+
+func TestTrustsThatWouldLetAnybodyInAreRefused(t *testing.T) {
+	r := newRig(t)
+	const github = "https://token.actions.githubusercontent.com"
+	fromGitHub := func(sub string) func(x *trust.Trust) {
+		return func(x *trust.Trust) { x.Issuer, x.Claims = github, []trust.Pair{{Name: "sub", Value: sub}} }
+	}
+	for field, changes := range map[string][]func(x *trust.Trust){
+		"issuer":   {func(x *trust.Trust) { x.Issuer = "" }},
+		"audience": {func(x *trust.Trust) { x.Audience = "" }},
+		"claims":   {func(x *trust.Trust) { x.Issuer = github }, fromGitHub("*"), fromGitHub("repo:*"), fromGitHub("repo:*:ref:refs/heads/main")},
+		"key":      {func(x *trust.Trust) { x.Key = "" }, func(x *trust.Trust) { x.MemberClaim = "email" }, func(x *trust.Trust) { x.Key = "key_none" }},
+		"subjects": {func(x *trust.Trust) { x.Subjects = []trust.Pair{{Name: "Job", Value: "sub"}} }},
+	} {
+		for i, change := range changes {
+			if err, _ := errors.AsType[*fsm.Error](r.apply(r.put(change))); err == nil || len(err.Fields) != 1 || err.Fields[0].Field != field {
+				t.Errorf("%s %d: %v", field, i, err)
+			}
+		}
+	}
+}
+
+// invite invites name@acme.test, with a role at search unless that is empty.
+func (r *rig) invite(name, role string, accepts bool) {
+	r.t.Helper()
+	link := [32]byte{byte(r.index), name[0]}
+	c := people.Invite{
+		By: people.Cluster, Account: "acme", Member: "mem_" + name, Person: people.Person{ID: "per_" + name, Email: name + "@acme.test"},
+		Invitation: people.Invitation{Digest: link, ExpiresAt: fsm.Forever},
+	}
+	if role != "" {
+		c.Grants = []people.Grant{{Role: role, Entity: "search"}}
+	}
+	if r.must(people.Body(c)); accepts {
+		r.must(people.Body(people.AcceptInvitation{Invitation: link, SignIn: people.SignIn{Proof: people.Proof{Person: "per_" + name}}}))
+	}
+}
+
+func byEmail(x *trust.Trust) { x.Key, x.MemberClaim = "", "email" }
+
+func TestAMembersTokensShareOneKeyThatStopsWithThem(t *testing.T) {
+	r := newRig(t)
+	r.must(r.put(byEmail))
+	r.invite("eve", people.Ordinary, true)
+	r.invite("ida", people.Ordinary, false)
+	r.invite("nora", "", true)
+	eve := func() string { return r.issuer.Token(claims{"email": "eve@acme.test"}) }
+	first, written := r.accepts(eve()), r.index
+	if other := r.accepts(r.issuer.Token(claims{"email": "Eve@Acme.test", "sub": "another"})); other.Key != first.Key || other.Owner != "eve@acme.test" {
+		t.Errorf("one person acts as %+v and as %+v", first, other)
+	}
+	r.refuses(r.issuer.Token(claims{"email": "stranger@acme.test"}), "no member's email")
+	r.refuses(r.issuer.Token(claims{"email": "eve@acme.test", "email_verified": false}), "not verified")
+	r.refuses(r.issuer.Token(claims{"email": "ida@acme.test"}), "is invited")
+	r.refuses(r.issuer.Token(claims{"email": "nora@acme.test"}), "no role with key:own")
+	if r.index != written {
+		t.Errorf("later and refused tokens have written %d entries", r.index-written)
+	}
+
+	r.must(people.Body(people.SetStatus{By: people.Cluster, Account: "acme", Member: "mem_eve", Suspended: true}))
+	r.refuses(eve(), "is suspended")
+	r.must(people.Body(people.SetStatus{By: people.Cluster, Account: "acme", Member: "mem_eve"}))
+	before := eve()
+	if id := r.accepts(before); id.Key != first.Key {
+		t.Errorf("after resuming she has %s, not %s", id.Key, first.Key)
+	}
+	r.must(access.Body(access.RevokeKey{Account: "acme", ID: first.Key}))
+	r.refuses(before, "is revoked")
+	r.pass(time.Second)
+	if id := r.accepts(eve()); id.Key == first.Key {
+		t.Error("a later token acts as the revoked key")
+	}
+	r.refuses(before, "revoked")
+	r.must(people.Body(people.RemoveMember{By: people.Cluster, Account: "acme", Member: "mem_eve"}))
+	r.refuses(eve(), "was removed")
+}
+
+func TestAProvisionedMemberNeedNotHaveOpenedTheConsole(t *testing.T) {
+	r := newRig(t)
+	directory := [32]byte{9}
+	set := func(active bool) fsm.Body {
+		return people.Body(people.ListMember{Digest: directory, Member: "mem_pia", Set: people.ListedSet{Active: &active}})
+	}
+	r.must(r.put(func(x *trust.Trust) { byEmail(x); x.Entity = "search" }), people.Body(people.PutDirectory{By: people.Cluster, Account: "acme", Digest: directory}),
+		people.Body(people.ListMember{
+			Digest: directory, Member: "mem_pia", Person: "per_pia", Fresh: true, Set: people.ListedSet{UserName: new("pia@acme.test")},
+			Invitation: people.Invitation{Digest: [32]byte{8}, ExpiresAt: fsm.Forever},
+		}))
+	token := r.issuer.Token(claims{"email": "pia@acme.test"})
+	r.accepts(token)
+	r.must(set(false))
+	r.refuses(token, "is suspended")
+	r.must(set(true))
+	r.accepts(token)
+}

@@ -1,0 +1,94 @@
+package server
+
+import (
+	"bytes"
+	"context"
+
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/enforcer"
+)
+
+// A gateway asks here as which key a trusted token acts. Each of its checks then presents the token and that
+// key's id, and is refused if they no longer belong together; see client.Client.IdentifyToken.
+const pathToken = "/v1/gateway/token"
+
+// maxCredentialBytes bounds the key of a check, which may be a trusted token with the id of its key.
+const maxCredentialBytes = client.MaxTokenBytes + 64
+
+// Tokens verifies trusted tokens; see package admin/trusted.
+type Tokens interface {
+	Known(token []byte) *client.TokenIdentity
+	Identify(ctx context.Context, token []byte, within string) (*client.TokenIdentity, error)
+}
+
+// WithTokens has a server accept trusted tokens.
+func WithTokens(t Tokens) Option { return func(s *server) { s.tokens = t } }
+
+func (s *server) identifyToken(r *request) *problem {
+	if s.tokens == nil {
+		return newProblem(codeNotFound, "there is no such path")
+	}
+	var in struct {
+		Token string `json:"token"`
+	}
+	if p := r.readJSON(&in); p != nil {
+		return p
+	}
+	if err := s.e.Ready(); err != nil { // this node may not have heard of a trust, or of its end
+		return s.problem(err, "")
+	}
+	id, err := s.tokens.Identify(context.Background(), []byte(in.Token), r.account)
+	if err != nil {
+		return s.problem(err, "")
+	}
+	return r.sendJSON(id)
+}
+
+// admitToken sets the key of a call that presents a trusted token, or fills d with its refusal. It leaves
+// other calls to the enforcer.
+func (s *server) admitToken(c *enforcer.Call, d *enforcer.Decision) (refused bool, err error) {
+	if c.TokenKey = nil; s.tokens == nil || len(c.Key) == 0 || c.Key[0] != 'e' { // as a JSON object begins in base64, and no API key does
+		return false, nil
+	}
+	token, key, bound := bytes.Cut(c.Key, []byte("~"))
+	if !bound {
+		return false, nil
+	}
+	if err := s.e.Ready(); err != nil {
+		return false, err
+	}
+	id := s.tokens.Known(token)
+	if id == nil || !actsAs(c, key, id) {
+		if id, err = s.tokens.Identify(context.Background(), token, c.Within); err != nil {
+			return false, err
+		}
+	}
+	switch d.Index = s.e.Index(); {
+	case id.Code != client.CodeOK:
+		d.Code, d.Detail = enforcer.Code(id.Code), id.Detail
+	case !actsAs(c, key, id):
+		d.Code, d.Detail = enforcer.CodeKeyUnknown, "its trust has just changed; retry"
+	default:
+		if c.TokenKey = key; len(c.Account) == 0 {
+			c.Account = []byte(id.Account)
+		}
+		return false, nil
+	}
+	return true, nil
+}
+
+// actsAs reports whether a call has the account, the key and the subjects of its token.
+func actsAs(c *enforcer.Call, key []byte, id *client.TokenIdentity) bool {
+	if string(key) != id.Key || c.Within != "" && c.Within != id.Account || len(c.Account) > 0 && string(c.Account) != id.Account {
+		return false
+	}
+	if c.ReserveTTL == 0 && len(c.Model) == 0 && len(c.Usage) == 1 && c.Usage[0].Amount == 0 && c.Explain {
+		return true // it only asks whether the key is good
+	}
+	for name, value := range id.Subjects {
+		if string(c.Subjects.Get(name)) != value {
+			return false
+		}
+	}
+	return true
+}
