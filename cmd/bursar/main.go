@@ -26,6 +26,7 @@ type cli struct {
 	Config   configFile `help:"YAML file of flags: at the top level for every command, or under a command's name." placeholder:"FILE"`
 	LogLevel string     `help:"Minimum log level: debug, info, warn or error." enum:"debug,info,warn,error,default" default:"default" placeholder:"LEVEL"`
 	CAFile   string     `name:"ca-file" help:"PEM file of certificate authorities to trust besides the public ones: for the cluster, providers, webhooks, SSO and mail." placeholder:"FILE" type:"path"`
+	Context  string     `help:"The context to use in place of the current one; see bursar context." placeholder:"NAME"`
 
 	Init    initCmd    `cmd:"" help:"Write the settings, master key and certificates of a new cluster."`
 	Serve   serveCmd   `cmd:"" help:"Run a node of a cluster."`
@@ -39,7 +40,8 @@ type cli struct {
 	Restore restoreCmd `cmd:"" help:"Create a new cluster from a backup."`
 	Salvage salvageCmd `cmd:"" help:"Create a backup from the disks of a cluster that has lost its majority."`
 	Openapi openapiCmd `cmd:"" help:"Print the OpenAPI document of the control plane or the data plane."`
-	Version versionCmd `cmd:"" help:"Print the version."`
+	Version versionCmd `cmd:"" help:"Print the version; so does --version."`
+	Help    helpCmd    `cmd:"" help:"Show the help of a command."`
 
 	ctl.Commands
 }
@@ -58,13 +60,17 @@ func run(args []string) int {
 	if err != nil {
 		return report(err, exitFailed)
 	}
-	kctx, err := parser.Parse(args)
+	if len(args) == 1 && args[0] == "--version" {
+		args = []string{"version"}
+	}
+	kctx, err := parser.Parse(ctl.WithDefaultAccount(parser.Model.Node, args))
 	if err != nil {
 		return report(fmt.Errorf("%w\nTry: %s --help", err, usedCommand(err)), ctl.ExitUsage)
 	}
 	if err := trustRoots(c.CAFile); err != nil {
 		return report(err, ctl.ExitUsage)
 	}
+	ctl.ReportVariables(kctx)
 	if err := kctx.Run(&c, ctl.LogLevel(c.LogLevel)); err != nil {
 		return report(err, exitFailed)
 	}
@@ -72,7 +78,7 @@ func run(args []string) int {
 }
 
 func newParser(ctx context.Context, c *cli) (*kong.Kong, error) {
-	return kong.New(c, ctl.Vars(),
+	return kong.New(c, ctl.Vars(), ctl.Durations(),
 		kong.Name("bursar"),
 		kong.Description("Checks each AI call against budgets before it is made, and records what it cost."),
 		kong.UsageOnError(),
@@ -80,6 +86,23 @@ func newParser(ctx context.Context, c *cli) (*kong.Kong, error) {
 		kong.DefaultEnvars("BURSAR"),
 		kong.BindTo(ctx, (*context.Context)(nil)),
 	)
+}
+
+// helpCmd is `bursar help COMMAND`.
+type helpCmd struct {
+	Command []string `arg:"" optional:"" help:"The command, such as: key create."`
+}
+
+// Run prints what --help does.
+func (c *helpCmd) Run(k *kong.Context) error {
+	traced, err := kong.Trace(k.Kong, c.Command)
+	if err == nil {
+		err = traced.Error
+	}
+	if err != nil {
+		return ctl.UsageError{Err: fmt.Errorf("%w\nTry: bursar help", err)}
+	}
+	return traced.PrintUsage(false)
 }
 
 // report prints an error. It returns the error's own exit code, or code.

@@ -28,6 +28,7 @@ const (
 type applyCmd struct {
 	File     string `short:"f" required:"" help:"YAML or JSON with entity_types, capabilities, providers and accounts, or NDJSON (.ndjson, .jsonl) of any size; - reads standard input." placeholder:"FILE"`
 	Lines    bool   `help:"Read the file as NDJSON, whatever its name."`
+	DryRun   bool   `help:"Print what would be created or changed, and write nothing."`
 	FromLine int    `help:"Resume an NDJSON file at this line, as an interrupted run printed it." default:"1" placeholder:"N"`
 	AdminFlags
 }
@@ -58,6 +59,8 @@ and amounts are decimals:
         - {id: careful, models: {allow: [gpt-*]}, rates: [requests=60/minute], budgets: [usd=5.00/month], bind: [team-a]}
       keys:
         - {name: ci, entity: team-a, policies: [careful]}
+      trusts:
+        - {id: github, issuer: "https://token.actions.githubusercontent.com", audience: bursar, claims: {sub: "repo:acme/*"}, key: team-a/ci}
 
 The whole file is checked before anything is written: amounts, periods, ids, references and variables.
 A key is identified by its entity and its name. A new key's secret is printed once.
@@ -105,6 +108,7 @@ type accountSpec struct {
 	Defaults    []defaultSpec    `yaml:"defaults" json:"-"`
 	Policies    []policySpec     `yaml:"policies" json:"-"`
 	Keys        []keySpec        `yaml:"keys" json:"-"`
+	Trusts      []trustSpec      `yaml:"trusts" json:"-"`
 	Providers   []providerSpec   `yaml:"providers" json:"-"`
 	CostReports []costReportSpec `yaml:"cost_reports" json:"-"`
 
@@ -215,8 +219,7 @@ func (c *applyCmd) Run(ctx context.Context, k *kong.Context) error {
 		if err := file.check(ctx, s); err != nil {
 			return err
 		}
-		done := &applied{}
-		return done.report(s, file.apply(ctx, s, done))
+		return c.applyOrCompare(ctx, s, func(s *Conn, done *applied) error { return file.apply(ctx, s, done) })
 	})
 }
 
@@ -232,14 +235,14 @@ func (c *applyCmd) runLines(ctx context.Context, k *kong.Context) error {
 				return err
 			}
 		}
-		live := NewProgress(k.Stderr)
-		done := &applied{}
-		err := applyLines(ctx, s, in, c.FromLine, live, done)
-		live.Done()
-		if err != nil {
-			err = fmt.Errorf("--file %s: %w", c.File, err)
-		}
-		return done.report(s, err)
+		return c.applyOrCompare(ctx, s, func(s *Conn, done *applied) error {
+			live := NewProgress(k.Stderr)
+			defer live.Done()
+			if err := applyLines(ctx, s, in, c.FromLine, live, done); err != nil {
+				return fmt.Errorf("--file %s: %w", c.File, err)
+			}
+			return nil
+		})
 	})
 }
 
@@ -272,6 +275,7 @@ type applied struct {
 	Keys         int `json:"keys"`
 	Providers    int `json:"providers,omitempty"`
 	Defaults     int `json:"defaults,omitempty"`
+	Trusts       int `json:"trusts,omitempty"`
 	CostReports  int `json:"cost_reports,omitempty"`
 	Invoices     int `json:"invoice_settings,omitempty"`
 
@@ -298,6 +302,9 @@ func (a *applied) String() string {
 	}
 	if a.Defaults > 0 {
 		text = fmt.Sprintf("%s, defaults %d.", strings.TrimSuffix(text, "."), a.Defaults)
+	}
+	if a.Trusts > 0 {
+		text = fmt.Sprintf("%s, trusts %d.", strings.TrimSuffix(text, "."), a.Trusts)
 	}
 	if a.Invoices > 0 {
 		text = fmt.Sprintf("%s, invoice settings %d.", strings.TrimSuffix(text, "."), a.Invoices)

@@ -194,6 +194,10 @@ func (c *fileCheck) account(ctx context.Context, a *accountSpec, known *accountR
 			c.refers(where, "the policy", id, known.policies)
 		}
 	}
+	for i := range a.Trusts {
+		c.trust(ctx, in+": trust "+a.Trusts[i].ID, a, &a.Trusts[i])
+		c.refers(in+": trust "+a.Trusts[i].ID, "the entity", cmp.Or(a.Trusts[i].Entity, a.ID), known.entities)
+	}
 	c.providers(in+": ", a.Providers)
 	c.costReports(in+": ", a.CostReports)
 }

@@ -1,6 +1,7 @@
 package ctl
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -67,8 +68,8 @@ type completeCmd struct {
 	Words []string `arg:"" optional:""`
 }
 
-func (c *completeCmd) Run(k *kong.Context) error {
-	for _, candidate := range complete(k.Model.Node, c.Words) {
+func (c *completeCmd) Run(ctx context.Context, k *kong.Context) error {
+	for _, candidate := range complete(ctx, k, c.Words) {
 		fmt.Fprintf(k.Stdout, "%s\t%s\n", candidate.word, candidate.help)
 	}
 	return nil
@@ -77,16 +78,20 @@ func (c *completeCmd) Run(k *kong.Context) error {
 type candidate struct{ word, help string }
 
 // complete returns the possible completions of the last of words.
-func complete(root *kong.Node, words []string) []candidate {
+func complete(ctx context.Context, k *kong.Context, words []string) []candidate {
 	if len(words) == 0 {
 		words = []string{""}
 	}
 	before, current := words[:len(words)-1], words[len(words)-1]
-	node, args, open := walk(root, before)
+	if len(before) > 0 && before[0] == "help" {
+		before = before[1:]
+	}
+	line := scan(k.Model.Node, before)
+	node, args, open := line.node, len(line.arguments), line.open
 	var all []candidate
 	switch {
 	case open != nil:
-		all = values(open, "")
+		all = append(values(open, ""), idsOfFlag(ctx, k, before, open)...)
 	case strings.HasPrefix(current, "-"):
 		if name, _, ok := strings.Cut(current, "="); ok {
 			if f := findFlag(node, name); f != nil {
@@ -100,32 +105,9 @@ func complete(root *kong.Node, words []string) []candidate {
 		if args < len(node.Positional) {
 			all = append(all, enumOf(node.Positional[args], "")...)
 		}
+		all = append(all, idsOfArgument(ctx, k, before)...)
 	}
 	return slices.DeleteFunc(all, func(c candidate) bool { return !strings.HasPrefix(c.word, current) })
-}
-
-// walk follows words down from root. open is a flag that still needs its value, and args the number
-// of positional arguments that the node has.
-func walk(root *kong.Node, words []string) (node *kong.Node, args int, open *kong.Flag) {
-	node = root
-	for _, word := range words {
-		switch {
-		case open != nil:
-			open = nil
-		case strings.HasPrefix(word, "-"):
-			if f := findFlag(node, word); f != nil && !f.IsBool() && !strings.Contains(word, "=") {
-				open = f
-			}
-		default:
-			i := slices.IndexFunc(node.Children, func(n *kong.Node) bool { return n.Name == word || slices.Contains(n.Aliases, word) })
-			if i < 0 {
-				args++
-				continue
-			}
-			node, args = node.Children[i], 0
-		}
-	}
-	return node, args, open
 }
 
 // findFlag returns the flag of node or of a command above it that word names.

@@ -55,7 +55,9 @@ type Conn struct {
 	caps   map[string]client.Capability // see capability
 	node   string                       // the first endpoint; see absolute
 
-	warnings io.Writer
+	warnings  io.Writer
+	reconnect func(...client.AdminOption) (*client.Admin, error)
+	dryRun    bool // writes are not sent; see applyOrCompare
 }
 
 // With connects, calls do, and explains its error.
@@ -64,16 +66,19 @@ func (f *AdminFlags) With(k *kong.Context, do func(s *Conn) error) error {
 }
 
 func withAdmin(endpoints []string, t *TokenFlags, format string, k *kong.Context, do func(s *Conn) error) error {
-	token, err := t.Secret()
+	endpoints, token, login, err := lineOf(k).credentials(context.Background(), endpoints, t)
 	if err != nil {
-		return UsageError{err}
+		return err
 	}
-	a, err := client.NewAdmin(WithScheme(endpoints), token)
+	connect := func(options ...client.AdminOption) (*client.Admin, error) {
+		return client.NewAdmin(WithScheme(endpoints), token, options...)
+	}
+	a, err := connect()
 	if err != nil {
 		return UsageError{fmt.Errorf("--admin: %w", err)}
 	}
 	defer a.Close()
-	return explain(do(&Conn{Admin: a, Out: k.Stdout, Format: format, node: WithScheme(endpoints)[0], warnings: k.Stderr}))
+	return explain(login.explain(do(&Conn{Admin: a, Out: k.Stdout, Format: format, node: WithScheme(endpoints)[0], warnings: k.Stderr, reconnect: connect})))
 }
 
 // absolute completes the link of an invitation. A cluster without --public-url does not know its own
@@ -95,11 +100,11 @@ type dataFlags struct {
 
 // with connects to both planes, calls do, and explains its error.
 func (f *dataFlags) with(k *kong.Context, do func(s *Conn, c *client.Client) error) error {
+	token, err := f.Secret() // a service token, which no login has
+	if err != nil {
+		return UsageError{err}
+	}
 	return withAdmin(f.Admin, &f.TokenFlags, f.Output, k, func(s *Conn) error {
-		token, err := f.Secret()
-		if err != nil {
-			return err
-		}
 		c, err := client.New(client.Options{Endpoints: WithScheme(f.Endpoint), Token: token})
 		if err != nil {
 			return UsageError{fmt.Errorf("--endpoint: %w", err)}

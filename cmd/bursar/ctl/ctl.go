@@ -14,6 +14,7 @@ type Commands struct {
 	Raise      raiseCmd      `cmd:"" group:"Configure:" help:"Temporary raises of a limit."`
 	Request    requestCmd    `cmd:"" group:"Configure:" help:"Requests for more budget, and their approval."`
 	Key        keyCmd        `cmd:"" group:"Configure:" help:"API keys, with their expiry and budgets."`
+	Trust      trustCmd      `cmd:"" group:"Configure:" help:"Trusted issuers, whose tokens act as a key or a member."`
 	Member     memberCmd     `cmd:"" group:"Configure:" help:"Members: the people of an account."`
 	Role       roleCmd       `cmd:"" group:"Configure:" help:"Roles: what members may do, and where."`
 	SCIM       scimCmd       `cmd:"" name:"scim" group:"Configure:" help:"SCIM provisioning of members from a directory such as Okta or Entra ID."`
@@ -27,7 +28,7 @@ type Commands struct {
 	Apply      applyCmd      `cmd:"" group:"Configure:" help:"Apply a configuration file."`
 	Import     importCmd     `cmd:"" group:"Configure:" help:"Import keys, teams and budgets from another gateway."`
 	IDP        idpCmd        `cmd:"" name:"identity-provider" group:"Configure:" help:"Identity providers for SSO."`
-	Me         meCmd         `cmd:"" group:"Configure:" help:"Your password, 2FA, sessions and personal tokens."`
+	Me         meCmd         `cmd:"" group:"Configure:" help:"Your password, 2FA, sessions, logins and personal tokens."`
 	Token      tokenCmd      `cmd:"" group:"Configure:" help:"Access tokens."`
 
 	Balance   balanceCmd   `cmd:"" group:"Report and operate:" help:"Used and remaining amounts of budgets."`
@@ -45,6 +46,12 @@ type Commands struct {
 	Check       checkCmd       `cmd:"" group:"Call:" help:"Check whether a call is allowed."`
 	Ingest      ingestCmd      `cmd:"" group:"Call:" help:"Record usage events."`
 	Reservation reservationCmd `cmd:"" group:"Call:" help:"Reservations for calls in progress."`
+
+	Login      loginCmd      `cmd:"" group:"Sign in:" help:"Log in through the browser, for AI calls and these commands."`
+	Logout     logoutCmd     `cmd:"" group:"Sign in:" help:"End your login."`
+	Whoami     whoamiCmd     `cmd:"" group:"Sign in:" help:"Show as whom commands run, and where."`
+	PrintToken printTokenCmd `cmd:"" group:"Sign in:" help:"Print a short-lived token of your login, for an agent or an SDK."`
+	Contexts   contextCmd    `cmd:"" name:"context" group:"Sign in:" help:"Contexts: clusters, each with a login or a token and a default account."`
 
 	Completion completionCmd `cmd:"" help:"Print a shell completion script."`
 	Complete   completeCmd   `cmd:"" name:"__complete" hidden:"" passthrough:""`

@@ -1,7 +1,8 @@
 // Package ctl has the commands that talk to a running cluster, one file a resource. Each is a client
 // of the API and can do nothing that the API cannot.
 //
-//	ctl.go connect.go completion.go  the tree of commands, and how they reach a cluster
+//	ctl.go connect.go completion*.go the tree of commands, and how they reach a cluster
+//	commandline.go context.go        a command line before it is parsed; what a context adds to it
 //	output.go amount.go              tables, JSON, and amounts as people write them
 //	subject.go                       subjects as flags
 //	input.go whole_file.go           what is read from files, and files that are written whole or not at all
@@ -15,6 +16,7 @@
 //	assignment.go default.go raise.go request.go   budgets, default budgets, raises and requests for them
 //	key.go policy.go simulate.go                   API keys, policies, and what a proposed one would deny
 //	member.go role.go token.go me.go reset.go      people, their roles and tokens
+//	login.go trust.go                              logins and contexts; issuers whose tokens are accepted
 //	identity_provider.go scim.go                   SSO and directories
 //	provider*.go sink.go prices*.go                what gateways call, where they export logs, and prices
 //	alert.go channel.go                            alerts and who gets them

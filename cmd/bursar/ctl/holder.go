@@ -35,7 +35,9 @@ func keyID(flag string) string {
 // holderFlags reach a gateway with an API key.
 type holderFlags struct {
 	GatewayURL string `help:"Address of the gateway." env:"BURSAR_GATEWAY_URL" default:"http://127.0.0.1:7060" placeholder:"URL"`
-	KeyFile    string `help:"File that holds your API key. Default: the key in BURSAR_KEY." env:"BURSAR_KEY_FILE" placeholder:"FILE"`
+	KeyFile    string `help:"File that holds your API key. Default: the key in BURSAR_KEY, or else your login." env:"BURSAR_KEY_FILE" placeholder:"FILE"`
+
+	login *namedContext // that open has used; nil: a key
 }
 
 // gateway returns the gateway's address without /v1, which people paste along with it.
@@ -44,14 +46,20 @@ func (f *holderFlags) gateway() string {
 }
 
 // open returns a client of the gateway, and the key's secret.
-func (f *holderFlags) open() (h *client.Holder, secret string, err error) {
-	if secret = strings.TrimSpace(os.Getenv(envKey)); f.KeyFile != "" {
+func (f *holderFlags) open(ctx context.Context, k *kong.Context) (h *client.Holder, secret string, err error) {
+	line := lineOf(k)
+	switch secret = strings.TrimSpace(os.Getenv(envKey)); {
+	case !line.has("key-file") && (line.has("context") || secret == "" && f.KeyFile == ""):
+		if secret, err = f.useLogin(ctx, line); err != nil {
+			return nil, "", err
+		}
+	case f.KeyFile != "":
 		if secret, err = readSecret("--key-file", f.KeyFile); err != nil {
 			return nil, "", UsageError{err}
 		}
 	}
 	if _, ok := access.KeyDigest([]byte(secret)); !ok { // anything else may be another service's secret, and is not sent
-		return nil, "", UsageError{errors.New("no API key: set BURSAR_KEY to a whole key (bk_…), or give --key-file")}
+		return nil, "", UsageError{errors.New("no API key: set BURSAR_KEY to a whole key (bk_…), or give --key-file; or run bursar login URL")}
 	}
 	if h, err = client.NewHolder([]string{f.gateway()}, secret); err != nil {
 		return nil, "", UsageError{fmt.Errorf("--gateway-url: %w", err)}
@@ -59,12 +67,32 @@ func (f *holderFlags) open() (h *client.Holder, secret string, err error) {
 	return h, secret, nil
 }
 
+const defaultGateway = "http://127.0.0.1:7060"
+
+// useLogin returns the token of the context's login and takes its gateway. It returns "" if there is no login.
+func (f *holderFlags) useLogin(ctx context.Context, line *commandLine) (string, error) {
+	c, err := line.chosen()
+	if c == nil || c.Login == nil {
+		return "", err
+	}
+	known := (&holderFlags{GatewayURL: c.Gateway}).gateway()
+	given := line.has("gateway-url") || !line.has("context") && (f.GatewayURL != defaultGateway || os.Getenv("BURSAR_GATEWAY_URL") != "")
+	switch {
+	case c.Gateway == "":
+		return "", UsageError{fmt.Errorf("the cluster has named no gateway; run bursar context set %s --gateway-url URL", c.name)}
+	case given && f.gateway() != known:
+		return "", UsageError{fmt.Errorf("your login is for the gateway %s, not %s; unset BURSAR_GATEWAY_URL, or log in there", known, f.gateway())}
+	}
+	f.GatewayURL, f.login = c.Gateway, c
+	return c.gatewayToken(ctx)
+}
+
 // explain says which gateway did not respond.
 func (f *holderFlags) explain(err error) error {
 	if errors.Is(err, client.ErrUnavailable) {
 		return fmt.Errorf("the gateway at %s is unavailable (set --gateway-url or BURSAR_GATEWAY_URL): %w", f.gateway(), err)
 	}
-	return err
+	return f.login.explain(err)
 }
 
 // keyHolderFlags are holderFlags of a command that prints.
@@ -74,7 +102,7 @@ type keyHolderFlags struct {
 }
 
 func (f *keyHolderFlags) with(k *kong.Context, do func(s *Conn, h *client.Holder) error) error {
-	h, _, err := f.open()
+	h, _, err := f.open(context.Background(), k)
 	if err != nil {
 		return err
 	}

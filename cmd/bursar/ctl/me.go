@@ -23,7 +23,8 @@ import (
 type meCmd struct {
 	Token    myTokenCmd    `cmd:"" help:"Your personal tokens, for the CLI and programs."`
 	Session  mySessionCmd  `cmd:"" help:"Your browser sessions."`
-	Password myPasswordCmd `cmd:"" help:"Change your password. All your sessions and personal tokens end."`
+	Login    myLoginCmd    `cmd:"" help:"Your logins from terminals and agents."`
+	Password myPasswordCmd `cmd:"" help:"Change your password. All your sessions, logins and personal tokens end."`
 	Codes    myCodesCmd    `cmd:"" help:"Two-factor authentication (2FA) with an authenticator app."`
 }
 

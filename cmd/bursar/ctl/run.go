@@ -73,7 +73,7 @@ func (c *runCmd) Run(ctx context.Context, k *kong.Context) error {
 	if err != nil {
 		return err
 	}
-	h, parent, err := c.open()
+	h, parent, err := c.open(ctx, k)
 	if err != nil {
 		return err
 	}
@@ -100,6 +100,13 @@ func (c *runCmd) Run(ctx context.Context, k *kong.Context) error {
 		select {
 		case <-ended:
 		case <-time.After(key.ExpiresAt.Sub(*key.CreatedAt)):
+		}
+		h := h
+		if c.login != nil { // its token may have expired meanwhile
+			if fresh, _, err := c.open(ctx, k); err == nil {
+				defer fresh.Close()
+				h = fresh
+			}
 		}
 		report <- finish(ctx, h, key)
 	}()

@@ -17,6 +17,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cmd/bursar/e2e"
+	"github.com/bursar-dev/bursar/internal/testissuer"
 )
 
 // Each release records what its own binary writes, in testdata/released:
@@ -176,6 +177,9 @@ func (r *recorder) fill() {
 	}
 	if strings.Contains(r.help("policy", "set"), "--refuse-unpriced ") {
 		r.run("policy", "set", "north", "priced", "--refuse-unpriced")
+	}
+	if r.has("trust", "set") {
+		r.fillTrusts(north)
 	}
 	if r.has("backups", "run") {
 		r.run("token", "create", "nightly", "--role", "backup")
@@ -440,4 +444,30 @@ func (r *recorder) fillDefaults(north string) {
 	r.run("budget", "set", "north", "north", "requests", "500", "--every", "never", "--subject", "end_user:vip")
 	r.run("ingest", "north", "ann", "--id", "a-first-call", "--subject", "end_user=u-17", "--usage", "requests=1")
 	r.paths = append(r.paths, north+"defaults", north+"defaults/customers/subjects")
+}
+
+// fillTrusts leaves a trust, and a login with its sign-in key and the request of another.
+func (r *recorder) fillTrusts(north string) {
+	admin := "http://" + r.Nodes[r.via].Admin
+	r.run("trust", "set", "north", "chat", "--issuer", "https://sso.test", "--audience", "chat", "--claim", "groups=eng-*", "--member-claim", "email",
+		"--subject", "session=sid", "--jwks-file", r.input("jwks", string(testissuer.New(r.T).JWKS())))
+	r.paths = append(r.paths, north+"trusts")
+	var member client.Member
+	if err := json.Unmarshal([]byte(r.run("member", "invite", "north", "lou@north.test", "--role", "owner", "-o", "json")), &member); err != nil {
+		r.T.Fatal(err)
+	}
+	lou, _, err := client.Acceptance{Token: member.Invitation.Link[strings.LastIndex(member.Invitation.Link, "/")+1:], Password: recordedPerson.Password}.Accept(r.T.Context(), []string{admin})
+	if err != nil {
+		r.T.Fatal(err)
+	}
+	defer lou.Close()
+	var device map[string]any
+	r.post(admin+"/v1/oauth/device", map[string]string{"client_id": "waiting"})
+	if err = r.Call(http.MethodPost, admin+"/v1/oauth/device", map[string]string{"client_id": "cli", "scope": "control"}, &device); err == nil {
+		err = lou.ApproveLogin(r.T.Context(), device["user_code"].(string), client.LoginApproval{})
+	}
+	if err != nil {
+		r.T.Fatal(err)
+	}
+	r.post(admin+"/v1/oauth/token", map[string]any{"grant_type": "urn:ietf:params:oauth:grant-type:device_code", "device_code": device["device_code"]})
 }

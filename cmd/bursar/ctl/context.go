@@ -1,0 +1,193 @@
+package ctl
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/alecthomas/kong"
+
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/login"
+)
+
+// A context supplies what a command is not told. A token or an address that is given sets it aside, so scripts
+// behave the same on a machine where somebody has logged in, and a login's token goes to no other address.
+// Only the flag --context wins over the environment.
+
+const (
+	envContext   = "BURSAR_CONTEXT"
+	defaultAdmin = "http://127.0.0.1:7080"
+)
+
+// namedContext is the context that a command uses.
+type namedContext struct {
+	name string
+	*login.Context
+}
+
+func noContext(name string) error {
+	return UsageError{fmt.Errorf("there is no context %q; bursar context list shows them", name)}
+}
+
+// context returns the name of the context that a command line or the environment asks for, or "".
+func (l *commandLine) context() string { return cmp.Or(l.flags["context"], os.Getenv(envContext)) }
+
+// chosen returns that context or else the current one. It returns nil if there is none.
+func (l *commandLine) chosen() (*namedContext, error) {
+	all, err := login.DefaultStore().Read()
+	if err != nil {
+		return nil, UsageError{err}
+	}
+	name := cmp.Or(l.context(), all.Current)
+	switch {
+	case all.Contexts[name] != nil:
+		return &namedContext{name, all.Contexts[name]}, nil
+	case l.context() != "":
+		return nil, noContext(name)
+	}
+	return nil, nil
+}
+
+// applying returns the context that a command of the control plane uses, or nil. admin and token say what else
+// than its command line gives it; admin is empty if nothing does.
+func (l *commandLine) applying(admin string, token bool) (*namedContext, error) {
+	if l.has("context") {
+		admin, token = "", false
+	}
+	admin, token = cmp.Or(l.flags["admin"], admin), token || l.has("token") || l.has("token-file")
+	c, err := l.chosen()
+	switch {
+	case err != nil && token && l.context() == "":
+		return nil, nil // a script with its own token does not depend on the file
+	case c == nil || admin != "" && strings.TrimRight(WithScheme([]string{admin})[0], "/") != strings.TrimRight(c.Admin, "/"):
+		return nil, err
+	case token && !l.has("context") && (c.Login != nil || c.TokenFile != "" || c.LoggedOut):
+		return nil, nil
+	}
+	return c, nil
+}
+
+// contextFor is applying for a command whose flags have been parsed.
+func (l *commandLine) contextFor(endpoints []string, t *TokenFlags) (*namedContext, error) {
+	admin := strings.Join(endpoints, ",")
+	if admin == defaultAdmin {
+		admin = os.Getenv("BURSAR_ADMIN")
+	}
+	if l.has("admin") {
+		l.flags["admin"] = strings.Join(endpoints, ",") // it is repeatable
+	}
+	return l.applying(admin, t.Token != "" || t.TokenFile != "")
+}
+
+// credentials returns where a command reaches the control plane and with which token. c is the context whose
+// login that is, or nil.
+func (l *commandLine) credentials(ctx context.Context, endpoints []string, t *TokenFlags) (_ []string, token string, c *namedContext, err error) {
+	if c, err = l.contextFor(endpoints, t); err != nil {
+		return nil, "", nil, err
+	}
+	if c != nil {
+		endpoints = []string{c.Admin}
+	}
+	switch {
+	case c == nil || l.has("token") || l.has("token-file"):
+	case c.Login != nil || c.LoggedOut:
+		token, err = c.controlToken(ctx)
+		return endpoints, token, c, err
+	case c.TokenFile != "":
+		token, err = readSecret("the token file of context "+c.name, c.TokenFile)
+		return endpoints, token, nil, err
+	}
+	if token, err = t.Secret(); err != nil {
+		if t.Token == "" && t.TokenFile == "" {
+			err = fmt.Errorf("%w; or run bursar login URL", err)
+		}
+		return nil, "", nil, UsageError{err}
+	}
+	return endpoints, token, nil, nil
+}
+
+func (c *namedContext) tokens(ctx context.Context) (*login.Login, error) {
+	if c == nil || c.Login == nil {
+		return nil, errNoLogin
+	}
+	return login.DefaultStore().Tokens(ctx, c.name, c.Login)
+}
+
+// gatewayToken returns the login's token for AI calls.
+func (c *namedContext) gatewayToken(ctx context.Context) (string, error) {
+	l, err := c.tokens(ctx)
+	if err != nil {
+		return "", err
+	}
+	if l.Entity == "" {
+		return "", fmt.Errorf("when you logged in, none of your roles in %s let you make AI calls; ask for one with key:own, and log in again", c.Account)
+	}
+	return l.AccessToken, nil
+}
+
+// controlToken returns the login's token for the control plane.
+func (c *namedContext) controlToken(ctx context.Context) (string, error) {
+	l, err := c.tokens(ctx)
+	if err != nil {
+		return "", err
+	}
+	if l.ControlToken == "" {
+		return "", UsageError{errors.New("your login is for AI calls only; log in again without --gateway-only")}
+	}
+	return l.ControlToken, nil
+}
+
+// explain says what to do if the cluster has refused the token of a login. c may be nil.
+func (c *namedContext) explain(err error) error {
+	if c == nil || c.Login == nil || !errors.Is(err, client.ErrUnauthorized) {
+		return err
+	}
+	return fmt.Errorf("%w: it was ended, or your membership is suspended\nRun: bursar login %s", login.ErrEnded, c.Login.URL)
+}
+
+// WithDefaultAccount returns a command line with the context's account in its place, if it lacks one. A login
+// reaches one account, so with a login a first argument that is not that account is the next argument.
+func WithDefaultAccount(root *kong.Node, args []string) []string {
+	line := scan(root, args)
+	c := line.accountContext()
+	if c == nil || len(line.arguments) > 0 && args[line.arguments[0]] == c.Account {
+		return args
+	}
+	required, last := 0, line.node.Positional[len(line.node.Positional)-1]
+	for _, p := range line.node.Positional {
+		if p.Required {
+			required++
+		}
+	}
+	given := len(line.arguments)
+	if given == required-1 || given >= required && c.Login != nil && (given < len(line.node.Positional) || last.IsCumulative()) {
+		return slices.Insert(slices.Clone(args), line.afterCommand, c.Account)
+	}
+	return args
+}
+
+// accountContext returns the context that has the account of a command which is not parsed yet, or nil.
+func (l *commandLine) accountContext() *namedContext {
+	if !l.takesAccount() {
+		return nil
+	}
+	// A file of flags may have a token, which is known only after parsing.
+	token := os.Getenv("BURSAR_TOKEN")+os.Getenv("BURSAR_TOKEN_FILE")+os.Getenv("BURSAR_CONFIG") != "" || l.has("config")
+	if c, _ := l.applying(os.Getenv("BURSAR_ADMIN"), token); c != nil && c.Account != "" { // the command reports an error
+		return c
+	}
+	return nil
+}
+
+// takesAccount reports whether a command's first argument is an account that a context may supply. Changes of
+// an account itself always name it.
+func (l *commandLine) takesAccount() bool {
+	n := l.node
+	return len(n.Positional) > 0 && n.Positional[0].Name == "account" && n.Positional[0].Required && findFlag(n, "--admin") != nil &&
+		(n.Parent.Name != "account" || n.Name == "get")
+}

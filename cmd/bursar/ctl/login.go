@@ -1,0 +1,351 @@
+package ctl
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/alecthomas/kong"
+
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/login"
+)
+
+type loginCmd struct {
+	URL         string `arg:"" optional:"" help:"Address of a gateway or of the console. Default: that of the current context."`
+	Account     string `env:"-" help:"The account to offer on the approval page, and to sign in to by SSO." placeholder:"ID"`
+	GatewayOnly bool   `env:"-" help:"Make AI calls only; the login does not open the control plane."`
+	NoBrowser   bool   `help:"Print the link without opening it."`
+}
+
+// Help is shown below the flags' summary.
+func (*loginCmd) Help() string {
+	return `Signs you in through the browser, by your account's own rules. The login lasts 30 days, and becomes the current context.
+It is named ACCOUNT@HOST, or as --context says. Afterwards:
+
+  bursar run -- claude    starts an agent without any key
+  bursar print-token      prints a token for a program's own settings
+  bursar key list         commands need neither a token nor the account
+`
+}
+
+func (c *loginCmd) Run(ctx context.Context, k *kong.Context) error {
+	store, name := login.DefaultStore(), lineOf(k).context()
+	all, err := store.Read()
+	if err != nil {
+		return err
+	}
+	if old := all.Contexts[cmp.Or(name, all.Current)]; c.URL == "" && old != nil {
+		c.URL, c.Account, name = cmp.Or(old.Gateway, old.Admin), cmp.Or(c.Account, old.Account), cmp.Or(name, all.Current)
+	}
+	base, err := login.ParseURL(c.URL)
+	if err != nil {
+		return UsageError{err}
+	}
+	if base.Scheme == "http" && !login.IsLoopback(base) {
+		fmt.Fprintln(k.Stderr, "bursar: warning: this address is not https, so anybody on the network can read your tokens")
+	}
+	flow, err := login.Begin(ctx, base, !c.GatewayOnly)
+	if err != nil {
+		return err
+	}
+	page := flow.Page
+	if c.Account != "" {
+		page += "&account=" + url.QueryEscape(c.Account)
+	}
+	verb := "Open this page"
+	if !c.NoBrowser && login.OpenBrowser(page) {
+		verb = "Your browser opens this page"
+	}
+	fmt.Fprintf(k.Stderr, "%s. Approve the login if it shows the code %s:\n\n  %s\n\n", verb, visible(flow.UserCode), visible(page))
+	made, err := flow.Wait(ctx)
+	if err != nil {
+		return err
+	}
+	name = cmp.Or(name, made.Account+"@"+base.Host)
+	var replaced *login.Context
+	if err := store.Update(ctx, func(all *login.Contexts) error {
+		replaced, all.Contexts[name], all.Current = all.Contexts[name], made, name
+		return nil
+	}); err != nil {
+		return errors.Join(err, made.Login.Revoke(ctx))
+	}
+	if replaced != nil && replaced.Login != nil {
+		_ = replaced.Login.Revoke(ctx) // otherwise it expires
+	}
+	fmt.Fprintf(k.Stdout, "Logged in to %s as %s (context %s). %s\n", visible(made.Account), visible(made.Login.Email), visible(name), chargedText(made.Login))
+	return nil
+}
+
+func chargedText(l *login.Login) string {
+	if l.Entity == "" {
+		return "None of your roles lets you make AI calls."
+	}
+	return "AI calls are charged to " + visible(l.Entity) + "."
+}
+
+var errNoLogin = UsageError{errors.New("you are not logged in: run bursar login URL")}
+
+type logoutCmd struct {
+	Force bool `env:"-" help:"Forget the login even if the cluster cannot be told. It then stays valid until it expires."`
+}
+
+func (c *logoutCmd) Run(ctx context.Context, k *kong.Context) error {
+	at, err := lineOf(k).chosen()
+	if err != nil {
+		return err
+	}
+	if at == nil || at.Login == nil {
+		return errNoLogin
+	}
+	if err := at.Login.Revoke(ctx); err != nil && !c.Force {
+		return fmt.Errorf("the login could not be ended; retry, or give --force: %w", err)
+	}
+	if err := login.DefaultStore().Update(ctx, func(all *login.Contexts) error {
+		if c := all.Contexts[at.name]; c != nil {
+			c.Login, c.LoggedOut = nil, true
+		}
+		return nil
+	}); err != nil {
+		return err
+	}
+	_, err = fmt.Fprintf(k.Stdout, "Logged out of %s.\n", visible(at.name))
+	return err
+}
+
+type printTokenCmd struct {
+	Control bool `env:"-" help:"Print the token for the control plane instead. Give that one to no agent."`
+}
+
+// Help is shown below the flags' summary.
+func (*printTokenCmd) Help() string {
+	return `The token makes AI calls for up to an hour, and is refreshed when 15 minutes are left. The command never opens a browser.
+
+  Claude Code   "apiKeyHelper": "bursar print-token"
+  Codex         auth = { command = "bursar", args = ["print-token"] }
+`
+}
+
+func (c *printTokenCmd) Run(ctx context.Context, k *kong.Context) error {
+	at, err := lineOf(k).chosen()
+	if err != nil {
+		return err
+	}
+	token := at.gatewayToken
+	if c.Control {
+		token = at.controlToken
+	}
+	secret, err := token(ctx)
+	if err == nil {
+		_, err = fmt.Fprintln(k.Stdout, secret)
+	}
+	return err
+}
+
+type whoamiCmd struct{ AdminFlags }
+
+func (c *whoamiCmd) Run(ctx context.Context, k *kong.Context) error {
+	at, err := lineOf(k).contextFor(c.Admin, &c.TokenFlags)
+	if err != nil {
+		return err
+	}
+	var rows [][2]string
+	if at != nil {
+		rows = append(rows, [2]string{"Context", at.name}, [2]string{"Gateway", at.Gateway})
+	}
+	if at != nil && at.Login != nil {
+		rows = append(rows, [2]string{"Charged to", at.Login.Entity})
+		if at.Login.ControlToken == "" && c.Output != OutputJSON {
+			return whoamiAtGateway(ctx, k, at, rows)
+		}
+	}
+	return c.With(k, func(s *Conn) error {
+		me, err := s.Me(ctx)
+		switch {
+		case err != nil:
+			return err
+		case s.Format == OutputJSON:
+			return WriteJSON(s.Out, me)
+		}
+		return writeFacts(k, slices.Concat(callerFacts(me), [][2]string{{"Control plane", s.node}}, rows))
+	})
+}
+
+// whoamiAtGateway describes a login that does not open the control plane, once the gateway has accepted it.
+func whoamiAtGateway(ctx context.Context, k *kong.Context, at *namedContext, rows [][2]string) error {
+	token, err := at.gatewayToken(ctx)
+	if err != nil {
+		return err
+	}
+	h, err := client.NewHolder([]string{at.Gateway}, token)
+	if err != nil {
+		return err
+	}
+	defer h.Close()
+	if _, err := h.Balance(ctx); err != nil {
+		return at.explain(err)
+	}
+	return writeFacts(k, append([][2]string{{"User", at.Login.Email}, {"Account", at.Account}}, rows...))
+}
+
+func callerFacts(me client.Me) (rows [][2]string) {
+	if p := me.Person; p != nil {
+		rows = append(rows, [2]string{"User", p.Email})
+	}
+	if t := me.Token; t != nil {
+		rows = append(rows, [2]string{"Token", fmt.Sprintf("%s (%s), role %s", t.Name, t.ID, t.Role)})
+		if len(me.Accounts) == 0 {
+			rows = append(rows, [2]string{"Account", "all"})
+		}
+	}
+	for _, a := range me.Accounts {
+		roles := mapped(a.Roles, func(r client.HeldRole) string { return r.Role + " of " + r.Entity })
+		rows = append(rows, [2]string{"Account", a.Account}, [2]string{"Roles", strings.Join(roles, ", ")})
+	}
+	return rows
+}
+
+func writeFacts(k *kong.Context, rows [][2]string) (err error) {
+	for _, row := range rows {
+		_, err = fmt.Fprintf(k.Stdout, "%-15s%s\n", row[0]+":", visible(row[1]))
+	}
+	return err
+}
+
+type myLoginCmd struct {
+	List myLoginListCmd `cmd:"" help:"List the programs that are logged in as you."`
+	End  myLoginEndCmd  `cmd:"" help:"End a login, with the keys that it has made."`
+}
+
+var loginColumns = []column[client.Login]{
+	{title: "LOGIN", cell: func(l client.Login) string { return l.ID }},
+	{title: "CLIENT", cell: func(l client.Login) string { return l.Client }},
+	{title: "FROM", cell: func(l client.Login) string { return l.IP }},
+	{title: "CHARGED TO", cell: func(l client.Login) string { return l.Entity }},
+	{title: "CONTROL PLANE", cell: func(l client.Login) string { return yes(l.Control) }},
+	{title: "REFRESHED", cell: func(l client.Login) string { return at(&l.RefreshedAt) }},
+	{title: "EXPIRES", cell: func(l client.Login) string { return at(&l.ExpiresAt) }},
+	{title: "THIS ONE", cell: func(l client.Login) string { return yes(l.Current) }},
+}
+
+type myLoginListCmd struct{ AdminFlags }
+
+func (c *myLoginListCmd) Run(ctx context.Context, k *kong.Context) error {
+	return c.With(k, func(s *Conn) error { return table(s, loginColumns).all(s.Logins(ctx)) })
+}
+
+type myLoginEndCmd struct {
+	ID string `arg:"" name:"login" help:"ID of the login (login_…)."`
+	AdminFlags
+}
+
+func (c *myLoginEndCmd) Run(ctx context.Context, k *kong.Context) error {
+	return c.With(k, func(s *Conn) error { return s.DeleteLogin(ctx, c.ID) })
+}
+
+type contextCmd struct {
+	List   contextListCmd   `cmd:"" help:"List contexts."`
+	Use    contextUseCmd    `cmd:"" help:"Make a context the current one."`
+	Set    contextSetCmd    `cmd:"" help:"Create or change a context that uses an access token. bursar login makes the others."`
+	Delete contextDeleteCmd `cmd:"" help:"Delete a context, and end its login."`
+}
+
+// contextRow is a context without its tokens.
+type contextRow struct {
+	Name      string `json:"name"`
+	Current   bool   `json:"current"`
+	Admin     string `json:"admin"`
+	Gateway   string `json:"gateway,omitempty"`
+	Account   string `json:"account,omitempty"`
+	User      string `json:"user,omitempty"`
+	TokenFile string `json:"token_file,omitempty"`
+}
+
+var contextColumns = []column[contextRow]{
+	{title: "CONTEXT", cell: func(c contextRow) string { return c.Name }},
+	{title: "CURRENT", cell: func(c contextRow) string { return yes(c.Current) }},
+	{title: "ACCOUNT", cell: func(c contextRow) string { return c.Account }},
+	{title: "CONTROL PLANE", cell: func(c contextRow) string { return c.Admin }},
+	{title: "CREDENTIAL", cell: func(c contextRow) string { return cmp.Or(c.User, c.TokenFile) }},
+}
+
+type contextListCmd struct {
+	Output string `short:"o" help:"table or json." env:"BURSAR_OUTPUT" enum:"table,json" default:"table"`
+}
+
+func (c *contextListCmd) Run(k *kong.Context) error {
+	all, err := login.DefaultStore().Read()
+	if err != nil {
+		return err
+	}
+	return table(&Conn{Out: k.Stdout, Format: c.Output}, contextColumns).list(mapped(slices.Sorted(maps.Keys(all.Contexts)), func(name string) contextRow {
+		x := all.Contexts[name]
+		return contextRow{name, name == all.Current, x.Admin, x.Gateway, x.Account, cmp.Or(x.Login, &login.Login{}).Email, x.TokenFile}
+	}), nil)
+}
+
+type contextUseCmd struct {
+	Name string `arg:"" name:"context" help:"Name of the context."`
+}
+
+func (c *contextUseCmd) Run(ctx context.Context) error {
+	return login.DefaultStore().Update(ctx, func(all *login.Contexts) error {
+		if all.Current = c.Name; all.Contexts[c.Name] == nil {
+			return noContext(c.Name)
+		}
+		return nil
+	})
+}
+
+type contextSetCmd struct {
+	Name       string  `arg:"" name:"context" help:"Name of the context. The first one becomes the current one."`
+	Admin      string  `env:"-" help:"Control plane URL; required for a new context." placeholder:"URL"`
+	GatewayURL string  `env:"-" help:"Address of the gateway." placeholder:"URL"`
+	Account    *string `env:"-" help:"The account of commands that name none." placeholder:"ID"`
+	TokenFile  string  `env:"-" type:"path" help:"File that holds the access token. Default: BURSAR_TOKEN, when a command runs." placeholder:"FILE"`
+}
+
+func (c *contextSetCmd) Run(ctx context.Context) error {
+	return login.DefaultStore().Update(ctx, func(all *login.Contexts) error {
+		x := cmp.Or(all.Contexts[c.Name], &login.Context{})
+		switch {
+		case x.Login != nil && (c.Admin != "" || c.TokenFile != "" || c.Account != nil):
+			return UsageError{fmt.Errorf("context %s has a login, which is for its own cluster and account; choose another name", c.Name)}
+		case c.Name == "" || x.Admin == "" && c.Admin == "":
+			return UsageError{errors.New("a new context needs a name and --admin")}
+		case c.Admin != "":
+			x.Admin = WithScheme([]string{c.Admin})[0]
+		}
+		x.Gateway, x.TokenFile, x.Account = cmp.Or(c.GatewayURL, x.Gateway), cmp.Or(c.TokenFile, x.TokenFile), *cmp.Or(c.Account, &x.Account)
+		x.LoggedOut = x.LoggedOut && c.TokenFile == ""
+		all.Contexts[c.Name], all.Current = x, cmp.Or(all.Current, c.Name)
+		return nil
+	})
+}
+
+type contextDeleteCmd struct {
+	Name string `arg:"" name:"context" help:"Name of the context."`
+}
+
+func (c *contextDeleteCmd) Run(ctx context.Context) error {
+	return login.DefaultStore().Update(ctx, func(all *login.Contexts) error {
+		x := all.Contexts[c.Name]
+		if x == nil {
+			return noContext(c.Name)
+		}
+		if x.Login != nil {
+			if err := x.Login.Revoke(ctx); err != nil {
+				return fmt.Errorf("its login could not be ended; retry, or run bursar logout --force --context %s first: %w", c.Name, err)
+			}
+		}
+		if delete(all.Contexts, c.Name); all.Current == c.Name {
+			all.Current = ""
+		}
+		return nil
+	})
+}

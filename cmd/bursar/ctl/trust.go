@@ -1,0 +1,200 @@
+package ctl
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/alecthomas/kong"
+
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/trust"
+	"github.com/bursar-dev/bursar/internal/input"
+	"github.com/bursar-dev/bursar/internal/jwt"
+)
+
+type trustCmd struct {
+	Set    trustSetCmd    `cmd:"" help:"Accept an issuer's JWTs in place of an API key."`
+	List   trustListCmd   `cmd:"" help:"List an account's trusts."`
+	Get    trustGetCmd    `cmd:"" help:"Show a trust."`
+	Delete trustDeleteCmd `cmd:"" help:"Delete a trust. Its tokens are refused at once."`
+}
+
+var trustColumns = []column[client.Trust]{
+	{title: "TRUST", cell: func(t client.Trust) string { return t.ID }},
+	{title: "ISSUER", cell: func(t client.Trust) string { return t.Issuer }},
+	{title: "AUDIENCE", cell: func(t client.Trust) string { return t.Audience }},
+	{title: "CLAIMS", cell: func(t client.Trust) string { return pairsText(t.Claims) }},
+	{title: "ACTS AS", cell: func(t client.Trust) string {
+		if t.Key != "" {
+			return t.Key
+		}
+		return "the member in " + t.MemberClaim
+	}},
+	{title: "SUBJECTS", cell: func(t client.Trust) string { return pairsText(t.Subjects) }},
+	{title: "SIGNING KEYS", number: true, cell: func(t client.Trust) string { return fmt.Sprint(len(t.SigningKeys)) }},
+}
+
+func pairsText(m map[string]string) string {
+	return strings.Join(mapped(slices.Sorted(maps.Keys(m)), func(name string) string { return name + "=" + m[name] }), ",")
+}
+
+// trustRef names a trust in a command.
+type trustRef struct {
+	Account string `arg:"" help:"ID of the account."`
+	ID      string `arg:"" name:"trust" help:"ID of the trust, of your choice."`
+}
+
+type trustSetCmd struct {
+	trustRef
+	Issuer      string            `required:"" env:"-" help:"The claim iss, exactly." placeholder:"URL"`
+	Audience    string            `required:"" env:"-" help:"A value of the claim aud." placeholder:"TEXT"`
+	Claim       map[string]string `env:"-" mapsep:"none" help:"A claim that must match, such as sub=repo:acme/*; repeatable." placeholder:"NAME=PATTERN"`
+	Key         string            `env:"-" xor:"target" required:"" help:"ID of the key that a token acts as." placeholder:"key_…"`
+	MemberClaim string            `env:"-" xor:"target" required:"" help:"The claim with the email of the member that a token acts as." placeholder:"NAME"`
+	Entity      string            `env:"-" help:"With --member-claim: where all members spend. Default: where each holds their role." placeholder:"ID"`
+	Subject     map[string]string `env:"-" mapsep:"none" help:"A subject that a claim sets, such as job=run_id; repeatable." placeholder:"NAME=CLAIM"`
+	JWKSFile    string            `name:"jwks-file" env:"-" help:"File with the issuer's public keys, if the nodes cannot fetch them; - reads standard input." placeholder:"FILE"`
+	AdminFlags
+}
+
+func (c *trustSetCmd) Run(ctx context.Context, k *kong.Context) (err error) {
+	t := client.Trust{ID: c.ID, Issuer: c.Issuer, Audience: c.Audience, Claims: c.Claim, Key: c.Key, MemberClaim: c.MemberClaim, Entity: c.Entity, Subjects: c.Subject}
+	if c.JWKSFile != "" {
+		if t.JWKS, err = readKeySet(c.JWKSFile); err != nil {
+			return UsageError{fmt.Errorf("--jwks-file %s: %w", c.JWKSFile, err)}
+		}
+	}
+	return c.With(k, func(s *Conn) error { return table(s, trustColumns).one(putTrust(ctx, s, c.Account, t)) })
+}
+
+const maxKeySetFile = 1 << 20 // bytes
+
+func readKeySet(path string) (*client.KeySet, error) {
+	in, err := openBytes(path)
+	if err != nil {
+		return nil, err
+	}
+	defer in.Close()
+	text, err := input.ReadAll(in, maxKeySetFile)
+	if err != nil {
+		return nil, err
+	}
+	return parseKeySet(text)
+}
+
+// parseKeySet returns the public keys of a key set. A private key does not leave this machine.
+func parseKeySet(text []byte) (set *client.KeySet, err error) {
+	keys, err := jwt.ParseKeys(text)
+	if err != nil {
+		return nil, fmt.Errorf("it %w", err)
+	}
+	return set, json.Unmarshal(keys.JSON(), &set)
+}
+
+func putTrust(ctx context.Context, s *Conn, account string, t client.Trust) (client.Trust, error) {
+	t, err := s.PutTrust(ctx, account, t)
+	if err == nil && t.CreatedAt != nil && len(t.SigningKeys) == 0 {
+		fmt.Fprintf(s.warnings, "bursar: warning: trust %s: the nodes could not fetch the issuer's keys. They retry with each token; bursar refusals then shows why they fail.\n", visible(t.ID))
+	}
+	return t, err
+}
+
+type trustListCmd struct {
+	Account string `arg:"" help:"ID of the account."`
+	AdminFlags
+}
+
+func (c *trustListCmd) Run(ctx context.Context, k *kong.Context) error {
+	return c.With(k, func(s *Conn) error { return table(s, trustColumns).all(s.Trusts(ctx, c.Account)) })
+}
+
+type trustGetCmd struct {
+	trustRef
+	AdminFlags
+}
+
+func (c *trustGetCmd) Run(ctx context.Context, k *kong.Context) error {
+	return c.With(k, func(s *Conn) error { return table(s, trustColumns).one(s.Trust(ctx, c.Account, c.ID)) })
+}
+
+type trustDeleteCmd struct {
+	trustRef
+	AdminFlags
+}
+
+func (c *trustDeleteCmd) Run(ctx context.Context, k *kong.Context) error {
+	return c.With(k, func(s *Conn) error { return s.DeleteTrust(ctx, c.Account, c.ID) })
+}
+
+// trustSpec is a trust in a file. Its key is an id, or ENTITY/NAME, since a file cannot know the id of a new key.
+type trustSpec struct {
+	ID          string            `yaml:"id"`
+	Issuer      string            `yaml:"issuer"`
+	Audience    string            `yaml:"audience"`
+	Claims      map[string]string `yaml:"claims"`
+	Key         string            `yaml:"key"`
+	MemberClaim string            `yaml:"member_claim"`
+	Entity      string            `yaml:"entity"`
+	Subjects    map[string]string `yaml:"subjects"`
+	JWKS        map[string]any    `yaml:"jwks"`
+}
+
+func (t *trustSpec) wire() (x client.Trust, err error) {
+	x = client.Trust{ID: t.ID, Issuer: t.Issuer, Audience: t.Audience, Claims: t.Claims, Key: t.Key, MemberClaim: t.MemberClaim, Entity: t.Entity, Subjects: t.Subjects}
+	if t.JWKS != nil {
+		text, _ := json.Marshal(t.JWKS) // what it cannot write is no key set
+		if x.JWKS, err = parseKeySet(text); err != nil {
+			return x, UsageError{fmt.Errorf("jwks: %w", err)}
+		}
+	}
+	return x, nil
+}
+
+// trust checks a trust of an account in a file.
+func (c *fileCheck) trust(ctx context.Context, where string, a *accountSpec, t *trustSpec) {
+	x := trust.Trust{ID: t.ID, Issuer: t.Issuer, Audience: t.Audience, Claims: trust.Pairs(t.Claims), Key: t.Key, MemberClaim: t.MemberClaim, Entity: t.Entity, Subjects: trust.Pairs(t.Subjects)}
+	c.fields(where, func(f *fsm.Faults) { x.CheckForm(f) })
+	_, err := t.wire()
+	c.add(where, err)
+	if !slices.ContainsFunc(a.Keys, func(k keySpec) bool { return k.Entity+"/"+k.Name == t.Key }) {
+		_, err = keyNamed(ctx, c.Conn, a.ID, t.Key)
+		c.addUsage(where, err)
+	}
+}
+
+// keyNamed returns the id of the key ENTITY/NAME. An id, or nothing, is returned as it is.
+func keyNamed(ctx context.Context, s *Conn, account, name string) (string, error) {
+	if name == "" || strings.HasPrefix(name, access.IDPrefix) {
+		return name, nil
+	}
+	for k, err := range s.Keys(ctx, account, "") {
+		if err != nil && !errors.Is(err, client.ErrNotFound) {
+			return "", err
+		}
+		if err == nil && k.Entity+"/"+k.Name == name && k.Status != string(access.Revoked) && k.Parent == "" {
+			return k.ID, nil
+		}
+	}
+	return "", UsageError{errors.New("its key is neither in the file nor in the cluster; give ENTITY/NAME or an id (key_…)")}
+}
+
+func (t *trustSpec) apply(ctx context.Context, s *Conn, account string) error {
+	x, err := t.wire()
+	if err == nil {
+		x.Key, err = keyNamed(ctx, s, account, t.Key)
+	}
+	if _, missing := errors.AsType[UsageError](err); missing && s.dryRun { // the file would have created it
+		x.Key, err = t.Key, nil
+	}
+	if err == nil {
+		_, err = putTrust(ctx, s, account, x)
+	}
+	return err
+}
