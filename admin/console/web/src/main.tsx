@@ -7,6 +7,7 @@ import { createRoot } from "react-dom/client";
 import { session, type Problem } from "./api/client";
 import { Owner } from "./pages/setup/Owner";
 import { Accept } from "./parts/Accept";
+import { ApproveLogin, loginQuery } from "./parts/ApproveLogin";
 import { ResetPassword } from "./parts/ForgotPassword";
 import { SignIn } from "./parts/SignIn";
 import { router } from "./router";
@@ -24,6 +25,8 @@ function secretOfLink(pattern: RegExp): string | undefined {
   if (found) history.replaceState(null, "", location.pathname + location.search + location.hash.replace(found[0], "").replace(/[?&#]$/, ""));
   return found?.[1];
 }
+
+const login = loginQuery();
 
 const silent = { code: "unreachable", title: "No response", detail: "The node is not responding. Is it running?" } as Problem;
 
@@ -45,11 +48,12 @@ function Console({ token, invitation: invited, setup, reset }: { token?: string;
   if (resetting) return <ResetPassword token={resetting} back={() => { setResetting(undefined); setState("out"); }} />;
   if (invitation) return <Accept invitation={invitation} then={enter} />;
   if (link && state === "out") return <main className="sign-in"><Owner link={link} leave={() => setLink(undefined)} /></main>;
+  if (login && state === "in") return <ApproveLogin query={login} />;
   return state === "in" ? <RouterProvider router={router} /> : <SignIn problem={problem} then={enter} />;
 }
 
 // A link that is pasted into a tab with the console changes only what stands after the #.
-addEventListener("hashchange", () => { if (/token=bt_|\/invitation\/inv_|\/setup\/bs_|\/reset\/rst_/.test(location.hash)) location.reload(); });
+addEventListener("hashchange", () => { if (/token=bt_|\/invitation\/inv_|\/setup\/bs_|\/reset\/rst_/.test(location.hash) || login || loginQuery()) location.reload(); });
 
 createRoot(document.getElementById("root")!).render(
   <MantineProvider theme={theme} cssVariablesResolver={variables} defaultColorScheme="auto" getStyleNonce={() => nonce}>

@@ -10,7 +10,8 @@ export type Refused = Refusal & { id: string; times: string[] };
 /** Who made a refused call: its key, or the entities that it named. */
 export const whoWas = (r: Refusal) => (r.key ? [r.key] : r.entities);
 
-const who = (r: Refusal) => r.key ?? r.entities.join(",");
+// A refused token may have neither a key nor an entity.
+const who = (r: Refusal) => r.key ?? (r.entities.join(",") || r.detail);
 
 export function group(items: Refusal[]): Refused[] {
   const all = new Map<string, Refused>();

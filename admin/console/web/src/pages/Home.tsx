@@ -71,7 +71,7 @@ function Spent({ name, usage }: { name: string; usage: Record<string, number> })
 }
 
 function OwnKeys({ all }: { all: Schemas["HomeKey"][] }) {
-  if (!all.length) return <Text size="sm" c="dimmed">You have no key yet. Choose <b>New key</b>, then paste its setup into your client.</Text>;
+  if (!all.length) return <Text size="sm" c="dimmed">You have no key yet. Choose <b>New key</b>, then paste its setup into your client. Or run <code>bursar login</code>, which needs no key.</Text>;
   return (
     <div className="table-scroll"><table aria-label="Your keys">
       <thead><tr><th scope="col">Name</th><th scope="col" className="text roomy">Last used</th><th scope="col">Today</th><th scope="col">This month</th></tr></thead>

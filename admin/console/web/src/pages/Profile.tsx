@@ -9,6 +9,7 @@ import { permissions } from "../api/roles";
 import { date, fromNow, moment } from "../api/time";
 import { Card, Head } from "../parts/Card";
 import { Confirm } from "../parts/Confirm";
+import { Logins } from "../parts/Logins";
 import { Empty, Failure, Waiting } from "../parts/Say";
 import { Copyable } from "../parts/Same";
 
@@ -19,7 +20,7 @@ export function Profile() {
   return (
     <div className="page">
       <Head title="Profile" note={me.person.email} />
-      <div className="stack profile"><Password /><SecondFactor /><Passkeys /><Sessions /><Tokens /></div>
+      <div className="stack profile"><Password /><SecondFactor /><Passkeys /><Sessions /><Logins /><Tokens /></div>
     </div>
   );
 }
@@ -38,7 +39,7 @@ function Password() {
             <PasswordInput label="Current password" autoComplete="current-password" value={old} onChange={(e) => setOld(e.currentTarget.value)} visibilityToggleButtonProps={{ "aria-label": "Show current" }} />
             <PasswordInput label="New password" autoComplete="new-password" value={next} onChange={(e) => setNext(e.currentTarget.value)} visibilityToggleButtonProps={{ "aria-label": "Show new" }} />
           </Group>
-          <Text size="xs" c="dimmed">At least 15 characters, or 8 with 2FA. All other sessions and all personal tokens end.</Text>
+          <Text size="xs" c="dimmed">At least 15 characters, or 8 with 2FA. All other sessions, all logins and all personal tokens end.</Text>
           <Failure error={save.error} />
           {save.isSuccess && <Text size="sm" role="status">Password changed.</Text>}
           <Group><Button type="submit" loading={save.isPending} disabled={!next}>Save</Button></Group>

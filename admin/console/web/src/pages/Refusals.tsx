@@ -47,7 +47,7 @@ export function Refusals() {
 
 const columnsOf = (zone: string): Column<Refused>[] => [
   { name: "Last seen", width: "8.6rem", cell: (r) => <time dateTime={r.at}>{moment(r.at, zone)}</time> },
-  { name: "Who", width: "minmax(5rem, 1fr)", cell: (r) => <><b className="who"><Name id={whoWas(r)} /></b>{r.observed && <Badge size="xs" variant="light" color="gray" ml={6}>observed</Badge>}</> },
+  { name: "Who", width: "minmax(5rem, 1fr)", cell: (r) => <><b className="who">{whoWas(r).length ? <Name id={whoWas(r)} /> : "A token"}</b>{r.observed && <Badge size="xs" variant="light" color="gray" ml={6}>observed</Badge>}</> },
   { name: "Reason", width: "minmax(6rem, 1fr)", cell: (r) => codes[r.code] ?? r.code },
   { name: "Decided by", width: "minmax(10rem, 2fr)", wide: true, cell: (r) => <Reason of={r} /> },
   { name: "Count", width: "4rem", right: true, mid: true, cell: (r) => r.times.length },

@@ -13,10 +13,11 @@ import { Rejected } from "./settings/Rejected";
 import { Retention } from "./settings/Retention";
 import { SignInSettings } from "./settings/SignIn";
 import { Tokens } from "./settings/Tokens";
+import { Trusts } from "./settings/Trusts";
 
 /** Each part with the permission that reading it needs. */
 const all: [string, string, ComponentType, string][] = [
-  ["account", "Account", Account, "account:read"], ["sign-in", "Sign-in", SignInSettings, "account:read"], ["tokens", "Tokens", Tokens, "token:read"],
+  ["account", "Account", Account, "account:read"], ["sign-in", "Sign-in", SignInSettings, "account:read"], ["tokens", "Tokens", Tokens, "token:read"], ["trusts", "Trusted tokens", Trusts, "token:read"],
   ["retention", "Retention", Retention, "ledger:read"], ["invoice", "Invoice", Invoice, "statement:read"], ["sinks", "Log export", Sinks, "content:read"],
   ["rejected", "Rejected events", Rejected, "ledger:read"], ["credits", "Credits", Credits, "account:read"],
 ];

@@ -6,6 +6,7 @@ import { session, type Problem } from "../api/client";
 import { ForgotPassword } from "./ForgotPassword";
 import { Mark } from "./Mark";
 import { Failure } from "./Say";
+import { SingleSignOn } from "./SingleSignOn";
 
 export function SignIn({ problem, then }: { problem?: Problem; then: () => void }) {
   const [email, setEmail] = useState("");
@@ -15,6 +16,7 @@ export function SignIn({ problem, then }: { problem?: Problem; then: () => void 
   const [wrong, setWrong] = useState(problem);
   const [busy, setBusy] = useState(false);
   const [forgot, setForgot] = useState(false);
+  const [sso, setSSO] = useState(false);
   const asksCode = wrong?.code === "second_factor_required" || code !== "";
   const enter = (way: Promise<unknown>) => {
     setBusy(true);
@@ -24,6 +26,7 @@ export function SignIn({ problem, then }: { problem?: Problem; then: () => void 
     e.preventDefault();
     enter(token.trim() ? session.withToken(token.trim()) : session.withPassword({ email: email.trim(), password, code: code.trim() || undefined }));
   };
+  if (sso) return <SingleSignOn back={() => setSSO(false)} />;
   if (forgot) return <ForgotPassword email={email} back={() => setForgot(false)} />;
   return (
     <main className="sign-in">
@@ -39,6 +42,7 @@ export function SignIn({ problem, then }: { problem?: Problem; then: () => void 
           <div className="or">or with an access token</div>
           <TextInput type="password" label="Token" placeholder="bt_…" autoComplete="off" value={token} onChange={(e) => setToken(e.currentTarget.value)} />
           <Button type="submit" size="sm" loading={busy} disabled={!token.trim() && !(email.trim() && password)}>Sign in</Button>
+          <Button size="sm" variant="default" onClick={() => setSSO(true)}>Use SSO</Button>
           {"PublicKeyCredential" in window && <Button size="sm" variant="default" leftSection={<IconFingerprint size={17} />} onClick={() => enter(session.withPasskey())}>Use a passkey</Button>}
           <Text size="xs" c="dimmed">
             First time here? Open the link that <Code>bursar serve</Code> or <Code>bursar dev</Code> has printed. Without one, use the token in the file <Code>root-token</Code> in the data directory.

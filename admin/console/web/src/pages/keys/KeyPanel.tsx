@@ -71,8 +71,8 @@ export function KeyPanel({ of: k, close }: { of: Key; close: () => void }) {
       <Failure error={pause.error} />
       {(writes || own) && !ended && (
         <Group gap={8} mt={4}>
-          {!k.parent && <Button variant="default" onClick={() => setDoing("rotate")}>Rotate</Button>}
-          {writes && !k.parent && k.member && <Button variant="default" onClick={() => setDoing("hand-over")}>Hand over</Button>}
+          {!k.parent && !k.sign_in && <Button variant="default" onClick={() => setDoing("rotate")}>Rotate</Button>}
+          {writes && !k.parent && !k.sign_in && k.member && <Button variant="default" onClick={() => setDoing("hand-over")}>Hand over</Button>}
           {writes && !k.parent && (!k.owner_status || k.status === "active") && <Button variant="default" loading={pause.isPending} onClick={() => pause.mutate(k.status !== "disabled")}>{k.status === "disabled" ? "Enable" : "Disable"}</Button>}
           <Button variant="light" color="red" onClick={() => setDoing("revoke")}>Revoke</Button>
         </Group>

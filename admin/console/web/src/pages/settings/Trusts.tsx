@@ -1,0 +1,118 @@
+// Issuers whose tokens the gateway accepts in place of API keys.
+import { Badge, Button, Group, JsonInput, Modal, SegmentedControl, Select, Stack, TagsInput, Text, TextInput } from "@mantine/core";
+import { useState } from "react";
+import { api, take, type Schemas } from "../../api/client";
+import { useMe } from "../../api/me";
+import { useAccount, useAsk, useChange } from "../../api/queries";
+import { Card } from "../../parts/Card";
+import { Confirm } from "../../parts/Confirm";
+import { EntityField } from "../../parts/EntityField";
+import { Name } from "../../parts/Name";
+import { flags, quote, Same } from "../../parts/Same";
+import { Failure, Waiting } from "../../parts/Say";
+
+type Trust = Schemas["Trust"];
+
+const texts = (pairs: Record<string, string> = {}) => Object.entries(pairs).map(([name, value]) => `${name}=${value}`);
+const pairs = (all: string[]) => Object.fromEntries(all.map((text) => [text.slice(0, text.indexOf("=")).trim(), text.slice(text.indexOf("=") + 1).trim()]));
+const isPair = (text: string) => /^[^=]+=.+/.test(text);
+
+export function Trusts() {
+  const { id: account } = useAccount();
+  const writes = useMe().can("token:write");
+  const { data, error } = useAsk(["trusts"], (a) => take(api.GET("/v1/accounts/{account}/trusts", { params: { path: { account: a } } })));
+  const [editing, setEditing] = useState<Trust | "new">();
+  const [deleting, setDeleting] = useState<Trust>();
+  const remove = useChange((_: void, a) => take(api.DELETE("/v1/accounts/{account}/trusts/{id}", { params: { path: { account: a, id: deleting!.id! } } })));
+  return (
+    <Card title="Trusted tokens" tools={writes && <Button variant="light" size="compact-xs" onClick={() => setEditing("new")}>New trust</Button>}>
+      <Failure error={error} />
+      {!data && !error && <Waiting rows={2} />}
+      {data?.items.length === 0 && <Text size="sm" c="dimmed">None. With a trust, a CI job, a pod or your own app calls the gateway with the JWT that it already has, so there is no key to store.</Text>}
+      {!!data?.items.length && (
+        <div className="table-scroll"><table aria-label="Trusts">
+          <thead><tr><th scope="col">Name</th><th scope="col" className="text">Issuer</th><th scope="col" className="text">Tokens</th><th scope="col" className="text">Act as</th><th scope="col"><span className="unseen">Actions</span></th></tr></thead>
+          <tbody>{data.items.map((t) => (
+            <tr key={t.id}>
+              <th scope="row">{t.id} {!t.signing_keys?.length && <Badge size="xs" variant="light" color="orange">issuer not reached</Badge>}</th>
+              <td className="text dim">{t.issuer}</td>
+              <td className="text">{[`aud=${t.audience}`, ...texts(t.claims)].join(", ")}</td>
+              <td className="text">{t.key ? <Name id={t.key} /> : `The member in ${t.member_claim}`}</td>
+              <td>{writes && (
+                <Group gap={2} justify="end" wrap="nowrap">
+                  <Button size="compact-xs" variant="subtle" aria-label={`Edit ${t.id}`} onClick={() => setEditing(t)}>Edit</Button>
+                  <Button size="compact-xs" variant="subtle" color="red" aria-label={`Delete ${t.id}`} onClick={() => setDeleting(t)}>Delete</Button>
+                </Group>
+              )}</td>
+            </tr>
+          ))}</tbody>
+        </table></div>
+      )}
+      {editing && <TrustForm of={editing === "new" ? undefined : editing} taken={data?.items.map((t) => t.id) ?? []} close={() => setEditing(undefined)} />}
+      {deleting && (
+        <Confirm title={`Delete the trust “${deleting.id}”?`} action="Delete" close={() => setDeleting(undefined)} change={remove} same={{ cli: `trust delete ${quote(account)} ${quote(deleting.id!)}`, call: { method: "DELETE", path: `/v1/accounts/${account}/trusts/${deleting.id}` } }}>
+          Its tokens are refused on every node at once, unless another trust matches them. Streams that have begun go on.
+        </Confirm>
+      )}
+    </Card>
+  );
+}
+
+/** The key set in a text: undefined if there is no text, and null if it is no key set. */
+function keySet(text: string): Trust["jwks"] | null {
+  if (!text.trim()) return undefined;
+  try {
+    const { keys } = JSON.parse(text) as Schemas["KeySet"];
+    return Array.isArray(keys) ? { keys } : null;
+  } catch {
+    return null;
+  }
+}
+
+function TrustForm({ of: t, taken, close }: { of?: Trust; taken: (string | undefined)[]; close: () => void }) {
+  const { id: account } = useAccount();
+  const [id, setID] = useState(t?.id ?? "");
+  const [issuer, setIssuer] = useState(t?.issuer ?? "");
+  const [audience, setAudience] = useState(t?.audience ?? "");
+  const [claims, setClaims] = useState(texts(t?.claims));
+  const [asMember, setAsMember] = useState(!!t?.member_claim);
+  const [key, setKey] = useState(t?.key ?? null);
+  const [memberClaim, setMemberClaim] = useState(t?.member_claim ?? "email");
+  const [entity, setEntity] = useState(t?.entity ?? "");
+  const [subjects, setSubjects] = useState(texts(t?.subjects));
+  const [pasted, setPasted] = useState(t?.jwks ? JSON.stringify(t.jwks) : "");
+  const keys = useAsk(["keys to trust"], (a) => take(api.GET("/v1/accounts/{account}/keys", { params: { path: { account: a }, query: { limit: 1000 } } })), { refetchInterval: false });
+  const choices = keys.data?.items.filter((k) => !k.parent && !k.sign_in && k.status !== "revoked").map((k) => ({ value: k.id!, label: `${k.name} (${k.entity})` })) ?? [];
+  const jwks = keySet(pasted), exists = !t && taken.includes(id);
+  const target = asMember ? { member_claim: memberClaim, entity: entity || undefined } : { key: key ?? undefined };
+  const body: Trust = { issuer: issuer.trim(), audience: audience.trim(), claims: pairs(claims), ...target, subjects: pairs(subjects), jwks: jwks ?? undefined };
+  const save = useChange((_: void, a) => take(api.PUT("/v1/accounts/{account}/trusts/{id}", { params: { path: { account: a, id } }, body })), close);
+  const complete = id && !exists && body.issuer && body.audience && (asMember ? memberClaim : key) && [...claims, ...subjects].every(isPair) && jwks !== null;
+  const cli = `trust set ${quote(account)} ${quote(id || "ID")}${flags({ issuer: body.issuer || "URL", audience: body.audience || "TEXT", claim: claims, key: body.key, "member-claim": body.member_claim, entity: body.entity, subject: subjects, "jwks-file": jwks && "jwks.json" })}`;
+  return (
+    <Modal opened onClose={close} title={t ? `Edit “${t.id}”` : "New trust"} size="lg" closeButtonProps={{ "aria-label": "Close" }}>
+      <form onSubmit={(e) => { e.preventDefault(); save.mutate(); }}>
+        <Stack gap="sm">
+          <Group grow align="start">
+            {!t && <TextInput label="Name" placeholder="github" value={id} onChange={(e) => setID(e.currentTarget.value)} error={exists && "There is a trust with this name"} required data-autofocus />}
+            <TextInput label="Audience" placeholder="bursar" value={audience} onChange={(e) => setAudience(e.currentTarget.value)} required />
+          </Group>
+          <TextInput label="Issuer" placeholder="https://token.actions.githubusercontent.com" value={issuer} onChange={(e) => setIssuer(e.currentTarget.value)} required />
+          <TagsInput label="Claims that must match" description="A * stands for any text." placeholder={claims.length ? "" : "sub=repo:acme/*"} value={claims} onChange={setClaims} splitChars={[]} error={!claims.every(isPair) && "Write a claim, = and a pattern"} />
+          <SegmentedControl aria-label="A token acts as" value={asMember ? "member" : "key"} onChange={(v) => setAsMember(v === "member")} data={[{ value: "key", label: "Acts as a key" }, { value: "member", label: "Acts as a member" }]} />
+          {asMember ? (
+            <Group grow align="start">
+              <TextInput label="Claim with the member’s email" value={memberClaim} onChange={(e) => setMemberClaim(e.currentTarget.value)} required />
+              <EntityField label="Charge to" placeholder="Each member’s own project" value={entity} onChange={setEntity} />
+            </Group>
+          ) : <Select label="Key" description="Its budgets and policies apply." searchable value={key} onChange={setKey} data={key && !choices.some((c) => c.value === key) ? [key, ...choices] : choices} nothingFoundMessage="Create a key first" required />}
+          <TagsInput label="Subjects from claims" description="Each value can have a default budget, and callers cannot forge it." placeholder={subjects.length ? "" : "job=run_id"} value={subjects} onChange={setSubjects} splitChars={[]} error={!subjects.every(isPair) && "Write a subject, = and a claim"} />
+          <JsonInput label="Public keys (JWKS)" description="Only for an issuer that the nodes cannot reach, such as a private Kubernetes cluster." placeholder='{"keys":[…]}' rows={2} value={pasted} onChange={setPasted} error={jwks === null && "Paste a JSON object with keys"} />
+          <Failure error={save.error ?? keys.error} />
+          <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" loading={save.isPending} disabled={!complete}>{t ? "Save" : "Create"}</Button></Group>
+          <Same cli={cli} call={{ method: "PUT", path: `/v1/accounts/${account}/trusts/${id || "ID"}`, body }} />
+        </Stack>
+      </form>
+    </Modal>
+  );
+}

@@ -1,0 +1,83 @@
+// Where a person approves the login of a terminal or an agent. A link fills the code in, and never approves.
+import { Alert, Anchor, Button, Group, Paper, Select, Stack, Text, TextInput, Title } from "@mantine/core";
+import { useMutation, useQuery } from "@tanstack/react-query";
+import { useState } from "react";
+import { api, session, take, type Problem, type Schemas } from "../api/client";
+import { fromNow } from "../api/time";
+import { Mark } from "./Mark";
+import { Failure, Waiting } from "./Say";
+
+/** The query of the address if it is that of this page. */
+export const loginQuery = () => (/^#\/login(\?|$)/.test(location.hash) ? new URLSearchParams(location.hash.split("?")[1]) : undefined);
+
+export function ApproveLogin({ query }: { query: URLSearchParams }) {
+  const [typed, setTyped] = useState(query.get("code") ?? "");
+  const [code, setCode] = useState(typed);
+  // Each wrong code counts against the person, so nothing is asked twice.
+  const request = useQuery<Schemas["LoginRequest"], Problem>({
+    queryKey: ["login request", code], queryFn: () => take(api.GET("/v1/me/login-requests/{code}", { params: { path: { code } } })),
+    enabled: code !== "", retry: false, staleTime: Infinity, refetchOnWindowFocus: false,
+  });
+  const me = useQuery({ queryKey: ["login person"], queryFn: () => take(api.GET("/v1/me")) }).data;
+  return (
+    <main className="sign-in">
+      <Paper withBorder p="xl" w="min(27rem, 100%)">
+        <Stack gap="sm">
+          <Mark size={34} />
+          {request.data ? <Decision of={request.data} preferred={query.get("account")} /> : request.isLoading ? <Waiting rows={5} /> : (
+            <Stack gap="sm" component="form" onSubmit={(e) => { e.preventDefault(); setCode(typed.trim()); }}>
+              <Title order={1} size="h3">Approve a login</Title>
+              {me && !me.person ? <Text size="sm" role="alert">A login acts as a member. Sign out, then sign in with your email or SSO.</Text> : <Failure error={request.error} />}
+              <TextInput label="Code" description="Your terminal shows it." placeholder="XXXX-XXXX" autoComplete="off" autoFocus value={typed} onChange={(e) => setTyped(e.currentTarget.value)} />
+              <Button type="submit" size="sm" disabled={!typed.trim()}>Continue</Button>
+            </Stack>
+          )}
+          {me && <Text size="xs" c="dimmed">Signed in {me.person ? `as ${me.person.email}` : "with an access token"}. <Anchor component="button" type="button" inherit underline="always" onClick={() => void session.end()}>Sign out</Anchor></Text>}
+        </Stack>
+      </Paper>
+    </main>
+  );
+}
+
+function Decision({ of: r, preferred }: { of: Schemas["LoginRequest"]; preferred: string | null }) {
+  const [chosen, setChosen] = useState(preferred);
+  const [place, setPlace] = useState<string | null>(null);
+  const account = r.accounts.find((a) => a.id === chosen) ?? r.accounts[0];
+  const entity = account?.places.find((p) => p.id === place) ?? account?.places[0];
+  const params = { path: { code: r.code } };
+  const decide = useMutation<unknown, Problem, boolean>({
+    mutationFn: (approves) => take(approves
+      ? api.POST("/v1/me/login-requests/{code}/approve", { params, body: { account: account?.id, entity: entity?.id } })
+      : api.POST("/v1/me/login-requests/{code}/deny", { params })),
+  });
+  if (decide.isSuccess) {
+    return (
+      <>
+        <Title order={1} size="h3">{decide.variables ? "Login approved" : "Login denied"}</Title>
+        <Text size="sm" role="status">{decide.variables ? "Go back to your terminal. You can end the login at any time, under Profile." : "The program has got nothing."}</Text>
+        <Button component="a" href="." variant="default" size="sm">Open the console</Button>
+      </>
+    );
+  }
+  const possible = !!account && (!!entity || r.control);
+  return (
+    <>
+      <Title order={1} size="h3">Approve this login?</Title>
+      <Text ff="monospace" fz={28} fw={600} ta="center">{r.code}</Text>
+      <Text size="sm">A program that calls itself <b>{r.client}</b> asked from <b>{r.ip}</b>, {fromNow(r.created_at)}.</Text>
+      {r.accounts.length > 1 && <Select label="Account" allowDeselect={false} value={account?.id} onChange={setChosen} data={r.accounts.map((a) => ({ value: a.id, label: a.name || a.id }))} />}
+      {account && account.places.length > 1 && <Select label="Charge AI calls to" allowDeselect={false} value={entity?.id} onChange={setPlace} data={account.places.map((p) => ({ value: p.id, label: p.name || p.id }))} />}
+      {possible ? (
+        <>
+          <Text size="sm">For 30 days it can {[entity && `make AI calls as you, charged to ${entity.name || entity.id}`, r.control && `do all that you can do in ${account.name || account.id}`].filter(Boolean).join(", and ")}.</Text>
+          <Alert color="yellow" variant="light" p="xs" role="note">Approve only if you have just started this login yourself, and your terminal shows the same code.</Alert>
+        </>
+      ) : <Text size="sm" role="alert">{account ? "None of your roles lets you make AI calls. Ask an admin for one, such as Member." : "This sign-in opens no account for it. Yours may require SSO or 2FA: sign out, and sign in that way."}</Text>}
+      <Failure error={decide.error} />
+      <Group grow>
+        <Button size="sm" variant="default" disabled={decide.isPending} onClick={() => decide.mutate(false)}>Deny</Button>
+        <Button size="sm" disabled={!possible} loading={decide.isPending} onClick={() => decide.mutate(true)}>Approve</Button>
+      </Group>
+    </>
+  );
+}

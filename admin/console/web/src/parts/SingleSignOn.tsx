@@ -1,0 +1,36 @@
+// Starts SSO with an account's identity provider, and comes back to the page that is open.
+import { Anchor, Button, Paper, Stack, Text, TextInput, Title } from "@mantine/core";
+import { useMutation } from "@tanstack/react-query";
+import { useState } from "react";
+import { api, node, take, type Problem } from "../api/client";
+import { Mark } from "./Mark";
+import { Failure } from "./Say";
+
+const start = (account: string, provider: string) =>
+  `${node}/v1/session/oidc/${encodeURIComponent(account)}/${encodeURIComponent(provider)}?return=${encodeURIComponent(location.hash)}`;
+
+export function SingleSignOn({ back }: { back: () => void }) {
+  // The address of a login or of a page may name the account.
+  const [account, setAccount] = useState(new URLSearchParams(location.hash.split("?")[1]).get("account") ?? /^#\/([\w.-]+)\//.exec(location.hash)?.[1] ?? "");
+  const find = useMutation<string[], Problem, string>({
+    mutationFn: async (id) => (await take(api.GET("/v1/session/oidc/{account}", { params: { path: { account: id } } }))).items,
+    onSuccess: (providers, id) => { if (providers.length === 1) location.assign(start(id, providers[0]!)); },
+  });
+  return (
+    <main className="sign-in">
+      <Paper withBorder p="xl" w="min(25rem, 100%)">
+        <Stack gap="sm" component="form" onSubmit={(e) => { e.preventDefault(); find.mutate(account.trim()); }}>
+          <Mark size={34} />
+          <Title order={1} size="h3">Sign in with SSO</Title>
+          <Failure error={find.error} />
+          {find.data?.length === 0 && <Text size="sm" role="alert">No account with this ID has SSO. Ask your admin for the ID.</Text>}
+          <TextInput label="Account ID" placeholder="e.g. acme" autoFocus value={account} onChange={(e) => { setAccount(e.currentTarget.value); find.reset(); }} />
+          {find.data && find.data.length > 1
+            ? find.data.map((provider) => <Button key={provider} component="a" size="sm" variant="default" href={start(find.variables, provider)}>Continue with {provider}</Button>)
+            : <Button type="submit" size="sm" loading={find.isPending} disabled={!account.trim()}>Continue</Button>}
+          <Anchor component="button" type="button" size="xs" ta="left" onClick={back}>Sign in another way</Anchor>
+        </Stack>
+      </Paper>
+    </main>
+  );
+}
