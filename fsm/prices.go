@@ -39,6 +39,9 @@ type PutPrices struct {
 
 // Needs implements Versioned.
 func (c PutPrices) Needs() Version {
+	if price.HasFacts(c.Entries...) {
+		return Version5
+	}
 	if c.Merge || !price.Basic(c.Entries) {
 		return Version2
 	}

@@ -40,7 +40,12 @@ func (DeletePriceOverride) kind() kind { return kindDeletePriceOverride }
 func (PutPriceCatalog) kind() kind     { return kindPutPriceCatalog }
 
 // Needs implements Versioned.
-func (PutPriceOverride) Needs() Version { return Version2 }
+func (c PutPriceOverride) Needs() Version {
+	if price.HasFacts(c.Entry) {
+		return Version5
+	}
+	return Version2
+}
 
 // Needs implements Versioned.
 func (DeletePriceOverride) Needs() Version { return Version2 }

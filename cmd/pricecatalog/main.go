@@ -57,7 +57,26 @@ func run(wheel, out string) error {
 	if err != nil {
 		return err
 	}
-	return os.WriteFile(out, []byte(text), 0o644)
+	facts, err := generateFacts(priceMap, "LiteLLM "+name[1])
+	if err != nil {
+		return err
+	}
+	return errors.Join(os.WriteFile(out, []byte(text), 0o644), os.WriteFile(filepath.Join(filepath.Dir(out), "facts.txt"), facts, 0o644))
+}
+
+// generateFacts returns the built-in facts about models.
+func generateFacts(priceMap []byte, source string) ([]byte, error) {
+	m, err := price.ParseMap(priceMap)
+	if err != nil {
+		return nil, err
+	}
+	var entries []price.Entry
+	for _, e := range m.Entries {
+		if e.Facts != 0 {
+			entries = append(entries, price.Entry{Name: e.Name, Provider: e.Provider, Aliases: e.Aliases, AliasOf: e.AliasOf, Facts: e.Facts})
+		}
+	}
+	return price.AppendCompact([]byte("# Made by cmd/pricecatalog; do not edit.\n# source: "+source+"\n"), entries)
 }
 
 // generate returns the text of the catalog that follows old.
@@ -72,6 +91,7 @@ func generate(priceMap []byte, source string, old catalog.Catalog) (string, erro
 	}
 	entries := slices.DeleteFunc(price.Merge(fees.Entries, m.Entries), func(e price.Entry) bool { return !e.Priced() && len(e.Gaps) == 0 })
 	addBatchWrites(entries)
+	price.DropFacts(entries) // the catalog goes into the log, where older nodes read it
 	body, err := price.AppendCompact(nil, entries)
 	if err != nil {
 		return "", err

@@ -19,7 +19,7 @@ import (
 //
 // The first word is "@" and the provider. A price is short[>thousands][:tier]=USD with the short
 // names of baseTable; tokens are priced by the million. "->name" is alias_of, "~name" an alias,
-// "per_prompt" or "per_query" the unit of a search fee, and "?key" a gap. Lines that begin with "#"
+// "per_prompt" or "per_query" the unit of a search fee, "?key" a gap and "+key=value" a fact. Lines that begin with "#"
 // are comments. A word that is not known is an error, so a text never changes its meaning.
 
 // tokenShift is the power of ten by which the compact form multiplies the price of a token.
@@ -76,6 +76,9 @@ func (e *Entry) compactWords() string {
 	for _, key := range e.Gaps {
 		words = append(words, "?"+key)
 	}
+	for key, value := range e.Facts.pairs {
+		words = append(words, "+"+key+"="+value)
+	}
 	return strings.Join(words, " ")
 }
 
@@ -120,6 +123,13 @@ func parseWords(line string, seen map[string]Price) (*Entry, error) {
 			e.Aliases = append(e.Aliases, word[1:])
 		case word[0] == '?':
 			e.Gaps = append(e.Gaps, word[1:])
+		case word[0] == '+':
+			key, value, _ := strings.Cut(word[1:], "=")
+			fact := factOf(key, value)
+			if fact == 0 {
+				return nil, fmt.Errorf("has %.60q, which is no fact", word)
+			}
+			e.Facts = e.Facts.or(fact)
 		default:
 			p, ok := seen[word]
 			if !ok {

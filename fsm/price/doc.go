@@ -64,13 +64,13 @@
 //
 // # What is not priced
 //
-// Fields that are no prices are passed over: limits (max_…), supports_…, mode,
-// source, deprecation_date and so on. A field that is about money but feeds no
+// Of the fields that are no prices, those that translation needs are kept as Facts. The others are
+// passed over: mode, source, deprecation_date and so on. A field that is about money but feeds no
 // usage name is listed in Map.Ignored. It stays with its entry as a gap, and Of marks
 // the calls that it applies to.
 //
 // Files: decimal.go (prices) · usage.go, field.go, gap.go (the tables of usages, price keys and
-// keys that are not implemented) · entry.go (one model) · parse.go, json.go (the map) · compact.go
+// keys that are not implemented) · entry.go, facts.go (one model) · parse.go, json.go (the map) · compact.go
 // (the catalog's form) · merge.go (maps together) · book.go, lookup.go, known.go (models by name) ·
 // call.go, image.go (what a call costs) · cost.go (terms and sums).
 package price

@@ -24,6 +24,8 @@ type Entry struct {
 	AliasOf    string   `msgpack:"o,omitempty"` // the model whose prices count if this one has none
 	SearchUnit string   `msgpack:"s,omitempty"` // perPrompt, perQuery, or "", which means perQuery
 	Gaps       []string `msgpack:"g,omitempty"` // keys about money that are not implemented, ascending
+
+	Facts Facts `msgpack:"x,omitempty"` // from cluster version 5 on
 }
 
 // What a search fee is charged for.
@@ -35,7 +37,7 @@ const (
 // Equal reports whether two entries say the same.
 func (e *Entry) Equal(o *Entry) bool {
 	return e.Name == o.Name && e.Provider == o.Provider && slices.Equal(e.Aliases, o.Aliases) && slices.Equal(e.Prices, o.Prices) &&
-		e.AliasOf == o.AliasOf && e.SearchUnit == o.SearchUnit && slices.Equal(e.Gaps, o.Gaps)
+		e.AliasOf == o.AliasOf && e.SearchUnit == o.SearchUnit && slices.Equal(e.Gaps, o.Gaps) && e.Facts == o.Facts
 }
 
 // Basic reports whether cluster version 1 can store the entries.

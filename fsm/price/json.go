@@ -149,6 +149,10 @@ func (e *Entry) AppendJSON(b []byte) []byte {
 	}
 	optional(fieldSearchUnit, e.SearchUnit, len(e.SearchUnit))
 	optional(fieldGaps, e.Gaps, len(e.Gaps))
+	for key, value := range e.Facts.pairs {
+		next(key)
+		b = append(b, value...)
+	}
 	return append(b, '}')
 }
 

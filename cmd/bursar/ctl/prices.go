@@ -254,7 +254,11 @@ func priceRows(book client.PriceBook) ([]priceRow, error) {
 			}
 			continue
 		}
-		rows = append(rows, priceRow{field, fmt.Sprint(fields[field])})
+		value := fmt.Sprint(fields[field])
+		if price.IsFact(field, value) {
+			value = "(not a price) " + value
+		}
+		rows = append(rows, priceRow{field, value})
 	}
 	return rows, err
 }

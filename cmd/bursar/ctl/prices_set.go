@@ -23,6 +23,7 @@ type pricesSetCmd struct {
 	Cached      string            `help:"USD for a million tokens read from a cache." placeholder:"USD"`
 	CacheWrite  string            `help:"USD for a million tokens written to a cache." placeholder:"USD"`
 	Price       map[string]string `help:"Any other key of a price map, in USD for one unit, such as output_cost_per_image=0.04; repeatable." placeholder:"KEY=USD"`
+	Fact        map[string]string `help:"A fact that translation between APIs needs, such as max_output_tokens=8192 or supports_reasoning=true; repeatable." placeholder:"KEY=VALUE"`
 	AliasOf     string            `help:"Use the prices of this model instead." placeholder:"MODEL"`
 	Keep        bool              `help:"Keep the model's current prices where no flag sets another."`
 	EffectiveAt moment            `help:"Time of the first event it prices; now if omitted, and always for a model that never had a price." placeholder:"TIME"`
@@ -122,8 +123,17 @@ func (c *pricesSetCmd) prices() (map[string]any, error) {
 		errs = append(errs, errors.New("--alias-of takes all prices of the other model: leave out the other flags"))
 	case c.AliasOf != "":
 		given["alias_of"] = c.AliasOf
-	case len(given) == 0:
+	case len(given) == 0 && len(c.Fact) > 0 && !c.Keep:
+		errs = append(errs, errors.New("--fact alone would leave the model without a price: add --keep, or --in and --out"))
+	case len(given)+len(c.Fact) == 0:
 		errs = append(errs, errors.New("no price is given: add --in and --out, in USD for a million tokens"))
+	}
+	for _, key := range slices.Sorted(maps.Keys(c.Fact)) {
+		if value := c.Fact[key]; price.IsFact(key, value) && json.Valid([]byte(value)) {
+			given[key] = json.RawMessage(value)
+		} else {
+			errs = append(errs, fmt.Errorf("--fact %q is not known: give max_output_tokens a number, or a key such as supports_reasoning true or false", key+"="+value))
+		}
 	}
 	return given, errors.Join(errs...)
 }

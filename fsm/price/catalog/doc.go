@@ -2,4 +2,6 @@
 //
 // catalog.txt is made by cmd/pricecatalog and is not edited by hand. A node never prices by this
 // copy: the leader puts it into the log, so that all replicas price alike.
+//
+// facts.txt, which facts.go reads, is made likewise. No cost depends on it, so each node uses its own copy.
 package catalog
