@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/base64"
 	"encoding/binary"
-	"encoding/json"
 	"errors"
 	"hash/crc32"
 
@@ -148,6 +147,8 @@ func (s *Stream) passFrame(to []byte, f frame) ([]byte, error) {
 		e.format.readEvent(s, f.name, f.payload)
 	}
 	switch {
+	case e.Dialect == Bedrock && s.request.Translated:
+		return appendFrameAsEvent(to, f)
 	case e.Dialect == Bedrock:
 		return append(to, f.raw...), nil
 	case f.failed:
@@ -159,13 +160,5 @@ func (s *Stream) passFrame(to []byte, f frame) ([]byte, error) {
 	case chunk == nil:
 		return to, nil
 	}
-	if bytes.IndexByte(chunk, '\n') >= 0 || bytes.IndexByte(chunk, '\r') >= 0 { // a line end would end the event
-		var line bytes.Buffer
-		if json.Compact(&line, chunk) != nil {
-			return to, errFrame
-		}
-		chunk = line.Bytes()
-	}
-	to = append(append(to, "event: "...), typeOf(chunk)...)
-	return append(append(append(to, "\ndata: "...), chunk...), "\n\n"...), nil
+	return appendEvent(to, typeOf(chunk), chunk)
 }

@@ -81,6 +81,9 @@ func refusal(d Dialect, k Kind, param, message string) any {
 
 // ErrorEvent returns the event that ends a stream with a refusal, as the clients of r's endpoint know it.
 func ErrorEvent(r *Request, k Kind, message string) []byte {
+	if r.Translated {
+		return refusalEvent(k, message)
+	}
 	return dialects[r.Endpoint.Dialect].errorEvent(r, k, message)
 }
 

@@ -43,6 +43,8 @@ type Request struct {
 	CostInDollars bool
 	// Rewrite makes the changes to the body that the next provider needs, such as ForBedrock's. The caller sets it.
 	Rewrite func(body []byte) []byte
+	// Translated: the gateway has made it from a request of another API. The caller sets it; see translated.go.
+	Translated bool
 
 	safetyID, user string
 

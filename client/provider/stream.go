@@ -85,7 +85,7 @@ func (s *Stream) chunk(event, d []byte) []byte {
 		s.compose(r)
 	}
 	switch {
-	case !r.HideUsage || own == nil:
+	case !r.HideUsage || r.Translated || own == nil: // a translator tells its own client the usage
 		return event
 	case empty && !isNull(own) && !s.Failed:
 		return nil

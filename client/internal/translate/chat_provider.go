@@ -1,0 +1,237 @@
+package translate
+
+import "slices"
+
+// chatProvider calls OpenAI's Chat Completions, and the many servers that are compatible with it.
+type chatProvider struct{}
+
+func (chatProvider) fitsCallID(id string) bool { return id != "" && len(id) <= 40 }
+
+func (c chatProvider) writeRequest(w *writer, r *request) {
+	if r.From == Messages && r.endsWithAssistant() {
+		r.refusePrefill()
+	}
+	w.put(`{"model":%`, r.model)
+	if limit := r.outputLimit(); limit > 0 && r.target.OpenAI {
+		w.put(`"max_completion_tokens":%`, limit)
+	} else if limit > 0 { // compatible servers may ignore the newer name
+		w.put(`"max_tokens":%`, limit)
+	}
+	if r.stream {
+		w.put(`"stream":true`) // the gateway asks for the usage
+	}
+	effort := r.openAIEffort()
+	if effort != defaultEffort {
+		w.put(`"reasoning_effort":%`, effort.String())
+	}
+	r.writeOpenAISettings(w, effort)
+	w.optional("frequency_penalty", r.frequency.value)
+	w.optional("presence_penalty", r.presence.value)
+	if r.target.OpenAI {
+		r.writeStop(w, "stop", 4)
+		w.optional("verbosity", r.verbosity.value)
+	} else {
+		r.writeStop(w, "stop", maxValues)
+		r.dropSettings(r.verbosity)
+	}
+	if r.format.schema.set() {
+		w.put(`"response_format":{"type":"json_schema","json_schema":{`)
+		r.writeOpenAISchema(w)
+		w.put(`}}`)
+	} else if r.format.field != "" {
+		w.put(`"response_format":{"type":"json_object"}`)
+	}
+	c.writeTools(w, r)
+	w.put(`"messages":[`)
+	if len(r.system) > 0 {
+		w.put(`{"role":"system","content":%}`, joinTexts(r.system))
+	}
+	for _, t := range r.turns {
+		switch t.role {
+		case system:
+			w.put(`{"role":"system","content":%}`, joinTexts(t.blocks))
+		case assistant:
+			c.writeAssistant(w, r, t.blocks)
+		default:
+			c.writeUser(w, r, t.blocks)
+		}
+	}
+	w.put(`]}`)
+}
+
+func (chatProvider) writeTools(w *writer, r *request) {
+	if len(r.tools) == 0 {
+		return
+	}
+	w.put(`"tools":[`)
+	for i := range r.tools {
+		w.put(`{"type":"function","function":{`)
+		r.writeOpenAIFunction(w, &r.tools[i])
+		w.put(`}}`)
+	}
+	w.put(`]`)
+	r.writeOpenAIChoice(w, `"tool_choice":{"type":"function","function":{"name":%}}`)
+}
+
+// writeOpenAIChoice appends how tools may be used. named is the template for one function.
+func (r *request) writeOpenAIChoice(w *writer, named string) {
+	switch r.choice.mode {
+	case chooseNone:
+		w.put(`"tool_choice":"none"`)
+	case chooseAny:
+		w.put(`"tool_choice":"required"`)
+	case chooseNamed:
+		w.put(named, r.choice.name)
+	}
+	if r.serial {
+		w.put(`"parallel_tool_calls":false`)
+	}
+}
+
+func (chatProvider) writeAssistant(w *writer, r *request, blocks []block) {
+	w.put(`{"role":"assistant"`)
+	if said := joinTexts(blocks); len(said) > 0 {
+		w.put(`"content":%`, said)
+	} else {
+		w.put(`"content":null`)
+	}
+	field, reasoning := "reasoning_content", text(nil)
+	for _, b := range blocks {
+		if b.kind == thoughtBlock {
+			if reasoning = append(reasoning, b.thought.text...); string(b.thought.id) == "reasoning" {
+				field = "reasoning"
+			}
+		}
+	}
+	calls := hasKind(blocks, callBlock)
+	if len(reasoning) == 0 && calls && (r.target.is("deepseek") || r.target.is("kimi")) {
+		reasoning = text(" ") // they refuse a call without reasoning, also one that another model has made
+	}
+	if w.optionalText(field, reasoning); calls {
+		w.put(`"tool_calls":[`)
+		for _, b := range blocks {
+			if b.kind == callBlock {
+				w.put(`{"id":%,"type":"function","function":{"name":%,"arguments":%}}`, b.call.id, b.call.name, b.call.quotedArguments())
+			}
+		}
+		w.put(`]`)
+	}
+	w.put(`}`)
+}
+
+func (chatProvider) writeUser(w *writer, r *request, blocks []block) {
+	results, rest := splitResults(blocks)
+	for _, b := range results {
+		w.put(`{"role":"tool","tool_call_id":%,"content":%}`, b.call.id, b.result.text())
+	}
+	if rest = slices.Concat(resultMedia(results), rest); len(rest) == 0 {
+		return
+	}
+	if !hasKind(rest, mediaBlock) { // not every server takes a list
+		w.put(`{"role":"user","content":%}`, joinTexts(rest))
+		return
+	}
+	w.put(`{"role":"user","content":[`)
+	for _, b := range rest {
+		switch m := b.media; {
+		case m == nil:
+			w.put(`{"type":"text","text":%}`, b.text)
+		case !m.pdf:
+			w.put(`{"type":"image_url","image_url":{"url":%`, m.address())
+			w.optional("detail", m.detail)
+			w.put(`}}`)
+		case m.url != nil:
+			r.refuse(r.history, "has a file by its URL, which this model cannot fetch; send its content")
+		default:
+			w.put(`{"type":"file","file":{"filename":%,"file_data":%}}`, m.fileName(), m.address())
+		}
+	}
+	w.put(`]}`)
+}
+
+func (c chatProvider) readResponse(r *Reply, body value) {
+	choice := body.get("choices").head()
+	message := choice.get("message")
+	if !message.isObject() {
+		r.malformed("it has no message")
+		return
+	}
+	r.begin(body.get("model"))
+	c.readContent(r, message)
+	for call := range message.get("tool_calls").elements() {
+		r.addWholeCall(call.get("id"), call.get("function", "name"), call.get("function", "arguments"))
+	}
+	c.readUsage(r, body.get("usage"))
+	if c.readFinish(r, choice.get("finish_reason")); r.stop == notStopped {
+		r.stop = stopEnd
+	}
+}
+
+func (c chatProvider) readEvent(r *Reply, _ []byte, chunk value) {
+	choice := chunk.get("choices").head()
+	c.readUsage(r, chunk.get("usage").or(choice.get("usage")))
+	if !choice.set() {
+		return
+	}
+	r.begin(chunk.get("model"))
+	delta := choice.get("delta")
+	c.readContent(r, delta)
+	for call := range delta.get("tool_calls").elements() {
+		number, id, f := call.get("index").count(), call.get("id"), call.get("function")
+		// Some servers give every call the same number, and some repeat the id in every piece.
+		if p := r.calls[number]; p == nil || !id.empty() && string(id.word()) != p.providerID && !f.get("name").empty() {
+			r.addCall(number, id, f.get("name"))
+		} else {
+			r.nameCall(p, f.get("name"))
+		}
+		r.addArguments(number, argumentsOf(f.get("arguments")))
+	}
+	c.readFinish(r, choice.get("finish_reason"))
+}
+
+func (chatProvider) readContent(r *Reply, message value) {
+	if piece := message.get("reasoning_content").text(); len(piece) > 0 {
+		r.addThought(piece)
+	} else if piece := message.get("reasoning").text(); len(piece) > 0 {
+		r.sign(nil).id = text("reasoning")
+		r.addThought(piece)
+	}
+	content := message.get("content")
+	r.addText(content.text())
+	for part := range content.elements() { // Mistral's
+		for inner := range part.get("thinking").elements() {
+			r.addThought(inner.get("text").text())
+		}
+		r.addText(part.get("text").text())
+	}
+	if refusal := message.get("refusal").text(); len(refusal) > 0 {
+		r.addText(refusal)
+		r.stop = stopRefused
+	}
+}
+
+func (chatProvider) readFinish(r *Reply, reason value) {
+	switch string(reason.word()) {
+	case "":
+	case "length", "model_length":
+		r.stop = stopLength
+	case "content_filter":
+		r.stop = stopRefused
+	case "error", "abort", "network_error", "insufficient_system_resource":
+		r.modelFailed(reason)
+	default:
+		r.stop = max(r.stop, stopEnd)
+	}
+}
+
+func (chatProvider) readUsage(r *Reply, u value) {
+	if !u.get("prompt_tokens").set() {
+		return
+	}
+	input, details := u.get("prompt_tokens").count(), u.get("prompt_tokens_details")
+	r.usage = usage{
+		input: input, cached: details.get("cached_tokens").or(u.get("prompt_cache_hit_tokens")).count(), written: details.get("cache_write_tokens").count(),
+		output:    max(u.get("completion_tokens").count(), u.get("total_tokens").count()-input), // some have reasoning only in the total
+		reasoning: u.get("completion_tokens_details", "reasoning_tokens").count(),
+	}
+}

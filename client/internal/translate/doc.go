@@ -1,0 +1,26 @@
+// Package translate turns a request of one AI API into that of another, and the response back. It is pure: bytes in,
+// bytes out. It knows nothing of money: the gateway judges, reserves and bills the provider's own request and response.
+//
+// A request goes from a client's codec through the neutral form (request) to a provider's codec, and a response the
+// other way through Reply. To add an API, write its codec and add a row to codecs.
+//
+// # Invariants
+//
+//   - Translation is deterministic and append-only: the provider's request for a turn is a prefix of that for the next,
+//     apart from the marks for its cache. Prompt caches and Claude's signatures depend on that.
+//   - Nothing changes meaning in silence. A field is translated, or is a hint that Call.Dropped names, or is an Error.
+//   - A stream adds up to the whole response. One that is malformed or breaks off ends with an error, never as a success.
+//   - Nothing is stored. The client carries a provider's reasoning (reasoning.go).
+//
+// # Files
+//
+// Entry points and the table of codecs: translate.go (requests) · response.go (responses and streams).
+//
+// The neutral form: request.go · prepare.go (the order of turns, caching) · tools.go · schema.go · reasoning.go ·
+// reply.go · errors.go.
+//
+// Codecs: chat_client.go, chat_provider.go · responses_client.go, responses_provider.go · messages_client.go,
+// messages_provider.go · gemini.go · converse.go · embeddings.go.
+//
+// JSON: json.go (reading) · writer.go · edits.go (cutting parts out of a body).
+package translate

@@ -1,0 +1,126 @@
+package translate
+
+import (
+	"encoding/base64"
+	"encoding/binary"
+	"math"
+	"slices"
+)
+
+// embedding is what the response to a request for OpenAI's embeddings needs to know.
+type embedding struct {
+	inputs int
+	base64 bool
+}
+
+// translateEmbeddings writes the request for Gemini's batchEmbedContents, Vertex's predict, or one of Bedrock's models.
+func (r *request) translateEmbeddings(w *writer, body value) {
+	r.embedding = new(embedding)
+	inputs := slices.Collect(body.get("input").elements())
+	for name, v := range body.members() {
+		switch field := name.str(); {
+		case field == "input" && v.isString():
+			inputs = []value{v}
+		case field == "encoding_format":
+			r.embedding.base64 = v.str() == "base64"
+		case field == "dimensions" && v.set():
+			r.number(field, v)
+		case field != "model" && field != "input":
+			r.other(name, v, "user")
+		}
+	}
+	if r.embedding.inputs = len(inputs); len(inputs) == 0 || slices.ContainsFunc(inputs, func(v value) bool { return !v.isString() }) {
+		r.refuse("input", "must be a text or a list of texts; OpenAI's token numbers mean nothing to another model")
+		return
+	}
+	if r.To == Invoke {
+		r.writeBedrockEmbeddings(w, inputs, body.get("dimensions"))
+	} else {
+		r.writeGoogleEmbeddings(w, inputs, body.get("dimensions"))
+	}
+}
+
+func (r *request) writeGoogleEmbeddings(w *writer, inputs []value, dimensions value) {
+	if r.target.Vertex {
+		w.put(`{"instances":[`)
+		for _, input := range inputs {
+			w.put(`{"content":%}`, input)
+		}
+		w.put(`],"parameters":{"autoTruncate":false`) // OpenAI refuses a text that is too long
+		w.optional("outputDimensionality", dimensions)
+		w.put(`}}`)
+		return
+	}
+	w.put(`{"requests":[`)
+	for _, input := range inputs {
+		w.put(`{"model":%,"content":{"parts":[{"text":%}]}`, "models/"+r.model, input)
+		w.optional("outputDimensionality", dimensions)
+		w.put(`}`)
+	}
+	w.put(`]}`)
+}
+
+func (r *request) writeBedrockEmbeddings(w *writer, inputs []value, dimensions value) {
+	switch t := r.target; {
+	case t.is("cohere"):
+		w.put(`{"input_type":"search_document","truncate":"NONE","texts":[`)
+		for _, input := range inputs {
+			w.put(`%`, input)
+		}
+		w.put(`]`)
+		w.optional("output_dimension", dimensions)
+	case !t.is("titan-embed-text") && !t.is("nova"):
+		r.refuse("model", "is not one of Titan Text, Nova and Cohere, whose embeddings are translated; use InvokeModel")
+	case len(inputs) > 1:
+		r.refuse("input", "has %d texts, and this model takes one in a request", len(inputs))
+	case t.is("nova"):
+		w.put(`{"taskType":"SINGLE_EMBEDDING","singleEmbeddingParams":{"embeddingPurpose":"GENERIC_INDEX","text":{"truncationMode":"NONE","value":%}`, inputs[0])
+		w.optional("embeddingDimension", dimensions)
+		w.put(`}`)
+	default:
+		w.put(`{"inputText":%`, inputs[0])
+		w.optional("dimensions", dimensions)
+	}
+	w.put(`}`)
+}
+
+func (r *Reply) writeEmbeddings(body value) {
+	var vectors []value
+	tokens := body.get("usageMetadata", "promptTokenCount").or(body.get("inputTextTokenCount")).count()
+	if one := body.get("embedding"); one.set() {
+		vectors = append(vectors, one)
+	}
+	for v := range body.get("embeddings", "float").or(body.get("embeddings")).or(body.get("predictions")).elements() {
+		v = v.get("embeddings").or(v)
+		vectors, tokens = append(vectors, v.get("values").or(v.get("embedding")).or(v)), tokens+v.get("statistics", "token_count").count()
+	}
+	if len(vectors) != r.embedding.inputs {
+		r.malformed("it has not one embedding for each input")
+		return
+	}
+	w := &r.out
+	w.put(`{"object":"list","model":%,"data":[`, r.model)
+	for i, vector := range vectors {
+		var packed []byte
+		for number := range vector.elements() {
+			if !number.isNumber() {
+				packed = nil
+				break
+			}
+			packed = binary.LittleEndian.AppendUint32(packed, math.Float32bits(float32(number.float())))
+		}
+		switch {
+		case packed == nil:
+			r.malformed("an embedding is not a list of numbers")
+			return
+		case r.embedding.base64:
+			w.put(`{"object":"embedding","index":%,"embedding":%}`, i, text(base64.StdEncoding.AppendEncode(nil, packed)))
+		default:
+			w.put(`{"object":"embedding","index":%,"embedding":%}`, i, compact(vector))
+		}
+	}
+	if tokens == 0 {
+		tokens = r.usage.input
+	}
+	w.put(`],"usage":{"prompt_tokens":%,"total_tokens":%}}`, tokens, tokens)
+}

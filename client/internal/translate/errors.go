@@ -1,0 +1,151 @@
+package translate
+
+import (
+	"cmp"
+	"fmt"
+	"net/http"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"github.com/bursar-dev/bursar/client/provider"
+)
+
+// failure is the neutral form of an error.
+type failure struct {
+	status    int
+	message   string
+	code      string // in OpenAI's terms; empty: the status says it
+	overflow  bool   // the input exceeds the context window
+	malformed bool
+	noBudget  bool // the gateway has ended the stream
+}
+
+const codeOverflow = "context_length_exceeded"
+
+func (r *Reply) malformed(why string) {
+	r.fail(failure{status: http.StatusBadGateway, malformed: true, message: "The provider's response cannot be used: " + why + "."})
+}
+
+// modelFailed ends a response whose stop reason is an error.
+func (r *Reply) modelFailed(reason value) { r.malformed("the model stopped with " + label(reason)) }
+
+// isError reports whether a body with success, or an event, is an error.
+func isError(v value) bool {
+	return !v.get("error").empty() || string(v.get("type").word()) == "error"
+}
+
+// overflowWords are how providers say that the input is too long.
+var overflowWords = regexp.MustCompile(`(?i)context_length_exceeded|exceed_context_size|(prompt|input) is too long|maximum (context|prompt) length|` +
+	`exceeds? (the )?(available |model's )?context (window|size|limit|length)|input token count.{0,40}exceeds|too many input tokens|` +
+	`exceeded model token limit|reduce the length of the messages`)
+
+// statusWords give an error within a stream its status, by a part of its type or code in lower case.
+var statusWords = []struct {
+	word   string
+	status int
+}{
+	{"rate_limit", 429}, {"throttling", 429}, {"resource_exhausted", 429}, {"quota", 429}, {"overloaded", 503}, {"unavailable", 503},
+	{"invalid", 400}, {"validation", 400}, {"authentication", 401}, {"permission", 403}, {"not_found", 404}, {"too_large", 413},
+}
+
+func statusOfName(name string) int {
+	name = strings.ToLower(name)
+	for _, w := range statusWords {
+		if strings.Contains(name, w.word) {
+			return w.status
+		}
+	}
+	return 0
+}
+
+// failureOf reads any provider's error. status is 0 if it came with success. body is for one that is no JSON.
+func failureOf(status int, v value, body []byte) failure {
+	const maxMessage = 4 << 10
+	v = v.head().or(v) // Google's is in a list where a stream was asked for
+	e := v.get("error").or(v)
+	message := e.get("message").or(e.get("Message")).or(e.get("detail")).or(e)
+	f := failure{status: status, message: message.str()}
+	if !message.isString() && !strings.HasPrefix(strings.TrimSpace(string(body)), "<") { // a proxy's page says nothing
+		f.message = cmp.Or(string(message.raw()), strings.TrimSpace(string(body)))
+	}
+	f.message = strings.ToValidUTF8(f.message[:min(len(f.message), maxMessage)], "")
+	names := e.get("code").str() + " " + e.get("type").str() + " " + e.get("status").str()
+	if code := int(e.get("code").count()); f.status == 0 && code >= 400 && code < 600 {
+		f.status = code
+	}
+	if f.status = cmp.Or(f.status, statusOfName(names)); f.status < http.StatusBadRequest {
+		f.status = http.StatusBadGateway
+	}
+	if isPlain(e.get("code").str(), 64) {
+		f.code = e.get("code").str()
+	}
+	if f.status != http.StatusTooManyRequests && overflowWords.MatchString(names+" "+f.message) {
+		f.status, f.code, f.overflow = http.StatusBadRequest, codeOverflow, true
+	}
+	f.message = cmp.Or(f.message, "The provider responded with status "+strconv.Itoa(f.status)+".")
+	return f
+}
+
+// refusalOf reads the event with which the gateway itself ends a provider's stream.
+func refusalOf(v value) failure {
+	kind := provider.Kind(v.get("kind").count())
+	f := failure{status: http.StatusBadGateway, message: v.get("message").str()}
+	switch kind {
+	case provider.NoBudget:
+		f.status, f.code, f.noBudget = http.StatusTooManyRequests, "insufficient_quota", true
+	case provider.TooFast:
+		f.status = http.StatusTooManyRequests
+	case provider.NoDecision:
+		f.status = http.StatusServiceUnavailable
+	case provider.NotAllowed, provider.BadKey:
+		f.status = http.StatusForbidden
+	}
+	return f
+}
+
+// openAINames returns the type and the code by which OpenAI's clients know the error.
+func (f failure) openAINames() (kind, code string) {
+	switch {
+	case f.code == "insufficient_quota":
+		return f.code, f.code
+	case f.status == http.StatusTooManyRequests:
+		return "rate_limit_error", "rate_limit_exceeded"
+	case f.status >= http.StatusInternalServerError:
+		return "server_error", cmp.Or(f.code, "server_error")
+	}
+	return "invalid_request_error", f.code
+}
+
+func (f failure) writeOpenAIObject(w *writer) {
+	kind, code := f.openAINames()
+	w.put(`"error":{"message":%,"type":%,"param":null,"code":%}`, f.message, kind, orNull(code))
+}
+
+var tokenCounts = regexp.MustCompile(`\b\d{3,9}\b`)
+
+// anthropicMessage words an overflow as Anthropic does: Claude Code compacts its history on those words, by the numbers.
+func (f failure) anthropicMessage() string {
+	if !f.overflow {
+		return f.message
+	}
+	counts := tokenCounts.FindAllString(f.message, 2)
+	if len(counts) < 2 {
+		return "prompt is too long: " + f.message
+	}
+	a, _ := strconv.Atoi(counts[0]) // they are digits
+	b, _ := strconv.Atoi(counts[1])
+	return fmt.Sprintf("prompt is too long: %d tokens > %d maximum", max(a, b), min(a, b))
+}
+
+var anthropicTypes = map[int]string{
+	401: "authentication_error", 402: "billing_error", 403: "permission_error", 404: "not_found_error", 408: "timeout_error",
+	413: "request_too_large", 429: "rate_limit_error", 503: "overloaded_error", 504: "timeout_error", 529: "overloaded_error",
+}
+
+func (f failure) anthropicType() string {
+	if f.status >= http.StatusInternalServerError {
+		return cmp.Or(anthropicTypes[f.status], "api_error")
+	}
+	return cmp.Or(anthropicTypes[f.status], "invalid_request_error")
+}

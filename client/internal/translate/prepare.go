@@ -1,0 +1,220 @@
+package translate
+
+import (
+	"bytes"
+	"slices"
+)
+
+// prepare puts a request into the order that the strictest provider wants. Afterwards:
+//   - no turn is empty, and no text;
+//   - the turn after one with calls is the user's, and begins with one result for each call, in the calls' order;
+//   - neighbors have different roles;
+//   - tools and calls have the provider's names and ids.
+//
+// Each step looks only backwards, so that a longer conversation changes nothing in the turns before.
+func (r *request) prepare() {
+	r.nameTools()
+	r.system = slices.DeleteFunc(r.system, func(b block) bool { return b.text.blank() })
+	said := r.turns
+	r.turns = make([]turn, 0, len(said))
+	open := map[string][]*toolCall{} // by the client's id
+	for _, t := range said {
+		for _, b := range t.blocks {
+			switch b.kind {
+			case textBlock:
+				if b.text.blank() {
+					continue
+				}
+			case callBlock:
+				open[b.call.id] = append(open[b.call.id], b.call)
+			case resultBlock:
+				calls := open[b.result.callID]
+				if len(calls) == 0 {
+					r.refuse(r.history, "has a tool result for the id %.64q, which no call before it has", b.result.callID)
+					return
+				}
+				calls[0].result, open[b.result.callID] = b.result, calls[1:]
+				r.extend(user) // the next call is of a later turn
+				continue
+			}
+			r.extend(t.role, b)
+		}
+		if t.role == user {
+			r.extend(user)
+		}
+	}
+	r.placeResults()
+	if len(r.turns) == 0 {
+		r.refuse(r.history, "has no message of the user")
+	}
+}
+
+// extend adds blocks to the last turn if it has that role, and otherwise begins a turn.
+func (r *request) extend(by role, blocks ...block) {
+	if n := len(r.turns); n == 0 || r.turns[n-1].role != by {
+		r.turns = append(r.turns, turn{role: by})
+	}
+	last := &r.turns[len(r.turns)-1]
+	last.blocks = append(last.blocks, blocks...)
+}
+
+// emptyText stands where a provider refuses an empty message or result.
+const emptyText = "(empty)"
+
+func (r *request) placeResults() {
+	said := r.turns
+	r.turns = make([]turn, 0, len(said)+1)
+	ids := r.newCallIDs()
+	for _, t := range said {
+		for n := len(t.blocks); n > 0 && t.blocks[n-1].kind == thoughtBlock; n-- { // it has led to nothing
+			t.blocks = t.blocks[:n-1]
+		}
+		if n := len(r.turns); len(t.blocks) == 0 && t.role == user && (n == 0 || r.turns[n-1].role == assistant) {
+			t.blocks = []block{{text: text(emptyText)}}
+		}
+		if len(t.blocks) == 0 {
+			continue
+		}
+		if t.role == system && !r.takesLateSystem() {
+			t = turn{user, []block{{text: slices.Concat(text(`<system>\n`), joinTexts(t.blocks), text(`\n</system>`))}}}
+		}
+		r.extend(t.role, t.blocks...)
+		for _, b := range t.blocks {
+			if b.kind != callBlock {
+				continue
+			}
+			if b.call.result == nil {
+				r.refuse(r.history, "has a tool call with the id %.64q and no result for it", b.call.id)
+				return
+			}
+			b.call.id, b.call.name = ids.next(b.call.id), r.providerName(b.call.toolName)
+			r.extend(user, block{kind: resultBlock, call: b.call, result: b.call.result})
+		}
+	}
+}
+
+// takesLateSystem reports whether system messages may stand anywhere. The chat templates of many open models refuse
+// them. Moving them to the front would change the cached prefix.
+func (r *request) takesLateSystem() bool { return r.To == Responses || r.To == Chat && r.target.OpenAI }
+
+// joinTexts returns the texts among blocks as paragraphs.
+func joinTexts(blocks []block) text {
+	if len(blocks) == 1 {
+		return blocks[0].text
+	}
+	var texts [][]byte
+	for _, b := range blocks {
+		if b.kind == textBlock && len(b.text) > 0 {
+			texts = append(texts, b.text)
+		}
+	}
+	return bytes.Join(texts, []byte(`\n\n`))
+}
+
+func hasKind(blocks []block, kind blockKind) bool {
+	return slices.ContainsFunc(blocks, func(b block) bool { return b.kind == kind })
+}
+
+// splitResults returns the results with which a turn begins, and the rest.
+func splitResults(blocks []block) (results, rest []block) {
+	n := 0
+	for n < len(blocks) && blocks[n].kind == resultBlock {
+		n++
+	}
+	return blocks[:n], blocks[n:]
+}
+
+// resultMedia returns the images and files of results, for a provider that takes them only in a user's message.
+func resultMedia(results []block) (blocks []block) {
+	for _, b := range results {
+		if hasKind(b.result.blocks, mediaBlock) {
+			blocks = append(blocks, block{text: escaped("Attached to the result of the tool call " + b.call.id + ":")})
+			blocks = append(blocks, slices.DeleteFunc(slices.Clone(b.result.blocks), func(b block) bool { return b.kind != mediaBlock })...)
+		}
+	}
+	return blocks
+}
+
+// endsWithAssistant reports whether the last message is the assistant's. Messages continues it, OpenAI's APIs do not.
+func (r *request) endsWithAssistant() bool {
+	return !r.counts && len(r.turns) > 0 && r.turns[len(r.turns)-1].role == assistant
+}
+
+func (r *request) refusePrefill() {
+	r.refuse(r.history, "ends with a message of the assistant, which this model cannot continue; end it with the user's")
+}
+
+// outputLimit returns the client's limit, or the model's if that is lower; 0: the client has set none.
+func (r *request) outputLimit() int64 {
+	limit, most := r.limit.count(), r.target.MaxOutput
+	if most > 0 && limit > most {
+		r.drop(r.limit.field)
+		return most
+	}
+	return limit
+}
+
+// writeStop appends the stop sequences as a list.
+func (r *request) writeStop(w *writer, name string, most int) {
+	n := 0
+	for range r.stop.elements() {
+		n++
+	}
+	switch {
+	case n > most:
+		r.refuse(r.stop.field, "has %d sequences, and the model takes at most %d", n, most)
+	case r.stop.isString():
+		w.put(`%:[%]`, name, r.stop.value)
+	default:
+		w.optional(name, r.stop.value)
+	}
+}
+
+// writeUnitTemperature appends the temperature for an API whose scale ends at 1.
+func (r *request) writeUnitTemperature(w *writer) {
+	if r.temperature.float() > 1 {
+		r.drop(r.temperature.field)
+		w.put(`"temperature":1`)
+	} else {
+		w.optional("temperature", r.temperature.value)
+	}
+}
+
+// markCache chooses the blocks that end a cached prefix, for a provider that caches only on request: the system
+// prompt, and the user's last two turns. The turn before the last is where the previous call has written the cache.
+func (r *request) markCache() {
+	const most = 4
+	var marked, chosen []*block
+	collect := func(blocks []block) {
+		for i := range blocks {
+			if blocks[i].cached {
+				marked, blocks[i].cached = append(marked, &blocks[i]), false
+			}
+		}
+	}
+	collect(r.system)
+	for _, t := range r.turns {
+		collect(t.blocks)
+	}
+	if chosen = marked[max(0, len(marked)-most):]; !r.onlyMarkedCaching {
+		chosen = slices.Clone(marked[max(0, len(marked)-1):])
+		if n := len(r.system); n > 0 {
+			chosen = append(chosen, &r.system[n-1])
+		}
+		for i, found := len(r.turns)-1, 0; i >= 0 && found < 2; i-- {
+			if t := r.turns[i]; t.role == user {
+				chosen, found = append(chosen, &t.blocks[len(t.blocks)-1]), found+1
+			}
+		}
+	}
+	for _, b := range chosen {
+		b.cached = !r.counts && !r.target.lacks("supports_prompt_caching")
+	}
+}
+
+// dropCacheMarks names the marks, for a provider that caches by itself.
+func (r *request) dropCacheMarks() {
+	if r.markedCaching {
+		r.drop("cache_control")
+	}
+}

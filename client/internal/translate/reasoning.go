@@ -1,0 +1,201 @@
+package translate
+
+import (
+	"bytes"
+	"encoding/base64"
+	"slices"
+)
+
+// A provider wants its model's reasoning back during a tool loop, and the gateway stores nothing. So the client
+// carries it, in a token that stands where its own API has opaque data:
+//
+//	bursar1_ base64url([[issuer, id, signature, text, redacted], …])
+//
+// Only the issuer gets the reasoning back. A signature that is no such token is another provider's, and is never
+// looked into. A token needs no protection: it says nothing that the client could not send to the provider itself.
+const marker = "bursar1_"
+
+// thought is a piece of a model's reasoning, in the provider's terms.
+type thought struct {
+	id        text // of a Responses item, or the name of a chat's field
+	signature text // or encrypted content
+	text      text
+	redacted  bool // the signature is all that there is
+}
+
+// issuerOf names those that accept each other's reasoning. Claude's signatures are valid on every cloud.
+func issuerOf(t *Target) string {
+	const length = 8
+	switch {
+	case t.API == Messages && t.is("claude"):
+		return "claude"
+	case t.API == Converse:
+		return digest(string(t.API), t.Provider, t.Model)[:length]
+	}
+	return digest(string(t.API), t.Provider)[:length]
+}
+
+// token returns the token that carries thoughts. shown: the client sends their text back by itself.
+func (c *Call) token(shown bool, thoughts ...thought) text {
+	var w writer
+	w.put(`[`)
+	for _, t := range thoughts {
+		if shown || c.To == Responses || c.To == Gemini { // these two show a summary, and do not need it back
+			t.text = nil
+		}
+		w.put(`[%,%,%,%,%]`, c.issuer, t.id, t.signature, t.text, t.redacted)
+	}
+	w.put(`]`)
+	return base64.RawURLEncoding.AppendEncode([]byte(marker), w.b)
+}
+
+func isToken(t text) bool { return bytes.HasPrefix(t, []byte(marker)) }
+
+// carried returns those thoughts in a token that the request's provider has issued. shown is the text that the client
+// has sent with it.
+func (r *request) carried(token, shown text) (blocks []block) {
+	var list value
+	if payload, ok := bytes.CutPrefix(token, []byte(marker)); ok {
+		if plain, err := base64.RawURLEncoding.AppendDecode(nil, payload); err == nil {
+			list, _ = parse(plain) // a damaged token carries nothing
+		}
+	}
+	for item := range list.elements() {
+		if f := slices.Collect(item.elements()); len(f) >= 5 && f[0].str() == r.issuer {
+			t := &thought{f[1].text(), f[2].text(), f[3].text(), f[4].isTrue()}
+			if len(t.text) == 0 {
+				t.text = shown
+			}
+			blocks = append(blocks, block{kind: thoughtBlock, thought: t})
+		}
+	}
+	if len(blocks) == 0 && len(token)+len(shown) > 0 {
+		r.drop(r.history + ".reasoning")
+	}
+	return blocks
+}
+
+// withCarried adds the thoughts that a call has carried to the blocks before that call. Those of a message's first call
+// had stood before its text.
+func withCarried(blocks, thoughts []block) []block {
+	if hasKind(blocks, callBlock) {
+		return append(blocks, thoughts...)
+	}
+	return append(thoughts, blocks...)
+}
+
+// effort is how much a model is to reason.
+type effort int
+
+const (
+	defaultEffort effort = iota
+	noEffort
+	minimalEffort
+	lowEffort
+	mediumEffort
+	highEffort
+	xhighEffort
+	maxEffort
+)
+
+var (
+	effortNames   = []string{"", "none", "minimal", "low", "medium", "high", "xhigh", "max"}
+	effortBudgets = []int64{0, 0, 1024, 2048, 8192, 16384, 24576, 32768} // tokens
+)
+
+func (e effort) String() string { return effortNames[e] }
+
+// reasoning is what a request says about reasoning.
+type reasoning struct {
+	field  string
+	effort effort
+	budget int64 // tokens; 0: the effort says it
+}
+
+func (r *request) readEffort(field string, v value) {
+	i := slices.Index(effortNames, v.str())
+	if i <= 0 {
+		r.refuse(field, "must be none, minimal, low, medium, high, xhigh or max")
+		return
+	}
+	r.reasoning.field, r.reasoning.effort = field, effort(i)
+}
+
+// effortOf returns the effort that is nearest to a budget.
+func effortOf(budget int64) effort {
+	switch {
+	case budget < 4096:
+		return lowEffort
+	case budget < 16384:
+		return mediumEffort
+	}
+	return highEffort
+}
+
+func (r reasoning) tokens() int64 {
+	if r.budget > 0 {
+		return r.budget
+	}
+	return effortBudgets[r.effort]
+}
+
+// modelEffort returns the level of the model that is nearest to the request's, and names the field if it is another.
+// The model has low, medium and high, and those of others that the price book grants it.
+func (r *request) modelEffort(others ...effort) effort {
+	asked := r.reasoning.effort
+	if asked == defaultEffort {
+		return defaultEffort
+	}
+	if !r.target.mayReason() {
+		if asked != noEffort {
+			r.drop(r.reasoning.field)
+		}
+		return defaultEffort
+	}
+	e := asked
+	for (e < lowEffort || e > highEffort) && !(slices.Contains(others, e) && r.target.Features["supports_"+e.String()+"_reasoning_effort"]) {
+		if e < lowEffort {
+			e++
+		} else {
+			e--
+		}
+	}
+	if e != asked {
+		r.drop(r.reasoning.field)
+	}
+	return e
+}
+
+// openAIEffort returns the effort for Chat Completions and Responses. A model that is not listed may have no reasoning
+// to turn off.
+func (r *request) openAIEffort() effort {
+	if r.reasoning.effort == noEffort && r.target.unlisted() {
+		r.drop(r.reasoning.field)
+		return defaultEffort
+	}
+	return r.modelEffort(noEffort, minimalEffort, xhighEffort, maxEffort)
+}
+
+// writeOpenAISettings appends the settings that Chat Completions and Responses have in common.
+func (r *request) writeOpenAISettings(w *writer, e effort) {
+	if t := r.target; t.lacks("supports_sampling_params") || t.OpenAI && t.Features["supports_reasoning"] && e != noEffort {
+		r.dropSettings(r.temperature, r.topP)
+	} else {
+		w.optional("temperature", r.temperature.value)
+		w.optional("top_p", r.topP.value)
+	}
+	r.dropSettings(r.topK)
+	r.dropCacheMarks()
+	if !r.target.OpenAI {
+		r.dropSettings(r.cacheKey, r.tier)
+		return
+	}
+	if r.From == Messages {
+		r.dropSettings(r.tier)
+	} else {
+		w.optional("service_tier", r.tier.value)
+	}
+	if w.optional("prompt_cache_key", r.cacheKey.value); len(r.session) > 0 {
+		w.put(`"prompt_cache_key":%`, digest(string(r.session)))
+	}
+}

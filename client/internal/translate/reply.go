@@ -1,0 +1,367 @@
+package translate
+
+import (
+	"strconv"
+	"strings"
+)
+
+// Bounds of a response.
+const (
+	maxParts     = 4096
+	maxReplySize = 64 << 20 // bytes that are kept until it ends
+)
+
+type stopReason int
+
+const (
+	notStopped stopReason = iota
+	stopEnd
+	stopTool
+	stopLength
+	stopRefused
+)
+
+// usage is the tokens of a call, as the client is told of them. The ledger does not depend on it.
+type usage struct {
+	input, cached, written int64 // input includes the other two
+	output, reasoning      int64 // output includes reasoning
+}
+
+// part is a text, a thought or a tool call of a response.
+type part struct {
+	kind    blockKind
+	index   int
+	content text // so far: of a call, its arguments
+	thought thought
+
+	toolName
+	id, providerID string
+	thoughts       []thought // before a call, that the client has not seen
+
+	ended   bool // the provider adds nothing
+	opened  bool
+	closed  bool
+	sent    int  // bytes of content
+	checked int  // bytes of content that were found to be incomplete
+	cut     bool // a call whose arguments the output limit has ended
+}
+
+// streamWriter writes a client's events. One part is open at a time. After finish or fail nothing is written.
+type streamWriter interface {
+	begin(w *writer)
+	open(w *writer, p *part)
+	delta(w *writer, p *part, piece text)
+	close(w *writer, p *part)
+	finish(w *writer)
+	fail(w *writer, f failure)
+	keepAlive(w *writer)
+}
+
+// Reply is the neutral form of a response. A provider's codec adds to it, from a whole response or event by event, and
+// it hands its parts to the client's codec in order.
+//
+// Invariants: it ends once, with finish or with fail. It finishes only after the provider has said why the model
+// stopped. A call is closed only when its arguments are whole, or marked as cut.
+type Reply struct {
+	*Call
+	id      string
+	created int64 // Unix seconds
+	model   string
+
+	parts     []*part
+	next      int             // the first part that is not closed
+	calls     map[int64]*part // by the provider's number
+	unseen    []thought       // see part.thoughts
+	signature text            // of Gemini's, that waits for a call
+	size      int
+	stop      stopReason
+	usage     usage
+
+	streamedText, streamedThought bool // a provider of Responses has sent deltas of that kind
+
+	events       eventReader
+	streamWriter streamWriter // nil: the client gets a whole response
+	out          writer
+	begun, ended bool
+	failure      *failure
+}
+
+// Reply begins the translation of a response. id must be unique, and of letters, digits, underscores and hyphens.
+// input is an estimate of the request's tokens, for a provider that reports none.
+func (c *Call) Reply(id string, created, input int64) *Reply {
+	r := &Reply{Call: c, id: id, created: created, model: c.model, usage: usage{input: input}}
+	if c.stream && !c.counts {
+		r.streamWriter = codecs[c.From].client.newStreamWriter(r)
+	}
+	return r
+}
+
+// begin notes the model that the provider names, and opens the client's stream.
+func (r *Reply) begin(model value) {
+	if r.begun {
+		return
+	}
+	if r.begun = true; !model.empty() && model.isString() {
+		r.model = model.str()
+	}
+	if r.streamWriter != nil {
+		r.streamWriter.begin(&r.out)
+	}
+}
+
+func (r *Reply) isOpen(kind blockKind) bool {
+	n := len(r.parts)
+	return n > 0 && r.parts[n-1].kind == kind && !r.parts[n-1].ended
+}
+
+// last returns the last part if it is of that kind and can be added to, and otherwise a new one.
+func (r *Reply) last(kind blockKind) *part {
+	if kind != callBlock && r.isOpen(kind) {
+		return r.parts[len(r.parts)-1]
+	}
+	if r.endPart(); len(r.parts) >= maxParts {
+		r.malformed("it has over " + strconv.Itoa(maxParts) + " parts")
+	}
+	p := &part{kind: kind, index: len(r.parts)}
+	r.parts = append(r.parts, p)
+	return p
+}
+
+func (r *Reply) extend(p *part, piece text) {
+	if r.size += len(piece); r.size > maxReplySize {
+		r.malformed("it is over 64 MiB")
+	}
+	p.content = append(p.content, piece...)
+	r.flush()
+}
+
+func (r *Reply) addText(piece text) {
+	if len(piece) > 0 {
+		r.extend(r.last(textBlock), piece)
+	}
+}
+
+func (r *Reply) addThought(piece text) {
+	if len(piece) > 0 {
+		r.extend(r.last(thoughtBlock), piece)
+	}
+}
+
+// sign adds to the signature of the thought that is under way, or of a new one.
+func (r *Reply) sign(signature text) *thought {
+	t := &r.last(thoughtBlock).thought
+	if r.size += len(signature); r.size > maxReplySize {
+		r.malformed("it is over 64 MiB")
+	}
+	t.signature = append(t.signature, signature...)
+	return t
+}
+
+// endPart ends the last text or thought.
+func (r *Reply) endPart() {
+	if n := len(r.parts); n > 0 && r.parts[n-1].kind != callBlock {
+		r.parts[n-1].ended = true
+		r.flush()
+	}
+}
+
+// addCall begins a call. number is the provider's for it.
+func (r *Reply) addCall(number int64, id, name value) *part {
+	const portableID = 40 // bytes that every API takes, should the conversation move to the client's own
+	p := r.last(callBlock)
+	if r.calls == nil {
+		r.calls = map[int64]*part{}
+	}
+	r.calls[number], p.id, p.providerID = p, id.str(), id.str()
+	if r.callIDs[p.id] || !isPlain(p.id, portableID) && (r.From == Messages || p.id == "" || len(p.id) > portableID) || strings.Contains(p.id, marker) {
+		p.id = "call_" + digest(r.id, strconv.Itoa(len(r.parts)))
+	}
+	r.callIDs[p.id] = true
+	r.nameCall(p, name)
+	return p
+}
+
+func (r *Reply) nameCall(p *part, name value) {
+	if p.own != "" {
+		return
+	}
+	var known bool
+	if p.toolName, known = r.toolNames[string(name.word())]; !known {
+		p.own = name.str() // the client tells the model that there is no such tool
+	}
+	r.flush()
+}
+
+func (r *Reply) addArguments(number int64, piece text) {
+	switch p := r.calls[number]; {
+	case len(piece) == 0:
+	case p != nil && !p.closed:
+		r.extend(p, piece)
+	case !piece.blank():
+		r.malformed("it has arguments for a tool call that is not open")
+	}
+}
+
+func (r *Reply) endCall(number int64) {
+	if p := r.calls[number]; p != nil {
+		p.ended = true
+		r.flush()
+	}
+}
+
+// addWholeCall adds a call whose arguments are a JSON object, or a string with one.
+func (r *Reply) addWholeCall(id, name, arguments value) {
+	const number = -1
+	r.addCall(number, id, name)
+	r.addArguments(number, argumentsOf(arguments))
+	r.endCall(number)
+}
+
+func argumentsOf(v value) text {
+	if v.isString() || !v.set() {
+		return v.text()
+	}
+	return escaped(compact(v))
+}
+
+// arguments returns the arguments of a call if they are a whole JSON object.
+func (p *part) arguments() (v value, whole bool) {
+	v, _ = parse(p.content.decoded())
+	return v, v.isObject()
+}
+
+// customInput returns the text for a custom tool. A model may have sent it without the object around it.
+func (p *part) customInput() text {
+	if v, _ := p.arguments(); v.get(customParameter).isString() {
+		return v.get(customParameter).text()
+	}
+	return p.content
+}
+
+// isWhole reports whether a part can be closed before the response ends. Calls may come interleaved, and only the stop
+// reason tells a call without arguments from one that was cut.
+func (r *Reply) isWhole(p *part) bool {
+	if p.kind != callBlock || p.closed {
+		return p.ended
+	}
+	if p.own == "" || len(p.content) == p.checked || !p.ended && (r.next == len(r.parts)-1 || p.checked > 0) {
+		return false
+	}
+	_, whole := p.arguments()
+	p.checked = len(p.content)
+	return whole
+}
+
+// hides reports whether the client gets a thought only with the next call. A client of Messages that has not asked for
+// thinking expects a response to begin with its text.
+func (r *Reply) hides(p *part) bool {
+	return p.kind == thoughtBlock && r.From == Messages && !r.showsThoughts
+}
+
+// flush hands on what can be, in order.
+func (r *Reply) flush() {
+	for !r.ended && r.next < len(r.parts) {
+		p := r.parts[r.next]
+		if r.send(p); !r.isWhole(p) {
+			return
+		}
+		r.close(p)
+	}
+}
+
+func (r *Reply) send(p *part) {
+	if r.hides(p) || p.kind == callBlock && p.own == "" {
+		return
+	}
+	if !p.opened && p.kind == callBlock {
+		p.thoughts, r.unseen = r.unseen, nil
+	}
+	if r.begin(value{}); !p.opened && r.streamWriter != nil {
+		r.streamWriter.open(&r.out, p)
+	}
+	if p.opened = true; r.streamWriter == nil || p.custom || p.sent == len(p.content) {
+		return
+	}
+	r.streamWriter.delta(&r.out, p, p.content[p.sent:])
+	if p.kind == textBlock && r.From != Responses { // which repeats all text at the end
+		r.size, p.content = r.size-len(p.content), p.content[:0]
+	}
+	p.sent = len(p.content)
+}
+
+func (r *Reply) close(p *part) {
+	if p.closed, r.next = true, r.next+1; p.kind == thoughtBlock {
+		if p.thought.text = p.content; r.hides(p) || r.From == Chat {
+			r.unseen = append(r.unseen, p.thought)
+		}
+	}
+	if r.streamWriter != nil && p.opened {
+		r.streamWriter.close(&r.out, p)
+	}
+}
+
+// finish ends a response that the provider has ended.
+func (r *Reply) finish() {
+	if r.stop == notStopped {
+		r.malformed("it ends before the model has stopped")
+	}
+	for !r.ended && r.next < len(r.parts) {
+		p := r.parts[r.next]
+		if p.kind == callBlock {
+			r.completeCall(p)
+		}
+		if !r.ended {
+			r.send(p)
+			r.close(p)
+		}
+	}
+	if r.ended {
+		return
+	}
+	hasCalls := len(r.calls) > 0
+	if r.stop == stopEnd && hasCalls { // many servers do not say so
+		r.stop = stopTool
+	} else if r.stop == stopTool && !hasCalls {
+		r.stop = stopEnd
+	}
+	if r.begin(value{}); r.streamWriter != nil {
+		r.streamWriter.finish(&r.out)
+	}
+	r.ended = true
+}
+
+// completeCall judges the arguments of a call that is still open at the end. OpenAI's clients expect that a model
+// may write invalid JSON, and tell it so. Messages has no way to say it.
+func (r *Reply) completeCall(p *part) {
+	_, whole := p.arguments()
+	switch {
+	case p.own == "":
+		r.malformed("it has a tool call without a name")
+	case whole:
+	case r.stop == stopLength || r.stop == stopRefused:
+		p.cut = true
+	case p.content.blank():
+		p.content = append(p.content, "{}"...)
+	case r.From == Messages:
+		r.malformed("the arguments of a tool call are not a JSON object")
+	}
+}
+
+// fail ends the response with an error.
+func (r *Reply) fail(f failure) {
+	if r.ended {
+		return
+	}
+	if r.ended, r.failure = true, &f; r.streamWriter != nil {
+		r.streamWriter.fail(&r.out, f)
+	}
+}
+
+// itemID returns an id for the Responses API by which Native knows it.
+func (r *Reply) itemID(p *part) string {
+	prefix := [...]string{textBlock: "msg_", thoughtBlock: "rs_", callBlock: "fc_"}[p.kind]
+	if p.custom {
+		prefix = "ctc_"
+	}
+	return prefix + marker + digest(r.id, strconv.Itoa(p.index))
+}

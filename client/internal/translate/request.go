@@ -1,0 +1,380 @@
+package translate
+
+import (
+	"bytes"
+	"encoding/base64"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// request is the neutral form of a request. A client's codec fills it in, prepare puts it in order, and a provider's
+// codec writes it. It refers to the client's body.
+type request struct {
+	*Call
+	target *Target
+	err    error // the first
+
+	history string // the client's field for the conversation
+	system  []block
+	turns   []turn
+
+	tools       []tool
+	hostedTools bool // some were dropped
+	choice      toolChoice
+	serialField string
+
+	limit, temperature, topP, topK setting
+	seed, frequency, presence      setting
+	verbosity, tier, cacheKey      setting
+	stop                           setting // a string, or an array of them
+	session                        text    // stays the same during a conversation
+	onlyMarkedCaching              bool
+	markedCaching                  bool // some block is marked
+
+	reasoning reasoning
+	format    outputFormat
+}
+
+// setting is a value with the client's name for it.
+type setting struct {
+	field string
+	value
+}
+
+type role int
+
+const (
+	user role = iota
+	assistant
+	system // only after the conversation has begun
+)
+
+type turn struct {
+	role   role
+	blocks []block
+}
+
+type blockKind int
+
+const (
+	textBlock blockKind = iota
+	mediaBlock
+	callBlock
+	resultBlock
+	thoughtBlock
+)
+
+// block is a piece of a turn. Its kind says which of the pointers is set.
+type block struct {
+	kind    blockKind
+	text    text
+	cached  bool // a cached prefix ends here
+	media   *media
+	call    *toolCall // also of a result, once it is paired
+	result  *toolResult
+	thought *thought
+}
+
+// media is an image or a PDF: its data in base64, or a public URL.
+type media struct {
+	mime      string // may be empty with a URL
+	pdf       bool
+	data, url text
+	name      text
+	detail    value
+}
+
+const mimePDF = "application/pdf"
+
+type outputFormat struct {
+	field       string // empty: free text
+	schema      value  // missing: any JSON object
+	name, about text
+	strict      bool
+}
+
+// refuse ends the translation. why goes on after the field's name.
+func (r *request) refuse(field, why string, args ...any) {
+	if r.err == nil {
+		r.err = &Error{field, fmt.Sprintf("%s %s. The model %s is called by translation to the %s API.", field, fmt.Sprintf(why, args...), r.model, r.To)}
+	}
+}
+
+func (r *request) unsupported(field string) { r.refuse(field, "cannot be translated; leave it out") }
+
+// drop names a hint that the provider does not get, or not as it was sent.
+func (r *request) drop(field string) {
+	const maxDropped = 32
+	if !slices.Contains(r.Dropped, field) && len(r.Dropped) < maxDropped {
+		r.Dropped = append(r.Dropped, field)
+	}
+}
+
+func (r *request) dropSettings(all ...setting) {
+	for _, s := range all {
+		if s.set() {
+			r.drop(s.field)
+		}
+	}
+}
+
+// dropOthers names the members of an object that say something and are not among the known ones.
+func (r *request) dropOthers(object value, path string, known ...string) {
+	for name, v := range object.members() {
+		if !slices.ContainsFunc(known, func(k string) bool { return k == string(name.text()) }) && !v.empty() {
+			r.drop(path + "." + label(name))
+		}
+	}
+}
+
+// label returns a name that the client has chosen, fit for a header or a message.
+func label(v value) string {
+	const most = 64
+	word := v.word()
+	return plainName(string(word[:min(len(word), most)]))
+}
+
+// other handles a top-level field that has no place in the neutral form. One that is not a known hint might change
+// the meaning of the call.
+func (r *request) other(name, v value, hints ...string) {
+	switch field := label(name); {
+	case v.empty():
+	case slices.Contains(hints, field):
+		r.drop(field)
+	default:
+		r.unsupported(field)
+	}
+}
+
+func (r *request) number(field string, v value) setting {
+	if !v.isNumber() {
+		r.refuse(field, "must be a number")
+	}
+	return setting{field, v}
+}
+
+// penalty leaves out 0, which many clients always send.
+func (r *request) penalty(field string, v value) setting {
+	if v.empty() {
+		return setting{}
+	}
+	return r.number(field, v)
+}
+
+func (r *request) readLimit(field string, v value) {
+	if r.limit = (setting{field, v}); v.count() == 0 {
+		r.refuse(field, "must be a whole number above 0")
+	}
+}
+
+func (r *request) readStop(field string, v value) {
+	valid := v.isString() || v.isArray()
+	for sequence := range v.elements() {
+		valid = valid && sequence.isString()
+	}
+	if !valid {
+		r.refuse(field, "must be a list of strings")
+	} else if !v.empty() {
+		r.stop = setting{field, v}
+	}
+}
+
+func (r *request) readTier(v value) {
+	if tier := v.str(); tier != "auto" && tier != "default" && tier != "standard_only" {
+		r.tier = setting{"service_tier", v}
+	}
+}
+
+// list returns v, which must be an array if it is set.
+func (r *request) list(field string, v value) value {
+	if v.set() && !v.isArray() {
+		r.refuse(field, "must be a list")
+	}
+	return v
+}
+
+// text returns the content of a value that must be a string.
+func (r *request) text(field string, v value) text {
+	if !v.isString() {
+		r.refuse(field, "lacks a string where its API requires one")
+	}
+	return v.text()
+}
+
+// content reads a string, or a list of parts with readPart.
+func (r *request) content(v value, readPart func(blocks []block, part value) []block) (blocks []block) {
+	if v.isString() {
+		return []block{{text: v.text()}}
+	}
+	for part := range r.list(r.history, v).elements() {
+		blocks = readPart(blocks, part)
+	}
+	return blocks
+}
+
+func (r *request) unknownType(field string, v value) {
+	r.refuse(field, "has the type %q, which cannot be translated; leave that out", label(v.get("type")))
+}
+
+// marked reports whether a part asks for a cached prefix to end with it.
+func (r *request) marked(part value) bool {
+	mark := part.get("cache_control").or(part.get("prompt_cache_breakpoint"))
+	if mark.get("ttl").set() && mark.get("ttl").str() != "5m" {
+		r.drop("cache_control.ttl")
+	}
+	r.markedCaching = r.markedCaching || mark.set()
+	return mark.set()
+}
+
+// add appends a message to the conversation. System messages before all others are the system prompt.
+func (r *request) add(by role, blocks ...block) {
+	for _, b := range blocks {
+		ofAssistant := b.kind == callBlock || b.kind == thoughtBlock
+		if b.kind != textBlock && (by == system || ofAssistant != (by == assistant)) {
+			r.refuse(r.history, "has content in a message of the wrong role: only the user sends images, files and tool results")
+		}
+	}
+	if by == system && len(r.turns) == 0 {
+		r.system = append(r.system, blocks...)
+	} else {
+		r.turns = append(r.turns, turn{by, blocks})
+	}
+}
+
+// roleOf reads the role of a message.
+func (r *request) roleOf(message value) role {
+	switch name := message.get("role"); string(name.word()) {
+	case "user":
+	case "assistant":
+		return assistant
+	case "system", "developer":
+		return system
+	default:
+		r.refuse(r.history, "has a message with the role %q, which cannot be translated", label(name))
+	}
+	return user
+}
+
+// mediaAt returns the block for a data URL or a web address.
+func (r *request) mediaAt(address value, m media) block {
+	url := r.text(r.history, address)
+	rest, inline := bytes.CutPrefix(url, []byte("data:"))
+	if !inline {
+		if m.url = url; !bytes.HasPrefix(url, []byte("https:")) && !bytes.HasPrefix(url, []byte("http:")) {
+			r.refuse(r.history, "has an image or a file that is neither a data: URL nor a web address")
+		}
+		return block{kind: mediaBlock, media: &m}
+	}
+	head, data, _ := bytes.Cut(rest, []byte(","))
+	kind, isBase64 := strings.CutSuffix(string(text(head).decoded()), ";base64")
+	if !isBase64 {
+		r.refuse(r.history, "has a data: URL that is not in base64")
+	}
+	m.mime, _, _ = strings.Cut(kind, ";")
+	return r.inlineMedia(data, m)
+}
+
+// fileData returns the block for OpenAI's file_data, which may lack the head of a data URL.
+func (r *request) fileData(data, name value) block {
+	if m := (media{name: name.text(), mime: mimePDF}); bytes.HasPrefix(data.text(), []byte("JVBER")) { // %PDF
+		return r.inlineMedia(data.text(), m)
+	}
+	return r.mediaAt(data, media{name: name.text(), pdf: true})
+}
+
+// inlineMedia returns the block for data in base64. A text file becomes a text.
+func (r *request) inlineMedia(data text, m media) block {
+	m.mime = strings.Replace(strings.ToLower(m.mime), "image/jpg", "image/jpeg", 1)
+	m.data, m.pdf = data, m.mime == mimePDF
+	if strings.HasPrefix(m.mime, "text/") {
+		plain, err := base64.StdEncoding.AppendDecode(nil, data.decoded())
+		if err != nil {
+			r.refuse(r.history, "has a text file that is not in base64")
+		}
+		return block{text: escaped(bytes.ToValidUTF8(plain, []byte("\uFFFD")))}
+	}
+	if !m.pdf && !strings.HasPrefix(m.mime, "image/") {
+		r.refuse(r.history, "has a file of the type %.64q; only images, PDFs and text are translated", m.mime)
+	}
+	return block{kind: mediaBlock, media: &m}
+}
+
+// storedFile refuses a part that names a file at the client's usual provider.
+func (r *request) storedFile(id value) {
+	if id.set() {
+		r.refuse("file_id", "names a stored file, which another API cannot read; send the file's content")
+	}
+}
+
+// address returns the web address or the data URL.
+func (m *media) address() text {
+	if m.url != nil {
+		return m.url
+	}
+	return slices.Concat(text("data:"), escaped(m.mime), text(";base64,"), m.data)
+}
+
+func (m *media) fileName() text {
+	if len(m.name) == 0 {
+		return text("document.pdf")
+	}
+	return m.name
+}
+
+// dropDetail names an image's resolution, for a provider that has no such setting.
+func (r *request) dropDetail(m *media) {
+	if m.detail.set() && m.detail.str() != "auto" {
+		r.drop("detail")
+	}
+}
+
+// readOpenAIFormat reads response_format or text.format. inner has the schema and its name.
+func (r *request) readOpenAIFormat(field string, v, inner value) {
+	switch v.get("type").str() {
+	case "text":
+	case "json_object":
+		r.format = outputFormat{field: field}
+	case "json_schema":
+		r.format = outputFormat{field, inner.get("schema"), inner.get("name").text(), inner.get("description").text(), inner.get("strict").isTrue()}
+		if !r.format.schema.isObject() {
+			r.refuse(field, "lacks its schema")
+		}
+	default:
+		r.unknownType(field, v)
+	}
+}
+
+// readOpenAIField reads the top-level fields that Chat Completions and Responses have in common.
+func (r *request) readOpenAIField(name, v value, hints ...string) {
+	switch field := name.str(); field {
+	case "model":
+	case "stream":
+		r.stream = v.isTrue()
+	case "temperature":
+		r.temperature = r.number(field, v)
+	case "top_p":
+		r.topP = r.number(field, v)
+	case "top_k":
+		r.topK = r.number(field, v)
+	case "frequency_penalty":
+		r.frequency = r.penalty(field, v)
+	case "presence_penalty":
+		r.presence = r.penalty(field, v)
+	case "parallel_tool_calls":
+		r.serial, r.serialField = v.isFalse(), field
+	case "service_tier":
+		r.readTier(v)
+	case "prompt_cache_key":
+		r.cacheKey = setting{field, v}
+	case "prompt_cache_options":
+		r.onlyMarkedCaching = v.get("mode").str() == "explicit"
+		if r.dropOthers(v, field, "mode"); r.onlyMarkedCaching && r.To != Messages && r.To != Converse {
+			r.drop(field)
+		}
+	case "user", "safety_identifier", "metadata", "store", "prompt_cache_retention", "cache_control":
+		r.other(name, v, field)
+	default:
+		r.other(name, v, hints...)
+	}
+}

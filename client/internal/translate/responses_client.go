@@ -1,0 +1,361 @@
+package translate
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+)
+
+// responsesClient serves clients of OpenAI's Responses. A reasoning item's encrypted_content carries a provider's
+// reasoning. Nothing is stored, so the client must send the whole conversation.
+type responsesClient struct{}
+
+func (c responsesClient) readRequest(r *request, body value) {
+	r.history = "input"
+	if instructions := body.get("instructions"); instructions.set() {
+		r.add(system, block{text: r.text("instructions", instructions)})
+	}
+	c.readTools(r, "", body.get("tools"))
+	for name, v := range body.members() {
+		if !v.set() {
+			continue
+		}
+		switch field := name.str(); field {
+		case "instructions", "tools", "stream_options":
+		case "input":
+			if v.isString() {
+				r.add(user, block{text: v.text()})
+				continue
+			}
+			for item := range r.list(field, v).elements() {
+				c.readItem(r, item)
+			}
+		case "tool_choice":
+			r.readOpenAIChoice(v, v)
+		case "max_output_tokens":
+			r.readLimit(field, v)
+		case "reasoning":
+			if level := v.get("effort"); level.set() {
+				r.readEffort("reasoning.effort", level)
+			}
+			r.showsThoughts = v.get("summary").set() && v.get("summary").str() != "none"
+			r.dropOthers(v, field, "effort", "summary")
+		case "text":
+			if format := v.get("format"); format.set() {
+				r.readOpenAIFormat("text.format", format, format)
+			}
+			r.verbosity = setting{"text.verbosity", v.get("verbosity")}
+			r.dropOthers(v, field, "format", "verbosity")
+		case "include":
+			c.readInclude(r, v)
+		case "truncation":
+			if v.str() != "disabled" {
+				r.drop(field)
+			}
+		case "previous_response_id", "conversation":
+			if !v.empty() {
+				r.refuse(field, "names what OpenAI stores, which another API cannot read; send the whole conversation in input")
+			}
+		default:
+			r.readOpenAIField(name, v, "max_tool_calls", "context_management", "client_metadata")
+		}
+	}
+}
+
+func (responsesClient) readInclude(r *request, include value) {
+	for what := range r.list("include", include).elements() {
+		switch what.str() {
+		case "reasoning.encrypted_content":
+		case "message.output_text.logprobs":
+			r.refuse("include", "asks for logprobs, which cannot be translated")
+		default:
+			r.drop("include")
+		}
+	}
+}
+
+func (c responsesClient) readTools(r *request, namespace string, tools value) {
+	for t := range r.list("tools", tools).elements() {
+		switch kind := t.get("type").str(); {
+		case kind == "function":
+			r.addFunction(namespace, t, t.get("parameters"))
+			r.dropOthers(t, "tools", "type", "name", "description", "parameters", "strict")
+		case kind == "custom":
+			r.addCustomTool(namespace, t, t.get("format"))
+		case kind == "namespace" && namespace == "":
+			first := len(r.tools)
+			c.readTools(r, t.get("name").str(), t.get("tools"))
+			if about := t.get("description").text(); len(about) > 0 && len(r.tools) > first { // once, because it may be long
+				r.tools[first].about = slices.Concat(r.tools[first].about, text(`\n\nAbout all tools of `), t.get("name").text(), text(": "), about)
+			}
+		default:
+			r.addHostedTool(t)
+		}
+	}
+}
+
+func (c responsesClient) readItem(r *request, item value) {
+	content := func(v value) []block {
+		return r.content(v, func(blocks []block, part value) []block { return append(blocks, c.readPart(r, part)) })
+	}
+	switch kind := item.get("type").word(); string(kind) {
+	case "", "message":
+		if !item.get("role").set() && item.get("id").set() {
+			c.refuseReference(r)
+		}
+		r.add(r.roleOf(item), content(item.get("content"))...)
+	case "function_call", "custom_tool_call":
+		name := toolName{item.get("namespace").str(), item.get("name").str(), string(kind) == "custom_tool_call"}
+		arguments := item.get("arguments").or(item.get("input"))
+		r.add(assistant, block{kind: callBlock, call: &toolCall{toolName: name, id: item.get("call_id").str(), quoted: arguments.text(), object: arguments}})
+	case "function_call_output", "custom_tool_call_output":
+		r.add(user, block{kind: resultBlock, result: &toolResult{callID: item.get("call_id").str(), blocks: content(item.get("output"))}})
+	case "reasoning":
+		r.add(assistant, r.carried(item.get("encrypted_content").text(), nil)...)
+	case "additional_tools":
+		c.readTools(r, "", item.get("tools"))
+	case "tool_search_output":
+		c.readTools(r, "", item.get("tools"))
+		fallthrough
+	case "web_search_call", "tool_search_call", "image_generation_call": // the text after it has what the model made of it
+		r.drop("input." + string(kind))
+	case "item_reference":
+		c.refuseReference(r)
+	default:
+		r.unknownType("input", item)
+	}
+}
+
+func (responsesClient) refuseReference(r *request) {
+	r.refuse("input", "refers to a stored item, which another API cannot read; set store to false, and send the items themselves")
+}
+
+func (responsesClient) readPart(r *request, part value) (b block) {
+	switch r.storedFile(part.get("file_id")); string(part.get("type").word()) {
+	case "input_text", "output_text", "text":
+		b.text = r.text(r.history, part.get("text"))
+	case "refusal":
+		b.text = r.text(r.history, part.get("refusal"))
+	case "input_image":
+		b = r.mediaAt(part.get("image_url"), media{detail: part.get("detail")})
+	case "input_file":
+		b = r.fileData(part.get("file_data").or(part.get("file_url")), part.get("filename"))
+	default:
+		r.unknownType(r.history, part)
+	}
+	b.cached = r.marked(part)
+	return b
+}
+
+func (responsesClient) removeCarried(e *edits, body value) {
+	e.removeElements(body.get("input"), func(item value) bool {
+		id := item.get("id")
+		ours := bytes.Contains(id.text(), []byte(marker))
+		if isToken(item.get("encrypted_content").text()) || ours && item.get("type").str() == "reasoning" {
+			return true
+		}
+		if ours && item.get("type").str() != "item_reference" {
+			e.removeMember(item, id)
+		}
+		return false
+	})
+}
+
+// writeItem appends an item: as it begins, or when it is closed.
+func (responsesClient) writeItem(w *writer, r *Reply, p *part) {
+	status := "in_progress"
+	if p.cut {
+		status = "incomplete"
+	} else if p.closed {
+		status = "completed"
+	}
+	w.put(`{"id":%`, r.itemID(p))
+	switch {
+	case p.kind == textBlock:
+		if w.put(`"type":"message","status":%,"role":"assistant","content":[`, status); p.closed {
+			w.put(outputText, p.content)
+		}
+		w.put(`]`)
+	case p.kind == thoughtBlock:
+		if w.put(`"type":"reasoning","summary":[`); p.closed && len(p.content) > 0 {
+			w.put(summaryText, p.content)
+		}
+		if w.put(`]`); p.closed {
+			w.put(`"encrypted_content":%`, r.token(false, p.thought))
+		}
+	default:
+		kind, field, content := "function_call", "arguments", p.content
+		if p.custom {
+			kind, field, content = "custom_tool_call", "input", p.customInput()
+		}
+		if !p.closed {
+			content = nil
+		}
+		w.put(`"type":%,"status":%,"call_id":%,"name":%,%:%`, kind, status, p.id, p.own, field, content)
+		w.optionalText("namespace", escaped(p.namespace))
+	}
+	w.put(`}`)
+}
+
+const (
+	outputText  = `{"type":"output_text","text":%,"annotations":[],"logprobs":[]}`
+	summaryText = `{"type":"summary_text","text":%}`
+)
+
+// status returns the status of a response that has finished.
+func (responsesClient) status(r *Reply) (status, reason string) {
+	switch r.stop {
+	case stopLength:
+		return "incomplete", "max_output_tokens"
+	case stopRefused:
+		return "incomplete", "content_filter"
+	}
+	return "completed", ""
+}
+
+// beginResponse appends a response without its error, and leaves it open. It does not repeat the request's tools and
+// instructions, which would have to stay in memory.
+func (c responsesClient) beginResponse(w *writer, r *Reply, status, reason string) {
+	w.put(`{"id":%,"object":"response","created_at":%,"status":%,"model":%,"output":[`, "resp_"+r.id, r.created, status, r.model)
+	if status != "in_progress" {
+		for _, p := range r.parts[:r.next] {
+			c.writeItem(w, r, p)
+		}
+	}
+	w.put(`],"store":false,"instructions":null,"metadata":{},"tools":[],"tool_choice":"auto","parallel_tool_calls":%,"temperature":null,"top_p":null`, !r.serial)
+	if reason != "" {
+		w.put(`"incomplete_details":{"reason":%}`, reason)
+	} else {
+		w.put(`"incomplete_details":null`)
+	}
+}
+
+func (c responsesClient) writeResponse(w *writer, r *Reply) {
+	status, reason := c.status(r)
+	c.beginResponse(w, r, status, reason)
+	u := r.usage
+	w.put(`"error":null,"usage":{"input_tokens":%,"input_tokens_details":{"cached_tokens":%,"cache_write_tokens":%},"output_tokens":%,"output_tokens_details":{"reasoning_tokens":%},"total_tokens":%}}`,
+		u.input, u.cached, u.written, u.output, u.reasoning, u.input+u.output)
+}
+
+func (responsesClient) writeCount(w *writer, tokens int64) {
+	w.put(`{"object":"response.input_tokens","input_tokens":%}`, tokens)
+}
+
+func (responsesClient) writeError(w *writer, f failure) { chatClient{}.writeError(w, f) }
+
+func (responsesClient) newStreamWriter(r *Reply) streamWriter { return &responsesStream{reply: r} }
+
+type responsesStream struct {
+	responsesClient
+	reply    *Reply
+	sequence int
+	itemID   string // of the open item
+}
+
+// beginEvent leaves the event's object open.
+func (s *responsesStream) beginEvent(w *writer, name string) {
+	w.event(name)
+	w.put(`{"type":%,"sequence_number":%`, name, s.sequence)
+	s.sequence++
+}
+
+func (s *responsesStream) endEvent(w *writer) { w.b = append(w.b, "}\n\n"...) }
+
+func (s *responsesStream) progress(w *writer, name string) {
+	s.beginEvent(w, name)
+	w.put(`"response":`)
+	s.beginResponse(w, s.reply, "in_progress", "")
+	w.put(`"error":null}`)
+	s.endEvent(w)
+}
+
+func (s *responsesStream) begin(w *writer) {
+	s.progress(w, "response.created")
+	s.keepAlive(w)
+}
+
+// keepAlive is an event, because Codex takes a stream with only comments for idle.
+func (s *responsesStream) keepAlive(w *writer) { s.progress(w, "response.in_progress") }
+
+func (s *responsesStream) itemEvent(w *writer, name string, p *part) {
+	s.beginEvent(w, name)
+	w.put(`"output_index":%,"item":`, p.index)
+	s.writeItem(w, s.reply, p)
+	s.endEvent(w)
+}
+
+func (s *responsesStream) partEvent(w *writer, name string, p *part, template string, content text) {
+	s.beginEvent(w, name)
+	w.put(`"item_id":%,"output_index":%`, s.itemID, p.index)
+	w.put(template, content)
+	s.endEvent(w)
+}
+
+func (s *responsesStream) open(w *writer, p *part) {
+	s.itemID = s.reply.itemID(p)
+	if s.itemEvent(w, "response.output_item.added", p); p.kind == textBlock {
+		s.partEvent(w, "response.content_part.added", p, `"content_index":0,"part":`+outputText, nil)
+	}
+}
+
+func (s *responsesStream) delta(w *writer, p *part, piece text) {
+	switch p.kind {
+	case textBlock:
+		s.partEvent(w, "response.output_text.delta", p, `"content_index":0,"delta":%,"logprobs":[]`, piece)
+	case thoughtBlock:
+		if p.sent == 0 {
+			s.partEvent(w, "response.reasoning_summary_part.added", p, `"summary_index":0,"part":`+summaryText, nil)
+		}
+		s.partEvent(w, "response.reasoning_summary_text.delta", p, `"summary_index":0,"delta":%`, piece)
+	default:
+		s.partEvent(w, "response.function_call_arguments.delta", p, `"delta":%`, piece)
+	}
+}
+
+func (s *responsesStream) close(w *writer, p *part) {
+	switch {
+	case p.cut: // Codex would run it
+		return
+	case p.kind == textBlock:
+		s.partEvent(w, "response.output_text.done", p, `"content_index":0,"text":%,"logprobs":[]`, p.content)
+		s.partEvent(w, "response.content_part.done", p, `"content_index":0,"part":`+outputText, p.content)
+	case p.custom:
+		s.partEvent(w, "response.custom_tool_call_input.delta", p, `"delta":%`, p.customInput())
+		s.partEvent(w, "response.custom_tool_call_input.done", p, `"input":%`, p.customInput())
+	case p.kind == callBlock:
+		s.beginEvent(w, "response.function_call_arguments.done")
+		w.put(`"item_id":%,"output_index":%,"name":%,"arguments":%`, s.itemID, p.index, p.own, p.content)
+		s.endEvent(w)
+	case len(p.content) > 0:
+		s.partEvent(w, "response.reasoning_summary_text.done", p, `"summary_index":0,"text":%`, p.content)
+		s.partEvent(w, "response.reasoning_summary_part.done", p, `"summary_index":0,"part":`+summaryText, p.content)
+	}
+	s.itemEvent(w, "response.output_item.done", p)
+}
+
+func (s *responsesStream) finish(w *writer) {
+	status, _ := s.status(s.reply)
+	s.beginEvent(w, "response."+status)
+	w.put(`"response":`)
+	s.writeResponse(w, s.reply)
+	s.endEvent(w)
+}
+
+// fail writes two events: the SDKs raise at the first, and Codex acts on the second.
+func (s *responsesStream) fail(w *writer, f failure) {
+	if s.sequence == 0 {
+		s.progress(w, "response.created")
+	}
+	kind, code := f.openAINames()
+	code = cmp.Or(code, kind)
+	s.beginEvent(w, "error")
+	w.put(`"code":%,"message":%,"param":null`, code, f.message)
+	f.writeOpenAIObject(w)
+	s.endEvent(w)
+	s.beginEvent(w, "response.failed")
+	w.put(`"response":`)
+	s.beginResponse(w, s.reply, "failed", "")
+	w.put(`"error":{"code":%,"message":%}}`, code, f.message)
+	s.endEvent(w)
+}
