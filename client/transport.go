@@ -65,6 +65,7 @@ type Transport struct {
 	served      servedModels
 	prefixes    memo[prefixKey, prefix]
 	gambles     gambles
+	facts       memo[string, knownFacts]
 	strict      memo[string, bool] // servers that reject stream_options, by address and model
 	quotes      quoteQueue
 	late        late
@@ -218,6 +219,9 @@ const (
 	HeaderResetsAt = "Bursar-Resets-At" // when the budget that refused a call resets, in RFC 3339
 	HeaderFallback = "Bursar-Fallback"  // the model that a gateway has called in place of the requested one
 	HeaderWarnings = "Bursar-Warnings"  // soft limits that are exceeded
+
+	HeaderTranslated = "Bursar-Translated" // the provider's API, if a gateway has translated the call
+	HeaderDropped    = "Bursar-Dropped"    // the fields of a translated request that were left out or limited
 )
 
 // Refusal makes a refusal in the form that a company's clients expect.

@@ -16,6 +16,8 @@ type Provider struct {
 	Priority           int               `json:"priority" required:"false" doc:"the lowest is tried first"`
 	OnHangup           string            `json:"on_hangup,omitempty" enum:"cancel,drain,finish" doc:"when a client disconnects, cancel ends the stream and estimates it; drain reads on while the budgets allow; finish reads to the end, and reserves the whole output limit. Default: drain for bedrock, vertex and gemini, else cancel"`
 	FirstByteTimeoutMS int64             `json:"first_byte_timeout_ms,omitempty" doc:"after this long without a response the attempt has failed, and the next provider is tried; at most 7,200,000. Default: 15 minutes"`
+	Translate          bool              `json:"translate,omitempty" doc:"it also serves clients of Chat Completions, Responses and Messages whose API it does not speak"`
+	APIs               []string          `json:"apis,omitempty" doc:"openai and azure: which of chat and responses the server speaks. Default: both"`
 	PricePrefix        string            `json:"price_prefix,omitempty" doc:"PREFIX/MODEL is looked up in the price book before MODEL. Default: the provider's id, then its kind"`
 	PriceAs            map[string]string `json:"price_as,omitempty" doc:"the price book's entry for a model, such as {\"prod-chat\":\"azure/eu/gpt-4o\"}"`
 	PriceFactor        string            `json:"price_factor,omitempty" doc:"a decimal that multiplies its prices, such as 0.85"`

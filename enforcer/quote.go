@@ -5,6 +5,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/price"
+	builtin "github.com/bursar-dev/bursar/fsm/price/catalog"
 )
 
 // Quotation is what usage costs, in nano-dollars.
@@ -61,6 +62,16 @@ func (e *Enforcer) Quote(c *Call) (Quotation, error) {
 	})
 	out.Nano = sum.nano
 	return out, err
+}
+
+// Facts returns what the price book says about a model besides its prices. Errors: ErrUnavailable.
+func (e *Enforcer) Facts(names []string) (price.Facts, error) {
+	p, err := e.pricesAt(e.now())
+	if err != nil {
+		return 0, err
+	}
+	known, err := builtin.Facts()
+	return price.FactsOf(price.Stack(p.book, known), names), err
 }
 
 // note notes what the cost of a part lacks.

@@ -15,6 +15,7 @@ import (
 	"github.com/bursar-dev/bursar/client/internal/bodies"
 	"github.com/bursar-dev/bursar/client/internal/export"
 	"github.com/bursar-dev/bursar/client/internal/journal"
+	"github.com/bursar-dev/bursar/client/internal/translate"
 	"github.com/bursar-dev/bursar/client/provider"
 )
 
@@ -28,7 +29,8 @@ type providerAttempt struct {
 	governed *client.Governed
 	record   *export.Call
 	watchdog *watchdog
-	memory   *bodies.Lease // of the response
+	memory   *bodies.Lease    // of the response
+	reply    *translate.Reply // nil: the call is native
 
 	response    *http.Response // nil: there is none to pass on
 	refusal     error          // that the client gets instead
@@ -48,7 +50,7 @@ func (g *Gateway) attempt(c *call, to route, spare bool) *providerAttempt {
 	a := &providerAttempt{
 		Outcome:  attempt.Outcome{Account: c.governed.Event().Account, Target: to.target()},
 		governed: c.governed, record: c.record, memory: g.bodies.Lease(c.who.Account, responsePatience),
-		drains: to.Hangup() != OnHangupCancel || !c.request.Stream,
+		drains: to.Hangup() != OnHangupCancel || !c.request.Stream, reply: beginReply(c, to),
 	}
 	var ctx context.Context
 	ctx, a.watchdog = newWatchdog(c.r.Context(), g.base(to), to.firstByteTimeout(), to.silenceAfterLeaving(c.request.Stream))
@@ -73,7 +75,7 @@ func (g *Gateway) attempt(c *call, to route, spare bool) *providerAttempt {
 
 // send returns the provider's response once a first piece of it can be passed on.
 func (a *providerAttempt) send(ctx context.Context, c *call, to route, spare bool) (*http.Response, error) {
-	h := hop{c.r, to, c.request}
+	h := hop{to.incoming(c.r), to, c.request}
 	out, err := h.outgoing(ctx)
 	if err == nil && !c.copied && (c.request.HideUsage || c.request.Rewrite != nil || to.model != c.said) {
 		err = c.memory.Grow(c.bodyBytes)
@@ -163,6 +165,8 @@ func (a *providerAttempt) classifyResponse(resp *http.Response) {
 // classifyEnd completes the outcome of a successful response that has ended.
 func (a *providerAttempt) classifyEnd() {
 	switch a.Failure = a.governed.Failure(); {
+	case a.reply != nil && a.reply.Malformed():
+		a.Result, a.Failure, a.Cause = attempt.Failed, client.FailureProvider, causeOf(errInResponse)
 	case a.Failure == "":
 	case a.watchdog.expiry() == silentAfterLeaving:
 		a.Result, a.Failure, a.Cause = attempt.Unanswered, client.FailureTimeout, causeOf(context.DeadlineExceeded)

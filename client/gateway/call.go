@@ -5,6 +5,7 @@ import (
 	"net/http"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/client/internal/attempt"
 	"github.com/bursar-dev/bursar/client/internal/bodies"
 	"github.com/bursar-dev/bursar/client/internal/export"
 	"github.com/bursar-dev/bursar/client/provider"
@@ -15,13 +16,14 @@ type call struct {
 	w       http.ResponseWriter
 	r       *http.Request
 	who     client.CheckRequest
-	request *provider.Request
-	said    string // the request's model, before a provider's alias replaces it
+	request *provider.Request // that the next provider gets
+	said    string            // the request's model, before a provider's alias replaces it
 
 	memory    *bodies.Lease // of its body
 	bodyBytes int64
 	copied    bool // memory covers a rewritten body, too
 
+	askedFor
 	fallbacks
 	governed *client.Governed // its reservation; nil: it has none
 	record   *export.Call     // of that reservation
@@ -42,17 +44,22 @@ func (g *Gateway) serveCall(c *call, e *provider.Endpoint) (_ *providerAttempt, 
 		return nil, err
 	}
 	for { // the requested model, and then each fallback that a policy names
-		c.said = c.request.Model
+		c.said, c.asked = c.request.Model, c.request
 		var last *providerAttempt
 		routes, err := g.route(c)
-		for i, to := range routes {
+		for len(routes) > 0 {
+			to := routes[0]
+			c.switchRequest(to, last)
 			if err = g.reserve(c, to); err != nil && last == nil {
 				break
 			} else if err != nil {
+				routes, _ = g.usable(c, routes[1:])
 				continue
 			}
-			spare := i < len(routes)-1
-			if last = g.attempt(c, to, spare); !spare || !last.mayFailOver {
+			if last = g.attempt(c, to, len(routes) > 1); !last.mayFailOver {
+				return last, nil
+			}
+			if routes, _ = g.usable(c, routes[1:]); len(routes) == 0 { // the provider's error says more than a refused translation
 				return last, nil
 			}
 			g.failOver(c, last)
@@ -64,16 +71,27 @@ func (g *Gateway) serveCall(c *call, e *provider.Endpoint) (_ *providerAttempt, 
 	}
 }
 
-// route returns the providers that may get the call, in the order in which they are tried.
+// route returns the providers that may get the call, in the order in which they are tried. The first has its request.
 func (g *Gateway) route(c *call) ([]route, error) {
 	all, e := g.opts.Providers.Providers(c.who.Account), c.request.Endpoint
-	to := routes(all, e, c.request.Model)
-	if len(to) == 0 {
+	native, translated := allRoutes(all, e, c.request.Model, c.request.Stream)
+	switch {
+	case len(native)+len(translated) == 0:
 		return nil, noRoute(all, e, c.request.Model)
+	case clientAPI(e) != "" && anyTranslates(all):
+		return g.routeAll(c, native, translated)
 	}
+	return g.placeNative(c, native)
+}
+
+// placeNative orders and narrows the providers that take the call's request as it is.
+func (g *Gateway) placeNative(c *call, to []route) ([]route, error) {
 	to, err := g.place(c.r, c.request, ownerOf(c.who), to)
 	if err != nil {
 		return nil, err
+	}
+	for i := range to {
+		to[i].request = c.request
 	}
 	return to, nil
 }
@@ -102,7 +120,7 @@ func (g *Gateway) reserve(c *call, to route) error {
 		noted[metadataThread] = thread
 	}
 	governed.Note(noted)
-	c.governed, c.record = governed, g.beginRecord(c.r, c.request, governed.Event())
+	c.governed, c.record = governed, g.beginRecord(c.r, c.exported(), governed.Event())
 	return nil
 }
 
@@ -131,6 +149,11 @@ func (g *Gateway) giveUp(c *call, last *providerAttempt, why error) {
 	if denied, ok := errors.AsType[*client.DeniedError](why); ok {
 		o.Failure = string(denied.Decision.Code)
 	}
+	c.endRecord(o)
+}
+
+// endRecord ends the record of a reservation that has been released.
+func (c *call) endRecord(o attempt.Outcome) {
 	o.Status, o.Took = 0, c.governed.Age()
 	c.record.End(&o)
 	c.governed, c.record = nil, nil
@@ -140,11 +163,11 @@ func (g *Gateway) giveUp(c *call, last *providerAttempt, why error) {
 // frames that refer to the request.
 func (g *Gateway) respond(w http.ResponseWriter, r *http.Request, e *provider.Endpoint) *passing {
 	a, err := g.serveCall(&call{w: w, r: r}, e)
-	switch {
-	case err != nil:
+	if err != nil {
 		g.deny(w, r, e.Dialect, err)
 		return nil
-	case a.response != nil && a.Succeeded():
+	}
+	if g.translateResponse(a); a.response != nil && a.Succeeded() {
 		return g.beginPassing(w, a)
 	}
 	a.governed.Release()

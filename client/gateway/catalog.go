@@ -39,14 +39,14 @@ func (g *Gateway) names(r *http.Request, d provider.Dialect, account string) (al
 	providers := g.opts.Providers.Providers(account)
 	var said []string
 	for i := range providers {
-		if p := &providers[i]; p.speaks(d) {
+		if p := &providers[i]; p.Translate || p.speaks(d) {
 			said = append(said, g.namesAt(r, p)...)
 		}
 	}
 	slices.Sort(said)
 	for _, s := range slices.Compact(said) {
 		to := candidates(providers, s)
-		if i := slices.IndexFunc(to, func(t route) bool { return t.speaks(d) }); i >= 0 {
+		if i := slices.IndexFunc(to, func(t route) bool { return t.Translate || t.speaks(d) }); i >= 0 {
 			all = append(all, name{s, to[i].model, to[i].alias})
 		}
 	}
@@ -116,6 +116,9 @@ func (g *Gateway) fetchModels(r *http.Request, p *Provider) ([]string, error) {
 	out, err := outgoing(ctx, r, route{Provider: p})
 	if err != nil {
 		return nil, err
+	}
+	if p.Kind == KindAnthropic && out.Header.Get("Anthropic-Version") == "" { // the client speaks OpenAI's API
+		out.Header.Set("Anthropic-Version", anthropicVersion)
 	}
 	resp, err := g.base(route{Provider: p}).RoundTrip(out)
 	if err != nil {

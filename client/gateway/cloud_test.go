@@ -138,6 +138,8 @@ func formOf(path string) cloudForm {
 	switch {
 	case strings.HasSuffix(path, "/chat/completions"):
 		return chatForm
+	case strings.HasSuffix(path, "/responses"):
+		return responsesForm
 	case strings.Contains(path, "/converse"):
 		return converseForm
 	case strings.Contains(path, "llama"):

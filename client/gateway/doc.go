@@ -39,6 +39,12 @@
 // a key becomes a token or a signature just before a request leaves (signin.go, package credential).
 // discreet.go keeps credentials out of the errors that callers get.
 //
+// # Translation
+//
+// A provider with Translate also takes calls of APIs that it does not speak (translate_routes.go). Step 3 then makes the
+// provider's own request (translate_request.go), which steps 4 to 6 treat like any other. Only the metered response is
+// put into the client's API (translate_response.go). The codecs are in package client/internal/translate.
+//
 // # When the cluster is away
 //
 // /readyz is red and calls are refused while no node can decide, or while this machine's clock is wrong

@@ -32,7 +32,7 @@ func (c *call) fallBack(refusal error) bool {
 	if next == "" || slices.Contains(c.tried, next) || len(c.tried) > maxFallbacks {
 		return false
 	}
-	other, unread := c.request.For(next)
+	other, unread := c.asked.For(next)
 	if unread != nil {
 		return false
 	}
@@ -58,7 +58,8 @@ func decisionOf(err error) *client.CheckResponse {
 func isAboutModel(err error) bool {
 	_, missing := errors.AsType[*noProviderError](err)
 	code := decisionOf(err).Code
-	return missing || code == client.CodeModelBlocked || code == client.CodeModelUnpriced
+	_, untranslatable := errors.AsType[untranslatableError](err)
+	return missing || untranslatable || code == client.CodeModelBlocked || code == client.CodeModelUnpriced
 }
 
 // reportUnseen reports a refusal that no node has seen.

@@ -35,7 +35,9 @@ func (g *Gateway) model(w http.ResponseWriter, r *http.Request, id string) {
 		_, err = g.ask(r.Context(), who.Key) // the key must still be good
 	}
 	var allowed []string
-	to := routes(g.opts.Providers.Providers(who.Account), conversing(r), id)
+	providers := g.opts.Providers.Providers(who.Account)
+	_, translated := allRoutes(providers, conversing(r), id, false)
+	to := append(routes(providers, conversing(r), id), translated...)
 	if err == nil && len(to) > 0 {
 		allowed, err = g.allowed(r, who, []name{{id, to[0].model, to[0].alias}})
 	}
@@ -43,7 +45,7 @@ func (g *Gateway) model(w http.ResponseWriter, r *http.Request, id string) {
 		g.deny(w, r, d, err)
 		return
 	}
-	if len(allowed) > 0 && to[0].model == id && !to[0].isCloud() && isPathID(id) {
+	if len(allowed) > 0 && to[0].model == id && to[0].api == "" && !to[0].isCloud() && isPathID(id) {
 		if resp, err := g.exchange(r.Context(), r, to[0], objectRequest{method: http.MethodGet, path: "/v1/models/" + id}); err == nil {
 			if resp.StatusCode == http.StatusOK {
 				relay(w, resp)

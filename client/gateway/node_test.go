@@ -181,6 +181,8 @@ func (n *node) serve(w http.ResponseWriter, r *http.Request) {
 		answer = map[string]any{"status": http.StatusNotFound, "code": "not_found"}
 	case r.URL.Path == "/v1/gateway/settings":
 		answer = n.settings
+	case r.URL.Path == "/v1/gateway/facts":
+		answer = client.ModelFacts{MaxOutputTokens: 64_000, Features: map[string]bool{"supports_reasoning": true}}
 	case r.URL.Path == "/v1/gateway/refused":
 		var x client.GatewayRefusal
 		read.Decode(&x)

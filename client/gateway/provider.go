@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/bursar-dev/bursar/client/gateway/credential"
+	"github.com/bursar-dev/bursar/client/internal/translate"
 	"github.com/bursar-dev/bursar/client/provider"
 )
 
@@ -55,6 +56,11 @@ type Provider struct {
 
 	// FirstByteTimeoutMS is how long a response may take to begin before the attempt has failed; 0: 15 minutes.
 	FirstByteTimeoutMS int64 `json:"first_byte_timeout_ms" yaml:"first_byte_timeout_ms"`
+
+	// Translate: it also serves clients whose API it does not speak. See translate_routes.go.
+	Translate bool `json:"translate" yaml:"translate"`
+	// APIs has those of APIChat and APIResponses that an OpenAI-compatible server speaks; empty: both.
+	APIs []string `json:"apis" yaml:"apis"`
 }
 
 // Hangup returns OnHangup, or the default of p's kind.
@@ -140,6 +146,7 @@ func (p *Provider) Validate() error {
 		bad("on_hangup", "%q must be cancel, finish or drain", p.OnHangup)
 	}
 	p.validateAliases(bad)
+	p.validateAPIs(bad)
 	p.validatePrices(bad)
 	p.validateHeaders(bad)
 	return errors.Join(errs...)
@@ -152,6 +159,12 @@ type route struct {
 	endpoint *provider.Endpoint // nil: the request is no call of a model
 	alias    string             // the client's name for the model, if a provider claims that name
 	match    closeness
+
+	request *provider.Request // that the provider gets; nil: it has not been translated yet
+	// Of a translated call:
+	api         translate.API // the provider's
+	path        string        // of endpoint
+	translation *translate.Call
 }
 
 // routes returns the providers that serve the endpoint and have the model, in the order in which they are asked.
@@ -163,19 +176,21 @@ func routes(all []Provider, e *provider.Endpoint, model string) []route {
 	for i := range found {
 		found[i].endpoint = e
 	}
-	slices.SortStableFunc(found, func(a, b route) int {
-		if a.Own != b.Own {
-			if a.Own {
-				return -1
-			}
-			return 1
-		}
-		return cmp.Compare(a.Priority, b.Priority)
-	})
+	slices.SortStableFunc(found, compareRoutes)
 	if len(found) > 0 && found[0].Kind != KindDemo { // a made-up answer must not stand in for a real one
 		found = slices.DeleteFunc(found, func(r route) bool { return r.Kind == KindDemo })
 	}
 	return found
+}
+
+func compareRoutes(a, b route) int {
+	if a.Own != b.Own {
+		if a.Own {
+			return -1
+		}
+		return 1
+	}
+	return cmp.Compare(a.Priority, b.Priority)
 }
 
 // has reports whether a pattern covers the model. Names have slashes that mean nothing to path.Match.
@@ -189,8 +204,13 @@ func (p *Provider) has(model string) bool {
 // noRoute says why routes found nothing. The list of models may well have the model, in another API.
 func noRoute(all []Provider, e *provider.Endpoint, model string) *noProviderError {
 	text := "No provider is configured for the model " + model
-	if e.Cloud == "" && slices.ContainsFunc(candidates(all, model), func(r route) bool { return !r.speaks(e.Dialect) }) {
-		text += " at " + e.Path + ". A provider with another API matches it, but the gateway does not translate between APIs"
+	others := slices.DeleteFunc(candidates(all, model), func(r route) bool { return r.speaks(e.Dialect) && !r.lacksAPI(e) && !r.Translate })
+	switch {
+	case e.Cloud != "" || len(others) == 0:
+	case clientAPI(e) != "" && slices.ContainsFunc(others, func(r route) bool { return !r.Translate && r.providerAPI(clientAPI(e)) != clientAPI(e) }):
+		text += " at " + e.Path + ". A provider with another API matches it. An administrator can set translate on that provider"
+	default:
+		text += " at " + e.Path + ". A provider with another API matches it, but this call cannot be translated"
 	}
 	return &noProviderError{"model", text + "."}
 }

@@ -13,6 +13,7 @@
 //	holder.go                 a key's balance and child keys, on their way to the control plane
 //	trusted.go                trusted tokens, and the checks that present one
 //	gateway_calls.go          an account's settings for gateways, and the refusals that they report
+//	facts.go                  what the price book says about a model, for gateways that translate
 //	gateway_reports.go        other stored objects, exposed keys, and how providers fare
 //	encode*.go, problem.go    answers and errors
 //	openapi.go                the OpenAPI document, from openapi.yaml

@@ -299,6 +299,8 @@ func (s *server) route(ctx *fasthttp.RequestCtx) *problem {
 		return s.post(ctx, account, at, (*server).settings)
 	case pathRefused:
 		return s.post(ctx, account, at, (*server).refused)
+	case pathFacts:
+		return s.post(ctx, account, at, (*server).facts)
 	case pathChain:
 		return s.post(ctx, account, at, (*server).chain)
 	case pathResponses:

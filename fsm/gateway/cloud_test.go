@@ -30,6 +30,14 @@ func TestAnotherAzureResourceIsAnotherServer(t *testing.T) {
 	}
 }
 
+func TestTranslationNeedsVersion5(t *testing.T) {
+	for _, p := range []Provider{{Kind: "openai", Translate: true}, {Kind: "openai", APIs: []string{"chat"}}} {
+		if got := (Command{PutProvider: &p}).Needs(); got != fsm.Version5 {
+			t.Errorf("%+v needs cluster version %d", p, got)
+		}
+	}
+}
+
 func TestAFirstByteTimeoutNeedsVersion5(t *testing.T) {
 	if got := (Command{PutProvider: &Provider{Kind: "openai", FirstByteTimeoutMS: 1}}).Needs(); got != fsm.Version5 {
 		t.Errorf("it needs cluster version %d", got)

@@ -33,7 +33,7 @@ func (c Command) Needs() fsm.Version {
 	if slices.ContainsFunc(c.PutResponses, func(r Response) bool { return r.Project != "" || r.Key != "" }) {
 		return fsm.Version5
 	}
-	if p := c.PutProvider; p != nil && (p.AliasesOnly || p.FirstByteTimeoutMS != 0) {
+	if p := c.PutProvider; p != nil && (p.AliasesOnly || p.FirstByteTimeoutMS != 0 || p.Translate || len(p.APIs) > 0) {
 		return fsm.Version5
 	}
 	if slices.ContainsFunc(c.PutResponses, func(r Response) bool { return r.Kind == kindBatch }) {
@@ -207,6 +207,10 @@ func (p *Provider) document() any {
 	set("weight", p.Weight, int(p.Weight))
 	set("region", p.Region, len(p.Region))
 	set("project", p.Project, len(p.Project))
+	set("apis", p.APIs, len(p.APIs))
+	if p.Translate {
+		d["translate"] = true
+	}
 	if p.AliasesOnly {
 		d["aliases_only"] = true
 	}

@@ -39,8 +39,10 @@ type Provider struct {
 	Project string `msgpack:"pj,omitempty"`
 
 	// From cluster version 5 on.
-	AliasesOnly        bool  `msgpack:"ao,omitempty"` // it serves only its aliases, and claims those names
-	FirstByteTimeoutMS int64 `msgpack:"fb,omitempty"` // 0: the gateway's default
+	AliasesOnly        bool     `msgpack:"ao,omitempty"` // it serves only its aliases, and claims those names
+	FirstByteTimeoutMS int64    `msgpack:"fb,omitempty"` // 0: the gateway's default
+	Translate          bool     `msgpack:"tr,omitempty"` // it also serves clients of other APIs
+	APIs               []string `msgpack:"ap,omitempty"` // which of OpenAI's it speaks; empty: all
 }
 
 // Sink is a place that gets copies of an account's calls.

@@ -1373,6 +1373,7 @@ export type ProposedPolicy = {
 export type Provider = {
   "aliases"?: Record<string, string>;
   "aliases_only"?: boolean;
+  "apis"?: Array<string> | null;
   "base_url"?: string;
   "created_at"?: string;
   "credential"?: string;
@@ -1390,6 +1391,7 @@ export type Provider = {
   "priority"?: Integer;
   "project"?: string;
   "region"?: string;
+  "translate"?: boolean;
   "updated_at"?: string;
   "weight"?: Integer;
 };

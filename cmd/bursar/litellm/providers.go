@@ -245,10 +245,10 @@ func (p *planner) noteDifferences(d *deployment, x *client.Provider) {
 		p.note(d.where, "rpm and tpm only share out the calls of its model_name; they are not enforced as limits")
 	}
 	if x.Kind == gateway.KindAnthropic || x.Kind == "bedrock" || x.Kind == "vertex" {
-		p.note(d.where, "callers must use this provider's own API: the gateway does not translate from OpenAI's")
+		p.note(d.where, "callers must use this provider's own API, unless you set translate for it")
 	}
 	if strings.Contains(d.written, "/responses/") {
-		p.note(d.where, "callers must use the Responses API: the gateway does not translate from Chat Completions")
+		p.note(d.where, "callers must use the Responses API, unless you set translate and apis: [responses] for it")
 	}
 	if d.provider == "fireworks_ai" && strings.HasSuffix(d.written, "fireworks_ai/*") {
 		p.note(d.where, "callers must leave accounts/fireworks/models/ out of the name")

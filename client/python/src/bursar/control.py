@@ -1237,6 +1237,7 @@ ListPolicy = TypedDict("ListPolicy", {
 Provider = TypedDict("Provider", {
     "aliases": NotRequired[dict[str, str]],
     "aliases_only": NotRequired[bool],
+    "apis": NotRequired[list[str] | None],
     "base_url": NotRequired[str],
     "created_at": NotRequired[str],
     "credential": NotRequired[str],
@@ -1254,6 +1255,7 @@ Provider = TypedDict("Provider", {
     "priority": NotRequired[int],
     "project": NotRequired[str],
     "region": NotRequired[str],
+    "translate": NotRequired[bool],
     "updated_at": NotRequired[str],
     "weight": NotRequired[int],
 })

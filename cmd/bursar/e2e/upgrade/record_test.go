@@ -341,6 +341,8 @@ func (r *recorder) fillAccess(north string) {
 	r.run("provider", "set", "own", "--kind", "openai", "--base-url", admin+"/v1", "--credential-file", secret)
 	r.run("provider", "set", "cloud", "--kind", "vertex", "--base-url", admin, "--region", "us-east5", "--project", "invented", "--weight", "3", "--credential-file", secret)
 	r.run("provider", "set", "named", "--kind", "openai", "--base-url", admin+"/v1", "--aliases-only", "--alias", "inhouse/*=*", "--first-byte-timeout-ms", "20000")
+	r.run("provider", "set", "open", "--kind", "openai", "--base-url", admin+"/v1", "--models", "open-*", "--translate", "--apis", "chat")
+	r.run("prices", "set", "open-1", "--in", "1", "--out", "2", "--fact", "max_output_tokens=8192", "--fact", "supports_reasoning=false")
 	r.save("checkpoint", r.run("audit", "checkpoint", "north"))
 	r.save("checkpoint.key", r.run("audit", "key"))
 	r.paths = append(r.paths, "/v1/providers")

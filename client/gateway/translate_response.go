@@ -1,0 +1,122 @@
+package gateway
+
+import (
+	"bytes"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/client/internal/bodies"
+	"github.com/bursar-dev/bursar/client/internal/translate"
+)
+
+// Bounds of a response that is translated in one piece.
+const (
+	maxTranslatedBody  = 64 << 20
+	maxTranslatedError = 1 << 20
+)
+
+// beginReply returns what translates the response of an attempt, or nil for a native call.
+func beginReply(c *call, to route) *translate.Reply {
+	if to.translation == nil {
+		return nil
+	}
+	return to.translation.Reply(eventOrNew(c.governed), time.Now().Unix(), c.request.Input)
+}
+
+// translateResponse puts the response of an attempt into the client's API.
+func (g *Gateway) translateResponse(a *providerAttempt) {
+	resp, reply := a.response, a.reply
+	if resp == nil || reply == nil {
+		return
+	}
+	resp.Header.Set(client.HeaderTranslated, string(reply.To))
+	if resp.Header.Del(client.HeaderDropped); len(reply.Dropped) > 0 {
+		resp.Header.Set(client.HeaderDropped, strings.Join(reply.Dropped, ", "))
+	}
+	memory := g.bodies.Lease(a.Account, responsePatience)
+	if a.Succeeded() && reply.Streams() && resp.ContentLength < 0 {
+		resp.Header.Set("Content-Type", translate.TypeEvents)
+		resp.Body = &translatedStream{from: resp.Body, reply: reply, memory: memory, drains: a.drains}
+		return
+	}
+	var body []byte
+	if inMemory, ok := resp.Body.(interface{ Bytes() []byte }); ok {
+		body = inMemory.Bytes()
+	} else if a.Succeeded() {
+		body, _ = memory.ReadAll(resp.Body, resp.ContentLength, maxTranslatedBody) // a part of it is malformed
+	} else {
+		body, _ = memory.ReadAll(resp.Body, -1, maxTranslatedError) // what has come is all that can be passed on
+	}
+	status, contentType, out := reply.Whole(resp.StatusCode, body)
+	_ = memory.Resize(int64(len(out))) // it is billed and made, so it is passed on in any case
+	resp.Header.Set("Content-Type", contentType)
+	resp.StatusCode, resp.ContentLength, resp.Body = status, int64(len(out)), &translatedBody{bytes.NewReader(out), resp.Body, memory}
+}
+
+// translatedBody is a response that was translated in one piece.
+type translatedBody struct {
+	io.Reader
+	from   io.Closer
+	memory *bodies.Lease
+}
+
+func (b *translatedBody) Close() error {
+	b.memory.Release()
+	return b.from.Close()
+}
+
+// translatedStream is the client's stream, made from the provider's as it is read.
+type translatedStream struct {
+	from   io.ReadCloser
+	reply  *translate.Reply
+	memory *bodies.Lease
+	drains bool // the provider's stream is read to its end, for its usage, even if it cannot be translated
+
+	ready []byte
+	lent  *[copyBuffer]byte // the memory of ready; nil while the stream waits
+	done  bool
+}
+
+// Read implements io.Reader. With an empty p it waits for the next event, and holds no buffer meanwhile.
+func (s *translatedStream) Read(p []byte) (int, error) {
+	for len(s.ready) == 0 {
+		if s.lent != nil {
+			copyBuffers.Put(s.lent)
+		}
+		if s.lent, s.ready = nil, nil; s.done {
+			return 0, io.EOF
+		}
+		s.fill()
+	}
+	n := copy(p, s.ready)
+	s.ready = s.ready[n:]
+	return n, nil
+}
+
+func (s *translatedStream) fill() {
+	_, err := s.from.Read(nil)
+	if err == nil {
+		in := copyBuffers.Get().(*[copyBuffer]byte)
+		defer copyBuffers.Put(in)
+		var n int
+		n, err = s.from.Read(in[:])
+		s.lent = copyBuffers.Get().(*[copyBuffer]byte)
+		s.ready = s.reply.Feed(s.lent[:0], in[:n])
+	}
+	if err == nil {
+		err = s.memory.Resize(2*s.reply.Kept() + int64(len(s.ready))) // its buffers grow by doubling
+	}
+	if s.done = err != nil || s.reply.Malformed() && !s.drains; err == io.EOF {
+		err = nil
+	}
+	if s.done {
+		s.ready = s.reply.End(s.ready, err)
+	}
+}
+
+func (s *translatedStream) Close() error {
+	s.memory.Release()
+	return s.from.Close()
+}

@@ -1,0 +1,51 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"time"
+)
+
+// ModelFacts is what the price book says about a model besides its prices. What it does not say is left out.
+type ModelFacts struct {
+	MaxOutputTokens int64           `json:"max_output_tokens,omitempty"`
+	Features        map[string]bool `json:"features,omitempty"` // by the price map's keys, such as supports_reasoning
+}
+
+// ModelFacts returns the facts of a model that the price book may have under any of at most 100 names. It is for gateways.
+func (c *Client) ModelFacts(ctx context.Context, account string, names ...string) (out ModelFacts, err error) {
+	err = c.forGateway(ctx, "facts", GatewayQuery{account, names}, &out)
+	return out, err
+}
+
+const (
+	factsFresh = time.Minute    // until they are asked for again
+	factsKept  = 24 * time.Hour // for the time that no node answers
+)
+
+type knownFacts struct {
+	ModelFacts
+	at time.Time
+}
+
+// FactsAt returns the facts of a route's model, which the client has called said. They are up to a minute old, and
+// older while no node answers. The caller must not change them.
+func (t *Transport) FactsAt(ctx context.Context, account string, to Route, said string) (ModelFacts, error) {
+	names := to.priceNames("", to.Model, said)
+	key := strings.Join(names, "\x00")
+	known, ok := t.facts.get(account, key)
+	if ok && time.Since(known.at) < factsFresh {
+		return known.ModelFacts, nil
+	}
+	facts, err := t.Client.ModelFacts(ctx, account, names...)
+	switch {
+	case err == nil, errors.Is(err, ErrNotFound): // an older node has none
+	case ok:
+		facts = known.ModelFacts
+	default:
+		return facts, err
+	}
+	t.facts.put(account, key, knownFacts{facts, time.Now()}, factsKept)
+	return facts, nil
+}
