@@ -3,8 +3,8 @@ import type { Provider } from "./providers";
 
 export type Kind = Provider["kind"];
 
-/** `hangup` is set if it may go on and bill a whole response after the client has disconnected. */
-export type Preset = { label: string; group: string; kind: Kind; url?: string; models: string[]; prefix?: string; hangup?: "drain" | "finish" };
+/** `hangup` is set if it may go on and bill a whole response after the client has disconnected, and `chatOnly` if it may lack the Responses API. */
+export type Preset = { label: string; group: string; kind: Kind; url?: string; models: string[]; prefix?: string; hangup?: "drain" | "finish"; chatOnly?: boolean };
 
 const makers = "Model makers", clouds = "Clouds", compatible = "OpenAI-compatible";
 
@@ -18,12 +18,12 @@ export const presets: Record<string, Preset> = {
   vertex: { label: "Google Vertex AI", group: clouds, kind: "vertex", models: ["gemini-*", "claude-*"], hangup: "drain" },
   openrouter: { label: "OpenRouter", group: compatible, kind: "openai", url: "https://openrouter.ai/api/v1", models: ["*/*"] },
   groq: { label: "Groq", group: compatible, kind: "openai", url: "https://api.groq.com/openai/v1", models: [], hangup: "finish" },
-  mistral: { label: "Mistral", group: compatible, kind: "openai", url: "https://api.mistral.ai/v1", models: ["*stral-*"], hangup: "finish" },
-  deepseek: { label: "DeepSeek", group: compatible, kind: "openai", url: "https://api.deepseek.com/v1", models: ["deepseek-*"] },
+  mistral: { label: "Mistral", group: compatible, kind: "openai", url: "https://api.mistral.ai/v1", models: ["*stral-*"], hangup: "finish", chatOnly: true },
+  deepseek: { label: "DeepSeek", group: compatible, kind: "openai", url: "https://api.deepseek.com/v1", models: ["deepseek-*"], chatOnly: true },
   xai: { label: "xAI", group: compatible, kind: "openai", url: "https://api.x.ai/v1", models: ["grok-*"] },
-  together: { label: "Together AI", group: compatible, kind: "openai", url: "https://api.together.xyz/v1", models: ["*/*"], prefix: "together_ai" },
+  together: { label: "Together AI", group: compatible, kind: "openai", url: "https://api.together.xyz/v1", models: ["*/*"], prefix: "together_ai", chatOnly: true },
   fireworks: { label: "Fireworks AI", group: compatible, kind: "openai", url: "https://api.fireworks.ai/inference/v1", models: ["accounts/*"], prefix: "fireworks_ai" },
-  cerebras: { label: "Cerebras", group: compatible, kind: "openai", url: "https://api.cerebras.ai/v1", models: [] },
+  cerebras: { label: "Cerebras", group: compatible, kind: "openai", url: "https://api.cerebras.ai/v1", models: [], chatOnly: true },
   ollama: { label: "Ollama", group: compatible, kind: "openai", url: "http://127.0.0.1:11434/v1", models: [] },
   vllm: { label: "vLLM", group: compatible, kind: "openai", url: "http://127.0.0.1:8000/v1", models: [] },
   other: { label: "Other OpenAI-compatible", group: compatible, kind: "openai", models: [] },

@@ -28,10 +28,10 @@ export const tokenPrices = [
   { key: "cache_creation_input_token_cost", name: "Cache write", flag: "cache-write" },
 ];
 
-/** All numbers of an entry. Those of a nested object have keys like "provider_specific_entry.fast". */
+/** All numbers of an entry that are about money. Those of a nested object have keys like "provider_specific_entry.fast". */
 export const numbersOf = (entry: object, prefix = ""): [string, string][] =>
   Object.entries(entry).flatMap(([key, value]: [string, unknown]): [string, string][] =>
-    isExact(value) ? [[prefix + key, value.rawJSON]] : typeof value === "object" && value ? numbersOf(value, `${key}.`) : []);
+    key === "max_output_tokens" ? [] : isExact(value) ? [[prefix + key, value.rawJSON]] : typeof value === "object" && value ? numbersOf(value, `${key}.`) : []);
 
 /** The numbers of an entry besides tokenPrices. */
 export const otherNumbers = (entry: Entry) => numbersOf(entry).filter(([key]) => !tokenPrices.some((p) => p.key === key));

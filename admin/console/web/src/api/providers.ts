@@ -68,3 +68,20 @@ export function routing(found: Answering[]): (Answering & { percent: number })[]
     return step[0] === a ? [step.map((b) => ({ ...b, percent: Math.round((100 * weight(b)) / total) }))] : [];
   });
 }
+
+export const clientAPIs = { chat: "Chat Completions", responses: "Responses", messages: "Messages" };
+export type ClientAPI = keyof typeof clientAPIs;
+
+/** How a provider takes a client's calls for a model, as the gateway decides; undefined if it takes none. */
+export function takes({ provider: p, as }: Answering, client: ClientAPI): "native" | "translated" | undefined {
+  const priced = p.price_as?.[as];
+  const claude = `${as} ${priced ?? ""}`.toLowerCase().includes("claude");
+  const openAI = client !== "messages" && (!p.apis?.length || p.apis.includes(client));
+  const messages = client === "messages";
+  const native: Record<string, boolean> = {
+    demo: true, openai: openAI, anthropic: messages, gemini: client === "chat" && !p.translate, vertex: messages && claude,
+    azure: p.translate ? (claude ? messages : openAI) : messages ? claude : openAI,
+    bedrock: messages && (claude || (as.startsWith("arn:") && !priced)),
+  };
+  return native[p.kind] ? "native" : p.translate ? "translated" : undefined;
+}

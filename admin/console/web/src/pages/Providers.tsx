@@ -5,7 +5,7 @@ import { useState } from "react";
 import { useAddress } from "../address";
 import { api, take } from "../api/client";
 import { useMe } from "../api/me";
-import { answering, routing, useHealth, useProviders, type Health, type Provider } from "../api/providers";
+import { answering, clientAPIs, routing, takes, useHealth, useProviders, type Answering, type ClientAPI, type Health, type Provider } from "../api/providers";
 import { useAccount, useChange } from "../api/queries";
 import { Card, Head } from "../parts/Card";
 import { ClientSetup } from "../parts/ClientSetup";
@@ -103,7 +103,7 @@ function Details({ of: p }: { of: Provider }) {
   return (
     <>
       {where && <Text size="xs" c="dimmed" fw={400}>{where}</Text>}
-      <Text size="xs" c="dimmed" fw={400}>{[p.own ? "This account" : "All accounts", credential].filter(Boolean).join(" · ")}</Text>
+      <Text size="xs" c="dimmed" fw={400}>{[p.own ? "This account" : "All accounts", credential, p.translate && "translates"].filter(Boolean).join(" · ")}</Text>
     </>
   );
 }
@@ -124,10 +124,30 @@ function Which({ all, mayBeMore }: { all: Provider[]; mayBeMore: boolean }) {
               {k > 0 ? " or " : i > 0 && ", then "}<b>{f.provider.id}</b>{f.as !== model && <> as {f.as}</>}{step.length > 1 && ` (${f.percent}%)`}
             </span>
           )))}
-          {steps.flat().length > 1 && <Text span inherit c="dimmed">. Providers that lack the client’s API are skipped.</Text>}
+          {steps.flat().length > 1 && <Text span inherit c="dimmed">. Those that speak the client’s API come first.</Text>}
         </Text>
       )}
+      {model && steps.length > 0 && <Clients found={steps.flat()} />}
     </div>
+  );
+}
+
+const clientExamples: Record<ClientAPI, string> = { chat: "most SDKs and tools", responses: "Codex", messages: "Claude Code" };
+
+/** Which clients can use a model, and through which providers. */
+function Clients({ found }: { found: Answering[] }) {
+  return (
+    <ul className="says" aria-label="Clients" style={{ flexBasis: "100%" }}>
+      {(Object.keys(clientAPIs) as ClientAPI[]).map((client) => {
+        const by = (how: string) => found.filter((f) => takes(f, client) === how).map((f) => f.provider.id);
+        const ways = [...by("native"), ...by("translated").map((id) => `${id} (translated)`)];
+        return (
+          <li key={client}>
+            {clientAPIs[client]} ({clientExamples[client]}): {ways.length ? <b>{ways.join(", ")}</b> : "not served. Turn on translation for one of these providers."}
+          </li>
+        );
+      })}
+    </ul>
   );
 }
 

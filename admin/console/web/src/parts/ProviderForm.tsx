@@ -21,6 +21,11 @@ const places: Partial<Record<Kind, { project?: Place; region?: Place }>> = {
 
 const aliasExamples: Partial<Record<Kind, string>> = { azure: "gpt-4o = my-deployment", bedrock: "claude-opus-5 = us.anthropic.claude-opus-5" };
 
+/** The values of `apis`, joined by commas. A stored list of both stays as it is. */
+const apiChoices = (now: string) => [
+  { value: now.includes(",") ? now : "", label: "Chat Completions and Responses" }, { value: "chat", label: "Only Chat Completions" }, { value: "responses", label: "Only Responses" },
+];
+
 /** "fast = gpt-4o-mini", as a tag. */
 const aliasOf = (text: string) => text.split("=").map((s) => s.trim()) as [string, string?];
 
@@ -46,6 +51,8 @@ function Fields({ of: p, preset, close }: { of?: Provider; preset: string; close
   const [models, setModels] = useState(p?.models ?? start.models);
   const [aliases, setAliases] = useState(Object.entries(p?.aliases ?? {}).map(([name, real]) => `${name} = ${real}`));
   const [aliasesOnly, setAliasesOnly] = useState(!!p?.aliases_only);
+  const [translate, setTranslate] = useState(!!p?.translate);
+  const [apis, setAPIs] = useState(p?.apis?.join(",") ?? (start.chatOnly ? "chat" : ""));
   const [priority, setPriority] = useState<number | string>(Number(p?.priority ?? 0));
   const [weight, setWeight] = useState<number | string>(p?.weight ? Number(p.weight) : "");
   const [timeout, setFirstByteTimeout] = useState<number | string>(p?.first_byte_timeout_ms ? Number(p.first_byte_timeout_ms) : "");
@@ -59,11 +66,12 @@ function Fields({ of: p, preset, close }: { of?: Provider; preset: string; close
   const body: Schemas["Provider"] = {
     kind, base_url: url.trim() || undefined, project: place.project.trim() || undefined, region: place.region.trim() || undefined, credential: credential.value,
     models: aliasesOnly ? [] : models, aliases: Object.fromEntries(pairs.filter(isAlias)) as Record<string, string>, aliases_only: aliasesOnly || undefined,
-    priority: Number(priority) || 0, weight: Number(weight) || undefined, on_hangup: finish, first_byte_timeout_ms: Number(timeout) || undefined, ...options.body,
+    priority: Number(priority) || 0, weight: Number(weight) || undefined, on_hangup: finish, first_byte_timeout_ms: Number(timeout) || undefined,
+    translate: translate || undefined, apis: apis ? apis.split(",") : undefined, ...options.body,
   };
   const save = useChange((_: void, a) => take(own ? api.PUT("/v1/accounts/{account}/providers/{id}", { params: { path: { account: a, id } }, body }) : api.PUT("/v1/providers/{id}", { params: { path: { id } }, body })), close);
   const cli = `provider set ${quote(id || "ID")}${flags({
-    kind, account: own && account, "base-url": body.base_url, project: body.project, region: body.region, "credential-file": credential.value && "-", models: body.models?.join(","), "aliases-only": aliasesOnly,
+    kind, account: own && account, "base-url": body.base_url, project: body.project, region: body.region, "credential-file": credential.value && "-", models: body.models?.join(","), "aliases-only": aliasesOnly, translate, apis,
     alias: Object.entries(body.aliases ?? {}).map((a) => a.join("=")), weight: Number(weight), "first-byte-timeout-ms": Number(timeout), "on-hangup": (finish !== "cancel" || isCloud(kind)) && finish,
   })}${body.priority ? ` --priority=${Number(body.priority)}` : ""}${options.cli}`;
 
@@ -92,6 +100,13 @@ function Fields({ of: p, preset, close }: { of?: Provider; preset: string; close
           error={badAlias && "Write the name that clients send, =, and the provider’s name for it"} />
         <Checkbox label="Serve only these names" checked={aliasesOnly} onChange={(e) => setAliasesOnly(e.currentTarget.checked)}
           description="They then reach no provider that serves all models. A name may end with a star, as in groq/* = *" />
+        {kind !== "demo" && (
+          <Checkbox label="Translate for clients of other APIs" checked={translate} onChange={(e) => setTranslate(e.currentTarget.checked)}
+            description="OpenAI’s and Anthropic’s SDKs, Codex and Claude Code can then all call its models" />
+        )}
+        {(kind === "openai" || kind === "azure") && (
+          <Select label="APIs that it speaks" value={apis} allowDeselect={false} onChange={(v) => setAPIs(v ?? "")} data={apiChoices(apis)} />
+        )}
         <Group grow align="start">
           <NumberInput label="Priority" description="Lowest is tried first" allowDecimal={false} value={priority} onChange={setPriority} />
           <NumberInput label="Weight" description="Share at equal priority" placeholder="None" min={1} max={1000} allowDecimal={false} value={weight} onChange={setWeight} />

@@ -1,5 +1,5 @@
 // Tests a provider, and saves it if the test passes.
-import { Button, Group, PasswordInput, Radio, Text, TextInput } from "@mantine/core";
+import { Button, Checkbox, Group, PasswordInput, Radio, Text, TextInput } from "@mantine/core";
 import { useState } from "react";
 import { To } from "../../address";
 import { api, take, type Schemas } from "../../api/client";
@@ -22,9 +22,13 @@ export function ProviderStep({ next }: { next: () => void }) {
   const [name, setName] = useState("custom");
   const [url, setURL] = useState("");
   const [key, setKey] = useState("");
+  const [translate, setTranslate] = useState(false);
   const { kind, base_url, models } = presets[preset];
   const custom = preset === "custom", id = custom ? name.trim() : preset;
-  const provider: Schemas["Provider"] = { kind, base_url: (custom ? url.trim() : base_url) || undefined, credential: (kind !== "demo" && key.trim()) || undefined, models: [...models] };
+  const provider: Schemas["Provider"] = {
+    kind, base_url: (custom ? url.trim() : base_url) || undefined, credential: (kind !== "demo" && key.trim()) || undefined, models: [...models],
+    ...(translate && kind !== "demo" && { translate, apis: custom ? ["chat"] : undefined }), // every compatible server has Chat Completions
+  };
   // An operator's provider serves all accounts, and may be in the networks of --provider-allow.
   const save = useChange(async (tested: boolean, account) => {
     const result = tested ? await testConnection({ account: me.operates ? undefined : account, id, provider }) : undefined;
@@ -48,6 +52,10 @@ export function ProviderStep({ next }: { next: () => void }) {
           value={key} onChange={(e) => setKey(e.currentTarget.value)} visibilityToggleButtonProps={{ "aria-label": "Show what is typed" }} />
       )}
       {custom && <TextInput label="Name" required withAsterisk={false} value={name} onChange={(e) => setName(e.currentTarget.value)} />}
+      {kind !== "demo" && (
+        <Checkbox label="Translate for clients of other APIs" checked={translate} onChange={(e) => setTranslate(e.currentTarget.checked)}
+          description="OpenAI’s and Anthropic’s SDKs, Codex and Claude Code can then all call its models" />
+      )}
       {save.data && <TestResult result={save.data} />}
       <Failure error={save.error} />
       <Text size="xs" c="dimmed">Other providers and settings are on the <To page="providers">Providers</To> page. The Overview leads back here.</Text>
