@@ -22,6 +22,7 @@ import (
 	"github.com/bursar-dev/bursar/cluster/guess"
 	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/report"
 )
 
 // Cluster is what the control plane needs from *cluster.Node.
@@ -56,6 +57,7 @@ type Config struct {
 	Ready    func() error        // returns why this node may not decide now, or nil
 	Checks   func() uint64       // counts the checks that this node has decided from memory; nil: hashing does not give way to them
 	Gatherer prometheus.Gatherer // nil: no metrics
+	Engine   report.Engine       // for usage queries that would read too many lines; nil: they are refused
 	NodeName string
 	Logger   *slog.Logger // nil: slog.Default()
 }
@@ -85,7 +87,7 @@ type api struct {
 	backups  chan struct{} // the same for backups
 	verifies chan struct{} // the same for verifications
 	drafts   chan struct{} // the same for statements that are being added up
-	minutes  chan struct{} // one for each reading of lines for sums by minute
+	reports  *report.Reader
 
 	statements chan struct{} // the same for statements until their last byte is sent
 
@@ -113,7 +115,7 @@ func build(c Config) (*api, *http.ServeMux) {
 		backups:  make(chan struct{}, maxBackups),
 		verifies: make(chan struct{}, maxVerifications),
 		drafts:   make(chan struct{}, maxDrafts),
-		minutes:  make(chan struct{}, maxMinuteReaders),
+		reports:  report.NewReader(c.Machine, c.Engine),
 
 		statements: make(chan struct{}, maxStatements),
 

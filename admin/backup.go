@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"io"
 	"net/http"
 	"slices"
 	"strconv"
@@ -20,20 +21,61 @@ const maxBackups = 1
 const typeBackup = "application/octet-stream"
 
 func (a *api) backupRoutes() {
-	rt := route{method: http.MethodPost, path: "/v1/cluster/backup", id: "backup-cluster", tag: "cluster",
-		summary: "Download a backup for `bursar restore`, with every write acknowledged so far; needs a backup or root token", reach: ofAll, backs: true}
+	download(a, route{method: http.MethodPost, path: "/v1/cluster/backup", id: "backup-cluster", tag: "cluster",
+		summary: "Download a backup for `bursar restore`, with every write acknowledged so far; needs a backup or root token", reach: ofAll, backs: true},
+		func(ctx context.Context, _ *nothing) (*stream, error) { return a.backup(ctx, a.machine.WriteBackup) })
+	download(a, route{method: http.MethodPost, path: "/v1/cluster/backup/state", id: "backup-cluster-state", tag: "cluster",
+		summary: "Download a backup without the ledger's segments, for `bursar backups run`, which copies each once", reach: ofAll, backs: true},
+		func(ctx context.Context, _ *nothing) (*stream, error) {
+			return a.backup(ctx, a.machine.WriteBackupState)
+		})
+	download(a, route{method: http.MethodGet, path: "/v1/cluster/backup/segment", id: "backup-segment", tag: "cluster",
+		summary: "Download one segment that a backup lists; needs a backup or root token", reach: ofAll, backs: true}, a.backupSegment)
+	a.backupStatusRoutes()
+}
+
+// download registers a route whose response is a file.
+func download[I any](a *api, rt route, f func(context.Context, *I) (*stream, error)) {
 	op := a.operation(&rt)
 	op.Responses["200"] = &huma.Response{
 		Description: http.StatusText(http.StatusOK),
 		Content:     map[string]*huma.MediaType{typeBackup: {Schema: &huma.Schema{Type: huma.TypeString, Format: "binary"}}},
 	}
-	register(a, &rt, op, func(ctx context.Context, _ *nothing) (*stream, error) { return a.backup(ctx) })
-	a.backupStatusRoutes()
+	register(a, &rt, op, f)
+}
+
+type backupSegmentInput struct {
+	Ledger  string `query:"ledger" doc:"the segment's account; without one, it is a file of old sums or audit entries"`
+	Through uint64 `query:"through" required:"true" minimum:"1" doc:"its last line"`
+}
+
+func (a *api) backupSegment(ctx context.Context, in *backupSegmentInput) (*stream, error) {
+	if err := mayBackUp(ctx); err != nil {
+		return nil, err
+	}
+	found, _, err := a.machine.ListSegments(in.Ledger, in.Through-1, 1)
+	if err != nil {
+		return nil, err
+	}
+	if len(found) == 0 || found[0].File.Through != in.Through {
+		return nil, notFound("no segment ends with line %d; retention may have dropped it", in.Through)
+	}
+	files, f := a.machine.SegmentFiles(), &found[0].File
+	if err := files.Fetch(ctx, f); err != nil { // while there can still be a status
+		return nil, err
+	}
+	return &stream{func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Content-Type", typeBackup)
+		if err := files.Export(r.Context(), f, &pacedWriter{w: w, rc: http.NewResponseController(w)}); err != nil {
+			a.log.Warn("backup cut off", "request", w.Header().Get(headerRequestID), "err", err)
+			panic(http.ErrAbortHandler)
+		}
+	}}, nil
 }
 
 // backup records the backup in the log, and then streams this node's state, which includes that
 // record. If the stream breaks, it is cut off, and the reader notices that the end is missing.
-func (a *api) backup(ctx context.Context) (*stream, error) {
+func (a *api) backup(ctx context.Context, write func(context.Context, io.Writer) (uint64, error)) (*stream, error) {
 	if err := mayBackUp(ctx); err != nil {
 		return nil, err
 	}
@@ -51,7 +93,7 @@ func (a *api) backup(ctx context.Context) (*stream, error) {
 		began := time.Now()
 		w.Header().Set("Content-Type", typeBackup)
 		w.Header().Set(headerIndex, strconv.FormatUint(a.applied(), 10))
-		index, err := a.machine.WriteBackup(r.Context(), &pacedWriter{w: w, rc: http.NewResponseController(w)})
+		index, err := write(r.Context(), &pacedWriter{w: w, rc: http.NewResponseController(w)})
 		if err != nil {
 			a.log.Warn("backup cut off", "request", w.Header().Get(headerRequestID), "err", err)
 			panic(http.ErrAbortHandler)

@@ -13,7 +13,8 @@ import (
 func TestABackupTokenCanDoNothingElse(t *testing.T) {
 	p := newPlane(t)
 	token := p.must("POST", "/v1/tokens", `{"name":"nightly","role":"backup"}`).json["token"].(string)
-	opens := map[string]int{"POST /v1/cluster/backup": 200, "POST /v1/cluster/backup/report": 204}
+	opens := map[string]int{"POST /v1/cluster/backup": 200, "POST /v1/cluster/backup/report": 204,
+		"POST /v1/cluster/backup/state": 200, "GET /v1/cluster/backup/segment?ledger=acme&through=1": 404}
 	fill := strings.NewReplacer("{account}", "acme", "{", "", "}", "")
 	for _, c := range append(roleMatrix[:len(roleMatrix):len(roleMatrix)], roleCase{method: "POST", path: "/console/session"}, roleCase{method: "GET", path: "/v1/nothing"}) {
 		want, open := opens[c.method+" "+c.path]

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/report"
 )
 
 // FuzzCursors reads whatever a caller may send as "after": a page, or a 400 that names it.
@@ -23,7 +24,7 @@ func FuzzCursors(f *testing.F) {
 		tree.After = after
 		_, treeErr := tree.parse()
 		_, seqErr := seqAfter(after)
-		_, _, usageErr := m.Usage("acme", fsm.UsageQuery{Bucket: fsm.BucketDay, To: 1, After: after})
+		_, _, usageErr := report.Stored(t.Context(), m, "acme")(fsm.UsageQuery{Bucket: fsm.BucketDay, To: 1, After: after})
 		_, _, listErr := m.ListEntities("acme", after, 1)
 		for what, err := range map[string]error{"tree": treeErr, "sequence": seqErr, "usage": usageErr, "list": listErr} {
 			if err == nil {

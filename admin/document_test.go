@@ -206,6 +206,8 @@ var contract = []string{
 	"POST /v1/cluster/nodes/{id}/remove",
 	"POST /v1/cluster/nodes/{id}/forfeit",
 	"POST /v1/cluster/backup",
+	"POST /v1/cluster/backup/state",
+	"GET /v1/cluster/backup/segment",
 	"GET /v1/cluster/backup",
 	"POST /v1/cluster/backup/report",
 	"POST /v1/cluster/transfer-leadership",

@@ -6,6 +6,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/report"
 )
 
 func (a *api) familyRoutes() {
@@ -85,7 +86,7 @@ func (a *api) addThisMonth(account, zone string, items []client.Kin) error {
 	start, end := fsm.Cadence{Every: fsm.EveryMonth, Timezone: zone}.Period(now())
 	for i := range items {
 		items[i].ThisMonth = map[string]int64{}
-		rows, _, err := a.machine.Usage(account, fsm.UsageQuery{Bucket: fsm.BucketMonth, From: start, To: end, Entity: items[i].ID, Limit: 1})
+		rows, _, err := report.Stored(context.Background(), a.machine, account)(fsm.UsageQuery{Bucket: fsm.BucketMonth, From: start, To: end, Entity: items[i].ID, Limit: 1})
 		if err != nil {
 			return err
 		}

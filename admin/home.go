@@ -10,6 +10,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/report"
 )
 
 // maxHomeKeys bounds the keys of a member's home.
@@ -135,7 +136,7 @@ func (a *api) spendOf(account string, q fsm.UsageQuery) (client.Spend, error) {
 	for every, into := range map[fsm.Every]client.Usage{fsm.EveryDay: out.Today, fsm.EveryMonth: out.Month} {
 		q.Bucket = fsm.Bucket(every)
 		q.From, q.To = fsm.Cadence{Every: every, Timezone: zone}.Normal().Period(now())
-		rows, _, err := a.machine.Usage(account, q)
+		rows, _, err := report.Stored(context.Background(), a.machine, account)(q)
 		if err != nil {
 			return out, err
 		}

@@ -16,6 +16,7 @@ import (
 	"github.com/bursar-dev/bursar/cluster"
 	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/report"
 	"github.com/bursar-dev/bursar/fsm/segment"
 )
 
@@ -178,7 +179,9 @@ func problemOf(err error) *problem {
 	p := newProblem(http.StatusInternalServerError, codeInternal, "the request could not be completed; the node's log says why")
 	switch lost, sealed := errors.AsType[*segment.UnavailableError](err); {
 	case sealed: // the cause names nodes and locations, which are not the account's to know
-		p = newProblem(http.StatusServiceUnavailable, codeUnavailable, "ledger lines %d to %d cannot be read: this node cannot get segment %s; its log says why", lost.File.From, lost.File.Through, lost.File.Name())
+		p = newProblem(http.StatusServiceUnavailable, codeUnavailable, "%s cannot be read: this node cannot get segment %s; its log says why", lost.File.Content(), lost.File.Name())
+	case errors.As(err, new(*report.EngineError)):
+		p = newProblem(http.StatusServiceUnavailable, codeUnavailable, "this query needs ClickHouse, which has not answered it; the node's log says why")
 	case errors.Is(err, errNotAllSaid): // only reads return it
 		p = newProblem(http.StatusServiceUnavailable, codeUnavailable, "%v", errNotAllSaid)
 	case errors.Is(err, enforcer.ErrUnknownOutcome):

@@ -13,6 +13,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/fsm/report"
 )
 
 // maxBillDifferences bounds the items of an answer.
@@ -134,7 +135,7 @@ func (a *api) addLedger(ctx context.Context, c *billComparison, account, zone st
 	from, _ = hours.Period(from)
 	q := fsm.UsageQuery{GroupBy: []fsm.Dimension{fsm.ByModel}, Limit: fsm.MaxPage}
 	split, splits := int64(0), 0 // start of the hour that was split last, and how many were
-	return a.storedUsage(account).each(ctx, []usageSpan{{fsm.BucketHour, from, to}}, q, func(row *fsm.UsageRow) error {
+	return usageSource(report.Stored(ctx, a.machine, account)).each(ctx, []usageSpan{{fsm.BucketHour, from, to}}, q, func(row *fsm.UsageRow) error {
 		start, end := hours.Period(row.Bucket)
 		if _, dayEnds := c.sheet.Days.Day(start); end <= dayEnds {
 			return c.add(row)
@@ -145,10 +146,7 @@ func (a *api) addLedger(ctx context.Context, c *billComparison, account, zone st
 		if split, splits = start, splits+1; splits > maxSplitHours {
 			return invalidField("csv", "has more than %d days that begin within an hour of the account; send a month at a time", maxSplitHours)
 		}
-		minutes, err := a.minuteUsage(ctx, account, fsm.UsageQuery{From: start, To: end})
-		if err != nil {
-			return err
-		}
+		minutes := usageSource(a.reports.Source(ctx, account, fsm.UsageQuery{Bucket: fsm.BucketMinute, From: start, To: end}))
 		return minutes.each(ctx, []usageSpan{{fsm.BucketMinute, start, end}}, q, c.add)
 	})
 }

@@ -234,6 +234,8 @@ var roleMatrix = []roleCase{
 	{"POST", "/v1/cluster/backup/report", `{"location":"/backups"}`, 403, 403, 403, 204, 403, 403, 403, 403},
 	{"POST", "/v1/tokens", `{"name":"x","role":"backup"}`, 403, 403, 403, 200, 403, 403, 403, 403},
 	{"POST", "/v1/cluster/backup", "", 403, 403, 403, 200, 403, 403, 403, 403},
+	{"POST", "/v1/cluster/backup/state", "", 403, 403, 403, 200, 403, 403, 403, 403},
+	{"GET", "/v1/cluster/backup/segment?ledger=acme&through=1", "", 403, 403, 403, 404, 403, 403, 403, 403},
 	{"POST", "/v1/cluster/reset-time", `{"now":"2001-01-01T00:00:00Z"}`, 403, 403, 400, 400, 403, 403, 403, 403},
 	{"POST", "/v1/cluster/transfer-leadership", "", 403, 403, 200, 200, 403, 403, 403, 403},
 }
@@ -344,7 +346,7 @@ func TestRolesMayDoWhatTheMatrixSays(t *testing.T) {
 func TestMatrixCoversTheContract(t *testing.T) {
 	rows := map[string]bool{}
 	for _, c := range roleMatrix {
-		path := strings.NewReplacer("?text=a", "", "?value=a", "", "{default}", "{id}", "overrides/none", "overrides/{model}", "overrides/m", "overrides/{model}",
+		path := strings.NewReplacer("?text=a", "", "?value=a", "", "?ledger=acme&through=1", "", "{default}", "{id}", "overrides/none", "overrides/{model}", "overrides/m", "overrides/{model}",
 			"accounts/acme", "accounts/{account}", "/entities/alice", "/entities/{id}", "/entities/bob", "/entities/{id}", "/entities/carol", "/entities/{id}",
 			"{request}", "{id}", "{assignment}", "{id}", "{role}", "{id}", "{member}", "{id}", "{key}", "{id}", "{policy}", "{id}", "{provider}", "{id}", "{sink}", "{id}", "{channel}", "{id}", "?entity=alice", "", "nodes/n2", "nodes/{id}", "statements/2026-01", "statements/{id}", "{root-token}", "{id}", "{admin-token}", "{id}", "{acme-token}", "{id}").Replace(c.path)
 		rows[c.method+" "+path] = true

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
@@ -31,7 +32,7 @@ func (a *api) search(ctx context.Context, in *searchInput) (*answer[client.List[
 		return nil, err
 	}
 	out := &answer[client.List[client.Found]]{Index: index, Body: client.List[client.Found]{Items: []client.Found{}}}
-	if _, _, there, err := a.machine.Event(in.Account, text); err != nil {
+	if there, err := a.hasEvent(ctx, in.Account, text); err != nil {
 		return nil, err
 	} else if there && a.seesEvent(ctx, in.Account, text) {
 		out.Body.Items = append(out.Body.Items, client.Found{Kind: "event", ID: text, Path: []string{}})
@@ -60,6 +61,20 @@ func (a *api) found(ctx context.Context, account, text string, limit int) []fsm.
 		}
 	})
 	return all[:min(len(all), limit)]
+}
+
+// sealedSearchWait bounds the search of sealed lines for a text that is being typed.
+const sealedSearchWait = time.Second
+
+// hasEvent reports whether the ledger has an event. The ledger's own filter searches further, and names a segment that it cannot read.
+func (a *api) hasEvent(ctx context.Context, account, id string) (bool, error) {
+	if _, _, there, err := a.machine.Event(account, id); there || err != nil {
+		return there, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, sealedSearchWait)
+	defer cancel()
+	seq, _ := a.machine.EventLine(ctx, account, id)
+	return seq != 0, nil
 }
 
 // seesEvent reports whether the caller may read an event: one that is charged to his part of the account.

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"cmp"
+	"context"
 	"log/slog"
 	"maps"
 	"slices"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/fsm/report"
 )
 
 // Bounds of the spend metrics.
@@ -144,7 +146,7 @@ func readSpend(m *fsm.Machine) (*spend, error) {
 func (s *spend) add(m *fsm.Machine, account string, listed func(model string) bool) error {
 	q := fsm.UsageQuery{Bucket: fsm.BucketMonth, From: period.MinTime, To: period.MaxTime, GroupBy: []fsm.Dimension{fsm.ByModel}, Capability: fsm.CapUSD, Limit: fsm.MaxPage}
 	for {
-		rows, next, err := m.Usage(account, q)
+		rows, next, err := report.Stored(context.Background(), m, account)(q)
 		if err != nil {
 			return err
 		}

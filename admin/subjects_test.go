@@ -67,7 +67,7 @@ func TestSubjectsInLedgerAndUsage(t *testing.T) {
 	}
 	for query, field := range map[string]string{
 		"ledger?subject=u-1": "subject", "ledger?subject=member:ada": "subject", "usage?group_by=subject:End": "group_by", "usage?group_by=colour": "group_by",
-		"usage/top?group_by=subject:": "group_by", "usage/top?group_by=capability": "group_by", "usage/top?group_by=subject:a&entity=team-a": "subject",
+		"usage/top?group_by=subject:": "group_by", "usage/top?group_by=capability": "group_by", "usage/top?group_by=subject:a&entity_type=team": "subject",
 	} {
 		if r := p.call(p.root, "GET", "/v1/accounts/acme/"+query, ""); r.status != 400 || r.field() != field {
 			t.Errorf("%s: %d %s", query, r.status, r.body)

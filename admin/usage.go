@@ -12,6 +12,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/report"
 )
 
 func (a *api) usageRoutes() {
@@ -35,13 +36,13 @@ func (a *api) describeGroups(path string, names ...any) {
 type sumUsageInput struct {
 	Account    string    `path:"account"`
 	GroupBy    []string  `query:"group_by" doc:"one of entity, entity_type, key, member, subject:NAME and metadata:KEY (a cost center; null for events without one), with or without model and capability; nothing: the account's total. Events without a member, a key or the subject are in no group by it, and entities that were never provisioned in none by type"`
-	Bucket     string    `query:"bucket" enum:"minute,hour,day,month" default:"day" doc:"in the account's time zone. Minutes are added up from at most 250,000 lines of at most 25 hours; without from, of the last hour"`
+	Bucket     string    `query:"bucket" enum:"minute,hour,day,month" default:"day" doc:"in the account's time zone. Minutes are added up from the lines of at most 25 hours; without from, of the last hour"`
 	From       time.Time `query:"from" doc:"only buckets that begin at or after this time"`
 	To         time.Time `query:"to" doc:"only buckets that begin before this time"`
-	Entity     string    `query:"entity" doc:"only events charged to this entity; grouped by entity: only it and its descendants. With a member, or grouped by member, the sums are added up from the subtotals of sealed lines, and from at most 10 million other lines"`
+	Entity     string    `query:"entity" doc:"only events charged to this entity; grouped by entity: only it and its descendants"`
 	EntityType string    `query:"entity_type"`
 	Member     string    `query:"member"`
-	Subject    string    `query:"subject" doc:"only events with this subject, such as end_user:u-17"`
+	Subject    string    `query:"subject" doc:"only events with this subject, such as end_user:u-17. Combined with an entity, a member or another grouping, it is added up from lines: at most 5 million, unless the nodes have ClickHouse"`
 	Model      string    `query:"model"`
 	Capability string    `query:"capability"`
 	Limit      int       `query:"limit" minimum:"1" maximum:"1000" default:"100"`
@@ -53,8 +54,7 @@ func (a *api) sumUsage(ctx context.Context, in *sumUsageInput) (*answer[client.L
 	if err != nil {
 		return nil, err
 	}
-	byMinute := fsm.Bucket(in.Bucket) == fsm.BucketMinute
-	if byMinute {
+	if fsm.Bucket(in.Bucket) == fsm.BucketMinute {
 		from, to = minuteSpan(from, to)
 	} else if in.To.IsZero() {
 		to = math.MaxInt64
@@ -70,19 +70,7 @@ func (a *api) sumUsage(ctx context.Context, in *sumUsageInput) (*answer[client.L
 	for _, d := range in.GroupBy {
 		q.GroupBy = append(q.GroupBy, fsm.Dimension(d))
 	}
-	source := a.storedUsage(in.Account)
-	if q.ByMetadata() {
-		source = a.metadataUsage(ctx, in.Account)
-	} else if q.NeedsLines() {
-		if source, err = a.memberUsage(ctx, in.Account, q); err != nil {
-			return nil, err
-		}
-	} else if byMinute {
-		if source, err = a.minuteUsage(ctx, in.Account, q); err != nil {
-			return nil, err
-		}
-	}
-	rows, next, err := source(q)
+	rows, next, err := a.reports.Source(ctx, in.Account, q)(q)
 	if err != nil {
 		return nil, err
 	}
@@ -90,72 +78,8 @@ func (a *api) sumUsage(ctx context.Context, in *sumUsageInput) (*answer[client.L
 	return &answer[client.List[client.UsageSum]]{Index: index, Body: listOf(rows, next, wire)}, nil
 }
 
-// usageSource returns a page of an account's sums.
-type usageSource func(fsm.UsageQuery) (rows []fsm.UsageRow, next string, err error)
-
-// storedUsage returns the source of hours, days and months.
-func (a *api) storedUsage(account string) usageSource {
-	return func(q fsm.UsageQuery) ([]fsm.UsageRow, string, error) { return a.machine.Usage(account, q) }
-}
-
-// metadataUsage returns the source of sums by cost center.
-func (a *api) metadataUsage(ctx context.Context, account string) usageSource {
-	return func(q fsm.UsageQuery) ([]fsm.UsageRow, string, error) {
-		select {
-		case a.minutes <- struct{}{}:
-			defer func() { <-a.minutes }()
-		case <-ctx.Done():
-			return nil, "", ctx.Err()
-		}
-		return a.machine.UsageByMetadata(ctx, account, q)
-	}
-}
-
-// maxMinuteReaders is how many requests read lines for sums by minute at once. Others wait.
-const maxMinuteReaders = 2
-
-// minuteUsage returns a source of minutes; see fsm.Machine.Minutes.
-func (a *api) minuteUsage(ctx context.Context, account string, q fsm.UsageQuery, others ...fsm.UsageQuery) (usageSource, error) {
-	select {
-	case a.minutes <- struct{}{}:
-		defer func() { <-a.minutes }()
-	case <-ctx.Done():
-		return nil, ctx.Err()
-	}
-	minutes, err := a.machine.Minutes(ctx, account, q, others...)
-	if err != nil {
-		return nil, err
-	}
-	return minutes.Usage, nil
-}
-
-// memberUsage returns a source for a query by member within an entity, and for the entity's total;
-// see fsm.Machine.MemberSums.
-func (a *api) memberUsage(ctx context.Context, account string, q fsm.UsageQuery) (usageSource, error) {
-	total := a.storedUsage(account)
-	if q.Bucket == fsm.BucketMinute {
-		var err error
-		if total, err = a.minuteUsage(ctx, account, fsm.UsageQuery{From: q.From, To: q.To, Entity: q.Entity, Model: q.Model}); err != nil {
-			return nil, err
-		}
-	}
-	select {
-	case a.minutes <- struct{}{}:
-		defer func() { <-a.minutes }()
-	case <-ctx.Done():
-		return nil, ctx.Err()
-	}
-	sums, err := a.machine.MemberSums(ctx, account, q)
-	if err != nil {
-		return nil, err
-	}
-	return func(q fsm.UsageQuery) ([]fsm.UsageRow, string, error) {
-		if q.NeedsLines() {
-			return sums.Usage(q)
-		}
-		return total(q)
-	}, nil
-}
+// usageSource is a report.Source.
+type usageSource report.Source
 
 // minuteSpan fills in the ends that a request has left out. The span then ends with the present
 // minute and lasts an hour.

@@ -42,8 +42,8 @@ func (a *api) topUsage(ctx context.Context, in *topUsageInput) (*answer[client.T
 	if err != nil {
 		return nil, err
 	}
-	if fsm.Dimension(in.GroupBy) == fsm.ByCapability { // the store refuses every other wrong dimension
-		return nil, invalidField("group_by", "is capability, which cannot be ranked; choose entity, entity_type, key, member, model or subject:NAME")
+	if _, byCenter := fsm.Dimension(in.GroupBy).Metadata(); byCenter || fsm.Dimension(in.GroupBy) == fsm.ByCapability { // the reader refuses every other wrong dimension
+		return nil, invalidField("group_by", "is %q, which cannot be ranked; choose entity, entity_type, key, member, model or subject:NAME", in.GroupBy)
 	}
 	r := &ranking{capability: in.Capability, by: fsm.Dimension(in.GroupBy), groups: map[string]*client.TopItem{},
 		query: fsm.UsageQuery{Entity: in.Entity, EntityType: in.EntityType, Member: in.Member, Subject: in.Subject, Model: in.Model, Limit: fsm.MaxPage}}
@@ -61,16 +61,9 @@ func (a *api) topUsage(ctx context.Context, in *topUsageInput) (*answer[client.T
 			_, to = fsm.Cadence{Every: fsm.EveryMonth, Timezone: r.zone}.Period(time.Now().Add(24 * time.Hour).UnixMilli())
 		}
 		q.Bucket, q.From, q.To = fsm.BucketHour, from, to
-		r.spans, r.source = usageSpans(from, to, r.zone), a.storedUsage(in.Account)
+		r.spans = usageSpans(from, to, r.zone)
 	}
-	if q.NeedsLines() {
-		r.source, err = a.memberUsage(ctx, in.Account, q)
-	} else if q.Bucket == fsm.BucketMinute {
-		r.source, err = a.minuteUsage(ctx, in.Account, q, r.whole())
-	}
-	if err != nil {
-		return nil, err
-	}
+	r.source = usageSource(a.reports.Source(ctx, in.Account, q, r.whole()))
 	if err := r.rank(ctx, in.Limit); err != nil {
 		return nil, err
 	}

@@ -39,6 +39,7 @@
 //	generator*.go    what the generator used; machine_*.go: what everybody used
 //	scale*.go        what a node costs with a million entities; process_*.go: memory and processor time of it
 //	idle.go          what nodes cost while nothing calls them
+//	growth*.go       what a cluster costs as its ledger grows
 //	overload.go      more than a cluster can do
 //	scenes.go        checks while something else goes on in the cluster
 //	gateway*.go      what a gateway adds to a call

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
+	"time"
 
 	"github.com/valyala/fasthttp"
 	"github.com/valyala/fastjson"
@@ -115,6 +116,8 @@ func (s *sender) check(c *call, reserve bool) {
 // ingest writes the body of a batch, whose events are numbered from first.
 func (s *sender) ingest(c *call, run string, first, n int, pick func() int) {
 	b := append(c.body[:0], `{"events":[`...)
+	var room [len(time.RFC3339Nano)]byte
+	at := time.Now().UTC().Truncate(time.Millisecond).AppendFormat(room[:0], time.RFC3339Nano) // as Bursar's clients send it
 	for i := range n {
 		if i > 0 {
 			b = append(b, ',')
@@ -123,6 +126,7 @@ func (s *sender) ingest(c *call, run string, first, n int, pick func() int) {
 		b = append(b, run...)
 		b = append(b, '-')
 		b = strconv.AppendInt(b, int64(first+i), 10)
+		b = append(append(b, `","at":"`...), at...)
 		b = s.who(append(b, `",`...), pick())
 		b = append(b, `,"usage":{"requests":1,"tokens":`...)
 		b = strconv.AppendInt(b, loadCallTokens/2, 10)

@@ -212,7 +212,10 @@ func (a *Admin) ForfeitNode(ctx context.Context, node string, charge bool) error
 // An error after the first byte leaves w with a part. A copy that was cut off lacks its end, so
 // check a copy before you keep it, as `bursar backup` does.
 func (a *Admin) Backup(ctx context.Context, w io.Writer) (index uint64, err error) {
-	const path = "/v1/cluster/backup"
+	return a.backup(ctx, "/v1/cluster/backup", w)
+}
+
+func (a *Admin) backup(ctx context.Context, path string, w io.Writer) (index uint64, err error) {
 	resp, err := a.caller.stream(ctx, &request{method: http.MethodPost, path: path, accept: "application/octet-stream"})
 	if err != nil {
 		return 0, err

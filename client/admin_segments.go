@@ -2,8 +2,11 @@ package client
 
 import (
 	"context"
+	"io"
 	"iter"
+	"net/http"
 	"net/url"
+	"strconv"
 	"time"
 )
 
@@ -23,4 +26,21 @@ type LedgerSegment struct {
 // LedgerSegments lists the files that hold an account's sealed ledger lines, oldest first.
 func (a *Admin) LedgerSegments(ctx context.Context, account string) iter.Seq2[LedgerSegment, error] {
 	return pages[LedgerSegment](ctx, a, accountPath(account)+"/ledger/segments", url.Values{})
+}
+
+// BackupState is Backup without the ledger's segments, which BackupSegment downloads. A node that is too old to
+// have segments responds with ErrNotFound.
+func (a *Admin) BackupState(ctx context.Context, w io.Writer) (index uint64, err error) {
+	return a.backup(ctx, "/v1/cluster/backup/state", w)
+}
+
+// BackupSegment returns the file of an account's segment that ends with a line. Compare its hash, and close it.
+func (a *Admin) BackupSegment(ctx context.Context, account string, through uint64) (io.ReadCloser, error) {
+	q := url.Values{"through": {strconv.FormatUint(through, 10)}}
+	setText(q, "ledger", account)
+	resp, err := a.caller.stream(ctx, &request{method: http.MethodGet, path: "/v1/cluster/backup/segment?" + q.Encode(), accept: "application/octet-stream"})
+	if err != nil {
+		return nil, err
+	}
+	return resp.Body, nil
 }

@@ -3,6 +3,7 @@ package cluster
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -39,6 +40,7 @@ const (
 	// archiveProbe is written now and then, so that an outage is known before a segment is due.
 	archiveProbe      = "bursar-archive.txt"
 	archiveProbeEvery = 5 * time.Minute
+	archiveScrubEvery = 10 * time.Minute
 	// archiveGrace is how long a dropped segment stays in the archive, for backups and reports under way.
 	archiveGrace = time.Hour
 )
@@ -69,6 +71,7 @@ type archiver struct {
 	*leadership
 	archive  Archive
 	probed   time.Time
+	scrubbed time.Time
 	accounts map[string]*archiveProgress
 }
 
@@ -80,7 +83,7 @@ type archiveProgress struct {
 }
 
 func newArchiver(l *leadership) archiver {
-	return archiver{leadership: l, archive: l.n.cfg.Sealing.Archive, accounts: map[string]*archiveProgress{}}
+	return archiver{leadership: l, archive: l.n.cfg.Sealing.Archive, scrubbed: time.Now(), accounts: map[string]*archiveProgress{}}
 }
 
 func (a *archiver) probe() error {
@@ -128,20 +131,66 @@ func (a *archiver) update(x fsm.LedgerExtent) error {
 }
 
 func (a *archiver) upload(f *segment.File) error {
+	if err := a.store(f); err != nil {
+		return err
+	}
+	return a.proposeDuty(a.ctx, fsm.MarkArchived{File: *f, Archive: a.archive.Location("")})
+}
+
+// store returns once the archive has sound copies of a segment and its index.
+func (a *archiver) store(f *segment.File) error {
 	ctx, cancel := context.WithTimeout(a.ctx, archiveFileWait)
 	defer cancel()
+	files := a.n.machine.SegmentFiles()
+	err := a.put(ctx, f, func(w io.Writer) error { return files.Export(ctx, f, w) })
+	if err != nil || f.Index() == nil {
+		return err
+	}
+	return a.put(ctx, f.Index(), func(w io.Writer) error {
+		index, err := files.Index(ctx, f)
+		if err == nil {
+			_, err = w.Write(index)
+		}
+		return err
+	})
+}
+
+func (a *archiver) put(ctx context.Context, f *segment.File, write func(io.Writer) error) error {
 	check := func() error {
 		return ArchiveSource(a.archive)(ctx, f, func(r io.Reader) error { return f.Copy(io.Discard, r) })
 	}
-	if check() != nil { // an earlier leader may have got this far, or the archive was copied to here
-		if err := a.archive.Put(ctx, f.Name(), func(w io.Writer) error { return a.n.machine.SegmentFiles().Export(ctx, f, w) }); err != nil {
-			return err
-		}
-		if err := check(); err != nil {
-			return err
-		}
+	fault := check() // an earlier leader may have got this far, or the archive was copied to here
+	if fault == nil {
+		return nil
 	}
-	return a.proposeDuty(ctx, fsm.MarkArchived{File: *f, Archive: a.archive.Location("")})
+	if errors.Is(fault, segment.ErrDamaged) {
+		a.n.log.Error("a ledger segment is damaged in the archive", "error", fault)
+	}
+	if err := a.archive.Put(ctx, f.Name(), write); err != nil {
+		return err
+	}
+	return check()
+}
+
+// scrub reads one archived segment now and then, and uploads it again if it is missing or damaged. The clock
+// chooses which, so that a new leader goes on with the next.
+func (a *archiver) scrub() {
+	every := min(archiveScrubEvery, a.n.cfg.Sealing.After)
+	if a.archive == nil || time.Since(a.scrubbed) < every {
+		return
+	}
+	a.scrubbed = time.Now()
+	listed, err := a.n.listSegments()
+	if err != nil || len(listed) == 0 {
+		return // watchSegments reports the error
+	}
+	s := &listed[len(listed)-1-int(uint64(a.scrubbed.UnixNano()/int64(every))%uint64(len(listed)))]
+	if !a.n.cfg.Sealing.archived(s) {
+		return
+	}
+	if err := a.store(&s.File); err != nil && a.ctx.Err() == nil {
+		a.n.log.Error("a ledger segment cannot be read from the archive, nor written there again", "segment", s.File.Name(), "error", err)
+	}
 }
 
 // deleteDropped deletes the files whose lines retention has all dropped, archiveGrace ago or more.
@@ -178,7 +227,7 @@ func (a *archiver) deleteDropped(x fsm.LedgerExtent, p *archiveProgress) error {
 // trimCache deletes the least recently read of this node's archived segments while they take too much disk.
 // listed has the newest first.
 func (n *Node) trimCache(listed []fsm.Segment) {
-	files, excess := n.machine.SegmentFiles(), -n.cfg.Sealing.CacheBytes
+	files, excess := n.machine.SegmentFiles(), n.trimIndexes(listed)-n.cfg.Sealing.CacheBytes
 	var cached []*segment.File
 	lastUse := map[*segment.File]uint64{}
 	for i := range slices.Backward(listed) {
@@ -202,6 +251,22 @@ func (n *Node) trimCache(listed []fsm.Segment) {
 			return
 		}
 	}
+}
+
+// trimIndexes keeps the newest indexes of archived segments in up to half of the cache, and returns their size.
+// Reports read indexes far more often than lines.
+func (n *Node) trimIndexes(listed []fsm.Segment) (bytes int64) {
+	files := n.machine.SegmentFiles()
+	for i := range listed {
+		switch index := listed[i].File.Index(); {
+		case index == nil || !n.cfg.Sealing.archived(&listed[i]) || !files.Has(index):
+		case bytes+index.Bytes <= n.cfg.Sealing.CacheBytes/2:
+			bytes += index.Bytes
+		default:
+			_ = files.Evict(index) // the next round tries again
+		}
+	}
+	return bytes
 }
 
 func (n *Node) archiveHas(f *segment.File) (there bool, err error) {

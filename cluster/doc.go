@@ -34,7 +34,7 @@
 //	rates.go      the buckets of rate limits             confirm.go    which answers count for that proof
 //	guesses.go    wrong passwords and codes, counted by the leader
 //
-//	sealing.go    ledger lines into segments, by the leader
+//	sealing.go    ledger lines into segments, by the leader  aging.go      old IDs, sums, audit entries and budgets
 //	segments.go   each node's files, fetched and checked  archive.go    the archive, and the cache before it
 //
 //	discover.go   finding other nodes                    gossip.go     memberlist

@@ -118,6 +118,7 @@ func (l *leadership) run() {
 	l.n.wg.Go(l.watchChecksums)
 	l.n.wg.Go(l.watchVersion)
 	l.n.wg.Go(l.watchSealing)
+	l.n.wg.Go(l.watchRecalls)
 	for _, duty := range l.n.cfg.Duties {
 		l.n.wg.Go(func() { duty(l.ctx, l.proposeDuty) })
 	}

@@ -52,9 +52,11 @@ func Salvage(c Config, m, scratch *fsm.Machine, events []fsm.Event, w io.Writer)
 	if out.Cluster = readNodes(scratch).settings.ClusterID; out.Cluster == "" {
 		return nil, fmt.Errorf("%s holds no cluster's state: it never joined one", c.DataDir)
 	}
+	if _, err := scratch.NextRecalls(context.Background()); err != nil { // of the log's events, which the outboxes have too
+		return nil, err
+	}
 	for i := range events {
-		part := fsm.Part{Node: events[i].Node, Events: events[i : i+1]}
-		if err := applyNext(scratch, c.Name, fsm.Reconcile{Parts: []fsm.Part{part}}); err != nil {
+		if err := settleSalvaged(scratch, c.Name, events[i:i+1]); err != nil {
 			return nil, fmt.Errorf("event %q of account %q: %w", events[i].ID, events[i].Account, err)
 		}
 	}
@@ -63,6 +65,23 @@ func Salvage(c Config, m, scratch *fsm.Machine, events []fsm.Event, w io.Writer)
 	}
 	out.Index, err = scratch.WriteBackup(context.Background(), w)
 	return out, err
+}
+
+// settleSalvaged settles one event. For an old one it does what a leader and the event's node would: it searches
+// the segments, and sends the event again.
+func settleSalvaged(m *fsm.Machine, name string, event []fsm.Event) error {
+	for {
+		if err := applyNext(m, name, fsm.Reconcile{Parts: []fsm.Part{{Node: event[0].Node, Events: event}}}); err != nil {
+			return err
+		}
+		due, err := m.NextRecalls(context.Background())
+		if err != nil || len(due) == 0 {
+			return err
+		}
+		if err := applyNext(m, name, due[0]); err != nil {
+			return err
+		}
+	}
 }
 
 // LogEnd returns the last index on a stopped node's disk, applied to m or only in raft's log, and

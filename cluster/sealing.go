@@ -22,6 +22,7 @@ import (
 //  3. It proposes SealLines.
 //  4. It proposes EvictLines until the lines have left the store.
 //  5. It uploads the file to the archive, if there is one (archive.go).
+//  6. After the ID window, it proposes ForgetEvents.
 //
 // The invariant: no line leaves the store before a majority has synced a file with the hash in the list.
 //
@@ -31,13 +32,17 @@ import (
 // Sealing configures how ledger lines leave the replicated state. A zero field means its default.
 type Sealing struct {
 	After      time.Duration // age of an account's oldest unsealed line at which its lines are sealed
+	IDWindow   time.Duration // how long the IDs of sealed events, and sums by subject, stay in the state
 	Archive    Archive       // nil: every node keeps every segment
+	RowWindow  time.Duration // how long sums by hour and audit entries stay in the state
+	LeastRows  int           // old rows of one series that are worth a file
 	CacheBytes int64         // of archived segments that a node keeps on its disk
 }
 
 // The defaults of Sealing.
 const (
 	DefaultSealAfter  = time.Hour
+	DefaultIDWindow   = 48 * time.Hour
 	DefaultCacheBytes = 4 << 30
 )
 
@@ -48,7 +53,9 @@ const (
 	quietFactor = 24
 	// segmentsPerTurn lets other accounts have their turn while one has a long backlog.
 	segmentsPerTurn = 16
-	replicateWait   = time.Minute
+	// backlogLines are sealed whatever their age, so that the state of a busy account stays small.
+	backlogLines  = 4 * fsm.MaxSegmentLines
+	replicateWait = time.Minute
 	// evictionRest leaves the log to calls between two evictions.
 	evictionRest = 10 * time.Millisecond
 )
@@ -63,6 +70,7 @@ type sealer struct {
 	*leadership
 	built    map[string]*fsm.Segment // by account: written, and not known to be listed
 	archiver archiver
+	aging    aging
 }
 
 func (l *leadership) watchSealing() {
@@ -111,8 +119,13 @@ func (s *sealer) round() (failures sealingFailures) {
 				err = s.evict(x.Account)
 			}
 		}
-		failures.sealing = cmp.Or(failures.sealing, err)
+		failures.sealing = cmp.Or(failures.sealing, err, s.forget(x))
 	}
+	if failures.archive == nil {
+		failures.sealing = cmp.Or(failures.sealing, s.sealRows())
+		s.archiver.scrub()
+	}
+	failures.sealing = cmp.Or(failures.sealing, s.prune())
 	return failures
 }
 
@@ -120,12 +133,15 @@ func (s *sealer) due(x fsm.LedgerExtent) (bool, error) {
 	if x.Last <= x.Sealed {
 		return false, nil
 	}
+	if x.Last-x.Sealed >= backlogLines {
+		return true, nil
+	}
 	age := s.n.cfg.Sealing.After
 	if age >= DefaultSealAfter && x.Last-x.Sealed < quietLines {
 		age = max(age, quietFactor*DefaultSealAfter)
 	}
 	settled, ok, err := s.n.machine.OldestUnsealed(x)
-	return ok && s.n.cfg.Wall(time.Now())-settled >= age.Milliseconds(), err
+	return ok && fsm.HasAge(settled, s.n.cfg.Wall(time.Now()), age.Milliseconds()), err
 }
 
 // seal lists an account's next segment, and returns how far the lines are sealed.

@@ -275,3 +275,31 @@ func TestSealingWaitsForTheArchiveAndOnlyArchivedCopiesAreDeleted(t *testing.T) 
 		r.wantWhole(fresh, r.events)
 	})
 }
+
+func TestTheArchiveIsRepairedAndReportsFetchOnlyIndexes(t *testing.T) {
+	inBubble(t, 1, func(base *rig) {
+		shared := &memArchive{}
+		r := startSealing(base, func(p *machine) { p.config.Sealing.Archive = shared })
+		r.record(200)
+		r.awaitSealed()
+		p := r.leader()
+		r.eventually(time.Minute, "the segment is archived", func() bool { return p.segments()[0].Archive != "" })
+		f := &p.segments()[0].File
+		shared.files.Store(f.Name(), make([]byte, f.Bytes))
+		shared.files.Delete(f.Index().Name())
+		r.eventually(time.Minute, "the archive is repaired", func() bool {
+			_, index := shared.files.Load(f.Index().Name())
+			return index && ArchiveSource(shared)(r.within(time.Second), f, func(r io.Reader) error { return f.Copy(io.Discard, r) }) == nil
+		})
+
+		p.close()
+		if err := p.fs.RemoveAll("/data/state/segments"); err != nil {
+			t.Fatal(err)
+		}
+		p.start()
+		s, err := p.machine.DraftStatement(r.within(time.Minute), "acme", fsm.StatementQuery{})
+		if err != nil || s.Lines.Count != 200 || p.copies() != 0 {
+			t.Fatalf("the statement %+v has fetched %d segments: %v", s, p.copies(), err)
+		}
+	})
+}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/segment"
+	"github.com/bursar-dev/bursar/internal/pause"
 )
 
 // Segments travel outside raft. The state lists them, and each node fetches the files that it lacks: in the
@@ -22,6 +23,8 @@ const (
 	segmentChunkWait  = 10 * time.Second
 	// maxSegmentPoll is the longest time between two looks at the list of segments.
 	maxSegmentPoll = 10 * time.Second
+	// listingRest makes that time longer where the list is long: so many times what it took to read it.
+	listingRest = 50
 	// scrubEvery is how often a node hashes the next of its files, to find damage before a reader does.
 	scrubEvery = time.Minute
 )
@@ -135,15 +138,10 @@ func (n *Node) readSegment(r *readSegmentRequest) ([]byte, error) {
 // watchSegments keeps this node's files in step with the list.
 func (n *Node) watchSegments() {
 	n.segments.scrubbed, n.segments.damaged = time.Now(), map[segment.File]bool{}
-	tick := time.NewTicker(n.cfg.Sealing.poll())
-	defer tick.Stop()
-	for {
-		select {
-		case <-tick.C:
-		case <-n.ctx.Done():
-			return
-		}
+	for listing := time.Duration(0); pause.For(n.ctx, max(n.cfg.Sealing.poll(), listingRest*listing)); {
+		began := time.Now()
 		listed, err := n.listSegments()
+		listing = time.Since(began)
 		if err != nil {
 			n.log.Warn("the ledger's segments were not checked", "error", err)
 			continue

@@ -14,6 +14,7 @@ COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/ca-certifica
 COPY --from=build /out/bursar /bursar
 COPY --from=build --chown=65532:65532 /out/data /var/lib/bursar
 COPY --from=build --chown=65532:65532 /out/data /certs
+COPY --from=build --chown=65532:65532 /out/data /archive
 USER 65532:65532
 VOLUME /var/lib/bursar
 EXPOSE 7060 7070 7080 7090 7091

@@ -23,6 +23,8 @@ x-node: &node
     BURSAR_PROVIDER_ALLOW: 10.0.0.0/8,172.16.0.0/12,192.168.0.0/16
     BURSAR_STOP_DELAY: 3s
     BURSAR_MASTER_KEY_FILE: /certs/master-key
+    # The volume that all nodes share is the ledger's archive. For a bucket, use s3://BUCKET/PREFIX and add AWS_* variables.
+    BURSAR_ARCHIVE: file:///archive
     BURSAR_JOIN: node1:7091,node2:7091,node3:7091
     BURSAR_BOOTSTRAP_EXPECT: "3"
     BURSAR_TLS_CA: /certs/ca.pem
@@ -55,18 +57,18 @@ services:
   node1:
     <<: *node
     environment: { <<: *env, BURSAR_NODE_ID: node1, BURSAR_PEER_ADDR: "node1:7090", BURSAR_GOSSIP_ADDR: "node1:7091", BURSAR_TLS_CERT: /certs/node1.pem, BURSAR_TLS_KEY: /certs/node1-key.pem }
-    volumes: ["certs:/certs:ro", "node1:/var/lib/bursar"]
+    volumes: ["certs:/certs:ro", "node1:/var/lib/bursar", "archive:/archive"]
     ports: ["127.0.0.1:7080:7080"]
 
   node2:
     <<: *node
     environment: { <<: *env, BURSAR_NODE_ID: node2, BURSAR_PEER_ADDR: "node2:7090", BURSAR_GOSSIP_ADDR: "node2:7091", BURSAR_TLS_CERT: /certs/node2.pem, BURSAR_TLS_KEY: /certs/node2-key.pem }
-    volumes: ["certs:/certs:ro", "node2:/var/lib/bursar"]
+    volumes: ["certs:/certs:ro", "node2:/var/lib/bursar", "archive:/archive"]
 
   node3:
     <<: *node
     environment: { <<: *env, BURSAR_NODE_ID: node3, BURSAR_PEER_ADDR: "node3:7090", BURSAR_GOSSIP_ADDR: "node3:7091", BURSAR_TLS_CERT: /certs/node3.pem, BURSAR_TLS_KEY: /certs/node3-key.pem }
-    volumes: ["certs:/certs:ro", "node3:/var/lib/bursar"]
+    volumes: ["certs:/certs:ro", "node3:/var/lib/bursar", "archive:/archive"]
 
   # HAProxy resolves the nodes' names only at its start. If their addresses change: docker compose restart lb gateway
   lb:
@@ -87,4 +89,4 @@ services:
     # HAProxy's image stops with SIGUSR1, which lets streams end.
     stop_grace_period: 11m
 
-volumes: { certs: {}, node1: {}, node2: {}, node3: {} }
+volumes: { certs: {}, archive: {}, node1: {}, node2: {}, node3: {} }

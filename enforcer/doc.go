@@ -44,6 +44,7 @@
 //
 //	item.go                   one event of a request, and why it may be rejected
 //	ingest.go, canonical.go   from a request to its outcomes; duplicates and conflicts
+//	ingest_old.go             events that are older than the ids in the replica
 //	intake.go, admit.go       how many events may wait
 //	resolve.go, inherit.go    what an event charges, and what its reservation decides
 //	superseded.go             an acknowledged event that comes after its event on expiry

@@ -75,6 +75,7 @@ func (e *Enforcer) chargeEarly(sh *shipment) error {
 		// The node may not have known then whose its key is, or its reservation.
 		if ev.Member != now.Member || ev.Key != now.Key || ev.At != now.At || ev.Model != now.Model || !slices.Equal(ev.Subjects, now.Subjects) {
 			ev.Member, ev.Key, ev.At, ev.Model, ev.Tier, ev.Subjects = now.Member, now.Key, now.At, now.Model, now.Tier, now.Subjects
+			ev.TimeFlag = now.TimeFlag
 		}
 	}
 	was := sh.pending

@@ -137,6 +137,9 @@ func (e *Enforcer) resolveItems(ctx context.Context, items []IngestItem) error {
 		if len(it.Event.Subjects) > 0 && !e.keepsSubjects() {
 			it.Event.Subjects = nil // its hash stays, so a retry after the upgrade is a duplicate
 		}
+		if it.Timed && e.roster.Load().complete {
+			it.Event.SetTime(it.Event.At, false)
+		}
 		it.early = !upToDate && !e.knowsCall(it.Event)
 		behind, err := e.resolve(it.Event)
 		if err != nil && !caughtUp && e.decidedElsewhere(it.Event) {
@@ -330,7 +333,7 @@ func (e *Enforcer) claim(items []*IngestItem, batch *shipBatch) (recs []recordin
 			e.ship.unclaim(mine, outcome)
 		}
 	}
-	return recs, nil
+	return recs, e.unclaimSealed(recs)
 }
 
 // storeClaimed makes the claimed events pending, and then durable.

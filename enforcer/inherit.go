@@ -56,10 +56,10 @@ func (e *Enforcer) reservedCall(ev *fsm.Event, c *Call) (at int64, ok bool) {
 }
 
 // inherit gives an event what it leaves out of the call that was admitted at a time.
-func inherit(ev *fsm.Event, c *Call, at int64) {
-	if ev.At == ev.ReceivedAt && ev.At != at { // the sender gave no time
+func (e *Enforcer) inherit(ev *fsm.Event, c *Call, at int64) {
+	if ev.Untimed() && ev.At != at && e.roster.Load().complete { // an earlier version cannot mark the time as inherited
 		ev.Unprice()
-		ev.At = at
+		ev.SetTime(at, true)
 	}
 	if ev.Key == "" {
 		ev.Key = string(c.key)

@@ -55,8 +55,8 @@ func TestAnEventChargesThePeriodOfItsReservation(t *testing.T) {
 		s.settle()
 		lines, _, err := s.node(3).m.ListLedger(simAccount, fsm.LedgerFilter{}, 0, 1)
 		mustDo(t, err)
-		if ev := lines[0].Event; ev.Charges[0].Budget != period || ev.At >= period.Start+60_000 || s.budget(num).Used != 0 {
-			t.Errorf("reserved in %v; the line is at %d and charges %+v", period, ev.At, ev.Charges)
+		if ev := lines[0].Event; ev.Charges[0].Budget != period || ev.At >= period.Start+60_000 || !ev.Untimed() || s.budget(num).Used != 0 {
+			t.Errorf("reserved in %v; the line is at %d (untimed: %v) and charges %+v", period, ev.At, ev.Untimed(), ev.Charges)
 		}
 	})
 }

@@ -26,7 +26,7 @@ func (e *Enforcer) resolveIn(sc *scratch, ev *fsm.Event) error {
 	var call Call
 	admitted, reserved := e.reservedCall(ev, &call)
 	if reserved {
-		inherit(ev, &call, admitted)
+		e.inherit(ev, &call, admitted)
 	} else {
 		admitted = ev.At
 	}

@@ -138,6 +138,11 @@ func (s *state) trailEnd(r pebble.Reader, account string) (end trailEnd, err err
 		end = trailEnd{e.AccountSeq, e.AccountHash}
 		return false, err
 	})
+	if err == nil && end.seq == 0 {
+		var sealed SealedTrail
+		_, err = getFrom(r, sealedTrailKey(account), &sealed)
+		end = trailEnd{sealed.Seq, sealed.Hash}
+	}
 	if err != nil {
 		return end, fmt.Errorf("end of the audit trail of account %q: %w", account, err)
 	}

@@ -75,7 +75,10 @@ func (m *Machine) ListAccountAudit(f AuditFilter, after uint64, limit int) (item
 func (m *Machine) auditEntry(value []byte) (e AuditEntry, err error) {
 	var seq uint64
 	if err = decodeValue(value, &seq); err == nil {
-		_, err = m.get(auditKey(seq), &e)
+		err = m.readRows(func(r *rowReader) (err error) {
+			_, err = r.get(auditKey(seq), &e)
+			return err
+		})
 	}
 	return e, err
 }
@@ -105,7 +108,7 @@ func (m *Machine) VerifyAudit() (entries, brokenAt uint64, err error) {
 	var before [32]byte
 	accounts := map[string]trailEnd{}
 	lower, upper := tableRange(tableAudit)
-	err = m.scan(lower, upper, false, func(key, value []byte) (bool, error) {
+	err = m.scanRows(lower, upper, false, func(key, value []byte) (bool, error) {
 		var e AuditEntry
 		seq := entries + 1
 		sound := decodeValue(value, &e) == nil && e.Seq == seq && binary.BigEndian.Uint64(key[1:]) == seq
@@ -154,9 +157,12 @@ func (m *Machine) VerifyAccountAudit(account string) (entries, brokenAt uint64, 
 	}
 	var end trailEnd
 	lower, upper := prefixRange(accountPrefix(tableAccountAudit, account))
-	err = m.scan(lower, upper, false, func(key, value []byte) (bool, error) {
+	err = m.scanRows(lower, upper, false, func(key, value []byte) (bool, error) {
 		seq := end.seq + 1
 		e, err := m.auditEntry(value)
+		if isStore(err) {
+			return false, err
+		}
 		sound := err == nil && e.Account == account && e.AccountSeq == seq && binary.BigEndian.Uint64(key[len(lower):]) == seq &&
 			e.follows(end, e.text()) && (seq != last.seq || e.AccountHash == last.hash)
 		if !sound {

@@ -27,10 +27,33 @@ const maxBackupWindow = 64 << 20
 // WriteBackup streams a consistent copy of the state and of all sealed lines, while entries are applied. It
 // fails if a segment is neither on this node nor to be had.
 func (m *Machine) WriteBackup(ctx context.Context, w io.Writer) (index uint64, err error) {
+	return m.writeBackup(ctx, w, true)
+}
+
+// WriteBackupState is WriteBackup without the segments. It becomes a backup when each that it lists is appended to it,
+// by CompressSegment.
+func (m *Machine) WriteBackupState(ctx context.Context, w io.Writer) (index uint64, err error) {
+	return m.writeBackup(ctx, w, false)
+}
+
+// CompressSegment writes a segment as a part of a backup. It fails unless r has the file's content.
+func CompressSegment(w io.Writer, f *segment.File, r io.Reader) error {
+	compressor, err := newCompressor(w)
+	if err != nil {
+		return err
+	}
+	return errors.Join(f.Copy(compressor, r), compressor.Close())
+}
+
+func newCompressor(w io.Writer) (*zstd.Encoder, error) {
+	return zstd.NewWriter(w, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(1))
+}
+
+func (m *Machine) writeBackup(ctx context.Context, w io.Writer, withSegments bool) (index uint64, err error) {
 	defer m.segments.Hold()()
 	var compressor *zstd.Encoder
 	if m.Version() >= Version5 {
-		if compressor, err = zstd.NewWriter(w, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(1)); err != nil {
+		if compressor, err = newCompressor(w); err != nil {
 			return 0, err
 		}
 		w = compressor
@@ -39,7 +62,7 @@ func (m *Machine) WriteBackup(ctx context.Context, w io.Writer) (index uint64, e
 	if index, err = m.writeSnapshot(w, files.note); err != nil {
 		return 0, err
 	}
-	for i := range files {
+	for i := 0; withSegments && i < len(files); i++ {
 		if err := m.segments.Export(ctx, &files[i], w); err != nil {
 			return 0, err
 		}
@@ -69,22 +92,31 @@ func (l *segmentList) note(key, value []byte) error {
 type BackupInfo struct {
 	Index    uint64 // up to which its state was applied
 	Pairs    uint64 // keys with their values
-	Segments int
+	Segments []segment.File
 	Bytes    int64 // as it is stored
 }
 
 // CheckBackup reads a backup to its end and reports whether it is whole. Its error wraps ErrSnapshot, or says
 // that this program does not read the format, or comes from r. Bytes after the end are damage, too.
-func CheckBackup(r io.Reader) (info BackupInfo, err error) {
+func CheckBackup(r io.Reader) (BackupInfo, error) {
+	return checkBackup(r, func(f *segment.File, r io.Reader) error { return f.Copy(io.Discard, r) })
+}
+
+// CheckBackupState is CheckBackup for what WriteBackupState has written.
+func CheckBackupState(r io.Reader) (BackupInfo, error) {
+	return checkBackup(r, func(*segment.File, io.Reader) error { return nil })
+}
+
+func checkBackup(r io.Reader, file func(*segment.File, io.Reader) error) (info BackupInfo, err error) {
 	var files segmentList
 	err = readBackup(io.TeeReader(r, (*byteCount)(&info.Bytes)), func(r io.Reader) (segmentList, error) {
 		h, err := readSnapshot(r, func(key, value []byte) error {
 			info.Pairs++
 			return files.note(key, value)
 		})
-		info.Index, info.Segments = h.Index, len(files)
+		info.Index, info.Segments = h.Index, files
 		return files, err
-	}, func(f *segment.File, r io.Reader) error { return f.Copy(io.Discard, r) })
+	}, file)
 	return info, err
 }
 
@@ -118,7 +150,7 @@ func readBackup(stored io.Reader, state func(io.Reader) (segmentList, error), fi
 	}
 	for i := range files {
 		if err := file(&files[i], r); errors.Is(err, segment.ErrDamaged) {
-			return badSnapshot("segment %s: %v", files[i].Name(), err)
+			return badSnapshot("segment %s: %v; a scheduled backup is whole only beside its list and its folder of segments", files[i].Name(), err)
 		} else if err != nil {
 			return fmt.Errorf("segment %s: %w", files[i].Name(), err)
 		}

@@ -92,6 +92,9 @@ func (e *Event) Uncertain() bool {
 
 // Needs returns the lowest cluster version that can hold the event.
 func (e *Event) Needs() Version {
+	if e.TimeFlag {
+		return Version5
+	}
 	if len(e.Subjects) > 0 {
 		return Version3
 	}

@@ -67,11 +67,7 @@ func (s modelSums) add(model string, events int64, usage []Quantity) {
 func (d *desk) wantSums(want modelSums) {
 	d.t.Helper()
 	q := UsageQuery{Bucket: BucketHour, From: testNow - 2*hourMS, To: testNow + 2*hourMS, GroupBy: []Dimension{ByModel}, Limit: MaxPage}
-	minutes, err := d.m.Minutes(context.Background(), "acme", q)
-	if err != nil {
-		d.t.Fatalf("%v", err)
-	}
-	byMinute, _, err := minutes.Usage(q)
+	byMinute, _, err := d.m.usage(UsageQuery{Bucket: BucketMinute, From: q.From, To: q.To, GroupBy: q.GroupBy, Limit: MaxPage})
 	if err != nil {
 		d.t.Fatalf("%v", err)
 	}

@@ -32,15 +32,16 @@ const (
 	eventAPIKey byte = 1 << iota // of an API key
 	eventMember
 	eventModel
-	eventTier // or the basis, a billing or subjects
+	eventTier // or the basis, a billing, subjects or TimeFlag
 	eventPricing
 	eventReservation
 	eventUnattributed
 	eventMetadata
 )
 
-// One byte has the tier in its lower half, then two bits of the basis, then the flags of subjects and of a billing.
+// One byte has the tier in its lowest three bits, then TimeFlag, two bits of the basis, then the flags of subjects and of a billing.
 const (
+	tierTime     byte = 1 << 3
 	basisShift        = 4
 	tierSubjects byte = 1 << 6
 	tierBilling  byte = 1 << 7
@@ -126,7 +127,7 @@ func (p *eventPacker) event(b []byte, e *Event) []byte {
 		b = p.text(b, e.Model)
 	}
 	if flags&eventTier != 0 {
-		b = append(b, flagIf(tierBilling, e.Billing != nil)|flagIf(tierSubjects, len(e.Subjects) > 0)|byte(e.Basis)<<basisShift|byte(e.Tier))
+		b = append(b, flagIf(tierBilling, e.Billing != nil)|flagIf(tierSubjects, len(e.Subjects) > 0)|byte(e.Basis)<<basisShift|flagIf(tierTime, e.TimeFlag)|byte(e.Tier))
 	}
 	if flags&eventPricing != 0 {
 		b = p.pricing(b, e.Pricing)
@@ -164,7 +165,7 @@ func eventFlags(e *Event) (f byte) {
 	set(eventAPIKey, e.Key != "")
 	set(eventMember, e.Member != "")
 	set(eventModel, e.Model != "")
-	set(eventTier, e.Tier != price.Standard || e.Basis != Told || e.Billing != nil || len(e.Subjects) > 0)
+	set(eventTier, e.Tier != price.Standard || e.Basis != Told || e.Billing != nil || len(e.Subjects) > 0 || e.TimeFlag)
 	set(eventPricing, e.Pricing != nil)
 	set(eventReservation, e.Reservation != "")
 	set(eventUnattributed, e.Unattributed)

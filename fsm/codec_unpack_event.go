@@ -197,7 +197,8 @@ func (x *eventUnpacker) event(e *Event) {
 		tier = x.byte()
 		x.must(tier != 0)
 	}
-	e.Tier, e.Basis = price.Tier(tier&(1<<basisShift-1)), Basis(tier&^(tierBilling|tierSubjects)>>basisShift)
+	e.Tier, e.Basis = price.Tier(tier&(tierTime-1)), Basis(tier&^(tierBilling|tierSubjects)>>basisShift)
+	e.TimeFlag = tier&tierTime != 0
 	e.Pricing, e.Billing = nil, nil
 	if flags&eventPricing != 0 {
 		e.Pricing = x.pricing()

@@ -74,7 +74,7 @@ func TestACorrectionIsALineOfItsOwnAndBalancesFollow(t *testing.T) {
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("lines (-want +got):\n%s", diff)
 	}
-	rows, _, err := d.m.Usage("acme", UsageQuery{Bucket: BucketMonth, To: d.now + 1})
+	rows, _, err := d.m.storedUsage(UsageQuery{Bucket: BucketMonth, To: d.now + 1})
 	if err != nil || len(rows) != 1 || rows[0].Events != 0 || !slices.Equal(rows[0].Usage, []Quantity{{CapRequests, 0}, {CapTokens, 0}}) {
 		t.Errorf("usage: %+v, %v", rows, err)
 	}

@@ -58,13 +58,14 @@
 //	subjects.go               the end user, session and tags of a call
 //	chain*.go                 the hash of each line
 //	ledger_index.go, ledger_query.go        finding lines
-//	rollup.go, rollup_write.go, usage.go    sums
-//	usage_minute.go                         sums by minute, which are not stored
-//	usage_metadata.go                       sums by cost center, from lines
-//	usage_member.go                         sums by member within an entity, which are not stored either
+//	rollup.go, rollup_write.go              sums
+//	usage.go, ledger_reader.go              usage queries, and what package report reads to answer them
 //	correct*.go, reprice.go   corrections
 //	retain*.go                dropping old lines
 //	seal.go, seal_build.go    moving lines into segments; package segment has their files
+//	event_ids.go              old events count once, although their IDs have left the state
+//	seal_rows.go, row_reader.go             moving old sums and audit entries into files, and reading them there
+//	prune.go                  deleting past budgets and rows that have expired
 //	subtotal.go               the sums that a segment has of its lines
 //	history.go, history_sealed.go           reading lines, sealed or not
 //	history_command.go        sealed lines for commands that need them

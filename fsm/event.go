@@ -40,11 +40,21 @@ type Event struct {
 	Usage        []Quantity        `msgpack:"us"`           // including derived amounts, ascending by capability
 	At           int64             `msgpack:"at"`
 	ReceivedAt   int64             `msgpack:"rt"`
-	Node         NodeNum           `msgpack:"no"` // that accepted the event
+	TimeFlag     bool              `msgpack:"tf,omitempty"` // see Untimed; from Version5 on
+	Node         NodeNum           `msgpack:"no"`           // that accepted the event
 	Reservation  string            `msgpack:"rs,omitempty"`
 	Unattributed bool              `msgpack:"un,omitempty"` // none of its entities exists
 	Metadata     map[string]string `msgpack:"md,omitempty"`
 	Charges      []Charge          `msgpack:"ln,omitempty"`
+}
+
+// Untimed reports whether the sender gave the event no time, so that a copy of it may come with another.
+// Usually that is so exactly if At is ReceivedAt. TimeFlag marks the exceptions.
+func (e *Event) Untimed() bool { return (e.At == e.ReceivedAt) != e.TimeFlag }
+
+// SetTime sets At, and what Untimed reports.
+func (e *Event) SetTime(at int64, untimed bool) {
+	e.At, e.TimeFlag = at, (at == e.ReceivedAt) != untimed
 }
 
 // EventOutcome is what happened to one event of a Reconcile.

@@ -1,10 +1,12 @@
 package fsm
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
 	"math"
+	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2"
 
@@ -19,6 +21,10 @@ type history struct {
 	files   *segment.Dir
 	account string
 	mark    ledgerMark
+
+	maxRead   int // sealed lines; 0: any number. Beyond it, reading fails with ErrTooManyLines
+	read      int
+	lastFound *atomic.Uint64 // see eventLine; nil unless it is from readHistory
 }
 
 // allLines is a bound beyond every line.
@@ -26,7 +32,12 @@ const allLines = math.MaxUint64 - 1
 
 // readHistory calls f with an account's history as it is now. Entries are applied meanwhile.
 func (m *Machine) readHistory(ctx context.Context, account string, f func(h *history) error) error {
-	return m.read(func(st *store) error { return withHistory(ctx, st.db, m.segments, account, f) })
+	return m.read(func(st *store) error {
+		return withHistory(ctx, st.db, m.segments, account, func(h *history) error {
+			h.lastFound = &m.lastFound
+			return f(h)
+		})
+	})
 }
 
 func withHistory(ctx context.Context, db *pebble.DB, files *segment.Dir, account string, f func(h *history) error) error {
@@ -66,13 +77,6 @@ func (h *history) line(seq uint64, into *Line) (ok bool, err error) {
 		return false, err
 	}).run()
 	return ok, err
-}
-
-// eventLine returns the number of an event's line, or 0.
-func (h *history) eventLine(id string) (uint64, error) {
-	var known dedup
-	_, err := h.get(eventKey(h.account, id), &known)
-	return known.Seq, err
 }
 
 // page is Machine.ListLedger without an event ID.
@@ -118,24 +122,26 @@ func (h *history) each(f *LedgerFilter, after, through uint64, visit func(*Line)
 	if err != nil {
 		return err
 	}
-	for after = max(after, h.mark.storedAfter()); after < through; {
-		lines, next, err := h.storedPage(&ascending, after, MaxPage)
-		if err = errors.Join(err, h.ctx.Err()); err != nil {
-			return err
+	if after = max(after, h.mark.storedAfter()); after >= through {
+		return nil
+	}
+	beyond := false
+	q := &ledgerQuery{r: h.r, account: h.account, f: &ascending, limit: MaxPage, visit: func(l *Line) error {
+		if beyond = l.Seq > through; beyond {
+			return errEnough
 		}
-		for i := range lines {
-			if lines[i].Seq > through {
-				return nil
-			}
-			if err := visit(&lines[i]); err != nil {
-				return err
-			}
-		}
-		if after = next; next == 0 {
+		return visit(l)
+	}}
+	for err = cmp.Or(q.open(), h.ctx.Err()); err == nil; err = h.ctx.Err() {
+		q.read, q.steps = 0, 0
+		if _, after, err = q.page(after); err != nil || after == 0 || after >= through {
 			break
 		}
 	}
-	return nil
+	if beyond {
+		err = nil
+	}
+	return cmp.Or(err, q.close())
 }
 
 // walk is each, but first offers whole each segment that lies in the range and touches the filter's time. If

@@ -108,18 +108,23 @@ func (r *lineRecorder) line(seq uint64, into *Line) (bool, error) {
 // which rejects the command, or the failure of the store.
 type entryLines struct {
 	*txn
-	tn      *tenant
-	carried map[uint64]*Line
+	tn       *tenant
+	carried  map[uint64]*Line
+	events   map[string]uint64 // the carried lines of events, by ID
+	searched uint64            // History.Through
 }
 
 func (t *txn) linesOf(tn *tenant, h *History) *entryLines {
-	e := &entryLines{txn: t, tn: tn, carried: map[uint64]*Line{}}
+	e := &entryLines{txn: t, tn: tn, carried: map[uint64]*Line{}, events: map[string]uint64{}}
 	if h == nil {
 		return e
 	}
+	e.searched = h.Through
 	for _, value := range h.Lines {
 		if l := new(Line); decodeValue(value, l) == nil && l.Event.Account == tn.ID {
-			e.carried[l.Seq] = l
+			if e.carried[l.Seq] = l; l.Kind == KindUsage {
+				e.events[l.Event.ID] = l.Seq
+			}
 		}
 	}
 	return e
@@ -139,8 +144,13 @@ func (e *entryLines) line(seq uint64, into *Line) (bool, error) {
 
 func (e *entryLines) eventLine(id string) (uint64, error) {
 	var known dedup
-	_, err := e.get(eventKey(e.tn.ID, id), &known)
-	return known.Seq, err
+	switch _, err := e.get(eventKey(e.tn.ID, id), &known); {
+	case err != nil || known.Seq != 0 || e.tn.mark.Forgotten <= e.tn.mark.Dropped:
+		return known.Seq, err
+	case e.events[id] == 0 && e.searched < e.tn.mark.Forgotten:
+		return 0, staleHistory(e.tn)
+	}
+	return e.events[id], nil
 }
 
 // rejection returns the rejection that an error of entryLines is, or nil if the whole Apply call fails.

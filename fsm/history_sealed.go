@@ -119,6 +119,9 @@ func (s *sealedScan) segment(x *Segment) (more bool, err error) {
 
 func (s *sealedScan) group(file *segment.File, number int, g segment.Group) (more bool, err error) {
 	s.groups++
+	if s.h.read += int(g.Through - g.From + 1); s.h.maxRead > 0 && s.h.read > s.h.maxRead {
+		return false, ErrTooManyLines
+	}
 	lines, err := s.h.files.Lines(s.h.ctx, file, number)
 	if err != nil {
 		return false, err

@@ -204,7 +204,7 @@ func sequence[T any](m *Machine, lower, upper []byte, reverse bool, limit int, p
 	limit = pageSize(limit)
 	var last uint64
 	read := 0
-	err = m.scan(lower, upper, reverse, func(key, value []byte) (bool, error) {
+	err = m.scanRows(lower, upper, reverse, func(key, value []byte) (bool, error) {
 		if len(items) == limit || read == maxScan {
 			next = last
 			return false, nil

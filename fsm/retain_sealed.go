@@ -32,7 +32,10 @@ func (t *txn) dropSealed(tn *tenant, d *retiring, c *DropLines) *Error {
 		return conflict("lines up to %d of account %q may not be dropped yet", c.Through, tn.ID)
 	}
 	for _, id := range s.Events {
-		t.del(eventKey(tn.ID, id))
+		var row dedup
+		if ok, _ := t.get(eventKey(tn.ID, id), &row); ok && row.Seq <= c.Through { // a forgotten ID may have been used again
+			t.del(eventKey(tn.ID, id))
+		}
 	}
 	for _, id := range s.Corrections {
 		t.del(correctionIDKey(tn.ID, id))

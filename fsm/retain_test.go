@@ -61,7 +61,7 @@ func TestRetentionDropsWhatIsOldAndStated(t *testing.T) {
 	if n := dropAll(t, d); n != 0 {
 		t.Fatalf("%d drops without being asked", n)
 	}
-	sums, _, err := d.m.Usage("acme", UsageQuery{Bucket: BucketMonth, From: testNow - 40*dayMS, To: d.now, Limit: 10})
+	sums, _, err := d.m.storedUsage(UsageQuery{Bucket: BucketMonth, From: testNow - 40*dayMS, To: d.now, Limit: 10})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -73,7 +73,7 @@ func TestRetentionDropsWhatIsOldAndStated(t *testing.T) {
 	if s := retentionOf(d); s.Dropped != 384 || s.Last != 601 {
 		t.Fatalf("%+v", s)
 	}
-	if again, _, err := d.m.Usage("acme", UsageQuery{Bucket: BucketMonth, From: testNow - 40*dayMS, To: d.now, Limit: 10}); err != nil || !cmp.Equal(sums, again) {
+	if again, _, err := d.m.storedUsage(UsageQuery{Bucket: BucketMonth, From: testNow - 40*dayMS, To: d.now, Limit: 10}); err != nil || !cmp.Equal(sums, again) {
 		t.Errorf("sums were %v and are %v, %v", sums, again, err)
 	}
 	for range 2 {

@@ -34,7 +34,22 @@ const (
 	BucketHour  Bucket = "hour"
 	BucketDay   Bucket = "day"
 	BucketMonth Bucket = "month"
+
+	BucketMinute Bucket = "minute" // has no stored sums
 )
+
+const minuteMS = 60_000
+
+// Period returns the bucket that a time is in, as [start, end). Every unknown length is a minute.
+func (b Bucket) Period(zone string, at int64) (start, end int64) {
+	for _, each := range buckets {
+		if each.bucket == b {
+			return Cadence{Every: each.every, Timezone: zone}.Period(at)
+		}
+	}
+	start = at / minuteMS * minuteMS
+	return start, start + minuteMS
+}
 
 // buckets has the lengths of time into which every line is summed. code is the bucket's byte in a
 // key.

@@ -30,6 +30,8 @@ type Segment struct {
 	FirstSettled int64        `msgpack:"s"`           // the earliest time at which one of its lines was settled
 	LastSettled  int64        `msgpack:"t"`           // the latest
 	Archive      string       `msgpack:"r,omitempty"` // the location of an archive that has the file
+
+	Digests []StatementDigest `msgpack:"d,omitempty"`
 }
 
 // SealLines lists the segment of an account's next lines.
@@ -169,12 +171,16 @@ type LedgerExtent struct {
 	Last    uint64
 }
 
-// Ledgers returns the extent of each ledger that has had a line, in no particular order.
+// Ledgers returns the extent of each ledger that has had a line, in no particular order. Sealed rows count
+// as the ledger of segment.Rows, because their files are kept like all others.
 func (v *View) Ledgers() (all []LedgerExtent) {
 	for id, tn := range v.s.accounts {
 		if tn.ledgerSeq > 0 {
 			all = append(all, LedgerExtent{id, tn.mark.Dropped, tn.mark.unsealedAfter(), tn.ledgerSeq})
 		}
+	}
+	if n := v.s.sealedRows; n > 0 {
+		all = append(all, LedgerExtent{Account: segment.Rows, Sealed: n, Last: n})
 	}
 	return all
 }
@@ -225,6 +231,8 @@ func (m *Machine) PruneSegments(account string) (listed []Segment, err error) {
 	m.View(func(v *View) { // before the list is read, so that the list has every segment up to there
 		if tn := v.s.accounts[account]; tn != nil {
 			decided = tn.mark.unsealedAfter()
+		} else if account == segment.Rows {
+			decided = v.s.sealedRows
 		}
 	})
 	err = eachSegment(m, account, 0, func(s *Segment) (bool, error) {

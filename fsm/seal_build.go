@@ -13,7 +13,7 @@ import (
 
 // Bounds of one segment.
 const (
-	maxSegmentLines = 1 << 18
+	MaxSegmentLines = 1 << 18
 	maxSegmentBytes = 128 << 20 // of stored lines, before compression
 	maxSegmentSpan  = dayMS     // between its first and its last line, so that retention can soon delete its file
 )
@@ -59,6 +59,7 @@ type segmentBuilder struct {
 	w         *segment.Writer
 	segment   Segment
 	subtotals subtotals
+	digests   digester
 	lines     int64
 	bytes     int
 	stored    hash.Hash // of the lines as the store has them
@@ -86,6 +87,9 @@ func (b *segmentBuilder) write() (err error) {
 		}
 		b.segment.LastHash = before.LastHash
 	}
+	if err := b.digests.open(h, a.Zone()); err != nil {
+		return err
+	}
 	var packed packedLine
 	err = h.scan(ledgerKey(h.account, h.mark.unsealedAfter()+1), ledgerKey(h.account, math.MaxUint64), false, func(_, value []byte) (bool, error) {
 		l, err := packed.decode(value)
@@ -94,11 +98,12 @@ func (b *segmentBuilder) write() (err error) {
 		}
 		b.stored.Write(value)
 		b.lines, b.bytes = b.lines+1, b.bytes+len(value)
-		return b.lines < maxSegmentLines && b.bytes < maxSegmentBytes, errors.Join(b.add(l), h.ctx.Err())
+		return b.lines < MaxSegmentLines && b.bytes < maxSegmentBytes && len(b.subtotals.all) < maxSubtotals, errors.Join(b.add(l), h.ctx.Err())
 	})
 	if err == nil && b.lines == 0 {
 		return errors.New("there are none")
 	}
+	b.segment.Digests = b.digests.finish()
 	return err
 }
 
@@ -117,7 +122,7 @@ func (b *segmentBuilder) add(l *Line) error {
 		b.terms = append(b.terms, segment.Key(b.term))
 	})
 	b.fillRow(l)
-	return b.w.Add(&b.row, b.terms)
+	return errors.Join(b.digests.add(l), b.w.Add(&b.row, b.terms))
 }
 
 func (b *segmentBuilder) fillRow(l *Line) {
@@ -126,17 +131,25 @@ func (b *segmentBuilder) fillRow(l *Line) {
 	b.row = segment.Row{
 		Seq: int64(l.Seq), Account: e.Account, EventID: e.ID, Kind: l.Kind, Corrects: int64(l.Corrects), At: e.At, Settled: l.Settled,
 		Chain: e.Chain, Key: e.Key, Member: e.Member, Model: e.Model, Subjects: e.Subjects.Map(),
-		Events: l.counts(), USD: amountOf(e.Usage, CapUSD), Usage: make(map[string]int64, len(e.Usage)),
+		Events: l.counts(), USD: amountOf(e.Usage, CapUSD), Usage: usageMap(b.row.Usage, e.Usage),
 		Hash: l.Hash, Line: appendLedgerLine(b.row.Line[:0], &b.packer, &rest),
 	}
-	for _, q := range e.Usage {
-		b.row.Usage[q.Capability] = q.Amount
-	}
 	if len(e.Parts()) > 0 {
-		e.eachShare(0, func(share *Event, _ int64) {
-			b.row.Shares = append(b.row.Shares, segment.Share{Model: share.Model, USD: amountOf(share.Usage, CapUSD)})
+		e.eachShare(l.counts(), func(share *Event, events int64) {
+			b.row.Shares = append(b.row.Shares, segment.Share{Model: share.Model, USD: amountOf(share.Usage, CapUSD), Events: events, Usage: usageMap(nil, share.Usage)})
 		})
 	}
+}
+
+// usageMap returns amounts by capability, in the memory of reuse if that is not nil.
+func usageMap(reuse map[string]int64, usage []Quantity) map[string]int64 {
+	if clear(reuse); reuse == nil {
+		reuse = make(map[string]int64, len(usage))
+	}
+	for _, q := range usage {
+		reuse[q.Capability] = q.Amount
+	}
+	return reuse
 }
 
 var errUnfaithful = errors.New("differ from the lines in the store")
@@ -157,7 +170,7 @@ func (b *segmentBuilder) readBack() error {
 		return fmt.Errorf("the lines of segment %s %w", b.segment.File.Name(), errUnfaithful)
 	}
 	var lines int64
-	ok, err := b.h.eachSubtotal(&b.segment, func(l *Line, n int64) error {
+	err := b.h.eachSubtotal(&b.segment, func(l *Line, n int64) error {
 		lines += n
 		for i := range l.Event.Usage {
 			l.Event.Usage[i].Amount *= -1
@@ -165,7 +178,7 @@ func (b *segmentBuilder) readBack() error {
 		b.total.addEvent(&l.Event, -n*l.counts())
 		return nil
 	})
-	if ok && err == nil && (lines != b.lines || !b.total.cancels()) {
+	if err == nil && (lines != b.lines || !b.total.cancels()) {
 		return fmt.Errorf("the subtotals of segment %s %w", b.segment.File.Name(), errUnfaithful)
 	}
 	return err

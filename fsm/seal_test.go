@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 
@@ -77,17 +78,19 @@ func (w *twins) record(n, late int) {
 			e.Metadata, e.Unattributed, e.Basis = map[string]string{"note": "é"}, true, Held
 		case 2:
 			e.At = now // it had no time of its own
+		case 3:
+			e.SetTime(e.At, true) // it has its reservation's
 		}
 		if late > 0 && pick(late) == 0 {
 			e.At -= w.dice.Int64N(40 * dayMS)
 		}
 		events, w.sent = append(events, e), append(w.sent, e)
 	}
-	w.both(Reconcile{Parts: []Part{{Node: 1, Events: events}}})
+	w.send(events...)
 }
 
 func (w *twins) extent() (x LedgerExtent) {
-	w.sealed.m.View(func(v *View) { x = v.Ledgers()[0] })
+	w.sealed.m.View(func(v *View) { x = append(v.Ledgers(), x)[0] }) // acme comes before the rows
 	return x
 }
 
@@ -109,6 +112,60 @@ func (w *twins) evictAll() {
 			return
 		}
 		w.only(*due)
+	}
+}
+
+func (w *twins) forgetAll() {
+	for {
+		due, err := w.sealed.m.NextForget(w.t.Context(), "acme", w.sealed.now, 0)
+		if err != nil {
+			w.t.Fatal(err)
+		}
+		if due == nil {
+			return
+		}
+		w.only(*due)
+	}
+}
+
+// send settles events as a node and a leader do: those that the sealed twin passes over are recalled and sent again.
+func (w *twins) send(events ...Event) {
+	var old []Event
+	w.sealed.m.View(func(v *View) {
+		for _, e := range events {
+			if v.MayHaveForgotten(&e) && !v.Closed("acme", e.At) {
+				old = append(old, e)
+			}
+		}
+	})
+	last := w.extent().Last
+	if w.only(settle(1, old...)); w.extent().Last != last {
+		w.t.Fatalf("%d old events are settled without a search", w.extent().Last-last)
+	}
+	due, err := w.sealed.m.NextRecalls(w.t.Context())
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	for _, c := range due {
+		w.only(c)
+	}
+	w.both(settle(1, events...))
+	if got := len(w.sealed.seen.Events); got != len(events) {
+		w.t.Fatalf("%d of %d events have an outcome", got, len(events))
+	}
+}
+
+// sealRows seals every sum and audit entry from before the present hour, day or month.
+func (w *twins) sealRows() {
+	now := w.sealed.now
+	for _, old := range w.sealed.m.OldRows(RowAges{now + 1, now, now, now}) {
+		c, err := w.sealed.m.BuildRows(w.t.Context(), old, 1)
+		if err != nil {
+			w.t.Fatal(err)
+		}
+		if c != nil {
+			w.only(*c)
+		}
 	}
 }
 
@@ -208,18 +265,120 @@ func (w *twins) compareReads() {
 	}
 	for _, bucket := range []Bucket{BucketMinute, BucketHour, BucketMonth} {
 		q := UsageQuery{GroupBy: []Dimension{"metadata:cc", ByModel}, Bucket: bucket, From: from, To: now + dayMS, Limit: MaxPage}
-		w.same("cost centers by "+string(bucket), func(m *Machine) (any, error) { rows, _, err := m.UsageByMetadata(ctx, "acme", q); return rows, err })
+		w.same("cost centers by "+string(bucket), func(m *Machine) (any, error) { rows, _, err := m.usage(q); return rows, err })
 		q.GroupBy, q.Entity = []Dimension{ByMember}, "p"
 		w.same("members by "+string(bucket), func(m *Machine) (any, error) {
-			sums, err := m.MemberSums(ctx, "acme", q)
-			if err != nil {
-				return nil, err
-			}
-			rows, _, err := sums.Usage(q)
+			rows, _, err := m.usage(q)
 			return rows, err
 		})
 	}
+	w.compareRows(from)
 	sound(w.t, w.sealed.m)
+}
+
+// compareRows compares what is read from stored sums and from the audit trail.
+func (w *twins) compareRows(from int64) {
+	w.t.Helper()
+	for _, q := range []UsageQuery{
+		{GroupBy: []Dimension{ByEntity, ByModel}}, {Entity: "b", From: from}, {GroupBy: []Dimension{ByEntityType}}, {Member: "mem_2"},
+		{GroupBy: []Dimension{"subject:end_user", ByCapability}}, {Subject: "end_user:u-3"},
+	} {
+		q.Bucket, q.To, q.Limit = buckets[w.dice.IntN(3)].bucket, w.plain.now+dayMS, []int{5, MaxPage}[w.dice.IntN(2)]
+		w.same(fmt.Sprintf("usage %+v", q), func(m *Machine) (any, error) {
+			var all []UsageRow
+			for q := q; ; {
+				rows, next, err := m.storedUsage(q)
+				if all, q.After = append(all, rows...), next; next == "" || err != nil {
+					return all, err
+				}
+			}
+		})
+	}
+	f, after := AuditFilter{Account: "acme", OldestFirst: w.dice.IntN(2) == 0}, w.dice.Uint64N(12)
+	w.same(fmt.Sprintf("audit trails with %+v after %d", f, after), func(m *Machine) (any, error) {
+		all, _, err1 := m.ListAudit(f, after, MaxPage)
+		own, _, err2 := m.ListAccountAudit(f, after, MaxPage)
+		entries, brokenAt, err3 := m.VerifyAudit()
+		ownEntries, ownBrokenAt, err4 := m.VerifyAccountAudit("acme")
+		return []any{all, own, entries, brokenAt, ownEntries, ownBrokenAt}, errors.Join(err1, err2, err3, err4)
+	})
+}
+
+func TestOldSumsAndAuditEntriesLeaveTheStateAndStillCount(t *testing.T) {
+	w := newTwins(t, 1)
+	w.record(300, 0)
+	w.wait(40 * dayMS)
+	w.both(PutAccount{ID: "other"}) // so that every entry of acme can go
+	late := w.sent[0]
+	late.ID = "late"
+	series := w.sealed.m.OldRows(RowAges{Hours: w.sealed.now})[2] // hours by entity
+	overtaken, err := w.sealed.m.BuildRows(t.Context(), series, 1)
+	if err != nil || overtaken == nil {
+		t.Fatalf("%v, %v", overtaken, err)
+	}
+	w.send(late)
+	w.plain.must(Tick{})
+	w.sealed.refuse(CodeConflict, *overtaken)
+	for _, id := range []string{"later", "latest"} {
+		w.sealRows()
+		rows := map[string]int{}
+		for key := range w.sealed.dump() {
+			rows[key[:min(len(key), 7)]]++
+			rows[key[:1]]++
+		}
+		if rows["wacme\x00h"]+rows["wacme\x00d"] != 0 || rows["u"] != 1 {
+			t.Fatalf("the store still has %d sums by hour, %d by day and %d audit entries", rows["wacme\x00h"], rows["wacme\x00d"], rows["u"])
+		}
+		w.sealed.close()
+		w.sealed.open()
+		late.ID = id
+		w.send(late)
+		w.correct()
+		w.compareReads()
+	}
+}
+
+func TestPastBudgetsAreDeletedButTheLatest(t *testing.T) {
+	d := newAcme(t)
+	defer d.close()
+	d.must(PutAssignments{Account: "acme", Items: []AssignmentPut{{Assignment: Assignment{ID: "asg_m", Entity: "a", Capability: CapRequests, Cadence: Cadence{Every: EveryMinute, Timezone: "UTC"}, Limit: 9}}}})
+	a, _ := d.m.Assignment("acme", "asg_m")
+	first := d.now
+	charge := func(id string, at int64) {
+		start, _ := a.Cadence.Period(at)
+		d.must(settle(1, Event{Account: "acme", ID: id, Node: 1, At: at, Chain: []string{"a", "acme"}, Usage: []Quantity{{CapRequests, 1}}, Charges: []Charge{{Budget: BudgetKey{a.Num, start}, Amount: 1}}}))
+	}
+	prune := func() (budgets int) {
+		if due, _, err := d.m.NextPrune(0); err != nil {
+			t.Fatal(err)
+		} else if due != nil {
+			d.must(*due)
+		}
+		for key := range d.dump() {
+			if strings.HasPrefix(key, string(budgetPrefix(a.Num))) {
+				budgets++
+			}
+		}
+		sound(t, d.m)
+		return budgets
+	}
+	for i := range keptPeriods + 50 {
+		charge(fmt.Sprint("evt-", i), d.now)
+		d.now += minuteMS
+	}
+	if n := prune(); n < keptPeriods+50 {
+		t.Errorf("%d budgets of the last hours are left", n)
+	}
+	d.now += 100 * 365 * dayMS // or the clock is wrong
+	d.must(Tick{})
+	if n := prune(); n != keptPeriods {
+		t.Errorf("%d budgets are left, want %d", n, keptPeriods)
+	}
+	charge("late", first)
+	sound(t, d.m)
+	if n := prune(); n != keptPeriods {
+		t.Errorf("after a late event %d budgets are left, want %d", n, keptPeriods)
+	}
 }
 
 func TestSealingChangesNoAnswer(t *testing.T) {
@@ -236,6 +395,8 @@ func TestSealingChangesNoAnswer(t *testing.T) {
 			case 4:
 				w.sealAll()
 				w.evictAll()
+				w.forgetAll()
+				w.sealRows()
 			case 5, 6:
 				w.correct()
 			case 7:
@@ -244,7 +405,9 @@ func TestSealingChangesNoAnswer(t *testing.T) {
 				w.wait(w.dice.Int64N(25 * dayMS))
 				w.finalizeAndDrop()
 			case 9:
-				w.both(settle(1, w.sent[w.dice.IntN(len(w.sent))]))
+				again, other := w.sent[w.dice.IntN(len(w.sent))], w.sent[w.dice.IntN(len(w.sent))]
+				other.Hash[31]++
+				w.send(again, other)
 				w.sealed.close()
 				w.sealed.open()
 			case 10:
@@ -271,6 +434,7 @@ func sealedTwins(t *testing.T) (*twins, []Segment) {
 		w.sealAll()
 	}
 	w.evictAll()
+	w.forgetAll()
 	list, _, err := w.sealed.m.ListSegments("acme", 0, 10)
 	if err != nil || len(list) != 2 {
 		t.Fatalf("%d segments: %v", len(list), err)
@@ -284,14 +448,14 @@ func TestSealedLinesLeaveTheStateAndReturnFromABackup(t *testing.T) {
 	for key := range w.sealed.dump() {
 		rows[key[0]]++
 	}
-	if rows[tableLedger] != 9200%blockLines || rows[tableIndex] > 100 || rows[tableTimes] > 64 {
-		t.Errorf("the store still has %d lines, %d index rows and %d time ranges", rows[tableLedger], rows[tableIndex], rows[tableTimes])
+	if rows[tableLedger] != 9200%blockLines || rows[tableIndex] > 100 || rows[tableTimes] > 64 || rows[tableEvent] > 9200*3/10 {
+		t.Errorf("the store still has %d lines, %d event IDs, %d index rows and %d time ranges", rows[tableLedger], rows[tableEvent], rows[tableIndex], rows[tableTimes])
 	}
 	var backup bytes.Buffer
 	if _, err := w.sealed.m.WriteBackup(t.Context(), &backup); err != nil {
 		t.Fatal(err)
 	}
-	if info, err := CheckBackup(bytes.NewReader(backup.Bytes())); err != nil || info.Segments != 2 || info.Bytes != int64(backup.Len()) {
+	if info, err := CheckBackup(bytes.NewReader(backup.Bytes())); err != nil || len(info.Segments) != 2 || info.Bytes != int64(backup.Len()) {
 		t.Errorf("%+v of %d bytes: %v", info, backup.Len(), err)
 	}
 	var bare bytes.Buffer
@@ -330,6 +494,38 @@ func TestACommandWithoutItsSealedLinesIsRejected(t *testing.T) {
 	}
 }
 
+func TestAnOldEventCountsOnceWhateverOvertakesItsSearch(t *testing.T) {
+	w := newTwins(t, 1)
+	seal := func() { w.record(100, 0); w.sealAll(); w.evictAll(); w.forgetAll() }
+	seal()
+	late := Event{Account: "acme", ID: "late", Node: 1, At: w.plain.now - dayMS, ReceivedAt: w.plain.now, Chain: []string{"acme"}}
+	w.only(settle(1, late))
+	slow, err := w.sealed.m.NextRecalls(t.Context())
+	if err != nil || len(slow) != 1 || slow[0].Items[0].Seq != 0 {
+		t.Fatalf("the search gives %+v, %v", slow, err)
+	}
+	w.send(late)
+	w.only(slow[0]) // while the state has the ID
+	w.send(late)
+	seal()
+	w.plain.must(Tick{})
+	if err := w.sealed.do(slow[0]); !IsStaleHistory(err) { // after it has left
+		t.Errorf("a search from before the event was settled: %v", err)
+	}
+	timeless := w.sent[slices.IndexFunc(w.sent, func(e Event) bool { return e.At == e.ReceivedAt })]
+	timeless.At, timeless.ReceivedAt = w.plain.now, w.plain.now
+	inherited := w.sent[slices.IndexFunc(w.sent, func(e Event) bool { return e.TimeFlag })]
+	inherited.ReceivedAt = w.plain.now
+	inherited.SetTime(w.plain.now, true)
+	w.send(late, timeless, inherited)
+	for _, e := range w.sealed.seen.Events {
+		if e.Outcome != Duplicate {
+			t.Errorf("event %s has outcome %d", e.ID, e.Outcome)
+		}
+	}
+	w.compareReads()
+}
+
 func TestOnlyTheNextLinesOfThisLedgerAreSealedAndEvicted(t *testing.T) {
 	w := newTwins(t, 1)
 	w.record(200, 0)
@@ -359,6 +555,7 @@ func TestALostSegmentIsNamedAndThenRepaired(t *testing.T) {
 	w, list := sealedTwins(t)
 	d, file := w.sealed, &list[0].File
 	path := "state/segments/" + file.Name()
+	byEntity := StatementQuery{Entity: "b"} // which reads lines
 	var good bytes.Buffer
 	if err := d.m.segments.Export(t.Context(), file, &good); err != nil {
 		t.Fatal(err)
@@ -371,15 +568,18 @@ func TestALostSegmentIsNamedAndThenRepaired(t *testing.T) {
 	flipped := bytes.Clone(good.Bytes())
 	flipped[len(flipped)/2] ^= 1
 	for name, damage := range map[string]func(){
-		"deleted":             func() { d.fs.Remove(path) },
-		"changed":             func() { overwrite(path, flipped) },
-		"cut, with its index": func() { overwrite(path, flipped[:100]); overwrite(path+".index", flipped[:100]) },
+		"deleted": func() { d.fs.Remove(path) },
+		"changed": func() { overwrite(path, flipped) },
+		"cut, with its index": func() {
+			overwrite(path, flipped[:100])
+			overwrite("state/segments/"+file.Index().Name(), flipped[:100])
+		},
 	} {
 		damage()
 		d.close()
 		d.open()
 		_, pages := allPages(d.m, LedgerFilter{}, MaxPage)
-		_, statement := d.m.DraftStatement(t.Context(), "acme", StatementQuery{})
+		_, statement := d.m.DraftStatement(t.Context(), "acme", byEntity)
 		_, backup := d.m.WriteBackup(t.Context(), io.Discard)
 		for _, err := range []error{pages, statement, backup} {
 			if lost, ok := errors.AsType[*segment.UnavailableError](err); !ok || lost.File != *file {
@@ -395,7 +595,7 @@ func TestALostSegmentIsNamedAndThenRepaired(t *testing.T) {
 			}
 			return receive(bytes.NewReader(good.Bytes()))
 		})
-		w.same(name, func(m *Machine) (any, error) { return m.DraftStatement(t.Context(), "acme", StatementQuery{}) })
+		w.same(name, func(m *Machine) (any, error) { return m.DraftStatement(t.Context(), "acme", byEntity) })
 	}
 }
 
@@ -407,10 +607,11 @@ func TestAReportOfWholeSegmentsReadsNoLine(t *testing.T) {
 		}
 	}
 	q := UsageQuery{GroupBy: []Dimension{"metadata:cc"}, Bucket: BucketDay, From: testNow - 2*dayMS, To: testNow + dayMS, Limit: 10}
-	rows, _, err := w.sealed.m.UsageByMetadata(t.Context(), "acme", q)
+	rows, _, err := w.sealed.m.usage(q)
 	if err != nil || len(rows) != 2 || rows[0].Events+rows[1].Events != 9200 {
 		t.Errorf("%+v, %v", rows, err)
 	}
+	w.same("a statement", func(m *Machine) (any, error) { return m.DraftStatement(t.Context(), "acme", StatementQuery{}) })
 }
 
 // BenchmarkSegments compares a statement of sealed lines with one of the same lines in the store.

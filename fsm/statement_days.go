@@ -44,7 +44,7 @@ func (s *StatementSum) addDay(l *Line, lines int64) {
 		return
 	}
 	if at < s.period.start || at >= s.period.end {
-		s.period.start, s.period.end = bucketOf(BucketDay, s.head.Timezone, at)
+		s.period.start, s.period.end = BucketDay.Period(s.head.Timezone, at)
 	}
 	l.Event.eachShare(lines*l.counts(), func(e *Event, events int64) {
 		s.addRow(rowKey{period: s.period.start, group: s.groupOf(e), entity: s.under(e), model: e.Model}, e, events, lines)

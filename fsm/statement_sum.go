@@ -112,31 +112,30 @@ func (s *StatementSum) Add(l *Line) error {
 	return nil
 }
 
-// addSegment is Add for all lines of a segment, by its subtotals and its hashes. It adds nothing, and returns
-// false, unless every line is in the statement's own range, none is late, and the subtotals can tell its row.
+// addSegment is Add for all lines of a segment, by its subtotals and its digest. It adds nothing, and returns
+// false, unless every line is in the statement's own range, all or none are late, and the subtotals can tell its row.
 func (s *StatementSum) addSegment(h *history, x *Segment) (added bool, err error) {
 	head, f := &s.head, &x.File
+	late := x.FirstSettled >= head.To
 	if _, bySubject := head.Layout.GroupBy.Subject(); bySubject || head.Entity != "" || f.From <= s.last || f.Through > head.Through ||
-		x.FirstAt < head.From || max(x.LastAt, x.LastSettled) >= head.To {
+		x.FirstAt < head.From || x.LastAt >= head.To || x.LastSettled >= head.To && !late {
 		return false, nil
 	}
-	added, err = h.eachSubtotal(x, func(l *Line, lines int64) error {
+	err = h.eachSubtotal(x, func(l *Line, lines int64) error {
+		if late && l.Kind == KindUsage {
+			s.lines.Late += uint64(lines)
+		}
 		s.addAmounts(l, lines)
 		return s.err()
 	})
-	if err != nil || !added {
-		return false, err
-	}
 	if s.lines.Count == 0 {
 		s.lines.First = f.From
 	}
-	s.lines.Count, s.lines.Last, s.last = s.lines.Count+f.Through-f.From+1, f.Through, f.Through
-	if s.daily { // the days have no hash
-		return true, nil
+	s.lines.Count, s.lines.Last, s.last = s.lines.Count+f.Lines(), f.Through, f.Through
+	if err != nil || s.daily { // the days have no hash
+		return true, err
 	}
-	hashes, err := h.files.Hashes(h.ctx, f)
-	s.hash.Write(hashes)
-	return true, err
+	return true, h.hashSegment(s.hash, x)
 }
 
 // addAmounts adds a line to its rows, or a subtotal of so many lines.

@@ -1,7 +1,6 @@
 package fsm
 
 import (
-	"context"
 	"encoding/hex"
 	"fmt"
 	"maps"
@@ -98,12 +97,8 @@ func TestUsageBySubjectIsTheSumOfTheCorrectedLines(t *testing.T) {
 			}
 		}
 		q := UsageQuery{From: d.now - 4*hourMS, To: d.now + hourMS, GroupBy: []Dimension{BySubject(name), ByModel}}
-		minutes, err := d.m.Minutes(context.Background(), "acme", q)
-		if err != nil {
-			t.Fatal(err)
-		}
 		q.Limit = MaxPage
-		byMinute, _, err := minutes.Usage(q)
+		byMinute, _, err := d.m.usage(UsageQuery{Bucket: BucketMinute, From: q.From, To: q.To, GroupBy: q.GroupBy, Limit: MaxPage})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -171,7 +166,7 @@ func TestUsageRefusesSubjectsThatItCannotSum(t *testing.T) {
 		{"subject", UsageQuery{GroupBy: []Dimension{ByEntity}, Subject: "session:s"}},
 	} {
 		tc.q.Bucket, tc.q.To = BucketDay, d.now
-		_, _, err := d.m.Usage("acme", tc.q)
+		_, _, err := d.m.storedUsage(tc.q)
 		if e, ok := err.(*Error); !ok || !slices.Equal(fieldsOf(e), []string{tc.field}) {
 			t.Errorf("query %d: %v, want an error in %s", i, err, tc.field)
 		}

@@ -12,7 +12,7 @@ import (
 // A segment has them one after the other: the number, the length of the line, and the line as it is stored.
 
 const (
-	// maxSubtotals bounds the memory of sealing. A segment with more has none, and reports read its lines.
+	// maxSubtotals bounds the memory of sealing. A segment ends when it has so many.
 	maxSubtotals = 1 << 16
 	// maxSubtotalAmount is where a subtotal is closed. One more line cannot take it, or a share of it, beyond int64.
 	maxSubtotalAmount = 1 << 52
@@ -33,9 +33,6 @@ type subtotals struct {
 }
 
 func (s *subtotals) add(l *Line) {
-	if len(s.all) > maxSubtotals {
-		return
-	}
 	s.setKey(l)
 	t := s.open[string(s.key)]
 	if t == nil || isLarge(&t.line.Event) || isLarge(&l.Event) {
@@ -56,8 +53,8 @@ func (s *subtotals) add(l *Line) {
 func (s *subtotals) setKey(l *Line) {
 	e := &l.Event
 	if e.At < max(s.hour.start, s.day.start) || e.At >= min(s.hour.end, s.day.end) {
-		s.hour.start, s.hour.end = bucketOf(BucketHour, s.zone, e.At)
-		s.day.start, s.day.end = bucketOf(BucketDay, s.zone, e.At)
+		s.hour.start, s.hour.end = BucketHour.Period(s.zone, e.At)
+		s.day.start, s.day.end = BucketDay.Period(s.zone, e.At)
 	}
 	b := appendNumber(s.key[:0], uint64(max(s.hour.start, s.day.start)))
 	b = appendText(appendTexts(appendText(appendText(b, l.Kind), l.Reason), e.Chain), e.Member)
@@ -101,9 +98,6 @@ func isLarge(e *Event) bool {
 }
 
 func (s *subtotals) encode() (b []byte) {
-	if len(s.all) > maxSubtotals {
-		return nil
-	}
 	var packer eventPacker
 	var line []byte
 	for _, t := range s.all {
@@ -113,30 +107,29 @@ func (s *subtotals) encode() (b []byte) {
 	return b
 }
 
-// eachSubtotal calls visit with each subtotal of a segment and the number of its lines. ok is false if the
-// segment has none.
-func (h *history) eachSubtotal(s *Segment, visit func(l *Line, lines int64) error) (ok bool, err error) {
+// eachSubtotal calls visit with each subtotal of a segment and the number of its lines.
+func (h *history) eachSubtotal(s *Segment, visit func(l *Line, lines int64) error) error {
 	b, err := h.files.Subtotals(h.ctx, &s.File)
-	if err != nil || len(b) == 0 {
-		return false, err
+	if err != nil {
+		return err
 	}
 	var packed packedLine
 	for len(b) > 0 {
 		lines, size := binary.Uvarint(b)
 		value, rest, whole := cutUvarint(b[max(size, 0):])
 		if size <= 0 || !whole {
-			return false, errLine
+			return errLine
 		}
 		l, err := packed.decode(value)
 		if err == nil {
 			err = visit(l, int64(lines))
 		}
 		if err != nil {
-			return false, err
+			return err
 		}
 		b = rest
 	}
-	return true, nil
+	return nil
 }
 
 // eachTotal calls visit with what the lines up to through that pass a filter add up to: subtotals where they
@@ -150,7 +143,7 @@ func (h *history) eachTotal(f *LedgerFilter, through uint64, visit func(l *Line,
 		if at == 0 || at <= s.FirstAt || at > s.LastAt {
 			return true
 		}
-		start, _ := bucketOf(BucketHour, a.Zone(), at)
+		start, _ := BucketHour.Period(a.Zone(), at)
 		return start == at
 	}
 	coarse := *f == LedgerFilter{Entity: f.Entity, Member: f.Member, Model: f.Model, From: f.From, To: f.To, OldestFirst: f.OldestFirst}
@@ -158,7 +151,7 @@ func (h *history) eachTotal(f *LedgerFilter, through uint64, visit func(l *Line,
 		if !coarse || !splitsNoHour(f.From, s) || !splitsNoHour(f.To, s) {
 			return false, nil
 		}
-		return h.eachSubtotal(s, func(l *Line, n int64) error {
+		return true, h.eachSubtotal(s, func(l *Line, n int64) error {
 			if !f.match(&l.Event) {
 				return nil
 			}

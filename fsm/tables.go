@@ -32,7 +32,10 @@ import (
 //	'U' account NUL seq u64         number of the audit entry that is this one of the account's own
 //	'l' account NUL seq u64         ledger line
 //	'h' account                     ledger mark: where the chain of its lines begins (see chain.go), how long they are kept and how far they are gone (see retain.go)
-//	'G' account NUL seq u64         segment that ends with this line (see seal.go)
+//	'G' account NUL seq u64         segment that ends with this line (see seal.go); without an account: file of rows
+//	'H' 'f' last key, number u64    file of rows, by the last key that it has (see seal_rows.go)
+//	'H' 't' account                 the latest sealed entry of the account's audit trail
+//	'H' 'x' time u64, key           row that is deleted at this time: nothing (see prune.go)
 //	'd' account NUL dimension u8, value, NUL, block u64   block of the ledger that has a line with the value: nothing (see ledger_index.go)
 //	'z' account NUL level u8, stride u64   times of the lines of a stride of the ledger
 //	'v' account NUL event-id        event dedup: body hash and ledger sequence
@@ -73,6 +76,7 @@ const (
 	tableLedger       = 'l'
 	tableLedgerMark   = 'h'
 	tableSegment      = 'G'
+	tableAging        = 'H'
 	tableIndex        = 'd'
 	tableTimes        = 'z'
 	tableEvent        = 'v'

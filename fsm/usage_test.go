@@ -43,7 +43,7 @@ func usageDesk(t *testing.T) (*desk, []Event) {
 func (d *desk) everything(q UsageQuery) (all []UsageRow) {
 	d.t.Helper()
 	for {
-		rows, next, err := d.m.Usage("acme", q)
+		rows, next, err := d.m.storedUsage(q)
 		if err != nil {
 			d.t.Fatalf("%+v: %v", q, err)
 		}
@@ -224,7 +224,7 @@ func TestUsageRefusesWhatItCannotSum(t *testing.T) {
 	} {
 		q := span
 		edit(&q)
-		_, _, err := d.m.Usage("acme", q)
+		_, _, err := d.m.storedUsage(q)
 		e, ok := err.(*Error)
 		if !ok || e.Code != CodeInvalid || !slices.Equal(fieldsOf(e), []string{field}) {
 			t.Errorf("%s: %v", field, err)
@@ -232,7 +232,7 @@ func TestUsageRefusesWhatItCannotSum(t *testing.T) {
 	}
 	q := span
 	q.GroupBy = []Dimension{ByEntity, ByMember}
-	if _, _, err := d.m.Usage("acme", q); err == nil {
+	if _, _, err := d.m.storedUsage(q); err == nil {
 		t.Error("entity and member together are answered")
 	}
 }
@@ -246,7 +246,7 @@ func TestASumBeyondIntegersIsNoSum(t *testing.T) {
 		e.Hash[0] = byte(i)
 		d.must(Reconcile{Parts: []Part{{Node: 1, Events: []Event{e}}}})
 	}
-	_, _, err := d.m.Usage("acme", UsageQuery{Bucket: BucketMonth, From: 0, To: d.now})
+	_, _, err := d.m.storedUsage(UsageQuery{Bucket: BucketMonth, From: 0, To: d.now})
 	if e, ok := err.(*Error); !ok || e.Code != CodeConflict {
 		t.Fatalf("%v, want a conflict", err)
 	}

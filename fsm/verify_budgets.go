@@ -39,6 +39,7 @@ type checkedAssignment struct {
 	Assignment
 	made       uint64 // log index of the entry that made it, where it matters
 	start, end int64  // the period that it was made in
+	pruned     int64  // periods before this time cannot be checked
 }
 
 type checkedBudget struct {
@@ -111,12 +112,12 @@ func (c *budgetCheck) load() error {
 		}
 		x := &checkedAssignment{Assignment: *a}
 		c.assignments[a.Num] = x
-		if !a.Backfill {
-			return nil
+		var err error
+		if x.pruned, err = c.v.prunedBefore(a.Num); err != nil || !a.Backfill {
+			return err
 		}
 		x.start, x.end = a.Cadence.Period(a.CreatedAt)
 		c.backfilled[a.Entity] = append(c.backfilled[a.Entity], x)
-		var err error
 		x.made, err = c.v.auditIndex(actionAssignmentPut, a.ID, a.CreatedAt)
 		return err
 	})
@@ -132,7 +133,7 @@ func (c *budgetCheck) line(l *Line) error {
 	}
 	for i := range l.Event.Charges {
 		charge := &l.Event.Charges[i]
-		if c.assignments[charge.Budget.Assignment] == nil {
+		if a := c.assignments[charge.Budget.Assignment]; a == nil || charge.Budget.Start < a.pruned {
 			continue
 		}
 		b := c.budget(charge.Budget)
@@ -198,7 +199,7 @@ func (c *budgetCheck) compare() error {
 		}
 	}
 	for _, k := range slices.SortedFunc(keysOf(c.used), BudgetKey.Compare) {
-		if want := c.used[k]; want.used != 0 && k.Start > v.unsureBudgets() {
+		if want := c.used[k]; want.used != 0 && k.Start > v.unsureBudgets() && k.Start >= c.assignments[k.Assignment].pruned {
 			v.fault(LedgerFault{Kind: FaultBudget, Where: c.assignments[k.Assignment].name(k.Start), Want: fmt.Sprintf("used %d", want.used), Found: "no budget"})
 		}
 	}
@@ -221,7 +222,7 @@ func (c *budgetCheck) one(a *checkedAssignment, b *Budget) error {
 		want = *x
 	}
 	used := satAdd(want.used, b.Forfeited)
-	if b.Key.Start <= v.unsureBudgets() || want.clamped && b.Forfeited != 0 {
+	if b.Key.Start <= v.unsureBudgets() || b.Key.Start < a.pruned || want.clamped && b.Forfeited != 0 {
 		v.out.UncheckedBudgets++
 		return nil
 	}

@@ -24,7 +24,7 @@ func (v *verifier) segments() (whole bool, err error) {
 
 func (v *verifier) segmentFault(lost *segment.UnavailableError) {
 	f := &lost.File
-	v.fault(LedgerFault{Kind: FaultSegment, Seq: f.From, Where: "segment " + f.Name(), Want: fmt.Sprintf("lines %d to %d, in a file with SHA-256 %x", f.From, f.Through, f.Hash), Found: lost.Err.Error()})
+	v.fault(LedgerFault{Kind: FaultSegment, Seq: f.From, Where: "segment " + f.Name(), Want: fmt.Sprintf("%s, in a file with SHA-256 %x", f.Content(), f.Hash), Found: lost.Err.Error()})
 }
 
 // line reads one line, like get.

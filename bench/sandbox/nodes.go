@@ -22,7 +22,26 @@ type Cluster struct {
 	Endpoints []string // of the data planes
 	Admins    []string // of the control planes
 	Token     string   // the root token
+
+	bursar        string
+	gossip, flags []string
+	joined        int
 }
+
+// Join starts one more node, and returns it once it decides calls, with its name and the URL of its control plane.
+// The caller closes it.
+func (c *Cluster) Join(ctx context.Context) (node *Server, name, admin string, err error) {
+	gossip, err := FreeAddr()
+	if err != nil {
+		return nil, "", "", err
+	}
+	c.joined++
+	name = nodeName(len(c.gossip) + c.joined - 1)
+	node, admin, err = c.startNode(ctx, name, gossip)
+	return node, name, "http://" + admin, err
+}
+
+func nodeName(i int) string { return "bench-" + strconv.Itoa(i+1) }
 
 // Close stops the nodes and removes what they have stored.
 func (c *Cluster) Close() (err error) {
@@ -51,11 +70,11 @@ func StartNodes(ctx context.Context, bursar string, nodes int, flags ...string) 
 		admin  string
 		err    error
 	}
-	c := &Cluster{Token: "bt_" + rand.Text()}
+	c := &Cluster{Token: "bt_" + rand.Text(), bursar: bursar, gossip: gossip, flags: flags}
 	results := make(chan result)
 	for i := range gossip {
 		go func() {
-			server, admin, err := startNode(ctx, bursar, i, gossip, c.Token, flags)
+			server, admin, err := c.startNode(ctx, nodeName(i), gossip[i])
 			results <- result{server, admin, err}
 		}()
 	}
@@ -75,7 +94,7 @@ func StartNodes(ctx context.Context, bursar string, nodes int, flags ...string) 
 }
 
 // startNode starts one node and returns where its control plane listens.
-func startNode(ctx context.Context, bursar string, i int, gossip []string, token string, flags []string) (*Server, string, error) {
+func (c *Cluster) startNode(ctx context.Context, name, gossip string) (*Server, string, error) {
 	var more [2]string
 	for j := range more {
 		addr, err := FreeAddr()
@@ -85,11 +104,11 @@ func startNode(ctx context.Context, bursar string, i int, gossip []string, token
 		more[j] = addr
 	}
 	server, err := StartProgram(ctx, "/readyz", func(dir, addr string) *exec.Cmd {
-		cmd := exec.Command(bursar, "serve", "--node-id", "bench-"+strconv.Itoa(i+1), "--data-dir", filepath.Join(dir, "data"), "--log-level", "warn",
-			"--http-addr", addr, "--admin-addr", more[0], "--peer-addr", more[1], "--gossip-addr", gossip[i],
-			"--join", strings.Join(gossip, ","), "--bootstrap-expect", strconv.Itoa(len(gossip)), "--insecure-peers")
-		cmd.Args = append(cmd.Args, flags...)
-		cmd.Env = append(os.Environ(), "BURSAR_ROOT_TOKEN="+token)
+		cmd := exec.Command(c.bursar, "serve", "--node-id", name, "--data-dir", filepath.Join(dir, "data"), "--log-level", "warn",
+			"--http-addr", addr, "--admin-addr", more[0], "--peer-addr", more[1], "--gossip-addr", gossip,
+			"--join", strings.Join(c.gossip, ","), "--bootstrap-expect", strconv.Itoa(len(c.gossip)), "--insecure-peers")
+		cmd.Args = append(cmd.Args, c.flags...)
+		cmd.Env = append(os.Environ(), "BURSAR_ROOT_TOKEN="+c.Token)
 		return cmd
 	})
 	return server, more[0], err

@@ -3,10 +3,14 @@ package main
 import (
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/bursar-dev/bursar/cluster"
 	"github.com/bursar-dev/bursar/cmd/bursar/archive"
+	"github.com/bursar-dev/bursar/cmd/bursar/clickhouse"
+	"github.com/bursar-dev/bursar/cmd/bursar/ctl"
+	usagereport "github.com/bursar-dev/bursar/fsm/report"
 )
 
 // minSealAfter is short enough for tests. Each interval makes a file for each active account.
@@ -33,8 +37,10 @@ func (f *archiveFlags) openArchive() (cluster.Archive, error) {
 // sealingFlags say when ledger lines leave the replicated state.
 type sealingFlags struct {
 	SealAfter time.Duration `help:"Move an account's ledger lines into a segment file once the oldest has this age. The same on all nodes." default:"1h"`
+	IDWindow  time.Duration `name:"id-window" help:"How long the IDs of events, and sums by subject, stay in the replicated state. Older events are looked up in the segments, by ID and time. The same on all nodes." default:"48h"`
 	archiveFlags
-	ArchiveCacheMB int64 `name:"archive-cache-mb" help:"Disk for this node's copies of archived segments, in MiB." default:"4096"`
+	ArchiveCacheMB int64  `name:"archive-cache-mb" help:"Disk for this node's copies of archived segments, in MiB." default:"4096"`
+	ClickHouseURL  string `name:"clickhouse-url" help:"ClickHouse's HTTP interface, for usage queries that read very many archived lines. It needs its own access to --archive. Default: such queries are refused." placeholder:"URL"`
 }
 
 func (f *sealingFlags) sealing() (cluster.Sealing, error) {
@@ -42,13 +48,38 @@ func (f *sealingFlags) sealing() (cluster.Sealing, error) {
 	if f.SealAfter < minSealAfter {
 		err = errors.Join(err, fmt.Errorf("--seal-after %v: give at least %v", f.SealAfter, minSealAfter))
 	}
+	if f.IDWindow < minSealAfter {
+		err = errors.Join(err, fmt.Errorf("--id-window %v: give at least %v", f.IDWindow, minSealAfter))
+	}
 	if f.ArchiveCacheMB < 1 || f.ArchiveCacheMB > 1<<40 {
 		err = errors.Join(err, fmt.Errorf("--archive-cache-mb %d: give a number of MiB, at least 1", f.ArchiveCacheMB))
 	}
-	return cluster.Sealing{After: f.SealAfter, Archive: store, CacheBytes: f.ArchiveCacheMB << 20}, err
+	return cluster.Sealing{After: f.SealAfter, IDWindow: f.IDWindow, Archive: store, CacheBytes: f.ArchiveCacheMB << 20}, err
 }
 
 func (f *sealingFlags) validateSealing() error {
-	_, err := f.sealing()
+	sealing, err := f.sealing()
+	if err == nil {
+		_, err = f.engine(sealing.Archive)
+	}
 	return err
+}
+
+// engine returns nil without --clickhouse-url.
+func (f *sealingFlags) engine(store cluster.Archive) (usagereport.Engine, error) {
+	if f.ClickHouseURL == "" {
+		return nil, nil
+	}
+	if store == nil {
+		return nil, errors.New("--clickhouse-url needs --archive, whose files ClickHouse reads")
+	}
+	files := store.Location("")
+	if path, ok := strings.CutPrefix(files, "s3://"); ok {
+		files = ctl.BucketURL(f.S3Endpoint, f.S3Region, path)
+	}
+	engine, err := clickhouse.New(f.ClickHouseURL, store.Location(""), files)
+	if err != nil {
+		return nil, fmt.Errorf("--clickhouse-url: %w", err)
+	}
+	return engine, nil
 }

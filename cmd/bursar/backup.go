@@ -9,9 +9,11 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cmd/bursar/ctl"
 	"github.com/bursar-dev/bursar/cmd/bursar/node"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/segment"
 )
 
 // backupCmd is `bursar backup`.
@@ -76,6 +78,19 @@ func (c *backupCmd) toFile(ctx context.Context, s *ctl.Conn, status io.Writer) (
 // copyBackup streams a backup into w and checks it on the way. It returns an error unless the
 // backup is whole.
 func copyBackup(ctx context.Context, s *ctl.Conn, w, status io.Writer) (fsm.BackupInfo, error) {
+	return copyChecked(ctx, s.Backup, fsm.CheckBackup, w, status)
+}
+
+// copyState is copyBackup without the segments that it returns.
+func copyState(ctx context.Context, s *ctl.Conn, w io.Writer) ([]segment.File, error) {
+	info, err := copyChecked(ctx, s.BackupState, fsm.CheckBackupState, w, io.Discard)
+	if errors.Is(err, client.ErrNotFound) { // the node is of an earlier release
+		_, err = copyBackup(ctx, s, w, io.Discard)
+	}
+	return info.Segments, err
+}
+
+func copyChecked(ctx context.Context, download func(context.Context, io.Writer) (uint64, error), verify func(io.Reader) (fsm.BackupInfo, error), w, status io.Writer) (fsm.BackupInfo, error) {
 	shown := ctl.NewProgress(status)
 	defer shown.Done()
 	type verdict struct {
@@ -85,12 +100,12 @@ func copyBackup(ctx context.Context, s *ctl.Conn, w, status io.Writer) (fsm.Back
 	check, feed := io.Pipe()
 	checked := make(chan verdict, 1)
 	go func() {
-		info, err := fsm.CheckBackup(check)
+		info, err := verify(check)
 		check.CloseWithError(err) // a damaged backup need not be read to its end
 		checked <- verdict{info, err}
 	}()
 	shown.Step("waiting for the cluster")
-	_, err := s.Backup(ctx, io.MultiWriter(w, feed, &ctl.Transferred{Shown: shown, What: "backing up"}))
+	_, err := download(ctx, io.MultiWriter(w, feed, &ctl.Transferred{Shown: shown, What: "backing up"}))
 	feed.Close() // also after an error: the check then notices that the end is missing
 	v := <-checked
 	if err != nil {

@@ -14,6 +14,7 @@ import (
 	"github.com/bursar-dev/bursar/cmd/bursar/archive"
 	"github.com/bursar-dev/bursar/cmd/bursar/ctl"
 	"github.com/bursar-dev/bursar/cmd/bursar/node"
+	"github.com/bursar-dev/bursar/fsm/segment"
 )
 
 // backupsCmd is `bursar backups`.
@@ -87,10 +88,8 @@ func (c *backupsRunCmd) Run(ctx context.Context, k *kong.Context, root *cli) (er
 	}
 	return c.With(k, func(s *ctl.Conn) error {
 		job.Report = s.ReportBackup
-		job.Take = func(ctx context.Context, w io.Writer) error {
-			_, err := copyBackup(ctx, s, w, io.Discard)
-			return err
-		}
+		job.Take = func(ctx context.Context, w io.Writer) ([]segment.File, error) { return copyState(ctx, s, w) }
+		job.Segment = s.BackupSegment
 		if c.Every != 0 {
 			job.Every(ctx, c.Every)
 			return nil

@@ -26,6 +26,7 @@ type benchCmd struct {
 	Gateway  benchGatewayCmd  `cmd:"" help:"Measure the gateway's overhead against direct calls and a bare proxy."`
 	Proxy    benchProxyCmd    `cmd:"" hidden:"" help:"Serve the bare proxy that bench gateway starts."`
 	Scale    benchScaleCmd    `cmd:"" help:"Measure a node with a million entities, compared with ten thousand."`
+	Ledger   benchLedgerCmd   `cmd:"" help:"Measure three nodes while their ledger grows to 20 million lines."`
 	Overload benchOverloadCmd `cmd:"" help:"Measure how nodes behave under overload."`
 	Idle     benchIdleCmd     `cmd:"" help:"Measure the CPU time and wake-ups of idle nodes."`
 

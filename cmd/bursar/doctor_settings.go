@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -12,6 +13,7 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/alecthomas/kong"
 
@@ -129,6 +131,25 @@ func (s settingsCheck) node(c *serveCmd) {
 		s.providers(c.Providers)
 	}
 	s.dataDir(c.DataDir)
+	s.archive(&c.archiveFlags)
+}
+
+// archiveWait bounds the look at an archive.
+const archiveWait = 15 * time.Second
+
+// archive lists a file of the archive, which proves its address and the credentials.
+func (s settingsCheck) archive(f *archiveFlags) {
+	store, _ := f.openArchive() // parse has reported a wrong URL
+	if store == nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), archiveWait)
+	defer cancel()
+	if err := store.Files(ctx, "bursar-archive", func(string, int64) {}); err != nil {
+		s.check("archive").Fail("it cannot be read: "+err.Error(), "create or mount the directory, or correct the bucket's name, region and credentials")
+		return
+	}
+	s.check("archive").OK(store.Location("") + " can be read")
 }
 
 func (s settingsCheck) gateway(c *gatewayCmd) {
@@ -165,6 +186,9 @@ func (s settingsCheck) agrees(c, first *serveCmd, firstPath string) {
 		{"public-url", strings.TrimRight(c.PublicURL, "/") == strings.TrimRight(first.PublicURL, "/")},
 		{"builtin-prices", c.BuiltinPrices == first.BuiltinPrices},
 		{"prices-url", c.PricesURL == first.PricesURL},
+		{"archive", strings.TrimRight(c.Archive, "/") == strings.TrimRight(first.Archive, "/")},
+		{"seal-after", c.SealAfter == first.SealAfter},
+		{"id-window", c.IDWindow == first.IDWindow},
 	} {
 		if !f.same {
 			s.check("nodes").Fail("its "+f.flag+" differs from that of "+firstPath, "give every node the same")

@@ -73,15 +73,11 @@ func (c *restoreCmd) Run(ctx context.Context, k *kong.Context, root *cli) error 
 	shown := ctl.NewProgress(k.Stderr)
 	defer shown.Done()
 	read := func(what string, use func(io.Reader) error) error {
-		stored, err := open()
+		in, err := open()
 		if err != nil {
 			return err
 		}
-		defer stored.Close()
-		in, err := archive.Decrypt(stored, c.BackupKeyFile)
-		if err != nil {
-			return fmt.Errorf("%s: %w", name, err)
-		}
+		defer in.Close()
 		return use(io.TeeReader(in, &ctl.Transferred{Shown: shown, What: what}))
 	}
 	if c.Check || c.File != ctl.ToStdio {
@@ -116,13 +112,19 @@ func (c *restoreCmd) Run(ctx context.Context, k *kong.Context, root *cli) error 
 // source returns which backup is meant, and what opens it. Only standard input cannot be opened twice.
 func (c *restoreCmd) source(ctx context.Context) (name string, open func() (io.ReadCloser, error), err error) {
 	if c.File == ctl.ToStdio {
-		return c.File, func() (io.ReadCloser, error) { return os.Stdin, nil }, nil
+		return c.File, func() (io.ReadCloser, error) {
+			in, err := archive.Decrypt(os.Stdin, c.BackupKeyFile)
+			if err != nil {
+				return nil, fmt.Errorf("%s: %w", c.File, err)
+			}
+			return io.NopCloser(in), nil
+		}, nil
 	}
 	store, file, err := archive.Find(ctx, c.File, c.S3Options)
 	if err != nil {
 		return "", nil, err
 	}
-	return store.Location(file), func() (io.ReadCloser, error) { return store.Get(ctx, file) }, nil
+	return store.Location(file), func() (io.ReadCloser, error) { return archive.Read(ctx, store, file, c.BackupKeyFile) }, nil
 }
 
 // restore fills the data directory, or leaves it as empty as it was.

@@ -306,7 +306,12 @@ func (c *serveCmd) nodeConfig(log *slog.Logger) (node.NodeConfig, error) {
 	if err != nil {
 		return node.NodeConfig{}, ctl.UsageError{Err: err}
 	}
+	engine, err := c.engine(sealing.Archive)
+	if err != nil {
+		return node.NodeConfig{}, ctl.UsageError{Err: err}
+	}
 	config := node.NodeConfig{
+		Engine:          engine,
 		Sealing:         sealing,
 		Outside:         outside,
 		Name:            c.NodeID,

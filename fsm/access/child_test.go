@@ -154,4 +154,12 @@ func TestChildrenThatHaveEndedLeaveNothingInMemory(t *testing.T) {
 	if want := []string{childID(2), childID(1), "key_1"}; !slices.Equal(above, want) || id.ID != childID(3) || err != nil {
 		t.Errorf("above %v: %v, %v; want %v", id, above, err, want)
 	}
+	for _, kept := range []bool{true, false} {
+		r.now += fsm.MaxPast.Milliseconds() * 2 / 3
+		r.must(fsm.PruneRows{})
+		above, _ := GoneAbove(r.m, "acme", childID(3))
+		if _, known, _ := GoneByDigest(r.m, childDigest(3)); known != kept || (above != nil) != kept {
+			t.Errorf("the rows should be kept: %v; the secret is known: %v, with the keys %v above", kept, known, above)
+		}
+	}
 }

@@ -9,7 +9,8 @@ import (
 )
 
 // A child key that has ended leaves memory, with its entity and its budgets. Two small rows stay on
-// disk, so that usage that is reported later is still charged to the keys above it.
+// disk, so that usage that is reported later is still charged to the keys above it. They go once no
+// event of the child's time is accepted any more.
 
 const (
 	// ChildGrace is how long a child key is kept after its end, so that its running calls settle and
@@ -78,8 +79,8 @@ func (s *State) forget(t *fsm.Txn, ended []*Key) {
 	account, top := ended[0].Account, ended[0].Top
 	for _, k := range ended {
 		digest := k.Secrets[0].Digest
-		t.Put(goneRow(account, k.ID), idsOf(slices.Collect(s.Lineage(k)))[1:])
-		t.Put(rowGoneSecret+string(digest[:]), secretRow{account, k.ID})
+		t.PutFor(fsm.MaxPast, goneRow(account, k.ID), idsOf(slices.Collect(s.Lineage(k)))[1:])
+		t.PutFor(fsm.MaxPast, rowGoneSecret+string(digest[:]), secretRow{account, k.ID})
 		t.Delete(keyRow(account, k.ID))
 		for _, secret := range k.Secrets { // only a login's key has several
 			s.forgetSecret(t, secret.Digest)

@@ -14,6 +14,7 @@ const (
 	cachedFooter cacheKind = iota
 	cachedSection
 	cachedLines
+	cachedRows
 )
 
 // cacheKey names a part of a file. Files never change, so no entry is ever stale.

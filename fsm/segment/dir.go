@@ -8,7 +8,6 @@ import (
 	"io/fs"
 	"log/slog"
 	"strconv"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -189,7 +188,7 @@ func (d *Dir) install(temp *tempFile, f *File) error {
 	if err := d.fs.Rename(temp.path, d.path(f)); err != nil {
 		return err
 	}
-	if err := errors.Join(durable.SyncDir(d.fs, d.folder(f.Account)), d.hash(f)); err != nil {
+	if err := errors.Join(durable.SyncDir(d.fs, d.folder(f.Account)), d.hash(f)); err != nil || f.Index() == nil {
 		return err
 	}
 	return d.open(f, func(p *parquet.File) error {
@@ -209,7 +208,7 @@ func (d *Dir) saveIndex(f *File, index []byte) {
 	}
 	defer temp.discard()
 	if _, err := temp.Write(index); errors.Join(err, temp.close()) == nil {
-		_ = d.fs.Rename(temp.path, d.path(f)+indexSuffix)
+		_ = d.fs.Rename(temp.path, d.path(f.Index()))
 	}
 }
 
@@ -220,7 +219,7 @@ func (d *Dir) LastUse(f *File) uint64 {
 	return d.sound[d.path(f)].lastUse
 }
 
-// Evict deletes a file that can be fetched again, and keeps its index.
+// Evict deletes a file that can be fetched again. A segment's index stays.
 func (d *Dir) Evict(f *File) error { return d.remove(d.path(f)) }
 
 func (d *Dir) remove(path string) error {
@@ -245,13 +244,33 @@ func (d *Dir) Prune(account string, through uint64, listed []File) error {
 	keep := make(map[string]bool, len(listed))
 	for i := range listed {
 		keep[listed[i].base()] = true
+		if index := listed[i].Index(); index != nil {
+			keep[index.base()] = true
+		}
 	}
 	for _, name := range names {
-		if from, _, ok := Range(name); ok && from <= through && !keep[strings.TrimSuffix(name, indexSuffix)] {
+		if from, _, ok := Range(name); ok && from <= through && !keep[name] {
 			err = errors.Join(err, d.remove(d.fs.PathJoin(d.folder(account), name)))
 		}
 	}
 	return err
+}
+
+// Bytes returns the size of this node's files of an account. With "" it is that of all files.
+func (d *Dir) Bytes(account string) (bytes uint64) {
+	folders := []string{Folder(account)}
+	if account == "" {
+		folders, _ = d.fs.List(d.dir) // there is none before the first segment
+	}
+	for _, folder := range folders {
+		names, _ := d.fs.List(d.fs.PathJoin(d.dir, folder))
+		for _, name := range names {
+			if info, err := d.fs.Stat(d.fs.PathJoin(d.dir, folder, name)); err == nil {
+				bytes += uint64(info.Size())
+			}
+		}
+	}
+	return bytes
 }
 
 // tempFile is a file on its way into the directory.

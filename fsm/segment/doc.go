@@ -7,8 +7,8 @@
 // (package cluster).
 //
 // Row gives the columns. Bursar reads a line back from three of them: event_id, hash and line. The others
-// are for SQL engines. The footer has an index (index.go), of which a copy lies beside the file, so that a
-// query can pass over a segment whose file is only in the archive.
+// are for SQL engines. The footer has an index (index.go), of which a copy lies beside the file, also in
+// the archive. So a report need not fetch a segment to add it up, or to pass over it.
 //
 // Invariants:
 //   - A file gets its name only once it is whole and synced, and has the hash that the name promises.
@@ -21,6 +21,7 @@
 //	write.go   the columns, and writing a file
 //	read.go    reading groups of lines
 //	index.go   groups, filters and subtotals
+//	rows.go    files of other rows that have left the state, such as old sums
 //	dir.go     a node's directory of segments: checking, fetching and deleting
 //	source.go  where missing files come from
 //	cache.go   what was read lately

@@ -11,6 +11,9 @@ import (
 // Suffix ends the name of a segment's file.
 const Suffix = ".parquet"
 
+// Rows stands for the account in the files of sealed rows (rows.go), which belong to no one account.
+const Rows = ""
+
 // File identifies a segment and its content.
 type File struct {
 	Account string   `msgpack:"a"`
@@ -18,25 +21,62 @@ type File struct {
 	Through uint64   `msgpack:"t"` // the last line
 	Bytes   int64    `msgpack:"b"`
 	Hash    [32]byte `msgpack:"h"` // SHA-256 of the file
+
+	IndexBytes int64    `msgpack:"i,omitempty"`
+	IndexHash  [32]byte `msgpack:"j"`
+	IsIndex    bool     `msgpack:"x,omitempty"` // see Index
 }
+
+// Index identifies the copy of a segment's index, which is fetched and deleted like a segment. It is nil
+// if the file has no index.
+func (f *File) Index() *File {
+	if f.IndexBytes == 0 {
+		return nil
+	}
+	return &File{Account: f.Account, From: f.From, Through: f.Through, Bytes: f.IndexBytes, Hash: f.IndexHash, IsIndex: true}
+}
+
+// Lines returns how many lines, or rows, the segment has.
+func (f *File) Lines() uint64 { return f.Through - f.From + 1 }
 
 // Name returns the file's path in a directory or an archive, with a slash.
 func (f *File) Name() string { return Folder(f.Account) + "/" + f.base() }
 
 func (f *File) base() string {
-	return fmt.Sprintf("%020d-%020d-%x%s", f.From, f.Through, f.Hash[:8], Suffix)
+	return fmt.Sprintf("%020d-%020d-%x%s", f.From, f.Through, f.Hash[:8], f.suffix())
+}
+
+func (f *File) suffix() string {
+	switch {
+	case f.IsIndex:
+		return indexSuffix
+	case f.Account == Rows:
+		return rowsSuffix
+	}
+	return Suffix
+}
+
+// Content says what the file has, for a message.
+func (f *File) Content() string {
+	if f.Account == Rows {
+		return "old sums or audit entries"
+	}
+	return fmt.Sprintf("ledger lines %d to %d", f.From, f.Through)
 }
 
 // Folder returns the name of the folder with an account's segments. That is the account's ID if it is safe on
 // every file system and in a URL; otherwise a hash keeps accounts apart.
 func Folder(account string) string {
+	if account == Rows {
+		return "state.rows"
+	}
 	safe := strings.Map(func(r rune) rune {
 		if r >= 'a' && r <= 'z' || r >= '0' && r <= '9' || r == '-' || r == '_' {
 			return r
 		}
 		return '_'
 	}, strings.ToLower(account))
-	if safe == account && account != "" {
+	if safe == account {
 		return account
 	}
 	hash := sha256.Sum256([]byte(account))
@@ -46,7 +86,7 @@ func Folder(account string) string {
 // Range returns the lines of the segment that a name without a folder belongs to. ok is false of other names.
 func Range(base string) (from, through uint64, ok bool) {
 	_, err := fmt.Sscanf(base, "%20d-%20d-", &from, &through)
-	return from, through, err == nil && (strings.HasSuffix(base, Suffix) || strings.HasSuffix(base, indexSuffix))
+	return from, through, err == nil && (strings.HasSuffix(base, Suffix) || strings.HasSuffix(base, indexSuffix) || strings.HasSuffix(base, rowsSuffix))
 }
 
 // copyBytes is how much of a file is read at once.
@@ -76,7 +116,7 @@ type UnavailableError struct {
 }
 
 func (e *UnavailableError) Error() string {
-	return fmt.Sprintf("ledger lines %d to %d cannot be read: segment %s: %v", e.File.From, e.File.Through, e.File.Name(), e.Err)
+	return fmt.Sprintf("%s cannot be read: segment %s: %v", e.File.Content(), e.File.Name(), e.Err)
 }
 
 func (e *UnavailableError) Unwrap() error { return e.Err }

@@ -16,7 +16,7 @@ const (
 	sectionGroups    = iota // for each row group: last line, earliest time, latest time, as u64
 	sectionTerms            // for each row group: length u32, and a Filter of its terms
 	sectionEvents           // the same for its event IDs
-	sectionSubtotals        // the caller's
+	sectionSubtotals        // the caller's, compressed with gzip
 	sections
 
 	indexHeaderBytes = 8 * sections
@@ -34,22 +34,24 @@ type Group struct {
 	FirstAt, LastAt int64 // the earliest and the latest time of its events, in Unix milliseconds
 }
 
-// Filter is a Bloom filter of texts. It is wrong about one absent text in 1,700.
+// Filter is a Bloom filter of texts.
 type Filter []byte
 
+// The sizes of filters. A search for an ID may look at millions of groups, so its filters must rarely be wrong.
 const (
-	filterBytesPerKey = 2
-	filterProbes      = 8
-	minFilterBytes    = 32
+	termFilterBytes  = 2 // for each key: wrong about one absent text in 1,000
+	eventFilterBytes = 5 // about one in 5 million
+	filterProbes     = 16
+	minFilterBytes   = 32
 )
 
 // Key returns what a Filter keeps of a text.
 func Key(text []byte) uint64 { return xxhash.Sum64(text) }
 
-func newFilter(keys []uint64) Filter {
+func newFilter(keys []uint64, bytesPerKey int) Filter {
 	slices.Sort(keys)
 	keys = slices.Compact(keys)
-	f := make(Filter, max(minFilterBytes, filterBytesPerKey*len(keys)))
+	f := make(Filter, max(minFilterBytes, bytesPerKey*len(keys)))
 	for _, key := range keys {
 		for i := range uint32(filterProbes) {
 			at, bit := f.probe(key, i)
@@ -60,7 +62,9 @@ func newFilter(keys []uint64) Filter {
 }
 
 func (f Filter) probe(key uint64, i uint32) (at uint64, bit byte) {
-	n := uint64(uint32(key)+i*uint32(key>>32)) * uint64(8*len(f)) >> 32
+	const odd = 0x9e3779b97f4a7c15 // mixes, so that keys which share some probes do not share the others
+	mixed := (key + uint64(i)*odd) * odd
+	n := (mixed ^ mixed>>32) * odd >> 32 * uint64(8*len(f)) >> 32
 	return n / 8, 1 << (n % 8)
 }
 

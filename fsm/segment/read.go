@@ -62,7 +62,11 @@ func (d *Dir) Events(ctx context.Context, f *File) ([]Filter, error) {
 
 // Subtotals returns what Finish was given.
 func (d *Dir) Subtotals(ctx context.Context, f *File) ([]byte, error) {
-	return d.section(ctx, f, sectionSubtotals)
+	b, err := d.section(ctx, f, sectionSubtotals)
+	if err != nil {
+		return nil, err
+	}
+	return decompress(b)
 }
 
 func (d *Dir) filters(ctx context.Context, f *File, section int) ([]Filter, error) {
@@ -77,23 +81,38 @@ func (d *Dir) filters(ctx context.Context, f *File, section int) ([]Filter, erro
 	return decodeFilters(b, len(groups)/groupBytes)
 }
 
-// section reads from the copy of the index, and replaces that copy if it is missing or damaged.
+// section reads from the copy of the index. A copy that is missing or damaged is fetched by itself if the
+// node lacks the segment, and otherwise taken from the footer.
 func (d *Dir) section(ctx context.Context, f *File, section int) ([]byte, error) {
-	return cached(&d.cache, cacheKey{f.Hash, cachedSection, section}, func() (b []byte, size int, err error) {
-		if b, err = readSection(f, fileAt{d.fs, d.path(f) + indexSuffix}, section); err == nil {
+	return cached(&d.cache, cacheKey{f.Hash, cachedSection, section}, func() ([]byte, int, error) {
+		index := f.Index()
+		if index == nil {
+			return nil, 0, &UnavailableError{*f, errIndex}
+		}
+		b, err := readSection(f, fileAt{d.fs, d.path(index)}, section)
+		if err != nil && !d.Has(f) && d.Check(ctx, index) == nil {
+			b, err = readSection(f, fileAt{d.fs, d.path(index)}, section)
+		}
+		if err == nil {
 			return b, len(b), nil
 		}
-		err = d.read(ctx, f, func(p *parquet.File) error {
-			index, err := indexOf(p)
-			if err != nil {
-				return err
-			}
-			d.saveIndex(f, index)
-			b, err = readSection(f, bytes.NewReader(index), section)
-			return err
-		})
+		whole, err := d.Index(ctx, f)
+		if err != nil {
+			return nil, 0, err
+		}
+		d.saveIndex(f, whole)
+		b, err = readSection(f, bytes.NewReader(whole), section)
 		return b, len(b), err
 	})
+}
+
+// Index returns the index that a segment has in its footer: the content of f.Index().
+func (d *Dir) Index(ctx context.Context, f *File) (index []byte, err error) {
+	err = d.read(ctx, f, func(p *parquet.File) (err error) {
+		index, err = indexOf(p)
+		return err
+	})
+	return index, err
 }
 
 func indexOf(p *parquet.File) ([]byte, error) {

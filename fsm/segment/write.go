@@ -33,10 +33,12 @@ type Row struct {
 	Line     []byte            `parquet:"line"` // the stored line, without its event ID and its hash
 }
 
-// Share is what one model of a call with several cost.
+// Share is what a call with several models adds under one of them.
 type Share struct {
-	Model string `parquet:"model,dict"`
-	USD   int64  `parquet:"usd"`
+	Model  string           `parquet:"model,dict"`
+	USD    int64            `parquet:"usd"`
+	Events int64            `parquet:"events"`
+	Usage  map[string]int64 `parquet:"usage"`
 }
 
 // A row group ends at either bound. One is decompressed to read any of its lines.
@@ -98,21 +100,21 @@ func (w *Writer) endGroup() error {
 		return nil
 	}
 	w.index[sectionGroups] = appendGroup(w.index[sectionGroups], w.group)
-	w.index[sectionTerms] = appendFilter(w.index[sectionTerms], newFilter(w.terms))
-	w.index[sectionEvents] = appendFilter(w.index[sectionEvents], newFilter(w.events))
+	w.index[sectionTerms] = appendFilter(w.index[sectionTerms], newFilter(w.terms, termFilterBytes))
+	w.index[sectionEvents] = appendFilter(w.index[sectionEvents], newFilter(w.events, eventFilterBytes))
 	w.terms, w.events = w.terms[:0], w.events[:0]
 	return w.to.Flush()
 }
 
-// Finish makes the file durable in the directory. subtotals may be empty.
+// Finish makes the file durable in the directory.
 func (w *Writer) Finish(subtotals []byte) (File, error) {
 	if err := w.endGroup(); err != nil {
 		return File{}, err
 	}
-	if len(subtotals) <= maxSectionBytes {
-		w.index[sectionSubtotals] = subtotals
-	}
-	w.to.SetKeyValueMetadata(indexKey, base64.StdEncoding.EncodeToString(encodeIndex(&w.file, w.index)))
+	w.index[sectionSubtotals] = compress(subtotals)
+	index := encodeIndex(&w.file, w.index)
+	w.file.IndexBytes, w.file.IndexHash = int64(len(index)), sha256.Sum256(index)
+	w.to.SetKeyValueMetadata(indexKey, base64.StdEncoding.EncodeToString(index))
 	if err := w.to.Close(); err != nil {
 		return File{}, err
 	}

@@ -59,6 +59,7 @@ var walls = map[string][]string{
 	"fsm/period":       {},
 	"fsm/price":        {},
 	"fsm/segment":      {},
+	"fsm/report":       {"fsm", "fsm/period", "fsm/segment"},
 	"cluster/peer":     {},
 	"enforcer/hold":    {"enforcer/rate"},
 	"enforcer/journal": {"enforcer/hold", "enforcer/rate"},

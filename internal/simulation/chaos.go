@@ -133,6 +133,10 @@ func (w *World) harm(f fault, d *dice, lasting *sync.WaitGroup) {
 		during(func() { w.delay(d, most) }, func() { w.delay(d, quietDelay) })
 	case slowDisk, hungDisk, fullDisk:
 		w.harmDisk(f, h, d, lasts, during)
+	case archiveDown:
+		w.oracle.count(func(s *Stats) *int64 { return &s.Outages })
+		w.history.note("chaos", "the archive is down for %v", lasts)
+		during(func() { w.bucket.down.Add(1) }, func() { w.bucket.down.Add(-1) })
 	case clockJump:
 		w.oracle.count(func(s *Stats) *int64 { return &s.ClockJumps })
 		h.setClock(d)

@@ -36,6 +36,9 @@ const (
 	streamLater
 	streamLate
 	streamLapses // and above
+
+	streamSealing = 1 << 41
+	streamBulk    = 1<<41 + 1
 )
 
 func newDice(seed, stream uint64) *dice {

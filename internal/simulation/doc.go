@@ -26,6 +26,7 @@
 //	lapse.go      events that are recorded on expiry       late.go      a limit that is written in mid-run
 //	long.go       runs of ten minutes                      grow.go      holds that grow
 //	facts.go      what administrators have changed         stats.go    totals
+//	sealing.go    lines that are sealed at once, and an archive that fails
 //	history.go    what happened, for whoever reads a failure
 //	dice.go       choices from the seed                    chatter.go   more log entries than callers explain
 //

@@ -178,7 +178,7 @@ func (w *World) spend(d *dice, entity string, governs ...string) {
 // known reports whether every replica has the event.
 func (w *World) known(e *event) bool {
 	for _, p := range w.up() {
-		if _, _, ok, err := p.machine.Event(account, e.id); err != nil || !ok {
+		if seq, err := p.machine.EventLine(context.Background(), account, e.id); err != nil || seq == 0 {
 			return false
 		}
 	}
@@ -246,48 +246,43 @@ func (w *World) closeBooks() {
 	for _, p := range all {
 		w.readLedger(p)
 		w.readAlerts(p)
+		w.judgeBulk(p)
 	}
 }
 
 // readLedger checks one replica's ledger, and its balances against the ledger.
 func (w *World) readLedger(p *process) {
+	lines, ok := w.linesOf(p, account)
+	if !ok {
+		return
+	}
 	o := w.oracle
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	seen := map[string]bool{}
 	lapsed := map[string]*fsm.Line{} // events on expiry that have not been adjusted
 	used := map[fsm.BudgetKey]int64{}
-	for after := uint64(0); ; {
-		lines, next, err := p.machine.ListLedger(account, fsm.LedgerFilter{OldestFirst: true}, after, fsm.MaxPage)
-		if err != nil {
-			o.failLocked("%s cannot read its ledger: %v", p.h.name, err)
-			return
+	for i := range lines {
+		ev := &lines[i].Event
+		e := o.events[ev.ID]
+		switch {
+		case lines[i].Kind == fsm.KindAdjust && lapsed[ev.ID] != nil:
+			o.judgeAdjustment(p, lapsed[ev.ID], &lines[i])
+			delete(lapsed, ev.ID)
+		case seen[ev.ID]:
+			o.stats.Doubled++
+			o.failLocked("DOUBLED: %s has %s twice", p.h.name, ev.ID)
+		case ev.Basis == fsm.Held:
+			o.judgeLapse(p, ev)
+			lapsed[ev.ID] = &lines[i]
+		case e == nil:
+			o.failLocked("%s has an event %q that nobody reported", p.h.name, ev.ID)
+		case len(ev.Usage) != 1 || ev.Usage[0].Amount != e.amount || len(ev.Entities) != 1 || ev.Entities[0] != e.entity:
+			o.failLocked("%s has %s of %d for %s as %+v", p.h.name, ev.ID, e.amount, e.entity, ev)
 		}
-		for i := range lines {
-			ev := &lines[i].Event
-			e := o.events[ev.ID]
-			switch {
-			case lines[i].Kind == fsm.KindAdjust && lapsed[ev.ID] != nil:
-				o.judgeAdjustment(p, lapsed[ev.ID], &lines[i])
-				delete(lapsed, ev.ID)
-			case seen[ev.ID]:
-				o.stats.Doubled++
-				o.failLocked("DOUBLED: %s has %s twice", p.h.name, ev.ID)
-			case ev.Basis == fsm.Held:
-				o.judgeLapse(p, ev)
-				lapsed[ev.ID] = &lines[i]
-			case e == nil:
-				o.failLocked("%s has an event %q that nobody reported", p.h.name, ev.ID)
-			case len(ev.Usage) != 1 || ev.Usage[0].Amount != e.amount || len(ev.Entities) != 1 || ev.Entities[0] != e.entity:
-				o.failLocked("%s has %s of %d for %s as %+v", p.h.name, ev.ID, e.amount, e.entity, ev)
-			}
-			seen[ev.ID] = true
-			for _, l := range ev.Charges {
-				used[l.Budget] += l.Amount
-			}
-		}
-		if after = next; next == 0 {
-			break
+		seen[ev.ID] = true
+		for _, l := range ev.Charges {
+			used[l.Budget] += l.Amount
 		}
 	}
 	for id, e := range o.events {

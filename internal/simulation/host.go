@@ -152,7 +152,7 @@ func (p *process) open() (err error) {
 	}
 	p.cluster, err = cluster.Open(context.Background(), cluster.Config{
 		Name: p.h.name, DataDir: "/data", PeerAddr: p.h.addr(), Join: join, BootstrapExpect: len(w.founders),
-		Network: turnNet{&processNet{w.links.net.Host(p.h.name), &p.dead}, p.h}, FS: fs, Logger: log, Wall: p.h.wall,
+		Network: turnNet{&processNet{w.links.net.Host(p.h.name), &p.dead}, p.h}, FS: fs, Logger: log, Wall: p.h.wall, Sealing: w.sealing(),
 		Duties: []cluster.Duty{duty.Raises{Machine: p.machine, Wall: p.h.wall, Log: log}.Run, duty.Defaults{Machine: p.machine, Wall: p.h.wall, Log: log}.Run},
 		Tuning: cluster.Tuning{
 			OpenStores:        func(string) (cluster.RaftStores, error) { return p.disk.log, nil },

@@ -30,6 +30,8 @@ type Scenario struct {
 	OnExpiry                        int64         // percent of the checks that name an event; see lapse.go
 	Edge                            time.Duration // after the start, a minute ends
 	ClockError                      time.Duration // how far a machine's clock is from true time, at most
+	SealAfter                       time.Duration // 0: nothing is sealed; see sealing.go
+	Archive                         bool
 
 	SnapshotThreshold, TrailingLogs                           uint64
 	SnapshotInterval, ChecksumEvery, DiskStall, CommitTimeout time.Duration
@@ -134,6 +136,9 @@ func draw(seed uint64) Scenario {
 		c.late(later)
 		c.long(later)
 	}
+	if seed >= sealingFrom {
+		c.seals(newDice(seed, streamSealing))
+	}
 	return c
 }
 
@@ -161,8 +166,8 @@ func (c *Scenario) more(d *dice) {
 }
 
 func (c Scenario) String() string {
-	return fmt.Sprintf("%d nodes, %d clients, %v, limits red %d alice %d blue %d, calls up to %d, unreserved %v, careful %v, growing %v, pace %v, faults %v every %v, admin %v, edge %v, clocks within %v, snapshots every %d, commit timeout %v, carried up to %d, raised %q, default %q, late %q, on_expiry %d%%",
-		c.Nodes, c.Clients, c.Duration, c.RedLimit, c.AliceLimit, c.BlueLimit, c.LargestCall, c.Unreserved, c.Careful, c.Growing, c.Pace, c.Faults, c.FaultEvery, c.Admin, c.Edge, c.ClockError, c.SnapshotThreshold, c.CommitTimeout, c.CarryMax, c.Raised, c.Default, c.Late, c.OnExpiry)
+	return fmt.Sprintf("%d nodes, %d clients, %v, limits red %d alice %d blue %d, calls up to %d, unreserved %v, careful %v, growing %v, pace %v, faults %v every %v, admin %v, edge %v, clocks within %v, snapshots every %d, commit timeout %v, carried up to %d, raised %q, default %q, late %q, on_expiry %d%%, sealing after %v, archive %v",
+		c.Nodes, c.Clients, c.Duration, c.RedLimit, c.AliceLimit, c.BlueLimit, c.LargestCall, c.Unreserved, c.Careful, c.Growing, c.Pace, c.Faults, c.FaultEvery, c.Admin, c.Edge, c.ClockError, c.SnapshotThreshold, c.CommitTimeout, c.CarryMax, c.Raised, c.Default, c.Late, c.OnExpiry, c.SealAfter, c.Archive)
 }
 
 func assignment(entity string, limit int64, every fsm.Every, e fsm.Enforcement) fsm.AssignmentPut {
@@ -205,6 +210,9 @@ func (w *World) tree() []fsm.Body {
 		if entity != w.c.Late {
 			all = append(all, w.limitOf(entity, w.c.limitAtFirst(entity)))
 		}
+	}
+	if w.c.SealAfter != 0 {
+		all = append(all, fsm.PutAccount{ID: bulkAccount})
 	}
 	return append(all, erinsPolicy()...)
 }

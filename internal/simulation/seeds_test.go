@@ -42,7 +42,7 @@ const (
 	gcPercent = 800
 )
 
-// fixed returns the seeds that every run has: those that have failed once, and four ranges. The
+// fixed returns the seeds that every run has: those that have failed once, and five ranges. The
 // last range has every kind of scenario.
 func fixed() (all []uint64) {
 	base := baseUsual
@@ -56,7 +56,7 @@ func fixed() (all []uint64) {
 			all = append(all, k.seeds...)
 		}
 	}
-	return slices.Concat(all, from(1, base/4), from(raisesFrom, base/8), from(defaultsFrom, base/8), from(lapsesFrom, base/2))
+	return slices.Concat(all, from(1, base/4), from(raisesFrom, base/8), from(defaultsFrom, base/8), from(lapsesFrom, base/2), from(sealingFrom, base/20))
 }
 
 func from(first uint64, n int) (all []uint64) {
@@ -71,9 +71,9 @@ func from(first uint64, n int) (all []uint64) {
 //	go test ./internal/simulation                                            the fixed seeds
 //	go test ./internal/simulation -run TestFreshSeeds -fresh 300             seeds that no run has had
 //	go test ./internal/simulation -run TestSeeds -seeds 1 -first-seed 94     one of them, again
-//	go test ./internal/simulation -run TestSeeds -seeds 100000 -first-seed 4000000000 -timeout 0    for hours
+//	go test ./internal/simulation -run TestSeeds -seeds 100000 -first-seed 5000000000 -timeout 0    for hours
 //
-// Only seeds from lapsesFrom on have every kind of scenario.
+// Only seeds from sealingFrom on have every kind of scenario.
 func TestSeeds(t *testing.T) {
 	all := fixed()
 	if *seeds > 0 {
@@ -94,7 +94,7 @@ func TestFreshSeeds(t *testing.T) {
 	if *fresh <= 0 {
 		t.Skip("its result differs from run to run: ask for it with -fresh")
 	}
-	first := lapsesFrom + rand.Uint64N(1<<50)
+	first := sealingFrom + rand.Uint64N(1<<50)
 	again := fmt.Sprintf("go test ./internal/simulation -run TestSeeds -seeds %d -first-seed %d", *fresh, first)
 	fmt.Println("fresh seeds, to run them again:", again)
 	run := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestSeeds$", fmt.Sprint("-seeds=", *fresh), fmt.Sprint("-first-seed=", first))

@@ -17,6 +17,8 @@ type Stats struct {
 	Elections, Crashes, Reboots, Restarts, Stops int64
 	Partitions, Stalls, Delays, Resets           int64
 	SlowDisks, HungDisks, FullDisks              int64
+	Outages                                      int64 // of the archive
+	Forgotten                                    int64 // events whose IDs have left the state
 	ClockJumps, Busy                             int64
 	Snapshots, Joins, Removals, Transfers        int64
 	Limits, Raises, Moves, Archives, Revocations int64
@@ -55,7 +57,7 @@ func (s *Stats) counters() []*int64 {
 		&s.Seeds, &s.Crowds, &s.Careful, &s.Elections, &s.Crashes, &s.Reboots, &s.Restarts, &s.Stops, &s.Partitions, &s.Stalls, &s.Delays, &s.Resets,
 		&s.SlowDisks, &s.HungDisks, &s.FullDisks, &s.ClockJumps, &s.Busy, &s.Snapshots, &s.Joins, &s.Removals, &s.Transfers,
 		&s.Limits, &s.Raises, &s.Moves, &s.Archives, &s.Revocations, &s.Events, &s.Acked, &s.Ends, &s.Long, &s.Lapsed, &s.Sums,
-		&s.Overspent, &s.FalselyDenied, &s.Lost, &s.Doubled, &s.Stale,
+		&s.Overspent, &s.FalselyDenied, &s.Lost, &s.Doubled, &s.Stale, &s.Outages, &s.Forgotten,
 	}
 }
 
@@ -73,6 +75,7 @@ func (s Stats) String() string {
 %d snapshots sent, %d nodes joined, %d removed; %d limits written, %d raises, %d moves, %d archives, %d revocations
 %d calls: %s
 %d events reported, %d acknowledged, %d recorded on expiry; %d budgets spent to exactly their end; sums checked after %d steps
+%d event IDs forgotten after sealing; the archive was down %d times
 at most %d log entries within %v, %d with a crowd
 overspent %d, falsely denied %d, lost %d, doubled %d, stale %d`,
 		s.Seeds, s.Careful, s.Crowds, s.Long, s.Virtual.Hours(), s.Elections,
@@ -80,6 +83,7 @@ overspent %d, falsely denied %d, lost %d, doubled %d, stale %d`,
 		s.Partitions, s.Stalls, s.Delays, s.Resets, s.SlowDisks, s.HungDisks, s.FullDisks, s.ClockJumps, s.Busy,
 		s.Snapshots, s.Joins, s.Removals, s.Limits, s.Raises, s.Moves, s.Archives, s.Revocations,
 		calls, strings.Join(codes, ", "), s.Events, s.Acked, s.Lapsed, s.Ends, s.Sums,
+		s.Forgotten, s.Outages,
 		s.Busiest, watchEvery, s.BusiestCrowd,
 		s.Overspent, s.FalselyDenied, s.Lost, s.Doubled, s.Stale)
 }

@@ -23,6 +23,9 @@ type World struct {
 	founders []string
 	began    time.Time
 
+	bucket archive
+	bulk   []bulkBatch
+
 	links   *links
 	linksMu sync.Mutex
 
@@ -119,6 +122,9 @@ func (w *World) run() {
 	watching.Go(func() { w.audit(over) })
 	w.startClients()
 	w.startChaos()
+	if w.c.SealAfter != 0 {
+		w.calls.Go(w.sendBulk)
+	}
 	w.startAdmin()
 	for end := time.Now().Add(w.c.Duration); time.Now().Before(end) && !w.oracle.hasFailed(); {
 		time.Sleep(watchEvery)

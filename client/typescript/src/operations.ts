@@ -210,6 +210,16 @@ export class Operations extends ControlPlane {
     return this._download({ method: "POST", path: "/v1/cluster/backup", accept, once: true });
   }
 
+  /** Streams the response as a file. Download a backup without the ledger's segments, for `bursar backups run`, which copies each once. */
+  downloadBackupClusterState(accept: "application/octet-stream" = "application/octet-stream"): AsyncGenerator<Uint8Array, void> {
+    return this._download({ method: "POST", path: "/v1/cluster/backup/state", accept, once: true });
+  }
+
+  /** Streams the response as a file. Download one segment that a backup lists; needs a backup or root token. */
+  downloadBackupSegment(query: { "consistency"?: "linearizable" | "stale"; "ledger"?: string; "through": c.Integer }, accept: "application/octet-stream" = "application/octet-stream"): AsyncGenerator<Uint8Array, void> {
+    return this._download({ method: "GET", path: "/v1/cluster/backup/segment", query, accept });
+  }
+
   /** Streams the response as a file. The account's ledger, one line per event; Accept: text/csv or application/x-ndjson streams all that match. */
   downloadLedger(account: string, query?: { "consistency"?: "linearizable" | "stale"; "entity"?: string; "key"?: string; "model"?: string; "member"?: string; "subject"?: string; "capability"?: string; "event_id"?: string; "from"?: string | Date; "to"?: string | Date; "unattributed"?: boolean; "unpriced"?: boolean; "uncertain"?: boolean; "basis"?: "told" | "counted" | "held"; "order"?: "asc" | "desc"; "after"?: string; "spreadsheet"?: boolean }, accept: "application/x-ndjson" | "text/csv" = "application/x-ndjson"): AsyncGenerator<Uint8Array, void> {
     return this._download({ method: "GET", path: "/v1/accounts/{account}/ledger", ids: { "account": account }, query, accept });

@@ -56,7 +56,7 @@ func isPartial(base string) bool {
 	name, hidden := strings.CutPrefix(base[:max(strings.LastIndex(base, "-"), 0)], ".")
 	_, isBackup := timeOf(name)
 	_, _, isSegment := segment.Range(name)
-	return hidden && (isBackup || isSegment)
+	return hidden && (isBackup || isSegment || segmentForm.MatchString("segments-00000000/"+name))
 }
 
 func (d dir) Get(_ context.Context, name string) (io.ReadCloser, error) {

@@ -9,7 +9,7 @@
 // Invariants:
 //   - A backup appears under its name only once it is whole. No name is written twice.
 //   - Old backups are deleted only after a new one is listed with the size that was written.
-//   - Nothing is deleted but what has the name of a backup.
+//   - Nothing is deleted but what has the name of a backup, of its list or of a segment in that list.
 //
 // Files:
 //
@@ -19,5 +19,6 @@
 //	s3_client.go  a bucket: settings, and where requests go
 //	s3_credentials.go  a bucket: keys and roles
 //	key.go        keys, encryption and decryption
+//	segments.go   the ledger's segments, which the backups of a store share
 //	job.go        one backup, retention, and the schedule
 package archive

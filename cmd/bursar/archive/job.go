@@ -13,6 +13,7 @@ import (
 	"filippo.io/age"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/fsm/segment"
 )
 
 const (
@@ -27,8 +28,10 @@ type Job struct {
 	Recipients []age.Recipient
 	Keep       int           // newest backups; 0: all
 	Timeout    time.Duration // of one backup
-	// Take writes a backup, and fails unless it is whole.
-	Take func(ctx context.Context, w io.Writer) error
+	// Take writes a backup without the segments that it returns, and fails unless it is whole.
+	Take func(ctx context.Context, w io.Writer) ([]segment.File, error)
+	// Segment returns the file of an account's segment that ends with a line.
+	Segment func(ctx context.Context, account string, through uint64) (io.ReadCloser, error)
 	// Report tells the cluster the outcome.
 	Report func(ctx context.Context, r client.BackupReport) error
 	Log    *slog.Logger
@@ -67,10 +70,11 @@ func (j *Job) store(ctx context.Context) (b Backup, older []Backup, err error) {
 		if err != nil {
 			return err
 		}
-		if err := j.Take(ctx, sealed); err != nil {
+		segments, err := j.Take(ctx, sealed)
+		if err != nil {
 			return err
 		}
-		return sealed.Close()
+		return errors.Join(j.storeSegments(ctx, name, segments), sealed.Close())
 	})
 	if err != nil {
 		return b, nil, err
@@ -95,10 +99,14 @@ func (j *Job) prune(ctx context.Context, older []Backup) error {
 	if j.Keep == 0 {
 		return nil
 	}
-	for _, b := range older[min(j.Keep-1, len(older)):] {
+	surplus := older[min(j.Keep-1, len(older)):]
+	for _, b := range surplus {
 		if err := j.Store.Delete(ctx, b.Name); err != nil {
 			return fmt.Errorf("the backup is stored, but an old one cannot be deleted: %w", err)
 		}
+	}
+	if err := j.pruneSegments(ctx, surplus); err != nil {
+		return fmt.Errorf("the backup is stored, but the segments of an old one cannot be deleted: %w", err)
 	}
 	return nil
 }

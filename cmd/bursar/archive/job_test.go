@@ -17,24 +17,26 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/fsm/segment"
 )
 
 // rig is a job that backs up content, and then fails with failure.
 type rig struct {
 	Job
-	t       *testing.T
-	keyFile string
-	content []byte
-	failure error
-	reports []client.BackupReport
+	t        *testing.T
+	keyFile  string
+	content  []byte
+	segments []segment.File
+	failure  error
+	reports  []client.BackupReport
 }
 
 func newRig(t *testing.T, s Store) *rig {
 	r := &rig{t: t, keyFile: filepath.Join(t.TempDir(), "key"), content: []byte("ada@acme.test")}
 	r.Job = Job{Store: s, Recipients: must(Recipients([]string{must(NewKey(r.keyFile))})), Keep: 2, Timeout: time.Hour, Log: slog.New(slog.DiscardHandler),
-		Take: func(_ context.Context, w io.Writer) error {
+		Take: func(_ context.Context, w io.Writer) ([]segment.File, error) {
 			_, err := w.Write(r.content)
-			return errors.Join(err, r.failure)
+			return r.segments, errors.Join(err, r.failure)
 		},
 		Report: func(_ context.Context, x client.BackupReport) error { r.reports = append(r.reports, x); return nil },
 	}
@@ -116,10 +118,10 @@ func TestTwoJobsAtOnceDoNotDeleteEachOthersBackups(t *testing.T) {
 		r := newRig(t, dir(t.TempDir()))
 		r.Keep = 1
 		other, later := r.Job, Backup{}
-		r.Take = func(ctx context.Context, _ io.Writer) error {
+		r.Take = func(ctx context.Context, _ io.Writer) ([]segment.File, error) {
 			time.Sleep(time.Second)
 			later, _, _ = other.store(ctx)
-			return nil
+			return nil, nil
 		}
 		b := must(r.Once(t.Context()))
 		r.wantFiles(b.Name, later.Name) // the other job may delete the first now
@@ -160,11 +162,11 @@ func TestTheScheduleContinuesFromTheStoreAndRetriesSoon(t *testing.T) {
 		r.put(newName(began.Add(-4 * time.Hour)))
 		r.put(newName(began.Add(100 * time.Hour))) // by a wrong clock
 		var at []time.Duration
-		r.Take = func(context.Context, io.Writer) error {
+		r.Take = func(context.Context, io.Writer) ([]segment.File, error) {
 			if at = append(at, time.Since(began)); len(at) == 2 {
-				return errors.New("no leader")
+				return nil, errors.New("no leader")
 			}
-			return nil
+			return nil, nil
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), 15*time.Hour)
 		defer cancel()

@@ -41,7 +41,8 @@ func (c *ledgerSegmentsCmd) Run(ctx context.Context, k *kong.Context) error {
 	})
 }
 
-type ledgerSQLCmd struct {
+// LedgerSQLCmd is `bursar ledger sql`.
+type LedgerSQLCmd struct {
 	Engine     string `help:"clickhouse, duckdb, or both." enum:"clickhouse,duckdb,both" default:"both" env:"-"`
 	Archive    string `help:"The nodes' --archive. Default: a placeholder." env:"BURSAR_ARCHIVE" placeholder:"URL"`
 	S3Endpoint string `name:"s3-endpoint" help:"URL of an S3-compatible server. Default: Amazon S3." env:"BURSAR_S3_ENDPOINT,AWS_ENDPOINT_URL_S3" placeholder:"URL"`
@@ -49,7 +50,7 @@ type ledgerSQLCmd struct {
 }
 
 // Help implements kong's HelpProvider.
-func (*ledgerSQLCmd) Help() string {
+func (*LedgerSQLCmd) Help() string {
 	return `The view bursar_ledger has a row for each archived line, and bursar_ledger_models a row for each model of
 a line. usd is in nano-dollars. The engine needs its own access to the archive. No cluster is needed.`
 }
@@ -71,7 +72,7 @@ FROM (SELECT account, seq, "at", chain, arrayJoin(if(empty(models), [(model, usd
 )
 
 // Run implements kong's command.
-func (c *ledgerSQLCmd) Run(k *kong.Context) error {
+func (c *LedgerSQLCmd) Run(k *kong.Context) error {
 	location := strings.TrimRight(cmp.Or(c.Archive, "s3://BUCKET/PREFIX"), "/")
 	// The engines differ in how they escape and expand these.
 	if strings.ContainsFunc(location+c.S3Endpoint+c.S3Region, func(r rune) bool { return r < ' ' || strings.ContainsRune(`'\*?{}`, r) }) {
@@ -82,8 +83,7 @@ func (c *ledgerSQLCmd) Run(k *kong.Context) error {
 	if path, ok := strings.CutPrefix(files, "file://"); ok {
 		duckDB, clickHouse = "read_parquet('"+path+"')", "file('"+path+"', 'Parquet')"
 	} else if path, ok := strings.CutPrefix(files, "s3://"); ok {
-		endpoint := cmp.Or(strings.TrimRight(c.S3Endpoint, "/"), "https://s3."+c.S3Region+".amazonaws.com")
-		duckDB, clickHouse = "read_parquet('"+files+"')", "s3('"+endpoint+"/"+path+"', 'Parquet')"
+		duckDB, clickHouse = "read_parquet('"+files+"')", "s3('"+BucketURL(c.S3Endpoint, c.S3Region, path)+"', 'Parquet')"
 	} else {
 		return UsageError{Err: errors.New("--archive: give s3://bucket/prefix or file:///directory")}
 	}
@@ -96,4 +96,9 @@ func (c *ledgerSQLCmd) Run(k *kong.Context) error {
 	}
 	_, err := io.WriteString(k.Stdout, strings.Join(scripts, "\n"))
 	return err
+}
+
+// BucketURL returns the URL of a path that begins with a bucket's name. An empty endpoint is Amazon S3.
+func BucketURL(endpoint, region, path string) string {
+	return cmp.Or(strings.TrimRight(endpoint, "/"), "https://s3."+region+".amazonaws.com") + "/" + path
 }

@@ -4,6 +4,7 @@
 //	report.go    findings, and how they are printed
 //	machine.go   limits for certificates and disks, which settings and running nodes share
 //	node.go      what one node tells without a token: readiness and metrics
+//	ledger.go    sealing, segments and the archive
 //	cluster.go   quorum, redundancy, versions and clocks
 //	service.go   providers, prices and backups
 //	urls.go      the addresses that people and AI clients use

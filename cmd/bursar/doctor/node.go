@@ -169,6 +169,7 @@ func (n *nodeState) check(r *Report) bool {
 		r.Disk(n.name(), uint64(free))
 	}
 	n.checkMasterKey(r.Check("master-key", n.name()))
+	n.checkLedger(r)
 	return true
 }
 

@@ -30,6 +30,7 @@ import (
 	"github.com/bursar-dev/bursar/enforcer/server"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/modules"
+	"github.com/bursar-dev/bursar/fsm/report"
 	"github.com/bursar-dev/bursar/internal/vault"
 )
 
@@ -55,6 +56,7 @@ type NodeConfig struct {
 	Outside         admin.Outside
 	SetupLink       io.Writer // gets a setup link while the cluster has no owner; nil: none is made
 	Sealing         cluster.Sealing
+	Engine          report.Engine // nil: none
 	NoBuiltinPrices bool
 	PricesURL       *url.URL               // nil: prices are not refreshed
 	Metrics         []prometheus.Collector // of the process, served with the node's own
@@ -399,6 +401,7 @@ func (n *Node) controlPlane(e *enforcer.Enforcer, tokens *trusted.Verifier) http
 		Ready:     n.Ready,
 		Checks:    e.Stats().Local.Load,
 		Gatherer:  n.registry,
+		Engine:    n.C.Engine,
 		NodeName:  n.C.Name,
 		Logger:    n.log,
 	})

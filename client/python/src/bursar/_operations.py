@@ -177,6 +177,14 @@ class Operations(ControlPlane):
         """Streams the response as a file. Download a backup for `bursar restore`, with every write acknowledged so far; needs a backup or root token."""
         return self._download(Operation("POST", "/v1/cluster/backup", accept=accept, repeatable=False))
 
+    def download_backup_cluster_state(self, *, accept: Literal["application/octet-stream"] = "application/octet-stream") -> Iterator[bytes]:
+        """Streams the response as a file. Download a backup without the ledger's segments, for `bursar backups run`, which copies each once."""
+        return self._download(Operation("POST", "/v1/cluster/backup/state", accept=accept, repeatable=False))
+
+    def download_backup_segment(self, *, consistency: Literal["linearizable", "stale"] | None = None, ledger: str | None = None, through: int, accept: Literal["application/octet-stream"] = "application/octet-stream") -> Iterator[bytes]:
+        """Streams the response as a file. Download one segment that a backup lists; needs a backup or root token."""
+        return self._download(Operation("GET", "/v1/cluster/backup/segment", query={"consistency": consistency, "ledger": ledger, "through": through}, accept=accept))
+
     def download_ledger(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, key: str | None = None, model: str | None = None, member: str | None = None, subject: str | None = None, capability: str | None = None, event_id: str | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, unattributed: bool | None = None, unpriced: bool | None = None, uncertain: bool | None = None, basis: Literal["told", "counted", "held"] | None = None, order: Literal["asc", "desc"] | None = None, after: str | None = None, spreadsheet: bool | None = None, accept: Literal["application/x-ndjson", "text/csv"] = "application/x-ndjson") -> Iterator[bytes]:
         """Streams the response as a file. The account's ledger, one line per event; Accept: text/csv or application/x-ndjson streams all that match."""
         return self._download(Operation("GET", "/v1/accounts/{account}/ledger", ids={"account": account}, query={"consistency": consistency, "entity": entity, "key": key, "model": model, "member": member, "subject": subject, "capability": capability, "event_id": event_id, "from": from_, "to": to, "unattributed": unattributed, "unpriced": unpriced, "uncertain": uncertain, "basis": basis, "order": order, "after": after, "spreadsheet": spreadsheet}, accept=accept))
@@ -1234,6 +1242,14 @@ class AsyncOperations(AsyncControlPlane):
     def download_backup_cluster(self, *, accept: Literal["application/octet-stream"] = "application/octet-stream") -> AsyncIterator[bytes]:
         """Streams the response as a file. Download a backup for `bursar restore`, with every write acknowledged so far; needs a backup or root token."""
         return self._download(Operation("POST", "/v1/cluster/backup", accept=accept, repeatable=False))
+
+    def download_backup_cluster_state(self, *, accept: Literal["application/octet-stream"] = "application/octet-stream") -> AsyncIterator[bytes]:
+        """Streams the response as a file. Download a backup without the ledger's segments, for `bursar backups run`, which copies each once."""
+        return self._download(Operation("POST", "/v1/cluster/backup/state", accept=accept, repeatable=False))
+
+    def download_backup_segment(self, *, consistency: Literal["linearizable", "stale"] | None = None, ledger: str | None = None, through: int, accept: Literal["application/octet-stream"] = "application/octet-stream") -> AsyncIterator[bytes]:
+        """Streams the response as a file. Download one segment that a backup lists; needs a backup or root token."""
+        return self._download(Operation("GET", "/v1/cluster/backup/segment", query={"consistency": consistency, "ledger": ledger, "through": through}, accept=accept))
 
     def download_ledger(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, key: str | None = None, model: str | None = None, member: str | None = None, subject: str | None = None, capability: str | None = None, event_id: str | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, unattributed: bool | None = None, unpriced: bool | None = None, uncertain: bool | None = None, basis: Literal["told", "counted", "held"] | None = None, order: Literal["asc", "desc"] | None = None, after: str | None = None, spreadsheet: bool | None = None, accept: Literal["application/x-ndjson", "text/csv"] = "application/x-ndjson") -> AsyncIterator[bytes]:
         """Streams the response as a file. The account's ledger, one line per event; Accept: text/csv or application/x-ndjson streams all that match."""

@@ -67,6 +67,9 @@ func TestTheComposeFileGovernsCalls(t *testing.T) {
 		}
 		return s.launch(name, e2e.Program(t), env, args...)
 	}
+	if err := os.Mkdir(filepath.Join(s.dir, "archive"), 0o700); err != nil { // Docker makes the volume
+		t.Fatal(err)
+	}
 	for range 2 { // every `up` runs them
 		s.finish(start("certs"))
 		s.finish(start("master-key"))

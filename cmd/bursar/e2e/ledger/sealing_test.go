@@ -2,10 +2,12 @@ package ledger
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -39,7 +41,7 @@ func TestSealedLinesSurviveKillsAnArchiveOutageAndSalvage(t *testing.T) {
 	credentials := []string{"env", "AWS_ACCESS_KEY_ID=" + s3mock.KeyID, "AWS_SECRET_ACCESS_KEY=" + s3mock.Secret, "AWS_SESSION_TOKEN="}
 	archive := []string{"--archive", "s3://ledger/bursar", "--s3-endpoint", bucket.URL}
 	c := e2e.StartCluster(t, 3, func(n *e2e.Node) {
-		n.Within, n.ExtraArgs = credentials, append([]string{"--seal-after", "2s"}, archive...)
+		n.Within, n.ExtraArgs = credentials, append([]string{"--seal-after", "2s", "--id-window", "2s"}, archive...)
 	})
 	c.MakeTeam("team", 1_000_000)
 	l := &e2e.Load{C: c, Team: "team", Limit: 1_000_000}
@@ -62,6 +64,9 @@ func TestSealedLinesSurviveKillsAnArchiveOutageAndSalvage(t *testing.T) {
 			_, metrics, err := c.Do(t.Context(), http.MethodGet, "http://"+c.Nodes[c.Leader()].Admin+"/metrics", nil)
 			if !strings.Contains(string(metrics), "\nbursar_ledger_archive_failing 1") {
 				return fmt.Errorf("the outage is not in the leader's metrics: %v", err)
+			}
+			if said, _, _ := c.Bursar(c.Leader(), "doctor"); !strings.Contains(said, "the archive cannot be written") {
+				return fmt.Errorf("doctor does not tell of the outage:\n%s", said)
 			}
 			return nil
 		})
@@ -99,4 +104,51 @@ func TestSealedLinesSurviveKillsAnArchiveOutageAndSalvage(t *testing.T) {
 	restored := startRestored(t, 1, c.Token, file)
 	restored.CheckLedger(l)
 	restored.MustBursar(0, "ledger", "verify", e2e.Account)
+}
+
+func TestAnEventOlderThanTheIDWindowCountsOnce(t *testing.T) {
+	e2e.NotShort(t)
+	t.Parallel()
+	c := e2e.StartCluster(t, 1, func(n *e2e.Node) {
+		n.ExtraArgs = []string{"--seal-after", "2s", "--id-window", "2s", "--archive", "file://" + t.TempDir()}
+	})
+	c.MakeTeam("team", 1000)
+	at := time.Now().Add(-time.Hour)
+	send := func(from, to int) {
+		var events []client.Event
+		for i := from; i < to; i++ {
+			events = append(events, client.Event{ID: fmt.Sprint("evt-", i), Account: e2e.Account, Entities: []string{"team"}, At: at, Usage: client.Usage{"requests": 1}})
+		}
+		var answer any
+		c.Decided(0, "/v1/ingest", map[string]any{"events": events}, &answer)
+	}
+	send(0, 200)
+	awaitArchived(c, 200)
+	e2e.Eventually(t, time.Minute, func() error {
+		var found client.LedgerVerification
+		if err := json.Unmarshal([]byte(c.MustBursar(0, "ledger", "verify", e2e.Account, "-o", "json")), &found); err != nil || found.Checked.Events > 64 {
+			return fmt.Errorf("the state has %d event IDs: %v", found.Checked.Events, err)
+		}
+		return nil
+	})
+	send(0, 210)
+	c.Settles("team", 210, time.Minute)
+	c.MustBursar(0, "ledger", "void", e2e.Account, "evt-3", "--reason", "test")
+	c.Settles("team", 209, time.Minute)
+	c.MustBursar(0, "ledger", "verify", e2e.Account)
+
+	// A cluster that is restored from a scheduled backup knows the old events, too.
+	store, key := t.TempDir(), filepath.Join(t.TempDir(), "key")
+	public := regexp.MustCompile(`age1\w+`).FindString(c.Must("backups", "keygen", key))
+	c.MustBursar(0, "backups", "run", "--to", store, "--encrypt-to", public)
+	if copies, _ := filepath.Glob(store + "/segments-*/*.age"); len(copies) == 0 {
+		t.Error("the backup has no segment apart from the state")
+	}
+	c.StopAll()
+	c.Nodes[0].Dir, c.Nodes[0].ExtraArgs = filepath.Join(t.TempDir(), "restored"), nil
+	c.Must("restore", "--node-id", c.Nodes[0].Name, "--data-dir", c.Nodes[0].Dir, "--in-doubt", "free", "--backup-key-file", key, store)
+	c.Start(0)
+	c.WaitReady(0)
+	send(0, 220)
+	c.Settles("team", 219, time.Minute)
 }

@@ -115,6 +115,30 @@ func TestBackupsOfEveryReleaseRestoreWhole(t *testing.T) {
 	})
 }
 
+func TestTheLedgerOfEveryReleaseIsSealedWhole(t *testing.T) {
+	e2e.NotShort(t)
+	eachRecording(t, []string{stopped}, func(t *testing.T, dir string) {
+		t.Parallel()
+		c := releasedCluster(t)
+		c.Nodes = c.Nodes[:1]
+		c.Nodes[0].ExtraArgs = append(c.Nodes[0].ExtraArgs, "--seal-after", "2s", "--id-window", "2s")
+		c.Must("restore", "--node-id", c.Nodes[0].Name, "--data-dir", c.Nodes[0].Dir, "--in-doubt", "free", filepath.Join(dir, "backup.bursar"))
+		c.Start(0)
+		awaitVersion(c, 0, fsm.LatestVersion)
+		e2e.Eventually(t, e2e.ReadyWithin, func() error {
+			var list client.List[client.LedgerSegment]
+			err := c.Get(0, "/v1/accounts/north/ledger/segments", &list)
+			if n := len(list.Items); err == nil && (n == 0 || list.Items[n-1].Through < recordedEvents) {
+				err = fmt.Errorf("only these lines are sealed: %+v", list.Items)
+			}
+			return err
+		})
+		compareResponses(c, 0, dir)
+		c.MustBursar(0, "ledger", "verify", "north")
+		useAsBefore(c, dir)
+	})
+}
+
 // The state is left out, as after a crash before it was written: all of the log has to be applied.
 func TestSalvageOfEveryReleaseKeepsEveryValue(t *testing.T) {
 	e2e.NotShort(t)

@@ -1,0 +1,191 @@
+package fsm
+
+import (
+	"cmp"
+	"context"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"slices"
+)
+
+// Ledger is one account's lines and sums at one index, sealed or not. It is all that package report knows of
+// them. A file that cannot be read is a *segment.UnavailableError. A Ledger is for one goroutine.
+type Ledger struct {
+	h    *history
+	zone string
+}
+
+// ErrTooManyLines is the error of a read beyond Ledger.Limit.
+var ErrTooManyLines = errors.New("too many sealed lines would be read")
+
+// ReadLedger calls f with an account's ledger as it is now. Entries are applied meanwhile.
+func (m *Machine) ReadLedger(ctx context.Context, account string, f func(*Ledger) error) error {
+	return m.readHistory(ctx, account, func(h *history) error {
+		var a Account
+		if _, err := h.get(accountKey(account), &a); err != nil {
+			return err
+		}
+		return f(&Ledger{h, a.Zone()})
+	})
+}
+
+// Zone returns the account's time zone.
+func (l *Ledger) Zone() string { return l.zone }
+
+// DroppedUntil returns the latest time of an event that retention has dropped. ok is false if it has dropped none.
+func (l *Ledger) DroppedUntil() (at int64, ok bool) {
+	return l.h.mark.DroppedLast, l.h.mark.Dropped > 0
+}
+
+// Limit bounds the sealed lines that are read one by one from now on.
+func (l *Ledger) Limit(lines int) { l.h.read, l.h.maxRead = 0, lines }
+
+// ShareFunc gets what lines add under one model, as an event without parts, and their effect on the number of events.
+// The event is valid during the call only; its texts stay valid.
+type ShareFunc func(e *Event, events int64) error
+
+func (f ShareFunc) lines(l *Line, n int64) (err error) {
+	l.Event.eachShare(n*l.counts(), func(e *Event, events int64) { err = cmp.Or(err, f(e, events)) })
+	return err
+}
+
+func (f ShareFunc) line(l *Line) error { return f.lines(l, 1) }
+
+// Totals visits what the lines that pass a filter add up to. A segment's subtotals stand for its lines where they can.
+// Those have chain, member, model and usage, and their time is exact to the hour.
+func (l *Ledger) Totals(f *LedgerFilter, visit ShareFunc) error {
+	return l.h.eachTotal(f, allLines, visit.lines)
+}
+
+// Lines visits each line that passes a filter, except those of whole segments for which skip returns true.
+func (l *Ledger) Lines(f *LedgerFilter, skip func(*Segment) bool, visit ShareFunc) error {
+	return l.h.walk(f, 0, allLines, func(s *Segment) (bool, error) { return skip(s), nil }, visit.line)
+}
+
+// LinesOf visits each line of one segment that passes a filter.
+func (l *Ledger) LinesOf(s *Segment, f *LedgerFilter, visit ShareFunc) error {
+	return l.h.each(f, s.File.From-1, s.File.Through, visit.line)
+}
+
+// SumDimension is what the stored sums are kept by.
+type SumDimension byte
+
+// The dimensions; see rollup.go.
+const (
+	SumByEntity  SumDimension = dimEntity
+	SumByType    SumDimension = dimType
+	SumByMember  SumDimension = dimMember
+	SumBySubject SumDimension = dimSubject
+)
+
+// SumKey identifies a sum among those of one bucket length and dimension.
+type SumKey struct {
+	Start        int64 // of the bucket
+	Value, Model string
+}
+
+// Compare orders keys as the store does.
+func (k SumKey) Compare(o SumKey) int {
+	return cmp.Or(cmp.Compare(k.Start, o.Start), cmp.Compare(k.Value, o.Value), cmp.Compare(k.Model, o.Model))
+}
+
+// Cursor returns the key as a text for a URL.
+func (k SumKey) Cursor() string {
+	return base64.RawURLEncoding.EncodeToString(appendRollupRow(nil, k.Start, k.Value, k.Model))
+}
+
+// ParseSumCursor reverses SumKey.Cursor.
+func ParseSumCursor(cursor string) (k SumKey, ok bool) {
+	row, err := base64.RawURLEncoding.DecodeString(cursor)
+	k.Start, k.Value, k.Model, ok = splitRollupRow(row)
+	return k, ok && err == nil
+}
+
+// Sum adds up usage without overflow. The zero value is empty.
+type Sum struct{ r rollup }
+
+// Add adds what a ShareFunc gets.
+func (s *Sum) Add(e *Event, events int64) { s.r.addEvent(e, events) }
+
+// Merge adds another sum.
+func (s *Sum) Merge(o *Sum) { s.r.merge(&o.r) }
+
+// Events returns the number of events.
+func (s *Sum) Events() int64 { return s.r.events }
+
+// Amount is a sum's total of one capability.
+type Amount struct {
+	Quantity
+	Events   int64 // that have the capability
+	TooLarge bool  // for Quantity
+}
+
+// Amounts returns the totals, ascending by capability.
+func (s *Sum) Amounts() []Amount {
+	all := make([]Amount, len(s.r.sums))
+	for i, x := range s.r.sums {
+		amount, fits := x.amount()
+		all[i] = Amount{Quantity{x.capability, amount}, x.events, !fits}
+	}
+	return all
+}
+
+// SumIterator goes forward through stored sums. Begin with Seek, and end with Close.
+type SumIterator struct {
+	rows   *rowIterator
+	prefix []byte
+	key    SumKey
+}
+
+// Sums returns an iterator over the sums of hours, days or months that begin in [from, to).
+func (l *Ledger) Sums(bucket Bucket, dimension SumDimension, from, to int64) (*SumIterator, error) {
+	for _, b := range buckets {
+		if b.bucket == bucket {
+			it := &SumIterator{prefix: rollupPrefix(nil, l.h.account, b.code, byte(dimension))}
+			var err error
+			it.rows, err = (&rowReader{l.h.ctx, l.h.r, l.h.files}).iterate(it.row(SumKey{Start: min(from, to)}), it.row(SumKey{Start: to}))
+			return it, err
+		}
+	}
+	return nil, invalid("bucket", "is %q; choose hour, day or month", bucket)
+}
+
+func (it *SumIterator) row(k SumKey) []byte {
+	return appendRollupRow(slices.Clone(it.prefix), k.Start, k.Value, k.Model)
+}
+
+// Seek moves to the first sum at or after a key, and reports whether there is one.
+func (it *SumIterator) Seek(k SumKey) bool { return it.rows.seek(it.row(k)) && it.parse() }
+
+// Next moves to the next sum, and reports whether there is one.
+func (it *SumIterator) Next() bool { return it.rows.next() && it.parse() }
+
+func (it *SumIterator) parse() (ok bool) {
+	if it.key.Start, it.key.Value, it.key.Model, ok = splitRollupRow(it.rows.key[len(it.prefix):]); !ok {
+		it.rows.err = fmt.Errorf("key %q: %w", it.rows.key, errRollup)
+	}
+	return ok
+}
+
+// Key returns the present sum's key.
+func (it *SumIterator) Key() SumKey { return it.key }
+
+// AddTo adds the present sum to another.
+func (it *SumIterator) AddTo(s *Sum) error {
+	if err := s.r.mergeStored(it.rows.value); err != nil {
+		return fmt.Errorf("key %q: %w", it.rows.key, err)
+	}
+	return nil
+}
+
+// Close returns the error that has ended the iteration early, if any.
+func (it *SumIterator) Close() error { return it.rows.close() }
+
+// CostCenters returns a function that gives an event's value of a key of entity metadata, or "". It is for one goroutine.
+func (m *Machine) CostCenters(account, key string) func(*Event) string {
+	return m.presentCenters(account, key).of
+}
+
+// GroupFault says what is wrong with a dimension by metadata or by a subject, or returns "".
+func (d Dimension) GroupFault() string { return groupFault(d) }

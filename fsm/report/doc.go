@@ -1,0 +1,20 @@
+// Package report answers usage queries. It only reads, and sees an account's history through fsm.Ledger, so it
+// does not know whether a line or a sum is in the store or in a file.
+//
+// It is not for: anything that is replicated (package fsm); ranking and the API's forms (package admin).
+//
+// A query takes the cheapest of four ways, and all give the same sums:
+//
+//	stored sums   hours, days and months by one of entity, type, member and subject
+//	subtotals     cost centers, and entities combined with members: each segment has them
+//	lines         minutes, and subjects combined with anything else
+//	an Engine     in place of lines, where the archive has very many of them
+//
+// Files:
+//
+//	reader.go   which way a query takes
+//	plan.go     which sums answer a query, and whether it is valid
+//	page.go     from sums to a page of groups
+//	table.go    sums that are added up in memory
+//	engine.go   what an SQL engine is asked
+package report

@@ -1,0 +1,159 @@
+package report
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/period"
+)
+
+// maxPageSums bounds the sums that one page reads.
+const maxPageSums = 10_000
+
+// sums goes forward through the sums of one dimension; see fsm.SumIterator.
+type sums interface {
+	Seek(fsm.SumKey) bool
+	Next() bool
+	Key() fsm.SumKey
+	AddTo(*fsm.Sum) error
+}
+
+// page turns sums into groups. Sums are sorted by bucket, value and model, so those of a group follow one another.
+type page struct {
+	*plan
+	m    *fsm.Machine
+	rows []fsm.UsageRow
+	at   fsm.SumKey // of the present group
+	sum  *fsm.Sum   // of the present group; nil: no sum of it has matched yet
+}
+
+// start returns where a query's page begins. If the query has a cursor, that sum was on the page before.
+func start(q *fsm.UsageQuery) (fsm.SumKey, error) {
+	if q.After == "" {
+		return fsm.SumKey{Start: max(q.From, period.MinTime)}, nil
+	}
+	last, ok := fsm.ParseSumCursor(q.After)
+	if !ok || last.Start < period.MinTime || last.Start > period.MaxTime {
+		return last, invalid("after", "is not the next of a page of this query")
+	}
+	return last, nil
+}
+
+// read fills the page from a sum on, and returns where the next page begins.
+func (p *page) read(it sums, from fsm.SumKey) (next string, err error) {
+	limit, byModel := min(max(p.q.Limit, 1), fsm.MaxPage), p.by(fsm.ByModel)
+	ok := it.Seek(from)
+	if ok && p.q.After != "" && it.Key() == from {
+		ok = it.Next()
+	}
+	var last fsm.SumKey
+	for read := 0; ok && it.Key().Start < p.q.To; {
+		k := it.Key()
+		if !p.reads(k.Value) { // on to the next sum that the plan reads, in this bucket or the next one
+			first := fsm.SumKey{Start: k.Start, Value: cmp.Or(p.value, p.stem)}
+			if k.Value > first.Value {
+				first.Start++
+			}
+			ok = it.Seek(first)
+			continue
+		}
+		if read == 0 || k.Start != p.at.Start || k.Value != p.at.Value || byModel && k.Model != p.at.Model {
+			if err := p.endGroup(); err != nil {
+				return "", err
+			}
+			if len(p.rows) >= limit || read >= maxPageSums {
+				return last.Cursor(), nil
+			}
+			p.at = k
+		}
+		if read, last = read+1, k; p.wants(k) {
+			if p.sum == nil {
+				p.sum = &fsm.Sum{}
+			}
+			if err := it.AddTo(p.sum); err != nil {
+				return "", err
+			}
+		}
+		ok = it.Next()
+	}
+	return "", p.endGroup()
+}
+
+// wants reports whether a sum passes the filters that its value does not decide.
+func (p *page) wants(k fsm.SumKey) (ok bool) {
+	q, kind := p.q, p.q.EntityType
+	if p.by(fsm.ByKey) {
+		kind = fsm.TypeKey
+	}
+	switch {
+	case q.Model != "" && q.Model != k.Model:
+		return false
+	case !p.byValue || p.dimension != fsm.SumByEntity || q.Entity == "" && kind == "":
+		return true
+	}
+	p.m.View(func(v *fsm.View) {
+		ok = v.Within(p.account, k.Value, q.Entity) && (kind == "" || typeOf(v, p.account, k.Value) == kind)
+	})
+	return ok
+}
+
+func typeOf(v *fsm.View, account, id string) string {
+	if e := v.Entity(account, id); e != nil {
+		return e.Type
+	}
+	return ""
+}
+
+// group returns the present group's row, without amounts.
+func (p *page) group() fsm.UsageRow {
+	row := fsm.UsageRow{Bucket: p.at.Start}
+	if p.by(fsm.ByModel) {
+		row.Model = p.at.Model
+	}
+	switch value := p.at.Value; {
+	case !p.byValue:
+	case p.dimension == fsm.SumByType:
+		row.EntityType = value
+	case p.dimension == fsm.SumByMember:
+		row.Member = value
+	case p.dimension == fsm.SumBySubject:
+		row.Subject = value[len(p.stem):]
+	case p.dimension == byCenter:
+		row.Metadata = value
+	case p.by(fsm.ByKey):
+		row.Key = value
+	default:
+		row.Entity = value
+	}
+	return row
+}
+
+// endGroup keeps the rows of the present group.
+func (p *page) endGroup() error {
+	if p.sum == nil {
+		return nil
+	}
+	sum, group, byCapability := p.sum, p.group(), p.by(fsm.ByCapability)
+	p.sum, group.Events = nil, sum.Events()
+	for _, a := range sum.Amounts() {
+		switch {
+		case p.q.Capability != "" && p.q.Capability != a.Capability:
+		case a.TooLarge:
+			return conflict("the sum of %s in the %s that begins at %s is beyond the largest integer; ask for shorter buckets or smaller groups",
+				a.Capability, p.q.Bucket, timestamp(p.at.Start))
+		case byCapability:
+			row := group
+			row.Capability, row.Events, row.Usage = a.Capability, a.Events, []fsm.Quantity{a.Quantity}
+			p.rows = append(p.rows, row)
+		default:
+			group.Usage = append(group.Usage, a.Quantity)
+		}
+	}
+	if !byCapability && (p.q.Capability == "" || len(group.Usage) > 0) {
+		p.rows = append(p.rows, group)
+	}
+	return nil
+}
+
+func timestamp(ms int64) string { return time.UnixMilli(ms).UTC().Format(time.RFC3339Nano) }

@@ -1,0 +1,133 @@
+package report
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/bursar-dev/bursar/fsm"
+)
+
+// byCenter is the dimension of cost centers, which has no stored sums.
+const byCenter fsm.SumDimension = 'c'
+
+// plan is a query as a walk over sums: those of one dimension, with one value or all of them.
+type plan struct {
+	q         *fsm.UsageQuery
+	account   string
+	dimension fsm.SumDimension
+	value     string // the only value, or "" for all
+	stem      string // what the values begin with: the name of a subject and a colon
+	metadata  string // the key of cost centers
+	byValue   bool   // each value is a group of its own
+}
+
+func (p *plan) by(d fsm.Dimension) bool { return slices.Contains(p.q.GroupBy, d) }
+
+// reads reports whether the sums of a value belong to the plan.
+func (p *plan) reads(value string) bool {
+	return (p.value == "" || value == p.value) && strings.HasPrefix(value, p.stem)
+}
+
+// newPlan fails for a query whose filters cannot be told from the sums of its groups; see withoutFilters.
+func newPlan(account string, q *fsm.UsageQuery) (*plan, error) {
+	p := &plan{q: q, account: account, dimension: fsm.SumByEntity, value: account}
+	if err := p.group(); err != nil {
+		return nil, err
+	}
+	if err := p.filter(); err != nil {
+		return nil, err
+	}
+	if q.From >= q.To {
+		return nil, invalid("to", "is not after from")
+	}
+	return p, nil
+}
+
+func (p *plan) group() error {
+	for _, d := range p.q.GroupBy {
+		name, bySubject := d.Subject()
+		key, byMetadata := d.Metadata()
+		switch {
+		case d == fsm.ByModel || d == fsm.ByCapability:
+			continue
+		case d == fsm.ByEntity || d == fsm.ByKey:
+		case d == fsm.ByEntityType:
+			p.dimension = fsm.SumByType
+		case d == fsm.ByMember:
+			p.dimension = fsm.SumByMember
+		case name == fsm.SubjectMember && bySubject:
+			return invalid("group_by", "is %q, which is built in; choose member", d)
+		case !bySubject && !byMetadata:
+			return invalid("group_by", "is %q; choose entity, entity_type, key, member, subject:NAME, metadata:KEY, model or capability", d)
+		case d.GroupFault() != "":
+			return invalid("group_by", "%s", d.GroupFault())
+		case bySubject:
+			p.dimension, p.stem = fsm.SumBySubject, name+":"
+		default:
+			p.dimension, p.metadata = byCenter, key
+		}
+		if p.byValue {
+			return invalid("group_by", "can have only one of entity, entity_type, key, member, subject:NAME and metadata:KEY; drill down with the ledger")
+		}
+		p.value, p.byValue = "", true
+	}
+	return nil
+}
+
+func (p *plan) filter() error {
+	q := p.q
+	if err := fsm.CheckSubjectFilter(q.Subject); err != nil {
+		return err
+	}
+	switch {
+	case p.dimension == byCenter && q.EntityType != "":
+		return invalid("entity_type", "does not go with sums by metadata")
+	case p.dimension == fsm.SumBySubject || q.Subject != "":
+		if q.Entity != "" || q.EntityType != "" || q.Member != "" || p.byValue && p.dimension != fsm.SumBySubject || q.Subject != "" && !strings.HasPrefix(q.Subject, p.stem) {
+			return invalid("subject", "does not go with an entity type in sums; drill down with the ledger")
+		}
+		p.dimension, p.value = fsm.SumBySubject, q.Subject
+	case p.dimension == fsm.SumByMember:
+		p.value = q.Member
+	case q.Member != "" && (p.byValue || q.Entity != ""):
+		return invalid("member", "has no stored sums by entity or entity type")
+	case q.Member != "":
+		p.dimension, p.value = fsm.SumByMember, q.Member
+	case p.dimension == fsm.SumByType || q.EntityType != "" && !p.byValue:
+		p.dimension, p.value = fsm.SumByType, q.EntityType
+	case q.Entity != "" && !p.byValue:
+		p.value = q.Entity
+	}
+	switch {
+	case q.Entity != "" && p.dimension != fsm.SumByEntity:
+		return invalid("entity", "has no stored sums by entity type or member")
+	case q.EntityType != "" && p.dimension == fsm.SumByMember:
+		return invalid("entity_type", "does not go with sums by member; drill down with the ledger")
+	}
+	return nil
+}
+
+// withoutFilters returns a query for sums of lines that have passed the filters of another.
+func withoutFilters(q fsm.UsageQuery, passed *fsm.UsageQuery) *fsm.UsageQuery {
+	selectsGroups := slices.Contains(q.GroupBy, fsm.ByEntity) || slices.Contains(q.GroupBy, fsm.ByKey)
+	if q.Entity == passed.Entity && !selectsGroups {
+		q.Entity = ""
+	}
+	if q.Member == passed.Member {
+		q.Member = ""
+	}
+	if q.Subject == passed.Subject {
+		q.Subject = ""
+	}
+	return &q
+}
+
+func invalid(field, format string, args ...any) *fsm.Error {
+	m := fmt.Sprintf(format, args...)
+	return &fsm.Error{Code: fsm.CodeInvalid, Message: field + ": " + m, Fields: []fsm.FieldError{{Field: field, Message: m}}}
+}
+
+func conflict(format string, args ...any) *fsm.Error {
+	return &fsm.Error{Code: fsm.CodeConflict, Message: fmt.Sprintf(format, args...)}
+}

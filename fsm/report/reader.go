@@ -1,0 +1,181 @@
+package report
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"time"
+
+	"github.com/bursar-dev/bursar/fsm"
+)
+
+const (
+	maxReaders     = 2  // queries that add up lines at once; others wait
+	maxMinuteHours = 25 // the longest day
+	// DefaultEngineLines is from how many archived lines on the Engine reads them.
+	DefaultEngineLines = 250_000
+	// DefaultMaxLines is how many sealed lines a node reads one by one for a query.
+	DefaultMaxLines = 5_000_000
+)
+
+// Reader answers the usage queries of one node. It is safe for concurrent use, once its fields are set.
+type Reader struct {
+	EngineLines uint64
+	MaxLines    int
+
+	m       *fsm.Machine
+	engine  Engine
+	readers chan struct{}
+}
+
+// NewReader returns a reader of a machine's ledgers. engine may be nil.
+func NewReader(m *fsm.Machine, engine Engine) *Reader {
+	return &Reader{EngineLines: DefaultEngineLines, MaxLines: DefaultMaxLines, m: m, engine: engine, readers: make(chan struct{}, maxReaders)}
+}
+
+// Source returns a page of an account's sums, sorted by bucket, group and model. next is empty at the end.
+//
+// Errors: a *fsm.Error with CodeInvalid for a wrong query or one beyond a bound, or with CodeConflict for a sum beyond
+// int64 or lines that retention has dropped; a *segment.UnavailableError; an *EngineError.
+type Source func(fsm.UsageQuery) (rows []fsm.UsageRow, next string, err error)
+
+// Stored returns the source of the stored sums, which refuses a query that they cannot answer. The sums of one page are of
+// one moment, so a later page may include lines that an earlier one does not.
+func Stored(ctx context.Context, m *fsm.Machine, account string) Source {
+	return func(q fsm.UsageQuery) (rows []fsm.UsageRow, next string, err error) {
+		p := &page{m: m}
+		if p.plan, err = newPlan(account, &q); err != nil {
+			return nil, "", err
+		}
+		if p.dimension == byCenter {
+			return nil, "", invalid("group_by", "is metadata, which has no stored sums")
+		}
+		from, err := start(&q)
+		if err != nil {
+			return nil, "", err
+		}
+		err = m.ReadLedger(ctx, account, func(l *fsm.Ledger) error {
+			it, err := l.Sums(q.Bucket, p.dimension, from.Start, q.To)
+			if err != nil {
+				return err
+			}
+			next, err = p.read(it, from)
+			return cmp.Or(err, it.Close())
+		})
+		if err != nil {
+			return nil, "", err
+		}
+		return p.rows, next, nil
+	}
+}
+
+// Source returns the source for q, for other queries with the same filters, and for narrower ones, each with any bucket
+// and time. Where it adds up lines, an entity counts under the type that it has now. It is for one goroutine.
+func (r *Reader) Source(ctx context.Context, account string, q fsm.UsageQuery, others ...fsm.UsageQuery) Source {
+	if p, err := newPlan(account, &q); err == nil && p.dimension != byCenter && q.Bucket != fsm.BucketMinute {
+		return Stored(ctx, r.m, account)
+	}
+	type span struct {
+		bucket   fsm.Bucket
+		from, to int64
+	}
+	tables := map[span]*table{}
+	return func(asked fsm.UsageQuery) (rows []fsm.UsageRow, next string, err error) {
+		p := &page{m: r.m}
+		if p.plan, err = newPlan(account, withoutFilters(asked, &q)); err != nil {
+			return nil, "", err
+		}
+		from, err := start(&asked)
+		if err = cmp.Or(err, check(&asked)); err != nil {
+			return nil, "", err
+		}
+		key := span{asked.Bucket, asked.From, asked.To}
+		if t := tables[key]; t == nil || t.q.From > from.Start {
+			whole := q
+			whole.Bucket, whole.From, whole.To = asked.Bucket, from.Start, asked.To
+			if tables[key], err = r.addUp(ctx, account, whole, others); err != nil {
+				return nil, "", err
+			}
+		}
+		if next, err = p.read(tables[key].sums(p.dimension), from); err != nil {
+			return nil, "", err
+		}
+		return p.rows, next, nil
+	}
+}
+
+// check refuses what a plan does not look at.
+func check(q *fsm.UsageQuery) error {
+	switch q.Bucket {
+	case fsm.BucketHour, fsm.BucketDay, fsm.BucketMonth:
+	case fsm.BucketMinute:
+		if q.From <= 0 || q.To > q.From+(maxMinuteHours*time.Hour).Milliseconds() {
+			return invalid("from", "must be given, and at most %d hours before to, for sums by minute", maxMinuteHours)
+		}
+	default:
+		return invalid("bucket", "is %q; choose minute, hour, day or month", q.Bucket)
+	}
+	return fsm.CheckSubjectFilter(q.Subject)
+}
+
+func (r *Reader) addUp(ctx context.Context, account string, q fsm.UsageQuery, others []fsm.UsageQuery) (*table, error) {
+	t, err := newTable(r.m, account, q, others)
+	if err != nil {
+		return nil, err
+	}
+	select {
+	case r.readers <- struct{}{}:
+		defer func() { <-r.readers }()
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+	var archived []fsm.Segment
+	err = r.m.ReadLedger(ctx, account, func(l *fsm.Ledger) (err error) {
+		archived, err = r.read(l, t)
+		return err
+	})
+	if errors.Is(err, fsm.ErrTooManyLines) {
+		advice := "or have the nodes run such queries in ClickHouse, with --archive and --clickhouse-url"
+		if r.engine != nil {
+			advice = "or wait until the archive has them"
+		}
+		return nil, invalid("from", "is too early: this query would read more than %d sealed lines one by one; choose a shorter time, %s", r.MaxLines, advice)
+	}
+	if err == nil && len(archived) > 0 {
+		err = r.engine.Subtotals(ctx, t.request(archived), t.add)
+		if _, refused := errors.AsType[*fsm.Error](err); err != nil && !refused && ctx.Err() == nil {
+			err = &EngineError{err}
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	return t, nil
+}
+
+// read adds up a table's lines, except for the segments that it returns for the engine.
+func (r *Reader) read(l *fsm.Ledger, t *table) (archived []fsm.Segment, err error) {
+	t.begin(l.Zone())
+	if until, dropped := l.DroppedUntil(); dropped && t.filter.From <= until {
+		return nil, conflict("this query is added up from lines, and retention has dropped lines until %s; ask for a later time, or for whole hours by one of entity, member and subject", timestamp(until))
+	}
+	if t.fitsSubtotals() {
+		return nil, l.Totals(&t.filter, t.add)
+	}
+	l.Limit(r.MaxLines)
+	lines := uint64(0)
+	err = l.Lines(&t.filter, func(s *fsm.Segment) bool {
+		if r.engine == nil || s.Archive != r.engine.Archive() {
+			return false
+		}
+		archived, lines = append(archived, *s), lines+s.File.Lines()
+		return true
+	}, t.add)
+	if lines >= r.EngineLines {
+		return archived, err
+	}
+	for i := 0; err == nil && i < len(archived); i++ {
+		err = l.LinesOf(&archived[i], &t.filter, t.add)
+	}
+	return nil, err
+}

@@ -1,0 +1,172 @@
+package report
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/bursar-dev/bursar/fsm"
+)
+
+// maxTableSums bounds a table, to about 100 MB.
+const maxTableSums = 250_000
+
+// table holds sums in memory: those that some plans read, of the lines that pass one query's filters.
+type table struct {
+	m       *fsm.Machine
+	account string
+	q       fsm.UsageQuery
+	plans   []*plan // the first is q's
+	filter  fsm.LedgerFilter
+	zone    string
+
+	rows       map[fsm.SumDimension]map[fsm.SumKey]*fsm.Sum
+	size       int
+	order      map[fsm.SumDimension][]fsm.SumKey // made when it is first read
+	start, end int64                             // the bucket of the latest line
+	centerOf   func(*fsm.Event) string
+	types      map[string]string // by entity
+	values     []string
+}
+
+func newTable(m *fsm.Machine, account string, q fsm.UsageQuery, others []fsm.UsageQuery) (*table, error) {
+	t := &table{
+		m: m, account: account, q: q, types: map[string]string{},
+		rows: map[fsm.SumDimension]map[fsm.SumKey]*fsm.Sum{}, order: map[fsm.SumDimension][]fsm.SumKey{},
+	}
+	for _, each := range append([]fsm.UsageQuery{q}, others...) {
+		each.From, each.To = 0, 1 // a plan does not depend on the time
+		p, err := newPlan(account, withoutFilters(each, &q))
+		if err != nil {
+			return nil, err
+		}
+		t.plans, t.rows[p.dimension] = append(t.plans, p), map[fsm.SumKey]*fsm.Sum{}
+	}
+	t.centerOf = m.CostCenters(account, t.plans[0].metadata)
+	return t, nil
+}
+
+// begin sets the filter, whose time is that of the buckets that begin in the query's.
+func (t *table) begin(zone string) {
+	q := &t.q
+	up := func(at int64) int64 {
+		if start, end := q.Bucket.Period(zone, at); start != at {
+			return end
+		}
+		return at
+	}
+	t.zone, t.filter = zone, fsm.LedgerFilter{Entity: q.Entity, Member: q.Member, Subject: q.Subject, Model: q.Model}
+	if q.From > 0 {
+		t.filter.From = up(q.From)
+	}
+	t.m.View(func(v *fsm.View) {
+		if q.To < v.Now() { // a later end needs no bound, and may be beyond the calendar
+			t.filter.To = up(q.To)
+		}
+	})
+}
+
+func (t *table) has(d fsm.SumDimension) bool { return t.rows[d] != nil }
+
+// fitsSubtotals reports whether a segment's subtotals can tell what its lines add.
+func (t *table) fitsSubtotals() bool {
+	return t.q.Bucket != fsm.BucketMinute && t.filter.Subject == "" && !t.has(fsm.SumBySubject)
+}
+
+func (t *table) request(segments []fsm.Segment) *Request {
+	r := &Request{Account: t.account, Filter: t.filter, Bucket: t.q.Bucket, Zone: t.zone, ByMember: t.has(fsm.SumByMember), Subject: strings.TrimSuffix(t.plans[0].stem, ":")}
+	r.Filter.Model = "" // a page leaves out other models
+	r.ByChain = slices.ContainsFunc(t.plans, func(p *plan) bool {
+		return p.dimension == fsm.SumByType || p.dimension == byCenter || p.dimension == fsm.SumByEntity && p.value != t.account
+	})
+	for i := range segments {
+		r.Files = append(r.Files, segments[i].File)
+	}
+	return r
+}
+
+// add implements fsm.ShareFunc.
+func (t *table) add(e *fsm.Event, events int64) error {
+	if e.At < t.start || e.At >= t.end {
+		t.start, t.end = t.q.Bucket.Period(t.zone, e.At)
+	}
+	for i, p := range t.plans {
+		values := t.valuesOf(e, p.dimension)
+		for j, value := range values {
+			counted := func(o *plan) bool { return o.dimension == p.dimension && o.reads(value) }
+			if value == "" && p.dimension != byCenter || !p.reads(value) || slices.Index(values, value) < j || slices.ContainsFunc(t.plans[:i], counted) {
+				continue
+			}
+			rows, k := t.rows[p.dimension], fsm.SumKey{Start: t.start, Value: value, Model: e.Model}
+			sum := rows[k]
+			if sum == nil {
+				sum, t.size = &fsm.Sum{}, t.size+1
+				rows[fsm.SumKey{Start: k.Start, Value: strings.Clone(value), Model: strings.Clone(e.Model)}] = sum // or it would keep the whole line
+			}
+			sum.Add(e, events)
+		}
+	}
+	if t.size > maxTableSums {
+		return invalid("from", "is too early: this query has more than %d sums; choose a shorter time, a longer bucket, one entity or one model", maxTableSums)
+	}
+	return nil
+}
+
+// valuesOf returns under which values of a dimension an event counts. The result is valid until the next call.
+func (t *table) valuesOf(e *fsm.Event, d fsm.SumDimension) []string {
+	t.values = t.values[:0]
+	switch d {
+	case fsm.SumByEntity:
+		return e.Chain
+	case fsm.SumByType:
+		for _, id := range e.Chain {
+			kind, known := t.types[id]
+			if !known {
+				t.m.View(func(v *fsm.View) { kind = typeOf(v, t.account, id) })
+				t.types[strings.Clone(id)] = kind
+			}
+			t.values = append(t.values, kind)
+		}
+	case fsm.SumByMember:
+		t.values = append(t.values, e.Member)
+	case fsm.SumBySubject:
+		for pair := range e.Subjects.Pairs() {
+			t.values = append(t.values, string(pair))
+		}
+	case byCenter:
+		t.values = append(t.values, t.centerOf(e))
+	}
+	return t.values
+}
+
+func (t *table) sums(d fsm.SumDimension) sums {
+	if t.order[d] == nil {
+		t.order[d] = slices.SortedFunc(maps.Keys(t.rows[d]), fsm.SumKey.Compare)
+	}
+	return &tableSums{t.rows[d], t.order[d]}
+}
+
+// tableSums implements sums.
+type tableSums struct {
+	rows map[fsm.SumKey]*fsm.Sum
+	left []fsm.SumKey
+}
+
+// Seek implements sums, as the methods below do.
+func (s *tableSums) Seek(k fsm.SumKey) bool {
+	i, _ := slices.BinarySearchFunc(s.left, k, fsm.SumKey.Compare)
+	s.left = s.left[i:]
+	return len(s.left) > 0
+}
+
+func (s *tableSums) Next() bool {
+	s.left = s.left[1:]
+	return len(s.left) > 0
+}
+
+func (s *tableSums) Key() fsm.SumKey { return s.left[0] }
+
+func (s *tableSums) AddTo(sum *fsm.Sum) error {
+	sum.Merge(s.rows[s.left[0]])
+	return nil
+}

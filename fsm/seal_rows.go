@@ -1,0 +1,218 @@
+package fsm
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+
+	"github.com/bursar-dev/bursar/fsm/segment"
+)
+
+// Besides lines, old sums and old audit entries leave the state. No decision reads them. They go into files of
+// rows as they are, and rowReader shows them as if they were still in the store.
+//
+// A file has consecutive rows of one series: the audit trail, an account's index of it, or an account's sums of one
+// bucket length and dimension. Listing the file and deleting its rows is one step, which is rejected if a row has changed.
+//
+// A late event or a correction may add to a sum that is sealed. That begins a new row in the store, which may be sealed in
+// its turn. The invariant: a sum is what the store and all files have under its key, added up.
+
+// SealRows lists a file of rows, and deletes them from the store. A majority must have the file.
+type SealRows struct {
+	Rows   RowFile       `msgpack:"r"`
+	Hash   [32]byte      `msgpack:"h"`           // SHA-256 of the file's content before compression
+	Trails []SealedTrail `msgpack:"t,omitempty"` // of the accounts that have entries among the rows
+}
+
+// RowFile is a file with the rows of a series from the key First to Last.
+type RowFile struct {
+	File   segment.File `msgpack:"f"`
+	Series []byte       `msgpack:"s"` // what all keys of the series begin with
+	First  []byte       `msgpack:"a"`
+	Last   []byte       `msgpack:"b"`
+}
+
+// SealedTrail is the latest sealed entry of an account's audit trail, from which the next is chained.
+type SealedTrail struct {
+	Account string   `msgpack:"a"`
+	Seq     uint64   `msgpack:"s"`
+	Hash    [32]byte `msgpack:"h"`
+}
+
+func (SealRows) kind() kind { return kindSealRows }
+
+// Needs implements Versioned.
+func (SealRows) Needs() Version { return Version5 }
+
+// Bounds of a file of rows. Applying reads them all, and so does a reader that wants one.
+const (
+	maxFileRows     = 1 << 14
+	maxFileRowBytes = 2 << 20
+)
+
+func rowFileKey(last []byte) []byte { return append([]byte{tableAging, 'f'}, last...) }
+
+func sealedTrailKey(account string) []byte { return append([]byte{tableAging, 't'}, account...) }
+
+// isSealable reports whether a key is of a table whose rows may be in files.
+func isSealable(key []byte) bool {
+	return len(key) > 0 && (key[0] == tableAudit || key[0] == tableAccountAudit || key[0] == tableRollup)
+}
+
+func (t *txn) applySealRows(c SealRows) *Error {
+	x, f := &c.Rows, &c.Rows.File
+	if !isSealable(x.Series) || !bytes.HasPrefix(x.First, x.Series) || !bytes.HasPrefix(x.Last, x.Series) || bytes.Compare(x.First, x.Last) > 0 ||
+		bytes.Equal(x.Last, auditKey(t.s.auditSeq)) || f.Account != segment.Rows || f.From != t.s.sealedRows+1 || f.Lines() > maxFileRows {
+		return conflict("%s is not the next file of rows", f.Name())
+	}
+	t.fail(t.s.rollups.write(t.tail.reader(), t.tail.batch)) // earlier entries of this tail may have changed sums
+	var content []byte
+	rows := uint64(0)
+	bad := t.scan(x.First, after(x.Last), false, func(key, value []byte) (bool, error) {
+		content, rows = segment.AppendPair(content, key, value), rows+1
+		return rows <= f.Lines(), nil
+	})
+	if bad != nil {
+		return nil // the whole Apply call fails
+	}
+	if rows != f.Lines() || sha256.Sum256(content) != c.Hash {
+		return conflict("the rows of %s have changed since it was written", f.Name())
+	}
+	t.delRange(x.First, after(x.Last))
+	t.s.rollups.forget()
+	for i := range c.Trails {
+		t.put(sealedTrailKey(c.Trails[i].Account), &c.Trails[i])
+	}
+	t.put(binary.BigEndian.AppendUint64(rowFileKey(x.Last), f.Through), x)
+	t.put(segmentKey(segment.Rows, f.Through), &Segment{File: *f, FirstSettled: t.s.now, LastSettled: t.s.now})
+	t.s.sealedRows = f.Through
+	return nil
+}
+
+func (l *loader) sealedRows() {
+	if l.err == nil {
+		lower, upper := prefixRange(accountPrefix(tableSegment, segment.Rows))
+		l.err = scan(l.st.db, lower, upper, true, func(key, _ []byte) (bool, error) {
+			l.s.sealedRows = binary.BigEndian.Uint64(key[len(key)-8:])
+			return false, nil
+		})
+	}
+}
+
+// RowAges says which rows are old enough to be sealed. Times are Unix milliseconds.
+type RowAges struct {
+	Audit    int64 // entries from before this time
+	Hours    int64 // sums by hour whose bucket has ended by then
+	Days     int64
+	Subjects int64 // sums by subject, of every bucket length
+}
+
+// OldRows is the part of a series that may be sealed.
+type OldRows struct {
+	series, upper []byte
+	isOld         func(value []byte) (bool, error) // nil: all below upper
+}
+
+// OldRows returns each series with what is old of it.
+func (m *Machine) OldRows(ages RowAges) []OldRows {
+	var accounts []*Account
+	var last uint64
+	m.View(func(v *View) {
+		for _, id := range slices.Sorted(maps.Keys(v.s.accounts)) {
+			accounts = append(accounts, v.Account(id))
+		}
+		last = v.s.auditSeq
+	})
+	all := []OldRows{{series: []byte{tableAudit}, upper: auditKey(last), isOld: func(value []byte) (bool, error) {
+		var e AuditEntry
+		err := decodeValue(value, &e)
+		return e.At < ages.Audit, err
+	}}}
+	isSealed := func(value []byte) (bool, error) {
+		var seq uint64
+		if err := decodeValue(value, &seq); err != nil {
+			return false, err
+		}
+		stored, err := m.get(auditKey(seq), new(AuditEntry))
+		return !stored, err
+	}
+	for _, a := range accounts {
+		all = append(all, OldRows{accountPrefix(tableAccountAudit, a.ID), accountAuditKey(a.ID, math.MaxUint64), isSealed})
+		for _, b := range buckets {
+			for _, dimension := range []byte{dimEntity, dimType, dimMember, dimSubject} {
+				before, aging := map[Bucket]int64{BucketHour: ages.Hours, BucketDay: ages.Days}[b.bucket]
+				if dimension == dimSubject {
+					before, aging = ages.Subjects, true
+				}
+				if aging {
+					start, _ := b.bucket.Period(a.Zone(), before)
+					series := rollupPrefix(nil, a.ID, b.code, dimension)
+					all = append(all, OldRows{series: series, upper: appendRollupRow(slices.Clone(series), start, "", "")})
+				}
+			}
+		}
+	}
+	return all
+}
+
+// BuildRows writes the next of a series' old rows to a file on this node, and reads it back. It returns nil if there
+// are fewer than least, and they do not fill a file. It changes nothing in the state: propose the result for that.
+func (m *Machine) BuildRows(ctx context.Context, old OldRows, least int) (*SealRows, error) {
+	var from uint64
+	m.View(func(v *View) { from = v.s.sealedRows + 1 })
+	c, rows := &SealRows{Rows: RowFile{Series: old.series}}, 0
+	var content []byte
+	err := m.scan(old.series, old.upper, false, func(key, value []byte) (bool, error) {
+		if old.isOld != nil {
+			if isOld, err := old.isOld(value); err != nil || !isOld {
+				return false, err
+			}
+		}
+		content, rows = segment.AppendPair(content, key, value), rows+1
+		return rows < maxFileRows && len(content) < maxFileRowBytes, nil
+	})
+	if err != nil || rows < max(least, 1) && len(content) < maxFileRowBytes {
+		return nil, err
+	}
+	c.Hash = sha256.Sum256(content)
+	if c.Rows.File, err = m.segments.WriteRows(from, from+uint64(rows)-1, content); err != nil {
+		return nil, fmt.Errorf("seal old rows: %w", err)
+	}
+	pairs, err := m.segments.Pairs(ctx, &c.Rows.File)
+	if err != nil {
+		return nil, err
+	}
+	return c, c.describe(pairs)
+}
+
+// describe fills in what follows from the rows that were read back.
+func (c *SealRows) describe(pairs []segment.Pair) error {
+	var content []byte
+	trails := map[string]SealedTrail{}
+	for _, p := range pairs {
+		if content = segment.AppendPair(content, p.Key, p.Value); p.Key[0] != tableAudit {
+			continue
+		}
+		var e AuditEntry
+		if err := decodeValue(p.Value, &e); err != nil {
+			return err
+		}
+		if e.AccountSeq != 0 {
+			trails[e.Account] = SealedTrail{e.Account, e.AccountSeq, e.AccountHash}
+		}
+	}
+	if sha256.Sum256(content) != c.Hash {
+		return errors.New("a file of rows differs from the rows in the store")
+	}
+	for _, account := range slices.Sorted(maps.Keys(trails)) {
+		c.Trails = append(c.Trails, trails[account])
+	}
+	c.Rows.First, c.Rows.Last = pairs[0].Key, pairs[len(pairs)-1].Key
+	return nil
+}
