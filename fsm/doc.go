@@ -57,7 +57,7 @@
 //	basis.go, cost_by_model.go              how an event's amounts are known; each model's share of its cost
 //	subjects.go               the end user, session and tags of a call
 //	chain*.go                 the hash of each line
-//	ledger_index.go, ledger_query.go        finding lines
+//	ledger_index.go, ledger_query.go        finding lines; ledger_filter.go: the index of a block from Version5 on
 //	rollup.go, rollup_write.go              sums
 //	usage.go, ledger_reader.go              usage queries, and what package report reads to answer them
 //	correct*.go, reprice.go   corrections

@@ -32,11 +32,7 @@ type sealedScan struct {
 }
 
 func newSealedScan(h *history, f *LedgerFilter, from, through uint64, visit func(*Line, []byte) (bool, error)) *sealedScan {
-	s := &sealedScan{h: h, f: f, from: from, through: through, visit: visit, texts: f.texts(h.account)}
-	for _, prefix := range f.prefixes(h.account) {
-		s.terms = append(s.terms, segment.Key(prefix[len(accountPrefix(tableIndex, h.account)):len(prefix)-1]))
-	}
-	return s
+	return &sealedScan{h: h, f: f, from: from, through: through, visit: visit, texts: f.texts(h.account), terms: f.terms(h.account)}
 }
 
 func (s *sealedScan) run() error {

@@ -64,7 +64,7 @@ func (EvictLines) Needs() Version { return Version5 }
 // Needs implements Versioned.
 func (MarkArchived) Needs() Version { return Version5 }
 
-// maxEvictLines bounds one EvictLines, because applying reads each of its lines.
+// maxEvictLines bounds one EvictLines, because applying may read each of its lines.
 const maxEvictLines = 4096
 
 // segmentKey has the last line, so that the first key from a line on is the segment with that line.
@@ -114,10 +114,28 @@ func (t *txn) applyEvictLines(c EvictLines) *Error {
 	if c.Through&(blockLines-1) != 0 || c.Through <= from || c.Through > tn.evictable() {
 		return conflict("lines up to %d of account %q cannot leave the store now: those up to %d have left, and those up to %d are sealed", c.Through, tn.ID, from, tn.mark.Sealed)
 	}
+	if unfiltered := min(c.Through, tn.mark.Filtered-1); unfiltered > from && t.deleteIndexRows(tn, from, unfiltered) != nil { // 0 wraps around
+		return nil // the whole Apply call fails
+	}
+	// The ranges of successive entries do not overlap: overlapping tombstones slow down every read.
+	t.delRange(ledgerKey(tn.ID, from+1), ledgerKey(tn.ID, c.Through+1))
+	t.delRange(filterKey(tn.ID, blockOf(from+1)), filterKey(tn.ID, blockOf(c.Through+1)))
+	for level := range spanLevels {
+		if lower, upper := firstNeededStride(level, from), firstNeededStride(level, c.Through); lower < upper {
+			t.delRange(timesKey(tn.ID, level, lower), timesKey(tn.ID, level, upper))
+		}
+	}
+	tn.mark.Evicted = c.Through
+	t.putMark(tn)
+	return nil
+}
+
+// deleteIndexRows deletes the index of the lines in (after, through], whose blocks have no filters.
+func (t *txn) deleteIndexRows(tn *tenant, after, through uint64) error {
 	var packed packedLine
 	var key []byte
 	rows := map[string]struct{}{}
-	bad := t.scan(ledgerKey(tn.ID, from+1), ledgerKey(tn.ID, c.Through+1), false, func(_, value []byte) (bool, error) {
+	err := t.scan(ledgerKey(tn.ID, after+1), ledgerKey(tn.ID, through+1), false, func(_, value []byte) (bool, error) {
 		l, err := packed.decode(value)
 		if err != nil {
 			return false, err
@@ -131,22 +149,10 @@ func (t *txn) applyEvictLines(c EvictLines) *Error {
 		})
 		return true, nil
 	})
-	if bad != nil {
-		return nil
-	}
 	for _, row := range slices.Sorted(maps.Keys(rows)) {
 		t.del([]byte(row))
 	}
-	// The ranges of successive entries do not overlap: overlapping tombstones slow down every read.
-	t.delRange(ledgerKey(tn.ID, from+1), ledgerKey(tn.ID, c.Through+1))
-	for level := range spanLevels {
-		if lower, upper := firstNeededStride(level, from), firstNeededStride(level, c.Through); lower < upper {
-			t.delRange(timesKey(tn.ID, level, lower), timesKey(tn.ID, level, upper))
-		}
-	}
-	tn.mark.Evicted = c.Through
-	t.putMark(tn)
-	return nil
+	return err
 }
 
 func (t *txn) applyMarkArchived(c MarkArchived) *Error {

@@ -448,7 +448,7 @@ func TestSealedLinesLeaveTheStateAndReturnFromABackup(t *testing.T) {
 	for key := range w.sealed.dump() {
 		rows[key[0]]++
 	}
-	if rows[tableLedger] != 9200%blockLines || rows[tableIndex] > 100 || rows[tableTimes] > 64 || rows[tableEvent] > 9200*3/10 {
+	if rows[tableLedger] != 9200%blockLines || rows[tableIndex] > 100 || rows[tableFilter] > 0 || rows[tableTimes] > 64 || rows[tableEvent] > 9200*3/10 {
 		t.Errorf("the store still has %d lines, %d event IDs, %d index rows and %d time ranges", rows[tableLedger], rows[tableEvent], rows[tableIndex], rows[tableTimes])
 	}
 	var backup bytes.Buffer

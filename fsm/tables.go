@@ -37,6 +37,7 @@ import (
 //	'H' 't' account                 the latest sealed entry of the account's audit trail
 //	'H' 'x' time u64, key           row that is deleted at this time: nothing (see prune.go)
 //	'd' account NUL dimension u8, value, NUL, block u64   block of the ledger that has a line with the value: nothing (see ledger_index.go)
+//	'F' account NUL block u64       filter of a block of the ledger: hashes u32 (see ledger_filter.go)
 //	'z' account NUL level u8, stride u64   times of the lines of a stride of the ledger
 //	'v' account NUL event-id        event dedup: body hash and ledger sequence
 //	'r' hour u32, account/reservation  reservation that ended in that hour: the time
@@ -78,6 +79,7 @@ const (
 	tableSegment      = 'G'
 	tableAging        = 'H'
 	tableIndex        = 'd'
+	tableFilter       = 'F'
 	tableTimes        = 'z'
 	tableEvent        = 'v'
 	tableReservation  = 'r'
