@@ -18,6 +18,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/client/parquet"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/report"
 )
 
 // exportHeapMax is how much the heap may grow by while a ledger of any length is exported, bytes.
@@ -88,7 +89,7 @@ func (l *longLedger) verifies(t *testing.T) {
 		t.Logf("%s: %d lines in %v, %.0f a second, heap %d MiB more at most", what, lines, took.Round(time.Millisecond), float64(lines)/took.Seconds(), (int64(peak)-int64(before))>>20)
 	}
 	timed("verify", func() uint64 {
-		found, err := l.machine.VerifyLedger(t.Context(), longAccount, fsm.VerifyOptions{})
+		found, err := report.Verify(t.Context(), l.machine, longAccount, nil)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -98,7 +99,7 @@ func (l *longLedger) verifies(t *testing.T) {
 		return found.Lines
 	})
 	timed("statement", func() uint64 {
-		draft, err := l.machine.DraftStatement(t.Context(), longAccount, fsm.StatementQuery{Month: l.first.Format("2006-01")})
+		draft, err := report.DraftStatement(t.Context(), l.machine, longAccount, fsm.StatementQuery{Month: l.first.Format("2006-01")})
 		if err != nil {
 			t.Fatal(err)
 		}

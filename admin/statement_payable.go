@@ -12,6 +12,7 @@ import (
 	"github.com/bursar-dev/bursar/admin/statement"
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/report"
 )
 
 const formatFOCUS = "focus"
@@ -118,7 +119,7 @@ func (a *api) withDays(ctx context.Context, s *stated, places chan struct{}) (*s
 			return nil, newProblem(http.StatusTooManyRequests, codeOverloaded, "this node is already generating %d statements", cap(places))
 		}
 	}
-	rows, err := a.machine.StatementDays(ctx, s.Statement)
+	rows, err := report.StatementDays(ctx, a.machine, s.Statement)
 	for i := range rows {
 		r := &rows[i]
 		day := statement.Day{Start: moment(r.Period), Group: r.Group, Entity: r.Entity, Model: r.Model, Events: r.Events}

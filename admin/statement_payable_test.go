@@ -14,6 +14,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/report"
 )
 
 // chargedBack has a January of $16.014, and settings that group it by cost center.
@@ -78,7 +79,7 @@ func TestAMonthByCostCenterIsPayableAndFrozen(t *testing.T) {
 		t.Fatal(err)
 	}
 	lines, _, err := p.machine.ListLedger("acme", fsm.LedgerFilter{OldestFirst: true}, 0, fsm.MaxPage)
-	sum := fsm.RecomputeStatement(stored)
+	sum := report.RecomputeStatement(stored)
 	for i := 0; err == nil && i < len(lines); i++ {
 		err = sum.Add(&lines[i])
 	}

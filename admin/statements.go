@@ -18,6 +18,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/fsm/report"
 )
 
 const (
@@ -285,7 +286,7 @@ func (a *api) previewStatement(ctx context.Context, in *previewStatementInput) (
 	if _, err := a.view(func(v *fsm.View) error { return mustHaveAccount(v, in.Account) }); err != nil {
 		return nil, err
 	}
-	s, err := a.machine.DraftStatement(ctx, in.Account, q)
+	s, err := report.DraftStatement(ctx, a.machine, in.Account, q)
 	if err != nil {
 		return nil, withoutPrefix(err, "layout.")
 	}
@@ -315,7 +316,7 @@ func (a *api) finalizeStatement(ctx context.Context, in *finalizeStatementInput)
 			return a.finalized(s, x.Number, q.Layout)
 		}
 	}
-	draft, err := a.machine.DraftStatement(ctx, in.Account, q)
+	draft, err := report.DraftStatement(ctx, a.machine, in.Account, q)
 	if err != nil {
 		return nil, err
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/bursar-dev/bursar/cluster/duty"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/report"
 )
 
 // Nobody asks for it: the leader finds what is due, and every node drops the same lines.
@@ -48,7 +49,7 @@ func TestLeaderDropsLinesThatAreDue(t *testing.T) {
 			away = r.followers()[1]
 		}
 		r.isolate(away)
-		draft, err := p.machine.DraftStatement(t.Context(), "acme", fsm.StatementQuery{})
+		draft, err := report.DraftStatement(t.Context(), p.machine, "acme", fsm.StatementQuery{})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -18,6 +18,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/report"
 	"github.com/bursar-dev/bursar/fsm/segment"
 )
 
@@ -129,7 +130,7 @@ func (r *sealingRig) awaitSealed() {
 
 func (r *sealingRig) wantWhole(p *machine, lines int) {
 	r.t.Helper()
-	out, err := p.machine.VerifyLedger(r.within(time.Minute), "acme", fsm.VerifyOptions{})
+	out, err := report.Verify(r.within(time.Minute), p.machine, "acme", nil)
 	if err != nil || !out.Sound() || out.Lines != uint64(lines) {
 		r.t.Fatalf("the ledger on %s, of %d lines: %+v, %v", p.name, lines, out, err)
 	}
@@ -297,7 +298,7 @@ func TestTheArchiveIsRepairedAndReportsFetchOnlyIndexes(t *testing.T) {
 			t.Fatal(err)
 		}
 		p.start()
-		s, err := p.machine.DraftStatement(r.within(time.Minute), "acme", fsm.StatementQuery{})
+		s, err := report.DraftStatement(r.within(time.Minute), p.machine, "acme", fsm.StatementQuery{})
 		if err != nil || s.Lines.Count != 200 || p.copies() != 0 {
 			t.Fatalf("the statement %+v has fetched %d segments: %v", s, p.copies(), err)
 		}

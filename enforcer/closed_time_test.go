@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/report"
 )
 
 // commitAt commits a command whose leader's clock was ahead of this node's by so much.
@@ -35,7 +36,7 @@ func TestEventsOfAClosedTimeAreRejected(t *testing.T) {
 			Usage: []fsm.Quantity{{Capability: fsm.CapRequests, Amount: 1}}})
 	}
 	n.commit(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Events: events}}})
-	draft, err := n.m.DraftStatement(t.Context(), "acme", fsm.StatementQuery{})
+	draft, err := report.DraftStatement(t.Context(), n.m, "acme", fsm.StatementQuery{})
 	mustDo(t, err)
 	n.commitAt(40*day, fsm.FinalizeStatement{Head: draft.StatementHead, Rows: draft.StatementRows})
 	n.commitAt(40*day, fsm.SetRetention{Account: "acme", Retention: fsm.Retention{Days: fsm.MinRetentionDays}})

@@ -12,6 +12,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/price"
+	"github.com/bursar-dev/bursar/fsm/report"
 )
 
 // lineup has prices in whole nano-dollars a token, for input and output: small 1 and 2, and twice that
@@ -55,7 +56,7 @@ func (n *soloNode) heldUSD() int64 {
 
 func (n *soloNode) verified() {
 	n.t.Helper()
-	v, err := n.m.VerifyLedger(n.t.Context(), "acme", fsm.VerifyOptions{})
+	v, err := report.Verify(n.t.Context(), n.m, "acme", nil)
 	if err != nil || !v.Sound() {
 		n.t.Fatalf("the ledger does not verify: %+v, %v", v, err)
 	}

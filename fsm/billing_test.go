@@ -71,7 +71,7 @@ func (d *desk) wantSums(want modelSums) {
 	if err != nil {
 		d.t.Fatalf("%v", err)
 	}
-	statement, err := d.m.DraftStatement(context.Background(), "acme", StatementQuery{From: q.From, To: q.To})
+	statement, err := DraftStatement(context.Background(), d.m, "acme", StatementQuery{From: q.From, To: q.To})
 	if err != nil {
 		d.t.Fatalf("%v", err)
 	}

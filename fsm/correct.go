@@ -387,7 +387,7 @@ func (m *Machine) CorrectedEvent(account, id string) (line Line, counts []Quanti
 	if err != nil {
 		return Line{}, nil, false, err
 	}
-	return e.line, e.counts(), e.void, nil
+	return e.line, e.Counts(), e.void, nil
 }
 
 func (m *Machine) correctedEvent(account, id string) (e *correctedEvent, err error) {
@@ -408,7 +408,7 @@ func (m *Machine) correctedEvent(account, id string) (e *correctedEvent, err err
 }
 
 // counts returns what the event counts as, ascending by capability.
-func (e *correctedEvent) counts() (counts []Quantity) {
+func (e *correctedEvent) Counts() (counts []Quantity) {
 	for _, capability := range slices.Sorted(maps.Keys(e.usage)) {
 		counts = append(counts, Quantity{capability, e.usage[capability]})
 	}

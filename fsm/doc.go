@@ -59,7 +59,7 @@
 //	chain*.go                 the hash of each line
 //	ledger_index.go, ledger_query.go        finding lines; ledger_filter.go: the index of a block from Version5 on
 //	rollup.go, rollup_write.go              sums
-//	usage.go, ledger_reader.go              usage queries, and what package report reads to answer them
+//	usage.go, ledger_reader.go              usage queries, and all that package report sees of a ledger
 //	correct*.go, reprice.go   corrections
 //	retain*.go                dropping old lines
 //	seal.go, seal_build.go    moving lines into segments; package segment has their files
@@ -71,8 +71,8 @@
 //	history_command.go        sealed lines for commands that need them
 //	unattributed.go           events of unknown entities
 //	uncertain.go              events whose cost needs a look
-//	verify*.go                recomputing everything from the lines
-//	statement*.go             what an account used in a month
+//	verify*.go                comparing the store's rows with the lines
+//	statement*.go             finalized statements and invoices; package report drafts them
 //
 // # In memory
 //

@@ -6,14 +6,16 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"hash"
 	"slices"
 )
 
 // Ledger is one account's lines and sums at one index, sealed or not. It is all that package report knows of
 // them. A file that cannot be read is a *segment.UnavailableError. A Ledger is for one goroutine.
 type Ledger struct {
-	h    *history
-	zone string
+	h     *history
+	zone  string
+	known bool // the account exists
 }
 
 // ErrTooManyLines is the error of a read beyond Ledger.Limit.
@@ -21,14 +23,58 @@ var ErrTooManyLines = errors.New("too many sealed lines would be read")
 
 // ReadLedger calls f with an account's ledger as it is now. Entries are applied meanwhile.
 func (m *Machine) ReadLedger(ctx context.Context, account string, f func(*Ledger) error) error {
+	defer m.segments.Hold()()
 	return m.readHistory(ctx, account, func(h *history) error {
 		var a Account
-		if _, err := h.get(accountKey(account), &a); err != nil {
+		known, err := h.get(accountKey(account), &a)
+		if err != nil {
 			return err
 		}
-		return f(&Ledger{h, a.Zone()})
+		return f(&Ledger{h, a.Zone(), known})
 	})
 }
+
+// LedgerPosition says how far a Ledger has come.
+type LedgerPosition struct {
+	Index uint64 // of the log
+	Now   int64  // the log's clock at that index
+	Last  uint64 // line
+}
+
+// Position fails with ErrNotFound if the account does not exist.
+func (l *Ledger) Position() (p LedgerPosition, err error) {
+	if !l.known {
+		return p, notFound("no account is called %q", l.h.account)
+	}
+	var s state
+	if err = s.loadAppliedMark(l.h.r); err == nil {
+		p.Index, p.Now = s.index, s.now
+		p.Last, err = l.h.last()
+	}
+	return p, err
+}
+
+// Billing returns the account's invoice settings, and its latest finalized statement or nil.
+func (l *Ledger) Billing() (settings InvoiceSettings, latest *StatementHead, err error) {
+	if settings, err = invoiceSettingsOf(l.h, l.h.account); err == nil {
+		latest, err = latestStatement(l.h, l.h.account)
+	}
+	return settings, latest, err
+}
+
+// Walk visits the lines in (after, through] that pass a filter, the oldest first. It first offers whole each segment
+// that lies in the range, and reads no line of one that whole takes. A line is valid during the call only.
+func (l *Ledger) Walk(f *LedgerFilter, after, through uint64, whole func(*Segment) (taken bool, err error), visit func(*Line) error) error {
+	return l.h.walk(f, after, through, whole, visit)
+}
+
+// Subtotals visits each subtotal of a segment: a line with the summed amounts of so many lines.
+func (l *Ledger) Subtotals(s *Segment, visit func(sum *Line, lines int64) error) error {
+	return l.h.eachSubtotal(s, visit)
+}
+
+// HashSegment adds the hashes of a segment's lines to a SHA-256, usually without reading them.
+func (l *Ledger) HashSegment(sum hash.Hash, s *Segment) error { return l.h.hashSegment(sum, s) }
 
 // Zone returns the account's time zone.
 func (l *Ledger) Zone() string { return l.zone }
@@ -46,7 +92,7 @@ func (l *Ledger) Limit(lines int) { l.h.read, l.h.maxRead = 0, lines }
 type ShareFunc func(e *Event, events int64) error
 
 func (f ShareFunc) lines(l *Line, n int64) (err error) {
-	l.Event.eachShare(n*l.counts(), func(e *Event, events int64) { err = cmp.Or(err, f(e, events)) })
+	l.Event.EachShare(n*l.Counts(), func(e *Event, events int64) { err = cmp.Or(err, f(e, events)) })
 	return err
 }
 
@@ -113,6 +159,9 @@ func (s *Sum) Merge(o *Sum) { s.r.merge(&o.r) }
 
 // Events returns the number of events.
 func (s *Sum) Events() int64 { return s.r.events }
+
+// Capabilities returns how many amounts the sum has.
+func (s *Sum) Capabilities() int { return len(s.r.sums) }
 
 // Amount is a sum's total of one capability.
 type Amount struct {
@@ -181,11 +230,6 @@ func (it *SumIterator) AddTo(s *Sum) error {
 
 // Close returns the error that has ended the iteration early, if any.
 func (it *SumIterator) Close() error { return it.rows.close() }
-
-// CostCenters returns a function that gives an event's value of a key of entity metadata, or "". It is for one goroutine.
-func (m *Machine) CostCenters(account, key string) func(*Event) string {
-	return m.presentCenters(account, key).of
-}
 
 // GroupFault says what is wrong with a dimension by metadata or by a subject, or returns "".
 func (d Dimension) GroupFault() string { return groupFault(d) }

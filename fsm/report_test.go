@@ -8,6 +8,8 @@ import (
 )
 
 func init() {
+	fsm.DraftStatement, fsm.StatementDays = report.DraftStatement, report.StatementDays
+	fsm.RecomputeStatement = func(s *fsm.Statement) fsm.StatementCheck { return report.RecomputeStatement(s) }
 	fsm.NewUsageSource = func(m *fsm.Machine, q fsm.UsageQuery, stored bool) func(fsm.UsageQuery) ([]fsm.UsageRow, string, error) {
 		if stored {
 			return report.Stored(context.Background(), m, "acme")

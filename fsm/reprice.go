@@ -32,7 +32,7 @@ func (m *Machine) Reprice(account, event string, version uint64) (*Repricing, er
 	if err != nil {
 		return nil, err
 	}
-	if e.Usage = was.counts(); len(was.parts) > 0 {
+	if e.Usage = was.Counts(); len(was.parts) > 0 {
 		e.Billing = &Billing{Parts: was.parts}
 	}
 	err = pricer.again(&e)

@@ -27,7 +27,7 @@ func aged(t fataler, n int) *desk {
 		d.now += 31 * dayMS
 	}
 	for range 2 {
-		draft, err := d.m.DraftStatement(context.Background(), "acme", StatementQuery{})
+		draft, err := DraftStatement(context.Background(), d.m, "acme", StatementQuery{})
 		if err != nil {
 			t.Fatalf("draft: %v", err)
 		}
@@ -139,10 +139,10 @@ func TestAnEventOfAClosedTimeCountsOnce(t *testing.T) {
 	if err := back(EveryNever); err == nil || err.Code != CodeConflict {
 		t.Errorf("a backfill over lines that were dropped: %v", err)
 	}
-	if _, err := d.m.DraftStatement(context.Background(), "acme", StatementQuery{From: testNow, To: testNow + dayMS}); err == nil {
+	if _, err := DraftStatement(context.Background(), d.m, "acme", StatementQuery{From: testNow, To: testNow + dayMS}); err == nil {
 		t.Error("a draft of lines that were dropped")
 	}
-	if _, err := d.m.DraftStatement(context.Background(), "acme", StatementQuery{}); err != nil {
+	if _, err := DraftStatement(context.Background(), d.m, "acme", StatementQuery{}); err != nil {
 		t.Errorf("a draft of the next month: %v", err)
 	}
 	if err := back(EveryHour); err != nil {

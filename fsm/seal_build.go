@@ -115,7 +115,7 @@ func (b *segmentBuilder) add(l *Line) error {
 	s.LastHash, s.FirstAt, s.LastAt = l.Hash, min(s.FirstAt, e.At), max(s.LastAt, e.At)
 	s.FirstSettled, s.LastSettled = min(s.FirstSettled, l.Settled), max(s.LastSettled, l.Settled)
 	b.subtotals.add(l)
-	b.total.addEvent(e, l.counts())
+	b.total.addEvent(e, l.Counts())
 	b.terms = b.terms[:0]
 	eachIndexed(e, func(dimension byte, value string) {
 		b.term = append(append(b.term[:0], dimension), value...)
@@ -131,11 +131,11 @@ func (b *segmentBuilder) fillRow(l *Line) {
 	b.row = segment.Row{
 		Seq: int64(l.Seq), Account: e.Account, EventID: e.ID, Kind: l.Kind, Corrects: int64(l.Corrects), At: e.At, Settled: l.Settled,
 		Chain: e.Chain, Key: e.Key, Member: e.Member, Model: e.Model, Subjects: e.Subjects.Map(),
-		Events: l.counts(), USD: amountOf(e.Usage, CapUSD), Usage: usageMap(b.row.Usage, e.Usage),
+		Events: l.Counts(), USD: amountOf(e.Usage, CapUSD), Usage: usageMap(b.row.Usage, e.Usage),
 		Hash: l.Hash, Line: appendLedgerLine(b.row.Line[:0], &b.packer, &rest),
 	}
 	if len(e.Parts()) > 0 {
-		e.eachShare(l.counts(), func(share *Event, events int64) {
+		e.EachShare(l.Counts(), func(share *Event, events int64) {
 			b.row.Shares = append(b.row.Shares, segment.Share{Model: share.Model, USD: amountOf(share.Usage, CapUSD), Events: events, Usage: usageMap(nil, share.Usage)})
 		})
 	}
@@ -175,7 +175,7 @@ func (b *segmentBuilder) readBack() error {
 		for i := range l.Event.Usage {
 			l.Event.Usage[i].Amount *= -1
 		}
-		b.total.addEvent(&l.Event, -n*l.counts())
+		b.total.addEvent(&l.Event, -n*l.Counts())
 		return nil
 	})
 	if err == nil && (lines != b.lines || !b.total.cancels()) {

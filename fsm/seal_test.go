@@ -196,7 +196,7 @@ func (w *twins) backfill() {
 }
 
 func (w *twins) finalizeAndDrop() {
-	if s, err := w.sealed.m.DraftStatement(w.t.Context(), "acme", StatementQuery{FinalizeAt: w.sealed.now}); err == nil {
+	if s, err := DraftStatement(w.t.Context(), w.sealed.m, "acme", StatementQuery{FinalizeAt: w.sealed.now}); err == nil {
 		w.both(FinalizeStatement{Head: s.StatementHead, Rows: s.StatementRows})
 	}
 	for {
@@ -255,11 +255,11 @@ func (w *twins) compareReads() {
 		{Layout: &StatementLayout{GroupBy: "subject:end_user"}}, {From: from, To: now + dayMS}, {From: from, To: now + dayMS, Entity: "b"},
 	} {
 		w.same(fmt.Sprintf("statement %+v", q), func(m *Machine) (any, error) {
-			s, err := m.DraftStatement(ctx, "acme", q)
+			s, err := DraftStatement(ctx, m, "acme", q)
 			if err != nil {
 				return nil, err
 			}
-			days, err := m.StatementDays(ctx, s)
+			days, err := StatementDays(ctx, m, s)
 			return []any{s, days}, err
 		})
 	}
@@ -579,14 +579,14 @@ func TestALostSegmentIsNamedAndThenRepaired(t *testing.T) {
 		d.close()
 		d.open()
 		_, pages := allPages(d.m, LedgerFilter{}, MaxPage)
-		_, statement := d.m.DraftStatement(t.Context(), "acme", byEntity)
+		_, statement := DraftStatement(t.Context(), d.m, "acme", byEntity)
 		_, backup := d.m.WriteBackup(t.Context(), io.Discard)
 		for _, err := range []error{pages, statement, backup} {
 			if lost, ok := errors.AsType[*segment.UnavailableError](err); !ok || lost.File != *file {
 				t.Errorf("%s: %v", name, err)
 			}
 		}
-		if out, err := d.m.VerifyLedger(t.Context(), "acme", VerifyOptions{}); err != nil || out.FaultCount != 1 || !strings.Contains(out.Faults[0].Where, file.Name()) {
+		if out, err := d.m.VerifyLedger(t.Context(), "acme", VerifyOptions{Recompute: RecomputeStatement}); err != nil || out.FaultCount != 1 || !strings.Contains(out.Faults[0].Where, file.Name()) {
 			t.Errorf("%s: verification finds %+v, %v", name, out, err)
 		}
 		d.m.segments.SetSource(func(_ context.Context, _ *segment.File, receive func(io.Reader) error) error {
@@ -595,7 +595,7 @@ func TestALostSegmentIsNamedAndThenRepaired(t *testing.T) {
 			}
 			return receive(bytes.NewReader(good.Bytes()))
 		})
-		w.same(name, func(m *Machine) (any, error) { return m.DraftStatement(t.Context(), "acme", byEntity) })
+		w.same(name, func(m *Machine) (any, error) { return DraftStatement(t.Context(), m, "acme", byEntity) })
 	}
 }
 
@@ -611,7 +611,7 @@ func TestAReportOfWholeSegmentsReadsNoLine(t *testing.T) {
 	if err != nil || len(rows) != 2 || rows[0].Events+rows[1].Events != 9200 {
 		t.Errorf("%+v, %v", rows, err)
 	}
-	w.same("a statement", func(m *Machine) (any, error) { return m.DraftStatement(t.Context(), "acme", StatementQuery{}) })
+	w.same("a statement", func(m *Machine) (any, error) { return DraftStatement(t.Context(), m, "acme", StatementQuery{}) })
 }
 
 // BenchmarkSegments compares a statement of sealed lines with one of the same lines in the store.
@@ -631,7 +631,7 @@ func BenchmarkSegments(b *testing.B) {
 	}
 	statement := func(b *testing.B) {
 		for b.Loop() {
-			if _, err := d.m.DraftStatement(b.Context(), "acme", StatementQuery{}); err != nil {
+			if _, err := DraftStatement(b.Context(), d.m, "acme", StatementQuery{}); err != nil {
 				b.Fatal(err)
 			}
 		}

@@ -5,10 +5,10 @@ import "slices"
 // Sums by model count each part of a call under its own model, and the call itself once, under the
 // model of its line.
 
-// eachShare calls f with what a line adds under each of its models, as events without parts. events is
+// EachShare calls f with what a line adds under each of its models, as events without parts. events is
 // the line's effect on the number of events. The first share has all of that, and every capability of
 // the line, so that sums over all models count the call once for each capability, too.
-func (e *Event) eachShare(events int64, f func(share *Event, events int64)) {
+func (e *Event) EachShare(events int64, f func(share *Event, events int64)) {
 	if len(e.Parts()) == 0 {
 		f(e, events)
 		return

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"time"
 
@@ -28,11 +29,6 @@ const (
 	DefaultCloseLag   = 24 * time.Hour      // see InvoiceSettings.CloseLagMS
 	MaxCloseLag       = 31 * 24 * time.Hour // see InvoiceSettings.CloseLagMS
 )
-
-// maxStatementAmounts bounds the amounts in the rows of a statement while it is being added up. An
-// encoded Quantity has at least eight bytes, so a statement with more amounts is beyond
-// MaxStatementBytes anyway.
-const maxStatementAmounts = MaxStatementBytes / 8
 
 // AdjustmentLate is an adjustment for usage that arrived after its month was finalized. The other
 // kinds are those of the correcting lines: KindVoid, KindAdjust and KindReprice.
@@ -123,7 +119,7 @@ type StatementRow struct {
 	Markup Rate       `msgpack:"x,omitempty"` // lines of different rates do not share a row
 }
 
-// StatementRows has the rows of a statement. Each list is sorted; see compareRows.
+// StatementRows has the rows of a statement. Each list is sorted by kind, period, group, entity, model, reason and markup.
 type StatementRows struct {
 	Usage       []StatementRow `msgpack:"u,omitempty"`
 	Adjustments []StatementRow `msgpack:"a,omitempty"`
@@ -154,17 +150,17 @@ func MonthOf(timezone, month string) (from, to int64, err error) {
 	return from, to, nil
 }
 
-// monthAt returns the month that contains a time, in the form that MonthOf reads.
-func monthAt(timezone string, at int64) (month string, from, to int64) {
+// MonthAt returns the month that contains a time, in the form that MonthOf reads.
+func MonthAt(timezone string, at int64) (month string, from, to int64) {
 	from, to = Cadence{Every: EveryMonth, Timezone: timezone}.Period(at)
 	return time.UnixMilli(from + 14*dayMS).UTC().Format(monthOnly), from, to
 }
 
-// checkSize refuses rows that are too many or too large to be stored. Any other error comes from
+// CheckSize refuses rows that are too many or too large to be stored. Any other error comes from
 // the encoding.
-func (r *StatementRows) checkSize() error {
+func (r *StatementRows) CheckSize() error {
 	if n := len(r.Usage) + len(r.Adjustments); n > MaxStatementRows {
-		err := tooLarge("the statement has more than %d rows", MaxStatementRows)
+		err := StatementTooLarge("the statement has more than %d rows", MaxStatementRows)
 		err.Numbers["rows"] = int64(n)
 		return err
 	}
@@ -173,7 +169,7 @@ func (r *StatementRows) checkSize() error {
 		return err
 	}
 	if len(data) > MaxStatementBytes {
-		err := tooLarge("the statement's rows have more than %d bytes", MaxStatementBytes)
+		err := StatementTooLarge("the statement's rows have more than %d bytes", MaxStatementBytes)
 		err.Numbers["bytes"] = int64(len(data))
 		return err
 	}
@@ -187,4 +183,18 @@ func (s *StatementHead) total(capability string) *StatementTotal {
 		return nil
 	}
 	return &s.Totals[i]
+}
+
+// StatementTooLarge refuses a statement beyond a limit. The format names the limit.
+func StatementTooLarge(format string, limit int) *Error {
+	return &Error{
+		Code:    CodeTooLarge,
+		Message: fmt.Sprintf(format, limit) + "; choose a coarser layout: another entity_type, a smaller depth, or merge_models",
+		Numbers: map[string]int64{"limit": int64(limit)},
+	}
+}
+
+// SumTooLarge rejects a sum that does not fit into an amount.
+func SumTooLarge(capability string) *Error {
+	return conflict("a sum of %s is beyond the largest integer; find the lines of absurd amounts with the ledger, and choose a layout that does not add them up", capability)
 }

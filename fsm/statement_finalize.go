@@ -75,7 +75,7 @@ func (s *StatementHead) repeated(c *FinalizeStatement) *Error {
 // checkStatement refuses a draft that does not continue the account's chain.
 func (t *txn) checkStatement(tn *tenant, c *FinalizeStatement, previous *StatementHead, settings *InvoiceSettings) *Error {
 	h := &c.Head
-	id, from, to := monthAt(tn.Timezone, h.From)
+	id, from, to := MonthAt(tn.Timezone, h.From)
 	var f faults
 	f.check("number", numberFault(c.Number))
 	if h.ID != id || h.From != from || h.To != to || h.Timezone != tn.Zone() || h.Loose {
@@ -87,7 +87,7 @@ func (t *txn) checkStatement(tn *tenant, c *FinalizeStatement, previous *Stateme
 	if h.Payable != nil && (h.Invoice.Currency != settings.Currency || h.Invoice.Capability != settings.Capability) {
 		return conflict("the invoice's currency or capability changed while the month was added up; try again")
 	}
-	if err := h.mayFinalize(previous, settings.CloseLagMS, t.s.now); err != nil {
+	if err := h.MayFinalize(previous, settings.CloseLagMS, t.s.now); err != nil {
 		return err
 	}
 	after, name := uint64(0), ""
@@ -103,8 +103,8 @@ func (t *txn) checkStatement(tn *tenant, c *FinalizeStatement, previous *Stateme
 	return t.checkStatementContent(c, previous)
 }
 
-// mayFinalize refuses a month that is not the next one, or whose close lag has not passed.
-func (h *StatementHead) mayFinalize(previous *StatementHead, lag, now int64) *Error {
+// MayFinalize refuses a month that is not the next one, or whose close lag has not passed.
+func (h *StatementHead) MayFinalize(previous *StatementHead, lag, now int64) *Error {
 	switch {
 	case h.ID == "":
 		return invalid("month", "is missing: only whole months are finalized")
@@ -125,7 +125,7 @@ func tooEarly(month string, to, lag, now int64) *Error {
 
 // outOfTurn says which month is next.
 func outOfTurn(timezone string, latest *StatementHead, asked string) *Error {
-	next, _, _ := monthAt(timezone, latest.To)
+	next, _, _ := MonthAt(timezone, latest.To)
 	if asked < next {
 		return conflict("month %s lies before the account's first statement; its usage is in the opening of that", asked)
 	}
@@ -135,7 +135,7 @@ func outOfTurn(timezone string, latest *StatementHead, asked string) *Error {
 // checkStatementContent bounds the size of a statement, and refuses one whose totals are not the
 // sums of its rows.
 func (t *txn) checkStatementContent(c *FinalizeStatement, previous *StatementHead) *Error {
-	if err := c.Rows.checkSize(); err != nil {
+	if err := c.Rows.CheckSize(); err != nil {
 		if refused, ok := errors.AsType[*Error](err); ok {
 			return refused
 		}

@@ -65,6 +65,9 @@ type Invoice struct {
 	Capability string `msgpack:"m"`
 }
 
+// DraftInvoice returns the invoice fields of a draft.
+func (s *InvoiceSettings) DraftInvoice() Invoice { return s.invoice(time.Time{}) }
+
 // invoice returns the invoice fields of a statement that is finalized at a time, without the
 // number. It is due the set number of calendar days later in the time's zone, at the same time of
 // day. A zero time means a draft.

@@ -1,13 +1,8 @@
 package fsm
 
 import (
-	"fmt"
 	"math/big"
 	"slices"
-
-	"golang.org/x/text/currency"
-
-	"github.com/bursar-dev/bursar/internal/modelname"
 )
 
 // Rate is a share in millionths: 150,000 is 15%.
@@ -96,54 +91,6 @@ func checkRates(f *faults, s *InvoiceSettings) {
 	}
 }
 
-// markups has the rules of each entity, in the order in which they are tried.
-type markups map[string][]Markup
-
-func markupsOf(h *StatementHead) markups {
-	if h.Payable == nil {
-		return nil
-	}
-	by := markups{}
-	for _, general := range []bool{false, true} {
-		for _, m := range h.Payable.Markups {
-			if m.Entity == "" {
-				m.Entity = h.Account
-			}
-			if general == (m.Model == "") {
-				by[m.Entity] = append(by[m.Entity], m)
-			}
-		}
-	}
-	return by
-}
-
-func (by markups) rate(e *Event) Rate {
-	if len(by) == 0 {
-		return 0
-	}
-	for id := range nearestFirst(e) {
-		for _, m := range by[id] {
-			if m.Model == "" || modelname.Match(m.Model, e.Model) {
-				return m.Rate
-			}
-		}
-	}
-	return 0
-}
-
-// payable returns the terms of a draft, without amounts.
-func (s *InvoiceSettings) payable(decimals uint8) *Payable {
-	digits := 2
-	if unit, err := currency.ParseISO(s.Currency); err == nil {
-		digits, _ = currency.Standard.Rounding(unit)
-	}
-	p := &Payable{Markups: s.Markups, TaxRule: s.Tax, Step: 1}
-	for range int(decimals) - digits {
-		p.Step *= 10
-	}
-	return p
-}
-
 // scaled returns n × rate, rounded to a multiple of step. Halves round away from zero, so a refund
 // mirrors its charge.
 func scaled(n *big.Int, rate Rate, step int64) *big.Int {
@@ -180,9 +127,9 @@ func (y StatementLayout) SubtotalOf(r *StatementRow) string {
 	return r.Group
 }
 
-// price sets the amounts of Payable from the rows. It refuses a statement in which a row's charge, a
+// Price sets the amounts of Payable from the rows. It refuses a statement in which a row's charge, a
 // subtotal or a total does not fit into an amount.
-func (s *Statement) price() error {
+func (s *Statement) Price() error {
 	if s.Payable == nil {
 		return nil
 	}
@@ -213,18 +160,10 @@ func (s *Statement) price() error {
 		fits = fits && t[0].IsInt64() && t[1].IsInt64() && t[2].IsInt64()
 	}
 	if !fits || !markup.IsInt64() || !lines.IsInt64() || !new(big.Int).Add(net, tax).IsInt64() {
-		return beyond(s.Invoice.Capability)
+		return SumTooLarge(s.Invoice.Capability)
 	}
 	p.Markup, p.Lines, p.Net, p.Tax = markup.Int64(), lines.Int64(), net.Int64(), tax.Int64()
 	p.Rounding, p.Due = p.Net-p.Lines, p.Net+p.Tax
 	s.Payable = &p
 	return nil
-}
-
-// amounts returns the sums as text, to be compared.
-func (p *Payable) amounts() string {
-	if p == nil {
-		return "nothing"
-	}
-	return fmt.Sprintf("markup %d, lines %d, rounding %d, net %d, tax %d, due %d", p.Markup, p.Lines, p.Rounding, p.Net, p.Tax, p.Due)
 }

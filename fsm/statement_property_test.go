@@ -77,7 +77,7 @@ func (b *accountant) act(action string) {
 func (b *accountant) event() {
 	at := b.d.now - rapid.Int64Range(0, 100*dayMS).Draw(b.t, "age")
 	if rapid.Bool().Draw(b.t, "at the turn of the month") {
-		_, at, _ = monthAt(b.timezone, at)
+		_, at, _ = MonthAt(b.timezone, at)
 		at -= rapid.Int64Range(0, 1).Draw(b.t, "before it")
 	}
 	e := Event{
@@ -110,7 +110,7 @@ func (b *accountant) correct() {
 
 // finalize drafts the next month and finalizes it if it may be.
 func (b *accountant) finalize(meanwhile bool) bool {
-	draft, err := b.d.m.DraftStatement(context.Background(), "acme", StatementQuery{})
+	draft, err := DraftStatement(context.Background(), b.d.m, "acme", StatementQuery{})
 	if err != nil {
 		if b.events > 0 {
 			b.t.Fatalf("draft: %v", err)

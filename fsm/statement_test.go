@@ -37,7 +37,7 @@ func (d *desk) costs(t *testing.T, id, at string, usd int64, chain ...string) {
 
 func (d *desk) draft(t *testing.T, q StatementQuery) *Statement {
 	t.Helper()
-	s, err := d.m.DraftStatement(context.Background(), "acme", q)
+	s, err := DraftStatement(context.Background(), d.m, "acme", q)
 	if err != nil {
 		t.Fatalf("%+v: %v", q, err)
 	}
@@ -173,7 +173,7 @@ func TestMonthsAreFinalizedInOrder(t *testing.T) {
 	defer d.close()
 	d.costs(t, "1", "2026-08-10T00:00:00Z", 1)
 	d.must(finalize(d.draft(t, StatementQuery{})))
-	_, err := d.m.DraftStatement(context.Background(), "acme", StatementQuery{Month: "2026-10", FinalizeAt: d.now})
+	_, err := DraftStatement(context.Background(), d.m, "acme", StatementQuery{Month: "2026-10", FinalizeAt: d.now})
 	if !errors.Is(err, ErrConflict) || !strings.Contains(err.Error(), "the latest statement is 2026-08, finalize 2026-09 first") {
 		t.Errorf("%v", err)
 	}
@@ -219,7 +219,7 @@ func TestALineStandsUnderOneEntity(t *testing.T) {
 		}
 	}
 	for _, bad := range []StatementLayout{{EntityType: "galaxy"}, {Depth: -1}, {Depth: MaxDepth}, {EntityType: "team", Depth: 1}} {
-		if _, err := d.m.DraftStatement(context.Background(), "acme", StatementQuery{Layout: &bad}); !errors.Is(err, ErrInvalid) {
+		if _, err := DraftStatement(context.Background(), d.m, "acme", StatementQuery{Layout: &bad}); !errors.Is(err, ErrInvalid) {
 			t.Errorf("%+v: %v", bad, err)
 		}
 	}
@@ -309,84 +309,6 @@ func TestARecomputationFindsWhatWasTouched(t *testing.T) {
 	}
 }
 
-func TestRowsAreBounded(t *testing.T) {
-	notShort(t)
-	line := func(seq uint64, kind, model, reason string) *Line {
-		return &Line{Seq: seq, Kind: kind, Reason: reason, Event: Event{Account: "acme", Chain: []string{"acme"}, Model: model, At: 5, Usage: []Quantity{{CapUSD, 1}}}}
-	}
-	fill := func(y StatementLayout, n int, kind string, unique func(i int) (model, reason string)) (*Statement, error) {
-		s := newStatementSum(StatementHead{Account: "acme", From: 1, To: 10, Through: 1 << 40, Timezone: "UTC", Layout: y}, y.byDepth, frozenCenters(nil))
-		for i := range n {
-			model, reason := unique(i)
-			if err := s.Add(line(uint64(i+1), kind, model, reason)); err != nil {
-				t.Fatal(err)
-			}
-		}
-		return s.finish(nil)
-	}
-	models := func(i int) (string, string) { return fmt.Sprint("m", i), "" }
-	if s, err := fill(StatementLayout{}, MaxStatementRows, KindUsage, models); err != nil || len(s.Usage) != MaxStatementRows {
-		t.Errorf("at the limit: %v", err)
-	}
-	_, err := fill(StatementLayout{}, MaxStatementRows+1, KindUsage, models)
-	if !errors.Is(err, ErrTooLarge) || !strings.Contains(err.Error(), "10000 rows; choose a coarser layout") {
-		t.Errorf("one more: %v", err)
-	}
-	if s, err := fill(StatementLayout{MergeModels: true}, MaxStatementRows+1, KindUsage, models); err != nil || len(s.Usage) != 1 || s.totals(t) != MaxStatementRows+1 {
-		t.Errorf("merged: %v", err)
-	}
-	reasons := func(i int) (string, string) { return fmt.Sprint("m", i%2), fmt.Sprint("r", i) }
-	if s, err := fill(StatementLayout{}, MaxReasonRows, KindAdjust, reasons); err != nil || len(s.Adjustments) != MaxReasonRows {
-		t.Errorf("reasons at the limit: %v", err)
-	}
-	if s, err := fill(StatementLayout{}, MaxReasonRows+1, KindAdjust, reasons); err != nil || len(s.Adjustments) != 2 || s.totals(t) != MaxReasonRows+1 || s.Adjustments[0].Reason != "" {
-		t.Errorf("more reasons: %v", err)
-	}
-	wide := make([]Quantity, MaxCapabilities)
-	for i := range wide {
-		wide[i] = Quantity{fmt.Sprintf("c%03d", i), 1}
-	}
-	widen := func(kind string, rows int) (*StatementSum, error) {
-		s := newStatementSum(StatementHead{Account: "acme", From: 1, To: 10, Through: 1 << 40, Timezone: "UTC"}, StatementLayout{}.byDepth, frozenCenters(nil))
-		for i := range rows {
-			l := line(uint64(i+1), kind, fmt.Sprint("m", i), fmt.Sprint("r", i))
-			l.Event.Usage = wide
-			if err := s.Add(l); err != nil {
-				t.Fatal(err)
-			}
-		}
-		_, err := s.finish(nil)
-		return s, err
-	}
-	fit := maxStatementAmounts / MaxCapabilities
-	if _, err := widen(KindUsage, fit); err != nil {
-		t.Errorf("as many amounts as may be: %v", err)
-	}
-	if _, err := widen(KindAdjust, fit+2); err != nil {
-		t.Errorf("reasons that may yet be forgotten: %v", err)
-	}
-	for kind, rows := range map[string]int{KindUsage: fit + 2, KindAdjust: MaxReasonRows + 2} {
-		s, err := widen(kind, rows)
-		if !errors.Is(err, ErrTooLarge) || !strings.Contains(err.Error(), "amounts in its rows; choose a coarser layout") {
-			t.Errorf("%s with more amounts: %v", kind, err)
-		}
-		if len(s.rows) > MaxReasonRows+1 {
-			t.Errorf("%s: %d rows are kept of a statement that is too large", kind, len(s.rows))
-		}
-	}
-	s := newStatementSum(StatementHead{Account: "acme", From: 1, To: 10, Through: 99}, StatementLayout{}.byDepth, frozenCenters(nil))
-	for i := range 10 {
-		l := line(uint64(i+1), KindUsage, "", "")
-		l.Event.Usage = []Quantity{{CapUSD, MaxAmount}}
-		if err := s.Add(l); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if _, err := s.finish(nil); !errors.Is(err, ErrConflict) {
-		t.Errorf("10 × 10^18: %v", err)
-	}
-}
-
 // A draft that could not be stored is refused before it is proposed, and one that can be is stored.
 func TestADraftIsBoundedInBytes(t *testing.T) {
 	notShort(t)
@@ -414,20 +336,12 @@ func TestADraftIsBoundedInBytes(t *testing.T) {
 		"a preview":       {},
 		"a range":         {From: ms(t, "2026-09-10T00:00:00Z"), To: ms(t, "2026-09-11T00:00:00Z")},
 	} {
-		_, err := d.m.DraftStatement(context.Background(), "acme", q)
+		_, err := DraftStatement(context.Background(), d.m, "acme", q)
 		if refused, ok := errors.AsType[*Error](err); !ok || refused.Code != CodeTooLarge || refused.Numbers["bytes"] <= MaxStatementBytes || refused.Numbers["limit"] != MaxStatementBytes {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
 	d.must(finalize(fits))
-}
-
-func (s *Statement) totals(t *testing.T) int64 {
-	t.Helper()
-	if len(s.Totals) != 1 {
-		t.Fatalf("%d totals", len(s.Totals))
-	}
-	return s.Totals[0].Closing
 }
 
 func TestInvoiceNumbersAreUsedOnce(t *testing.T) {
@@ -484,10 +398,10 @@ func TestInvoiceNumbersAreUsedOnce(t *testing.T) {
 func TestADraftOfAnyRangeIsJustItsLines(t *testing.T) {
 	d := newAcme(t)
 	defer d.close()
-	if _, err := d.m.DraftStatement(context.Background(), "acme", StatementQuery{}); !errors.Is(err, ErrConflict) {
+	if _, err := DraftStatement(context.Background(), d.m, "acme", StatementQuery{}); !errors.Is(err, ErrConflict) {
 		t.Errorf("without a line: %v", err)
 	}
-	if _, err := d.m.DraftStatement(context.Background(), "globex", StatementQuery{}); !errors.Is(err, ErrNotFound) {
+	if _, err := DraftStatement(context.Background(), d.m, "globex", StatementQuery{}); !errors.Is(err, ErrNotFound) {
 		t.Errorf("without the account: %v", err)
 	}
 	d.costs(t, "1", "2026-09-10T00:00:00Z", 1)
@@ -516,7 +430,7 @@ func TestADraftOfAnyRangeIsJustItsLines(t *testing.T) {
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
-	if _, err := d.m.DraftStatement(ctx, "acme", StatementQuery{}); !errors.Is(err, context.Canceled) {
+	if _, err := DraftStatement(ctx, d.m, "acme", StatementQuery{}); !errors.Is(err, context.Canceled) {
 		t.Errorf("after its caller has gone: %v", err)
 	}
 }

@@ -40,7 +40,7 @@ func (m *Machine) Unattributed(account string, from, to int64, after uint64) (*U
 			return nil, err
 		}
 		for i := range lines {
-			e, events := &lines[i].Event, lines[i].counts()
+			e, events := &lines[i].Event, lines[i].Counts()
 			total.addEvent(e, events)
 			named := slices.Clone(e.Entities)
 			if len(named) == 0 {
@@ -77,8 +77,8 @@ func (m *Machine) Unattributed(account string, from, to int64, after uint64) (*U
 	return page, nil
 }
 
-// counts returns how many events a line adds: 1 for an event, -1 for a void, otherwise 0.
-func (l *Line) counts() int64 {
+// Counts returns how many events a line adds: 1 for an event, -1 for a void, otherwise 0.
+func (l *Line) Counts() int64 {
 	switch l.Kind {
 	case KindUsage:
 		return 1

@@ -38,7 +38,7 @@ func (v *verifier) statements() error {
 		if err := v.recorded(s); err != nil {
 			return false, err
 		}
-		if v.mark.Dropped > 0 && (before == nil || s.Lines.First != 0 && s.Lines.First <= v.mark.Dropped) {
+		if v.o.Recompute == nil || v.mark.Dropped > 0 && (before == nil || s.Lines.First != 0 && s.Lines.First <= v.mark.Dropped) {
 			v.out.UncheckedStatements++
 			return true, nil
 		}
@@ -53,7 +53,7 @@ func (v *verifier) statements() error {
 
 // recompute returns the differences between a statement and its lines.
 func (v *verifier) recompute(s *Statement, previous *StatementHead) (wrong []string, err error) {
-	sum := RecomputeStatement(s)
+	sum := v.o.Recompute(s)
 	parts := []struct {
 		f              LedgerFilter
 		after, through uint64

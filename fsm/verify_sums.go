@@ -118,7 +118,7 @@ func (c *sumCheck) line(l *Line) error {
 	if err := c.types(l); err != nil {
 		return err
 	}
-	e.eachShare(l.counts(), c.share)
+	e.EachShare(l.Counts(), c.share)
 	if len(c.rows) > 2*c.v.limit+1000 {
 		c.over = true
 		c.v.fault(LedgerFault{Kind: FaultSum, Where: fmt.Sprintf("rows from key %q to %q", c.now.from, c.now.to), Want: fmt.Sprintf("more than %d rows", len(c.rows)), Found: fmt.Sprintf("at most %d", c.v.limit)})

@@ -1,9 +1,9 @@
-// Package report answers usage queries. It only reads, and sees an account's history through fsm.Ledger, so it
-// does not know whether a line or a sum is in the store or in a file.
+// Package report answers usage queries, and drafts and verifies statements. It only reads, and sees an account's
+// history through fsm.Ledger, so it does not know whether a line or a sum is in the store or in a file.
 //
 // It is not for: anything that is replicated (package fsm); ranking and the API's forms (package admin).
 //
-// A query takes the cheapest of four ways, and all give the same sums:
+// A usage query takes the cheapest of four ways, and all give the same sums:
 //
 //	stored sums   hours, days and months by one of entity, type, member and subject
 //	subtotals     cost centers, and entities combined with members: each segment has them
@@ -17,4 +17,11 @@
 //	page.go     from sums to a page of groups
 //	table.go    sums that are added up in memory
 //	engine.go   what an SQL engine is asked
+//
+//	statement_draft.go   a statement's range and terms, and which lines it reads
+//	statement_sum.go     adding up lines and segments into its rows
+//	statement_days.go    the same by day
+//	cost_center.go       which cost center a line belongs to
+//	markup.go            which markup it has
+//	verify.go            comparing finalized statements with the lines
 package report

@@ -42,7 +42,7 @@ func newTable(m *fsm.Machine, account string, q fsm.UsageQuery, others []fsm.Usa
 		}
 		t.plans, t.rows[p.dimension] = append(t.plans, p), map[fsm.SumKey]*fsm.Sum{}
 	}
-	t.centerOf = m.CostCenters(account, t.plans[0].metadata)
+	t.centerOf = presentCenters(m, account, t.plans[0].metadata).of
 	return t, nil
 }
 

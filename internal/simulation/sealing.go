@@ -13,6 +13,7 @@ import (
 
 	"github.com/bursar-dev/bursar/cluster"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/report"
 )
 
 // In some seeds lines are sealed and their IDs forgotten within a second, with or without an archive that fails. Callers
@@ -148,7 +149,7 @@ func (w *World) judgeBulk(p *process) {
 	if len(count) != len(lines) {
 		w.oracle.fail("DOUBLED: %s has %d events of the second account in %d lines", p.h.name, len(count), len(lines))
 	}
-	found, err := p.machine.VerifyLedger(context.Background(), bulkAccount, fsm.VerifyOptions{})
+	found, err := report.Verify(context.Background(), p.machine, bulkAccount, nil)
 	if err != nil || !found.Sound() {
 		w.oracle.fail("%s verifies the second account: %+v, %v", p.h.name, found, err)
 		return

@@ -16,6 +16,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cmd/bursar/node"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/report"
 )
 
 // LedgerVerifyCmd is `bursar ledger verify`.
@@ -115,10 +116,10 @@ func (c *LedgerVerifyCmd) VerifyDir(ctx context.Context, v *Verification, log *s
 		}
 	}
 	for _, account := range accounts {
-		found, err := books.VerifyLedger(ctx, account, fsm.VerifyOptions{Step: func(done, total uint64) error {
+		found, err := report.Verify(ctx, books, account, func(done, total uint64) error {
 			v.progress(account, done, total)
 			return nil
-		}})
+		})
 		if err != nil {
 			return err
 		}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/bursar-dev/bursar/cmd/bursar/e2e"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/report"
 )
 
 // An earlier version had no statements, and no hashes on its lines. Its store opens, and statements
@@ -34,7 +35,7 @@ func TestStatementsOfGoldenDataDirectories(t *testing.T) {
 			if heads, _, err := m.ListStatements(e2e.Account, "", 10); err != nil || len(heads) != 0 {
 				t.Fatalf("statements of the release before there were any: %v, %v", heads, err)
 			}
-			draft, err := m.DraftStatement(t.Context(), e2e.Account, fsm.StatementQuery{})
+			draft, err := report.DraftStatement(t.Context(), m, e2e.Account, fsm.StatementQuery{})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -58,7 +59,7 @@ func TestStatementsOfGoldenDataDirectories(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			sum := fsm.RecomputeStatement(stored)
+			sum := report.RecomputeStatement(stored)
 			lines, _, err := m.ListLedger(e2e.Account, fsm.LedgerFilter{OldestFirst: true}, 0, fsm.MaxPage)
 			for i := range lines {
 				if err == nil {

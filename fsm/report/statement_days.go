@@ -1,8 +1,10 @@
-package fsm
+package report
 
 import (
 	"context"
 	"slices"
+
+	"github.com/bursar-dev/bursar/fsm"
 )
 
 // maxDayRows bounds the rows of StatementDays.
@@ -11,16 +13,10 @@ const maxDayRows = 200_000
 // StatementDays adds up the lines of a statement's own range again, for each day, group, entity and
 // model. A row's Period is the start of its day, and corrections count for the day of their event.
 // Errors are those of DraftStatement, and CodeConflict if retention has dropped some of the lines.
-func (m *Machine) StatementDays(ctx context.Context, s *Statement) (rows []StatementRow, err error) {
-	d, err := m.pinDraft(s.Account)
-	if err != nil {
-		return nil, err
-	}
-	defer d.st.users.Done()
-	defer guard(&err)
+func StatementDays(ctx context.Context, m *fsm.Machine, s *fsm.Statement) (rows []fsm.StatementRow, err error) {
 	sum := RecomputeStatement(s)
 	sum.daily, sum.markups, sum.maxRows = true, nil, maxDayRows
-	if err := d.read(ctx, sum); err != nil {
+	if err := m.ReadLedger(ctx, s.Account, sum.read); err != nil {
 		return nil, err
 	}
 	if sum.lines.Count != s.Lines.Count {
@@ -38,15 +34,15 @@ func (m *Machine) StatementDays(ctx context.Context, s *Statement) (rows []State
 }
 
 // addDay is Add for StatementDays.
-func (s *StatementSum) addDay(l *Line, lines int64) {
+func (s *StatementSum) addDay(l *fsm.Line, lines int64) {
 	at := l.Event.At
 	if at < s.head.From {
 		return
 	}
 	if at < s.period.start || at >= s.period.end {
-		s.period.start, s.period.end = BucketDay.Period(s.head.Timezone, at)
+		s.period.start, s.period.end = fsm.BucketDay.Period(s.head.Timezone, at)
 	}
-	l.Event.eachShare(lines*l.counts(), func(e *Event, events int64) {
+	l.Event.EachShare(lines*l.Counts(), func(e *fsm.Event, events int64) {
 		s.addRow(rowKey{period: s.period.start, group: s.groupOf(e), entity: s.under(e), model: e.Model}, e, events, lines)
 	})
 }

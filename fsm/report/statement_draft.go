@@ -1,0 +1,207 @@
+package report
+
+import (
+	"cmp"
+	"context"
+	"math"
+
+	"github.com/bursar-dev/bursar/fsm"
+)
+
+// DraftStatement adds up an account's lines as a statement that is not finalized. The month that is
+// next in the account's chain is drafted as it would be finalized. So is any range, as long as
+// there is no chain. Any other range is loose: it has only its own lines.
+//
+// It adds up the range from one consistent point: segments by their subtotals where those can tell,
+// and the rest line by line. It does so without holding up Apply. ctx ends
+// it. Errors: *Error with CodeNotFound for an unknown account, CodeInvalid, CodeTooLarge beyond
+// MaxStatementRows or MaxStatementBytes, and CodeConflict for a sum beyond int64, or if there is
+// neither a line nor a range.
+func DraftStatement(ctx context.Context, m *fsm.Machine, account string, q fsm.StatementQuery) (out *fsm.Statement, err error) {
+	err = m.ReadLedger(ctx, account, func(l *fsm.Ledger) error {
+		d := &draft{m: m, ledger: l, account: account, timezone: l.Zone()}
+		if d.LedgerPosition, err = l.Position(); err == nil {
+			out, err = d.draft(&q)
+		}
+		return err
+	})
+	return out, err
+}
+
+// draft is a statement that is being drafted.
+type draft struct {
+	fsm.LedgerPosition
+	m        *fsm.Machine
+	ledger   *fsm.Ledger
+	account  string
+	timezone string
+}
+
+func (d *draft) draft(q *fsm.StatementQuery) (*fsm.Statement, error) {
+	settings, latest, err := d.ledger.Billing()
+	if err != nil {
+		return nil, err
+	}
+	head := fsm.StatementHead{Account: d.account, Timezone: d.timezone, Through: d.Last, Index: d.Index, Layout: settings.Layout, Invoice: settings.DraftInvoice()}
+	if q.Layout != nil {
+		head.Layout = *q.Layout
+	}
+	if err := d.m.CheckLayout(head.Layout); err != nil {
+		return nil, err
+	}
+	if err := d.span(&head, q, latest); err != nil {
+		return nil, err
+	}
+	var opening []fsm.StatementTotal
+	if latest != nil {
+		if head.Loose = head.From != latest.To; !head.Loose {
+			head.Previous, head.After, opening = latest.ID, latest.Through, latest.Totals
+		}
+	}
+	if head.Entity = q.Entity; q.Entity != "" {
+		head.Loose, head.Previous, head.After, opening = true, "", 0, nil
+	}
+	if q.FinalizeAt != 0 {
+		if err := d.mayFinalize(&head, latest, settings.CloseLagMS, q.FinalizeAt); err != nil {
+			return nil, err
+		}
+	}
+	if err := d.kept(&head); err != nil {
+		return nil, err
+	}
+	d.m.View(func(v *fsm.View) {
+		if c := v.Capability(settings.Capability); c != nil && v.Version() >= fsm.Version3 {
+			head.Payable = payableTerms(&settings, c.Decimals)
+		}
+	})
+	key, _ := head.Layout.GroupBy.Metadata()
+	sum := newStatementSum(head, d.under(head.Layout), presentCenters(d.m, d.account, key))
+	if err := sum.read(d.ledger); err != nil {
+		return nil, err
+	}
+	out, err := sum.finish(opening)
+	if err != nil {
+		return nil, err
+	}
+	addNames(d.m, out)
+	if err := out.CheckSize(); err != nil { // names included, so that no draft is proposed that could not be stored
+		return nil, err
+	}
+	return out, nil
+}
+
+// kept refuses a range of which lines have been dropped. That cannot happen to a draft that
+// continues the chain, because only lines in a finalized statement are dropped.
+func (d *draft) kept(head *fsm.StatementHead) error {
+	if until, dropped := d.ledger.DroppedUntil(); head.Loose && dropped && head.From <= until {
+		return conflict("lines of events until %s were dropped by retention, so nothing before can be drafted any more; finalized statements and sums of usage have it", timestamp(until))
+	}
+	return nil
+}
+
+// span sets the range of a draft.
+func (d *draft) span(head *fsm.StatementHead, q *fsm.StatementQuery, latest *fsm.StatementHead) (err error) {
+	switch {
+	case q.Month != "":
+		head.From, head.To, err = fsm.MonthOf(d.timezone, q.Month)
+		head.ID = q.Month
+		return err
+	case q.From != 0 || q.To != 0:
+		if q.From >= q.To {
+			return invalid("to", "is not after from")
+		}
+		head.From, head.To = q.From, q.To
+		if id, from, to := fsm.MonthAt(d.timezone, q.From); from == q.From && to == q.To {
+			head.ID = id
+		}
+		return nil
+	case latest != nil:
+		head.ID, head.From, head.To = fsm.MonthAt(d.timezone, latest.To)
+		return nil
+	}
+	first, ok, err := d.firstMonth()
+	if err == nil && !ok {
+		err = conflict("account %q has no ledger lines yet; there is nothing to state", d.account)
+	}
+	if err == nil {
+		head.ID, head.From, head.To = fsm.MonthAt(d.timezone, first)
+	}
+	return err
+}
+
+// mayFinalize refuses what applying would refuse, and a chain that would begin with empty months.
+func (d *draft) mayFinalize(head, latest *fsm.StatementHead, lag, at int64) error {
+	if err := head.MayFinalize(latest, lag, at); err != nil {
+		return err
+	}
+	if latest != nil {
+		return nil
+	}
+	first, ok, err := d.firstMonth()
+	if err == nil && (!ok || head.To <= first) {
+		err = conflict("account %q has no ledger lines before the end of %s; there is nothing to state", d.account, head.ID)
+	}
+	return err
+}
+
+// firstMonth returns the start of the first month with a line.
+func (d *draft) firstMonth() (start int64, ok bool, err error) {
+	it, err := d.ledger.Sums(fsm.BucketMonth, fsm.SumByEntity, math.MinInt64, math.MaxInt64)
+	if err != nil {
+		return 0, false, err
+	}
+	ok = it.Seek(fsm.SumKey{Start: math.MinInt64})
+	return it.Key().Start, ok, it.Close()
+}
+
+// under returns a function that says to which entity a line belongs. It ignores entities that were
+// made after the draft began. Otherwise lines that were read before and after that could belong to
+// different ones.
+func (d *draft) under(y fsm.StatementLayout) func(e *fsm.Event) string {
+	if y.EntityType == "" {
+		return byDepth(y)
+	}
+	return func(e *fsm.Event) (id string) {
+		d.m.View(func(v *fsm.View) {
+			id = firstOfChain(e, func(id string) bool {
+				x := v.Entity(d.account, id)
+				return x != nil && x.Type == y.EntityType && x.CreatedAt <= d.Now
+			})
+		})
+		return id
+	}
+}
+
+// read adds all lines that may belong to the statement: first those of its range, up to the end of
+// the statement before, then everything before the end of its range.
+func (s *StatementSum) read(ledger *fsm.Ledger) error {
+	head := &s.head
+	whole := func(x *fsm.Segment) (bool, error) { return s.addSegment(ledger, x) }
+	add := func(l *fsm.Line) error { return cmp.Or(s.Add(l), s.err()) }
+	inRange := fsm.LedgerFilter{From: head.From, To: head.To, Entity: head.Entity}
+	if head.Loose {
+		return ledger.Walk(&inRange, 0, head.Through, whole, add)
+	}
+	if err := ledger.Walk(&inRange, 0, head.After, whole, add); err != nil {
+		return err
+	}
+	return ledger.Walk(&fsm.LedgerFilter{To: head.To}, head.After, head.Through, whole, add)
+}
+
+// addNames adds what the lines do not have: units of capabilities and names of entities.
+func addNames(m *fsm.Machine, s *fsm.Statement) {
+	m.View(func(v *fsm.View) {
+		for i := range s.Totals {
+			if c := v.Capability(s.Totals[i].Capability); c != nil {
+				s.Totals[i].Unit, s.Totals[i].Decimals = c.Unit, c.Decimals
+			}
+		}
+		for _, rows := range [][]fsm.StatementRow{s.Usage, s.Adjustments} {
+			for i := range rows {
+				if e := v.Entity(s.Account, rows[i].Entity); e != nil {
+					rows[i].Name = e.Name
+				}
+			}
+		}
+	})
+}
