@@ -61,6 +61,7 @@ func (e *Enforcer) deriveCall(c *Call, sc *scratch) error {
 // derivedOf returns what a call uses of a derived capability. known is false if none of it has a cost.
 func (e *Enforcer) derivedOf(c *Call, of *fsm.Capability) (sum int64, known bool, err error) {
 	prices, err := e.pricesAt(c.periodsAt(e.now()))
+	of = of.AdmittedAt(c.periodsAt(0))
 	for n := 0; err == nil && n <= c.others(); n++ {
 		p := c.candidate(n)
 		var amount int64
@@ -97,7 +98,7 @@ func (e *Enforcer) partDerives(book *price.Book, p *CallPart, of *fsm.Capability
 // deriveEvent adds the derived amounts of a priced event.
 func (e *Enforcer) deriveEvent(ev *fsm.Event, sc *scratch) {
 	for _, d := range e.derivations() {
-		if amount, ok := ev.Derive(d.Capability); ok {
+		if amount, ok := ev.Derive(d.AdmittedAt(sc.admitted)); ok {
 			sc.set(d.unit, amount)
 		} else {
 			sc.usage = slices.DeleteFunc(sc.usage, func(u unitAmount) bool { return u.unit == d.unit }) // from an earlier pricing

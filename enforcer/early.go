@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/bursar-dev/bursar/enforcer/hold"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/internal/pause"
 )
@@ -42,14 +41,20 @@ func (e *Enforcer) upToDate() bool { return e.begun.Load() && !e.stale(time.Now(
 // this node has decided it. Such an event is not early, even on a node that is cut off.
 func (e *Enforcer) knowsCall(ev *fsm.Event) bool {
 	_, own := e.ownReservation(ev)
-	return own && e.begun.Load()
+	return own && e.begun.Load() && !e.decidedElsewhere(ev)
 }
 
-// decidedElsewhere reports whether an event settles another node's reservation. That node may have
-// held it on a budget that was written a moment ago, so the event is always early here.
-func (e *Enforcer) decidedElsewhere(ev *fsm.Event) bool {
-	id, ok := hold.ParseID([]byte(ev.Reservation))
-	return ok && id.Node != e.c.Node
+// decidedElsewhere reports whether an event names another node's reservation, or a row, which any node may have
+// grown. That node may have held it on a budget that was written a moment ago, so the event is always early here.
+func (e *Enforcer) decidedElsewhere(ev *fsm.Event) (elsewhere bool) {
+	id, ok := namedReservation(ev)
+	if !ok || id.Node != e.c.Node {
+		return ok
+	}
+	if e.roster.Load().complete {
+		e.table.with(id, func(_ *tableShard, r *reservation, _ *ending) { elsewhere = r != nil && (r.logged || r.sent) })
+	}
+	return elsewhere
 }
 
 // chargeEarly resolves an early event again, and draws it. The event was acknowledged, so if it would

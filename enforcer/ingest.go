@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -183,17 +184,15 @@ func (it *IngestItem) rejectResolve(err error) {
 	}
 }
 
-// byOrigin separates the events whose reservation was made by another live node. That node is to
-// accept them.
+// byOrigin separates the events whose reservation was made by another node that is to accept them.
 func (e *Enforcer) byOrigin(items []IngestItem) (local []*IngestItem, away map[fsm.NodeNum][]*IngestItem) {
-	live := e.roster.Load().Live
 	for i := range items {
 		it := &items[i]
 		if it.Code != "" {
 			continue
 		}
-		id, ok := hold.ParseID([]byte(it.Event.Reservation))
-		if node, self := e.originOf(id); ok && !self && slices.Contains(live, node) && !e.ship.has(it.Event) {
+		id, ok := namedReservation(it.Event)
+		if node, self := e.originOf(id); ok && !self && e.needsOrigin(id, it.Event) && !e.ship.has(it.Event) {
 			if away == nil {
 				away = make(map[fsm.NodeNum][]*IngestItem)
 			}
@@ -203,6 +202,16 @@ func (e *Enforcer) byOrigin(items []IngestItem) (local []*IngestItem, away map[f
 		local = append(local, it)
 	}
 	return local, away
+}
+
+// needsOrigin reports whether an event is to be offered to the node that made its reservation. A node that is declared
+// dead may be back already, and only it knows a reservation on its leases.
+func (e *Enforcer) needsOrigin(id hold.ID, ev *fsm.Event) bool {
+	r := e.roster.Load()
+	if slices.Contains(r.Live, id.Node) && !strings.HasSuffix(ev.Reservation, partSuffix) {
+		return true
+	}
+	return r.complete && (slices.Contains(r.Live, id.Node) || slices.Contains(r.Dead, id.Node)) && e.row(id) == nil
 }
 
 // forward hands events to the node that made their reservations. Items that the node could not
@@ -468,7 +477,7 @@ func (e *Enforcer) handleIngest(ctx context.Context, req *IngestRequest) (*Inges
 
 // onLease reports whether an event settles a reservation that only this node knows.
 func (e *Enforcer) onLease(ev *fsm.Event) (only bool) {
-	if id, own := e.ownReservation(ev); own {
+	if id, ok := namedReservation(ev); ok {
 		e.table.with(id, func(_ *tableShard, r *reservation, _ *ending) {
 			only = r != nil && !r.logged && r.account == ev.Account
 		})

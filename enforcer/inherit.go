@@ -24,6 +24,11 @@ const MetadataUnreserved = "bursar.unreserved"
 // reservation decides what the event charges, and stays live: nothing else reads the name as an id.
 const partSuffix = "/part"
 
+// namedReservation returns the reservation that decides what an event charges, whether or not the event ends it.
+func namedReservation(ev *fsm.Event) (hold.ID, bool) {
+	return hold.ParseID([]byte(strings.TrimSuffix(ev.Reservation, partSuffix)))
+}
+
 // reservedLevels says which levels of an event are those of its reservation.
 type reservedLevels struct {
 	count  [2]int // of scratch.values and of scratch.path, from their beginnings
@@ -34,7 +39,7 @@ type reservedLevels struct {
 // reservedCall reads the call whose reservation an event names, and returns when it was admitted. ok is false if
 // this node knows of none: the reservation has ended, or is on another node's leases.
 func (e *Enforcer) reservedCall(ev *fsm.Event, c *Call) (at int64, ok bool) {
-	id, ok := hold.ParseID([]byte(strings.TrimSuffix(ev.Reservation, partSuffix)))
+	id, ok := namedReservation(ev)
 	if !ok || !e.keepsSubjects() {
 		return 0, false
 	}
@@ -72,33 +77,8 @@ func (e *Enforcer) inherit(ev *fsm.Event, c *Call, at int64) {
 			ev.Subjects, _ = slices.Clip(ev.Subjects).With(name, value) // refused only if the event has its fill
 		}
 	}
-	if len(c.Model) > 0 && len(ev.Parts()) == 0 {
-		inheritModel(ev, c)
-	}
-}
-
-// inheritModel gives an event without a model that of its call, with the conditions of its price. An event that
-// names the call's only model gets the names that it is priced by.
-func inheritModel(ev *fsm.Event, c *Call) {
-	var billing fsm.Billing
-	if ev.Billing != nil {
-		billing = *ev.Billing
-	}
-	has := &billing.Conditions
-	unnamed := len(has.PriceAs) == 0 && has.Served == ""
-	switch {
-	case ev.Model == "":
-		own := c.own().Stored()
-		ev.Unprice()
-		if ev.Model = own.Model; ev.Tier == 0 {
-			ev.Tier = own.Tier
-		}
-		if ev.Billing == nil && !c.Conditions.empty() {
-			ev.Billing = &fsm.Billing{Conditions: own.Conditions}
-		}
-	case ev.Model == string(c.Model) && unnamed && len(c.Conditions.PriceAs) > 0 && len(c.Alternatives) == 0:
-		ev.Unprice()
-		has.PriceAs, ev.Billing = c.own().Stored().Conditions.PriceAs, &billing
+	if len(c.Model) > 0 {
+		e.inheritModel(ev, c)
 	}
 }
 

@@ -239,3 +239,139 @@ func TestALateEventWithoutACostLeavesTheCostThatWasHeld(t *testing.T) {
 		t.Errorf("%d nano-dollars and %d tokens are used, want %d and 4", n.used(fsm.CapUSD), n.used(fsm.CapTokens), held)
 	}
 }
+
+func TestAnEventGetsThePriceOfItsReservationWhateverItLeavesOut(t *testing.T) {
+	const part = `"parts":[{"model":"small","usage":{"input_tokens":1}}]`
+	for _, c := range []struct{ check, event, same string }{
+		{`"model":"large"`, `"model":"large-0613-preview"`, `"model":"large"`},
+		{`"model":"prod","price_as":["large"]`, `"model":"prod","served_model":"large-0613-preview"`, `"model":"large"`},
+		{`"model":"prod","price_as":["large"]`, `"uncertain":["usage.foo"]`, `"model":"large"`},
+		{`"model":"prod","price_as":["large"],"alternatives":[{"model":"small"}]`, `"model":"prod"`, `"model":"large"`},
+		{`"model":"small","alternatives":[{"model":"prod","price_as":["large"]}]`, `"model":"prod"`, `"model":"large"`},
+		{`"model":"large","price_factor":"0.5"`, `"model":"large"`, `"model":"large","price_factor":"0.5"`},
+		{`"model":"large",` + part, part, `"model":"large",` + part},
+	} {
+		n := pricedNode(t, fsm.LatestVersion)
+		n.commit(fsm.PutAssignments{Account: "acme", Items: []fsm.AssignmentPut{{Assignment: fsm.Assignment{
+			ID: "asg_large", Entity: "alice", Capability: fsm.CapTokens, Limit: 1_000, Models: fsm.Models{"large"},
+			Cadence: fsm.Cadence{Every: fsm.EveryNever, Timezone: "UTC"}, Enforcement: fsm.Hard, Mode: fsm.Cap,
+		}}}})
+		id := n.checkOf(c.check + `,"usage":{"input_tokens":10},"reserve_ttl_ms":60000`).json["reservation"]
+		const event = `{"events":[{"account":"acme","entities":["alice"],"usage":{"input_tokens":10},%s}]}`
+		n.post("/v1/ingest", fmt.Sprintf(event, fmt.Sprintf(`"id":"reserved","reservation":%q,%s`, id, c.event)))
+		used := n.usedOf("alice")
+		n.post("/v1/ingest", fmt.Sprintf(event, `"id":"whole",`+c.same))
+		if got, want := usd(n.line("reserved")), usd(n.line("whole")); got != want || want == 0 || used != 10 {
+			t.Errorf("%+v: costs %d, want %d; the model's budget has used %d of 10", c, got, want, used)
+		}
+		n.verified()
+	}
+}
+
+func TestARunningCallKeepsItsRateOfCredits(t *testing.T) {
+	n := creditsNode(t)
+	id := n.checkOf(`"usage":{"usd":100},"reserve_ttl_ms":600000`).json["reservation"]
+	var credits fsm.Capability
+	n.m.View(func(v *fsm.View) { credits = *v.Capability("credits") })
+	rate, _ := fsm.ParseCostRate("999999999")
+	credits.FromCost = &fsm.Derivation{Rate: rate}
+	time.Sleep(2 * time.Millisecond)
+	n.commit(fsm.PutCapabilities{Items: []fsm.Capability{credits}})
+	n.post(fmt.Sprintf("/v1/reservations/%s/extend", id), `{"ttl_ms":60000,"add":{"usd":100}}`)
+	n.post("/v1/ingest", fmt.Sprintf(`{"events":[{"id":"e","account":"acme","entities":["alice"],"usage":{"usd":200},"reservation":%q}]}`, id))
+	if got := n.line("e").Event.Usage; !slices.Contains(got, fsm.Quantity{Capability: "credits", Amount: 20}) {
+		t.Errorf("the call has used %v, want the 20 credits that it had reserved", got)
+	}
+	n.verified()
+}
+
+func TestAnOriginThatLagsChargesWhatItsRowHasGrownInto(t *testing.T) {
+	inSim(t, func(t *testing.T) {
+		s := newSim(t, 3, 1)
+		defer s.close()
+		s.assign(simAccount, 1_000, fsm.EveryNever)
+		nd := s.node(2)
+		id, _ := nd.reserveFor(10, long)
+		s.settle()
+		nd.set(&nd.late, true)
+		nd.set(&nd.cut, true)
+		num := s.assign("team", 100, fsm.EveryNever)
+		s.node(1).mustGrow(id, 1, 70)
+		nd.set(&nd.cut, false)
+		time.AfterFunc(100*time.Millisecond, func() { nd.set(&nd.late, false) })
+		mustDo(t, nd.ingest("e", 80, id.String()))
+		time.Sleep(2 * time.Second)
+		s.wantRoom(num, 20)
+	})
+}
+
+func TestALeasedReservationDecidesWhereverItsEventArrives(t *testing.T) {
+	for _, suffix := range []string{"", partSuffix} {
+		inSim(t, func(t *testing.T) {
+			s := newSim(t, 3, 1)
+			defer s.close()
+			s.commit(fsm.PutEntities{Account: simAccount, Items: []fsm.Entity{{ID: "other", Type: "team"}}})
+			from, to := s.assign("team", 100, fsm.EveryNever), s.assign("other", 1, fsm.EveryNever)
+			id, _ := s.node(2).reserveFor(5, time.Minute)
+			s.commit(fsm.MoveEntity{Account: simAccount, ID: "alice", Parent: "other"})
+			if suffix == "" {
+				s.commit(fsm.DeadNode{Node: 2}) // and not yet declared back
+			}
+			s.settle()
+			mustDo(t, s.node(3).ingest("e", 5, id.String()+suffix))
+			time.Sleep(time.Second)
+			if s.budget(from).Used != 5 || s.budget(to).Used != 0 {
+				t.Errorf("%q: the old team has used %d and the new one %d", suffix, s.budget(from).Used, s.budget(to).Used)
+			}
+		})
+	}
+}
+
+func TestWhatLeasesHoldIsNotCarriedOverWhenCarryOverIsTurnedOn(t *testing.T) {
+	inSim(t, func(t *testing.T) {
+		s := newSim(t, 3, 1)
+		defer s.close()
+		nextMinute(time.Second)
+		num := s.putBudget("team", 100, func(a *fsm.Assignment) { a.Cadence.Every = fsm.EveryMinute })
+		time.Sleep(40 * time.Second)
+		s.node(2).reserveFor(9, time.Minute)
+		s.putBudget("team", 100, func(a *fsm.Assignment) { a.Cadence.Every, a.CarryMax = fsm.EveryMinute, 1_000 })
+		nextMinute(time.Second)
+		s.wantRoom(num, 100+91)
+	})
+}
+
+func TestALeaseInDoubtIsNotCarriedOver(t *testing.T) {
+	inSim(t, func(t *testing.T) {
+		s := newSim(t, 3, 1)
+		defer s.close()
+		nextMinute(time.Second)
+		num := s.putBudget("team", 100, func(a *fsm.Assignment) { a.Cadence.Every, a.CarryMax = fsm.EveryMinute, 1_000 })
+		s.node(2).down()
+		s.commit(fsm.DeadNode{Node: 2})
+		nextMinute(time.Second)
+		s.node(1).reserveFor(50, long)
+		if b := s.budget(num); b.Carried != 90 {
+			t.Errorf("%d was carried over, want all but the dead node's 10", b.Carried)
+		}
+	})
+}
+
+func TestAGrowthTakesNothingBackFromAGuaranteedAllocation(t *testing.T) {
+	inSim(t, func(t *testing.T) {
+		s := newSim(t, 3, 1)
+		defer s.close()
+		s.commit(fsm.PutEntities{Account: simAccount, Items: []fsm.Entity{{ID: "other", Type: "team"}}})
+		nextMinute(time.Second)
+		s.putBudget(simAccount, 100, func(a *fsm.Assignment) { a.Cadence.Every, a.CarryMax, a.Guarantee = fsm.EveryMinute, 100, true })
+		s.putBudget("other", 60, func(a *fsm.Assignment) { a.Cadence.Every, a.Mode = fsm.EveryMinute, fsm.Allocated })
+		batch, _ := s.node(2).reserveFor(1, long)
+		nextMinute(time.Second)
+		s.node(1).reserveFor(20, long)
+		s.node(1).mustGrow(batch, 1, 39)
+		s.node(1).reserveFor(80, long) // 40 + 99 - 39 in all
+		if d, err := s.node(1).check(1, 60_000); err != nil || d.Allowed {
+			t.Errorf("a call without an allocation has room that is another's: %s, %v", d.Code, err)
+		}
+	})
+}

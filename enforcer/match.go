@@ -63,7 +63,8 @@ type scratch struct {
 	// Of a growth or an event: what came from its reservation.
 	growth   *growth
 	reserved reservedLevels
-	keyGone  bool // a child key of its chain has been removed
+	admitted int64 // when the event's call was; 0: it has no reservation
+	keyGone  bool  // a child key of its chain has been removed
 }
 
 type unitAmount struct {
@@ -86,6 +87,7 @@ func putScratch(sc *scratch) {
 	sc.usage, sc.path, sc.named, sc.targets, sc.holds = sc.usage[:0], sc.path[:0], sc.named[:0], sc.targets[:0], sc.holds[:0]
 	sc.call, sc.event, sc.values, sc.ready, sc.behind, sc.full, sc.trial = nil, nil, sc.values[:0], 0, nil, "", false
 	sc.unmet, sc.places, sc.growth, sc.reserved, sc.keyGone = nil, 0, nil, reservedLevels{}, false
+	sc.admitted = 0
 	scratchPool.Put(sc)
 }
 

@@ -37,7 +37,7 @@ func (sc *scratch) share(e *Enforcer, it *planItem) (amount int64, listed bool, 
 		if !sc.lists(prices.book, models, p.Model) && !slices.ContainsFunc(p.Conditions.PriceAs, func(name []byte) bool { return models.Has(view(name)) }) {
 			continue
 		}
-		uses, ok, err := e.partUses(prices.book, &p, it)
+		uses, ok, err := e.partUses(prices.book, &p, it, c.periodsAt(0))
 		if err != nil {
 			return 0, false, err
 		}
@@ -65,9 +65,10 @@ func (sc *scratch) lists(book *price.Book, models fsm.Models, name []byte) bool 
 }
 
 // partUses returns how much of a budget's capability a part uses. ok is false if it names none of it.
-func (e *Enforcer) partUses(book *price.Book, p *CallPart, it *planItem) (amount int64, ok bool, err error) {
+// admitted is when a call that grows was, or 0.
+func (e *Enforcer) partUses(book *price.Book, p *CallPart, it *planItem, admitted int64) (amount int64, ok bool, err error) {
 	if of := e.derivedBy(it.unit); of != nil {
-		return e.partDerives(book, p, of)
+		return e.partDerives(book, p, of.AdmittedAt(admitted))
 	}
 	for i := range p.Usage {
 		switch u := &p.Usage[i]; {

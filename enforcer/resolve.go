@@ -27,6 +27,7 @@ func (e *Enforcer) resolveIn(sc *scratch, ev *fsm.Event) error {
 	admitted, reserved := e.reservedCall(ev, &call)
 	if reserved {
 		e.inherit(ev, &call, admitted)
+		sc.admitted = admitted
 	} else {
 		admitted = ev.At
 	}

@@ -22,8 +22,8 @@ import (
 // An event that settles in the old period after that changes the old period's books alone. Otherwise a
 // limit would move while people work under it.
 //
-// From Version5 on no amount counts in two periods. What rows hold is not left over, and nodes make a row of every
-// reservation that could outlive its period. What was carried is the old period's CarriedOut. A row there that
+// From Version5 on no amount counts in two periods. What rows hold is not left over, nor is a lease in doubt, and nodes
+// make a row of every reservation that could outlive its period. What was carried is the old period's CarriedOut. A row there that
 // grows into it takes it back from the new period, if that has it free.
 
 // maxCarryBack is over how many unused periods an amount is carried at most.
@@ -102,6 +102,7 @@ func (s *state) carriedInto(r *record, start int64, db pebble.Reader) (carried i
 		p := period{start: start, used: b.Used, stored: ok}
 		if s.version() >= Version5 {
 			p.held = b.Held
+			p.held = satAdd(p.held, s.unaccounted(&b))
 		}
 		if ok && !b.Open {
 			passOn(p, b.left())
@@ -117,6 +118,17 @@ func (s *state) carriedInto(r *record, start int64, db pebble.Reader) (carried i
 		passOn(p, satSub(satAdd(limit, carried), p.used))
 	}
 	return carried, through, nil
+}
+
+// unaccounted returns what the log may lack of a budget: the leases of nodes that are not live, whose events may come
+// late, and of those that have not said what they hold.
+func (s *state) unaccounted(b *Budget) (sum int64) {
+	for _, n := range s.nodes {
+		if n.Dead || n.RemovedAt != 0 || slices.Contains(b.Awaited, n.Num) {
+			sum = satAdd(sum, b.LeaseOf(n.Num))
+		}
+	}
+	return sum
 }
 
 // stored returns a budget if an entry has touched it.
@@ -179,7 +191,19 @@ func (t *txn) canCarryBack(r *record, b *cachedBudget, amount int64) bool {
 		return true
 	}
 	next := t.nextFixed(r, b)
-	return next != nil && back <= next.Carried && (!next.Leased || back <= next.Free() && next.carriedAway(back) == 0)
+	if next == nil || back > next.Carried {
+		return false
+	}
+	rest := t.restBeside(r, next)
+	return (!next.Leased || back <= next.Free() && next.carriedAway(back) == 0) && (rest == nil || back <= rest.Free())
+}
+
+// restBeside returns the rest of a pool's budget, which has all that was carried into that, or nil.
+func (t *txn) restBeside(pool *record, b *cachedBudget) *cachedBudget {
+	if rest := t.s.accounts[pool.account()].rests[pool.num]; rest != nil {
+		return t.materialized(rest, b.Key.Start)
+	}
+	return nil
 }
 
 // carryBack takes from the next period what a row needs to hold an amount more.
@@ -190,9 +214,14 @@ func (t *txn) carryBack(b *cachedBudget, amount int64) {
 	}
 	r := t.s.records.get(b.Key.Assignment)
 	if next := t.nextFixed(r, b); next != nil && back <= next.Carried {
-		b.CarriedOut, next.Carried = b.CarriedOut-back, next.Carried-back
-		next.setLimit(max(0, next.Limit-back), t.roster)
-		t.touch(&next.Budget)
+		b.CarriedOut -= back
+		for _, from := range []*cachedBudget{next, t.restBeside(r, next)} {
+			if from != nil {
+				from.Carried -= back
+				from.setLimit(max(0, from.Limit-back), t.roster)
+				t.touch(&from.Budget)
+			}
+		}
 	}
 }
 

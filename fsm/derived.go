@@ -147,6 +147,17 @@ func (v *View) Derived() (all []*Capability) {
 	return all
 }
 
+// AdmittedAt returns the capability with the rates of a call that was admitted at a time, because its reservation holds
+// no more than those give. 0 stands for a call without a reservation.
+func (c *Capability) AdmittedAt(at int64) *Capability {
+	if at == 0 || at >= c.RateSince {
+		return c
+	}
+	was := *c
+	was.FromCost = c.Before
+	return &was
+}
+
 // lineRates are the texts of a line's rates; see MetadataRate.
 type lineRates []string
 

@@ -64,6 +64,10 @@ type Capability struct {
 	Builtin  bool   `msgpack:"builtin,omitempty"`
 
 	FromCost *Derivation `msgpack:"from_cost,omitempty"` // nil: callers give its amounts; from Version3 on
+
+	// Before was FromCost until RateSince. From Version5 on, and never in a command.
+	Before    *Derivation `msgpack:"before,omitempty"`
+	RateSince int64       `msgpack:"rate_since,omitempty"`
 }
 
 // The built-in capabilities.

@@ -50,7 +50,8 @@ func (t *txn) changeAssignment(tn *tenant, old, next *Assignment) {
 				b.open()
 			}
 			wasLeased := b.Leased
-			if b.adopt(next, t.roster); b.Leased && !wasLeased && t.s.version() >= Version5 {
+			beginsToCarry := next.Carries() && !old.Carries() && b.Key.Start <= t.s.now
+			if b.adopt(next, t.roster); b.Leased && (!wasLeased || beginsToCarry) && t.s.version() >= Version5 {
 				b.awaitHolds(uint32(t.index), t.roster)
 			}
 			t.touch(b)

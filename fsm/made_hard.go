@@ -6,7 +6,8 @@ import "slices"
 // of it. If the budget becomes hard, that amount looks free.
 //
 // So the budget begins tight, which makes the nodes move those reservations into rows. It gives out nothing
-// until every live node has reported that it is done.
+// until every live node has reported that it is done. The same happens when a budget begins to carry over, which
+// needs every reservation that may outlive the period as a row.
 
 // awaitHolds begins the wait. round differs from that of any earlier wait whose reports may still be on their way.
 func (b *Budget) awaitHolds(round uint32, r Roster) {

@@ -140,6 +140,9 @@ func (t *txn) storeCapability(c *Capability) {
 			return // the rest is equal, otherwise checkRedefinition has refused it
 		}
 		from = old.document()
+		if old.FromCost != nil && c.FromCost != nil && t.s.version() >= Version5 {
+			c.Before, c.RateSince = old.FromCost, t.s.now
+		}
 	}
 	t.s.caps[c.ID] = c
 	t.put(capabilityKey(c.ID), c)

@@ -112,6 +112,9 @@ func (j *judge) leastCarried(p budgetPeriod, t Time) int64 {
 	terms := j.terms(p.Budget, s)
 	raised, _ := j.raised(before, s)
 	left := terms.leastLimit + min(0, raised) + j.leastCarried(before, t) - j.mostTaken(before, Span{before.period.To, t}, nil)
+	if j.faults.During(Span{before.period.To, t}) {
+		left = min(0, left) // a lease in doubt is not carried over, and it may be all that is left
+	}
 	if !terms.debt {
 		left = max(0, left)
 	}
