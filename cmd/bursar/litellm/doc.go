@@ -4,13 +4,14 @@
 // A limit that Bursar cannot express exactly becomes a stricter one, or a note. No secret appears in
 // a note or a problem.
 //
-//	export.go     the rows of /key/list, /team/list and the other lists
-//	config.go     config.yaml and its includes
-//	deployment.go the items of model_list, and their shares of a group's calls
-//	names.go      where each name that clients send goes
-//	plan.go       the result, and what is reported with it
-//	tree.go       organizations, teams, projects, users, keys and end users
-//	budget.go     budgets, their periods, and what was spent
-//	policy.go     allowed models and rate limits
-//	providers.go  the providers that serve those names
+//	export.go      the rows of /key/list, /team/list and the other lists
+//	config.go      config.yaml and its includes
+//	deployment.go  the items of model_list, and their shares of a group's calls
+//	names.go       where each name that clients send goes
+//	plan.go        the result, and what is reported with it
+//	tree.go        organizations, teams, projects, users, keys and end users
+//	budget.go      budgets, their periods, and what was spent
+//	policy.go      allowed models and rate limits
+//	providers.go   the providers that serve those names
+//	translation.go which of them translate between APIs
 package litellm

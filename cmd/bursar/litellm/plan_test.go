@@ -131,7 +131,7 @@ func TestAnInstallationBecomesAPlan(t *testing.T) {
 	}
 	if diff := cmp.Diff([]client.Provider{{
 		ID: "openai", Kind: "openai", BaseURL: "https://models.example.com/v1", Credential: "sk-provider-secret", Weight: 1,
-		AliasesOnly: true, Aliases: map[string]string{"fast": "gpt-4o-mini", "gpt-4o": "gpt-4o", "rerank": ""}, PriceAs: map[string]string{},
+		AliasesOnly: true, Translate: true, Aliases: map[string]string{"fast": "gpt-4o-mini", "gpt-4o": "gpt-4o", "rerank": ""}, PriceAs: map[string]string{},
 	}}, p.Providers); diff != "" {
 		t.Error(diff)
 	}
@@ -233,6 +233,33 @@ model_list:
 		if report := fmt.Sprint(p.Notes, p.Problems); !strings.Contains(report, want) {
 			t.Errorf("no %q in %s", want, report)
 		}
+	}
+}
+
+func TestProvidersTranslateUnlessThatTakesTheirShare(t *testing.T) {
+	p := planOf(map[string]string{"config.yaml": `
+model_list:
+  - {model_name: claude, litellm_params: {model: anthropic/claude-sonnet-4-5, api_key: a}}
+  - {model_name: gemini, litellm_params: {model: gemini/gemini-2.5-pro, api_key: b}}
+  - {model_name: codex, litellm_params: {model: openai/responses/gpt-5-codex, api_key: c}}
+  - {model_name: mixed, litellm_params: {model: openai/responses/gpt-5, api_key: d}}
+  - {model_name: mixed, litellm_params: {model: gemini/gemini-2.5-pro, api_key: e}}
+  - {model_name: mixed, litellm_params: {model: anthropic/claude-sonnet-4-5, api_key: f}}
+`})
+	var got []string
+	for _, x := range p.Providers {
+		got = append(got, fmt.Sprint(x.Credential, " ", x.Translate, x.APIs))
+	}
+	for _, n := range p.Notes {
+		if strings.Contains(n.What, "translat") {
+			got = append(got, strings.TrimPrefix(n.Where, "config.yaml, model_list "))
+		}
+	}
+	want := []string{
+		"a true []", "b true []", "c true [responses]", "d true []", "e false []", "f true []", `item 4 ("mixed")`, `item 5 ("mixed")`, `item 6 ("mixed")`,
+	}
+	if diff := cmp.Diff(want, got); diff != "" || len(p.Problems) > 0 {
+		t.Error(diff, p.Problems)
 	}
 }
 

@@ -169,6 +169,7 @@ func (p *planner) server(d *deployment) (x client.Provider, ok bool) {
 	x.BaseURL = cmp.Or(p.param(d, "base_url", ""), p.param(d, "aws_bedrock_runtime_endpoint", ""), p.param(d, "api_base", c.urls), c.baseURL)
 	x.BaseURL = strings.TrimRight(x.BaseURL, "/")
 	p.adapt(&x, d)
+	p.setTranslation(&x, d)
 	for _, header := range d.params.section("extra_headers").unknown(nil) {
 		if x.Headers == nil {
 			x.Headers = map[string]string{}
@@ -244,12 +245,7 @@ func (p *planner) noteDifferences(d *deployment, x *client.Provider) {
 	if d.params["rpm"] != nil || d.params["tpm"] != nil {
 		p.note(d.where, "rpm and tpm only share out the calls of its model_name; they are not enforced as limits")
 	}
-	if x.Kind == gateway.KindAnthropic || x.Kind == "bedrock" || x.Kind == "vertex" {
-		p.note(d.where, "callers must use this provider's own API, unless you set translate for it")
-	}
-	if strings.Contains(d.written, "/responses/") {
-		p.note(d.where, "callers must use the Responses API, unless you set translate and apis: [responses] for it")
-	}
+	p.noteTranslation(d, x)
 	if d.provider == "fireworks_ai" && strings.HasSuffix(d.written, "fireworks_ai/*") {
 		p.note(d.where, "callers must leave accounts/fireworks/models/ out of the name")
 	}

@@ -161,7 +161,7 @@ func (c *comparison) importFiles(t *testing.T, account, dir string, x *installat
 	return report.Notes
 }
 
-func (c *comparison) askBursar(t *testing.T, x call, path string, draws int) outcome {
+func (c *comparison) askBursar(t *testing.T, x call, draws int) outcome {
 	t.Helper()
 	request := object{"model": x.Model, "max_tokens": 5, "messages": []any{object{"role": "user", "content": "hi"}}}
 	maps.Copy(request, x.Body)
@@ -175,7 +175,7 @@ func (c *comparison) askBursar(t *testing.T, x call, path string, draws int) out
 		var status int
 		var text []byte
 		e2e.Eventually(t, e2e.ReadyWithin, func() error { // a busy machine may not decide in time
-			response, err := post(t, "http://"+c.gateway+path, string(body), headers...)
+			response, err := post(t, "http://"+c.gateway+"/v1/chat/completions", string(body), headers...)
 			if err != nil {
 				return err
 			}
@@ -208,20 +208,17 @@ func (c *comparison) judge(t *testing.T, x *installation, notes []importer.Remar
 	if want.Customer == blockedCustomer {
 		want.Shares = nil
 	}
-	how, path, served := "the same", "/v1/chat/completions", 0.0
+	how, served := "the same", 0.0
 	shares := maps.Clone(want.Shares)
 	for to, share := range want.Shares {
-		switch {
-		case strings.HasPrefix(to, "to "+leftOutServer+" ") && noted("model_list", "is left out: no counterpart for the provider"):
+		if strings.HasPrefix(to, "to "+leftOutServer+" ") && noted("model_list", "is left out: no counterpart for the provider") {
 			delete(shares, to)
 			how = "reported: a deployment is left out"
 			continue
-		case strings.HasSuffix(to, viaAnthropic) && noted("model_list", "this provider's own API"):
-			how, path = "reported: only in Anthropic's API", "/v1/messages"
 		}
 		served += share
 	}
-	got = c.askBursar(t, k, path, min(draws, max(len(shares)-1, 0)*draws+3))
+	got = c.askBursar(t, k, min(draws, max(len(shares)-1, 0)*draws+3))
 	switch {
 	case len(shares) == 0 && len(got.Shares) == 0:
 		return "refused by both; " + how, got, true

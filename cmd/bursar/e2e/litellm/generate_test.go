@@ -119,7 +119,7 @@ func (g *generator) indirect(value string) string {
 	return "os.environ/" + name
 }
 
-// group adds the deployments of one name. All of them speak one API, because no provider is set to translate.
+// group adds the deployments of one name. All of them speak one API: the gateway tries those that need no translation first.
 func (g *generator) group(name, model string) {
 	if model == "" && g.oneIn(8) {
 		model = "anthropic/claude-sonnet-4-5"
