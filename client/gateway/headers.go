@@ -1,6 +1,6 @@
 package gateway
 
-// forwarded has the client's headers that a provider gets. All others stay here. They may contain a
+// forwarded has the client's headers that a provider gets, in canonical form. All others stay here. They may contain a
 // secret, or choose another account at the provider than the one that pays.
 var forwarded = []string{
 	"Accept", "Anthropic-Beta", "Anthropic-Version", "Openai-Beta", "Traceparent", "Tracestate", "User-Agent", "X-Client-Request-Id",

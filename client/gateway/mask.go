@@ -39,7 +39,7 @@ const secretInHeader = "A request header holds a Bursar key or token, which must
 // headersHaveSecret reports whether a header that goes out contains a secret.
 func headersHaveSecret(h http.Header) bool {
 	return slices.ContainsFunc(forwarded, func(name string) bool {
-		return slices.ContainsFunc(h.Values(name), func(value string) bool { return hasSecret([]byte(value)) })
+		return slices.ContainsFunc(h[name], func(value string) bool { return hasSecret([]byte(value)) })
 	})
 }
 

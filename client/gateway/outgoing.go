@@ -32,7 +32,7 @@ func (h hop) outgoing(ctx context.Context) (*http.Request, error) {
 	}
 	out.URL.RawQuery = kept
 	for _, name := range forwarded {
-		if values := h.in.Header.Values(name); len(values) > 0 {
+		if values := h.in.Header[name]; len(values) > 0 {
 			out.Header[name] = values
 		}
 	}

@@ -84,11 +84,19 @@ func (a *Answer) say(piece []byte) {
 // sayAll adds all output in a part of an answer.
 func (a *Answer) sayAll(b []byte) {
 	_ = eachString(b, func(name, s []byte) {
-		switch string(name) {
-		case "content", "text", "refusal", "reasoning_content", "reasoning", "thinking", "arguments", "partial_json", "name", "transcript":
+		if isOutput(name) {
 			a.say(s)
 		}
 	})
+}
+
+// isOutput reports whether the strings under a name are text that the model has made.
+func isOutput(name []byte) bool {
+	switch string(name) {
+	case "content", "text", "refusal", "reasoning_content", "reasoning", "thinking", "arguments", "partial_json", "name", "transcript":
+		return true
+	}
+	return false
 }
 
 // Unbilled reports whether the response is an error that came before any output or usage. It costs
@@ -99,6 +107,8 @@ func (a *Answer) Unbilled() bool {
 
 // envelope has the members of a response, or of one event of a chat, that are read further.
 type envelope struct {
+	padding []byte // of an event, which hides the length of its text
+
 	usage, toolUsage, svgUsage []byte
 	output                     []byte // choices, items, blocks or images
 	tools                      []byte
@@ -143,6 +153,8 @@ func (a *Answer) open(b []byte) (e envelope, err error) {
 			e.status = value
 		case "delta":
 			e.delta = value
+		case "obfuscation":
+			e.padding = value
 		case "stop_details":
 			e.stop = value
 		case guardrailAction:

@@ -1,6 +1,9 @@
 package provider
 
-import "strings"
+import (
+	"bytes"
+	"strings"
+)
 
 const typeEvents = "text/event-stream"
 
@@ -34,6 +37,15 @@ func (s *Stream) Feed(to, more []byte) ([]byte, error) {
 		to, err := s.feedFrames(to, more)
 		return to, s.broke(err)
 	}
+	if s.events.Held() > 0 { // only the end of the begun event is copied
+		if i := bytes.Index(more, []byte("\n\n")); i >= 0 {
+			to, more = s.feedEvents(to, more[:i+2]), more[i+2:]
+		}
+	}
+	return s.feedEvents(to, more), nil
+}
+
+func (s *Stream) feedEvents(to, more []byte) []byte {
 	borrowed := s.events.Held() == 0
 	if borrowed {
 		s.events = Events{buf: more}
@@ -46,7 +58,7 @@ func (s *Stream) Feed(to, more []byte) ([]byte, error) {
 	if borrowed || s.events.Held() == 0 { // between two events, a stream keeps no buffer
 		s.events = Events{buf: append([]byte(nil), s.events.Rest()...)}
 	}
-	return to, nil
+	return to
 }
 
 // Finish is Feed at the end of the stream.

@@ -2,11 +2,12 @@ package provider
 
 import (
 	"cmp"
+	"hash/maphash"
 	"slices"
 )
 
 // Nearly all of an agent's request is long strings. The pass that validates the body reads each of them once, and
-// notes where it ends and how many tokens it has. The walks after it jump over them.
+// notes where it ends, its tokens and its hash. The walks after it jump over them.
 
 // longString is the length from which a string is worth an entry in a layout.
 const longString = 256
@@ -19,8 +20,9 @@ type layout struct {
 }
 
 type longText struct {
-	span         // with its quotes
-	tokens int64 // as Estimate counts them; negative: not counted
+	span          // with its quotes
+	tokens int64  // as Estimate counts them; negative: not counted
+	hash   uint64 // of the inside, taken while that is in the processor's cache; 0: not taken
 }
 
 type topMember struct{ name, value span }
@@ -43,7 +45,7 @@ func (l *layout) validText(b []byte, i int) (end int) {
 		return -1
 	}
 	if end-i >= longString {
-		l.texts = append(l.texts, longText{span{i, end}, tokens})
+		l.texts = append(l.texts, longText{span{i, end}, tokens, maphash.Bytes(prefixSeed, b[i+1:end-1])})
 	}
 	return end
 }
@@ -61,15 +63,15 @@ func (l *layout) cursor(part []byte) textCursor {
 	return textCursor{offset, l.texts[i:]}
 }
 
-// stringEnd is stringEnd. It also returns the string's tokens, or a negative number if they were not counted.
-func (c *textCursor) stringEnd(part []byte, i int) (end int, tokens int64) {
+// stringEnd is stringEnd. It also returns what is known of the string.
+func (c *textCursor) stringEnd(part []byte, i int) (end int, known longText) {
 	for len(c.ahead) > 0 && c.ahead[0].start < c.offset+i {
 		c.ahead = c.ahead[1:]
 	}
 	if len(c.ahead) > 0 && c.ahead[0].start == c.offset+i {
-		return c.ahead[0].end - c.offset, c.ahead[0].tokens
+		return c.ahead[0].end - c.offset, c.ahead[0]
 	}
-	return stringEnd(part, i), -1
+	return stringEnd(part, i), longText{tokens: -1}
 }
 
 // eachParameter is eachField for the body.

@@ -123,13 +123,13 @@ func (w *promptWalk) run(b []byte) {
 	for i := 0; i < len(b); {
 		switch c := b[i]; {
 		case c == '"':
-			end, tokens := texts.stringEnd(b, i)
+			end, known := texts.stringEnd(b, i)
 			s := b[i+1 : end-1]
 			if i = space(b, end); i < len(b) && b[i] == ':' {
 				name, i = unescaped(s), space(b, i+1)
 				i = w.name(name, b, i)
 			} else {
-				w.text(name, s, tokens)
+				w.text(name, s, known)
 			}
 		case c == '{' || c == '[':
 			if depth++; depth == 2 {
@@ -174,8 +174,8 @@ func (w *promptWalk) name(name, b []byte, i int) int {
 	return i
 }
 
-func (w *promptWalk) text(name, s []byte, counted int64) {
-	w.Tokens += estimateString(name, s, counted)
+func (w *promptWalk) text(name, s []byte, known longText) {
+	w.Tokens += estimateString(name, s, known.tokens)
 	switch string(name) {
 	case "type":
 		switch string(unescaped(s)) {
@@ -187,7 +187,11 @@ func (w *promptWalk) text(name, s []byte, counted int64) {
 	case "container", "container_id":
 		w.containers = addOnce(w.containers, string(s), maxContainers)
 	}
-	w.hash(s)
+	if known.hash == 0 {
+		w.hash(s)
+	} else {
+		w.Hash = mix(w.Hash, known.hash)
+	}
 }
 
 func (w *promptWalk) endMessage(message []byte) {

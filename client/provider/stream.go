@@ -12,6 +12,7 @@ type Stream struct {
 	frames  *frames // nil: the provider sends server-sent events
 	events  Events
 	scratch []byte
+	pattern chunkPattern
 	ended   int64 // choices
 }
 
@@ -60,16 +61,25 @@ func (s *Stream) Pass(event []byte) []byte {
 
 // chunk reads an event of a chat, a completion, a picture or a sound.
 func (s *Stream) chunk(event, d []byte) []byte {
+	if text, ok := s.pattern.match(d); ok {
+		s.say(text)
+		if s.pattern.nullUsage && s.hidesUsage() {
+			return withoutUsage(event, d)
+		}
+		return event
+	}
 	r, tier, silent := s.request, s.Tier, s.made == 0
 	e, err := s.open(d)
 	if err != nil && e.output == nil {
 		s.sayAll(d)
 	}
 	s.say(inner(e.delta)) // of a transcript
-	own, empty, ended := e.usage, true, true
+	own, choices, ended := e.usage, 0, true
+	var delta []byte
 	_ = elements(e.output, func(choice []byte) bool {
-		finished, usage := s.choice(choice)
-		empty, ended, s.hasOutput = false, finished && r.Choices == 1, true
+		var usage []byte
+		delta, usage, ended = s.choice(choice)
+		choices, ended, s.hasOutput = choices+1, ended && r.Choices == 1, true
 		if isNull(e.usage) && r.Choices == 1 { // Moonshot
 			e.usage = usage
 		}
@@ -84,17 +94,25 @@ func (s *Stream) chunk(event, d []byte) []byte {
 	if !isNull(e.usage) || s.Tier != tier || silent && s.made > 0 {
 		s.compose(r)
 	}
+	if err == nil && choices == 1 && isNull(e.usage) && e.delta == nil && s.made > 0 {
+		s.pattern.learn(d, delta, e.padding, own != nil)
+	}
 	switch {
-	case !r.HideUsage || r.Translated || own == nil: // a translator tells its own client the usage
+	case !s.hidesUsage() || own == nil:
 		return event
-	case empty && !isNull(own) && !s.Failed:
+	case choices == 0 && !isNull(own) && !s.Failed:
 		return nil
 	}
-	return bytes.Replace(event, d, without(d, "usage"), 1)
+	return withoutUsage(event, d)
 }
 
-func (s *Stream) choice(choice []byte) (finished bool, usage []byte) {
-	var delta, text []byte
+// hidesUsage reports whether the usage is taken out of events. A translator tells its own client the usage.
+func (s *Stream) hidesUsage() bool { return s.request.HideUsage && !s.request.Translated }
+
+func withoutUsage(event, d []byte) []byte { return bytes.Replace(event, d, without(d, "usage"), 1) }
+
+func (s *Stream) choice(choice []byte) (delta, usage []byte, finished bool) {
+	var text []byte
 	_ = members(choice, func(name, value []byte) bool {
 		switch string(name) {
 		case "finish_reason":
@@ -113,7 +131,7 @@ func (s *Stream) choice(choice []byte) (finished bool, usage []byte) {
 	} else {
 		s.say(inner(text))
 	}
-	return finished, usage
+	return delta, usage, finished
 }
 
 // response reads an event of the Responses API.
