@@ -1,7 +1,6 @@
 package fsm
 
 import (
-	"cmp"
 	"encoding/binary"
 	"errors"
 	"math/bits"
@@ -85,12 +84,19 @@ type rollupSum struct {
 // add adds an amount that stands for a number of events: 1 for an event's line, −1 to take one
 // back.
 func (r *rollup) add(capability string, amount, events int64) {
-	i, found := slices.BinarySearchFunc(r.sums, capability, func(s rollupSum, c string) int { return cmp.Compare(s.capability, c) })
+	i := r.place(capability)
+	s := &r.sums[i]
+	s.events += events
+	s.add(amount>>63, uint64(amount))
+}
+
+// place returns where a capability's sum is, and begins that if there is none.
+func (r *rollup) place(capability string) int {
+	i, found := slices.BinarySearchFunc(r.sums, capability, func(s rollupSum, c string) int { return strings.Compare(s.capability, c) })
 	if !found {
 		r.sums = slices.Insert(r.sums, i, rollupSum{capability: strings.Clone(capability)})
 	}
-	r.sums[i].events += events
-	r.sums[i].add(amount>>63, uint64(amount))
+	return i
 }
 
 func (s *rollupSum) add(hi int64, lo uint64) {
@@ -106,9 +112,11 @@ func (s *rollupSum) amount() (int64, bool) {
 // merge adds another row to r.
 func (r *rollup) merge(o *rollup) {
 	r.events += o.events
-	for _, s := range o.sums {
-		r.add(s.capability, 0, s.events)
-		i, _ := slices.BinarySearchFunc(r.sums, s.capability, func(s rollupSum, c string) int { return cmp.Compare(s.capability, c) })
+	for i, s := range o.sums {
+		if i >= len(r.sums) || r.sums[i].capability != s.capability { // usually both have the same ones
+			i = r.place(s.capability)
+		}
+		r.sums[i].events += s.events
 		r.sums[i].add(s.hi, s.lo)
 	}
 }
