@@ -67,6 +67,9 @@ func (n *Node) trimLog() {
 	rc := n.raft.ReloadableConfig()
 	// The larger the state, the more it costs a follower to fall behind the log.
 	rc.TrailingLogs = trailing(entries, bytes, max(trailingSnapshots*limit, n.machine.DiskUsage()), n.cfg.Tuning.TrailingLogs)
+	// Without the log's first entries, a new node gets the state. To apply them all would take far longer.
+	applied, _ := n.machine.Applied()
+	rc.TrailingLogs = min(rc.TrailingLogs, max(minTrailing, applied-applied/4))
 	err := n.raft.ReloadConfig(rc)
 	if err == nil {
 		err = n.raft.Snapshot().Error()

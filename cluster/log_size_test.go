@@ -9,32 +9,35 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 )
 
-// Entries are few and large: raft alone would keep all of them.
+// Entries are few and large: raft alone would keep all of them. The smaller number would all fit behind a snapshot, but
+// then a new node would have to apply them.
 func TestTheLogIsTrimmedByBytes(t *testing.T) {
-	inBubble(t, 3, func(r *rig) {
-		for _, p := range r.peers {
-			p.config.Tuning.SnapshotBytes = 64 << 10
-		}
-		r.startAll()
-		for i := range 400 {
-			var items []fsm.EntityType
-			for j := range 10 {
-				items = append(items, fsm.EntityType{ID: fmt.Sprintf("t%d-%d", i%20, j), Name: strings.Repeat("x", 100)})
+	for _, entries := range []int{150, 400} {
+		inBubble(t, 3, func(r *rig) {
+			for _, p := range r.peers {
+				p.config.Tuning.SnapshotBytes = 64 << 10
 			}
-			if _, err := r.leader().node.ProposeQuick(r.within(5*time.Second), tester, fsm.PutEntityTypes{Items: items}); err != nil {
-				t.Fatal(err)
+			r.startAll()
+			for i := range entries {
+				var items []fsm.EntityType
+				for j := range 10 {
+					items = append(items, fsm.EntityType{ID: fmt.Sprintf("t%d-%d", i%20, j), Name: strings.Repeat("x", 100)})
+				}
+				if _, err := r.leader().node.ProposeQuick(r.within(5*time.Second), tester, fsm.PutEntityTypes{Items: items}); err != nil {
+					t.Fatal(err)
+				}
 			}
-		}
-		r.settle(3)
-		for _, p := range r.peers {
-			r.eventually(5*time.Second, p.name+"'s log is trimmed", func() bool {
-				first, _ := p.stores.FirstIndex()
-				last, _ := p.stores.LastIndex()
-				return first > 20 && last-first < 400
-			})
-		}
-		r.sameState()
-	})
+			r.settle(3)
+			for _, p := range r.peers {
+				r.eventually(5*time.Second, p.name+"'s log is trimmed", func() bool {
+					first, _ := p.stores.FirstIndex()
+					last, _ := p.stores.LastIndex()
+					return first > uint64(entries/20) && last-first < 400
+				})
+			}
+			r.sameState()
+		})
+	}
 }
 
 func TestTrailingEntriesAreFewerWhereTheyAreLarge(t *testing.T) {
