@@ -22,11 +22,13 @@ type Growth struct {
 	Lines   []int // ascending
 	Ladder  Ladder
 	Window  time.Duration // of sealing and of event IDs, on the nodes
+	MaxTime time.Duration // after which the ledger is measured at the length that it has; 0: none
 	Cluster *sandbox.Cluster
 	Admin   *client.Admin
 	Data    *client.Client
 	Say     func(format string, args ...any)
 
+	began   time.Time
 	callers []string
 	first   []client.Event // is sent again at each length
 
@@ -68,7 +70,11 @@ func (g *Growth) Run(ctx context.Context) (*GrowthReport, error) {
 		return nil, err
 	}
 	r := &GrowthReport{}
-	for _, lines := range g.Lines {
+	g.began = time.Now()
+	for i, lines := range g.Lines {
+		if i > 0 && g.timeIsUp() {
+			break
+		}
 		var step GrowthStep
 		if err := g.fill(ctx, int64(lines), &step); err != nil {
 			return nil, fmt.Errorf("filling the ledger to %d lines: %w", lines, err)
@@ -77,9 +83,12 @@ func (g *Growth) Run(ctx context.Context) (*GrowthReport, error) {
 			return nil, fmt.Errorf("at %d lines: %w", lines, err)
 		}
 		r.Steps = append(r.Steps, step)
+		g.Say("at %d lines: a snapshot of %d bytes, %d bytes of memory, a new node after %v", step.Lines, step.Snapshot, step.Memory, step.Join)
 	}
 	return r, nil
 }
+
+func (g *Growth) timeIsUp() bool { return g.MaxTime > 0 && time.Since(g.began) > g.MaxTime }
 
 // fill sends events as fast as they are taken, and waits until the archive has them all.
 func (g *Growth) fill(ctx context.Context, lines int64, step *GrowthStep) error {
@@ -123,6 +132,9 @@ func (g *Growth) fill(ctx context.Context, lines int64, step *GrowthStep) error 
 func (g *Growth) batch(dice *rand.Rand, lines int64) (events []client.Event) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
+	if g.first != nil && g.timeIsUp() {
+		return nil
+	}
 	for at := time.Now().Truncate(time.Millisecond); g.sent < lines && len(events) < growthBatch; g.sent++ {
 		input := dice.Int64N(9000)
 		e := client.Event{

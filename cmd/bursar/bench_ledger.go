@@ -17,7 +17,9 @@ import (
 // benchLedgerCmd is `bursar bench ledger`.
 type benchLedgerCmd struct {
 	Lines    []int         `help:"Lengths of the ledger at which to measure." default:"2000000,20000000" sep:","`
-	Entities int           `help:"Entities that make calls; each event charges ten budgets." default:"1000"`
+	Entities int           `help:"Entities that make calls." default:"1000"`
+	Depth    int           `help:"Levels of the tree, including the account's root. An event charges two budgets on each." default:"5"`
+	MaxTime  time.Duration `help:"Stop filling after this time, and measure at the length reached. Default: no limit."`
 	Window   time.Duration `help:"The nodes' --seal-after and --id-window." default:"30s"`
 	CacheMB  int           `name:"cache-mb" help:"The nodes' --archive-cache-mb." default:"256"`
 	Keep     string        `help:"An empty directory for the archive, which then stays. Default: a temporary one." type:"existingdir" placeholder:"DIR"`
@@ -35,7 +37,7 @@ both reports equal the load, and the first events, sent again, are duplicates. 2
 func (c *benchLedgerCmd) Run(ctx context.Context, k *kong.Context) (err error) {
 	live := ctl.NewBenchProgress(k.Stderr)
 	defer live.Done()
-	g := &bench.Growth{Lines: c.Lines, Ladder: bench.Ladder{Entities: c.Entities, Depth: 5}, Window: c.Window, Say: live.Step}
+	g := &bench.Growth{Lines: c.Lines, Ladder: bench.Ladder{Entities: c.Entities, Depth: c.Depth}, Window: c.Window, MaxTime: c.MaxTime, Say: live.Step}
 	if err := g.Validate(); err != nil {
 		return ctl.UsageError{Err: err}
 	}
