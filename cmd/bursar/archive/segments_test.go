@@ -19,10 +19,13 @@ import (
 )
 
 func TestBackupsShareTheirSegments(t *testing.T) {
+	// Both have channels, which must not belong to the bubble.
+	state, decoder := zstd.EncodeTo(nil, []byte("state")), must(zstd.NewReader(nil))
+	defer decoder.Close()
 	synctest.Test(t, func(t *testing.T) {
 		store := t.TempDir()
 		r := newRig(t, dir(store))
-		r.content = zstd.EncodeTo(nil, []byte("state"))
+		r.content = state
 		var fetched []uint64
 		served := ",segment %d"
 		r.Segment = func(_ context.Context, _ string, through uint64) (io.ReadCloser, error) {
@@ -42,7 +45,7 @@ func TestBackupsShareTheirSegments(t *testing.T) {
 			in := must(Read(t.Context(), r.Store, b.Name, r.keyFile))
 			defer in.Close()
 			compressed, err := io.ReadAll(in)
-			return string(must(zstd.DecodeTo(nil, compressed))), err
+			return string(must(decoder.DecodeAll(compressed, nil))), err
 		}
 		want := func(b Backup, content string, copies int, fetches ...uint64) {
 			t.Helper()
