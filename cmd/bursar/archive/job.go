@@ -84,6 +84,11 @@ func (j *Job) store(ctx context.Context) (b Backup, older []Backup, err error) {
 		return b, nil, err
 	}
 	i := slices.IndexFunc(all, func(b Backup) bool { return b.Name == name })
+	if i < 0 && j.exists(ctx, name) { // some stores list a new object only after a while
+		j.Log.Warn("the backup is stored but not listed yet, so no older one is deleted", "location", j.Store.Location(name))
+		at, _ := timeOf(name)
+		return Backup{Name: name, Location: j.Store.Location(name), TakenAt: at, Bytes: written.n}, nil, nil
+	}
 	if i < 0 || all[i].Bytes != written.n {
 		// Left there, it would count as a good one for retention and for a restore.
 		return b, nil, errors.Join(fmt.Errorf("%s is not listed with the %d bytes that were written", j.Store.Location(name), written.n), j.Store.Delete(ctx, name))
@@ -94,9 +99,15 @@ func (j *Job) store(ctx context.Context) (b Backup, older []Backup, err error) {
 	return all[i], all[i+1:], nil
 }
 
-// prune never sees the new backup, so that one stays whatever the clock has named it.
+func (j *Job) exists(ctx context.Context, name string) bool {
+	r, err := j.Store.Get(ctx, name)
+	return err == nil && r.Close() == nil
+}
+
+// prune never sees the new backup, so that one stays whatever the clock has named it. older is nil if the
+// store's list is behind, and then nothing tells which segments are still needed.
 func (j *Job) prune(ctx context.Context, older []Backup) error {
-	if j.Keep == 0 {
+	if j.Keep == 0 || older == nil {
 		return nil
 	}
 	surplus := older[min(j.Keep-1, len(older)):]

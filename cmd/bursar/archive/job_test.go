@@ -139,6 +139,42 @@ func TestOnlyAbandonedPartialFilesAreSweptUp(t *testing.T) {
 	r.wantFiles(busy, foreign, must(r.Once(t.Context())).Name)
 }
 
+// lagging lists only the files that it had at first. With forgets, it loses the others.
+type lagging struct {
+	dir
+	listed  string
+	forgets bool
+}
+
+func (l lagging) Files(_ context.Context, _ string, found func(string, int64)) error {
+	found(l.listed, 1)
+	return nil
+}
+
+func (l lagging) Get(ctx context.Context, name string) (io.ReadCloser, error) {
+	if l.forgets {
+		return nil, os.ErrNotExist
+	}
+	return l.dir.Get(ctx, name)
+}
+
+func TestABackupThatIsNotListedYetCountsIfItCanBeRead(t *testing.T) {
+	for _, forgets := range []bool{false, true} {
+		store := dir(t.TempDir())
+		r := newRig(t, store)
+		old := r.put(newName(time.Now().Add(-time.Hour)))
+		r.Keep, r.Store = 1, lagging{store, old, forgets}
+		b, err := r.Once(t.Context())
+		if r.Store = store; (err != nil) != forgets {
+			t.Errorf("the store loses it: %v; the job's error: %v", forgets, err)
+		} else if forgets {
+			r.wantFiles(old)
+		} else {
+			r.wantFiles(old, b.Name)
+		}
+	}
+}
+
 // lossy acknowledges files of which it drops the end.
 type lossy struct{ dir }
 
