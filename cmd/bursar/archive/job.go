@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"log/slog"
 	"slices"
 	"strings"
@@ -84,7 +85,7 @@ func (j *Job) store(ctx context.Context) (b Backup, older []Backup, err error) {
 		return b, nil, err
 	}
 	i := slices.IndexFunc(all, func(b Backup) bool { return b.Name == name })
-	if i < 0 && j.exists(ctx, name) { // some stores list a new object only after a while
+	if i < 0 && !j.isLost(ctx, name) { // some stores list a new object only after a while
 		j.Log.Warn("the backup is stored but not listed yet, so no older one is deleted", "location", j.Store.Location(name))
 		at, _ := timeOf(name)
 		return Backup{Name: name, Location: j.Store.Location(name), TakenAt: at, Bytes: written.n}, nil, nil
@@ -99,9 +100,13 @@ func (j *Job) store(ctx context.Context) (b Backup, older []Backup, err error) {
 	return all[i], all[i+1:], nil
 }
 
-func (j *Job) exists(ctx context.Context, name string) bool {
+// isLost reports whether the store denies having a file that it has acknowledged.
+func (j *Job) isLost(ctx context.Context, name string) bool {
 	r, err := j.Store.Get(ctx, name)
-	return err == nil && r.Close() == nil
+	if err == nil {
+		_ = r.Close() // nothing was read
+	}
+	return errors.Is(err, fs.ErrNotExist)
 }
 
 // prune never sees the new backup, so that one stays whatever the clock has named it. older is nil if the

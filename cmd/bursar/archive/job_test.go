@@ -158,7 +158,7 @@ func (l lagging) Get(ctx context.Context, name string) (io.ReadCloser, error) {
 	return l.dir.Get(ctx, name)
 }
 
-func TestABackupThatIsNotListedYetCountsIfItCanBeRead(t *testing.T) {
+func TestABackupThatIsNotListedYetCountsUnlessItIsLost(t *testing.T) {
 	for _, forgets := range []bool{false, true} {
 		store := dir(t.TempDir())
 		r := newRig(t, store)
