@@ -62,7 +62,7 @@ func (v *Verifier) verify(ctx context.Context, x *trust.Trust, token *jwt.Token)
 	if routine == nil {
 		routine = v.refetch(of)
 	}
-	wait(ctx, routine, fetchTimeout)
+	wait(ctx, routine, v.timeout)
 	if err = verifyWith(v.published(of), token); err == nil {
 		return nil
 	}
@@ -190,7 +190,7 @@ func (v *Verifier) Fetch(ctx context.Context, account, issuer string) (*trust.Pu
 }
 
 func (v *Verifier) fetch(ctx context.Context, account, issuer, keysURL string) (_ *trust.PublishedKeys, _ string, err error) {
-	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
+	ctx, cancel := context.WithTimeout(ctx, v.timeout)
 	defer cancel()
 	began := v.c.Now().UnixMilli()
 	if keysURL == "" {

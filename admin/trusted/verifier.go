@@ -38,6 +38,7 @@ type Config struct {
 type Verifier struct {
 	c       Config
 	issuers issuers
+	timeout time.Duration // of a fetch
 
 	mu    sync.RWMutex
 	known map[[sha256.Size]byte]verified
@@ -50,7 +51,7 @@ type verified struct {
 }
 
 // New returns a Verifier.
-func New(c Config) *Verifier { return &Verifier{c: c} }
+func New(c Config) *Verifier { return &Verifier{c: c, timeout: fetchTimeout} }
 
 // Known returns the identity of a token that Identify has accepted lately, or nil. It allocates nothing.
 func (v *Verifier) Known(token []byte) *client.TokenIdentity {

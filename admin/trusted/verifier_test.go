@@ -79,6 +79,7 @@ func (r *rig) start() {
 			r.refused[account] = append(r.refused[account], x.Detail)
 		},
 	})
+	r.timeout = time.Minute // for a busy machine
 }
 
 // settle waits for the fetches that are under way.
@@ -399,4 +400,32 @@ func TestAProvisionedMemberNeedNotHaveOpenedTheConsole(t *testing.T) {
 	r.refuses(token, "is suspended")
 	r.must(set(true))
 	r.accepts(token)
+}
+
+func TestAPersonWhoseEmailHasChangedStaysOneMember(t *testing.T) {
+	r := newRig(t)
+	r.invite("eve", people.Ordinary, false)
+	r.invite("max", people.Ordinary, true)
+	ends := r.clock().Add(time.Hour).UnixMilli()
+	r.must(r.put(byEmail), people.Body(people.PutProvider{By: people.Cluster, Provider: people.Provider{Account: "acme", ID: "sso", Issuer: r.issuer.URL, Domains: []string{"acme.test"}}}),
+		people.Body(people.SignInOIDC{
+			Account: "acme", Provider: "sso", Identity: people.Identity{Issuer: r.issuer.URL, Subject: "u-17"}, Email: "eve@acme.test",
+			Ceremony: people.Ceremony{Digest: [32]byte{1}, EndsAt: ends}, Session: people.Session{Digest: [32]byte{2}, ID: "ses_1", ExpiresAt: ends}, Person: "per_new", Member: "mem_new",
+		}))
+	first := r.accepts(r.issuer.Token(claims{"sub": "u-17", "email": "eve@acme.test"}))
+	for _, email := range []string{"eve.married@acme.test", "max@acme.test"} {
+		if id := r.accepts(r.issuer.Token(claims{"sub": "u-17", "email": email})); id.Key != first.Key || id.Owner != "eve@acme.test" {
+			t.Errorf("as %s she acts as %+v, not as %+v", email, id, first)
+		}
+	}
+}
+
+func TestAKnownTokenIsRecognisedWithoutAllocating(t *testing.T) {
+	r := newRig(t)
+	r.must(r.put(func(x *trust.Trust) { x.JWKS = r.issuer.JWKS() }))
+	token := []byte(r.issuer.Token(nil))
+	r.accepts(string(token))
+	if n := testing.AllocsPerRun(100, func() { r.Known(token) }); n != 0 || r.Known(token) == nil {
+		t.Errorf("%v allocations for %v", n, r.Known(token))
+	}
 }

@@ -31,7 +31,7 @@ type rig struct {
 	secrets  *[]string         // that no log may have
 }
 
-func start(t *testing.T) *rig {
+func start(t *testing.T, nodes int, logLevel string) *rig {
 	e2e.NotShort(t)
 	r := &rig{prompt: &e2e.LockedBuffer{}, secrets: new([]string)}
 	model := demo.New(demo.Options{Orders: true, Key: "sk-company"})
@@ -44,10 +44,10 @@ func start(t *testing.T) *rig {
 	if err := os.WriteFile(master, vault.NewMasterKey(), node.ModePrivate); err != nil {
 		t.Fatal(err)
 	}
-	r.Cluster = e2e.StartCluster(t, 3, func(n *e2e.Node) {
+	r.Cluster = e2e.StartCluster(t, nodes, func(n *e2e.Node) {
 		addr := e2e.Loopback(e2e.FreePorts(t, 1))
 		r.gateways = append(r.gateways, "http://"+addr)
-		n.ExtraArgs = []string{"--master-key-file", master, "--outbound-allow", "127.0.0.0/8", "--gateway-addr", addr, "--log-level", "debug"}
+		n.ExtraArgs = []string{"--master-key-file", master, "--outbound-allow", "127.0.0.0/8", "--gateway-addr", addr, "--log-level", logLevel}
 	})
 	r.root = must(client.NewAdmin([]string{"http://" + r.Nodes[0].Admin}, r.Token))(t)
 	t.Cleanup(r.root.Close)
@@ -162,10 +162,11 @@ func (r *rig) wants(got response, status int, text string) {
 }
 
 func TestSigningIn(t *testing.T) {
-	r := start(t)
+	r := start(t, 3, "debug")
 	r.run("a token acts as a key", tokenActsAsAKey)
 	r.run("a stream outlives its token", streamOutlivesItsToken)
 	r.run("an owner's token meets their budget", ownersTokenMeetsTheirBudget)
+	r.run("a subject of a token gets a budget that resets", subjectOfATokenGetsABudgetThatResets)
 	r.run("the device flow", deviceFlow)
 	r.run("a new login begins no new limit", newLoginBeginsNoNewLimit)
 	r.run("the CLI", commandsUseTheLogin)

@@ -129,3 +129,17 @@ func ownersTokenMeetsTheirBudget(r *rig) {
 		t.Fatal(err)
 	}
 }
+
+func subjectOfATokenGetsABudgetThatResets(r *rig) {
+	t, ctx, issuer := r.T, r.T.Context(), testissuer.New(r.T)
+	key := must(r.root.CreateKey(ctx, "acme", client.Key{Name: "app", Entity: "search"}))(t)
+	must(r.root.PutTrust(ctx, "acme", client.Trust{ID: "app", Issuer: issuer.URL, Audience: "bursar", Key: key.ID, Subjects: map[string]string{"customer": "sub"}}))(t)
+	daily := requests(100)
+	daily[0].Cadence.Every = "day"
+	must(r.root.PutDefault(ctx, "acme", client.Default{ID: "customers", Subject: "customer", Budgets: daily}))(t)
+	r.line(r.calls(issuer.Token(testissuer.Claims{"sub": "u-17"}), http.StatusOK))
+	got := r.send(http.MethodGet, "http://"+r.Nodes[0].Admin+"/v1/accounts/acme/defaults/customers/subjects", r.Token, "")
+	if r.wants(got, http.StatusOK, "u-17"); !strings.Contains(got.body, `"resets_at":"2`) {
+		t.Errorf("the budget never resets: %s", got.body)
+	}
+}
