@@ -39,7 +39,7 @@ var documentLimits = map[string]any{
 	"futureMinutes":     int(fsm.MaxFuture / time.Minute),
 	"headerKiB":         maxHeaderBytes >> 10,
 	"idBytes":           fsm.MaxIDBytes,
-	"keyBytes":          maxCredentialBytes,
+	"keyBytes":          maxKeyBytes,
 	"listBodyKiB":       maxListBodyBytes >> 10,
 	"memberBytes":       maxMemberBytes,
 	"metadataBytes":     fsm.MaxMetadataBytes,

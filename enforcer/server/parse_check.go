@@ -117,7 +117,9 @@ func (p *requestParser) callField(c *enforcer.Call, bit fieldSet, f value) {
 	case checkEntities:
 		c.Entities = p.entities(f)
 	case checkKey:
-		c.Key = p.text("key", f, maxCredentialBytes)
+		if c.Key = p.text("key", f, maxCredentialBytes); isTooLong(c.Key) {
+			c.Key = p.text("key", f, maxKeyBytes)
+		}
 	case checkUsage:
 		c.Usage = p.usage("usage", f)
 	case checkModel:

@@ -51,7 +51,7 @@ func (p *requestParser) plainField(s *plainScanner, c *enforcer.Call, bit fieldS
 		return ok
 	case checkKey:
 		c.Key = s.text(maxCredentialBytes)
-		return c.Key != nil
+		return c.Key != nil && !isTooLong(c.Key)
 	case checkUsage:
 		c.Usage, ok = p.plainUsage(s)
 		return ok

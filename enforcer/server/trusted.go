@@ -15,6 +15,23 @@ const pathToken = "/v1/gateway/token"
 // maxCredentialBytes bounds the key of a check, which may be a trusted token with the id of its key.
 const maxCredentialBytes = client.MaxTokenBytes + 64
 
+// cutToken splits the key of a check into a trusted token and the id of the key that it acts as.
+func cutToken(credential []byte) (token, key []byte, ok bool) {
+	if len(credential) == 0 || credential[0] != 'e' { // as a JSON object begins in base64, and no API key does
+		return nil, nil, false
+	}
+	return bytes.Cut(credential, []byte("~"))
+}
+
+// isTooLong reports whether the key of a check is too long for an API key, and is no trusted token.
+func isTooLong(credential []byte) bool {
+	if len(credential) <= maxKeyBytes {
+		return false
+	}
+	_, _, isToken := cutToken(credential)
+	return !isToken
+}
+
 // Tokens verifies trusted tokens; see package admin/trusted.
 type Tokens interface {
 	Known(token []byte) *client.TokenIdentity
@@ -47,11 +64,8 @@ func (s *server) identifyToken(r *request) *problem {
 // admitToken sets the key of a call that presents a trusted token, or fills d with its refusal. It leaves
 // other calls to the enforcer.
 func (s *server) admitToken(c *enforcer.Call, d *enforcer.Decision) (refused bool, err error) {
-	if c.TokenKey = nil; s.tokens == nil || len(c.Key) == 0 || c.Key[0] != 'e' { // as a JSON object begins in base64, and no API key does
-		return false, nil
-	}
-	token, key, bound := bytes.Cut(c.Key, []byte("~"))
-	if !bound {
+	token, key, ok := cutToken(c.Key)
+	if c.TokenKey = nil; !ok || s.tokens == nil {
 		return false, nil
 	}
 	if err := s.e.Ready(); err != nil {
