@@ -29,17 +29,25 @@ func keyOf(r *http.Request) string {
 		return key
 	}
 	for _, name := range [...]string{headerLiteLLMKey, "Authorization"} {
-		value := r.Header.Get(name)
-		if value = value[strings.LastIndexByte(value, ' ')+1:]; mayBeImported(value) || strings.HasPrefix(value, keyPrefix) {
+		if value := lastWord(r.Header.Get(name)); mayBeImported(value) || strings.HasPrefix(value, keyPrefix) {
 			return value
 		}
 	}
-	if bearer := r.Header.Get("Authorization"); !mayBeImported(key) && !isToken(key) {
-		if bearer = bearer[strings.LastIndexByte(bearer, ' ')+1:]; isToken(bearer) {
-			return bearer
-		}
+	if bearer := lastWord(r.Header.Get("Authorization")); !mayBeImported(key) && !isToken(key) && isToken(bearer) {
+		return bearer
 	}
 	return key
+}
+
+// lastWord returns what follows the last space. It searches forwards, which is many times faster in a long token.
+func lastWord(s string) string {
+	for {
+		_, rest, found := strings.Cut(s, " ")
+		if !found {
+			return s
+		}
+		s = rest
+	}
 }
 
 // headersHaveOwnKey reports whether a header that goes out, or into the ledger, contains the caller's imported key or token.
