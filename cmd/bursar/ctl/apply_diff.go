@@ -99,9 +99,13 @@ type flattener struct {
 }
 
 // fieldDefaults are the values that the cluster gives a field which a write omits.
-var fieldDefaults = map[string][]string{
-	"enforcement": {"hard"}, "mode": {"cap", "enforce"}, "timezone": {"UTC"}, "close_lag_hours": {"24"},
-}
+var fieldDefaults = map[string][]string{"enforcement": {"hard"}, "mode": {"cap", "enforce"}, "timezone": {"UTC"}}
+
+// pathDefaults is fieldDefaults for the fields of invoice settings, whose names mean something else elsewhere.
+var pathDefaults = map[string]string{"capability": "usd", "currency": "USD", "close_lag_hours": "24", "layout.depth": "1"}
+
+// publicCostAPIs are the defaults of a cost report's base_url.
+var publicCostAPIs = []string{"https://api.openai.com/v1", "https://api.anthropic.com"}
 
 // identifying are the fields that nameOf and budgetName have already said.
 var identifying = []string{"id", "capability", "cadence", "models", "entity", "subject", "scope"}
@@ -137,7 +141,10 @@ func (f *flattener) value(path string, v reflect.Value, capability string) {
 		f.list(path, v)
 	case !v.IsZero() || given:
 		text := fmt.Sprint(v.Interface())
-		if !slices.Contains(fieldDefaults[name], text) && (text != f.account || name != "parent" && name != "under") {
+		if path == "base_url" {
+			text = strings.TrimRight(text, "/")
+		}
+		if !slices.Contains(fieldDefaults[name], text) && text != pathDefaults[path] && (text != f.account || name != "parent" && name != "under") {
 			f.fields[path] = text
 		}
 	}
@@ -156,6 +163,7 @@ func (f *flattener) object(path string, v reflect.Value, capability string) {
 		case field.Tag.Get("readOnly") == "true", name == "-", name == "id" && path == "", isBudget && slices.Contains(identifying, name), !field.IsExported():
 		case name == "burst" && value.Equal(v.FieldByName("Limit")): // its default
 		case name == "on_hangup" && value.String() == (&gateway.Provider{Kind: v.FieldByName("Kind").String()}).Hangup():
+		case name == "base_url" && v.Type() == reflect.TypeFor[client.CostReport]() && slices.Contains(publicCostAPIs, value.String()):
 		case field.Anonymous:
 			f.value(path, value, capability)
 		default:

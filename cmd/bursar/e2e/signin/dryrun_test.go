@@ -12,10 +12,11 @@ import (
 const configuration = `
 entity_types: [{id: team, parents: [account]}]
 capabilities: [{id: audio, unit: second, decimals: 3}, {id: credits, unit: credit, from_cost: {rate: "100"}}]
-providers: [{id: groq, kind: openai, base_url: "https://api.groq.test/openai/v1", credential: invented, price_factor: "0.90", models: [llama-*]}]
+providers: [{id: groq, kind: openai, base_url: "https://api.groq.test/openai/v1/", credential: invented, price_factor: "0.90", models: [llama-*]}]
 accounts:
   - id: initech
     name: Initech
+    invoice: {due_days: 30}
     entities: [{id: a, type: team, metadata: {owner: ann}}, {id: b, type: team, name: B}]
     assignments:
       - {entity: a, capability: usd, limit: 250.00, cadence: month, alert_thresholds: [50, 90], backfill: true}
@@ -46,9 +47,9 @@ func dryRunShowsWhatApplyChanges(r *rig) {
 			}
 		}
 	}
-	shows("+ account initech\n", "+ budget usd/month of a in initech\n", "    limit: 250.00\n", "    limit: 1.5", "+ trust ci in initech\n", "16 to create, 0 to change, 0 unchanged")
+	shows("+ account initech\n", "+ budget usd/month of a in initech\n", "    limit: 250.00\n", "    limit: 1.5", "+ trust ci in initech\n", "17 to create, 0 to change, 0 unchanged")
 	apply()
-	shows("0 to create, 0 to change, 16 unchanged", "not compared (1)")
+	shows("0 to create, 0 to change, 17 unchanged", "not compared (1)")
 	text = strings.NewReplacer("250.00", "300", ", enforcement: soft", "", "usd=1/day", "usd=2/day", "bind: [b]", "bind: []", ", name: B", "").Replace(text)
 	shows("limit: 250.00 -> 300.00", "enforcement: soft -> (default)", "budgets[usd/day].limit: 1.00 -> 2.00", "entities: [b] -> (default)", "name: B -> (default)", "0 to create, 5 to change")
 	apply()
