@@ -3,6 +3,7 @@ package admin
 import (
 	"cmp"
 	"context"
+	"errors"
 	"net/http"
 	"slices"
 
@@ -192,20 +193,33 @@ func (a *api) listLogins(ctx context.Context, _ *nothing) (out *answer[client.Li
 }
 
 func (a *api) deleteLogin(ctx context.Context, in *mineInput) (*done, error) {
-	who := whoAsks(ctx)
-	var all []*access.Login
-	var err error
-	if a.machine.View(func(v *fsm.View) { all, err = myLogins(v, &who) }); err != nil {
+	found, err := a.endMyLogins(ctx, func(l *access.Login) bool { return l.ID == in.ID })
+	if err != nil {
 		return nil, err
 	}
-	at := slices.IndexFunc(all, func(l *access.Login) bool { return l.ID == in.ID })
-	if at < 0 {
+	if !found {
 		return nil, notFound("you have no such login; it may have ended")
 	}
-	l := all[at]
-	*who.judged = true
-	if err := a.propose(actingIn(ctx, l.Account), access.Body(access.EndLogin{Account: l.Account, Member: l.Member, ID: l.ID})); err != nil {
-		return nil, err
-	}
 	return &done{Index: a.applied()}, nil
+}
+
+// endMyLogins ends those of the caller's logins that are chosen, and reports whether there were any.
+func (a *api) endMyLogins(ctx context.Context, chosen func(*access.Login) bool) (found bool, err error) {
+	who := whoAsks(ctx)
+	var all []*access.Login
+	if a.machine.View(func(v *fsm.View) { all, err = myLogins(v, &who) }); err != nil {
+		return false, err
+	}
+	*who.judged = true
+	for _, l := range all {
+		if !chosen(l) {
+			continue
+		}
+		found = true
+		err := a.propose(actingIn(ctx, l.Account), access.Body(access.EndLogin{Account: l.Account, Member: l.Member, ID: l.ID}))
+		if rejected, ok := errors.AsType[*fsm.Error](err); err != nil && (!ok || rejected.Code != fsm.CodeNotFound) { // it may have just ended
+			return true, err
+		}
+	}
+	return found, nil
 }

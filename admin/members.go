@@ -40,7 +40,7 @@ func (a *api) memberRoutes() {
 	handle(a, route{method: http.MethodPost, path: one + "/resume", id: "resume-member", tag: "members",
 		summary: "Reinstate a suspended member and their own API keys; they must sign in again", reach: ofAccount, needs: "member:write", at: anywhere}, a.suspendMember(false))
 	handle(a, route{method: http.MethodPost, path: one + "/sign-out", id: "sign-out-member", tag: "members",
-		summary: "End a member's sessions and personal tokens for the account, on every node when the call returns", reach: ofAccount, needs: "member:write", at: anywhere}, a.signOutMember)
+		summary: "End a member's sessions, logins and personal tokens for the account, on every node when the call returns", reach: ofAccount, needs: "member:write", at: anywhere}, a.signOutMember)
 }
 
 type inviteMemberInput struct {

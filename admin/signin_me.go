@@ -11,17 +11,18 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cluster/guess"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/people"
 )
 
 func (a *api) myRoutes() {
 	const sessions, tokens = "/v1/me/sessions", "/v1/me/tokens"
 	handle(a, route{method: http.MethodPut, path: "/v1/me/password", id: "put-my-password", tag: "signing in",
-		summary: "Change your password; all other sessions and all personal tokens end", reach: ofAny, needs: anyMember}, a.putPassword)
+		summary: "Change your password; all other sessions, all logins and all personal tokens end", reach: ofAny, needs: anyMember}, a.putPassword)
 	handle(a, route{method: http.MethodGet, path: sessions, id: "list-my-sessions", tag: "signing in",
 		summary: "List your sessions", reach: ofAny, needs: anyMember}, a.listSessions)
 	handle(a, route{method: http.MethodDelete, path: sessions, id: "end-my-sessions", tag: "signing in",
-		summary: "Sign out of all sessions, including this one", reach: ofAny, needs: anyMember}, a.endSessions)
+		summary: "Sign out of all sessions, including this one, and end your logins", reach: ofAny, needs: anyMember}, a.endSessions)
 	handle(a, route{method: http.MethodDelete, path: sessions + "/{id}", id: "end-my-session", tag: "signing in",
 		summary: "Sign out of one session", reach: ofAny, needs: anyMember}, a.endSession)
 	handle(a, route{method: http.MethodPost, path: tokens, id: "create-my-token", tag: "signing in",
@@ -134,7 +135,16 @@ func (a *api) endSession(ctx context.Context, in *mineInput) (*done, error) {
 	return a.endMine(ctx, in.ID)
 }
 
-func (a *api) endSessions(ctx context.Context, _ *nothing) (*done, error) { return a.endMine(ctx, "") }
+// endSessions ends the logins first, so that the caller can still repeat the request if it fails between the two.
+func (a *api) endSessions(ctx context.Context, _ *nothing) (*done, error) {
+	if _, _, err := mySession(ctx); err != nil {
+		return nil, err
+	}
+	if _, err := a.endMyLogins(ctx, func(*access.Login) bool { return true }); err != nil {
+		return nil, err
+	}
+	return a.endMine(ctx, "")
+}
 
 func (a *api) endMine(ctx context.Context, id string) (*done, error) {
 	own, p, err := mySession(ctx)

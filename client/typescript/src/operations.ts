@@ -255,7 +255,7 @@ export class Operations extends ControlPlane {
     return this._send({ method: "DELETE", path: "/v1/me/sessions/{id}", ids: { "id": id } });
   }
 
-  /** Sign out of all sessions, including this one. */
+  /** Sign out of all sessions, including this one, and end your logins. */
   endMySessions(): Promise<void> {
     return this._send({ method: "DELETE", path: "/v1/me/sessions" });
   }
@@ -1090,7 +1090,7 @@ export class Operations extends ControlPlane {
     return this._json({ method: "PUT", path: "/v1/accounts/{account}/members/{id}/roles", ids: { "account": account, "id": id }, body });
   }
 
-  /** Change your password; all other sessions and all personal tokens end. */
+  /** Change your password; all other sessions, all logins and all personal tokens end. */
   putMyPassword(body: c.NewPassword): Promise<void> {
     return this._send({ method: "PUT", path: "/v1/me/password", body, once: true });
   }
@@ -1240,7 +1240,7 @@ export class Operations extends ControlPlane {
     return this._send({ method: "DELETE", path: "/v1/session" });
   }
 
-  /** End a member's sessions and personal tokens for the account, on every node when the call returns. */
+  /** End a member's sessions, logins and personal tokens for the account, on every node when the call returns. */
   signOutMember(account: string, id: string): Promise<c.Member> {
     return this._json({ method: "POST", path: "/v1/accounts/{account}/members/{id}/sign-out", ids: { "account": account, "id": id }, once: true });
   }

@@ -18,7 +18,7 @@ type memberCmd struct {
 	Explain memberExplainCmd `cmd:"" help:"Explain whether a member has a permission on an entity, and why."`
 	Suspend memberSuspendCmd `cmd:"" help:"Suspend a member and stop their own API keys, on every node. Their roles are kept."`
 	Resume  memberResumeCmd  `cmd:"" help:"Reinstate a suspended member and their own API keys."`
-	SignOut memberSignOutCmd `cmd:"" help:"End a member's sessions and personal tokens, on every node."`
+	SignOut memberSignOutCmd `cmd:"" help:"End a member's sessions, logins and personal tokens, on every node."`
 	Reset   memberResetCmd   `cmd:"" help:"Reset a person's password and 2FA. For cluster operators."`
 	Remove  memberRemoveCmd  `cmd:"" help:"Remove a member and all their access, their own API keys included, on every node."`
 }

@@ -214,7 +214,7 @@ class Operations(ControlPlane):
         self._send(Operation("DELETE", "/v1/me/sessions/{id}", ids={"id": id}))
 
     def end_my_sessions(self) -> None:
-        """Sign out of all sessions, including this one."""
+        """Sign out of all sessions, including this one, and end your logins."""
         self._send(Operation("DELETE", "/v1/me/sessions"))
 
     def end_raise(self, account: str, id: str, raise_: str) -> None:
@@ -882,7 +882,7 @@ class Operations(ControlPlane):
         return self._json(Operation("PUT", "/v1/accounts/{account}/members/{id}/roles", ids={"account": account, "id": id}, body=body))
 
     def put_my_password(self, body: c.NewPassword) -> None:
-        """Change your password; all other sessions and all personal tokens end."""
+        """Change your password; all other sessions, all logins and all personal tokens end."""
         self._send(Operation("PUT", "/v1/me/password", body=body, repeatable=False))
 
     def put_policy(self, account: str, id: str, body: c.Policy) -> c.Policy:
@@ -1002,7 +1002,7 @@ class Operations(ControlPlane):
         self._send(Operation("DELETE", "/v1/session"))
 
     def sign_out_member(self, account: str, id: str) -> c.Member:
-        """End a member's sessions and personal tokens for the account, on every node when the call returns."""
+        """End a member's sessions, logins and personal tokens for the account, on every node when the call returns."""
         return self._json(Operation("POST", "/v1/accounts/{account}/members/{id}/sign-out", ids={"account": account, "id": id}, repeatable=False))
 
     def simulate(self, account: str, body: c.Simulation, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.Simulated:
@@ -1280,7 +1280,7 @@ class AsyncOperations(AsyncControlPlane):
         await self._send(Operation("DELETE", "/v1/me/sessions/{id}", ids={"id": id}))
 
     async def end_my_sessions(self) -> None:
-        """Sign out of all sessions, including this one."""
+        """Sign out of all sessions, including this one, and end your logins."""
         await self._send(Operation("DELETE", "/v1/me/sessions"))
 
     async def end_raise(self, account: str, id: str, raise_: str) -> None:
@@ -1948,7 +1948,7 @@ class AsyncOperations(AsyncControlPlane):
         return await self._json(Operation("PUT", "/v1/accounts/{account}/members/{id}/roles", ids={"account": account, "id": id}, body=body))
 
     async def put_my_password(self, body: c.NewPassword) -> None:
-        """Change your password; all other sessions and all personal tokens end."""
+        """Change your password; all other sessions, all logins and all personal tokens end."""
         await self._send(Operation("PUT", "/v1/me/password", body=body, repeatable=False))
 
     async def put_policy(self, account: str, id: str, body: c.Policy) -> c.Policy:
@@ -2068,7 +2068,7 @@ class AsyncOperations(AsyncControlPlane):
         await self._send(Operation("DELETE", "/v1/session"))
 
     async def sign_out_member(self, account: str, id: str) -> c.Member:
-        """End a member's sessions and personal tokens for the account, on every node when the call returns."""
+        """End a member's sessions, logins and personal tokens for the account, on every node when the call returns."""
         return await self._json(Operation("POST", "/v1/accounts/{account}/members/{id}/sign-out", ids={"account": account, "id": id}, repeatable=False))
 
     async def simulate(self, account: str, body: c.Simulation, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.Simulated:

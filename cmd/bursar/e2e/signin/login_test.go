@@ -240,3 +240,16 @@ func newLoginBeginsNoNewLimit(r *rig) {
 		t.Errorf("the line is summed for the login's key, which will be removed: %v", line.Chain)
 	}
 }
+
+func signingOutEverywhereEndsLogins(r *rig) {
+	person, _ := r.join("lost@acme.test", "member", "search")
+	token := r.newLogin(person).AccessToken
+	r.calls(token, http.StatusOK)
+	if seen := must(person.Refusals(r.T.Context(), "acme", client.RefusalFilter{}))(r.T); len(seen) > 0 {
+		r.T.Errorf("a member sees the refused tokens of others: %+v", seen)
+	}
+	if err := person.EndSession(r.T.Context(), ""); err != nil {
+		r.T.Fatal(err)
+	}
+	r.calls(token, http.StatusUnauthorized)
+}

@@ -138,7 +138,7 @@ func subjectOfATokenGetsABudgetThatResets(r *rig) {
 	daily[0].Cadence.Every = "day"
 	must(r.root.PutDefault(ctx, "acme", client.Default{ID: "customers", Subject: "customer", Budgets: daily}))(t)
 	r.line(r.calls(issuer.Token(testissuer.Claims{"sub": "u-17"}), http.StatusOK))
-	got := r.send(http.MethodGet, "http://"+r.Nodes[0].Admin+"/v1/accounts/acme/defaults/customers/subjects", r.Token, "")
+	got := r.send(http.MethodGet, "http://"+r.Nodes[0].Admin+"/v1/accounts/acme/defaults/customers/subjects", "", "", "Authorization", "Bearer "+r.Token)
 	if r.wants(got, http.StatusOK, "u-17"); !strings.Contains(got.body, `"resets_at":"2`) {
 		t.Errorf("the budget never resets: %s", got.body)
 	}
