@@ -49,7 +49,7 @@ function Console({ token, invitation: invited, setup, reset }: { token?: string;
   if (invitation) return <Accept invitation={invitation} then={enter} />;
   if (link && state === "out") return <main className="sign-in"><Owner link={link} leave={() => setLink(undefined)} /></main>;
   if (login && state === "in") return <ApproveLogin query={login} />;
-  return state === "in" ? <RouterProvider router={router} /> : <SignIn problem={problem} then={enter} />;
+  return state === "in" ? <RouterProvider router={router} /> : <SignIn problem={problem} forLogin={!!login} then={enter} />;
 }
 
 // A link that is pasted into a tab with the console changes only what stands after the #.

@@ -1,7 +1,12 @@
 import { ask, barriers, expect, test, url, watch } from "./console";
 import { emptyAccount, join, unique } from "./company";
 
-const post = async (path: string, form: Record<string, string>) => (await fetch(`${url}/v1/oauth/${path}`, { method: "POST", body: new URLSearchParams(form) })).json();
+type Granted = Record<"device_code" | "user_code" | "refresh_token" | "entity", string>;
+
+async function post(path: string, form: Record<string, string>): Promise<Granted> {
+  const response = await fetch(`${url}/v1/oauth/${path}`, { method: "POST", body: new URLSearchParams(form) });
+  return (await response.json()) as Granted;
+}
 
 test("a login waits for a click, and its person ends it", async ({ page }) => {
   const faults = await watch(page);
@@ -26,9 +31,17 @@ test("a login waits for a click, and its person ends it", async ({ page }) => {
   expect(faults).toEqual([]);
 });
 
+test("the page of a login offers no sign-in that cannot approve it", async ({ page }) => {
+  await page.goto(`${url}/console/#/login?code=BCDF-GHJK&account=acme`);
+  await expect(page.getByRole("main")).toContainText("approve the login");
+  await expect(page.getByLabel("Token")).toBeHidden();
+  await page.getByRole("button", { name: "Use SSO" }).click();
+  await expect(page.getByLabel("Account ID")).toHaveValue("acme");
+});
+
 test("an owner trusts an issuer, and finds why its token was refused", async ({ open }) => {
   const account = await emptyAccount("trust"), issuer = "kubernetes/serviceaccount";
-  const key = await ask(`/v1/accounts/${account}/keys`, "POST", { name: "pods", entity: "search" });
+  const key = (await ask(`/v1/accounts/${account}/keys`, "POST", { name: "pods", entity: "search" })) as { id: string };
   const pair = await crypto.subtle.generateKey({ name: "ECDSA", namedCurve: "P-256" }, true, ["sign"]);
   const page = await open(`/${account}/settings?show=trusts`), dialog = page.getByRole("dialog");
   await page.getByRole("button", { name: "New trust" }).click();

@@ -5,12 +5,14 @@ import { To, useAddress } from "../address";
 import type { Schemas } from "../api/client";
 import { useHome, type Allowance } from "../api/home";
 import { useMe } from "../api/me";
+import { useAccount } from "../api/queries";
 import { fromNow } from "../api/time";
 import { count, quantity } from "../api/words";
 import { Amount } from "../parts/Amount";
 import { Boundary } from "../parts/Boundary";
 import { Card, Head } from "../parts/Card";
 import { ClientSetup } from "../parts/ClientSetup";
+import { Copyable, quote } from "../parts/Same";
 import { Failure, Waiting } from "../parts/Say";
 import { Allowances, RequestMore } from "./home/Allowances";
 import { Status } from "./keys/KeyPanel";
@@ -19,7 +21,7 @@ import { State, useRequests } from "./Requests";
 
 export function Home() {
   const { query, set } = useAddress();
-  const me = useMe();
+  const me = useMe(), { id: account } = useAccount();
   const { data, error } = useHome();
   const budgets = data ? [...data.budgets, ...data.keys.filter((k) => k.key.status === "active").flatMap((k) => k.budgets)] : [];
   const asked = query.budget && me.can("request:write") ? budgets.find((b) => b.assignment === query.budget) : undefined;
@@ -43,6 +45,7 @@ export function Home() {
             </div>
             <div className="stack">
               <Card title="Your keys"><OwnKeys all={data.keys} /></Card>
+              {me.gateway && <Card title="Log in from a terminal" note="no key to copy"><Copyable text={`bursar login ${quote(me.gateway)} --account ${quote(account)}\nbursar run -- claude`} label="Commands to log in" /></Card>}
               <Card title="Connect a client" note={me.gateway && "replace YOUR_KEY with the secret of a key"}><ClientSetup /></Card>
             </div>
           </div>
@@ -71,7 +74,7 @@ function Spent({ name, usage }: { name: string; usage: Record<string, number> })
 }
 
 function OwnKeys({ all }: { all: Schemas["HomeKey"][] }) {
-  if (!all.length) return <Text size="sm" c="dimmed">You have no key yet. Choose <b>New key</b>, then paste its setup into your client. Or run <code>bursar login</code>, which needs no key.</Text>;
+  if (!all.length) return <Text size="sm" c="dimmed">You have no key yet. Choose <b>New key</b>, then paste its setup into your client.</Text>;
   return (
     <div className="table-scroll"><table aria-label="Your keys">
       <thead><tr><th scope="col">Name</th><th scope="col" className="text roomy">Last used</th><th scope="col">Today</th><th scope="col">This month</th></tr></thead>

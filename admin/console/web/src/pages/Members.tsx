@@ -106,10 +106,10 @@ function MemberPanel({ of: m, close }: { of: Member; close: () => void }) {
       {doing === "give" && <GiveRole name={name!} close={done} give={(r) => put.mutateAsync([...held, r])} error={put.error} />}
       {doing === "suspend" && (
         <Confirm title={`Suspend ${name}?`} action="Suspend" close={done} change={suspend} same={call("suspend")}>
-          <WhatEnds member={m} /> Reinstating {name} brings back their roles and keys.
+          <WhatEnds member={m} /> Reinstating {name} brings back their roles, keys and logins.
         </Confirm>
       )}
-      {doing === "sign-out" && <Confirm title={`Sign ${name} out?`} action="Sign out" close={done} change={signOut} same={call("sign-out")}>Every session and every personal token for this account ends at once, on every node. {name} may sign in again.</Confirm>}
+      {doing === "sign-out" && <Confirm title={`Sign ${name} out?`} action="Sign out" close={done} change={signOut} same={call("sign-out")}>Every session, login and personal token for this account ends at once, on every node. {name} may sign in again.</Confirm>}
       {doing === "remove" && (
         <Confirm title={`Remove ${name}?`} action="Remove" close={done} change={remove} same={{ cli: `member remove ${quote(account)} ${m.id}`, call: { method: "DELETE", path: `/v1/accounts/${account}/members/${m.id}` } }}>
           {m.status !== "invited" && <WhatEnds member={m} />}
@@ -129,6 +129,7 @@ function WhatEnds({ member: m }: { member: Member }) {
       <ul className="says">
         <li>{keys ? <><b>{count(keys, "API key")}</b> of their own {keys === 1 ? "stops" : "stop"}, with all child keys. To keep one working, <To page="keys" q={{ owner: m.id }} size="sm" underline="always">hand it over</To>.</> : "They have no working API key of their own."}</li>
         {keys > 0 && <li>Running streams end when they have used what they reserved.</li>}
+        <li>Their logins from terminals, and trusted tokens that act as them, stop.</li>
         <li>Their sessions and personal tokens end.</li>
         <li>Shared keys and service tokens that they created keep working.</li>
       </ul>

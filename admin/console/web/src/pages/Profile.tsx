@@ -13,14 +13,22 @@ import { Logins } from "../parts/Logins";
 import { Empty, Failure, Waiting } from "../parts/Say";
 import { Copyable } from "../parts/Same";
 
+const useSessions = (enabled = true) => useAsk(["my sessions"], () => take(api.GET("/v1/me/sessions")), { enabled });
+
 export function Profile() {
   const me = useMe();
+  const sessions = useSessions(!!me.person);
+  const bySSO = sessions.data?.items.some((s) => s.current && s.factors.some((f) => f.startsWith("oidc:")));
   if (!me.known) return <div className="page"><Head title="Profile" /><section className="card"><Waiting /></section></div>;
   if (!me.person) return <div className="page"><Head title="Profile" /><Empty title="You are signed in with an access token"><Text size="sm" c="dimmed">A token has no profile. Members sign in by email, and manage their password, 2FA and sessions here.</Text></Empty></div>;
   return (
     <div className="page">
       <Head title="Profile" note={me.person.email} />
-      <div className="stack profile"><Password /><SecondFactor /><Passkeys /><Sessions /><Logins /><Tokens /></div>
+      <div className="stack profile">
+        {bySSO && <Card title="Password and 2FA"><Text size="sm" c="dimmed">You signed in with SSO, so your identity provider manages these.</Text></Card>}
+        {bySSO === false && <><Password /><SecondFactor /><Passkeys /></>}
+        <Sessions /><Logins /><Tokens />
+      </div>
     </div>
   );
 }
@@ -109,7 +117,7 @@ function Passkeys() {
 
 function Sessions() {
   const { zone } = useAccount();
-  const { data, error } = useAsk(["my sessions"], () => take(api.GET("/v1/me/sessions")));
+  const { data, error } = useSessions();
   const end = useChange((id: string) => take(api.DELETE("/v1/me/sessions/{id}", { params: { path: { id } } })));
   const [all, setAll] = useState(false);
   const endAll = useChange((_: void) => take(api.DELETE("/v1/me/sessions")), () => void session.end());
@@ -123,7 +131,7 @@ function Sessions() {
             <td>{!s.current && <Button size="compact-xs" variant="subtle" color="red" aria-label={`Sign out ${browserOf(s)} at ${s.ip}`} onClick={() => end.mutate(s.id)}>Sign out</Button>}</td></tr>
         ))}</tbody>
       </table></div>
-      {all && <Confirm title="Sign out everywhere?" action="Sign out" close={() => setAll(false)} change={endAll} same={{ call: { method: "DELETE", path: "/v1/me/sessions" } }}>{data?.items.length === 1 ? "This browser is signed out." : <><b>{data?.items.length} browsers</b> are signed out, this one too,</>} on every node at once.</Confirm>}
+      {all && <Confirm title="Sign out everywhere?" action="Sign out" close={() => setAll(false)} change={endAll} same={{ call: { method: "DELETE", path: "/v1/me/sessions" } }}>{data?.items.length === 1 ? "This browser is signed out," : <><b>{data?.items.length} browsers</b> are signed out, this one too,</>} and your logins end, on every node at once.</Confirm>}
     </Card>
   );
 }

@@ -8,7 +8,7 @@ import { Mark } from "./Mark";
 import { Failure } from "./Say";
 import { SingleSignOn } from "./SingleSignOn";
 
-export function SignIn({ problem, then }: { problem?: Problem; then: () => void }) {
+export function SignIn({ problem, forLogin, then }: { problem?: Problem; forLogin?: boolean; then: () => void }) {
   const [email, setEmail] = useState("");
   const [password, setPassword] = useState("");
   const [code, setCode] = useState("");
@@ -34,17 +34,22 @@ export function SignIn({ problem, then }: { problem?: Problem; then: () => void 
         <Stack gap="sm">
           <Mark size={34} />
           <Title order={1} size="h3">Sign in to Bursar</Title>
+          {forLogin && <Text size="sm">Then you can approve the login from your terminal.</Text>}
           {wrong?.code === "second_factor_required" ? <Text size="sm" role="alert">Enter the code from your authenticator app, or a recovery code.</Text> : <Failure error={wrong} />}
           <TextInput type="email" label="Email" autoComplete="username webauthn" autoFocus value={email} onChange={(e) => setEmail(e.currentTarget.value)} />
           <PasswordInput label="Password" autoComplete="current-password" value={password} onChange={(e) => setPassword(e.currentTarget.value)} visibilityToggleButtonProps={{ "aria-label": "Show what is typed" }} />
           {asksCode && <TextInput label="Code" inputMode="numeric" autoComplete="one-time-code" autoFocus value={code} onChange={(e) => setCode(e.currentTarget.value)} />}
           <Anchor component="button" type="button" size="xs" ta="left" onClick={() => setForgot(true)}>Forgot your password?</Anchor>
-          <div className="or">or with an access token</div>
-          <TextInput type="password" label="Token" placeholder="bt_…" autoComplete="off" value={token} onChange={(e) => setToken(e.currentTarget.value)} />
+          {!forLogin && (
+            <>
+              <div className="or">or with an access token</div>
+              <TextInput type="password" label="Token" placeholder="bt_…" autoComplete="off" value={token} onChange={(e) => setToken(e.currentTarget.value)} />
+            </>
+          )}
           <Button type="submit" size="sm" loading={busy} disabled={!token.trim() && !(email.trim() && password)}>Sign in</Button>
           <Button size="sm" variant="default" onClick={() => setSSO(true)}>Use SSO</Button>
           {"PublicKeyCredential" in window && <Button size="sm" variant="default" leftSection={<IconFingerprint size={17} />} onClick={() => enter(session.withPasskey())}>Use a passkey</Button>}
-          <Text size="xs" c="dimmed">
+          <Text size="xs" c="dimmed" hidden={forLogin}>
             First time here? Open the link that <Code>bursar serve</Code> or <Code>bursar dev</Code> has printed. Without one, use the token in the file <Code>root-token</Code> in the data directory.
           </Text>
         </Stack>
