@@ -11,6 +11,7 @@ type chatClient struct{}
 
 func (c chatClient) readRequest(r *request, body value) {
 	r.history = "messages"
+	hasNewerLimit := body.get("max_completion_tokens").set()
 	for name, v := range body.members() {
 		if !v.set() {
 			continue
@@ -29,7 +30,7 @@ func (c chatClient) readRequest(r *request, body value) {
 		case "max_completion_tokens":
 			r.readLimit(field, v)
 		case "max_tokens":
-			if !body.get("max_completion_tokens").set() {
+			if !hasNewerLimit {
 				r.readLimit(field, v)
 			}
 		case "stream_options":

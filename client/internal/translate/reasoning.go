@@ -64,7 +64,7 @@ func (r *request) carried(token, shown text) (blocks []block) {
 		if f := slices.Collect(item.elements()); len(f) >= 5 && f[0].str() == r.issuer {
 			t := &thought{f[1].text(), f[2].text(), f[3].text(), f[4].isTrue()}
 			if len(t.text) == 0 {
-				t.text = shown
+				t.text, shown = shown, nil // once, or a token could multiply it
 			}
 			blocks = append(blocks, block{kind: thoughtBlock, thought: t})
 		}
@@ -78,7 +78,8 @@ func (r *request) carried(token, shown text) (blocks []block) {
 // withCarried adds the thoughts that a call has carried to the blocks before that call. Those of a message's first call
 // had stood before its text.
 func withCarried(blocks, thoughts []block) []block {
-	if hasKind(blocks, callBlock) {
+	const most = 64 // blocks that are searched and moved, so that the time stays linear
+	if len(thoughts) == 0 || len(blocks) > most || hasKind(blocks, callBlock) {
 		return append(blocks, thoughts...)
 	}
 	return append(thoughts, blocks...)

@@ -74,6 +74,9 @@ func (responsesClient) readInclude(r *request, include value) {
 	}
 }
 
+// maxNamespace bounds a name that becomes a part of each of its tools' names.
+const maxNamespace = 256
+
 func (c responsesClient) readTools(r *request, namespace string, tools value) {
 	for t := range r.list("tools", tools).elements() {
 		switch kind := t.get("type").str(); {
@@ -82,6 +85,8 @@ func (c responsesClient) readTools(r *request, namespace string, tools value) {
 			r.dropOthers(t, "tools", "type", "name", "description", "parameters", "strict")
 		case kind == "custom":
 			r.addCustomTool(namespace, t, t.get("format"))
+		case kind == "namespace" && len(t.get("name").text()) > maxNamespace:
+			r.refuse("tools", "has a namespace whose name is over %d bytes", maxNamespace)
 		case kind == "namespace" && namespace == "":
 			first := len(r.tools)
 			c.readTools(r, t.get("name").str(), t.get("tools"))
