@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"unicode/utf8"
+
+	"github.com/bursar-dev/bursar/client/internal/translate/mock"
 )
 
 func FuzzParse(f *testing.F) {
@@ -41,7 +43,7 @@ func FuzzRequest(f *testing.F) {
 	for i, api := range clients {
 		c := newConversation(api, toolNames...).think()
 		call, _ := mustRequest(f, api, c.body(false), target(Gemini))
-		whole, _ := answer{thought: "t", signature: "s", text: "x", calls: []mockCall{{"c", "look", `{"a":1}`}}}.respond(Gemini, halves)
+		whole, _ := mock.Answer{Thought: "t", Signature: "s", Text: "x", Calls: []mock.Call{{ID: "c", Name: "look", Arguments: `{"a":1}`}}}.Respond(string(Gemini), mock.Halves)
 		_, _, out := call.Reply("id", 1, 0).Whole(200, []byte(whole))
 		c.follow(decode(f, string(out)), "result")
 		f.Add(uint8(i), c.body(true))
@@ -76,7 +78,7 @@ func FuzzRequest(f *testing.F) {
 // FuzzResponse holds that whatever a provider sends, the client gets valid JSON, and a stream that has an end.
 func FuzzResponse(f *testing.F) {
 	for i, api := range providers {
-		whole, events := answer{thought: "t", signature: "s", text: "x", calls: []mockCall{{"c", "look", `{"a":1}`}, {"d", "patch", `{"input":"x"}`}}}.respond(api, halves)
+		whole, events := mock.Answer{Thought: "t", Signature: "s", Text: "x", Calls: []mock.Call{{ID: "c", Name: "look", Arguments: `{"a":1}`}, {ID: "d", Name: "patch", Arguments: `{"input":"x"}`}}}.Respond(string(api), mock.Halves)
 		f.Add(uint8(i), whole)
 		f.Add(uint8(i), strings.Join(events, ""))
 	}

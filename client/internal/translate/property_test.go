@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/bursar-dev/bursar/client/internal/translate/mock"
 )
 
 var toolNames = []string{"look", "mcp__" + strings.Repeat("server_", 12) + "find", "a.b", "9lives"}
@@ -21,9 +23,9 @@ func randomText(r *rand.Rand) string {
 }
 
 // randomAnswer calls the tools by the names that a provider's request has for them.
-func randomAnswer(r *rand.Rand, call *Call) (a answer) {
+func randomAnswer(r *rand.Rand, call *Call) (a mock.Answer) {
 	if r.IntN(2) == 0 {
-		a.thought, a.signature = randomText(r), fmt.Sprintf("sig+/%d=", r.Uint64())
+		a.Thought, a.Signature = randomText(r), fmt.Sprintf("sig+/%d=", r.Uint64())
 	}
 	for range r.IntN(4) {
 		own := toolNames[r.IntN(len(toolNames))]
@@ -31,18 +33,18 @@ func randomAnswer(r *rand.Rand, call *Call) (a answer) {
 		arguments := []string{"", `{"n":9007199254740993}`, encode(object{"city": randomText(r)})}[r.IntN(3)]
 		for name, known := range call.toolNames {
 			if known.own == own {
-				a.calls = append(a.calls, mockCall{id, name, arguments})
+				a.Calls = append(a.Calls, mock.Call{ID: id, Name: name, Arguments: arguments})
 			}
 		}
 	}
-	if len(a.calls) == 0 || r.IntN(2) == 0 {
-		a.text = randomText(r)
+	if len(a.Calls) == 0 || r.IntN(2) == 0 {
+		a.Text = randomText(r)
 	}
 	return a
 }
 
 // eachTurn plays seeded conversations, and calls f with each turn before the client takes in its response.
-func eachTurn(t *testing.T, f func(t *testing.T, r *rand.Rand, c *conversation, to Target, a answer, request string, response any)) {
+func eachTurn(t *testing.T, f func(t *testing.T, r *rand.Rand, c *conversation, to Target, a mock.Answer, request string, response any)) {
 	const turns = 4
 	seeds := 12
 	if testing.Short() {
@@ -62,7 +64,7 @@ func eachTurn(t *testing.T, f func(t *testing.T, r *rand.Rand, c *conversation, 
 					t.Fatalf("seed %d: %+v", seed, a)
 				}
 				c.follow(response, []string{"", randomText(r)}[r.IntN(2)])
-				if len(a.calls) == 0 || r.IntN(3) == 0 {
+				if len(a.Calls) == 0 || r.IntN(3) == 0 {
 					c.history = append(c.history, object{"role": []string{"user", "system"}[r.IntN(2)], "content": randomText(r)})
 				}
 			}
@@ -78,7 +80,7 @@ func prompt(request string) string {
 
 func TestARequestIsAPrefixOfTheNextTurns(t *testing.T) {
 	before := ""
-	eachTurn(t, func(t *testing.T, _ *rand.Rand, c *conversation, to Target, _ answer, request string, _ any) {
+	eachTurn(t, func(t *testing.T, _ *rand.Rand, c *conversation, to Target, _ mock.Answer, request string, _ any) {
 		if len(c.history) > 1 && !strings.HasPrefix(prompt(request), before) {
 			t.Errorf("this turn:\n%s\nthe turn before:\n%s", prompt(request), before)
 		}
@@ -90,8 +92,8 @@ func TestARequestIsAPrefixOfTheNextTurns(t *testing.T) {
 }
 
 func TestAStreamAddsUpToTheWholeResponse(t *testing.T) {
-	eachTurn(t, func(t *testing.T, r *rand.Rand, c *conversation, to Target, a answer, _ string, whole any) {
-		body, events := a.respond(to.API, func(s string) (pieces []string) {
+	eachTurn(t, func(t *testing.T, r *rand.Rand, c *conversation, to Target, a mock.Answer, _ string, whole any) {
+		body, events := a.Respond(string(to.API), func(s string) (pieces []string) {
 			for runes := []rune(s); len(runes) > 0; {
 				n := 1 + r.IntN(len(runes))
 				pieces, runes = append(pieces, string(runes[:n])), runes[n:]
@@ -110,7 +112,7 @@ func TestAStreamAddsUpToTheWholeResponse(t *testing.T) {
 func TestAStreamThatEndsEarlyIsNeverASuccess(t *testing.T) {
 	eachPair(t, func(t *testing.T, from, to API) {
 		c := newConversation(from, "look")
-		_, events := answer{thought: "Hm", signature: "s", text: "Well", calls: []mockCall{{"call_1", "look", `{"city":"Oslo"}`}}}.respond(to, halves)
+		_, events := mock.Answer{Thought: "Hm", Signature: "s", Text: "Well", Calls: []mock.Call{{ID: "call_1", Name: "look", Arguments: `{"city":"Oslo"}`}}}.Respond(string(to), mock.Halves)
 		afterStop := map[API]int{Chat: 1, Messages: 1, Converse: 1}[to] // events that follow the stop reason
 		whole := strings.Join(events[:len(events)-afterStop], "")
 		step := 7
@@ -135,7 +137,7 @@ func TestReasoningReturnsOnlyToItsIssuer(t *testing.T) {
 			if asks {
 				c.think()
 			}
-			_, response := c.ask(t, target(to), answer{thought: "SECRET plan", signature: "SECRET+sig", text: "Looking", calls: []mockCall{{"call_1", "look", "{}"}}})
+			_, response := c.ask(t, target(to), mock.Answer{Thought: "SECRET plan", Signature: "SECRET+sig", Text: "Looking", Calls: []mock.Call{{ID: "call_1", Name: "look", Arguments: "{}"}}})
 			c.follow(response, "sunny")
 
 			native := string(Native(from, []byte(c.body(false))))
@@ -152,7 +154,7 @@ func TestReasoningReturnsOnlyToItsIssuer(t *testing.T) {
 					t.Errorf("%s gets %s", other, request)
 				}
 			}
-			_, response = c.ask(t, Target{API: map[bool]API{true: Converse, false: Gemini}[to == Gemini]}, answer{thought: "other", signature: "FOREIGN", calls: []mockCall{{"call_2", "look", "{}"}}})
+			_, response = c.ask(t, Target{API: map[bool]API{true: Converse, false: Gemini}[to == Gemini]}, mock.Answer{Thought: "other", Signature: "FOREIGN", Calls: []mock.Call{{ID: "call_2", Name: "look", Arguments: "{}"}}})
 			c.follow(response, "cold")
 
 			_, request := mustRequest(t, from, c.body(false), target(to))

@@ -1,7 +1,9 @@
 package translate
 
 import (
+	"encoding/base64"
 	"errors"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -189,4 +191,35 @@ func TestTokensAreCountedByTheProvider(t *testing.T) {
 			t.Errorf("%s, without a number: %d %s", to, status, out)
 		}
 	}
+}
+
+// Each of these requests repeats something that could be copied, or searched, once for each repetition.
+func TestMemoryIsLinearInTheRequest(t *testing.T) {
+	const n = 2000
+	long, thought := strings.Repeat("x", 20*n), `["claude","","s","",false]`
+	token := func(thoughts int) string {
+		return marker + base64.RawURLEncoding.EncodeToString([]byte("["+repeated(thought, thoughts)+"]"))
+	}
+	assistant := func(blocks string) string {
+		return `"messages":[{"role":"user","content":"Hi"},{"role":"assistant","content":[` + blocks + `,{"type":"text","text":"x"}]},{"role":"user","content":"Hi"}]`
+	}
+	for name, tc := range map[string]requestCase{
+		"a token with many thoughts": {from: Messages, fields: assistant(`{"type":"thinking","thinking":"` + long + `","signature":"` + token(n) + `"}`)},
+		"many tokens":                {from: Messages, fields: assistant(repeated(`{"type":"redacted_thinking","data":"`+token(1)+`"}`, n))},
+		"many foreign signatures":    {from: Messages, fields: assistant(repeated(`{"type":"text","text":"x"},{"type":"redacted_thinking","data":"x"}`, n))},
+		"a long namespace":           {from: Responses, fields: `"tools":[{"type":"namespace","name":"` + long + `","tools":[` + repeated(`{"type":"function","name":"f"}`, n) + `]}]`},
+	} {
+		body := []byte(tc.request())
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		_, _, _ = Request(tc.from, body, false, target(Messages)) // it may be refused
+		runtime.ReadMemStats(&after)
+		if used := int(after.TotalAlloc - before.TotalAlloc); used > 100*len(body) {
+			t.Errorf("%s: %d bytes are allocated for a request of %d", name, used, len(body))
+		}
+	}
+}
+
+func repeated(element string, n int) string {
+	return strings.Join(slices.Repeat([]string{element}, n), ",")
 }

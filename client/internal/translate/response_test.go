@@ -3,6 +3,8 @@ package translate
 import (
 	"strings"
 	"testing"
+
+	"github.com/bursar-dev/bursar/client/internal/translate/mock"
 )
 
 func sse(data ...string) (events []string) {
@@ -20,7 +22,7 @@ func TestLongToolNamesAreShortenedAndRestored(t *testing.T) {
 	if len(first) > 64 || len(second) > 64 || first == second {
 		t.Fatal(request)
 	}
-	if _, response := c.ask(t, target(Converse), answer{calls: []mockCall{{"c", second, "{}"}}}); str(response, "content.0.name") != long+"b" {
+	if _, response := c.ask(t, target(Converse), mock.Answer{Calls: []mock.Call{{ID: "c", Name: second, Arguments: "{}"}}}); str(response, "content.0.name") != long+"b" {
 		t.Error(encode(response))
 	}
 }
@@ -29,7 +31,7 @@ func TestCodexGetsItsCustomAndNamespacedToolsBack(t *testing.T) {
 	c := newConversation(Responses)
 	c.more["tools"] = decode(t, `[{"type":"custom","name":"apply_patch","format":{"type":"grammar","syntax":"lark","definition":"start: x"}},
 		{"type":"namespace","name":"crm","tools":[{"type":"function","name":"find"}]}]`)
-	_, events := answer{calls: []mockCall{{"c", "apply_patch", `{"input":"*** Begin\n"}`}, {"d", "crm__find", "{}"}}}.respond(Messages, halves)
+	_, events := mock.Answer{Calls: []mock.Call{{ID: "c", Name: "apply_patch", Arguments: `{"input":"*** Begin\n"}`}, {ID: "d", Name: "crm__find", Arguments: "{}"}}}.Respond(string(Messages), mock.Halves)
 	response := fold(t, Responses, c.stream(t, target(Messages), events, 100))
 	wantParts(t, encode(response), `"input":"*** Begin\n","name":"apply_patch","status":"completed","type":"custom_tool_call"`, `"name":"find","namespace":"crm"`)
 	c.follow(response, "done")
@@ -85,7 +87,7 @@ func TestStreams(t *testing.T) {
 
 func TestUsageCountsTheCacheOnce(t *testing.T) {
 	eachPair(t, func(t *testing.T, from, to API) {
-		_, response := newConversation(from).ask(t, target(to), answer{text: "x"})
+		_, response := newConversation(from).ask(t, target(to), mock.Answer{Text: "x"})
 		wantParts(t, encode(dig(response, "usage")), map[API][]string{
 			Chat:      {`"prompt_tokens":800`, `"cached_tokens":700`, `"completion_tokens":50`, `"total_tokens":850`},
 			Responses: {`"input_tokens":800`, `"cached_tokens":700`, `"output_tokens":50`, `"total_tokens":850`},

@@ -1,0 +1,235 @@
+package gateway
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/bursar-dev/bursar/client/gateway/demo"
+	"github.com/bursar-dev/bursar/client/internal/translate/mock"
+)
+
+// strictModels has a model for each API of the strict mock.
+var strictModels = map[string]string{
+	mock.Chat: "open-model", mock.Responses: "responses-model", mock.Messages: "claude-sonnet-4-5", mock.Gemini: "gemini-3-flash", mock.Converse: "amazon.nova-2-lite",
+}
+
+// foreignModels returns the models that a client of an API can call only by translation.
+func foreignModels(api string) (models []string) {
+	for other, model := range strictModels {
+		if other != api {
+			models = append(models, model)
+		}
+	}
+	slices.Sort(models)
+	return models
+}
+
+// strictRig is a rig whose providers translate, at a mock that refuses what the vendors refuse.
+type strictRig struct {
+	*rig
+	provider *mock.Provider
+}
+
+func newStrictRig(t *testing.T, answer func(*mock.Request) (mock.Answer, error)) *strictRig {
+	r := &strictRig{newRig(t, 0, demo.Options{}, nil), &mock.Provider{Answer: answer, Refused: func(err error, body []byte) {
+		t.Errorf("the provider refuses: %v: …%s", err, body[max(0, len(body)-3000):])
+	}}}
+	url := r.on.serve(t, r.provider)
+	// Agents use more of their API for a model that they know by its name.
+	all := Fixed{
+		{ID: mock.Chat, Kind: KindOpenAI, BaseURL: url + "/v1", APIs: []string{APIChat}, Aliases: map[string]string{knownToClaudeCode: strictModels[mock.Chat]}},
+		{ID: mock.Responses, Kind: KindOpenAI, BaseURL: url + "/v1", APIs: []string{APIResponses}},
+		{ID: mock.Messages, Kind: KindAnthropic, BaseURL: url, Aliases: map[string]string{knownToCodex: strictModels[mock.Messages]}},
+		{ID: mock.Gemini, Kind: KindGemini, BaseURL: url},
+		{ID: mock.Converse, Kind: KindBedrock, BaseURL: url, Region: "us-east-1"},
+	}
+	for i := range all {
+		all[i].Translate, all[i].Credential, all[i].Models = true, companyKey, []string{strictModels[all[i].ID]}
+	}
+	r.open(t.TempDir(), all)
+	return r
+}
+
+const knownToClaudeCode, knownToCodex = "claude-opus-5", "gpt-5.5"
+
+// equalBooks holds the ledger to the mock's books.
+func (r *strictRig) equalBooks() {
+	r.Helper()
+	n := r.provider.Billed.Load()
+	want := cloudBill{n * (mock.FreshTokens + mock.CachedTokens), n * mock.CachedTokens, n * mock.OutputTokens}
+	if got := booked(r.node.lines(r.T, int(n))); got != want {
+		r.Errorf("the ledger has %+v, and the provider bills %+v", got, want)
+	}
+}
+
+// The model of toolLoop says loopAnswer once a tool's result has loopSecret.
+const loopSecret, loopAnswer = "17 degrees", "It is mild."
+
+// toolLoop plays a model that makes calls in its first turn, and answers in its second. A request that lacks their tool
+// is one on the side, such as for a title.
+func toolLoop(calls ...mock.Call) func(*mock.Request) (mock.Answer, error) {
+	return func(r *mock.Request) (mock.Answer, error) {
+		results := slices.DeleteFunc(slices.Clone(r.Items), func(item mock.Item) bool { return item.Kind != mock.KindResult })
+		switch {
+		case !slices.ContainsFunc(r.Tools, func(t mock.Tool) bool { return t.Name == calls[0].Name }):
+			return mock.Answer{Text: "Weather"}, nil
+		case len(results) == 0:
+			return mock.Answer{Text: "Let me look.", Calls: calls}, nil
+		case len(results) == len(calls) && strings.Contains(results[0].Text, loopSecret):
+			return mock.Answer{Text: loopAnswer}, nil
+		}
+		return mock.Answer{Text: fmt.Sprintf("The results are %+v", results)}, nil
+	}
+}
+
+func TestSDKsFinishAToolLoopAtEveryOtherVendor(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it starts processes")
+	}
+	python, node := cmp.Or(os.Getenv("BURSAR_PYTHON"), "python3"), os.Getenv("BURSAR_NODE_DIR")
+	models, _ := json.Marshal(map[string][]string{mock.Chat: foreignModels(mock.Chat), mock.Responses: foreignModels(mock.Responses), mock.Messages: foreignModels(mock.Messages)})
+	for program, script := range map[string]string{python: "translated.py", "node": "translated.mjs"} {
+		t.Run(script, func(t *testing.T) {
+			if os.Getenv("BURSAR_REQUIRE_TOOLS") == "" && (program == "node" && node == "" || program == python && exec.Command(python, "-c", "import openai, anthropic").Run() != nil) {
+				t.Skip("no clients here: testdata/clients/requirements.txt, BURSAR_PYTHON and BURSAR_NODE_DIR")
+			}
+			r := newStrictRig(t, toolLoop(mock.Call{ID: "call_1", Name: "look", Arguments: `{"city":"Oslo"}`}, mock.Call{ID: "call_2", Name: "look", Arguments: `{"city":"東京"}`}))
+			path, _ := filepath.Abs(filepath.Join("testdata", "clients", script))
+			command := exec.Command(program, path, string(models))
+			command.Dir, command.Env = node, []string{"OPENAI_BASE_URL=" + r.url + "/v1", "OPENAI_API_KEY=acme", "ANTHROPIC_BASE_URL=" + r.url, "ANTHROPIC_API_KEY=acme"}
+			const loops = 3 * 4 * 2 // client APIs, other vendors, streamed and not
+			if out, err := command.CombinedOutput(); err != nil || strings.Count(string(out), loopAnswer) != loops {
+				t.Fatalf("%v\n%s", err, out)
+			}
+			r.equalBooks()
+		})
+	}
+}
+
+// codingAgent is a program that works on one prompt.
+type codingAgent struct {
+	api, program string // program is a pattern below node_modules
+	known        string // a name of a model
+	read         func(file string) mock.Call
+	start        func(url, model string) (args, env []string)
+}
+
+const agentPrompt = "What does note.txt say?"
+
+var codingAgents = map[string]codingAgent{
+	"claude-code": {mock.Messages, "@anthropic-ai/claude-code-*/claude", knownToClaudeCode,
+		func(file string) mock.Call {
+			return mock.Call{Name: "Read", Arguments: fmt.Sprintf(`{"file_path":%q}`, file)}
+		},
+		func(url, model string) (args, env []string) {
+			return []string{"--model", model, "-p", agentPrompt}, []string{
+				"ANTHROPIC_BASE_URL=" + url, "ANTHROPIC_API_KEY=acme", "CLAUDE_CODE_DISABLE_NONESSENTIAL_TRAFFIC=1", "DISABLE_TELEMETRY=1",
+				"DISABLE_ERROR_REPORTING=1", "DISABLE_AUTOUPDATER=1", "CLAUDE_CODE_DISABLE_OFFICIAL_MARKETPLACE_AUTOINSTALL=1",
+			}
+		}},
+	"codex": {mock.Responses, "@openai/codex-*/vendor/*/bin/codex", knownToCodex,
+		func(string) mock.Call { return mock.Call{Name: "exec_command", Arguments: `{"cmd":"cat note.txt"}`} },
+		func(url, model string) (args, env []string) {
+			args = []string{"exec", "--skip-git-repo-check", "--model", model}
+			for _, setting := range []string{
+				`model_provider="bursar"`, `model_providers.bursar={name="Bursar",base_url="` + url + `/v1",env_key="BURSAR_KEY"}`,
+				"check_for_update_on_startup=false", "analytics.enabled=false", "feedback.enabled=false", `otel={exporter="none",metrics_exporter="none",trace_exporter="none"}`,
+				"features={plugins=false,remote_plugin=false,apps=false,daemon_auto_start=false,daemon_updates=false,in_app_updates=false}",
+			} {
+				args = append(args, "-c", setting)
+			}
+			return append(args, agentPrompt), []string{"BURSAR_KEY=acme"}
+		}},
+	"opencode": {mock.Chat, "opencode-*/bin/opencode", "",
+		func(file string) mock.Call {
+			return mock.Call{Name: "read", Arguments: fmt.Sprintf(`{"filePath":%q}`, file)}
+		},
+		func(url, model string) (args, env []string) {
+			const config = `{"autoupdate":false,"share":"disabled","enabled_providers":["bursar"],` +
+				`"provider":{"bursar":{"npm":"@ai-sdk/openai-compatible","options":{"baseURL":%q,"apiKey":"acme"},"models":{%q:{"limit":{"context":200000,"output":32000}}}}}}`
+			return []string{"run", "-m", "bursar/" + model, agentPrompt}, []string{
+				"OPENCODE_CONFIG_CONTENT=" + fmt.Sprintf(config, url+"/v1", model), "OPENCODE_DISABLE_AUTOUPDATE=1", "OPENCODE_DISABLE_MODELS_FETCH=1",
+				"OPENCODE_DISABLE_DEFAULT_PLUGINS=1", "OPENCODE_DISABLE_LSP_DOWNLOAD=1", "OPENCODE_DISABLE_SHARE=1", "OPENCODE_DISABLE_CLAUDE_CODE=1", "npm_config_offline=true",
+			}
+		}},
+}
+
+// run has the agent work in an empty home with note.txt. model plays the model, given the call that reads that file.
+func (a codingAgent) run(t *testing.T, name string, model func(read mock.Call) func(*mock.Request) (mock.Answer, error)) {
+	programs, _ := filepath.Glob(filepath.Join(os.Getenv("BURSAR_AGENTS_DIR"), "node_modules", a.program))
+	if os.Getenv("BURSAR_AGENTS_DIR") == "" || len(programs) == 0 {
+		t.Skip("no agent here: BURSAR_AGENTS_DIR")
+	}
+	home, project := t.TempDir(), t.TempDir()
+	if err := os.WriteFile(filepath.Join(project, "note.txt"), []byte(loopSecret+"\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	read := a.read(filepath.Join(project, "note.txt"))
+	read.ID = "call_1"
+	r := newStrictRig(t, model(read))
+	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
+	defer cancel()
+	args, env := a.start(r.url, name)
+	work := func(args ...string) ([]byte, error) {
+		command := exec.CommandContext(ctx, programs[0], args...)
+		command.Dir, command.WaitDelay = project, time.Second
+		command.Env = append(env, "HOME="+home, "TMPDIR="+t.TempDir(), "PATH=/usr/bin:/bin", "AWS_EC2_METADATA_DISABLED=true", "METADATA_SERVER_DETECTION=none")
+		return command.CombinedOutput()
+	}
+	out, err := work(args...)
+	if strings.Contains(string(out), "Codex ran out of room") { // as with OpenAI, it ends the turn and compacts before the next
+		out, err = work(slices.Concat(args[:len(args)-1], []string{"resume", "--last", "Go on."})...)
+	}
+	if err != nil && !r.provider.Overflowed() || !strings.Contains(string(out), loopAnswer) { // opencode exits with 1 after any error
+		t.Fatalf("%v\n%s", err, out)
+	}
+	r.equalBooks()
+}
+
+// BURSAR_AGENTS_DIR is a folder in which npm has installed @anthropic-ai/claude-code, @openai/codex and opencode-ai.
+func TestCodingAgentsFinishAToolLoopAtEveryOtherVendor(t *testing.T) {
+	for name, a := range codingAgents {
+		for _, model := range append(foreignModels(a.api), strings.Fields(a.known)...) {
+			t.Run(name+"/"+model, func(t *testing.T) {
+				a.run(t, model, func(read mock.Call) func(*mock.Request) (mock.Answer, error) { return toolLoop(read) })
+			})
+		}
+	}
+}
+
+// The model reads the file in several turns, and then refuses every history that has them all until it has summed that up.
+func TestCodingAgentsCompactAfterAnOverflow(t *testing.T) {
+	const turns, summary = 3, "SUMMARY-OF-THE-WORK"
+	for name, model := range map[string]string{"claude-code": strictModels[mock.Converse], "codex": knownToCodex, "opencode": strictModels[mock.Gemini]} {
+		t.Run(name, func(t *testing.T) {
+			var overflowed atomic.Bool
+			codingAgents[name].run(t, model, func(read mock.Call) func(*mock.Request) (mock.Answer, error) {
+				return func(r *mock.Request) (mock.Answer, error) {
+					results := len(slices.DeleteFunc(slices.Clone(r.Items), func(item mock.Item) bool { return item.Kind != mock.KindResult }))
+					switch {
+					case slices.ContainsFunc(r.Items, func(item mock.Item) bool { return strings.Contains(item.Text, summary) }):
+						return mock.Answer{Text: loopAnswer}, nil
+					case overflowed.Load() && strings.Contains(strings.ToLower(r.Items[len(r.Items)-1].Text), "summar"):
+						return mock.Answer{Text: "<summary>" + summary + "</summary>"}, nil
+					case results >= turns:
+						overflowed.Store(true)
+						return mock.Answer{}, mock.ErrTooLong
+					case len(r.Tools) == 0:
+						return mock.Answer{Text: "Weather"}, nil
+					}
+					return mock.Answer{Calls: []mock.Call{{ID: fmt.Sprint("call_", results), Name: read.Name, Arguments: read.Arguments}}}, nil
+				}
+			})
+		})
+	}
+}
