@@ -32,6 +32,19 @@ type chat struct {
 	response *httptest.ResponseRecorder
 }
 
+// clientAPI has an API's path, the names of two fields, and the words of a stream that has reached its output limit.
+type clientAPI struct{ path, limit, history, ended string }
+
+// clientAPIs are the values of the option api. The provider has only Chat Completions, so the others are translated.
+// A call of Messages first goes to Anthropic, which is always overloaded, and so fails over to another vendor.
+var clientAPIs = map[string]clientAPI{
+	"chat":      {"/v1/chat/completions", "max_tokens", "messages", `"finish_reason":"length"`},
+	"responses": {"/v1/responses", "max_output_tokens", "input", "event: response.incomplete"},
+	"messages":  {"/v1/messages", "max_tokens", "messages", `"stop_reason":"max_tokens"`},
+}
+
+func (c *chat) api() clientAPI { return clientAPIs[c.step.text("api", "chat")] }
+
 // gatewayRequest returns a request by the key and the subjects of a step.
 func (t *tenant) gatewayRequest(s step, method, path string, body any) *http.Request {
 	request := newRequest(method, path, t.keys[s.args[1]].Secret, body)
@@ -58,8 +71,9 @@ func (t *tenant) chat(s step) {
 		c.prompt = t.provider.expect(&order{takes: s.duration("takes", 0), fails: s.has("fails")})
 		t.chats = append(t.chats, c)
 		t.addCall(c.Call)
-		body := object{"model": s.args[2], "max_tokens": c.most().Output, "stream": s.has("stream"), "messages": messages(c.prompt)}
-		request := t.gatewayRequest(s, http.MethodPost, "/v1/chat/completions", body)
+		api := c.api()
+		body := object{"model": s.args[2], api.limit: c.most().Output, "stream": s.has("stream"), api.history: messages(c.prompt)}
+		request := t.gatewayRequest(s, http.MethodPost, api.path, body)
 		request.Header.Set("Bursar-Metadata", "call="+c.Name)
 		t.calls.Go(func() { c.send(request) })
 	}
@@ -90,7 +104,7 @@ func (c *chat) send(request *http.Request) {
 
 // refusal returns the text of the error that is the response or has ended its stream, if there is one.
 func (c *chat) refusal() string {
-	_, text, _ := strings.Cut(c.response.Body.String(), `"error":`)
+	_, text, _ := strings.Cut(c.response.Body.String(), `"error":{`)
 	return strings.TrimSpace(text)
 }
 
@@ -106,7 +120,7 @@ func (c *chat) bill() {
 	}
 	billed := oracle.Usage{Requests: 1, Input: promptTokens, Output: books.output}
 	bill := oracle.Bill{Least: billed, Most: billed}
-	if c.step.has("stream") && !strings.Contains(c.response.Body.String(), `"finish_reason":"length"`) { // so it is estimated
+	if c.step.has("stream") && !strings.Contains(c.response.Body.String(), c.api().ended) { // so it is estimated
 		bill.Least.Input, bill.Least.Output, bill.Most.Input = 1, books.output-chunkTokens, mostPromptTokens
 	}
 	if c.gateway.crashedIn(c.span) && books.arrived != 0 { // it is charged what the journal has, or else its reservation

@@ -189,6 +189,7 @@ var features = []feature{
 	{name: "fallbacks", percent: 20, setUp: func(g *generator) { g.add(newStep("policy").set("fallback", "")) }, verbs: budgetVerbs, vary: sometimes(50, "model", "large")},
 	{name: "full holds", percent: 15, setUp: func(g *generator) { g.add(newStep("policy").set("full_holds", "")) }, verbs: []string{"policy"}, vary: sometimes(100, "full_holds", "")},
 	{name: "provider errors", percent: 15, verbs: []string{"chat"}, vary: sometimes(25, "fails", "")},
+	{name: "translation", percent: 30, verbs: []string{"chat"}, vary: sometimes(70, "api", "responses", "messages", "messages")},
 
 	// Faults.
 	{name: "killed nodes", percent: 10, weight: 1, act: func(g *generator) { g.add(newStep("kill", g.victim(), pick(g, "100ms", "1s", "4s"))) }},

@@ -40,7 +40,7 @@ var verbs = map[string]verb{
 	"record":  {"NAME ENTITY|KEY", callerOptions + usageOptions + "model node", (*tenant).record},
 
 	// chat.go and batch.go
-	"chat":   {"NAME KEY MODEL", callerOptions + "times gateway takes stream hangup fails", (*tenant).chat},
+	"chat":   {"NAME KEY MODEL", callerOptions + "times gateway takes stream hangup fails api", (*tenant).chat},
 	"batch":  {"NAME KEY MODEL", callerOptions + "times gateway", (*tenant).submitBatch},
 	"finish": {"NAME", "", (*tenant).finishBatch},
 
