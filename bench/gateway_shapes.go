@@ -6,11 +6,15 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"regexp"
 	"strings"
 )
 
 // ShapeModel is the model that the shapes ask for. It has a price, so that a budget in dollars applies.
 const ShapeModel = "gpt-4o-mini"
+
+// TranslatedModel is a model that ShapeProvider serves only in Anthropic's Messages API.
+const TranslatedModel = "claude-haiku-4-5"
 
 const (
 	shapeWord   = " token"     // each token of a response; callers count it
@@ -58,13 +62,15 @@ func (s shape) body(model string) []byte {
 	return b
 }
 
-// ShapeProvider is a mock of OpenAI's chat API that responds at once, in the shape of the request. It leaves
-// requests for other models than ShapeModel to rest.
+var streamed = regexp.MustCompile(`"stream": ?true`)
+
+// ShapeProvider is a mock of OpenAI's chat API and of Messages that responds at once, in the shape of the request. It
+// leaves requests for other models than ShapeModel and TranslatedModel to rest.
 func ShapeProvider(rest http.Handler) http.Handler {
 	const maxBody = 8 << 20
-	responses := map[shape][][]byte{}
+	chats, messages := map[shape][][]byte{}, map[shape][][]byte{}
 	for _, s := range shapes {
-		responses[s] = s.response()
+		chats[s], messages[s] = s.response(), s.message()
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		read := bytes.NewBuffer(make([]byte, 0, min(max(r.ContentLength, 0), maxBody)+bytes.MinRead))
@@ -74,14 +80,18 @@ func ShapeProvider(rest http.Handler) http.Handler {
 		}
 		// To parse the body would take processor time from what is measured.
 		s, body := smallCall, read.Bytes()
+		model, responses := ShapeModel, chats
+		if r.URL.Path == "/v1/messages" {
+			model, responses = TranslatedModel, messages
+		}
 		switch {
-		case !bytes.Contains(body, []byte(ShapeModel)):
+		case !bytes.Contains(body, []byte(model)):
 			r.Body = io.NopCloser(read)
 			rest.ServeHTTP(w, r)
 			return
 		case len(body) > agentBytes/2:
 			s = agentTurn
-		case bytes.Contains(body, []byte(`"include_usage"`)):
+		case streamed.Match(body):
 			s = longReply
 		}
 		if !s.stream {
@@ -118,4 +128,25 @@ func (s shape) response() (pieces [][]byte) {
 	add(fmt.Sprintf(choice, "", `"stop"`), "")
 	add("", usage)
 	return append(pieces, []byte("data: [DONE]\n\n"))
+}
+
+// message is response in Anthropic's Messages API.
+func (s shape) message() (pieces [][]byte) {
+	const whole = `{"id":"msg_0123456789abcdefghijklmn","type":"message","role":"assistant","model":"` + TranslatedModel + `","content":[%s],"stop_reason":%s,` +
+		`"stop_sequence":null,"usage":{"input_tokens":%d,"cache_creation_input_tokens":0,"cache_read_input_tokens":0,"output_tokens":%d}}`
+	if !s.stream {
+		return [][]byte{fmt.Appendf(nil, whole, `{"type":"text","text":"`+strings.Repeat(shapeWord, int(s.output))+`"}`, `"end_turn"`, s.input, s.output)}
+	}
+	add := func(name, fields string) {
+		pieces = append(pieces, fmt.Appendf(nil, "event: %s\ndata: {\"type\":%[1]q%s}\n\n", name, fields))
+	}
+	add("message_start", `,"message":`+fmt.Sprintf(whole, "", "null", s.input, 1))
+	add("content_block_start", `,"index":0,"content_block":{"type":"text","text":""}`)
+	for n := range int(s.output) {
+		add("content_block_delta", `,"index":0,"delta":{"type":"text_delta","text":"`+shapeWord+strings.Repeat("s", n%2)+`"}`)
+	}
+	add("content_block_stop", `,"index":0`)
+	add("message_delta", fmt.Sprintf(`,"delta":{"stop_reason":"end_turn","stop_sequence":null},"usage":{"output_tokens":%d}`, s.output))
+	add("message_stop", "")
+	return pieces
 }

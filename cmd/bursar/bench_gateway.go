@@ -61,7 +61,7 @@ func (c *benchGatewayCmd) Run(ctx context.Context, k *kong.Context) (err error) 
 		return err
 	}
 	started = append(started, own)
-	flags, err := benchProviders(own.Dir, "http://"+company.Addr)
+	flags, err := benchProviders(own.Dir, "http://"+company.Addr, c.Translate)
 	if err != nil {
 		return err
 	}
@@ -83,10 +83,14 @@ func (c *benchGatewayCmd) Run(ctx context.Context, k *kong.Context) (err error) 
 	say := func(format string, args ...any) { live.Step(format, args...) }
 	var cpu *bench.GatewayCPUReport
 	if len(c.shapes()) > 0 {
-		if cpu, err = c.measureCPU(ctx, *target, company.Addr, []bench.GatewayTarget{
+		ours := []bench.GatewayTarget{
 			{Name: "node's gateway", URL: "http://" + own.Addr, Processes: []int{nodePID}},
 			{Name: "gateway and node", URL: gate.URL, Processes: []int{gate.PID(), nodePID}},
-		}, say); err != nil {
+		}
+		if c.Translate {
+			ours = append(ours, bench.GatewayTarget{Name: "node's gateway, translated", URL: "http://" + own.Addr, Model: bench.TranslatedModel, Processes: []int{nodePID}})
+		}
+		if cpu, err = c.measureCPU(ctx, *target, company.Addr, ours, say); err != nil {
 			return fmt.Errorf("bench gateway: %w", err)
 		}
 	}
@@ -115,9 +119,12 @@ func (c *benchGatewayCmd) Run(ctx context.Context, k *kong.Context) (err error) 
 }
 
 // benchProviders writes a providers file for a mock, and returns a gateway's flags for it.
-func benchProviders(dir, mock string) (flags []string, err error) {
+func benchProviders(dir, mock string, translate bool) (flags []string, err error) {
 	file := filepath.Join(dir, "providers.yaml")
-	text := fmt.Sprintf("providers: [{id: company, kind: openai, base_url: %q}]\n", mock+"/v1")
+	text := fmt.Sprintf("providers:\n- {id: company, kind: openai, base_url: %q}\n", mock+"/v1")
+	if translate {
+		text += fmt.Sprintf("- {id: claude, kind: anthropic, base_url: %q, translate: true, aliases_only: true, aliases: {%s: %[2]s}}\n", mock, bench.TranslatedModel)
+	}
 	return []string{"--providers", file, "--outbound-allow", "127.0.0.0/8,::1/128"}, os.WriteFile(file, []byte(text), node.ModePrivate)
 }
 
@@ -138,7 +145,7 @@ func idleOverHTTPS(ctx context.Context, g bench.Gateway, t *benchTarget, dir str
 	if err := os.WriteFile(roots, pem.EncodeToMemory(&pem.Block{Type: pemCertificate, Bytes: secure.Certificate().Raw}), node.ModePrivate); err != nil {
 		return nil, err
 	}
-	flags, err := benchProviders(dir, secure.URL)
+	flags, err := benchProviders(dir, secure.URL, false)
 	if err != nil {
 		return nil, err
 	}

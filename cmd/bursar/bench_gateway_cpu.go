@@ -24,6 +24,7 @@ import (
 type benchCPUFlags struct {
 	Shapes     []string `help:"Calls whose CPU time is measured: small, stream (200 events), agent (a 400 KB request, streamed), or none." enum:"small,stream,agent,none" default:"small,stream,agent"`
 	Callers    int      `help:"Concurrent callers while CPU time is measured." default:"32"`
+	Translate  bool     `help:"Also measure the node's gateway as it translates the same calls to Anthropic's Messages, for the model claude-haiku-4-5."`
 	MockAddr   string   `help:"Loopback address of the mock provider. Default: a free port." placeholder:"IP:PORT"`
 	Other      string   `help:"Base URL of another OpenAI-compatible gateway to measure. It must forward gpt-4o-mini to http://<mock-addr>/v1." placeholder:"URL"`
 	OtherKey   string   `help:"API key of the other gateway." placeholder:"KEY"`
