@@ -86,7 +86,7 @@ func (g *Gateway) translate(c *call, to *route) error {
 	if err := c.memory.Grow(max(0, int64(len(body))-2*c.bodyBytes)); err != nil {
 		return err
 	}
-	request, err := provider.Read(to.endpoint, body)
+	request, err := c.asked.ReadTranslation(to.endpoint, body)
 	if err != nil {
 		return err
 	}
@@ -95,7 +95,7 @@ func (g *Gateway) translate(c *call, to *route) error {
 		_, err = g.locate(c.r.Context(), ownerOf(c.who), refs, []route{*to})
 	}
 	if err == nil {
-		request.Translated, to.request, to.translation = true, request, call
+		to.request, to.translation = request, call
 	}
 	return err
 }

@@ -43,7 +43,7 @@
 // Clouds: dialect.go (the interfaces, and the tables that name the files) · azure.go, bedrock.go, google.go (paths, keys,
 // errors) · converse.go, invoke.go, gemini.go, gemini_usage.go,
 // gemini_media.go, gemini_grounding.go (their bodies) · claude.go, claude_betas.go (Anthropic's body for a cloud) ·
-// framing.go (which framing a stream has) · frames.go (AWS's) · translated.go (streams for a translator).
+// framing.go (which framing a stream has) · frames.go (AWS's) · translated.go (translated requests and their streams).
 //
 // Stored objects: references.go (those that a request names) · made.go (those that a response has made).
 //

@@ -17,6 +17,7 @@ type layout struct {
 	size    int         // the capacity of the body. Its parts end where its memory ends, which gives their places
 	texts   []longText  // the long strings that are values, in order
 	members []topMember // of the body, up to one more than maxNames
+	source  *source     // while a translated body is read
 }
 
 type longText struct {
@@ -33,6 +34,12 @@ func (l *layout) validText(b []byte, i int) (end int) {
 	plain := plainEnd(b, i+1)
 	if plain == len(b) {
 		return -1
+	}
+	if plain-i >= longString || b[plain] != '"' {
+		if known, ok := l.source.find(b, i); ok {
+			l.texts = append(l.texts, known)
+			return known.end
+		}
 	}
 	tokens := int64(-1)
 	if b[plain] == '"' {

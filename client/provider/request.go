@@ -43,7 +43,7 @@ type Request struct {
 	CostInDollars bool
 	// Rewrite makes the changes to the body that the next provider needs, such as ForBedrock's. The caller sets it.
 	Rewrite func(body []byte) []byte
-	// Translated: the gateway has made it from a request of another API. The caller sets it; see translated.go.
+	// Translated: the gateway has made it from a request of another API. See ReadTranslation.
 	Translated bool
 
 	safetyID, user string
@@ -101,7 +101,11 @@ func refuse(param, format string, a ...any) error {
 // Read reads the JSON body of a call of e. The request keeps the body, which must not change. The
 // error is a *BodyError.
 func Read(e *Endpoint, body []byte) (*Request, error) {
-	r := &Request{Endpoint: e, Choices: 1, body: body}
+	return (&Request{Endpoint: e, Choices: 1, body: body}).read()
+}
+
+func (r *Request) read() (*Request, error) {
+	e, body := r.Endpoint, r.body
 	if !r.prompt.layout.read(body) || body[space(body, 0)] != '{' {
 		return nil, refuse("", "The body is not a JSON object.")
 	}

@@ -111,7 +111,7 @@ func (chatProvider) writeAssistant(w *writer, r *request, blocks []block) {
 		w.put(`"tool_calls":[`)
 		for _, b := range blocks {
 			if b.kind == callBlock {
-				w.put(`{"id":%,"type":"function","function":{"name":%,"arguments":%}}`, b.call.id, b.call.name, b.call.quotedArguments())
+				w.put(`{"id":%,"type":"function","function":{"name":%,"arguments":%}}`, b.call.id, b.call.name, r.quotedArguments(b.call))
 			}
 		}
 		w.put(`]`)

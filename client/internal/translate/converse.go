@@ -136,7 +136,7 @@ func (w *converseWriter) writeBlocks(blocks []block) {
 		case b.kind == mediaBlock:
 			w.writeMedia(b.media)
 		case b.kind == callBlock:
-			w.put(`{"toolUse":{"toolUseId":%,"name":%,"input":%}}`, b.call.id, b.call.name, b.call.arguments())
+			w.put(`{"toolUse":{"toolUseId":%,"name":%,"input":%}}`, b.call.id, b.call.name, w.r.arguments(b.call))
 		case b.kind == resultBlock:
 			w.writeResult(b)
 		case b.thought.redacted:

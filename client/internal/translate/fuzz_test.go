@@ -12,7 +12,7 @@ import (
 )
 
 func FuzzParse(f *testing.F) {
-	for _, s := range []string{`{"a":[1,-0.5e+3,true,null,{}],"b\u0041":"\ud83d\ude42\ud83d\n\\"}`, `"\ud83d\u0041"`, `[01]`, `{"a":1,}`, ` "x" `} {
+	for _, s := range []string{`{"a":[1,-0.5e+3,true,null,{}],"b\u0041":"\ud83d\ude42\ud83d\n\\"}`, `"\ud83d\u0041"`, `[01]`, `{"a":1,}`, ` "x" `, `" \n\t\u0020"`, `"\n\\n"`} {
 		f.Add([]byte(s))
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
@@ -30,6 +30,9 @@ func FuzzParse(f *testing.F) {
 		trusted, _ := (&document{trusted: true}).parse(b)
 		if _ = json.Compact(&tight, b); tight.String() != string(compact(v)) || tight.String() != string(compact(trusted)) {
 			t.Fatalf("%q is compacted to %q", b, compact(v))
+		}
+		if v.text().blank() != (strings.TrimSpace(v.str()) == "") {
+			t.Fatalf("%q is blank: %t", b, v.text().blank())
 		}
 		var want string
 		if json.Unmarshal(b, &want) == nil && utf8.Valid(b) && (v.str() != want || string(escaped(want).decoded()) != want) {

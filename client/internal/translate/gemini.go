@@ -132,7 +132,7 @@ func (g geminiProvider) writeModel(w *writer, r *request, blocks []block) {
 			w.put(`{"text":%}`, b.text)
 		case b.kind == callBlock:
 			g.beginFunction(w, r, "functionCall", b.call)
-			w.put(`"args":%}`, b.call.arguments())
+			w.put(`"args":%}`, r.arguments(b.call))
 			w.optionalText("thoughtSignature", signature)
 			w.put(`}`)
 			signature = nil

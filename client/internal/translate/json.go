@@ -35,6 +35,8 @@ type document struct {
 	nodes   []node
 	trusted bool // its strings are known to be valid
 	err     error
+
+	escapedNames bool // some member's name has an escape, so names must be decoded to be compared
 }
 
 // node is a value's place in the text, and the number of the first node after its contents.
@@ -51,7 +53,7 @@ func parse(b []byte) (value, error) { return new(document).parse(b) }
 
 // parse reuses the document's memory, so its earlier values end.
 func (d *document) parse(b []byte) (value, error) {
-	d.b, d.nodes, d.err = b, d.nodes[:0], errSyntax
+	d.b, d.nodes, d.err, d.escapedNames = b, d.nodes[:0], errSyntax, false
 	if end := d.value(d.space(0), 0); end < 0 || d.space(end) != len(b) {
 		return value{}, d.err
 	}
@@ -99,12 +101,14 @@ func (d *document) contents(i, depth int) int {
 	}
 	for {
 		if closing == '}' {
+			name := i
 			if !d.is(i, '"') {
 				return -1
 			}
 			if i = d.value(i, depth+1); i < 0 {
 				return -1
 			}
+			d.escapedNames = d.escapedNames || bytes.IndexByte(d.b[name:i], '\\') >= 0
 			if i = d.space(i); !d.is(i, ':') {
 				return -1
 			}
@@ -285,7 +289,7 @@ func (v value) get(path ...string) value {
 		}
 		d, found := v.d, value{}
 		for i := v.i + 1; i < d.nodes[v.i].next; i = d.nodes[i+1].next {
-			if key := d.b[d.nodes[i].start+1 : d.nodes[i].end-1]; string(key) == name || len(key) > len(name) && string(text(key).decoded()) == name {
+			if key := d.b[d.nodes[i].start+1 : d.nodes[i].end-1]; string(key) == name || d.escapedNames && string(text(key).decoded()) == name {
 				found = value{d, i + 1}
 			}
 		}
@@ -358,6 +362,12 @@ func (t text) decoded() []byte {
 
 // blank reports whether the text has only white space.
 func (t text) blank() bool {
+	for len(t) > 1 && (t[0] == ' ' || t[0] == '\\' && (t[1] == 'n' || t[1] == 't' || t[1] == 'r')) { // code begins so, and need not be decoded
+		if t[0] == '\\' {
+			t = t[1:]
+		}
+		t = t[1:]
+	}
 	if len(t) > 0 && t[0] > ' ' && t[0] < utf8.RuneSelf && t[0] != '\\' {
 		return false
 	}

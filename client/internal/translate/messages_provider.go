@@ -157,7 +157,7 @@ func (m messagesProvider) writeBlocks(w *writer, r *request, blocks []block) {
 		case b.kind == mediaBlock:
 			m.writeMedia(w, r, b.media)
 		case b.kind == callBlock:
-			w.put(`{"type":"tool_use","id":%,"name":%,"input":%`, b.call.id, b.call.name, b.call.arguments())
+			w.put(`{"type":"tool_use","id":%,"name":%,"input":%`, b.call.id, b.call.name, r.arguments(b.call))
 		case b.kind == resultBlock:
 			for i := range b.result.blocks {
 				b.result.blocks[i].cached = false

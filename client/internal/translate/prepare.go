@@ -17,9 +17,9 @@ func (r *request) prepare() {
 	r.system = slices.DeleteFunc(r.system, func(b block) bool { return b.text.blank() })
 	said := r.turns
 	r.turns = make([]turn, 0, len(said))
-	open := map[string][]*toolCall{} // by the client's id
+	open := make(map[string][]*toolCall, len(said)/2) // by the client's id
 	for _, t := range said {
-		for _, b := range t.blocks {
+		for i, b := range t.blocks {
 			switch b.kind {
 			case textBlock:
 				if b.text.blank() {
@@ -37,13 +37,13 @@ func (r *request) prepare() {
 				r.extend(user) // the next call is of a later turn
 				continue
 			}
-			r.extend(t.role, b)
+			r.extend(t.role, t.blocks[i:i+1]...)
 		}
 		if t.role == user {
 			r.extend(user)
 		}
 	}
-	r.placeResults()
+	r.placeResults(len(open))
 	if len(r.turns) == 0 {
 		r.refuse(r.history, "has no message of the user")
 	}
@@ -54,17 +54,20 @@ func (r *request) extend(by role, blocks ...block) {
 	if n := len(r.turns); n == 0 || r.turns[n-1].role != by {
 		r.turns = append(r.turns, turn{role: by})
 	}
-	last := &r.turns[len(r.turns)-1]
-	last.blocks = append(last.blocks, blocks...)
+	if last := &r.turns[len(r.turns)-1]; last.blocks == nil {
+		last.blocks = slices.Clip(blocks) // most turns get no more, and need no copy
+	} else {
+		last.blocks = append(last.blocks, blocks...)
+	}
 }
 
 // emptyText stands where a provider refuses an empty message or result.
 const emptyText = "(empty)"
 
-func (r *request) placeResults() {
+func (r *request) placeResults(calls int) {
 	said := r.turns
 	r.turns = make([]turn, 0, len(said)+1)
-	ids := r.newCallIDs()
+	ids := r.newCallIDs(calls)
 	for _, t := range said {
 		for n := len(t.blocks); n > 0 && t.blocks[n-1].kind == thoughtBlock; n-- { // it has led to nothing
 			t.blocks = t.blocks[:n-1]

@@ -15,6 +15,8 @@ type request struct {
 	target *Target
 	err    error // the first
 
+	scratch document // for the arguments of one call at a time
+
 	history string // the client's field for the conversation
 	system  []block
 	turns   []turn

@@ -99,7 +99,7 @@ func (p responsesProvider) writeTurn(w *writer, r *request, t turn) {
 		case b.kind == textBlock:
 			w.put(`{"type":"message","role":"assistant","content":%}`, b.text)
 		case b.kind == callBlock:
-			w.put(`{"type":"function_call","call_id":%,"name":%,"arguments":%}`, b.call.id, b.call.name, b.call.quotedArguments())
+			w.put(`{"type":"function_call","call_id":%,"name":%,"arguments":%}`, b.call.id, b.call.name, r.quotedArguments(b.call))
 		case len(b.thought.signature) > 0:
 			w.put(`{"type":"reasoning"`)
 			w.optionalText("id", b.thought.id)

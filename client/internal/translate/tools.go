@@ -181,9 +181,9 @@ type callIDs struct {
 	used map[string]bool
 }
 
-func (r *request) newCallIDs() callIDs {
-	r.callIDs = map[string]bool{}
-	return callIDs{r, map[string]bool{}}
+func (r *request) newCallIDs(calls int) callIDs {
+	r.callIDs = make(map[string]bool, calls)
+	return callIDs{r, make(map[string]bool, calls)}
 }
 
 func (c callIDs) next(own string) string {
@@ -205,9 +205,9 @@ func (c callIDs) next(own string) string {
 	return id
 }
 
-// arguments returns the call's arguments as a JSON object. A model may have written any text, and must be able to go on
+// arguments returns a call's arguments as a JSON object. A model may have written any text, and must be able to go on
 // from that.
-func (c *toolCall) arguments() raw {
+func (r *request) arguments(c *toolCall) raw {
 	switch {
 	case c.custom:
 		return slices.Concat(raw(`{"`+customParameter+`":"`), raw(c.quoted), raw(`"}`))
@@ -216,18 +216,18 @@ func (c *toolCall) arguments() raw {
 	case c.quoted.blank():
 		return raw("{}")
 	}
-	if v, err := parse(c.quoted.decoded()); err == nil && v.isObject() {
+	if v, err := r.scratch.parse(c.quoted.decoded()); err == nil && v.isObject() {
 		return v.raw()
 	}
 	return slices.Concat(raw(`{"invalid_json":"`), raw(c.quoted), raw(`"}`))
 }
 
 // quotedArguments returns them as the content of a string.
-func (c *toolCall) quotedArguments() text {
+func (r *request) quotedArguments(c *toolCall) text {
 	if !c.custom && !c.quoted.blank() {
 		return c.quoted
 	}
-	return escaped(c.arguments())
+	return escaped(r.arguments(c))
 }
 
 // text returns the texts of a result, for a provider that has no flag for a failure.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"slices"
 	"strings"
+	"sync"
 )
 
 // API is a format of requests and responses, by the name that users see.
@@ -105,10 +106,21 @@ type Call struct {
 	embedding     *embedding
 }
 
+// documents has indexes for requests. An agent's is too large to leave to the garbage collector.
+var documents = sync.Pool{New: func() any { return &document{trusted: true} }}
+
+func (d *document) release() {
+	const maxKept = 1 << 16 // nodes
+	if d.b = nil; cap(d.nodes) <= maxKept {
+		documents.Put(d)
+	}
+}
+
 // Request translates the body of a client's request, which must be valid JSON. counts: it asks only for the number of
 // input tokens. The error is an *Error.
 func Request(from API, body []byte, counts bool, to Target) (*Call, []byte, error) {
-	d := document{trusted: true, nodes: make([]node, 0, min(64+len(body)/64, 1<<14))}
+	d := documents.Get().(*document)
+	defer d.release()
 	root, err := d.parse(body)
 	if err != nil {
 		return nil, nil, &Error{"", "The request cannot be translated: " + err.Error() + "."}
