@@ -23,4 +23,6 @@
 // messages_provider.go · gemini.go · converse.go · embeddings.go.
 //
 // JSON: json.go (reading) · writer.go · edits.go (cutting parts out of a body).
+//
+// Package mock is a strict provider for tests.
 package translate
