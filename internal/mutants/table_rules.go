@@ -279,8 +279,8 @@ var ruleBugs = []bug{
 		name:   "N10: a stand-in charges by what it knows",
 		breaks: "a budget that it has missed stays uncharged",
 		file:   "enforcer/early.go",
-		old:    "return ok && id.Node != e.c.Node",
-		new:    "return ok && id.Node == 0",
+		old:    "id.Node != e.c.Node {\n\t\treturn ok",
+		new:    "id.Node != e.c.Node {\n\t\treturn false",
 		test:   "TestAnEventChargesABudgetThatItsNodeHadMissed",
 	},
 	{
