@@ -52,21 +52,21 @@ func (v *Verifier) match(ctx context.Context, token *jwt.Token, trusts []*trust.
 	if err != nil {
 		return nil, err
 	}
+	// Whatever their claims say: otherwise an account could take calls that another refuses, with their
+	// prompts, by trusting a second audience of its tokens.
+	if len(accountsOf(signed)) > 1 {
+		return nil, refuse("several accounts trust its audiences; have it issued for one audience", signed...)
+	}
 	claims := token.Claims
 	if r := v.checkTimes(claims); r != nil {
 		r.trusts = signed
 		return nil, r
 	}
-	matched := slices.DeleteFunc(slices.Clone(signed), func(x *trust.Trust) bool { return mismatch(x, claims) != nil })
-	switch {
-	case len(matched) == 0:
-		x := signed[0]
-		c := mismatch(x, claims)
-		return nil, refuse(noMatch, x).about(claims, "its claim %s is %.200q, which does not match %q", c.Name, claims.Texts(c.Name), c.Value)
-	case len(accountsOf(matched)) > 1: // otherwise an account could take another's calls by trusting a second audience of its tokens
-		return nil, refuse("several accounts trust its audiences; have it issued for one audience", matched...)
+	if at := slices.IndexFunc(signed, func(x *trust.Trust) bool { return mismatch(x, claims) == nil }); at >= 0 {
+		return signed[at], nil
 	}
-	return matched[0], nil
+	c := mismatch(signed[0], claims)
+	return nil, refuse(noMatch, signed[0]).about(claims, "its claim %s is %.200q, which does not match %q", c.Name, claims.Texts(c.Name), c.Value)
 }
 
 // verifying returns the trusts whose keys verify a token, or else the refusal.

@@ -305,6 +305,10 @@ func TestAnAccountGainsNothingByTrustingAnothersIssuer(t *testing.T) {
 	}
 	r.must(r.put(func(x *trust.Trust) { x.Account, x.Audience = "globex", "account" }))
 	r.refuses(r.issuer.Token(both), "several accounts")
+	r.must(r.put(func(x *trust.Trust) { x.Claims = []trust.Pair{{Name: "groups", Value: "eng"}} }))
+	if r.refuses(r.issuer.Token(both), "several accounts"); strings.Contains(strings.Join(r.refused["globex"], ""), "repo:acme") {
+		t.Errorf("globex learns of a token that acme refuses: %v", r.refused["globex"])
+	}
 }
 
 func TestTrustsThatWouldLetAnybodyInAreRefused(t *testing.T) {
