@@ -175,7 +175,9 @@ func (c chatProvider) readEvent(r *Reply, _ []byte, chunk value) {
 	}
 	r.begin(chunk.get("model"))
 	delta := choice.get("delta")
-	c.readContent(r, delta)
+	if c.readContent(r, delta); delta.size() == 3 { // an object with one name and its value
+		r.events.onlyText = delta.get("content")
+	}
 	for call := range delta.get("tool_calls").elements() {
 		number, id, f := call.get("index").count(), call.get("id"), call.get("function")
 		// Some servers give every call the same number, and some repeat the id in every piece.

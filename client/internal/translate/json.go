@@ -243,11 +243,19 @@ func (v value) isNumber() bool { return v.first() == '-' || v.first() >= '0' && 
 func (v value) empty() bool {
 	switch {
 	case v.isObject(), v.isArray():
-		return v.d.nodes[v.i].next == v.i+1
+		return v.size() == 1
 	case v.isNumber():
 		return v.float() == 0
 	}
 	return !v.isTrue() && len(v.text()) == 0
+}
+
+// size returns the number of values and names in a value, with itself; 0 if it is missing.
+func (v value) size() int {
+	if v.d == nil {
+		return 0
+	}
+	return int(v.d.nodes[v.i].next - v.i)
 }
 
 // text returns the content of a string, and nil for any other value.

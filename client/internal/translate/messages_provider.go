@@ -219,7 +219,8 @@ func (m messagesProvider) readEvent(r *Reply, _ []byte, event value) {
 	case "content_block_delta":
 		switch delta := event.get("delta"); string(delta.get("type").word()) {
 		case "text_delta":
-			r.addText(delta.get("text").text())
+			r.events.onlyText = delta.get("text")
+			r.addText(r.events.onlyText.text())
 		case "thinking_delta":
 			r.addThought(delta.get("thinking").text())
 		case "signature_delta":

@@ -91,6 +91,36 @@ type eventReader struct {
 	provider.Events
 	document document
 	hasData  bool // an event with data has come
+
+	// Most events repeat the one before them but for their text, and comparing is cheaper than parsing.
+	onlyText value  // of the event that is being read, if its codec has found nothing else in it
+	pattern  []byte // the latest event without that string; empty: it had more
+	hole     int    // where the string was
+}
+
+// repeatedText returns the text of an event that fits the pattern.
+func (e *eventReader) repeatedText(event []byte) (text, bool) {
+	if len(e.pattern) == 0 || !bytes.HasPrefix(event, e.pattern[:e.hole+1]) {
+		return nil, false
+	}
+	end := stringEnd(event, e.hole)
+	if end < 0 || !bytes.Equal(event[end:], e.pattern[e.hole+1:]) {
+		return nil, false
+	}
+	return event[e.hole+1 : end-1], true
+}
+
+// learnPattern keeps an event that had only text. The string's opening quote stays.
+func (e *eventReader) learnPattern(event, data []byte) {
+	const maxPattern = 512 // bytes that a waiting stream keeps
+	v := e.onlyText
+	if e.onlyText = (value{}); !v.isString() || len(event)-len(v.raw()) > maxPattern {
+		return
+	}
+	if at := bytes.Index(event, data); at >= 0 && bytes.LastIndex(event, data) == at { // data of several lines is not found
+		e.hole = at + int(v.d.nodes[v.i].start)
+		e.pattern = append(append(e.pattern, event[:e.hole+1]...), event[e.hole+len(v.raw()):]...)
+	}
 }
 
 // Feed reads the next bytes of a provider's server-sent events, and appends the client's to to. Bytes that give the
@@ -129,6 +159,11 @@ func (r *Reply) End(to []byte, broken error) []byte {
 }
 
 func (r *Reply) readEvent(event []byte) {
+	if piece, ok := r.events.repeatedText(event); ok {
+		r.addText(piece)
+		return
+	}
+	r.events.pattern = r.events.pattern[:0]
 	name, data := splitEvent(event)
 	bare := data == nil && bytes.HasPrefix(bytes.TrimSpace(event), []byte("{")) // Google's errors, or a whole response
 	switch {
@@ -156,6 +191,7 @@ func (r *Reply) readEvent(event []byte) {
 	default:
 		r.events.hasData = true
 		codecs[r.To].provider.readEvent(r, name, v)
+		r.events.learnPattern(event, data)
 	}
 }
 

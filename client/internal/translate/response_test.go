@@ -72,6 +72,9 @@ func TestStreams(t *testing.T) {
 		{name: "a malformed call of Gemini's is an error", from: Chat, to: Gemini, events: sse(`{"candidates":[{"finishReason":"MALFORMED_FUNCTION_CALL"}]}`), fails: true, has: []string{"![DONE]", "MALFORMED_FUNCTION_CALL"}},
 		{name: "Google's error has no data line", from: Messages, to: Gemini, events: []string{"{\n \"error\":{\"code\":503,\"message\":\"Busy\"}}\n"}, fails: true, has: []string{`"type":"overloaded_error","message":"Busy"`}},
 		{name: "Bedrock's exception is the client's error", from: Messages, to: Converse, events: []string{"event: throttlingException\ndata: {\"message\":\"Slow\"}\n\n"}, fails: true, has: []string{`"type":"rate_limit_error","message":"Slow"`}},
+		{name: "an event that begins like the one before is read whole", from: Messages, to: Chat, has: []string{`"text":"WellWella"`, `"id":"b"`},
+			events: sse(said, said, `{"choices":[{"delta":{"content":"a","tool_calls":[{"id":"b","function":{"name":"look"}}]}}]}`, stop("stop"))},
+		{name: "a bad text in an event like the one before is an error", from: Messages, to: Chat, events: sse(said, strings.Replace(said, "Well", `\x`, 1), stop("stop")), fails: true, has: []string{"event: error"}},
 		{name: "a ping is passed on", from: Responses, to: Messages, events: sse(`{"type":"message_start"}`, `{"type":"ping"}`), fails: true, has: []string{`{"type":"response.in_progress","sequence_number":2`}},
 		{name: "a comment is passed on", from: Messages, to: Chat, events: []string{": processing\n\n"}, fails: true, has: []string{": keep-alive\n\n"}},
 	} {

@@ -1,6 +1,7 @@
-"""OpenAI's and Anthropic's SDKs in a two-turn tool loop, streamed and not, with every response held to the SDK's own types.
+"""OpenAI's and Anthropic's SDKs in a two-turn tool loop, streamed and not.
 
-The argument names the models for each API, in JSON. Prints each loop's last answer.
+Every response is held to the SDK's own types. The argument names the models for each API, in JSON.
+Prints each loop's last answer.
 """
 import json
 import sys
@@ -11,7 +12,8 @@ import openai
 
 o = openai.OpenAI(_strict_response_validation=True, max_retries=0)
 a = anthropic.Anthropic(_strict_response_validation=True, max_retries=0)
-SCHEMA = {"type": "object", "properties": {"city": {"type": "string"}}, "required": ["city"], "additionalProperties": False}
+CITY = {"city": {"type": "string"}}
+SCHEMA = {"type": "object", "properties": CITY, "required": ["city"], "additionalProperties": False}
 WEATHER = {"Oslo": "17 degrees", "東京": "rain"}
 
 
@@ -25,7 +27,8 @@ def chat(model: str, stream: bool, history: list[Any]) -> str:
         message = o.chat.completions.create(**ask).choices[0].message
     history.append(message)
     for call in message.tool_calls or []:
-        history.append({"role": "tool", "tool_call_id": call.id, "content": WEATHER[json.loads(call.function.arguments)["city"]]})
+        city = json.loads(call.function.arguments)["city"]
+        history.append({"role": "tool", "tool_call_id": call.id, "content": WEATHER[city]})
     return message.content or ""
 
 
@@ -39,18 +42,21 @@ def responses(model: str, stream: bool, history: list[Any]) -> str:
         response = o.responses.create(**ask)
     history += response.output
     for call in (item for item in response.output if item.type == "function_call"):
-        history.append({"type": "function_call_output", "call_id": call.call_id, "output": WEATHER[json.loads(call.arguments)["city"]]})
+        city = json.loads(call.arguments)["city"]
+        history.append({"type": "function_call_output", "call_id": call.call_id, "output": WEATHER[city]})
     return response.output_text
 
 
 def messages(model: str, stream: bool, history: list[Any]) -> str:
-    ask: dict[str, Any] = {"model": model, "messages": history, "tools": [{"name": "look", "input_schema": SCHEMA}], "max_tokens": 4000}
+    tools = [{"name": "look", "input_schema": SCHEMA}]
+    ask: dict[str, Any] = {"model": model, "messages": history, "tools": tools, "max_tokens": 4000}
     if stream:
         with a.messages.stream(**ask, thinking={"type": "enabled", "budget_tokens": 2000}) as s:
             message = s.get_final_message()
     else:
         message = a.messages.create(**ask)
-    results = [{"type": "tool_result", "tool_use_id": b.id, "content": WEATHER[b.input["city"]]} for b in message.content if b.type == "tool_use"]
+    calls = [b for b in message.content if b.type == "tool_use"]
+    results = [{"type": "tool_result", "tool_use_id": b.id, "content": WEATHER[b.input["city"]]} for b in calls]
     history += [{"role": "assistant", "content": message.content}, {"role": "user", "content": results}]
     return "".join(b.text for b in message.content if b.type == "text")
 
