@@ -116,3 +116,23 @@ test("a provider that serves only its aliases keeps its names from the others", 
   await expect(dialog).toHaveCount(0);
   expect(await ask(`${path}/providers/inhouse`)).toMatchObject({ priority: 2, aliases, aliases_only: true, models: [] });
 });
+
+test("a model's route says which clients can use it, before and after translation is turned on", async ({ open }) => {
+  const account = `translates-${Date.now()}`, path = `/v1/accounts/${account}`;
+  await ask(path, "PUT", { name: account });
+  await ask(`${path}/providers/house`, "PUT", { kind: "openai", base_url: "https://llm.example.com/v1", models: ["qwen*"] });
+
+  const page = await open(`/${account}/providers`);
+  await page.getByLabel("Route for a model").fill("qwen3");
+  const clients = page.getByRole("list", { name: "Clients" }).getByRole("listitem");
+  await expect(clients).toHaveText([/: house$/, /: house$/, /^Messages \(Claude Code\): not served/]);
+  await page.getByRole("button", { name: "Edit house" }).click();
+  const dialog = page.getByRole("dialog");
+  await dialog.getByLabel("Translate for clients of other APIs").check();
+  await dialog.getByRole("combobox", { name: "APIs that it speaks" }).click();
+  await page.getByRole("option", { name: "Only Chat Completions" }).click();
+  await expect(dialog).toContainText("--translate --apis chat");
+  await dialog.getByRole("button", { name: "Save" }).click();
+  await expect(clients).toHaveText([/: house$/, /: house \(translated\)$/, /: house \(translated\)$/]);
+  expect(await ask(`${path}/providers/house`)).toMatchObject({ translate: true, apis: ["chat"] });
+});
