@@ -29,6 +29,7 @@ var providerColumns = []column[client.Provider]{
 	{title: "MODELS", cell: servedNames},
 	{title: "PRIORITY", number: true, cell: func(p client.Provider) string { return fmt.Sprint(p.Priority) }},
 	{title: "ON DISCONNECT", cell: func(p client.Provider) string { return p.OnHangup }},
+	{title: "TRANSLATES", cell: func(p client.Provider) string { return yes(p.Translate) }},
 }
 
 // servedNames lists a provider's models or, if it serves only aliases, those that it does not refuse.
