@@ -237,20 +237,34 @@ func (g *Governed) As(ctx context.Context, model string) error {
 
 // Reroute asks whether a call that has cost nothing so far may go to another provider, and holds what it
 // takes there. After an error the call must be rerouted again or released. Errors: as Admit.
-func (g *Governed) Reroute(ctx context.Context, to Route) (err error) {
+func (g *Governed) Reroute(ctx context.Context, to Route) error {
+	return g.RerouteWith(ctx, g.request, to)
+}
+
+// RerouteWith is Reroute for a provider that gets another request, such as a translation. The call keeps its
+// reservation, and so its place in the budgets and the rate limits.
+func (g *Governed) RerouteWith(ctx context.Context, r *provider.Request, to Route) (err error) {
 	if g.standIn {
 		return ErrUnavailable // nobody knows what it costs there
 	}
-	from, guess, unstoppable, held := g.route, g.guess, g.unstoppable, g.hold
+	before, from, guess, unstoppable, held := g.request, g.route, g.guess, g.unstoppable, g.hold
+	otherModels := r != before && len(r.Others)+len(before.Others) > 0 // the requests differ in the models that they name
 	defer func() {
 		if err != nil {
+			g.request = before
 			g.take(from)
 			g.guess, g.unstoppable, g.hold = guess, unstoppable, held
 		}
 	}()
+	g.request = r
 	g.take(to)
 	if to.Model != from.Model {
 		if _, err := g.judge(ctx); err != nil {
+			return err
+		}
+	}
+	if otherModels {
+		if err := g.judgeOthers(ctx); err != nil {
 			return err
 		}
 	}
@@ -267,9 +281,9 @@ func (g *Governed) Reroute(ctx context.Context, to Route) (err error) {
 	switch {
 	case g.event.Reservation == "": // no budget applied at the last provider's prices
 		return g.reserve(ctx)
-	case to.Provider == from.Provider && to.Model == from.Model:
+	case to.Provider == from.Provider && to.Model == from.Model && r == before:
 		return nil
-	case g.servedByOthers(): // a reservation cannot take on alternatives
+	case g.servedByOthers(), otherModels: // a reservation cannot take on alternatives or parts
 		return g.reserveAgain(ctx)
 	}
 	if err = g.cover(ctx, want, new(g.requested())); err == nil {

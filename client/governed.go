@@ -164,12 +164,3 @@ func (g *Governed) Release() {
 		}
 	}()
 }
-
-// ReleaseAndWait is Release for a gateway that is about to make the call anew. It returns once the budgets and the
-// concurrency limits have the hold back.
-func (g *Governed) ReleaseAndWait(ctx context.Context) {
-	if g.event.Reservation != "" && g.reservation.Release(ctx) == nil {
-		g.event.Reservation = ""
-	}
-	g.Release()
-}

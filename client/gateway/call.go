@@ -5,7 +5,6 @@ import (
 	"net/http"
 
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/client/internal/attempt"
 	"github.com/bursar-dev/bursar/client/internal/bodies"
 	"github.com/bursar-dev/bursar/client/internal/export"
 	"github.com/bursar-dev/bursar/client/provider"
@@ -49,7 +48,7 @@ func (g *Gateway) serveCall(c *call, e *provider.Endpoint) (_ *providerAttempt, 
 		routes, err := g.route(c)
 		for len(routes) > 0 {
 			to := routes[0]
-			c.switchRequest(to, last)
+			c.request = to.request
 			if err = g.reserve(c, to); err != nil && last == nil {
 				break
 			} else if err != nil {
@@ -99,7 +98,7 @@ func (g *Gateway) placeNative(c *call, to []route) ([]route, error) {
 // reserve has the call's reservation cover what it takes at a provider. client.Transport plans the amounts.
 func (g *Gateway) reserve(c *call, to route) error {
 	if c.governed != nil {
-		return c.governed.Reroute(c.r.Context(), to.billing())
+		return c.governed.RerouteWith(c.r.Context(), c.request, to.billing())
 	}
 	noted, err := metadata(c.r)
 	if err != nil {
@@ -149,11 +148,6 @@ func (g *Gateway) giveUp(c *call, last *providerAttempt, why error) {
 	if denied, ok := errors.AsType[*client.DeniedError](why); ok {
 		o.Failure = string(denied.Decision.Code)
 	}
-	c.endRecord(o)
-}
-
-// endRecord ends the record of a reservation that has been released.
-func (c *call) endRecord(o attempt.Outcome) {
 	o.Status, o.Took = 0, c.governed.Age()
 	c.record.End(&o)
 	c.governed, c.record = nil, nil

@@ -100,16 +100,6 @@ func (g *Gateway) translate(c *call, to *route) error {
 	return err
 }
 
-// switchRequest makes a route's request the call's. A reservation is for one request, so one for another ends here,
-// before the next is asked for. last is the attempt that has failed, or nil.
-func (c *call) switchRequest(to route, last *providerAttempt) {
-	if c.request != to.request && c.governed != nil {
-		c.governed.ReleaseAndWait(c.r.Context())
-		c.endRecord(last.Outcome)
-	}
-	c.request = to.request
-}
-
 // exported returns the request that log exports show: the client's, like the response.
 func (c *call) exported() *provider.Request {
 	if !c.request.Translated {

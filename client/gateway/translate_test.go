@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/client/provider"
 )
 
 func responsesBody(text string, words int, novel string) string {
@@ -208,8 +209,37 @@ func TestFailoverCrossesVendors(t *testing.T) {
 			if e := r.equalBooks(1)[0]; e.Model != "claude-9" || e.Metadata[metadataProvider] != "claude" || e.ID != h.Get(client.HeaderEvent) {
 				t.Errorf("%+v", e)
 			}
+			r.node.with(func() {
+				if n := len(r.node.checks); n != 2 { // a rate limit counts each
+					t.Errorf("two calls have made %d reservations", n)
+				}
+			})
 		})
 	}
+}
+
+// The native request names a further model, which the translated one does not.
+func TestPoliciesJudgeEachVendorsOwnRequest(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, on network) {
+		r := newCloudRig(t, on, 1_000_000, twoVendors)
+		r.cloud.refuse = map[string]int{"/responses": 503}
+		const body = `{"model":"smart","input":"Hello","tools":[{"type":"image_generation"}]}`
+		status, h, text := r.post("/v1/responses", body)
+		if status != 200 || h.Get(client.HeaderDropped) != "tools.image_generation" {
+			t.Fatalf("%d %v %s", status, h, text)
+		}
+		if e := r.equalBooks(1)[0]; len(e.Parts) > 0 {
+			t.Errorf("the line has parts of the first request: %+v", e)
+		}
+		for range 10 { // until the first vendor is paused, and comes second
+			r.post("/v1/responses", body)
+		}
+		r.cloud.refuse = map[string]int{"/messages": 503}
+		r.node.set(func(n *node) { n.blocks = provider.DefaultImageModel })
+		if status, _, text := r.post("/v1/responses", body); status != 403 || !strings.HasSuffix(r.cloud.heard()[len(r.cloud.heard())-1].URL, "/messages") {
+			t.Errorf("%d %s", status, text)
+		}
+	})
 }
 
 func TestPoliciesJudgeTheSecondVendorsModel(t *testing.T) {
