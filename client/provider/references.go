@@ -126,10 +126,11 @@ func References(body []byte) ([]Reference, error) {
 }
 
 func walkReferences(body []byte, texts textCursor) referenceWalk {
-	w := referenceWalk{b: body, texts: texts}
+	w := referenceWalk{b: body, texts: texts, names: new(nameCache)}
 	if w.value(space(body, 0), where{}) < 0 && w.err == nil {
 		w.err = refuse("", "The body is not valid JSON.")
 	}
+	w.names = nil // it refers to the body
 	return w
 }
 
@@ -137,6 +138,7 @@ func walkReferences(body []byte, texts textCursor) referenceWalk {
 type referenceWalk struct {
 	b     []byte
 	texts textCursor
+	names *nameCache
 	found []Reference
 	err   error
 }
@@ -219,14 +221,15 @@ func (w *referenceWalk) object(i int, at where) int {
 			return -1
 		}
 		in := where{parent: at.name, param: w.b[i+1 : end-1], depth: at.depth + 1, nesting: at.nesting, inItem: at.inItem || isItem}
+		isOpaque := false
 		if at.name != "variables" { // their names are the caller's
-			in.name = folded(in.param)
+			in.name, isOpaque = w.names.fold(in.param)
 		}
 		if i = space(w.b, end); i >= len(w.b) || w.b[i] != ':' {
 			return -1
 		}
 		start, before := space(w.b, i+1), len(w.found)
-		if opaque[in.name] && (in.depth > 1 || in.name != "input") && at.name != "datasources" {
+		if isOpaque && (in.depth > 1 || in.name != "input") && at.name != "datasources" {
 			end = valueEnd(w.b, start)
 		} else {
 			end = w.value(start, in)
@@ -276,6 +279,26 @@ var foldedNames = func() map[string]string {
 	}
 	return all
 }()
+
+// nameCache has the names that were folded last. A conversation repeats a dozen of them in every message.
+type nameCache [32]struct {
+	raw    []byte
+	name   string
+	opaque bool
+}
+
+// fold is folded, and also says whether the name is in opaque.
+func (c *nameCache) fold(raw []byte) (name string, isOpaque bool) {
+	if len(raw) == 0 {
+		return "", false
+	}
+	slot := &c[(len(raw)+int(raw[0])+int(raw[len(raw)-1]))%len(c)]
+	if !bytes.Equal(slot.raw, raw) {
+		slot.raw, slot.name = raw, folded(raw)
+		slot.opaque = opaque[slot.name]
+	}
+	return slot.name, slot.opaque
+}
 
 // folded returns a name in lower case and without underscores and hyphens, or "" if it is of no interest.
 func folded(raw []byte) string {
