@@ -122,6 +122,17 @@ func (s terminal) prints(status int, want, command string) string {
 	return strings.TrimSpace(p.Stdout.String())
 }
 
+// completes asks until the completions of a command have a text, because completion gives up on a slow cluster.
+func (s terminal) completes(want, command string) {
+	s.T.Helper()
+	e2e.Eventually(s.T, e2e.CommandWithin, func() error {
+		if got := s.prints(0, "", "__complete "+command); !strings.Contains(got, want) {
+			return errors.New(command + " is completed with " + got)
+		}
+		return nil
+	})
+}
+
 func (s terminal) logIn(person *client.Admin, address string) {
 	s.T.Helper()
 	p, code := s.launch(nil, "login", address), ""
@@ -160,8 +171,8 @@ func commandsUseTheLogin(r *rig) {
 	s.prints(0, "nightly", "key list")
 	s.prints(0, "nightly", "key list acme")
 	s.prints(0, "--entity is set by BURSAR_ENTITY", "BURSAR_ENTITY=search key list")
-	s.prints(0, "nightly of search", "__complete key revoke key_")
-	s.prints(0, "search", "__complete key list --entity s")
+	s.completes("nightly of search", "key revoke key_")
+	s.completes("search", "key list --entity s")
 	s.prints(0, "this run cost $0.00 of $5.00", "run --budget 5 -- true")
 	s.prints(2, "no access token", "key list acme --admin "+r.Nodes[2].Admin)
 	s.prints(2, "your login is for the gateway", "BURSAR_GATEWAY_URL="+r.gateways[1]+" key balance")
