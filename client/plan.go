@@ -29,6 +29,8 @@ func (p *reservationPlan) wanted() hold {
 	h := newHold(p.request, p.guess, p.full || p.unstoppable)
 	if p.full && h.media == nil {
 		h.writesFor, h.fees = p.request.LongestCacheLifetime(), hostedToolFees(p.request)
+	} else if p.request.Translated && p.request.Endpoint.CachesOnRequest() { // the cache marks may be the gateway's own
+		h.writesFor = p.request.LongestCacheLifetime()
 	}
 	h.parts = p.extras
 	return h
@@ -65,7 +67,7 @@ func (p *reservationPlan) offers() []offer {
 func (p *reservationPlan) leastOutput(h hold) int64 {
 	r, least := p.request, int64(minGrowth)
 	switch {
-	case p.unstoppable, !r.Stream && (p.drains || h.limit > 0):
+	case p.unstoppable, !r.Stream && (p.drains || h.limit > 0 && !r.LimitAdded):
 		return h.output
 	case !r.Stream:
 		least = firstWhole

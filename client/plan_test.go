@@ -37,3 +37,17 @@ func TestOffersShrinkTowardsTheEndOfABudget(t *testing.T) {
 		}
 	}
 }
+
+func TestATranslatedCallReservesWhatTheGatewayHasAdded(t *testing.T) {
+	body := `{"model":"m","max_tokens":64000,"messages":[{"role":"user","content":[{"type":"text","text":"Hi","cache_control":{"type":"ephemeral"}}]}]}`
+	request, err := provider.Read(provider.Find("/v1/messages"), []byte(body))
+	if err != nil {
+		t.Fatal(err)
+	}
+	request.Translated, request.LimitAdded = true, true
+	plan := reservationPlan{request: request, guess: guess{inputRatio: inputReserve, whole: 20_000}}
+	offers := plan.offers()
+	if last := offers[len(offers)-1]; last.output != firstWhole || last.writesFor == 0 || offers[0].writesFor == 0 {
+		t.Errorf("%+v: want a cache write in each, and a small start as without a limit", offers)
+	}
+}

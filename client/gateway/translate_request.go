@@ -90,6 +90,7 @@ func (g *Gateway) translate(c *call, to *route) error {
 	if err != nil {
 		return err
 	}
+	request.LimitAdded = c.asked.Limit == 0
 	refs, err := request.References()
 	if err == nil {
 		_, err = g.locate(c.r.Context(), ownerOf(c.who), refs, []route{*to})

@@ -45,6 +45,8 @@ type Request struct {
 	Rewrite func(body []byte) []byte
 	// Translated: the gateway has made it from a request of another API. See ReadTranslation.
 	Translated bool
+	// LimitAdded: Limit is the model's own, which the translation has added because the provider requires one.
+	LimitAdded bool
 
 	safetyID, user string
 

@@ -181,7 +181,7 @@ func (c chatProvider) readEvent(r *Reply, _ []byte, chunk value) {
 	for call := range delta.get("tool_calls").elements() {
 		number, id, f := call.get("index").count(), call.get("id"), call.get("function")
 		// Some servers give every call the same number, and some repeat the id in every piece.
-		if p := r.calls[number]; p == nil || !id.empty() && string(id.word()) != p.providerID && !f.get("name").empty() {
+		if p := r.calls[number]; p == nil || !id.empty() && string(id.word()) != p.providerID && !f.get("name").empty() || followsUnnumbered(p, call) {
 			r.addCall(number, id, f.get("name"))
 		} else {
 			r.nameCall(p, f.get("name"))
@@ -191,7 +191,19 @@ func (c chatProvider) readEvent(r *Reply, _ []byte, chunk value) {
 	c.readFinish(r, choice.get("finish_reason"))
 }
 
+// followsUnnumbered reports whether a piece without a number begins another call, because p has all its arguments.
+func followsUnnumbered(p *part, call value) (whole bool) {
+	if f := call.get("function"); !call.get("index").set() && !f.get("name").empty() && !f.get("arguments").empty() {
+		_, whole = p.arguments()
+	}
+	return whole
+}
+
 func (chatProvider) readContent(r *Reply, message value) {
+	if !message.get("images").empty() || !message.get("audio").empty() {
+		r.malformed("it has images or audio")
+		return
+	}
 	if piece := message.get("reasoning_content").text(); len(piece) > 0 {
 		r.addThought(piece)
 	} else if piece := message.get("reasoning").text(); len(piece) > 0 {

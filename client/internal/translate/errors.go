@@ -122,20 +122,30 @@ func (f failure) writeOpenAIObject(w *writer) {
 	w.put(`"error":{"message":%,"type":%,"param":null,"code":%}`, f.message, kind, orNull(code))
 }
 
-var tokenCounts = regexp.MustCompile(`\b\d{3,9}\b`)
+// How providers name the size of the input, and that of the context window.
+var (
+	inputCount  = regexp.MustCompile(`(?i)(?:resulted in|requested(?: about)?|contains|too long:|token count|request) \(?(\d[\d,]{0,11})`)
+	windowCount = regexp.MustCompile(`(?i)(?:(?:context|prompt) (?:window|size|limit|length)(?: is| of)?|tokens allowed|>) \(?(\d[\d,]{0,11})`)
+)
+
+// countIn returns the number that a pattern finds in a message, or 0.
+func countIn(message string, pattern *regexp.Regexp) (n int) {
+	if found := pattern.FindStringSubmatch(message); found != nil {
+		n, _ = strconv.Atoi(strings.ReplaceAll(found[1], ",", "")) // they are digits
+	}
+	return n
+}
 
 // anthropicMessage words an overflow as Anthropic does: Claude Code compacts its history on those words, by the numbers.
 func (f failure) anthropicMessage() string {
 	if !f.overflow {
 		return f.message
 	}
-	counts := tokenCounts.FindAllString(f.message, 2)
-	if len(counts) < 2 {
+	input, window := countIn(f.message, inputCount), countIn(f.message, windowCount)
+	if window == 0 || input <= window {
 		return "prompt is too long: " + f.message
 	}
-	a, _ := strconv.Atoi(counts[0]) // they are digits
-	b, _ := strconv.Atoi(counts[1])
-	return fmt.Sprintf("prompt is too long: %d tokens > %d maximum", max(a, b), min(a, b))
+	return fmt.Sprintf("prompt is too long: %d tokens > %d maximum", input, window)
 }
 
 var anthropicTypes = map[int]string{

@@ -84,8 +84,11 @@ func (geminiProvider) writeThinking(w *writer, r *request) {
 	case asked == noEffort && t.is("-pro"):
 		w.put(`"thinkingBudget":%`, leastProBudget)
 		r.drop(r.reasoning.field)
+	case r.reasoning.tokens() > mostBudget:
+		w.put(`"thinkingBudget":%`, mostBudget)
+		r.drop(r.reasoning.field)
 	default:
-		w.put(`"thinkingBudget":%`, min(r.reasoning.tokens(), mostBudget))
+		w.put(`"thinkingBudget":%`, r.reasoning.tokens())
 	}
 	if r.showsThoughts && asked != noEffort {
 		w.put(`"includeThoughts":true`)

@@ -15,9 +15,6 @@ const (
 func (messagesProvider) fitsCallID(id string) bool { return isPlain(id, 64) }
 
 func (m messagesProvider) writeRequest(w *writer, r *request) {
-	if r.endsWithAssistant() && r.target.lacks("supports_assistant_prefill") {
-		r.refusePrefill()
-	}
 	limit := cmp.Or(r.outputLimit(), r.target.MaxOutput)
 	if limit == 0 && r.target.is("claude") {
 		limit = claudeOutputLimit

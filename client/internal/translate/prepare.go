@@ -190,7 +190,7 @@ func (r *request) markCache() {
 	var marked, chosen []*block
 	collect := func(blocks []block) {
 		for i := range blocks {
-			if blocks[i].cached {
+			if b := &blocks[i]; b.cached || b.kind == resultBlock && slices.ContainsFunc(b.result.blocks, func(part block) bool { return part.cached }) {
 				marked, blocks[i].cached = append(marked, &blocks[i]), false
 			}
 		}

@@ -196,6 +196,13 @@ func (r *request) list(field string, v value) value {
 	return v
 }
 
+func (r *request) object(field string, v value) value {
+	if !v.isObject() {
+		r.refuse(field, "must be an object")
+	}
+	return v
+}
+
 // text returns the content of a value that must be a string.
 func (r *request) text(field string, v value) text {
 	if !v.isString() {

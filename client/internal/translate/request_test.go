@@ -112,6 +112,10 @@ var requestCases = []requestCase{
 	{name: "a foreign tool loop goes on without a budget", from: Chat, to: target(Messages), fields: `"reasoning_effort":"low",` + chatLoop("{}", "c"), has: []string{"!thinking"}, dropped: "reasoning_effort"},
 	{name: "a budget becomes an effort", from: Messages, to: target(Responses), fields: `"thinking":{"type":"enabled","budget_tokens":10000}`, has: []string{`"reasoning":{"effort":"medium","summary":"auto"}`, `"store":false`}},
 	{name: "Gemini 2 gets a budget", from: Chat, to: with(target(Gemini), func(t *Target) { t.Family = "gemini-2.5-flash" }), fields: `"reasoning_effort":"none"`, has: []string{`"thinkingConfig":{"thinkingBudget":0}`}},
+	{name: "a budget is at most Gemini's", from: Messages, to: with(target(Gemini), func(t *Target) { t.Family = "gemini-2.5-flash" }), fields: `"thinking":{"type":"enabled","budget_tokens":31999}`,
+		has: []string{`"thinkingBudget":24576`}, dropped: "thinking"},
+	{name: "a mark in a result counts for the result", from: Chat, to: target(Messages), has: []string{`"text":"ok"}],"cache_control"`},
+		fields: `"prompt_cache_options":{"mode":"explicit"},` + strings.Replace(chatLoop("{}", "c"), `"ok"`, `[{"type":"text","text":"ok","cache_control":{"type":"ephemeral"}}]`, 1)},
 	{name: "a model without reasoning gets no effort", from: Messages, to: target(Chat, "-supports_reasoning"), fields: `"output_config":{"effort":"max"}`, has: []string{"!effort"}, dropped: "output_config.effort"},
 	{name: "hints are named", from: Chat, to: target(Messages, "-supports_sampling_params"), fields: `"seed":1,"temperature":0,"presence_penalty":0,"user":"u","n":1,"logprobs":false`, dropped: "seed temperature user"},
 	{name: "a hosted search is dropped", from: Responses, to: target(Chat), fields: `"tools":[{"type":"web_search"}],"parallel_tool_calls":false`, has: []string{"!tool"}, dropped: "tools.web_search"},
@@ -135,6 +139,10 @@ var requestCases = []requestCase{
 	{name: "stop sequences at Responses", from: Messages, to: target(Responses), fields: `"stop_sequences":["x"]`, refused: "stop_sequences"},
 	{name: "a prefill", from: Messages, to: target(Chat), fields: `"messages":[{"role":"user","content":"Hi"},{"role":"assistant","content":"{"}]`, refused: "messages"},
 	{name: "a result without a call", from: Chat, to: target(Gemini), fields: `"messages":[{"role":"tool","tool_call_id":"c","content":""}]`, refused: "messages"},
+	{name: "a prefill at Gemini", from: Chat, to: target(Gemini, "-supports_assistant_prefill"), fields: `"messages":[{"role":"user","content":"Hi"},{"role":"assistant","content":"{"}]`, refused: "messages"},
+	{name: "an object that could only be empty", from: Chat, to: target(Messages), refused: "response_format",
+		fields: `"response_format":{"type":"json_schema","json_schema":{"name":"n","schema":{"type":"object","properties":{"attrs":{"type":"object"}}}}}`},
+	{name: "an effort in place of its object", from: Responses, to: target(Chat), fields: `"reasoning":"high"`, refused: "reasoning"},
 	{name: "a region", from: Messages, to: target(Chat), fields: `"inference_geo":"us"`, refused: "inference_geo"},
 
 	// Embeddings.

@@ -35,13 +35,13 @@ func (c responsesClient) readRequest(r *request, body value) {
 		case "max_output_tokens":
 			r.readLimit(field, v)
 		case "reasoning":
-			if level := v.get("effort"); level.set() {
+			if level := r.object(field, v).get("effort"); level.set() {
 				r.readEffort("reasoning.effort", level)
 			}
 			r.showsThoughts = v.get("summary").set() && v.get("summary").str() != "none"
 			r.dropOthers(v, field, "effort", "summary")
 		case "text":
-			if format := v.get("format"); format.set() {
+			if format := r.object(field, v).get("format"); format.set() {
 				r.readOpenAIFormat("text.format", format, format)
 			}
 			r.verbosity = setting{"text.verbosity", v.get("verbosity")}

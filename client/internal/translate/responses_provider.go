@@ -146,6 +146,18 @@ func (p responsesProvider) readOutput(r *Reply, response value) {
 	}
 }
 
+// readUnannouncedCalls reads the calls of a stream that has them only in its last event.
+func (responsesProvider) readUnannouncedCalls(r *Reply, response value) {
+	if len(r.calls) > 0 {
+		return
+	}
+	for item := range response.get("output").elements() {
+		if string(item.get("type").word()) == "function_call" {
+			r.addWholeCall(item.get("call_id"), item.get("name"), item.get("arguments"))
+		}
+	}
+}
+
 // readItem reads an item that is done. streamed: its text has come in pieces.
 func (responsesProvider) readItem(r *Reply, number int64, item value, streamed bool) {
 	switch kind := item.get("type"); string(kind.word()) {
@@ -226,6 +238,8 @@ func (p responsesProvider) readEvent(r *Reply, _ []byte, event value) {
 	case "response.completed", "response.incomplete", "response.failed":
 		if len(r.parts) == 0 {
 			p.readOutput(r, event.get("response"))
+		} else {
+			p.readUnannouncedCalls(r, event.get("response"))
 		}
 		p.readEnd(r, event.get("response"))
 		r.finish()

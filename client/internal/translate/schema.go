@@ -73,6 +73,9 @@ func (r *request) writeClosedSchema(w *writer, schema value, field string) {
 		}
 	}
 	if describesObject(schema) && schema.get("additionalProperties").raw() == nil {
+		if !schema.get("properties").isObject() {
+			r.refuse(field, "has an object without properties, which this model could only leave empty; list its properties")
+		}
 		w.put(`"additionalProperties":false`)
 	}
 	w.optionalText("description", about)

@@ -130,7 +130,9 @@ func Request(from API, body []byte, counts bool, to Target) (*Call, []byte, erro
 	if from == Embeddings {
 		r.translateEmbeddings(&w, root)
 	} else if codecs[from].client.readRequest(r, root); r.err == nil {
-		r.prepare()
+		if r.prepare(); r.endsWithAssistant() && to.lacks("supports_assistant_prefill") && to.API != Chat && to.API != Responses {
+			r.refusePrefill()
+		}
 		codecs[to.API].provider.writeRequest(&w, r)
 	}
 	if r.err != nil {
