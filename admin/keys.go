@@ -215,6 +215,14 @@ func (a *api) rotateKey(ctx context.Context, in *rotateKeyInput) (*answer[client
 }
 
 func (a *api) revokeKey(ctx context.Context, in *keyInput) (*done, error) {
+	var key *access.Key
+	a.machine.View(func(v *fsm.View) { key = access.Of(v).Key(in.Account, in.ID) })
+	// The member's next token would get a new one, without what admins have set on this.
+	if key != nil && key.SignIn {
+		if err := a.allow(ctx, in.Account, people.Write("key"), key.ID); err != nil {
+			return nil, err
+		}
+	}
 	if err := a.propose(ctx, access.Body(access.RevokeKey{Account: in.Account, ID: in.ID})); err != nil {
 		return nil, err
 	}

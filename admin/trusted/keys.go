@@ -31,6 +31,9 @@ const (
 // errNoKeys says that an issuer has never been reached.
 var errNoKeys = errors.New("the signing keys of the token's issuer could not be fetched yet")
 
+// errFetchedOften says that a token may have a new key, which this node may not ask for yet.
+var errFetchedOften = errors.New("the token's key id (kid) is not known, and the issuer's keys were fetched too often to fetch them again now")
+
 // issuers has what this node knows of its own fetches, by account and issuer. The keys themselves are replicated.
 type issuers struct {
 	mu    sync.Mutex
@@ -61,6 +64,9 @@ func (v *Verifier) verify(ctx context.Context, x *trust.Trust, token *jwt.Token)
 	}
 	if routine == nil {
 		routine = v.refetch(of)
+	}
+	if routine == nil && errors.Is(err, jwt.ErrUnknownKey) && v.LastError(x.Account, x.Issuer) == nil {
+		return errFetchedOften
 	}
 	wait(ctx, routine, v.timeout)
 	if err = verifyWith(v.published(of), token); err == nil {

@@ -89,10 +89,12 @@ func (v *Verifier) verifying(ctx context.Context, token *jwt.Token, trusts []*tr
 		return signed, nil
 	}
 	r := refuse("its signature cannot be verified", trusts[0])
-	r.detail = err.Error()
-	if errors.Is(err, errNoKeys) { // the token may be right
-		v.list(r)
-		return nil, errNoKeys
+	r.detail, r.unknownKey = err.Error(), errors.Is(err, jwt.ErrUnknownKey) || errors.Is(err, errFetchedOften)
+	for _, undecided := range []error{errNoKeys, errFetchedOften} { // the token may be right
+		if errors.Is(err, undecided) {
+			v.list(r)
+			return nil, undecided
+		}
 	}
 	return nil, r
 }

@@ -72,7 +72,7 @@ func (v *Verifier) memberKey(ctx context.Context, x *trust.Trust, claims jwt.Cla
 	var member, entity string
 	var key *access.Key
 	var err error
-	issued, _ := claims.Time("iat")
+	issued, dated := claims.Time("iat")
 	read := func(w *fsm.View) {
 		if member, entity, err = placeOf(w, x, claims); err == nil {
 			// Revoking the key ends the tokens that exist. Disabling it keeps the member out.
@@ -81,6 +81,9 @@ func (v *Verifier) memberKey(ctx context.Context, x *trust.Trust, claims jwt.Cla
 	}
 	if v.c.Machine.View(read); err != nil {
 		return "", err
+	}
+	if key != nil && key.RevokedAt != 0 && !dated {
+		return "", refuse("it lacks the claim iat, which shows that it was issued after its member's sign-in key was revoked", x).about(claims, "")
 	}
 	if key != nil {
 		return key.ID, nil

@@ -120,6 +120,8 @@ type refusal struct {
 	trusts []*trust.Trust
 	key    string // that the token would act as; empty: it is not known
 	sub    string // of a token whose signature is right
+
+	unknownKey bool // listed apart from wrong signatures, which the bearer is told alike
 }
 
 func (r *refusal) Error() string { return r.reason }
@@ -152,7 +154,7 @@ func (v *Verifier) list(r *refusal) {
 		}
 		v.c.Refused(x.Account, enforcer.Refusal{
 			Code: enforcer.Code(r.code), Key: r.key, Detail: fmt.Sprintf("trust %q refused %s: %s", x.ID, whose, why),
-			Event: "trust " + x.ID + " " + r.sub + " " + r.reason,
+			Event: fmt.Sprintf("trust %s %s %s %t", x.ID, r.sub, r.reason, r.unknownKey),
 		})
 	}
 }

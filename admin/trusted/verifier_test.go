@@ -246,6 +246,16 @@ func TestKeysRotateWithoutAGapAndOutlastTheirIssuer(t *testing.T) {
 	r.refuses(old, "key id")
 }
 
+// refusesOrDefers is for a token with an unknown key id: it is refused after a fetch, and gets no verdict without one.
+func (r *rig) refusesOrDefers(token string) {
+	r.t.Helper()
+	fetched := r.issuer.Fetches.Load()
+	id, err := r.Identify(r.t.Context(), []byte(token), "")
+	if refused := err == nil && id.Code == client.CodeKeyUnknown; refused != (r.issuer.Fetches.Load() > fetched) || !refused && !errors.Is(err, enforcer.ErrUnavailable) {
+		r.t.Fatalf("%+v, %v", id, err)
+	}
+}
+
 func TestUnknownKeyIDsInALoopFetchLittle(t *testing.T) {
 	r := newRig(t)
 	r.must(r.put(nil))
@@ -253,12 +263,16 @@ func TestUnknownKeyIDsInALoopFetchLittle(t *testing.T) {
 	fetched, written := r.issuer.Fetches.Load(), r.index
 	for range 100 {
 		r.pass(100 * time.Millisecond)
-		r.refuses(r.issuer.SignedBy(testissuer.NewKey(), nil), "key id")
+		r.refusesOrDefers(r.issuer.SignedBy(testissuer.NewKey(), nil))
 	}
 	if n := r.issuer.Fetches.Load() - fetched; n > fetchBurst+2 || r.index != written {
 		t.Errorf("100 tokens in 10 s: %d fetches, %d entries", n, r.index-written)
 	}
+	r.refusesOrDefers(r.issuer.SignedBy(testissuer.NewKey(), nil)) // so that no fetch is due
 	r.issuer.Rotate()
+	if id, err := r.Identify(t.Context(), []byte(r.issuer.Token(nil)), ""); !errors.Is(err, enforcer.ErrUnavailable) {
+		t.Errorf("a right token that must wait for the next fetch: %+v, %v", id, err)
+	}
 	r.pass(fetchInterval)
 	r.accepts(r.issuer.Token(nil))
 }
@@ -383,6 +397,7 @@ func TestAMembersTokensShareOneKeyThatStopsWithThem(t *testing.T) {
 		t.Error("a later token acts as the revoked key")
 	}
 	r.refuses(before, "revoked")
+	r.refuses(r.issuer.Token(claims{"email": "eve@acme.test", "iat": nil}), "lacks the claim iat")
 	r.must(people.Body(people.RemoveMember{By: people.Cluster, Account: "acme", Member: "mem_eve"}))
 	r.refuses(eve(), "was removed")
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/people"
 )
 
 // A child key is a key whose entity is below that of another key. So it meets the budgets, policies
@@ -148,6 +149,11 @@ func (s *State) mayHaveChild(v fsm.ModuleView, parent *Key) *fsm.Error {
 	for p := range s.Enforced(v, parent.Account, parent.ID) {
 		if p.ForbidChildKeys {
 			return forbidden("policy %q forbids child keys", p.ID)
+		}
+	}
+	for k := range s.Lineage(parent) { // a child would outlast the tokens that the member can still get
+		if m := people.Of(v).Member(k.Account, k.Member); k.Login != "" && (m == nil || !MaySpendAt(v, m.Rights(), k.Entity)) {
+			return forbidden("none of your roles lets you make AI calls at %q any more", k.Entity)
 		}
 	}
 	if parent.Depth >= MaxChildDepth {

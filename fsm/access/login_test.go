@@ -162,6 +162,7 @@ func TestARefreshKeepsTheKeyAndSurvivesALostResponse(t *testing.T) {
 	}
 	r.must(people.Body(people.SetRoles{By: people.Cluster, Account: "acme", Member: "mem_eve"}))
 	r.rejects("a refresh without a role", Body(RefreshLogin{loginTokens(100).Refresh, loginTokens(101)}))
+	r.rejects("a child key without a role", newChild(loginTokens(100).Access, 8, time.Hour))
 	r.now += (LoginTTL + 2*ChildGrace).Milliseconds()
 	r.must(Body(SweepChildren{Account: "acme", Top: "key_signin"}))
 	if len(s.secrets) != keys-2 {

@@ -42,6 +42,7 @@ func (c *loginCmd) Run(ctx context.Context, k *kong.Context) error {
 	}
 	if old := all.Contexts[cmp.Or(name, all.Current)]; c.URL == "" && old != nil {
 		c.URL, c.Account, name = cmp.Or(old.Gateway, old.Admin), cmp.Or(c.Account, old.Account), cmp.Or(name, all.Current)
+		c.GatewayOnly = c.GatewayOnly || old.GatewayOnly
 	}
 	base, err := login.ParseURL(c.URL)
 	if err != nil {
@@ -67,7 +68,7 @@ func (c *loginCmd) Run(ctx context.Context, k *kong.Context) error {
 	if err != nil {
 		return err
 	}
-	name = cmp.Or(name, made.Account+"@"+base.Host)
+	name, made.GatewayOnly = cmp.Or(name, made.Account+"@"+base.Host), c.GatewayOnly
 	var replaced *login.Context
 	if err := store.Update(ctx, func(all *login.Contexts) error {
 		replaced, all.Contexts[name], all.Current = all.Contexts[name], made, name

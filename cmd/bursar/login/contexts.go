@@ -23,6 +23,8 @@ type Context struct {
 	TokenFile string `json:"token_file,omitempty"` // holds an access token, in place of a login
 	Login     *Login `json:"login,omitempty"`
 	LoggedOut bool   `json:"logged_out,omitempty"` // it is kept for the next login
+
+	GatewayOnly bool `json:"gateway_only,omitempty"` // a login that names no address asks for no more than the last
 }
 
 // Login is the state of a login.

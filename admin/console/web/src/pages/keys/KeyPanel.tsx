@@ -69,7 +69,7 @@ export function KeyPanel({ of: k, close }: { of: Key; close: () => void }) {
       {balances ? balances.map((b) => <BudgetCard key={b.assignment} budget={b} />) : allowances && <Allowances all={allowances} />}
       {(balances ?? allowances)?.length === 0 && <Text size="sm" c="dimmed">None. The budgets above it apply. {budgets && !ended && !k.parent && <To page="budgets" q={{ entity: k.id, new: "budget" }} size="sm">Add a budget</To>}</Text>}
       <Failure error={pause.error} />
-      {(writes || own) && !ended && (
+      {(writes || (own && !k.sign_in)) && !ended && (
         <Group gap={8} mt={4}>
           {!k.parent && !k.sign_in && <Button variant="default" onClick={() => setDoing("rotate")}>Rotate</Button>}
           {writes && !k.parent && !k.sign_in && k.member && <Button variant="default" onClick={() => setDoing("hand-over")}>Hand over</Button>}
