@@ -63,7 +63,7 @@ func (g *Governed) servedKey() servedKey {
 
 // learnServed notes the model of a response. A fallback that the request has named says nothing about the route.
 func (g *Governed) learnServed(a *provider.Answer) {
-	if a.Model == "" || !isName(a.Model, maxModelBytes) || slices.ContainsFunc(g.request.Others, func(o provider.OtherModel) bool { return !o.Extra }) {
+	if a.Model == "" || !isName(a.Model, maxModelBytes) || slices.ContainsFunc(g.request.Others, func(o provider.OtherModel) bool { return !o.Extra && (o.Model == "" || isSnapshot(a.Model, o.Model)) }) {
 		return
 	}
 	m := servedModel{name: a.Model, seen: time.Now()}

@@ -10,7 +10,7 @@ import (
 )
 
 // inheritModel gives an event what it leaves out of the model and the price of its call. With parts, that goes for
-// the call's own usage and for each part without a model.
+// each of them.
 func (e *Enforcer) inheritModel(ev *fsm.Event, c *Call) {
 	var billing fsm.Billing // a copy, because copies of the event share theirs
 	if ev.Billing != nil {
@@ -18,7 +18,7 @@ func (e *Enforcer) inheritModel(ev *fsm.Event, c *Call) {
 	}
 	if len(billing.Parts) == 0 {
 		whole := fsm.CallPart{Model: ev.Model, Tier: ev.Tier, Conditions: billing.Conditions}
-		if !e.inheritPart(&whole, ev, c) {
+		if !e.inheritPart(&whole, true, ev, c) {
 			return
 		}
 		ev.Unprice()
@@ -34,9 +34,8 @@ func (e *Enforcer) inheritModel(ev *fsm.Event, c *Call) {
 	billing.Parts = slices.Clone(billing.Parts)
 	changed := false
 	for i := range billing.Parts {
-		if p := &billing.Parts[i]; p.Model == "" || i == 0 && p.Model == ev.Model {
-			changed = e.inheritPart(p, ev, c) || changed
-		}
+		p := &billing.Parts[i]
+		changed = e.inheritPart(p, i == 0 && p.Model == ev.Model, ev, c) || changed
 	}
 	if changed {
 		ev.Usage, ev.Pricing, ev.Billing, ev.Model = unpriced.Usage, nil, &billing, cmp.Or(ev.Model, string(c.Model))
@@ -50,8 +49,9 @@ func noConditions(c *fsm.Conditions) bool {
 // inheritPart reports whether it has changed p. A part without a model gets the call's, with all conditions that it
 // lacks. One that names a model of the call gets only the names and the factor of its price: a provider may serve
 // another tier or speed than was asked for. One that names a model without a price, such as a new snapshot, is priced
-// and counted as the call's model, and its line is marked approximate.
-func (e *Enforcer) inheritPart(p *fsm.CallPart, ev *fsm.Event, c *Call) bool {
+// and counted as the reserved model whose name begins its own, and its line is marked approximate. If there is none, the
+// call's own usage falls back on the call's model.
+func (e *Enforcer) inheritPart(p *fsm.CallPart, isOwn bool, ev *fsm.Event, c *Call) bool {
 	has := &p.Conditions
 	if p.Model == "" {
 		own := c.own().Stored()
@@ -62,18 +62,37 @@ func (e *Enforcer) inheritPart(p *fsm.CallPart, ev *fsm.Event, c *Call) bool {
 		inheritPrice(has, from)
 		return true
 	}
+	reserved, found := c.reservedAs(p.Model)
+	same := string(reserved.Model) == p.Model
+	// Nothing says which of a batch's models a result is of, unless its name does.
+	if same && reserved.Conditions.empty() || !found && (!isOwn || strings.HasSuffix(ev.Reservation, partSuffix)) {
+		return false
+	}
+	from := reserved.Stored()
+	changed := same && inheritPrice(has, &from.Conditions)
+	missing := slices.DeleteFunc(slices.Concat(from.Conditions.PriceAs, []string{from.Model}), func(name string) bool {
+		return name == p.Model || slices.Contains(has.PriceAs, name)
+	})
+	if len(missing) == 0 || !same && slices.Contains(has.PriceAs, from.Model) || e.hasPrice(p, ev.At) {
+		return changed
+	}
+	has.PriceAs = slices.Concat(has.PriceAs, []string{price.Approximate}, missing)
+	has.Factor = cmp.Or(has.Factor, from.Conditions.Factor)
+	return true
+}
+
+// reservedAs returns the model of a call that has a name, or else the one with the longest name that begins it, as
+// large does large-0613. If there is neither, it returns the call's own.
+func (c *Call) reservedAs(model string) (best CallPart, found bool) {
+	best = c.own()
 	for n := 0; n <= c.others(); n++ {
-		if named := c.candidate(n); string(named.Model) == p.Model {
-			return !named.Conditions.empty() && inheritPrice(has, new(named.Stored().Conditions))
+		p := c.candidate(n)
+		rest, begins := strings.CutPrefix(model, view(p.Model))
+		if begins && len(p.Model) > 0 && (rest == "" || rest[0] == '-' || rest[0] == '@') && (!found || len(p.Model) > len(best.Model)) {
+			best, found = p, true
 		}
 	}
-	if strings.HasSuffix(ev.Reservation, partSuffix) || slices.Contains(has.PriceAs, string(c.Model)) || e.hasPrice(p, ev.At) {
-		return false // nothing says which of a batch's models a result is of
-	}
-	own := c.own().Stored()
-	has.PriceAs = slices.Concat(has.PriceAs, []string{price.Approximate}, own.Conditions.PriceAs, []string{own.Model})
-	has.Factor = cmp.Or(has.Factor, own.Conditions.Factor)
-	return true
+	return best, found
 }
 
 // inheritPrice reports whether it has changed has.

@@ -3,6 +3,7 @@ package enforcer
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -250,6 +251,9 @@ func TestAnEventGetsThePriceOfItsReservationWhateverItLeavesOut(t *testing.T) {
 		{`"model":"small","alternatives":[{"model":"prod","price_as":["large"]}]`, `"model":"prod"`, `"model":"large"`},
 		{`"model":"large","price_factor":"0.5"`, `"model":"large"`, `"model":"large","price_factor":"0.5"`},
 		{`"model":"large",` + part, part, `"model":"large",` + part},
+		{`"model":"prod","price_as":["large"]`, `"model":"prod","price_as":["large-0613-preview"]`, `"model":"large"`},
+		{`"model":"large",` + part, `"model":"large",` + strings.Replace(part, "small", "small-0613", 1), `"model":"large",` + part},
+		{`"model":"large",` + strings.Replace(part, `"small"`, `"prod","price_as":["small"]`, 1), `"model":"large",` + strings.Replace(part, "small", "prod", 1), `"model":"large",` + part},
 	} {
 		n := pricedNode(t, fsm.LatestVersion)
 		n.commit(fsm.PutAssignments{Account: "acme", Items: []fsm.AssignmentPut{{Assignment: fsm.Assignment{

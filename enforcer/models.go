@@ -27,14 +27,15 @@ func (sc *scratch) share(e *Enforcer, it *planItem) (amount int64, listed bool, 
 	models := it.terms.Models
 	if sc.event != nil {
 		amount = sc.event.Share(it.terms.Capability, func(model string, c *fsm.Conditions) bool {
-			return models.Lists(model, c) || sc.lists(prices.book, models, []byte(model))
+			lists := func(name string) bool { return sc.lists(prices.book, models, []byte(name)) }
+			return lists(model) || lists(c.Served) || slices.ContainsFunc(c.PriceAs, lists)
 		})
 		return amount, amount > 0, nil
 	}
 	c := sc.call
 	for n := 0; n <= c.others(); n++ {
 		p := c.candidate(n)
-		if !sc.lists(prices.book, models, p.Model) && !slices.ContainsFunc(p.Conditions.PriceAs, func(name []byte) bool { return models.Has(view(name)) }) {
+		if !sc.lists(prices.book, models, p.Model) && !slices.ContainsFunc(p.Conditions.PriceAs, func(name []byte) bool { return sc.lists(prices.book, models, name) }) {
 			continue
 		}
 		uses, ok, err := e.partUses(prices.book, &p, it, c.periodsAt(0))
