@@ -10,11 +10,12 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/notice"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/request"
 )
 
 // Deliverer returns what carries alerts to people while a node leads.
 func Deliverer(m *fsm.Machine, v *Vault, o Outside, log *slog.Logger) *deliver.Deliverer {
-	return deliver.New(deliver.Config{Machine: m, Open: v.Open, Wire: wireAlert, Mail: o.Mail, Allow: o.Allow, PublicURL: o.PublicURL, Log: log})
+	return deliver.New(deliver.Config{Machine: m, Open: v.Open, Wire: namedAlert(m), Mail: o.Mail, Allow: o.Allow, PublicURL: o.PublicURL, Log: log})
 }
 
 func (a *api) alertRoutes() {
@@ -61,7 +62,22 @@ func (a *api) listAlerts(ctx context.Context, in *listAlertsInput) (*answer[clie
 	if err != nil {
 		return nil, err
 	}
-	return &answer[client.List[client.Alert]]{Index: index, Body: listOf(alerts, next, wireAlert)}, nil
+	return &answer[client.List[client.Alert]]{Index: index, Body: listOf(alerts, next, namedAlert(a.machine))}, nil
+}
+
+// namedAlert returns wireAlert with the target's name. Call the result outside any view.
+func namedAlert(m *fsm.Machine) func(*fsm.Alert) client.Alert {
+	return func(x *fsm.Alert) client.Alert {
+		a := wireAlert(x)
+		m.View(func(v *fsm.View) {
+			id := x.Target
+			if r := request.Of(v).Request(x.Account, id); r != nil {
+				id = r.By
+			}
+			a.TargetName = memberOrKeyName(v, x.Account, id)
+		})
+		return a
+	}
 }
 
 func wireAlert(x *fsm.Alert) client.Alert {

@@ -186,6 +186,7 @@ func build(c Config) (*api, *http.ServeMux) {
 	a.tokenRoutes()
 	a.meRoutes()
 	a.homeRoutes()
+	a.activityRoutes()
 	a.signInRoutes()
 	a.setupRoutes()
 	a.myRoutes()

@@ -19,6 +19,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/notice"
 	"github.com/bursar-dev/bursar/fsm/people"
+	mailer "github.com/bursar-dev/bursar/internal/mail"
 )
 
 func (a *api) channelRoutes() {
@@ -52,6 +53,9 @@ func (a *api) listChannels(ctx context.Context, in *accountInput) (*answer[clien
 		}
 		return mustHaveAccount(v, in.Account)
 	})
+	for i := range out.Body.Items {
+		err = cmp.Or(err, a.noteFailing(in.Account, &out.Body.Items[i]))
+	}
 	out.Index = index
 	return out, err
 }
@@ -61,7 +65,20 @@ func (a *api) getChannel(ctx context.Context, in *keyInput) (*answer[client.Chan
 	if err != nil {
 		return nil, err
 	}
-	return &answer[client.Channel]{Index: index, Body: wireChannel(c)}, nil
+	out := &answer[client.Channel]{Index: index, Body: wireChannel(c)}
+	return out, a.noteFailing(in.Account, &out.Body)
+}
+
+// noteFailing says why an active channel does not deliver, if that is known.
+func (a *api) noteFailing(account string, c *client.Channel) (err error) {
+	switch {
+	case c.Status != "active":
+	case c.Type == notice.Email && a.outside.Mail == nil:
+		c.Failing = mailer.ErrNoServer.Error()
+	default:
+		c.Failing, err = notice.Failure(a.machine, account, c.ID)
+	}
+	return err
 }
 
 // placeOf returns the entity that a channel is for. There a caller needs his permission.
@@ -92,7 +109,7 @@ type putChannelInput struct {
 
 func (a *api) putChannel(ctx context.Context, in *putChannelInput) (*answer[client.Channel], error) {
 	x := &in.Body
-	c := &notice.Channel{Account: in.Account, ID: in.ID, Type: x.Type, URL: x.URL, To: x.To, Events: x.Events, Entity: orEmpty(x.Entity)}
+	c := &notice.Channel{Account: in.Account, ID: in.ID, Type: x.Type, URL: x.URL, To: x.To, Events: x.Events, Entity: orEmpty(x.Entity), Concerned: x.ToConcerned}
 	if len(c.Events) == 0 {
 		c.Events = []string{"*"}
 	}
@@ -145,6 +162,7 @@ func (a *api) withSecret(ctx context.Context, account, id, secret string, made [
 	if secret != "" && len(c.Secrets) > 0 && bytes.Equal(c.Secrets[0].Sealed, made[0].Sealed) {
 		out.Body.Secret = secret
 	}
+	_ = a.noteFailing(account, &out.Body) // the secret is shown only now, so nothing may keep it back
 	return out, nil
 }
 
@@ -312,7 +330,8 @@ func (a *api) replayDelivery(ctx context.Context, in *deliveryInput) (*answer[cl
 func wireChannel(c *notice.Channel) client.Channel {
 	x := client.Channel{
 		ID: c.ID, Type: c.Type, URL: c.URL, To: c.To, Events: orNone(c.Events), Entity: orNull(c.Entity), Status: "active", Reason: c.Disabled,
-		CreatedAt: momentOrNull(c.CreatedAt), UpdatedAt: momentOrNull(c.UpdatedAt),
+		ToConcerned: c.Concerned,
+		CreatedAt:   momentOrNull(c.CreatedAt), UpdatedAt: momentOrNull(c.UpdatedAt),
 	}
 	if c.Disabled != "" {
 		x.Status = "disabled"

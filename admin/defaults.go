@@ -3,7 +3,9 @@ package admin
 import (
 	"cmp"
 	"context"
+	"maps"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -64,6 +66,9 @@ func (a *api) putDefault(ctx context.Context, in *putDefaultInput) (*answer[clie
 	d := fsm.Default{
 		Account: in.Account, ID: in.ID, Under: cmp.Or(x.Under, in.Account), Type: x.Type, Subject: x.Subject,
 		Budgets: domainBudgets(x.Budgets), Max: x.Max, IdleDays: x.IdleDays,
+	}
+	for _, capability := range slices.Sorted(maps.Keys(x.ApprovalLimits)) {
+		d.ApprovalLimits = append(d.ApprovalLimits, fsm.Quantity{Capability: capability, Amount: x.ApprovalLimits[capability]})
 	}
 	var old *fsm.Default
 	a.machine.View(func(v *fsm.View) { old = cmp.Or(v.Default(in.Account, in.ID), &d) })
@@ -235,6 +240,9 @@ func wireDefault(v *fsm.View, d *fsm.Default) client.Default {
 	}
 	for i := range d.Budgets {
 		x.Budgets = append(x.Budgets, wireBudget(&d.Budgets[i]))
+	}
+	if len(d.ApprovalLimits) > 0 {
+		x.ApprovalLimits = amountsOf(d.ApprovalLimits)
 	}
 	if d.Subject != "" {
 		values := v.Value(d.Account, fsm.Spender{Entity: d.Under, Subject: d.Subject + ":"}).Values

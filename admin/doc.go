@@ -30,6 +30,7 @@
 //	search.go, names.go                       finding things, and the names of ids
 //	assignments.go, guarantee.go, defaults.go, balances.go  budgets
 //	raises.go, requests.go                    raises, and requests for them
+//	tree_subjects.go                          the budgets of members and other subjects in the tree
 //	tree.go, treequery.go, ratio.go           entities with their budgets, filtered and sorted
 //	ask.go, simulations.go, refusals.go       dry runs, replays of the ledger, and recent denials
 //	keys.go, exposed.go                       API keys, and mail about one that has leaked
@@ -54,6 +55,8 @@
 //
 //	holder.go                 a key's balance and child keys, which come by way of a gateway
 //	holder_pace.go            how fast a holder may make child keys
+//	spikes.go                 the leader's look for unusual spend
+//	activity.go               one member's spend, calls and refusals
 //	home.go, allowance.go     a member's home; the budgets that a key or a member meets
 //	own_keys.go               what keeps a member's keys to that member's budgets
 //	request_review.go         names, approvers and effects of requests for more

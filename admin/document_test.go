@@ -124,6 +124,7 @@ var contract = []string{
 	"POST /v1/accounts/{account}/members/{id}/suspend",
 	"POST /v1/accounts/{account}/members/{id}/resume",
 	"POST /v1/accounts/{account}/members/{id}/sign-out",
+	"GET /v1/accounts/{account}/members/{id}/activity",
 	"GET /v1/accounts/{account}/refusals",
 	"GET /v1/accounts/{account}/alerts",
 	"GET /v1/accounts/{account}/channels",

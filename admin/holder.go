@@ -103,6 +103,7 @@ func (a *api) holderRoutes() {
 		return route{method: method, path: client.HolderPrefix + path, id: id, reach: ofAny, needs: anyMember, keys: true}
 	}
 	handle(a, at(http.MethodGet, "balance", "get-balance"), a.keyBalance)
+	handle(a, at(http.MethodGet, "requests", "list-pending-requests"), a.pendingRequests)
 	handle(a, at(http.MethodPost, "keys", "create-key"), a.createChild)
 	handle(a, at(http.MethodGet, "keys", "list-keys"), a.listChildKeys)
 	handle(a, at(http.MethodGet, "keys/{id}", "get-key"), a.getChild)

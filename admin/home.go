@@ -31,13 +31,21 @@ type home struct {
 
 // homeOf returns the home of the caller, or nil if the caller is no member.
 func homeOf(v *fsm.View, who *identity, account string) *home {
-	h := &home{owner: wireOwner(v, account, who.actor.ID)}
-	if h.owner == nil || !who.is(h.owner.ID) {
+	if wireOwner(v, account, who.actor.ID) == nil || !who.is(who.actor.ID) {
 		return nil
 	}
-	s, rights := people.Of(v), who.in(account)
+	return homeWith(v, who.in(account), nil)
+}
+
+// homeWith returns the home of the member with some rights. seesKey selects its keys; nil: all.
+func homeWith(v *fsm.View, rights *people.Rights, seesKey func(id string) bool) *home {
+	s, account := people.Of(v), rights.Account
+	h := &home{owner: wireOwner(v, account, rights.ID)}
 	from := append(s.Places(v, rights, people.KeyOwn), h.owner.Email)
 	for k := range access.Of(v).Owned(account, h.owner.ID) {
+		if seesKey != nil && !seesKey(k.ID) {
+			continue
+		}
 		h.keys, h.lists = append(h.keys, k), append(h.lists, heldOfKey(v, k, client.OfKey))
 		if from = append(from, k.Entity); len(h.keys) == maxHomeKeys {
 			break
@@ -65,46 +73,61 @@ type homeInput struct {
 
 func (a *api) getHome(ctx context.Context, in *homeInput) (*answer[client.Home], error) {
 	who := whoAsks(ctx)
-	if t := who.own; t != nil && !slices.Contains(t.Permissions, people.KeyOwn) && !slices.Contains(t.Permissions, people.Write("request")) {
-		return nil, forbidden("this needs a token that has %s or %s", people.KeyOwn, people.Write("request"))
+	if err := mayReadHome(&who); err != nil {
+		return nil, err
 	}
-	var h *home
-	out := client.Home{Budgets: []client.Allowance{}, Keys: []client.HomeKey{}, Places: []client.KeyPlace{}}
-	index, lists, err := a.allowances(ctx, func(v *fsm.View) [][]held {
-		if h = homeOf(v, &who, in.Account); h == nil {
-			return nil
-		}
-		return h.lists
-	})
+	index, h, out, err := a.readHome(ctx, in.Account, func(v *fsm.View) *home { return homeOf(v, &who, in.Account) })
 	if err != nil {
 		return nil, err
 	}
 	if h == nil {
 		return nil, notFound("the caller is not a member of account %q; sign in, or use a personal token", in.Account)
 	}
+	return &answer[client.Home]{Index: index, Body: out}, nil
+}
+
+func mayReadHome(who *identity) error {
+	if t := who.own; t != nil && !slices.Contains(t.Permissions, people.KeyOwn) && !slices.Contains(t.Permissions, people.Write("request")) {
+		return forbidden("this needs a token that has %s or %s", people.KeyOwn, people.Write("request"))
+	}
+	return nil
+}
+
+// readHome reads the budgets, keys and spend of the home that find returns, if that is not nil.
+func (a *api) readHome(ctx context.Context, account string, find func(*fsm.View) *home) (index uint64, h *home, out client.Home, err error) {
+	out = client.Home{Budgets: []client.Allowance{}, Keys: []client.HomeKey{}, Places: []client.KeyPlace{}}
+	index, lists, err := a.allowances(ctx, func(v *fsm.View) [][]held {
+		if h = find(v); h == nil {
+			return nil
+		}
+		return h.lists
+	})
+	if err != nil || h == nil {
+		return 0, nil, out, err
+	}
 	out.Member, out.Budgets = *h.owner, mergeAllowances(lists[len(h.keys):])
-	if out.Spend, err = a.spendOf(in.Account, fsm.UsageQuery{Member: strings.ToLower(h.owner.Email)}); err != nil {
-		return nil, err
+	if out.Spend, err = a.spendOf(account, fsm.UsageQuery{Member: strings.ToLower(h.owner.Email)}); err != nil {
+		return 0, nil, out, err
 	}
 	for i, k := range h.keys {
 		x := client.HomeKey{Budgets: lists[i]}
 		if x.Key, err = a.wireKey(k); err != nil {
-			return nil, err
+			return 0, nil, out, err
 		}
-		if x.Spend, err = a.spendOf(in.Account, fsm.UsageQuery{Entity: k.ID}); err != nil {
-			return nil, err
+		if x.Spend, err = a.spendOf(account, fsm.UsageQuery{Entity: k.ID}); err != nil {
+			return 0, nil, out, err
 		}
 		out.Keys = append(out.Keys, x)
 	}
 	a.machine.View(func(v *fsm.View) {
 		for _, id := range h.places {
-			out.Places = append(out.Places, wirePlace(v.Entity(in.Account, id)))
+			out.Places = append(out.Places, wirePlace(v.Entity(account, id)))
 		}
 		for i, k := range h.keys {
-			out.Keys[i].Place, out.Keys[i].Children = wirePlace(v.Entity(in.Account, k.Entity)), len(access.Of(v).Children(k, now()))
+			out.Keys[i].Place, out.Keys[i].Children = wirePlace(v.Entity(account, k.Entity)), len(access.Of(v).Children(k, now()))
 		}
 	})
-	return &answer[client.Home]{Index: index, Body: out}, nil
+	return index, h, out, nil
 }
 
 func wirePlace(e *fsm.Entity) client.KeyPlace {

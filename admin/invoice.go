@@ -59,7 +59,7 @@ func (a *api) putInvoice(ctx context.Context, in *putInvoiceInput) (*answer[clie
 func domainInvoiceSettings(x *client.InvoiceSettings) (s fsm.InvoiceSettings, err error) {
 	s = fsm.InvoiceSettings{
 		Seller: domainParty(&x.Seller), Buyer: domainParty(&x.Buyer), TaxNote: x.TaxNote,
-		Currency: cmp.Or(x.Currency, "USD"), Capability: cmp.Or(x.Capability, fsm.CapUSD), DueDays: x.DueDays,
+		Currency: cmp.Or(x.Currency, "USD"), Capability: cmp.Or(x.Capability, fsm.CapUSD), DueDays: x.DueDays, ShowCost: x.ShowCost,
 		CloseLagMS: fsm.DefaultCloseLag.Milliseconds(), Layout: fsm.DefaultLayout(),
 	}
 	if x.CloseLagHours != nil {
@@ -78,7 +78,7 @@ func wireInvoiceSettings(s *fsm.InvoiceSettings) client.InvoiceSettings {
 	lag, layout := int(time.Duration(s.CloseLagMS)*time.Millisecond/time.Hour), wireLayout(s.Layout)
 	w := client.InvoiceSettings{
 		Seller: wireParty(&s.Seller), Buyer: wireParty(&s.Buyer), TaxNote: s.TaxNote, Currency: s.Currency, Capability: s.Capability,
-		DueDays: s.DueDays, CloseLagHours: &lag, Layout: &layout, UpdatedAt: momentOrNull(s.UpdatedAt), Tax: wireTax(s.Tax),
+		DueDays: s.DueDays, CloseLagHours: &lag, Layout: &layout, UpdatedAt: momentOrNull(s.UpdatedAt), Tax: wireTax(s.Tax), ShowCost: s.ShowCost,
 	}
 	for _, m := range s.Markups {
 		w.Markups = append(w.Markups, client.Markup{Entity: m.Entity, Model: m.Model, Percent: wireRate(m.Rate)})

@@ -63,6 +63,7 @@ func (a *api) getMe(ctx context.Context, _ *struct{}) (*answer[client.Me], error
 		return nil
 	})
 	a.addAddresses(ctx, &out.Body)
+	out.Body.SendsMail = a.outside.Mail != nil
 	return &out, err
 }
 

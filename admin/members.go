@@ -117,6 +117,7 @@ func domainGrants(roles []client.HeldRole) (out []people.Grant) {
 
 type listMembersInput struct {
 	Account string `path:"account"`
+	Search  string `query:"search" maxLength:"256" doc:"part of a name or an email, in any case"`
 	Limit   int    `query:"limit" minimum:"1" maximum:"1000" default:"100"`
 	After   string `query:"after" doc:"the next cursor of the previous page"`
 }
@@ -126,8 +127,11 @@ func (a *api) listMembers(ctx context.Context, in *listMembersInput) (*answer[cl
 	if err != nil {
 		return nil, err
 	}
-	items, next, err := people.ListMembers(a.machine, in.Account, in.After, in.Limit)
-	if err != nil {
+	var items []people.Member
+	var next string
+	if in.Search != "" {
+		a.machine.View(func(v *fsm.View) { items, next = people.Of(v).FindMembers(in.Account, in.Search, in.After, in.Limit) })
+	} else if items, next, err = people.ListMembers(a.machine, in.Account, in.After, in.Limit); err != nil {
 		return nil, err
 	}
 	page := client.List[client.Member]{Items: []client.Member{}, Next: orNull(next)}

@@ -54,6 +54,11 @@ func (a *api) listPolicies(ctx context.Context, in *listPoliciesInput) (*answer[
 	for i := range page.Items {
 		page.Items[i].ReadOnly = a.allowPolicy(ctx, in.Account, page.Items[i].ID, false) != nil
 	}
+	a.machine.View(func(v *fsm.View) {
+		for i, p := range page.Items {
+			page.Items[i].Unbound = !p.Default && !access.Of(v).IsBound(in.Account, p.ID)
+		}
+	})
 	return &answer[client.List[client.Policy]]{Index: index, Body: page}, nil
 }
 
@@ -213,7 +218,7 @@ func wirePolicy(p *access.Policy) client.Policy {
 		Models:     client.ModelLists{Allow: orNone(p.Models.Allow), Block: orNone(p.Models.Block)},
 		IPs:        client.IPLists{Allow: orNone(p.IPs.Allow), Block: orNone(p.IPs.Block)},
 		Members:    client.MemberLists{Allow: orNone(p.Members.Allow), Deny: orNone(p.Members.Block)},
-		RateLimits: []client.RateLimit{}, Budgets: []client.Budget{}, ConfineObjects: p.ConfineObjects,
+		RateLimits: []client.RateLimit{}, Budgets: []client.Budget{}, ConfineObjects: p.ConfineObjects, WaitForApprovalMS: p.WaitForApproval,
 		CreatedAt: momentOrNull(p.CreatedAt), UpdatedAt: momentOrNull(p.UpdatedAt),
 	}
 	if p.Observe {
@@ -249,6 +254,7 @@ func domainPolicy(account, id string, x *client.Policy) (*access.Policy, error) 
 		AllowUnpriced: x.AllowUnpriced, RefuseUnpriced: x.RefuseUnpriced, RefuseUnpricedTools: x.RefuseUnpricedTools, ForbidChildKeys: x.ForbidChildKeys,
 		Models: access.Lists{Allow: x.Models.Allow, Block: x.Models.Block}, IPs: access.Lists{Allow: x.IPs.Allow, Block: x.IPs.Block},
 		Members: access.Lists{Allow: x.Members.Allow, Block: x.Members.Deny}, Budgets: domainBudgets(x.Budgets), ConfineObjects: x.ConfineObjects,
+		WaitForApproval: x.WaitForApprovalMS,
 	}
 	if x.Concurrent != nil {
 		p.Concurrent = *x.Concurrent

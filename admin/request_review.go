@@ -13,9 +13,6 @@ import (
 	"github.com/bursar-dev/bursar/fsm/request"
 )
 
-// maxApprovers bounds the members that a request names as those who may decide it.
-const maxApprovers = 20
-
 // dueBudget returns the id of the caller's budget that an id with duePrefix stands for. It makes the
 // budget, as the first call would.
 func (a *api) dueBudget(ctx context.Context, account, due string) (string, error) {
@@ -93,14 +90,16 @@ func (r *reviewer) wire(x *request.Request) client.Request {
 		return out
 	}
 	mine := x.AskedBy(r.who.actor.ID)
-	out.Review = &client.Review{
-		Approvers: []client.Owner{}, MayWithdraw: mine && r.who.is(r.who.actor.ID),
-		MayDecide: !mine && r.approves(r.who.in(r.account), x),
+	out.Review = &client.Review{Approvers: []client.Owner{}, MayWithdraw: mine && r.who.is(r.who.actor.ID)}
+	rights := r.who.in(r.account)
+	if !mine {
+		authority := request.AuthorityOf(r.v, rights, x)
+		out.Review.MayDecide, out.Review.ApprovalLimit = authority.Decides(), authority.UpTo
+	} else if j := people.Of(r.v).Judge(r.v, rights, people.Write("assignment"), x.Entity); j.Allowed() {
+		out.Review.MayRaise = true
 	}
-	for _, m := range r.candidates {
-		if len(out.Review.Approvers) < maxApprovers && !x.AskedBy(m.ID) && r.approves(m.Rights(), x) {
-			out.Review.Approvers = append(out.Review.Approvers, *wireOwner(r.v, r.account, m.ID))
-		}
+	for _, m := range request.Approvers(r.v, r.candidates, x) {
+		out.Review.Approvers = append(out.Review.Approvers, *wireOwner(r.v, r.account, m.ID))
 	}
 	if budget != nil && !budget.Unlimited && (out.Review.MayDecide || r.reads(budget)) {
 		start, _ := budget.Cadence.Period(now())
@@ -129,15 +128,6 @@ func (r *reviewer) reads(budget *fsm.Assignment) bool {
 	return slices.ContainsFunc(r.met, func(h held) bool { return h.ID == budget.ID })
 }
 
-func (r *reviewer) approves(rights *people.Rights, x *request.Request) bool {
-	entity := x.Entity
-	if r.v.Entity(r.account, entity) == nil { // as api.entityOf has it
-		entity = r.account
-	}
-	j := people.Of(r.v).Judge(r.v, rights, people.RequestApprove, entity)
-	return j.Allowed()
-}
-
 func (r *reviewer) budgetName(x *request.Request, budget *fsm.Assignment) string {
 	if budget != nil && budget.Subject != "" {
 		email, ok := strings.CutPrefix(budget.Subject, memberPrefix)
@@ -157,17 +147,64 @@ func (r *reviewer) budgetName(x *request.Request, budget *fsm.Assignment) string
 
 // name returns what people call a member, a key or an access token, or "".
 func (r *reviewer) name(id string) string {
-	if owner := wireOwner(r.v, r.account, id); owner != nil {
-		return nameOf(owner)
-	}
-	if k := access.Of(r.v).Key(r.account, id); k != nil {
-		if k.Member != "" && r.name(k.Member) != "" {
-			return r.name(k.Member) + " (" + k.Name + ")"
-		}
-		return k.Name
+	if name := memberOrKeyName(r.v, r.account, id); name != "" {
+		return name
 	}
 	if t := r.v.Token(id); t != nil && r.who.knowsToken(t, r.account) {
 		return t.Name
 	}
 	return ""
+}
+
+// pendingRequests lists the requests that the calls of the caller's key would wait for.
+func (a *api) pendingRequests(ctx context.Context, _ *nothing) (*answer[items[client.PendingRequest]], error) {
+	key := whoAsks(ctx).key
+	out := &answer[items[client.PendingRequest]]{Body: items[client.PendingRequest]{[]client.PendingRequest{}}}
+	a.machine.View(func(v *fsm.View) {
+		out.Index = v.Index()
+		for _, h := range heldByKey(v, key) {
+			x := request.Of(v).Awaited(v, h.Assignment, now())
+			if x == nil || x.Status != request.Pending || !x.ByCall {
+				continue
+			}
+			p := client.PendingRequest{ID: x.ID, BudgetName: h.name, Capability: x.Capability, Decimals: int(v.Capability(x.Capability).Decimals), Amount: x.Amount, Approvers: []string{}}
+			for _, m := range request.Approvers(v, newReviewer(ctx, v, key.Account).candidates, x) {
+				p.Approvers = append(p.Approvers, memberOrKeyName(v, key.Account, m.ID))
+			}
+			out.Body.Items = append(out.Body.Items, p)
+		}
+	})
+	return out, nil
+}
+
+// memberOrKeyName returns what people call a member or a key, or "".
+func memberOrKeyName(v *fsm.View, account, id string) string {
+	if owner := wireOwner(v, account, id); owner != nil {
+		return nameOf(owner)
+	}
+	k := access.Of(v).Key(account, id)
+	if k == nil {
+		return ""
+	}
+	if owner := wireOwner(v, account, k.Member); owner != nil {
+		return nameOf(owner) + " (" + k.Name + ")"
+	}
+	return k.Name
+}
+
+// limitToLead returns what a member's lead approves: d, if the default's approval limit covers it. The raise ends with
+// the period. An approval is applied only at the limit at which it was requested, so two cannot share what is left.
+func limitToLead(v *fsm.View, x *request.Request, d request.Decide, upTo int64) (request.Decide, error) {
+	if d.To != request.Approved {
+		return d, nil
+	}
+	if amount := cmp.Or(d.Amount, x.Amount); amount > upTo {
+		format := func(n int64) string {
+			return client.FormatAmount(x.Capability, n, int(v.Capability(x.Capability).Decimals))
+		}
+		return d, forbidden("you may add up to %s to this member's budget in this period, and this is %s; approve less, or leave it to an owner", format(upTo), format(amount))
+	}
+	_, end := v.AssignmentByNum(x.Number).Cadence.Period(now())
+	d.Until = min(cmp.Or(d.Until, x.Until), end)
+	return d, nil
 }

@@ -3,12 +3,12 @@ package admin
 import (
 	"context"
 	"net/http"
-	"slices"
 	"strings"
 
 	"github.com/oklog/ulid/v2"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/enforcer/server"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/people"
@@ -74,7 +74,11 @@ func (a *api) askedFor(ctx context.Context, account string, x *client.Request) (
 			return nil, invalidField("refusal", "or assignment: name one of the two, and not both")
 		}
 		if id = of.Assignment; id == "" {
-			id = a.refusedBy(account, &of.Denial)
+			a.machine.View(func(v *fsm.View) {
+				if found := server.RefusedBy(v, account, &of.Denial); found != nil {
+					id = found.ID
+				}
+			})
 		}
 	}
 	if id == "" {
@@ -109,22 +113,10 @@ func (a *api) askedFor(ctx context.Context, account string, x *client.Request) (
 	return &found, nil
 }
 
-// refusedBy returns the id of the assignment that has refused a call, by the call's denied_by. If a
-// policy's budget looks the same as one of the entity's own, that is its own.
-func (a *api) refusedBy(account string, d *client.Denial) (id string) {
-	a.machine.View(func(v *fsm.View) {
-		for _, x := range v.BudgetsOf(account, fsm.Spender{Entity: d.Entity, Subject: d.Subject}) {
-			if x.Capability == d.Capability && slices.Equal(x.Models, d.Models) && x.Cadence == domainCadence(d.Cadence).Normal() && slices.Equal(x.Scope, d.Scope) && (id == "" || x.Policy == "") {
-				id = x.ID
-			}
-		}
-	})
-	return id
-}
-
 type listRequestsInput struct {
 	Account string `path:"account"`
 	State   string `query:"state" enum:"pending,approved,denied,withdrawn,expired" doc:"only those in this state"`
+	Order   string `query:"order" enum:"asc,desc" default:"asc" doc:"desc: newest first"`
 	Limit   int    `query:"limit" minimum:"1" maximum:"1000" default:"100"`
 	After   string `query:"after" doc:"the next cursor of the previous page"`
 }
@@ -136,10 +128,15 @@ func (a *api) listRequests(ctx context.Context, in *listRequestsInput) (*answer[
 	}
 	who, at := whoAsks(ctx), now()
 	own := func(x *request.Request) bool { return x.AskedBy(who.actor.ID) && who.is(who.actor.ID) }
+	keep := func(x *request.Request) bool {
+		return (in.State == "" || string(x.StatusAt(at)) == in.State) && (who.key == nil || own(x))
+	}
 	list := func(after string, limit int) ([]request.Request, string, error) {
-		return request.List(a.machine, in.Account, after, limit, func(x *request.Request) bool {
-			return (in.State == "" || string(x.StatusAt(at)) == in.State) && (who.key == nil || own(x))
-		})
+		if in.Order == "desc" {
+			items, next := request.ListNewest(a.machine, in.Account, after, limit, keep)
+			return items, next, nil
+		}
+		return request.List(a.machine, in.Account, after, limit, keep)
 	}
 	var items []request.Request
 	var next string
@@ -147,7 +144,9 @@ func (a *api) listRequests(ctx context.Context, in *listRequestsInput) (*answer[
 		items, next, err = list(in.After, in.Limit)
 	} else {
 		items, next, err = listPart(ctx, a, in.Account, people.Read("request"), in.After, in.Limit,
-			func(_ *fsm.View, x *request.Request, may func(string) bool) bool { return own(x) || may(x.Entity) }, list)
+			func(v *fsm.View, x *request.Request, may func(string) bool) bool {
+				return own(x) || may(x.Entity) || x.DecidedBy == who.actor.ID || x.StatusAt(at) == request.Pending && request.AuthorityOf(v, who.in(in.Account), x).Decides()
+			}, list)
 	}
 	if err != nil {
 		return nil, err
@@ -207,7 +206,16 @@ func (a *api) decideRequest(ctx context.Context, account, id string, d request.D
 	case x == nil || who.key != nil || d.To == request.Withdrawn && who.token == nil:
 		return nil, notFound("no request %q in account %q", id, account)
 	default:
-		err = a.allow(ctx, account, people.RequestApprove, x.Entity)
+		var lead bool
+		a.machine.View(func(v *fsm.View) {
+			if authority := request.AuthorityOf(v, who.in(account), x); authority.UpTo > 0 {
+				d, err = limitToLead(v, x, d, authority.UpTo)
+				lead, *who.judged = true, true
+			}
+		})
+		if !lead {
+			err = a.allow(ctx, account, people.RequestApprove, x.Entity)
+		}
 	}
 	if err != nil {
 		return nil, err
@@ -238,6 +246,7 @@ func wireRequest(x *request.Request) client.Request {
 		ID: x.ID, Assignment: x.Assignment, Amount: x.Amount, Until: momentOrNull(x.Until), Reason: x.Reason, Entity: x.Entity,
 		Capability: x.Capability, Limit: x.Limit, State: string(x.StatusAt(now())), By: &client.Actor{Type: x.ByType, ID: x.By},
 		DecidedBy: x.DecidedBy, DecidedAt: momentOrNull(x.DecidedAt), Answer: x.Answer, Raise: x.Raise, CreatedAt: momentOrNull(x.CreatedAt),
+		ByCall: x.ByCall,
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/notice"
 	"github.com/bursar-dev/bursar/fsm/people"
 )
 
@@ -50,6 +51,13 @@ func refuseUnpriced(account string) []fsm.Body {
 		access.Body(access.PutPolicy{Policy: access.Policy{Account: account, ID: id, Name: "Priced models only", RefuseUnpriced: true}, Seed: newSeed()}),
 		access.Body(access.BindPolicy{Account: account, ID: id, Entities: []string{account}, Seed: newSeed()}),
 	}
+}
+
+// mailMembers returns the command for a new account's first channel. It warns members of their own budgets, and
+// tells approvers of requests.
+func mailMembers(account string) fsm.Body {
+	events := []string{fsm.EventThreshold, fsm.EventExhausted, "request.*"}
+	return notice.Body(notice.Command{Put: &notice.Channel{Account: account, ID: "members", Type: notice.Email, Concerned: true, Events: events}})
 }
 
 // privateObjects is the policy that confines a new account's stored objects to their projects.
@@ -137,6 +145,9 @@ func (a *api) beforeFirstOwner(first *people.FirstOwner, x *client.Setup) (steps
 			steps = append(steps, fsm.PutAccount{ID: x.Account, Name: x.AccountName, Timezone: x.Timezone})
 			if v.Version() >= fsm.Version5 {
 				steps = append(steps, refuseUnpriced(x.Account)...)
+			}
+			if v.Version() >= fsm.Version5 && a.outside.Mail.Delivers() {
+				steps = append(steps, mailMembers(x.Account))
 			}
 		}
 		missing := slices.DeleteFunc(slices.Clone(usualTypes), func(t fsm.EntityType) bool { return v.EntityType(t.ID) != nil })

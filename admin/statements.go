@@ -372,6 +372,7 @@ func (a *api) wireStatementHead(s *fsm.StatementHead) client.StatementHead {
 		Invoice: client.Invoice{
 			Number: orNull(s.Invoice.Number), Date: momentOrNull(s.Invoice.Date), Due: momentOrNull(s.Invoice.Due), Seller: wireParty(&s.Invoice.Seller), Buyer: wireParty(&s.Invoice.Buyer),
 			TaxNote: s.Invoice.TaxNote, Currency: s.Invoice.Currency, Capability: s.Invoice.Capability, Payable: wirePayable(s.Payable),
+			Style: string(s.Invoice.Style), Derived: s.Invoice.Derived,
 		},
 	}
 	if s.Lines.Count > 0 {

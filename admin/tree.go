@@ -26,6 +26,8 @@ type getTreeInput struct {
 	Depth          int      `query:"depth" minimum:"0" maximum:"32" default:"32" doc:"at most this many levels below the root of the subtree, or of the account; 0: only that root"`
 	MinUtilization string   `query:"min_utilization" doc:"a decimal ratio, such as 0.8: only rows with used/limit at least that; one without a limit has none"`
 	Scope          string   `query:"scope" enum:"all,unscoped,scoped" default:"all"`
+	Subjects       bool     `query:"subjects" doc:"also the budgets of members, and of every subject with at most 20,000 values; such a row has subject"`
+	LiveKeys       bool     `query:"live_keys" doc:"without the budgets of keys that are revoked or expired"`
 	SortBy         string   `query:"sort_by" enum:"utilization,used,limit,id,created_at" default:"id" doc:"rows without a limit come last by utilization and limit; ties go by id"`
 	Order          string   `query:"order" enum:"asc,desc" default:"asc"`
 	Limit          int      `query:"limit" minimum:"1" maximum:"1000" default:"100"`
@@ -86,6 +88,9 @@ func (a *api) readTree(ctx context.Context, in *getTreeInput, q *treeQuery) (*an
 		}
 		index, known = v.Index(), membersOf(v)
 		page = treePage{query: q, size: in.Limit + 1} // one more row tells whether there is a next page
+		if in.LiveKeys {
+			page.leaveOut = a.ofEndedKey
+		}
 		return nil
 	}
 	var err error
@@ -102,6 +107,9 @@ func (a *api) readTree(ctx context.Context, in *getTreeInput, q *treeQuery) (*an
 		})
 	} else {
 		err = a.machine.Rows(rowQuery, begin, func(r fsm.TreeRow) { page.offer(&r) })
+	}
+	if err == nil && in.Subjects {
+		err = a.offerSubjects(ctx, in, &page)
 	}
 	if err != nil {
 		return nil, err
@@ -147,6 +155,7 @@ type treePage struct {
 	size      int
 	rows      []fsm.TreeRow
 	positions []treePosition
+	leaveOut  func(*fsm.TreeRow) bool // asked last, because it locks the state; may be nil
 }
 
 // offer considers a row.
@@ -158,10 +167,11 @@ func (p *treePage) offer(r *fsm.TreeRow) {
 	if p.query.after != nil && p.query.compare(&at, p.query.after) <= 0 {
 		return
 	}
-	if len(p.rows) == p.size {
-		if p.query.compare(&at, &p.positions[0]) > 0 {
-			return
-		}
+	full := len(p.rows) == p.size
+	if full && p.query.compare(&at, &p.positions[0]) > 0 || p.leaveOut != nil && p.leaveOut(r) {
+		return
+	}
+	if full {
 		heap.Pop(p)
 	}
 	heap.Push(p, pageEntry{*r, at})

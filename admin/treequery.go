@@ -31,10 +31,18 @@ func (q *treeQuery) matchesEntity(e *fsm.Entity) bool {
 		(q.search == "" || strings.Contains(strings.ToLower(e.ID), q.search) || strings.Contains(strings.ToLower(e.Name), q.search))
 }
 
+// matchesHolder is matchesEntity, but a subject's budget goes by the subject.
+func (q *treeQuery) matchesHolder(r *fsm.TreeRow) bool {
+	if subject := r.Assignment.Subject; subject != "" {
+		return len(q.types) == 0 && strings.Contains(strings.ToLower(subject), q.search)
+	}
+	return q.matchesEntity(&r.Entity)
+}
+
 // matches reports whether a row passes every filter.
 func (q *treeQuery) matches(r *fsm.TreeRow) bool {
 	switch {
-	case !q.matchesEntity(&r.Entity),
+	case !q.matchesHolder(r),
 		q.screen.hides(r.Assignment.Capability),
 		len(q.capabilities) > 0 && !q.capabilities[r.Assignment.Capability],
 		q.scope == "scoped" && len(r.Assignment.Scope) == 0,

@@ -21,6 +21,8 @@ type Default struct {
 	Values    *int       `json:"values,omitempty" readOnly:"true" doc:"how many values the subject has"`
 	CreatedAt *time.Time `json:"created_at,omitempty" readOnly:"true"`
 	UpdatedAt *time.Time `json:"updated_at,omitempty" readOnly:"true"`
+
+	ApprovalLimits map[string]int64 `json:"approval_limits,omitempty" maxProperties:"16" doc:"with the subject member, by capability: how much a member's leads may add to that member's budget in a period. A lead has request:approve where the member has a role"`
 }
 
 // SubjectValue is one value of a default's subject, with its budgets.

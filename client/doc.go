@@ -93,6 +93,8 @@
 //	subjects.go              end users, sessions and tags of a call
 //	gateway_calls.go         an account's settings for gateways, and the refusals that they report
 //	for_gateways.go          what gateways ask the data plane
+//	activity.go              what one member has spent
+//	approval.go              whether a refused call waits for a request for more
 //	gateway_reports.go       exposed keys, and providers' errors and latency
 //	cost_reports.go          daily reconciliation with providers' cost reports
 //	holder.go                Holder: a key's balance and child keys, at a gateway

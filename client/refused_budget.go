@@ -43,6 +43,8 @@ func explainBudget(why *CheckResponse) string {
 	}
 	if lackedWaitingPlace(why) {
 		s += " " + noWaitingPlace + ". Retry the request."
+	} else if why.Detail != "" { // a gateway says what has become of its request for more
+		return s + " " + why.Detail
 	}
 	if why.RequestURL != "" {
 		s += " Request more: " + why.RequestURL

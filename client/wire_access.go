@@ -75,6 +75,9 @@ type Policy struct {
 	RefuseUnpricedTools bool `json:"refuse_unpriced_tools,omitempty" doc:"gateways refuse requests that offer a hosted tool without a price"`
 	ForbidChildKeys     bool `json:"forbid_child_keys,omitempty" doc:"keys under this policy make no child keys, and those that exist are refused"`
 	ConfineObjects      bool `json:"confine_objects,omitempty" doc:"files, batches and stored responses can be used only by keys of the project that made them; outside any project, of the team"`
+
+	Unbound           bool  `json:"unbound,omitempty" readOnly:"true" doc:"in a list: it is bound to nothing and is not the default, so it applies to no call"`
+	WaitForApprovalMS int64 `json:"wait_for_approval_ms,omitempty" doc:"a gateway call that a budget refuses files a request for more, or joins the pending one, and waits this long at most; up to 1800000. Of several policies the longest counts"`
 }
 
 // Fallback names the model that a gateway tries in place of others.

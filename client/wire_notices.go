@@ -32,6 +32,17 @@ type Alert struct {
 	Models  []string `json:"models,omitempty" doc:"it counts only these models"`
 	Subject string   `json:"subject,omitempty" doc:"it is for this value of a subject, such as end_user:u-17"`
 	Default string   `json:"default,omitempty" doc:"the default that it comes from"`
+
+	TargetName string `json:"target_name,omitempty" doc:"name of the member or the key that is the target; of a request, of its requester"`
+	URL        string `json:"url,omitempty" doc:"in a delivery of request.created: the console's page on which it is decided, after signing in"`
+}
+
+// Spike is the Details of the alert spend.spike. Amounts are of usd.
+type Spike struct {
+	Who   string `json:"who"`             // the name of the member, the key or the account
+	Model string `json:"model,omitempty"` // that they have spent most on today
+	Spent int64  `json:"spent"`           // today
+	Usual int64  `json:"usual"`           // on a day
 }
 
 // AlertFilter narrows Alerts; empty fields match all.
@@ -53,6 +64,9 @@ type Channel struct {
 	Reason    string     `json:"reason,omitempty" readOnly:"true" doc:"why it is disabled"`
 	CreatedAt *time.Time `json:"created_at,omitempty" readOnly:"true"`
 	UpdatedAt *time.Time `json:"updated_at,omitempty" readOnly:"true"`
+
+	ToConcerned bool   `json:"to_concerned,omitempty" doc:"with type email: also write to the member whose budget an alert is about, to those who may decide a request, and to its requester when it is decided"`
+	Failing     string `json:"failing,omitempty" readOnly:"true" doc:"why an active channel cannot deliver, or why its latest attempt has failed"`
 }
 
 // Delivery is one alert on its way to one channel.

@@ -12,6 +12,7 @@ type Me struct {
 	Operator   bool   `json:"operator,omitempty" doc:"the caller reaches the cluster's own routes: providers for all accounts, prices, nodes"`
 	GatewayURL string `json:"gateway_url,omitempty" doc:"where AI clients reach the gateway, without /v1; if omitted: no gateway is on"`
 	DataURL    string `json:"data_url,omitempty" doc:"this node's data plane (check and ingest); only for callers who have or may create access tokens"`
+	SendsMail  bool   `json:"sends_mail,omitempty" doc:"the cluster has a mail server"`
 }
 
 // Person signs in, with one email in the whole cluster.

@@ -27,6 +27,8 @@ type Request struct {
 	BudgetName    string  `json:"budget_name,omitempty" readOnly:"true" doc:"name of the key, the member or the entity that has the budget"`
 	DecidedByName string  `json:"decided_by_name,omitempty" readOnly:"true"`
 	Review        *Review `json:"review,omitempty" readOnly:"true" doc:"of a pending request"`
+
+	ByCall bool `json:"by_call,omitempty" readOnly:"true" doc:"a gateway call filed it, to wait for the decision"`
 }
 
 // Review says who decides a pending request, and what an approval would do.
@@ -37,6 +39,9 @@ type Review struct {
 	Remaining      *int64  `json:"remaining" doc:"of the budget now; null: the budget is gone, unlimited, or not for the caller to read"`
 	RemainingAfter *int64  `json:"remaining_after" doc:"with the amount that was asked for"`
 	Overage        int64   `json:"overage" doc:"used beyond the limit; an approval covers this first"`
+
+	ApprovalLimit int64 `json:"approval_limit,omitempty" doc:"the most that the caller may approve, as the member's lead; omitted: any amount, if they may decide"`
+	MayRaise      bool  `json:"may_raise,omitempty" doc:"it is the caller's own request, and they may raise the budget themselves"`
 }
 
 // Approval is the body of POST …/requests/{id}/approve. What is left out is as it was asked for.

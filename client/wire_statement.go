@@ -102,6 +102,9 @@ type Invoice struct {
 	Decimals   int        `json:"decimals" doc:"of capability"`
 	Total      int64      `json:"total" doc:"usage and adjustments of capability, in its smallest unit"`
 	Payable    *Payable   `json:"payable,omitempty" doc:"left out of statements that were finalized before cluster version 3"`
+
+	Style   string   `json:"style,omitempty" enum:"customer,customer_with_cost" doc:"of the HTML and the PDF; left out of statements that were finalized before cluster version 5, which print exact sums"`
+	Derived []string `json:"derived,omitempty" doc:"capabilities that follow from the cost, which the HTML and the PDF leave out"`
 }
 
 // Party is one side of an invoice.
@@ -126,6 +129,7 @@ type InvoiceSettings struct {
 	UpdatedAt     *time.Time       `json:"updated_at,omitempty" readOnly:"true"`
 	Markups       []Markup         `json:"markups,omitempty" maxItems:"1000"`
 	Tax           *Tax             `json:"tax,omitempty"`
+	ShowCost      bool             `json:"show_cost,omitempty" doc:"the HTML and the PDF show the cost and the markup; otherwise only what is charged"`
 }
 
 // InvoiceNumbers is a sequence of invoice numbers: the prefix, and 1, 2, 3 … with leading zeros.

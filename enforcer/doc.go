@@ -34,6 +34,7 @@
 //	lost_check.go             its end by the id of its check; package checkid remembers the ids
 //	decision.go               the answer
 //	refusals.go               the latest calls that were refused
+//	first_refusal.go          the alert when a budget first refuses one
 //	advice.go                 what a refusal says besides numbers: a name, a link, a fallback
 //	grow.go, caller.go        a call that goes on: later ends, larger holds
 //	held.go                   what a reservation costs when it grows or expires

@@ -177,6 +177,7 @@ func (e *Enforcer) refuse(c *Call, d *Decision, sc *scratch) {
 	x.Policy, x.BoundTo, x.Detail = d.Policy, d.BoundTo, d.Detail
 	if d.Denied.Assignment != nil {
 		x.DeniedBy = d.Denied.denied(d.Requested)
+		e.firstRefusals.note(c, d)
 	}
 	e.refusals.add(string(c.Account), x)
 }

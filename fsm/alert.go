@@ -32,13 +32,14 @@ const (
 	EventReconciliationFailed  = "reconciliation.failed"  // since Version3
 
 	EventKeyOwnerLeft = "key.owner_left" // since Version5
+	EventSpike        = "spend.spike"    // since Version5
 )
 
 // AlertEvents has every event that an alert can have.
 var AlertEvents = []string{
 	EventThreshold, EventExhausted, EventSoftExceeded, EventPace, EventRequestMade, EventApproved, EventDenied,
 	EventKeyCreated, EventKeyRevoked, EventKeyExposed, EventMemberInvited, EventMemberLocked, EventStatement, EventProvider,
-	EventBackupFailed, EventReconciliationDiffers, EventReconciliationFailed, EventKeyOwnerLeft,
+	EventBackupFailed, EventReconciliationDiffers, EventReconciliationFailed, EventKeyOwnerLeft, EventSpike,
 }
 
 // MatchEvent reports whether an event is the named one, or one of a group, as budget.* and *.

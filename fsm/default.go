@@ -19,6 +19,10 @@ type Default struct {
 	IdleDays  int          `msgpack:"idle_days,omitempty"` // after which a value is forgotten
 	CreatedAt int64        `msgpack:"created_at"`
 	UpdatedAt int64        `msgpack:"updated_at"`
+
+	// ApprovalLimits say how much a member's leads may add to the member's budget in a period. They ascend by
+	// capability. From Version5 on.
+	ApprovalLimits []Quantity `msgpack:"approval_limits,omitempty"`
 }
 
 // Limits of defaults, and what they have unless they say otherwise.
@@ -46,7 +50,12 @@ func (PutDefault) kind() kind    { return kindPutDefault }
 func (DeleteDefault) kind() kind { return kindDeleteDefault }
 
 // Needs implements Versioned.
-func (PutDefault) Needs() Version { return Version3 }
+func (c PutDefault) Needs() Version {
+	if len(c.Default.ApprovalLimits) > 0 {
+		return Version5
+	}
+	return Version3
+}
 
 // Needs implements Versioned.
 func (DeleteDefault) Needs() Version { return Version3 }
@@ -147,6 +156,7 @@ func (d *Default) normalize() {
 
 func (d *Default) equal(o *Default) bool {
 	return d.Under == o.Under && d.Type == o.Type && d.Subject == o.Subject && d.Max == o.Max && d.IdleDays == o.IdleDays &&
+		slices.Equal(d.ApprovalLimits, o.ApprovalLimits) &&
 		slices.EqualFunc(d.Budgets, o.Budgets, func(a, b Assignment) bool { return a.measuresSame(&b) && a.limitsAs(&b) })
 }
 
@@ -182,6 +192,16 @@ func (t *txn) checkDefault(tn *tenant, d *Default) *Error {
 	if len(d.Budgets) == 0 || len(d.Budgets) > MaxDefaultBudgets {
 		f.add("budgets", "has %d items; list 1 to %d", len(d.Budgets), MaxDefaultBudgets)
 		return f.err()
+	}
+	for _, q := range d.ApprovalLimits {
+		switch field := "approval_limits." + q.Capability; {
+		case d.Subject != SubjectMember:
+			f.add(field, "goes with the subject member, because only members have leads; leave it out")
+		case !slices.ContainsFunc(d.Budgets, func(b Assignment) bool { return b.Capability == q.Capability }):
+			f.add(field, "is for a capability that none of the default's budgets has; leave it out")
+		case q.Amount < 1 || q.Amount > MaxAmount:
+			f.add(field, "is %d; use 1 to %d", q.Amount, MaxAmount)
+		}
 	}
 	p := assignmentPut{t: t, tn: tn, list: "budgets"}
 	for i := range d.Budgets {
@@ -231,6 +251,19 @@ func (v *View) Defaults(account string) []*Default {
 	return slices.SortedFunc(maps.Values(tn.defaults.byID), func(a, b *Default) int { return cmp.Compare(a.ID, b.ID) })
 }
 
+// ApprovalLimit returns how much a member's leads may add to that member's budget in a period, or 0. It also counts
+// for an exception from the default.
+func (v *View) ApprovalLimit(a *Assignment) (limit int64) {
+	for _, d := range v.s.accounts[a.Account].defaults.under[a.Entity] {
+		for _, q := range d.ApprovalLimits {
+			if q.Capability == a.Capability && slices.ContainsFunc(d.Budgets, func(b Assignment) bool { return b.measuresSame(a) }) {
+				limit = q.Amount
+			}
+		}
+	}
+	return limit
+}
+
 type defaultDocument struct {
 	ID       string                  `json:"id"`
 	Under    string                  `json:"under"`
@@ -239,6 +272,8 @@ type defaultDocument struct {
 	Budgets  []defaultBudgetDocument `json:"budgets"`
 	Max      int                     `json:"max,omitempty"`
 	IdleDays int                     `json:"idle_days,omitempty"`
+
+	ApprovalLimits map[string]int64 `json:"approval_limits,omitempty"`
 }
 
 type defaultBudgetDocument struct {
@@ -251,7 +286,10 @@ type defaultBudgetDocument struct {
 }
 
 func (d *Default) document() any {
-	doc := defaultDocument{ID: d.ID, Under: d.Under, Type: d.Type, Subject: d.Subject, Max: d.Max, IdleDays: d.IdleDays}
+	doc := defaultDocument{ID: d.ID, Under: d.Under, Type: d.Type, Subject: d.Subject, Max: d.Max, IdleDays: d.IdleDays, ApprovalLimits: map[string]int64{}}
+	for _, q := range d.ApprovalLimits {
+		doc.ApprovalLimits[q.Capability] = q.Amount
+	}
 	for _, b := range d.Budgets {
 		x := defaultBudgetDocument{Capability: b.Capability, Cadence: cadenceDocumentOf(b.Cadence), Models: b.Models, Enforcement: b.Enforcement, Thresholds: list(b.Thresholds)}
 		if !b.Unlimited {

@@ -49,6 +49,7 @@
 //	allocated_guarantee.go, allocated_rest.go    allocations that other calls cannot use up
 //	audit*.go, document.go    the audit trail
 //	alert.go, tell.go         what people may want to hear of, and when a budget is worth telling
+//	refused.go                the alert of a budget's first refusal
 //	prices.go, prices_*.go                  the price book; package price has the arithmetic
 //
 // # The ledger

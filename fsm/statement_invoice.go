@@ -39,6 +39,7 @@ type InvoiceSettings struct {
 	UpdatedAt  int64           `msgpack:"u,omitempty"` // zero: never set
 	Markups    []Markup        `msgpack:"k,omitempty"` // from Version3 on
 	Tax        *Tax            `msgpack:"x,omitempty"` // from Version3 on
+	ShowCost   bool            `msgpack:"w,omitempty"` // invoices show the cost and the markup; from Version5 on
 }
 
 // NumberSequence makes invoice numbers: the prefix, followed by 1, 2, 3 … with leading zeros.
@@ -63,6 +64,10 @@ type Invoice struct {
 	TaxNote    string `msgpack:"t,omitempty"`
 	Currency   string `msgpack:"c"`
 	Capability string `msgpack:"m"`
+
+	// From Version5 on.
+	Style   InvoiceStyle `msgpack:"y,omitempty"`
+	Derived []string     `msgpack:"v,omitempty"` // the statement's capabilities that follow from the cost, and would tell it
 }
 
 // DraftInvoice returns the invoice fields of a draft.
@@ -226,12 +231,14 @@ type invoiceDocument struct {
 	Layout        layoutDocument `json:"layout"`
 	Markups       []Markup       `json:"markups,omitempty"`
 	Tax           *Tax           `json:"tax,omitempty"`
+	ShowCost      bool           `json:"show_cost,omitempty"`
 }
 
 func (s *InvoiceSettings) document() any {
 	return invoiceDocument{
 		Seller: s.Seller, Buyer: s.Buyer, TaxNote: s.TaxNote, Currency: s.Currency, Capability: s.Capability, DueDays: s.DueDays,
 		Numbers: s.Numbers, CloseLagHours: s.CloseLagMS / hourMS, Layout: s.Layout.document(), Markups: s.Markups, Tax: s.Tax,
+		ShowCost: s.ShowCost,
 	}
 }
 

@@ -50,6 +50,9 @@ type Payable struct {
 
 // Needs implements Versioned.
 func (c PutInvoice) Needs() Version {
+	if c.Settings.ShowCost {
+		return Version5
+	}
 	if s := &c.Settings; len(s.Markups) > 0 || s.Tax != nil || s.Layout.GroupBy != "" {
 		return Version3
 	}

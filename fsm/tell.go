@@ -18,6 +18,11 @@ type Heard struct {
 // maxHeardLimits bounds Heard.Limits. The oldest is forgotten first.
 const maxHeardLimits = 64
 
+// addLimit leaves the old list as it is, for copies of t.
+func (t *Heard) addLimit(limit int64) {
+	t.Limits = append(slices.Clone(t.Limits[max(0, len(t.Limits)+1-maxHeardLimits):]), limit)
+}
+
 // peak returns the highest Used of which people were told, or would have been. While a budget is open
 // nobody is told, so what is used then does not count. It depends on what is stored alone, because a
 // replica that has restarted must tell the same.
@@ -137,7 +142,7 @@ func (b *Budget) news(terms *Terms, peak, end, now int64) news {
 			n.until(at)
 		default:
 			n.reached = true
-			told.Limits = append(slices.Clone(told.Limits[max(0, len(told.Limits)+1-maxHeardLimits):]), b.Limit)
+			told.addLimit(b.Limit)
 		}
 		if !told.Pace {
 			n.pace(b, b.Used > peak, end, now)

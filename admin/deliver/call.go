@@ -79,10 +79,10 @@ func (r *run) request(ctx context.Context, c *notice.Channel, d *notice.Delivery
 			return nil, err
 		}
 	}
-	alert := r.Wire(&d.Alert)
+	alert := r.wire(&d.Alert)
 	var message any = webhookMessage{d.Alert.Event, alert.At, alert}
 	if c.Type == notice.Slack {
-		message = slackMessage(sentence(&alert, r.names(&d.Alert)))
+		message = slackMessage(sentence(&alert, r.names(&d.Alert)), alert.URL)
 	}
 	body, err := json.Marshal(message)
 	if err != nil {

@@ -17,5 +17,6 @@
 //	call.go        one call of a webhook or of Slack
 //	post.go        mails, grouped by person
 //	schedule.go    when a delivery is tried again
+//	link.go        the link to a request
 //	words.go       an alert as a person reads it
 package deliver

@@ -9,6 +9,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/notice"
+	"github.com/bursar-dev/bursar/fsm/request"
 	"github.com/bursar-dev/bursar/internal/mail"
 )
 
@@ -80,7 +81,7 @@ func (r *run) compose(l *letter) mail.Message {
 	})
 	about, accounts := inTurns(about)
 	for i, d := range about {
-		alert := r.Wire(&d.Alert)
+		alert := r.wire(&d.Alert)
 		line := sentence(&alert, r.names(&d.Alert))
 		if len(accounts) > 1 {
 			line = d.Account + ": " + line
@@ -96,6 +97,9 @@ func (r *run) compose(l *letter) mail.Message {
 			break
 		}
 		fmt.Fprintf(&text, "%s  %s\n\n", alert.At.Format("2 Jan 15:04 MST"), line)
+		if alert.URL != "" {
+			fmt.Fprintf(&text, "Approve or deny: %s\n\n", alert.URL)
+		}
 	}
 	if n := len(about); n > 1 {
 		subject = fmt.Sprintf("%d alerts: %s", n, subject)
@@ -103,7 +107,7 @@ func (r *run) compose(l *letter) mail.Message {
 	if r.PublicURL != "" {
 		fmt.Fprintf(&text, "View or raise budgets: %s/console/\n", r.PublicURL)
 	}
-	fmt.Fprintf(&text, "You receive this because an alert channel of account %s lists your address.\n", strings.Join(accounts[:min(len(accounts), maxMailAlerts)], " and of "))
+	fmt.Fprintf(&text, "You receive this because an alert channel of account %s lists your address, or writes to those whom an alert concerns.\n", strings.Join(accounts[:min(len(accounts), maxMailAlerts)], " and of "))
 	return mail.Message{To: l.to, Subject: subject, Text: text.String()}
 }
 
@@ -128,14 +132,19 @@ func (r *run) names(a *fsm.Alert) (n Names) {
 		if e := v.Entity(a.Account, a.Entity); e != nil && e.Name != "" {
 			n.Entity = e.Name
 		}
-		if a.Budget == nil {
-			return
+		var subject string
+		if x := request.Of(v).Request(a.Account, a.Target); x != nil {
+			n.Unit, n.Asked, n.Reason, n.Waiting = x.Capability, x.Amount, x.Reason, x.ByCall
+			if budget := v.AssignmentByNum(x.Number); budget != nil {
+				subject = budget.Subject
+			}
+		} else if a.Budget != nil {
+			n.Unit, subject = a.Budget.Capability, a.Budget.Subject
 		}
-		if name, value, ok := strings.Cut(a.Budget.Subject, ":"); ok {
+		if name, value, ok := strings.Cut(subject, ":"); ok {
 			n.Entity = fmt.Sprintf("%s %s in %s", name, value, n.Entity)
 		}
-		n.Unit = a.Budget.Capability
-		if c := v.Capability(a.Budget.Capability); c != nil {
+		if c := v.Capability(n.Unit); c != nil {
 			n.Decimals = int(c.Decimals)
 		}
 	})

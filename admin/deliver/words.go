@@ -1,6 +1,8 @@
 package deliver
 
 import (
+	"cmp"
+	"encoding/json"
 	"fmt"
 	"strings"
 	"time"
@@ -14,6 +16,10 @@ type Names struct {
 	Entity   string // display name, or the id
 	Unit     string
 	Decimals int
+
+	Asked   int64  // how much more a request is for; 0: the alert is of none, or it is gone
+	Reason  string // of the request
+	Waiting bool   // calls wait for it
 }
 
 // sentence says what an alert says, for people.
@@ -51,6 +57,31 @@ func sentence(a *client.Alert, n Names) string {
 		return fmt.Sprintf("%s is over its soft limit: %s%s.", n.Entity, budget(), resets)
 	case fsm.EventPace:
 		return fmt.Sprintf("%s is on pace to use up its budget on %s: %s%s.", n.Entity, a.ExhaustedAt.Format("2 Jan 15:04 MST"), budget(), resets)
+	case fsm.EventRequestMade:
+		if n.Asked == 0 {
+			break
+		}
+		text := fmt.Sprintf("%s requests %s more for %s.", cmp.Or(a.TargetName, "An access token"), amount(&n.Asked), n.Entity)
+		if n.Waiting {
+			text += " Calls are waiting for the decision."
+		}
+		if n.Reason != "" {
+			text += " Reason: " + n.Reason
+		}
+		return text
+	case fsm.EventApproved, fsm.EventDenied:
+		if a.TargetName != "" {
+			return fmt.Sprintf("The request of %s for more for %s was %s.", a.TargetName, n.Entity, strings.TrimPrefix(a.Event, "request."))
+		}
+	case fsm.EventSpike:
+		var x client.Spike
+		if json.Unmarshal(a.Details, &x) == nil {
+			text := fmt.Sprintf("%s has spent %s today, against %s on a usual day", x.Who, client.FormatAmount(fsm.CapUSD, x.Spent, 0), client.FormatAmount(fsm.CapUSD, x.Usual, 0))
+			if x.Model != "" {
+				text += ", most of all on " + x.Model
+			}
+			return text + "."
+		}
 	case fsm.EventKeyExposed:
 		return fmt.Sprintf("%s: the API key %s was found in a request to a model. The gateway masked it, but it is probably in a transcript on disk: rotate it.", n.Entity, a.Target)
 	case fsm.EventKeyOwnerLeft:
@@ -65,7 +96,7 @@ func sentence(a *client.Alert, n Names) string {
 		return "This is a test. Alerts of this account will come here."
 	}
 	what, did, _ := strings.Cut(a.Event, ".")
-	return strings.TrimSpace(fmt.Sprintf("%s: the %s %s was %s.", n.Entity, what, a.Target, strings.ReplaceAll(did, "_", " ")))
+	return strings.TrimSpace(fmt.Sprintf("%s: the %s %s was %s.", n.Entity, what, cmp.Or(a.TargetName, a.Target), strings.ReplaceAll(did, "_", " ")))
 }
 
 func each(c *client.Cadence) string {
@@ -80,13 +111,18 @@ var unescaped = strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;")
 
 // slackMessage is the body of a call of Slack. It is plain text: in markup, Slack takes a bare @here or address in
 // a name for a mention or a link.
-func slackMessage(text string) map[string]any {
-	text = unescaped.Replace(text)
-	return map[string]any{
-		"text":   text,
-		"mrkdwn": false,
-		"blocks": []any{map[string]any{"type": "section", "text": map[string]any{"type": "plain_text", "text": text, "emoji": false}}},
+func slackMessage(text, link string) map[string]any {
+	const maxRunes = 500 // a section has at most 3,000 characters, and escaping may make five of one
+	if runes := []rune(text); len(runes) > maxRunes {
+		text = string(runes[:maxRunes]) + "…"
 	}
+	text = unescaped.Replace(text)
+	blocks := []any{map[string]any{"type": "section", "text": map[string]any{"type": "plain_text", "text": text, "emoji": false}}}
+	if link != "" {
+		markup := "<" + unescaped.Replace(link) + "|Approve or deny>"
+		blocks = append(blocks, map[string]any{"type": "section", "text": map[string]any{"type": "mrkdwn", "text": markup, "verbatim": true}})
+	}
+	return map[string]any{"text": text, "mrkdwn": false, "blocks": blocks}
 }
 
 // webhookMessage is the body of a webhook's call, as Standard Webhooks has it.

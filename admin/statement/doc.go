@@ -8,6 +8,7 @@
 //	focus.go   daily rows by the FinOps Open Cost and Usage Specification
 //	payable.go subtotals, markup, rounding and tax
 //	html.go    page.html, with its style sheet inside; nothing is loaded from elsewhere
+//	invoice.go, invoice_pdf.go  the page for a customer, which statements have from cluster version 5 on
 //	pdf.go     the page in PDF; table.go lays out its tables, glyphs.go what the font cannot show
 //
 // Whatever callers named (accounts, entities, models, reasons, parties) is text here: escaped in HTML, kept

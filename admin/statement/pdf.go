@@ -13,8 +13,14 @@ import (
 
 // PDF writes a statement as a PDF document of A4 pages.
 func PDF(w io.Writer, s *client.Statement, in *time.Location) error {
+	if forCustomers(s) {
+		x := newInvoice(s, in)
+		sh := newSheet(x.Title, s)
+		sh.invoice(x)
+		return sh.pdf.Output(w)
+	}
 	p := newPage(s, in)
-	sh := newSheet(p, s)
+	sh := newSheet(p.Title, s)
 	sh.top(p)
 	sh.payable(p)
 	sh.totals(p)
@@ -24,7 +30,7 @@ func PDF(w io.Writer, s *client.Statement, in *time.Location) error {
 	return sh.pdf.Output(w)
 }
 
-func newSheet(p *page, s *client.Statement) *sheet {
+func newSheet(title string, s *client.Statement) *sheet {
 	pdf := fpdf.New("P", "mm", "A4", "")
 	width, height := pdf.GetPageSize()
 	sh := &sheet{pdf: pdf, width: width - 2*pageMargin, bottom: height - footerSpace}
@@ -36,7 +42,7 @@ func newSheet(p *page, s *client.Statement) *sheet {
 	pdf.SetModificationDate(made.UTC())
 	pdf.SetCatalogSort(true)
 	pdf.SetProducer("Bursar", true)
-	pdf.SetTitle(p.Title, true)
+	pdf.SetTitle(title, true)
 	pdf.SetLang("en")
 	pdf.SetMargins(pageMargin, pageMargin, pageMargin)
 	pdf.SetAutoPageBreak(false, 0)
@@ -47,7 +53,7 @@ func newSheet(p *page, s *client.Statement) *sheet {
 	pdf.SetFooterFunc(func() {
 		pdf.SetY(-12)
 		sh.font(false, 7)
-		pdf.CellFormat(sh.width/2, 4, sh.glyphs.shown(p.Title), "", 0, "L", false, 0, "")
+		pdf.CellFormat(sh.width/2, 4, sh.glyphs.shown(title), "", 0, "L", false, 0, "")
 		pdf.CellFormat(sh.width/2, 4, fmt.Sprintf("%d / {pages}", pdf.PageNo()), "", 0, "R", false, 0, "")
 	})
 	pdf.AddPage()

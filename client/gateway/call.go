@@ -3,6 +3,7 @@ package gateway
 import (
 	"errors"
 	"net/http"
+	"time"
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/client/internal/bodies"
@@ -24,8 +25,9 @@ type call struct {
 
 	askedFor
 	fallbacks
-	governed *client.Governed // its reservation; nil: it has none
-	record   *export.Call     // of that reservation
+	waitsUntil time.Time        // for approval; zero: it has not waited
+	governed   *client.Governed // its reservation; nil: it has none
+	record     *export.Call     // of that reservation
 }
 
 // serveCall is the path of every call that can be billed: identify, read, route, reserve, attempt. It returns the
@@ -42,7 +44,8 @@ func (g *Gateway) serveCall(c *call, e *provider.Endpoint) (_ *providerAttempt, 
 	if c.who.Subjects, err = g.subjectsWith(c.r, c.request, &c.who); err != nil {
 		return nil, err
 	}
-	for { // the requested model, and then each fallback that a policy names
+	first, model := c.request, c.request.Model
+	for { // the requested model, then each fallback that a policy names, and all again after an approval
 		c.said, c.asked = c.request.Model, c.request
 		var last *providerAttempt
 		routes, err := g.route(c)
@@ -64,9 +67,13 @@ func (g *Gateway) serveCall(c *call, e *provider.Endpoint) (_ *providerAttempt, 
 			g.failOver(c, last)
 		}
 		g.giveUp(c, last, err)
-		if !c.fallBack(err) {
-			return nil, c.refusal
+		if c.fallBack(err) {
+			continue
 		}
+		if err := g.awaitApproval(c, c.refusal); err != nil {
+			return nil, err
+		}
+		first.Model, first.Rewrite, c.request, c.fallbacks = model, nil, first, fallbacks{}
 	}
 }
 

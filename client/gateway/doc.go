@@ -13,7 +13,7 @@
 //  3. Route. Its model tells which providers can answer (provider.go, aliases.go). Weights and pauses order them,
 //     and stored objects that the request names choose among them (locate.go, grant.go).
 //  4. Reserve. client.Transport plans and reserves what the call will probably take at that provider's prices
-//     (billing.go). A refusal may name another model to try (fallback.go).
+//     (billing.go). A refusal may name another model to try (fallback.go), or wait for a raise (approval.go).
 //  5. Attempt. The journal has the call, and then the provider gets it, with its credential and only the client's
 //     headers that are on a list (attempt.go, outgoing.go, headers.go). A silent provider is given up (watchdog.go).
 //     Each attempt ends in one attempt.Outcome, which says whether the next provider is tried.

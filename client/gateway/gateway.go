@@ -17,6 +17,7 @@ import (
 	"github.com/bursar-dev/bursar/client/gateway/demo"
 	"github.com/bursar-dev/bursar/client/internal/bodies"
 	"github.com/bursar-dev/bursar/client/internal/export"
+	"github.com/bursar-dev/bursar/client/internal/fair"
 	"github.com/bursar-dev/bursar/client/internal/journal"
 	"github.com/bursar-dev/bursar/client/internal/routing"
 	"github.com/bursar-dev/bursar/client/internal/staleconn"
@@ -76,6 +77,7 @@ type Gateway struct {
 	health    *routing.Health
 	exposed   exposures
 	bodies    bodies.Pool
+	waiting   fair.Quota // bytes of the calls that wait for approval
 	nodes     nodes
 	standby   *standby // nil: the gateway fails closed
 	stopping  atomic.Bool

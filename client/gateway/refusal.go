@@ -15,7 +15,7 @@ import (
 
 // gatewayError refuses a request because the gateway itself lacks something. Its client tries again.
 type gatewayError struct {
-	lacks   string // as metrics name it
+	lacks   string // as metrics name it; empty: it is no fault
 	message string
 }
 
@@ -52,7 +52,7 @@ func (g *Gateway) deny(w http.ResponseWriter, r *http.Request, d provider.Dialec
 	if errors.Is(err, bodies.ErrFull) {
 		err = errMemory
 	}
-	if own, ok := errors.AsType[*gatewayError](err); ok {
+	if own, ok := errors.AsType[*gatewayError](err); ok && own.lacks != "" {
 		g.lacked(own)
 	}
 	resp := refusalOf(r, d, err)

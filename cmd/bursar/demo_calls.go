@@ -72,10 +72,11 @@ func demoCalls(since, from, to time.Time) []client.Event {
 	return events
 }
 
-// demoClosedMonth returns the start of the latest month that can be finalized on a day: late events get a day.
+// demoClosedMonth returns the start of the month that the demo has finalized. The one after it is left to close:
+// late events get a day.
 func demoClosedMonth(day time.Time) time.Time {
 	day = day.AddDate(0, 0, -1)
-	return time.Date(day.Year(), day.Month()-1, 1, 0, 0, 0, 0, time.UTC)
+	return time.Date(day.Year(), day.Month()-2, 1, 0, 0, 0, 0, time.UTC)
 }
 
 // demoHistory returns the calls before demoCalls begin, from the start of the closed month. The company had

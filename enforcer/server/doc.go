@@ -14,6 +14,7 @@
 //	trusted.go                trusted tokens, and the checks that present one
 //	gateway_calls.go          an account's settings for gateways, and the refusals that they report
 //	facts.go                  what the price book says about a model, for gateways that translate
+//	approval.go               calls that wait for a request for more
 //	gateway_reports.go        other stored objects, exposed keys, and how providers fare
 //	encode*.go, problem.go    answers and errors
 //	openapi.go                the OpenAPI document, from openapi.yaml

@@ -307,6 +307,8 @@ func (s *server) route(ctx *fasthttp.RequestCtx) *problem {
 		return s.post(ctx, account, at, (*server).responses)
 	case pathObjects:
 		return s.post(ctx, account, at, (*server).objects)
+	case pathApproval:
+		return s.post(ctx, account, at, (*server).approval)
 	case pathExposed:
 		return s.post(ctx, account, at, (*server).exposed)
 	case pathProviderHealth:

@@ -75,6 +75,8 @@ type policyDocument struct {
 	RefuseUnpricedTools bool `json:"refuse_unpriced_tools,omitempty"`
 	ForbidChildKeys     bool `json:"forbid_child_keys,omitempty"`
 	ConfineObjects      bool `json:"confine_objects,omitempty"`
+
+	WaitForApproval int64 `json:"wait_for_approval_ms,omitempty"`
 }
 
 type listsDocument struct {
@@ -105,7 +107,7 @@ func (p *Policy) document() any {
 		ID: p.ID, Name: p.Name, Mode: "enforce", Models: p.Models.document(), IPs: p.IPs.document(), Members: p.Members.document(),
 		RateLimits: []limitDocument{}, Concurrent: p.Concurrent, Budgets: []budgetDocument{}, Default: p.Default, Fallbacks: p.Fallbacks,
 		AllowUnpriced: p.AllowUnpriced, RefuseUnpriced: p.RefuseUnpriced, RefuseUnpricedTools: p.RefuseUnpricedTools, ForbidChildKeys: p.ForbidChildKeys,
-		ConfineObjects: p.ConfineObjects,
+		ConfineObjects: p.ConfineObjects, WaitForApproval: p.WaitForApproval,
 	}
 	if p.Observe {
 		d.Mode = "observe"

@@ -24,6 +24,10 @@ type Policy struct {
 	ForbidChildKeys     bool `msgpack:"no_children,omitempty"`     // keys make no child keys, and those that exist are refused
 	ConfineObjects      bool `msgpack:"confine_objects,omitempty"` // stored objects belong to a project; from cluster version 5 on
 
+	// WaitForApproval is how many milliseconds a gateway call that a budget refuses waits for a request for more. From
+	// cluster version 5 on.
+	WaitForApproval int64 `msgpack:"wait_for_approval,omitempty"`
+
 	Models  Lists `msgpack:"models"` // names and patterns with stars
 	IPs     Lists `msgpack:"ips"`    // CIDR ranges, as the control plane has normalised them
 	Members Lists `msgpack:"members"`
@@ -41,6 +45,9 @@ type Policy struct {
 	CreatedAt int64  `msgpack:"created_at"`
 	UpdatedAt int64  `msgpack:"updated_at"`
 }
+
+// MaxWaitForApproval bounds Policy.WaitForApproval: half an hour, which the proxies of deploy/ allow.
+const MaxWaitForApproval = 30 * 60_000
 
 // Lists say what passes: nothing that Block names, and if Allow is not empty, only what Allow
 // names.
@@ -111,6 +118,11 @@ func (s *State) Default(account string) *Policy {
 // Bindings returns the entities that a policy is bound to, in ascending order.
 func (s *State) Bindings(account, policy string) []string {
 	return slices.Sorted(maps.Keys(s.bindings[fsm.EntityID{Account: account, ID: policy}]))
+}
+
+// IsBound reports whether a policy is bound to anything.
+func (s *State) IsBound(account, policy string) bool {
+	return len(s.bindings[fsm.EntityID{Account: account, ID: policy}]) > 0
 }
 
 // AtHome reports whether a policy still belongs to its Home: nobody who could change it has bound it.

@@ -29,7 +29,7 @@ func (PutPolicy) kind() kind { return kindPutPolicy }
 
 // Needs implements fsm.Versioned.
 func (c PutPolicy) Needs() fsm.Version {
-	if c.Policy.RefuseUnpriced || c.Policy.ConfineObjects {
+	if c.Policy.RefuseUnpriced || c.Policy.ConfineObjects || c.Policy.WaitForApproval != 0 {
 		return fsm.Version5
 	}
 	if len(c.Policy.Fallbacks) > 0 || c.Policy.ForbidChildKeys || fsm.VersionFor(c.Policy.Budgets...) == fsm.Version3 {
@@ -102,6 +102,9 @@ func checkPolicy(p *Policy, v fsm.ModuleView) *fsm.Error {
 		}
 	}
 	checkFallbacks(&f, p.Fallbacks)
+	if p.WaitForApproval < 0 || p.WaitForApproval > MaxWaitForApproval {
+		f.Add("wait_for_approval_ms", "is %d; use 0 to %d, which is 30 minutes", p.WaitForApproval, MaxWaitForApproval)
+	}
 	if p.RefuseUnpriced && p.AllowUnpriced {
 		f.Add("refuse_unpriced", "contradicts allow_unpriced; set one of them")
 	}

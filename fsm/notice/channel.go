@@ -38,6 +38,8 @@ type Channel struct {
 	Disabled  string   `msgpack:"d,omitempty"` // why nothing is sent; empty: the channel is active
 	CreatedAt int64    `msgpack:"c"`
 	UpdatedAt int64    `msgpack:"m"`
+
+	Concerned bool `msgpack:"p,omitempty"` // with Email: it also writes to the members whom an alert is for; from Version5 on
 }
 
 // Secret signs the calls of a webhook.
@@ -53,7 +55,7 @@ func URLField(channel string) string    { return "channel/" + channel + "/url" }
 // wants reports whether the channel is told of an alert.
 func (c *Channel) wants(v fsm.ModuleView, a *fsm.Alert) bool {
 	return c.Disabled == "" && slices.ContainsFunc(c.Events, func(p string) bool { return fsm.MatchEvent(p, a.Event) }) &&
-		v.Within(a.Account, a.Entity, c.Entity)
+		(v.Within(a.Account, a.Entity, c.Entity) || isForLeads(v, a, c.Entity))
 }
 
 // document is the channel in the audit trail, without its secrets.
@@ -61,7 +63,11 @@ func (c *Channel) document() any {
 	if c == nil {
 		return nil
 	}
-	return map[string]any{
+	doc := map[string]any{
 		"id": c.ID, "type": c.Type, "url": c.URL, "to": c.To, "events": c.Events, "entity": c.Entity, "disabled": c.Disabled, "secrets": len(c.Secrets),
 	}
+	if c.Concerned {
+		doc["to_concerned"] = true
+	}
+	return doc
 }

@@ -1,6 +1,7 @@
 package notice
 
 import (
+	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
@@ -24,6 +25,9 @@ type Command struct {
 
 // Needs implements fsm.Versioned.
 func (c Command) Needs() fsm.Version {
+	if c.Put != nil && c.Put.Concerned || c.Report != nil && c.Report.Alert.Event == fsm.EventSpike {
+		return fsm.Version5
+	}
 	if c.Put != nil && slices.ContainsFunc(c.Put.Events, sinceVersion3) {
 		return fsm.Version3
 	}
@@ -100,7 +104,7 @@ func conflict(format string, args ...any) *fsm.Error {
 
 func (s *State) report(v fsm.ModuleView, r *Report) (fsm.Plan, *fsm.Error) {
 	a := &r.Alert
-	if v.Account(a.Account) == nil || !fsm.ValidEventPattern(a.Event) {
+	if v.Account(a.Account) == nil || !fsm.ValidEventPattern(a.Event) || len(a.Details) > 0 && !json.Valid(a.Details) {
 		return fsm.Plan{}, &fsm.Error{Code: fsm.CodeCorrupt, Message: "the alert has no account or no event"}
 	}
 	what := a.Account + "\x00" + a.Event + "\x00" + a.Target
@@ -109,7 +113,11 @@ func (s *State) report(v fsm.ModuleView, r *Report) (fsm.Plan, *fsm.Error) {
 	}
 	return fsm.Plan{Do: func(t *fsm.Txn) {
 		remember(t, s.reported, rowReported, map[string]int64{what: v.Now()}, v.Now()-ReportEvery.Milliseconds())
-		t.Alert(*a, nil)
+		if len(a.Details) > 0 {
+			t.Alert(*a, json.RawMessage(a.Details))
+		} else {
+			t.Alert(*a, nil)
+		}
 	}}, nil
 }
 

@@ -14,6 +14,7 @@
 // Files:
 //
 //	channels                    channel.go, put.go
+//	whom an alert is for        concerned.go
 //	deliveries                  delivery.go, outcome.go, reset_time.go
 //	the module and its rows     state.go
 //	commands                    command.go

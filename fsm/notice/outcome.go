@@ -35,17 +35,20 @@ var _ fsm.AlertListener = (*State)(nil)
 // Alerted implements fsm.AlertListener: it makes the deliveries of an alert.
 func (s *State) Alerted(t *fsm.Txn, v fsm.ModuleView, a *fsm.Alert) {
 	for _, l := range s.accounts[a.Account] {
-		if l.channel.wants(v, a) {
+		if !l.channel.wants(v, a) {
+			continue
+		}
+		if to := l.channel.recipients(v, a); len(to) > 0 || l.channel.Type != Email {
 			set, _ := v.Settings()
-			l.deliver(t, deliveryID(set.ClusterID, l.channel, a), a)
+			l.deliver(t, deliveryID(set.ClusterID, l.channel, a), a, to)
 		}
 	}
 }
 
 // deliver makes a delivery that is due at once.
-func (l *line) deliver(t *fsm.Txn, id ulid.ULID, a *fsm.Alert) {
+func (l *line) deliver(t *fsm.Txn, id ulid.ULID, a *fsm.Alert, to []string) {
 	c := l.channel
-	l.storeDelivery(t, &Delivery{ID: id, Account: c.Account, Channel: c.ID, Alert: *a, State: Pending, Since: a.At, NextAt: a.At, Left: c.To})
+	l.storeDelivery(t, &Delivery{ID: id, Account: c.Account, Channel: c.ID, Alert: *a, State: Pending, Since: a.At, NextAt: a.At, Left: to})
 	for len(l.ids) > MaxDeliveries {
 		l.forget(t, l.ids[0])
 		l.ids = l.ids[1:]
@@ -131,9 +134,12 @@ func (s *State) test(v fsm.ModuleView, x *Test) (fsm.Plan, *fsm.Error) {
 	if l.channel.Disabled != "" {
 		return fsm.Plan{}, conflict("channel %q is disabled: %s; PUT it again to make it active", x.ID, l.channel.Disabled)
 	}
+	if l.channel.Type == Email && len(l.channel.To) == 0 {
+		return fsm.Plan{}, conflict("channel %q writes only to the members whom an alert is for; test one that lists an address", x.ID)
+	}
 	a := &fsm.Alert{Event: EventTest, At: v.Now(), Account: x.Account, Entity: x.Account, Target: x.ID}
 	return fsm.Plan{Do: func(t *fsm.Txn) {
-		l.deliver(t, x.Delivery, a)
+		l.deliver(t, x.Delivery, a, l.channel.To)
 		t.Audit("channel.test", x.Account, x.ID, nil, nil)
 	}}, nil
 }
@@ -152,7 +158,10 @@ func (s *State) replay(v fsm.ModuleView, given *Delivery) (fsm.Plan, *fsm.Error)
 	case l.channel.Disabled != "":
 		return fsm.Plan{}, conflict("channel %q is disabled: %s; PUT it again to make it active", d.Channel, l.channel.Disabled)
 	}
-	d.State, d.Failed, d.Since, d.NextAt, d.Left = Pending, 0, v.Now(), v.Now(), l.channel.To
+	d.State, d.Failed, d.Since, d.NextAt, d.Left = Pending, 0, v.Now(), v.Now(), l.channel.recipients(v, &d.Alert)
+	if l.channel.Type == Email && len(d.Left) == 0 {
+		return fsm.Plan{}, conflict("channel %q has nobody left to write to about delivery %s", d.Channel, d.Name())
+	}
 	return fsm.Plan{Do: func(t *fsm.Txn) {
 		l.storeDelivery(t, &d)
 		t.Audit("channel.replay", d.Account, d.Channel, nil, map[string]string{"delivery": d.Name()})

@@ -68,8 +68,11 @@ func (c *Channel) check(f *fsm.Faults, v fsm.ModuleView) {
 		if len(c.To) > 0 {
 			f.Add("to", "is for channels of type email; leave it out")
 		}
+		if c.Concerned {
+			f.Add("to_concerned", "is for channels of type email; leave it out")
+		}
 	case Email:
-		if len(c.To) == 0 || len(c.To) > MaxPeople {
+		if len(c.To) == 0 && !c.Concerned || len(c.To) > MaxPeople {
 			f.Add("to", "has %d addresses; give 1 to %d", len(c.To), MaxPeople)
 		}
 		if c.URL != "" {
@@ -82,7 +85,7 @@ func (c *Channel) check(f *fsm.Faults, v fsm.ModuleView) {
 		f.Add("events", "has %d items; give 1 to %d", len(c.Events), MaxEvents)
 	}
 	for _, pattern := range c.Events {
-		if !fsm.ValidEventPattern(pattern) || sinceVersion3(pattern) && v.Version() < fsm.Version3 || pattern == fsm.EventKeyOwnerLeft && v.Version() < fsm.Version5 {
+		if !fsm.ValidEventPattern(pattern) || sinceVersion3(pattern) && v.Version() < fsm.Version3 || sinceVersion5(pattern) && v.Version() < fsm.Version5 {
 			f.Add("events", "has %q, which no alert has; use events such as %s, groups such as budget.*, or *", pattern, fsm.EventThreshold)
 		}
 	}
@@ -142,4 +145,9 @@ func (s *State) rotate(v fsm.ModuleView, r *Rotate) (fsm.Plan, *fsm.Error) {
 // sinceVersion3 reports whether a pattern matches only events that earlier cluster versions lack.
 func sinceVersion3(pattern string) bool {
 	return pattern == fsm.EventKeyExposed || strings.HasPrefix(pattern, "backup.") || strings.HasPrefix(pattern, "reconciliation.")
+}
+
+// sinceVersion5 is sinceVersion3 for cluster version 5.
+func sinceVersion5(pattern string) bool {
+	return pattern == fsm.EventKeyOwnerLeft || strings.HasPrefix(pattern, "spend.")
 }

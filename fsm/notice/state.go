@@ -3,6 +3,7 @@ package notice
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -128,6 +129,27 @@ func (s *State) Due(now int64, f func(c *Channel, due []*Delivery)) {
 			}
 		}
 	}
+}
+
+// Failure returns what went wrong in the latest attempt of a channel's latest delivery that was tried, or "" if that
+// one arrived.
+func Failure(m *fsm.Machine, account, channel string) (string, error) {
+	const lookBack = 10
+	latest, _, err := List(m, account, channel, "", lookBack)
+	for _, d := range latest {
+		if len(d.Attempts) == 0 {
+			continue
+		}
+		last := d.Attempts[len(d.Attempts)-1]
+		switch {
+		case d.State == Delivered || d.Failed == 0:
+			return "", err
+		case last.Status != 0:
+			return fmt.Sprintf("its receiver responded with %d", last.Status), err
+		}
+		return last.Answer, err
+	}
+	return "", err
 }
 
 // Mailed returns when a person got his last mail, or 0 if that is longer ago than MailEvery.

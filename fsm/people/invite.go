@@ -144,7 +144,7 @@ func (s *State) checkGrant(v fsm.ModuleView, f *fsm.Faults, field string, by *Ri
 		f.Add(field+".entity", "is %q, which is not an entity of account %q", g.Entity, by.Account)
 	case e == nil || !s.MayGive(v, by, to, role, g.Entity):
 		return s.mayNotGive(by, to, role, g.Entity)
-	case e.Type != role.Tier:
+	case !role.givenAt(v.Version(), e.Type):
 		f.Add(field+".entity", "is %q, of type %q; role %q is held at entities of type %q", e.ID, e.Type, role.ID, role.Tier)
 	}
 	return nil

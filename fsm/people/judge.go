@@ -71,6 +71,9 @@ func (s *State) judge(r *Rights, p Permission, path, from []*fsm.Entity) (j Judg
 		j.Place = j.Place || r.Within == "" || r.Within == e.ID
 	}
 	for len(from) > 1 && !s.isTier(r.Account, from[0].Type) {
+		if from[0].Type == TypeTeam && slices.ContainsFunc(r.Grants, func(g Grant) bool { return g.Entity == from[0].ID }) && s.holds(r, p, from[:1]) {
+			break // as a member of the team
+		}
 		from = from[1:]
 	}
 	j.At, j.Role = from[0].ID, s.holds(r, p, from)
@@ -89,7 +92,7 @@ func (s *State) holds(r *Rights, p Permission, from []*fsm.Entity) bool {
 	return slices.ContainsFunc(r.Grants, func(g Grant) bool {
 		role := s.Role(r.Account, g.Role)
 		return role != nil && slices.Contains(role.Permissions, p) && (role.everywhere() ||
-			slices.ContainsFunc(from, func(e *fsm.Entity) bool { return e.ID == g.Entity && e.Type == role.Tier }))
+			slices.ContainsFunc(from, func(e *fsm.Entity) bool { return e.ID == g.Entity && role.heldAt(e.Type) }))
 	})
 }
 

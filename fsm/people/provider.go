@@ -216,7 +216,7 @@ func (s *State) followGroups(v fsm.ModuleView, m *Member, source string, rules [
 	for _, r := range rules {
 		g := Grant{Role: r.Role, Entity: r.Entity, Source: source}
 		role, e := s.roleAt(v, m.Account, r.Role), v.Entity(m.Account, r.Entity)
-		if slices.Contains(groups, r.Group) && role != nil && e != nil && e.Type == role.Tier && len(x.Grants) < MaxGrants && !slices.ContainsFunc(x.Grants, g.same) {
+		if slices.Contains(groups, r.Group) && role != nil && e != nil && role.givenAt(v.Version(), e.Type) && len(x.Grants) < MaxGrants && !slices.ContainsFunc(x.Grants, g.same) {
 			x.Grants = append(x.Grants, g)
 		}
 	}

@@ -36,6 +36,9 @@ const (
 	TierProject = "project"
 )
 
+// TypeTeam is no tier, but the built-in role member may be held at a team, too.
+const TypeTeam = "team"
+
 // Builtin lists the built-in roles.
 var Builtin = []*Role{
 	{ID: Owner, Name: "Owner", Tier: TierAccount, Permissions: Permissions},
@@ -100,6 +103,16 @@ func (s *State) GivenBy(account string, p Permission, tier string) []string {
 		}
 	}
 	return ids
+}
+
+// heldAt reports whether the role counts at entities of a type.
+func (r *Role) heldAt(entityType string) bool {
+	return entityType == r.Tier || r.Account == "" && r.ID == Ordinary && entityType == TypeTeam
+}
+
+// givenAt reports whether a command may give the role at entities of a type. Old entries gave none at a team.
+func (r *Role) givenAt(v fsm.Version, entityType string) bool {
+	return entityType == r.Tier || v >= fsm.Version5 && r.heldAt(entityType)
 }
 
 // everywhere reports whether the role holds at every tier, and not only at its own.

@@ -84,6 +84,7 @@ func (d *draft) draft(q *fsm.StatementQuery) (*fsm.Statement, error) {
 		return nil, err
 	}
 	addNames(d.m, out)
+	d.m.View(func(v *fsm.View) { out.SetStyle(v, &settings) })
 	if err := out.CheckSize(); err != nil { // names included, so that no draft is proposed that could not be stored
 		return nil, err
 	}

@@ -11,6 +11,15 @@ import (
 type Command struct {
 	Make   *Request `msgpack:"m,omitempty"`
 	Decide *Decide  `msgpack:"d,omitempty"`
+	File   *Request `msgpack:"f,omitempty"` // Make for waiting calls; see waiting.go
+}
+
+// Needs implements fsm.Versioned.
+func (c Command) Needs() fsm.Version {
+	if c.File != nil {
+		return fsm.Version5
+	}
+	return fsm.Version1
 }
 
 // Decide ends a pending request.
@@ -36,7 +45,9 @@ func (s *State) Plan(v fsm.ModuleView, command []byte) (fsm.Plan, *fsm.Error) {
 	}
 	switch {
 	case c.Make != nil:
-		return s.make(v, c.Make)
+		return s.make(v, c.Make, false)
+	case c.File != nil:
+		return s.file(v, c.File)
 	case c.Decide != nil:
 		return s.decide(v, c.Decide)
 	}
@@ -47,7 +58,8 @@ func conflict(format string, args ...any) *fsm.Error {
 	return &fsm.Error{Code: fsm.CodeConflict, Message: fmt.Sprintf(format, args...)}
 }
 
-func (s *State) make(v fsm.ModuleView, r *Request) (fsm.Plan, *fsm.Error) {
+// make plans a new request. With replace, the requester's pending one for the budget is withdrawn.
+func (s *State) make(v fsm.ModuleView, r *Request, replace bool) (fsm.Plan, *fsm.Error) {
 	a := v.AssignmentByNum(r.Number)
 	if a == nil || a.Account != r.Account {
 		return fsm.Plan{}, &fsm.Error{Code: fsm.CodeNotFound, Message: fmt.Sprintf("account %q has no assignment %q", r.Account, r.Assignment)}
@@ -58,7 +70,8 @@ func (s *State) make(v fsm.ModuleView, r *Request) (fsm.Plan, *fsm.Error) {
 	if a.Unlimited {
 		return fsm.Plan{}, conflict("%q has no limit of %s, so there is nothing to ask for", a.Entity, a.Capability)
 	}
-	if old := s.pending(r.Account, r.By, r.Number, v.Now()); old != nil {
+	old := s.pending(r.By, r.Number, v.Now())
+	if old != nil && !replace {
 		return fsm.Plan{}, conflict("%s asks for more of this budget already; withdraw it first, or wait for its answer", old.ID)
 	}
 	var drop *Request
@@ -71,8 +84,14 @@ func (s *State) make(v fsm.ModuleView, r *Request) (fsm.Plan, *fsm.Error) {
 	r.Status, r.CreatedAt = Pending, v.Now()
 	return fsm.Plan{Do: func(t *fsm.Txn) {
 		if drop != nil {
-			delete(s.accounts[r.Account], drop.ID)
+			s.drop(drop)
 			t.Delete(row(r.Account, drop.ID))
+		}
+		if old != nil {
+			withdrawn := *old
+			withdrawn.Status, withdrawn.DecidedBy, withdrawn.DecidedAt = Withdrawn, r.By, r.CreatedAt
+			s.store(t, &withdrawn)
+			t.Audit("request.withdraw", old.Account, old.ID, old.document(), withdrawn.document())
 		}
 		s.store(t, r)
 		t.Audit("request.create", r.Account, r.ID, nil, r.document())

@@ -9,9 +9,14 @@
 //   - Nobody approves or denies what he has asked for himself, nor what his own API key has.
 //   - A request is approved only while the budget's limit is what it was when the request was made. So
 //     two approvals for one shortage do not add up unseen.
+//   - Waiting calls file no request while another for their budget can be approved.
 //
 // A pending request expires when the time comes until which it asks for more. That follows from the
 // log's time and takes no entry.
 //
-//	request.go  what a request is      command.go  what changes one      state.go  what there is
+//	request.go    what a request is
+//	command.go    what changes one
+//	waiting.go    the one that refused calls file, or wait for
+//	approvers.go  who may decide one
+//	state.go      what there is
 package request

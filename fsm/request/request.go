@@ -34,9 +34,10 @@ type Request struct {
 	Reason     string `msgpack:"r"`
 	Limit      int64  `msgpack:"l"` // of the budget when the request was made, with its raises
 
-	By       string `msgpack:"b"` // the member, access token or API key that asks
-	ByType   string `msgpack:"t"` // as in fsm.Actor
-	KeyOwner string `msgpack:"k"` // the member whose API key asks; may be empty
+	By       string `msgpack:"b"`           // the member, access token or API key that asks
+	ByType   string `msgpack:"t"`           // as in fsm.Actor
+	KeyOwner string `msgpack:"k"`           // the member whose API key asks; may be empty
+	ByCall   bool   `msgpack:"o,omitempty"` // a waiting call has filed it; from Version5 on
 
 	Status    Status `msgpack:"x"` // as stored; see StatusAt
 	DecidedBy string `msgpack:"d"`
@@ -71,13 +72,14 @@ type document struct {
 	DecidedBy  string `json:"decided_by,omitempty"`
 	Answer     string `json:"answer,omitempty"`
 	Raise      string `json:"raise,omitempty"`
+	ByCall     bool   `json:"by_call,omitempty"`
 }
 
 func (r *Request) document() document {
 	return document{
 		ID: r.ID, Assignment: r.Assignment, Entity: r.Entity, Capability: r.Capability, Amount: r.Amount,
 		Until: time.UnixMilli(r.Until).UTC().Format(time.RFC3339Nano), Reason: r.Reason, By: r.By, State: r.Status,
-		DecidedBy: r.DecidedBy, Answer: r.Answer, Raise: r.Raise,
+		DecidedBy: r.DecidedBy, Answer: r.Answer, Raise: r.Raise, ByCall: r.ByCall,
 	}
 }
 

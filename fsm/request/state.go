@@ -1,6 +1,9 @@
 package request
 
 import (
+	"slices"
+	"strings"
+
 	"github.com/bursar-dev/bursar/fsm"
 )
 
@@ -13,10 +16,13 @@ const MaxRequests = 10_000
 // State is the module's state. What it returns never changes.
 type State struct {
 	accounts map[string]map[string]*Request // by account and id
+	budgets  map[uint64]map[string]*Request // the same, by assignment and id
 }
 
 // New returns the module before its first command.
-func New() *State { return &State{accounts: map[string]map[string]*Request{}} }
+func New() *State {
+	return &State{accounts: map[string]map[string]*Request{}, budgets: map[uint64]map[string]*Request{}}
+}
 
 // Of returns the module as of a view, or nil if the machine was opened without it.
 func Of(v fsm.ModuleView) *State {
@@ -40,11 +46,41 @@ func List(m *fsm.Machine, account, after string, limit int, keep func(*Request) 
 	return fsm.ListModule(m, ID, row(account, ""), after, limit, keep)
 }
 
+// ListNewest is List, newest first. keep runs while the state is locked.
+func ListNewest(m *fsm.Machine, account, after string, limit int, keep func(*Request) bool) (requests []Request, next string) {
+	var all []*Request
+	m.View(func(v *fsm.View) {
+		for id, r := range Of(v).accounts[account] {
+			if (after == "" || id < after) && keep(r) {
+				all = append(all, r)
+			}
+		}
+	})
+	slices.SortFunc(all, func(a, b *Request) int { return strings.Compare(b.ID, a.ID) })
+	if len(all) > limit {
+		all, next = all[:limit], all[limit-1].ID
+	}
+	for _, r := range all {
+		requests = append(requests, *r)
+	}
+	return requests, next
+}
+
 func (s *State) put(r *Request) {
 	if s.accounts[r.Account] == nil {
 		s.accounts[r.Account] = map[string]*Request{}
 	}
-	s.accounts[r.Account][r.ID] = r
+	if s.budgets[r.Number] == nil {
+		s.budgets[r.Number] = map[string]*Request{}
+	}
+	s.accounts[r.Account][r.ID], s.budgets[r.Number][r.ID] = r, r
+}
+
+func (s *State) drop(r *Request) {
+	delete(s.accounts[r.Account], r.ID)
+	if delete(s.budgets[r.Number], r.ID); len(s.budgets[r.Number]) == 0 {
+		delete(s.budgets, r.Number)
+	}
 }
 
 // oldest returns the oldest request that is not pending, or nil. Ids are ULIDs, so they sort by time.
@@ -58,9 +94,9 @@ func (s *State) oldest(account string, now int64) (oldest *Request) {
 }
 
 // pending returns somebody's pending request for a budget, or nil.
-func (s *State) pending(account, by string, number uint64, now int64) *Request {
-	for _, r := range s.accounts[account] {
-		if r.Number == number && r.By == by && r.StatusAt(now) == Pending {
+func (s *State) pending(by string, number uint64, now int64) *Request {
+	for _, r := range s.budgets[number] {
+		if r.By == by && r.StatusAt(now) == Pending {
 			return r // there is at most one
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/internal/producttest/oracle"
 )
 
@@ -91,10 +92,13 @@ func (t *tenant) raise(s step) {
 		raise.Until = (t.now() + s.duration("for", 0)).Truncate(time.Millisecond)
 		body["until"] = t.midnight.Add(raise.Until)
 	}
+	t.postRaise("/assignments/"+balance.Assignment+"/raises", body, raise)
+}
+
+// postRaise makes a request that raises a budget, and tells the oracle if it may have.
+func (t *tenant) postRaise(path string, body object, raise oracle.Raise) {
 	var status int
-	raise.Written = t.timed(func() {
-		status = t.request(http.MethodPost, t.path("/assignments/"+balance.Assignment+"/raises"), body, nil)
-	})
+	raise.Written = t.timed(func() { status = t.request(http.MethodPost, t.path(path), body, nil) })
 	if status >= http.StatusInternalServerError {
 		t.unavailable("a raise", raise.Written, status)
 		raise.Written.To = oracle.Never
@@ -182,5 +186,26 @@ func (t *tenant) putPolicy(s step) {
 	if s.has("full_holds") {
 		body["holds"] = "full"
 	}
+	if s.has("wait") {
+		body["wait_for_approval_ms"], t.waits = s.duration("wait", 0).Milliseconds(), true
+	}
 	t.insist(http.MethodPut, t.path("/policies/p"), body, nil)
+}
+
+// decide approves or denies the requests that waiting calls have filed. An approval is a raise.
+func (t *tenant) decide(s step) {
+	var pending client.List[client.Request]
+	t.insist(http.MethodGet, t.path("/requests?state=pending"), nil, &pending)
+	for budget, balance := range t.balances() {
+		for _, r := range pending.Items {
+			if r.Assignment != balance.Assignment {
+				continue
+			}
+			if s.has("deny") {
+				t.request(http.MethodPost, t.path("/requests/"+r.ID+"/deny"), nil, nil)
+			} else {
+				t.postRaise("/requests/"+r.ID+"/approve", object{}, oracle.Raise{Budget: budget, Amount: r.Amount})
+			}
+		}
+	}
 }

@@ -216,6 +216,9 @@ func (c *chat) notSent() {
 func (t *tenant) refusedByGateway(c *oracle.Call, span oracle.Span, wanted oracle.Usage, response *httptest.ResponseRecorder) {
 	switch code := client.Code(response.Header().Get(client.HeaderCode)); {
 	case code == client.CodeBudgetExhausted || code == client.CodeExceedsLimit:
+		if t.waits { // its last check may have been before it waited
+			c.Admitted.From = span.From
+		}
 		t.addRefusal(oracle.Refusal{Span: c.Admitted, Call: c, Wanted: wanted})
 	case response.Code == http.StatusUnauthorized && !t.exists(c.Entities[0]):
 	case response.Code == http.StatusServiceUnavailable || response.Code == statusOverloaded:

@@ -188,6 +188,11 @@ var features = []feature{
 	{name: "deployment names", percent: 25, setUp: func(g *generator) { g.models = append(g.models, "prod-chat", "prod-chat") }},
 	{name: "fallbacks", percent: 20, setUp: func(g *generator) { g.add(newStep("policy").set("fallback", "")) }, verbs: budgetVerbs, vary: sometimes(50, "model", "large")},
 	{name: "full holds", percent: 15, setUp: func(g *generator) { g.add(newStep("policy").set("full_holds", "")) }, verbs: []string{"policy"}, vary: sometimes(100, "full_holds", "")},
+	{name: "waiting for approval", percent: 20, verbs: []string{"policy"}, vary: sometimes(100, "wait", "5s", "40s"), weight: 2,
+		setUp: func(g *generator) { g.add(newStep("policy").set("wait", "40s")) },
+		act: func(g *generator) {
+			g.add(pick(g, newStep("decide"), newStep("decide"), newStep("decide").set("deny", "")))
+		}},
 	{name: "provider errors", percent: 15, verbs: []string{"chat"}, vary: sometimes(25, "fails", "")},
 	{name: "translation", percent: 30, verbs: []string{"chat"}, vary: sometimes(70, "api", "responses", "messages", "messages")},
 

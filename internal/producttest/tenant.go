@@ -32,6 +32,7 @@ type tenant struct {
 	name         string
 	keys         map[string]apiKey
 	fallsBack    bool // its policy has ever named a fallback
+	waits        bool // or has ever had calls wait for approval
 	reservations []*reservation
 	chats        []*chat
 	batches      []*batch

@@ -28,7 +28,8 @@ var verbs = map[string]verb{
 	"key":     {"NAME ENTITY", "", (*tenant).createKey},
 	"child":   {"NAME KEY METRIC LIMIT", "every model", (*tenant).createChild},
 	"revoke":  {"CHILD", "", (*tenant).revokeChild},
-	"policy":  {"", "fallback full_holds", (*tenant).putPolicy},
+	"policy":  {"", "fallback full_holds wait", (*tenant).putPolicy},
+	"decide":  {"", "deny", (*tenant).decide},
 
 	// direct.go
 	"reserve": {"NAME ENTITY|KEY", callerOptions + usageOptions + "model ttl on_expiry node", (*tenant).reserve},

@@ -22,6 +22,18 @@ export type Account = {
   "updated_at"?: string;
 };
 
+export type Activity = {
+  "budgets": Array<Allowance>;
+  "calls": Array<RecentCall>;
+  "keys": Array<HomeKey>;
+  "last_30_days": Top;
+  "member": Owner;
+  "models": UsableModels;
+  "places": Array<KeyPlace>;
+  "refusals": Array<RefusedCheck>;
+  "spend": Spend;
+};
+
 export type Actor = {
   "id": string;
   "name": string;
@@ -60,7 +72,9 @@ export type Alert = {
   "seq": Integer;
   "subject"?: string;
   "target"?: string;
+  "target_name"?: string;
   "threshold"?: Integer;
+  "url"?: string;
   "used"?: Integer;
 };
 
@@ -280,11 +294,13 @@ export type Channel = {
   "created_at"?: string;
   "entity"?: string | null;
   "events"?: Array<string>;
+  "failing"?: string;
   "id"?: string;
   "reason"?: string;
   "secret"?: string;
   "status"?: "active" | "disabled";
   "to"?: Array<string> | null;
+  "to_concerned"?: boolean;
   "type": "webhook" | "slack" | "email";
   "updated_at"?: string;
   "url"?: string;
@@ -385,6 +401,7 @@ export type CostReportRun = {
 export type DecisionCode = "account_frozen" | "budget_exhausted" | "entity_archived" | "exceeds_limit" | "ip_blocked" | "key_disabled" | "key_expired" | "key_revoked" | "key_unknown" | "member_blocked" | "model_blocked" | "model_unpriced" | "ok" | "rate_limited" | "too_many_subjects" | "ungoverned" | "unavailable";
 
 export type Default = {
+  "approval_limits"?: Record<string, Integer>;
   "budgets": Array<Budget>;
   "created_at"?: string;
   "id"?: string;
@@ -658,10 +675,12 @@ export type Invoice = {
   "currency": string;
   "date": string | null;
   "decimals": Integer;
+  "derived"?: Array<string> | null;
   "due": string | null;
   "number": string | null;
   "payable"?: Payable;
   "seller": Party;
+  "style"?: "customer" | "customer_with_cost";
   "tax_note": string;
   "total": Integer;
 };
@@ -682,6 +701,7 @@ export type InvoiceSettings = {
   "markups"?: Array<Markup> | null;
   "numbers"?: InvoiceNumbers | null;
   "seller"?: Party;
+  "show_cost"?: boolean;
   "tax"?: Tax;
   "tax_note"?: string;
   "updated_at"?: string;
@@ -1150,6 +1170,7 @@ export type Me = {
   "gateway_url"?: string;
   "operator"?: boolean;
   "person"?: Person;
+  "sends_mail"?: boolean;
   "token"?: Token;
 };
 
@@ -1300,7 +1321,9 @@ export type Policy = {
   "read_only"?: boolean;
   "refuse_unpriced"?: boolean;
   "refuse_unpriced_tools"?: boolean;
+  "unbound"?: boolean;
   "updated_at"?: string;
+  "wait_for_approval_ms"?: Integer;
   "warnings"?: Array<string> | null;
 };
 
@@ -1451,6 +1474,14 @@ export type RateLimit = {
   "per"?: "key" | "binding" | "member";
 };
 
+export type RecentCall = {
+  "at": string;
+  "event_id": string;
+  "key_name": string;
+  "model": string;
+  "usage": Record<string, Integer>;
+};
+
 export type Reconciliation = {
   "beyond_tolerance": Integer;
   "compared": Integer;
@@ -1561,6 +1592,7 @@ export type Request = {
   "assignment"?: string;
   "budget_name"?: string;
   "by"?: Actor;
+  "by_call"?: boolean;
   "by_name"?: string;
   "capability"?: string;
   "created_at"?: string;
@@ -1597,8 +1629,10 @@ export type Retention = {
 };
 
 export type Review = {
+  "approval_limit"?: Integer;
   "approvers": Array<Owner>;
   "may_decide": boolean;
+  "may_raise"?: boolean;
   "may_withdraw": boolean;
   "overage": Integer;
   "remaining": Integer | null;
@@ -1970,6 +2004,12 @@ export type UncertainSum = {
   "model": string;
   "reason"?: string;
   "usd": Integer;
+};
+
+export type UsableModels = {
+  "messages": boolean;
+  "policies": Array<ModelLists>;
+  "served": Array<string>;
 };
 
 export type UsageSum = {

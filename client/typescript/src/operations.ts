@@ -415,6 +415,11 @@ export class Operations extends ControlPlane {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/members/{id}", ids: { "account": account, "id": id }, query });
   }
 
+  /** A member's budgets, keys, spend by day and model, latest calls and refusals; for the member, and for those who may read members and the ledger wherever the member has a role. */
+  getMemberActivity(account: string, id: string, query?: { "consistency"?: "linearizable" | "stale" }): Promise<c.Activity> {
+    return this._json({ method: "GET", path: "/v1/accounts/{account}/members/{id}/activity", ids: { "account": account, "id": id }, query });
+  }
+
   /** Prometheus metrics of this node. */
   getMetrics(): Promise<string> {
     return this._text({ method: "GET", path: "/metrics" });
@@ -481,7 +486,7 @@ export class Operations extends ControlPlane {
   }
 
   /** List entities' budgets with their balances, filtered and sorted; archived entities are omitted. */
-  getTree(account: string, query?: { "consistency"?: "linearizable" | "stale"; "entity_types"?: Array<string>; "capabilities"?: Array<string>; "search"?: string; "subtree"?: string; "depth"?: c.Integer; "min_utilization"?: string; "scope"?: "all" | "unscoped" | "scoped"; "sort_by"?: "utilization" | "used" | "limit" | "id" | "created_at"; "order"?: "asc" | "desc"; "limit"?: c.Integer; "after"?: string }): Promise<c.ListTreeRow> {
+  getTree(account: string, query?: { "consistency"?: "linearizable" | "stale"; "entity_types"?: Array<string>; "capabilities"?: Array<string>; "search"?: string; "subtree"?: string; "depth"?: c.Integer; "min_utilization"?: string; "scope"?: "all" | "unscoped" | "scoped"; "subjects"?: boolean; "live_keys"?: boolean; "sort_by"?: "utilization" | "used" | "limit" | "id" | "created_at"; "order"?: "asc" | "desc"; "limit"?: c.Integer; "after"?: string }): Promise<c.ListTreeRow> {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/tree", ids: { "account": account }, query });
   }
 
@@ -631,7 +636,7 @@ export class Operations extends ControlPlane {
   }
 
   /** Iterates over the items of all pages. List an account's members by id, with the roles that the caller may see. */
-  iterMembers(account: string, query?: { "consistency"?: "linearizable" | "stale"; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.Member, void> {
+  iterMembers(account: string, query?: { "consistency"?: "linearizable" | "stale"; "search"?: string; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.Member, void> {
     return this._iterate({ method: "GET", path: "/v1/accounts/{account}/members", ids: { "account": account }, query });
   }
 
@@ -696,7 +701,7 @@ export class Operations extends ControlPlane {
   }
 
   /** Iterates over the items of all pages. List the requests that the caller made or can approve, oldest first. */
-  iterRequests(account: string, query?: { "consistency"?: "linearizable" | "stale"; "state"?: "pending" | "approved" | "denied" | "withdrawn" | "expired"; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.Request, void> {
+  iterRequests(account: string, query?: { "consistency"?: "linearizable" | "stale"; "state"?: "pending" | "approved" | "denied" | "withdrawn" | "expired"; "order"?: "asc" | "desc"; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.Request, void> {
     return this._iterate({ method: "GET", path: "/v1/accounts/{account}/requests", ids: { "account": account }, query });
   }
 
@@ -741,7 +746,7 @@ export class Operations extends ControlPlane {
   }
 
   /** Iterates over the items of all pages. List entities' budgets with their balances, filtered and sorted; archived entities are omitted. */
-  iterTree(account: string, query?: { "consistency"?: "linearizable" | "stale"; "entity_types"?: Array<string>; "capabilities"?: Array<string>; "search"?: string; "subtree"?: string; "depth"?: c.Integer; "min_utilization"?: string; "scope"?: "all" | "unscoped" | "scoped"; "sort_by"?: "utilization" | "used" | "limit" | "id" | "created_at"; "order"?: "asc" | "desc"; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.TreeRow, void> {
+  iterTree(account: string, query?: { "consistency"?: "linearizable" | "stale"; "entity_types"?: Array<string>; "capabilities"?: Array<string>; "search"?: string; "subtree"?: string; "depth"?: c.Integer; "min_utilization"?: string; "scope"?: "all" | "unscoped" | "scoped"; "subjects"?: boolean; "live_keys"?: boolean; "sort_by"?: "utilization" | "used" | "limit" | "id" | "created_at"; "order"?: "asc" | "desc"; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.TreeRow, void> {
     return this._iterate({ method: "GET", path: "/v1/accounts/{account}/tree", ids: { "account": account }, query });
   }
 
@@ -871,7 +876,7 @@ export class Operations extends ControlPlane {
   }
 
   /** List an account's members by id, with the roles that the caller may see. */
-  listMembers(account: string, query?: { "consistency"?: "linearizable" | "stale"; "limit"?: c.Integer; "after"?: string }): Promise<c.ListMember> {
+  listMembers(account: string, query?: { "consistency"?: "linearizable" | "stale"; "search"?: string; "limit"?: c.Integer; "after"?: string }): Promise<c.ListMember> {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/members", ids: { "account": account }, query });
   }
 
@@ -941,7 +946,7 @@ export class Operations extends ControlPlane {
   }
 
   /** List the requests that the caller made or can approve, oldest first. */
-  listRequests(account: string, query?: { "consistency"?: "linearizable" | "stale"; "state"?: "pending" | "approved" | "denied" | "withdrawn" | "expired"; "limit"?: c.Integer; "after"?: string }): Promise<c.ListRequest> {
+  listRequests(account: string, query?: { "consistency"?: "linearizable" | "stale"; "state"?: "pending" | "approved" | "denied" | "withdrawn" | "expired"; "order"?: "asc" | "desc"; "limit"?: c.Integer; "after"?: string }): Promise<c.ListRequest> {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/requests", ids: { "account": account }, query });
   }
 

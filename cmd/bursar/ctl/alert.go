@@ -2,12 +2,15 @@ package ctl
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/fsm"
 )
 
 type alertCmd struct {
@@ -22,7 +25,13 @@ type alertRow struct {
 
 // says is an alert in a few words.
 func (r alertRow) says() string {
+	if x := new(client.Spike); r.Event == fsm.EventSpike && json.Unmarshal(r.Details, x) == nil {
+		return strings.TrimSuffix(fmt.Sprintf("%s: %s today, usually %s, %s", x.Who, dollars(x.Spent), dollars(x.Usual), x.Model), ", ")
+	}
 	if r.Used == nil || r.Limit == nil {
+		if r.TargetName != "" {
+			return r.Target + " (" + r.TargetName + ")"
+		}
 		return r.Target
 	}
 	words := fmt.Sprintf("%s of %s %s", formatAmount(*r.Used, r.capability.Decimals), formatAmount(*r.Limit, r.capability.Decimals), r.Capability)
@@ -34,6 +43,9 @@ func (r alertRow) says() string {
 	}
 	if r.Threshold != 0 {
 		words = fmt.Sprintf("%d%%: %s", r.Threshold, words)
+	}
+	if r.Subject != "" {
+		words = r.Subject + ": " + words
 	}
 	if r.ExhaustedAt != nil {
 		words += ", on pace to run out at " + at(r.ExhaustedAt)

@@ -26,10 +26,18 @@ type channelCmd struct {
 var channelColumns = []column[client.Channel]{
 	{title: "CHANNEL", cell: func(c client.Channel) string { return c.ID }},
 	{title: "TYPE", cell: func(c client.Channel) string { return c.Type }},
-	{title: "TO", cell: func(c client.Channel) string { return cmp.Or(c.URL, strings.Join(c.To, ",")) }},
+	{title: "TO", cell: func(c client.Channel) string {
+		if c.ToConcerned {
+			return strings.Join(append(c.To, "those concerned"), ",")
+		}
+		return cmp.Or(c.URL, strings.Join(c.To, ","))
+	}},
 	{title: "EVENTS", cell: func(c client.Channel) string { return strings.Join(c.Events, ",") }},
 	{title: "ENTITY", cell: func(c client.Channel) string { return text(c.Entity) }},
 	{title: "STATUS", cell: func(c client.Channel) string {
+		if c.Failing != "" {
+			return "failing: " + c.Failing
+		}
 		if c.Reason != "" {
 			return c.Status + ": " + c.Reason
 		}
@@ -60,17 +68,20 @@ type channelSetCmd struct {
 	Events  []string `help:"Only these events, or groups such as budget.*. Default: all." placeholder:"EVENT"`
 	Entity  string   `help:"Only alerts for this entity and its descendants."`
 	Disable bool     `help:"Disable the channel until it is set again."`
+
+	EmailConcerned bool `help:"Email the member whose budget an alert is about, those who may decide a request, and its requester when it is decided."`
+
 	AdminFlags
 }
 
 func (c *channelSetCmd) Run(ctx context.Context, k *kong.Context) error {
-	x := client.Channel{ID: c.ID, URL: cmp.Or(c.Webhook, c.Slack), To: c.Email, Events: c.Events}
+	x := client.Channel{ID: c.ID, URL: cmp.Or(c.Webhook, c.Slack), To: c.Email, Events: c.Events, ToConcerned: c.EmailConcerned}
 	switch {
 	case c.Webhook != "":
 		x.Type = "webhook"
 	case c.Slack != "":
 		x.Type = "slack"
-	case len(c.Email) > 0:
+	case len(c.Email) > 0 || c.EmailConcerned:
 		x.Type = "email"
 	default:
 		return UsageError{errors.New("name a destination: --webhook URL, --slack URL or --email ADDRESS")}

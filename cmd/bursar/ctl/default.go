@@ -67,6 +67,8 @@ type defaultSpec struct {
 	Max             int      `yaml:"max" help:"How many values the subject may have; 100,000 if omitted." placeholder:"N"`
 	IdleDays        int      `yaml:"idle_days" help:"Days without spend after which a value is forgotten; 35 if omitted." placeholder:"N"`
 
+	ApprovalLimits map[string]string `yaml:"approval_limits" name:"approval-limit" help:"With --subject member: how much a member's leads may add to that member's budget in a period, such as usd=50; repeatable." placeholder:"CAPABILITY=AMOUNT"`
+
 	Listed []budgetSpec `yaml:"budgets" kong:"-"` // a file's Budgets
 }
 
@@ -90,7 +92,19 @@ func (d *defaultSpec) put(ctx context.Context, s *Conn, account string) (client.
 			budgets[i].Enforcement = "soft"
 		}
 	}
-	return s.PutDefault(ctx, account, client.Default{ID: d.ID, Under: d.Under, Type: d.Type, Subject: d.Subject, Budgets: budgets, Max: d.Max, IdleDays: d.IdleDays})
+	limits := map[string]int64{}
+	for id, text := range d.ApprovalLimits {
+		capability, err := s.capability(ctx, id)
+		if err != nil {
+			return client.Default{}, err
+		}
+		if limits[id], err = parseAmount(text, capability.Decimals); err != nil {
+			return client.Default{}, UsageError{fmt.Errorf("the approval limit of %s: %w", id, err)}
+		}
+	}
+	return s.PutDefault(ctx, account, client.Default{
+		ID: d.ID, Under: d.Under, Type: d.Type, Subject: d.Subject, Budgets: budgets, Max: d.Max, IdleDays: d.IdleDays, ApprovalLimits: limits,
+	})
 }
 
 // zoneFor returns the time zone of the budget in d that is most like b, or "" if d has none that resets.

@@ -6,7 +6,7 @@
 //	output.go amount.go              tables, JSON, and amounts as people write them
 //	subject.go                       subjects as flags
 //	input.go whole_file.go           what is read from files, and files that are written whole or not at all
-//	holder.go run.go run_clients.go  what is done with an API key alone, at a gateway
+//	holder.go run.go run_clients.go run_approval.go  what is done with an API key alone, at a gateway
 //	progress.go usage_error.go       what is shown of long work, and errors that the caller can correct
 //	explain.go                       errors of the API, with what to do about them
 //

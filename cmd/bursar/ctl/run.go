@@ -111,7 +111,13 @@ func (c *runCmd) Run(ctx context.Context, k *kong.Context) error {
 		report <- finish(ctx, h, key)
 	}()
 	if err = cmd.Start(); err == nil {
+		running, stop := context.WithCancel(ctx)
+		if own, err := client.NewHolder([]string{c.gateway()}, key.Secret); err == nil { // a login's token may expire first
+			defer own.Close()
+			go reportApprovals(running, own, k.Stderr)
+		}
 		err = wait(cmd, signals)
+		stop()
 	} else {
 		err = cannotRun(k, err)
 	}

@@ -12,6 +12,7 @@ test("a default gives each end user a budget for some models; one gets an except
   await page.getByRole("option", { name: "Yearly" }).click();
   await dialog.getByRole("combobox", { name: "Models" }).fill("gpt-4*");
   await dialog.getByLabel("Maximum count").fill("500");
+  await dialog.getByText("CLI equivalent").click();
   await expect(dialog.getByText(`bursar default set ${account} each-end-user --subject end_user --budget 'usd=2/year@gpt-4*' --max 500`)).toBeVisible();
   await dialog.getByRole("button", { name: "Create" }).click();
   await expect(details).toContainText("$2.00/year on gpt-4*");

@@ -2,6 +2,7 @@
 import type { Locator, Page, Request } from "@playwright/test";
 import { as, dollars, emptyAccount, invite, join, unique } from "./company";
 import { ask, check, expect, ingest, test, url, watch } from "./console";
+import { generatedAccount } from "./generated";
 
 const spend = ["Overview", "Budgets", "Explore", "Ledger", "Refusals", "Alerts", "Approvals"];
 const all = [...spend, "Keys", "Policies", "Members", "Audit", "Statements", "Prices", "Providers", "Settings"];
@@ -52,14 +53,16 @@ const namesOf = (buttons: Locator) => buttons.evaluateAll((all) => all.map((b) =
 /** Buttons that change nothing. */
 const reads = /^(Time:|Export|PDF|CSV|FOCUS|Choose a file|Check again|Verify|Replay|Show up to|Filter by)/;
 
-for (const [role, { at, demo, menu }] of Object.entries(roles)) {
-  test(`${role}: every page opens without an error, in an empty account and in the demo`, async ({ page }) => {
-    test.setTimeout(300_000); // up to fifty views, on a busy machine
+for (const [i, [role, { at, demo, menu }]] of Object.entries(roles).entries()) {
+  test(`${role}: every page opens without an error, in an empty account, a generated one and the demo`, async ({ page }) => {
+    test.setTimeout(300_000); // up to seventy views, on a busy machine
     const faults = await watch(page), settled = settling(page);
     const empty = await emptyAccount(role), email = `${unique(role)}@acme.test`;
     await join(page, empty, email, { role, entity: at || empty });
+    const generated = await generatedAccount(Number(process.env.BURSAR_SEED ?? 1) + i);
+    await join(page, generated, email, { role, entity: at || generated });
     await join(page, "acme", email, { role, entity: demo });
-    for (const account of [empty, "acme"]) {
+    for (const account of [empty, generated, "acme"]) {
       await page.goto(`${url}/console/#/${account}`);
       await expect(page.getByRole("heading", { level: 1 })).toHaveText(role === "member" ? "Home" : "Overview");
       await expect(page.getByRole("navigation").getByRole("link").filter({ hasNotText: /Cluster|Setup/ })).toHaveText(menu); // an owner of the first account runs the cluster

@@ -157,6 +157,7 @@ test("an empty install works with the root token, a failed connection names its 
   await expect(page.getByRole("alert")).toHaveText(detail); // and no word of a leader
   await button(page, "Test and save").click();
   await expect(page.getByRole("heading", { name: "Set a budget" })).toBeVisible();
+  expect((await page.request.get(new URL("/v1/prices?model=demo", page.url()).href)).status(), "the demo model has a price").toBe(200);
 
   await menu("Overview").click();
   await page.reload();

@@ -36,6 +36,7 @@ test("a limit is changed in place, and a second browser sees it", async ({ open,
   const page = await open("/acme/budgets?entity=translator&new=budget");
   const dialog = page.getByRole("dialog");
   await dialog.getByLabel("Limit", { exact: true }).fill("12.50");
+  await dialog.getByText("CLI equivalent").click();
   await expect(dialog.getByText("bursar budget set acme translator usd 12.5 --every month")).toBeVisible();
   await dialog.getByRole("button", { name: "Create" }).click();
   const details = page.getByRole("complementary");

@@ -341,6 +341,10 @@ class Operations(ControlPlane):
         """Get a member; members can always read themselves."""
         return self._json(Operation("GET", "/v1/accounts/{account}/members/{id}", ids={"account": account, "id": id}, query={"consistency": consistency}))
 
+    def get_member_activity(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.Activity:
+        """A member's budgets, keys, spend by day and model, latest calls and refusals; for the member, and for those who may read members and the ledger wherever the member has a role."""
+        return self._json(Operation("GET", "/v1/accounts/{account}/members/{id}/activity", ids={"account": account, "id": id}, query={"consistency": consistency}))
+
     def get_metrics(self) -> str:
         """Prometheus metrics of this node."""
         return self._text(Operation("GET", "/metrics"))
@@ -393,9 +397,9 @@ class Operations(ControlPlane):
         """A finalized statement, as JSON, CSV, HTML to be printed, or PDF."""
         return self._json(Operation("GET", "/v1/accounts/{account}/statements/{id}", ids={"account": account, "id": id}, query={"consistency": consistency}))
 
-    def get_tree(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity_types: list[str] | None = None, capabilities: list[str] | None = None, search: str | None = None, subtree: str | None = None, depth: int | None = None, min_utilization: str | None = None, scope: Literal["all", "unscoped", "scoped"] | None = None, sort_by: Literal["utilization", "used", "limit", "id", "created_at"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListTreeRow:
+    def get_tree(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity_types: list[str] | None = None, capabilities: list[str] | None = None, search: str | None = None, subtree: str | None = None, depth: int | None = None, min_utilization: str | None = None, scope: Literal["all", "unscoped", "scoped"] | None = None, subjects: bool | None = None, live_keys: bool | None = None, sort_by: Literal["utilization", "used", "limit", "id", "created_at"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListTreeRow:
         """List entities' budgets with their balances, filtered and sorted; archived entities are omitted."""
-        return self._json(Operation("GET", "/v1/accounts/{account}/tree", ids={"account": account}, query={"consistency": consistency, "entity_types": entity_types, "capabilities": capabilities, "search": search, "subtree": subtree, "depth": depth, "min_utilization": min_utilization, "scope": scope, "sort_by": sort_by, "order": order, "limit": limit, "after": after}))
+        return self._json(Operation("GET", "/v1/accounts/{account}/tree", ids={"account": account}, query={"consistency": consistency, "entity_types": entity_types, "capabilities": capabilities, "search": search, "subtree": subtree, "depth": depth, "min_utilization": min_utilization, "scope": scope, "subjects": subjects, "live_keys": live_keys, "sort_by": sort_by, "order": order, "limit": limit, "after": after}))
 
     def get_trust(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.Trust:
         """Get a trust."""
@@ -513,9 +517,9 @@ class Operations(ControlPlane):
         """Iterates over the items of all pages. The files that hold the account's sealed ledger lines, oldest first."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/ledger/segments", ids={"account": account}, query={"consistency": consistency, "limit": limit, "after": after}))
 
-    def iter_members(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> Iterator[c.Member]:
+    def iter_members(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, search: str | None = None, limit: int | None = None, after: str | None = None) -> Iterator[c.Member]:
         """Iterates over the items of all pages. List an account's members by id, with the roles that the caller may see."""
-        return self._iterate(Operation("GET", "/v1/accounts/{account}/members", ids={"account": account}, query={"consistency": consistency, "limit": limit, "after": after}))
+        return self._iterate(Operation("GET", "/v1/accounts/{account}/members", ids={"account": account}, query={"consistency": consistency, "search": search, "limit": limit, "after": after}))
 
     def iter_model_prices(self, *, consistency: Literal["linearizable", "stale"] | None = None, q: str | None = None, source: Literal["override", "imported", "builtin"] | None = None, after: str | None = None, limit: int | None = None) -> Iterator[c.ModelPrice]:
         """Iterates over the items of all pages. List current prices by model, each with its source."""
@@ -565,9 +569,9 @@ class Operations(ControlPlane):
         """Iterates over the items of all pages. List the latest rejected events that name an unknown account, from every live node."""
         return self._iterate(Operation("GET", "/v1/rejected", query={"consistency": consistency, "code": code, "limit": limit}))
 
-    def iter_requests(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, state: Literal["pending", "approved", "denied", "withdrawn", "expired"] | None = None, limit: int | None = None, after: str | None = None) -> Iterator[c.Request]:
+    def iter_requests(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, state: Literal["pending", "approved", "denied", "withdrawn", "expired"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> Iterator[c.Request]:
         """Iterates over the items of all pages. List the requests that the caller made or can approve, oldest first."""
-        return self._iterate(Operation("GET", "/v1/accounts/{account}/requests", ids={"account": account}, query={"consistency": consistency, "state": state, "limit": limit, "after": after}))
+        return self._iterate(Operation("GET", "/v1/accounts/{account}/requests", ids={"account": account}, query={"consistency": consistency, "state": state, "order": order, "limit": limit, "after": after}))
 
     def iter_roles(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> Iterator[c.Role]:
         """Iterates over the items of all pages. List an account's roles: the built-in ones, then its own."""
@@ -601,9 +605,9 @@ class Operations(ControlPlane):
         """Iterates over the items of all pages. List access tokens, without their secrets; a token of one account sees that account's."""
         return self._iterate(Operation("GET", "/v1/tokens", query={"consistency": consistency, "account": account, "limit": limit, "after": after}))
 
-    def iter_tree(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity_types: list[str] | None = None, capabilities: list[str] | None = None, search: str | None = None, subtree: str | None = None, depth: int | None = None, min_utilization: str | None = None, scope: Literal["all", "unscoped", "scoped"] | None = None, sort_by: Literal["utilization", "used", "limit", "id", "created_at"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> Iterator[c.TreeRow]:
+    def iter_tree(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity_types: list[str] | None = None, capabilities: list[str] | None = None, search: str | None = None, subtree: str | None = None, depth: int | None = None, min_utilization: str | None = None, scope: Literal["all", "unscoped", "scoped"] | None = None, subjects: bool | None = None, live_keys: bool | None = None, sort_by: Literal["utilization", "used", "limit", "id", "created_at"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> Iterator[c.TreeRow]:
         """Iterates over the items of all pages. List entities' budgets with their balances, filtered and sorted; archived entities are omitted."""
-        return self._iterate(Operation("GET", "/v1/accounts/{account}/tree", ids={"account": account}, query={"consistency": consistency, "entity_types": entity_types, "capabilities": capabilities, "search": search, "subtree": subtree, "depth": depth, "min_utilization": min_utilization, "scope": scope, "sort_by": sort_by, "order": order, "limit": limit, "after": after}))
+        return self._iterate(Operation("GET", "/v1/accounts/{account}/tree", ids={"account": account}, query={"consistency": consistency, "entity_types": entity_types, "capabilities": capabilities, "search": search, "subtree": subtree, "depth": depth, "min_utilization": min_utilization, "scope": scope, "subjects": subjects, "live_keys": live_keys, "sort_by": sort_by, "order": order, "limit": limit, "after": after}))
 
     def iter_trusts(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> Iterator[c.Trust]:
         """Iterates over the items of all pages. List the issuers whose tokens an account accepts in place of API keys."""
@@ -705,9 +709,9 @@ class Operations(ControlPlane):
         """The files that hold the account's sealed ledger lines, oldest first."""
         return self._json(Operation("GET", "/v1/accounts/{account}/ledger/segments", ids={"account": account}, query={"consistency": consistency, "limit": limit, "after": after}))
 
-    def list_members(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListMember:
+    def list_members(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, search: str | None = None, limit: int | None = None, after: str | None = None) -> c.ListMember:
         """List an account's members by id, with the roles that the caller may see."""
-        return self._json(Operation("GET", "/v1/accounts/{account}/members", ids={"account": account}, query={"consistency": consistency, "limit": limit, "after": after}))
+        return self._json(Operation("GET", "/v1/accounts/{account}/members", ids={"account": account}, query={"consistency": consistency, "search": search, "limit": limit, "after": after}))
 
     def list_model_prices(self, *, consistency: Literal["linearizable", "stale"] | None = None, q: str | None = None, source: Literal["override", "imported", "builtin"] | None = None, after: str | None = None, limit: int | None = None) -> c.ListModelPrice:
         """List current prices by model, each with its source."""
@@ -761,9 +765,9 @@ class Operations(ControlPlane):
         """List the latest rejected events that name an unknown account, from every live node."""
         return self._json(Operation("GET", "/v1/rejected", query={"consistency": consistency, "code": code, "limit": limit}))
 
-    def list_requests(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, state: Literal["pending", "approved", "denied", "withdrawn", "expired"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListRequest:
+    def list_requests(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, state: Literal["pending", "approved", "denied", "withdrawn", "expired"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListRequest:
         """List the requests that the caller made or can approve, oldest first."""
-        return self._json(Operation("GET", "/v1/accounts/{account}/requests", ids={"account": account}, query={"consistency": consistency, "state": state, "limit": limit, "after": after}))
+        return self._json(Operation("GET", "/v1/accounts/{account}/requests", ids={"account": account}, query={"consistency": consistency, "state": state, "order": order, "limit": limit, "after": after}))
 
     def list_roles(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListRole:
         """List an account's roles: the built-in ones, then its own."""
@@ -1407,6 +1411,10 @@ class AsyncOperations(AsyncControlPlane):
         """Get a member; members can always read themselves."""
         return await self._json(Operation("GET", "/v1/accounts/{account}/members/{id}", ids={"account": account, "id": id}, query={"consistency": consistency}))
 
+    async def get_member_activity(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.Activity:
+        """A member's budgets, keys, spend by day and model, latest calls and refusals; for the member, and for those who may read members and the ledger wherever the member has a role."""
+        return await self._json(Operation("GET", "/v1/accounts/{account}/members/{id}/activity", ids={"account": account, "id": id}, query={"consistency": consistency}))
+
     async def get_metrics(self) -> str:
         """Prometheus metrics of this node."""
         return await self._text(Operation("GET", "/metrics"))
@@ -1459,9 +1467,9 @@ class AsyncOperations(AsyncControlPlane):
         """A finalized statement, as JSON, CSV, HTML to be printed, or PDF."""
         return await self._json(Operation("GET", "/v1/accounts/{account}/statements/{id}", ids={"account": account, "id": id}, query={"consistency": consistency}))
 
-    async def get_tree(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity_types: list[str] | None = None, capabilities: list[str] | None = None, search: str | None = None, subtree: str | None = None, depth: int | None = None, min_utilization: str | None = None, scope: Literal["all", "unscoped", "scoped"] | None = None, sort_by: Literal["utilization", "used", "limit", "id", "created_at"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListTreeRow:
+    async def get_tree(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity_types: list[str] | None = None, capabilities: list[str] | None = None, search: str | None = None, subtree: str | None = None, depth: int | None = None, min_utilization: str | None = None, scope: Literal["all", "unscoped", "scoped"] | None = None, subjects: bool | None = None, live_keys: bool | None = None, sort_by: Literal["utilization", "used", "limit", "id", "created_at"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListTreeRow:
         """List entities' budgets with their balances, filtered and sorted; archived entities are omitted."""
-        return await self._json(Operation("GET", "/v1/accounts/{account}/tree", ids={"account": account}, query={"consistency": consistency, "entity_types": entity_types, "capabilities": capabilities, "search": search, "subtree": subtree, "depth": depth, "min_utilization": min_utilization, "scope": scope, "sort_by": sort_by, "order": order, "limit": limit, "after": after}))
+        return await self._json(Operation("GET", "/v1/accounts/{account}/tree", ids={"account": account}, query={"consistency": consistency, "entity_types": entity_types, "capabilities": capabilities, "search": search, "subtree": subtree, "depth": depth, "min_utilization": min_utilization, "scope": scope, "subjects": subjects, "live_keys": live_keys, "sort_by": sort_by, "order": order, "limit": limit, "after": after}))
 
     async def get_trust(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.Trust:
         """Get a trust."""
@@ -1579,9 +1587,9 @@ class AsyncOperations(AsyncControlPlane):
         """Iterates over the items of all pages. The files that hold the account's sealed ledger lines, oldest first."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/ledger/segments", ids={"account": account}, query={"consistency": consistency, "limit": limit, "after": after}))
 
-    def iter_members(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> AsyncIterator[c.Member]:
+    def iter_members(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, search: str | None = None, limit: int | None = None, after: str | None = None) -> AsyncIterator[c.Member]:
         """Iterates over the items of all pages. List an account's members by id, with the roles that the caller may see."""
-        return self._iterate(Operation("GET", "/v1/accounts/{account}/members", ids={"account": account}, query={"consistency": consistency, "limit": limit, "after": after}))
+        return self._iterate(Operation("GET", "/v1/accounts/{account}/members", ids={"account": account}, query={"consistency": consistency, "search": search, "limit": limit, "after": after}))
 
     def iter_model_prices(self, *, consistency: Literal["linearizable", "stale"] | None = None, q: str | None = None, source: Literal["override", "imported", "builtin"] | None = None, after: str | None = None, limit: int | None = None) -> AsyncIterator[c.ModelPrice]:
         """Iterates over the items of all pages. List current prices by model, each with its source."""
@@ -1631,9 +1639,9 @@ class AsyncOperations(AsyncControlPlane):
         """Iterates over the items of all pages. List the latest rejected events that name an unknown account, from every live node."""
         return self._iterate(Operation("GET", "/v1/rejected", query={"consistency": consistency, "code": code, "limit": limit}))
 
-    def iter_requests(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, state: Literal["pending", "approved", "denied", "withdrawn", "expired"] | None = None, limit: int | None = None, after: str | None = None) -> AsyncIterator[c.Request]:
+    def iter_requests(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, state: Literal["pending", "approved", "denied", "withdrawn", "expired"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> AsyncIterator[c.Request]:
         """Iterates over the items of all pages. List the requests that the caller made or can approve, oldest first."""
-        return self._iterate(Operation("GET", "/v1/accounts/{account}/requests", ids={"account": account}, query={"consistency": consistency, "state": state, "limit": limit, "after": after}))
+        return self._iterate(Operation("GET", "/v1/accounts/{account}/requests", ids={"account": account}, query={"consistency": consistency, "state": state, "order": order, "limit": limit, "after": after}))
 
     def iter_roles(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> AsyncIterator[c.Role]:
         """Iterates over the items of all pages. List an account's roles: the built-in ones, then its own."""
@@ -1667,9 +1675,9 @@ class AsyncOperations(AsyncControlPlane):
         """Iterates over the items of all pages. List access tokens, without their secrets; a token of one account sees that account's."""
         return self._iterate(Operation("GET", "/v1/tokens", query={"consistency": consistency, "account": account, "limit": limit, "after": after}))
 
-    def iter_tree(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity_types: list[str] | None = None, capabilities: list[str] | None = None, search: str | None = None, subtree: str | None = None, depth: int | None = None, min_utilization: str | None = None, scope: Literal["all", "unscoped", "scoped"] | None = None, sort_by: Literal["utilization", "used", "limit", "id", "created_at"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> AsyncIterator[c.TreeRow]:
+    def iter_tree(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity_types: list[str] | None = None, capabilities: list[str] | None = None, search: str | None = None, subtree: str | None = None, depth: int | None = None, min_utilization: str | None = None, scope: Literal["all", "unscoped", "scoped"] | None = None, subjects: bool | None = None, live_keys: bool | None = None, sort_by: Literal["utilization", "used", "limit", "id", "created_at"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> AsyncIterator[c.TreeRow]:
         """Iterates over the items of all pages. List entities' budgets with their balances, filtered and sorted; archived entities are omitted."""
-        return self._iterate(Operation("GET", "/v1/accounts/{account}/tree", ids={"account": account}, query={"consistency": consistency, "entity_types": entity_types, "capabilities": capabilities, "search": search, "subtree": subtree, "depth": depth, "min_utilization": min_utilization, "scope": scope, "sort_by": sort_by, "order": order, "limit": limit, "after": after}))
+        return self._iterate(Operation("GET", "/v1/accounts/{account}/tree", ids={"account": account}, query={"consistency": consistency, "entity_types": entity_types, "capabilities": capabilities, "search": search, "subtree": subtree, "depth": depth, "min_utilization": min_utilization, "scope": scope, "subjects": subjects, "live_keys": live_keys, "sort_by": sort_by, "order": order, "limit": limit, "after": after}))
 
     def iter_trusts(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> AsyncIterator[c.Trust]:
         """Iterates over the items of all pages. List the issuers whose tokens an account accepts in place of API keys."""
@@ -1771,9 +1779,9 @@ class AsyncOperations(AsyncControlPlane):
         """The files that hold the account's sealed ledger lines, oldest first."""
         return await self._json(Operation("GET", "/v1/accounts/{account}/ledger/segments", ids={"account": account}, query={"consistency": consistency, "limit": limit, "after": after}))
 
-    async def list_members(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListMember:
+    async def list_members(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, search: str | None = None, limit: int | None = None, after: str | None = None) -> c.ListMember:
         """List an account's members by id, with the roles that the caller may see."""
-        return await self._json(Operation("GET", "/v1/accounts/{account}/members", ids={"account": account}, query={"consistency": consistency, "limit": limit, "after": after}))
+        return await self._json(Operation("GET", "/v1/accounts/{account}/members", ids={"account": account}, query={"consistency": consistency, "search": search, "limit": limit, "after": after}))
 
     async def list_model_prices(self, *, consistency: Literal["linearizable", "stale"] | None = None, q: str | None = None, source: Literal["override", "imported", "builtin"] | None = None, after: str | None = None, limit: int | None = None) -> c.ListModelPrice:
         """List current prices by model, each with its source."""
@@ -1827,9 +1835,9 @@ class AsyncOperations(AsyncControlPlane):
         """List the latest rejected events that name an unknown account, from every live node."""
         return await self._json(Operation("GET", "/v1/rejected", query={"consistency": consistency, "code": code, "limit": limit}))
 
-    async def list_requests(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, state: Literal["pending", "approved", "denied", "withdrawn", "expired"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListRequest:
+    async def list_requests(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, state: Literal["pending", "approved", "denied", "withdrawn", "expired"] | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListRequest:
         """List the requests that the caller made or can approve, oldest first."""
-        return await self._json(Operation("GET", "/v1/accounts/{account}/requests", ids={"account": account}, query={"consistency": consistency, "state": state, "limit": limit, "after": after}))
+        return await self._json(Operation("GET", "/v1/accounts/{account}/requests", ids={"account": account}, query={"consistency": consistency, "state": state, "order": order, "limit": limit, "after": after}))
 
     async def list_roles(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListRole:
         """List an account's roles: the built-in ones, then its own."""

@@ -26,6 +26,178 @@ Account = TypedDict("Account", {
     "updated_at": NotRequired[str],
 })
 
+Allowance = TypedDict("Allowance", {
+    "assignment": NotRequired[str],
+    "capability": str,
+    "every": NotRequired[str],
+    "limit": NotRequired[int],
+    "models": NotRequired[list[str] | None],
+    "name": str,
+    "of": Literal["key", "parent", "member", "shared"],
+    "remaining": int | None,
+    "reserved": NotRequired[int],
+    "resets_at": str | None,
+    "soft": NotRequired[bool],
+    "used": NotRequired[int],
+})
+
+RecentCall = TypedDict("RecentCall", {
+    "at": str,
+    "event_id": str,
+    "key_name": str,
+    "model": str,
+    "usage": dict[str, int],
+})
+
+CadenceObject = TypedDict("CadenceObject", {
+    "anchor": NotRequired[str],
+    "every": Literal["minute", "hour", "day", "week", "month", "quarter", "year", "never"],
+    "timezone": NotRequired[str],
+})
+
+Cadence = Literal["minute", "hour", "day", "week", "month", "quarter", "year", "never"] | CadenceObject
+
+Budget = TypedDict("Budget", {
+    "alert_thresholds": NotRequired[list[int]],
+    "assignment": NotRequired[str],
+    "cadence": Cadence,
+    "capability": str,
+    "default": NotRequired[str],
+    "enforcement": NotRequired[Literal["hard", "soft"]],
+    "limit": int | None,
+    "models": NotRequired[list[str] | None],
+})
+
+Owner = TypedDict("Owner", {
+    "email": str,
+    "id": str,
+    "name": str,
+})
+
+Key = TypedDict("Key", {
+    "budgets": NotRequired[list[Budget]],
+    "created_at": NotRequired[str],
+    "entity": NotRequired[str],
+    "expires_at": NotRequired[str | None],
+    "hint": NotRequired[str],
+    "id": NotRequired[str],
+    "last_used_at": NotRequired[str | None],
+    "member": NotRequired[str | None],
+    "misplaced": NotRequired[bool],
+    "name": NotRequired[str],
+    "old_secrets_until": NotRequired[str | None],
+    "own": NotRequired[bool],
+    "owner": NotRequired[Owner],
+    "owner_status": NotRequired[Literal["suspended", "removed"]],
+    "parent": NotRequired[str],
+    "policies": NotRequired[list[str]],
+    "rotated_at": NotRequired[str | None],
+    "secret": NotRequired[str],
+    "sign_in": NotRequired[bool],
+    "status": NotRequired[Literal["active", "disabled", "expired", "revoked"]],
+    "updated_at": NotRequired[str],
+})
+
+KeyPlace = TypedDict("KeyPlace", {
+    "id": str,
+    "name": str,
+    "type": str,
+})
+
+Spend = TypedDict("Spend", {
+    "month": dict[str, int],
+    "today": dict[str, int],
+})
+
+HomeKey = TypedDict("HomeKey", {
+    "budgets": list[Allowance],
+    "children": int,
+    "key": Key,
+    "place": KeyPlace,
+    "spend": Spend,
+})
+
+TopItem = TypedDict("TopItem", {
+    "events": int,
+    "id": str | None,
+    "name": str,
+    "usage": dict[str, int],
+})
+
+TopBucket = TypedDict("TopBucket", {
+    "amounts": list[int],
+    "bucket": str,
+    "rest": int,
+    "total": int,
+})
+
+Top = TypedDict("Top", {
+    "groups": int,
+    "items": list[TopItem],
+    "next": str | None,
+    "rest": TopItem,
+    "series": list[TopBucket],
+    "total": TopItem,
+})
+
+ModelLists = TypedDict("ModelLists", {
+    "allow": NotRequired[list[str]],
+    "block": NotRequired[list[str]],
+})
+
+UsableModels = TypedDict("UsableModels", {
+    "messages": bool,
+    "policies": list[ModelLists],
+    "served": list[str],
+})
+
+RefusedBudget = TypedDict("RefusedBudget", {
+    "assignment": NotRequired[str],
+    "cadence": Cadence,
+    "capability": str,
+    "default": NotRequired[str],
+    "entity": str,
+    "limit": int,
+    "models": NotRequired[list[str] | None],
+    "name": NotRequired[str],
+    "raised": NotRequired[int],
+    "requested": int,
+    "reserved": int,
+    "resets_at": str | None,
+    "scope": list[str] | None,
+    "subject": NotRequired[str],
+    "type": str,
+    "unallocated": NotRequired[bool],
+    "used": int,
+})
+
+RefusedCheck = TypedDict("RefusedCheck", {
+    "at": str,
+    "bound_to": str | None,
+    "code": str,
+    "denied_by": RefusedBudget | None,
+    "detail": str | None,
+    "entities": list[str],
+    "key": str | None,
+    "model": str | None,
+    "node": str,
+    "observed": bool,
+    "policy": str | None,
+    "requested": dict[str, int],
+})
+
+Activity = TypedDict("Activity", {
+    "budgets": list[Allowance],
+    "calls": list[RecentCall],
+    "keys": list[HomeKey],
+    "last_30_days": Top,
+    "member": Owner,
+    "models": UsableModels,
+    "places": list[KeyPlace],
+    "refusals": list[RefusedCheck],
+    "spend": Spend,
+})
+
 Actor = TypedDict("Actor", {
     "id": str,
     "name": str,
@@ -43,14 +215,6 @@ Adjustment = TypedDict("Adjustment", {
     "seq": NotRequired[int | None],
     "usage": NotRequired[dict[str, int]],
 })
-
-CadenceObject = TypedDict("CadenceObject", {
-    "anchor": NotRequired[str],
-    "every": Literal["minute", "hour", "day", "week", "month", "quarter", "year", "never"],
-    "timezone": NotRequired[str],
-})
-
-Cadence = Literal["minute", "hour", "day", "week", "month", "quarter", "year", "never"] | CadenceObject
 
 Alert = TypedDict("Alert", {
     "also": NotRequired[list[int]],
@@ -72,22 +236,9 @@ Alert = TypedDict("Alert", {
     "seq": int,
     "subject": NotRequired[str],
     "target": NotRequired[str],
+    "target_name": NotRequired[str],
     "threshold": NotRequired[int],
-    "used": NotRequired[int],
-})
-
-Allowance = TypedDict("Allowance", {
-    "assignment": NotRequired[str],
-    "capability": str,
-    "every": NotRequired[str],
-    "limit": NotRequired[int],
-    "models": NotRequired[list[str] | None],
-    "name": str,
-    "of": Literal["key", "parent", "member", "shared"],
-    "remaining": int | None,
-    "reserved": NotRequired[int],
-    "resets_at": str | None,
-    "soft": NotRequired[bool],
+    "url": NotRequired[str],
     "used": NotRequired[int],
 })
 
@@ -237,17 +388,6 @@ Bindings = TypedDict("Bindings", {
     "keys": NotRequired[list[str]],
 })
 
-Budget = TypedDict("Budget", {
-    "alert_thresholds": NotRequired[list[int]],
-    "assignment": NotRequired[str],
-    "cadence": Cadence,
-    "capability": str,
-    "default": NotRequired[str],
-    "enforcement": NotRequired[Literal["hard", "soft"]],
-    "limit": int | None,
-    "models": NotRequired[list[str] | None],
-})
-
 RateException = TypedDict("RateException", {
     "models": list[str],
     "rate": str,
@@ -296,11 +436,13 @@ Channel = TypedDict("Channel", {
     "created_at": NotRequired[str],
     "entity": NotRequired[str | None],
     "events": NotRequired[list[str]],
+    "failing": NotRequired[str],
     "id": NotRequired[str],
     "reason": NotRequired[str],
     "secret": NotRequired[str],
     "status": NotRequired[Literal["active", "disabled"]],
     "to": NotRequired[list[str] | None],
+    "to_concerned": NotRequired[bool],
     "type": Literal["webhook", "slack", "email"],
     "updated_at": NotRequired[str],
     "url": NotRequired[str],
@@ -430,6 +572,7 @@ CostReportRun = TypedDict("CostReportRun", {
 })
 
 Default = TypedDict("Default", {
+    "approval_limits": NotRequired[dict[str, int]],
     "budgets": list[Budget],
     "created_at": NotRequired[str],
     "id": NotRequired[str],
@@ -549,12 +692,6 @@ RoleSaid = TypedDict("RoleSaid", {
     "ok": bool,
 })
 
-Owner = TypedDict("Owner", {
-    "email": str,
-    "id": str,
-    "name": str,
-})
-
 TokenSaid = TypedDict("TokenSaid", {
     "closed": NotRequired[bool],
     "ok": bool,
@@ -642,49 +779,6 @@ Health = TypedDict("Health", {
     "status": Literal["ok", "degraded", "unavailable"],
 })
 
-Key = TypedDict("Key", {
-    "budgets": NotRequired[list[Budget]],
-    "created_at": NotRequired[str],
-    "entity": NotRequired[str],
-    "expires_at": NotRequired[str | None],
-    "hint": NotRequired[str],
-    "id": NotRequired[str],
-    "last_used_at": NotRequired[str | None],
-    "member": NotRequired[str | None],
-    "misplaced": NotRequired[bool],
-    "name": NotRequired[str],
-    "old_secrets_until": NotRequired[str | None],
-    "own": NotRequired[bool],
-    "owner": NotRequired[Owner],
-    "owner_status": NotRequired[Literal["suspended", "removed"]],
-    "parent": NotRequired[str],
-    "policies": NotRequired[list[str]],
-    "rotated_at": NotRequired[str | None],
-    "secret": NotRequired[str],
-    "sign_in": NotRequired[bool],
-    "status": NotRequired[Literal["active", "disabled", "expired", "revoked"]],
-    "updated_at": NotRequired[str],
-})
-
-KeyPlace = TypedDict("KeyPlace", {
-    "id": str,
-    "name": str,
-    "type": str,
-})
-
-Spend = TypedDict("Spend", {
-    "month": dict[str, int],
-    "today": dict[str, int],
-})
-
-HomeKey = TypedDict("HomeKey", {
-    "budgets": list[Allowance],
-    "children": int,
-    "key": Key,
-    "place": KeyPlace,
-    "spend": Spend,
-})
-
 Home = TypedDict("Home", {
     "budgets": list[Allowance],
     "keys": list[HomeKey],
@@ -769,10 +863,12 @@ Invoice = TypedDict("Invoice", {
     "currency": str,
     "date": str | None,
     "decimals": int,
+    "derived": NotRequired[list[str] | None],
     "due": str | None,
     "number": str | None,
     "payable": NotRequired[Payable],
     "seller": Party,
+    "style": NotRequired[Literal["customer", "customer_with_cost"]],
     "tax_note": str,
     "total": int,
 })
@@ -799,6 +895,7 @@ InvoiceSettings = TypedDict("InvoiceSettings", {
     "markups": NotRequired[list[Markup] | None],
     "numbers": NotRequired[InvoiceNumbers | None],
     "seller": NotRequired[Party],
+    "show_cost": NotRequired[bool],
     "tax": NotRequired[Tax],
     "tax_note": NotRequired[str],
     "updated_at": NotRequired[str],
@@ -1192,11 +1289,6 @@ MemberLists = TypedDict("MemberLists", {
     "deny": NotRequired[list[str]],
 })
 
-ModelLists = TypedDict("ModelLists", {
-    "allow": NotRequired[list[str]],
-    "block": NotRequired[list[str]],
-})
-
 RateLimit = TypedDict("RateLimit", {
     "burst": NotRequired[int],
     "capability": Literal["requests", "tokens", "usd"],
@@ -1225,7 +1317,9 @@ Policy = TypedDict("Policy", {
     "read_only": NotRequired[bool],
     "refuse_unpriced": NotRequired[bool],
     "refuse_unpriced_tools": NotRequired[bool],
+    "unbound": NotRequired[bool],
     "updated_at": NotRequired[str],
+    "wait_for_approval_ms": NotRequired[int],
     "warnings": NotRequired[list[str] | None],
 })
 
@@ -1297,49 +1391,16 @@ ListRaise = TypedDict("ListRaise", {
     "next": str | None,
 })
 
-RefusedBudget = TypedDict("RefusedBudget", {
-    "assignment": NotRequired[str],
-    "cadence": Cadence,
-    "capability": str,
-    "default": NotRequired[str],
-    "entity": str,
-    "limit": int,
-    "models": NotRequired[list[str] | None],
-    "name": NotRequired[str],
-    "raised": NotRequired[int],
-    "requested": int,
-    "reserved": int,
-    "resets_at": str | None,
-    "scope": list[str] | None,
-    "subject": NotRequired[str],
-    "type": str,
-    "unallocated": NotRequired[bool],
-    "used": int,
-})
-
-RefusedCheck = TypedDict("RefusedCheck", {
-    "at": str,
-    "bound_to": str | None,
-    "code": str,
-    "denied_by": RefusedBudget | None,
-    "detail": str | None,
-    "entities": list[str],
-    "key": str | None,
-    "model": str | None,
-    "node": str,
-    "observed": bool,
-    "policy": str | None,
-    "requested": dict[str, int],
-})
-
 ListRefusedCheck = TypedDict("ListRefusedCheck", {
     "items": list[RefusedCheck],
     "next": str | None,
 })
 
 Review = TypedDict("Review", {
+    "approval_limit": NotRequired[int],
     "approvers": list[Owner],
     "may_decide": bool,
+    "may_raise": NotRequired[bool],
     "may_withdraw": bool,
     "overage": int,
     "remaining": int | None,
@@ -1352,6 +1413,7 @@ Request = TypedDict("Request", {
     "assignment": NotRequired[str],
     "budget_name": NotRequired[str],
     "by": NotRequired[Actor],
+    "by_call": NotRequired[bool],
     "by_name": NotRequired[str],
     "capability": NotRequired[str],
     "created_at": NotRequired[str],
@@ -1611,6 +1673,7 @@ Me = TypedDict("Me", {
     "gateway_url": NotRequired[str],
     "operator": NotRequired[bool],
     "person": NotRequired[Person],
+    "sends_mail": NotRequired[bool],
     "token": NotRequired[Token],
 })
 
@@ -1930,29 +1993,6 @@ StoredPrices = TypedDict("StoredPrices", {
 TOTP = TypedDict("TOTP", {
     "secret": str,
     "uri": str,
-})
-
-TopItem = TypedDict("TopItem", {
-    "events": int,
-    "id": str | None,
-    "name": str,
-    "usage": dict[str, int],
-})
-
-TopBucket = TypedDict("TopBucket", {
-    "amounts": list[int],
-    "bucket": str,
-    "rest": int,
-    "total": int,
-})
-
-Top = TypedDict("Top", {
-    "groups": int,
-    "items": list[TopItem],
-    "next": str | None,
-    "rest": TopItem,
-    "series": list[TopBucket],
-    "total": TopItem,
 })
 
 TransferLeadership = TypedDict("TransferLeadership", {

@@ -1,4 +1,6 @@
 // Alerts as people read them.
+import type { Query } from "../address";
+import { show, type Amount } from "./amount";
 import type { Schemas } from "./client";
 import { shortDate } from "./time";
 import { limitText } from "./words";
@@ -7,7 +9,7 @@ export type Alert = Schemas["Alert"];
 
 export const events: Record<string, string> = {
   "budget.*": "All budget events", "budget.threshold_reached": "Threshold reached", "budget.exhausted": "Budget exhausted", "budget.soft_limit_exceeded": "Soft limit exceeded", "budget.pace": "Budget forecast to run out",
-  "request.*": "Budget requests", "key.*": "Keys created, revoked and exposed", "member.*": "Members invited and locked", "statement.finalized": "Statement finalized", "provider.failing": "Provider failing", "backup.failed": "Backup failed",
+  "spend.spike": "Unusual spend", "request.*": "Budget requests", "key.*": "Keys created, revoked and exposed", "member.*": "Members invited and locked", "statement.finalized": "Statement finalized", "provider.failing": "Provider failing", "backup.failed": "Backup failed",
   "reconciliation.*": "Cost report differs or fails",
 };
 
@@ -31,7 +33,15 @@ export function says(a: Alert, zone: string): string {
     case "budget.soft_limit_exceeded": return `is over its soft limit of ${budget}`;
     case "budget.pace": return `runs out of ${budget}${a.exhausted_at ? ` on ${shortDate(a.exhausted_at, zone)}` : ""} at this pace`;
   }
-  return others[a.event] ?? a.event;
+  const spike = spikeOf(a);
+  if (spike) return `has spent ${show("usd", spike.spent)} today, against ${show("usd", spike.usual)} on a usual day${spike.model ? `, most of all on ${spike.model}` : ""}`;
+  return `${others[a.event] ?? a.event}${a.target_name ? `: ${a.target_name}` : ""}`;
 }
 
-export const toneOf = (a: Alert) => (a.event === "budget.exhausted" || a.event === "provider.failing" || a.event === "backup.failed" || a.event.startsWith("reconciliation.") ? "full" : a.event.startsWith("budget.") ? "warm" : "");
+export const spikeOf = (a: Alert) => (a.event === "spend.spike" ? (a.details as { who: string; model?: string; spent: Amount; usual: Amount }) : undefined);
+
+export const toneOf = (a: Alert) => (a.event === "budget.exhausted" || a.event === "provider.failing" || a.event === "backup.failed" || a.event.startsWith("reconciliation.") ? "full" : /^(budget|spend)\./.test(a.event) ? "warm" : "");
+
+/** Where the calls behind a spike are. */
+export const placeOfSpike = (a: Alert): { page: string; q: Query } =>
+  a.target?.startsWith("mem_") ? { page: "members", q: { person: a.target } } : { page: "explore", q: { entity: a.target?.startsWith("key_") ? a.target : undefined, range: "week" } };

@@ -23,7 +23,7 @@ export function useMe() {
     /** Whether the cluster's own routes can be read, and changed. A person may be an operator, too. */
     operator: !!data?.operator, operates: !!data?.operator && (!data.token || byToken("account:write")),
     person: data?.person, factors: data?.factors ?? [], member: here?.member ?? undefined, roles: here?.roles ?? [], permissions,
-    gateway: data?.gateway_url, dataPlane: data?.data_url,
+    gateway: data?.gateway_url, dataPlane: data?.data_url, sendsMail: !!data?.sends_mail,
     /** Whether something is allowed in the whole account, not only in a part of it. */
     holds: (permission: string) => places(permission).includes(account),
     /** Whether a page has something for them. */

@@ -3,7 +3,7 @@ import { Button, SegmentedControl, Select, Text } from "@mantine/core";
 import { IconBell, IconPlus } from "@tabler/icons-react";
 import { useInfiniteQuery } from "@tanstack/react-query";
 import { To, useAddress } from "../address";
-import { events, says, toneOf, type Alert } from "../api/alerts";
+import { events, says, placeOfSpike, spikeOf, toneOf, type Alert } from "../api/alerts";
 import { api, take, type Problem, type Schemas } from "../api/client";
 import { useChain, useMe } from "../api/me";
 import { live, useAccount } from "../api/queries";
@@ -49,9 +49,11 @@ export function Alerts() {
   );
 }
 
+const Who = ({ of: a }: { of: Alert }) => spikeOf(a)?.who ?? <Holder of={a} />;
+
 const columnsOf = (zone: string): Column<Alert>[] => [
   { name: "Time", width: "8.6rem", cell: (a) => <time dateTime={a.at}>{moment(a.at, zone)}</time> },
-  { name: "Event", width: "minmax(12rem, 3fr)", cell: (a) => <><b className="who"><Holder of={a} /></b> <span className={toneOf(a)}>{says(a, zone)}</span></> },
+  { name: "Event", width: "minmax(12rem, 3fr)", cell: (a) => <><b className="who"><Who of={a} /></b> <span className={toneOf(a)}>{says(a, zone)}</span></> },
 ];
 
 function AlertPanel({ of: a, close }: { of: Alert; close: () => void }) {
@@ -60,13 +62,13 @@ function AlertPanel({ of: a, close }: { of: Alert; close: () => void }) {
   const budget = chain.data?.items.at(-1)?.budgets.find((b) => b.assignment === a.assignment);
   const same = budget && a.period_start && new Date(budget.period_start).getTime() === new Date(a.period_start).getTime();
   return (
-    <Beside title={<><Holder of={a} /> {says(a, zone)}</>} sub={`${moment(a.at, zone)}, ${fromNow(a.at)}`} close={close}>
+    <Beside title={<><Who of={a} /> {says(a, zone)}</>} sub={`${moment(a.at, zone)}, ${fromNow(a.at)}`} close={close}>
       {a.assignment && <Failure error={chain.error} />}
       {a.assignment && chain.isLoading && <Waiting rows={6} />}
       {budget && <Curve budget={budget} />}
       {budget && !same && <Text size="sm" c="dimmed">The chart shows the current period; the alert is from an earlier one.</Text>}
       {a.assignment && chain.data && !budget && !a.subject && <Text size="sm" c="dimmed">The budget has been deleted.</Text>}
-      <Text size="sm">{a.event === "key.owner_left" ? <To page="keys" q={{ owner: "left" }}>View the keys</To> : <To page="budgets" q={placeOf(a)}>View budgets</To>}{a.event.startsWith("request.") && <> · <To page="requests" q={{ request: a.target }}>View request</To></>}</Text>
+      <Text size="sm">{a.event === "key.owner_left" ? <To page="keys" q={{ owner: "left" }}>View the keys</To> : spikeOf(a) ? <To {...placeOfSpike(a)}>View the spend</To> : <To page="budgets" q={placeOf(a)}>View budgets</To>}{a.event.startsWith("request.") && <> · <To page="requests" q={{ request: a.target }}>View request</To></>}</Text>
       {!!a.also?.length && <Text size="sm" c="dimmed">It also passed {a.also.join("%, ")}% at that moment. One alert covers them all.</Text>}
     </Beside>
   );

@@ -81,9 +81,9 @@ export function Audit() {
 
 const columnsOf = (zone: string): Column<Entry>[] => [
   { name: "Time", width: "8.6rem", cell: (e) => moment(e.at, zone) },
-  { name: "Actor", width: "minmax(6rem, 1fr)", mid: true, cell: (e) => <b className="who"><Actor of={e} /></b> },
+  { name: "Actor", width: "minmax(4rem, 1fr)", cell: (e) => <b className="who"><Actor of={e} /></b> },
   { name: "Action", width: "minmax(5.5rem, 1fr)", cell: (e) => e.action },
-  { name: "Target", width: "minmax(5.5rem, 1.4fr)", cell: (e) => <Target of={e} /> },
+  { name: "Target", width: "minmax(5.5rem, 1.4fr)", mid: true, cell: (e) => <Target of={e} /> },
   { name: "Change", width: "minmax(9rem, 2.6fr)", wide: true, cell: (e) => <span className="dim">{changes(e.from, e.to).slice(0, 3).map(([k, a, b]) => (a === undefined ? `${k} ${b}` : `${k} ${a} → ${b ?? "removed"}`)).join(", ")}</span> },
 ];
 

@@ -8,7 +8,7 @@ import { nameOf } from "../api/amount";
 import { api, take, type Schemas } from "../api/client";
 import { useChain, useMayBelow, useMe } from "../api/me";
 import { useAccount, useAsk, useCapabilities } from "../api/queries";
-import { BudgetCells } from "../parts/BudgetCells";
+import { BudgetCells, Holder, placeOf } from "../parts/BudgetCells";
 import { BudgetTree } from "../parts/BudgetTree";
 import { Head } from "../parts/Card";
 import { NewEntity, useChildTypes } from "../parts/EntityMenu";
@@ -81,22 +81,22 @@ function useReveal(entity: string | undefined, roots: string[], open: string[], 
 type Row = Schemas["TreeRow"];
 
 const columns: Column<Row>[] = [
-  { name: "Entity", width: "minmax(8rem, 2.2fr)", cell: (r) => <span className="tree-name"><b>{r.name || r.id}</b><small>{r.type}</small></span> },
+  { name: "Entity", width: "minmax(8rem, 2.2fr)", cell: (r) => <span className="tree-name"><b><Holder of={{ ...r, name: r.name || r.id }} /></b><small>{r.subject?.split(":")[0]!.replaceAll("_", " ") ?? r.type}</small></span> },
   { name: "Utilization", width: "minmax(3rem, 2fr)", cells: (r) => <BudgetCells budget={r} /> },
   { name: "Used", width: "7.5rem", right: true }, { name: "Limit", width: "7.5rem", right: true, mid: true }, { name: "Budget", width: "12rem", wide: true },
 ];
 
 /** Budgets by how full they are, without the tree. */
 function Flat({ select }: { select: (entity?: string) => void }) {
-  const { query } = useAddress();
+  const { query, go } = useAddress();
   const me = useMe();
   const places = me.holds("assignment:read") ? [undefined] : me.places("assignment:read");
   const { data, error } = useAsk(["tree", query.search, query.capability, places], async (account) => {
     const pages = await Promise.all(places.map((subtree) => take(api.GET("/v1/accounts/{account}/tree", {
-      params: { path: { account }, query: { subtree, search: query.search, capabilities: query.capability ? [query.capability] : undefined, sort_by: "utilization", order: "desc", limit: 200 } },
+      params: { path: { account }, query: { subtree, subjects: !place.root, live_keys: true, search: query.search, capabilities: query.capability ? [query.capability] : undefined, sort_by: "utilization", order: "desc", limit: 200 } },
     }))));
     return { items: [...new Map(pages.flatMap((p) => p.items).map((r) => [r.assignment, r])).values()].sort((a, b) => (b.utilization ?? -1) - (a.utilization ?? -1)) };
   });
-  return <Grid label="Budgets" rows={data?.items} error={error} columns={columns} id={(r) => r.assignment} selected={(r) => r.id === query.entity} onSelect={(r) => select(r?.id)}
+  return <Grid label="Budgets" rows={data?.items} error={error} columns={columns} id={(r) => r.assignment} selected={(r) => r.id === query.entity && !r.subject} onSelect={(r) => (r?.subject ? go("budgets", placeOf(r)) : select(r?.id))}
     empty={query.search ? `No budget matches “${query.search}”` : "No budgets yet"} />;
 }

@@ -1,28 +1,29 @@
 // A member's own page: what is left and when it resets, their keys and requests, and how to connect a client.
-import { Button, Text } from "@mantine/core";
+import { Alert, Button, Text } from "@mantine/core";
 import { IconPlus } from "@tabler/icons-react";
 import { To, useAddress } from "../address";
-import type { Schemas } from "../api/client";
+import { useActivity } from "../api/activity";
 import { useHome, type Allowance } from "../api/home";
 import { useMe } from "../api/me";
 import { useAccount } from "../api/queries";
 import { fromNow } from "../api/time";
-import { count, quantity } from "../api/words";
-import { Amount } from "../parts/Amount";
+import { budgetName, quantity } from "../api/words";
+import { RecentCalls, RecentRefusals, SpendByModel, Spent, UsableModels } from "../parts/Activity";
 import { Boundary } from "../parts/Boundary";
 import { Card, Head } from "../parts/Card";
 import { ClientSetup } from "../parts/ClientSetup";
 import { Copyable, quote } from "../parts/Same";
 import { Failure, Waiting } from "../parts/Say";
-import { Allowances, RequestMore } from "./home/Allowances";
-import { Status } from "./keys/KeyPanel";
+import { Allowances, Remaining, RequestMore } from "./home/Allowances";
+import { OwnKeys } from "./home/OwnKeys";
 import { NewKey } from "./keys/NewKey";
-import { State, useRequests } from "./Requests";
+import { approversOf, State, useRequests } from "./Requests";
 
 export function Home() {
   const { query, set } = useAddress();
   const me = useMe(), { id: account } = useAccount();
   const { data, error } = useHome();
+  const activity = useActivity(me.member).data;
   const budgets = data ? [...data.budgets, ...data.keys.filter((k) => k.key.status === "active").flatMap((k) => k.budgets)] : [];
   const asked = query.budget && me.can("request:write") ? budgets.find((b) => b.assignment === query.budget) : undefined;
   const add = !!data?.places.length && <Button leftSection={<IconPlus size={15} />} onClick={() => set({ new: "key" })}>New key</Button>;
@@ -33,6 +34,7 @@ export function Home() {
       {!data && !error && <section className="card"><Waiting /></section>}
       {data && (
         <>
+          <Boundary name="Warnings"><Warnings budgets={budgets} /></Boundary>
           <div className="tiles">
             <Boundary name="Remaining" box="tile"><Remaining of={data.budgets} /></Boundary>
             <Spent name="Spent today" usage={data.spend.today} />
@@ -42,11 +44,15 @@ export function Home() {
             <div className="stack">
               <Card title="Your budgets">{budgets.length ? <Allowances all={budgets} /> : <Text size="sm" c="dimmed">No budget limits your calls.</Text>}</Card>
               {me.sees("requests") && <Boundary name="Your requests" box="card"><OwnRequests /></Boundary>}
+              {activity && <Boundary name="Recent refusals" box="card"><RecentRefusals of={activity} /></Boundary>}
+              {activity && <Boundary name="Models" box="card"><UsableModels of={activity} /></Boundary>}
             </div>
             <div className="stack">
-              <Card title="Your keys"><OwnKeys all={data.keys} /></Card>
+              <Card title="Your keys">{data.keys.length ? <OwnKeys label="Your keys" all={data.keys} /> : <Text size="sm" c="dimmed">You have no key yet. Choose <b>New key</b>, then paste its setup into your client.</Text>}</Card>
               {me.gateway && <Card title="Log in from a terminal" note="no key to copy"><Copyable text={`bursar login ${quote(me.gateway)} --account ${quote(account)}\nbursar run -- claude`} label="Commands to log in" /></Card>}
               <Card title="Connect a client" note={me.gateway && "replace YOUR_KEY with the secret of a key"}><ClientSetup /></Card>
+              {activity && <Boundary name="Spend by model" box="card"><SpendByModel of={activity} /></Boundary>}
+              {activity && <Boundary name="Recent calls" box="card"><RecentCalls of={activity} /></Boundary>}
             </div>
           </div>
         </>
@@ -57,36 +63,20 @@ export function Home() {
   );
 }
 
-/** The dollar budget for all models that ends first. */
-function Remaining({ of }: { of: Allowance[] }) {
-  const [least] = of.filter((a) => a.capability === "usd" && a.remaining != null && !a.soft && !a.models?.length).sort((a, b) => Number(a.remaining) - Number(b.remaining));
-  return (
-    <section className="tile" aria-label="Remaining">
-      <h2>Remaining</h2>
-      <strong className={least && Number(least.remaining) === 0 ? "full" : undefined}>{least ? <Amount short capability="usd" value={least.remaining} /> : "No limit"}</strong>
-      <span className="note">{least && `${least.of === "shared" ? `Shared by ${least.name}. ` : ""}${least.resets_at ? `Resets ${fromNow(least.resets_at)}` : "Does not reset"}`}</span>
-    </section>
-  );
-}
+/** A member's own budget is nearly used up from this percentage on. */
+const nearly = 80n;
 
-function Spent({ name, usage }: { name: string; usage: Record<string, number> }) {
-  return <section className="tile" aria-label={name}><h2>{name}</h2><strong><Amount short capability="usd" value={usage.usd ?? 0} /></strong><span className="note">{count(Number(usage.requests ?? 0), "call")}</span></section>;
-}
-
-function OwnKeys({ all }: { all: Schemas["HomeKey"][] }) {
-  if (!all.length) return <Text size="sm" c="dimmed">You have no key yet. Choose <b>New key</b>, then paste its setup into your client.</Text>;
+/** Who is being asked for calls that wait, or else the budget that is about to end. */
+function Warnings({ budgets }: { budgets: Allowance[] }) {
+  const waiting = useRequests().data?.find((r) => r.by_call && r.review?.may_withdraw);
+  const low = budgets.find((b) => !b.soft && b.limit && BigInt(b.used ?? 0) * 100n >= BigInt(b.limit) * nearly);
+  if (!waiting && !low) return null;
   return (
-    <div className="table-scroll"><table aria-label="Your keys">
-      <thead><tr><th scope="col">Name</th><th scope="col" className="text roomy">Last used</th><th scope="col">Today</th><th scope="col">This month</th></tr></thead>
-      <tbody>{all.map(({ key: k, place, spend, children }) => (
-        <tr key={k.id}>
-          <th scope="row"><To page="keys" q={{ key: k.id }}>{k.name}</To> {k.status !== "active" && <Status of={k.status} />} <small>{place.name || place.id}{children > 0 && ` · ${count(children, "child key")}`}</small></th>
-          <td className="text dim roomy">{k.last_used_at ? fromNow(k.last_used_at) : "Never"}</td>
-          <td><Amount capability="usd" value={spend.today.usd ?? 0} /></td>
-          <td><Amount capability="usd" value={spend.month.usd ?? 0} /></td>
-        </tr>
-      ))}</tbody>
-    </table></div>
+    <Alert role="note" color="orange" variant="light" p="sm" flex="none" mb="sm">
+      {waiting
+        ? <>Your calls are waiting for {quantity(waiting.capability!, waiting.amount ?? 0)} more. {waiting.review!.may_raise ? "You can raise the budget yourself" : `Asking ${approversOf(waiting)}`}. <To page="requests" q={{ request: waiting.id }} underline="always">View the request</To></>
+        : <>You have used {String(BigInt(low!.used!) * 100n / BigInt(low!.limit!))}% of your {budgetName(low!).toLowerCase()}.</>}
+    </Alert>
   );
 }
 

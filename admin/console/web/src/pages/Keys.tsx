@@ -86,7 +86,7 @@ export function Keys() {
 }
 
 const columnsOf = (zone: string): Column<Used>[] => [
-  { name: "Name", width: "minmax(6rem, 1.6fr)", cell: (k) => <><b className="who">{k.name}</b> <small><code>{k.hint}</code></small></> },
+  { name: "Name", width: "minmax(6rem, 1.6fr)", cell: (k) => <><b className="who">{k.name}</b> {k.parent && <small>child of <Name id={k.parent} /> </small>}<small><code>{k.hint}</code></small></> },
   { name: "Owner", width: "minmax(5rem, 1.4fr)", mid: true, cell: (k) => (k.owner ? <><OwnerLeft of={k} />{k.owner.name || k.owner.email}</> : <span className="dim">Shared</span>) },
   { name: "Charged to", width: "minmax(6rem, 1fr)", wide: true, cell: (k) => <Name id={k.entity} /> },
   { name: "Status", width: "6.2rem", cell: (k) => <Status of={k.status} /> },

@@ -1,14 +1,15 @@
 // Who may do what, and why: people with their roles, each at a place of the tree.
-import { Badge, Button, Group, SegmentedControl, Text } from "@mantine/core";
-import { IconUserPlus } from "@tabler/icons-react";
-import { useState } from "react";
+import { Badge, Button, Group, SegmentedControl, Text, TextInput } from "@mantine/core";
+import { useDebouncedCallback } from "@mantine/hooks";
+import { IconSearch, IconUserPlus } from "@tabler/icons-react";
+import { useInfiniteQuery, keepPreviousData } from "@tanstack/react-query";
+import { useEffect, useState } from "react";
 import { To, useAddress } from "../address";
-import { api, take, type Schemas } from "../api/client";
+import { api, take, type Problem, type Schemas } from "../api/client";
 import { useMe } from "../api/me";
-import { useAccount, useAsk, useChange } from "../api/queries";
+import { live, useAccount, useAsk, useChange } from "../api/queries";
 import { nameOfRole, useRoles, type Held } from "../api/roles";
 import { date, fromNow } from "../api/time";
-import { count } from "../api/words";
 import { Beside } from "../parts/Beside";
 import { Head } from "../parts/Card";
 import { Confirm } from "../parts/Confirm";
@@ -20,17 +21,34 @@ import { Name } from "../parts/Name";
 import { Roles } from "../parts/Roles";
 import { Failure } from "../parts/Say";
 import { quote } from "../parts/Same";
+import { Person } from "./members/Person";
+import { WhatEnds } from "./members/WhatEnds";
 
 export type Member = Schemas["Member"];
 
 const colours: Record<string, string> = { active: "teal", invited: "blue", suspended: "orange" };
 
 export function Members() {
-  const { query, set } = useAddress();
+  const { person } = useAddress().query;
+  return person ? <Person key={person} id={person} /> : <List />;
+}
+
+function List() {
+  const { query, set, account } = useAddress();
   const me = useMe();
   const roles = useRoles();
-  const { data, error } = useAsk(["members"], (account) => take(api.GET("/v1/accounts/{account}/members", { params: { path: { account }, query: { limit: 1000 } } })));
-  const open = data?.items.find((m) => m.id === query.member);
+  const list = useInfiniteQuery<Schemas["ListMember"], Problem, Member[], unknown[], string | undefined>({
+    queryKey: [account, "members", "pages", query.search], initialPageParam: undefined, getNextPageParam: (p) => p.next ?? undefined,
+    queryFn: ({ pageParam }) => take(api.GET("/v1/accounts/{account}/members", { params: { path: { account }, query: { search: query.search, after: pageParam, limit: 200 } } })),
+    select: (d) => d.pages.flatMap((p) => p.items), refetchInterval: live, placeholderData: keepPreviousData,
+  });
+  const more = () => { if (list.hasNextPage && !list.isFetching) void list.fetchNextPage(); };
+  useEffect(() => { if (list.data?.length === 0) more(); }); // of a page, the caller may see nobody
+  const listed = list.data?.find((m) => m.id === query.member);
+  const far = useAsk(["member", query.member], (a) => take(api.GET("/v1/accounts/{account}/members/{id}", { params: { path: { account: a, id: query.member! } } })),
+    { enabled: !!query.member && !listed && list.hasNextPage, placeholderData: undefined });
+  const open = listed ?? (list.hasNextPage ? far.data : undefined);
+  const search = useDebouncedCallback((text: string) => set({ search: text }, { replace: true }), 200);
   const invite = me.can("member:write") && <Button leftSection={<IconUserPlus size={15} />} onClick={() => set({ new: "member" })}>Invite</Button>;
   const columns: Column<Member>[] = [
     { name: "Name", width: "minmax(7rem, 1.4fr)", cell: (m) => <><b className="who">{m.name || m.email}</b> {m.name && <small>{m.email}</small>}</> },
@@ -40,13 +58,14 @@ export function Members() {
   return (
     <div className="page fill">
       <Head title="Members">
+        {query.view !== "roles" && <TextInput size="xs" type="search" aria-label="Find a member" placeholder="Find a member" leftSection={<IconSearch size={14} />} defaultValue={query.search} onChange={(e) => search(e.currentTarget.value)} w={170} />}
         <SegmentedControl size="xs" aria-label="View" value={query.view ?? "people"} onChange={(v) => set({ view: v === "people" ? undefined : v, member: undefined })} data={[{ value: "people", label: "People" }, { value: "roles", label: "Roles" }]} />
         {invite}
       </Head>
       {query.view === "roles" ? <Roles /> : (
         <div className={open ? "split open" : "split"}>
-          <Grid label="Members" rows={data?.items} error={error} columns={columns} id={(m) => m.id!} selected={(m) => m.id === query.member} onSelect={(m) => set({ member: m?.id }, { replace: !!query.member })}
-            empty={(
+          <Grid label="Members" rows={list.data} error={list.error} more={more} columns={columns} id={(m) => m.id!} selected={(m) => m.id === query.member} onSelect={(m) => set({ member: m?.id }, { replace: !!query.member })}
+            empty={query.search ? `Nobody matches “${query.search}”` : (
               <div className="empty">
                 <b>No members yet</b>
                 <span>Members sign in with their email. Roles decide what they see: admins their part of the account, members their own budgets and keys.</span>
@@ -84,6 +103,7 @@ function MemberPanel({ of: m, close }: { of: Member; close: () => void }) {
   return (
     <Beside title={name} sub={m.email} close={close}>
       <Group gap={8}><Status of={m} />{own && <Badge size="sm" variant="light" color="gray">you</Badge>}{m.invitation && <Text size="sm" c="dimmed">the invitation expires {fromNow(m.invitation.expires_at)}</Text>}{m.created_at && !m.invitation && <Text size="sm" c="dimmed">since {date(m.created_at, zone)}</Text>}</Group>
+      {me.can("ledger:read") && <To page="members" q={{ person: m.id }} size="sm">Spend, budgets and keys</To>}
       <div className="section"><h3>Roles</h3>{writes && <Button variant="light" size="compact-xs" onClick={() => setDoing("give")}>Add role</Button>}</div>
       <dl className="parts">
         {held.map((r) => (
@@ -117,22 +137,5 @@ function MemberPanel({ of: m, close }: { of: Member; close: () => void }) {
         </Confirm>
       )}
     </Beside>
-  );
-}
-
-/** What stops when a member leaves, and what does not. */
-function WhatEnds({ member: m }: { member: Member }) {
-  const keys = Number(m.active_keys ?? 0);
-  return (
-    <>
-      At once, on every node:
-      <ul className="says">
-        <li>{keys ? <><b>{count(keys, "API key")}</b> of their own {keys === 1 ? "stops" : "stop"}, with all child keys. To keep one working, <To page="keys" q={{ owner: m.id }} size="sm" underline="always">hand it over</To>.</> : "They have no working API key of their own."}</li>
-        {keys > 0 && <li>Running streams end when they have used what they reserved.</li>}
-        <li>Their logins from terminals, and trusted tokens that act as them, stop.</li>
-        <li>Their sessions and personal tokens end.</li>
-        <li>Shared keys and service tokens that they created keep working.</li>
-      </ul>
-    </>
   );
 }

@@ -3,6 +3,7 @@ import { Group, Select, Text } from "@mantine/core";
 import { IconCircleCheck } from "@tabler/icons-react";
 import { useMemo, type ReactNode } from "react";
 import { To, useAddress, type Query } from "../address";
+import { placeOfSpike, says, spikeOf } from "../api/alerts";
 import { dollars } from "../api/amount";
 import { api, take } from "../api/client";
 import { changeText, previous } from "../api/compare";
@@ -10,7 +11,7 @@ import { each, useDefaults } from "../api/defaults";
 import { useMe, useScope } from "../api/me";
 import { useNames } from "../api/names";
 import { useAccount, useAsk } from "../api/queries";
-import { between, periodOf, type Span } from "../api/time";
+import { between, isoDay, periodOf, type Span } from "../api/time";
 import { reason, useRefusals, whoWas } from "../api/refusals";
 import { nameOfItem, toChart, top, type Top } from "../api/top";
 import { explain, useUncertain } from "../api/uncertain";
@@ -18,6 +19,7 @@ import { budgetName, limitText } from "../api/words";
 import { Chart } from "../charts";
 import { Amount } from "../parts/Amount";
 import { Card, Head } from "../parts/Card";
+import { useChannels } from "../parts/Channels";
 import { forecast } from "../parts/forecast";
 import { Bar } from "../parts/Bar";
 import { Boundary } from "../parts/Boundary";
@@ -28,7 +30,7 @@ import { PlacePicker } from "../parts/PlacePicker";
 import { RangePicker, useSpan, useZoom } from "../parts/RangePicker";
 import { Empty, Failure, Waiting } from "../parts/Say";
 import { useTypes } from "../parts/useTypes";
-import { useRequests } from "./Requests";
+import { useUndecided } from "./Requests";
 import { Checklist } from "./setup/Checklist";
 
 export function Overview() {
@@ -142,9 +144,9 @@ function RunsOut() {
   const { zone } = useAccount();
   const subtree = useScope("assignment:read");
   const me = useMe();
-  const { data, error } = useAsk(["fullest", subtree], (account) => take(api.GET("/v1/accounts/{account}/tree", { params: { path: { account }, query: { subtree, sort_by: "utilization", order: "desc", limit: 30 } } })));
+  const { data, error } = useAsk(["fullest", subtree], (account) => take(api.GET("/v1/accounts/{account}/tree", { params: { path: { account }, query: { subtree, subjects: true, live_keys: true, sort_by: "utilization", order: "desc", limit: 30 } } })));
   const rows = data?.items.filter((r) => r.limit != null && !["minute", "hour"].includes(periodOf(r.cadence))).slice(0, 7);
-  const defaults = useDefaults(rows?.length === 0).data?.items; // the tree has no rows for members' and end users' budgets
+  const defaults = useDefaults(rows?.length === 0).data?.items; // nobody has used one yet
   return (
     <Card title="Runs out first" wide tools={<To page="budgets" q={{ view: "fullest" }} size="sm">All budgets</To>}>
       <Failure error={error} />
@@ -183,14 +185,20 @@ function Decisions({ span }: { span: Span }) {
   const strange = useAsk(["unattributed", span.name, span.from], (account) => take(api.GET("/v1/accounts/{account}/unattributed", { params: { path: { account }, query: range } })), whole);
   const uncertain = useUncertain(span.from, useScope("ledger:read"));
   const rejected = useAsk(["rejected"], (account) => take(api.GET("/v1/accounts/{account}/rejected", { params: { path: { account } } })), whole);
-  const pending = useRequests().data?.filter((r) => r.review?.may_decide) ?? [];
+  const pending = useUndecided();
+  const { zone } = useAccount();
+  const spikes = useAsk(["spikes"], (account) => take(api.GET("/v1/accounts/{account}/alerts", { params: { path: { account }, query: { event: "spend.spike", limit: 3 } } })), { ...slow, enabled: me.can("alert:read") })
+    .data?.items.filter((a) => isoDay(a.at, zone) === isoDay(new Date(), zone)) ?? [];
+  const failing = useChannels(me.can("alert:read")).data?.items.filter((c) => c.failing) ?? [];
   const refused = useRefusals().refused?.filter((r) => !r.observed).slice(0, 3) ?? [];
   const { name } = useNames(refused.flatMap((r) => [...whoWas(r), r.denied_by?.entity, r.bound_to]));
   const { calls = 0, more, reason: commonest, models = [] } = uncertain.data ?? {};
   const since = span.to ? between(span.from) : span.name; // these are counted up to now
   const lost = Object.values(rejected.data?.codes ?? {}).reduce((n, c) => n + Number(c), 0);
   const all: { n: string; what: string; why: string; page: string; q: Query }[] = [];
-  if (pending.length) all.push({ n: String(pending.length), what: `${pending.length === 1 ? "request" : "requests"} for more`, why: `${pending[0]!.by_name || pending[0]!.budget_name || pending[0]!.entity}: ${pending[0]!.reason || "no reason given"}`, page: "requests", q: { request: pending[0]!.id! } });
+  if (pending.length) all.push({ n: String(pending.length), what: `${pending.length === 1 ? "request" : "requests"} for more`, why: `${pending[0]!.by_name || pending[0]!.budget_name || pending[0]!.entity}: ${pending[0]!.reason || (pending[0]!.by_call ? "calls are waiting" : "no reason given")}`, page: "requests", q: { request: pending[0]!.id! } });
+  for (const a of spikes) all.push({ n: "↑", what: `Unusual spend: ${spikeOf(a)!.who}`, why: says(a, zone).replace("has spent ", ""), ...placeOfSpike(a) });
+  if (failing.length) all.push({ n: String(failing.length), what: `alert ${failing.length === 1 ? "channel is" : "channels are"} failing`, why: `${failing[0]!.id}: ${failing[0]!.failing}`, page: "alerts", q: { view: "channels", channel: failing[0]!.id } });
   for (const r of refused) {
     all.push({ n: `${r.times.length}×`, what: `${whoWas(r).map(name).join(", ") || "A call"} refused`, why: reason(r, name), page: "refusals", q: { refusal: r.id } });
   }

@@ -50,7 +50,7 @@ export function Policies() {
   );
 }
 
-const Mode = ({ of: p }: { of: Policy }) => <>{p.mode === "observe" && <Badge size="xs" variant="light" color="gray" ml={6}>observe</Badge>}{p.default && <Badge size="xs" variant="light" ml={6}>default</Badge>}</>;
+const Mode = ({ of: p }: { of: Policy }) => <>{p.mode === "observe" && <Badge size="xs" variant="light" color="gray" ml={6}>observe</Badge>}{p.default && <Badge size="xs" variant="light" ml={6}>default</Badge>}{p.unbound && <Badge size="xs" variant="light" color="orange" ml={6} title="It applies to no call">not bound</Badge>}</>;
 
 const columns: Column<Policy>[] = [
   { name: "Name", width: "minmax(9rem, 1fr)", cell: (p) => <><b className="who">{p.name || p.id}</b><Mode of={p} /></> },

@@ -23,11 +23,17 @@ type Request = Schemas["Request"];
 const colours: Record<string, string> = { pending: "orange", approved: "teal", denied: "red", withdrawn: "gray", expired: "gray" };
 export const State = ({ of: r, ...props }: { of: Request } & BadgeProps) => <Badge size="sm" variant="light" color={colours[r.state!]} {...props}>{r.state}</Badge>;
 
-/** The requests that the caller has made or may read, newest first. */
-export function useRequests() {
+/** The latest requests that the caller has made or may read, newest first. */
+export function useRequests(state?: "pending", enabled = true) {
   const me = useMe();
-  return useAsk(["requests"], async (account) => (await take(api.GET("/v1/accounts/{account}/requests", { params: { path: { account }, query: { limit: 1000 } } }))).items.reverse(), { enabled: me.sees("requests") });
+  return useAsk(["requests", state], async (account) => (await take(api.GET("/v1/accounts/{account}/requests", { params: { path: { account }, query: { state, order: "desc", limit: 1000 } } }))).items,
+    { enabled: enabled && me.sees("requests") });
 }
+
+/** The requests that wait for the caller's decision. */
+export const useUndecided = () => useRequests("pending", useMe().can("request:approve")).data?.filter((r) => r.review?.may_decide) ?? [];
+
+export const approversOf = (r: Request) => r.review?.approvers.slice(0, 3).map((p) => p.name || p.email).join(" or ") || "an administrator";
 
 export function Requests() {
   const { query, set } = useAddress();
@@ -67,7 +73,8 @@ const columnsOf = (zone: string): Column<Request>[] => [
 function RequestPanel({ of: r, close }: { of: Request; close: () => void }) {
   const { id: account, zone } = useAccount();
   const capability = r.capability!, review = r.review;
-  const [text, setText] = useState(typed(capability, r.amount ?? 0));
+  const asked = BigInt(r.amount ?? 0), most = review?.approval_limit ? BigInt(review.approval_limit) : undefined;
+  const [text, setText] = useState(typed(capability, most !== undefined && most < asked ? most : asked));
   const [why, setWhy] = useState("");
   const amount = parseAmount(capability, text);
   const params = { path: { account, id: r.id! } };
@@ -82,10 +89,16 @@ function RequestPanel({ of: r, close }: { of: Request; close: () => void }) {
   const approve = useChange(() => take(api.POST("/v1/accounts/{account}/requests/{id}/approve", { params, body: { amount: amount as unknown as number, until: r.until } })));
   const deny = useChange(() => take(api.POST("/v1/accounts/{account}/requests/{id}/deny", { params, body: { reason: why } })));
   const withdraw = useChange(() => take(api.POST("/v1/accounts/{account}/requests/{id}/withdraw", { params })));
+  const raise = useChange(async () => {
+    await take(api.POST("/v1/accounts/{account}/assignments/{id}/raises", { params: { path: { account, id: r.assignment! } }, body: { amount: r.amount!, until: r.until, reason: r.reason } }));
+    await take(api.POST("/v1/accounts/{account}/requests/{id}/withdraw", { params }));
+  });
+  const tooMuch = most !== undefined && !!amount && amount > most;
   const after = BigInt(review?.remaining ?? 0) + (amount ?? 0n) - BigInt(review?.overage ?? 0);
   return (
     <Beside title={<><Requester of={r} /> requests {quantity(capability, r.amount ?? 0)} more</>} sub={fromNow(r.created_at!)} close={close}>
       <Group gap={8}><State of={r} />{r.decided_by && <Text size="sm">by {r.decided_by_name || <Name id={r.decided_by} />}</Text>}</Group>
+      {review && r.by_call && <Text size="sm">The budget has refused a call, which waits for this decision.</Text>}
       {r.reason && <Text size="sm">“{r.reason}”</Text>}
       {r.answer && <Text size="sm" c="dimmed">Response: {r.answer}</Text>}
       <dl className="parts">
@@ -94,20 +107,20 @@ function RequestPanel({ of: r, close }: { of: Request; close: () => void }) {
         <div><dt>Until</dt><dd>{r.until ? moment(r.until, zone) : "The budget resets"}</dd></div>
       </dl>
       <Failure error={chain.error} />
-      {budget && <Curve budget={budget} />}
       {review?.remaining != null && amount !== undefined && (
         <Text size="sm" role="status">
           {Number(review.overage) > 0 ? `The budget is ${show(capability, review.overage)} over its limit.` : `${quantity(capability, review.remaining)} remaining.`} After approval: <b>{quantity(capability, after > 0n ? after : 0n)}</b> remaining.
         </Text>
       )}
-      <Failure error={approve.error ?? deny.error ?? withdraw.error} />
+      <Failure error={approve.error ?? deny.error ?? withdraw.error ?? raise.error} />
       {review?.may_decide && (
         <>
           {pool && <Available pool={pool} most={BigInt(pool.unallocated!)} asked={amount} />}
           <Group align="end" gap={8}>
-            <TextInput size="xs" label="Amount" value={text} onChange={(e) => setText(e.currentTarget.value)} leftSection={capability === "usd" ? "$" : undefined} error={!amount} flex={1} />
-            <Button loading={approve.isPending} disabled={!amount || lacks(pool, amount)} onClick={() => approve.mutate(undefined)}>Approve</Button>
+            <TextInput size="xs" label="Amount" value={text} onChange={(e) => setText(e.currentTarget.value)} leftSection={capability === "usd" ? "$" : undefined} inputMode="decimal" error={!amount || tooMuch} flex={1} />
+            <Button loading={approve.isPending} disabled={!amount || tooMuch || lacks(pool, amount)} onClick={() => approve.mutate(undefined)}>Approve</Button>
           </Group>
+          {most !== undefined && <Text size="xs" c="dimmed">As their lead you can approve up to {quantity(capability, most)}. An owner can approve more.</Text>}
           <Group align="end" gap={8}>
             <TextInput size="xs" label="Reason for denying" value={why} onChange={(e) => setWhy(e.currentTarget.value)} flex={1} />
             <Button variant="light" color="red" loading={deny.isPending} onClick={() => deny.mutate(undefined)}>Deny</Button>
@@ -115,8 +128,14 @@ function RequestPanel({ of: r, close }: { of: Request; close: () => void }) {
           <Same cli={amount === BigInt(r.amount ?? 0) ? `request approve ${quote(account)} ${r.id}` : undefined} call={{ method: "POST", path: `/v1/accounts/${account}/requests/${r.id}/approve`, body: { amount, until: r.until } }} />
         </>
       )}
-      {review && !review.may_decide && <Text size="sm">Waiting for {review.approvers.map((p) => p.name || p.email).join(" or ") || "an administrator"} to decide.</Text>}
-      {review?.may_withdraw && <Group><Button variant="default" loading={withdraw.isPending} onClick={() => withdraw.mutate(undefined)}>Withdraw</Button></Group>}
+      {review && !review.may_decide && <Text size="sm">{review.may_raise && !review.approvers.length ? "Nobody else can decide this, and you can raise the budget yourself." : `Waiting for ${approversOf(r)} to decide.`}</Text>}
+      {review?.may_withdraw && (
+        <Group gap={8}>
+          {review.may_raise && <Button loading={raise.isPending} onClick={() => raise.mutate(undefined)}>Raise by {quantity(capability, asked)}</Button>}
+          <Button variant="default" loading={withdraw.isPending} onClick={() => withdraw.mutate(undefined)}>Withdraw</Button>
+        </Group>
+      )}
+      {budget && <Curve budget={budget} />}
     </Beside>
   );
 }

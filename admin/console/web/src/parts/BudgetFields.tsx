@@ -11,22 +11,31 @@ type Budget = Schemas["Budget"];
 type Period = keyof typeof periods;
 
 /** A budget as it is being typed. was keeps what the form has no field for. */
-export type Draft = { capability: string; text: string; every: Period; models: string[]; soft: boolean; was?: Budget };
+export type Draft = { capability: string; text: string; every: Period; models: string[]; soft: boolean; alerts: string; was?: Budget };
 
-export const blank = (every: Period = "month"): Draft => ({ capability: "usd", text: "", every, models: [], soft: false });
+export const blank = (every: Period = "month"): Draft => ({ capability: "usd", text: "", every, models: [], soft: false, alerts: "" });
 
 const draftOf = (b: Budget): Draft => ({
-  capability: b.capability, text: b.limit == null ? "" : typed(b.capability, b.limit), every: periodOf(b.cadence) as Period, models: b.models ?? [], soft: b.enforcement === "soft", was: b,
+  capability: b.capability, text: b.limit == null ? "" : typed(b.capability, b.limit), every: periodOf(b.cadence) as Period, models: b.models ?? [], soft: b.enforcement === "soft",
+  alerts: b.alert_thresholds?.join(", ") ?? "", was: b,
 });
 
 const unlimited = (d: Draft) => d.text === "" && d.was !== undefined && d.was.limit == null;
-export const complete = (d: Draft) => unlimited(d) || parseAmount(d.capability, d.text) !== undefined;
+const hasLimit = (d: Draft) => unlimited(d) || parseAmount(d.capability, d.text) !== undefined;
+
+/** The percentages in "50, 80%", ascending; undefined if the text has anything else. */
+export function thresholdsOf(d: Draft): number[] | undefined {
+  const words = d.alerts.split(/[\s,%]+/).filter(Boolean);
+  return words.every((w) => /^[1-9]\d{0,3}$/.test(w)) ? [...new Set(words.map(Number))].sort((a, b) => a - b) : undefined;
+}
+
+export const complete = (d: Draft) => hasLimit(d) && !!thresholdsOf(d);
 
 /** A new budget resets in the account's time zone. */
 export function budgetOf(d: Draft, zone: string): Budget {
   const same = d.was && periodOf(d.was.cadence) === d.every;
   return {
-    alert_thresholds: d.was?.alert_thresholds, capability: d.capability, limit: unlimited(d) ? null : ((parseAmount(d.capability, d.text) ?? 0n) as unknown as number),
+    alert_thresholds: d.alerts || d.was ? thresholdsOf(d) : undefined, capability: d.capability, limit: unlimited(d) ? null : ((parseAmount(d.capability, d.text) ?? 0n) as unknown as number),
     cadence: same ? d.was!.cadence : zone === "UTC" || d.every === "never" ? d.every : { every: d.every, timezone: zone },
     enforcement: d.soft ? "soft" : "hard", models: d.models.length ? d.models : undefined,
   };
@@ -44,11 +53,12 @@ export function BudgetFields({ value: d, onChange, autoFocus }: { value: Draft; 
   return (
     <div className="budget-fields">
       <TextInput label="Limit" placeholder={unlimited(d) ? "Unlimited" : d.capability === "usd" ? "20.00" : "1,000,000"} leftSection={d.capability === "usd" ? "$" : undefined} inputMode="decimal" data-autofocus={autoFocus || undefined}
-        value={d.text} onChange={(e) => onChange({ ...d, text: e.currentTarget.value })} error={d.text && !complete(d) ? `Enter a ${decimalsOf(d.capability) ? "" : "whole "}number, such as 20` : undefined} />
+        value={d.text} onChange={(e) => onChange({ ...d, text: e.currentTarget.value })} error={d.text && !hasLimit(d) ? `Enter a ${decimalsOf(d.capability) ? "" : "whole "}number, such as 20` : undefined} />
       <Select label="Metric" value={d.capability} allowDeselect={false} onChange={(v) => v && onChange({ ...d, capability: v })} data={capabilities.map((c) => ({ value: c.id, label: nameOf(c.id) }))} />
       <Select label="Period" value={d.every} allowDeselect={false} onChange={(v) => v && onChange({ ...d, every: v as Period })} data={Object.entries(periods).map(([value, label]) => ({ value, label }))} />
-      <TagsInput className="models" label="Models" placeholder={d.models.length ? "" : "All models, or e.g. claude-opus-*"} value={d.models} onChange={(models) => onChange({ ...d, models })} />
+      <TagsInput label="Models" placeholder={d.models.length ? "" : "All, or claude-opus-*"} value={d.models} onChange={(models) => onChange({ ...d, models })} />
       <Select label="Enforcement" value={d.soft ? "soft" : "hard"} allowDeselect={false} onChange={(v) => onChange({ ...d, soft: v === "soft" })} data={[{ value: "hard", label: "Hard limit" }, { value: "soft", label: "Soft limit" }]} />
+      <TextInput label="Alert at" placeholder="e.g. 50, 80" rightSection="%" value={d.alerts} onChange={(e) => onChange({ ...d, alerts: e.currentTarget.value })} error={!thresholdsOf(d) && "Enter whole percentages"} />
     </div>
   );
 }

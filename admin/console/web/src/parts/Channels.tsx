@@ -1,5 +1,5 @@
 // Who is told of alerts, how each delivery went, and another try.
-import { Alert as Box, Badge, Button, Group, Modal, MultiSelect, SegmentedControl, Stack, TagsInput, Text, TextInput } from "@mantine/core";
+import { Alert as Box, Badge, Button, Checkbox, Group, Modal, MultiSelect, SegmentedControl, Stack, TagsInput, Text, TextInput } from "@mantine/core";
 import { useState } from "react";
 import { useAddress } from "../address";
 import { events, nameOfEvent } from "../api/alerts";
@@ -19,12 +19,14 @@ import { Copyable, quote, Same } from "./Same";
 type Channel = Schemas["Channel"];
 type Delivery = Schemas["Delivery"];
 
-const goes = (c: Channel) => c.url ?? c.to?.join(", ") ?? "";
+const goes = (c: Channel) => c.url ?? [...(c.to ?? []), c.to_concerned && "those concerned"].filter(Boolean).join(", ");
+
+export const useChannels = (enabled = true) => useAsk(["channels"], (account) => take(api.GET("/v1/accounts/{account}/channels", { params: { path: { account } } })), { enabled });
 
 export function Channels() {
   const { query, set } = useAddress();
   const me = useMe();
-  const { data, error } = useAsk(["channels"], (account) => take(api.GET("/v1/accounts/{account}/channels", { params: { path: { account } } })));
+  const { data, error } = useChannels();
   const open = data?.items.find((c) => c.id === query.channel);
   return (
     <>
@@ -42,7 +44,7 @@ const columns: Column<Channel>[] = [
   { name: "Name", width: "minmax(6rem, 1fr)", cell: (c) => <><b className="who">{c.id}</b> <small>{c.type}</small></> },
   { name: "Destination", width: "minmax(8rem, 2fr)", cell: (c) => <span className="dim">{goes(c)}</span> },
   { name: "Events", width: "minmax(8rem, 2fr)", wide: true, cell: (c) => <span className="dim">{c.events?.map((e) => events[e] ?? e).join(", ") || "everything"}{c.entity && <> at <Name id={c.entity} /></>}</span> },
-  { name: "Status", width: "6rem", mid: true, cell: (c) => <Badge size="sm" variant="light" color={c.status === "active" ? "teal" : "red"}>{c.status}</Badge> },
+  { name: "Status", width: "6rem", mid: true, cell: (c) => <Badge size="sm" variant="light" color={c.status === "active" && !c.failing ? "teal" : "red"}>{c.failing ? "failing" : c.status}</Badge> },
 ];
 
 const colours: Record<string, string> = { delivered: "teal", pending: "blue", dead: "red" };
@@ -55,7 +57,7 @@ function ChannelPanel({ of: c, close }: { of: Channel; close: () => void }) {
   const test = useChange((_: void, a) => take(api.POST("/v1/accounts/{account}/channels/{id}/test", { params: { path: { account: a, ...path } } })));
   const replay = useChange((delivery: string, a) => take(api.POST("/v1/accounts/{account}/channels/{id}/deliveries/{delivery}/replay", { params: { path: { account: a, ...path, delivery } } })));
   const rotate = useChange((_: void, a) => take(api.POST("/v1/accounts/{account}/channels/{id}/rotate", { params: { path: { account: a, ...path } }, body: { overlap_ms: 86_400_000 } })));
-  const again = useChange((_: void, a) => take(api.PUT("/v1/accounts/{account}/channels/{id}", { params: { path: { account: a, ...path } }, body: { type: c.type, url: c.url, to: c.to, events: c.events, entity: c.entity, status: "active" } })));
+  const again = useChange((_: void, a) => take(api.PUT("/v1/accounts/{account}/channels/{id}", { params: { path: { account: a, ...path } }, body: { type: c.type, url: c.url, to: c.to, to_concerned: c.to_concerned, events: c.events, entity: c.entity, status: "active" } })));
   const remove = useChange((_: void, a) => take(api.DELETE("/v1/accounts/{account}/channels/{id}", { params: { path: { account: a, ...path } } })), close);
   const [deleting, setDeleting] = useState(false);
   const waiting = data?.items.filter((d) => d.state === "pending").length ?? 0;
@@ -63,6 +65,7 @@ function ChannelPanel({ of: c, close }: { of: Channel; close: () => void }) {
   return (
     <Beside title={c.id} sub={goes(c)} close={close}>
       {c.status === "disabled" && <Box color="red" variant="light" p="xs">It is disabled{c.reason ? `: ${c.reason}` : ""}. {may && <Button size="compact-xs" variant="light" loading={again.isPending} onClick={() => again.mutate()}>Enable</Button>}</Box>}
+      {c.failing && <Box color="red" variant="light" p="xs">It is failing: {c.failing}.</Box>}
       {may && (
         <Group gap={8}>
           <Button variant="default" loading={test.isPending} onClick={() => test.mutate()}>Send a test</Button>
@@ -98,14 +101,15 @@ function ChannelForm({ close }: { close: (id?: string) => void }) {
   const [type, setType] = useState<Channel["type"]>("slack");
   const [url, setURL] = useState("");
   const [to, setTo] = useState<string[]>([]);
-  const [hears, setHears] = useState<string[]>(["budget.*", "request.*"]);
+  const [concerned, setConcerned] = useState(false);
+  const [hears, setHears] = useState<string[]>(["budget.*", "spend.spike", "request.*"]);
   const me = useMe();
   const whole = me.holds("alert:write");
   const [entity, setEntity] = useState(whole ? "" : (me.places("alert:write")[0] ?? ""));
   const mail = type === "email";
-  const body: Channel = { type, url: mail ? undefined : url, to: mail ? to : undefined, events: hears, entity: entity || null };
+  const body: Channel = { type, url: mail ? undefined : url, to: mail ? to : undefined, to_concerned: (mail && concerned) || undefined, events: hears, entity: entity || null };
   const create = useChange((_: void, a) => take(api.PUT("/v1/accounts/{account}/channels/{id}", { params: { path: { account: a, id } }, body })), (made) => { if (!made.secret) close(id); });
-  const cli = `channel set ${quote(account)} ${quote(id || "ID")} ${mail ? to.map((t) => `--email ${quote(t)}`).join(" ") : `--${type} ${quote(url || "URL")}`}${hears.length ? ` --events ${quote(hears.join(","))}` : ""}${entity ? ` --entity ${quote(entity)}` : ""}`;
+  const cli = `channel set ${quote(account)} ${quote(id || "ID")} ${mail ? [...to.map((t) => `--email ${quote(t)}`), ...(concerned ? ["--email-concerned"] : [])].join(" ") : `--${type} ${quote(url || "URL")}`}${hears.length ? ` --events ${quote(hears.join(","))}` : ""}${entity ? ` --entity ${quote(entity)}` : ""}`;
   return (
     <Modal opened onClose={() => close(create.data?.id)} title={create.data?.secret ? `The secret of “${id}”` : "New channel"} size="lg" closeOnClickOutside={!create.data} closeButtonProps={{ "aria-label": "Close" }}>
       {create.data?.secret ? (
@@ -116,10 +120,12 @@ function ChannelForm({ close }: { close: (id?: string) => void }) {
             <SegmentedControl aria-label="By" value={type} onChange={(v) => setType(v as typeof type)} data={[{ value: "slack", label: "Slack" }, { value: "email", label: "Email" }, { value: "webhook", label: "Webhook" }]} />
             <TextInput label="Name" placeholder="e.g. finance" value={id} onChange={(e) => setID(e.currentTarget.value)} required data-autofocus />
             {mail ? <TagsInput label="To" placeholder={to.length ? "" : "ada@acme.test"} value={to} onChange={setTo} description="Each gets at most one email a minute" /> : <TextInput label="Address" placeholder={type === "slack" ? "https://hooks.slack.com/services/…" : "https://example.com/bursar"} value={url} onChange={(e) => setURL(e.currentTarget.value)} required />}
+            {mail && <Checkbox label="Also write to those concerned" description="The member whose budget it is, and those who may decide a request" checked={concerned} onChange={(e) => setConcerned(e.currentTarget.checked)} />}
+            {mail && !me.sendsMail && <Box role="status" color="orange" variant="light" p="xs">This cluster has no mail server, so the channel cannot deliver until an operator starts the nodes with --smtp-url.</Box>}
             <MultiSelect label="Events" placeholder={hears.length ? "" : "everything"} value={hears} onChange={setHears} data={Object.entries(events).map(([value, label]) => ({ value, label }))} />
             <EntityField label="Only for" placeholder={whole ? "The whole account" : ""} required={!whole} value={entity} onChange={setEntity} />
             <Failure error={create.error} />
-            <Group justify="end"><Button variant="default" onClick={() => close()}>Cancel</Button><Button type="submit" loading={create.isPending} disabled={!id || (mail ? !to.length : !url)}>Create</Button></Group>
+            <Group justify="end"><Button variant="default" onClick={() => close()}>Cancel</Button><Button type="submit" loading={create.isPending} disabled={!id || (mail ? !to.length && !concerned : !url)}>Create</Button></Group>
             <Same cli={cli} call={{ method: "PUT", path: `/v1/accounts/${account}/channels/${id || "ID"}`, body }} />
           </Stack>
         </form>

@@ -1,5 +1,7 @@
 // What to paste so that a coding agent or an SDK calls through the gateway.
 import { Code, Tabs, Text } from "@mantine/core";
+import { useState } from "react";
+import { useActivity } from "../api/activity";
 import { useMe } from "../api/me";
 import { Copyable, quote } from "./Same";
 
@@ -34,6 +36,8 @@ function clients(gateway: string, key: string): Record<string, Step[]> {
 export function ClientSetup({ secret }: { secret?: string }) {
   const me = useMe();
   const key = secret ?? "YOUR_KEY";
+  const served = useActivity(me.member).data?.models;
+  const [chosen, choose] = useState<string | null>(null);
   if (!me.gateway) {
     return (
       <div className="client-setup">
@@ -49,10 +53,10 @@ export function ClientSetup({ secret }: { secret?: string }) {
   }
   const all = Object.entries(clients(me.gateway, key));
   return (
-    <Tabs className="client-setup" defaultValue="0" keepMounted={false}>
-      <Tabs.List aria-label="Client">{all.map(([name], i) => <Tabs.Tab key={name} value={String(i)}>{name}</Tabs.Tab>)}</Tabs.List>
-      {all.map(([name, steps], i) => (
-        <Tabs.Panel key={name} value={String(i)}>
+    <Tabs className="client-setup" value={chosen ?? (served?.served.length && !served.messages ? "OpenAI SDK" : "Claude Code")} onChange={choose} keepMounted={false}>
+      <Tabs.List aria-label="Client">{all.map(([name]) => <Tabs.Tab key={name} value={name}>{name}</Tabs.Tab>)}</Tabs.List>
+      {all.map(([name, steps]) => (
+        <Tabs.Panel key={name} value={name}>
           {steps.map((s) => <div key={s.say}><Text size="sm" mt="sm" mb={4}>{s.say}</Text><Copyable text={s.text} /></div>)}
         </Tabs.Panel>
       ))}

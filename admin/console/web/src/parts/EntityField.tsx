@@ -5,19 +5,19 @@ import { useMe } from "../api/me";
 import { useAsk } from "../api/queries";
 
 /** The entities of a type among the account's first ones, to offer before anything is typed. all: there are no others. */
-export function useFirstOfType(type: string | undefined) {
+export function useFirstOfType(type: string | string[] | undefined) {
   const reads = useMe().can("entity:read");
   const { data } = useAsk(["first entities"], (account) => take(api.GET("/v1/accounts/{account}/entities", { params: { path: { account }, query: { limit: 500 } } })), { enabled: !!type && reads, refetchInterval: false });
-  return { items: data?.items.filter((e) => e.type === type && !e.archived) ?? [], all: !!data && !data.next };
+  return { items: data?.items.filter((e) => [type].flat().includes(e.type) && !e.archived) ?? [], all: !!data && !data.next };
 }
 
-/** An entity's id, found by a part of its id or name; of one type only, if one is given. */
-export function EntityField({ value, type, ...props }: Omit<AutocompleteProps, "data" | "type"> & { value: string; type?: string }) {
+/** An entity's id, found by a part of its id or name; only of some types, if they are given. */
+export function EntityField({ value, type, ...props }: Omit<AutocompleteProps, "data" | "type"> & { value: string; type?: string | string[] }) {
   const [text] = useDebouncedValue(value.trim(), 120);
   const reads = useMe().can("entity:read");
   const { data } = useAsk(["search", text], (account) => take(api.GET("/v1/accounts/{account}/search", { params: { path: { account }, query: { text, limit: type ? 50 : 8 } } })), { enabled: text !== "" && reads, refetchInterval: false });
   const first = useFirstOfType(type).items.slice(0, 50).map((e) => ({ id: e.id, name: e.name, type: e.type, path: [] }));
-  const found = value === "" ? first : (data?.items.filter((f) => f.kind !== "event" && (!type || f.type === type)) ?? []);
+  const found = value === "" ? first : (data?.items.filter((f) => f.kind !== "event" && (!type || [type].flat().includes(f.type))) ?? []);
   const ids = [...new Set(found.map((f) => f.id))];
   return (
     <Autocomplete {...props} value={value} data={ids.length === 1 && ids[0] === value ? [] : ids} filter={({ options }) => options}

@@ -18,5 +18,5 @@ function steps(account: string) {
 }
 
 export function FirstStep({ to }: { to: keyof ReturnType<typeof steps> }) {
-  return <Same title="CLI equivalent" {...steps(useAccount().id)[to]} />;
+  return <Same open {...steps(useAccount().id)[to]} />;
 }

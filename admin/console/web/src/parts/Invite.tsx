@@ -7,6 +7,7 @@ import { useMe } from "../api/me";
 import { useAccount, useChange } from "../api/queries";
 import { nameOfRole, permissions, useRoles, type Held } from "../api/roles";
 import { fromNow } from "../api/time";
+import { addresses, inviteAll, ManyInvited, maxInvited } from "../pages/members/InviteMany";
 import { EntityField, useFirstOfType } from "./EntityField";
 import { Failure } from "./Say";
 import { Copyable, quote, Same } from "./Same";
@@ -25,6 +26,7 @@ function useGrant() {
   const [typed, setEntity] = useState<string>();
   const role = roles.find((r) => r.id === id);
   const whole = role?.tier === "account";
+  const tiers = role && (role.builtin && role.id === "member" ? [role.tier, "team"] : [role.tier]);
   const places = useFirstOfType(whole ? undefined : role?.tier);
   const only = places.all && places.items.length === 1 ? places.items[0]!.id : undefined;
   const entity = typed ?? own.find((h) => h.tier === role?.tier)?.entity ?? only ?? "";
@@ -34,7 +36,7 @@ function useGrant() {
     <>
       <Group grow align="start">
         <Select label="Role" value={id} allowDeselect={false} onChange={(v) => v && setID(v)} data={roles.map((r) => ({ value: r.id!, label: nameOfRole(roles, r.id!) }))} />
-        {whole ? <TextInput label="At" value={account} readOnly /> : <EntityField label="At" placeholder={`a ${role?.tier ?? "place"}`} type={role?.tier} value={entity} onChange={setEntity} required />}
+        {whole ? <TextInput label="At" value={account} readOnly /> : <EntityField label="At" placeholder={`a ${tiers?.join(" or ") ?? "place"}`} type={tiers} value={entity} onChange={setEntity} required />}
       </Group>
       {says.length > 0 && <Text size="xs" c="dimmed">May {says.slice(0, 6).join(", ")}{says.length > 6 ? ` and ${says.length - 6} more` : ""}.</Text>}
     </>
@@ -50,8 +52,11 @@ export function Invite({ close }: { close: () => void }) {
   const { grant, fields, ready } = useGrant();
   const body = { email: email.trim(), name, roles: [grant] };
   const invite = useChange((_: void, a) => take(api.POST("/v1/accounts/{account}/members", { params: { path: { account: a } }, body })));
+  const emails = addresses(email), several = emails.length > 1;
+  const many = useChange((_: void, a) => inviteAll(a, emails, grant));
   const made = invite.data;
   const done = () => set({ new: undefined, member: made?.id }, { replace: true });
+  if (many.data) return <ManyInvited all={many.data} close={done} />;
   if (made) {
     const link = made.invitation?.link;
     return (
@@ -70,16 +75,17 @@ export function Invite({ close }: { close: () => void }) {
   }
   return (
     <Modal opened onClose={close} title="Invite a member" closeButtonProps={{ "aria-label": "Close" }}>
-      <form onSubmit={(e) => { e.preventDefault(); invite.mutate(); }}>
+      <form onSubmit={(e) => { e.preventDefault(); (several ? many : invite).mutate(); }}>
         <Stack gap="sm">
           <Group grow align="start">
-            <TextInput label="Email" type="email" placeholder="ada@acme.test" value={email} onChange={(e) => setEmail(e.currentTarget.value)} required data-autofocus />
-            <TextInput label="Name" placeholder="Ada" value={name} onChange={(e) => setName(e.currentTarget.value)} />
+            <TextInput label="Email" inputMode="email" placeholder="ada@acme.test, bob@acme.test" value={email} onChange={(e) => setEmail(e.currentTarget.value)} required data-autofocus
+              error={emails.length > maxInvited && `Invite at most ${maxInvited} at once`} />
+            {!several && <TextInput label="Name" placeholder="Ada" value={name} onChange={(e) => setName(e.currentTarget.value)} />}
           </Group>
           {fields}
           <Failure error={invite.error} />
-          <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" loading={invite.isPending} disabled={!email || !ready}>Invite</Button></Group>
-          <Same cli={`member invite ${quote(account)} ${quote(email || "EMAIL")}${name ? ` --name ${quote(name)}` : ""} --role ${quote(`${grant.role}=${grant.entity || "ENTITY"}`)}`} call={{ method: "POST", path: `/v1/accounts/${account}/members`, body }} />
+          <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" loading={invite.isPending || many.isPending} disabled={!email || !ready || emails.length > maxInvited}>{several ? `Invite ${emails.length}` : "Invite"}</Button></Group>
+          {!several && <Same cli={`member invite ${quote(account)} ${quote(email || "EMAIL")}${name ? ` --name ${quote(name)}` : ""} --role ${quote(`${grant.role}=${grant.entity || "ENTITY"}`)}`} call={{ method: "POST", path: `/v1/accounts/${account}/members`, body }} />}
         </Stack>
       </form>
     </Modal>

@@ -7,7 +7,7 @@ import { useMay } from "../api/me";
 import { useAccount, useChange, useMainCapability } from "../api/queries";
 import { periodOf } from "../api/time";
 import { place } from "../place";
-import { blank, BudgetFields, budgetOf, type Draft } from "./BudgetFields";
+import { blank, BudgetFields, budgetOf, thresholdsOf, type Draft } from "./BudgetFields";
 import { EntityField } from "./EntityField";
 import { Name } from "./Name";
 import { Available, measures, useBudgetAbove, usePools } from "./Pool";
@@ -24,7 +24,7 @@ export function NewBudget({ entity: given, close }: { entity?: string; close: ()
   const main = useMainCapability();
   const first = usePools(place.root).own.find((b) => b.unallocated != null);
   const [typedIn, setDraft] = useState<Draft>();
-  const draft = typedIn ?? { ...blank(first && (periodOf(first.cadence) as Draft["every"])), capability: first?.capability ?? main };
+  const draft = typedIn ?? { ...blank(first && (periodOf(first.cadence) as Draft["every"])), capability: first?.capability ?? main, alerts: "50, 80, 100" };
   const [wanted, setBackfill] = useState(true);
   const limit = parseAmount(draft.capability, draft.text);
   const { pools, own } = usePools(entity);
@@ -35,12 +35,12 @@ export function NewBudget({ entity: given, close }: { entity?: string; close: ()
   const above = useBudgetAbove(entity, draft.capability, draft.every, draft.models);
   const [allocating, setAllocating] = useState(false);
   const allocation = allocating && above ? { mode: "allocated" as const, cadence: above.cadence } : undefined;
-  const budget = { ...budgetOf(draft, zone), entity, backfill: wanted, alert_thresholds: [50, 80, 100], ...allocation };
+  const budget = { ...budgetOf(draft, zone), entity, backfill: wanted, ...allocation };
   const { timezone, anchor } = (typeof budget.cadence === "string" ? {} : budget.cadence) as { timezone?: string; anchor?: string };
   const body = { assignments: [budget] };
   const create = useChange((_: void, account) => take(api.PUT("/v1/accounts/{account}/assignments", { params: { path: { account } }, body })), () => set({ new: undefined, entity }, { replace: true }));
   const cli = `budget set ${quote(account)} ${quote(entity || "ENTITY")} ${quote(draft.capability)} ${limit === undefined ? "LIMIT" : typed(draft.capability, limit)}${flags({
-    every: draft.every, timezone: timezone !== "UTC" && timezone, anchor, mode: allocation?.mode, models: draft.models.join(), soft: draft.soft, backfill: budget.backfill, "alert-thresholds": "50,80,100",
+    every: draft.every, timezone: timezone !== "UTC" && timezone, anchor, mode: allocation?.mode, models: draft.models.join(), soft: draft.soft, backfill: budget.backfill, "alert-thresholds": budget.alert_thresholds?.join(),
   })}`;
   return (
     <Modal opened onClose={close} title="New budget" size="lg" closeButtonProps={{ "aria-label": "Close" }}>
@@ -54,7 +54,7 @@ export function NewBudget({ entity: given, close }: { entity?: string; close: ()
           <Checkbox label="Count usage so far this period" checked={wanted} onChange={(e) => setBackfill(e.currentTarget.checked)} />
           {entity && limit !== undefined && !draft.soft && draft.every !== "never" && <WhatIf of={{ entity, capability: draft.capability, cadence: budget.cadence, models: budget.models, limit }} />}
           <Failure error={create.error} />
-          <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" loading={create.isPending} disabled={!entity || limit === undefined || refused}>Create</Button></Group>
+          <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" loading={create.isPending} disabled={!entity || limit === undefined || refused || !thresholdsOf(draft)}>Create</Button></Group>
           <Text size="xs" c="dimmed">
             Everything below the entity shares this budget, and budgets above it apply too.
             {!place.root && <> To give each member, key or team its own, use a <To page="budgets" q={{ view: "defaults" }}>default budget</To>.</>}

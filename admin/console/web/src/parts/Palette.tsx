@@ -2,7 +2,7 @@
 import { Text, useMantineColorScheme } from "@mantine/core";
 import { useDebouncedValue } from "@mantine/hooks";
 import { Spotlight } from "@mantine/spotlight";
-import { IconBan, IconBolt, IconFileInvoice, IconKey, IconReceipt, IconSearch, IconSitemap } from "@tabler/icons-react";
+import { IconBan, IconBolt, IconFileInvoice, IconKey, IconReceipt, IconSearch, IconSitemap, IconUser } from "@tabler/icons-react";
 import { useState } from "react";
 import { useAddress } from "../address";
 import { api, session, take, type Schemas } from "../api/client";
@@ -24,11 +24,16 @@ export function Palette() {
   const { setColorScheme } = useMantineColorScheme({ keepTransitions: true });
   const found = useAsk(["search", asked], (account) => take(api.GET("/v1/accounts/{account}/search", { params: { path: { account }, query: { text: asked, limit: 8 } } })),
     { enabled: asked !== "" && me.can("entity:read"), refetchInterval: false });
+  const people = useAsk(["members", "search", asked], (account) => take(api.GET("/v1/accounts/{account}/members", { params: { path: { account }, query: { search: asked, limit: 5 } } })),
+    { enabled: asked !== "" && me.sees("members"), refetchInterval: false });
 
   const things: Action[] = text.trim() && asked ? (found.data?.items ?? []).map((f) => toThing(f, go)) : [];
   const best = things.length ? found.data?.items[0] : undefined;
   if (best?.kind === "entity" && me.sees("ledger")) things.splice(1, 0, { id: `calls ${best.id}`, label: `Calls of ${best.name || best.id}`, icon: IconReceipt, run: () => go("ledger", { entity: best.id }) },
     { id: `refusals ${best.id}`, label: `Why was ${best.name || best.id} refused?`, icon: IconBan, run: () => go("refusals", { entity: best.id }) });
+  if (text.trim() && asked) {
+    things.push(...(people.data?.items ?? []).map((m): Action => ({ id: m.id!, label: m.name || m.email!, hint: m.email, icon: IconUser, run: () => go("members", me.can("ledger:read") ? { person: m.id } : { member: m.id }) })));
+  }
   if (me.sees("statements")) things.push(...months(text.trim().toLowerCase(), zone).map((m): Action => ({ id: `statement ${m}`, label: `Statement of ${monthName(m)}`, hint: m, icon: IconFileInvoice, run: () => go("statements", { month: m }) })));
   const places: Action[] = pages.filter((p) => (p.own ? !!me.person : me.sees(p.id))).map((p) => ({ id: p.id, label: p.name, hint: p.hint, icon: p.icon as typeof IconKey, run: () => go(p.id) }));
   const actions: Action[] = [
@@ -43,7 +48,7 @@ export function Palette() {
   const none = groups.every(([, all]) => all.length === 0);
   return (
     <Spotlight.Root query={text} onQueryChange={setText} shortcut={["mod + K"]} tagsToIgnore={[]} scrollable maxHeight={440} overlayProps={{ backgroundOpacity: 0.35, blur: 0 }}>
-      <Spotlight.Search placeholder="An entity, a key, an event's id, a page…" leftSection={<IconSearch size={18} />} aria-label="Search" />
+      <Spotlight.Search placeholder="A person, an entity, a key, an event's id, a page…" leftSection={<IconSearch size={18} />} aria-label="Search" />
       <Spotlight.ActionsList>
         {groups.map(([name, all]) => all.length > 0 && (
           <Spotlight.ActionsGroup key={name} label={name}>

@@ -59,7 +59,7 @@ export function RaiseForm({ budget: b, give, needs, pool, close }: { budget: Rai
       <Group gap={8} mt={10}><Button type="submit" loading={change.isPending} disabled={!amount || lacks(pool, amount)}>{give ? "Raise" : "Send request"}</Button>{close && <Button variant="default" onClick={close}>Cancel</Button>}</Group>
       {give
         ? <Same cli={`raise create ${quote(account)} ${quote(b.assignment)} ${amount === undefined ? "AMOUNT" : typed(b.capability, amount)}${flags({ for: hours && `${hours}h`, reason })}`} call={{ method: "POST", path: `/v1/accounts/${account}/assignments/${b.assignment}/raises`, body: body(opened) }} />
-        : <Same folded call={{ method: "POST", path: `/v1/accounts/${account}/requests`, body: { assignment: b.assignment, ...body(opened) } }} />}
+        : <Same call={{ method: "POST", path: `/v1/accounts/${account}/requests`, body: { assignment: b.assignment, ...body(opened) } }} />}
     </form>
   );
 }

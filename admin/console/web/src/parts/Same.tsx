@@ -21,21 +21,18 @@ export const flags = (all: Record<string, string | string[] | number | boolean |
 const curl = ({ method, path, body, data }: Call, dataPlane = "http://DATA_PLANE") =>
   `curl -s ${method === "GET" ? "" : `-X ${method} `}${quote((data ? dataPlane : node) + path)} -H "Authorization: Bearer $BURSAR_TOKEN"${body === undefined ? "" : ` -d ${quote(toJSON(body))}`}`;
 
-/** The same as a form does, for a shell: as a command of bursar, and as the call of the API. Folded: for those who rarely have a token. */
-export function Same({ cli, call, title = "CLI equivalent", folded }: { cli?: string; call: Call; title?: string; folded?: boolean }) {
+/** The same as a form does, for a shell: as a command of bursar, and as the call of the API. It starts collapsed, unless it is all that a page has to offer. */
+export function Same({ cli, call, title = "CLI equivalent", open }: { cli?: string; call: Call; title?: string; open?: boolean }) {
   const { dataPlane } = useMe();
   const [as, setAs] = useState("bursar");
   if (place.root) return null; // a customer has no shell
   const text = cli && as === "bursar" ? `bursar ${cli}` : curl(call, dataPlane);
-  if (folded) return <details className="same"><summary>{title}</summary><Copyable text={text} /></details>;
   return (
-    <div className="same">
-      <div className="same-head">
-        <span>{title}</span>
-        {cli && <SegmentedControl size="xs" aria-label="As" value={as} onChange={setAs} data={["bursar", "curl"]} />}
-      </div>
+    <details className="same" open={open}>
+      <summary>{title}</summary>
+      {cli && <SegmentedControl size="xs" mb={6} aria-label="As" value={as} onChange={setAs} data={["bursar", "curl"]} />}
       <Copyable text={text} />
-    </div>
+    </details>
   );
 }
 

@@ -4,11 +4,12 @@ import { spotlight } from "@mantine/spotlight";
 import { IconCheck, IconKeyboard, IconLogout, IconMoon, IconSearch, IconSelector, IconSun, IconUserCircle } from "@tabler/icons-react";
 import { Link, Outlet } from "@tanstack/react-router";
 import { useEffect, useRef } from "react";
-import { Reachable, useAddress } from "../address";
+import { Reachable, tidy, useAddress } from "../address";
 import { session } from "../api/client";
 import { useMe } from "../api/me";
 import { useAccount, useAccounts, useCapabilities } from "../api/queries";
 import { pages, type PageEntry } from "../pages";
+import { useUndecided } from "../pages/Requests";
 import { NoAccount } from "../pages/setup/NoAccount";
 import { Setup } from "../pages/setup/Setup";
 import { noAccount } from "../place";
@@ -66,13 +67,18 @@ export function Page() {
   return <Guarded key={account + page} page={found} />;
 }
 
+/** Pages that keep the time range between them. */
+const timed = ["overview", "explore"];
+
 function Pages({ close }: { close: () => void }) {
-  const { page, account } = useAddress();
+  const { page, account, query } = useAddress();
   const me = useMe();
+  const undecided = useUndecided().length;
   const shown = pages.filter((p) => me.sees(p.id) && !p.own);
   const link = ({ id, name, icon: Icon }: PageEntry) => (
-    <NavLink key={id} label={name} leftSection={<Icon size={17} stroke={1.7} />} active={id === page} aria-current={id === page ? "page" : undefined} onClick={close}
-      renderRoot={(props) => <Link {...props} to="/$account/$page" params={{ account, page: id }} search={{}} activeOptions={{ exact: true }} />} />
+    <NavLink key={id} label={name} leftSection={<Icon size={17} stroke={1.7} />} rightSection={id === "requests" && undecided > 0 && <Badge size="sm" color="orange.9" aria-hidden>{undecided}</Badge>}
+      aria-description={id === "requests" && undecided ? `${undecided} to decide` : undefined} active={id === page} aria-current={id === page ? "page" : undefined} onClick={close}
+      renderRoot={(props) => <Link {...props} to="/$account/$page" params={{ account, page: id }} search={tidy({ range: timed.includes(page) && timed.includes(id) ? query.range : undefined })} activeOptions={{ exact: true }} />} />
   );
   const groups = [...new Set(shown.map((p) => p.group))];
   return groups.map((g) => <div key={g} className="nav-group"><div className="nav-title">{g}</div>{shown.filter((p) => p.group === g).map(link)}</div>);

@@ -26,20 +26,26 @@ export function GroupPicker({ value, change, readOnly }: { value?: string; chang
 }
 
 export function Subtotals({ of: s }: { of: Schemas["Statement"] }) {
-  const { payable: p, capability, total, currency } = s.invoice;
+  const { payable: p, capability, total, currency, decimals } = s.invoice;
   if (!p || !s.subtotals?.length) return null;
   const cell = (value: Value) => <td><Amount capability={capability} value={value} /></td>;
+  // The markup is the rest of the amount, so that a row adds up as it is shown.
+  const cent = 10n ** BigInt(Math.max(0, decimals - 2));
+  const split = (cost: Value, markup: Value, amount: Value) => {
+    const rounded = markup ? ((BigInt(cost) + (BigInt(cost) % cent)) / cent) * cent : BigInt(amount);
+    return <>{cell(rounded)}{cell(BigInt(amount) - rounded)}{cell(amount)}</>;
+  };
   const line = (name: string, value: Value) => <tr><th scope="row" colSpan={3}>{name}</th>{cell(value)}</tr>;
   return (
     <div className="table-scroll subtotals">
       <table aria-label="Subtotals">
         <thead><tr><th scope="col">By {groupName(s.layout.group_by) || "entity"}</th><th scope="col">Cost</th><th scope="col">Markup</th><th scope="col">{currency}</th></tr></thead>
         <tbody>
-          {s.subtotals.map((t) => <tr key={t.group ?? ""}><th scope="row">{t.name || t.group || "Unassigned"}</th>{cell(t.cost)}{cell(t.markup)}{cell(t.amount)}</tr>)}
-          {line("Rounding", p.rounding)}
+          {s.subtotals.map((t) => <tr key={t.group ?? ""}><th scope="row">{t.name || t.group || "Unassigned"}</th>{split(t.cost, t.markup, t.amount)}</tr>)}
+          {Number(p.rounding) !== 0 && line("Rounding", p.rounding)}
         </tbody>
         <tfoot>
-          <tr><th scope="row">Net</th>{cell(total)}{cell(p.markup)}{cell(p.net)}</tr>
+          <tr><th scope="row">Net</th>{split(total, p.markup, p.net)}</tr>
           {p.tax_rule && line(`${p.tax_rule.name || "Tax"} ${p.tax_rule.percent}%`, p.tax)}
           {line("Amount due", p.due)}
         </tfoot>

@@ -1,5 +1,6 @@
 import { Button, Group, Modal, NumberInput, Select, SimpleGrid, Stack, Text, TextInput } from "@mantine/core";
 import { useState } from "react";
+import { parseAmount, typed } from "../../api/amount";
 import { api, take } from "../../api/client";
 import { each, useDefaults, type Default } from "../../api/defaults";
 import { useMe } from "../../api/me";
@@ -34,13 +35,17 @@ export function DefaultForm({ of: was, close }: { of?: Default; close: (id?: str
   const [under, setUnder] = useState(was?.under === account ? "" : (was?.under ?? project ?? ""));
   const [max, setMax] = useState<number | string>(was?.max ?? "");
   const [idle, setIdle] = useState<number | string>(was?.idle_days ?? "");
+  const [lead, setLead] = useState(was?.approval_limits?.usd ? typed("usd", was.approval_limits.usd) : "");
   const [typedID, setID] = useState<string>();
   const list = useBudgetList(was?.budgets, { least: 1, every: "day" });
   const name = kind.slice(kind.indexOf(":") + 1) || tag;
   const who = kind.startsWith("type:") ? { type: name } : { subject: name, max: Number(max) || undefined, idle_days: Number(idle) || undefined };
   const id = was?.id ?? typedID ?? slug(`${under} each ${name}`);
   const budgets = list.budgets.map((b) => ({ ...b, alert_thresholds: b.alert_thresholds?.length ? b.alert_thresholds : undefined }));
-  const body: Default = { under: under || undefined, ...who, budgets };
+  const delegates = kind === "subject:member" && budgets.some((b) => b.capability === "usd");
+  const leadLimit = delegates ? parseAmount("usd", lead) : undefined, wrongLead = delegates && lead !== "" && !leadLimit;
+  const limits = Object.entries({ ...was?.approval_limits, usd: leadLimit as unknown as number }).filter(([capability, n]) => n && budgets.some((b) => b.capability === capability));
+  const body: Default = { under: under || undefined, ...who, budgets, approval_limits: limits.length ? Object.fromEntries(limits) : undefined };
   const save = useChange((_: void, a) => take(api.PUT("/v1/accounts/{account}/defaults/{id}", { params: { path: { account: a, id } }, body })), () => close(id));
   const wrongTag = kind === "tag:" && !/^[a-z0-9_]{1,32}$/.test(tag), duplicate = !was && !save.isSuccess && taken.includes(id);
   const tooHigh = !!project && !kind.startsWith("type:") && under === project && me.places("assignment:write").length === 1;
@@ -62,6 +67,8 @@ export function DefaultForm({ of: was, close }: { of?: Default; close: (id?: str
           {tooHigh && <Text size="sm" role="alert">For a whole project, only an admin above it can set this default. Choose an entity inside the project, or a default for each key.</Text>}
           {kind === "tag:" && <TextInput label="Tag" placeholder="task" required disabled={!!was} value={tag} onChange={(e) => setTag(e.currentTarget.value)} error={tag && wrongTag && "Use up to 32 lowercase letters, digits and underscores"} />}
           {list.fields}
+          {delegates && <TextInput label="Leads may approve up to" description="For each member and period. Leads are the admins of the member’s project." placeholder="Only owners approve" leftSection="$" inputMode="decimal"
+            value={lead} onChange={(e) => setLead(e.currentTarget.value)} error={wrongLead && "Enter an amount above 0, such as 50"} />}
           {"subject" in who && (
             <SimpleGrid cols={{ base: 1, xs: 2 }} verticalSpacing="sm">
               <NumberInput label="Maximum count" description="New ones beyond it are refused" placeholder="100,000" min={1} max={10_000_000} thousandSeparator="," allowDecimal={false} hideControls value={max} onChange={setMax} />
@@ -71,8 +78,8 @@ export function DefaultForm({ of: was, close }: { of?: Default; close: (id?: str
           {!was && <TextInput label="ID" required value={id} onChange={(e) => setID(e.currentTarget.value)} error={duplicate && "A default with this ID exists. Edit it, or choose another ID"} />}
           {list.valid && name && <Text size="sm" role="status">Each {each(who)} gets <b>{budgets.map(limitText).join(" and ")}</b>, new ones included.{was && " The change applies at once. Usage so far is kept, unless you change the metric, period or models."}</Text>}
           <Failure error={save.error} />
-          <Group justify="end"><Button variant="default" onClick={() => close()}>Cancel</Button><Button type="submit" loading={save.isPending} disabled={!id || !list.valid || wrongTag || duplicate || tooHigh || (!whole && !under)}>{was ? "Save" : "Create"}</Button></Group>
-          {list.valid && <Same cli={budget && `default set ${quote(account)} ${quote(id || "ID")}${flags({ type: body.type, subject: body.subject, under, budget, timezone: (zones[0] !== "UTC" || !!was) && zones[0], max: body.max, "idle-days": body.idle_days })}`}
+          <Group justify="end"><Button variant="default" onClick={() => close()}>Cancel</Button><Button type="submit" loading={save.isPending} disabled={!id || !list.valid || wrongTag || wrongLead || duplicate || tooHigh || (!whole && !under)}>{was ? "Save" : "Create"}</Button></Group>
+          {list.valid && <Same cli={budget && `default set ${quote(account)} ${quote(id || "ID")}${flags({ type: body.type, subject: body.subject, under, budget, timezone: (zones[0] !== "UTC" || !!was) && zones[0], max: body.max, "idle-days": body.idle_days, "approval-limit": limits.map(([capability, n]) => `${capability}=${typed(capability, n)}`) })}`}
             call={{ method: "PUT", path: `/v1/accounts/${account}/defaults/${id || "ID"}`, body }} />}
         </Stack>
       </form>

@@ -17,21 +17,34 @@ export function Resets({ at }: { at: string | null }) {
   return at ? <>Resets {fromNow(at)} ({shortDate(at, zone)}, {hourMinute(at, zone)}&nbsp;{zone})</> : <>Does not reset</>;
 }
 
-export function Allowances({ all }: { all: Allowance[] }) {
+/** The dollar budget for all models that ends first. */
+export function Remaining({ of }: { of: Allowance[] }) {
+  const [least] = of.filter((a) => a.capability === "usd" && a.remaining != null && !a.soft && !a.models?.length).sort((a, b) => Number(a.remaining) - Number(b.remaining));
+  return (
+    <section className="tile" aria-label="Remaining">
+      <h2>Remaining</h2>
+      <strong className={least && Number(least.remaining) === 0 ? "full" : undefined}>{least ? <Amount short capability="usd" value={least.remaining} /> : "No limit"}</strong>
+      <span className="note">{least && `${least.of === "shared" ? `Shared by ${least.name}. ` : ""}${least.resets_at ? `Resets ${fromNow(least.resets_at)}` : "Does not reset"}`}</span>
+    </section>
+  );
+}
+
+/** others: they are somebody else's. */
+export function Allowances({ all, others }: { all: Allowance[]; others?: boolean }) {
   const me = useMe();
   const { go } = useAddress();
   return (
     <ul className="allowances">
       {all.map((a, i) => (
         <li key={i} aria-label={`${budgetName(a)}, ${whose(a)}`}>
-          <div><b>{budgetName(a)}</b><small>{whose(a)}{a.soft && " · soft limit"}</small></div>
+          <div><b>{budgetName(a)}</b><small>{others && a.of === "member" ? "Across all their keys" : whose(a)}{a.soft && " · soft limit"}</small></div>
           <div className="right">
             {a.remaining == null ? "Unlimited" : <b className={Number(a.remaining) === 0 ? "full" : undefined}><Amount capability={a.capability} value={a.remaining} /> {a.capability !== "usd" && noun(a.capability)} remaining</b>}
             {a.used != null && <small><Amount capability={a.capability} value={a.used} />{a.limit != null && <> of <Amount capability={a.capability} value={a.limit} /></>} used</small>}
           </div>
           {a.limit != null && <Bar budget={{ entity: a.name, capability: a.capability, limit: a.limit, used: a.used ?? 0, reserved: a.reserved ?? 0, in_doubt: 0, available: a.remaining }} />}
           <small><Resets at={a.resets_at} /></small>
-          {a.assignment && a.remaining != null && !a.soft && me.can("request:write") && (
+          {!others && a.assignment && a.remaining != null && !a.soft && me.can("request:write") && (
             <Button className="right" variant="light" size="compact-xs" onClick={() => go("home", { budget: a.assignment })}>Request more</Button>
           )}
         </li>

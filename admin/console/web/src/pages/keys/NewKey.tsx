@@ -56,7 +56,7 @@ export function NewKey({ entity: given, own: fixed, close }: { entity?: string; 
           {list.fields}
           <Failure error={create.error} />
           <Group justify="end"><Button variant="default" onClick={() => close()}>Cancel</Button><Button type="submit" loading={create.isPending} disabled={!name || !entity || !list.valid}>Create</Button></Group>
-          {list.valid && <Same folded={!chooses} cli={budget && `key create ${quote(account)} ${quote(entity || "ENTITY")} ${quote(name || "NAME")}${flags({ "expires-in": hours && `${hours}h`, policy: policies, own, budget })}`}
+          {list.valid && <Same cli={budget && `key create ${quote(account)} ${quote(entity || "ENTITY")} ${quote(name || "NAME")}${flags({ "expires-in": hours && `${hours}h`, policy: policies, own, budget })}`}
             call={{ method: "POST", path: `/v1/accounts/${account}/keys`, body: body(opened) }} />}
         </Stack>
       </form>

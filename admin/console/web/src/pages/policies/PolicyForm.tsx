@@ -19,7 +19,7 @@ export function PolicyForm({ of: was, bindings, close }: { of?: Policy; bindings
   const { set } = useAddress();
   const whole = useMe().holds("policy:write");
   // What the form has no field for stays as it was.
-  const [p, setPolicy] = useState<Policy>({ ...was, id: undefined, read_only: undefined, warnings: undefined, created_at: undefined, updated_at: undefined });
+  const [p, setPolicy] = useState<Policy>({ ...was, id: undefined, read_only: undefined, unbound: undefined, warnings: undefined, created_at: undefined, updated_at: undefined });
   const change = (to: Policy) => setPolicy({ ...p, ...to });
   const rates = useRates(was?.rate_limits);
   const list = useBudgetList(was?.budgets, { note: p.default ? undefined : "Each key or entity that the policy is bound to gets its own." });
@@ -46,6 +46,8 @@ export function PolicyForm({ of: was, bindings, close }: { of?: Policy; bindings
             {tags("Allowed members", "All, or e.g. *@acme.test", p.members?.allow, (allow) => ({ members: { ...p.members, allow } }))}
             {tags("Blocked members", "e.g. intern@acme.test", p.members?.deny, (deny) => ({ members: { ...p.members, deny } }))}
             <NumberInput label="Concurrency" placeholder="Unlimited" min={1} allowDecimal={false} value={p.concurrent ?? ""} onChange={(v) => change({ concurrent: Number(v) || null })} />
+            <NumberInput label="Wait for approval" placeholder="No: a budget refuses at once" suffix=" minutes" min={0} max={30} decimalScale={1} value={p.wait_for_approval_ms ? p.wait_for_approval_ms / 60_000 : ""}
+              onChange={(v) => change({ wait_for_approval_ms: Math.round(Number(v) * 60_000) || undefined })} />
           </SimpleGrid>
           {rates.fields}
           {list.fields}
@@ -110,6 +112,7 @@ function command(account: string, id: string, p: Policy): string | undefined {
     name: p.name, "allow-model": p.models?.allow, "block-model": p.models?.block, "allow-ip": p.ips?.allow, "block-ip": p.ips?.block, "allow-member": p.members?.allow, "deny-member": p.members?.deny,
     rate: p.rate_limits?.map((r) => `${r.capability}=${typed(r.capability, r.limit)}/${r.every}${r.burst ? `,${typed(r.capability, r.burst)}` : ""}`), budget,
     concurrent: p.concurrent, observe: p.mode === "observe", "full-holds": !!p.holds, default: p.default, "forbid-child-keys": p.forbid_child_keys, "confine-objects": p.confine_objects,
+    "wait-for-approval": p.wait_for_approval_ms && `${p.wait_for_approval_ms / 1000}s`,
     fallback: p.fallbacks?.map((f) => `${f.from}=${f.to}`), "allow-unpriced": p.allow_unpriced, "refuse-unpriced": p.refuse_unpriced, "refuse-unpriced-tools": p.refuse_unpriced_tools,
   })}`;
 }

@@ -1,5 +1,5 @@
 // What the next statements say as invoices: the parties, the numbers, the due date, markups and tax.
-import { Button, Fieldset, Group, NumberInput, SimpleGrid, Stack, Text, Textarea, TextInput } from "@mantine/core";
+import { Button, Checkbox, Fieldset, Group, NumberInput, SimpleGrid, Stack, Text, Textarea, TextInput } from "@mantine/core";
 import { useState } from "react";
 import { toJSON } from "../../api/amount";
 import { api, take, type Schemas } from "../../api/client";
@@ -40,6 +40,7 @@ export function Invoice() {
             <TextInput label="Tax name" placeholder="Tax" readOnly={!may} disabled={!s.tax} value={s.tax?.name ?? ""} onChange={(e) => change({ tax: s.tax && { ...s.tax, name: e.currentTarget.value } })} />
           </SimpleGrid>
           <Markups of={s.markups ?? []} may={may} change={(markups) => change({ markups })} />
+          <Checkbox label="Show the cost and the markup" description="Otherwise the PDF shows only what is charged." disabled={!may} checked={!!s.show_cost} onChange={(e) => change({ show_cost: e.currentTarget.checked })} />
           <Group gap="xs"><Text size="sm">Default groups</Text><GroupPicker readOnly={!may} value={s.layout?.group_by} change={(group_by) => change({ layout: { ...s.layout, group_by } })} /></Group>
           <TextInput label="Note on tax" readOnly={!may} value={s.tax_note ?? ""} onChange={(e) => change({ tax_note: e.currentTarget.value })} />
           <Failure error={save.error} />

@@ -13,10 +13,10 @@ export function BudgetStep({ next }: { next: () => void }) {
   const { zone } = useAccount();
   const limit = parseAmount("usd", amount);
   const save = useChange((_: void, account) => take(api.PUT("/v1/accounts/{account}/defaults/{id}", {
-    params: { path: { account, id: "everybody" } }, body: { subject: "member", budgets: [{ capability: "usd", limit: limit as unknown as number, cadence: { every, timezone: zone } }] },
+    params: { path: { account, id: "everybody" } }, body: { subject: "member", budgets: [{ capability: "usd", limit: limit as unknown as number, cadence: { every, timezone: zone }, alert_thresholds: [80] }] },
   })), next);
   return (
-    <StepForm title="Set a budget" about="Each member gets this budget across all of their own keys, including people who join later. Calls beyond it are refused until it resets." submit={() => { if (limit) save.mutate(); }}
+    <StepForm title="Set a budget" about="Each member gets this budget across all of their own keys, including people who join later. They are warned at 80%, and calls beyond it are refused until it resets." submit={() => { if (limit) save.mutate(); }}
       actions={<>
         <Button type="submit" size="sm" loading={save.isPending} disabled={!limit}>{limit ? `Everybody gets $${exact("usd", limit)} a ${every}` : "Save"}</Button>
         <Button size="sm" variant="subtle" onClick={next}>Skip</Button>

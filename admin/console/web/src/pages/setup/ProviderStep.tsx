@@ -16,6 +16,9 @@ const presets = {
   demo: { label: "Demo", kind: "demo", base_url: "", models: ["demo"] },
 } as const;
 
+/** Made up, as in `bursar dev`. */
+const demoPrice = { input_cost_per_token: 1e-6, output_cost_per_token: 4e-6 };
+
 export function ProviderStep({ next }: { next: () => void }) {
   const me = useMe();
   const [preset, setPreset] = useState<keyof typeof presets>("openai");
@@ -35,6 +38,7 @@ export function ProviderStep({ next }: { next: () => void }) {
     if (result?.ok === false) return result;
     await take(me.operates ? api.PUT("/v1/providers/{id}", { params: { path: { id } }, body: provider })
       : api.PUT("/v1/accounts/{account}/providers/{id}", { params: { path: { account, id } }, body: provider }));
+    if (kind === "demo" && me.operates) await take(api.PUT("/v1/prices/overrides/{model}", { params: { path: { model: "demo" } }, body: demoPrice }));
   }, (failed) => { if (!failed) next(); });
   return (
     <StepForm title="Connect a provider" about="The gateway forwards calls to it with this API key. People and applications get Bursar’s keys, and never see this one." submit={() => save.mutate(true)}

@@ -1,0 +1,166 @@
+package admin
+
+import (
+	"context"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/enforcer"
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/gateway"
+	"github.com/bursar-dev/bursar/fsm/people"
+)
+
+const (
+	activityDays   = 30
+	activityModels = 6
+	activityItems  = 10 // calls, and refusals
+	activityReads  = 4  // of the ledger
+)
+
+func (a *api) activityRoutes() {
+	handle(a, route{method: http.MethodGet, path: "/v1/accounts/{account}/members/{id}/activity", id: "get-member-activity", tag: "members",
+		summary: "A member's budgets, keys, spend by day and model, latest calls and refusals; for the member, and for those who may read members and the ledger wherever the member has a role",
+		reach:   ofAccount, needs: anyMember}, a.getActivity)
+}
+
+func (a *api) getActivity(ctx context.Context, in *keyInput) (*answer[client.Activity], error) {
+	who := whoAsks(ctx)
+	own := who.is(in.ID)
+	if own {
+		if err := mayReadHome(&who); err != nil {
+			return nil, err
+		}
+	}
+	var out client.Activity
+	var h *home
+	var err error
+	var index uint64
+	index, h, out.Home, err = a.readHome(ctx, in.Account, func(v *fsm.View) *home {
+		m := people.Of(v).Member(in.Account, in.ID)
+		if m == nil || m.Removed || !own && !seesActivity(ctx, v, m) {
+			return nil
+		}
+		if own {
+			return homeOf(v, &who, in.Account)
+		}
+		return homeWith(v, m.Rights(), sees(ctx, v, in.Account, "key:read"))
+	})
+	if err != nil {
+		return nil, err
+	}
+	if h == nil {
+		return nil, notFound("no member %q in account %q whose activity you may read", shown(in.ID), in.Account)
+	}
+	member := strings.ToLower(h.owner.Email)
+	zone, _, err := a.accountZone(in.Account)
+	if err != nil {
+		return nil, err
+	}
+	today, _ := fsm.Cadence{Every: fsm.EveryDay, Timezone: zone}.Normal().Period(now())
+	from, _ := fsm.Cadence{Every: fsm.EveryDay, Timezone: zone}.Normal().Period(today - (activityDays-1)*dayMS + dayMS/2)
+	top, err := a.topUsage(ctx, &topUsageInput{
+		Account: in.Account, GroupBy: string(fsm.ByModel), Capability: fsm.CapUSD, Bucket: string(fsm.BucketDay), From: moment(from), Member: member, Limit: activityModels,
+	})
+	if err != nil {
+		return nil, err
+	}
+	out.Month, out.Refusals = top.Body, a.refusalsOfKeys(ctx, in.Account, h.keys)
+	if out.Calls, err = a.recentCalls(ctx, in.Account, member, own); err != nil {
+		return nil, err
+	}
+	a.machine.View(func(v *fsm.View) { out.Models = usableModels(v, in.Account, h) })
+	return &answer[client.Activity]{Index: index, Body: out}, nil
+}
+
+const dayMS = 24 * 60 * 60 * 1000
+
+// seesActivity reports whether the caller may read another member's sums, which cover all of that member's places.
+func seesActivity(ctx context.Context, v *fsm.View, m *people.Member) bool {
+	if whoAsks(ctx).actor.Type == fsm.ActorEmbed {
+		return false
+	}
+	for _, needs := range []people.Permission{"member:read", "ledger:read", "assignment:read"} {
+		may := sees(ctx, v, m.Account, needs)
+		if may != nil && (len(m.Grants) == 0 || slices.ContainsFunc(m.Grants, func(g people.Grant) bool { return !may(g.Entity) })) {
+			return false
+		}
+	}
+	return true
+}
+
+func (a *api) recentCalls(ctx context.Context, account, member string, own bool) ([]client.RecentCall, error) {
+	calls := []client.RecentCall{}
+	for after, reads := uint64(0), 0; len(calls) < activityItems && reads < activityReads && (reads == 0 || after != 0); reads++ {
+		lines, next, err := a.machine.ListLedger(account, fsm.LedgerFilter{Member: member}, after, activityItems-len(calls))
+		if err != nil {
+			return nil, err
+		}
+		after = next
+		a.machine.View(func(v *fsm.View) {
+			see := sees(ctx, v, account, "ledger:read")
+			for i := range lines {
+				e := &lines[i].Event
+				if lines[i].Corrects != 0 || !own && see != nil && !slices.ContainsFunc(e.Chain, see) {
+					continue
+				}
+				x := client.RecentCall{EventID: e.ID, At: moment(e.At), Model: e.Model, Usage: amountsOf(e.Usage)}
+				if k := access.Of(v).Key(account, e.Key); k != nil {
+					x.KeyName = k.Name
+				}
+				calls = append(calls, x)
+			}
+		})
+	}
+	return calls, nil
+}
+
+// refusalsOfKeys returns the latest refusals of some keys and of their child keys.
+func (a *api) refusalsOfKeys(ctx context.Context, account string, keys []*access.Key) []client.RefusedCheck {
+	all, _ := a.refusals(ctx, enforcer.RefusalsRequest{Account: account, Limit: pageMax})
+	out := []client.RefusedCheck{}
+	a.machine.View(func(v *fsm.View) {
+		names := membersOf(v).names
+		for i := range all {
+			k := access.Of(v).Key(account, all[i].Key)
+			if len(out) < activityItems && k != nil && !all[i].Observed && slices.ContainsFunc(keys, func(top *access.Key) bool { return top.ID == k.TopID() }) {
+				out = append(out, wireRefusal(&all[i], names[all[i].Node]))
+			}
+		}
+	})
+	return out
+}
+
+func usableModels(v *fsm.View, account string, h *home) client.UsableModels {
+	served, messages := map[string]bool{}, false
+	for _, p := range append(gateway.Of(v).Providers(account), gateway.Of(v).Providers("")...) {
+		messages = messages || p.Translate || p.Kind != "openai" && p.Kind != "gemini"
+		for alias := range p.Aliases {
+			served[alias] = true
+		}
+		if len(p.Models) == 0 && !p.AliasesOnly {
+			served["*"] = true
+		}
+		for _, pattern := range p.Models {
+			served[pattern] = true
+		}
+	}
+	out := client.UsableModels{Served: orNone(slices.Sorted(maps.Keys(served))), Messages: messages, Policies: []client.ModelLists{}}
+	places, seen := slices.Clone(h.places), map[string]bool{}
+	for _, k := range h.keys {
+		places = append(places, k.Entity)
+	}
+	for _, place := range places {
+		for p := range access.Of(v).Enforced(v, account, place) {
+			if !seen[p.ID] && len(p.Models.Allow)+len(p.Models.Block) > 0 {
+				out.Policies = append(out.Policies, client.ModelLists{Allow: orNone(p.Models.Allow), Block: orNone(p.Models.Block)})
+			}
+			seen[p.ID] = true
+		}
+	}
+	return out
+}

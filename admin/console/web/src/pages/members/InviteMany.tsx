@@ -1,0 +1,38 @@
+// What came of inviting several people: each is invited by itself, so one wrong address holds up nobody.
+import { Alert, Button, Group, Modal, Stack, Text } from "@mantine/core";
+import { api, node, take, type Problem, type Schemas } from "../../api/client";
+import type { Held } from "../../api/roles";
+import { count } from "../../api/words";
+import { Copyable } from "../../parts/Same";
+
+export const maxInvited = 200;
+
+export type Invited = { email: string; member?: Schemas["Member"]; failure?: string };
+
+/** The addresses in a text, as a mail program or a spreadsheet gives them. */
+export const addresses = (text: string) => [...new Set(text.split(/[\s,;<>]+/).filter((word) => word.includes("@")).map((word) => word.toLowerCase()))];
+
+export async function inviteAll(account: string, emails: string[], grant: Held): Promise<Invited[]> {
+  const all: Invited[] = [];
+  for (const email of emails) {
+    all.push(await take(api.POST("/v1/accounts/{account}/members", { params: { path: { account } }, body: { email, roles: [grant] } }))
+      .then((member) => ({ email, member }), (e: Problem) => ({ email, failure: e.detail ?? e.title })));
+  }
+  return all;
+}
+
+export function ManyInvited({ all, close }: { all: Invited[]; close: () => void }) {
+  const failed = all.filter((i) => i.failure !== undefined);
+  const links = all.flatMap(({ email, member }) => (member?.invitation?.link ? [`${email}\t${new URL(member.invitation.link, `${node}/`).href}`] : []));
+  return (
+    <Modal opened onClose={close} size="lg" title={`${count(all.length - failed.length, "person", "people")} invited`} closeOnClickOutside={false} closeButtonProps={{ "aria-label": "Close" }}>
+      <Stack gap="sm">
+        {failed.length > 0 && <Alert color="red" variant="light" p="sm">{failed.map((f) => <div key={f.email}><b>{f.email}</b>: {f.failure}</div>)}</Alert>}
+        {links.length > 0
+          ? <><Alert color="teal" variant="light" p="sm">Send each person their link: the cluster has sent no mail. The links are shown only now, and each works once.</Alert><Copyable text={links.join("\n")} label="Secret" /></>
+          : failed.length < all.length && <Text size="sm">Those who are new get an email with a link.</Text>}
+        <Group justify="end"><Button onClick={close} data-autofocus>Done</Button></Group>
+      </Stack>
+    </Modal>
+  );
+}

@@ -1,0 +1,20 @@
+import { To } from "../../address";
+import type { Schemas } from "../../api/client";
+import { count } from "../../api/words";
+
+/** What stops when a member leaves, and what does not. */
+export function WhatEnds({ member: m }: { member: Schemas["Member"] }) {
+  const keys = Number(m.active_keys ?? 0);
+  return (
+    <>
+      At once, on every node:
+      <ul className="says">
+        <li>{keys ? <><b>{count(keys, "API key")}</b> of their own {keys === 1 ? "stops" : "stop"}, with all child keys. To keep one working, <To page="keys" q={{ owner: m.id }} size="sm" underline="always">hand it over</To>.</> : "They have no working API key of their own."}</li>
+        {keys > 0 && <li>Running streams end when they have used what they reserved.</li>}
+        <li>Their logins from terminals, and trusted tokens that act as them, stop.</li>
+        <li>Their sessions and personal tokens end.</li>
+        <li>Shared keys and service tokens that they created keep working.</li>
+      </ul>
+    </>
+  );
+}

@@ -1,0 +1,78 @@
+// The cards of a person's history, the same on Home and on the page that an admin sees.
+import { Text } from "@mantine/core";
+import { useMemo } from "react";
+import { To } from "../address";
+import type { Activity } from "../api/activity";
+import { dollars } from "../api/amount";
+import { useNames } from "../api/names";
+import { useAccount } from "../api/queries";
+import { codes, group, reason } from "../api/refusals";
+import { fromNow, span } from "../api/time";
+import { nameOfItem, toChart } from "../api/top";
+import { count } from "../api/words";
+import { Chart } from "../charts";
+import { Amount } from "./Amount";
+import { Card } from "./Card";
+
+export function Spent({ name, usage }: { name: string; usage: Record<string, number> }) {
+  return <section className="tile" aria-label={name}><h2>{name}</h2><strong><Amount short capability="usd" value={usage.usd ?? 0} /></strong><span className="note">{count(Number(usage.requests ?? 0), "call")}</span></section>;
+}
+
+export function SpendByModel({ of: { last_30_days: top } }: { of: Activity }) {
+  const { zone } = useAccount();
+  const chart = useMemo(() => toChart(top, span("30d", zone), zone, "usd", "No model"), [top, zone]);
+  return (
+    <Card title="Spend by model" note="last 30 days">
+      {Number(top.total.events) === 0 ? <Text size="sm" c="dimmed">No calls in this time.</Text> : (
+        <>
+          <Chart label="Spend by model, last 30 days" height={180} times={chart.times} series={chart.series} format={dollars} />
+          <ul className="legend">{top.items.map((item, i) => <li key={item.id ?? ""}><i style={{ background: chart.series[i]!.colour }} />{nameOfItem(item, "No model")}&nbsp;<Amount capability="usd" value={item.usage.usd ?? 0} /></li>)}</ul>
+        </>
+      )}
+    </Card>
+  );
+}
+
+export function RecentCalls({ of: { calls } }: { of: Activity }) {
+  if (!calls.length) return null;
+  return (
+    <Card title="Recent calls">
+      <div className="table-scroll"><table aria-label="Recent calls">
+        <thead><tr><th scope="col">Model</th><th scope="col" className="text">When</th><th scope="col" className="roomy">Tokens</th><th scope="col">Cost</th></tr></thead>
+        <tbody>{calls.map((c) => (
+          <tr key={c.event_id}>
+            <th scope="row"><To plain page="ledger" q={{ event: c.event_id }}>{c.model || "No model"}</To> <small>{c.key_name}</small></th>
+            <td className="text dim">{fromNow(c.at)}</td>
+            <td className="roomy"><Amount capability="tokens" value={c.usage.tokens} /></td>
+            <td><Amount capability="usd" value={c.usage.usd} /></td>
+          </tr>
+        ))}</tbody>
+      </table></div>
+    </Card>
+  );
+}
+
+export function RecentRefusals({ of: { refusals } }: { of: Activity }) {
+  const refused = group(refusals);
+  const { name } = useNames(refused.flatMap((r) => [r.denied_by?.entity, r.bound_to]));
+  if (!refused.length) return null;
+  return (
+    <Card title="Recent refusals">
+      <ul className="decisions">
+        {refused.map((r) => <li key={r.id}><To plain page="refusals" q={{ refusal: r.id }}><b>{r.times.length}×</b><span>{codes[r.code] ?? r.code}<small>{fromNow(r.at)} · {reason(r, name)}</small></span></To></li>)}
+      </ul>
+    </Card>
+  );
+}
+
+export function UsableModels({ of: { models } }: { of: Activity }) {
+  const served = models.served.map((m) => (m === "*" ? "all that the providers have" : m));
+  return (
+    <Card title="Models">
+      <ul className="says">
+        <li>{served.length ? `Served: ${served.join(", ")}` : "No provider is connected yet."}</li>
+        {models.policies.flatMap((p) => [p.allow?.length && `Allowed only: ${p.allow.join(", ")}`, p.block?.length && `Blocked: ${p.block.join(", ")}`]).filter(Boolean).map((rule, i) => <li key={i}>{rule}</li>)}
+      </ul>
+    </Card>
+  );
+}

@@ -1,0 +1,169 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/people"
+)
+
+// colleague invites a member to an entity, and returns their id and that of their budget from the default "each".
+func (w *walk) colleague(name, entity string) (member, budget string) {
+	email := name + "@acme.test"
+	member = w.must("POST", "/v1/accounts/acme/members", fmt.Sprintf(`{"email":%q,"name":%q,"roles":[{"role":"member","entity":%q}]}`, email, name, entity)).json["id"].(string)
+	sp := fsm.Spender{Entity: "acme", Subject: "member:" + email}
+	w.apply(fsm.ApplyDefaults{Account: "acme", Spenders: []fsm.Spender{sp}, Called: true})
+	w.machine.View(func(v *fsm.View) {
+		if all := v.BudgetsOf("acme", sp); len(all) > 0 {
+			budget = all[0].ID
+		}
+	})
+	return member, budget
+}
+
+// spent records a call of a member, some days ago.
+func (w *walk) spent(email, model string, usd int64, daysAgo int) {
+	at, id := time.Now().AddDate(0, 0, -daysAgo).UnixMilli(), fmt.Sprint(email, model, usd, daysAgo)
+	w.apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: []fsm.Event{{
+		Account: "acme", ID: id, Hash: TokenDigest(id), Member: email, Model: model, Chain: []string{"search", "eng", "acme"},
+		Usage: []fsm.Quantity{{Capability: "usd", Amount: usd}}, At: at, ReceivedAt: at, Node: 1,
+	}}}}})
+}
+
+func TestALeadDecidesForTheirMembersUpToTheApprovalLimit(t *testing.T) {
+	w := newWalk(t)
+	lead, asker := w.member(people.ProjectAdmin), w.token(fsm.RoleAdmin, "acme")
+	w.must("PUT", "/v1/accounts/acme/defaults/each", eachMember)
+	_, bob := w.colleague("bob", "search")
+	_, zed := w.colleague("zed", "zebra")
+	ask := func(budget string, amount int) string {
+		until := time.Now().AddDate(0, 1, 0).Format(time.RFC3339)
+		return requests + "/" + w.call(asker, "POST", requests, fmt.Sprintf(`{"assignment":%q,"amount":%d,"until":%q}`, budget, amount, until)).json["id"].(string)
+	}
+	first, other := ask(bob, 8), ask(zed, 1)
+	wantStatus(t, "without an approval limit", w.call(lead, "POST", first+"/approve", ""), 403)
+
+	w.must("PUT", "/v1/accounts/acme/defaults/each", strings.Replace(eachMember, "{", `{"approval_limits":{"usd":10},`, 1))
+	seen := decoded[client.List[client.Request]](t, w.call(lead, "GET", requests+"?order=desc", "").body).Items
+	if len(seen) != 1 || !seen[0].Review.MayDecide || seen[0].Review.ApprovalLimit != 10 {
+		t.Fatalf("the lead sees %+v", seen)
+	}
+	wantStatus(t, "another project's member", w.call(lead, "POST", other+"/approve", ""), 403)
+	wantStatus(t, "more than the limit", w.call(lead, "POST", first+"/approve", `{"amount":11}`), 403)
+	wantStatus(t, "within it", w.call(lead, "POST", first+"/approve", ""), 200)
+	raises := decoded[client.List[client.Raise]](t, w.must("GET", "/v1/accounts/acme/assignments/"+bob+"/raises", "").body).Items
+	if len(raises) != 1 || time.Until(*raises[0].Until) > 24*time.Hour {
+		t.Errorf("a lead's raise outlasts the period: %+v", raises)
+	}
+	second := ask(bob, 8)
+	wantStatus(t, "more than the period has left", w.call(lead, "POST", second+"/approve", ""), 403)
+	wantStatus(t, "what it has left", w.call(lead, "POST", second+"/approve", `{"amount":2}`), 200)
+	wantStatus(t, "once that is gone", w.call(lead, "POST", ask(bob, 1)+"/deny", ""), 403)
+
+	for _, wrong := range []string{`"approval_limits":{"tokens":1},`, `"approval_limits":{"usd":0},`} {
+		if r := w.call(asker, "PUT", "/v1/accounts/acme/defaults/each", strings.Replace(eachMember, "{", "{"+wrong, 1)); r.status/100 != 4 || !strings.Contains(string(r.body), "approval_limits.") {
+			t.Errorf("%s: %d %s", wrong, r.status, r.body)
+		}
+	}
+}
+
+func TestAPersonsActivityIsForThemAndForWhoReadsAllTheirPlaces(t *testing.T) {
+	w := newWalk(t)
+	lead := w.member(people.ProjectAdmin)
+	w.must("PUT", "/v1/accounts/acme/defaults/each", eachMember)
+	bob, _ := w.colleague("bob", "search")
+	zed, _ := w.colleague("zed", "zebra")
+	w.spent("bob@acme.test", "large", 7, 2)
+	w.spent("bob@acme.test", "small", 3, 0)
+	w.spent("zed@acme.test", "small", 5, 0)
+	got := decoded[client.Activity](t, w.call(lead, "GET", "/v1/accounts/acme/members/"+bob+"/activity", "").body)
+	if got.Month.Total.Usage["usd"] != 10 || len(got.Month.Series) != 2 || got.Spend.Today["usd"] != 3 || len(got.Calls) != 2 || got.Calls[0].Model != "small" {
+		t.Errorf("%+v", got)
+	}
+	wantStatus(t, "of another project's member", w.call(lead, "GET", "/v1/accounts/acme/members/"+zed+"/activity", ""), 404)
+	plain := caller(people.Rights{Account: "acme", Grants: []people.Grant{{Role: people.Ordinary, Entity: "search"}}})
+	wantStatus(t, "of a colleague", w.call(plain, "GET", "/v1/accounts/acme/members/"+bob+"/activity", ""), 404)
+	wantStatus(t, "their own", w.call(plain, "GET", "/v1/accounts/acme/members/mem_test/activity", ""), 200)
+	if found := w.must("GET", "/v1/accounts/acme/members?search=BOB@", "").items("id"); !slices.Equal(found, []string{bob}) {
+		t.Errorf("the search finds %v", found)
+	}
+}
+
+func TestMembersBudgetsRankWithTheRestAndEndedKeysDoNot(t *testing.T) {
+	w := newWalk(t)
+	w.must("PUT", "/v1/accounts/acme/defaults/each", eachMember)
+	_, id := w.colleague("bob", "search")
+	budget, _ := w.machine.Assignment("acme", id)
+	w.settle("nearly", budget, 19)
+	key := w.must("POST", "/v1/accounts/acme/keys", `{"name":"old","entity":"search","budgets":[{"capability":"usd","limit":5,"cadence":"day"}]}`).json["id"].(string)
+	w.must("POST", "/v1/accounts/acme/keys/"+key+"/revoke", "")
+	const ranked = "/v1/accounts/acme/tree?sort_by=utilization&order=desc"
+	if r := w.must("GET", ranked+"&subjects=true&live_keys=true", ""); r.items("assignment")[0] != id || slices.Contains(r.items("id"), key) {
+		t.Errorf("%s", r.body)
+	}
+	if r := w.must("GET", ranked, ""); slices.Contains(r.items("assignment"), id) {
+		t.Errorf("a program that asks for entities gets members: %s", r.body)
+	}
+}
+
+func TestATeamHasMembersWhoseKeysAreItsOwn(t *testing.T) {
+	w := newWalk(t)
+	w.must("PUT", "/v1/entity-types", `{"entity_types":[{"id":"team"}]}`)
+	w.must("PUT", "/v1/accounts/acme/entities", `{"entities":[{"id":"ranking","type":"team","parent":"search"},{"id":"crawl","type":"team","parent":"search"}]}`)
+	lead := w.member(people.ProjectAdmin)
+	wantStatus(t, "the project's admin invites", w.call(lead, "POST", "/v1/accounts/acme/members", `{"email":"bob@acme.test","roles":[{"role":"member","entity":"ranking"}]}`), 200)
+	ada := caller(people.Rights{Account: "acme", Grants: []people.Grant{{Role: people.Ordinary, Entity: "ranking"}}})
+	for entity, want := range map[string]int{"ranking": 200, "crawl": 403, "search": 403} {
+		wantStatus(t, "a key for "+entity, w.call(ada, "POST", "/v1/accounts/acme/keys", fmt.Sprintf(`{"name":"mine","entity":%q}`, entity)), want)
+	}
+}
+
+func TestASpikeIsRaisedOnceAndNamesWhoAndWhat(t *testing.T) {
+	const dollar = 1_000_000_000
+	w := newWalk(t)
+	bob, _ := w.colleague("bob", "search")
+	w.colleague("steady", "search")
+	w.colleague("new", "search")
+	for day := 1; day <= 4; day++ {
+		w.spent("bob@acme.test", "small", 5*dollar, 2*day)
+		w.spent("steady@acme.test", "small", 40*dollar, day)
+	}
+	w.spent("bob@acme.test", "small", 4*dollar, 0)
+	w.spent("bob@acme.test", "large", 26*dollar, 0)
+	w.spent("steady@acme.test", "large", 100*dollar, 0)
+	w.spent("new@acme.test", "large", 500*dollar, 0)
+	proposed := 0
+	for range 2 {
+		err := Spikes{Machine: w.machine, Log: slog.New(slog.DiscardHandler)}.Look(t.Context(), now(), func(_ context.Context, b fsm.Body) error {
+			proposed++
+			w.apply(b)
+			return nil
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	alerts := decoded[client.List[client.Alert]](t, w.must("GET", "/v1/accounts/acme/alerts?event=spend.spike", "").body).Items
+	if len(alerts) != 1 || proposed != 1 || alerts[0].Target != bob {
+		t.Fatalf("%d proposed: %+v", proposed, alerts)
+	}
+	if got, want := decoded[client.Spike](t, alerts[0].Details), (client.Spike{Who: "bob", Model: "large", Spent: 30 * dollar, Usual: 5 * dollar}); got != want {
+		t.Errorf("%+v, want %+v", got, want)
+	}
+}
+
+func TestAChannelThatCannotDeliverShowsAsFailing(t *testing.T) {
+	w := newWalk(t)
+	w.must("PUT", "/v1/accounts/acme/channels/people", `{"type":"email","to_concerned":true}`)
+	c := decoded[client.List[client.Channel]](t, w.must("GET", "/v1/accounts/acme/channels", "").body).Items[0]
+	if c.Status != "active" || !strings.Contains(c.Failing, "--smtp-url") || !c.ToConcerned {
+		t.Errorf("%+v", c)
+	}
+}

@@ -1,0 +1,192 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"log/slog"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/notice"
+	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/report"
+	"github.com/bursar-dev/bursar/internal/pause"
+)
+
+// A spike is a day on which a member, a shared key or the whole account has spent far more than usual. The usual
+// spend is the mean of those of the 14 days before that had any, so that weekends do not make Mondays look odd.
+const (
+	spikeEvery   = 5 * time.Minute
+	spikeHistory = 14 // days
+	spikeDays    = 3  // with spend, that the history must have
+	spikeFactor  = 3
+	spikeLeast   = 10_000_000_000 // above the usual spend: $10
+	spikeChecked = 20             // of today's highest members, and of its highest keys
+)
+
+// Spikes raises the alert spend.spike, once a day for each spender. It reads sums, and takes no part in any decision.
+type Spikes struct {
+	Machine *fsm.Machine
+	Log     *slog.Logger
+}
+
+// Run implements cluster.Config.Duties.
+func (s Spikes) Run(ctx context.Context, propose func(context.Context, fsm.Body) error) {
+	for pause.ForTick(ctx, spikeEvery) {
+		if err := s.Look(ctx, time.Now().UnixMilli(), propose); err != nil && ctx.Err() == nil {
+			s.Log.Warn("spend could not be checked for spikes", "error", err)
+		}
+	}
+}
+
+// Look checks every account once, and returns the last error.
+func (s Spikes) Look(ctx context.Context, at int64, propose func(context.Context, fsm.Body) error) (last error) {
+	for after, more := "", s.Machine.Version() >= fsm.Version5; more; more = after != "" {
+		accounts, next, err := s.Machine.ListAccounts(after, fsm.MaxPage)
+		if err != nil {
+			return err
+		}
+		for i := range accounts {
+			alerts, err := s.find(ctx, &accounts[i], at)
+			for _, a := range alerts {
+				err = cmp.Or(propose(ctx, notice.Body(notice.Command{Report: &notice.Report{Alert: a}})), err)
+			}
+			last = cmp.Or(err, last)
+		}
+		after = next
+	}
+	return last
+}
+
+// spendDays reads an account's dollars, of today and of the days before.
+type spendDays struct {
+	source         usageSource
+	today, history []usageSpan
+}
+
+// dollarsBy returns the dollars of some days, by what key makes of each row.
+func dollarsBy[K comparable](ctx context.Context, source usageSource, spans []usageSpan, q fsm.UsageQuery, key func(*fsm.UsageRow) K) (map[K]int64, error) {
+	all := map[K]int64{}
+	q.Capability, q.Limit = fsm.CapUSD, fsm.MaxPage
+	return all, source.each(ctx, spans, q, func(row *fsm.UsageRow) error {
+		for _, u := range row.Usage {
+			all[key(row)] += u.Amount
+		}
+		return nil
+	})
+}
+
+// highest returns today's groups that could be spikes, the highest first.
+func (d *spendDays) highest(ctx context.Context, q fsm.UsageQuery, by fsm.Dimension, least int64) ([]string, error) {
+	q.GroupBy = []fsm.Dimension{by}
+	spent, err := dollarsBy(ctx, d.source, d.today, q, func(r *fsm.UsageRow) string { return cmp.Or(r.Member, r.Key, r.Model) })
+	maps.DeleteFunc(spent, func(id string, n int64) bool { return id == "" || n < least })
+	ids := slices.SortedFunc(maps.Keys(spent), func(a, b string) int { return cmp.Or(cmp.Compare(spent[b], spent[a]), cmp.Compare(a, b)) })
+	return ids[:min(len(ids), spikeChecked)], err
+}
+
+// spike returns today's spike of what a query selects, or nil.
+func (d *spendDays) spike(ctx context.Context, q fsm.UsageQuery) (*client.Spike, error) {
+	days, err := dollarsBy(ctx, d.source, slices.Concat(d.history, d.today), q, func(r *fsm.UsageRow) int64 { return r.Bucket })
+	x := &client.Spike{Spent: days[d.today[0].from]}
+	maps.DeleteFunc(days, func(day, n int64) bool { return day == d.today[0].from || n <= 0 })
+	if err != nil || len(days) < spikeDays {
+		return nil, err
+	}
+	for _, n := range days {
+		x.Usual += n / int64(len(days))
+	}
+	if x.Spent/spikeFactor < x.Usual || x.Spent-x.Usual < spikeLeast {
+		return nil, nil
+	}
+	models, err := d.highest(ctx, q, fsm.ByModel, 1)
+	if len(models) > 0 {
+		x.Model = models[0]
+	}
+	return x, err
+}
+
+// find returns the alerts that an account has not had today.
+func (s Spikes) find(ctx context.Context, account *fsm.Account, at int64) (alerts []fsm.Alert, err error) {
+	day := fsm.Cadence{Every: fsm.EveryDay, Timezone: account.Zone()}.Normal()
+	from, to := day.Period(at)
+	first, _ := day.Period(from - spikeHistory*dayMS + dayMS/2)
+	d := &spendDays{usageSource(report.Stored(ctx, s.Machine, account.ID)), []usageSpan{{fsm.BucketDay, from, to}}, []usageSpan{{fsm.BucketDay, first, from}}}
+	members, err := d.highest(ctx, fsm.UsageQuery{}, fsm.ByMember, spikeLeast)
+	if err != nil {
+		return nil, err
+	}
+	keys, err := d.highest(ctx, fsm.UsageQuery{}, fsm.ByKey, spikeLeast)
+	if err != nil {
+		return nil, err
+	}
+	spenders := s.spenders(account.ID, members, keys)
+	raised, err := s.raisedSince(account.ID, from)
+	explained := false // by one spender, so the account's own alert would say nothing new
+	for _, sp := range spenders {
+		if explained && sp.alert.Target == account.ID || err != nil {
+			break
+		}
+		var x *client.Spike
+		if x, err = d.spike(ctx, sp.query); x == nil {
+			continue
+		}
+		if explained = true; !raised[sp.alert.Target] {
+			x.Who = cmp.Or(sp.name, account.Name, account.ID)
+			sp.alert.Details, _ = json.Marshal(x) // numbers and strings
+			alerts = append(alerts, sp.alert)
+		}
+	}
+	return alerts, err
+}
+
+// spender is somebody who may have a spike.
+type spender struct {
+	name  string
+	query fsm.UsageQuery
+	alert fsm.Alert
+}
+
+// spenders returns the members, the keys that are nobody's own, and last the account.
+func (s Spikes) spenders(account string, members, keys []string) (all []spender) {
+	add := func(name, target, entity string, q fsm.UsageQuery) {
+		all = append(all, spender{name, q, fsm.Alert{Event: fsm.EventSpike, Account: account, Entity: entity, Target: target}})
+	}
+	s.Machine.View(func(v *fsm.View) {
+		for _, email := range members {
+			if m := people.Of(v).MemberByEmail(account, email); m != nil {
+				add(memberOrKeyName(v, account, m.ID), m.ID, account, fsm.UsageQuery{Member: email})
+			}
+		}
+		for _, id := range keys {
+			if k := access.Of(v).Key(account, id); k != nil && k.Member == "" {
+				add("Key "+k.Name, id, k.Entity, fsm.UsageQuery{Entity: id})
+			}
+		}
+	})
+	add("", account, account, fsm.UsageQuery{})
+	return all
+}
+
+// raisedSince returns the targets of an account's spikes since a time.
+func (s Spikes) raisedSince(account string, since int64) (map[string]bool, error) {
+	raised := map[string]bool{}
+	for after, more := uint64(0), true; more; more = after != 0 {
+		alerts, next, err := s.Machine.ListAlerts(account, fsm.AlertFilter{}, after, 100)
+		for _, a := range alerts {
+			if a.At < since {
+				return raised, nil
+			}
+			raised[a.Target] = raised[a.Target] || a.Event == fsm.EventSpike
+		}
+		if after = next; err != nil {
+			return nil, err
+		}
+	}
+	return raised, nil
+}

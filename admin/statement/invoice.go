@@ -1,0 +1,175 @@
+package statement
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"math/big"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/bursar-dev/bursar/client"
+)
+
+// invoice is a statement as its buyer reads it: whole cents and plain words. Unless the seller shows them, nothing
+// in it tells the cost or the markup. Statements without invoice.style keep the page that they were finalized with.
+type invoice struct {
+	Title, Draft  string
+	Seller, Buyer client.Party
+	Facts         []fact
+	Due           string // the amount, with its currency
+	Currency      string
+
+	GroupedBy string     // heads Subtotals
+	Subtotals []subtotal // empty: the groups below say the same
+	ShowCost  bool
+
+	Groups    []group
+	Sums      []fact // the last is the amount due
+	TaxNote   string
+	Reference []string // what ties it to the ledger
+}
+
+const (
+	styleWithCost = "customer_with_cost"
+	otherUsage    = "Other usage"
+)
+
+func forCustomers(s *client.Statement) bool { return s.Invoice.Style != "" && s.Invoice.Payable != nil }
+
+func newInvoice(s *client.Statement, in *time.Location) *invoice {
+	p, i := newPrinter(s, in), &s.Invoice
+	money := func(n int64) string { return p.amount(i.Capability, n) }
+	out := &invoice{
+		Title: "Statement " + text(s.ID, span(s.From, s.To, in)), Seller: i.Seller, Buyer: i.Buyer, TaxNote: i.TaxNote,
+		Currency: i.Currency, Due: i.Currency + " " + money(i.Payable.Due), ShowCost: i.Style == styleWithCost,
+	}
+	if i.Number != nil {
+		out.Title = "Invoice " + *i.Number
+	}
+	if !s.Final {
+		out.Draft = "Preview. Not a bill: it may still change."
+	}
+	if i.Date != nil {
+		out.Facts = append(out.Facts, fact{"Date of issue", date(*i.Date, in)})
+	}
+	if i.Due != nil {
+		out.Facts = append(out.Facts, fact{"Date due", date(*i.Due, in)})
+	}
+	out.Facts = append(out.Facts, fact{"Period", span(s.From, s.To, in) + " (" + s.Timezone + ")"})
+	if out.ShowCost || s.Layout.GroupBy != "" {
+		out.GroupedBy, out.Subtotals = "By "+plain(cmp.Or(groupKey(s), "entity")), p.customerSubtotals()
+	}
+	out.Groups = p.customerGroups(out.ShowCost)
+	x := i.Payable
+	if x.Rounding != 0 || x.TaxRule != nil {
+		out.Sums = append(out.Sums, fact{"Subtotal", money(x.Lines)})
+	}
+	if x.Rounding != 0 {
+		out.Sums = append(out.Sums, fact{"Rounding", money(x.Rounding)})
+	}
+	if x.TaxRule != nil {
+		out.Sums = append(out.Sums, fact{taxName(x.TaxRule), money(x.Tax)})
+	}
+	out.Sums = append(out.Sums, fact{"Amount due", out.Due})
+	out.Reference = []string{
+		fmt.Sprintf("Account %s, statement %s, %s ledger lines", s.Account, text(s.ID, "preview"), whole(int64(s.Lines.Count))),
+		"SHA-256 of their hashes: " + s.Lines.Hash,
+	}
+	return out
+}
+
+// customerSubtotals shows the cost in cents, and the rest of each amount as its markup, so that every row adds up.
+func (p *printer) customerSubtotals() (all []subtotal) {
+	i := &p.s.Invoice
+	cent := new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(max(0, i.Decimals-p.digits))), nil).Int64()
+	for _, t := range p.s.Subtotals {
+		name := cmp.Or(t.Name, text(t.Group, unassigned))
+		cost := t.Amount
+		if t.Markup != 0 {
+			cost = (t.Cost + t.Cost%cent) / cent * cent // halves round away from zero
+		}
+		all = append(all, subtotal{name, p.amount(i.Capability, cost), p.amount(i.Capability, t.Amount-cost), p.amount(i.Capability, t.Amount)})
+	}
+	return all
+}
+
+// customerGroups lists the usage by entity, and then the adjustments. Rows that differ only in a markup that is not
+// shown are one.
+func (p *printer) customerGroups(showCost bool) (groups []group) {
+	type line struct {
+		heading, name  string
+		events, amount int64
+		usage          map[string]int64
+	}
+	var lines []line
+	add := func(heading, name string, events int64, usage map[string]int64, c *client.RowCharge) {
+		if showCost {
+			name += rate(c)
+		}
+		if n := len(lines); n == 0 || lines[n-1].heading != heading || lines[n-1].name != name {
+			lines = append(lines, line{heading: heading, name: name, usage: map[string]int64{}})
+		}
+		l := &lines[len(lines)-1]
+		for capability, n := range usage {
+			l.usage[capability] += n
+		}
+		if l.events += events; c != nil {
+			l.amount += c.Amount
+		}
+	}
+	whose := func(group, id *string, name string) string {
+		return p.within(group, cmp.Or(name, text(id, otherUsage)))
+	}
+	model := func(m *string) string {
+		if m == nil && !p.s.Layout.MergeModels {
+			return otherUsage
+		}
+		return p.model(m)
+	}
+	for _, u := range p.s.Usage {
+		add(whose(u.Group, u.Entity, u.Name), model(u.Model), u.Events, u.Usage, u.Charge)
+	}
+	for _, a := range p.s.Adjustments {
+		name := fmt.Sprintf("%s, %s: %s, %s", p.kind(&a), a.Period.In(p.in).Format("January 2006"), whose(a.Group, a.Entity, a.Name), model(a.Model))
+		if a.Reason != "" {
+			name += ". " + a.Reason
+		}
+		add("Adjustments", name, a.Events, a.Usage, a.Charge)
+	}
+	sum := new(big.Int)
+	for _, l := range lines {
+		if n := len(groups); n == 0 || groups[n-1].Entity != l.heading {
+			groups, sum = append(groups, group{Entity: l.heading}), new(big.Int)
+		}
+		g := &groups[len(groups)-1]
+		g.Rows = append(g.Rows, row{Model: l.name, Usage: p.quantities(l.usage), Events: whole(l.events), Amount: p.amount(p.s.Invoice.Capability, l.amount)})
+		g.Amount = p.big(p.s.Invoice.Capability, sum.Add(sum, big.NewInt(l.amount)))
+	}
+	return groups
+}
+
+// quantities writes what a row has used, without what other columns say and what follows from its cost.
+func (p *printer) quantities(usage map[string]int64) string {
+	hidden := append([]string{"usd", "requests", "cached_tokens", p.s.Invoice.Capability}, p.s.Invoice.Derived...)
+	if usage["tokens"] == usage["input_tokens"]+usage["output_tokens"] {
+		hidden = append(hidden, "tokens")
+	}
+	var parts []string
+	for _, capability := range slices.Sorted(maps.Keys(usage)) {
+		if usage[capability] == 0 || slices.Contains(hidden, capability) {
+			continue
+		}
+		part := p.amount(capability, usage[capability]) + " " + plain(capability)
+		if cached := usage["cached_tokens"]; capability == "input_tokens" && cached != 0 {
+			part += " (" + whole(cached) + " cached)"
+		}
+		parts = append(parts, part)
+	}
+	return strings.Join(parts, ", ")
+}
+
+func plain(id string) string { return strings.ReplaceAll(id, "_", " ") }
+
+func whole(n int64) string { return amount(big.NewInt(n), 0, 0) }

@@ -1,0 +1,66 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/access"
+)
+
+// maxRankedValues bounds the values of a subject whose budgets the tree lists, because each is read for every page.
+const maxRankedValues = 20_000
+
+// offerSubjects offers a page the budgets that members and other subjects have at the entities of a query.
+func (a *api) offerSubjects(ctx context.Context, in *getTreeInput, page *treePage) error {
+	pools := map[fsm.Spender]int{} // with the depth of their entity
+	a.machine.View(func(v *fsm.View) {
+		for _, d := range v.Defaults(in.Account) {
+			like := fsm.Spender{Entity: d.Under, Subject: d.Subject + ":"}
+			if d.Subject == "" || !v.Within(in.Account, d.Under, in.Subtree) || v.Value(in.Account, like).Values > maxRankedValues {
+				continue
+			}
+			pools[like] = 0
+			for e := v.Entity(in.Account, d.Under); e != nil; e = v.Entity(in.Account, e.Parent) {
+				pools[like]++
+			}
+		}
+	})
+	at := now()
+	for like, depth := range pools {
+		for after, more := "", true; more; more = after != "" {
+			values, next, err := a.machine.ListValues(in.Account, like, after, pageMax)
+			if err != nil || ctx.Err() != nil {
+				return cmp.Or(err, ctx.Err())
+			}
+			var rows []fsm.TreeRow
+			a.machine.View(func(v *fsm.View) {
+				e := v.Entity(in.Account, like.Entity)
+				for _, sp := range values {
+					for _, x := range v.BudgetsOf(in.Account, sp) {
+						if start, end := x.Cadence.Period(at); e != nil && !e.Archived && x.ID != "" {
+							rows = append(rows, fsm.TreeRow{Entity: *e, Depth: depth, Assignment: *x, Budget: cloneBudget(v.Budget(x, start)), Start: start, End: end})
+						}
+					}
+				}
+			})
+			for i := range rows {
+				page.offer(&rows[i])
+			}
+			after = next
+		}
+	}
+	return nil
+}
+
+// ofEndedKey reports whether a row is of a key that is revoked or expired.
+func (a *api) ofEndedKey(r *fsm.TreeRow) (ended bool) {
+	if r.Entity.Type == fsm.TypeKey {
+		a.machine.View(func(v *fsm.View) {
+			if k := access.Of(v).Key(r.Assignment.Account, r.Entity.ID); k != nil {
+				ended = k.Status(now()) == access.Revoked || k.Status(now()) == access.Expired
+			}
+		})
+	}
+	return ended
+}

@@ -1,0 +1,41 @@
+package client
+
+import "context"
+
+// ApprovalQuery asks whether a call that a budget has refused is to wait. It is for gateways.
+type ApprovalQuery struct {
+	Account string `json:"account"`
+	Key     string `json:"key"` // the id of the call's API key
+	Refusal Denial `json:"refusal"`
+}
+
+// ApprovalState answers an ApprovalQuery.
+type ApprovalState struct {
+	WaitMS     int64  `json:"wait_ms,omitempty"`     // how long the call may wait in all; 0: it is refused
+	CheckAgain bool   `json:"check_again,omitempty"` // the refusal is out of date, as after an approval
+	Request    string `json:"request,omitempty"`     // the id of the request for more; empty: there is none yet
+	State      string `json:"state,omitempty"`       // of that request: pending, denied or withdrawn
+	Answer     string `json:"answer,omitempty"`      // why it was denied, if the key's owner has made it
+}
+
+// AwaitedApproval files a request for more on behalf of a refused call, unless there is one, and returns at once.
+func (c *Client) AwaitedApproval(ctx context.Context, q ApprovalQuery) (out ApprovalState, err error) {
+	err = c.forGateway(ctx, "approval", q, &out)
+	return out, err
+}
+
+// PendingRequest is a request for more that a key's calls may be waiting for.
+type PendingRequest struct {
+	ID         string   `json:"id"`
+	BudgetName string   `json:"budget_name"` // of the key, the member or the entity that has the budget
+	Capability string   `json:"capability"`
+	Decimals   int      `json:"decimals"` // of the capability
+	Amount     int64    `json:"amount"`
+	Approvers  []string `json:"approvers"` // their names; empty for a key that is nobody's own
+}
+
+// PendingRequests returns the requests that waiting calls have filed for the key's budgets, and that nobody has decided.
+func (h *Holder) PendingRequests(ctx context.Context) ([]PendingRequest, error) {
+	out, err := get[List[PendingRequest]](ctx, h.a, HolderPrefix+"requests")
+	return out.Items, err
+}

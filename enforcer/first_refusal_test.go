@@ -1,0 +1,37 @@
+package enforcer
+
+import (
+	"testing"
+	"time"
+
+	"github.com/bursar-dev/bursar/fsm"
+)
+
+func TestABudgetAlertsOnceAtItsFirstRefusal(t *testing.T) {
+	onSim(t, 10, func(t *testing.T, s *sim, _ uint64) {
+		exhausted := func() int {
+			time.Sleep(time.Second)
+			alerts, _, err := s.node(1).m.ListAlerts(simAccount, fsm.AlertFilter{Event: fsm.EventExhausted}, 0, 10)
+			mustDo(t, err)
+			return len(alerts)
+		}
+		mustDo(t, s.node(1).ingest("most", 9, ""))
+		if n := exhausted(); n != 0 {
+			t.Fatalf("%d alerts before any refusal", n)
+		}
+		for _, nd := range s.all() {
+			for range 2 {
+				if d, err := nd.check(2, 60_000); err != nil || d.Allowed {
+					t.Fatalf("%s, %v", d.Code, err)
+				}
+			}
+		}
+		if n := exhausted(); n != 1 {
+			t.Fatalf("%d alerts after refusals on every node", n)
+		}
+		mustDo(t, s.node(2).ingest("last", 1, ""))
+		if n := exhausted(); n != 1 {
+			t.Errorf("%d alerts once the limit is reached, too", n)
+		}
+	})
+}

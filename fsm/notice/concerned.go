@@ -1,0 +1,69 @@
+package notice
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/request"
+)
+
+// recipients returns the addresses that get an alert by an email channel.
+func (c *Channel) recipients(v fsm.ModuleView, a *fsm.Alert) []string {
+	to := slices.Clone(c.To)
+	if !c.Concerned {
+		return to
+	}
+	for _, m := range concerned(v, a) {
+		if m == nil || m.Status != people.Active || m.Removed {
+			continue
+		}
+		email := people.Of(v).Email(m.Account, m.ID)
+		if !slices.ContainsFunc(to, func(other string) bool { return strings.EqualFold(other, email) }) {
+			to = append(to, email)
+		}
+	}
+	return to
+}
+
+// concerned returns the members whom an alert is for: the one whose budget or spike it is about, those who may decide a new
+// request, or the one whose request was decided. An item may be nil.
+func concerned(v fsm.ModuleView, a *fsm.Alert) []*people.Member {
+	s := people.Of(v)
+	if a.Budget != nil {
+		if k := access.Of(v).Key(a.Account, a.Entity); k != nil && a.Budget.Subject == "" {
+			return []*people.Member{s.Member(a.Account, k.Member)}
+		}
+		return []*people.Member{request.MemberOfSubject(v, a.Account, a.Budget.Subject)}
+	}
+	switch r := requestOf(v, a); {
+	case a.Event == fsm.EventSpike:
+		return []*people.Member{s.Member(a.Account, a.Target)}
+	case r == nil:
+		return nil
+	case a.Event == fsm.EventRequestMade:
+		return request.Approvers(v, s.Holding(a.Account, people.RequestApprove), r)
+	default:
+		return []*people.Member{s.Member(a.Account, r.By), s.Member(a.Account, r.KeyOwner)}
+	}
+}
+
+// requestOf returns the request that an alert is about, or nil.
+func requestOf(v fsm.ModuleView, a *fsm.Alert) *request.Request {
+	if !strings.HasPrefix(a.Event, "request.") {
+		return nil
+	}
+	return request.Of(v).Request(a.Account, a.Target)
+}
+
+// isForLeads reports whether an alert is of a new request that the leads at or below an entity may decide.
+func isForLeads(v fsm.ModuleView, a *fsm.Alert, entity string) bool {
+	r := requestOf(v, a)
+	if r == nil || a.Event != fsm.EventRequestMade {
+		return false
+	}
+	m, _ := request.Delegated(v, r)
+	return m != nil && slices.ContainsFunc(m.Grants, func(g people.Grant) bool { return v.Within(a.Account, g.Entity, entity) })
+}

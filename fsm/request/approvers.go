@@ -1,0 +1,81 @@
+package request
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/people"
+)
+
+// MaxApprovers bounds the members who are named as those who may decide a request.
+const MaxApprovers = 20
+
+// Authority is what somebody may do with a request.
+type Authority struct {
+	Full bool  // deny it, or approve any amount
+	UpTo int64 // otherwise, as the member's lead: deny it, or approve so much; 0: nothing
+}
+
+// Decides reports whether there is any authority.
+func (a Authority) Decides() bool { return a.Full || a.UpTo > 0 }
+
+// AuthorityOf says what somebody may do with another's request. Full authority needs request:approve above the
+// budget. A member's lead has that permission where the member has a role, and may add to the member's budget
+// what the default's approval limit has left in the period.
+func AuthorityOf(v fsm.ModuleView, rights *people.Rights, r *Request) Authority {
+	s, entity := people.Of(v), r.Entity
+	if v.Entity(r.Account, entity) == nil {
+		entity = r.Account
+	}
+	if j := s.Judge(v, rights, people.RequestApprove, entity); j.Allowed() {
+		return Authority{Full: true}
+	}
+	m, left := Delegated(v, r)
+	if m == nil || m.ID == rights.ID || rights.Within != "" || !slices.ContainsFunc(m.Grants, func(g people.Grant) bool {
+		above, at := s.Judge(v, rights, people.RequestApprove, g.Entity), s.JudgeBelow(v, rights, people.RequestApprove, g.Entity)
+		return above.Allowed() || at.Allowed()
+	}) {
+		return Authority{}
+	}
+	return Authority{UpTo: left}
+}
+
+// Delegated returns the member whose budget a request is about, and how much their leads may still add to it.
+// It returns nil if they may add nothing.
+func Delegated(v fsm.ModuleView, r *Request) (_ *people.Member, left int64) {
+	a := v.AssignmentByNum(r.Number)
+	if a == nil {
+		return nil, 0
+	}
+	m := MemberOfSubject(v, r.Account, a.Subject)
+	if left = v.ApprovalLimit(a) - max(0, v.LimitOf(a)-a.Limit); m == nil || left <= 0 {
+		return nil, 0
+	}
+	return m, left
+}
+
+// MemberOfSubject returns the member that a budget's subject names, or nil.
+func MemberOfSubject(v fsm.ModuleView, account, subject string) *people.Member {
+	if email, ok := strings.CutPrefix(subject, fsm.SubjectMember+":"); ok {
+		return people.Of(v).MemberByEmail(account, email)
+	}
+	return nil
+}
+
+// Approvers returns those of the candidates who may decide a request, the member's leads first.
+func Approvers(v fsm.ModuleView, candidates []*people.Member, r *Request) []*people.Member {
+	var leads, others []*people.Member
+	for _, m := range candidates {
+		if r.AskedBy(m.ID) {
+			continue
+		}
+		if a := AuthorityOf(v, m.Rights(), r); a.Full {
+			others = append(others, m)
+		} else if a.Decides() {
+			leads = append(leads, m)
+		}
+	}
+	all := append(leads, others...)
+	return all[:min(len(all), MaxApprovers)]
+}
