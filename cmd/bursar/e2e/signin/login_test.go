@@ -252,6 +252,20 @@ func newLoginBeginsNoNewLimit(r *rig) {
 	}
 }
 
+func memberCannotReplaceTheirSignInKey(r *rig) {
+	t, ctx := r.T, r.T.Context()
+	person, _ := r.join("kept-out@acme.test", "member", "search")
+	r.newLogin(person)
+	keys := must(client.Collect(person.Keys(ctx, "acme", "")))(t)
+	id := keys[slices.IndexFunc(keys, func(k client.Key) bool { return k.SignIn })].ID
+	if err := person.RevokeKey(ctx, "acme", id); err == nil {
+		t.Error("the member has revoked it, and would get a new one")
+	}
+	if err := r.root.RevokeKey(ctx, "acme", id); err != nil {
+		t.Error(err)
+	}
+}
+
 func signingOutEverywhereEndsLogins(r *rig) {
 	person, _ := r.join("lost@acme.test", "member", "search")
 	token := r.newLogin(person).AccessToken

@@ -169,6 +169,7 @@ func TestSigningIn(t *testing.T) {
 	r.run("a subject of a token gets a budget that resets", subjectOfATokenGetsABudgetThatResets)
 	r.run("the device flow", deviceFlow)
 	r.run("a new login begins no new limit", newLoginBeginsNoNewLimit)
+	r.run("a member cannot replace their sign-in key", memberCannotReplaceTheirSignInKey)
 	r.run("signing out everywhere ends logins", signingOutEverywhereEndsLogins)
 	r.run("the CLI", commandsUseTheLogin)
 	r.run("a dry run", dryRunShowsWhatApplyChanges)
