@@ -207,9 +207,10 @@ func diskBytes(t *testing.T, dir string) (n int64) {
 		if err != nil || d.IsDir() {
 			return err
 		}
-		info, err := d.Info()
-		n += info.Size()
-		return err
+		if info, err := d.Info(); err == nil { // it may be compacted away meanwhile
+			n += info.Size()
+		}
+		return nil
 	}); err != nil {
 		t.Fatal(err)
 	}

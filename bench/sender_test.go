@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -30,10 +31,14 @@ func TestBodiesAreTheContracts(t *testing.T) {
 	if d := cmp.Diff(want, got); d != "" {
 		t.Errorf("check (-want +got):\n%s", d)
 	}
+	before := time.Now().Truncate(time.Millisecond)
 	s.ingest(&c, "run", 7, 2, func() int { return 0 })
 	var batch client.IngestRequest
 	strict(t, c.body, &batch)
 	event := client.Event{ID: "run-7", Account: `a"b`, Entities: []string{"zoé"}, Usage: client.Usage{"requests": 1, "tokens": loadCallTokens / 2}}
+	if event.At = batch.Events[0].At; event.At.Before(before) {
+		t.Errorf("the events have the time %s, want the present", event.At)
+	}
 	second := event
 	second.ID = "run-8"
 	if d := cmp.Diff(client.IngestRequest{Events: []client.Event{event, second}}, batch); d != "" {

@@ -14,6 +14,15 @@ test("an hour is shown by minute and by two groups, and a sum opens its lines", 
   await expect(page.getByRole("grid", { name: "Calls" })).toHaveAttribute("aria-rowcount", String(total.events + 1));
 });
 
+test("a range of hours is chosen by hand", async ({ open }) => {
+  const page = await open("/acme/explore?range=2026-03-01..2026-03-01");
+  await page.getByRole("button", { name: /^Time:/ }).click();
+  await page.getByLabel("Start time").fill("09:00");
+  await page.getByLabel("End time").fill("11:30");
+  await page.getByRole("button", { name: "Show these hours" }).click();
+  await expect(page.getByRole("button", { name: /^Time:/ })).toContainText(/09:00 – .*11:30/);
+});
+
 test("a provider's bill is dropped in, and only its difference is listed", async ({ open }) => {
   const { items } = await ask(`/v1/accounts/acme/usage?group_by=model&from=${day(-6).toISOString()}&to=${day(-3).toISOString()}`);
   const csv = ["Day;Model;Cost", ...items.map((s: any, i: number) => `${s.bucket.slice(0, 10)};${s.group.model};${s.usage.usd + (i ? 0 : 1_250_000_000)}e-9`)].join("\n");

@@ -16,7 +16,10 @@ test("the overview's numbers are the API's, to the unit", async ({ open, page })
 test("the tree opens by keyboard, says so in its address, and another tab shows the same", async ({ open, context }) => {
   const page = await open("/acme/budgets");
   const row = (name: string) => page.getByRole("treegrid").getByRole("row", { name });
+  await row("chatbot").waitFor(); // the only organization starts open
   await row("Acme Inc.").focus();
+  await page.keyboard.press("ArrowLeft");
+  await expect(row("chatbot")).toHaveCount(0);
   await page.keyboard.press("ArrowRight");
   await row("chatbot").waitFor();
   await page.keyboard.press("ArrowDown");

@@ -24,16 +24,24 @@ function partsOf(at: Date, zone: string): Parts {
   return Object.fromEntries(f.formatToParts(at).map((p) => [p.type, Number(p.value)])) as Parts;
 }
 
-/** The moment at which a day begins in a zone. Days and months beyond their ends roll over. */
-function midnight(year: number, month: number, day: number, zone: string): Date {
-  const wanted = Date.UTC(year, month - 1, day);
+/** The moment at which a zone's clocks show what those of UTC show at wanted. */
+function inZone(wanted: number, zone: string): number {
   let at = wanted;
   for (let i = 0; i < 2; i++) { // the second time around, the offset is that of the moment found
     const p = partsOf(new Date(at), zone);
     at += wanted - Date.UTC(p.year, p.month - 1, p.day, p.hour, p.minute, p.second);
   }
+  return at;
+}
+
+/** The moment at which a day begins in a zone. Days and months beyond their ends roll over. */
+function midnight(year: number, month: number, day: number, zone: string): Date {
+  const at = inZone(Date.UTC(year, month - 1, day), zone);
   return new Date(partsOf(new Date(at), zone).hour === 23 ? at + hour : at); // where the clock skips midnight, the day begins at one
 }
+
+/** The moment of a day ("2026-12-01") and a time of day ("14:30") in a zone. */
+export const momentOn = (day: string, time: string, zone: string) => new Date(inZone(Date.parse(`${day}T${time}Z`), zone));
 
 /** What a range means now. A custom one is "2026-12-01..2026-12-14", the last day included, or what `between` returns. */
 export function span(name: string, zone: string, now = new Date()): Span {

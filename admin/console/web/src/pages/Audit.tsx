@@ -63,7 +63,7 @@ export function Audit() {
         <Grid label="Changes" rows={trail.data} error={trail.error} columns={columnsOf(zone)} id={(e) => String(e.seq)} more={() => { if (trail.hasNextPage && !trail.isFetching) void trail.fetchNextPage(); }}
           selected={(e) => e === open} onSelect={(e) => set({ entry: e ? String(e.seq) : undefined }, { replace: !!query.entry })} empty="No entries match" />
         {open && (
-          <Beside title={open.action} sub={moment(open.at, zone)} close={() => set({ entry: undefined })}>
+          <Beside title={actionText(open)} sub={<>{moment(open.at, zone)} · <code>{open.action}</code></>} close={() => set({ entry: undefined })}>
             <dl className="parts">
               <div><dt>Target</dt><dd><Target of={open} /><br /><small>{open.target}</small></dd></div>
               <div><dt>Actor</dt><dd><Button variant="subtle" size="compact-xs" aria-label="Filter by this actor" onClick={() => set({ actor: open.actor.id })}><Actor of={open} /></Button><small>{open.actor.type}</small></dd></div>
@@ -82,13 +82,23 @@ export function Audit() {
 const columnsOf = (zone: string): Column<Entry>[] => [
   { name: "Time", width: "8.6rem", cell: (e) => moment(e.at, zone) },
   { name: "Actor", width: "minmax(4rem, 1fr)", cell: (e) => <b className="who"><Actor of={e} /></b> },
-  { name: "Action", width: "minmax(5.5rem, 1fr)", cell: (e) => e.action },
+  { name: "Action", width: "minmax(5.5rem, 1fr)", cell: (e) => <span title={e.action}>{actionText(e)}</span> },
   { name: "Target", width: "minmax(5.5rem, 1.4fr)", mid: true, cell: (e) => <Target of={e} /> },
   { name: "Change", width: "minmax(9rem, 2.6fr)", wide: true, cell: (e) => <span className="dim">{changes(e.from, e.to).slice(0, 3).map(([k, a, b]) => (a === undefined ? `${k} ${b}` : `${k} ${a} → ${b ?? "removed"}`)).join(", ")}</span> },
 ];
 
 /** The trail has only the ids of people. */
-const Actor = ({ of: e }: { of: Entry }) => <>{e.actor.name || <Name id={e.actor.id} />}</>;
+const Actor = ({ of: e }: { of: Entry }) => <>{e.actor.name === "BURSAR_ROOT_TOKEN" ? "Root token" : e.actor.name || <Name id={e.actor.id} />}</>;
+
+const things: Record<string, string> = { assignment: "budget", default: "default budget", totp: "authenticator", keyset: "signing keys", invoice: "invoice settings" };
+const phrases: Record<string, string> = { "member.roles": "Change roles", "session.create": "Sign in", "session.delete": "Sign out", "session.fail": "Failed sign-in", "account.sign_in": "Change sign-in rules", "account.gateway": "Change gateway settings", "account.embed_origins": "Change embedding sites" };
+
+/** An action such as assignment.put, in words: "Create budget". */
+function actionText({ action, from }: Entry): string {
+  const [thing = "", verb = ""] = action.split(".");
+  const text = phrases[action] ?? `${verb === "put" ? (from ? "change" : "create") : verb} ${things[thing] ?? thing}`.replaceAll("_", " ").trim();
+  return text.charAt(0).toUpperCase() + text.slice(1);
+}
 
 /** What was changed, by the name that people have for it. */
 function Target({ of: e }: { of: Entry }) {

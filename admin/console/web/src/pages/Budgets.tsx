@@ -20,6 +20,15 @@ import { Unallocated } from "../parts/Pool";
 import { place } from "../place";
 import { Defaults } from "./budgets/Defaults";
 
+/** In the address, in place of the open entities. */
+const allClosed = "~";
+
+/** The id of the account's only child, or "". It starts open, because the tree would have two rows. */
+function useOnlyChild(enabled: boolean): string {
+  const top = useAsk(["only child"], (account) => take(api.GET("/v1/accounts/{account}/entities/{id}/children", { params: { path: { account, id: account }, query: { limit: 2 } } })), { enabled, refetchInterval: false }).data?.items;
+  return top?.length === 1 ? top[0]!.id : "";
+}
+
 export function Budgets() {
   const { query, set, go } = useAddress();
   const { id: account } = useAccount();
@@ -29,7 +38,8 @@ export function Budgets() {
   const roots = useMemo(() => places.split(",").filter(Boolean), [places]); // what one may see begins there
   const defaults = query.view === "defaults" && !place.root;
   const flat = query.view === "fullest" || !!query.search || !roots.length;
-  const open = useMemo(() => query.open?.split(",").filter(Boolean) ?? [], [query.open]);
+  const only = useOnlyChild(places === account && !flat && !query.open);
+  const open = useMemo(() => (query.open ?? only).split(",").filter((id) => id && id !== allClosed), [query.open, only]);
   useReveal(query.entity, roots, open, flat);
   const search = useDebouncedCallback((text: string) => set({ search: text }, { replace: true }), 200);
   const select = (entity?: string) => set({ entity });
@@ -47,7 +57,7 @@ export function Budgets() {
       {place.root && <Unallocated />}
       {defaults ? <Defaults /> : <div className={query.entity ? "split open" : "split"}>
         {flat ? <Flat select={select} />
-          : <BudgetTree account={account} roots={roots} capability={query.capability} open={open} selected={query.entity} onOpen={(o) => set({ open: o.join(",") }, { replace: true })} onSelect={select}
+          : <BudgetTree account={account} roots={roots} capability={query.capability} open={open} selected={query.entity} onOpen={(o) => set({ open: o.join(",") || allClosed }, { replace: true })} onSelect={select}
             empty={!place.root && me.holds("assignment:write") && <div className="empty"><b>No budgets yet</b><span>Start with one for the whole account, or give everybody their own with a <To page="budgets" q={{ view: "defaults" }} underline="always">default budget</To>.</span><FirstStep to="budget" /></div>} />}
         {query.entity && <EntityPanel key={query.entity} id={query.entity} close={() => select(undefined)} />}
       </div>}

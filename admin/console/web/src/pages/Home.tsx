@@ -44,15 +44,15 @@ export function Home() {
             <div className="stack">
               <Card title="Your budgets">{budgets.length ? <Allowances all={budgets} /> : <Text size="sm" c="dimmed">No budget limits your calls.</Text>}</Card>
               {me.sees("requests") && <Boundary name="Your requests" box="card"><OwnRequests /></Boundary>}
+              {activity && <Boundary name="Spend by model" box="card"><SpendByModel of={activity} /></Boundary>}
               {activity && <Boundary name="Recent refusals" box="card"><RecentRefusals of={activity} /></Boundary>}
-              {activity && <Boundary name="Models" box="card"><UsableModels of={activity} /></Boundary>}
+              {activity && <Boundary name="Recent calls" box="card"><RecentCalls of={activity} /></Boundary>}
             </div>
             <div className="stack">
               <Card title="Your keys">{data.keys.length ? <OwnKeys label="Your keys" all={data.keys} /> : <Text size="sm" c="dimmed">You have no key yet. Choose <b>New key</b>, then paste its setup into your client.</Text>}</Card>
               {me.gateway && <Card title="Log in from a terminal" note="no key to copy"><Copyable text={`bursar login ${quote(me.gateway)} --account ${quote(account)}\nbursar run -- claude`} label="Commands to log in" /></Card>}
               <Card title="Connect a client" note={me.gateway && "replace YOUR_KEY with the secret of a key"}><ClientSetup /></Card>
-              {activity && <Boundary name="Spend by model" box="card"><SpendByModel of={activity} /></Boundary>}
-              {activity && <Boundary name="Recent calls" box="card"><RecentCalls of={activity} /></Boundary>}
+              {activity && <Boundary name="Models" box="card"><UsableModels of={activity} /></Boundary>}
             </div>
           </div>
         </>

@@ -25,7 +25,8 @@ export function Prices() {
   const [typing, setTyping] = useState<string>(); // the address follows a moment later, which would lose keystrokes
   const [search] = useDebouncedValue(query.q, 200);
   const source = Object.keys(sources).find((s) => s === query.source) as Source | undefined;
-  const { rows, error, more } = useModelPrices(search, source);
+  const { rows: all, error, more } = useModelPrices(search, source);
+  const rows = search || source ? all : all?.filter((m) => m.inUse || !/\d-x-\d+\//.test(m.model)); // an image model's sizes would come first
   const close = () => set({ new: undefined, edit: undefined }, { replace: true });
   const empty = search || source ? <>No model matches. <To page="prices">Show all</To></> : `No model has a price yet. ${me.operates ? "Set one, or import a price file." : "A cluster admin can add prices."}`;
   return (

@@ -10,6 +10,7 @@ import { Beside } from "./Beside";
 import { useRefusals } from "../api/refusals";
 import { fromNow } from "../api/time";
 import { budgetName } from "../api/words";
+import { place } from "../place";
 import { Bar } from "./Bar";
 import { BudgetCard } from "./BudgetCard";
 import { FromDefault } from "./BudgetCells";
@@ -42,9 +43,9 @@ export function EntityPanel({ id, close }: { id: string; close: () => void }) {
       {!data && !error && <Waiting />}
       {data && self && (
         <>
-          {data.items.length > 1 && (
+          {data.items.length > 1 && id !== place.root && (
             <Breadcrumbs separator="›" separatorMargin={5} className="crumbs">
-              {data.items.slice(0, -1).map((k, i) => (data.items.slice(0, i + 1).some((a) => me.places("entity:read").includes(a.id))
+              {data.items.slice(0, -1).map((k, i) => i >= data.items.findIndex((a) => a.id === place.root) && (data.items.slice(0, i + 1).some((a) => me.places("entity:read").includes(a.id))
                 ? <To key={k.id} page="budgets" q={{ ...query, entity: k.id }} size="xs">{k.name || k.id}</To> : <small key={k.id}>{k.name || k.id}</small>))}
             </Breadcrumbs>
           )}

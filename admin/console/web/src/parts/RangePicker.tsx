@@ -3,7 +3,7 @@ import { IconCalendar, IconChevronDown } from "@tabler/icons-react";
 import { useCallback, useMemo, useState } from "react";
 import { useAddress } from "../address";
 import { useAccount } from "../api/queries";
-import { between, bucketAt, isoDay, ranges, span, type Bucket, type Span } from "../api/time";
+import { between, bucketAt, isoDay, momentOn, ranges, span, type Bucket, type Span } from "../api/time";
 
 /** The span of time in the address. It moves on with the clock, a step at a time. A list begins anew with each step. */
 export function useSpan(standard = "month", step: "hour" | "minute" = "hour"): Span {
@@ -33,22 +33,29 @@ export function RangePicker({ standard = "month" }: { standard?: string }) {
   const now = useSpan(standard);
   const [from, setFrom] = useState(() => isoDay(now.from, zone));
   const [to, setTo] = useState(() => isoDay(now.to ? new Date(now.to.getTime() - 1) : new Date(), zone));
+  const [fromTime, setFromTime] = useState(""), [toTime, setToTime] = useState("");
+  const byHours = from && to && (fromTime || toTime) ? [momentOn(from, fromTime || "00:00", zone), toTime ? momentOn(to, toTime, zone) : span(`${to}..${to}`, zone).to!] as const : undefined;
+  const ordered = byHours ? byHours[0] < byHours[1] : from <= to;
   const choose = (range: string) => set({ range: range === standard ? undefined : range, line: undefined });
   return (
-    <Menu position="bottom-end" width={250} shadow="md" withinPortal>
+    <Menu position="bottom-end" width={284} shadow="md" withinPortal>
       <Menu.Target>
         <Button variant="default" leftSection={<IconCalendar size={15} />} rightSection={<IconChevronDown size={14} />} aria-label={`Time: ${now.label}`}>{now.label}</Button>
       </Menu.Target>
       <Menu.Dropdown>
         {Object.entries(ranges).map(([id, label]) => <Menu.Item key={id} onClick={() => choose(id)} fw={id === now.name ? 650 : undefined}>{label}</Menu.Item>)}
         <Menu.Divider />
-        <form className="custom-range" onSubmit={(e) => { e.preventDefault(); if (from <= to) choose(`${from}..${to}`); }}>
+        <form className="custom-range" onSubmit={(e) => { e.preventDefault(); if (ordered) choose(byHours ? between(...byHours) : `${from}..${to}`); }}>
           <Group gap={6} grow>
             <TextInput size="xs" type="date" label="From" value={from} max={to} onChange={(e) => setFrom(e.currentTarget.value)} required />
             <TextInput size="xs" type="date" label="To" value={to} min={from} onChange={(e) => setTo(e.currentTarget.value)} required />
           </Group>
-          <Button type="submit" mt={8} fullWidth variant="light">Show these days</Button>
-          <div className="note">Days begin at midnight in {zone}.</div>
+          <Group gap={6} mt={6} grow>
+            <TextInput size="xs" type="time" aria-label="Start time" value={fromTime} onChange={(e) => setFromTime(e.currentTarget.value)} />
+            <TextInput size="xs" type="time" aria-label="End time" value={toTime} error={!ordered} onChange={(e) => setToTime(e.currentTarget.value)} />
+          </Group>
+          <Button type="submit" mt={8} fullWidth variant="light" disabled={!ordered}>{byHours ? "Show these hours" : "Show these days"}</Button>
+          <div className="note">Times are optional, and in {zone}.</div>
         </form>
       </Menu.Dropdown>
     </Menu>

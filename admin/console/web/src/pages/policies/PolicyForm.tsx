@@ -64,7 +64,7 @@ export function PolicyForm({ of: was, bindings, close }: { of?: Policy; bindings
           </SimpleGrid>
           {valid && <Replay id={id || "new"} policy={body} bindings={bindings} />}
           <Failure error={save.error} />
-          <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" loading={save.isPending} disabled={!id || !valid}>{was ? "Save" : "Create"}</Button></Group>
+          <Group justify="end" className="form-buttons"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" loading={save.isPending} disabled={!id || !valid}>{was ? "Save" : "Create"}</Button></Group>
           {valid && <Same cli={command(account, id || "ID", body)} call={{ method: "PUT", path: `/v1/accounts/${account}/policies/${id || "ID"}`, body }} />}
         </Stack>
       </form>
