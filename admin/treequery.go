@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"encoding/base64"
 	"encoding/json"
-	"strings"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/fold"
 )
 
 // treeQuery is a request of the tree, parsed.
@@ -28,13 +28,13 @@ const sortByID = "id"
 // matchesEntity reports whether rows of an entity may match.
 func (q *treeQuery) matchesEntity(e *fsm.Entity) bool {
 	return (len(q.types) == 0 || q.types[e.Type]) &&
-		(q.search == "" || strings.Contains(strings.ToLower(e.ID), q.search) || strings.Contains(strings.ToLower(e.Name), q.search))
+		(q.search == "" || fold.Contains(e.ID, q.search) || fold.Contains(e.Name, q.search))
 }
 
 // matchesHolder is matchesEntity, but a subject's budget goes by the subject.
 func (q *treeQuery) matchesHolder(r *fsm.TreeRow) bool {
 	if subject := r.Assignment.Subject; subject != "" {
-		return len(q.types) == 0 && strings.Contains(strings.ToLower(subject), q.search)
+		return len(q.types) == 0 && fold.Contains(subject, q.search)
 	}
 	return q.matchesEntity(&r.Entity)
 }

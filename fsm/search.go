@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+
+	"github.com/bursar-dev/bursar/internal/fold"
 )
 
 // Found is an entity that a search has found, with the ids of the entities above it, the root
@@ -26,7 +28,7 @@ const (
 func rankOf(text string, names ...string) int {
 	best := rankNone
 	for _, n := range names {
-		switch at := strings.Index(strings.ToLower(n), text); {
+		switch at := fold.Index(n, text); {
 		case at == 0 && len(n) == len(text):
 			return rankSame
 		case at == 0:

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+
+	"github.com/bursar-dev/bursar/internal/fold"
 )
 
 // FindMembers is ListMembers for those whose name or email contains a text, in any case.
@@ -11,14 +13,15 @@ func (s *State) FindMembers(account, text, after string, limit int) (found []Mem
 	text = strings.ToLower(text)
 	var all []*Member
 	for _, m := range s.in(account).members {
-		if m.Removed || m.ID <= after {
+		if m.Removed || m.ID <= after || len(all) > limit && m.ID > all[limit].ID {
 			continue
 		}
-		if p := s.persons[m.Person]; p != nil && (strings.Contains(strings.ToLower(p.Email), text) || strings.Contains(strings.ToLower(p.Name), text)) {
-			all = append(all, m)
+		if p := s.persons[m.Person]; p != nil && (fold.Contains(p.Email, text) || fold.Contains(p.Name, text)) {
+			at, _ := slices.BinarySearchFunc(all, m, func(a, b *Member) int { return cmp.Compare(a.ID, b.ID) })
+			all = slices.Insert(all, at, m)
+			all = all[:min(len(all), limit+1)]
 		}
 	}
-	slices.SortFunc(all, func(a, b *Member) int { return cmp.Compare(a.ID, b.ID) })
 	if len(all) > limit {
 		all, next = all[:limit], all[limit-1].ID
 	}

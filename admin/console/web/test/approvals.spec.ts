@@ -20,13 +20,13 @@ async function chat(secret: string) {
 }
 
 test("a call waits at its limit, the member's lead approves on a phone, and it goes on", async ({ browser }) => {
-  const { account, base, email, ada, key } = await adaHasADollar(browser);
+  const { account, base, ada, key } = await adaHasADollar(browser);
   await ask(`${base}/policies/ask`, "PUT", { default: true, wait_for_approval_ms: 140_000 });
   const phone = await (await browser.newContext({ viewport: { width: 390, height: 844 }, hasTouch: true })).newPage();
   const faults = await watch(phone);
   await join(phone, account, `${unique("lead")}@acme.test`, { role: "project_admin", entity: "search" });
   await expect.poll(() => chat(key.secret)).toBe(200);
-  await ingest({ id: "all", account, entities: [key.id], subjects: { member: email }, usage: { usd: dollars(1) } });
+  await ingest({ id: "all", key: key.secret, usage: { usd: dollars(1) } });
   await expect.poll(async () => (await ada.request.get(`${url}${base}/me`).then((r) => r.json())).budgets[0].used).toBeGreaterThan(dollars(1));
 
   let waiting = chat(key.secret);

@@ -17,7 +17,7 @@ test("suspending a member says what stops, stops it, and a key can be handed ove
   await expect(details.getByRole("button", { name: "Reinstate" })).toBeVisible();
   expect(await verdict()).toBe("key_disabled");
 
-  await page.getByRole("link", { name: "Keys" }).click();
+  await page.getByRole("link", { name: "Keys", exact: true }).click();
   await page.getByRole("combobox", { name: "Owner" }).click();
   await page.getByRole("option", { name: "Owners who have left" }).click();
   await page.getByRole("row", { name: /nightly.*suspended.*disabled/ }).click();

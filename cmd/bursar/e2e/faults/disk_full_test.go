@@ -92,10 +92,11 @@ func TestStalledDiskEndsOneNodeAndLosesNothing(t *testing.T) {
 	tn := c.Nodes[victim]
 	l := callDuring(t, c)
 
-	if err := c.Insist(http.MethodPost, "http://"+tn.Admin+"/v1/cluster/transfer-leadership", client.TransferLeadership{To: tn.Name}, nil); err != nil {
-		t.Fatal(err)
-	}
 	e2e.Eventually(t, e2e.ReadyWithin, func() error {
+		// A transfer times out on a busy machine.
+		if err := c.Call(http.MethodPost, "http://"+tn.Admin+"/v1/cluster/transfer-leadership", client.TransferLeadership{To: tn.Name}, nil); err != nil && c.Leader() != victim {
+			return err
+		}
 		if leader := c.Leader(); leader != victim {
 			return fmt.Errorf("%s leads, not %s", c.Nodes[leader].Name, tn.Name)
 		}

@@ -178,6 +178,11 @@ func (r *recorder) fill() {
 	if strings.Contains(r.help("policy", "set"), "--refuse-unpriced ") {
 		r.run("policy", "set", "north", "priced", "--refuse-unpriced")
 	}
+	if strings.Contains(r.help("policy", "set"), "--wait-for-approval") {
+		r.run("policy", "set", "north", "ask", "--wait-for-approval", "9m")
+		r.run("default", "set", "north", "led", "--subject", "member", "--budget", "requests=1000000/week", "--approval-limit", "requests=5")
+		r.run("channel", "set", "north", "concerned", "--email-concerned", "--disable")
+	}
 	if r.has("trust", "set") {
 		r.fillTrusts(north)
 	}

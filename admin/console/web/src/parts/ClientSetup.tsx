@@ -53,13 +53,16 @@ export function ClientSetup({ secret }: { secret?: string }) {
   }
   const all = Object.entries(clients(me.gateway, key));
   return (
-    <Tabs className="client-setup" value={chosen ?? (served?.served.length && !served.messages ? "OpenAI SDK" : "Claude Code")} onChange={choose} keepMounted={false}>
-      <Tabs.List aria-label="Client">{all.map(([name]) => <Tabs.Tab key={name} value={name}>{name}</Tabs.Tab>)}</Tabs.List>
+    <Tabs className="client-setup" value={chosen ?? (served?.served.length && !served.messages ? tabOf("OpenAI SDK") : tabOf("Claude Code"))} onChange={choose} keepMounted={false}>
+      <Tabs.List aria-label="Client">{all.map(([name]) => <Tabs.Tab key={name} value={tabOf(name)}>{name}</Tabs.Tab>)}</Tabs.List>
       {all.map(([name, steps]) => (
-        <Tabs.Panel key={name} value={name}>
+        <Tabs.Panel key={name} value={tabOf(name)}>
           {steps.map((s) => <div key={s.say}><Text size="sm" mt="sm" mb={4}>{s.say}</Text><Copyable text={s.text} /></div>)}
         </Tabs.Panel>
       ))}
     </Tabs>
   );
 }
+
+/** A tab's value becomes part of an id, which has no spaces. */
+const tabOf = (name: string) => name.replaceAll(" ", "-");

@@ -33,7 +33,7 @@ export function Subtotals({ of: s }: { of: Schemas["Statement"] }) {
   const cent = 10n ** BigInt(Math.max(0, decimals - 2));
   const split = (cost: Value, markup: Value, amount: Value) => {
     const rounded = markup ? ((BigInt(cost) + (BigInt(cost) % cent)) / cent) * cent : BigInt(amount);
-    return <>{cell(rounded)}{cell(BigInt(amount) - rounded)}{cell(amount)}</>;
+    return <>{cell(markup ? cost : amount)}{cell(BigInt(amount) - rounded)}{cell(amount)}</>;
   };
   const line = (name: string, value: Value) => <tr><th scope="row" colSpan={3}>{name}</th>{cell(value)}</tr>;
   return (
