@@ -73,7 +73,9 @@ func (a *api) getActivity(ctx context.Context, in *keyInput) (*answer[client.Act
 	if out.Calls, err = a.recentCalls(ctx, in.Account, member, own); err != nil {
 		return nil, err
 	}
-	a.machine.View(func(v *fsm.View) { out.Models = usableModels(v, in.Account, h) })
+	a.machine.View(func(v *fsm.View) {
+		out.Models, out.Pending = usableModels(v, in.Account, h), pendingOf(ctx, v, in.Account, slices.Concat(h.lists...))
+	})
 	return &answer[client.Activity]{Index: index, Body: out}, nil
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/people"
 )
 
@@ -18,6 +19,7 @@ import (
 func (w *walk) colleague(name, entity string) (member, budget string) {
 	email := name + "@acme.test"
 	member = w.must("POST", "/v1/accounts/acme/members", fmt.Sprintf(`{"email":%q,"name":%q,"roles":[{"role":"member","entity":%q}]}`, email, name, entity)).json["id"].(string)
+	w.apply(access.Body(access.NewSignInKey("acme", member, entity, "key_"+name, TokenDigest(name), access.Seed{name[0]})))
 	sp := fsm.Spender{Entity: "acme", Subject: "member:" + email}
 	w.apply(fsm.ApplyDefaults{Account: "acme", Spenders: []fsm.Spender{sp}, Called: true})
 	w.machine.View(func(v *fsm.View) {
@@ -56,14 +58,17 @@ func TestALeadDecidesForTheirMembersUpToTheApprovalLimit(t *testing.T) {
 		t.Fatalf("the lead sees %+v", seen)
 	}
 	wantStatus(t, "another project's member", w.call(lead, "POST", other+"/approve", ""), 403)
+	wantStatus(t, "giving them a role", w.call(lead, "POST", "/v1/accounts/acme/members", `{"email":"zed@acme.test","roles":[{"role":"member","entity":"search"}]}`), 200)
+	wantStatus(t, "a member who has no key in the lead's project", w.call(lead, "POST", other+"/approve", ""), 403)
 	wantStatus(t, "more than the limit", w.call(lead, "POST", first+"/approve", `{"amount":11}`), 403)
 	wantStatus(t, "within it", w.call(lead, "POST", first+"/approve", ""), 200)
 	raises := decoded[client.List[client.Raise]](t, w.must("GET", "/v1/accounts/acme/assignments/"+bob+"/raises", "").body).Items
 	if len(raises) != 1 || time.Until(*raises[0].Until) > 24*time.Hour {
 		t.Errorf("a lead's raise outlasts the period: %+v", raises)
 	}
+	w.must("POST", "/v1/accounts/acme/assignments/"+bob+"/raises", `{"amount":-5}`)
 	second := ask(bob, 8)
-	wantStatus(t, "more than the period has left", w.call(lead, "POST", second+"/approve", ""), 403)
+	wantStatus(t, "more than the period has left", w.call(lead, "POST", second+"/approve", `{"amount":3}`), 403)
 	wantStatus(t, "what it has left", w.call(lead, "POST", second+"/approve", `{"amount":2}`), 200)
 	wantStatus(t, "once that is gone", w.call(lead, "POST", ask(bob, 1)+"/deny", ""), 403)
 
@@ -103,7 +108,7 @@ func TestMembersBudgetsRankWithTheRestAndEndedKeysDoNot(t *testing.T) {
 	budget, _ := w.machine.Assignment("acme", id)
 	w.settle("nearly", budget, 19)
 	key := w.must("POST", "/v1/accounts/acme/keys", `{"name":"old","entity":"search","budgets":[{"capability":"usd","limit":5,"cadence":"day"}]}`).json["id"].(string)
-	w.must("POST", "/v1/accounts/acme/keys/"+key+"/revoke", "")
+	w.must("DELETE", "/v1/accounts/acme/keys/"+key, "")
 	const ranked = "/v1/accounts/acme/tree?sort_by=utilization&order=desc"
 	if r := w.must("GET", ranked+"&subjects=true&live_keys=true", ""); r.items("assignment")[0] != id || slices.Contains(r.items("id"), key) {
 		t.Errorf("%s", r.body)

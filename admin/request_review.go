@@ -89,6 +89,10 @@ func (r *reviewer) wire(x *request.Request) client.Request {
 	if x.StatusAt(now()) != request.Pending {
 		return out
 	}
+	if x.ByCall && budget != nil && r.v.LimitOf(budget) != x.Limit { // its calls have gone on, or have asked anew
+		out.State = string(request.Expired)
+		return out
+	}
 	mine := x.AskedBy(r.who.actor.ID)
 	out.Review = &client.Review{Approvers: []client.Owner{}, MayWithdraw: mine && r.who.is(r.who.actor.ID)}
 	rights := r.who.in(r.account)
@@ -158,23 +162,28 @@ func (r *reviewer) name(id string) string {
 
 // pendingRequests lists the requests that the calls of the caller's key would wait for.
 func (a *api) pendingRequests(ctx context.Context, _ *nothing) (*answer[items[client.PendingRequest]], error) {
-	key := whoAsks(ctx).key
-	out := &answer[items[client.PendingRequest]]{Body: items[client.PendingRequest]{[]client.PendingRequest{}}}
+	key, out := whoAsks(ctx).key, new(answer[items[client.PendingRequest]])
 	a.machine.View(func(v *fsm.View) {
-		out.Index = v.Index()
-		for _, h := range heldByKey(v, key) {
-			x := request.Of(v).Awaited(v, h.Assignment, now())
-			if x == nil || x.Status != request.Pending || !x.ByCall {
-				continue
-			}
-			p := client.PendingRequest{ID: x.ID, BudgetName: h.name, Capability: x.Capability, Decimals: int(v.Capability(x.Capability).Decimals), Amount: x.Amount, Approvers: []string{}}
-			for _, m := range request.Approvers(v, newReviewer(ctx, v, key.Account).candidates, x) {
-				p.Approvers = append(p.Approvers, memberOrKeyName(v, key.Account, m.ID))
-			}
-			out.Body.Items = append(out.Body.Items, p)
-		}
+		out.Index, out.Body.Items = v.Index(), pendingOf(ctx, v, key.Account, heldByKey(v, key))
 	})
 	return out, nil
+}
+
+// pendingOf returns the undecided requests that calls have filed for some budgets.
+func pendingOf(ctx context.Context, v *fsm.View, account string, budgets []held) []client.PendingRequest {
+	all := []client.PendingRequest{}
+	for _, h := range budgets {
+		x := request.Of(v).Awaited(v, h.Assignment, "", "", now())
+		if x == nil || x.Status != request.Pending || !x.ByCall || slices.ContainsFunc(all, func(p client.PendingRequest) bool { return p.ID == x.ID }) {
+			continue
+		}
+		p := client.PendingRequest{ID: x.ID, BudgetName: h.name, Capability: x.Capability, Decimals: int(v.Capability(x.Capability).Decimals), Amount: x.Amount, Approvers: []string{}}
+		for _, m := range request.Approvers(v, newReviewer(ctx, v, account).candidates, x) {
+			p.Approvers = append(p.Approvers, memberOrKeyName(v, account, m.ID))
+		}
+		all = append(all, p)
+	}
+	return all
 }
 
 // memberOrKeyName returns what people call a member or a key, or "".

@@ -3,6 +3,7 @@ package admin
 import (
 	"context"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/oklog/ulid/v2"
@@ -153,6 +154,7 @@ func (a *api) listRequests(ctx context.Context, in *listRequestsInput) (*answer[
 	}
 	out := &answer[client.List[client.Request]]{Index: index}
 	a.machine.View(func(v *fsm.View) { out.Body = listOf(items, next, newReviewer(ctx, v, in.Account).wire) })
+	out.Body.Items = slices.DeleteFunc(out.Body.Items, func(x client.Request) bool { return in.State != "" && x.State != in.State })
 	return out, nil
 }
 

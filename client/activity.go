@@ -13,6 +13,8 @@ type Activity struct {
 	Calls    []RecentCall   `json:"calls" nullable:"false" doc:"the latest 10, newest first; fewer if they are far back in the ledger"`
 	Refusals []RefusedCheck `json:"refusals" nullable:"false" doc:"the latest 10 of the member's own keys that nodes remember"`
 	Models   UsableModels   `json:"models"`
+
+	Pending []PendingRequest `json:"pending_requests" nullable:"false" doc:"that waiting calls have filed for the member's budgets, shared ones included"`
 }
 
 // RecentCall is a ledger line as its member sees it.

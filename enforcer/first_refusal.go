@@ -2,9 +2,12 @@ package enforcer
 
 import (
 	"context"
+	"slices"
 	"sync"
+	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/pause"
 )
 
 // Bounds of firstRefusals. A refusal that finds no place is reported with a later one.
@@ -13,9 +16,18 @@ const (
 	maxRefusalsRemembered = 4096
 )
 
+// smallerTryWithin is the time in which a gateway's call asks for less after a refusal, and may pass after all.
+const smallerTryWithin = time.Second
+
+type firstRefusal struct {
+	fsm.NoteRefusal
+	account string
+	due     time.Time // zero: the refusal is final
+}
+
 // firstRefusals has the log raise an alert when a budget first refuses a call at a limit. No check waits for that.
 type firstRefusals struct {
-	queue chan fsm.NoteRefusal
+	queue chan firstRefusal
 
 	mu   sync.Mutex
 	seen map[fsm.NoteRefusal]bool // queued or reported; it only spares work, because the log ignores a repeat
@@ -36,8 +48,12 @@ func (f *firstRefusals) note(c *Call, d *Decision) {
 	if f.seen[x] {
 		return
 	}
+	first := firstRefusal{NoteRefusal: x, account: by.Assignment.Account}
+	if len(c.OnExpiry) > 0 {
+		first.due = time.Now().Add(smallerTryWithin)
+	}
 	select {
-	case f.queue <- x:
+	case f.queue <- first:
 		if f.seen == nil || len(f.seen) >= maxRefusalsRemembered {
 			f.seen = map[fsm.NoteRefusal]bool{}
 		}
@@ -54,13 +70,27 @@ func (e *Enforcer) reportFirstRefusals(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case x := <-f.queue:
+			if !x.due.IsZero() && !pause.For(ctx, time.Until(x.due)) {
+				return
+			}
 			news := false
-			e.m.View(func(v *fsm.View) { news = v.RefusalIsNews(x) })
-			if news && e.Propose(ctx, x) != nil {
+			e.m.View(func(v *fsm.View) { news = v.RefusalIsNews(x.NoteRefusal) })
+			if news && (!x.due.IsZero() && !e.refusals.stillRefused(&x) || e.Propose(ctx, x.NoteRefusal) != nil) {
 				f.mu.Lock()
-				delete(f.seen, x)
+				delete(f.seen, x.NoteRefusal)
 				f.mu.Unlock()
 			}
 		}
 	}
+}
+
+// stillRefused reports whether a call that the budget has refused at that limit has not passed since.
+func (r *refusals) stillRefused(x *firstRefusal) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	of := r.accounts[x.account]
+	return of != nil && slices.ContainsFunc(of.latest, func(listed Refusal) bool {
+		by := listed.DeniedBy
+		return by != nil && !listed.Observed && by.Assignment.Num == x.Budget.Assignment && by.Limit == x.Limit && (listed.Event == "" || by.Requested > by.Limit-by.Used)
+	})
 }

@@ -35,3 +35,21 @@ func TestABudgetAlertsOnceAtItsFirstRefusal(t *testing.T) {
 		}
 	})
 }
+
+func TestACallThatPassesAtASmallerTryRaisesNoAlert(t *testing.T) {
+	onSim(t, 10, func(t *testing.T, s *sim, _ uint64) {
+		for want, call := range []struct {
+			event string
+			tries []int64
+		}{{"passes", []int64{11, 9}}, {"refused", []int64{12, 11}}} {
+			for _, amount := range call.tries {
+				_, err := s.node(1).checkAs(func(c *Call) { c.Usage[0].Amount, c.OnExpiry = amount, []byte(call.event) })
+				mustDo(t, err)
+			}
+			time.Sleep(2 * smallerTryWithin)
+			if alerts, _, err := s.node(1).m.ListAlerts(simAccount, fsm.AlertFilter{Event: fsm.EventExhausted}, 0, 10); err != nil || len(alerts) != want {
+				t.Fatalf("after the call that %s: %d alerts, %v", call.event, len(alerts), err)
+			}
+		}
+	})
+}

@@ -79,7 +79,7 @@ func approvalState(v *fsm.View, q *client.ApprovalQuery, now int64) (out client.
 		return out, nil
 	}
 	by := cmp.Or(key.Top, key.ID)
-	if x := requests.Of(v).Awaited(v, a, now); x != nil {
+	if x := requests.Of(v).Awaited(v, a, by, key.Member, now); x != nil {
 		if out.Request, out.State = x.ID, string(x.Status); x.AskedBy(by) || x.AskedBy(key.Member) {
 			out.Answer = x.Answer
 		}

@@ -65,5 +65,5 @@ func isForLeads(v fsm.ModuleView, a *fsm.Alert, entity string) bool {
 		return false
 	}
 	m, _ := request.Delegated(v, r)
-	return m != nil && slices.ContainsFunc(m.Grants, func(g people.Grant) bool { return v.Within(a.Account, g.Entity, entity) })
+	return m != nil && slices.ContainsFunc(request.Workplaces(v, m), func(place string) bool { return v.Within(a.Account, place, entity) })
 }

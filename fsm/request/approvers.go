@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/people"
 )
 
@@ -21,7 +22,7 @@ type Authority struct {
 func (a Authority) Decides() bool { return a.Full || a.UpTo > 0 }
 
 // AuthorityOf says what somebody may do with another's request. Full authority needs request:approve above the
-// budget. A member's lead has that permission where the member has a role, and may add to the member's budget
+// budget. A member's lead has that permission at one of their Workplaces, and may add to the member's budget
 // what the default's approval limit has left in the period.
 func AuthorityOf(v fsm.ModuleView, rights *people.Rights, r *Request) Authority {
 	s, entity := people.Of(v), r.Entity
@@ -32,13 +33,27 @@ func AuthorityOf(v fsm.ModuleView, rights *people.Rights, r *Request) Authority 
 		return Authority{Full: true}
 	}
 	m, left := Delegated(v, r)
-	if m == nil || m.ID == rights.ID || rights.Within != "" || !slices.ContainsFunc(m.Grants, func(g people.Grant) bool {
-		above, at := s.Judge(v, rights, people.RequestApprove, g.Entity), s.JudgeBelow(v, rights, people.RequestApprove, g.Entity)
+	if m == nil || m.ID == rights.ID || rights.Within != "" || !slices.ContainsFunc(Workplaces(v, m), func(place string) bool {
+		above, at := s.Judge(v, rights, people.RequestApprove, place), s.JudgeBelow(v, rights, people.RequestApprove, place)
 		return above.Allowed() || at.Allowed()
 	}) {
 		return Authority{}
 	}
 	return Authority{UpTo: left}
+}
+
+// Workplaces returns the entities at which a member has both a role and a key of their own. A role is not enough,
+// because any project's admin can give one to anybody.
+func Workplaces(v fsm.ModuleView, m *people.Member) (places []string) {
+	for _, g := range m.Grants {
+		for k := range access.Of(v).Owned(m.Account, m.ID) {
+			if v.Within(m.Account, k.Entity, g.Entity) {
+				places = append(places, g.Entity)
+				break
+			}
+		}
+	}
+	return places
 }
 
 // Delegated returns the member whose budget a request is about, and how much their leads may still add to it.
@@ -49,7 +64,13 @@ func Delegated(v fsm.ModuleView, r *Request) (_ *people.Member, left int64) {
 		return nil, 0
 	}
 	m := MemberOfSubject(v, r.Account, a.Subject)
-	if left = v.ApprovalLimit(a) - max(0, v.LimitOf(a)-a.Limit); m == nil || left <= 0 {
+	left = v.ApprovalLimit(a)
+	for _, raise := range a.Raises {
+		if raise.Until > v.Now() && left > 0 {
+			left -= max(0, raise.Amount) // an owner's cut gives leads no more
+		}
+	}
+	if m == nil || left <= 0 {
 		return nil, 0
 	}
 	return m, left

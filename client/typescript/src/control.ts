@@ -29,6 +29,7 @@ export type Activity = {
   "last_30_days": Top;
   "member": Owner;
   "models": UsableModels;
+  "pending_requests": Array<PendingRequest>;
   "places": Array<KeyPlace>;
   "refusals": Array<RefusedCheck>;
   "spend": Spend;
@@ -1278,6 +1279,15 @@ export type Payable = {
   "rounding": Integer;
   "tax": Integer;
   "tax_rule"?: Tax;
+};
+
+export type PendingRequest = {
+  "amount": Integer;
+  "approvers": Array<string> | null;
+  "budget_name": string;
+  "capability": string;
+  "decimals": Integer;
+  "id": string;
 };
 
 export type Person = {

@@ -65,7 +65,7 @@ for (const [i, [role, { at, demo, menu }]] of Object.entries(roles).entries()) {
     for (const account of [empty, generated, "acme"]) {
       await page.goto(`${url}/console/#/${account}`);
       await expect(page.getByRole("heading", { level: 1 })).toHaveText(role === "member" ? "Home" : "Overview");
-      await expect(page.getByRole("navigation").getByRole("link").filter({ hasNotText: /Cluster|Setup/ })).toHaveText(menu); // an owner of the first account runs the cluster
+      await expect(page.getByRole("navigation").locator(".mantine-NavLink-label").filter({ hasNotText: /Cluster|Setup/ })).toHaveText(menu); // an owner of the first account runs the cluster
       await everyView(page, menu, settled, async () => {
         if (await rowsOf(page).count()) await rowsOf(page).first().dispatchEvent("click");
         await settled();
@@ -117,7 +117,7 @@ async function chooseFirst(button: Locator) {
 async function submit(form: Locator, place: string) {
   for (const field of await form.locator('input[required]:enabled, input[inputmode="decimal"]').all()) {
     const kind = await field.evaluate((e: HTMLInputElement) => (e.value ? "" : e.getAttribute("role") ?? (e.inputMode || e.labels?.[0]?.textContent)));
-    if (kind) await field.fill({ combobox: place, decimal: "2", "Email *": `${unique("new")}@acme.test`, "Address *": `${url}/hook` }[kind] ?? unique("new"));
+    if (kind) await field.fill({ combobox: place, decimal: "2", email: `${unique("new")}@acme.test`, "Address *": `${url}/hook` }[kind] ?? unique("new"));
   }
   const button = form.locator('button[type="submit"], .mantine-Group-root > button:last-child:not([data-variant="default"])').and(form.locator(":enabled")).last();
   if (await button.count()) await button.dispatchEvent("click");

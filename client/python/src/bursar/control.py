@@ -151,6 +151,15 @@ UsableModels = TypedDict("UsableModels", {
     "served": list[str],
 })
 
+PendingRequest = TypedDict("PendingRequest", {
+    "amount": int,
+    "approvers": list[str] | None,
+    "budget_name": str,
+    "capability": str,
+    "decimals": int,
+    "id": str,
+})
+
 RefusedBudget = TypedDict("RefusedBudget", {
     "assignment": NotRequired[str],
     "cadence": Cadence,
@@ -193,6 +202,7 @@ Activity = TypedDict("Activity", {
     "last_30_days": Top,
     "member": Owner,
     "models": UsableModels,
+    "pending_requests": list[PendingRequest],
     "places": list[KeyPlace],
     "refusals": list[RefusedCheck],
     "spend": Spend,

@@ -61,13 +61,23 @@ func TestCallsOnTwoGatewaysWaitForOneApproval(t *testing.T) {
 	}
 
 	third := call(g.inside)
-	g.MustBursar(0, "request", "deny", "acme", pending(2), "--reason", "enough for today")
+	pending(2)
+	g.MustBursar(0, "raise", "create", "acme", all.Items[0].Assignment, "1", "--for", "1h")
+	if got := <-third; !strings.HasPrefix(got, "200 ") {
+		t.Fatalf("after a direct raise: %s", got)
+	}
+	if err := g.Call(http.MethodGet, account+"/requests?state=pending", nil, &all); err != nil || len(all.Items) > 0 {
+		t.Errorf("a request that nobody needs any more: %+v, %v", all.Items, err)
+	}
+
+	third = call(g.inside)
+	g.MustBursar(0, "request", "deny", "acme", pending(3), "--reason", "enough for today")
 	for _, done := range []<-chan string{third, call(g.addr)} { // the last is not asked again
 		if got := <-done; !strings.HasPrefix(got, "429 ") || !strings.Contains(got, "denied: enough for today") {
 			t.Errorf("after the denial: %s", got)
 		}
 	}
-	if err := g.Call(http.MethodGet, account+"/requests", nil, &all); err != nil || len(all.Items) != 2 || !all.Items[0].ByCall {
+	if err := g.Call(http.MethodGet, account+"/requests", nil, &all); err != nil || len(all.Items) != 3 || !all.Items[0].ByCall {
 		t.Errorf("%+v, %v", all.Items, err)
 	}
 }

@@ -2,7 +2,7 @@
 import { Alert, Button, Text } from "@mantine/core";
 import { IconPlus } from "@tabler/icons-react";
 import { To, useAddress } from "../address";
-import { useActivity } from "../api/activity";
+import { useActivity, type Activity } from "../api/activity";
 import { useHome, type Allowance } from "../api/home";
 import { useMe } from "../api/me";
 import { useAccount } from "../api/queries";
@@ -34,7 +34,7 @@ export function Home() {
       {!data && !error && <section className="card"><Waiting /></section>}
       {data && (
         <>
-          <Boundary name="Warnings"><Warnings budgets={budgets} /></Boundary>
+          <Boundary name="Warnings"><Warnings budgets={budgets} shared={activity?.pending_requests[0]} /></Boundary>
           <div className="tiles">
             <Boundary name="Remaining" box="tile"><Remaining of={data.budgets} /></Boundary>
             <Spent name="Spent today" usage={data.spend.today} />
@@ -67,14 +67,15 @@ export function Home() {
 const nearly = 80n;
 
 /** Who is being asked for calls that wait, or else the budget that is about to end. */
-function Warnings({ budgets }: { budgets: Allowance[] }) {
+function Warnings({ budgets, shared }: { budgets: Allowance[]; shared?: Activity["pending_requests"][number] }) {
   const waiting = useRequests().data?.find((r) => r.by_call && r.review?.may_withdraw);
   const low = budgets.find((b) => !b.soft && b.limit && BigInt(b.used ?? 0) * 100n >= BigInt(b.limit) * nearly);
-  if (!waiting && !low) return null;
+  if (!waiting && !shared && !low) return null;
   return (
     <Alert role="note" color="orange" variant="light" p="sm" flex="none" mb="sm">
       {waiting
         ? <>Your calls are waiting for {quantity(waiting.capability!, waiting.amount ?? 0)} more. {waiting.review!.may_raise ? "You can raise the budget yourself" : `Asking ${approversOf(waiting)}`}. <To page="requests" q={{ request: waiting.id }} underline="always">View the request</To></>
+        : shared ? <>Calls are waiting for {quantity(shared.capability, shared.amount)} more for {shared.budget_name}. Asking {shared.approvers?.slice(0, 3).join(" or ") || "an administrator"}.</>
         : <>You have used {String(BigInt(low!.used!) * 100n / BigInt(low!.limit!))}% of your {budgetName(low!).toLowerCase()}.</>}
     </Alert>
   );
