@@ -44,7 +44,7 @@ func TestALeadDecidesForTheirMembersUpToTheApprovalLimit(t *testing.T) {
 	lead, asker := w.member(people.ProjectAdmin), w.token(fsm.RoleAdmin, "acme")
 	w.must("PUT", "/v1/accounts/acme/defaults/each", eachMember)
 	_, bob := w.colleague("bob", "search")
-	_, zed := w.colleague("zed", "zebra")
+	zedID, zed := w.colleague("zed", "zebra")
 	ask := func(budget string, amount int) string {
 		until := time.Now().AddDate(0, 1, 0).Format(time.RFC3339)
 		return requests + "/" + w.call(asker, "POST", requests, fmt.Sprintf(`{"assignment":%q,"amount":%d,"until":%q}`, budget, amount, until)).json["id"].(string)
@@ -58,7 +58,7 @@ func TestALeadDecidesForTheirMembersUpToTheApprovalLimit(t *testing.T) {
 		t.Fatalf("the lead sees %+v", seen)
 	}
 	wantStatus(t, "another project's member", w.call(lead, "POST", other+"/approve", ""), 403)
-	wantStatus(t, "giving them a role", w.call(lead, "POST", "/v1/accounts/acme/members", `{"email":"zed@acme.test","roles":[{"role":"member","entity":"search"}]}`), 200)
+	w.must("PUT", "/v1/accounts/acme/members/"+zedID+"/roles", `{"roles":[{"role":"member","entity":"zebra"},{"role":"member","entity":"search"}]}`)
 	wantStatus(t, "a member who has no key in the lead's project", w.call(lead, "POST", other+"/approve", ""), 403)
 	wantStatus(t, "more than the limit", w.call(lead, "POST", first+"/approve", `{"amount":11}`), 403)
 	wantStatus(t, "within it", w.call(lead, "POST", first+"/approve", ""), 200)
@@ -122,8 +122,8 @@ func TestATeamHasMembersWhoseKeysAreItsOwn(t *testing.T) {
 	w := newWalk(t)
 	w.must("PUT", "/v1/entity-types", `{"entity_types":[{"id":"team"}]}`)
 	w.must("PUT", "/v1/accounts/acme/entities", `{"entities":[{"id":"ranking","type":"team","parent":"search"},{"id":"crawl","type":"team","parent":"search"}]}`)
-	lead := w.member(people.ProjectAdmin)
-	wantStatus(t, "the project's admin invites", w.call(lead, "POST", "/v1/accounts/acme/members", `{"email":"bob@acme.test","roles":[{"role":"member","entity":"ranking"}]}`), 200)
+	w.member(people.Ordinary)
+	w.must("POST", "/v1/accounts/acme/members", `{"email":"bob@acme.test","roles":[{"role":"member","entity":"ranking"}]}`)
 	ada := caller(people.Rights{Account: "acme", Grants: []people.Grant{{Role: people.Ordinary, Entity: "ranking"}}})
 	for entity, want := range map[string]int{"ranking": 200, "crawl": 403, "search": 403} {
 		wantStatus(t, "a key for "+entity, w.call(ada, "POST", "/v1/accounts/acme/keys", fmt.Sprintf(`{"name":"mine","entity":%q}`, entity)), want)

@@ -44,7 +44,7 @@ func chargedBack(t *testing.T) *plane {
 		copy(e.Hash[:], e.ID)
 		p.apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Events: []fsm.Event{e}}}})
 	}
-	p.must("PUT", "/v1/accounts/acme/invoice", `{"layout":{"group_by":"metadata:cc"},"tax":{"name":"VAT","percent":"19"},
+	p.must("PUT", "/v1/accounts/acme/invoice", `{"show_cost":true,"layout":{"group_by":"metadata:cc"},"tax":{"name":"VAT","percent":"19"},
 		"markups":[{"percent":"10"},{"model":"@cf/*","percent":"0"},{"entity":"bob","percent":"-50"}]}`)
 	return p
 }
@@ -90,7 +90,7 @@ func TestAMonthByCostCenterIsPayableAndFrozen(t *testing.T) {
 	if wrong := sum.Check(stored, nil); len(wrong) != 1 {
 		t.Errorf("a changed amount due gives %q", wrong)
 	}
-	for format, texts := range map[string][]string{"html": {"Total USD 17.98", "VAT 19%", "50% discount", "Unassigned"}, "csv": {"' =200,-50,-1.001,1\n", ",due,"}} {
+	for format, texts := range map[string][]string{"html": {"USD 17.98 due", "VAT 19%", "50% discount", "Unassigned"}, "csv": {"' =200,-50,-1.001,1\n", ",due,"}} {
 		body := string(p.must("GET", statementsPath+"/2026-01?format="+format, "").body)
 		for _, text := range texts {
 			if !strings.Contains(body, text) {

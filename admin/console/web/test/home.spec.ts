@@ -42,7 +42,7 @@ test("a member joins, makes a key, sees what is left, and gets the amount that t
   await join(admin, account, `${unique("owner")}@acme.test`, { role: "owner", entity: account });
   await admin.goto(`${url}/console/#/${account}`);
   await expect(admin.getByRole("region", { name: "Top spenders" })).toContainText("Grace Hopper$21.00"); // no user has spent, so members are ranked
-  await expect(admin.getByRole("region", { name: "Runs out first" })).toContainText("Each member: $20.00/year");
+  await expect(admin.getByRole("region", { name: "Runs out first" })).toContainText("Grace HopperYearly spend$21.00 of $20.00");
   await admin.getByRole("region", { name: "Needs attention" }).getByRole("link", { name: "for more" }).click();
   await expect(admin.getByRole("heading", { name: "Grace Hopper requests $8.00 more" })).toBeVisible();
   await expect(admin.getByRole("complementary")).toContainText("Yearly spend");
