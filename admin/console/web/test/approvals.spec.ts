@@ -1,6 +1,6 @@
 // A call that waits for approval, the lead who decides on a phone, and a member's page.
 import type { Browser } from "@playwright/test";
-import { as, dollars, emptyAccount, invite, join, unique } from "./company";
+import { as, dollars, emptyAccount, invite, join, unique, type Held } from "./company";
 import { ask, barriers, expect, ingest, test, url, watch } from "./console";
 
 /** An account in which every member has a dollar a day, and Ada has made a key of her own. */
@@ -14,7 +14,7 @@ async function adaHasADollar(browser: Browser) {
 }
 
 async function chat(secret: string) {
-  const { gateway_url } = await ask("/v1/me");
+  const { gateway_url } = (await ask("/v1/me")) as { gateway_url: string };
   const body = JSON.stringify({ model: "demo", max_tokens: 5, messages: [{ role: "user", content: "Hello" }] });
   return (await fetch(`${gateway_url}/v1/chat/completions`, { method: "POST", headers: { Authorization: `Bearer ${secret}` }, body })).status;
 }
@@ -27,11 +27,11 @@ test("a call waits at its limit, the member's lead approves on a phone, and it g
   await join(phone, account, `${unique("lead")}@acme.test`, { role: "project_admin", entity: "search" });
   await expect.poll(() => chat(key.secret)).toBe(200);
   await ingest({ id: "all", key: key.secret, usage: { usd: dollars(1) } });
-  await expect.poll(async () => (await ada.request.get(`${url}${base}/me`).then((r) => r.json())).budgets[0].used).toBeGreaterThan(dollars(1));
+  await expect.poll(async () => ((await (await ada.request.get(`${url}${base}/me`)).json()) as { budgets: { used: number }[] }).budgets[0]!.used).toBeGreaterThan(dollars(1));
 
   let waiting = chat(key.secret);
   void waiting.then((status) => { if (status === 200) waiting = chat(key.secret); }); // a node may still have had a lease
-  const pending = async () => (await ask(`${base}/requests?state=pending`)).items as { id: string }[];
+  const pending = async () => ((await ask(`${base}/requests?state=pending`)) as { items: { id: string }[] }).items;
   await expect.poll(pending).toHaveLength(1);
   const last = waiting;
   await ada.goto(`${url}/console/#/${account}/home`);
@@ -71,5 +71,5 @@ test("a pasted list of addresses is invited to a team", async ({ open }) => {
   await page.getByRole("combobox", { name: "At" }).fill("crawl");
   await page.getByRole("button", { name: "Invite 3" }).click();
   await expect(page.getByRole("dialog")).toContainText("3 people invited");
-  await expect.poll(async () => (await ask(`/v1/accounts/${account}/members`)).items.map((m: any) => m.roles[0].entity)).toEqual(["crawl", "crawl", "crawl"]);
+  await expect.poll(async () => ((await ask(`/v1/accounts/${account}/members`)) as { items: { roles: Held[] }[] }).items.map((m) => m.roles[0]!.entity)).toEqual(["crawl", "crawl", "crawl"]);
 });

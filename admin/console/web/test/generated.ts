@@ -25,7 +25,7 @@ export async function generatedAccount(seed: number) {
   await invite(account, email, pick(names), { role: "member", entity: teams[0]! });
   for (const [i, entity] of teams.entries()) {
     const expires_at = i === 0 ? new Date(Date.now() + 60_000).toISOString() : i === 1 ? "9000-01-01T00:00:00Z" : null;
-    const key = await ask(`${base}/keys`, "POST", { name: pick(names), entity, expires_at, budgets: [{ ...terms(periods[i]!), limit: pick([1, 1e18]) }] });
+    const key = (await ask(`${base}/keys`, "POST", { name: pick(names), entity, expires_at, budgets: [{ ...terms(periods[i]!), limit: pick([1, 1e18]) }] })) as { id: string; secret: string };
     const call = { account, entities: [key.id], model: pick(["gpt-4o", "m".repeat(120)]), member: email, subjects: { end_user: pick(names).slice(0, 60) } };
     await ingest({ id: `call-${i}`, ...call, usage: { usd: pick(spends), tokens: pick([1, 1e15]), requests: 1 } });
     await check({ key: key.secret, usage: { usd: pick(spends), tokens: 2, requests: 2 } });
