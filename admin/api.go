@@ -143,6 +143,7 @@ func build(c Config) (*api, *http.ServeMux) {
 	a.gatewayTestRoutes()
 	a.providerHealthRoutes()
 	a.sinkRoutes()
+	a.serviceRoutes()
 	a.vaultRoutes()
 	a.catalogRoutes()
 	a.entityRoutes()

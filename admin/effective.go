@@ -57,6 +57,13 @@ func (a *api) effective(_ context.Context, in *effectiveInput) (*answer[client.E
 	out.Models = contributions(all, func(p client.Policy) []any { return part(p.Models, len(p.Models.Allow)+len(p.Models.Block)) })
 	out.IPs = contributions(all, func(p client.Policy) []any { return part(p.IPs, len(p.IPs.Allow)+len(p.IPs.Block)) })
 	out.Members = contributions(all, func(p client.Policy) []any { return part(p.Members, len(p.Members.Allow)+len(p.Members.Deny)) })
+	out.Tools = contributions(all, func(p client.Policy) []any {
+		if p.Tools == nil {
+			return nil
+		}
+		return []any{*p.Tools}
+	})
+	out.Guardrails = contributions(all, func(p client.Policy) []any { return each(p.Guardrails) })
 	out.RateLimits = contributions(all, func(p client.Policy) []any { return each(p.RateLimits) })
 	out.Budgets = contributions(all, func(p client.Policy) []any { return each(p.Budgets) })
 	out.Concurrent = contributions(all, func(p client.Policy) []any {

@@ -219,7 +219,10 @@ func wirePolicy(p *access.Policy) client.Policy {
 		IPs:        client.IPLists{Allow: orNone(p.IPs.Allow), Block: orNone(p.IPs.Block)},
 		Members:    client.MemberLists{Allow: orNone(p.Members.Allow), Deny: orNone(p.Members.Block)},
 		RateLimits: []client.RateLimit{}, Budgets: []client.Budget{}, ConfineObjects: p.ConfineObjects, WaitForApprovalMS: p.WaitForApproval,
-		CreatedAt: momentOrNull(p.CreatedAt), UpdatedAt: momentOrNull(p.UpdatedAt),
+		CreatedAt: momentOrNull(p.CreatedAt), UpdatedAt: momentOrNull(p.UpdatedAt), Guardrails: p.Guardrails,
+	}
+	if p.Tools != nil {
+		x.Tools = &client.ToolLists{Allow: orNone(p.Tools.Allow), Block: orNone(p.Tools.Block)}
 	}
 	if p.Observe {
 		x.Mode = observe
@@ -254,7 +257,10 @@ func domainPolicy(account, id string, x *client.Policy) (*access.Policy, error) 
 		AllowUnpriced: x.AllowUnpriced, RefuseUnpriced: x.RefuseUnpriced, RefuseUnpricedTools: x.RefuseUnpricedTools, ForbidChildKeys: x.ForbidChildKeys,
 		Models: access.Lists{Allow: x.Models.Allow, Block: x.Models.Block}, IPs: access.Lists{Allow: x.IPs.Allow, Block: x.IPs.Block},
 		Members: access.Lists{Allow: x.Members.Allow, Block: x.Members.Deny}, Budgets: domainBudgets(x.Budgets), ConfineObjects: x.ConfineObjects,
-		WaitForApproval: x.WaitForApprovalMS,
+		WaitForApproval: x.WaitForApprovalMS, Guardrails: x.Guardrails,
+	}
+	if t := x.Tools; t != nil && len(t.Allow)+len(t.Block) > 0 {
+		p.Tools = &access.Lists{Allow: t.Allow, Block: t.Block}
 	}
 	if x.Concurrent != nil {
 		p.Concurrent = *x.Concurrent
@@ -272,7 +278,10 @@ func domainPolicy(account, id string, x *client.Policy) (*access.Policy, error) 
 	for _, l := range []struct {
 		field string
 		items []string
-	}{{"models.allow", x.Models.Allow}, {"models.block", x.Models.Block}, {"members.allow", x.Members.Allow}, {"members.deny", x.Members.Deny}} {
+	}{
+		{"models.allow", x.Models.Allow}, {"models.block", x.Models.Block}, {"members.allow", x.Members.Allow}, {"members.deny", x.Members.Deny},
+		{"tools.allow", p.ToolLists().Allow}, {"tools.block", p.ToolLists().Block},
+	} {
 		if at, fault := policy.CheckNames(l.items); fault != "" {
 			wrong = append(wrong, client.FieldError{Field: itemField(l.field, at), Message: fault})
 		}

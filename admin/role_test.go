@@ -134,6 +134,18 @@ var roleMatrix = []roleCase{
 	{"GET", "/v1/accounts/acme/providers/{provider}", "", 403, 200, 200, 200, 403, 200, 200, 404},
 	{"PUT", "/v1/accounts/acme/providers/{provider}", `{"kind":"demo"}`, 403, 403, 200, 200, 403, 403, 200, 404},
 	{"DELETE", "/v1/accounts/acme/providers/{provider}", "", 403, 403, 204, 204, 403, 403, 204, 404},
+	{"GET", "/v1/mcp-servers", "", 403, 200, 200, 200, 403, 403, 403, 403},
+	{"GET", "/v1/mcp-servers/{server}", "", 403, 200, 200, 200, 403, 403, 403, 403},
+	{"PUT", "/v1/mcp-servers/{server}", `{"url":"https://example.com/mcp"}`, 403, 403, 200, 200, 403, 403, 403, 403},
+	{"DELETE", "/v1/mcp-servers/{server}", "", 403, 403, 204, 204, 403, 403, 403, 403},
+	{"GET", "/v1/accounts/acme/mcp-servers", "", 403, 200, 200, 200, 403, 200, 200, 404},
+	{"GET", "/v1/accounts/acme/mcp-servers/{server}", "", 403, 200, 200, 200, 403, 200, 200, 404},
+	{"PUT", "/v1/accounts/acme/mcp-servers/{server}", `{"url":"https://example.com/mcp"}`, 403, 403, 200, 200, 403, 403, 200, 404},
+	{"DELETE", "/v1/accounts/acme/mcp-servers/{server}", "", 403, 403, 204, 204, 403, 403, 204, 404},
+	{"GET", "/v1/accounts/acme/guardrails", "", 403, 200, 200, 200, 403, 200, 200, 404},
+	{"GET", "/v1/accounts/acme/guardrails/{sink}", "", 403, 200, 200, 200, 403, 200, 200, 404},
+	{"PUT", "/v1/accounts/acme/guardrails/{sink}", `{"type":"http","url":"https://example.com/calls"}`, 403, 403, 200, 200, 403, 403, 200, 404},
+	{"DELETE", "/v1/accounts/acme/guardrails/{sink}", "", 403, 403, 204, 204, 403, 403, 204, 404},
 	{"GET", "/v1/accounts/acme/sinks", "", 403, 200, 200, 200, 403, 200, 200, 404},
 	{"GET", "/v1/accounts/acme/sinks/{sink}", "", 403, 200, 200, 200, 403, 200, 200, 404},
 	{"PUT", "/v1/accounts/acme/sinks/{sink}", `{"type":"http","url":"https://example.com/calls"}`, 403, 403, 200, 200, 403, 403, 200, 404},
@@ -282,6 +294,10 @@ func (p *plane) target(path string) string {
 		path = strings.ReplaceAll(path, "{provider}", "p"+ulid.Make().String())
 		p.must("PUT", strings.TrimSuffix(path, "/test"), `{"kind":"demo"}`)
 		return path
+	case strings.Contains(path, "{server}"):
+		path = strings.ReplaceAll(path, "{server}", "s1")
+		p.must("PUT", path, `{"url":"https://example.com/mcp"}`)
+		return path
 	case strings.Contains(path, "{sink}"):
 		path = strings.ReplaceAll(path, "{sink}", "s1") // an account has room for few
 		p.must("PUT", path, `{"type":"http","url":"https://example.com/calls"}`)
@@ -349,7 +365,7 @@ func TestMatrixCoversTheContract(t *testing.T) {
 	for _, c := range roleMatrix {
 		path := strings.NewReplacer("?text=a", "", "?value=a", "", "?ledger=acme&through=1", "", "{default}", "{id}", "overrides/none", "overrides/{model}", "overrides/m", "overrides/{model}",
 			"accounts/acme", "accounts/{account}", "/entities/alice", "/entities/{id}", "/entities/bob", "/entities/{id}", "/entities/carol", "/entities/{id}",
-			"{request}", "{id}", "{assignment}", "{id}", "{role}", "{id}", "{member}", "{id}", "{key}", "{id}", "{policy}", "{id}", "{provider}", "{id}", "{sink}", "{id}", "{channel}", "{id}", "?entity=alice", "", "nodes/n2", "nodes/{id}", "statements/2026-01", "statements/{id}", "{root-token}", "{id}", "{admin-token}", "{id}", "{acme-token}", "{id}").Replace(c.path)
+			"{request}", "{id}", "{assignment}", "{id}", "{role}", "{id}", "{member}", "{id}", "{key}", "{id}", "{policy}", "{id}", "{provider}", "{id}", "{server}", "{id}", "{sink}", "{id}", "{channel}", "{id}", "?entity=alice", "", "nodes/n2", "nodes/{id}", "statements/2026-01", "statements/{id}", "{root-token}", "{id}", "{admin-token}", "{id}", "{acme-token}", "{id}").Replace(c.path)
 		rows[c.method+" "+path] = true
 	}
 	for _, c := range contract {

@@ -52,9 +52,12 @@ func (g *Governed) admit(ctx context.Context) (_ *Governed, err error) {
 	return g, nil
 }
 
-// judgeOthers asks the policies about the models that run in addition. The parts of a reservation cannot grow, so
+// judgeOthers asks the policies about the tools and models that run in addition. The parts of a reservation cannot grow, so
 // for those it must be known beforehand whether a policy wants the worst case reserved.
 func (g *Governed) judgeOthers(ctx context.Context) error {
+	if err := g.judgeHostedMCP(ctx); err != nil {
+		return err
+	}
 	d, err := g.judgeImplied(ctx)
 	if err != nil || !slices.ContainsFunc(g.request.Others, func(o provider.OtherModel) bool { return o.Extra }) {
 		return err

@@ -115,6 +115,9 @@ func (g *Governed) judgeInBatch(ctx context.Context) (err error) {
 	if g.decision, err = g.judge(ctx); err != nil || g.request.Endpoint.Free {
 		return err
 	}
+	if err = g.judgeHostedMCP(ctx); err != nil {
+		return err
+	}
 	if _, err = g.judgeImplied(ctx); err != nil {
 		return err
 	}

@@ -52,7 +52,9 @@ func (g *Governed) deliver(base http.RoundTripper, out *http.Request, body []byt
 		if !unread {
 			return nil, err
 		}
-		g.resent = g.resent || d.complete() && errors.Is(err, syscall.ECONNRESET)
+		if g.resent = g.resent || d.complete() && errors.Is(err, syscall.ECONNRESET); g.resent && g.once {
+			return nil, err
+		}
 		if !reused || try == staleTries || out.Context().Err() != nil {
 			return nil, &nothingDoneError{err}
 		}

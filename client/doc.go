@@ -120,6 +120,7 @@
 //	admin*.go, prices.go, statement.go, rejected.go, unattributed.go, uncertain.go        Admin: the control plane
 //	setup.go                 the first owner of a cluster; tests of providers and of the gateway
 //	signin.go, password_reset.go    Admin as a person who signs in
+//	services.go, toolcall.go MCP servers and guardrails; the reservation of a tool call
 //	trusts.go, logins.go     tokens of other issuers; programs that are logged in as a person
 //	defaults.go, backup.go   default budgets; reports of scheduled backups
 //	ledger_chain.go, audit_chain.go, legacy_chain.go, checkpoint.go    the hashes of the ledger and the audit trail, and signed checkpoints

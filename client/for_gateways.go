@@ -23,6 +23,9 @@ type GatewaySetup struct {
 	Sinks     []SealedSink     `json:"sinks"`
 	Keyset    []byte           `json:"keyset,omitempty"`  // wrapped under the master key
 	Cluster   string           `json:"cluster,omitempty"` // that the keyset was made for
+
+	MCPServers []SealedMCPServer `json:"mcp_servers,omitempty"` // the account's own, then the cluster's
+	Guardrails []SealedGuardrail `json:"guardrails,omitempty"`
 }
 
 // SealedProvider is a provider with its credential and headers encrypted.

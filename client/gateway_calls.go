@@ -24,9 +24,11 @@ const MaxRefusalDetailBytes = 1024
 type GatewayRefusal struct {
 	Account string `json:"account"`
 	Key     string `json:"key"`  // its id
-	Code    Code   `json:"code"` // CodeModelUnpriced or CodeNoProvider
+	Code    Code   `json:"code"` // CodeModelUnpriced, CodeNoProvider, or one of a guardrail
 	Model   string `json:"model"`
 	Detail  string `json:"detail"`
+
+	Observed bool `json:"observed,omitempty"` // a guardrail would have refused the call, and only observes
 }
 
 // ReportRefusal adds a refusal to those that Admin.Refusals lists.

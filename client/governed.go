@@ -60,6 +60,7 @@ type Governed struct {
 
 	again   askAgain      // asks the provider for a response that it stores; nil: it stores none
 	resent  bool          // it was sent again after a reset that does not prove that it was unread
+	once    bool          // it has side effects, so such a reset ends it
 	payload *payload      // of the latest request
 	spare   bool          // another provider can take the call if this one fails unbilled
 	memory  *bodies.Lease // of the response; nil: it is not counted

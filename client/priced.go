@@ -58,9 +58,7 @@ func (g *Governed) affordable(ctx context.Context, h hold, priced bool) (err err
 	switch {
 	case err != nil:
 		return err
-	case slices.ContainsFunc(d.Chain, func(row ChainRow) bool {
-		return d.followsCost(row.Capability) && row.Enforcement == "hard" && row.Limit != nil
-	}):
+	case d.hasHardCostBudget():
 		return refusal(d)
 	case !d.Allowed && len(d.Chain) == 0: // it has not shown the budgets
 		return &DeniedError{Decision: d}

@@ -75,6 +75,7 @@ var reasons = map[Code]string{
 	CodeAccountFrozen:  "The account is frozen.",
 	CodeEntityArchived: "The entity that this API key belongs to is archived.",
 	CodeModelBlocked:   "This API key may not use this model.",
+	CodeToolBlocked:    "This API key may not use this tool.",
 	CodeIPBlocked:      "This API key may not be used from this address.",
 	CodeMemberBlocked:  "This API key may not be used for this member.",
 	CodeRateLimited:    "Rate or concurrency limit exceeded.",

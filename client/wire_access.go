@@ -50,7 +50,7 @@ type Rotation struct {
 	OverlapMS int64 `json:"overlap_ms" required:"false" minimum:"0" maximum:"7776000000" doc:"how long previous secrets stay valid, in milliseconds; 0: no overlap"`
 }
 
-// Policy is a set of guardrails. All parts are optional. Each policy that a call meets is asked by
+// Policy is a set of rules. All parts are optional. Each policy that a call meets is asked by
 // itself, and the first that refuses decides.
 type Policy struct {
 	ID         string      `json:"id,omitempty" readOnly:"true"`
@@ -78,6 +78,9 @@ type Policy struct {
 
 	Unbound           bool  `json:"unbound,omitempty" readOnly:"true" doc:"in a list: it is bound to nothing and is not the default, so it applies to no call"`
 	WaitForApprovalMS int64 `json:"wait_for_approval_ms,omitempty" doc:"a gateway call that a budget refuses files a request for more, or joins the pending one, and waits this long at most; up to 1800000. Of several policies the longest counts"`
+
+	Tools      *ToolLists `json:"tools,omitempty" doc:"MCP tools as SERVER/TOOL, or patterns (*/delete_*). hosted:mcp stands for the MCP servers that providers call by themselves"`
+	Guardrails []string   `json:"guardrails,omitempty" doc:"ids of the account's guardrails that gateways ask about the calls' texts; at most 8"`
 }
 
 // Fallback names the model that a gateway tries in place of others.
@@ -88,6 +91,12 @@ type Fallback struct {
 
 // ModelLists say which models pass: none that Block has, and if Allow is not empty, only those that it has.
 type ModelLists struct {
+	Allow []string `json:"allow" required:"false" nullable:"false"`
+	Block []string `json:"block" required:"false" nullable:"false"`
+}
+
+// ToolLists are ModelLists of MCP tools. Case matters in Allow, and not in Block.
+type ToolLists struct {
 	Allow []string `json:"allow" required:"false" nullable:"false"`
 	Block []string `json:"block" required:"false" nullable:"false"`
 }
@@ -128,6 +137,8 @@ type Effective struct {
 	RateLimits []Contribution `json:"rate_limits" nullable:"false"`
 	Concurrent []Contribution `json:"concurrent" nullable:"false"`
 	Budgets    []Contribution `json:"budgets" nullable:"false"`
+	Tools      []Contribution `json:"tools,omitempty"`
+	Guardrails []Contribution `json:"guardrails,omitempty"`
 	Warnings   []string       `json:"warnings" nullable:"false"`
 }
 

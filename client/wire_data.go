@@ -21,6 +21,7 @@ const (
 	CodeTooManySubjects Code = "too_many_subjects"
 	CodeRateLimited     Code = "rate_limited"
 	CodeModelBlocked    Code = "model_blocked"
+	CodeToolBlocked     Code = "tool_blocked"
 	CodeIPBlocked       Code = "ip_blocked"
 	CodeMemberBlocked   Code = "member_blocked"
 	CodeKeyUnknown      Code = "key_unknown"
@@ -43,6 +44,7 @@ type CheckRequest struct {
 	Usage        Usage    `json:"usage,omitempty"` // empty: one request
 	Model        string   `json:"model,omitempty"`
 	Alias        string   `json:"alias,omitempty"`        // the name by which the caller has reached Model; see AliasPrefix
+	Tool         string   `json:"tool,omitempty"`         // SERVER/TOOL, which policies judge in place of Model; SERVER/ asks for CheckResponse.ToolLists
 	ServiceTier  string   `json:"service_tier,omitempty"` // of the model: "batch", "flex" or "priority"; empty: standard
 	IP           string   `json:"ip,omitempty"`
 	Member       string   `json:"member,omitempty"`
@@ -96,6 +98,10 @@ type CheckResponse struct {
 	RefuseUnpricedTools bool `json:"refuse_unpriced_tools,omitempty"` // a policy refuses requests that offer a hosted tool without a price
 
 	Derived map[string]int `json:"derived,omitempty"` // the decimals of each capability that is derived from cost and has a budget for the call
+
+	Guardrails         []string    `json:"guardrails,omitempty"`          // ids of those that the call's policies name, in the policies' order
+	ObservedGuardrails []string    `json:"observed_guardrails,omitempty"` // ids of those that only observing policies name
+	ToolLists          []ToolLists `json:"tool_lists,omitempty"`          // if the check's Tool is SERVER/ alone: those that policies enforce
 
 	RequestURL string `json:"request_url,omitempty"` // where the member whose key was refused can request more
 	Fallback   string `json:"fallback,omitempty"`    // a budget for some models has refused, and a policy names this model to try

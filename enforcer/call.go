@@ -6,6 +6,7 @@ import (
 
 	"github.com/bursar-dev/bursar/enforcer/hold"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/price"
 )
 
@@ -19,6 +20,7 @@ type Call struct {
 	Key        []byte  // an API key's secret; with it, Entities may be empty
 	Model      []byte
 	Alias      []byte     // the name by which the caller has reached Model; only policies look at it
+	Tool       []byte     // SERVER/TOOL, which policies judge in place of the models; SERVER/ asks for their lists of tools
 	Tier       price.Tier // service tier of the model
 	IP         netip.Addr // unmapped; the zero Addr: none was given
 	Member     []byte
@@ -79,6 +81,7 @@ const (
 	CodeKeyDisabled     Code = "key_disabled"
 	CodeModelBlocked    Code = "model_blocked"
 	CodeModelUnpriced   Code = "model_unpriced"
+	CodeToolBlocked     Code = "tool_blocked"
 	CodeIPBlocked       Code = "ip_blocked"
 	CodeMemberBlocked   Code = "member_blocked"
 	CodeAccountFrozen   Code = "account_frozen"
@@ -124,6 +127,12 @@ type Decision struct {
 	RefuseUnpricedTools bool `msgpack:",omitempty"`
 
 	Derived []Derived `msgpack:",omitempty"` // that have a budget for the call
+
+	// The ids of the guardrails that the call's policies name, and of those that only observing policies name.
+	Guardrails         []string `msgpack:",omitempty"`
+	ObservedGuardrails []string `msgpack:",omitempty"`
+
+	ToolLists []*access.Lists `msgpack:"-"` // of the policies that enforce some, if the call asks for them
 }
 
 // Derived is a capability that is derived from cost.

@@ -10,8 +10,10 @@ func (d *Decision) Reset() {
 	clear(d.Warnings)
 	clear(d.Chain)
 	remaining, warnings, chain, derived := d.Remaining[:0], d.Warnings[:0], d.Chain[:0], d.Derived[:0]
+	guardrails, observed := d.Guardrails[:0], d.ObservedGuardrails[:0]
 	*d = Decision{} // in place; a literal with fields would be built on the stack and copied
 	d.Remaining, d.Warnings, d.Chain, d.Derived = remaining, warnings, chain, derived
+	d.Guardrails, d.ObservedGuardrails = guardrails, observed
 }
 
 // fill completes a granted decision with what remains, the soft limits that are exceeded, and the

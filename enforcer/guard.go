@@ -133,6 +133,7 @@ func (sc *scratch) policies() {
 // whose lists refuse it, or −1.
 func (e *Enforcer) judge(c *Call, d *Decision, sc *scratch, now int64) (by int, err error) {
 	known := false
+	sc.noteForGateways(c, d)
 	for i, b := range sc.bound {
 		if r := b.rules; !r.Observe {
 			d.FullHold = d.FullHold || r.FullHold
@@ -177,11 +178,34 @@ func (e *Enforcer) judge(c *Call, d *Decision, sc *scratch, now int64) (by int, 
 	return -1, nil
 }
 
-var partCodes = map[policy.Parts]Code{policy.Models: CodeModelBlocked, policy.IPs: CodeIPBlocked, policy.Members: CodeMemberBlocked}
+// noteForGateways adds to a decision what the call's policies leave to a gateway: guardrails, and lists of tools.
+func (sc *scratch) noteForGateways(c *Call, d *Decision) {
+	for _, b := range sc.bound {
+		r := b.rules
+		if r.Tools != nil && !r.Observe && policy.NamesServer(view(c.Tool)) && !slices.Contains(d.ToolLists, r.Tools) {
+			d.ToolLists = append(d.ToolLists, r.Tools)
+		}
+		for _, id := range r.Guardrails {
+			switch observed := slices.Index(d.ObservedGuardrails, id); {
+			case slices.Contains(d.Guardrails, id):
+			case !r.Observe:
+				if d.Guardrails = append(d.Guardrails, id); observed >= 0 {
+					d.ObservedGuardrails = slices.Delete(d.ObservedGuardrails, observed, observed+1)
+				}
+			case observed < 0:
+				d.ObservedGuardrails = append(d.ObservedGuardrails, id)
+			}
+		}
+	}
+}
+
+var partCodes = map[policy.Parts]Code{
+	policy.Models: CodeModelBlocked, policy.IPs: CodeIPBlocked, policy.Members: CodeMemberBlocked, policy.Tools: CodeToolBlocked,
+}
 
 // facts fills in the facts that policies look at, with one of the call's models.
 func (e *Enforcer) facts(c *Call, name []byte, sc *scratch, now int64) error {
-	sc.facts = policy.Facts{IP: c.IP}
+	sc.facts = policy.Facts{IP: c.IP, Tool: view(c.Tool)}
 	sc.text = policy.FoldInto(sc.text[:0], c.Member)
 	member := len(sc.text)
 	sc.text = policy.FoldInto(sc.text, name)

@@ -6,6 +6,7 @@ import (
 	"github.com/bursar-dev/bursar/enforcer/policy"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/price"
+	"github.com/bursar-dev/bursar/internal/modelname"
 )
 
 // A budget for some models counts only what a call uses of them. A check holds what the most expensive of
@@ -55,6 +56,9 @@ func (sc *scratch) share(e *Enforcer, it *planItem) (amount int64, listed bool, 
 func (sc *scratch) lists(book *price.Book, models fsm.Models, name []byte) bool {
 	if models.Has(view(name)) {
 		return true
+	}
+	if _, ok := modelname.Tool(view(name)); ok {
+		return false
 	}
 	sc.name = policy.FoldInto(sc.name[:0], name)
 	known, provider := book.Known(view(sc.name))

@@ -29,8 +29,12 @@ func NewModels(list []string) (m Models) {
 
 // Has reports whether a model is listed. Neither a provider's prefix nor a snapshot's date gets a call around
 // the budget. Nor does the region or the maker in us.anthropic.claude-opus-5: the response may lack them, and
-// a call that is charged to a budget must have been checked against it.
+// a call that is charged to a budget must have been checked against it. An MCP tool is listed only under its
+// whole name, so that a budget for o* does not count mcp/github/open_issue.
 func (m Models) Has(name string) bool {
+	if _, ok := modelname.Tool(name); ok {
+		return m.match(name)
+	}
 	for ; name != ""; name = modelname.Shorter(name) {
 		if m.match(name) || m.match(modelname.Undated(name)) {
 			return true

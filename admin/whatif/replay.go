@@ -9,6 +9,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/price"
+	"github.com/bursar-dev/bursar/internal/modelname"
 )
 
 // Replay is calls on their way through a proposal.
@@ -100,6 +101,10 @@ func (r *Replay) judge(e *fsm.Event) (by group, refused bool) {
 // facts returns what policies look at, with one of a call's models.
 func (r *Replay) facts(model, member string) policy.Facts {
 	facts := policy.Facts{Model: policy.Fold(model), Member: policy.Fold(member)}
+	if tool, ok := modelname.Tool(model); ok {
+		facts.Tool = tool
+		return facts
+	}
 	if model != "" {
 		var provider string
 		if facts.Known, provider = r.book.Known(facts.Model); provider != "" {

@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"net/http"
 	"regexp"
@@ -62,6 +63,12 @@ func (p *Provider) validatePrices(bad func(field, format string, a ...any)) {
 	if f := p.PriceFactor; f != "" && (!factorForm.MatchString(f) || strings.Trim(f, "0.") == "") {
 		bad("price_factor", "%.32q is not a decimal above 0 and up to 1000 with at most 9 decimals, such as 0.85", f)
 	}
+}
+
+// CheckHeaders returns the first thing that is wrong with headers that a gateway is to add to its requests.
+func CheckHeaders(headers map[string]string) (err error) {
+	(&Provider{Headers: headers}).validateHeaders(func(_, format string, a ...any) { err = cmp.Or(err, fmt.Errorf(format, a...)) })
+	return err
 }
 
 // validateHeaders reports what is wrong with the headers, without their values.

@@ -121,7 +121,7 @@ var geminiTools = map[string]toolKind{
 
 func (r *Request) readGeminiTool(name string, _ []byte) error {
 	if kind := geminiTools[name]; !kind.client {
-		r.Tools = addOnce(r.Tools, Tool{plainName(name), kind.usage, kind.free}, maxTools)
+		r.addTool(Tool{plainName(name), kind.usage, kind.free})
 	}
 	return nil
 }

@@ -162,7 +162,7 @@ func (r *Request) complete() (*Request, error) {
 // decisive are the parameters that decide how a call is counted, or whose response it continues. A provider
 // that ignores the case of names must not find one that was overlooked here.
 var decisive = []string{"model", "service_tier", "stream", "stream_options", "n", "best_of", "previous_response_id", "conversation", "background",
-	"models", "fallbacks", "tools", "thread", "speed", "inference_geo"}
+	"models", "fallbacks", "tools", "mcp_servers", "thread", "speed", "inference_geo"}
 
 // eachField calls read for the members of an object, and refuses names that parsers differ about.
 func eachField(body []byte, decisive []string, read func(name string, value []byte) error) (err error) {
@@ -244,6 +244,8 @@ func (r *Request) readTerm(name string, value []byte) error {
 	switch name {
 	case "models", "fallbacks":
 		return eachOf(value, func(entry []byte) error { return r.readFallback(name, entry) })
+	case "mcp_servers":
+		return eachOf(value, func([]byte) error { r.offer("mcp_toolset"); return nil })
 	case "max_tool_calls":
 		r.toolLimits.all = integer(value)
 	case "svg":

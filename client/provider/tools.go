@@ -85,8 +85,21 @@ func unversioned(toolType string) string {
 func (r *Request) offer(toolType string) {
 	kind := toolKinds[toolType]
 	if !kind.client {
-		r.Tools = addOnce(r.Tools, Tool{toolType, kind.usage, kind.free}, maxTools)
+		r.addTool(Tool{toolType, kind.usage, kind.free})
 	}
+}
+
+// CallsMCP reports whether the tool has the provider call an MCP server.
+func (t Tool) CallsMCP() bool {
+	return t.Type == "mcp" || t.Type == "mcp_toolset" || t.Type == "mcpServers"
+}
+
+func (r *Request) addTool(t Tool) {
+	limit := maxTools
+	if t.CallsMCP() { // no number of other tools hides it from policies
+		limit = len(r.Tools) + 1
+	}
+	r.Tools = addOnce(r.Tools, t, limit)
 }
 
 func (r *Request) offers(toolType string) bool {

@@ -26,6 +26,9 @@ func Advise(p *access.Policy, book *price.Book) (warnings []string) {
 	if shut(p.Members) {
 		warn("members: every allowed member is also blocked, %s that names a member", everybody)
 	}
+	if tools := p.ToolLists(); len(tools.Allow) > 0 && shut(tools) {
+		warn("tools: every allowed tool is also blocked, %s that names a tool", everybody)
+	}
 	if shutRanges(p.IPs) {
 		warn("ips: every address that is allowed is blocked, %s", everybody)
 	}

@@ -1,5 +1,5 @@
 // Package policy tells whether a policy's lists let a call pass: lists of models, of
-// addresses and of members. It is pure: it has no clock, no locks, and no state but what is
+// addresses, of members and of tools. It is pure: it has no clock, no locks, and no state but what is
 // compiled once for each version of a policy.
 //
 // Policies are never merged. Each is asked by itself, and the first that says no decides.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"unsafe"
 
 	"github.com/bursar-dev/bursar/internal/modelname"
 )
@@ -70,6 +71,13 @@ func (n *Names) Has(name string) bool {
 		}
 	}
 	return false
+}
+
+// hasFolded is Has for a name that may have capitals. It allocates nothing.
+func (n *Names) hasFolded(name string) bool {
+	var room [256]byte
+	folded := FoldInto(room[:0], unsafe.Slice(unsafe.StringData(name), len(name)))
+	return n.Has(unsafe.String(unsafe.SliceData(folded), len(folded)))
 }
 
 // Fold returns a name with ASCII letters in lower case, which is how names are compared.

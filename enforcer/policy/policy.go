@@ -19,6 +19,7 @@ type Policy struct {
 	models  lists
 	aliases lists // the items of the model lists that begin with aliasPrefix
 	members lists
+	tools   lists     // the allowlist keeps its case, so that no other tool passes for a listed one
 	allow   addresses // nil: any
 	block   addresses // nil: none
 
@@ -39,6 +40,7 @@ const (
 	Models Parts = 1 << iota
 	IPs
 	Members
+	Tools
 )
 
 // Facts are what policies look at. Names are folded; see Fold.
@@ -49,6 +51,7 @@ type Facts struct {
 	Of     string     // "provider/model", if the price book knows only the provider
 	IP     netip.Addr // unmapped; the zero Addr: the call names none
 	Member string     // empty: the call names none
+	Tool   string     // SERVER/TOOL, not folded; with it, the lists of tools count and those of models do not
 }
 
 // Compile compiles a policy's lists. An invalid address, which the control plane refuses, matches
@@ -69,6 +72,10 @@ func Compile(p *access.Policy) *Policy {
 	}
 	if !c.members.allow.Empty() || !c.members.block.Empty() {
 		c.Parts |= Members
+	}
+	if p.Tools != nil {
+		c.Parts |= Tools
+		c.tools = lists{newNames(p.Tools.Allow, true), NewNames(p.Tools.Block)}
 	}
 	return c
 }
@@ -137,6 +144,8 @@ const (
 	MemberBlocked
 	MemberNotAllowed
 	MemberMissing
+	ToolBlocked
+	ToolNotAllowed
 )
 
 // Part returns the part because of which a call is refused.
@@ -144,7 +153,7 @@ func (v Verdict) Part() Parts { return 1 << ((v - 1) / 3) }
 
 // Judge says whether the lists let a call pass. It allocates nothing.
 func (p *Policy) Judge(f *Facts) Verdict {
-	if p.Parts&Models != 0 {
+	if p.Parts&Models != 0 && f.Tool == "" {
 		if v := p.judgeModel(f); v != Passes {
 			return v
 		}
@@ -170,8 +179,18 @@ func (p *Policy) Judge(f *Facts) Verdict {
 			return MemberNotAllowed
 		}
 	}
+	switch l := &p.tools; {
+	case p.Parts&Tools == 0 || f.Tool == "" || NamesServer(f.Tool):
+	case l.block.hasFolded(f.Tool):
+		return ToolBlocked
+	case !l.allow.Empty() && !l.allow.Has(f.Tool):
+		return ToolNotAllowed
+	}
 	return Passes
 }
+
+// NamesServer reports whether a check's tool is SERVER/ alone. Such a check is of a message that calls no tool.
+func NamesServer(tool string) bool { return tool != "" && strings.IndexByte(tool, '/') == len(tool)-1 }
 
 // judgeModel looks at all names of the model. The name after a provider counts against a call even
 // if the price book does not know it, so "openai/gpt-4o" does not get around a block of "gpt-4o".
@@ -232,8 +251,19 @@ func (v Verdict) Detail(f *Facts) string {
 		return fmt.Sprintf("member %q is denied", f.Member)
 	case MemberNotAllowed:
 		return fmt.Sprintf("member %q is not among those allowed", f.Member)
+	case ToolBlocked:
+		return describeTool(f.Tool) + " is blocked"
+	case ToolNotAllowed:
+		return describeTool(f.Tool) + " is not among the allowed tools"
 	case MemberMissing:
 		return "the call names no member, and only some are allowed"
 	}
 	return ""
+}
+
+func describeTool(tool string) string {
+	if tool == access.HostedMCP {
+		return "an MCP server that the provider calls (" + tool + ")"
+	}
+	return fmt.Sprintf("tool %q", tool)
 }

@@ -10,6 +10,7 @@
 //	lost_check.go             the id of a check, and the release by that id
 //	authorize*.go             checks as proxies ask for them
 //	for_gateways.go           providers and stored responses, as gateways ask for them
+//	services.go               MCP servers and guardrails, likewise
 //	holder.go                 a key's balance and child keys, on their way to the control plane
 //	trusted.go                trusted tokens, and the checks that present one
 //	gateway_calls.go          an account's settings for gateways, and the refusals that they report

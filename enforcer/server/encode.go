@@ -124,6 +124,20 @@ func (w *encoder) optional(name, s string) {
 	}
 }
 
+// names writes a list of texts unless it is empty.
+func (w *encoder) names(name string, all []string) {
+	if len(all) == 0 {
+		return
+	}
+	w.key(name)
+	w.begin(false)
+	for _, s := range all {
+		w.item()
+		w.string(s)
+	}
+	w.end(false)
+}
+
 func (w *encoder) intField(name string, n int64) {
 	w.key(name)
 	w.int(n)
@@ -153,6 +167,20 @@ func (w *encoder) decision(d *enforcer.Decision, explain bool) {
 			w.intField(c.Capability, int64(c.Decimals))
 		}
 		w.end(true)
+	}
+	w.names("guardrails", d.Guardrails)
+	w.names("observed_guardrails", d.ObservedGuardrails)
+	if len(d.ToolLists) > 0 {
+		w.key("tool_lists")
+		w.begin(false)
+		for _, l := range d.ToolLists {
+			w.item()
+			w.begin(true)
+			w.names("allow", l.Allow)
+			w.names("block", l.Block)
+			w.end(true)
+		}
+		w.end(false)
 	}
 	if d.Allowed {
 		w.granted(d)

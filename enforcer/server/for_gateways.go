@@ -150,7 +150,7 @@ func (r *request) sendJSON(v any) *problem {
 // noModel is a name that no model has. A gateway that predates aliases_only takes an empty list for all models.
 const noModel = "(aliases only)"
 
-// GatewaySetup returns the providers and sinks of an account, with their secrets sealed.
+// GatewaySetup returns the providers, sinks, MCP servers and guardrails of an account, with their secrets sealed.
 func GatewaySetup(v *fsm.View, account string) (out client.GatewaySetup) {
 	s := gateway.Of(v)
 	for _, p := range append(s.Providers(account), s.Providers("")...) {
@@ -169,6 +169,7 @@ func GatewaySetup(v *fsm.View, account string) (out client.GatewaySetup) {
 			ID: k.ID, Type: k.Type, URL: k.URL, Entity: new(k.Entity), Sample: new(float64(k.Sample) / 1e6), Privacy: new(!k.Content),
 		}})
 	}
+	addServices(&out, s, account)
 	if k := vault.Of(v); k != nil {
 		settings, _ := v.Settings()
 		out.Keyset, out.Cluster = k.Wrapped, cmp.Or(k.Cluster, settings.ClusterID)

@@ -24,7 +24,9 @@ func (s *server) settings(r *request) *problem {
 }
 
 // gatewayCodes are the refusals that no node makes.
-var gatewayCodes = []client.Code{client.CodeModelUnpriced, client.CodeNoProvider}
+var gatewayCodes = []client.Code{
+	client.CodeModelUnpriced, client.CodeNoProvider, client.CodeGuardrailBlocked, client.CodeGuardrailUnavailable, client.CodeGuardrailUnsupported,
+}
 
 func (s *server) refused(r *request) *problem {
 	var x client.GatewayRefusal
@@ -46,7 +48,7 @@ func (s *server) refused(r *request) *problem {
 	if len(wrong) > 0 {
 		return invalidFields(wrong)
 	}
-	if !r.covers([]byte(x.Account)) || !s.e.ListRefusal(x.Account, enforcer.Refusal{Code: enforcer.Code(x.Code), Key: x.Key, Model: x.Model, Detail: x.Detail}) {
+	if !r.covers([]byte(x.Account)) || !s.e.ListRefusal(x.Account, enforcer.Refusal{Code: enforcer.Code(x.Code), Key: x.Key, Model: x.Model, Detail: x.Detail, Observed: x.Observed}) {
 		return newProblem(codeNotFound, "there is no such key in such an account")
 	}
 	return r.sendJSON(struct{}{})

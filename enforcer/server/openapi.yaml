@@ -368,6 +368,7 @@ components:
         usage: {$ref: '#/components/schemas/Usage', description: 'What the call is expected to use. Default: one request.'}
         model: &model {type: string, minLength: 1, maxLength: ${modelBytes}, description: 'The model. Unless `usage` has `usd`, the cost comes from its prices.'}
         alias: {type: string, minLength: 1, maxLength: ${modelBytes}, description: 'The name by which the caller has reached the model. Policies compare it with their `alias:NAME` items.'}
+        tool: {type: string, minLength: 1, maxLength: ${modelBytes}, description: 'An MCP tool, as `SERVER/TOOL`. Policies judge it by their lists of tools, and do not judge the model. `SERVER/` alone asks for `tool_lists`.'}
         service_tier: &tier
           type: string
           enum: [standard, batch, flex, priority, fast, ultrafast]
@@ -492,6 +493,12 @@ components:
         priced: {type: boolean, description: 'If allowed, the price book has a price for all of the call''s usage.'}
         allow_unpriced: {type: boolean, description: A policy allows calls without a price under a hard dollar limit.}
         refuse_unpriced_tools: {type: boolean, description: A policy asks you to refuse requests that offer a hosted tool without a price.}
+        guardrails: {type: array, items: {type: string}, description: The guardrails that the call's policies name. A gateway asks them.}
+        observed_guardrails: {type: array, items: {type: string}, description: The guardrails that only observing policies name.}
+        tool_lists:
+          type: array
+          items: {$ref: '#/components/schemas/ToolLists'}
+          description: 'If `tool` is `SERVER/` alone, the lists of the policies that enforce some. A tool must pass each.'
         derived:
           type: object
           additionalProperties: {type: integer}
@@ -500,6 +507,12 @@ components:
         account: {type: string, description: 'With `explain`, the key''s account.'}
         key: {type: string, description: 'With `explain`, the key''s id.'}
         owner: {type: string, description: 'With `explain`, the email of the member who owns the key.'}
+
+    ToolLists:
+      type: object
+      properties:
+        allow: {type: array, items: {type: string}, description: 'If there are any, only these tools pass. Case matters.'}
+        block: {type: array, items: {type: string}, description: 'These tools do not pass, in any case.'}
 
     Decisions:
       type: object
@@ -517,6 +530,7 @@ components:
         rate_limited: A policy's rate or concurrency limit is reached. See `retry_after_ms`.
         model_blocked: A policy blocks the model.
         model_unpriced: The model has no price, a hard limit in dollars applies, and a policy refuses such calls.
+        tool_blocked: A policy blocks the tool.
         ip_blocked: A policy blocks the address.
         member_blocked: A policy blocks the member.
         key_unknown: There is no such API key.

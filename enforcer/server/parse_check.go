@@ -29,6 +29,7 @@ const (
 	checkAlternatives
 	checkSubjects
 	checkAlias
+	checkTool
 )
 
 func checkField(name []byte) fieldSet {
@@ -45,6 +46,8 @@ func checkField(name []byte) fieldSet {
 		return checkModel
 	case "alias":
 		return checkAlias
+	case "tool":
+		return checkTool
 	case "ip":
 		return checkIP
 	case "member":
@@ -126,6 +129,8 @@ func (p *requestParser) callField(c *enforcer.Call, bit fieldSet, f value) {
 		c.Model = p.text("model", f, maxModelBytes)
 	case checkAlias:
 		c.Alias = p.text("alias", f, maxModelBytes)
+	case checkTool:
+		c.Tool = p.text("tool", f, maxModelBytes)
 	case checkIP:
 		c.IP = p.ip(f)
 	case checkMember:

@@ -77,6 +77,9 @@ type policyDocument struct {
 	ConfineObjects      bool `json:"confine_objects,omitempty"`
 
 	WaitForApproval int64 `json:"wait_for_approval_ms,omitempty"`
+
+	Tools      *listsDocument `json:"tools,omitempty"`
+	Guardrails []string       `json:"guardrails,omitempty"`
 }
 
 type listsDocument struct {
@@ -107,7 +110,10 @@ func (p *Policy) document() any {
 		ID: p.ID, Name: p.Name, Mode: "enforce", Models: p.Models.document(), IPs: p.IPs.document(), Members: p.Members.document(),
 		RateLimits: []limitDocument{}, Concurrent: p.Concurrent, Budgets: []budgetDocument{}, Default: p.Default, Fallbacks: p.Fallbacks,
 		AllowUnpriced: p.AllowUnpriced, RefuseUnpriced: p.RefuseUnpriced, RefuseUnpricedTools: p.RefuseUnpricedTools, ForbidChildKeys: p.ForbidChildKeys,
-		ConfineObjects: p.ConfineObjects, WaitForApproval: p.WaitForApproval,
+		ConfineObjects: p.ConfineObjects, WaitForApproval: p.WaitForApproval, Guardrails: p.Guardrails,
+	}
+	if p.Tools != nil {
+		d.Tools = new(p.Tools.document())
 	}
 	if p.Observe {
 		d.Mode = "observe"

@@ -7,7 +7,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 )
 
-// Policy is a set of guardrails as stored. All parts are optional. A Policy is never changed in
+// Policy is a set of rules as stored. All parts are optional. A Policy is never changed in
 // place.
 type Policy struct {
 	ID      string `msgpack:"id"`
@@ -33,6 +33,10 @@ type Policy struct {
 	Members Lists `msgpack:"members"`
 
 	Fallbacks []Fallback `msgpack:"fallbacks,omitempty"` // from cluster version 3 on
+
+	// From cluster version 5 on.
+	Tools      *Lists   `msgpack:"tools,omitempty"`      // SERVER/TOOL and patterns, or HostedMCP
+	Guardrails []string `msgpack:"guardrails,omitempty"` // ids; each exists as long as the policy names it
 
 	RateLimits []RateLimit      `msgpack:"rate_limits,omitempty"`
 	Concurrent int64            `msgpack:"concurrent,omitempty"` // live reservations; 0: no cap

@@ -29,7 +29,7 @@ func (PutPolicy) kind() kind { return kindPutPolicy }
 
 // Needs implements fsm.Versioned.
 func (c PutPolicy) Needs() fsm.Version {
-	if c.Policy.RefuseUnpriced || c.Policy.ConfineObjects || c.Policy.WaitForApproval != 0 {
+	if c.Policy.RefuseUnpriced || c.Policy.ConfineObjects || c.Policy.WaitForApproval != 0 || c.Policy.Tools != nil || len(c.Policy.Guardrails) > 0 {
 		return fsm.Version5
 	}
 	if len(c.Policy.Fallbacks) > 0 || c.Policy.ForbidChildKeys || fsm.VersionFor(c.Policy.Budgets...) == fsm.Version3 {
@@ -89,7 +89,7 @@ func checkPolicy(p *Policy, v fsm.ModuleView) *fsm.Error {
 		items []string
 	}{
 		{"models.allow", p.Models.Allow}, {"models.block", p.Models.Block}, {"ips.allow", p.IPs.Allow}, {"ips.block", p.IPs.Block},
-		{"members.allow", p.Members.Allow}, {"members.deny", p.Members.Block},
+		{"members.allow", p.Members.Allow}, {"members.deny", p.Members.Block}, {"tools.allow", p.ToolLists().Allow}, {"tools.block", p.ToolLists().Block},
 	} {
 		if len(l.items) > MaxListed {
 			f.Add(l.field, "has %d items; list at most %d, or use patterns", len(l.items), MaxListed)
@@ -102,6 +102,8 @@ func checkPolicy(p *Policy, v fsm.ModuleView) *fsm.Error {
 		}
 	}
 	checkFallbacks(&f, p.Fallbacks)
+	CheckTools(&f, p.ToolLists())
+	checkGuardrails(&f, p, v)
 	if p.WaitForApproval < 0 || p.WaitForApproval > MaxWaitForApproval {
 		f.Add("wait_for_approval_ms", "is %d; use 0 to %d, which is 30 minutes", p.WaitForApproval, MaxWaitForApproval)
 	}

@@ -13,7 +13,7 @@ const (
 	MaxSinks     = 20
 )
 
-// Command changes one provider, one sink or the settings of an account, adds responses, or reports a key.
+// Command changes one provider, sink, MCP server or guardrail, or the settings of an account, adds responses, or reports a key.
 // Exactly one field is set.
 type Command struct {
 	PutProvider    *Provider  `msgpack:"pp,omitempty"` // without Sealed it keeps its credential, and without SealedHeaders its headers, if the server stays
@@ -23,6 +23,12 @@ type Command struct {
 	PutResponses   []Response `msgpack:"pr,omitempty"`
 	PutSettings    *Settings  `msgpack:"st,omitempty"`
 	Expose         *Exposure  `msgpack:"ex,omitempty"`
+
+	// Without Sealed or SealedHeaders, a put keeps those that are stored, if the URL stays.
+	PutMCPServer    *MCPServer `msgpack:"pm,omitempty"`
+	DeleteMCPServer *Name      `msgpack:"dm,omitempty"`
+	PutGuardrail    *Guardrail `msgpack:"pg,omitempty"`
+	DeleteGuardrail *Name      `msgpack:"dg,omitempty"`
 }
 
 // firstKinds are the kinds of providers that the cluster versions before 3 know.
@@ -30,6 +36,9 @@ var firstKinds = []string{"", "openai", "anthropic", "demo"}
 
 // Needs implements fsm.Versioned.
 func (c Command) Needs() fsm.Version {
+	if c.PutMCPServer != nil || c.DeleteMCPServer != nil || c.PutGuardrail != nil || c.DeleteGuardrail != nil {
+		return fsm.Version5
+	}
 	if slices.ContainsFunc(c.PutResponses, func(r Response) bool { return r.Project != "" || r.Key != "" }) {
 		return fsm.Version5
 	}
@@ -51,7 +60,7 @@ func (c Command) Needs() fsm.Version {
 	return fsm.Version1
 }
 
-// Name names a provider or a sink.
+// Name names a provider, a sink, an MCP server or a guardrail.
 type Name struct {
 	Account string `msgpack:"a"`
 	ID      string `msgpack:"i"`
@@ -92,6 +101,14 @@ func (s *State) Plan(v fsm.ModuleView, command []byte) (fsm.Plan, *fsm.Error) {
 				k.Sealed, k.Headers = old.Sealed, old.Headers
 			}
 		}, k, s, rowSink, "sink")
+	case c.PutMCPServer != nil:
+		return s.putMCPServer(v, c.PutMCPServer)
+	case c.DeleteMCPServer != nil:
+		return remove(s.mcpServers, place{c.DeleteMCPServer.Account, c.DeleteMCPServer.ID}, s, rowMCPServer, "mcp_server")
+	case c.PutGuardrail != nil:
+		return s.putGuardrail(v, c.PutGuardrail)
+	case c.DeleteGuardrail != nil:
+		return s.deleteGuardrail(v, c.DeleteGuardrail)
 	case c.PutSettings != nil:
 		return s.planSettings(v, *c.PutSettings)
 	case c.PutResponses != nil:
@@ -152,7 +169,7 @@ func plan[T any](v fsm.ModuleView, all map[place]*T, at place, most int, carry f
 	old := all[at]
 	if n := len(sorted(all, at.account, func(*T) string { return "" })); old == nil && n >= most {
 		return fsm.Plan{}, &fsm.Error{
-			Code: fsm.CodeConflict, Message: "there are as many " + what + "s as there may be; delete one first",
+			Code: fsm.CodeConflict, Message: "there are as many " + noun(what) + "s as there may be; delete one first",
 			Numbers: map[string]int64{"limit": int64(most)},
 		}
 	}
@@ -171,7 +188,7 @@ func plan[T any](v fsm.ModuleView, all map[place]*T, at place, most int, carry f
 func remove[T any](all map[place]*T, at place, s *State, row, what string) (fsm.Plan, *fsm.Error) {
 	old := all[at]
 	if old == nil {
-		return fsm.Plan{}, &fsm.Error{Code: fsm.CodeNotFound, Message: "there is no " + what + " " + at.id}
+		return fsm.Plan{}, &fsm.Error{Code: fsm.CodeNotFound, Message: "there is no " + noun(what) + " " + at.id}
 	}
 	return fsm.Plan{Do: func(t *fsm.Txn) {
 		delete(all, at)
@@ -180,6 +197,9 @@ func remove[T any](all map[place]*T, at place, s *State, row, what string) (fsm.
 		t.Audit(what+".delete", at.account, at.id, documentOf(old), nil)
 	}}, nil
 }
+
+// noun returns the words for a kind of item, given its name in audit entries.
+func noun(what string) string { return strings.Replace(what, "mcp_", "MCP ", 1) }
 
 // documentOf returns an item as the audit trail has it: without its secrets. nil: there is none.
 func documentOf[T any](item *T) any {

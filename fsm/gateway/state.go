@@ -80,6 +80,9 @@ type State struct {
 	objects   map[string]*responses // by kind
 	exposed   map[place]*exposed    // by key
 	changes   uint64                // of providers and sinks, since this state was loaded
+
+	mcpServers map[place]*MCPServer // changes counts theirs, too
+	guardrails map[place]*Guardrail
 }
 
 // New returns the module before its first command.
@@ -87,6 +90,7 @@ func New() *State {
 	return &State{
 		providers: map[place]*Provider{}, sinks: map[place]*Sink{}, settings: map[string]Settings{},
 		responses: newResponses(rowResponse, maxResponses), objects: newObjects(), exposed: map[place]*exposed{},
+		mcpServers: map[place]*MCPServer{}, guardrails: map[place]*Guardrail{},
 	}
 }
 
@@ -96,7 +100,7 @@ func Of(v fsm.ModuleView) *State {
 	return s
 }
 
-// Changes counts the changes of providers and sinks. With the same State and the same count nothing has changed.
+// Changes counts the changes of providers, sinks, MCP servers and guardrails. With the same State and the same count nothing has changed.
 func (s *State) Changes() uint64 { return s.changes }
 
 // Provider returns a provider, or nil.
@@ -134,6 +138,9 @@ const (
 	rowResponse = "r" // account NUL id: Response
 	rowObject   = "o" // kind NUL account NUL id: Response
 	rowExposed  = "x" // account NUL key: exposed
+
+	rowMCPServer = "m" // account NUL id: MCPServer
+	rowGuardrail = "u" // account NUL id: Guardrail
 )
 
 func (at place) row(kind string) string { return kind + at.account + "\x00" + at.id }
@@ -145,6 +152,8 @@ func (*State) Load(r fsm.ModuleReader) (fsm.Module, error) {
 		fsm.EachRow(r, rowProvider, func(_ string, p *Provider) { s.providers[place{p.Account, p.ID}] = p }),
 		fsm.EachRow(r, rowSink, func(_ string, k *Sink) { s.sinks[place{k.Account, k.ID}] = k }),
 		fsm.EachRow(r, rowSettings, func(_ string, x *Settings) { s.settings[x.Account] = *x }),
+		fsm.EachRow(r, rowMCPServer, func(_ string, m *MCPServer) { s.mcpServers[place{m.Account, m.ID}] = m }),
+		fsm.EachRow(r, rowGuardrail, func(_ string, g *Guardrail) { s.guardrails[place{g.Account, g.ID}] = g }),
 		s.responses.load(r),
 		s.loadObjects(r),
 		fsm.EachRow(r, rowExposed, func(_ string, x *exposed) { s.exposed[place{x.Account, x.Key}] = x }),

@@ -319,9 +319,11 @@ export type CheckResponse = {
   "detail"?: string;
   "expires_at"?: string;
   "fallback"?: string;
+  "guardrails"?: Array<string> | null;
   "holds"?: string;
   "index"?: Integer;
   "key"?: string;
+  "observed_guardrails"?: Array<string> | null;
   "owner"?: string;
   "policy"?: string;
   "priced"?: boolean;
@@ -330,6 +332,7 @@ export type CheckResponse = {
   "request_url"?: string;
   "reservation"?: string;
   "retry_after_ms"?: Integer;
+  "tool_lists"?: Array<ToolLists> | null;
   "warnings"?: Array<Warning> | null;
 };
 
@@ -399,7 +402,7 @@ export type CostReportRun = {
   "unrecorded": string;
 };
 
-export type DecisionCode = "account_frozen" | "budget_exhausted" | "entity_archived" | "exceeds_limit" | "ip_blocked" | "key_disabled" | "key_expired" | "key_revoked" | "key_unknown" | "member_blocked" | "model_blocked" | "model_unpriced" | "ok" | "rate_limited" | "too_many_subjects" | "ungoverned" | "unavailable";
+export type DecisionCode = "account_frozen" | "budget_exhausted" | "entity_archived" | "exceeds_limit" | "ip_blocked" | "key_disabled" | "key_expired" | "key_revoked" | "key_unknown" | "member_blocked" | "model_blocked" | "model_unpriced" | "ok" | "rate_limited" | "too_many_subjects" | "tool_blocked" | "ungoverned" | "unavailable";
 
 export type Default = {
   "approval_limits"?: Record<string, Integer>;
@@ -473,10 +476,12 @@ export type DiskBytes = {
 export type Effective = {
   "budgets": Array<Contribution>;
   "concurrent": Array<Contribution>;
+  "guardrails"?: Array<Contribution> | null;
   "ips": Array<Contribution>;
   "members": Array<Contribution>;
   "models": Array<Contribution>;
   "rate_limits": Array<Contribution>;
+  "tools"?: Array<Contribution> | null;
   "warnings": Array<string>;
 };
 
@@ -590,6 +595,26 @@ export type GroupRole = {
 
 export type Guarantee = {
   "guarantee_allocations": boolean;
+};
+
+export type Guardrail = {
+  "created_at"?: string;
+  "credential"?: string;
+  "credential_set"?: boolean;
+  "fail_open"?: boolean;
+  "guardrail_id"?: string;
+  "guardrail_version"?: string;
+  "header_names"?: Array<string>;
+  "headers"?: Record<string, string>;
+  "id"?: string;
+  "mode"?: "enforce" | "redact" | "observe";
+  "params"?: Record<string, unknown>;
+  "region"?: string;
+  "scan"?: "requests" | "responses" | "both";
+  "timeout_ms"?: Integer;
+  "type": "http" | "bedrock";
+  "updated_at"?: string;
+  "url"?: string;
 };
 
 export type Health = {
@@ -976,6 +1001,11 @@ export type ListFound = {
   "next": string | null;
 };
 
+export type ListGuardrail = {
+  "items": Array<Guardrail>;
+  "next": string | null;
+};
+
 export type ListIdentityProvider = {
   "items": Array<IdentityProvider>;
   "next": string | null;
@@ -1013,6 +1043,11 @@ export type ListLedgerSegment = {
 
 export type ListLogin = {
   "items": Array<Login>;
+  "next": string | null;
+};
+
+export type ListMCPServer = {
+  "items": Array<MCPServer>;
   "next": string | null;
 };
 
@@ -1156,6 +1191,20 @@ export type LoginRequest = {
   "created_at": string;
   "expires_at": string;
   "ip": string;
+};
+
+export type MCPServer = {
+  "created_at"?: string;
+  "credential"?: string;
+  "credential_set"?: boolean;
+  "free_errors"?: boolean;
+  "header_names"?: Array<string>;
+  "headers"?: Record<string, string>;
+  "id"?: string;
+  "prices"?: Record<string, Integer>;
+  "timeout_ms"?: Integer;
+  "updated_at"?: string;
+  "url": string;
 };
 
 export type Markup = {
@@ -1320,6 +1369,7 @@ export type Policy = {
   "default"?: boolean;
   "fallbacks"?: Array<Fallback> | null;
   "forbid_child_keys"?: boolean;
+  "guardrails"?: Array<string> | null;
   "holds"?: "full";
   "id"?: string;
   "ips"?: IPLists;
@@ -1331,6 +1381,7 @@ export type Policy = {
   "read_only"?: boolean;
   "refuse_unpriced"?: boolean;
   "refuse_unpriced_tools"?: boolean;
+  "tools"?: ToolLists;
   "unbound"?: boolean;
   "updated_at"?: string;
   "wait_for_approval_ms"?: Integer;
@@ -1899,6 +1950,11 @@ export type TokenSaid = {
   "ok": boolean;
   "owner": Owner;
   "permissions": Array<string>;
+};
+
+export type ToolLists = {
+  "allow"?: Array<string>;
+  "block"?: Array<string>;
 };
 
 export type Top = {

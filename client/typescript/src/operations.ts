@@ -90,6 +90,11 @@ export class Operations extends ControlPlane {
     return this._send({ method: "DELETE", path: "/v1/accounts/{account}/cost-reports/{id}", ids: { "account": account, "id": id } });
   }
 
+  /** Delete one of an account's MCP servers. */
+  deleteAccountMcpServer(account: string, id: string): Promise<void> {
+    return this._send({ method: "DELETE", path: "/v1/accounts/{account}/mcp-servers/{id}", ids: { "account": account, "id": id } });
+  }
+
   /** Delete an account's own provider. */
   deleteAccountProvider(account: string, id: string): Promise<void> {
     return this._send({ method: "DELETE", path: "/v1/accounts/{account}/providers/{id}", ids: { "account": account, "id": id } });
@@ -120,9 +125,19 @@ export class Operations extends ControlPlane {
     return this._send({ method: "DELETE", path: "/v1/accounts/{account}/scim", ids: { "account": account } });
   }
 
+  /** Delete one of an account's guardrails. */
+  deleteGuardrail(account: string, id: string): Promise<void> {
+    return this._send({ method: "DELETE", path: "/v1/accounts/{account}/guardrails/{id}", ids: { "account": account, "id": id } });
+  }
+
   /** Delete an identity provider, and the roles granted through its groups. */
   deleteIdentityProvider(account: string, id: string): Promise<void> {
     return this._send({ method: "DELETE", path: "/v1/accounts/{account}/identity-providers/{id}", ids: { "account": account, "id": id } });
+  }
+
+  /** Delete one of the cluster's MCP servers. */
+  deleteMcpServer(id: string): Promise<void> {
+    return this._send({ method: "DELETE", path: "/v1/mcp-servers/{id}", ids: { "id": id } });
   }
 
   /** End a login and the keys that it has made, on every node when the call returns. */
@@ -315,6 +330,11 @@ export class Operations extends ControlPlane {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/cost-reports/{id}", ids: { "account": account, "id": id }, query });
   }
 
+  /** Get one of an account's MCP servers, without its secrets. */
+  getAccountMcpServer(account: string, id: string, query?: { "consistency"?: "linearizable" | "stale" }): Promise<c.MCPServer> {
+    return this._json({ method: "GET", path: "/v1/accounts/{account}/mcp-servers/{id}", ids: { "account": account, "id": id }, query });
+  }
+
   /** Get an account's own provider, without its credential. */
   getAccountProvider(account: string, id: string, query?: { "consistency"?: "linearizable" | "stale" }): Promise<c.Provider> {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/providers/{id}", ids: { "account": account, "id": id }, query });
@@ -375,6 +395,11 @@ export class Operations extends ControlPlane {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/entities/{id}", ids: { "account": account, "id": id }, query });
   }
 
+  /** Get one of an account's guardrails, without its secrets. */
+  getGuardrail(account: string, id: string, query?: { "consistency"?: "linearizable" | "stale" }): Promise<c.Guardrail> {
+    return this._json({ method: "GET", path: "/v1/accounts/{account}/guardrails/{id}", ids: { "account": account, "id": id }, query });
+  }
+
   /** Whether a node is down or the quorum is lost, as this node sees it; it needs no leader. */
   getHealth(query?: { "consistency"?: "linearizable" | "stale" }): Promise<c.Health> {
     return this._json({ method: "GET", path: "/v1/cluster/health", query });
@@ -403,6 +428,11 @@ export class Operations extends ControlPlane {
   /** Get an API key, without its secret. */
   getKey(account: string, id: string, query?: { "consistency"?: "linearizable" | "stale" }): Promise<c.Key> {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/keys/{id}", ids: { "account": account, "id": id }, query });
+  }
+
+  /** Get one of the cluster's MCP servers, without its secrets. */
+  getMcpServer(id: string, query?: { "consistency"?: "linearizable" | "stale" }): Promise<c.MCPServer> {
+    return this._json({ method: "GET", path: "/v1/mcp-servers/{id}", ids: { "id": id }, query });
   }
 
   /** Get the caller, their permissions in each account, and the console pages that they can open. */
@@ -530,6 +560,11 @@ export class Operations extends ControlPlane {
     return this._iterate({ method: "GET", path: "/v1/accounts/{account}/cost-reports", ids: { "account": account }, query });
   }
 
+  /** Iterates over the items of all pages. List an account's MCP servers, without their secrets. */
+  iterAccountMcpServers(account: string, query?: { "consistency"?: "linearizable" | "stale" }): AsyncGenerator<c.MCPServer, void> {
+    return this._iterate({ method: "GET", path: "/v1/accounts/{account}/mcp-servers", ids: { "account": account }, query });
+  }
+
   /** Iterates over the items of all pages. Errors and latency of an account's requests in the last hour, by provider; nodes keep them in memory. */
   iterAccountProviderHealth(account: string, query?: { "consistency"?: "linearizable" | "stale" }): AsyncGenerator<c.ProviderHealth, void> {
     return this._iterate({ method: "GET", path: "/v1/accounts/{account}/provider-health", ids: { "account": account }, query });
@@ -610,6 +645,11 @@ export class Operations extends ControlPlane {
     return this._iterate({ method: "GET", path: "/v1/entity-types", query });
   }
 
+  /** Iterates over the items of all pages. List an account's guardrails, without their secrets. */
+  iterGuardrails(account: string, query?: { "consistency"?: "linearizable" | "stale" }): AsyncGenerator<c.Guardrail, void> {
+    return this._iterate({ method: "GET", path: "/v1/accounts/{account}/guardrails", ids: { "account": account }, query });
+  }
+
   /** Iterates over the items of all pages. List an account's identity providers, without their secrets. */
   iterIdentityProviders(account: string, query?: { "consistency"?: "linearizable" | "stale" }): AsyncGenerator<c.IdentityProvider, void> {
     return this._iterate({ method: "GET", path: "/v1/accounts/{account}/identity-providers", ids: { "account": account }, query });
@@ -633,6 +673,11 @@ export class Operations extends ControlPlane {
   /** Iterates over the items of all pages. The files that hold the account's sealed ledger lines, oldest first. */
   iterLedgerSegments(account: string, query?: { "consistency"?: "linearizable" | "stale"; "limit"?: c.Integer; "after"?: string }): AsyncGenerator<c.LedgerSegment, void> {
     return this._iterate({ method: "GET", path: "/v1/accounts/{account}/ledger/segments", ids: { "account": account }, query });
+  }
+
+  /** Iterates over the items of all pages. List the cluster's MCP servers, without their secrets. */
+  iterMcpServers(query?: { "consistency"?: "linearizable" | "stale" }): AsyncGenerator<c.MCPServer, void> {
+    return this._iterate({ method: "GET", path: "/v1/mcp-servers", query });
   }
 
   /** Iterates over the items of all pages. List an account's members by id, with the roles that the caller may see. */
@@ -770,6 +815,11 @@ export class Operations extends ControlPlane {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/cost-reports", ids: { "account": account }, query });
   }
 
+  /** List an account's MCP servers, without their secrets. */
+  listAccountMcpServers(account: string, query?: { "consistency"?: "linearizable" | "stale" }): Promise<c.ListMCPServer> {
+    return this._json({ method: "GET", path: "/v1/accounts/{account}/mcp-servers", ids: { "account": account }, query });
+  }
+
   /** Errors and latency of an account's requests in the last hour, by provider; nodes keep them in memory. */
   listAccountProviderHealth(account: string, query?: { "consistency"?: "linearizable" | "stale" }): Promise<c.ListProviderHealth> {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/provider-health", ids: { "account": account }, query });
@@ -850,6 +900,11 @@ export class Operations extends ControlPlane {
     return this._json({ method: "GET", path: "/v1/entity-types", query });
   }
 
+  /** List an account's guardrails, without their secrets. */
+  listGuardrails(account: string, query?: { "consistency"?: "linearizable" | "stale" }): Promise<c.ListGuardrail> {
+    return this._json({ method: "GET", path: "/v1/accounts/{account}/guardrails", ids: { "account": account }, query });
+  }
+
   /** List an account's identity providers, without their secrets. */
   listIdentityProviders(account: string, query?: { "consistency"?: "linearizable" | "stale" }): Promise<c.ListIdentityProvider> {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/identity-providers", ids: { "account": account }, query });
@@ -873,6 +928,11 @@ export class Operations extends ControlPlane {
   /** The files that hold the account's sealed ledger lines, oldest first. */
   listLedgerSegments(account: string, query?: { "consistency"?: "linearizable" | "stale"; "limit"?: c.Integer; "after"?: string }): Promise<c.ListLedgerSegment> {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/ledger/segments", ids: { "account": account }, query });
+  }
+
+  /** List the cluster's MCP servers, without their secrets. */
+  listMcpServers(query?: { "consistency"?: "linearizable" | "stale" }): Promise<c.ListMCPServer> {
+    return this._json({ method: "GET", path: "/v1/mcp-servers", query });
   }
 
   /** List an account's members by id, with the roles that the caller may see. */
@@ -1025,6 +1085,11 @@ export class Operations extends ControlPlane {
     return this._json({ method: "PUT", path: "/v1/accounts/{account}/cost-reports/{id}", ids: { "account": account, "id": id }, body });
   }
 
+  /** Create or replace one of an account's MCP servers; omit its secrets to keep them, if the URL is unchanged. */
+  putAccountMcpServer(account: string, id: string, body: c.MCPServer): Promise<c.MCPServer> {
+    return this._json({ method: "PUT", path: "/v1/accounts/{account}/mcp-servers/{id}", ids: { "account": account, "id": id }, body });
+  }
+
   /** Create or replace an account's own provider; omit the credential to keep it, if kind and base URL are unchanged. */
   putAccountProvider(account: string, id: string, body: c.Provider): Promise<c.Provider> {
     return this._json({ method: "PUT", path: "/v1/accounts/{account}/providers/{id}", ids: { "account": account, "id": id }, body });
@@ -1075,6 +1140,11 @@ export class Operations extends ControlPlane {
     return this._json({ method: "PUT", path: "/v1/accounts/{account}/assignments/{id}/guarantee", ids: { "account": account, "id": id }, body });
   }
 
+  /** Create or replace one of an account's guardrails; omit its secrets to keep them, if the URL is unchanged. */
+  putGuardrail(account: string, id: string, body: c.Guardrail): Promise<c.Guardrail> {
+    return this._json({ method: "PUT", path: "/v1/accounts/{account}/guardrails/{id}", ids: { "account": account, "id": id }, body });
+  }
+
   /** Set up SSO for an account with OpenID Connect, with roles mapped from groups. */
   putIdentityProvider(account: string, id: string, body: c.IdentityProvider): Promise<c.IdentityProvider> {
     return this._json({ method: "PUT", path: "/v1/accounts/{account}/identity-providers/{id}", ids: { "account": account, "id": id }, body });
@@ -1088,6 +1158,11 @@ export class Operations extends ControlPlane {
   /** Change a key's name, expiry, policies and budgets; omitted fields are unchanged. */
   putKey(account: string, id: string, body: c.Key): Promise<c.Key> {
     return this._json({ method: "PUT", path: "/v1/accounts/{account}/keys/{id}", ids: { "account": account, "id": id }, body });
+  }
+
+  /** Create or replace one of the cluster's MCP servers; omit its secrets to keep them, if the URL is unchanged. */
+  putMcpServer(id: string, body: c.MCPServer): Promise<c.MCPServer> {
+    return this._json({ method: "PUT", path: "/v1/mcp-servers/{id}", ids: { "id": id }, body });
   }
 
   /** Replace a member's roles, as far as the caller may see them; what is taken away is gone on every node when the call returns. */

@@ -44,6 +44,8 @@ and amounts are decimals:
     - {id: audio, unit: second, decimals: 3}
   providers:
     - {id: groq, kind: openai, base_url: "https://api.groq.com/openai/v1", credential: $GROQ_API_KEY, price_factor: "0.9"}
+  mcp_servers:
+    - {id: exa, url: "https://mcp.example.com/mcp", credential: $EXA_API_KEY, prices: {search: 0.005, "*": 0}}
   cost_reports:
     - {id: openai, kind: openai, admin_key: $OPENAI_ADMIN_KEY, models: [gpt-*], tolerance: 1.00}
   accounts:
@@ -55,6 +57,8 @@ and amounts are decimals:
         - {entity: team-a, capability: usd, limit: 250.00, cadence: month, enforcement: hard}
       defaults:
         - {id: everybody, subject: member, budgets: [usd=20/day]}
+      guardrails:
+        - {id: pii, type: http, url: "https://scan.example.com/check"}
       policies:
         - {id: careful, models: {allow: [gpt-*]}, rates: [requests=60/minute], budgets: [usd=5.00/month], bind: [team-a]}
       keys:
@@ -64,7 +68,7 @@ and amounts are decimals:
 
 The whole file is checked before anything is written: amounts, periods, ids, references and variables.
 A key is identified by its entity and its name. A new key's secret is printed once.
-An account may list providers and cost reports of its own. A credential, admin key or header that begins with $ is read from the environment.
+An account may list providers, MCP servers and cost reports of its own. A credential, admin key or header that begins with $ is read from the environment.
 
 An NDJSON file has one JSON object per line and may be of any size. Parents come before their children or at most a few
 hundred lines after; entities and budgets belong to the account named last. Applying it again changes nothing:
@@ -81,6 +85,7 @@ type configuration struct {
 	EntityTypes  []entityTypeSpec `yaml:"entity_types"`
 	Capabilities []capabilitySpec `yaml:"capabilities"`
 	Providers    []providerSpec   `yaml:"providers"`
+	MCPServers   []mcpServerSpec  `yaml:"mcp_servers"`
 	CostReports  []costReportSpec `yaml:"cost_reports"`
 	Accounts     []accountSpec    `yaml:"accounts"`
 }
@@ -110,6 +115,8 @@ type accountSpec struct {
 	Keys        []keySpec        `yaml:"keys" json:"-"`
 	Trusts      []trustSpec      `yaml:"trusts" json:"-"`
 	Providers   []providerSpec   `yaml:"providers" json:"-"`
+	MCPServers  []mcpServerSpec  `yaml:"mcp_servers" json:"-"`
+	Guardrails  []guardrailSpec  `yaml:"guardrails" json:"-"`
 	CostReports []costReportSpec `yaml:"cost_reports" json:"-"`
 
 	DetectSubjects *bool        `yaml:"detect_subjects" json:"-"` // left out: it stays
@@ -274,6 +281,8 @@ type applied struct {
 	Policies     int `json:"policies"`
 	Keys         int `json:"keys"`
 	Providers    int `json:"providers,omitempty"`
+	MCPServers   int `json:"mcp_servers,omitempty"`
+	Guardrails   int `json:"guardrails,omitempty"`
 	Defaults     int `json:"defaults,omitempty"`
 	Trusts       int `json:"trusts,omitempty"`
 	CostReports  int `json:"cost_reports,omitempty"`
@@ -312,6 +321,12 @@ func (a *applied) String() string {
 	if a.Providers > 0 {
 		text = fmt.Sprintf("%s, providers %d.", strings.TrimSuffix(text, "."), a.Providers)
 	}
+	if a.MCPServers > 0 {
+		text = fmt.Sprintf("%s, MCP servers %d.", strings.TrimSuffix(text, "."), a.MCPServers)
+	}
+	if a.Guardrails > 0 {
+		text = fmt.Sprintf("%s, guardrails %d.", strings.TrimSuffix(text, "."), a.Guardrails)
+	}
 	if a.CostReports > 0 {
 		text = fmt.Sprintf("%s, cost reports %d.", strings.TrimSuffix(text, "."), a.CostReports)
 	}
@@ -342,6 +357,9 @@ func (f *configuration) apply(ctx context.Context, s *Conn, done *applied) error
 			err = applyProviders(ctx, s, a.ID, a.Providers, done)
 		}
 		if err == nil {
+			err = applyMCPServers(ctx, s, a.ID, a.MCPServers, done)
+		}
+		if err == nil {
 			err = applyCostReports(ctx, s, a.ID, a.CostReports, done)
 		}
 		if err != nil {
@@ -349,6 +367,9 @@ func (f *configuration) apply(ctx context.Context, s *Conn, done *applied) error
 		}
 	}
 	if err := applyProviders(ctx, s, "", f.Providers, done); err != nil {
+		return err
+	}
+	if err := applyMCPServers(ctx, s, "", f.MCPServers, done); err != nil {
 		return err
 	}
 	return applyCostReports(ctx, s, "", f.CostReports, done)

@@ -57,6 +57,7 @@ func (f *configuration) check(ctx context.Context, s *Conn) error {
 		c.account(ctx, a, accounts[a.ID])
 	}
 	c.providers("", f.Providers)
+	c.mcpServers("", f.MCPServers)
 	c.costReports("", f.CostReports)
 	if len(c.problems) == 0 {
 		return nil
@@ -131,7 +132,7 @@ func (r *references) lacks(id string) bool {
 	return !r.declared[id] && r.stored() && !r.declared[id]
 }
 
-type accountReferences struct{ types, entities, policies *references }
+type accountReferences struct{ types, entities, policies, guardrails *references }
 
 func (c *fileCheck) referencesOf(ctx context.Context, a *accountSpec, types *references) *accountReferences {
 	if a.Name == "" {
@@ -143,6 +144,8 @@ func (c *fileCheck) referencesOf(ctx context.Context, a *accountSpec, types *ref
 		types:    types,
 		entities: newReferences(c.Entities(ctx, a.ID), func(e client.Entity) string { return e.ID }),
 		policies: newReferences(c.Policies(ctx, a.ID), func(p client.Policy) string { return p.ID }),
+
+		guardrails: newReferences(c.Guardrails(ctx, a.ID), func(g client.Guardrail) string { return g.ID }),
 	}
 	r.entities.declared[a.ID] = true
 	r.entities.get = func(id string) error { _, err := c.Entity(ctx, a.ID, id); return err }
@@ -180,6 +183,7 @@ func (c *fileCheck) account(ctx context.Context, a *accountSpec, known *accountR
 		c.budgets(ctx, where, d.Listed, d.Timezone)
 		c.refers(where, "the entity", cmp.Or(d.Under, a.ID), known.entities)
 	}
+	c.guardrails(in+": ", a.Guardrails, known.guardrails)
 	for i := range a.Policies {
 		c.policy(ctx, in+": policy "+a.Policies[i].ID, &a.Policies[i], known)
 	}
@@ -199,6 +203,7 @@ func (c *fileCheck) account(ctx context.Context, a *accountSpec, known *accountR
 		c.refers(in+": trust "+a.Trusts[i].ID, "the entity", cmp.Or(a.Trusts[i].Entity, a.ID), known.entities)
 	}
 	c.providers(in+": ", a.Providers)
+	c.mcpServers(in+": ", a.MCPServers)
 	c.costReports(in+": ", a.CostReports)
 }
 
@@ -238,6 +243,10 @@ func (c *fileCheck) budgets(ctx context.Context, where string, specs []budgetSpe
 func (c *fileCheck) policy(ctx context.Context, where string, p *policySpec, known *accountReferences) {
 	known.policies.declared[p.ID] = true
 	c.fields(where, func(f *fsm.Faults) { f.ID("id", p.ID); f.Name("name", p.Name) })
+	c.fields(where, func(f *fsm.Faults) { access.CheckTools(f, access.Lists(p.Tools)) })
+	for _, id := range p.Guardrails {
+		c.refers(where, "the guardrail", id, known.guardrails)
+	}
 	c.budgets(ctx, where, p.Budgets, "")
 	for _, text := range p.Rates {
 		limit, err := parseRate(ctx, c.Conn, text)
@@ -245,9 +254,9 @@ func (c *fileCheck) policy(ctx context.Context, where string, p *policySpec, kno
 			c.add(where, fmt.Errorf("rate %s: the period is second, minute, hour or day", text))
 		}
 	}
-	for _, names := range [][]string{p.Models.Allow, p.Models.Block, p.Members.Allow, p.Members.Deny} {
+	for _, names := range [][]string{p.Models.Allow, p.Models.Block, p.Members.Allow, p.Members.Deny, p.Tools.Allow, p.Tools.Block} {
 		if _, wrong := policy.CheckNames(names); wrong != "" {
-			c.add(where, errors.New("a list of models or members: an item "+wrong))
+			c.add(where, errors.New("a list of models, tools or members: an item "+wrong))
 		}
 	}
 	for _, text := range slices.Concat(p.IPs.Allow, p.IPs.Block) {

@@ -133,6 +133,10 @@ func (f *flattener) value(path string, v reflect.Value, capability string) {
 		f.fields[path] = at(new(v.Interface().(time.Time)))
 	case v.Kind() == reflect.Struct:
 		f.object(path, v, capability)
+	case path == "prices": // of tools, where 0 is a price
+		for tool, price := range v.Interface().(map[string]int64) {
+			f.fields[joinPath(path, tool)] = "$" + client.Dollars(price)
+		}
 	case v.Kind() == reflect.Map:
 		for _, key := range v.MapKeys() {
 			f.value(joinPath(path, key.String()), v.MapIndex(key), "")

@@ -63,6 +63,8 @@ var resources = map[string]resource{
 	"keys":         {kind: "key", of: reflect.TypeFor[client.Key](), stays: []string{"budgets"}},
 	"trusts":       {kind: "trust", of: reflect.TypeFor[client.Trust]()},
 	"providers":    {kind: "provider", of: reflect.TypeFor[client.Provider]()},
+	"mcp-servers":  {kind: "MCP server", of: reflect.TypeFor[client.MCPServer]()},
+	"guardrails":   {kind: "guardrail", of: reflect.TypeFor[client.Guardrail]()},
 	"cost-reports": {kind: "cost report", of: reflect.TypeFor[client.CostReport]()},
 	"invoice":      {kind: "invoice settings of", of: reflect.TypeFor[client.InvoiceSettings]()},
 }

@@ -78,6 +78,12 @@ var idListers = map[string]idLister{
 	"provider": func(ctx context.Context, a *client.Admin, account string) []candidate {
 		return listed(a.Providers(ctx, account), func(x client.Provider) candidate { return candidate{x.ID, x.Kind} })
 	},
+	"mcp-server": func(ctx context.Context, a *client.Admin, account string) []candidate {
+		return listed(a.MCPServers(ctx, account), func(x client.MCPServer) candidate { return candidate{x.ID, x.URL} })
+	},
+	"guardrail": func(ctx context.Context, a *client.Admin, account string) []candidate {
+		return listed(a.Guardrails(ctx, account), func(x client.Guardrail) candidate { return candidate{x.ID, x.Type} })
+	},
 	"login": func(ctx context.Context, a *client.Admin, _ string) []candidate {
 		return listed(a.Logins(ctx), func(x client.Login) candidate { return candidate{x.ID, x.Client} })
 	},

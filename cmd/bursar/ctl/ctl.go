@@ -18,8 +18,10 @@ type Commands struct {
 	Member     memberCmd     `cmd:"" group:"Configure:" help:"Members: the people of an account."`
 	Role       roleCmd       `cmd:"" group:"Configure:" help:"Roles: what members may do, and where."`
 	SCIM       scimCmd       `cmd:"" name:"scim" group:"Configure:" help:"SCIM provisioning of members from a directory such as Okta or Entra ID."`
-	Policy     policyCmd     `cmd:"" group:"Configure:" help:"Policies: allowed models and IPs, rate limits and budgets."`
+	Policy     policyCmd     `cmd:"" group:"Configure:" help:"Policies: allowed models, tools and IPs, rate limits and budgets."`
 	Provider   providerCmd   `cmd:"" group:"Configure:" help:"Providers: the model APIs that gateways call."`
+	MCPServer  mcpServerCmd  `cmd:"" name:"mcp-server" group:"Configure:" help:"MCP servers: the tools that gateways serve, and their prices."`
+	Guardrail  guardrailCmd  `cmd:"" group:"Configure:" help:"Guardrails: services that scan prompts and responses."`
 	Sink       sinkCmd       `cmd:"" group:"Configure:" help:"Log export: where copies of AI calls are sent."`
 	CostReport costReportCmd `cmd:"" group:"Configure:" help:"Cost reports: daily reconciliation with OpenAI and Anthropic."`
 	Channel    channelCmd    `cmd:"" group:"Configure:" help:"Alert channels: webhooks, Slack and email."`

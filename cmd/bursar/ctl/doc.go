@@ -18,6 +18,7 @@
 //	member.go role.go token.go me.go reset.go      people, their roles and tokens
 //	login.go trust.go                              logins and contexts; issuers whose tokens are accepted
 //	identity_provider.go scim.go                   SSO and directories
+//	mcp_server.go guardrail.go                     the tools that gateways serve, and the services that scan calls
 //	provider*.go sink.go prices*.go                what gateways call, where they export logs, and prices
 //	alert.go channel.go                            alerts and who gets them
 //	apply*.go                                      configuration from a file

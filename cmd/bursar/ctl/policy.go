@@ -1,6 +1,7 @@
 package ctl
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -35,6 +36,11 @@ var policyColumns = []column[client.Policy]{
 	{title: "MEMBERS", cell: func(p client.Policy) string { return describeLists(p.Members.Allow, p.Members.Deny) }},
 	{title: "RATES", cell: func(p client.Policy) string { return describeRates(p) }},
 	{title: "BUDGETS", cell: func(p client.Policy) string { return strconv.Itoa(len(p.Budgets)) }},
+	{title: "TOOLS", cell: func(p client.Policy) string {
+		tools := cmp.Or(p.Tools, new(client.ToolLists))
+		return describeLists(tools.Allow, tools.Block)
+	}},
+	{title: "GUARDRAILS", cell: func(p client.Policy) string { return strings.Join(p.Guardrails, " ") }},
 }
 
 // describeLists writes what is allowed, and what is not behind a minus.
@@ -71,6 +77,9 @@ type policySetCmd struct {
 	Name        string   `help:"Display name."`
 	AllowModel  []string `help:"Allow only these models, such as openai/* or gpt-4o." placeholder:"MODEL"`
 	BlockModel  []string `help:"Block these models." placeholder:"MODEL"`
+	AllowTool   []string `help:"Allow only these MCP tools, such as exa/search or exa/*." placeholder:"SERVER/TOOL"`
+	BlockTool   []string `help:"Block these MCP tools, such as '*/delete_*'. hosted:mcp blocks the MCP servers that providers call by themselves." placeholder:"SERVER/TOOL"`
+	Guardrail   []string `help:"Have gateways ask this guardrail about the texts of calls; repeatable." placeholder:"ID"`
 	AllowIP     []string `name:"allow-ip" help:"Allow only these IP addresses, such as 10.0.0.0/8." placeholder:"RANGE"`
 	BlockIP     []string `name:"block-ip" help:"Block these IP addresses." placeholder:"RANGE"`
 	AllowMember []string `help:"Allow only these members, such as *@acme.test." placeholder:"MEMBER"`
@@ -106,6 +115,7 @@ func (c *policySetCmd) Run(ctx context.Context, k *kong.Context) error {
 			IPs: client.IPLists{Allow: c.AllowIP, Block: c.BlockIP}, Members: client.MemberLists{Allow: c.AllowMember, Deny: c.DenyMember},
 			AllowUnpriced: c.AllowUnpriced, RefuseUnpriced: c.RefuseUnpriced, RefuseUnpricedTools: c.RefuseUnpricedTools, ForbidChildKeys: c.ForbidChildKeys,
 			ConfineObjects: c.ConfineObjects, WaitForApprovalMS: c.WaitForApproval.Milliseconds(),
+			Tools: toolLists(c.AllowTool, c.BlockTool), Guardrails: c.Guardrail,
 		}
 		if c.Observe {
 			p.Mode = "observe"
@@ -140,6 +150,14 @@ func (c *policySetCmd) Run(ctx context.Context, k *kong.Context) error {
 		}
 		return table(s, policyColumns).one(stored, err)
 	})
+}
+
+// toolLists returns nil if both lists are empty, so that an older node takes the policy.
+func toolLists(allow, block []string) *client.ToolLists {
+	if len(allow)+len(block) == 0 {
+		return nil
+	}
+	return &client.ToolLists{Allow: allow, Block: block}
 }
 
 // parseRate reads a rate limit as a person writes it.
@@ -261,7 +279,10 @@ func (c *policyEffectiveCmd) Run(ctx context.Context, k *kong.Context) error {
 		for _, p := range []struct {
 			part string
 			all  []client.Contribution
-		}{{"models", e.Models}, {"ips", e.IPs}, {"members", e.Members}, {"rate limits", e.RateLimits}, {"concurrent", e.Concurrent}, {"budgets", e.Budgets}} {
+		}{
+			{"models", e.Models}, {"tools", e.Tools}, {"guardrails", e.Guardrails}, {"ips", e.IPs}, {"members", e.Members},
+			{"rate limits", e.RateLimits}, {"concurrent", e.Concurrent}, {"budgets", e.Budgets},
+		} {
 			for _, x := range p.all {
 				rows = append(rows, effectiveRow{p.part, x})
 			}

@@ -81,6 +81,10 @@ class Operations(ControlPlane):
         """Delete a cost report with its admin key and runs."""
         self._send(Operation("DELETE", "/v1/accounts/{account}/cost-reports/{id}", ids={"account": account, "id": id}))
 
+    def delete_account_mcp_server(self, account: str, id: str) -> None:
+        """Delete one of an account's MCP servers."""
+        self._send(Operation("DELETE", "/v1/accounts/{account}/mcp-servers/{id}", ids={"account": account, "id": id}))
+
     def delete_account_provider(self, account: str, id: str) -> None:
         """Delete an account's own provider."""
         self._send(Operation("DELETE", "/v1/accounts/{account}/providers/{id}", ids={"account": account, "id": id}))
@@ -105,9 +109,17 @@ class Operations(ControlPlane):
         """Disconnect the directory: its token is revoked and its groups grant no roles; members are kept."""
         self._send(Operation("DELETE", "/v1/accounts/{account}/scim", ids={"account": account}))
 
+    def delete_guardrail(self, account: str, id: str) -> None:
+        """Delete one of an account's guardrails."""
+        self._send(Operation("DELETE", "/v1/accounts/{account}/guardrails/{id}", ids={"account": account, "id": id}))
+
     def delete_identity_provider(self, account: str, id: str) -> None:
         """Delete an identity provider, and the roles granted through its groups."""
         self._send(Operation("DELETE", "/v1/accounts/{account}/identity-providers/{id}", ids={"account": account, "id": id}))
+
+    def delete_mcp_server(self, id: str) -> None:
+        """Delete one of the cluster's MCP servers."""
+        self._send(Operation("DELETE", "/v1/mcp-servers/{id}", ids={"id": id}))
 
     def delete_my_login(self, id: str) -> None:
         """End a login and the keys that it has made, on every node when the call returns."""
@@ -261,6 +273,10 @@ class Operations(ControlPlane):
         """Get a cost report, without its admin key."""
         return self._json(Operation("GET", "/v1/accounts/{account}/cost-reports/{id}", ids={"account": account, "id": id}, query={"consistency": consistency}))
 
+    def get_account_mcp_server(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.MCPServer:
+        """Get one of an account's MCP servers, without its secrets."""
+        return self._json(Operation("GET", "/v1/accounts/{account}/mcp-servers/{id}", ids={"account": account, "id": id}, query={"consistency": consistency}))
+
     def get_account_provider(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.Provider:
         """Get an account's own provider, without its credential."""
         return self._json(Operation("GET", "/v1/accounts/{account}/providers/{id}", ids={"account": account, "id": id}, query={"consistency": consistency}))
@@ -309,6 +325,10 @@ class Operations(ControlPlane):
         """Get an entity."""
         return self._json(Operation("GET", "/v1/accounts/{account}/entities/{id}", ids={"account": account, "id": id}, query={"consistency": consistency}))
 
+    def get_guardrail(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.Guardrail:
+        """Get one of an account's guardrails, without its secrets."""
+        return self._json(Operation("GET", "/v1/accounts/{account}/guardrails/{id}", ids={"account": account, "id": id}, query={"consistency": consistency}))
+
     def get_health(self, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.Health:
         """Whether a node is down or the quorum is lost, as this node sees it; it needs no leader."""
         return self._json(Operation("GET", "/v1/cluster/health", query={"consistency": consistency}))
@@ -332,6 +352,10 @@ class Operations(ControlPlane):
     def get_key(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.Key:
         """Get an API key, without its secret."""
         return self._json(Operation("GET", "/v1/accounts/{account}/keys/{id}", ids={"account": account, "id": id}, query={"consistency": consistency}))
+
+    def get_mcp_server(self, id: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.MCPServer:
+        """Get one of the cluster's MCP servers, without its secrets."""
+        return self._json(Operation("GET", "/v1/mcp-servers/{id}", ids={"id": id}, query={"consistency": consistency}))
 
     def get_me(self, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.Me:
         """Get the caller, their permissions in each account, and the console pages that they can open."""
@@ -433,6 +457,10 @@ class Operations(ControlPlane):
         """Iterates over the items of all pages. List the cost reports that are reconciled daily."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/cost-reports", ids={"account": account}, query={"consistency": consistency}))
 
+    def iter_account_mcp_servers(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> Iterator[c.MCPServer]:
+        """Iterates over the items of all pages. List an account's MCP servers, without their secrets."""
+        return self._iterate(Operation("GET", "/v1/accounts/{account}/mcp-servers", ids={"account": account}, query={"consistency": consistency}))
+
     def iter_account_provider_health(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> Iterator[c.ProviderHealth]:
         """Iterates over the items of all pages. Errors and latency of an account's requests in the last hour, by provider; nodes keep them in memory."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/provider-health", ids={"account": account}, query={"consistency": consistency}))
@@ -497,6 +525,10 @@ class Operations(ControlPlane):
         """Iterates over the items of all pages. List entity types."""
         return self._iterate(Operation("GET", "/v1/entity-types", query={"consistency": consistency, "limit": limit, "after": after}))
 
+    def iter_guardrails(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> Iterator[c.Guardrail]:
+        """Iterates over the items of all pages. List an account's guardrails, without their secrets."""
+        return self._iterate(Operation("GET", "/v1/accounts/{account}/guardrails", ids={"account": account}, query={"consistency": consistency}))
+
     def iter_identity_providers(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> Iterator[c.IdentityProvider]:
         """Iterates over the items of all pages. List an account's identity providers, without their secrets."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/identity-providers", ids={"account": account}, query={"consistency": consistency}))
@@ -516,6 +548,10 @@ class Operations(ControlPlane):
     def iter_ledger_segments(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> Iterator[c.LedgerSegment]:
         """Iterates over the items of all pages. The files that hold the account's sealed ledger lines, oldest first."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/ledger/segments", ids={"account": account}, query={"consistency": consistency, "limit": limit, "after": after}))
+
+    def iter_mcp_servers(self, *, consistency: Literal["linearizable", "stale"] | None = None) -> Iterator[c.MCPServer]:
+        """Iterates over the items of all pages. List the cluster's MCP servers, without their secrets."""
+        return self._iterate(Operation("GET", "/v1/mcp-servers", query={"consistency": consistency}))
 
     def iter_members(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, search: str | None = None, limit: int | None = None, after: str | None = None) -> Iterator[c.Member]:
         """Iterates over the items of all pages. List an account's members by id, with the roles that the caller may see."""
@@ -625,6 +661,10 @@ class Operations(ControlPlane):
         """List the cost reports that are reconciled daily."""
         return self._json(Operation("GET", "/v1/accounts/{account}/cost-reports", ids={"account": account}, query={"consistency": consistency}))
 
+    def list_account_mcp_servers(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListMCPServer:
+        """List an account's MCP servers, without their secrets."""
+        return self._json(Operation("GET", "/v1/accounts/{account}/mcp-servers", ids={"account": account}, query={"consistency": consistency}))
+
     def list_account_provider_health(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListProviderHealth:
         """Errors and latency of an account's requests in the last hour, by provider; nodes keep them in memory."""
         return self._json(Operation("GET", "/v1/accounts/{account}/provider-health", ids={"account": account}, query={"consistency": consistency}))
@@ -689,6 +729,10 @@ class Operations(ControlPlane):
         """List entity types."""
         return self._json(Operation("GET", "/v1/entity-types", query={"consistency": consistency, "limit": limit, "after": after}))
 
+    def list_guardrails(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListGuardrail:
+        """List an account's guardrails, without their secrets."""
+        return self._json(Operation("GET", "/v1/accounts/{account}/guardrails", ids={"account": account}, query={"consistency": consistency}))
+
     def list_identity_providers(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListIdentityProvider:
         """List an account's identity providers, without their secrets."""
         return self._json(Operation("GET", "/v1/accounts/{account}/identity-providers", ids={"account": account}, query={"consistency": consistency}))
@@ -708,6 +752,10 @@ class Operations(ControlPlane):
     def list_ledger_segments(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListLedgerSegment:
         """The files that hold the account's sealed ledger lines, oldest first."""
         return self._json(Operation("GET", "/v1/accounts/{account}/ledger/segments", ids={"account": account}, query={"consistency": consistency, "limit": limit, "after": after}))
+
+    def list_mcp_servers(self, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListMCPServer:
+        """List the cluster's MCP servers, without their secrets."""
+        return self._json(Operation("GET", "/v1/mcp-servers", query={"consistency": consistency}))
 
     def list_members(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, search: str | None = None, limit: int | None = None, after: str | None = None) -> c.ListMember:
         """List an account's members by id, with the roles that the caller may see."""
@@ -829,6 +877,10 @@ class Operations(ControlPlane):
         """Reconcile the ledger daily with a provider's cost report, starting now."""
         return self._json(Operation("PUT", "/v1/accounts/{account}/cost-reports/{id}", ids={"account": account, "id": id}, body=body))
 
+    def put_account_mcp_server(self, account: str, id: str, body: c.MCPServer) -> c.MCPServer:
+        """Create or replace one of an account's MCP servers; omit its secrets to keep them, if the URL is unchanged."""
+        return self._json(Operation("PUT", "/v1/accounts/{account}/mcp-servers/{id}", ids={"account": account, "id": id}, body=body))
+
     def put_account_provider(self, account: str, id: str, body: c.Provider) -> c.Provider:
         """Create or replace an account's own provider; omit the credential to keep it, if kind and base URL are unchanged."""
         return self._json(Operation("PUT", "/v1/accounts/{account}/providers/{id}", ids={"account": account, "id": id}, body=body))
@@ -869,6 +921,10 @@ class Operations(ControlPlane):
         """Turn a budget's guarantee_allocations on or off; needs only the permission to write budgets below its entity."""
         return self._json(Operation("PUT", "/v1/accounts/{account}/assignments/{id}/guarantee", ids={"account": account, "id": id}, body=body))
 
+    def put_guardrail(self, account: str, id: str, body: c.Guardrail) -> c.Guardrail:
+        """Create or replace one of an account's guardrails; omit its secrets to keep them, if the URL is unchanged."""
+        return self._json(Operation("PUT", "/v1/accounts/{account}/guardrails/{id}", ids={"account": account, "id": id}, body=body))
+
     def put_identity_provider(self, account: str, id: str, body: c.IdentityProvider) -> c.IdentityProvider:
         """Set up SSO for an account with OpenID Connect, with roles mapped from groups."""
         return self._json(Operation("PUT", "/v1/accounts/{account}/identity-providers/{id}", ids={"account": account, "id": id}, body=body))
@@ -880,6 +936,10 @@ class Operations(ControlPlane):
     def put_key(self, account: str, id: str, body: c.Key) -> c.Key:
         """Change a key's name, expiry, policies and budgets; omitted fields are unchanged."""
         return self._json(Operation("PUT", "/v1/accounts/{account}/keys/{id}", ids={"account": account, "id": id}, body=body))
+
+    def put_mcp_server(self, id: str, body: c.MCPServer) -> c.MCPServer:
+        """Create or replace one of the cluster's MCP servers; omit its secrets to keep them, if the URL is unchanged."""
+        return self._json(Operation("PUT", "/v1/mcp-servers/{id}", ids={"id": id}, body=body))
 
     def put_member_roles(self, account: str, id: str, body: c.MemberRoles) -> c.Member:
         """Replace a member's roles, as far as the caller may see them; what is taken away is gone on every node when the call returns."""
@@ -1151,6 +1211,10 @@ class AsyncOperations(AsyncControlPlane):
         """Delete a cost report with its admin key and runs."""
         await self._send(Operation("DELETE", "/v1/accounts/{account}/cost-reports/{id}", ids={"account": account, "id": id}))
 
+    async def delete_account_mcp_server(self, account: str, id: str) -> None:
+        """Delete one of an account's MCP servers."""
+        await self._send(Operation("DELETE", "/v1/accounts/{account}/mcp-servers/{id}", ids={"account": account, "id": id}))
+
     async def delete_account_provider(self, account: str, id: str) -> None:
         """Delete an account's own provider."""
         await self._send(Operation("DELETE", "/v1/accounts/{account}/providers/{id}", ids={"account": account, "id": id}))
@@ -1175,9 +1239,17 @@ class AsyncOperations(AsyncControlPlane):
         """Disconnect the directory: its token is revoked and its groups grant no roles; members are kept."""
         await self._send(Operation("DELETE", "/v1/accounts/{account}/scim", ids={"account": account}))
 
+    async def delete_guardrail(self, account: str, id: str) -> None:
+        """Delete one of an account's guardrails."""
+        await self._send(Operation("DELETE", "/v1/accounts/{account}/guardrails/{id}", ids={"account": account, "id": id}))
+
     async def delete_identity_provider(self, account: str, id: str) -> None:
         """Delete an identity provider, and the roles granted through its groups."""
         await self._send(Operation("DELETE", "/v1/accounts/{account}/identity-providers/{id}", ids={"account": account, "id": id}))
+
+    async def delete_mcp_server(self, id: str) -> None:
+        """Delete one of the cluster's MCP servers."""
+        await self._send(Operation("DELETE", "/v1/mcp-servers/{id}", ids={"id": id}))
 
     async def delete_my_login(self, id: str) -> None:
         """End a login and the keys that it has made, on every node when the call returns."""
@@ -1331,6 +1403,10 @@ class AsyncOperations(AsyncControlPlane):
         """Get a cost report, without its admin key."""
         return await self._json(Operation("GET", "/v1/accounts/{account}/cost-reports/{id}", ids={"account": account, "id": id}, query={"consistency": consistency}))
 
+    async def get_account_mcp_server(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.MCPServer:
+        """Get one of an account's MCP servers, without its secrets."""
+        return await self._json(Operation("GET", "/v1/accounts/{account}/mcp-servers/{id}", ids={"account": account, "id": id}, query={"consistency": consistency}))
+
     async def get_account_provider(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.Provider:
         """Get an account's own provider, without its credential."""
         return await self._json(Operation("GET", "/v1/accounts/{account}/providers/{id}", ids={"account": account, "id": id}, query={"consistency": consistency}))
@@ -1379,6 +1455,10 @@ class AsyncOperations(AsyncControlPlane):
         """Get an entity."""
         return await self._json(Operation("GET", "/v1/accounts/{account}/entities/{id}", ids={"account": account, "id": id}, query={"consistency": consistency}))
 
+    async def get_guardrail(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.Guardrail:
+        """Get one of an account's guardrails, without its secrets."""
+        return await self._json(Operation("GET", "/v1/accounts/{account}/guardrails/{id}", ids={"account": account, "id": id}, query={"consistency": consistency}))
+
     async def get_health(self, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.Health:
         """Whether a node is down or the quorum is lost, as this node sees it; it needs no leader."""
         return await self._json(Operation("GET", "/v1/cluster/health", query={"consistency": consistency}))
@@ -1402,6 +1482,10 @@ class AsyncOperations(AsyncControlPlane):
     async def get_key(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.Key:
         """Get an API key, without its secret."""
         return await self._json(Operation("GET", "/v1/accounts/{account}/keys/{id}", ids={"account": account, "id": id}, query={"consistency": consistency}))
+
+    async def get_mcp_server(self, id: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.MCPServer:
+        """Get one of the cluster's MCP servers, without its secrets."""
+        return await self._json(Operation("GET", "/v1/mcp-servers/{id}", ids={"id": id}, query={"consistency": consistency}))
 
     async def get_me(self, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.Me:
         """Get the caller, their permissions in each account, and the console pages that they can open."""
@@ -1503,6 +1587,10 @@ class AsyncOperations(AsyncControlPlane):
         """Iterates over the items of all pages. List the cost reports that are reconciled daily."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/cost-reports", ids={"account": account}, query={"consistency": consistency}))
 
+    def iter_account_mcp_servers(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> AsyncIterator[c.MCPServer]:
+        """Iterates over the items of all pages. List an account's MCP servers, without their secrets."""
+        return self._iterate(Operation("GET", "/v1/accounts/{account}/mcp-servers", ids={"account": account}, query={"consistency": consistency}))
+
     def iter_account_provider_health(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> AsyncIterator[c.ProviderHealth]:
         """Iterates over the items of all pages. Errors and latency of an account's requests in the last hour, by provider; nodes keep them in memory."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/provider-health", ids={"account": account}, query={"consistency": consistency}))
@@ -1567,6 +1655,10 @@ class AsyncOperations(AsyncControlPlane):
         """Iterates over the items of all pages. List entity types."""
         return self._iterate(Operation("GET", "/v1/entity-types", query={"consistency": consistency, "limit": limit, "after": after}))
 
+    def iter_guardrails(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> AsyncIterator[c.Guardrail]:
+        """Iterates over the items of all pages. List an account's guardrails, without their secrets."""
+        return self._iterate(Operation("GET", "/v1/accounts/{account}/guardrails", ids={"account": account}, query={"consistency": consistency}))
+
     def iter_identity_providers(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> AsyncIterator[c.IdentityProvider]:
         """Iterates over the items of all pages. List an account's identity providers, without their secrets."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/identity-providers", ids={"account": account}, query={"consistency": consistency}))
@@ -1586,6 +1678,10 @@ class AsyncOperations(AsyncControlPlane):
     def iter_ledger_segments(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> AsyncIterator[c.LedgerSegment]:
         """Iterates over the items of all pages. The files that hold the account's sealed ledger lines, oldest first."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/ledger/segments", ids={"account": account}, query={"consistency": consistency, "limit": limit, "after": after}))
+
+    def iter_mcp_servers(self, *, consistency: Literal["linearizable", "stale"] | None = None) -> AsyncIterator[c.MCPServer]:
+        """Iterates over the items of all pages. List the cluster's MCP servers, without their secrets."""
+        return self._iterate(Operation("GET", "/v1/mcp-servers", query={"consistency": consistency}))
 
     def iter_members(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, search: str | None = None, limit: int | None = None, after: str | None = None) -> AsyncIterator[c.Member]:
         """Iterates over the items of all pages. List an account's members by id, with the roles that the caller may see."""
@@ -1695,6 +1791,10 @@ class AsyncOperations(AsyncControlPlane):
         """List the cost reports that are reconciled daily."""
         return await self._json(Operation("GET", "/v1/accounts/{account}/cost-reports", ids={"account": account}, query={"consistency": consistency}))
 
+    async def list_account_mcp_servers(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListMCPServer:
+        """List an account's MCP servers, without their secrets."""
+        return await self._json(Operation("GET", "/v1/accounts/{account}/mcp-servers", ids={"account": account}, query={"consistency": consistency}))
+
     async def list_account_provider_health(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListProviderHealth:
         """Errors and latency of an account's requests in the last hour, by provider; nodes keep them in memory."""
         return await self._json(Operation("GET", "/v1/accounts/{account}/provider-health", ids={"account": account}, query={"consistency": consistency}))
@@ -1759,6 +1859,10 @@ class AsyncOperations(AsyncControlPlane):
         """List entity types."""
         return await self._json(Operation("GET", "/v1/entity-types", query={"consistency": consistency, "limit": limit, "after": after}))
 
+    async def list_guardrails(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListGuardrail:
+        """List an account's guardrails, without their secrets."""
+        return await self._json(Operation("GET", "/v1/accounts/{account}/guardrails", ids={"account": account}, query={"consistency": consistency}))
+
     async def list_identity_providers(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListIdentityProvider:
         """List an account's identity providers, without their secrets."""
         return await self._json(Operation("GET", "/v1/accounts/{account}/identity-providers", ids={"account": account}, query={"consistency": consistency}))
@@ -1778,6 +1882,10 @@ class AsyncOperations(AsyncControlPlane):
     async def list_ledger_segments(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListLedgerSegment:
         """The files that hold the account's sealed ledger lines, oldest first."""
         return await self._json(Operation("GET", "/v1/accounts/{account}/ledger/segments", ids={"account": account}, query={"consistency": consistency, "limit": limit, "after": after}))
+
+    async def list_mcp_servers(self, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListMCPServer:
+        """List the cluster's MCP servers, without their secrets."""
+        return await self._json(Operation("GET", "/v1/mcp-servers", query={"consistency": consistency}))
 
     async def list_members(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, search: str | None = None, limit: int | None = None, after: str | None = None) -> c.ListMember:
         """List an account's members by id, with the roles that the caller may see."""
@@ -1899,6 +2007,10 @@ class AsyncOperations(AsyncControlPlane):
         """Reconcile the ledger daily with a provider's cost report, starting now."""
         return await self._json(Operation("PUT", "/v1/accounts/{account}/cost-reports/{id}", ids={"account": account, "id": id}, body=body))
 
+    async def put_account_mcp_server(self, account: str, id: str, body: c.MCPServer) -> c.MCPServer:
+        """Create or replace one of an account's MCP servers; omit its secrets to keep them, if the URL is unchanged."""
+        return await self._json(Operation("PUT", "/v1/accounts/{account}/mcp-servers/{id}", ids={"account": account, "id": id}, body=body))
+
     async def put_account_provider(self, account: str, id: str, body: c.Provider) -> c.Provider:
         """Create or replace an account's own provider; omit the credential to keep it, if kind and base URL are unchanged."""
         return await self._json(Operation("PUT", "/v1/accounts/{account}/providers/{id}", ids={"account": account, "id": id}, body=body))
@@ -1939,6 +2051,10 @@ class AsyncOperations(AsyncControlPlane):
         """Turn a budget's guarantee_allocations on or off; needs only the permission to write budgets below its entity."""
         return await self._json(Operation("PUT", "/v1/accounts/{account}/assignments/{id}/guarantee", ids={"account": account, "id": id}, body=body))
 
+    async def put_guardrail(self, account: str, id: str, body: c.Guardrail) -> c.Guardrail:
+        """Create or replace one of an account's guardrails; omit its secrets to keep them, if the URL is unchanged."""
+        return await self._json(Operation("PUT", "/v1/accounts/{account}/guardrails/{id}", ids={"account": account, "id": id}, body=body))
+
     async def put_identity_provider(self, account: str, id: str, body: c.IdentityProvider) -> c.IdentityProvider:
         """Set up SSO for an account with OpenID Connect, with roles mapped from groups."""
         return await self._json(Operation("PUT", "/v1/accounts/{account}/identity-providers/{id}", ids={"account": account, "id": id}, body=body))
@@ -1950,6 +2066,10 @@ class AsyncOperations(AsyncControlPlane):
     async def put_key(self, account: str, id: str, body: c.Key) -> c.Key:
         """Change a key's name, expiry, policies and budgets; omitted fields are unchanged."""
         return await self._json(Operation("PUT", "/v1/accounts/{account}/keys/{id}", ids={"account": account, "id": id}, body=body))
+
+    async def put_mcp_server(self, id: str, body: c.MCPServer) -> c.MCPServer:
+        """Create or replace one of the cluster's MCP servers; omit its secrets to keep them, if the URL is unchanged."""
+        return await self._json(Operation("PUT", "/v1/mcp-servers/{id}", ids={"id": id}, body=body))
 
     async def put_member_roles(self, account: str, id: str, body: c.MemberRoles) -> c.Member:
         """Replace a member's roles, as far as the caller may see them; what is taken away is gone on every node when the call returns."""

@@ -458,7 +458,7 @@ Channel = TypedDict("Channel", {
     "url": NotRequired[str],
 })
 
-DecisionCode = Literal["account_frozen", "budget_exhausted", "entity_archived", "exceeds_limit", "ip_blocked", "key_disabled", "key_expired", "key_revoked", "key_unknown", "member_blocked", "model_blocked", "model_unpriced", "ok", "rate_limited", "too_many_subjects", "ungoverned", "unavailable"]
+DecisionCode = Literal["account_frozen", "budget_exhausted", "entity_archived", "exceeds_limit", "ip_blocked", "key_disabled", "key_expired", "key_revoked", "key_unknown", "member_blocked", "model_blocked", "model_unpriced", "ok", "rate_limited", "too_many_subjects", "tool_blocked", "ungoverned", "unavailable"]
 
 Denial = TypedDict("Denial", {
     "cadence": Cadence,
@@ -477,6 +477,11 @@ Denial = TypedDict("Denial", {
     "type": str,
     "unallocated": NotRequired[bool],
     "used": int,
+})
+
+ToolLists = TypedDict("ToolLists", {
+    "allow": NotRequired[list[str]],
+    "block": NotRequired[list[str]],
 })
 
 WarningCode = Literal["model_unpriced", "soft_limit_exceeded"]
@@ -501,9 +506,11 @@ CheckResponse = TypedDict("CheckResponse", {
     "detail": NotRequired[str],
     "expires_at": NotRequired[str],
     "fallback": NotRequired[str],
+    "guardrails": NotRequired[list[str] | None],
     "holds": NotRequired[str],
     "index": NotRequired[int],
     "key": NotRequired[str],
+    "observed_guardrails": NotRequired[list[str] | None],
     "owner": NotRequired[str],
     "policy": NotRequired[str],
     "priced": NotRequired[bool],
@@ -512,6 +519,7 @@ CheckResponse = TypedDict("CheckResponse", {
     "request_url": NotRequired[str],
     "reservation": NotRequired[str],
     "retry_after_ms": NotRequired[int],
+    "tool_lists": NotRequired[list[ToolLists] | None],
     "warnings": NotRequired[list[Warning] | None],
 })
 
@@ -640,10 +648,12 @@ DiskBytes = TypedDict("DiskBytes", {
 Effective = TypedDict("Effective", {
     "budgets": list[Contribution],
     "concurrent": list[Contribution],
+    "guardrails": NotRequired[list[Contribution] | None],
     "ips": list[Contribution],
     "members": list[Contribution],
     "models": list[Contribution],
     "rate_limits": list[Contribution],
+    "tools": NotRequired[list[Contribution] | None],
     "warnings": list[str],
 })
 
@@ -779,6 +789,26 @@ GatewayTrial = TypedDict("GatewayTrial", {
 
 Guarantee = TypedDict("Guarantee", {
     "guarantee_allocations": bool,
+})
+
+Guardrail = TypedDict("Guardrail", {
+    "created_at": NotRequired[str],
+    "credential": NotRequired[str],
+    "credential_set": NotRequired[bool],
+    "fail_open": NotRequired[bool],
+    "guardrail_id": NotRequired[str],
+    "guardrail_version": NotRequired[str],
+    "header_names": NotRequired[list[str]],
+    "headers": NotRequired[dict[str, str]],
+    "id": NotRequired[str],
+    "mode": NotRequired[Literal["enforce", "redact", "observe"]],
+    "params": NotRequired[dict[str, Any]],
+    "region": NotRequired[str],
+    "scan": NotRequired[Literal["requests", "responses", "both"]],
+    "timeout_ms": NotRequired[int],
+    "type": Literal["http", "bedrock"],
+    "updated_at": NotRequired[str],
+    "url": NotRequired[str],
 })
 
 Health = TypedDict("Health", {
@@ -1165,6 +1195,11 @@ ListFound = TypedDict("ListFound", {
     "next": str | None,
 })
 
+ListGuardrail = TypedDict("ListGuardrail", {
+    "items": list[Guardrail],
+    "next": str | None,
+})
+
 ListIdentityProvider = TypedDict("ListIdentityProvider", {
     "items": list[IdentityProvider],
     "next": str | None,
@@ -1217,6 +1252,25 @@ Login = TypedDict("Login", {
 
 ListLogin = TypedDict("ListLogin", {
     "items": list[Login],
+    "next": str | None,
+})
+
+MCPServer = TypedDict("MCPServer", {
+    "created_at": NotRequired[str],
+    "credential": NotRequired[str],
+    "credential_set": NotRequired[bool],
+    "free_errors": NotRequired[bool],
+    "header_names": NotRequired[list[str]],
+    "headers": NotRequired[dict[str, str]],
+    "id": NotRequired[str],
+    "prices": NotRequired[dict[str, int]],
+    "timeout_ms": NotRequired[int],
+    "updated_at": NotRequired[str],
+    "url": str,
+})
+
+ListMCPServer = TypedDict("ListMCPServer", {
+    "items": list[MCPServer],
     "next": str | None,
 })
 
@@ -1316,6 +1370,7 @@ Policy = TypedDict("Policy", {
     "default": NotRequired[bool],
     "fallbacks": NotRequired[list[Fallback] | None],
     "forbid_child_keys": NotRequired[bool],
+    "guardrails": NotRequired[list[str] | None],
     "holds": NotRequired[Literal["full"]],
     "id": NotRequired[str],
     "ips": NotRequired[IPLists],
@@ -1327,6 +1382,7 @@ Policy = TypedDict("Policy", {
     "read_only": NotRequired[bool],
     "refuse_unpriced": NotRequired[bool],
     "refuse_unpriced_tools": NotRequired[bool],
+    "tools": NotRequired[ToolLists],
     "unbound": NotRequired[bool],
     "updated_at": NotRequired[str],
     "wait_for_approval_ms": NotRequired[int],

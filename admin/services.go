@@ -1,0 +1,203 @@
+package admin
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"net/http"
+	"net/url"
+	"strings"
+	"unicode"
+
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/client/gateway"
+	"github.com/bursar-dev/bursar/client/gateway/credential"
+	"github.com/bursar-dev/bursar/enforcer/server"
+	"github.com/bursar-dev/bursar/fsm"
+	stored "github.com/bursar-dev/bursar/fsm/gateway"
+	"github.com/bursar-dev/bursar/fsm/people"
+)
+
+// serviceKind describes the routes of MCP servers or of guardrails. S is the stored form, and W the API's.
+type serviceKind[S, W any] struct {
+	name, path string // of one, as in operation ids; of the collection
+	noun       string
+	resource   string // whose permissions the routes need
+
+	all     func(s *stored.State, account string) []*S
+	one     func(s *stored.State, account, id string) *S
+	wire    func(*S) W
+	put     func(ctx context.Context, account, id string, x *W) (stored.Command, error)
+	removal func(*stored.Name) stored.Command
+}
+
+func (a *api) serviceRoutes() {
+	servers := &serviceKind[stored.MCPServer, client.MCPServer]{
+		name: "mcp-server", path: "/mcp-servers", noun: "MCP server", resource: "provider",
+		all: (*stored.State).MCPServers, one: (*stored.State).MCPServer, wire: server.WireMCPServer, put: a.putMCPServer,
+		removal: func(n *stored.Name) stored.Command { return stored.Command{DeleteMCPServer: n} },
+	}
+	servers.clusterRoutes(a)
+	servers.accountRoutes(a, "account-")
+	guardrails := &serviceKind[stored.Guardrail, client.Guardrail]{
+		name: "guardrail", path: "/guardrails", noun: "guardrail", resource: "content", // it gets prompts, as a sink may
+		all: (*stored.State).Guardrails, one: (*stored.State).Guardrail, wire: server.WireGuardrail, put: a.putGuardrail,
+		removal: func(n *stored.Name) stored.Command { return stored.Command{DeleteGuardrail: n} },
+	}
+	guardrails.accountRoutes(a, "")
+}
+
+type putServiceInput[W any] struct {
+	ID   string `path:"id"`
+	Body W
+}
+
+type putAccountServiceInput[W any] struct {
+	Account string `path:"account"`
+	ID      string `path:"id"`
+	Body    W
+}
+
+// routes returns the routes that list, get, put and delete, below a path.
+func (k *serviceKind[S, W]) routes(below, scope, whose string, reach reach) (list, get, put, remove route) {
+	of := func(method, path, verb, plural, summary string, needs people.Permission) route {
+		if reach == ofAll {
+			needs = ""
+		}
+		return route{method: method, path: below + k.path + path, id: verb + "-" + scope + k.name + plural, tag: "providers", summary: summary, reach: reach, needs: needs}
+	}
+	read, write := people.Read(k.resource), people.Write(k.resource)
+	return of(http.MethodGet, "", "list", "s", "List "+whose+" "+k.noun+"s, without their secrets", read),
+		of(http.MethodGet, "/{id}", "get", "", "Get one of "+whose+" "+k.noun+"s, without its secrets", read),
+		of(http.MethodPut, "/{id}", "put", "", "Create or replace one of "+whose+" "+k.noun+"s; omit its secrets to keep them, if the URL is unchanged", write),
+		of(http.MethodDelete, "/{id}", "delete", "", "Delete one of "+whose+" "+k.noun+"s", write)
+}
+
+func (k *serviceKind[S, W]) clusterRoutes(a *api) {
+	list, get, put, remove := k.routes("/v1", "", "the cluster's", ofAll)
+	handle(a, list, func(context.Context, *struct{}) (*answer[client.List[W]], error) { return k.list(a, "") })
+	handle(a, get, func(_ context.Context, in *idInput) (*answer[W], error) { return k.get(a, "", in.ID) })
+	handle(a, put, func(ctx context.Context, in *putServiceInput[W]) (*answer[W], error) {
+		return k.write(ctx, a, "", in.ID, &in.Body)
+	})
+	handle(a, remove, func(ctx context.Context, in *idInput) (*done, error) { return k.remove(ctx, a, "", in.ID) })
+}
+
+func (k *serviceKind[S, W]) accountRoutes(a *api, scope string) {
+	list, get, put, remove := k.routes("/v1/accounts/{account}", scope, "an account's", ofAccount)
+	handle(a, list, func(_ context.Context, in *accountInput) (*answer[client.List[W]], error) {
+		return k.list(a, in.Account)
+	})
+	handle(a, get, func(_ context.Context, in *keyInput) (*answer[W], error) { return k.get(a, in.Account, in.ID) })
+	handle(a, put, func(ctx context.Context, in *putAccountServiceInput[W]) (*answer[W], error) {
+		return k.write(ctx, a, in.Account, in.ID, &in.Body)
+	})
+	handle(a, remove, func(ctx context.Context, in *keyInput) (*done, error) { return k.remove(ctx, a, in.Account, in.ID) })
+}
+
+func (k *serviceKind[S, W]) list(a *api, account string) (_ *answer[client.List[W]], err error) {
+	out := &answer[client.List[W]]{Body: client.List[W]{Items: []W{}}}
+	out.Index, err = a.view(func(v *fsm.View) error {
+		for _, x := range k.all(stored.Of(v), account) {
+			out.Body.Items = append(out.Body.Items, k.wire(x))
+		}
+		return mayBeNone(v, account)
+	})
+	return out, err
+}
+
+func (k *serviceKind[S, W]) get(a *api, account, id string) (_ *answer[W], err error) {
+	out := new(answer[W])
+	out.Index, err = a.view(func(v *fsm.View) error {
+		if err := mayBeNone(v, account); err != nil {
+			return err
+		}
+		x := k.one(stored.Of(v), account, id)
+		if x == nil {
+			return notFound("no %s %q", k.noun, id)
+		}
+		out.Body = k.wire(x)
+		return nil
+	})
+	return out, err
+}
+
+func (k *serviceKind[S, W]) write(ctx context.Context, a *api, account, id string, x *W) (*answer[W], error) {
+	command, err := k.put(ctx, account, id, x)
+	if err == nil {
+		err = a.propose(ctx, stored.Body(command))
+	}
+	if err != nil {
+		return nil, err
+	}
+	return k.get(a, account, id)
+}
+
+func (k *serviceKind[S, W]) remove(ctx context.Context, a *api, account, id string) (*done, error) {
+	if err := a.propose(ctx, stored.Body(k.removal(&stored.Name{Account: account, ID: id}))); err != nil {
+		return nil, err
+	}
+	return &done{Index: a.applied()}, nil
+}
+
+func (a *api) putMCPServer(ctx context.Context, account, id string, x *client.MCPServer) (stored.Command, error) {
+	m := &stored.MCPServer{
+		Service: stored.Service{Account: account, ID: id, URL: x.URL, TimeoutMS: x.TimeoutMS},
+		Prices:  stored.ToolPrices(x.Prices), FreeErrors: x.FreeErrors, SessionKey: []byte(rand.Text()),
+	}
+	var f fsm.Faults
+	m.Check(&f)
+	checkPlainCredential(&f, x.Credential)
+	for name := range x.Headers {
+		if canonical := http.CanonicalHeaderKey(name); strings.HasPrefix(canonical, "Mcp-") || canonical == "Accept" || canonical == "Last-Event-Id" {
+			f.Add("headers", "%.40s belongs to the protocol; leave it out", canonical)
+		}
+	}
+	return stored.Command{PutMCPServer: m}, a.sealService(ctx, &f, &m.Service, x.Credential, x.Headers, stored.MCPCredentialField(id), stored.MCPHeadersField(id))
+}
+
+func (a *api) putGuardrail(ctx context.Context, account, id string, x *client.Guardrail) (stored.Command, error) {
+	g := &stored.Guardrail{
+		Service: stored.Service{Account: account, ID: id, URL: x.URL, TimeoutMS: x.TimeoutMS},
+		Type:    x.Type, Scan: x.Scan, Mode: x.Mode, FailOpen: x.FailOpen, Region: x.Region, GuardrailID: x.GuardrailID, GuardrailVersion: x.GuardrailVersion,
+	}
+	if len(x.Params) > 0 {
+		params, _ := json.Marshal(x.Params) // it was JSON
+		g.Params = string(params)
+	}
+	var f fsm.Faults
+	g.Check(&f)
+	if x.Type != gateway.KindBedrock || !credential.IsStructured(x.Credential) {
+		checkPlainCredential(&f, x.Credential)
+	} else if _, err := credential.Parse(x.Credential, credential.Options{Cloud: x.Type, Region: x.Region, Own: true}); err != nil {
+		f.Add("credential", "%v", err)
+	}
+	return stored.Command{PutGuardrail: g}, a.sealService(ctx, &f, &g.Service, x.Credential, x.Headers, stored.GuardrailCredentialField(id), stored.GuardrailHeadersField(id))
+}
+
+func checkPlainCredential(f *fsm.Faults, text string) {
+	const maxBytes = 8 << 10
+	if len(text) > maxBytes || strings.ContainsFunc(text, func(r rune) bool { return r == ' ' || unicode.IsControl(r) }) {
+		f.Add("credential", "must be the key alone, without a space or a line break, and at most %d bytes", maxBytes)
+	}
+}
+
+// sealService encrypts the secrets of a service, unless f or the headers have a fault.
+func (a *api) sealService(ctx context.Context, f *fsm.Faults, s *stored.Service, secret string, headers map[string]string, secretField, headersField string) (err error) {
+	if u, err := url.Parse(s.URL); f.Err() == nil && (err != nil || s.URL != "" && u.Hostname() == "") {
+		f.Add("url", "cannot be parsed; give one such as https://example.com/path")
+	}
+	if err := gateway.CheckHeaders(headers); err != nil {
+		f.Add("headers", "%v", err)
+	}
+	if err := f.Err(); err != nil {
+		return err
+	}
+	if secret != "" {
+		s.Sealed, err = a.seal(ctx, secret, s.Account, secretField)
+	}
+	if headers != nil && err == nil {
+		s.SealedHeaders, s.Headers, err = a.sealHeaders(ctx, headers, s.Account, headersField)
+	}
+	return err
+}

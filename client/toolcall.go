@@ -1,0 +1,130 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/bursar-dev/bursar/client/provider"
+)
+
+// HostedMCP stands in a policy's lists of tools for every MCP server that a provider calls by itself.
+const HostedMCP = "hosted:mcp"
+
+// toolPrefix begins the name of a tool in the ledger: mcp/SERVER/TOOL.
+const toolPrefix = "mcp/"
+
+// markUnpricedTool says that a tool has no price, so that its line has no cost.
+const markUnpricedTool = "price.tool"
+
+// ToolCall is one call of an MCP tool between its reservation and its event. It is for gateways. Like a Governed, it
+// ends once: by Charge or by Release.
+type ToolCall struct{ g *Governed }
+
+// AdmitTool asks whether who may call a tool, given as SERVER/TOOL, and reserves its price in nano-dollars; nil: it
+// has none. Errors: as Admit.
+func (t *Transport) AdmitTool(ctx context.Context, who CheckRequest, tool string, price *int64, metadata map[string]string) (ToolCall, error) {
+	id := NewEventID()
+	who.Tool, who.Model, who.Usage = tool, toolPrefix+tool, Usage{"requests": 1, "usd": *cmp.Or(price, new(int64))}
+	g := &Governed{t: t, began: time.Now(), once: true, event: Event{
+		ID: id, Account: who.Account, Entities: who.Entities, Key: cmp.Or(who.KeyID, who.Key), Member: who.Member, Subjects: who.Subjects,
+		Model: who.Model, Usage: who.Usage, Metadata: metadata, At: time.Now().UTC().Truncate(time.Millisecond),
+	}}
+	if price == nil {
+		if err := t.judgeUnpricedTool(ctx, who); err != nil {
+			return ToolCall{}, err
+		}
+		g.event.mark(markUnpricedTool)
+	}
+	who.OnExpiry = &OnExpiry{EventID: id} // if this machine is lost, the price counts
+	reservation, err := t.reserve(ctx, who.Account, who, onlyHeld)
+	if err != nil {
+		if errors.Is(err, ErrOutcomeUnknown) || errors.Is(err, ctx.Err()) { // something may be held
+			go t.void(g.event)
+		}
+		return ToolCall{}, err
+	}
+	g.decision, g.event.Reservation = reservation.Decision(), reservation.ID()
+	if expires := g.decision.ExpiresAt; expires != nil { // it is charged to the period that holds it
+		g.event.At = expires.Add(-aiHoldTTL).UTC()
+	}
+	g.keepAlive(reservation.ID())
+	return ToolCall{g}, nil
+}
+
+// judgeUnpricedTool refuses a tool without a price where a hard budget follows cost, as a model without one is refused.
+func (t *Transport) judgeUnpricedTool(ctx context.Context, c CheckRequest) error {
+	c.Usage, c.Explain = Usage{"requests": 0, "usd": 0}, true
+	d, err := t.Client.Check(ctx, c)
+	switch {
+	case err != nil:
+		return err
+	case !d.Allowed:
+		return &DeniedError{Decision: d}
+	case !d.AllowUnpriced && d.hasHardCostBudget():
+		return unpriced(d, "The tool %q has no price, so the hard budget that applies cannot tell what this call costs. "+
+			"An operator can add a price to its MCP server, or declare it free with the price 0.", c.Tool)
+	}
+	return nil
+}
+
+// hasHardCostBudget reports whether an explained decision shows a hard budget that follows cost.
+func (d *CheckResponse) hasHardCostBudget() bool {
+	return slices.ContainsFunc(d.Chain, func(row ChainRow) bool {
+		return d.followsCost(row.Capability) && row.Enforcement == "hard" && row.Limit != nil
+	})
+}
+
+// Decision returns the decision that admitted the call.
+func (c ToolCall) Decision() *CheckResponse { return c.g.decision }
+
+// Event returns the event that charges the call.
+func (c ToolCall) Event() Event { return c.g.event }
+
+// Note adds to the metadata of the call's line. It must not be called once the call has ended.
+func (c ToolCall) Note(pairs map[string]string) { c.g.Note(pairs) }
+
+// Send writes the call to the journal, so that a crash charges it, and sends out with a body. A server reads it once
+// at most. The error matches ErrNothingDone if none has.
+func (c ToolCall) Send(base http.RoundTripper, out *http.Request, body []byte) (*http.Response, error) {
+	if err := c.g.t.journal().Begin(c.g.event); err != nil {
+		return nil, &nothingDoneError{err}
+	}
+	return c.g.deliver(base, out, body)
+}
+
+// Charge records the call at its price. With a doubt, the server has not said how the call ended, and the line is
+// uncertain for that reason. It does nothing once the call has ended.
+func (c ToolCall) Charge(doubt string) {
+	if !c.g.end() {
+		return
+	}
+	e := c.g.event
+	if e.Basis = BasisTold; doubt != "" {
+		e.Basis, e.Uncertain = BasisHeld, append(slices.Clone(e.Uncertain), doubt)
+	}
+	c.g.t.journal().Settle(e)
+}
+
+// Release gives back the reservation of a call that cost nothing. It does nothing once the call has ended.
+func (c ToolCall) Release() { c.g.Release() }
+
+// judgeHostedMCP asks the policies about a request that has the provider call MCP servers, which no gateway sees.
+func (g *Governed) judgeHostedMCP(ctx context.Context) error {
+	if !slices.ContainsFunc(g.request.Tools, provider.Tool.CallsMCP) {
+		return nil
+	}
+	c := g.asked
+	c.Tool, c.Model, c.Alias, c.Usage = HostedMCP, g.route.Model, "", Usage{"requests": 0}
+	d, err := g.t.Client.Check(ctx, c)
+	switch {
+	case RefusesNewFields(err): // while there is an older node, no policy lists tools
+		return nil
+	case err == nil && d.Code == CodeToolBlocked:
+		return &DeniedError{Decision: d}
+	}
+	return err
+}

@@ -1,0 +1,91 @@
+package ctl
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+
+	"github.com/alecthomas/kong"
+
+	"github.com/bursar-dev/bursar/client"
+)
+
+type guardrailCmd struct {
+	Set    guardrailSetCmd    `cmd:"" help:"Create or replace a guardrail. It applies once a policy names it."`
+	List   guardrailListCmd   `cmd:"" help:"List an account's guardrails, without their credentials."`
+	Get    guardrailGetCmd    `cmd:"" help:"Show a guardrail."`
+	Delete guardrailDeleteCmd `cmd:"" help:"Delete a guardrail that no policy names."`
+}
+
+var guardrailColumns = []column[client.Guardrail]{
+	{title: "GUARDRAIL", cell: func(g client.Guardrail) string { return g.ID }},
+	{title: "TYPE", cell: func(g client.Guardrail) string { return g.Type }},
+	{title: "SERVICE", cell: func(g client.Guardrail) string { return cmp.Or(g.GuardrailID, g.URL) }},
+	{title: "SCANS", cell: func(g client.Guardrail) string { return g.Scan }},
+	{title: "MODE", cell: func(g client.Guardrail) string { return g.Mode }},
+	{title: "FAILS", cell: func(g client.Guardrail) string { return map[bool]string{true: "open", false: "closed"}[g.FailOpen] }},
+}
+
+// guardrailRef names a guardrail in a command.
+type guardrailRef struct {
+	Account string `arg:"" help:"ID of the account."`
+	ID      string `arg:"" help:"ID of the guardrail, of your choice."`
+}
+
+type guardrailSetCmd struct {
+	guardrailRef
+	Type             string `enum:"http,bedrock" default:"http" help:"http for LiteLLM's generic guardrail contract, bedrock for ApplyGuardrail." placeholder:"TYPE"`
+	URL              string `name:"url" help:"http: the URL, called as it is. bedrock: an endpoint in place of the region's." placeholder:"URL"`
+	Region           string `help:"bedrock: the AWS region." placeholder:"NAME"`
+	GuardrailID      string `name:"guardrail-id" help:"bedrock: the guardrail's id or ARN." placeholder:"ID"`
+	GuardrailVersion string `help:"bedrock: a number, or DRAFT." placeholder:"VERSION"`
+	Scan             string `enum:"requests,responses,both" default:"requests" help:"What it scans: requests, responses or both." placeholder:"WHAT"`
+	Mode             string `enum:"enforce,redact,observe" default:"enforce" help:"enforce: block or mask as the service says. redact: replace a blocked text by a notice, and go on. observe: change nothing." placeholder:"MODE"`
+	FailOpen         bool   `help:"Let calls go on unscanned while the service fails."`
+	TimeoutMS        int64  `name:"timeout-ms" help:"Milliseconds that the service has for a verdict. Default: 5000." placeholder:"MS"`
+	Params           string `help:"http: a JSON object, sent as additional_provider_specific_params." placeholder:"JSON"`
+	secretFlags
+	AdminFlags
+}
+
+func (c *guardrailSetCmd) Run(ctx context.Context, k *kong.Context) (err error) {
+	g := client.Guardrail{
+		ID: c.ID, Type: c.Type, URL: c.URL, Region: c.Region, GuardrailID: c.GuardrailID, GuardrailVersion: c.GuardrailVersion,
+		Scan: c.Scan, Mode: c.Mode, FailOpen: c.FailOpen, TimeoutMS: c.TimeoutMS,
+	}
+	if c.Params != "" && json.Unmarshal([]byte(c.Params), &g.Params) != nil {
+		return UsageError{errors.New(`--params: give a JSON object, such as {"language":"en"}`)}
+	}
+	if g.Credential, g.Headers, err = c.secrets(); err != nil {
+		return err
+	}
+	return c.With(k, func(s *Conn) error { return table(s, guardrailColumns).one(s.PutGuardrail(ctx, c.Account, g)) })
+}
+
+type guardrailListCmd struct {
+	Account string `arg:"" help:"ID of the account."`
+	AdminFlags
+}
+
+func (c *guardrailListCmd) Run(ctx context.Context, k *kong.Context) error {
+	return c.With(k, func(s *Conn) error { return table(s, guardrailColumns).all(s.Guardrails(ctx, c.Account)) })
+}
+
+type guardrailGetCmd struct {
+	guardrailRef
+	AdminFlags
+}
+
+func (c *guardrailGetCmd) Run(ctx context.Context, k *kong.Context) error {
+	return c.With(k, func(s *Conn) error { return table(s, guardrailColumns).one(s.Guardrail(ctx, c.Account, c.ID)) })
+}
+
+type guardrailDeleteCmd struct {
+	guardrailRef
+	AdminFlags
+}
+
+func (c *guardrailDeleteCmd) Run(ctx context.Context, k *kong.Context) error {
+	return c.With(k, func(s *Conn) error { return s.DeleteGuardrail(ctx, c.Account, c.ID) })
+}

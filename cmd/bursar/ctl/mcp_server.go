@@ -1,0 +1,109 @@
+package ctl
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/alecthomas/kong"
+
+	"github.com/bursar-dev/bursar/client"
+)
+
+type mcpServerCmd struct {
+	Set    mcpServerSetCmd    `cmd:"" help:"Create or replace an MCP server, which gateways serve at /mcp/ID."`
+	List   mcpServerListCmd   `cmd:"" help:"List MCP servers, without their credentials."`
+	Get    mcpServerGetCmd    `cmd:"" help:"Show an MCP server."`
+	Delete mcpServerDeleteCmd `cmd:"" help:"Delete an MCP server."`
+}
+
+var mcpServerColumns = []column[client.MCPServer]{
+	{title: "SERVER", cell: func(m client.MCPServer) string { return m.ID }},
+	{title: "URL", cell: func(m client.MCPServer) string { return m.URL }},
+	{title: "CREDENTIAL", cell: func(m client.MCPServer) string { return yes(m.CredentialSet) }},
+	{title: "HEADERS", cell: func(m client.MCPServer) string { return strings.Join(m.HeaderNames, ",") }},
+	{title: "PRICES", cell: func(m client.MCPServer) string {
+		tools := slices.Sorted(maps.Keys(m.Prices))
+		return describeLists(mapped(tools, func(tool string) string { return tool + "=$" + client.Dollars(m.Prices[tool]) }), nil)
+	}},
+}
+
+// secretFlags give the secrets of an MCP server or a guardrail.
+type secretFlags struct {
+	CredentialFile string            `help:"File with the credential; - reads standard input. Omit it to keep the stored one, if the URL is unchanged." placeholder:"FILE"`
+	Header         map[string]string `xor:"headers" mapsep:"none" help:"Header to send with each request; repeatable. A VALUE of $NAME is read from the environment. Omit it to keep the stored ones." placeholder:"NAME=VALUE"`
+	NoHeaders      bool              `xor:"headers" help:"Remove the stored headers."`
+}
+
+// secrets returns what the flags give. Nil headers keep the stored ones.
+func (f *secretFlags) secrets() (credential string, headers map[string]string, err error) {
+	if credential, err = readSecret("--credential-file", f.CredentialFile); err != nil {
+		return "", nil, err
+	}
+	if len(f.Header) > 0 || f.NoHeaders {
+		headers = map[string]string{}
+		maps.Copy(headers, f.Header)
+	}
+	if headers, err = headersFromEnvironment(headers); err != nil {
+		return "", nil, UsageError{fmt.Errorf("--header: %w", err)}
+	}
+	return credential, headers, nil
+}
+
+// mcpServerRef names an MCP server in a command.
+type mcpServerRef struct {
+	ID      string `arg:"" help:"ID of the server, of your choice."`
+	Account string `help:"Account that the server belongs to. Default: the whole cluster." placeholder:"ID"`
+}
+
+type mcpServerSetCmd struct {
+	mcpServerRef
+	URL        string            `name:"url" required:"" help:"Its Streamable HTTP endpoint." placeholder:"URL"`
+	Price      map[string]string `mapsep:"none" help:"Dollars for each call of a tool, such as search=0.005; repeatable. '*=0' declares the other tools free." placeholder:"TOOL=DOLLARS"`
+	FreeErrors bool              `help:"Charge nothing for results with isError."`
+	TimeoutMS  int64             `name:"timeout-ms" help:"Milliseconds that the server may be silent during a request. Default: 120000." placeholder:"MS"`
+	secretFlags
+	AdminFlags
+}
+
+func (c *mcpServerSetCmd) Run(ctx context.Context, k *kong.Context) (err error) {
+	m := client.MCPServer{ID: c.ID, URL: c.URL, Prices: map[string]int64{}, FreeErrors: c.FreeErrors, TimeoutMS: c.TimeoutMS}
+	for tool, text := range c.Price {
+		if m.Prices[tool], err = parseAmount(text, usdDecimals); err != nil {
+			return UsageError{fmt.Errorf("--price %s: %w", tool, err)}
+		}
+	}
+	if m.Credential, m.Headers, err = c.secrets(); err != nil {
+		return err
+	}
+	return c.With(k, func(s *Conn) error { return table(s, mcpServerColumns).one(s.PutMCPServer(ctx, c.Account, m)) })
+}
+
+type mcpServerListCmd struct {
+	Account string `help:"List this account's own servers. Default: the cluster's." placeholder:"ID"`
+	AdminFlags
+}
+
+func (c *mcpServerListCmd) Run(ctx context.Context, k *kong.Context) error {
+	return c.With(k, func(s *Conn) error { return table(s, mcpServerColumns).all(s.MCPServers(ctx, c.Account)) })
+}
+
+type mcpServerGetCmd struct {
+	mcpServerRef
+	AdminFlags
+}
+
+func (c *mcpServerGetCmd) Run(ctx context.Context, k *kong.Context) error {
+	return c.With(k, func(s *Conn) error { return table(s, mcpServerColumns).one(s.MCPServer(ctx, c.Account, c.ID)) })
+}
+
+type mcpServerDeleteCmd struct {
+	mcpServerRef
+	AdminFlags
+}
+
+func (c *mcpServerDeleteCmd) Run(ctx context.Context, k *kong.Context) error {
+	return c.With(k, func(s *Conn) error { return s.DeleteMCPServer(ctx, c.Account, c.ID) })
+}

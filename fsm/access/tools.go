@@ -1,0 +1,68 @@
+package access
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/bursar-dev/bursar/fsm"
+)
+
+// HostedMCP stands in a policy's lists of tools for every MCP server that a provider calls by itself.
+const HostedMCP = "hosted:mcp"
+
+// MaxGuardrails bounds the guardrails of one policy.
+const MaxGuardrails = 8
+
+// gatewayModule is the ID of package gateway, which has the guardrails and imports this package.
+const gatewayModule = 3
+
+// ToolLists returns the lists of tools, which are empty if the policy has none.
+func (p *Policy) ToolLists() Lists {
+	if p.Tools == nil {
+		return Lists{}
+	}
+	return *p.Tools
+}
+
+// CheckTools adds what is wrong with the form of a policy's lists of tools.
+func CheckTools(f *fsm.Faults, l Lists) {
+	check := func(field string, items []string) {
+		for i, x := range items[:min(len(items), MaxListed)] {
+			if server, tool, _ := strings.Cut(x, "/"); (server == "" || tool == "") && x != "*" && x != HostedMCP {
+				f.Add(fmt.Sprintf("%s[%d]", field, i), "is %.40q; write SERVER/TOOL, such as exa/search, exa/* or */delete_*, or %s", x, HostedMCP)
+			}
+		}
+	}
+	check("tools.allow", l.Allow)
+	check("tools.block", l.Block)
+}
+
+func checkGuardrails(f *fsm.Faults, p *Policy, v fsm.ModuleView) {
+	if len(p.Guardrails) > MaxGuardrails {
+		f.Add("guardrails", "has %d items; list at most %d", len(p.Guardrails), MaxGuardrails)
+		return
+	}
+	stored, _ := v.Module(gatewayModule).(interface{ HasGuardrail(account, id string) bool })
+	for i, id := range p.Guardrails {
+		if field := fmt.Sprintf("guardrails[%d]", i); stored == nil || !stored.HasGuardrail(p.Account, id) {
+			f.Add(field, "is %.40q, which is no guardrail of this account; create it first", id)
+		} else if slices.Index(p.Guardrails, id) < i {
+			f.Add(field, "repeats %q; list it once", id)
+		}
+	}
+}
+
+// NamingGuardrail returns the policies that name a guardrail, ascending by id.
+func (s *State) NamingGuardrail(account, guardrail string) (policies []string) {
+	if s == nil {
+		return nil
+	}
+	for id, p := range s.policies {
+		if id.Account == account && slices.Contains(p.Guardrails, guardrail) {
+			policies = append(policies, id.ID)
+		}
+	}
+	slices.Sort(policies)
+	return policies
+}
