@@ -1,0 +1,81 @@
+package guardrail
+
+import (
+	"bytes"
+	"encoding/base64"
+	"strings"
+	"unicode/utf8"
+)
+
+// docs/guardrails.md lists these exemptions. None applies within a tool's arguments or another free-form object.
+
+func setOf(names string) map[string]bool {
+	set := map[string]bool{}
+	for name := range strings.FieldsSeq(names) {
+		set[name] = true
+	}
+	return set
+}
+
+var (
+	// settings choose or name something, or are opaque. A mask would break the call.
+	settings = setOf(`id type model models modelVersion role name namespace object status phase format detail mode ttl
+		include required $schema $ref tool_choice service_tier serviceTier reasoning_effort effort verbosity
+		anthropic_version anthropic_beta conversation container prompt_cache_key
+		finish_reason finishReason stop_reason stopReason system_fingerprint obfuscation p
+		signature thoughtSignature thought_signature encrypted_content encrypted_index redactedContent
+		authorization authorization_token
+		jsonrpc method version cacheScope progressToken requestState io.modelcontextprotocol/protocolVersion io.modelcontextprotocol/logLevel`)
+	settingSuffixes = []string{"_id", "Id", "_ids", "_type", "Type"}
+
+	// payloads have a file in base64, and links have one if they are data URLs.
+	payloads = setOf(`data bytes blob file_data b64_json partial_image_b64 image images`)
+	links    = setOf(`url image_url`)
+
+	// freeForm are objects whose names the caller or the model chooses.
+	freeForm = setOf(`arguments args input json structuredContent metadata requestMetadata labels variables`)
+
+	// signedReasoning is scanned but never changed, because the provider would refuse it.
+	signedReasoning = setOf(`reasoningContent reasoning_details thinking_blocks`)
+
+	// echoes are members of a response that count, or that repeat the request.
+	echoes = setOf(`usage usageMetadata metrics metadata instructions tools user safety_identifier`)
+
+	// tokenLists repeat the text of a response token by token. They are emptied if a text is changed.
+	tokenLists = setOf(`logprobs logprobsResult`)
+)
+
+// isSetting reports whether a string is exempt. Prose is not, wherever it stands.
+func isSetting(parent, name, value string) bool {
+	if strings.ContainsFunc(value, func(r rune) bool { return r <= ' ' || r > '~' }) || parent == "messages" && name == "name" {
+		return false
+	}
+	for _, suffix := range settingSuffixes {
+		if strings.HasSuffix(name, suffix) {
+			return true
+		}
+	}
+	return settings[name]
+}
+
+// minFileBytes keeps a word or a card number, which is valid base64 too, from passing as a binary file.
+const minFileBytes = 24
+
+// decodeFile returns the start of a data URL, if s is one, and the bytes of a file in base64. ok is false for any other s.
+func decodeFile(s string) (head string, file []byte, ok bool) {
+	const mark, maxHead = ";base64,", 128
+	if at := strings.Index(s[:min(len(s), maxHead)], mark); at >= 0 && strings.HasPrefix(s, "data:") {
+		head, s = s[:at+len(mark)], s[at+len(mark):]
+	}
+	encoding := base64.RawStdEncoding
+	if strings.ContainsAny(s, "-_") { // Google's SDKs
+		encoding = base64.RawURLEncoding
+	}
+	file, err := encoding.DecodeString(strings.TrimRight(s, "=\r\n"))
+	return head, file, err == nil && (len(file) >= minFileBytes || isText(file))
+}
+
+// isText reports whether a file is plain text, whatever its media type claims.
+func isText(file []byte) bool {
+	return utf8.Valid(file) && bytes.IndexByte(file, 0) < 0 && !bytes.HasPrefix(file, []byte("%PDF-"))
+}

@@ -1,0 +1,3 @@
+package guardrail
+
+import _ "github.com/bursar-dev/bursar/internal/seeded"
