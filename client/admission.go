@@ -251,7 +251,8 @@ func (g *Governed) RerouteWith(ctx context.Context, r *provider.Request, to Rout
 		return ErrUnavailable // nobody knows what it costs there
 	}
 	before, from, guess, unstoppable, held := g.request, g.route, g.guess, g.unstoppable, g.hold
-	otherModels := r != before && len(r.Others)+len(before.Others) > 0 // the requests differ in the models that they name
+	edited := r != before && to.Provider == from.Provider && to.Model == from.Model // as by a guardrail; only texts differ
+	otherModels := r != before && !edited && len(r.Others)+len(before.Others) > 0   // the requests differ in the models that they name
 	defer func() {
 		if err != nil {
 			g.request = before
@@ -278,6 +279,11 @@ func (g *Governed) RerouteWith(ctx context.Context, r *provider.Request, to Rout
 		return err
 	}
 	want := g.wanted()
+	if edited && g.event.Reservation == "" { // a second check would count against rate limits
+		return nil
+	} else if edited && g.hold.cached == 0 {
+		return g.cover(ctx, want, nil)
+	}
 	if err := g.affordable(ctx, want, false); err != nil {
 		return err
 	}
@@ -286,7 +292,7 @@ func (g *Governed) RerouteWith(ctx context.Context, r *provider.Request, to Rout
 		return g.reserve(ctx)
 	case to.Provider == from.Provider && to.Model == from.Model && r == before:
 		return nil
-	case g.servedByOthers(), otherModels: // a reservation cannot take on alternatives or parts
+	case g.servedByOthers() && !edited, otherModels: // a reservation cannot take on alternatives or parts
 		return g.reserveAgain(ctx)
 	}
 	if err = g.cover(ctx, want, new(g.requested())); err == nil {

@@ -14,6 +14,7 @@ import (
 	"github.com/bursar-dev/bursar/client/internal/attempt"
 	"github.com/bursar-dev/bursar/client/internal/bodies"
 	"github.com/bursar-dev/bursar/client/internal/export"
+	"github.com/bursar-dev/bursar/client/internal/guardrail"
 	"github.com/bursar-dev/bursar/client/internal/journal"
 	"github.com/bursar-dev/bursar/client/internal/translate"
 	"github.com/bursar-dev/bursar/client/provider"
@@ -31,6 +32,8 @@ type providerAttempt struct {
 	watchdog *watchdog
 	memory   *bodies.Lease    // of the response
 	reply    *translate.Reply // nil: the call is native
+	screen   *guardrail.Screen
+	scanned  *guardrail.Stream // the response, if it is a stream that guardrails scan
 
 	response    *http.Response // nil: there is none to pass on
 	refusal     error          // that the client gets instead
@@ -47,10 +50,13 @@ func (a *providerAttempt) close() {
 
 // attempt sends the call to one provider, and waits until the response begins. spare: another provider may follow.
 func (g *Gateway) attempt(c *call, to route, spare bool) *providerAttempt {
+	if !c.recorded { // only now, so that no sink gets what a guardrail masks or blocks
+		c.record, c.recorded = g.beginRecord(c.r, c.exported(), c.governed.Event()), true
+	}
 	a := &providerAttempt{
 		Outcome:  attempt.Outcome{Account: c.governed.Event().Account, Target: to.target()},
 		governed: c.governed, record: c.record, memory: g.bodies.Lease(c.who.Account, responsePatience),
-		drains: to.Hangup() != OnHangupCancel || !c.request.Stream, reply: beginReply(c, to),
+		drains: to.Hangup() != OnHangupCancel || !c.request.Stream, reply: beginReply(c, to), screen: c.screen,
 	}
 	var ctx context.Context
 	ctx, a.watchdog = newWatchdog(c.r.Context(), g.base(to), to.firstByteTimeout(), to.silenceAfterLeaving(c.request.Stream))
@@ -85,6 +91,7 @@ func (a *providerAttempt) send(ctx context.Context, c *call, to route, spare boo
 		return nil, fmt.Errorf("%w: %w", client.ErrNothingDone, err)
 	}
 	c.governed.Note(map[string]string{metadataProvider: to.ID, metadataScope: to.scope()})
+	c.noteGuardrails()
 	c.request.CostInDollars = provider.StatesDollars(out.URL.Hostname(), to.ID, to.PricePrefix)
 	resp, err := c.governed.SendForGateway(a.watchdog, out, to.model, spare, a.memory)
 	if err != nil {
@@ -99,6 +106,7 @@ func (a *providerAttempt) send(ctx context.Context, c *call, to route, spare boo
 		resp.Body.Close()
 		return nil, err
 	}
+	hideInFailure(resp, c.governed)
 	h.restore(resp)
 	return resp, nil
 }
@@ -167,6 +175,8 @@ func (a *providerAttempt) classifyEnd() {
 	switch a.Failure = a.governed.Failure(); {
 	case a.reply != nil && a.reply.Malformed():
 		a.Result, a.Failure, a.Cause = attempt.Failed, client.FailureProvider, causeOf(errInResponse)
+	case a.Failure == "" && a.scanned != nil && a.scanned.Refusal() != nil:
+		a.Failure = failureOf(a.scanned.Refusal())
 	case a.Failure == "":
 	case a.watchdog.expiry() == silentAfterLeaving:
 		a.Result, a.Failure, a.Cause = attempt.Unanswered, client.FailureTimeout, causeOf(context.DeadlineExceeded)

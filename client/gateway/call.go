@@ -25,13 +25,15 @@ type call struct {
 
 	askedFor
 	fallbacks
+	screening
 	waitsUntil time.Time        // for approval; zero: it has not waited
 	governed   *client.Governed // its reservation; nil: it has none
-	record     *export.Call     // of that reservation
+	record     *export.Call     // of that reservation, from its first attempt on
+	recorded   bool             // record has been begun, if a sink wants one
 }
 
-// serveCall is the path of every call that can be billed: identify, read, route, reserve, attempt. It returns the
-// attempt whose response the client gets, or the refusal. The call is settled when that response ends (outcome.go).
+// serveCall is the path of every call that can be billed: identify, read, route, reserve, scan, attempt. It returns
+// the attempt whose response the client gets, or the refusal. The call is settled when that response ends (outcome.go).
 func (g *Gateway) serveCall(c *call, e *provider.Endpoint) (_ *providerAttempt, err error) {
 	if c.who, err = g.identify(c.r); err != nil {
 		return nil, err
@@ -58,6 +60,15 @@ func (g *Gateway) serveCall(c *call, e *provider.Endpoint) (_ *providerAttempt, 
 				routes, _ = g.usable(c, routes[1:])
 				continue
 			}
+			if !c.screened {
+				var masked bool
+				if masked, err = g.screenRequest(c); masked {
+					routes, err = g.routeAgain(c, to)
+					continue
+				} else if err != nil {
+					break
+				}
+			}
 			if last = g.attempt(c, to, len(routes) > 1); !last.mayFailOver {
 				return last, nil
 			}
@@ -73,7 +84,7 @@ func (g *Gateway) serveCall(c *call, e *provider.Endpoint) (_ *providerAttempt, 
 		if err := g.awaitApproval(c, c.refusal); err != nil {
 			return nil, err
 		}
-		first.Model, first.Rewrite, c.request, c.fallbacks = model, nil, first, fallbacks{}
+		first.Model, first.Rewrite, c.request, c.fallbacks, c.screening = model, nil, first, fallbacks{}, screening{}
 	}
 }
 
@@ -126,7 +137,7 @@ func (g *Gateway) reserve(c *call, to route) error {
 		noted[metadataThread] = thread
 	}
 	governed.Note(noted)
-	c.governed, c.record = governed, g.beginRecord(c.r, c.exported(), governed.Event())
+	c.governed = governed
 	return nil
 }
 
@@ -136,7 +147,7 @@ func (g *Gateway) failOver(c *call, a *providerAttempt) {
 		a.response.Body.Close()
 	}
 	if a.charged {
-		c.governed, c.record = nil, nil
+		c.governed, c.record, c.recorded = nil, nil, false
 	} else {
 		a.record = nil
 	}
@@ -150,14 +161,15 @@ func (g *Gateway) giveUp(c *call, last *providerAttempt, why error) {
 	if c.governed == nil {
 		return
 	}
-	c.governed.Release()
-	o := last.Outcome
-	if denied, ok := errors.AsType[*client.DeniedError](why); ok {
-		o.Failure = string(denied.Decision.Code)
+	if c.governed.Release(); last != nil {
+		o := last.Outcome
+		if denied, ok := errors.AsType[*client.DeniedError](why); ok {
+			o.Failure = string(denied.Decision.Code)
+		}
+		o.Status, o.Took = 0, c.governed.Age()
+		c.record.End(&o)
 	}
-	o.Status, o.Took = 0, c.governed.Age()
-	c.record.End(&o)
-	c.governed, c.record = nil, nil
+	c.governed, c.record, c.recorded = nil, nil, false
 }
 
 // respond answers a call. It returns the rest of a successful response, so that a stream does not wait below the
@@ -168,10 +180,13 @@ func (g *Gateway) respond(w http.ResponseWriter, r *http.Request, e *provider.En
 		g.deny(w, r, e.Dialect, err)
 		return nil
 	}
-	if g.translateResponse(a); a.response != nil && a.Succeeded() {
+	g.translateResponse(a)
+	if a.screenResponse(w, r, e); a.response != nil && a.Succeeded() {
 		return g.beginPassing(w, a)
 	}
-	a.governed.Release()
+	if !a.Succeeded() { // a response that a guardrail has refused is charged
+		a.governed.Release()
+	}
 	defer a.close()
 	g.ended(a)
 	if a.response != nil {

@@ -43,50 +43,106 @@ func benchCalls() map[string]cloudCall {
 //
 //	go test -run '^$' -bench Dialects -benchtime 100x ./client/gateway
 func BenchmarkDialects(b *testing.B) {
-	peers := exec.Command(os.Args[0], "-test.run", "^TestPeersOfTheBenchmark$")
-	peers.Env = append(os.Environ(), peersVariable+"=1")
-	orders, _ := peers.StdinPipe()
-	said, _ := peers.StdoutPipe()
-	if err := peers.Start(); err != nil {
-		b.Fatal(err)
-	}
-	defer func() { orders.Close(); peers.Wait() }()
-	replies := bufio.NewReader(said)
-	var nodeURL, cloudURL string
-	fmt.Fscanln(replies, &nodeURL, &cloudURL)
-	c, err := client.New(client.Options{Endpoints: []string{nodeURL}, Token: "bt_test", TryTimeout: 30 * time.Second, Timeout: time.Minute})
-	if err != nil {
-		b.Fatal(err)
-	}
-	defer c.Close()
-	providers := append(cloudProviders(cloudURL), Provider{ID: "open", Kind: KindOpenAI, BaseURL: cloudURL + "/v1", Credential: "k", Models: []string{"plain"}})
-	g, err := New(Options{Client: c, Providers: providers, Dir: b.TempDir(), Allow: loopback, Logger: slog.New(slog.DiscardHandler)})
-	if err != nil {
-		b.Fatal(err)
-	}
-	defer g.Close(context.Background())
-	server := httptest.NewServer(g)
-	defer server.Close()
-
-	names, took := slices.Sorted(maps.Keys(benchCalls())), map[string][]time.Duration{}
+	peers := startPeers(b)
+	url := peers.gateway(peers.providers)
+	names, took := slices.Sorted(maps.Keys(benchCalls())), timings{}
 	for b.Loop() {
 		for _, name := range names {
-			before := processorTime()
-			fmt.Fprintln(orders, server.URL, name)
-			if reply, _ := replies.ReadString('\n'); reply != "done\n" {
-				b.Fatalf("%s: %s", name, reply)
-			}
-			took[name] = append(took[name], (processorTime()-before)/benchBatch)
+			took[name] = append(took[name], peers.call(url, "acme", name))
 		}
 	}
-	median := func(name string) time.Duration { return slices.Sorted(slices.Values(took[name]))[len(took[name])/2] }
 	for _, name := range names {
 		measure := "openai"
 		if _, streams := streamCalls[name]; streams || name == "openai stream" {
 			measure = "openai stream"
 		}
-		fmt.Printf("%-28s %5d µs %+4.0f %%\n", name, median(name).Microseconds(), 100*(median(name).Seconds()/median(measure).Seconds()-1))
+		took.print(name, measure)
 	}
+}
+
+// BenchmarkGuardrails is BenchmarkDialects for a call in an account without guardrails, in one whose guardrail does not
+// apply to it, and under that guardrail. The prompt is the same each time, as an agent's history is.
+//
+//	go test -run '^$' -bench Guardrails -benchtime 200x ./client/gateway
+func BenchmarkGuardrails(b *testing.B) {
+	peers := startPeers(b)
+	with := func(scan string) string {
+		return peers.gateway(withGuardrails{peers.providers, []client.Guardrail{{ID: "pii", URL: peers.scanner, Scan: scan}}})
+	}
+	cases := []struct{ name, url, key string }{
+		{"no guardrails", peers.gateway(peers.providers), "acme"}, {"not applied", with("both"), "acme"},
+		{"requests", with("requests"), guardedKey}, {"both", with("both"), guardedKey},
+	}
+	calls, took := []string{"openai", "openai stream"}, timings{}
+	for b.Loop() {
+		for _, call := range calls {
+			for _, c := range cases {
+				took[call+", "+c.name] = append(took[call+", "+c.name], peers.call(c.url, c.key, call))
+			}
+		}
+	}
+	for _, call := range calls {
+		for _, c := range cases {
+			took.print(call+", "+c.name, call+", "+cases[0].name)
+		}
+	}
+}
+
+type timings map[string][]time.Duration
+
+func (t timings) print(name, measure string) {
+	median := func(name string) time.Duration { return slices.Sorted(slices.Values(t[name]))[len(t[name])/2] }
+	fmt.Printf("%-28s %5d µs %+4.0f %%\n", name, median(name).Microseconds(), 100*(median(name).Seconds()/median(measure).Seconds()-1))
+}
+
+// benchPeers is the other process of a benchmark.
+type benchPeers struct {
+	*testing.B
+	orders        io.Writer
+	replies       *bufio.Reader
+	node, scanner string
+	providers     Fixed
+}
+
+func startPeers(b *testing.B) *benchPeers {
+	process := exec.Command(os.Args[0], "-test.run", "^TestPeersOfTheBenchmark$")
+	process.Env = append(os.Environ(), peersVariable+"=1")
+	orders, _ := process.StdinPipe()
+	said, _ := process.StdoutPipe()
+	if err := process.Start(); err != nil {
+		b.Fatal(err)
+	}
+	b.Cleanup(func() { orders.Close(); process.Wait() })
+	p := &benchPeers{B: b, orders: orders, replies: bufio.NewReader(said)}
+	var cloudURL string
+	fmt.Fscanln(p.replies, &p.node, &cloudURL, &p.scanner)
+	p.providers = append(cloudProviders(cloudURL), Provider{ID: "open", Kind: KindOpenAI, BaseURL: cloudURL + "/v1", Credential: companyKey, Models: []string{"plain"}})
+	return p
+}
+
+// gateway starts a gateway in this process, and returns its URL.
+func (p *benchPeers) gateway(providers Providers) string {
+	c, err := client.New(client.Options{Endpoints: []string{p.node}, Token: "bt_test", TryTimeout: 30 * time.Second, Timeout: time.Minute})
+	if err != nil {
+		p.Fatal(err)
+	}
+	g, err := New(Options{Client: c, Providers: providers, Dir: p.TempDir(), Allow: loopback, Logger: slog.New(slog.DiscardHandler)})
+	if err != nil {
+		p.Fatal(err)
+	}
+	server := httptest.NewServer(g)
+	p.Cleanup(func() { server.Close(); g.Close(context.Background()); c.Close() })
+	return server.URL
+}
+
+// call returns this process's processor time for one of benchCalls.
+func (p *benchPeers) call(url, key, name string) time.Duration {
+	before := processorTime()
+	fmt.Fprintln(p.orders, url, key, name)
+	if reply, _ := p.replies.ReadString('\n'); reply != "done\n" {
+		p.Fatalf("%s: %s", name, reply)
+	}
+	return (processorTime() - before) / benchBatch
 }
 
 func processorTime() time.Duration {
@@ -101,13 +157,14 @@ func TestPeersOfTheBenchmark(t *testing.T) {
 		return
 	}
 	c, calls := new(cloud), benchCalls()
-	fmt.Println(newNode(t, ports{}, 1<<50).url, ports{}.serve(t, c))
+	fmt.Println(newNode(t, ports{}, 1<<50).url, ports{}.serve(t, c), ports{}.serve(t, new(scanner)))
 	prompt := strings.Repeat("The quick brown fox jumps over the lazy dog. ", 180)
 	for orders := bufio.NewScanner(os.Stdin); orders.Scan(); fmt.Println("done") {
 		url, name, _ := strings.Cut(orders.Text(), " ")
+		key, name, _ := strings.Cut(name, " ")
 		for range benchBatch {
 			q, _ := http.NewRequest(http.MethodPost, url+calls[name].path, strings.NewReader(calls[name].with(prompt)))
-			q.Header.Set("Authorization", "Bearer acme")
+			q.Header.Set("Authorization", "Bearer "+key)
 			a, err := http.DefaultClient.Do(q)
 			if err != nil || a.StatusCode != http.StatusOK {
 				t.Fatal(a, err)

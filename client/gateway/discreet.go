@@ -2,10 +2,13 @@ package gateway
 
 import (
 	"bytes"
+	"encoding/binary"
+	"hash/crc32"
 	"io"
 	"net/http"
 	"strings"
 
+	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/client/gateway/credential"
 )
 
@@ -18,6 +21,15 @@ const (
 )
 
 var secretHeaders = []string{"Authorization", "Api-Key", "X-Api-Key", "X-Goog-Api-Key", credential.SessionHeader}
+
+func secretsIn(sent http.Header) (secrets []string) {
+	for _, name := range secretHeaders {
+		if secret := strings.TrimPrefix(sent.Get(name), "Bearer "); len(secret) >= minSecret {
+			secrets = append(secrets, secret)
+		}
+	}
+	return secrets
+}
 
 // discreet takes a request's credentials out of an error response.
 type discreet struct{ over http.RoundTripper }
@@ -46,12 +58,69 @@ func (b *discreetBody) Read(p []byte) (int, error) {
 		if err != nil {
 			rest = failingReader{err}
 		}
-		for _, name := range secretHeaders {
-			if secret := strings.TrimPrefix(b.sent.Get(name), "Bearer "); len(secret) >= minSecret {
-				head = bytes.ReplaceAll(head, []byte(secret), []byte("…"))
-			}
+		for _, secret := range secretsIn(b.sent) {
+			head = bytes.ReplaceAll(head, []byte(secret), []byte("…"))
 		}
 		b.from = io.MultiReader(bytes.NewReader(head), rest)
 	}
 	return b.from.Read(p)
+}
+
+// hideInFailure takes a request's credentials out of an error that comes with the status of success, whole or in the
+// middle of a stream. Other output is left alone: a local server's key may be an ordinary word.
+func hideInFailure(resp *http.Response, call *client.Governed) {
+	if resp.StatusCode/100 != 2 || resp.Request == nil {
+		return
+	}
+	if whole, ok := resp.Body.(interface{ Bytes() []byte }); ok {
+		if call.Failure() != "" {
+			overwrite(whole.Bytes(), secretsIn(resp.Request.Header))
+		}
+	} else if secrets := secretsIn(resp.Request.Header); secrets != nil {
+		resp.Body = &discreetStream{ReadCloser: resp.Body, call: call, secrets: secrets}
+	}
+}
+
+// discreetStream reads a metered stream. That notes a failure before it returns the events among which the error is.
+type discreetStream struct {
+	io.ReadCloser
+	call    *client.Governed
+	secrets []string
+	ready   []byte
+	err     error
+}
+
+func (s *discreetStream) Read(p []byte) (n int, err error) {
+	if len(s.ready) == 0 {
+		if s.err != nil {
+			return 0, s.err
+		}
+		if n, err = s.ReadCloser.Read(p); n == 0 || s.call.Failure() == "" {
+			return n, err
+		}
+		for s.ready = append(s.ready, p[:n]...); n == len(p) && err == nil; s.ready = append(s.ready, p[:n]...) { // the rest of the events
+			n, err = s.ReadCloser.Read(p)
+		}
+		s.err = err
+		overwrite(s.ready, s.secrets)
+	}
+	n = copy(p, s.ready)
+	s.ready = s.ready[n:]
+	return n, nil
+}
+
+// overwrite puts stars in the place of secrets. If events are AWS's frames, it renews their checksums.
+func overwrite(events []byte, secrets []string) {
+	for _, secret := range secrets {
+		copy(events, bytes.ReplaceAll(events, []byte(secret), bytes.Repeat([]byte("*"), len(secret))))
+	}
+	const minFrame = 16
+	for len(events) >= minFrame && crc32.ChecksumIEEE(events[:8]) == binary.BigEndian.Uint32(events[8:]) {
+		size := int(binary.BigEndian.Uint32(events))
+		if size < minFrame || size > len(events) {
+			return
+		}
+		binary.BigEndian.PutUint32(events[size-4:], crc32.ChecksumIEEE(events[:size-4]))
+		events = events[size:]
+	}
 }

@@ -14,13 +14,14 @@
 //     and stored objects that the request names choose among them (locate.go, grant.go).
 //  4. Reserve. client.Transport plans and reserves what the call will probably take at that provider's prices
 //     (billing.go). A refusal may name another model to try (fallback.go), or wait for a raise (approval.go).
+//     Then the policies' guardrails scan the request; a masked one is routed and reserved again (guardrails.go).
 //  5. Attempt. The journal has the call, and then the provider gets it, with its credential and only the client's
 //     headers that are on a list (attempt.go, outgoing.go, headers.go). A silent provider is given up (watchdog.go).
 //     Each attempt ends in one attempt.Outcome, which says whether the next provider is tried.
 //  6. Settle. Events pass as they come (passing.go, answer.go), and the cost is recorded under the id that the
 //     journal has. outcome.go alone tells metrics, providers' health, log exports and the journal.
 //
-// The journal, log exports, the order and health of providers, and memory are packages below client/internal that do
+// The journal, log exports, guardrails, the order and health of providers, and memory are packages below client/internal that do
 // not know Gateway. refusal.go and causes.go word errors, and agents.go adapts them to coding agents.
 //
 // objects*.go serve files, conversations and stored responses, and models.go the models. cors.go answers browsers.

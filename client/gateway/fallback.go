@@ -80,11 +80,15 @@ const (
 
 // report has a refusal listed with those of the nodes, in the background.
 func (g *Gateway) report(who client.CheckRequest, model string, code client.Code, detail string) {
+	g.listRefusal(client.GatewayRefusal{Account: who.Account, Key: who.KeyID, Code: code, Model: model, Detail: detail})
+}
+
+func (g *Gateway) listRefusal(x client.GatewayRefusal) {
 	if g.reports.Add(1) > maxReports {
 		g.reports.Add(-1)
 		return
 	}
-	x := client.GatewayRefusal{Account: who.Account, Key: who.KeyID, Code: code, Model: oneLine(model, maxModelBytes), Detail: oneLine(detail, client.MaxRefusalDetailBytes)}
+	x.Model, x.Detail = oneLine(x.Model, maxModelBytes), oneLine(x.Detail, client.MaxRefusalDetailBytes)
 	go func() {
 		defer g.reports.Add(-1)
 		ctx, cancel := context.WithTimeout(context.Background(), reportTimeout)

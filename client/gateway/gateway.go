@@ -18,6 +18,7 @@ import (
 	"github.com/bursar-dev/bursar/client/internal/bodies"
 	"github.com/bursar-dev/bursar/client/internal/export"
 	"github.com/bursar-dev/bursar/client/internal/fair"
+	"github.com/bursar-dev/bursar/client/internal/guardrail"
 	"github.com/bursar-dev/bursar/client/internal/journal"
 	"github.com/bursar-dev/bursar/client/internal/routing"
 	"github.com/bursar-dev/bursar/client/internal/staleconn"
@@ -75,6 +76,7 @@ type Gateway struct {
 	metrics   *metrics
 	exporter  *export.Exporter
 	health    *routing.Health
+	verdicts  guardrail.Verdicts
 	exposed   exposures
 	bodies    bodies.Pool
 	waiting   fair.Quota // bytes of the calls that wait for approval

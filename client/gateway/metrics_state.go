@@ -36,6 +36,7 @@ var refusalCodes = []client.Code{
 	client.CodeBudgetExhausted, client.CodeExceedsLimit, client.CodeRateLimited, client.CodeUnavailable, client.CodeKeyUnknown,
 	client.CodeKeyRevoked, client.CodeKeyExpired, client.CodeKeyDisabled, client.CodeAccountFrozen, client.CodeEntityArchived,
 	client.CodeModelBlocked, client.CodeModelUnpriced, client.CodeToolBlocked, client.CodeIPBlocked, client.CodeMemberBlocked,
+	client.CodeGuardrailBlocked, client.CodeGuardrailUnavailable, client.CodeGuardrailUnsupported,
 }
 
 // ownCodes name the refusals that no node has made, by their status.

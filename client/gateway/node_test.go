@@ -53,6 +53,9 @@ func newNode(t *testing.T, on network, limit int64) *node {
 	return n
 }
 
+// guardedKey has a policy with the guardrail pii.
+const guardedKey = "guarded"
+
 func tokens(u client.Usage) int64 { return u["input_tokens"] + u["output_tokens"] }
 
 func (n *node) held() (sum int64) {
@@ -84,6 +87,9 @@ func (n *node) check(c client.CheckRequest) *client.CheckResponse {
 	d := n.decide(c)
 	if d.Allowed && n.full {
 		d.Holds = client.HoldsFull
+	}
+	if d.Guardrails = n.policy.Guardrails; c.Key == guardedKey {
+		d.Guardrails = []string{"pii"}
 	}
 	if c.Explain && c.Key != "nobody" { // whose key is named as his account
 		d.Account, d.Key = c.Key, "key_"+c.Key

@@ -14,6 +14,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/client/internal/bodies"
+	"github.com/bursar-dev/bursar/client/internal/guardrail"
 	"github.com/bursar-dev/bursar/client/provider"
 )
 
@@ -106,7 +107,9 @@ type objectCall struct {
 	responseMemory *bodies.Lease          // of what providers respond, as far as the gateway reads it
 	named          []provider.Reference   // in the body, and parts in the path
 	object         *client.StoredResponse // that the path names; nil: none
-	to             []route                // the provider that has it, or those that can store one
+	decision       *client.CheckResponse  // of the policies; one that refuses names their guardrails, too
+	screen         *guardrail.Screen
+	to             []route // the provider that has it, or those that can store one
 }
 
 // serveFree serves the requests that are no calls of a model.
@@ -149,7 +152,7 @@ func (g *Gateway) serveObject(c *objectCall, o *objectRoute, ids []string) (err 
 	}
 	if len(ids) > 0 {
 		err = g.findObject(c, ids)
-	} else if err = g.mayRead(c.r, c.who, ""); err == nil {
+	} else if err = g.mayRead(c, ""); err == nil {
 		c.to = storing(g.opts.Providers.Providers(c.who.Account), c.r)
 	}
 	if err != nil {
@@ -168,6 +171,9 @@ func (g *Gateway) serveObject(c *objectCall, o *objectRoute, ids []string) (err 
 		}
 	}
 	if c.to, err = g.locate(ctx, ownerOf(c.who), c.named, c.to); err != nil {
+		return err
+	}
+	if err := g.screenObject(c); err != nil {
 		return err
 	}
 	c.responseMemory = g.bodies.Lease(c.who.Account, responsePatience)
@@ -192,7 +198,7 @@ func (g *Gateway) findObject(c *objectCall, ids []string) (err error) {
 	for _, part := range ids[1:] {
 		c.named = append(c.named, provider.Reference{Kind: provider.ObjectItem, ID: part, Replayed: true})
 	}
-	return g.mayRead(c.r, c.who, modelOf(c.object))
+	return g.mayRead(c, modelOf(c.object))
 }
 
 // providerOf returns the provider that has an object, if there is an object and still such a provider.
@@ -240,13 +246,14 @@ func (g *Gateway) readObject(c *objectCall) error {
 
 // mayRead asks whether the policies let the caller have an object, which a model may have made. Budgets and
 // rates do not count: it is paid.
-func (g *Gateway) mayRead(r *http.Request, who client.CheckRequest, model string) error {
+func (g *Gateway) mayRead(c *objectCall, model string) error {
+	r, who := c.r, c.who
 	who.Model, who.Usage = model, client.Usage{"requests": 0}
 	d, err := g.opts.Client.Check(r.Context(), who)
 	if err != nil {
 		return err
 	}
-	if d.Code == client.CodeModelBlocked && model == "" { // the policy wants a model, and has looked at nothing else
+	if c.decision = d; d.Code == client.CodeModelBlocked && model == "" { // the policy wants a model, and has looked at nothing else
 		list := r.Clone(r.Context())
 		list.Method, list.URL = http.MethodGet, &url.URL{Path: "/v1/models"}
 		if some, err := g.allowed(r, who, g.names(list, dialectOf(r), who.Account)); err != nil || len(some) > 0 {

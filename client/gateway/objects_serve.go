@@ -45,6 +45,9 @@ func (g *Gateway) passThen(ctx context.Context, c *objectCall, then func(*http.R
 		}
 		then(resp)
 	}
+	if err := c.screenStored(resp); err != nil {
+		return err
+	}
 	relay(c.w, resp)
 	return nil
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/client/internal/bodies"
+	"github.com/bursar-dev/bursar/client/internal/guardrail"
 	"github.com/bursar-dev/bursar/client/provider"
 )
 
@@ -80,6 +81,8 @@ func refusalOf(r *http.Request, d provider.Dialect, err error) *http.Response {
 		return client.Refusal(r, d, provider.NotFound, e.param, e.message)
 	case *gatewayError:
 		return unavailable(r, d, e.message)
+	case *guardrail.Error:
+		return guardrailRefusal(r, d, e)
 	case *badProviderError:
 		resp := client.Refusal(r, d, provider.BadProvider, "", e.message)
 		if e.final {

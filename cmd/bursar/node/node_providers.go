@@ -47,6 +47,11 @@ func (r *ReplicatedProviders) Sinks(account string) []gateway.Sink {
 	return r.setup(account).sinksAnd(r.Also, account)
 }
 
+// Guardrails implements gateway.Guardrails.
+func (r *ReplicatedProviders) Guardrails(account string) []client.Guardrail {
+	return r.setup(account).guardrails
+}
+
 // Chain implements gateway.Tree.
 func (r *ReplicatedProviders) Chain(account string, ids []string) (chain []string) {
 	r.Machine.View(func(v *fsm.View) { chain = server.Chain(v, account, ids) })

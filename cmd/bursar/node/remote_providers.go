@@ -92,6 +92,11 @@ func (r *RemoteProviders) Sinks(account string) []gateway.Sink {
 	return r.told(account).sinksAnd(r.Also, account)
 }
 
+// Guardrails implements gateway.Guardrails.
+func (r *RemoteProviders) Guardrails(account string) []client.Guardrail {
+	return r.told(account).guardrails
+}
+
 // Chain implements gateway.Tree. If the cluster does not answer, a sink for an entity misses the call.
 func (r *RemoteProviders) Chain(account string, ids []string) []string {
 	ctx, cancel := context.WithTimeout(context.Background(), setupFor)

@@ -14,9 +14,10 @@ import (
 // setup has the providers and sinks that the cluster keeps for an account. Their secrets are decrypted,
 // and in memory only.
 type setup struct {
-	providers []gateway.Provider
-	sinks     []gateway.Sink
-	partial   bool // something could not be decrypted
+	providers  []gateway.Provider
+	sinks      []gateway.Sink
+	guardrails []client.Guardrail
+	partial    bool // something could not be decrypted
 }
 
 // openSetup decrypts a setup. What cannot be decrypted is left out, and the error names it.
@@ -56,6 +57,17 @@ func openSetup(account string, sealed client.GatewaySetup, open func(secret []by
 				ID: k.ID, Account: account, Type: k.Type, URL: k.URL, Headers: headers, Entity: *k.Entity, Sample: *k.Sample, Content: !*k.Privacy,
 			})
 		}
+	}
+	for _, g := range sealed.Guardrails {
+		var err error
+		if g.Credential, err = open(g.Sealed, account, stored.GuardrailCredentialField(g.ID)); err == nil {
+			g.Headers, err = openHeaders(g.SealedHeaders, account, stored.GuardrailHeadersField(g.ID))
+		}
+		if err != nil {
+			failed = errors.Join(failed, fmt.Errorf("guardrail %s: %w", g.ID, err))
+			continue
+		}
+		s.guardrails = append(s.guardrails, g.Guardrail)
 	}
 	s.partial = failed != nil
 	return s, failed
