@@ -31,6 +31,7 @@ type migration struct {
 	newAccount bool
 	types      []client.EntityType
 	providers  []client.Provider
+	guardrails []client.Guardrail
 	entities   []client.Entity
 	policies   []client.Policy
 	budgets    []litellm.Budget
@@ -75,7 +76,7 @@ func (m *migration) compare(ctx context.Context) error {
 	if m.newAccount = errors.Is(err, client.ErrNotFound); err != nil && !m.newAccount {
 		return err
 	}
-	for _, step := range []func(context.Context) error{m.compareKeys, m.compareEntities, m.compareBudgets, m.comparePolicies, m.compareProviders} {
+	for _, step := range []func(context.Context) error{m.compareKeys, m.compareEntities, m.compareBudgets, m.comparePolicies, m.compareProviders, m.compareGuardrails} {
 		if err := step(ctx); err != nil {
 			return err
 		}
@@ -258,6 +259,17 @@ func (m *migration) compareProviders(ctx context.Context) error {
 	if len(shared) > 0 {
 		m.note("the cluster", "has providers for all accounts (%s). They serve the names that match nothing in config.yaml, which LiteLLM refuses",
 			strings.Join(mapped(shared, func(p client.Provider) string { return p.ID }), ", "))
+	}
+	return err
+}
+
+func (m *migration) compareGuardrails(ctx context.Context) error {
+	if len(m.plan.Guardrails) == 0 {
+		return nil
+	}
+	lacks, have, err := missing(m, "guardrails", m.plan.Guardrails, m.Guardrails(ctx, m.account), func(g client.Guardrail) string { return g.ID })
+	if m.guardrails = lacks; len(have)+len(lacks) > gateway.MaxGuardrails {
+		m.problem("account "+m.account, "would have %d guardrails, and can have %d", len(have)+len(lacks), gateway.MaxGuardrails)
 	}
 	return err
 }

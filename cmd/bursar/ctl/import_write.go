@@ -32,7 +32,7 @@ func (m *migration) write(ctx context.Context) error {
 		m.newAccount = false
 	}
 	// Providers come first, since a cluster without a master key refuses them.
-	for _, step := range []func(context.Context) error{m.writeProviders, m.writeTree, m.writePolicies, m.writeKeys, m.writeSpend, m.enableKeys} {
+	for _, step := range []func(context.Context) error{m.writeProviders, m.writeGuardrails, m.writeTree, m.writePolicies, m.writeKeys, m.writeSpend, m.enableKeys} {
 		if err := step(ctx); err != nil {
 			return err
 		}
@@ -66,6 +66,15 @@ func (m *migration) writeProviders(ctx context.Context) error {
 	for _, p := range m.providers {
 		if _, err := m.PutProvider(ctx, m.account, p); err != nil {
 			return about("provider "+p.ID, err)
+		}
+	}
+	return nil
+}
+
+func (m *migration) writeGuardrails(ctx context.Context) error {
+	for _, g := range m.guardrails {
+		if _, err := m.PutGuardrail(ctx, m.account, g); err != nil {
+			return about("guardrail "+g.ID, err)
 		}
 	}
 	return nil

@@ -56,7 +56,7 @@ type modelItem struct {
 // usedSettings has the sections of config.yaml that are imported, and which of their settings are, or
 // are only about running LiteLLM itself. nil: all.
 var usedSettings = map[string][]string{
-	"model_list": nil, "credential_list": nil, "environment_variables": nil, "include": nil,
+	"model_list": nil, "credential_list": nil, "environment_variables": nil, "include": nil, "guardrails": nil,
 	"general_settings": {"master_key", "database_url", "database_connection_pool_limit", "database_connection_timeout", "proxy_batch_write_at"},
 	"litellm_settings": {
 		"max_budget", "budget_duration", "max_end_user_budget", "max_end_user_budget_id", "timezone", "budget_reset_time", "model_alias_map",
@@ -65,7 +65,7 @@ var usedSettings = map[string][]string{
 	"router_settings": {"model_group_alias", "redis_host", "redis_port", "redis_password"},
 }
 
-var listSections = []string{"model_list", "credential_list", "include"}
+var listSections = []string{"model_list", "credential_list", "include", "guardrails"}
 
 func hasSettings[V any](top map[string]V) bool {
 	return slices.ContainsFunc(slices.Collect(maps.Keys(top)), func(part string) bool { _, known := usedSettings[part]; return known })

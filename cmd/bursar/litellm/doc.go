@@ -12,6 +12,7 @@
 //	tree.go        organizations, teams, projects, users, keys and end users
 //	budget.go      budgets, their periods, and what was spent
 //	policy.go      allowed models and rate limits
+//	guardrails.go  guardrails, and who has them
 //	providers.go   the providers that serve those names
 //	translation.go which of them translate between APIs
 package litellm

@@ -22,13 +22,14 @@ type Options struct {
 
 // Plan is everything that an import writes. It may be written only if it has no Problems.
 type Plan struct {
-	Providers []client.Provider
-	Entities  []client.Entity // parents first
-	Policies  []client.Policy
-	Bound     map[string]string // the policy of an entity
-	Budgets   []Budget          // of entities and end users
-	EndUsers  *client.Default   // nil: end users have no default budget
-	Keys      []Key
+	Providers  []client.Provider
+	Guardrails []client.Guardrail
+	Entities   []client.Entity // parents first
+	Policies   []client.Policy
+	Bound      map[string]string // the policy of an entity
+	Budgets    []Budget          // of entities and end users
+	EndUsers   *client.Default   // nil: end users have no default budget
+	Keys       []Key
 	report
 }
 
@@ -86,6 +87,8 @@ type planner struct {
 	grants      map[string]grant // by a row's list of models
 	referred    map[string]bool  // the ids of the shared budgets that are imported
 
+	guardrailIDs map[string][]string // by LiteLLM's name
+
 	made     map[string]*node // by entity id
 	bindings map[string]int   // by a policy's content
 }
@@ -95,7 +98,7 @@ func (e *Export) Plan(o Options) *Plan {
 	p := &planner{
 		Plan:    &Plan{Bound: map[string]string{}, report: report{slices.Clone(e.Notes), slices.Clone(e.Problems)}},
 		Options: o, export: e, made: map[string]*node{}, bindings: map[string]int{},
-		alike: map[string][]int{}, grants: map[string]grant{}, referred: map[string]bool{},
+		alike: map[string][]int{}, grants: map[string]grant{}, referred: map[string]bool{}, guardrailIDs: map[string][]string{},
 	}
 	if len(p.Problems) > 0 { // a row that could not be read would be reported again by all that refer to it
 		return p.Plan
@@ -111,6 +114,7 @@ func (e *Export) Plan(o Options) *Plan {
 	if !o.NoProviders {
 		p.providers()
 	}
+	p.guardrails()
 	p.tree()
 	p.checkPolicies()
 	p.noteLeftovers()

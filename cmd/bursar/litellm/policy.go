@@ -22,8 +22,8 @@ const PolicyPrefix = "litellm-"
 // maxBindings leaves a policy room for what a later import binds to it.
 const maxBindings = access.MaxBindings / 2
 
-// policy returns the id of the policy with a row's models and rate limits, or "" if it has none. Rows with the
-// same limits share a policy; each binding counts for itself.
+// policy returns the id of the policy with a row's models, rate limits and guardrails, or "" if it has none. Rows with
+// the same limits share a policy; each binding counts for itself.
 func (p *planner) policy(r *row) string {
 	x := client.Policy{Models: p.lists(r)}
 	var words []string
@@ -47,6 +47,9 @@ func (p *planner) policy(r *row) string {
 			x.RateLimits = append(x.RateLimits, client.RateLimit{Capability: l.capability, Limit: int64(*l.limit), Every: l.every})
 			words = append(words, fmt.Sprintf("%.0f %s/%s", *l.limit, l.capability, l.every))
 		}
+	}
+	if x.Guardrails, _ = p.guardrailsOf(r); len(x.Guardrails) > 0 {
+		words = append(words, "guardrails "+strings.Join(x.Guardrails, " and "))
 	}
 	if len(words) == 0 {
 		return ""

@@ -84,8 +84,9 @@ func (p *planner) add(id string, k kind, name string, parent *node, r *row) *nod
 }
 
 func (p *planner) noteUnused(r *row) {
-	if len(r.unused) > 0 {
-		p.note(r.where, "no counterpart for %s", printable(strings.Join(r.unused, ", ")))
+	_, imported := p.guardrailsOf(r)
+	if unused := slices.DeleteFunc(slices.Clone(r.unused), func(name string) bool { return imported && name == "metadata.guardrails" }); len(unused) > 0 {
+		p.note(r.where, "no counterpart for %s", printable(strings.Join(unused, ", ")))
 	}
 }
 
