@@ -189,6 +189,10 @@ func (t *tenant) putPolicy(s step) {
 	if s.has("wait") {
 		body["wait_for_approval_ms"], t.waits = s.duration("wait", 0).Milliseconds(), true
 	}
+	if t.guarded = s.has("guardrail"); t.guarded {
+		t.insist(http.MethodPut, t.path("/guardrails/"+guardrail.ID), guardrail, nil)
+		body["guardrails"] = []string{guardrail.ID}
+	}
 	t.insist(http.MethodPut, t.path("/policies/p"), body, nil)
 }
 

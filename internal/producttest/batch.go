@@ -28,6 +28,10 @@ func (t *tenant) submitBatch(s step) {
 	if !t.exists(s.args[1]) {
 		return
 	}
+	if t.guarded {
+		t.submitGuardedBatch(s)
+		return
+	}
 	b := &batch{Call: newCall(s.args[0], s), t: t, step: s, prompt: t.provider.expect(&order{})}
 	named(b.Call, s.args[2])
 	b.Batch, t.batches = true, append(t.batches, b)

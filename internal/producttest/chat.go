@@ -28,6 +28,7 @@ type chat struct {
 	gateway  *gatewayProcess
 	step     step
 	prompt   string
+	finding  finding
 	span     oracle.Span // as its caller saw it
 	response *httptest.ResponseRecorder
 }
@@ -68,11 +69,14 @@ func (t *tenant) chat(s step) {
 	}
 	for i := range s.number("times", 1) {
 		c := &chat{Call: newCall(fmt.Sprintf("%s.%d", s.args[0], i+1), s), t: t, gateway: t.gateways[s.text("gateway", "g1")], step: s, response: httptest.NewRecorder()}
-		c.prompt = t.provider.expect(&order{takes: s.duration("takes", 0), fails: s.has("fails")})
+		if t.guarded {
+			c.finding = findings[s.text("finding", "")]
+		}
+		c.prompt = t.provider.expect(&order{takes: s.duration("takes", 0), fails: s.has("fails"), word: c.finding.word})
 		t.chats = append(t.chats, c)
 		t.addCall(c.Call)
 		api := c.api()
-		body := object{"model": s.args[2], api.limit: c.most().Output, "stream": s.has("stream"), api.history: messages(c.prompt)}
+		body := object{"model": s.args[2], api.limit: c.most().Output, "stream": s.has("stream"), api.history: messages(c.prompt + c.finding.mark)}
 		request := t.gatewayRequest(s, http.MethodPost, api.path, body)
 		request.Header.Set("Bursar-Metadata", "call="+c.Name)
 		t.calls.Go(func() { c.send(request) })
@@ -171,6 +175,7 @@ func (c *chat) complete(lines []ledgerLine) {
 		c.notSent()
 		return
 	}
+	c.judgeGuardedResponse(books)
 	if books.model != c.Model {
 		t.fail(oracle.WrongAnswer, "%s is for %s, and the provider was asked for %s", c.Name, c.Model, books.model)
 	}
@@ -202,12 +207,13 @@ func (c *chat) learnsFrom(earlier *chat) bool {
 
 // notSent judges the response to a call that the provider never got.
 func (c *chat) notSent() {
-	if !c.hungUp() && !c.gateway.crashedIn(c.span) {
+	scanned := c.finding.refusal != "" && c.response.Header().Get(client.HeaderCode) == string(c.finding.refusal)
+	if !scanned && !c.hungUp() && !c.gateway.crashedIn(c.span) {
 		c.t.refusedByGateway(c.Call, c.span, c.most(), c.response)
 	}
 	// A policy's full hold follows a smaller one, which is released if the full one is refused.
 	c.Holds = []oracle.Hold{{Span: oracle.Span{From: c.span.From, To: c.Settled.To}, Total: c.most()}}
-	if !c.step.has("stream") {
+	if !c.step.has("stream") && c.finding.mark == "" { // a request is scanned while it has its reservation
 		c.Holds = nil
 	}
 }

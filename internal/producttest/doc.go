@@ -15,6 +15,7 @@
 //	tenant.go    an account, and its requests     admin.go     budgets, defaults, raises, moves and keys
 //	direct.go    calls with the Go client         chat.go      calls through a gateway
 //	batch.go     batches                          provider.go  the provider and its books
+//	guardrail.go a guardrail, and its service
 //	gateways.go  gateways, and their crashes      books.go     reading ledgers and balances
 //
 // A seed decides the script, but not the order of goroutines, raft's elections or the clients' jitter. So a failure

@@ -193,6 +193,13 @@ var features = []feature{
 		act: func(g *generator) {
 			g.add(pick(g, newStep("decide"), newStep("decide"), newStep("decide").set("deny", "")))
 		}},
+	{name: "guardrails", percent: 20, setUp: func(g *generator) { g.add(newStep("policy")) }, verbs: []string{"policy", "chat"}, vary: func(g *generator, s step) {
+		if s.verb == "policy" {
+			s.set("guardrail", "")
+		} else {
+			sometimes(60, "finding", "masked", "masked", "blocked", "unscanned", "response")(g, s)
+		}
+	}},
 	{name: "provider errors", percent: 15, verbs: []string{"chat"}, vary: sometimes(25, "fails", "")},
 	{name: "translation", percent: 30, verbs: []string{"chat"}, vary: sometimes(70, "api", "responses", "messages", "messages")},
 

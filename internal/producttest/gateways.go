@@ -48,10 +48,10 @@ func (r *run) startGateway(name string, after *gatewayProcess) {
 		return r.network.Host(name).Dial(ctx, addr)
 	}}
 	aliases := map[string]string{"fast": "small"}
-	g.Gateway = must(gateway.New(gateway.Options{Client: c, Dir: g.dir, Transport: out, Logger: r.logger().With("gateway", name), Providers: gateway.Fixed{
+	g.Gateway = must(gateway.New(gateway.Options{Client: c, Dir: g.dir, Transport: out, Logger: r.logger().With("gateway", name), Providers: services{gateway.Fixed{
 		{ID: "openai", Kind: gateway.KindOpenAI, BaseURL: "http://provider/v1", Credential: providerKey, Aliases: aliases, Translate: true, APIs: []string{gateway.APIChat}},
 		{ID: "anthropic", Kind: gateway.KindAnthropic, BaseURL: "http://provider", Credential: providerKey, Aliases: aliases},
-	}}))
+	}}}))
 	r.gateways[name] = g
 	r.closers = append(r.closers, func() {
 		ctx, cancel := context.WithTimeout(context.Background(), 100*time.Millisecond)

@@ -37,6 +37,7 @@ type provider struct {
 type order struct {
 	takes time.Duration // until the response
 	fails bool
+	word  string // that it says; empty: " the"
 
 	arrived  oracle.Time // 0: never
 	requests int
@@ -73,7 +74,9 @@ func (p *provider) books(prompt string, change func(*order)) order {
 }
 
 func (p *provider) accept(q providerRequest) (prompt string, o order) {
-	prompt = q.Messages[0].Content
+	if prompt = strings.TrimRight(q.Messages[0].Content, findingMarks); prompt != q.Messages[0].Content {
+		p.run.fail(oracle.WrongAnswer, "the provider got %q, which a guardrail masks or refuses", q.Messages[0].Content)
+	}
 	return prompt, p.books(prompt, func(o *order) { o.arrived, o.model, o.requests = p.run.now(), q.Model, o.requests+1 })
 }
 
@@ -121,7 +124,7 @@ func (p *provider) serveChat(w http.ResponseWriter, r *http.Request, q providerR
 	head := fmt.Sprintf(`"id":"chatcmpl-%s","model":%q`, prompt, cmp.Or(deployments[q.Model], q.Model))
 	generate := func(tokens int64) string {
 		o = p.books(prompt, func(o *order) { o.output += tokens })
-		return strings.Repeat(" the", int(tokens))
+		return strings.Repeat(cmp.Or(o.word, " the"), int(tokens))
 	}
 	usage := func() string {
 		return fmt.Sprintf(`"usage":{"prompt_tokens":%d,"completion_tokens":%d,"total_tokens":%d}`, promptTokens, o.output, promptTokens+o.output)

@@ -93,6 +93,9 @@ func (r *run) start() bool {
 	server := &http.Server{Handler: r.provider}
 	go server.Serve(must(r.network.Host("provider").Listen("provider:80")))
 	r.closers = append(r.closers, func() { server.Close() })
+	scanner := &http.Server{Handler: http.HandlerFunc(scan)}
+	go scanner.Serve(must(r.network.Host("scanner").Listen("scanner:80")))
+	r.closers = append(r.closers, func() { scanner.Close() })
 	for _, name := range gatewayNames {
 		r.startGateway(name, nil)
 	}

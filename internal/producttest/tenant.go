@@ -33,6 +33,7 @@ type tenant struct {
 	keys         map[string]apiKey
 	fallsBack    bool // its policy has ever named a fallback
 	waits        bool // or has ever had calls wait for approval
+	guarded      bool // its policy names the guardrail
 	reservations []*reservation
 	chats        []*chat
 	batches      []*batch

@@ -28,7 +28,7 @@ var verbs = map[string]verb{
 	"key":     {"NAME ENTITY", "", (*tenant).createKey},
 	"child":   {"NAME KEY METRIC LIMIT", "every model", (*tenant).createChild},
 	"revoke":  {"CHILD", "", (*tenant).revokeChild},
-	"policy":  {"", "fallback full_holds wait", (*tenant).putPolicy},
+	"policy":  {"", "fallback full_holds wait guardrail", (*tenant).putPolicy},
 	"decide":  {"", "deny", (*tenant).decide},
 
 	// direct.go
@@ -41,7 +41,7 @@ var verbs = map[string]verb{
 	"record":  {"NAME ENTITY|KEY", callerOptions + usageOptions + "model node", (*tenant).record},
 
 	// chat.go and batch.go
-	"chat":   {"NAME KEY MODEL", callerOptions + "times gateway takes stream hangup fails api", (*tenant).chat},
+	"chat":   {"NAME KEY MODEL", callerOptions + "times gateway takes stream hangup fails api finding", (*tenant).chat},
 	"batch":  {"NAME KEY MODEL", callerOptions + "times gateway", (*tenant).submitBatch},
 	"finish": {"NAME", "", (*tenant).finishBatch},
 
