@@ -16,7 +16,7 @@ const who = (r: Refusal) => r.key ?? (r.entities.join(",") || r.detail);
 export function group(items: Refusal[]): Refused[] {
   const all = new Map<string, Refused>();
   for (const r of items) {
-    const id = [who(r), r.code, r.denied_by?.assignment ?? r.policy ?? ""].join(" ");
+    const id = [who(r), r.code, r.denied_by?.assignment ?? r.policy ?? (r.code.startsWith("guardrail_") ? r.detail : "")].join(" ");
     const same = all.get(id);
     if (same) same.times.push(r.at);
     else all.set(id, { ...r, id, times: [r.at] }); // the newest comes first
@@ -34,6 +34,7 @@ export const codes: Record<string, string> = {
   budget_exhausted: "Budget exceeded", exceeds_limit: "Larger than the limit", rate_limited: "Rate limited", model_blocked: "Model not allowed", ip_blocked: "IP not allowed",
   member_blocked: "Member not allowed", key_unknown: "Key unknown", key_revoked: "Key revoked", key_expired: "Key expired", key_disabled: "Key disabled", account_frozen: "Account frozen", entity_archived: "Archived",
   model_unpriced: "Model has no price", no_provider: "No provider for the model", too_many_subjects: "Too many subjects",
+  guardrail_blocked: "Blocked by a guardrail", guardrail_unavailable: "Guardrail unavailable", guardrail_unsupported: "Cannot be scanned",
 };
 
 /** Why, in half a sentence. */

@@ -8,7 +8,7 @@ export type Held = Schemas["HeldRole"];
 
 const things: Record<string, string> = {
   entity: "the tree", assignment: "budgets", key: "keys", policy: "policies", member: "members", role: "roles", ledger: "calls and costs", statement: "statements", alert: "alerts",
-  request: "", provider: "providers", content: "log exports", audit: "the audit trail", token: "access tokens", account: "settings",
+  request: "", provider: "providers", content: "log exports and guardrails", audit: "the audit trail", token: "access tokens", account: "settings",
 };
 const others: Record<string, string> = { "key:own": "create their own keys", "request:read": "see requests for more", "request:write": "request more budget", "request:approve": "approve requests for more", "ledger:correct": "correct calls", "statement:finalize": "finalize statements" };
 

@@ -1,5 +1,5 @@
-// Guardrails: which models, addresses and members pass, how fast, and how many at once; and what applies to an entity, with its source.
-import { Alert, Badge, Button, Group, Text } from "@mantine/core";
+// Policies: which models, addresses and members pass, how fast, and how many at once; and what applies to an entity, with its source.
+import { Alert, Badge, Button, Group, SegmentedControl, Text } from "@mantine/core";
 import { IconPlus, IconTrash } from "@tabler/icons-react";
 import { useState } from "react";
 import { To, useAddress } from "../address";
@@ -19,18 +19,31 @@ import { Name } from "../parts/Name";
 import { Replay } from "../parts/Replay";
 import { lastArgument, quote, Same } from "../parts/Same";
 import { Failure, Waiting } from "../parts/Say";
+import { Guardrails } from "./policies/Guardrails";
 import { OnePot, PolicyForm } from "./policies/PolicyForm";
 import { rules, usePolicies, type Policy } from "./policies/rules";
 
 export function Policies() {
   const { query, set } = useAddress();
-  const writes = useMe().can("policy:write");
+  const me = useMe(), writes = me.can("policy:write");
   const { data, error } = usePolicies();
   const open = data?.items.find((p) => p.id === query.policy);
+  const views = me.holds("content:read") && (
+    <SegmentedControl size="xs" aria-label="View" value={query.view ?? "policies"} onChange={(v) => set({ view: v === "policies" ? undefined : v, policy: undefined })} data={[{ value: "policies", label: "Policies" }, { value: "guardrails", label: "Guardrails" }]} />
+  );
+  if (views && query.view === "guardrails") {
+    return (
+      <div className="page">
+        <Head title="Policies">{views}{me.holds("content:write") && <Button leftSection={<IconPlus size={15} />} onClick={() => set({ new: "guardrail" })}>New guardrail</Button>}</Head>
+        <Guardrails />
+      </div>
+    );
+  }
   return (
     <div className="page fill">
       <Head title="Policies">
         <EntityFilter />
+        {views}
         {writes && <Button leftSection={<IconPlus size={15} />} onClick={() => set({ new: "policy" })}>New policy</Button>}
       </Head>
       {query.entity && <EffectiveFor id={query.entity} />}
@@ -119,13 +132,13 @@ function Binding({ id, isKey, unbind }: { id: string; isKey: boolean; unbind?: (
   );
 }
 
-const parts = ["models", "ips", "members", "rate_limits", "concurrent", "budgets"] as const;
+const parts = ["models", "ips", "members", "rate_limits", "concurrent", "budgets", "guardrails"] as const;
 
 /** What applies to an entity, each rule with the policy it comes from. */
 function EffectiveFor({ id }: { id: string }) {
   const name = useName(id);
   const { data, error } = useAsk(["policies", "effective", id], (account) => take(api.GET("/v1/accounts/{account}/policies/effective", { params: { path: { account }, query: id.startsWith("key_") ? { key: id } : { entity: id } } })));
-  const rows = data ? parts.flatMap((part) => data[part].map((c) => ({ ...c, text: rules({ [part]: part === "rate_limits" || part === "budgets" ? [c.value] : c.value }).join(" · ") }))) : [];
+  const rows = data ? parts.flatMap((part) => (data[part] ?? []).map((c) => ({ ...c, text: rules({ [part]: part === "rate_limits" || part === "budgets" || part === "guardrails" ? [c.value] : c.value }).join(" · ") }))) : [];
   return (
     <section className="card effective" aria-label={`Effective policy for ${name}`}>
       <header><h2>Effective policy for {name}</h2></header>

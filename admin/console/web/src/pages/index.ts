@@ -36,7 +36,7 @@ export const pages: PageEntry[] = [
   { id: "alerts", name: "Alerts", hint: "events and channels", icon: IconBell, component: Alerts, group: "Spend", key: "n" },
   { id: "requests", name: "Approvals", hint: "requests for more budget", icon: IconMessage2Question, component: Requests, group: "Spend", key: "q" },
   { id: "keys", name: "Keys", hint: "API keys and their budgets", icon: IconKey, component: Keys, group: "Access", key: "k" },
-  { id: "policies", name: "Policies", hint: "models, rates and addresses that are allowed", icon: IconShield, component: Policies, group: "Access", key: "p" },
+  { id: "policies", name: "Policies", hint: "allowed models, rates and addresses, and guardrails", icon: IconShield, component: Policies, group: "Access", key: "p" },
   { id: "members", name: "Members", hint: "who may do what, and why", icon: IconUsers, component: Members, group: "Access", key: "m" },
   { id: "audit", name: "Audit", hint: "who changed what", icon: IconHistory, component: Audit, group: "Access", key: "a" },
   { id: "statements", name: "Statements", hint: "monthly statements and invoices", icon: IconFileInvoice, component: Statements, group: "Books", key: "s" },

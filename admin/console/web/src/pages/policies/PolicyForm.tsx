@@ -12,6 +12,7 @@ import { Replay } from "../../parts/Replay";
 import { flags, quote, Same } from "../../parts/Same";
 import { Failure } from "../../parts/Say";
 import { complete, Fallbacks } from "./Fallbacks";
+import { GuardrailField } from "./Guardrails";
 import type { Policy, Rate } from "./rules";
 
 export function PolicyForm({ of: was, bindings, close }: { of?: Policy; bindings?: Schemas["Bindings"]; close: () => void }) {
@@ -49,6 +50,7 @@ export function PolicyForm({ of: was, bindings, close }: { of?: Policy; bindings
             <NumberInput label="Wait for approval" placeholder="No: a budget refuses at once" suffix=" minutes" min={0} max={30} decimalScale={1} value={p.wait_for_approval_ms ? p.wait_for_approval_ms / 60_000 : ""}
               onChange={(v) => change({ wait_for_approval_ms: Math.round(Number(v) * 60_000) || undefined })} />
           </SimpleGrid>
+          <GuardrailField value={p.guardrails ?? []} onChange={(guardrails) => change({ guardrails })} />
           {rates.fields}
           {list.fields}
           <Fallbacks value={p.fallbacks} onChange={(fallbacks) => change({ fallbacks })} />
@@ -112,7 +114,7 @@ function command(account: string, id: string, p: Policy): string | undefined {
     name: p.name, "allow-model": p.models?.allow, "block-model": p.models?.block, "allow-ip": p.ips?.allow, "block-ip": p.ips?.block, "allow-member": p.members?.allow, "deny-member": p.members?.deny,
     rate: p.rate_limits?.map((r) => `${r.capability}=${typed(r.capability, r.limit)}/${r.every}${r.burst ? `,${typed(r.capability, r.burst)}` : ""}`), budget,
     concurrent: p.concurrent, observe: p.mode === "observe", "full-holds": !!p.holds, default: p.default, "forbid-child-keys": p.forbid_child_keys, "confine-objects": p.confine_objects,
-    "wait-for-approval": p.wait_for_approval_ms && `${p.wait_for_approval_ms / 1000}s`,
+    guardrail: p.guardrails, "wait-for-approval": p.wait_for_approval_ms && `${p.wait_for_approval_ms / 1000}s`,
     fallback: p.fallbacks?.map((f) => `${f.from}=${f.to}`), "allow-unpriced": p.allow_unpriced, "refuse-unpriced": p.refuse_unpriced, "refuse-unpriced-tools": p.refuse_unpriced_tools,
   })}`;
 }

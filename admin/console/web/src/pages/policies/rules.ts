@@ -15,6 +15,7 @@ export const rules = (p: Policy): string[] => [
   list("Allowed models", p.models?.allow), list("Blocked models", p.models?.block),
   list("Allowed IPs", p.ips?.allow), list("Blocked IPs", p.ips?.block),
   list("Allowed members", p.members?.allow), list("Blocked members", p.members?.deny),
+  list("Guardrails", p.guardrails ?? []),
   ...(p.rate_limits ?? []).map((r) => `Rate limit: ${limitText({ ...r, cadence: r.every })}${r.per ? ` per ${r.per}` : ""}`),
   p.concurrent ? `Concurrency: ${p.concurrent}` : "",
   ...(p.budgets ?? []).map((b) => `${p.default ? "Account-wide budget" : "Budget"}: ${limitText(b)}`),

@@ -1,0 +1,94 @@
+// Everything that `bursar guardrail set` takes.
+import { Button, Checkbox, Group, JsonInput, Modal, NumberInput, SegmentedControl, Select, SimpleGrid, Stack, TagsInput, Text, TextInput } from "@mantine/core";
+import { useState } from "react";
+import { api, take, type Schemas } from "../../api/client";
+import { useAccount, useChange } from "../../api/queries";
+import { useCredential } from "../../parts/ProviderCredential";
+import { flags, quote, Same } from "../../parts/Same";
+import { Failure } from "../../parts/Say";
+
+export type Guardrail = Schemas["Guardrail"];
+
+export const scans = { requests: "Requests", responses: "Responses", both: "Requests and responses" };
+export const modes = {
+  enforce: { label: "Block or mask", says: "As the service says. A blocked request costs nothing; a blocked response is charged." },
+  redact: { label: "Redact and continue", says: "A notice replaces a blocked text, so an agent’s session goes on." },
+  observe: { label: "Observe", says: "Nothing is changed. Findings are listed under Refusals." },
+};
+
+const headerOf = (text: string) => [text.slice(0, Math.max(0, text.indexOf(":"))).trim(), text.slice(text.indexOf(":") + 1).trim()] as const;
+
+/** The object in a text: undefined if there is no text, and null if it is no object. */
+function objectIn(text: string): Guardrail["params"] | null {
+  if (!text.trim()) return undefined;
+  try {
+    return text.trim().startsWith("{") ? (JSON.parse(text) as Guardrail["params"]) : null;
+  } catch {
+    return null;
+  }
+}
+
+export function GuardrailForm({ of: was, taken, close }: { of?: Guardrail; taken: (string | undefined)[]; close: () => void }) {
+  const { id: account } = useAccount();
+  const [id, setID] = useState(was?.id ?? "");
+  const [g, setGuardrail] = useState<Guardrail>({ type: "http", scan: "requests", mode: "enforce", ...was });
+  const [headers, setHeaders] = useState<string[]>([]);
+  const [paramsText, setParamsText] = useState(was?.params ? JSON.stringify(was.params) : "");
+  const change = (to: Partial<Guardrail>) => setGuardrail({ ...g, ...to });
+  const text = (name: "url" | "region" | "guardrail_id" | "guardrail_version") => ({ value: g[name] ?? "", onChange: (e: { currentTarget: { value: string } }) => change({ [name]: e.currentTarget.value.trim() || undefined }) });
+  const bedrock = g.type === "bedrock", params = bedrock ? undefined : objectIn(paramsText);
+  // A stored credential never goes to another address.
+  const keeps = !!was?.credential_set && g.type === was.type && g.url === was.url && g.region === was.region;
+  const credential = useCredential(bedrock ? "bedrock" : "openai", true, keeps);
+  const headersValid = headers.every((h) => headerOf(h).every(Boolean)), exists = !was && taken.includes(id);
+  const body: Guardrail = {
+    type: g.type, url: g.url, scan: g.scan, mode: g.mode, fail_open: g.fail_open || undefined, timeout_ms: g.timeout_ms, params: params ?? undefined,
+    ...(bedrock && { region: g.region, guardrail_id: g.guardrail_id, guardrail_version: g.guardrail_version }),
+    credential: credential.value, headers: headers.length ? Object.fromEntries(headers.map(headerOf)) : undefined,
+  };
+  const save = useChange((_: void, a) => take(api.PUT("/v1/accounts/{account}/guardrails/{id}", { params: { path: { account: a, id } }, body })), close);
+  const addressed = bedrock ? g.region && g.guardrail_id && g.guardrail_version && (keeps || credential.value) : g.url;
+  const cli = `guardrail set ${quote(account)} ${quote(id || "ID")}${flags({
+    type: bedrock && "bedrock", url: body.url, region: body.region, "guardrail-id": body.guardrail_id, "guardrail-version": body.guardrail_version,
+    scan: g.scan !== "requests" && g.scan, mode: g.mode !== "enforce" && g.mode, "fail-open": g.fail_open, "timeout-ms": g.timeout_ms && String(g.timeout_ms),
+    params: params && JSON.stringify(params), header: headers.map((h) => `${headerOf(h)[0]}=VALUE`), "credential-file": credential.value && "credential.txt",
+  })}`;
+  const shown = { ...body, credential: credential.value && "…", headers: body.headers && Object.fromEntries(Object.keys(body.headers).map((name) => [name, "…"])) };
+  return (
+    <Modal opened onClose={close} title={was ? `Edit “${was.id}”` : "New guardrail"} size="lg" closeButtonProps={{ "aria-label": "Close" }}>
+      <form onSubmit={(e) => { e.preventDefault(); save.mutate(); }}>
+        <Stack gap="sm">
+          <SegmentedControl aria-label="Service" value={g.type} onChange={(type) => change({ type, url: undefined })} data={[{ value: "http", label: "Your service" }, { value: "bedrock", label: "Amazon Bedrock" }]} />
+          {!was && <TextInput label="Name" placeholder="pii" value={id} onChange={(e) => setID(e.currentTarget.value)} error={exists && "There is a guardrail with this name"} required data-autofocus />}
+          {bedrock ? (
+            <SimpleGrid cols={{ base: 1, sm: 3 }} verticalSpacing="sm">
+              <TextInput label="Guardrail ID or ARN" required {...text("guardrail_id")} />
+              <TextInput label="Version" placeholder="1, or DRAFT" required {...text("guardrail_version")} />
+              <TextInput label="Region" placeholder="us-east-1" required {...text("region")} />
+            </SimpleGrid>
+          ) : <TextInput label="URL" description="It gets the texts of calls, in LiteLLM’s generic guardrail API." placeholder="https://scan.example.com/check" required {...text("url")} />}
+          {credential.fields}
+          <SimpleGrid cols={{ base: 1, sm: 2 }} verticalSpacing="sm">
+            <Select label="Scans" value={g.scan} allowDeselect={false} onChange={(v) => change({ scan: v as Guardrail["scan"] })} data={Object.entries(scans).map(([value, label]) => ({ value, label }))} />
+            <Select label="On a finding" value={g.mode} allowDeselect={false} onChange={(v) => change({ mode: v as Guardrail["mode"] })} data={Object.entries(modes).map(([value, m]) => ({ value, label: m.label }))} />
+          </SimpleGrid>
+          <Text size="xs" c="dimmed" mt={-6}>{modes[g.mode ?? "enforce"].says}{g.scan !== "requests" && " Streams arrive in steps of about 1 KB of text."}</Text>
+          {g.mode !== "observe" && <Checkbox label="Fail open" description="While the service fails, calls pass unscanned. Otherwise they are refused." color="orange" checked={!!g.fail_open} onChange={(e) => change({ fail_open: e.currentTarget.checked })} />}
+          <details className="proof">
+            <summary>More options</summary>
+            <Stack gap="sm" mt="xs">
+              <NumberInput label="Timeout" placeholder="5,000 ms" suffix=" ms" thousandSeparator min={100} max={60_000} allowDecimal={false} value={g.timeout_ms ?? ""} onChange={(v) => change({ timeout_ms: Number(v) || undefined })} />
+              <TagsInput label="Headers" description="Encrypted at rest, and never shown again." placeholder={headers.length ? "" : was?.header_names?.length ? `Leave empty to keep: ${was.header_names.join(", ")}` : "Authorization: Bearer …"}
+                value={headers} onChange={setHeaders} splitChars={[]} error={!headersValid && "Write a name, a colon and the value"} />
+              {bedrock ? <TextInput label="Endpoint" placeholder="The region’s" {...text("url")} />
+                : <JsonInput label="Parameters for the service" description="Sent as additional_provider_specific_params. Not secret." placeholder='{"language":"en"}' rows={2} value={paramsText} onChange={setParamsText} error={params === null && "Write a JSON object"} />}
+            </Stack>
+          </details>
+          <Failure error={save.error} />
+          <Group justify="end" className="form-buttons"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" loading={save.isPending} disabled={!id || exists || !addressed || !credential.valid || !headersValid || params === null}>{was ? "Save" : "Create"}</Button></Group>
+          <Same cli={cli} call={{ method: "PUT", path: `/v1/accounts/${account}/guardrails/${id || "ID"}`, body: shown }} />
+        </Stack>
+      </form>
+    </Modal>
+  );
+}

@@ -1,0 +1,28 @@
+import { ask, barriers, expect, test } from "./console";
+import { emptyAccount } from "./company";
+
+test("an owner adds a guardrail and attaches it to a policy", async ({ open }) => {
+  const account = await emptyAccount("guardrail");
+  const page = await open(`/${account}/policies?view=guardrails`), dialog = page.getByRole("dialog");
+  await page.getByRole("button", { name: "New guardrail" }).first().click();
+  await dialog.getByLabel("Name").fill("pii");
+  await dialog.getByRole("textbox", { name: "URL" }).fill("https://scan.example.com/check");
+  await dialog.getByLabel("Fail open").check();
+  await expect.poll(() => barriers(page)).toEqual([]);
+  await dialog.getByRole("button", { name: "Create" }).click();
+  const table = page.getByRole("table", { name: "Guardrails" });
+  await expect(table).toContainText("in no policy");
+  expect(await ask(`/v1/accounts/${account}/guardrails/pii`)).toMatchObject({ type: "http", scan: "requests", mode: "enforce", fail_open: true });
+
+  const views = page.getByRole("radiogroup", { name: "View" });
+  await views.getByText("Policies").click();
+  await page.getByRole("button", { name: "New policy" }).first().click();
+  await dialog.getByLabel("Name").fill("Careful");
+  await dialog.getByPlaceholder("None: no text is scanned").click();
+  await page.getByRole("option", { name: "pii" }).click();
+  await dialog.getByLabel("Name").press("Enter");
+  await expect(dialog).toBeHidden();
+  expect(await ask(`/v1/accounts/${account}/policies/careful`)).toMatchObject({ guardrails: ["pii"] });
+  await views.getByText("Guardrails").click();
+  await expect(table.getByRole("link", { name: "Careful" })).toBeVisible();
+});
