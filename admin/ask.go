@@ -12,6 +12,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/modelname"
 )
 
 func (a *api) askRoutes() {
@@ -30,6 +31,9 @@ func (a *api) askCheck(ctx context.Context, in *askInput) (*answer[client.CheckR
 		return nil, err
 	}
 	call := &enforcer.Call{Account: []byte(in.Account), Model: []byte(in.Body.Model), Member: []byte(in.Body.Member)}
+	if tool, ok := modelname.Tool(in.Body.Model); ok {
+		call.Tool = []byte(tool)
+	}
 	var err error
 	if call.Subjects, err = fsm.NewSubjects(in.Body.Subjects); err != nil {
 		return nil, err

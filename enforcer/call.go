@@ -45,6 +45,12 @@ type Call struct {
 	probe  bool     // it leaves out values of subjects that have no place yet; see tryWithoutPlace
 }
 
+// asksOnlyLists reports whether a check names a tool and uses nothing, as for an MCP message that calls none. A spent
+// budget or rate limit must not refuse it: it may answer or cancel a call that is running.
+func (c *Call) asksOnlyLists() bool {
+	return len(c.Tool) > 0 && c.ReserveTTL == 0 && !c.Explain && c.others() == 0 && len(c.Usage) == 1 && c.Usage[0].Amount == 0
+}
+
 // Conditions are what chooses a price besides the model and the tier; see fsm.Conditions.
 type Conditions struct {
 	PriceAs                      [][]byte

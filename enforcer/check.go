@@ -84,9 +84,15 @@ func (e *Enforcer) answerCall(ctx context.Context, c *Call, d *Decision, sc *scr
 		sc.policies()
 		if by, err := e.judge(c, d, sc, now); err != nil {
 			return err
+		} else if by >= 0 && c.asksOnlyLists() {
+			return nil
 		} else if by >= 0 {
 			return e.limitedBefore(ctx, c, d, sc, by, at)
 		}
+	}
+	if c.asksOnlyLists() {
+		d.Allowed, d.Code = true, CodeOK
+		return nil
 	}
 	if refused, err := e.matchCall(ctx, c, d, sc, ap, at); refused || err != nil {
 		return err

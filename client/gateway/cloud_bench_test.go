@@ -88,6 +88,28 @@ func BenchmarkGuardrails(b *testing.B) {
 	}
 }
 
+// BenchmarkTools is BenchmarkDialects for a tool call, against a model call with a prompt of a few words.
+//
+//	go test -run '^$' -bench Tools -benchtime 300x ./client/gateway
+func BenchmarkTools(b *testing.B) {
+	peers := startPeers(b)
+	cases := []struct{ name, url, call string }{
+		{"model", peers.gateway(peers.providers), "small"},
+		{"model, beside an MCP server", peers.gateway(withSearch(peers.providers, peers.tools)), "small"},
+		{"tool", peers.gateway(withSearch(nil, peers.tools)), "tool"},
+		{"tool, as events", peers.gateway(withSearch(nil, peers.tools+"/events")), "tool"},
+	}
+	took := timings{}
+	for b.Loop() {
+		for _, c := range cases {
+			took[c.name] = append(took[c.name], peers.call(c.url, "acme", c.call))
+		}
+	}
+	for _, c := range cases {
+		took.print(c.name, cases[0].name)
+	}
+}
+
 type timings map[string][]time.Duration
 
 func (t timings) print(name, measure string) {
@@ -101,6 +123,7 @@ type benchPeers struct {
 	orders        io.Writer
 	replies       *bufio.Reader
 	node, scanner string
+	tools         string
 	providers     Fixed
 }
 
@@ -115,7 +138,7 @@ func startPeers(b *testing.B) *benchPeers {
 	b.Cleanup(func() { orders.Close(); process.Wait() })
 	p := &benchPeers{B: b, orders: orders, replies: bufio.NewReader(said)}
 	var cloudURL string
-	fmt.Fscanln(p.replies, &p.node, &cloudURL, &p.scanner)
+	fmt.Fscanln(p.replies, &p.node, &cloudURL, &p.scanner, &p.tools)
 	p.providers = append(cloudProviders(cloudURL), Provider{ID: "open", Kind: KindOpenAI, BaseURL: cloudURL + "/v1", Credential: companyKey, Models: []string{"plain"}})
 	return p
 }
@@ -157,7 +180,15 @@ func TestPeersOfTheBenchmark(t *testing.T) {
 		return
 	}
 	c, calls := new(cloud), benchCalls()
-	fmt.Println(newNode(t, ports{}, 1<<50).url, ports{}.serve(t, c), ports{}.serve(t, new(scanner)))
+	calls["small"] = cloudCall{path: "/v1/chat/completions", body: strings.Replace(calls["openai"].body, "PROMPT", "Say hello", 1)}
+	calls["tool"] = cloudCall{path: "/mcp/exa", body: strings.Replace(toolCall, "PROMPT", "Say hello", 1)}
+	tools := http.NewServeMux()
+	tools.Handle("/", replying(http.StatusOK, toolAnswer))
+	tools.HandleFunc("/events", func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", eventStream)
+		fmt.Fprintf(w, "event: message\ndata: %s\n\n", toolAnswer)
+	})
+	fmt.Println(newNode(t, ports{}, 1<<50).url, ports{}.serve(t, c), ports{}.serve(t, new(scanner)), ports{}.serve(t, tools))
 	prompt := strings.Repeat("The quick brown fox jumps over the lazy dog. ", 180)
 	for orders := bufio.NewScanner(os.Stdin); orders.Scan(); fmt.Println("done") {
 		url, name, _ := strings.Cut(orders.Text(), " ")
@@ -165,6 +196,7 @@ func TestPeersOfTheBenchmark(t *testing.T) {
 		for range benchBatch {
 			q, _ := http.NewRequest(http.MethodPost, url+calls[name].path, strings.NewReader(calls[name].with(prompt)))
 			q.Header.Set("Authorization", "Bearer "+key)
+			q.Header.Set("Content-Type", "application/json")
 			a, err := http.DefaultClient.Do(q)
 			if err != nil || a.StatusCode != http.StatusOK {
 				t.Fatal(a, err)

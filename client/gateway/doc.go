@@ -46,6 +46,11 @@
 // provider's own request (translate_request.go), which steps 4 to 6 treat like any other. Only the metered response is
 // put into the client's API (translate_response.go). The codecs are in package client/internal/translate.
 //
+// # MCP servers
+//
+// A message to an MCP server is identified, read, and judged or reserved in mcp.go. mcp_relay.go sends it and passes the
+// response on. Package client/internal/mcp reads the messages, and client.ToolCall is the reservation of a tool call.
+//
 // # When the cluster is away
 //
 // /readyz is red and calls are refused while no node can decide, or while this machine's clock is wrong

@@ -80,6 +80,7 @@ type Gateway struct {
 	exposed   exposures
 	bodies    bodies.Pool
 	waiting   fair.Quota // bytes of the calls that wait for approval
+	listeners fair.Quota // MCP streams without an end
 	nodes     nodes
 	standby   *standby // nil: the gateway fails closed
 	stopping  atomic.Bool
@@ -187,6 +188,8 @@ func (g *Gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		g.refuse(w, r, dialectOf(r), provider.BadRequest, "", secretInHeader)
 	case strings.HasPrefix(r.URL.Path, client.HolderPrefix), isOAuth(r.URL.Path):
 		g.holder(w, r)
+	case strings.HasPrefix(r.URL.Path, mcpPrefix):
+		g.serveMCP(w, r)
 	case isAgentTelemetry(r):
 		discardTelemetry(w, r)
 	case r.Method == http.MethodGet && r.URL.Path == "/healthz":

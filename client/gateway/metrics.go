@@ -22,6 +22,7 @@ type metrics struct {
 	hangups   *prometheus.CounterVec
 	untold    *prometheus.CounterVec // by why
 	lacked    *prometheus.CounterVec // by resource
+	toolCalls *prometheus.CounterVec // by server and result
 	scans     *prometheus.CounterVec // by direction and result
 	scanTime  prometheus.Histogram
 	all       []prometheus.Collector
@@ -42,6 +43,7 @@ func newMetrics() *metrics {
 		untold:    counter("untold_total", "Calls that could not be delivered to a log export (sink).", "why"),
 		lacked:    counter("overloads_total", "Requests refused because the gateway lacked a resource: memory (the account's share), journal or sockets.", "resource"),
 		hangups:   counter("hangups_total", "Responses whose client disconnected before the end.", "provider"),
+		toolCalls: counter("tool_calls_total", "Admitted calls of MCP tools, by result: completed, tool_error, input_required, rejected, not_sent or unknown.", "server", "result"),
 		scans:     counter("guardrail_scans_total", "Scans by guardrails, by direction (request, response) and result: passed, masked, blocked, observed, failed or failed_open.", "direction", "result"),
 		scanTime: prometheus.NewHistogram(prometheus.HistogramOpts{
 			Name: "bursar_gateway_guardrail_seconds", Help: "Time that one guardrail takes for a request, a response or a part of a stream.",
@@ -52,7 +54,7 @@ func newMetrics() *metrics {
 			Buckets: []float64{.01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10, 30, 60, 120},
 		}, []string{"provider"}),
 	}
-	m.all = []prometheus.Collector{m.running, m.masked, m.calls, m.refused, m.tokens, m.uncertain, m.unclear, m.hangups, m.untold, m.lacked, m.first, m.scans, m.scanTime}
+	m.all = []prometheus.Collector{m.running, m.masked, m.calls, m.refused, m.tokens, m.uncertain, m.unclear, m.hangups, m.untold, m.lacked, m.toolCalls, m.first, m.scans, m.scanTime}
 	return m
 }
 

@@ -80,6 +80,9 @@ func (n *node) cost(parts ...client.Part) (sum int64) {
 
 // worst is the dearest of the models that may serve, and the parts.
 func (n *node) worst(c client.CheckRequest) int64 {
+	if c.Tool != "" {
+		return c.Usage["usd"]
+	}
 	most := n.cost(client.Part{Model: c.Model, Conditions: c.Conditions, Usage: c.Usage})
 	for _, p := range c.Alternatives {
 		p.Usage = c.Usage

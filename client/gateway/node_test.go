@@ -88,6 +88,7 @@ func (n *node) check(c client.CheckRequest) *client.CheckResponse {
 	if d.Allowed && n.full {
 		d.Holds = client.HoldsFull
 	}
+	d.ToolLists = n.policy.ToolLists
 	if d.Guardrails = n.policy.Guardrails; c.Key == guardedKey {
 		d.Guardrails = []string{"pii"}
 	}

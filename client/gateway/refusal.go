@@ -61,13 +61,18 @@ func (g *Gateway) deny(w http.ResponseWriter, r *http.Request, d provider.Dialec
 		g.answer(w, resp)
 		return
 	}
-	// The body may still be coming. Many clients read nothing until they have sent it all, and would see only a reset.
+	respondEarly(w, r, func() { g.answer(w, resp) })
+}
+
+// respondEarly responds while the body may still be coming. Many clients read nothing until they have sent it all, and
+// would see only a reset.
+func respondEarly(w http.ResponseWriter, r *http.Request, respond func()) {
 	conn := http.NewResponseController(w)
 	_ = conn.EnableFullDuplex() // HTTP/2 always is
 	if r.ProtoMajor == 1 {
 		w.Header().Set("Connection", "close")
 	}
-	g.answer(w, resp)
+	respond()
 	if conn.Flush() == nil && r.ProtoMajor == 1 && conn.SetReadDeadline(time.Now().Add(discardFor)) == nil {
 		_, _ = io.CopyN(io.Discard, r.Body, maxDiscarded) // the client has its refusal
 	}

@@ -35,7 +35,7 @@ type gatewayCmd struct {
 	DataDir       string        `help:"Directory for the journal of calls in progress, so that a crash neither loses nor doubles one. Each gateway needs its own. Default: bursar/gateway in the user's cache directory." placeholder:"DIR" type:"path"`
 	StopTimeout   time.Duration `help:"Deprecated: use --drain-timeout, which this replaces if it is given."`
 	StopDelay     time.Duration `help:"At shutdown, how long to keep serving while /readyz fails, so that load balancers stop sending traffic." default:"0s"`
-	MasterKeyFile string        `help:"The nodes' master key. With it the gateway also uses the providers and sinks that the cluster keeps; its token must be for all accounts." placeholder:"FILE" type:"path"`
+	MasterKeyFile string        `help:"The nodes' master key. With it the gateway also uses the providers, sinks, MCP servers and guardrails that the cluster keeps; its token must be for all accounts." placeholder:"FILE" type:"path"`
 	edgeFlags
 	providerFlags
 	ctl.TokenFlags

@@ -124,6 +124,23 @@ func TestNamesAnswerAsEachPatternWould(t *testing.T) {
 	}
 }
 
+func TestToolsAreJudgedByTheirOwnLists(t *testing.T) {
+	p := Compile(&access.Policy{Models: access.Lists{Allow: []string{"gpt-*"}}, Tools: &access.Lists{Allow: []string{"exa/search", "git/*"}, Block: []string{"*/delete_*"}}})
+	for tool, want := range map[string]Verdict{
+		"exa/search": Passes, "git/Log": Passes, "other/": Passes, "": ModelNotAllowed, "git/Delete_repo": ToolBlocked,
+		"exa/Search": ToolNotAllowed, "exa/search/": ToolNotAllowed, "exa/method:resources/read": ToolNotAllowed, access.HostedMCP: ToolNotAllowed,
+	} {
+		f := &Facts{Model: "mcp/" + Fold(tool), Tool: tool}
+		var got Verdict
+		if n := testing.AllocsPerRun(1, func() { got = p.Judge(f) }); got != want || n != 0 || tool != "" && got != Passes && got.Part() != Tools {
+			t.Errorf("%q: verdict %d with %v allocations, want %d", tool, got, n, want)
+		}
+	}
+	if got := p.Judge(&Facts{Model: "gpt-5"}); got != Passes {
+		t.Errorf("a model call under lists of tools: %d", got)
+	}
+}
+
 func TestJudgingAllocatesNothingAndCostsNoMoreForLongLists(t *testing.T) {
 	var models, ranges []string
 	for i := range access.MaxListed {

@@ -368,7 +368,7 @@ components:
         usage: {$ref: '#/components/schemas/Usage', description: 'What the call is expected to use. Default: one request.'}
         model: &model {type: string, minLength: 1, maxLength: ${modelBytes}, description: 'The model. Unless `usage` has `usd`, the cost comes from its prices.'}
         alias: {type: string, minLength: 1, maxLength: ${modelBytes}, description: 'The name by which the caller has reached the model. Policies compare it with their `alias:NAME` items.'}
-        tool: {type: string, minLength: 1, maxLength: ${modelBytes}, description: 'An MCP tool, as `SERVER/TOOL`. Policies judge it by their lists of tools, and do not judge the model. `SERVER/` alone asks for `tool_lists`.'}
+        tool: {type: string, minLength: 1, maxLength: ${modelBytes}, description: 'An MCP tool, as `SERVER/TOOL`. Policies judge it by their lists of tools, and do not judge the model. `SERVER/` alone asks for `tool_lists`. With one amount of 0 as its usage, the check meets no budget or rate limit.'}
         service_tier: &tier
           type: string
           enum: [standard, batch, flex, priority, fast, ultrafast]

@@ -41,6 +41,7 @@ type runCmd struct {
 	Budget string        `help:"Spending limit for the run, in dollars. Default: only your key's budgets apply." env:"-" placeholder:"USD"`
 	Name   string        `help:"Name of the run's key. Default: the command's name." env:"-"`
 	TTL    time.Duration `help:"Maximum lifetime of the run's key, at most 720h." default:"24h" env:"-" placeholder:"DURATION"`
+	MCP    []string      `name:"mcp" help:"Give Claude Code, Codex or opencode this MCP server of the gateway, under the same budget; repeatable." env:"-" placeholder:"SERVER"`
 	holderFlags
 	Command []string `arg:"" passthrough:"partial" help:"The command and its arguments, after --."`
 }
@@ -69,6 +70,9 @@ func (c *runCmd) Run(ctx context.Context, k *kong.Context) error {
 	if len(c.Command) == 0 {
 		return UsageError{errors.New("name the command after --, as in: bursar run --budget 5 -- claude")}
 	}
+	if err := checkMCPServers(c.MCP, c.Command[0]); err != nil {
+		return UsageError{err}
+	}
 	want, err := c.child()
 	if err != nil {
 		return err
@@ -88,7 +92,7 @@ func (c *runCmd) Run(ctx context.Context, k *kong.Context) error {
 	if err != nil {
 		return c.explain(err)
 	}
-	args, env := pointAt(c.gateway(), key.Secret, c.Command, withoutSecrets(os.Environ(), parent))
+	args, env := pointAt(c.gateway(), key.Secret, c.MCP, c.Command, withoutSecrets(os.Environ(), parent))
 	cmd := exec.Command(args[0], args[1:]...)
 	cmd.Env, cmd.Stdin, cmd.Stdout, cmd.Stderr = env, os.Stdin, k.Stdout, k.Stderr
 

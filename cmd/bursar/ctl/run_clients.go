@@ -4,9 +4,13 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"net/url"
 	"path/filepath"
 	"slices"
 	"strings"
+	"unicode"
+
+	"github.com/bursar-dev/bursar/fsm"
 )
 
 // withheld are variables that a run's command does not get: with them it could spend past its key, or
@@ -28,9 +32,9 @@ func withoutSecrets(environ []string, parent string) map[string]string {
 	return env
 }
 
-// pointAt returns the arguments and the environment with which a command calls a gateway with a key. The
-// key is in the environment alone, because other users can read arguments.
-func pointAt(gateway, key string, command []string, env map[string]string) (args, environ []string) {
+// pointAt returns the arguments and the environment with which a command calls a gateway, and some of its MCP servers,
+// with a key. The key is in the environment alone, because other users can read arguments.
+func pointAt(gateway, key string, servers, command []string, env map[string]string) (args, environ []string) {
 	maps.Copy(env, map[string]string{
 		envKey: key, "BURSAR_GATEWAY_URL": gateway,
 		"OPENAI_API_KEY": key, "OPENAI_BASE_URL": gateway + "/v1", "OPENAI_API_BASE": gateway + "/v1",
@@ -39,7 +43,7 @@ func pointAt(gateway, key string, command []string, env map[string]string) (args
 		"OPENAI_AGENTS_DISABLE_TRACING": "1", // its traces go straight to OpenAI, with the key
 	})
 	var options []string
-	switch name := filepath.Base(command[0]); strings.TrimSuffix(name, filepath.Ext(name)) {
+	switch programName(command[0]) {
 	case "claude": // its settings files win over the environment, and may have the parent key
 		delete(env, "ANTHROPIC_API_KEY")
 		delete(env, "ANTHROPIC_AUTH_TOKEN")
@@ -47,19 +51,69 @@ func pointAt(gateway, key string, command []string, env map[string]string) (args
 			"ANTHROPIC_BASE_URL": gateway, "ANTHROPIC_API_KEY": "", "ANTHROPIC_AUTH_TOKEN": "",
 			"CLAUDE_CODE_USE_BEDROCK": "", "CLAUDE_CODE_USE_VERTEX": "", "CLAUDE_CODE_USE_FOUNDRY": "",
 		}})}
+		if len(servers) > 0 { // the option takes all arguments up to the next one
+			options = append([]string{"--mcp-config", compact(map[string]any{"mcpServers": mcpEntries(gateway, servers, "http", "${"+envKey+"}")})}, options...)
+		}
 	case "codex": // it does not read OPENAI_BASE_URL
 		options = []string{"-c", `model_provider="bursar_run"`,
 			"-c", fmt.Sprintf(`model_providers.bursar_run={name="Bursar",base_url=%s,env_key=%q}`, compact(gateway+"/v1"), envKey)}
+		for _, id := range servers {
+			options = append(options, "-c", fmt.Sprintf(`mcp_servers.%s={url=%s,bearer_token_env_var=%q}`, mcpName(id), compact(mcpURL(gateway, id)), envKey))
+		}
 	case "opencode": // it wants /v1 in both URLs
 		provider := map[string]any{"options": map[string]string{"baseURL": gateway + "/v1", "apiKey": "{env:" + envKey + "}"}}
 		config := map[string]any{}
 		_ = json.Unmarshal([]byte(env["OPENCODE_CONFIG_CONTENT"]), &config) // the rest of it stays, if there is any
+		if len(servers) > 0 {
+			entries := mcpEntries(gateway, servers, "remote", "{env:"+envKey+"}")
+			others, _ := config["mcp"].(map[string]any)
+			for name, entry := range entries {
+				others = merged(others, name, entry)
+			}
+			config = merged(config, "mcp", others)
+		}
 		env["OPENCODE_CONFIG_CONTENT"] = compact(merged(config, "provider", map[string]any{"openai": provider, "anthropic": provider}))
 	}
 	for _, name := range slices.Sorted(maps.Keys(env)) {
 		environ = append(environ, name+"="+env[name])
 	}
 	return slices.Concat(command[:1], options, command[1:]), environ
+}
+
+func programName(path string) string {
+	return strings.TrimSuffix(filepath.Base(path), filepath.Ext(path))
+}
+
+// checkMCPServers returns why --mcp cannot give a program these servers.
+func checkMCPServers(servers []string, program string) error {
+	if i := slices.IndexFunc(servers, func(id string) bool { return !fsm.ValidID(id) }); i >= 0 {
+		return fmt.Errorf("--mcp %q: give the id of an MCP server, as `bursar mcp-server list` shows it", servers[i])
+	}
+	if len(servers) > 0 && !slices.Contains([]string{"claude", "codex", "opencode"}, programName(program)) {
+		return fmt.Errorf("--mcp configures claude, codex and opencode; have %s call $BURSAR_GATEWAY_URL/mcp/%s with the bearer token $%s", visible(programName(program)), servers[0], envKey)
+	}
+	return nil
+}
+
+func mcpURL(gateway, id string) string { return gateway + "/mcp/" + url.PathEscape(id) }
+
+// mcpName returns a server's id with only the characters that agents take in a name.
+func mcpName(id string) string {
+	return strings.Map(func(r rune) rune {
+		if r == '-' || unicode.IsLetter(r) || unicode.IsDigit(r) {
+			return r
+		}
+		return '_'
+	}, id)
+}
+
+// mcpEntries returns MCP servers as Claude Code and opencode list them. key refers to the environment.
+func mcpEntries(gateway string, servers []string, kind, key string) map[string]any {
+	entries := map[string]any{}
+	for _, id := range servers {
+		entries[mcpName(id)] = map[string]any{"type": kind, "url": mcpURL(gateway, id), "headers": map[string]string{"Authorization": "Bearer " + key}}
+	}
+	return entries
 }
 
 // merged returns a copy of an object with one field set.

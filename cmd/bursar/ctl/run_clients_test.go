@@ -16,7 +16,7 @@ func TestARunsCommandGetsItsOwnKeyAndNoOther(t *testing.T) {
 		"codex":       {`codex -c model_provider="bursar_run" -c model_providers.bursar_run={name="Bursar",base_url="http://g/v1",env_key="BURSAR_KEY"} exec`},
 		"opencode":    {`"anthropic":{"options":{"apiKey":"{env:BURSAR_KEY}","baseURL":"http://g/v1"}}`},
 	} {
-		args, env := pointAt("http://g", "bk_child", []string{command, "exec"}, withoutSecrets(before, "bk_parent"))
+		args, env := pointAt("http://g", "bk_child", nil, []string{command, "exec"}, withoutSecrets(before, "bk_parent"))
 		all := strings.Join(slices.Concat(args, env), " ")
 		for _, text := range want {
 			if !strings.Contains(all, text) {
@@ -31,6 +31,22 @@ func TestARunsCommandGetsItsOwnKeyAndNoOther(t *testing.T) {
 		if strings.Contains(strings.Join(args, " "), "bk_") {
 			t.Errorf("a key is among the arguments: %v", args)
 		}
+	}
+}
+
+func TestARunsAgentGetsTheGatewaysMCPServers(t *testing.T) {
+	for command, want := range map[string]string{
+		"claude":   `--mcp-config {"mcpServers":{"a_b":{"headers":{"Authorization":"Bearer ${BURSAR_KEY}"},"type":"http","url":"http://g/mcp/a.b"}}} --settings`,
+		"codex":    `-c mcp_servers.a_b={url="http://g/mcp/a.b",bearer_token_env_var="BURSAR_KEY"} exec`,
+		"opencode": `"mcp":{"a_b":{"headers":{"Authorization":"Bearer {env:BURSAR_KEY}"},"type":"remote","url":"http://g/mcp/a.b"},"own":{}}`,
+	} {
+		args, env := pointAt("http://g", "bk_child", []string{"a.b"}, []string{command, "exec"}, map[string]string{"OPENCODE_CONFIG_CONTENT": `{"mcp":{"own":{}}}`})
+		if all := strings.Join(slices.Concat(args, env), " "); !strings.Contains(all, want) || checkMCPServers([]string{"a.b"}, command) != nil {
+			t.Errorf("%s lacks %s:\n%s", command, want, all)
+		}
+	}
+	if checkMCPServers([]string{"exa"}, "python") == nil || checkMCPServers([]string{"${HOME}"}, "claude") == nil {
+		t.Error("--mcp takes a program that it cannot configure, or a text that is no id")
 	}
 }
 

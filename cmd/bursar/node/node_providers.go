@@ -47,6 +47,11 @@ func (r *ReplicatedProviders) Sinks(account string) []gateway.Sink {
 	return r.setup(account).sinksAnd(r.Also, account)
 }
 
+// MCPServers implements gateway.MCPServers.
+func (r *ReplicatedProviders) MCPServers(account string) []gateway.MCPServer {
+	return r.setup(account).mcpServers
+}
+
 // Guardrails implements gateway.Guardrails.
 func (r *ReplicatedProviders) Guardrails(account string) []client.Guardrail {
 	return r.setup(account).guardrails

@@ -92,6 +92,11 @@ func (r *RemoteProviders) Sinks(account string) []gateway.Sink {
 	return r.told(account).sinksAnd(r.Also, account)
 }
 
+// MCPServers implements gateway.MCPServers.
+func (r *RemoteProviders) MCPServers(account string) []gateway.MCPServer {
+	return r.told(account).mcpServers
+}
+
 // Guardrails implements gateway.Guardrails.
 func (r *RemoteProviders) Guardrails(account string) []client.Guardrail {
 	return r.told(account).guardrails

@@ -16,6 +16,7 @@ import (
 type setup struct {
 	providers  []gateway.Provider
 	sinks      []gateway.Sink
+	mcpServers []gateway.MCPServer
 	guardrails []client.Guardrail
 	partial    bool // something could not be decrypted
 }
@@ -57,6 +58,17 @@ func openSetup(account string, sealed client.GatewaySetup, open func(secret []by
 				ID: k.ID, Account: account, Type: k.Type, URL: k.URL, Headers: headers, Entity: *k.Entity, Sample: *k.Sample, Content: !*k.Privacy,
 			})
 		}
+	}
+	for _, m := range sealed.MCPServers {
+		var err error
+		if m.Credential, err = open(m.Sealed, m.Account, stored.MCPCredentialField(m.ID)); err == nil {
+			m.Headers, err = openHeaders(m.SealedHeaders, m.Account, stored.MCPHeadersField(m.ID))
+		}
+		if err != nil {
+			failed = errors.Join(failed, fmt.Errorf("MCP server %s: %w", m.ID, err))
+			continue
+		}
+		s.mcpServers = append(s.mcpServers, gateway.MCPServer{MCPServer: m.MCPServer, Own: m.Account != "", SessionKey: m.SessionKey})
 	}
 	for _, g := range sealed.Guardrails {
 		var err error

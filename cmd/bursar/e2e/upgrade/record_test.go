@@ -186,6 +186,9 @@ func (r *recorder) fill() {
 	if r.has("trust", "set") {
 		r.fillTrusts(north)
 	}
+	if r.has("mcp-server", "set") {
+		r.fillServices(north)
+	}
 	if r.has("backups", "run") {
 		r.run("token", "create", "nightly", "--role", "backup")
 		r.post("http://"+r.Nodes[r.via].Admin+"/v1/cluster/backup/report", client.BackupReport{Location: "s3://backups/one.age", Bytes: 1})
@@ -477,4 +480,16 @@ func (r *recorder) fillTrusts(north string) {
 		r.T.Fatal(err)
 	}
 	r.post(admin+"/v1/oauth/token", map[string]any{"grant_type": "urn:ietf:params:oauth:grant-type:device_code", "device_code": device["device_code"]})
+}
+
+// fillServices leaves MCP servers, a guardrail, and a policy that names both.
+func (r *recorder) fillServices(north string) {
+	url, secret := "http://"+r.Nodes[r.via].Admin+"/healthz", r.input("service-secret", "invented")
+	r.run("mcp-server", "set", "search", "--url", url, "--credential-file", secret, "--price", "find=0.005", "--price", "*=0")
+	r.run("mcp-server", "set", "wiki", "--account", "north", "--url", url, "--header", "X-Key=invented", "--free-errors", "--timeout-ms", "30000")
+	r.run("guardrail", "set", "north", "pii", "--url", url, "--credential-file", secret, "--scan", "both", "--mode", "redact", "--params", `{"language":"en"}`)
+	r.run("guardrail", "set", "north", "aws", "--type", "bedrock", "--region", "us-east-1", "--guardrail-id", "abc123", "--guardrail-version", "1",
+		"--credential-file", secret, "--fail-open")
+	r.run("policy", "set", "north", "agents", "--allow-tool", "search/*", "--block-tool", "*/delete_*", "--guardrail", "pii")
+	r.paths = append(r.paths, "/v1/mcp-servers", north+"mcp-servers", north+"guardrails")
 }

@@ -1,0 +1,336 @@
+package gateway
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/client/internal/bodies"
+	"github.com/bursar-dev/bursar/client/internal/guardrail"
+	"github.com/bursar-dev/bursar/client/internal/journal"
+	"github.com/bursar-dev/bursar/client/internal/mcp"
+	"github.com/bursar-dev/bursar/client/provider"
+)
+
+const (
+	defaultMCPSilence = 2 * time.Minute
+	maxMCPRequest     = time.Hour        // however busy its server looks
+	questionSilence   = 10 * time.Minute // after a server has asked the client, whose user may have to answer
+	afterResponse     = time.Second      // for a stream to end, so that its connection is kept
+	listenerPoll      = time.Second      // between two looks at whether the gateway is stopping
+	maxListeners      = 20_000           // streams without an end, of all accounts
+	eventStream       = "text/event-stream"
+)
+
+var (
+	errSilent    = errors.New("it was silent for longer than its timeout_ms")
+	errUnending  = errors.New("it did not finish within an hour")
+	errNoReply   = errors.New("its response ended without a reply to the request")
+	errListeners = &gatewayError{message: "Your account has too many open MCP streams at this gateway. Close some, and retry the request."}
+
+	errStoppedListening = &gatewayError{message: "This gateway is stopping. Retry the request."}
+)
+
+// mcpRelay is the way of a server's response to the client.
+type mcpRelay struct {
+	*mcpExchange
+	ctx      context.Context // of the request to the server; its cause says why the gateway has ended it
+	timer    *time.Timer     // ends it after silence; nil: the client listens, and the server may have nothing to say
+	silence  time.Duration
+	response io.Reader
+}
+
+// Read implements io.Reader for the server's response.
+func (y *mcpRelay) Read(p []byte) (int, error) {
+	if y.timer == nil {
+		return y.response.Read(p)
+	}
+	y.timer.Reset(y.silence)
+	defer y.timer.Stop() // a slow client or guardrail is not the server's silence
+	return y.response.Read(p)
+}
+
+// forward sends the message, and passes the response on. After an error the client has got nothing yet.
+func (x *mcpExchange) forward() error {
+	ctx, stop := context.WithTimeoutCause(x.r.Context(), maxMCPRequest, errUnending)
+	defer stop()
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	y := &mcpRelay{mcpExchange: x, ctx: ctx, silence: cmp.Or(time.Duration(x.server.TimeoutMS)*time.Millisecond, defaultMCPSilence)}
+	if x.r.Method == http.MethodGet || x.message.Listens() {
+		if !x.g.listeners.Take(x.who.Account, 1, maxListeners) {
+			return errListeners
+		}
+		defer x.g.listeners.Give(x.who.Account, 1)
+		go func() { // it would keep the gateway from stopping
+			for x.g.pause(ctx, listenerPoll) == nil {
+			}
+			cancel(errStoppedListening)
+		}()
+	} else {
+		y.timer = time.AfterFunc(y.silence, func() { cancel(errSilent) })
+		defer y.timer.Stop()
+	}
+	resp, err := x.send(ctx)
+	if errors.Is(err, client.ErrNothingDone) {
+		x.end(toolNotSent)
+	}
+	if err == nil {
+		defer resp.Body.Close()
+		y.response = resp.Body
+		err = y.relay(resp)
+	}
+	return y.failure(err)
+}
+
+// send sends the message with the server's own credential.
+func (x *mcpExchange) send(ctx context.Context) (*http.Response, error) {
+	out, err := http.NewRequestWithContext(ctx, x.r.Method, x.server.URL, bytes.NewReader(x.body))
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", client.ErrNothingDone, err)
+	}
+	for name, values := range x.r.Header {
+		if mcp.Forwarded(name) || name == mcp.HeaderLastEvent && x.session != "" { // without a session, the event may be anybody's
+			out.Header[name] = values
+		}
+	}
+	set := func(name, value string, given bool) {
+		if given {
+			out.Header.Set(name, value)
+		}
+	}
+	set("Content-Type", "application/json", x.body != nil)
+	set(mcp.HeaderSession, x.session, x.session != "")
+	set("Authorization", "Bearer "+x.server.Credential, x.server.Credential != "")
+	for name, value := range x.server.Headers {
+		out.Header.Set(name, value)
+	}
+	over := x.g.shared
+	if x.server.Own {
+		over = x.g.outbound
+	}
+	if x.tool != nil {
+		return x.tool.Send(over, out, x.body)
+	}
+	if x.message.Discovers() {
+		out.Header["Idempotency-Key"] = nil // not sent; net/http then repeats it if a kept connection was closed
+	}
+	return over.RoundTrip(out)
+}
+
+// failure ends a tool call that err has cut short, and returns the error as the client gets it.
+func (y *mcpRelay) failure(err error) error {
+	if err == nil {
+		return nil
+	}
+	charged := y.end(toolUnknown)
+	if y.ctx.Err() != nil {
+		err = context.Cause(y.ctx)
+	}
+	_, own := errors.AsType[*gatewayError](err)
+	_, refused := errors.AsType[*guardrail.Error](err)
+	status, cause := http.StatusBadGateway, ""
+	switch {
+	case own, refused, errors.Is(err, bodies.ErrFull), y.r.Context().Err() != nil:
+		return err
+	case errors.Is(err, journal.ErrUnwritable):
+		return errJournal
+	case lacksSockets(err):
+		return errSockets
+	case err == errSilent, err == errUnending:
+		status, cause = http.StatusGatewayTimeout, err.Error()
+	case errors.Is(err, bodies.ErrTooLarge):
+		cause = fmt.Sprintf("its message is over %d MiB", maxMCPMessage>>20)
+	case err == mcp.ErrMalformed:
+		cause = "its response is not a JSON-RPC message"
+	case err == errNoReply:
+		cause = err.Error()
+	case err == statusError(http.StatusUnauthorized), err == statusError(http.StatusForbidden):
+		cause = err.Error() + ": it has rejected the credential that Bursar stores for it"
+	default:
+		cause = strings.NewReplacer("base URL", "URL", "own provider", "own server", "the provider is", "it is").Replace(causeOf(err))
+	}
+	y.g.log.Warn("an MCP server has failed", "account", y.who.Account, "server", y.server.ID, "cause", cause, "error", string(y.withoutSecrets([]byte(err.Error()))))
+	message := fmt.Sprintf("The MCP server %q has failed: %s.", y.server.ID, cause)
+	if charged {
+		message += " The tool may have run, so the call is charged."
+	}
+	return &mcp.Error{Status: status, Code: mcp.CodeInternal, Message: message}
+}
+
+// withoutSecrets returns an error's text without the server's secrets, which some servers quote.
+func (x *mcpExchange) withoutSecrets(text []byte) []byte {
+	hide := func(secret string) {
+		if secret = lastWord(secret); len(secret) >= minSecret && bytes.Contains(text, []byte(secret)) {
+			text = bytes.ReplaceAll(text, []byte(secret), []byte("…"))
+		}
+	}
+	hide(x.server.Credential)
+	for _, value := range x.server.Headers {
+		hide(value)
+	}
+	return text
+}
+
+// relay passes a response on. After an error the client has got nothing yet.
+func (y *mcpRelay) relay(resp *http.Response) error {
+	const timeoutAtCloudflare = 524
+	status, h := resp.StatusCode, y.w.Header()
+	if status/100 != 2 && status != http.StatusGatewayTimeout && status != timeoutAtCloudflare { // a proxy's timeout leaves the tool running
+		y.end(toolRejected)
+	}
+	switch {
+	case status/100 == 3:
+		return errRedirect
+	case status == http.StatusUnauthorized, status == http.StatusForbidden: // the client would try to sign in
+		return statusError(status)
+	}
+	for _, name := range []string{mcp.HeaderVersion, "Retry-After", "Allow"} {
+		if values := resp.Header[name]; values != nil {
+			h[name] = values
+		}
+	}
+	if id := resp.Header.Get(mcp.HeaderSession); id != "" {
+		h.Set(mcp.HeaderSession, y.sessions().Bind(id))
+	}
+	memory := y.g.bodies.Lease(y.who.Account, responsePatience)
+	defer memory.Release()
+	if status/100 == 2 && mediaType(resp.Header) == eventStream {
+		y.relayEvents(status, &mcp.Events{From: y, Limit: maxMCPMessage, Memory: memory})
+		return nil
+	}
+	body, err := memory.ReadAll(y, resp.ContentLength, maxMCPMessage)
+	if err != nil {
+		return err
+	}
+	contentType := "application/json"
+	reply, err := y.message.ReplyIn(body)
+	switch {
+	case status/100 == 2 && y.message.ID != nil && status != http.StatusAccepted && !reply.Ends():
+		return cmp.Or(err, errNoReply)
+	case err == nil:
+		if body, err = y.pass(body, reply, status); err != nil {
+			return err
+		}
+	case status >= http.StatusInternalServerError:
+		return statusError(status)
+	case status/100 == 2, y.screen.Scans(guardrail.Response): // it is no message, and nobody has looked at it
+		body = nil
+	default:
+		body, contentType = y.withoutSecrets(body), "text/plain; charset=utf-8"
+	}
+	y.end(toolUnknown)
+	y.respond(status, contentType, body)
+	return nil
+}
+
+// pass ends the tool call by a message of the server, and returns the message as the client gets it.
+func (y *mcpRelay) pass(message []byte, reply mcp.Reply, status int) ([]byte, error) {
+	if reply.Ends() {
+		y.end(toolResults[reply])
+	}
+	if reply != mcp.Result || status/100 != 2 {
+		message = y.withoutSecrets(message)
+	}
+	if y.message.MayGetTools() {
+		message = mcp.FilterTools(message, y.server.ID, y.decision.ToolLists)
+	}
+	masked, err := y.screen.Body(y.r.Context(), guardrail.Response, "", message)
+	if masked != nil {
+		message = masked
+	}
+	return message, err
+}
+
+// relayEvents passes a stream on. If it ends without the reply that is due, the client gets an error in its place.
+func (y *mcpRelay) relayEvents(status int, events *mcp.Events) {
+	h := y.w.Header()
+	h.Set("Content-Type", eventStream)
+	h.Set("Cache-Control", "no-cache")
+	h.Set("X-Accel-Buffering", "no") // nginx would hold events back
+	if y.tool != nil {
+		h.Set(client.HeaderEvent, y.tool.Event().ID)
+	}
+	y.w.WriteHeader(status)
+	to := pieces{y.w, true}
+	if y.timer == nil {
+		_, _ = to.Write(nil) // the first event may take hours
+	}
+	resumable := false
+	for {
+		e, err := events.Next()
+		reply := mcp.Unrelated
+		if err == nil && e.IsMessage() {
+			if reply, err = y.message.ReplyIn(e.Data); err == nil {
+				e.Data, err = y.pass(e.Data, reply, status)
+			}
+		}
+		if err != nil {
+			y.endEvents(to, err, resumable)
+			return
+		}
+		resumable = resumable || e.HasID && y.session != ""
+		if _, err := to.Write(e.AppendTo(nil)); err != nil {
+			y.end(toolUnknown)
+			return
+		}
+		switch {
+		case reply.Ends():
+			y.drain()
+			return
+		case reply == mcp.Question:
+			y.silence = max(y.silence, questionSilence)
+		}
+	}
+}
+
+// drain reads the little that follows a reply.
+func (y *mcpRelay) drain() {
+	const maxRest = 4 << 10
+	if y.timer != nil {
+		y.timer.Reset(afterResponse)
+		_, _ = io.CopyN(io.Discard, y.response, maxRest) // otherwise the connection is closed
+	}
+}
+
+// endEvents ends a stream that has had no reply. In a session, a server may end it for the client to resume.
+func (y *mcpRelay) endEvents(to io.Writer, err error, resumable bool) {
+	ended := err == io.EOF || y.timer == nil && y.ctx.Err() != nil
+	if ended && (resumable || y.timer == nil || y.message.ID == nil) {
+		y.end(toolUnknown)
+		return
+	}
+	if ended {
+		err = errNoReply
+	}
+	if message, _ := y.refusal(y.failure(err)); y.message.ID != nil {
+		_, _ = to.Write((&mcp.Event{Data: message, HasData: true}).AppendTo(nil)) // the client may have left
+	}
+}
+
+// respond sends a response in one piece.
+func (x *mcpExchange) respond(status int, contentType string, body []byte) {
+	if h := x.w.Header(); len(body) > 0 {
+		h.Set("Content-Type", contentType)
+		h.Set("Content-Length", strconv.Itoa(len(body)))
+	}
+	x.w.WriteHeader(status)
+	_, _ = pieces{x.w, false}.Write(body) // the client may have left
+}
+
+// refusalText returns the refusal that a call of a model would get for an error, and its message.
+func refusalText(r *http.Request, err error) (*http.Response, string) {
+	resp := refusalOf(r, provider.OpenAI, err)
+	var body struct{ Error struct{ Message string } }
+	_ = json.NewDecoder(resp.Body).Decode(&body) // it is the gateway's own
+	return resp, body.Error.Message
+}

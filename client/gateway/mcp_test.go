@@ -1,0 +1,287 @@
+package gateway
+
+import (
+	"compress/gzip"
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/bursar-dev/bursar/client"
+)
+
+const (
+	toolKey    = "tool-server-key"
+	toolCall   = `{"jsonrpc":"2.0", "id":7, "method":"tools/call", "params":{"name":"search","arguments":{"q":"PROMPT"}}}`
+	toolsList  = `{"jsonrpc":"2.0","id":7,"method":"tools/list"}`
+	toolAnswer = `{"jsonrpc":"2.0","id":7,"result":{"content":[{"type":"text","text":"Found 4111"}]}}`
+	progress   = `{"jsonrpc":"2.0","method":"notifications/progress"}`
+)
+
+type withMCPServer struct {
+	Fixed
+	server     MCPServer
+	guardrails []client.Guardrail
+}
+
+func (w *withMCPServer) MCPServers(string) []MCPServer        { return []MCPServer{w.server} }
+func (w *withMCPServer) Guardrails(string) []client.Guardrail { return w.guardrails }
+
+func withSearch(providers Fixed, url string) *withMCPServer {
+	return &withMCPServer{Fixed: providers, server: MCPServer{SessionKey: []byte("k"), MCPServer: client.MCPServer{
+		ID: "exa", URL: url, Credential: toolKey, Prices: map[string]int64{"search": cent},
+	}}}
+}
+
+// mcpRig is a rig with the MCP server exa, whose tool search costs a cent, and a budget of two.
+type mcpRig struct {
+	*rig
+	*withMCPServer
+
+	mu     sync.Mutex
+	heard  []*http.Request
+	bodies []string
+}
+
+func withMCP(t *testing.T, server http.HandlerFunc, test func(r *mcpRig)) {
+	inVirtualTime(t, func(t *testing.T, on network) {
+		transport := new(http.Transport)
+		on.join(transport)
+		r := &mcpRig{rig: &rig{T: t, on: on, http: &http.Client{Transport: transport}, node: newNode(t, on, 0)}}
+		r.node.inDollars(2 * cent)
+		r.withMCPServer = withSearch(nil, on.serve(t, http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
+			body, _ := io.ReadAll(q.Body)
+			r.mu.Lock()
+			r.heard, r.bodies = append(r.heard, q), append(r.bodies, string(body))
+			r.mu.Unlock()
+			server(w, q)
+		})))
+		r.open(t.TempDir(), r.withMCPServer)
+		test(r)
+	})
+}
+
+func (r *mcpRig) send(message string, more ...string) (int, http.Header, string) {
+	r.Helper()
+	return r.post("/mcp/exa", message, append([]string{"Content-Type", "application/json"}, more...)...)
+}
+
+func (r *mcpRig) requests() ([]*http.Request, []string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.Clone(r.heard), slices.Clone(r.bodies)
+}
+
+// ledger returns the lines once nothing is reserved any more.
+func (r *mcpRig) ledger() []client.Event {
+	r.Helper()
+	time.Sleep(5 * time.Second)
+	return r.node.lines(r.T, 0)
+}
+
+func replying(status int, message string) http.HandlerFunc {
+	return func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		w.WriteHeader(status)
+		io.WriteString(w, message)
+	}
+}
+
+// streaming sends a message each minute, and then waits for the gateway to leave if it is to hang.
+func streaming(hangs bool, messages ...string) http.HandlerFunc {
+	return func(w http.ResponseWriter, q *http.Request) {
+		w.Header().Set("Content-Type", "text/event-stream; charset=utf-8")
+		for _, m := range messages {
+			time.Sleep(time.Minute)
+			fmt.Fprintf(w, "event: message\r\ndata: %s\r\n\r\n", m)
+			w.(http.Flusher).Flush()
+		}
+		if hangs {
+			<-q.Context().Done()
+		}
+	}
+}
+
+func TestAToolCallIsSentOnceAndChargedUnlessItCertainlyFailed(t *testing.T) {
+	const free, charged, uncertain = "free", "charged", "uncertain"
+	const toolError, rpcError = `{"id":7,"result":{"isError":true}}`, `{"id":7,"error":{"code":-32602,"message":"bad key ` + toolKey + `"}}`
+	for name, c := range map[string]struct {
+		server     http.HandlerFunc
+		freeErrors bool
+		status     int
+		says, line string
+	}{
+		"result":             {replying(200, toolAnswer), false, 200, toolAnswer, charged},
+		"long stream":        {streaming(true, progress, `{"id":8,"error":{}}`, progress, toolAnswer), false, 200, "event: message\ndata: " + toolAnswer + "\n\n", charged},
+		"tool error":         {replying(200, toolError), false, 200, toolError, charged},
+		"free tool error":    {streaming(false, toolError), true, 200, toolError, free},
+		"input required":     {replying(200, `{"id":7,"result":{"resultType":"input_required"}}`), false, 200, "input_required", free},
+		"protocol error":     {replying(200, rpcError), false, 200, "bad key …", free},
+		"expired session":    {replying(404, "no such session of "+toolKey), false, 404, "no such session of …", free},
+		"bad credential":     {replying(401, toolKey), false, 502, "rejected the credential", free},
+		"redirect":           {replying(307, ""), false, 502, "redirect", free},
+		"overloaded":         {replying(503, "<html>"), false, 502, "HTTP 503", free},
+		"proxy's timeout":    {replying(504, "<html>"), false, 502, "so the call is charged", uncertain},
+		"accepted":           {replying(202, ""), false, 202, "", uncertain},
+		"malformed":          {replying(200, `{"id":7,`), false, 502, "not a JSON-RPC message", uncertain},
+		"another's result":   {replying(200, `{"id":8,"result":{}}`), false, 502, "without a reply", uncertain},
+		"malformed event":    {streaming(true, "<html>"), false, 200, `"id":7,"error"`, uncertain},
+		"stream that ends":   {streaming(false, progress), false, 200, "without a reply", uncertain},
+		"silence":            {streaming(true), false, 504, "silent", uncertain},
+		"silence in stream":  {streaming(true, progress), false, 200, "silent", uncertain},
+		"broken connection":  {func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }, false, 502, "broke off", uncertain},
+		"oversized response": {func(w http.ResponseWriter, _ *http.Request) { w.Header().Set("Content-Length", "99999999") }, false, 502, "over 32 MiB", uncertain},
+		"compressed": {func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("Content-Encoding", "gzip")
+			z := gzip.NewWriter(w)
+			io.WriteString(z, toolAnswer)
+			z.Close()
+		}, false, 200, toolAnswer, charged},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withMCP(t, c.server, func(r *mcpRig) {
+				r.server.FreeErrors = c.freeErrors
+				status, h, body := r.send(toolCall, "Cookie", "a=b", "Mcp-Param-Q", "PROMPT", "Bursar-Metadata", "run=1")
+				if status != c.status || !strings.Contains(body, c.says) || strings.Contains(body, toolKey) {
+					r.Errorf("%d %s, want %d and %q", status, body, c.status, c.says)
+				}
+				heard, bodies := r.requests()
+				if !slices.Equal(bodies, []string{toolCall}) {
+					r.Fatalf("the server got %q", bodies)
+				}
+				if sent := heard[0].Header; sent.Get("Authorization") != "Bearer "+toolKey || sent.Get("Mcp-Param-Q") == "" || sent.Get("Cookie")+sent.Get("Bursar-Metadata") != "" {
+					r.Errorf("the server got the headers %v", sent)
+				}
+				lines := r.ledger()
+				if len(lines) != 1 && c.line != free || len(lines) != 0 && c.line == free {
+					r.Fatalf("the ledger has %+v; the call is %s", lines, c.line)
+				}
+				for _, e := range lines {
+					if e.ID != h.Get(client.HeaderEvent) || e.Model != "mcp/exa/search" || e.Usage["usd"] != cent || e.Usage["requests"] != 1 ||
+						e.Metadata["run"] != "1" || slices.Contains(e.Uncertain, doubtNoResult) != (c.line == uncertain) {
+						r.Errorf("the line is %+v; the call is %s", e, c.line)
+					}
+				}
+			})
+		})
+	}
+}
+
+func TestAToolCallWhoseClientLeavesIsCanceledAndCharged(t *testing.T) {
+	withMCP(t, streaming(true), func(r *mcpRig) {
+		ctx, cancel := context.WithTimeout(r.Context(), time.Second)
+		defer cancel()
+		q, _ := http.NewRequestWithContext(ctx, http.MethodPost, r.url+"/mcp/exa", strings.NewReader(toolCall))
+		q.Header = http.Header{"Authorization": {"Bearer acme"}, "Content-Type": {"application/json"}}
+		if _, err := r.http.Do(q); err == nil {
+			r.Fatal("there is a response")
+		}
+		lines := r.ledger()
+		if heard, _ := r.requests(); len(lines) != 1 || lines[0].Basis != client.BasisHeld || heard[0].Context().Err() == nil {
+			r.Errorf("the ledger has %+v, and the server's request has ended with %v", lines, heard[0].Context().Err())
+		}
+	})
+}
+
+func TestARefusedMessageReachesNoServer(t *testing.T) {
+	withMCP(t, replying(200, toolAnswer), func(r *mcpRig) {
+		for range 2 {
+			if _, h, _ := r.send(toolCall); h.Get(client.HeaderCost) != "0.01" {
+				r.Errorf("a call has the headers %v", h)
+			}
+		}
+		r.ledger()
+		for _, c := range []struct {
+			message string
+			headers []string
+			status  int
+			says    string
+		}{
+			{toolCall, nil, 200, `"id":7,"result":{"content":[{"text":"Monthly budget exceeded`},
+			{strings.Replace(toolCall, "search", "fetch", 1), nil, 200, `\"exa/fetch\" has no price`},
+			{toolCall, []string{"Authorization", "Bearer nobody"}, 401, "does not know this API key"},
+			{toolCall, []string{"Mcp-Name", "fetch"}, 400, `"id":7,"error":{"code":-32020`},
+			{"[" + toolCall + "]", nil, 400, "Batches"},
+			{toolsList, []string{"Origin", "http://evil.test"}, 403, "origin"},
+			{toolsList, []string{"Content-Type", "text/plain"}, 415, "application/json"},
+			{toolsList, []string{"Mcp-Session-Id", "guessed"}, 404, "initialize again"},
+			{toolsList, []string{"Mcp-Param-Key", leakedToken}, 400, "holds a Bursar key"},
+		} {
+			if status, _, body := r.send(c.message, c.headers...); status != c.status || !strings.Contains(body, c.says) {
+				r.Errorf("%s %q: %d %s, want %d and %s", c.message, c.headers, status, body, c.status, c.says)
+			}
+		}
+		r.ledger()
+		r.node.with(func() { r.node.away = true })
+		if _, h, body := r.send(toolCall); h.Get(client.HeaderCode) != string(client.CodeUnavailable) || !strings.Contains(body, `"isError":true`) {
+			r.Errorf("without a cluster: %s", body)
+		}
+		r.node.with(func() { r.node.away = false })
+		if _, bodies := r.requests(); len(r.ledger()) != 2 || len(bodies) != 2 || r.node.spent() != 2*cent {
+			r.Errorf("the server got %q, and %d are spent", bodies, r.node.spent())
+		}
+	})
+}
+
+func TestAListIsFilteredOnEveryStreamAndListenersLetAGatewayStop(t *testing.T) {
+	const list = `{"id":7,"result":{"tools":[{"name":"delete"},{"name":"search"}]}}`
+	withMCP(t, streaming(true, progress, list), func(r *mcpRig) {
+		r.node.with(func() { r.node.policy.ToolLists = []client.ToolLists{{Allow: []string{"exa/search"}}} })
+		_, _, posted := r.send(toolsList)
+		q, _ := http.NewRequest(http.MethodGet, r.url+"/mcp/exa", nil)
+		began := time.Now()
+		time.AfterFunc(20*time.Minute, func() { r.gateway.stopping.Store(true) })
+		_, _, resumed := r.do(q)
+		if took := time.Since(began); took < 20*time.Minute || took > 21*time.Minute {
+			r.Errorf("the stream ended after %v, and the gateway began to stop after 20 minutes", took)
+		}
+		for _, body := range []string{posted, resumed} {
+			if !strings.Contains(body, `"tools":[{"name":"search"}]`) || !strings.Contains(body, progress) {
+				r.Errorf("the client got %s", body)
+			}
+		}
+		if synctest.Wait(); r.gateway.listeners.Used() != 0 || r.gateway.bodies.Used() != 0 {
+			r.Error("a stream that has ended still counts")
+		}
+	})
+}
+
+func TestGuardrailsScanToolArgumentsAndResults(t *testing.T) {
+	for _, server := range []http.HandlerFunc{replying(200, toolAnswer), streaming(false, toolAnswer)} {
+		withMCP(t, server, func(r *mcpRig) {
+			service := new(scanner)
+			r.node.with(func() { r.node.limit, r.node.policy.Guardrails = dollar, []string{"pii"} })
+			for i, c := range []struct {
+				blocks, masks string
+				headers       []string
+				says, sent    string // sent is empty if the call is neither sent nor charged
+			}{
+				{"", "", nil, "Found 4111", "PROMPT"},
+				{"PROMPT", "", nil, `"isError":true`, ""},
+				{"Found", "", nil, `"isError":true`, "PROMPT"},
+				{"", "PROMPT", nil, "Found 4111", "[…]"},
+				{"", "4111", nil, "Found […]", "PROMPT"},
+				{"", "PROMPT", []string{"Mcp-Param-Q", "=?base64?UFJPTVBU?="}, "also in a header", ""},
+			} {
+				service.set(c.blocks, c.masks, false)
+				r.guardrails = []client.Guardrail{{ID: "pii", URL: r.on.serve(r.T, service), Scan: "both", UpdatedAt: new(time.Now())}}
+				_, before := r.requests()
+				lines := len(r.ledger())
+				_, _, body := r.send(toolCall, c.headers...)
+				var want []string
+				if c.sent != "" {
+					want = []string{strings.Replace(toolCall, "PROMPT", c.sent, 1)}
+				}
+				if _, sent := r.requests(); !strings.Contains(body, c.says) || !slices.Equal(sent[len(before):], want) || len(r.ledger()) != lines+len(want) {
+					r.Errorf("case %d: the client got %s, the server %q, and the ledger %d lines", i, body, sent[len(before):], len(r.ledger())-lines)
+				}
+			}
+		})
+	}
+}

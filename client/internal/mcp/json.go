@@ -1,0 +1,118 @@
+package mcp
+
+import (
+	"bytes"
+	"encoding/json"
+	"iter"
+	"slices"
+	"unicode/utf8"
+)
+
+// Except isObject, these functions take JSON that json.Valid has accepted. What they return is part of it.
+
+const spaces = " \t\r\n"
+
+// isObject reports whether b is one JSON object.
+func isObject(b []byte) bool { return json.Valid(b) && bytes.TrimLeft(b, spaces)[0] == '{' }
+
+// stringEnd returns the index after the string that begins at i.
+func stringEnd(b []byte, i int) int {
+	for {
+		i += 1 + bytes.IndexByte(b[i+1:], '"')
+		escapes := 0
+		for b[i-1-escapes] == '\\' { // the opening quote ends it
+			escapes++
+		}
+		if escapes%2 == 0 {
+			return i + 1
+		}
+	}
+}
+
+// items yields the members of an object, each as its name and its value, or the elements of an array with a nil name.
+// Of any other value it yields nothing.
+func items(b []byte) iter.Seq2[[]byte, []byte] {
+	return func(yield func(name, value []byte) bool) {
+		b := bytes.TrimLeft(b, spaces)
+		if len(b) == 0 || b[0] != '{' && b[0] != '[' {
+			return
+		}
+		var name []byte
+		for i, start, depth := 1, 1, 0; ; i++ {
+			switch c := b[i]; {
+			case c == '"':
+				i = stringEnd(b, i) - 1
+			case c == '{' || c == '[':
+				depth++
+			case depth > 0 && (c == '}' || c == ']'):
+				depth--
+			case depth > 0:
+			case c == ':':
+				name, start = bytes.Trim(b[start:i], spaces), i+1
+			case c == ',' || c == '}' || c == ']':
+				if value := bytes.Trim(b[start:i], spaces); len(value) == 0 || !yield(name, value) || c != ',' {
+					return
+				}
+				start = i + 1
+			}
+		}
+	}
+}
+
+func isString(value []byte) bool { return len(value) > 0 && value[0] == '"' }
+
+// text returns the text of a string, or "" for any other value.
+func text(value []byte) (s string) {
+	switch {
+	case !isString(value):
+	case bytes.IndexByte(value, '\\') < 0 && utf8.Valid(value):
+		s = string(value[1 : len(value)-1])
+	default:
+		_ = json.Unmarshal(value, &s) // it is valid
+	}
+	return s
+}
+
+// duplicateName returns a name that some object in b has twice.
+func duplicateName(b []byte) (name string, found bool) {
+	var names []string // of all open objects
+	var starts []int   // where each one's begin
+	for i, last := 0, []byte(nil); i < len(b); i++ {
+		switch b[i] {
+		case '"':
+			end := stringEnd(b, i)
+			i, last = end-1, b[i:end]
+		case ':':
+			names = append(names, text(last))
+		case '{':
+			starts = append(starts, len(names))
+		case '}':
+			start := starts[len(starts)-1]
+			own := names[start:]
+			slices.Sort(own)
+			for k := 1; k < len(own); k++ {
+				if own[k] == own[k-1] {
+					return own[k], true
+				}
+			}
+			names, starts = names[:start], starts[:len(starts)-1]
+		}
+	}
+	return "", false
+}
+
+// edit replaces a value, which is a part of some JSON.
+type edit struct{ value, by []byte }
+
+// splice returns b with edits, which are in its order; b itself if there are none.
+func splice(b []byte, edits []edit) []byte {
+	if len(edits) == 0 {
+		return b
+	}
+	out, done := make([]byte, 0, len(b)), 0
+	for _, e := range edits {
+		at := cap(b) - cap(e.value) // both end where their memory ends
+		out, done = append(append(out, b[done:at]...), e.by...), at+len(e.value)
+	}
+	return append(out, b[done:]...)
+}

@@ -1,0 +1,88 @@
+package mcp
+
+import (
+	"bytes"
+	"errors"
+	"strconv"
+)
+
+// Reply says what a message of a server means for a request.
+type Reply int
+
+// The replies. Those from Result on end the request.
+const (
+	Unrelated     Reply = iota // a notification, or the response to another request
+	Question                   // a request to the client, whose user may take a while
+	Result                     // also the handle of a task
+	ToolError                  // a result with isError
+	InputRequired              // the client is to call again, with more input
+	ProtocolError
+)
+
+// Ends reports whether the message is the request's response.
+func (r Reply) Ends() bool { return r >= Result }
+
+// ErrMalformed says that a server has sent something else than a JSON-RPC message.
+var ErrMalformed = errors.New("it is not a JSON-RPC message")
+
+// ReplyIn reads a message of the server. Errors: ErrMalformed.
+func (r *Request) ReplyIn(message []byte) (Reply, error) {
+	if !isObject(message) {
+		return Unrelated, ErrMalformed
+	}
+	var id, method, result, failure []byte
+	for name, value := range items(message) {
+		switch text(name) {
+		case "id":
+			id = value
+		case "method":
+			method = value
+		case "result":
+			result = value
+		case "error":
+			failure = value
+		}
+	}
+	failed := len(failure) > 0 && failure[0] == '{' && (result == nil || result[0] == 'n')
+	switch {
+	case method != nil && id != nil:
+		return Question, nil
+	case method != nil:
+		return Unrelated, nil
+	case result == nil && !failed:
+		return Unrelated, ErrMalformed
+	case r.ID == nil:
+		return Unrelated, nil
+	case failed && (!isID(id) || sameID(id, r.ID)): // without an id, the server could not read the request
+		return ProtocolError, nil
+	case !sameID(id, r.ID):
+		return Unrelated, nil
+	}
+	return replyOf(result), nil
+}
+
+func replyOf(result []byte) Reply {
+	reply := Result
+	for name, value := range items(result) {
+		switch name := text(name); {
+		case name == "resultType" && text(value) == "input_required":
+			return InputRequired
+		case name == "isError" && string(value) == "true":
+			reply = ToolError
+		}
+	}
+	return reply
+}
+
+// sameID reports whether two ids are equal, however a server spells them.
+func sameID(a, b []byte) bool {
+	if bytes.Equal(a, b) {
+		return true
+	}
+	if isString(a) || isString(b) {
+		return isString(a) && isString(b) && text(a) == text(b)
+	}
+	x, errA := strconv.ParseFloat(string(a), 64)
+	y, errB := strconv.ParseFloat(string(b), 64)
+	return errA == nil && errB == nil && x == y
+}
