@@ -65,4 +65,22 @@ var productBugs = []bug{
 		test:   "TestScripts",
 		in:     "internal/producttest",
 	},
+	{
+		name:   "product: a tool call reserves no dollars",
+		breaks: "calls that run at once pass a hard budget",
+		file:   "client/toolcall.go",
+		old:    "who.OnExpiry = &OnExpiry{EventID: id}",
+		new:    "who.OnExpiry, who.Usage = &OnExpiry{EventID: id}, Usage{\"requests\": 1, \"usd\": 0}",
+		test:   "TestScripts",
+		in:     "internal/producttest",
+	},
+	{
+		name:   "product: a tool call that needs input is charged",
+		breaks: "one call of a tool has two lines",
+		file:   "client/gateway/mcp.go",
+		old:    "mcp.InputRequired: toolInputRequired",
+		new:    "mcp.InputRequired: toolCompleted",
+		test:   "TestScripts",
+		in:     "internal/producttest",
+	},
 }

@@ -94,6 +94,9 @@ func (t *tenant) awaitLedger() {
 	for _, c := range t.chats {
 		c.bill()
 	}
+	for _, c := range t.toolCalls {
+		c.bill()
+	}
 	for deadline := t.now() + patience; t.now() < deadline; time.Sleep(poll) {
 		lines, whole := t.ledger(), true
 		for _, c := range t.Calls {
@@ -117,6 +120,9 @@ func (t *tenant) readBooks() {
 		r.complete()
 	}
 	for _, c := range t.chats {
+		c.complete(lines[c.Name])
+	}
+	for _, c := range t.toolCalls {
 		c.complete(lines[c.Name])
 	}
 	for _, b := range t.batches {

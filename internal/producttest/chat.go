@@ -155,13 +155,7 @@ func (c *chat) complete(lines []ledgerLine) {
 	t, books := c.t, c.t.provider.books(c.prompt, nil)
 	named(c.Call, c.step.args[2])
 	c.Admitted = t.lastCheck(c.span.From, cmp.Or(books.arrived, c.span.To))
-	c.Settled = oracle.Span{From: c.span.To, To: t.faults.DoneBy(c.span.To)}
-	if !t.faults.During(c.Settled) {
-		c.Settled.To = c.span.To + decisionTime
-	}
-	if c.gateway.crashedIn(c.span) {
-		c.Settled.From = oracle.Time(c.gateway.crashed.Load())
-	}
+	c.settles()
 	if fallback := c.response.Header().Get(client.HeaderFallback); fallback != "" {
 		first := *c.Call
 		first.Admitted.From = c.span.From
@@ -196,6 +190,17 @@ func (c *chat) complete(lines []ledgerLine) {
 		c.Grants = []oracle.Grant{{Span: c.Admitted, Total: c.most()}}
 	case !t.faults.During(life): // otherwise it goes on for seconds without a growth
 		c.Grants = []oracle.Grant{{Span: oracle.Span{From: c.Admitted.From, To: c.span.To}, Total: c.most()}}
+	}
+}
+
+// settles sets the span in which the call's event, or its release, takes effect.
+func (c *chat) settles() {
+	c.Settled = oracle.Span{From: c.span.To, To: c.t.faults.DoneBy(c.span.To)}
+	if !c.t.faults.During(c.Settled) {
+		c.Settled.To = c.span.To + decisionTime
+	}
+	if c.gateway.crashedIn(c.span) {
+		c.Settled.From = oracle.Time(c.gateway.crashed.Load())
 	}
 }
 

@@ -17,6 +17,7 @@
 //	batch.go     batches                          provider.go  the provider and its books
 //	guardrail.go a guardrail, and its service
 //	gateways.go  gateways, and their crashes      books.go     reading ledgers and balances
+//	tool.go      calls of MCP tools, and their server
 //
 // A seed decides the script, but not the order of goroutines, raft's elections or the clients' jitter. So a failure
 // may need a few runs to show again.

@@ -23,7 +23,7 @@ type feature struct {
 
 var (
 	budgetVerbs = strings.Fields("budget default child")
-	callVerbs   = strings.Fields("reserve record chat batch")
+	callVerbs   = strings.Fields("reserve record chat tool batch")
 )
 
 // sometimes returns a vary that sets an option to one of the values.
@@ -68,6 +68,14 @@ var features = []feature{
 	{name: "streams", percent: 15, calls: true, setUp: func(g *generator) { g.scale = 6 }, weight: 3, act: func(g *generator) {
 		s := g.chat().set("stream", pick(g, 30, 100, 200)).set("takes", "10ms").set("times", pick(g, 1, 2))
 		sometimes(15, "hangup", "350ms", "1250ms")(g, s)
+		g.add(s)
+	}},
+	{name: "tool calls", percent: 30, calls: true, weight: 5, act: func(g *generator) {
+		s := g.chat()
+		s.verb, s.args[2] = "tool", pick(g, "large", "large", "small", "free")
+		sometimes(40, "reply", "tool_error", "input_required", "error")(g, s)
+		sometimes(50, "events", "")(g, s)
+		sometimes(10, "hangup", "350ms")(g, s)
 		g.add(s)
 	}},
 	{name: "batches", percent: 20, calls: true, weight: 3, act: func(g *generator) {

@@ -26,7 +26,7 @@ const (
 // deployments are the models that serve names which are not their own.
 var deployments = map[string]string{"prod-chat": "large"}
 
-// provider speaks OpenAI's Chat Completions and Anthropic's Message Batches, and keeps its own books.
+// provider speaks OpenAI's Chat Completions, Anthropic's Message Batches and MCP, and keeps its own books.
 type provider struct {
 	run    *run
 	mu     sync.Mutex
@@ -96,6 +96,8 @@ func (p *provider) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(http.StatusUnauthorized)
 	case r.Method == http.MethodGet && isBatch:
 		p.serveBatch(w, batch)
+	case r.URL.Path == "/mcp":
+		p.serveTool(w, r)
 	case json.NewDecoder(r.Body).Decode(&body) != nil:
 		w.WriteHeader(http.StatusBadRequest)
 	case r.URL.Path == "/v1/chat/completions":

@@ -36,6 +36,7 @@ type tenant struct {
 	guarded      bool // its policy names the guardrail
 	reservations []*reservation
 	chats        []*chat
+	toolCalls    []toolCall
 	batches      []*batch
 }
 

@@ -40,8 +40,9 @@ var verbs = map[string]verb{
 	"abandon": {"NAME", "", (*tenant).abandon},
 	"record":  {"NAME ENTITY|KEY", callerOptions + usageOptions + "model node", (*tenant).record},
 
-	// chat.go and batch.go
+	// chat.go, tool.go and batch.go
 	"chat":   {"NAME KEY MODEL", callerOptions + "times gateway takes stream hangup fails api finding", (*tenant).chat},
+	"tool":   {"NAME KEY TOOL", callerOptions + "times gateway takes hangup reply events", (*tenant).callTool},
 	"batch":  {"NAME KEY MODEL", callerOptions + "times gateway", (*tenant).submitBatch},
 	"finish": {"NAME", "", (*tenant).finishBatch},
 
