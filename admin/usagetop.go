@@ -19,12 +19,12 @@ const maxTopGroups = 1 << 20
 func (a *api) usageTopRoutes() {
 	handle(a, route{method: http.MethodGet, path: "/v1/accounts/{account}/usage/top", id: "top-usage", tag: "ledger",
 		summary: "Rank the top spenders in a time range, with the rest summed, and their time series", reach: ofAccount, needs: "ledger:read", at: "query.entity", own: people.KeyOwn}, a.topUsage)
-	a.describeGroups("/v1/accounts/{account}/usage/top", "entity", "entity_type", "key", "member", "model")
+	a.describeGroups("/v1/accounts/{account}/usage/top", "entity", "entity_type", "key", "member", "model", byTool)
 }
 
 type topUsageInput struct {
 	Account    string    `path:"account"`
-	GroupBy    string    `query:"group_by" default:"model" doc:"entity, entity_type, key, member, model or subject:NAME"`
+	GroupBy    string    `query:"group_by" default:"model" doc:"entity, entity_type, key, member, model, tool or subject:NAME. With tool, only MCP tools count, also in the total"`
 	Capability string    `query:"capability" default:"usd" doc:"by which groups are ranked, and of which the series is"`
 	Bucket     string    `query:"bucket" enum:"none,minute,hour,day,month" default:"none" doc:"of the series, in the account's time zone. With minute, from and to select whole minutes, within the bounds of …/usage"`
 	From       time.Time `query:"from" doc:"whole hours that begin at or after this time"`
@@ -43,10 +43,13 @@ func (a *api) topUsage(ctx context.Context, in *topUsageInput) (*answer[client.T
 		return nil, err
 	}
 	if _, byCenter := fsm.Dimension(in.GroupBy).Metadata(); byCenter || fsm.Dimension(in.GroupBy) == fsm.ByCapability { // the reader refuses every other wrong dimension
-		return nil, invalidField("group_by", "is %q, which cannot be ranked; choose entity, entity_type, key, member, model or subject:NAME", in.GroupBy)
+		return nil, invalidField("group_by", "is %q, which cannot be ranked; choose entity, entity_type, key, member, model, tool or subject:NAME", in.GroupBy)
 	}
 	r := &ranking{capability: in.Capability, by: fsm.Dimension(in.GroupBy), groups: map[string]*client.TopItem{},
 		query: fsm.UsageQuery{Entity: in.Entity, EntityType: in.EntityType, Member: in.Member, Subject: in.Subject, Model: in.Model, Limit: fsm.MaxPage}}
+	if in.GroupBy == byTool {
+		r.by = fsm.ByModel
+	}
 	out := &answer[client.Top]{}
 	if r.zone, out.Index, err = a.accountZone(in.Account); err != nil {
 		return nil, err
@@ -64,6 +67,9 @@ func (a *api) topUsage(ctx context.Context, in *topUsageInput) (*answer[client.T
 		r.spans = usageSpans(from, to, r.zone)
 	}
 	r.source = usageSource(a.reports.Source(ctx, in.Account, q, r.whole()))
+	if in.GroupBy == byTool {
+		r.source = r.source.onlyTools()
+	}
 	if err := r.rank(ctx, in.Limit); err != nil {
 		return nil, err
 	}

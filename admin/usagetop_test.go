@@ -45,6 +45,26 @@ func decode(t *testing.T, r reply, into any) {
 	}
 }
 
+func TestARankingOfToolsLeavesModelsOut(t *testing.T) {
+	p := newPlane(t)
+	p.company()
+	for model, amount := range map[string]int64{"gpt-4o": 900, "mcp/exa/search": 50, "mcp/exa/fetch": 7} {
+		at, id := time.Now().UnixMilli(), model[len(model)-3:]
+		p.apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Events: []fsm.Event{{
+			Account: "acme", ID: id, Hash: TokenDigest(id), Entities: []string{"team-a"}, Chain: []string{"team-a", "acme"}, Model: model,
+			Usage: []fsm.Quantity{{Capability: "usd", Amount: amount}}, At: at, ReceivedAt: at, Node: 1,
+		}}}}})
+	}
+	for _, filter := range []string{"", "&entity=team-a"} {
+		var top client.Top
+		decode(t, p.must("GET", "/v1/accounts/acme/usage/top?group_by=tool&limit=1&bucket=month"+filter, ""), &top)
+		if top.Groups != 2 || *top.Items[0].ID != "mcp/exa/search" || top.Total.Usage["usd"] != 57 || top.Total.Events != 2 ||
+			len(top.Series) != 1 || top.Series[0].Amounts[0] != 50 || top.Series[0].Rest != 7 {
+			t.Errorf("%q: %+v", filter, top)
+		}
+	}
+}
+
 func TestTopAndRestAddUpToTheTotal(t *testing.T) {
 	p := newPlane(t)
 	p.company()

@@ -28,11 +28,14 @@ const none = "None";
 
 const ofSubject = (by: string) => by.startsWith("subject:");
 
+/** The ledger has a tool among the models, as mcp/SERVER/TOOL. */
+const ofModels = (by: string) => by === "model" || by === "tool";
+
 /** A group is one of the API's own, or a type of entity. */
-const grouping = (by: string): TopQuery => (by === "model" || by === "member" || by === "key" || by === "entity_type" || ofSubject(by) ? { by } as TopQuery : { by: "entity", type: by });
+const grouping = (by: string): TopQuery => (ofModels(by) || by === "member" || by === "key" || by === "entity_type" || ofSubject(by) ? { by } as TopQuery : { by: "entity", type: by });
 
 /** The filter that selects one item of a group. */
-const only = (by: string, id?: string | null): Query => (id && ofSubject(by) ? { subject: `${by.slice("subject:".length)}:${id}` } : id ? { [by === "model" || by === "member" ? by : by === "entity_type" ? "type" : "entity"]: id } : {});
+const only = (by: string, id?: string | null): Query => (id && ofSubject(by) ? { subject: `${by.slice("subject:".length)}:${id}` } : id ? { [ofModels(by) ? "model" : by === "member" ? by : by === "entity_type" ? "type" : "entity"]: id } : {});
 
 export function Explore() {
   const { query, set } = useAddress();
@@ -44,11 +47,11 @@ export function Explore() {
   const named = useDefaults(useMe().holds("assignment:read")).data?.items.flatMap((d) => (d.subject && d.subject !== "member" ? d.subject : [])) ?? [];
   const subjects = [...new Set(["end_user", "session", ...named])].map((s) => ({ value: `subject:${s}`, label: subjectName(s) }));
   // Subjects and levels have sums for the whole account only.
-  const groups = [{ value: "model", label: "Model" }, ...levels, { value: "member", label: "Member" }, ...(entity ? [] : [...subjects, { value: "entity_type", label: "Level" }])];
+  const groups = [{ value: "model", label: "Model" }, { value: "tool", label: "Tool" }, ...levels, { value: "member", label: "Member" }, ...(entity ? [] : [...subjects, { value: "entity_type", label: "Level" }])];
   const by = !query.by || (entity && (query.by === "entity_type" || ofSubject(query.by))) ? "model" : query.by;
   // The node has sums of each group by model, and of an entity by what hangs below it.
   const level = levels.findIndex((l) => l.value === by);
-  const seconds = by === "model" ? groups.slice(1) : [groups[0]!, ...(level < 0 ? [] : levels.slice(level + 1))];
+  const seconds = ofModels(by) ? groups.slice(2) : [...groups.slice(0, 2), ...(level < 0 ? [] : levels.slice(level + 1))];
   const then = seconds.find((g) => g.value === query.then)?.value;
   const capability = query.metric ?? "usd";
   const bucket = bucketsFor(span).find((b) => b === query.bucket) ?? span.bucket;
@@ -62,7 +65,7 @@ export function Explore() {
   }, entity && (by === "member" || then === "member") ? { refetchInterval: 30_000 } : {}); // these are added up from lines
   const compared = useComparison(span, ask);
   const before = compared.data;
-  const label = (i: { id?: string | null; name: string }, group = data?.by) => (group === "member" && i.id ? <Name id={i.id} /> : i.name || i.id || none);
+  const label = (i: { id?: string | null; name: string }, group = data?.by) => (group === "member" && i.id ? <Name id={i.id} /> : group === "tool" && i.id ? i.id.slice("mcp/".length) : i.name || i.id || none);
   const chart = useMemo(() => data && toChart(data, span, zone, capability, none, bucket), [data, span, zone, capability, bucket]);
   const zoom = useZoom(chart?.buckets, bucket);
   const format = useMemo(() => (capability === "usd" ? dollars : (v: number) => brief(capability, BigInt(Math.round(v * 10 ** decimalsOf(capability))))), [capability]);
@@ -93,7 +96,7 @@ export function Explore() {
             </section>
             <div className="stack">
               {!compared.error && <Movers of={before} capability={capability} label={(m) => label(m, by)} />}
-              <ForecastTile {...filter} capability={capability} />
+              {by !== "tool" && <ForecastTile {...filter} capability={capability} />}
             </div>
           </div>
           <section className="card explore-table" aria-label="Table">
@@ -112,11 +115,11 @@ export function Explore() {
                   </Row>
                 ))}
               </tbody>
-              <tfoot><Row item={data.total} name="Total" before={before?.total} total={data.total} capability={capability} lines={lines({})} /></tfoot>
+              <tfoot><Row item={data.total} name="Total" before={before?.total} total={data.total} capability={capability} lines={by === "tool" ? undefined : lines({})} /></tfoot>
             </table>
             {(by === "model" || then === "model" || query.model) && <p className="note">A call that used several models counts once, under its main model. Each model has its own share of the cost and tokens.</p>}
             <Button mt="sm" variant="default" leftSection={<IconDownload size={15} />} onClick={() => saveTable(data, by, then, capability, account)}>Export CSV</Button>
-            <Same cli={`usage ${quote(account)}${flags({ by: call.group_by, "entity-type": call.entity_type, ...filter, every: bucket, from: call.from, to: call.to })}`}
+            <Same cli={`usage ${quote(account)}${flags({ by: by === "tool" ? "model" : call.group_by, "entity-type": call.entity_type, ...filter, every: bucket, from: call.from, to: call.to })}`}
               call={{ method: "GET", path: `/v1/accounts/${account}/usage/top?${new URLSearchParams(tidy({ ...call, limit: String(limit) }))}` }} />
           </section>
         </>

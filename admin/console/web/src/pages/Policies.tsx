@@ -132,7 +132,7 @@ function Binding({ id, isKey, unbind }: { id: string; isKey: boolean; unbind?: (
   );
 }
 
-const parts = ["models", "ips", "members", "rate_limits", "concurrent", "budgets", "guardrails"] as const;
+const parts = ["models", "tools", "ips", "members", "rate_limits", "concurrent", "budgets", "guardrails"] as const;
 
 /** What applies to an entity, each rule with the policy it comes from. */
 function EffectiveFor({ id }: { id: string }) {

@@ -1,4 +1,4 @@
-// What the gateway reaches: the providers and their health, the routing of a model, reconciliation and log export.
+// What the gateway reaches: the providers and their health, the routing of a model, MCP servers, reconciliation and log export.
 import { Badge, Button, Group, Text, TextInput } from "@mantine/core";
 import { IconPlus } from "@tabler/icons-react";
 import { useState } from "react";
@@ -12,6 +12,7 @@ import { ClientSetup } from "../parts/ClientSetup";
 import { Confirm } from "../parts/Confirm";
 import { CostReports } from "../parts/CostReports";
 import { FirstStep } from "../parts/FirstStep";
+import { MCPServers } from "../parts/MCPServers";
 import { ProviderForm } from "../parts/ProviderForm";
 import { HealthCells, healthHeads } from "../parts/ProviderHealth";
 import { Empty, Failure, Waiting } from "../parts/Say";
@@ -76,6 +77,7 @@ export function Providers() {
           )}
           {!!items?.length && <Which all={items} mayBeMore={mayBeMore} />}
         </Card>
+        <MCPServers />
         <CostReports />
         {me.holds("content:read") && <Sinks />}
         <Card title="Call through the gateway" note="a client needs the gateway’s URL and a Bursar key"><ClientSetup /></Card>

@@ -41,7 +41,7 @@ export const pages: PageEntry[] = [
   { id: "audit", name: "Audit", hint: "who changed what", icon: IconHistory, component: Audit, group: "Access", key: "a" },
   { id: "statements", name: "Statements", hint: "monthly statements and invoices", icon: IconFileInvoice, component: Statements, group: "Books", key: "s" },
   { id: "prices", name: "Prices", hint: "what each model costs, overrides and imports", icon: IconCoin, component: Prices, group: "Books", key: "i" },
-  { id: "providers", name: "Providers", hint: "model providers and routing", icon: IconPlugConnected, component: Providers, group: "System", key: "v" },
+  { id: "providers", name: "Providers", hint: "model providers, routing and MCP servers", icon: IconPlugConnected, component: Providers, group: "System", key: "v" },
   { id: "cluster", name: "Cluster", hint: "nodes and leases", icon: IconServer2, component: Cluster, group: "System", key: "c" },
   { id: "settings", name: "Settings", hint: "account, tokens, retention", icon: IconSettings, component: Settings, group: "System", key: "t" },
   { id: "profile", name: "Profile", hint: "your password, 2FA, sessions and tokens", icon: IconUserCircle, component: Profile, group: "You", key: "y", own: true },

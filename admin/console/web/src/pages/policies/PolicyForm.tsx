@@ -42,6 +42,8 @@ export function PolicyForm({ of: was, bindings, close }: { of?: Policy; bindings
             <Select label="Mode" value={p.mode ?? "enforce"} allowDeselect={false} onChange={(v) => change({ mode: v as Policy["mode"] })} data={[{ value: "enforce", label: "Enforce" }, { value: "observe", label: "Observe: only list what it would refuse" }]} />
             {tags("Allowed models", "All, or e.g. openai/*", p.models?.allow, (allow) => ({ models: { ...p.models, allow } }))}
             {tags("Blocked models", "e.g. gpt-4o", p.models?.block, (block) => ({ models: { ...p.models, block } }))}
+            {tags("Allowed MCP tools", "All, or e.g. exa/search", p.tools?.allow, (allow) => ({ tools: { ...p.tools, allow } }))}
+            {tags("Blocked MCP tools", "e.g. */delete_*", p.tools?.block, (block) => ({ tools: { ...p.tools, block } }))}
             {tags("Allowed IPs", "All, or e.g. 10.0.0.0/8", p.ips?.allow, (allow) => ({ ips: { ...p.ips, allow } }))}
             {tags("Blocked IPs", "e.g. 203.0.113.7", p.ips?.block, (block) => ({ ips: { ...p.ips, block } }))}
             {tags("Allowed members", "All, or e.g. *@acme.test", p.members?.allow, (allow) => ({ members: { ...p.members, allow } }))}
@@ -62,6 +64,7 @@ export function PolicyForm({ of: was, bindings, close }: { of?: Policy; bindings
             {box("Reserve the maximum cost", "Calls reserve their whole output limit, not their usual cost.", !!p.holds, (on) => ({ holds: on ? "full" : undefined }))}
             {box("Refuse models without a price", "Under a hard dollar limit, for every caller. Otherwise only the gateway does.", p.refuse_unpriced, (on) => ({ refuse_unpriced: on || undefined }))}
             {box("Refuse hosted tools without a price", "Otherwise they pass, and the cost is marked uncertain.", p.refuse_unpriced_tools, (on) => ({ refuse_unpriced_tools: on || undefined }))}
+            <HostedMCP tools={p.tools} onChange={(tools) => change({ tools })} />
             {whole && box("Allow calls without a price", "They pass even under a hard dollar limit, marked uncertain.", p.allow_unpriced, (on) => ({ allow_unpriced: on || undefined }))}
           </SimpleGrid>
           {valid && <Replay id={id || "new"} policy={body} bindings={bindings} />}
@@ -71,6 +74,18 @@ export function PolicyForm({ of: was, bindings, close }: { of?: Policy; bindings
         </Stack>
       </form>
     </Modal>
+  );
+}
+
+const hostedMCP = "hosted:mcp";
+
+/** The servers that providers call by themselves are one item of the lists of tools. */
+function HostedMCP({ tools = {}, onChange }: { tools: Policy["tools"]; onChange: (tools: Policy["tools"]) => void }) {
+  const { allow = [], block = [] } = tools, everything = (list: string[]) => list.includes("*");
+  const implied = everything(block) || (allow.length > 0 && !everything(allow) && !allow.includes(hostedMCP));
+  return (
+    <Checkbox label="Refuse hosted MCP tools" description={implied ? "The lists of tools above refuse them." : "Providers call those servers themselves, past the gateway."} disabled={implied} checked={implied || block.includes(hostedMCP)}
+      onChange={(e) => onChange({ allow, block: e.currentTarget.checked ? [...block, hostedMCP] : block.filter((item) => item !== hostedMCP) })} />
   );
 }
 
@@ -111,7 +126,7 @@ function command(account: string, id: string, p: Policy): string | undefined {
   const budget = budgetFlags(p.budgets ?? []);
   if (!budget || p.rate_limits?.some((r) => r.per)) return undefined;
   return `policy set ${quote(account)} ${quote(id)}${flags({
-    name: p.name, "allow-model": p.models?.allow, "block-model": p.models?.block, "allow-ip": p.ips?.allow, "block-ip": p.ips?.block, "allow-member": p.members?.allow, "deny-member": p.members?.deny,
+    name: p.name, "allow-model": p.models?.allow, "block-model": p.models?.block, "allow-tool": p.tools?.allow, "block-tool": p.tools?.block, "allow-ip": p.ips?.allow, "block-ip": p.ips?.block, "allow-member": p.members?.allow, "deny-member": p.members?.deny,
     rate: p.rate_limits?.map((r) => `${r.capability}=${typed(r.capability, r.limit)}/${r.every}${r.burst ? `,${typed(r.capability, r.burst)}` : ""}`), budget,
     concurrent: p.concurrent, observe: p.mode === "observe", "full-holds": !!p.holds, default: p.default, "forbid-child-keys": p.forbid_child_keys, "confine-objects": p.confine_objects,
     guardrail: p.guardrails, "wait-for-approval": p.wait_for_approval_ms && `${p.wait_for_approval_ms / 1000}s`,

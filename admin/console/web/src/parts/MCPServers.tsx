@@ -1,0 +1,81 @@
+// The MCP servers that the gateway serves, with the prices of their tools.
+import { Button, Group, Text } from "@mantine/core";
+import { useState } from "react";
+import { To, useAddress } from "../address";
+import { exact } from "../api/amount";
+import { api, take } from "../api/client";
+import { useMe } from "../api/me";
+import { useAccount, useAsk, useChange } from "../api/queries";
+import { Card } from "./Card";
+import { Confirm } from "./Confirm";
+import { MCPServerForm, type MCPServer } from "./MCPServerForm";
+import { quote } from "./Same";
+import { Failure, Waiting } from "./Say";
+
+const maxPricesShown = 5;
+
+/** The lines that say what a server's tools cost. */
+function priceLines({ prices = {} }: MCPServer): string[] {
+  const cost = (usd: number) => (usd ? `$${exact("usd", usd)}` : "free");
+  const named = Object.entries(prices).filter(([tool]) => tool !== "*").map(([tool, usd]) => `${tool}: ${cost(usd)}`);
+  const more = named.length - maxPricesShown, rest = prices["*"];
+  return [...named.slice(0, maxPricesShown), ...(more > 0 ? [`and ${more} more`] : []), `${named.length ? "Other" : "All"} tools: ${rest === undefined ? "no price, so hard dollar limits refuse them" : cost(rest)}`];
+}
+
+export function MCPServers() {
+  const { id: account } = useAccount();
+  const { query, set } = useAddress();
+  const me = useMe();
+  const own = useAsk(["mcp servers"], (a) => take(api.GET("/v1/accounts/{account}/mcp-servers", { params: { path: { account: a } } })));
+  const shared = useAsk(["mcp servers", "all"], () => take(api.GET("/v1/mcp-servers")), { enabled: me.operator });
+  const items = own.data && [...own.data.items.map((s) => ({ ...s, own: true })), ...(shared.data?.items ?? []).map((s) => ({ ...s, own: false }))];
+  const error = own.error ?? shared.error;
+  const [editing, setEditing] = useState<MCPServer>();
+  const [deleting, setDeleting] = useState<MCPServer>();
+  const remove = useChange((_: void, a) => {
+    const id = deleting!.id!;
+    return take(deleting!.own ? api.DELETE("/v1/accounts/{account}/mcp-servers/{id}", { params: { path: { account: a, id } } }) : api.DELETE("/v1/mcp-servers/{id}", { params: { path: { id } } }));
+  });
+  const tools = (
+    <Group gap="sm">
+      {me.can("ledger:read") && <Text size="xs"><To page="explore" q={{ by: "tool" }}>Spend by tool</To></Text>}
+      {me.can("provider:write") && <Button variant="light" size="compact-xs" onClick={() => set({ new: "mcp-server" })}>New MCP server</Button>}
+    </Group>
+  );
+  return (
+    <Card title="MCP servers" tools={tools}>
+      <Failure error={error} />
+      {!items && !error && <Waiting rows={2} />}
+      {items?.length === 0 && <Text size="sm" c="dimmed">None{me.operator ? "" : " of this account’s own"}. Agents call a server’s tools through the gateway with a Bursar key, under the same budgets as their model calls.</Text>}
+      {!!items?.length && (
+        <div className="table-scroll"><table aria-label="MCP servers">
+          <thead><tr><th scope="col">Name</th><th scope="col" className="text">URL for agents</th><th scope="col" className="text">Price per call</th><th scope="col"><span className="unseen">Actions</span></th></tr></thead>
+          <tbody>{items.map((s) => (
+            <tr key={`${s.own} ${s.id}`}>
+              <th scope="row">
+                {s.id}
+                <Text size="xs" c="dimmed" fw={400}>{s.url.replace(/^https:\/\//, "")}</Text>
+                <Text size="xs" c="dimmed" fw={400}>{s.own ? "This account" : "All accounts"} · {s.credential_set || s.header_names?.length ? "credential encrypted" : "no credential"}</Text>
+              </th>
+              <td className="text">{me.gateway}/mcp/{s.id}</td>
+              <td className="text"><Text size="xs" style={{ whiteSpace: "pre-line" }}>{priceLines(s).join("\n")}</Text></td>
+              <td>{(s.own ? me.can("provider:write") : me.operates) && (
+                <Group gap={2} justify="end" wrap="nowrap">
+                  <Button size="compact-xs" variant="subtle" aria-label={`Edit MCP server ${s.id}`} onClick={() => setEditing(s)}>Edit</Button>
+                  <Button size="compact-xs" variant="subtle" color="red" aria-label={`Delete MCP server ${s.id}`} onClick={() => setDeleting(s)}>Delete</Button>
+                </Group>
+              )}</td>
+            </tr>
+          ))}</tbody>
+        </table></div>
+      )}
+      {(editing || query.new === "mcp-server") && <MCPServerForm of={editing} taken={items ?? []} close={() => { setEditing(undefined); set({ new: undefined }, { replace: true }); }} />}
+      {deleting && (
+        <Confirm title={`Delete the MCP server “${deleting.id}”?`} action="Delete" close={() => setDeleting(undefined)} change={remove}
+          same={{ cli: `mcp-server delete ${quote(deleting.id!)}${deleting.own ? ` --account ${quote(account)}` : ""}`, call: { method: "DELETE", path: `${deleting.own ? `/v1/accounts/${account}` : "/v1"}/mcp-servers/${deleting.id}` } }}>
+          {deleting.own ? "This account’s" : "All accounts’"} agents lose its tools, and its credential is deleted. Calls in progress finish.
+        </Confirm>
+      )}
+    </Card>
+  );
+}

@@ -1,0 +1,23 @@
+package admin
+
+import (
+	"slices"
+
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/modelname"
+)
+
+// byTool ranks MCP tools, which the ledger has among the models.
+const byTool = "tool"
+
+// onlyTools narrows the sums of a ranking by model to tools. Its total is then that of all tools.
+func (source usageSource) onlyTools() usageSource {
+	return func(q fsm.UsageQuery) ([]fsm.UsageRow, string, error) {
+		q.GroupBy = []fsm.Dimension{fsm.ByModel}
+		rows, next, err := source(q)
+		return slices.DeleteFunc(slices.Clone(rows), func(row fsm.UsageRow) bool {
+			_, isTool := modelname.Tool(row.Model)
+			return !isTool
+		}), next, err
+	}
+}
