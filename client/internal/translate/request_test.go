@@ -124,6 +124,8 @@ var requestCases = []requestCase{
 	{name: "a text file becomes text", from: Responses, to: target(Converse), fields: `"input":[{"role":"user","content":[{"type":"input_file","file_data":"data:text\/plain;base64,ImEi"}]}]`, has: []string{`{"text":"\"a\""}`}},
 
 	// Refusals.
+	{name: "a result for no call, after one for a call", from: Messages, to: target(Messages), refused: "messages",
+		fields: strings.Replace(loop("", "a", "b"), `"tool_use_id":"b"`, `"tool_use_id":"c"`, 1)},
 	{name: "two choices", from: Chat, to: target(Gemini), fields: `"n":2`, refused: "n"},
 	{name: "an unknown field", from: Chat, to: target(Gemini), fields: `"guided\nregex":"a+"`, refused: "guided_regex"},
 	{name: "log probabilities", from: Chat, to: target(Messages), fields: `"logprobs":true`, refused: "logprobs"},

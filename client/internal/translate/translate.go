@@ -133,7 +133,9 @@ func Request(from API, body []byte, counts bool, to Target) (*Call, []byte, erro
 		if r.prepare(); r.endsWithAssistant() && to.lacks("supports_assistant_prefill") && to.API != Chat && to.API != Responses {
 			r.refusePrefill()
 		}
-		codecs[to.API].provider.writeRequest(&w, r)
+		if r.err == nil { // writers rely on the order that prepare promises
+			codecs[to.API].provider.writeRequest(&w, r)
+		}
 	}
 	if r.err != nil {
 		return nil, nil, r.err
