@@ -94,6 +94,7 @@ const recallPoll = 200 * time.Millisecond
 
 // watchRecalls searches the segments for old events that wait to be settled.
 func (l *leadership) watchRecalls() {
+	l.n.machine.DropRecalls()
 	tick := time.NewTicker(recallPoll)
 	defer tick.Stop()
 	for failing := false; ; {

@@ -59,6 +59,8 @@ const (
 	maxAwaitingRecall = 8192
 	// recallMarginMS is how far from an event's time the search looks for its ID.
 	recallMarginMS = 60 * minuteMS
+	// recallLifeMS is how long the result of a search stays at least. A node sends its event again within seconds.
+	recallLifeMS = hourMS
 )
 
 // keepsID reports whether an event's ID stays in the state, because a copy may come with another time: the
@@ -131,6 +133,7 @@ func (t *txn) applyRecallEvents(c RecallEvents) *Error {
 		if row.Seq == 0 && (x.Seq == 0 || x.Seq > tn.mark.Dropped) {
 			t.tail.filter.add(key)
 			t.put(key, &dedup{Hash: x.Hash, Seq: x.Seq}) // not packed; see isRecalled
+			t.set(expiryKey(t.s.now+recallLifeMS, key), nil)
 		}
 	}
 	return nil
@@ -138,6 +141,18 @@ func (t *txn) applyRecallEvents(c RecallEvents) *Error {
 
 // isRecalled reports whether RecallEvents has written the row of an ID. Settling packs its rows.
 func isRecalled(value []byte) bool { return len(value) > 0 && value[0] == valueVersion }
+
+// pruneRecalled deletes the row of an ID unless its event has been settled since the search.
+func (t *txn) pruneRecalled(key []byte) {
+	recalled := false
+	_ = t.scan(key, append(slices.Clip(key), 0), false, func(_, value []byte) (bool, error) { // an error fails the whole Apply call
+		recalled = isRecalled(value)
+		return false, nil
+	})
+	if recalled {
+		t.del(key)
+	}
+}
 
 // NextForget returns the ForgetEvents that is due for an account, or nil. It takes the IDs of segments whose
 // lines and events are all older than the window.
@@ -171,6 +186,14 @@ func (m *Machine) NextForget(ctx context.Context, account string, now, windowMS 
 // HasAge reports whether a line was settled some time ago. One from the future is from before the log's time was
 // reset, and counts as old, or it would hold up all that follow.
 func HasAge(settled, now, ageMS int64) bool { return settled <= now-ageMS || settled > now+hourMS }
+
+// DropRecalls forgets the events that wait for a search. A new leader has those of all its time as a follower, which
+// were settled long ago. Nodes send the others again.
+func (m *Machine) DropRecalls() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.s.awaitingRecall = nil
+}
 
 // NextRecalls searches the segments for the events that applying has passed over since the last call. Propose
 // what it returns, even with an error: that is about the other events.

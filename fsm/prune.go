@@ -8,7 +8,7 @@ import (
 )
 
 // Two kinds of rows are deleted when they are old, because nothing reads them any more: the budgets of past
-// periods, and rows that a module has written for a limited time. The ledger and its sums keep what was used.
+// periods, and rows that a module or a search has written for a limited time. The ledger and its sums keep what was used.
 //
 // An assignment keeps its latest keptPeriods budgets, whatever the clock says. So a clock that runs ahead takes no
 // budget that is still in use, nor one that a carry-over looks back at. An event for a period whose budget is gone begins
@@ -56,7 +56,11 @@ func (t *txn) applyPruneRows(c PruneRows) *Error {
 	})
 	for _, key := range expired {
 		t.del(key)
-		t.del(key[len(expiryKey(0, nil)):])
+		if row := key[len(expiryKey(0, nil)):]; row[0] == tableEvent {
+			t.pruneRecalled(row)
+		} else {
+			t.del(row)
+		}
 	}
 	return nil
 }

@@ -526,6 +526,43 @@ func TestAnOldEventCountsOnceWhateverOvertakesItsSearch(t *testing.T) {
 	w.compareReads()
 }
 
+func TestTheResultsOfSearchesLeaveTheState(t *testing.T) {
+	w := newTwins(t, 1)
+	w.record(128, 0)
+	w.sealAll()
+	w.evictAll()
+	w.forgetAll()
+	ids := func() (n int) {
+		for key := range w.sealed.dump() {
+			if key[0] == tableEvent {
+				n++
+			}
+		}
+		return n
+	}
+	before := ids()
+	late := Event{Account: "acme", ID: "late", Node: 1, At: w.plain.now - dayMS, ReceivedAt: w.plain.now, Chain: []string{"acme"}}
+	again := append(slices.Clone(w.sent), late)
+	if w.send(again...); ids() <= before+1 {
+		t.Fatalf("%d ids before the searches, and %d after", before, ids())
+	}
+	w.plain.now += 2 * dayMS
+	w.sealed.now += 2 * dayMS
+	w.both(Tick{})
+	due, _, err := w.sealed.m.NextPrune(0)
+	if err != nil || due == nil {
+		t.Fatal(due, err)
+	}
+	if w.only(*due); ids() != before+1 { // the late event is not sealed yet
+		t.Errorf("%d ids before the searches, and %d two days later", before, ids())
+	}
+	last := w.extent().Last
+	if w.send(again...); w.extent().Last != last {
+		t.Errorf("%d events count twice", w.extent().Last-last)
+	}
+	sound(t, w.sealed.m)
+}
+
 func TestOnlyTheNextLinesOfThisLedgerAreSealedAndEvicted(t *testing.T) {
 	w := newTwins(t, 1)
 	w.record(200, 0)
