@@ -94,7 +94,8 @@ func (t *tenant) awaitLedger() {
 	for _, c := range t.chats {
 		c.bill()
 	}
-	for deadline := t.now() + patience; t.now() < deadline; time.Sleep(poll) {
+	const batchPoll = time.Minute // how long a gateway takes to notice the end of a batch that nobody asks for
+	for deadline := t.now() + batchPoll + patience; t.now() < deadline; time.Sleep(poll) {
 		lines, whole := t.ledger(), true
 		for _, c := range t.Calls {
 			for id, bill := range c.Bills {

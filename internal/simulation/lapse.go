@@ -2,6 +2,7 @@ package simulation
 
 import (
 	"fmt"
+	"net/http"
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
@@ -13,7 +14,8 @@ import (
 //   - If nobody reports or releases, the event is recorded once, with what was held, and the room stays
 //     set aside until then. Only a crash of the origin's machine, or its removal, may lose it or a growth.
 //   - It is not recorded before the expiry, after a release that was answered in time, or for a check that
-//     was answered without a reservation.
+//     was answered without a reservation. But a 503 may be for a check that has reached the log, and only
+//     its node knows that nobody got the reservation. A crash of its machine loses that.
 //   - If the caller's own event was answered with quorum, that is the one in the ledger.
 
 // lapsesFrom is the first seed whose scenario may have on_expiry, a late budget, or ten minutes; see moreFrom.
@@ -26,6 +28,7 @@ type lapse struct {
 	amount int64  // that the check asked for
 	hold   *hold  // nil: its caller knows of none
 	never  string // why it must not be recorded; empty: it may be
+	unsure *hold  // the node and time of a check that got a 503
 }
 
 // lapse returns what a caller's next check names, or nil.
@@ -56,6 +59,16 @@ func (o *oracle) never(l *lapse, why string) {
 	defer o.mu.Unlock()
 	if l != nil {
 		l.never = why
+	}
+}
+
+// refused notes that the check of l, if there is one, was answered without a reservation.
+func (o *oracle) refused(l *lapse, status int, node string, began time.Time) {
+	o.never(l, "its check was answered without a reservation")
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if l != nil && status == http.StatusServiceUnavailable {
+		l.unsure = &hold{from: node, began: began}
 	}
 }
 
@@ -112,7 +125,7 @@ func (o *oracle) judgeLapse(p *process, ev *fsm.Event) {
 		o.failLocked("%s has recorded on expiry what no check has named: %+v", p.h.name, ev)
 		return
 	}
-	if l.never != "" {
+	if l.never != "" && (l.unsure == nil || !o.mayBeForgotten(l.unsure)) {
 		o.failLocked("FALSELY CHARGED: %s has %s, although %s", p.h.name, l.id, l.never)
 	}
 	if e := o.events[l.id]; e != nil && e.quorum {
