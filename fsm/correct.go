@@ -273,7 +273,7 @@ func (t *txn) correctionLine(tn *tenant, x *correction) (seq uint64) {
 	line.Event.Billing = x.billing()
 	for _, q := range x.delta {
 		for _, key := range t.budgetsToCorrect(tn, x.event, q.Capability) {
-			amount := x.owed(t.s.records.get(key.Assignment), key, &line.Event, q)
+			amount := x.owed(t.s.version(), t.s.records.get(key.Assignment), key, &line.Event, q)
 			if amount == 0 {
 				continue
 			}

@@ -6,7 +6,7 @@ import "slices"
 //
 // A budget for some models gets the differences of its models' parts. The node that accepted the event
 // knew further names from the price book, so where the names alone cannot tell, what was charged decides.
-func (x *correction) owed(r *record, key BudgetKey, line *Event, q Quantity) int64 {
+func (x *correction) owed(v Version, r *record, key BudgetKey, line *Event, q Quantity) int64 {
 	models, e := r.terms.Models, x.event
 	if len(models) == 0 {
 		return q.Amount
@@ -16,7 +16,7 @@ func (x *correction) owed(r *record, key BudgetKey, line *Event, q Quantity) int
 	case x.c.Kind == KindVoid:
 		return -charged
 	case !was:
-		return line.Share(q.Capability, models.Lists)
+		return line.Share(q.Capability, models.listsAt(v))
 	case charged == e.usage[q.Capability]:
 		return q.Amount
 	}
@@ -24,5 +24,5 @@ func (x *correction) owed(r *record, key BudgetKey, line *Event, q Quantity) int
 	for i := range bare {
 		bare[i] = withoutProvider(bare[i])
 	}
-	return max(-charged, line.Share(q.Capability, bare.Lists))
+	return max(-charged, line.Share(q.Capability, bare.listsAt(v)))
 }

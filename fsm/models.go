@@ -35,6 +35,10 @@ func (m Models) Has(name string) bool {
 	if _, ok := modelname.Tool(name); ok {
 		return m.match(name)
 	}
+	return m.hasModel(name)
+}
+
+func (m Models) hasModel(name string) bool {
 	for ; name != ""; name = modelname.Shorter(name) {
 		if m.match(name) || m.match(modelname.Undated(name)) {
 			return true
@@ -97,6 +101,16 @@ func (e *Event) Share(capability string, listed func(model string, c *Conditions
 // Lists reports whether a model is listed under its own name or under one by which it is priced.
 func (m Models) Lists(model string, c *Conditions) bool {
 	return m.Has(model) || m.Has(c.Served) || slices.ContainsFunc(c.PriceAs, m.Has)
+}
+
+// listsAt returns Lists as a cluster version has it. Before Version5, no name is a tool's.
+func (m Models) listsAt(v Version) func(model string, c *Conditions) bool {
+	if v >= Version5 {
+		return m.Lists
+	}
+	return func(model string, c *Conditions) bool {
+		return m.hasModel(model) || m.hasModel(c.Served) || slices.ContainsFunc(c.PriceAs, m.hasModel)
+	}
 }
 
 // VersionFor returns the lowest cluster version that can hold budgets.

@@ -14,6 +14,17 @@ func TestAModelIsListedUnderACloudsName(t *testing.T) {
 	}
 }
 
+func TestAToolIsListedOnlyUnderItsWholeName(t *testing.T) {
+	const tool = "mcp/github/open_issue"
+	models, tools := Models{"o*"}, Models{"mcp/*"}
+	if models.Has(tool) || !tools.Has(tool) || !models.Has("mcp/o3") {
+		t.Errorf("o* lists the tool: %v; mcp/* does: %v; o* lists a model of the provider mcp: %v", models.Has(tool), tools.Has(tool), models.Has("mcp/o3"))
+	}
+	if !models.listsAt(Version4)(tool, &Conditions{}) || models.listsAt(Version5)(tool, &Conditions{}) {
+		t.Error("a correction must read the name as a model's until Version5, and as a tool's from then on")
+	}
+}
+
 func TestWhatBelongsToNoPartCountsUnderTheCallsOwnNames(t *testing.T) {
 	e := Event{
 		Model: "deployment", Usage: []Quantity{{CapOutputTokens, 50}, {CapRequests, 1}, {CapUSD, 700}},
