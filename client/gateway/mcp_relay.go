@@ -238,11 +238,11 @@ func (y *mcpRelay) pass(message []byte, reply mcp.Reply, status int) ([]byte, er
 	if reply.Ends() {
 		y.end(toolResults[reply])
 	}
-	if reply != mcp.Result || status/100 != 2 {
-		message = y.withoutSecrets(message)
-	}
 	if y.message.MayGetTools() {
 		message = mcp.FilterTools(message, y.server.ID, y.decision.ToolLists)
+	}
+	if reply != mcp.Result || status/100 != 2 { // after the filter, which needs valid JSON
+		message = y.withoutSecrets(message)
 	}
 	masked, err := y.screen.Body(y.r.Context(), guardrail.Response, "", message)
 	if masked != nil {

@@ -73,8 +73,11 @@ func text(value []byte) (s string) {
 	return s
 }
 
-// duplicateName returns a name that some object in b has twice.
-func duplicateName(b []byte) (name string, found bool) {
+// maxOpenNames bounds the members of an object and of those around it, whose names are compared in memory.
+const maxOpenNames = 1 << 16
+
+// checkNames refuses a message in which some object has a name twice.
+func checkNames(b []byte) *Error {
 	var names []string // of all open objects
 	var starts []int   // where each one's begin
 	for i, last := 0, []byte(nil); i < len(b); i++ {
@@ -83,7 +86,9 @@ func duplicateName(b []byte) (name string, found bool) {
 			end := stringEnd(b, i)
 			i, last = end-1, b[i:end]
 		case ':':
-			names = append(names, text(last))
+			if names = append(names, text(last)); len(names) > maxOpenNames {
+				return badRequest(codeInvalidRequest, "An object of the message has more than %d members. Send fewer, or a list.", maxOpenNames)
+			}
 		case '{':
 			starts = append(starts, len(names))
 		case '}':
@@ -92,13 +97,13 @@ func duplicateName(b []byte) (name string, found bool) {
 			slices.Sort(own)
 			for k := 1; k < len(own); k++ {
 				if own[k] == own[k-1] {
-					return own[k], true
+					return ambiguous(own[k])
 				}
 			}
 			names, starts = names[:start], starts[:len(starts)-1]
 		}
 	}
-	return "", false
+	return nil
 }
 
 // edit replaces a value, which is a part of some JSON.

@@ -70,6 +70,17 @@ func TestAMessageIsJudgedByWhatEveryParserReadsOrIsRefused(t *testing.T) {
 	}
 }
 
+func TestTheNamesOfAMessageAreBounded(t *testing.T) {
+	members := map[int]int{}
+	for i := range maxOpenNames {
+		members[i] = 0
+	}
+	body, _ := json.Marshal(map[string]any{"id": 1, "method": "ping", "params": members})
+	if _, err := Read(body, nil); err == nil || !strings.Contains(err.Message, "65536 members") {
+		t.Error(err)
+	}
+}
+
 // What Read accepts, encoding/json reads alike, even into a struct, where it ignores case.
 func FuzzRead(f *testing.F) {
 	for _, c := range requests {

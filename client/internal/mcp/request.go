@@ -2,6 +2,7 @@ package mcp
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/base64"
 	"encoding/json"
 	"maps"
@@ -55,10 +56,7 @@ func Read(body []byte, h http.Header) (r Request, _ *Error) {
 	if method != nil && isID(id) {
 		r.ID = id
 	}
-	if name, found := duplicateName(body); found {
-		err = ambiguous(name)
-	}
-	switch r.Method = text(method); {
+	switch r.Method, err = text(method), cmp.Or(err, checkNames(body)); {
 	case err != nil:
 		return r, err
 	case isResponse == (method != nil) || method != nil && (!isName(r.Method) || id != nil && r.ID == nil):
