@@ -52,7 +52,10 @@ func (ports) join(*http.Transport) {}
 // depends on how busy the machine is.
 func inVirtualTime(t *testing.T, f func(t *testing.T, on network)) {
 	t.Helper()
-	synctest.Test(t, func(t *testing.T) { f(t, new(pipes)) })
+	synctest.Test(t, func(t *testing.T) {
+		t.Cleanup(func() { time.Sleep(time.Minute) }) // reports and releases in the background give up
+		f(t, new(pipes))
+	})
 }
 
 // pipes is a network in memory. Virtual time stands still while anybody waits for a real one.
