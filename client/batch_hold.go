@@ -54,6 +54,9 @@ func (n *batchNeed) add(u Usage) {
 		rough[name] = amount >> drop << drop
 	}
 	delete(rough, "output_tokens") // their price does not depend on their number
+	if rough["reasoning_tokens"] > 0 {
+		rough["reasoning_tokens"] = 1
+	}
 	key := jsonKey(rough)
 	size := n.sizes[key]
 	if size == nil {
@@ -72,6 +75,9 @@ func (n *batchNeed) price(ctx context.Context, t *Transport) error {
 	for _, size := range n.sizes {
 		if size.output > 0 {
 			size.most["output_tokens"] = (size.output + size.requests - 1) / size.requests
+		}
+		if size.most["reasoning_tokens"] > 0 {
+			size.most["reasoning_tokens"] = size.most["output_tokens"]
 		}
 		c := &n.check
 		q, err := t.quote(ctx, QuoteRequest{Model: c.Model, ServiceTier: c.ServiceTier, Conditions: c.Conditions, Usage: size.most, Alternatives: c.Alternatives})

@@ -76,6 +76,7 @@ type guess struct {
 	rate       float64 // tokens a second
 	pace       float64 // tokens a second of one choice while nothing shows
 	plain      bool    // the model does not reason unless it is asked to
+	reasoned   bool    // it has done so
 	measures           // of images and audio
 }
 
@@ -89,7 +90,7 @@ func (u *usageEstimates) of(key estimateKey) guess {
 	o := &m.outputs[key.reasoning]
 	g := guess{inputRatio: max(m.inputRatio, 1) * inputReserve, half: o.median, output: o.p90, whole: o.most, reasoning: int64(o.reasoning), rate: m.rate}
 	g.pace, g.plain = cmp.Or(m.pace, firstPace), !o.reasoned && len(o.latest) >= plainCalls
-	if len(o.latest) < knownCalls {
+	if g.reasoned = o.reasoned; len(o.latest) < knownCalls {
 		g.output, g.whole = max(g.output, firstOutput), max(g.whole, firstWhole)
 	}
 	return g

@@ -286,6 +286,8 @@ func (g *Governed) grow(add int64) *growth {
 	more := Usage{"output_tokens": add}
 	if g.hold.audio {
 		more["output_audio_tokens"] = add
+	} else if g.hold.reasons {
+		more["reasoning_tokens"] = add
 	}
 	ask := g.grower(more)
 	go func() {

@@ -36,6 +36,7 @@ type hold struct {
 	video     bool          // images stands for video, and is held at its price
 	embedded  int64         // images that are billed by the piece as input
 	audio     bool          // all of output is held at the price of audio
+	reasons   bool          // all of output may be reasoning, which a budget may count
 	limit     int64         // the most output tokens that can come; 0: unknown
 	media     Usage         // of a call for pictures or sound, in place of the others; it does not grow
 	fees      Usage         // the most uses of hosted tools
@@ -65,6 +66,7 @@ func newHold(r *provider.Request, g guess, all bool) hold {
 	} else if h.images > 0 {
 		h.output = max(h.output, h.images+minGrowth*r.Choices)
 	}
+	h.reasons = !h.audio && h.images == 0 && (r.Reasoning == provider.ReasoningOn || g.reasoned)
 	if h.output = max(h.output, h.images); h.limit > 0 {
 		h.output, h.images = min(h.output, h.limit), min(h.images, h.limit)
 	}
@@ -115,6 +117,7 @@ func (h *hold) union(o hold) hold {
 	fresh := max(h.input-h.cached, o.input-o.cached)
 	u.cached = max(h.cached, o.input-fresh)
 	u.input, u.output, u.writesFor = fresh+u.cached, max(h.output, o.output), max(h.writesFor, o.writesFor)
+	u.reasons = h.reasons || o.reasons
 	if u.images = max(h.images, o.images); o.fees != nil {
 		u.fees = o.fees
 	}
@@ -143,6 +146,9 @@ func (h *hold) amounts() Usage {
 	}
 	if h.audio {
 		u.OutputAudio = h.output - h.images
+	}
+	if h.reasons {
+		u.Reasoning = h.output - h.images - u.OutputAudio
 	}
 	if h.writesFor > 0 {
 		u.CacheCreation = h.input - h.cached

@@ -51,3 +51,18 @@ func TestATranslatedCallReservesWhatTheGatewayHasAdded(t *testing.T) {
 		t.Errorf("%+v: want a cache write in each, and a small start as without a limit", offers)
 	}
 }
+
+func TestACallThatMayReasonReservesItsOutputAsReasoning(t *testing.T) {
+	for _, c := range []struct {
+		setting  provider.Reasoning
+		reasoned bool
+		want     int64
+	}{{provider.ReasoningOn, false, 2000}, {provider.ReasoningUnknown, true, 2000}, {provider.ReasoningUnknown, false, 0}} {
+		r := &provider.Request{Endpoint: provider.Find("/v1/chat/completions"), Stream: true, Choices: 1, Reasoning: c.setting}
+		h := newHold(r, guess{output: 2000, reasoned: c.reasoned}, false)
+		grown := h.union(hold{output: 3000})
+		if got, more := h.amounts(), beyond(grown.amounts(), h.amounts()); got["reasoning_tokens"] != c.want || more["reasoning_tokens"] != c.want/2 {
+			t.Errorf("%+v reserves %v, and then %v more", c, got, more)
+		}
+	}
+}

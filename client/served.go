@@ -2,6 +2,7 @@ package client
 
 import (
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -63,7 +64,7 @@ func (g *Governed) servedKey() servedKey {
 
 // learnServed notes the model of a response. A fallback that the request has named says nothing about the route.
 func (g *Governed) learnServed(a *provider.Answer) {
-	if a.Model == "" || !isName(a.Model, maxModelBytes) || slices.ContainsFunc(g.request.Others, func(o provider.OtherModel) bool { return !o.Extra && (o.Model == "" || isSnapshot(a.Model, o.Model)) }) {
+	if a.Model == "" || !isName(a.Model, maxModelBytes) || slices.ContainsFunc(g.request.Others, func(o provider.OtherModel) bool { return !o.Extra && mayStandFor(a.Model, o.Model) }) {
 		return
 	}
 	m := servedModel{name: a.Model, seen: time.Now()}
@@ -71,6 +72,14 @@ func (g *Governed) learnServed(a *provider.Answer) {
 		m.tier = knownTier(a.Tier)
 	}
 	g.t.served.add(g.tenant(), g.servedKey(), m)
+}
+
+// mayStandFor reports whether a response's model may be the one that a request has named, such as large-2506 for
+// maker/large-latest. Any may stand for an empty name.
+func mayStandFor(served, named string) bool {
+	bare := func(name string) string { return strings.ToLower(name[strings.LastIndexByte(name, '/')+1:]) }
+	named, _, _ = strings.Cut(bare(named), ":") // a router's variant, such as :free
+	return strings.HasPrefix(bare(served), strings.TrimSuffix(named, "-latest"))
 }
 
 // servedAlternatives returns how the call is priced if one of the route's known models serves it.

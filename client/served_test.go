@@ -3,6 +3,8 @@ package client
 import (
 	"testing"
 	"time"
+
+	"github.com/bursar-dev/bursar/client/provider"
 )
 
 func TestAServedModelIsForgottenAfterADayOfOthers(t *testing.T) {
@@ -19,6 +21,17 @@ func TestAServedModelIsForgottenAfterADayOfOthers(t *testing.T) {
 		}
 		if got != step.want {
 			t.Errorf("at hour %d the models are %q, want %q", step.hour, got, step.want)
+		}
+	}
+}
+
+func TestAFallbackIsNotTakenForTheRoutesModel(t *testing.T) {
+	for fallback, wantLearned := range map[string]bool{"": false, "large": false, "maker/large-latest": false, "Large:free": false, "small": true} {
+		r := &provider.Request{Model: "deployment", Others: []provider.OtherModel{{Model: fallback}}}
+		g := &Governed{t: new(Transport), request: r, route: Route{Model: r.Model}}
+		g.learnServed(&provider.Answer{Model: "large-2506"})
+		if learned := len(g.t.served.of(g.tenant(), g.servedKey())) > 0; learned != wantLearned {
+			t.Errorf("with the fallback %q, large-2506 is learned: %t", fallback, learned)
 		}
 	}
 }

@@ -97,6 +97,11 @@ func (e *Enforcer) partCost(book *price.Book, p *CallPart, either bool) (price.C
 		Model: p.Model, PriceAs: c.PriceAs, Tier: p.Tier, Speed: c.Speed, Region: c.Region, Size: c.Size, Quality: c.Quality, Factor: c.Factor,
 	}
 	cost, err := price.Of(book, &call, q, nil)
+	if err == nil && q.ReasoningToText() { // what may be reasoning may also be text, which may cost more
+		var asText price.Cost
+		asText, err = price.Of(book, &call, q, nil)
+		cost.Nano = max(cost.Nano, asText.Nano)
+	}
 	if !either || err != nil {
 		return cost, err
 	}

@@ -96,6 +96,18 @@ func TestCheckWithAModelIsPriced(t *testing.T) {
 	}
 }
 
+func TestOutputThatMayBeReasoningIsHeldAtTheHigherPrice(t *testing.T) {
+	for reasoning, want := range map[string]float64{"2e-05": 4_000_000, "1e-06": 5_000_000} {
+		n := newSoloNode(t)
+		n.commit(prices(t, strings.Replace(gpt, "2e-05", reasoning, 1), 0))
+		n.assign("alice", fsm.CapUSD, 6_000_000, fsm.EveryMonth, fsm.Hard)
+		a := n.post("/v1/check", `{"account":"acme","entities":["alice"],"model":"gpt","usage":{"output_tokens":100,"reasoning_tokens":100},"reserve_ttl_ms":60000}`)
+		if remaining, _ := a.json["remaining"].(map[string]any); remaining["usd"] != want {
+			t.Errorf("with reasoning at $%s: %s, want %v left", reasoning, a.text, want)
+		}
+	}
+}
+
 func TestReservationInUSDIsSettledByWhatWasUsed(t *testing.T) {
 	n := newSoloNode(t)
 	n.commit(prices(t, gpt, 0))

@@ -194,6 +194,16 @@ func (q *Quantities) findOverlap() {
 	}
 }
 
+// ReasoningToText makes the output plain text if all of it is reasoning, and reports whether it was.
+func (q *Quantities) ReasoningToText() bool {
+	a := &q.amounts
+	if a[ReasoningTokens] == 0 || a[ReasoningTokens] != a[OutputTokens] {
+		return false
+	}
+	a[ReasoningTokens] = 0
+	return true
+}
+
 // inputParts are the usages that count in input_tokens, too.
 var inputParts = []Usage{CachedTokens, CacheCreationTokens, CacheCreation1hTokens, CacheCreation12hTokens, InputAudioTokens,
 	CachedAudioTokens, CacheCreationAudioTokens, InputImageTokens, CachedImageTokens, InputVideoTokens}
