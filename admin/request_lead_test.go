@@ -13,6 +13,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/request"
 )
 
 // colleague invites a member to an entity, and returns their id and that of their budget from the default "each".
@@ -77,6 +78,38 @@ func TestALeadDecidesForTheirMembersUpToTheApprovalLimit(t *testing.T) {
 			t.Errorf("%s: %d %s", wrong, r.status, r.body)
 		}
 	}
+}
+
+func TestARequestOfWaitingCallsEndsWithItsLimitOrItsWithdrawal(t *testing.T) {
+	w := newWalk(t)
+	w.must("PUT", "/v1/accounts/acme/defaults/each", eachMember)
+	bob, id := w.colleague("bob", "search")
+	budget, _ := w.machine.Assignment("acme", id)
+	file := func(name, key string, limit int64) {
+		w.apply(request.Body(request.Command{File: &request.Request{
+			ID: name, Account: "acme", Entity: budget.Entity, Assignment: id, Number: budget.Num, Capability: "usd", Amount: 5, Limit: limit,
+			Until: time.Now().Add(time.Hour).UnixMilli(), By: key, ByType: fsm.ActorKey, KeyOwner: strings.Replace(key, "key_bob", bob, 1),
+		}}))
+	}
+	expect := func(pending string, expired ...string) {
+		t.Helper()
+		home := decoded[client.Activity](t, w.must("GET", "/v1/accounts/acme/members/"+bob+"/activity", "").body).Pending
+		if got := w.must("GET", requests+"?state=pending&limit=1", "").items("id"); !slices.Equal(got, []string{pending}) || len(home) != 1 || home[0].ID != pending {
+			t.Errorf("pending are %v, and on the member's page %+v; want %s", got, home, pending)
+		}
+		if got := w.must("GET", requests+"?state=expired", "").items("id"); !slices.Equal(got, expired) {
+			t.Errorf("expired are %v, want %v", got, expired)
+		}
+	}
+	file("req_1", "key_ci", budget.Limit)
+	expect("req_1")
+	w.must("POST", "/v1/accounts/acme/assignments/"+id+"/raises", `{"amount":1}`)
+	file("req_2", "key_bob", budget.Limit+1)
+	expect("req_2", "req_1")
+	w.apply(request.Body(request.Command{Decide: &request.Decide{Account: "acme", ID: "req_2", By: bob, To: request.Withdrawn}}))
+	file("req_3", "key_bob", budget.Limit+1) // who has withdrawn does not ask again at once
+	file("req_4", "key_other", budget.Limit+1)
+	expect("req_4", "req_1")
 }
 
 func TestAPersonsActivityIsForThemAndForWhoReadsAllTheirPlaces(t *testing.T) {

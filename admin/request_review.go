@@ -86,11 +86,7 @@ func (r *reviewer) wire(x *request.Request) client.Request {
 	budget := r.v.AssignmentByNum(x.Number)
 	out.BudgetName = r.budgetName(x, budget)
 	out.ByName, out.DecidedByName = r.name(x.By), r.name(x.DecidedBy)
-	if x.StatusAt(now()) != request.Pending {
-		return out
-	}
-	if x.ByCall && budget != nil && r.v.LimitOf(budget) != x.Limit { // its calls have gone on, or have asked anew
-		out.State = string(request.Expired)
+	if out.State = string(x.StatusIn(r.v, now())); out.State != string(request.Pending) {
 		return out
 	}
 	mine := x.AskedBy(r.who.actor.ID)

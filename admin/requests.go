@@ -3,7 +3,6 @@ package admin
 import (
 	"context"
 	"net/http"
-	"slices"
 	"strings"
 
 	"github.com/oklog/ulid/v2"
@@ -123,14 +122,22 @@ type listRequestsInput struct {
 }
 
 func (a *api) listRequests(ctx context.Context, in *listRequestsInput) (*answer[client.List[client.Request]], error) {
-	index, err := a.view(func(v *fsm.View) error { return mustHaveAccount(v, in.Account) })
+	who, at := whoAsks(ctx), now()
+	var overtaken map[string]bool
+	index, err := a.view(func(v *fsm.View) error {
+		overtaken = request.Of(v).Overtaken(v, in.Account, at)
+		return mustHaveAccount(v, in.Account)
+	})
 	if err != nil {
 		return nil, err
 	}
-	who, at := whoAsks(ctx), now()
 	own := func(x *request.Request) bool { return x.AskedBy(who.actor.ID) && who.is(who.actor.ID) }
 	keep := func(x *request.Request) bool {
-		return (in.State == "" || string(x.StatusAt(at)) == in.State) && (who.key == nil || own(x))
+		state := x.StatusAt(at)
+		if overtaken[x.ID] {
+			state = request.Expired
+		}
+		return (in.State == "" || string(state) == in.State) && (who.key == nil || own(x))
 	}
 	list := func(after string, limit int) ([]request.Request, string, error) {
 		if in.Order == "desc" {
@@ -154,7 +161,6 @@ func (a *api) listRequests(ctx context.Context, in *listRequestsInput) (*answer[
 	}
 	out := &answer[client.List[client.Request]]{Index: index}
 	a.machine.View(func(v *fsm.View) { out.Body = listOf(items, next, newReviewer(ctx, v, in.Account).wire) })
-	out.Body.Items = slices.DeleteFunc(out.Body.Items, func(x client.Request) bool { return in.State != "" && x.State != in.State })
 	return out, nil
 }
 

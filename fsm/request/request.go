@@ -55,6 +55,15 @@ func (r *Request) StatusAt(now int64) Status {
 	return r.Status
 }
 
+// StatusIn is StatusAt as people see it: a request that calls have filed expires when its budget's limit changes,
+// because they have gone on, or have asked anew.
+func (r *Request) StatusIn(v fsm.ModuleView, now int64) Status {
+	if a := v.AssignmentByNum(r.Number); r.Status == Pending && r.ByCall && a != nil && v.LimitOf(a) != r.Limit {
+		return Expired
+	}
+	return r.StatusAt(now)
+}
+
 // AskedBy reports whether somebody is the requester, himself or by his own key.
 func (r *Request) AskedBy(id string) bool { return id == r.By || id != "" && id == r.KeyOwner }
 

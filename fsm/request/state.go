@@ -66,6 +66,17 @@ func ListNewest(m *fsm.Machine, account, after string, limit int, keep func(*Req
 	return requests, next
 }
 
+// Overtaken returns the ids of an account's requests that have expired only by StatusIn.
+func (s *State) Overtaken(v fsm.ModuleView, account string, now int64) map[string]bool {
+	ids := map[string]bool{}
+	for id, r := range s.accounts[account] {
+		if r.StatusAt(now) == Pending && r.StatusIn(v, now) != Pending {
+			ids[id] = true
+		}
+	}
+	return ids
+}
+
 func (s *State) put(r *Request) {
 	if s.accounts[r.Account] == nil {
 		s.accounts[r.Account] = map[string]*Request{}
