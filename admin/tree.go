@@ -78,7 +78,7 @@ func (a *api) readTree(ctx context.Context, in *getTreeInput, q *treeQuery) (*an
 	var page treePage
 	var known members
 	var index uint64
-	rowQuery := fsm.RowQuery{Account: in.Account, Root: in.Subtree, Depth: in.Depth + 1, Now: now(), Entity: q.matchesEntity} // the store counts the root as level 1
+	rowQuery := fsm.RowQuery{Account: in.Account, Root: in.Subtree, Depth: in.Depth + 1, Now: now(), Entity: q.matchesEntity, Text: q.search} // the store counts the root as level 1
 	begin := func(v *fsm.View) error {
 		if err := mustHaveAccount(v, in.Account); err != nil {
 			return err
@@ -94,16 +94,16 @@ func (a *api) readTree(ctx context.Context, in *getTreeInput, q *treeQuery) (*an
 		return nil
 	}
 	var err error
-	if q.sortBy == sortByID && in.Subtree == "" {
+	if inOrder := q.sortBy == sortByID; inOrder && in.Subtree == "" || q.search != "" { // only the order of ids can skip names
 		from := ""
-		if q.after != nil {
+		if inOrder && q.after != nil {
 			from = q.after.Entity
 		}
-		err = a.machine.RowsByID(rowQuery, from, q.descending, begin, func(rows []fsm.TreeRow) bool {
+		err = a.machine.RowsByID(rowQuery, from, inOrder && q.descending, begin, func(rows []fsm.TreeRow) bool {
 			for i := range rows {
 				page.offer(&rows[i])
 			}
-			return len(page.rows) < page.size
+			return !inOrder || len(page.rows) < page.size
 		})
 	} else {
 		err = a.machine.Rows(rowQuery, begin, func(r fsm.TreeRow) { page.offer(&r) })

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
@@ -89,6 +90,39 @@ func TestFindEntitiesPutsTheBestMatchFirst(t *testing.T) {
 	} {
 		if got := found(c.text, c.limit); got != c.want {
 			t.Errorf("%q, at most %d: %s, want %s", c.text, c.limit, got, c.want)
+		}
+	}
+}
+
+func TestSearchesSeeEveryChangeOfALargeAccount(t *testing.T) {
+	d, random := newAcme(t), rand.New(rand.NewPCG(1, 2))
+	names := map[string]string{}
+	for round := range 60 {
+		var items []Entity
+		for range 1 + 3*maxRun/(1+round*round) {
+			id := fmt.Sprintf("u%04d", random.IntN(6*maxRun))
+			if !slices.ContainsFunc(items, func(e Entity) bool { return e.ID == id }) {
+				names[id] = fmt.Sprintf("N%x", random.Uint32())
+				items = append(items, Entity{ID: id, Type: "user", Parent: "a", Name: names[id]})
+			}
+		}
+		for some := range slices.Chunk(items, 500) {
+			d.must(put(some...))
+		}
+		for _, text := range []string{items[0].Name, items[0].Name[2:6], items[0].ID[1:]} {
+			var got, want []string
+			for _, f := range d.m.FindEntities("acme", text, 100) {
+				got = append(got, f.Entity.ID)
+			}
+			for id, name := range names {
+				if strings.Contains(strings.ToLower(id+" "+name), strings.ToLower(text)) {
+					want = append(want, id)
+				}
+			}
+			slices.Sort(got)
+			if slices.Sort(want); !slices.Equal(got, want) {
+				t.Fatalf("round %d: %q finds %v, want %v", round, text, got, want)
+			}
 		}
 	}
 }

@@ -19,6 +19,7 @@ type RowQuery struct {
 	Depth   int                  // number of levels; 1: Root alone; 0: all
 	Now     int64                // Unix milliseconds; each budget is that of the period with this time
 	Entity  func(e *Entity) bool // selects entities; nil: all. It runs with the state locked, so keep it quick
+	Text    string               // in lower case; Entity selects none without it in its id or name, so a walk may skip those
 }
 
 const (

@@ -1,5 +1,7 @@
 package fsm
 
+import "github.com/bursar-dev/bursar/internal/fold"
+
 // RowsByID calls f with the rows of one entity after the other, by entity id, ascending or reversed,
 // until f returns false. It begins with the entity from, or with the first one if from is empty. q
 // selects entities as for Rows. It finds its place through the account's index, so a page costs what
@@ -77,15 +79,19 @@ func (w *idWalk) next(v *View) {
 
 // entities yields the entities that are left, in order.
 func (w *idWalk) entities(tn *tenant) func(func(*treeNode) bool) {
+	var wanted func([]*treeNode) bool
+	if w.Text != "" {
+		wanted = func(run []*treeNode) bool { return tn.names.bestIn(run, w.Text) != fold.None }
+	}
 	switch {
 	case w.first && w.reverse && w.from != "":
 		return tn.order.before(w.from + "\x00") // no id has a NUL, so this is everything up to and including from
 	case w.reverse:
 		return tn.order.before(w.from)
 	case w.first:
-		return tn.order.from(w.from)
+		return tn.order.fromIn(w.from, wanted)
 	}
-	return tn.order.from(w.from + "\x00")
+	return tn.order.fromIn(w.from+"\x00", wanted)
 }
 
 // names reports whether the query selects an entity, and at which level it is.

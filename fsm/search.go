@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/bursar-dev/bursar/internal/fold"
 )
@@ -13,37 +14,48 @@ import (
 type Found struct {
 	Entity Entity
 	Above  []string
-	rank   int
+	rank   fold.Rank
 }
 
-// The ranks of a match, best first.
-const (
-	rankSame  = iota // the id or the name equals the text
-	rankBegin        // one of them begins with it
-	rankWithin
-	rankNone
-)
+// nameFilters has a filter of the ids and names of each run of tenant.order that a search has read, by the run's first
+// entity. Searches share the state's lock, so they need this one. It is not replicated.
+type nameFilters struct {
+	mu   sync.Mutex
+	runs map[*treeNode]*fold.Filter
+}
 
-// rankOf returns how well a lower-case text matches an id or a name.
-func rankOf(text string, names ...string) int {
-	best := rankNone
-	for _, n := range names {
-		switch at := fold.Index(n, text); {
-		case at == 0 && len(n) == len(text):
-			return rankSame
-		case at == 0:
-			best = min(best, rankBegin)
-		case at > 0:
-			best = min(best, rankWithin)
-		}
+// bestIn returns a rank that no entity of a run beats. The first call for a run reads it, and returns the best rank so
+// that the caller counts it as visited.
+func (f *nameFilters) bestIn(run []*treeNode, text string) fold.Rank {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if filter := f.runs[run[0]]; filter != nil {
+		return filter.Best(text)
 	}
-	return best
+	filter := new(fold.Filter)
+	for _, m := range run {
+		filter.Add(m.ID)
+		filter.Add(m.Name)
+	}
+	if f.runs == nil {
+		f.runs = map[*treeNode]*fold.Filter{}
+	}
+	f.runs[run[0]] = filter
+	return fold.Same
+}
+
+// forgetNames must be called before an entity is added, renamed or removed.
+func (t *tenant) forgetNames(id string) {
+	if len(t.names.runs) > 0 {
+		run, _, _ := t.order.find(id)
+		delete(t.names.runs, t.order.runs[min(run, len(t.order.runs)-1)][0])
+	}
 }
 
 // FindEntities looks for a text in the ids and names of an account's entities, ignoring case. It
 // returns the limit best matches: those that equal the text, then those that begin with it, then
-// those that contain it, each by id. It leaves out archived entities. It looks at every entity,
-// rowsPerLock of them under one lock, and stops early only if no better match can follow.
+// those that contain it, each by id. It leaves out archived entities. It reads rowsPerLock
+// entities under one lock, and skips the runs that can have no better match.
 func (m *Machine) FindEntities(account, text string, limit int) []Found {
 	if limit < 1 {
 		return nil
@@ -53,6 +65,7 @@ func (m *Machine) FindEntities(account, text string, limit int) []Found {
 	order := func(a, b Found) int {
 		return cmp.Or(cmp.Compare(a.rank, b.rank), cmp.Compare(a.Entity.ID, b.Entity.ID))
 	}
+	better := func(rank fold.Rank) bool { return rank != fold.None && (len(found) < limit || rank < found[limit-1].rank) }
 	from, over := "", false
 	for !over {
 		m.View(func(v *View) {
@@ -62,16 +75,13 @@ func (m *Machine) FindEntities(account, text string, limit int) []Found {
 				return
 			}
 			visits := 0
-			for e := range tn.order.from(from) {
+			for e := range tn.order.fromIn(from, func(run []*treeNode) bool { return better(tn.names.bestIn(run, text)) }) {
 				if visits++; visits > rowsPerLock {
 					from, over = e.ID, false
 					return
 				}
-				rank := rankNone
-				if !e.Archived {
-					rank = rankOf(text, e.ID, e.Name)
-				}
-				if rank == rankNone || len(found) == limit && rank >= found[limit-1].rank {
+				rank := fold.RankOf(text, e.ID, e.Name)
+				if e.Archived || !better(rank) {
 					continue
 				}
 				f := Found{Entity: e.Entity, Above: tn.above(&e.Entity), rank: rank}

@@ -74,6 +74,9 @@ func (s *state) assignmentsOf(m *treeNode) []*Assignment {
 // parent.
 func (t *tenant) addEntity(e *Entity) *treeNode {
 	m := t.entities[e.ID]
+	if m == nil || m.Name != e.Name {
+		t.forgetNames(e.ID)
+	}
 	if m == nil {
 		m = &treeNode{Entity: *e}
 		t.entities[e.ID] = m
@@ -103,6 +106,7 @@ func (t *tenant) addEntity(e *Entity) *treeNode {
 func (t *tenant) removeEntity(id string) {
 	m := t.entities[id]
 	t.entities[m.Parent].children.remove(m)
+	t.forgetNames(id)
 	t.order.remove(m)
 	delete(t.entities, id)
 }
@@ -203,10 +207,16 @@ func (b *byID) remove(m *treeNode) {
 }
 
 // from yields the entities from id on, ascending. A nil list is empty.
-func (b *byID) from(id string) iter.Seq[*treeNode] {
+func (b *byID) from(id string) iter.Seq[*treeNode] { return b.fromIn(id, nil) }
+
+// fromIn is from for the runs that are wanted. nil: all.
+func (b *byID) fromIn(id string, wanted func(run []*treeNode) bool) iter.Seq[*treeNode] {
 	return func(yield func(*treeNode) bool) {
 		run, at, _ := b.find(id)
 		for ; b != nil && run < len(b.runs); run, at = run+1, 0 {
+			if wanted != nil && !wanted(b.runs[run]) {
+				continue
+			}
 			for _, m := range b.runs[run][at:] {
 				if !yield(m) {
 					return

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"slices"
+	"sync/atomic"
 
 	"github.com/bursar-dev/bursar/fsm"
 )
@@ -38,7 +39,8 @@ type account struct {
 	members map[string]*Member
 	owners  int // active ones
 	roles   map[string]*Role
-	tiers   map[string]int // number of custom roles by entity type
+	tiers   map[string]int              // number of custom roles by entity type
+	index   atomic.Pointer[memberIndex] // nil: out of date. Readers make it, and they share the lock
 }
 
 var emptyAccount = &account{}
@@ -125,6 +127,11 @@ func (s *State) keepPerson(p *Person) {
 	if old != nil {
 		delete(s.emails, old.Email)
 	}
+	if old == nil || old.Email != p.Email || old.Name != p.Name {
+		for _, at := range s.memberships[p.ID] {
+			s.accounts[at.account].index.Store(nil)
+		}
+	}
 	s.identify(old, p)
 	s.persons[p.ID], s.emails[p.Email] = p, p.ID
 }
@@ -133,6 +140,9 @@ func (s *State) keepPerson(p *Person) {
 func (s *State) keepMember(m *Member) {
 	a, at := s.into(m.Account), place{m.Account, m.ID}
 	old := a.members[m.ID]
+	if old == nil || old.Person != m.Person {
+		a.index.Store(nil)
+	}
 	if old == nil {
 		i, _ := slices.BinarySearchFunc(s.memberships[m.Person], at, func(a, b place) int { return cmp.Compare(a.account, b.account) })
 		s.memberships[m.Person] = slices.Insert(s.memberships[m.Person], i, at)
