@@ -99,7 +99,7 @@ func (w *World) check(p *process, token, entity string, amount int64, ttl time.D
 	w.history.note(p.h.name, "check %s %d%s -> %d %s%s %s (began %.4f)", entity, amount, l.field(), a.status, d.Code, a.problem(), d.Reservation, began.Sub(w.began).Seconds())
 	at := p.h.name
 	if !a.lost() && !d.Allowed {
-		o.refused(l, a.status, at, began)
+		o.ungranted(l, a.status, at, began)
 	}
 	switch {
 	case a.lost():

@@ -62,8 +62,8 @@ func (o *oracle) never(l *lapse, why string) {
 	}
 }
 
-// refused notes that the check of l, if there is one, was answered without a reservation.
-func (o *oracle) refused(l *lapse, status int, node string, began time.Time) {
+// ungranted notes that the check of l, if there is one, was answered without a reservation.
+func (o *oracle) ungranted(l *lapse, status int, node string, began time.Time) {
 	o.never(l, "its check was answered without a reservation")
 	o.mu.Lock()
 	defer o.mu.Unlock()
