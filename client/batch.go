@@ -78,6 +78,7 @@ func (d *BatchDraft) Add(ctx context.Context, r provider.BatchRequest, to Route,
 	who.Subjects = subjects
 	g := d.t.newGoverned(r.Request, who, to)
 	g.full = true // nothing can stop a request once the provider has it
+	g.guess.reasoned = g.guess.reasoned || g.guess.inBatch && r.Reasoning != provider.ReasoningOff
 	if outputLimit(r.Request) > maxHeldTokens {
 		return &provider.BodyError{Message: fmt.Sprintf("The output limit is over %d tokens. Lower it.", int64(maxHeldTokens))}
 	}
@@ -197,7 +198,9 @@ func (t *Transport) chargeFor(b *Batch, holds []BatchHold, digest string, metada
 	g.guess = guess{inputRatio: inputReserve, measures: measures{kind.Pieces, kind.Tokens}}
 	g.event = g.held(b.ID + "-" + digest)
 	e := g.bill(a)
-	g.learnServed(a)
+	if g.learnServed(a); a.Usage.Reasoning > 0 {
+		t.estimates.hasReasoned(g.estimateKey(r.Model), true)
+	}
 	if !known { // the provider bills it all the same
 		e.mark("custom_id")
 	}

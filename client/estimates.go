@@ -55,6 +55,7 @@ type modelHistory struct {
 	rate       float64 // tokens a second
 	pace       float64 // the same, from the request on, so with silent reasoning; 0: unknown
 	outputs    [provider.ReasoningOn + 1]outputHistory
+	inBatch    bool // it has reasoned in a batch, whose results do not say whether it was asked to
 }
 
 // outputHistory is the output of the calls with one setting of reasoning.
@@ -77,6 +78,7 @@ type guess struct {
 	pace       float64 // tokens a second of one choice while nothing shows
 	plain      bool    // the model does not reason unless it is asked to
 	reasoned   bool    // it has done so
+	inBatch    bool    // see modelHistory
 	measures           // of images and audio
 }
 
@@ -90,7 +92,7 @@ func (u *usageEstimates) of(key estimateKey) guess {
 	o := &m.outputs[key.reasoning]
 	g := guess{inputRatio: max(m.inputRatio, 1) * inputReserve, half: o.median, output: o.p90, whole: o.most, reasoning: int64(o.reasoning), rate: m.rate}
 	g.pace, g.plain = cmp.Or(m.pace, firstPace), !o.reasoned && len(o.latest) >= plainCalls
-	if g.reasoned = o.reasoned; len(o.latest) < knownCalls {
+	if g.reasoned, g.inBatch = o.reasoned, m.inBatch; len(o.latest) < knownCalls {
 		g.output, g.whole = max(g.output, firstOutput), max(g.whole, firstWhole)
 	}
 	return g
@@ -110,11 +112,7 @@ func (u *usageEstimates) learn(key estimateKey, s usageSample) {
 	}
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	m, ok := u.models.Get(key.account, key.modelKey)
-	if !ok {
-		m = &modelHistory{inputRatio: 1}
-		u.models.Put(key.account, key.modelKey, m, maxEstimates)
-	}
+	m := u.history(key)
 	weight := weightAfter(m.calls)
 	m.calls++
 	if s.estimatedInput > 0 && s.input > 0 {
@@ -128,6 +126,27 @@ func (u *usageEstimates) learn(key estimateKey, s usageSample) {
 		m.pace = max(pace, m.pace+meanWeight*(pace-m.pace)) // too low a pace lets a call pass its budget
 	}
 	m.outputs[key.reasoning].add(s)
+}
+
+// history returns a model's history, to change it. The caller holds mu.
+func (u *usageEstimates) history(key estimateKey) *modelHistory {
+	m, ok := u.models.Get(key.account, key.modelKey)
+	if !ok {
+		m = &modelHistory{inputRatio: 1}
+		u.models.Put(key.account, key.modelKey, m, maxEstimates)
+	}
+	return m
+}
+
+// hasReasoned notes reasoning in a response that is no sample of sizes and speeds, because it was fetched later.
+func (u *usageEstimates) hasReasoned(key estimateKey, inBatch bool) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if m := u.history(key); inBatch {
+		m.inBatch = true
+	} else {
+		m.outputs[key.reasoning].reasoned = true
+	}
 }
 
 // weightAfter returns the weight of a sample in a mean of so many earlier ones. The first say the most.

@@ -82,6 +82,9 @@ func (g *Governed) book(a *provider.Answer) *Event {
 	}
 	e := g.bill(a)
 	g.learnServed(a)
+	if a.Told && a.Usage.Reasoning > 0 {
+		g.t.estimates.hasReasoned(g.estimateKey(g.request.Model), false)
+	}
 	pause := missPause
 	if a.Told {
 		g.rememberPrompt(a)

@@ -92,7 +92,7 @@ func outputLimit(r *provider.Request) int64 {
 // at the end, so nothing can stop a run halfway.
 func extraHold(o provider.OtherModel, input int64, g guess, runs int64) Usage {
 	run := provider.Usage{Input: input, Output: min(cmp.Or(o.Limit, max(usualLimit, g.whole)), maxHeldTokens)}
-	if o.Images {
+	if run.Reasoning = run.Output; o.Images {
 		run = o.ImageUsage()
 	}
 	u := Usage(run.Amounts())

@@ -121,6 +121,15 @@ func (g *Governed) costBudgets(ctx context.Context, q Quote) (*CheckResponse, er
 	if q.UnpricedModel != "" && q.UnpricedModel != c.Model {
 		named.Alternatives = []Part{{Model: q.UnpricedModel}}
 	}
+	for _, p := range g.served { // or only a model that serves it; if that has a price, the budget counts the call
+		served, err := g.t.quote(ctx, QuoteRequest{Model: c.Model, Conditions: p.Conditions, Usage: g.hold.amounts()})
+		if err != nil {
+			return nil, err
+		}
+		if served.Unpriced == UnpricedModel {
+			named.Alternatives = append(named.Alternatives, p)
+		}
+	}
 	d, err := g.t.Client.Check(ctx, named)
 	if RefusesNewFields(err) { // an older node has no such budgets
 		return g.t.Client.Check(ctx, c)

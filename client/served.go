@@ -1,6 +1,7 @@
 package client
 
 import (
+	"hash/maphash"
 	"slices"
 	"strings"
 	"sync"
@@ -29,7 +30,10 @@ type servedModels struct {
 }
 
 // servedKey has the operator's price_as, so that setting it for a changed deployment forgets the old model.
-type servedKey struct{ provider, model, priceAs string }
+type servedKey struct {
+	provider, model, priceAs string
+	fallbacks                uint64 // a hash of those of the request, for a model that may be one of them; 0: any request
+}
 
 type servedModel struct {
 	name string
@@ -59,19 +63,48 @@ func (s *servedModels) add(account string, key servedKey, m servedModel) {
 }
 
 func (g *Governed) servedKey() servedKey {
-	return servedKey{g.route.Provider, g.route.Model, g.route.PriceAs[g.route.Model] + " " + g.route.PriceAs[g.said]}
+	return servedKey{provider: g.route.Provider, model: g.route.Model, priceAs: g.route.PriceAs[g.route.Model] + " " + g.route.PriceAs[g.said]}
 }
 
-// learnServed notes the model of a response. A fallback that the request has named says nothing about the route.
+var fallbackSeed = maphash.MakeSeed()
+
+// fallbackKey is servedKey for the requests that name the same fallbacks as this one.
+func (g *Governed) fallbackKey() servedKey {
+	key := g.servedKey()
+	for _, o := range g.request.Others {
+		if !o.Extra {
+			key.fallbacks += maphash.String(fallbackSeed, o.Model+"\n")
+		}
+	}
+	return key
+}
+
+// knownServed returns the models that have served such calls.
+func (g *Governed) knownServed() []servedModel {
+	known := g.t.served.of(g.tenant(), g.servedKey())
+	if len(g.request.Others) == 0 {
+		return known
+	}
+	if key := g.fallbackKey(); key.fallbacks != 0 {
+		known = slices.Concat(g.t.served.of(g.tenant(), key), known)
+	}
+	return known[:min(len(known), maxServedModels)]
+}
+
+// learnServed notes the model of a response. One that may be a fallback says nothing about requests without that.
 func (g *Governed) learnServed(a *provider.Answer) {
-	if a.Model == "" || !isName(a.Model, maxModelBytes) || slices.ContainsFunc(g.request.Others, func(o provider.OtherModel) bool { return !o.Extra && mayStandFor(a.Model, o.Model) }) {
+	if a.Model == "" || !isName(a.Model, maxModelBytes) {
 		return
+	}
+	key := g.servedKey()
+	if slices.ContainsFunc(g.request.Others, func(o provider.OtherModel) bool { return !o.Extra && mayStandFor(a.Model, o.Model) }) {
+		key = g.fallbackKey()
 	}
 	m := servedModel{name: a.Model, seen: time.Now()}
 	if knownTier(g.request.Tier) == "" {
 		m.tier = knownTier(a.Tier)
 	}
-	g.t.served.add(g.tenant(), g.servedKey(), m)
+	g.t.served.add(g.tenant(), key, m)
 }
 
 // mayStandFor reports whether a response's model may be the one that a request has named, such as large-2506 for
@@ -85,7 +118,7 @@ func mayStandFor(served, named string) bool {
 // servedAlternatives returns how the call is priced if one of the route's known models serves it.
 func (g *Governed) servedAlternatives() (alternatives []Part) {
 	size := 0
-	for _, m := range g.t.served.of(g.tenant(), g.servedKey()) {
+	for _, m := range g.knownServed() {
 		if knownTier(g.request.Tier) != "" {
 			m.tier = ""
 		}
@@ -113,7 +146,7 @@ func isServedAlternative(p Part) bool { return p.Model == "" }
 
 // servedByOthers reports whether the route is known to answer with a model that its name does not show.
 func (g *Governed) servedByOthers() bool {
-	return slices.ContainsFunc(g.t.served.of(g.tenant(), g.servedKey()), func(m servedModel) bool {
+	return slices.ContainsFunc(g.knownServed(), func(m servedModel) bool {
 		return !isSnapshot(m.name, g.route.Model) || m.tier != ""
 	})
 }

@@ -33,5 +33,8 @@ func TestAFallbackIsNotTakenForTheRoutesModel(t *testing.T) {
 		if learned := len(g.t.served.of(g.tenant(), g.servedKey())) > 0; learned != wantLearned {
 			t.Errorf("with the fallback %q, large-2506 is learned: %t", fallback, learned)
 		}
+		if known := g.knownServed(); len(known) != 1 || known[0].name != "large-2506" {
+			t.Errorf("the next request with the fallback %q knows %v", fallback, known)
+		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/bursar-dev/bursar/enforcer/policy"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/price"
+	"github.com/bursar-dev/bursar/internal/modelname"
 )
 
 // A budget for some models counts only what a call uses of them. A check holds what the most expensive of
@@ -58,6 +59,9 @@ func (sc *scratch) lists(book *price.Book, models fsm.Models, name []byte) bool 
 	}
 	sc.name = policy.FoldInto(sc.name[:0], name)
 	known, provider := book.Known(view(sc.name))
+	if undated := modelname.Undated(view(sc.name)); len(known) == 0 && provider == "" && len(undated) < len(sc.name) { // a new snapshot
+		known, _ = book.Known(undated)
+	}
 	if provider == "" || len(name) == 0 {
 		return slices.ContainsFunc(known, models.Has)
 	}

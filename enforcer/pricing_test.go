@@ -108,6 +108,23 @@ func TestOutputThatMayBeReasoningIsHeldAtTheHigherPrice(t *testing.T) {
 	}
 }
 
+func TestAMakersBudgetCountsItsModelsUnderEveryName(t *testing.T) {
+	n := newSoloNode(t)
+	n.commit(prices(t, gpt, 0))
+	n.commit(fsm.PutAssignments{Account: "acme", Items: []fsm.AssignmentPut{{Assignment: fsm.Assignment{
+		ID: "asg_maker", Entity: "alice", Capability: fsm.CapRequests, Limit: 2, Models: fsm.Models{"openai/*"},
+		Cadence: fsm.Cadence{Every: fsm.EveryMonth, Timezone: "UTC"}, Enforcement: fsm.Hard, Mode: fsm.Cap,
+	}}}})
+	for names, want := range map[string]string{
+		`"model":"gpt"`: "exceeds_limit", `"model":"gpt-2026-12-01"`: "exceeds_limit", `"model":"prod","price_as":["gpt"]`: "exceeds_limit",
+		`"model":"prod","alternatives":[{"price_as":["gpt-2026-12-01"]}]`: "exceeds_limit", `"model":"prod"`: "ok", `"model":"other-2026-12-01"`: "ok",
+	} {
+		if a := n.post("/v1/check", `{"account":"acme","entities":["alice"],"usage":{"requests":3},`+names+`}`); a.code() != want {
+			t.Errorf("%s: %s, want %s", names, a.text, want)
+		}
+	}
+}
+
 func TestReservationInUSDIsSettledByWhatWasUsed(t *testing.T) {
 	n := newSoloNode(t)
 	n.commit(prices(t, gpt, 0))

@@ -55,7 +55,7 @@ func (e *Enforcer) costBudget(sc *scratch, book *price.Book, p *CallPart, now in
 					continue
 				}
 				listed := !it.listed || sc.lists(book, terms.Models, p.Model) ||
-					slices.ContainsFunc(p.Conditions.PriceAs, func(name []byte) bool { return terms.Models.Has(view(name)) })
+					slices.ContainsFunc(p.Conditions.PriceAs, func(name []byte) bool { return sc.lists(book, terms.Models, name) })
 				if !listed || it.scoped && !sc.inChain(terms.Scope) {
 					continue
 				}

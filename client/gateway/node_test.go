@@ -90,7 +90,11 @@ func (n *node) check(c client.CheckRequest) *client.CheckResponse {
 		if c.Key == "adas" {
 			d.Owner = "ada@acme.test"
 		}
-		if _, asked := c.Usage["usd"]; asked && (n.dollars || n.dollarsOf != "" && slices.Contains(c.PriceAs, n.dollarsOf)) {
+		names := slices.Clone(c.PriceAs)
+		for _, p := range c.Alternatives {
+			names = append(names, p.PriceAs...)
+		}
+		if _, asked := c.Usage["usd"]; asked && (n.dollars || n.dollarsOf != "" && slices.Contains(names, n.dollarsOf)) {
 			limit := int64(5)
 			d.Chain = []client.ChainRow{{Entity: "acme", Capability: "usd", Enforcement: "hard", Limit: &limit}}
 		}

@@ -61,6 +61,21 @@ func TestCheckNamesTheModelsThatHaveServedItsRoute(t *testing.T) {
 	})
 }
 
+func TestTheBudgetOfAServedModelWithoutAPriceRefusesItsDeployment(t *testing.T) {
+	for served, want := range map[string]int{"new": http.StatusForbidden, "opus": http.StatusOK} {
+		inVirtualTime(t, func(t *testing.T, on network) {
+			r := newScripted(t, on, dollar, says(chatReply, served, ""))
+			r.node.with(func() { r.node.dollars, r.node.dollarsOf = false, served })
+			for i, want := range []int{http.StatusOK, want} {
+				if status, _, body := r.post(chatPath, `{"model":"deployment","max_tokens":20,`+hello+`}`); status != want {
+					t.Errorf("call %d, served by %s: %d %s, want %d", i, served, status, body, want)
+				}
+				r.node.lines(t, 1)
+			}
+		})
+	}
+}
+
 func TestDearerServedModelCannotPassAHardLimit(t *testing.T) {
 	for _, failover := range []bool{false, true} {
 		inVirtualTime(t, func(t *testing.T, on network) {
