@@ -94,8 +94,9 @@ func (a *api) readTree(ctx context.Context, in *getTreeInput, q *treeQuery) (*an
 		return nil
 	}
 	var err error
-	if inOrder := q.sortBy == sortByID; inOrder && in.Subtree == "" || q.search != "" { // only the order of ids can skip names
+	if inOrder := q.sortBy == sortByID; in.Subtree == "" || q.search != "" { // the order of ids can skip names, and keys without budgets
 		from := ""
+		rowQuery.Whole = !inOrder
 		if inOrder && q.after != nil {
 			from = q.after.Entity
 		}

@@ -109,6 +109,18 @@ func TestSearchesSeeEveryChangeOfALargeAccount(t *testing.T) {
 		for some := range slices.Chunk(items, 500) {
 			d.must(put(some...))
 		}
+		budgeted := items[len(items)-1]
+		shown := func() (rows int) {
+			q := RowQuery{Account: "acme", Now: d.now, Text: budgeted.ID, Entity: func(e *Entity) bool { return e.ID == budgeted.ID }}
+			_ = d.m.RowsByID(q, "", false, func(*View) error { return nil }, func(r []TreeRow) bool { rows += len(r); return true })
+			return rows
+		}
+		if shown() == 0 {
+			a := Assignment{ID: "asg_" + budgeted.ID, Entity: budgeted.ID, Capability: CapRequests, Cadence: Cadence{Every: EveryNever}, Limit: 1}
+			if d.must(PutAssignments{Account: "acme", Items: []AssignmentPut{{Assignment: a}}}); shown() != 1 {
+				t.Fatalf("round %d: the new budget of %s is not shown", round, budgeted.ID)
+			}
+		}
 		for _, text := range []string{items[0].Name, items[0].Name[2:6], items[0].ID[1:]} {
 			var got, want []string
 			for _, f := range d.m.FindEntities("acme", text, 100) {

@@ -301,6 +301,9 @@ func (s *state) addAssignment(a *Assignment) *record {
 	case a.Subject != "":
 		t.hangValue(r, a.Subject)
 	default:
+		if of.first == nil {
+			t.forgetNames(of.ID)
+		}
 		of.hang(r)
 	}
 	return r

@@ -20,6 +20,7 @@ type RowQuery struct {
 	Now     int64                // Unix milliseconds; each budget is that of the period with this time
 	Entity  func(e *Entity) bool // selects entities; nil: all. It runs with the state locked, so keep it quick
 	Text    string               // in lower case; Entity selects none without it in its id or name, so a walk may skip those
+	Whole   bool                 // the caller reads to the end
 }
 
 const (

@@ -80,8 +80,11 @@ func (w *idWalk) next(v *View) {
 // entities yields the entities that are left, in order.
 func (w *idWalk) entities(tn *tenant) func(func(*treeNode) bool) {
 	var wanted func([]*treeNode) bool
-	if w.Text != "" {
-		wanted = func(run []*treeNode) bool { return tn.names.bestIn(run, w.Text) != fold.None }
+	if w.Whole || w.Text != "" { // a page without a search ends too soon to repay the filters
+		wanted = func(run []*treeNode) bool {
+			filter := tn.names.of(run)
+			return filter == nil || filter.budgeted != nil && filter.budgeted.Best(w.Text) != fold.None
+		}
 	}
 	switch {
 	case w.first && w.reverse && w.from != "":

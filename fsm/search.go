@@ -17,34 +17,44 @@ type Found struct {
 	rank   fold.Rank
 }
 
-// nameFilters has a filter of the ids and names of each run of tenant.order that a search has read, by the run's first
+// runFilters has filters of the ids and names in each run of tenant.order that a search has read, by the run's first
 // entity. Searches share the state's lock, so they need this one. It is not replicated.
-type nameFilters struct {
+type runFilters struct {
 	mu   sync.Mutex
-	runs map[*treeNode]*fold.Filter
+	runs map[*treeNode]*runFilter
 }
 
-// bestIn returns a rank that no entity of a run beats. The first call for a run reads it, and returns the best rank so
-// that the caller counts it as visited.
-func (f *nameFilters) bestIn(run []*treeNode, text string) fold.Rank {
+type runFilter struct {
+	all      fold.Filter
+	budgeted *fold.Filter // of the entities with assignments; nil: none has any
+}
+
+// of returns a run's filter. If it has to make one it returns nil, so that the caller visits the run, and counts that
+// against its time under the lock.
+func (f *runFilters) of(run []*treeNode) *runFilter {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if filter := f.runs[run[0]]; filter != nil {
-		return filter.Best(text)
+		return filter
 	}
-	filter := new(fold.Filter)
+	filter := new(runFilter)
 	for _, m := range run {
-		filter.Add(m.ID)
-		filter.Add(m.Name)
+		filter.all.Add(m.ID, m.Name)
+		if m.first != nil {
+			if filter.budgeted == nil {
+				filter.budgeted = new(fold.Filter)
+			}
+			filter.budgeted.Add(m.ID, m.Name)
+		}
 	}
 	if f.runs == nil {
-		f.runs = map[*treeNode]*fold.Filter{}
+		f.runs = map[*treeNode]*runFilter{}
 	}
 	f.runs[run[0]] = filter
-	return fold.Same
+	return nil
 }
 
-// forgetNames must be called before an entity is added, renamed or removed.
+// forgetNames must be called before an entity is added, renamed or removed, or gets its first assignment.
 func (t *tenant) forgetNames(id string) {
 	if len(t.names.runs) > 0 {
 		run, _, _ := t.order.find(id)
@@ -75,7 +85,10 @@ func (m *Machine) FindEntities(account, text string, limit int) []Found {
 				return
 			}
 			visits := 0
-			for e := range tn.order.fromIn(from, func(run []*treeNode) bool { return better(tn.names.bestIn(run, text)) }) {
+			for e := range tn.order.fromIn(from, func(run []*treeNode) bool {
+				filter := tn.names.of(run)
+				return filter == nil || better(filter.all.Best(text))
+			}) {
 				if visits++; visits > rowsPerLock {
 					from, over = e.ID, false
 					return

@@ -24,8 +24,7 @@ func (s *State) indexOf(a *account) *memberIndex {
 	x := &memberIndex{ids: slices.Sorted(maps.Keys(a.members)), filters: make([]fold.Filter, len(a.members)/membersPerFilter+1)}
 	for i, id := range x.ids {
 		if p := s.persons[a.members[id].Person]; p != nil {
-			x.filters[i/membersPerFilter].Add(p.Email)
-			x.filters[i/membersPerFilter].Add(p.Name)
+			x.filters[i/membersPerFilter].Add(p.Email, p.Name)
 		}
 	}
 	a.index.Store(x)

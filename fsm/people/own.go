@@ -41,7 +41,11 @@ func (s *State) Holding(account string, p Permission) (all []*Member) {
 		role := s.Role(account, g.Role)
 		return role != nil && slices.Contains(role.Permissions, p)
 	}
-	for _, m := range s.in(account).members {
+	among := s.in(account).leaders
+	if gives(Grant{Role: Ordinary}) {
+		among = s.in(account).members
+	}
+	for _, m := range among {
 		if m.Status == Active && !m.Removed && slices.ContainsFunc(m.Grants, gives) {
 			all = append(all, m)
 		}

@@ -37,7 +37,8 @@ type State struct {
 // account has the members and the custom roles of one account, by id.
 type account struct {
 	members map[string]*Member
-	owners  int // active ones
+	leaders map[string]*Member // those with another role than Ordinary
+	owners  int                // active ones
 	roles   map[string]*Role
 	tiers   map[string]int              // number of custom roles by entity type
 	index   atomic.Pointer[memberIndex] // nil: out of date. Readers make it, and they share the lock
@@ -56,7 +57,7 @@ func (s *State) in(id string) *account {
 // into returns an account to change.
 func (s *State) into(id string) *account {
 	if s.accounts[id] == nil {
-		s.accounts[id] = &account{members: map[string]*Member{}, roles: map[string]*Role{}, tiers: map[string]int{}}
+		s.accounts[id] = &account{members: map[string]*Member{}, leaders: map[string]*Member{}, roles: map[string]*Role{}, tiers: map[string]int{}}
 	}
 	return s.accounts[id]
 }
@@ -159,6 +160,9 @@ func (s *State) keepMember(m *Member) {
 		a.owners++
 	}
 	a.members[m.ID], s.ids[m.ID] = m, m
+	if delete(a.leaders, m.ID); slices.ContainsFunc(m.Grants, func(g Grant) bool { return g.Role != Ordinary }) {
+		a.leaders[m.ID] = m
+	}
 }
 
 func (s *State) keepSession(x *Session) {

@@ -41,9 +41,14 @@ const (
 // Filter is a Bloom filter of the trigrams of some names. It lets a search skip them unread.
 type Filter struct{ bits [1 << filterBits / 64]uint64 }
 
-// Add adds a name.
-func (f *Filter) Add(name string) {
-	lower := strings.ToLower(name)
+// Add adds names.
+func (f *Filter) Add(names ...string) {
+	for _, name := range names {
+		f.add(strings.ToLower(name))
+	}
+}
+
+func (f *Filter) add(lower string) {
 	for n := 1; n <= min(gramBytes, len(lower)); n++ {
 		f.set(position(lower[:n], true))
 		for i := range len(lower) - n + 1 {
