@@ -88,6 +88,22 @@ func TestLinesWithoutAHashAreCounted(t *testing.T) {
 	}
 }
 
+func TestAnEventWithTwoLinesPassesOnceOneIsVoided(t *testing.T) {
+	lines := exported(t, 20)
+	for _, kind := range []string{"usage", "void"} {
+		l := lines[7]
+		if l.Seq, l.Kind = uint64(len(lines)+1), kind; kind == "void" {
+			l.Corrects = new(l.Seq - 1)
+		}
+		hash, _ := l.ChainHash(*lines[len(lines)-1].Hash)
+		l.Hash = &hash
+		lines = append(lines, l)
+		if found, err := ctl.CheckExport(t.Context(), "f", ndjson(t, lines), func(int) {}); err != nil || found.Valid != (kind == "void") {
+			t.Errorf("after a line of %s: %v, %+v", kind, err, found)
+		}
+	}
+}
+
 func TestEveryChangeOfAnExportIsNamed(t *testing.T) {
 	for name, c := range map[string]struct {
 		edit func(l []client.LedgerLine) []client.LedgerLine

@@ -45,10 +45,18 @@ type exportCheck struct {
 	row    uint64             // of the file
 	down   bool               // newest first
 	seed   maphash.Seed
-	ids    map[uint64]struct{} // of usage lines, hashed
+	ids    map[uint64]uint64 // the usage line of each event, by the hash of its id
+	twice  []doubleEvent
+	voided map[uint64]bool // lines
 	nodes  map[int]string
 	void   uint64
 	last   client.LedgerLine // the line with the largest number
+}
+
+// doubleEvent is an id with two lines, as when it was sent again with another time. A void of either settles that.
+type doubleEvent struct {
+	id         string
+	seq, other uint64
 }
 
 const maxExportFaults = 100
@@ -64,7 +72,7 @@ func (c *exportCheck) fault(kind string, seq uint64, event, where, expected, fou
 func CheckExport(ctx context.Context, name string, r io.Reader, step func(bytes int)) (*exportVerification, error) {
 	c := &exportCheck{
 		exportVerification: exportVerification{File: name, Totals: map[string]*big.Int{}, Faults: []client.LedgerFault{}},
-		seed:               maphash.MakeSeed(), ids: map[uint64]struct{}{}, nodes: map[int]string{},
+		seed:               maphash.MakeSeed(), ids: map[uint64]uint64{}, voided: map[uint64]bool{}, nodes: map[int]string{},
 	}
 	lines := bufio.NewScanner(r)
 	lines.Buffer(make([]byte, 64<<10), maxExportLine)
@@ -83,6 +91,11 @@ func CheckExport(ctx context.Context, name string, r io.Reader, step func(bytes 
 	}
 	if c.before != nil && (c.down || c.Lines == 1) {
 		c.link(c.before, nil) // the oldest line
+	}
+	for _, d := range c.twice {
+		if !c.voided[d.seq] && !c.voided[d.other] {
+			c.fault("double_event", d.seq, d.id, fmt.Sprintf("line %d", d.seq), "one line of each event", fmt.Sprintf("line %d has it too; void the event, and export again", d.other))
+		}
 	}
 	if c.last.Hash != nil {
 		c.Head = *c.last.Hash
@@ -185,12 +198,15 @@ func (c *exportCheck) content(l *client.LedgerLine) {
 	case "usage":
 		c.Events++
 		id := maphash.String(c.seed, l.EventID)
-		if _, twice := c.ids[id]; twice {
-			c.fault("double_event", l.Seq, l.EventID, fmt.Sprintf("line %d", l.Seq), "one line of each event", "another line has the event")
+		other, twice := c.ids[id]
+		if twice {
+			c.twice = append(c.twice, doubleEvent{l.EventID, l.Seq, other})
 		}
-		c.ids[id] = struct{}{}
+		c.ids[id] = l.Seq
 	case "void":
-		c.void++
+		if c.void++; l.Corrects != nil {
+			c.voided[*l.Corrects] = true
+		}
 	}
 	for capability, amount := range l.Usage {
 		if c.Totals[capability] == nil {
