@@ -33,10 +33,11 @@ func (a *api) listSegments(_ context.Context, in *listSegmentsInput) (*answer[cl
 	}
 	segments, next, err := a.machine.ListSegments(in.Account, after, in.Limit)
 	list := client.List[client.LedgerSegment]{Items: []client.LedgerSegment{}, Next: orNull(seqCursor(next))}
+	mark := a.cluster.Status().Segments.Mark
 	for i := range segments {
 		s := &segments[i]
 		list.Items = append(list.Items, client.LedgerSegment{
-			From: s.File.From, Through: s.File.Through, Bytes: s.File.Bytes, Hash: hex.EncodeToString(s.File.Hash[:]), Archived: s.Archive != "",
+			From: s.File.From, Through: s.File.Through, Bytes: s.File.Bytes, Hash: hex.EncodeToString(s.File.Hash[:]), Archived: s.Archive != "" && s.Archive == mark,
 			Name: s.File.Name(), LastLineHash: hex.EncodeToString(s.LastHash[:]), FirstAt: moment(s.FirstAt), LastAt: moment(s.LastAt),
 		})
 	}
@@ -46,12 +47,12 @@ func (a *api) listSegments(_ context.Context, in *listSegmentsInput) (*answer[cl
 func segmentMetrics(reg prometheus.Registerer, c Cluster) {
 	reg.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "bursar_ledger_segments", Help: "Files of sealed ledger lines, in the whole cluster."},
 		func() float64 { return float64(c.Status().Segments.Segments) }))
-	reg.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "bursar_ledger_segments_missing", Help: "Segments that are not in the archive and of which this node has no sound copy."},
+	reg.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "bursar_ledger_segments_missing", Help: "Segments of which this node has no sound copy, and that are not in the archive or could not be read there."},
 		func() float64 { return float64(c.Status().Segments.Missing) }))
 	reg.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "bursar_ledger_segments_unarchived", Help: "Segments that the archive does not have yet; 0 without an archive."},
 		func() float64 { return float64(c.Status().Segments.Unarchived) }))
 	reg.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "bursar_ledger_sealing_failing", Help: "1 if this node leads and its latest attempt to seal ledger lines failed."},
 		func() float64 { return flag(c.Status().Segments.SealingError != nil) }))
-	reg.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "bursar_ledger_archive_failing", Help: "1 if this node leads and cannot write to the archive."},
+	reg.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "bursar_ledger_archive_failing", Help: "1 if this node leads and cannot write to the archive, or finds that it is not this cluster's."},
 		func() float64 { return flag(c.Status().Segments.ArchiveError != nil) }))
 }

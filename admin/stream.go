@@ -8,7 +8,7 @@ import (
 )
 
 // streamPages answers with a long list, page by page, for as long as the reader takes it. open returns the
-// function that writes one page to w and says whether there are more. If the stream breaks, it is cut off,
+// function that writes one page to w and says whether there are more. If the stream breaks after its first byte, it is cut off,
 // so that its reader does not take the part for the whole.
 func (a *api) streamPages(contentType string, index uint64, open func(w io.Writer) func() (more bool, err error)) (*stream, error) {
 	select {
@@ -20,18 +20,35 @@ func (a *api) streamPages(contentType string, index uint64, open func(w io.Write
 		defer func() { <-a.streams }()
 		w.Header().Set("Content-Type", contentType)
 		w.Header().Set(headerIndex, strconv.FormatUint(index, 10))
-		page := open(w)
 		rc := http.NewResponseController(w)
+		body := &watchedWriter{w: w}
+		page := open(body)
 		for more := true; more; {
 			rc.SetWriteDeadline(time.Now().Add(writeTimeout)) // only recorders in tests do not support it
 			var err error
 			if more, err = page(); err == nil {
 				err = r.Context().Err()
 			}
+			if err != nil && !body.begun && r.Context().Err() == nil {
+				a.refuse(w, r, err)
+				return
+			}
 			if err != nil {
-				a.log.Info("stream cut off", "request", w.Header().Get(headerRequestID), "path", r.URL.Path, "err", err)
+				a.log.Warn("stream cut off", "request", w.Header().Get(headerRequestID), "path", r.URL.Path, "err", err)
 				panic(http.ErrAbortHandler)
 			}
 		}
 	}}, nil
+}
+
+// watchedWriter notes whether anything was written.
+type watchedWriter struct {
+	w     io.Writer
+	begun bool
+}
+
+// Write implements io.Writer.
+func (x *watchedWriter) Write(b []byte) (int, error) {
+	x.begun = true
+	return x.w.Write(b)
 }

@@ -17,7 +17,7 @@ import (
 // With an archive, a node's segments are a cache.
 //
 // Invariants:
-//   - Only listed segments are uploaded. So no line is in two files, and SQL over all files counts it once.
+//   - Only listed segments are uploaded, and only to the cluster's own archive (archive_owner.go). So no line is in two files, and SQL over all files counts it once.
 //   - A segment is marked as archived only after the leader has read it back.
 //   - A node deletes its copy only if the segment is marked, and the node itself finds the file in the archive.
 //     So a directory that the nodes do not share loses nothing.
@@ -26,6 +26,7 @@ import (
 type Archive interface {
 	// Put stores what write writes. If either fails, nothing appears under the name.
 	Put(ctx context.Context, name string, write func(io.Writer) error) error
+	// Get fails with fs.ErrNotExist if there is no such file.
 	Get(ctx context.Context, name string) (io.ReadCloser, error)
 	Delete(ctx context.Context, name string) error
 	// Files calls found at least for each file whose name begins with prefix.
@@ -35,19 +36,12 @@ type Archive interface {
 }
 
 const (
-	archiveFileWait = 5 * time.Minute  // for one segment
-	archiveListWait = 30 * time.Second // for a small request
-	// archiveProbe is written now and then, so that an outage is known before a segment is due.
-	archiveProbe      = "bursar-archive.txt"
-	archiveProbeEvery = 5 * time.Minute
+	archiveFileWait   = 5 * time.Minute  // for one segment
+	archiveListWait   = 30 * time.Second // for a small request
 	archiveScrubEvery = 10 * time.Minute
 	// archiveGrace is how long a dropped segment stays in the archive, for backups and reports under way.
 	archiveGrace = time.Hour
 )
-
-func (s *Sealing) archived(x *fsm.Segment) bool {
-	return s.Archive != nil && x.Archive == s.Archive.Location("")
-}
 
 // ArchiveSource returns an archive as a source of segments.
 func ArchiveSource(a Archive) segment.Source {
@@ -86,55 +80,48 @@ func newArchiver(l *leadership) archiver {
 	return archiver{leadership: l, archive: l.n.cfg.Sealing.Archive, scrubbed: time.Now(), accounts: map[string]*archiveProgress{}}
 }
 
-func (a *archiver) probe() error {
-	if a.archive == nil || time.Since(a.probed) < min(archiveProbeEvery, a.n.cfg.Sealing.After/4) {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(a.ctx, archiveListWait)
-	defer cancel()
-	err := a.archive.Put(ctx, archiveProbe, func(w io.Writer) error {
-		_, err := io.WriteString(w, "This is the ledger archive of a Bursar cluster. It may have the only copy of its files: do not change or delete them.\n")
-		return err
-	})
-	if err == nil {
-		a.probed = time.Now()
-	}
-	return err
-}
-
-// update brings an account's files in the archive in step with the list.
-func (a *archiver) update(x fsm.LedgerExtent) error {
+// update brings an account's files in the archive in step with the list. lost is about a segment that no node can
+// supply, which holds up no other; err is about the archive.
+func (a *archiver) update(x fsm.LedgerExtent) (lost, err error) {
 	if a.archive == nil {
-		return nil
+		return nil, nil
 	}
 	p := a.accounts[x.Account]
 	if p == nil {
 		p = &archiveProgress{}
 		a.accounts[x.Account] = p
 	}
-	for p.uploaded < x.Sealed {
-		page, _, err := a.n.machine.ListSegments(x.Account, p.uploaded, 1)
+	for at := p.uploaded; at < x.Sealed; {
+		page, _, err := a.n.machine.ListSegments(x.Account, at, 1)
 		if err != nil {
-			return err
+			return lost, err
 		}
 		if len(page) == 0 {
 			break
 		}
-		if !a.n.cfg.Sealing.archived(&page[0]) {
-			if err := a.upload(&page[0].File); err != nil {
-				return err
+		f := &page[0].File
+		if !a.n.archived(&page[0]) {
+			if err := a.upload(f); errors.As(err, new(*segment.UnavailableError)) {
+				lost = err
+			} else if err != nil {
+				return lost, err
 			}
 		}
-		p.uploaded = page[0].File.Through
+		if at = f.Through; lost == nil {
+			p.uploaded = at
+		}
 	}
-	return a.deleteDropped(x, p)
+	return lost, a.deleteDropped(x, p)
 }
 
 func (a *archiver) upload(f *segment.File) error {
+	if err := a.claim(); err != nil {
+		return err
+	}
 	if err := a.store(f); err != nil {
 		return err
 	}
-	return a.proposeDuty(a.ctx, fsm.MarkArchived{File: *f, Archive: a.archive.Location("")})
+	return a.proposeDuty(a.ctx, fsm.MarkArchived{File: *f, Archive: a.n.archiveMark()})
 }
 
 // store returns once the archive has sound copies of a segment and its index.
@@ -166,7 +153,11 @@ func (a *archiver) put(ctx context.Context, f *segment.File, write func(io.Write
 	if errors.Is(fault, segment.ErrDamaged) {
 		a.n.log.Error("a ledger segment is damaged in the archive", "error", fault)
 	}
-	if err := a.archive.Put(ctx, f.Name(), write); err != nil {
+	var unread error
+	if err := a.archive.Put(ctx, f.Name(), func(w io.Writer) error { unread = write(w); return unread }); err != nil {
+		if errors.As(unread, new(*segment.UnavailableError)) { // an archive need not wrap it
+			return unread
+		}
 		return err
 	}
 	return check()
@@ -185,7 +176,7 @@ func (a *archiver) scrub() {
 		return // watchSegments reports the error
 	}
 	s := &listed[len(listed)-1-int(uint64(a.scrubbed.UnixNano()/int64(every))%uint64(len(listed)))]
-	if !a.n.cfg.Sealing.archived(s) {
+	if !a.n.archived(s) {
 		return
 	}
 	if err := a.store(&s.File); err != nil && a.ctx.Err() == nil {
@@ -231,7 +222,7 @@ func (n *Node) trimCache(listed []fsm.Segment) {
 	var cached []*segment.File
 	lastUse := map[*segment.File]uint64{}
 	for i := range slices.Backward(listed) {
-		if f := &listed[i].File; n.cfg.Sealing.archived(&listed[i]) && files.Has(f) {
+		if f := &listed[i].File; n.archived(&listed[i]) && files.Has(f) {
 			cached, excess, lastUse[f] = append(cached, f), excess+f.Bytes, files.LastUse(f)
 		}
 	}
@@ -259,7 +250,7 @@ func (n *Node) trimIndexes(listed []fsm.Segment) (bytes int64) {
 	files := n.machine.SegmentFiles()
 	for i := range listed {
 		switch index := listed[i].File.Index(); {
-		case index == nil || !n.cfg.Sealing.archived(&listed[i]) || !files.Has(index):
+		case index == nil || !n.archived(&listed[i]) || !files.Has(index):
 		case bytes+index.Bytes <= n.cfg.Sealing.CacheBytes/2:
 			bytes += index.Bytes
 		default:

@@ -36,6 +36,7 @@
 //
 //	sealing.go    ledger lines into segments, by the leader  aging.go      old IDs, sums, audit entries and budgets
 //	segments.go   each node's files, fetched and checked  archive.go    the archive, and the cache before it
+//	archive_owner.go  which cluster an archive belongs to
 //
 //	discover.go   finding other nodes                    gossip.go     memberlist
 //	bootstrap.go  forming a cluster, once                join.go, remove.go, promote.go, transfer.go

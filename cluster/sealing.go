@@ -92,10 +92,10 @@ func (l *leadership) watchSealing() {
 		}
 		before := cmp.Or(l.sealing.Swap(&failures), &sealingFailures{})
 		if failures.archive != nil && before.archive == nil {
-			l.n.log.Error("the ledger's archive cannot be written, so sealing waits; calls are not affected", "error", failures.archive)
+			l.n.log.Error("the ledger's archive cannot be used, so sealing waits; calls are not affected", "error", failures.archive)
 		}
 		if failures.sealing != nil && before.sealing == nil {
-			l.n.log.Warn("ledger lines are not sealed, and stay in the store", "error", failures.sealing)
+			l.n.log.Warn("some ledger lines are not sealed or not archived", "error", failures.sealing)
 		}
 	}
 }
@@ -106,7 +106,9 @@ func (s *sealer) round() (failures sealingFailures) {
 		err := s.evict(x.Account)
 		for range segmentsPerTurn {
 			if failures.archive == nil {
-				failures.archive = s.archiver.update(x)
+				var lost error
+				lost, failures.archive = s.archiver.update(x)
+				failures.sealing = cmp.Or(failures.sealing, lost)
 			}
 			if err != nil || failures.archive != nil {
 				break

@@ -277,6 +277,82 @@ func TestSealingWaitsForTheArchiveAndOnlyArchivedCopiesAreDeleted(t *testing.T) 
 	})
 }
 
+func TestARestoredClusterUsesOnlyAnArchiveOfItsOwn(t *testing.T) {
+	inBubble(t, 1, func(base *rig) {
+		old := &memArchive{}
+		r := startSealing(base, func(p *machine) { p.config.Sealing.Archive = old })
+		p := r.leader()
+		archive := func(lines int) {
+			r.record(lines)
+			r.awaitSealed()
+			time.Sleep(3 * time.Second)
+		}
+		archive(200)
+		backup := p.backup()
+		archive(100)
+		later := p.segments()[1].File
+		p.close()
+
+		fresh := r.add("n4", 0, nil)
+		if _, err := fresh.restore(backup); err != nil {
+			t.Fatal(err)
+		}
+		fresh.config.Sealing = p.config.Sealing
+		fresh.start()
+		for _, step := range []struct{ refusal, remove string }{{"is the archive of the cluster", archiveMarker}, {later.Name(), later.Name()}} {
+			time.Sleep(10 * time.Second)
+			if s := fresh.node.Status().Segments; !strings.Contains(fmt.Sprint(s.ArchiveError), step.refusal) || s.Unarchived != 1 {
+				t.Fatalf("%+v, want an error with %q", s, step.refusal)
+			}
+			old.files.Delete(step.remove)
+		}
+		time.Sleep(10 * time.Second)
+		if s := fresh.node.Status().Segments; s.ArchiveError != nil || s.Unarchived != 0 {
+			t.Fatalf("%+v", s)
+		}
+
+		old.files.Clear() // as when a mount is lost
+		time.Sleep(10 * time.Second)
+		if err := fresh.node.Status().Segments.ArchiveError; !strings.Contains(fmt.Sprint(err), "has none of the files") {
+			t.Errorf("with an empty archive: %v", err)
+		}
+		for name := range old.files.Range {
+			t.Errorf("%s is written to the mount point", name)
+		}
+	})
+}
+
+func TestALostSegmentIsCountedAndHoldsUpNoOther(t *testing.T) {
+	for _, archivedFirst := range []bool{false, true} {
+		inBubble(t, 1, func(base *rig) {
+			shared := &memArchive{}
+			r := startSealing(base, func(p *machine) {
+				if archivedFirst {
+					p.config.Sealing.Archive = shared
+				}
+			})
+			r.record(200)
+			r.awaitSealed()
+			time.Sleep(3 * time.Second)
+			p := r.leader()
+			lost := p.segments()[0].File
+			p.close()
+			if err := p.fs.Remove("/data/state/segments/" + lost.Name()); err != nil {
+				t.Fatal(err)
+			}
+			shared.files.Delete(lost.Name())
+			p.config.Sealing.Archive = shared
+			p.start()
+			r.settle(1)
+			r.record(100)
+			time.Sleep(20 * time.Second)
+			if s, all := p.node.Status().Segments, p.segments(); s.Missing != 1 || s.ArchiveError != nil || len(all) != 2 || all[1].Archive != s.Mark {
+				t.Errorf("archived first: %t: %+v, %+v", archivedFirst, s, all)
+			}
+		})
+	}
+}
+
 func TestTheArchiveIsRepairedAndReportsFetchOnlyIndexes(t *testing.T) {
 	inBubble(t, 1, func(base *rig) {
 		shared := &memArchive{}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -36,16 +37,18 @@ type readSegmentRequest struct {
 
 // SegmentStatus is the state of sealed lines as one node sees it.
 type SegmentStatus struct {
-	Segments   int // in the list
-	Missing    int // that this node should have, and lacks or has found damaged
-	Unarchived int // that the archive does not have yet; 0 without an archive
+	Segments   int    // in the list
+	Missing    int    // that this node should have, and lacks or has found damaged
+	Unarchived int    // that the archive does not have yet; 0 without an archive
+	Mark       string // the fsm.Segment.Archive of those that it has; empty without an archive
 
 	SealingError, ArchiveError error // why the latest attempt failed; nil unless this node leads
 }
 
 // segmentState is what a node's background work has found.
 type segmentState struct {
-	status atomic.Pointer[SegmentStatus]
+	status     atomic.Pointer[SegmentStatus]
+	unreadable sync.Map // of segment.File: no source had it when it was last asked for, although the archive should
 
 	// Owned by watchSegments:
 	scrubbed time.Time
@@ -57,6 +60,7 @@ func (n *Node) segmentStatus() (s SegmentStatus) {
 	if latest := n.segments.status.Load(); latest != nil {
 		s = *latest
 	}
+	s.Mark = n.archiveMark()
 	if l := n.lead.Load(); l != nil {
 		if failures := l.sealing.Load(); failures != nil {
 			s.SealingError, s.ArchiveError = failures.sealing, failures.archive
@@ -89,7 +93,11 @@ func (n *Node) segmentSource(ctx context.Context, f *segment.File, receive func(
 	if archive := n.cfg.Sealing.Archive; archive != nil {
 		live = append(live, ArchiveSource(archive))
 	}
-	return segment.FirstOf(append(live, dead...)...)(ctx, f, receive)
+	err := segment.FirstOf(append(live, dead...)...)(ctx, f, receive)
+	if err != nil && ctx.Err() == nil && !f.IsIndex {
+		n.segments.unreadable.Store(*f, true)
+	}
+	return err
 }
 
 func (n *Node) isDead(name string) bool {
@@ -178,7 +186,10 @@ func (n *Node) ledgers() (all []fsm.LedgerExtent) {
 
 // lacks reports whether this node should have a segment's file, and has no sound one. Only watchSegments calls it.
 func (n *Node) lacks(s *fsm.Segment) bool {
-	return !n.cfg.Sealing.archived(s) && (n.segments.damaged[s.File] || !n.machine.SegmentFiles().Has(&s.File))
+	if _, unreadable := n.segments.unreadable.Load(s.File); unreadable {
+		return true
+	}
+	return !n.archived(s) && (n.segments.damaged[s.File] || !n.machine.SegmentFiles().Has(&s.File))
 }
 
 func (n *Node) publishSegments(listed []fsm.Segment) {
@@ -188,7 +199,7 @@ func (n *Node) publishSegments(listed []fsm.Segment) {
 		if n.lacks(s) {
 			status.Missing++
 		}
-		if n.cfg.Sealing.Archive != nil && !n.cfg.Sealing.archived(s) {
+		if n.cfg.Sealing.Archive != nil && !n.archived(s) {
 			status.Unarchived++
 		}
 	}
@@ -217,6 +228,7 @@ func (n *Node) fetchMissing(listed []fsm.Segment) {
 				continue
 			}
 			delete(n.segments.damaged, s.File)
+			n.segments.unreadable.Delete(s.File)
 			n.log.Info("a ledger segment was fetched", "segment", s.File.Name())
 		}
 	}
@@ -232,7 +244,7 @@ func (n *Node) countMissing(ctx context.Context, index uint64) (missing int, err
 	}
 	listed, err := n.listSegments()
 	for i := range listed {
-		if !n.cfg.Sealing.archived(&listed[i]) && !n.machine.SegmentFiles().Has(&listed[i].File) {
+		if !n.archived(&listed[i]) && !n.machine.SegmentFiles().Has(&listed[i].File) {
 			missing++
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/bursar-dev/bursar/fsm/segment"
 )
@@ -29,9 +30,18 @@ type Segment struct {
 	LastAt       int64        `msgpack:"b"`           // the latest
 	FirstSettled int64        `msgpack:"s"`           // the earliest time at which one of its lines was settled
 	LastSettled  int64        `msgpack:"t"`           // the latest
-	Archive      string       `msgpack:"r,omitempty"` // the location of an archive that has the file
+	Archive      string       `msgpack:"r,omitempty"` // the ArchiveMark of an archive that has the file
 
 	Digests []StatementDigest `msgpack:"d,omitempty"`
+}
+
+// ArchiveMark says where a cluster has put a file. A restored cluster has another ID, so it checks every file again.
+func ArchiveMark(location, cluster string) string { return location + "\x00" + cluster }
+
+// IsAt reports whether the file was put into the archive at a location.
+func (s *Segment) IsAt(location string) bool {
+	at, _, _ := strings.Cut(s.Archive, "\x00")
+	return at != "" && at == location
 }
 
 // SealLines lists the segment of an account's next lines.

@@ -39,7 +39,7 @@ func (*restoreCmd) Help() string {
 
  1. Stop what is left of the old cluster: otherwise both would spend the same budgets.
  2. bursar restore --node-id node-1 --data-dir DIR FILE
- 3. Start node-1 with that directory and its usual command line.
+ 3. Start node-1 with that directory and its usual command line, but with a new --archive location.
  4. Start the other nodes with empty data directories: they join it.
 
 The backup's tokens stay valid. Events are deduplicated by ID, so you can safely resend

@@ -165,7 +165,7 @@ func (r *Reader) read(l *fsm.Ledger, t *table) (archived []fsm.Segment, err erro
 	l.Limit(r.MaxLines)
 	lines := uint64(0)
 	err = l.Lines(&t.filter, func(s *fsm.Segment) bool {
-		if r.engine == nil || s.Archive != r.engine.Archive() {
+		if r.engine == nil || !s.IsAt(r.engine.Archive()) {
 			return false
 		}
 		archived, lines = append(archived, *s), lines+s.File.Lines()

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -68,8 +69,10 @@ func (a *archive) Put(_ context.Context, name string, write func(io.Writer) erro
 
 func (a *archive) Get(_ context.Context, name string) (io.ReadCloser, error) {
 	b, ok := a.files.Load(name)
-	if !ok || a.down.Load() > 0 {
+	if a.down.Load() > 0 {
 		return nil, errArchive
+	} else if !ok {
+		return nil, fs.ErrNotExist
 	}
 	return io.NopCloser(bytes.NewReader(b.([]byte))), nil
 }
@@ -81,7 +84,7 @@ func (a *archive) Files(_ context.Context, prefix string, found func(string, int
 	if a.down.Load() > 0 {
 		return errArchive
 	}
-	if b, ok := a.files.Load(prefix); ok { // without retention, only whole names are asked for
+	if b, ok := a.files.Load(prefix); ok { // without retention, only whole names are asked for, and all while there are none
 		found(prefix, int64(len(b.([]byte))))
 	}
 	return nil

@@ -70,7 +70,7 @@ func (d dir) Delete(_ context.Context, name string) error {
 	return nil
 }
 
-func (d dir) Files(_ context.Context, prefix string, found func(string, int64)) error {
+func (d dir) Files(ctx context.Context, prefix string, found func(string, int64)) error {
 	folder, begins := path.Split(prefix)
 	entries, err := os.ReadDir(d.Location(folder))
 	for _, e := range entries {
@@ -79,6 +79,10 @@ func (d dir) Files(_ context.Context, prefix string, found func(string, int64)) 
 		}
 		if info, err := e.Info(); err == nil && info.Mode().IsRegular() {
 			found(folder+e.Name(), info.Size())
+		} else if prefix == "" && e.IsDir() && e.Name() != "lost+found" { // which only root may read
+			if err := d.Files(ctx, e.Name()+"/", found); err != nil {
+				return err
+			}
 		}
 	}
 	return err

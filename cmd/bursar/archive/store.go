@@ -31,6 +31,9 @@ func Open(location string, s3 S3Options) (Store, error) {
 	if rest, ok := strings.CutPrefix(location, s3Scheme); ok {
 		return openBucket(rest, s3)
 	}
+	if path, ok := strings.CutPrefix(location, "file://"); ok && filepath.IsAbs(path) {
+		return dir(path), nil
+	}
 	if location == "" || strings.Contains(location, "://") {
 		return nil, fmt.Errorf("%q is neither a directory nor s3://bucket/prefix", location)
 	}
@@ -39,11 +42,8 @@ func Open(location string, s3 S3Options) (Store, error) {
 
 // OpenURL is Open for s3://bucket/prefix or file:///directory.
 func OpenURL(location string, s3 S3Options) (Store, error) {
-	if strings.HasPrefix(location, s3Scheme) {
+	if strings.HasPrefix(location, s3Scheme) || strings.HasPrefix(location, "file:///") {
 		return Open(location, s3)
-	}
-	if path, ok := strings.CutPrefix(location, "file://"); ok && filepath.IsAbs(path) {
-		return dir(path), nil
 	}
 	return nil, errors.New("give s3://bucket/prefix, or file:// and an absolute path, as file:///mnt/ledger")
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"net/url"
 	"regexp"
@@ -112,6 +113,8 @@ func hint(err error) string {
 	switch {
 	case errors.Is(err, client.ErrOutcomeUnknown):
 		return "The change may have taken effect anyway: check before you retry."
+	case errors.Is(err, io.ErrUnexpectedEOF) && !answered:
+		return "The response was cut off. The node's log says why, for example which ledger segment it cannot read."
 	case errors.Is(err, client.ErrUnavailable) && !answered:
 		return "Is a node listening there? --admin and --endpoint (BURSAR_ADMIN, BURSAR_ENDPOINT) set the addresses."
 	case answered && (p.Code == "http_404" || p.Detail == "there is no such path"):
