@@ -174,11 +174,11 @@ func (g *Governed) firstGranted(ctx context.Context, event string, offers []offe
 // held returns the event that charges what is held.
 func (g *Governed) held(id string) Event {
 	c := g.check(g.hold)
-	return Event{
+	return g.servedAs(Event{
 		ID: id, Account: c.Account, Entities: c.Entities, Key: cmp.Or(c.KeyID, c.Key), Member: c.Member, Subjects: c.Subjects,
 		Model: c.Model, ServiceTier: c.ServiceTier, Conditions: c.Conditions, Usage: c.Usage, Parts: c.Parts,
 		At: g.at.UTC().Truncate(time.Millisecond), Uncertain: g.marks(), Reservation: g.event.Reservation, Metadata: g.event.Metadata,
-	}
+	}, g.usual)
 }
 
 // holdFull makes the hold as large as the call can be. It begins anew if the hold counts on a cache, or if

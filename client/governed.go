@@ -36,6 +36,7 @@ type Governed struct {
 	route    Route
 	main     Part   // see requested
 	served   []Part // see served.go
+	usual    string // see usualServed
 	guess    guess
 	asked    CheckRequest // who calls
 	decision *CheckResponse
@@ -85,6 +86,7 @@ func (g *Governed) take(to Route) {
 	g.main = g.mainPart()
 	g.unstoppable = to.Finishes && g.request.Stream || g.request.Background
 	g.guess, g.known, g.served = g.t.estimates.of(g.estimateKey(to.Model)), g.knownPrefix(), g.servedAlternatives()
+	g.usual = g.usualServed()
 }
 
 func (g *Governed) lock()   { g.turn <- struct{}{} }

@@ -57,7 +57,7 @@ func answerID(a *provider.Answer) string {
 func (g *Governed) unbilled() {
 	g.Release()
 	e := g.event
-	e.Usage, e.Parts, e.Basis = Usage{}, nil, BasisTold
+	e.Usage, e.Parts, e.Basis, e.ServedModel = Usage{}, nil, BasisTold, ""
 	g.tell(e)
 }
 
@@ -128,9 +128,12 @@ func (g *Governed) bill(a *provider.Answer) Event {
 			e.mark(markEstimated)
 		}
 	}
+	if !a.Told {
+		parts[0].Model = cmp.Or(parts[0].Model, g.usual)
+	}
 	main := g.part(parts[0])
 	e.ServiceTier, e.Conditions, e.Usage = knownTier(main.ServiceTier), main.Conditions, amounts(parts[0])
-	if main.Model != e.Model {
+	if e.ServedModel = ""; main.Model != e.Model {
 		e.ServedModel = main.Model
 	}
 	for _, extra := range parts[1:] {

@@ -23,18 +23,19 @@ var ErrStopped = errors.New("the call was stopped")
 
 // progress is how far a call has come.
 type progress struct {
-	answer  *provider.Answer // nil: the call is not running
-	sent    time.Time
-	first   time.Time // when the first event came
-	noted   time.Time // when the journal last heard of it
-	silence silence
-	clock   *time.Timer // nil: nobody looks at the time
-	growing *growth     // nil: none is under way
-	grown   time.Time   // when the last one was answered
-	steps   growthSteps
-	backlog backlog
-	stopped error // why the call must end
-	beyond  bool  // its hold could not grow, and it cannot be stopped
+	answer    *provider.Answer // nil: the call is not running
+	sent      time.Time
+	first     time.Time // when the first event came
+	noted     time.Time // when the journal last heard of it
+	journaled string    // the model that it has heard of since the call began
+	silence   silence
+	clock     *time.Timer // nil: nobody looks at the time
+	growing   *growth     // nil: none is under way
+	grown     time.Time   // when the last one was answered
+	steps     growthSteps
+	backlog   backlog
+	stopped   error // why the call must end
+	beyond    bool  // its hold could not grow, and it cannot be stopped
 }
 
 // silence adds up the time in which a model may have made tokens that do not show.
@@ -141,6 +142,7 @@ func (g *Governed) goOn() {
 	hidden := g.silence.tokens(g.pace() * paceReserve)
 	if now.Sub(g.noted) > noteEvery && (!g.first.IsZero() || hidden > g.event.Usage["output_tokens"]) {
 		g.noted = now
+		g.journalServed(a)
 		g.t.journal().Progress(g.event.ID, g.soFar(a), answerID(a))
 	}
 	if a.Final || a.Ended || g.beyond {

@@ -30,6 +30,7 @@ const (
 type hold struct {
 	input     int64
 	cached    int64         // of input, held at the cached price
+	sound     int64         // of input, held at the price of audio
 	writesFor time.Duration // the rest of input is held as written to a cache that lasts so long; 0: as plain input
 	output    int64         // tokens held so far
 	images    int64         // of output, held at the price of images
@@ -50,6 +51,7 @@ func newHold(r *provider.Request, g guess, all bool) hold {
 		return hold{media: r.MediaUsage(g.inTokens(), nil).Amounts()}
 	}
 	h := hold{input: heldInput(r, g), limit: outputLimit(r), embedded: r.InputImages(), video: r.VideoTokens() > 0}
+	h.sound, all = min(h.input, int64(float64(r.InputAudioTokens())*g.inputRatio)), all || r.SpeaksInChat()
 	switch {
 	case r.Endpoint.InputOnly():
 	case all && h.limit == 0:
@@ -140,7 +142,7 @@ func (h *hold) amounts() Usage {
 	if h.media != nil {
 		return h.media
 	}
-	u := provider.Usage{Input: h.input, Cached: h.cached, Output: h.output, OutputImage: h.images, InputImages: h.embedded}
+	u := provider.Usage{Input: h.input, Cached: h.cached, InputAudio: h.sound, Output: h.output, OutputImage: h.images, InputImages: h.embedded}
 	if h.video {
 		u.OutputImage, u.OutputVideo = 0, h.images
 	}

@@ -67,7 +67,7 @@ func (p *reservationPlan) offers() []offer {
 func (p *reservationPlan) leastOutput(h hold) int64 {
 	r, least := p.request, int64(minGrowth)
 	switch {
-	case p.unstoppable, !r.Stream && (p.drains || h.limit > 0 && !r.LimitAdded):
+	case p.unstoppable, r.SpeaksInChat(), !r.Stream && (p.drains || h.limit > 0 && !r.LimitAdded):
 		return h.output
 	case !r.Stream:
 		least = firstWhole

@@ -2,6 +2,7 @@ package client
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/bursar-dev/bursar/client/provider"
@@ -63,6 +64,30 @@ func TestACallThatMayReasonReservesItsOutputAsReasoning(t *testing.T) {
 		grown := h.union(hold{output: 3000})
 		if got, more := h.amounts(), beyond(grown.amounts(), h.amounts()); got["reasoning_tokens"] != c.want || more["reasoning_tokens"] != c.want/2 {
 			t.Errorf("%+v reserves %v, and then %v more", c, got, more)
+		}
+	}
+}
+
+func TestWhatMultipliesOrRaisesTheCostIsReserved(t *testing.T) {
+	sound := `{"type":"input_audio","input_audio":{"format":"mp3","data":"` + strings.Repeat("A", 400) + `"}}`
+	for _, c := range []struct {
+		path, fields, metric string
+		want                 int64
+	}{
+		{"completions", `"prompt":["a","b",[1,2]],"n":2`, "output_tokens", 600},
+		{"completions", `"prompt":[1,2,3]`, "output_tokens", 100},
+		{"chat/completions", `"modalities":["text","audio"],"stream":true,"messages":[]`, "output_audio_tokens", 100},
+		{"chat/completions", `"modalities":["text"],"messages":[]`, "output_audio_tokens", 0},
+		{"chat/completions", `"messages":[{"role":"user","content":[` + sound + `,` + sound + `]}]`, "input_audio_tokens", 2000},
+	} {
+		r, err := provider.Read(provider.Find("/v1/"+c.path), []byte(`{"model":"m","max_tokens":100,`+c.fields+`}`))
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, o := range (&reservationPlan{request: r, guess: guess{inputRatio: 1, output: 10, whole: 1000}}).offers() {
+			if got := o.amounts()[c.metric]; got != c.want {
+				t.Errorf("%.60s reserves %d %s, want %d", c.fields, got, c.metric, c.want)
+			}
 		}
 	}
 }

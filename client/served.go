@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"hash/maphash"
 	"slices"
 	"strings"
@@ -23,6 +24,9 @@ const (
 	servedForgetTime = 24 * time.Hour // in which a route has served only other models
 )
 
+// tierFlex is the one tier that costs less than the standard one, which a provider may serve in its place.
+const tierFlex = "flex"
+
 // servedModels has the models that have served each account's calls. It is safe for concurrent use.
 type servedModels struct {
 	mu     sync.Mutex
@@ -37,7 +41,8 @@ type servedKey struct {
 
 type servedModel struct {
 	name string
-	tier string // that the provider chose for a request without one
+	tier string // as the provider named it, if that was not the request's
+	flex bool   // the request had asked for flex, and otherwise for no tier
 	seen time.Time
 }
 
@@ -55,7 +60,7 @@ func (s *servedModels) add(account string, key servedKey, m servedModel) {
 	known, _ := s.routes.Get(account, key)
 	latest := []servedModel{m}
 	for _, old := range known {
-		if (old.name != m.name || old.tier != m.tier) && m.seen.Sub(old.seen) < servedForgetTime && len(latest) < maxServedModels {
+		if (old.name != m.name || old.tier != m.tier || old.flex != m.flex) && m.seen.Sub(old.seen) < servedForgetTime && len(latest) < maxServedModels {
 			latest = append(latest, old)
 		}
 	}
@@ -101,8 +106,8 @@ func (g *Governed) learnServed(a *provider.Answer) {
 		key = g.fallbackKey()
 	}
 	m := servedModel{name: a.Model, seen: time.Now()}
-	if knownTier(g.request.Tier) == "" {
-		m.tier = knownTier(a.Tier)
+	if asked := knownTier(g.request.Tier); (asked == "" || asked == tierFlex) && a.Tier != "" && knownTier(a.Tier) != asked && isName(a.Tier, MaxConditionBytes) {
+		m.tier, m.flex = a.Tier, asked == tierFlex
 	}
 	g.t.served.add(g.tenant(), key, m)
 }
@@ -119,7 +124,7 @@ func mayStandFor(served, named string) bool {
 func (g *Governed) servedAlternatives() (alternatives []Part) {
 	size := 0
 	for _, m := range g.knownServed() {
-		if knownTier(g.request.Tier) != "" {
+		if asked := knownTier(g.request.Tier); m.flex != (asked == tierFlex) || !m.flex && asked != "" {
 			m.tier = ""
 		}
 		if m.name == g.route.Model && m.tier == "" {
@@ -139,6 +144,38 @@ func (g *Governed) servedAlternatives() (alternatives []Part) {
 		alternatives = append(alternatives, p)
 	}
 	return alternatives
+}
+
+// usualServed returns the model that has last served the route, or "". A call that ends before its response names a
+// model is charged as that one: its budgets have reserved for the call, and may have cut it off.
+func (g *Governed) usualServed() string {
+	known := g.t.served.of(g.tenant(), g.servedKey())
+	if len(known) == 0 {
+		known = g.knownServed()
+	}
+	if len(known) == 0 {
+		return ""
+	}
+	return known[0].name
+}
+
+// servedAs returns e as a call that a model has served; unchanged if that is "" or the requested one.
+func (g *Governed) servedAs(e Event, model string) Event {
+	if model != "" && model != cmp.Or(e.ServedModel, e.Model) {
+		p := g.part((&provider.Answer{Model: model, Tier: g.route.Tier}).Parts(g.request)[0])
+		if e.Conditions, e.ServedModel = p.Conditions, p.Model; p.Model == e.Model {
+			e.ServedModel = ""
+		}
+	}
+	return e
+}
+
+// journalServed tells the journal which model serves a running call, in case this process ends. The caller has the turn.
+func (g *Governed) journalServed(a *provider.Answer) {
+	if a.Model != "" && a.Model != cmp.Or(g.journaled, g.event.ServedModel, g.event.Model) {
+		g.journaled = a.Model
+		_ = g.t.journal().Begin(g.servedAs(g.event, a.Model)) // it still has the call as it began
+	}
 }
 
 // isServedAlternative reports whether an alternative was learned, and not named by the request.

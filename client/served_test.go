@@ -1,6 +1,7 @@
 package client
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -35,6 +36,24 @@ func TestAFallbackIsNotTakenForTheRoutesModel(t *testing.T) {
 		}
 		if known := g.knownServed(); len(known) != 1 || known[0].name != "large-2506" {
 			t.Errorf("the next request with the fallback %q knows %v", fallback, known)
+		}
+	}
+}
+
+func TestATierThatWasServedInPlaceOfAnotherIsReservedForSuchRequests(t *testing.T) {
+	transport := new(Transport)
+	call := func(tier string) *Governed {
+		return &Governed{t: transport, request: &provider.Request{Model: "m", Tier: tier}, route: Route{Model: "m"}}
+	}
+	call("flex").learnServed(&provider.Answer{Model: "m", Tier: "default"})
+	call("auto").learnServed(&provider.Answer{Model: "m", Tier: "priority"})
+	for tier, want := range map[string]string{"flex": `[""]`, "": `["priority"]`, "priority": "[]"} {
+		var got []string
+		for _, p := range call(tier).servedAlternatives() {
+			got = append(got, p.ServiceTier)
+		}
+		if fmt.Sprintf("%q", got) != want {
+			t.Errorf("a request for %q also reserves at %q, want %s", tier, got, want)
 		}
 	}
 }

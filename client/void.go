@@ -14,7 +14,7 @@ func (t *Transport) void(e Event) {
 	if t.voids.Add(1) > maxVoids {
 		return
 	}
-	e.Usage, e.Basis, e.Parts, e.Conditions = Usage{"requests": 0}, BasisTold, nil, Conditions{}
+	e.Usage, e.Basis, e.Parts, e.Conditions, e.ServedModel = Usage{"requests": 0}, BasisTold, nil, Conditions{}, ""
 	if j := t.journal(); j.Begin(e) == nil {
 		j.Settle(e)
 	}

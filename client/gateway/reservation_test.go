@@ -1,7 +1,9 @@
 package gateway
 
 import (
+	"context"
 	"fmt"
+	"io"
 	"net/http"
 	"slices"
 	"strings"
@@ -71,6 +73,49 @@ func TestTheBudgetOfAServedModelWithoutAPriceRefusesItsDeployment(t *testing.T) 
 					t.Errorf("call %d, served by %s: %d %s, want %d", i, served, status, body, want)
 				}
 				r.node.lines(t, 1)
+			}
+		})
+	}
+}
+
+func TestACallThatEndsEarlyIsChargedAsTheModelThatServes(t *testing.T) {
+	chunks := func(model string) script {
+		return func(w http.ResponseWriter, q *http.Request, _ string) {
+			for i := 0; i < 50 && q.Context().Err() == nil; i++ {
+				if lasts(q, 100*time.Millisecond); model != "" {
+					send(w, `{"id":"c","model":"`+model+`","choices":[{"delta":{"content":"Hi"}}]}`)
+				}
+			}
+		}
+	}
+	for _, c := range []struct {
+		name, named, want string
+		crash             bool
+	}{{"a disconnect before any output", "", "pro", false}, {"a crash before any output", "", "pro", true}, {"a crash in the stream", "opus", "opus", true}} {
+		inVirtualTime(t, func(t *testing.T, on network) {
+			r := newScripted(t, on, 100*dollar, says(chatReply, "pro", ""))
+			r.post(chatPath, `{"model":"m",`+hello+`}`)
+			first := r.node.lines(t, 1)[0].ID
+			r.follow(chunks(c.named))
+			ctx, hangUp := context.WithCancel(t.Context())
+			defer hangUp()
+			q, _ := http.NewRequestWithContext(ctx, http.MethodPost, r.url+chatPath, strings.NewReader(`{"model":"m","stream":true,"reasoning_effort":"high",`+hello+`}`))
+			q.Header.Set("Authorization", "Bearer acme")
+			go func() {
+				if a, err := r.http.Do(q); err == nil {
+					io.Copy(io.Discard, a.Body)
+					a.Body.Close()
+				}
+			}()
+			if time.Sleep(3 * time.Second); c.crash {
+				r.restart()
+			} else {
+				hangUp()
+			}
+			for _, e := range r.node.lines(t, 2) {
+				if e.ID != first && (e.ServedModel != c.want || !slices.Contains(e.PriceAs, c.want) || e.Basis == client.BasisTold) {
+					t.Errorf("%s: %+v, want an estimate for %s", c.name, e, c.want)
+				}
 			}
 		})
 	}

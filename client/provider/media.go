@@ -36,6 +36,12 @@ func (e *Endpoint) Media() bool { return e.kind == images || e.kind == speech ||
 // AnswersWithSound reports whether an answer without events is a recording, which tells no usage.
 func (e *Endpoint) AnswersWithSound() bool { return e.kind == speech }
 
+// InputAudioTokens returns how much of Input stands for recordings in a conversation.
+func (r *Request) InputAudioTokens() int64 { return r.prompt.recordings * mediaTokens }
+
+// SpeaksInChat reports whether it is a chat completion with sound, whose stream does not show how many tokens it has had.
+func (r *Request) SpeaksInChat() bool { return r.makes.audio && r.Endpoint.kind == chat }
+
 // MediaUsage estimates what a call for pictures or sound uses, in tokens or by the piece. a is what has
 // come of its answer; nil: nothing.
 func (r *Request) MediaUsage(inTokens bool, a *Answer) Usage {

@@ -58,6 +58,7 @@ type prompt struct {
 	breakpoint bool
 
 	containers []string // that exist already
+	recordings int64
 	addTools   [][]byte // messages that may add tools
 }
 
@@ -183,6 +184,12 @@ func (w *promptWalk) text(name, s []byte, known longText) {
 			return
 		case "additional_tools", "tool_search_output", "tool_addition":
 			w.addsTool = true
+		case "input_audio":
+			w.recordings++
+		}
+	case "mimeType", "mime_type":
+		if string(s[:min(len(s), len("audio"))]) == "audio" {
+			w.recordings++
 		}
 	case "container", "container_id":
 		w.containers = addOnce(w.containers, string(s), maxContainers)

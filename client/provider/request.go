@@ -15,6 +15,9 @@ const maxNames = 128
 // maxChoices bounds the answers of one call, so that their tokens together cannot overflow.
 const maxChoices = 512
 
+// maxCompletions is the same for the choices of all prompts of a completion.
+const maxCompletions = 4096
+
 // Request is what the body of a call asks for.
 type Request struct {
 	Endpoint *Endpoint
@@ -51,6 +54,7 @@ type Request struct {
 	safetyID, user string
 
 	prompt         prompt
+	prompts        int64          // of a completion, each of which gets all choices; 0: it has no list of them
 	references     *referenceWalk // nil: not looked for yet
 	toolLimits     toolLimits
 	threaded       bool  // Anthropic stores the conversation
@@ -128,6 +132,10 @@ func (r *Request) complete() (*Request, error) {
 	e := r.Endpoint
 	if r.Choices > maxChoices {
 		return nil, refuse("n", "The request asks for %d choices. Ask for at most %d.", r.Choices, maxChoices)
+	}
+	r.Choices *= max(1, r.prompts)
+	if r.Choices > maxCompletions {
+		return nil, refuse("prompt", "The request asks for %d completions. Ask for at most %d.", r.Choices, maxCompletions)
 	}
 	r.asked, r.Model = r.Model, cmp.Or(e.Model, r.Model)
 	if r.Model == "" && e.kind != moderations {
@@ -230,6 +238,9 @@ func (r *Request) readField(name string, value []byte) error {
 		if name == "input" && r.Endpoint.kind == speech {
 			r.media.characters = int64(utf8.RuneCountInString(unquote(value)))
 		}
+		if name == "prompt" && r.Endpoint.kind == completions {
+			r.prompts = countPrompts(value)
+		}
 		if name == "tools" {
 			return eachOf(value, r.readTool)
 		}
@@ -237,6 +248,17 @@ func (r *Request) readField(name string, value []byte) error {
 		return r.readTerm(name, value)
 	}
 	return nil
+}
+
+// countPrompts returns how many prompts a list has. A list of numbers is one prompt's tokens.
+func countPrompts(list []byte) (n int64) {
+	_ = elements(list, func(one []byte) bool {
+		if one[0] == '"' || one[0] == '[' {
+			n++
+		}
+		return true
+	})
+	return n
 }
 
 // readTerm reads the parameters that add a model or change a price.
@@ -265,6 +287,7 @@ func (r *Request) readTerm(name string, value []byte) error {
 		r.SearchContext = cmp.Or(unquote(member(value, "search_context_size")), r.SearchContext)
 	case "modalities":
 		r.hasModalities = true
+		_ = elements(value, func(one []byte) bool { r.makes.audio = r.makes.audio || unquote(one) == "audio"; return true })
 	case "background_options":
 		window := unquote(member(value, "completion_window"))
 		r.discounted = window != "" && window != "soonest"
