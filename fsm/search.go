@@ -75,7 +75,9 @@ func (m *Machine) FindEntities(account, text string, limit int) []Found {
 	order := func(a, b Found) int {
 		return cmp.Or(cmp.Compare(a.rank, b.rank), cmp.Compare(a.Entity.ID, b.Entity.ID))
 	}
-	better := func(rank fold.Rank) bool { return rank != fold.None && (len(found) < limit || rank < found[limit-1].rank) }
+	better := func(rank fold.Rank) bool {
+		return rank != fold.None && (len(found) < limit || rank < found[limit-1].rank)
+	}
 	from, over := "", false
 	for !over {
 		m.View(func(v *View) {
