@@ -30,12 +30,14 @@ const (
 type hold struct {
 	input     int64
 	cached    int64         // of input, held at the cached price
+	sound     int64         // of input, held at the price of audio
 	writesFor time.Duration // the rest of input is held as written to a cache that lasts so long; 0: as plain input
 	output    int64         // tokens held so far
 	images    int64         // of output, held at the price of images
 	video     bool          // images stands for video, and is held at its price
 	embedded  int64         // images that are billed by the piece as input
 	audio     bool          // all of output is held at the price of audio
+	reasons   bool          // all of output may be reasoning, which a budget may count
 	limit     int64         // the most output tokens that can come; 0: unknown
 	media     Usage         // of a call for pictures or sound, in place of the others; it does not grow
 	fees      Usage         // the most uses of hosted tools
@@ -49,6 +51,7 @@ func newHold(r *provider.Request, g guess, all bool) hold {
 		return hold{media: r.MediaUsage(g.inTokens(), nil).Amounts()}
 	}
 	h := hold{input: heldInput(r, g), limit: outputLimit(r), embedded: r.InputImages(), video: r.VideoTokens() > 0}
+	h.sound, all = min(h.input, int64(float64(r.InputAudioTokens())*g.inputRatio)), all || r.SpeaksInChat()
 	switch {
 	case r.Endpoint.InputOnly():
 	case all && h.limit == 0:
@@ -65,6 +68,7 @@ func newHold(r *provider.Request, g guess, all bool) hold {
 	} else if h.images > 0 {
 		h.output = max(h.output, h.images+minGrowth*r.Choices)
 	}
+	h.reasons = !h.audio && h.images == 0 && (r.Reasoning == provider.ReasoningOn || g.reasoned)
 	if h.output = max(h.output, h.images); h.limit > 0 {
 		h.output, h.images = min(h.output, h.limit), min(h.images, h.limit)
 	}
@@ -90,7 +94,7 @@ func outputLimit(r *provider.Request) int64 {
 // at the end, so nothing can stop a run halfway.
 func extraHold(o provider.OtherModel, input int64, g guess, runs int64) Usage {
 	run := provider.Usage{Input: input, Output: min(cmp.Or(o.Limit, max(usualLimit, g.whole)), maxHeldTokens)}
-	if o.Images {
+	if run.Reasoning = run.Output; o.Images {
 		run = o.ImageUsage()
 	}
 	u := Usage(run.Amounts())
@@ -115,6 +119,7 @@ func (h *hold) union(o hold) hold {
 	fresh := max(h.input-h.cached, o.input-o.cached)
 	u.cached = max(h.cached, o.input-fresh)
 	u.input, u.output, u.writesFor = fresh+u.cached, max(h.output, o.output), max(h.writesFor, o.writesFor)
+	u.reasons = h.reasons || o.reasons
 	if u.images = max(h.images, o.images); o.fees != nil {
 		u.fees = o.fees
 	}
@@ -137,12 +142,15 @@ func (h *hold) amounts() Usage {
 	if h.media != nil {
 		return h.media
 	}
-	u := provider.Usage{Input: h.input, Cached: h.cached, Output: h.output, OutputImage: h.images, InputImages: h.embedded}
+	u := provider.Usage{Input: h.input, Cached: h.cached, InputAudio: h.sound, Output: h.output, OutputImage: h.images, InputImages: h.embedded}
 	if h.video {
 		u.OutputImage, u.OutputVideo = 0, h.images
 	}
 	if h.audio {
 		u.OutputAudio = h.output - h.images
+	}
+	if h.reasons {
+		u.Reasoning = h.output - h.images - u.OutputAudio
 	}
 	if h.writesFor > 0 {
 		u.CacheCreation = h.input - h.cached

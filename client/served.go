@@ -1,7 +1,10 @@
 package client
 
 import (
+	"cmp"
+	"hash/maphash"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -21,6 +24,9 @@ const (
 	servedForgetTime = 24 * time.Hour // in which a route has served only other models
 )
 
+// tierFlex is the one tier that costs less than the standard one, which a provider may serve in its place.
+const tierFlex = "flex"
+
 // servedModels has the models that have served each account's calls. It is safe for concurrent use.
 type servedModels struct {
 	mu     sync.Mutex
@@ -28,11 +34,15 @@ type servedModels struct {
 }
 
 // servedKey has the operator's price_as, so that setting it for a changed deployment forgets the old model.
-type servedKey struct{ provider, model, priceAs string }
+type servedKey struct {
+	provider, model, priceAs string
+	fallbacks                uint64 // a hash of those of the request, for a model that may be one of them; 0: any request
+}
 
 type servedModel struct {
 	name string
-	tier string // that the provider chose for a request without one
+	tier string // as the provider named it, if that was not the request's
+	flex bool   // the request had asked for flex, and otherwise for no tier
 	seen time.Time
 }
 
@@ -50,7 +60,7 @@ func (s *servedModels) add(account string, key servedKey, m servedModel) {
 	known, _ := s.routes.Get(account, key)
 	latest := []servedModel{m}
 	for _, old := range known {
-		if (old.name != m.name || old.tier != m.tier) && m.seen.Sub(old.seen) < servedForgetTime && len(latest) < maxServedModels {
+		if (old.name != m.name || old.tier != m.tier || old.flex != m.flex) && m.seen.Sub(old.seen) < servedForgetTime && len(latest) < maxServedModels {
 			latest = append(latest, old)
 		}
 	}
@@ -58,26 +68,63 @@ func (s *servedModels) add(account string, key servedKey, m servedModel) {
 }
 
 func (g *Governed) servedKey() servedKey {
-	return servedKey{g.route.Provider, g.route.Model, g.route.PriceAs[g.route.Model] + " " + g.route.PriceAs[g.said]}
+	return servedKey{provider: g.route.Provider, model: g.route.Model, priceAs: g.route.PriceAs[g.route.Model] + " " + g.route.PriceAs[g.said]}
 }
 
-// learnServed notes the model of a response. A fallback that the request has named says nothing about the route.
+var fallbackSeed = maphash.MakeSeed()
+
+// fallbackKey is servedKey for the requests that name the same fallbacks as this one.
+func (g *Governed) fallbackKey() servedKey {
+	key := g.servedKey()
+	for _, o := range g.request.Others {
+		if !o.Extra {
+			key.fallbacks += maphash.String(fallbackSeed, o.Model+"\n")
+		}
+	}
+	return key
+}
+
+// knownServed returns the models that have served such calls.
+func (g *Governed) knownServed() []servedModel {
+	known := g.t.served.of(g.tenant(), g.servedKey())
+	if len(g.request.Others) == 0 {
+		return known
+	}
+	if key := g.fallbackKey(); key.fallbacks != 0 {
+		known = slices.Concat(g.t.served.of(g.tenant(), key), known)
+	}
+	return known[:min(len(known), maxServedModels)]
+}
+
+// learnServed notes the model of a response. One that may be a fallback says nothing about requests without that.
 func (g *Governed) learnServed(a *provider.Answer) {
-	if a.Model == "" || !isName(a.Model, maxModelBytes) || slices.ContainsFunc(g.request.Others, func(o provider.OtherModel) bool { return !o.Extra && (o.Model == "" || isSnapshot(a.Model, o.Model)) }) {
+	if a.Model == "" || !isName(a.Model, maxModelBytes) {
 		return
 	}
-	m := servedModel{name: a.Model, seen: time.Now()}
-	if knownTier(g.request.Tier) == "" {
-		m.tier = knownTier(a.Tier)
+	key := g.servedKey()
+	if slices.ContainsFunc(g.request.Others, func(o provider.OtherModel) bool { return !o.Extra && mayStandFor(a.Model, o.Model) }) {
+		key = g.fallbackKey()
 	}
-	g.t.served.add(g.tenant(), g.servedKey(), m)
+	m := servedModel{name: a.Model, seen: time.Now()}
+	if asked := knownTier(g.request.Tier); (asked == "" || asked == tierFlex) && a.Tier != "" && knownTier(a.Tier) != asked && isName(a.Tier, MaxConditionBytes) {
+		m.tier, m.flex = a.Tier, asked == tierFlex
+	}
+	g.t.served.add(g.tenant(), key, m)
+}
+
+// mayStandFor reports whether a response's model may be the one that a request has named, such as large-2506 for
+// maker/large-latest. Any may stand for an empty name.
+func mayStandFor(served, named string) bool {
+	bare := func(name string) string { return strings.ToLower(name[strings.LastIndexByte(name, '/')+1:]) }
+	named, _, _ = strings.Cut(bare(named), ":") // a router's variant, such as :free
+	return strings.HasPrefix(bare(served), strings.TrimSuffix(named, "-latest"))
 }
 
 // servedAlternatives returns how the call is priced if one of the route's known models serves it.
 func (g *Governed) servedAlternatives() (alternatives []Part) {
 	size := 0
-	for _, m := range g.t.served.of(g.tenant(), g.servedKey()) {
-		if knownTier(g.request.Tier) != "" {
+	for _, m := range g.knownServed() {
+		if asked := knownTier(g.request.Tier); m.flex != (asked == tierFlex) || !m.flex && asked != "" {
 			m.tier = ""
 		}
 		if m.name == g.route.Model && m.tier == "" {
@@ -99,12 +146,44 @@ func (g *Governed) servedAlternatives() (alternatives []Part) {
 	return alternatives
 }
 
+// usualServed returns the model that has last served the route, or "". A call that ends before its response names a
+// model is charged as that one: its budgets have reserved for the call, and may have cut it off.
+func (g *Governed) usualServed() string {
+	known := g.t.served.of(g.tenant(), g.servedKey())
+	if len(known) == 0 {
+		known = g.knownServed()
+	}
+	if len(known) == 0 {
+		return ""
+	}
+	return known[0].name
+}
+
+// servedAs returns e as a call that a model has served; unchanged if that is "" or the requested one.
+func (g *Governed) servedAs(e Event, model string) Event {
+	if model != "" && model != cmp.Or(e.ServedModel, e.Model) {
+		p := g.part((&provider.Answer{Model: model, Tier: g.route.Tier}).Parts(g.request)[0])
+		if e.Conditions, e.ServedModel = p.Conditions, p.Model; p.Model == e.Model {
+			e.ServedModel = ""
+		}
+	}
+	return e
+}
+
+// journalServed tells the journal which model serves a running call, in case this process ends. The caller has the turn.
+func (g *Governed) journalServed(a *provider.Answer) {
+	if a.Model != "" && a.Model != cmp.Or(g.journaled, g.event.ServedModel, g.event.Model) {
+		g.journaled = a.Model
+		_ = g.t.journal().Begin(g.servedAs(g.event, a.Model)) // it still has the call as it began
+	}
+}
+
 // isServedAlternative reports whether an alternative was learned, and not named by the request.
 func isServedAlternative(p Part) bool { return p.Model == "" }
 
 // servedByOthers reports whether the route is known to answer with a model that its name does not show.
 func (g *Governed) servedByOthers() bool {
-	return slices.ContainsFunc(g.t.served.of(g.tenant(), g.servedKey()), func(m servedModel) bool {
+	return slices.ContainsFunc(g.knownServed(), func(m servedModel) bool {
 		return !isSnapshot(m.name, g.route.Model) || m.tier != ""
 	})
 }

@@ -62,6 +62,9 @@ func (sc *scratch) lists(book *price.Book, models fsm.Models, name []byte) bool 
 	}
 	sc.name = policy.FoldInto(sc.name[:0], name)
 	known, provider := book.Known(view(sc.name))
+	if undated := modelname.Undated(view(sc.name)); len(known) == 0 && provider == "" && len(undated) < len(sc.name) { // a new snapshot
+		known, _ = book.Known(undated)
+	}
 	if provider == "" || len(name) == 0 {
 		return slices.ContainsFunc(known, models.Has)
 	}

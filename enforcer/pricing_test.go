@@ -96,6 +96,35 @@ func TestCheckWithAModelIsPriced(t *testing.T) {
 	}
 }
 
+func TestOutputThatMayBeReasoningIsHeldAtTheHigherPrice(t *testing.T) {
+	for reasoning, want := range map[string]float64{"2e-05": 4_000_000, "1e-06": 5_000_000} {
+		n := newSoloNode(t)
+		n.commit(prices(t, strings.Replace(gpt, "2e-05", reasoning, 1), 0))
+		n.assign("alice", fsm.CapUSD, 6_000_000, fsm.EveryMonth, fsm.Hard)
+		a := n.post("/v1/check", `{"account":"acme","entities":["alice"],"model":"gpt","usage":{"output_tokens":100,"reasoning_tokens":100},"reserve_ttl_ms":60000}`)
+		if remaining, _ := a.json["remaining"].(map[string]any); remaining["usd"] != want {
+			t.Errorf("with reasoning at $%s: %s, want %v left", reasoning, a.text, want)
+		}
+	}
+}
+
+func TestAMakersBudgetCountsItsModelsUnderEveryName(t *testing.T) {
+	n := newSoloNode(t)
+	n.commit(prices(t, gpt, 0))
+	n.commit(fsm.PutAssignments{Account: "acme", Items: []fsm.AssignmentPut{{Assignment: fsm.Assignment{
+		ID: "asg_maker", Entity: "alice", Capability: fsm.CapRequests, Limit: 2, Models: fsm.Models{"openai/*"},
+		Cadence: fsm.Cadence{Every: fsm.EveryMonth, Timezone: "UTC"}, Enforcement: fsm.Hard, Mode: fsm.Cap,
+	}}}})
+	for names, want := range map[string]string{
+		`"model":"gpt"`: "exceeds_limit", `"model":"gpt-2026-12-01"`: "exceeds_limit", `"model":"prod","price_as":["gpt"]`: "exceeds_limit",
+		`"model":"prod","alternatives":[{"price_as":["gpt-2026-12-01"]}]`: "exceeds_limit", `"model":"prod"`: "ok", `"model":"other-2026-12-01"`: "ok",
+	} {
+		if a := n.post("/v1/check", `{"account":"acme","entities":["alice"],"usage":{"requests":3},`+names+`}`); a.code() != want {
+			t.Errorf("%s: %s, want %s", names, a.text, want)
+		}
+	}
+}
+
 func TestReservationInUSDIsSettledByWhatWasUsed(t *testing.T) {
 	n := newSoloNode(t)
 	n.commit(prices(t, gpt, 0))

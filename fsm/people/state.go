@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"slices"
+	"sync/atomic"
 
 	"github.com/bursar-dev/bursar/fsm"
 )
@@ -36,9 +37,11 @@ type State struct {
 // account has the members and the custom roles of one account, by id.
 type account struct {
 	members map[string]*Member
-	owners  int // active ones
+	leaders map[string]*Member // those with another role than Ordinary
+	owners  int                // active ones
 	roles   map[string]*Role
-	tiers   map[string]int // number of custom roles by entity type
+	tiers   map[string]int              // number of custom roles by entity type
+	index   atomic.Pointer[memberIndex] // nil: out of date. Readers make it, and they share the lock
 }
 
 var emptyAccount = &account{}
@@ -54,7 +57,7 @@ func (s *State) in(id string) *account {
 // into returns an account to change.
 func (s *State) into(id string) *account {
 	if s.accounts[id] == nil {
-		s.accounts[id] = &account{members: map[string]*Member{}, roles: map[string]*Role{}, tiers: map[string]int{}}
+		s.accounts[id] = &account{members: map[string]*Member{}, leaders: map[string]*Member{}, roles: map[string]*Role{}, tiers: map[string]int{}}
 	}
 	return s.accounts[id]
 }
@@ -125,6 +128,11 @@ func (s *State) keepPerson(p *Person) {
 	if old != nil {
 		delete(s.emails, old.Email)
 	}
+	if old == nil || old.Email != p.Email || old.Name != p.Name {
+		for _, at := range s.memberships[p.ID] {
+			s.accounts[at.account].index.Store(nil)
+		}
+	}
 	s.identify(old, p)
 	s.persons[p.ID], s.emails[p.Email] = p, p.ID
 }
@@ -133,6 +141,9 @@ func (s *State) keepPerson(p *Person) {
 func (s *State) keepMember(m *Member) {
 	a, at := s.into(m.Account), place{m.Account, m.ID}
 	old := a.members[m.ID]
+	if old == nil || old.Person != m.Person {
+		a.index.Store(nil)
+	}
 	if old == nil {
 		i, _ := slices.BinarySearchFunc(s.memberships[m.Person], at, func(a, b place) int { return cmp.Compare(a.account, b.account) })
 		s.memberships[m.Person] = slices.Insert(s.memberships[m.Person], i, at)
@@ -149,6 +160,9 @@ func (s *State) keepMember(m *Member) {
 		a.owners++
 	}
 	a.members[m.ID], s.ids[m.ID] = m, m
+	if delete(a.leaders, m.ID); slices.ContainsFunc(m.Grants, func(g Grant) bool { return g.Role != Ordinary }) {
+		a.leaders[m.ID] = m
+	}
 }
 
 func (s *State) keepSession(x *Session) {
