@@ -227,7 +227,7 @@ func (g *Gateway) screenObject(c *objectCall) (err error) {
 
 // screenStored scans a stored response or a conversation's items, or else a blocked response could be read by its id.
 func (c *objectCall) screenStored(resp *http.Response) error {
-	isOutput := c.kind == provider.ObjectResponse && !strings.HasSuffix(c.path, "/input_items") || c.kind == provider.ObjectConversation && c.method == http.MethodGet
+	isOutput := c.kind == provider.ObjectResponse || c.kind == provider.ObjectConversation && c.method == http.MethodGet
 	switch {
 	case !isOutput || resp.StatusCode/100 != 2 || !c.screen.Scans(guardrail.Response):
 		return nil

@@ -206,7 +206,7 @@ func TestStoredObjectsAreScannedOrRefused(t *testing.T) {
 			"POST /v1/files x": refused, "POST /v1/batches {}": refused, "POST /v1/messages/batches {}": refused,
 			"GET /v1/files/file-2/content": refused, "GET /v1/containers/cntr_1/files/f/content": refused,
 			"GET /v1/responses/resp_1": "[…]", "GET /v1/responses/resp_1?stream=true": "[…]", "POST /v1/responses/resp_1/cancel": "[…]",
-			"GET /v1/conversations/conv_3/items": "[…]", "GET /v1/conversations/conv_3/items/rs_1": "[…]",
+			"GET /v1/responses/resp_1/input_items": "[…]", "GET /v1/conversations/conv_3/items": "[…]", "GET /v1/conversations/conv_3/items/rs_1": "[…]",
 			"POST /v1/conversations" + items: `"masked":true`, "POST /v1/conversations/conv_3" + items: `"masked":true`,
 			"POST /v1/conversations/conv_3/items" + items: `"masked":true`,
 		}

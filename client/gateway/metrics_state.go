@@ -8,6 +8,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/client/internal/guardrail"
 )
 
 // stateMetrics returns the gauges that are read at each scrape.
@@ -51,6 +52,11 @@ func (m *metrics) expectRefusals() {
 	}
 	for _, own := range []*gatewayError{errMemory, errJournal, errSockets} {
 		m.lacked.WithLabelValues(own.lacks)
+	}
+	for _, d := range []guardrail.Direction{guardrail.Request, guardrail.Response} {
+		for _, result := range []guardrail.Result{guardrail.Blocked, guardrail.Failed, guardrail.FailedOpen} {
+			m.scans.WithLabelValues(string(d), string(result))
+		}
 	}
 	for _, code := range ownCodes {
 		m.refused.WithLabelValues(code)

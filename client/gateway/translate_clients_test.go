@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/client/gateway/demo"
 	"github.com/bursar-dev/bursar/client/internal/translate/mock"
 )
@@ -165,7 +166,7 @@ var codingAgents = map[string]codingAgent{
 }
 
 // run has the agent work in an empty home with note.txt. model plays the model, given the call that reads that file.
-func (a codingAgent) run(t *testing.T, name string, model func(read mock.Call) func(*mock.Request) (mock.Answer, error)) {
+func (a codingAgent) run(t *testing.T, name string, model func(read mock.Call) func(*mock.Request) (mock.Answer, error), setUp ...func(*rig)) {
 	programs, _ := filepath.Glob(filepath.Join(os.Getenv("BURSAR_AGENTS_DIR"), "node_modules", a.program))
 	if os.Getenv("BURSAR_AGENTS_DIR") == "" || len(programs) == 0 {
 		t.Skip("no agent here: BURSAR_AGENTS_DIR")
@@ -177,6 +178,9 @@ func (a codingAgent) run(t *testing.T, name string, model func(read mock.Call) f
 	read := a.read(filepath.Join(project, "note.txt"))
 	read.ID = "call_1"
 	r := newStrictRig(t, model(read))
+	for _, f := range setUp {
+		f(r.rig)
+	}
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
 	args, env := a.start(r.url, name)
@@ -230,6 +234,34 @@ func TestCodingAgentsCompactAfterAnOverflow(t *testing.T) {
 					return mock.Answer{Calls: []mock.Call{{ID: fmt.Sprint("call_", results), Name: read.Name, Arguments: read.Arguments}}}, nil
 				}
 			})
+		})
+	}
+}
+
+// The mock refuses reasoning whose history has changed, so the third turn needs the second one's mask.
+func TestCodingAgentsKeepTheirReasoningUnderAGuardrail(t *testing.T) {
+	for name, model := range map[string]string{"claude-code": strictModels[mock.Converse], "codex": knownToCodex, "opencode": strictModels[mock.Gemini]} {
+		t.Run(name, func(t *testing.T) {
+			service := &scanner{masks: loopSecret}
+			codingAgents[name].run(t, model, func(read mock.Call) func(*mock.Request) (mock.Answer, error) {
+				return func(r *mock.Request) (mock.Answer, error) {
+					results := slices.DeleteFunc(slices.Clone(r.Items), func(item mock.Item) bool { return item.Kind != mock.KindResult })
+					switch {
+					case len(r.Tools) == 0, strings.Contains(fmt.Sprint(r.Items), loopSecret):
+						return mock.Answer{Text: "Weather"}, nil
+					case len(results) == 2 && strings.Contains(results[0].Text, "[…]"):
+						return mock.Answer{Text: loopAnswer}, nil
+					case len(results) >= 2:
+						return mock.Answer{Text: fmt.Sprintf("The results are %+v", results)}, nil
+					}
+					return mock.Answer{Calls: []mock.Call{{ID: fmt.Sprint("call_", len(results)), Name: read.Name, Arguments: read.Arguments}}}, nil
+				}
+			}, func(r *rig) { r.guard(client.Guardrail{Scan: "both", TimeoutMS: 60_000}, service) })
+			// An agent may ask for a title at the same time, with the same prompt.
+			if prompts := slices.DeleteFunc(service.seen(), func(text string) bool { return !strings.Contains(text, agentPrompt) }); len(prompts) == 0 || len(prompts) > 2 {
+				t.Errorf("in three turns, the prompt was scanned %d times", len(prompts))
+			}
+			t.Logf("%d texts were scanned, of %d bytes", len(service.seen()), len(strings.Join(service.seen(), "")))
 		})
 	}
 }

@@ -15,7 +15,10 @@ var (
 	errTooMany = errors.New("it has more than 100,000 strings")
 )
 
-const maxFields = 100_000 // of one body
+const (
+	maxFields  = 100_000 // of one body, with those in its tools' arguments
+	fieldBytes = 256     // of memory
+)
 
 // text is what a guardrail judges. A verdict may change now.
 type text struct {
@@ -27,10 +30,11 @@ type text struct {
 func newText(s string) *text { return &text{was: s, now: s} }
 
 // newArguments returns the text of a tool's arguments. Their strings are scanned one by one, so that escapes hide
-// nothing and a mask leaves valid JSON.
-func newArguments(s string) (t *text, err error) {
+// nothing and a mask leaves valid JSON. They count as fields of the document d.
+func (d *document) newArguments(s string) (t *text, err error) {
 	if t = newText(s); isObject(s) {
-		t.inner, err = readJSON(s, place{free: true})
+		t.inner, err = readJSON(s, place{free: true}, d.count)
+		d.count = t.inner.count
 	}
 	return t, err
 }
@@ -77,6 +81,7 @@ type field struct {
 type document struct {
 	body   string
 	fields []field
+	count  int // towards maxFields
 }
 
 // appendTo appends the texts that are whole.
@@ -132,7 +137,7 @@ func changed(texts []*text) bool {
 // readBody finds the texts of JSON or of a form. Any other body is one text.
 func readBody(contentType string, body []byte, at place) (*document, error) {
 	if json.Valid(body) {
-		return readJSON(string(body), at)
+		return readJSON(string(body), at, 0)
 	}
 	if media, params, _ := mime.ParseMediaType(contentType); media == "multipart/form-data" && params["boundary"] != "" {
 		return readForm(string(body), "--"+params["boundary"]), nil

@@ -115,7 +115,7 @@ func TestWhatIsAText(t *testing.T) {
 		{`{"bytes":"` + b64("%PDF-1.7 and the rest of a document") + `"}`, Request, nil},
 		{`{"data":"4111111111111111"}`, Request, []string{"4111111111111111"}},
 		{`{"type":"redacted_thinking","data":"R0"}`, Request, nil},
-		{`{"instructions":"mine","tools":[{"description":"mine"}],"usage":{"tier":"x"},"output":[{"text":"its","logprobs":[{"token":"it"}]}]}`, Response, []string{"its"}},
+		{`{"instructions":"mine","reasoning":{"summary":"auto"},"tools":[{"description":"mine"}],"usage":{"tier":"x"},"output":[{"text":"its","logprobs":[{"token":"it"}]}]}`, Response, []string{"its"}},
 		{"A transcript.", Response, []string{"A transcript."}},
 	} {
 		service := new(service)
@@ -164,7 +164,8 @@ func TestTheFieldsOfAFormAreScanned(t *testing.T) {
 }
 
 func TestWhatCannotBeScannedIsRefusedUnlessObserved(t *testing.T) {
-	for _, body := range []string{`{"input":[[1,2]]}`, `{"prompt":[1]}`, `{"input":[` + strings.Repeat(`"a",`, maxFields) + `"a"]}`} {
+	half := `{"arguments":"{\"a\":[` + strings.Repeat(`123456,`, maxFields/2) + `0]}"}`
+	for _, body := range []string{`{"input":[[1,2]]}`, `{"prompt":[1]}`, `{"input":[` + half + `,` + half + `]}`} {
 		s := newScreen(new(service))
 		if _, err := s.Body(t.Context(), Request, "", []byte(body)); codeOf(err) != "guardrail_unsupported" {
 			t.Errorf("%.30s: %v", body, err)

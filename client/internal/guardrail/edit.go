@@ -16,8 +16,11 @@ type edit struct {
 // Bounds of the search for the place where two texts agree again.
 const (
 	anchorBytes    = 12
-	maxPlaceholder = 256      // bytes
-	maxFinding     = 16 << 10 // bytes
+	maxPlaceholder = 256 // bytes, as the next two
+	usualFinding   = 256
+	maxFinding     = 16 << 10
+	// searchFactor times the texts' length is all that is searched, so that no service can make the time quadratic.
+	searchFactor = 256
 )
 
 // diff returns edits that make b of a, both valid UTF-8. They are small if b is a with placeholders.
@@ -30,6 +33,7 @@ func diff(a, b string) (edits []edit) {
 		tail--
 	}
 	a, b = a[:len(a)-tail], b[:len(b)-tail]
+	budget := searchFactor * (len(a) + len(b) + maxFinding)
 	for i, j := 0, 0; ; {
 		for i < len(a) && j < len(b) && a[i] == b[j] {
 			i, j = i+1, j+1
@@ -40,20 +44,25 @@ func diff(a, b string) (edits []edit) {
 		if i == len(a) && j == len(b) {
 			return edits
 		}
-		removed, inserted := agreeAgain(a[i:], b[j:])
+		removed, inserted := agreeAgain(a[i:], b[j:], usualFinding, &budget)
+		if removed == len(a)-i {
+			removed, inserted = agreeAgain(a[i:], b[j:], maxFinding, &budget)
+		}
 		edits = append(edits, edit{i, i + removed, strings.Clone(b[j : j+inserted])})
 		i, j = i+removed, j+inserted
 	}
 }
 
-// agreeAgain returns the nearest offsets at which a and b have the same bytes, or else their lengths.
-func agreeAgain(a, b string) (inA, inB int) {
+// agreeAgain returns the nearest offsets at which a and b have the same bytes, or else their lengths. It looks at the
+// first reach bytes of a, and takes what it has searched from budget.
+func agreeAgain(a, b string, reach int, budget *int) (inA, inB int) {
 	inA, inB = len(a), len(b)
-	for j := 0; j <= maxPlaceholder && j+anchorBytes <= len(b) && j < inA+inB; j++ {
+	for j := 0; j <= maxPlaceholder && j+anchorBytes <= len(b) && j < inA+inB && *budget > 0; j++ {
 		if !utf8.RuneStart(b[j]) {
 			continue
 		}
-		within := min(len(a), maxFinding, inA+inB-j+anchorBytes-1)
+		within := min(len(a), reach, inA+inB-j+anchorBytes-1)
+		*budget -= within
 		if i := strings.Index(a[:within], b[j:j+anchorBytes]); i >= 0 {
 			inA, inB = i, j
 		}

@@ -39,7 +39,9 @@ var (
 	signedReasoning = setOf(`reasoningContent reasoning_details thinking_blocks`)
 
 	// echoes are members of a response that count, or that repeat the request.
-	echoes = setOf(`usage usageMetadata metrics metadata instructions tools user safety_identifier`)
+	echoes = setOf(`usage usageMetadata metrics metadata instructions tools user safety_identifier billing truncation prompt_cache_retention`)
+	// echoedObjects are such members if they are objects.
+	echoedObjects = setOf(`reasoning text prompt`)
 
 	// tokenLists repeat the text of a response token by token. They are emptied if a text is changed.
 	tokenLists = setOf(`logprobs logprobsResult`)

@@ -35,7 +35,8 @@ func (p place) member(name string, first byte) place {
 		return p
 	}
 	isTop := p.depth == 1 || p.depth == 2 && (p.parent == "response" || p.parent == "message")
-	p.skipped = p.skipped || p.response && (isTop && echoes[name] || tokenLists[name])
+	isEcho := echoes[name] || echoedObjects[name] && first == '{'
+	p.skipped = p.skipped || p.response && (isTop && isEcho || tokenLists[name])
 	p.signed = p.signed || signedReasoning[name] || name == "thinking" && first == '"'
 	isResult := name == "response" && (p.parent == "functionResponse" || p.parent == "function_response")
 	isRequest := name == "input" && p.depth == 1 // of Bedrock's count-tokens
@@ -57,8 +58,8 @@ type walker struct {
 	err error
 }
 
-func readJSON(body string, at place) (*document, error) {
-	w := walker{document: &document{body: body}}
+func readJSON(body string, at place, count int) (*document, error) {
+	w := walker{document: &document{body: body, count: count}}
 	w.value(at)
 	slices.SortFunc(w.fields, func(a, b field) int { return a.start - b.start })
 	return w.document, w.err
@@ -73,7 +74,7 @@ func (w *walker) next() byte {
 }
 
 func (w *walker) add(f field, p place) {
-	if len(w.fields) >= maxFields {
+	if w.count++; w.count > maxFields {
 		w.err = errTooMany
 		return
 	}
@@ -146,7 +147,7 @@ func (w *walker) addString(f field, p place) {
 
 func (w *walker) readArguments(f *field) {
 	var err error
-	if f.text, err = newArguments(f.was); err != nil {
+	if f.text, err = w.newArguments(f.was); err != nil {
 		w.err = err
 	}
 }

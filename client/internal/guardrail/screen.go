@@ -140,6 +140,9 @@ func (s *Screen) Body(ctx context.Context, d Direction, contentType string, body
 	if err != nil {
 		return nil, s.Unsupported(d, err.Error())
 	}
+	if err := memory.Grow(int64(doc.count) * fieldBytes); err != nil {
+		return nil, err
+	}
 	texts := doc.appendTo(nil)
 	if err := s.scan(ctx, d, texts); err != nil || !changed(texts) {
 		return nil, err

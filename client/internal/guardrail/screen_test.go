@@ -208,6 +208,14 @@ func TestOnlyPlaceholdersAreRemembered(t *testing.T) {
 	}
 }
 
+func TestALongFindingAndManyShortOnesStaySmallEdits(t *testing.T) {
+	key, lines := strings.Repeat("MIIEvQ", 500), strings.Repeat("Card "+card+" was used.\n", 1000)
+	edits := diff("Key "+key+" is the server's. "+lines, "Key [KEY] is the server's. "+strings.ReplaceAll(lines, card, placeholder))
+	if len(edits) != 1001 || edits[0].with != "[KEY]" {
+		t.Errorf("%d edits, the first with %.40q", len(edits), edits[0].with)
+	}
+}
+
 func TestBedrockGetsLongTextsInParts(t *testing.T) {
 	over, lines := new(service), strings.Repeat("Card "+card+" was used.\n", 2500)
 	got := must(pass(newScreen(over, atBedrock), "a", lines, strings.Repeat("é", 20_000), "b"))

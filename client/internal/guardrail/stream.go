@@ -23,9 +23,8 @@ const (
 	windowBytes  = 1024
 	overlapBytes = 256
 
-	maxHeldBytes  = 64 << 20
-	eventOverhead = 512 // bytes of memory for a held event, besides three copies of it
-	readBytes     = 16 << 10
+	maxHeldBytes = 64 << 20
+	readBytes    = 16 << 10
 	// keepAliveEvery bounds the silence that holding causes, so that no proxy or client gives up.
 	keepAliveEvery = 10 * time.Second
 )
@@ -43,6 +42,7 @@ type Stream struct {
 
 	held      []*event
 	heldBytes int  // with the bytes of an event that has only begun
+	heldParts int  // the events, and their fields
 	fresh     int  // bytes of text since the last scan
 	window    int  // at which the next scan is due; it doubles while nothing can pass, so that the time stays linear
 	untilEnd  bool // a text is to be changed
@@ -131,6 +131,7 @@ func (s *Stream) take(more []byte, ended bool) error {
 		for _, f := range e.fields {
 			size += len(f.was)
 		}
+		s.heldParts += 1 + e.count
 		if s.held, s.fresh = append(s.held, e), s.fresh+size; size == 0 && len(s.held) == 1 {
 			s.release(1, false)
 		}
@@ -138,7 +139,7 @@ func (s *Stream) take(more []byte, ended bool) error {
 	if s.heldBytes > maxHeldBytes {
 		return s.screen.cannotRead(Response, errHeldTooMuch)
 	}
-	if err := s.memory.Resize(int64(3*s.heldBytes + eventOverhead*len(s.held))); err != nil {
+	if err := s.memory.Resize(int64(3*s.heldBytes + fieldBytes*s.heldParts)); err != nil { // an event, its data and its texts
 		return err
 	}
 	if ended || s.fresh >= max(s.window, windowBytes) && !s.untilEnd {
@@ -173,13 +174,14 @@ func (s *Stream) lanes() (all []*lane, err error) {
 			l.pieces, l.last = append(l.pieces, f.text), i
 		}
 	}
+	var joined document
 	for _, l := range all {
-		var joined strings.Builder
+		var whole strings.Builder
 		for _, p := range l.pieces {
-			joined.WriteString(p.was)
+			whole.WriteString(p.was)
 		}
-		if l.text = newText(joined.String()); l.arguments {
-			if l.text, err = newArguments(l.was); err != nil {
+		if l.text = newText(whole.String()); l.arguments {
+			if l.text, err = joined.newArguments(l.was); err != nil {
 				return nil, err
 			}
 			l.incomplete = l.inner == nil
@@ -262,7 +264,7 @@ func (s *Stream) release(count int, dropTokens bool) {
 		if b := e.bytes(dropTokens); len(b) > 0 {
 			s.ready = append(s.ready, b)
 		}
-		s.heldBytes -= len(e.raw)
+		s.heldBytes, s.heldParts = s.heldBytes-len(e.raw), s.heldParts-1-e.count
 	}
 	s.held = slices.Delete(s.held, 0, count)
 }
