@@ -6,6 +6,7 @@ import (
 	"hash/crc32"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/bursar-dev/bursar/client"
@@ -73,7 +74,7 @@ func hideInFailure(resp *http.Response, call *client.Governed) {
 		return
 	}
 	if whole, ok := resp.Body.(interface{ Bytes() []byte }); ok {
-		if call.Failure() != "" {
+		if hasFailed(call, whole.Bytes()) {
 			overwrite(whole.Bytes(), secretsIn(resp.Request.Header))
 		}
 	} else if secrets := secretsIn(resp.Request.Header); secrets != nil {
@@ -81,7 +82,26 @@ func hideInFailure(resp *http.Response, call *client.Governed) {
 	}
 }
 
-// discreetStream reads a metered stream. That notes a failure before it returns the events among which the error is.
+// hasFailed reports whether a part of a response may have an error. Metering notes those that it understands before it
+// returns their events. Others, such as Google's outside any event, show by their name.
+func hasFailed(call *client.Governed, part []byte) bool {
+	if call.Failure() != "" {
+		return true
+	}
+	for {
+		before, after, found := bytes.Cut(part, []byte("error"))
+		if !found {
+			return false
+		}
+		value, isName := bytes.CutPrefix(after, []byte(`":`))
+		if isName && !bytes.HasPrefix(bytes.TrimSpace(value), []byte("null")) || bytes.HasSuffix(before, []byte("event: ")) {
+			return true
+		}
+		part = after
+	}
+}
+
+// discreetStream reads a metered stream, which returns whole events as far as they fit.
 type discreetStream struct {
 	io.ReadCloser
 	call    *client.Governed
@@ -95,11 +115,13 @@ func (s *discreetStream) Read(p []byte) (n int, err error) {
 		if s.err != nil {
 			return 0, s.err
 		}
-		if n, err = s.ReadCloser.Read(p); n == 0 || s.call.Failure() == "" {
+		if n, err = s.ReadCloser.Read(p); n == 0 || !hasFailed(s.call, p[:n]) {
 			return n, err
 		}
-		for s.ready = append(s.ready, p[:n]...); n == len(p) && err == nil; s.ready = append(s.ready, p[:n]...) { // the rest of the events
+		s.ready = slices.Clone(p[:n])
+		for n == len(p) && err == nil && len(s.ready) < maxErrorHead { // the rest of the event
 			n, err = s.ReadCloser.Read(p)
+			s.ready = append(s.ready, p[:n]...)
 		}
 		s.err = err
 		overwrite(s.ready, s.secrets)

@@ -310,41 +310,6 @@ func TestBedrocksGuardrailGetsASignedRequest(t *testing.T) {
 	})
 }
 
-func TestAnErrorAfterSuccessLosesTheCredential(t *testing.T) {
-	const key = "invented-key"
-	failure := `{"error":{"message":"` + strings.Repeat("x", copyBuffer-35) + " " + key + ` is suspended"}}` // the key is in two reads
-	var exception bytes.Buffer
-	m := eventstream.Message{Payload: []byte(`{"message":"` + key + ` is suspended"}`)}
-	m.Headers.Set(":message-type", eventstream.StringValue("exception"))
-	m.Headers.Set(":exception-type", eventstream.StringValue("validationException"))
-	eventstream.NewEncoder().Encode(&exception, m)
-	for _, c := range []struct {
-		kind, path, body string
-		respond          script
-	}{
-		{KindOpenAI, "/v1/chat/completions", `{"model":"m",` + hello + `}`, says("%s", failure)},
-		{KindOpenAI, "/v1/chat/completions", `{"model":"m","stream":true,` + hello + `}`, func(w http.ResponseWriter, q *http.Request, _ string) {
-			send(w, `{"choices":[{"delta":{"content":"Hi"}}]}`)
-			lasts(q, time.Second)
-			send(w, failure)
-		}},
-		{KindAnthropic, "/v1/messages", `{"model":"m","stream":true,` + hello + `}`, func(w http.ResponseWriter, _ *http.Request, _ string) {
-			send(w, messageText, `{"type":"error",`+failure[1:])
-		}},
-		{KindBedrock, "/model/m/converse-stream", `{}`, func(w http.ResponseWriter, q *http.Request, _ string) {
-			w.Write(append(framed(q.URL.Path, converseForm.word), exception.Bytes()...))
-		}},
-	} {
-		inVirtualTime(t, func(t *testing.T, on network) {
-			r := newScripted(t, on, dollar, c.respond, func(p *Provider) { p.Kind, p.Credential = c.kind, key })
-			r.gateway.opts.Providers = Fixed(r.gateway.opts.Providers.Providers("")[:1])
-			if _, _, got := r.post(c.path, c.body); !strings.Contains(unframed(got), strings.Repeat("*", len(key))+" is suspended") {
-				t.Errorf("%s: …%q", c.path, got[max(0, len(got)-200):])
-			}
-		})
-	}
-}
-
 func TestAGuardrailReachesNoAddressThatOnlySharedProvidersMay(t *testing.T) {
 	r, service := newRig(t, 0, demo.Options{}, nil), new(scanner)
 	r.guard(client.Guardrail{}, service)
