@@ -114,3 +114,14 @@ func (sc *scratch) ownerLeft(code Code) string {
 func (c *Call) identifiesKey() bool {
 	return c.Explain && len(c.key) > 0 && c.ReserveTTL == 0 && len(c.Model) == 0 && len(c.Usage) == 1 && c.Usage[0].Amount == 0 && c.others() == 0
 }
+
+// asksForCostBudgets reports whether a check only asks which budgets count a call's cost, as gateways do once the call is
+// admitted. A rate limit must not hide them: that very call may have used it up.
+func (c *Call) asksForCostBudgets() bool {
+	if !c.Explain || c.ReserveTTL != 0 || len(c.Usage) != 2 {
+		return false
+	}
+	usd, named := usdOf(c.Usage)
+	requests, counted := givenOf(c.Usage, fsm.CapRequests)
+	return named && counted && usd == 0 && requests == 0
+}

@@ -65,6 +65,19 @@ func TestAPolicyThatObservesListsAnUnpricedCallAndAllowsIt(t *testing.T) {
 	}
 }
 
+func TestARateLimitDoesNotHideTheBudgetsOfTheCallThatHasUsedItUp(t *testing.T) {
+	n := pricedNode(t, fsm.LatestVersion)
+	n.policies(map[string][]string{"slow": {"acme"}}, access.Policy{ID: "slow", RateLimits: []access.RateLimit{{Capability: fsm.CapRequests, Limit: 1, Every: "day"}}})
+	for _, want := range []string{"ok", "rate_limited"} {
+		if a := n.checkOf(`"model":"small",` + tenAndOne); a.code() != want {
+			t.Fatalf("%s, want %s", a.text, want)
+		}
+	}
+	if a := n.checkOf(`"model":"new","explain":true,"usage":{"requests":0,"usd":0}`); !strings.Contains(a.text, `"chain":[{`) {
+		t.Error(a.text)
+	}
+}
+
 func TestRefusingUnpricedModelsNeedsVersion5(t *testing.T) {
 	if got := (access.PutPolicy{Policy: access.Policy{RefuseUnpriced: true, ForbidChildKeys: true}}).Needs(); got != fsm.Version5 {
 		t.Errorf("it needs version %d", got)
