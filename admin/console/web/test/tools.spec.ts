@@ -18,6 +18,7 @@ test("an MCP server gets its prices, a policy its tools, and spend shows by tool
   await expect(dialog.getByRole("button", { name: "Create" })).toBeDisabled();
   await dialog.getByLabel("Dollars per call", { exact: true }).fill("0.005");
   await dialog.getByLabel("Dollars per call of other tools").fill("0");
+  await page.mouse.move(0, 0); // axe would judge the colours under the pointer
   await expect.poll(() => barriers(page)).toEqual([]);
   await dialog.getByRole("button", { name: "Create" }).click();
   await expect(page.getByRole("table", { name: "MCP servers" }).getByRole("row", { name: /^exa/ })).toContainText("search: $0.005");
