@@ -33,7 +33,7 @@ func TestAModelThatHasReasonedInTheBackgroundReservesReasoning(t *testing.T) {
 		for _, want := range []bool{false, true} {
 			r.follow(says(queued))
 			r.post("/v1/responses", inBackground)
-			r.follow(says(withReasoning.Replace(completed)))
+			r.follow(says("%s", withReasoning.Replace(completed)))
 			if time.Sleep(time.Minute); r.node.holdsReasoning() != want {
 				t.Errorf("reasoning is reserved: %t", !want)
 			}
