@@ -211,6 +211,7 @@ func (g *Governed) reserveAgain(ctx context.Context) error {
 // cover makes the hold at least as large as want. as, if given, prices it from now on.
 func (g *Governed) cover(ctx context.Context, want hold, as *Part) (err error) {
 	grown := g.hold.union(want)
+	grown.limit = want.limit // a translation has that of its provider's model
 	add := beyond(grown.amounts(), g.hold.amounts())
 	if as != nil {
 		as.ServiceTier = knownTier(as.ServiceTier)

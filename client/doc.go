@@ -107,7 +107,7 @@
 //	amount.go                                 amounts as people read them
 //	transport.go, governed*.go, refused*.go   Transport, and one call of it from check to event
 //	admission.go, plan.go    the reservations that such a call offers, and asking for them
-//	estimates.go, served.go, prefixes.go    what an account's earlier calls teach: usage, served models, cached prompts
+//	estimates.go, served*.go, prefixes.go   what an account's earlier calls teach: usage, served models, cached prompts
 //	model_facts.go                          what a model can do, for translation between APIs
 //	hold.go, grow.go, growth_steps.go, tools.go    what such a call holds, and when it holds more
 //	spare.go, interrupt.go, standby.go, readiness.go    such a call when a node restarts, its process stops, or no node answers

@@ -34,9 +34,9 @@ type Governed struct {
 	request  *provider.Request
 	said     string // the model as the client named it
 	route    Route
-	main     Part   // see requested
-	served   []Part // see served.go
-	usual    string // see usualServed
+	main     Part        // see requested
+	served   []Part      // see served.go
+	usual    servedModel // see usualServed
 	guess    guess
 	asked    CheckRequest // who calls
 	decision *CheckResponse

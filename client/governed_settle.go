@@ -129,7 +129,7 @@ func (g *Governed) bill(a *provider.Answer) Event {
 		}
 	}
 	if !a.Told {
-		parts[0].Model = cmp.Or(parts[0].Model, g.usual)
+		parts[0] = g.guessServed(a, parts[0])
 	}
 	main := g.part(parts[0])
 	e.ServiceTier, e.Conditions, e.Usage = knownTier(main.ServiceTier), main.Conditions, amounts(parts[0])

@@ -119,7 +119,7 @@ func (h *hold) union(o hold) hold {
 	fresh := max(h.input-h.cached, o.input-o.cached)
 	u.cached = max(h.cached, o.input-fresh)
 	u.input, u.output, u.writesFor = fresh+u.cached, max(h.output, o.output), max(h.writesFor, o.writesFor)
-	u.reasons = h.reasons || o.reasons
+	u.reasons, u.sound = h.reasons || o.reasons, max(h.sound, o.sound)
 	if u.images = max(h.images, o.images); o.fees != nil {
 		u.fees = o.fees
 	}

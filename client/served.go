@@ -1,7 +1,6 @@
 package client
 
 import (
-	"cmp"
 	"hash/maphash"
 	"slices"
 	"strings"
@@ -120,14 +119,19 @@ func mayStandFor(served, named string) bool {
 	return strings.HasPrefix(bare(served), strings.TrimSuffix(named, "-latest"))
 }
 
+// servedTier returns the tier that has served in place of this request's, or "".
+func (g *Governed) servedTier(m servedModel) string {
+	if asked := knownTier(g.request.Tier); m.flex != (asked == tierFlex) || !m.flex && asked != "" {
+		return ""
+	}
+	return m.tier
+}
+
 // servedAlternatives returns how the call is priced if one of the route's known models serves it.
 func (g *Governed) servedAlternatives() (alternatives []Part) {
 	size := 0
 	for _, m := range g.knownServed() {
-		if asked := knownTier(g.request.Tier); m.flex != (asked == tierFlex) || !m.flex && asked != "" {
-			m.tier = ""
-		}
-		if m.name == g.route.Model && m.tier == "" {
+		if m.tier = g.servedTier(m); m.name == g.route.Model && m.tier == "" {
 			continue
 		}
 		p := g.part((&provider.Answer{Model: m.name, Tier: m.tier}).Parts(g.request)[0])
@@ -144,38 +148,6 @@ func (g *Governed) servedAlternatives() (alternatives []Part) {
 		alternatives = append(alternatives, p)
 	}
 	return alternatives
-}
-
-// usualServed returns the model that has last served the route, or "". A call that ends before its response names a
-// model is charged as that one: its budgets have reserved for the call, and may have cut it off.
-func (g *Governed) usualServed() string {
-	known := g.t.served.of(g.tenant(), g.servedKey())
-	if len(known) == 0 {
-		known = g.knownServed()
-	}
-	if len(known) == 0 {
-		return ""
-	}
-	return known[0].name
-}
-
-// servedAs returns e as a call that a model has served; unchanged if that is "" or the requested one.
-func (g *Governed) servedAs(e Event, model string) Event {
-	if model != "" && model != cmp.Or(e.ServedModel, e.Model) {
-		p := g.part((&provider.Answer{Model: model, Tier: g.route.Tier}).Parts(g.request)[0])
-		if e.Conditions, e.ServedModel = p.Conditions, p.Model; p.Model == e.Model {
-			e.ServedModel = ""
-		}
-	}
-	return e
-}
-
-// journalServed tells the journal which model serves a running call, in case this process ends. The caller has the turn.
-func (g *Governed) journalServed(a *provider.Answer) {
-	if a.Model != "" && a.Model != cmp.Or(g.journaled, g.event.ServedModel, g.event.Model) {
-		g.journaled = a.Model
-		_ = g.t.journal().Begin(g.servedAs(g.event, a.Model)) // it still has the call as it began
-	}
 }
 
 // isServedAlternative reports whether an alternative was learned, and not named by the request.

@@ -57,3 +57,23 @@ func TestATierThatWasServedInPlaceOfAnotherIsReservedForSuchRequests(t *testing.
 		}
 	}
 }
+
+func TestACutCallIsTakenForTheModelAndTierThatItsBudgetHasCounted(t *testing.T) {
+	g := &Governed{t: new(Transport), request: &provider.Request{Model: "router"}, route: Route{Model: "router"}}
+	g.learnServed(&provider.Answer{Model: "small-2026-01-02", Tier: "priority"})
+	g.learnServed(&provider.Answer{Model: "large"})
+	g.stopped = &DeniedError{Decision: &CheckResponse{DeniedBy: &Denial{Models: []string{"maker/Small"}}}}
+	if p := g.guessServed(new(provider.Answer), provider.Part{}); p.Model != "small-2026-01-02" || p.Tier != "priority" {
+		t.Errorf("%+v", p)
+	}
+}
+
+func TestARerouteTakesTheOutputLimitOfItsProvider(t *testing.T) {
+	g := &Governed{t: new(Transport), request: &provider.Request{}, hold: hold{output: 4096, limit: 4096}}
+	if err := g.cover(t.Context(), hold{output: 256, limit: 64_000}, nil); err != nil {
+		t.Fatal(err)
+	}
+	if add, _ := g.hold.next(4090, 100, 0); add == 0 {
+		t.Error("the reservation does not grow past the first provider's limit")
+	}
+}

@@ -95,7 +95,11 @@ func TestACallThatEndsEarlyIsChargedAsTheModelThatServes(t *testing.T) {
 		inVirtualTime(t, func(t *testing.T, on network) {
 			r := newScripted(t, on, 100*dollar, says(chatReply, "pro", ""))
 			r.post(chatPath, `{"model":"m",`+hello+`}`)
-			first := r.node.lines(t, 1)[0].ID
+			if !c.crash { // which knows no prices
+				r.follow(says(chatReply, "m", ""))
+			}
+			r.post(chatPath, `{"model":"m",`+hello+`}`)
+			before := r.node.lines(t, 2)
 			r.follow(chunks(c.named))
 			ctx, hangUp := context.WithCancel(t.Context())
 			defer hangUp()
@@ -112,8 +116,8 @@ func TestACallThatEndsEarlyIsChargedAsTheModelThatServes(t *testing.T) {
 			} else {
 				hangUp()
 			}
-			for _, e := range r.node.lines(t, 2) {
-				if e.ID != first && (e.ServedModel != c.want || !slices.Contains(e.PriceAs, c.want) || e.Basis == client.BasisTold) {
+			for _, e := range r.node.lines(t, 3) {
+				if e.ID != before[0].ID && e.ID != before[1].ID && (e.ServedModel != c.want || !slices.Contains(e.PriceAs, c.want) || e.Basis == client.BasisTold) {
 					t.Errorf("%s: %+v, want an estimate for %s", c.name, e, c.want)
 				}
 			}
