@@ -62,7 +62,7 @@ func (t *tenant) newReservation(s step) *reservation {
 	}
 	r := &reservation{Call: newCall(s.args[0], s), t: t, held: usageOf(s), ttl: s.duration("ttl", time.Minute)}
 	r.held.Requests, r.Model, r.Names = 1, s.text("model", ""), []string{s.text("model", "")}
-	r.node.Store(s.text("node", adminNode))
+	r.node.Store(t.nodeOf(s))
 	r.client = newClient(func(request *http.Request) (*http.Response, error) {
 		return t.nodes[r.node.Load().(string)].Load().RoundTrip(request)
 	}, "balancer")
@@ -84,7 +84,7 @@ func (t *tenant) openReservation(s step) *reservation {
 	if i < 0 {
 		return nil
 	}
-	t.reservations[i].node.Store(s.text("node", adminNode))
+	t.reservations[i].node.Store(t.nodeOf(s))
 	return t.reservations[i]
 }
 

@@ -127,3 +127,12 @@ func (t *tenant) forfeit(step) {
 func (r *run) lostIn(s oracle.Span) bool {
 	return r.lost != nil && s.From <= r.lost.at && r.lost.at <= r.faults.DoneBy(s.To)
 }
+
+// nodeOf returns the node that a step calls. A node that was removed has left the balancer, too.
+func (r *run) nodeOf(s step) string {
+	name := s.text("node", adminNode)
+	if r.lost != nil && r.lost.forfeited && r.lost.node == name {
+		return adminNode
+	}
+	return name
+}
