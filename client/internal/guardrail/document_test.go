@@ -116,6 +116,10 @@ func TestWhatIsAText(t *testing.T) {
 		{`{"data":"4111111111111111"}`, Request, []string{"4111111111111111"}},
 		{`{"type":"redacted_thinking","data":"R0"}`, Request, nil},
 		{`{"instructions":"mine","reasoning":{"summary":"auto"},"tools":[{"description":"mine"}],"usage":{"tier":"x"},"output":[{"text":"its","logprobs":[{"token":"it"}]}]}`, Response, []string{"its"}},
+		{`{"result":{"structuredContent":[{"name":"Bob","n":4111111111111111}]}}`, Response, []string{"name", "Bob", "n", "4111111111111111"}},
+		{`{"result":{"action":"accept","content":{"name":"Bob"}}}`, Request, []string{"accept", "name", "Bob"}},
+		{`{"params":{"inputResponses":{"form":{"id":"Bob"}}}}`, Request, []string{"form", "id", "Bob"}},
+		{`{"error":{"code":-32000,"data":{"customer_id":"Bob"}}}`, Response, []string{"customer_id", "Bob"}},
 		{"A transcript.", Response, []string{"A transcript."}},
 	} {
 		service := new(service)

@@ -33,7 +33,7 @@ var (
 	links    = setOf(`url image_url`)
 
 	// freeForm are objects whose names the caller or the model chooses.
-	freeForm = setOf(`arguments args input json structuredContent metadata requestMetadata labels variables`)
+	freeForm = setOf(`arguments args input json inputResponses metadata requestMetadata labels variables`)
 
 	// signedReasoning is scanned but never changed, because the provider would refuse it.
 	signedReasoning = setOf(`reasoningContent reasoning_details thinking_blocks`)

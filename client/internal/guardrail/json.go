@@ -11,7 +11,7 @@ const minDigits = 6
 
 var (
 	// pieceNames are the strings that the APIs stream piece by piece, and argumentNames those that add up to JSON.
-	pieceNames    = setOf(`delta text content refusal thinking reasoning reasoning_content transcript completion generation outputText`)
+	pieceNames    = setOf(`delta text content refusal thinking reasoning reasoning_content summary transcript completion generation outputText`)
 	argumentNames = setOf(`arguments partial_json input`)
 	// laneNames tell apart the texts of a stream that have the same name.
 	laneNames = setOf(`index output_index content_index summary_index contentBlockIndex thought`)
@@ -41,6 +41,9 @@ func (p place) member(name string, first byte) place {
 	isResult := name == "response" && (p.parent == "functionResponse" || p.parent == "function_response")
 	isRequest := name == "input" && p.depth == 1 // of Bedrock's count-tokens
 	p.free = first == '{' && (isResult || freeForm[name] && !isRequest && p.parent != "inputSchema" && p.parent != "properties")
+	// MCP has lists as results, the answers to a form, and the details of an error.
+	isForm := name == "content" && p.parent == "result" && first == '{'
+	p.free = p.free || isForm || (first == '{' || first == '[') && (name == "structuredContent" || name == "data" && p.parent == "error")
 	return p
 }
 

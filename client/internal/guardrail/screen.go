@@ -227,8 +227,12 @@ func (f *findings) apply(g *Guardrail, texts []*text) Result {
 	}
 	result := Passed
 	for _, t := range texts {
-		if edits := f.masks[t.now]; edits != nil && !t.signed {
+		switch edits := f.masks[t.now]; {
+		case edits == nil:
+		case !t.signed:
 			t.now, result = apply(t.now, edits), Masked
+		case apply(t.now, edits) == Notice: // the service has blocked it, and it cannot be removed
+			return Blocked
 		}
 	}
 	if f.err != nil {

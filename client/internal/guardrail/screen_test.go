@@ -160,6 +160,16 @@ func TestModes(t *testing.T) {
 	}
 }
 
+func TestSignedReasoningThatIsBlockedCannotBeRedacted(t *testing.T) {
+	s := newScreen(new(service), inMode("redact"))
+	for turn := range 2 {
+		_, err := s.Body(t.Context(), Request, "", []byte(`{"content":[{"type":"thinking","thinking":"So `+banned+`","signature":"s"}]}`))
+		if e, ok := errors.AsType[*Error](err); !ok || e.Code != client.CodeGuardrailBlocked {
+			t.Errorf("turn %d: %v", turn, err)
+		}
+	}
+}
+
 func TestRequestsFollowTheContracts(t *testing.T) {
 	over := new(service)
 	s := newScreen(over, func(g *client.Guardrail) {

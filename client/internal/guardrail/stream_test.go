@@ -176,6 +176,17 @@ func TestAFindingAnywhereInAStreamIsMaskedOrEndsIt(t *testing.T) {
 	}
 }
 
+func TestASummaryOfReasoningIsScannedWhole(t *testing.T) {
+	from := new(upstream)
+	for _, piece := range []string{banned[:3], banned[3:]} {
+		from.events = append(from.events, []byte(`data: {"choices":[{"delta":{"reasoning_details":[{"summary":"`+piece+`"}]}}]}`+"\n\n"))
+	}
+	got := must(io.ReadAll(newScreen(new(service)).Stream(from, provider.Match("/v1/chat/completions"))))
+	if !bytes.Contains(got, []byte("has blocked this response")) {
+		t.Errorf("the client got %s", got)
+	}
+}
+
 func TestACleanStreamPassesWhileItRuns(t *testing.T) {
 	for api, path := range streamPaths {
 		over, from := new(service), &upstream{events: streamOf(api, mock.Answer{Thought: "Hm", Signature: "sig", Text: words(11_000)}, 9)}
