@@ -9,6 +9,7 @@ import (
 	"io"
 	"log/slog"
 	"maps"
+	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -101,7 +102,8 @@ func BenchmarkTools(b *testing.B) {
 	}
 	took := timings{}
 	for b.Loop() {
-		for _, c := range cases {
+		for _, i := range rand.Perm(len(cases)) { // the last events of a batch are recorded during the next
+			c := cases[i]
 			took[c.name] = append(took[c.name], peers.call(c.url, "acme", c.call))
 		}
 	}
