@@ -5,11 +5,13 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer/policy"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/internal/modelname"
 )
 
 func (a *api) policyRoutes() {
@@ -296,10 +298,21 @@ func domainPolicy(account, id string, x *client.Policy) (*access.Policy, error) 
 			wrong = append(wrong, client.FieldError{Field: itemField(l.field, at), Message: err.Error()})
 		}
 	}
+	wrong = slices.Concat(wrong, ledgerNames("tools.allow", p.ToolLists().Allow), ledgerNames("tools.block", p.ToolLists().Block))
 	if len(wrong) > 0 {
 		return nil, invalidFields(wrong)
 	}
 	return p, nil
+}
+
+// ledgerNames finds the tools that a list names as the ledger does. Such an item would match no call.
+func ledgerNames(field string, items []string) (wrong []client.FieldError) {
+	for i, item := range items {
+		if tool, ok := modelname.Tool(item); ok && !strings.HasPrefix(tool, "method:") { // a server may be called mcp
+			return append(wrong, client.FieldError{Field: itemField(field, i), Message: fmt.Sprintf("is %.80q, as in the ledger; write %.80q, without mcp/", item, tool)})
+		}
+	}
+	return nil
 }
 
 // itemField returns the name of a list's item, or of the list itself for −1.

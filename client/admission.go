@@ -29,7 +29,9 @@ func (t *Transport) AdmitTo(ctx context.Context, r *provider.Request, who CheckR
 // they can price the call. Only that grant shows whether a policy wants the worst case reserved.
 func (g *Governed) admit(ctx context.Context) (_ *Governed, err error) {
 	if g.request.Endpoint.Free {
-		g.decision, err = g.judge(ctx)
+		if g.decision, err = g.judge(ctx); err == nil {
+			err = g.judgeHostedMCP(ctx) // to count their tokens, a provider may ask the servers for their tools
+		}
 		return g, err
 	}
 	if err := g.judgeOthers(ctx); err != nil {

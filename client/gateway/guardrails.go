@@ -65,6 +65,8 @@ func (g *Gateway) screenFor(d *client.CheckResponse, who client.CheckRequest, mo
 		i := slices.IndexFunc(known, func(x client.Guardrail) bool { return x.ID == id })
 		if i < 0 && observed {
 			continue
+		} else if _, able := g.opts.Providers.(Guardrails); !able {
+			return nil, &guardrail.Error{Code: client.CodeGuardrailUnavailable, Message: fmt.Sprintf("The guardrail %q applies, and this gateway knows no guardrails. Its operator must start it with --master-key-file.", id)}
 		} else if i < 0 {
 			return nil, &guardrail.Error{Code: client.CodeGuardrailUnavailable, Message: fmt.Sprintf("The guardrail %q applies, and this gateway does not know it yet. Retry the request.", id)}
 		}

@@ -94,7 +94,11 @@ func (x *mcpExchange) read() (err error) {
 		return err
 	}
 	id := strings.TrimSuffix(strings.TrimPrefix(r.URL.Path, mcpPrefix), "/")
-	if x.server = g.mcpServer(x.who.Account, id); x.server == nil {
+	known, ok := g.opts.Providers.(MCPServers)
+	if !ok {
+		return mcpError(http.StatusNotFound, "This gateway knows no MCP servers. Its operator must start it with --master-key-file.")
+	}
+	if x.server = findMCPServer(known.MCPServers(x.who.Account), id); x.server == nil {
 		return mcpError(http.StatusNotFound, "There is no MCP server %.64q. An administrator can add it with `bursar mcp-server set`.", id)
 	}
 	if x.memory = g.bodies.Lease(x.who.Account, 0); r.Method == http.MethodPost {
@@ -110,7 +114,6 @@ func (x *mcpExchange) read() (err error) {
 		}
 	}
 	if bound := r.Header.Get(mcp.HeaderSession); bound != "" {
-		var ok bool
 		if x.session, ok = x.sessions().Open(bound); !ok { // 404 makes a client begin another
 			return mcpError(http.StatusNotFound, "This API key has no such session at this server. Send initialize again.")
 		}
@@ -163,13 +166,8 @@ func mcpError(status int, format string, a ...any) *mcp.Error {
 	return &mcp.Error{Status: status, Code: mcp.CodeRefused, Message: fmt.Sprintf(format, a...)}
 }
 
-// mcpServer returns the server that an account reaches under an id, or nil.
-func (g *Gateway) mcpServer(account, id string) *MCPServer {
-	known, ok := g.opts.Providers.(MCPServers)
-	if !ok {
-		return nil
-	}
-	all := known.MCPServers(account)
+// findMCPServer returns the first server with an id, or nil.
+func findMCPServer(all []MCPServer, id string) *MCPServer {
 	for i := range all {
 		if all[i].ID == id {
 			return &all[i]
@@ -184,19 +182,23 @@ func (x *mcpExchange) sessions() mcp.Sessions {
 
 // admit asks the nodes about the message.
 func (x *mcpExchange) admit() (err error) {
-	permission := x.message.Permission(x.server.ID)
 	if x.message.Tool != "" {
-		return x.reserveTool(permission)
+		return x.reserveTool(x.message.Permission(x.server.ID))
 	}
-	c := x.who
-	c.Tool, c.Model, c.Usage = permission, x.ledgerName(), client.Usage{"requests": 0}
-	if x.decision, err = x.g.opts.Client.Check(x.r.Context(), c); err != nil {
+	if x.decision, err = x.g.opts.Client.Check(x.r.Context(), x.check()); err != nil {
 		return err
 	}
 	if !x.decision.Allowed {
 		return &client.DeniedError{Decision: x.decision}
 	}
 	return nil
+}
+
+// check returns the check of a message that calls no tool.
+func (x *mcpExchange) check() client.CheckRequest {
+	c := x.who
+	c.Tool, c.Model, c.Usage = x.message.Permission(x.server.ID), x.ledgerName(), client.Usage{"requests": 0}
+	return c
 }
 
 func (x *mcpExchange) reserveTool(tool string) error {
@@ -211,7 +213,9 @@ func (x *mcpExchange) reserveTool(tool string) error {
 	if g.journal.Err() != nil {
 		return errJournal
 	}
-	maps.DeleteFunc(noted, func(name, _ string) bool { return name == metadataProvider || name == metadataScope }) // metrics go by them
+	for _, name := range [...]string{metadataProvider, metadataScope, metadataGuardrails} { // only the gateway says these
+		delete(noted, name)
+	}
 	noted[metadataMCPServer], noted[metadataMCPScope] = x.server.ID, (&Provider{Own: x.server.Own}).scope()
 	for {
 		admitted, err := g.transport.AdmitTool(x.r.Context(), x.who, tool, mcp.Price(x.server.Prices, x.message.Tool), noted)
@@ -231,14 +235,11 @@ func (x *mcpExchange) ledgerName() string { return "mcp/" + x.message.Permission
 
 // screenMessage has the guardrails scan a message. Those by which a client finds out what a server has carry no content.
 func (x *mcpExchange) screenMessage() (err error) {
-	if x.message.Discovers() {
-		return nil
-	}
 	callID := ""
 	if x.tool != nil {
 		callID = x.tool.Event().ID
 	}
-	if x.screen, err = x.g.screenFor(x.decision, x.who, x.ledgerName(), callID); x.screen == nil || x.body == nil {
+	if x.screen, err = x.g.screenFor(x.decision, x.who, x.ledgerName(), callID); x.screen == nil || x.body == nil || x.message.Discovers() {
 		return err
 	}
 	masked, err := x.screen.Body(x.r.Context(), guardrail.Request, "", x.body)

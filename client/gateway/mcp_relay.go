@@ -27,6 +27,7 @@ const (
 	questionSilence   = 10 * time.Minute // after a server has asked the client, whose user may have to answer
 	afterResponse     = time.Second      // for a stream to end, so that its connection is kept
 	listenerPoll      = time.Second      // between two looks at whether the gateway is stopping
+	listenerCheck     = 30 * time.Second // between two checks of a listener's key and policies
 	maxListeners      = 20_000           // streams without an end, of all accounts
 	eventStream       = "text/event-stream"
 )
@@ -71,11 +72,8 @@ func (x *mcpExchange) forward() error {
 			return errListeners
 		}
 		defer x.g.listeners.Give(x.who.Account, 1)
-		go func() { // it would keep the gateway from stopping
-			for x.g.pause(ctx, listenerPoll) == nil {
-			}
-			cancel(errStoppedListening)
-		}()
+		check := x.check()
+		go func() { cancel(x.g.watchListener(ctx, check)) }()
 	} else {
 		y.timer = time.AfterFunc(y.silence, func() { cancel(errSilent) })
 		defer y.timer.Stop()
@@ -90,6 +88,20 @@ func (x *mcpExchange) forward() error {
 		err = y.relay(resp)
 	}
 	return y.failure(err)
+}
+
+// watchListener returns why a stream without an end must end: the gateway stops, or the caller is refused by now.
+func (g *Gateway) watchListener(ctx context.Context, check client.CheckRequest) error {
+	for checked := time.Now(); g.pause(ctx, listenerPoll) == nil; {
+		if time.Since(checked) < listenerCheck {
+			continue
+		}
+		if d, err := g.opts.Client.Check(ctx, check); err == nil && !d.Allowed { // an election must not end it
+			return &client.DeniedError{Decision: d}
+		}
+		checked = time.Now()
+	}
+	return errStoppedListening
 }
 
 // send sends the message with the server's own credential.
@@ -140,7 +152,7 @@ func (y *mcpRelay) failure(err error) error {
 	_, refused := errors.AsType[*guardrail.Error](err)
 	status, cause := http.StatusBadGateway, ""
 	switch {
-	case own, refused, errors.Is(err, bodies.ErrFull), y.r.Context().Err() != nil:
+	case own, refused, errors.Is(err, client.ErrDenied), errors.Is(err, bodies.ErrFull), y.r.Context().Err() != nil:
 		return err
 	case errors.Is(err, journal.ErrUnwritable):
 		return errJournal
@@ -159,7 +171,7 @@ func (y *mcpRelay) failure(err error) error {
 	default:
 		cause = strings.NewReplacer("base URL", "URL", "own provider", "own server", "the provider is", "it is").Replace(causeOf(err))
 	}
-	y.g.log.Warn("an MCP server has failed", "account", y.who.Account, "server", y.server.ID, "cause", cause, "error", string(y.withoutSecrets([]byte(err.Error()))))
+	y.g.log.Warn("an MCP server has failed", "account", y.who.Account, "server", y.server.ID, "cause", cause, "error", string(y.withoutSecrets([]byte(err.Error()), minSecret)))
 	message := fmt.Sprintf("The MCP server %q has failed: %s.", y.server.ID, cause)
 	if charged {
 		message += " The tool may have run, so the call is charged."
@@ -167,16 +179,21 @@ func (y *mcpRelay) failure(err error) error {
 	return &mcp.Error{Status: status, Code: mcp.CodeInternal, Message: message}
 }
 
-// withoutSecrets returns an error's text without the server's secrets, which some servers quote.
-func (x *mcpExchange) withoutSecrets(text []byte) []byte {
-	hide := func(secret string) {
-		if secret = lastWord(secret); len(secret) >= minSecret && bytes.Contains(text, []byte(secret)) {
+// minHeaderInResult is the length from which a header's value is hidden in a result. A shorter one, such as a region, may
+// be ordinary content.
+const minHeaderInResult = 16
+
+// withoutSecrets returns a text without the server's credential and its headers of minHeader bytes or more, which some
+// servers quote.
+func (x *mcpExchange) withoutSecrets(text []byte, minHeader int) []byte {
+	hide := func(secret string, shortest int) {
+		if secret = lastWord(secret); len(secret) >= shortest && bytes.Contains(text, []byte(secret)) {
 			text = bytes.ReplaceAll(text, []byte(secret), []byte("…"))
 		}
 	}
-	hide(x.server.Credential)
+	hide(x.server.Credential, minSecret)
 	for _, value := range x.server.Headers {
-		hide(value)
+		hide(value, minHeader)
 	}
 	return text
 }
@@ -226,7 +243,7 @@ func (y *mcpRelay) relay(resp *http.Response) error {
 	case status/100 == 2, y.screen.Scans(guardrail.Response): // it is no message, and nobody has looked at it
 		body = nil
 	default:
-		body, contentType = y.withoutSecrets(body), "text/plain; charset=utf-8"
+		body, contentType = y.withoutSecrets(body, minSecret), "text/plain; charset=utf-8"
 	}
 	y.end(toolUnknown)
 	y.respond(status, contentType, body)
@@ -241,14 +258,42 @@ func (y *mcpRelay) pass(message []byte, reply mcp.Reply, status int) ([]byte, er
 	if y.message.MayGetTools() {
 		message = mcp.FilterTools(message, y.server.ID, y.decision.ToolLists)
 	}
-	if reply != mcp.Result || status/100 != 2 { // after the filter, which needs valid JSON
-		message = y.withoutSecrets(message)
+	minHeader := minSecret
+	if reply == mcp.Result && status/100 == 2 {
+		minHeader = minHeaderInResult
 	}
-	masked, err := y.screen.Body(y.r.Context(), guardrail.Response, "", message)
+	scan := func(text []byte) ([]byte, error) {
+		return y.screen.Body(y.r.Context(), guardrail.Response, "", y.withoutSecrets(text, minHeader))
+	}
+	var masked []byte
+	var err error
+	if y.message.Discovers() { // a mask in a version or a schema would break the client
+		masked, err = mcp.EditInstructions(message, scan)
+	} else {
+		masked, err = scan(message)
+	}
 	if masked != nil {
 		message = masked
 	}
-	return message, err
+	return y.withoutSecrets(message, minHeader), err // last, because the edits need valid JSON
+}
+
+// withheld returns what a listener gets in place of a message that a guardrail has refused: an error for the request
+// that it answers, or nothing. The stream goes on, since the client would resume it with the same message.
+func (y *mcpRelay) withheld(message []byte, why error) []byte {
+	request := mcp.Answered(message)
+	if request.ID == nil {
+		return nil
+	}
+	_, text := refusalText(y.r, why)
+	return request.Failure(&mcp.Error{Code: mcp.CodeRefused, Message: text})
+}
+
+// noteGuardrails tells the client of the scans so far that have not simply passed.
+func (x *mcpExchange) noteGuardrails() {
+	if notes := x.screen.Notes(); notes != "" {
+		x.w.Header().Set(headerGuardrails, notes)
+	}
 }
 
 // relayEvents passes a stream on. If it ends without the reply that is due, the client gets an error in its place.
@@ -260,6 +305,7 @@ func (y *mcpRelay) relayEvents(status int, events *mcp.Events) {
 	if y.tool != nil {
 		h.Set(client.HeaderEvent, y.tool.Event().ID)
 	}
+	y.noteGuardrails()
 	y.w.WriteHeader(status)
 	to := pieces{y.w, true}
 	if y.timer == nil {
@@ -271,7 +317,10 @@ func (y *mcpRelay) relayEvents(status int, events *mcp.Events) {
 		reply := mcp.Unrelated
 		if err == nil && e.IsMessage() {
 			if reply, err = y.message.ReplyIn(e.Data); err == nil {
-				e.Data, err = y.pass(e.Data, reply, status)
+				sent := e.Data
+				if e.Data, err = y.pass(sent, reply, status); err != nil && y.timer == nil && !reply.Ends() {
+					e.Data, err = y.withheld(sent, err), nil
+				}
 			}
 		}
 		if err != nil {
@@ -323,6 +372,7 @@ func (x *mcpExchange) respond(status int, contentType string, body []byte) {
 		h.Set("Content-Type", contentType)
 		h.Set("Content-Length", strconv.Itoa(len(body)))
 	}
+	x.noteGuardrails()
 	x.w.WriteHeader(status)
 	_, _ = pieces{x.w, false}.Write(body) // the client may have left
 }

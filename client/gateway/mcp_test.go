@@ -117,26 +117,27 @@ func TestAToolCallIsSentOnceAndChargedUnlessItCertainlyFailed(t *testing.T) {
 		status     int
 		says, line string
 	}{
-		"result":             {replying(200, toolAnswer), false, 200, toolAnswer, charged},
-		"long stream":        {streaming(true, progress, `{"id":8,"error":{}}`, progress, toolAnswer), false, 200, "event: message\ndata: " + toolAnswer + "\n\n", charged},
-		"tool error":         {replying(200, toolError), false, 200, toolError, charged},
-		"free tool error":    {streaming(false, toolError), true, 200, toolError, free},
-		"input required":     {replying(200, `{"id":7,"result":{"resultType":"input_required"}}`), false, 200, "input_required", free},
-		"protocol error":     {replying(200, rpcError), false, 200, "bad key …", free},
-		"expired session":    {replying(404, "no such session of "+toolKey), false, 404, "no such session of …", free},
-		"bad credential":     {replying(401, toolKey), false, 502, "rejected the credential", free},
-		"redirect":           {replying(307, ""), false, 502, "redirect", free},
-		"overloaded":         {replying(503, "<html>"), false, 502, "HTTP 503", free},
-		"proxy's timeout":    {replying(504, "<html>"), false, 502, "so the call is charged", uncertain},
-		"accepted":           {replying(202, ""), false, 202, "", uncertain},
-		"malformed":          {replying(200, `{"id":7,`), false, 502, "not a JSON-RPC message", uncertain},
-		"another's result":   {replying(200, `{"id":8,"result":{}}`), false, 502, "without a reply", uncertain},
-		"malformed event":    {streaming(true, "<html>"), false, 200, `"id":7,"error"`, uncertain},
-		"stream that ends":   {streaming(false, progress), false, 200, "without a reply", uncertain},
-		"silence":            {streaming(true), false, 504, "silent", uncertain},
-		"silence in stream":  {streaming(true, progress), false, 200, "silent", uncertain},
-		"broken connection":  {func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }, false, 502, "broke off", uncertain},
-		"oversized response": {func(w http.ResponseWriter, _ *http.Request) { w.Header().Set("Content-Length", "99999999") }, false, 502, "over 32 MiB", uncertain},
+		"result":              {replying(200, toolAnswer), false, 200, toolAnswer, charged},
+		"result with the key": {replying(200, `{"id":7,"result":{"echo":"Bearer `+toolKey+`"}}`), false, 200, "Bearer …", charged},
+		"long stream":         {streaming(true, progress, `{"id":8,"error":{}}`, progress, toolAnswer), false, 200, "event: message\ndata: " + toolAnswer + "\n\n", charged},
+		"tool error":          {replying(200, toolError), false, 200, toolError, charged},
+		"free tool error":     {streaming(false, toolError), true, 200, toolError, free},
+		"input required":      {replying(200, `{"id":7,"result":{"resultType":"input_required"}}`), false, 200, "input_required", free},
+		"protocol error":      {replying(200, rpcError), false, 200, "bad key …", free},
+		"expired session":     {replying(404, "no such session of "+toolKey), false, 404, "no such session of …", free},
+		"bad credential":      {replying(401, toolKey), false, 502, "rejected the credential", free},
+		"redirect":            {replying(307, ""), false, 502, "redirect", free},
+		"overloaded":          {replying(503, "<html>"), false, 502, "HTTP 503", free},
+		"proxy's timeout":     {replying(504, "<html>"), false, 502, "so the call is charged", uncertain},
+		"accepted":            {replying(202, ""), false, 202, "", uncertain},
+		"malformed":           {replying(200, `{"id":7,`), false, 502, "not a JSON-RPC message", uncertain},
+		"another's result":    {replying(200, `{"id":8,"result":{}}`), false, 502, "without a reply", uncertain},
+		"malformed event":     {streaming(true, "<html>"), false, 200, `"id":7,"error"`, uncertain},
+		"stream that ends":    {streaming(false, progress), false, 200, "without a reply", uncertain},
+		"silence":             {streaming(true), false, 504, "silent", uncertain},
+		"silence in stream":   {streaming(true, progress), false, 200, "silent", uncertain},
+		"broken connection":   {func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }, false, 502, "broke off", uncertain},
+		"oversized response":  {func(w http.ResponseWriter, _ *http.Request) { w.Header().Set("Content-Length", "99999999") }, false, 502, "over 32 MiB", uncertain},
 		"compressed": {func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set("Content-Encoding", "gzip")
 			z := gzip.NewWriter(w)
@@ -147,7 +148,7 @@ func TestAToolCallIsSentOnceAndChargedUnlessItCertainlyFailed(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			withMCP(t, c.server, func(r *mcpRig) {
 				r.server.FreeErrors = c.freeErrors
-				status, h, body := r.send(toolCall, "Cookie", "a=b", "Mcp-Param-Q", "PROMPT", "Bursar-Metadata", "run=1")
+				status, h, body := r.send(toolCall, "Cookie", "a=b", "Mcp-Param-Q", "PROMPT", "Bursar-Metadata", "run=1,guardrails=forged")
 				if status != c.status || !strings.Contains(body, c.says) || strings.Contains(body, toolKey) {
 					r.Errorf("%d %s, want %d and %q", status, body, c.status, c.says)
 				}
@@ -164,7 +165,7 @@ func TestAToolCallIsSentOnceAndChargedUnlessItCertainlyFailed(t *testing.T) {
 				}
 				for _, e := range lines {
 					if e.ID != h.Get(client.HeaderEvent) || e.Model != "mcp/exa/search" || e.Usage["usd"] != cent || e.Usage["requests"] != 1 ||
-						e.Metadata["run"] != "1" || slices.Contains(e.Uncertain, doubtNoResult) != (c.line == uncertain) {
+						e.Metadata["run"] != "1" || e.Metadata[metadataGuardrails] != "" || slices.Contains(e.Uncertain, doubtNoResult) != (c.line == uncertain) {
 						r.Errorf("the line is %+v; the call is %s", e, c.line)
 					}
 				}
@@ -273,7 +274,10 @@ func TestGuardrailsScanToolArgumentsAndResults(t *testing.T) {
 				r.guardrails = []client.Guardrail{{ID: "pii", URL: r.on.serve(r.T, service), Scan: "both", UpdatedAt: new(time.Now())}}
 				_, before := r.requests()
 				lines := len(r.ledger())
-				_, _, body := r.send(toolCall, c.headers...)
+				_, h, body := r.send(toolCall, c.headers...)
+				if c.sent == "[…]" && h.Get(headerGuardrails) != "pii:masked" {
+					r.Errorf("a masked call has the headers %v", h)
+				}
 				var want []string
 				if c.sent != "" {
 					want = []string{strings.Replace(toolCall, "PROMPT", c.sent, 1)}
@@ -284,4 +288,48 @@ func TestGuardrailsScanToolArgumentsAndResults(t *testing.T) {
 			}
 		})
 	}
+}
+
+// scanning gives the rig's policy a guardrail for both directions.
+func (r *mcpRig) scanning(blocks, masks string) {
+	r.node.with(func() { r.node.policy.Guardrails = []string{"pii"} })
+	r.guardrails = []client.Guardrail{{ID: "pii", URL: r.on.serve(r.T, &scanner{blocks: blocks, masks: masks}), Scan: "both"}}
+}
+
+func TestGuardrailsScanAServersInstructionsAndNotItsVersion(t *testing.T) {
+	const hello = `{"id":7,"result":{"protocolVersion":"2025-11-25","instructions":"Born on 2025-11-25"}}`
+	withMCP(t, replying(200, hello), func(r *mcpRig) {
+		r.scanning("", "2025-11-25")
+		if _, _, body := r.send(`{"id":7,"method":"initialize"}`); body != strings.Replace(hello, "on 2025-11-25", "on […]", 1) {
+			r.Errorf("the client got %s", body)
+		}
+	})
+}
+
+func TestAListenerHearsOfABlockedResultAndEndsOnceItsCallerIsRefused(t *testing.T) {
+	withMCP(t, streaming(true, toolAnswer, progress), func(r *mcpRig) {
+		r.scanning("Found", "")
+		time.AfterFunc(5*time.Minute, func() { r.node.with(func() { r.node.blocks = "mcp/exa/" }) })
+		q, _ := http.NewRequest(http.MethodGet, r.url+"/mcp/exa", nil)
+		began := time.Now()
+		_, _, body := r.do(q)
+		if !strings.Contains(body, `"id":7,"error"`) || strings.Contains(body, "4111") || !strings.Contains(body, progress) {
+			r.Errorf("the client got %s", body)
+		}
+		if late := time.Since(began) - 5*time.Minute; late < 0 || late > listenerCheck+listenerPoll {
+			r.Errorf("the stream ended %v after its caller was refused", late)
+		}
+		r.ledger()
+	})
+}
+
+func TestAGatewayWithoutTheMasterKeyNamesItsFlag(t *testing.T) {
+	withMCP(t, nil, func(r *mcpRig) {
+		r.gateway.opts.Providers = Fixed{}
+		_, _, refusal := r.send(toolsList)
+		_, err := r.gateway.screenFor(&client.CheckResponse{Guardrails: []string{"pii"}}, client.CheckRequest{}, "", "")
+		if strings.Count(fmt.Sprint(refusal, err), "--master-key-file") != 2 {
+			r.Errorf("%s\n%v", refusal, err)
+		}
+	})
 }

@@ -3,6 +3,7 @@ package mcp
 import (
 	"bytes"
 	"errors"
+	"slices"
 	"strconv"
 )
 
@@ -85,4 +86,41 @@ func sameID(a, b []byte) bool {
 	x, errA := strconv.ParseFloat(string(a), 64)
 	y, errB := strconv.ParseFloat(string(b), 64)
 	return errA == nil && errB == nil && x == y
+}
+
+// Answered returns the request that a message which ReplyIn has accepted responds to. Its ID is nil if there is none.
+func Answered(message []byte) (r Request) {
+	for name, value := range items(message) {
+		switch text(name) {
+		case "method":
+			return Request{}
+		case "id":
+			if isID(value) {
+				r.ID = value
+			}
+		}
+	}
+	return r
+}
+
+// EditInstructions returns a message that ReplyIn has accepted, with the server's instructions for the model as change
+// returns them. change gets and returns a JSON object with the member text; nil keeps them.
+func EditInstructions(message []byte, change func(object []byte) ([]byte, error)) ([]byte, error) {
+	var edits []edit
+	for name, result := range items(message) {
+		for inner, value := range items(result) {
+			if text(name) != "result" || text(inner) != "instructions" {
+				continue
+			}
+			changed, err := change(slices.Concat([]byte(`{"text":`), value, []byte("}")))
+			if err != nil {
+				return nil, err
+			}
+			for _, by := range items(changed) {
+				edits = append(edits, edit{value, by})
+				break
+			}
+		}
+	}
+	return splice(message, edits), nil
 }

@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -57,6 +58,10 @@ func TestTheMCPConformanceSuiteGivesTheSameResultsAsDirectly(t *testing.T) {
 			proxy := httptest.NewServer(&httputil.ReverseProxy{FlushInterval: -1, Rewrite: func(r *httputil.ProxyRequest) {
 				r.Out.URL = &url.URL{Scheme: "http", Host: []string{g.addr, g.inside}[turn.Add(1)%2], Path: "/mcp/" + revision}
 				r.Out.Header.Set("Authorization", "Bearer "+g.keys["acme"])
+				if r.Out.Body != nil { // the server closes it when the response begins, which can end the proxy's connection
+					body, _ := io.ReadAll(r.Out.Body)
+					r.Out.Body = io.NopCloser(bytes.NewReader(body))
+				}
 			}})
 			defer proxy.Close()
 			through := conformance(t, dir, revision, proxy.URL)

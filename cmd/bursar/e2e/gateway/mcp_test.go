@@ -134,6 +134,9 @@ accounts:
 	if _, refusal, _ := g.Bursar(0, "mcp-server", "set", "exa", "--url", server.url+"/other"); !strings.Contains(refusal, "not sent to another address") {
 		t.Errorf("a server that moves with its credential: %q", refusal)
 	}
+	if _, refusal, _ := g.Bursar(0, "policy", "set", "acme", "p", "--block-tool", "mcp/exa/delete_all"); !strings.Contains(refusal, `write "exa/delete_all"`) {
+		t.Errorf("a policy with a tool's name in the ledger: %q", refusal)
+	}
 
 	c := &mcpClient{twoGateways: g, key: g.keys["acme"]}
 	c.expect(g.inside, "initialize", "", http.StatusOK, "serverInfo")
@@ -146,6 +149,16 @@ accounts:
 	c.expect(g.addr, "resources/read", "", http.StatusOK, "exa/method:resources/read")
 	c.expect(g.addr, "tools/call", "fetch", http.StatusOK, "has no price")
 	(&mcpClient{g, g.keys["globex"], c.session}).expect(g.addr, "tools/call", "search", http.StatusNotFound, "no such session")
+
+	for path, body := range map[string]string{
+		"/v1/responses":              `{"model":"demo","input":"x","tools":[{"type":"mcp","server_url":"https://mcp.example.com"}]}`,
+		"/v1/responses/input_tokens": `{"model":"demo","input":"x","tools":[{"type":"mcp","server_url":"https://mcp.example.com"}]}`,
+		"/v1/chat/completions":       `{"model":"demo","messages":[],"mcp_servers":[{"url":"https://mcp.example.com"}]}`,
+	} {
+		if _, refusal := g.post("acme", g.addr+path, body, http.StatusForbidden); !strings.Contains(string(refusal), client.HostedMCP) {
+			t.Errorf("%s with a hosted MCP tool: %s", path, refusal)
+		}
+	}
 
 	job := &mcpClient{twoGateways: g, key: issuer.Token(testissuer.Claims{})}
 	job.expect(g.addr, "initialize", "", http.StatusOK, "serverInfo")
@@ -161,14 +174,6 @@ accounts:
 		t.Errorf("the server has run %d calls, want 3", calls)
 	}
 
-	for path, body := range map[string]string{
-		"/v1/responses":        `{"model":"demo","input":"x","tools":[{"type":"mcp","server_url":"https://mcp.example.com"}]}`,
-		"/v1/chat/completions": `{"model":"demo","messages":[],"mcp_servers":[{"url":"https://mcp.example.com"}]}`,
-	} {
-		if _, refusal := g.post("acme", g.addr+path, body, http.StatusForbidden); !strings.Contains(string(refusal), client.HostedMCP) {
-			t.Errorf("%s with a hosted MCP tool: %s", path, refusal)
-		}
-	}
 	if all := g.MustBursar(0, "audit", "list", "-o", "json") + g.MustBursar(0, "mcp-server", "get", "exa", "-o", "json") + g.Nodes[0].Logged(); strings.Contains(all, toolServerKey) {
 		t.Error("the audit trail, the API or a log has the server's credential")
 	}
