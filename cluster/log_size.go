@@ -20,6 +20,8 @@ const (
 	// defaultSnapshotBytes is the size of entries after which a snapshot is taken, however few they
 	// are.
 	defaultSnapshotBytes = 64 << 20
+	// firstSnapshotBytes is that size while the log has its first entry, because until then a new node applies all of it.
+	firstSnapshotBytes = 4 << 20
 	// trailingSnapshots times that size may stay in the log behind a snapshot.
 	trailingSnapshots = 4
 	// minTrailing entries stay in any case.
@@ -61,7 +63,7 @@ func (n *Node) watchLogSize() {
 func (n *Node) trimLog() {
 	entries, bytes := n.logSize.entries.Load(), n.logSize.bytes.Load()
 	limit := n.cfg.Tuning.SnapshotBytes
-	if bytes < limit {
+	if bytes < limit && (bytes < firstSnapshotBytes || !n.hasFirstEntry()) {
 		return
 	}
 	rc := n.raft.ReloadableConfig()
@@ -80,4 +82,9 @@ func (n *Node) trimLog() {
 	}
 	n.logSize.entries.Add(-entries)
 	n.logSize.bytes.Add(-bytes)
+}
+
+func (n *Node) hasFirstEntry() bool {
+	first, err := n.raft.stores.FirstIndex()
+	return err == nil && first == 1
 }

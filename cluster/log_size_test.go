@@ -40,6 +40,18 @@ func TestTheLogIsTrimmedByBytes(t *testing.T) {
 	}
 }
 
+func TestAYoungClusterSoonDropsTheFirstEntriesOfItsLog(t *testing.T) {
+	inBubble(t, 1, func(r *rig) {
+		r.startAll()
+		p := r.leader()
+		for range 2 * minTrailing {
+			p.mustPut("acme", "Acme")
+		}
+		p.node.logSize.bytes.Add(firstSnapshotBytes)
+		r.eventually(5*time.Second, "the log is trimmed", func() bool { return !p.node.hasFirstEntry() })
+	})
+}
+
 func TestTrailingEntriesAreFewerWhereTheyAreLarge(t *testing.T) {
 	for _, tc := range []struct {
 		entries, bytes int64
