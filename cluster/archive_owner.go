@@ -63,7 +63,7 @@ func (a *archiver) claim() error {
 	case err != nil:
 		return err
 	case marked && owner != a.n.clusterID():
-		return fmt.Errorf("%s is the archive of the cluster %.64q, and this is %q: give --archive a location of its own, or delete %s if that cluster is gone for good",
+		return fmt.Errorf("%s is the archive of the cluster %.64q, and this is %q: give --archive a location of its own, or delete %s if that cluster no longer exists",
 			a.archive.Location(""), owner, a.n.clusterID(), archiveMarker)
 	case !marked:
 		if err := a.mayAdopt(); err != nil {
