@@ -91,7 +91,7 @@ func (l *leadership) watchSealing() {
 			return
 		}
 		before := cmp.Or(l.sealing.Swap(&failures), &sealingFailures{})
-		if failures.archive != nil && before.archive == nil {
+		if failures.archive != nil && (before.archive == nil || before.archive.Error() != failures.archive.Error()) {
 			l.n.log.Error("the ledger's archive cannot be used, so sealing waits; calls are not affected", "error", failures.archive)
 		}
 		if failures.sealing != nil && before.sealing == nil {

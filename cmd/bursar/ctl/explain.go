@@ -20,6 +20,9 @@ func explain(err error) error {
 	problem, ok := errors.AsType[*client.Problem](err)
 	unavailable := errors.Is(err, client.ErrUnavailable)
 	if !ok && !unavailable {
+		if errors.Is(err, io.ErrUnexpectedEOF) && strings.Contains(err.Error(), "/v1/") { // of a response, and not of a file
+			return explained{text: err.Error() + "\n" + hint(err), err: err}
+		}
 		return err
 	}
 	text := err.Error()
