@@ -42,6 +42,7 @@ export interface Caller {
 export interface CheckRequest extends Caller, Pricing {
   usage?: Usage;
   alias?: string;
+  tool?: string;
   ip?: string;
   wait_ms?: number;
   explain?: boolean;

@@ -50,6 +50,7 @@ class CheckRequest(Caller, Pricing, total=False):
 
     usage: Usage
     alias: str
+    tool: str
     ip: str
     wait_ms: int
     explain: bool
