@@ -119,6 +119,7 @@ func (g *Governed) judgeImplied(ctx context.Context) (d *CheckResponse, err erro
 func (g *Governed) judgeModel(ctx context.Context, model string) (*CheckResponse, error) {
 	c := g.asked
 	c.Model, c.Usage = model, Usage{"requests": 0}
+	c.Explain = c.Explain || g.event.ID != "" // once admitted, it only asks, and passes the rate limit that it has used up
 	if model != g.route.Model {
 		c.Alias = ""
 	}

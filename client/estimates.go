@@ -23,6 +23,8 @@ const (
 	meanWeight    = 0.1     // weight of a new call in a running mean
 	inputReserve  = 1.1     // estimates may be a tenth too low
 	maxInputRatio = 4       // by which an estimate of a prompt is taken to be too low at most
+	maxTextRatio  = 2       // the same of a response's text; more is output that does not show
+	leastText     = 64      // tokens of a response that tells how its model counts them
 	firstPace     = 100     // tokens a second that a model is taken to reason, until its calls have been timed
 	maxOutput     = 1 << 20 // tokens of one choice; more is a wrong usage, and later calls could not reserve it
 	maxPace       = 3000    // tokens a second; a response that seems faster was cached, or its usage is wrong
@@ -52,6 +54,8 @@ type estimateKey struct {
 type modelHistory struct {
 	calls      int
 	inputRatio float64 // input tokens as reported, divided by the estimate
+	texts      int     // calls whose output was all text
+	textRatio  float64 // the same for those
 	rate       float64 // tokens a second
 	pace       float64 // the same, from the request on, so with silent reasoning; 0: unknown
 	outputs    [provider.ReasoningOn + 1]outputHistory
@@ -70,6 +74,7 @@ type outputHistory struct {
 // guess is what a call will probably take.
 type guess struct {
 	inputRatio float64
+	textRatio  float64 // see modelHistory
 	half       int64   // half of the calls take less
 	output     int64   // nine of ten calls take less
 	whole      int64   // nearly all calls take less
@@ -91,6 +96,7 @@ func (u *usageEstimates) of(key estimateKey) guess {
 	}
 	o := &m.outputs[key.reasoning]
 	g := guess{inputRatio: max(m.inputRatio, 1) * inputReserve, half: o.median, output: o.p90, whole: o.most, reasoning: int64(o.reasoning), rate: m.rate}
+	g.textRatio = m.textRatio
 	g.pace, g.plain = cmp.Or(m.pace, firstPace), !o.reasoned && len(o.latest) >= plainCalls
 	if g.reasoned, g.inBatch = o.reasoned, m.inBatch; len(o.latest) < knownCalls {
 		g.output, g.whole = max(g.output, firstOutput), max(g.whole, firstWhole)
@@ -98,10 +104,16 @@ func (u *usageEstimates) of(key estimateKey) guess {
 	return g
 }
 
+// asBilled returns the tokens that the model counts for a text of so many estimated ones.
+func (g guess) asBilled(estimated int64) int64 {
+	return int64(float64(estimated) * max(1, g.textRatio))
+}
+
 // usageSample is a call whose usage was reported. Output and reasoning are those of one choice.
 type usageSample struct {
 	estimatedInput, input int64
 	output, reasoning     int64
+	estimatedText         int64         // of the output, if that was all text
 	hidOutput             bool          // it had much more output than showed
 	streamed, took        time.Duration // from its first event, and from its request; 0: unknown
 }
@@ -117,6 +129,10 @@ func (u *usageEstimates) learn(key estimateKey, s usageSample) {
 	m.calls++
 	if s.estimatedInput > 0 && s.input > 0 {
 		m.inputRatio += weight * (min(float64(s.input)/float64(s.estimatedInput), maxInputRatio) - m.inputRatio)
+	}
+	if s.estimatedText >= leastText && s.output <= maxTextRatio*s.estimatedText {
+		m.textRatio += weightAfter(m.texts) * (float64(s.output)/float64(s.estimatedText) - m.textRatio)
+		m.texts++
 	}
 	if s.streamed > 100*time.Millisecond {
 		m.rate += weight * (float64(s.output)/s.streamed.Seconds() - m.rate)

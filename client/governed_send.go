@@ -184,7 +184,9 @@ func (g *Governed) receive(ctx context.Context, resp *http.Response) error {
 	}
 	if stream != nil {
 		events := newGovernedStream(g, stream, resp.Body)
-		resp.Body, resp.ContentLength = events, -1
+		if resp.Body, resp.ContentLength = events, -1; !g.request.Endpoint.Media() { // the cost of media does not grow
+			resp.Body = g.memory.ReadAhead(events)
+		}
 		resp.Header.Del("Content-Length")
 		if converted := stream.ConvertsTo(); converted != "" {
 			resp.Header.Set("Content-Type", converted)

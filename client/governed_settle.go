@@ -2,6 +2,7 @@ package client
 
 import (
 	"cmp"
+	"regexp"
 	"slices"
 	"time"
 
@@ -20,6 +21,9 @@ const markCut = "response.cut"
 
 // markEstimated says that the provider has reported no usage, so that the amounts are the gateway's estimate.
 const markEstimated = "usage.estimated"
+
+// ofOpenAI matches the models whose tokens Transport.Count counts exactly.
+var ofOpenAI = regexp.MustCompile(`(^|/)(gpt-|chatgpt-|o\d)`)
 
 // finish ends a running call with what has come of its response. It returns the event, or nil if the call
 // has cost nothing, has ended before or is recorded later. The caller has the turn.
@@ -68,6 +72,9 @@ func (g *Governed) learn(a *provider.Answer) {
 	if !g.first.IsZero() {
 		s.streamed = time.Since(g.first)
 		s.hidOutput = s.streamed > 0 && u.Output > 2*a.Made()+firstOutput
+	}
+	if !g.silence.sure && u.Reasoning+u.OutputImage+u.OutputAudio+r.Predicted == 0 && len(r.Tools)+len(a.Extra) == 0 {
+		s.estimatedText = a.Made() / r.Choices
 	}
 	g.t.estimates.learn(g.estimateKey(r.Model), s)
 	for _, p := range a.Extra {
@@ -178,6 +185,9 @@ func (g *Governed) counted(a *provider.Answer, text int64) provider.Usage {
 	u := a.Usage
 	if u.Input == 0 {
 		u.Input, u.Cached = g.known.inputOf(g.request, g.guess.inputRatio/inputReserve)
+	}
+	if g.guess.textRatio > 1 && !ofOpenAI.MatchString(cmp.Or(a.Model, g.route.Model)) {
+		text = max(text, g.guess.asBilled(a.Made()))
 	}
 	var hidden int64
 	if g.silence.sure || !a.Ended || a.Broken { // a response that is complete may just have been slow

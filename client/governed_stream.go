@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/bursar-dev/bursar/client/internal/bodies"
@@ -33,6 +34,7 @@ type governedStream struct {
 	lent   *streamBuffer // the memory of ready; nil while the stream waits
 	last   []byte        // the error that ends the stream; Google's JavaScript SDK sees it only in a piece of its own
 	err    error
+	closed atomic.Bool
 
 	withholding bool              // see stream_failover.go
 	pending     <-chan readResult // a read that withhold has left under way
@@ -103,7 +105,7 @@ func (s *governedStream) fill(more []byte, err error) {
 	g := s.g
 	g.lock()
 	defer g.unlock()
-	if g.answer == nil {
+	if g.answer == nil || s.closed.Load() {
 		s.err = io.ErrClosedPipe // it was closed meanwhile
 		return
 	}
@@ -173,6 +175,7 @@ func (s *governedStream) refusal() []byte {
 // Close implements io.Closer. It ends the call at the provider, and charges what the provider has
 // made until now.
 func (s *governedStream) Close() error {
+	s.closed.Store(true)
 	err := s.from.Close()
 	s.g.lock()
 	defer s.g.unlock()

@@ -148,7 +148,7 @@ func (g *Governed) goOn() {
 	if a.Final || a.Ended || g.beyond {
 		return
 	}
-	made, rate := a.Made(), g.guess.rate*float64(g.request.Choices)
+	made, rate := g.guess.asBilled(a.Made()), g.guess.rate*float64(g.request.Choices)
 	if !g.first.IsZero() {
 		rate = max(rate, float64(max(made, a.Usage.Output))/(now.Sub(g.first)+noticeTime).Seconds())
 	}
@@ -163,7 +163,7 @@ func (g *Governed) goOn() {
 		err = g.coverImages(a)
 	}
 	if err == nil {
-		err = g.makeRoom(max(made+g.withinLimit(made, hidden), a.Usage.Output), rate)
+		err = g.makeRoom(max(made+g.withinLimit(made, hidden+predicted(g.request, g.guess)), a.Usage.Output), rate)
 	}
 	g.backlog.waitedSince(now)
 	switch {

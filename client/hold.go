@@ -55,13 +55,13 @@ func newHold(r *provider.Request, g guess, all bool) hold {
 	switch {
 	case r.Endpoint.InputOnly():
 	case all && h.limit == 0:
-		h.output = usualLimit * r.Choices
+		h.output = usualLimit*r.Choices + predicted(r, g)
 	case all:
 		h.output = h.limit
 	case r.Stream:
-		h.output = g.output * r.Choices
+		h.output = g.output*r.Choices + predicted(r, g)
 	default:
-		h.output = g.whole * r.Choices
+		h.output = g.whole*r.Choices + predicted(r, g)
 	}
 	if h.audio, h.images = r.Speaks(), max(r.ImageTokens(), r.VideoTokens())*r.Choices; h.images > 0 && all {
 		h.images = max(h.images, h.output)
@@ -77,6 +77,11 @@ func newHold(r *provider.Request, g guess, all bool) hold {
 
 func heldInput(r *provider.Request, g guess) int64 {
 	return int64(float64(r.Input+r.Past) * g.inputRatio)
+}
+
+// predicted returns the output tokens that r is billed if the model rejects all of its prediction.
+func predicted(r *provider.Request, g guess) int64 {
+	return int64(float64(r.Predicted*r.Choices) * g.inputRatio)
 }
 
 // outputLimit returns the most output tokens of whichever model serves r; 0: there is no limit.

@@ -72,7 +72,7 @@ func (p *reservationPlan) leastOutput(h hold) int64 {
 	case !r.Stream:
 		least = firstWhole
 	}
-	return max(max(least, p.guess.half)*r.Choices, h.images+minGrowth)
+	return max(max(least, p.guess.half)*r.Choices+predicted(r, p.guess), h.images+minGrowth)
 }
 
 // hostedToolFees returns the most uses of the hosted tools that are billed by the use and have a limit.

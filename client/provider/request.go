@@ -27,8 +27,10 @@ type Request struct {
 	Input    int64 // tokens of it, roughly
 	Limit    int64 // most output tokens, of all choices together; 0: the client has set no limit
 	Choices  int64
-	Previous string // the response or conversation that this one continues; its tokens are billed again
-	Past     int64  // how many tokens those are, if that is known
+	// Predicted is the tokens of a chat's prediction, roughly. Those that the model rejects are billed as output, and do not show.
+	Predicted int64
+	Previous  string // the response or conversation that this one continues; its tokens are billed again
+	Past      int64  // how many tokens those are, if that is known
 	// Background: the answer comes at once and without usage; the response goes on at the provider.
 	Background bool
 	// HideUsage: the client did not ask for a stream's usage, so it must not see any.
@@ -268,6 +270,10 @@ func (r *Request) readTerm(name string, value []byte) error {
 		return eachOf(value, func(entry []byte) error { return r.readFallback(name, entry) })
 	case "mcp_servers":
 		return eachOf(value, func([]byte) error { r.offer("mcp_toolset"); return nil })
+	case "prediction":
+		if r.Endpoint.kind == chat {
+			r.Predicted = Estimate(member(value, "content"))
+		}
 	case "max_tool_calls":
 		r.toolLimits.all = integer(value)
 	case "svg":

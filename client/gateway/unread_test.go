@@ -1,0 +1,104 @@
+package gateway
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/bursar-dev/bursar/client"
+)
+
+const (
+	streamCall = `{"model":"m","stream":true,` + hello + `}`
+	perToken   = 5000 // nano-dollars of m's output
+)
+
+// endsAtItsLimit checks a stream of words that a budget of so many tokens has ended.
+func (r *scripted) endsAtItsLimit(body string, made, budget int64) {
+	r.Helper()
+	charged := r.node.lines(r.T, 1)[0].Usage["output_tokens"]
+	if made > budget || made < budget*9/10 || charged < made-1 || charged > made {
+		r.Errorf("the provider has made %d tokens of %d, and the ledger has %d", made, budget, charged)
+	}
+	if shown := int64(strings.Count(body, " word")); shown != charged || !strings.Contains(body, "budget exceeded") {
+		r.Errorf("the client has %d of %d words, and then %s", shown, charged, body[max(0, len(body)-200):])
+	}
+}
+
+func TestAHardLimitEndsAStreamDuringAScan(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, on network) {
+		var made atomic.Int64
+		r := newScripted(t, on, 1500*perToken, writesAhead(5000, &made))
+		r.guard(client.Guardrail{Type: "http", Scan: "responses"}, http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
+			time.Sleep(4 * time.Second)
+			fmt.Fprint(w, `{"action":"NONE"}`)
+		}))
+		_, _, body := r.post(chatPath, streamCall)
+		r.endsAtItsLimit(body, made.Load(), 1500)
+	})
+}
+
+func TestAHardLimitEndsAStreamThatItsClientDoesNotRead(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, on network) {
+		var made atomic.Int64
+		r := newScripted(t, on, 2500*perToken, writesAhead(5000, &made))
+		q, _ := http.NewRequest(http.MethodPost, r.url+chatPath, strings.NewReader(streamCall))
+		q.Header.Set("Authorization", "Bearer acme")
+		resp, err := r.http.Do(q)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer resp.Body.Close()
+		time.Sleep(writeWait - time.Second)
+		body, _ := io.ReadAll(resp.Body)
+		r.endsAtItsLimit(string(body), made.Load(), 2500)
+		if time.Sleep(time.Second); r.gateway.bodies.Used() != 0 {
+			t.Errorf("%d bytes are still counted", r.gateway.bodies.Used())
+		}
+	})
+}
+
+func TestAStreamIsCountedAsItsModelHasCountedEarlierOnes(t *testing.T) {
+	const budget, first = 1800, 300
+	inVirtualTime(t, func(t *testing.T, on network) {
+		var billed atomic.Int64
+		inThreeTokensForTwoWords := func(tokens int64) script {
+			return func(w http.ResponseWriter, q *http.Request, _ string) {
+				for billed.Store(0); billed.Load() < tokens; billed.Add(3) {
+					if lasts(q, 30*time.Millisecond); q.Context().Err() != nil {
+						return
+					}
+					word := `{"choices":[{"delta":{"content":" word"}}]}`
+					send(w, word, word)
+				}
+				send(w, fmt.Sprintf(`{"choices":[{"delta":{},"finish_reason":"stop"}],"usage":{"prompt_tokens":10,"completion_tokens":%d}}`, tokens), "[DONE]")
+			}
+		}
+		r := newScripted(t, on, budget*perToken, inThreeTokensForTwoWords(first))
+		r.post(chatPath, streamCall)
+		r.follow(inThreeTokensForTwoWords(6000))
+		r.post(chatPath, streamCall)
+		charged := r.node.lines(t, 2)[1].Usage["output_tokens"]
+		if made := billed.Load(); first+made > budget || first+made < budget*9/10 || charged < made-3 || charged > made+3 {
+			t.Errorf("the provider has made %d tokens of %d, and the ledger has %d", made, budget-first, charged)
+		}
+	})
+}
+
+func TestAPredictionIsReservedAsOutput(t *testing.T) {
+	for _, stream := range []bool{false, true} {
+		for budget, want := range map[int64]int{1000: http.StatusTooManyRequests, 4000: http.StatusOK} {
+			inVirtualTime(t, func(t *testing.T, on network) {
+				r := newScripted(t, on, budget*perToken, says(chatReply, "m", ""))
+				call := fmt.Sprintf(`{"model":"m","stream":%t,"prediction":{"type":"content","content":%q},%s}`, stream, strings.Repeat(" word", 1200), hello)
+				if status, _, body := r.post(chatPath, call); status != want {
+					t.Errorf("with room for %d tokens: %d %s", budget, status, body)
+				}
+			})
+		}
+	}
+}
