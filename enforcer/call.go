@@ -64,6 +64,8 @@ type CallPart struct {
 	Tier       price.Tier
 	Conditions Conditions
 	Usage      []Usage
+
+	billed bool // Usage is what was used, and no forecast
 }
 
 // Usage is an amount of one capability.

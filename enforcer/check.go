@@ -106,7 +106,7 @@ func (e *Enforcer) answerCall(ctx context.Context, c *Call, d *Decision, sc *scr
 	if len(sc.targets) == 0 {
 		d.Code = CodeUngoverned
 	}
-	if len(sc.bound) > 0 && !c.asksForCostBudgets() {
+	if len(sc.bound) > 0 && !c.onlyAsks() {
 		if err := e.countLimits(c, sc); err != nil {
 			return err
 		}

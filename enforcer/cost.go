@@ -48,7 +48,7 @@ func (c *Call) candidate(n int) CallPart {
 	return c.other(n - 1)
 }
 
-// costOf prices a call. each, unless it is nil, is told of every part that is priced. Errors:
+// costOf prices a call. A quote gives each: its usage is final, and each is told of every part that is priced. Errors:
 // ErrUnavailable, *RequestError.
 func (e *Enforcer) costOf(c *Call, each func(CallPart, price.Cost)) (sum callCost, err error) {
 	prices, err := e.pricesAt(c.periodsAt(e.now()))
@@ -58,6 +58,7 @@ func (e *Enforcer) costOf(c *Call, each func(CallPart, price.Cost)) (sum callCos
 	sum.priced = true
 	for n := 0; n <= c.others(); n++ {
 		p := c.candidate(n)
+		p.billed = each != nil
 		nano, given := usdOf(p.Usage)
 		sum.priced = sum.priced && !given
 		if sum.known = sum.known || given; !given {
@@ -97,7 +98,7 @@ func (e *Enforcer) partCost(book *price.Book, p *CallPart, either bool) (price.C
 		Model: p.Model, PriceAs: c.PriceAs, Tier: p.Tier, Speed: c.Speed, Region: c.Region, Size: c.Size, Quality: c.Quality, Factor: c.Factor,
 	}
 	cost, err := price.Of(book, &call, q, nil)
-	if err == nil && q.ReasoningToText() { // what may be reasoning may also be text, which may cost more
+	if err == nil && !p.billed && q.ReasoningToText() { // what may be reasoning may also be text, which may cost more
 		var asText price.Cost
 		asText, err = price.Of(book, &call, q, nil)
 		cost.Nano = max(cost.Nano, asText.Nano)

@@ -115,13 +115,12 @@ func (c *Call) identifiesKey() bool {
 	return c.Explain && len(c.key) > 0 && c.ReserveTTL == 0 && len(c.Model) == 0 && len(c.Usage) == 1 && c.Usage[0].Amount == 0 && c.others() == 0
 }
 
-// asksForCostBudgets reports whether a check only asks which budgets count a call's cost, as gateways do once the call is
-// admitted. A rate limit must not hide them: that very call may have used it up.
-func (c *Call) asksForCostBudgets() bool {
-	if !c.Explain || c.ReserveTTL != 0 || len(c.Usage) != 2 {
+// onlyAsks reports whether a check is no call, and only asks what applies to one, as gateways do once the call is
+// admitted. A rate limit must not hide the answer: that very call may have used it up.
+func (c *Call) onlyAsks() bool {
+	if !c.Explain || c.ReserveTTL != 0 || c.others() > 0 {
 		return false
 	}
-	usd, named := usdOf(c.Usage)
-	requests, counted := givenOf(c.Usage, fsm.CapRequests)
-	return named && counted && usd == 0 && requests == 0
+	_, counted := givenOf(c.Usage, fsm.CapRequests)
+	return counted && !slices.ContainsFunc(c.Usage, func(u Usage) bool { return u.Amount != 0 })
 }

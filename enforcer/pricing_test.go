@@ -105,6 +105,10 @@ func TestOutputThatMayBeReasoningIsHeldAtTheHigherPrice(t *testing.T) {
 		if remaining, _ := a.json["remaining"].(map[string]any); remaining["usd"] != want {
 			t.Errorf("with reasoning at $%s: %s, want %v left", reasoning, a.text, want)
 		}
+		billed := map[string]float64{"2e-05": 2_000_000, "1e-06": 100_000}[reasoning]
+		if q := n.post("/v1/quote", `{"model":"gpt","usage":{"output_tokens":100,"reasoning_tokens":100}}`); q.json["usd"] != billed {
+			t.Errorf("with reasoning at $%s: the quote is %s, want %v", reasoning, q.text, billed)
+		}
 	}
 }
 

@@ -76,6 +76,11 @@ func TestARateLimitDoesNotHideTheBudgetsOfTheCallThatHasUsedItUp(t *testing.T) {
 	if a := n.checkOf(`"model":"new","explain":true,"usage":{"requests":0,"usd":0}`); !strings.Contains(a.text, `"chain":[{`) {
 		t.Error(a.text)
 	}
+	for usage, want := range map[string]bool{`{"requests":0}`: true, `{"requests":1}`: false, `{"tokens":0}`: false} {
+		if a := n.checkOf(`"model":"small","explain":true,"usage":` + usage); (a.json["allowed"] == true) != want {
+			t.Errorf("%s: %s", usage, a.text)
+		}
+	}
 }
 
 func TestRefusingUnpricedModelsNeedsVersion5(t *testing.T) {

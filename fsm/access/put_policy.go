@@ -32,8 +32,8 @@ func (c PutPolicy) Needs() fsm.Version {
 	if c.Policy.RefuseUnpriced || c.Policy.ConfineObjects || c.Policy.WaitForApproval != 0 || c.Policy.Tools != nil || len(c.Policy.Guardrails) > 0 {
 		return fsm.Version5
 	}
-	if len(c.Policy.Fallbacks) > 0 || c.Policy.ForbidChildKeys || fsm.VersionFor(c.Policy.Budgets...) == fsm.Version3 {
-		return fsm.Version3
+	if v := fsm.VersionFor(c.Policy.Budgets...); len(c.Policy.Fallbacks) > 0 || c.Policy.ForbidChildKeys || v >= fsm.Version3 {
+		return max(v, fsm.Version3)
 	}
 	if c.Policy.AllowUnpriced || c.Policy.RefuseUnpricedTools {
 		return fsm.Version2
