@@ -21,6 +21,15 @@ var productBugs = []bug{
 		in:     "internal/producttest",
 	},
 	{
+		name:   "product: a stream is counted only while its client reads",
+		breaks: "the provider generates past the limit",
+		file:   "client/internal/bodies/ahead.go",
+		old:    "awayAfter = 10 * time.Millisecond",
+		new:    "awayAfter = time.Hour",
+		test:   "TestScripts",
+		in:     "internal/producttest",
+	},
+	{
 		name:   "product: a growth holds only what it adds",
 		breaks: "a reservation of credits grows past its limit",
 		file:   "enforcer/held.go",

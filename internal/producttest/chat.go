@@ -100,10 +100,23 @@ func (c *chat) send(request *http.Request) {
 				panic(cause)
 			}
 		}()
-		c.gateway.ServeHTTP(c.response, request.WithContext(ctx))
+		c.gateway.ServeHTTP(&pausingClient{c.response, c.step.duration("pause", 0)}, request.WithContext(ctx))
 	})
 	books := c.t.provider.books(c.prompt, nil)
 	c.t.note("  %s: %d %s; the provider got %q at %v and generated %d tokens", c.Name, c.response.Code, c.refusal(), books.model, books.arrived, books.output)
+}
+
+// pausingClient stops reading for a while after the first piece of a response, as a slow guardrail does, too.
+type pausingClient struct {
+	*httptest.ResponseRecorder
+	pause time.Duration
+}
+
+// Write implements io.Writer.
+func (c *pausingClient) Write(piece []byte) (int, error) {
+	time.Sleep(c.pause)
+	c.pause = 0
+	return c.ResponseRecorder.Write(piece)
 }
 
 // refusal returns the text of the error that is the response or has ended its stream, if there is one.
@@ -199,8 +212,9 @@ func (c *chat) settles() {
 	if !c.t.faults.During(c.Settled) {
 		c.Settled.To = c.span.To + decisionTime
 	}
+	c.Settled.From = max(c.span.From, c.Settled.From-c.step.duration("pause", 0)) // the call goes on meanwhile
 	if c.gateway.crashedIn(c.span) {
-		c.Settled.From = oracle.Time(c.gateway.crashed.Load())
+		c.Settled.From = min(c.Settled.From, oracle.Time(c.gateway.crashed.Load()))
 	}
 }
 

@@ -67,7 +67,9 @@ var features = []feature{
 	{name: "chat", percent: 50, calls: true, weight: 6, act: func(g *generator) { g.add(g.chat()) }},
 	{name: "streams", percent: 15, calls: true, setUp: func(g *generator) { g.scale = 6 }, weight: 3, act: func(g *generator) {
 		s := g.chat().set("stream", pick(g, 30, 100, 200)).set("takes", "10ms").set("times", pick(g, 1, 2))
-		sometimes(15, "hangup", "350ms", "1250ms")(g, s)
+		if sometimes(15, "hangup", "350ms", "1250ms")(g, s); !s.has("hangup") {
+			sometimes(25, "pause", "1s", "5s")(g, s)
+		}
 		g.add(s)
 	}},
 	{name: "tool calls", percent: 30, calls: true, weight: 5, act: func(g *generator) {
