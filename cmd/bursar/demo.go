@@ -15,7 +15,7 @@ import (
 
 // Bounds of the calls that make the demo account.
 const (
-	demoCallTimeout = 10 * time.Second
+	demoCallTimeout = time.Minute // a busy machine takes many seconds for the first ones
 	demoMaxAnswer   = 1 << 20
 	demoAccount     = "acme"
 	demoBatch       = 1_000 // events of one request
@@ -117,7 +117,7 @@ func (d *demoTenant) record(ctx context.Context, events []client.Event) error {
 	if len(events) == 0 {
 		return nil
 	}
-	one, err := client.New(client.Options{Endpoints: d.first, Token: d.token})
+	one, err := client.New(client.Options{Endpoints: d.first, Token: d.token, IngestTimeout: demoCallTimeout, IngestTryTimeout: demoCallTimeout})
 	if err != nil {
 		return err
 	}

@@ -20,6 +20,7 @@ const (
 // StartDev runs `bursar dev` and returns it once it has printed its welcome.
 func StartDev(t *testing.T, dir string, port, nodes int) *Process {
 	t.Helper()
+	NotShort(t) // with the race detector, making the demo account takes most of a minute
 	p := Launch(t, filepath.Join(t.TempDir(), "log"), nil, "dev",
 		"--data-dir", dir, "--base-port", strconv.Itoa(port), "--nodes", strconv.Itoa(nodes), "--quiet")
 	Eventually(t, ReadyWithin, func() error {

@@ -89,8 +89,8 @@ func (p *Process) Wait(within time.Duration) int {
 	p.t.Helper()
 	select {
 	case <-p.exited:
-	case <-time.After(within):
-		p.t.Fatalf("the process did not end within %v\n%s", within, p.Tail())
+	case <-time.After(within * slowdown):
+		p.t.Fatalf("the process did not end within %v\n%s", within*slowdown, p.Tail())
 	}
 	return p.Cmd.ProcessState.ExitCode()
 }
@@ -139,11 +139,16 @@ func (l *LockedBuffer) String() string {
 	return l.b.String()
 }
 
-// Eventually calls f until it returns nil, and fails the test with its last error after within.
+// slowdown is how many times longer everything may take on a busy machine, or with the race detector. A wait
+// that ends says that something hangs, and must not say that it is slow.
+const slowdown = 4
+
+// Eventually calls f until it returns nil, and fails the test with its last error if that takes many times longer
+// than within, which is ample on a quiet machine.
 func Eventually(t *testing.T, within time.Duration, f func() error) {
 	t.Helper()
-	if err := Retry(t.Context(), within, f); err != nil {
-		t.Fatalf("not within %v: %v", within, err)
+	if err := Retry(t.Context(), within*slowdown, f); err != nil {
+		t.Fatalf("not within %v: %v", within*slowdown, err)
 	}
 }
 
