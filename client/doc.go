@@ -14,7 +14,7 @@
 //		Account: "acme", Entities: []string{"alice"}, Usage: client.Usage{"tokens": 1200},
 //	}, time.Minute)
 //	if denied, ok := errors.AsType[*client.DeniedError](err); ok {
-//		return refuse(denied.Decision) // who had no room, how much there was, when it resets
+//		return refuse(denied.Decision) // which budget refused, what it has left, when it resets
 //	}
 //	if err != nil {
 //		return err // no decision: the call must not be made
@@ -31,10 +31,10 @@
 // 1500000000. A decision is no error, whether it is yes or no. Only Reserve returns a refusal as an
 // error, a *DeniedError.
 //
-// # Any AI company's SDK
+// # Any provider's SDK
 //
 // Transport does all of this for you. Give an SDK an http.Client with it, and each call is checked
-// before it goes out, held while it runs, and recorded when its answer ends.
+// before it goes out, reserved while it runs, and recorded when its response ends.
 //
 // # Recording in the background
 //
@@ -53,8 +53,8 @@
 //   - An event has one id and one body, and Bursar counts an id once. So an ingest, a Commit and a
 //     Recorder's batch are repeated after any failure.
 //   - A check that reserves nothing changes nothing, and is repeated. A rate limit may count it twice.
-//   - If the answer to a Reserve is lost, or its context ends, the client releases the check by its id,
-//     on whichever node decided it. One lost answer is retried, and a second is returned as
+//   - If the response to a Reserve is lost, or its context ends, the client releases the check by its id,
+//     on whichever node decided it. One lost response is retried, and a second is returned as
 //     ErrOutcomeUnknown. A release that no node confirms is retried in the background, and then logged.
 //   - Release, Extend and Grow are repeated.
 //   - On the control plane, reads, puts and deletes are repeated. CreateToken and the operations on
@@ -73,7 +73,7 @@
 // endpoint that fails is avoided until its /readyz says that it is ready. If all of them fail, they
 // are tried anyway.
 //
-// # When Bursar is away
+// # When Bursar is unavailable
 //
 // FailClosed, the default, returns an error that matches ErrUnavailable: the call must not be made.
 // FailOpen grants the call, with Degraded set. Limits do not hold then. A refused token or a
@@ -81,8 +81,8 @@
 //
 // # Errors
 //
-// Every error answer is a *Problem with a stable Code, and matches sentinels such as ErrNotFound by
-// errors.Is. If no answer came, the error is an *UnavailableError. It matches ErrUnavailable, and
+// Every error response is a *Problem with a stable Code, and matches sentinels such as ErrNotFound by
+// errors.Is. If no response came, the error is an *UnavailableError. It matches ErrUnavailable, and
 // ErrOutcomeUnknown if something may have happened. When the context ends, its error is returned. No
 // error contains a token.
 //

@@ -30,7 +30,7 @@ import (
 type devCmd struct {
 	Nodes    int    `help:"How many nodes: 1, 3 or 5. A cluster that exists may grow, not shrink." enum:"1,3,5" default:"3"`
 	DataDir  string `help:"Where the state is kept, which survives a restart. Default: bursar/dev in the user's cache directory." placeholder:"DIR" type:"path"`
-	Quiet    bool   `help:"Generate no demo traffic: the ledger has only your own calls."`
+	Quiet    bool   `help:"Generate no demo traffic while it runs. The demo account's history is still recorded."`
 	BasePort int    `help:"First of 30 ports: data planes from here, control planes 10 above, peers and gossip 20 above. The gateway is 10 below." default:"7070"`
 }
 

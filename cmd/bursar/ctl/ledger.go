@@ -86,6 +86,9 @@ func models(l client.LedgerLine) []string {
 
 func marks(l client.LedgerLine) string {
 	var m []string
+	if l.Corrects != nil {
+		m = append(m, l.Kind)
+	}
 	if l.Overage {
 		m = append(m, "overage")
 	}

@@ -35,7 +35,7 @@ func (c *ledgerSegmentsCmd) Run(ctx context.Context, k *kong.Context) error {
 			{title: "THROUGH", number: true, cell: func(x client.LedgerSegment) string { return strconv.FormatUint(x.Through, 10) }},
 			{title: "LATEST EVENT", cell: func(x client.LedgerSegment) string { return x.LastAt.Format(time.RFC3339) }},
 			{title: "SIZE", number: true, cell: func(x client.LedgerSegment) string { return SizeText(x.Bytes) }},
-			{title: "ARCHIVED", cell: func(x client.LedgerSegment) string { return strconv.FormatBool(x.Archived) }},
+			{title: "ARCHIVED", cell: func(x client.LedgerSegment) string { return yes(x.Archived) }},
 			{title: "FILE", cell: func(x client.LedgerSegment) string { return x.Name }},
 		}, all)
 	})

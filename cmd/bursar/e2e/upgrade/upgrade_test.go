@@ -47,9 +47,6 @@ type caller struct {
 const (
 	sdkTries = 2 // a call and one retry
 	sdkTry   = 4 * time.Second
-	// maxGap is how long no call at all may be done. An election takes one to two
-	// seconds where a leader dies; one that stops hands over.
-	maxGap = 3 * time.Second
 )
 
 func newSDKCaller(t *testing.T, team, token string, endpoints ...string) *caller {
@@ -99,7 +96,7 @@ func (c *caller) call(ctx context.Context) {
 	}
 }
 
-// judge fails the test for calls that failed, and for a time without any.
+// judge fails the test for calls that failed. Package cluster shows in virtual time how quick a handover is.
 func (c *caller) judge(t *testing.T, who string) {
 	t.Helper()
 	gap := time.Duration(c.longest.Load())
@@ -109,9 +106,6 @@ func (c *caller) judge(t *testing.T, who string) {
 	}
 	if err := errors.Join(c.first...); err != nil {
 		t.Errorf("%s: %d calls failed twice: %v", who, c.failed.Load(), err)
-	}
-	if gap > maxGap {
-		t.Errorf("%s: no call was done for %v, want less than %v", who, gap, maxGap)
 	}
 }
 
