@@ -23,7 +23,7 @@ const (
 	meanWeight    = 0.1     // weight of a new call in a running mean
 	inputReserve  = 1.1     // estimates may be a tenth too low
 	maxInputRatio = 4       // by which an estimate of a prompt is taken to be too low at most
-	maxTextRatio  = 2       // the same of a response's text; more is output that does not show
+	maxTextRatio  = 4       // the same of a response's text; more is output that does not show
 	leastText     = 64      // tokens of a response that tells how its model counts them
 	firstPace     = 100     // tokens a second that a model is taken to reason, until its calls have been timed
 	maxOutput     = 1 << 20 // tokens of one choice; more is a wrong usage, and later calls could not reserve it

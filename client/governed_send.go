@@ -184,7 +184,7 @@ func (g *Governed) receive(ctx context.Context, resp *http.Response) error {
 	}
 	if stream != nil {
 		events := newGovernedStream(g, stream, resp.Body)
-		if resp.Body, resp.ContentLength = events, -1; !g.request.Endpoint.Media() { // the cost of media does not grow
+		if resp.Body, resp.ContentLength = events, -1; !g.request.Endpoint.Media() && !g.unstoppable { // no limit ends those
 			resp.Body = g.memory.ReadAhead(events)
 		}
 		resp.Header.Del("Content-Length")

@@ -73,7 +73,7 @@ func (g *Governed) learn(a *provider.Answer) {
 		s.streamed = time.Since(g.first)
 		s.hidOutput = s.streamed > 0 && u.Output > 2*a.Made()+firstOutput
 	}
-	if !g.silence.sure && u.Reasoning+u.OutputImage+u.OutputAudio+r.Predicted == 0 && len(r.Tools)+len(a.Extra) == 0 {
+	if !g.silence.sure && !s.hidOutput && u.Reasoning+u.OutputImage+u.OutputAudio+r.Predicted == 0 && len(r.Tools)+len(a.Extra) == 0 {
 		s.estimatedText = a.Made() / r.Choices
 	}
 	g.t.estimates.learn(g.estimateKey(r.Model), s)
@@ -187,7 +187,10 @@ func (g *Governed) counted(a *provider.Answer, text int64) provider.Usage {
 		u.Input, u.Cached = g.known.inputOf(g.request, g.guess.inputRatio/inputReserve)
 	}
 	if g.guess.textRatio > 1 && !ofOpenAI.MatchString(cmp.Or(a.Model, g.route.Model)) {
-		text = max(text, g.guess.asBilled(a.Made()))
+		text = max(text, g.shown(a))
+	}
+	if limit := outputLimit(g.request); limit > 0 && !ignoresLimit(text, limit) {
+		text = min(text, limit)
 	}
 	var hidden int64
 	if g.silence.sure || !a.Ended || a.Broken { // a response that is complete may just have been slow
@@ -196,10 +199,15 @@ func (g *Governed) counted(a *provider.Answer, text int64) provider.Usage {
 	if text > 0 {
 		hidden = max(hidden, g.usualReasoning())
 	}
-	if g.reservation != nil && g.event.Reservation != "" { // a guess must not take a budget past its limit
-		hidden = min(hidden, max(0, g.hold.output-text))
+	var rejected int64
+	if text > 0 && !a.Current { // nothing shows how much of a prediction was accepted
+		rejected = g.withinLimit(text, predicted(g.request, g.guess))
 	}
-	if a.Current { // the provider's own counts are better than ours
+	if g.reservation != nil && g.event.Reservation != "" { // a guess must not take a budget past its limit
+		rejected = min(rejected, max(0, g.hold.output-text))
+		hidden = min(hidden, max(0, g.hold.output-text-rejected))
+	}
+	if text += rejected; a.Current { // the provider's own counts are better than ours
 		text, hidden = u.Output-u.Reasoning, cmp.Or(u.Reasoning, hidden)
 	}
 	u.Reasoning = g.withinLimit(text, hidden)

@@ -138,6 +138,7 @@ func (g *Governed) goOn() {
 	if g.stopped != nil {
 		return
 	}
+	a.Recount(g.t.Count)
 	g.look()
 	hidden := g.silence.tokens(g.pace() * paceReserve)
 	if now.Sub(g.noted) > noteEvery && (!g.first.IsZero() || hidden > g.event.Usage["output_tokens"]) {
@@ -148,7 +149,7 @@ func (g *Governed) goOn() {
 	if a.Final || a.Ended || g.beyond {
 		return
 	}
-	made, rate := g.guess.asBilled(a.Made()), g.guess.rate*float64(g.request.Choices)
+	made, rate := g.shown(a), g.guess.rate*float64(g.request.Choices)
 	if !g.first.IsZero() {
 		rate = max(rate, float64(max(made, a.Usage.Output))/(now.Sub(g.first)+noticeTime).Seconds())
 	}
@@ -177,6 +178,13 @@ func (g *Governed) goOn() {
 		return
 	}
 	g.wind()
+}
+
+// shown returns the tokens that the model counts for the text that has come. A learned ratio is no sign that the
+// provider ignores the output limit.
+func (g *Governed) shown(a *provider.Answer) int64 {
+	made := a.Made()
+	return made + g.withinLimit(made, g.guess.asBilled(made)-made)
 }
 
 // withinLimit returns how many of the hidden tokens can have been made besides those that showed.

@@ -170,12 +170,15 @@ func (h *hold) amounts() Usage {
 	return all
 }
 
+// ignoresLimit reports whether an estimate of the output is further beyond its limit than an estimate can be wrong.
+func ignoresLimit(made, limit int64) bool { return made > limit+limit/4+minNotice }
+
 // next returns how many more tokens the hold needs after made tokens, at rate tokens a second. It adds step
 // tokens, or the least that makes sense. inTime reports whether they can be asked for while the stream goes on.
 func (h *hold) next(made int64, rate float64, step int64) (add int64, inTime bool) {
 	notice := max(minNotice, int64(rate*noticeTime.Seconds()))
 	left, limit := h.output-made, h.limit
-	if made > limit+limit/4+minNotice { // made is an estimate; so much more means that the provider ignores the limit
+	if ignoresLimit(made, limit) {
 		limit = 0
 	}
 	if h.media != nil || left >= max(2*notice, step/8) || limit > 0 && h.output >= limit {

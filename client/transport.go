@@ -52,7 +52,7 @@ type Transport struct {
 	// it.
 	Journal Journal
 	// Count returns the number of tokens of a text for a model. It is used if an answer breaks off
-	// before its usage has come. Default: provider.Estimate.
+	// before its usage has come, and for a stream's unusual text. Default: provider.Estimate.
 	Count func(model, text string) int64
 	// Watcher hears of the calls; nil: nobody does. gateway.NewWatcher makes one that tells sinks.
 	Watcher Watcher

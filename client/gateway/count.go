@@ -11,7 +11,7 @@ import (
 const maxCounted = 64 << 10
 
 // count returns the tokens of a text as a model counts them. Anthropic's vocabulary is not public: its
-// texts are counted by OpenAI's, which is some percent off. Only a gateway that meets a broken stream loads one.
+// texts are counted by OpenAI's, which is some percent off. A gateway loads one when it first needs it.
 func count(model, text string) int64 {
 	load := tokenizer.O200k
 	if strings.HasPrefix(model, "gpt-3.5") || strings.HasPrefix(model, "gpt-4") && !strings.HasPrefix(model, "gpt-4o") && !strings.HasPrefix(model, "gpt-4.") {

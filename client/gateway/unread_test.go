@@ -62,29 +62,74 @@ func TestAHardLimitEndsAStreamThatItsClientDoesNotRead(t *testing.T) {
 	})
 }
 
+// writes streams a piece of text every 30 ms, until it has billed so many tokens, each for a piece.
+func writes(piece string, each, tokens int64, billed *atomic.Int64) script {
+	return func(w http.ResponseWriter, q *http.Request, _ string) {
+		for billed.Store(0); billed.Load() < tokens; billed.Add(each) {
+			if lasts(q, 30*time.Millisecond); q.Context().Err() != nil {
+				return
+			}
+			send(w, `{"choices":[{"delta":{"content":"`+piece+`"}}]}`)
+		}
+		send(w, fmt.Sprintf(`{"choices":[{"delta":{},"finish_reason":"stop"}],"usage":{"prompt_tokens":10,"completion_tokens":%d}}`, tokens), "[DONE]")
+	}
+}
+
 func TestAStreamIsCountedAsItsModelHasCountedEarlierOnes(t *testing.T) {
 	const budget, first = 1800, 300
 	inVirtualTime(t, func(t *testing.T, on network) {
 		var billed atomic.Int64
-		inThreeTokensForTwoWords := func(tokens int64) script {
-			return func(w http.ResponseWriter, q *http.Request, _ string) {
-				for billed.Store(0); billed.Load() < tokens; billed.Add(3) {
-					if lasts(q, 30*time.Millisecond); q.Context().Err() != nil {
-						return
-					}
-					word := `{"choices":[{"delta":{"content":" word"}}]}`
-					send(w, word, word)
-				}
-				send(w, fmt.Sprintf(`{"choices":[{"delta":{},"finish_reason":"stop"}],"usage":{"prompt_tokens":10,"completion_tokens":%d}}`, tokens), "[DONE]")
-			}
-		}
-		r := newScripted(t, on, budget*perToken, inThreeTokensForTwoWords(first))
+		r := newScripted(t, on, budget*perToken, writes(" word word", 3, first, &billed))
 		r.post(chatPath, streamCall)
-		r.follow(inThreeTokensForTwoWords(6000))
+		r.follow(writes(" word word", 3, 6000, &billed))
 		r.post(chatPath, streamCall)
 		charged := r.node.lines(t, 2)[1].Usage["output_tokens"]
 		if made := billed.Load(); first+made > budget || first+made < budget*9/10 || charged < made-3 || charged > made+3 {
 			t.Errorf("the provider has made %d tokens of %d, and the ledger has %d", made, budget-first, charged)
+		}
+	})
+}
+
+func TestALearnedRatioCountsNothingBeyondTheOutputLimit(t *testing.T) {
+	const limited = `{"model":"m","stream":true,"max_tokens":1000,` + hello + `}`
+	inVirtualTime(t, func(t *testing.T, on network) {
+		var billed atomic.Int64
+		r := newScripted(t, on, 1320*perToken, writes(" word word", 3, 300, &billed))
+		r.post(chatPath, streamCall)
+		r.follow(writes(" word word", 2, 1000, &billed))
+		if _, _, body := r.post(chatPath, limited); !strings.Contains(body, "[DONE]") {
+			t.Errorf("it ends after %d tokens", billed.Load())
+		}
+		r.node.with(func() { r.node.limit = dollar })
+		r.giveUp(chatPath, limited, 14*time.Second)
+		if charged := r.node.lines(t, 3)[2].Usage["output_tokens"]; charged < billed.Load() || charged > 1000 {
+			t.Errorf("the provider has made %d tokens, and the ledger has %d", billed.Load(), charged)
+		}
+	})
+}
+
+func TestUnusualTextEndsAtItsLimit(t *testing.T) {
+	const budget = 800
+	for _, piece := range []string{" እንደምን", "gattacaggctt", "🦔🪼"} {
+		inVirtualTime(t, func(t *testing.T, on network) {
+			var billed atomic.Int64
+			each := count("m", strings.Repeat(piece, 100)) / 100
+			r := newScripted(t, on, budget*perToken, writes(piece, each, 6000, &billed))
+			r.post(chatPath, streamCall)
+			if charged := r.node.lines(t, 1)[0].Usage["output_tokens"]; billed.Load() > budget || charged > budget || charged < budget*3/4 {
+				t.Errorf("%s: the provider has made %d tokens, and the ledger has %d", piece, billed.Load(), charged)
+			}
+		})
+	}
+}
+
+func TestAStreamThatEndsEarlyIsChargedItsPrediction(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, on network) {
+		var billed atomic.Int64
+		r := newScripted(t, on, 2000*perToken, writes(" word word", 2, 6000, &billed))
+		r.post(chatPath, fmt.Sprintf(`{"model":"m","stream":true,"prediction":{"type":"content","content":%q},%s}`, strings.Repeat(" word", 1200), hello))
+		if charged := r.node.lines(t, 1)[0].Usage["output_tokens"]; charged < billed.Load()+1200 || charged > 2000 {
+			t.Errorf("%d tokens have shown, and the ledger has %d", billed.Load(), charged)
 		}
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
+	"unicode/utf8"
 )
 
 // maxText bounds the text that is kept of an answer. It is counted if the answer does not tell its
@@ -43,6 +44,9 @@ type Answer struct {
 	text []byte // of the output, the first maxText bytes
 	rest int64  // tokens after that, roughly
 
+	recountedBytes int   // of text
+	recountedMade  int64 // made at that point
+
 	heard  int64 // milliseconds that it takes to say a transcript
 	images int64 // that have come within a conversation
 	videos int64 // likewise
@@ -50,6 +54,20 @@ type Answer struct {
 
 // Made returns roughly how many output tokens have come.
 func (a *Answer) Made() int64 { return a.made }
+
+// Recount raises Made to what count says of the latest text, unless that is short words in ASCII. Estimate can be
+// three times too low for other scripts and for long words, and counting all text would cost more than passing it on.
+func (a *Answer) Recount(count func(model, text string) int64) {
+	const leastBytes, longWord = 32, 8
+	text := a.text[a.recountedBytes:]
+	if count == nil || len(text) < leastBytes {
+		return
+	}
+	if utf8.RuneCount(text) < len(text) || bytes.Count(text, []byte(" "))*longWord < len(text) {
+		a.made = max(a.made, a.recountedMade+count(a.Model, string(text)))
+	}
+	a.recountedBytes, a.recountedMade = len(a.text), a.made
+}
 
 // Counted returns the number of output tokens, counted from their text. count knows a model's
 // vocabulary; nil: Estimate.
