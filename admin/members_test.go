@@ -47,6 +47,10 @@ func TestAProjectsAdminSeesHisPart(t *testing.T) {
 	if r := w.call(both, "GET", "/v1/accounts/acme/ledger", ""); r.status != 403 || !strings.Contains(string(r.body), "name one with ?entity=: search, zebra") {
 		t.Errorf("the ledger for somebody with two projects: %d %s", r.status, r.body)
 	}
+	member := caller(people.Rights{Account: "acme", Grants: []people.Grant{{Role: people.Ordinary, Entity: "search"}}})
+	if r := w.call(member, "GET", "/v1/accounts/acme/ledger", ""); r.status != 403 || !strings.Contains(string(r.body), "your own usage is on") {
+		t.Errorf("the ledger for a member: %d %s", r.status, r.body)
+	}
 }
 
 func TestAMemberMakesKeysForHimselfOnly(t *testing.T) {

@@ -96,7 +96,7 @@ func (a *api) entityOf(account, id string) string {
 }
 
 func mayNot(needs people.Permission, entity string) error {
-	return forbidden("this needs %s for %q, and none of your roles grants it there; bursar member explain shows which role would", needs, shown(entity))
+	return forbidden("this needs %s for %q, and none of your roles grants it there; bursar member explain shows which role would, and where", needs, shown(entity))
 }
 
 // judgeFilter judges a read that a filter limits to a part of the account. A caller who names no part and
@@ -121,7 +121,10 @@ func (a *api) judgeFilter(rights *people.Rights, rt *route, r *http.Request, nam
 	}
 	var places []string
 	a.machine.View(func(v *fsm.View) { places = people.Of(v).Places(v, rights, rt.needs) })
-	if len(places) != 1 {
+	if len(places) == 0 {
+		return forbidden("this needs %s, and none of your roles grants it; your own usage is on the console's Home, and in bursar key balance", rt.needs)
+	}
+	if len(places) > 1 {
 		return forbidden("you may read this for parts of the account only; name one with ?%s=: %s", names[0], strings.Join(places, ", "))
 	}
 	query.Set(names[0], places[0])

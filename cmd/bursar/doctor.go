@@ -41,7 +41,7 @@ func (c *doctorCmd) Run(ctx context.Context, k *kong.Context, root *cli) error {
 			c.Settings = []string{string(root.Config)}
 		}
 	}
-	report, err := c.examine(ctx)
+	report, err := c.examine(ctx, k)
 	if err != nil {
 		return err
 	}
@@ -56,17 +56,19 @@ func (c *doctorCmd) Run(ctx context.Context, k *kong.Context, root *cli) error {
 	return err
 }
 
-func (c *doctorCmd) examine(ctx context.Context) (*doctor.Report, error) {
+func (c *doctorCmd) examine(ctx context.Context, k *kong.Context) (*doctor.Report, error) {
 	if len(c.Settings) > 0 {
 		return checkSettings(c.Settings), nil
 	}
 	if len(c.Admin) == 0 {
 		return nil, ctl.UsageError{Err: errors.New("--admin is empty: name the nodes' control planes, or a settings file")}
 	}
-	token, err := c.Secret()
-	if err != nil && c.TokenFile != "" {
-		return nil, ctl.UsageError{Err: err}
+	nodes, token, err := c.Credentials(ctx, k)
+	if errors.Is(err, ctl.ErrNoToken) { // the report says what it cannot check
+		nodes = c.Admin
+	} else if err != nil {
+		return nil, err
 	}
-	report := doctor.Cluster(ctx, doctor.Options{Admin: ctl.WithScheme(c.Admin), Token: token, Accounts: c.Account, BackupAge: c.BackupAge})
+	report := doctor.Cluster(ctx, doctor.Options{Admin: ctl.WithScheme(nodes), Token: token, Accounts: c.Account, BackupAge: c.BackupAge})
 	return report, ctx.Err()
 }

@@ -27,6 +27,9 @@ type TokenFlags struct {
 	TokenFile string `help:"File that holds the access token." env:"BURSAR_TOKEN_FILE" placeholder:"FILE"`
 }
 
+// ErrNoToken says that no flag or variable gives a token.
+var ErrNoToken = errors.New("no access token: set BURSAR_TOKEN, or give --token-file or --token")
+
 // Secret returns the token. A token on the command line comes first, then one in a file, then one
 // in the environment.
 func (f *TokenFlags) Secret() (string, error) {
@@ -35,7 +38,7 @@ func (f *TokenFlags) Secret() (string, error) {
 		return f.Token, nil
 	}
 	if f.TokenFile == "" {
-		return "", errors.New("no access token: set BURSAR_TOKEN, or give --token-file or --token")
+		return "", ErrNoToken
 	}
 	return readSecret("--token-file", f.TokenFile)
 }
@@ -63,6 +66,12 @@ type Conn struct {
 // With connects, calls do, and explains its error.
 func (f *AdminFlags) With(k *kong.Context, do func(s *Conn) error) error {
 	return withAdmin(f.Admin, &f.TokenFlags, f.Output, k, do)
+}
+
+// Credentials returns the addresses and the token that the flags give, or else the context.
+func (f *AdminFlags) Credentials(ctx context.Context, k *kong.Context) (endpoints []string, token string, err error) {
+	endpoints, token, _, err = lineOf(k).credentials(ctx, f.Admin, &f.TokenFlags)
+	return endpoints, token, err
 }
 
 func withAdmin(endpoints []string, t *TokenFlags, format string, k *kong.Context, do func(s *Conn) error) error {
@@ -101,6 +110,9 @@ type dataFlags struct {
 // with connects to both planes, calls do, and explains its error.
 func (f *dataFlags) with(k *kong.Context, do func(s *Conn, c *client.Client) error) error {
 	token, err := f.Secret() // a service token, which no login has
+	if errors.Is(err, ErrNoToken) {
+		err = fmt.Errorf("%w\nThe data plane takes no login. An owner makes a token for it with: bursar token create NAME --role service --account ACCOUNT", err)
+	}
 	if err != nil {
 		return UsageError{err}
 	}

@@ -52,8 +52,12 @@ function Console({ token, invitation: invited, setup, reset }: { token?: string;
   return state === "in" ? <RouterProvider router={router} /> : <SignIn problem={problem} forLogin={!!login} then={enter} />;
 }
 
-// A link that is pasted into a tab with the console changes only what stands after the #.
-addEventListener("hashchange", () => { if (/token=bt_|\/invitation\/inv_|\/setup\/bs_|\/reset\/rst_/.test(location.hash) || login || loginQuery()) location.reload(); });
+// A link that is pasted into a tab with the console changes only what stands after the #. The router may have redirected by now.
+addEventListener("hashchange", ({ newURL }) => {
+  if (!login && !/token=bt_|\/invitation\/inv_|\/setup\/bs_|\/reset\/rst_|#\/login(\?|$)/.test(new URL(newURL).hash)) return;
+  history.replaceState(null, "", newURL);
+  location.reload();
+});
 
 createRoot(document.getElementById("root")!).render(
   <MantineProvider theme={theme} cssVariablesResolver={variables} defaultColorScheme="auto" getStyleNonce={() => nonce}>

@@ -14,6 +14,8 @@ test("a login waits for a click, and its person ends it", async ({ page }) => {
   await join(page, account, `${unique("dev")}@acme.test`, { role: "member", entity: "search" });
   const device = await post("device", { client_id: "<b>cli</b>", scope: "control" });
   const poll = () => post("token", { grant_type: "urn:ietf:params:oauth:grant-type:device_code", device_code: device.device_code });
+  await page.goto(`${url}/console/#/${account}`); // the link is pasted into a tab that shows the console
+  await expect(page.getByRole("heading", { level: 1 })).toHaveText("Home");
   await page.goto(`${url}/console/#/login?code=${device.user_code}`);
   await expect(page.getByRole("main")).toContainText(`${device.user_code}A program that calls itself <b>cli</b>`);
   await page.keyboard.press("Enter");
