@@ -54,8 +54,8 @@ func (g *Governed) admit(ctx context.Context) (_ *Governed, err error) {
 	return g, nil
 }
 
-// judgeOthers asks the policies about the tools and models that run in addition. The parts of a reservation cannot grow, so
-// for those it must be known beforehand whether a policy wants the worst case reserved.
+// judgeOthers asks the policies about the tools and models that run in addition. For those it must
+// be known beforehand whether a policy wants the worst case reserved.
 func (g *Governed) judgeOthers(ctx context.Context) error {
 	if err := g.judgeHostedMCP(ctx); err != nil {
 		return err
@@ -142,14 +142,18 @@ func (g *Governed) reserve(ctx context.Context) error {
 		}
 		return err
 	}
-	g.reservation, g.decision, g.at = reservation, reservation.Decision(), time.Now()
-	if expires := g.decision.ExpiresAt; expires != nil {
-		g.at = expires.Add(-aiHoldTTL)
-	}
+	g.reservation, g.settles, g.decision, g.at = reservation, reservation, reservation.Decision(), grantedAt(reservation)
 	g.event.Reservation = reservation.ID()
 	g.event = g.held(id)
 	g.keepAlive(reservation.ID())
 	return nil
+}
+
+func grantedAt(r *Reservation) time.Time {
+	if expires := r.Decision().ExpiresAt; expires != nil {
+		return expires.Add(-aiHoldTTL)
+	}
+	return time.Now()
 }
 
 // firstGranted asks for one offer after another while a budget refuses, and leaves the last in g.hold. An offer waits
@@ -204,6 +208,7 @@ func (g *Governed) holdFull(ctx context.Context) error {
 // reserveAgain replaces the call's reservation by a new one.
 func (g *Governed) reserveAgain(ctx context.Context) error {
 	g.cacheDecided(0)
+	g.dropSpares(ctx)
 	if err := g.reservation.Release(ctx); err != nil {
 		return err
 	}
@@ -292,11 +297,13 @@ func (g *Governed) RerouteWith(ctx context.Context, r *provider.Request, to Rout
 		return err
 	}
 	switch {
+	case len(g.spareHolds()) > 0:
+		return g.reserveAgain(ctx)
 	case g.event.Reservation == "": // no budget applied at the last provider's prices
 		return g.reserve(ctx)
 	case to.Provider == from.Provider && to.Model == from.Model && r == before:
 		return nil
-	case g.servedByOthers() && !edited, otherModels: // a reservation cannot take on alternatives or parts
+	case g.servedByOthers() && !edited, otherModels: // a reservation cannot take on alternatives
 		return g.reserveAgain(ctx)
 	}
 	if err = g.cover(ctx, want, new(g.requested())); err == nil {

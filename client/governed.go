@@ -28,7 +28,7 @@ const (
 //     is released. end decides who does that.
 //   - hold is never more than the cluster has granted, and is priced for route.
 //   - While it runs, the reader of the response, the one who closes it and the clock all look at how far
-//     it has come. Only the one who has the turn touches hold, tools and progress.
+//     it has come. Only the one who has the turn touches hold, runs and progress.
 type Governed struct {
 	t        *Transport
 	request  *provider.Request
@@ -50,9 +50,9 @@ type Governed struct {
 	full        bool   // a policy wants the worst case held
 	known       prefix // of the prompt, that the provider probably has in its cache
 
-	turn  chan struct{} // a lock that may be held while the cluster is asked
-	hold  hold
-	tools toolHolds
+	turn chan struct{} // a lock that may be held while the cluster is asked
+	hold hold
+	runs map[string]int64 // of further models, by which hold has grown
 	progress
 
 	traceParent, traceState string
@@ -71,6 +71,7 @@ type Governed struct {
 	ended   bool
 	renew   *time.Timer
 	spares  []*Reservation // see spare.go
+	settles *Reservation   // the one that its event names; changing it takes the turn, too
 	decided func()         // lets the next call count on a cache; nil: this one does not
 }
 

@@ -2,6 +2,7 @@ package client
 
 import (
 	"cmp"
+	"errors"
 	"regexp"
 	"slices"
 	"time"
@@ -29,7 +30,7 @@ var ofOpenAI = regexp.MustCompile(`(^|/)(gpt-|chatgpt-|o\d)`)
 // has cost nothing, has ended before or is recorded later. The caller has the turn.
 func (g *Governed) finish() *Event {
 	a := g.stop()
-	g.releaseTools()
+	g.followSpare()
 	switch {
 	case a == nil:
 		return nil
@@ -113,7 +114,7 @@ func (g *Governed) tell(e Event) {
 
 // lost records a call of which nothing came back, though the provider may be making all of it.
 func (g *Governed) lost() {
-	if !g.end() {
+	if g.followSpare(); !g.end() {
 		return
 	}
 	e := g.event
@@ -196,6 +197,9 @@ func (g *Governed) counted(a *provider.Answer, text int64) provider.Usage {
 	if g.silence.sure || !a.Ended || a.Broken { // a response that is complete may just have been slow
 		hidden = g.silence.tokens(g.pace())
 	}
+	if errors.Is(g.stopped, ErrDenied) { // the limit holds only if nobody else can spend the margin
+		hidden = g.silence.tokens(g.pace() * paceReserve)
+	}
 	if text > 0 {
 		hidden = max(hidden, g.usualReasoning())
 	}
@@ -212,6 +216,9 @@ func (g *Governed) counted(a *provider.Answer, text int64) provider.Usage {
 	}
 	u.Reasoning = g.withinLimit(text, hidden)
 	u.Output = max(u.Output, text+u.Reasoning)
+	if !g.hold.reasons && !g.silence.sure && !a.Current { // it was reserved as text, and nothing says that it is none
+		u.Reasoning = a.Usage.Reasoning
+	}
 	if u.OutputImage+u.OutputVideo == 0 && !a.Current {
 		u.OutputImage, u.OutputVideo = a.Images()*g.request.ImageTokens(), a.Videos()*g.request.VideoTokens()
 		u.Output = max(u.Output, u.OutputImage+u.OutputVideo+u.Reasoning)

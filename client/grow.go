@@ -138,6 +138,7 @@ func (g *Governed) goOn() {
 	if g.stopped != nil {
 		return
 	}
+	g.followSpare()
 	a.Recount(g.t.Count)
 	g.look()
 	hidden := g.silence.tokens(g.pace() * paceReserve)
@@ -167,6 +168,7 @@ func (g *Governed) goOn() {
 		err = g.makeRoom(max(made+g.withinLimit(made, hidden+predicted(g.request, g.guess)), a.Usage.Output), rate)
 	}
 	g.backlog.waitedSince(now)
+	g.followSpare()
 	switch {
 	case err == nil:
 	case g.route.Finishes, g.route.Drains && !g.request.Stream: // to hang up would save nothing, and lose the usage of what is billed
@@ -213,7 +215,7 @@ func (g *Governed) coverInput(u provider.Usage) error {
 	if grown.input == g.hold.input {
 		return nil
 	}
-	_, err := g.grower(beyond(grown.amounts(), g.hold.amounts()))()
+	_, err := g.grower(beyond(grown.amounts(), g.hold.amounts()), nil)()
 	if err == nil {
 		g.hold = grown
 	}
@@ -229,7 +231,7 @@ func (g *Governed) coverImages(a *provider.Answer) error {
 	if more <= 0 {
 		return nil
 	}
-	_, err := g.grower(Usage{"output_tokens": more, "output_image_tokens": more})()
+	_, err := g.grower(Usage{"output_tokens": more, "output_image_tokens": more}, nil)()
 	if err == nil {
 		g.hold.output, g.hold.images = g.hold.output+more, g.hold.images+more
 	}
@@ -299,7 +301,7 @@ func (g *Governed) grow(add int64) *growth {
 	} else if g.hold.reasons {
 		more["reasoning_tokens"] = add
 	}
-	ask := g.grower(more)
+	ask := g.grower(more, nil)
 	go func() {
 		defer close(a.done)
 		a.remaining, a.err = ask()

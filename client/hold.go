@@ -41,7 +41,7 @@ type hold struct {
 	limit     int64         // the most output tokens that can come; 0: unknown
 	media     Usage         // of a call for pictures or sound, in place of the others; it does not grow
 	fees      Usage         // the most uses of hosted tools
-	parts     []Part        // of models that may run in addition; they do not grow
+	parts     []Part        // of models that may run in addition
 }
 
 // newHold returns what a call holds at its beginning. If all is set, nobody can stop its answer, so

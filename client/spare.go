@@ -3,37 +3,42 @@ package client
 import (
 	"context"
 	"errors"
+	"maps"
 	"time"
-
-	"github.com/bursar-dev/bursar/client/provider"
 )
 
-// The hazard: only the node that made a reservation can make it grow, and that node may be restarting. The
-// stream would end although its budget has room and the cluster can say so.
+// The hazard: a reservation may be known only to the node that made it, and that node may have crashed. The stream would
+// end although its budget has room and the cluster can say so.
 //
-// So the growth is then held by a spare reservation, of any node. A spare one charges nothing when it
-// expires. It is given back once the call's event has had the time to take its place.
+// So another node then makes a spare reservation for the whole call, and the call's event settles that one. A spare for
+// the growth alone would not do: the period may have ended or the caller have moved, and the event would charge budgets
+// in which the growth was never reserved. Earlier reservations stay until the call ends, so that the first one is
+// charged if this machine is lost.
 
 // spareWait is how long a stream waits for another node, in all.
 const spareWait = 2 * time.Second
 
-// grower returns what adds amounts to the call's holds. The caller has the turn; one result runs at a time,
-// and needs no turn. It returns what the budgets have left, if the node says so.
-func (g *Governed) grower(add Usage) func() (Usage, error) {
-	c := g.check(hold{}).underWay()
-	c.Usage = add
+// grower returns what adds amounts to the call's reservation, and gives it new parts unless those are nil. The caller has
+// the turn; the result needs none. It returns what the budgets have left, if the node says so.
+func (g *Governed) grower(add Usage, parts []Part) func() (Usage, error) {
+	whole := g.check(g.hold).underWay()
+	if whole.Usage = maps.Clone(whole.Usage); parts != nil {
+		whole.Parts = parts
+	}
+	for name, amount := range add {
+		whole.Usage[name] += amount
+	}
 	return func() (Usage, error) {
-		latest := g.reservation
-		if spares := g.spareHolds(); len(spares) > 0 {
-			latest = spares[len(spares)-1]
+		remaining, err := g.latest().growWithRemaining(context.Background(), ExtendRequest{TTLMS: aiHoldTTL.Milliseconds(), Add: add, Parts: parts})
+		if parts != nil && errors.Is(err, ErrInvalidRequest) { // not every node is upgraded
+			err = ErrUnavailable
 		}
-		remaining, err := latest.growWithRemaining(context.Background(), ExtendRequest{TTLMS: aiHoldTTL.Milliseconds(), Add: add})
 		until := time.Now().Add(spareWait)
 		for try := 0; errors.Is(err, ErrUnavailable) && time.Now().Before(until); try++ {
 			if try > 0 {
 				time.Sleep(backoff(holdPoll, spareWait/4, try-1))
 			}
-			err = g.reserveSpare(c)
+			err = g.reserveSpare(whole)
 		}
 		return remaining, err
 	}
@@ -41,10 +46,10 @@ func (g *Governed) grower(add Usage) func() (Usage, error) {
 
 func (g *Governed) reserveSpare(c CheckRequest) error {
 	r, err := g.t.Client.Reserve(context.Background(), c, aiHoldTTL)
-	if denied, ok := errors.AsType[*DeniedError](err); ok && kindOf(denied.Decision.Code) == provider.TooFast {
-		return ErrUnavailable // a limit of concurrency counts reservations, and a place may come free
+	if denied, ok := errors.AsType[*DeniedError](err); ok && (denied.Decision.Code == CodeRateLimited || onlyHeld(denied.Decision)) {
+		return ErrUnavailable // the call's own first reservation may be what is in the way
 	}
-	if err != nil || r.ID() == "" {
+	if err != nil {
 		return err
 	}
 	r.Detach() // the call may outlast the client
@@ -62,10 +67,49 @@ func (g *Governed) spareHolds() []*Reservation {
 	return g.spares
 }
 
-// releaseSpares gives the spare holds back soon. The caller holds mu.
+// latest returns the reservation that grows.
+func (g *Governed) latest() *Reservation {
+	if spares := g.spareHolds(); len(spares) > 0 {
+		return spares[len(spares)-1]
+	}
+	return g.reservation
+}
+
+// followSpare has the call's event settle its latest spare reservation. The caller has the turn.
+func (g *Governed) followSpare() {
+	g.mu.Lock()
+	if len(g.spares) == 0 || g.spares[len(g.spares)-1] == g.settles {
+		g.mu.Unlock()
+		return
+	}
+	g.settles = g.spares[len(g.spares)-1]
+	g.mu.Unlock()
+	g.at, g.event.Reservation = grantedAt(g.settles), g.settles.ID()
+	g.event, g.journaled, g.noted = g.held(g.event.ID), "", time.Time{}
+	_ = g.t.journal().Begin(g.event) // it still has the call as it began
+}
+
+// releaseSpares gives back all reservations but the one that the event settles, once that has had the time to take
+// their place. The caller holds mu.
 func (g *Governed) releaseSpares() {
-	for _, r := range g.spares {
-		time.AfterFunc(missPause, func() { _ = r.Release(context.Background()) }) // otherwise it expires
+	if len(g.spares) == 0 {
+		return
+	}
+	for _, r := range append([]*Reservation{g.reservation}, g.spares...) {
+		if r != g.settles {
+			time.AfterFunc(missPause, func() { _ = r.Release(context.Background()) }) // otherwise it expires
+		}
 	}
 	g.spares = nil
+}
+
+// dropSpares gives back the spare reservations of a call that has cost nothing so far, before it makes a new one.
+func (g *Governed) dropSpares(ctx context.Context) {
+	g.mu.Lock()
+	spares := g.spares
+	g.spares = nil
+	g.mu.Unlock()
+	for _, r := range spares {
+		_ = r.Release(ctx) // the client goes on trying
+	}
 }

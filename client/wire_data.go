@@ -237,6 +237,9 @@ type ExtendRequest struct {
 	// As is the model, tier and conditions by which the hold is priced from now on; it has no usage. If
 	// what is held costs more that way, the hold grows by the difference. Policies are not asked again.
 	As *Part `json:"as,omitempty"`
+	// Parts replace those of the check, as when a further model runs once more. If they cost more, the hold grows by
+	// the difference. Policies are not asked again.
+	Parts []Part `json:"parts,omitempty"`
 }
 
 // ExtendResponse answers an extend.

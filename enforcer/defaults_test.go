@@ -309,6 +309,8 @@ func TestABudgetForSomeModelsHoldsAndChargesOnlyThose(t *testing.T) {
 			{ExtendRequest{Add: []fsm.Quantity{{Capability: fsm.CapOutputTokens, Amount: 10}}}, 0},
 			{ExtendRequest{As: &CallPart{Model: []byte("opus-5")}}, 110},
 			{ExtendRequest{Add: []fsm.Quantity{{Capability: fsm.CapOutputTokens, Amount: 10}}}, 10},
+			{ExtendRequest{Parts: []CallPart{{Model: []byte("opus-5"), Usage: out(7)}}}, 7},
+			{ExtendRequest{Parts: []CallPart{{Model: []byte("opus-5"), Usage: out(14)}, {Model: []byte("haiku"), Usage: out(5)}}}, 7},
 		} {
 			before := held()
 			if reply, err := n.e.Extend(context.Background(), id, &step.req); err != nil || reply.Refusal != nil || held()-before != step.more {

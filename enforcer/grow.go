@@ -66,6 +66,9 @@ func (c *Call) periodsAt(now int64) int64 {
 // Extend moves a reservation's expiry to req.TTLMS from now, never nearer, and adds req.Add to what it
 // holds, if there is room; see Release. Errors: ErrUnavailable, ErrOverloaded, *RequestError.
 func (e *Enforcer) Extend(ctx context.Context, id hold.ID, req *ExtendRequest) (reply ExtendReply, err error) {
+	if len(req.Parts) > 0 && e.m.Version() < fsm.Version5 { // an older origin would pass them over
+		return reply, &RequestError{Field: "parts", Message: "cannot change until every node is upgraded"}
+	}
 	if _, self := e.originOf(id); self {
 		reply, err = e.extendHere(ctx, id, req)
 	} else {
@@ -78,7 +81,7 @@ func (e *Enforcer) Extend(ctx context.Context, id hold.ID, req *ExtendRequest) (
 }
 
 // Grows reports whether the request asks for more than time.
-func (r *ExtendRequest) Grows() bool { return len(r.Add) > 0 || r.As != nil }
+func (r *ExtendRequest) Grows() bool { return len(r.Add) > 0 || r.As != nil || len(r.Parts) > 0 }
 
 // extendHere is Extend at the reservation's origin.
 func (e *Enforcer) extendHere(ctx context.Context, id hold.ID, req *ExtendRequest) (ExtendReply, error) {

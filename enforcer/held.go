@@ -25,6 +25,9 @@ func (e *Enforcer) growCall(c *Call, g *growth, req *ExtendRequest) error {
 			c.Model = as.Model
 		}
 	}
+	if len(req.Parts) > 0 {
+		c.Parts = req.Parts
+	}
 	added := *c
 	held.Parts, added.Parts, added.Usage = nil, nil, sumUsage(nil, req.Add)
 	c.Usage = sumUsage(held.Usage, req.Add)
@@ -38,6 +41,9 @@ func (e *Enforcer) growCall(c *Call, g *growth, req *ExtendRequest) error {
 		}
 	}
 	if n := len(appendExtension(nil, c)) + len(c.Subjects); n > maxExtensionBytes {
+		if len(req.Parts) > 0 {
+			return errExtension("parts", n)
+		}
 		return errExtension("as", n)
 	}
 	if len(c.Usage) > maxHeldUsage {

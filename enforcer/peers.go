@@ -85,6 +85,7 @@ type ExtendRequest struct {
 	Add         []fsm.Quantity `msgpack:"q,omitempty"` // the amounts by which the hold is to grow
 	Step        uint32         `msgpack:"s,omitempty"` // the caller's number for this growth; 0: none
 	As          *CallPart      `msgpack:"p,omitempty"` // by which the hold is priced from now on; without usage
+	Parts       []CallPart     `msgpack:"m,omitempty"` // that replace the call's; from Version5 on
 }
 
 // ExtendReply answers ExtendRequest. Code is empty, reservation_unknown or reservation_expired.

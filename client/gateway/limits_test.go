@@ -57,6 +57,13 @@ func TestStreamEndsWhenItsAdvisorRunsOnceTooOften(t *testing.T) {
 				lasts(q, time.Second)
 			}
 		})
+		time.AfterFunc(2500*time.Millisecond, func() {
+			r.node.with(func() {
+				if len(r.node.holds) != 1 { // another one could be of another period or tree, and counts as a call
+					t.Errorf("three runs are reserved as %v", r.node.holds)
+				}
+			})
+		})
 		_, _, body := r.post("/v1/messages", withAdvisor+`,"stream":true}`)
 		time.Sleep(5 * time.Second)
 		// Three runs of 16,384 tokens hold $1.97. The fourth has begun when it is refused.

@@ -107,6 +107,9 @@ func (n *node) grow(id string, by client.ExtendRequest) *client.CheckResponse {
 	if by.As != nil {
 		c.Model, c.Conditions = by.As.Model, by.As.Conditions
 	}
+	if by.Parts != nil {
+		c.Parts = by.Parts
+	}
 	d := n.take(id, max(0, n.worst(c)-n.holds[id]))
 	if d.Allowed {
 		n.checks[id], d.ExpiresAt = c, new(time.Now().Add(time.Duration(by.TTLMS)*time.Millisecond))

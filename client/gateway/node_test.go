@@ -43,6 +43,7 @@ type node struct {
 	dollarsOf  string            // an alias that has a hard budget in dollars
 	ahead      time.Duration     // of its clock
 	extensions int
+	crashed    string              // a reservation that no node can extend
 	lastCheck  client.CheckRequest // that reserved
 	older      bool                // it refuses the fields of cluster version 2
 }
@@ -213,7 +214,10 @@ func (n *node) serve(w http.ResponseWriter, r *http.Request) {
 	case strings.HasSuffix(id, "/extend"):
 		var grow client.ExtendRequest
 		read.Decode(&grow)
-		n.extensions++
+		if n.extensions++; id == n.crashed+"/extend" {
+			w.WriteHeader(http.StatusServiceUnavailable)
+			return
+		}
 		answer = n.grow(strings.TrimSuffix(id, "/extend"), grow)
 	case strings.HasSuffix(id, "/release"):
 		delete(n.holds, strings.TrimSuffix(id, "/release"))

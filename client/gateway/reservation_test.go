@@ -4,12 +4,14 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
@@ -270,4 +272,46 @@ func TestAStreamThatAnOutageEndsIsChargedWhatArrivedMeanwhile(t *testing.T) {
 			time.Sleep(time.Minute) // the growths that were under way end
 		})
 	}
+}
+
+func TestAStreamWhoseNodeHasCrashedIsReservedAnewAndChargedThere(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, on network) {
+		var made atomic.Int64
+		r := newScripted(t, on, dollar, writesAhead(1000, &made))
+		time.AfterFunc(time.Second, func() {
+			r.node.with(func() { r.node.crashed = slices.Collect(maps.Keys(r.node.holds))[0] })
+		})
+		began := time.Now()
+		_, _, body := r.post(chatPath, streamCall)
+		time.Sleep(time.Minute)
+		e := r.node.lines(t, 1)[0]
+		r.node.with(func() {
+			held := r.node.checks[e.Reservation].Usage
+			if !strings.Contains(body, "[DONE]") || e.Reservation == r.node.crashed || e.At.Sub(began) < time.Second || held["output_tokens"] < 1000 || held["input_tokens"] == 0 {
+				t.Errorf("%+v settles a reservation of %v", e, held)
+			}
+		})
+	})
+}
+
+func TestReasoningThatALimitEndsIsChargedWithItsMargin(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, on network) {
+		var took atomic.Int64
+		r := newScripted(t, on, 2000*perToken, func(_ http.ResponseWriter, q *http.Request, _ string) { took.Store(lasts(q, time.Hour).Milliseconds()) })
+		r.post(chatPath, reasoningCall)
+		charged := r.node.lines(t, 1)[0].Usage["output_tokens"]
+		if synctest.Wait(); charged < took.Load()*124/1000 || charged > 2000 {
+			t.Errorf("%d tokens are charged for %d ms", charged, took.Load())
+		}
+	})
+}
+
+func TestSilenceIsNotChargedAsReasoningThatWasNotReserved(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, on network) {
+		r := newScripted(t, on, dollar, reasons(time.Minute))
+		r.giveUp(chatPath, streamCall, 4*time.Second)
+		if u := r.node.lines(t, 1)[0].Usage; u["output_tokens"] == 0 || u["reasoning_tokens"] != 0 {
+			t.Error(u)
+		}
+	})
 }

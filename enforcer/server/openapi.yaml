@@ -737,6 +737,9 @@ components:
           maximum: ${step}
           description: Number your additions 1, 2, 3 and so on. One whose number is not above the last allowed one adds nothing, which makes a retry safe.
         as: {$ref: '#/components/schemas/Alternative', description: Price the reservation this way from here on.}
+        parts:
+          <<: *parts
+          description: Replace the parts of the check, as when a further model runs once more. The reservation grows by what they cost more.
 
     Extended:
       type: object

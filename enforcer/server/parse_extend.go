@@ -14,6 +14,7 @@ const (
 	extendAdd
 	extendStep
 	extendAs
+	extendParts
 )
 
 // extend reads the body of an extend.
@@ -24,7 +25,7 @@ func (p *requestParser) extend(body []byte, msgpack bool) (*enforcer.ExtendReque
 	}
 	req := &enforcer.ExtendRequest{}
 	var seen fieldSet
-	fields := map[string]fieldSet{"ttl_ms": extendTTL, "add": extendAdd, "step": extendStep, "as": extendAs}
+	fields := map[string]fieldSet{"ttl_ms": extendTTL, "add": extendAdd, "step": extendStep, "as": extendAs, "parts": extendParts}
 	v.fields(func(name []byte, f value) {
 		bit := fields[string(name)]
 		if bit == 0 {
@@ -45,6 +46,8 @@ func (p *requestParser) extend(body []byte, msgpack bool) (*enforcer.ExtendReque
 			p.inner = place{list: "as", index: -1}
 			as := p.callPart(f, false)
 			req.As, p.inner = &as, place{}
+		case extendParts:
+			req.Parts = p.callParts("parts", f, true)
 		case extendStep:
 			n, whole := f.integer(&p.number)
 			if !whole || n < 1 || n > maxStep {
