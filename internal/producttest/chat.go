@@ -186,6 +186,10 @@ func (c *chat) complete(lines []ledgerLine) {
 	if books.model != c.Model {
 		t.fail(oracle.WrongAnswer, "%s is for %s, and the provider was asked for %s", c.Name, c.Model, books.model)
 	}
+	if c.step.has("stream") && t.faults.During(c.span) { // another node may have reserved it anew, beside its first reservation
+		c.Admitted.To = c.span.To
+		c.Orphan = &oracle.Hold{Span: oracle.Span{From: c.span.From, To: t.faults.DoneBy(c.span.To + time.Minute)}, Total: c.most()}
+	}
 	c.Holds = []oracle.Hold{{Span: oracle.Span{From: c.Admitted.From, To: c.Settled.To}, Total: c.most()}}
 	if c.step.has("stream") && strings.Contains(c.refusal(), "udget") {
 		t.addRefusal(oracle.Refusal{Span: oracle.Span{From: c.Admitted.From, To: c.span.To}, Call: c.Call, Wanted: c.most()})
