@@ -48,6 +48,9 @@ func (s sums) texts() map[string]string {
 // read from the price map's text, and compares that with balances, sums, statement and line counts.
 // BURSAR_LONG=1: a million lines.
 func TestALongLedgerAddsUpToTheLastNanoDollar(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes many seconds with the race detector")
+	}
 	n := 1_500
 	if os.Getenv("BURSAR_LONG") != "" {
 		n = 1_000_000

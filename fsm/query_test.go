@@ -266,6 +266,7 @@ func TestAFilteredQueryReadsABoundedNumberOfValues(t *testing.T) {
 }
 
 func TestAFilteredListingReadsABoundedNumberOfValues(t *testing.T) {
+	notShort(t)
 	d := newAcme(t)
 	const bulks = maxScan/MaxBulk + 1
 	users := put()

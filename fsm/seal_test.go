@@ -382,6 +382,7 @@ func TestPastBudgetsAreDeletedButTheLatest(t *testing.T) {
 }
 
 func TestSealingChangesNoAnswer(t *testing.T) {
+	notShort(t)
 	for seed := range uint64(3) {
 		w := newTwins(t, seed)
 		w.both(SetRetention{"acme", Retention{Days: 30}})
@@ -443,6 +444,7 @@ func sealedTwins(t *testing.T) (*twins, []Segment) {
 }
 
 func TestSealedLinesLeaveTheStateAndReturnFromABackup(t *testing.T) {
+	notShort(t)
 	w, list := sealedTwins(t)
 	rows := map[byte]int{}
 	for key := range w.sealed.dump() {
@@ -637,6 +639,7 @@ func TestALostSegmentIsNamedAndThenRepaired(t *testing.T) {
 }
 
 func TestAReportOfWholeSegmentsReadsNoLine(t *testing.T) {
+	notShort(t)
 	w, list := sealedTwins(t)
 	for i := range list {
 		if err := w.sealed.m.segments.Evict(&list[i].File); err != nil {

@@ -55,6 +55,7 @@ func TestBlocksStayCachedWhileMemtablesAreFull(t *testing.T) {
 // Pebble writes a batch that could fill half a memtable as a file of its own in level 0, however small it is: then
 // four megabytes of events are a file over all others, in place of sixteen, and are merged four times as often.
 func TestTailsShareAMemtable(t *testing.T) {
+	notShort(t)
 	st, err := openStore(vfs.NewMem(), "store", newFailure(quiet()), true)
 	if err != nil {
 		t.Fatal(err)
