@@ -13,10 +13,10 @@ import (
 // commitAt commits a command whose leader's clock was ahead of this node's by so much.
 func (n *soloNode) commitAt(ahead time.Duration, body fsm.Body) {
 	n.t.Helper()
-	data, err := fsm.Encode(&fsm.Command{ID: fmt.Sprintf("ahead-%d", n.peers.index+1), At: time.Now().Add(ahead).UnixMilli(), Leader: 1, Body: body})
-	mustDo(n.t, err)
 	n.peers.mu.Lock()
 	defer n.peers.mu.Unlock()
+	data, err := fsm.Encode(&fsm.Command{ID: fmt.Sprintf("ahead-%d", n.peers.index+1), At: time.Now().Add(ahead).UnixMilli(), Leader: 1, Body: body})
+	mustDo(n.t, err)
 	n.peers.index++
 	out, err := n.peers.m.Apply([]fsm.Entry{{Index: n.peers.index, Term: 1, Data: data}})
 	mustDo(n.t, err)
