@@ -144,6 +144,7 @@ var cloudAnswers = []struct {
 		`"trafficType":"ON_DEMAND_OFFPEAK","candidatesTokensDetails":[{"modality":"VIDEO","tokenCount":4}]}}`,
 		usage: Usage{Input: 3, Output: 4, OutputVideo: 4}, terms: "flex", marks: "tool.retrieval service_tier.ON_DEMAND_OFFPEAK"},
 	{path: geminiPath, body: `{"promptFeedback":{"blockReason":"SAFETY"},"usageMetadata":{"promptTokenCount":3,"totalTokenCount":3}}`, usage: Usage{Input: 3}},
+	{path: "/v1beta/models/m:batchEmbedContents", body: `{"usageMetadata":{"cachedContentTokenCount":25}}`, usage: Usage{Input: 25, Cached: 25}, marks: "usageMetadata.cached_tokens"},
 	{path: vertexPath + "google/models/text-embedding:predict", body: `{"predictions":[{"embeddings":{"statistics":{"token_count":4}}},{"embeddings":{"statistics":{"token_count":5.0}}}]}`, usage: Usage{Input: 9}},
 }
 

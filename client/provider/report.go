@@ -202,7 +202,7 @@ func (r *report) usage(e *Endpoint, model string, m *marks) Usage {
 			total += cache
 		}
 		u.Input += cache
-	case e.kind == embeddings && u.Input == 0:
+	case e.kind == embeddings && u.Input == 0 && total >= cache:
 		u.Input = total
 	case cache > 0 && total == u.Input+cache+u.Output && cache != u.Reasoning: // counted as Anthropic does
 		u.Input += cache
