@@ -54,7 +54,7 @@ func (g *Governed) affordable(ctx context.Context, h hold, priced bool) (err err
 	if refusal == nil || err != nil {
 		return err
 	}
-	d, err := g.costBudgets(ctx, q)
+	d, err := g.costBudgets(ctx, h)
 	switch {
 	case err != nil:
 		return err
@@ -111,14 +111,16 @@ func toolsLimited(r *provider.Request) error {
 }
 
 // costBudgets returns a decision that takes nothing, and shows the budgets that count the call's cost.
-func (g *Governed) costBudgets(ctx context.Context, q Quote) (*CheckResponse, error) {
+func (g *Governed) costBudgets(ctx context.Context, h hold) (*CheckResponse, error) {
 	c := g.asked
 	c.Model, c.Usage, c.Explain = g.route.Model, Usage{"requests": 0, "usd": 0}, true
 	named := c // a budget for some models may list the call under an alias, or only its model without a price
 	named.PriceAs = g.requested().PriceAs
-	if q.UnpricedModel != "" && q.UnpricedModel != c.Model {
-		named.Alternatives = []Part{{Model: q.UnpricedModel}}
+	others, err := g.unpricedOthers(ctx, h)
+	if err != nil {
+		return nil, err
 	}
+	named.Alternatives = others
 	for _, p := range g.served { // or only a model that serves it; if that has a price, the budget counts the call
 		served, err := g.t.quote(ctx, QuoteRequest{Model: c.Model, Conditions: p.Conditions, Usage: g.hold.amounts()})
 		if err != nil {
@@ -133,6 +135,27 @@ func (g *Governed) costBudgets(ctx context.Context, q Quote) (*CheckResponse, er
 		return g.t.Client.Check(ctx, c)
 	}
 	return d, err
+}
+
+// unpricedOthers returns the request's fallbacks and advisors that lack a price. A quote of the whole call names only one.
+func (g *Governed) unpricedOthers(ctx context.Context, h hold) (others []Part, err error) {
+	c := g.check(h)
+	for _, p := range slices.Concat(c.Alternatives, c.Parts) {
+		if p.Model == "" { // the caller has not chosen it
+			continue
+		}
+		if p.Usage == nil {
+			p.Usage = c.Usage
+		}
+		q, err := g.t.quote(ctx, QuoteRequest{Model: p.Model, ServiceTier: p.ServiceTier, Conditions: p.Conditions, Usage: p.Usage})
+		if err != nil {
+			return nil, err
+		}
+		if g.lacksPrice(q) != "" {
+			others = append(others, Part{Model: p.Model, Conditions: Conditions{PriceAs: p.PriceAs}})
+		}
+	}
+	return others, nil
 }
 
 // lacksPrice says what a budget in dollars would not see of the call, or nothing.

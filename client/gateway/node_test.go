@@ -100,7 +100,7 @@ func (n *node) check(c client.CheckRequest) *client.CheckResponse {
 		}
 		names := slices.Clone(c.PriceAs)
 		for _, p := range c.Alternatives {
-			names = append(names, p.PriceAs...)
+			names = append(append(names, p.Model), p.PriceAs...)
 		}
 		if _, asked := c.Usage["usd"]; asked && (n.dollars || n.dollarsOf != "" && slices.Contains(names, n.dollarsOf)) {
 			limit := int64(5)

@@ -315,3 +315,24 @@ func TestSilenceIsNotChargedAsReasoningThatWasNotReserved(t *testing.T) {
 		}
 	})
 }
+
+func TestTheBudgetOfAnyFallbackOrAdvisorWithoutAPriceRefusesTheCall(t *testing.T) {
+	for _, c := range []struct {
+		path, body, budgetOf string
+		want                 int
+	}{
+		{chatPath, `"model":"new","models":["newer"]`, "newer", 403},
+		{chatPath, `"model":"m","models":["new","newer"]`, "newer", 403},
+		{"/v1/messages", `"model":"new","tools":[{"type":"advisor_20260301","model":"newer"}]`, "newer", 403},
+		{chatPath, `"model":"new","models":["opus"]`, "opus", 200},
+	} {
+		inVirtualTime(t, func(t *testing.T, on network) {
+			r := newScripted(t, on, dollar, says(chatReply, "m", ""))
+			r.node.with(func() { r.node.dollars, r.node.dollarsOf = false, c.budgetOf })
+			if status, _, body := r.post(c.path, `{"max_tokens":20,`+c.body+`,`+hello+`}`); status != c.want {
+				t.Errorf("%s: %d %s, want %d", c.body, status, body, c.want)
+			}
+			r.node.lines(t, int(r.posts.Load()))
+		})
+	}
+}
