@@ -73,6 +73,8 @@ type Governed struct {
 	spares  []*Reservation // see spare.go
 	settles *Reservation   // the one that its event names; changing it takes the turn, too
 	decided func()         // lets the next call count on a cache; nil: this one does not
+
+	missedRenewals map[string]int // by reservation; see renewal.go
 }
 
 func (t *Transport) newGoverned(r *provider.Request, who CheckRequest, to Route) *Governed {
@@ -117,26 +119,6 @@ func (g *Governed) with(pairs map[string]string) map[string]string {
 	return m
 }
 
-// keepAlive renews a hold until the call ends. A failure shows when it matters: the event charges without
-// a hold, too.
-func (g *Governed) keepAlive(reservation string) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if g.ended || reservation == "" {
-		return
-	}
-	if g.renew != nil {
-		g.renew.Stop()
-	}
-	g.renew = time.AfterFunc(aiRenewEvery, func() {
-		g.keepAlive(reservation)
-		_, _ = g.t.Client.ExtendReservation(context.Background(), reservation, aiHoldTTL)
-		for _, spare := range g.spareHolds() {
-			_ = spare.Extend(context.Background(), aiHoldTTL)
-		}
-	})
-}
-
 // end reports whether the caller is the one who ends the call.
 func (g *Governed) end() bool {
 	g.mu.Lock()
@@ -154,6 +136,7 @@ func (g *Governed) end() bool {
 
 // Release gives the hold back, of a call that cost nothing. It does nothing once the call has ended.
 func (g *Governed) Release() {
+	hasSpares := len(g.spareHolds()) > 0
 	if g.event.ID == "" || !g.end() {
 		return
 	}
@@ -163,7 +146,8 @@ func (g *Governed) Release() {
 		return
 	}
 	go func() {
-		if _, err := g.t.Client.ReleaseReservation(context.Background(), g.event.Reservation); errors.Is(err, ErrUnavailable) {
+		_, err := g.t.Client.ReleaseReservation(context.Background(), g.event.Reservation)
+		if hasSpares || errors.Is(err, ErrUnavailable) { // a node that is down would charge its reservation
 			g.t.void(g.event)
 		}
 	}()

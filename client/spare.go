@@ -12,8 +12,8 @@ import (
 //
 // So another node then makes a spare reservation for the whole call, and the call's event settles that one. A spare for
 // the growth alone would not do: the period may have ended or the caller have moved, and the event would charge budgets
-// in which the growth was never reserved. Earlier reservations stay until the call ends, so that the first one is
-// charged if this machine is lost.
+// in which the growth was never reserved. Earlier reservations stay until the call ends or they are about to expire
+// (renewal.go). All have the same event on expiry, so one of them is charged if this machine is lost.
 
 // spareWait is how long a stream waits for another node, in all.
 const spareWait = 2 * time.Second
@@ -21,7 +21,7 @@ const spareWait = 2 * time.Second
 // grower returns what adds amounts to the call's reservation, and gives it new parts unless those are nil. The caller has
 // the turn; the result needs none. It returns what the budgets have left, if the node says so.
 func (g *Governed) grower(add Usage, parts []Part) func() (Usage, error) {
-	whole := g.check(g.hold).underWay()
+	whole := g.spareCheck(g.hold)
 	if whole.Usage = maps.Clone(whole.Usage); parts != nil {
 		whole.Parts = parts
 	}
@@ -33,15 +33,27 @@ func (g *Governed) grower(add Usage, parts []Part) func() (Usage, error) {
 		if parts != nil && errors.Is(err, ErrInvalidRequest) { // not every node is upgraded
 			err = ErrUnavailable
 		}
-		until := time.Now().Add(spareWait)
-		for try := 0; errors.Is(err, ErrUnavailable) && time.Now().Before(until); try++ {
-			if try > 0 {
-				time.Sleep(backoff(holdPoll, spareWait/4, try-1))
-			}
-			err = g.reserveSpare(whole)
-		}
-		return remaining, err
+		return remaining, g.retrySpare(whole, err)
 	}
+}
+
+// spareCheck returns the check that reserves h on another node.
+func (g *Governed) spareCheck(h hold) CheckRequest {
+	c := g.check(h).underWay()
+	c.OnExpiry = &OnExpiry{EventID: g.event.ID}
+	return c
+}
+
+// retrySpare asks for a spare reservation as long as the last error, at first err, is that no node responds.
+func (g *Governed) retrySpare(c CheckRequest, err error) error {
+	until := time.Now().Add(spareWait)
+	for try := 0; errors.Is(err, ErrUnavailable) && time.Now().Before(until); try++ {
+		if try > 0 {
+			time.Sleep(backoff(holdPoll, spareWait/4, try-1))
+		}
+		err = g.reserveSpare(c)
+	}
+	return err
 }
 
 func (g *Governed) reserveSpare(c CheckRequest) error {

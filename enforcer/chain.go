@@ -47,6 +47,18 @@ func (sc *scratch) pinChain() chain {
 // newest returns the highest number of an assignment that the reservation has met.
 func (c chain) newest() uint64 { return binary.LittleEndian.Uint64(c) }
 
+// names reports whether the call has named an entity. A gateway names a running call's key that way.
+func (c chain) names(id string) bool {
+	for rest := c[chainHeadBytes:]; len(rest) > 0; {
+		flags, end := rest[0], 2+int(rest[1])
+		if flags&chainNamed != 0 && string(rest[2:end]) == id {
+			return true
+		}
+		rest = rest[end:]
+	}
+	return false
+}
+
 // addChain adds the entities of a reservation to the path. It leaves out child keys that have been removed, and
 // reports whether there were any.
 func (sc *scratch) addChain(e *Enforcer, cat *catalog, ap *accountPlans, c chain) (keyGone bool) {

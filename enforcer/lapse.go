@@ -24,6 +24,18 @@ import (
 // lapseAgain is how long a reservation waits whose event could not be accepted.
 const lapseAgain = time.Second
 
+// lapseOwn is lapse for this node's reservations. Another node may have settled one while this one was cut off or
+// paused, so it catches up with the log first.
+func (e *Enforcer) lapseOwn(ctx context.Context, ids []hold.ID) {
+	if e.catchUpTo(ctx, time.Now()) {
+		e.lapse(ctx, ids)
+		return
+	}
+	for _, id := range ids {
+		e.lapsed(&IngestItem{Event: &fsm.Event{Reservation: id.String()}})
+	}
+}
+
 // lapse records the events of reservations that have lapsed.
 func (e *Enforcer) lapse(ctx context.Context, ids []hold.ID) {
 	for some := range slices.Chunk(ids, MaxIngestEvents) {

@@ -84,7 +84,7 @@ func (sc *scratch) matchEvent(e *Enforcer, cat *catalog, ap *accountPlans, ev *f
 	if pinned {
 		sc.addReserved(e, cat, ap, c)
 	}
-	if ev.Key != "" && !(pinned && ev.Key == string(c.key)) {
+	if ev.Key != "" && !(pinned && (ev.Key == string(c.key) || c.chain.names(ev.Key))) {
 		if err := sc.addKey(e, cat, ap, ev.Key); err != nil {
 			return err
 		}

@@ -58,6 +58,7 @@ func (j *judge) checkLedger() {
 			if l, ok := lines[id]; ok {
 				j.checkAmounts(c, bill, l)
 				j.checkCharges(c, l)
+				j.checkOneTree(c, l)
 			} else if !bill.Optional {
 				j.report(WrongLedger, "%s was billed %+v and has no line", id, bill.Least)
 			}
@@ -110,6 +111,16 @@ func (j *judge) checkCharges(c *Call, l Line) {
 				j.add(budgetPeriod{b, period}, c, charge{0, amount})
 			}
 		}
+	}
+}
+
+// checkOneTree reports a line that charges both the old and the new parent of a caller who has moved.
+func (j *judge) checkOneTree(c *Call, l Line) {
+	charged := slices.Collect(maps.Keys(l.Charges))
+	if !j.sometimes(c.chainSpan(), func(v version) bool {
+		return !slices.ContainsFunc(charged, func(b Budget) bool { return !c.concerns(b)(v) })
+	}) {
+		j.report(WrongCharge, "%s is charged to %v, which were never all above it", l.Bill, charged)
 	}
 }
 
