@@ -8,6 +8,7 @@
 //	input.go whole_file.go           what is read from files, and files that are written whole or not at all
 //	holder.go run.go run_clients.go run_approval.go  what is done with an API key alone, at a gateway
 //	progress.go usage_error.go       what is shown of long work, and errors that the caller can correct
+//	cleared.go                       warnings of what a set command has cleared
 //	explain.go                       errors of the API, with what to do about them
 //
 // The commands:

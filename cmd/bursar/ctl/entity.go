@@ -38,9 +38,14 @@ type entitySetCmd struct {
 
 func (c *entitySetCmd) Run(ctx context.Context, k *kong.Context) error {
 	return c.With(k, func(s *Conn) error {
-		return table(s, entityColumns).list(s.PutEntities(ctx, c.Account, []client.Entity{{
+		old := s.entityBeforeSet(ctx, c.Account, c.Entity)
+		stored, err := s.PutEntities(ctx, c.Account, []client.Entity{{
 			ID: c.Entity, Type: c.Type, Parent: nonEmpty(c.Parent), Name: c.Name, Metadata: c.Metadata,
-		}}))
+		}})
+		for _, e := range stored {
+			s.warnOfCleared(clearedOfEntity(old, e))
+		}
+		return table(s, entityColumns).list(stored, err)
 	})
 }
 

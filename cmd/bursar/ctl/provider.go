@@ -82,12 +82,17 @@ func (c *providerSetCmd) Run(ctx context.Context, k *kong.Context) error {
 		return UsageError{fmt.Errorf("--header: %w", err)}
 	}
 	return c.With(k, func(s *Conn) error {
-		return table(s, providerColumns).one(s.PutProvider(ctx, c.Account, client.Provider{
+		old := s.providerBeforeSet(ctx, c.Account, c.ID)
+		stored, err := s.PutProvider(ctx, c.Account, client.Provider{
 			ID: c.ID, Kind: c.Kind, BaseURL: c.BaseURL, Credential: credential, Models: c.Models, Aliases: c.Alias, Priority: c.Priority, OnHangup: c.OnHangup,
 			Headers: headers, PricePrefix: c.PricePrefix, PriceAs: c.PriceAs, PriceFactor: c.PriceFactor,
 			Weight: c.Weight, Region: c.Region, Project: c.Project, AliasesOnly: c.AliasesOnly,
 			FirstByteTimeoutMS: c.FirstByteTimeoutMS, Translate: c.Translate, APIs: c.APIs,
-		}))
+		})
+		if err == nil {
+			s.warnOfCleared(clearedOfProvider(old, stored))
+		}
+		return table(s, providerColumns).one(stored, err)
 	})
 }
 
