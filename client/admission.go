@@ -209,7 +209,7 @@ func (g *Governed) holdFull(ctx context.Context) error {
 func (g *Governed) reserveAgain(ctx context.Context) error {
 	g.cacheDecided(0)
 	g.dropSpares(ctx)
-	if err := g.reservation.Release(ctx); err != nil {
+	if err := g.settles.Release(ctx); err != nil {
 		return err
 	}
 	g.event.Reservation = ""

@@ -211,6 +211,9 @@ func (g *Governed) counted(a *provider.Answer, text int64) provider.Usage {
 		rejected = min(rejected, max(0, g.hold.output-text))
 		hidden = min(hidden, max(0, g.hold.output-text-rejected))
 	}
+	if g.uncovered { // the provider has not stopped where the reservation did
+		hidden = max(hidden, g.silence.tokens(g.pace()))
+	}
 	if text += rejected; a.Current { // the provider's own counts are better than ours
 		text, hidden = u.Output-u.Reasoning, cmp.Or(u.Reasoning, hidden)
 	}

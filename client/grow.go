@@ -36,6 +36,7 @@ type progress struct {
 	backlog   backlog
 	stopped   error // why the call must end
 	beyond    bool  // its hold could not grow, and it cannot be stopped
+	uncovered bool  // it has gone on while no node could grow its hold
 }
 
 // silence adds up the time in which a model may have made tokens that do not show.
@@ -171,6 +172,7 @@ func (g *Governed) goOn() {
 	g.followSpare()
 	switch {
 	case err == nil:
+		g.uncovered = g.uncovered && made+hidden > g.hold.output
 	case g.route.Finishes, g.route.Drains && !g.request.Stream: // to hang up would save nothing, and lose the usage of what is billed
 		g.beyond = !g.first.IsZero() // to ask again would hold up each event
 	case g.mustStop(err):
@@ -178,6 +180,8 @@ func (g *Governed) goOn() {
 		g.tellStandby(err)
 		g.backlog.readThen(g.hangUp)
 		return
+	default:
+		g.uncovered = g.uncovered || errors.Is(err, ErrUnavailable)
 	}
 	g.wind()
 }

@@ -9,8 +9,7 @@ import (
 // The hazard: the only node that knows a reservation stays down until that has expired. Once back, it charges the
 // reserved amounts under the call's id, and the ledger refuses the call's real usage.
 //
-// So a reservation that has missed its last renewal in time is cancelled, once a spare one covers the call. Only its
-// node could release it, but any node accepts an event without amounts that settles it.
+// So a reservation that has missed its last renewal in time is replaced by a spare one.
 
 // maxMissedRenewals is how many renewals fit before a reservation expires.
 const maxMissedRenewals = int(aiHoldTTL/aiRenewEvery) - 1
@@ -39,7 +38,7 @@ func (g *Governed) renewReservation(id string) {
 		return
 	}
 	_, err := g.t.Client.ExtendReservation(context.Background(), id, aiHoldTTL)
-	if g.countRenewal(id, errors.Is(err, ErrUnavailable)) == maxMissedRenewals {
+	if g.countRenewal(id, errors.Is(err, ErrUnavailable)) >= maxMissedRenewals {
 		g.replaceReservation(id)
 	}
 }
@@ -59,7 +58,7 @@ func (g *Governed) countRenewal(id string, missed bool) int {
 	return g.missedRenewals[id]
 }
 
-// replaceReservation cancels a reservation of a running call, unless no other can take its place.
+// replaceReservation has a spare take the place of a running call's reservation, if one is granted.
 func (g *Governed) replaceReservation(id string) {
 	g.lock()
 	defer g.unlock()
@@ -72,11 +71,8 @@ func (g *Governed) replaceReservation(id string) {
 			held.output += pending.add
 		}
 	}
-	if g.latest().ID() == id && g.retrySpare(g.spareCheck(held), ErrUnavailable) != nil {
-		return
+	if g.latest().ID() == id {
+		_ = g.retrySpare(g.spareCheck(held), ErrUnavailable) // the next renewal or growth tries again
 	}
 	g.followSpare()
-	cancel := g.event
-	cancel.ID, cancel.Reservation = NewEventID(), id
-	go g.t.void(cancel)
 }

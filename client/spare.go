@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"maps"
+	"slices"
 	"time"
 )
 
@@ -12,8 +13,8 @@ import (
 //
 // So another node then makes a spare reservation for the whole call, and the call's event settles that one. A spare for
 // the growth alone would not do: the period may have ended or the caller have moved, and the event would charge budgets
-// in which the growth was never reserved. Earlier reservations stay until the call ends or they are about to expire
-// (renewal.go). All have the same event on expiry, so one of them is charged if this machine is lost.
+// in which the growth was never reserved. The earlier reservation is cancelled, or its event on expiry could take the
+// call's id with too little. Only its node could release it, but any node accepts an event without amounts that settles it.
 
 // spareWait is how long a stream waits for another node, in all.
 const spareWait = 2 * time.Second
@@ -87,18 +88,25 @@ func (g *Governed) latest() *Reservation {
 	return g.reservation
 }
 
-// followSpare has the call's event settle its latest spare reservation. The caller has the turn.
+// followSpare has the call's event settle its latest spare reservation, and cancels those before. The caller has the turn.
 func (g *Governed) followSpare() {
 	g.mu.Lock()
 	if len(g.spares) == 0 || g.spares[len(g.spares)-1] == g.settles {
 		g.mu.Unlock()
 		return
 	}
-	g.settles = g.spares[len(g.spares)-1]
+	all := append([]*Reservation{g.reservation}, g.spares...)
+	replaced := all[max(0, slices.Index(all, g.settles)) : len(all)-1]
+	g.settles = all[len(all)-1]
 	g.mu.Unlock()
 	g.at, g.event.Reservation = grantedAt(g.settles), g.settles.ID()
 	g.event, g.journaled, g.noted = g.held(g.event.ID), "", time.Time{}
 	_ = g.t.journal().Begin(g.event) // it still has the call as it began
+	for _, r := range replaced {
+		cancel := g.event
+		cancel.ID, cancel.Reservation = NewEventID(), r.ID()
+		go g.t.void(cancel)
+	}
 }
 
 // releaseSpares gives back all reservations but the one that the event settles, once that has had the time to take

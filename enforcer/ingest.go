@@ -31,6 +31,13 @@ var errOriginBusy = fmt.Errorf("%w: the node that made the reservation has too m
 // An error means that no item is acknowledged. Some events may have been recorded. The caller sends
 // all of them again, and they count once. After ErrOverloaded, nothing has been kept.
 func (e *Enforcer) Ingest(ctx context.Context, items []IngestItem, quorum bool) error {
+	if err := e.acceptItems(ctx, items, quorum); err != nil {
+		return err
+	}
+	return e.supersede(ctx, items)
+}
+
+func (e *Enforcer) acceptItems(ctx context.Context, items []IngestItem, quorum bool) error {
 	if err := e.mayIngest(); err != nil {
 		return err
 	}

@@ -4,8 +4,13 @@ import (
 	"context"
 	"encoding/hex"
 	"errors"
+	"fmt"
 	"slices"
+	"time"
 
+	"golang.org/x/sync/errgroup"
+
+	"github.com/bursar-dev/bursar/enforcer/hold"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/internal/pause"
 )
@@ -15,6 +20,45 @@ import (
 //
 // So such an event stays in the outbox until the ledger's line has been adjusted to its amounts. The adjustment
 // has an id, so it counts once whatever crashes.
+//
+// An event may also arrive after the expiry: its gateway was down, or a check whose response was lost has left a second
+// reservation. Programs rely on id_conflict then, so such an event adjusts the line only if it asks for that.
+
+const (
+	metadataSupersedes = "bursar.supersedes" // with the value held
+	maxSuperseding     = 32                  // adjustments of one request that are under way at once
+)
+
+// supersede adjusts the events on expiry whose ids have refused items that ask for it. Errors: ErrUnavailable.
+func (e *Enforcer) supersede(ctx context.Context, items []IngestItem) error {
+	var late []*IngestItem
+	for i := range items {
+		if it := &items[i]; it.Code == RejectConflict && it.Event.Metadata[metadataSupersedes] == "held" {
+			late = append(late, it)
+		}
+	}
+	if len(late) == 0 {
+		return nil
+	}
+	if slices.ContainsFunc(late, func(it *IngestItem) bool { return e.ship.has(it.Event) }) || !e.catchUpTo(ctx, time.Now()) {
+		return fmt.Errorf("%w: this node does not have the ledger line to adjust yet; retry", ErrUnavailable)
+	}
+	var adjustments errgroup.Group
+	adjustments.SetLimit(maxSuperseding)
+	for _, it := range late {
+		adjustments.Go(func() error {
+			corrected, err := e.correctLapse(ctx, it.Event)
+			if corrected {
+				it.Code, it.Detail, it.Outcome, it.Quorum = "", "", fsm.Duplicate, true
+			}
+			return err
+		})
+	}
+	if err := adjustments.Wait(); err != nil {
+		return fmt.Errorf("%w: adjust the line of an expired reservation: %w", ErrUnavailable, err)
+	}
+	return nil
+}
 
 // retire has the outbox drop an event that is done, unless it may have to correct an event on expiry. s.mu is held.
 func (s *shipper) retire(sh *shipment) {
@@ -61,7 +105,7 @@ func (e *Enforcer) correctLapses(ctx context.Context) {
 // id is another event's, or the ledger refuses. After an error it has to be tried again.
 func (e *Enforcer) correctLapse(ctx context.Context, ev *fsm.Event) (corrected bool, err error) {
 	lines, _, err := e.m.ListLedger(ev.Account, fsm.LedgerFilter{EventID: ev.ID, OldestFirst: true}, 0, 1)
-	if err != nil || len(lines) == 0 || lines[0].Event.Basis != fsm.Held || lines[0].Event.Reservation != ev.Reservation {
+	if err != nil || len(lines) == 0 || lines[0].Event.Basis != fsm.Held || lines[0].Event.Reservation == "" {
 		return false, nil // if the store cannot be read, the list of rejected events is all that is left
 	}
 	usage := slices.Clone(ev.Usage)
@@ -74,10 +118,13 @@ func (e *Enforcer) correctLapse(ctx context.Context, ev *fsm.Event) (corrected b
 	}
 	err = e.Propose(ctx, fsm.Correct{Account: ev.Account, Items: []fsm.Correction{{
 		ID: "reported-" + hex.EncodeToString(ev.Hash[:16]), Event: ev.ID, Kind: fsm.KindAdjust, Usage: usage,
-		Reason: "usage reported to a node that was down when the reservation expired",
+		Reason: "usage that reached the ledger after the reservation had expired",
 	}}})
 	if _, refused := errors.AsType[*fsm.Error](err); refused {
 		return false, nil
+	}
+	if id, ok := hold.ParseID([]byte(ev.Reservation)); ok && err == nil && ev.Reservation != lines[0].Event.Reservation {
+		_, _ = e.Release(ctx, id, ev.Account) // otherwise it expires
 	}
 	return err == nil, err
 }

@@ -43,6 +43,8 @@ type node struct {
 	dollarsOf  string            // an alias that has a hard budget in dollars
 	ahead      time.Duration     // of its clock
 	extensions int
+	idsTaken   bool // every event gets id_conflict
+	conflicts  []client.Event
 	crashed    string              // a reservation that no node can extend
 	lastCheck  client.CheckRequest // that reserved
 	older      bool                // it refuses the fields of cluster version 2
@@ -163,6 +165,11 @@ func (n *node) serve(w http.ResponseWriter, r *http.Request) {
 	case r.URL.Path == "/v1/ingest":
 		var in client.IngestRequest
 		read.Decode(&in)
+		if n.idsTaken {
+			n.conflicts = append(n.conflicts, in.Events...)
+			answer = client.IngestResponse{Rejected: []client.Rejection{{ID: in.Events[0].ID, Code: "id_conflict"}}}
+			break
+		}
 		answer = n.ingest(in.Events)
 	case r.URL.Path == "/v1/gateway/objects" && n.older:
 		w.Header().Set("Content-Type", "application/problem+json")

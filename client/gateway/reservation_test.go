@@ -284,8 +284,13 @@ func TestAStreamWhoseNodeHasCrashedIsReservedAnewAndChargedThere(t *testing.T) {
 		began := time.Now()
 		_, _, body := r.post(chatPath, streamCall)
 		time.Sleep(time.Minute)
-		e := r.node.lines(t, 1)[0]
+		lines := r.node.lines(t, 2)
+		slices.SortFunc(lines, func(a, b client.Event) int { return int(a.Usage["requests"] - b.Usage["requests"]) })
+		cancel, e := lines[0], lines[1]
 		r.node.with(func() {
+			if cancel.Reservation != r.node.crashed || !maps.Equal(cancel.Usage, client.Usage{"requests": 0}) || r.node.checks[e.Reservation].OnExpiry.EventID != e.ID {
+				t.Errorf("%+v does not leave the spare reservation as the only one that can expire", cancel)
+			}
 			held := r.node.checks[e.Reservation].Usage
 			if !strings.Contains(body, "[DONE]") || e.Reservation == r.node.crashed || e.At.Sub(began) < time.Second || held["output_tokens"] < 1000 || held["input_tokens"] == 0 {
 				t.Errorf("%+v settles a reservation of %v", e, held)
@@ -335,4 +340,33 @@ func TestTheBudgetOfAnyFallbackOrAdvisorWithoutAPriceRefusesTheCall(t *testing.T
 			r.node.lines(t, int(r.posts.Load()))
 		})
 	}
+}
+
+func TestACallThatOutranItsReservationInAnOutageIsChargedForThatTime(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, on network) {
+		r := newScripted(t, on, 2000*perToken, reasons(time.Hour))
+		time.AfterFunc(time.Second, func() { r.node.with(func() { r.node.away = true }) })
+		time.AfterFunc(35*time.Second, func() { r.node.with(func() { r.node.away = false }) })
+		began := time.Now()
+		status, _, _ := r.post(chatPath, `{"model":"m","reasoning_effort":"high",`+hello+`}`)
+		made := time.Since(began).Milliseconds() / 10
+		if charged := r.node.lines(t, 1)[0].Usage["output_tokens"]; status != http.StatusTooManyRequests || made < 3500 || charged < made-10 || charged > made+10 {
+			t.Errorf("%d: %d tokens are charged for %d", status, charged, made)
+		}
+		time.Sleep(time.Minute) // the lost checks are released
+	})
+}
+
+func TestACallWhoseIDIsTakenAsksOnceToAdjustThatLine(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, on network) {
+		r := newScripted(t, on, dollar, reasons(5*time.Second))
+		r.node.with(func() { r.node.idsTaken = true })
+		r.post(chatPath, reasoningCall)
+		time.Sleep(time.Minute)
+		r.node.with(func() {
+			if sent := r.node.conflicts; len(sent) != 2 || sent[0].ID != sent[1].ID || sent[1].Metadata["bursar.supersedes"] != "held" || sent[1].Usage["output_tokens"] != 500 {
+				t.Errorf("%+v", sent)
+			}
+		})
+	})
 }

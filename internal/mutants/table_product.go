@@ -95,7 +95,7 @@ var productBugs = []bug{
 	{
 		name:   "product: a reservation whose node stays down is left to expire",
 		breaks: "the ledger has a call's reservation in place of its usage",
-		file:   "client/renewal.go",
+		file:   "client/spare.go",
 		old:    "go g.t.void(cancel)",
 		new:    "_ = cancel",
 		test:   "TestScripts",

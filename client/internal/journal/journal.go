@@ -233,6 +233,9 @@ func (j *Journal) rejected(e client.Event, why client.Rejection) {
 		return
 	}
 	if why.Code == "id_conflict" {
+		if j.supersede(e) {
+			return
+		}
 		j.log.Warn("the ledger already has this call with different amounts", "event", e.ID, "account", e.Account, "usage", e.Usage, "basis", e.Basis)
 	} else {
 		LogRejected(j.log, e, why)
