@@ -37,6 +37,15 @@ func (e *Enforcer) extendForeign(ctx context.Context, id hold.ID, req *ExtendReq
 
 // releaseForeign is Release for another node's reservation.
 func (e *Enforcer) releaseForeign(ctx context.Context, id hold.ID, account string) (reply ReleaseReply, err error) {
+	repeated := false
+	e.table.with(id, func(_ *tableShard, _ *reservation, past *ending) {
+		if repeated = past != nil && covers(account, past.account); repeated {
+			reply = past.reply()
+		}
+	})
+	if repeated {
+		return reply, nil
+	}
 	silent := e.askOrigin(ctx, id, forwardWait, MethodRelease, &ReleaseRequest{Reservation: id.String(), Account: account}, &reply)
 	if silent == nil {
 		return reply, nil
@@ -58,7 +67,10 @@ func (e *Enforcer) releaseForeign(ctx context.Context, id hold.ID, account strin
 	if index, _ := e.m.Applied(); e.m.WaitApplied(ctx, index) != nil { // so that the slots show it
 		return ReleaseReply{}, errNotEnded
 	}
-	return ReleaseReply{Released: e.quantities(recordOf(id, row).Holds)}, nil
+	// The log's marker would not answer a repeat by a token for all accounts, because it is filed by account.
+	how := ending{account: row.Account, released: e.quantities(recordOf(id, row).Holds)}
+	e.table.with(id, func(sh *tableShard, _ *reservation, _ *ending) { sh.remember(id, how) })
+	return how.reply(), nil
 }
 
 // askOrigin forwards a request to the node that made a reservation, unless that is down and the log has the row.

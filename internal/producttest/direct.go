@@ -20,6 +20,8 @@ const (
 	longestLeased = time.Minute
 	// longestAwaited bounds the reservations whose expiry a run waits for.
 	longestAwaited = 90 * time.Second
+	// abandonedAfter is how long after its expiry the log ends a reservation whose node is down.
+	abandonedAfter = 30 * time.Second
 )
 
 // reservation is a call that a program governs with the Go client.
@@ -274,14 +276,22 @@ func (t *tenant) finishReservations() {
 	}
 	for _, r := range t.reservations {
 		if r.handle != nil && r.ended == 0 && r.expires.To < t.now()+longestAwaited {
-			time.Sleep(t.faults.DoneBy(r.expires.To) - t.now())
+			time.Sleep(r.expiredBy() - t.now())
 		}
 	}
 }
 
+// expiredBy returns the time by which the reservation's expiry has taken effect.
+func (r *reservation) expiredBy() oracle.Time {
+	if r.ttl > longestLeased && r.t.lostIn(oracle.Span{From: r.Admitted.From, To: r.expires.To}) {
+		return r.t.faults.DoneBy(r.expires.To + abandonedAfter)
+	}
+	return r.t.faults.DoneBy(r.expires.To)
+}
+
 // complete tells the oracle how the reservation has ended.
 func (r *reservation) complete() {
-	faults, expired := r.t.faults, r.t.faults.DoneBy(r.expires.To)
+	faults, expired := r.t.faults, r.expiredBy()
 	first, most := r.held, r.held
 	if len(r.Holds) > 0 {
 		first, most = r.Holds[0].Total, r.Holds[len(r.Holds)-1].Total
