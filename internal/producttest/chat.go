@@ -114,7 +114,9 @@ type pausingClient struct {
 
 // Write implements io.Writer.
 func (c *pausingClient) Write(piece []byte) (int, error) {
-	time.Sleep(c.pause)
+	if c.Code == http.StatusOK { // a refusal is dated by the end of its call
+		time.Sleep(c.pause)
+	}
 	c.pause = 0
 	return c.ResponseRecorder.Write(piece)
 }
