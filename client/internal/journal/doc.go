@@ -1,5 +1,5 @@
 // Package journal makes every billed call stand in the ledger once, although this process may end at any moment.
-// file.go has its format, and supersede.go the second try of an event whose id is taken.
+// journal.go follows the calls, and file.go has its format. keep.go and supersede.go send a refused event again.
 //
 // Lines are handed to the kernel before what they announce is done, which outlives the process. What a
 // crash of the machine takes with it is charged by the node that holds the reservation. There are ids,
