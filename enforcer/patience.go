@@ -33,10 +33,13 @@ const (
 	leaderSilence = 5 * tick
 )
 
+// NoLeader is in the error of a check whose node's leader is silent.
+const NoLeader = "this node has had no leader"
+
 // Reasons why a check was not decided.
 var (
 	errUndecided  = fmt.Errorf("%w: the cluster did not decide within wait_ms; retry", ErrUnavailable)
-	errLeaderless = fmt.Errorf("%w: this node has had no leader for %v, and cannot check the budget; retry on another node", ErrUnavailable, leaderSilence)
+	errLeaderless = fmt.Errorf("%w: %s for %v, and cannot check the budget; retry on another node", ErrUnavailable, NoLeader, leaderSilence)
 	errCrowded    = fmt.Errorf("%w: too many checks wait for a decision on this node; retry on another node", ErrUnavailable)
 	errInDoubt    = fmt.Errorf("%w: what is left of a budget is with a node that is down, which may have spent it; retry later", ErrUnavailable)
 	errUpgrading  = fmt.Errorf("%w: until every node is upgraded, another node decides the rest of this budget; retry on another node", ErrUnavailable)

@@ -15,6 +15,7 @@ import (
 	"github.com/oklog/ulid/v2"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/enforcer"
 )
 
 // Load makes calls, check+reserve then ingest or release, against one team with
@@ -38,6 +39,8 @@ type Load struct {
 	Unavailable atomic.Int64 // checks answered 503
 	Leaderless  atomic.Int64 // those of them whose node had not heard a leader
 
+	LastUnavailable atomic.Pointer[string] // its body
+
 	Mu    sync.Mutex
 	Acked []string        // ids of acknowledged events
 	Wrong []string        // what must not have happened
@@ -46,9 +49,6 @@ type Load struct {
 
 // of returns the account that is called for.
 func (l *Load) of() string { return cmp.Or(l.Account, Account) }
-
-// NoLeaderHeard is in the 503 of a node whose leader is silent.
-const NoLeaderHeard = "has not heard a leader"
 
 const MaxWrong = 20 // faults kept for the message
 
@@ -123,9 +123,10 @@ func (l *Load) check(ctx context.Context, ttl time.Duration) (*client.CheckRespo
 	l.waited(time.Since(began))
 	if status == http.StatusServiceUnavailable {
 		l.Unavailable.Add(1)
-		if bytes.Contains(data, []byte(NoLeaderHeard)) {
+		if bytes.Contains(data, []byte(enforcer.NoLeader)) {
 			l.Leaderless.Add(1)
 		}
+		l.LastUnavailable.Store(new(string(data)))
 	}
 	if status == http.StatusServiceUnavailable || status == http.StatusTooManyRequests {
 		return nil, fmt.Errorf("%d %s", status, data)

@@ -48,7 +48,7 @@ func TestHealthyClusterDecides(t *testing.T) {
 					disturbed++
 					t.Logf("round %d: %d checks met a node without a leader", round, l.Leaderless.Load())
 				default:
-					t.Errorf("%d of %d checks were answered 503", n, len(l.Waits))
+					t.Errorf("%d of %d checks were answered 503, the last with %s", n, len(l.Waits), *l.LastUnavailable.Load())
 				}
 				if got := l.Allowed.Load(); got != limit || l.Settled.Load() != limit {
 					t.Errorf("admitted %d, settled %d, want %d of each (%v)", got, l.Settled.Load(), limit, l)
@@ -101,7 +101,7 @@ func spendAllAtOnce(c *e2e.Cluster, callers int, limit int64) {
 			WaitMS: patience(),
 		}
 		err := c.Call(http.MethodPost, "http://"+c.Nodes[rand.IntN(len(c.Nodes))].HTTP+"/v1/check", request, &answer)
-		if err != nil && strings.Contains(err.Error(), e2e.NoLeaderHeard) && !e2e.Long() {
+		if err != nil && strings.Contains(err.Error(), enforcer.NoLeader) && !e2e.Long() {
 			c.T.Logf("call %d: %v", i, err)
 			time.Sleep(100 * time.Millisecond) // or all the others would meet the same silence
 			continue
