@@ -137,7 +137,7 @@ func (g *Governed) reserve(ctx context.Context) error {
 	reservation, err := g.firstGranted(ctx, id, g.plan().offers())
 	if err != nil {
 		g.cacheDecided(0)
-		if errors.Is(err, ErrOutcomeUnknown) || errors.Is(err, ctx.Err()) { // something may be held
+		if g.event.ID == "" && g.orphaned.Load() { // an admitted call keeps its id, because it may yet be rerouted
 			go g.t.void(g.held(id))
 		}
 		return err
@@ -171,7 +171,7 @@ func (g *Governed) firstGranted(ctx context.Context, event string, offers []offe
 		g.hold = o.hold
 		c := g.check(g.hold)
 		c.OnExpiry = &OnExpiry{EventID: event} // if this machine is lost, what is held counts
-		reservation, err = g.t.reserve(ctx, g.tenant(), c, func(d *CheckResponse) bool { return onlyHeld(d) && (i > 0 || !g.cacheMayHelp(d)) })
+		reservation, err = g.t.reserve(g.reserving(ctx), g.tenant(), c, func(d *CheckResponse) bool { return onlyHeld(d) && (i > 0 || !g.cacheMayHelp(d)) })
 		denied, ok := errors.AsType[*DeniedError](err)
 		if !ok || kindOf(denied.Decision.Code) != provider.NoBudget {
 			break

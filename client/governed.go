@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"errors"
 	"maps"
 	"sync"
 	"sync/atomic"
@@ -74,7 +73,8 @@ type Governed struct {
 	settles *Reservation   // the one that its event names; changing it takes the turn, too
 	decided func()         // lets the next call count on a cache; nil: this one does not
 
-	missedRenewals map[string]int // by reservation; see renewal.go
+	missedRenewals atomic.Int64 // in a row; see renewal.go
+	orphaned       atomic.Bool  // a reservation that it cannot release may name its event; see void.go
 }
 
 func (t *Transport) newGoverned(r *provider.Request, who CheckRequest, to Route) *Governed {
@@ -136,18 +136,17 @@ func (g *Governed) end() bool {
 
 // Release gives the hold back, of a call that cost nothing. It does nothing once the call has ended.
 func (g *Governed) Release() {
-	hasSpares := len(g.spareHolds()) > 0
 	if g.event.ID == "" || !g.end() {
 		return
 	}
 	g.cacheDecided(0)
 	g.t.journal().Drop(g.event.ID)
-	if g.event.Reservation == "" {
-		return
-	}
 	go func() {
-		_, err := g.t.Client.ReleaseReservation(context.Background(), g.event.Reservation)
-		if hasSpares || errors.Is(err, ErrUnavailable) { // a node that is down would charge its reservation
+		var err error
+		if g.event.Reservation != "" {
+			_, err = g.t.Client.ReleaseReservation(context.Background(), g.event.Reservation)
+		}
+		if g.orphaned.Load() || outOfReach(err) { // a node would charge it, or has
 			g.t.void(g.event)
 		}
 	}()

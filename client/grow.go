@@ -176,12 +176,12 @@ func (g *Governed) goOn() {
 	case g.route.Finishes, g.route.Drains && !g.request.Stream: // to hang up would save nothing, and lose the usage of what is billed
 		g.beyond = !g.first.IsZero() // to ask again would hold up each event
 	case g.mustStop(err):
-		g.stopped = err
+		g.stopped, g.uncovered = err, g.uncovered || !g.request.Stream && outOfReach(err)
 		g.tellStandby(err)
 		g.backlog.readThen(g.hangUp)
 		return
 	default:
-		g.uncovered = g.uncovered || errors.Is(err, ErrUnavailable)
+		g.uncovered = g.uncovered || outOfReach(err)
 	}
 	g.wind()
 }
@@ -202,9 +202,10 @@ func (g *Governed) withinLimit(made, hidden int64) int64 {
 }
 
 // mustStop reports whether a call ends because its hold could not grow. A response in one piece is lost
-// as a whole, so it ends only for a refusal, and only if the provider stops, too.
+// as a whole, so it ends only if the provider stops, too. It outlasts an outage if no limit applies, or the gateway fails open.
 func (g *Governed) mustStop(err error) bool {
-	return g.request.Stream || !g.first.IsZero() || errors.Is(err, ErrDenied) && !g.unstoppable
+	failsClosed := len(g.decision.Remaining) > 0 && g.t.Standby == nil
+	return g.request.Stream || !g.first.IsZero() || !g.unstoppable && (errors.Is(err, ErrDenied) || failsClosed)
 }
 
 // coverInput holds the input that a stream has reported, where that is more than was estimated.

@@ -7,14 +7,14 @@ import (
 )
 
 // The hazard: the only node that knows a reservation stays down until that has expired. Once back, it charges the
-// reserved amounts under the call's id, and the ledger refuses the call's real usage.
+// reserved amounts under the call's id, and the call could not grow.
 //
 // So a reservation that has missed its last renewal in time is replaced by a spare one.
 
 // maxMissedRenewals is how many renewals fit before a reservation expires.
-const maxMissedRenewals = int(aiHoldTTL/aiRenewEvery) - 1
+const maxMissedRenewals = int64(aiHoldTTL/aiRenewEvery) - 1
 
-// keepAlive renews a reservation and the call's spare ones until the call ends.
+// keepAlive renews a reservation, or the spare that has replaced it, until the call ends.
 func (g *Governed) keepAlive(reservation string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -26,36 +26,22 @@ func (g *Governed) keepAlive(reservation string) {
 	}
 	g.renew = time.AfterFunc(aiRenewEvery, func() {
 		g.keepAlive(reservation)
-		for _, spare := range g.spareHolds() {
-			go g.renewReservation(spare.ID()) // a node that hangs must not delay the others
-		}
 		g.renewReservation(reservation)
 	})
 }
 
 func (g *Governed) renewReservation(id string) {
+	if spares := g.spareHolds(); len(spares) > 0 {
+		id = spares[len(spares)-1].ID()
+	}
 	if id == "" {
 		return
 	}
-	_, err := g.t.Client.ExtendReservation(context.Background(), id, aiHoldTTL)
-	if g.countRenewal(id, errors.Is(err, ErrUnavailable)) >= maxMissedRenewals {
+	if _, err := g.t.Client.ExtendReservation(context.Background(), id, aiHoldTTL); !errors.Is(err, ErrUnavailable) {
+		g.missedRenewals.Store(0)
+	} else if g.missedRenewals.Add(1) >= maxMissedRenewals {
 		g.replaceReservation(id)
 	}
-}
-
-// countRenewal returns how many renewals in a row a reservation has missed.
-func (g *Governed) countRenewal(id string, missed bool) int {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if !missed {
-		delete(g.missedRenewals, id)
-		return 0
-	}
-	if g.missedRenewals == nil {
-		g.missedRenewals = map[string]int{}
-	}
-	g.missedRenewals[id]++
-	return g.missedRenewals[id]
 }
 
 // replaceReservation has a spare take the place of a running call's reservation, if one is granted.

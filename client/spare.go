@@ -45,10 +45,15 @@ func (g *Governed) spareCheck(h hold) CheckRequest {
 	return c
 }
 
-// retrySpare asks for a spare reservation as long as the last error, at first err, is that no node responds.
+// outOfReach reports whether a reservation's node does not respond, or it has expired, as when this process was paused.
+func outOfReach(err error) bool {
+	return errors.Is(err, ErrUnavailable) || errors.Is(err, ErrReservationExpired)
+}
+
+// retrySpare asks for a spare reservation if err says that the call's own is out of reach, until a node decides.
 func (g *Governed) retrySpare(c CheckRequest, err error) error {
 	until := time.Now().Add(spareWait)
-	for try := 0; errors.Is(err, ErrUnavailable) && time.Now().Before(until); try++ {
+	for try := 0; outOfReach(err) && time.Now().Before(until); try++ {
 		if try > 0 {
 			time.Sleep(backoff(holdPoll, spareWait/4, try-1))
 		}
@@ -58,6 +63,7 @@ func (g *Governed) retrySpare(c CheckRequest, err error) error {
 }
 
 func (g *Governed) reserveSpare(c CheckRequest) error {
+	g.orphaned.Store(true)
 	r, err := g.t.Client.Reserve(context.Background(), c, aiHoldTTL)
 	if denied, ok := errors.AsType[*DeniedError](err); ok && (denied.Decision.Code == CodeRateLimited || onlyHeld(denied.Decision)) {
 		return ErrUnavailable // the call's own first reservation may be what is in the way
@@ -65,6 +71,7 @@ func (g *Governed) reserveSpare(c CheckRequest) error {
 	if err != nil {
 		return err
 	}
+	g.missedRenewals.Store(0)
 	r.Detach() // the call may outlast the client
 	g.mu.Lock()
 	defer g.mu.Unlock()

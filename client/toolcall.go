@@ -3,7 +3,6 @@ package client
 import (
 	"cmp"
 	"context"
-	"errors"
 	"net/http"
 	"slices"
 	"time"
@@ -40,9 +39,9 @@ func (t *Transport) AdmitTool(ctx context.Context, who CheckRequest, tool string
 		g.event.mark(markUnpricedTool)
 	}
 	who.OnExpiry = &OnExpiry{EventID: id} // if this machine is lost, the price counts
-	reservation, err := t.reserve(ctx, who.Account, who, onlyHeld)
+	reservation, err := t.reserve(g.reserving(ctx), who.Account, who, onlyHeld)
 	if err != nil {
-		if errors.Is(err, ErrOutcomeUnknown) || errors.Is(err, ctx.Err()) { // something may be held
+		if g.orphaned.Load() {
 			go t.void(g.event)
 		}
 		return ToolCall{}, err

@@ -1,5 +1,10 @@
 package client
 
+import (
+	"context"
+	"sync/atomic"
+)
+
 // A check names an event, which the node records with what is held if the reservation runs out
 // (on_expiry). If the node's answer or the release is lost, nobody has made the call, and the node
 // would charge it. So the event is recorded here, with no amounts. The ledger takes an id once, so the
@@ -17,5 +22,19 @@ func (t *Transport) void(e Event) {
 	e.Usage, e.Basis, e.Parts, e.Conditions, e.ServedModel = Usage{"requests": 0}, BasisTold, nil, Conditions{}, ""
 	if j := t.journal(); j.Begin(e) == nil {
 		j.Settle(e)
+	}
+}
+
+type lostTryKey struct{}
+
+// reserving returns the context for the checks that name the call's event on expiry. A try whose response is lost may
+// leave a reservation even if the next try is answered, because a node that crashes forgets the ids of checks.
+func (g *Governed) reserving(ctx context.Context) context.Context {
+	return context.WithValue(ctx, lostTryKey{}, &g.orphaned)
+}
+
+func noteLostTry(ctx context.Context) {
+	if orphaned, ok := ctx.Value(lostTryKey{}).(*atomic.Bool); ok {
+		orphaned.Store(true)
 	}
 }

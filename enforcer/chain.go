@@ -1,6 +1,14 @@
 package enforcer
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/access"
+)
 
 // chain is where in the tree a reservation was granted. Its growths and its event concern these entities,
 // wherever they have moved since.
@@ -42,6 +50,42 @@ func (sc *scratch) pinChain() chain {
 	}
 	sc.pinned = chain(b)
 	return sc.pinned
+}
+
+// chainOfLine returns the chain that a ledger line has charged. A line leaves out child keys, which never move, and
+// does not say which assignments came later. Errors: ErrAccountNotFound, and those of addKey.
+func (e *Enforcer) chainOfLine(ev *fsm.Event) (chain, error) {
+	sc, cat := getScratch(), e.catalog.Load()
+	defer putScratch(sc)
+	ap := e.account(cat, []byte(ev.Account))
+	if ap == nil {
+		return nil, ErrAccountNotFound
+	}
+	named := append([]string{ev.Key}, ev.Entities...)
+	for _, id := range named {
+		if !strings.HasPrefix(id, access.IDPrefix) {
+			continue
+		}
+		if err := sc.addKey(e, cat, ap, id); err != nil {
+			return nil, err
+		}
+	}
+	c := chain(binary.LittleEndian.AppendUint64(nil, math.MaxUint64))
+	add := func(id string, flags byte) {
+		if len(c) == chainHeadBytes || slices.Contains(named, id) {
+			flags |= chainNamed
+		}
+		c = append(append(c, flags, byte(len(id))), id...)
+	}
+	for _, at := range sc.path {
+		if at.isChild() {
+			add(at.id, chainChild)
+		}
+	}
+	for _, id := range ev.Chain {
+		add(id, 0)
+	}
+	return c, nil
 }
 
 // newest returns the highest number of an assignment that the reservation has met.

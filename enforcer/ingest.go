@@ -476,6 +476,9 @@ func (e *Enforcer) handleIngest(ctx context.Context, req *IngestRequest) (*Inges
 	if err := e.record(ctx, items, admitted, req.Quorum); err != nil {
 		return nil, err
 	}
+	if err := e.supersede(ctx, all); err != nil { // only this node may know their reservations
+		return nil, err
+	}
 	for i := range all {
 		reply.Results[i] = EventResult{Outcome: all[i].Outcome, Quorum: all[i].Quorum}
 	}

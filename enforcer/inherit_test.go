@@ -228,19 +228,6 @@ func TestAnEventInheritsItsModelAndWhatItAddsIsMarked(t *testing.T) {
 	n.verified()
 }
 
-func TestALateEventWithoutACostLeavesTheCostThatWasHeld(t *testing.T) {
-	n := pricedNode(t, fsm.LatestVersion)
-	id := n.checkOf(`"model":"small","usage":{"input_tokens":10},"reserve_ttl_ms":60000,"on_expiry":{"event_id":"e"}`).json["reservation"].(string)
-	held := usd(n.expire(id, "e"))
-	late := &fsm.Event{Account: "acme", ID: "e", Reservation: id, Usage: []fsm.Quantity{{Capability: fsm.CapInputTokens, Amount: 4}, {Capability: fsm.CapTokens, Amount: 4}}}
-	if corrected, err := n.e.correctLapse(t.Context(), late); !corrected || err != nil {
-		t.Fatal(corrected, err)
-	}
-	if n.used(fsm.CapUSD) != held || n.used(fsm.CapTokens) != 4 || held <= 0 {
-		t.Errorf("%d nano-dollars and %d tokens are used, want %d and 4", n.used(fsm.CapUSD), n.used(fsm.CapTokens), held)
-	}
-}
-
 func TestAnEventGetsThePriceOfItsReservationWhateverItLeavesOut(t *testing.T) {
 	const part = `"parts":[{"model":"small","usage":{"input_tokens":1}}]`
 	for _, c := range []struct{ check, event, same string }{

@@ -18,15 +18,20 @@ func (e *Enforcer) resolve(ev *fsm.Event) (behind []fsm.Spender, err error) {
 }
 
 func (e *Enforcer) resolveIn(sc *scratch, ev *fsm.Event) error {
+	var call Call
+	admitted, reserved := e.reservedCall(ev, &call)
+	return e.resolveCall(sc, ev, &call, admitted, reserved)
+}
+
+// resolveCall resolves an event. If reserved, it is that of a call that was admitted at a time.
+func (e *Enforcer) resolveCall(sc *scratch, ev *fsm.Event, call *Call, admitted int64, reserved bool) error {
 	cat := e.catalog.Load()
 	ap := e.account(cat, []byte(ev.Account))
 	if ap == nil {
 		return ErrAccountNotFound
 	}
-	var call Call
-	admitted, reserved := e.reservedCall(ev, &call)
 	if reserved {
-		e.inherit(ev, &call, admitted)
+		e.inherit(ev, call, admitted)
 		sc.admitted = admitted
 	} else {
 		admitted = ev.At
@@ -40,7 +45,7 @@ func (e *Enforcer) resolveIn(sc *scratch, ev *fsm.Event) error {
 	if err := sc.addEventUsage(e, ev); err != nil {
 		return err
 	}
-	if err := sc.matchEvent(e, cat, ap, ev, &call); err != nil {
+	if err := sc.matchEvent(e, cat, ap, ev, call); err != nil {
 		return err
 	}
 	ev.Chain, ev.Unattributed = sc.chain()

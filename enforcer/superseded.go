@@ -2,7 +2,6 @@ package enforcer
 
 import (
 	"context"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"slices"
@@ -18,18 +17,17 @@ import (
 // The hazard: a node acknowledges an event and goes down before it is shipped. The reservation expires without that
 // node, and its event on expiry takes the id. The real event would be refused when the node is back, and lost.
 //
-// So such an event stays in the outbox until the ledger's line has been adjusted to its amounts. The adjustment
-// has an id, so it counts once whatever crashes.
+// So such an event stays in the outbox until it has replaced that line (fsm.Replace).
 //
 // An event may also arrive after the expiry: its gateway was down, or a check whose response was lost has left a second
-// reservation. Programs rely on id_conflict then, so such an event adjusts the line only if it asks for that.
+// reservation. Programs rely on id_conflict then, so such an event replaces the line only if it asks for that.
 
 const (
 	metadataSupersedes = "bursar.supersedes" // with the value held
-	maxSuperseding     = 32                  // adjustments of one request that are under way at once
+	maxSuperseding     = 32                  // replacements of one request that are under way at once
 )
 
-// supersede adjusts the events on expiry whose ids have refused items that ask for it. Errors: ErrUnavailable.
+// supersede replaces the events on expiry whose ids have refused items that ask for it. Errors: ErrUnavailable.
 func (e *Enforcer) supersede(ctx context.Context, items []IngestItem) error {
 	var late []*IngestItem
 	for i := range items {
@@ -41,28 +39,28 @@ func (e *Enforcer) supersede(ctx context.Context, items []IngestItem) error {
 		return nil
 	}
 	if slices.ContainsFunc(late, func(it *IngestItem) bool { return e.ship.has(it.Event) }) || !e.catchUpTo(ctx, time.Now()) {
-		return fmt.Errorf("%w: this node does not have the ledger line to adjust yet; retry", ErrUnavailable)
+		return fmt.Errorf("%w: this node does not have the ledger line to replace yet; retry", ErrUnavailable)
 	}
-	var adjustments errgroup.Group
-	adjustments.SetLimit(maxSuperseding)
+	var replacements errgroup.Group
+	replacements.SetLimit(maxSuperseding)
 	for _, it := range late {
-		adjustments.Go(func() error {
-			corrected, err := e.correctLapse(ctx, it.Event)
+		replacements.Go(func() error {
+			corrected, err := e.correctLapse(ctx, *it.Event, false)
 			if corrected {
 				it.Code, it.Detail, it.Outcome, it.Quorum = "", "", fsm.Duplicate, true
 			}
 			return err
 		})
 	}
-	if err := adjustments.Wait(); err != nil {
-		return fmt.Errorf("%w: adjust the line of an expired reservation: %w", ErrUnavailable, err)
+	if err := replacements.Wait(); err != nil {
+		return fmt.Errorf("%w: replace the line of an expired reservation: %w", ErrUnavailable, err)
 	}
 	return nil
 }
 
 // retire has the outbox drop an event that is done, unless it may have to correct an event on expiry. s.mu is held.
 func (s *shipper) retire(sh *shipment) {
-	sh.late = sh.outcome == fsm.IDConflict && (sh.acknowledged || sh.restored) && sh.ev.Reservation != "" && sh.ev.Basis != fsm.Held
+	sh.late = sh.outcome == fsm.IDConflict && (sh.acknowledged || sh.restored) && sh.ev.Basis != fsm.Held
 	if sh.late {
 		s.late = append(s.late, sh)
 		kickOn(s.wakeLate)
@@ -80,8 +78,8 @@ func (e *Enforcer) correctLapses(ctx context.Context) {
 		s.late = nil
 		s.mu.Unlock()
 		for _, sh := range late {
-			corrected, err := e.correctLapse(ctx, sh.ev)
-			for ; err != nil; corrected, err = e.correctLapse(ctx, sh.ev) {
+			corrected, err := e.correctLapse(ctx, *sh.ev, true)
+			for ; err != nil; corrected, err = e.correctLapse(ctx, *sh.ev, true) {
 				if !pause.For(ctx, lapseAgain) {
 					return
 				}
@@ -101,30 +99,46 @@ func (e *Enforcer) correctLapses(ctx context.Context) {
 	}
 }
 
-// correctLapse adjusts the event on expiry that has an event's id to what the event says. corrected is false if the
-// id is another event's, or the ledger refuses. After an error it has to be tried again.
-func (e *Enforcer) correctLapse(ctx context.Context, ev *fsm.Event) (corrected bool, err error) {
+// correctLapse has an event replace the event on expiry that has its id. An event that was acknowledged keeps its
+// charges. corrected is false if the id is another event's, or the ledger refuses. After an error it has to be tried again.
+func (e *Enforcer) correctLapse(ctx context.Context, ev fsm.Event, acknowledged bool) (corrected bool, err error) {
 	lines, _, err := e.m.ListLedger(ev.Account, fsm.LedgerFilter{EventID: ev.ID, OldestFirst: true}, 0, 1)
-	if err != nil || len(lines) == 0 || lines[0].Event.Basis != fsm.Held || lines[0].Event.Reservation == "" {
+	if err != nil || len(lines) == 0 || !ev.Replaces(&lines[0].Event) || !e.roster.Load().complete {
 		return false, nil // if the store cannot be read, the list of rejected events is all that is left
 	}
-	usage := slices.Clone(ev.Usage)
-	priced := slices.ContainsFunc(usage, func(q fsm.Quantity) bool { return q.Capability == fsm.CapUSD })
-	for _, q := range lines[0].Event.Usage {
-		isCost := q.Capability == fsm.CapUSD || slices.ContainsFunc(e.derivations(), func(d derivation) bool { return d.ID == q.Capability })
-		if priced || !isCost { // an event without a cost does not say that the call was free
-			usage = addQuantity(usage, q.Capability, 0)
+	held := &lines[0].Event
+	if !acknowledged && ev.Reservation == held.Reservation {
+		if err := e.resolveAs(&ev, held); errors.Is(err, ErrUnavailable) {
+			return false, err
+		} else if err != nil {
+			return false, nil
 		}
 	}
-	err = e.Propose(ctx, fsm.Correct{Account: ev.Account, Items: []fsm.Correction{{
-		ID: "reported-" + hex.EncodeToString(ev.Hash[:16]), Event: ev.ID, Kind: fsm.KindAdjust, Usage: usage,
-		Reason: "usage that reached the ledger after the reservation had expired",
-	}}})
+	err = e.Propose(ctx, fsm.Replace(ev))
 	if _, refused := errors.AsType[*fsm.Error](err); refused {
 		return false, nil
 	}
-	if id, ok := hold.ParseID([]byte(ev.Reservation)); ok && err == nil && ev.Reservation != lines[0].Event.Reservation {
+	if id, ok := hold.ParseID([]byte(ev.Reservation)); ok && err == nil && ev.Reservation != held.Reservation {
 		_, _ = e.Release(ctx, id, ev.Account) // otherwise it expires
 	}
 	return err == nil, err
+}
+
+// resolveAs resolves an event whose reservation is gone by what the event on expiry has kept of it.
+func (e *Enforcer) resolveAs(ev, held *fsm.Event) error {
+	call := Call{key: []byte(held.Key), Member: []byte(held.Member), Subjects: held.Subjects, Model: []byte(held.Model), Tier: held.Tier}
+	if held.Billing != nil {
+		c := &held.Billing.Conditions
+		call.Conditions = Conditions{Speed: []byte(c.Speed), Region: []byte(c.Region), Size: []byte(c.Size), Quality: []byte(c.Quality), Factor: c.Factor}
+		for _, name := range c.PriceAs {
+			call.Conditions.PriceAs = append(call.Conditions.PriceAs, []byte(name))
+		}
+	}
+	var err error
+	if call.chain, err = e.chainOfLine(held); err != nil {
+		return err
+	}
+	sc := getScratch()
+	defer putScratch(sc)
+	return e.resolveCall(sc, ev, &call, held.At, true)
 }

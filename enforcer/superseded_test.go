@@ -1,13 +1,15 @@
 package enforcer
 
 import (
+	"fmt"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
 )
 
-func TestALateEventAdjustsTheEventOnExpiryOnlyIfItAsks(t *testing.T) {
+func TestALateEventReplacesTheEventOnExpiryOnlyIfItAsks(t *testing.T) {
 	onSim(t, 100, func(t *testing.T, s *sim, num uint64) {
 		s.node(2).abandonedFor("call", 7, 5*time.Second) // its response was lost
 		retried := s.node(3).abandonedFor("call", 80, time.Hour)
@@ -37,4 +39,74 @@ func TestALateEventAdjustsTheEventOnExpiryOnlyIfItAsks(t *testing.T) {
 			}
 		}
 	})
+}
+
+const reserveSmall = `"model":"small","usage":{"input_tokens":10},"reserve_ttl_ms":60000,"on_expiry":{"event_id":%q}`
+
+func lateEvent(id, reservation, fields string) string {
+	return fmt.Sprintf(`{"events":[{"id":%q,"account":"acme","reservation":%q,"metadata":{"bursar.supersedes":"held"},%s}]}`, id, reservation, fields)
+}
+
+func TestALateEventGetsTheModelTimeAndChainOfItsExpiredReservation(t *testing.T) {
+	n := pricedNode(t, fsm.LatestVersion)
+	n.commit(fsm.PutEntities{Account: "acme", Items: []fsm.Entity{{ID: "lab", Type: "team"}}})
+	n.assign("lab", fsm.CapTokens, 1_000, fsm.EveryNever, fsm.Hard)
+	id := n.checkOf(fmt.Sprintf(reserveSmall, "e")).json["reservation"].(string)
+	held := n.expire(id, "e")
+	n.commit(fsm.MoveEntity{Account: "acme", ID: "alice", Parent: "lab"})
+	n.post("/v1/ingest", lateEvent("e", id, `"entities":["alice"],"usage":{"input_tokens":4}`))
+	if late := n.line("e-late"); late.Event.At != held.Event.At || usd(late) <= 0 || n.used(fsm.CapUSD) != usd(held)*4/10 || n.usedOf("lab") != 0 {
+		t.Errorf("%+v has replaced %+v", late, held)
+	}
+	n.verified()
+}
+
+func TestALateEventChargesTheBudgetOfTheModelThatServed(t *testing.T) {
+	n := pricedNode(t, fsm.LatestVersion)
+	n.commit(fsm.PutAssignments{Account: "acme", Items: []fsm.AssignmentPut{{Assignment: fsm.Assignment{
+		ID: "asg_large", Entity: "alice", Capability: fsm.CapTokens, Limit: 1_000, Models: fsm.Models{"large"},
+		Cadence: fsm.Cadence{Every: fsm.EveryNever, Timezone: "UTC"}, Enforcement: fsm.Hard, Mode: fsm.Cap,
+	}}}})
+	event := strings.Repeat("e", fsm.MaxIDBytes)
+	id := n.checkOf(fmt.Sprintf(reserveSmall, event)).json["reservation"].(string)
+	n.expire(id, event)
+	n.post("/v1/ingest", lateEvent(event, id, `"entities":["alice"],"model":"large","usage":{"input_tokens":4}`))
+	if n.usedOf("alice") != 4 || n.used(fsm.CapTokens) != 4 {
+		t.Errorf("%d tokens of the model and %d in all are used, want 4", n.usedOf("alice"), n.used(fsm.CapTokens))
+	}
+	n.verified()
+}
+
+func TestOnlyItsCallerReplacesAnEventOnExpiryAndOnlyOnce(t *testing.T) {
+	const one, alice = `"usage":{"input_tokens":1},`, `"entities":["alice"]`
+	for _, c := range []struct {
+		name, event             string
+		own, adjusted, replaced bool
+		want                    int64
+	}{
+		{name: "another reservation of the caller", event: one + alice, want: 1},
+		{name: "the amounts of another reservation", event: one + alice + `,"basis":"held"`, want: 1},
+		{name: "a call that cost nothing", event: `"usage":{"requests":0},` + alice, want: 0},
+		{name: "another caller", event: one + `"entities":["acme"]`, want: 10},
+		{name: "the amounts of the same reservation", event: one + alice + `,"basis":"held"`, own: true, want: 10},
+		{name: "after an operator", event: one + alice, own: true, adjusted: true, want: 7},
+		{name: "after another report", event: one + alice, own: true, replaced: true, want: 5},
+	} {
+		n := pricedNode(t, fsm.LatestVersion)
+		id := n.checkOf(fmt.Sprintf(reserveSmall, "e")).json["reservation"].(string)
+		if n.expire(id, "e"); !c.own {
+			id = "rsv_other"
+		}
+		if c.adjusted {
+			n.commit(fsm.Correct{Account: "acme", Items: []fsm.Correction{{ID: "a", Event: "e", Kind: fsm.KindAdjust, Usage: []fsm.Quantity{{Capability: fsm.CapTokens, Amount: 7}}}}})
+		}
+		if c.replaced {
+			n.post("/v1/ingest", lateEvent("e", id, `"usage":{"input_tokens":5},`+alice))
+		}
+		response := n.post("/v1/ingest", lateEvent("e", id, c.event))
+		if used := n.used(fsm.CapTokens); used != c.want || strings.Contains(fmt.Sprint(response.json), RejectConflict) != (c.want > 1) {
+			t.Errorf("%s: %d tokens are used, want %d: %v", c.name, used, c.want, response.json)
+		}
+		n.verified()
+	}
 }

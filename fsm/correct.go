@@ -33,6 +33,8 @@ type Correct struct {
 	Account string       `msgpack:"account"`
 	Items   []Correction `msgpack:"items"`
 	History *History     `msgpack:"history,omitempty"` // the sealed lines of the events
+
+	Replacement *Event `msgpack:"replacement,omitempty"` // see Replace
 }
 
 // Correction corrects one event.
@@ -87,6 +89,9 @@ func (t *txn) applyCorrect(c Correct) *Error {
 	todo, err := t.checkCorrections(&c)
 	if err != nil {
 		return err
+	}
+	if c.Replacement != nil && len(todo) > 0 {
+		return t.replace(tn, todo, c.Replacement)
 	}
 	for i := range todo {
 		t.correct(tn, &todo[i])

@@ -13,6 +13,9 @@ type RepricedPart struct {
 
 // Needs implements Versioned.
 func (c Correct) Needs() Version {
+	if c.Replacement != nil {
+		return Version5
+	}
 	for i := range c.Items {
 		if x := &c.Items[i]; len(x.Parts) > 0 || x.Pricing.needs() > Version1 {
 			return c.History.needs(Version2)

@@ -342,7 +342,7 @@ func TestTheBudgetOfAnyFallbackOrAdvisorWithoutAPriceRefusesTheCall(t *testing.T
 	}
 }
 
-func TestACallThatOutranItsReservationInAnOutageIsChargedForThatTime(t *testing.T) {
+func TestACallThatOutrunsItsReservationInAnOutageEndsAndIsChargedForThatTime(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, on network) {
 		r := newScripted(t, on, 2000*perToken, reasons(time.Hour))
 		time.AfterFunc(time.Second, func() { r.node.with(func() { r.node.away = true }) })
@@ -350,14 +350,15 @@ func TestACallThatOutranItsReservationInAnOutageIsChargedForThatTime(t *testing.
 		began := time.Now()
 		status, _, _ := r.post(chatPath, `{"model":"m","reasoning_effort":"high",`+hello+`}`)
 		made := time.Since(began).Milliseconds() / 10
-		if charged := r.node.lines(t, 1)[0].Usage["output_tokens"]; status != http.StatusTooManyRequests || made < 3500 || charged < made-10 || charged > made+10 {
+		time.Sleep(time.Minute)
+		if charged := r.node.lines(t, 1)[0].Usage["output_tokens"]; status != http.StatusServiceUnavailable || made > 2000 || charged < made-10 || charged > made+10 {
 			t.Errorf("%d: %d tokens are charged for %d", status, charged, made)
 		}
 		time.Sleep(time.Minute) // the lost checks are released
 	})
 }
 
-func TestACallWhoseIDIsTakenAsksOnceToAdjustThatLine(t *testing.T) {
+func TestACallWhoseIDIsTakenAsksOnceToReplaceThatLine(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, on network) {
 		r := newScripted(t, on, dollar, reasons(5*time.Second))
 		r.node.with(func() { r.node.idsTaken = true })

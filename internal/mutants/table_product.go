@@ -119,4 +119,22 @@ var productBugs = []bug{
 		test:   "TestScripts",
 		in:     "internal/producttest",
 	},
+	{
+		name:   "product: a lost check is forgotten once its retry is answered",
+		breaks: "a call that cost nothing is charged",
+		file:   "client/void.go",
+		old:    "orphaned.Store(true)",
+		new:    "_ = orphaned",
+		test:   "TestScripts",
+		in:     "internal/producttest",
+	},
+	{
+		name:   "product: a late event does not ask to replace the event on expiry",
+		breaks: "the ledger has a call's reservation in place of its usage",
+		file:   "client/internal/journal/journal.go",
+		old:    "if j.supersede(e) {",
+		new:    "if false {",
+		test:   "TestScripts",
+		in:     "internal/producttest",
+	},
 }

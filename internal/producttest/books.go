@@ -28,7 +28,7 @@ type balance struct {
 
 type ledgerLine struct {
 	EventID     string `json:"event_id"`
-	Basis       string
+	Kind, Basis string
 	Reservation string
 	SettledAt   time.Time `json:"settled_at"`
 	Usage       map[string]int64
@@ -77,11 +77,15 @@ func (t *tenant) balances() map[oracle.Budget]balance {
 	return found
 }
 
-// ledger returns the lines that have amounts. The others cancel reservations.
+// ledger returns the lines that have amounts and are not void. Those without amounts cancel reservations.
 func (t *tenant) ledger() map[string][]ledgerLine {
 	lines := map[string][]ledgerLine{}
-	for _, l := range list[ledgerLine](t, "/ledger") {
-		if slices.ContainsFunc(slices.Collect(maps.Values(l.Usage)), func(amount int64) bool { return amount != 0 }) {
+	all, void := list[ledgerLine](t, "/ledger"), map[string]bool{}
+	for _, l := range all {
+		void[l.EventID] = void[l.EventID] || l.Kind == "void"
+	}
+	for _, l := range all {
+		if !void[l.EventID] && slices.ContainsFunc(slices.Collect(maps.Values(l.Usage)), func(amount int64) bool { return amount != 0 }) {
 			lines[l.bill()] = append(lines[l.bill()], l)
 		}
 	}

@@ -221,6 +221,7 @@ func (c *chat) settles() {
 	c.Settled.From = max(c.span.From, c.Settled.From-c.step.duration("pause", 0)) // the call goes on meanwhile
 	if c.gateway.crashedIn(c.span) {
 		c.Settled.From = min(c.Settled.From, oracle.Time(c.gateway.crashed.Load()))
+		c.Settled.To += c.gateway.down
 	}
 }
 

@@ -1,6 +1,7 @@
 package producttest
 
 import (
+	"io"
 	"net/http"
 	"slices"
 	"testing/synctest"
@@ -61,15 +62,43 @@ func (r *run) killNode(n *node) {
 
 // kill kills a node, and starts it again later.
 func (t *tenant) kill(s step) {
-	if !t.beginFault() {
-		return
+	if t.beginFault() {
+		t.killFor(t.nodes[s.args[0]].Load(), duration(s.args[1]))
 	}
+}
+
+// killing gives a verb the option kills: the node that reserves for its calls is killed before it responds.
+func killing(calls func(*tenant, step)) func(*tenant, step) {
+	return func(t *tenant, s step) {
+		if !s.has("kills") || !t.beginFault() {
+			calls(t, s)
+			return
+		}
+		n := t.nodes["n2"].Load()
+		t.doomed.Store(n)
+		calls(t, s)
+		time.Sleep(decisionTime)
+		t.doomed.Store(nil)
+		t.killFor(n, s.duration("kills", 0))
+	}
+}
+
+// withhold decides a check, and loses the response when n is killed. Other nodes give a 503, so the check comes to n.
+func (n *node) withhold(check *http.Request) (*http.Response, error) {
+	if check.URL.Host != n.name {
+		return &http.Response{StatusCode: http.StatusServiceUnavailable, Body: http.NoBody}, nil
+	}
+	_, _ = n.RoundTrip(check)
+	<-n.alive.Done()
+	return nil, io.ErrUnexpectedEOF
+}
+
+func (t *tenant) killFor(n *node, down time.Duration) {
 	synctest.Wait()
-	n := t.nodes[s.args[0]].Load()
 	d := n.disk.clone()
 	t.killNode(n)
 	t.work.Go(func() {
-		time.Sleep(duration(s.args[1]))
+		time.Sleep(down)
 		t.startNode(n.name, d)
 		t.endFault()
 	})

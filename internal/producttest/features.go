@@ -215,6 +215,7 @@ var features = []feature{
 
 	// Faults.
 	{name: "killed nodes", percent: 10, weight: 1, act: func(g *generator) { g.add(newStep("kill", g.victim(), pick(g, "100ms", "1s", "4s"))) }},
+	{name: "lost checks", percent: 8, verbs: []string{"chat", "tool"}, vary: sometimes(20, "kills", "100ms", "4s")},
 	{name: "crashed gateways", percent: 10, weight: 1, act: func(g *generator) { g.add(newStep("crash", pick(g, "g1", "g1", "g2"))) }},
 	{name: "partitions", percent: 7, weight: 1, act: func(g *generator) { g.add(newStep("cut", g.victim(), pick(g, "500ms", "3s", "12s"))) }},
 	{name: "lost nodes", percent: 10, weight: 2, act: func(g *generator) {

@@ -21,17 +21,20 @@ var gatewayNames = []string{"g1", "g2"}
 type gatewayProcess struct {
 	*gateway.Gateway
 	dir      string
-	requests atomic.Int64 // to nodes, in progress
-	crashed  atomic.Int64 // when, as an oracle.Time; 0: it runs
+	requests atomic.Int64  // to nodes, in progress
+	crashed  atomic.Int64  // when, as an oracle.Time; 0: it runs
+	down     time.Duration // how long it stayed down then
 }
 
 var errCrashed = &net.OpError{Op: "dial", Net: "tcp", Err: syscall.ENETDOWN}
 
-// startGateway starts a gateway, on a copy of another's directory unless that is nil.
+// startGateway starts a gateway, on a copy of the directory of one that crashes now, unless that is nil.
 func (r *run) startGateway(name string, after *gatewayProcess) {
 	g := &gatewayProcess{dir: must(os.MkdirTemp("", "bursar-product-"))}
 	if after != nil {
 		must(0, os.CopyFS(g.dir, os.DirFS(after.dir)))
+		r.network.Crash(name)
+		time.Sleep(after.down)
 	}
 	c := newClient(func(request *http.Request) (*http.Response, error) {
 		if g.crashed.Load() != 0 {
@@ -39,6 +42,9 @@ func (r *run) startGateway(name string, after *gatewayProcess) {
 		}
 		g.requests.Add(1)
 		defer g.requests.Add(-1)
+		if doomed := r.doomed.Load(); doomed != nil && request.Header.Get(client.HeaderCheck) != "" {
+			return doomed.withhold(request)
+		}
 		return r.nodes[request.URL.Host].Load().RoundTrip(request)
 	}, nodeNames...)
 	out := &http.Transport{MaxResponseHeaderBytes: 1 << 16, DialContext: func(ctx context.Context, _, addr string) (net.Conn, error) {
@@ -63,7 +69,7 @@ func (r *run) startGateway(name string, after *gatewayProcess) {
 	})
 }
 
-// crash kills a gateway, and starts it again at once. It waits for a moment when no check is on its way, since the
+// crash kills a gateway, and starts it again. It waits for a moment when no check is on its way, since the
 // line for such a check would not say which call it is for.
 func (t *tenant) crash(s step) {
 	g := t.gateways[s.args[0]]
@@ -72,8 +78,8 @@ func (t *tenant) crash(s step) {
 		return g.requests.Load() == 0
 	})
 	g.crashed.Store(int64(t.now()))
+	g.down = s.duration("down", 0)
 	t.startGateway(s.args[0], g)
-	t.network.Crash(s.args[0])
 }
 
 // crashedIn reports whether the gateway crashed in s.

@@ -43,7 +43,8 @@ type run struct {
 	closers  []func()
 
 	faults oracle.Faults
-	faulty atomic.Bool // the last of faults has not ended
+	faulty atomic.Bool          // the last of faults has not ended
+	doomed atomic.Pointer[node] // see killing
 	lost   *loss
 	calls  sync.WaitGroup // through the gateways
 	work   sync.WaitGroup // faults, and processes that are closing

@@ -260,14 +260,17 @@ func (w *World) readLedger(p *process) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	seen := map[string]bool{}
-	lapsed := map[string]*fsm.Line{} // events on expiry that have not been adjusted
+	lapsed := map[string]*fsm.Line{} // events on expiry that have not been replaced
 	used := map[fsm.BudgetKey]int64{}
 	for i := range lines {
 		ev := &lines[i].Event
 		e := o.events[ev.ID]
+		if i > 0 && lines[i-1].Kind == fsm.KindVoid {
+			e = o.events[lines[i-1].Event.ID]
+		}
 		switch {
-		case lines[i].Kind == fsm.KindAdjust && lapsed[ev.ID] != nil:
-			o.judgeAdjustment(p, lapsed[ev.ID], &lines[i])
+		case lines[i].Kind == fsm.KindVoid && lapsed[ev.ID] != nil:
+			o.judgeReplacement(p, lapsed[ev.ID], lines[i:])
 			delete(lapsed, ev.ID)
 		case seen[ev.ID]:
 			o.stats.Doubled++

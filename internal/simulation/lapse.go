@@ -148,10 +148,13 @@ func (o *oracle) judgeLapse(p *process, ev *fsm.Event) {
 	}
 }
 
-// judgeAdjustment checks that an event on expiry and its adjustment add up to what the caller has reported.
-func (o *oracle) judgeAdjustment(p *process, lapse, adjustment *fsm.Line) {
-	e, was, delta := o.events[lapse.Event.ID], lapse.Event.Usage, adjustment.Event.Usage
-	if e == nil || adjustment.Corrects != lapse.Seq || len(was) != 1 || len(delta) != 1 || was[0].Amount+delta[0].Amount != e.amount {
-		o.failLocked("%s adjusts %s from %v by %v, and its caller has reported %+v", p.h.name, lapse.Event.ID, was, delta, e)
+// judgeReplacement checks that lines begin with the void of an event on expiry, and that the same entry records the late event.
+func (o *oracle) judgeReplacement(p *process, lapse *fsm.Line, lines []fsm.Line) {
+	void, was := &lines[0], lapse.Event.Usage
+	if delta := void.Event.Usage; void.Corrects != lapse.Seq || len(was) != 1 || len(delta) != 1 || was[0].Amount+delta[0].Amount != 0 {
+		o.failLocked("%s voids %s of %v by %v", p.h.name, lapse.Event.ID, was, delta)
+	}
+	if len(lines) < 2 || lines[1].Index != void.Index || lines[1].Event.ID != lapse.Event.ID+"-late" {
+		o.failLocked("LOST: %s voids %s, and records nothing in its place", p.h.name, lapse.Event.ID)
 	}
 }

@@ -236,7 +236,9 @@ func (j *Journal) rejected(e client.Event, why client.Rejection) {
 		if j.supersede(e) {
 			return
 		}
-		j.log.Warn("the ledger already has this call with different amounts", "event", e.ID, "account", e.Account, "usage", e.Usage, "basis", e.Basis)
+		if e.Basis != client.BasisHeld { // otherwise the ledger knows at least as much
+			j.log.Warn("the ledger already has this call with different amounts", "event", e.ID, "account", e.Account, "usage", e.Usage, "basis", e.Basis)
+		}
 	} else {
 		LogRejected(j.log, e, why)
 	}

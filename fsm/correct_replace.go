@@ -1,0 +1,69 @@
+package fsm
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"slices"
+)
+
+// An event on expiry stands in for usage that nobody has reported. If the report comes after all, one entry voids that
+// line and records the report, so no budget ever has both or neither. An adjustment would not do: it keeps the line's
+// model, period and budgets.
+
+// lateSuffix ends the id of an event that replaces the one under its own id.
+const lateSuffix = "-late"
+
+// Replace returns the command by which a resolved event replaces the event on expiry that has its id. It counts once.
+func Replace(e Event) Correct {
+	taken := e.ID
+	if e.ID += lateSuffix; len(e.ID) > MaxIDBytes {
+		digest := sha256.Sum256([]byte(taken))
+		e.ID = hex.EncodeToString(digest[:16]) + lateSuffix
+	}
+	e.Charges = slices.Clone(e.Charges)
+	for i := range e.Charges {
+		e.Charges[i].Drawn, e.Charges[i].On = 0, 0 // no node has it pending
+	}
+	return Correct{Account: e.Account, Replacement: &e, Items: []Correction{{
+		ID: "reported-" + hex.EncodeToString(e.Hash[:16]), Event: taken, Kind: KindVoid,
+		Reason: "the call was reported after its reservation had expired",
+	}}}
+}
+
+// Replaces reports whether an event may take the place of one that the ledger has under its id.
+func (e *Event) Replaces(held *Event) bool {
+	switch {
+	case held.Basis != Held || held.Reservation == "":
+		return false
+	case e.Reservation == held.Reservation:
+		return e.Basis != Held // the node knows best what was reserved
+	}
+	return slices.Equal(e.callers(), held.callers())
+}
+
+// callers returns the key and the entities that an event names. A gateway may name a key as an entity.
+func (e *Event) callers() []string {
+	names := slices.Clone(e.Entities)
+	if e.Key != "" {
+		names = append(names, e.Key)
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// replace voids the one event of todo, and settles e.
+func (t *txn) replace(tn *tenant, todo []correction, e *Event) *Error {
+	switch x := &todo[0]; {
+	case len(todo) > 1 || x.c.Kind != KindVoid || e.Account != tn.ID:
+		return invalid("replacement", "goes with one void in the same account")
+	case x.event.times > 0: // an operator's word stands
+		return conflict("event %q has been corrected", x.c.Event)
+	case !e.Replaces(&x.event.line.Event):
+		return conflict("event %q is no expired reservation of this caller", x.c.Event)
+	case t.screenEvent(e) != 0:
+		return conflict("event %q cannot be recorded", e.ID)
+	}
+	t.correct(tn, &todo[0])
+	t.settleEvent(e, nil)
+	return nil
+}
