@@ -60,7 +60,7 @@ func (e *Enforcer) supersede(ctx context.Context, items []IngestItem) error {
 
 // retire has the outbox drop an event that is done, unless it may have to correct an event on expiry. s.mu is held.
 func (s *shipper) retire(sh *shipment) {
-	sh.late = sh.outcome == fsm.IDConflict && (sh.acknowledged || sh.restored) && sh.ev.Basis != fsm.Held
+	sh.late = sh.outcome == fsm.IDConflict && (sh.acknowledged || sh.restored) && sh.ev.Reservation != "" && sh.ev.Basis != fsm.Held
 	if sh.late {
 		s.late = append(s.late, sh)
 		kickOn(s.wakeLate)

@@ -42,7 +42,7 @@ type ledgerLine struct {
 
 // bill returns the name of the bill that the line is for.
 func (l ledgerLine) bill() string {
-	return cmp.Or(l.Metadata["custom_id"], l.Metadata["call"], l.EventID)
+	return cmp.Or(l.Metadata["custom_id"], l.Metadata["call"], strings.TrimSuffix(l.EventID, "-late"))
 }
 
 func (t *tenant) budget(f budgetFields) oracle.Budget {
