@@ -13,6 +13,7 @@ const (
 	askAgainAfter = 100 * time.Millisecond // how long a refusal counts: what others hold may be free then
 	noteEvery     = 400 * time.Millisecond // how often the journal hears of a call's progress
 	tickEvery     = 250 * time.Millisecond // how often a silent call is looked at
+	pausedAfter   = 8 * tickEvery          // without a look: this process was paused
 	usualLatency  = time.Second            // of silence that is not taken for reasoning, unless that was asked for
 	paceReserve   = 1.25                   // a model may reason a quarter faster than it did
 )
@@ -36,7 +37,7 @@ type progress struct {
 	backlog   backlog
 	stopped   error // why the call must end
 	beyond    bool  // its hold could not grow, and it cannot be stopped
-	uncovered bool  // it has gone on while no node could grow its hold
+	uncovered bool  // it has gone on while its hold could not grow, in an outage or a pause
 }
 
 // silence adds up the time in which a model may have made tokens that do not show.
@@ -141,6 +142,7 @@ func (g *Governed) goOn() {
 	}
 	g.followSpare()
 	a.Recount(g.t.Count)
+	g.uncovered = g.uncovered || g.silence.open && now.Sub(g.silence.at) > pausedAfter
 	g.look()
 	hidden := g.silence.tokens(g.pace() * paceReserve)
 	if now.Sub(g.noted) > noteEvery && (!g.first.IsZero() || hidden > g.event.Usage["output_tokens"]) {
@@ -175,7 +177,7 @@ func (g *Governed) goOn() {
 		g.uncovered = g.uncovered && made+hidden > g.hold.output
 	case g.route.Finishes, g.route.Drains && !g.request.Stream: // to hang up would save nothing, and lose the usage of what is billed
 		g.beyond = !g.first.IsZero() // to ask again would hold up each event
-	case g.mustStop(err):
+	case g.mustStop():
 		g.stopped, g.uncovered = err, g.uncovered || !g.request.Stream && outOfReach(err)
 		g.tellStandby(err)
 		g.backlog.readThen(g.hangUp)
@@ -202,10 +204,9 @@ func (g *Governed) withinLimit(made, hidden int64) int64 {
 }
 
 // mustStop reports whether a call ends because its hold could not grow. A response in one piece is lost
-// as a whole, so it ends only if the provider stops, too. It outlasts an outage if no limit applies, or the gateway fails open.
-func (g *Governed) mustStop(err error) bool {
-	failsClosed := len(g.decision.Remaining) > 0 && g.t.Standby == nil
-	return g.request.Stream || !g.first.IsZero() || !g.unstoppable && (errors.Is(err, ErrDenied) || failsClosed)
+// as a whole, so it ends only if the provider stops, too.
+func (g *Governed) mustStop() bool {
+	return g.request.Stream || !g.first.IsZero() || !g.unstoppable && !g.standIn
 }
 
 // coverInput holds the input that a stream has reported, where that is more than was estimated.

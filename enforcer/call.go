@@ -41,6 +41,7 @@ type Call struct {
 	digest [32]byte // of Key
 	chain  chain    // of the reservation that the call was read from; empty: the tree decides
 	growth *growth  // the call is one that goes on and needs more; nil: it begins
+	lapsed bool     // its reservation has expired, and waits for its event on expiry
 	asked  bool     // nobody makes the call: see Ask
 	probe  bool     // it leaves out values of subjects that have no place yet; see tryWithoutPlace
 }

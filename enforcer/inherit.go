@@ -44,20 +44,23 @@ func (e *Enforcer) reservedCall(ev *fsm.Event, c *Call) (at int64, ok bool) {
 		return 0, false
 	}
 	var kept caller
+	var lapsed bool
 	e.table.with(id, func(_ *tableShard, r *reservation, _ *ending) {
 		if r != nil && r.account == ev.Account {
-			kept = slices.Clone(r.caller)
+			kept, lapsed = slices.Clone(r.caller), r.lapsed
 		}
 	})
 	if len(kept) == 0 {
 		if row := e.row(id); row != nil && row.Account == ev.Account {
-			kept = caller(row.Caller)
+			kept, lapsed = caller(row.Caller), row.Lapsed
 		}
 	}
 	if len(kept) == 0 {
 		return 0, false
 	}
-	return kept.read(c), true
+	at = kept.read(c)
+	c.lapsed = lapsed
+	return at, true
 }
 
 // inherit gives an event what it leaves out of the call that was admitted at a time.

@@ -49,6 +49,9 @@ func (e *Enforcer) lapse(ctx context.Context, ids []hold.ID) {
 			e.log.Info("the usage of reservations that have expired could not be recorded yet", "reservations", len(items), "err", err)
 		}
 		for i := range items {
+			if items[i].Code == RejectConflict {
+				e.replaceLesser(ctx, &items[i])
+			}
 			e.lapsed(&items[i])
 		}
 	}

@@ -51,6 +51,7 @@ type scratch struct {
 
 	call   *Call         // what is matched, unless event is
 	event  *fsm.Event    // see share
+	lapsed *Call         // whose event on expiry event is; nil: it is another
 	values []*compiled   // the levels of the call's subjects
 	ready  uint64        // the highest compiled.ready of the call's levels
 	behind []fsm.Spender // that need their defaults applied

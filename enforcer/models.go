@@ -31,15 +31,25 @@ func (sc *scratch) share(e *Enforcer, it *planItem) (amount int64, listed bool, 
 			lists := func(name string) bool { return sc.lists(prices.book, models, []byte(name)) }
 			return lists(model) || lists(c.Served) || slices.ContainsFunc(c.PriceAs, lists)
 		})
-		return amount, amount > 0, nil
+		if sc.lapsed != nil { // any of its models may have served, so none gets its room back
+			var held int64
+			held, _, err = sc.shareOfCall(e, prices.book, it, sc.lapsed)
+			amount = max(amount, held)
+		}
+		return amount, amount > 0, err
 	}
-	c := sc.call
+	return sc.shareOfCall(e, prices.book, it, sc.call)
+}
+
+// shareOfCall returns the most that a call can take of a budget for some models.
+func (sc *scratch) shareOfCall(e *Enforcer, book *price.Book, it *planItem, c *Call) (amount int64, listed bool, err error) {
+	models := it.terms.Models
 	for n := 0; n <= c.others(); n++ {
 		p := c.candidate(n)
-		if !sc.lists(prices.book, models, p.Model) && !slices.ContainsFunc(p.Conditions.PriceAs, func(name []byte) bool { return sc.lists(prices.book, models, name) }) {
+		if !sc.lists(book, models, p.Model) && !slices.ContainsFunc(p.Conditions.PriceAs, func(name []byte) bool { return sc.lists(book, models, name) }) {
 			continue
 		}
-		uses, ok, err := e.partUses(prices.book, &p, it, c.periodsAt(0))
+		uses, ok, err := e.partUses(book, &p, it, c.periodsAt(0))
 		if err != nil {
 			return 0, false, err
 		}

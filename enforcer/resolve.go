@@ -30,6 +30,9 @@ func (e *Enforcer) resolveCall(sc *scratch, ev *fsm.Event, call *Call, admitted 
 	if ap == nil {
 		return ErrAccountNotFound
 	}
+	if sc.lapsed = nil; call.lapsed && ev.Basis == fsm.Held {
+		sc.lapsed = new(*call) // a copy, so that other events keep theirs off the heap
+	}
 	if reserved {
 		e.inherit(ev, call, admitted)
 		sc.admitted = admitted

@@ -24,6 +24,7 @@ import (
 
 const (
 	metadataSupersedes = "bursar.supersedes" // with the value held
+	maxReplacements    = 16                  // of one id, one after another
 	maxSuperseding     = 32                  // replacements of one request that are under way at once
 )
 
@@ -99,29 +100,76 @@ func (e *Enforcer) correctLapses(ctx context.Context) {
 	}
 }
 
-// correctLapse has an event replace the event on expiry that has its id. An event that was acknowledged keeps its
-// charges. corrected is false if the id is another event's, or the ledger refuses. After an error it has to be tried again.
-func (e *Enforcer) correctLapse(ctx context.Context, ev fsm.Event, acknowledged bool) (corrected bool, err error) {
-	lines, _, err := e.m.ListLedger(ev.Account, fsm.LedgerFilter{EventID: ev.ID, OldestFirst: true}, 0, 1)
-	if err != nil || len(lines) == 0 || !ev.Replaces(&lines[0].Event) || !e.roster.Load().complete {
+// correctLapse has an event replace the event on expiry that has its id. With keepCharges it is not
+// resolved again. corrected is false if the id is another event's, or the ledger refuses. After an error it has to be tried again.
+func (e *Enforcer) correctLapse(ctx context.Context, ev fsm.Event, keepCharges bool) (corrected bool, err error) {
+	held := e.standingEvent(&ev)
+	switch {
+	case held != nil && held.Hash == ev.Hash:
+		return true, nil
+	case held == nil || !ev.Replaces(held) || !e.roster.Load().complete:
 		return false, nil // if the store cannot be read, the list of rejected events is all that is left
 	}
-	held := &lines[0].Event
-	if !acknowledged && ev.Reservation == held.Reservation {
+	if !keepCharges && ev.Reservation == held.Reservation {
 		if err := e.resolveAs(&ev, held); errors.Is(err, ErrUnavailable) {
 			return false, err
 		} else if err != nil {
 			return false, nil
 		}
 	}
-	err = e.Propose(ctx, fsm.Replace(ev))
+	err = e.Propose(ctx, fsm.Replace(held.ID, ev))
 	if _, refused := errors.AsType[*fsm.Error](err); refused {
+		if !e.catchUpTo(ctx, time.Now()) {
+			return false, ErrUnavailable
+		}
+		if now := e.standingEvent(&ev); now != nil && now.ID != held.ID {
+			return false, errOutdated // another has replaced it first
+		}
 		return false, nil
 	}
 	if id, ok := hold.ParseID([]byte(ev.Reservation)); ok && err == nil && ev.Reservation != held.Reservation {
 		_, _ = e.Release(ctx, id, ev.Account) // otherwise it expires
 	}
 	return err == nil, err
+}
+
+// standingEvent returns the event that counts in the place of ev: the one with its id, or what has replaced that. It
+// returns ev's own line if it meets that, and nil if there is none.
+func (e *Enforcer) standingEvent(ev *fsm.Event) *fsm.Event {
+	id := ev.ID
+	for range maxReplacements {
+		line, _, void, err := e.m.CorrectedEvent(ev.Account, id)
+		if err != nil {
+			break
+		}
+		if !void || line.Event.Hash == ev.Hash {
+			return &line.Event
+		}
+		id = fsm.LateID(id)
+	}
+	return nil
+}
+
+// replaceLesser has an event on expiry replace that of a lesser reservation of its call, such as that of a lost check, or
+// else the call's own reservation would be freed. If that cannot be decided yet, the item is left without an outcome.
+func (e *Enforcer) replaceLesser(ctx context.Context, it *IngestItem) {
+	ev, undecided := it.Event, e.ship.has(it.Event)
+	if held := e.standingEvent(ev); held != nil && holdsMore(ev, held) {
+		_, err := e.correctLapse(ctx, *ev, true)
+		undecided = err != nil
+	}
+	if undecided {
+		it.Code, it.Outcome = "", 0
+	}
+}
+
+// holdsMore reports whether a has more of something than b, or the same and was reserved later.
+func holdsMore(a, b *fsm.Event) bool {
+	most := slices.Clone(b.Usage)
+	for _, q := range a.Usage {
+		most = addQuantity(most, q.Capability, q.Amount)
+	}
+	return !slices.Equal(most, b.Usage) || a.At > b.At && slices.Equal(a.Usage, b.Usage)
 }
 
 // resolveAs resolves an event whose reservation is gone by what the event on expiry has kept of it.
@@ -140,5 +188,14 @@ func (e *Enforcer) resolveAs(ev, held *fsm.Event) error {
 	}
 	sc := getScratch()
 	defer putScratch(sc)
-	return e.resolveCall(sc, ev, &call, held.At, true)
+	if err := e.resolveCall(sc, ev, &call, held.At, true); err != nil || !slices.Equal(ev.Subjects, held.Subjects) {
+		return err // a subject that it adds may have got its budget just now
+	}
+	e.m.View(func(v *fsm.View) { // a budget that was made after the call began begins empty
+		ev.Charges = slices.DeleteFunc(ev.Charges, func(c fsm.Charge) bool {
+			a := v.AssignmentByNum(c.Budget.Assignment)
+			return a != nil && a.CreatedAt > held.At && !a.Backfill && !slices.ContainsFunc(held.Charges, func(h fsm.Charge) bool { return h.Budget == c.Budget })
+		})
+	})
+	return nil
 }

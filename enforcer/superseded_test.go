@@ -110,3 +110,56 @@ func TestOnlyItsCallerReplacesAnEventOnExpiryAndOnlyOnce(t *testing.T) {
 		n.verified()
 	}
 }
+
+func TestAnEventOnExpiryChargesTheBudgetOfEveryModelThatMayHaveServed(t *testing.T) {
+	n := pricedNode(t, fsm.LatestVersion)
+	n.commit(fsm.PutAssignments{Account: "acme", Items: []fsm.AssignmentPut{{Assignment: fsm.Assignment{
+		ID: "asg_small", Entity: "alice", Capability: fsm.CapTokens, Limit: 1_000, Models: fsm.Models{"small"},
+		Cadence: fsm.Cadence{Every: fsm.EveryNever, Timezone: "UTC"}, Enforcement: fsm.Hard, Mode: fsm.Cap,
+	}}}})
+	id := n.checkOf(fmt.Sprintf(reserveSmall, "e") + `,"alternatives":[{"model":"large"}]`).json["reservation"].(string)
+	if held := n.expire(id, "e"); held.Event.Model != "large" || n.usedOf("alice") != 10 {
+		t.Errorf("%+v has charged %d, want 10", held, n.usedOf("alice"))
+	}
+	n.verified()
+	n.post("/v1/ingest", lateEvent("e", id, `"entities":["alice"],"model":"large","usage":{"input_tokens":4}`))
+	if n.usedOf("alice") != 0 {
+		t.Errorf("a model that has not served keeps %d", n.usedOf("alice"))
+	}
+	n.verified()
+}
+
+func TestALateEventDoesNotChargeABudgetThatCameAfterItsCall(t *testing.T) {
+	n := pricedNode(t, fsm.LatestVersion)
+	id := n.checkOf(fmt.Sprintf(reserveSmall, "e")).json["reservation"].(string)
+	n.expire(id, "e")
+	time.Sleep(2 * time.Millisecond) // times have milliseconds
+	n.assign("alice", fsm.CapTokens, 1, fsm.EveryNever, fsm.Hard)
+	n.post("/v1/ingest", lateEvent("e", id, `"entities":["alice"],"usage":{"input_tokens":4}`))
+	if n.usedOf("alice") != 0 || n.used(fsm.CapTokens) != 4 {
+		t.Errorf("the new budget has %d and the old one %d, want 0 and 4", n.usedOf("alice"), n.used(fsm.CapTokens))
+	}
+}
+
+func TestTheLargerOfACallsExpiredReservationsCountsUntilItsReport(t *testing.T) {
+	for _, ttl := range []time.Duration{2 * time.Second, 5 * time.Second, 8 * time.Second} {
+		for _, node := range []fsm.NodeNum{2, 3} {
+			onSim(t, 1000, func(t *testing.T, s *sim, num uint64) {
+				s.node(2).abandonedFor("call", 7, 5*time.Second)
+				retried := s.node(node).abandonedFor("call", 80, ttl)
+				time.Sleep(15 * time.Second)
+				if b := s.budget(num); b.Used != 80 || b.Held != 0 {
+					t.Errorf("%v on node %d: used %d, held %d; want 80 and 0", ttl, node, b.Used, b.Held)
+				}
+				now := time.Now().UnixMilli()
+				mustDo(t, s.node(1).e.Ingest(t.Context(), []IngestItem{{Event: &fsm.Event{
+					Account: simAccount, ID: "call", Entities: []string{"alice"}, Reservation: retried.String(), Metadata: map[string]string{metadataSupersedes: "held"},
+					Hash: [32]byte{1}, Usage: []fsm.Quantity{{Capability: fsm.CapRequests, Amount: 40}}, At: now, ReceivedAt: now,
+				}}}, true))
+				if s.settle(); s.budget(num).Used != 40 {
+					t.Errorf("%v on node %d: used %d, want 40", ttl, node, s.budget(num).Used)
+				}
+			})
+		}
+	}
+}

@@ -10,16 +10,19 @@ import (
 // line and records the report, so no budget ever has both or neither. An adjustment would not do: it keeps the line's
 // model, period and budgets.
 
-// lateSuffix ends the id of an event that replaces the one under its own id.
-const lateSuffix = "-late"
-
-// Replace returns the command by which a resolved event replaces the event on expiry that has its id. It counts once.
-func Replace(e Event) Correct {
-	taken := e.ID
-	if e.ID += lateSuffix; len(e.ID) > MaxIDBytes {
-		digest := sha256.Sum256([]byte(taken))
-		e.ID = hex.EncodeToString(digest[:16]) + lateSuffix
+// LateID returns the id of the event that replaces the one with an id.
+func LateID(id string) string {
+	const suffix = "-late"
+	if len(id)+len(suffix) > MaxIDBytes {
+		digest := sha256.Sum256([]byte(id))
+		id = hex.EncodeToString(digest[:16])
 	}
+	return id + suffix
+}
+
+// Replace returns the command by which a resolved event replaces the event on expiry with the id taken. It counts once.
+func Replace(taken string, e Event) Correct {
+	e.ID = LateID(taken)
 	e.Charges = slices.Clone(e.Charges)
 	for i := range e.Charges {
 		e.Charges[i].Drawn, e.Charges[i].On = 0, 0 // no node has it pending
