@@ -5,6 +5,7 @@ import (
 	"errors"
 	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/bursar-dev/bursar/client/provider"
@@ -244,4 +245,18 @@ func (g *Governed) soFar(a *provider.Answer) Usage {
 		return a.Usage.Amounts()
 	}
 	return g.counted(a, a.Made()).Amounts()
+}
+
+// ifCrashed returns what a running call is charged if this process ends now. A provider that goes on after a
+// disconnect may make all the output that is reserved.
+func (g *Governed) ifCrashed(a *provider.Answer) Usage {
+	used := g.soFar(a)
+	if (g.route.Finishes || g.route.Drains) && !a.Final && !a.Ended {
+		for name, held := range g.hold.amounts() {
+			if strings.HasPrefix(name, "output_") || name == "reasoning_tokens" {
+				used[name] = max(used[name], held)
+			}
+		}
+	}
+	return used
 }

@@ -148,7 +148,7 @@ func (g *Governed) goOn() {
 	if now.Sub(g.noted) > noteEvery && (!g.first.IsZero() || hidden > g.event.Usage["output_tokens"]) {
 		g.noted = now
 		g.journalServed(a)
-		g.t.journal().Progress(g.event.ID, g.soFar(a), answerID(a))
+		g.t.journal().Progress(g.event.ID, g.ifCrashed(a), answerID(a))
 	}
 	if a.Final || a.Ended || g.beyond {
 		return

@@ -48,7 +48,8 @@
 //	ingest_old.go             events that are older than the ids in the replica
 //	intake.go, admit.go       how many events may wait
 //	resolve.go, inherit*.go    what an event charges, and what its reservation decides
-//	superseded.go             an acknowledged event that comes after its event on expiry
+//	lapse_merge.go            two reservations with one event on expiry
+//	superseded.go             an event that comes after its event on expiry
 //	charge.go, early.go       what that is drawn on; events on a node that is not up to date
 //	outbox.go                 accepted events on disk; recorded.go reads them on a stopped node
 //	ship.go, ship_run.go      from the outbox to the log

@@ -50,7 +50,7 @@ func (e *Enforcer) lapse(ctx context.Context, ids []hold.ID) {
 		}
 		for i := range items {
 			if items[i].Code == RejectConflict {
-				e.replaceLesser(ctx, &items[i])
+				e.mergeLapse(ctx, &items[i])
 			}
 			e.lapsed(&items[i])
 		}
@@ -95,10 +95,11 @@ func (e *Enforcer) lapsed(it *IngestItem) {
 	e.table.with(id, func(sh *tableShard, r *reservation, _ *ending) {
 		switch {
 		case r == nil || r.event != "" || r.over != nil:
-		case it.Code != "" || it.Outcome != 0:
+		case it.Code != "" || it.Outcome != 0 && it.Quorum: // the ledger may refuse an event that was only accepted
 			over = true
 			e.endSoon(sh, r, &expired)
 		default:
+			sh.expiry.remove(r)
 			r.expires = e.now() + lapseAgain.Milliseconds()
 			sh.expiry.push(r)
 		}

@@ -104,18 +104,24 @@ func (e *Enforcer) correctLapses(ctx context.Context) {
 // resolved again. corrected is false if the id is another event's, or the ledger refuses. After an error it has to be tried again.
 func (e *Enforcer) correctLapse(ctx context.Context, ev fsm.Event, keepCharges bool) (corrected bool, err error) {
 	held := e.standingEvent(&ev)
-	switch {
-	case held != nil && held.Hash == ev.Hash:
-		return true, nil
-	case held == nil || !ev.Replaces(held) || !e.roster.Load().complete:
+	if held == nil {
 		return false, nil // if the store cannot be read, the list of rejected events is all that is left
 	}
-	if !keepCharges && ev.Reservation == held.Reservation {
+	_, live := e.reservedCall(&ev, new(Call))
+	if !keepCharges && ev.Replaces(held) && (ev.Reservation == held.Reservation || !live && ev.Model == "") {
 		if err := e.resolveAs(&ev, held); errors.Is(err, ErrUnavailable) {
 			return false, err
 		} else if err != nil {
 			return false, nil
 		}
+	}
+	return e.replaceLine(ctx, held, ev)
+}
+
+// replaceLine has a resolved event replace held, if it may. Its results are those of correctLapse.
+func (e *Enforcer) replaceLine(ctx context.Context, held *fsm.Event, ev fsm.Event) (replaced bool, err error) {
+	if held.Hash == ev.Hash || !ev.Replaces(held) || !e.roster.Load().complete {
+		return held.Hash == ev.Hash, nil
 	}
 	err = e.Propose(ctx, fsm.Replace(held.ID, ev))
 	if _, refused := errors.AsType[*fsm.Error](err); refused {
@@ -150,28 +156,6 @@ func (e *Enforcer) standingEvent(ev *fsm.Event) *fsm.Event {
 	return nil
 }
 
-// replaceLesser has an event on expiry replace that of a lesser reservation of its call, such as that of a lost check, or
-// else the call's own reservation would be freed. If that cannot be decided yet, the item is left without an outcome.
-func (e *Enforcer) replaceLesser(ctx context.Context, it *IngestItem) {
-	ev, undecided := it.Event, e.ship.has(it.Event)
-	if held := e.standingEvent(ev); held != nil && holdsMore(ev, held) {
-		_, err := e.correctLapse(ctx, *ev, true)
-		undecided = err != nil
-	}
-	if undecided {
-		it.Code, it.Outcome = "", 0
-	}
-}
-
-// holdsMore reports whether a has more of something than b, or the same and was reserved later.
-func holdsMore(a, b *fsm.Event) bool {
-	most := slices.Clone(b.Usage)
-	for _, q := range a.Usage {
-		most = addQuantity(most, q.Capability, q.Amount)
-	}
-	return !slices.Equal(most, b.Usage) || a.At > b.At && slices.Equal(a.Usage, b.Usage)
-}
-
 // resolveAs resolves an event whose reservation is gone by what the event on expiry has kept of it.
 func (e *Enforcer) resolveAs(ev, held *fsm.Event) error {
 	call := Call{key: []byte(held.Key), Member: []byte(held.Member), Subjects: held.Subjects, Model: []byte(held.Model), Tier: held.Tier}
@@ -194,7 +178,7 @@ func (e *Enforcer) resolveAs(ev, held *fsm.Event) error {
 	e.m.View(func(v *fsm.View) { // a budget that was made after the call began begins empty
 		ev.Charges = slices.DeleteFunc(ev.Charges, func(c fsm.Charge) bool {
 			a := v.AssignmentByNum(c.Budget.Assignment)
-			return a != nil && a.CreatedAt > held.At && !a.Backfill && !slices.ContainsFunc(held.Charges, func(h fsm.Charge) bool { return h.Budget == c.Budget })
+			return a != nil && a.CreatedAt > held.At && !a.Backfill && chargeOf(held, c.Budget) < 0
 		})
 	})
 	return nil

@@ -163,3 +163,41 @@ func TestTheLargerOfACallsExpiredReservationsCountsUntilItsReport(t *testing.T) 
 		}
 	}
 }
+
+func TestOfTwoExpiredReservationsEachBudgetIsChargedTheLarger(t *testing.T) {
+	small := fmt.Sprintf(reserveSmall, "e")
+	large := strings.NewReplacer("small", "large", ":10}", ":9}").Replace(small)
+	for _, checks := range [][2]string{{small, large}, {large, small}} {
+		n := pricedNode(t, fsm.LatestVersion)
+		first := n.checkOf(checks[0]).json["reservation"].(string)
+		n.assign("alice", fsm.CapTokens, 1_000, fsm.EveryNever, fsm.Hard) // only the second meets it
+		second := n.checkOf(checks[1]).json["reservation"].(string)
+		one := n.expire(first, "e")
+		both := n.expire(second, "e-late")
+		if n.used(fsm.CapTokens) != 10 || n.used(fsm.CapUSD) != usd(both) || (usd(both) > usd(one)) != (checks[0] == small) || usd(both) < usd(one) {
+			t.Errorf("%+v has replaced %+v", both, one)
+		}
+		n.verified()
+		n.post("/v1/ingest", `{"events":[{"id":"other","account":"acme","entities":["alice"],"usage":{"tokens":100}}]}`)
+		n.post("/v1/ingest", lateEvent("e", first, `"entities":["alice"],"usage":{"input_tokens":4}`))
+		if n.used(fsm.CapTokens) != 104 || n.usedOf("alice") != 104 || n.used(fsm.CapUSD) <= 0 {
+			t.Errorf("%d and %d tokens are used, want 104, for %d nano-dollars", n.used(fsm.CapTokens), n.usedOf("alice"), n.used(fsm.CapUSD))
+		}
+		n.verified()
+	}
+}
+
+func TestManyPairsOfReservationsThatExpireTogetherEachCountTheLarger(t *testing.T) {
+	onSim(t, 1_000_000, func(t *testing.T, s *sim, num uint64) {
+		const pairs = 60
+		for i := range pairs {
+			ttl := 2*time.Second + time.Duration(i)*10*time.Millisecond
+			s.node(fsm.NodeNum(1+i%3)).abandonedFor(fmt.Sprint("call", i), 1, ttl)
+			s.node(fsm.NodeNum(1+(i+1)%3)).abandonedFor(fmt.Sprint("call", i), 100, ttl)
+		}
+		time.Sleep(15 * time.Second)
+		if b := s.budget(num); b.Used != 100*pairs || b.Held != 0 {
+			t.Errorf("used %d, held %d; want %d and 0", b.Used, b.Held, 100*pairs)
+		}
+	})
+}

@@ -8,11 +8,12 @@ import "slices"
 // knew further names from the price book, so where the names alone cannot tell, what was charged decides.
 func (x *correction) owed(v Version, r *record, key BudgetKey, line *Event, q Quantity) int64 {
 	models, e := r.terms.Models, x.event
-	if len(models) == 0 {
-		return q.Amount
-	}
 	charged, was := e.amounts[key]
 	switch {
+	case v >= Version5 && was && x.c.Kind == KindVoid && e.times == 0: // the line of two reservations may have charged less than its amounts
+		return -charged
+	case len(models) == 0:
+		return q.Amount
 	case x.c.Kind == KindVoid:
 		return -charged
 	case !was:

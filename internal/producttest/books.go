@@ -92,6 +92,15 @@ func (t *tenant) ledger() map[string][]ledgerLine {
 	return lines
 }
 
+// noneReplaced fails if a reservation was charged on expiry although its call was reported later.
+func (t *tenant) noneReplaced(step) {
+	for _, l := range list[ledgerLine](t, "/ledger") {
+		if l.Kind == "void" {
+			t.fail(oracle.WrongLedger, "account %s was charged the reservation of %s before its usage", t.name, l.EventID)
+		}
+	}
+}
+
 // awaitLedger waits until the ledger has the lines that are due. The oracle names those that do not come.
 func (t *tenant) awaitLedger() {
 	const poll = 250 * time.Millisecond

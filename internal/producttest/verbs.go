@@ -46,6 +46,9 @@ var verbs = map[string]verb{
 	"batch":  {"NAME KEY MODEL", callerOptions + "times gateway", (*tenant).submitBatch},
 	"finish": {"NAME", "", (*tenant).finishBatch},
 
+	// books.go
+	"none_replaced": {"", "", (*tenant).noneReplaced},
+
 	// gateways.go and faults.go
 	"crash":   {"GATEWAY", "down", (*tenant).crash},
 	"kill":    {"NODE DURATION", "", (*tenant).kill},
