@@ -289,6 +289,12 @@ func (r *reservation) expiredBy() oracle.Time {
 	return r.t.faults.DoneBy(r.expires.To)
 }
 
+// inDoubt reports whether the reservation was made before a node was lost, and may have waited for that node in s.
+func (r *reservation) inDoubt(s oracle.Span) bool {
+	return r.handle != nil && r.t.lost != nil && r.Admitted.From <= r.t.lost.at && (r.ended == 0 || r.ended >= s.From) &&
+		s.Overlaps(oracle.Span{From: r.expires.From, To: r.expires.To + abandonedAfter + oracle.Grace})
+}
+
 // complete tells the oracle how the reservation has ended.
 func (r *reservation) complete() {
 	faults, expired := r.t.faults, r.expiredBy()

@@ -130,7 +130,7 @@ func (r *run) finish() {
 	for _, t := range r.sortedTenants() {
 		t.awaitLedger()
 	}
-	time.Sleep(time.Second) // reserved may be this old in a balance
+	time.Sleep(3 * time.Second) // lists follow a default every 2 s, and reserved may be 1 s old in a balance
 	for _, t := range r.sortedTenants() {
 		t.readBooks()
 		for _, v := range t.Judge(r.faults) {

@@ -181,10 +181,16 @@ func (r *run) insist(method, path string, body, out any) {
 	}
 }
 
-// unavailable notes a request that was not decided. Only a fault excuses that.
-func (r *run) unavailable(what string, s oracle.Span, why any) {
-	r.note("  %s: %v", what, why)
-	if !r.faultsSoFar().During(oracle.Span{From: s.From - oracle.Grace, To: s.To}) {
-		r.fail(oracle.WrongAnswer, "%s at %v, on a healthy cluster: %v", what, s.To, why)
+// unavailable notes a request that was not decided. Only a fault excuses that, or an expired reservation that a lost
+// node has left in doubt.
+func (t *tenant) unavailable(what string, s oracle.Span, why any) {
+	t.note("  %s: %v", what, why)
+	for _, r := range t.reservations {
+		if r.inDoubt(s) {
+			return
+		}
+	}
+	if !t.faultsSoFar().During(oracle.Span{From: s.From - oracle.Grace, To: s.To}) {
+		t.fail(oracle.WrongAnswer, "%s at %v, on a healthy cluster: %v", what, s.To, why)
 	}
 }
