@@ -112,6 +112,7 @@
 //	hold.go, grow.go, growth_steps.go, tools.go    what such a call holds, and when it holds more
 //	renewal.go                                          renewing its reservations, and replacing one whose node stays down
 //	spare.go, interrupt.go, standby.go, readiness.go    such a call when a node restarts, its process stops, or no node answers
+//	unseen.go                                           what it is charged if its process ends
 //	batch.go, batch_hold.go, batch_total.go  a provider's batch at a gateway: its holds, and the events of its results
 //	route.go, price_names.go               its provider, and the names that price it
 //	priced.go, quote_queue.go              calls without a price, and its cost header

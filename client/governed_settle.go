@@ -5,7 +5,6 @@ import (
 	"errors"
 	"regexp"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/bursar-dev/bursar/client/provider"
@@ -151,6 +150,11 @@ func (g *Governed) bill(a *provider.Answer) Event {
 		delete(p.Usage, "requests")
 		e.Parts = append(e.Parts, p)
 	}
+	if g.stopped == errInterrupted && !a.Final && !a.Ended {
+		if e.Usage = g.withUnseen(e.Usage); g.outlivesConnection() || !g.request.Stream {
+			e.Parts = slices.Clone(g.hold.parts)
+		}
+	}
 	e.Parts = append(e.Parts, g.route.routerFee(g.said, parts[0].Usage.Input)...)
 	if a.CostStated {
 		e.CostStated, e.Usage["usd"] = true, a.Cost
@@ -245,18 +249,4 @@ func (g *Governed) soFar(a *provider.Answer) Usage {
 		return a.Usage.Amounts()
 	}
 	return g.counted(a, a.Made()).Amounts()
-}
-
-// ifCrashed returns what a running call is charged if this process ends now. A provider that goes on after a
-// disconnect may make all the output that is reserved.
-func (g *Governed) ifCrashed(a *provider.Answer) Usage {
-	used := g.soFar(a)
-	if (g.route.Finishes || g.route.Drains) && !a.Final && !a.Ended {
-		for name, held := range g.hold.amounts() {
-			if strings.HasPrefix(name, "output_") || name == "reasoning_tokens" {
-				used[name] = max(used[name], held)
-			}
-		}
-	}
-	return used
 }

@@ -107,8 +107,7 @@ func (g *Governed) followSpare() {
 	g.settles = all[len(all)-1]
 	g.mu.Unlock()
 	g.at, g.event.Reservation = grantedAt(g.settles), g.settles.ID()
-	g.event, g.journaled, g.noted = g.held(g.event.ID), "", time.Time{}
-	_ = g.t.journal().Begin(g.event) // it still has the call as it began
+	g.journalAnew()
 	for _, r := range replaced {
 		cancel := g.event
 		cancel.ID, cancel.Reservation = NewEventID(), r.ID()

@@ -65,5 +65,6 @@ func (g *Governed) holdRun(o provider.OtherModel) error {
 		g.runs = map[string]int64{}
 	}
 	g.runs[o.Model]++
+	g.journalAnew()
 	return nil
 }

@@ -107,8 +107,9 @@ func (e *Enforcer) correctLapse(ctx context.Context, ev fsm.Event, keepCharges b
 	if held == nil {
 		return false, nil // if the store cannot be read, the list of rejected events is all that is left
 	}
+	_, own := e.ownReservation(&ev) // another node's may be live unknown to this one
 	_, live := e.reservedCall(&ev, new(Call))
-	if !keepCharges && ev.Replaces(held) && (ev.Reservation == held.Reservation || !live && ev.Model == "") {
+	if !keepCharges && ev.Replaces(held) && (ev.Reservation == held.Reservation || !live && (own || ev.Model == "")) {
 		if err := e.resolveAs(&ev, held); errors.Is(err, ErrUnavailable) {
 			return false, err
 		} else if err != nil {

@@ -201,3 +201,17 @@ func TestManyPairsOfReservationsThatExpireTogetherEachCountTheLarger(t *testing.
 		}
 	})
 }
+
+func TestANodeThatIsCutOffChargesNoReservationThatAnotherHasSettled(t *testing.T) {
+	onSim(t, 1_000_000, func(t *testing.T, s *sim, num uint64) {
+		s.node(2).check(1, 1000) // for a lease
+		time.Sleep(3 * time.Second)
+		id := s.node(2).abandonedFor("call", 7, 5*time.Second)
+		time.AfterFunc(time.Second, func() { mustDo(t, s.node(1).ingest("cancel", 1, id.String())) })
+		s.away(time.Now().Add(9*time.Second), true, 2)
+		time.Sleep(10 * time.Second)
+		if used := s.budget(num).Used; used != 1 {
+			t.Errorf("used %d, want 1", used)
+		}
+	})
+}

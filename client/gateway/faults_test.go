@@ -288,3 +288,33 @@ func TestNextGatewayFinishesWhatACrashLeft(t *testing.T) {
 		}
 	})
 }
+
+func TestAShutdownChargesTheReservedOutputOfAStreamThatItsProviderFinishes(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, on network) {
+		r := newRigOn(t, on, dollar, demo.Options{}, func(p *Provider) { p.OnHangup = OnHangupFinish })
+		time.AfterFunc(time.Second, r.gateway.transport.Interrupt)
+		r.post(chatPath, `{"max_tokens":500,`+chat("out=400 rate=100")[1:])
+		if e := r.node.lines(t, 1)[0]; e.Basis != client.BasisCounted || e.Usage["output_tokens"] != 500 {
+			t.Errorf("%+v", e)
+		}
+	})
+}
+
+func TestACrashChargesTheReservedOutputOfAStreamThatItsProviderFinishes(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, on network) {
+		r := newRigOn(t, on, dollar, demo.Options{}, func(p *Provider) { p.OnHangup = OnHangupFinish })
+		dir, crashed := r.gateway.opts.Dir, t.TempDir()
+		time.AfterFunc(time.Second+journal.FlushEvery/10, func() {
+			if err := os.CopyFS(crashed, os.DirFS(dir)); err != nil {
+				t.Error(err)
+			}
+		})
+		r.post(chatPath, `{"max_tokens":500,`+chat("out=400 rate=100")[1:])
+		r.node.lines(t, 1)
+		r.node = newNode(t, on, 0)
+		r.open(crashed, r.gateway.opts.Providers)
+		if e := r.node.lines(t, 1)[0]; e.Basis != client.BasisCounted || e.Usage["output_tokens"] != 500 {
+			t.Errorf("%+v", e)
+		}
+	})
+}

@@ -107,8 +107,8 @@ var productBugs = []bug{
 		file:   "enforcer/boot.go",
 		old:    "e.lapseOwn(ctx, ids)",
 		new:    "e.lapse(ctx, ids)",
-		test:   "TestScripts",
-		in:     "internal/producttest",
+		test:   "TestANodeThatIsCutOffChargesNoReservationThatAnotherHasSettled",
+		in:     "enforcer",
 	},
 	{
 		name:   "product: an event adds the key of a spare reservation again",

@@ -117,7 +117,7 @@ func (e *entry) last() client.Event {
 		event.Usage, event.Basis = e.Used, client.BasisCounted
 	}
 	if e.Used != nil && len(event.Parts) > 0 { // the journal does not know whether they ran
-		event.Parts, event.Uncertain = nil, append(event.Uncertain, "parts")
+		event.Uncertain = append(event.Uncertain, "parts")
 	}
 	return event
 }

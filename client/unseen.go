@@ -1,0 +1,49 @@
+package client
+
+import (
+	"maps"
+	"strings"
+	"time"
+
+	"github.com/bursar-dev/bursar/client/provider"
+)
+
+// The hazard: this process ends during a call, and the provider bills what nobody has seen. If the call were charged
+// only what had come, the rest of its reservation could be spent twice.
+
+// outlivesConnection reports whether the provider goes on after a disconnect.
+func (g *Governed) outlivesConnection() bool { return g.route.Finishes || g.route.Drains }
+
+// ifCrashed returns what a running call's own model is charged if this process ends now.
+func (g *Governed) ifCrashed(a *provider.Answer) Usage {
+	if a.Final || a.Ended {
+		return g.soFar(a)
+	}
+	return g.withUnseen(g.soFar(a))
+}
+
+// withUnseen raises the usage of an unfinished call to what is reserved and may be billed unseen: the output if the
+// provider goes on, and the uses of hosted tools then or if no stream shows them.
+func (g *Governed) withUnseen(used Usage) Usage {
+	held := g.hold.amounts()
+	isOutput := func(name string, _ int64) bool {
+		return strings.HasPrefix(name, "output_") || name == "reasoning_tokens"
+	}
+	allOutput := g.outlivesConnection() && held["output_tokens"] >= used["output_tokens"]
+	if allOutput {
+		maps.DeleteFunc(used, isOutput) // the kinds of output must add up
+	}
+	for name, amount := range held {
+		isTool := !strings.HasSuffix(name, "tokens")
+		if allOutput && isOutput(name, amount) || isTool && (g.outlivesConnection() || !g.request.Stream) {
+			used[name] = max(used[name], amount)
+		}
+	}
+	return used
+}
+
+// journalAnew tells the journal what a running call has reserved now. The caller has the turn.
+func (g *Governed) journalAnew() {
+	g.event, g.journaled, g.noted = g.held(g.event.ID), "", time.Time{}
+	_ = g.t.journal().Begin(g.event) // it still has the call as it began
+}
