@@ -23,6 +23,7 @@ type node struct {
 	holds   map[string]int64
 	most    int64 // that used and held were together
 	ledger  map[string]client.Event
+	order   []string // the ledger's ids, as they came
 	stored  []client.StoredResponse
 	exposed []string // digests
 	blocks  string   // a model that the policy refuses
@@ -256,7 +257,7 @@ func (n *node) ingest(events []client.Event) client.IngestResponse {
 			continue
 		}
 		delete(n.holds, e.Reservation)
-		n.ledger[e.ID] = e
+		n.ledger[e.ID], n.order = e, append(n.order, e.ID)
 		n.used += n.charge(e)
 		answer.Accepted++
 	}
@@ -269,8 +270,8 @@ func (n *node) lines(t *testing.T, count int) []client.Event {
 	for end := time.Now().Add(10 * time.Second); ; time.Sleep(time.Millisecond) {
 		n.mu.Lock()
 		var all []client.Event
-		for _, e := range n.ledger {
-			all = append(all, e)
+		for _, id := range n.order {
+			all = append(all, n.ledger[id])
 		}
 		held := len(n.holds)
 		n.mu.Unlock()
