@@ -38,7 +38,7 @@ func (g *Governed) finish() *Event {
 		g.unbilled()
 		return nil
 	case !a.Told && answerID(a) != "" && g.again != nil:
-		g.t.journal().Progress(g.event.ID, g.soFar(a), a.ID)
+		g.t.journal().Progress(g.event.ID, g.ifCrashed(a), a.ID)
 		g.forget() // that may take hours
 		go g.settleLater(a, g.await(a.ID))
 		return nil
@@ -150,8 +150,8 @@ func (g *Governed) bill(a *provider.Answer) Event {
 		delete(p.Usage, "requests")
 		e.Parts = append(e.Parts, p)
 	}
-	if g.stopped == errInterrupted && !a.Final && !a.Ended {
-		if e.Usage = g.withUnseen(e.Usage); g.outlivesConnection() || !g.request.Stream {
+	if (g.full && !g.standIn || g.stopped == errInterrupted) && e.Basis == BasisCounted && !a.Failed && !a.Ended {
+		if e.Usage = g.withUnseen(a, e.Usage); g.outlivesConnection() || !g.request.Stream {
 			e.Parts = slices.Clone(g.hold.parts)
 		}
 	}

@@ -26,9 +26,9 @@ var ErrStopped = errors.New("the call was stopped")
 type progress struct {
 	answer    *provider.Answer // nil: the call is not running
 	sent      time.Time
-	first     time.Time // when the first event came
-	noted     time.Time // when the journal last heard of it
-	journaled string    // the model that it has heard of since the call began
+	first     time.Time   // when the first event came
+	noted     time.Time   // when the journal last heard of it
+	journaled servedModel // the model that it has heard of since the call began
 	silence   silence
 	clock     *time.Timer // nil: nobody looks at the time
 	growing   *growth     // nil: none is under way

@@ -99,8 +99,9 @@ func (g *Governed) servedAs(e Event, m servedModel) Event {
 
 // journalServed tells the journal which model serves a running call, in case this process ends. The caller has the turn.
 func (g *Governed) journalServed(a *provider.Answer) {
-	if a.Model != "" && a.Model != cmp.Or(g.journaled, g.event.ServedModel, g.event.Model) {
-		g.journaled = a.Model
+	served := servedModel{name: a.Model, tier: knownTier(a.Tier)}
+	if a.Model != "" && served != cmp.Or(g.journaled, servedModel{name: cmp.Or(g.event.ServedModel, g.event.Model), tier: g.event.ServiceTier}) {
+		g.journaled = served
 		_ = g.t.journal().Begin(g.servedAs(g.event, servedModel{name: a.Model, tier: a.Tier})) // it still has the call as it began
 	}
 }

@@ -9,7 +9,8 @@ import (
 )
 
 // The hazard: this process ends during a call, and the provider bills what nobody has seen. If the call were charged
-// only what had come, the rest of its reservation could be spent twice.
+// only what had come, the rest of its reservation could be spent twice. A policy with full holds has the same done for
+// every call that ends early. Without one, a provider that hangs must not use up the budgets of callers who have left.
 
 // outlivesConnection reports whether the provider goes on after a disconnect.
 func (g *Governed) outlivesConnection() bool { return g.route.Finishes || g.route.Drains }
@@ -19,12 +20,12 @@ func (g *Governed) ifCrashed(a *provider.Answer) Usage {
 	if a.Final || a.Ended {
 		return g.soFar(a)
 	}
-	return g.withUnseen(g.soFar(a))
+	return g.withUnseen(a, g.soFar(a))
 }
 
 // withUnseen raises the usage of an unfinished call to what is reserved and may be billed unseen: the output if the
-// provider goes on, and the uses of hosted tools then or if no stream shows them.
-func (g *Governed) withUnseen(used Usage) Usage {
+// provider goes on, the uses of hosted tools then or if no stream shows them, and a cache write that is not reported.
+func (g *Governed) withUnseen(a *provider.Answer, used Usage) Usage {
 	held := g.hold.amounts()
 	isOutput := func(name string, _ int64) bool {
 		return strings.HasPrefix(name, "output_") || name == "reasoning_tokens"
@@ -38,12 +39,15 @@ func (g *Governed) withUnseen(used Usage) Usage {
 		if allOutput && isOutput(name, amount) || isTool && (g.outlivesConnection() || !g.request.Stream) {
 			used[name] = max(used[name], amount)
 		}
+		if strings.HasPrefix(name, "cache_creation_") && a.Usage.Input == 0 {
+			used[name] = min(amount, used["input_tokens"]-used["cached_tokens"])
+		}
 	}
 	return used
 }
 
 // journalAnew tells the journal what a running call has reserved now. The caller has the turn.
 func (g *Governed) journalAnew() {
-	g.event, g.journaled, g.noted = g.held(g.event.ID), "", time.Time{}
+	g.event, g.journaled, g.noted = g.held(g.event.ID), servedModel{}, time.Time{}
 	_ = g.t.journal().Begin(g.event) // it still has the call as it began
 }

@@ -207,8 +207,16 @@ func TestANodeThatIsCutOffChargesNoReservationThatAnotherHasSettled(t *testing.T
 		s.node(2).check(1, 1000) // for a lease
 		time.Sleep(3 * time.Second)
 		id := s.node(2).abandonedFor("call", 7, 5*time.Second)
-		time.AfterFunc(time.Second, func() { mustDo(t, s.node(1).ingest("cancel", 1, id.String())) })
-		s.away(time.Now().Add(9*time.Second), true, 2)
+		origin := s.node(2)
+		cut := func(off bool) {
+			s.mu.Lock()
+			defer s.mu.Unlock()
+			origin.cut = off
+		}
+		cut(true)
+		mustDo(t, s.node(1).ingest("cancel", 1, id.String()))
+		time.Sleep(8 * time.Second)
+		cut(false)
 		time.Sleep(10 * time.Second)
 		if used := s.budget(num).Used; used != 1 {
 			t.Errorf("used %d, want 1", used)

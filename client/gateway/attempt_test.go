@@ -169,6 +169,21 @@ func TestAHungProviderIsWaitedForBrieflyOnceTheClientHasLeft(t *testing.T) {
 	}
 }
 
+func TestUnderFullHoldsACallThatIsGivenUpIsChargedWhatMayBeBilledUnseen(t *testing.T) {
+	const call = `{"model":"m","max_tokens":50000,"messages":[{"role":"user","content":[{"type":"text","text":"Hello","cache_control":{"type":"ephemeral"}}]}]}`
+	for _, full := range []bool{false, true} {
+		inVirtualTime(t, func(t *testing.T, on network) {
+			r, _ := withSpare(t, on, func(_ http.ResponseWriter, q *http.Request, _ string) { lasts(q, 24*time.Hour) }, func(p *Provider) { p.OnHangup = OnHangupFinish })
+			r.node.with(func() { r.node.full = full })
+			r.giveUp(messagesPath, call, 2*time.Second)
+			time.Sleep(drainedSilence)
+			if used := r.node.lines(t, 1)[0].Usage; (used["output_tokens"] == 50_000) != full || (used["cache_creation_tokens"] == used["input_tokens"]) != full {
+				t.Errorf("full holds %v: %v", full, used)
+			}
+		})
+	}
+}
+
 func TestAnEstimateIsBoundedByItsOwnAccountsCallsAndByTime(t *testing.T) {
 	for _, c := range []struct {
 		teacher, effort string
