@@ -150,11 +150,7 @@ func (g *Governed) bill(a *provider.Answer) Event {
 		delete(p.Usage, "requests")
 		e.Parts = append(e.Parts, p)
 	}
-	if (g.full && !g.standIn || g.stopped == errInterrupted) && e.Basis == BasisCounted && !a.Failed && !a.Ended {
-		if e.Usage = g.withUnseen(a, e.Usage); g.outlivesConnection() || !g.request.Stream {
-			e.Parts = slices.Clone(g.hold.parts)
-		}
-	}
+	g.addUnseen(a, &e)
 	e.Parts = append(e.Parts, g.route.routerFee(g.said, parts[0].Usage.Input)...)
 	if a.CostStated {
 		e.CostStated, e.Usage["usd"] = true, a.Cost

@@ -24,7 +24,7 @@ func (g *Governed) guessServed(a *provider.Answer, main provider.Part) provider.
 		if p.Model = cmp.Or(a.Model, m.name); p.Model != m.name {
 			continue
 		}
-		if tier := g.servedTier(m); tier != "" && (a.Tier == "" || a.Tier == g.request.Tier || a.Tier == "auto") {
+		if tier := g.servedTier(m); tier != "" && !g.statesTier(a) {
 			p.Tier, _ = provider.TierOf(tier)
 		}
 		if !slices.Contains(candidates, p) {
@@ -97,11 +97,20 @@ func (g *Governed) servedAs(e Event, m servedModel) Event {
 	return e
 }
 
+// statesTier reports whether an unfinished response says which tier serves it, and does not just repeat the request.
+func (g *Governed) statesTier(a *provider.Answer) bool {
+	return a.Tier != "" && a.Tier != g.request.Tier && a.Tier != "auto"
+}
+
 // journalServed tells the journal which model serves a running call, in case this process ends. The caller has the turn.
 func (g *Governed) journalServed(a *provider.Answer) {
-	served := servedModel{name: a.Model, tier: knownTier(a.Tier)}
+	tier := a.Tier
+	if !g.statesTier(a) {
+		tier = cmp.Or(g.usual.tier, tier)
+	}
+	served := servedModel{name: a.Model, tier: knownTier(tier)}
 	if a.Model != "" && served != cmp.Or(g.journaled, servedModel{name: cmp.Or(g.event.ServedModel, g.event.Model), tier: g.event.ServiceTier}) {
 		g.journaled = served
-		_ = g.t.journal().Begin(g.servedAs(g.event, servedModel{name: a.Model, tier: a.Tier})) // it still has the call as it began
+		_ = g.t.journal().Begin(g.servedAs(g.event, servedModel{name: a.Model, tier: tier})) // it still has the call as it began
 	}
 }

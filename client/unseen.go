@@ -2,6 +2,7 @@ package client
 
 import (
 	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -21,6 +22,22 @@ func (g *Governed) ifCrashed(a *provider.Answer) Usage {
 		return g.soFar(a)
 	}
 	return g.withUnseen(a, g.soFar(a))
+}
+
+// addUnseen completes the event of a call that has ended early, if this process is ending or a policy has full holds.
+func (g *Governed) addUnseen(a *provider.Answer, e *Event) {
+	interim := g.stopped != nil && g.request.Stream && !a.Final && g.outlivesConnection() // some report usage with each piece
+	early := (e.Basis == BasisCounted || interim) && !a.Failed && !a.Ended
+	if !early || g.stopped != errInterrupted && (!g.full || g.standIn) {
+		return
+	}
+	if e.Usage = g.withUnseen(a, e.Usage); g.outlivesConnection() || !g.request.Stream || g.full && len(a.Extra) > 0 {
+		e.Parts = slices.Clone(g.hold.parts)
+	}
+	if e.Basis == BasisTold {
+		e.Basis = BasisCounted
+		e.mark(markEstimated)
+	}
 }
 
 // withUnseen raises the usage of an unfinished call to what is reserved and may be billed unseen: the output if the

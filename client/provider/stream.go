@@ -196,7 +196,10 @@ func (s *Stream) message(d []byte) {
 	case "content_block_start":
 		block := member(d, "content_block")
 		s.hasOutput, s.Thinking = true, bytes.HasSuffix(typeOf(block), []byte("thinking"))
-		if s.sayAll(block); s.readBlock(r, block) {
+		if !bytes.HasSuffix(typeOf(block), []byte("_tool_result")) { // a hosted tool or an advisor has made that
+			s.sayAll(block)
+		}
+		if s.readBlock(r, block) {
 			s.compose(r)
 		}
 	case "content_block_delta":

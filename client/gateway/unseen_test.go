@@ -1,0 +1,64 @@
+package gateway
+
+import (
+	"net/http"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/bursar-dev/bursar/client"
+)
+
+func TestAHostedToolsResultIsNotCountedAsOutput(t *testing.T) {
+	for _, kind := range []string{"advisor_tool_result", "mcp_tool_result"} {
+		inVirtualTime(t, func(t *testing.T, on network) {
+			r := newScripted(t, on, dollar, func(w http.ResponseWriter, _ *http.Request, _ string) {
+				send(w, messageText, `{"type":"content_block_start","content_block":{"type":"`+kind+`","content":{"text":"`+strings.Repeat(" word", 2000)+`"}}}`)
+			})
+			r.giveUp(messagesPath, messageStream, time.Second)
+			if e := r.node.lines(t, 1)[0]; e.Usage["output_tokens"] > 10 {
+				t.Errorf("%s: %v", kind, e.Usage)
+			}
+		})
+	}
+}
+
+func TestInterimUsageIsNotTheBillOfAStreamThatItsProviderFinishes(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, on network) {
+		r, _ := withSpare(t, on, func(w http.ResponseWriter, q *http.Request, _ string) {
+			send(w, `{"choices":[{"delta":{"content":"Hi"}}],"usage":{"prompt_tokens":10,"completion_tokens":1}}`)
+			lasts(q, time.Hour)
+		}, func(p *Provider) { p.Kind, p.OnHangup = KindOpenAI, OnHangupFinish })
+		time.AfterFunc(time.Second, r.gateway.transport.Interrupt)
+		r.post(chatPath, `{"max_tokens":500,`+streamCall[1:])
+		if e := r.node.lines(t, 1)[0]; e.Basis != client.BasisCounted || e.Usage["output_tokens"] != 500 {
+			t.Errorf("%+v", e)
+		}
+	})
+}
+
+func TestACrashKeepsTheTierThatAStreamStatesOrElseTheLastOne(t *testing.T) {
+	for _, c := range []struct{ last, stated string }{{"default", "priority"}, {"priority", "auto"}} {
+		inVirtualTime(t, func(t *testing.T, on network) {
+			r := newScripted(t, on, dollar, says(`{"model":"m","service_tier":"`+c.last+`","choices":[{"message":{"content":"Hi"}}],"usage":{"prompt_tokens":10,"completion_tokens":1}}`))
+			r.post(chatPath, `{"model":"m",`+hello+`}`)
+			r.node.lines(t, 1)
+			dir, crashed := r.gateway.opts.Dir, t.TempDir()
+			r.follow(func(w http.ResponseWriter, q *http.Request, _ string) {
+				send(w, `{"model":"m","service_tier":"`+c.stated+`","choices":[{"delta":{"content":"Hi"}}]}`)
+				lasts(q, 1200*time.Millisecond)
+				if err := os.CopyFS(crashed, os.DirFS(dir)); err != nil {
+					t.Error(err)
+				}
+			})
+			r.giveUp(chatPath, streamCall, 2*time.Second)
+			r.node.lines(t, 2)
+			r.node = newNode(t, on, 0)
+			r.open(crashed, r.gateway.opts.Providers)
+			if e := r.node.lines(t, 1)[0]; e.ServiceTier != "priority" {
+				t.Errorf("%+v: %+v", c, e)
+			}
+		})
+	}
+}
