@@ -150,15 +150,15 @@ func (g *Governed) bill(a *provider.Answer) Event {
 		delete(p.Usage, "requests")
 		e.Parts = append(e.Parts, p)
 	}
-	g.addUnseen(a, &e)
-	e.Parts = append(e.Parts, g.route.routerFee(g.said, parts[0].Usage.Input)...)
 	if a.CostStated {
 		e.CostStated, e.Usage["usd"] = true, a.Cost
 	}
+	g.addUnseen(a, &e)
+	e.Parts = append(e.Parts, g.route.routerFee(g.said, parts[0].Usage.Input)...)
 	if !isName(a.Model, maxModelBytes) {
 		e.mark("model")
 	}
-	if (g.route.Drains || g.route.Finishes) && !a.Told && !a.Ended && !a.Failed && g.request.Stream {
+	if g.mayGoOn(a) {
 		e.mark(markCut)
 	}
 	if g.resent {

@@ -16,6 +16,12 @@ import (
 // outlivesConnection reports whether the provider goes on after a disconnect.
 func (g *Governed) outlivesConnection() bool { return g.route.Finishes || g.route.Drains }
 
+// mayGoOn reports whether the provider may be continuing a stream that has ended here. Usage that it has reported is
+// then an interim figure: some send it with each piece.
+func (g *Governed) mayGoOn(a *provider.Answer) bool {
+	return g.outlivesConnection() && g.request.Stream && !(a.Told && a.Final) && !a.Ended && !a.Failed
+}
+
 // ifCrashed returns what a running call's own model is charged if this process ends now.
 func (g *Governed) ifCrashed(a *provider.Answer) Usage {
 	if a.Final || a.Ended {
@@ -26,13 +32,16 @@ func (g *Governed) ifCrashed(a *provider.Answer) Usage {
 
 // addUnseen completes the event of a call that has ended early, if this process is ending or a policy has full holds.
 func (g *Governed) addUnseen(a *provider.Answer, e *Event) {
-	interim := g.stopped != nil && g.request.Stream && !a.Final && g.outlivesConnection() // some report usage with each piece
-	early := (e.Basis == BasisCounted || interim) && !a.Failed && !a.Ended
+	early := (e.Basis == BasisCounted || g.mayGoOn(a)) && !a.Failed && !a.Ended
 	if !early || g.stopped != errInterrupted && (!g.full || g.standIn) {
 		return
 	}
 	if e.Usage = g.withUnseen(a, e.Usage); g.outlivesConnection() || !g.request.Stream || g.full && len(a.Extra) > 0 {
 		e.Parts = slices.Clone(g.hold.parts)
+	}
+	if e.CostStated && g.mayGoOn(a) && g.decision.Priced { // the price book knows what the rest costs
+		e.CostStated = false
+		delete(e.Usage, "usd")
 	}
 	if e.Basis == BasisTold {
 		e.Basis = BasisCounted

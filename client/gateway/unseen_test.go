@@ -3,6 +3,7 @@ package gateway
 import (
 	"net/http"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -27,12 +28,13 @@ func TestAHostedToolsResultIsNotCountedAsOutput(t *testing.T) {
 func TestInterimUsageIsNotTheBillOfAStreamThatItsProviderFinishes(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, on network) {
 		r, _ := withSpare(t, on, func(w http.ResponseWriter, q *http.Request, _ string) {
-			send(w, `{"choices":[{"delta":{"content":"Hi"}}],"usage":{"prompt_tokens":10,"completion_tokens":1}}`)
+			send(w, `{"choices":[{"delta":{"content":"Hi"}}],"usage":{"prompt_tokens":10,"completion_tokens":1,"cost_in_usd_ticks":1000}}`)
 			lasts(q, time.Hour)
 		}, func(p *Provider) { p.Kind, p.OnHangup = KindOpenAI, OnHangupFinish })
+		r.node.with(func() { r.node.policy.Priced = true })
 		time.AfterFunc(time.Second, r.gateway.transport.Interrupt)
 		r.post(chatPath, `{"max_tokens":500,`+streamCall[1:])
-		if e := r.node.lines(t, 1)[0]; e.Basis != client.BasisCounted || e.Usage["output_tokens"] != 500 {
+		if e := r.node.lines(t, 1)[0]; e.Basis != client.BasisCounted || e.Usage["output_tokens"] != 500 || e.CostStated || !slices.Contains(e.Uncertain, "response.cut") {
 			t.Errorf("%+v", e)
 		}
 	})
