@@ -226,6 +226,9 @@ func (n *node) RoundTrip(r *http.Request) (*http.Response, error) {
 		var ctx fasthttp.RequestCtx
 		ctx.Init(&request, nil, nil)
 		data.Handler(&ctx)
+		if ctx.Response.StatusCode() == http.StatusServiceUnavailable {
+			n.log.Warn("a request is not decided", "path", r.URL.Path, "response", string(ctx.Response.Body()))
+		}
 		w := httptest.NewRecorder()
 		for name, value := range ctx.Response.Header.All() {
 			w.Header().Add(string(name), string(value))
