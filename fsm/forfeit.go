@@ -24,10 +24,24 @@ func (t *txn) applyForfeit(c Forfeit) *Error {
 	old := t.s.version() < Version5
 	if old {
 		t.endRows(func(row *Reservation) bool { return slices.Contains(lost, row.Node) }, c.Charge)
+	} else {
+		t.materializeLastBirths(lost)
 	}
 	budgets := t.giveUp(lost, func(b *Budget) bool { return c.Charge && (old || b.inUse()) })
 	t.audit(actionNodeForfeit, "", c.Name, nil, forfeitDocument{ID: c.Name, Charge: c.Charge, Budgets: budgets})
 	return nil
+}
+
+// materializeLastBirths stores the budgets of periods that begin so soon after the removal of nodes that these still
+// have birth slices of them. Nothing else would end those.
+func (t *txn) materializeLastBirths(nodes []NodeNum) {
+	const shortestPeriod = 60_000
+	for _, num := range nodes {
+		removed := t.s.node(num).RemovedAt
+		for at := satAdd(removed, t.s.maxStaleness()); removed != 0 && at > t.s.now; at -= shortestPeriod {
+			t.materializeBirths([]NodeNum{num}, at)
+		}
+	}
 }
 
 // giveUp ends the stored leases of nodes in periods that have not ended. Where spent says so they count
