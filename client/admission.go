@@ -160,7 +160,7 @@ func grantedAt(r *Reservation) time.Time {
 // for what other calls have reserved, unless the cached price may help at once.
 func (g *Governed) firstGranted(ctx context.Context, event string, offers []offer) (reservation *Reservation, err error) {
 	var refusal *CheckResponse
-	onCache := false
+	onCache, reserving := false, g.reserving(ctx, func() Event { return g.held(event) })
 	for i, o := range offers {
 		if i == 1 && o.onCache {
 			onCache = g.cacheMayHelp(refusal) && g.countOnCache(ctx, refusal.DeniedBy)
@@ -171,7 +171,7 @@ func (g *Governed) firstGranted(ctx context.Context, event string, offers []offe
 		g.hold = o.hold
 		c := g.check(g.hold)
 		c.OnExpiry = &OnExpiry{EventID: event} // if this machine is lost, what is held counts
-		reservation, err = g.t.reserve(g.reserving(ctx), g.tenant(), c, func(d *CheckResponse) bool { return onlyHeld(d) && (i > 0 || !g.cacheMayHelp(d)) })
+		reservation, err = g.t.reserve(reserving, g.tenant(), c, func(d *CheckResponse) bool { return onlyHeld(d) && (i > 0 || !g.cacheMayHelp(d)) })
 		denied, ok := errors.AsType[*DeniedError](err)
 		if !ok || kindOf(denied.Decision.Code) != provider.NoBudget {
 			break

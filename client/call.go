@@ -167,7 +167,9 @@ func (c *caller) do(ctx context.Context, r *request) error {
 		last = *f
 		if !f.unsent && !f.turned {
 			lost++
-			noteLostTry(ctx)
+			if r.safety == holding {
+				noteLostTry(ctx)
+			}
 		}
 		retried := ctx.Err() == nil && retryable(r.safety, f, lost)
 		if r.checkID != "" && !f.unsent && !f.turned {

@@ -39,7 +39,7 @@ func (t *Transport) AdmitTool(ctx context.Context, who CheckRequest, tool string
 		g.event.mark(markUnpricedTool)
 	}
 	who.OnExpiry = &OnExpiry{EventID: id} // if this machine is lost, the price counts
-	reservation, err := t.reserve(g.reserving(ctx), who.Account, who, onlyHeld)
+	reservation, err := t.reserve(g.reserving(ctx, g.Event), who.Account, who, onlyHeld)
 	if err != nil {
 		if g.orphaned.Load() {
 			go t.void(g.event)

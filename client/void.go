@@ -1,9 +1,6 @@
 package client
 
-import (
-	"context"
-	"sync/atomic"
-)
+import "context"
 
 // A check names an event, which the node records with what is held if the reservation runs out
 // (on_expiry). If the node's answer or the release is lost, nobody has made the call, and the node
@@ -17,24 +14,34 @@ const maxVoids = 1_000
 func (t *Transport) void(e Event) {
 	defer t.voids.Add(-1)
 	if t.voids.Add(1) > maxVoids {
+		t.journal().Drop(e.ID)
 		return
 	}
-	e.Usage, e.Basis, e.Parts, e.Conditions, e.ServedModel = Usage{"requests": 0}, BasisTold, nil, Conditions{}, ""
+	e = withoutAmounts(e)
 	if j := t.journal(); j.Begin(e) == nil {
 		j.Settle(e)
 	}
+}
+
+func withoutAmounts(e Event) Event {
+	e.Usage, e.Basis, e.Parts, e.Conditions, e.ServedModel = Usage{"requests": 0}, BasisTold, nil, Conditions{}, ""
+	return e
 }
 
 type lostTryKey struct{}
 
 // reserving returns the context for the checks that name the call's event on expiry. A try whose response is lost may
 // leave a reservation even if the next try is answered, because a node that crashes forgets the ids of checks.
-func (g *Governed) reserving(ctx context.Context) context.Context {
-	return context.WithValue(ctx, lostTryKey{}, &g.orphaned)
+// The journal then gets the event without amounts, in case this process ends before the call goes out.
+func (g *Governed) reserving(ctx context.Context, event func() Event) context.Context {
+	return context.WithValue(ctx, lostTryKey{}, func() {
+		g.orphaned.Store(true)
+		_ = g.t.journal().Begin(withoutAmounts(event())) // if that fails, so does the call
+	})
 }
 
 func noteLostTry(ctx context.Context) {
-	if orphaned, ok := ctx.Value(lostTryKey{}).(*atomic.Bool); ok {
-		orphaned.Store(true)
+	if note, ok := ctx.Value(lostTryKey{}).(func()); ok {
+		note()
 	}
 }
