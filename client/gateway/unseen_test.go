@@ -64,3 +64,17 @@ func TestACrashKeepsTheTierThatAStreamStatesOrElseTheLastOne(t *testing.T) {
 		})
 	}
 }
+
+func TestAStreamWhoseChoicesHaveFinishedIsChargedItsUsageWithoutItsLastEvent(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, on network) {
+		r, _ := withSpare(t, on, streams(
+			`{"choices":[{"delta":{"content":"Hi"},"finish_reason":"stop"}]}`,
+			`{"choices":[{"delta":{},"finish_reason":null}],"usage":{"prompt_tokens":10,"completion_tokens":5}}`,
+		), func(p *Provider) { p.Kind, p.OnHangup = KindOpenAI, OnHangupFinish })
+		r.node.with(func() { r.node.full = true })
+		r.giveUp(chatPath, `{"max_tokens":500,`+streamCall[1:], time.Second)
+		if e := r.node.lines(t, 1)[0]; e.Basis != client.BasisTold || e.Usage["output_tokens"] != 5 {
+			t.Errorf("%+v", e)
+		}
+	})
+}

@@ -14,6 +14,8 @@ type Stream struct {
 	scratch []byte
 	pattern chunkPattern
 	ended   int64 // choices
+
+	finished int64 // choices of a chat that have ended
 }
 
 // NewStream returns a reader for the answer to r.
@@ -79,6 +81,9 @@ func (s *Stream) chunk(event, d []byte) []byte {
 	_ = elements(e.output, func(choice []byte) bool {
 		var usage []byte
 		delta, usage, ended = s.choice(choice)
+		if ended {
+			s.finished++
+		}
 		choices, ended, s.hasOutput = choices+1, ended && r.Choices == 1, true
 		if isNull(e.usage) && r.Choices == 1 { // Moonshot
 			e.usage = usage
@@ -89,7 +94,7 @@ func (s *Stream) chunk(event, d []byte) []byte {
 		s.readUsage(r, e)
 		// Some servers report usage with each piece, or once before the first.
 		s.Told = (s.hasOutput || r.Endpoint.Media()) && s.believable(r) && (s.report.n != [slots]int64{})
-		s.Final = s.Told && ended
+		s.Final = s.Told && (ended || s.finished >= r.Choices)
 	}
 	if !isNull(e.usage) || s.Tier != tier || silent && s.made > 0 {
 		s.compose(r)
