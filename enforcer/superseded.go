@@ -46,7 +46,7 @@ func (e *Enforcer) supersede(ctx context.Context, items []IngestItem) error {
 	replacements.SetLimit(maxSuperseding)
 	for _, it := range late {
 		replacements.Go(func() error {
-			corrected, err := e.correctLapse(ctx, *it.Event, false)
+			corrected, err := e.correctLapse(ctx, *it.Event)
 			if corrected {
 				it.Code, it.Detail, it.Outcome, it.Quorum = "", "", fsm.Duplicate, true
 			}
@@ -79,8 +79,8 @@ func (e *Enforcer) correctLapses(ctx context.Context) {
 		s.late = nil
 		s.mu.Unlock()
 		for _, sh := range late {
-			corrected, err := e.correctLapse(ctx, *sh.ev, true)
-			for ; err != nil; corrected, err = e.correctLapse(ctx, *sh.ev, true) {
+			corrected, err := e.correctLapse(ctx, *sh.ev)
+			for ; err != nil; corrected, err = e.correctLapse(ctx, *sh.ev) {
 				if !pause.For(ctx, lapseAgain) {
 					return
 				}
@@ -100,16 +100,16 @@ func (e *Enforcer) correctLapses(ctx context.Context) {
 	}
 }
 
-// correctLapse has an event replace the event on expiry that has its id. With keepCharges it is not
-// resolved again. corrected is false if the id is another event's, or the ledger refuses. After an error it has to be tried again.
-func (e *Enforcer) correctLapse(ctx context.Context, ev fsm.Event, keepCharges bool) (corrected bool, err error) {
+// correctLapse has an event replace the event on expiry that has its id.
+// corrected is false if the id is another event's, or the ledger refuses. After an error it has to be tried again.
+func (e *Enforcer) correctLapse(ctx context.Context, ev fsm.Event) (corrected bool, err error) {
 	held := e.standingEvent(&ev)
 	if held == nil {
 		return false, nil // if the store cannot be read, the list of rejected events is all that is left
 	}
 	_, own := e.ownReservation(&ev) // another node's may be live unknown to this one
 	_, live := e.reservedCall(&ev, new(Call))
-	if !keepCharges && ev.Replaces(held) && (ev.Reservation == held.Reservation || !live && (own || ev.Model == "")) {
+	if ev.Replaces(held) && (ev.Reservation == held.Reservation || !live && (own || ev.Model == "")) {
 		if err := e.resolveAs(&ev, held); errors.Is(err, ErrUnavailable) {
 			return false, err
 		} else if err != nil {

@@ -207,19 +207,38 @@ func TestANodeThatIsCutOffChargesNoReservationThatAnotherHasSettled(t *testing.T
 		s.node(2).check(1, 1000) // for a lease
 		time.Sleep(3 * time.Second)
 		id := s.node(2).abandonedFor("call", 7, 5*time.Second)
-		origin := s.node(2)
-		cut := func(off bool) {
-			s.mu.Lock()
-			defer s.mu.Unlock()
-			origin.cut = off
-		}
-		cut(true)
+		s.cutOff(s.node(2), true)
 		mustDo(t, s.node(1).ingest("cancel", 1, id.String()))
 		time.Sleep(8 * time.Second)
-		cut(false)
+		s.cutOff(s.node(2), false)
 		time.Sleep(10 * time.Second)
 		if used := s.budget(num).Used; used != 1 {
 			t.Errorf("used %d, want 1", used)
 		}
 	})
+}
+
+func TestAnEventThatWasAcceptedWithoutItsReservationGetsItsBudgetsWhenItReplacesIt(t *testing.T) {
+	onSim(t, 1_000_000, func(t *testing.T, s *sim, num uint64) {
+		s.node(2).check(1, 1000) // for a lease
+		time.Sleep(3 * time.Second)
+		id := s.node(2).abandonedFor("call", 7, 6*time.Second)
+		time.Sleep(time.Second)
+		later, other := s.assign("alice", 1, fsm.EveryNever), s.node(3)
+		s.settle()
+		s.cutOff(other, true)
+		mustDo(t, other.ingest("call", 5, id.String()))
+		time.Sleep(8 * time.Second)
+		s.cutOff(other, false)
+		time.Sleep(10 * time.Second)
+		if old, made := s.budget(num).Used, s.budget(later).Used; old != 5 || made != 0 {
+			t.Errorf("its budget has used %d and a later one %d, want 5 and 0", old, made)
+		}
+	})
+}
+
+func (s *sim) cutOff(nd *simNode, cut bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	nd.cut = cut
 }
