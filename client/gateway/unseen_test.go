@@ -43,7 +43,7 @@ func TestInterimUsageIsNotTheBillOfAStreamThatItsProviderFinishes(t *testing.T) 
 func TestACrashKeepsTheTierThatAStreamStatesOrElseTheLastOne(t *testing.T) {
 	for _, c := range []struct{ last, stated string }{{"default", "priority"}, {"priority", "auto"}} {
 		inVirtualTime(t, func(t *testing.T, on network) {
-			r := newScripted(t, on, dollar, says(`{"model":"m","service_tier":"`+c.last+`","choices":[{"message":{"content":"Hi"}}],"usage":{"prompt_tokens":10,"completion_tokens":1}}`))
+			r := newScripted(t, on, dollar, says(`{"model":"m","service_tier":%q,"choices":[{"message":{"content":"Hi"}}],"usage":{"prompt_tokens":10,"completion_tokens":1}}`, c.last))
 			r.post(chatPath, `{"model":"m",`+hello+`}`)
 			r.node.lines(t, 1)
 			dir, crashed := r.gateway.opts.Dir, t.TempDir()
