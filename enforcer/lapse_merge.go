@@ -15,7 +15,9 @@ import (
 // mergeLapse deals with an event on expiry whose id is taken. If it cannot yet, it leaves the item without an outcome.
 func (e *Enforcer) mergeLapse(ctx context.Context, it *IngestItem) {
 	undecided := e.ship.has(it.Event)
-	if held := e.standingEvent(it.Event); held != nil && !hasAllOf(held, it.Event) {
+	if held, err := e.standingEvent(it.Event); err != nil {
+		undecided = true
+	} else if held != nil && !hasAllOf(held, it.Event) {
 		_, err := e.replaceLine(ctx, held, mostOf(it.Event, held))
 		undecided = err != nil
 	}

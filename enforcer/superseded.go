@@ -103,9 +103,9 @@ func (e *Enforcer) correctLapses(ctx context.Context) {
 // correctLapse has an event replace the event on expiry that has its id.
 // corrected is false if the id is another event's, or the ledger refuses. After an error it has to be tried again.
 func (e *Enforcer) correctLapse(ctx context.Context, ev fsm.Event) (corrected bool, err error) {
-	held := e.standingEvent(&ev)
+	held, err := e.standingEvent(&ev)
 	if held == nil {
-		return false, nil // if the store cannot be read, the list of rejected events is all that is left
+		return false, err
 	}
 	_, own := e.ownReservation(&ev) // another node's may be live unknown to this one
 	_, live := e.reservedCall(&ev, new(Call))
@@ -129,10 +129,11 @@ func (e *Enforcer) replaceLine(ctx context.Context, held *fsm.Event, ev fsm.Even
 		if !e.catchUpTo(ctx, time.Now()) {
 			return false, ErrUnavailable
 		}
-		if now := e.standingEvent(&ev); now != nil && now.ID != held.ID {
+		now, err := e.standingEvent(&ev)
+		if now != nil && now.ID != held.ID {
 			return false, errOutdated // another has replaced it first
 		}
-		return false, nil
+		return false, err
 	}
 	if id, ok := hold.ParseID([]byte(ev.Reservation)); ok && err == nil && ev.Reservation != held.Reservation {
 		_, _ = e.Release(ctx, id, ev.Account) // otherwise it expires
@@ -141,20 +142,23 @@ func (e *Enforcer) replaceLine(ctx context.Context, held *fsm.Event, ev fsm.Even
 }
 
 // standingEvent returns the event that counts in the place of ev: the one with its id, or what has replaced that. It
-// returns ev's own line if it meets that, and nil if there is none.
-func (e *Enforcer) standingEvent(ev *fsm.Event) *fsm.Event {
+// returns ev's own line if it meets that, and nil if there is none. Errors: ErrUnavailable.
+func (e *Enforcer) standingEvent(ev *fsm.Event) (*fsm.Event, error) {
 	id := ev.ID
 	for range maxReplacements {
 		line, _, void, err := e.m.CorrectedEvent(ev.Account, id)
-		if err != nil {
+		if errors.Is(err, fsm.ErrNotFound) {
 			break
+		} else if err != nil {
+			e.log.Warn("a ledger line cannot be read", "account", ev.Account, "event", id, "err", err)
+			return nil, fmt.Errorf("%w: the ledger line with the event's id cannot be read", ErrUnavailable)
 		}
 		if !void || line.Event.Hash == ev.Hash {
-			return &line.Event
+			return &line.Event, nil
 		}
 		id = fsm.LateID(id)
 	}
-	return nil
+	return nil, nil
 }
 
 // resolveAs resolves an event whose reservation is gone by what the event on expiry has kept of it.

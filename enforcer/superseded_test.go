@@ -1,6 +1,7 @@
 package enforcer
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -241,4 +242,32 @@ func (s *sim) cutOff(nd *simNode, cut bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	nd.cut = cut
+}
+
+func TestALateEventIsRetriedIfItsLineCannotBeRead(t *testing.T) {
+	n := pricedNode(t, fsm.LatestVersion)
+	late := fsm.Event{Account: "acme", ID: "e"}
+	if replaced, err := n.e.correctLapse(t.Context(), late); replaced || err != nil {
+		t.Errorf("without a line: %v, %v", replaced, err)
+	}
+	mustDo(t, n.e.m.Close())
+	if _, err := n.e.correctLapse(t.Context(), late); !errors.Is(err, ErrUnavailable) {
+		t.Errorf("without a store: %v", err)
+	}
+}
+
+func TestALateEventCostsWhatATimelyOneDoes(t *testing.T) {
+	for _, usage := range []string{`"usage":{"input_tokens":4}`, `"usage":{"tokens":4}`} {
+		n := pricedNode(t, fsm.LatestVersion)
+		for _, event := range []string{"timely", "e"} {
+			id := n.checkOf(fmt.Sprintf(reserveSmall, event)).json["reservation"].(string)
+			if event == "e" {
+				n.expire(id, event)
+			}
+			n.post("/v1/ingest", lateEvent(event, id, `"entities":["alice"],`+usage))
+		}
+		if timely, late := n.line("timely"), n.line("e-late"); usd(late) != usd(timely) || n.used(fsm.CapUSD) != 2*max(0, usd(timely)) || n.used(fsm.CapTokens) != 8 {
+			t.Errorf("%s: %+v in time, %+v late", usage, timely, late)
+		}
+	}
 }
