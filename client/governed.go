@@ -54,6 +54,8 @@ type Governed struct {
 	runs map[string]int64 // of further models, by which hold has grown
 	progress
 
+	awaited atomic.Bool // the reader of a stream waits for the provider
+
 	traceParent, traceState string
 	failure                 atomic.Pointer[string] // of the latest Send
 	rejected                atomic.Bool            // see RequestWasRejected

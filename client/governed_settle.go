@@ -136,7 +136,7 @@ func (g *Governed) bill(a *provider.Answer) Event {
 			e.mark(markEstimated)
 		}
 	}
-	if !a.Told {
+	if !a.Told || a.Interim {
 		parts[0] = g.guessServed(a, parts[0])
 	}
 	main := g.part(parts[0])
@@ -154,6 +154,7 @@ func (g *Governed) bill(a *provider.Answer) Event {
 		e.CostStated, e.Usage["usd"] = true, a.Cost
 	}
 	g.addUnseen(a, &e)
+	g.completeStatedCost(a, &e)
 	e.Parts = append(e.Parts, g.route.routerFee(g.said, parts[0].Usage.Input)...)
 	if !isName(a.Model, maxModelBytes) {
 		e.mark("model")
@@ -216,11 +217,16 @@ func (g *Governed) counted(a *provider.Answer, text int64) provider.Usage {
 		hidden = max(hidden, g.silence.tokens(g.pace()))
 	}
 	if text += rejected; a.Current { // the provider's own counts are better than ours
-		text, hidden = u.Output-u.Reasoning, cmp.Or(u.Reasoning, hidden)
+		text = u.Output - u.Reasoning
+	}
+	if since := g.unreported(a); a.Progress > 0 && a.Current {
+		hidden = u.Reasoning + since
+	} else if a.Progress > 0 {
+		hidden = max(hidden, u.Reasoning+since-g.silence.shown)
 	}
 	u.Reasoning = g.withinLimit(text, hidden)
 	u.Output = max(u.Output, text+u.Reasoning)
-	if !g.hold.reasons && !g.silence.sure && !a.Current { // it was reserved as text, and nothing says that it is none
+	if !g.hold.reasons && !g.silence.sure { // it was reserved as text, and nothing says that it is none
 		u.Reasoning = a.Usage.Reasoning
 	}
 	if u.OutputImage+u.OutputVideo == 0 && !a.Current {
@@ -231,6 +237,19 @@ func (g *Governed) counted(a *provider.Answer, text int64) provider.Usage {
 		u.OutputAudio = u.Output - u.Reasoning - u.OutputImage - u.OutputVideo
 	}
 	return u
+}
+
+// unreported estimates the hidden tokens since a stream's latest interim usage, within the bounds of counted.
+func (g *Governed) unreported(a *provider.Answer) int64 {
+	pace := g.pace()
+	if errors.Is(g.stopped, ErrDenied) {
+		pace *= paceReserve
+	}
+	tokens := g.silence.sinceReport(pace)
+	if g.event.Reservation != "" && !g.uncovered {
+		tokens = min(tokens, max(0, g.hold.output-a.Usage.Output))
+	}
+	return tokens
 }
 
 // usualReasoning returns the hidden tokens of the account's usual call, as far as this one had time for them

@@ -69,6 +69,8 @@ func (s *governedStream) Read(p []byte) (int, error) {
 // receive reads the provider's next bytes, into p unless that is small.
 func (s *governedStream) receive(p []byte) (more []byte, err error) {
 	const least = 2 << 10
+	s.g.awaited.Store(true)
+	defer s.g.awaited.Store(false)
 	if s.pending != nil {
 		r := <-s.pending
 		s.pending = nil

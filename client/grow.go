@@ -40,59 +40,6 @@ type progress struct {
 	uncovered bool  // it has gone on while its hold could not grow, in an outage or a pause
 }
 
-// silence adds up the time in which a model may have made tokens that do not show.
-type silence struct {
-	open  bool      // it may be making them now
-	sure  bool      // it was asked to reason, or has said that it does
-	at    time.Time // of the last look
-	made  int64     // tokens that had shown by then
-	took  time.Duration
-	shown int64 // tokens that showed in that time
-
-	beforeOutput time.Duration // from the request to the first output, whether or not reasoning was expected
-}
-
-func (s *silence) look(now time.Time, made int64, open bool) {
-	if s.open {
-		s.took += now.Sub(s.at)
-		s.shown += made - s.made
-	}
-	if s.made == 0 && !s.at.IsZero() {
-		s.beforeOutput += now.Sub(s.at)
-	}
-	s.at, s.made, s.open = now, made, open
-}
-
-// tokens estimates what did not show, at pace tokens a second.
-func (s *silence) tokens(pace float64) int64 {
-	took := s.took
-	if !s.sure {
-		took -= usualLatency
-	}
-	return max(0, int64(took.Seconds()*pace)-s.shown)
-}
-
-// pace returns how many tokens a second the call makes while nothing shows. Choices are made side by side.
-func (g *Governed) pace() float64 { return g.guess.pace * float64(g.request.Choices) }
-
-// silent reports whether the provider may now be making tokens that do not show.
-func (g *Governed) silent() bool {
-	r, a := g.request, g.answer
-	switch {
-	case r.Endpoint.Media() || r.Endpoint.InputOnly() || a.Final || a.Ended:
-		return false
-	case a.Thinking || !r.Stream:
-		return true
-	}
-	return a.Made() == 0 && r.MayReasonSilently() && (r.Reasoning == provider.ReasoningOn || !g.guess.plain)
-}
-
-// look brings the estimate of the call's silent tokens up to now.
-func (g *Governed) look() {
-	g.silence.sure = g.silence.sure || g.answer.Thinking
-	g.silence.look(time.Now(), g.answer.Made(), g.silent())
-}
-
 // start begins to follow a call that is about to go out.
 func (g *Governed) start() {
 	g.lock()
@@ -107,7 +54,7 @@ func (g *Governed) start() {
 func (g *Governed) stop() *provider.Answer {
 	a := g.answer
 	if a != nil {
-		g.look()
+		g.lastLook()
 	}
 	if g.clock != nil {
 		g.clock.Stop()
@@ -118,7 +65,7 @@ func (g *Governed) stop() *provider.Answer {
 
 // wind sees to it that a silent call is looked at again.
 func (g *Governed) wind() {
-	if g.clock != nil || !g.silence.open {
+	if g.clock != nil || !g.silence.open && !g.mayResumeReasoning() {
 		return
 	}
 	var clock *time.Timer
@@ -127,6 +74,7 @@ func (g *Governed) wind() {
 		defer g.unlock()
 		if g.clock == clock {
 			g.clock = nil
+			g.tick()
 			g.goOn()
 		}
 	})
@@ -146,9 +94,7 @@ func (g *Governed) goOn() {
 	g.look()
 	hidden := g.silence.tokens(g.pace() * paceReserve)
 	if now.Sub(g.noted) > noteEvery && (!g.first.IsZero() || hidden > g.event.Usage["output_tokens"]) {
-		g.noted = now
-		g.journalServed(a)
-		g.t.journal().Progress(g.event.ID, g.ifCrashed(a), answerID(a))
+		g.journalProgress(now)
 	}
 	if a.Final || a.Ended || g.beyond {
 		return
@@ -157,8 +103,13 @@ func (g *Governed) goOn() {
 	if !g.first.IsZero() {
 		rate = max(rate, float64(max(made, a.Usage.Output))/(now.Sub(g.first)+noticeTime).Seconds())
 	}
+	if a.Progress > 0 {
+		hidden = max(hidden, a.Usage.Output-made+g.silence.sinceReport(g.pace()*paceReserve))
+	}
 	if g.silence.open && hidden > 0 {
 		hidden += int64(g.pace() * paceReserve * tickEvery.Seconds()) // until the next look
+	} else if !g.silence.open && g.mayResumeReasoning() {
+		hidden += int64(g.pace() * paceReserve * usualLatency.Seconds()) // until a pause is noticed
 	}
 	err := g.coverInput(a.Usage)
 	if err == nil {

@@ -15,6 +15,9 @@ import (
 // The hazard: a call is reserved on the budgets of the models that may serve it, and is cut off at one's limit before
 // its response has named a model or a tier. Charged as the request's, it would free that room for the next such call.
 
+// quotePatience is how long the event of a call waits for prices.
+const quotePatience = 2 * time.Second
+
 // guessServed completes the main part of a response that has reported no usage. Of the models and tiers that have served
 // such calls, it takes the most expensive, and prefers those that the budget lists which has ended the call.
 func (g *Governed) guessServed(a *provider.Answer, main provider.Part) provider.Part {
@@ -56,11 +59,10 @@ func mayList(patterns []string, model string) bool {
 
 // mostExpensive returns the part that costs most, or the first if no node can price them in time.
 func (g *Governed) mostExpensive(parts []provider.Part) provider.Part {
-	const patience = 2 * time.Second
 	if len(parts) == 1 {
 		return parts[0]
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), quotePatience)
 	defer cancel()
 	best, most := parts[0], int64(0)
 	for _, part := range parts {

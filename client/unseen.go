@@ -1,6 +1,7 @@
 package client
 
 import (
+	"context"
 	"maps"
 	"slices"
 	"strings"
@@ -16,8 +17,7 @@ import (
 // outlivesConnection reports whether the provider goes on after a disconnect.
 func (g *Governed) outlivesConnection() bool { return g.route.Finishes || g.route.Drains }
 
-// mayGoOn reports whether the provider may be continuing a stream that has ended here. Usage that it has reported is
-// then an interim figure: some send it with each piece.
+// mayGoOn reports whether the provider may be continuing a stream that has ended here.
 func (g *Governed) mayGoOn(a *provider.Answer) bool {
 	return g.outlivesConnection() && g.request.Stream && !(a.Told && a.Final) && !a.Ended && !a.Failed
 }
@@ -32,26 +32,45 @@ func (g *Governed) ifCrashed(a *provider.Answer) Usage {
 
 // addUnseen completes the event of a call that has ended early, if this process is ending or a policy has full holds.
 func (g *Governed) addUnseen(a *provider.Answer, e *Event) {
-	early := (e.Basis == BasisCounted || g.mayGoOn(a)) && !a.Failed && !a.Ended
+	early := e.Basis == BasisCounted && !a.Failed && !a.Ended
 	if !early || g.stopped != errInterrupted && (!g.full || g.standIn) {
 		return
 	}
-	if e.Usage = g.withUnseen(a, e.Usage); g.outlivesConnection() || !g.request.Stream || g.full && len(a.Extra) > 0 {
+	e.Usage = g.withUnseen(a, e.Usage)
+	if (g.outlivesConnection() || !g.request.Stream || g.full && len(a.Extra) > 0) && outputOf(g.hold.parts) >= outputOf(e.Parts) {
 		e.Parts = slices.Clone(g.hold.parts)
 	}
-	if e.CostStated && g.mayGoOn(a) && g.decision.Priced { // the price book knows what the rest costs
-		e.CostStated = false
-		delete(e.Usage, "usd")
+}
+
+func outputOf(parts []Part) (tokens int64) {
+	for _, p := range parts {
+		tokens += p.Usage["output_tokens"]
 	}
-	if e.Basis == BasisTold {
-		e.Basis = BasisCounted
-		e.mark(markEstimated)
+	return tokens
+}
+
+// completeStatedCost adds to the cost in interim usage what the price book says of the output after it.
+func (g *Governed) completeStatedCost(a *provider.Answer, e *Event) {
+	rest := e.Usage["output_tokens"] - a.Usage.Output
+	if !e.CostStated || a.Ended || rest <= 0 || !g.decision.Priced {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), quotePatience)
+	defer cancel()
+	q, err := g.t.quote(ctx, QuoteRequest{Model: e.Model, ServiceTier: e.ServiceTier, Conditions: e.Conditions, Usage: Usage{"output_tokens": rest}})
+	if e.CostStated = err == nil && q.USD > 0; e.CostStated {
+		e.Usage["usd"] += q.USD
+	} else {
+		delete(e.Usage, "usd") // the ledger prices all of it
 	}
 }
 
 // withUnseen raises the usage of an unfinished call to what is reserved and may be billed unseen: the output if the
 // provider goes on, the uses of hosted tools then or if no stream shows them, and a cache write that is not reported.
 func (g *Governed) withUnseen(a *provider.Answer, used Usage) Usage {
+	if g.request.Stream && !g.outlivesConnection() && g.hold.writesFor == 0 {
+		return used
+	}
 	held := g.hold.amounts()
 	isOutput := func(name string, _ int64) bool {
 		return strings.HasPrefix(name, "output_") || name == "reasoning_tokens"
@@ -76,4 +95,14 @@ func (g *Governed) withUnseen(a *provider.Answer, used Usage) Usage {
 func (g *Governed) journalAnew() {
 	g.event, g.journaled, g.noted = g.held(g.event.ID), servedModel{}, time.Time{}
 	_ = g.t.journal().Begin(g.event) // it still has the call as it began
+	if g.answer != nil && !g.first.IsZero() {
+		g.journalProgress(time.Now())
+	}
+}
+
+// journalProgress tells the journal how far a running call has come. The caller has the turn.
+func (g *Governed) journalProgress(now time.Time) {
+	g.noted = now
+	g.journalServed(g.answer)
+	g.t.journal().Progress(g.event.ID, g.ifCrashed(g.answer), answerID(g.answer))
 }

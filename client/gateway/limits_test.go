@@ -87,12 +87,19 @@ func TestHoldCoversTheDearestFallbackOfARequest(t *testing.T) {
 	})
 }
 
+const proReasons = `{"model":"pro","stream":true,"reasoning_effort":"high","max_tokens":60000,` + hello + `}`
+
 // silentCalls make 60,000 tokens of reasoning in ten minutes: $10.80.
 var silentCalls = []struct{ name, path, body, first string }{
 	{"no byte arrives", "/v1/chat/completions", `{"model":"pro","stream":true,"reasoning_effort":"high","max_tokens":60000,` + hello + `}`, ""},
 	{"reasoning is the model's default", "/v1/chat/completions", `{"model":"pro","stream":true,"max_tokens":60000,` + hello + `}`, `{"choices":[{"delta":{"role":"assistant"}}]}`},
 	{"a reasoning item is open", "/v1/responses", `{"model":"pro","stream":true,"store":false,"max_output_tokens":60000,"input":"x"}`, `{"type":"response.output_item.added","item":{"type":"reasoning"}}`},
 	{"thinking is omitted", "/v1/messages", `{"model":"pro","stream":true,"max_tokens":60000,` + hello + `}`, `{"type":"content_block_start","content_block":{"type":"thinking","thinking":""}}`},
+	{"a summary has come", chatPath, proReasons, `{"choices":[{"delta":{"reasoning":"Hm"}}]}`},
+	{"a summary has come unasked", chatPath, `{"model":"pro","stream":true,"max_tokens":60000,` + hello + `}`, `{"choices":[{"delta":{"reasoning_details":[{"text":"Hm"}]}}]}`},
+	{"text has come", chatPath, proReasons, `{"choices":[{"delta":{"content":"Let me see."}}]}`},
+	{"the first chunk has usage", chatPath, proReasons, `{"choices":[{"delta":{"role":"assistant"}}],"usage":{"prompt_tokens":8,"completion_tokens":0}}`},
+	{"a summary has usage", chatPath, proReasons, `{"choices":[{"delta":{"reasoning":"Hm"}}],"usage":{"prompt_tokens":8,"completion_tokens":5}}`},
 	{"the response comes in one piece", "/v1/chat/completions", `{"model":"pro","max_tokens":60000,` + hello + `}`, ""},
 }
 

@@ -1,11 +1,14 @@
 package gateway
 
 import (
+	"fmt"
 	"net/http"
 	"os"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
@@ -34,7 +37,7 @@ func TestInterimUsageIsNotTheBillOfAStreamThatItsProviderFinishes(t *testing.T) 
 		r.node.with(func() { r.node.policy.Priced = true })
 		time.AfterFunc(time.Second, r.gateway.transport.Interrupt)
 		r.post(chatPath, `{"max_tokens":500,`+streamCall[1:])
-		if e := r.node.lines(t, 1)[0]; e.Basis != client.BasisCounted || e.Usage["output_tokens"] != 500 || e.CostStated || !slices.Contains(e.Uncertain, "response.cut") {
+		if e := r.node.lines(t, 1)[0]; e.Basis != client.BasisCounted || e.Usage["output_tokens"] != 500 || e.Usage["usd"] != 100+499*perToken || !slices.Contains(e.Uncertain, "response.cut") {
 			t.Errorf("%+v", e)
 		}
 	})
@@ -75,6 +78,47 @@ func TestAStreamWhoseChoicesHaveFinishedIsChargedItsUsageWithoutItsLastEvent(t *
 		r.giveUp(chatPath, `{"max_tokens":500,`+streamCall[1:], time.Second)
 		if e := r.node.lines(t, 1)[0]; e.Basis != client.BasisTold || e.Usage["output_tokens"] != 5 {
 			t.Errorf("%+v", e)
+		}
+	})
+}
+
+func TestAHardLimitEndsAStreamThatSeemsToEndWithEachPiece(t *testing.T) {
+	const usage, budget = `"usage":{"prompt_tokens":10,"completion_tokens":%d}}`, 1000
+	const chatText, blockText = `{"choices":[{"delta":{"content":" the the the the the"}`, `{"type":"content_block_delta","delta":{"text":" the the the the the"}}`
+	for _, c := range []struct{ path, body, first, each string }{
+		{chatPath, streamCall, "{}", chatText + `}]}|{"choices":[],` + usage},
+		{chatPath, streamCall, "{}", chatText + `,"finish_reason":"stop"}],` + usage},
+		{messagesPath, messageStream, `{"type":"message_start","message":{"usage":{"input_tokens":10}}}`, blockText + `|{"type":"message_delta","delta":{"stop_reason":null},"usage":{"output_tokens":%d}}`},
+	} {
+		inVirtualTime(t, func(t *testing.T, on network) {
+			var made atomic.Int64
+			r := newScripted(t, on, budget*perToken, func(w http.ResponseWriter, q *http.Request, _ string) {
+				for send(w, c.first); made.Load() < 2*budget && lasts(q, time.Second/10) == time.Second/10; {
+					send(w, strings.ReplaceAll(fmt.Sprintf(c.each, made.Add(5)), "|", "\n\ndata: "))
+				}
+			})
+			r.post(c.path, c.body)
+			charged := r.node.lines(t, 1)[0].Usage["output_tokens"]
+			if synctest.Wait(); made.Load() > budget || charged != made.Load() {
+				t.Errorf("%s: %d tokens are made and %d charged, of %d", c.each, made.Load(), charged, budget)
+			}
+		})
+	}
+}
+
+func TestSlowTextAfterReasoningIsNotChargedByTime(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, on network) {
+		r := newScripted(t, on, dollar, func(w http.ResponseWriter, q *http.Request, _ string) {
+			send(w, `{"choices":[{"delta":{"reasoning":" the"}}]}`)
+			for range 100 {
+				send(w, `{"choices":[{"delta":{"content":" the"}}]}`)
+				lasts(q, 400*time.Millisecond)
+			}
+			send(w, "[DONE]")
+		})
+		r.post(chatPath, reasoningCall)
+		if u := r.node.lines(t, 1)[0].Usage; u["output_tokens"] != 101 {
+			t.Error(u)
 		}
 	})
 }

@@ -13,14 +13,15 @@ const maxText = 256 << 10
 
 // Answer is what an answer has told about itself.
 type Answer struct {
-	ID     string // of the answer at the provider
-	Model  string // that made it, with its date
-	Tier   string // at which it is billed
-	Usage  Usage
-	Told   bool // Usage is final; otherwise it is what was told until the answer broke off
-	Final  bool // Usage was told after all output, so no more is made
-	Ended  bool // the answer came to its end
-	Failed bool // it ended with an error
+	ID      string // of the answer at the provider
+	Model   string // that made it, with its date
+	Tier    string // at which it is billed
+	Usage   Usage
+	Told    bool // no output has come after Usage; otherwise it is what was told until the answer broke off
+	Interim bool // Usage came before the output had finished, so it may lack some that does not show
+	Final   bool // Usage was told after all output, so no more is made
+	Ended   bool // the answer came to its end
+	Failed  bool // it ended with an error
 	// Pending: the response is still being made, and its usage can be asked for by its ID.
 	Pending bool
 
@@ -32,7 +33,9 @@ type Answer struct {
 	Uncertain     []string // what was not understood, such as "usage.foo"; at most 16
 	Broken        bool     // the body is not a complete JSON object
 	Thinking      bool     // a stream is in the middle of reasoning
+	Finished      bool     // a stream has said so of all its choices
 	Current       bool     // Usage has all output that has come, though more may have been made
+	Progress      int64    // a count of the latest usage that rises while the model reasons; 0: there is none
 
 	reported
 	tools      toolUse

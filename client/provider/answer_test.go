@@ -85,7 +85,7 @@ func TestUsageToldWithEachPieceIsNotFinal(t *testing.T) {
 		{piece + `,"usage":{"prompt_tokens":5,"completion_tokens":2}}`, true, false},
 		{piece + `}`, false, false},
 		{`data: {"choices":[{"delta":{"content":""}}],"usage":{"prompt_tokens":5,"completion_tokens":4}}`, true, false},
-		{`data: {"choices":[],"usage":{"prompt_tokens":5,"completion_tokens":4}}`, true, true},
+		{`data: {"choices":[],"usage":{"prompt_tokens":5,"completion_tokens":4}}`, true, false},
 		{piece + `}`, false, false},
 		{`data: {"choices":[{"delta":{"content":"!"},"finish_reason":"stop"}],"usage":{"prompt_tokens":5,"completion_tokens":7}}`, true, true},
 	} {

@@ -65,11 +65,16 @@ func (s *Stream) feedEvents(to, more []byte) []byte {
 func (s *Stream) Finish(to []byte) ([]byte, error) {
 	switch {
 	case s.Held() == 0:
-		return to, nil
 	case s.frames != nil:
 		return to, s.broke(errCutFrame)
+	default:
+		to = append(to, s.Pass(s.events.Rest())...)
 	}
-	return append(to, s.Pass(s.events.Rest())...), nil
+	if s.finished >= s.request.Choices {
+		s.Ended = s.Ended || s.resumed
+		s.endInOrder()
+	}
+	return to, nil
 }
 
 // Held returns how many bytes wait for the end of their event.

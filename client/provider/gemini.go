@@ -184,20 +184,17 @@ func (g gemini) readEvent(s *Stream, _, d []byte) {
 	}
 	_ = elements(c.candidates, func(candidate []byte) bool {
 		made := s.made
-		if s.readCandidate(r, candidate, true) {
-			s.ended++
-		} else if s.made > made {
-			s.ended = min(s.ended, r.Choices-1)
-		}
+		s.noteChoice(made, s.readCandidate(r, candidate, true))
 		return true
 	})
-	s.Ended = c.blocked || s.ended >= r.Choices
+	s.Ended = c.blocked || s.Finished
 	counts := bytes.Contains(c.usage, []byte("Count")) // Vertex sends the tier alone until the end
 	if counts {
 		s.readGeminiUsage(c.usage)
-		s.Told = s.Ended && s.believable(r)
-		s.Final = s.Told
-		s.Current = s.report.n[slotOutput]-s.report.n[slotReasoning] > s.made/2 // not so if it counts this chunk alone
+		s.noteUsage(s.believable(r), s.Ended)
+		s.Told = s.Final
+		s.Progress = s.report.n[slotReasoning] // thoughts may be left out until the end
+		s.Current = s.report.n[slotOutput]-s.Progress > s.made/2
 	}
 	if counts || s.Ended || bytes.Contains(c.candidates, []byte(`"groundingMetadata"`)) {
 		s.compose(r)
@@ -211,8 +208,9 @@ func (a *Answer) readCandidate(r *Request, candidate []byte, count bool) (finish
 		switch string(name) {
 		case "content":
 			if count {
-				a.Thinking = bytes.Contains(value, []byte(`"thought":`))
+				made := a.made
 				a.sayGemini(value)
+				a.Thinking = bytes.Contains(value, []byte(`"thought":`)) || a.Thinking && a.made == made
 			}
 		case "finishReason":
 			finished = !isEmpty(value) && string(value) != `"FINISH_REASON_UNSPECIFIED"`

@@ -134,7 +134,7 @@ func (s *Stream) invokedChunk(d []byte) {
 	if bytes.Contains(d, []byte(guardrailAction)) {
 		s.readGuardrailAction(member(d, guardrailAction))
 	}
-	if s.Told || !bytes.Contains(d, []byte(metricsName)) {
+	if s.Told && !s.Interim || !bytes.Contains(d, []byte(metricsName)) {
 		return
 	}
 	if metrics := member(d, metricsName); metrics != nil {
@@ -153,7 +153,7 @@ var invocationFields = fields{
 // readInvocation takes Bedrock's own counts for the usage.
 func (a *Answer) readInvocation(r *Request, metrics []byte) {
 	a.readUsageWith("usage", invocationFields, metrics, nil)
-	if a.Told = a.believable(r); !a.Told {
+	if a.Told, a.Interim = a.believable(r), false; !a.Told {
 		a.report.marks.add("usage.missing")
 	}
 }

@@ -13,9 +13,7 @@ type Stream struct {
 	events  Events
 	scratch []byte
 	pattern chunkPattern
-	ended   int64 // choices
-
-	finished int64 // choices of a chat that have ended
+	completion
 }
 
 // NewStream returns a reader for the answer to r.
@@ -30,6 +28,7 @@ func readEvents(r *Request, body []byte) *Answer {
 	}
 	s.Pass(events.Rest())
 	s.Ended = true
+	s.endInOrder()
 	return &s.Answer
 }
 
@@ -43,6 +42,7 @@ func (s *Stream) Pass(event []byte) []byte {
 	if i := space(d, 0); i == len(d) || d[i] != '{' {
 		if string(bytes.TrimSpace(d)) == "[DONE]" {
 			s.Ended = true
+			s.endInOrder()
 			s.Told = s.Told || !s.hasOutput && s.report.hasInput() && s.believable(s.request)
 		}
 		return event
@@ -76,15 +76,12 @@ func (s *Stream) chunk(event, d []byte) []byte {
 		s.sayAll(d)
 	}
 	s.say(inner(e.delta)) // of a transcript
-	own, choices, ended := e.usage, 0, true
+	own, choices, made := e.usage, 0, s.made
 	var delta []byte
 	_ = elements(e.output, func(choice []byte) bool {
 		var usage []byte
-		delta, usage, ended = s.choice(choice)
-		if ended {
-			s.finished++
-		}
-		choices, ended, s.hasOutput = choices+1, ended && r.Choices == 1, true
+		delta, usage = s.choice(choice)
+		choices, s.hasOutput = choices+1, true
 		if isNull(e.usage) && r.Choices == 1 { // Moonshot
 			e.usage = usage
 		}
@@ -92,14 +89,13 @@ func (s *Stream) chunk(event, d []byte) []byte {
 	})
 	if !isNull(e.usage) {
 		s.readUsage(r, e)
-		// Some servers report usage with each piece, or once before the first.
-		s.Told = (s.hasOutput || r.Endpoint.Media()) && s.believable(r) && (s.report.n != [slots]int64{})
-		s.Final = s.Told && (ended || s.finished >= r.Choices)
+		valid := (s.hasOutput || r.Endpoint.Media()) && s.believable(r) && (s.report.n != [slots]int64{})
+		s.noteUsage(valid, s.Finished || s.Failed || r.Endpoint.Media())
 	}
 	if !isNull(e.usage) || s.Tier != tier || silent && s.made > 0 {
 		s.compose(r)
 	}
-	if err == nil && choices == 1 && isNull(e.usage) && e.delta == nil && s.made > 0 {
+	if err == nil && choices == 1 && isNull(e.usage) && e.delta == nil && s.made > made && s.finished == 0 {
 		s.pattern.learn(d, delta, e.padding, own != nil)
 	}
 	switch {
@@ -116,8 +112,9 @@ func (s *Stream) hidesUsage() bool { return s.request.HideUsage && !s.request.Tr
 
 func withoutUsage(event, d []byte) []byte { return bytes.Replace(event, d, without(d, "usage"), 1) }
 
-func (s *Stream) choice(choice []byte) (delta, usage []byte, finished bool) {
+func (s *Stream) choice(choice []byte) (delta, usage []byte) {
 	var text []byte
+	made, finished := s.made, false
 	_ = members(choice, func(name, value []byte) bool {
 		switch string(name) {
 		case "finish_reason":
@@ -136,7 +133,9 @@ func (s *Stream) choice(choice []byte) (delta, usage []byte, finished bool) {
 	} else {
 		s.say(inner(text))
 	}
-	return delta, usage, finished
+	s.noteChoice(made, finished)
+	s.Thinking = !s.Finished && (showsReasoning(delta) || s.Thinking && s.made == made)
+	return delta, usage
 }
 
 // response reads an event of the Responses API.
@@ -208,20 +207,25 @@ func (s *Stream) message(d []byte) {
 			s.compose(r)
 		}
 	case "content_block_delta":
+		made := s.made
 		s.sayAll(member(d, "delta"))
+		s.noteChoice(made, false)
 	case "content_block_stop":
 		s.Thinking = false
 	case "message_delta":
 		s.readStop(at(d, "delta", "stop_details"))
+		s.noteChoice(s.made, s.refused || !isEmpty(at(d, "delta", "stop_reason")))
 		if usage := member(d, "usage"); !isNull(usage) {
 			s.readMainUsage(r, usage)
 			// Without an output of its own, the event would leave that of message_start standing.
-			s.Told = s.believable(r) && (s.made == 0 || isNonZero(member(usage, "output_tokens")) || len(s.iterations) > 0)
-			s.Final, s.onlyOpened = true, false
+			valid := s.believable(r) && (s.made == 0 || isNonZero(member(usage, "output_tokens")) || len(s.iterations) > 0)
+			s.noteUsage(valid, s.Finished)
+			s.Final, s.onlyOpened = s.Finished, false
 		}
 		s.compose(r)
 	case "message_stop":
 		s.Ended = true
+		s.endInOrder()
 	case "error":
 		s.Failed = true
 	}

@@ -137,4 +137,13 @@ var productBugs = []bug{
 		test:   "TestScripts",
 		in:     "internal/producttest",
 	},
+	{
+		name:   "product: interim usage counts as final",
+		breaks: "reasoning after it is neither reserved nor charged",
+		file:   "client/provider/stream.go",
+		old:    "s.Finished || s.Failed || r.Endpoint.Media()",
+		new:    "true",
+		test:   "TestScripts",
+		in:     "internal/producttest",
+	},
 }

@@ -72,15 +72,28 @@ func (t *tenant) chat(s step) {
 		if t.guarded {
 			c.finding = findings[s.text("finding", "")]
 		}
-		c.prompt = t.provider.expect(&order{takes: s.duration("takes", 0), fails: s.has("fails"), word: c.finding.word})
+		c.prompt = t.provider.expect(&order{takes: s.duration("takes", 0), fails: s.has("fails"), word: c.finding.word, style: c.style()})
 		t.chats = append(t.chats, c)
 		t.addCall(c.Call)
 		api := c.api()
 		body := object{"model": s.args[2], api.limit: c.most().Output, "stream": s.has("stream"), api.history: messages(c.prompt + c.finding.mark)}
+		if hidesOutput(c.style()) {
+			body["reasoning_effort"] = "high"
+		}
 		request := t.gatewayRequest(s, http.MethodPost, api.path, body)
 		request.Header.Set("Bursar-Metadata", "call="+c.Name)
 		t.calls.Go(func() { c.send(request) })
 	}
+}
+
+// style returns how the provider streams. A call that is translated or scanned does not reason.
+// Nor does one that is given up after text, which a gateway cannot tell from a provider that hangs.
+func (c *chat) style() string {
+	style := c.step.text("style", "")
+	if hidesOutput(style) && (c.step.has("api") || c.t.guarded) || style == "preamble" && c.step.has("hangup") {
+		return ""
+	}
+	return style
 }
 
 // most returns the most that the call can reserve.
@@ -141,6 +154,9 @@ func (c *chat) bill() {
 	bill := oracle.Bill{Least: billed, Most: billed}
 	if c.step.has("stream") && !strings.Contains(c.response.Body.String(), c.api().ended) { // so it is estimated
 		bill.Least.Input, bill.Least.Output, bill.Most.Input = 1, books.output-chunkTokens, mostPromptTokens
+		if hidesOutput(books.style) { // by time, and this model is slower than a gateway assumes
+			bill.Most = c.most()
+		}
 	}
 	if c.gateway.crashedIn(c.span) && books.arrived != 0 { // it is charged what the journal has, or else its reservation
 		const forgotten = chunkTokens * int64(time.Second/chunkTime+1)

@@ -70,6 +70,7 @@ var features = []feature{
 		if sometimes(15, "hangup", "350ms", "1250ms")(g, s); !s.has("hangup") {
 			sometimes(25, "pause", "1s", "5s")(g, s)
 		}
+		sometimes(50, "style", "usage_within", "usage_between", "summary", "preamble")(g, s)
 		g.add(s)
 	}},
 	{name: "tool calls", percent: 30, calls: true, weight: 5, act: func(g *generator) {

@@ -38,6 +38,7 @@ type order struct {
 	takes time.Duration // until the response
 	fails bool
 	word  string // that it says; empty: " the"
+	style string // of a stream; see piece
 
 	arrived  oracle.Time // 0: never
 	requests int
@@ -142,7 +143,10 @@ func (p *provider) serveChat(w http.ResponseWriter, r *http.Request, q providerR
 		w.(http.Flusher).Flush()
 	}
 	for o.output < q.MaxTokens {
-		send(fmt.Sprintf(`"choices":[{"index":0,"delta":{"content":%q}}]`, generate(min(chunkTokens, q.MaxTokens-o.output))))
+		first, text := o.output == 0, generate(min(chunkTokens, q.MaxTokens-o.output))
+		for _, event := range piece(o.style, first, text, usage()) {
+			send(event)
+		}
 		select {
 		case <-time.After(chunkTime):
 		case <-r.Context().Done():
@@ -153,6 +157,29 @@ func (p *provider) serveChat(w http.ResponseWriter, r *http.Request, q providerR
 	send(`"choices":[],` + usage())
 	fmt.Fprint(w, "data: [DONE]\n\n")
 }
+
+// piece returns the events for a piece of a stream's output. The styles are:
+//
+//	usage_within   each piece has the usage so far
+//	usage_between  that follows in an event of its own
+//	summary        the model reasons, and only its first piece shows
+//	preamble       the model reasons unseen after one piece of text, which has the usage so far
+func piece(style string, first bool, text, usage string) []string {
+	delta := func(field string) string { return fmt.Sprintf(`"choices":[{"index":0,"delta":{%q:%q}}]`, field, text) }
+	switch {
+	case hidesOutput(style) && !first:
+		return nil
+	case style == "summary":
+		return []string{delta("reasoning")}
+	case style == "usage_within", style == "preamble":
+		return []string{delta("content") + "," + usage}
+	case style == "usage_between":
+		return []string{delta("content"), `"choices":[],` + usage}
+	}
+	return []string{delta("content")}
+}
+
+func hidesOutput(style string) bool { return style == "summary" || style == "preamble" }
 
 // serveBatch serves a batch, or its results.
 func (p *provider) serveBatch(w http.ResponseWriter, path string) {

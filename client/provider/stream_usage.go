@@ -1,0 +1,64 @@
+package provider
+
+import "bytes"
+
+// The hazard: servers report usage before the output, with each piece or between pieces, and some mark each piece as the
+// last. If that counted as final, the reservation would stop growing, and the rest of a stream that is cut off be free.
+//
+// Invariant: usage is final only if no output follows it, and either all choices had finished or the stream ends in order.
+
+// completion follows how many choices of a stream have finished.
+type completion struct {
+	finished  int64
+	resumed   bool  // output has come after all had, so only the end of the stream is believed
+	interimAt int64 // the output that had come at the latest usage
+}
+
+// noteChoice takes in one choice of an event. made is the output before it.
+func (s *Stream) noteChoice(made int64, finished bool) {
+	if s.made > made && s.finished >= s.request.Choices {
+		s.finished, s.resumed = s.request.Choices-1, true
+	}
+	if finished {
+		s.finished++
+	}
+	s.Finished = s.finished >= s.request.Choices && !s.resumed
+}
+
+// noteUsage takes in usage that has just been read. last: the provider makes no more.
+func (s *Stream) noteUsage(valid, last bool) {
+	s.Told, s.Final = valid, valid && last
+	s.Interim, s.interimAt = valid && !last, s.made
+	s.Progress = s.report.n[slotOutput]
+	s.Current = valid && s.Progress > s.made/2 // not so if it counts this event alone
+}
+
+// endInOrder makes interim usage final, if it has all output. Without any, it may be from before hidden reasoning.
+func (s *Stream) endInOrder() {
+	if s.Interim && s.interimAt == s.made && s.report.n[slotOutput] > 0 {
+		s.noteUsage(true, true)
+		s.compose(s.request)
+	}
+}
+
+// ReasonsUnannounced reports whether a stream can go back to reasoning after text without an event that says so.
+func (r *Request) ReasonsUnannounced() bool {
+	_, isGemini := r.Endpoint.format.(gemini)
+	return r.MayReasonSilently() && (isGemini || r.Endpoint.kind == chat)
+}
+
+// showsReasoning reports whether a chat's delta has reasoning, which may be only a summary of what is billed.
+func showsReasoning(delta []byte) (shows bool) {
+	_ = members(delta, func(name, value []byte) bool {
+		switch string(name) {
+		case "reasoning", "reasoning_content", "reasoning_details", "thinking_blocks":
+			shows = !isEmpty(value)
+		case "content": // Mistral's is a list of blocks
+			shows = len(value) > 0 && value[0] == '[' && bytes.Contains(value, []byte(`"thinking"`))
+		case "extra_content":
+			shows = string(at(value, "google", "thought")) == "true"
+		}
+		return !shows
+	})
+	return shows
+}
