@@ -79,7 +79,6 @@ type api struct {
 	log      *slog.Logger
 	mux      *http.ServeMux
 	openapi  *huma.OpenAPI
-	document func() []byte // openapi as JSON
 	cross    http.CrossOriginProtection
 	children childPace
 	denied   denials       // writes that were refused, on their way to the audit trail
@@ -96,6 +95,8 @@ type api struct {
 	locks          locks
 	failures       failures
 	issuers        issuers
+
+	withResponses bool // see describedAPI
 }
 
 // New returns the complete handler of the control plane.
@@ -104,9 +105,19 @@ func New(c Config) http.Handler {
 	return a.harden(router{mux, a.identify})
 }
 
-// build registers every route.
-func build(c Config) (*api, *http.ServeMux) {
+func build(c Config) (*api, *http.ServeMux) { return registerRoutes(c, false) }
+
+// describedAPI returns an API whose document also has the responses. A node needs only the requests, which take half the time.
+func describedAPI() *api {
+	a, _ := registerRoutes(Config{}, true)
+	describeCodes(a.openapi.Components.Schemas)
+	return a
+}
+
+func registerRoutes(c Config, withResponses bool) (*api, *http.ServeMux) {
 	a := &api{
+		withResponses: withResponses,
+
 		cluster: c.Cluster, machine: c.Machine, reserved: c.Reserved, rejected: c.Rejected, refusals: c.Refusals, ask: c.Ask, outside: c.Outside, vault: c.Vault, ready: c.Ready, node: c.NodeName,
 		log:      c.Logger,
 		fared:    c.Providers,
@@ -212,8 +223,11 @@ func build(c Config) (*api, *http.ServeMux) {
 
 // Document returns the OpenAPI document that every node serves. It needs no node.
 func Document() []byte {
-	a, _ := build(Config{})
-	return a.document()
+	document, err := json.Marshal(describedAPI().openapi)
+	if err != nil {
+		panic("admin: the OpenAPI document cannot be encoded: " + err.Error()) // only if a route is declared wrongly
+	}
+	return document
 }
 
 // newDocument returns the OpenAPI document without its operations.
@@ -232,17 +246,10 @@ const documentPath = "/openapi.json"
 func (a *api) documentRoute(mux *http.ServeMux) {
 	a.describePlain(documentPath, "get-openapi", "This document", "application/json")
 	describeNulls(a.openapi.Components.Schemas)
-	describeCodes(a.openapi.Components.Schemas)
-	a.document = sync.OnceValue(func() []byte { // encoding takes longer than building all the routes
-		document, err := json.Marshal(a.openapi)
-		if err != nil {
-			panic("admin: the OpenAPI document cannot be encoded: " + err.Error()) // only if a route is declared wrongly
-		}
-		return document
-	})
+	document := sync.OnceValue(Document)
 	mux.HandleFunc("GET "+documentPath, func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
-		w.Write(a.document())
+		w.Write(document())
 	})
 }
 

@@ -15,7 +15,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 )
 
-var documented = sync.OnceValue(func() *api { a, _ := build(Config{}); return a })
+var documented = sync.OnceValue(describedAPI)
 
 // conforms fails a test whose response has a status or a null that the OpenAPI document does not allow.
 // Every request of a plane or a browser passes through it.

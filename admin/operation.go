@@ -209,8 +209,9 @@ func (a *api) bindOutput(op *huma.Operation, t reflect.Type) *outputs {
 	ok, status := &huma.Response{Headers: map[string]*huma.Param{}}, http.StatusNoContent
 	for _, f := range reflect.VisibleFields(t) {
 		if f.Name == "Body" {
-			out.body, status = f.Index, http.StatusOK
-			ok.Content = map[string]*huma.MediaType{typeJSON: {Schema: huma.SchemaFromField(schemas, f, t.Name()+"Body")}}
+			if out.body, status = f.Index, http.StatusOK; a.withResponses {
+				ok.Content = map[string]*huma.MediaType{typeJSON: {Schema: huma.SchemaFromField(schemas, f, t.Name()+"Body")}}
+			}
 			continue
 		}
 		name := f.Tag.Get("header")

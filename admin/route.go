@@ -104,6 +104,9 @@ func (a *api) operation(rt *route) huma.Operation {
 
 // problems documents the errors of a route.
 func (a *api) problems(rt *route) map[string]*huma.Response {
+	if !a.withResponses {
+		return map[string]*huma.Response{}
+	}
 	statuses := []int{http.StatusBadRequest, http.StatusUnauthorized, http.StatusForbidden, http.StatusNotFound, http.StatusTooManyRequests, http.StatusServiceUnavailable}
 	if rt.writes() {
 		statuses = append(statuses, http.StatusConflict, http.StatusRequestEntityTooLarge)
