@@ -74,7 +74,7 @@ func newInvoice(s *client.Statement, in *time.Location) *invoice {
 	}
 	out.Sums = append(out.Sums, fact{"Amount due", out.Due})
 	out.Reference = []string{
-		fmt.Sprintf("Account %s, statement %s, %s ledger lines", s.Account, text(s.ID, "preview"), whole(int64(s.Lines.Count))),
+		fmt.Sprintf("Account %s, statement %s, ledger lines: %s", s.Account, text(s.ID, "preview"), whole(int64(s.Lines.Count))),
 		"SHA-256 of their hashes: " + s.Lines.Hash,
 	}
 	return out

@@ -128,7 +128,7 @@ export function fromNow(at: Date | string, now = Date.now()): string {
   if (!valid(at)) return noDate;
   const seconds = Math.round((new Date(at).getTime() - now) / 1000);
   for (const [unit, size] of [["day", 86_400], ["hour", 3_600], ["minute", 60]] as const) {
-    if (Math.abs(seconds) >= size * (unit === "day" ? 2 : 1)) return relative.format(Math.trunc(seconds / size), unit);
+    if (Math.abs(seconds) >= size * (unit === "day" ? 2 : 1)) return relative.format((unit === "hour" ? Math.round : Math.trunc)(seconds / size), unit);
   }
   return relative.format(seconds, "second");
 }
