@@ -26,7 +26,7 @@ func Browse(t *testing.T, which ...string) {
 		NotInstalled(t, "no test runner here: run `npm ci` in admin/console/web")
 	}
 	chromium := os.Getenv("CHROMIUM")
-	for _, name := range []string{"chromium", "chromium-browser", "google-chrome"} {
+	for _, name := range []string{"chromium-headless-shell", "chromium", "chromium-browser", "google-chrome"} {
 		if found, err := exec.LookPath(name); err == nil && chromium == "" {
 			chromium = found
 		}
