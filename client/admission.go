@@ -44,6 +44,9 @@ func (g *Governed) admit(ctx context.Context) (_ *Governed, err error) {
 	if err == nil {
 		err = g.affordable(ctx, g.hold, g.checkHasPriced())
 	}
+	if err == nil && g.event.Reservation != "" && g.guess.reasoned && !g.hold.reasons && g.hold.onlyText() {
+		err = g.holdAsReasoning(ctx)
+	}
 	if err == nil && g.decision.Holds == HoldsFull && !g.full {
 		err = g.holdFull(ctx)
 	}
@@ -306,7 +309,7 @@ func (g *Governed) RerouteWith(ctx context.Context, r *provider.Request, to Rout
 	case g.servedByOthers() && !edited, otherModels: // a reservation cannot take on alternatives
 		return g.reserveAgain(ctx)
 	}
-	if err = g.cover(ctx, want, new(g.requested())); err == nil {
+	if err = g.cover(ctx, g.wanted(), new(g.requested())); err == nil {
 		g.cacheDecided(0) // the whole input is held now
 	}
 	return err

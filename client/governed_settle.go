@@ -1,9 +1,6 @@
 package client
 
 import (
-	"cmp"
-	"errors"
-	"regexp"
 	"slices"
 	"time"
 
@@ -22,9 +19,6 @@ const markCut = "response.cut"
 
 // markEstimated says that the provider has reported no usage, so that the amounts are the gateway's estimate.
 const markEstimated = "usage.estimated"
-
-// ofOpenAI matches the models whose tokens Transport.Count counts exactly.
-var ofOpenAI = regexp.MustCompile(`(^|/)(gpt-|chatgpt-|o\d)`)
 
 // finish ends a running call with what has come of its response. It returns the event, or nil if the call
 // has cost nothing, has ended before or is recorded later. The caller has the turn.
@@ -177,91 +171,4 @@ func (e *Event) mark(reason string) {
 	if len(e.Uncertain) < MaxUncertain && !slices.Contains(e.Uncertain, reason) {
 		e.Uncertain = append(e.Uncertain, reason)
 	}
-}
-
-// counted returns what a response has used that has not reported it, with so many tokens of text. The input
-// is an estimate unless it was reported, and so is silent reasoning.
-func (g *Governed) counted(a *provider.Answer, text int64) provider.Usage {
-	if g.request.Endpoint.Media() && !a.Failed {
-		return g.request.MediaUsage(g.guess.inTokens(), a) // what was begun is billed
-	}
-	u := a.Usage
-	if u.Input == 0 {
-		u.Input, u.Cached = g.known.inputOf(g.request, g.guess.inputRatio/inputReserve)
-	}
-	if g.guess.textRatio > 1 && !ofOpenAI.MatchString(cmp.Or(a.Model, g.route.Model)) {
-		text = max(text, g.shown(a))
-	}
-	if limit := outputLimit(g.request); limit > 0 && !ignoresLimit(text, limit) {
-		text = min(text, limit)
-	}
-	var hidden int64
-	if g.silence.sure || !a.Ended || a.Broken { // a response that is complete may just have been slow
-		hidden = g.silence.tokens(g.pace())
-	}
-	if errors.Is(g.stopped, ErrDenied) { // the limit holds only if nobody else can spend the margin
-		hidden = g.silence.tokens(g.pace() * paceReserve)
-	}
-	if text > 0 {
-		hidden = max(hidden, g.usualReasoning())
-	}
-	var rejected int64
-	if text > 0 && !a.Current { // nothing shows how much of a prediction was accepted
-		rejected = g.withinLimit(text, predicted(g.request, g.guess))
-	}
-	if g.reservation != nil && g.event.Reservation != "" { // a guess must not take a budget past its limit
-		rejected = min(rejected, max(0, g.hold.output-text))
-		hidden = min(hidden, max(0, g.hold.output-text-rejected))
-	}
-	if g.uncovered { // the provider has not stopped where the reservation did
-		hidden = max(hidden, g.silence.tokens(g.pace()))
-	}
-	if text += rejected; a.Current { // the provider's own counts are better than ours
-		text = u.Output - u.Reasoning
-	}
-	if since := g.unreported(a); a.Progress > 0 && a.Current {
-		hidden = u.Reasoning + since
-	} else if a.Progress > 0 {
-		hidden = max(hidden, u.Reasoning+since-g.silence.shown)
-	}
-	u.Reasoning = g.withinLimit(text, hidden)
-	u.Output = max(u.Output, text+u.Reasoning)
-	if !g.hold.reasons && !g.silence.sure { // it was reserved as text, and nothing says that it is none
-		u.Reasoning = a.Usage.Reasoning
-	}
-	if u.OutputImage+u.OutputVideo == 0 && !a.Current {
-		u.OutputImage, u.OutputVideo = a.Images()*g.request.ImageTokens(), a.Videos()*g.request.VideoTokens()
-		u.Output = max(u.Output, u.OutputImage+u.OutputVideo+u.Reasoning)
-	}
-	if u.OutputAudio == 0 && g.request.Speaks() {
-		u.OutputAudio = u.Output - u.Reasoning - u.OutputImage - u.OutputVideo
-	}
-	return u
-}
-
-// unreported estimates the hidden tokens since a stream's latest interim usage, within the bounds of counted.
-func (g *Governed) unreported(a *provider.Answer) int64 {
-	pace := g.pace()
-	if errors.Is(g.stopped, ErrDenied) {
-		pace *= paceReserve
-	}
-	tokens := g.silence.sinceReport(pace)
-	if g.event.Reservation != "" && !g.uncovered {
-		tokens = min(tokens, max(0, g.hold.output-a.Usage.Output))
-	}
-	return tokens
-}
-
-// usualReasoning returns the hidden tokens of the account's usual call, as far as this one had time for them
-// before its first output.
-func (g *Governed) usualReasoning() int64 {
-	return min(g.guess.reasoning*g.request.Choices, int64(g.silence.beforeOutput.Seconds()*g.pace()*paceReserve))
-}
-
-// soFar returns what the call's own model has used until now.
-func (g *Governed) soFar(a *provider.Answer) Usage {
-	if g.guess.told(a) {
-		return a.Usage.Amounts()
-	}
-	return g.counted(a, a.Made()).Amounts()
 }

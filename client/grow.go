@@ -119,6 +119,9 @@ func (g *Governed) goOn() {
 		err = g.coverImages(a)
 	}
 	if err == nil {
+		err = g.coverReasoning()
+	}
+	if err == nil {
 		err = g.makeRoom(max(made+g.withinLimit(made, hidden+predicted(g.request, g.guess)), a.Usage.Output), rate)
 	}
 	g.backlog.waitedSince(now)

@@ -68,12 +68,14 @@ func newHold(r *provider.Request, g guess, all bool) hold {
 	} else if h.images > 0 {
 		h.output = max(h.output, h.images+minGrowth*r.Choices)
 	}
-	h.reasons = !h.audio && h.images == 0 && (r.Reasoning == provider.ReasoningOn || g.reasoned)
+	h.reasons = h.onlyText() && (r.Reasoning == provider.ReasoningOn || g.reasoned)
 	if h.output = max(h.output, h.images); h.limit > 0 {
 		h.output, h.images = min(h.output, h.limit), min(h.images, h.limit)
 	}
 	return h
 }
+
+func (h *hold) onlyText() bool { return h.media == nil && !h.audio && h.images == 0 }
 
 func heldInput(r *provider.Request, g guess) int64 {
 	return int64(float64(r.Input+r.Past) * g.inputRatio)

@@ -40,6 +40,8 @@ func (r *jsonReader) decision(name string, d *CheckResponse) {
 		d.Allowed = r.expect("true")
 	case "priced":
 		d.Priced = r.expect("true")
+	case "costly_reasoning":
+		d.CostlyReasoning = r.expect("true")
 	case "code":
 		d.Code = Code(r.string())
 	case "reservation":
@@ -68,6 +70,8 @@ func (r *jsonReader) quote(name string, q *Quote) {
 		q.USD = r.natural()
 	case "priced":
 		q.Priced = r.expect("true")
+	case "costly_reasoning":
+		q.CostlyReasoning = r.expect("true")
 	case "price_version":
 		q.PriceVersion = uint64(r.natural())
 	case "price_model":

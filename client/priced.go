@@ -37,13 +37,16 @@ func (g *Governed) affordable(ctx context.Context, h hold, priced bool) (err err
 	if g.decision.Degraded {
 		return nil // the client's options let calls pass while Bursar is away
 	}
-	q := Quote{Priced: true}
+	q := Quote{Priced: true, CostlyReasoning: g.decision.CostlyReasoning}
 	if !priced {
 		if q, err = g.quoteHold(ctx, h); errors.Is(err, ErrNotFound) {
 			return nil // the node has no quotes
 		} else if err != nil {
 			return err
 		}
+	}
+	if q.CostlyReasoning {
+		g.expectReasoning()
 	}
 	if g.decision.RefuseUnpricedTools {
 		if err := g.toolsPriced(ctx); err != nil {

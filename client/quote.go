@@ -17,10 +17,11 @@ type QuoteRequest struct {
 
 // Quote is what usage costs by the prices of now. An event of that usage is priced in the same way.
 type Quote struct {
-	USD          int64  `json:"usd"`    // in billionths of a dollar
-	Priced       bool   `json:"priced"` // false: the price book has no price for the model, or for a part of the usage
-	PriceVersion uint64 `json:"price_version"`
-	PriceModel   string `json:"price_model,omitempty"` // the entry of the price book that was found for Model
+	USD             int64  `json:"usd"`                        // in billionths of a dollar
+	Priced          bool   `json:"priced"`                     // false: the price book has no price for the model, or for a part of the usage
+	CostlyReasoning bool   `json:"costly_reasoning,omitempty"` // the output would cost more as reasoning
+	PriceVersion    uint64 `json:"price_version"`
+	PriceModel      string `json:"price_model,omitempty"` // the entry of the price book that was found for Model
 
 	// The first thing without a price, of the first kind in the list of constants that has any.
 	Unpriced      string `json:"unpriced,omitempty"`       // one of the Unpriced constants

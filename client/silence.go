@@ -85,7 +85,7 @@ func (g *Governed) tick() {
 // look brings the estimate of the call's silent tokens up to now.
 func (g *Governed) look() {
 	s, a := &g.silence, g.answer
-	if s.sure = s.sure || a.Thinking; a.Made() > s.made {
+	if s.sure = s.sure || a.Thinking || a.ShownReasoning+a.Usage.Reasoning > 0; a.Made() > s.made {
 		s.pause = 0
 	}
 	if s.look(time.Now(), a.Made(), g.silent()); a.Progress != s.progress {

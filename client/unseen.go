@@ -51,17 +51,18 @@ func outputOf(parts []Part) (tokens int64) {
 
 // completeStatedCost adds to the cost in interim usage what the price book says of the output after it.
 func (g *Governed) completeStatedCost(a *provider.Answer, e *Event) {
-	rest := e.Usage["output_tokens"] - a.Usage.Output
-	if !e.CostStated || a.Ended || rest <= 0 || !g.decision.Priced {
+	if !e.CostStated || a.Ended || e.Usage["output_tokens"] <= a.Usage.Output || !g.decision.Priced {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), quotePatience)
 	defer cancel()
-	q, err := g.t.quote(ctx, QuoteRequest{Model: e.Model, ServiceTier: e.ServiceTier, Conditions: e.Conditions, Usage: Usage{"output_tokens": rest}})
-	if e.CostStated = err == nil && q.USD > 0; e.CostStated {
-		e.Usage["usd"] += q.USD
-	} else {
-		delete(e.Usage, "usd") // the ledger prices all of it
+	delete(e.Usage, "usd") // without a quote, the ledger prices all of it
+	q := QuoteRequest{Model: e.Model, ServiceTier: e.ServiceTier, Conditions: e.Conditions, Usage: e.Usage}
+	all, allErr := g.t.quote(ctx, q)
+	q.Usage = a.Usage.Amounts()
+	reported, err := g.t.quote(ctx, q)
+	if e.CostStated = err == nil && allErr == nil; e.CostStated {
+		e.Usage["usd"] = a.Cost + max(0, all.USD-reported.USD)
 	}
 }
 

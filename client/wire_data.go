@@ -94,6 +94,7 @@ type CheckResponse struct {
 	Index        uint64     `json:"index,omitempty"`    // log index of the state decided on
 
 	Priced              bool `json:"priced,omitempty"`                // the price book has a price for all of the usage; if not set, Quote says what it lacks
+	CostlyReasoning     bool `json:"costly_reasoning,omitempty"`      // the output would cost more as reasoning
 	AllowUnpriced       bool `json:"allow_unpriced,omitempty"`        // a policy allows calls without a price under a hard dollar budget
 	RefuseUnpricedTools bool `json:"refuse_unpriced_tools,omitempty"` // a policy refuses requests that offer a hosted tool without a price
 

@@ -129,7 +129,8 @@ type Decision struct {
 	RequestURL string `msgpack:",omitempty"` // where the key's member can request more
 	Fallback   string `msgpack:",omitempty"` // the model that a policy names to try instead
 
-	Priced bool `msgpack:",omitempty"` // of an allowed call: a quote of it would be complete
+	Priced          bool `msgpack:",omitempty"` // of an allowed call: a quote of it would be complete
+	CostlyReasoning bool `msgpack:",omitempty"` // of an allowed call: its output would cost more as reasoning
 
 	// What policies want of a gateway where a price is missing.
 	AllowUnpriced       bool `msgpack:",omitempty"`

@@ -12,10 +12,12 @@ import (
 
 // callCost is what a call costs at the present prices.
 type callCost struct {
-	nano    int64
-	known   bool // some of it has a price, or was given its usd
-	priced  bool // all of it has a price in the price book
-	dearest int  // the model that counts, as Call.candidate numbers them
+	nano   int64
+	known  bool // some of it has a price, or was given its usd
+	priced bool // all of it has a price in the price book
+
+	costlyReasoning bool // see Decision.CostlyReasoning
+	dearest         int  // the model that counts, as Call.candidate numbers them
 }
 
 // own returns the call's own model as a part.
@@ -67,6 +69,7 @@ func (e *Enforcer) costOf(c *Call, each func(CallPart, price.Cost)) (sum callCos
 				return sum, errCost()
 			}
 			sum.priced = sum.priced && cost.Model != "" && cost.Complete && !cost.NoTier && !cost.NoSpeed && !cost.NoRegion
+			sum.costlyReasoning = sum.costlyReasoning || cost.CostlyReasoning && n <= len(c.Alternatives)
 			if nano, sum.known = cost.Nano, sum.known || cost.Model != ""; each != nil {
 				each(p, cost)
 			}

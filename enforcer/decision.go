@@ -19,7 +19,7 @@ func (d *Decision) Reset() {
 // fill completes a granted decision with what remains, the soft limits that are exceeded, and the
 // chain if the caller wants an explanation.
 func (e *Enforcer) fill(c *Call, d *Decision, sc *scratch) {
-	d.Allowed, d.Priced = true, sc.priced
+	d.Allowed, d.Priced, d.CostlyReasoning = true, sc.priced, sc.costly
 	for i := range sc.targets {
 		t := &sc.targets[i]
 		kind := t.slot.Kind()

@@ -38,6 +38,7 @@ type scratch struct {
 	caller  caller
 	pinned  chain
 	priced  bool   // see Decision.Priced
+	costly  bool   // see Decision.CostlyReasoning
 	logged  uint64 // index of the entry that has granted the call; 0: the leases have
 
 	guarded   bool         // some level of path has a guard

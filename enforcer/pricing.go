@@ -54,14 +54,14 @@ func (e *Enforcer) forgetPrices() { e.prices.Store(nil) }
 
 // priceCall adds what a check's usage costs now. A model without a price adds nothing.
 func (e *Enforcer) priceCall(c *Call, sc *scratch) error {
-	sc.priced = false
+	sc.priced, sc.costly = false, false
 	if len(c.Parts) == 0 && (len(c.Model) == 0 && len(c.Alternatives) == 0 || sc.find(unitUSD) >= 0) {
 		return nil
 	}
 	cost, err := e.costOf(c, nil)
 	if err == nil && cost.known {
 		sc.set(unitUSD, cost.nano)
-		sc.priced = cost.priced
+		sc.priced, sc.costly = cost.priced, cost.costlyReasoning
 	}
 	return err
 }

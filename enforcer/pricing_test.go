@@ -105,6 +105,11 @@ func TestOutputThatMayBeReasoningIsHeldAtTheHigherPrice(t *testing.T) {
 		if remaining, _ := a.json["remaining"].(map[string]any); remaining["usd"] != want {
 			t.Errorf("with reasoning at $%s: %s, want %v left", reasoning, a.text, want)
 		}
+		for path, who := range map[string]string{"/v1/check": `"account":"acme","entities":["alice"],`, "/v1/quote": ""} {
+			if a := n.post(path, `{`+who+`"model":"gpt","usage":{"output_tokens":1}}`); (a.json["costly_reasoning"] == true) != (reasoning == "2e-05") {
+				t.Errorf("with reasoning at $%s, %s says %s", reasoning, path, a.text)
+			}
+		}
 		billed := map[string]float64{"2e-05": 2_000_000, "1e-06": 100_000}[reasoning]
 		if q := n.post("/v1/quote", `{"model":"gpt","usage":{"output_tokens":100,"reasoning_tokens":100}}`); q.json["usd"] != billed {
 			t.Errorf("with reasoning at $%s: the quote is %s, want %v", reasoning, q.text, billed)

@@ -15,6 +15,8 @@ type Quotation struct {
 	Version  uint64
 	Model    string // entry of the price book for the call's own model; empty: none
 	Missing  Missing
+
+	CostlyReasoning bool // see Decision
 }
 
 // Missing is something without a price. The zero value is nothing.
@@ -60,7 +62,7 @@ func (e *Enforcer) Quote(c *Call) (Quotation, error) {
 		}
 		out.note(&part, cost)
 	})
-	out.Nano = sum.nano
+	out.Nano, out.CostlyReasoning = sum.nano, sum.costlyReasoning
 	return out, err
 }
 

@@ -84,6 +84,7 @@ func (n *node) take(id string, amount int64) *client.CheckResponse {
 		d.Remaining = client.Usage{n.capability(): n.limit - n.used - n.held()}
 	}
 	d.Priced, d.AllowUnpriced, d.RefuseUnpricedTools = n.policy.Priced, n.policy.AllowUnpriced, n.policy.RefuseUnpricedTools
+	d.CostlyReasoning = n.policy.CostlyReasoning
 	return d
 }
 

@@ -70,3 +70,37 @@ func TestAnAdvisorReservesReasoning(t *testing.T) {
 		}
 	})
 }
+
+func TestReasoningThatCostsMoreThanTextIsReservedUnlessItIsOff(t *testing.T) {
+	for fields, want := range map[string]bool{
+		`"model":"opus"`: true, `"model":"opus","reasoning_effort":"none"`: false, `"model":"m"`: false, `"model":"m","enable_thinking":true`: true,
+	} {
+		inVirtualTime(t, func(t *testing.T, on network) {
+			r := newScripted(t, on, dollar, says(chatReply, "m", ""))
+			r.node.with(func() { r.node.policy.Priced, r.node.policy.CostlyReasoning = true, strings.Contains(fields, "opus") })
+			if status, _, body := r.post(chatPath, `{`+fields+`,`+hello+`}`); status != 200 || r.node.holdsReasoning() != want {
+				t.Errorf("%s: %d %s; reasoning is reserved: %t", fields, status, body, r.node.holdsReasoning())
+			}
+		})
+	}
+}
+
+func TestReasoningThatAStreamShowsIsReservedAndChargedAsSuch(t *testing.T) {
+	const text = `" the the the the"`
+	for _, c := range []struct{ path, body, reasoning, text string }{
+		{chatPath, streamCall, `{"choices":[{"delta":{"reasoning_content":` + text + `}}]}`, `{"choices":[{"delta":{"content":` + text + `,"reasoning_content":null}}]}`},
+		{chatPath, streamCall, `{"choices":[{"delta":{"reasoning":` + text + `,"reasoning_details":[{"text":` + text + `}]}}]}`, `{"choices":[{"delta":{"content":` + text + `}}]}`},
+		{"/v1/responses", `{"model":"m","stream":true,"store":false,"input":"x"}`, `{"type":"response.reasoning_text.delta","delta":` + text + `}`, `{"type":"response.output_text.delta","delta":` + text + `}`},
+	} {
+		inVirtualTime(t, func(t *testing.T, on network) {
+			r := newScripted(t, on, dollar, func(w http.ResponseWriter, q *http.Request, _ string) {
+				send(w, c.reasoning, c.reasoning, c.reasoning, c.text, c.text)
+				lasts(q, time.Hour)
+			})
+			r.giveUp(c.path, c.body, time.Second/2)
+			if u := r.node.lines(t, 1)[0].Usage; u["reasoning_tokens"] != 12 || u["output_tokens"] != 20 || !r.node.holdsReasoning() {
+				t.Errorf("%s: %v; reasoning is reserved: %t", c.reasoning, u, r.node.holdsReasoning())
+			}
+		})
+	}
+}

@@ -37,6 +37,8 @@ type Answer struct {
 	Current       bool     // Usage has all output that has come, though more may have been made
 	Progress      int64    // a count of the latest usage that rises while the model reasons; 0: there is none
 
+	ShownReasoning int64 // of Made
+
 	reported
 	tools      toolUse
 	hasOutput  bool  // a choice, an item or a block has come, even one without text
@@ -67,7 +69,10 @@ func (a *Answer) Recount(count func(model, text string) int64) {
 		return
 	}
 	if utf8.RuneCount(text) < len(text) || bytes.Count(text, []byte(" "))*longWord < len(text) {
-		a.made = max(a.made, a.recountedMade+count(a.Model, string(text)))
+		more := max(0, a.recountedMade+count(a.Model, string(text))-a.made)
+		if a.made += more; a.Thinking {
+			a.ShownReasoning += more
+		}
 	}
 	a.recountedBytes, a.recountedMade = len(a.text), a.made
 }
@@ -84,7 +89,9 @@ func (a *Answer) Counted(count func(model, text string) int64) int64 {
 // say adds a piece of output, still escaped as in JSON.
 func (a *Answer) say(piece []byte) {
 	n := Estimate(piece)
-	a.made += n
+	if a.made += n; a.Thinking {
+		a.ShownReasoning += n
+	}
 	if n > 0 {
 		a.Told, a.Final, a.CostStated, a.Current = false, false, false, false // what was told before does not have it
 	}

@@ -36,7 +36,7 @@
 // cache lifetimes) · estimate.go · estimate_steps.go (tokens of a text) · form.go (uploads) · media.go (images and audio) · body.go (what is sent) ·
 // tool_limit.go (how often hosted tools may run) · litellm.go (LiteLLM's names for a customer).
 //
-// Responses: answer.go (whole) · stream.go, stream_usage.go, event.go, chunk_pattern.go (streamed) · fields.go (the tables of usage) · report.go (one usage
+// Responses: answer.go (whole) · stream.go, stream_usage.go, reasoning.go, event.go, chunk_pattern.go (streamed) · fields.go (the tables of usage) · report.go (one usage
 // object) · iterations.go (Anthropic's list) · hosted.go (tools that ran) · bill.go (all of them together) ·
 // terms.go (tiers, parts) · usage.go · refusal.go.
 //

@@ -208,9 +208,10 @@ func (a *Answer) readCandidate(r *Request, candidate []byte, count bool) (finish
 		switch string(name) {
 		case "content":
 			if count {
-				made := a.made
+				made, thinking := a.made, a.Thinking
+				a.Thinking = bytes.Contains(value, []byte(`"thought":`))
 				a.sayGemini(value)
-				a.Thinking = bytes.Contains(value, []byte(`"thought":`)) || a.Thinking && a.made == made
+				a.Thinking = a.Thinking || thinking && a.made == made
 			}
 		case "finishReason":
 			finished = !isEmpty(value) && string(value) != `"FINISH_REASON_UNSPECIFIED"`

@@ -307,6 +307,11 @@ func (r *Request) readTerm(name string, value []byte) error {
 		r.readReasoning(unquote(value))
 	case "reasoning":
 		r.readReasoning(unquote(member(value, "effort")))
+		r.readThinkingSwitch(member(value, "enabled"))
+	case "enable_thinking":
+		r.readThinkingSwitch(value)
+	case "chat_template_kwargs":
+		r.readThinkingSwitch(member(value, "enable_thinking"))
 	case "thinking":
 		r.readReasoning(unquote(member(value, "type")))
 	}

@@ -129,12 +129,12 @@ func (s *Stream) choice(choice []byte) (delta, usage []byte) {
 		return true
 	})
 	if delta != nil {
-		s.sayAll(delta)
+		s.sayDelta(delta)
 	} else {
 		s.say(inner(text))
 	}
 	s.noteChoice(made, finished)
-	s.Thinking = !s.Finished && (showsReasoning(delta) || s.Thinking && s.made == made)
+	s.Thinking = s.Thinking && !s.Finished
 	return delta, usage
 }
 
@@ -143,6 +143,7 @@ func (s *Stream) response(d []byte) {
 	r, kind := s.request, typeOf(d)
 	if bytes.HasSuffix(kind, []byte(".delta")) {
 		if s.hasOutput = true; !bytes.Contains(kind, []byte("audio")) {
+			s.Thinking = bytes.Contains(kind, []byte("reasoning"))
 			s.say(inner(member(d, "delta")))
 		}
 		return

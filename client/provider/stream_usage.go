@@ -1,7 +1,5 @@
 package provider
 
-import "bytes"
-
 // The hazard: servers report usage before the output, with each piece or between pieces, and some mark each piece as the
 // last. If that counted as final, the reservation would stop growing, and the rest of a stream that is cut off be free.
 //
@@ -39,26 +37,4 @@ func (s *Stream) endInOrder() {
 		s.noteUsage(true, true)
 		s.compose(s.request)
 	}
-}
-
-// ReasonsUnannounced reports whether a stream can go back to reasoning after text without an event that says so.
-func (r *Request) ReasonsUnannounced() bool {
-	_, isGemini := r.Endpoint.format.(gemini)
-	return r.MayReasonSilently() && (isGemini || r.Endpoint.kind == chat)
-}
-
-// showsReasoning reports whether a chat's delta has reasoning, which may be only a summary of what is billed.
-func showsReasoning(delta []byte) (shows bool) {
-	_ = members(delta, func(name, value []byte) bool {
-		switch string(name) {
-		case "reasoning", "reasoning_content", "reasoning_details", "thinking_blocks":
-			shows = !isEmpty(value)
-		case "content": // Mistral's is a list of blocks
-			shows = len(value) > 0 && value[0] == '[' && bytes.Contains(value, []byte(`"thinking"`))
-		case "extra_content":
-			shows = string(at(value, "google", "thought")) == "true"
-		}
-		return !shows
-	})
-	return shows
 }

@@ -240,6 +240,9 @@ func (w *encoder) granted(d *enforcer.Decision) {
 		w.end(true)
 	}
 	w.end(false)
+	if d.CostlyReasoning {
+		w.boolField("costly_reasoning", true)
+	}
 	if d.Priced {
 		w.boolField("priced", true)
 	}

@@ -490,6 +490,7 @@ components:
         request_url: {type: string, description: Where the key's owner can request a raise.}
         fallback: {type: string, description: A model that a policy names to try instead.}
         holds: {type: string, enum: [full], description: A policy asks you to reserve the whole output limit.}
+        costly_reasoning: {type: boolean, description: 'If allowed, the output would cost more as reasoning. If the model may reason, reserve `reasoning_tokens`, too.'}
         priced: {type: boolean, description: 'If allowed, the price book has a price for all of the call''s usage.'}
         allow_unpriced: {type: boolean, description: A policy allows calls without a price under a hard dollar limit.}
         refuse_unpriced_tools: {type: boolean, description: A policy asks you to refuse requests that offer a hosted tool without a price.}
@@ -622,6 +623,7 @@ components:
       required: [usd, priced, price_version]
       properties:
         usd: {type: integer, format: int64, description: 'The cost, in billionths of a dollar.'}
+        costly_reasoning: {type: boolean, description: The output would cost more as reasoning.}
         priced: {type: boolean, description: False if the model or some of the usage has no price.}
         price_version: {type: integer, format: int64, description: The version of the price book.}
         price_model: {type: string, description: The entry of the price book that was used.}

@@ -65,6 +65,9 @@ func (s *server) writeQuote(r *request, c *enforcer.Call) *problem {
 	w.begin(true)
 	w.intField("usd", q.Nano)
 	w.boolField("priced", q.Complete)
+	if q.CostlyReasoning {
+		w.boolField("costly_reasoning", true)
+	}
 	w.intField("price_version", int64(q.Version))
 	for _, f := range [...][2]string{{"price_model", q.Model}, {"unpriced", q.Missing.What}, {"unpriced_model", q.Missing.Model}, {"unpriced_name", q.Missing.Name}} {
 		if f[1] != "" {

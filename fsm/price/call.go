@@ -36,6 +36,8 @@ type Cost struct {
 
 	// The model has no price for the call's tier, speed or region. The standard price was charged.
 	NoTier, NoSpeed, NoRegion bool
+
+	CostlyReasoning bool // some output is text, and would cost more as reasoning
 }
 
 // Detail explains a cost.
@@ -90,6 +92,10 @@ func Of[T Text](b *Book, c *Call[T], q Quantities, d *Detail) (Cost, error) {
 				p = toolFee(b, m, c, u)
 			}
 			t.add(u, p, n, q.decimals[u], d)
+			if u == OutputTokens && p != nil {
+				r := m.rate(ReasoningTokens, c.Tier, input, nil) // it falls back to p
+				t.CostlyReasoning = r.hi > p.hi || r.hi == p.hi && r.lo > p.lo
+			}
 		}
 	}
 	for i, applies := range m.gaps {

@@ -314,6 +314,7 @@ export type CheckResponse = {
   "bound_to"?: string;
   "chain"?: Array<ChainRow> | null;
   "code": DecisionCode;
+  "costly_reasoning"?: boolean;
   "denied_by"?: Denial;
   "derived"?: Record<string, Integer>;
   "detail"?: string;

@@ -501,6 +501,7 @@ CheckResponse = TypedDict("CheckResponse", {
     "bound_to": NotRequired[str],
     "chain": NotRequired[list[ChainRow] | None],
     "code": DecisionCode,
+    "costly_reasoning": NotRequired[bool],
     "denied_by": NotRequired[Denial],
     "derived": NotRequired[dict[str, int]],
     "detail": NotRequired[str],

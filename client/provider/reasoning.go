@@ -1,0 +1,48 @@
+package provider
+
+import "bytes"
+
+// readThinkingSwitch reads a boolean by which Qwen, vLLM and OpenRouter turn reasoning on. A model may ignore false.
+func (r *Request) readThinkingSwitch(value []byte) {
+	if string(value) == "true" {
+		r.Reasoning = ReasoningOn
+	}
+}
+
+// ReasonsUnannounced reports whether a pause after text can be reasoning. In the APIs that usually announce that, a hosted
+// tool is the likelier cause.
+func (r *Request) ReasonsUnannounced() bool {
+	_, isGemini := r.Endpoint.format.(gemini)
+	return r.MayReasonSilently() && (isGemini || r.Endpoint.kind == chat || len(r.Tools)+len(r.Others) == 0)
+}
+
+// sayDelta adds the output of a chat's delta. Servers repeat reasoning under several names, so only the first counts.
+func (s *Stream) sayDelta(delta []byte) {
+	made, shown, thinking, shows := s.made, s.ShownReasoning, s.Thinking, false
+	thought := bytes.Contains(delta, []byte(`"thought":`)) // Gemini marks the whole delta
+	_ = members(delta, func(name, value []byte) bool {
+		if isEmpty(value) {
+			return true
+		}
+		s.Thinking = thought || isReasoning(name, value)
+		switch shows = shows || s.Thinking; {
+		case s.Thinking && s.ShownReasoning > shown:
+		case value[0] != '"':
+			s.sayAll(value)
+		case isOutput(name):
+			s.say(inner(value))
+		}
+		return true
+	})
+	s.Thinking = (shows || thinking) && s.made-made == s.ShownReasoning-shown
+}
+
+func isReasoning(name, value []byte) bool {
+	switch string(name) {
+	case "reasoning", "reasoning_content", "reasoning_details", "thinking_blocks":
+		return true
+	case "content": // Mistral's is a list of blocks
+		return value[0] == '[' && bytes.Contains(value, []byte(`"thinking":`))
+	}
+	return false
+}

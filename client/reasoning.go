@@ -1,0 +1,41 @@
+package client
+
+import (
+	"context"
+	"errors"
+
+	"github.com/bursar-dev/bursar/client/provider"
+)
+
+// The hazard: a model reasons although the request does not say so. Its output is then reserved as text, while reasoning
+// may have a higher price or a budget of its own.
+
+// expectReasoning has this call and later ones expect reasoning, if their requests leave that open.
+func (g *Governed) expectReasoning() {
+	if g.request.Reasoning == provider.ReasoningUnknown && g.request.MayReasonSilently() {
+		g.guess.reasoned, g.guess.plain = true, false
+		g.t.estimates.hasReasoned(g.estimateKey(g.route.Model), false)
+	}
+}
+
+// holdAsReasoning has a call that has not gone out reserve its output as reasoning, or else less of it.
+func (g *Governed) holdAsReasoning(ctx context.Context) error {
+	want := g.hold
+	want.reasons = true
+	err := g.cover(ctx, want, nil)
+	if errors.Is(err, ErrDenied) {
+		return g.reserveAgain(ctx)
+	}
+	return err
+}
+
+// coverReasoning reserves a stream's output as reasoning once it has shown some. It returns why the call must end.
+func (g *Governed) coverReasoning() error {
+	if !g.silence.sure || g.hold.reasons || !g.hold.onlyText() || g.growing != nil || g.event.Reservation == "" {
+		return nil
+	}
+	g.t.estimates.hasReasoned(g.estimateKey(g.route.Model), false)
+	_, err := g.grower(Usage{"reasoning_tokens": g.hold.output}, nil)()
+	g.hold.reasons = err == nil
+	return err
+}
