@@ -32,6 +32,7 @@ type reservation struct {
 	node     atomic.Value // the name of the node that the client reaches
 	request  client.CheckRequest
 	handle   *client.Reservation // nil: the check was not allowed
+	origin   string              // the node that has made it
 	ttl      time.Duration
 	held     oracle.Usage // for sure
 	expires  oracle.Span
@@ -64,7 +65,8 @@ func (t *tenant) newReservation(s step) *reservation {
 	}
 	r := &reservation{Call: newCall(s.args[0], s), t: t, held: usageOf(s), ttl: s.duration("ttl", time.Minute)}
 	r.held.Requests, r.Model, r.Names = 1, s.text("model", ""), []string{s.text("model", "")}
-	r.node.Store(t.nodeOf(s))
+	r.origin = t.nodeOf(s)
+	r.node.Store(r.origin)
 	r.client = newClient(func(request *http.Request) (*http.Response, error) {
 		return t.nodes[r.node.Load().(string)].Load().RoundTrip(request)
 	}, "balancer")
@@ -289,9 +291,9 @@ func (r *reservation) expiredBy() oracle.Time {
 	return r.t.faults.DoneBy(r.expires.To)
 }
 
-// inDoubt reports whether the reservation was made before a node was lost, and may have waited for that node in s.
+// inDoubt reports whether the reservation was made by a node that is lost, and may have waited for that node in s.
 func (r *reservation) inDoubt(s oracle.Span) bool {
-	return r.handle != nil && r.t.lost != nil && r.Admitted.From <= r.t.lost.at && (r.ended == 0 || r.ended >= s.From) &&
+	return r.handle != nil && r.t.lost != nil && r.origin == r.t.lost.node && (r.ended == 0 || r.ended >= s.From) &&
 		s.Overlaps(oracle.Span{From: r.expires.From, To: r.expires.To + abandonedAfter + oracle.Grace})
 }
 
