@@ -79,7 +79,7 @@ func (d *BatchDraft) Add(ctx context.Context, r provider.BatchRequest, to Route,
 	g := d.t.newGoverned(r.Request, who, to)
 	g.full = true // nothing can stop a request once the provider has it
 	g.guess.reasoned = g.guess.reasoned || g.guess.inBatch && r.Reasoning != provider.ReasoningOff
-	if outputLimit(r.Request) > maxHeldTokens {
+	if outputLimit(r.Request, guess{}) > maxHeldTokens {
 		return &provider.BodyError{Message: fmt.Sprintf("The output limit is over %d tokens. Lower it.", int64(maxHeldTokens))}
 	}
 	kind := batchKind{Terms: r.Terms(), Said: g.said, Subjects: subjects}

@@ -24,7 +24,7 @@ func (g *Governed) counted(a *provider.Answer, text int64) provider.Usage {
 	if g.guess.textRatio > 1 && !ofOpenAI.MatchString(cmp.Or(a.Model, g.route.Model)) {
 		text = max(text, g.shown(a))
 	}
-	if limit := outputLimit(g.request); limit > 0 && !ignoresLimit(text, limit) {
+	if limit := outputLimit(g.request, g.guess); limit > 0 && !ignoresLimit(text, limit) {
 		text = min(text, limit)
 	}
 	var hidden int64

@@ -68,23 +68,25 @@ type outputHistory struct {
 	next              int
 	reasoning         float64 // mean tokens of a call that do not show in its response
 	reasoned          bool    // some call had output that did not show
+	passedLimit       bool    // some call has reasoned past its output limit
 	median, p90, most int64   // of latest
 }
 
 // guess is what a call will probably take.
 type guess struct {
-	inputRatio float64
-	textRatio  float64 // see modelHistory
-	half       int64   // half of the calls take less
-	output     int64   // nine of ten calls take less
-	whole      int64   // nearly all calls take less
-	reasoning  int64   // hidden, of a call
-	rate       float64 // tokens a second
-	pace       float64 // tokens a second of one choice while nothing shows
-	plain      bool    // the model does not reason unless it is asked to
-	reasoned   bool    // it has done so
-	inBatch    bool    // see modelHistory
-	measures           // of images and audio
+	inputRatio  float64
+	textRatio   float64 // see modelHistory
+	half        int64   // half of the calls take less
+	output      int64   // nine of ten calls take less
+	whole       int64   // nearly all calls take less
+	reasoning   int64   // hidden, of a call
+	rate        float64 // tokens a second
+	pace        float64 // tokens a second of one choice while nothing shows
+	plain       bool    // the model does not reason unless it is asked to
+	reasoned    bool    // it has done so
+	passesLimit bool    // its output limit is for the text alone
+	inBatch     bool    // see modelHistory
+	measures            // of images and audio
 }
 
 func (u *usageEstimates) of(key estimateKey) guess {
@@ -96,7 +98,7 @@ func (u *usageEstimates) of(key estimateKey) guess {
 	}
 	o := &m.outputs[key.reasoning]
 	g := guess{inputRatio: max(m.inputRatio, 1) * inputReserve, half: o.median, output: o.p90, whole: o.most, reasoning: int64(o.reasoning), rate: m.rate}
-	g.textRatio = m.textRatio
+	g.textRatio, g.passesLimit = m.textRatio, o.passedLimit
 	g.pace, g.plain = cmp.Or(m.pace, firstPace), !o.reasoned && len(o.latest) >= plainCalls
 	if g.reasoned, g.inBatch = o.reasoned, m.inBatch; len(o.latest) < knownCalls {
 		g.output, g.whole = max(g.output, firstOutput), max(g.whole, firstWhole)
@@ -115,6 +117,7 @@ type usageSample struct {
 	output, reasoning     int64
 	estimatedText         int64         // of the output, if that was all text
 	hidOutput             bool          // it had much more output than showed
+	passedLimit           bool          // it has reasoned past its output limit
 	streamed, took        time.Duration // from its first event, and from its request; 0: unknown
 }
 
@@ -170,6 +173,7 @@ func weightAfter(samples int) float64 { return max(meanWeight, 1/float64(samples
 
 func (o *outputHistory) add(s usageSample) {
 	o.reasoned = o.reasoned || s.reasoning > 0 || s.hidOutput
+	o.passedLimit = o.passedLimit || s.passedLimit
 	o.reasoning += weightAfter(len(o.latest)) * (float64(s.reasoning) - o.reasoning)
 	if len(o.latest) < keptOutputs {
 		o.latest = append(o.latest, s.output)

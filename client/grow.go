@@ -44,7 +44,7 @@ type progress struct {
 func (g *Governed) start() {
 	g.lock()
 	defer g.unlock()
-	g.progress = progress{answer: new(provider.Answer), sent: time.Now(), silence: silence{sure: g.request.Reasoning == provider.ReasoningOn}}
+	g.progress = progress{answer: new(provider.Answer), sent: time.Now(), silence: silence{sure: g.request.Reasoning == provider.ReasoningOn, usual: g.guess.reasoned}}
 	g.steps = growthStepsFrom(g.decision.Remaining)
 	g.look()
 	g.wind()
@@ -92,6 +92,7 @@ func (g *Governed) goOn() {
 	a.Recount(g.t.Count)
 	g.uncovered = g.uncovered || g.silence.open && now.Sub(g.silence.at) > pausedAfter
 	g.look()
+	g.liftLimit(a)
 	hidden := g.silence.tokens(g.pace() * paceReserve)
 	if now.Sub(g.noted) > noteEvery && (!g.first.IsZero() || hidden > g.event.Usage["output_tokens"]) {
 		g.journalProgress(now)
@@ -132,7 +133,7 @@ func (g *Governed) goOn() {
 	case g.route.Finishes, g.route.Drains && !g.request.Stream: // to hang up would save nothing, and lose the usage of what is billed
 		g.beyond = !g.first.IsZero() // to ask again would hold up each event
 	case g.mustStop():
-		g.stopped, g.uncovered = err, g.uncovered || !g.request.Stream && outOfReach(err)
+		g.stopped, g.uncovered = err, g.uncovered || outOfReach(err)
 		g.tellStandby(err)
 		g.backlog.readThen(g.hangUp)
 		return
@@ -151,7 +152,7 @@ func (g *Governed) shown(a *provider.Answer) int64 {
 
 // withinLimit returns how many of the hidden tokens can have been made besides those that showed.
 func (g *Governed) withinLimit(made, hidden int64) int64 {
-	if limit := outputLimit(g.request); limit > 0 {
+	if limit := outputLimit(g.request, g.guess); limit > 0 {
 		return min(hidden, max(0, limit-made))
 	}
 	return hidden

@@ -50,12 +50,13 @@ func newHold(r *provider.Request, g guess, all bool) hold {
 	if r.Endpoint.Media() {
 		return hold{media: r.MediaUsage(g.inTokens(), nil).Amounts()}
 	}
-	h := hold{input: heldInput(r, g), limit: outputLimit(r), embedded: r.InputImages(), video: r.VideoTokens() > 0}
+	g.passesLimit = g.passesLimit || reasonsPastLimit(r, r.Model, g.reasoned)
+	h := hold{input: heldInput(r, g), limit: outputLimit(r, g), embedded: r.InputImages(), video: r.VideoTokens() > 0}
 	h.sound, all = min(h.input, int64(float64(r.InputAudioTokens())*g.inputRatio)), all || r.SpeaksInChat()
 	switch {
 	case r.Endpoint.InputOnly():
 	case all && h.limit == 0:
-		h.output = usualLimit*r.Choices + predicted(r, g)
+		h.output = r.Limit + usualLimit*r.Choices + predicted(r, g)
 	case all:
 		h.output = h.limit
 	case r.Stream:
@@ -87,7 +88,10 @@ func predicted(r *provider.Request, g guess) int64 {
 }
 
 // outputLimit returns the most output tokens of whichever model serves r; 0: there is no limit.
-func outputLimit(r *provider.Request) int64 {
+func outputLimit(r *provider.Request, g guess) int64 {
+	if g.passesLimit {
+		return 0
+	}
 	limit := r.Limit
 	for _, o := range r.Others {
 		if !o.Extra && limit > 0 {

@@ -10,6 +10,7 @@ import (
 type silence struct {
 	open  bool      // it may be making them now
 	sure  bool      // it was asked to reason, or has said that it does
+	usual bool      // it has reasoned before
 	at    time.Time // of the last look
 	made  int64     // tokens that had shown by then
 	took  time.Duration
@@ -45,7 +46,7 @@ func (s *silence) sinceReport(pace float64) int64 { return int64(s.unreported.Se
 // tokens estimates what did not show, at pace tokens a second.
 func (s *silence) tokens(pace float64) int64 {
 	took := s.took
-	if !s.sure {
+	if !s.sure && !s.usual {
 		took -= usualLatency
 	}
 	return max(0, int64(took.Seconds()*pace)-s.shown)

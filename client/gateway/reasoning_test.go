@@ -7,7 +7,9 @@ import (
 	"net/http/httptest"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
@@ -74,6 +76,7 @@ func TestAnAdvisorReservesReasoning(t *testing.T) {
 func TestReasoningThatCostsMoreThanTextIsReservedUnlessItIsOff(t *testing.T) {
 	for fields, want := range map[string]bool{
 		`"model":"opus"`: true, `"model":"opus","reasoning_effort":"none"`: false, `"model":"m"`: false, `"model":"m","enable_thinking":true`: true,
+		`"model":"m","reasoning":{"max_tokens":2000}`: true,
 	} {
 		inVirtualTime(t, func(t *testing.T, on network) {
 			r := newScripted(t, on, dollar, says(chatReply, "m", ""))
@@ -100,6 +103,39 @@ func TestReasoningThatAStreamShowsIsReservedAndChargedAsSuch(t *testing.T) {
 			r.giveUp(c.path, c.body, time.Second/2)
 			if u := r.node.lines(t, 1)[0].Usage; u["reasoning_tokens"] != 12 || u["output_tokens"] != 20 || !r.node.holdsReasoning() {
 				t.Errorf("%s: %v; reasoning is reserved: %t", c.reasoning, u, r.node.holdsReasoning())
+			}
+		})
+	}
+}
+
+func TestAHardLimitEndsReasoningThatTheOutputLimitDoesNotCover(t *testing.T) {
+	const budget, lesson = 3000, 500
+	for _, c := range []struct {
+		model, first string
+		taught       int64
+	}{
+		{"grok-4", `{}`, 0},
+		{"m", `{"model":"qwen-plus","choices":[{"delta":{"reasoning_content":"Hm"}}]}`, 0},
+		{"m", `{}`, lesson},
+	} {
+		inVirtualTime(t, func(t *testing.T, on network) {
+			r := newScripted(t, on, budget*perToken, says(`{"choices":[{}],"usage":{"prompt_tokens":1,"completion_tokens":%d,"completion_tokens_details":{"reasoning_tokens":400}}}`, lesson))
+			call := `"model":"` + c.model + `","max_tokens":200,` + hello + `}`
+			if c.taught > 0 {
+				r.post(chatPath, `{`+call)
+			}
+			var made atomic.Int64
+			r.follow(func(w http.ResponseWriter, q *http.Request, _ string) {
+				send(w, c.first)
+				made.Store(lasts(q, time.Minute).Milliseconds() / 10)
+			})
+			r.post(chatPath, `{"stream":true,`+call)
+			var charged int64
+			for _, e := range r.node.lines(t, int(r.posts.Load())) {
+				charged += e.Usage["output_tokens"]
+			}
+			if synctest.Wait(); c.taught+made.Load() > charged || charged > budget {
+				t.Errorf("%+v: %d more tokens are made, and %d charged in all", c, made.Load(), charged)
 			}
 		})
 	}

@@ -2,9 +2,9 @@ package provider
 
 import "bytes"
 
-// readThinkingSwitch reads a boolean by which Qwen, vLLM and OpenRouter turn reasoning on. A model may ignore false.
+// readThinkingSwitch reads a boolean or a budget by which Qwen, vLLM and OpenRouter turn reasoning on. A model may ignore false.
 func (r *Request) readThinkingSwitch(value []byte) {
-	if string(value) == "true" {
+	if string(value) == "true" || len(value) > 0 && '1' <= value[0] && value[0] <= '9' {
 		r.Reasoning = ReasoningOn
 	}
 }

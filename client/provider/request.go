@@ -308,7 +308,8 @@ func (r *Request) readTerm(name string, value []byte) error {
 	case "reasoning":
 		r.readReasoning(unquote(member(value, "effort")))
 		r.readThinkingSwitch(member(value, "enabled"))
-	case "enable_thinking":
+		r.readThinkingSwitch(member(value, "max_tokens"))
+	case "enable_thinking", "thinking_budget":
 		r.readThinkingSwitch(value)
 	case "chat_template_kwargs":
 		r.readThinkingSwitch(member(value, "enable_thinking"))
