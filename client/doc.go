@@ -111,6 +111,7 @@
 //	model_facts.go                          what a model can do, for translation between APIs
 //	reasoning.go             reasoning that a request has not asked for
 //	counted.go               the estimate for a response without final usage
+//	output_limit.go          reasoning that a request's output limit does not cover
 //	silence.go               the time in which a model may make tokens that do not show
 //	hold.go, grow.go, growth_steps.go, tools.go    what such a call holds, and when it holds more
 //	renewal.go                                          renewing its reservations, and replacing one whose node stays down

@@ -52,14 +52,15 @@ type estimateKey struct {
 
 // modelHistory is what an account's calls of one model have taken.
 type modelHistory struct {
-	calls      int
-	inputRatio float64 // input tokens as reported, divided by the estimate
-	texts      int     // calls whose output was all text
-	textRatio  float64 // the same for those
-	rate       float64 // tokens a second
-	pace       float64 // the same, from the request on, so with silent reasoning; 0: unknown
-	outputs    [provider.ReasoningOn + 1]outputHistory
-	inBatch    bool // it has reasoned in a batch, whose results do not say whether it was asked to
+	calls       int
+	inputRatio  float64 // input tokens as reported, divided by the estimate
+	texts       int     // calls whose output was all text
+	textRatio   float64 // the same for those
+	rate        float64 // tokens a second
+	pace        float64 // the same, from the request on, so with silent reasoning; 0: unknown
+	outputs     [provider.ReasoningOn + 1]outputHistory
+	inBatch     bool // it has reasoned in a batch, whose results do not say whether it was asked to
+	passedLimit bool // it has reasoned past an output limit
 }
 
 // outputHistory is the output of the calls with one setting of reasoning.
@@ -68,7 +69,6 @@ type outputHistory struct {
 	next              int
 	reasoning         float64 // mean tokens of a call that do not show in its response
 	reasoned          bool    // some call had output that did not show
-	passedLimit       bool    // some call has reasoned past its output limit
 	median, p90, most int64   // of latest
 }
 
@@ -98,7 +98,7 @@ func (u *usageEstimates) of(key estimateKey) guess {
 	}
 	o := &m.outputs[key.reasoning]
 	g := guess{inputRatio: max(m.inputRatio, 1) * inputReserve, half: o.median, output: o.p90, whole: o.most, reasoning: int64(o.reasoning), rate: m.rate}
-	g.textRatio, g.passesLimit = m.textRatio, o.passedLimit
+	g.textRatio, g.passesLimit = m.textRatio, m.passedLimit && (key.reasoning != provider.ReasoningOff || o.reasoned)
 	g.pace, g.plain = cmp.Or(m.pace, firstPace), !o.reasoned && len(o.latest) >= plainCalls
 	if g.reasoned, g.inBatch = o.reasoned, m.inBatch; len(o.latest) < knownCalls {
 		g.output, g.whole = max(g.output, firstOutput), max(g.whole, firstWhole)
@@ -117,7 +117,6 @@ type usageSample struct {
 	output, reasoning     int64
 	estimatedText         int64         // of the output, if that was all text
 	hidOutput             bool          // it had much more output than showed
-	passedLimit           bool          // it has reasoned past its output limit
 	streamed, took        time.Duration // from its first event, and from its request; 0: unknown
 }
 
@@ -168,12 +167,17 @@ func (u *usageEstimates) hasReasoned(key estimateKey, inBatch bool) {
 	}
 }
 
+func (u *usageEstimates) hasPassedLimit(key estimateKey) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	u.history(key).passedLimit = true
+}
+
 // weightAfter returns the weight of a sample in a mean of so many earlier ones. The first say the most.
 func weightAfter(samples int) float64 { return max(meanWeight, 1/float64(samples+1)) }
 
 func (o *outputHistory) add(s usageSample) {
 	o.reasoned = o.reasoned || s.reasoning > 0 || s.hidOutput
-	o.passedLimit = o.passedLimit || s.passedLimit
 	o.reasoning += weightAfter(len(o.latest)) * (float64(s.reasoning) - o.reasoning)
 	if len(o.latest) < keptOutputs {
 		o.latest = append(o.latest, s.output)

@@ -64,9 +64,6 @@ func (g *Governed) unbilled() {
 func (g *Governed) learn(a *provider.Answer) {
 	r, u := g.request, a.Usage
 	s := usageSample{estimatedInput: r.Input + r.Past, input: u.Input, output: u.Output / r.Choices, reasoning: u.Reasoning / r.Choices, took: time.Since(g.sent)}
-	if limit := outputLimit(r, guess{}); limit > 0 && len(r.Tools) == 0 { // each turn of a hosted tool has the limit anew
-		s.passedLimit = u.Reasoning > 0 && ignoresLimit(u.Output-r.Predicted*r.Choices, limit)
-	}
 	if !g.first.IsZero() {
 		s.streamed = time.Since(g.first)
 		s.hidOutput = s.streamed > 0 && u.Output > 2*a.Made()+firstOutput
@@ -87,6 +84,7 @@ func (g *Governed) book(a *provider.Answer) *Event {
 	}
 	e := g.bill(a)
 	g.learnServed(a)
+	g.learnLimit(a)
 	if a.Told && a.Usage.Reasoning > 0 {
 		g.t.estimates.hasReasoned(g.estimateKey(g.request.Model), false)
 	}

@@ -1,11 +1,8 @@
 package client
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"slices"
-	"strings"
 
 	"github.com/bursar-dev/bursar/client/provider"
 )
@@ -41,25 +38,4 @@ func (g *Governed) coverReasoning() error {
 	_, err := g.grower(Usage{"reasoning_tokens": g.hold.output}, nil)()
 	g.hold.reasons = err == nil
 	return err
-}
-
-// reasonsPastLimit reports whether a model may reason beyond the request's output limit. By xAI's and Alibaba Cloud's
-// references, that limit is for the text alone. expected: the model is known to reason.
-func reasonsPastLimit(r *provider.Request, model string, expected bool) bool {
-	model = strings.ToLower(model)
-	has := func(words ...string) bool {
-		return slices.ContainsFunc(words, func(word string) bool { return strings.Contains(model, word) })
-	}
-	if r.Limit == 0 || !has("grok", "qwen", "qwq", "qvq") {
-		return false
-	}
-	byDefault := r.MayReasonSilently() && has("grok", "qwen3", "qwq", "qvq") && !has("non-reasoning", "instruct", "coder")
-	return expected || r.Reasoning == provider.ReasoningOn || byDefault
-}
-
-// liftLimit lets a stream's reservation pass the output limit, if the model that it names may. The caller has the turn.
-func (g *Governed) liftLimit(a *provider.Answer) {
-	if g.silence.open && !g.guess.passesLimit && reasonsPastLimit(g.request, cmp.Or(a.Model, g.route.Model), g.silence.sure || g.guess.reasoned) {
-		g.guess.passesLimit, g.hold.limit = true, 0
-	}
 }

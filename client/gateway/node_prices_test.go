@@ -27,6 +27,7 @@ var testPrices = map[string]price{
 	"advisor": {input: 8000, output: 40_000},
 	"artist":  {input: 1000, output: 5000, media: 100_000},
 	"grok-4":  {input: 1, output: perToken},
+	"qwen3":   {input: 1, output: perToken},
 	"pro":     {input: 30_000, output: 180_000},
 }
 

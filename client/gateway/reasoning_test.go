@@ -140,3 +140,33 @@ func TestAHardLimitEndsReasoningThatTheOutputLimitDoesNotCover(t *testing.T) {
 		})
 	}
 }
+
+func TestFullHoldsTrustAnOutputLimitUnlessAModelThatMayServeReasonsPastIt(t *testing.T) {
+	const tooMuch = `{"choices":[{}],"usage":{"prompt_tokens":1,"completion_tokens":90,"completion_tokens_details":{"reasoning_tokens":80}}}`
+	for _, c := range []struct {
+		earlier []script
+		fields  string
+		want    int
+	}{
+		{nil, `"model":"m"`, 200},
+		{nil, `"model":"qwen3"`, 429},
+		{nil, `"model":"qwen3","enable_thinking":false`, 200},
+		{nil, `"model":"m","models":["grok-4"]`, 429},
+		{[]script{says(chatReply, "grok-4", ""), says(chatReply, "m", "")}, `"model":"m"`, 429},
+		{[]script{says(tooMuch)}, `"model":"m","thinking_budget":4096`, 429},
+		{[]script{streams(`{"choices":[{"delta":{"reasoning_content":"` + strings.Repeat(" the", 90) + `"}}]}`)}, `"model":"m"`, 429},
+	} {
+		inVirtualTime(t, func(t *testing.T, on network) {
+			r := newScripted(t, on, 3000*perToken, nil)
+			for _, earlier := range c.earlier {
+				r.follow(earlier)
+				r.post(chatPath, `{"model":"m","max_tokens":20,`+hello+`}`)
+			}
+			r.follow(says(chatReply, "m", ""))
+			r.node.with(func() { r.node.full = true })
+			if status, _, body := r.post(chatPath, `{"max_tokens":20,`+c.fields+`,`+hello+`}`); status != c.want {
+				t.Errorf("%s after %d calls: %d %s", c.fields, len(c.earlier), status, body)
+			}
+		})
+	}
+}

@@ -2,8 +2,9 @@ package provider
 
 import "bytes"
 
-// readThinkingSwitch reads a boolean or a budget by which Qwen, vLLM and OpenRouter turn reasoning on. A model may ignore false.
+// readThinkingSwitch reads a boolean or a budget by which Qwen, vLLM and OpenRouter turn reasoning on. Only Qwen is known to heed false.
 func (r *Request) readThinkingSwitch(value []byte) {
+	r.thinkingOff = r.thinkingOff || string(value) == "false"
 	if string(value) == "true" || len(value) > 0 && '1' <= value[0] && value[0] <= '9' {
 		r.Reasoning = ReasoningOn
 	}

@@ -76,6 +76,8 @@ type Request struct {
 	modelNames []span // further places that name the model, as models/NAME
 	options    span   // stream_options; empty: there are none
 	include    span   // include_usage in them
+
+	thinkingOff bool // see readThinkingSwitch
 }
 
 // Reasoning is what a request says about reasoning.
@@ -156,6 +158,9 @@ func (r *Request) complete() (*Request, error) {
 	}
 	r.HideUsage = r.Stream && e.tellsUsageOnDemand() && (r.include.empty() || !isTrue(r.part(r.include)))
 	r.Limit *= r.Choices
+	if r.thinkingOff && strings.Contains(strings.ToLower(r.Model), "qwen") {
+		r.readReasoning("none")
+	}
 	for _, message := range r.prompt.addTools {
 		if err := r.readAddedTools(message, 1); err != nil {
 			return nil, err

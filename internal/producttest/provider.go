@@ -143,7 +143,8 @@ func (p *provider) serveChat(w http.ResponseWriter, r *http.Request, q providerR
 		w.(http.Flusher).Flush()
 	}
 	for o.output < q.MaxTokens {
-		first, text := o.output == 0, generate(min(chunkTokens, q.MaxTokens-o.output))
+		first := o.output == 0
+		text := generate(min(chunkTokens, q.MaxTokens-o.output))
 		for _, event := range piece(o.style, first, text, usage()) {
 			send(event)
 		}
