@@ -93,7 +93,7 @@ func demoAssignments(since time.Time) client.Assignments {
 		bob,
 		budget("alice", "tokens", 200_000, "day", "hard"),
 		budget("alice", "requests", 100, "minute", "hard"),
-		budget("analyst", "usd", 40*demoDollar, "month", "hard"),
+		budget("analyst", "usd", 50*demoDollar, "month", "hard"),
 		budget("editor", "tokens", 3_000_000, "week", "hard"),
 		budget("triage-agent", "requests", 1_000, "day", "hard"),
 	}}

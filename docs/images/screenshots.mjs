@@ -7,7 +7,7 @@ import { createRequire } from "node:module";
 import { fileURLToPath } from "node:url";
 
 const { chromium } = createRequire(new URL("../../admin/console/web/", import.meta.url))("@playwright/test");
-const { BURSAR_ADMIN: admin = "http://127.0.0.1:7080", BURSAR_TOKEN: token, CHROMIUM: executablePath = "/usr/bin/chromium" } = process.env;
+const { BURSAR_ADMIN: admin = "http://127.0.0.1:7080", BURSAR_TOKEN: token, CHROMIUM: executablePath = "/usr/bin/chromium-headless-shell" } = process.env;
 const { BURSAR_ENDPOINT: data = "http://127.0.0.1:7070" } = process.env;
 if (!token) throw new Error("set BURSAR_TOKEN to the token that `bursar dev` prints");
 
