@@ -97,7 +97,7 @@ function Sheet({ of: s, month }: { of: Statement; month: string }) {
             {usage.map((r, i) => (
               <tr key={i}>
                 <th scope="row">{within(r)}{r.name || r.entity || "Unattributed"}</th>
-                <td className="text">{r.model ?? (usage.some((row) => row.model) ? "no model" : "all")}{rate(r)}</td>
+                <td className="text">{r.model ?? (s.layout.merge_models ? "all" : "no model")}{rate(r)}</td>
                 <td className="roomy"><Amount capability="requests" value={r.events} /></td>
                 <td className="roomy"><Amount capability="tokens" value={r.usage.tokens ?? 0} /></td>
                 <td><To plain page="ledger" q={{ range, entity: r.entity ?? undefined, model: r.model ?? undefined, flag: r.entity ? undefined : "unattributed" }}><Amount capability={money} value={r.usage[money] ?? 0} /></To></td>
