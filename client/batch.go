@@ -37,7 +37,8 @@ type batchKind struct {
 
 type batchRequest struct {
 	Kind  int   `json:"k"`
-	Input int64 `json:"i"` // estimated tokens
+	Input int64 `json:"i"`           // estimated tokens
+	Limit int64 `json:"l,omitempty"` // of its output
 }
 
 func digestOf(customID string) string {
@@ -79,7 +80,8 @@ func (d *BatchDraft) Add(ctx context.Context, r provider.BatchRequest, to Route,
 	g := d.t.newGoverned(r.Request, who, to)
 	g.full = true // nothing can stop a request once the provider has it
 	g.guess.reasoned = g.guess.reasoned || g.guess.inBatch && r.Reasoning != provider.ReasoningOff
-	if outputLimit(r.Request, guess{}) > maxHeldTokens {
+	g.judgeLimit()
+	if statedLimit(r.Request) > maxHeldTokens {
 		return &provider.BodyError{Message: fmt.Sprintf("The output limit is over %d tokens. Lower it.", int64(maxHeldTokens))}
 	}
 	kind := batchKind{Terms: r.Terms(), Said: g.said, Subjects: subjects}
@@ -98,7 +100,7 @@ func (d *BatchDraft) Add(ctx context.Context, r provider.BatchRequest, to Route,
 		kind.Pieces, kind.Tokens = g.guess.pieces, g.guess.tokens
 		d.kinds[key], d.Kinds, d.Route = n, append(d.Kinds, kind), to
 	}
-	d.Requests[digestOf(r.CustomID)] = batchRequest{Kind: n, Input: r.Input + r.Past}
+	d.Requests[digestOf(r.CustomID)] = batchRequest{Kind: n, Input: r.Input + r.Past, Limit: statedLimit(r.Request)}
 	if !r.Endpoint.Free {
 		d.Kinds[n].Hold = d.need(g)
 	}
@@ -204,6 +206,7 @@ func (t *Transport) chargeFor(b *Batch, holds []BatchHold, digest string, metada
 	if g.learnServed(a); a.Usage.Reasoning > 0 {
 		t.estimates.hasReasoned(g.estimateKey(r.Model), true)
 	}
+	g.learnLimit(a, request.Limit)
 	if !known { // the provider bills it all the same
 		e.mark("custom_id")
 	}

@@ -98,7 +98,7 @@ func (u *usageEstimates) of(key estimateKey) guess {
 	}
 	o := &m.outputs[key.reasoning]
 	g := guess{inputRatio: max(m.inputRatio, 1) * inputReserve, half: o.median, output: o.p90, whole: o.most, reasoning: int64(o.reasoning), rate: m.rate}
-	g.textRatio, g.passesLimit = m.textRatio, m.passedLimit && (key.reasoning != provider.ReasoningOff || o.reasoned)
+	g.textRatio = m.textRatio
 	g.pace, g.plain = cmp.Or(m.pace, firstPace), !o.reasoned && len(o.latest) >= plainCalls
 	if g.reasoned, g.inBatch = o.reasoned, m.inBatch; len(o.latest) < knownCalls {
 		g.output, g.whole = max(g.output, firstOutput), max(g.whole, firstWhole)
@@ -170,7 +170,15 @@ func (u *usageEstimates) hasReasoned(key estimateKey, inBatch bool) {
 func (u *usageEstimates) hasPassedLimit(key estimateKey) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	u.history(key).passedLimit = true
+	m := u.history(key)
+	m.passedLimit, m.outputs[key.reasoning].reasoned = true, true
+}
+
+func (u *usageEstimates) passesLimit(key estimateKey) bool {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	m, ok := u.models.Get(key.account, key.modelKey)
+	return ok && m.passedLimit && (key.reasoning != provider.ReasoningOff || m.outputs[key.reasoning].reasoned)
 }
 
 // weightAfter returns the weight of a sample in a mean of so many earlier ones. The first say the most.

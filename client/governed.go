@@ -93,7 +93,7 @@ func (g *Governed) take(to Route) {
 	g.unstoppable = to.Finishes && g.request.Stream || g.request.Background
 	g.guess, g.known, g.served = g.t.estimates.of(g.estimateKey(to.Model)), g.knownPrefix(), g.servedAlternatives()
 	g.usual = g.usualServed()
-	g.guess.passesLimit = g.guess.passesLimit || g.mayReasonPastLimit()
+	g.judgeLimit()
 }
 
 func (g *Governed) lock()   { g.turn <- struct{}{} }

@@ -84,7 +84,7 @@ func (g *Governed) book(a *provider.Answer) *Event {
 	}
 	e := g.bill(a)
 	g.learnServed(a)
-	g.learnLimit(a)
+	g.learnLimit(a, statedLimit(g.request))
 	if a.Told && a.Usage.Reasoning > 0 {
 		g.t.estimates.hasReasoned(g.estimateKey(g.request.Model), false)
 	}

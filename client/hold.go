@@ -50,7 +50,6 @@ func newHold(r *provider.Request, g guess, all bool) hold {
 	if r.Endpoint.Media() {
 		return hold{media: r.MediaUsage(g.inTokens(), nil).Amounts()}
 	}
-	g.passesLimit = g.passesLimit || reasonsPastLimit(r, r.Model, g.reasoned) // admission may have shown that it reasons
 	h := hold{input: heldInput(r, g), limit: outputLimit(r, g), embedded: r.InputImages(), video: r.VideoTokens() > 0}
 	h.sound, all = min(h.input, int64(float64(r.InputAudioTokens())*g.inputRatio)), all || r.SpeaksInChat()
 	switch {
@@ -92,6 +91,10 @@ func outputLimit(r *provider.Request, g guess) int64 {
 	if g.passesLimit {
 		return 0
 	}
+	return statedLimit(r)
+}
+
+func statedLimit(r *provider.Request) int64 {
 	limit := r.Limit
 	for _, o := range r.Others {
 		if !o.Extra && limit > 0 {

@@ -23,14 +23,17 @@ func reasonsPastLimit(r *provider.Request, model string, expected bool) bool {
 	return expected || r.Reasoning == provider.ReasoningOn || byDefault
 }
 
-// mayReasonPastLimit is reasonsPastLimit for every name of every model that may serve the call.
-func (g *Governed) mayReasonPastLimit() bool {
-	byName := func(model string) bool { return reasonsPastLimit(g.request, model, g.guess.reasoned) }
-	byPart := func(p Part) bool { return byName(p.Model) || slices.ContainsFunc(p.PriceAs, byName) }
-	return g.request.Limit > 0 && (byName(g.route.Model) || byName(g.usual.name) || byPart(g.main) || slices.ContainsFunc(g.served, byPart) ||
-		slices.ContainsFunc(g.request.Others, func(o provider.OtherModel) bool {
-			return !o.Extra && (byName(o.Model) || g.t.estimates.of(g.estimateKey(o.Model)).passesLimit)
-		}))
+// passesLimit reports whether a model may, by its name or by the account's earlier calls.
+func (g *Governed) passesLimit(model string) bool {
+	return model != "" && (reasonsPastLimit(g.request, model, g.guess.reasoned || g.silence.sure) || g.t.estimates.passesLimit(g.estimateKey(model)))
+}
+
+// judgeLimit distrusts the call's output limit if any name of any model that may serve it says so.
+func (g *Governed) judgeLimit() {
+	part := func(p Part) bool { return g.passesLimit(p.Model) || slices.ContainsFunc(p.PriceAs, g.passesLimit) }
+	g.guess.passesLimit = g.request.Limit > 0 && (g.passesLimit(g.route.Model) || part(g.main) || slices.ContainsFunc(g.served, part) ||
+		slices.ContainsFunc(g.knownServed(), func(m servedModel) bool { return g.passesLimit(m.name) }) ||
+		slices.ContainsFunc(g.request.Others, func(o provider.OtherModel) bool { return !o.Extra && g.passesLimit(o.Model) }))
 }
 
 // liftLimit lets a stream's reservation pass the output limit if its model may, or if it still shows reasoning there.
@@ -39,19 +42,25 @@ func (g *Governed) liftLimit(a *provider.Answer) {
 	if !g.silence.open || g.hold.limit == 0 {
 		return
 	}
-	if a.Thinking && g.shown(a)+minNotice >= g.hold.limit || reasonsPastLimit(g.request, a.Model, g.silence.sure || g.guess.reasoned) {
+	if a.Thinking && g.shown(a)+minNotice >= g.hold.limit || g.passesLimit(g.route.Model) || g.passesLimit(a.Model) {
 		g.guess.passesLimit, g.hold.limit = true, 0
 	}
 }
 
-// learnLimit notes a call that has reasoned past its output limit, also one that was cut off.
-func (g *Governed) learnLimit(a *provider.Answer) {
-	r, made := g.request, a.Made()
-	if a.Told {
-		made = a.Usage.Output - r.Predicted*r.Choices
+// learnLimit notes a call whose text and reasoning have passed its output limit, also one that was cut off.
+// Each turn of a hosted tool has the limit anew.
+func (g *Governed) learnLimit(a *provider.Answer, limit int64) {
+	r, u := g.request, a.Usage
+	made := u.Output - u.OutputImage - u.OutputAudio - u.OutputVideo - r.Predicted*r.Choices
+	if !a.Told && a.ShownReasoning > 0 {
+		made = max(made, a.Made())
 	}
-	limit := outputLimit(r, guess{})
-	if limit > 0 && ignoresLimit(made, limit) && len(r.Tools) == 0 && a.Usage.Reasoning+a.ShownReasoning > 0 { // each turn of a hosted tool has the limit anew
-		g.t.estimates.hasPassedLimit(g.estimateKey(r.Model))
+	if limit == 0 || !ignoresLimit(made, limit) || len(r.Tools) > 0 {
+		return
+	}
+	for _, model := range [...]string{r.Model, a.Model} {
+		if model != "" && isName(model, maxModelBytes) {
+			g.t.estimates.hasPassedLimit(g.estimateKey(model))
+		}
 	}
 }

@@ -45,14 +45,7 @@ func TestAModelThatHasReasonedInTheBackgroundReservesReasoning(t *testing.T) {
 
 func TestAModelThatHasReasonedInABatchReservesReasoning(t *testing.T) {
 	forBatches(t, func(t *testing.T, r *batchRig) {
-		r.follow(func(w http.ResponseWriter, q *http.Request, body string) {
-			got := httptest.NewRecorder()
-			r.serve(got, q, body)
-			maps.Copy(w.Header(), got.Header())
-			w.Header().Del("Content-Length")
-			w.WriteHeader(got.Code)
-			io.WriteString(w, withReasoning.Replace(got.Body.String()))
-		})
+		r.rewrite(withReasoning)
 		for _, want := range []bool{false, true} {
 			r.submit("a")
 			if r.node.holdsReasoning() != want {
@@ -142,7 +135,7 @@ func TestAHardLimitEndsReasoningThatTheOutputLimitDoesNotCover(t *testing.T) {
 }
 
 func TestFullHoldsTrustAnOutputLimitUnlessAModelThatMayServeReasonsPastIt(t *testing.T) {
-	const tooMuch = `{"choices":[{}],"usage":{"prompt_tokens":1,"completion_tokens":90,"completion_tokens_details":{"reasoning_tokens":80}}}`
+	const tooMuch = `{"model":"opus","choices":[{}],"usage":{"prompt_tokens":1,"completion_tokens":90}}`
 	for _, c := range []struct {
 		earlier []script
 		fields  string
@@ -153,6 +146,8 @@ func TestFullHoldsTrustAnOutputLimitUnlessAModelThatMayServeReasonsPastIt(t *tes
 		{nil, `"model":"qwen3","enable_thinking":false`, 200},
 		{nil, `"model":"m","models":["grok-4"]`, 429},
 		{[]script{says(chatReply, "grok-4", ""), says(chatReply, "m", "")}, `"model":"m"`, 429},
+		{nil, `"model":"qwen3","chat_template_kwargs":{"enable_thinking":false}`, 429},
+		{[]script{says(tooMuch)}, `"model":"opus"`, 429},
 		{[]script{says(tooMuch)}, `"model":"m","thinking_budget":4096`, 429},
 		{[]script{streams(`{"choices":[{"delta":{"reasoning_content":"` + strings.Repeat(" the", 90) + `"}}]}`)}, `"model":"m"`, 429},
 	} {
@@ -169,4 +164,37 @@ func TestFullHoldsTrustAnOutputLimitUnlessAModelThatMayServeReasonsPastIt(t *tes
 			}
 		})
 	}
+}
+
+// rewrite changes the provider's responses.
+func (r *batchRig) rewrite(by *strings.Replacer) {
+	r.follow(func(w http.ResponseWriter, q *http.Request, body string) {
+		got := httptest.NewRecorder()
+		r.serve(got, q, body)
+		maps.Copy(w.Header(), got.Header())
+		w.Header().Del("Content-Length")
+		w.WriteHeader(got.Code)
+		io.WriteString(w, by.Replace(got.Body.String()))
+	})
+}
+
+func TestAModelThatHasPassedItsOutputLimitInABatchReservesMore(t *testing.T) {
+	forBatches(t, func(t *testing.T, r *batchRig) {
+		r.node.with(func() { r.node.limit = 100 * dollar })
+		r.rewrite(strings.NewReplacer(`"completion_tokens":`, `"completion_tokens":900`, `"output_tokens":`, `"output_tokens":900`))
+		for _, want := range []bool{false, true} {
+			r.submit("a")
+			r.node.with(func() {
+				var most int64
+				for _, c := range r.node.checks {
+					most = max(most, c.Usage["output_tokens"])
+				}
+				if most > 16_384 != want {
+					t.Errorf("%d tokens are reserved; more than the limit is wanted: %t", most, want)
+				}
+			})
+			r.mock.End()
+			time.Sleep(2 * lastBatchLook)
+		}
+	})
 }

@@ -2,9 +2,8 @@ package provider
 
 import "bytes"
 
-// readThinkingSwitch reads a boolean or a budget by which Qwen, vLLM and OpenRouter turn reasoning on. Only Qwen is known to heed false.
+// readThinkingSwitch reads a boolean or a budget by which Qwen, vLLM and OpenRouter turn reasoning on.
 func (r *Request) readThinkingSwitch(value []byte) {
-	r.thinkingOff = r.thinkingOff || string(value) == "false"
 	if string(value) == "true" || len(value) > 0 && '1' <= value[0] && value[0] <= '9' {
 		r.Reasoning = ReasoningOn
 	}

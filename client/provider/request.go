@@ -77,7 +77,7 @@ type Request struct {
 	options    span   // stream_options; empty: there are none
 	include    span   // include_usage in them
 
-	thinkingOff bool // see readThinkingSwitch
+	thinkingOff bool // by Alibaba Cloud's switch, which only its hybrid models are known to heed
 }
 
 // Reasoning is what a request says about reasoning.
@@ -158,7 +158,7 @@ func (r *Request) complete() (*Request, error) {
 	}
 	r.HideUsage = r.Stream && e.tellsUsageOnDemand() && (r.include.empty() || !isTrue(r.part(r.include)))
 	r.Limit *= r.Choices
-	if r.thinkingOff && strings.Contains(strings.ToLower(r.Model), "qwen") {
+	if model := strings.ToLower(r.Model); r.thinkingOff && strings.Contains(model, "qwen") && !strings.Contains(model, "thinking") {
 		r.readReasoning("none")
 	}
 	for _, message := range r.prompt.addTools {
@@ -315,6 +315,7 @@ func (r *Request) readTerm(name string, value []byte) error {
 		r.readThinkingSwitch(member(value, "enabled"))
 		r.readThinkingSwitch(member(value, "max_tokens"))
 	case "enable_thinking", "thinking_budget":
+		r.thinkingOff = r.thinkingOff || string(value) == "false"
 		r.readThinkingSwitch(value)
 	case "chat_template_kwargs":
 		r.readThinkingSwitch(member(value, "enable_thinking"))
