@@ -80,7 +80,6 @@ func (d *BatchDraft) Add(ctx context.Context, r provider.BatchRequest, to Route,
 	g := d.t.newGoverned(r.Request, who, to)
 	g.full = true // nothing can stop a request once the provider has it
 	g.guess.reasoned = g.guess.reasoned || g.guess.inBatch && r.Reasoning != provider.ReasoningOff
-	g.judgeLimit()
 	if statedLimit(r.Request) > maxHeldTokens {
 		return &provider.BodyError{Message: fmt.Sprintf("The output limit is over %d tokens. Lower it.", int64(maxHeldTokens))}
 	}

@@ -178,7 +178,7 @@ func (u *usageEstimates) passesLimit(key estimateKey) bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	m, ok := u.models.Get(key.account, key.modelKey)
-	return ok && m.passedLimit && (key.reasoning != provider.ReasoningOff || m.outputs[key.reasoning].reasoned)
+	return ok && m.passedLimit
 }
 
 // weightAfter returns the weight of a sample in a mean of so many earlier ones. The first say the most.

@@ -10,22 +10,19 @@ import (
 // The hazard: a reservation stops growing at the request's output limit, but some providers bill reasoning beyond it.
 
 // reasonsPastLimit reports whether a model may reason beyond the request's output limit. By xAI's and Alibaba Cloud's
-// references, that limit is for the text alone. expected: the model is known to reason.
-func reasonsPastLimit(r *provider.Request, model string, expected bool) bool {
+// references, that limit is for the text alone. shown: the call has shown reasoning.
+func reasonsPastLimit(r *provider.Request, model string, shown bool) bool {
 	model = strings.ToLower(model)
 	has := func(words ...string) bool {
 		return slices.ContainsFunc(words, func(word string) bool { return strings.Contains(model, word) })
 	}
-	if r.Limit == 0 || !has("grok", "qwen", "qwq", "qvq") {
-		return false
-	}
-	byDefault := r.MayReasonSilently() && has("grok", "qwen3", "qwq", "qvq") && !has("non-reasoning", "instruct", "coder")
-	return expected || r.Reasoning == provider.ReasoningOn || byDefault
+	return has("grok", "qwen", "qwq", "qvq") &&
+		(shown || r.Reasoning == provider.ReasoningOn || r.MayReasonSilently() && !has("non-reasoning", "instruct", "coder"))
 }
 
 // passesLimit reports whether a model may, by its name or by the account's earlier calls.
 func (g *Governed) passesLimit(model string) bool {
-	return model != "" && (reasonsPastLimit(g.request, model, g.guess.reasoned || g.silence.sure) || g.t.estimates.passesLimit(g.estimateKey(model)))
+	return model != "" && (reasonsPastLimit(g.request, model, g.silence.sure) || g.t.estimates.passesLimit(g.estimateKey(model)))
 }
 
 // judgeLimit distrusts the call's output limit if any name of any model that may serve it says so.

@@ -14,7 +14,6 @@ import (
 func (g *Governed) expectReasoning() {
 	if g.request.Reasoning == provider.ReasoningUnknown && g.request.MayReasonSilently() {
 		g.guess.reasoned, g.guess.plain = true, false
-		g.judgeLimit()
 		g.t.estimates.hasReasoned(g.estimateKey(g.route.Model), false)
 	}
 }
@@ -22,10 +21,7 @@ func (g *Governed) expectReasoning() {
 // holdAsReasoning has a call that has not gone out reserve its output as reasoning, or else less of it.
 func (g *Governed) holdAsReasoning(ctx context.Context) error {
 	want := g.hold
-	if want.reasons = true; g.guess.passesLimit {
-		wanted := g.wanted()
-		want.output, want.limit = wanted.output, wanted.limit
-	}
+	want.reasons = true
 	err := g.cover(ctx, want, nil)
 	if errors.Is(err, ErrDenied) {
 		return g.reserveAgain(ctx)

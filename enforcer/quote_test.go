@@ -13,8 +13,8 @@ func TestQuoteSaysWhatAnEventWillCost(t *testing.T) {
 		t.Fatal(a.text)
 	}
 	for _, tc := range []struct{ body, want string }{
-		{`{` + usage + `}`, `{"usd":5625000,"priced":true,"price_version":1,"price_model":"gpt"}`},
-		{`{"service_tier":"batch",` + usage + `}`, `{"usd":3000000,"priced":true,"price_version":1,"price_model":"gpt"}`},
+		{`{` + usage + `}`, `{"usd":5625000,"priced":true,"costly_reasoning":true,"price_version":1,"price_model":"gpt"}`},
+		{`{"service_tier":"batch",` + usage + `}`, `{"usd":3000000,"priced":true,"costly_reasoning":true,"price_version":1,"price_model":"gpt"}`},
 		{`{"model":"other","usage":{"input_tokens":1}}`, `{"usd":0,"priced":false,"price_version":1,"unpriced":"model","unpriced_model":"other"}`},
 		{`{"usage":{"input_tokens":1}}`, `"field":"model"`},
 		{`{"model":"gpt"}`, `"field":"usage"`},

@@ -148,6 +148,7 @@ func TestFullHoldsTrustAnOutputLimitUnlessAModelThatMayServeReasonsPastIt(t *tes
 		{[]script{says(chatReply, "grok-4", ""), says(chatReply, "m", "")}, `"model":"m"`, 429},
 		{nil, `"model":"qwen3","chat_template_kwargs":{"enable_thinking":false}`, 429},
 		{[]script{says(tooMuch)}, `"model":"opus"`, 429},
+		{[]script{says(tooMuch)}, `"model":"m","reasoning_effort":"none"`, 429},
 		{[]script{says(tooMuch)}, `"model":"m","thinking_budget":4096`, 429},
 		{[]script{streams(`{"choices":[{"delta":{"reasoning_content":"` + strings.Repeat(" the", 90) + `"}}]}`)}, `"model":"m"`, 429},
 	} {

@@ -1,6 +1,15 @@
 package provider
 
-import "bytes"
+import (
+	"bytes"
+	"strings"
+)
+
+// isHybridQwen reports whether a model is a Qwen whose reasoning can be turned off.
+func isHybridQwen(model string) bool {
+	name := strings.ToLower(model[strings.LastIndexByte(model, '/')+1:])
+	return strings.HasPrefix(name, "qwen") && !strings.Contains(name, "thinking")
+}
 
 // readThinkingSwitch reads a boolean or a budget by which Qwen, vLLM and OpenRouter turn reasoning on.
 func (r *Request) readThinkingSwitch(value []byte) {

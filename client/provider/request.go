@@ -158,7 +158,7 @@ func (r *Request) complete() (*Request, error) {
 	}
 	r.HideUsage = r.Stream && e.tellsUsageOnDemand() && (r.include.empty() || !isTrue(r.part(r.include)))
 	r.Limit *= r.Choices
-	if model := strings.ToLower(r.Model); r.thinkingOff && strings.Contains(model, "qwen") && !strings.Contains(model, "thinking") {
+	if r.thinkingOff && isHybridQwen(r.Model) {
 		r.readReasoning("none")
 	}
 	for _, message := range r.prompt.addTools {
