@@ -33,12 +33,15 @@ type batchKind struct {
 	Hold     int                 `json:"hold"` // the index of the hold for its own model
 	Pieces   bool                `json:"pieces,omitempty"`
 	Tokens   bool                `json:"tokens,omitempty"` // with Pieces, its measures
+
+	Reasoning provider.Reasoning `json:"reasoning,omitempty"`
 }
 
 type batchRequest struct {
-	Kind  int   `json:"k"`
-	Input int64 `json:"i"`           // estimated tokens
-	Limit int64 `json:"l,omitempty"` // of its output
+	Kind      int   `json:"k"`
+	Input     int64 `json:"i"`           // estimated tokens
+	Limit     int64 `json:"l,omitempty"` // of its output
+	Predicted int64 `json:"p,omitempty"`
 }
 
 func digestOf(customID string) string {
@@ -83,7 +86,7 @@ func (d *BatchDraft) Add(ctx context.Context, r provider.BatchRequest, to Route,
 	if statedLimit(r.Request) > maxHeldTokens {
 		return &provider.BodyError{Message: fmt.Sprintf("The output limit is over %d tokens. Lower it.", int64(maxHeldTokens))}
 	}
-	kind := batchKind{Terms: r.Terms(), Said: g.said, Subjects: subjects}
+	kind := batchKind{Terms: r.Terms(), Said: g.said, Subjects: subjects, Reasoning: r.Reasoning}
 	key := jsonKey(kind)
 	n, known := d.kinds[key]
 	if known {
@@ -91,7 +94,7 @@ func (d *BatchDraft) Add(ctx context.Context, r provider.BatchRequest, to Route,
 	} else {
 		if n = len(d.Kinds); n == maxBatchKinds {
 			return &provider.BodyError{TooLarge: true, Message: fmt.Sprintf(
-				"A batch may have %d combinations of model, tools and end user. Split it, or name its subjects in Bursar-Subjects.", maxBatchKinds)}
+				"A batch may have %d combinations of model, tools, reasoning and end user. Split it, or name its subjects in Bursar-Subjects.", maxBatchKinds)}
 		}
 		if err := g.judgeInBatch(ctx); err != nil {
 			return err
@@ -99,7 +102,7 @@ func (d *BatchDraft) Add(ctx context.Context, r provider.BatchRequest, to Route,
 		kind.Pieces, kind.Tokens = g.guess.pieces, g.guess.tokens
 		d.kinds[key], d.Kinds, d.Route = n, append(d.Kinds, kind), to
 	}
-	d.Requests[digestOf(r.CustomID)] = batchRequest{Kind: n, Input: r.Input + r.Past, Limit: statedLimit(r.Request)}
+	d.Requests[digestOf(r.CustomID)] = batchRequest{Kind: n, Input: r.Input + r.Past, Limit: statedLimit(r.Request), Predicted: r.Predicted}
 	if !r.Endpoint.Free {
 		d.Kinds[n].Hold = d.need(g)
 	}
@@ -142,7 +145,7 @@ func (d *BatchDraft) need(g *Governed) int {
 	add := func(c CheckRequest) int {
 		usage := c.Usage
 		c.Usage, c.Parts = nil, nil
-		key := jsonKey(c)
+		key := jsonKey([]any{c, usage["reasoning_tokens"] > 0}) // only output that may all be reasoning gets the higher of two prices
 		n, known := d.needsOf[key]
 		if !known {
 			n = len(d.needs)
@@ -188,7 +191,7 @@ func (t *Transport) chargeFor(b *Batch, holds []BatchHold, digest string, metada
 	if r.Endpoint.Free {
 		return c, false
 	}
-	r.Input = request.Input
+	r.Input, r.Predicted, r.Reasoning = request.Input, request.Predicted, kind.Reasoning
 	a := read(r)
 	if a.Unbilled() {
 		return c, false

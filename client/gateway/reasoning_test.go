@@ -199,3 +199,20 @@ func TestAModelThatHasPassedItsOutputLimitInABatchReservesMore(t *testing.T) {
 		}
 	})
 }
+
+func TestEachRequestOfABatchReservesReasoningByItsOwnSetting(t *testing.T) {
+	forBatches(t, func(t *testing.T, r *batchRig) {
+		r.node.with(func() { r.node.prices, r.node.limit, r.node.policy.CostlyReasoning = testPrices, 100*dollar, true })
+		off := strings.Replace(r.entry("a", "m"), `"model"`, `"thinking":{"type":"disabled"},"model"`, 1)
+		if status, _, body := r.send(off, r.entry("b", "m")); status != 200 || !r.node.holdsReasoning() {
+			t.Errorf("%d %s, and no reasoning is reserved", status, body)
+		}
+		r.node.with(func() {
+			for _, c := range r.node.checks {
+				if reasoning := c.Usage["reasoning_tokens"]; reasoning > 0 && reasoning != c.Usage["output_tokens"] {
+					t.Errorf("one reservation has both requests: %v", c.Usage)
+				}
+			}
+		})
+	})
+}
