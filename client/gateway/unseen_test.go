@@ -122,3 +122,21 @@ func TestSlowTextAfterReasoningIsNotChargedByTime(t *testing.T) {
 		}
 	})
 }
+
+func TestTheUsageOfOneChoiceIsNotTheBillOfSeveral(t *testing.T) {
+	for _, reason := range []string{"null", `"stop"`} {
+		inVirtualTime(t, func(t *testing.T, on network) {
+			r := newScripted(t, on, dollar, func(w http.ResponseWriter, q *http.Request, _ string) {
+				for i, tokens := range []int{10, 30} {
+					send(w, fmt.Sprintf(`{"choices":[{"index":%d,"delta":{"content":%q},"finish_reason":%s}],"usage":{"prompt_tokens":10,"completion_tokens":%d}}`,
+						i, strings.Repeat(" the", tokens), reason, tokens))
+				}
+				lasts(q, time.Hour)
+			})
+			r.giveUp(chatPath, `{"n":2,`+streamCall[1:], time.Second)
+			if u := r.node.lines(t, 1)[0].Usage; u["output_tokens"] != 40 {
+				t.Errorf("finish_reason %s: %v", reason, u)
+			}
+		})
+	}
+}

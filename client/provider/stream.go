@@ -90,7 +90,8 @@ func (s *Stream) chunk(event, d []byte) []byte {
 	if !isNull(e.usage) {
 		s.readUsage(r, e)
 		valid := (s.hasOutput || r.Endpoint.Media()) && s.believable(r) && (s.report.n != [slots]int64{})
-		s.noteUsage(valid, s.Finished || s.Failed || r.Endpoint.Media())
+		total := s.Finished && (r.Choices == 1 || choices == 0) // beside a choice, vLLM reports only that one's
+		s.noteUsage(valid, total || s.Failed || r.Endpoint.Media())
 	}
 	if !isNull(e.usage) || s.Tier != tier || silent && s.made > 0 {
 		s.compose(r)

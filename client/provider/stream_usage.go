@@ -28,7 +28,7 @@ func (s *Stream) noteUsage(valid, last bool) {
 	s.Told, s.Final = valid, valid && last
 	s.Interim, s.interimAt = valid && !last, s.made
 	s.Progress = s.report.n[slotOutput]
-	s.Current = valid && s.Progress > s.made/2 // not so if it counts this event alone
+	s.Current = valid && s.Progress > s.made/2 && s.request.Choices == 1 // it may count this event or this choice alone
 }
 
 // endInOrder makes interim usage final, if it has all output. Without any, it may be from before hidden reasoning.

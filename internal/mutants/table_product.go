@@ -141,7 +141,7 @@ var productBugs = []bug{
 		name:   "product: interim usage counts as final",
 		breaks: "reasoning after it is neither reserved nor charged",
 		file:   "client/provider/stream.go",
-		old:    "s.Finished || s.Failed || r.Endpoint.Media()",
+		old:    "s.Finished && (r.Choices == 1 || choices == 0)",
 		new:    "true",
 		test:   "TestScripts",
 		in:     "internal/producttest",
