@@ -59,7 +59,7 @@ type modelHistory struct {
 	rate        float64 // tokens a second
 	pace        float64 // the same, from the request on, so with silent reasoning; 0: unknown
 	outputs     [provider.ReasoningOn + 1]outputHistory
-	inBatch     bool // it has reasoned in a batch, whose results do not say whether it was asked to
+	inBatch     bool // it has reasoned in a batch
 	passedLimit bool // it has reasoned past an output limit
 }
 

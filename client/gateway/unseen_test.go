@@ -140,3 +140,20 @@ func TestTheUsageOfOneChoiceIsNotTheBillOfSeveral(t *testing.T) {
 		})
 	}
 }
+
+func TestEachPieceOfAStreamThatIsCutOffIsCharged(t *testing.T) {
+	for delta, each := range map[string]int64{
+		`"tool_calls":[{"custom":{"input":" the the"}}]`: 2,
+		`"tool_calls":[{"new":{"source":" the"}}]`:       1,
+		`"content":"\n"`: 1,
+		`"content":"!"`:  1,
+	} {
+		inVirtualTime(t, func(t *testing.T, on network) {
+			r := newScripted(t, on, dollar, streams(slices.Repeat([]string{`{"choices":[{"delta":{` + delta + `}}]}`}, 100)...))
+			r.giveUp(chatPath, streamCall, time.Second)
+			if u := r.node.lines(t, 1)[0].Usage; u["output_tokens"] != 100*each {
+				t.Errorf("%s: %v", delta, u)
+			}
+		})
+	}
+}

@@ -47,7 +47,9 @@ type Answer struct {
 
 	made int64  // tokens of the output, roughly
 	text []byte // of the output, the first maxText bytes
-	rest int64  // tokens after that, roughly
+	rest int64  // tokens that text lacks, roughly
+
+	lastPiece int // bytes at the end of text
 
 	recountedBytes int   // of text
 	recountedMade  int64 // made at that point
@@ -99,13 +101,17 @@ func (a *Answer) say(piece []byte) {
 		a.rest += n
 		return
 	}
+	start := len(a.text)
 	if bytes.IndexByte(piece, '\\') < 0 {
 		a.text = append(a.text, piece...)
-		return
-	}
-	var s string
-	if json.Unmarshal(bytes.Join([][]byte{{'"'}, piece, {'"'}}, nil), &s) == nil {
+	} else if s := ""; json.Unmarshal(bytes.Join([][]byte{{'"'}, piece, {'"'}}, nil), &s) == nil {
 		a.text = append(a.text, s...)
+	}
+	const shortPiece = 2
+	if added := a.text[start:]; len(added) <= shortPiece && bytes.Equal(added, a.text[start-a.lastPiece:start]) {
+		a.text, a.rest = a.text[:start], a.rest+min(n, 1) // a model in a loop; a tokenizer would merge its tokens
+	} else if len(added) > 0 {
+		a.lastPiece = len(added)
 	}
 }
 
@@ -121,7 +127,7 @@ func (a *Answer) sayAll(b []byte) {
 // isOutput reports whether the strings under a name are text that the model has made.
 func isOutput(name []byte) bool {
 	switch string(name) {
-	case "content", "text", "refusal", "reasoning_content", "reasoning", "thinking", "arguments", "partial_json", "name", "transcript":
+	case "content", "text", "refusal", "reasoning_content", "reasoning", "thinking", "arguments", "input", "partial_json", "name", "transcript":
 		return true
 	}
 	return false

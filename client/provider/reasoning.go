@@ -37,7 +37,9 @@ func (s *Stream) sayDelta(delta []byte) {
 		switch shows = shows || s.Thinking; {
 		case s.Thinking && s.ShownReasoning > shown:
 		case value[0] != '"':
-			s.sayAll(value)
+			if s.sayAll(value); s.made == made && string(name) == "tool_calls" && !bytes.Contains(value, []byte(`""`)) {
+				s.say([]byte(" a")) // a piece of an unknown kind of tool call is at least a token
+			}
 		case isOutput(name):
 			s.say(inner(value))
 		}
