@@ -7,7 +7,7 @@ import (
 	"github.com/bursar-dev/bursar/client/provider"
 )
 
-// The hazard: a reservation stops growing at the request's output limit, but some providers bill reasoning beyond it.
+// The hazard: a reservation stops growing at the request's output limit, but some providers bill reasoning beyond it, or ignore it.
 
 // reasonsPastLimit reports whether a model may reason beyond the request's output limit. By xAI's and Alibaba Cloud's
 // references, that limit is for the text alone. shown: the call has shown reasoning.
@@ -22,6 +22,9 @@ func reasonsPastLimit(r *provider.Request, model string, shown bool) bool {
 
 // passesLimit reports whether a model may, by its name or by the account's earlier calls.
 func (g *Governed) passesLimit(model string) bool {
+	if g.request.NewLimitName && strings.Contains(strings.ToLower(model), "deepseek") {
+		return true
+	}
 	return model != "" && (reasonsPastLimit(g.request, model, g.silence.sure) || g.t.estimates.passesLimit(g.estimateKey(model)))
 }
 

@@ -22,13 +22,14 @@ const (
 type price struct{ input, cached, written, output, search, media int64 }
 
 var testPrices = map[string]price{
-	"m":       {input: 1000, cached: 100, written: 1250, output: 5000, search: cent},
-	"opus":    {input: 5000, cached: 500, written: 6250, output: 25_000},
-	"advisor": {input: 8000, output: 40_000},
-	"artist":  {input: 1000, output: 5000, media: 100_000},
-	"grok-4":  {input: 1, output: perToken},
-	"qwen3":   {input: 1, output: perToken},
-	"pro":     {input: 30_000, output: 180_000},
+	"m":        {input: 1000, cached: 100, written: 1250, output: 5000, search: cent},
+	"opus":     {input: 5000, cached: 500, written: 6250, output: 25_000},
+	"advisor":  {input: 8000, output: 40_000},
+	"artist":   {input: 1000, output: 5000, media: 100_000},
+	"grok-4":   {input: 1, output: perToken},
+	"qwen3":    {input: 1, output: perToken},
+	"deepseek": {input: 1, output: perToken},
+	"pro":      {input: 30_000, output: 180_000},
 }
 
 // inDollars makes the budget a hard one of so many nano-dollars.

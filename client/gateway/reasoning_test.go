@@ -216,3 +216,14 @@ func TestEachRequestOfABatchReservesReasoningByItsOwnSetting(t *testing.T) {
 		})
 	})
 }
+
+func TestDeepSeekIsTrustedOnlyWithTheOlderNameOfTheOutputLimit(t *testing.T) {
+	for name, want := range map[string]int{"max_tokens": 200, "max_completion_tokens": 429} {
+		inVirtualTime(t, func(t *testing.T, on network) {
+			r := newScripted(t, on, 500*perToken, says(chatReply, "deepseek", ""))
+			if status, _, body := r.post(chatPath, `{"model":"deepseek","`+name+`":20,`+hello+`}`); status != want {
+				t.Errorf("%s: %d %s", name, status, body)
+			}
+		})
+	}
+}

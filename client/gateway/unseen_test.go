@@ -146,7 +146,7 @@ func TestEachPieceOfAStreamThatIsCutOffIsCharged(t *testing.T) {
 		`"tool_calls":[{"custom":{"input":" the the"}}]`: 2,
 		`"tool_calls":[{"new":{"source":" the"}}]`:       1,
 		`"content":"\n"`: 1,
-		`"content":"!"`:  1,
+		`"content":" "`:  1,
 	} {
 		inVirtualTime(t, func(t *testing.T, on network) {
 			r := newScripted(t, on, dollar, streams(slices.Repeat([]string{`{"choices":[{"delta":{` + delta + `}}]}`}, 100)...))

@@ -47,9 +47,9 @@ type Answer struct {
 
 	made int64  // tokens of the output, roughly
 	text []byte // of the output, the first maxText bytes
-	rest int64  // tokens that text lacks, roughly
+	rest int64  // tokens after that, roughly
 
-	lastPiece int // bytes at the end of text
+	pieces int64 // of the output; each is at least a token, although a tokenizer merges those of a model in a loop
 
 	recountedBytes int   // of text
 	recountedMade  int64 // made at that point
@@ -85,12 +85,14 @@ func (a *Answer) Counted(count func(model, text string) int64) int64 {
 	if count == nil || len(a.text) == 0 {
 		return max(a.made, a.least)
 	}
-	return max(count(a.Model, string(a.text))+a.rest, a.least)
+	return max(count(a.Model, string(a.text))+a.rest, a.least, a.pieces)
 }
 
 // say adds a piece of output, still escaped as in JSON.
 func (a *Answer) say(piece []byte) {
-	n := Estimate(piece)
+	least := int64(min(1, len(piece)))
+	n := max(least, Estimate(piece))
+	a.pieces += least
 	if a.made += n; a.Thinking {
 		a.ShownReasoning += n
 	}
@@ -101,17 +103,13 @@ func (a *Answer) say(piece []byte) {
 		a.rest += n
 		return
 	}
-	start := len(a.text)
 	if bytes.IndexByte(piece, '\\') < 0 {
 		a.text = append(a.text, piece...)
-	} else if s := ""; json.Unmarshal(bytes.Join([][]byte{{'"'}, piece, {'"'}}, nil), &s) == nil {
-		a.text = append(a.text, s...)
+		return
 	}
-	const shortPiece = 2
-	if added := a.text[start:]; len(added) <= shortPiece && bytes.Equal(added, a.text[start-a.lastPiece:start]) {
-		a.text, a.rest = a.text[:start], a.rest+min(n, 1) // a model in a loop; a tokenizer would merge its tokens
-	} else if len(added) > 0 {
-		a.lastPiece = len(added)
+	var s string
+	if json.Unmarshal(bytes.Join([][]byte{{'"'}, piece, {'"'}}, nil), &s) == nil {
+		a.text = append(a.text, s...)
 	}
 }
 

@@ -30,7 +30,7 @@ func (s *Stream) sayDelta(delta []byte) {
 	made, shown, thinking, shows := s.made, s.ShownReasoning, s.Thinking, false
 	thought := bytes.Contains(delta, []byte(`"thought":`)) // Gemini marks the whole delta
 	_ = members(delta, func(name, value []byte) bool {
-		if isEmpty(value) {
+		if isEmpty(value) && (len(value) < 3 || value[0] != '"') { // a space is output
 			return true
 		}
 		s.Thinking = thought || isReasoning(name, value)

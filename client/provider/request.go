@@ -77,7 +77,10 @@ type Request struct {
 	options    span   // stream_options; empty: there are none
 	include    span   // include_usage in them
 
-	thinkingOff bool // by Alibaba Cloud's switch, which only its hybrid models are known to heed
+	NewLimitName bool // a chat has its limit only in max_completion_tokens, which some servers ignore
+
+	hasMaxTokens bool
+	thinkingOff  bool // by Alibaba Cloud's switch, which only its hybrid models are known to heed
 }
 
 // Reasoning is what a request says about reasoning.
@@ -158,6 +161,7 @@ func (r *Request) complete() (*Request, error) {
 	}
 	r.HideUsage = r.Stream && e.tellsUsageOnDemand() && (r.include.empty() || !isTrue(r.part(r.include)))
 	r.Limit *= r.Choices
+	r.NewLimitName = r.Limit > 0 && e.kind == chat && e.format == nil && !r.hasMaxTokens
 	if r.thinkingOff && isHybridQwen(r.Model) {
 		r.readReasoning("none")
 	}
@@ -211,6 +215,7 @@ func (names *fieldNames) add(raw []byte, decisive []string) (string, error) {
 }
 
 func (r *Request) readField(name string, value []byte) error {
+	r.hasMaxTokens = r.hasMaxTokens || name == "max_tokens" && !isNull(value)
 	switch name {
 	case "model":
 		r.Model, r.modelValue = unquote(value), r.where(value)
