@@ -1,5 +1,5 @@
 // What every test has: a page that is signed in, and that fails the test with any error of its own or any breach of its policy.
-import { test as base, expect, type Page } from "@playwright/test";
+import { test as base, expect, type Page, type Request } from "@playwright/test";
 import { readFileSync } from "node:fs";
 import { setTimeout as pause } from "node:timers/promises";
 
@@ -70,3 +70,17 @@ export async function barriers(page: Page, rules?: string[]): Promise<string[]> 
 }
 
 export { expect };
+
+/** Returns a wait for a page that has drawn all its answers, and asks for no more. */
+export function settling(page: Page) {
+  const pending = new Set<Request>();
+  let asked = 0;
+  page.on("request", (r) => { pending.add(r); asked++; });
+  page.on("requestfinished", (r) => pending.delete(r));
+  page.on("requestfailed", (r) => pending.delete(r));
+  return () => expect.poll(async () => {
+    const before = pending.size ? -1 : asked;
+    const drawn = await page.evaluate(() => new Promise((then) => requestAnimationFrame(() => setTimeout(() => then(!document.querySelector('[aria-label="Loading"], [data-loading]'))))));
+    return drawn && asked === before;
+  }, { message: `${page.url()} settles`, intervals: [10, 20, 40] }).toBe(true);
+}

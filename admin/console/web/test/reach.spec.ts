@@ -1,6 +1,6 @@
 import { createServer, request } from "node:http";
 import type { AddressInfo } from "node:net";
-import { expect, signIn, test, token, url, watch } from "./console";
+import { expect, settling, signIn, test, token, url, watch } from "./console";
 
 test("behind a proxy that puts a path before it, the console works as it does without", async ({ page }) => {
   const node = new URL(url), prefix = "/tools/bursar";
@@ -30,10 +30,11 @@ test("behind a proxy that puts a path before it, the console works as it does wi
 test("at 200 % zoom nothing is cut off, and everything is reached by keyboard", async ({ browser }) => {
   const context = await browser.newContext({ viewport: { width: 680, height: 430 }, deviceScaleFactor: 2 }); // 1360 × 860, each pixel twice as large
   const page = await context.newPage();
-  const faults = await watch(page);
+  const faults = await watch(page), settled = settling(page);
   await signIn(page, "/acme/budgets?entity=bob");
   const details = page.getByRole("complementary");
   await expect(details.getByRole("heading", { name: "Bob" })).toBeVisible();
+  await settled(); // the latest refusals appear above the budget, and move it
   const change = details.getByRole("button", { name: "Change Monthly spend" });
   for (let i = 0; i < 40 && !(await change.evaluate((e) => e === document.activeElement)); i++) await page.keyboard.press("Tab");
   await expect(change).toBeFocused();

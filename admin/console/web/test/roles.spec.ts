@@ -1,7 +1,7 @@
 // Every page as every built-in role: nothing fails, and nothing is offered that the node forbids.
-import type { Locator, Page, Request } from "@playwright/test";
+import type { Locator, Page } from "@playwright/test";
 import { as, dollars, emptyAccount, invite, join, unique } from "./company";
-import { ask, check, expect, ingest, test, url, watch } from "./console";
+import { ask, check, expect, ingest, settling, test, url, watch } from "./console";
 import { generatedAccount } from "./generated";
 
 const spend = ["Overview", "Budgets", "Explore", "Ledger", "Refusals", "Alerts", "Approvals"];
@@ -16,20 +16,6 @@ const roles = {
   project_admin: { at: "search", demo: "chatbot", menu: ["Home", ...spend, "Keys", "Policies", "Members", "Prices"] },
   member: { at: "search", demo: "chatbot", menu: ["Home", "Refusals", "Approvals", "Keys"] },
 };
-
-/** Returns a wait for a page that has drawn all its answers, and asks for no more. */
-function settling(page: Page) {
-  const pending = new Set<Request>();
-  let asked = 0;
-  page.on("request", (r) => { pending.add(r); asked++; });
-  page.on("requestfinished", (r) => pending.delete(r));
-  page.on("requestfailed", (r) => pending.delete(r));
-  return () => expect.poll(async () => {
-    const before = pending.size ? -1 : asked;
-    const drawn = await page.evaluate(() => new Promise((then) => requestAnimationFrame(() => setTimeout(() => then(!document.querySelector('[aria-label="Loading"], [data-loading]'))))));
-    return drawn && asked === before;
-  }, { message: `${page.url()} settles`, intervals: [10, 20, 40] }).toBe(true);
-}
 
 /** Calls visit for each page in the menu, and for each of its views and tabs. */
 async function everyView(page: Page, menu: string[], settled: () => Promise<void>, visit: () => Promise<void>) {
