@@ -52,8 +52,8 @@ func (g *Governed) liftLimit(a *provider.Answer) {
 func (g *Governed) learnLimit(a *provider.Answer, limit int64) {
 	r, u := g.request, a.Usage
 	made := u.Output - u.OutputImage - u.OutputAudio - u.OutputVideo - r.Predicted*r.Choices
-	if !a.Told && a.ShownReasoning > 0 {
-		made = max(made, a.Made())
+	if limit > 0 && (!a.Told || a.Interim) && a.Images()+a.Videos() == 0 && !r.Speaks() && a.Made() > limit {
+		made = max(made, a.Counted(g.t.Count))
 	}
 	if limit == 0 || !ignoresLimit(made, limit) || len(r.Tools) > 0 {
 		return

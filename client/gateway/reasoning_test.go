@@ -150,6 +150,7 @@ func TestFullHoldsTrustAnOutputLimitUnlessAModelThatMayServeReasonsPastIt(t *tes
 		{[]script{says(tooMuch)}, `"model":"opus"`, 429},
 		{[]script{says(tooMuch)}, `"model":"m","reasoning_effort":"none"`, 429},
 		{[]script{says(tooMuch)}, `"model":"m","thinking_budget":4096`, 429},
+		{[]script{streams(`{"choices":[{"delta":{"content":"` + strings.Repeat(" the", 90) + `"}}]}`)}, `"model":"m"`, 429},
 		{[]script{streams(`{"choices":[{"delta":{"reasoning_content":"` + strings.Repeat(" the", 90) + `"}}]}`)}, `"model":"m"`, 429},
 	} {
 		inVirtualTime(t, func(t *testing.T, on network) {
