@@ -45,6 +45,11 @@ func (g *Governed) affordable(ctx context.Context, h hold, priced bool) (err err
 			return err
 		}
 	}
+	if !priced && !q.CostlyReasoning {
+		if q.CostlyReasoning, err = g.servedReasoningIsCostly(ctx, h); err != nil {
+			return err
+		}
+	}
 	if q.CostlyReasoning {
 		g.expectReasoning()
 	}

@@ -18,6 +18,18 @@ func (g *Governed) expectReasoning() {
 	}
 }
 
+// servedReasoningIsCostly asks about the models that have served the route, which quoteHold leaves out.
+func (g *Governed) servedReasoningIsCostly(ctx context.Context, h hold) (bool, error) {
+	if len(g.served) == 0 || h.reasons || !g.request.MayReasonSilently() {
+		return false, nil
+	}
+	q, err := g.t.quote(ctx, QuoteRequest{Model: g.route.Model, Alternatives: g.served, Usage: h.amounts()})
+	if errors.Is(err, errOlderNode) {
+		return false, nil
+	}
+	return q.CostlyReasoning, err
+}
+
 // holdAsReasoning has a call that has not gone out reserve its output as reasoning, or else less of it.
 func (g *Governed) holdAsReasoning(ctx context.Context) error {
 	want := g.hold

@@ -124,6 +124,7 @@ func (n *node) quote(q client.QuoteRequest) client.Quote {
 	out := client.Quote{USD: n.worst(client.CheckRequest{Model: q.Model, Conditions: q.Conditions, Usage: q.Usage, Parts: q.Parts})}
 	out.CostlyReasoning = n.policy.CostlyReasoning && q.Usage["reasoning_tokens"] == 0
 	for _, p := range slices.Concat([]client.Part{{Model: q.Model, ServiceTier: q.ServiceTier, Conditions: q.Conditions, Usage: q.Usage}}, q.Parts, q.Alternatives) {
+		out.CostlyReasoning = out.CostlyReasoning || slices.Contains(p.PriceAs, "thinker")
 		switch found, ok := n.find(p); {
 		case !ok:
 			out.Unpriced = client.UnpricedModel

@@ -228,3 +228,14 @@ func TestDeepSeekIsTrustedOnlyWithTheOlderNameOfTheOutputLimit(t *testing.T) {
 		})
 	}
 }
+
+func TestCostlyReasoningOfAModelThatHasServedIsReserved(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, on network) {
+		r := newScripted(t, on, dollar, says(chatReply, "thinker", ""))
+		for _, want := range []bool{false, true} {
+			if status, _, body := r.post(chatPath, `{"model":"m",`+hello+`}`); status != 200 || r.node.holdsReasoning() != want {
+				t.Errorf("%d %s; reasoning is reserved: %t", status, body, r.node.holdsReasoning())
+			}
+		}
+	})
+}
