@@ -72,32 +72,46 @@ func (s *shipper) retire(sh *shipment) {
 
 // correctLapses works off the events that retire has kept, until ctx ends.
 func (e *Enforcer) correctLapses(ctx context.Context) {
-	s := e.ship
 	for ctx.Err() == nil {
-		s.mu.Lock()
-		late := s.late
-		s.late = nil
-		s.mu.Unlock()
-		for _, sh := range late {
-			corrected, err := e.correctLapse(ctx, *sh.ev)
-			for ; err != nil; corrected, err = e.correctLapse(ctx, *sh.ev) {
-				if !pause.For(ctx, lapseAgain) {
-					return
-				}
+		failed := e.ship.correctLate(func(sh *shipment) error {
+			if err := ctx.Err(); err != nil {
+				return err
 			}
-			if !corrected {
+			corrected, err := e.correctLapse(ctx, *sh.ev)
+			if err == nil && !corrected {
 				e.refusedUnheard([]*shipment{sh})
 			}
-			s.mu.Lock()
-			s.garbage = append(s.garbage, sh.outboxEntry)
-			s.mu.Unlock()
-			s.kick()
+			return err
+		})
+		if failed {
+			pause.For(ctx, lapseAgain)
+			continue
 		}
 		select {
 		case <-ctx.Done():
-		case <-s.wakeLate:
+		case <-e.ship.wakeLate:
 		}
 	}
+}
+
+// correctLate tries each kept event once. One that fails is kept for the next round, and so delays no other.
+func (s *shipper) correctLate(correct func(*shipment) error) (failed bool) {
+	s.mu.Lock()
+	late := s.late
+	s.late = nil
+	s.mu.Unlock()
+	for _, sh := range late {
+		err := correct(sh)
+		s.mu.Lock()
+		if err != nil {
+			s.late, failed = append(s.late, sh), true
+		} else {
+			s.garbage = append(s.garbage, sh.outboxEntry)
+		}
+		s.mu.Unlock()
+		s.kick()
+	}
+	return failed
 }
 
 // correctLapse has an event replace the event on expiry that has its id.

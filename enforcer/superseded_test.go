@@ -271,3 +271,15 @@ func TestALateEventCostsWhatATimelyOneDoes(t *testing.T) {
 		}
 	}
 }
+
+func TestALateEventThatFailsIsKeptAndDelaysNoOther(t *testing.T) {
+	unreadable := new(shipment)
+	s := &shipper{late: []*shipment{unreadable, {}}}
+	errs := map[*shipment]error{unreadable: ErrUnavailable}
+	for done := 1; done <= 2; done++ {
+		if failed := s.correctLate(func(sh *shipment) error { return errs[sh] }); failed != (done == 1) || len(s.garbage) != done || len(s.late) != 2-done {
+			t.Errorf("round %d: failed: %t, %d are done and %d kept", done, failed, len(s.garbage), len(s.late))
+		}
+		clear(errs)
+	}
+}

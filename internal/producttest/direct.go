@@ -293,8 +293,8 @@ func (r *reservation) expiredBy() oracle.Time {
 
 // inDoubt reports whether the reservation was made by a node that is lost, and may have waited for that node in s.
 func (r *reservation) inDoubt(s oracle.Span) bool {
-	return r.handle != nil && r.t.lost != nil && r.origin == r.t.lost.node && (r.ended == 0 || r.ended >= s.From) &&
-		s.Overlaps(oracle.Span{From: r.expires.From, To: r.expires.To + abandonedAfter + oracle.Grace})
+	return r.handle != nil && r.t.lost != nil && r.origin == r.t.lost.node && r.Admitted.From <= r.t.lost.at &&
+		(r.ended == 0 || r.ended >= s.From) && s.Overlaps(oracle.Span{From: r.expires.From, To: r.expires.To + abandonedAfter + oracle.Grace})
 }
 
 // complete tells the oracle how the reservation has ended.
