@@ -21,46 +21,13 @@ func (g *Governed) counted(a *provider.Answer, text int64) provider.Usage {
 	if u.Input == 0 {
 		u.Input, u.Cached = g.known.inputOf(g.request, g.guess.inputRatio/inputReserve)
 	}
-	if g.guess.textRatio > 1 && !ofOpenAI.MatchString(cmp.Or(a.Model, g.route.Model)) {
-		text = max(text, g.shown(a))
-	}
-	if limit := outputLimit(g.request, g.guess); limit > 0 && !ignoresLimit(text, limit) {
-		text = min(text, limit)
-	}
-	var hidden int64
-	if g.silence.sure || !a.Ended || a.Broken { // a response that is complete may just have been slow
-		hidden = g.silence.tokens(g.pace())
-	}
-	if errors.Is(g.stopped, ErrDenied) { // the limit holds only if nobody else can spend the margin
-		hidden = g.silence.tokens(g.pace() * paceReserve)
-	}
-	if text > 0 {
-		hidden = max(hidden, g.usualReasoning())
-	}
-	var rejected int64
-	if text > 0 && !a.Current { // nothing shows how much of a prediction was accepted
-		rejected = g.withinLimit(text, predicted(g.request, g.guess))
-	}
-	if g.reservation != nil && g.event.Reservation != "" { // a guess must not take a budget past its limit
-		rejected = min(rejected, max(0, g.hold.output-text))
-		hidden = min(hidden, max(0, g.hold.output-text-rejected))
-	}
-	if g.uncovered { // the provider has not stopped where the reservation did
-		hidden = max(hidden, g.silence.tokens(g.pace()))
-	}
+	text = g.billedText(a, text)
+	hidden, rejected := g.unseenOutput(a, text)
 	if text += rejected; a.Current { // the provider's own counts are better than ours
 		text = u.Output - u.Reasoning
 	}
 	if a.Progress > 0 {
-		reported := u.Reasoning + g.unreported(a)
-		switch {
-		case !a.Current:
-			hidden = max(hidden, reported-a.ShownReasoning)
-		case u.Reasoning == 0 && errors.Is(g.stopped, ErrDenied): // its count may be of a summary alone
-			hidden = max(reported, min(hidden, g.hold.output-text))
-		default:
-			hidden = reported
-		}
+		hidden = g.hiddenByInterimUsage(a, text, hidden)
 	}
 	u.Reasoning = g.withinLimit(text, hidden)
 	u.Output = max(u.Output, text+u.Reasoning)
@@ -78,6 +45,53 @@ func (g *Governed) counted(a *provider.Answer, text int64) provider.Usage {
 		u.OutputAudio = u.Output - u.Reasoning - u.OutputImage - u.OutputVideo
 	}
 	return u
+}
+
+// billedText returns what the model probably counts for so many tokens of text.
+func (g *Governed) billedText(a *provider.Answer, text int64) int64 {
+	if g.guess.textRatio > 1 && !ofOpenAI.MatchString(cmp.Or(a.Model, g.route.Model)) {
+		text = max(text, g.shown(a))
+	}
+	if limit := outputLimit(g.request, g.guess); limit > 0 && !ignoresLimit(text, limit) {
+		text = min(text, limit)
+	}
+	return text
+}
+
+// unseenOutput estimates the tokens besides the text: hidden reasoning, and the rejected part of a prediction.
+func (g *Governed) unseenOutput(a *provider.Answer, text int64) (hidden, rejected int64) {
+	if g.silence.sure || !a.Ended || a.Broken { // a response that is complete may just have been slow
+		hidden = g.hiddenTokens(g.pace())
+	}
+	if errors.Is(g.stopped, ErrDenied) { // the limit holds only if nobody else can spend the margin
+		hidden = g.hiddenTokens(g.pace() * paceReserve)
+	}
+	if text > 0 {
+		hidden = max(hidden, g.usualReasoning())
+	}
+	if text > 0 && !a.Current { // nothing shows how much of a prediction was accepted
+		rejected = g.withinLimit(text, predicted(g.request, g.guess))
+	}
+	if g.reservation != nil && g.event.Reservation != "" { // a guess must not take a budget past its limit
+		rejected = min(rejected, max(0, g.hold.output-text))
+		hidden = min(hidden, max(0, g.hold.output-text-rejected))
+	}
+	if g.uncovered { // the provider has not stopped where the reservation did
+		hidden = max(hidden, g.hiddenTokens(g.pace()))
+	}
+	return hidden, rejected
+}
+
+// hiddenByInterimUsage corrects an estimate of hidden tokens by what the stream has reported on its way.
+func (g *Governed) hiddenByInterimUsage(a *provider.Answer, text, hidden int64) int64 {
+	reported := a.Usage.Reasoning + g.unreported(a)
+	switch {
+	case !a.Current:
+		return max(hidden, reported-a.ShownReasoning)
+	case a.Usage.Reasoning == 0 && errors.Is(g.stopped, ErrDenied): // its count may be of a summary alone
+		return max(reported, min(hidden, g.hold.output-text))
+	}
+	return reported
 }
 
 // unreported estimates the hidden tokens since a stream's latest interim usage, within the bounds of counted.

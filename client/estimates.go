@@ -60,7 +60,7 @@ type modelHistory struct {
 	pace        float64 // the same, from the request on, so with silent reasoning; 0: unknown
 	outputs     [provider.ReasoningOn + 1]outputHistory
 	inBatch     bool // it has reasoned in a batch
-	passedLimit bool // it has reasoned past an output limit
+	passedLimit bool // its output has passed an output limit
 }
 
 // outputHistory is the output of the calls with one setting of reasoning.
@@ -68,7 +68,8 @@ type outputHistory struct {
 	latest            []int64 // tokens, in a ring
 	next              int
 	reasoning         float64 // mean tokens of a call that do not show in its response
-	reasoned          bool    // some call had output that did not show
+	reasoned          bool    // some call had reasoning tokens
+	hidOutput         bool    // some call had output that did not show, under whatever name
 	median, p90, most int64   // of latest
 }
 
@@ -84,6 +85,7 @@ type guess struct {
 	pace        float64 // tokens a second of one choice while nothing shows
 	plain       bool    // the model does not reason unless it is asked to
 	reasoned    bool    // it has done so
+	hidesOutput bool    // it has reasoned, or billed text that did not show
 	passesLimit bool    // its output limit is for the text alone
 	inBatch     bool    // see modelHistory
 	measures            // of images and audio
@@ -98,8 +100,8 @@ func (u *usageEstimates) of(key estimateKey) guess {
 	}
 	o := &m.outputs[key.reasoning]
 	g := guess{inputRatio: max(m.inputRatio, 1) * inputReserve, half: o.median, output: o.p90, whole: o.most, reasoning: int64(o.reasoning), rate: m.rate}
-	g.textRatio = m.textRatio
-	g.pace, g.plain = cmp.Or(m.pace, firstPace), !o.reasoned && len(o.latest) >= plainCalls
+	g.textRatio, g.hidesOutput = m.textRatio, o.reasoned || o.hidOutput
+	g.pace, g.plain = cmp.Or(m.pace, firstPace), !g.hidesOutput && len(o.latest) >= plainCalls
 	if g.reasoned, g.inBatch = o.reasoned, m.inBatch; len(o.latest) < knownCalls {
 		g.output, g.whole = max(g.output, firstOutput), max(g.whole, firstWhole)
 	}
@@ -167,11 +169,13 @@ func (u *usageEstimates) hasReasoned(key estimateKey, inBatch bool) {
 	}
 }
 
-func (u *usageEstimates) hasPassedLimit(key estimateKey) {
+func (u *usageEstimates) hasPassedLimit(key estimateKey, hidOutput bool) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	m := u.history(key)
-	m.passedLimit, m.outputs[key.reasoning].reasoned = true, true
+	if m.passedLimit = true; hidOutput {
+		m.outputs[key.reasoning].hidOutput = true
+	}
 }
 
 func (u *usageEstimates) passesLimit(key estimateKey) bool {
@@ -185,7 +189,7 @@ func (u *usageEstimates) passesLimit(key estimateKey) bool {
 func weightAfter(samples int) float64 { return max(meanWeight, 1/float64(samples+1)) }
 
 func (o *outputHistory) add(s usageSample) {
-	o.reasoned = o.reasoned || s.reasoning > 0 || s.hidOutput
+	o.reasoned, o.hidOutput = o.reasoned || s.reasoning > 0, o.hidOutput || s.hidOutput
 	o.reasoning += weightAfter(len(o.latest)) * (float64(s.reasoning) - o.reasoning)
 	if len(o.latest) < keptOutputs {
 		o.latest = append(o.latest, s.output)

@@ -131,7 +131,7 @@ func (g *Governed) bill(a *provider.Answer) Event {
 			e.mark(markEstimated)
 		}
 	}
-	if !a.Told || a.Interim {
+	if !a.HasFinalUsage() {
 		parts[0] = g.guessServed(a, parts[0])
 	}
 	main := g.part(parts[0])

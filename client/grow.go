@@ -44,7 +44,7 @@ type progress struct {
 func (g *Governed) start() {
 	g.lock()
 	defer g.unlock()
-	g.progress = progress{answer: new(provider.Answer), sent: time.Now(), silence: silence{sure: g.request.Reasoning == provider.ReasoningOn, usual: g.guess.reasoned}}
+	g.progress = progress{answer: new(provider.Answer), sent: time.Now(), silence: silence{sure: g.request.Reasoning == provider.ReasoningOn}}
 	g.steps = growthStepsFrom(g.decision.Remaining)
 	g.look()
 	g.wind()
@@ -93,7 +93,7 @@ func (g *Governed) goOn() {
 	g.uncovered = g.uncovered || g.silence.open && now.Sub(g.silence.at) > pausedAfter
 	g.look()
 	g.liftLimit(a)
-	hidden := g.silence.tokens(g.pace() * paceReserve)
+	hidden := g.hiddenTokens(g.pace() * paceReserve)
 	if now.Sub(g.noted) > noteEvery && (!g.first.IsZero() || hidden > g.event.Usage["output_tokens"]) {
 		g.journalProgress(now)
 	}
@@ -112,6 +112,7 @@ func (g *Governed) goOn() {
 	} else if !g.silence.open && g.mayResumeReasoning() {
 		hidden += int64(g.pace() * paceReserve * usualLatency.Seconds()) // until a pause is noticed
 	}
+	output := max(made+g.withinLimit(made, hidden+predicted(g.request, g.guess)), a.Usage.Output)
 	err := g.coverInput(a.Usage)
 	if err == nil {
 		err = g.coverTools(a)
@@ -120,10 +121,10 @@ func (g *Governed) goOn() {
 		err = g.coverImages(a)
 	}
 	if err == nil {
-		err = g.coverReasoning()
+		err = g.coverReasoning(output)
 	}
 	if err == nil {
-		err = g.makeRoom(max(made+g.withinLimit(made, hidden+predicted(g.request, g.guess)), a.Usage.Output), rate)
+		err = g.makeRoom(output, rate)
 	}
 	g.backlog.waitedSince(now)
 	g.followSpare()

@@ -2,30 +2,15 @@ package client
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/bursar-dev/bursar/client/provider"
 )
 
 // The hazard: a reservation stops growing at the request's output limit, but some providers bill reasoning beyond it, or ignore it.
 
-// reasonsPastLimit reports whether a model may reason beyond the request's output limit. By xAI's and Alibaba Cloud's
-// references, that limit is for the text alone. shown: the call has shown reasoning.
-func reasonsPastLimit(r *provider.Request, model string, shown bool) bool {
-	model = strings.ToLower(model)
-	has := func(words ...string) bool {
-		return slices.ContainsFunc(words, func(word string) bool { return strings.Contains(model, word) })
-	}
-	return has("grok", "qwen", "qwq", "qvq") &&
-		(shown || r.Reasoning == provider.ReasoningOn || r.MayReasonSilently() && !has("non-reasoning", "instruct", "coder"))
-}
-
 // passesLimit reports whether a model may, by its name or by the account's earlier calls.
 func (g *Governed) passesLimit(model string) bool {
-	if g.request.NewLimitName && strings.Contains(strings.ToLower(model), "deepseek") {
-		return true
-	}
-	return model != "" && (reasonsPastLimit(g.request, model, g.silence.sure) || g.t.estimates.passesLimit(g.estimateKey(model)))
+	return model != "" && (g.request.MayPassLimit(model, g.silence.sure) || g.t.estimates.passesLimit(g.estimateKey(model)))
 }
 
 // judgeLimit distrusts the call's output limit if any name of any model that may serve it says so.
@@ -52,7 +37,7 @@ func (g *Governed) liftLimit(a *provider.Answer) {
 func (g *Governed) learnLimit(a *provider.Answer, limit int64) {
 	r, u := g.request, a.Usage
 	made := u.Output - u.OutputImage - u.OutputAudio - u.OutputVideo - r.Predicted*r.Choices
-	if limit > 0 && (!a.Told || a.Interim) && a.Images()+a.Videos() == 0 && !r.Speaks() && a.Made() > limit {
+	if limit > 0 && !a.HasFinalUsage() && a.Images()+a.Videos() == 0 && !r.Speaks() && a.Made() > limit {
 		made = max(made, a.Counted(g.t.Count))
 	}
 	if limit == 0 || !ignoresLimit(made, limit) || len(r.Tools) > 0 {
@@ -60,7 +45,7 @@ func (g *Governed) learnLimit(a *provider.Answer, limit int64) {
 	}
 	for _, model := range [...]string{r.Model, a.Model} {
 		if model != "" && isName(model, maxModelBytes) {
-			g.t.estimates.hasPassedLimit(g.estimateKey(model))
+			g.t.estimates.hasPassedLimit(g.estimateKey(model), a.ShownReasoning > 0 || a.Made() <= limit)
 		}
 	}
 }

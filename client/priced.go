@@ -239,7 +239,7 @@ func (m measures) inTokens() bool { return m.tokens && !m.pieces }
 
 // told reports whether an answer has told its usage in a measure that has a price, if any has.
 func (m measures) told(a *provider.Answer) bool {
-	return a.Told && !a.Interim && (m == measures{} || m.pieces && a.Usage.In(false) || m.tokens && a.Usage.In(true))
+	return a.HasFinalUsage() && (m == measures{} || m.pieces && a.Usage.In(false) || m.tokens && a.Usage.In(true))
 }
 
 // measure asks the price book for the measures of the call's model. Errors: as Transport.Admit.

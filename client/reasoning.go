@@ -13,7 +13,7 @@ import (
 // expectReasoning has this call and later ones expect reasoning, if their requests leave that open.
 func (g *Governed) expectReasoning() {
 	if g.request.Reasoning == provider.ReasoningUnknown && g.request.MayReasonSilently() {
-		g.guess.reasoned, g.guess.plain = true, false
+		g.guess.reasoned, g.guess.hidesOutput, g.guess.plain = true, true, false
 		g.t.estimates.hasReasoned(g.estimateKey(g.route.Model), false)
 	}
 }
@@ -41,13 +41,19 @@ func (g *Governed) holdAsReasoning(ctx context.Context) error {
 	return err
 }
 
-// coverReasoning reserves a stream's output as reasoning once it has shown some. It returns why the call must end.
-func (g *Governed) coverReasoning() error {
+// coverReasoning reserves a stream's output as reasoning once it has shown some: all that is reserved, or else
+// a step more than it has made. It returns why the call must end.
+func (g *Governed) coverReasoning(made int64) error {
 	if !g.silence.sure || g.hold.reasons || !g.hold.onlyText() || g.growing != nil || g.event.Reservation == "" {
 		return nil
 	}
 	g.t.estimates.hasReasoned(g.estimateKey(g.route.Model), false)
 	_, err := g.grower(Usage{"reasoning_tokens": g.hold.output}, nil)()
+	if less := made + minGrowth; errors.Is(err, ErrDenied) && less < g.hold.output && !g.route.Finishes {
+		if _, err = g.grower(Usage{"reasoning_tokens": less}, nil)(); err == nil {
+			g.hold.output = less // the rest stays reserved as text, which does not cover reasoning
+		}
+	}
 	g.hold.reasons = err == nil
 	return err
 }

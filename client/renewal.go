@@ -58,7 +58,10 @@ func (g *Governed) replaceReservation(id string) {
 		}
 	}
 	if g.latest().ID() == id {
-		_ = g.retrySpare(g.spareCheck(held), ErrUnavailable) // the next renewal or growth tries again
+		renew := func(ctx context.Context) error { return g.latest().Extend(ctx, aiHoldTTL) }
+		if g.retrySpare(g.spareCheck(held), renew, ErrUnavailable) == nil { // otherwise the next renewal or growth tries again
+			g.missedRenewals.Store(0)
+		}
 	}
 	g.followSpare()
 }

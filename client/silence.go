@@ -10,7 +10,6 @@ import (
 type silence struct {
 	open  bool      // it may be making them now
 	sure  bool      // it was asked to reason, or has said that it does
-	usual bool      // it has reasoned before
 	at    time.Time // of the last look
 	made  int64     // tokens that had shown by then
 	took  time.Duration
@@ -43,14 +42,16 @@ func (s *silence) paused() bool { return s.pause >= usualLatency }
 // sinceReport estimates the tokens that the latest interim usage lacks.
 func (s *silence) sinceReport(pace float64) int64 { return int64(s.unreported.Seconds() * pace) }
 
-// tokens estimates what did not show, at pace tokens a second.
-func (s *silence) tokens(pace float64) int64 {
-	took := s.took
-	if !s.sure && !s.usual {
+// hiddenTokens estimates what did not show, at pace tokens a second.
+func (g *Governed) hiddenTokens(pace float64) int64 {
+	took := g.silence.took
+	if !g.expectsHiddenOutput() {
 		took -= usualLatency
 	}
-	return max(0, int64(took.Seconds()*pace)-s.shown)
+	return max(0, int64(took.Seconds()*pace)-g.silence.shown)
 }
+
+func (g *Governed) expectsHiddenOutput() bool { return g.silence.sure || g.guess.hidesOutput }
 
 // pace returns how many tokens a second the call makes while nothing shows. Choices are made side by side.
 func (g *Governed) pace() float64 { return g.guess.pace * float64(g.request.Choices) }
@@ -66,12 +67,12 @@ func (g *Governed) silent() bool {
 	case g.mayResumeReasoning() && (g.silence.paused() || r.Choices > 1): // one choice may write while another reasons
 		return true
 	}
-	return a.Made() == 0 && r.MayReasonSilently() && (r.Reasoning == provider.ReasoningOn || !g.guess.plain)
+	return a.Made() == 0 && (g.guess.hidesOutput || r.MayReasonSilently() && (r.Reasoning == provider.ReasoningOn || !g.guess.plain))
 }
 
 // mayResumeReasoning reports whether a pause in the text may be reasoning.
 func (g *Governed) mayResumeReasoning() bool {
-	return (g.silence.sure || g.guess.reasoned) && g.request.ReasonsUnannounced() && !g.answer.Finished
+	return g.expectsHiddenOutput() && g.request.ReasonsUnannounced() && !g.answer.Finished
 }
 
 // tick measures a pause in the text. One that lasts counts from its beginning.

@@ -35,20 +35,22 @@ type node struct {
 	quotes   int    // that were asked for
 	full     bool   // a policy wants whole answers held
 
-	prices     map[string]price               // not nil: the budget is one of dollars; see node_prices_test.go
-	checks     map[string]client.CheckRequest // what each hold is for
-	policy     client.CheckResponse           // its switches
-	settings   *client.GatewaySettings        // nil: the node is too old to have any
-	refusals   []client.GatewayRefusal
-	fallbacks  map[string]string // models whose own budget is spent, each with its fallback
-	dollarsOf  string            // an alias that has a hard budget in dollars
-	ahead      time.Duration     // of its clock
-	extensions int
-	idsTaken   bool // every event gets id_conflict
-	conflicts  []client.Event
-	crashed    string              // a reservation that no node can extend
-	lastCheck  client.CheckRequest // that reserved
-	older      bool                // it refuses the fields of cluster version 2
+	prices         map[string]price               // not nil: the budget is one of dollars; see node_prices_test.go
+	checks         map[string]client.CheckRequest // what each hold is for
+	policy         client.CheckResponse           // its switches
+	settings       *client.GatewaySettings        // nil: the node is too old to have any
+	refusals       []client.GatewayRefusal
+	fallbacks      map[string]string // models whose own budget is spent, each with its fallback
+	dollarsOf      string            // an alias that has a hard budget in dollars
+	ahead          time.Duration     // of its clock
+	extensions     int
+	idsTaken       bool // every event gets id_conflict
+	conflicts      []client.Event
+	crashed        string              // a reservation that no node can extend
+	electing       bool                // extensions get 503 until the next check
+	reasoningLimit int64               // of one reservation; 0: none
+	lastCheck      client.CheckRequest // that reserved
+	older          bool                // it refuses the fields of cluster version 2
 }
 
 func newNode(t *testing.T, on network, limit int64) *node {
@@ -89,6 +91,7 @@ func (n *node) take(id string, amount int64) *client.CheckResponse {
 }
 
 func (n *node) check(c client.CheckRequest) *client.CheckResponse {
+	n.electing = false
 	d := n.decide(c)
 	if d.Allowed && n.full {
 		d.Holds = client.HoldsFull
@@ -223,11 +226,16 @@ func (n *node) serve(w http.ResponseWriter, r *http.Request) {
 	case strings.HasSuffix(id, "/extend"):
 		var grow client.ExtendRequest
 		read.Decode(&grow)
-		if n.extensions++; id == n.crashed+"/extend" {
+		if n.extensions++; id == n.crashed+"/extend" || n.electing {
 			w.WriteHeader(http.StatusServiceUnavailable)
 			return
 		}
-		answer = n.grow(strings.TrimSuffix(id, "/extend"), grow)
+		id = strings.TrimSuffix(id, "/extend")
+		if n.reasoningLimit > 0 && n.checks[id].Usage["reasoning_tokens"]+grow.Add["reasoning_tokens"] > n.reasoningLimit {
+			answer = client.CheckResponse{Code: client.CodeBudgetExhausted, DeniedBy: &client.Denial{Capability: "reasoning_tokens"}}
+			break
+		}
+		answer = n.grow(id, grow)
 	case strings.HasSuffix(id, "/release"):
 		delete(n.holds, strings.TrimSuffix(id, "/release"))
 		answer = client.ReleaseResponse{}

@@ -239,3 +239,60 @@ func TestCostlyReasoningOfAModelThatHasServedIsReserved(t *testing.T) {
 		}
 	})
 }
+
+func TestAModelThatBillsNoReasoningReservesNone(t *testing.T) {
+	const usage = `{"choices":[{"finish_reason":"stop"}],"usage":{"prompt_tokens":1,"completion_tokens":900}}`
+	for _, reply := range []script{says(usage), streams(`{"choices":[{"delta":{"content":"`+strings.Repeat(" the", 900)+`"}}]}`, usage)} {
+		inVirtualTime(t, func(t *testing.T, on network) {
+			r := newScripted(t, on, dollar, reply)
+			for range 2 {
+				if status, _, body := r.post(chatPath, `{"model":"m","max_tokens":20,`+hello+`}`); status != 200 || r.node.holdsReasoning() {
+					t.Errorf("%d %s; reasoning is reserved: %t", status, body, r.node.holdsReasoning())
+				}
+			}
+		})
+	}
+}
+
+func TestAHardLimitEndsAModelThatHasReasonedAlthoughThatIsOff(t *testing.T) {
+	const budget, lesson, call = 3000, 500, `"model":"m","reasoning_effort":"none",` + hello + `}`
+	for _, first := range []string{`{}`, `{"choices":[{"delta":{"content":"Hm"}}]}`} {
+		inVirtualTime(t, func(t *testing.T, on network) {
+			r := newScripted(t, on, budget*perToken, says(`{"choices":[{}],"usage":{"prompt_tokens":1,"completion_tokens":%d,"completion_tokens_details":{"reasoning_tokens":400}}}`, lesson))
+			r.post(chatPath, `{`+call)
+			var made atomic.Int64
+			r.follow(func(w http.ResponseWriter, q *http.Request, _ string) {
+				send(w, first)
+				made.Store(lasts(q, time.Minute).Milliseconds() / 10)
+			})
+			r.post(chatPath, `{"stream":true,`+call)
+			charged := r.node.lines(t, 2)[1].Usage["output_tokens"]
+			if synctest.Wait(); made.Load() > charged || lesson+charged > budget {
+				t.Errorf("after %s, %d tokens are made and %d charged", first, made.Load(), charged)
+			}
+		})
+	}
+}
+
+func TestUnaskedReasoningGoesOnForAsLongAsItFits(t *testing.T) {
+	const limit = 250 // less than a first call reserves as text
+	for tokens, finishes := range map[int]bool{20: true, 1000: false} {
+		inVirtualTime(t, func(t *testing.T, on network) {
+			var made atomic.Int64
+			r := newScripted(t, on, dollar, func(w http.ResponseWriter, q *http.Request, _ string) {
+				for i := 0; i < tokens && q.Context().Err() == nil; i++ {
+					made.Add(1)
+					send(w, `{"choices":[{"delta":{"reasoning_content":" the"}}]}`)
+					lasts(q, 10*time.Millisecond)
+				}
+				send(w, `{"choices":[{"finish_reason":"stop"}]}`, "[DONE]")
+			})
+			r.node.with(func() { r.node.reasoningLimit = limit })
+			_, _, body := r.post(chatPath, streamCall)
+			charged := r.node.lines(t, 1)[0].Usage["reasoning_tokens"]
+			if synctest.Wait(); strings.Contains(body, `"stop"`) != finishes || charged < made.Load() || charged > limit {
+				t.Errorf("of %d tokens, %d are made and %d charged", tokens, made.Load(), charged)
+			}
+		})
+	}
+}

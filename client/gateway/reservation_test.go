@@ -371,3 +371,23 @@ func TestACallWhoseIDIsTakenAsksOnceToReplaceThatLine(t *testing.T) {
 		})
 	})
 }
+
+func TestAStreamKeepsItsReservationThroughAnElection(t *testing.T) {
+	for budget := int64(500); budget <= 1500; budget += 25 { // a spare does not fit, fits alone, or fits beside the growth
+		inVirtualTime(t, func(t *testing.T, on network) {
+			r := newScripted(t, on, budget*perToken, writesAhead(350, new(atomic.Int64)))
+			var first string
+			time.AfterFunc(time.Second/10, func() {
+				r.node.with(func() { r.node.electing, first = true, slices.Collect(maps.Keys(r.node.holds))[0] })
+			})
+			_, _, body := r.post(chatPath, streamCall)
+			time.Sleep(time.Minute)
+			lines := r.node.lines(t, 1)
+			r.node.with(func() {
+				if r.node.electing || len(lines) != 1 || lines[0].Reservation != first || !strings.Contains(body, "[DONE]") || r.node.checks[first].Usage["output_tokens"] < 350 {
+					t.Errorf("with %d tokens, %s has %v, and the ledger %+v", budget, first, r.node.checks[first].Usage, lines)
+				}
+			})
+		})
+	}
+}

@@ -134,7 +134,7 @@ func (s *Stream) invokedChunk(d []byte) {
 	if bytes.Contains(d, []byte(guardrailAction)) {
 		s.readGuardrailAction(member(d, guardrailAction))
 	}
-	if s.Told && !s.Interim || !bytes.Contains(d, []byte(metricsName)) {
+	if s.HasFinalUsage() || !bytes.Contains(d, []byte(metricsName)) {
 		return
 	}
 	if metrics := member(d, metricsName); metrics != nil {

@@ -2,6 +2,7 @@ package provider
 
 import (
 	"bytes"
+	"slices"
 	"strings"
 )
 
@@ -9,6 +10,17 @@ import (
 func isHybridQwen(model string) bool {
 	name := strings.ToLower(model[strings.LastIndexByte(model, '/')+1:])
 	return strings.HasPrefix(name, "qwen") && !strings.Contains(name, "thinking")
+}
+
+// MayPassLimit reports whether a model is known to bill output beyond the request's limit. By xAI's and Alibaba Cloud's
+// references, that limit is for the text alone, and DeepSeek reads only max_tokens. reasons: the call has shown reasoning.
+func (r *Request) MayPassLimit(model string, reasons bool) bool {
+	model = strings.ToLower(model)
+	has := func(words ...string) bool {
+		return slices.ContainsFunc(words, func(word string) bool { return strings.Contains(model, word) })
+	}
+	return r.onlyMaxCompletionTokens && has("deepseek") || has("grok", "qwen", "qwq", "qvq") &&
+		(reasons || r.Reasoning == ReasoningOn || r.MayReasonSilently() && !has("non-reasoning", "instruct", "coder"))
 }
 
 // readThinkingSwitch reads a boolean or a budget by which Qwen, vLLM and OpenRouter turn reasoning on.
@@ -22,7 +34,7 @@ func (r *Request) readThinkingSwitch(value []byte) {
 // tool is the likelier cause.
 func (r *Request) ReasonsUnannounced() bool {
 	_, isGemini := r.Endpoint.format.(gemini)
-	return r.MayReasonSilently() && (isGemini || r.Endpoint.kind == chat || len(r.Tools)+len(r.Others) == 0)
+	return r.Endpoint.converses() && (isGemini || r.Endpoint.kind == chat || len(r.Tools)+len(r.Others) == 0)
 }
 
 // sayDelta adds the output of a chat's delta. Servers repeat reasoning under several names, so only the first counts.

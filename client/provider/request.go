@@ -77,7 +77,7 @@ type Request struct {
 	options    span   // stream_options; empty: there are none
 	include    span   // include_usage in them
 
-	NewLimitName bool // a chat has its limit only in max_completion_tokens, which some servers ignore
+	onlyMaxCompletionTokens bool // a chat has its limit only in max_completion_tokens, which some servers ignore
 
 	hasMaxTokens bool
 	thinkingOff  bool // by Alibaba Cloud's switch, which only its hybrid models are known to heed
@@ -161,7 +161,7 @@ func (r *Request) complete() (*Request, error) {
 	}
 	r.HideUsage = r.Stream && e.tellsUsageOnDemand() && (r.include.empty() || !isTrue(r.part(r.include)))
 	r.Limit *= r.Choices
-	r.NewLimitName = r.Limit > 0 && e.kind == chat && e.format == nil && !r.hasMaxTokens
+	r.onlyMaxCompletionTokens = r.Limit > 0 && e.kind == chat && e.format == nil && !r.hasMaxTokens
 	if r.thinkingOff && isHybridQwen(r.Model) {
 		r.readReasoning("none")
 	}

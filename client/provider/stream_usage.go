@@ -38,3 +38,6 @@ func (s *Stream) endInOrder() {
 		s.compose(s.request)
 	}
 }
+
+// HasFinalUsage reports whether the provider has reported the usage of the whole response.
+func (a *Answer) HasFinalUsage() bool { return a.Told && !a.Interim }
