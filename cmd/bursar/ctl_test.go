@@ -21,6 +21,9 @@ import (
 // "status 409". A PUT or POST without a file is answered with its own body; anything else is
 // not found. Every request is noted in the file requests, with its body.
 func TestClientCommands(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts a process for each command; runs without -short")
+	}
 	program, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)
