@@ -44,7 +44,7 @@ func (g *Governed) admit(ctx context.Context) (_ *Governed, err error) {
 	if err == nil {
 		err = g.affordable(ctx, g.hold, g.checkHasPriced())
 	}
-	if err == nil && g.event.Reservation != "" && g.guess.reasoned && !g.hold.reasons && g.hold.onlyText() {
+	if err == nil && g.event.Reservation != "" && g.guess.costlyReasoning && !g.hold.reasons && g.wanted().reasons {
 		err = g.holdAsReasoning(ctx)
 	}
 	if err == nil && g.decision.Holds == HoldsFull && !g.full {

@@ -164,7 +164,9 @@ func (c *caller) do(ctx context.Context, r *request) error {
 			}
 			return f.err
 		}
-		last = *f
+		if f.turned || !lacksLeader(last.err) && !lacksLease(last.err) { // these say more than a dead node's silence
+			last = *f
+		}
 		if !f.unsent && !f.turned {
 			lost++
 			if r.safety == holding {

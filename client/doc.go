@@ -115,6 +115,7 @@
 //	silence.go               the time in which a model may make tokens that do not show
 //	hold.go, grow.go, growth_steps.go, tools.go    what such a call holds, and when it holds more
 //	renewal.go                                          renewing its reservations, and replacing one whose node stays down
+//	undecided.go                                        why a node could not decide
 //	spare.go, interrupt.go, standby.go, readiness.go    such a call when a node restarts, its process stops, or no node answers
 //	unseen.go                                           what it is charged if its process ends
 //	batch.go, batch_hold.go, batch_total.go  a provider's batch at a gateway: its holds, and the events of its results

@@ -52,15 +52,16 @@ type estimateKey struct {
 
 // modelHistory is what an account's calls of one model have taken.
 type modelHistory struct {
-	calls       int
-	inputRatio  float64 // input tokens as reported, divided by the estimate
-	texts       int     // calls whose output was all text
-	textRatio   float64 // the same for those
-	rate        float64 // tokens a second
-	pace        float64 // the same, from the request on, so with silent reasoning; 0: unknown
-	outputs     [provider.ReasoningOn + 1]outputHistory
-	inBatch     bool // it has reasoned in a batch
-	passedLimit bool // its output has passed an output limit
+	calls           int
+	inputRatio      float64 // input tokens as reported, divided by the estimate
+	texts           int     // calls whose output was all text
+	textRatio       float64 // the same for those
+	rate            float64 // tokens a second
+	pace            float64 // the same, from the request on, so with silent reasoning; 0: unknown
+	outputs         [provider.ReasoningOn + 1]outputHistory
+	inBatch         bool // it has reasoned in a batch
+	costlyReasoning bool // its reasoning costs more than its text
+	passedLimit     bool // its output has passed an output limit
 }
 
 // outputHistory is the output of the calls with one setting of reasoning.
@@ -75,20 +76,21 @@ type outputHistory struct {
 
 // guess is what a call will probably take.
 type guess struct {
-	inputRatio  float64
-	textRatio   float64 // see modelHistory
-	half        int64   // half of the calls take less
-	output      int64   // nine of ten calls take less
-	whole       int64   // nearly all calls take less
-	reasoning   int64   // hidden, of a call
-	rate        float64 // tokens a second
-	pace        float64 // tokens a second of one choice while nothing shows
-	plain       bool    // the model does not reason unless it is asked to
-	reasoned    bool    // it has done so
-	hidesOutput bool    // it has reasoned, or billed text that did not show
-	passesLimit bool    // its output limit is for the text alone
-	inBatch     bool    // see modelHistory
-	measures            // of images and audio
+	inputRatio      float64
+	textRatio       float64 // see modelHistory
+	half            int64   // half of the calls take less
+	output          int64   // nine of ten calls take less
+	whole           int64   // nearly all calls take less
+	reasoning       int64   // hidden, of a call
+	rate            float64 // tokens a second
+	pace            float64 // tokens a second of one choice while nothing shows
+	plain           bool    // the model does not reason unless it is asked to
+	reasoned        bool    // it has done so
+	hidesOutput     bool    // it has reasoned, or billed text that did not show
+	passesLimit     bool    // its output limit is for the text alone
+	inBatch         bool    // see modelHistory
+	costlyReasoning bool    // see modelHistory
+	measures                // of images and audio
 }
 
 func (u *usageEstimates) of(key estimateKey) guess {
@@ -100,7 +102,7 @@ func (u *usageEstimates) of(key estimateKey) guess {
 	}
 	o := &m.outputs[key.reasoning]
 	g := guess{inputRatio: max(m.inputRatio, 1) * inputReserve, half: o.median, output: o.p90, whole: o.most, reasoning: int64(o.reasoning), rate: m.rate}
-	g.textRatio, g.hidesOutput = m.textRatio, o.reasoned || o.hidOutput
+	g.textRatio, g.costlyReasoning, g.hidesOutput = m.textRatio, m.costlyReasoning, o.reasoned || o.hidOutput
 	g.pace, g.plain = cmp.Or(m.pace, firstPace), !g.hidesOutput && len(o.latest) >= plainCalls
 	if g.reasoned, g.inBatch = o.reasoned, m.inBatch; len(o.latest) < knownCalls {
 		g.output, g.whole = max(g.output, firstOutput), max(g.whole, firstWhole)
@@ -167,6 +169,12 @@ func (u *usageEstimates) hasReasoned(key estimateKey, inBatch bool) {
 	} else {
 		m.outputs[key.reasoning].reasoned = true
 	}
+}
+
+func (u *usageEstimates) hasCostlyReasoning(key estimateKey) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	u.history(key).costlyReasoning = true
 }
 
 func (u *usageEstimates) hasPassedLimit(key estimateKey, hidOutput bool) {

@@ -128,18 +128,19 @@ func (g *Governed) goOn() {
 	}
 	g.backlog.waitedSince(now)
 	g.followSpare()
+	undecided := outOfReach(err) || time.Since(now) > tickEvery // the reservation reached only until the next look
 	switch {
 	case err == nil:
-		g.uncovered = g.uncovered && made+hidden > g.hold.output
+		g.uncovered = undecided || g.uncovered && made+hidden > g.hold.output
 	case g.route.Finishes, g.route.Drains && !g.request.Stream: // to hang up would save nothing, and lose the usage of what is billed
 		g.beyond = !g.first.IsZero() // to ask again would hold up each event
 	case g.mustStop():
-		g.stopped, g.uncovered = err, g.uncovered || outOfReach(err)
+		g.stopped, g.uncovered = err, g.uncovered || undecided
 		g.tellStandby(err)
 		g.backlog.readThen(g.hangUp)
 		return
 	default:
-		g.uncovered = g.uncovered || outOfReach(err)
+		g.uncovered = g.uncovered || undecided
 	}
 	g.wind()
 }
@@ -241,7 +242,7 @@ func (g *Governed) makeRoom(made int64, rate float64) error {
 		case answer.err == nil:
 			g.hold.output += answer.add
 			g.steps.granted(answer.add, answer.remaining)
-		case answer.large && errors.Is(answer.err, ErrDenied): // a small step may fit
+		case answer.large && (errors.Is(answer.err, ErrDenied) || inTime && lacksLease(answer.err)): // a small step may fit
 			g.steps.refused()
 			g.grown = time.Time{}
 		case !inTime:

@@ -68,7 +68,7 @@ func newHold(r *provider.Request, g guess, all bool) hold {
 	} else if h.images > 0 {
 		h.output = max(h.output, h.images+minGrowth*r.Choices)
 	}
-	h.reasons = h.onlyText() && (r.Reasoning == provider.ReasoningOn || g.reasoned)
+	h.reasons = h.onlyText() && (r.Reasoning == provider.ReasoningOn || g.reasoned || all && g.costlyReasoning)
 	if h.output = max(h.output, h.images); h.limit > 0 {
 		h.output, h.images = min(h.output, h.limit), min(h.images, h.limit)
 	}

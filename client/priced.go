@@ -51,7 +51,7 @@ func (g *Governed) affordable(ctx context.Context, h hold, priced bool) (err err
 		}
 	}
 	if q.CostlyReasoning {
-		g.expectReasoning()
+		g.expectCostlyReasoning()
 	}
 	if g.decision.RefuseUnpricedTools {
 		if err := g.toolsPriced(ctx); err != nil {

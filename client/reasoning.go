@@ -10,8 +10,11 @@ import (
 // The hazard: a model reasons although the request does not say so. Its output is then reserved as text, while reasoning
 // may have a higher price or a budget of its own.
 
-// expectReasoning has this call and later ones expect reasoning, if their requests leave that open.
-func (g *Governed) expectReasoning() {
+// expectCostlyReasoning has this call and later ones expect reasoning, if their requests leave that open. Otherwise
+// only a reservation of the worst case covers it.
+func (g *Governed) expectCostlyReasoning() {
+	g.guess.costlyReasoning = true
+	g.t.estimates.hasCostlyReasoning(g.estimateKey(g.route.Model))
 	if g.request.Reasoning == provider.ReasoningUnknown && g.request.MayReasonSilently() {
 		g.guess.reasoned, g.guess.hidesOutput, g.guess.plain = true, true, false
 		g.t.estimates.hasReasoned(g.estimateKey(g.route.Model), false)
@@ -20,7 +23,8 @@ func (g *Governed) expectReasoning() {
 
 // servedReasoningIsCostly asks about the models that have served the route, which quoteHold leaves out.
 func (g *Governed) servedReasoningIsCostly(ctx context.Context, h hold) (bool, error) {
-	if len(g.served) == 0 || h.reasons || !g.request.MayReasonSilently() {
+	worstCase := g.full || g.unstoppable || g.decision.Holds == HoldsFull
+	if len(g.served) == 0 || h.reasons || h.output == 0 || !g.request.MayReasonSilently() && !worstCase {
 		return false, nil
 	}
 	q, err := g.t.quote(ctx, QuoteRequest{Model: g.route.Model, Alternatives: g.served, Usage: h.amounts()})

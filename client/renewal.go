@@ -58,7 +58,7 @@ func (g *Governed) replaceReservation(id string) {
 		}
 	}
 	if g.latest().ID() == id {
-		renew := func(ctx context.Context) error { return g.latest().Extend(ctx, aiHoldTTL) }
+		renew := func() error { return g.latest().Extend(context.Background(), aiHoldTTL) }
 		if g.retrySpare(g.spareCheck(held), renew, ErrUnavailable) == nil { // otherwise the next renewal or growth tries again
 			g.missedRenewals.Store(0)
 		}

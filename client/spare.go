@@ -16,13 +16,11 @@ import (
 // in which the growth was never reserved. The earlier reservation is cancelled, or its event on expiry could take the
 // call's id with too little. Only its node could release it, but any node accepts an event without amounts that settles it.
 //
-// A spare counts for the budgets and periods of its own time, so it is the last resort. The call may only have lacked a
-// leader: once the cluster has decided on a spare, the call's own reservation is asked again, and its answer comes first.
+// A spare counts for the budgets and periods of its own time, so it is the last resort: a call that only lacks a leader
+// first waits for the election. One whose budget is in doubt gets none, which could only fit by leaving that budget.
 
-const (
-	spareWait   = 2 * time.Second        // how long a stream waits for another node, in all
-	recheckWait = 250 * time.Millisecond // for its own reservation, once the cluster decides again
-)
+// spareWait is how long a stream waits for a leader or another node, in all.
+const spareWait = 2 * time.Second
 
 // grower returns what adds amounts to the call's reservation, and gives it new parts unless those are nil. The caller has
 // the turn; the result needs none. It returns what the budgets have left, if the node says so.
@@ -35,14 +33,14 @@ func (g *Governed) grower(add Usage, parts []Part) func() (Usage, error) {
 		whole.Usage[name] += amount
 	}
 	return func() (remaining Usage, err error) {
-		extend := func(ctx context.Context) (err error) {
-			remaining, err = g.latest().growWithRemaining(ctx, ExtendRequest{TTLMS: aiHoldTTL.Milliseconds(), Add: add, Parts: parts})
+		extend := func() (err error) {
+			remaining, err = g.latest().growWithRemaining(context.Background(), ExtendRequest{TTLMS: aiHoldTTL.Milliseconds(), Add: add, Parts: parts})
 			if parts != nil && errors.Is(err, ErrInvalidRequest) { // not every node is upgraded
 				return ErrUnavailable
 			}
 			return err
 		}
-		err = g.retrySpare(whole, extend, extend(context.Background()))
+		err = g.retrySpare(whole, extend, extend())
 		return remaining, err
 	}
 }
@@ -60,54 +58,34 @@ func outOfReach(err error) bool {
 }
 
 // retrySpare asks for a spare reservation if err says that the call's own is out of reach, until a node decides.
-// extend asks the call's own again.
-func (g *Governed) retrySpare(c CheckRequest, extend func(context.Context) error, err error) error {
+// While the cluster elects a leader or is busy, it asks the call's own again, with extend.
+func (g *Governed) retrySpare(c CheckRequest, extend func() error, err error) error {
 	until := time.Now().Add(spareWait)
 	for try := 0; outOfReach(err) && time.Now().Before(until); try++ {
 		if try > 0 {
 			time.Sleep(backoff(holdPoll, spareWait/4, try-1))
 		}
-		err = g.reserveSpare(c, extend)
+		for (lacksLeader(err) || wasSlow(err)) && time.Now().Before(until) {
+			time.Sleep(spread(2 * holdPoll))
+			err = extend()
+		}
+		if !outOfReach(err) || lacksLease(err) || time.Since(until) > spareWait/4 { // the last: a node has hung
+			break
+		}
+		err = g.reserveSpare(c)
 	}
 	return err
 }
 
-func (g *Governed) reserveSpare(c CheckRequest, extend func(context.Context) error) error {
+func (g *Governed) reserveSpare(c CheckRequest) error {
 	g.orphaned.Store(true)
-	spare, err := g.t.Client.Reserve(context.Background(), c, aiHoldTTL)
-	denied, refused := errors.AsType[*DeniedError](err)
-	if err != nil && !refused {
-		return err
-	}
-	if own := recheck(extend); !outOfReach(own) {
-		if refused {
-			return own
-		}
-		_ = recheck(spare.Release) // the client goes on trying
-		if own != nil {
-			return recheck(extend) // the spare may have been in the way
-		}
-		return nil
-	}
-	if !refused {
-		g.addSpare(spare)
-	} else if denied.Decision.Code == CodeRateLimited || onlyHeld(denied.Decision) {
+	r, err := g.t.Client.Reserve(context.Background(), c, aiHoldTTL)
+	if denied, ok := errors.AsType[*DeniedError](err); ok && (denied.Decision.Code == CodeRateLimited || onlyHeld(denied.Decision)) {
 		return ErrUnavailable // the call's own first reservation may be what is in the way
 	}
-	return err
-}
-
-// recheck makes a request to a cluster that has just responded. Errors: a *DeniedError, ErrUnavailable.
-func recheck(request func(context.Context) error) error {
-	ctx, cancel := context.WithTimeout(context.Background(), recheckWait)
-	defer cancel()
-	if err := request(ctx); err == nil || errors.Is(err, ErrDenied) {
+	if err != nil {
 		return err
 	}
-	return ErrUnavailable
-}
-
-func (g *Governed) addSpare(r *Reservation) {
 	g.missedRenewals.Store(0)
 	r.Detach() // the call may outlast the client
 	g.mu.Lock()
@@ -115,6 +93,7 @@ func (g *Governed) addSpare(r *Reservation) {
 	if g.spares = append(g.spares, r); g.ended {
 		g.releaseSpares()
 	}
+	return nil
 }
 
 func (g *Governed) spareHolds() []*Reservation {

@@ -36,7 +36,7 @@ const (
 // NoLeader is in the error of a check whose node's leader is silent.
 const NoLeader = "this node has had no leader"
 
-// Reasons why a check was not decided.
+// Reasons why a check was not decided. Gateways tell them apart by their words; see client/undecided.go.
 var (
 	errUndecided  = fmt.Errorf("%w: the cluster did not decide within wait_ms; retry", ErrUnavailable)
 	errLeaderless = fmt.Errorf("%w: %s for %v, and cannot check the budget; retry on another node", ErrUnavailable, NoLeader, leaderSilence)

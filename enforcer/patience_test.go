@@ -2,6 +2,7 @@ package enforcer
 
 import (
 	"errors"
+	"strings"
 	"testing"
 	"time"
 
@@ -114,4 +115,30 @@ func TestANodeThatStopsKeepsNobodyWaiting(t *testing.T) {
 			t.Errorf("%v, want %v", err, errDraining)
 		}
 	})
+}
+
+func TestAGrowthThatOnlyLacksALeaderSaysSoInTheWordsThatGatewaysKnow(t *testing.T) {
+	onSim(t, 100, func(t *testing.T, s *sim, _ uint64) {
+		own, foreign := s.node(2).abandonedFor("a", 1, time.Hour), s.node(1).abandonedFor("b", 1, time.Hour)
+		s.settle()
+		s.node(1).kill()
+		s.elect(0)
+		time.Sleep(time.Second)
+		for _, id := range []hold.ID{own, foreign} {
+			for _, nd := range s.nodes[1:] {
+				_, err := nd.e.Extend(t.Context(), id, &ExtendRequest{Account: simAccount, TTLMS: 60_000})
+				if err == nil || !strings.Contains(err.Error(), "this node has had no leader") {
+					t.Errorf("%s: %v", id, err)
+				}
+			}
+		}
+	})
+}
+
+func TestAMissingLeaseIsReportedInTheWordsThatGatewaysKnow(t *testing.T) {
+	for err, words := range map[error]string{errUndecided: "did not decide within wait_ms", errInDoubt: "is with a node that is down"} {
+		if !strings.Contains(err.Error(), words) {
+			t.Errorf("%q lacks %q", err, words)
+		}
+	}
 }

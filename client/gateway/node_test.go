@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -47,8 +48,9 @@ type node struct {
 	idsTaken       bool // every event gets id_conflict
 	conflicts      []client.Event
 	crashed        string              // a reservation that no node can extend
-	electing       bool                // extensions get 503 until the next check
+	elected        time.Time           // before this there is no leader; checks are still granted, as from a lease
 	reasoningLimit int64               // of one reservation; 0: none
+	undecided      string              // why every extension gets 503
 	lastCheck      client.CheckRequest // that reserved
 	older          bool                // it refuses the fields of cluster version 2
 }
@@ -91,7 +93,6 @@ func (n *node) take(id string, amount int64) *client.CheckResponse {
 }
 
 func (n *node) check(c client.CheckRequest) *client.CheckResponse {
-	n.electing = false
 	d := n.decide(c)
 	if d.Allowed && n.full {
 		d.Holds = client.HoldsFull
@@ -226,9 +227,15 @@ func (n *node) serve(w http.ResponseWriter, r *http.Request) {
 	case strings.HasSuffix(id, "/extend"):
 		var grow client.ExtendRequest
 		read.Decode(&grow)
-		if n.extensions++; id == n.crashed+"/extend" || n.electing {
+		if n.extensions++; id == n.crashed+"/extend" {
 			w.WriteHeader(http.StatusServiceUnavailable)
 			return
+		}
+		if time.Now().Before(n.elected) || n.undecided != "" {
+			w.Header().Set("Content-Type", "application/problem+json")
+			w.WriteHeader(http.StatusServiceUnavailable)
+			answer = client.Problem{Status: http.StatusServiceUnavailable, Code: "unavailable", Detail: cmp.Or(n.undecided, "this node has had no leader for 500ms")}
+			break
 		}
 		id = strings.TrimSuffix(id, "/extend")
 		if n.reasoningLimit > 0 && n.checks[id].Usage["reasoning_tokens"]+grow.Add["reasoning_tokens"] > n.reasoningLimit {

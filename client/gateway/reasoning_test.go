@@ -203,9 +203,10 @@ func TestAModelThatHasPassedItsOutputLimitInABatchReservesMore(t *testing.T) {
 
 func TestEachRequestOfABatchReservesReasoningByItsOwnSetting(t *testing.T) {
 	forBatches(t, func(t *testing.T, r *batchRig) {
-		r.node.with(func() { r.node.prices, r.node.limit, r.node.policy.CostlyReasoning = testPrices, 100*dollar, true })
+		r.node.with(func() { r.node.prices, r.node.limit = testPrices, 100*dollar })
+		on := strings.Replace(r.entry("b", "m"), `"model"`, `"thinking":{"type":"adaptive"},"model"`, 1)
 		off := strings.Replace(r.entry("a", "m"), `"model"`, `"thinking":{"type":"disabled"},"model"`, 1)
-		if status, _, body := r.send(off, r.entry("b", "m")); status != 200 || !r.node.holdsReasoning() {
+		if status, _, body := r.send(off, on); status != 200 || !r.node.holdsReasoning() {
 			t.Errorf("%d %s, and no reasoning is reserved", status, body)
 		}
 		r.node.with(func() {
@@ -295,4 +296,29 @@ func TestUnaskedReasoningGoesOnForAsLongAsItFits(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestTheWorstCaseIsCostlyReasoningEvenIfThatIsOff(t *testing.T) {
+	const off = `"thinking":{"type":"disabled"},"model"`
+	inVirtualTime(t, func(t *testing.T, on network) {
+		r := newScripted(t, on, dollar, says(chatReply, "m", ""))
+		r.node.with(func() { r.node.full, r.node.policy.Priced, r.node.policy.CostlyReasoning = true, true, true })
+		if status, _, body := r.post(chatPath, `{`+off+`:"m","max_tokens":20,`+hello+`}`); status != 200 || !r.node.holdsReasoning() {
+			t.Errorf("%d %s, and no reasoning is reserved", status, body)
+		}
+	})
+	forBatches(t, func(t *testing.T, r *batchRig) {
+		r.node.with(func() { r.node.prices, r.node.limit, r.node.policy.CostlyReasoning = testPrices, 100*dollar, true })
+		turnedOff := func(id string) string { return strings.Replace(r.entry(id, "m"), `"model"`, off, 1) }
+		if status, _, body := r.send(turnedOff("a"), turnedOff("b"), r.entry("c", "m")); status != 200 {
+			t.Errorf("%d %s", status, body)
+		}
+		r.node.with(func() {
+			for _, c := range r.node.checks {
+				if c.Usage["reasoning_tokens"] != c.Usage["output_tokens"] {
+					t.Errorf("a batch reserves %v", c.Usage)
+				}
+			}
+		})
+	})
 }

@@ -373,21 +373,49 @@ func TestACallWhoseIDIsTakenAsksOnceToReplaceThatLine(t *testing.T) {
 }
 
 func TestAStreamKeepsItsReservationThroughAnElection(t *testing.T) {
-	for budget := int64(500); budget <= 1500; budget += 25 { // a spare does not fit, fits alone, or fits beside the growth
-		inVirtualTime(t, func(t *testing.T, on network) {
-			r := newScripted(t, on, budget*perToken, writesAhead(350, new(atomic.Int64)))
-			var first string
-			time.AfterFunc(time.Second/10, func() {
-				r.node.with(func() { r.node.electing, first = true, slices.Collect(maps.Keys(r.node.holds))[0] })
-			})
-			_, _, body := r.post(chatPath, streamCall)
-			time.Sleep(time.Minute)
-			lines := r.node.lines(t, 1)
-			r.node.with(func() {
-				if r.node.electing || len(lines) != 1 || lines[0].Reservation != first || !strings.Contains(body, "[DONE]") || r.node.checks[first].Usage["output_tokens"] < 350 {
-					t.Errorf("with %d tokens, %s has %v, and the ledger %+v", budget, first, r.node.checks[first].Usage, lines)
+	for begins := time.Second / 10; begins < 3*time.Second; begins += time.Second / 2 {
+		for takes, kept := range map[time.Duration]bool{1800 * time.Millisecond: true, time.Hour: false} {
+			inVirtualTime(t, func(t *testing.T, on network) {
+				r := newScripted(t, on, dollar, writesAhead(1000, new(atomic.Int64)))
+				var first string
+				time.AfterFunc(begins, func() {
+					r.node.with(func() { r.node.elected, first = time.Now().Add(takes), slices.Collect(maps.Keys(r.node.holds))[0] })
+				})
+				_, h, body := r.post(chatPath, streamCall)
+				time.Sleep(time.Minute)
+				if e := r.node.line(h.Get(client.HeaderEvent)); e.Reservation == first != kept || !strings.Contains(body, "[DONE]") {
+					t.Errorf("without a leader from %v for %v, %s is followed by %+v", begins, takes, first, e)
 				}
 			})
+		}
+	}
+}
+
+func TestReasoningIsChargedForTheElectionBeforeItsRefusal(t *testing.T) {
+	for begins := time.Second; begins < 4*time.Second; begins += time.Second / 4 {
+		inVirtualTime(t, func(t *testing.T, on network) {
+			var took atomic.Int64
+			r := newScripted(t, on, 300*perToken, func(_ http.ResponseWriter, q *http.Request, _ string) { took.Store(lasts(q, time.Hour).Milliseconds()) })
+			time.AfterFunc(begins, func() { r.node.with(func() { r.node.elected = time.Now().Add(1800 * time.Millisecond) }) })
+			r.post(chatPath, reasoningCall)
+			time.Sleep(time.Minute)
+			if charged := r.node.lines(t, 1)[0].Usage["output_tokens"]; charged < took.Load()/10-1 || charged > took.Load()/8+1 {
+				t.Errorf("without a leader from %v, %d tokens are charged for %d ms", begins, charged, took.Load())
+			}
+		})
+	}
+}
+
+func TestAStreamDoesNotLeaveABudgetThatIsInDoubt(t *testing.T) {
+	for _, why := range []string{"the cluster did not decide within wait_ms", "what is left of a budget is with a node that is down"} {
+		inVirtualTime(t, func(t *testing.T, on network) {
+			r := newScripted(t, on, dollar, writesAhead(1000, new(atomic.Int64)))
+			r.node.with(func() { r.node.undecided = why })
+			_, _, body := r.post(chatPath, streamCall)
+			time.Sleep(time.Minute)
+			if lines := r.node.lines(t, 1); len(lines) != 1 || !strings.Contains(body, "could not decide") {
+				t.Errorf("%s: %+v", why, lines)
+			}
 		})
 	}
 }

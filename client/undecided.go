@@ -1,0 +1,23 @@
+package client
+
+import (
+	"errors"
+	"strings"
+)
+
+// Every 503 has the same code, so only its words say why a node could not decide. They survive forwarding between
+// nodes, and a test of package enforcer keeps them as they are.
+
+// lacksLeader reports whether a node could not decide because it hears no leader.
+func lacksLeader(err error) bool { return nodeSays(err, "this node has had no leader") }
+
+// lacksLease reports whether a node with a leader could not get what is left of a budget.
+func lacksLease(err error) bool { return wasSlow(err) || nodeSays(err, "is with a node that is down") }
+
+// wasSlow reports whether a node has waited in vain for the others, which may only be busy.
+func wasSlow(err error) bool { return nodeSays(err, "did not decide within wait_ms") }
+
+func nodeSays(err error, words string) bool {
+	p, ok := errors.AsType[*Problem](err)
+	return ok && strings.Contains(p.Detail, words)
+}
