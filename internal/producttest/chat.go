@@ -253,6 +253,9 @@ func (c *chat) notSent() {
 	if !scanned && !c.hungUp() && !c.gateway.crashedIn(c.span) {
 		c.t.refusedByGateway(c.Call, c.span, c.most(), c.response)
 	}
+	if c.hungUp() && c.t.waits { // its last check may have been before it waited
+		c.Admitted.From = c.span.From
+	}
 	// A policy's full hold follows a smaller one, which is released if the full one is refused.
 	c.Holds = []oracle.Hold{{Span: oracle.Span{From: c.span.From, To: c.Settled.To}, Total: c.most()}}
 	if !c.step.has("stream") && c.finding.mark == "" { // a request is scanned while it has its reservation
