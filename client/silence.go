@@ -64,15 +64,15 @@ func (g *Governed) silent() bool {
 		return false
 	case a.Thinking || !r.Stream:
 		return true
-	case g.mayResumeReasoning() && (g.silence.paused() || r.Choices > 1): // one choice may write while another reasons
+	case g.mayResumeReasoning() && (g.silence.paused() || r.Choices > 1 && g.expectsHiddenOutput()): // one choice may write while another reasons
 		return true
 	}
-	return a.Made() == 0 && (g.guess.hidesOutput || r.MayReasonSilently() && (r.Reasoning == provider.ReasoningOn || !g.guess.plain))
+	return a.Made() == 0 && (g.full || g.guess.hidesOutput || r.MayReasonSilently() && (r.Reasoning == provider.ReasoningOn || !g.guess.plain))
 }
 
 // mayResumeReasoning reports whether a pause in the text may be reasoning.
 func (g *Governed) mayResumeReasoning() bool {
-	return g.expectsHiddenOutput() && g.request.ReasonsUnannounced() && !g.answer.Finished
+	return (g.full || g.expectsHiddenOutput()) && g.request.ReasonsUnannounced() && !g.answer.Finished
 }
 
 // tick measures a pause in the text. One that lasts counts from its beginning.

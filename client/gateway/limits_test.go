@@ -229,13 +229,18 @@ func TestLargeCallDoesNotGetOrdinaryOnesRefused(t *testing.T) {
 }
 
 func TestDisconnectBeforeTheFirstByteIsChargedAnEstimate(t *testing.T) {
-	for reasoning, want := range map[string]int64{`"reasoning_effort":"none",`: 0, "": 200, `"reasoning_effort":"high",`: 300} {
+	const off, high = `"reasoning_effort":"none",`, `"reasoning_effort":"high",`
+	for _, c := range []struct {
+		reasoning string
+		full      bool
+		want      int64
+	}{{off, false, 0}, {off, true, 200}, {"", true, 200}, {high, true, 300}} {
 		inVirtualTime(t, func(t *testing.T, on network) {
 			r := newScripted(t, on, dollar, func(_ http.ResponseWriter, q *http.Request, _ string) { lasts(q, time.Hour) })
-			r.node.with(func() { r.node.full = true })
-			r.giveUp("/v1/chat/completions", `{"model":"m","stream":true,`+reasoning+hello+`}`, 3*time.Second)
-			if e := r.node.lines(t, 1)[0]; e.Usage["output_tokens"] != want || e.Usage["input_tokens"] == 0 || e.Basis != client.BasisCounted {
-				t.Errorf("%s after 3 s: %+v, want %d output tokens", reasoning, e, want)
+			r.node.with(func() { r.node.full = c.full })
+			r.giveUp("/v1/chat/completions", `{"model":"m","stream":true,`+c.reasoning+hello+`}`, 3*time.Second)
+			if e := r.node.lines(t, 1)[0]; e.Usage["output_tokens"] != c.want || e.Usage["input_tokens"] == 0 || e.Basis != client.BasisCounted {
+				t.Errorf("%+v after 3 s: %+v", c, e)
 			}
 		})
 	}

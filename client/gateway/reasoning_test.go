@@ -322,3 +322,26 @@ func TestTheWorstCaseIsCostlyReasoningEvenIfThatIsOff(t *testing.T) {
 		})
 	})
 }
+
+func TestFullHoldsChargeTheSilenceOfACallThatIsNotExpectedToReason(t *testing.T) {
+	for _, setting := range []string{``, `"reasoning_effort":"none",`} {
+		for _, first := range []string{`{}`, `{"choices":[{"delta":{"content":"Hm"}}]}`} {
+			inVirtualTime(t, func(t *testing.T, on network) {
+				const plain = 6
+				r, call := newScripted(t, on, dollar, says(chatReply, "m", "")), setting+`"model":"m","max_tokens":2000,`+hello+`}`
+				r.node.with(func() { r.node.full = true })
+				for range plain {
+					r.post(chatPath, `{`+call)
+				}
+				r.follow(func(w http.ResponseWriter, q *http.Request, _ string) {
+					send(w, first)
+					lasts(q, time.Hour)
+				})
+				r.giveUp(chatPath, `{"stream":true,`+call, 10*time.Second)
+				if charged := r.node.lines(t, plain+1)[plain].Usage["output_tokens"]; charged < 875 || charged > 925 {
+					t.Errorf("%s %s: %d tokens are charged, want those of all seconds but the first", setting, first, charged)
+				}
+			})
+		}
+	}
+}
