@@ -311,6 +311,8 @@ func (g *Governed) RerouteWith(ctx context.Context, r *provider.Request, to Rout
 	}
 	if err = g.cover(ctx, g.wanted(), new(g.requested())); err == nil {
 		g.cacheDecided(0) // the whole input is held now
+	} else if denied, ok := errors.AsType[*DeniedError](err); ok && g.unstoppable && !unstoppable && onlyHeld(denied.Decision) {
+		return g.reserveAgain(ctx) // as in holdFull: calls that each have a part of the output limit would refuse each other
 	}
 	return err
 }

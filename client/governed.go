@@ -90,7 +90,7 @@ func (t *Transport) newGoverned(r *provider.Request, who CheckRequest, to Route)
 func (g *Governed) take(to Route) {
 	g.route, g.request.Model, g.asked.Alias = to, to.Model, to.Alias
 	g.main = g.mainPart()
-	g.unstoppable = to.Finishes && g.request.Stream || g.request.Background
+	g.unstoppable = to.Finishes || g.request.Background
 	g.guess, g.known, g.served = g.t.estimates.of(g.estimateKey(to.Model)), g.knownPrefix(), g.servedAlternatives()
 	g.usual = g.usualServed()
 	g.judgeLimit()

@@ -65,7 +65,7 @@ func (g *Governed) retrySpare(c CheckRequest, extend func() error, err error) er
 		if try > 0 {
 			time.Sleep(backoff(holdPoll, spareWait/4, try-1))
 		}
-		for (lacksLeader(err) || wasSlow(err)) && time.Now().Before(until) {
+		for (lacksLeader(err) || wasSlow(err) || askedOneSilentNode(err)) && time.Now().Before(until) {
 			time.Sleep(spread(2 * holdPoll))
 			err = extend()
 		}

@@ -17,6 +17,14 @@ func lacksLease(err error) bool { return wasSlow(err) || nodeSays(err, "is with 
 // wasSlow reports whether a node has waited in vain for the others, which may only be busy.
 func wasSlow(err error) bool { return nodeSays(err, "did not decide within wait_ms") }
 
+// askedOneSilentNode reports whether a request has ended at a node that did not answer, without a try at another. That
+// happens once retries are used up, as in an election, and says nothing about the other nodes.
+func askedOneSilentNode(err error) bool {
+	unavailable, ok := errors.AsType[*UnavailableError](err)
+	_, answered := errors.AsType[*Problem](err)
+	return ok && unavailable.Tries == 1 && !answered
+}
+
 func nodeSays(err error, words string) bool {
 	p, ok := errors.AsType[*Problem](err)
 	return ok && strings.Contains(p.Detail, words)

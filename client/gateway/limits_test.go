@@ -182,6 +182,25 @@ func TestStreamThatCannotBeStoppedIsReadToItsEnd(t *testing.T) {
 	}
 }
 
+func TestAResponseInOnePieceThatCannotBeStoppedReservesItsOutputLimit(t *testing.T) {
+	const limit, calls, fit = 5000, 8, 2
+	inVirtualTime(t, func(t *testing.T, on network) {
+		const budget = (fit*limit + limit/2) * perToken
+		r := newScripted(t, on, budget, func(w http.ResponseWriter, q *http.Request, _ string) {
+			lasts(q, time.Second)
+			fmt.Fprintf(w, `{"choices":[{"message":{"content":"Hi"}}],"usage":{"prompt_tokens":1,"completion_tokens":%d}}`, limit)
+		}, func(p *Provider) { p.OnHangup = OnHangupFinish })
+		var running sync.WaitGroup
+		for range calls {
+			running.Go(func() { r.post(chatPath, fmt.Sprintf(`{"model":"m","max_tokens":%d,%s}`, limit, hello)) })
+		}
+		running.Wait()
+		if r.node.lines(t, fit); r.posts.Load() != fit || r.node.spent() > budget {
+			t.Errorf("the provider got %d calls, want %d; %d of %d are spent", r.posts.Load(), fit, r.node.spent(), budget)
+		}
+	})
+}
+
 // What a first call of two seconds reports decides the estimate of a second one that is left after a second.
 func TestSilenceIsEstimatedByTheSpeedOfOneChoiceAtThatProvider(t *testing.T) {
 	for _, c := range []struct {

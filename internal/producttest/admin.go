@@ -183,7 +183,7 @@ func (t *tenant) putPolicy(s step) {
 	if s.has("fallback") {
 		body["fallbacks"], t.fallsBack = []object{{"from": "large", "to": "small"}}, true
 	}
-	if s.has("full_holds") {
+	if t.fullHolds = s.has("full_holds"); t.fullHolds {
 		body["holds"] = "full"
 	}
 	if s.has("wait") {

@@ -29,6 +29,9 @@ type chat struct {
 	step     step
 	prompt   string
 	finding  finding
+	style    string      // of the provider's stream
+	reasons  bool        // its output is billed as reasoning
+	full     bool        // a policy has its worst case reserved
 	span     oracle.Span // as its caller saw it
 	response *httptest.ResponseRecorder
 }
@@ -72,13 +75,18 @@ func (t *tenant) chat(s step) {
 		if t.guarded {
 			c.finding = findings[s.text("finding", "")]
 		}
-		c.prompt = t.provider.expect(&order{takes: s.duration("takes", 0), fails: s.has("fails"), word: c.finding.word, style: c.style()})
+		c.full = t.fullHolds
+		c.style = c.streamStyle()
+		c.reasons = s.args[2] == thinker && (!s.has("stream") || c.style == "summary" || c.style == "unasked")
+		c.prompt = t.provider.expect(&order{takes: s.duration("takes", 0), fails: s.has("fails"), word: c.finding.word, style: c.style, reasons: c.reasons})
 		t.chats = append(t.chats, c)
 		t.addCall(c.Call)
 		api := c.api()
 		body := object{"model": s.args[2], api.limit: c.most().Output, "stream": s.has("stream"), api.history: messages(c.prompt + c.finding.mark)}
-		if hidesOutput(c.style()) {
+		if hidesOutput(c.style) && c.style != "unasked" {
 			body["reasoning_effort"] = "high"
+		} else if s.has("effort") && !s.has("api") {
+			body["reasoning_effort"] = s.text("effort", "")
 		}
 		request := t.gatewayRequest(s, http.MethodPost, api.path, body)
 		request.Header.Set("Bursar-Metadata", "call="+c.Name)
@@ -86,11 +94,12 @@ func (t *tenant) chat(s step) {
 	}
 }
 
-// style returns how the provider streams. A call that is translated or scanned does not reason.
+// streamStyle returns how the provider streams. A call that is translated or scanned does not reason.
 // Nor does one that is given up after text, which a gateway cannot tell from a provider that hangs.
-func (c *chat) style() string {
+// Only full holds bound reasoning that is neither asked for nor shown.
+func (c *chat) streamStyle() string {
 	style := c.step.text("style", "")
-	if hidesOutput(style) && (c.step.has("api") || c.t.guarded) || style == "preamble" && c.step.has("hangup") {
+	if hidesOutput(style) && (c.step.has("api") || c.t.guarded) || style == "preamble" && c.step.has("hangup") || style == "unasked" && !c.full {
 		return ""
 	}
 	return style
@@ -98,7 +107,21 @@ func (c *chat) style() string {
 
 // most returns the most that the call can reserve.
 func (c *chat) most() oracle.Usage {
-	return oracle.Usage{Requests: 1, Input: mostPromptTokens, Output: c.step.number("stream", answerTokens)}
+	most := oracle.Usage{Requests: 1, Input: mostPromptTokens, Output: c.step.number("stream", c.step.number("output", answerTokens))}
+	if c.step.args[2] == thinker {
+		most.Reasoning = most.Output
+	}
+	return most
+}
+
+// granted returns what the call may use once it is allowed. Only full holds cover reasoning that is turned off, as it is
+// by default in the Messages API.
+func (c *chat) granted() oracle.Usage {
+	granted := c.most()
+	if off := c.step.text("effort", "") == "none" || c.step.text("api", "") == "messages"; off && !c.full && granted.Reasoning > 0 {
+		granted.Input, granted.Reasoning = promptTokens, 0
+	}
+	return granted
 }
 
 func (c *chat) send(request *http.Request) {
@@ -151,12 +174,19 @@ func (c *chat) bill() {
 		c.t.fail(oracle.WrongLedger, "the provider got %s %d times", c.Name, books.requests)
 	}
 	billed := oracle.Usage{Requests: 1, Input: promptTokens, Output: books.output}
+	if c.reasons {
+		billed.Reasoning = billed.Output
+	}
 	bill := oracle.Bill{Least: billed, Most: billed}
 	if c.step.has("stream") && !strings.Contains(c.response.Body.String(), c.api().ended) { // so it is estimated
 		bill.Least.Input, bill.Least.Output, bill.Most.Input = 1, books.output-chunkTokens, mostPromptTokens
 		if hidesOutput(books.style) { // by time, and this model is slower than a gateway assumes
 			bill.Most = c.most()
 		}
+		if books.style == "unasked" { // its first second is taken for latency
+			bill.Least.Output = max(0, bill.Least.Output-chunkTokens*int64(time.Second/chunkTime))
+		}
+		bill.Least.Reasoning = min(bill.Least.Reasoning, bill.Least.Output)
 	}
 	if c.gateway.crashedIn(c.span) && books.arrived != 0 { // it is charged what the journal has, or else its reservation
 		const forgotten = chunkTokens * int64(time.Second/chunkTime+1)
@@ -204,7 +234,7 @@ func (c *chat) complete(lines []ledgerLine) {
 	if books.model != c.Model {
 		t.fail(oracle.WrongAnswer, "%s is for %s, and the provider was asked for %s", c.Name, c.Model, books.model)
 	}
-	if c.step.has("stream") && t.faults.During(c.span) { // another node may have reserved it anew, beside its first reservation
+	if c.step.has("stream") && t.strands(c.response.Header().Get(client.HeaderEvent), oracle.Span{From: books.arrived, To: c.span.To}) { // another node may have reserved it anew, beside its first reservation
 		c.Admitted.To = c.span.To
 		c.Orphan = &oracle.Hold{Span: oracle.Span{From: c.span.From, To: t.faults.DoneBy(c.span.To + time.Minute)}, Total: c.most()}
 	}
@@ -222,9 +252,9 @@ func (c *chat) complete(lines []ledgerLine) {
 	switch {
 	case t.lostIn(life) && !t.lost.charged: // the operator has freed what it held
 	case !c.step.has("stream"):
-		c.Grants = []oracle.Grant{{Span: c.Admitted, Total: c.most()}}
+		c.Grants = []oracle.Grant{{Span: c.Admitted, Total: c.granted()}}
 	case !t.faults.During(life): // otherwise it goes on for seconds without a growth
-		c.Grants = []oracle.Grant{{Span: oracle.Span{From: c.Admitted.From, To: c.span.To}, Total: c.most()}}
+		c.Grants = []oracle.Grant{{Span: oracle.Span{From: c.Admitted.From, To: c.span.To}, Total: c.granted()}}
 	}
 }
 

@@ -15,6 +15,9 @@ import (
 // recovery is how long a fault counts after all nodes are ready again.
 const recovery = time.Second
 
+// leaderWait is how long a stream waits for a leader before it is reserved anew.
+const leaderWait = 2 * time.Second
+
 // loss is a node whose disk is gone.
 type loss struct {
 	node      string
@@ -24,14 +27,50 @@ type loss struct {
 }
 
 // beginFault reports false if there is a fault already, or only two nodes are left.
-func (r *run) beginFault() bool {
+func (r *run) beginFault(victim string) bool {
 	if r.lost != nil || !r.faulty.CompareAndSwap(false, true) {
 		return false
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.faults = append(r.faults, oracle.Span{From: r.now(), To: oracle.Never})
+	r.outOfReach = append(r.outOfReach, map[string]bool{victim: true})
+	fault := len(r.faults) - 1
+	r.work.Go(func() { r.watchElection(fault) })
 	return true
+}
+
+// watchElection notes the nodes that hear no leader for as long as a stream waits for one.
+func (r *run) watchElection(fault int) {
+	for ; r.faultsSoFar()[fault].To == oracle.Never && r.nodes[adminNode].Load().alive.Err() == nil; pause() {
+		for name, n := range r.nodes {
+			if time.Since(n.Load().cluster.HeardLeader()) > leaderWait-2*decisionTime {
+				r.mu.Lock()
+				r.outOfReach[fault][name] = true
+				r.mu.Unlock()
+			}
+		}
+	}
+}
+
+// strands reports whether a fault in s has hit a node that was asked by s.From to reserve for an event.
+func (r *run) strands(event string, s oracle.Span) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for i, fault := range r.faults {
+		if fault.Overlaps(s) && slices.ContainsFunc(r.checks[event], func(c sentCheck) bool { return c.at <= s.From && r.outOfReach[i][c.node] }) {
+			return true
+		}
+	}
+	return false
+}
+
+// lead makes a node the leader, so that a fault of that node causes an election.
+func (t *tenant) lead(s step) {
+	if t.lost == nil && !t.faulty.Load() {
+		admin := t.nodes[adminNode].Load()
+		t.await(s.args[0]+" leads", func() bool { return admin.cluster.TransferLeadership(admin.alive, s.args[0]) == nil })
+	}
 }
 
 func (r *run) endFault() {
@@ -62,7 +101,7 @@ func (r *run) killNode(n *node) {
 
 // kill kills a node, and starts it again later.
 func (t *tenant) kill(s step) {
-	if t.beginFault() {
+	if t.beginFault(s.args[0]) {
 		t.killFor(t.nodes[s.args[0]].Load(), duration(s.args[1]))
 	}
 }
@@ -70,7 +109,7 @@ func (t *tenant) kill(s step) {
 // killing gives a verb the option kills: the node that reserves for its calls is killed before it responds.
 func killing(calls func(*tenant, step)) func(*tenant, step) {
 	return func(t *tenant, s step) {
-		if !s.has("kills") || !t.beginFault() {
+		if !s.has("kills") || !t.beginFault("n2") {
 			calls(t, s)
 			return
 		}
@@ -106,7 +145,7 @@ func (t *tenant) killFor(n *node, down time.Duration) {
 
 // cut cuts a node off from the others for a while. Callers still reach it.
 func (t *tenant) cut(s step) {
-	if !t.beginFault() {
+	if !t.beginFault(s.args[0]) {
 		return
 	}
 	t.network.Isolate(s.args[0], slices.DeleteFunc(slices.Clone(nodeNames), func(name string) bool { return name == s.args[0] })...)
@@ -119,7 +158,7 @@ func (t *tenant) cut(s step) {
 
 // lose kills a node for good. The fault lasts until forfeit, which frees its leases, or charges them.
 func (t *tenant) lose(s step) {
-	if t.beginFault() {
+	if t.beginFault(s.args[0]) {
 		t.lost = &loss{node: s.args[0], at: t.now(), charged: s.has("charge")}
 		t.killNode(t.nodes[s.args[0]].Load())
 	}

@@ -70,7 +70,16 @@ var features = []feature{
 		if sometimes(15, "hangup", "350ms", "1250ms")(g, s); !s.has("hangup") {
 			sometimes(25, "pause", "1s", "5s")(g, s)
 		}
-		sometimes(50, "style", "usage_within", "usage_between", "summary", "preamble")(g, s)
+		sometimes(50, "style", "usage_within", "usage_between", "summary", "preamble", "unasked")(g, s)
+		g.add(s)
+	}},
+	{name: "streams that outgrow their first reservation", percent: 4, calls: true, setUp: func(g *generator) { g.scale = 25 }, weight: 2, act: func(g *generator) {
+		g.add(g.chat().set("stream", 450).set("takes", "10ms").set("times", 1))
+	}},
+	{name: "providers that finish", percent: 6, calls: true, setUp: func(g *generator) { g.scale = 100 }, weight: 4, act: func(g *generator) {
+		s := g.chat().set("output", pick(g, 1500, 3000))
+		s.args[2] = finisher
+		sometimes(15, "hangup", "350ms")(g, s)
 		g.add(s)
 	}},
 	{name: "tool calls", percent: 30, calls: true, weight: 5, act: func(g *generator) {
@@ -197,6 +206,7 @@ var features = []feature{
 	// The gateway.
 	{name: "aliases", percent: 20, setUp: func(g *generator) { g.models = append(g.models, "fast") }, verbs: budgetVerbs, vary: sometimes(10, "model", "fast")},
 	{name: "deployment names", percent: 25, setUp: func(g *generator) { g.models = append(g.models, "prod-chat", "prod-chat") }},
+	{name: "costly reasoning", percent: 20, setUp: func(g *generator) { g.models = append(g.models, thinker, thinker) }, verbs: []string{"chat"}, vary: sometimes(60, "effort", "none", "none", "high")},
 	{name: "fallbacks", percent: 20, setUp: func(g *generator) { g.add(newStep("policy").set("fallback", "")) }, verbs: budgetVerbs, vary: sometimes(50, "model", "large")},
 	{name: "full holds", percent: 15, setUp: func(g *generator) { g.add(newStep("policy").set("full_holds", "")) }, verbs: []string{"policy"}, vary: sometimes(100, "full_holds", "")},
 	{name: "waiting for approval", percent: 20, verbs: []string{"policy"}, vary: sometimes(100, "wait", "5s", "40s"), weight: 2,

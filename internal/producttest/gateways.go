@@ -2,6 +2,7 @@ package producttest
 
 import (
 	"context"
+	"encoding/json"
 	"net"
 	"net/http"
 	"os"
@@ -45,6 +46,7 @@ func (r *run) startGateway(name string, after *gatewayProcess) {
 		if doomed := r.doomed.Load(); doomed != nil && request.Header.Get(client.HeaderCheck) != "" {
 			return doomed.withhold(request)
 		}
+		r.noteCheck(request)
 		return r.nodes[request.URL.Host].Load().RoundTrip(request)
 	}, nodeNames...)
 	out := &http.Transport{MaxResponseHeaderBytes: 1 << 16, DialContext: func(ctx context.Context, _, addr string) (net.Conn, error) {
@@ -55,7 +57,14 @@ func (r *run) startGateway(name string, after *gatewayProcess) {
 	}}
 	aliases := map[string]string{"fast": "small"}
 	g.Gateway = must(gateway.New(gateway.Options{Client: c, Dir: g.dir, Transport: out, Logger: r.logger().With("gateway", name), Providers: services{gateway.Fixed{
-		{ID: "openai", Kind: gateway.KindOpenAI, BaseURL: "http://provider/v1", Credential: providerKey, Aliases: aliases, Translate: true, APIs: []string{gateway.APIChat}},
+		{
+			ID: "openai", Kind: gateway.KindOpenAI, BaseURL: "http://provider/v1", Credential: providerKey, Translate: true, APIs: []string{gateway.APIChat},
+			Models: []string{"small", "large", "prod-chat", thinker}, Aliases: aliases,
+		},
+		{
+			ID: "finishing", Kind: gateway.KindOpenAI, BaseURL: "http://provider/v1", Credential: providerKey, Translate: true, APIs: []string{gateway.APIChat},
+			Models: []string{finisher}, OnHangup: gateway.OnHangupFinish,
+		},
 		{ID: "anthropic", Kind: gateway.KindAnthropic, BaseURL: "http://provider", Credential: providerKey, Aliases: aliases},
 	}}}))
 	r.gateways[name] = g
@@ -67,6 +76,25 @@ func (r *run) startGateway(name string, after *gatewayProcess) {
 		out.CloseIdleConnections()
 		os.RemoveAll(g.dir)
 	})
+}
+
+// sentCheck is a gateway's request for a reservation.
+type sentCheck struct {
+	node string
+	at   oracle.Time
+}
+
+// noteCheck remembers which node is asked to reserve for a call.
+func (r *run) noteCheck(request *http.Request) {
+	if request.Header.Get(client.HeaderCheck) == "" {
+		return
+	}
+	var check client.CheckRequest
+	if must(0, json.NewDecoder(must(request.GetBody())).Decode(&check)); check.OnExpiry != nil {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.checks[check.OnExpiry.EventID] = append(r.checks[check.OnExpiry.EventID], sentCheck{request.URL.Host, r.now()})
+	}
 }
 
 // crash kills a gateway, and starts it again. It waits for a moment when no check is on its way, since the

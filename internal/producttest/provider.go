@@ -26,6 +26,11 @@ const (
 // deployments are the models that serve names which are not their own.
 var deployments = map[string]string{"prod-chat": "large"}
 
+const (
+	thinker  = "thinker"  // all its output is reasoning, even if a request turns that off, and costs more than text
+	finisher = "finisher" // it is fast, makes its whole output limit, and no disconnect stops it
+)
+
 // provider speaks OpenAI's Chat Completions, Anthropic's Message Batches and MCP, and keeps its own books.
 type provider struct {
 	run    *run
@@ -39,6 +44,8 @@ type order struct {
 	fails bool
 	word  string // that it says; empty: " the"
 	style string // of a stream; see piece
+
+	reasons bool // its output is billed as reasoning
 
 	arrived  oracle.Time // 0: never
 	requests int
@@ -104,6 +111,7 @@ func (p *provider) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case r.URL.Path == "/v1/chat/completions":
 		p.serveChat(w, r, body.providerRequest)
 	case r.URL.Path == "/v1/messages":
+		time.Sleep(chunkTime / 10) // so that calls which start together fail over together
 		w.WriteHeader(statusOverloaded)
 		fmt.Fprint(w, `{"type":"error","error":{"type":"overloaded_error","message":"Overloaded"}}`)
 	case r.URL.Path == "/v1/messages/batches":
@@ -130,10 +138,14 @@ func (p *provider) serveChat(w http.ResponseWriter, r *http.Request, q providerR
 		return strings.Repeat(cmp.Or(o.word, " the"), int(tokens))
 	}
 	usage := func() string {
-		return fmt.Sprintf(`"usage":{"prompt_tokens":%d,"completion_tokens":%d,"total_tokens":%d}`, promptTokens, o.output, promptTokens+o.output)
+		counts := object{"prompt_tokens": promptTokens, "completion_tokens": o.output, "total_tokens": promptTokens + o.output}
+		if o.reasons {
+			counts["completion_tokens_details"] = object{"reasoning_tokens": o.output}
+		}
+		return `"usage":` + string(must(json.Marshal(counts)))
 	}
 	if !q.Stream {
-		text := generate(min(answerTokens, q.MaxTokens))
+		text := generate(q.MaxTokens)
 		fmt.Fprintf(w, `{%s,"object":"chat.completion","choices":[{"index":0,"message":{"role":"assistant","content":%q},"finish_reason":"stop"}],%s}`, head, text, usage())
 		return
 	}
@@ -165,10 +177,11 @@ func (p *provider) serveChat(w http.ResponseWriter, r *http.Request, q providerR
 //	usage_between  that follows in an event of its own
 //	summary        the model reasons, and only its first piece shows
 //	preamble       the model reasons unseen after one piece of text, which has the usage so far
+//	unasked        the model reasons unseen, although the request has not asked for that
 func piece(style string, first bool, text, usage string) []string {
 	delta := func(field string) string { return fmt.Sprintf(`"choices":[{"index":0,"delta":{%q:%q}}]`, field, text) }
 	switch {
-	case hidesOutput(style) && !first:
+	case hidesOutput(style) && !first, style == "unasked":
 		return nil
 	case style == "summary":
 		return []string{delta("reasoning")}
@@ -180,7 +193,9 @@ func piece(style string, first bool, text, usage string) []string {
 	return []string{delta("content")}
 }
 
-func hidesOutput(style string) bool { return style == "summary" || style == "preamble" }
+func hidesOutput(style string) bool {
+	return style == "summary" || style == "preamble" || style == "unasked"
+}
 
 // serveBatch serves a batch, or its results.
 func (p *provider) serveBatch(w http.ResponseWriter, path string) {

@@ -49,7 +49,9 @@ type run struct {
 	calls  sync.WaitGroup // through the gateways
 	work   sync.WaitGroup // faults, and processes that are closing
 
-	mu         sync.Mutex // guards what follows, faults, and each tenant's Calls and Refusals
+	mu         sync.Mutex             // guards what follows, faults, and each tenant's Calls and Refusals
+	checks     map[string][]sentCheck // by event id
+	outOfReach []map[string]bool      // for each of faults, the nodes that may have failed to grow a reservation in time
 	log        bytes.Buffer
 	violations []oracle.Violation
 }
@@ -57,6 +59,7 @@ type run struct {
 // Run plays a script and judges it. It has to be called in a testing/synctest bubble of its own.
 func Run(script Script) Result {
 	r := &run{midnight: time.Now(), network: memnet.New(), nodes: map[string]*atomic.Pointer[node]{}, gateways: map[string]*gatewayProcess{}, tenants: map[string]*tenant{}}
+	r.checks = map[string][]sentCheck{}
 	time.Sleep(startTime)
 	if r.start() {
 		for _, s := range script {

@@ -34,6 +34,7 @@ type tenant struct {
 	fallsBack    bool // its policy has ever named a fallback
 	waits        bool // or has ever had calls wait for approval
 	guarded      bool // its policy names the guardrail
+	fullHolds    bool // its policy has the worst case reserved
 	reservations []*reservation
 	chats        []*chat
 	toolCalls    []toolCall
@@ -68,9 +69,12 @@ func (r *run) putCatalog() {
 	prices := object{}
 	for model, p := range oracle.Prices {
 		input, output := float64(p.Input)/1e9, float64(p.Output)/1e9
-		prices[model] = object{
+		entry := object{
 			"mode": "chat", "input_cost_per_token": input, "output_cost_per_token": output,
 			"input_cost_per_token_batches": input / 2, "output_cost_per_token_batches": output / 2,
+		}
+		if prices[model] = entry; p.Reasoning != p.Output {
+			entry["output_cost_per_reasoning_token"] = float64(p.Reasoning) / 1e9
 		}
 	}
 	credits := object{"id": "credits", "unit": "credit", "from_cost": object{"rate": string(must(json.Marshal(1e9 / oracle.CreditPrice)))}}

@@ -41,7 +41,7 @@ var verbs = map[string]verb{
 	"record":  {"NAME ENTITY|KEY", callerOptions + usageOptions + "model node", (*tenant).record},
 
 	// chat.go, tool.go and batch.go
-	"chat":   {"NAME KEY MODEL", callerOptions + "times gateway takes stream style hangup pause fails api finding kills", killing((*tenant).chat)},
+	"chat":   {"NAME KEY MODEL", callerOptions + "times gateway takes output stream style effort hangup pause fails api finding kills", killing((*tenant).chat)},
 	"tool":   {"NAME KEY TOOL", callerOptions + "times gateway takes hangup reply events kills", killing((*tenant).callTool)},
 	"batch":  {"NAME KEY MODEL", callerOptions + "times gateway", (*tenant).submitBatch},
 	"finish": {"NAME", "", (*tenant).finishBatch},
@@ -51,6 +51,7 @@ var verbs = map[string]verb{
 
 	// gateways.go and faults.go
 	"crash":   {"GATEWAY", "down", (*tenant).crash},
+	"lead":    {"NODE", "", (*tenant).lead},
 	"kill":    {"NODE DURATION", "", (*tenant).kill},
 	"cut":     {"NODE DURATION", "", (*tenant).cut},
 	"lose":    {"NODE", "charge", (*tenant).lose},

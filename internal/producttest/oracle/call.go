@@ -3,10 +3,13 @@ package oracle
 import "slices"
 
 // Price is what a model costs, in nano-dollars a token. A batch costs half.
-type Price struct{ Input, Output int64 }
+type Price struct{ Input, Output, Reasoning int64 }
 
 // Prices has every model that has a price. prod-chat is a deployment name, for which the provider serves large.
-var Prices = map[string]Price{"small": {1_000, 2_000}, "large": {10_000, 20_000}, "prod-chat": {10_000, 20_000}}
+var Prices = map[string]Price{
+	"small": {1_000, 2_000, 2_000}, "large": {10_000, 20_000, 20_000}, "prod-chat": {10_000, 20_000, 20_000},
+	"thinker": {10_000, 5_000, 20_000}, "finisher": {10_000, 20_000, 20_000},
+}
 
 // CreditPrice is the cost, in nano-dollars, for which a call uses one credit. Credits are rounded up.
 const CreditPrice = 10_000
@@ -17,6 +20,7 @@ var Metrics = []string{"requests", "tokens", "usd", "credits"}
 // Usage is what a call uses or reserves.
 type Usage struct {
 	Requests, Input, Output int64
+	Reasoning               int64 // of Output
 	Tokens                  int64 // that are neither input nor output, and have no price
 	USD                     int64 // 0: the price of the tokens
 	Credits                 int64 // 0: derived from the cost
@@ -24,7 +28,7 @@ type Usage struct {
 
 // Plus returns the sum.
 func (u Usage) Plus(o Usage) Usage {
-	return Usage{u.Requests + o.Requests, u.Input + o.Input, u.Output + o.Output, u.Tokens + o.Tokens, u.USD + o.USD, u.Credits + o.Credits}
+	return Usage{u.Requests + o.Requests, u.Input + o.Input, u.Output + o.Output, u.Reasoning + o.Reasoning, u.Tokens + o.Tokens, u.USD + o.USD, u.Credits + o.Credits}
 }
 
 // Grant is an allowed check or growth.
@@ -76,7 +80,7 @@ type Call struct {
 func (c *Call) amount(metric string, u Usage) int64 {
 	usd := u.USD
 	if price := Prices[c.Model]; usd == 0 {
-		if usd = u.Input*price.Input + u.Output*price.Output; c.Batch {
+		if usd = u.Input*price.Input + (u.Output-u.Reasoning)*price.Output + u.Reasoning*price.Reasoning; c.Batch {
 			usd /= 2
 		}
 	}

@@ -8,7 +8,7 @@ import (
 // Line is a ledger line that has amounts.
 type Line struct {
 	Bill    string           // the key in Call.Bills that it is for
-	Amounts map[string]int64 // by metric, with input_tokens and output_tokens
+	Amounts map[string]int64 // by metric, with input_tokens, output_tokens and reasoning_tokens
 	Charges map[Budget]Charge
 }
 
@@ -72,7 +72,7 @@ func (j *judge) checkLedger() {
 
 func (j *judge) checkAmounts(c *Call, bill Bill, l Line) {
 	// An estimate has to be priced right, too.
-	stated := Usage{Requests: l.Amounts["requests"], Input: l.Amounts["input_tokens"], Output: l.Amounts["output_tokens"]}
+	stated := Usage{Requests: l.Amounts["requests"], Input: l.Amounts["input_tokens"], Output: l.Amounts["output_tokens"], Reasoning: l.Amounts["reasoning_tokens"]}
 	byTokens := bill.Most.USD == 0 && bill.Most.Credits == 0
 	for _, metric := range Metrics {
 		least, most, got := c.amount(metric, bill.Least), c.amount(metric, bill.Most), l.Amounts[metric]
