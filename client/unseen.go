@@ -11,8 +11,9 @@ import (
 )
 
 // The hazard: this process ends during a call, and the provider bills what nobody has seen. If the call were charged
-// only what had come, the rest of its reservation could be spent twice. A policy with full holds has the same done for
-// every call that ends early. Without one, a provider that hangs must not use up the budgets of callers who have left.
+// only what had come, the rest of its reservation could be spent twice. The same is done for every call that ends early
+// under full holds, or at a provider that finishes. Elsewhere, a provider that hangs must not use up the budgets of
+// callers who have left.
 
 // outlivesConnection reports whether the provider goes on after a disconnect.
 func (g *Governed) outlivesConnection() bool { return g.route.Finishes || g.route.Drains }
@@ -30,10 +31,11 @@ func (g *Governed) ifCrashed(a *provider.Answer) Usage {
 	return g.withUnseen(a, g.soFar(a))
 }
 
-// addUnseen completes the event of a call that has ended early, if this process is ending or a policy has full holds.
+// addUnseen completes the event of a call that has ended early, if this process is ending, a policy has full holds,
+// or the provider finishes.
 func (g *Governed) addUnseen(a *provider.Answer, e *Event) {
 	early := e.Basis == BasisCounted && !a.Failed && !a.Ended
-	if !early || g.stopped != errInterrupted && (!g.full || g.standIn) {
+	if !early || g.stopped != errInterrupted && (!g.full && !g.route.Finishes || g.standIn) {
 		return
 	}
 	e.Usage = g.withUnseen(a, e.Usage)

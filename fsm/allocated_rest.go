@@ -227,8 +227,8 @@ func (t *txn) deleteRest(tn *tenant, pool uint64) {
 	t.s.records.remove(r.num)
 }
 
-// chargeRests charges each rest what a ledger line has charged its pool, and neither an allocation nor the
-// rest itself has covered: the overage of an allocation, or a call that began before its budgets changed.
+// chargeRests charges each rest what a ledger line or a forfeit has charged its pool, and neither an allocation
+// nor the rest itself has covered: the overage of an allocation, or a call that began before its budgets changed.
 // The charges have been made. Only a correction can lower a rest.
 func (t *txn) chargeRests(tn *tenant, charges []Charge, correction bool) {
 	if len(tn.rests) == 0 {

@@ -66,6 +66,19 @@ func TestAGuaranteeInMidPeriodKeepsWhatAllocationsHaveLeft(t *testing.T) {
 	}
 }
 
+func TestWhatAPoolLosesByAForfeitComesOutOfItsRest(t *testing.T) {
+	r := newRig(t)
+	pool := r.assign(1000, guaranteed)
+	r.assign(800, allocatedTo("alice"))
+	r.spendOn(1, pool, r.restOf(pool))
+	r.apply(DeadNode{Node: 3}, Forfeit{Name: "n3", Charge: true})
+	if used := r.budget(r.period(pool)).Used; used != 101 {
+		t.Fatalf("the pool has used %d, want the call and the node's lease", used)
+	}
+	r.wantRest(pool, "forfeited", 101, 200)
+	sound(t, r.m)
+}
+
 func TestWhatAPoolCarriesOverGoesToItsRest(t *testing.T) {
 	r := newRig(t)
 	pool := r.assign(100, guaranteed, per(EveryDay), func(a *Assignment) { a.CarryMax = 500 })

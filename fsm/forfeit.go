@@ -1,6 +1,9 @@
 package fsm
 
-import "slices"
+import (
+	"maps"
+	"slices"
+)
 
 // applyForfeit gives up the leases that the lost nodes with a name have in periods that have not ended. A node
 // that answers is not lost.
@@ -50,8 +53,9 @@ func (t *txn) giveUp(nodes []NodeNum, spent func(*Budget) bool) int {
 	budgets := t.recentBudgets(func(b *cachedBudget) bool {
 		return b.end > t.s.now && slices.ContainsFunc(nodes, func(n NodeNum) bool { return b.LeaseOf(n) > 0 })
 	})
+	charges := map[string][]Charge{} // by account
 	for _, b := range budgets {
-		charge := spent(&b.Budget)
+		charge, before := spent(&b.Budget), b.Used
 		for _, n := range nodes {
 			lease := b.LeaseOf(n)
 			t.noteForfeit(b, n, lease, charge)
@@ -61,6 +65,12 @@ func (t *txn) giveUp(nodes []NodeNum, spent func(*Budget) bool) int {
 			}
 		}
 		t.touch(&b.Budget)
+		if r := t.s.records.get(b.Key.Assignment); r != nil && b.Used > before {
+			charges[r.account()] = append(charges[r.account()], Charge{Budget: b.Key, Amount: b.Used - before})
+		}
+	}
+	for _, account := range slices.Sorted(maps.Keys(charges)) { // or a pool's loss would come out of its guaranteed allocations
+		t.chargeRests(t.s.accounts[account], charges[account], false)
 	}
 	return len(budgets)
 }

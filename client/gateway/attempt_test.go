@@ -169,16 +169,19 @@ func TestAHungProviderIsWaitedForBrieflyOnceTheClientHasLeft(t *testing.T) {
 	}
 }
 
-func TestUnderFullHoldsACallThatIsGivenUpIsChargedWhatMayBeBilledUnseen(t *testing.T) {
+func TestUnderFullHoldsOrWithFinishACallThatIsGivenUpIsChargedWhatMayBeBilledUnseen(t *testing.T) {
 	const call = `{"model":"m","max_tokens":50000,"messages":[{"role":"user","content":[{"type":"text","text":"Hello","cache_control":{"type":"ephemeral"}}]}]}`
-	for _, full := range []bool{false, true} {
+	for _, c := range []struct {
+		onHangup        string
+		full, allOutput bool
+	}{{OnHangupDrain, false, false}, {OnHangupDrain, true, true}, {OnHangupFinish, false, true}, {OnHangupFinish, true, true}} {
 		inVirtualTime(t, func(t *testing.T, on network) {
-			r, _ := withSpare(t, on, func(_ http.ResponseWriter, q *http.Request, _ string) { lasts(q, 24*time.Hour) }, func(p *Provider) { p.OnHangup = OnHangupFinish })
-			r.node.with(func() { r.node.full = full })
+			r, _ := withSpare(t, on, func(_ http.ResponseWriter, q *http.Request, _ string) { lasts(q, 24*time.Hour) }, func(p *Provider) { p.OnHangup = c.onHangup })
+			r.node.with(func() { r.node.full = c.full })
 			r.giveUp(messagesPath, call, 2*time.Second)
 			time.Sleep(drainedSilence)
-			if used := r.node.lines(t, 1)[0].Usage; (used["output_tokens"] == 50_000) != full || (used["cache_creation_tokens"] == used["input_tokens"]) != full {
-				t.Errorf("full holds %v: %v", full, used)
+			if used := r.node.lines(t, 1)[0].Usage; (used["output_tokens"] == 50_000) != c.allOutput || (used["cache_creation_tokens"] == used["input_tokens"]) != c.full {
+				t.Errorf("%+v: %v", c, used)
 			}
 		})
 	}

@@ -201,6 +201,29 @@ func TestAResponseInOnePieceThatCannotBeStoppedReservesItsOutputLimit(t *testing
 	})
 }
 
+func TestACallThatFailsOverToAProviderThatFinishesWaitsForItsOutputLimit(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, on network) {
+		r := newScripted(t, on, 30_000*perToken, func(w http.ResponseWriter, q *http.Request, body string) {
+			if lasts(q, time.Second); !strings.HasPrefix(q.URL.Path, "/spare") {
+				failsWith(529, "Overloaded")(w, q, body)
+				return
+			}
+			fmt.Fprint(w, `{"id":"msg_1","content":[{"type":"text","text":"Done."}],"usage":{"input_tokens":10,"output_tokens":20}}`)
+		})
+		first := r.gateway.opts.Providers.(Fixed)[1]
+		r.open(t.TempDir(), Fixed{first, {ID: "spare", Kind: KindAnthropic, BaseURL: first.BaseURL + "/spare", Priority: 1, OnHangup: OnHangupFinish}})
+		var running sync.WaitGroup
+		for range 2 { // only one output limit fits at a time
+			running.Go(func() {
+				if status, _, body := r.post(messagesPath, messageCall); status != http.StatusOK {
+					t.Errorf("%d %s", status, body)
+				}
+			})
+		}
+		running.Wait()
+	})
+}
+
 // What a first call of two seconds reports decides the estimate of a second one that is left after a second.
 func TestSilenceIsEstimatedByTheSpeedOfOneChoiceAtThatProvider(t *testing.T) {
 	for _, c := range []struct {

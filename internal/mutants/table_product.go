@@ -188,8 +188,8 @@ var productBugs = []bug{
 		file:   "client/admission.go",
 		old:    "ok && g.unstoppable && !unstoppable &&",
 		new:    "ok && false &&",
-		test:   "TestScripts",
-		in:     "internal/producttest",
+		test:   "TestACallThatFailsOverToAProviderThatFinishesWaitsForItsOutputLimit",
+		in:     "client/gateway",
 	},
 	{
 		name:   "product: a dead leader is taken for a stream's own node",
@@ -199,5 +199,22 @@ var productBugs = []bug{
 		new:    "",
 		test:   "TestScripts",
 		in:     "internal/producttest",
+	},
+	{
+		name:   "product: a call that a provider finishes unseen is charged by time",
+		breaks: "the rest of its reservation is spent twice",
+		file:   "client/unseen.go",
+		old:    " && !g.route.Finishes",
+		new:    "",
+		test:   "TestScripts",
+		in:     "internal/producttest",
+	},
+	{
+		name:   "product: a forfeit leaves a pool's rest as it is",
+		breaks: "a sibling uses up a guaranteed allocation",
+		file:   "fsm/forfeit.go",
+		old:    "r != nil && b.Used > before",
+		new:    "r != nil && b.Used < before",
+		test:   "TestWhatAPoolLosesByAForfeitComesOutOfItsRest",
 	},
 }

@@ -188,6 +188,9 @@ func (c *chat) bill() {
 		}
 		bill.Least.Reasoning = min(bill.Least.Reasoning, bill.Least.Output)
 	}
+	if books.takes > gatewayPatience { // so its input is estimated
+		bill.Least.Input, bill.Most.Input = 1, mostPromptTokens
+	}
 	if c.gateway.crashedIn(c.span) && books.arrived != 0 { // it is charged what the journal has, or else its reservation
 		const forgotten = chunkTokens * int64(time.Second/chunkTime+1)
 		bill = oracle.Bill{Least: oracle.Usage{Requests: 1, Input: 1, Output: min(bill.Least.Output, books.output-forgotten)}, Most: c.most(), Optional: books.output == 0}

@@ -21,6 +21,8 @@ const (
 	// A stream has 50 tokens a second. Its words are one token each, for any tokenizer.
 	chunkTokens = 5
 	chunkTime   = 100 * time.Millisecond
+
+	gatewayPatience = 2 * time.Minute // with a provider that finishes, once the client has left
 )
 
 // deployments are the models that serve names which are not their own.
@@ -127,6 +129,11 @@ func (p *provider) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 func (p *provider) serveChat(w http.ResponseWriter, r *http.Request, q providerRequest) {
 	prompt, o := p.accept(q)
+	if q.Model == finisher && o.takes > gatewayPatience { // it bills a response that nobody waits for
+		p.books(prompt, func(o *order) { o.output = q.MaxTokens })
+		<-r.Context().Done()
+		return
+	}
 	if time.Sleep(o.takes); o.fails {
 		w.WriteHeader(http.StatusInternalServerError)
 		fmt.Fprint(w, `{"error":{"message":"The server had an error.","type":"server_error"}}`)
