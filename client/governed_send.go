@@ -67,6 +67,14 @@ func (g *Governed) SendForGateway(base http.RoundTripper, out *http.Request, mod
 	if w := warnings(g.decision); w != "" {
 		resp.Header.Set(HeaderWarnings, w)
 	}
+	if billed && g.route.Finishes && gaveUpWaiting(resp.StatusCode) {
+		resp.Header.Set(HeaderEvent, g.event.ID)
+		g.lock()
+		defer g.unlock()
+		g.stop()
+		g.lost()
+		return resp, nil
+	}
 	if billed && g.billsError(resp) {
 		resp.Header.Set(HeaderEvent, g.event.ID)
 		g.lock()
@@ -83,6 +91,12 @@ func (g *Governed) SendForGateway(base http.RoundTripper, out *http.Request, mod
 	}
 	resp.Header.Set(HeaderEvent, g.event.ID)
 	return resp, g.receive(ctx, resp)
+}
+
+// gaveUpWaiting reports whether a status may come from a proxy that has hung up on a provider which was still at work.
+func gaveUpWaiting(status int) bool {
+	const cloudflareTimeout = 524
+	return status == http.StatusRequestTimeout || status == http.StatusGatewayTimeout || status == cloudflareTimeout
 }
 
 // billsError reports whether the provider bills the prompt of an error response. Azure OpenAI does if its content

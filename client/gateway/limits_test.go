@@ -3,6 +3,7 @@ package gateway
 import (
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -199,6 +200,30 @@ func TestAResponseInOnePieceThatCannotBeStoppedReservesItsOutputLimit(t *testing
 			t.Errorf("the provider got %d calls, want %d; %d of %d are spent", r.posts.Load(), fit, r.node.spent(), budget)
 		}
 	})
+}
+
+func TestATimeoutInFrontOfAProviderThatFinishesIsChargedTheReservation(t *testing.T) {
+	for _, c := range []struct {
+		status   int
+		onHangup string
+		charged  bool
+	}{{408, OnHangupFinish, true}, {504, OnHangupFinish, true}, {524, OnHangupFinish, true}, {500, OnHangupFinish, false}, {504, OnHangupDrain, false}} {
+		inVirtualTime(t, func(t *testing.T, on network) {
+			r, _ := withSpare(t, on, failsWith(c.status, "Timeout"), func(p *Provider) { p.OnHangup = c.onHangup })
+			var want []int64
+			if c.charged {
+				want = []int64{20_000}
+			}
+			status, _, body := r.post(messagesPath, messageCall)
+			var got []int64
+			for _, e := range r.node.lines(t, len(want)) {
+				got = append(got, e.Usage["output_tokens"])
+			}
+			if status != c.status || !slices.Equal(got, want) {
+				t.Errorf("%+v: %d %s; the lines have %v output tokens, want %v", c, status, body, got, want)
+			}
+		})
+	}
 }
 
 func TestACallThatFailsOverToAProviderThatFinishesWaitsForItsOutputLimit(t *testing.T) {

@@ -217,4 +217,13 @@ var productBugs = []bug{
 		new:    "r != nil && b.Used < before",
 		test:   "TestWhatAPoolLosesByAForfeitComesOutOfItsRest",
 	},
+	{
+		name:   "product: a proxy's timeout is free at a provider that finishes",
+		breaks: "the ledger lacks a call that is billed",
+		file:   "client/governed_send.go",
+		old:    "g.route.Finishes && gaveUpWaiting(",
+		new:    "false && gaveUpWaiting(",
+		test:   "TestScripts",
+		in:     "internal/producttest",
+	},
 }

@@ -188,7 +188,7 @@ func (c *chat) bill() {
 		}
 		bill.Least.Reasoning = min(bill.Least.Reasoning, bill.Least.Output)
 	}
-	if books.takes > gatewayPatience { // so its input is estimated
+	if books.model == finisher && books.finishesUnseen() { // so its input is estimated
 		bill.Least.Input, bill.Most.Input = 1, mostPromptTokens
 	}
 	if c.gateway.crashedIn(c.span) && books.arrived != 0 { // it is charged what the journal has, or else its reservation
@@ -224,10 +224,14 @@ func (c *chat) complete(lines []ledgerLine) {
 		first := *c.Call
 		first.Admitted.From = c.span.From
 		t.addRefusal(oracle.Refusal{Span: first.Admitted, Call: &first, Wanted: c.most()})
+		if t.faults.During(first.Admitted) { // a lost check was for the first model
+			first.Name, first.Bills, first.Orphan = c.Name+" before its fallback", nil, c.orphan()
+			t.addCall(&first)
+		}
 		named(c.Call, fallback)
 	}
 	if t.faults.During(c.Admitted) || c.hungUp() && books.arrived == 0 {
-		c.Orphan = &oracle.Hold{Span: oracle.Span{From: c.span.From, To: t.faults.DoneBy(c.Admitted.To + time.Minute)}, Total: c.most()}
+		c.Orphan = c.orphan()
 	}
 	if books.arrived == 0 {
 		c.notSent()
@@ -259,6 +263,11 @@ func (c *chat) complete(lines []ledgerLine) {
 	case !t.faults.During(life): // otherwise it goes on for seconds without a growth
 		c.Grants = []oracle.Grant{{Span: oracle.Span{From: c.Admitted.From, To: c.span.To}, Total: c.granted()}}
 	}
+}
+
+// orphan returns what a check may have reserved whose response was lost.
+func (c *chat) orphan() *oracle.Hold {
+	return &oracle.Hold{Span: oracle.Span{From: c.span.From, To: c.t.faults.DoneBy(c.Admitted.To + time.Minute)}, Total: c.most()}
 }
 
 // settles sets the span in which the call's event, or its release, takes effect.

@@ -28,7 +28,7 @@ type finding struct {
 	refusal client.Code // of the request
 }
 
-const findingMarks, bannedWord = "!?#", " not"
+const findingMarks, bannedWord = "!?#", " dog"
 
 var findings = map[string]finding{
 	"masked":    {mark: "!"},

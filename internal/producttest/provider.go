@@ -113,7 +113,6 @@ func (p *provider) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case r.URL.Path == "/v1/chat/completions":
 		p.serveChat(w, r, body.providerRequest)
 	case r.URL.Path == "/v1/messages":
-		time.Sleep(chunkTime / 10) // so that calls which start together fail over together
 		w.WriteHeader(statusOverloaded)
 		fmt.Fprint(w, `{"type":"error","error":{"type":"overloaded_error","message":"Overloaded"}}`)
 	case r.URL.Path == "/v1/messages/batches":
@@ -127,11 +126,17 @@ func (p *provider) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
+// finishesUnseen reports whether the model finisher bills a response that never reaches the gateway.
+func (o *order) finishesUnseen() bool { return o.fails || o.takes > gatewayPatience }
+
 func (p *provider) serveChat(w http.ResponseWriter, r *http.Request, q providerRequest) {
 	prompt, o := p.accept(q)
-	if q.Model == finisher && o.takes > gatewayPatience { // it bills a response that nobody waits for
-		p.books(prompt, func(o *order) { o.output = q.MaxTokens })
-		<-r.Context().Done()
+	if q.Model == finisher && o.finishesUnseen() {
+		if p.books(prompt, func(o *order) { o.output = q.MaxTokens }); o.fails { // at a proxy in front of it
+			w.WriteHeader(http.StatusGatewayTimeout)
+		} else {
+			<-r.Context().Done()
+		}
 		return
 	}
 	if time.Sleep(o.takes); o.fails {

@@ -111,6 +111,8 @@ func (c toolCall) complete(lines []ledgerLine) {
 			c.Grants = []oracle.Grant{{Span: c.Admitted, Total: c.price()}}
 		}
 	case c.hungUp(), c.gateway.crashedIn(c.span):
+	case c.response.Code == http.StatusServiceUnavailable && strings.Contains(c.response.Body.String(), `"id":null`):
+		t.unavailable(c.Name, c.span, c.response.Body) // its key could not be checked, so its message was not read
 	case c.response.Code != http.StatusUnauthorized && !strings.Contains(c.response.Body.String(), `"isError":true`):
 		t.fail(oracle.WrongAnswer, "%s got %d %s, which its model cannot read", c.Name, c.response.Code, c.response.Body)
 	case c.response.Header().Get(client.HeaderCode) == string(client.CodeUnavailable):
