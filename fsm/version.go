@@ -14,8 +14,9 @@ const (
 	Version3         // default budgets, subjects, budgets for some models, child keys, cloud providers
 	Version4         // reservations as rows of the state, tight budgets, batches, imported keys
 	Version5         // rows that any node can manage; docs/upgrading.md lists the rest
+	Version6         // segments that are written off, strict policies; docs/upgrading.md lists the rest
 
-	LatestVersion = Version5
+	LatestVersion = Version6
 )
 
 // formats has the numbers that each version writes to disk. A number is never used twice: log
@@ -29,6 +30,7 @@ var formats = [LatestVersion + 1]struct {
 	Version3: {log: 6, store: 3},
 	Version4: {log: 7, store: 4},
 	Version5: {log: 8, store: 5},
+	Version6: {log: 9, store: 6},
 }
 
 // versionOfLog returns the version that has a log format, or 0.

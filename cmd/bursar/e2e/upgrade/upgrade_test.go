@@ -21,12 +21,12 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 )
 
-// releasedProgram returns the binary of c68beef, which has cluster version 4. .ci/run builds it.
+// releasedProgram returns the binary of 9cba5b3f, which has cluster version 5. .ci/run builds it.
 func releasedProgram(t *testing.T) string {
 	t.Helper()
 	program := os.Getenv("BURSAR_RELEASED_BIN")
 	if program == "" {
-		e2e.NotInstalled(t, "set BURSAR_RELEASED_BIN to the binary of c68beef")
+		e2e.NotInstalled(t, "set BURSAR_RELEASED_BIN to the binary of 9cba5b3f")
 	}
 	return program
 }
@@ -223,7 +223,7 @@ func TestRollingUpgradeFromTheReleaseFailsNoCall(t *testing.T) {
 		c.Nodes = c.Nodes[:3]
 		replaceNode(c, 1)
 		progress()
-		awaitVersion(c, 0, fsm.Version4)
+		awaitVersion(c, 0, fsm.Version5)
 		if said := c.MustBursar(0, "cluster", "status"); !strings.Contains(said, "upgraded or removed: node-3.") {
 			t.Errorf("the status does not name the node that is left:\n%s", said)
 		}
