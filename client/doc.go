@@ -1,15 +1,35 @@
 // Package client asks a Bursar cluster whether an AI call may be spent, records what the call cost,
 // and configures budgets.
 //
-// # One call
+// # A check and an event
 //
-// Make one Client for the process and keep it. Around each call:
+// Make one Client for the process and keep it. A check asks whether a call fits its budgets, and an
+// event records what the call has used:
 //
 //	c, err := client.New(client.Options{
 //		Endpoints: []string{"http://10.0.0.1:7070", "http://10.0.0.2:7070", "http://10.0.0.3:7070"},
 //		Token:     os.Getenv("BURSAR_TOKEN"),
 //	})
 //	…
+//	decision, err := c.Check(ctx, client.CheckRequest{Account: "acme", Entities: []string{"alice"}})
+//	if err != nil {
+//		return err // no decision: the call must not be made
+//	}
+//	if !decision.Allowed {
+//		return refuse(decision)
+//	}
+//	reply, err := model.Call(…)
+//	…
+//	_, err = c.Ingest(ctx, []client.Event{{
+//		ID: reply.ID, Account: "acme", Entities: []string{"alice"}, // an id counts once
+//		Model: "gpt-4o", Usage: client.Usage{"input_tokens": 800, "output_tokens": 400},
+//	}})
+//
+// # A hard limit
+//
+// A check reserves nothing, so concurrent calls can pass a limit together. To prevent that, reserve
+// the most that a call can use, and commit what it has used:
+//
 //	r, err := c.Reserve(ctx, client.CheckRequest{
 //		Account: "acme", Entities: []string{"alice"}, Usage: client.Usage{"tokens": 1200},
 //	}, time.Minute)
@@ -86,7 +106,13 @@
 // ErrOutcomeUnknown if something may have happened. When the context ends, its error is returned. No
 // error contains a token.
 //
-// # Files
+// # Related packages
+//
+// Package gateway has Transport as a server, package provider reads the providers' APIs, and package
+// parquet writes ledger lines.
+package client
+
+// The files of this package. This comment follows the package clause, so that it is not in the users' documentation.
 //
 //	wire*.go                 the API's JSON, shared with the servers
 //	client.go, quote.go      Client: Check, Checks, Ingest, Quote
@@ -135,7 +161,3 @@
 //	endpoint.go, local.go    the choice of an endpoint; a node in the same process
 //	json_write.go, json_read.go    the JSON of every call, without reflection
 //	problem.go, codec.go, options.go, id.go, memo.go
-//
-// Package gateway has Transport as a server, and package parquet writes ledger lines. This package
-// imports no other package of Bursar but provider, which knows the companies' APIs.
-package client

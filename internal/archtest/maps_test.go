@@ -26,13 +26,17 @@ func TestMapsNameEveryFileAndNoOther(t *testing.T) {
 	}
 	for folder, names := range files {
 		doc := path.Join(folder, "doc.go")
-		file, err := parser.ParseFile(token.NewFileSet(), filepath.Join(root, doc), nil, parser.ParseComments|parser.PackageClauseOnly)
+		file, err := parser.ParseFile(token.NewFileSet(), filepath.Join(root, doc), nil, parser.ParseComments)
 		if err != nil {
 			t.Error(err)
 			continue
 		}
+		var comments strings.Builder // a package that users import has its map below the package clause
+		for _, comment := range file.Comments {
+			comments.WriteString(comment.Text())
+		}
 		unnamed := slices.Clone(names)
-		for _, pattern := range fileName.FindAllString(file.Doc.Text(), -1) {
+		for _, pattern := range fileName.FindAllString(comments.String(), -1) {
 			if strings.Contains(pattern, "/") || strings.HasSuffix(pattern, "_test.go") || pattern == "doc.go" {
 				continue
 			}
