@@ -18,6 +18,7 @@
 //	document.go   the texts of a body, and the body with changed texts
 //	json.go       the walk over JSON
 //	exempt.go     what is no text
+//	token.go      the texts in a reasoning token
 //	edit.go       differences between texts, and their places in JSON strings
 //	stream.go     which events of a stream are held, and when they are scanned
 //	event.go      server-sent events and AWS's frames

@@ -22,9 +22,11 @@ const (
 
 // text is what a guardrail judges. A verdict may change now.
 type text struct {
-	was, now string
-	signed   bool      // it must not be changed
-	inner    *document // it is JSON, as a tool's arguments are, and stands for the texts in that
+	was, now  string
+	reasoning bool      // of a kind that a provider may sign
+	signed    bool      // it must not be changed
+	inner     *document // it is JSON, as a tool's arguments are, and stands for the texts in that
+	token     *token    // inner is the payload of a reasoning token
 }
 
 func newText(s string) *text { return &text{was: s, now: s} }
@@ -44,6 +46,9 @@ func isObject(s string) bool {
 }
 
 func (t *text) appendTo(all []*text) []*text {
+	if t.token != nil && isProse(t.token.head.was) {
+		all = append(all, t.token.head)
+	}
 	if t.inner != nil {
 		return t.inner.appendTo(all)
 	}
@@ -51,6 +56,9 @@ func (t *text) appendTo(all []*text) []*text {
 }
 
 func (t *text) result() string {
+	if t.token != nil {
+		return t.token.encode(t.inner)
+	}
 	if t.inner != nil {
 		return t.inner.render(false)
 	}
@@ -81,7 +89,8 @@ type field struct {
 type document struct {
 	body   string
 	fields []field
-	count  int // towards maxFields
+	count  int  // towards maxFields
+	signs  bool // it has a provider's signature of reasoning
 }
 
 // appendTo appends the texts that are whole.

@@ -35,7 +35,7 @@ var (
 	// freeForm are objects whose names the caller or the model chooses.
 	freeForm = setOf(`arguments args input json inputResponses metadata requestMetadata labels variables`)
 
-	// signedReasoning is scanned but never changed, because the provider would refuse it.
+	// signedReasoning is scanned but never changed if it has a signature, because the provider would refuse it.
 	signedReasoning = setOf(`reasoningContent reasoning_details thinking_blocks`)
 
 	// echoes are members of a response that count, or that repeat the request.
@@ -49,7 +49,7 @@ var (
 
 // isSetting reports whether a string is exempt. Prose is not, wherever it stands.
 func isSetting(parent, name, value string) bool {
-	if strings.ContainsFunc(value, func(r rune) bool { return r <= ' ' || r > '~' }) || parent == "messages" && name == "name" {
+	if isProse(value) || parent == "messages" && name == "name" {
 		return false
 	}
 	for _, suffix := range settingSuffixes {
@@ -58,6 +58,10 @@ func isSetting(parent, name, value string) bool {
 		}
 	}
 	return settings[name]
+}
+
+func isProse(value string) bool {
+	return strings.ContainsFunc(value, func(r rune) bool { return r <= ' ' || r > '~' })
 }
 
 // minFileBytes keeps a word or a card number, which is valid base64 too, from passing as a binary file.

@@ -24,7 +24,7 @@ type place struct {
 
 	response, streamed bool
 	free               bool // in a free-form object
-	signed             bool
+	reasoning          bool // that a provider may sign
 	skipped            bool
 }
 
@@ -37,7 +37,7 @@ func (p place) member(name string, first byte) place {
 	isTop := p.depth == 1 || p.depth == 2 && (p.parent == "response" || p.parent == "message")
 	isEcho := echoes[name] || echoedObjects[name] && first == '{'
 	p.skipped = p.skipped || p.response && (isTop && isEcho || tokenLists[name])
-	p.signed = p.signed || signedReasoning[name] || name == "thinking" && first == '"'
+	p.reasoning = p.reasoning || signedReasoning[name] || name == "thinking" && first == '"'
 	isResult := name == "response" && (p.parent == "functionResponse" || p.parent == "function_response")
 	isRequest := name == "input" && p.depth == 1 // of Bedrock's count-tokens
 	p.free = first == '{' && (isResult || freeForm[name] && !isRequest && p.parent != "inputSchema" && p.parent != "properties")
@@ -59,6 +59,8 @@ type walker struct {
 	*document
 	at  int
 	err error
+
+	reasoning []*text // of the objects that are open; a signature beside them may follow
 }
 
 func readJSON(body string, at place, count int) (*document, error) {
@@ -81,7 +83,9 @@ func (w *walker) add(f field, p place) {
 		w.err = errTooMany
 		return
 	}
-	f.signed = p.signed
+	if f.reasoning = p.reasoning; f.reasoning {
+		w.reasoning = append(w.reasoning, f.text)
+	}
 	w.fields = append(w.fields, f)
 }
 
@@ -131,7 +135,7 @@ func (w *walker) addString(f field, p place) {
 	switch {
 	case p.skipped || f.was == "":
 		return
-	case p.free:
+	case p.free, w.readToken(&f, p):
 	case isSetting(p.parent, p.name, f.was):
 		return
 	case payloads[p.name], links[p.name] && strings.HasPrefix(f.was, "data:"):
@@ -159,7 +163,7 @@ func (w *walker) readArguments(f *field) {
 func (w *walker) object(p place) {
 	var kinds, lane []string
 	var byKind []field // strings whose meaning depends on the type
-	first := len(w.fields)
+	first, firstReasoning, signed := len(w.fields), len(w.reasoning), false
 	for w.at++; w.next() != '}'; {
 		key := w.string()
 		if p.free && !p.skipped {
@@ -175,6 +179,8 @@ func (w *walker) object(p place) {
 		w.value(m)
 		switch value := w.body[start:w.at]; {
 		case m.free:
+		case m.name == "signature" && value[0] == '"' && len(value) > len(`""`):
+			signed = w.isProviders(start)
 		case m.name == "type" && value[0] == '"':
 			kinds = append(kinds, unescape(value[1:len(value)-1]))
 		case m.skipped && !p.skipped && tokenLists[m.name]:
@@ -187,14 +193,27 @@ func (w *walker) object(p place) {
 	for _, f := range byKind {
 		w.addByKind(f, kinds, p.member(f.head, '"'))
 	}
+	for _, t := range w.reasoning[firstReasoning:] {
+		t.signed = signed
+	}
+	w.reasoning, w.signs = w.reasoning[:firstReasoning], w.signs || signed
 	if p.streamed {
 		w.placePieces(first, p, strings.Join(kinds, " "), strings.Join(slices.Sorted(slices.Values(lane)), " "))
 	}
 }
 
+// isProviders reports whether the signature that has just been walked, from start on, is a provider's. A token is not,
+// unless it carries one.
+func (w *walker) isProviders(start int) bool {
+	if n := len(w.fields); n > 0 && w.fields[n-1].start > start && w.fields[n-1].token != nil {
+		return w.fields[n-1].token.signsShown
+	}
+	return true
+}
+
 func (w *walker) addByKind(f field, kinds []string, p place) {
 	switch {
-	case slices.Contains(kinds, "text"): // Anthropic's plain document
+	case w.readToken(&f, p), slices.Contains(kinds, "text"): // or Anthropic's plain document
 		w.add(f, p)
 		return
 	case slices.Contains(kinds, "redacted_thinking"):

@@ -19,6 +19,7 @@ import (
 //   - A tool's arguments are held until they are complete.
 //   - Once a text is to be changed, the rest is held until the stream ends, because the finding may go on. Each changed
 //     lane is then sent in its first held piece, and its other pieces are emptied.
+//   - A signature follows its reasoning, so reasoning with a finding is held until one comes, or the stream ends.
 const (
 	windowBytes  = 1024
 	overlapBytes = 256
@@ -46,6 +47,7 @@ type Stream struct {
 	fresh     int  // bytes of text since the last scan
 	window    int  // at which the next scan is due; it doubles while nothing can pass, so that the time stays linear
 	untilEnd  bool // a text is to be changed
+	signs     bool // the provider signs its reasoning
 
 	ready   [][]byte
 	written time.Time
@@ -127,6 +129,9 @@ func (s *Stream) take(more []byte, ended bool) error {
 		if e == nil {
 			break
 		}
+		if e.signs && !s.signs {
+			s.signs, s.untilEnd = true, false // the next scan tells whether a text is still to be changed
+		}
 		size := 0
 		for _, f := range e.fields {
 			size += len(f.was)
@@ -186,7 +191,7 @@ func (s *Stream) lanes() (all []*lane, err error) {
 			}
 			l.incomplete = l.inner == nil
 		}
-		l.signed = l.pieces[0].signed
+		l.signed = l.pieces[0].reasoning && s.signs
 	}
 	return all, nil
 }

@@ -9,10 +9,11 @@ import (
 // A provider wants its model's reasoning back during a tool loop, and the gateway stores nothing. So the client
 // carries it, in a token that stands where its own API has opaque data:
 //
-//	bursar1_ base64url([[issuer, id, signature, text, redacted], …])
+//	bursar1_ base64url([[issuer, id, signature, text, redacted, summary], …])
 //
 // Only the issuer gets the reasoning back. A signature that is no such token is another provider's, and is never
-// looked into. A token needs no protection: it says nothing that the client could not send to the provider itself.
+// looked into. A token is not encrypted, and a client may forge one. So guardrails scan and mask its texts: text that
+// a token carries must stand in the fourth element (see token.go in package guardrail).
 const marker = "bursar1_"
 
 // thought is a piece of a model's reasoning, in the provider's terms.
@@ -40,10 +41,11 @@ func (c *Call) token(shown bool, thoughts ...thought) text {
 	var w writer
 	w.put(`[`)
 	for _, t := range thoughts {
-		if shown || c.To == Responses || c.To == Gemini { // these two show a summary, and do not need it back
+		summary := c.To == Responses || c.To == Gemini // these two neither sign the text that they show nor need it back
+		if shown || summary {
 			t.text = nil
 		}
-		w.put(`[%,%,%,%,%]`, c.issuer, t.id, t.signature, t.text, t.redacted)
+		w.put(`[%,%,%,%,%,%]`, c.issuer, t.id, t.signature, t.text, t.redacted, summary)
 	}
 	w.put(`]`)
 	return base64.RawURLEncoding.AppendEncode([]byte(marker), w.b)
@@ -63,6 +65,9 @@ func (r *request) carried(token, shown text) (blocks []block) {
 	for item := range list.elements() {
 		if f := slices.Collect(item.elements()); len(f) >= 5 && f[0].str() == r.issuer {
 			t := &thought{f[1].text(), f[2].text(), f[3].text(), f[4].isTrue()}
+			if r.To == Chat && len(t.signature) > 0 { // it is forged, so that no guardrail masks its text
+				continue
+			}
 			if len(t.text) == 0 {
 				t.text, shown = shown, nil // once, or a token could multiply it
 			}
