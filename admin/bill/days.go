@@ -1,6 +1,7 @@
 package bill
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -139,6 +140,29 @@ func (o *dateOrder) learn(date string) {
 	}
 }
 
+// usualOrder decides whether a provider's own order, month first, may settle dates that could be read either way. The
+// provider writes slashes. Other separators, or one "day" in several "months", show that a spreadsheet has rewritten the dates.
+type usualOrder struct {
+	first, second             string // of the first date
+	firstVaries, secondVaries bool
+	applied                   string // the first date that it has settled
+}
+
+func (u *usualOrder) learn(date string) {
+	if isISO(date) {
+		return
+	}
+	if parts := yearLast.FindStringSubmatch(date); parts != nil {
+		u.first, u.second = cmp.Or(u.first, parts[1]), cmp.Or(u.second, parts[3])
+		u.firstVaries, u.secondVaries = u.firstVaries || parts[1] != u.first, u.secondVaries || parts[3] != u.second
+	}
+}
+
+func (u *usualOrder) settles(separator string) bool {
+	looksDayFirst := u.firstVaries && !u.secondVaries
+	return separator == "/" && !looksDayFirst
+}
+
 // lastDate remembers a date, since the next row mostly has it, too.
 type lastDate struct {
 	text string
@@ -162,6 +186,8 @@ func (r *reader) when(s string) (at int64, err error) {
 		case sep == ".": // the day is first wherever dates have points
 		case r.order == dayFirst:
 			layout = "2" + sep + "1" + sep + "2006"
+		case r.m.monthFirst && r.usual.settles(sep):
+			layout, r.usual.applied = "1/2/2006", cmp.Or(r.usual.applied, parts[0])
 		default:
 			return 0, fmt.Errorf("may begin with the month or the day: use --date-format MM%[1]sDD%[1]sYYYY or DD%[1]sMM%[1]sYYYY", sep)
 		}

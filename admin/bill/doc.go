@@ -21,6 +21,7 @@
 //	read.go      the reader, with errors that name line and column
 //	workbook.go  a sheet of an .xlsx file, as CSV
 //	header.go    the header and the delimiter
+//	pivot.go     Cost Explorer's tables, with a column for each service
 //	skip.go      titles, totals and other rows that are no data
 //	row.go       one row's day, model, amounts and currency
 //	numbers.go   decimal and thousands separators, signs and symbols

@@ -44,6 +44,13 @@ var (
 			{Capability: "output_tokens", Name: "tokens_completion", Optional: true},
 			{Capability: "cached_tokens", Name: "tokens_cached", Optional: true},
 		}},
+		{Format: "openrouter", Date: "date", Model: "model_permaslug", Amounts: []Column{ // by day, with the fields of /api/v1/activity
+			{Capability: Cost, Name: "usage"},
+			{Capability: "input_tokens", Name: "prompt_tokens", Optional: true},
+			{Capability: "output_tokens", Name: "completion_tokens", Optional: true},
+			{Capability: "cached_tokens", Name: "cached_tokens", Optional: true},
+			{Capability: "requests", Name: "requests", Optional: true},
+		}},
 		{
 			Format: "focus", Date: "ChargePeriodStart", End: "ChargePeriodEnd", Amounts: cost("BilledCost"),
 			Model:    "x_SkuMeterName|ChargeDescription|SkuMeter|SkuId|ServiceName?",
@@ -67,6 +74,9 @@ var (
 		},
 		{Format: "columns", Date: "date|day", Model: "model", Amounts: cost("cost|cost_usd")},
 	}
+	// costExplorer stands for every pivot table. Its columns are known only from its header.
+	costExplorer = &Mapping{Format: "aws-cost-explorer"}
+
 	azureCost = cost("CostUSD|CostInBillingCurrency|PreTaxCost|Cost")
 )
 
@@ -74,7 +84,10 @@ func cost(name string) []Column { return []Column{{Capability: Cost, Name: name}
 
 // detect returns the known format of a file with these columns.
 func detect(h *header) (*Mapping, error) {
-	var names []string
+	if pivotOf(h) != nil {
+		return costExplorer, nil
+	}
+	names := []string{costExplorer.Format}
 	for _, m := range formats {
 		others := m.only != nil && (len(h.names) != len(m.only) || slices.ContainsFunc(m.only, func(name string) bool { return h.index(name) < 0 }))
 		if found := m.in(h); !others && found.missing(h) == "" {

@@ -30,7 +30,10 @@ func TestProvidersExportsAreKnownByTheirColumns(t *testing.T) {
 			"input_tokens=1 input_tokens=4 input_tokens=2 input_tokens=3 output_tokens=5 cached_tokens=4",
 		"created_at,cost_total,tokens_prompt,model_permaslug\n2026-03-01 09:00:01.250,0.5,7,x/y\n": "openrouter|2026-03-01 x/y usd=0.5 input_tokens=7",
 		"Date,MeterCategory,MeterName,CostInBillingCurrency,BillingCurrencyCode\n03/01/2026,Foundry Models,o3 Inp glbl,2,USD\n03/02/2026,Storage,Hot LRS,7,USD\n": "azure|" +
-			"2026-03-01 o3 Inp glbl usd=2|2026-03-02  usd=0 empty|skipped services other than AI: line 3 (7.00 USD)",
+			"2026-03-01 o3 Inp glbl usd=2|2026-03-02  usd=0 empty|skipped services other than AI: line 3 (7.00 USD)|" +
+			"dates such as 03/01/2026 are read month first, as this provider writes them; if a spreadsheet has changed them, use --date-format DD/MM/YYYY",
+		"date,model_permaslug,usage,byok_usage_inference,requests,prompt_tokens,completion_tokens,model\n2026-03-01 00:00:00,x/y-1,0.75,9,3,10,2,x/y\n": "openrouter|" +
+			"2026-03-01 x/y-1 usd=0.75 input_tokens=10 output_tokens=2 requests=3",
 		"UsageDate,CostUSD,Cost,Currency\n20260301,1.1,1,EUR\n": "azure|2026-03-01  usd=1.1",
 		"line_item_usage_start_date,line_item_usage_end_date,line_item_line_item_type,line_item_usage_type,line_item_unblended_cost,product\n" +
 			"2026-03-01T01:00:00.000Z,2026-03-01T02:00:00.000Z,Usage,USE1-MP:Units,3,\"{\"\"product_name\"\":\"\"Claude Opus 4.1 (Amazon Bedrock Edition)\"\"}\"\n" +
@@ -86,6 +89,49 @@ func TestWhatIsAmbiguousIsSettledByTheFileOrAFlag(t *testing.T) {
 		if without, with := understood(c.in, options()), understood(c.in, flags); !strings.Contains(without, c.without) || !strings.Contains(with, c.with) {
 			t.Errorf("%q:\n%s\nwant %s; with flags:\n%s\nwant %s", c.in, without, c.without, with, c.with)
 		}
+	}
+}
+
+func TestAzuresOrderOfDatesHoldsOnlyForDatesAsAzureWritesThem(t *testing.T) {
+	for dates, want := range map[string]string{
+		"11/02/2026 11/03/2026": "2026-11-02",
+		"11/05/2026 12/03/2026": "2026-11-05",
+		"02.11.2026":            "2026-11-02",
+		"2.11.2026 3.12.2026":   "2026-11-02",
+		"02-11-2026":            "use --date-format",
+		"02-11-2026 13-11-2026": "2026-11-02",
+		"11-02-2026 11-13-2026": "2026-11-02",
+		"02/11/2026 03/11/2026": "use --date-format",
+		"02/11/2026 13/11/2026": "2026-11-02",
+	} {
+		if got := understood("UsageDate,CostUSD\n"+strings.ReplaceAll(dates, " ", ",1\n")+",1\n", options()); !strings.Contains(got, want) {
+			t.Errorf("%s: %s, want %s", dates, got, want)
+		}
+	}
+}
+
+func TestCostExplorerHasAColumnForEachService(t *testing.T) {
+	const h = "Service,S3($),Tax($),Claude Opus 4.1 (Amazon Bedrock Edition)($),Bedrock($),Total costs($)\n"
+	for in, want := range map[string]string{
+		h + "Service total,3,1,10,0.25,14.25\n2026-03-02,1,1,10,,12\n2026-03-03,,,,0.25,0.25\n2026-03-04,,,,,0\n": "aws-cost-explorer|2026-03-02  usd=0 empty|" +
+			"2026-03-02  usd=0 empty|2026-03-02 Claude Opus 4.1 usd=10|2026-03-03 Bedrock usd=0.25|2026-03-04  usd=0|" +
+			"skipped totals: line 2|skipped services other than AI: line 3 (2.00 USD)",
+		h + "2026-03-02,,,,1,1\nService,Bedrock($),Total costs($)\n2026-03-03,2,2\n":  "2026-03-02 Bedrock usd=1|2026-03-03 Bedrock usd=2|skipped repeated headers",
+		"Usage type;USE1-NovaPro-input-tokens ($);Total cost ($)\n2.3.2026;1,5;1,5\n": "2026-03-02 USE1-NovaPro-input-tokens usd=1.5",
+		"Region,us-east-1($),eu-west-1($),Total costs($)\n2026-03-02,1,2,3\n":         "aws-cost-explorer|2026-03-02  usd=3",
+		h + "2026-02-01,,,,1,1\n2026-03-01,,,,1,1\n":                                  "each of its rows is a month",
+		h + "2026-03-01,,,,1,1\n":   "if it stands for a month",
+		h + "2026-03-02,1,1\n":      "number of fields",
+		h + "2026-03-02,,,,one,1\n": "line 2",
+	} {
+		if got := understood(in, options()); !strings.Contains(got, want) {
+			t.Errorf("%q:\n got %s\nwant %s", in, got, want)
+		}
+	}
+	chosen := options()
+	chosen.Where = []Equal{{"Service", "S3"}}
+	if got, want := understood(h+"2026-03-02,1,1,10,,12\n", chosen), "aws-cost-explorer|2026-03-02 S3 usd=1"; got != want {
+		t.Errorf("with a condition: %s, want %s", got, want)
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"iter"
 	"slices"
 	"strconv"
 	"strings"
@@ -100,6 +101,7 @@ type reader struct {
 	csv   *csv.Reader
 	bound *bounded
 	h     *header
+	pivot *pivot // nil: each row of the file is one record
 	m     *Mapping
 	at    place
 	units []int // decimals, in the order of at.columns
@@ -107,6 +109,8 @@ type reader struct {
 
 	numbers notation
 	order   dateOrder
+	usual   usualOrder
+	periods pivotPeriods
 	last    lastDate
 
 	above   int // lines before those that csv reads
@@ -156,6 +160,10 @@ func (r *reader) open(text io.Reader) error {
 	if r.h, r.m, offset, err = findHeader(lines, r.o); err != nil {
 		return err
 	}
+	if r.m == costExplorer {
+		r.pivot = pivotOf(r.h)
+		r.h, r.m = r.pivot.flat()
+	}
 	if err := r.bind(); err != nil {
 		return err
 	}
@@ -198,19 +206,30 @@ func (r *reader) bind() (err error) {
 func (r *reader) learn(text []byte) {
 	r.numbers = notation{mark: r.o.Decimal, usual: r.h.comma == ',' && r.epoch == 0}
 	for rows := newCSV(bytes.NewReader(text), r.h.comma); ; {
-		var err error
-		if r.rec, err = rows.Read(); err != nil {
-			break
+		row, err := rows.Read()
+		if err != nil {
+			return
 		}
-		r.order.learn(r.field(r.at.date))
-		for _, column := range r.at.amounts {
-			if r.numbers.mark == 0 {
-				r.numbers.learn(splitNumber(r.field(column)))
+		for r.rec = range r.records(row) {
+			r.order.learn(r.field(r.at.date))
+			r.usual.learn(r.field(r.at.date))
+			for _, column := range r.at.amounts {
+				if r.numbers.mark == 0 {
+					r.numbers.learn(splitNumber(r.field(column)))
+				}
 			}
 		}
 	}
-	if r.order == unknownOrder && r.m.monthFirst {
-		r.order = monthFirst
+}
+
+// records returns the records in a row of the file.
+func (r *reader) records(row []string) iter.Seq[[]string] {
+	return func(yield func([]string) bool) {
+		if r.pivot == nil {
+			yield(row)
+			return
+		}
+		slices.Values(r.pivot.cells(row))(yield)
 	}
 }
 
@@ -229,7 +248,11 @@ func (r *reader) rows(row func(*Row, []Column) error) (*Summary, error) {
 		if err == nil {
 			line, _ := r.csv.FieldPos(0)
 			r.line = r.above + line
-			why = r.notData()
+			if r.pivot != nil {
+				why = r.notPivotData()
+			} else {
+				why = r.notData()
+			}
 		}
 		switch why {
 		case "":
@@ -247,19 +270,44 @@ func (r *reader) rows(row func(*Row, []Column) error) (*Summary, error) {
 			tables, table = append(tables[max(0, len(tables)-maxTables):], table), digest{}
 		}
 		if err != nil {
-			s.Notes = r.notes()
-			return s, nil
+			return r.finish(s)
 		}
 		r.skip(why, r.line)
 	}
 }
 
-// take passes on the record, if it is wanted.
+// finish adds the notes to the summary of a file that has been read.
+func (r *reader) finish(s *Summary) (*Summary, error) {
+	note, err := r.periods.check()
+	if err != nil {
+		return nil, err
+	}
+	if s.Notes = r.notes(); note != "" {
+		s.Notes = append(s.Notes, note)
+	}
+	return s, nil
+}
+
+// take passes on the records of the row that has been read.
 func (r *reader) take(table digest, row func(*Row, []Column) error) error {
-	n := len(r.h.names)
-	if r.epoch == 0 && (len(r.rec) < n || len(r.rec) > r.h.fields && strings.TrimSpace(strings.Join(r.rec[r.h.fields:], "")) != "") {
+	h := r.h
+	if r.pivot != nil {
+		h = r.pivot.header
+	}
+	n := len(h.names)
+	if r.epoch == 0 && (len(r.rec) < n || len(r.rec) > h.fields && strings.TrimSpace(strings.Join(r.rec[h.fields:], "")) != "") {
 		return &FormatError{Line: r.line, Why: fmt.Sprintf("has a different number of fields than the header, %d", n)}
 	}
+	for r.rec = range r.records(r.rec) {
+		if err := r.takeRecord(table, row); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// takeRecord passes on the record, if it is wanted.
+func (r *reader) takeRecord(table digest, row func(*Row, []Column) error) error {
 	for i, w := range r.o.Where {
 		if value := strings.TrimSpace(w.Value); r.field(r.where[i]) != value && (r.where[i] >= len(r.rec) || r.rec[r.where[i]] != value) {
 			return nil
@@ -269,6 +317,9 @@ func (r *reader) take(table digest, row func(*Row, []Column) error) error {
 	if x == nil || err != nil {
 		return err
 	}
+	if r.pivot != nil {
+		r.periods.add(x.Day, &r.o.Days)
+	}
 	table.add(x, r.at.columns)
 	return row(x, r.at.columns)
 }
@@ -276,6 +327,9 @@ func (r *reader) take(table digest, row func(*Row, []Column) error) error {
 func (r *reader) notes() (notes []string) {
 	for _, s := range r.skipped {
 		notes = append(notes, s.String())
+	}
+	if r.usual.applied != "" {
+		notes = append(notes, fmt.Sprintf("dates such as %s are read month first, as this provider writes them; if a spreadsheet has changed them, use --date-format DD/MM/YYYY", r.usual.applied))
 	}
 	if r.unnamed > 0 {
 		notes = append(notes, fmt.Sprintf("rows that name no model: %d; to compare whole days, use --alias '*=all'", r.unnamed))

@@ -131,7 +131,7 @@ func TestBadBillsNameLineColumnAndWhatIsWrong(t *testing.T) {
 		day + "1759622400,1759708800,1,eur,m\n": `line 2, column "amount_currency": "eur" is in the currency "EUR", and the ledger is in USD: use --exchange-rate EUR=RATE, or --map a cost in USD`,
 		day + "1759626000,1759712400,1,usd,m\n": `line 2, column "end_time": "1759712400" is after the day of 1759626000, which is 2025-10-05 in UTC: export by day, or use --timezone`,
 		day + "1759626000,1759622400,1,usd,m\n": `line 2, column "end_time": "1759622400" is before the row's beginning, 1759626000`,
-		"a,b\n1,2\n":                            `line 1: the columns "a", "b" match no known format (anthropic-costs, anthropic-tokens, aws-cur, azure, focus, google, google-bigquery, openai-costs, openai-usage, openrouter): export by day and model, or name them with --map date=…,model=…,cost=…`,
+		"a,b\n1,2\n":                            `line 1: the columns "a", "b" match no known format (anthropic-costs, anthropic-tokens, aws-cost-explorer, aws-cur, azure, focus, google, google-bigquery, openai-costs, openai-usage, openrouter): export by day and model, or name them with --map date=…,model=…,cost=…`,
 	} {
 		if _, _, err := readAll(in, options()); err == nil || err.Error() != want {
 			t.Errorf("%q: %v\nwant %s", in, err, want)
@@ -193,6 +193,7 @@ func FuzzRead(f *testing.F) {
 	f.Add([]byte("date,model,cost\n2025-10-05,\"a\nb\",1e-9\n"), "date=date,model=model,cost=cost")
 	f.Add([]byte(workbookOf(sheetXML)), "")
 	f.Add([]byte("Title\nDate;Model;Cost\n13/11/2026;m;(1.234,5 $)\nTotal;;1\n"), "")
+	f.Add([]byte("Service,S3($),Bedrock($),Total costs($)\nService total,1,2,3\n2026-03-02,1,2,3\n"), "")
 	f.Add([]byte("d;c\n1,2\n"), "date=d,tokens=c")
 	f.Fuzz(func(t *testing.T, in []byte, columns string) {
 		o := options()

@@ -27,6 +27,7 @@ type skipped struct {
 	why   string
 	rows  int
 	lines []string // the first ones
+	last  int      // a line of a pivot table has several records
 	cost  Amount
 }
 
@@ -36,6 +37,10 @@ func (r *reader) skip(why string, line int) *skipped {
 		i, r.skipped = len(r.skipped), append(r.skipped, &skipped{why: why})
 	}
 	s := r.skipped[i]
+	if line == s.last {
+		return s
+	}
+	s.last = line
 	if s.rows++; s.rows <= maxSkipsListed {
 		s.lines = append(s.lines, fmt.Sprint(line))
 	}
