@@ -151,13 +151,13 @@ func (c chatClient) writeResponse(w *writer, r *Reply) {
 		}
 	}
 	w.put(`{"id":%,"object":"chat.completion","created":%,"model":%,"choices":[{"index":0,"message":{"role":"assistant"`, "chatcmpl-"+r.id, r.created, r.model)
-	if len(said) == 0 && len(r.calls) > 0 {
+	if len(said) == 0 && r.hasCalls() {
 		w.put(`"content":null`)
 	} else {
 		w.put(`"content":%`, said)
 	}
 	w.put(`"refusal":null`)
-	if w.optionalText("reasoning_content", thought); len(r.calls) > 0 {
+	if w.optionalText("reasoning_content", thought); r.hasCalls() {
 		w.put(`"tool_calls":[`)
 		for _, p := range r.parts {
 			if p.kind == callBlock {
@@ -251,7 +251,7 @@ func (s *chatStream) delta(w *writer, p *part, piece text) {
 }
 
 func (s *chatStream) close(w *writer, p *part) {
-	if p.custom {
+	if p.custom && !p.cut {
 		s.announce(w, p)
 	}
 	if p.kind == callBlock {

@@ -152,6 +152,10 @@ func (chatProvider) writeUser(w *writer, r *request, blocks []block) {
 func (c chatProvider) readResponse(r *Reply, body value) {
 	choice := body.get("choices").head()
 	message := choice.get("message")
+	if isError(choice) { // OpenRouter's, once a response has begun
+		r.fail(failureOf(0, choice, nil))
+		return
+	}
 	if !message.isObject() {
 		r.malformed("it has no message")
 		return
@@ -162,7 +166,7 @@ func (c chatProvider) readResponse(r *Reply, body value) {
 		r.addWholeCall(call.get("id"), call.get("function", "name"), call.get("function", "arguments"))
 	}
 	c.readUsage(r, body.get("usage"))
-	if c.readFinish(r, choice.get("finish_reason")); r.stop == notStopped {
+	if r.readEnding(choice.get("finish_reason")); r.stop == notStopped {
 		r.stop = stopEnd
 	}
 }
@@ -173,6 +177,10 @@ func (c chatProvider) readEvent(r *Reply, _ []byte, chunk value) {
 	if !choice.set() {
 		return
 	}
+	if isError(choice) {
+		r.fail(failureOf(0, choice, nil))
+		return
+	}
 	r.begin(chunk.get("model"))
 	delta := choice.get("delta")
 	if c.readContent(r, delta); delta.size() == 3 { // an object with one name and its value
@@ -180,23 +188,35 @@ func (c chatProvider) readEvent(r *Reply, _ []byte, chunk value) {
 	}
 	for call := range delta.get("tool_calls").elements() {
 		number, id, f := call.get("index").count(), call.get("id"), call.get("function")
-		// Some servers give every call the same number, and some repeat the id in every piece.
-		if p := r.calls[number]; p == nil || !id.empty() && string(id.word()) != p.providerID && !f.get("name").empty() || followsUnnumbered(p, call) {
+		if p := r.calls[number]; p == nil || beginsAnother(p, call) {
 			r.addCall(number, id, f.get("name"))
 		} else {
 			r.nameCall(p, f.get("name"))
 		}
 		r.addArguments(number, argumentsOf(f.get("arguments")))
 	}
-	c.readFinish(r, choice.get("finish_reason"))
+	r.readEnding(choice.get("finish_reason"))
 }
 
-// followsUnnumbered reports whether a piece without a number begins another call, because p has all its arguments.
-func followsUnnumbered(p *part, call value) (whole bool) {
-	if f := call.get("function"); !call.get("index").set() && !f.get("name").empty() && !f.get("arguments").empty() {
-		_, whole = p.arguments()
+// beginsAnother reports whether a piece with the number of p begins another call. Some servers give every call the same
+// number, or none, and some repeat the id and the name in every piece.
+func beginsAnother(p *part, call value) bool {
+	f := call.get("function")
+	if f.get("name").empty() {
+		return false
 	}
-	return whole
+	if id := call.get("id"); !id.empty() {
+		return string(id.word()) != p.providerID
+	}
+	arguments := argumentsOf(f.get("arguments"))
+	if len(p.restarts) == maxRestarts || !p.mayRestart(arguments) { // which bounds how often p is parsed
+		return false
+	}
+	v, whole := p.arguments()
+	if !call.get("index").set() {
+		return whole
+	}
+	return whole && !v.empty() && hasParameter(arguments) && !isSameJSON(p.content, arguments)
 }
 
 func (chatProvider) readContent(r *Reply, message value) {
@@ -221,20 +241,6 @@ func (chatProvider) readContent(r *Reply, message value) {
 	if refusal := message.get("refusal").text(); len(refusal) > 0 {
 		r.addText(refusal)
 		r.stop = stopRefused
-	}
-}
-
-func (chatProvider) readFinish(r *Reply, reason value) {
-	switch string(reason.word()) {
-	case "":
-	case "length", "model_length":
-		r.stop = stopLength
-	case "content_filter":
-		r.stop = stopRefused
-	case "error", "abort", "network_error", "insufficient_system_resource":
-		r.modelFailed(reason)
-	default:
-		r.stop = max(r.stop, stopEnd)
 	}
 }
 

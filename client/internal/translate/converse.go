@@ -192,7 +192,7 @@ func (c converseProvider) readResponse(r *Reply, body value) {
 		r.endPart()
 	}
 	c.readUsage(r, body.get("usage"))
-	c.readStop(r, body.get("stopReason"))
+	r.readEnding(body.get("stopReason"))
 }
 
 func (converseProvider) readContent(r *Reply, b, reasoning value) {
@@ -217,26 +217,11 @@ func (c converseProvider) readEvent(r *Reply, name []byte, event value) {
 		c.readContent(r, delta, delta.get("reasoningContent"))
 		r.addArguments(index, delta.get("toolUse", "input").text())
 	case "contentBlockStop":
-		r.endCall(index)
 		r.endPart()
 	case "messageStop":
-		c.readStop(r, event.get("stopReason"))
+		r.readEnding(event.get("stopReason"))
 	case "metadata":
 		c.readUsage(r, event.get("usage"))
-	}
-}
-
-func (converseProvider) readStop(r *Reply, reason value) {
-	switch string(reason.word()) {
-	case "":
-	case "max_tokens", "model_context_window_exceeded":
-		r.stop = stopLength
-	case "content_filtered", "guardrail_intervened", "refusal":
-		r.stop = stopRefused
-	case "malformed_model_output", "malformed_tool_use":
-		r.modelFailed(reason)
-	default:
-		r.stop = stopEnd
 	}
 }
 

@@ -10,6 +10,7 @@
 //     apart from the marks for its cache. Prompt caches and Claude's signatures depend on that.
 //   - Nothing changes meaning in silence. A field is translated, or is a hint that Call.Dropped names, or is an Error.
 //   - A stream adds up to the whole response. One that is malformed or breaks off ends with an error, never as a success.
+//     So does one whose stop reason is not known, or that has a tool call whose arguments are no JSON object.
 //   - Nothing is stored. The client carries a provider's reasoning (reasoning.go).
 //
 // # Files
@@ -17,7 +18,7 @@
 // Entry points and the table of codecs: translate.go (requests) · response.go (responses and streams).
 //
 // The neutral form: request.go · prepare.go (the order of turns, caching) · tools.go · schema.go · reasoning.go ·
-// reply.go · errors.go.
+// reply.go · endings.go (stop reasons) · arguments.go (of a streamed call) · errors.go.
 //
 // Codecs: chat_client.go, chat_provider.go · responses_client.go, responses_provider.go · messages_client.go,
 // messages_provider.go · gemini.go · converse.go · embeddings.go.

@@ -27,18 +27,31 @@ func (r *Reply) malformed(why string) {
 	r.fail(failure{status: http.StatusBadGateway, malformed: true, message: "The provider's response cannot be used: " + why + "."})
 }
 
-// modelFailed ends a response whose stop reason is an error.
-func (r *Reply) modelFailed(reason value) { r.malformed("the model stopped with " + label(reason)) }
-
 // isError reports whether a body with success, or an event, is an error.
 func isError(v value) bool {
 	return !v.get("error").empty() || string(v.get("type").word()) == "error"
 }
 
-// overflowWords are how providers say that the input is too long.
-var overflowWords = regexp.MustCompile(`(?i)context_length_exceeded|exceed_context_size|(prompt|input) is too long|maximum (context|prompt) length|` +
-	`exceeds? (the )?(available |model's )?context (window|size|limit|length)|input token count.{0,40}exceeds|too many input tokens|` +
-	`exceeded model token limit|reduce the length of the messages`)
+// overflowWords are how providers say that the input is too long. The sources are the providers' own errors, as LiteLLM
+// (exception_mapping_utils.py), pi (overflow.ts) and https://github.com/anomalyco/opencode/pull/45834 collect them.
+var overflowWords = regexp.MustCompile(`(?i)` + strings.Join([]string{
+	`context[_ ](length|window|size)[_ ](has been |is )?exceeded`, // OpenAI, Z.ai
+	`exceed_context_size`,                           // llama.cpp
+	`(prompt|input)( is)? too long`,                 // Anthropic, Bedrock, Ollama
+	`maximum (context|prompt|input) (length|limit)`, // OpenAI, vLLM, Mistral, xAI
+	`exceed(s|ed)? (the )?(available |model's |model |max |maximum )?context (window|size|limit|length)`,
+	`(longer|greater) than the (model's )?context length`, // SGLang, LM Studio
+	`(input|prompt) token count.{0,40}exceeds`,            // Gemini, GitHub Copilot
+	`input tokens exceed the configured limit`,            // OpenAI
+	`too many input tokens`,                               // Bedrock
+	`exceeded model token limit`,                          // Kimi
+	`reduce the length of the messages`,                   // Groq
+	`range of input length should be`,                     // DashScope
+	`context window exceeds limit`,                        // MiniMax
+	`current length is \d+ while limit is`,                // Cerebras
+	`tokens \+ .max_new_tokens. must be`,                  // TGI, Together
+	`(prompt|input)( length)?( \(?[\d,]+( tokens)?\)?)? exceeds (the )?max(imum)?( allowed)?( input| model)? length`,
+}, "|"))
 
 // statusWords give an error within a stream its status, by a part of its type or code in lower case.
 var statusWords = []struct {
@@ -63,7 +76,8 @@ func statusOfName(name string) int {
 func failureOf(status int, v value, body []byte) failure {
 	const maxMessage = 4 << 10
 	v = v.head().or(v) // Google's is in a list where a stream was asked for
-	e := v.get("error").or(v)
+	outer := v.get("error").or(v)
+	e := causeOf(outer)
 	message := e.get("message").or(e.get("Message")).or(e.get("detail")).or(e)
 	f := failure{status: status, message: message.str()}
 	if !message.isString() && !strings.HasPrefix(strings.TrimSpace(string(body)), "<") { // a proxy's page says nothing
@@ -71,7 +85,7 @@ func failureOf(status int, v value, body []byte) failure {
 	}
 	f.message = strings.ToValidUTF8(f.message[:min(len(f.message), maxMessage)], "")
 	names := e.get("code").str() + " " + e.get("type").str() + " " + e.get("status").str()
-	if code := int(e.get("code").count()); f.status == 0 && code >= 400 && code < 600 {
+	if code := int(cmp.Or(outer.get("code").count(), e.get("code").count())); f.status == 0 && code >= 400 && code < 600 {
 		f.status = code
 	}
 	if f.status = cmp.Or(f.status, statusOfName(names)); f.status < http.StatusBadRequest {
@@ -85,6 +99,24 @@ func failureOf(status int, v value, body []byte) failure {
 	}
 	f.message = cmp.Or(f.message, "The provider responded with status "+strconv.Itoa(f.status)+".")
 	return f
+}
+
+// causeOf returns the error that a router has wrapped in e, or e. OpenRouter has it in metadata.raw, as text or JSON:
+// https://github.com/diegosouzapw/OmniRoute/issues/3044
+func causeOf(e value) value {
+	const maxWrappers = 4
+	for range maxWrappers {
+		cause := e.get("metadata", "raw")
+		if cause.empty() {
+			break
+		}
+		if inner, _ := parse(cause.word()); inner.isObject() || inner.isArray() {
+			cause = inner
+		}
+		cause = cause.head().or(cause)
+		e = cause.get("error").or(cause)
+	}
+	return e
 }
 
 // refusalOf reads the event with which the gateway itself ends a provider's stream.

@@ -222,18 +222,7 @@ func (g geminiProvider) readEvent(r *Reply, _ []byte, chunk value) {
 			output: u.get("candidatesTokenCount").count() + thoughts, reasoning: thoughts,
 		}
 	}
-	switch reason := candidate.get("finishReason"); string(reason.word()) {
-	case "", "FINISH_REASON_UNSPECIFIED":
-	case "STOP":
-		r.stop = stopEnd
-	case "MAX_TOKENS":
-		r.stop = stopLength
-	case "SAFETY", "RECITATION", "LANGUAGE", "BLOCKLIST", "PROHIBITED_CONTENT", "SPII", "MODEL_ARMOR", "ESCALATION":
-		r.stop = stopRefused
-	default:
-		r.modelFailed(reason)
-	}
-	if blocked {
+	if r.readEnding(candidate.get("finishReason")); blocked {
 		r.stop = stopRefused
 	}
 }

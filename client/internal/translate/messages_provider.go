@@ -202,7 +202,7 @@ func (m messagesProvider) readResponse(r *Reply, body value) {
 		}
 	}
 	m.readUsage(r, body.get("usage"))
-	m.readStop(r, body.get("stop_reason"))
+	r.readEnding(body.get("stop_reason"))
 }
 
 func (m messagesProvider) readEvent(r *Reply, _ []byte, event value) {
@@ -226,11 +226,10 @@ func (m messagesProvider) readEvent(r *Reply, _ []byte, event value) {
 			r.addArguments(index, delta.get("partial_json").text())
 		}
 	case "content_block_stop":
-		r.endCall(index)
 		r.endPart()
 	case "message_delta":
 		m.readUsage(r, event.get("usage"))
-		m.readStop(r, event.get("delta", "stop_reason"))
+		r.readEnding(event.get("delta", "stop_reason"))
 	case "message_stop":
 		r.finish()
 	case "ping":
@@ -253,18 +252,6 @@ func (messagesProvider) readBlock(r *Reply, index int64, b value) {
 		}
 	default:
 		r.malformed("it has a block of the type " + label(kind))
-	}
-}
-
-func (messagesProvider) readStop(r *Reply, reason value) {
-	switch string(reason.word()) {
-	case "":
-	case "max_tokens", "model_context_window_exceeded":
-		r.stop = stopLength
-	case "refusal":
-		r.stop = stopRefused
-	default:
-		r.stop = stopEnd
 	}
 }
 

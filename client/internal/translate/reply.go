@@ -1,6 +1,7 @@
 package translate
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -9,16 +10,6 @@ import (
 const (
 	maxParts     = 4096
 	maxReplySize = 64 << 20 // bytes that are kept until it ends
-)
-
-type stopReason int
-
-const (
-	notStopped stopReason = iota
-	stopEnd
-	stopTool
-	stopLength
-	stopRefused
 )
 
 // usage is the tokens of a call, as the client is told of them. The ledger does not depend on it.
@@ -38,12 +29,17 @@ type part struct {
 	id, providerID string
 	thoughts       []thought // before a call, that the client has not seen
 
-	ended   bool // the provider adds nothing
-	opened  bool
-	closed  bool
-	sent    int  // bytes of content
-	checked int  // bytes of content that were found to be incomplete
-	cut     bool // a call whose arguments the output limit has ended
+	restarts  []int // places in content; see arguments.go
+	restarted bool
+	nesting   nesting
+	parsed    bool // the provider has sent the arguments as an object
+
+	ended  bool // the provider adds nothing to a text or a thought
+	opened bool
+	closed bool
+	ready  int  // bytes of content that the client may get
+	sent   int  // bytes of content
+	cut    bool // a call that must not be run
 }
 
 // streamWriter writes a client's events. One part is open at a time. After finish or fail nothing is written.
@@ -61,7 +57,8 @@ type streamWriter interface {
 // it hands its parts to the client's codec in order.
 //
 // Invariants: it ends once, with finish or with fail. It finishes only after the provider has said why the model
-// stopped. A call is closed only when its arguments are whole, or marked as cut.
+// stopped, in a word of endings. Agents run a call when it is closed, and the stop reason can still forbid that. So a
+// call is closed only after the stop reason, and then has a JSON object as arguments or is marked as cut.
 type Reply struct {
 	*Call
 	id      string
@@ -74,6 +71,7 @@ type Reply struct {
 	unseen    []thought       // see part.thoughts
 	signature text            // of Gemini's, that waits for a call
 	size      int
+	silent    int // reads that gave the client nothing
 	stop      stopReason
 	usage     usage
 
@@ -128,10 +126,16 @@ func (r *Reply) last(kind blockKind) *part {
 }
 
 func (r *Reply) extend(p *part, piece text) {
-	if r.size += len(piece); r.size > maxReplySize {
+	before := len(p.content)
+	if p.kind == callBlock {
+		p.appendArguments(piece)
+	} else {
+		p.content = append(p.content, piece...)
+		p.ready = len(p.content)
+	}
+	if r.size += len(p.content) - before; r.size > maxReplySize {
 		r.malformed("it is over 64 MiB")
 	}
-	p.content = append(p.content, piece...)
 	r.flush()
 }
 
@@ -195,61 +199,22 @@ func (r *Reply) nameCall(p *part, name value) {
 func (r *Reply) addArguments(number int64, piece text) {
 	switch p := r.calls[number]; {
 	case len(piece) == 0:
-	case p != nil && !p.closed:
+	case p != nil:
 		r.extend(p, piece)
 	case !piece.blank():
 		r.malformed("it has arguments for a tool call that is not open")
 	}
 }
 
-func (r *Reply) endCall(number int64) {
-	if p := r.calls[number]; p != nil {
-		p.ended = true
-		r.flush()
-	}
-}
-
 // addWholeCall adds a call whose arguments are a JSON object, or a string with one.
 func (r *Reply) addWholeCall(id, name, arguments value) {
 	const number = -1
-	r.addCall(number, id, name)
+	r.addCall(number, id, name).parsed = arguments.isObject()
 	r.addArguments(number, argumentsOf(arguments))
-	r.endCall(number)
 }
 
-func argumentsOf(v value) text {
-	if v.isString() || !v.set() {
-		return v.text()
-	}
-	return escaped(compact(v))
-}
-
-// arguments returns the arguments of a call if they are a whole JSON object.
-func (p *part) arguments() (v value, whole bool) {
-	v, _ = parse(p.content.decoded())
-	return v, v.isObject()
-}
-
-// customInput returns the text for a custom tool. A model may have sent it without the object around it.
-func (p *part) customInput() text {
-	if v, _ := p.arguments(); v.get(customParameter).isString() {
-		return v.get(customParameter).text()
-	}
-	return p.content
-}
-
-// isWhole reports whether a part can be closed before the response ends. Calls may come interleaved, and only the stop
-// reason tells a call without arguments from one that was cut.
-func (r *Reply) isWhole(p *part) bool {
-	if p.kind != callBlock || p.closed {
-		return p.ended
-	}
-	if p.own == "" || len(p.content) == p.checked || !p.ended && (r.next == len(r.parts)-1 || p.checked > 0) {
-		return false
-	}
-	_, whole := p.arguments()
-	p.checked = len(p.content)
-	return whole
+func (r *Reply) hasCalls() bool {
+	return slices.ContainsFunc(r.parts, func(p *part) bool { return p.kind == callBlock })
 }
 
 // hides reports whether the client gets a thought only with the next call. A client of Messages that has not asked for
@@ -262,7 +227,7 @@ func (r *Reply) hides(p *part) bool {
 func (r *Reply) flush() {
 	for !r.ended && r.next < len(r.parts) {
 		p := r.parts[r.next]
-		if r.send(p); !r.isWhole(p) {
+		if r.send(p); !p.ended {
 			return
 		}
 		r.close(p)
@@ -279,14 +244,14 @@ func (r *Reply) send(p *part) {
 	if r.begin(value{}); !p.opened && r.streamWriter != nil {
 		r.streamWriter.open(&r.out, p)
 	}
-	if p.opened = true; r.streamWriter == nil || p.custom || p.sent == len(p.content) {
+	if p.opened = true; r.streamWriter == nil || p.custom || p.sent == p.ready {
 		return
 	}
-	r.streamWriter.delta(&r.out, p, p.content[p.sent:])
+	r.streamWriter.delta(&r.out, p, p.content[p.sent:p.ready])
 	if p.kind == textBlock && r.From != Responses { // which repeats all text at the end
-		r.size, p.content = r.size-len(p.content), p.content[:0]
+		r.size, p.content, p.ready = r.size-len(p.content), p.content[:0], 0
 	}
-	p.sent = len(p.content)
+	p.sent = p.ready
 }
 
 func (r *Reply) close(p *part) {
@@ -305,20 +270,22 @@ func (r *Reply) finish() {
 	if r.stop == notStopped {
 		r.malformed("it ends before the model has stopped")
 	}
-	for !r.ended && r.next < len(r.parts) {
-		p := r.parts[r.next]
-		if p.kind == callBlock {
-			r.completeCall(p)
-		}
-		if !r.ended {
-			r.send(p)
-			r.close(p)
+	if r.stop == stopRefused {
+		r.withdrawCalls()
+	}
+	for _, p := range r.parts[r.next:] { // all before any, so that no call of a failed response is run
+		if p.kind == callBlock && !r.ended {
+			r.judgeCall(p)
 		}
 	}
 	if r.ended {
 		return
 	}
-	hasCalls := len(r.calls) > 0
+	for _, p := range r.parts[r.next:] {
+		r.send(p)
+		r.close(p)
+	}
+	hasCalls := r.hasCalls()
 	if r.stop == stopEnd && hasCalls { // many servers do not say so
 		r.stop = stopTool
 	} else if r.stop == stopTool && !hasCalls {
@@ -330,20 +297,11 @@ func (r *Reply) finish() {
 	r.ended = true
 }
 
-// completeCall judges the arguments of a call that is still open at the end. OpenAI's clients expect that a model
-// may write invalid JSON, and tell it so. Messages has no way to say it.
-func (r *Reply) completeCall(p *part) {
-	_, whole := p.arguments()
-	switch {
-	case p.own == "":
-		r.malformed("it has a tool call without a name")
-	case whole:
-	case r.stop == stopLength || r.stop == stopRefused:
-		p.cut = true
-	case p.content.blank():
-		p.content = append(p.content, "{}"...)
-	case r.From == Messages:
-		r.malformed("the arguments of a tool call are not a JSON object")
+// withdrawCalls takes out the calls of which the client has seen nothing.
+func (r *Reply) withdrawCalls() {
+	r.parts = slices.DeleteFunc(r.parts, func(p *part) bool { return p.kind == callBlock && !(p.opened && r.Streams()) })
+	for i, p := range r.parts {
+		p.index = i
 	}
 }
 

@@ -138,6 +138,10 @@ func (r *Reply) Feed(to, more []byte) []byte {
 		r.events.Events, r.events.document = provider.Events{}, document{}
 	}
 	if len(r.out.b) == len(to) && r.Streams() && !r.ended {
+		const pingEvery = 64 // Codex takes only events as signs of life, and calls may be held back for minutes
+		if r.silent++; r.silent%pingEvery == 0 {
+			r.ping()
+		}
 		r.out.b = append(r.out.b, ": keep-alive\n\n"...)
 	}
 	to, r.out.b = r.out.b, nil
@@ -200,6 +204,7 @@ func (r *Reply) callsAreWhole() bool {
 		if p.kind != callBlock {
 			continue
 		}
+		p.reconcile()
 		if _, whole := p.arguments(); !whole {
 			return false
 		}

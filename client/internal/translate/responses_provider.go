@@ -187,10 +187,13 @@ func (responsesProvider) readItem(r *Reply, number int64, item value, streamed b
 		if call == nil {
 			call = r.addCall(number, item.get("call_id"), item.get("name"))
 		}
-		if len(call.content) == 0 {
-			r.addArguments(number, argumentsOf(item.get("arguments")))
+		if stated := argumentsOf(item.get("arguments")); len(call.content) == 0 {
+			r.addArguments(number, stated)
+		} else if !stated.blank() && !isEmptyObject(stated) { // the item has all of them, whatever the pieces were
+			r.size -= len(call.content)
+			call.replaceArguments(stated)
+			r.size += len(call.content)
 		}
-		r.endCall(number)
 	default:
 		r.malformed("it has an item of the type " + label(kind))
 	}
