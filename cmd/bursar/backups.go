@@ -49,6 +49,7 @@ type backupsRunCmd struct {
 	Every     time.Duration `env:"BURSAR_BACKUP_EVERY" help:"Keep running, with a backup at this interval, such as 6h. Default: one backup." placeholder:"DURATION"`
 	Keep      int           `env:"BURSAR_BACKUP_KEEP" help:"Number of newest backups to keep; 0 keeps all." default:"14"`
 	Timeout   time.Duration `env:"BURSAR_BACKUP_TIMEOUT" help:"Time limit for one backup." default:"1h"`
+	Reread    int           `name:"reread-percent" env:"BURSAR_BACKUP_REREAD_PERCENT" help:"Share of the stored segments that each backup reads again to find damage, and at least 4 GiB. Sizes are compared for all." default:"1"`
 	archive.S3Options
 	ctl.AdminFlags
 }
@@ -71,6 +72,9 @@ func (c *backupsRunCmd) Validate() (err error) {
 	if c.Keep < 0 {
 		err = errors.Join(err, fmt.Errorf("--keep %d: give a number of backups, or 0 to keep all", c.Keep))
 	}
+	if c.Reread < 0 || c.Reread > 100 {
+		err = errors.Join(err, fmt.Errorf("--reread-percent %d: give 0 to 100", c.Reread))
+	}
 	if c.Timeout <= 0 {
 		err = errors.Join(err, fmt.Errorf("--timeout %v: give more than 0", c.Timeout))
 	}
@@ -79,7 +83,7 @@ func (c *backupsRunCmd) Validate() (err error) {
 
 // Run takes one backup, or backups until ctx ends.
 func (c *backupsRunCmd) Run(ctx context.Context, k *kong.Context, root *cli) (err error) {
-	job := archive.Job{Keep: c.Keep, Timeout: c.Timeout, Log: node.NewLogger(k.Stderr, node.LogLevel(root.LogLevel, slog.LevelInfo))}
+	job := archive.Job{Keep: c.Keep, Timeout: c.Timeout, RereadPercent: c.Reread, Log: node.NewLogger(k.Stderr, node.LogLevel(root.LogLevel, slog.LevelInfo))}
 	if job.Recipients, err = archive.Recipients(c.EncryptTo); err != nil {
 		return ctl.UsageError{Err: fmt.Errorf("--encrypt-to: %w", err)}
 	}

@@ -64,6 +64,27 @@ func (f *File) Content() string {
 	return fmt.Sprintf("ledger lines %d to %d", f.From, f.Through)
 }
 
+// Names returns the names of files.
+func Names(files []File) (names []string) {
+	for i := range files {
+		names = append(names, files[i].Name())
+	}
+	return names
+}
+
+// Describe counts files and names the first few, for a message.
+func Describe(files []File) string {
+	const named = 5
+	switch names := strings.Join(Names(files[:min(len(files), named)]), ", "); {
+	case len(files) == 1:
+		return "the segment " + names
+	case len(files) > named:
+		return fmt.Sprintf("%d segments: %s and %d more", len(files), names, len(files)-named)
+	default:
+		return fmt.Sprintf("%d segments: %s", len(files), names)
+	}
+}
+
 // Folder returns the name of the folder with an account's segments. That is the account's ID if it is safe on
 // every file system and in a URL; otherwise a hash keeps accounts apart.
 func Folder(account string) string {

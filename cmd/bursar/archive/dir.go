@@ -37,18 +37,28 @@ func (d dir) Put(_ context.Context, name string, write func(io.Writer) error) er
 			return err
 		}
 	}
-	entries, err := os.ReadDir(d.Location(folder))
-	if err != nil {
-		return err
-	}
-	for _, e := range entries {
-		if isPartial(e.Name()) {
-			if info, err := e.Info(); err == nil && time.Since(info.ModTime()) > abandonedAfter {
-				_ = d.Delete(context.Background(), folder+e.Name()) // the next Put tries again
-			}
+	// The folder of shared segments may have millions of files, so it is swept once for each backup, with the list.
+	if !segmentForm.MatchString(name) {
+		if err := d.sweep(folder, strings.HasSuffix(name, listSuffix)); err != nil {
+			return err
 		}
 	}
 	return ctl.WriteWhole(d.Location(name), func(f *os.File) error { return write(f) })
+}
+
+// sweep deletes the partial files that a crash has left in a folder, and with shared also in its folders of segments.
+func (d dir) sweep(folder string, shared bool) error {
+	entries, err := os.ReadDir(d.Location(folder))
+	for _, e := range entries {
+		if isPartial(e.Name()) {
+			if info, err := e.Info(); err == nil && time.Since(info.ModTime()) > abandonedAfter {
+				_ = d.Delete(context.Background(), folder+e.Name()) // the next sweep tries again
+			}
+		} else if shared && e.IsDir() && strings.HasPrefix(e.Name(), "segments-") {
+			_ = d.sweep(e.Name()+"/", false) // the same
+		}
+	}
+	return err
 }
 
 // isPartial reports whether a file is a backup or a segment under way. WriteWhole writes to .NAME-123.

@@ -7,9 +7,9 @@
 // that takes backups cannot read the old ones.
 //
 // Invariants:
-//   - A backup appears under its name only once it is whole. No name is written twice.
+//   - A backup appears under its name only once it is whole. Only a shared file is ever written twice, to repair it.
 //   - Old backups are deleted only after a new one is listed with the size that was written.
-//   - Nothing is deleted but what has the name of a backup, of its list or of a segment in that list.
+//   - Nothing is deleted but what has the name of a backup, of its list, of its checksums or of a segment in that list.
 //
 // Files:
 //
@@ -20,5 +20,6 @@
 //	s3_credentials.go  a bucket: keys and roles
 //	key.go        keys, encryption and decryption
 //	segments.go   the ledger's segments, which the backups of a store share
+//	checksums.go  finding damage of those shared files
 //	job.go        one backup, retention, and the schedule
 package archive

@@ -29,9 +29,11 @@ type Job struct {
 	Recipients []age.Recipient
 	Keep       int           // newest backups; 0: all
 	Timeout    time.Duration // of one backup
+	// RereadPercent is the share of the stored segments whose content each backup checks; see minRereadBytes.
+	RereadPercent int
 	// Take writes a backup without the segments that it returns, and fails unless it is whole.
 	Take func(ctx context.Context, w io.Writer) ([]segment.File, error)
-	// Segment returns the file of an account's segment that ends with a line.
+	// Segment returns the file of an account's segment that ends with a line. Its error may wrap ErrSegmentLost.
 	Segment func(ctx context.Context, account string, through uint64) (io.ReadCloser, error)
 	// Report tells the cluster the outcome.
 	Report func(ctx context.Context, r client.BackupReport) error
@@ -55,7 +57,12 @@ func (j *Job) Once(ctx context.Context) (Backup, error) {
 		return b, err
 	}
 	j.report(ctx, client.BackupReport{Location: b.Location, Bytes: b.Bytes}, nil)
-	if err = j.prune(work, older); err != nil && ctx.Err() == nil {
+	if len(b.missing) > 0 {
+		lack := fmt.Errorf("the backup is stored and can be restored, but the cluster has lost %s", segment.Describe(b.missing))
+		j.Log.Error("the backup lacks segments: recover them or write them off", "err", lack)
+		j.report(ctx, client.BackupReport{Location: b.Location}, lack) // raises the alert until somebody has decided
+	}
+	if err = j.prune(work, older, b.missing); err != nil && ctx.Err() == nil {
 		j.report(ctx, client.BackupReport{Location: j.Store.Location("")}, err) // or the store fills up unnoticed
 	}
 	return b, err
@@ -64,10 +71,10 @@ func (j *Job) Once(ctx context.Context) (Backup, error) {
 // store returns the backup that it has stored, and those that are dated before it, the newest first. One that
 // is dated later is of another job, which may be pruning too, or of a wrong clock, and must push no good one out.
 func (j *Job) store(ctx context.Context) (b Backup, older []Backup, err error) {
-	name, written := newName(time.Now()), counter{}
-	err = j.Store.Put(ctx, name, func(w io.Writer) error {
-		written.w = w
-		sealed, err := age.Encrypt(&written, j.Recipients...)
+	name := newName(time.Now())
+	var missing []segment.File
+	written, err := putSummed(ctx, j.Store, name, func(w io.Writer) error {
+		sealed, err := age.Encrypt(w, j.Recipients...)
 		if err != nil {
 			return err
 		}
@@ -75,7 +82,8 @@ func (j *Job) store(ctx context.Context) (b Backup, older []Backup, err error) {
 		if err != nil {
 			return err
 		}
-		return errors.Join(j.storeSegments(ctx, name, segments), sealed.Close())
+		missing, err = j.storeSegments(ctx, name, segments)
+		return errors.Join(err, sealed.Close())
 	})
 	if err != nil {
 		return b, nil, err
@@ -88,16 +96,16 @@ func (j *Job) store(ctx context.Context) (b Backup, older []Backup, err error) {
 	if i < 0 && !j.isLost(ctx, name) { // some stores list a new object only after a while
 		j.Log.Warn("the backup is stored but not listed yet, so no older one is deleted", "location", j.Store.Location(name))
 		at, _ := timeOf(name)
-		return Backup{Name: name, Location: j.Store.Location(name), TakenAt: at, Bytes: written.n}, nil, nil
+		return Backup{Name: name, Location: j.Store.Location(name), TakenAt: at, Bytes: written.bytes}.lacking(missing), nil, nil
 	}
-	if i < 0 || all[i].Bytes != written.n {
+	if i < 0 || all[i].Bytes != written.bytes {
 		// Left there, it would count as a good one for retention and for a restore.
-		return b, nil, errors.Join(fmt.Errorf("%s is not listed with the %d bytes that were written", j.Store.Location(name), written.n), j.Store.Delete(ctx, name))
+		return b, nil, errors.Join(fmt.Errorf("%s is not listed with the %d bytes that were written", j.Store.Location(name), written.bytes), j.Store.Delete(ctx, name))
 	}
 	if all[0].isAhead() {
 		j.Log.Warn("a backup is dated in the future, so retention keeps it: correct the clock, or delete the backup", "location", all[0].Location)
 	}
-	return all[i], all[i+1:], nil
+	return all[i].lacking(missing), all[i+1:], nil
 }
 
 // isLost reports whether the store denies having a file that it has acknowledged.
@@ -111,7 +119,7 @@ func (j *Job) isLost(ctx context.Context, name string) bool {
 
 // prune never sees the new backup, so that one stays whatever the clock has named it. older is nil if the
 // store's list is behind, and then nothing tells which segments are still needed.
-func (j *Job) prune(ctx context.Context, older []Backup) error {
+func (j *Job) prune(ctx context.Context, older []Backup, missing []segment.File) error {
 	if j.Keep == 0 || older == nil {
 		return nil
 	}
@@ -121,7 +129,7 @@ func (j *Job) prune(ctx context.Context, older []Backup) error {
 			return fmt.Errorf("the backup is stored, but an old one cannot be deleted: %w", err)
 		}
 	}
-	if err := j.pruneSegments(ctx, surplus); err != nil {
+	if err := j.pruneSegments(ctx, surplus, missing); err != nil {
 		return fmt.Errorf("the backup is stored, but the segments of an old one cannot be deleted: %w", err)
 	}
 	return nil

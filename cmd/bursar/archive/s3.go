@@ -19,14 +19,12 @@ import (
 	"github.com/minio/minio-go/v7"
 )
 
-// A file is uploaded in parts from memory, so it needs no disk. S3 takes 10,000 parts of at most 5 GiB. Parts
-// double in size as the upload grows, so the limit is S3's own, and a part stays near a thousandth of the file.
+// A file is uploaded in parts from memory, so it needs no disk. All parts but the last have one size, as R2 requires
+// (https://developers.cloudflare.com/r2/objects/multipart-objects). So a file has at most 625 GiB.
 const (
-	partBytes        = 16 << 20
-	partsPerDoubling = 1_000
-	maxDoublings     = 8
-	maxListed        = 1_000_000 // files
-	abortWait        = 30 * time.Second
+	partBytes = 64 << 20
+	maxParts  = 10_000 // S3's limit
+	abortWait = 30 * time.Second
 )
 
 // upload collects what is written into parts. A file that fits one part is sent in one request.
@@ -38,17 +36,14 @@ type upload struct {
 	pending []byte
 }
 
-// partSize returns the size of the part that follows a number of parts.
-func partSize(first, sent int) int64 { return int64(first) << min(sent/partsPerDoubling, maxDoublings) }
-
 func (u *upload) write(ctx context.Context, p []byte) (n int, err error) {
 	for n < len(p) && err == nil {
-		free := partSize(u.bucket.partBytes, len(u.parts)) - int64(len(u.pending))
+		free := u.bucket.partBytes - len(u.pending)
 		if free == 0 {
 			err = u.sendPart(ctx)
 			continue
 		}
-		piece := p[n : n+int(min(int64(len(p)-n), free))]
+		piece := p[n : n+min(len(p)-n, free)]
 		u.pending, n = append(u.pending, piece...), n+len(piece)
 	}
 	return n, err
@@ -62,6 +57,9 @@ func digests(body []byte) (md5Base64, sha256Hex string) {
 
 func (u *upload) sendPart(ctx context.Context) (err error) {
 	b := u.bucket
+	if len(u.parts) == maxParts {
+		return fmt.Errorf("the file has more than %d parts of %d MiB, which is the limit; store it in a directory", maxParts, b.partBytes>>20)
+	}
 	if u.id == "" {
 		if u.id, err = b.client.NewMultipartUpload(ctx, b.name, u.key, minio.PutObjectOptions{}); err != nil {
 			return err
@@ -75,7 +73,7 @@ func (u *upload) sendPart(ctx context.Context) (err error) {
 	}
 	u.parts = append(u.parts, minio.CompletePart{PartNumber: part.PartNumber, ETag: part.ETag})
 	// Not the same memory again: the transport may still read it after a response that came early.
-	u.pending = make([]byte, 0, partSize(b.partBytes, len(u.parts)))
+	u.pending = make([]byte, 0, b.partBytes)
 	return nil
 }
 
@@ -126,13 +124,9 @@ func (b *bucket) Delete(ctx context.Context, name string) error {
 }
 
 func (b *bucket) Files(ctx context.Context, prefix string, found func(string, int64)) error {
-	listed := 0
 	for f := range b.client.ListObjectsIter(ctx, b.name, minio.ListObjectsOptions{Prefix: b.prefix + prefix, Recursive: true, FetchOwner: new(false)}) {
-		switch listed++; {
-		case f.Err != nil:
+		if f.Err != nil {
 			return b.explain(http.MethodGet, "", f.Err)
-		case listed > maxListed:
-			return fmt.Errorf("%s has more than %d files; use a prefix of its own", b.Location(""), maxListed)
 		}
 		found(strings.TrimPrefix(f.Key, b.prefix), f.Size)
 	}

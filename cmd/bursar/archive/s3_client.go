@@ -43,7 +43,7 @@ type bucket struct {
 	name, prefix string // prefix is empty or ends in a slash
 	client       *minio.Core
 	route        *route
-	partBytes    int // of the first parts of an upload
+	partBytes    int // of each part of an upload but the last
 }
 
 func openBucket(location string, o S3Options) (*bucket, error) {

@@ -139,18 +139,24 @@ func TestAPartIsSentAgainAndAnErrorWithStatus200AbortsTheUpload(t *testing.T) {
 	}
 }
 
-func TestPartsGrowUntilTheLimitIsAmazons(t *testing.T) {
-	var total int64
-	for sent := range 10_000 {
-		size := partSize(partBytes, sent)
-		if total += size; size > 5<<30 || size > max(partBytes, total/500) {
-			t.Fatalf("part %d has %d bytes, of %d so far", sent+1, size, total)
-		}
-	}
-	if total < 5<<40 {
-		t.Errorf("10,000 parts hold %d GiB, want 5 TiB", total>>30)
+func TestAllPartsButTheLastHaveOneSize(t *testing.T) {
+	b, _ := testBucket(t, "http://127.0.0.1:1")
+	b.partBytes = 4
+	var sizes []int64
+	b.route.next = roundTripFunc(func(r *http.Request) (*http.Response, error) {
+		sizes = append(sizes, r.ContentLength)
+		return &http.Response{StatusCode: http.StatusOK, Header: http.Header{"Etag": {`"x"`}}, Body: http.NoBody, Request: r}, nil
+	})
+	u := &upload{bucket: b, key: "x", id: "begun", parts: make([]minio.CompletePart, maxParts-3)}
+	_, err := u.write(t.Context(), make([]byte, 17))
+	if !slices.Equal(sizes, []int64{4, 4, 4}) || err == nil || !strings.Contains(err.Error(), "10000 parts") {
+		t.Errorf("the last parts have %v bytes, and then: %v", sizes, err)
 	}
 }
+
+type roundTripFunc func(*http.Request) (*http.Response, error)
+
+func (f roundTripFunc) RoundTrip(r *http.Request) (*http.Response, error) { return f(r) }
 
 func TestAWebPageIsNotTakenForAnEmptyList(t *testing.T) {
 	page := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "<html></html>") }))

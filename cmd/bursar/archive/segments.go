@@ -1,12 +1,15 @@
 package archive
 
 import (
+	"bufio"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
+	"maps"
+	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -27,12 +30,9 @@ import (
 // The decrypted state and segments, one after the other, are a backup like that of `bursar backup`.
 //
 // A list is written before its segments, and they before the backup has its name. A segment is deleted only with
-// the last list that names it.
+// the last list that names it. checksums.go keeps the shared files sound.
 
-const (
-	listSuffix   = ".segments"
-	maxListBytes = 1 << 30
-)
+const listSuffix = ".segments"
 
 var segmentForm = regexp.MustCompile(`^segments-[0-9a-f]{8}/[0-9a-f]{64}\.age$`)
 
@@ -49,44 +49,55 @@ func (j *Job) segmentFolder() string {
 	return fmt.Sprintf("segments-%x/", hash[:4])
 }
 
-// storeSegments stores a backup's list, and those of its segments that the store lacks.
-func (j *Job) storeSegments(ctx context.Context, backup string, files []segment.File) error {
-	if len(files) == 0 {
-		return nil
+// ErrSegmentLost is wrapped by the error of Job.Segment if no sound copy of the segment exists.
+var ErrSegmentLost = errors.New("no sound copy exists")
+
+// storeSegments stores a backup's list, and those of its segments of which the store has no sound copy. missing are
+// the segments that the cluster has lost too.
+func (j *Job) storeSegments(ctx context.Context, backup string, segments []segment.File) (missing []segment.File, err error) {
+	if len(segments) == 0 {
+		return nil, nil
 	}
-	folder, names := j.segmentFolder(), make([]string, len(files))
-	for i := range files {
-		names[i] = fmt.Sprintf("%s%x.age", folder, files[i].Hash)
+	folder, files := j.segmentFolder(), make([]sharedFile, len(segments))
+	for i := range segments {
+		files[i].name = folder + sharedName(&segments[i])
 	}
-	err := j.Store.Put(ctx, listOf(backup), func(w io.Writer) error {
-		_, err := io.WriteString(w, strings.Join(names, "\n")+"\n")
-		return err
+	err = j.Store.Put(ctx, listOf(backup), func(w io.Writer) error {
+		out := bufio.NewWriter(w)
+		for i := range files {
+			fmt.Fprintln(out, files[i].name)
+		}
+		return out.Flush()
 	})
+	if err == nil {
+		err = j.inspect(ctx, folder, files)
+	}
 	if err != nil {
-		return err
+		return nil, err
 	}
-	stored := map[string]bool{}
-	if err := j.Store.Files(ctx, folder, func(name string, _ int64) { stored[name] = true }); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	for i, name := range names {
-		if stored[name] {
+	for i := range files {
+		if files[i].sum != nil {
 			continue
 		}
-		if err := j.storeSegment(ctx, name, &files[i]); err != nil {
-			return fmt.Errorf("segment %s: %w", files[i].Name(), err)
+		if files[i].sum, err = j.storeSegment(ctx, files[i].name, &segments[i]); errors.Is(err, ErrSegmentLost) {
+			missing, err = append(missing, segments[i]), nil
+		} else if err != nil {
+			err = fmt.Errorf("segment %s: %w", segments[i].Name(), err)
+			break
 		}
 	}
-	return nil
+	return missing, cmp.Or(err, j.writeChecksums(ctx, backup, files))
 }
 
-func (j *Job) storeSegment(ctx context.Context, name string, f *segment.File) error {
+func sharedName(f *segment.File) string { return fmt.Sprintf("%x.age", f.Hash) }
+
+func (j *Job) storeSegment(ctx context.Context, name string, f *segment.File) (*checksum, error) {
 	r, err := j.Segment(ctx, f.Account, f.Through)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer r.Close()
-	return j.Store.Put(ctx, name, func(w io.Writer) error {
+	return putSummed(ctx, j.Store, name, func(w io.Writer) error {
 		sealed, err := age.Encrypt(w, j.Recipients...)
 		if err != nil {
 			return err
@@ -96,31 +107,30 @@ func (j *Job) storeSegment(ctx context.Context, name string, f *segment.File) er
 }
 
 // readList returns the names of a backup's segments. A backup without a list has none.
-func readList(ctx context.Context, s Store, list string) ([]string, error) {
-	r, err := s.Get(ctx, list)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
-	} else if err != nil {
-		return nil, err
-	}
-	defer r.Close()
-	text, err := io.ReadAll(io.LimitReader(r, maxListBytes))
-	names := strings.Fields(string(text))
-	if err == nil && slices.ContainsFunc(names, func(name string) bool { return !segmentForm.MatchString(name) }) {
-		err = fmt.Errorf("%s is not a list of segments", s.Location(list))
-	}
+func readList(ctx context.Context, s Store, list string) (names []string, err error) {
+	err = eachLine(ctx, s, list, func(line string) error {
+		if line = strings.TrimSpace(line); segmentForm.MatchString(line) {
+			names = append(names, line)
+		} else if line != "" {
+			return fmt.Errorf("%s is not a list of segments", s.Location(list))
+		}
+		return nil
+	})
 	return names, err
 }
 
 // pruneSegments deletes the lists of backups that are gone, with the segments that no other list names. The list of a
-// backup that may still be under way stays.
-func (j *Job) pruneSegments(ctx context.Context, deleted []Backup) error {
+// backup that may still be under way stays. So does a copy of a missing segment under former keys, which may be the last.
+func (j *Job) pruneSegments(ctx context.Context, deleted []Backup, missing []segment.File) error {
 	files := map[string]bool{}
 	if err := j.Store.Files(ctx, namePrefix, func(name string, _ int64) { files[name] = true }); err != nil {
 		return err
 	}
-	var lists, candidates []string
-	needed := map[string]bool{}
+	var lists []string
+	needed, lost := map[string]bool{}, map[string]bool{}
+	for i := range missing {
+		lost[sharedName(&missing[i])] = true
+	}
 	for list := range files {
 		backup := strings.TrimSuffix(list, listSuffix) + ".age"
 		at, ours := timeOf(backup)
@@ -131,15 +141,17 @@ func (j *Job) pruneSegments(ctx context.Context, deleted []Backup) error {
 		if err != nil {
 			return err
 		}
-		if !files[backup] && (time.Since(at) > j.Timeout+abandonedAfter || slices.ContainsFunc(deleted, func(b Backup) bool { return b.Name == backup })) {
-			lists, candidates = append(lists, list), append(candidates, names...)
-			continue
+		abandoned := time.Since(at) > j.Timeout+abandonedAfter
+		gone := !files[backup] && (abandoned || slices.ContainsFunc(deleted, func(b Backup) bool { return b.Name == backup }))
+		if gone {
+			lists = append(lists, checksumsOf(backup), list)
 		}
 		for _, name := range names {
-			needed[name] = true
+			needed[name] = needed[name] || !gone || lost[path.Base(name)]
 		}
 	}
-	for _, name := range append(slices.DeleteFunc(candidates, func(name string) bool { return needed[name] }), lists...) {
+	maps.DeleteFunc(needed, func(_ string, is bool) bool { return is })
+	for _, name := range append(slices.Collect(maps.Keys(needed)), lists...) {
 		if err := j.Store.Delete(ctx, name); err != nil {
 			return err
 		}

@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/bursar-dev/bursar/fsm/segment"
 )
 
 // Store is a place for files. A name has at most one slash.
@@ -54,6 +56,15 @@ type Backup struct {
 	Location string    `json:"location"`
 	TakenAt  time.Time `json:"taken_at"`
 	Bytes    int64     `json:"bytes"`
+	// Missing names the segments that the cluster had lost. Only the job that has taken the backup knows them.
+	Missing []string `json:"missing_segments,omitempty"`
+
+	missing []segment.File
+}
+
+func (b Backup) lacking(missing []segment.File) Backup {
+	b.Missing, b.missing = segment.Names(missing), missing
+	return b
 }
 
 // isAhead reports whether a backup is dated later than clocks that are right can differ.
@@ -86,7 +97,7 @@ func List(ctx context.Context, s Store) ([]Backup, error) {
 	all := []Backup{}
 	err := s.Files(ctx, namePrefix, func(name string, bytes int64) {
 		if at, ok := timeOf(name); ok {
-			all = append(all, Backup{name, s.Location(name), at, bytes})
+			all = append(all, Backup{Name: name, Location: s.Location(name), TakenAt: at, Bytes: bytes})
 		}
 	})
 	slices.SortFunc(all, func(a, b Backup) int { return strings.Compare(b.Name, a.Name) })
