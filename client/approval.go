@@ -1,6 +1,9 @@
 package client
 
-import "context"
+import (
+	"context"
+	"errors"
+)
 
 // ApprovalQuery asks whether a call that a budget has refused is to wait. It is for gateways.
 type ApprovalQuery struct {
@@ -22,6 +25,19 @@ type ApprovalState struct {
 func (c *Client) AwaitedApproval(ctx context.Context, q ApprovalQuery) (out ApprovalState, err error) {
 	err = c.forGateway(ctx, "approval", q, &out)
 	return out, err
+}
+
+// StoppedBy returns the budget that has cut the call off, or nil. Call it once the response has ended.
+func (g *Governed) StoppedBy() *Denial {
+	if g.Failure() != string(CodeBudgetExhausted) {
+		return nil
+	}
+	g.lock()
+	defer g.unlock()
+	if denied, ok := errors.AsType[*DeniedError](g.stopped); ok {
+		return denied.Decision.DeniedBy
+	}
+	return nil
 }
 
 // PendingRequest is a request for more that a key's calls may be waiting for.

@@ -12,39 +12,64 @@ import (
 //
 // Invariants:
 //   - A waiting call has no reservation, and has sent nothing to a provider that may be billed.
-//   - It goes on only by a new check. No answer about a request admits it.
+//   - After a wait it starts again, with only what it has received. So it goes by the present providers, prices and
+//     policies, and no answer about a request admits it.
 //   - All its waits together end at one deadline.
+//   - Nothing is sent once its caller has given up.
 
 const (
 	approvalPoll = time.Second
 	// maxWaitingBytes bounds the waiting calls' bodies, so that they leave most of maxBodies to calls that run.
 	maxWaitingBytes = maxBodies / 4
 	minWaitingBytes = 64 << 10 // of one call, for its connection
+
+	maxModelWait = 30 * time.Minute // the most that a policy can say
+	// maxToolWait leaves a tool half of the minute after which MCP's SDKs give up. They keep the request open, and
+	// their cancellation may reach another gateway.
+	maxToolWait = 30 * time.Second
 )
 
 var errStoppedWaiting = &gatewayError{message: "This gateway is stopping. Retry the request: it goes on waiting for the same approval."}
 
-// awaitApproval takes in the refusal of a call. It returns nil if the call is to be checked again, and otherwise the
-// refusal that its client gets.
-func (g *Gateway) awaitApproval(c *call, refusal error) error {
-	d := decisionOf(refusal)
-	if d.DeniedBy == nil || c.who.KeyID == "" {
-		return refusal
+// withApproval runs try, which takes a model call or a tool call from its start, and runs it again after each wait.
+// The waits take at most longest. It returns try's last error, or why the wait has ended.
+func (g *Gateway) withApproval(c *call, longest time.Duration, try func() error) error {
+	for {
+		refusal := try()
+		denial := decisionOf(refusal).DeniedBy
+		if denial == nil || c.who.KeyID == "" {
+			return refusal
+		}
+		q := client.ApprovalQuery{Account: c.who.Account, Key: c.who.KeyID, Refusal: *denial}
+		*c = call{received: c.received}
+		if err := c.memory.Resize(int64(cap(c.sent))); err != nil {
+			return err
+		}
+		if err := g.awaitApproval(&c.received, q, longest, refusal); err != nil {
+			return err
+		}
 	}
-	ctx, q := c.r.Context(), client.ApprovalQuery{Account: c.who.Account, Key: c.who.KeyID, Refusal: *d.DeniedBy}
+}
+
+// givenUp returns an error if the caller no longer wants the call. It is asked last before a call is sent.
+func (c *received) givenUp() error { return c.r.Context().Err() }
+
+// awaitApproval returns nil if a refused call is to start again, and otherwise the refusal that its client gets.
+func (g *Gateway) awaitApproval(c *received, q client.ApprovalQuery, longest time.Duration, refusal error) error {
+	ctx, d := c.r.Context(), decisionOf(refusal)
 	state, err := g.opts.Client.AwaitedApproval(ctx, q)
 	if err == nil && c.waitsUntil.IsZero() {
-		c.waitsUntil = time.Now().Add(time.Duration(state.WaitMS) * time.Millisecond)
+		c.waitsUntil = time.Now().Add(min(longest, time.Duration(state.WaitMS)*time.Millisecond))
 	}
 	if err == nil && state.WaitMS == 0 || c.waitsUntil.IsZero() {
 		return refusal
 	}
-	bytes := max(c.bodyBytes, minWaitingBytes)
-	if !g.waiting.Take(c.who.Account, bytes, maxWaitingBytes) {
+	bytes := max(int64(len(c.sent)), minWaitingBytes)
+	if !g.waiting.Take(q.Account, bytes, maxWaitingBytes) {
 		d.Detail = "A request for more has been made, but too many of your account's calls are waiting. Send this one again when it is approved."
 		return refusal
 	}
-	defer g.waiting.Give(c.who.Account, bytes)
+	defer g.waiting.Give(q.Account, bytes)
 	for !ended(state) && time.Now().Before(c.waitsUntil) {
 		if err := g.pause(ctx, min(approvalPoll, time.Until(c.waitsUntil))); err != nil {
 			return err
@@ -57,7 +82,7 @@ func (g *Gateway) awaitApproval(c *call, refusal error) error {
 			state = next
 		}
 		switch {
-		case state.CheckAgain:
+		case state.CheckAgain, g.tokens.expired(keyOf(c.r)): // a client that gets its 401 now can go on waiting with a new token
 			return nil
 		case state.WaitMS == 0:
 			return refusal
@@ -65,6 +90,19 @@ func (g *Gateway) awaitApproval(c *call, refusal error) error {
 	}
 	d.Detail = explainApproval(state)
 	return refusal
+}
+
+// requestAfterCut files a request for more if a budget has cut a call off. That call cannot wait, but its retry can.
+func (g *Gateway) requestAfterCut(governed *client.Governed) {
+	denial := governed.StoppedBy()
+	if denial == nil {
+		return
+	}
+	e := governed.Event()
+	q := client.ApprovalQuery{Account: e.Account, Key: e.Key, Refusal: *denial}
+	// A retry needs what the call had reserved, too. The refused step alone may fit once the call is settled.
+	q.Refusal.Requested += denial.Reserved
+	go func() { _, _ = g.opts.Client.AwaitedApproval(context.Background(), q) }() // otherwise the next refused call files it
 }
 
 func ended(s client.ApprovalState) bool { return s.State != "" && s.State != "pending" }

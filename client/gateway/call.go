@@ -11,81 +11,104 @@ import (
 	"github.com/bursar-dev/bursar/client/provider"
 )
 
+// received is what a call has from its client, and all that it keeps while it waits for approval.
+type received struct {
+	w          http.ResponseWriter
+	r          *http.Request
+	sent       []byte        // the body, without Bursar's own secrets
+	memory     *bodies.Lease // of sent, and of the bodies that are made from it; nil: the body has not been read
+	waitsUntil time.Time     // for approval; zero: it has not waited
+}
+
 // call is a client's request for a model, until its response begins.
 type call struct {
-	w       http.ResponseWriter
-	r       *http.Request
+	received
 	who     client.CheckRequest
 	request *provider.Request // that the next provider gets
 	said    string            // the request's model, before a provider's alias replaces it
 
-	memory    *bodies.Lease // of its body
 	bodyBytes int64
 	copied    bool // memory covers a rewritten body, too
 
 	askedFor
 	fallbacks
 	screening
-	waitsUntil time.Time        // for approval; zero: it has not waited
-	governed   *client.Governed // its reservation; nil: it has none
-	record     *export.Call     // of that reservation, from its first attempt on
-	recorded   bool             // record has been begun, if a sink wants one
+	governed *client.Governed // its reservation; nil: it has none
+	record   *export.Call     // of that reservation, from its first attempt on
+	recorded bool             // record has been begun, if a sink wants one
 }
 
 // serveCall is the path of every call that can be billed: identify, read, route, reserve, scan, attempt. It returns
 // the attempt whose response the client gets, or the refusal. The call is settled when that response ends (outcome.go).
-func (g *Gateway) serveCall(c *call, e *provider.Endpoint) (_ *providerAttempt, err error) {
+func (g *Gateway) serveCall(c *call, e *provider.Endpoint) (a *providerAttempt, err error) {
+	defer func() { c.memory.Release() }()
+	err = g.withApproval(c, maxModelWait, func() (err error) {
+		a, err = g.tryCall(c, e)
+		return err
+	})
+	return a, err
+}
+
+// tryCall takes a call from its start: the requested model, and then each fallback that a policy names.
+func (g *Gateway) tryCall(c *call, e *provider.Endpoint) (_ *providerAttempt, err error) {
 	if c.who, err = g.identify(c.r); err != nil {
 		return nil, err
 	}
-	c.memory = g.bodies.Lease(c.who.Account, 0)
-	defer c.memory.Release()
 	if c.request, err = g.readRequest(c, e); err != nil {
 		return nil, err
 	}
 	if c.who.Subjects, err = g.subjectsWith(c.r, c.request, &c.who); err != nil {
 		return nil, err
 	}
-	first, model := c.request, c.request.Model
-	for { // the requested model, then each fallback that a policy names, and all again after an approval
-		c.said, c.asked = c.request.Model, c.request
-		var last *providerAttempt
-		routes, err := g.route(c)
-		for len(routes) > 0 {
-			to := routes[0]
-			c.request = to.request
-			if err = g.reserve(c, to); err != nil && last == nil {
-				break
-			} else if err != nil {
-				routes, _ = g.usable(c, routes[1:])
-				continue
-			}
-			if !c.screened {
-				var masked bool
-				if masked, err = g.screenRequest(c); masked {
-					routes, err = g.routeAgain(c, to)
-					continue
-				} else if err != nil {
-					break
-				}
-			}
-			if last = g.attempt(c, to, len(routes) > 1); !last.mayFailOver {
-				return last, nil
-			}
-			if routes, _ = g.usable(c, routes[1:]); len(routes) == 0 { // the provider's error says more than a refused translation
-				return last, nil
-			}
-			g.failOver(c, last)
+	for {
+		last, err := g.tryModel(c)
+		if err == nil {
+			return last, nil
 		}
 		g.giveUp(c, last, err)
-		if c.fallBack(err) {
+		if !c.fallBack(err) {
+			return nil, c.refusal
+		}
+	}
+}
+
+// tryModel tries the providers of the request's model in turn, and returns the last attempt, or nil. Without an error,
+// the client gets that attempt's response.
+func (g *Gateway) tryModel(c *call) (last *providerAttempt, err error) {
+	c.said, c.asked = c.request.Model, c.request
+	routes, err := g.route(c)
+	for len(routes) > 0 {
+		to := routes[0]
+		c.request = to.request
+		if err = g.reserve(c, to); err != nil {
+			if last == nil {
+				return nil, err
+			}
+			routes, _ = g.usable(c, routes[1:])
 			continue
 		}
-		if err := g.awaitApproval(c, c.refusal); err != nil {
-			return nil, err
+		if !c.screened {
+			var masked bool
+			if masked, err = g.screenRequest(c); err != nil {
+				return last, err
+			}
+			if masked {
+				routes, err = g.routeAgain(c, to)
+				continue
+			}
 		}
-		first.Model, first.Rewrite, c.request, c.fallbacks, c.screening = model, nil, first, fallbacks{}, screening{}
+		if err := c.givenUp(); err != nil {
+			return last, err
+		}
+		if last = g.attempt(c, to, len(routes) > 1); !last.mayFailOver {
+			return last, nil
+		}
+		if routes, _ = g.usable(c, routes[1:]); len(routes) == 0 { // the provider's error says more than a refused translation
+			return last, nil
+		}
+		g.failOver(c, last)
 	}
+	return last, err
 }
 
 // route returns the providers that may get the call, in the order in which they are tried. The first has its request.
@@ -175,7 +198,7 @@ func (g *Gateway) giveUp(c *call, last *providerAttempt, why error) {
 // respond answers a call. It returns the rest of a successful response, so that a stream does not wait below the
 // frames that refer to the request.
 func (g *Gateway) respond(w http.ResponseWriter, r *http.Request, e *provider.Endpoint) *passing {
-	a, err := g.serveCall(&call{w: w, r: r}, e)
+	a, err := g.serveCall(&call{received: received{w: w, r: r}}, e)
 	if err != nil {
 		g.deny(w, r, e.Dialect, err)
 		return nil

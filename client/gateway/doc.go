@@ -13,7 +13,8 @@
 //  3. Route. Its model tells which providers can answer (provider.go, aliases.go). Weights and pauses order them,
 //     and stored objects that the request names choose among them (locate.go, grant.go).
 //  4. Reserve. client.Transport plans and reserves what the call will probably take at that provider's prices
-//     (billing.go). A refusal may name another model to try (fallback.go), or wait for a raise (approval.go).
+//     (billing.go). A refusal may name another model to try (fallback.go), or wait for a raise and start
+//     again at step 1 (approval.go).
 //     Then the policies' guardrails scan the request; a masked one is routed and reserved again (guardrails.go).
 //  5. Attempt. The journal has the call, and then the provider gets it, with its credential and only the client's
 //     headers that are on a list (attempt.go, outgoing.go, headers.go). A silent provider is given up (watchdog.go).
@@ -50,6 +51,7 @@
 //
 // A message to an MCP server is identified, read, and judged or reserved in mcp.go. mcp_relay.go sends it and passes the
 // response on. Package client/internal/mcp reads the messages, and client.ToolCall is the reservation of a tool call.
+// mcp_cancel.go ends the calls that are cancelled before they are sent.
 //
 // # When the cluster is away
 //

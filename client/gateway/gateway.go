@@ -81,6 +81,7 @@ type Gateway struct {
 	bodies    bodies.Pool
 	waiting   fair.Quota // bytes of the calls that wait for approval
 	listeners fair.Quota // MCP streams without an end
+	unsent    unsentCalls
 	nodes     nodes
 	standby   *standby // nil: the gateway fails closed
 	stopping  atomic.Bool

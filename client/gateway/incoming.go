@@ -26,16 +26,27 @@ func dialectOf(r *http.Request) provider.Dialect { return provider.DialectOf(r.U
 // cannot end the process.
 const maxBodies = 512 << 20
 
-// readRequest reads the request of a call into its memory. The error is a *provider.BodyError or bodies.ErrFull.
+// receive reads the body of a call into its account's memory, unless it has been read before a wait. The error is a
+// *provider.BodyError or bodies.ErrFull.
+func (g *Gateway) receive(c *call, limit int) (err error) {
+	if c.memory == nil {
+		c.memory = g.bodies.Lease(c.who.Account, 0)
+		if c.sent, err = readBody(c.r, c.r.ContentLength, limit, c.memory); err != nil {
+			return err
+		}
+		g.mask(c.sent)
+		g.maskOwnKey(c.r, c.sent)
+	}
+	c.bodyBytes = int64(len(c.sent))
+	return nil
+}
+
+// readRequest reads the request of a call. Errors: as receive.
 func (g *Gateway) readRequest(c *call, e *provider.Endpoint) (*provider.Request, error) {
-	body, err := readBody(c.r, c.r.ContentLength, client.MaxBodyOf(e), c.memory)
-	if err != nil {
+	if err := g.receive(c, client.MaxBodyOf(e)); err != nil {
 		return nil, err
 	}
-	c.bodyBytes = int64(len(body))
-	g.mask(body)
-	g.maskOwnKey(c.r, body)
-	request, err := provider.ReadAs(e, c.r.Header.Get("Content-Type"), body)
+	request, err := provider.ReadAs(e, c.r.Header.Get("Content-Type"), c.sent)
 	if err != nil {
 		return nil, err
 	}

@@ -25,7 +25,7 @@ import (
 // Invariants:
 //   - A server reads a message only if a check has allowed it, and a tool call once at most.
 //   - A tool call is charged unless the server certainly has not completed it.
-//   - The gateway keeps nothing between two messages.
+//   - The gateway keeps nothing of a message that has been answered.
 
 const (
 	mcpPrefix     = "/mcp/"
@@ -61,27 +61,48 @@ type mcpExchange struct {
 
 	decision *client.CheckResponse
 	tool     *client.ToolCall // nil: the message calls no tool, or the call has ended
+	unsent   *unsentCall      // nil: the message calls no tool
 }
 
 func (g *Gateway) serveMCP(w http.ResponseWriter, r *http.Request) {
-	x := &mcpExchange{call: call{w: w, r: r}, g: g}
+	x := &mcpExchange{call: call{received: received{w: w, r: r}}, g: g}
 	defer func() {
 		x.memory.Release()
 		x.end(toolNotSent)
 	}()
-	err := x.read()
-	if err == nil {
-		err = x.admit()
-	}
-	if err == nil {
-		err = x.screenMessage()
-	}
+	err := x.prepare()
 	if err == nil {
 		err = x.forward()
 	}
 	if err != nil {
 		x.refuse(err)
 	}
+}
+
+// prepare returns nil if the message is to be sent.
+func (x *mcpExchange) prepare() error {
+	defer func() { x.g.unsent.remove(x.unsent) }()
+	err := x.g.withApproval(&x.call, maxToolWait, x.try)
+	if err == nil {
+		x.g.unsent.remove(x.unsent) // from here on, a cancellation is for the server
+		err = x.givenUp()
+	}
+	if err != nil && context.Cause(x.r.Context()) == errCancelled {
+		return errCancelled
+	}
+	return err
+}
+
+// try takes a message from its start until it can be sent.
+func (x *mcpExchange) try() error {
+	if err := x.read(); err != nil {
+		return err
+	}
+	x.heedCancellation()
+	if err := x.admit(); err != nil {
+		return err
+	}
+	return x.screenMessage()
 }
 
 // read finds the caller, the server, the message and its session.
@@ -101,13 +122,11 @@ func (x *mcpExchange) read() (err error) {
 	if x.server = findMCPServer(known.MCPServers(x.who.Account), id); x.server == nil {
 		return mcpError(http.StatusNotFound, "There is no MCP server %.64q. An administrator can add it with `bursar mcp-server set`.", id)
 	}
-	if x.memory = g.bodies.Lease(x.who.Account, 0); r.Method == http.MethodPost {
-		if x.body, err = readBody(r, r.ContentLength, maxMCPMessage, x.memory); err != nil {
+	if r.Method == http.MethodPost {
+		if err := g.receive(&x.call, maxMCPMessage); err != nil {
 			return err
 		}
-		x.bodyBytes = int64(len(x.body))
-		g.mask(x.body)
-		g.maskOwnKey(r, x.body)
+		x.body = x.sent
 		var bad *mcp.Error
 		if x.message, bad = mcp.Read(x.body, r.Header); bad != nil {
 			return bad
@@ -217,17 +236,13 @@ func (x *mcpExchange) reserveTool(tool string) error {
 		delete(noted, name)
 	}
 	noted[metadataMCPServer], noted[metadataMCPScope] = x.server.ID, (&Provider{Own: x.server.Own}).scope()
-	for {
-		admitted, err := g.transport.AdmitTool(x.r.Context(), x.who, tool, mcp.Price(x.server.Prices, x.message.Tool), noted)
-		if err == nil {
-			x.tool, x.decision = &admitted, admitted.Decision()
-			return nil
-		}
+	admitted, err := g.transport.AdmitTool(x.r.Context(), x.who, tool, mcp.Price(x.server.Prices, x.message.Tool), noted)
+	if err != nil {
 		g.reportUnseen(&x.who, x.ledgerName(), err)
-		if err := g.awaitApproval(&x.call, err); err != nil {
-			return err
-		}
+		return err
 	}
+	x.tool, x.decision = &admitted, admitted.Decision()
+	return nil
 }
 
 // ledgerName returns the name under which the ledger and refusals have the message.

@@ -31,6 +31,7 @@ func (g *Gateway) ended(a *providerAttempt) {
 	o := &a.Outcome
 	o.Took = a.governed.Age()
 	g.health.Record(o)
+	g.requestAfterCut(a.governed)
 	a.record.End(o)
 	if o.ClientLeft {
 		g.metrics.hangups.WithLabelValues(providerLabel(o.Provider, o.Own)).Inc()

@@ -47,6 +47,14 @@ func (t *tokenIdentities) keep(digest [sha256.Size]byte, id *client.TokenIdentit
 	t.known[digest] = tokenIdentity{id, time.Now()}
 }
 
+// expired reports whether a credential is a token that has been accepted, and whose time is up.
+func (t *tokenIdentities) expired(credential string) bool {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	id, ok := t.known[sha256.Sum256([]byte(credential))]
+	return ok && !time.Now().Before(id.ExpiresAt)
+}
+
 // identifyToken is identify for a caller whose key is a token.
 func (g *Gateway) identifyToken(r *http.Request, who client.CheckRequest) (client.CheckRequest, error) {
 	id, err := g.identityOfToken(r.Context(), who.Key, provider.Match(r.URL.EscapedPath()) != nil) // only serveCall tries again

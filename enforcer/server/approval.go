@@ -66,15 +66,19 @@ func approvalState(v *fsm.View, q *client.ApprovalQuery, now int64) (out client.
 	}
 	out.WaitMS = wait
 	a := RefusedBy(v, q.Account, &q.Refusal)
-	if a == nil || !a.Leased() || key.Status(now) != access.Active {
+	if a == nil || !a.Leased() || access.Of(v).Standing(key, now) != access.Active {
 		out.CheckAgain = true
 		return out, nil
 	}
 	if a.Num == 0 { // the call is larger than the budget that a default would give it
 		return client.ApprovalState{}, nil
 	}
+	refuser := a
+	if rest := v.Rest(a); rest != nil && q.Refusal.Unallocated { // a raise of the pool goes to its rest
+		refuser = rest
+	}
 	start, end := a.Cadence.Period(now)
-	b := v.Budget(a, start)
+	b := v.Budget(refuser, start)
 	if out.CheckAgain = b.Limit != q.Refusal.Limit || q.Refusal.Requested <= b.Unheld(); out.CheckAgain {
 		return out, nil
 	}
@@ -92,7 +96,7 @@ func approvalState(v *fsm.View, q *client.ApprovalQuery, now int64) (out client.
 	}
 	return out, &requests.Request{
 		ID: requests.IDPrefix + ulid.Make().String(), Account: q.Account, Number: a.Num, Limit: v.LimitOf(a), Until: end,
-		Amount: amountToRequest(a, &b, q.Refusal.Requested), By: by, ByType: "key", KeyOwner: key.Member,
+		Amount: amountToRequest(refuser, &b, q.Refusal.Requested), By: by, ByType: "key", KeyOwner: key.Member,
 	}
 }
 
@@ -103,7 +107,7 @@ func raisable(v *fsm.View, key *access.Key, d *client.Denial) bool {
 		return false
 	}
 	ofMember := fsm.Spender{Subject: d.Subject}.SubjectName() == fsm.SubjectMember
-	return (d.Subject == "" || ofMember) && !d.Unallocated && v.Within(key.Account, key.ID, d.Entity)
+	return (d.Subject == "" || ofMember) && v.Within(key.Account, key.ID, d.Entity)
 }
 
 // amountToRequest returns a quarter of the budget, or what the call lacks if that is more. With only what it lacks,

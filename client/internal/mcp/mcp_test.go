@@ -117,7 +117,7 @@ var replies = map[string]Reply{
 	`{"id":7,"error":{"code":-32602}}`:                                 ProtocolError,
 	`{"id":null,"error":{"code":-32700}}`:                              ProtocolError,
 	`{"id":8,"error":{"code":-32602}}`:                                 Unrelated,
-	`{"id":"7","result":{}}`:                                           Unrelated,
+	`{"id":"7","result":{}}`:                                           Result,
 	`{"method":"notifications/progress"}`:                              Unrelated,
 	`{"id":7,"method":"elicitation/create"}`:                           Question,
 }

@@ -75,17 +75,21 @@ func replyOf(result []byte) Reply {
 	return reply
 }
 
-// sameID reports whether two ids are equal, however a server spells them.
+// sameID reports whether two values are ids, and equal however a server spells them.
 func sameID(a, b []byte) bool {
-	if bytes.Equal(a, b) {
-		return true
+	return bytes.Equal(a, b) || isID(a) && isID(b) && Canonical(a) == Canonical(b)
+}
+
+// Canonical returns one spelling for all ids that clients take as equal. The official SDKs let "4" answer 4.
+func Canonical(id []byte) string {
+	spelled := string(id)
+	if isString(id) {
+		spelled = text(id)
 	}
-	if isString(a) || isString(b) {
-		return isString(a) && isString(b) && text(a) == text(b)
+	if n, err := strconv.ParseFloat(spelled, 64); err == nil {
+		return strconv.FormatFloat(n, 'g', -1, 64)
 	}
-	x, errA := strconv.ParseFloat(string(a), 64)
-	y, errB := strconv.ParseFloat(string(b), 64)
-	return errA == nil && errB == nil && x == y
+	return spelled
 }
 
 // Answered returns the request that a message which ReplyIn has accepted responds to. Its ID is nil if there is none.

@@ -27,8 +27,9 @@ const (
 )
 
 const (
-	methodCall = "tools/call"
-	methodList = "tools/list"
+	methodCall   = "tools/call"
+	methodList   = "tools/list"
+	methodCancel = "notifications/cancelled"
 
 	// maxNameBytes bounds a tool's name and a method, so that mcp/SERVER/TOOL fits the ledger's 256 bytes.
 	maxNameBytes = 180
@@ -37,9 +38,10 @@ const (
 // Request is a message of a client: a request, a notification, or a response to a request of the server. The zero
 // value stands for a GET or a DELETE.
 type Request struct {
-	ID     []byte // of a request, as it was sent; nil: no response is due
-	Method string // empty: it is a response
-	Tool   string // that it calls; empty: it calls none
+	ID      []byte // of a request, as it was sent; nil: no response is due
+	Method  string // empty: it is a response
+	Tool    string // that it calls; empty: it calls none
+	Cancels []byte // the id of the request that it cancels; nil: it cancels none
 }
 
 // Read reads the body of a POST. If it fails, the request still has the id that the error is for.
@@ -63,6 +65,11 @@ func Read(body []byte, h http.Header) (r Request, _ *Error) {
 		return r, badRequest(codeInvalidRequest, "The body is not a JSON-RPC message. Send a method, with an id that is a string or a number, or a response.")
 	case strings.EqualFold(r.Method, methodCall) && (r.Method != methodCall || r.ID == nil):
 		return r, badRequest(codeInvalidRequest, "A tool is called by the method tools/call, with an id.")
+	}
+	if r.Method == methodCancel {
+		if named, _ := pick(params, "requestId"); isID(named[0]) { // whatever else it has is the server's business
+			r.Cancels = named[0]
+		}
 	}
 	named, err := pick(params, "name", "uri")
 	if err == nil {
