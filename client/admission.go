@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/bursar-dev/bursar/client/internal/meter"
 	"github.com/bursar-dev/bursar/client/provider"
 )
 
@@ -14,9 +15,7 @@ import (
 // provider that bills an answer that nobody reads, all that it can take. Errors: *DeniedError,
 // *Problem, ErrUnavailable; Refused makes an answer of them.
 func (t *Transport) Admit(ctx context.Context, r *provider.Request, who CheckRequest, holdAll bool) (*Governed, error) {
-	g := t.newGoverned(r, who, Route{Model: r.Model, Finishes: holdAll, PriceFactor: who.PriceFactor, Region: who.Region})
-	g.unstoppable = g.unstoppable || holdAll
-	return g.admit(ctx)
+	return t.newGoverned(r, who, Route{Model: r.Model, Finishes: holdAll, PriceFactor: who.PriceFactor, Region: who.Region}).admit(ctx)
 }
 
 // AdmitTo is Admit for a call that goes to one of several providers. It holds what the call takes there;
@@ -42,12 +41,12 @@ func (g *Governed) admit(ctx context.Context) (_ *Governed, err error) {
 	}
 	err = g.reserve(ctx)
 	if err == nil {
-		err = g.affordable(ctx, g.hold, g.checkHasPriced())
+		err = g.affordable(ctx, g.reserved(), g.checkHasPriced())
 	}
-	if err == nil && g.event.Reservation != "" && g.guess.costlyReasoning && !g.hold.reasons && g.wanted().reasons {
+	if err == nil && g.meter.Budgeted && g.meter.LacksCostlyReasoning() {
 		err = g.holdAsReasoning(ctx)
 	}
-	if err == nil && g.decision.Holds == HoldsFull && !g.full {
+	if err == nil && g.decision.Holds == HoldsFull && !g.meter.Full() {
 		err = g.holdFull(ctx)
 	}
 	if err != nil {
@@ -70,7 +69,9 @@ func (g *Governed) judgeOthers(ctx context.Context) error {
 	if d == nil {
 		d, err = g.judge(ctx)
 	}
-	g.full = err == nil && d.Holds == HoldsFull
+	if err == nil && d.Holds == HoldsFull {
+		g.meter.Mode = meter.WorstCase
+	}
 	return err
 }
 
@@ -79,7 +80,7 @@ func (g *Governed) judgeOthers(ctx context.Context) error {
 func (g *Governed) check(h hold) CheckRequest {
 	c, main := g.asked, g.requested()
 	c.Model, c.ServiceTier, c.Conditions = main.Model, knownTier(main.ServiceTier), main.Conditions
-	c.Usage, c.Parts, c.Alternatives = h.amounts(), h.parts, nil
+	c.Usage, c.Parts, c.Alternatives = h.Usage(), h.parts, nil
 	for _, o := range g.request.Others {
 		if !o.Extra && o.Model != "" {
 			p := g.other(o)
@@ -137,7 +138,7 @@ func (g *Governed) judgeModel(ctx context.Context, model string) (*CheckResponse
 // have waited into another period, and this machine's clock may still show the period before.
 func (g *Governed) reserve(ctx context.Context) error {
 	id := cmp.Or(g.event.ID, NewEventID())
-	reservation, err := g.firstGranted(ctx, id, g.plan().offers())
+	reservation, err := g.firstGranted(ctx, id, g.meter.Offers())
 	if err != nil {
 		g.cacheDecided(0)
 		if g.event.ID == "" && g.orphaned.Load() { // an admitted call keeps its id, because it may yet be rerouted
@@ -146,7 +147,7 @@ func (g *Governed) reserve(ctx context.Context) error {
 		return err
 	}
 	g.reservation, g.settles, g.decision, g.at = reservation, reservation, reservation.Decision(), grantedAt(reservation)
-	g.event.Reservation = reservation.ID()
+	g.event.Reservation, g.meter.Budgeted = reservation.ID(), reservation.ID() != ""
 	g.event = g.held(id)
 	g.keepAlive(reservation.ID())
 	return nil
@@ -159,20 +160,21 @@ func grantedAt(r *Reservation) time.Time {
 	return time.Now()
 }
 
-// firstGranted asks for one offer after another while a budget refuses, and leaves the last in g.hold. An offer waits
+// firstGranted asks for one offer after another while a budget refuses, and leaves the last in the meter. An offer waits
 // for what other calls have reserved, unless the cached price may help at once.
-func (g *Governed) firstGranted(ctx context.Context, event string, offers []offer) (reservation *Reservation, err error) {
+func (g *Governed) firstGranted(ctx context.Context, event string, offers []meter.Offer) (reservation *Reservation, err error) {
 	var refusal *CheckResponse
 	onCache, reserving := false, g.reserving(ctx, func() Event { return g.held(event) })
+	g.parts = g.wanted().parts
 	for i, o := range offers {
-		if i == 1 && o.onCache {
+		if i == 1 && o.CountsOnCache {
 			onCache = g.cacheMayHelp(refusal) && g.countOnCache(ctx, refusal.DeniedBy)
 		}
-		if o.onCache != onCache {
+		if o.CountsOnCache != onCache {
 			continue
 		}
-		g.hold = o.hold
-		c := g.check(g.hold)
+		g.meter.Reserved = o.Amount
+		c := g.check(g.reserved())
 		c.OnExpiry = &OnExpiry{EventID: event} // if this machine is lost, what is held counts
 		reservation, err = g.t.reserve(reserving, g.tenant(), c, func(d *CheckResponse) bool { return onlyHeld(d) && (i > 0 || !g.cacheMayHelp(d)) })
 		denied, ok := errors.AsType[*DeniedError](err)
@@ -186,7 +188,7 @@ func (g *Governed) firstGranted(ctx context.Context, event string, offers []offe
 
 // held returns the event that charges what is held.
 func (g *Governed) held(id string) Event {
-	c := g.check(g.hold)
+	c := g.check(g.reserved())
 	return g.servedAs(Event{
 		ID: id, Account: c.Account, Entities: c.Entities, Key: cmp.Or(c.KeyID, c.Key), Member: c.Member, Subjects: c.Subjects,
 		Model: c.Model, ServiceTier: c.ServiceTier, Conditions: c.Conditions, Usage: c.Usage, Parts: c.Parts,
@@ -198,14 +200,23 @@ func (g *Governed) held(id string) Event {
 // other holds may be what leaves no room: calls that waited with a part of their holds would wait for each other.
 // It also does if a budget for some models refuses, because only a check names a fallback.
 func (g *Governed) holdFull(ctx context.Context) error {
-	g.full = true
-	if g.hold.cached == 0 {
-		err := g.cover(ctx, g.wanted(), nil)
+	g.meter.Mode = meter.WorstCase
+	if !g.meter.Reserved.OnCache() {
+		err := g.cover(ctx, g.meter.Wanted(), nil)
 		if denied, ok := errors.AsType[*DeniedError](err); !ok || !onlyHeld(denied.Decision) && !ofSomeModels(denied.Decision) {
 			return err
 		}
 	}
 	return g.reserveAgain(ctx)
+}
+
+// holdAsReasoning has a call that has not gone out reserve its output as reasoning, or else less of it.
+func (g *Governed) holdAsReasoning(ctx context.Context) error {
+	err := g.cover(ctx, g.meter.Reserved.AsReasoning(), nil)
+	if errors.Is(err, ErrDenied) {
+		return g.reserveAgain(ctx)
+	}
+	return err
 }
 
 // reserveAgain replaces the call's reservation by a new one.
@@ -220,10 +231,9 @@ func (g *Governed) reserveAgain(ctx context.Context) error {
 }
 
 // cover makes the hold at least as large as want. as, if given, prices it from now on.
-func (g *Governed) cover(ctx context.Context, want hold, as *Part) (err error) {
-	grown := g.hold.union(want)
-	grown.limit = want.limit // a translation has that of its provider's model
-	add := beyond(grown.amounts(), g.hold.amounts())
+func (g *Governed) cover(ctx context.Context, want meter.Amount, as *Part) (err error) {
+	grown := g.meter.Reserved.Covering(want)
+	add := meter.Beyond(grown.Usage(), g.meter.Reserved.Usage())
 	if as != nil {
 		as.ServiceTier = knownTier(as.ServiceTier)
 		if err = g.reservation.GrowAs(ctx, aiHoldTTL, *as, add); RefusesNewFields(err) {
@@ -234,7 +244,7 @@ func (g *Governed) cover(ctx context.Context, want hold, as *Part) (err error) {
 		err = g.reservation.Grow(ctx, aiHoldTTL, add)
 	}
 	if err == nil {
-		g.hold = grown
+		g.meter.Reserved = grown
 		g.event = g.held(g.event.ID)
 	}
 	return err
@@ -259,17 +269,17 @@ func (g *Governed) Reroute(ctx context.Context, to Route) error {
 // RerouteWith is Reroute for a provider that gets another request, such as a translation. The call keeps its
 // reservation, and so its place in the budgets and the rate limits.
 func (g *Governed) RerouteWith(ctx context.Context, r *provider.Request, to Route) (err error) {
-	if g.standIn {
+	if g.meter.Mode == meter.FailOpen {
 		return ErrUnavailable // nobody knows what it costs there
 	}
-	before, from, guess, unstoppable, held := g.request, g.route, g.guess, g.unstoppable, g.hold
+	before, from, metered, parts, unstoppable := g.request, g.route, g.meter, g.parts, g.meter.Unstoppable()
 	edited := r != before && to.Provider == from.Provider && to.Model == from.Model // as by a guardrail; only texts differ
 	otherModels := r != before && !edited && len(r.Others)+len(before.Others) > 0   // the requests differ in the models that they name
 	defer func() {
 		if err != nil {
 			g.request = before
 			g.take(from)
-			g.guess, g.unstoppable, g.hold = guess, unstoppable, held
+			g.meter.Guess, g.meter.Reserved, g.parts = metered.Guess, metered.Reserved, parts
 		}
 	}()
 	g.request = r
@@ -293,8 +303,8 @@ func (g *Governed) RerouteWith(ctx context.Context, r *provider.Request, to Rout
 	want := g.wanted()
 	if edited && g.event.Reservation == "" { // a second check would count against rate limits
 		return nil
-	} else if edited && g.hold.cached == 0 {
-		return g.cover(ctx, want, nil)
+	} else if edited && !g.meter.Reserved.OnCache() {
+		return g.cover(ctx, want.Amount, nil)
 	}
 	if err := g.affordable(ctx, want, false); err != nil {
 		return err
@@ -309,9 +319,9 @@ func (g *Governed) RerouteWith(ctx context.Context, r *provider.Request, to Rout
 	case g.servedByOthers() && !edited, otherModels: // a reservation cannot take on alternatives
 		return g.reserveAgain(ctx)
 	}
-	if err = g.cover(ctx, g.wanted(), new(g.requested())); err == nil {
+	if err = g.cover(ctx, g.meter.Wanted(), new(g.requested())); err == nil {
 		g.cacheDecided(0) // the whole input is held now
-	} else if denied, ok := errors.AsType[*DeniedError](err); ok && g.unstoppable && !unstoppable && onlyHeld(denied.Decision) {
+	} else if denied, ok := errors.AsType[*DeniedError](err); ok && g.meter.Unstoppable() && !unstoppable && onlyHeld(denied.Decision) {
 		return g.reserveAgain(ctx) // as in holdFull: calls that each have a part of the output limit would refuse each other
 	}
 	return err

@@ -1,6 +1,10 @@
 package client
 
-import "time"
+import (
+	"time"
+
+	"github.com/bursar-dev/bursar/client/internal/meter"
+)
 
 // backlog is the part of a response that has arrived while its call waited for the cluster. Nothing is read in that
 // time, but the provider goes on and bills it. So a call that must end reads its backlog first: that is passed on and
@@ -16,8 +20,8 @@ const backlogSpeed = 10
 // waitedSince notes that nothing was read from then until now. The provider goes on while the backlog is read, too, so
 // that never takes longer than a provider needs to stop.
 func (b *backlog) waitedSince(then time.Time) {
-	if waited := time.Since(then); waited >= noticeTime {
-		b.readBy = time.Now().Add(min(waited/backlogSpeed, noticeTime))
+	if waited := time.Since(then); waited >= meter.NoticeTime {
+		b.readBy = time.Now().Add(min(waited/backlogSpeed, meter.NoticeTime))
 	}
 }
 

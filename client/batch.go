@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/bursar-dev/bursar/client/internal/meter"
 	"github.com/bursar-dev/bursar/client/provider"
 )
 
@@ -81,16 +82,15 @@ func (d *BatchDraft) Add(ctx context.Context, r provider.BatchRequest, to Route,
 	who := d.who
 	who.Subjects = subjects
 	g := d.t.newGoverned(r.Request, who, to)
-	g.full = true // nothing can stop a request once the provider has it
-	g.guess.reasoned = g.guess.reasoned || g.guess.inBatch && r.Reasoning != provider.ReasoningOff
-	if statedLimit(r.Request) > maxHeldTokens {
-		return &provider.BodyError{Message: fmt.Sprintf("The output limit is over %d tokens. Lower it.", int64(maxHeldTokens))}
+	g.meter.InBatch()
+	if meter.StatedLimit(r.Request) > meter.MaxTokens {
+		return &provider.BodyError{Message: fmt.Sprintf("The output limit is over %d tokens. Lower it.", int64(meter.MaxTokens))}
 	}
 	kind := batchKind{Terms: r.Terms(), Said: g.said, Subjects: subjects, Reasoning: r.Reasoning}
 	key := jsonKey(kind)
 	n, known := d.kinds[key]
 	if known {
-		g.guess.measures = measures{d.Kinds[n].Pieces, d.Kinds[n].Tokens}
+		g.meter.Guess.Measures = meter.Measures{Pieces: d.Kinds[n].Pieces, Tokens: d.Kinds[n].Tokens}
 	} else {
 		if n = len(d.Kinds); n == maxBatchKinds {
 			return &provider.BodyError{TooLarge: true, Message: fmt.Sprintf(
@@ -99,10 +99,10 @@ func (d *BatchDraft) Add(ctx context.Context, r provider.BatchRequest, to Route,
 		if err := g.judgeInBatch(ctx); err != nil {
 			return err
 		}
-		kind.Pieces, kind.Tokens = g.guess.pieces, g.guess.tokens
+		kind.Pieces, kind.Tokens = g.meter.Guess.Pieces, g.meter.Guess.Tokens
 		d.kinds[key], d.Kinds, d.Route = n, append(d.Kinds, kind), to
 	}
-	d.Requests[digestOf(r.CustomID)] = batchRequest{Kind: n, Input: r.Input + r.Past, Limit: statedLimit(r.Request), Predicted: r.Predicted}
+	d.Requests[digestOf(r.CustomID)] = batchRequest{Kind: n, Input: r.Input + r.Past, Limit: meter.StatedLimit(r.Request), Predicted: r.Predicted}
 	if !r.Endpoint.Free {
 		d.Kinds[n].Hold = d.need(g)
 	}
@@ -202,13 +202,14 @@ func (t *Transport) chargeFor(b *Batch, holds []BatchHold, digest string, metada
 		g.event.Reservation = id + "/part"
 	}
 	g.main = g.mainPart()
-	g.guess = guess{inputRatio: inputReserve, measures: measures{kind.Pieces, kind.Tokens}}
+	g.meterAtRoute()
+	g.meter.Guess = meter.PlainGuess(meter.Measures{Pieces: kind.Pieces, Tokens: kind.Tokens})
 	g.event = g.held(b.ID + "-" + digest)
 	e := g.bill(a)
 	if g.learnServed(a); a.Usage.Reasoning > 0 {
-		t.estimates.hasReasoned(g.estimateKey(r.Model), true)
+		g.meter.LearnReasoning(true)
 	}
-	g.learnLimit(a, request.Limit)
+	g.meter.LearnLimit(a, request.Limit)
 	if !known { // the provider bills it all the same
 		e.mark("custom_id")
 	}

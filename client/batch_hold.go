@@ -7,6 +7,7 @@ import (
 	"math/bits"
 	"time"
 
+	"github.com/bursar-dev/bursar/client/internal/meter"
 	"github.com/bursar-dev/bursar/client/provider"
 )
 
@@ -154,7 +155,7 @@ func (d *BatchDraft) open(ctx context.Context, n *batchNeed) (*Reservation, Batc
 
 // fill grows a hold to all that is needed.
 func (n *batchNeed) fill(ctx context.Context, r *Reservation) error {
-	rest := beyond(n.total, r.request.Usage)
+	rest := meter.Beyond(n.total, r.request.Usage)
 	// A capability that is derived from cost is rounded up for each event, and only once for a hold.
 	rounding := Usage{}
 	for name := range r.decision.Derived {

@@ -132,18 +132,13 @@ package client
 //	recorder.go, recorder_send.go    Recorder
 //	amount.go                                 amounts as people read them
 //	transport.go, governed*.go, refused*.go   Transport, and one call of it from check to event
-//	admission.go, plan.go    the reservations that such a call offers, and asking for them
-//	estimates.go, served*.go, prefixes.go   what an account's earlier calls teach: usage, served models, cached prompts
+//	admission.go             asking for the first reservation of such a call
+//	served*.go, prefixes.go                 what an account's earlier calls teach: served models, cached prompts
 //	model_facts.go                          what a model can do, for translation between APIs
-//	reasoning.go             reasoning that a request has not asked for
-//	counted.go               the estimate for a response without final usage
-//	output_limit.go          reasoning that a request's output limit does not cover
-//	silence.go               the time in which a model may make tokens that do not show
-//	hold.go, grow.go, growth_steps.go, tools.go    what such a call holds, and when it holds more
+//	hold.go, grow.go, tools.go              waiting for a reservation, and growing it as package internal/meter says
 //	renewal.go                                          renewing its reservations, and replacing one whose node stays down
 //	undecided.go                                        why a node could not decide
 //	spare.go, interrupt.go, standby.go, readiness.go    such a call when a node restarts, its process stops, or no node answers
-//	unseen.go                                           what it is charged if its process ends
 //	batch.go, batch_hold.go, batch_total.go  a provider's batch at a gateway: its holds, and the events of its results
 //	route.go, price_names.go               its provider, and the names that price it
 //	priced.go, quote_queue.go              calls without a price, and its cost header

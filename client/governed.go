@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"sync"
@@ -8,6 +9,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/client/internal/bodies"
+	"github.com/bursar-dev/bursar/client/internal/meter"
 	"github.com/bursar-dev/bursar/client/provider"
 )
 
@@ -25,33 +27,29 @@ const (
 // Invariants:
 //   - It ends once, in one of two ways: its event goes to the journal, or it cost nothing and its hold
 //     is released. end decides who does that.
-//   - hold is never more than the cluster has granted, and is priced for route.
+//   - What meter has as reserved is never more than the cluster has granted, and is priced for route.
 //   - While it runs, the reader of the response, the one who closes it and the clock all look at how far
-//     it has come. Only the one who has the turn touches hold, runs and progress.
+//     it has come. Only the one who has the turn touches meter, parts, runs and progress.
 type Governed struct {
 	t        *Transport
 	request  *provider.Request
 	said     string // the model as the client named it
 	route    Route
-	main     Part        // see requested
-	served   []Part      // see served.go
-	usual    servedModel // see usualServed
-	guess    guess
+	main     Part         // see requested
+	served   []Part       // see served.go
+	usual    servedModel  // see usualServed
 	asked    CheckRequest // who calls
 	decision *CheckResponse
 	event    Event // as the journal has it; Usage is what is held
 	began    time.Time
 	at       time.Time // of its event
-	standIn  bool      // the standby has admitted it, and nothing is held
 
 	reservation *Reservation
-	unstoppable bool   // the provider bills all of the response, whatever happens to the connection
-	full        bool   // a policy wants the worst case held
-	known       prefix // of the prompt, that the provider probably has in its cache
 
-	turn chan struct{} // a lock that may be held while the cluster is asked
-	hold hold
-	runs map[string]int64 // of further models, by which hold has grown
+	turn  chan struct{} // a lock that may be held while the cluster is asked
+	meter meter.Call
+	parts []Part           // that are reserved for further models
+	runs  map[string]int64 // of further models, by which parts have grown
 	progress
 
 	awaited atomic.Bool // the reader of a stream waits for the provider
@@ -90,11 +88,31 @@ func (t *Transport) newGoverned(r *provider.Request, who CheckRequest, to Route)
 func (g *Governed) take(to Route) {
 	g.route, g.request.Model, g.asked.Alias = to, to.Model, to.Alias
 	g.main = g.mainPart()
-	g.unstoppable = to.Finishes || g.request.Background
-	g.guess, g.known, g.served = g.t.estimates.of(g.estimateKey(to.Model)), g.knownPrefix(), g.servedAlternatives()
-	g.usual = g.usualServed()
-	g.judgeLimit()
+	g.meterAtRoute()
+	g.meter.Recall()
+	g.meter.Known, g.served, g.usual = g.knownPrefix(), g.servedAlternatives(), g.usualServed()
+	if g.request.Limit > 0 && g.mayBeServedBy(g.meter.MayPassLimit) {
+		g.meter.DistrustLimit()
+	}
 }
+
+// meterAtRoute tells the meter of the call's request and provider.
+func (g *Governed) meterAtRoute() {
+	m := &g.meter
+	m.Request, m.History, m.Count = g.request, &g.t.history, g.t.Count
+	m.Account, m.Provider, m.Model = g.tenant(), g.route.Provider, g.route.Model
+	switch {
+	case g.route.Finishes:
+		m.Hangup = meter.Finishes
+	case g.route.Drains:
+		m.Hangup = meter.Drains
+	default:
+		m.Hangup = meter.Cancels
+	}
+}
+
+// tenant names whose call it is. A program that has only a key does not know its account.
+func (g *Governed) tenant() string { return cmp.Or(g.asked.Account, g.asked.Key) }
 
 func (g *Governed) lock()   { g.turn <- struct{}{} }
 func (g *Governed) unlock() { <-g.turn }

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/client/internal/bodies"
+	"github.com/bursar-dev/bursar/client/internal/meter"
 	"github.com/bursar-dev/bursar/client/provider"
 )
 
@@ -71,7 +72,7 @@ func (g *Governed) SendForGateway(base http.RoundTripper, out *http.Request, mod
 		resp.Header.Set(HeaderEvent, g.event.ID)
 		g.lock()
 		defer g.unlock()
-		g.stop()
+		g.stop(meter.ProviderFailed)
 		g.lost()
 		return resp, nil
 	}
@@ -79,14 +80,14 @@ func (g *Governed) SendForGateway(base http.RoundTripper, out *http.Request, mod
 		resp.Header.Set(HeaderEvent, g.event.ID)
 		g.lock()
 		defer g.unlock()
-		g.stop()
+		g.stop(meter.ProviderFailed)
 		g.book(&provider.Answer{Ended: true, Uncertain: []string{markBilledError}})
 		return resp, nil
 	}
 	if resp.StatusCode/100 != 2 || !billed { // it has no line in the ledger
 		g.lock()
 		defer g.unlock()
-		g.stop()
+		g.stop(meter.ProviderFailed)
 		return resp, nil
 	}
 	resp.Header.Set(HeaderEvent, g.event.ID)
@@ -170,13 +171,13 @@ func (g *Governed) failed(ctx context.Context, err error) error {
 	switch {
 	case g.answer == nil:
 	case errors.Is(err, ErrNothingDone):
-		if g.stop(); g.stopped != nil { // the caller tries no other provider, and takes the call for ended
+		if g.stop(meter.ProviderFailed); g.stopped != nil { // the caller tries no other provider, and takes the call for ended
 			g.Release()
 		}
 	case ctx.Err() != nil: // the provider was told to stop, so it bills what it had made by then
-		g.finish()
+		g.finish(meter.ClientLeft)
 	default:
-		g.stop()
+		g.stop(meter.ProviderFailed)
 		g.lost()
 	}
 	return g.whyStopped(err)
@@ -198,7 +199,7 @@ func (g *Governed) receive(ctx context.Context, resp *http.Response) error {
 	}
 	if stream != nil {
 		events := newGovernedStream(g, stream, resp.Body)
-		if resp.Body, resp.ContentLength = events, -1; !g.request.Endpoint.Media() && !g.unstoppable { // no limit ends those
+		if resp.Body, resp.ContentLength = events, -1; !g.request.Endpoint.Media() && !g.meter.Unstoppable() { // no limit ends those
 			resp.Body = g.memory.ReadAhead(events)
 		}
 		resp.Header.Del("Content-Length")
@@ -253,7 +254,7 @@ func beginsAsStream(resp *http.Response) bool {
 func (g *Governed) finishWith(a *provider.Answer, resp *http.Response) {
 	g.lock()
 	g.answer = a
-	e := g.finish()
+	e := g.finish(meter.Completed)
 	g.unlock()
 	switch {
 	case a.Unbilled():

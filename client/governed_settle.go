@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/bursar-dev/bursar/client/internal/meter"
 	"github.com/bursar-dev/bursar/client/provider"
 )
 
@@ -22,8 +23,8 @@ const markEstimated = "usage.estimated"
 
 // finish ends a running call with what has come of its response. It returns the event, or nil if the call
 // has cost nothing, has ended before or is recorded later. The caller has the turn.
-func (g *Governed) finish() *Event {
-	a := g.stop()
+func (g *Governed) finish(otherwise meter.Ending) *Event {
+	a := g.stop(otherwise)
 	g.followSpare()
 	switch {
 	case a == nil:
@@ -32,13 +33,13 @@ func (g *Governed) finish() *Event {
 		g.unbilled()
 		return nil
 	case !a.Told && answerID(a) != "" && g.again != nil:
-		g.t.journal().Progress(g.event.ID, g.ifCrashed(a), a.ID)
+		g.t.journal().Progress(g.event.ID, g.meter.IfCrashed(a), a.ID)
 		g.forget() // that may take hours
 		go g.settleLater(a, g.await(a.ID))
 		return nil
 	}
-	if g.guess.told(a) {
-		g.learn(a)
+	if g.meter.Guess.Reported(a) {
+		g.meter.Learn(a, time.Now())
 	}
 	return g.book(a)
 }
@@ -60,23 +61,6 @@ func (g *Governed) unbilled() {
 	g.tell(e)
 }
 
-// learn takes in the reported usage of a call that has just ended.
-func (g *Governed) learn(a *provider.Answer) {
-	r, u := g.request, a.Usage
-	s := usageSample{estimatedInput: r.Input + r.Past, input: u.Input, output: u.Output / r.Choices, reasoning: u.Reasoning / r.Choices, took: time.Since(g.sent)}
-	if !g.first.IsZero() {
-		s.streamed = time.Since(g.first)
-		s.hidOutput = s.streamed > 0 && u.Output > 2*a.Made()+firstOutput
-	}
-	if !g.silence.sure && !s.hidOutput && u.Reasoning+u.OutputImage+u.OutputAudio+r.Predicted == 0 && len(r.Tools)+len(a.Extra) == 0 {
-		s.estimatedText = a.Made() / r.Choices
-	}
-	g.t.estimates.learn(g.estimateKey(r.Model), s)
-	for _, p := range a.Extra {
-		g.t.estimates.learn(g.toolEstimateKey(p.Asked), usageSample{output: p.Usage.Output})
-	}
-}
-
 // book records the call, once.
 func (g *Governed) book(a *provider.Answer) *Event {
 	if !g.end() {
@@ -84,14 +68,14 @@ func (g *Governed) book(a *provider.Answer) *Event {
 	}
 	e := g.bill(a)
 	g.learnServed(a)
-	g.learnLimit(a, statedLimit(g.request))
+	g.meter.LearnLimit(a, meter.StatedLimit(g.request))
 	if a.Told && a.Usage.Reasoning > 0 {
-		g.t.estimates.hasReasoned(g.estimateKey(g.request.Model), false)
+		g.meter.LearnReasoning(false)
 	}
 	pause := missPause
 	if a.Told {
 		g.rememberPrompt(a)
-		if g.hitCache(a.Usage) {
+		if g.meter.Known.Hit(a.Usage) {
 			pause = 0
 		}
 	}
@@ -113,7 +97,7 @@ func (g *Governed) lost() {
 		return
 	}
 	e := g.event
-	e.Usage, e.Basis, e.Uncertain = g.hold.amounts(), BasisHeld, append(g.marks(), markEstimated)
+	e.Usage, e.Basis, e.Uncertain = g.meter.Reserved.Usage(), BasisHeld, append(g.marks(), markEstimated)
 	g.t.journal().Settle(e)
 	g.cacheDecided(missPause)
 }
@@ -125,9 +109,11 @@ func (g *Governed) bill(a *provider.Answer) Event {
 	for _, reason := range a.Uncertain {
 		e.mark(reason)
 	}
-	if !g.guess.told(a) {
-		e.Basis, parts[0].Usage = BasisCounted, g.counted(a, a.Counted(g.t.Count))
-		if !g.request.Endpoint.Media() || g.guess.inTokens() {
+	var charge meter.Charge
+	if !g.meter.Guess.Reported(a) {
+		charge = g.meter.Charge(a)
+		e.Basis, parts[0].Usage = BasisCounted, charge.Tokens
+		if !g.request.Endpoint.Media() || g.meter.Guess.InTokens() {
 			e.mark(markEstimated)
 		}
 	}
@@ -148,13 +134,18 @@ func (g *Governed) bill(a *provider.Answer) Event {
 	if a.CostStated {
 		e.CostStated, e.Usage["usd"] = true, a.Cost
 	}
-	g.addUnseen(a, &e)
+	if charge.Unseen {
+		e.Usage = g.meter.WithUnseen(a, e.Usage)
+	}
+	if charge.Runs && outputOf(g.parts) >= outputOf(e.Parts) {
+		e.Parts = slices.Clone(g.parts)
+	}
 	g.completeStatedCost(a, &e)
 	e.Parts = append(e.Parts, g.route.routerFee(g.said, parts[0].Usage.Input)...)
 	if !isName(a.Model, maxModelBytes) {
 		e.mark("model")
 	}
-	if g.mayGoOn(a) {
+	if g.meter.MayGoOn(a) {
 		e.mark(markCut)
 	}
 	if g.resent {

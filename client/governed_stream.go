@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/client/internal/bodies"
+	"github.com/bursar-dev/bursar/client/internal/meter"
 	"github.com/bursar-dev/bursar/client/provider"
 )
 
@@ -113,8 +114,8 @@ func (s *governedStream) fill(more []byte, err error) {
 	}
 	var malformed error
 	s.ready, malformed = s.stream.Feed(s.buffer().out[:0], more)
-	if g.first.IsZero() && len(s.ready) > 0 {
-		g.first = time.Now()
+	if !g.meter.Begun() && len(s.ready) > 0 {
+		g.meter.Begin(time.Now())
 		g.learnServed(g.answer) // the calls that start while this one runs are checked against its model
 	}
 	if err == nil && malformed == nil {
@@ -123,7 +124,7 @@ func (s *governedStream) fill(more []byte, err error) {
 	switch {
 	case malformed != nil:
 	case err == nil:
-		g.goOn()
+		g.observe()
 	case err == io.EOF && (g.stopped == nil || g.backlog.reading):
 		s.ready, malformed = s.stream.Finish(s.ready)
 	}
@@ -139,7 +140,7 @@ func (s *governedStream) fill(more []byte, err error) {
 		s.last, err = provider.ErrorEvent(g.request, provider.BadProvider, "The response ends here: "+malformed.Error()+"."), io.EOF
 	case s.stream.Failed:
 		if g.failInResponse(s.ready); s.withholding && g.stopped == nil && g.mayFailOver(g.answer) {
-			g.stop() // so nothing is settled or released
+			g.stop(meter.ProviderFailed) // so nothing is settled or released
 			err = errFailedEarly
 		}
 	case errors.Is(err, bodies.ErrFull):
@@ -150,8 +151,19 @@ func (s *governedStream) fill(more []byte, err error) {
 	}
 	if s.err = err; err != nil {
 		s.from.Close()
-		g.finish()
+		g.finish(s.ending())
 	}
+}
+
+// ending returns how the stream has ended, unless Bursar has stopped it.
+func (s *governedStream) ending() meter.Ending {
+	switch {
+	case s.stream.Ended && !s.stream.Failed:
+		return meter.Completed
+	case s.g.Failure() == FailureCanceled:
+		return meter.ClientLeft
+	}
+	return meter.ProviderFailed
 }
 
 // coverEvent counts the memory of the event that is incomplete, and of those that the reader has yet to take.
@@ -184,6 +196,6 @@ func (s *governedStream) Close() error {
 	if s.g.answer != nil && !s.stream.Ended {
 		s.g.fail(FailureCanceled)
 	}
-	s.g.finish()
+	s.g.finish(s.ending())
 	return err
 }

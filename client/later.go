@@ -140,8 +140,7 @@ func (w *awaited) ask(id string) (*provider.Answer, error) {
 func (g *Governed) settleLater(sofar *provider.Answer, w *awaited) {
 	w.settle(sofar.ID, func() *Event {
 		if g.request.Background { // it has gone on all the time
-			g.silence.sure, g.silence.open = true, true
-			g.silence.look(time.Now(), g.silence.made, false)
+			g.meter.WentOnUntil(time.Now())
 			sofar.Uncertain = append(sofar.Uncertain[:min(len(sofar.Uncertain), MaxUncertain-1)], markNoUsage)
 		}
 		return g.book(sofar)

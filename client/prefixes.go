@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/bursar-dev/bursar/client/internal/meter"
 	"github.com/bursar-dev/bursar/client/provider"
 )
 
@@ -24,13 +25,6 @@ const (
 	missPause    = 2 * time.Second // for the event of a miss to reach the budget
 )
 
-// prefix is the beginning of a prompt that a provider has cached.
-type prefix struct {
-	tokens    int64 // as the provider counts them
-	cached    int64 // of those
-	estimated int64 // as Request.Input and Request.Past count them
-}
-
 // prefixKey names a prefix among those of one account. No account learns what another has sent.
 type prefixKey uint64
 
@@ -45,10 +39,10 @@ func (g *Governed) prefixKey(hash uint64, response string) prefixKey {
 }
 
 // knownPrefix returns the longest prefix of the request that the provider has cached, as far as is known.
-func (g *Governed) knownPrefix() prefix {
+func (g *Governed) knownPrefix() meter.Prefix {
 	r := g.request
 	if r.CacheLifetime() == 0 {
-		return prefix{}
+		return meter.Prefix{}
 	}
 	for _, p := range slices.Backward(r.Prefixes()) {
 		if known, ok := g.t.prefixes.get(g.tenant(), g.prefixKey(p.Hash, "")); ok {
@@ -56,7 +50,7 @@ func (g *Governed) knownPrefix() prefix {
 		}
 	}
 	if r.Previous == "" {
-		return prefix{}
+		return meter.Prefix{}
 	}
 	known, _ := g.t.prefixes.get(g.tenant(), g.prefixKey(0, r.Previous))
 	return known
@@ -65,12 +59,12 @@ func (g *Governed) knownPrefix() prefix {
 // rememberPrompt notes what the provider has cached by a call whose usage it has reported.
 func (g *Governed) rememberPrompt(a *provider.Answer) {
 	r, u := g.request, a.Usage
-	whole := prefix{tokens: u.Input, cached: u.Input, estimated: r.Input + r.Past}
+	whole := meter.Prefix{Tokens: u.Input, Cached: u.Input, Estimated: r.Input + r.Past}
 	if r.Endpoint.CachesOnRequest() { // the others do not report what they write
-		whole.cached = u.Cached + u.CacheCreation
+		whole.Cached = u.Cached + u.CacheCreation
 	}
 	lifetime := r.CacheLifetime()
-	if lifetime == 0 || whole.cached < minPrefix || whole.tokens > maxInputRatio*whole.estimated { // more is not of the prompt: hosted tools add to it
+	if lifetime == 0 || whole.Cached < minPrefix || whole.Tokens > meter.MaxInputRatio*whole.Estimated { // more is not of the prompt: hosted tools add to it
 		return
 	}
 	all := r.Prefixes()
@@ -79,26 +73,19 @@ func (g *Governed) rememberPrompt(a *provider.Answer) {
 			continue
 		}
 		estimated := p.Tokens + r.Past
-		tokens := int64(float64(whole.tokens) * min(1, float64(estimated)/float64(whole.estimated)))
+		tokens := int64(float64(whole.Tokens) * min(1, float64(estimated)/float64(whole.Estimated)))
 		if tokens >= minPrefix {
-			g.t.prefixes.put(g.tenant(), g.prefixKey(p.Hash, ""), prefix{tokens, min(tokens, whole.cached), estimated}, lifetime)
+			g.t.prefixes.put(g.tenant(), g.prefixKey(p.Hash, ""), meter.Prefix{Tokens: tokens, Cached: min(tokens, whole.Cached), Estimated: estimated}, lifetime)
 		}
 	}
 	if r.Stores() && a.ID != "" {
-		g.t.prefixes.put(g.tenant(), g.prefixKey(0, a.ID), prefix{whole.tokens, whole.cached, whole.tokens}, lifetime)
+		g.t.prefixes.put(g.tenant(), g.prefixKey(0, a.ID), meter.Prefix{Tokens: whole.Tokens, Cached: whole.Cached, Estimated: whole.Tokens}, lifetime)
 	}
-}
-
-// inputOf estimates the input of a request that begins with p, and how much of it is cached. ratio corrects the
-// estimate of what follows p.
-func (p prefix) inputOf(r *provider.Request, ratio float64) (input, cached int64) {
-	rest := max(0, r.Input+r.Past-p.estimated)
-	return p.tokens + int64(float64(rest)*ratio), p.cached
 }
 
 // cacheMayHelp reports whether a call that was refused may be tried at the cached price.
 func (g *Governed) cacheMayHelp(d *CheckResponse) bool {
-	return g.known.cached > 0 && !g.full && d.Holds != HoldsFull && d.DeniedBy != nil && d.followsCost(d.DeniedBy.Capability)
+	return g.meter.Known.Cached > 0 && !g.meter.Full() && d.Holds != HoldsFull && d.DeniedBy != nil && d.followsCost(d.DeniedBy.Capability)
 }
 
 // countOnCache waits until no other call counts on a cache at that budget. It reports false if that takes too long.
@@ -111,11 +98,6 @@ func (g *Governed) countOnCache(ctx context.Context, by *Denial) bool {
 	defer g.mu.Unlock()
 	g.decided = leave
 	return true
-}
-
-// hitCache reports whether usage shows that the provider had the known prefix, or nearly all of it.
-func (g *Governed) hitCache(u provider.Usage) bool {
-	return u.Cached >= g.known.cached-g.known.cached/10
 }
 
 // cacheDecided lets the next call count on a cache after a pause, if this one did.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/bursar-dev/bursar/client/internal/meter"
 	"github.com/bursar-dev/bursar/client/provider"
 )
 
@@ -51,7 +52,7 @@ func (g *Governed) affordable(ctx context.Context, h hold, priced bool) (err err
 		}
 	}
 	if q.CostlyReasoning {
-		g.expectCostlyReasoning()
+		g.meter.ExpectCostlyReasoning()
 	}
 	if g.decision.RefuseUnpricedTools {
 		if err := g.toolsPriced(ctx); err != nil {
@@ -72,6 +73,20 @@ func (g *Governed) affordable(ctx context.Context, h hold, priced bool) (err err
 		return &DeniedError{Decision: d}
 	}
 	return nil
+}
+
+// servedReasoningIsCostly asks about the models that have served the route, which quoteHold leaves out.
+func (g *Governed) servedReasoningIsCostly(ctx context.Context, h hold) (bool, error) {
+	worstCase := g.meter.Full() || g.meter.Unstoppable() || g.decision.Holds == HoldsFull
+	mayReason := g.request.MayReasonSilently() || worstCase
+	if len(g.served) == 0 || h.Reasons() || h.Output() == 0 || !mayReason {
+		return false, nil
+	}
+	q, err := g.t.quote(ctx, QuoteRequest{Model: g.route.Model, Alternatives: g.served, Usage: h.Usage()})
+	if errors.Is(err, errOlderNode) {
+		return false, nil
+	}
+	return q.CostlyReasoning, err
 }
 
 // unboundedCost returns how a hard budget in dollars refuses the call, or nil if such a budget can bound its cost.
@@ -103,15 +118,15 @@ func (g *Governed) unboundedCost(ctx context.Context, q Quote) (refusal func(bud
 func toolsLimited(r *provider.Request) error {
 	refuse := func(tool string) error {
 		return &provider.BodyError{Param: "tools", Message: fmt.Sprintf("A policy reserves the most that a request can cost, and %q may run any number of times. "+
-			"Set the tool's max_uses (Messages API) or the request's max_tool_calls (Responses API) to at most %d, or leave the tool out.", tool, maxHeldRuns)}
+			"Set the tool's max_uses (Messages API) or the request's max_tool_calls (Responses API) to at most %d, or leave the tool out.", tool, meter.MaxRuns)}
 	}
 	for _, tool := range r.Tools {
-		if uses := r.ToolLimit(tool.Type); tool.Usage != "" && (uses == 0 || uses > maxHeldRuns) {
+		if uses := r.ToolLimit(tool.Type); tool.Usage != "" && (uses == 0 || uses > meter.MaxRuns) {
 			return refuse(tool.Type)
 		}
 	}
 	for _, o := range r.Others {
-		if runs := mostRuns(r, o); o.Extra && (runs <= 0 || runs > maxHeldRuns) {
+		if runs := meter.MostRuns(r, o); o.Extra && (runs <= 0 || runs > meter.MaxRuns) {
 			return refuse(o.Model)
 		}
 	}
@@ -130,7 +145,7 @@ func (g *Governed) costBudgets(ctx context.Context, h hold) (*CheckResponse, err
 	}
 	named.Alternatives = others
 	for _, p := range g.served { // or only a model that serves it; if that has a price, the budget counts the call
-		served, err := g.t.quote(ctx, QuoteRequest{Model: c.Model, Conditions: p.Conditions, Usage: g.hold.amounts()})
+		served, err := g.t.quote(ctx, QuoteRequest{Model: c.Model, Conditions: p.Conditions, Usage: g.meter.Reserved.Usage()})
 		if err != nil {
 			return nil, err
 		}
@@ -231,17 +246,6 @@ func (t *Transport) quote(ctx context.Context, req QuoteRequest) (Quote, error) 
 	return t.Client.Quote(ctx, QuoteRequest{Model: req.Model, ServiceTier: req.ServiceTier, Usage: req.Usage})
 }
 
-// measures says in which measures the price book has a price for a model's pictures or sound.
-type measures struct{ pieces, tokens bool }
-
-// inTokens reports whether a call is estimated in tokens. Pieces are known better.
-func (m measures) inTokens() bool { return m.tokens && !m.pieces }
-
-// told reports whether an answer has told its usage in a measure that has a price, if any has.
-func (m measures) told(a *provider.Answer) bool {
-	return a.HasFinalUsage() && (m == measures{} || m.pieces && a.Usage.In(false) || m.tokens && a.Usage.In(true))
-}
-
 // measure asks the price book for the measures of the call's model. Errors: as Transport.Admit.
 func (g *Governed) measure(ctx context.Context) error {
 	r := g.request
@@ -254,6 +258,6 @@ func (g *Governed) measure(ctx context.Context) error {
 		return err
 	}
 	tokens, err := g.t.quote(ctx, QuoteRequest{Model: main.Model, Conditions: main.Conditions, Usage: r.MediaUsage(true, nil).Amounts()})
-	g.guess.measures = measures{pieces.USD > 0, tokens.USD > 0}
+	g.meter.Guess.Measures = meter.Measures{Pieces: pieces.USD > 0, Tokens: tokens.USD > 0}
 	return err
 }

@@ -51,10 +51,10 @@ func (g *Governed) replaceReservation(id string) {
 	if g.answer == nil {
 		return
 	}
-	held := g.hold
+	held := g.reserved()
 	if pending := g.growing; pending != nil {
 		if <-pending.done; pending.err == nil {
-			held.output += pending.add
+			held.Amount = held.With(pending.Growth)
 		}
 	}
 	if g.latest().ID() == id {

@@ -159,3 +159,11 @@ func (g *Governed) servedByOthers() bool {
 		return !isSnapshot(m.name, g.route.Model) || m.tier != ""
 	})
 }
+
+// mayBeServedBy reports whether any name of any model that may serve the call matches.
+func (g *Governed) mayBeServedBy(matches func(model string) bool) bool {
+	part := func(p Part) bool { return matches(p.Model) || slices.ContainsFunc(p.PriceAs, matches) }
+	return matches(g.route.Model) || part(g.main) || slices.ContainsFunc(g.served, part) ||
+		slices.ContainsFunc(g.knownServed(), func(m servedModel) bool { return matches(m.name) }) ||
+		slices.ContainsFunc(g.request.Others, func(o provider.OtherModel) bool { return !o.Extra && matches(o.Model) })
+}

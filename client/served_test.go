@@ -67,13 +67,3 @@ func TestACutCallIsTakenForTheModelAndTierThatItsBudgetHasCounted(t *testing.T) 
 		t.Errorf("%+v", p)
 	}
 }
-
-func TestARerouteTakesTheOutputLimitOfItsProvider(t *testing.T) {
-	g := &Governed{t: new(Transport), request: &provider.Request{}, hold: hold{output: 4096, limit: 4096}}
-	if err := g.cover(t.Context(), hold{output: 256, limit: 64_000}, nil); err != nil {
-		t.Fatal(err)
-	}
-	if add, _ := g.hold.next(4090, 100, 0); add == 0 {
-		t.Error("the reservation does not grow past the first provider's limit")
-	}
-}

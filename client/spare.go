@@ -25,7 +25,7 @@ const spareWait = 2 * time.Second
 // grower returns what adds amounts to the call's reservation, and gives it new parts unless those are nil. The caller has
 // the turn; the result needs none. It returns what the budgets have left, if the node says so.
 func (g *Governed) grower(add Usage, parts []Part) func() (Usage, error) {
-	whole := g.spareCheck(g.hold)
+	whole := g.spareCheck(g.reserved())
 	if whole.Usage = maps.Clone(whole.Usage); parts != nil {
 		whole.Parts = parts
 	}
@@ -122,6 +122,7 @@ func (g *Governed) followSpare() {
 	g.settles = all[len(all)-1]
 	g.mu.Unlock()
 	g.at, g.event.Reservation = grantedAt(g.settles), g.settles.ID()
+	g.meter.Budgeted = g.event.Reservation != ""
 	g.journalAnew()
 	for _, r := range replaced {
 		cancel := g.event

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/bursar-dev/bursar/client/internal/meter"
 	"github.com/bursar-dev/bursar/client/provider"
 )
 
@@ -30,10 +31,10 @@ func (t *Transport) admitOrStandIn(ctx context.Context, g *Governed) (*Governed,
 	}
 	r.Model = said
 	g = t.newGoverned(r, who, to) // the first has ended, and its event id may be void
-	g.full, g.standIn, g.decision = true, true, degraded()
-	g.hold, g.reservation = g.wanted(), &Reservation{client: t.Client, decision: g.decision}
+	g.meter.Mode, g.decision = meter.FailOpen, degraded()
+	g.meter.Reserved, g.reservation = g.meter.Wanted(), &Reservation{client: t.Client, decision: g.decision}
 	id := NewEventID()
-	if !t.Standby.Admit(ctx, g.check(g.hold), id) {
+	if !t.Standby.Admit(ctx, g.check(g.reserved()), id) {
 		return nil, err
 	}
 	g.event = g.held(id)
@@ -53,17 +54,9 @@ func pricedByTokens(r *provider.Request) bool {
 		!slices.ContainsFunc(r.Tools, func(t provider.Tool) bool { return !t.Free })
 }
 
-// withinStandIn returns why a call that the standby has admitted must end after so many output tokens.
-func (g *Governed) withinStandIn(made int64) error {
-	if g.standIn && g.hold.limit == 0 && made > g.hold.output { // with a limit, the provider ends it
-		return ErrUnavailable
-	}
-	return nil
-}
-
 // marks returns what the call's event is marked with from its beginning.
 func (g *Governed) marks() []string {
-	if g.standIn {
+	if g.meter.Mode == meter.FailOpen {
 		return []string{MarkFailOpen}
 	}
 	return nil

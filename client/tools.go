@@ -6,17 +6,6 @@ import (
 	"github.com/bursar-dev/bursar/client/provider"
 )
 
-// runsHeld returns how many runs of o the hold has had from the beginning.
-func (g *Governed) runsHeld(o provider.OtherModel) int64 {
-	switch {
-	case g.full:
-		return max(mostRuns(g.request, o), 1)
-	case o.Implied: // agents offer tools that they rarely use
-		return 0
-	}
-	return 1
-}
-
 // runsBegun returns how many runs of o a stream has shown.
 func runsBegun(a *provider.Answer, o provider.OtherModel) (runs int64) {
 	for _, p := range a.Extra {
@@ -34,11 +23,11 @@ func runsBegun(a *provider.Answer, o provider.OtherModel) (runs int64) {
 // coverTools holds each further run of an advisor or an image tool as it begins. It returns why the call
 // must end, as makeRoom does.
 func (g *Governed) coverTools(a *provider.Answer) error {
-	if len(a.Extra) == 0 || g.event.Reservation == "" {
+	if len(a.Extra) == 0 || !g.meter.Budgeted {
 		return nil
 	}
 	for _, o := range g.request.Others {
-		for o.Extra && runsBegun(a, o) > g.runsHeld(o)+g.runs[o.Model] {
+		for o.Extra && runsBegun(a, o) > g.meter.FirstRuns(o)+g.runs[o.Model] {
 			if err := g.holdRun(o); err != nil {
 				return err
 			}
@@ -49,8 +38,8 @@ func (g *Governed) coverTools(a *provider.Answer) error {
 
 // holdRun has the reservation's part for o grow by one run.
 func (g *Governed) holdRun(o provider.OtherModel) error {
-	run, parts := g.other(o), cloneParts(g.hold.parts)
-	run.Usage = extraHold(o, g.hold.input, g.t.estimates.of(g.toolEstimateKey(o.Model)), 1)
+	run, parts := g.other(o), cloneParts(g.parts)
+	run.Usage = g.meter.Runs(o, 1, &g.meter.Reserved)
 	if i := slices.IndexFunc(parts, func(p Part) bool { return p.Model == run.Model }); i < 0 {
 		parts = append(parts, run)
 	} else {
@@ -61,7 +50,7 @@ func (g *Governed) holdRun(o provider.OtherModel) error {
 	if _, err := g.grower(nil, parts)(); err != nil {
 		return err
 	}
-	if g.hold.parts = parts; g.runs == nil {
+	if g.parts = parts; g.runs == nil {
 		g.runs = map[string]int64{}
 	}
 	g.runs[o.Model]++

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/client/internal/fair"
+	"github.com/bursar-dev/bursar/client/internal/meter"
 	"github.com/bursar-dev/bursar/client/provider"
 )
 
@@ -61,9 +62,9 @@ type Transport struct {
 
 	once        sync.Once
 	recorder    *Recorder
-	estimates   usageEstimates
+	history     meter.History
 	served      servedModels
-	prefixes    memo[prefixKey, prefix]
+	prefixes    memo[prefixKey, meter.Prefix]
 	gambles     gambles
 	facts       memo[string, knownFacts]
 	strict      memo[string, bool] // servers that reject stream_options, by address and model

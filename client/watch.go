@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/bursar-dev/bursar/client/internal/bodies"
+	"github.com/bursar-dev/bursar/client/internal/meter"
 	"github.com/bursar-dev/bursar/client/provider"
 )
 
@@ -49,7 +50,7 @@ func (t *Transport) rest(e Event, estimate *Event) (Event, error) {
 		}
 	}
 	usd := cmp.Or(e.Usage["usd"], due.USD)
-	e.ID, e.Reservation, e.Usage, e.Parts = estimate.ID+"-rest", "", beyond(e.Usage, estimate.Usage), nil
+	e.ID, e.Reservation, e.Usage, e.Parts = estimate.ID+"-rest", "", meter.Beyond(e.Usage, estimate.Usage), nil
 	if len(e.Usage) > 0 && (usd > 0 || due.Priced) {
 		e.Usage["usd"] = max(0, usd-paid.USD)
 	}

@@ -1,4 +1,4 @@
-package client
+package meter
 
 import (
 	"math/rand/v2"
@@ -10,14 +10,14 @@ import (
 func endedEarly(random *rand.Rand, streams int, length int64, sameSpeed bool) (ended int) {
 	const spare = 200 // tokens for each stream
 	type stream struct {
-		hold
+		Amount
 		steps       growthSteps
 		made, speed int64
 	}
 	left, running := int64(streams)*(length+spare), make([]*stream, streams)
 	for i := range running {
 		left -= firstOutput
-		running[i] = &stream{hold: hold{output: firstOutput}, steps: growthStepsFrom(Usage{"tokens": left}), speed: 30}
+		running[i] = &stream{Amount: Amount{output: firstOutput}, steps: growthStepsFrom(Usage{"tokens": left}), speed: 30}
 		if !sameSpeed {
 			running[i].speed = 20 + random.Int64N(11)
 		}

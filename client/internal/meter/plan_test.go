@@ -1,4 +1,4 @@
-package client
+package meter
 
 import (
 	"fmt"
@@ -9,28 +9,28 @@ import (
 )
 
 func TestOffersShrinkTowardsTheEndOfABudget(t *testing.T) {
-	usual := guess{inputRatio: inputReserve, half: 300, output: 2000, whole: 20_000}
-	known := prefix{tokens: 105_000, cached: 105_000, estimated: 105_000}
+	usual := Guess{inputRatio: inputReserve, half: 300, output: 2000, whole: 20_000}
+	known := Prefix{Tokens: 105_000, Cached: 105_000, Estimated: 105_000}
 	for _, c := range []struct {
 		name   string
 		stream bool
 		limit  int64
-		plan   reservationPlan
+		call   Call
 		want   string // input/cached/output of each offer
 	}{
-		{"a stream", true, 0, reservationPlan{}, "[115500/0/2000 115500/0/300]"},
-		{"a cached conversation", true, 0, reservationPlan{known: known}, "[115500/0/2000 105000/105000/2000 105000/105000/300 115500/0/300]"},
-		{"a low output limit", true, 100, reservationPlan{}, "[115500/0/100]"},
-		{"one piece without a limit", false, 0, reservationPlan{}, "[115500/0/20000 115500/0/1024]"},
-		{"one piece with a limit", false, 8000, reservationPlan{}, "[115500/0/8000]"},
-		{"one piece that is read to its end", false, 0, reservationPlan{drains: true}, "[115500/0/20000]"},
-		{"a stream that cannot be stopped", true, 8000, reservationPlan{unstoppable: true}, "[115500/0/8000]"},
-		{"full reservations", true, 0, reservationPlan{known: known, full: true}, "[115500/0/16384]"},
+		{"a stream", true, 0, Call{}, "[115500/0/2000 115500/0/300]"},
+		{"a cached conversation", true, 0, Call{Known: known}, "[115500/0/2000 105000/105000/2000 105000/105000/300 115500/0/300]"},
+		{"a low output limit", true, 100, Call{}, "[115500/0/100]"},
+		{"one piece without a limit", false, 0, Call{}, "[115500/0/20000 115500/0/1024]"},
+		{"one piece with a limit", false, 8000, Call{}, "[115500/0/8000]"},
+		{"one piece that is read to its end", false, 0, Call{Hangup: Drains}, "[115500/0/20000]"},
+		{"a stream that cannot be stopped", true, 8000, Call{Hangup: Finishes}, "[115500/0/8000]"},
+		{"full reservations", true, 0, Call{Known: known, Mode: WorstCase}, "[115500/0/16384]"},
 	} {
-		c.plan.guess = usual
-		c.plan.request = &provider.Request{Endpoint: provider.Find("/v1/chat/completions"), Stream: c.stream, Input: 105_000, Choices: 1, Limit: c.limit}
+		c.call.Guess = usual
+		c.call.Request = &provider.Request{Endpoint: provider.Find("/v1/chat/completions"), Stream: c.stream, Input: 105_000, Choices: 1, Limit: c.limit}
 		var got []string
-		for _, o := range c.plan.offers() {
+		for _, o := range c.call.Offers() {
 			got = append(got, fmt.Sprintf("%d/%d/%d", o.input, o.cached, o.output))
 		}
 		if fmt.Sprint(got) != c.want {
@@ -46,8 +46,8 @@ func TestATranslatedCallReservesWhatTheGatewayHasAdded(t *testing.T) {
 		t.Fatal(err)
 	}
 	request.Translated, request.LimitAdded = true, true
-	plan := reservationPlan{request: request, guess: guess{inputRatio: inputReserve, whole: 20_000}}
-	offers := plan.offers()
+	call := Call{Request: request, Guess: Guess{inputRatio: inputReserve, whole: 20_000}}
+	offers := call.Offers()
 	if last := offers[len(offers)-1]; last.output != firstWhole || last.writesFor == 0 || offers[0].writesFor == 0 {
 		t.Errorf("%+v: want a cache write in each, and a small start as without a limit", offers)
 	}
@@ -60,9 +60,9 @@ func TestACallThatMayReasonReservesItsOutputAsReasoning(t *testing.T) {
 		want     int64
 	}{{provider.ReasoningOn, false, 2000}, {provider.ReasoningUnknown, true, 2000}, {provider.ReasoningUnknown, false, 0}} {
 		r := &provider.Request{Endpoint: provider.Find("/v1/chat/completions"), Stream: true, Choices: 1, Reasoning: c.setting}
-		h := newHold(r, guess{output: 2000, reasoned: c.reasoned}, false)
-		grown := h.union(hold{output: 3000})
-		if got, more := h.amounts(), beyond(grown.amounts(), h.amounts()); got["reasoning_tokens"] != c.want || more["reasoning_tokens"] != c.want/2 {
+		h := (&Call{Request: r, Guess: Guess{output: 2000, reasoned: c.reasoned}}).Wanted()
+		grown := h.union(Amount{output: 3000})
+		if got, more := h.Usage(), Beyond(grown.Usage(), h.Usage()); got["reasoning_tokens"] != c.want || more["reasoning_tokens"] != c.want/2 {
 			t.Errorf("%+v reserves %v, and then %v more", c, got, more)
 		}
 	}
@@ -84,10 +84,18 @@ func TestWhatMultipliesOrRaisesTheCostIsReserved(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, o := range (&reservationPlan{request: r, guess: guess{inputRatio: 1, output: 10, whole: 1000}}).offers() {
-			if got := o.amounts()[c.metric]; got != c.want {
+		for _, o := range (&Call{Request: r, Guess: Guess{inputRatio: 1, output: 10, whole: 1000}}).Offers() {
+			if got := o.Usage()[c.metric]; got != c.want {
 				t.Errorf("%.60s reserves %d %s, want %d", c.fields, got, c.metric, c.want)
 			}
 		}
+	}
+}
+
+func TestARerouteTakesTheOutputLimitOfItsProvider(t *testing.T) {
+	first := Amount{output: 4096, limit: 4096}
+	rerouted := first.Covering(Amount{output: 256, limit: 64_000})
+	if add, _ := rerouted.next(4090, 100, 0); add == 0 {
+		t.Error("the reservation does not grow past the first provider's limit")
 	}
 }

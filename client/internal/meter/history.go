@@ -1,4 +1,4 @@
-package client
+package meter
 
 import (
 	"cmp"
@@ -22,7 +22,7 @@ const (
 	knownCalls    = 20      // calls after which only the model's own figures count
 	meanWeight    = 0.1     // weight of a new call in a running mean
 	inputReserve  = 1.1     // estimates may be a tenth too low
-	maxInputRatio = 4       // by which an estimate of a prompt is taken to be too low at most
+	MaxInputRatio = 4       // by which an estimate of a prompt is taken to be too low at most
 	maxTextRatio  = 4       // the same of a response's text; more is output that does not show
 	leastText     = 64      // tokens of a response that tells how its model counts them
 	firstPace     = 100     // tokens a second that a model is taken to reason, until its calls have been timed
@@ -31,8 +31,9 @@ const (
 	plainCalls    = 5       // calls without reasoning after which a model is taken not to reason unasked
 )
 
-// usageEstimates has what each account's calls of each model usually take. It is safe for concurrent use.
-type usageEstimates struct {
+// History has what each account's calls of each model usually take. The zero value is ready. It is safe for
+// concurrent use.
+type History struct {
 	mu     sync.Mutex
 	models fair.Map[modelKey, *modelHistory]
 }
@@ -43,8 +44,8 @@ type modelKey struct {
 	tool            bool // the model runs as a tool of another
 }
 
-// estimateKey names the calls that an estimate is learned from.
-type estimateKey struct {
+// historyKey names the calls that an estimate is learned from.
+type historyKey struct {
 	account string
 	modelKey
 	reasoning provider.Reasoning
@@ -74,8 +75,8 @@ type outputHistory struct {
 	median, p90, most int64   // of latest
 }
 
-// guess is what a call will probably take.
-type guess struct {
+// Guess is what a call will probably take.
+type Guess struct {
 	inputRatio      float64
 	textRatio       float64 // see modelHistory
 	half            int64   // half of the calls take less
@@ -90,18 +91,18 @@ type guess struct {
 	passesLimit     bool    // its output limit is for the text alone
 	inBatch         bool    // see modelHistory
 	costlyReasoning bool    // see modelHistory
-	measures                // of images and audio
+	Measures                // of images and audio
 }
 
-func (u *usageEstimates) of(key estimateKey) guess {
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	m, ok := u.models.Get(key.account, key.modelKey)
+func (h *History) of(key historyKey) Guess {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	m, ok := h.models.Get(key.account, key.modelKey)
 	if !ok {
-		return guess{inputRatio: inputReserve, output: firstOutput, whole: firstWhole, pace: firstPace}
+		return Guess{inputRatio: inputReserve, output: firstOutput, whole: firstWhole, pace: firstPace}
 	}
 	o := &m.outputs[key.reasoning]
-	g := guess{inputRatio: max(m.inputRatio, 1) * inputReserve, half: o.median, output: o.p90, whole: o.most, reasoning: int64(o.reasoning), rate: m.rate}
+	g := Guess{inputRatio: max(m.inputRatio, 1) * inputReserve, half: o.median, output: o.p90, whole: o.most, reasoning: int64(o.reasoning), rate: m.rate}
 	g.textRatio, g.costlyReasoning, g.hidesOutput = m.textRatio, m.costlyReasoning, o.reasoned || o.hidOutput
 	g.pace, g.plain = cmp.Or(m.pace, firstPace), !g.hidesOutput && len(o.latest) >= plainCalls
 	if g.reasoned, g.inBatch = o.reasoned, m.inBatch; len(o.latest) < knownCalls {
@@ -111,7 +112,7 @@ func (u *usageEstimates) of(key estimateKey) guess {
 }
 
 // asBilled returns the tokens that the model counts for a text of so many estimated ones.
-func (g guess) asBilled(estimated int64) int64 {
+func (g *Guess) asBilled(estimated int64) int64 {
 	return int64(float64(estimated) * max(1, g.textRatio))
 }
 
@@ -124,17 +125,17 @@ type usageSample struct {
 	streamed, took        time.Duration // from its first event, and from its request; 0: unknown
 }
 
-func (u *usageEstimates) learn(key estimateKey, s usageSample) {
+func (h *History) learn(key historyKey, s usageSample) {
 	if s.output > maxOutput {
 		return
 	}
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	m := u.history(key)
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	m := h.model(key)
 	weight := weightAfter(m.calls)
 	m.calls++
 	if s.estimatedInput > 0 && s.input > 0 {
-		m.inputRatio += weight * (min(float64(s.input)/float64(s.estimatedInput), maxInputRatio) - m.inputRatio)
+		m.inputRatio += weight * (min(float64(s.input)/float64(s.estimatedInput), MaxInputRatio) - m.inputRatio)
 	}
 	if s.estimatedText >= leastText && s.output <= maxTextRatio*s.estimatedText {
 		m.textRatio += weightAfter(m.texts) * (float64(s.output)/float64(s.estimatedText) - m.textRatio)
@@ -150,46 +151,46 @@ func (u *usageEstimates) learn(key estimateKey, s usageSample) {
 	m.outputs[key.reasoning].add(s)
 }
 
-// history returns a model's history, to change it. The caller holds mu.
-func (u *usageEstimates) history(key estimateKey) *modelHistory {
-	m, ok := u.models.Get(key.account, key.modelKey)
+// model returns a model's history, to change it. The caller holds mu.
+func (h *History) model(key historyKey) *modelHistory {
+	m, ok := h.models.Get(key.account, key.modelKey)
 	if !ok {
 		m = &modelHistory{inputRatio: 1}
-		u.models.Put(key.account, key.modelKey, m, maxEstimates)
+		h.models.Put(key.account, key.modelKey, m, maxEstimates)
 	}
 	return m
 }
 
 // hasReasoned notes reasoning in a response that is no sample of sizes and speeds, because it was fetched later.
-func (u *usageEstimates) hasReasoned(key estimateKey, inBatch bool) {
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	if m := u.history(key); inBatch {
+func (h *History) hasReasoned(key historyKey, inBatch bool) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if m := h.model(key); inBatch {
 		m.inBatch = true
 	} else {
 		m.outputs[key.reasoning].reasoned = true
 	}
 }
 
-func (u *usageEstimates) hasCostlyReasoning(key estimateKey) {
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	u.history(key).costlyReasoning = true
+func (h *History) hasCostlyReasoning(key historyKey) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.model(key).costlyReasoning = true
 }
 
-func (u *usageEstimates) hasPassedLimit(key estimateKey, hidOutput bool) {
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	m := u.history(key)
+func (h *History) hasPassedLimit(key historyKey, hidOutput bool) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	m := h.model(key)
 	if m.passedLimit = true; hidOutput {
 		m.outputs[key.reasoning].hidOutput = true
 	}
 }
 
-func (u *usageEstimates) passesLimit(key estimateKey) bool {
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	m, ok := u.models.Get(key.account, key.modelKey)
+func (h *History) passesLimit(key historyKey) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	m, ok := h.models.Get(key.account, key.modelKey)
 	return ok && m.passedLimit
 }
 
@@ -209,15 +210,4 @@ func (o *outputHistory) add(s usageSample) {
 		sorted := slices.Sorted(slices.Values(o.latest))
 		o.median, o.p90, o.most = sorted[n/2], sorted[n*9/10], sorted[n-1]
 	}
-}
-
-// tenant names whose call it is. A program that has only a key does not know its account.
-func (g *Governed) tenant() string { return cmp.Or(g.asked.Account, g.asked.Key) }
-
-func (g *Governed) estimateKey(model string) estimateKey {
-	return estimateKey{g.tenant(), modelKey{provider: g.route.Provider, model: model}, g.request.Reasoning}
-}
-
-func (g *Governed) toolEstimateKey(model string) estimateKey {
-	return estimateKey{account: g.tenant(), modelKey: modelKey{g.route.Provider, model, true}}
 }

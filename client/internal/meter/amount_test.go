@@ -1,4 +1,4 @@
-package client
+package meter
 
 import (
 	"encoding/csv"
@@ -13,7 +13,7 @@ import (
 // A real trace of calls, replayed: what streams hold is a few times what they use, and covers all of it. Holding max_tokens
 // would pin a budget at a hundred times the use.
 func TestStreamsHoldLittleMoreThanTheyUse(t *testing.T) {
-	f, err := os.Open("../bench/testdata/azure_code_2000.csv")
+	f, err := os.Open("../../../bench/testdata/azure_code_2000.csv")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -23,13 +23,13 @@ func TestStreamsHoldLittleMoreThanTheyUse(t *testing.T) {
 		t.Fatal(err)
 	}
 	const maxTokens, rate = 4096, 50 // as clients set it; tokens a second
-	var seen usageEstimates
+	var seen History
 	var used, held, beyond int64
 	for _, row := range rows[1:] {
 		input, _ := strconv.ParseInt(row[1], 10, 64)
 		output, _ := strconv.ParseInt(row[2], 10, 64)
 		r := &provider.Request{Endpoint: provider.Find("/v1/chat/completions"), Stream: true, Input: input, Choices: 1, Limit: maxTokens}
-		h := newHold(r, seen.of(estimateKey{}), false)
+		h := (&Call{Request: r, Guess: seen.of(historyKey{})}).Wanted()
 		var steps growthSteps
 		for made := range output + 1 {
 			add, inTime := h.next(made, rate, steps.size)
@@ -41,7 +41,7 @@ func TestStreamsHoldLittleMoreThanTheyUse(t *testing.T) {
 			}
 		}
 		used, held, beyond = used+output, held+h.output, beyond+max(0, output-h.output)
-		seen.learn(estimateKey{}, usageSample{estimatedInput: input, input: input, output: output, streamed: time.Duration(output) * time.Second / rate})
+		seen.learn(historyKey{}, usageSample{estimatedInput: input, input: input, output: output, streamed: time.Duration(output) * time.Second / rate})
 	}
 	ratio := float64(held) / float64(used)
 	t.Logf("streams hold %.2f times what they use; max_tokens would be %.0f times", ratio, float64(maxTokens*int64(len(rows)-1))/float64(used))
@@ -68,7 +68,7 @@ func TestHoldGrowsAheadOfItsStream(t *testing.T) {
 		{"what has come is estimated", 256, 300, 256, 50, 0, true},
 		{"the provider ignores the limit", 256, 400, 256, 50, 224, false},
 	} {
-		h := hold{output: c.output, limit: c.limit}
+		h := Amount{output: c.output, limit: c.limit}
 		if add, inTime := h.next(c.made, c.rate, 0); add != c.add || inTime != c.inTime {
 			t.Errorf("%s: add %d, in time %t; want %d, %t", c.name, add, inTime, c.add, c.inTime)
 		}

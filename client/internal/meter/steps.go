@@ -1,4 +1,4 @@
-package client
+package meter
 
 // stepsOfHeadroom is how many steps of a call must fit into what a budget has left, while all other calls go on
 // beside it. A step is sized one step ahead, and the others may not have asked for theirs yet, so two are too few.

@@ -1,0 +1,25 @@
+// Package meter decides what one call to a provider reserves, when its reservation must grow, and what it is charged.
+//
+// It does no I/O and reads no clock: responses and times go in, and amounts come out. client.Governed has the locks and
+// the timers, and asks the cluster. A [Call] is used in this order:
+//
+//	Offers             what to reserve, with smaller amounts for the end of a budget
+//	Start              the request goes out
+//	Observe, Needs     after each event, and every TickEvery of a silence
+//	Granted, Refused   what the cluster has said about a growth
+//	Stop, Charge       how the call has ended, and what it is charged without reported usage
+//
+// The transcripts in testdata have a worked example of each rule.
+//
+// # Files
+//
+//	call.go       Call, its modes, and what its provider does after a disconnect
+//	amount.go     what is reserved
+//	plan.go       the first reservation
+//	limit.go      output limits that a provider may pass
+//	run.go        the growths of a running call
+//	steps.go      their sizes
+//	silence.go    the time in which a model may make tokens that do not show
+//	charge.go     how a call ends, and what it is charged
+//	history.go, learn.go    what an account's earlier calls teach
+package meter

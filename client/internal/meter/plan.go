@@ -1,0 +1,172 @@
+package meter
+
+import (
+	"cmp"
+
+	"github.com/bursar-dev/bursar/client/provider"
+)
+
+// Bounds of a reservation. With MaxRuns and MaxTokens, it cannot overflow.
+const (
+	usualLimit = 16_384  // tokens of a response if the client sets no limit: the default of models
+	MaxRuns    = 1_000   // of a model that runs in addition
+	MaxTokens  = 1 << 32 // of one such run
+)
+
+// Offer is a reservation that a call can start with.
+type Offer struct {
+	Amount
+	CountsOnCache bool // the known prefix is reserved at the cached price
+}
+
+// Wanted returns what the call reserves while its budgets have room.
+func (c *Call) Wanted() Amount {
+	r := c.Request
+	if r.Endpoint.Media() {
+		return Amount{media: r.MediaUsage(c.Guess.InTokens(), nil).Amounts()}
+	}
+	m := c.tokens(c.Full() || c.Unstoppable() || r.SpeaksInChat())
+	switch {
+	case c.Full():
+		m.writesFor, m.fees = r.LongestCacheLifetime(), hostedToolFees(r)
+	case r.Translated && r.Endpoint.CachesOnRequest(): // the cache marks may be the gateway's own
+		m.writesFor = r.LongestCacheLifetime()
+	}
+	return m
+}
+
+// tokens returns the input and the output that a call reserves at first. all: the most that the response can be.
+func (c *Call) tokens(all bool) Amount {
+	r, g := c.Request, &c.Guess
+	m := Amount{input: c.input(), limit: c.trustedLimit(), embedded: r.InputImages(), video: r.VideoTokens() > 0, audio: r.Speaks()}
+	m.sound = min(m.input, int64(float64(r.InputAudioTokens())*g.inputRatio))
+	switch {
+	case r.Endpoint.InputOnly():
+	case all && m.limit == 0:
+		m.output = r.Limit + usualLimit*r.Choices + c.predicted()
+	case all:
+		m.output = m.limit
+	case r.Stream:
+		m.output = g.output*r.Choices + c.predicted()
+	default:
+		m.output = g.whole*r.Choices + c.predicted()
+	}
+
+	m.images = max(r.ImageTokens(), r.VideoTokens()) * r.Choices
+	if m.images > 0 && all {
+		m.images = max(m.images, m.output)
+	} else if m.images > 0 {
+		m.output = max(m.output, m.images+minGrowth*r.Choices)
+	}
+	m.output = max(m.output, m.images)
+
+	expected := r.Reasoning == provider.ReasoningOn || g.reasoned
+	costsMost := all && g.costlyReasoning // a model may reason although the request turns that off
+	m.reasons = m.onlyText() && (expected || costsMost)
+	if m.limit > 0 {
+		m.output, m.images = min(m.output, m.limit), min(m.images, m.limit)
+	}
+	return m
+}
+
+// input returns the input tokens that the call reserves.
+func (c *Call) input() int64 {
+	return int64(float64(c.Request.Input+c.Request.Past) * c.Guess.inputRatio)
+}
+
+// predicted returns the output tokens that the call is billed if the model rejects all of its prediction.
+func (c *Call) predicted() int64 {
+	return int64(float64(c.Request.Predicted*c.Request.Choices) * c.Guess.inputRatio)
+}
+
+// Offers returns the reservations to ask for, in order: the wanted one, and smaller ones for the end of a budget.
+//
+// A stream of 105,000 known input tokens, whose model usually makes 300 tokens and in one call of ten 2,000, offers
+// 115,500 + 2,000 tokens; then 105,000 cached + 2,000; then 105,000 cached + 300; then 115,500 + 300.
+func (c *Call) Offers() []Offer {
+	wanted := Offer{Amount: c.Wanted()}
+	offers := []Offer{wanted}
+	if c.Full() {
+		return offers
+	}
+	least := c.leastOutput(wanted.Amount)
+	if c.Known.Cached > 0 {
+		cached := Offer{wanted.Amount, true}
+		cached.input, cached.cached = c.Known.inputOf(c.Request, c.Guess.inputRatio)
+		if offers = append(offers, cached); least < cached.output {
+			cached.output = least
+			offers = append(offers, cached)
+		}
+	}
+	if least < wanted.output {
+		wanted.output = least
+		offers = append(offers, wanted)
+	}
+	return offers
+}
+
+// leastOutput returns the fewest output tokens that a call can start with, and grow from: enough for half of all
+// responses. A response in one piece is lost if it cannot grow, so it starts small only for lack of an output limit.
+func (c *Call) leastOutput(wanted Amount) int64 {
+	r, least := c.Request, int64(minGrowth)
+	hasOwnLimit := wanted.limit > 0 && !r.LimitAdded
+	switch {
+	case c.Unstoppable(), r.SpeaksInChat(), !r.Stream && (c.Hangup == Drains || hasOwnLimit):
+		return wanted.output
+	case !r.Stream:
+		least = firstWhole
+	}
+	return max(max(least, c.Guess.half)*r.Choices+c.predicted(), wanted.images+minGrowth)
+}
+
+// hostedToolFees returns the most uses of the hosted tools that are billed by the use and have a limit.
+func hostedToolFees(r *provider.Request) (fees Usage) {
+	for _, tool := range r.Tools {
+		uses := min(r.ToolLimit(tool.Type), MaxRuns)
+		if tool.Usage == "" || uses == 0 {
+			continue
+		}
+		if fees == nil {
+			fees = Usage{}
+		}
+		name := tool.Usage
+		if name == "search_queries" && (r.SearchContext == "low" || r.SearchContext == "high") {
+			name += "_" + r.SearchContext
+		}
+		fees[name] += uses * r.Choices
+	}
+	return fees
+}
+
+// MostRuns returns how often a further model of the request can run; 0: there is no limit.
+func MostRuns(r *provider.Request, o provider.OtherModel) int64 {
+	return cmp.Or(o.Uses, r.ToolLimit(""))
+}
+
+// FirstRuns returns how many runs of a further model the call reserves from its beginning.
+func (c *Call) FirstRuns(o provider.OtherModel) int64 {
+	switch {
+	case c.Full():
+		return max(MostRuns(c.Request, o), 1)
+	case o.Implied: // agents offer tools that they rarely use
+		return 0
+	}
+	return 1
+}
+
+// Runs returns what is reserved for runs of a model besides the request's own, each with the input of an amount. Its usage is
+// reported only at the end, so nothing can stop a run halfway.
+func (c *Call) Runs(o provider.OtherModel, runs int64, of *Amount) Usage {
+	output := cmp.Or(o.Limit, max(usualLimit, c.History.of(c.toolKey(o.Model)).whole))
+	run := provider.Usage{Input: of.input, Output: min(output, MaxTokens)}
+	run.Reasoning = run.Output
+	if o.Images {
+		run = o.ImageUsage()
+	}
+	u := run.Amounts()
+	delete(u, "requests")
+	for name := range u {
+		u[name] *= min(runs, MaxRuns)
+	}
+	return u
+}

@@ -1,0 +1,207 @@
+package meter
+
+import (
+	"time"
+
+	"github.com/bursar-dev/bursar/client/provider"
+)
+
+// run is how far a call has come.
+type run struct {
+	sent    time.Time
+	first   time.Time // when the first event came
+	silence silence
+	steps   growthSteps
+	ending  Ending
+
+	// Of the latest Observe.
+	hidden        int64   // tokens that may have been made unseen
+	output        int64   // tokens that may have been made before the next Observe
+	rate          float64 // tokens a second
+	lessReasoning bool    // the reserved output was refused as reasoning
+
+	uncovered bool // it has gone on while its reservation could not grow, in an outage or a pause
+	unseen    int64
+}
+
+// Start begins to follow a request that goes out now. remaining is what its admission has left of the budgets.
+func (c *Call) Start(remaining Usage, now time.Time) {
+	c.run = run{sent: now, steps: growthStepsFrom(remaining), silence: silence{sure: c.Request.Reasoning == provider.ReasoningOn}}
+	c.sample(new(provider.Answer), now)
+}
+
+// Begin notes the first event of a stream.
+func (c *Call) Begin(now time.Time) { c.first = now }
+
+// Begun reports whether a stream has had an event.
+func (c *Call) Begun() bool { return !c.first.IsZero() }
+
+// Hidden returns the most tokens that had been made unseen at the latest Observe.
+func (c *Call) Hidden() int64 { return c.hidden }
+
+// Observe takes in what has come of the response until now.
+func (c *Call) Observe(a *provider.Answer, now time.Time) {
+	a.Recount(c.Count)
+	c.uncovered = c.uncovered || c.silence.open && now.Sub(c.silence.at) > pausedAfter
+	c.sample(a, now)
+	c.liftLimit(a)
+
+	pace, shown := c.pace()*paceReserve, c.shown(a)
+	c.hidden, c.lessReasoning = c.hiddenTokens(pace), false
+	c.rate = c.Guess.rate * float64(c.Request.Choices)
+	if c.Begun() {
+		c.rate = max(c.rate, float64(max(shown, a.Usage.Output))/(now.Sub(c.first)+NoticeTime).Seconds())
+	}
+	hidden := c.hidden
+	if a.Progress > 0 {
+		hidden = max(hidden, a.Usage.Output-shown+c.silence.sinceReport(pace))
+	}
+	if c.silence.open && hidden > 0 {
+		hidden += int64(pace * TickEvery.Seconds()) // until the next tick
+	} else if !c.silence.open && c.mayResumeReasoning(a) {
+		hidden += int64(pace * usualLatency.Seconds()) // until a pause is noticed
+	}
+	c.unseen = shown + hidden
+	c.output = max(shown+c.withinLimit(shown, hidden+c.predicted()), a.Usage.Output)
+}
+
+// Covered says how the growths of the latest Observe have ended.
+func (c *Call) Covered(granted, undecided bool) {
+	c.uncovered = undecided || c.uncovered && (!granted || c.unseen > c.Reserved.output)
+}
+
+// shown returns the tokens that the model counts for the text that has come. A learned ratio is no sign that the
+// provider ignores the output limit.
+func (c *Call) shown(a *provider.Answer) int64 {
+	made := a.Made()
+	return made + c.withinLimit(made, c.Guess.asBilled(made)-made)
+}
+
+// Kind is what a reservation lacks.
+type Kind int
+
+// The kinds of growth, in the order in which they are needed.
+const (
+	Nothing   Kind = iota
+	Input          // a stream has reported more than was estimated
+	Images         // a stream has more than it began with; nothing announces one
+	Reasoning      // output that is reserved as text has turned out to be reasoning
+	Output         // the response nears the end of what is reserved
+)
+
+// Growth is an addition to a reservation.
+type Growth struct {
+	Kind Kind
+	Add  Usage
+	// Urgent: the call cannot go on without it. Otherwise it can be asked for while the stream runs.
+	Urgent bool
+	// Large: it is more than the call needs now, so a smaller one follows a refusal.
+	Large bool
+
+	tokens int64          // of output
+	input  provider.Usage // as reported
+}
+
+// Needs returns the next growth for the latest Observe. pending: one of Output is still being asked for.
+func (c *Call) Needs(a *provider.Answer, pending bool) Growth {
+	m := &c.Reserved
+	if m.media != nil {
+		return Growth{}
+	}
+	if grown := m.union(Amount{input: a.Usage.Input, cached: a.Usage.Cached}); a.Usage.Input > 0 && grown.input != m.input {
+		return Growth{Kind: Input, Add: Beyond(grown.Usage(), m.Usage()), Urgent: true, input: a.Usage}
+	}
+	if !c.Budgeted {
+		return Growth{}
+	}
+	if more := max(a.Images()*c.Request.ImageTokens(), a.Usage.OutputImage) - m.images; a.Images() > 0 && more > 0 {
+		return Growth{Kind: Images, Add: Usage{"output_tokens": more, "output_image_tokens": more}, Urgent: true, tokens: more}
+	}
+	if c.silence.sure && !m.reasons && m.onlyText() && !pending {
+		c.LearnReasoning(false)
+		return c.reasoningGrowth()
+	}
+	add, inTime := m.next(c.output, c.rate, c.steps.size)
+	if add == 0 {
+		return Growth{}
+	}
+	g := Growth{Kind: Output, Add: Usage{"output_tokens": add}, Urgent: !inTime, Large: c.steps.size > 0, tokens: add}
+	if m.audio {
+		g.Add["output_audio_tokens"] = add
+	} else if m.reasons {
+		g.Add["reasoning_tokens"] = add
+	}
+	return g
+}
+
+// reasoningGrowth reserves the output as reasoning: all that is reserved, or else a step more than has been made.
+func (c *Call) reasoningGrowth() Growth {
+	tokens, least := c.Reserved.output, c.output+minGrowth
+	if c.lessReasoning {
+		tokens = least
+	}
+	mayBeCut := c.Hangup != Finishes
+	return Growth{Kind: Reasoning, Add: Usage{"reasoning_tokens": tokens}, Urgent: true, Large: least < tokens && mayBeCut, tokens: tokens}
+}
+
+// Granted adds a growth to the reservation. remaining is what the budgets have left, if the node has said so.
+func (c *Call) Granted(g Growth, remaining Usage) {
+	if g.Kind == Output {
+		c.steps.granted(g.tokens, remaining)
+	}
+	c.Reserved = c.Reserved.With(g)
+}
+
+// With returns the amount after a growth.
+func (m *Amount) With(g Growth) Amount {
+	u := *m
+	switch g.Kind {
+	case Input:
+		u = m.union(Amount{input: g.input.Input, cached: g.input.Cached})
+	case Images:
+		u.output, u.images = u.output+g.tokens, u.images+g.tokens
+	case Reasoning: // any more stays reserved as text, which does not cover reasoning
+		u.output, u.reasons = g.tokens, true
+	case Output:
+		u.output += g.tokens
+	}
+	return u
+}
+
+// Refused has Needs return a smaller growth in place of a Large one.
+func (c *Call) Refused(g Growth) {
+	if g.Kind == Reasoning {
+		c.lessReasoning = true
+	} else {
+		c.steps.refused()
+	}
+}
+
+// PassesAllowance reports whether a call that has failed open has used up what the gateway has set aside for it.
+// With an output limit, the provider ends it.
+func (c *Call) PassesAllowance() bool {
+	return c.Mode == FailOpen && c.Reserved.limit == 0 && c.output > c.Reserved.output
+}
+
+// Outcome is what becomes of a call whose reservation cannot grow.
+type Outcome int
+
+// The outcomes of a refused growth.
+const (
+	Cut      Outcome = iota // the call is ended at the provider
+	ReadOn                  // a disconnect would save nothing, and lose the usage of what is billed
+	AskAgain                // a response in one piece would be lost as a whole, and might be billed all the same
+)
+
+// WithoutGrowth returns what becomes of the call if its reservation cannot grow.
+func (c *Call) WithoutGrowth() Outcome {
+	switch stream := c.Request.Stream; {
+	case c.Hangup == Finishes, c.Hangup == Drains && !stream:
+		return ReadOn
+	case stream || c.Begun():
+		return Cut
+	case c.Request.Background || c.Mode == FailOpen:
+		return AskAgain
+	}
+	return Cut
+}
