@@ -160,6 +160,7 @@ func (a *api) putGuardrail(ctx context.Context, account, id string, x *client.Gu
 	g := &stored.Guardrail{
 		Service: stored.Service{Account: account, ID: id, URL: x.URL, TimeoutMS: x.TimeoutMS},
 		Type:    x.Type, Scan: x.Scan, Mode: x.Mode, FailOpen: x.FailOpen, Region: x.Region, GuardrailID: x.GuardrailID, GuardrailVersion: x.GuardrailVersion,
+		Providers: x.Providers,
 	}
 	if len(x.Params) > 0 {
 		params, _ := json.Marshal(x.Params) // it was JSON

@@ -41,6 +41,7 @@ type Guardrail struct {
 	FailOpen         bool              `json:"fail_open,omitempty" doc:"calls go on unscanned while the service fails; default: they are refused"`
 	TimeoutMS        int64             `json:"timeout_ms,omitempty" doc:"100 to 60000; default 5000"`
 	Params           map[string]any    `json:"params,omitempty" doc:"http: sent as additional_provider_specific_params; at most 4 KiB, and not secret"`
+	Providers        []string          `json:"providers,omitempty" doc:"ids of providers: it scans only the calls that may go to one of them, and no MCP calls. Default: all calls"`
 	CreatedAt        *time.Time        `json:"created_at,omitempty" readOnly:"true"`
 	UpdatedAt        *time.Time        `json:"updated_at,omitempty" readOnly:"true"`
 }

@@ -37,6 +37,9 @@ func (c *call) fallBack(refusal error) bool {
 		return false
 	}
 	c.request = other
+	if c.byProvider {
+		c.screening = screening{}
+	}
 	c.w.Header().Set(client.HeaderFallback, next)
 	return true
 }

@@ -36,6 +36,8 @@ const (
 type screening struct {
 	screened bool
 	screen   *guardrail.Screen // nil: no guardrail applies
+
+	byProvider bool // the providers of the call's model decide which guardrails apply, so a fallback is scanned anew
 }
 
 func (g *Gateway) guardrailsOf(account string) []client.Guardrail {
@@ -45,8 +47,22 @@ func (g *Gateway) guardrailsOf(account string) []client.Guardrail {
 	return nil
 }
 
-// screenFor returns the guardrails that a decision names, or nil.
-func (g *Gateway) screenFor(d *client.CheckResponse, who client.CheckRequest, model, callID string) (*guardrail.Screen, error) {
+func isForSomeProviders(x client.Guardrail) bool { return len(x.Providers) > 0 }
+
+// guardsAny reports whether a guardrail scans a call that may go to any of these providers. A guardrail that names an unknown
+// provider scans every call, so that a misspelled or changed id lets no text through.
+func (g *Gateway) guardsAny(account string, x client.Guardrail, to []route) bool {
+	if !isForSomeProviders(x) || slices.ContainsFunc(to, func(r route) bool { return slices.Contains(x.Providers, r.ID) }) {
+		return true
+	}
+	known := g.opts.Providers.Providers(account)
+	return slices.ContainsFunc(x.Providers, func(id string) bool {
+		return !slices.ContainsFunc(known, func(p Provider) bool { return p.ID == id })
+	})
+}
+
+// screenFor returns the guardrails that a decision names for a call that may go to any of some providers, or nil.
+func (g *Gateway) screenFor(d *client.CheckResponse, who client.CheckRequest, model, callID string, to ...route) (*guardrail.Screen, error) {
 	if d.Degraded && len(g.guardrailsOf(who.Account)) > 0 { // nobody knows which of them apply
 		return nil, client.ErrUnavailable
 	}
@@ -70,6 +86,9 @@ func (g *Gateway) screenFor(d *client.CheckResponse, who client.CheckRequest, mo
 		} else if i < 0 {
 			return nil, &guardrail.Error{Code: client.CodeGuardrailUnavailable, Message: fmt.Sprintf("The guardrail %q applies, and this gateway does not know it yet. Retry the request.", id)}
 		}
+		if !g.guardsAny(who.Account, known[i], to) {
+			continue
+		}
 		x := guardrail.Guardrail{Guardrail: known[i], Transport: g.outbound}
 		if x.Type == guardrail.TypeBedrock {
 			x.Transport = g.sources.signing(&Provider{Kind: KindBedrock, Region: x.Region, Credential: x.Credential, Own: true}, g.outbound)
@@ -78,6 +97,9 @@ func (g *Gateway) screenFor(d *client.CheckResponse, who client.CheckRequest, mo
 			x.Mode = guardrail.ModeObserve
 		}
 		s.Guardrails = append(s.Guardrails, x)
+	}
+	if len(s.Guardrails) == 0 {
+		return nil, nil
 	}
 	return s, nil
 }
@@ -108,7 +130,12 @@ func (g *Gateway) scanned(who client.CheckRequest, model string, o guardrail.Out
 
 // screenRequest scans the request of a call that has its reservation. masked: the call has a new request to be routed.
 func (g *Gateway) screenRequest(c *call) (masked bool, err error) {
-	if c.screen, err = g.screenFor(c.governed.Decision(), c.who, c.said, c.governed.EventID()); c.screen == nil {
+	var to []route
+	if c.byProvider = slices.ContainsFunc(g.guardrailsOf(c.who.Account), isForSomeProviders); c.byProvider {
+		native, translated := allRoutes(g.opts.Providers.Providers(c.who.Account), c.asked.Endpoint, c.said, c.asked.Stream)
+		to = slices.Concat(native, translated) // a failover is not scanned again
+	}
+	if c.screen, err = g.screenFor(c.governed.Decision(), c.who, c.said, c.governed.EventID(), to...); c.screen == nil {
 		c.screened = err == nil
 		return false, err
 	}
@@ -203,7 +230,7 @@ func (g *Gateway) screenObject(c *objectCall) (err error) {
 	if d := c.decision; !d.Allowed && d.Policy == "" && d.DeniedBy == nil && len(g.guardrailsOf(c.who.Account)) > 0 {
 		return &client.DeniedError{Decision: d} // no policy was asked, as for an archived entity, so their guardrails are unknown
 	}
-	if c.screen, err = g.screenFor(c.decision, c.who, "", ""); c.screen == nil {
+	if c.screen, err = g.screenFor(c.decision, c.who, "", "", c.to...); c.screen == nil {
 		return err
 	}
 	switch submits := c.method == http.MethodPost && c.object == nil; {

@@ -34,7 +34,7 @@ func WireGuardrail(g *gateway.Guardrail) client.Guardrail {
 	x := client.Guardrail{
 		ID: g.ID, URL: g.URL, CredentialSet: len(g.Sealed) > 0, HeaderNames: append([]string{}, g.Headers...), TimeoutMS: g.TimeoutMS,
 		Type: g.Type, Scan: g.Scan, Mode: g.Mode, FailOpen: g.FailOpen, Region: g.Region, GuardrailID: g.GuardrailID, GuardrailVersion: g.GuardrailVersion,
-		CreatedAt: new(time.UnixMilli(g.CreatedAt).UTC()), UpdatedAt: new(time.UnixMilli(g.UpdatedAt).UTC()),
+		Providers: g.Providers, CreatedAt: new(time.UnixMilli(g.CreatedAt).UTC()), UpdatedAt: new(time.UnixMilli(g.UpdatedAt).UTC()),
 	}
 	_ = json.Unmarshal([]byte(g.Params), &x.Params) // an object, or empty
 	return x

@@ -36,6 +36,9 @@ var firstKinds = []string{"", "openai", "anthropic", "demo"}
 
 // Needs implements fsm.Versioned.
 func (c Command) Needs() fsm.Version {
+	if g := c.PutGuardrail; g != nil && len(g.Providers) > 0 {
+		return fsm.Version6
+	}
 	if c.PutMCPServer != nil || c.DeleteMCPServer != nil || c.PutGuardrail != nil || c.DeleteGuardrail != nil {
 		return fsm.Version5
 	}

@@ -3,6 +3,7 @@ package gateway
 import (
 	"cmp"
 	"encoding/json"
+	"fmt"
 	"maps"
 	"regexp"
 	"slices"
@@ -61,6 +62,8 @@ type Guardrail struct {
 	Mode     string `msgpack:"m"`
 	FailOpen bool   `msgpack:"o,omitempty"`
 	Params   string `msgpack:"p,omitempty"` // a JSON object
+
+	Providers []string `msgpack:"pv,omitempty"` // ids of those whose calls it scans; empty: all calls. Since cluster version 6
 
 	// Of the type bedrock.
 	Region           string `msgpack:"r,omitempty"`
@@ -185,6 +188,13 @@ func (g *Guardrail) Check(f *fsm.Faults) {
 			f.Add(x.field, "is only for the type bedrock; leave it out")
 		}
 	}
+	if len(g.Providers) > MaxProviders {
+		f.Add("providers", "has %d items; list at most %d", len(g.Providers), MaxProviders)
+	} else {
+		for i, id := range g.Providers {
+			f.ID(fmt.Sprintf("providers[%d]", i), id)
+		}
+	}
 	switch {
 	case g.Params == "":
 	case bedrock:
@@ -254,6 +264,9 @@ func (g *Guardrail) document() any {
 	d := map[string]any{"type": g.Type, "scan": g.Scan, "mode": g.Mode, "fail_open": g.FailOpen}
 	if g.Type == "bedrock" {
 		d["region"], d["guardrail_id"], d["guardrail_version"] = g.Region, g.GuardrailID, g.GuardrailVersion
+	}
+	if len(g.Providers) > 0 {
+		d["providers"] = g.Providers
 	}
 	if g.Params != "" {
 		d["params"] = json.RawMessage(g.Params)

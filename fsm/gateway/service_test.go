@@ -80,6 +80,7 @@ func TestWrongServicesAreRefusedByField(t *testing.T) {
 		{"prices.a", Command{PutMCPServer: &MCPServer{Service: at("https://h"), Prices: []ToolPrice{{"a", -1}}}}},
 		{"prices.a", Command{PutMCPServer: &MCPServer{Service: at("https://h"), Prices: []ToolPrice{{"A", 1}, {"a", 2}}}}},
 		{"url", Command{PutGuardrail: &Guardrail{Service: at(""), Type: "http"}}},
+		{"providers", Command{PutGuardrail: &Guardrail{Service: at("https://h"), Type: "http", Providers: make([]string, MaxProviders+1)}}},
 		{"region", Command{PutGuardrail: &Guardrail{Service: at("https://h"), Type: "http", Region: "us-east-1"}}},
 		{"credential", Command{PutGuardrail: &Guardrail{Service: at(""), Type: "bedrock", Region: "us-east-1", GuardrailID: "a1", GuardrailVersion: "1"}}},
 	} {

@@ -37,6 +37,7 @@ type guardrailSpec struct {
 	FailOpen         bool              `yaml:"fail_open"`
 	TimeoutMS        int64             `yaml:"timeout_ms"`
 	Params           map[string]any    `yaml:"params"`
+	Providers        []string          `yaml:"providers"`
 }
 
 // secretsFromEnvironment reads the secrets that begin with $.
@@ -70,13 +71,13 @@ func (m *mcpServerSpec) wire(f *fsm.Faults) (x client.MCPServer, err error) {
 func (g *guardrailSpec) wire(f *fsm.Faults) (x client.Guardrail, err error) {
 	form := gateway.Guardrail{
 		Service: gateway.Service{URL: g.URL, TimeoutMS: g.TimeoutMS},
-		Type:    g.Type, Scan: g.Scan, Mode: g.Mode, Region: g.Region, GuardrailID: g.GuardrailID, GuardrailVersion: g.GuardrailVersion,
+		Type:    g.Type, Scan: g.Scan, Mode: g.Mode, Region: g.Region, GuardrailID: g.GuardrailID, GuardrailVersion: g.GuardrailVersion, Providers: g.Providers,
 	}
 	f.ID("id", g.ID)
 	form.Check(f)
 	x = client.Guardrail{
 		ID: g.ID, Type: g.Type, URL: g.URL, Region: g.Region, GuardrailID: g.GuardrailID, GuardrailVersion: g.GuardrailVersion,
-		Scan: form.Scan, Mode: form.Mode, FailOpen: g.FailOpen, TimeoutMS: form.TimeoutMS, Params: g.Params,
+		Scan: form.Scan, Mode: form.Mode, FailOpen: g.FailOpen, TimeoutMS: form.TimeoutMS, Params: g.Params, Providers: g.Providers,
 	}
 	x.Credential, x.Headers, err = secretsFromEnvironment(g.Credential, g.Headers)
 	return x, err

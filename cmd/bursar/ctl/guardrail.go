@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"strings"
 
 	"github.com/alecthomas/kong"
 
@@ -22,7 +23,12 @@ var guardrailColumns = []column[client.Guardrail]{
 	{title: "GUARDRAIL", cell: func(g client.Guardrail) string { return g.ID }},
 	{title: "TYPE", cell: func(g client.Guardrail) string { return g.Type }},
 	{title: "SERVICE", cell: func(g client.Guardrail) string { return cmp.Or(g.GuardrailID, g.URL) }},
-	{title: "SCANS", cell: func(g client.Guardrail) string { return g.Scan }},
+	{title: "SCANS", cell: func(g client.Guardrail) string {
+		if len(g.Providers) > 0 {
+			return g.Scan + " at " + strings.Join(g.Providers, ",")
+		}
+		return g.Scan
+	}},
 	{title: "MODE", cell: func(g client.Guardrail) string { return g.Mode }},
 	{title: "FAILS", cell: func(g client.Guardrail) string { return map[bool]string{true: "open", false: "closed"}[g.FailOpen] }},
 }
@@ -45,6 +51,8 @@ type guardrailSetCmd struct {
 	FailOpen         bool   `help:"Let calls go on unscanned while the service fails."`
 	TimeoutMS        int64  `name:"timeout-ms" help:"Milliseconds that the service has for a verdict. Default: 5000." placeholder:"MS"`
 	Params           string `help:"http: a JSON object, sent as additional_provider_specific_params." placeholder:"JSON"`
+
+	Providers []string `name:"provider" help:"Scan only the calls that may go to this provider. Repeatable. Default: all calls." placeholder:"ID"`
 	secretFlags
 	AdminFlags
 }
@@ -52,7 +60,7 @@ type guardrailSetCmd struct {
 func (c *guardrailSetCmd) Run(ctx context.Context, k *kong.Context) (err error) {
 	g := client.Guardrail{
 		ID: c.ID, Type: c.Type, URL: c.URL, Region: c.Region, GuardrailID: c.GuardrailID, GuardrailVersion: c.GuardrailVersion,
-		Scan: c.Scan, Mode: c.Mode, FailOpen: c.FailOpen, TimeoutMS: c.TimeoutMS,
+		Scan: c.Scan, Mode: c.Mode, FailOpen: c.FailOpen, TimeoutMS: c.TimeoutMS, Providers: c.Providers,
 	}
 	if c.Params != "" && json.Unmarshal([]byte(c.Params), &g.Params) != nil {
 		return UsageError{errors.New(`--params: give a JSON object, such as {"language":"en"}`)}

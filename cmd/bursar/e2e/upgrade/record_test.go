@@ -490,6 +490,9 @@ func (r *recorder) fillServices(north string) {
 	r.run("guardrail", "set", "north", "pii", "--url", url, "--credential-file", secret, "--scan", "both", "--mode", "redact", "--params", `{"language":"en"}`)
 	r.run("guardrail", "set", "north", "aws", "--type", "bedrock", "--region", "us-east-1", "--guardrail-id", "abc123", "--guardrail-version", "1",
 		"--credential-file", secret, "--fail-open")
+	if strings.Contains(r.help("guardrail", "set"), "--provider") {
+		r.run("guardrail", "set", "north", "vendor", "--url", url, "--provider", "reseller")
+	}
 	r.run("policy", "set", "north", "agents", "--allow-tool", "search/*", "--block-tool", "*/delete_*", "--guardrail", "pii")
 	r.paths = append(r.paths, "/v1/mcp-servers", north+"mcp-servers", north+"guardrails")
 }

@@ -42,7 +42,7 @@ export function GuardrailForm({ of: was, taken, close }: { of?: Guardrail; taken
   const credential = useCredential(bedrock ? "bedrock" : "openai", true, keeps);
   const headersValid = headers.every((h) => headerOf(h).every(Boolean)), exists = !was && taken.includes(id);
   const body: Guardrail = {
-    type: g.type, url: g.url, scan: g.scan, mode: g.mode, fail_open: g.fail_open || undefined, timeout_ms: g.timeout_ms, params: params ?? undefined,
+    type: g.type, url: g.url, scan: g.scan, mode: g.mode, fail_open: g.fail_open || undefined, timeout_ms: g.timeout_ms, params: params ?? undefined, providers: g.providers,
     ...(bedrock && { region: g.region, guardrail_id: g.guardrail_id, guardrail_version: g.guardrail_version }),
     credential: credential.value, headers: headers.length ? Object.fromEntries(headers.map(headerOf)) : undefined,
   };
@@ -51,7 +51,7 @@ export function GuardrailForm({ of: was, taken, close }: { of?: Guardrail; taken
   const cli = `guardrail set ${quote(account)} ${quote(id || "ID")}${flags({
     type: bedrock && "bedrock", url: body.url, region: body.region, "guardrail-id": body.guardrail_id, "guardrail-version": body.guardrail_version,
     scan: g.scan !== "requests" && g.scan, mode: g.mode !== "enforce" && g.mode, "fail-open": g.fail_open, "timeout-ms": g.timeout_ms && String(g.timeout_ms),
-    params: params && JSON.stringify(params), header: headers.map((h) => `${headerOf(h)[0]}=VALUE`), "credential-file": credential.value && "credential.txt",
+    provider: g.providers, params: params && JSON.stringify(params), header: headers.map((h) => `${headerOf(h)[0]}=VALUE`), "credential-file": credential.value && "credential.txt",
   })}`;
   const shown = { ...body, credential: credential.value && "…", headers: body.headers && Object.fromEntries(Object.keys(body.headers).map((name) => [name, "…"])) };
   return (
@@ -77,6 +77,8 @@ export function GuardrailForm({ of: was, taken, close }: { of?: Guardrail; taken
           <details className="proof">
             <summary>More options</summary>
             <Stack gap="sm" mt="xs">
+              <TagsInput label="Only for these providers" description="It scans the calls that may go to one of them, and no MCP calls." placeholder={g.providers ? "" : "All calls"}
+                value={g.providers ?? []} onChange={(ids) => change({ providers: ids.length ? ids : undefined })} />
               <NumberInput label="Timeout" placeholder="5,000 ms" suffix=" ms" thousandSeparator min={100} max={60_000} allowDecimal={false} value={g.timeout_ms ?? ""} onChange={(v) => change({ timeout_ms: Number(v) || undefined })} />
               <TagsInput label="Headers" description="Encrypted at rest, and never shown again." placeholder={headers.length ? "" : was?.header_names?.length ? `Leave empty to keep: ${was.header_names.join(", ")}` : "Authorization: Bearer …"}
                 value={headers} onChange={setHeaders} splitChars={[]} error={!headersValid && "Write a name, a colon and the value"} />

@@ -45,7 +45,7 @@ export function Guardrails() {
             <tr key={g.id}>
               <th scope="row">{g.id}</th>
               <td className="text dim">{g.type === "bedrock" ? `Bedrock ${g.guardrail_id?.split("/").at(-1)}, version ${g.guardrail_version}, ${g.region}` : g.url}</td>
-              <td className="text">{scans[g.scan ?? "requests"]}</td>
+              <td className="text">{scans[g.scan ?? "requests"]}{g.providers && ` at ${g.providers.join(", ")}`}</td>
               <td className="text">{modes[g.mode ?? "enforce"].label}</td>
               <td className="text">{g.fail_open || g.mode === "observe" ? "Calls pass" : "Calls are refused"}</td>
               <td className="text">
