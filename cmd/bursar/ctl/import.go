@@ -20,14 +20,14 @@ const (
 )
 
 type importCmd struct {
-	LiteLLM importLiteLLMCmd `cmd:"" name:"litellm" help:"Import a LiteLLM proxy's providers, teams, users, keys and budgets. Callers keep their keys."`
+	LiteLLM importLiteLLMCmd `cmd:"" name:"litellm" help:"Import a LiteLLM proxy's providers, guardrails, MCP servers, teams, users, keys and budgets. Callers keep their keys."`
 }
 
 type importLiteLLMCmd struct {
 	Account     string   `arg:"" help:"Id of the account to import into. It is created if it does not exist."`
-	Files       []string `arg:"" help:"LiteLLM's config.yaml, and the responses of its list endpoints, in any order; - reads standard input."`
+	Files       []string `arg:"" help:"LiteLLM's config.yaml or a ConfigMap with it, and the responses of its list endpoints, in any order; - reads standard input."`
 	DryRun      bool     `help:"Only show what would be imported, and what has no counterpart."`
-	NoProviders bool     `help:"Leave out the providers, as when LiteLLM goes on calling them."`
+	NoProviders bool     `help:"Leave out the providers, guardrails and MCP servers, as when LiteLLM goes on calling them."`
 	AdminFlags
 }
 

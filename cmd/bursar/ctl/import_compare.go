@@ -1,7 +1,9 @@
 package ctl
 
 import (
+	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"iter"
@@ -32,6 +34,7 @@ type migration struct {
 	types      []client.EntityType
 	providers  []client.Provider
 	guardrails []client.Guardrail
+	mcpServers []client.MCPServer
 	entities   []client.Entity
 	policies   []client.Policy
 	budgets    []litellm.Budget
@@ -76,7 +79,7 @@ func (m *migration) compare(ctx context.Context) error {
 	if m.newAccount = errors.Is(err, client.ErrNotFound); err != nil && !m.newAccount {
 		return err
 	}
-	for _, step := range []func(context.Context) error{m.compareKeys, m.compareEntities, m.compareBudgets, m.comparePolicies, m.compareProviders, m.compareGuardrails} {
+	for _, step := range []func(context.Context) error{m.compareKeys, m.compareEntities, m.compareBudgets, m.comparePolicies, m.compareProviders, m.compareGuardrails, m.compareMCPServers} {
 		if err := step(ctx); err != nil {
 			return err
 		}
@@ -247,8 +250,8 @@ func (m *migration) compareProviders(ctx context.Context) error {
 		case !old.AliasesOnly:
 			m.note(where, "exists without aliases_only, and stays as it is. Other names may reach it, and keys are not limited to their model_name. "+
 				"If an earlier version has imported it, delete the imported providers and policies, and import again")
-		case old.BaseURL != p.BaseURL || !maps.Equal(old.Aliases, p.Aliases) || old.Priority != p.Priority || old.Weight != p.Weight:
-			m.note(where, "exists with another address, priority, weight or other aliases, and stays as it is. "+
+		case old.BaseURL != p.BaseURL || !maps.Equal(old.Aliases, p.Aliases) || old.Priority != p.Priority || old.Weight != p.Weight || !slices.Equal(old.APIs, p.APIs):
+			m.note(where, "exists with another address, priority or weight, or other APIs or aliases, and stays as it is. "+
 				"A name that it lacks may match another provider's pattern. Delete it and import again to replace it")
 		}
 	}
@@ -270,6 +273,45 @@ func (m *migration) compareGuardrails(ctx context.Context) error {
 	lacks, have, err := missing(m, "guardrails", m.plan.Guardrails, m.Guardrails(ctx, m.account), func(g client.Guardrail) string { return g.ID })
 	if m.guardrails = lacks; len(have)+len(lacks) > gateway.MaxGuardrails {
 		m.problem("account "+m.account, "would have %d guardrails, and can have %d", len(have)+len(lacks), gateway.MaxGuardrails)
+	}
+	for _, g := range m.plan.Guardrails {
+		old, ok := have[g.ID]
+		if ok && len(old.Providers) > 0 && !containsAll(old.Providers, g.Providers) {
+			m.problem("guardrail "+g.ID, "exists for other providers, so calls would pass unscanned; give it the providers %s with `bursar guardrail set`", strings.Join(g.Providers, ", "))
+		} else if ok && (old.URL != g.URL || !sameJSON(old.Params, g.Params)) {
+			m.note("guardrail "+g.ID, "exists with another address or other parameters, and stays as it is; change it with `bursar guardrail set`")
+		}
+	}
+	return err
+}
+
+func containsAll(have, wanted []string) bool {
+	return !slices.ContainsFunc(wanted, func(item string) bool { return !slices.Contains(have, item) })
+}
+
+func sameJSON(a, b map[string]any) bool {
+	first, _ := json.Marshal(a) // both are JSON
+	second, _ := json.Marshal(b)
+	return bytes.Equal(first, second)
+}
+
+// compareMCPServers adds no server while a key of an earlier import lacks the policy that keeps it from the server's tools.
+func (m *migration) compareMCPServers(ctx context.Context) error {
+	if len(m.plan.MCPServers) == 0 {
+		return nil
+	}
+	lacks, have, err := missing(m, "MCP servers", m.plan.MCPServers, m.MCPServers(ctx, m.account), func(s client.MCPServer) string { return s.ID })
+	if m.mcpServers = lacks; len(have)+len(lacks) > gateway.MaxMCPServers {
+		m.problem("account "+m.account, "would have %d MCP servers, and can have %d", len(have)+len(lacks), gateway.MaxMCPServers)
+	}
+	unlimited := slices.IndexFunc(m.plan.Keys, func(k litellm.Key) bool {
+		key, exists := m.keys[k.SHA256]
+		return exists && k.LimitsTools && key.Status != string(access.Revoked) && !containsAll(key.Policies, k.Policies)
+	})
+	if unlimited >= 0 && len(lacks) > 0 {
+		m.mcpServers, m.counts[len(m.counts)-1].New = nil, 0
+		m.note(m.plan.Keys[unlimited].Where, "exists without its list of MCP tools, so the new MCP servers are left out: it could call all their tools. "+
+			"Add them with `bursar mcp-server set`, and limit the keys with `bursar policy set --allow-tool`")
 	}
 	return err
 }

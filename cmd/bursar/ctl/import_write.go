@@ -31,8 +31,9 @@ func (m *migration) write(ctx context.Context) error {
 		}
 		m.newAccount = false
 	}
-	// Providers come first, since a cluster without a master key refuses them.
-	for _, step := range []func(context.Context) error{m.writeProviders, m.writeGuardrails, m.writeTree, m.writePolicies, m.writeKeys, m.writeSpend, m.enableKeys} {
+	// Guardrails come first, so that a cluster that refuses one gets no provider whose calls it would have scanned. Then come the
+	// others that a cluster without a master key refuses.
+	for _, step := range []func(context.Context) error{m.writeGuardrails, m.writeProviders, m.writeMCPServers, m.writeTree, m.writePolicies, m.writeKeys, m.writeSpend, m.enableKeys} {
 		if err := step(ctx); err != nil {
 			return err
 		}
@@ -80,6 +81,15 @@ func (m *migration) writeGuardrails(ctx context.Context) error {
 	return nil
 }
 
+func (m *migration) writeMCPServers(ctx context.Context) error {
+	for _, s := range m.mcpServers {
+		if _, err := m.PutMCPServer(ctx, m.account, s); err != nil {
+			return about("MCP server "+s.ID, err)
+		}
+	}
+	return nil
+}
+
 func (m *migration) writeTree(ctx context.Context) error {
 	if len(m.types) > 0 {
 		if _, err := m.PutEntityTypes(ctx, m.types); err != nil {
@@ -104,7 +114,8 @@ func (m *migration) writeTree(ctx context.Context) error {
 	return nil
 }
 
-// writePolicies binds each entity that has no imported policy yet.
+// writePolicies binds each entity that has no imported policy yet. The account's policy has only guardrails, so it is
+// bound beside an earlier one, which may lack some.
 func (m *migration) writePolicies(ctx context.Context) error {
 	if err := writeEach(ctx, m, "policies", m.policies, func(ctx context.Context, p client.Policy) error {
 		_, err := m.PutPolicy(ctx, m.account, p)
@@ -121,7 +132,9 @@ func (m *migration) writePolicies(ctx context.Context) error {
 			return about("policies", err)
 		}
 		for _, entity := range bindings[p.ID].Entities {
-			delete(unbound, entity)
+			if entity != m.account || unbound[entity] == p.ID {
+				delete(unbound, entity)
+			}
 		}
 	}
 	for entity, policy := range unbound {

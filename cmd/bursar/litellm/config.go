@@ -6,103 +6,108 @@ import (
 	"slices"
 	"strings"
 
+	"gopkg.in/yaml.v3"
+
 	"github.com/bursar-dev/bursar/internal/input"
 )
 
-// section is a mapping of config.yaml. Its scalars are text.
-type section map[string]any
-
-func (s section) section(name string) section {
-	m, _ := s[name].(map[string]any)
-	return m
+// configText is config.yaml, or a file that it includes.
+type configText struct {
+	name string
+	text []byte
 }
 
-func (s section) text(name string) string {
-	text, _ := s[name].(string)
-	return text
-}
-
-func (s section) list(name string) []any {
-	items, _ := s[name].([]any)
-	return items
-}
-
-// unknown returns the keys that have a value and are not among known, in ascending order.
-func (s section) unknown(known []string) []string {
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(s)), func(key string) bool { return s[key] == nil || slices.Contains(known, key) })
-}
-
-// configFile is config.yaml, or a file that it includes.
+// configFile is a configText that has been parsed.
 type configFile struct {
 	name string
-	top  section
+	top  *setting
 }
 
 // config is config.yaml together with the files that it includes.
 type config struct {
-	file  string // the one that no other includes; empty: the export has none
-	top   section
-	from  map[string]string // the file of each section
-	items []modelItem
+	files []*configFile
+	file  string   // the one that no other includes; empty: the export has none
+	top   *setting // the merged sections, whose settings still belong to their files
 }
 
-// modelItem is an item of model_list, and where it stands.
-type modelItem struct {
-	file   string
-	n      int
-	fields section
+// The sections that are imported.
+var (
+	listSections    = []string{"model_list", "credential_list", "include", "guardrails"}
+	mappingSections = []string{"environment_variables", "general_settings", "litellm_settings", "router_settings", "mcp_servers"}
+)
+
+// ownSettings are only about running LiteLLM itself, and decide no call.
+var ownSettings = map[string][]string{
+	"general_settings": {"database_url", "database_connection_pool_limit", "database_connection_timeout", "proxy_batch_write_at"},
+	"litellm_settings": {"telemetry", "set_verbose", "json_logs"},
+	"router_settings":  {"redis_host", "redis_port", "redis_password"},
 }
 
-// usedSettings has the sections of config.yaml that are imported, and which of their settings are, or
-// are only about running LiteLLM itself. nil: all.
-var usedSettings = map[string][]string{
-	"model_list": nil, "credential_list": nil, "environment_variables": nil, "include": nil, "guardrails": nil,
-	"general_settings": {"master_key", "database_url", "database_connection_pool_limit", "database_connection_timeout", "proxy_batch_write_at"},
-	"litellm_settings": {
-		"max_budget", "budget_duration", "max_end_user_budget", "max_end_user_budget_id", "timezone", "budget_reset_time", "model_alias_map",
-		"telemetry", "set_verbose", "json_logs",
-	},
-	"router_settings": {"model_group_alias", "redis_host", "redis_port", "redis_password"},
-}
+const (
+	useTrust  = "is left out, so callers with a JWT get 401: name their issuer with `bursar trust set`"
+	usePolicy = "is left out, so its guardrails scan no call: name them in a policy, with `bursar policy set --guardrail`"
+)
 
-var listSections = []string{"model_list", "credential_list", "include", "guardrails"}
+// advice says what to do about a setting that is not imported, where Bursar has another way.
+var advice = map[string]string{
+	"general_settings.enable_jwt_auth":   useTrust,
+	"general_settings.litellm_jwtauth":   useTrust,
+	"general_settings.store_model_in_db": "says that LiteLLM's database may have models, guardrails and MCP servers; only those in config.yaml are imported",
+	"litellm_settings.guardrails":        "is left out, so it scans no call: move its guardrails to the section guardrails",
+	"policies":                           usePolicy,
+	"policy_attachments":                 usePolicy,
+}
 
 func hasSettings[V any](top map[string]V) bool {
-	return slices.ContainsFunc(slices.Collect(maps.Keys(top)), func(part string) bool { _, known := usedSettings[part]; return known })
+	return slices.ContainsFunc(slices.Concat(listSections, mappingSections), func(part string) bool { _, has := top[part]; return has })
 }
 
 func (e *Export) readConfig(name string, text []byte) {
-	var top map[string]any
-	if err := input.YAML(text, &top); err != nil {
+	if e.readManifests(name, text) {
+		return
+	}
+	if err := input.YAML(text, new(map[string]any)); err != nil { // this also bounds what aliases expand to
 		why, _, _ := strings.Cut(err.Error(), "`") // the parser quotes the text after it, which may be a secret
 		e.problem(name, "is neither JSON nor a LiteLLM config.yaml: %s", strings.Join(strings.Fields(why), " "))
 		return
 	}
-	for _, part := range slices.Sorted(maps.Keys(usedSettings)) {
-		switch isList := slices.Contains(listSections, part); {
-		case top[part] == nil:
-		case isList && section(top).list(part) == nil:
-			e.problem(name, "%s must be a list", part)
-		case !isList && section(top).section(part) == nil:
-			e.problem(name, "%s must be a mapping of names to values", part)
-		}
+	if !slices.ContainsFunc(e.configs, func(f configText) bool { return f.name == name }) {
+		e.configs = append(e.configs, configText{name, text})
 	}
-	if !slices.ContainsFunc(e.configs, func(f *configFile) bool { return f.name == name }) {
-		e.configs = append(e.configs, &configFile{name, top})
+}
+
+// parseConfigs gives each plan settings of its own, since they remember what it has read.
+func (p *planner) parseConfigs() {
+	for _, c := range p.export.configs {
+		top := &setting{where: c.name}
+		if input.YAML(c.text, top) != nil {
+			p.problem(c.name, "is no LiteLLM config.yaml: the name of a setting is not text")
+			continue
+		}
+		if chart := top.get("proxy_config"); chart != nil && !hasSettings(top.members) {
+			p.note(c.name, "has the values of LiteLLM's Helm chart; only proxy_config is read. Give the chart's environment variables to the import")
+			top, chart.where = chart, c.name
+		}
+		for _, part := range listSections {
+			p.items(top.get(part))
+		}
+		for _, part := range mappingSections {
+			p.members(top.get(part))
+		}
+		p.config.files = append(p.config.files, &configFile{c.name, top})
 	}
 }
 
 // included returns the files that f includes, in its order. As in LiteLLM, a path starts at f's folder. A file
 // that has been copied elsewhere is found by its name.
 func (p *planner) included(f *configFile) (found []*configFile) {
-	for _, entry := range f.top.list("include") {
-		path, _ := entry.(string)
+	for _, path := range p.texts(f.top.get("include")) {
 		if !filepath.IsAbs(path) {
 			path = filepath.Join(filepath.Dir(f.name), path)
 		}
-		same := slices.DeleteFunc(slices.Clone(p.export.configs), func(o *configFile) bool { return filepath.Clean(o.name) != path })
+		same := slices.DeleteFunc(slices.Clone(p.config.files), func(o *configFile) bool { return filepath.Clean(o.name) != path })
 		if len(same) == 0 {
-			same = slices.DeleteFunc(slices.Clone(p.export.configs), func(o *configFile) bool {
+			same = slices.DeleteFunc(slices.Clone(p.config.files), func(o *configFile) bool {
 				return o == f || filepath.Base(o.name) != filepath.Base(path)
 			})
 		}
@@ -117,22 +122,23 @@ func (p *planner) included(f *configFile) (found []*configFile) {
 
 // mergeConfig merges the files as LiteLLM does, whatever their order on the command line: breadth first, each once.
 func (p *planner) mergeConfig() {
+	c := &p.config
 	includes, isPart := map[*configFile][]*configFile{}, map[*configFile]bool{}
-	for _, f := range p.export.configs {
+	for _, f := range c.files {
 		includes[f] = p.included(f)
 		for _, part := range includes[f] {
 			isPart[part] = isPart[part] || part != f
 		}
 	}
-	roots := slices.DeleteFunc(slices.Clone(p.export.configs), func(f *configFile) bool { return isPart[f] })
-	p.config.top, p.config.from = section{}, map[string]string{}
+	roots := slices.DeleteFunc(slices.Clone(c.files), func(f *configFile) bool { return isPart[f] })
+	c.top = &setting{kind: yaml.MappingNode, members: map[string]*setting{}}
 	merged := map[*configFile]bool{}
 	for _, root := range roots {
-		if !hasSettings(root.top) {
+		if !hasSettings(root.top.members) {
 			p.problem(root.name, "is neither JSON nor a LiteLLM config.yaml: it has no model_list and no settings")
 		}
-		if p.config.file == "" {
-			p.config.file = root.name
+		if c.file == "" {
+			c.file = root.name
 		}
 		for pending := []*configFile{root}; len(pending) > 0; pending = pending[1:] {
 			if f := pending[0]; !merged[f] {
@@ -141,64 +147,73 @@ func (p *planner) mergeConfig() {
 			}
 		}
 	}
-	if i := slices.IndexFunc(p.export.configs, func(f *configFile) bool { return !merged[f] }); i >= 0 {
-		p.problem(p.export.configs[i].name, "is in a circle of includes; take the main file out of every include")
+	if i := slices.IndexFunc(c.files, func(f *configFile) bool { return !merged[f] }); i >= 0 {
+		p.problem(c.files[i].name, "is in a circle of includes; take the main file out of every include")
 	}
-	p.noteSettings()
 }
 
 // merge adds a file's lists to those before. Any other section of an included file replaces the one before.
 func (p *planner) merge(f *configFile, isIncluded bool) {
-	c := &p.config
-	for _, part := range slices.Sorted(maps.Keys(f.top)) {
-		value := f.top[part]
-		switch more, before := f.top.list(part), c.top.section(part); {
-		case part == "include":
-			continue
-		case more != nil:
-			value = slices.Concat(c.top.list(part), more)
-		case c.top[part] == nil:
+	sections := p.config.top.members
+	for _, part := range slices.Sorted(maps.Keys(f.top.members)) {
+		value, before := f.top.members[part], sections[part]
+		switch {
+		case before == nil:
+			sections[part] = value
+		case before.is(yaml.SequenceNode) && value.is(yaml.SequenceNode):
+			sections[part] = &setting{kind: yaml.SequenceNode, items: slices.Concat(before.items, value.items), where: f.name}
 		case isIncluded:
-			p.note(c.from[part], "%.60q is replaced as a whole by that of %s, as in LiteLLM", part, f.name)
-		default: // LiteLLM reads one main file, so nothing says which of two counts
-			all := map[string]any{}
-			maps.Copy(all, before)
-			for _, name := range f.top.section(part).unknown(nil) {
-				if all[name] != nil {
-					p.note(c.from[part], "%.80q is replaced by that of %s, which comes later on the command line", part+"."+name, f.name)
+			where, _ := before.locate()
+			p.note(where, "%.60q is replaced as a whole by that of %s, as in LiteLLM", part, f.name)
+			dismiss(before)
+			sections[part] = value
+		case before.is(yaml.MappingNode) && value.is(yaml.MappingNode): // LiteLLM reads one main file, so nothing says which of two counts
+			both := &setting{kind: yaml.MappingNode, members: map[string]*setting{}, where: f.name}
+			maps.Copy(both.members, before.members)
+			for _, member := range p.members(value) {
+				if old := both.members[member.name]; old != nil {
+					where, path := old.locate()
+					p.note(where, "%.80q is replaced by that of %s, which comes later on the command line", path, f.name)
+					dismiss(old)
 				}
-				all[name] = f.top.section(part)[name]
+				both.members[member.name] = member
 			}
-			if value = all; before == nil {
-				continue
-			}
+			sections[part] = both
 		}
-		c.top[part], c.from[part] = value, f.name
-	}
-	if c.top["model_list"] == nil {
-		c.items = nil
-	}
-	for i, item := range f.top.list("model_list") {
-		fields, _ := item.(map[string]any)
-		c.items = append(c.items, modelItem{f.name, i + 1, fields})
 	}
 }
 
-// noteSettings reports every section and setting that is not imported.
-func (p *planner) noteSettings() {
-	c := &p.config
-	for _, part := range c.top.unknown(nil) {
-		used, known := usedSettings[part]
-		if !known {
-			p.note(c.from[part], "%.60q has no counterpart", part)
+// listed returns the items of a section, and has remarks name each by its place and by one of its settings.
+func (p *planner) listed(part, nameSetting string) []*setting {
+	items := p.items(p.config.top.get(part))
+	for _, item := range items {
+		if item.where == "" {
+			file, _ := item.locate()
+			item.where = place(file, part, 1+slices.Index(item.parent.items, item), item.get(nameSetting).written())
 		}
-		if used == nil {
-			continue
+	}
+	return items
+}
+
+// setting returns a member of litellm_settings.
+func (p *planner) setting(name string) *setting { return p.config.top.get("litellm_settings", name) }
+
+// readProxySettings reads the settings that are about the proxy as a whole.
+func (p *planner) readProxySettings() {
+	top := p.config.top
+	for _, f := range p.config.files {
+		dismiss(f.top.get("environment_variables")) // they count through the settings that refer to them
+	}
+	for part, names := range ownSettings {
+		for _, name := range names {
+			dismiss(top.get(part, name))
 		}
-		for _, setting := range c.top.section(part).unknown(used) {
-			if setting != "routing_strategy" || c.top.section(part).text(setting) != "simple-shuffle" {
-				p.note(c.from[part], "%.80q has no counterpart", part+"."+setting)
-			}
-		}
+	}
+	if strategy := top.get("router_settings", "routing_strategy"); strategy.written() == "simple-shuffle" {
+		dismiss(strategy)
+	}
+	if key := top.get("general_settings", "master_key"); key != nil || p.config.file != "" && p.variable("LITELLM_MASTER_KEY") != "" {
+		p.note(p.config.file, "the master key (master_key) is left out, so callers that send it get 401: give each a key from `bursar key create`")
+		dismiss(key)
 	}
 }

@@ -6,93 +6,94 @@ import (
 	"math"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 )
 
 // deployment is an item of model_list.
 type deployment struct {
-	where        string
-	name         string // that clients send; deployments of one name are a group
-	params, info section
-	id           string // model_info.id, which clients may send in place of name
-	written      string // litellm_params.model
-	provider     string // in LiteLLM's terms; empty: unknown
-	model        string // the provider's name for the model
-	region       string // that written names
-	blocked      bool
-	unknown      []string // the settings that have no counterpart
+	where            string
+	item, info       *setting
+	credential       *setting // the credential_values of the item of credential_list that it names
+	lacksCredential  bool     // credential_list has no such item
+	name             string   // that clients send; deployments of one name are a group
+	id               string   // model_info.id, which clients may send in place of name
+	written          string   // litellm_params.model
+	provider         string   // in LiteLLM's terms; empty: unknown
+	model            string   // the provider's name for the model
+	prefixes         []string // the routePrefixes in written
+	region           string   // that written names
+	baseModel        string   // the entry of the price book
+	accessGroups     []string
+	guardrails       []string // LiteLLM's names, of its whole group
+	blocked, forTeam bool
+
+	toResponses, toChat bool // LiteLLM bridges calls of the other API to this one
+}
+
+// param returns one of the deployment's litellm_params, or of its credential's values.
+func (d *deployment) param(name string) *setting {
+	own, shared := d.item.get("litellm_params", name), d.credential.get(name)
+	if name == "rpm" || name == "tpm" {
+		shared = d.item.get(name)
+	}
+	return firstOf(own, shared)
 }
 
 // inAccessGroup reports whether a list of models has one of the deployment's access groups.
 func (d *deployment) inAccessGroup(listed ...string) bool {
-	return slices.ContainsFunc(listed, func(item string) bool { return slices.Contains(d.info.list("access_groups"), any(item)) })
+	return slices.ContainsFunc(listed, func(item string) bool { return slices.Contains(d.accessGroups, item) })
 }
-
-// The settings of a deployment that are imported, or that only describe it.
-var (
-	usedFields = []string{"model_name", "litellm_params", "model_info", "rpm", "tpm"}
-	usedParams = []string{
-		"model", "custom_llm_provider", "api_base", "base_url", "api_key", "extra_headers", "litellm_credential_name", "weight", "order", "rpm", "tpm",
-		"base_model", "aws_region_name", "aws_access_key_id", "aws_secret_access_key", "aws_session_token", "aws_bedrock_runtime_endpoint",
-		"vertex_project", "vertex_location", "vertex_credentials",
-	}
-	usedInfo = []string{"id", "base_model", "access_groups", "order", "blocked", "supported_environments", "team_id", "mode", "description"}
-)
 
 // readDeployments reads the items of model_list that LiteLLM loads.
 func (p *planner) readDeployments() {
-	for _, item := range p.config.items {
-		s := item.fields
-		d := &deployment{where: place(item.file, "model_list", item.n, s.text("model_name")), params: p.params(s), info: s.section("model_info")}
+	credentials := p.listed("credential_list", "credential_name")
+	named := map[*setting]bool{}
+	for _, item := range p.listed("model_list", "model_name") {
+		d := &deployment{where: item.where, item: item, info: item.get("model_info")}
 		problems := len(p.Problems)
-		d.name, d.written = p.resolve(d.where, "model_name", s.text("model_name")), p.resolve(d.where, "model", d.params.text("model"))
+		if name := p.text(d.param("litellm_credential_name")); name != "" {
+			i := slices.IndexFunc(credentials, func(c *setting) bool { return p.text(c.get("credential_name")) == name })
+			if d.lacksCredential = i < 0; !d.lacksCredential {
+				d.credential, named[credentials[i]] = credentials[i].get("credential_values"), true
+			}
+		}
+		d.name, d.written = p.text(item.get("model_name")), p.text(d.param("model"))
 		if len(p.Problems) == problems && (d.name == "" || d.written == "") {
 			p.problem(d.where, "needs model_name and litellm_params.model")
 		}
 		if len(p.Problems) > problems || !p.isLoaded(d) {
+			dismiss(item)
 			continue
 		}
-		d.id = p.resolve(d.where, "id", d.info.text("id"))
-		d.blocked = slices.Contains([]string{"true", "yes", "on", "1"}, strings.ToLower(p.resolve(d.where, "blocked", d.info.text("blocked"))))
-		d.unknown = slices.Concat(s.unknown(usedFields), d.params.unknown(usedParams))
-		for _, name := range d.info.unknown(usedInfo) {
-			d.unknown = append(d.unknown, "model_info."+name)
-		}
+		d.id, d.accessGroups = p.text(d.info.get("id")), p.texts(d.info.get("access_groups"))
+		d.blocked, d.forTeam = p.flag(d.info.get("blocked"), false), p.text(d.info.get("team_id")) != ""
+		d.baseModel = cmp.Or(p.text(d.info.get("base_model")), p.text(d.param("base_model")))
+		dismiss(d.info.get("description"))
 		p.split(d)
 		p.deployments = append(p.deployments, d)
 	}
-}
-
-// params returns an item's litellm_params together with the item of credential_list that they name.
-func (p *planner) params(item section) section {
-	params, own := section{}, item.section("litellm_params")
-	credential, _ := p.value(own.text("litellm_credential_name"))
-	for _, listed := range p.config.top.list("credential_list") {
-		if fields, _ := listed.(map[string]any); credential != "" && section(fields).text("credential_name") == credential {
-			maps.Copy(params, section(fields).section("credential_values"))
+	for _, c := range credentials {
+		if dismiss(c.get("credential_info")); !named[c] || p.NoProviders { // neither decides a call
+			dismiss(c)
 		}
 	}
-	for _, name := range []string{"rpm", "tpm"} {
-		params[name] = item[name]
-	}
-	for _, name := range own.unknown(nil) {
-		params[name] = own[name]
-	}
-	return params
 }
 
 func (p *planner) isLoaded(d *deployment) bool {
-	if d.info["supported_environments"] == nil {
+	supported := d.info.get("supported_environments")
+	if supported == nil {
 		return true
 	}
-	environment := p.resolve(d.where, "supported_environments", "os.environ/LITELLM_ENVIRONMENT")
-	return slices.Contains(d.info.list("supported_environments"), any(environment))
+	environment := p.variable("LITELLM_ENVIRONMENT")
+	if environment == "" {
+		p.wrong(supported, `: the environment variable "LITELLM_ENVIRONMENT" is not set; run this with LiteLLM's environment`)
+	}
+	return slices.Contains(p.texts(supported), environment)
 }
 
 // routePrefixes choose one of a provider's APIs in LiteLLM, and are not sent.
 var routePrefixes = map[string][]string{
-	"openai":  {"responses/"},
+	"openai":  {"responses/", "chat_completions/"},
 	"azure":   {"responses/", "o_series/", "gpt5_series/"},
 	"xai":     {"responses/"},
 	"bedrock": {"converse/", "converse_like/", "invoke/"},
@@ -102,7 +103,7 @@ var awsRegion = regexp.MustCompile(`^[a-z]{2}(-gov)?-[a-z]+-[0-9]$`)
 
 // split finds a deployment's provider, and that provider's name for the model.
 func (p *planner) split(d *deployment) {
-	if d.provider = p.resolve(d.where, "custom_llm_provider", d.params.text("custom_llm_provider")); d.provider != "" {
+	if d.provider = p.text(d.param("custom_llm_provider")); d.provider != "" {
 		d.model = strings.TrimPrefix(d.written, d.provider+"/")
 	} else if provider, model, ok := strings.Cut(d.written, "/"); ok {
 		d.provider, d.model = provider, model
@@ -112,7 +113,9 @@ func (p *planner) split(d *deployment) {
 	for before := ""; before != d.model; {
 		before = d.model
 		for _, prefix := range routePrefixes[d.provider] {
-			d.model = strings.TrimPrefix(d.model, prefix)
+			if rest, ok := strings.CutPrefix(d.model, prefix); ok {
+				d.model, d.prefixes = rest, append(d.prefixes, prefix)
+			}
 		}
 		if region, model, ok := strings.Cut(d.model, "/"); ok && d.provider == "bedrock" && awsRegion.MatchString(region) {
 			d.region, d.model = region, model
@@ -121,7 +124,10 @@ func (p *planner) split(d *deployment) {
 	if d.provider == "fireworks_ai" && !strings.HasPrefix(d.model, "accounts/") && !strings.Contains(d.model, "#") {
 		d.model = "accounts/fireworks/models/" + d.model
 	}
-	address, _ := p.value(d.params.text("api_base"))
+	address := d.param("api_base").written() // a variable that is not set matters only if providers are imported
+	if name, ok := d.param("api_base").variableName(); ok {
+		address = p.variable(name)
+	}
 	if _, path, ok := strings.Cut(address, azureDeployments); ok && d.provider == "azure" { // the address wins
 		named, _, _ := strings.Cut(path, "/")
 		d.model = cmp.Or(named, d.model)
@@ -143,19 +149,6 @@ func makerOf(model string) string {
 	return ""
 }
 
-// number returns a deployment's setting, or otherwise if it has none.
-func (p *planner) number(d *deployment, name, text string, otherwise float64) float64 {
-	if text = p.resolve(d.where, name, text); text == "" {
-		return otherwise
-	}
-	n, err := strconv.ParseFloat(strings.ReplaceAll(text, "_", ""), 64)
-	if err != nil || math.IsNaN(n) || math.IsInf(n, 0) || n < 0 && name != "order" {
-		p.problem(d.where, "%s must be a number, 0 or more", name)
-		return otherwise
-	}
-	return n
-}
-
 // share is where a deployment stands in its group, as a provider's priority and weight.
 type share struct{ priority, weight int }
 
@@ -167,7 +160,10 @@ const maxWeight = 1000
 func (p *planner) shares(group []*deployment) map[*deployment]share {
 	byOrder := map[float64][]*deployment{}
 	for _, d := range group {
-		order := p.number(d, "order", cmp.Or(d.params.text("order"), d.info.text("order")), math.Inf(1))
+		order, ok := p.number(firstOf(d.param("order"), d.info.get("order")), math.Inf(-1))
+		if !ok {
+			order = math.Inf(1)
+		}
 		byOrder[order] = append(byOrder[order], d)
 	}
 	all, priority := map[*deployment]share{}, 0
@@ -178,7 +174,7 @@ func (p *planner) shares(group []*deployment) map[*deployment]share {
 			for _, d := range left {
 				if metric == "" {
 					weights[d] = 1
-				} else if w := p.number(d, metric, d.params.text(metric), 0); w > 0 {
+				} else if w, _ := p.number(d.param(metric), 0); w > 0 {
 					weights[d] = w
 				}
 			}

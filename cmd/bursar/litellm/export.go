@@ -18,7 +18,7 @@ import (
 
 // Export is what has been read of one installation. The zero value is ready.
 type Export struct {
-	configs []*configFile
+	configs []configText
 	rows    map[kind]map[string]*row // by id
 	totals  map[kind]int             // how many rows the pages of a list say that it has
 	report
@@ -88,6 +88,8 @@ type row struct {
 	Table         *row           `json:"litellm_budget_table"`
 	Members       []*row         `json:"team_memberships"`
 	Metadata      map[string]any `json:"metadata"`
+	Permission    *permission    `json:"object_permission"`
+	PermissionID  string         `json:"object_permission_id"`
 
 	where  string   // file, position and name
 	unused []string // the fields that are set and have no counterpart
@@ -98,11 +100,15 @@ var usedColumns = strings.Fields(`
 	max_budget soft_budget budget_duration budget_reset_at budget_limits model_max_budget rpm_limit tpm_limit tpd_limit max_parallel_requests
 	token project_id user_id team_id organization_id org_id budget_id key_alias key_name project_alias user_alias user_email team_alias
 	organization_alias spend models allowed_models allowed_routes blocked expires deleted_at litellm_budget_table team_memberships metadata
+	object_permission
 
 	alias name description key_id key_type user_role sso_user_id password password_reset_required last_breach_check_at total_spend model_spend
 	created_at created_by created_by_user updated_at updated_by settings_updated_at deleted_by last_active soft_budget_cooldown budget_reset_count
 	rotation_count last_rotation_at key_count keys_count members_count admins members members_with_roles team_member_permissions teams users user keys
 	projects organization_memberships litellm_organization_table litellm_project_table litellm_team_table`)
+
+// usedPermissions are the same for a row's object_permission.
+var usedPermissions = strings.Fields("object_permission_id mcp_servers mcp_access_groups mcp_tool_permissions")
 
 // The keys of a row's metadata that are imported, and those that are known to change what LiteLLM does. The
 // others may be the user's own, and are reported once for the whole export.
@@ -192,7 +198,7 @@ func (e *Export) rowsOf(name string, response json.RawMessage) (rows []json.RawM
 		return rows
 	}
 	switch {
-	case hasSettings(fields):
+	case hasSettings(fields), fields["apiVersion"] != nil:
 		e.readConfig(name, response)
 	case fields["error"] != nil || fields["detail"] != nil:
 		e.problem(name, "is an error response from LiteLLM; export it again with the master key")
@@ -326,6 +332,15 @@ func unusedIn(fields map[string]json.RawMessage, metadata map[string]any) (unuse
 			if !slices.Contains(usedColumns, name) && json.Unmarshal(columns[name], &value) == nil && isSet(value) && !slices.Contains(unused, name) {
 				unused = append(unused, name)
 			}
+		}
+	}
+	var granted map[string]any
+	if json.Unmarshal(fields["object_permission"], &granted) == nil && granted != nil {
+		unused = slices.DeleteFunc(unused, func(name string) bool { return name == "object_permission_id" })
+	}
+	for _, name := range slices.Sorted(maps.Keys(granted)) {
+		if isSet(granted[name]) && !slices.Contains(usedPermissions, name) {
+			unused = append(unused, "object_permission."+name)
 		}
 	}
 	for _, name := range unusedMetadata {

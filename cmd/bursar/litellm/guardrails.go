@@ -1,179 +1,226 @@
 package litellm
 
 import (
-	"cmp"
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
-	"strconv"
 	"strings"
 
+	"gopkg.in/yaml.v3"
+
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/client/gateway"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
-	"github.com/bursar-dev/bursar/fsm/gateway"
+	stored "github.com/bursar-dev/bursar/fsm/gateway"
 )
 
-const genericGuardrailPath = "/beta/litellm_basic_guardrail_api"
+const (
+	genericGuardrailPath = "/beta/litellm_basic_guardrail_api"
+	maxGuardrailSeconds  = 60
+)
 
-// guardrailParams has the litellm_params that are imported, for each integration that Bursar has.
-var guardrailParams = map[string][]string{
-	"generic_guardrail_api": strings.Fields(`guardrail mode default_on timeout api_base api_key headers additional_provider_specific_params
-		unreachable_fallback fail_on_error`),
-	"bedrock": strings.Fields(`guardrail mode default_on timeout api_key guardrailIdentifier guardrailVersion aws_region_name aws_access_key_id
-		aws_secret_access_key aws_session_token aws_bedrock_runtime_endpoint`),
+// namedGuardrail is an imported item of the section guardrails. Several may have one name.
+type namedGuardrail struct {
+	client.Guardrail
+	name, where string
+	always      bool // default_on
 }
 
-// guardrails imports the section guardrails, and binds those with default_on to the account.
-func (p *planner) guardrails() {
-	var always []any
-	for i, item := range p.config.top.list("guardrails") {
-		fields, _ := item.(map[string]any)
-		name, params := section(fields).text("guardrail_name"), section(fields).section("litellm_params")
-		where := place(p.config.from["guardrails"], "guardrails", i+1, name)
+// readGuardrails translates the section guardrails.
+func (p *planner) readGuardrails() {
+	for _, item := range p.listed("guardrails", "guardrail_name") {
 		if p.NoProviders {
-			p.note(where, "is left out with the providers: only Bursar's gateway applies guardrails")
+			p.leaveOut(item, " with the providers: only Bursar's gateway applies guardrails")
 			continue
 		}
-		g, ok := p.guardrail(where, params)
+		g, ok := p.guardrail(item)
 		if !ok {
 			continue
 		}
-		if g.ID = name; !fsm.ValidID(name) || len(p.guardrailIDs[name]) > 0 { // a name may stand for several
-			g.ID = fmt.Sprintf("%s%.6x", PolicyPrefix, sha256.Sum256(fmt.Append(nil, name, len(p.guardrailIDs[name]))))
+		name := p.text(item.get("guardrail_name"))
+		if g.ID = name; !fsm.ValidID(name) || len(p.guardrailIDs[name]) > 0 {
+			g.ID = hashedID(name, len(p.guardrailIDs[name]))
 		}
-		p.Guardrails, p.guardrailIDs[name] = append(p.Guardrails, g), append(p.guardrailIDs[name], g.ID)
-		if isTrue(params.text("default_on")) {
-			always = append(always, name)
-		} else {
-			p.note(where, "applies only to the keys and teams that list it: a request cannot turn a guardrail on")
-		}
-	}
-	if len(p.Guardrails) > gateway.MaxGuardrails {
-		p.problem(p.config.file, "has %d guardrails, and an account can have %d", len(p.Guardrails), gateway.MaxGuardrails)
-	}
-	if len(always) > 0 {
-		p.Bound[p.Account] = p.policy(&row{where: p.config.file, Metadata: map[string]any{"guardrails": always}})
+		p.guardrailIDs[name] = append(p.guardrailIDs[name], g.ID)
+		p.namedGuardrails = append(p.namedGuardrails, namedGuardrail{g, name, item.where, p.flag(item.get("litellm_params", "default_on"), false)})
 	}
 }
 
-func isTrue(text string) bool {
-	return slices.Contains([]string{"true", "yes", "on"}, strings.ToLower(text))
+func hashedID(parts ...any) string {
+	return fmt.Sprintf("%s%.6x", PolicyPrefix, sha256.Sum256(fmt.Append(nil, parts...)))
 }
 
-// guardrail translates one item's litellm_params. ok is false if it is left out.
-func (p *planner) guardrail(where string, params section) (g client.Guardrail, ok bool) {
-	param := func(name string, variables ...string) string {
-		value := p.resolve(where, name, params.text(name))
-		for _, variable := range variables {
-			value = cmp.Or(value, p.variable(variable))
-		}
-		return value
-	}
-	integration := params.text("guardrail")
-	switch integration {
+// leaveOut reports an item in place of all its settings. The text follows the words "is left out".
+func (p *planner) leaveOut(item *setting, format string, args ...any) {
+	p.note(item.where, "is left out"+format, args...)
+	dismiss(item)
+}
+
+// guardrail translates one item. ok is false if it is left out.
+func (p *planner) guardrail(item *setting) (g client.Guardrail, ok bool) {
+	params := item.get("litellm_params")
+	switch integration := p.text(params.get("guardrail")); integration {
 	case "generic_guardrail_api":
-		base := strings.TrimRight(param("api_base", "GENERIC_GUARDRAIL_API_BASE"), "/")
-		g = client.Guardrail{Type: "http", URL: strings.TrimSuffix(base, genericGuardrailPath) + genericGuardrailPath, Credential: param("api_key")}
-		if !strings.HasPrefix(base, "http://") && !strings.HasPrefix(base, "https://") {
-			p.problem(where, "api_base must be a URL like https://scan.example.com")
-		}
-		for _, name := range params.section("headers").unknown(nil) {
-			if g.Headers == nil {
-				g.Headers = map[string]string{}
-			}
-			g.Headers[name] = p.resolve(where, "headers", params.section("headers").text(name))
-		}
-		g.Params, _ = typedValue(params["additional_provider_specific_params"]).(map[string]any)
-		g.FailOpen = params.text("fail_on_error") != "" && !isTrue(params.text("fail_on_error"))
-		if params.text("unreachable_fallback") == "fail_open" && !g.FailOpen {
-			g.FailOpen = true
-			p.note(where, "fails open after any error of its service, not only when it is unreachable")
-		}
+		g = p.genericGuardrail(item.where, params)
 	case "bedrock":
 		g = client.Guardrail{
-			Type: "bedrock", URL: param("aws_bedrock_runtime_endpoint"), Region: param("aws_region_name", "AWS_REGION_NAME", "AWS_REGION"),
-			GuardrailID: param("guardrailIdentifier"), GuardrailVersion: param("guardrailVersion"), Credential: param("api_key", "AWS_BEARER_TOKEN_BEDROCK"),
+			Type: "bedrock", URL: p.text(params.get("aws_bedrock_runtime_endpoint")), Region: p.textOr(params.get("aws_region_name"), "AWS_REGION_NAME AWS_REGION"),
+			GuardrailID: p.text(params.get("guardrailIdentifier")), GuardrailVersion: p.text(params.get("guardrailVersion")),
 		}
-		if id := param("aws_access_key_id", "AWS_ACCESS_KEY_ID"); id != "" && g.Credential == "" {
-			keys, _ := json.Marshal(map[string]string{ // strings do not fail
-				"type": "aws_keys", "access_key_id": id,
-				"secret_access_key": param("aws_secret_access_key", "AWS_SECRET_ACCESS_KEY"), "session_token": param("aws_session_token", "AWS_SESSION_TOKEN"),
-			})
-			g.Credential = string(keys)
+		if g.Credential = p.textOr(params.get("api_key"), "AWS_BEARER_TOKEN_BEDROCK"); g.Credential == "" {
+			g.Credential = p.awsKeys(func(name string) *setting { return params.get(name) })
 		}
 		if g.Credential == "" || g.Region == "" || g.GuardrailID == "" || g.GuardrailVersion == "" {
-			p.note(where, "is left out, so it scans no call: it needs guardrailIdentifier, guardrailVersion, aws_region_name, and access keys or an api_key")
+			p.leaveOut(item, ", so it scans no call: it needs guardrailIdentifier, guardrailVersion, aws_region_name, and access keys or an api_key")
 			return g, false
 		}
 	default:
-		p.note(where, "is left out, so it scans no call: no counterpart for %.60q. Bursar has generic_guardrail_api and bedrock", integration)
+		p.leaveOut(item, ", so it scans no call: no counterpart for %.60q. Bursar has generic_guardrail_api and bedrock", integration)
 		return g, false
 	}
-	if seconds, err := strconv.ParseFloat(params.text("timeout"), 64); err == nil && seconds > 0 {
-		g.TimeoutMS = int64(min(max(seconds, 0.1), 60) * 1000)
-	}
-	p.guardrailMode(where, params["mode"], &g)
-	if others := params.unknown(guardrailParams[integration]); len(others) > 0 {
-		p.note(where, "no counterpart for %.500s", printable(strings.Join(others, ", ")))
-	}
+	g.TimeoutMS = p.timeoutMS(params.get("timeout"), maxGuardrailSeconds)
+	p.guardrailMode(item.where, params.get("mode"), &g)
+	dismiss(item.get("guardrail_info")) // it describes the guardrail in LiteLLM's UI
+	p.checkGuardrail(item.where, &g)
 	return g, true
 }
 
-// guardrailMode sets what a guardrail scans from LiteLLM's mode, which is a hook or a list of hooks.
-func (p *planner) guardrailMode(where string, mode any, g *client.Guardrail) {
-	hooks, isList := mode.([]any)
-	if !isList {
-		hooks = []any{mode}
+func (p *planner) genericGuardrail(where string, params *setting) client.Guardrail {
+	base := strings.TrimRight(p.textOr(params.get("api_base"), "GENERIC_GUARDRAIL_API_BASE"), "/")
+	g := client.Guardrail{
+		Type: "http", URL: strings.TrimSuffix(base, genericGuardrailPath) + genericGuardrailPath, Credential: p.text(params.get("api_key")),
+		Headers: p.textsByName(params.get("headers")), FailOpen: !p.flag(params.get("fail_on_error"), true),
 	}
-	var requests, responses, enforces bool
-	for _, hook := range hooks {
-		switch name, _ := hook.(string); name {
+	if own := params.get("additional_provider_specific_params"); len(p.members(own)) > 0 {
+		g.Params, _ = p.jsonValue(own).(map[string]any)
+	}
+	switch fallback := params.get("unreachable_fallback"); p.text(fallback) {
+	case "", "fail_closed":
+	case "fail_open":
+		if !g.FailOpen {
+			p.note(where, "fails open after any error of its service, not only when it is unreachable")
+		}
+		g.FailOpen = true
+	default:
+		p.wrong(fallback, " must be fail_closed or fail_open")
+	}
+	return g
+}
+
+// checkGuardrail finds what the cluster would refuse, so that an import does not stop halfway.
+func (p *planner) checkGuardrail(where string, g *client.Guardrail) {
+	form := stored.Guardrail{
+		Service: stored.Service{URL: g.URL, TimeoutMS: g.TimeoutMS},
+		Type:    g.Type, Scan: g.Scan, Mode: g.Mode, Region: g.Region, GuardrailID: g.GuardrailID, GuardrailVersion: g.GuardrailVersion,
+	}
+	if len(g.Params) > 0 {
+		params, _ := json.Marshal(g.Params) // jsonValue has made them
+		form.Params = string(params)
+	}
+	var faults fsm.Faults
+	form.Check(&faults)
+	p.checkService(where, &faults, g.Headers)
+}
+
+func (p *planner) checkService(where string, faults *fsm.Faults, headers map[string]string) {
+	if err := gateway.CheckHeaders(headers); err != nil {
+		faults.Add("headers", "%v", err)
+	}
+	if err := faults.Err(); err != nil {
+		p.problem(where, "%s", strings.ReplaceAll(err.Error(), "\n", "; "))
+	}
+}
+
+// guardrailMode sets what a guardrail scans from LiteLLM's mode: a hook, a list of hooks, or hooks by tags.
+func (p *planner) guardrailMode(where string, mode *setting, g *client.Guardrail) {
+	if mode == nil || mode.is(yaml.MappingNode) {
+		p.note(where, "no counterpart for a mode by tags, or for none: it scans the requests and responses of all calls")
+		dismiss(mode)
+		g.Scan = "both"
+		return
+	}
+	var requests, responses, logs bool
+	for _, hook := range p.texts(mode) {
+		switch hook {
 		case "pre_call", "during_call":
-			requests, enforces = true, true
+			requests = true
 		case "post_call":
-			responses, enforces = true, true
+			responses = true
 		case "logging_only":
+			logs = true
 		default:
-			requests, responses, enforces = requests || name != "post_mcp_call", responses || !strings.HasSuffix(name, "_mcp_call") || name == "post_mcp_call", true
-			p.note(where, "no counterpart for a mode by tags, or for MCP or realtime calls alone: it applies to all calls")
+			requests = requests || hook != "post_mcp_call"
+			responses = responses || hook != "pre_mcp_call" && hook != "during_mcp_call"
+			p.note(where, "no counterpart for the mode %.40q alone: it applies to all calls", hook)
 		}
 	}
 	switch {
-	case !enforces:
+	case !requests && !responses:
 		g.Scan, g.Mode = "both", "observe"
 	case requests && responses:
 		g.Scan = "both"
 	case responses:
 		g.Scan = "responses"
 	}
+	if logs && g.Scan != "both" {
+		p.note(where, "no counterpart for logging_only beside another mode: it only enforces")
+	}
 }
 
-// typedValue returns a value of config.yaml with numbers and booleans, where it has only text.
-func typedValue(v any) any {
-	switch v := v.(type) {
-	case map[string]any:
-		typed := map[string]any{}
-		for name, member := range v {
-			typed[name] = typedValue(member)
-		}
-		return typed
-	case []any:
-		typed := make([]any, len(v))
-		for i, element := range v {
-			typed[i] = typedValue(element)
-		}
-		return typed
-	case string:
-		var scalar any
-		_ = json.Unmarshal([]byte(v), &scalar) // other text stays text
-		switch scalar.(type) {
-		case bool, float64:
-			return scalar
+// readModelGuardrails gives each deployment the guardrails of its whole group, as LiteLLM does before it chooses a deployment.
+// Those with default_on apply anyway.
+func (p *planner) readModelGuardrails() {
+	byGroup := map[string][]string{}
+	for _, d := range p.deployments {
+		byGroup[d.name] = append(byGroup[d.name], p.texts(d.param("guardrails"))...)
+	}
+	for _, d := range p.deployments {
+		d.guardrails = slices.Compact(slices.Sorted(slices.Values(byGroup[d.name])))
+	}
+}
+
+// missingGuardrail returns the name of a guardrail that a deployment needs and that is not imported.
+func (p *planner) missingGuardrail(d *deployment) (name string, missing bool) {
+	i := slices.IndexFunc(d.guardrails, func(name string) bool { return len(p.guardrailIDs[name]) == 0 })
+	if i < 0 {
+		return "", false
+	}
+	return d.guardrails[i], true
+}
+
+// bindGuardrails plans the guardrails. The account gets those with default_on, and for each that deployments list, a copy
+// that scans only the calls to their providers.
+func (p *planner) bindGuardrails() {
+	var ofAccount []string
+	for _, g := range p.namedGuardrails {
+		p.Guardrails = append(p.Guardrails, g.Guardrail)
+		switch providers := p.guardedProviders[g.name]; {
+		case g.always:
+			ofAccount = append(ofAccount, g.ID)
+		case len(providers) > 0:
+			scoped := g.Guardrail
+			scoped.Providers = slices.Sorted(maps.Keys(providers))
+			if scoped.ID += ".models"; !fsm.ValidID(scoped.ID) || p.guardrailIDs[scoped.ID] != nil {
+				scoped.ID = hashedID(scoped.ID)
+			}
+			p.Guardrails, ofAccount = append(p.Guardrails, scoped), append(ofAccount, scoped.ID)
+			p.note(g.where, "applies to the models, keys and teams that list it, to the models as %s: a request cannot turn a guardrail on", scoped.ID)
+		default:
+			p.note(g.where, "applies only to the keys and teams that list it: a request cannot turn a guardrail on")
 		}
 	}
-	return v
+	if len(p.Guardrails) > stored.MaxGuardrails {
+		p.problem(p.config.file, "needs %d guardrails, and an account can have %d", len(p.Guardrails), stored.MaxGuardrails)
+	}
+	if len(ofAccount) > access.MaxGuardrails {
+		p.problem(p.config.file, "has %d guardrails with default_on or on models, and a policy can have %d", len(ofAccount), access.MaxGuardrails)
+	}
+	if len(ofAccount) > 0 {
+		p.Bound[p.Account] = p.sharedPolicy(client.Policy{Guardrails: ofAccount}, []string{"guardrails " + strings.Join(ofAccount, " and ")})
+	}
 }
 
 // guardrailsOf returns the ids of the guardrails that a row lists, and whether all of them are imported.

@@ -1,6 +1,7 @@
 package litellm
 
 import (
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -10,6 +11,61 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 )
+
+func TestAModelsGuardrailScansItsProvidersOrTheModelIsRefused(t *testing.T) {
+	p := planOf(map[string]string{"config.yaml": `
+router_settings: {model_group_alias: {smart: guarded}}
+model_list:
+  - {model_name: open, litellm_params: {model: openai/gpt-4o, api_key: a}}
+  - {model_name: guarded, litellm_params: {model: openai/gpt-4o, api_key: a, guardrails: cards}}
+  - {model_name: guarded, litellm_params: {model: openai/gpt-4o, api_key: b}}
+  - {model_name: unsupported, litellm_params: {model: openai/gpt-4o, api_key: a, guardrails: [cards, names]}}
+  - {model_name: unsupported, litellm_params: {model: openai/gpt-4o, api_key: b}}
+  - {model_name: unknown, litellm_params: {model: openai/gpt-4o, api_key: a, guardrails: [in-the-database]}}
+guardrails:
+  - {guardrail_name: cards, litellm_params: {guardrail: generic_guardrail_api, mode: pre_call, api_base: "https://scan.example.com"}}
+  - {guardrail_name: names, litellm_params: {guardrail: presidio, mode: pre_call}}
+`})
+	var got []string
+	for _, x := range p.Providers {
+		got = append(got, fmt.Sprint(x.ID, " ", x.Aliases))
+	}
+	for _, g := range p.Guardrails {
+		got = append(got, fmt.Sprint(g.ID, " ", g.Providers))
+	}
+	for _, x := range p.Policies {
+		got = append(got, fmt.Sprint(x.ID == p.Bound["acme"], x.Guardrails))
+	}
+	if diff := cmp.Diff([]string{
+		"openai map[open:gpt-4o unknown: unsupported:]", "openai-2 map[guarded:gpt-4o smart:gpt-4o]", "openai-3 map[guarded:gpt-4o smart:gpt-4o]",
+		"cards []", "cards.models [openai-2 openai-3]", "true [cards.models]",
+	}, got); diff != "" || len(p.Problems) > 0 {
+		t.Error(diff, p.Problems)
+	}
+}
+
+func TestAGuardrailsParametersKeepTheirTypes(t *testing.T) {
+	for written, want := range map[string]string{
+		`"2.10"`: `"2.10"`, `2.10`: `2.1`, `False`: `false`, `"False"`: `"False"`, `off`: `false`, `n`: `"n"`, `010`: `8`, `1_000`: `1000`, `1e3`: `"1e3"`,
+		`!!str 5`: `"5"`, `~`: `null`, `2026-01-31`: `"2026-01-31"`, `12345678901234567890`: `"12345678901234567890"`, `[1, ~, {a: yes}]`: `[1,null,{"a":true}]`,
+		`os.environ/PROVIDER_KEY`: `"sk-provider-secret"`, `os.environ/YES`: `true`, `[os.environ/YES]`: `["os.environ/YES"]`,
+	} {
+		p := planOf(map[string]string{"config.yaml": `
+environment_variables: {"YES": "True"}
+guardrails:
+  - guardrail_name: cards
+    litellm_params: {guardrail: generic_guardrail_api, mode: pre_call, api_base: "https://h", default_on: os.environ/YES, additional_provider_specific_params: {x: ` + written + `}}
+`})
+		if len(p.Problems) > 0 || p.Bound["acme"] == "" {
+			t.Fatalf("%s: %v, bound %v", written, p.Problems, p.Bound)
+		}
+		got, _ := json.Marshal(p.Guardrails[0].Params["x"])
+		changes := strings.HasPrefix(written, "os.") || strings.HasPrefix(written, "1234")
+		if notes := fmt.Sprint(p.Notes); string(got) != want || strings.Contains(notes, "params.x") != changes || strings.Contains(notes, "sk-provider") {
+			t.Errorf("%s is sent as %s, want %s; notes: %s", written, got, want, notes)
+		}
+	}
+}
 
 func TestGuardrailsGoToTheAccountOrToThoseThatListThem(t *testing.T) {
 	files := sample(t)

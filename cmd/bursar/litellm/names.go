@@ -40,6 +40,8 @@ var builtinPrices = sync.OnceValue(func() []price.Entry {
 	return entries
 })
 
+var builtinBook = sync.OnceValues(func() (*price.Book, error) { return price.NewBook(builtinPrices()) })
+
 // knownModels returns the maker of each model that LiteLLM knows without a prefix.
 var knownModels = sync.OnceValue(func() map[string]string {
 	makers := map[string]string{}
@@ -102,12 +104,11 @@ func (p *planner) routeOf(name string) (route, bool) {
 
 // addAliases adds the aliases of one setting. They hide a group of the same name, and cannot refer to each other.
 func (p *planner) addAliases(part, setting string) {
-	aliases, where, added := p.config.top.section(part).section(setting), p.config.from[part], map[string]route{}
-	if aliases == nil && p.config.top.section(part)[setting] != nil {
-		p.problem(where, "%s.%s must be a mapping of names to names", part, setting)
-	}
-	for _, alias := range aliases.unknown(nil) {
-		target := p.resolve(where, setting, cmp.Or(aliases.text(alias), aliases.section(alias).text("model")))
+	added := map[string]route{}
+	for _, s := range p.members(p.config.top.get(part, setting)) {
+		where, _ := s.locate()
+		dismiss(s.get("hidden")) // from the list of models
+		alias, target := s.name, p.text(cmp.Or(s.get("model"), s))
 		if alias == "" || strings.Contains(alias+target, "*") {
 			p.note(where, "%s: %.60q is left out: no counterpart for an alias with a star", setting, alias)
 			continue

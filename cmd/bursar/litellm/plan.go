@@ -1,7 +1,6 @@
 package litellm
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -24,6 +23,7 @@ type Options struct {
 type Plan struct {
 	Providers  []client.Provider
 	Guardrails []client.Guardrail
+	MCPServers []client.MCPServer
 	Entities   []client.Entity // parents first
 	Policies   []client.Policy
 	Bound      map[string]string // the policy of an entity
@@ -44,8 +44,9 @@ type Budget struct {
 // Key is an API key. Its Disabled says whether LiteLLM has blocked it, or its team.
 type Key struct {
 	client.KeyImport
-	Spending []Budget // the same as Budgets, without an entity
-	Where    string
+	Spending    []Budget // the same as Budgets, without an entity
+	LimitsTools bool     // its policy keeps it from some tools of the MCP servers
+	Where       string
 }
 
 // Remark is a note or a problem.
@@ -87,7 +88,10 @@ type planner struct {
 	grants      map[string]grant // by a row's list of models
 	referred    map[string]bool  // the ids of the shared budgets that are imported
 
-	guardrailIDs map[string][]string // by LiteLLM's name
+	namedGuardrails  []namedGuardrail
+	guardrailIDs     map[string][]string        // by LiteLLM's name
+	guardedProviders map[string]map[string]bool // by that name, the ids of the providers whose deployments list it
+	mcpServers       []*mcpServer
 
 	made     map[string]*node // by entity id
 	bindings map[string]int   // by a policy's content
@@ -99,26 +103,36 @@ func (e *Export) Plan(o Options) *Plan {
 		Plan:    &Plan{Bound: map[string]string{}, report: report{slices.Clone(e.Notes), slices.Clone(e.Problems)}},
 		Options: o, export: e, made: map[string]*node{}, bindings: map[string]int{},
 		alike: map[string][]int{}, grants: map[string]grant{}, referred: map[string]bool{}, guardrailIDs: map[string][]string{},
+		guardedProviders: map[string]map[string]bool{},
 	}
 	if len(p.Problems) > 0 { // a row that could not be read would be reported again by all that refer to it
 		return p.Plan
 	}
+	p.parseConfigs()
 	p.mergeConfig()
+	p.readProxySettings()
+	p.readGuardrails()
 	p.readDeployments()
 	p.nameRoutes()
 	p.checkComplete()
-	p.timezone = p.setting("timezone")
+	p.timezone = p.text(p.setting("timezone"))
 	fsm.Cadence{Every: "day", Timezone: p.timezone}.Check(func(_, format string, args ...any) {
 		p.problem(p.config.file, "litellm_settings.timezone "+format, args...)
 	})
-	if !o.NoProviders {
+	if o.NoProviders {
+		for _, d := range p.deployments { // LiteLLM goes on calling them
+			dismiss(d.item)
+		}
+	} else {
 		p.providers()
 	}
-	p.guardrails()
+	p.bindGuardrails()
+	p.readMCPServers()
 	p.tree()
 	p.checkPolicies()
 	p.noteLeftovers()
 	p.noteUnpriced()
+	p.noteUnread()
 	p.Notes, p.Problems = distinct(p.Notes), distinct(p.Problems)
 	return p.Plan
 }
@@ -146,41 +160,6 @@ func distinct(all []Remark) []Remark {
 		again, seen[r] = seen[r], true
 		return again
 	})
-}
-
-// value returns a value of config.yaml, or that of the variable which it refers to. missing names that
-// variable if it is not set.
-func (p *planner) value(text string) (value, missing string) {
-	name, ok := strings.CutPrefix(text, "os.environ/")
-	if !ok {
-		return text, ""
-	}
-	if value = p.variable(name); value == "" {
-		return "", name
-	}
-	return value, ""
-}
-
-// resolve is value, and makes a missing variable a problem.
-func (p *planner) resolve(where, field, text string) string {
-	value, missing := p.value(text)
-	if missing != "" {
-		p.problem(where, "%s: the environment variable %.60q is not set; run this with LiteLLM's environment", field, missing)
-	}
-	return value
-}
-
-func (p *planner) variable(name string) string {
-	value := p.config.top.section("environment_variables").text(name)
-	if other, ok := strings.CutPrefix(value, "os.environ/"); ok {
-		return p.Getenv(other)
-	}
-	return cmp.Or(value, p.Getenv(name))
-}
-
-func (p *planner) setting(name string) string {
-	c := &p.config
-	return p.resolve(c.file, "litellm_settings."+name, c.top.section("litellm_settings").text(name))
 }
 
 // displayName makes any text a name that Bursar accepts.

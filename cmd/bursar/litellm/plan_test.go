@@ -115,6 +115,7 @@ func TestAnInstallationBecomesAPlan(t *testing.T) {
 		"ada-own 2/never spent 2.5 until 2126-12-26",
 		"key blocked under team:search [] disabled true",
 		`config.yaml: "litellm_settings.cache" has no counterpart`,
+		"config.yaml: the master key (master_key) is left out, so callers that send it get 401: give each a key from `bursar key create`",
 		`config.yaml, model_list item 2 ("gpt-4o"): rpm and tpm only share out the calls of its model_name; they are not enforced as limits`,
 		`config.yaml: callers must send a model_name or an alias: LiteLLM also takes a deployment's own model, such as "openai/gpt-4o-mini"`,
 		"config.yaml: litellm_settings.max_end_user_budget becomes a hard limit, which LiteLLM 1.114 does not enforce: " +
@@ -256,7 +257,7 @@ model_list:
 		}
 	}
 	want := []string{
-		"a true []", "b true []", "c true [responses]", "d true []", "e false []", "f true []", `item 4 ("mixed")`, `item 5 ("mixed")`, `item 6 ("mixed")`,
+		"a true []", "b true []", "c true [responses]", "d true [responses]", "e false []", "f true []", `item 4 ("mixed")`, `item 5 ("mixed")`, `item 6 ("mixed")`,
 	}
 	if diff := cmp.Diff(want, got); diff != "" || len(p.Problems) > 0 {
 		t.Error(diff, p.Problems)
@@ -299,6 +300,8 @@ func FuzzPlan(f *testing.F) {
 	for name, text := range files {
 		f.Add(name, text)
 	}
+	f.Add("config.yaml", everything)
+	f.Add("config.yaml", "apiVersion: v1\nkind: ConfigMap\ndata: {config.yaml: 'model_list: [x, ~]'}")
 	f.Fuzz(func(t *testing.T, name, text string) {
 		changed := maps.Clone(files)
 		changed[name] = text

@@ -22,7 +22,7 @@ const PolicyPrefix = "litellm-"
 // maxBindings leaves a policy room for what a later import binds to it.
 const maxBindings = access.MaxBindings / 2
 
-// policy returns the id of the policy with a row's models, rate limits and guardrails, or "" if it has none. Rows with
+// policy returns the id of the policy with a row's models, rate limits, guardrails and tools, or "" if it has none. Rows with
 // the same limits share a policy; each binding counts for itself.
 func (p *planner) policy(r *row) string {
 	x := client.Policy{Models: p.lists(r)}
@@ -51,9 +51,17 @@ func (p *planner) policy(r *row) string {
 	if x.Guardrails, _ = p.guardrailsOf(r); len(x.Guardrails) > 0 {
 		words = append(words, "guardrails "+strings.Join(x.Guardrails, " and "))
 	}
+	if x.Tools = p.toolLists(r); x.Tools != nil {
+		words = append(words, "MCP tools")
+	}
 	if len(words) == 0 {
 		return ""
 	}
+	return p.sharedPolicy(x, words)
+}
+
+// sharedPolicy counts one more binding of a policy with x's content, and returns its id. The words become its name.
+func (p *planner) sharedPolicy(x client.Policy, words []string) string {
 	content, _ := json.Marshal(x) // it has only strings and integers
 	count := p.bindings[string(content)]
 	p.bindings[string(content)]++

@@ -1,6 +1,7 @@
 package litellm
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 
@@ -8,52 +9,118 @@ import (
 	"github.com/bursar-dev/bursar/client/gateway"
 )
 
-// LiteLLM takes a call in any API for any deployment, so imported providers translate. But the gateway tries those
-// that need no translation first, which would change the shares of a model_name whose deployments differ in their APIs.
+// LiteLLM takes a call in any API for any deployment, and bridges it to an API that the deployment has. So imported providers
+// translate, and have those APIs. But the gateway tries providers that need no translation first, which changes the shares of
+// a model_name whose deployments differ in their APIs.
 
-// api names the API in which LiteLLM calls a deployment.
-func (d *deployment) api() string {
-	switch kind := counterparts[d.provider].kind; {
-	case kind == gateway.KindOpenAI || kind == gateway.KindAzure:
-		return gateway.KindOpenAI
-	case strings.Contains(d.model, "claude"):
+// withResponses are the providers at which LiteLLM calls the Responses API, by get_provider_responses_api_config.
+// At the others it bridges such a call to Chat Completions.
+var withResponses = strings.Fields("openai azure xai openrouter hosted_vllm litellm_proxy fireworks_ai volcengine parasail")
+
+// responsesOnly matches, for each provider, the models that have the mode responses in LiteLLM's map of models.
+var responsesOnly = map[string]*regexp.Regexp{
+	"openai":     openAIResponsesOnly,
+	"azure":      openAIResponsesOnly,
+	"azure_ai":   openAIResponsesOnly,
+	"xai":        regexp.MustCompile(`^grok-[\d.]+-multi-agent`),
+	"perplexity": regexp.MustCompile(`/`),
+}
+
+var openAIResponsesOnly = regexp.MustCompile(`^(gpt-5[.\d]*-(pro|codex(-mini|-max)?)|o[13]-pro|o(3|4-mini)-deep-research|codex-mini(-latest)?|` +
+	`gpt-daybreak-[a-z]+-latest|gpt-6[.\d]*-[a-z]+-healthcare)(-\d{4}-\d\d-\d\d)?$`)
+
+// servedModes are the values of model_info.mode whose calls the gateway serves. batch is for files and batches.
+var servedModes = strings.Fields("chat responses completion embedding image_generation image_edit audio_speech audio_transcription moderation batch")
+
+// readBridges reads the settings by which LiteLLM chooses a deployment's API.
+func (p *planner) readBridges(d *deployment) {
+	mode := p.text(d.info.get("mode"))
+	if mode != "" && !slices.Contains(servedModes, mode) {
+		p.note(d.where, "has the mode %.40q, whose calls the gateway does not serve: they get 404", mode)
+	}
+	allToResponses := d.provider == "openai" && p.flag(p.setting("route_all_chat_openai_to_responses"), false)
+	d.toResponses = mode == "responses" || allToResponses || slices.Contains(d.prefixes, "responses/")
+	d.toChat = p.flag(d.param("use_chat_completions_api"), false) || slices.Contains(d.prefixes, "chat_completions/")
+}
+
+func (d *deployment) isClaude() bool { return strings.Contains(d.model, "claude") }
+
+// dialect names the maker in whose APIs LiteLLM calls a deployment.
+func (d *deployment) dialect() string {
+	c, _ := d.counterpart()
+	switch {
+	case d.provider == "azure_ai" && d.isClaude():
 		return gateway.KindAnthropic
-	case kind == gateway.KindVertex:
+	case c.kind == gateway.KindOpenAI || c.kind == gateway.KindAzure:
+		return gateway.KindOpenAI
+	case d.isClaude():
+		return gateway.KindAnthropic
+	case c.kind == gateway.KindVertex:
 		return gateway.KindGemini
 	default:
-		return kind
+		return c.kind
 	}
 }
 
-func (d *deployment) onlyResponses() bool {
-	return d.api() == gateway.KindOpenAI && strings.Contains(d.written, "/responses/")
+// apis returns a provider's APIs for one of the deployment's models. nil: both of OpenAI's, or another maker's.
+func (d *deployment) apis(model string) []string {
+	only := responsesOnly[d.provider]
+	byName := only != nil && (only.MatchString(model) || only.MatchString(strings.TrimPrefix(d.baseModel, d.provider+"/")))
+	hasResponses := slices.Contains(withResponses, d.provider)
+	switch {
+	case d.dialect() != gateway.KindOpenAI:
+		return nil
+	case byName, d.toResponses && (hasResponses || only != nil):
+		return []string{gateway.APIResponses}
+	case d.toChat, !hasResponses:
+		return []string{gateway.APIChat}
+	}
+	return nil
 }
 
-// hasSibling reports whether an imported deployment of d's model_name satisfies f.
-func (p *planner) hasSibling(d *deployment, f func(*deployment) bool) bool {
-	return slices.ContainsFunc(p.deployments, func(o *deployment) bool { return o.name == d.name && p.leftOut(o) == "" && f(o) })
-}
-
-// setTranslation keeps a deployment's share of Chat Completions where its server can take them as they are.
-func (p *planner) setTranslation(x *client.Provider, d *deployment) {
-	switch x.Translate = true; {
+// setTranslation gives a provider the APIs in which LiteLLM calls the deployment for a route.
+func (p *planner) setTranslation(x *client.Provider, d *deployment, r route, group []*deployment) {
+	x.Translate, x.APIs = true, d.apis(r.model(d))
+	switch {
 	case x.Kind == gateway.KindVertex && x.Project == "":
 		x.Translate = false
-	case x.Kind == gateway.KindGemini:
-		x.Translate = !p.hasSibling(d, func(o *deployment) bool { return o.api() == gateway.KindOpenAI })
-	case d.onlyResponses() && !p.hasSibling(d, func(o *deployment) bool { return !o.onlyResponses() }):
-		x.APIs = []string{gateway.APIResponses}
+		p.note(d.where, "callers must use this provider's own API: translation needs vertex_project")
+	case x.Kind == gateway.KindGemini: // it takes Chat Completions as they are, and so keeps its share of them
+		x.Translate = !slices.ContainsFunc(group, func(o *deployment) bool { return o.dialect() == gateway.KindOpenAI })
+	case d.provider == "perplexity" && slices.Contains(x.APIs, gateway.APIResponses):
+		x.BaseURL = strings.TrimSuffix(x.BaseURL, "/v1") + "/v1" // its Chat Completions have no version in their path
+	}
+	takesAll := d.dialect() == gateway.KindOpenAI && x.APIs == nil
+	differs := func(o *deployment) bool {
+		return o.dialect() != d.dialect() || !slices.Equal(o.apis(r.model(o)), x.APIs)
+	}
+	if !takesAll && slices.ContainsFunc(group, differs) {
+		p.note(d.where, "shares its model_name with deployments of another API: a call goes first to those that need no translation, whatever their order and weight")
 	}
 }
 
-func (p *planner) noteTranslation(d *deployment, x *client.Provider) {
-	if x.Kind == gateway.KindVertex && !x.Translate {
-		p.note(d.where, "callers must use this provider's own API: translation needs vertex_project")
+// bridgedNames returns a route for each name that a pattern matches, and whose model needs another API than the pattern's others.
+func (p *planner) bridgedNames() map[string]route {
+	routes := map[string]route{}
+	for pattern, r := range p.routes {
+		for _, d := range r.group {
+			before, after, hasStar := strings.Cut(d.model, "*")
+			if !isPattern(pattern) || !hasStar {
+				continue
+			}
+			for _, e := range builtinPrices() {
+				model := strings.TrimPrefix(e.Name, d.provider+"/")
+				isOwn := model != e.Name && !strings.Contains(model, "*") || knownModels()[model] == "openai" && d.provider != "perplexity"
+				fits := len(model) >= len(before)+len(after) && strings.HasPrefix(model, before) && strings.HasSuffix(model, after)
+				if !isOwn || !fits || slices.Equal(d.apis(model), d.apis(d.model)) {
+					continue
+				}
+				name := strings.TrimSuffix(pattern, "*") + model[len(before):len(model)-len(after)]
+				if _, exact := p.routes[name]; !exact {
+					routes[name], _ = p.routeOf(name)
+				}
+			}
+		}
 	}
-	if d.onlyResponses() && x.APIs == nil {
-		p.note(d.where, "gets calls of Chat Completions untranslated; give it a model_name of its own if it only has the Responses API")
-	}
-	if d.api() != gateway.KindOpenAI && p.hasSibling(d, func(o *deployment) bool { return o.api() != d.api() }) {
-		p.note(d.where, "shares its model_name with deployments of another API: a call goes first to those that need no translation, whatever their order and weight")
-	}
+	return routes
 }

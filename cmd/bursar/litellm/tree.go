@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"fmt"
+	"maps"
 	"reflect"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/bursar-dev/bursar/client"
@@ -100,18 +100,18 @@ func (p *planner) noteLeftovers() {
 			p.note(r.where, "is left out: nothing that is imported refers to it. It may be the budget of a tag, an access group or an app")
 		}
 	}
-	metadata := section{}
+	others := map[string]bool{}
 	for _, rows := range p.export.rows {
 		for _, r := range rows {
 			for name, value := range r.Metadata {
-				if isSet(value) {
-					metadata[name] = value
+				if isSet(value) && !slices.Contains(usedMetadata, name) && !slices.Contains(unusedMetadata, name) {
+					others[name] = true
 				}
 			}
 		}
 	}
-	if names := metadata.unknown(slices.Concat(usedMetadata, unusedMetadata)); len(names) > 0 {
-		p.note("the export", "has metadata that is left out: %.2000s", printable(strings.Join(names, ", ")))
+	if len(others) > 0 {
+		p.note("the export", "has metadata that is left out: %.2000s", printable(strings.Join(slices.Sorted(maps.Keys(others)), ", ")))
 	}
 }
 
@@ -179,7 +179,8 @@ func (p *planner) member(teamID, userID string) *node {
 	}
 	m.where = fmt.Sprintf("%s, member %.60q", team.where, p.userName(userID))
 	m = *p.withTable(&m)
-	if m.BudgetID, m.Table = section(team.Metadata).text("team_member_budget_id"), nil; m.MaxBudget != nil {
+	m.BudgetID, _ = team.Metadata["team_member_budget_id"].(string)
+	if m.Table = nil; m.MaxBudget != nil {
 		m.BudgetID = "" // the team's default is for members without a budget of their own
 	}
 	if usual := p.export.rows[kindBudget][m.BudgetID]; usual != nil && usual.MaxBudget != nil && *usual.MaxBudget == 0 {
@@ -243,7 +244,7 @@ func (p *planner) key(digest string, r *row) {
 		k.Budgets = append(k.Budgets, b.terms())
 	}
 	if policy := p.policy(r); policy != "" {
-		k.Policies = []string{policy}
+		k.Policies, k.LimitsTools = []string{policy}, p.toolLists(r) != nil
 	}
 	p.noteUnused(r)
 	p.Keys = append(p.Keys, k)
@@ -268,16 +269,10 @@ func (p *planner) owners(r *row) []*node {
 
 // dollarsSetting returns an amount in litellm_settings, or nil.
 func (p *planner) dollarsSetting(name string) *float64 {
-	text := p.setting(name)
-	if text == "" {
-		return nil
+	if amount, ok := p.number(p.setting(name), 0); ok {
+		return &amount
 	}
-	amount, err := strconv.ParseFloat(strings.ReplaceAll(text, "_", ""), 64)
-	if err != nil {
-		p.problem(p.config.file, "litellm_settings.%s must be a number of dollars, as 250.50", name)
-		return nil
-	}
-	return &amount
+	return nil
 }
 
 func (p *planner) proxyBudget() {
@@ -286,7 +281,7 @@ func (p *planner) proxyBudget() {
 		r = *stored
 	}
 	if limit := p.dollarsSetting("max_budget"); limit != nil && *limit != 0 { // 0 is LiteLLM's default, and no limit
-		r.MaxBudget, r.Duration = limit, cmp.Or(p.setting("budget_duration"), r.Duration)
+		r.MaxBudget, r.Duration = limit, cmp.Or(p.text(p.setting("budget_duration")), r.Duration)
 	}
 	for _, b := range p.budgets(&r) {
 		b.Entity = p.Account
@@ -296,7 +291,7 @@ func (p *planner) proxyBudget() {
 
 // endUsers plans a default budget for the subject end_user, and an exception for each that differs from it or has spent.
 func (p *planner) endUsers() {
-	usual := p.withTable(&row{where: p.config.file, BudgetID: p.setting("max_end_user_budget_id")})
+	usual := p.withTable(&row{where: p.config.file, BudgetID: p.text(p.setting("max_end_user_budget_id"))})
 	if limit := p.dollarsSetting("max_end_user_budget"); limit != nil && usual.MaxBudget == nil {
 		usual.MaxBudget = limit
 		p.note(p.config.file, "litellm_settings.max_end_user_budget becomes a hard limit, which LiteLLM 1.114 does not enforce: "+
@@ -313,6 +308,9 @@ func (p *planner) endUsers() {
 		r := p.withTable(p.export.rows[kindEndUser][id])
 		if r.RPM != nil || r.TPM != nil || r.TPD != nil || r.Parallel != nil || len(r.Models) > 0 {
 			p.note(r.where, "no counterpart for an end user's rate limits and allowed models")
+		}
+		if r.listsServers() {
+			p.note(r.where, "no counterpart for an end user's MCP servers and tools")
 		}
 		p.noteUnused(r)
 		switch {

@@ -1,0 +1,279 @@
+package litellm
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/base64"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/access"
+	stored "github.com/bursar-dev/bursar/fsm/gateway"
+)
+
+// In LiteLLM a key reaches an MCP server only if it is granted; in Bursar, unless a policy forbids it. So each key that may not
+// call every imported tool gets an allowlist.
+
+const maxMCPSeconds = 3600
+
+// mcpServer has what decides who may call an imported server's tools.
+type mcpServer struct {
+	id           string
+	names        []string // by which a permission may refer to it
+	accessGroups []string
+	forAllKeys   bool
+	allowed      []string // its tools; nil: all
+	blocked      []string
+}
+
+// permission is the object_permission of a key, team, user or organization.
+type permission struct {
+	Servers      []string            `json:"mcp_servers"`
+	AccessGroups []string            `json:"mcp_access_groups"`
+	Tools        map[string][]string `json:"mcp_tool_permissions"` // by server
+	Toolsets     []string            `json:"mcp_toolsets"`         // they are in LiteLLM's database
+}
+
+// readMCPServers imports the section mcp_servers.
+func (p *planner) readMCPServers() {
+	for _, item := range p.members(p.config.top.get("mcp_servers")) {
+		file, _ := item.locate()
+		item.where = fmt.Sprintf("%s, MCP server %.60q", file, item.name)
+		if why := p.mcpLeftOut(item); why != "" {
+			p.leaveOut(item, ": %s", why)
+			continue
+		}
+		x := client.MCPServer{
+			ID: cmp.Or(p.text(item.get("alias")), item.name), URL: p.text(item.get("url")), Headers: p.textsByName(item.get("static_headers")),
+			Prices: p.toolPrices(item.get("mcp_info", "mcp_server_cost_info")), TimeoutMS: p.timeoutMS(item.get("timeout"), maxMCPSeconds),
+		}
+		p.mcpCredential(&x, item)
+		p.checkMCPServer(item.where, &x)
+		dismiss(item.get("description"), item.get("mcp_info", "description"), item.get("mcp_info", "server_name"), item.get("mcp_info", "logo_url"))
+		p.MCPServers, p.mcpServers = append(p.MCPServers, x), append(p.mcpServers, p.mcpAccess(x.ID, item))
+	}
+	if len(p.MCPServers) > stored.MaxMCPServers {
+		p.problem(p.config.file, "has %d MCP servers, and an account can have %d", len(p.MCPServers), stored.MaxMCPServers)
+	}
+	if len(p.MCPServers) > 0 {
+		p.note(p.config.file, "each MCP server is at /mcp/ID, with its tools under their own names: no counterpart for /mcp with all servers. "+
+			"A key that is not imported may call every tool, unless its policy has --allow-tool")
+	}
+}
+
+// authHeaders has, for each auth_type with a fixed credential, the header and what stands before the credential.
+var authHeaders = map[string]struct{ name, scheme string }{
+	"none": {}, "bearer_token": {"Authorization", "Bearer "}, "api_key": {"X-API-Key", ""},
+	"basic": {"Authorization", "Basic "}, "token": {"Authorization", "token "}, "authorization": {"Authorization", ""},
+}
+
+// mcpLeftOut says why a server cannot be imported, or "". A server whose restriction has no counterpart is not opened wider.
+func (p *planner) mcpLeftOut(item *setting) string {
+	if p.NoProviders {
+		return "only Bursar's gateway serves MCP servers"
+	}
+	transport, auth := cmp.Or(p.text(item.get("transport")), "http"), cmp.Or(p.text(item.get("auth_type")), "none")
+	_, isFixed := authHeaders[auth]
+	switch {
+	case transport != "http":
+		return fmt.Sprintf("no counterpart for the transport %.20q; the gateway speaks Streamable HTTP", transport)
+	case item.get("spec_path") != nil:
+		return "no counterpart for tools that are made from an OpenAPI document"
+	case item.get("url") == nil:
+		return "it has no url"
+	case !isFixed:
+		return fmt.Sprintf("no counterpart for the auth_type %.40q; all callers share one fixed credential", auth)
+	case item.get("allowed_params") != nil:
+		return "no counterpart for allowed_params; to serve it without them, use `bursar mcp-server set`"
+	case !p.flag(item.get("available_on_public_internet"), true):
+		return "no counterpart for available_on_public_internet; add it with `bursar mcp-server set`, and limit its callers with a policy"
+	}
+	return ""
+}
+
+func (p *planner) mcpCredential(x *client.MCPServer, item *setting) {
+	header := authHeaders[p.text(item.get("auth_type"))]
+	if header.name == "" {
+		return
+	}
+	value := strings.TrimSpace(p.text(firstOf(item.get("authentication_token"), item.get("auth_value"))))
+	if n := len(header.scheme); len(value) > n && strings.EqualFold(value[:n], header.scheme) {
+		value = value[n:]
+	}
+	if value == "" {
+		p.note(item.where, "has no auth_value, so it gets no credential: callers' own credentials are not passed on")
+		return
+	}
+	if header.scheme == "Basic " && strings.Contains(value, ":") {
+		value = base64.StdEncoding.EncodeToString([]byte(value))
+	}
+	switch {
+	case slices.ContainsFunc(slices.Collect(maps.Keys(x.Headers)), func(name string) bool { return strings.EqualFold(name, header.name) }):
+		p.note(item.where, "static_headers has %s, which replaces auth_value, as in LiteLLM", header.name)
+	case header.scheme == "Bearer ":
+		x.Credential = value
+	case x.Headers == nil:
+		x.Headers = map[string]string{header.name: header.scheme + value}
+	default:
+		x.Headers[header.name] = header.scheme + value
+	}
+}
+
+// toolPrices reads mcp_server_cost_info. A tool without a price is free in LiteLLM, and would be refused here under a hard budget.
+func (p *planner) toolPrices(costs *setting) map[string]int64 {
+	usual, _ := p.number(costs.get("default_cost_per_query"), 0)
+	prices := map[string]int64{"*": nanos(usual)}
+	for _, tool := range p.members(costs.get("tool_name_to_cost_per_query")) {
+		dollars, _ := p.number(tool, 0)
+		prices[tool.name] = nanos(dollars)
+	}
+	return prices
+}
+
+// checkMCPServer finds what the cluster would refuse, so that an import does not stop halfway.
+func (p *planner) checkMCPServer(where string, x *client.MCPServer) {
+	var faults fsm.Faults
+	faults.ID("name", x.ID)
+	if slices.ContainsFunc(p.MCPServers, func(o client.MCPServer) bool { return o.ID == x.ID }) {
+		faults.Add("alias", "is also the name or alias of another server")
+	}
+	(&stored.MCPServer{Service: stored.Service{ID: x.ID, URL: x.URL, TimeoutMS: x.TimeoutMS}, Prices: stored.ToolPrices(x.Prices)}).Check(&faults)
+	p.checkService(where, &faults, x.Headers)
+}
+
+func (p *planner) mcpAccess(id string, item *setting) *mcpServer {
+	s := &mcpServer{id: id, accessGroups: p.texts(item.get("access_groups")), forAllKeys: p.flag(item.get("allow_all_keys"), false)}
+	parts := []string{item.name}
+	for _, name := range []string{"url", "transport", "auth_type", "alias"} {
+		parts = append(parts, p.text(item.get(name)))
+	}
+	parts[2] = cmp.Or(parts[2], "MCPTransport.http")                                 // as Python prints the default
+	derived := fmt.Sprintf("%.16x", sha256.Sum256([]byte(strings.Join(parts, "|")))) // the id that LiteLLM's UI stores in a permission
+	s.names = []string{item.name, id, cmp.Or(p.text(item.get("server_id")), derived)}
+	s.allowed, s.blocked = s.spellings(p.texts(item.get("allowed_tools"))), s.spellings(p.texts(item.get("disallowed_tools")))
+	return s
+}
+
+// spellings returns the names that a list of tools may stand for: LiteLLM also takes SERVER-TOOL.
+func (s *mcpServer) spellings(tools []string) (all []string) {
+	for _, tool := range tools {
+		all = append(all, tool)
+		for _, name := range s.names {
+			if bare, ok := strings.CutPrefix(tool, name+"-"); ok && bare != "" {
+				all = append(all, bare)
+			}
+		}
+	}
+	return slices.Compact(slices.Sorted(slices.Values(all)))
+}
+
+// listsServers reports whether a row limits or grants servers. A permission that the export lacks grants none.
+func (r *row) listsServers() bool {
+	if r == nil || r.Permission == nil {
+		return r != nil && r.PermissionID != ""
+	}
+	x := r.Permission
+	return len(x.Servers)+len(x.AccessGroups)+len(x.Tools)+len(x.Toolsets) > 0
+}
+
+func (x *permission) names(name string) bool { return x != nil && slices.Contains(x.Servers, name) }
+
+// grants reports whether a permission has a server.
+func (x *permission) grants(s *mcpServer) bool {
+	if x == nil {
+		return false
+	}
+	byName := func(name string) bool { _, hasTools := x.Tools[name]; return hasTools || x.names(name) }
+	byGroup := func(group string) bool { return slices.Contains(x.AccessGroups, group) }
+	return slices.ContainsFunc(s.names, byName) || slices.ContainsFunc(s.accessGroups, byGroup)
+}
+
+// reaches reports whether a key may use a server. Its own permission or its team's must grant the server, and every permission
+// of its owners that lists servers must have it.
+func (p *planner) reaches(s *mcpServer, key, team *row, ceilings []*row) bool {
+	if key.Permission.names("no-mcp-servers") {
+		return false
+	}
+	lacks := func(r *row) bool {
+		takesAllOfTeam := r == team && r != nil && r.Permission.names("all-proxy-mcpservers")
+		return r.listsServers() && !takesAllOfTeam && !r.Permission.grants(s)
+	}
+	isScoped := key.listsServers() || team.listsServers()
+	if s.forAllKeys && !(isScoped && p.flag(p.config.top.get("general_settings", "mcp_allow_all_keys_respects_mcp_scope"), false)) {
+		return true
+	}
+	if !key.listsServers() && p.flag(p.config.top.get("general_settings", "require_key_mcp_access_defined"), false) {
+		return false
+	}
+	return isScoped && !slices.ContainsFunc(append([]*row{key, team}, ceilings...), lacks)
+}
+
+// tools returns the tools of a server that all rows allow. limited is false if that is all of them.
+func (s *mcpServer) tools(rows []*row) (tools []string, limited bool) {
+	tools, limited = slices.Clone(s.allowed), s.allowed != nil
+	for _, r := range rows {
+		if r == nil || r.Permission == nil {
+			continue
+		}
+		for _, name := range s.names {
+			listed, ok := r.Permission.Tools[name]
+			switch listed = s.spellings(listed); {
+			case ok && limited:
+				tools = slices.DeleteFunc(tools, func(tool string) bool { return !slices.Contains(listed, tool) })
+			case ok:
+				tools, limited = listed, true
+			}
+		}
+	}
+	return tools, limited
+}
+
+// toolLists returns the lists of tools for a key's policy, or nil if the key may call all.
+func (p *planner) toolLists(key *row) *client.ToolLists {
+	if key.Token == "" || len(p.mcpServers) == 0 {
+		return nil
+	}
+	rows := p.export.rows
+	team, org := rows[kindTeam][key.TeamID], cmp.Or(key.KeyOrgID, key.OrgID)
+	if team != nil {
+		org = cmp.Or(org, team.OrgID)
+	}
+	ceilings := []*row{rows[kindUser][key.UserID], rows[kindOrg][org]}
+	all := append([]*row{key, team}, ceilings...)
+	lists, limitsAny := client.ToolLists{Allow: []string{access.HostedMCP}}, false // LiteLLM passes providers' own MCP tools
+	for _, s := range p.mcpServers {
+		tools, limited := s.tools(all)
+		if !p.reaches(s, key, team, ceilings) {
+			limitsAny = true
+			continue
+		}
+		if limitsAny = limitsAny || limited; limited {
+			tools = append(tools, "method:*")
+		} else {
+			tools = []string{"*"}
+		}
+		for _, tool := range tools {
+			lists.Allow = append(lists.Allow, s.id+"/"+tool)
+		}
+		for _, tool := range s.blocked {
+			lists.Block = append(lists.Block, s.id+"/"+tool)
+		}
+	}
+	if !limitsAny {
+		lists.Allow = nil
+	}
+	if len(lists.Allow)+len(lists.Block) == 0 {
+		return nil
+	}
+	var faults fsm.Faults
+	access.CheckTools(&faults, access.Lists{Allow: lists.Allow, Block: lists.Block})
+	isTooLong := func(tool string) bool { return len(tool) > access.MaxPatternBytes }
+	if every := slices.Concat(lists.Allow, lists.Block); faults.Err() != nil || len(every) > access.MaxListed || slices.ContainsFunc(every, isTooLong) {
+		p.problem(key.where, "its MCP tools must come to at most %d names of 1 to %d bytes", access.MaxListed, access.MaxPatternBytes)
+	}
+	return &lists
+}
