@@ -80,13 +80,23 @@ func TestWrongServicesAreRefusedByField(t *testing.T) {
 		{"prices.a", Command{PutMCPServer: &MCPServer{Service: at("https://h"), Prices: []ToolPrice{{"a", -1}}}}},
 		{"prices.a", Command{PutMCPServer: &MCPServer{Service: at("https://h"), Prices: []ToolPrice{{"A", 1}, {"a", 2}}}}},
 		{"url", Command{PutGuardrail: &Guardrail{Service: at(""), Type: "http"}}},
-		{"providers", Command{PutGuardrail: &Guardrail{Service: at("https://h"), Type: "http", Providers: make([]string, MaxProviders+1)}}},
 		{"region", Command{PutGuardrail: &Guardrail{Service: at("https://h"), Type: "http", Region: "us-east-1"}}},
 		{"credential", Command{PutGuardrail: &Guardrail{Service: at(""), Type: "bedrock", Region: "us-east-1", GuardrailID: "a1", GuardrailVersion: "1"}}},
 	} {
 		err := r.apply(Body(c.command))
 		if err == nil || len(err.Fields) != 1 || err.Fields[0].Field != c.field || strings.Contains(err.Error(), "secret") || c.command.Needs() != fsm.Version5 {
 			t.Errorf("%v, want a fault of %s", err, c.field)
+		}
+	}
+}
+
+func TestAGuardrailsProvidersAreCheckedAndNeedVersion6(t *testing.T) {
+	for want, providers := range map[string][]string{"providers[1]": {"vendor", ""}, "at most 100": make([]string, MaxProviders+1)} {
+		g := &Guardrail{Service: Service{Account: "acme", ID: "pii", URL: "https://h"}, Type: "http", Providers: providers}
+		var f fsm.Faults
+		g.Check(&f)
+		if err, needs := f.Err(), (Command{PutGuardrail: g}).Needs(); err == nil || !strings.Contains(err.Error(), want) || needs != fsm.Version6 {
+			t.Errorf("%v, and needs version %v; want a fault with %q", err, needs, want)
 		}
 	}
 }

@@ -11,7 +11,6 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/client/gateway"
 	stored "github.com/bursar-dev/bursar/fsm/gateway"
-	"github.com/bursar-dev/bursar/fsm/price"
 )
 
 // providers plans providers that serve only LiteLLM's names. Deployments with the same server, APIs,
