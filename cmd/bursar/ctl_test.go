@@ -42,6 +42,7 @@ func TestClientCommands(t *testing.T) {
 			env.Defer(s.Close)
 			env.Setenv("PATH", bin+string(os.PathListSeparator)+env.Getenv("PATH"))
 			env.Setenv(asBursar, "1")
+			env.Setenv("GOGC", "400") // saves a third of each command's time
 			env.Setenv("BURSAR_ADMIN", s.URL)
 			env.Setenv("BURSAR_ENDPOINT", s.URL)
 			env.Setenv("BURSAR_TOKEN", "bt_root")

@@ -3,12 +3,15 @@ package e2e
 import (
 	"bytes"
 	"errors"
+	"flag"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"runtime/debug"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -34,8 +37,13 @@ func Main(m *testing.M) {
 		os.Exit(1)
 	}
 	defer os.RemoveAll(programDir)
+	flag.Set("test.parallel", strconv.Itoa(testsPerProcessor*runtime.GOMAXPROCS(0))) // -parallel is parsed later, and wins
 	m.Run()
 }
+
+// testsPerProcessor bounds how many tests of a package, and so how many clusters, run side by side.
+// They mostly wait for elections and leases, so Go's default of one leaves the processors idle.
+const testsPerProcessor = 2
 
 // Long reports whether the long variants of the process tests are wanted: BURSAR_LONG=1.
 func Long() bool { return os.Getenv("BURSAR_LONG") != "" }

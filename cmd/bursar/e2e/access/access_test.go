@@ -23,6 +23,7 @@ import (
 // A revocation, a change of a policy and a freeze are asked for on one node and looked for on the others the moment the call
 // returns, again and again, while callers keep every node busy. None may be missed once. BURSAR_LONG=1: a thousand times.
 func TestWhatIsTakenAwayIsGoneEverywhereWhenTheCallReturns(t *testing.T) {
+	t.Parallel()
 	e2e.NotShort(t)
 	const callers = 12
 	times := 150
@@ -107,6 +108,7 @@ func TestWhatIsTakenAwayIsGoneEverywhereWhenTheCallReturns(t *testing.T) {
 
 // No secret that was ever issued may be found in a file of a node, in its log, in its metrics or in what it answers later.
 func TestNoSecretIsFoundAnywhere(t *testing.T) {
+	t.Parallel()
 	e2e.NotShort(t)
 	c := e2e.StartCluster(t, 3, forPeople(t))
 	c.MakeTeam("team", 1000)

@@ -52,6 +52,7 @@ func (p *visitor) ask(i int, method, path, body string) int {
 // returns, again and again, while callers keep every node busy and leaders are killed. None may let him in
 // once. BURSAR_LONG=1: a thousand times.
 func TestWhatIsTakenFromAMemberIsGoneEverywhereWhenTheCallReturns(t *testing.T) {
+	t.Parallel()
 	e2e.NotShort(t)
 	const password = "correct horse battery staple"
 	times, kills := 60, 2

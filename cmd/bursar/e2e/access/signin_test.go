@@ -136,6 +136,7 @@ func secretsOfPeople(c *e2e.Cluster) []string {
 // nodes are busy and leadership moves. BURSAR_LONG=1: a thousand times, and ten times the leader is killed
 // between the sign-out and the question.
 func TestASignOutIsKnownEverywhereWhenTheCallReturns(t *testing.T) {
+	t.Parallel()
 	e2e.NotShort(t)
 	times := 150
 	if e2e.Long() {
@@ -223,6 +224,7 @@ func TestASignOutIsKnownEverywhereWhenTheCallReturns(t *testing.T) {
 }
 
 func TestGuessesAreCountedOverAllNodes(t *testing.T) {
+	t.Parallel()
 	e2e.NotShort(t)
 	c := e2e.StartCluster(t, 3, forPeople(t))
 	c.MakeTeam("team", 1000)

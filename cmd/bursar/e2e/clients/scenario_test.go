@@ -89,6 +89,7 @@ type result struct {
 }
 
 func TestScenarios(t *testing.T) {
+	t.Parallel()
 	e2e.NotShort(t)
 	f, err := os.Open("testdata/scenarios.json")
 	if err != nil {

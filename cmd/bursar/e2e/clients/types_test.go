@@ -15,6 +15,7 @@ import (
 )
 
 func TestTheControlPlanesTypesAreNotStale(t *testing.T) {
+	t.Parallel()
 	e2e.NotShort(t)
 	sources(t, ".", "client/python/src", "client/typescript/src", "internal/clientgen")
 	document, err := exec.Command(e2e.Program(t), "openapi").Output()
@@ -30,6 +31,7 @@ func TestTheControlPlanesTypesAreNotStale(t *testing.T) {
 
 // These types are written by hand, because they are the clients' own interface.
 func TestTheDataPlanesTypesHaveEveryField(t *testing.T) {
+	t.Parallel()
 	setByReserve := map[string]bool{"reserve_ttl_ms": true, "on_expiry": true}
 	for _, file := range []string{"client/python/src/bursar/wire.py", "client/typescript/src/wire.ts"} {
 		text, err := os.ReadFile(filepath.Join(root, file))

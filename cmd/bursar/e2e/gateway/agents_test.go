@@ -14,6 +14,7 @@ import (
 
 // What one gateway has seen, the cluster knows: who made a file, which key was exposed, which provider fails.
 func TestGatewaysShareFilesExposedKeysAndProviderHealth(t *testing.T) {
+	t.Parallel()
 	e2e.NotShort(t)
 	g := startTwoGateways(t)
 	store := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

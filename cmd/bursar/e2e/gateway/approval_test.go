@@ -13,6 +13,7 @@ import (
 )
 
 func TestCallsOnTwoGatewaysWaitForOneApproval(t *testing.T) {
+	t.Parallel()
 	e2e.NotShort(t)
 	g := startTwoGateways(t)
 	const chat, body = "/v1/chat/completions", `{"model":"m","max_tokens":5,"messages":[{"role":"user","content":"x"}]}`

@@ -104,6 +104,7 @@ func (g *batchGateways) settled(usd int64) {
 }
 
 func TestBatchesFitTheBudgetsOfTheirModelsAndSubjects(t *testing.T) {
+	t.Parallel()
 	e2e.NotShort(t)
 	g := startBatchGateways(t)
 	g.MustBursar(0, "assignment", "set", "acme", "acme", "usd", "1", "--every", "never")
@@ -133,6 +134,7 @@ func TestBatchesFitTheBudgetsOfTheirModelsAndSubjects(t *testing.T) {
 }
 
 func TestBatchesOfAKilledGatewayAreChargedOnce(t *testing.T) {
+	t.Parallel()
 	e2e.NotShort(t)
 	g := startBatchGateways(t)
 	g.MustBursar(0, "assignment", "set", "acme", "acme", "usd", "1", "--every", "never")
@@ -148,6 +150,7 @@ func TestBatchesOfAKilledGatewayAreChargedOnce(t *testing.T) {
 }
 
 func TestTheProvidersSDKsRunBatches(t *testing.T) {
+	t.Parallel()
 	e2e.NotShort(t)
 	python := cmp.Or(os.Getenv("BURSAR_PYTHON"), "python3")
 	if exec.Command(python, "-c", "import importlib.util as u; assert u.find_spec('openai') and u.find_spec('anthropic')").Run() != nil {

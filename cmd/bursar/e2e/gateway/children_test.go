@@ -16,6 +16,7 @@ import (
 )
 
 func TestChildKeys(t *testing.T) {
+	t.Parallel()
 	e2e.NotShort(t)
 	r := newGatewayRig(t, 3)
 	r.Put(0, "/v1/prices", json.RawMessage(`{"m":{"input_cost_per_token":1e-6,"output_cost_per_token":1e-5}}`))

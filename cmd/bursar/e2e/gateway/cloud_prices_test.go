@@ -12,6 +12,7 @@ import (
 )
 
 func TestAzuresZonesAndRouterArePricedOrMarked(t *testing.T) {
+	t.Parallel()
 	e2e.NotShort(t)
 	g := startTwoGateways(t)
 	azure := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -12,6 +12,7 @@ import (
 )
 
 func TestCreditsCountLikeDollarsAndShowNone(t *testing.T) {
+	t.Parallel()
 	e2e.NotShort(t)
 	g := startTwoGateways(t)
 	g.Put(0, "/v1/prices", json.RawMessage(`{"large": {"input_cost_per_token": 0, "output_cost_per_token": 0.1}}`)) // $1 a call

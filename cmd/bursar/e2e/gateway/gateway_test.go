@@ -135,6 +135,7 @@ const gatewayCallers = 8
 // Clients hang up, streams break, the company refuses, and the gateway is killed again and again. The ledger has every call that
 // the company bills, once, and to the token where the company has told it.
 func TestGatewayBooksAreTheCompanysWhateverDies(t *testing.T) {
+	t.Parallel()
 	calls, killEvery := 200, 1500*time.Millisecond
 	if e2e.Long() {
 		calls, killEvery = 1000, 10*time.Second

@@ -75,6 +75,7 @@ func (g *twoGateways) post(account, url, body string, status int) (event string,
 }
 
 func TestAResponseGoesOnThroughAnyGatewayForItsAccountAlone(t *testing.T) {
+	t.Parallel()
 	e2e.NotShort(t)
 	g := startTwoGateways(t)
 	var made struct{ ID string }
@@ -108,6 +109,7 @@ func TestAResponseGoesOnThroughAnyGatewayForItsAccountAlone(t *testing.T) {
 }
 
 func TestAGatewayBesideTheNodesTellsTheClustersSinks(t *testing.T) {
+	t.Parallel()
 	e2e.NotShort(t)
 	g := startTwoGateways(t)
 	var heard atomic.Value
@@ -123,6 +125,7 @@ func TestAGatewayBesideTheNodesTellsTheClustersSinks(t *testing.T) {
 }
 
 func TestAGatewayBesideTheNodesReportsAProviderThatFails(t *testing.T) {
+	t.Parallel()
 	e2e.NotShort(t)
 	g := startTwoGateways(t)
 	e2e.Eventually(t, e2e.ReadyWithin, func() error {
@@ -136,6 +139,7 @@ func TestAGatewayBesideTheNodesReportsAProviderThatFails(t *testing.T) {
 }
 
 func TestPicturesAndSoundCostWhatThePriceBookSays(t *testing.T) {
+	t.Parallel()
 	e2e.NotShort(t)
 	g := startTwoGateways(t)
 	g.Put(0, "/v1/prices", json.RawMessage(`{

@@ -114,6 +114,7 @@ func (g *twoGateways) awaitSpend(want map[string][2]int64) {
 }
 
 func TestToolsUnderPoliciesAndBudgetsAtAnyGateway(t *testing.T) {
+	t.Parallel()
 	e2e.NotShort(t)
 	g, server, issuer := startTwoGateways(t), startToolServer(t), testissuer.New(t)
 	file := writeFile(t, "bursar.yaml", fmt.Sprintf(`

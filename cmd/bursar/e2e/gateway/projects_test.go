@@ -41,6 +41,7 @@ func textOf(object []byte, name string) string {
 }
 
 func TestAPolicyKeepsAProjectsObjectsFromItsNeighbours(t *testing.T) {
+	t.Parallel()
 	e2e.NotShort(t)
 	g := startBatchGateways(t)
 	own := httptest.NewServer(demo.New(demo.Options{}))

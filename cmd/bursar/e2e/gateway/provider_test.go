@@ -20,6 +20,7 @@ import (
 // A credential that was given to one node is used by the gateways of all, and stands in no file, no answer and no log. A node
 // without the master key, or with another one, does not start.
 func TestAProvidersCredentialIsUsedByEveryNodeAndShownByNone(t *testing.T) {
+	t.Parallel()
 	e2e.NotShort(t)
 	const credential = "sk-marker-7f3a9c51"
 	company := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -42,6 +42,7 @@ func (g *twoGateways) prints(want string, args ...string) {
 }
 
 func TestEachEndUserFallsBackAndIsThenRefusedInWords(t *testing.T) {
+	t.Parallel()
 	e2e.NotShort(t)
 	g := startTwoGateways(t)
 	g.Put(0, "/v1/prices", json.RawMessage(`{

@@ -22,6 +22,7 @@ import (
 // A month is used, previewed, finalized and corrected on three real nodes; every node writes the same bytes in
 // every format, and two that finalize at once make one statement.
 func TestStatementsOfACluster(t *testing.T) {
+	t.Parallel()
 	e2e.NotShort(t)
 	testclock.SameDay(time.Minute)
 	c := e2e.StartCluster(t, 3, nil)

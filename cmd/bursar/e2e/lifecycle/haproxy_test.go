@@ -21,6 +21,7 @@ import (
 // A node dies under load behind the load balancer, and comes back: no call
 // fails beyond one retry by its caller.
 func TestNoCallFailsBehindTheLoadBalancerWhileANodeDies(t *testing.T) {
+	t.Parallel()
 	e2e.NotShort(t)
 	const (
 		callers = 16

@@ -163,6 +163,7 @@ func TestALeaderStopsInTimeWhileItsControlPlaneIsBusy(t *testing.T) {
 
 // HTTP clients open connections in reserve, and the server counts one as busy until it is five seconds old.
 func TestANodeStopsInTimeThoughAConnectionWasNeverUsed(t *testing.T) {
+	t.Parallel()
 	c := e2e.StartCluster(t, 1, func(n *e2e.Node) { n.ExtraArgs = []string{"--stop-timeout", "4s"} })
 	reserve, err := net.Dial("tcp", c.Nodes[0].HTTP)
 	if err != nil {

@@ -12,6 +12,7 @@ import (
 // The first promise and the second at once, over three real processes: exactly
 // the limit is admitted, and nobody is refused while there is room.
 func TestHardLimitAdmitsExactlyTheLimit(t *testing.T) {
+	t.Parallel()
 	const clients = 64
 	limits := []int64{10, 100, 1000}
 	if e2e.Long() {

@@ -15,6 +15,7 @@ import (
 // anyone: whichever nodes took part, the next check anywhere is not refused. It
 // may find that the room is still on its way; then it is told so (503), and gets it soon.
 func TestRoomSetFreeIsNeverRefusedOnceThatIsAnswered(t *testing.T) {
+	t.Parallel()
 	e2e.NotShort(t)
 	const (
 		team   = "team"

@@ -298,6 +298,7 @@ func (c *comparison) compareBudget(t *testing.T, account string, want float64) {
 }
 
 func TestImportDecidesAsLiteLLMDoes(t *testing.T) {
+	t.Parallel()
 	c := newComparison(t)
 	for seed := *firstSeed; seed < *firstSeed+*configurations; seed++ {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { c.compare(t, seed) })

@@ -45,6 +45,7 @@ func exported(t *testing.T, providerURL string, changes ...string) (files []stri
 }
 
 func TestImportedKeysWorkWithTheirRemainingBudgets(t *testing.T) {
+	t.Parallel()
 	p, gateway, masterKey := newProvider(t), e2e.Loopback(e2e.FreePorts(t, 1)), filepath.Join(t.TempDir(), "master")
 	if err := os.WriteFile(masterKey, vault.NewMasterKey(), node.ModePrivate); err != nil {
 		t.Fatal(err)

@@ -139,6 +139,7 @@ func (r *proxyRig) settles(t *testing.T, entity string, want int64, within time.
 }
 
 func TestALimitHoldsExactlyInALiteLLMProxy(t *testing.T) {
+	t.Parallel()
 	const completions, messages = "/v1/chat/completions", "/v1/messages"
 	r := newProxyRig(t)
 	for _, c := range []struct {

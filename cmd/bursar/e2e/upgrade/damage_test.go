@@ -121,6 +121,7 @@ func damages(rng *rand.Rand, size int) map[string]func([]byte) []byte {
 }
 
 func TestDamagedDataDirectoriesAreRefusedOrUnchanged(t *testing.T) {
+	t.Parallel()
 	e2e.NotShort(t)
 	releases, err := os.ReadDir(goldenDir)
 	if err != nil {
@@ -215,6 +216,7 @@ func copyDir(t *testing.T, from string) string {
 
 // raft's log, and what says whose the directory is, are read when the node starts.
 func TestDamagedRaftLogOrIdentityEndsTheStartWithAMessage(t *testing.T) {
+	t.Parallel()
 	e2e.NotShort(t)
 	releases, err := os.ReadDir(goldenDir)
 	if err != nil {

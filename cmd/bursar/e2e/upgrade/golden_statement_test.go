@@ -14,6 +14,7 @@ import (
 // An earlier version had no statements, and no hashes on its lines. Its store opens, and statements
 // cover its lines all the same.
 func TestStatementsOfGoldenDataDirectories(t *testing.T) {
+	t.Parallel()
 	releases, err := os.ReadDir(goldenDir)
 	if err != nil {
 		t.Fatal(err)

@@ -20,6 +20,7 @@ import (
 var whatToDo = regexp.MustCompile("(start|run) that version")
 
 func TestAnythingOfALaterVersionStopsTheNodeBeforeItWrites(t *testing.T) {
+	t.Parallel()
 	e2e.NotShort(t)
 	set := func(t *testing.T, dir, key, value string) {
 		db, err := pebble.Open(dir, &pebble.Options{ErrorIfNotExists: true})

@@ -72,6 +72,7 @@ func releasedCluster(t *testing.T) *e2e.Cluster {
 }
 
 func TestDirectoriesOfEveryReleaseOpenWholeAndTakeANewNode(t *testing.T) {
+	t.Parallel()
 	e2e.NotShort(t)
 	eachRecording(t, endings, func(t *testing.T, dir string) {
 		t.Parallel()
@@ -102,6 +103,7 @@ func TestDirectoriesOfEveryReleaseOpenWholeAndTakeANewNode(t *testing.T) {
 }
 
 func TestBackupsOfEveryReleaseRestoreWhole(t *testing.T) {
+	t.Parallel()
 	e2e.NotShort(t)
 	eachRecording(t, []string{stopped}, func(t *testing.T, dir string) {
 		t.Parallel()
@@ -116,6 +118,7 @@ func TestBackupsOfEveryReleaseRestoreWhole(t *testing.T) {
 }
 
 func TestTheLedgerOfEveryReleaseIsSealedWhole(t *testing.T) {
+	t.Parallel()
 	e2e.NotShort(t)
 	eachRecording(t, []string{stopped}, func(t *testing.T, dir string) {
 		t.Parallel()
@@ -141,6 +144,7 @@ func TestTheLedgerOfEveryReleaseIsSealedWhole(t *testing.T) {
 
 // The state is left out, as after a crash before it was written: all of the log has to be applied.
 func TestSalvageOfEveryReleaseKeepsEveryValue(t *testing.T) {
+	t.Parallel()
 	e2e.NotShort(t)
 	eachRecording(t, []string{killed}, func(t *testing.T, dir string) {
 		t.Parallel()
@@ -161,6 +165,7 @@ func TestSalvageOfEveryReleaseKeepsEveryValue(t *testing.T) {
 }
 
 func TestExportsOfEveryReleaseVerifyUnlessChanged(t *testing.T) {
+	t.Parallel()
 	e2e.NotShort(t)
 	eachRecording(t, []string{stopped}, func(t *testing.T, dir string) {
 		c := &e2e.Cluster{T: t}
@@ -179,6 +184,7 @@ func TestExportsOfEveryReleaseVerifyUnlessChanged(t *testing.T) {
 // Replicas compare checksums of what they write. So this program can only run beside a release, or
 // finish its log, if it writes the same bytes for the same entries.
 func TestTheLogOfEveryReleaseIsAppliedAsThatReleaseDid(t *testing.T) {
+	t.Parallel()
 	eachRecording(t, []string{stopped}, func(t *testing.T, recorded string) {
 		dir := t.TempDir()
 		unpack(t, filepath.Join(recorded, "nodes.tar.gz"), dir)

@@ -182,6 +182,7 @@ func underLoad(t *testing.T, program string, roll func(c *e2e.Cluster, progress 
 }
 
 func TestRollingRestartFailsNoCall(t *testing.T) {
+	t.Parallel()
 	e2e.NotShort(t)
 	rounds := 1
 	if e2e.Long() {
@@ -196,6 +197,7 @@ func TestRollingRestartFailsNoCall(t *testing.T) {
 }
 
 func TestRollingUpgradeFromTheReleaseFailsNoCall(t *testing.T) {
+	t.Parallel()
 	e2e.NotShort(t)
 	released := releasedProgram(t)
 	c := underLoad(t, released, func(c *e2e.Cluster, progress func()) {
@@ -284,6 +286,7 @@ func settleLongCalls(c *e2e.Cluster, calls []client.IngestRequest) {
 }
 
 func TestTheReleaseRefusesADirectoryThatThisProgramHasOpened(t *testing.T) {
+	t.Parallel()
 	e2e.NotShort(t)
 	released := releasedProgram(t)
 	c := e2e.StartCluster(t, 1, func(n *e2e.Node) { n.Program = released })
