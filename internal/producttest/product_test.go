@@ -1,7 +1,6 @@
 package producttest
 
 import (
-	"errors"
 	"flag"
 	"fmt"
 	"log/slog"
@@ -148,9 +147,7 @@ func TestScripts(t *testing.T) {
 	}
 }
 
-// TestFreshSeeds runs seeds that no run has had, in a process of their own, which may also panic or hang. What it
-// finds may have nothing to do with the change that is tested. So where BURSAR_FRESH_FAILURES names a file, as in
-// .ci/run, failures are added there and the test passes.
+// TestFreshSeeds runs seeds that no run has had, in a process of their own, which may also panic or hang.
 func TestFreshSeeds(t *testing.T) {
 	if *fresh <= 0 {
 		t.Skip("its result differs from run to run: ask for it with -fresh")
@@ -163,16 +160,7 @@ func TestFreshSeeds(t *testing.T) {
 		run.Args = append(run.Args, fmt.Sprint("-test.timeout=", time.Until(deadline)*3/4))
 	}
 	out, err := run.CombinedOutput()
-	if fmt.Printf("%s", out); err == nil {
-		return
-	}
-	file := os.Getenv("BURSAR_FRESH_FAILURES")
-	if file == "" {
-		t.Fatal(err)
-	}
-	f := must(os.OpenFile(file, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o644))
-	_, err = fmt.Fprintf(f, "of fresh seeds (%s): %v\n%s\n", again, err, out)
-	if err := errors.Join(err, f.Close()); err != nil {
+	if fmt.Printf("%s", out); err != nil {
 		t.Fatal(err)
 	}
 }

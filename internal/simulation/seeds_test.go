@@ -86,10 +86,7 @@ func TestSeeds(t *testing.T) {
 
 // TestFreshSeeds runs seeds that no run has had, so that every run looks somewhere else. They run in
 // a process of their own, which may also panic or hang.
-//
-// What it finds may have nothing to do with the change that is tested. So where BURSAR_FRESH_FAILURES
-// names a file, as in .ci/run, failures are added there and the test passes. They are the next thing
-// to mend: the seed then joins the known ones.
+// Once the fault of a seed is fixed, the seed joins the known ones.
 func TestFreshSeeds(t *testing.T) {
 	if *fresh <= 0 {
 		t.Skip("its result differs from run to run: ask for it with -fresh")
@@ -103,21 +100,7 @@ func TestFreshSeeds(t *testing.T) {
 		run.Args = append(run.Args, fmt.Sprint("-test.timeout=", time.Until(deadline)*3/4))
 	}
 	out, err := run.CombinedOutput()
-	if err == nil {
-		fmt.Printf("%s", out)
-		return
-	}
-	told := fmt.Sprintf("of fresh seeds (%s): %v\n%s", again, err, out)
-	file := os.Getenv("BURSAR_FRESH_FAILURES")
-	if file == "" {
-		t.Fatal(told)
-	}
-	f, err := os.OpenFile(file, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o644)
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, err = fmt.Fprintln(f, told)
-	if err := errors.Join(err, f.Close()); err != nil {
+	if fmt.Printf("%s", out); err != nil {
 		t.Fatal(err)
 	}
 }
