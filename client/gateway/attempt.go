@@ -98,7 +98,7 @@ func (a *providerAttempt) send(ctx context.Context, c *call, to route, spare boo
 		return nil, err
 	}
 	if resp.StatusCode/100 == 3 {
-		err = fmt.Errorf("%w (%s)", errRedirect, resp.Status)
+		err = fmt.Errorf("%w (%d)", errRedirect, resp.StatusCode)
 	} else if resp.StatusCode/100 == 2 && resp.ContentLength < 0 {
 		_, err = resp.Body.Read(nil)
 	}

@@ -24,6 +24,7 @@ import (
 	"github.com/bursar-dev/bursar/client/internal/staleconn"
 	"github.com/bursar-dev/bursar/client/outbound"
 	"github.com/bursar-dev/bursar/client/provider"
+	"github.com/bursar-dev/bursar/internal/quiet"
 )
 
 // Options configures a Gateway.
@@ -99,6 +100,7 @@ func New(o Options) (*Gateway, error) {
 // newOver is New with the transport to providers, which calls in the journal use at once.
 func newOver(over *http.Transport, o Options) (*Gateway, error) {
 	out := staleconn.Detecting(over)
+	o.Logger = slog.New(quiet.Handler(o.Logger.Handler()))
 	g := &Gateway{opts: o, log: o.Logger, outbound: out, demo: demo.New(demo.Options{Forget: true}), metrics: newMetrics(), bodies: bodies.Pool{Bytes: maxBodies}}
 	if g.shared = out; len(o.AllowShared) > 0 {
 		g.shared = staleconn.Detecting(outbound.Transport(o.Allow.And(o.AllowShared)))

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log"
 	"os"
 	"os/signal"
 	"syscall"
@@ -11,6 +12,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/bursar-dev/bursar/cmd/bursar/ctl"
+	"github.com/bursar-dev/bursar/internal/quiet"
 )
 
 //go:generate go test -count=1 -run TestReferenceIsCurrent . -write-reference
@@ -46,7 +48,10 @@ type cli struct {
 	ctl.Commands
 }
 
-func main() { os.Exit(run(os.Args[1:])) }
+func main() {
+	log.SetOutput(quiet.Writer(os.Stderr))
+	os.Exit(run(os.Args[1:]))
+}
 
 // run executes one command line and returns the exit code. The first interrupt
 // or SIGTERM ends the context; a second one kills the process.

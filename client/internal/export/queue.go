@@ -119,7 +119,7 @@ func (x *Exporter) send(s *Sink, batch []*Record) error {
 	}
 	resp.Body.Close()
 	if resp.StatusCode/100 != 2 {
-		return fmt.Errorf("it responds with %s", resp.Status)
+		return fmt.Errorf("it responds with %d %s", resp.StatusCode, http.StatusText(resp.StatusCode))
 	}
 	return nil
 }

@@ -6,6 +6,8 @@ import (
 	"os"
 
 	"github.com/mattn/go-isatty"
+
+	"github.com/bursar-dev/bursar/internal/quiet"
 )
 
 // NewLogger returns the process's logger. It writes text for a person at a terminal, and JSON lines
@@ -13,9 +15,9 @@ import (
 func NewLogger(w io.Writer, level slog.Leveler) *slog.Logger {
 	options := &slog.HandlerOptions{Level: level}
 	if IsTerminal(w) {
-		return slog.New(slog.NewTextHandler(w, options))
+		return slog.New(quiet.Handler(slog.NewTextHandler(w, options)))
 	}
-	return slog.New(slog.NewJSONHandler(w, options))
+	return slog.New(quiet.Handler(slog.NewJSONHandler(w, options)))
 }
 
 // LevelDefault is the --log-level with which the command decides.
