@@ -11,6 +11,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/jsonbound"
 )
 
 // Bounds of a test call.
@@ -18,6 +19,7 @@ const (
 	trialTimeout   = 25 * time.Second // less than clients wait for a write
 	trialTokens    = 64
 	maxTrialAnswer = 1 << 20 // bytes
+	maxTrialValues = 10_000  // in its JSON
 )
 
 // The console may call no other origin than its own, so the control plane makes its test call. The route
@@ -107,7 +109,7 @@ func textOfReply(body []byte) string {
 		Choices []struct{ Message struct{ Content string } }
 		Content []struct{ Text string }
 	}
-	_ = json.Unmarshal(body, &r) // whatever could be read is used
+	_ = jsonbound.Unmarshal(body, &r, maxTrialValues) // whatever could be read is used
 	text := r.Error.Message
 	for _, c := range r.Choices {
 		text = cmp.Or(text, c.Message.Content)

@@ -8,6 +8,8 @@ import (
 	"math/big"
 	"strings"
 	"time"
+
+	"github.com/bursar-dev/bursar/internal/jsonbound"
 )
 
 const reportDay = 24 * time.Hour
@@ -37,6 +39,9 @@ type anthropicBucket struct {
 		Currency    string      `json:"currency"`
 	} `json:"results"`
 }
+
+// maxReportValues bounds the JSON of a page. A result takes about 25 bytes for each value, and a page has up to 8 MiB.
+const maxReportValues = 500_000
 
 // Errors about a report repeat nothing of it: the server may have echoed the admin key.
 var errNoReport = errors.New("the response is not a cost report: check kind and base_url")
@@ -74,7 +79,7 @@ func eachBucket[B any](data []byte, f func(*B) error) (next string, err error) {
 		HasMore *bool  `json:"has_more"`
 		Next    string `json:"next_page"`
 	}
-	if json.Unmarshal(data, &page) != nil || page.Data == nil || page.HasMore == nil || *page.HasMore && page.Next == "" {
+	if jsonbound.Unmarshal(data, &page, maxReportValues) != nil || page.Data == nil || page.HasMore == nil || *page.HasMore && page.Next == "" {
 		return "", errNoReport
 	}
 	for i := range page.Data {

@@ -2,13 +2,13 @@ package gateway
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"net/url"
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/client/provider"
+	"github.com/bursar-dev/bursar/internal/jsonbound"
 )
 
 // If the response to a submission is lost, the provider may run and bill a batch whose id nobody knows. So the
@@ -32,7 +32,7 @@ func (g *Gateway) findBatch(ctx context.Context, b *batch) error {
 		text, err := g.askAbout(ctx, b, b.Path, query)
 		var page filePage
 		if err == nil {
-			err = json.Unmarshal(text, &page)
+			err = jsonbound.Unmarshal(text, &page, maxListValues)
 		}
 		if err != nil {
 			return err

@@ -2,8 +2,6 @@ package gateway
 
 import (
 	"context"
-	"encoding/json"
-	"io"
 	"net/http"
 	"slices"
 	"strings"
@@ -18,12 +16,17 @@ const (
 	catalogTimeout = 10 * time.Second // to get one
 	maxCatalog     = 4 << 20          // bytes
 	maxCatalogs    = 100_000          // lists that are kept
+
+	maxListValues   = 200_000  // in the JSON of a provider's list of models, files or batches
+	maxListedModels = 10_000   // of one provider
+	maxCatalogBytes = 32 << 20 // of the names in all lists
 )
 
 // catalog keeps what providers say that they have.
 type catalog struct {
 	mu    sync.Mutex
 	lists map[string]*catalogList // by provider and credential
+	bytes int                     // of the names that have been put into lists
 }
 
 type catalogList struct {
@@ -40,7 +43,7 @@ func (g *Gateway) names(r *http.Request, d provider.Dialect, account string) (al
 	var said []string
 	for i := range providers {
 		if p := &providers[i]; p.Translate || p.speaks(d) {
-			said = append(said, g.namesAt(r, p)...)
+			said = append(said, g.namesAt(r, p, account)...)
 		}
 	}
 	slices.Sort(said)
@@ -54,12 +57,12 @@ func (g *Gateway) names(r *http.Request, d provider.Dialect, account string) (al
 }
 
 // namesAt returns what clients may call the models of one provider.
-func (g *Gateway) namesAt(r *http.Request, p *Provider) (said []string) {
+func (g *Gateway) namesAt(r *http.Request, p *Provider, account string) (said []string) {
 	listed := sync.OnceValue(func() []string {
 		if p.isCloud() { // a cloud lists more than is deployed
 			return nil
 		}
-		return g.listed(r, p)
+		return g.listed(r, p, account)
 	})
 	for alias, target := range p.Aliases {
 		prefix, isPattern := strings.CutSuffix(alias, "*")
@@ -85,7 +88,7 @@ func (g *Gateway) namesAt(r *http.Request, p *Provider) (said []string) {
 }
 
 // listed returns the models that a provider lists; what it said last, if it cannot be asked.
-func (g *Gateway) listed(r *http.Request, p *Provider) []string {
+func (g *Gateway) listed(r *http.Request, p *Provider, account string) []string {
 	key := p.ID + "\x00" + p.BaseURL + "\x00" + p.Credential
 	g.catalog.mu.Lock()
 	known := g.catalog.lists[key]
@@ -93,7 +96,7 @@ func (g *Gateway) listed(r *http.Request, p *Provider) []string {
 	if known != nil && time.Now().Before(known.until) {
 		return slices.Clone(known.models)
 	}
-	models, err := g.fetchModels(r, p)
+	models, err := g.fetchModels(r, p, account)
 	if err != nil {
 		g.log.Warn("a provider does not list its models", "provider", p.ID, "error", err)
 		if known == nil {
@@ -103,14 +106,18 @@ func (g *Gateway) listed(r *http.Request, p *Provider) []string {
 	}
 	g.catalog.mu.Lock()
 	defer g.catalog.mu.Unlock()
-	if g.catalog.lists == nil || len(g.catalog.lists) > maxCatalogs {
-		g.catalog.lists = map[string]*catalogList{}
+	if g.catalog.lists == nil || len(g.catalog.lists) > maxCatalogs || g.catalog.bytes > maxCatalogBytes {
+		g.catalog.lists, g.catalog.bytes = map[string]*catalogList{}, 0
+	}
+	const stringBytes = 16
+	for _, m := range models {
+		g.catalog.bytes += stringBytes + len(m)
 	}
 	g.catalog.lists[key] = &catalogList{models, time.Now().Add(catalogFresh)}
 	return slices.Clone(models)
 }
 
-func (g *Gateway) fetchModels(r *http.Request, p *Provider) ([]string, error) {
+func (g *Gateway) fetchModels(r *http.Request, p *Provider, account string) ([]string, error) {
 	ctx, cancel := context.WithTimeout(r.Context(), catalogTimeout)
 	defer cancel()
 	out, err := outgoing(ctx, r, route{Provider: p})
@@ -128,12 +135,18 @@ func (g *Gateway) fetchModels(r *http.Request, p *Provider) ([]string, error) {
 	var page struct {
 		Data []struct{ ID string }
 	}
-	if err := json.NewDecoder(io.LimitReader(resp.Body, maxCatalog)).Decode(&page); err != nil {
+	memory := g.bodies.Lease(account, responsePatience)
+	defer memory.Release()
+	body, err := memory.ReadAll(resp.Body, resp.ContentLength, maxCatalog)
+	if err == nil {
+		err = memory.Decode(body, &page, maxListValues)
+	}
+	if err != nil {
 		return nil, err
 	}
-	models := make([]string, len(page.Data))
-	for i, m := range page.Data {
-		models[i] = m.ID
+	models := make([]string, min(len(page.Data), maxListedModels))
+	for i := range models {
+		models[i] = page.Data[i].ID
 	}
 	return models, nil
 }

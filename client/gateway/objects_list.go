@@ -16,6 +16,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/client/provider"
+	"github.com/bursar-dev/bursar/internal/jsonbound"
 )
 
 // A provider's own list has the files of every account, and so have its cursors. So a list is made from the
@@ -25,6 +26,7 @@ const (
 	maxFilesSkipped = 2_000 // of other purposes or dialects, before a page has its first file
 	describedAtOnce = 8
 	maxDescription  = 64 << 10 // bytes
+	maxFileValues   = 200      // in the JSON of a description that comes in a list
 )
 
 // filePage has the members of OpenAI's lists and of Anthropic's.
@@ -167,7 +169,7 @@ func (g *Gateway) describeTogether(c *objectCall, at route, ids []string, bodies
 		return nil
 	}
 	var page struct{ Data []json.RawMessage }
-	_ = json.Unmarshal(body, &page) // what is no list describes nothing
+	_ = jsonbound.Unmarshal(body, &page, len(ids)*maxFileValues) // what is no list describes nothing
 	for _, item := range page.Data {
 		var file struct{ ID string }
 		_ = json.Unmarshal(item, &file) // likewise

@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -20,6 +19,7 @@ import (
 	"github.com/bursar-dev/bursar/client/gateway/credential"
 	"github.com/bursar-dev/bursar/client/gateway/demo"
 	"github.com/bursar-dev/bursar/client/outbound"
+	"github.com/bursar-dev/bursar/internal/jsonbound"
 )
 
 // Bounds of a connection test.
@@ -102,7 +102,7 @@ func modelIDs(body []byte) (ids []string, ok bool) {
 		Object string
 		Data   models
 	}
-	if json.Unmarshal(body, &list) != nil && json.Unmarshal(body, &list.Data) != nil {
+	if jsonbound.Unmarshal(body, &list, maxListValues) != nil && jsonbound.Unmarshal(body, &list.Data, maxListValues) != nil {
 		return nil, false
 	}
 	ids = []string{}

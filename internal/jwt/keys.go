@@ -10,6 +10,8 @@ import (
 	"slices"
 
 	"github.com/go-jose/go-jose/v4"
+
+	"github.com/bursar-dev/bursar/internal/jsonbound"
 )
 
 var encoding = base64.RawURLEncoding
@@ -30,7 +32,8 @@ func ParseKeys(text []byte) (keys KeySet, err error) {
 	var set struct {
 		Keys []json.RawMessage `json:"keys"`
 	}
-	if json.Unmarshal(text, &set) != nil {
+	const maxValues = 20_000 // a key has about ten
+	if jsonbound.Unmarshal(text, &set, maxValues) != nil {
 		return nil, errors.New(`is not a key set, which has the form {"keys":[…]}`)
 	}
 	for _, raw := range set.Keys {

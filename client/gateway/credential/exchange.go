@@ -14,11 +14,14 @@ import (
 	"time"
 
 	"golang.org/x/oauth2"
+
+	"github.com/bursar-dev/bursar/internal/jsonbound"
 )
 
 const (
 	exchangeTimeout = 15 * time.Second
 	maxResponse     = 256 << 10 // bytes, of a token service or in a file
+	maxValues       = 1000      // in the JSON of a token service, which libraries decode into maps
 )
 
 var errNoToken = &Error{Reason: "the token service's response has no token"}
@@ -51,6 +54,8 @@ func (x *exchange) RoundTrip(r *http.Request) (*http.Response, error) {
 		if code := errorCode.FindSubmatch(body); code != nil {
 			x.failure.Reason += " (" + cmp.Or(string(code[1]), string(code[2])) + ")"
 		}
+	case jsonbound.Values(body) > maxValues:
+		x.failure = errNoToken
 	default:
 		resp.Body = io.NopCloser(bytes.NewReader(body))
 		return resp, nil
