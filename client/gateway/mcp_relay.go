@@ -48,6 +48,7 @@ type mcpRelay struct {
 	timer    *time.Timer     // ends it after silence; nil: the client listens, and the server may have nothing to say
 	silence  time.Duration
 	response io.Reader
+	copies   *bodies.Lease // of the message that is being passed on
 }
 
 // Read implements io.Reader for the server's response.
@@ -152,7 +153,7 @@ func (y *mcpRelay) failure(err error) error {
 	_, refused := errors.AsType[*guardrail.Error](err)
 	status, cause := http.StatusBadGateway, ""
 	switch {
-	case own, refused, errors.Is(err, client.ErrDenied), errors.Is(err, bodies.ErrFull), y.r.Context().Err() != nil:
+	case own, refused, errors.Is(err, client.ErrDenied), errors.Is(err, client.ErrUnavailable), errors.Is(err, bodies.ErrFull), y.r.Context().Err() != nil:
 		return err
 	case errors.Is(err, journal.ErrUnwritable):
 		return errJournal
@@ -221,6 +222,8 @@ func (y *mcpRelay) relay(resp *http.Response) error {
 	}
 	memory := y.g.bodies.Lease(y.who.Account, responsePatience)
 	defer memory.Release()
+	y.copies = memory.Another()
+	defer y.copies.Release()
 	if status/100 == 2 && mediaType(resp.Header) == eventStream {
 		y.relayEvents(status, &mcp.Events{From: y, Limit: maxMCPMessage, Memory: memory})
 		return nil
@@ -229,7 +232,7 @@ func (y *mcpRelay) relay(resp *http.Response) error {
 	if err != nil {
 		return err
 	}
-	contentType := "application/json"
+	body, contentType := y.message.Unwrap(body), "application/json"
 	reply, err := y.message.ReplyIn(body)
 	switch {
 	case status/100 == 2 && y.message.ID != nil && status != http.StatusAccepted && !reply.Ends():
@@ -255,6 +258,9 @@ func (y *mcpRelay) pass(message []byte, reply mcp.Reply, status int) ([]byte, er
 	if reply.Ends() {
 		y.end(toolResults[reply])
 	}
+	if err := y.copies.Resize(2 * int64(len(message))); err != nil { // each edit makes a copy of the one before
+		return nil, err
+	}
 	if y.message.MayGetTools() {
 		message = mcp.FilterTools(message, y.server.ID, y.decision.ToolLists)
 	}
@@ -273,7 +279,7 @@ func (y *mcpRelay) pass(message []byte, reply mcp.Reply, status int) ([]byte, er
 		masked, err = scan(message)
 	}
 	if masked != nil {
-		message = masked
+		message, err = masked, y.copies.Resize(2*int64(len(masked)))
 	}
 	return y.withoutSecrets(message, minHeader), err // last, because the edits need valid JSON
 }
@@ -316,12 +322,7 @@ func (y *mcpRelay) relayEvents(status int, events *mcp.Events) {
 		e, err := events.Next()
 		reply := mcp.Unrelated
 		if err == nil && e.IsMessage() {
-			if reply, err = y.message.ReplyIn(e.Data); err == nil {
-				sent := e.Data
-				if e.Data, err = y.pass(sent, reply, status); err != nil && y.timer == nil && !reply.Ends() {
-					e.Data, err = y.withheld(sent, err), nil
-				}
-			}
+			reply, err = y.passEvent(&e, status)
 		}
 		if err != nil {
 			y.endEvents(to, err, resumable)
@@ -332,6 +333,7 @@ func (y *mcpRelay) relayEvents(status int, events *mcp.Events) {
 			y.end(toolUnknown)
 			return
 		}
+		y.copies.Release()
 		switch {
 		case reply.Ends():
 			y.drain()
@@ -340,6 +342,20 @@ func (y *mcpRelay) relayEvents(status int, events *mcp.Events) {
 			y.silence = max(y.silence, questionSilence)
 		}
 	}
+}
+
+// passEvent gives an event the data that the client gets.
+func (y *mcpRelay) passEvent(e *mcp.Event, status int) (mcp.Reply, error) {
+	sent := e.Data
+	reply, err := y.message.ReplyIn(sent)
+	if err != nil { // such as a heartbeat. Clients read on, and the result may follow
+		e.Data, e.HasData = nil, false
+		return mcp.Unrelated, nil
+	}
+	if e.Data, err = y.pass(sent, reply, status); err != nil && y.timer == nil && !reply.Ends() {
+		e.Data, err = y.withheld(sent, err), nil
+	}
+	return reply, err
 }
 
 // drain reads the little that follows a reply.

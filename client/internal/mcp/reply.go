@@ -2,6 +2,7 @@ package mcp
 
 import (
 	"bytes"
+	"encoding/json"
 	"errors"
 	"slices"
 	"strconv"
@@ -26,26 +27,53 @@ func (r Reply) Ends() bool { return r >= Result }
 // ErrMalformed says that a server has sent something else than a JSON-RPC message.
 var ErrMalformed = errors.New("it is not a JSON-RPC message")
 
+// maxResultMembers bounds the members of a result, of which the protocol has a few. Each may be edited, even if it
+// repeats a name.
+const maxResultMembers = 1000
+
+// Unwrap returns the message in a response that is no stream. As in the SDK for TypeScript, a byte order mark may
+// precede it, and it may be in a list, of which only the request's reply is kept.
+func (r *Request) Unwrap(body []byte) []byte {
+	body = bytes.TrimPrefix(body, []byte("\ufeff"))
+	if !bytes.HasPrefix(bytes.TrimLeft(body, spaces), []byte("[")) || !json.Valid(body) {
+		return body
+	}
+	for _, message := range items(body) {
+		if reply, _ := r.ReplyIn(message); reply.Ends() { // what is malformed ends nothing
+			return message
+		}
+	}
+	return body
+}
+
 // ReplyIn reads a message of the server. Errors: ErrMalformed.
 func (r *Request) ReplyIn(message []byte) (Reply, error) {
 	if !isObject(message) {
 		return Unrelated, ErrMalformed
 	}
 	var id, method, result, failure []byte
+	members := 0
 	for name, value := range items(message) {
 		switch text(name) {
 		case "id":
 			id = value
 		case "method":
-			method = value
+			if string(value) != "null" { // some servers write every member
+				method = value
+			}
 		case "result":
 			result = value
+			for range items(result) {
+				members++
+			}
 		case "error":
 			failure = value
 		}
 	}
 	failed := len(failure) > 0 && failure[0] == '{' && (result == nil || result[0] == 'n')
 	switch {
+	case members > maxResultMembers:
+		return Unrelated, ErrMalformed
 	case method != nil && id != nil:
 		return Question, nil
 	case method != nil:
@@ -97,7 +125,9 @@ func Answered(message []byte) (r Request) {
 	for name, value := range items(message) {
 		switch text(name) {
 		case "method":
-			return Request{}
+			if string(value) != "null" {
+				return Request{}
+			}
 		case "id":
 			if isID(value) {
 				r.ID = value
@@ -111,11 +141,16 @@ func Answered(message []byte) (r Request) {
 // returns them. change gets and returns a JSON object with the member text; nil keeps them.
 func EditInstructions(message []byte, change func(object []byte) ([]byte, error)) ([]byte, error) {
 	var edits []edit
+	found := false
 	for name, result := range items(message) {
 		for inner, value := range items(result) {
 			if text(name) != "result" || text(inner) != "instructions" {
 				continue
 			}
+			if found {
+				return nil, ErrMalformed // each would be scanned by itself
+			}
+			found = true
 			changed, err := change(slices.Concat([]byte(`{"text":`), value, []byte("}")))
 			if err != nil {
 				return nil, err
