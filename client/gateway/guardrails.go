@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"net/http"
@@ -13,8 +14,9 @@ import (
 	"github.com/bursar-dev/bursar/client/provider"
 )
 
-// The decision that admits a call names its guardrails, so the order is: reserve, scan, send. A caller without budget
-// causes no scan, a blocked request releases its reservation, and a response is metered before it is scanned.
+// The decision that admits a call names its guardrails, so the order is: reserve, scan, send. A call that a budget
+// refuses causes no scan, a blocked request releases its reservation, and a response is metered before it is scanned.
+// A free call reserves nothing, so it counts as a request if it causes a scan: services bill by the text.
 
 // Guardrails is implemented by Providers that know the accounts' guardrails. With others, a call whose policies name a
 // guardrail is refused.
@@ -62,6 +64,7 @@ func (g *Gateway) guardsAny(account string, x client.Guardrail, to []route) bool
 }
 
 // screenFor returns the guardrails that a decision names for a call that may go to any of some providers, or nil.
+// callID is empty for a free call.
 func (g *Gateway) screenFor(d *client.CheckResponse, who client.CheckRequest, model, callID string, to ...route) (*guardrail.Screen, error) {
 	if d.Degraded && len(g.guardrailsOf(who.Account)) > 0 { // nobody knows which of them apply
 		return nil, client.ErrUnavailable
@@ -74,6 +77,9 @@ func (g *Gateway) screenFor(d *client.CheckResponse, who client.CheckRequest, mo
 		CallID: callID, Verdicts: &g.verdicts, Memory: g.bodies.Lease(who.Account, responsePatience), Explain: whyUnscanned,
 		Report:  func(o guardrail.Outcome) { g.scanned(who, model, o) },
 		Refused: func(e *guardrail.Error) { g.report(who, model, e.Code, e.Message) },
+	}
+	if callID == "" {
+		s.Admit = func(ctx context.Context) error { return g.countScan(ctx, who) }
 	}
 	known := g.guardrailsOf(who.Account)
 	for n, id := range slices.Concat(d.Guardrails, d.ObservedGuardrails) {
@@ -102,6 +108,17 @@ func (g *Gateway) screenFor(d *client.CheckResponse, who client.CheckRequest, mo
 		return nil, nil
 	}
 	return s, nil
+}
+
+// countScan counts a free call as one request. Its policies' lists have passed it already, so the check names neither
+// a model nor a tool, but only a server, which no list refuses.
+func (g *Gateway) countScan(ctx context.Context, who client.CheckRequest) error {
+	who.Tool, who.Usage = "guardrail/", client.Usage{"requests": 1}
+	d, err := g.opts.Client.Check(ctx, who)
+	if err == nil && !d.Allowed {
+		return &client.DeniedError{Decision: d}
+	}
+	return err
 }
 
 // whyUnscanned is causeOf for a guardrail's service, which only --outbound-allow lets be private.
@@ -188,7 +205,7 @@ func (a *providerAttempt) screenResponse(w http.ResponseWriter, r *http.Request,
 	case !a.screen.Scans(guardrail.Response) || e.Free || e.InputOnly() || e.AnswersWithSound():
 	case resp.ContentLength < 0:
 		a.scanned = a.screen.Stream(resp.Body, e)
-		resp.Body = a.scanned
+		resp.Body, a.scanned.EndedByGateway = a.scanned, a.endedByGateway
 	default:
 		if a.refusal = screenWhole(r, a.screen, resp); a.refusal != nil {
 			resp.Body.Close()
@@ -206,13 +223,27 @@ func (a *providerAttempt) screenResponse(w http.ResponseWriter, r *http.Request,
 	}
 }
 
+// endedByGateway reports whether the error that ends a stream is the gateway's own, and not the provider's.
+func (a *providerAttempt) endedByGateway() bool {
+	if a.reply != nil && a.reply.Malformed() {
+		return true
+	}
+	failure := a.governed.Failure()
+	return failure != "" && failure != client.FailureProvider
+}
+
 // screenWhole scans a response that is in memory, and masks it.
 func screenWhole(r *http.Request, s *guardrail.Screen, resp *http.Response) error {
 	masked, err := s.Body(r.Context(), guardrail.Response, "", peek(resp))
-	if masked != nil {
-		resp.Body, resp.ContentLength = readCloser{bytes.NewReader(masked), resp.Body}, int64(len(masked))
+	if masked == nil {
+		return err
 	}
-	return err
+	memory := s.Memory.Another() // a client may take long to read it
+	if err := memory.Grow(int64(len(masked))); err != nil {
+		return err
+	}
+	resp.Body, resp.ContentLength = &translatedBody{bytes.NewReader(masked), resp.Body, memory}, int64(len(masked))
+	return nil
 }
 
 func failureOf(refusal error) string {

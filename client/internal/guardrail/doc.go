@@ -13,6 +13,7 @@
 //
 //	screen.go     the guardrails of one call, and their modes
 //	verdict.go    verdicts for many texts: batches, and the memory of earlier ones
+//	memory.go     what verdicts and masks take of the account's memory
 //	service.go    LiteLLM's generic guardrail API
 //	bedrock.go    Bedrock's ApplyGuardrail
 //	document.go   the texts of a body, and the body with changed texts

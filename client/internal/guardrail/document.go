@@ -7,6 +7,8 @@ import (
 	"mime"
 	"slices"
 	"strings"
+
+	"github.com/bursar-dev/bursar/client/internal/bodies"
 )
 
 // Why a body cannot be scanned.
@@ -16,17 +18,19 @@ var (
 )
 
 const (
-	maxFields  = 100_000 // of one body, with those in its tools' arguments
-	fieldBytes = 256     // of memory
+	maxFields    = 100_000 // of one body, with those in its tools' arguments
+	fieldBytes   = 256     // of memory
+	fieldsAtOnce = 128     // whose memory is counted together
 )
 
 // text is what a guardrail judges. A verdict may change now.
 type text struct {
-	was, now  string
-	reasoning bool      // of a kind that a provider may sign
-	signed    bool      // it must not be changed
-	inner     *document // it is JSON, as a tool's arguments are, and stands for the texts in that
-	token     *token    // inner is the payload of a reasoning token
+	was, now    string
+	reasoning   bool      // of a kind that a provider may sign
+	instruction bool      // the application has written it: a system prompt, a tool's description or a schema
+	signed      bool      // it must not be changed
+	inner       *document // it is JSON, as a tool's arguments are, and stands for the texts in that
+	token       *token    // inner is the payload of a reasoning token
 }
 
 func newText(s string) *text { return &text{was: s, now: s} }
@@ -35,7 +39,7 @@ func newText(s string) *text { return &text{was: s, now: s} }
 // nothing and a mask leaves valid JSON. They count as fields of the document d.
 func (d *document) newArguments(s string) (t *text, err error) {
 	if t = newText(s); isObject(s) {
-		t.inner, err = readJSON(s, place{free: true}, d.count)
+		t.inner, err = readJSON(s, place{free: true, memory: d.memory}, d.count)
 		d.count = t.inner.count
 	}
 	return t, err
@@ -82,6 +86,7 @@ type field struct {
 	start, end int
 	encoding   encoding
 	head       string
+	ofError    bool   // it is part of a stream's error event
 	piece      *piece // in a stream; nil: the text is whole
 }
 
@@ -89,8 +94,9 @@ type field struct {
 type document struct {
 	body   string
 	fields []field
-	count  int  // towards maxFields
-	signs  bool // it has a provider's signature of reasoning
+	count  int           // towards maxFields
+	memory *bodies.Lease // grows with count
+	signs  bool          // it has a provider's signature of reasoning
 }
 
 // appendTo appends the texts that are whole.

@@ -19,6 +19,7 @@ var errFrame = errors.New("its stream has a malformed frame")
 type event struct {
 	*document
 	raw  []byte
+	own  bool                     // it is an error of the gateway's own, and has no text
 	wrap func(data string) []byte // returns the event with other data
 }
 

@@ -4,15 +4,26 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/bursar-dev/bursar/client/internal/bodies"
 )
 
 // minDigits is the length from which a number in a free-form object is a text: it may be a card or a phone number.
 const minDigits = 6
 
+// maxKinds bounds the types that are noted of an object which repeats that member.
+const maxKinds = 8
+
 var (
 	// pieceNames are the strings that the APIs stream piece by piece, and argumentNames those that add up to JSON.
 	pieceNames    = setOf(`delta text content refusal thinking reasoning reasoning_content summary transcript completion generation outputText`)
 	argumentNames = setOf(`arguments partial_json input`)
+	// instructions are the members of a request that the application writes, and instructionRoles its messages.
+	instructions = setOf(`system instructions systemInstruction system_instruction tools functions toolConfig tool_config
+		response_format output_config outputConfig generationConfig`)
+	instructionRoles = setOf(`"system" "developer"`)
+	// countedRequests are the members in which a count of tokens has its request.
+	countedRequests = setOf(`converse generateContentRequest`)
 	// laneNames tell apart the texts of a stream that have the same name.
 	laneNames = setOf(`index output_index content_index summary_index contentBlockIndex thought`)
 )
@@ -26,6 +37,10 @@ type place struct {
 	free               bool // in a free-form object
 	reasoning          bool // that a provider may sign
 	skipped            bool
+	instruction        bool
+	ofError            bool
+
+	memory *bodies.Lease // for the fields of the document
 }
 
 // member returns the place of a member of the object at p, whose value begins with first.
@@ -38,6 +53,10 @@ func (p place) member(name string, first byte) place {
 	isEcho := echoes[name] || echoedObjects[name] && first == '{'
 	p.skipped = p.skipped || p.response && (isTop && isEcho || tokenLists[name])
 	p.reasoning = p.reasoning || signedReasoning[name] || name == "thinking" && first == '"'
+	isFormat := name == "text" && first == '{' // of the Responses API
+	isOfRequest := !p.response && (p.depth == 1 || p.depth <= 3 && countedRequests[p.parent])
+	p.instruction = p.instruction || isOfRequest && (instructions[name] || isFormat)
+	p.ofError = p.ofError || p.streamed && isTop && name == "error"
 	isResult := name == "response" && (p.parent == "functionResponse" || p.parent == "function_response")
 	isRequest := name == "input" && p.depth == 1 // of Bedrock's count-tokens
 	p.free = first == '{' && (isResult || freeForm[name] && !isRequest && p.parent != "inputSchema" && p.parent != "properties")
@@ -64,7 +83,7 @@ type walker struct {
 }
 
 func readJSON(body string, at place, count int) (*document, error) {
-	w := walker{document: &document{body: body, count: count}}
+	w := walker{document: &document{body: body, count: count, memory: at.memory}}
 	w.value(at)
 	slices.SortFunc(w.fields, func(a, b field) int { return a.start - b.start })
 	return w.document, w.err
@@ -79,10 +98,17 @@ func (w *walker) next() byte {
 }
 
 func (w *walker) add(f field, p place) {
-	if w.count++; w.count > maxFields {
+	switch w.count++; {
+	case w.err != nil:
+	case w.count > maxFields:
 		w.err = errTooMany
+	case w.count%fieldsAtOnce == 0:
+		w.err = w.memory.Grow(fieldsAtOnce * fieldBytes)
+	}
+	if w.err != nil {
 		return
 	}
+	f.instruction, f.ofError = p.instruction, p.ofError
 	if f.reasoning = p.reasoning; f.reasoning {
 		w.reasoning = append(w.reasoning, f.text)
 	}
@@ -133,7 +159,7 @@ func (w *walker) scalar(p place) {
 
 func (w *walker) addString(f field, p place) {
 	switch {
-	case p.skipped || f.was == "":
+	case w.err != nil, p.skipped || f.was == "":
 		return
 	case p.free, w.readToken(&f, p):
 	case isSetting(p.parent, p.name, f.was):
@@ -162,6 +188,8 @@ func (w *walker) readArguments(f *field) {
 // object walks an object. What its type and its indexes say is applied at its end, since they may come last.
 func (w *walker) object(p place) {
 	var kinds, lane []string
+	var role string
+	var hasMessage bool
 	var byKind []field // strings whose meaning depends on the type
 	first, firstReasoning, signed := len(w.fields), len(w.reasoning), false
 	for w.at++; w.next() != '}'; {
@@ -181,7 +209,11 @@ func (w *walker) object(p place) {
 		case m.free:
 		case m.name == "signature" && value[0] == '"' && len(value) > len(`""`):
 			signed = w.isProviders(start)
-		case m.name == "type" && value[0] == '"':
+		case m.name == "message" && value[0] == '"':
+			hasMessage = true
+		case m.name == "role" && p.depth == 1 && !p.response:
+			role = value
+		case m.name == "type" && value[0] == '"' && len(kinds) < maxKinds:
 			kinds = append(kinds, unescape(value[1:len(value)-1]))
 		case m.skipped && !p.skipped && tokenLists[m.name]:
 			w.add(field{text: newText(""), start: start, end: w.at, encoding: tokenList}, m)
@@ -192,6 +224,13 @@ func (w *walker) object(p place) {
 	w.at++
 	for _, f := range byKind {
 		w.addByKind(f, kinds, p.member(f.head, '"'))
+	}
+	for i := first; i < len(w.fields) && instructionRoles[role]; i++ {
+		w.fields[i].instruction = true
+	}
+	isError := p.streamed && p.depth == 0 && hasMessage // of the Responses API, or an exception of AWS
+	for i := first; i < len(w.fields) && isError; i++ {
+		w.fields[i].ofError = true
 	}
 	for _, t := range w.reasoning[firstReasoning:] {
 		t.signed = signed

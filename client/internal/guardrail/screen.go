@@ -109,8 +109,21 @@ type Screen struct {
 	Explain    func(error) string // says why a service was not reached, fit for the caller
 	Report     func(Outcome)      // hears of each scan
 	Refused    func(*Error)       // hears of each refusal
+	// Admit, if set, is asked before a service is, until it has returned nil once. Its error refuses the call.
+	Admit func(context.Context) error
 
 	notes []string
+}
+
+func (s *Screen) admit(ctx context.Context) error {
+	if s.Admit == nil {
+		return nil
+	}
+	if err := s.Admit(ctx); err != nil {
+		return err
+	}
+	s.Admit = nil
+	return nil
 }
 
 // Scans reports whether any guardrail looks in that direction.
@@ -126,7 +139,7 @@ func (s *Screen) Notes() string {
 	return strings.Join(s.notes, " ")
 }
 
-// Body returns a body with its masks, or nil if it passes as it is. Errors: *Error, bodies.ErrFull, ctx's.
+// Body returns a body with its masks, or nil if it passes as it is. Errors: *Error, bodies.ErrFull, ctx's, Admit's.
 func (s *Screen) Body(ctx context.Context, d Direction, contentType string, body []byte) (masked []byte, _ error) {
 	if !s.Scans(d) {
 		return nil, nil
@@ -136,15 +149,14 @@ func (s *Screen) Body(ctx context.Context, d Direction, contentType string, body
 	if err := memory.Grow(2 * int64(len(body))); err != nil { // its texts, and a request to a service
 		return nil, err
 	}
-	doc, err := readBody(contentType, body, place{response: d == Response})
-	if err != nil {
+	doc, err := readBody(contentType, body, place{response: d == Response, memory: memory})
+	if errors.Is(err, bodies.ErrFull) {
+		return nil, err
+	} else if err != nil {
 		return nil, s.Unsupported(d, err.Error())
 	}
-	if err := memory.Grow(int64(doc.count) * fieldBytes); err != nil {
-		return nil, err
-	}
 	texts := doc.appendTo(nil)
-	if err := s.scan(ctx, d, texts); err != nil || !changed(texts) {
+	if err := s.scan(ctx, d, texts, memory); err != nil || !changed(texts) {
 		return nil, err
 	}
 	return []byte(doc.render(true)), nil
@@ -177,17 +189,26 @@ func (s *Screen) refuse(code client.Code, d Direction, reason, format string, a 
 	return e
 }
 
-// scan has each guardrail judge the texts, and changes them as it says.
-func (s *Screen) scan(ctx context.Context, d Direction, texts []*text) error {
+// scan has each guardrail judge the texts, and changes them as it says. memory grows by what that takes.
+func (s *Screen) scan(ctx context.Context, d Direction, texts []*text, memory *bodies.Lease) error {
+	masks := &maskMemory{lease: memory}
 	for i := range s.Guardrails {
 		g := &s.Guardrails[i]
 		if !g.scans(d) {
 			continue
 		}
 		began := time.Now()
-		found := (&scan{Screen: s, guardrail: g, direction: d}).judge(ctx, texts)
+		found := (&scan{Screen: s, guardrail: g, direction: d, masks: masks}).judge(ctx, texts)
 		if ctx.Err() != nil {
 			return ctx.Err()
+		}
+		if found.refusal == nil {
+			found.refusal = masks.grow(found.maskedBytes(g, texts))
+		}
+		if found.refusal != nil && g.Mode == ModeObserve {
+			continue
+		} else if found.refusal != nil {
+			return found.refusal
 		}
 		result := found.apply(g, texts)
 		cause := s.why(found.err)
@@ -227,7 +248,7 @@ func (f *findings) apply(g *Guardrail, texts []*text) Result {
 	}
 	result := Passed
 	for _, t := range texts {
-		switch edits := f.masks[t.now]; {
+		switch edits := f.masks[g.subject(t)]; {
 		case edits == nil:
 		case !t.signed:
 			t.now, result = apply(t.now, edits), Masked

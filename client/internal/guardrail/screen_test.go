@@ -227,7 +227,10 @@ func TestALongFindingAndManyShortOnesStaySmallEdits(t *testing.T) {
 }
 
 func TestBedrockGetsLongTextsInParts(t *testing.T) {
-	over, lines := new(service), strings.Repeat("Card "+card+" was used.\n", 2500)
+	over, lines := new(service), ""
+	for n := range 2500 { // a part that repeats another would be remembered
+		lines += fmt.Sprintf("Card %s was used %d times.\n", card, n)
+	}
 	got := must(pass(newScreen(over, atBedrock), "a", lines, strings.Repeat("é", 20_000), "b"))
 	if got[1] != strings.ReplaceAll(lines, card, placeholder) || len(strings.Join(over.texts(), "")) != len(lines)+40_002 {
 		t.Errorf("%d cards are left after %d requests", strings.Count(got[1], card), len(over.requests))

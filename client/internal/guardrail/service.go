@@ -6,7 +6,12 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"net/http"
+	"slices"
+	"strconv"
+	"time"
+	"unicode/utf8"
 
 	"github.com/bursar-dev/bursar/client/internal/bodies"
 )
@@ -20,9 +25,17 @@ const (
 	errMalformed responseError = "its service's response is not a verdict"
 	errTextCount responseError = "its service wants to change the texts, but has not returned one for each"
 	errOversized responseError = "its service's response is too large"
+	errThrottled responseError = "its service has responded with HTTP 429 for longer than its timeout_ms; raise that, or the service's quota"
 )
 
-// post sends a request to the service and reads its response. It follows no redirect.
+// Bounds of asking a service.
+const (
+	maxVerdictValues = 50_000 // in its JSON: 1,000 texts, or the findings in 25,000 bytes
+	firstBackoff     = 200 * time.Millisecond
+	maxBackoff       = time.Second // quotas are by the second
+)
+
+// post sends a request to the service and reads its response.
 func (s *scan) post(ctx context.Context, url string, header http.Header, request, response any) error {
 	var body bytes.Buffer
 	encoder := json.NewEncoder(&body)
@@ -32,16 +45,11 @@ func (s *scan) post(ctx context.Context, url string, header http.Header, request
 	}
 	// The response may have every text again, with each byte escaped, and Bedrock's has its findings besides.
 	limit := 1<<20 + 8*int64(body.Len())
-	out, err := http.NewRequestWithContext(ctx, http.MethodPost, url, bytes.NewReader(body.Bytes()))
-	if err != nil {
-		return responseError("its URL is not valid")
-	}
-	out.Header = header
 	for name, value := range s.guardrail.Headers {
-		out.Header.Set(name, value)
+		header.Set(name, value)
 	}
-	out.Header.Set("Content-Type", "application/json")
-	resp, err := s.guardrail.Transport.RoundTrip(out)
+	header.Set("Content-Type", "application/json")
+	resp, err := s.send(ctx, url, header, body.Bytes())
 	if err != nil {
 		return err
 	}
@@ -52,15 +60,50 @@ func (s *scan) post(ctx context.Context, url string, header http.Header, request
 	memory := s.Memory.Another()
 	defer memory.Release()
 	whole, err := memory.ReadAll(resp.Body, resp.ContentLength, limit)
-	switch {
-	case errors.Is(err, bodies.ErrTooLarge):
+	if err == nil {
+		err = decode(memory, whole, response)
+	}
+	if errors.Is(err, bodies.ErrTooLarge) {
 		return errOversized
-	case err != nil:
-		return err
-	case json.Unmarshal(whole, response) != nil:
+	}
+	return err
+}
+
+func decode(memory *bodies.Lease, whole []byte, response any) error {
+	if !utf8.Valid(whole) { // each such byte would take three
 		return errMalformed
 	}
-	return nil
+	err := memory.Decode(whole, response, maxVerdictValues)
+	if err == nil || errors.Is(err, bodies.ErrTooLarge) || errors.Is(err, bodies.ErrFull) {
+		return err
+	}
+	return errMalformed // the error may quote the response
+}
+
+// send repeats a request that the service's rate limit refuses, as long as the scan has time. It follows no redirect.
+func (s *scan) send(ctx context.Context, url string, header http.Header, body []byte) (*http.Response, error) {
+	for backoff := firstBackoff; ; backoff = min(2*backoff, maxBackoff) {
+		out, err := http.NewRequestWithContext(ctx, http.MethodPost, url, bytes.NewReader(body))
+		if err != nil {
+			return nil, responseError("its URL is not valid")
+		}
+		out.Header = header
+		resp, err := s.guardrail.Transport.RoundTrip(out)
+		if err != nil || resp.StatusCode != http.StatusTooManyRequests {
+			return resp, err
+		}
+		resp.Body.Close()
+		seconds, _ := strconv.ParseUint(resp.Header.Get("Retry-After"), 10, 16) // a date counts as none
+		wait := max(backoff/2+rand.N(backoff/2), time.Duration(seconds)*time.Second)
+		if deadline, _ := ctx.Deadline(); time.Until(deadline) <= wait {
+			return nil, errThrottled
+		}
+		select {
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		case <-time.After(wait):
+		}
+	}
 }
 
 // genericRequest is GenericGuardrailAPIRequest in LiteLLM.
@@ -80,8 +123,8 @@ type genericCaller struct {
 	Account string `json:"user_api_key_org_id,omitempty"`
 }
 
-func (s *scan) askGeneric(ctx context.Context, texts []string) (verdict, error) {
-	g, c, header := s.guardrail, s.Caller, http.Header{}
+func (s *scan) askGeneric(ctx context.Context, b batch) (verdict, error) {
+	g, c, header, texts := s.guardrail, s.Caller, http.Header{}, b.texts
 	if g.Credential != "" {
 		header.Set("X-Api-Key", g.Credential)
 	}
@@ -99,7 +142,15 @@ func (s *scan) askGeneric(ctx context.Context, texts []string) (verdict, error) 
 	}
 	var v verdict
 	switch response.Action {
-	case "NONE":
+	case "NONE": // LiteLLM applies the texts under this action, too, so services rely on that
+		_ = json.Unmarshal(response.Texts, &v.texts) // it needs none
+		if len(v.texts) == len(texts) && !slices.Equal(v.texts, texts) {
+			return v, nil
+		}
+		if slices.ContainsFunc(v.texts, func(text string) bool { return !slices.Contains(texts, text) }) {
+			return verdict{}, errTextCount
+		}
+		return verdict{}, nil
 	case "BLOCKED":
 		v.blocked = true
 		_ = json.Unmarshal(response.Reason, &v.reason) // it needs no reason

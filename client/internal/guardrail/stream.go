@@ -30,10 +30,16 @@ const (
 	keepAliveEvery = 10 * time.Second
 )
 
+// endsHere begins the gateway's message about a stream that it cannot read on.
+const endsHere = "The response ends here: "
+
 var errHeldTooMuch = errors.New("more than 64 MiB of its stream would be held")
 
 // Stream is the body of a streamed response as the client gets it. It is not safe for concurrent use.
 type Stream struct {
+	// EndedByGateway, if set, reports whether the gateway has ended the stream that is read, with an error of its own.
+	EndedByGateway func() bool
+
 	screen   *Screen
 	from     io.ReadCloser
 	endpoint *provider.Endpoint
@@ -49,10 +55,11 @@ type Stream struct {
 	untilEnd  bool // a text is to be changed
 	signs     bool // the provider signs its reasoning
 
-	ready   [][]byte
-	written time.Time
-	refusal error // the rest is read only to be metered
-	err     error // of the reader, after ready
+	ready    [][]byte
+	written  time.Time
+	refusal  error  // the rest is read only to be metered
+	err      error  // of the reader, after ready
+	ownError []byte // the gateway's events that end a refused stream; nil: it ends with the refusal
 }
 
 // Stream returns the events of from as far as the guardrails let them pass. After a refusal it reads from to its end, so
@@ -98,6 +105,11 @@ func (s *Stream) fill() {
 	var n int
 	if n, s.err = s.from.Read(s.buf); s.refusal == nil {
 		if s.refusal = s.take(s.buf[:n], s.err != nil); s.refusal != nil {
+			for _, e := range s.held {
+				if e.own {
+					s.ownError = append(s.ownError, e.raw...)
+				}
+			}
 			s.held, s.framing = nil, nil
 			s.memory.Release()
 		}
@@ -111,7 +123,10 @@ func (s *Stream) fill() {
 }
 
 func (s *Stream) errorEvent() []byte {
-	kind, message := provider.NoDecision, "The response ends here: "+s.refusal.Error()+"."
+	if s.ownError != nil {
+		return s.ownError
+	}
+	kind, message := provider.NoDecision, endsHere+s.refusal.Error()+"."
 	if e, ok := errors.AsType[*Error](s.refusal); ok {
 		kind, message = e.Kind(), e.Message
 	}
@@ -129,6 +144,7 @@ func (s *Stream) take(more []byte, ended bool) error {
 		if e == nil {
 			break
 		}
+		s.exemptOwnError(e)
 		if e.signs && !s.signs {
 			s.signs, s.untilEnd = true, false // the next scan tells whether a text is still to be changed
 		}
@@ -151,6 +167,19 @@ func (s *Stream) take(more []byte, ended bool) error {
 		return s.scan(ended)
 	}
 	return nil
+}
+
+// exemptOwnError keeps the gateway's own error from being scanned, so that the client learns why its stream has ended.
+// A provider's error is scanned, because it may quote the model.
+func (s *Stream) exemptOwnError(e *event) {
+	if !slices.ContainsFunc(e.fields, func(f field) bool { return f.ofError }) {
+		return
+	}
+	ofMalformedStream := slices.ContainsFunc(e.fields, func(f field) bool { return f.ofError && strings.HasPrefix(f.was, endsHere) })
+	if ofMalformedStream || s.EndedByGateway != nil && s.EndedByGateway() {
+		e.fields = slices.DeleteFunc(e.fields, func(f field) bool { return f.ofError })
+		e.own = len(e.fields) == 0
+	}
 }
 
 // lane is the held pieces of one text.
@@ -220,7 +249,7 @@ func (s *Stream) scan(ended bool) error {
 	for _, e := range s.held[:count] {
 		texts = e.appendTo(texts)
 	}
-	if err := s.screen.scan(context.Background(), Response, texts); err != nil { // a stream outlives its request's context
+	if err := s.screen.scan(context.Background(), Response, texts, s.memory); err != nil { // a stream outlives its request's context
 		return err
 	}
 	masked := changed(texts)

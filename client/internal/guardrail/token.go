@@ -58,7 +58,7 @@ func (w *walker) readToken(f *field, p place) bool {
 	if err != nil || !json.Valid(plain) {
 		return false
 	}
-	inner := walker{document: &document{body: string(plain), count: w.count}}
+	inner := walker{document: &document{body: string(plain), count: w.count, memory: w.memory}}
 	if inner.next() != '[' {
 		return false
 	}
