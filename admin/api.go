@@ -31,6 +31,7 @@ type Cluster interface {
 	Barrier(ctx context.Context) (index uint64, err error)
 	Status() cluster.Status
 	Remove(ctx context.Context, actor fsm.Actor, name string) error
+	RemoveAcceptingLoss(ctx context.Context, actor fsm.Actor, name string) error
 	TransferLeadership(ctx context.Context, to string) error
 	Guess(ctx context.Context, r guess.Request) (guess.Answer, error)
 }

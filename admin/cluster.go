@@ -31,17 +31,22 @@ func (a *api) getCluster(context.Context, *nothing) (*answer[client.Cluster], er
 	return a.readCluster()
 }
 
-type nodeInput struct {
-	ID string `path:"id"`
+type removeNodeInput struct {
+	ID         string `path:"id"`
+	AcceptLoss bool   `query:"accept_loss" doc:"remove the node even if it may have the last copies of sealed ledger lines; without this, a 409 names them"`
 }
 
-func (a *api) removeNode(ctx context.Context, in *nodeInput) (*answer[client.Cluster], error) {
+func (a *api) removeNode(ctx context.Context, in *removeNodeInput) (*answer[client.Cluster], error) {
 	if err := a.mustHaveNode(in.ID); err != nil {
 		return nil, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, writeWait)
 	defer cancel()
-	if err := a.cluster.Remove(ctx, whoAsks(ctx).actor, in.ID); err != nil {
+	remove := a.cluster.Remove
+	if in.AcceptLoss {
+		remove = a.cluster.RemoveAcceptingLoss
+	}
+	if err := remove(ctx, whoAsks(ctx).actor, in.ID); err != nil {
 		return nil, unconfirmed(ctx, err)
 	}
 	return a.readCluster()
@@ -114,7 +119,19 @@ func (a *api) readCluster() (*answer[client.Cluster], error) {
 	return &answer[client.Cluster]{Index: index, Body: client.Cluster{
 		ID: s.ClusterID, Node: s.Name, Leader: orNull(s.Leader), State: s.State,
 		Term: s.Term, Commit: s.Commit, Applied: s.Applied, Members: members, Version: int(s.Version),
+		Segments: segmentCopies(s.Segments.Copies),
 	}}, nil
+}
+
+func segmentCopies(c *cluster.CopyStatus) *client.SegmentCopies {
+	if c == nil {
+		return nil
+	}
+	out := &client.SegmentCopies{Total: c.Segments, Short: c.Short, Unavailable: c.Unavailable}
+	if !c.Checked.IsZero() {
+		out.CheckedAt = new(c.Checked.UTC().Truncate(time.Second))
+	}
+	return out
 }
 
 // nodeStates joins what raft and the replica know about the nodes. Only the replica has removed

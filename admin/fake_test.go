@@ -132,6 +132,10 @@ func (c *fakeCluster) Remove(ctx context.Context, actor fsm.Actor, name string) 
 	return c.fail
 }
 
+func (c *fakeCluster) RemoveAcceptingLoss(ctx context.Context, actor fsm.Actor, name string) error {
+	return c.Remove(ctx, actor, name+" with its segments")
+}
+
 func (c *fakeCluster) TransferLeadership(ctx context.Context, to string) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -464,7 +464,8 @@ func TestClusterShowsMembersAndWhatIsInDoubt(t *testing.T) {
 	}
 	p.must("POST", "/v1/cluster/nodes/n2/remove", "")
 	p.must("POST", "/v1/cluster/transfer-leadership", `{"to":"n2"}`)
-	if !slices.Equal(p.cluster.removed, []string{"n2"}) || p.cluster.leader != "n2" {
+	p.must("POST", "/v1/cluster/nodes/n2/remove?accept_loss=true", "")
+	if !slices.Equal(p.cluster.removed, []string{"n2", "n2 with its segments"}) || p.cluster.leader != "n2" {
 		t.Errorf("removed %v, leader %q", p.cluster.removed, p.cluster.leader)
 	}
 }

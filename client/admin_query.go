@@ -194,9 +194,15 @@ func (a *Admin) Cluster(ctx context.Context) (Cluster, error) {
 }
 
 // RemoveNode removes a node from the cluster. What it had leased stays in doubt until ForfeitNode
-// is called.
+// is called. The removal is refused while sealed ledger lines need the node's copies.
 func (a *Admin) RemoveNode(ctx context.Context, node string) error {
 	return a.send(ctx, http.MethodPost, nodePath(node)+"/remove", once, nil, nil)
+}
+
+// RemoveNodeAcceptingLoss is RemoveNode, even if the node may have the last copies of sealed ledger
+// lines. The refusal of RemoveNode names those lines.
+func (a *Admin) RemoveNodeAcceptingLoss(ctx context.Context, node string) error {
+	return a.send(ctx, http.MethodPost, nodePath(node)+"/remove?accept_loss=true", once, nil, nil)
 }
 
 // ForfeitNode gives up what a lost node had leased. With charge it counts as used, because it may

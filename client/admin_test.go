@@ -111,6 +111,7 @@ func TestEveryCallGoesWhereTheContractSays(t *testing.T) {
 		`GET /v1/cluster`:                                       func(a *client.Admin) error { _, err := a.Cluster(ctx); return err },
 		`GET /v1/cluster?consistency=stale`:                     func(a *client.Admin) error { _, err := a.Stale().Cluster(ctx); return err },
 		`POST /v1/cluster/nodes/node-1/remove`:                  func(a *client.Admin) error { return a.RemoveNode(ctx, "node-1") },
+		`POST /v1/cluster/nodes/node-1/remove?accept_loss=true`: func(a *client.Admin) error { return a.RemoveNodeAcceptingLoss(ctx, "node-1") },
 		`POST /v1/cluster/nodes/node-1/forfeit {"charge":true}`: func(a *client.Admin) error { return a.ForfeitNode(ctx, "node-1", true) },
 		`POST /v1/cluster/transfer-leadership {"to":"node-2"}`:  func(a *client.Admin) error { return a.TransferLeadership(ctx, "node-2") },
 		`GET /v1/entity-types`:                                  func(a *client.Admin) error { _, err := client.Collect(a.EntityTypes(ctx)); return err },

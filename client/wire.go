@@ -332,6 +332,16 @@ type Cluster struct {
 	Applied uint64        `json:"applied"`
 	Members []ClusterNode `json:"members" nullable:"false"`
 	Version int           `json:"cluster_version" doc:"the formats and features in use; it rises once every node has a higher one"`
+
+	Segments *SegmentCopies `json:"segments,omitempty" doc:"how well the files of sealed ledger lines are kept; absent while that is unknown"`
+}
+
+// SegmentCopies says how well a Cluster keeps its segments, the files of sealed ledger lines.
+type SegmentCopies struct {
+	Total       int        `json:"total"`
+	Short       int        `json:"short" doc:"segments with a verified copy neither in the archive nor on a majority of the voters"`
+	Unavailable int        `json:"unavailable" doc:"those of them of which neither the archive nor a running node has a sound copy"`
+	CheckedAt   *time.Time `json:"checked_at" doc:"since then, every running node has hashed all its copies, and the archive was compared with the list; null: unknown"`
 }
 
 // ClusterNode is one node of a Cluster.

@@ -6,21 +6,21 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
+	"io/fs"
 	"strings"
 	"time"
 
+	"github.com/bursar-dev/bursar/cluster/internal/copies"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/segment"
 )
 
-// With an archive, a node's segments are a cache.
+// With an archive, a node's segments are a cache (cache.go).
 //
 // Invariants:
 //   - Only listed segments are uploaded, and only to the cluster's own archive (archive_owner.go). So no line is in two files, and SQL over all files counts it once.
 //   - A segment is marked as archived only after the leader has read it back.
-//   - A node deletes its copy only if the segment is marked, and the node itself finds the file in the archive.
-//     So a directory that the nodes do not share loses nothing.
+//   - A marked file that is found missing or damaged is uploaded again, or loses its mark.
 
 // Archive is a place for files that all nodes share. Names have at most one slash.
 type Archive interface {
@@ -36,9 +36,8 @@ type Archive interface {
 }
 
 const (
-	archiveFileWait   = 5 * time.Minute  // for one segment
-	archiveListWait   = 30 * time.Second // for a small request
-	archiveScrubEvery = 10 * time.Minute
+	archiveFileWait = 5 * time.Minute  // for one segment
+	archiveListWait = 30 * time.Second // for a small request
 	// archiveGrace is how long a dropped segment stays in the archive, for backups and reports under way.
 	archiveGrace = time.Hour
 )
@@ -60,128 +59,187 @@ func ArchiveSource(a Archive) segment.Source {
 	}
 }
 
+// isFault reports whether an error of reading a copy proves that the copy is missing or damaged. Any other error is
+// an outage, and proves nothing.
+func isFault(err error) bool {
+	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, segment.ErrDamaged)
+}
+
+// readArchive is ArchiveSource for this node's archive. It notes what the reading has shown.
+func (n *Node) readArchive(ctx context.Context, f *segment.File, receive func(io.Reader) error) error {
+	err := ArchiveSource(n.cfg.Sealing.Archive)(ctx, f, receive)
+	n.noteArchiveCopy(f, err)
+	return err
+}
+
+// hashArchiveCopy returns nil if the archive has a sound copy of a file. It takes no disk.
+func (n *Node) hashArchiveCopy(ctx context.Context, f *segment.File) error {
+	return n.readArchive(ctx, f, func(r io.Reader) error { return f.Copy(io.Discard, r) })
+}
+
 // archiver is the leader's work on the archive, in one term.
 type archiver struct {
 	*leadership
-	archive  Archive
-	probed   time.Time
-	scrubbed time.Time
-	accounts map[string]*archiveProgress
+	archive      Archive
+	probed       time.Time
+	scrubbed     time.Time
+	compareAfter time.Time // after a comparison has failed
+	accounts     map[string]*archiveProgress
+	backlog      []*segment.File // what is left of one turn through the files that need work
+	stuck        error           // about a file of that turn, or of the one before
 }
 
 type archiveProgress struct {
-	uploaded  uint64 // all segments up to this line are in the archive
+	uploaded  uint64 // segments up to this line are in the archive, or left to maintain
 	dropped   uint64 // lines up to this one were gone at droppedAt
 	droppedAt time.Time
 	deleted   uint64 // the files up to this line have left the archive
 }
 
+// fileError is a failure that concerns one file, and holds up no other.
+type fileError struct{ error }
+
+func (e fileError) Unwrap() error { return e.error }
+
 func newArchiver(l *leadership) archiver {
 	return archiver{leadership: l, archive: l.n.cfg.Sealing.Archive, scrubbed: time.Now(), accounts: map[string]*archiveProgress{}}
 }
 
-// update brings an account's files in the archive in step with the list. lost is about a segment that no node can
-// supply, which holds up no other; err is about the archive.
-func (a *archiver) update(x fsm.LedgerExtent) (lost, err error) {
+// maintain works for a while on the segments that the archive is not known to have. After a move or a restore those are
+// all, and sealing must not wait for them. stuck is about a single file; err is about the archive.
+func (a *archiver) maintain() (stuck, err error) {
+	if a.archive == nil {
+		return nil, nil
+	}
+	if err := a.probe(); err != nil {
+		return nil, err
+	}
+	latest := a.n.segments.survey.Load()
+	if latest == nil {
+		return nil, nil
+	}
+	var onNodes, others []*segment.File
+	for i, s := range latest.segments {
+		switch f := &latest.listed[i].File; {
+		case s.Archive == copies.Verified:
+		case latest.census.OnSomeNode(s): // first, because votes and caches wait for these
+			onNodes = append(onNodes, f)
+		default:
+			others = append(others, f)
+		}
+	}
+	if _, stuck, err = a.secureSome(onNodes); err != nil {
+		return stuck, err
+	}
+	if len(a.backlog) == 0 {
+		a.backlog, a.stuck = others, nil
+	}
+	var stuckNow error
+	a.backlog, stuckNow, err = a.secureSome(a.backlog)
+	a.stuck = cmp.Or(stuckNow, a.stuck)
+	if err == nil {
+		a.check(latest.listed)
+	}
+	return cmp.Or(stuck, a.stuck), err
+}
+
+// secureSome secures files for half of a round, and returns those that are left.
+func (a *archiver) secureSome(files []*segment.File) (left []*segment.File, stuck, err error) {
+	for end := time.Now().Add(a.n.cfg.Sealing.poll() / 2); len(files) > 0 && time.Now().Before(end); files = files[1:] {
+		if err := a.secure(files[0]); errors.As(err, new(fileError)) {
+			stuck = err
+		} else if err != nil {
+			return files[1:], stuck, err // the next turn has this file again
+		}
+	}
+	return files, stuck, nil
+}
+
+// update uploads the segments of an account that this leader has sealed, and deletes those that retention has dropped.
+// Its errors are those of maintain.
+func (a *archiver) update(x fsm.LedgerExtent) (stuck, err error) {
 	if a.archive == nil {
 		return nil, nil
 	}
 	p := a.accounts[x.Account]
 	if p == nil {
-		p = &archiveProgress{}
+		p = &archiveProgress{uploaded: x.Sealed}
 		a.accounts[x.Account] = p
 	}
-	for at := p.uploaded; at < x.Sealed; {
-		page, _, err := a.n.machine.ListSegments(x.Account, at, 1)
+	for p.uploaded < x.Sealed {
+		page, _, err := a.n.machine.ListSegments(x.Account, p.uploaded, 1)
 		if err != nil {
-			return lost, err
+			return stuck, err
 		}
 		if len(page) == 0 {
 			break
 		}
-		f := &page[0].File
 		if !a.n.archived(&page[0]) {
-			if err := a.upload(f); errors.As(err, new(*segment.UnavailableError)) {
-				lost = err
+			if err := a.secure(&page[0].File); errors.As(err, new(fileError)) {
+				stuck = err
 			} else if err != nil {
-				return lost, err
+				return stuck, err
 			}
 		}
-		if at = f.Through; lost == nil {
-			p.uploaded = at
-		}
+		p.uploaded = page[0].File.Through
 	}
-	return lost, a.deleteDropped(x, p)
+	return stuck, a.deleteDropped(x, p)
 }
 
-func (a *archiver) upload(f *segment.File) error {
+// secure gives the archive sound copies of a segment and its index, from any source, and makes the segment's mark true.
+func (a *archiver) secure(f *segment.File) error {
+	s := a.n.listedNow(f)
+	if s == nil {
+		return nil
+	}
 	if err := a.claim(); err != nil {
 		return err
 	}
-	if err := a.store(f); err != nil {
-		return err
-	}
-	return a.proposeDuty(a.ctx, fsm.MarkArchived{File: *f, Archive: a.n.archiveMark()})
-}
-
-// store returns once the archive has sound copies of a segment and its index.
-func (a *archiver) store(f *segment.File) error {
 	ctx, cancel := context.WithTimeout(a.ctx, archiveFileWait)
 	defer cancel()
 	files := a.n.machine.SegmentFiles()
-	err := a.put(ctx, f, func(w io.Writer) error { return files.Export(ctx, f, w) })
-	if err != nil || f.Index() == nil {
+	faulty, err := a.put(ctx, f, func(w io.Writer) error { return files.Export(ctx, f, w) })
+	if faulty && s.Archive != "" { // without the mark, every node keeps a copy
+		return cmp.Or(a.proposeDuty(a.ctx, fsm.MarkArchived{File: *f}), err)
+	}
+	if err != nil {
 		return err
 	}
-	return a.put(ctx, f.Index(), func(w io.Writer) error {
-		index, err := files.Index(ctx, f)
-		if err == nil {
-			_, err = w.Write(index)
-		}
+	if f.Index() != nil {
+		_, err = a.put(ctx, f.Index(), func(w io.Writer) error {
+			index, err := files.Index(ctx, f)
+			if err == nil {
+				_, err = w.Write(index)
+			}
+			return err
+		})
+	}
+	indexStuck := errors.As(err, new(fileError)) // the segment is safe all the same: it contains its index
+	if a.n.archived(s) || (err != nil && !indexStuck) {
 		return err
-	})
+	}
+	return cmp.Or(a.proposeDuty(a.ctx, fsm.MarkArchived{File: *f, Archive: a.n.archiveMark()}), err)
 }
 
-func (a *archiver) put(ctx context.Context, f *segment.File, write func(io.Writer) error) error {
-	check := func() error {
-		return ArchiveSource(a.archive)(ctx, f, func(r io.Reader) error { return f.Copy(io.Discard, r) })
-	}
-	fault := check() // an earlier leader may have got this far, or the archive was copied to here
-	if fault == nil {
-		return nil
-	}
-	if errors.Is(fault, segment.ErrDamaged) {
-		a.n.log.Error("a ledger segment is damaged in the archive", "error", fault)
+// put uploads a file unless the archive has a sound copy, and reads it back. faulty says that the archive's copy is known
+// to be missing or damaged, and err then says why it was not replaced.
+func (a *archiver) put(ctx context.Context, f *segment.File, write func(io.Writer) error) (faulty bool, err error) {
+	fault := a.n.hashArchiveCopy(ctx, f) // an earlier leader may have got this far, or the archive was copied to here
+	if !isFault(fault) {
+		return false, fault
 	}
 	var unread error
-	if err := a.archive.Put(ctx, f.Name(), func(w io.Writer) error { unread = write(w); return unread }); err != nil {
-		if errors.As(unread, new(*segment.UnavailableError)) { // an archive need not wrap it
-			return unread
-		}
-		return err
+	err = a.archive.Put(ctx, f.Name(), func(w io.Writer) error { unread = write(w); return unread })
+	switch {
+	case err == nil:
+		err = a.n.hashArchiveCopy(ctx, f)
+		return err != nil, err
+	case errors.As(unread, new(*segment.UnavailableError)): // an archive need not wrap it
+		return true, fileError{unread}
+	case errors.Is(fault, segment.ErrDamaged): // under a retention lock a bucket takes new files, and replaces none
+		return true, fileError{fmt.Errorf("%w, and it cannot be replaced: %w", fault, err)}
 	}
-	return check()
-}
-
-// scrub reads one archived segment now and then, and uploads it again if it is missing or damaged. The clock
-// chooses which, so that a new leader goes on with the next.
-func (a *archiver) scrub() {
-	every := min(archiveScrubEvery, a.n.cfg.Sealing.After)
-	if a.archive == nil || time.Since(a.scrubbed) < every {
-		return
-	}
-	a.scrubbed = time.Now()
-	listed, err := a.n.listSegments()
-	if err != nil || len(listed) == 0 {
-		return // watchSegments reports the error
-	}
-	s := &listed[len(listed)-1-int(uint64(a.scrubbed.UnixNano()/int64(every))%uint64(len(listed)))]
-	if !a.n.archived(s) {
-		return
-	}
-	if err := a.store(&s.File); err != nil && a.ctx.Err() == nil {
-		a.n.log.Error("a ledger segment cannot be read from the archive, nor written there again", "segment", s.File.Name(), "error", err)
-	}
+	return true, err
 }
 
 // deleteDropped deletes the files whose lines retention has all dropped, archiveGrace ago or more.
@@ -213,56 +271,4 @@ func (a *archiver) deleteDropped(x fsm.LedgerExtent, p *archiveProgress) error {
 		p.droppedAt = time.Now()
 	}
 	return nil
-}
-
-// trimCache deletes the least recently read of this node's archived segments while they take too much disk.
-// listed has the newest first.
-func (n *Node) trimCache(listed []fsm.Segment) {
-	files, excess := n.machine.SegmentFiles(), n.trimIndexes(listed)-n.cfg.Sealing.CacheBytes
-	var cached []*segment.File
-	lastUse := map[*segment.File]uint64{}
-	for i := range slices.Backward(listed) {
-		if f := &listed[i].File; n.archived(&listed[i]) && files.Has(f) {
-			cached, excess, lastUse[f] = append(cached, f), excess+f.Bytes, files.LastUse(f)
-		}
-	}
-	slices.SortStableFunc(cached, func(a, b *segment.File) int { return cmp.Compare(lastUse[a], lastUse[b]) })
-	for _, f := range cached {
-		if excess <= 0 {
-			return
-		}
-		there, err := n.archiveHas(f)
-		if there {
-			err, excess = files.Evict(f), excess-f.Bytes
-		} else if err == nil {
-			n.log.Error("a ledger segment is not in the archive, so this node keeps its copy; all nodes must share one archive", "location", n.cfg.Sealing.Archive.Location(f.Name()))
-		}
-		if err != nil {
-			n.log.Warn("the cache of ledger segments stays over its size", "error", err)
-			return
-		}
-	}
-}
-
-// trimIndexes keeps the newest indexes of archived segments in up to half of the cache, and returns their size.
-// Reports read indexes far more often than lines.
-func (n *Node) trimIndexes(listed []fsm.Segment) (bytes int64) {
-	files := n.machine.SegmentFiles()
-	for i := range listed {
-		switch index := listed[i].File.Index(); {
-		case index == nil || !n.archived(&listed[i]) || !files.Has(index):
-		case bytes+index.Bytes <= n.cfg.Sealing.CacheBytes/2:
-			bytes += index.Bytes
-		default:
-			_ = files.Evict(index) // the next round tries again
-		}
-	}
-	return bytes
-}
-
-func (n *Node) archiveHas(f *segment.File) (there bool, err error) {
-	ctx, cancel := context.WithTimeout(n.ctx, archiveListWait)
-	defer cancel()
-	err = n.cfg.Sealing.Archive.Files(ctx, f.Name(), func(name string, bytes int64) { there = there || name == f.Name() && bytes == f.Bytes })
-	return there && err == nil, err
 }

@@ -20,11 +20,14 @@ import (
 //
 // So an archive has a marker with its cluster's ID, and nothing is uploaded without it. A cluster writes the marker only
 // where no ledger file is another's, and where what it has archived is still there.
+//
+// The marker is written once and then only read. Cloudflare R2 and Google Cloud Storage take one write a second to one
+// name, and none to an existing name under a retention lock.
 
 const (
 	archiveMarker     = "bursar-archive.txt"
 	archiveMarkerText = "This is the ledger archive of a Bursar cluster. It may have the only copy of its files: do not change or delete them.\ncluster: "
-	// archiveProbeEvery is how often the marker is written again, so that an outage is known before a segment is due.
+	// archiveProbeEvery is how often the marker is read again, so that an outage is known before a segment is due.
 	archiveProbeEvery = 5 * time.Minute
 )
 
@@ -47,18 +50,30 @@ func (n *Node) archiveMark() string {
 func (n *Node) archived(x *fsm.Segment) bool { return x.Archive != "" && x.Archive == n.archiveMark() }
 
 func (a *archiver) probe() error {
-	if a.archive == nil || time.Since(a.probed) < min(archiveProbeEvery, a.n.cfg.Sealing.After/4) {
+	if time.Since(a.probed) < a.n.cfg.Sealing.probeEvery() {
 		return nil
 	}
 	return a.claim()
 }
 
-// claim makes sure that the archive is this cluster's, and can be written.
+func (s *Sealing) probeEvery() time.Duration { return min(archiveProbeEvery, s.After/4) }
+
+// confirmArchive reads the marker, and reports whether the archive is this cluster's. Marks count for nothing while it is
+// known not to be. An outage changes no such knowledge.
+func (n *Node) confirmArchive(ctx context.Context) bool {
+	owner, marked, err := n.archiveOwner(ctx)
+	if err != nil {
+		return false
+	}
+	ours := marked && owner == n.clusterID()
+	n.segments.foreignArchive.Store(!ours)
+	return ours
+}
+
+// claim makes sure that the archive is this cluster's.
 func (a *archiver) claim() error {
 	a.probed = time.Time{}
-	ctx, cancel := context.WithTimeout(a.ctx, archiveListWait)
-	defer cancel()
-	owner, marked, err := a.owner(ctx)
+	owner, marked, err := a.n.archiveOwner(a.ctx)
 	switch {
 	case err != nil:
 		return err
@@ -66,25 +81,33 @@ func (a *archiver) claim() error {
 		return fmt.Errorf("%s is the archive of the cluster %.64q, and this is %q: give --archive a location of its own, or delete %s if that cluster no longer exists",
 			a.archive.Location(""), owner, a.n.clusterID(), archiveMarker)
 	case !marked:
-		if err := a.mayAdopt(); err != nil {
+		if err := a.adopt(); err != nil {
 			return err
 		}
 	}
-	ctx, cancel = context.WithTimeout(a.ctx, archiveListWait)
+	a.probed = time.Now()
+	a.n.segments.foreignArchive.Store(false)
+	return nil
+}
+
+// adopt writes the marker into an archive that has none.
+func (a *archiver) adopt() error {
+	if err := a.mayAdopt(); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(a.ctx, archiveListWait)
 	defer cancel()
-	err = a.archive.Put(ctx, archiveMarker, func(w io.Writer) error {
+	return a.archive.Put(ctx, archiveMarker, func(w io.Writer) error {
 		_, err := io.WriteString(w, archiveMarkerText+a.n.clusterID()+"\n")
 		return err
 	})
-	if err == nil {
-		a.probed = time.Now()
-	}
-	return err
 }
 
-// owner returns the cluster that the marker names.
-func (a *archiver) owner(ctx context.Context) (cluster string, marked bool, err error) {
-	r, err := a.archive.Get(ctx, archiveMarker)
+// archiveOwner returns the cluster that the marker names.
+func (n *Node) archiveOwner(ctx context.Context) (cluster string, marked bool, err error) {
+	ctx, cancel := context.WithTimeout(ctx, archiveListWait)
+	defer cancel()
+	r, err := n.cfg.Sealing.Archive.Get(ctx, archiveMarker)
 	if errors.Is(err, fs.ErrNotExist) {
 		return "", false, nil
 	} else if err != nil {
@@ -109,10 +132,8 @@ func (a *archiver) mayAdopt() error {
 	for _, x := range a.n.ledgers() {
 		dropped[segment.Folder(x.Account)+"/"] = x.Dropped
 	}
-	ctx, cancel := context.WithTimeout(a.ctx, archiveFileWait)
-	defer cancel()
 	known, foreign, example := 0, 0, ""
-	err = a.archive.Files(ctx, "", func(name string, _ int64) {
+	err = a.eachFile(func(name string, _ int64) {
 		folder, base := path.Split(name)
 		if _, through, ok := segment.Range(base); listed[name] {
 			known++

@@ -35,8 +35,12 @@
 //	guesses.go    wrong passwords and codes, counted by the leader
 //
 //	sealing.go    ledger lines into segments, by the leader  aging.go      old IDs, sums, audit entries and budgets
-//	segments.go   each node's files, fetched and checked  archive.go    the archive, and the cache before it
+//	segments.go   files read from other nodes            archive.go    uploads to the archive, by the leader
+//	holdings.go   the copies that this node has verified  survey.go    the copies of all nodes, and the status
+//	repair.go     each node's files, checked and fetched  cache.go     eviction of archived files
+//	history_guard.go  votes and removals that wait for copies
 //	archive_owner.go  which cluster an archive belongs to
+//	archive_check.go  the archive compared with the list, and reread
 //
 //	discover.go   finding other nodes                    gossip.go     memberlist
 //	bootstrap.go  forming a cluster, once                join.go, remove.go, promote.go, transfer.go

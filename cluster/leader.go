@@ -29,6 +29,7 @@ type leadership struct {
 
 	sealing   atomic.Pointer[sealingFailures] // nil before the first round
 	voteWaits repeated                        // that a node waits for its vote; see knownToVoters
+	history   historyWait                     // see hasHistory
 }
 
 const (

@@ -424,11 +424,11 @@ func TestARemovalThatIsRepeatedSucceedsThoughTheFirstDid(t *testing.T) {
 		leader, gone := r.leader(), r.followers()[0]
 		l := leader.node.lead.Load()
 		r.isolate(leader)
-		if err := l.remove(r.within(100*time.Millisecond), tester, gone.name); !errors.Is(err, enforcer.ErrUnknownOutcome) {
+		if err := l.remove(r.within(100*time.Millisecond), &removeRequest{Actor: tester, Name: gone.name}); !errors.Is(err, enforcer.ErrUnknownOutcome) {
 			t.Fatalf("without a majority: %v", err)
 		}
 		again := make(chan error, 1)
-		go func() { again <- l.remove(r.within(5*time.Second), tester, gone.name) }()
+		go func() { again <- l.remove(r.within(5*time.Second), &removeRequest{Actor: tester, Name: gone.name}) }()
 		time.Sleep(100 * time.Millisecond)
 		r.net.HealAll()
 		if err := <-again; err != nil {

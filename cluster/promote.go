@@ -16,7 +16,7 @@ const catchUpWithin = time.Second
 
 // watchMembership brings raft's configuration in line with the replicated membership, step by step.
 // So a new leader finishes what the last one has begun. Removed nodes leave the configuration, and
-// nodes that have caught up get a vote.
+// nodes that have caught up with the log and the sealed history get a vote.
 func (l *leadership) watchMembership() {
 	for {
 		select {
@@ -45,7 +45,7 @@ func (l *leadership) tend(s raft.Server) {
 		}
 		err := l.n.change(func() raft.IndexFuture { return l.n.raft.RemoveServer(s.ID, 0, enqueueTimeout) })
 		l.n.log.Info("a removed node left the configuration", "peer", name, "error", err)
-	case t.named(name) != nil && s.Suffrage == raft.Nonvoter && l.caughtUp(name) && l.n.clockAgrees(l.ctx, name) && l.knownToVoters(name):
+	case t.named(name) != nil && s.Suffrage == raft.Nonvoter && l.caughtUp(name) && l.n.clockAgrees(l.ctx, name) && l.knownToVoters(name) && l.hasHistory(name):
 		if l.lockMembership(l.ctx) != nil {
 			return
 		}

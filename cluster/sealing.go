@@ -101,7 +101,7 @@ func (l *leadership) watchSealing() {
 }
 
 func (s *sealer) round() (failures sealingFailures) {
-	failures.archive = s.archiver.probe()
+	failures.sealing, failures.archive = s.archiver.maintain()
 	for _, x := range s.n.ledgers() {
 		err := s.evict(x.Account)
 		for range segmentsPerTurn {
@@ -125,7 +125,6 @@ func (s *sealer) round() (failures sealingFailures) {
 	}
 	if failures.archive == nil {
 		failures.sealing = cmp.Or(failures.sealing, s.sealRows())
-		s.archiver.scrub()
 	}
 	failures.sealing = cmp.Or(failures.sealing, s.prune())
 	return failures
@@ -178,7 +177,7 @@ func (s *sealer) replicate(f *segment.File) error {
 		calls.Go(func() {
 			switch {
 			case name == n.cfg.Name:
-				failures[i] = n.machine.SegmentFiles().Fetch(ctx, f)
+				failures[i] = n.fetchSegment(ctx, f)
 			case n.isDead(name):
 				failures[i] = fmt.Errorf("node %s is dead", name)
 			default:

@@ -26,6 +26,10 @@ import (
 type memArchive struct {
 	files sync.Map
 	down  atomic.Bool
+
+	location string
+	locked   atomic.Bool  // as under a retention lock, no file is replaced
+	refusals atomic.Int64 // of writes, for that reason
 }
 
 var errArchiveDown = errors.New("the archive is down")
@@ -34,6 +38,10 @@ func (a *memArchive) Put(_ context.Context, name string, write func(io.Writer) e
 	var b bytes.Buffer
 	if a.down.Load() {
 		return errArchiveDown
+	}
+	if _, exists := a.files.Load(name); exists && a.locked.Load() {
+		a.refusals.Add(1)
+		return errors.New("the file is under a retention lock")
 	}
 	if err := write(&b); err != nil {
 		return err
@@ -44,14 +52,16 @@ func (a *memArchive) Put(_ context.Context, name string, write func(io.Writer) e
 
 func (a *memArchive) Get(_ context.Context, name string) (io.ReadCloser, error) {
 	b, ok := a.files.Load(name)
-	if a.down.Load() || !ok {
+	if a.down.Load() {
+		return nil, errArchiveDown
+	} else if !ok {
 		return nil, fs.ErrNotExist
 	}
 	return io.NopCloser(bytes.NewReader(b.([]byte))), nil
 }
 
 func (a *memArchive) Delete(_ context.Context, name string) error { a.files.Delete(name); return nil }
-func (a *memArchive) Location(name string) string                 { return "mem://" + name }
+func (a *memArchive) Location(name string) string                 { return "mem://" + a.location + name }
 
 func (a *memArchive) Files(_ context.Context, _ string, found func(string, int64)) error {
 	if a.down.Load() {
@@ -210,19 +220,24 @@ func TestANewNodeServesSealedLinesAndTheLastCopiesAreNotRemoved(t *testing.T) {
 		}
 		time.Sleep(5 * time.Second) // the log is truncated
 		second := r.add("n2", 0, []string{first.addr})
+		full := second.fillDisk()
 		second.start()
-		r.settle(2)
-		if second.installs.Load() != 1 || len(second.segments()) != 1 || second.copies() != 0 {
-			t.Fatalf("the new node has installed %d snapshots, and has %d of %d segments", second.installs.Load(), second.copies(), len(second.segments()))
+		if err := second.node.CountSegments(r.within(20 * time.Second)); err != nil || second.node.Status().Segments.Missing != 1 {
+			t.Fatalf("when the new node may be ready: %+v, %v", second.node.Status().Segments, err)
+		}
+		time.Sleep(10 * time.Second)
+		if second.installs.Load() != 1 || second.copies() != 0 || len(first.node.voters()) != 1 {
+			t.Fatalf("the new node has installed %d snapshots and has %d segments; the voters are %v", second.installs.Load(), second.copies(), first.node.voters())
 		}
 		if err := second.node.Remove(r.within(10*time.Second), tester, first.name); !errors.Is(err, fsm.ErrConflict) {
 			t.Fatalf("the only node with the history is removed: %v", err)
 		}
-		r.eventually(time.Minute, "the new node fetches the history", func() bool { return second.copies() == 1 })
+		full.Store(false)
+		r.settle(2)
 
 		path := "/data/state/segments/" + second.segments()[0].File.Name()
 		if err := second.fs.Remove(path); err != nil {
-			t.Fatal(err)
+			t.Fatalf("the new voter lacks the history: %v", err)
 		}
 		void := fsm.Correct{Account: "acme", Items: []fsm.Correction{{ID: "c", Event: "evt-1", Kind: fsm.KindVoid}}}
 		if _, err := second.node.Propose(r.within(10*time.Second), tester, void); err != nil {

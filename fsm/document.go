@@ -155,9 +155,11 @@ type nodeDocument struct {
 	Addr       string `json:"addr"`
 	AdmittedAt string `json:"admitted_at"`
 	RemovedAt  string `json:"removed_at,omitempty"`
+
+	SegmentsLost int `json:"segments_lost,omitempty"` // see RemoveNode
 }
 
-func (n *Node) document() any {
+func (n *Node) document() nodeDocument {
 	d := nodeDocument{ID: n.Name, Num: uint16(n.Num), Addr: n.Addr, AdmittedAt: timestamp(n.AdmittedAt)}
 	if n.RemovedAt != 0 {
 		d.RemovedAt = timestamp(n.RemovedAt)

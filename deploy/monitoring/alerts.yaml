@@ -203,6 +203,33 @@ groups:
           summary: "{{ $labels.instance }} lacks ledger segments, and is not catching up."
           runbook_url: docs/runbook.md#bursarsegmentsmissing
 
+      - alert: BursarSegmentsShort
+        expr: max by (namespace, job) (bursar_ledger_segments_short) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} ledger segments are short of verified copies."
+          runbook_url: docs/runbook.md#bursarsegmentsshort
+
+      - alert: BursarSegmentsUnavailable
+        expr: max by (namespace, job) (bursar_ledger_segments_unavailable) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} ledger segments have no sound copy in the archive or on a running node."
+          runbook_url: docs/runbook.md#bursarsegmentsunavailable
+
+      # The gauge is NaN while the time is unknown, and NaN passes no comparison.
+      - alert: BursarSegmentsUnchecked
+        expr: >-
+          count by (namespace, job) (bursar_ledger_segments_checked_timestamp_seconds)
+          unless count by (namespace, job) (time() - bursar_ledger_segments_checked_timestamp_seconds < 36 * 3600)
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "The copies of the ledger's segments were not all checked in the last 36 hours, or that is unknown."
+          runbook_url: docs/runbook.md#bursarsegmentsunchecked
+
       - alert: BursarBackupMissing
         expr: time() - max by (namespace, job) (bursar_backup_last_success_timestamp_seconds) > 25 * 3600
         for: 1h

@@ -60,3 +60,22 @@ tests:
           - {labels: '{alertname="BursarArchiveFailing"}', value: 1}
           - {labels: '{alertname="BursarSealingFailing"}', value: 1}
           - {labels: '{alertname="BursarSegmentsMissing"}', value: 1}
+
+  - name: segments become short of copies, one is lost, and nobody knows when all were checked
+    interval: 1m
+    input_series:
+      - {series: 'bursar_raft_has_leader{job="bursar", instance="a"}', values: 1x120}
+      - {series: 'bursar_ledger_segments_short{job="bursar", instance="a"}', values: 0x5 9x10 0x10 3x95}
+      - {series: 'bursar_ledger_segments_short{job="bursar", instance="b"}', values: 'NaN+0x120'}
+      - {series: 'bursar_ledger_segments_unavailable{job="bursar", instance="a"}', values: 0x40 1x80}
+      - {series: 'bursar_ledger_segments_checked_timestamp_seconds{job="bursar", instance="a"}', values: 0x40 NaN+0x80}
+    promql_expr_test:
+      - eval_time: 35m
+        expr: *firing
+        exp_samples: []
+      - eval_time: 110m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="BursarSegmentsShort"}', value: 1}
+          - {labels: '{alertname="BursarSegmentsUnavailable"}', value: 1}
+          - {labels: '{alertname="BursarSegmentsUnchecked"}', value: 1}

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/parquet-go/parquet-go"
 )
 
@@ -213,14 +214,29 @@ func (d *Dir) open(f *File, use func(*parquet.File) error) (err error) {
 
 // Export copies a segment's file to w. If the error is an UnavailableError, w may have got wrong bytes.
 func (d *Dir) Export(ctx context.Context, f *File, w io.Writer) error {
-	if err := d.Check(ctx, f); err != nil { // first, because what is written cannot be taken back
+	file, err := d.openChecked(ctx, f) // first, because what is written cannot be taken back
+	if err != nil {
 		return err
 	}
-	err := f.Copy(w, io.NewSectionReader(fileAt{d.fs, d.path(f)}, 0, f.Bytes))
+	defer file.Close()
+	err = f.Copy(w, io.NewSectionReader(file, 0, f.Bytes))
 	if errors.Is(err, ErrDamaged) {
 		return &UnavailableError{*f, err}
 	}
 	return err
+}
+
+// openChecked opens a file that it has just hashed. An open file stays readable if the cache evicts it.
+func (d *Dir) openChecked(ctx context.Context, f *File) (file vfs.File, err error) {
+	for range 2 { // it may have been evicted in between
+		if err := d.Check(ctx, f); err != nil {
+			return nil, err
+		}
+		if file, err = d.fs.Open(d.path(f)); err == nil {
+			return file, nil
+		}
+	}
+	return nil, &UnavailableError{*f, err}
 }
 
 // ReadAt reads from this node's copy of a file as it is, and fetches nothing.

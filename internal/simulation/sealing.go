@@ -84,8 +84,10 @@ func (a *archive) Files(_ context.Context, prefix string, found func(string, int
 	if a.down.Load() > 0 {
 		return errArchive
 	}
-	if b, ok := a.files.Load(prefix); ok { // without retention, only whole names are asked for, and all while there are none
-		found(prefix, int64(len(b.([]byte))))
+	for name, b := range a.files.Range {
+		if strings.HasPrefix(name.(string), prefix) {
+			found(name.(string), int64(len(b.([]byte))))
+		}
 	}
 	return nil
 }

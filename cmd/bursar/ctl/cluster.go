@@ -3,6 +3,7 @@ package ctl
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -57,7 +58,7 @@ func (c *clusterStatusCmd) Run(ctx context.Context, k *kong.Context) error {
 		if err := tableOf(s, nodeColumns, row).list(cl.Members, nil); err != nil || cl.Version == 0 {
 			return err
 		}
-		fmt.Fprint(s.Out, troubleText(&cl))
+		fmt.Fprint(s.Out, troubleText(&cl), shortText(cl.Segments))
 		_, err = fmt.Fprintf(s.Out, "\nCluster version %d.%s\n", cl.Version, upgradeText(cl.Version, cl.Members))
 		return err
 	})
@@ -91,6 +92,14 @@ func troubleText(c *client.Cluster) (s string) {
 	return s
 }
 
+// shortText warns of segments that are short of copies, which matters before a node is stopped or removed.
+func shortText(s *client.SegmentCopies) string {
+	if s == nil || s.Short == 0 {
+		return ""
+	}
+	return fmt.Sprintf("\nLedger segments that are short of copies: %d of %d. Without any copy within reach: %d.\n", s.Short, s.Total, s.Unavailable)
+}
+
 // upgradeText says which nodes a rolling upgrade waits for, if one is under way.
 func upgradeText(version int, nodes []client.ClusterNode) string {
 	var behind []string
@@ -116,6 +125,8 @@ func upgradeText(version int, nodes []client.ClusterNode) string {
 type clusterRemoveCmd struct {
 	Node string `arg:"" help:"ID of the node."`
 	Yes  bool   `short:"y" env:"-" help:"Do not ask for confirmation."`
+
+	AcceptLoss bool `env:"-" help:"Remove it even if it may have the last copies of sealed ledger lines. The command first prints which."`
 	AdminFlags
 }
 
@@ -123,7 +134,19 @@ func (c *clusterRemoveCmd) Run(ctx context.Context, k *kong.Context) error {
 	if err := confirm(k, c.Yes, fmt.Sprintf("Remove node %s from the cluster?", c.Node)); err != nil {
 		return err
 	}
-	return c.With(k, func(s *Conn) error { return s.RemoveNode(ctx, c.Node) })
+	return c.With(k, func(s *Conn) error {
+		err := s.RemoveNode(ctx, c.Node)
+		refusal, ok := errors.AsType[*client.Problem](err)
+		if !c.AcceptLoss || !ok || refusal.Numbers["segments_short"] == 0 {
+			return err
+		}
+		finding, _, _ := strings.Cut(refusal.Detail, "; ") // the advice follows
+		fmt.Fprintf(k.Stderr, "Warning: %s.\n", visible(finding))
+		if err := confirm(k, c.Yes, "Remove it all the same?"); err != nil {
+			return err
+		}
+		return s.RemoveNodeAcceptingLoss(ctx, c.Node)
+	})
 }
 
 type clusterForfeitCmd struct {

@@ -43,6 +43,7 @@ func Cluster(ctx context.Context, o Options) *Report {
 	}
 	checkVersions(r.Check("versions", ""), cluster, nodes)
 	checkClocks(r, cluster, nodes)
+	checkCopies(r.Check("history", ""), nodes, time.Now())
 	checkPublicURL(ctx, r, nodes)
 	if admin == nil {
 		return r

@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -27,6 +28,11 @@ func fakeNode(t *testing.T, metrics string, skew time.Duration) string {
 	return s.URL
 }
 
+func copies(short, unavailable int, checked any) string {
+	return fmt.Sprintf("bursar_ledger_segments 9\nbursar_ledger_segments_short %d\nbursar_ledger_segments_unavailable %d\nbursar_ledger_segments_checked_timestamp_seconds %v",
+		short, unavailable, checked)
+}
+
 // These faults need a wrong clock, a full disk or another release, which a test of real nodes cannot arrange.
 func TestFaultsInMetricsAreFound(t *testing.T) {
 	for _, c := range []struct {
@@ -42,6 +48,12 @@ func TestFaultsInMetricsAreFound(t *testing.T) {
 		{"bursar_secrets_readable 0", 0, "FAIL  master-key"},
 		{"bursar_secrets_readable 1", 0, "WARN  master-key"},
 		{`bursar_certificate_expiry_timestamp_seconds{certificate="peer"} 86400`, 0, "FAIL  certificates  n: the peer certificate expired on 1970-01-02"},
+		{"bursar_ledger_segments NaN\nbursar_ledger_segments_short NaN", 0, "WARN  history       it is unknown how many"},
+		{copies(2, 0, time.Now().Unix()), 0, "WARN  history       2 of 9 segments short of copies; all were checked in the last"},
+		{copies(2, 1, time.Now().Unix()), 0, "FAIL  history       2 of 9 segments"},
+		{copies(0, 0, "NaN"), 0, "WARN  history       0 of 9 segments short of copies; when all were last checked is unknown"},
+		{copies(0, 0, time.Now().Add(-48*time.Hour).Unix()), 0, "WARN  history       0 of 9 segments short of copies; all were checked in the last 48h"},
+		{copies(0, 0, time.Now().Unix()), 0, "OK    history       0 of 9 segments"},
 		{"bursar_build_info{version=\"v2\x1b[2J\"} 1", 0, "WARN  versions      nodes run v1 and v2 [2J"},
 	} {
 		other := fakeNode(t, "bursar_secrets_readable 1\nbursar_master_key_loaded 1\n"+`bursar_build_info{version="v1"} 1`, 0)

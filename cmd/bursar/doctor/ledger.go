@@ -1,6 +1,13 @@
 package doctor
 
-import "fmt"
+import (
+	"fmt"
+	"math"
+	"time"
+)
+
+// overdueCheck is a day, in which all copies are checked, and time for the check itself.
+const overdueCheck = 36 * time.Hour
 
 // checkLedger reports how the node's sealed lines are. A node of an earlier release has none.
 func (n *nodeState) checkLedger(r *Report) {
@@ -14,11 +21,46 @@ func (n *nodeState) checkLedger(r *Report) {
 		c.Fail("the archive cannot be written, so sealing waits", "check --archive, its credentials, and that it is this cluster's own; the node's log has the error")
 	case is("sealing_failing") > 0:
 		c.Fail("lines are not being sealed", "the node's log says why; most often a majority of the nodes lacks disk space, or a segment is lost")
+	case math.IsNaN(segments):
+		c.Warn("it has not counted its segments yet", "wait until it is ready")
 	case is("segments_missing") > 0:
 		c.Warn(fmt.Sprintf("it lacks %.0f of %.0f segments", is("segments_missing"), segments), "a new node fetches them by itself; if this lasts, its log names the files")
 	case is("segments_unarchived") > 1: // one is usual, for a moment after it was sealed
 		c.Warn(fmt.Sprintf("%.0f of %.0f segments are not in the archive yet", is("segments_unarchived"), segments), "the leader uploads them; if this lasts, compare the nodes' --archive")
 	default:
 		c.OK(fmt.Sprintf("%.0f segments, none missing", segments))
+	}
+}
+
+// checkCopies reports whether the cluster has enough verified copies of its segments, by the worst that a node says.
+func checkCopies(c Check, nodes []*nodeState, now time.Time) {
+	var segments, short, unavailable float64
+	checked, known := math.Inf(1), false
+	for _, n := range nodes {
+		is := func(metric string) float64 { v, _ := n.gauge("bursar_ledger_segments" + metric); return v }
+		if v, ok := n.gauge("bursar_ledger_segments_short"); ok && !math.IsNaN(v) {
+			segments, short, unavailable = max(segments, is("")), max(short, v), max(unavailable, is("_unavailable"))
+			checked, known = min(checked, is("_checked_timestamp_seconds")), true // NaN wins
+		}
+	}
+	when := "when all were last checked is unknown"
+	age := now.Sub(time.Unix(int64(checked), 0))
+	if known && !math.IsNaN(checked) {
+		when = fmt.Sprintf("all were checked in the last %v", max(age, 0).Truncate(time.Minute)+time.Minute)
+	}
+	found := fmt.Sprintf("%.0f of %s short of copies; %s", short, count(int(segments), "segment"), when)
+	switch {
+	case !known:
+		c.Warn("it is unknown how many segments are short of copies", "wait until the nodes are ready; those of release 0.4.0 cannot tell")
+	case unavailable > 0:
+		c.Fail(fmt.Sprintf("%s; no sound copy of %.0f is within reach", found, unavailable), "start the nodes that are down; otherwise recover the files that the log names from a backup")
+	case short > 0:
+		c.Warn(found, "the nodes repair them by themselves; replace no disk and keep the old archive until none is short")
+	case math.IsNaN(checked):
+		c.Warn(found, "a node hashes its files after a start; if this lasts, a node does not answer, or the leader's log says why the archive was not listed")
+	case age > overdueCheck:
+		c.Warn(found, "the leader's log says why the archive was not listed")
+	default:
+		c.OK(found)
 	}
 }

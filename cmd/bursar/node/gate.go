@@ -33,6 +33,7 @@ const (
 	causeClock
 	causeStarting
 	causeToken
+	causeSegments
 	causeCount
 )
 
@@ -56,10 +57,11 @@ func (r refusal) covers(path string) bool {
 }
 
 var (
-	errStarting = errors.New("the node is starting: it waits to be admitted to the cluster")
-	errStopping = errors.New("the node is stopping")
-	errFailed   = errors.New("the node has failed and is exiting")
-	errNoToken  = errors.New("the cluster has no root token yet")
+	errStarting  = errors.New("the node is starting: it waits to be admitted to the cluster")
+	errStopping  = errors.New("the node is stopping")
+	errFailed    = errors.New("the node has failed and is exiting")
+	errNoToken   = errors.New("the cluster has no root token yet")
+	errUncounted = errors.New("the node has not counted the ledger's segments yet")
 )
 
 // set sets the obstacle of a cause; nil removes it.

@@ -31,6 +31,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/modules"
 	"github.com/bursar-dev/bursar/fsm/report"
+	"github.com/bursar-dev/bursar/internal/pause"
 	"github.com/bursar-dev/bursar/internal/vault"
 )
 
@@ -139,6 +140,7 @@ func NewNode(c NodeConfig) *Node {
 	n := &Node{C: c, own: own, log: c.Logger.With("node", c.Name), failed: make(chan error, 1), clockGood: make(chan struct{}), registry: prometheus.NewRegistry()}
 	n.gate.set(causeStarting, &obstacle{errStarting, refuseAll})
 	n.gate.set(causeToken, &obstacle{errNoToken, refuseNothing})
+	n.gate.set(causeSegments, &obstacle{errUncounted, refuseNothing})
 	return n
 }
 
@@ -208,6 +210,7 @@ func (n *Node) start(ctx context.Context) (err error) {
 	n.goRun(running, n.watchCluster)
 	n.goRun(running, newDiskWatch(n.C.DataDir, n.lowDisk, n.log).run)
 	n.goRun(running, n.ensureRootToken)
+	n.goRun(running, n.countSegments)
 	n.goRun(running, n.offerSetup)
 	return nil
 }
@@ -425,6 +428,18 @@ func (n *Node) ensureRootToken(ctx context.Context) error {
 		return fmt.Errorf("looking for a root token: %w", err)
 	}
 	n.gate.set(causeToken, nil)
+	return nil
+}
+
+// countSegments keeps /readyz red until the node's metrics say how much of the history it lacks. It does not wait for
+// the history itself, which no decision needs.
+func (n *Node) countSegments(ctx context.Context) error {
+	for n.cluster.CountSegments(ctx) != nil {
+		if !pause.For(ctx, time.Second) {
+			return nil
+		}
+	}
+	n.gate.set(causeSegments, nil)
 	return nil
 }
 

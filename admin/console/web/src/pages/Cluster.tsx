@@ -1,9 +1,9 @@
 // The nodes, what is in doubt, and what ends it.
-import { Badge, Button, Group, Menu, Modal, Radio, Stack, Text } from "@mantine/core";
+import { Badge, Button, Checkbox, Group, Menu, Modal, Radio, Stack, Text } from "@mantine/core";
 import { IconDots } from "@tabler/icons-react";
 import { useState } from "react";
 import { To } from "../address";
-import { api, take, type Schemas } from "../api/client";
+import { api, take, type Problem, type Schemas } from "../api/client";
 import { useMe } from "../api/me";
 import { useAccount, useAsk, useChange } from "../api/queries";
 import { fromNow } from "../api/time";
@@ -39,11 +39,12 @@ export function Cluster() {
       {!data && !error && <section className="card"><Waiting /></section>}
       {data && (
         <>
-          <div className="tiles">
+          <div className="tiles five">
             <section className="tile" aria-label="Health"><h2>Health</h2><strong className={health && tones[health.status]}>{health ? statuses[health.status] : "–"}</strong><span className="note">{health && (health.status === "unavailable" ? "Calls fail" : redundancy(health))}</span></section>
             <section className="tile" aria-label="Leader"><h2>Leader</h2><strong>{data.leader ?? "None"}</strong><span className="note">term {String(data.term)}</span></section>
             <section className="tile" aria-label="Log"><h2>Log</h2><strong>{Number(data.commit).toLocaleString("en")}</strong><span className="note">entries committed</span></section>
             <section className="tile" aria-label="In doubt"><h2>In doubt</h2><strong>{!data.leader ? "Unknown" : doubtful.length ? counted(doubtful.length, "node") : "Nothing"}</strong><span className="note">{!data.leader ? "Until there is a leader" : doubtful.length ? "Leases that cannot be spent" : "Every amount is accounted for"}</span></section>
+            <History of={data.segments} />
           </div>
           <section className="card" aria-label="Nodes">
             <div className="table-scroll">
@@ -58,6 +59,20 @@ export function Cluster() {
         </>
       )}
     </div>
+  );
+}
+
+/** Whether the files of sealed ledger lines have enough verified copies. */
+function History({ of: s }: { of: Schemas["SegmentCopies"] | undefined }) {
+  const [total, short, unavailable] = [Number(s?.total), Number(s?.short), Number(s?.unavailable)];
+  const checked = s?.checked_at ? `Oldest check ${fromNow(s.checked_at)}` : "Last full check unknown";
+  return (
+    <section className="tile" aria-label="Short of copies">
+      <h2>Short of copies</h2>
+      <strong className={unavailable ? "full" : short ? "warm" : undefined}>{s ? `${short.toLocaleString("en")} of ${total.toLocaleString("en")}` : "Unknown"}</strong>
+      <span className="note">{!s ? "Until the ledger’s segments are counted" : total ? `ledger segments${unavailable ? `; ${unavailable.toLocaleString("en")} without any copy` : ""}` : "No ledger segments yet"}</span>
+      {total > 0 && <span className="note">{checked}</span>}
+    </section>
   );
 }
 
@@ -122,20 +137,22 @@ function Row({ of: m, commit, led }: { of: Member; commit: number; led: boolean 
 
 function Act({ what, of: m, close }: { what: Doing; of: Member; close: () => void }) {
   const [charge, setCharge] = useState("true");
+  const [acceptLoss, setAcceptLoss] = useState(false);
   const params = { path: { id: m.id } };
   const act = useChange(async () => {
-    if (what === "remove") await take(api.POST("/v1/cluster/nodes/{id}/remove", { params }));
+    if (what === "remove") await take(api.POST("/v1/cluster/nodes/{id}/remove", { params: { ...params, query: acceptLoss ? { accept_loss: true } : {} } }));
     if (what === "forfeit") await take(api.POST("/v1/cluster/nodes/{id}/forfeit", { params, body: { charge: charge === "true" } }));
     if (what === "lead") await take(api.POST("/v1/cluster/transfer-leadership", { body: { to: m.id } }));
     return true;
   }, close);
+  const losesHistory = Number((act.error as Partial<Problem> | null)?.numbers?.segments_lost) > 0;
   const says = {
     lead: ["Transfer leadership", `${m.id} becomes the leader. Checks continue meanwhile; writes pause briefly.`],
     remove: ["Remove", `${m.id} leaves the cluster${m.status === "live" ? " and stops serving checks" : ""}. Its leases stay in doubt, and cannot be spent, until they are forfeited.`],
     forfeit: ["Forfeit", `Do this only if its disk is gone: if ${m.id} came back, the same amounts could be spent twice.`],
   }[what] as [string, string];
-  const cli = what === "remove" ? `cluster remove ${m.id}` : what === "lead" ? `cluster transfer ${m.id}` : `cluster forfeit ${m.id}${charge === "true" ? " --charge" : " --free"}`;
-  const call = what === "lead" ? { method: "POST", path: "/v1/cluster/transfer-leadership", body: { to: m.id } } : { method: "POST", path: `/v1/cluster/nodes/${m.id}/${what}`, body: what === "forfeit" ? { charge: charge === "true" } : undefined };
+  const cli = what === "remove" ? `cluster remove ${m.id}${acceptLoss ? " --accept-loss" : ""}` : what === "lead" ? `cluster transfer ${m.id}` : `cluster forfeit ${m.id}${charge === "true" ? " --charge" : " --free"}`;
+  const call = what === "lead" ? { method: "POST", path: "/v1/cluster/transfer-leadership", body: { to: m.id } } : { method: "POST", path: `/v1/cluster/nodes/${m.id}/${what}${acceptLoss ? "?accept_loss=true" : ""}`, body: what === "forfeit" ? { charge: charge === "true" } : undefined };
   return (
     <Modal opened onClose={close} title={`${says[0]}: ${m.id}`} closeButtonProps={{ "aria-label": "Close" }}>
       <Stack gap="sm">
@@ -146,6 +163,7 @@ function Act({ what, of: m, close }: { what: Doing; of: Member; close: () => voi
           </Radio.Group>
         )}
         <Failure error={act.error} />
+        {(losesHistory || acceptLoss) && <Checkbox color="red" checked={acceptLoss} onChange={(e) => setAcceptLoss(e.currentTarget.checked)} label="Its disk is gone: remove it, and give up these ledger lines" />}
         <Group justify="end"><Button variant="default" onClick={close} data-autofocus>Cancel</Button><Button color={what === "lead" ? undefined : "red"} loading={act.isPending} onClick={() => act.mutate(undefined)}>{says[0]}</Button></Group>
         <Same cli={cli} call={call} />
       </Stack>

@@ -1,0 +1,45 @@
+package main
+
+// copyBugs each remove a guard of the sealed history.
+var copyBugs = []bug{
+	{
+		name:   "copies: a node votes before it has the history",
+		breaks: "disks that are replaced in turn lose every sealed line",
+		file:   "cluster/promote.go",
+		old:    " && l.hasHistory(name):",
+		new:    ":",
+		test:   "TestANewNodeServesSealedLinesAndTheLastCopiesAreNotRemoved",
+	},
+	{
+		name:   "copies: a stopped node may always be removed",
+		breaks: "disks that are replaced in turn lose every sealed line",
+		file:   "cluster/history_guard.go",
+		old:    "case r.AcceptLoss, len(loses)+len(weakens) == 0:",
+		new:    "case r.AcceptLoss, len(weakens) == 0:",
+		test:   "TestAStoppedNodeWithTheLastSoundCopyIsRemovedOnlyByAnOverride",
+	},
+	{
+		name:   "copies: a removal relies on old hashes",
+		breaks: "the last sound copy is thrown away",
+		file:   "cluster/history_guard.go",
+		old:    "l.n.takeSurvey(ctx, listed, true)",
+		new:    "l.n.takeSurvey(ctx, listed, false)",
+		test:   "TestAStoppedNodeWithTheLastSoundCopyIsRemovedOnlyByAnOverride",
+	},
+	{
+		name:   "copies: a node evicts what is damaged in the archive",
+		breaks: "one flipped bit makes the nodes delete their sound copies",
+		file:   "cluster/cache.go",
+		old:    "s.Archive = copies.NotArchived",
+		new:    "s.Archive = copies.Verified",
+		test:   "TestNodesKeepTheirCopiesOfWhatIsDamagedInTheArchive",
+	},
+	{
+		name:   "copies: the marker is written before every upload",
+		breaks: "sealing stalls at a store that limits writes to one name",
+		file:   "cluster/archive_owner.go",
+		old:    "	case !marked:",
+		new:    "	default:",
+		test:   "TestTheMarkerIsWrittenOnce",
+	},
+}
