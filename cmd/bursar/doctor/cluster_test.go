@@ -53,7 +53,7 @@ func TestFaultsInMetricsAreFound(t *testing.T) {
 		{copies(2, 1, time.Now().Unix()), 0, "FAIL  history       2 of 9 segments"},
 		{copies(0, 0, "NaN"), 0, "WARN  history       0 of 9 segments short of copies; when all were last checked is unknown"},
 		{copies(0, 0, time.Now().Add(-48*time.Hour).Unix()), 0, "WARN  history       0 of 9 segments short of copies; all were checked in the last 48h"},
-		{copies(0, 0, time.Now().Unix()), 0, "OK    history       0 of 9 segments"},
+		{copies(0, 0, time.Now().Unix()), 0, "ok    history       0 of 9 segments"},
 		{"bursar_build_info{version=\"v2\x1b[2J\"} 1", 0, "WARN  versions      nodes run v1 and v2 [2J"},
 	} {
 		other := fakeNode(t, "bursar_secrets_readable 1\nbursar_master_key_loaded 1\n"+`bursar_build_info{version="v1"} 1`, 0)
