@@ -43,9 +43,14 @@ func (t *tenant) change(method, path string, body any, apply func(oracle.Setup))
 		return
 	}
 	var status int
-	span := t.timed(func() { status = t.retry(method, t.path(path), body, nil) })
+	span := t.timed(func() {
+		t.await(method+" "+path+" is decided", func() bool {
+			status = t.write(method, path, body)
+			return status < http.StatusInternalServerError
+		})
+	})
 	if status < http.StatusBadRequest || method == http.MethodDelete && status == http.StatusNotFound { // an earlier try has deleted it
-		t.Account.Write(next, span)
+		t.WriteAs(t.actor.reach, next, span)
 	}
 }
 
@@ -81,6 +86,16 @@ func (t *tenant) deleteBudget(s step) {
 	}
 }
 
+// switchGuarantee uses the route for those who may allocate from a budget, and may not change it otherwise.
+func (t *tenant) switchGuarantee(s step) {
+	b := budgetOf(s.args[0], s.args[1], s)
+	if terms, written := t.Setup().Written[b]; written {
+		terms.Guarantee = !s.has("off")
+		t.change(http.MethodPut, "/assignments/"+t.balances()[b].Assignment+"/guarantee", object{"guarantee_allocations": terms.Guarantee},
+			func(setup oracle.Setup) { setup.Written[b] = terms })
+	}
+}
+
 func (t *tenant) raise(s step) {
 	raise := oracle.Raise{Budget: budgetOf(s.args[0], s.args[1], s), Amount: number(s.args[2])}
 	balance, exists := t.balances()[raise.Budget]
@@ -98,7 +113,8 @@ func (t *tenant) raise(s step) {
 // postRaise makes a request that raises a budget, and tells the oracle if it may have.
 func (t *tenant) postRaise(path string, body object, raise oracle.Raise) {
 	var status int
-	raise.Written = t.timed(func() { status = t.request(http.MethodPost, t.path(path), body, nil) })
+	raise.Author = t.actor.reach
+	raise.Written = t.timed(func() { status = t.write(http.MethodPost, path, body) })
 	if status >= http.StatusInternalServerError {
 		t.unavailable("a raise", raise.Written, status)
 		raise.Written.To = oracle.Never
@@ -123,7 +139,7 @@ func (t *tenant) putDefault(s step) {
 
 func (t *tenant) move(s step) {
 	name, parent := s.args[0], s.args[1]
-	if slices.Contains(t.Setup().Chain(parent), name) {
+	if !t.exists(parent) || slices.Contains(t.Setup().Chain(parent), name) {
 		return
 	}
 	t.change(http.MethodPost, "/entities/"+name+"/move", object{"parent": t.id(parent)}, func(setup oracle.Setup) {
@@ -206,7 +222,7 @@ func (t *tenant) decide(s step) {
 				continue
 			}
 			if s.has("deny") {
-				t.request(http.MethodPost, t.path("/requests/"+r.ID+"/deny"), nil, nil)
+				t.write(http.MethodPost, "/requests/"+r.ID+"/deny", nil)
 			} else {
 				t.postRaise("/requests/"+r.ID+"/approve", object{}, oracle.Raise{Budget: budget, Amount: r.Amount})
 			}

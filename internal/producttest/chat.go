@@ -52,10 +52,11 @@ func (c *chat) api() clientAPI { return clientAPIs[c.step.text("api", "chat")] }
 // gatewayRequest returns a request by the key and the subjects of a step.
 func (t *tenant) gatewayRequest(s step, method, path string, body any) *http.Request {
 	request := newRequest(method, path, t.keys[s.args[1]].Secret, body)
-	for option, header := range map[string]string{"member": "Bursar-Member", "also": "Bursar-Entities"} {
-		if s.has(option) {
-			request.Header.Set(header, s.text(option, ""))
-		}
+	if s.has("member") {
+		request.Header.Set("Bursar-Member", s.text("member", ""))
+	}
+	if s.has("also") {
+		request.Header.Set("Bursar-Entities", t.id(s.text("also", "")))
 	}
 	if s.has("end_user") {
 		request.Header.Set("Bursar-Subjects", "end_user="+s.text("end_user", ""))

@@ -70,9 +70,12 @@ func (t *tenant) newReservation(s step) *reservation {
 	r.client = newClient(func(request *http.Request) (*http.Response, error) {
 		return t.nodes[r.node.Load().(string)].Load().RoundTrip(request)
 	}, "balancer")
-	r.request = client.CheckRequest{Account: t.name, Entities: r.Entities, Usage: wireUsage(r.held), Model: r.Model, Member: s.text("member", "")}
+	r.request = client.CheckRequest{Account: t.name, Usage: wireUsage(r.held), Model: r.Model, Member: s.text("member", "")}
+	for _, name := range r.Entities {
+		r.request.Entities = append(r.request.Entities, t.id(name))
+	}
 	if key, ok := t.keys[s.args[1]]; ok {
-		r.request.Key, r.request.Entities = key.Secret, r.Entities[1:]
+		r.request.Key, r.request.Entities = key.Secret, r.request.Entities[1:]
 	}
 	if s.has("end_user") {
 		r.request.Subjects = client.Subjects{"end_user": s.text("end_user", "")}

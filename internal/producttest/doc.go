@@ -17,6 +17,7 @@
 //	batch.go     batches                          provider.go  the provider and its books
 //	guardrail.go a guardrail, and its service
 //	gateways.go  gateways, and their crashes      books.go     reading ledgers and balances
+//	roles.go     members with built-in roles      names.go     what a further entity does to a call
 //	tool.go      calls of MCP tools, and their server
 //
 // A seed decides the script, but not the order of goroutines, raft's elections or the clients' jitter. So a failure

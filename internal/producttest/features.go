@@ -24,6 +24,8 @@ type feature struct {
 var (
 	budgetVerbs = strings.Fields("budget default child")
 	callVerbs   = strings.Fields("reserve record chat tool batch")
+	// anyNames are what callers name beside their keys: every kind of entity, and one that does not exist.
+	anyNames = []string{"app", "app", "lee", "max", "web", oracle.Root, "k2", "ghost"}
 )
 
 // sometimes returns a vary that sets an option to one of the values.
@@ -155,7 +157,7 @@ var features = []feature{
 	}},
 	{name: "models' budgets", percent: 35, verbs: budgetVerbs, vary: sometimes(60, "model", "large", "large", "large", "small")},
 	{name: "soft limits", percent: 10, verbs: []string{"budget", "default"}, vary: sometimes(40, "soft", "")},
-	{name: "several entities", percent: 15, verbs: callVerbs, vary: sometimes(50, "also", "app", "lee")},
+	{name: "several entities", percent: 15, verbs: callVerbs, vary: sometimes(50, "also", anyNames...)},
 	{name: "scopes", percent: 10, verbs: []string{"budget"}, vary: sometimes(40, "scope", "app", "lee")},
 	{name: "allocations", percent: 10, setUp: func(g *generator) { g.allocate(g.budgetOfRoot()) }},
 	{name: "guaranteed allocations", percent: 20, setUp: func(g *generator) { g.allocate(g.budgetOfRoot().set("guarantee", "")) }, weight: 1, act: func(g *generator) {
@@ -202,6 +204,19 @@ var features = []feature{
 		sometimes(50, "for", "1s", "4s")(g, s)
 		g.add(s)
 	}},
+
+	// Rights.
+	{name: "roles", percent: 20, setUp: (*generator).guaranteedPool, weight: 3, act: (*generator).actInRole},
+	{name: "names that could loosen", percent: 15, weight: 2, verbs: callVerbs, vary: sometimes(30, "also", anyNames...),
+		setUp: func(g *generator) {
+			g.guaranteedPool()
+			g.add(newStep("lenient", pick(g, "app", "lee", "k2")))
+		},
+		act: func(g *generator) {
+			s := newStep("compare", g.key(), pick(g, anyNames...)).set("node", g.node())
+			sometimes(50, "model", "large")(g, s)
+			g.add(s)
+		}},
 
 	// The gateway.
 	{name: "aliases", percent: 20, setUp: func(g *generator) { g.models = append(g.models, "fast") }, verbs: budgetVerbs, vary: sometimes(10, "model", "fast")},

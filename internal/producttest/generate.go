@@ -158,6 +158,28 @@ func (g *generator) allocate(pool step) {
 	}
 }
 
+// guaranteedPool adds a pool that guarantees its allocations, unless the account has a pool.
+func (g *generator) guaranteedPool() {
+	if g.pool.verb == "" {
+		g.allocate(g.budgetOfRoot().set("guarantee", ""))
+	}
+}
+
+// actInRole adds a write by a member with a built-in role, whether or not the role allows it.
+func (g *generator) actInRole() {
+	b, amount := pick(g, g.budgets...), g.amount(g.metric, 1, 2, 4)
+	part := about(g.pool, "budget", amount)
+	part.args[0] = pick(g, "web", "app", "kim", "kim", "lee", "k1")
+	allocation := part.clone().set("allocated", "")
+	s := pick(g, allocation, allocation, allocation, part, about(b, "raise", g.amount(b.args[1], 1, 3, -1)), about(b, "delete"),
+		about(b, "guarantee").set("off", ""), about(b, "guarantee"), newStep("decide"), newStep("default", "user", g.metric, amount).set("under", "web"),
+		newStep("move", pick(g, "kim", "max", "web"), pick(g, "web", "app", "lee", oracle.Root)), newStep("trespass", pick(g, "app", "max", oracle.Root)))
+	if s.verb == "budget" {
+		g.budgets = append(g.budgets, s.clone())
+	}
+	g.addAsIs(s.set("as", pick(g, "owner", "owner", "org_admin", "project_admin", "project_admin", "project_admin", "member", "auditor", "finance")))
+}
+
 // about returns a step about the budget of another step.
 func about(budget step, verb string, args ...any) step {
 	s := newStep(verb, append([]any{budget.args[0], budget.args[1]}, args...)...)

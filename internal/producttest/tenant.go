@@ -31,10 +31,12 @@ type tenant struct {
 	oracle.Account
 	name         string
 	keys         map[string]apiKey
-	fallsBack    bool // its policy has ever named a fallback
-	waits        bool // or has ever had calls wait for approval
-	guarded      bool // its policy names the guardrail
-	fullHolds    bool // its policy has the worst case reserved
+	members      map[string]actor // by role
+	actor        actor            // of the step that runs
+	fallsBack    bool             // its policy has ever named a fallback
+	waits        bool             // or has ever had calls wait for approval
+	guarded      bool             // its policy names the guardrail
+	fullHolds    bool             // its policy has the worst case reserved
 	reservations []*reservation
 	chats        []*chat
 	toolCalls    []toolCall
@@ -48,7 +50,7 @@ func (r *run) tenant(name string) *tenant {
 	if r.tenants[name] != nil {
 		return r.tenants[name]
 	}
-	t := &tenant{run: r, name: name, keys: map[string]apiKey{}}
+	t := &tenant{run: r, name: name, keys: map[string]apiKey{}, members: map[string]actor{}}
 	r.tenants[name] = t
 	var entities []object
 	for _, id := range []string{"web", "app", "kim", "lee", "max"} {
@@ -79,7 +81,7 @@ func (r *run) putCatalog() {
 	}
 	credits := object{"id": "credits", "unit": "credit", "from_cost": object{"rate": string(must(json.Marshal(1e9 / oracle.CreditPrice)))}}
 	r.insist(http.MethodPut, "/v1/prices", prices, nil)
-	r.insist(http.MethodPut, "/v1/entity-types", object{"entity_types": []object{{"id": "project"}, {"id": "user"}}}, nil)
+	r.insist(http.MethodPut, "/v1/entity-types", object{"entity_types": []object{{"id": "org"}, {"id": "project"}, {"id": "user"}}}, nil)
 	r.insist(http.MethodPut, "/v1/capabilities", object{"capabilities": []object{credits}}, nil)
 }
 

@@ -20,16 +20,22 @@ var verbs = map[string]verb{
 	"wait": {"DURATION", "", (*tenant).wait},
 
 	// admin.go
-	"budget":  {"ENTITY METRIC LIMIT", budgetOptions + termOptions, (*tenant).putBudget},
-	"delete":  {"ENTITY METRIC", budgetOptions, (*tenant).deleteBudget},
-	"raise":   {"ENTITY METRIC AMOUNT", budgetOptions + "for", (*tenant).raise},
-	"default": {"TYPE|SUBJECT METRIC LIMIT", "under every model soft", (*tenant).putDefault},
-	"move":    {"ENTITY PARENT", "", (*tenant).move},
-	"key":     {"NAME ENTITY", "", (*tenant).createKey},
-	"child":   {"NAME KEY METRIC LIMIT", "every model", (*tenant).createChild},
-	"revoke":  {"CHILD", "", (*tenant).revokeChild},
-	"policy":  {"", "fallback full_holds wait guardrail", (*tenant).putPolicy},
-	"decide":  {"", "deny", (*tenant).decide},
+	"budget":    {"ENTITY METRIC LIMIT", budgetOptions + termOptions + "as", acting((*tenant).putBudget)},
+	"delete":    {"ENTITY METRIC", budgetOptions + "as", acting((*tenant).deleteBudget)},
+	"guarantee": {"ENTITY METRIC", budgetOptions + "off as", acting((*tenant).switchGuarantee)},
+	"raise":     {"ENTITY METRIC AMOUNT", budgetOptions + "for as", acting((*tenant).raise)},
+	"default":   {"TYPE|SUBJECT METRIC LIMIT", "under every model soft as", acting((*tenant).putDefault)},
+	"move":      {"ENTITY PARENT", "as", acting((*tenant).move)},
+	"key":       {"NAME ENTITY", "", (*tenant).createKey},
+	"child":     {"NAME KEY METRIC LIMIT", "every model", (*tenant).createChild},
+	"revoke":    {"CHILD", "", (*tenant).revokeChild},
+	"policy":    {"", "fallback full_holds wait guardrail", (*tenant).putPolicy},
+	"decide":    {"", "deny as", acting((*tenant).decide)},
+
+	// roles.go and names.go
+	"trespass": {"ENTITY", "as", acting((*tenant).trespass)},
+	"lenient":  {"ENTITY|KEY", "", (*tenant).bindLenient},
+	"compare":  {"KEY ENTITY", "model output node", (*tenant).compare},
 
 	// direct.go
 	"reserve": {"NAME ENTITY|KEY", callerOptions + usageOptions + "model ttl on_expiry node", (*tenant).reserve},

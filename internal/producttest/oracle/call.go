@@ -106,7 +106,7 @@ func (c *Call) amount(metric string, u Usage) int64 {
 func (c *Call) concerns(b Budget) func(version) bool {
 	return func(v version) bool {
 		chain := v.Chain(c.Entities...)
-		return slices.Contains(chain, b.Entity) &&
+		return slices.Contains(chain, b.Entity) && !v.keptFrom(c, b) &&
 			(b.Scope == "" || slices.Contains(chain, b.Scope)) &&
 			(b.Subject == "" || b.Subject == c.AddedSubject || slices.Contains(c.Subjects, b.Subject)) &&
 			(b.Model == "" || slices.Contains(c.Names, b.Model))

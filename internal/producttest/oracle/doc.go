@@ -13,5 +13,6 @@
 //	limit.go      the least and the most that a limit can have been, with raises and carry-over
 //	overspend.go  no grant passes a hard limit
 //	guarantee.go  no call without an allocation takes what allocations have left
+//	rights.go     no name loosens a limit, and no role gives what is spent or is not theirs
 //	refusal.go    each refusal is true
 package oracle

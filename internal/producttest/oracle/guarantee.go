@@ -15,17 +15,8 @@ func (v version) allocations(pool Budget) map[Budget]Terms {
 	}
 	found := map[Budget]Terms{}
 	for b, terms := range v.Written {
-		if !terms.Allocated {
-			continue
-		}
-		above := b
-		for _, above.Entity = range v.Chain(b.Entity)[1:] {
-			if _, exists := v.Written[above]; exists {
-				if above == pool {
-					found[b] = terms
-				}
-				break
-			}
+		if from, ok := v.poolOf(b); ok && from == pool {
+			found[b] = terms
 		}
 	}
 	return found

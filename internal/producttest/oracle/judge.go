@@ -11,6 +11,7 @@ type Kind string
 // The kinds, the worst first.
 const (
 	Overspend    Kind = "overspend"
+	Overreach    Kind = "overreach" // a name or a role has loosened a limit
 	WrongLedger  Kind = "wrong ledger"
 	WrongBalance Kind = "wrong balance"
 	WrongCharge  Kind = "wrong charge"
@@ -18,7 +19,7 @@ const (
 	WrongAnswer  Kind = "wrong answer" // an error or a status that the manual does not permit
 )
 
-var kinds = []Kind{Overspend, WrongLedger, WrongBalance, WrongCharge, FalseRefusal, WrongAnswer}
+var kinds = []Kind{Overspend, Overreach, WrongLedger, WrongBalance, WrongCharge, FalseRefusal, WrongAnswer}
 
 // Violation is a broken promise, with the numbers that show it.
 type Violation struct {
@@ -64,6 +65,7 @@ func (a *Account) Judge(faults Faults) []Violation {
 	j.checkLedger()
 	j.checkBalances()
 	j.checkLimits()
+	j.checkRights()
 	j.checkRefusals()
 	return j.found
 }

@@ -96,6 +96,7 @@ type version struct {
 	Setup
 	budgets map[Budget]Terms
 	written Span
+	author  Reach
 }
 
 // Raise changes a limit for a while.
@@ -104,6 +105,7 @@ type Raise struct {
 	Amount  int64
 	Written Span // To is Never if the outcome is unknown
 	Until   Time // 0: until the budget resets
+	Author  Reach
 }
 
 // Account is all that is known about one tenant.
@@ -121,8 +123,11 @@ type Account struct {
 }
 
 // Write records that the setup became s at some instant of written.
-func (a *Account) Write(s Setup, written Span) {
-	a.versions = append(a.versions, version{s, s.Budgets(), written})
+func (a *Account) Write(s Setup, written Span) { a.WriteAs(Everywhere, s, written) }
+
+// WriteAs is Write for an author who may change only a part of the account.
+func (a *Account) WriteAs(author Reach, s Setup, written Span) {
+	a.versions = append(a.versions, version{s, s.Budgets(), written, author})
 }
 
 // Setup returns the latest setup.

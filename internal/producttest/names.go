@@ -1,0 +1,56 @@
+package producttest
+
+import (
+	"context"
+	"net/http"
+
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/internal/producttest/oracle"
+)
+
+// unpricedModel has no price. Only compare asks for it.
+const unpricedModel = "mystery"
+
+// bindLenient lets the calls of one entity use models without a price, and has the account refuse all others.
+func (t *tenant) bindLenient(s step) {
+	if !t.exists(s.args[0]) {
+		return
+	}
+	t.insist(http.MethodPut, t.path("/policies/priced"), object{"refuse_unpriced": true}, nil)
+	t.insist(http.MethodPut, t.path("/policies/priced/bindings"), object{"entities": []string{t.name}}, nil)
+	t.insist(http.MethodPut, t.path("/policies/lenient"), object{"allow_unpriced": true}, nil)
+	t.insist(http.MethodPut, t.path("/policies/lenient/bindings"), object{"entities": []string{t.id(s.args[0])}}, nil)
+}
+
+// compare checks a call of a key with and without a further entity, and reserves nothing. An entity outside the key's
+// subtree must not let the call pass. Other calls go on meanwhile, so only a difference that repeats counts.
+func (t *tenant) compare(s step) {
+	key, named := s.args[0], s.args[1]
+	if !t.exists(key) || t.Setup().Loosens(key, named) {
+		return
+	}
+	c := newClient(func(request *http.Request) (*http.Response, error) {
+		return t.nodes[t.nodeOf(s)].Load().RoundTrip(request)
+	}, "balancer")
+	defer c.Close()
+	usage := oracle.Usage{Requests: 1, Input: promptTokens, Output: s.number("output", answerTokens)}
+	check := func(entities ...string) (*client.CheckResponse, error) {
+		return c.Check(context.Background(), client.CheckRequest{Key: t.keys[key].Secret, Entities: entities, Model: s.text("model", unpricedModel), Usage: wireUsage(usage)})
+	}
+	const repeats = 3
+	for range repeats {
+		alone, err := check()
+		if err != nil {
+			return
+		}
+		with, err := check(t.id(named))
+		if err != nil {
+			return
+		}
+		passes, unpricedPasses := with.Allowed && !alone.Allowed, with.AllowUnpriced && !alone.AllowUnpriced && alone.Allowed
+		if !passes && !unpricedPasses {
+			return
+		}
+	}
+	t.fail(oracle.Overreach, "a call of %s in account %s passes only because it names %s", key, t.name, named)
+}
