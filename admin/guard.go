@@ -12,7 +12,6 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
-	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
@@ -107,7 +106,7 @@ var errUnknownToken = newProblem(http.StatusUnauthorized, codeUnauthed, "the tok
 // learns no more than 401.
 func (a *api) identify(r *http.Request) (who identity, err error) {
 	header, found := r.Header.Get("Authorization"), false
-	if id, ok := r.Context().Value(trustedKey{}).(*client.TokenIdentity); ok {
+	if id, ok := r.Context().Value(trustedKey{}).(*verifiedToken); ok {
 		a.machine.View(func(v *fsm.View) { who, found = trustedToken(v, id) })
 	} else if header == "" {
 		who, found, err = a.signedIn(r)

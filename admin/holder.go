@@ -64,7 +64,8 @@ func (a *api) admitHolder(r *http.Request, within string, in *client.HolderReque
 		if id.Code != client.CodeOK {
 			return nil, newProblem(http.StatusUnauthorized, codeUnauthed, "this token is refused: %s", id.Detail)
 		}
-		r, recognise = r.WithContext(context.WithValue(r.Context(), trustedKey{}, id)), func(v *fsm.View) (identity, bool) { return trustedToken(v, id) }
+		token := newVerifiedToken(in.Key, id)
+		r, recognise = r.WithContext(context.WithValue(r.Context(), trustedKey{}, token)), func(v *fsm.View) (identity, bool) { return trustedToken(v, token) }
 	}
 	var policies []*access.Policy
 	a.machine.View(func(v *fsm.View) {
@@ -140,6 +141,9 @@ func (a *api) createChild(ctx context.Context, in *createChildInput) (*answer[cl
 			return nil, forbidden("this token sets subjects, whose budgets a child key would escape; make calls with the token itself")
 		}
 		trusted = &access.TrustedParent{Account: t.Account, Key: t.Key, Until: t.ExpiresAt.UnixMilli()}
+		if a.machine.Version() >= fsm.Version6 {
+			trusted.Token = t.fingerprint
+		}
 	}
 	if err := a.children.take(who.key, time.Now()); err != nil {
 		return nil, err
@@ -153,7 +157,7 @@ func (a *api) createChild(ctx context.Context, in *createChildInput) (*answer[cl
 	})); err != nil {
 		return nil, err
 	}
-	out, _, err := a.readChild(who.key, id)
+	out, _, err := a.readChild(&who, id)
 	if err != nil {
 		return nil, err
 	}
@@ -165,8 +169,11 @@ func (a *api) listChildKeys(ctx context.Context, _ *nothing) (*answer[items[clie
 	out := answer[items[client.ChildKey]]{Body: items[client.ChildKey]{[]client.ChildKey{}}}
 	a.machine.View(func(v *fsm.View) {
 		out.Index = v.Index()
-		for _, k := range access.Of(v).Children(whoAsks(ctx).key, now()) {
-			out.Body.Items = append(out.Body.Items, wireChild(v, k))
+		who := whoAsks(ctx)
+		for _, k := range access.Of(v).Children(who.key, now()) {
+			if who.manages(v, k) {
+				out.Body.Items = append(out.Body.Items, wireChild(v, k))
+			}
 		}
 	})
 	return &out, nil
@@ -177,7 +184,7 @@ type childInput struct {
 }
 
 func (a *api) getChild(ctx context.Context, in *childInput) (*answer[client.ChildKey], error) {
-	out, child, err := a.readChild(whoAsks(ctx).key, in.ID)
+	out, child, err := a.readChild(new(whoAsks(ctx)), in.ID)
 	if err != nil {
 		return nil, err
 	}
@@ -191,7 +198,7 @@ func (a *api) getChild(ctx context.Context, in *childInput) (*answer[client.Chil
 
 func (a *api) revokeChild(ctx context.Context, in *childInput) (*done, error) {
 	who := whoAsks(ctx)
-	_, child, err := a.readChild(who.key, in.ID)
+	_, child, err := a.readChild(&who, in.ID)
 	if err != nil {
 		return nil, err
 	}
@@ -207,10 +214,24 @@ func (a *api) revokeChild(ctx context.Context, in *childInput) (*done, error) {
 	return a.revokeKey(ctx, &keyInput{Account: who.key.Account, ID: in.ID})
 }
 
-// readChild returns a key that is below another.
-func (a *api) readChild(of *access.Key, id string) (out *answer[client.ChildKey], child *access.Key, err error) {
+// manages reports whether a holder may see and revoke a key: one below their own. Many tokens act as one key, so a
+// token has only the children that it has made, and theirs.
+func (i *identity) manages(v *fsm.View, k *access.Key) bool {
+	if i.trusted == nil || v.Version() < fsm.Version6 { // until then a child does not say who has made it
+		return access.Of(v).Descends(k, i.key.ID)
+	}
+	for at := range access.Of(v).Lineage(k) {
+		if at.Parent == i.key.ID {
+			return at.ByToken == i.trusted.fingerprint
+		}
+	}
+	return false
+}
+
+// readChild returns a key that a holder manages.
+func (a *api) readChild(who *identity, id string) (out *answer[client.ChildKey], child *access.Key, err error) {
 	a.machine.View(func(v *fsm.View) {
-		if child = access.Of(v).Key(of.Account, id); child == nil || !access.Of(v).Descends(child, of.ID) {
+		if child = access.Of(v).Key(who.key.Account, id); child == nil || !who.manages(v, child) {
 			err = notFound("this key has no child key with that id; GET %skeys lists them", client.HolderPrefix)
 			return
 		}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 
-	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/people"
@@ -29,17 +28,17 @@ const (
 // identity is the caller of a request. It is an access token of the cluster, or somebody with rights in
 // some accounts: a person, or anything else that an entry of credentials recognises.
 type identity struct {
-	token   *fsm.Token            // the access token; nil: another caller
-	rights  []*people.Rights      // of another caller, one for each account that he reaches
-	person  *people.Person        // who is signed in, or whose personal token it is; may be nil
-	session *people.Session       // by which he is signed in; may be nil
-	own     *people.Token         // the personal token that asks; may be nil
-	login   *access.Login         // whose token for the control plane asks; may be nil
-	trusted *client.TokenIdentity // the trusted token that acts as key; may be nil
-	key     *access.Key           // that asks for itself; nil: another caller
-	digest  [32]byte              // of the secret that the key has shown
-	shut    []string              // accounts of the person that take another way to sign in
-	screen  *screen               // of an embedded view, or of a key that pays in credits; may be nil
+	token   *fsm.Token       // the access token; nil: another caller
+	rights  []*people.Rights // of another caller, one for each account that he reaches
+	person  *people.Person   // who is signed in, or whose personal token it is; may be nil
+	session *people.Session  // by which he is signed in; may be nil
+	own     *people.Token    // the personal token that asks; may be nil
+	login   *access.Login    // whose token for the control plane asks; may be nil
+	trusted *verifiedToken   // the trusted token that acts as key; may be nil
+	key     *access.Key      // that asks for itself; nil: another caller
+	digest  [32]byte         // of the secret that the key has shown
+	shut    []string         // accounts of the person that take another way to sign in
+	screen  *screen          // of an embedded view, or of a key that pays in credits; may be nil
 
 	actor   fsm.Actor
 	account string // in the request's path

@@ -37,7 +37,7 @@ func (e *Enforcer) fallback(c *Call, sc *scratch) string {
 		return ""
 	}
 	for _, b := range sc.bound {
-		if to := b.rules.compiled().Fallback(&sc.facts); to != "" && !b.rules.Observe {
+		if to := b.rules.compiled().Fallback(&sc.facts); to != "" && sc.loosens(b) {
 			return to
 		}
 	}

@@ -82,10 +82,29 @@ func (e *Enforcer) chainOfLine(ev *fsm.Event) (chain, error) {
 			add(at.id, chainChild)
 		}
 	}
-	for _, id := range ev.Chain {
+	parentOf := func(id string) string { return e.level(cat, ap, []byte(id)).parent }
+	for _, id := range wholeChains(ev.Chain, named, ap.id, parentOf) {
 		add(id, 0)
 	}
 	return c, nil
+}
+
+// wholeChains repeats the ancestors that a line lists only once, so that each named entity is followed by all of its
+// own. A line does not say where a further chain meets an earlier one, so the tree as it stands decides that.
+func wholeChains(listed, named []string, root string, parentOf func(id string) string) (all []string) {
+	for i, id := range listed {
+		all = append(all, id)
+		meetsEarlier := slices.Contains(listed[:i], root) && (i+1 == len(listed) || slices.Contains(named, listed[i+1]) && listed[i+1] != parentOf(id))
+		if !meetsEarlier {
+			continue
+		}
+		above := []string{root}
+		if from := slices.Index(all, parentOf(id)); from >= 0 && slices.Contains(all[from:], root) {
+			above = all[from : from+slices.Index(all[from:], root)+1]
+		}
+		all = append(all, above...)
+	}
+	return all
 }
 
 // newest returns the highest number of an assignment that the reservation has met.

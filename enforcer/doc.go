@@ -15,6 +15,7 @@
 //	guard.go, limiter.go      the policies of a level, and their rate limits
 //	owner.go                  whose the call is: members' keys and child keys
 //	plan.go, match.go         the entity's levels, and the assignments that the call charges
+//	named.go                  what a named entity may loosen
 //	allocation.go             whether a call has an allocation from a pool
 //	lookup.go                 finding a name without a lock
 //	defaults.go, values.go    default budgets at a spender's first call; the levels of subjects

@@ -110,7 +110,7 @@ func (sc *scratch) standing(now int64) Code {
 // call names, and the account's default last.
 func (sc *scratch) policies() {
 	var floor *bound
-	for _, at := range sc.path {
+	for n, at := range sc.path {
 		g := at.guard
 		if g == nil {
 			continue
@@ -118,6 +118,9 @@ func (sc *scratch) policies() {
 		for _, b := range g.bound {
 			if len(sc.named) == 1 || !slices.Contains(sc.bound, b) {
 				sc.bound = append(sc.bound, b)
+				if !sc.mayLoosen(n) {
+					sc.foreign = append(sc.foreign, b)
+				}
 			}
 		}
 		if g.floor != nil {
@@ -135,9 +138,11 @@ func (e *Enforcer) judge(c *Call, d *Decision, sc *scratch, now int64) (by int, 
 	known := false
 	sc.noteForGateways(c, d)
 	for i, b := range sc.bound {
+		if b.rules.AllowUnpriced && sc.loosens(b) {
+			d.AllowUnpriced = true
+		}
 		if r := b.rules; !r.Observe {
 			d.FullHold = d.FullHold || r.FullHold
-			d.AllowUnpriced = d.AllowUnpriced || r.AllowUnpriced
 			d.RefuseUnpricedTools = d.RefuseUnpricedTools || r.RefuseUnpricedTools
 		}
 		if r := b.rules; r.ForbidChildKeys && sc.path[0].isChild() && sc.path[0].key().Login == "" {

@@ -43,6 +43,7 @@ type scratch struct {
 
 	guarded   bool         // some level of path has a guard
 	bound     []*bound     // the policies that the call meets, in the order in which they are asked
+	foreign   []*bound     // those of bound that only a named entity brings; see mayLoosen
 	claimed   []claimed    // whose the claims are
 	watched   []rate.Claim // what the call would cost of the rate limits in policies that only observe
 	watchedBy []claimed    // whose those are
@@ -89,7 +90,7 @@ func putScratch(sc *scratch) {
 	sc.usage, sc.path, sc.named, sc.targets, sc.holds = sc.usage[:0], sc.path[:0], sc.named[:0], sc.targets[:0], sc.holds[:0]
 	sc.call, sc.event, sc.values, sc.ready, sc.behind, sc.full, sc.trial = nil, nil, sc.values[:0], 0, nil, "", false
 	sc.unmet, sc.places, sc.growth, sc.reserved, sc.keyGone = nil, 0, nil, reservedLevels{}, false
-	sc.admitted = 0
+	sc.admitted, sc.foreign = 0, sc.foreign[:0]
 	scratchPool.Put(sc)
 }
 
@@ -162,6 +163,9 @@ func (sc *scratch) match(e *Enforcer) error {
 					continue
 				}
 				if !single {
+					if list == 1 && sc.guaranteedToOthers(n, it) {
+						continue
+					}
 					if _, dup := sc.seen[it.meter.num]; dup {
 						continue
 					}

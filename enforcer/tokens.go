@@ -73,7 +73,7 @@ func (c *tokenCache) keep(t fsm.Token, round uint64) {
 	c.known[t.Digest] = t
 }
 
-// TokenRound returns a number that rises whenever a token or a trust changes.
+// TokenRound returns a number that rises whenever a token, a trust or a role changes.
 func (e *Enforcer) TokenRound() uint64 {
 	e.tokens.mu.RLock()
 	defer e.tokens.mu.RUnlock()

@@ -92,6 +92,8 @@ type prospect struct {
 	added         map[string][]*Assignment // the new assignments in put, by entity
 	moved, parent string                   // an entity and its new parent
 	restored      map[string]bool          // entities brought back from the archive
+	archived      map[string]bool          // entities that go into it
+	raise         *Raise                   // that the command makes, of the assignment in put
 	asking        map[string]bool          // entities whose present assignments need room because of the command
 }
 
@@ -188,7 +190,7 @@ func (p prospect) sharesAt(meters map[meter]bool, at int64, ends map[int64]bool)
 func (p prospect) allocated(m meter) []*Assignment {
 	var out []*Assignment
 	keep := func(a *Assignment) {
-		if e := p.tn.entities[a.Entity]; !e.Archived || p.restored[a.Entity] {
+		if e := p.tn.entities[a.Entity]; (!e.Archived || p.restored[a.Entity]) && !p.archived[a.Entity] {
 			out = append(out, a)
 		}
 	}

@@ -27,9 +27,18 @@ func (t *txn) applyArchiveEntity(c ArchiveEntity) *Error {
 	if e.ID == tn.ID {
 		return conflict("entity %q is the account's root and cannot be archived; freeze the account instead", e.ID)
 	}
-	if e.ArchivedBy != e.ID {
-		t.setArchived(tn, e, e.ArchivedBy, e.ID, actionEntityArchive)
+	if e.ArchivedBy == e.ID {
+		return nil
 	}
+	gone := map[string]bool{}
+	tn.walk(e.ID, func(d *Entity, _ int) bool {
+		gone[d.ID] = true
+		return true
+	})
+	if err := t.redivide(prospect{s: t.s, tn: tn, archived: gone}, tn.carvedBelow(gone)).checkAuthority(); err != nil {
+		return err
+	}
+	t.setArchived(tn, e, e.ArchivedBy, e.ID, actionEntityArchive)
 	return nil
 }
 
@@ -49,7 +58,7 @@ func (t *txn) unarchive(tn *tenant, e *Entity) *Error {
 		}
 		return true
 	})
-	if err := (prospect{s: t.s, tn: tn, restored: back, asking: back}).check(tn.carvedBelow(back)); err != nil {
+	if _, err := t.checkDivision(prospect{s: t.s, tn: tn, restored: back, asking: back}, tn.carvedBelow(back)); err != nil {
 		return err
 	}
 	t.setArchived(tn, e, e.ID, "", actionEntityUnarchive)

@@ -63,6 +63,7 @@ const (
 	actionDefaultDelete    = "default.delete"
 	actionSubjectDelete    = "subject.delete"
 	actionRaiseCreate      = "raise.create"
+	actionRaiseMerge       = "raise.merge"
 	actionRaiseEnd         = "raise.end"
 	actionTokenCreate      = "token.create"
 	actionTokenDelete      = "token.delete"

@@ -46,6 +46,7 @@
 //	models.go                               budgets for some models
 //	raise.go, carry.go                      temporary raises, and what a period carries over
 //	allocated.go, allocated_sum.go          limits that are carved out of a parent's
+//	allocated_giving.go, raise_merge.go     who may give of a pool, and how much; approved raises that share a place
 //	allocated_guarantee.go, allocated_rest.go    allocations that other calls cannot use up
 //	audit*.go, document.go    the audit trail
 //	alert.go, tell.go         what people may want to hear of, and when a budget is worth telling

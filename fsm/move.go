@@ -71,5 +71,6 @@ func (t *txn) checkMove(tn *tenant, e *Entity, parent string) *Error {
 		err.Numbers = map[string]int64{"limit": MaxDepth, "requested": int64(depth)}
 		return err
 	}
-	return prospect{s: t.s, tn: tn, moved: e.ID, parent: parent, asking: moved}.check(tn.carvedBelow(moved))
+	_, err := t.checkDivision(prospect{s: t.s, tn: tn, moved: e.ID, parent: parent, asking: moved}, tn.carvedBelow(moved))
+	return err
 }

@@ -45,12 +45,24 @@ func (t *txn) checkAssignments(tn *tenant, items []AssignmentPut, list string, m
 	if err := p.plan(); err != nil {
 		return nil, err
 	}
-	keepGiven, err := p.checkAllocated()
+	would := p.prospect()
+	division := t.redivide(would, p.dividedMeters())
+	if err := division.checkAuthority(); err != nil {
+		return nil, err
+	}
+	keepGiven, err := p.checkAllocated(would)
 	if err != nil {
 		return nil, err
 	}
 	used, err := p.backfill()
 	if err != nil {
+		return nil, err
+	}
+	backfilled := map[uint64]int64{}
+	for i, amount := range used {
+		backfilled[p.changes[i].next.Num] = amount
+	}
+	if err := division.checkUnspent(backfilled); err != nil {
 		return nil, err
 	}
 	return func() {
@@ -266,9 +278,8 @@ func (p *assignmentPut) existing(a *Assignment) *Assignment {
 	return nil
 }
 
-// checkAllocated checks that parents have enough for what is carved from them. It returns a
-// function that keeps the sums, to be called once the command cannot be rejected any more.
-func (p *assignmentPut) checkAllocated() (keep func(), err *Error) {
+// prospect returns the account as the changes would leave it.
+func (p *assignmentPut) prospect() prospect {
 	would := prospect{s: p.t.s, tn: p.tn, put: map[uint64]*Assignment{}, added: map[string][]*Assignment{}}
 	for _, ch := range p.changes {
 		would.put[ch.next.Num] = ch.next
@@ -276,6 +287,29 @@ func (p *assignmentPut) checkAllocated() (keep func(), err *Error) {
 			would.added[ch.next.Entity] = append(would.added[ch.next.Entity], ch.next)
 		}
 	}
+	return would
+}
+
+// dividedMeters returns the meters whose allocations the changes can affect. A cap with nothing below it, such as
+// a new key's, affects none.
+func (p *assignmentPut) dividedMeters() map[meter]bool {
+	meters := map[meter]bool{}
+	for _, ch := range p.changes {
+		divides := ch.next.Mode == Allocated || ch.old != nil && ch.old.Mode == Allocated
+		for range p.tn.entities[ch.next.Entity].children.from("") {
+			divides = true
+			break
+		}
+		if divides {
+			meters[ch.next.meter()] = true
+		}
+	}
+	return meters
+}
+
+// checkAllocated checks that parents have enough for what is carved from them. It returns a
+// function that keeps the sums, to be called once the command cannot be rejected any more.
+func (p *assignmentPut) checkAllocated(would prospect) (keep func(), err *Error) {
 	meters := map[meter]bool{}
 	for _, ch := range p.changes {
 		meters[ch.next.meter()] = true
@@ -309,7 +343,7 @@ func (t *txn) applyDeleteAssignment(c DeleteAssignment) *Error {
 		return conflict("budget %q comes from default %q; change the default, or make an exception with the same capability, cadence and models", a.ID, a.Default)
 	}
 	would := prospect{s: t.s, tn: tn, put: map[uint64]*Assignment{num: nil}}
-	if err := would.check(map[meter]bool{a.meter(): true}); err != nil {
+	if _, err := t.checkDivision(would, map[meter]bool{a.meter(): true}); err != nil {
 		return err
 	}
 	if !t.returnToDefault(tn, a) {

@@ -130,25 +130,34 @@ func (t *txn) checkRaise(c *RaiseLimit) (write func(), err *Error) {
 		return nil, conflict("the assignment of %s to %q has no limit, so there is nothing to raise", a.Capability, a.Entity)
 	case slices.ContainsFunc(a.Raises, func(o Raise) bool { return o.ID == g.ID }):
 		return nil, conflict("raise id %q is taken; send the raise again to get another", g.ID)
-	case len(a.Raises) >= MaxRaises:
-		return nil, conflict("the assignment has %d raises, and more are not possible at a time: end one first, or change the limit itself", MaxRaises)
 	}
 	next := *a
 	next.Raises = append(slices.Clone(a.Raises), g)
+	var merged Raise // into another, to make room
+	if len(next.Raises) > MaxRaises {
+		var ok bool
+		if next.Raises, merged, ok = mergeApproved(next.Raises); !ok || t.s.version() < Version6 {
+			return nil, conflict("the assignment has %d raises, and more are not possible at a time: end one first, or change the limit itself", MaxRaises)
+		}
+	}
 	if sum := satAdd(a.Limit, raisedIn(next.Raises, t.s.now)); sum < 0 || sum > MaxAmount {
 		e := invalid("amount", "is %d, but the limit is %d now; the two together must be 0 to %d", g.Amount, a.limitAt(t.s.now), MaxAmount)
 		e.Numbers = map[string]int64{"limit": a.limitAt(t.s.now), "requested": g.Amount}
 		return nil, e
 	}
-	keepGiven, err := t.checkShares(tn, &next)
+	keepGiven, err := t.checkShares(tn, &next, &g)
 	if err != nil {
 		return nil, err
 	}
 	return func() {
 		keepGiven()
 		t.changeRaises(r, next.Raises, t.s.now-clockSlack)
-		t.s.raiseEnds.expect(r, g)
+		t.s.raiseEnds.expect(r, next.Raises[len(next.Raises)-1])
 		t.audit(actionRaiseCreate, tn.ID, a.ID, nil, g.document())
+		if merged.ID != "" {
+			into := slices.IndexFunc(next.Raises, func(o Raise) bool { return o != g && !slices.Contains(a.Raises, o) })
+			t.audit(actionRaiseMerge, tn.ID, a.ID, merged.document(), next.Raises[into].document())
+		}
 	}, nil
 }
 
@@ -181,7 +190,7 @@ func (t *txn) applyEndRaise(c EndRaise) *Error {
 	}
 	next := *a
 	next.Raises = slices.Delete(slices.Clone(a.Raises), i, i+1)
-	keepGiven, err := t.checkShares(tn, &next)
+	keepGiven, err := t.checkShares(tn, &next, nil)
 	if err != nil {
 		return err
 	}
@@ -191,11 +200,11 @@ func (t *txn) applyEndRaise(c EndRaise) *Error {
 	return nil
 }
 
-// checkShares checks what is allocated as if an assignment were next. It returns a function that
-// keeps the sums.
-func (t *txn) checkShares(tn *tenant, next *Assignment) (keep func(), err *Error) {
-	would := prospect{s: t.s, tn: tn, put: map[uint64]*Assignment{next.Num: next}}
-	sums, err := would.shares(map[meter]bool{next.meter(): true})
+// checkShares checks what is allocated as if an assignment were next, by a new raise unless that is nil. It returns a
+// function that keeps the sums.
+func (t *txn) checkShares(tn *tenant, next *Assignment, raise *Raise) (keep func(), err *Error) {
+	would := prospect{s: t.s, tn: tn, put: map[uint64]*Assignment{next.Num: next}, raise: raise}
+	sums, err := t.checkDivision(would, map[meter]bool{next.meter(): true})
 	return func() { tn.keepGiven(sums) }, err
 }
 

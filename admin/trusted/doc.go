@@ -5,7 +5,7 @@
 //   - No claim counts before a key of the trust that is asked has verified the token.
 //   - A token writes nothing to the log. Only two things do: the first token of a member, which makes their
 //     sign-in key, and an issuer's new keys.
-//   - A verified token is remembered until it expires, a trust changes, or a minute has passed.
+//   - A verified token is remembered until it expires, a trust or a role changes, or a minute has passed.
 //   - Tokens that cannot be verified cost an issuer at most one fetch in five seconds from each node.
 //
 // Files:

@@ -19,7 +19,7 @@ import (
 // Bounds of the tokens that a node remembers.
 const (
 	maxRemembered = 100_000
-	rememberFor   = time.Minute // a member's roles may change where their tokens spend
+	rememberFor   = time.Minute // a member's keys and entities may change where their tokens spend
 )
 
 // Config configures a Verifier. Every field is required.

@@ -448,3 +448,24 @@ func TestAKnownTokenIsRecognisedWithoutAllocating(t *testing.T) {
 		t.Errorf("%v allocations for %v", n, r.Known(token))
 	}
 }
+
+func TestAKnownTokenIsForgottenWithItsMembersRole(t *testing.T) {
+	r := newRig(t)
+	r.must(r.put(byEmail))
+	r.invite("eve", people.Ordinary, true)
+	token := r.issuer.Token(claims{"email": "eve@acme.test"})
+	id := r.accepts(token)
+	r.m.View(func(v *fsm.View) {
+		if !access.Of(v).Key("acme", id.Key).ByTrust {
+			t.Error("her sign-in key does not say that a trust has placed it")
+		}
+	})
+	if r.accepts(token); r.Known([]byte(token)) == nil {
+		t.Fatal("the token is not remembered")
+	}
+	r.must(people.Body(people.SetRoles{By: people.Cluster, Account: "acme", Member: "mem_eve"}))
+	if r.Known([]byte(token)) != nil {
+		t.Error("the token is still known")
+	}
+	r.refuses(token, "no role with key:own")
+}

@@ -46,6 +46,7 @@ type TrustedParent struct {
 	Account string `msgpack:"a"`
 	Key     string `msgpack:"k"`
 	Until   int64  `msgpack:"u"`
+	Token   string `msgpack:"t,omitempty"` // see Key.ByToken
 }
 
 // parent returns the key that asks, or nil if it is not active.
@@ -63,6 +64,9 @@ func (MakeChild) kind() kind { return kindMakeChild }
 
 // Needs implements fsm.Versioned.
 func (c MakeChild) Needs() fsm.Version {
+	if c.Trusted != nil && c.Trusted.Token != "" {
+		return fsm.Version6
+	}
 	if c.Trusted != nil {
 		return fsm.Version5
 	}
@@ -98,6 +102,9 @@ func (c MakeChild) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error)
 		ID: c.ID, Account: parent.Account, Entity: parent.Entity, Member: parent.Member, By: parent.ID, Name: c.Name, Hint: c.Hint,
 		Secrets: []Secret{{Digest: c.Digest}}, ExpiresAt: c.expiry(s, parent, now), CreatedAt: now, UpdatedAt: now,
 		Parent: parent.ID, Top: top, Depth: parent.Depth + 1,
+	}
+	if c.Trusted != nil {
+		k.ByToken = c.Trusted.Token
 	}
 	return fsm.Plan{
 		Account: k.Account, List: "budgets", Remove: idsOf(swept),

@@ -125,6 +125,9 @@ func (s Seed) assignment(now int64, n int) string {
 
 // Needs implements fsm.Versioned.
 func (c MakeKey) Needs() fsm.Version {
+	if c.Key.ByTrust {
+		return fsm.Version6
+	}
 	if c.Key.SignIn {
 		return fsm.Version5
 	}

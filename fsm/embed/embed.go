@@ -78,6 +78,7 @@ func (k *Token) Rights(v fsm.ModuleView, now int64) *people.Rights {
 // State is the module's state. What it returns never changes.
 type State struct {
 	tokens  map[[32]byte]*Token
+	ids     map[string]*Token
 	expiry  expiry
 	count   map[string]int      // of tokens, by account
 	origins map[string][]string // by account
@@ -85,7 +86,7 @@ type State struct {
 
 // New returns the module before its first command.
 func New() *State {
-	return &State{tokens: map[[32]byte]*Token{}, count: map[string]int{}, origins: map[string][]string{}}
+	return &State{tokens: map[[32]byte]*Token{}, ids: map[string]*Token{}, count: map[string]int{}, origins: map[string][]string{}}
 }
 
 // Of returns the module as of a view, or nil if the machine was opened without it.
@@ -105,6 +106,15 @@ func (s *State) Token(digest [32]byte) *Token {
 		return k
 	}
 	return nil
+}
+
+// MayAllocate implements fsm.AllocationJudge: a view divides only the pools in its subtree.
+func (s *State) MayAllocate(v fsm.ModuleView, by fsm.Actor, pool *fsm.Assignment, _ bool) bool {
+	if by.Type != fsm.ActorEmbed {
+		return true
+	}
+	k := s.ids[by.Name]
+	return k != nil && v.Within(k.Account, pool.Entity, k.Entity)
 }
 
 // Origins returns the sites whose pages may frame an account's embedded view.
@@ -155,7 +165,7 @@ func (*State) Load(r fsm.ModuleReader) (fsm.Module, error) {
 }
 
 func (s *State) add(k *Token) {
-	s.tokens[k.Digest] = k
+	s.tokens[k.Digest], s.ids[k.ID] = k, k
 	s.count[k.Account]++
 	heap.Push(&s.expiry, k)
 }

@@ -22,6 +22,7 @@ func (s *State) TimeWasReset(t *fsm.Txn, now int64) {
 // remove deletes a token that has left the heap.
 func (s *State) remove(t *fsm.Txn, k *Token) {
 	delete(s.tokens, k.Digest)
+	delete(s.ids, k.ID)
 	if s.count[k.Account]--; s.count[k.Account] == 0 {
 		delete(s.count, k.Account)
 	}

@@ -245,6 +245,9 @@ func (s *State) storeMember(t *fsm.Txn, m *Member, action string) {
 	s.keepMember(m)
 	t.Put(memberRow(m.Account, m.ID), m)
 	t.Audit(action, m.Account, m.ID, from, m.document())
+	if old != nil && !slices.Equal(old.Grants, m.Grants) {
+		t.TouchTokens() // roles decide whether and where a member's trusted tokens spend
+	}
 	if old != nil && (old.Status != m.Status || old.Removed != m.Removed) {
 		t.MemberStatusChanged(m.Account, m.ID)
 	}

@@ -48,6 +48,7 @@ func (c PutRole) plan(s *State, v fsm.ModuleView) (p fsm.Plan, err *fsm.Error) {
 	}
 	p.Do = func(t *fsm.Txn) {
 		s.keepRole(r)
+		t.TouchTokens() // its holders may have lost key:own
 		t.Put(roleRow(r.Account, r.ID), r)
 		t.Audit("role.put", r.Account, r.ID, from, r.document())
 	}

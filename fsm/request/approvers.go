@@ -7,6 +7,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/trust"
 )
 
 // MaxApprovers bounds the members who are named as those who may decide a request.
@@ -22,14 +23,14 @@ type Authority struct {
 func (a Authority) Decides() bool { return a.Full || a.UpTo > 0 }
 
 // AuthorityOf says what somebody may do with another's request. Full authority needs request:approve above the
-// budget. A member's lead has that permission at one of their Workplaces, and may add to the member's budget
+// budget, and for an allocation also directly below its pool. A member's lead has that permission at one of their Workplaces, and may add to the member's budget
 // what the default's approval limit has left in the period.
 func AuthorityOf(v fsm.ModuleView, rights *people.Rights, r *Request) Authority {
 	s, entity := people.Of(v), r.Entity
 	if v.Entity(r.Account, entity) == nil {
 		entity = r.Account
 	}
-	if j := s.Judge(v, rights, people.RequestApprove, entity); j.Allowed() {
+	if j := s.Judge(v, rights, people.RequestApprove, entity); j.Allowed() && mayGiveOfPool(v, rights, r) {
 		return Authority{Full: true}
 	}
 	m, left := Delegated(v, r)
@@ -42,18 +43,39 @@ func AuthorityOf(v fsm.ModuleView, rights *people.Rights, r *Request) Authority 
 	return Authority{UpTo: left}
 }
 
-// Workplaces returns the entities at which a member has both a role and a key of their own. A role is not enough,
-// because any project's admin can give one to anybody.
+// mayGiveOfPool reports whether the state machine will let rights approve a request, as far as a pool is concerned.
+func mayGiveOfPool(v fsm.ModuleView, rights *people.Rights, r *Request) bool {
+	a := v.AssignmentByNum(r.Number)
+	if a == nil || v.Version() < fsm.Version6 { // alerts name the approvers, and old entries must write the same
+		return true
+	}
+	pool := v.PoolOf(a)
+	return pool == nil || people.Of(v).MayDivide(v, rights, people.RequestApprove, pool)
+}
+
+// Workplaces returns the entities at which a member has both a role and a key that they have chosen to have there.
+// A role is not enough, because any project's admin can give one to anybody.
 func Workplaces(v fsm.ModuleView, m *people.Member) (places []string) {
 	for _, g := range m.Grants {
 		for k := range access.Of(v).Owned(m.Account, m.ID) {
-			if v.Within(m.Account, k.Entity, g.Entity) {
+			if v.Within(m.Account, k.Entity, g.Entity) && chosen(v, k) {
 				places = append(places, g.Entity)
 				break
 			}
 		}
 	}
 	return places
+}
+
+// chosen reports whether a member has chosen where an own key is. A trust makes a sign-in key without asking them,
+// so such a key counts only while it has a login, which they have approved for its entity.
+func chosen(v fsm.ModuleView, k *access.Key) bool {
+	if !k.SignIn || v.Version() < fsm.Version6 { // alerts go to leads, and old entries must write the same
+		return true
+	}
+	// A key from before Version6 does not say who has placed it.
+	placed := k.ByTrust || slices.ContainsFunc(trust.Of(v).Trusts(k.Account), func(x *trust.Trust) bool { return x.Entity == k.Entity })
+	return !placed || slices.ContainsFunc(access.Of(v).Children(k, v.Now()), func(child *access.Key) bool { return child.Login != "" })
 }
 
 // Delegated returns the member whose budget a request is about, and how much their leads may still add to it.

@@ -1,0 +1,127 @@
+package admin
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/fsm/trust"
+)
+
+// holderOf returns the token of a member who has a role in the replicated state, too, where pools are judged.
+func (w *walk) holderOf(role, entity string) string {
+	grants := []people.Grant{{Role: role, Entity: entity}}
+	w.apply(people.Body(people.Invite{
+		By: people.Cluster, Account: "acme", Member: "mem_test", Person: people.Person{ID: "per_ada", Email: "ada@acme.test"}, Grants: grants,
+		Invitation: people.Invitation{Digest: [32]byte{1}, ExpiresAt: fsm.Forever},
+	}))
+	w.apply(people.Body(people.AcceptInvitation{Invitation: [32]byte{1}, SignIn: people.SignIn{Proof: people.Proof{Person: "per_ada"}}}))
+	return caller(people.Rights{Account: "acme", Grants: grants})
+}
+
+const allBudgets = "/v1/accounts/acme/assignments"
+
+func dollarsOf(entity string, limit int, mode string) string {
+	return fmt.Sprintf(`{"assignments":[{"entity":%q,"capability":"usd","limit":%d,"cadence":"month","mode":%q}]}`, entity, limit, mode)
+}
+
+func TestOnlyWhoMayDivideAPoolGivesOfIt(t *testing.T) {
+	for name, author := range map[string]func(w *walk) string{
+		"a project's admin": func(w *walk) string { return w.holderOf(people.ProjectAdmin, "search") },
+		"an embedded view": func(w *walk) string {
+			view := `{"entity":"search","permissions":["entity:write","assignment:write","request:approve"],"capabilities":["usd"]}`
+			return w.must("POST", "/v1/accounts/acme/embeds", view).json["token"].(string)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWalk(t)
+			who := author(w)
+			w.must("PUT", allBudgets, dollarsOf("eng", 100, "cap"))
+			wantStatus(t, "a new allocation", w.call(who, "PUT", allBudgets, dollarsOf("alice", 10, "allocated")), 403)
+			w.must("PUT", allBudgets, dollarsOf("alice", 10, "allocated"))
+			id := w.assignment("alice", "usd").ID
+			raises := allBudgets + "/" + id + "/raises"
+			asked := w.call(w.token(fsm.RoleAdmin, "acme"), "POST", requests, fmt.Sprintf(`{"assignment":%q,"amount":1}`, id)).json["id"].(string)
+			wantStatus(t, "an approval", w.call(who, "POST", requests+"/"+asked+"/approve", ""), 403)
+			wantStatus(t, "the same again", w.call(who, "PUT", allBudgets, dollarsOf("alice", 10, "allocated")), 200)
+			wantStatus(t, "a higher limit", w.call(who, "PUT", allBudgets, dollarsOf("alice", 11, "allocated")), 403)
+			wantStatus(t, "a raise", w.call(who, "POST", raises, `{"amount":1}`), 403)
+			wantStatus(t, "a cut that ends", w.call(who, "POST", raises, `{"amount":-1}`), 403)
+			wantStatus(t, "a lower limit", w.call(who, "PUT", allBudgets, dollarsOf("alice", 9, "allocated")), 200)
+			wantStatus(t, "archiving", w.call(who, "POST", "/v1/accounts/acme/entities/alice/archive", ""), 200)
+			wantStatus(t, "restoring", w.call(who, "POST", "/v1/accounts/acme/entities/alice/unarchive", ""), 403)
+
+			w.must("PUT", allBudgets, dollarsOf("search", 50, "allocated"))
+			wantStatus(t, "restoring into the project's own pool", w.call(who, "POST", "/v1/accounts/acme/entities/alice/unarchive", ""), 200)
+			wantStatus(t, "a raise from that pool", w.call(who, "POST", raises, `{"amount":1}`), 200)
+		})
+	}
+}
+
+func TestWhoMayNotGiveOfAPoolIsNotOfferedItsRequests(t *testing.T) {
+	w := newWalk(t)
+	lead := w.holderOf(people.ProjectAdmin, "search")
+	w.must("PUT", allBudgets, dollarsOf("eng", 100, "cap"))
+	w.must("PUT", allBudgets, dollarsOf("alice", 10, "allocated"))
+	w.must("POST", requests, fmt.Sprintf(`{"assignment":%q,"amount":1}`, w.assignment("alice", "usd").ID))
+	seen := decoded[client.List[client.Request]](t, w.call(lead, "GET", requests, "").body).Items
+	if len(seen) != 1 || seen[0].Review.MayDecide || len(seen[0].Review.Approvers) != 0 {
+		t.Errorf("the project's admin sees %+v", seen[0].Review)
+	}
+}
+
+func TestAKeyThatATrustHasPlacedMakesNobodyALead(t *testing.T) {
+	for name, place := range map[string]func(w *walk, member string){
+		"the key says so": func(w *walk, member string) {
+			key := access.NewSignInKey("acme", member, "search", "key_placed", TokenDigest("placed"), access.Seed{9})
+			key.Key.ByTrust = true
+			w.apply(access.Body(key))
+		},
+		"an older key is where a trust puts them": func(w *walk, member string) {
+			w.apply(trust.Body(trust.Command{Put: &trust.Trust{Account: "acme", ID: "chat", Issuer: "https://sso.test", Audience: "chat", MemberClaim: "email", Entity: "search"}}))
+			w.apply(access.Body(access.NewSignInKey("acme", member, "search", "key_placed", TokenDigest("placed"), access.Seed{9})))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWalk(t)
+			lead := w.member(people.ProjectAdmin)
+			w.must("PUT", "/v1/accounts/acme/defaults/each", `{"approval_limits":{"usd":10},`+eachMember[1:])
+			zed, budget := w.colleague("zed", "zebra")
+			place(w, zed)
+			w.must("PUT", "/v1/accounts/acme/members/"+zed+"/roles", `{"roles":[{"role":"member","entity":"zebra"},{"role":"member","entity":"search"}]}`)
+			asked := w.must("POST", requests, fmt.Sprintf(`{"assignment":%q,"amount":1}`, budget)).json["id"].(string)
+			wantStatus(t, "the admin of where the key is", w.call(lead, "POST", requests+"/"+asked+"/approve", ""), 403)
+		})
+	}
+}
+
+func TestATokenManagesOnlyTheChildKeysThatItHasMade(t *testing.T) {
+	w := newWalk(t)
+	made := w.must("POST", "/v1/accounts/acme/keys", `{"name":"ci","entity":"search"}`).json
+	top, ask := made["id"].(string), w.holders(t)
+	ofKey := decoded[client.ChildKey](t, ask(made["secret"].(string), "POST", "keys", "").Body)
+	mine, other := newVerifiedToken("one", nil), newVerifiedToken("another", nil)
+	secrets := map[string]string{}
+	for id, token := range map[string]*verifiedToken{"key_mine": mine, "key_other": other} {
+		secret, digest := newSecret()
+		secrets[id] = secret
+		w.apply(access.Body(access.MakeChild{ID: id, Name: id, Digest: digest, Trusted: &access.TrustedParent{
+			Account: "acme", Key: top, Until: time.Now().Add(time.Hour).UnixMilli(), Token: token.fingerprint,
+		}}))
+	}
+	grandchild := decoded[client.ChildKey](t, ask(secrets["key_mine"], "POST", "keys", "").Body)
+	w.machine.View(func(v *fsm.View) {
+		byKey := keyAs(v, access.Of(v).Key("acme", top))
+		byToken := byKey
+		byToken.trusted = mine
+		for id, want := range map[string]bool{"key_mine": true, grandchild.ID: true, "key_other": false, ofKey.ID: false} {
+			if k := access.Of(v).Key("acme", id); byToken.manages(v, k) != want || !byKey.manages(v, k) {
+				t.Errorf("%s: the token manages it: %t, want %t; the key: %t", id, byToken.manages(v, k), want, byKey.manages(v, k))
+			}
+		}
+	})
+}

@@ -1,0 +1,223 @@
+package fsm
+
+import (
+	"maps"
+	"slices"
+)
+
+// The hazard: limits can add up although the money is gone. With a pool of 10, of which 6 are guaranteed, a rest
+// of 4 that is spent still leaves 4 to allocate. They would be spent a second time, from the guarantee.
+//
+// So from Version6 on, nobody gives what is not theirs. A command gives if it leaves an allocation with more of
+// a pool than before, whether it writes, raises, approves, moves, restores, or deletes a budget in between. Then
+//
+//   - its author must have authority over that pool, and
+//   - under a guarantee, the pool must have left what its allocations have left.
+//
+// Both are judged in the entry itself, so that two commands cannot do together what neither may.
+
+// AllocationJudge is a module that knows some actors' rights.
+type AllocationJudge interface {
+	// MayAllocate reports whether an actor may divide a pool. It is true for actors that the module does not know.
+	// approval says that the actor approves another's request.
+	MayAllocate(v ModuleView, by Actor, pool *Assignment, approval bool) bool
+}
+
+// placement is an allocation and its pool.
+type placement struct{ allocation, pool *Assignment }
+
+// placements returns the allocations of some meters that have a pool, by number.
+func (p prospect) placements(meters map[meter]bool) map[uint64]placement {
+	all := map[uint64]placement{}
+	for m := range meters {
+		for _, a := range p.allocated(m) {
+			if pool := p.carvedFrom(a); pool != nil {
+				all[a.Num] = placement{a, pool}
+			}
+		}
+	}
+	return all
+}
+
+// PoolOf returns the assignment that a is allocated from, or nil.
+func (v *View) PoolOf(a *Assignment) *Assignment {
+	if a.Mode != Allocated {
+		return nil
+	}
+	return prospect{s: v.s, tn: v.s.accounts[a.Account]}.carvedFrom(a)
+}
+
+// redivision is what a command does to the allocations of some meters. The zero redivision changes nothing.
+type redivision struct {
+	t             *txn
+	would         prospect
+	before, after map[uint64]placement
+}
+
+// redivide compares the allocations of some meters with what a command would make of them.
+func (t *txn) redivide(would prospect, meters map[meter]bool) redivision {
+	if t.s.version() < Version6 || len(meters) == 0 {
+		return redivision{}
+	}
+	// An access token may divide every pool. Without a guarantee it is spared the comparison, which reads all allocations.
+	if !t.actorHasRoles() && !would.guarantees(meters) {
+		return redivision{}
+	}
+	return redivision{t, would, prospect{s: t.s, tn: would.tn}.placements(meters), would.placements(meters)}
+}
+
+// checkDivision checks a command that changes no usage against every rule for allocations, and returns what prospect.shares does.
+func (t *txn) checkDivision(would prospect, meters map[meter]bool) (map[meter]*given, *Error) {
+	d := t.redivide(would, meters)
+	if err := d.checkAuthority(); err != nil {
+		return nil, err
+	}
+	sums, err := would.shares(meters)
+	if err != nil {
+		return nil, err
+	}
+	return sums, d.checkUnspent(nil)
+}
+
+func (t *txn) actorHasRoles() bool {
+	return t.cmd.Actor.Type == ActorMember || t.cmd.Actor.Type == ActorEmbed
+}
+
+// guarantees reports whether a pool of one of the meters has a guarantee, or would get one.
+func (p prospect) guarantees(meters map[meter]bool) bool {
+	for _, a := range p.put {
+		if a != nil && a.Guarantee {
+			return true
+		}
+	}
+	for _, rest := range p.tn.rests {
+		if meters[rest.terms.meter()] {
+			return true
+		}
+	}
+	return false
+}
+
+// checkAuthority refuses an author who may not divide a pool that the command gives of.
+func (d redivision) checkAuthority() *Error {
+	if d.t == nil || !d.t.actorHasRoles() {
+		return nil
+	}
+	for _, num := range slices.Sorted(maps.Keys(d.after)) {
+		if next := d.after[num]; d.gives(next) && !d.mayDivide(next.pool) {
+			return refuseAuthor(next.allocation, "would get more of a budget further up", "ask somebody who may, or use mode cap")
+		}
+	}
+	for _, num := range slices.Sorted(maps.Keys(d.before)) {
+		if old := d.before[num]; d.uncoversHolds(old) && !d.mayDivide(old.pool) {
+			return refuseAuthor(old.allocation, "has calls running on its allocation, whose reservations would fall to a budget further up", "try again once they have ended")
+		}
+	}
+	return nil
+}
+
+// refuseAuthor does not name the pool, which the author may not know.
+func refuseAuthor(a *Assignment, what, fix string) *Error {
+	err := conflict("%q %s. That needs the permission to write budgets directly below that budget's entity; %s", a.Entity, what, fix)
+	err.Code = CodeForbid
+	return err
+}
+
+// gives reports whether the command gives an allocation more of its pool, now or when a raise ends.
+func (d redivision) gives(next placement) bool {
+	old, a, now := d.before[next.allocation.Num], next.allocation, d.t.s.now
+	switch {
+	case old.pool == nil || old.pool.Num != next.pool.Num:
+		return true
+	case d.would.raise != nil && d.would.put[a.Num] != nil: // a cut, too: its end takes the amount back, spent or not
+		return true
+	}
+	return a.Limit > old.allocation.Limit || a.limitAt(now) > old.allocation.limitAt(now)
+}
+
+// uncoversHolds reports whether the command returns to a guaranteed pool's rest what running calls have reserved.
+// The rest would not count those reservations, so the amount could be spent twice.
+func (d redivision) uncoversHolds(old placement) bool {
+	if !old.pool.Guarantee {
+		return false
+	}
+	var covered int64
+	if next := d.after[old.allocation.Num]; next.pool != nil && next.pool.Num == old.pool.Num {
+		if next.allocation == old.allocation {
+			return false
+		}
+		covered = max(0, d.t.leftUnder(next.allocation))
+	}
+	return covered < min(d.t.presentBudget(old.allocation).Held, d.t.leftUnder(old.allocation))
+}
+
+func (d redivision) mayDivide(pool *Assignment) bool {
+	approval := d.would.raise != nil && d.would.raise.Request != ""
+	for _, m := range d.t.s.modules {
+		if judge, ok := m.(AllocationJudge); ok && !judge.MayAllocate(&View{s: d.t.s}, d.t.cmd.Actor, pool, approval) {
+			return false
+		}
+	}
+	return true
+}
+
+// checkUnspent refuses a command that gives a guaranteed pool's allocations more than its rest has left in the
+// present period. backfilled has what new assignments begin with, by number.
+func (d redivision) checkUnspent(backfilled map[uint64]int64) *Error {
+	pools := map[uint64]*Assignment{}
+	for _, next := range d.after {
+		if next.pool.Guarantee {
+			pools[next.pool.Num] = next.pool
+		}
+	}
+	left := func(a *Assignment) int64 { return satSub(d.t.leftUnder(a), backfilled[a.Num]) }
+	keptBy := func(all map[uint64]placement) map[uint64]int64 {
+		kept := map[uint64]int64{}
+		for _, p := range all {
+			if pools[p.pool.Num] != nil {
+				kept[p.pool.Num] = satAdd(kept[p.pool.Num], max(0, left(p.allocation)))
+			}
+		}
+		return kept
+	}
+	before, after := keptBy(d.before), keptBy(d.after)
+	for _, num := range slices.Sorted(maps.Keys(pools)) {
+		pool := pools[num]
+		requested, available := after[num]-before[num], satSub(left(pool), before[num])
+		if rest := d.would.tn.rests[num]; rest != nil {
+			available = satSub(available, d.t.presentBudget(d.t.s.assignment(rest)).Held)
+		}
+		if available = max(0, available); requested > available {
+			err := conflict("%q has %d of %s that are neither spent, reserved nor guaranteed in this period, and %d are asked for: ask for less, raise its limit, or wait until it resets",
+				pool.Entity, available, pool.Capability, requested)
+			err.Numbers = map[string]int64{"requested": requested, "available": available}
+			return err
+		}
+	}
+	return nil
+}
+
+// leftUnder returns what an assignment would have left in the present period under the terms a. It is negative after an overage.
+func (t *txn) leftUnder(a *Assignment) int64 {
+	b := t.presentBudget(a)
+	return satSub(ceiling(a.Limit, raisedIn(a.Raises, t.s.now), b.Carried), b.Used)
+}
+
+// presentBudget returns an assignment's budget in the present period, and stores nothing. It is zero for a new assignment.
+func (t *txn) presentBudget(a *Assignment) Budget {
+	r := t.s.records.get(a.Num)
+	if r == nil {
+		return Budget{}
+	}
+	start, _ := a.Cadence.Period(t.s.now)
+	b, stored := t.s.peek(BudgetKey{Assignment: a.Num, Start: start})
+	if !stored {
+		b = t.s.derive(r, start).Budget
+	}
+	if b.Open {
+		var err error
+		b.Carried, _, err = t.s.carriedInto(r, start, t.tail.reader())
+		t.fail(err)
+	}
+	return b
+}

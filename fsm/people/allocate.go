@@ -1,0 +1,24 @@
+package people
+
+import "github.com/bursar-dev/bursar/fsm"
+
+// MayAllocate implements fsm.AllocationJudge for members, and for the views that they have embedded.
+func (s *State) MayAllocate(v fsm.ModuleView, by fsm.Actor, pool *fsm.Assignment, approval bool) bool {
+	m := s.Member(pool.Account, by.ID)
+	if m == nil {
+		return true
+	}
+	needs := Write("assignment")
+	if approval {
+		needs = RequestApprove
+	}
+	rights := m.Rights()
+	return rights != nil && s.MayDivide(v, rights, needs, pool)
+}
+
+// MayDivide reports whether rights have a permission for what is allocated from a pool: they have it directly below
+// the pool's entity. The admin of a project divides that project's budgets, and none above.
+func (s *State) MayDivide(v fsm.ModuleView, r *Rights, p Permission, pool *fsm.Assignment) bool {
+	j := s.JudgeBelow(v, r, p, pool.Entity)
+	return j.Allowed()
+}
