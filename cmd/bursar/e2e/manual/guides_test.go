@@ -16,7 +16,7 @@ import (
 const (
 	docs       = "../../../../docs/"
 	quickStart = "quick-start.md"
-	governance = "governance.md" // the guide that the others build on
+	governance = "governance.md" // the guide that others build on
 )
 
 // Each guide starts from an empty install, after only the pages that it tells its reader to follow first.
@@ -36,8 +36,11 @@ func TestTheGuidesWorkAsWritten(t *testing.T) {
 		t.Parallel()
 		r := newReader(t)
 		r.follow(quickStart, read(t, quickStart))
+		r.follow(governance, read(t, governance))
 		for _, link := range guides {
-			r.follow(link[1], read(t, link[1]))
+			if guide := link[1]; guide != governance {
+				r.follow(guide, read(t, guide))
+			}
 		}
 	})
 	for _, link := range guides {
@@ -46,7 +49,7 @@ func TestTheGuidesWorkAsWritten(t *testing.T) {
 			t.Parallel()
 			r := newReader(t)
 			r.follow(quickStart, section(read(t, quickStart), "Start a node"))
-			if guide != governance {
+			if opening, _, _ := strings.Cut(read(t, guide), "\n## "); strings.Contains(opening, "]("+governance+")") {
 				r.follow(governance, read(t, governance))
 			}
 			r.follow(guide, read(t, guide))
@@ -82,7 +85,7 @@ var (
 	placeholder = regexp.MustCompile(`\b[a-z]{2,3}_…`)
 	secretOrID  = regexp.MustCompile(`\b([a-z]{2,3}_)[\w-]{26,}`)
 	// These may be repeated: a list can lag behind a call, and a check that a busy node cannot decide in time holds nothing.
-	repeatable = regexp.MustCompile(`^bursar (ledger list|alert list|check) |/v1/check `)
+	repeatable = regexp.MustCompile(`^bursar (ledger list|alert list|usage|check) |/v1/check `)
 )
 
 func newReader(t *testing.T) *reader {
