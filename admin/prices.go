@@ -77,6 +77,9 @@ func (a *api) importPrices(ctx context.Context, in *putPricesInput, merge bool) 
 	if err != nil {
 		return nil, err
 	}
+	if a.machine.Version() < fsm.Version6 {
+		price.DropLaterFacts(m.Entries)
+	}
 	if a.machine.Version() < fsm.Version5 {
 		price.DropFacts(m.Entries)
 	}

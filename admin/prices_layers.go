@@ -124,6 +124,9 @@ func (a *api) putPriceOverride(ctx context.Context, in *putOverrideInput) (*answ
 	if err != nil {
 		return nil, err
 	}
+	if a.machine.Version() < fsm.Version6 {
+		entry.Facts = entry.Facts.First()
+	}
 	if a.machine.Version() < fsm.Version5 {
 		entry.Facts = 0
 	}

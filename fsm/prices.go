@@ -39,6 +39,9 @@ type PutPrices struct {
 
 // Needs implements Versioned.
 func (c PutPrices) Needs() Version {
+	if price.HasLaterFacts(c.Entries...) {
+		return Version6
+	}
 	if price.HasFacts(c.Entries...) {
 		return Version5
 	}

@@ -41,6 +41,9 @@ func (PutPriceCatalog) kind() kind     { return kindPutPriceCatalog }
 
 // Needs implements Versioned.
 func (c PutPriceOverride) Needs() Version {
+	if price.HasLaterFacts(c.Entry) {
+		return Version6
+	}
 	if price.HasFacts(c.Entry) {
 		return Version5
 	}

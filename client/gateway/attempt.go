@@ -32,6 +32,7 @@ type providerAttempt struct {
 	watchdog *watchdog
 	memory   *bodies.Lease    // of the response
 	reply    *translate.Reply // nil: the call is native
+	dropped  []string         // fields of a native request
 	screen   *guardrail.Screen
 	scanned  *guardrail.Stream // the response, if it is a stream that guardrails scan
 
@@ -56,7 +57,7 @@ func (g *Gateway) attempt(c *call, to route, spare bool) *providerAttempt {
 	a := &providerAttempt{
 		Outcome:  attempt.Outcome{Account: c.governed.Event().Account, Target: to.target()},
 		governed: c.governed, record: c.record, memory: g.bodies.Lease(c.who.Account, responsePatience),
-		drains: to.Hangup() != OnHangupCancel || !c.request.Stream, reply: beginReply(c, to), screen: c.screen,
+		drains: to.Hangup() != OnHangupCancel || !c.request.Stream, reply: beginReply(c, to), dropped: to.dropped, screen: c.screen,
 	}
 	var ctx context.Context
 	ctx, a.watchdog = newWatchdog(c.r.Context(), g.base(to), to.firstByteTimeout(), to.silenceAfterLeaving(c.request.Stream))

@@ -61,6 +61,9 @@ type Provider struct {
 	Translate bool `json:"translate" yaml:"translate"`
 	// APIs has those of APIChat and APIResponses that an OpenAI-compatible server speaks; empty: both.
 	APIs []string `json:"apis" yaml:"apis"`
+	// Quirks says what the server needs of a translated call, such as "call_ids": "nine_characters". They win over what
+	// the gateway knows of a model. docs/translation.md lists them.
+	Quirks map[string]string `json:"quirks" yaml:"quirks"`
 }
 
 // Hangup returns OnHangup, or the default of p's kind.
@@ -147,6 +150,7 @@ func (p *Provider) Validate() error {
 	}
 	p.validateAliases(bad)
 	p.validateAPIs(bad)
+	p.validateQuirks(bad)
 	p.validatePrices(bad)
 	p.validateHeaders(bad)
 	return errors.Join(errs...)
@@ -161,6 +165,7 @@ type route struct {
 	match    closeness
 
 	request *provider.Request // that the provider gets; nil: it has not been translated yet
+	dropped []string          // the fields that a native request has lost
 	// Of a translated call:
 	api         translate.API // the provider's
 	path        string        // of endpoint

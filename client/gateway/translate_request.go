@@ -4,6 +4,8 @@ import (
 	"errors"
 	"net/http"
 	"net/url"
+	"slices"
+	"strings"
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/client/internal/routing"
@@ -31,15 +33,17 @@ func (g *Gateway) routeAll(c *call, native, translated []route) (_ []route, err 
 	from := clientAPI(c.asked.Endpoint)
 	c.body = c.asked.PlainBody(c.said)
 	if len(native) > 0 {
+		body := c.body
 		if plain := translate.Native(from, c.body); plain != nil {
-			if err := c.memory.Grow(int64(len(plain))); err != nil {
+			if c.request, err = c.readChanged(plain); err != nil {
 				return nil, err
 			}
-			if c.request, err = provider.Read(c.asked.Endpoint, plain); err != nil {
-				return nil, err
-			}
+			body = plain
 		}
 		if native, err = g.placeNative(c, native); err != nil {
+			return nil, err
+		}
+		if err := c.dropLiteLLMFields(from, body, native); err != nil {
 			return nil, err
 		}
 	}
@@ -47,6 +51,38 @@ func (g *Gateway) routeAll(c *call, native, translated []route) (_ []route, err 
 	all := append(native, translated...)
 	routing.PausedLast(g.health, all, route.target, c.who.Account)
 	return g.usable(c, all)
+}
+
+// readChanged reads the client's request with another body.
+func (c *call) readChanged(body []byte) (*provider.Request, error) {
+	if err := c.memory.Grow(int64(len(body))); err != nil {
+		return nil, err
+	}
+	request, err := provider.Read(c.asked.Endpoint, body)
+	if err != nil {
+		return nil, err
+	}
+	return request, request.ReadHeader(c.r.Header.Get, c.r.URL.RawQuery)
+}
+
+// dropLiteLLMFields keeps the fields that are meant for a LiteLLM proxy from native providers that translate, as imported
+// ones do. OpenAI and Anthropic refuse them.
+func (c *call) dropLiteLLMFields(api translate.API, body []byte, native []route) error {
+	drops := func(r route) bool { return r.Translate && r.Quirks[translate.QuirkLiteLLMFields] != "true" }
+	if !slices.ContainsFunc(native, drops) {
+		return nil
+	}
+	plain, dropped := translate.WithoutLiteLLMFields(api, body)
+	if plain == nil {
+		return nil
+	}
+	request, err := c.readChanged(plain)
+	for i := range native {
+		if drops(native[i]) {
+			native[i].request, native[i].dropped = request, dropped
+		}
+	}
+	return err
 }
 
 // usable returns the routes from the first on that can take the call, with that one's request. A request is translated
@@ -67,6 +103,12 @@ func (g *Gateway) usable(c *call, routes []route) (_ []route, first error) {
 	return nil, first
 }
 
+// mayReferToItems reports whether a client may send earlier output back as item references, as the Vercel AI SDK does.
+// Ids that carry their items more than double a response, so clients that name themselves as others get none.
+func mayReferToItems(userAgent string) bool {
+	return userAgent == "" || strings.Contains(userAgent, "ai-sdk")
+}
+
 // translate gives a route its request.
 func (g *Gateway) translate(c *call, to *route) error {
 	facts, err := g.transport.FactsAt(c.r.Context(), c.who.Account, to.billing(), c.said)
@@ -76,10 +118,9 @@ func (g *Gateway) translate(c *call, to *route) error {
 	if err := c.memory.Grow(2 * c.bodyBytes); err != nil { // the new body, and the index of the old
 		return err
 	}
-	call, body, err := translate.Request(clientAPI(c.asked.Endpoint), c.body, c.asked.Endpoint.Free, translate.Target{
-		API: to.api, Model: to.model, Family: to.family(), Provider: to.scope() + "/" + to.ID, OpenAI: to.isOpenAI(), Vertex: to.Kind == KindVertex,
-		MaxOutput: facts.MaxOutputTokens, Features: facts.Features,
-	})
+	target := to.translationTarget()
+	target.MaxOutput, target.Features, target.ClientRefers = facts.MaxOutputTokens, facts.Features, mayReferToItems(c.r.UserAgent())
+	call, body, err := translate.Request(clientAPI(c.asked.Endpoint), c.body, c.asked.Endpoint.Free, target)
 	if why, ok := errors.AsType[*translate.Error](err); ok {
 		return untranslatableError{&provider.BodyError{Param: why.Field, Message: why.Message}}
 	}

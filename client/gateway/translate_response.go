@@ -28,6 +28,9 @@ func beginReply(c *call, to route) *translate.Reply {
 // translateResponse puts the response of an attempt into the client's API.
 func (g *Gateway) translateResponse(a *providerAttempt) {
 	resp, reply := a.response, a.reply
+	if resp != nil && len(a.dropped) > 0 {
+		resp.Header.Set(client.HeaderDropped, strings.Join(a.dropped, ", "))
+	}
 	if resp == nil || reply == nil {
 		return
 	}

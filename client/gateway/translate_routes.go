@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"maps"
 	"net/url"
 	"slices"
 	"strings"
@@ -45,16 +46,43 @@ func (p *Provider) validateAPIs(bad func(field, format string, a ...any)) {
 	}
 }
 
+func (p *Provider) validateQuirks(bad func(field, format string, a ...any)) {
+	if len(p.Quirks) > 0 && !p.Translate {
+		bad("quirks", "apply only to a provider that translates; set translate, or leave them out")
+	}
+	for _, name := range slices.Sorted(maps.Keys(p.Quirks)) {
+		if err := translate.CheckQuirk(name, p.Quirks[name]); err != nil {
+			bad("quirks", "%v", err)
+			return
+		}
+	}
+}
+
 // lacksAPI reports whether p's settings say that it does not speak the API of an endpoint.
 func (p *Provider) lacksAPI(e *provider.Endpoint) bool {
 	return len(p.APIs) > 0 && (e.Path == "/v1/chat/completions" && !slices.Contains(p.APIs, APIChat) ||
 		strings.HasPrefix(e.Path, "/v1/responses") && !slices.Contains(p.APIs, APIResponses))
 }
 
+func (p *Provider) host() string {
+	u, err := url.Parse(p.BaseURL)
+	if err != nil {
+		return ""
+	}
+	return u.Hostname()
+}
+
 // isOpenAI reports whether p is OpenAI or Azure, and not only compatible with them.
 func (p *Provider) isOpenAI() bool {
-	u, err := url.Parse(p.BaseURL)
-	return p.Kind == KindAzure || p.Kind == KindOpenAI && err == nil && strings.HasSuffix("."+u.Hostname(), ".api.openai.com")
+	return p.Kind == KindAzure || p.Kind == KindOpenAI && strings.HasSuffix("."+p.host(), ".api.openai.com")
+}
+
+// translationTarget returns what translation needs to know of a route, apart from the price book's facts.
+func (r route) translationTarget() translate.Target {
+	return translate.Target{
+		API: r.api, Model: r.model, Family: r.family() + " " + strings.ToLower(r.Quirks[translate.QuirkFamily]), Provider: r.scope() + "/" + r.ID,
+		OpenAI: r.isOpenAI(), Vertex: r.Kind == KindVertex, Bedrock: r.Kind == KindBedrock, Host: r.host(), Quirks: r.Quirks,
+	}
 }
 
 // family returns the names that tell the model's maker. A deployment's or a profile's name may not.
@@ -119,6 +147,9 @@ func (r route) providerPath(from translate.API, counts, stream bool) string {
 		models, embed = "/v1/publishers/google/models/", ":predict"
 	}
 	if from == translate.Embeddings {
+		if r.Kind == KindVertex && r.translationTarget().EmbedsByContent() {
+			embed = ":embedContent"
+		}
 		return models + url.PathEscape(r.model) + embed
 	}
 	return models + url.PathEscape(r.model) + choose(":generateContent", ":streamGenerateContent", ":countTokens")

@@ -32,7 +32,7 @@ func translating(url string) Fixed {
 	all := append(cloudProviders(url),
 		Provider{ID: "claude", Kind: KindAnthropic, BaseURL: url, Credential: "claude-key", Models: []string{"claude-direct"}},
 		Provider{ID: "open", Kind: KindOpenAI, BaseURL: url + "/v1", Credential: "open-key", Models: []string{"open"}, APIs: []string{APIChat}})
-	all[0].APIs, all[2].Models = []string{APIResponses}, []string{"claude-9@1", "gemini-vertex", "text-embedding-9"}
+	all[0].APIs, all[2].Models = []string{APIResponses}, []string{"claude-9@1", "gemini-vertex", "text-embedding-9", "gemini-embedding-2"}
 	for i := range all {
 		all[i].Translate, all[i].OnHangup = true, OnHangupCancel
 	}
@@ -301,6 +301,7 @@ func TestEmbeddingsAtGoogleAndBedrockAreBilled(t *testing.T) {
 	for _, tc := range []struct{ model, path, response string }{
 		{"gemini-embedding-9", "/v1beta/models/gemini-embedding-9:batchEmbedContents", `{"embeddings":[{"values":[0.5]}],"usageMetadata":{"promptTokenCount":3}}`},
 		{"text-embedding-9", "/publishers/google/models/text-embedding-9:predict", `{"predictions":[{"embeddings":{"values":[0.5],"statistics":{"token_count":3}}}]}`},
+		{"gemini-embedding-2", "/publishers/google/models/gemini-embedding-2:embedContent", `{"embedding":{"values":[0.5]},"usageMetadata":{"promptTokenCount":3}}`},
 		{"amazon.titan-embed-text-v2:0", "/model/amazon.titan-embed-text-v2:0/invoke", `{"embedding":[0.5],"inputTextTokenCount":3}`},
 	} {
 		inVirtualTime(t, func(t *testing.T, on network) {
@@ -345,6 +346,64 @@ func TestAClientThatLeavesATranslatedStreamIsCharged(t *testing.T) {
 		got := booked(r.node.lines(r.T, 1))
 		if billed, _ := r.cloud.billed(); billed.output > 120 || got.output < billed.output-cloudThoughts-2 {
 			r.Errorf("the ledger has %+v, and the provider bills %+v", got, billed)
+		}
+	})
+}
+
+func TestLiteLLMsFieldsReachOnlyAProviderThatTakesThem(t *testing.T) {
+	const body = `{"model":"gpt-9","cache":{"no-cache":true},` + hello + `,"litellm_session_id":"s"}`
+	for _, tc := range []struct {
+		settings      Provider
+		want, dropped string
+	}{
+		{Provider{Translate: true}, `{"model":"gpt-9",` + hello + `}`, "cache, litellm_session_id"},
+		{Provider{Translate: true, Quirks: map[string]string{"supports_litellm_fields": "true"}}, body, ""},
+		{Provider{}, body, ""},
+	} {
+		inVirtualTime(t, func(t *testing.T, on network) {
+			r := newCloudRig(t, on, 0, func(url string) Fixed {
+				all := twoVendors(url)
+				all[1].Translate, all[1].Quirks = tc.settings.Translate, tc.settings.Quirks
+				return all
+			})
+			if status, h, _ := r.post("/v1/chat/completions", body); status != 200 || h.Get(client.HeaderDropped) != tc.dropped || r.cloud.heard()[0].Body != tc.want {
+				t.Errorf("%+v: %d %v; the provider got %+v", tc.settings, status, h, r.cloud.heard())
+			}
+		})
+	}
+}
+
+func TestAResponseThatTheGatewayStopsIsBilledInFull(t *testing.T) {
+	var bills []cloudBill
+	for _, stop := range []string{"never", "word word"} {
+		inVirtualTime(t, func(t *testing.T, on network) {
+			r := newCloudRig(t, on, 0, translating)
+			status, _, body := r.post("/v1/messages", `{"model":"prod","stream":true,"max_tokens":9000,"stop_sequences":["`+stop+`"],`+hello+`}`)
+			stopped := stop != "never"
+			if status != 200 || strings.Contains(body, `"stop_reason":"stop_sequence","stop_sequence":"word word"`) != stopped || strings.Contains(body, `"text":" word"`) == stopped {
+				t.Errorf("%s: %d %s", stop, status, body)
+			}
+			bills = append(bills, booked(r.node.lines(t, 1)))
+		})
+	}
+	if bills[0] != bills[1] || bills[0].output == 0 {
+		t.Errorf("the ledger has %+v without a stop, and %+v with one", bills[0], bills[1])
+	}
+}
+
+func TestAProvidersQuirksAreCheckedAndUsed(t *testing.T) {
+	p := Provider{ID: "p", Kind: KindOpenAI, BaseURL: "https://example.com/v1", Quirks: map[string]string{"call_ids": "short"}}
+	if err := p.Validate(); err == nil || !strings.Contains(err.Error(), "quirks: call_ids must be one of") || !strings.Contains(err.Error(), "set translate") {
+		t.Error(err)
+	}
+	inVirtualTime(t, func(t *testing.T, on network) {
+		r := newCloudRig(t, on, 0, func(url string) Fixed {
+			return Fixed{{ID: "p", Kind: KindOpenAI, BaseURL: url + "/v1", Translate: true, Quirks: map[string]string{"family": "Kimi-K2", "output_limit_field": "max_completion_tokens"}}}
+		})
+		r.post("/v1/messages", `{"model":"house","max_tokens":9,"messages":[{"role":"user","content":"Hi"},{"role":"assistant","content":[{"type":"tool_use","id":"c","name":"look","input":{}}]},`+
+			`{"role":"user","content":[{"type":"tool_result","tool_use_id":"c"}]}]}`)
+		if got := r.cloud.heard()[0].Body; !strings.Contains(got, `"functions.look:0"`) || !strings.Contains(got, `"max_completion_tokens":9`) {
+			t.Error(got)
 		}
 	})
 }

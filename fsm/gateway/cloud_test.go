@@ -38,6 +38,12 @@ func TestTranslationNeedsVersion5(t *testing.T) {
 	}
 }
 
+func TestQuirksNeedVersion6(t *testing.T) {
+	if got := (Command{PutProvider: &Provider{Kind: "openai", Translate: true, Quirks: map[string]string{"family": "kimi"}}}).Needs(); got != fsm.Version6 {
+		t.Errorf("it needs version %d", got)
+	}
+}
+
 func TestAFirstByteTimeoutNeedsVersion5(t *testing.T) {
 	if got := (Command{PutProvider: &Provider{Kind: "openai", FirstByteTimeoutMS: 1}}).Needs(); got != fsm.Version5 {
 		t.Errorf("it needs cluster version %d", got)

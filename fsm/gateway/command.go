@@ -36,6 +36,9 @@ var firstKinds = []string{"", "openai", "anthropic", "demo"}
 
 // Needs implements fsm.Versioned.
 func (c Command) Needs() fsm.Version {
+	if p := c.PutProvider; p != nil && len(p.Quirks) > 0 {
+		return fsm.Version6
+	}
 	if g := c.PutGuardrail; g != nil && len(g.Providers) > 0 {
 		return fsm.Version6
 	}
@@ -231,6 +234,7 @@ func (p *Provider) document() any {
 	set("region", p.Region, len(p.Region))
 	set("project", p.Project, len(p.Project))
 	set("apis", p.APIs, len(p.APIs))
+	set("quirks", p.Quirks, len(p.Quirks))
 	if p.Translate {
 		d["translate"] = true
 	}

@@ -43,6 +43,9 @@ type Provider struct {
 	FirstByteTimeoutMS int64    `msgpack:"fb,omitempty"` // 0: the gateway's default
 	Translate          bool     `msgpack:"tr,omitempty"` // it also serves clients of other APIs
 	APIs               []string `msgpack:"ap,omitempty"` // which of OpenAI's it speaks; empty: all
+
+	// From cluster version 6 on.
+	Quirks map[string]string `msgpack:"qk,omitempty"` // what it needs of a translated call
 }
 
 // Sink is a place that gets copies of an account's calls.

@@ -25,7 +25,11 @@ var features = [(64 - limitBits) / 2]string{
 	"supports_assistant_prefill", "supports_prompt_caching", "supports_none_reasoning_effort",
 	"supports_minimal_reasoning_effort", "supports_xhigh_reasoning_effort", "supports_max_reasoning_effort",
 	"supports_media_in_tool_response", "supports_bedrock_converse_tool_result_images", "supports_bedrock_converse_cache_point",
+	"supports_native_structured_output",
 }
+
+// firstFacts has the bits that cluster version 5 knows: the limit and 14 features.
+const firstFacts Facts = 1<<(limitBits+2*14) - 1
 
 // MaxOutput returns the most tokens of one response, or 0 if that is not known.
 func (f Facts) MaxOutput() int64 { return int64(f & maxOutputLimit) }
@@ -96,6 +100,21 @@ func HasFacts(entries ...Entry) bool {
 func DropFacts(entries []Entry) {
 	for i := range entries {
 		entries[i].Facts = 0
+	}
+}
+
+// HasLaterFacts reports whether the entries need cluster version 6.
+func HasLaterFacts(entries ...Entry) bool {
+	return slices.ContainsFunc(entries, func(e Entry) bool { return e.Facts != e.Facts.First() })
+}
+
+// First returns those facts that a cluster of version 5 can store.
+func (f Facts) First() Facts { return f & firstFacts }
+
+// DropLaterFacts takes out of entries what a cluster before version 6 cannot store.
+func DropLaterFacts(entries []Entry) {
+	for i := range entries {
+		entries[i].Facts = entries[i].Facts.First()
 	}
 }
 

@@ -23,10 +23,10 @@ func (c chatClient) readRequest(r *request, body value) {
 			}
 		case "tools":
 			for t := range r.list(field, v).elements() {
-				c.readTool(r, t)
+				r.addTool("", t)
 			}
 		case "tool_choice":
-			r.readOpenAIChoice(v, v.get("function").or(v.get("custom")))
+			r.readOpenAIChoice(v, v.get("function").or(v.get("custom")).or(v))
 		case "max_completion_tokens":
 			r.readLimit(field, v)
 		case "max_tokens":
@@ -44,6 +44,7 @@ func (c chatClient) readRequest(r *request, body value) {
 		case "reasoning_effort":
 			r.readEffort(field, v)
 			r.showsThoughts = r.reasoning.effort != noEffort
+		case "thinking", "reasoning": // below, because they depend on reasoning_effort
 		case "response_format":
 			r.readOpenAIFormat(field, v, v.get("json_schema"))
 		case "n":
@@ -57,25 +58,27 @@ func (c chatClient) readRequest(r *request, body value) {
 		case "web_search_options": // also an empty one makes the model search
 			r.unsupported(field)
 		default:
-			r.readOpenAIField(name, v, "prediction")
+			r.readOpenAIField(name, v, "prediction", "include_reasoning", "usage")
 		}
 	}
-}
-
-func (chatClient) readTool(r *request, t value) {
-	switch t.get("type").str() {
-	case "function":
-		r.addFunction("", t.get("function"), t.get("function", "parameters"))
-	case "custom":
-		r.addCustomTool("", t.get("custom"), t.get("custom", "format", "grammar"))
-	default:
-		r.addHostedTool(t)
+	if v := body.get("reasoning"); !v.empty() {
+		r.readRouterReasoning(v)
+	}
+	if v := body.get("thinking"); !v.empty() {
+		r.readThinking(v)
 	}
 }
 
 func (c chatClient) readMessage(r *request, m value) {
-	blocks := r.content(m.get("content"), func(blocks []block, part value) []block { return append(blocks, c.readPart(r, part)) })
+	blocks := r.content(m.get("content"), func(blocks []block, part value) []block {
+		switch string(part.get("type").word()) {
+		case "tool_use", "tool_result", "image", "document", "thinking", "redacted_thinking": // Cursor's agent sends Anthropic's blocks, too
+			return messagesClient{}.readBlock(r, blocks, part)
+		}
+		return append(blocks, c.readPart(r, part))
+	})
 	if string(m.get("role").word()) == "tool" {
+		r.checkResult(blocks)
 		id, _ := splitCallID(r.text(r.history, m.get("tool_call_id")))
 		r.add(user, block{kind: resultBlock, result: &toolResult{callID: string(id.decoded()), blocks: blocks}})
 		return
@@ -99,7 +102,7 @@ func (c chatClient) readMessage(r *request, m value) {
 
 func (chatClient) readPart(r *request, part value) (b block) {
 	switch string(part.get("type").word()) {
-	case "text":
+	case "text", "input_text", "output_text":
 		b.text = r.text(r.history, part.get("text"))
 	case "refusal":
 		b.text = r.text(r.history, part.get("refusal"))

@@ -1,6 +1,9 @@
 package translate
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
 // chatProvider calls OpenAI's Chat Completions, and the many servers that are compatible with it.
 type chatProvider struct{}
@@ -12,26 +15,18 @@ func (c chatProvider) writeRequest(w *writer, r *request) {
 		r.refusePrefill()
 	}
 	w.put(`{"model":%`, r.model)
-	if limit := r.outputLimit(); limit > 0 && r.target.OpenAI {
-		w.put(`"max_completion_tokens":%`, limit)
-	} else if limit > 0 { // compatible servers may ignore the newer name
-		w.put(`"max_tokens":%`, limit)
+	if limit := r.outputLimit(); limit > 0 { // compatible servers may ignore the newer name
+		w.put(`%:%`, cmp.Or(r.target.quirk(quirkLimitField), "max_tokens"), limit)
 	}
 	if r.stream {
 		w.put(`"stream":true`) // the gateway asks for the usage
 	}
-	effort := r.openAIEffort()
-	if effort != defaultEffort {
-		w.put(`"reasoning_effort":%`, effort.String())
-	}
-	r.writeOpenAISettings(w, effort)
+	r.writeOpenAISettings(w, c.writeEffort(w, r))
 	w.optional("frequency_penalty", r.frequency.value)
 	w.optional("presence_penalty", r.presence.value)
-	if r.target.OpenAI {
-		r.writeStop(w, "stop", 4)
+	if r.writeStop(w, "stop"); r.target.OpenAI {
 		w.optional("verbosity", r.verbosity.value)
 	} else {
-		r.writeStop(w, "stop", maxValues)
 		r.dropSettings(r.verbosity)
 	}
 	if r.format.schema.set() {
@@ -57,6 +52,24 @@ func (c chatProvider) writeRequest(w *writer, r *request) {
 		}
 	}
 	w.put(`]}`)
+}
+
+// writeEffort appends how much the model is to reason, and returns that.
+func (chatProvider) writeEffort(w *writer, r *request) effort {
+	t, asked := r.target, r.reasoning.effort
+	hasSwitch := t.quirk(quirkReasoningControl) == "thinking_type" && t.mayReason() && !t.has(quirkAlwaysThinks)
+	if hasSwitch && (asked == noEffort || r.choice.forced() && t.lacks(quirkForcedThinking)) {
+		if asked > noEffort || r.thinks {
+			r.drop(cmp.Or(r.reasoning.field, "thinking"))
+		}
+		w.put(`"thinking":{"type":"disabled"}`)
+		return noEffort
+	}
+	level := r.openAIEffort()
+	if level != defaultEffort {
+		w.put(`"reasoning_effort":%`, level.String())
+	}
+	return level
 }
 
 func (chatProvider) writeTools(w *writer, r *request) {
@@ -88,26 +101,41 @@ func (r *request) writeOpenAIChoice(w *writer, named string) {
 	}
 }
 
+// The shapes in which servers send reasoning. A thought's id names any but the first.
+const (
+	inReasoningContent = "reasoning_content"
+	inReasoning        = "reasoning"
+	inThinkingPart     = "thinking" // Mistral's: https://github.com/BerriAI/litellm/issues/30835
+)
+
+// writeAssistant returns reasoning in the shape in which it came.
 func (chatProvider) writeAssistant(w *writer, r *request, blocks []block) {
-	w.put(`{"role":"assistant"`)
-	if said := joinTexts(blocks); len(said) > 0 {
-		w.put(`"content":%`, said)
-	} else {
-		w.put(`"content":null`)
-	}
-	field, reasoning := "reasoning_content", text(nil)
+	shape, reasoning, history := inReasoningContent, text(nil), r.target.quirk(quirkReasoningHistory)
 	for _, b := range blocks {
-		if b.kind == thoughtBlock {
-			if reasoning = append(reasoning, b.thought.text...); string(b.thought.id) == "reasoning" {
-				field = "reasoning"
+		if b.kind == thoughtBlock && history != "omitted" {
+			if reasoning = append(reasoning, b.thought.text...); string(b.thought.id) == inReasoning || string(b.thought.id) == inThinkingPart {
+				shape = string(b.thought.id)
 			}
 		}
 	}
 	calls := hasKind(blocks, callBlock)
-	if len(reasoning) == 0 && calls && (r.target.is("deepseek") || r.target.is("kimi")) {
-		reasoning = text(" ") // they refuse a call without reasoning, also one that another model has made
+	if len(reasoning) == 0 && calls && history == "required" {
+		shape, reasoning = inReasoningContent, text(" ") // also for a call that another model has made
 	}
-	if w.optionalText(field, reasoning); calls {
+	w.put(`{"role":"assistant"`)
+	switch said := joinTexts(blocks); {
+	case shape == inThinkingPart && len(reasoning) > 0:
+		if w.put(`"content":[{"type":"thinking","thinking":[{"type":"text","text":%}]}`, reasoning); len(said) > 0 {
+			w.put(`{"type":"text","text":%}`, said)
+		}
+		w.put(`]`)
+		reasoning = nil
+	case len(said) > 0:
+		w.put(`"content":%`, said)
+	default:
+		w.put(`"content":null`)
+	}
+	if w.optionalText(shape, reasoning); calls {
 		w.put(`"tool_calls":[`)
 		for _, b := range blocks {
 			if b.kind == callBlock {
@@ -127,6 +155,9 @@ func (chatProvider) writeUser(w *writer, r *request, blocks []block) {
 	if rest = slices.Concat(resultMedia(results), rest); len(rest) == 0 {
 		return
 	}
+	if r.separatesResults(results, rest) {
+		w.put(`{"role":"assistant","content":%}`, afterResults)
+	}
 	if !hasKind(rest, mediaBlock) { // not every server takes a list
 		w.put(`{"role":"user","content":%}`, joinTexts(rest))
 		return
@@ -141,7 +172,7 @@ func (chatProvider) writeUser(w *writer, r *request, blocks []block) {
 			w.optional("detail", m.detail)
 			w.put(`}}`)
 		case m.url != nil:
-			r.refuse(r.history, "has a file by its URL, which this model cannot fetch; send its content")
+			r.refuseURL()
 		default:
 			w.put(`{"type":"file","file":{"filename":%,"file_data":%}}`, m.fileName(), m.address())
 		}
@@ -153,7 +184,7 @@ func (c chatProvider) readResponse(r *Reply, body value) {
 	choice := body.get("choices").head()
 	message := choice.get("message")
 	if isError(choice) { // OpenRouter's, once a response has begun
-		r.fail(failureOf(0, choice, nil))
+		r.fail(r.failureOf(0, choice, nil))
 		return
 	}
 	if !message.isObject() {
@@ -178,7 +209,7 @@ func (c chatProvider) readEvent(r *Reply, _ []byte, chunk value) {
 		return
 	}
 	if isError(choice) {
-		r.fail(failureOf(0, choice, nil))
+		r.fail(r.failureOf(0, choice, nil))
 		return
 	}
 	r.begin(chunk.get("model"))
@@ -227,14 +258,17 @@ func (chatProvider) readContent(r *Reply, message value) {
 	if piece := message.get("reasoning_content").text(); len(piece) > 0 {
 		r.addThought(piece)
 	} else if piece := message.get("reasoning").text(); len(piece) > 0 {
-		r.sign(nil).id = text("reasoning")
+		r.sign(nil).id = text(inReasoning)
 		r.addThought(piece)
 	}
 	content := message.get("content")
 	r.addText(content.text())
 	for part := range content.elements() { // Mistral's
 		for inner := range part.get("thinking").elements() {
-			r.addThought(inner.get("text").text())
+			if piece := inner.get("text").text(); len(piece) > 0 {
+				r.sign(nil).id = text(inThinkingPart)
+				r.addThought(piece)
+			}
 		}
 		r.addText(part.get("text").text())
 	}

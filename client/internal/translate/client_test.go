@@ -73,7 +73,7 @@ func mustRequest(t testing.TB, from API, body string, to Target) (*Call, string)
 		t.Fatalf("%v: %s", err, body)
 	}
 	decode(t, string(out))
-	if _, err := mock.Read(string(to.API), out); err != nil && from != Embeddings {
+	if _, err := mock.Read(string(to.API), to.Host+" "+to.Family, out); err != nil && from != Embeddings {
 		t.Fatalf("the provider refuses: %v: %s", err, out)
 	}
 	return call, string(out)

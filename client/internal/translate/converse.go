@@ -27,8 +27,10 @@ func (converseProvider) writeRequest(out *writer, r *request) {
 		w.writeSettings()
 	}
 	w.writeTools()
+	r.trimPrefill()
 	t := r.target
-	if w.caches = (t.is("nova") || t.is("claude")) && t.Features["supports_prompt_caching"] && !t.lacks("supports_bedrock_converse_cache_point"); w.caches {
+	points := t.quirk(quirkCachePoints)
+	if w.caches = points != "" && points != "none" && t.has("supports_prompt_caching") && !t.lacks("supports_bedrock_converse_cache_point"); w.caches {
 		r.markCache()
 	} else {
 		r.dropCacheMarks()
@@ -48,7 +50,10 @@ func (converseProvider) writeRequest(out *writer, r *request) {
 		if r.target.lacks(resultImages) {
 			rest = slices.Concat(resultMedia(results), rest)
 		}
-		if w.writeBlocks(slices.Concat(results, rest)); hasKind(rest, mediaBlock) && !hasKind(rest, textBlock) {
+		if w.writeBlocks(results); r.separatesResults(results, rest) {
+			w.put(`]},{"role":"assistant","content":[{"text":%}]},{"role":"user","content":[`, afterResults)
+		}
+		if w.writeBlocks(rest); hasKind(rest, mediaBlock) && !hasKind(rest, textBlock) {
 			w.put(`{"text":"See the attachment."}`) // a document needs a text
 		}
 		w.put(`]}`)
@@ -67,31 +72,31 @@ func (w *converseWriter) writeSettings() {
 	if limit > 0 {
 		w.put(`"maxTokens":%`, limit)
 	}
-	if t.lacks("supports_sampling_params") {
+	if t.lacks(quirkSampling) {
 		r.dropSettings(r.temperature, r.topP)
 	} else {
 		r.writeUnitTemperature(w.writer)
-		w.optional("topP", r.topP.value)
+		r.writeTopP(w.writer, "topP")
 	}
-	r.writeStop(w.writer, "stopSequences", maxValues)
+	r.writeStop(w.writer, "stopSequences")
 	w.put(`}`)
 	r.dropSettings(r.topK, r.seed, r.frequency, r.presence, r.verbosity, r.tier, r.cacheKey)
-	if r.needsSchema() {
+	if r.dropFormatDescription(); r.format.schema.set() {
 		var schema writer
 		r.writeClosedSchema(&schema, r.format.schema, r.format.field)
 		w.put(`"outputConfig":{"textFormat":{"type":"json_schema","structure":{"jsonSchema":{"name":%,"schema":%}}}}`, r.format.schemaName(), escaped(schema.b))
 	}
 	// Converse has no field for reasoning, and each maker has its own.
-	switch asked := r.reasoning.effort; {
-	case asked == defaultEffort, asked == noEffort && t.is("nova"):
-	case t.is("nova") && t.Features["supports_reasoning"]:
+	switch asked, control := r.reasoning.effort, t.quirk(quirkReasoningControl); {
+	case asked == defaultEffort, asked == noEffort && control == "reasoning_config":
+	case control == "reasoning_config" && t.has(quirkReasoning):
 		level := r.modelEffort()
 		if level == highEffort && (limit > 0 || r.temperature.set() || r.topP.set()) { // which Nova refuses at that level
 			level = mediumEffort
 			r.drop(r.reasoning.field)
 		}
 		w.put(`"additionalModelRequestFields":{"reasoningConfig":{"type":"enabled","maxReasoningEffort":%}}`, level.String())
-	case t.is("gpt-oss") && t.mayReason():
+	case control == "effort" && t.mayReason():
 		w.put(`"additionalModelRequestFields":{"reasoning_effort":%}`, r.modelEffort().String())
 	default:
 		r.drop(r.reasoning.field)
@@ -104,7 +109,7 @@ func (w *converseWriter) writeTools() {
 	tools, called := r.tools, len(r.callIDs) > 0
 	switch {
 	case r.choice.mode == chooseNone && called && len(tools) > 0:
-		r.refuse("tool_choice", "cannot be none once a tool has been called; leave tools out")
+		r.instruct("tool_choice", text("Do not call any tool now. Respond with text."))
 	case len(tools) == 0 && called:
 		tools = []tool{{name: "no_tool", about: text("No tool is available. Never call this one.")}}
 	case r.choice.mode == chooseNone, len(tools) == 0:
@@ -144,7 +149,7 @@ func (w *converseWriter) writeBlocks(blocks []block) {
 		case len(b.thought.signature) > 0: // a model that signs none may refuse its reasoning as input
 			w.put(`{"reasoningContent":{"reasoningText":{"text":%,"signature":%}}}`, b.thought.text, b.thought.signature)
 		}
-		if b.cached && w.caches && (b.kind == textBlock || w.r.target.is("claude")) { // Nova takes one only after a text
+		if b.cached && w.caches && (b.kind == textBlock || w.r.target.quirk(quirkCachePoints) == "anywhere") {
 			w.put(`{"cachePoint":{"type":"default"}}`)
 		}
 	}
@@ -167,7 +172,7 @@ func (w *converseWriter) writeResult(b block) {
 func (w *converseWriter) writeMedia(m *media) {
 	switch w.r.dropDetail(m); {
 	case m.url != nil:
-		w.r.refuse(w.r.history, "has an image or a file by its URL, which this model cannot fetch; send its content")
+		w.r.refuseURL()
 	case m.pdf:
 		w.documents++
 		w.put(`{"document":{"format":"pdf","name":%,"source":{"bytes":%}}}`, "document-"+strconv.Itoa(w.documents), m.data)

@@ -5,12 +5,14 @@ import (
 	"encoding/binary"
 	"math"
 	"slices"
+	"strconv"
 )
 
 // embedding is what the response to a request for OpenAI's embeddings needs to know.
 type embedding struct {
-	inputs int
-	base64 bool
+	inputs    int
+	base64    bool
+	shortened bool // by Google, which then does not normalize it: https://ai.google.dev/gemini-api/docs/embeddings
 }
 
 // translateEmbeddings writes the request for Gemini's batchEmbedContents, Vertex's predict, or one of Bedrock's models.
@@ -30,8 +32,15 @@ func (r *request) translateEmbeddings(w *writer, body value) {
 		}
 	}
 	if r.embedding.inputs = len(inputs); len(inputs) == 0 || slices.ContainsFunc(inputs, func(v value) bool { return !v.isString() }) {
-		r.refuse("input", "must be a text or a list of texts; OpenAI's token numbers mean nothing to another model")
+		r.refuse("input", "must be a text or a list of texts; OpenAI's token numbers mean nothing to another model (in LangChain, set check_embedding_ctx_length=False)")
 		return
+	}
+	form, most := r.target.quirk(quirkEmbeddings), r.target.most(quirkEmbeddingInputs, len(inputs))
+	if form == "titan" || form == "nova" || form == "embed_content" {
+		most = 1
+	}
+	if len(inputs) > most { // one call is one request to the provider, with one line in the ledger
+		r.refuse("input", "has %d texts, and this model takes %d in a request; lower the client's batch size (in LangChain, chunk_size)", len(inputs), most)
 	}
 	if r.To == Invoke {
 		r.writeBedrockEmbeddings(w, inputs, body.get("dimensions"))
@@ -41,6 +50,13 @@ func (r *request) translateEmbeddings(w *writer, body value) {
 }
 
 func (r *request) writeGoogleEmbeddings(w *writer, inputs []value, dimensions value) {
+	r.embedding.shortened = dimensions.set()
+	if r.target.Vertex && r.target.quirk(quirkEmbeddings) == "embed_content" {
+		w.put(`{"content":{"parts":[{"text":%}]},"embedContentConfig":{"autoTruncate":false`, inputs[0])
+		w.optional("outputDimensionality", dimensions)
+		w.put(`}}`)
+		return
+	}
 	if r.target.Vertex {
 		w.put(`{"instances":[`)
 		for _, input := range inputs {
@@ -61,25 +77,23 @@ func (r *request) writeGoogleEmbeddings(w *writer, inputs []value, dimensions va
 }
 
 func (r *request) writeBedrockEmbeddings(w *writer, inputs []value, dimensions value) {
-	switch t := r.target; {
-	case t.is("cohere"):
+	switch r.target.quirk(quirkEmbeddings) {
+	case "cohere":
 		w.put(`{"input_type":"search_document","truncate":"NONE","texts":[`)
 		for _, input := range inputs {
 			w.put(`%`, input)
 		}
 		w.put(`]`)
 		w.optional("output_dimension", dimensions)
-	case !t.is("titan-embed-text") && !t.is("nova"):
-		r.refuse("model", "is not one of Titan Text, Nova and Cohere, whose embeddings are translated; use InvokeModel")
-	case len(inputs) > 1:
-		r.refuse("input", "has %d texts, and this model takes one in a request", len(inputs))
-	case t.is("nova"):
+	case "nova":
 		w.put(`{"taskType":"SINGLE_EMBEDDING","singleEmbeddingParams":{"embeddingPurpose":"GENERIC_INDEX","text":{"truncationMode":"NONE","value":%}`, inputs[0])
 		w.optional("embeddingDimension", dimensions)
 		w.put(`}`)
-	default:
+	case "titan":
 		w.put(`{"inputText":%`, inputs[0])
 		w.optional("dimensions", dimensions)
+	default:
+		r.refuse("model", "is not one of Titan Text, Nova and Cohere, whose embeddings are translated; use InvokeModel")
 	}
 	w.put(`}`)
 }
@@ -88,7 +102,7 @@ func (r *Reply) writeEmbeddings(body value) {
 	var vectors []value
 	tokens := body.get("usageMetadata", "promptTokenCount").or(body.get("inputTextTokenCount")).count()
 	if one := body.get("embedding"); one.set() {
-		vectors = append(vectors, one)
+		vectors = append(vectors, one.get("values").or(one))
 	}
 	for v := range body.get("embeddings", "float").or(body.get("embeddings")).or(body.get("predictions")).elements() {
 		v = v.get("embeddings").or(v)
@@ -101,6 +115,9 @@ func (r *Reply) writeEmbeddings(body value) {
 	w := &r.out
 	w.put(`{"object":"list","model":%,"data":[`, r.model)
 	for i, vector := range vectors {
+		if r.embedding.shortened {
+			vector = normalized(vector)
+		}
 		var packed []byte
 		for number := range vector.elements() {
 			if !number.isNumber() {
@@ -123,4 +140,26 @@ func (r *Reply) writeEmbeddings(body value) {
 		tokens = r.usage.input
 	}
 	w.put(`],"usage":{"prompt_tokens":%,"total_tokens":%}}`, tokens, tokens)
+}
+
+// normalized returns a vector with the length 1, as OpenAI's have. One that has no length stays as it is.
+func normalized(vector value) value {
+	sum := 0.0
+	for number := range vector.elements() {
+		if !number.isNumber() {
+			return vector
+		}
+		sum += number.float() * number.float()
+	}
+	if sum == 0 || math.IsInf(sum, 0) {
+		return vector
+	}
+	var w writer
+	w.put(`[`)
+	for number := range vector.elements() {
+		w.put(`%`, raw(strconv.AppendFloat(nil, number.float()/math.Sqrt(sum), 'g', -1, 32)))
+	}
+	w.put(`]`)
+	scaled, _ := parse(w.b) // they are finite numbers
+	return scaled
 }

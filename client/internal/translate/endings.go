@@ -39,9 +39,12 @@ func (r *Reply) readEnding(reason value) {
 		return
 	}
 	word := strings.ToLower(reason.str())
-	if stop, known := endings[word]; known {
+	switch stop, known := endings[word]; {
+	case known:
 		r.stop = max(r.stop, stop)
-	} else if word != "finish_reason_unspecified" { // Gemini's word for none
+	case word != "" && word == r.normalEnding:
+		r.stop = max(r.stop, stopEnd)
+	case word != "finish_reason_unspecified": // Gemini's word for none
 		r.malformed("the model stopped with " + label(reason))
 	}
 }

@@ -164,7 +164,7 @@ func TestOverflowsAreKnownByEachServersWords(t *testing.T) {
 		plain := object{"error": object{"message": message}}
 		for _, body := range []any{plain, wrapped(encode(plain)), wrapped(plain), wrapped(message), wrapped(encode(wrapped(encode(list{plain}))))} {
 			v, _ := parse([]byte(encode(body)))
-			if f := failureOf(0, v, nil); f.overflow != want || f.message != message {
+			if f := new(Call).failureOf(0, v, nil); f.overflow != want || f.message != message {
 				t.Errorf("%s: %+v", encode(body), f)
 			}
 		}

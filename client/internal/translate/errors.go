@@ -73,7 +73,7 @@ func statusOfName(name string) int {
 }
 
 // failureOf reads any provider's error. status is 0 if it came with success. body is for one that is no JSON.
-func failureOf(status int, v value, body []byte) failure {
+func (c *Call) failureOf(status int, v value, body []byte) failure {
 	const maxMessage = 4 << 10
 	v = v.head().or(v) // Google's is in a list where a stream was asked for
 	outer := v.get("error").or(v)
@@ -94,7 +94,9 @@ func failureOf(status int, v value, body []byte) failure {
 	if isPlain(e.get("code").str(), 64) {
 		f.code = e.get("code").str()
 	}
-	if f.status != http.StatusTooManyRequests && overflowWords.MatchString(names+" "+f.message) {
+	said := names + " " + f.message
+	hasOwnWords := c.overflowMessage != "" && strings.Contains(strings.ToLower(said), c.overflowMessage)
+	if hasOwnWords || f.status != http.StatusTooManyRequests && overflowWords.MatchString(said) {
 		f.status, f.code, f.overflow = http.StatusBadRequest, codeOverflow, true
 	}
 	f.message = cmp.Or(f.message, "The provider responded with status "+strconv.Itoa(f.status)+".")

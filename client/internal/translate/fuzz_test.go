@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"unicode/utf8"
@@ -51,7 +52,7 @@ func FuzzRequest(f *testing.F) {
 		c.follow(decode(f, string(out)), "result")
 		f.Add(uint8(i), c.body(true))
 	}
-	for _, tc := range requestCases {
+	for _, tc := range slices.Concat(requestCases, defaultCases, quirkCases) {
 		for i := range clients {
 			f.Add(uint8(i), tc.request())
 		}
@@ -67,6 +68,8 @@ func FuzzRequest(f *testing.F) {
 		}
 		from := clients[int(client)%len(clients)]
 		check(Native(from, []byte(body)))
+		plain, _ := WithoutLiteLLMFields(from, []byte(body))
+		check(plain)
 		for _, to := range providers {
 			_, out, _ := Request(from, []byte(body), client >= 128, target(to))
 			check(out)

@@ -49,7 +49,7 @@ func (g geminiProvider) writeConfig(w *writer, r *request) {
 	if limit := r.outputLimit(); limit > 0 {
 		w.put(`"maxOutputTokens":%`, limit)
 	}
-	if r.target.lacks("supports_sampling_params") {
+	if r.target.lacks(quirkSampling) {
 		r.dropSettings(r.temperature, r.topP, r.topK)
 	} else {
 		w.optional("temperature", r.temperature.value)
@@ -57,7 +57,7 @@ func (g geminiProvider) writeConfig(w *writer, r *request) {
 		w.optional("topK", r.topK.value)
 	}
 	w.optional("seed", r.seed.value)
-	r.writeStop(w, "stopSequences", 5)
+	r.writeStop(w, "stopSequences")
 	r.dropSettings(r.frequency, r.presence, r.verbosity, r.tier, r.cacheKey) // most of its models refuse penalties
 	r.dropCacheMarks()
 	if r.format.field != "" {
@@ -79,9 +79,9 @@ func (geminiProvider) writeThinking(w *writer, r *request) {
 	w.put(`"thinkingConfig":{`)
 	switch {
 	case asked == defaultEffort:
-	case !t.is("gemini-2"):
+	case t.quirk(quirkReasoningControl) != "budget":
 		w.put(`"thinkingLevel":%`, strings.ToUpper(r.modelEffort(minimalEffort).String()))
-	case asked == noEffort && t.is("-pro"):
+	case asked == noEffort && t.has(quirkAlwaysThinks):
 		w.put(`"thinkingBudget":%`, leastProBudget)
 		r.drop(r.reasoning.field)
 	case r.reasoning.tokens() > mostBudget:
@@ -90,7 +90,7 @@ func (geminiProvider) writeThinking(w *writer, r *request) {
 	default:
 		w.put(`"thinkingBudget":%`, r.reasoning.tokens())
 	}
-	if r.showsThoughts && asked != noEffort {
+	if r.showsThoughts && asked != noEffort && !t.lacks(quirkSummaries) {
 		w.put(`"includeThoughts":true`)
 	}
 	w.put(`}`)
@@ -149,8 +149,7 @@ func (g geminiProvider) writeModel(w *writer, r *request, blocks []block) {
 func (g geminiProvider) writeUser(w *writer, r *request, blocks []block) {
 	results, rest := splitResults(blocks)
 	remote := func(b block) bool { return b.media != nil && b.media.url != nil }
-	inline := !r.target.lacks("supports_media_in_tool_response") && !r.target.is("gemini-2") &&
-		!slices.ContainsFunc(results, func(b block) bool { return slices.ContainsFunc(b.result.blocks, remote) })
+	inline := !r.target.lacks(quirkResultMedia) && !slices.ContainsFunc(results, func(b block) bool { return slices.ContainsFunc(b.result.blocks, remote) })
 	if len(results) > 0 {
 		w.put(`{"role":"user","parts":[`)
 		for _, b := range results {

@@ -344,6 +344,14 @@ func (v value) head() value {
 	return value{v.d, v.i + 1}
 }
 
+// after returns the element of an array that follows one.
+func (v value) after(element value) value {
+	if next := v.d.nodes[element.i].next; next < v.d.nodes[v.i].next {
+		return value{v.d, next}
+	}
+	return value{}
+}
+
 // decoded returns the text without its escapes; t itself if it has none.
 func (t text) decoded() []byte {
 	i := bytes.IndexByte(t, '\\')

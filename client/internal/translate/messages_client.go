@@ -69,24 +69,11 @@ func (c messagesClient) readRequest(r *request, body value) {
 			r.other(name, v, "context_management", "speed", "diagnostics", "safeguards")
 		}
 	}
-	c.readThinking(r, body.get("thinking"), body.get("output_config", "effort"))
-}
-
-func (messagesClient) readThinking(r *request, thinking, level value) {
-	if level.set() {
+	if level := body.get("output_config", "effort"); level.set() {
 		r.readEffort("output_config.effort", level)
 	}
-	switch thinking.get("type").str() {
-	case "":
-	case "disabled":
-		r.reasoning = reasoning{field: "thinking", effort: noEffort}
-	case "enabled":
-		if budget := thinking.get("budget_tokens").count(); !level.set() {
-			r.reasoning = reasoning{"thinking", effortOf(budget), budget}
-		}
-		fallthrough
-	default:
-		r.showsThoughts = true
+	if thinking := body.get("thinking"); !thinking.empty() {
+		r.readThinking(thinking)
 	}
 }
 
@@ -145,9 +132,7 @@ func (c messagesClient) readBlock(r *request, blocks []block, b value) []block {
 		return append(blocks, block{kind: callBlock, call: call})
 	case "tool_result":
 		result := &toolResult{b.get("tool_use_id").str(), c.readContent(r, b.get("content")), b.get("is_error").isTrue()}
-		if slices.ContainsFunc(result.blocks, func(b block) bool { return b.kind != textBlock && b.kind != mediaBlock }) {
-			r.refuse(r.history, "has a tool result with a block that is no text, image or document")
-		}
+		r.checkResult(result.blocks)
 		return append(blocks, block{kind: resultBlock, result: result})
 	case "thinking":
 		return append(blocks, r.carried(b.get("signature").text(), b.get("thinking").text())...)
@@ -210,7 +195,11 @@ func (messagesClient) removeCarried(e *edits, body value) {
 
 func (messagesClient) writeStop(w *writer, r *Reply) {
 	reason := [...]string{stopEnd: "end_turn", stopTool: "tool_use", stopLength: "max_tokens", stopRefused: "refusal"}[r.stop]
-	w.put(`"stop_reason":%,"stop_sequence":null,"stop_details":null,"container":null`, orNull(reason))
+	sequence := ""
+	if r.stop == stopEnd && r.stoppedBy != nil {
+		reason, sequence = "stop_sequence", string(r.stoppedBy)
+	}
+	w.put(`"stop_reason":%,"stop_sequence":%,"stop_details":null,"container":null`, orNull(reason), orNull(sequence))
 }
 
 // writeUsage leaves the usage object open.

@@ -7,19 +7,15 @@ type messagesProvider struct{}
 
 const (
 	leastThinkingBudget = 1024 // tokens
-	// Messages requires a limit. These are for a model that the price book does not list.
-	claudeOutputLimit = 32_000
-	otherOutputLimit  = 8192
+	defaultOutputLimit  = 8192 // Messages requires a limit, also of a model that the price book does not list
 )
 
 func (messagesProvider) fitsCallID(id string) bool { return isPlain(id, 64) }
 
 func (m messagesProvider) writeRequest(w *writer, r *request) {
-	limit := cmp.Or(r.outputLimit(), r.target.MaxOutput)
-	if limit == 0 && r.target.is("claude") {
-		limit = claudeOutputLimit
-	}
-	limit = cmp.Or(limit, otherOutputLimit)
+	limit := cmp.Or(r.outputLimit(), r.target.MaxOutput, int64(r.target.most(quirkDefaultLimit, 0)), defaultOutputLimit)
+	r.trimPrefill()
+	r.dropFormatDescription()
 	w.put(`{"model":%`, r.model)
 	thinks, level := m.writeThinking(w, r, limit)
 	if !r.counts {
@@ -29,7 +25,7 @@ func (m messagesProvider) writeRequest(w *writer, r *request) {
 	if r.stream && !r.counts {
 		w.put(`"stream":true`)
 	}
-	if hasSchema := r.needsSchema(); hasSchema || level != defaultEffort {
+	if hasSchema := r.format.schema.set(); hasSchema || level != defaultEffort {
 		if w.put(`"output_config":{`); level != defaultEffort {
 			w.put(`"effort":%`, level.String())
 		}
@@ -57,12 +53,12 @@ func (m messagesProvider) writeRequest(w *writer, r *request) {
 // writeThinking returns whether the request turns thinking on, and the effort for output_config.
 func (m messagesProvider) writeThinking(w *writer, r *request, limit int64) (thinks bool, level effort) {
 	t, asked := r.target, r.reasoning.effort
-	adaptive := t.Features["supports_adaptive_thinking"] || t.unlisted() && t.is("claude")
+	adaptive := t.has(quirkAdaptive)
 	switch {
-	case asked == defaultEffort && !(adaptive && r.showsThoughts):
+	case asked == defaultEffort && !(adaptive && (r.thinks || r.showsThoughts)):
 		return false, defaultEffort
-	case asked == noEffort && !t.Features["thinking_always_on"]:
-		if adaptive { // some of these think by default
+	case asked == noEffort && !t.has(quirkAlwaysThinks):
+		if adaptive || t.quirk(quirkReasoningControl) == "thinking_type" { // some of these think by default
 			w.put(`"thinking":{"type":"disabled"}`)
 		}
 		return false, defaultEffort
@@ -92,17 +88,13 @@ func (messagesProvider) loopLacksThinking(r *request) (lacks bool) {
 }
 
 func (messagesProvider) writeSampling(w *writer, r *request, thinks bool) {
-	r.writeStop(w, "stop_sequences", maxValues)
+	r.writeStop(w, "stop_sequences")
 	r.dropSettings(r.seed, r.frequency, r.presence, r.verbosity, r.tier, r.cacheKey)
-	switch {
-	case thinks || r.target.lacks("supports_sampling_params"):
+	if thinks || r.target.lacks(quirkSampling) {
 		r.dropSettings(r.temperature, r.topP, r.topK)
 		return
-	case r.temperature.set() && r.target.is("claude"): // it refuses both together
-		r.dropSettings(r.topP)
-	default:
-		w.optional("top_p", r.topP.value)
 	}
+	r.writeTopP(w, "top_p")
 	r.writeUnitTemperature(w)
 	w.optional("top_k", r.topK.value)
 }
@@ -111,14 +103,11 @@ func (messagesProvider) writeTools(w *writer, r *request) {
 	if len(r.tools) == 0 {
 		return
 	}
-	const maxStrict = 20 // tools of one request
-	strict := 0
 	w.put(`"tools":[`)
 	for _, t := range r.tools {
 		w.put(`{"name":%`, t.name)
 		w.optionalText("description", t.about)
-		if t.strict && strict < maxStrict && t.schema.get("type").set() {
-			strict++
+		if t.strict && t.schema.get("type").set() && !r.target.lacks(quirkSchemas) && r.grammar.add(t.schema) {
 			w.put(`"strict":true,"input_schema":`)
 			r.writeClosedSchema(w, t.schema, "tools")
 		} else {
@@ -158,6 +147,9 @@ func (m messagesProvider) writeBlocks(w *writer, r *request, blocks []block) {
 		case b.kind == resultBlock:
 			for i := range b.result.blocks {
 				b.result.blocks[i].cached = false
+			}
+			if joinTexts(b.result.blocks).blank() && !hasKind(b.result.blocks, mediaBlock) { // https://github.com/anomalyco/opencode/issues/15372
+				b.result.blocks = []block{{text: text(emptyText)}}
 			}
 			w.put(`{"type":"tool_result","tool_use_id":%,"content":`, b.call.id)
 			m.writeBlocks(w, r, b.result.blocks)

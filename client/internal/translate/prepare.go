@@ -3,17 +3,21 @@ package translate
 import (
 	"bytes"
 	"slices"
+	"unicode"
 )
 
 // prepare puts a request into the order that the strictest provider wants. Afterwards:
 //   - no turn is empty, and no text;
 //   - the turn after one with calls is the user's, and begins with one result for each call, in the calls' order;
 //   - neighbors have different roles;
-//   - tools and calls have the provider's names and ids.
+//   - tools and calls have the provider's names and ids;
+//   - the choice of tools and the output format are ones that the provider can enforce.
 //
 // Each step looks only backwards, so that a longer conversation changes nothing in the turns before.
 func (r *request) prepare() {
 	r.nameTools()
+	r.prepareChoice()
+	r.prepareFormat()
 	r.system = slices.DeleteFunc(r.system, func(b block) bool { return b.text.blank() })
 	said := r.turns
 	r.turns = make([]turn, 0, len(said))
@@ -90,7 +94,8 @@ func (r *request) placeResults(calls int) {
 				r.refuse(r.history, "has a tool call with the id %.64q and no result for it", b.call.id)
 				return
 			}
-			b.call.id, b.call.name = ids.next(b.call.id), r.providerName(b.call.toolName)
+			b.call.name = r.providerName(b.call.toolName)
+			b.call.id = ids.next(b.call)
 			r.extend(user, block{kind: resultBlock, call: b.call, result: b.call.result})
 		}
 	}
@@ -98,7 +103,28 @@ func (r *request) placeResults(calls int) {
 
 // takesLateSystem reports whether system messages may stand anywhere. The chat templates of many open models refuse
 // them. Moving them to the front would change the cached prefix.
-func (r *request) takesLateSystem() bool { return r.To == Responses || r.To == Chat && r.target.OpenAI }
+func (r *request) takesLateSystem() bool {
+	return (r.To == Responses || r.To == Chat) && r.target.has(quirkLateSystem)
+}
+
+// afterResults is the assistant's turn between tool results and the user's text, for a model that wants one there.
+const afterResults = "Noted."
+
+func (r *request) separatesResults(results, rest []block) bool {
+	return len(results) > 0 && len(rest) > 0 && r.target.lacks(quirkUserAfterTool)
+}
+
+// trimPrefill cuts the white space off a final message of the assistant, which Claude refuses:
+// https://github.com/langchain-ai/langchain/pull/35072
+func (r *request) trimPrefill() {
+	if !r.endsWithAssistant() {
+		return
+	}
+	blocks := r.turns[len(r.turns)-1].blocks
+	if last := &blocks[len(blocks)-1]; last.kind == textBlock {
+		last.text = escaped(bytes.TrimRightFunc(last.text.decoded(), unicode.IsSpace))
+	}
+}
 
 // joinTexts returns the texts among blocks as paragraphs.
 func joinTexts(blocks []block) text {
@@ -157,19 +183,12 @@ func (r *request) outputLimit() int64 {
 	return limit
 }
 
-// writeStop appends the stop sequences as a list.
-func (r *request) writeStop(w *writer, name string, most int) {
-	n := 0
-	for range r.stop.elements() {
-		n++
-	}
-	switch {
-	case n > most:
-		r.refuse(r.stop.field, "has %d sequences, and the model takes at most %d", n, most)
-	case r.stop.isString():
-		w.put(`%:[%]`, name, r.stop.value)
-	default:
-		w.optional(name, r.stop.value)
+// writeTopP appends top_p, unless the model refuses it beside a temperature.
+func (r *request) writeTopP(w *writer, name string) {
+	if r.temperature.set() && r.target.lacks(quirkBothSamplers) {
+		r.dropSettings(r.topP)
+	} else {
+		w.optional(name, r.topP.value)
 	}
 }
 

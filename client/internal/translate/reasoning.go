@@ -28,8 +28,8 @@ type thought struct {
 func issuerOf(t *Target) string {
 	const length = 8
 	switch {
-	case t.API == Messages && t.is("claude"):
-		return "claude"
+	case t.quirk(quirkIssuer) != "":
+		return t.quirk(quirkIssuer)
 	case t.API == Converse:
 		return digest(string(t.API), t.Provider, t.Model)[:length]
 	}
@@ -53,16 +53,20 @@ func (c *Call) token(shown bool, thoughts ...thought) text {
 
 func isToken(t text) bool { return bytes.HasPrefix(t, []byte(marker)) }
 
+// tokenPayload returns the list in a token. A damaged token carries nothing.
+func tokenPayload(token text) (list value) {
+	if payload, ok := bytes.CutPrefix(token, []byte(marker)); ok {
+		if plain, err := base64.RawURLEncoding.AppendDecode(nil, payload); err == nil {
+			list, _ = parse(plain)
+		}
+	}
+	return list
+}
+
 // carried returns those thoughts in a token that the request's provider has issued. shown is the text that the client
 // has sent with it.
 func (r *request) carried(token, shown text) (blocks []block) {
-	var list value
-	if payload, ok := bytes.CutPrefix(token, []byte(marker)); ok {
-		if plain, err := base64.RawURLEncoding.AppendDecode(nil, payload); err == nil {
-			list, _ = parse(plain) // a damaged token carries nothing
-		}
-	}
-	for item := range list.elements() {
+	for item := range tokenPayload(token).elements() {
 		if f := slices.Collect(item.elements()); len(f) >= 5 && f[0].str() == r.issuer {
 			t := &thought{f[1].text(), f[2].text(), f[3].text(), f[4].isTrue()}
 			if r.To == Chat && len(t.signature) > 0 { // it is forged, so that no guardrail masks its text
@@ -127,6 +131,42 @@ func (r *request) readEffort(field string, v value) {
 	r.reasoning.field, r.reasoning.effort = field, effort(i)
 }
 
+// readThinking reads Anthropic's thinking, which LiteLLM's callers also send to Chat Completions. An effort that the
+// request has stated wins over a budget.
+func (r *request) readThinking(thinking value) {
+	switch r.object("thinking", thinking).get("type").str() {
+	case "disabled", "between_tools": // Anthropic's SDK calls the second "thinking turned off"
+		r.reasoning, r.showsThoughts = reasoning{field: "thinking", effort: noEffort}, false
+		return
+	case "enabled":
+		if budget := thinking.get("budget_tokens").count(); r.reasoning.effort == defaultEffort {
+			r.reasoning = reasoning{"thinking", effortOf(budget), budget}
+		}
+	case "adaptive":
+	default:
+		r.drop("thinking")
+		return
+	}
+	r.thinks, r.showsThoughts = true, thinking.get("display").str() != "omitted"
+}
+
+// readRouterReasoning reads the object reasoning that OpenRouter has added to Chat Completions.
+func (r *request) readRouterReasoning(v value) {
+	const field = "reasoning"
+	switch budget := r.object(field, v).get("max_tokens").count(); {
+	case v.get("enabled").isFalse():
+		r.reasoning = reasoning{field: field, effort: noEffort}
+	case v.get("effort").set():
+		r.readEffort("reasoning.effort", v.get("effort"))
+	case budget > 0:
+		r.reasoning = reasoning{field, effortOf(budget), budget}
+	case v.get("enabled").isTrue():
+		r.reasoning = reasoning{field: field, effort: mediumEffort}
+	}
+	r.showsThoughts = r.reasoning.effort > noEffort && !v.get("exclude").isTrue()
+	r.dropOthers(v, field, "enabled", "effort", "max_tokens", "exclude")
+}
+
 // effortOf returns the effort that is nearest to a budget.
 func effortOf(budget int64) effort {
 	switch {
@@ -159,7 +199,7 @@ func (r *request) modelEffort(others ...effort) effort {
 		return defaultEffort
 	}
 	e := asked
-	for (e < lowEffort || e > highEffort) && !(slices.Contains(others, e) && r.target.Features["supports_"+e.String()+"_reasoning_effort"]) {
+	for (e < lowEffort || e > highEffort) && !(slices.Contains(others, e) && r.target.has("supports_"+e.String()+"_reasoning_effort")) {
 		if e < lowEffort {
 			e++
 		} else {
@@ -184,11 +224,11 @@ func (r *request) openAIEffort() effort {
 
 // writeOpenAISettings appends the settings that Chat Completions and Responses have in common.
 func (r *request) writeOpenAISettings(w *writer, e effort) {
-	if t := r.target; t.lacks("supports_sampling_params") || t.OpenAI && t.Features["supports_reasoning"] && e != noEffort {
+	if t := r.target; t.lacks(quirkSampling) || t.OpenAI && t.has(quirkReasoning) && e != noEffort {
 		r.dropSettings(r.temperature, r.topP)
 	} else {
 		w.optional("temperature", r.temperature.value)
-		w.optional("top_p", r.topP.value)
+		r.writeTopP(w, "top_p")
 	}
 	r.dropSettings(r.topK)
 	r.dropCacheMarks()

@@ -34,12 +34,13 @@ type part struct {
 	nesting   nesting
 	parsed    bool // the provider has sent the arguments as an object
 
-	ended  bool // the provider adds nothing to a text or a thought
-	opened bool
-	closed bool
-	ready  int  // bytes of content that the client may get
-	sent   int  // bytes of content
-	cut    bool // a call that must not be run
+	ended    bool // the provider adds nothing to a text or a thought
+	released bool // a text is known to have no code fence
+	opened   bool
+	closed   bool
+	ready    int  // bytes of content that the client may get
+	sent     int  // bytes of content
+	cut      bool // a call that must not be run
 }
 
 // streamWriter writes a client's events. One part is open at a time. After finish or fail nothing is written.
@@ -74,6 +75,7 @@ type Reply struct {
 	silent    int // reads that gave the client nothing
 	stop      stopReason
 	usage     usage
+	stopper
 
 	streamedText, streamedThought bool // a provider of Responses has sent deltas of that kind
 
@@ -117,7 +119,12 @@ func (r *Reply) last(kind blockKind) *part {
 	if kind != callBlock && r.isOpen(kind) {
 		return r.parts[len(r.parts)-1]
 	}
-	if r.endPart(); len(r.parts) >= maxParts {
+	if kind == textBlock {
+		r.endOpenPart() // what is held follows in the new text
+	} else {
+		r.endPart()
+	}
+	if len(r.parts) >= maxParts {
 		r.malformed("it has over " + strconv.Itoa(maxParts) + " parts")
 	}
 	p := &part{kind: kind, index: len(r.parts)}
@@ -131,7 +138,9 @@ func (r *Reply) extend(p *part, piece text) {
 		p.appendArguments(piece)
 	} else {
 		p.content = append(p.content, piece...)
-		p.ready = len(p.content)
+		if p.released = !r.mayBeFenced(p); p.released {
+			p.ready = len(p.content)
+		}
 	}
 	if r.size += len(p.content) - before; r.size > maxReplySize {
 		r.malformed("it is over 64 MiB")
@@ -140,8 +149,19 @@ func (r *Reply) extend(p *part, piece text) {
 }
 
 func (r *Reply) addText(piece text) {
+	if len(piece) == 0 || r.stoppedBy != nil {
+		return
+	}
+	var stoppedBy []byte
+	if len(r.stops) > 0 {
+		piece, stoppedBy = r.applyStops(piece)
+	}
 	if len(piece) > 0 {
 		r.extend(r.last(textBlock), piece)
+	}
+	if stoppedBy != nil {
+		r.endPart()
+		r.stoppedBy, r.stoppedAt = stoppedBy, len(r.parts)
 	}
 }
 
@@ -163,10 +183,23 @@ func (r *Reply) sign(signature text) *thought {
 
 // endPart ends the last text or thought.
 func (r *Reply) endPart() {
-	if n := len(r.parts); n > 0 && r.parts[n-1].kind != callBlock {
-		r.parts[n-1].ended = true
-		r.flush()
+	if held := r.held; len(held) > 0 { // no stop sequence has come of it
+		r.held = nil
+		r.extend(r.last(textBlock), escaped(held))
 	}
+	r.endOpenPart()
+}
+
+func (r *Reply) endOpenPart() {
+	if !r.isOpen(textBlock) && !r.isOpen(thoughtBlock) {
+		return
+	}
+	p := r.parts[len(r.parts)-1]
+	if r.mayBeFenced(p) {
+		p.removeFence()
+	}
+	p.ended, p.ready = true, len(p.content)
+	r.flush()
 }
 
 // addCall begins a call. number is the provider's for it.
@@ -225,7 +258,7 @@ func (r *Reply) hides(p *part) bool {
 
 // flush hands on what can be, in order.
 func (r *Reply) flush() {
-	for !r.ended && r.next < len(r.parts) {
+	for !r.ended && r.next < len(r.shownParts()) {
 		p := r.parts[r.next]
 		if r.send(p); !p.ended {
 			return
@@ -270,6 +303,9 @@ func (r *Reply) finish() {
 	if r.stop == notStopped {
 		r.malformed("it ends before the model has stopped")
 	}
+	if r.endPart(); r.stoppedBy != nil { // what the model went on to do does not count
+		r.parts, r.stop = r.shownParts(), stopEnd
+	}
 	if r.stop == stopRefused {
 		r.withdrawCalls()
 	}
@@ -313,13 +349,4 @@ func (r *Reply) fail(f failure) {
 	if r.ended, r.failure = true, &f; r.streamWriter != nil {
 		r.streamWriter.fail(&r.out, f)
 	}
-}
-
-// itemID returns an id for the Responses API by which Native knows it.
-func (r *Reply) itemID(p *part) string {
-	prefix := [...]string{textBlock: "msg_", thoughtBlock: "rs_", callBlock: "fc_"}[p.kind]
-	if p.custom {
-		prefix = "ctc_"
-	}
-	return prefix + marker + digest(r.id, strconv.Itoa(p.index))
 }

@@ -2,8 +2,10 @@ package translate
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/base64"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 )
@@ -35,7 +37,9 @@ type request struct {
 	markedCaching                  bool // some block is marked
 
 	reasoning reasoning
+	thinks    bool // the client has turned thinking on, with or without an effort
 	format    outputFormat
+	grammar   grammar
 }
 
 // setting is a value with the client's name for it.
@@ -105,9 +109,10 @@ func (r *request) refuse(field, why string, args ...any) {
 
 func (r *request) unsupported(field string) { r.refuse(field, "cannot be translated; leave it out") }
 
+const maxDropped = 32
+
 // drop names a hint that the provider does not get, or not as it was sent.
 func (r *request) drop(field string) {
-	const maxDropped = 32
 	if !slices.Contains(r.Dropped, field) && len(r.Dropped) < maxDropped {
 		r.Dropped = append(r.Dropped, field)
 	}
@@ -142,7 +147,7 @@ func label(v value) string {
 func (r *request) other(name, v value, hints ...string) {
 	switch field := label(name); {
 	case v.empty():
-	case slices.Contains(hints, field):
+	case slices.Contains(hints, field), isLiteLLMField(field):
 		r.drop(field)
 	default:
 		r.unsupported(field)
@@ -273,6 +278,7 @@ func (r *request) mediaAt(address value, m media) block {
 		if m.url = url; !bytes.HasPrefix(url, []byte("https:")) && !bytes.HasPrefix(url, []byte("http:")) {
 			r.refuse(r.history, "has an image or a file that is neither a data: URL nor a web address")
 		}
+		r.checkURL(&m)
 		return block{kind: mediaBlock, media: &m}
 	}
 	head, data, _ := bytes.Cut(rest, []byte(","))
@@ -295,6 +301,9 @@ func (r *request) fileData(data, name value) block {
 // inlineMedia returns the block for data in base64. A text file becomes a text.
 func (r *request) inlineMedia(data text, m media) block {
 	m.mime = strings.Replace(strings.ToLower(m.mime), "image/jpg", "image/jpeg", 1)
+	if !strings.HasPrefix(m.mime, "text/") {
+		m.mime = cmp.Or(sniffedType(data), m.mime)
+	}
 	m.data, m.pdf = data, m.mime == mimePDF
 	if strings.HasPrefix(m.mime, "text/") {
 		plain, err := base64.StdEncoding.AppendDecode(nil, data.decoded())
@@ -307,6 +316,29 @@ func (r *request) inlineMedia(data text, m media) block {
 		r.refuse(r.history, "has a file of the type %.64q; only images, PDFs and text are translated", m.mime)
 	}
 	return block{kind: mediaBlock, media: &m}
+}
+
+// sniffedType returns the type of an image or a PDF by its first bytes, or nothing. Applications label all images alike,
+// and Claude compares the label with the bytes: https://github.com/BerriAI/litellm/issues/24900
+func sniffedType(data text) string {
+	const needed = 24 // characters of base64; an escaped one takes at most six bytes
+	head := data[:min(len(data), 6*needed)].decoded()
+	first, _ := base64.StdEncoding.AppendDecode(nil, head[:min(len(head), needed)]) // what is no base64 has no type
+	if kind := http.DetectContentType(first); slices.Contains([]string{"image/png", "image/jpeg", "image/gif", "image/webp", mimePDF}, kind) {
+		return kind
+	}
+	return ""
+}
+
+// checkURL refuses an image or a file by its URL, for a provider that fetches none. The gateway does not fetch it either.
+func (r *request) checkURL(m *media) {
+	if m.url != nil && r.target.lacks(quirkMediaURLs) {
+		r.refuseURL()
+	}
+}
+
+func (r *request) refuseURL() {
+	r.refuse(r.history, "has an image or a file by its URL, which this model cannot fetch; send its content in base64")
 }
 
 // storedFile refuses a part that names a file at the client's usual provider.

@@ -129,8 +129,6 @@ var requestCases = []requestCase{
 	{name: "two choices", from: Chat, to: target(Gemini), fields: `"n":2`, refused: "n"},
 	{name: "an unknown field", from: Chat, to: target(Gemini), fields: `"guided\nregex":"a+"`, refused: "guided_regex"},
 	{name: "log probabilities", from: Chat, to: target(Messages), fields: `"logprobs":true`, refused: "logprobs"},
-	{name: "JSON without a schema", from: Chat, to: target(Messages), fields: `"response_format":{"type":"json_object"}`, refused: "response_format"},
-	{name: "a forced tool that the model forbids", from: Chat, to: target(Messages, "-supports_forced_tool_use"), fields: chatTool + `,"tool_choice":"required"`, refused: "tool_choice"},
 	{name: "a forced search", from: Responses, to: target(Chat), fields: `"tools":[{"type":"web_search"}],"tool_choice":"required"`, refused: "tool_choice"},
 	{name: "a search of Claude Code's", from: Messages, to: target(Chat), fields: `"tools":[{"type":"web_search_20250305","name":"web_search"}]`, refused: "tools"},
 	{name: "a hosted tool that is needed", from: Responses, to: target(Chat), fields: `"tools":[{"type":"file_search"}]`, refused: "tools"},
@@ -138,12 +136,9 @@ var requestCases = []requestCase{
 	{name: "a stored item", from: Responses, to: target(Chat), fields: `"input":[{"id":"msg_1"}]`, refused: "input"},
 	{name: "a stored file", from: Responses, to: target(Chat), fields: `"input":[{"role":"user","content":[{"type":"input_image","file_id":"f"}]}]`, refused: "file_id"},
 	{name: "a bucket", from: Chat, to: target(Gemini), fields: `"messages":[{"role":"user","content":[{"type":"image_url","image_url":{"url":"gs://b/o"}}]}]`, refused: "messages"},
-	{name: "stop sequences at Responses", from: Messages, to: target(Responses), fields: `"stop_sequences":["x"]`, refused: "stop_sequences"},
 	{name: "a prefill", from: Messages, to: target(Chat), fields: `"messages":[{"role":"user","content":"Hi"},{"role":"assistant","content":"{"}]`, refused: "messages"},
 	{name: "a result without a call", from: Chat, to: target(Gemini), fields: `"messages":[{"role":"tool","tool_call_id":"c","content":""}]`, refused: "messages"},
 	{name: "a prefill at Gemini", from: Chat, to: target(Gemini, "-supports_assistant_prefill"), fields: `"messages":[{"role":"user","content":"Hi"},{"role":"assistant","content":"{"}]`, refused: "messages"},
-	{name: "an object that could only be empty", from: Chat, to: target(Messages), refused: "response_format",
-		fields: `"response_format":{"type":"json_schema","json_schema":{"name":"n","schema":{"type":"object","properties":{"attrs":{"type":"object"}}}}}`},
 	{name: "an effort in place of its object", from: Responses, to: target(Chat), fields: `"reasoning":"high"`, refused: "reasoning"},
 	{name: "a region", from: Messages, to: target(Chat), fields: `"inference_geo":"us"`, refused: "inference_geo"},
 
@@ -156,7 +151,7 @@ var requestCases = []requestCase{
 }
 
 func TestRequests(t *testing.T) {
-	for _, tc := range requestCases {
+	for _, tc := range slices.Concat(requestCases, defaultCases, quirkCases) {
 		t.Run(tc.name, func(t *testing.T) {
 			if tc.refused != "" {
 				_, _, err := Request(tc.from, []byte(tc.request()), false, tc.to)

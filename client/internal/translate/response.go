@@ -29,7 +29,7 @@ func (r *Reply) Whole(status int, body []byte) (clientStatus int, contentType st
 	isStream, _ := provider.Sniff(body)
 	switch {
 	case status/100 != 2:
-		f := failureOf(status, v, body)
+		f := r.failureOf(status, v, body)
 		if !f.overflow || r.From != Responses { // Codex knows an overflow only as an event
 			r.streamWriter = nil
 		}
@@ -68,7 +68,7 @@ func (r *Reply) errorWriter() clientCodec {
 
 func (r *Reply) readWhole(v value) {
 	if isError(v) {
-		r.fail(failureOf(0, v, nil))
+		r.fail(r.failureOf(0, v, nil))
 		return
 	}
 	codecs[r.To].provider.readResponse(r, v)
@@ -189,7 +189,7 @@ func (r *Reply) readEvent(event []byte) {
 	case string(name) == provider.RefusalEventName:
 		r.fail(refusalOf(v))
 	case isError(v), string(name) == "error", bytes.HasSuffix(name, []byte("Exception")):
-		r.fail(failureOf(statusOfName(string(name)), v, nil))
+		r.fail(r.failureOf(statusOfName(string(name)), v, nil))
 	case bare && !r.events.hasData:
 		r.readWhole(v)
 	default:

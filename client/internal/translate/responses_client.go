@@ -11,7 +11,7 @@ import (
 type responsesClient struct{}
 
 func (c responsesClient) readRequest(r *request, body value) {
-	r.history = "input"
+	r.history, r.byReference = "input", r.target.ClientRefers && !body.get("store").isFalse()
 	if instructions := body.get("instructions"); instructions.set() {
 		r.add(system, block{text: r.text("instructions", instructions)})
 	}
@@ -28,10 +28,14 @@ func (c responsesClient) readRequest(r *request, body value) {
 				continue
 			}
 			for item := range r.list(field, v).elements() {
-				c.readItem(r, item)
+				if isReference(item) {
+					r.addReference(readReference(v, item))
+				} else {
+					c.readItem(r, item)
+				}
 			}
 		case "tool_choice":
-			r.readOpenAIChoice(v, v)
+			r.readOpenAIChoice(v, v.get("function").or(v))
 		case "max_output_tokens":
 			r.readLimit(field, v)
 		case "reasoning":
@@ -80,11 +84,6 @@ const maxNamespace = 256
 func (c responsesClient) readTools(r *request, namespace string, tools value) {
 	for t := range r.list("tools", tools).elements() {
 		switch kind := t.get("type").str(); {
-		case kind == "function":
-			r.addFunction(namespace, t, t.get("parameters"))
-			r.dropOthers(t, "tools", "type", "name", "description", "parameters", "strict")
-		case kind == "custom":
-			r.addCustomTool(namespace, t, t.get("format"))
 		case kind == "namespace" && len(t.get("name").text()) > maxNamespace:
 			r.refuse("tools", "has a namespace whose name is over %d bytes", maxNamespace)
 		case kind == "namespace" && namespace == "":
@@ -94,7 +93,7 @@ func (c responsesClient) readTools(r *request, namespace string, tools value) {
 				r.tools[first].about = slices.Concat(r.tools[first].about, text(`\n\nAbout all tools of `), t.get("name").text(), text(": "), about)
 			}
 		default:
-			r.addHostedTool(t)
+			r.addTool(namespace, t)
 		}
 	}
 }
@@ -105,15 +104,18 @@ func (c responsesClient) readItem(r *request, item value) {
 	}
 	switch kind := item.get("type").word(); string(kind) {
 	case "", "message":
-		if !item.get("role").set() && item.get("id").set() {
-			c.refuseReference(r)
-		}
 		r.add(r.roleOf(item), content(item.get("content"))...)
+	case "agent_message": // Codex's, between an agent and its subagents: https://github.com/ollama/ollama/issues/18286
+		r.add(user, content(item.get("content"))...)
 	case "function_call", "custom_tool_call":
 		name := toolName{item.get("namespace").str(), item.get("name").str(), string(kind) == "custom_tool_call"}
 		arguments := item.get("arguments").or(item.get("input"))
 		r.add(assistant, block{kind: callBlock, call: &toolCall{toolName: name, id: item.get("call_id").str(), quoted: arguments.text(), object: arguments}})
 	case "function_call_output", "custom_tool_call_output":
+		if item.get("call_id").empty() { // Codex starts an automation so: https://github.com/openai/codex/issues/44723
+			r.add(user, content(item.get("output"))...)
+			return
+		}
 		r.add(user, block{kind: resultBlock, result: &toolResult{callID: item.get("call_id").str(), blocks: content(item.get("output"))}})
 	case "reasoning":
 		r.add(assistant, r.carried(item.get("encrypted_content").text(), nil)...)
@@ -124,21 +126,19 @@ func (c responsesClient) readItem(r *request, item value) {
 		fallthrough
 	case "web_search_call", "tool_search_call", "image_generation_call": // the text after it has what the model made of it
 		r.drop("input." + string(kind))
-	case "item_reference":
-		c.refuseReference(r)
 	default:
 		r.unknownType("input", item)
 	}
-}
-
-func (responsesClient) refuseReference(r *request) {
-	r.refuse("input", "refers to a stored item, which another API cannot read; set store to false, and send the items themselves")
 }
 
 func (responsesClient) readPart(r *request, part value) (b block) {
 	switch r.storedFile(part.get("file_id")); string(part.get("type").word()) {
 	case "input_text", "output_text", "text":
 		b.text = r.text(r.history, part.get("text"))
+	case "encrypted_content": // of an agent_message. Only OpenAI's models encrypt it: https://github.com/openai/codex/issues/37822
+		if b.text = r.text(r.history, part.get("encrypted_content")); bytes.HasPrefix(b.text, []byte("gAAAA")) {
+			r.refuse(r.history, "has a message between agents that OpenAI has encrypted; run an agent and its subagents at the same provider")
+		}
 	case "refusal":
 		b.text = r.text(r.history, part.get("refusal"))
 	case "input_image":
@@ -153,13 +153,23 @@ func (responsesClient) readPart(r *request, part value) (b block) {
 }
 
 func (responsesClient) removeCarried(e *edits, body value) {
-	e.removeElements(body.get("input"), func(item value) bool {
+	input := body.get("input")
+	e.removeElements(input, func(item value) bool {
+		if isReference(item) {
+			ref := readReference(input, item)
+			if said, ok := ref.text(); ok && ref.isText {
+				var w writer
+				w.put(`{"type":"message","role":"assistant","content":%}`, said)
+				e.replace(item, w.b)
+			}
+			return ref.isCarrier || ref.isThought
+		}
 		id := item.get("id")
 		ours := bytes.Contains(id.text(), []byte(marker))
 		if isToken(item.get("encrypted_content").text()) || ours && item.get("type").str() == "reasoning" {
 			return true
 		}
-		if ours && item.get("type").str() != "item_reference" {
+		if ours {
 			e.removeMember(item, id)
 		}
 		return false
@@ -224,7 +234,9 @@ func (c responsesClient) beginResponse(w *writer, r *Reply, status, reason strin
 	w.put(`{"id":%,"object":"response","created_at":%,"status":%,"model":%,"output":[`, "resp_"+r.id, r.created, status, r.model)
 	if status != "in_progress" {
 		for _, p := range r.parts[:r.next] {
-			c.writeItem(w, r, p)
+			if c.writeItem(w, r, p); r.isCarried(p) && r.Streams() {
+				r.writeCarrier(w, p)
+			}
 		}
 	}
 	w.put(`],"store":false,"instructions":null,"metadata":{},"tools":[],"tool_choice":"auto","parallel_tool_calls":%,"temperature":null,"top_p":null`, !r.serial)
@@ -255,6 +267,7 @@ type responsesStream struct {
 	responsesClient
 	reply    *Reply
 	sequence int
+	carriers int    // that have been written, and count in output_index
 	itemID   string // of the open item
 }
 
@@ -285,14 +298,14 @@ func (s *responsesStream) keepAlive(w *writer) { s.progress(w, "response.in_prog
 
 func (s *responsesStream) itemEvent(w *writer, name string, p *part) {
 	s.beginEvent(w, name)
-	w.put(`"output_index":%,"item":`, p.index)
+	w.put(`"output_index":%,"item":`, p.index+s.carriers)
 	s.writeItem(w, s.reply, p)
 	s.endEvent(w)
 }
 
 func (s *responsesStream) partEvent(w *writer, name string, p *part, template string, content text) {
 	s.beginEvent(w, name)
-	w.put(`"item_id":%,"output_index":%`, s.itemID, p.index)
+	w.put(`"item_id":%,"output_index":%`, s.itemID, p.index+s.carriers)
 	w.put(template, content)
 	s.endEvent(w)
 }
@@ -330,13 +343,23 @@ func (s *responsesStream) close(w *writer, p *part) {
 		s.partEvent(w, "response.custom_tool_call_input.done", p, `"input":%`, p.customInput())
 	case p.kind == callBlock:
 		s.beginEvent(w, "response.function_call_arguments.done")
-		w.put(`"item_id":%,"output_index":%,"name":%,"arguments":%`, s.itemID, p.index, p.own, p.content)
+		w.put(`"item_id":%,"output_index":%,"name":%,"arguments":%`, s.itemID, p.index+s.carriers, p.own, p.content)
 		s.endEvent(w)
 	case len(p.content) > 0:
 		s.partEvent(w, "response.reasoning_summary_text.done", p, `"summary_index":0,"text":%`, p.content)
 		s.partEvent(w, "response.reasoning_summary_part.done", p, `"summary_index":0,"part":`+summaryText, p.content)
 	}
 	s.itemEvent(w, "response.output_item.done", p)
+	if !s.reply.isCarried(p) {
+		return
+	}
+	s.carriers++
+	for _, name := range [...]string{"response.output_item.added", "response.output_item.done"} {
+		s.beginEvent(w, name)
+		w.put(`"output_index":%,"item":`, p.index+s.carriers)
+		s.reply.writeCarrier(w, p)
+		s.endEvent(w)
+	}
 }
 
 func (s *responsesStream) finish(w *writer) {

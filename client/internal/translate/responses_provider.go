@@ -15,7 +15,7 @@ func (p responsesProvider) writeRequest(w *writer, r *request) {
 	}
 	w.put(`{"model":%`, r.model)
 	effort := r.openAIEffort()
-	if summary := r.showsThoughts && r.From == Messages && r.target.mayReason(); summary || effort != defaultEffort {
+	if summary := r.showsThoughts && r.From == Messages && r.target.mayReason() && !r.target.lacks(quirkSummaries); summary || effort != defaultEffort {
 		if w.put(`"reasoning":{`); effort != defaultEffort {
 			w.put(`"effort":%`, effort.String())
 		}
@@ -69,9 +69,7 @@ func (responsesProvider) writeSettings(w *writer, r *request, e effort) {
 	if r.stream {
 		w.put(`"stream":true`)
 	}
-	if r.stop.set() {
-		r.refuse(r.stop.field, "cannot be translated; leave it out, or give the provider apis: [chat]")
-	}
+	r.writeStop(w, "stop")
 	r.dropSettings(r.seed, r.frequency, r.presence)
 	r.writeOpenAISettings(w, e)
 }
@@ -94,10 +92,17 @@ func (p responsesProvider) writeTurn(w *writer, r *request, t turn) {
 		}
 		return
 	}
+	phase := "final_answer" // the other APIs have no place for it, but a turn with calls is not the last word
+	if hasKind(t.blocks, callBlock) {
+		phase = "commentary"
+	}
 	for _, b := range t.blocks {
 		switch {
 		case b.kind == textBlock:
-			w.put(`{"type":"message","role":"assistant","content":%}`, b.text)
+			if w.put(`{"type":"message","role":"assistant","content":%`, b.text); r.target.has(quirkPhase) {
+				w.put(`"phase":%`, phase)
+			}
+			w.put(`}`)
 		case b.kind == callBlock:
 			w.put(`{"type":"function_call","call_id":%,"name":%,"arguments":%}`, b.call.id, b.call.name, r.quotedArguments(b.call))
 		case len(b.thought.signature) > 0:
@@ -259,7 +264,7 @@ func (responsesProvider) readEnd(r *Reply, response value) {
 	}
 	switch status := response.get("status"); {
 	case isError(response):
-		r.fail(failureOf(0, response, nil))
+		r.fail(r.failureOf(0, response, nil))
 	case status.str() == "completed":
 		r.stop = max(r.stop, stopEnd)
 	case status.str() != "incomplete":

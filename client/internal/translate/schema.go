@@ -32,7 +32,59 @@ var (
 // claudeRefuses has the constraints that Claude's structured output refuses.
 var claudeRefuses = []string{
 	"minimum", "maximum", "exclusiveMinimum", "exclusiveMaximum", "multipleOf", "minLength", "maxLength", "minItems", "maxItems",
-	"uniqueItems", "minProperties", "maxProperties",
+	"uniqueItems", "minProperties", "maxProperties", "discriminator",
+}
+
+// grammar counts what the schemas of one request have that Claude is to enforce. It refuses a request with more:
+// https://github.com/vercel/ai/pull/17268, https://github.com/genkit-ai/genkit/issues/5230
+type grammar struct{ schemas, unions, optional int }
+
+const (
+	maxStrictSchemas      = 20
+	maxUnionParameters    = 16
+	maxOptionalParameters = 24
+)
+
+// add reports whether Claude can enforce a schema beside the earlier ones, and then counts it.
+func (g *grammar) add(schema value) bool {
+	with := *g
+	with.schemas++
+	if !with.count(schema) || with.schemas > maxStrictSchemas || with.unions > maxUnionParameters || with.optional > maxOptionalParameters {
+		return false
+	}
+	*g = with
+	return true
+}
+
+// count reports whether a schema can be closed: an object that allows any properties could then only be empty.
+func (g *grammar) count(schema value) (closable bool) {
+	closable = !schema.get("anyOf").set() || !schema.get("oneOf").set()
+	if schema.get("anyOf").set() || schema.get("oneOf").set() || schema.get("type").isArray() {
+		g.unions++
+	}
+	if describesObject(schema) {
+		further := schema.get("additionalProperties")
+		closable = closable && (further.isFalse() || further.raw() == nil && schema.get("properties").isObject())
+		for range schema.get("properties").members() {
+			g.optional++
+		}
+		for range schema.get("required").elements() {
+			g.optional--
+		}
+	}
+	for sub := range schema.elements() {
+		closable = closable && g.count(sub)
+	}
+	for name, v := range schema.members() {
+		if slices.Contains(schemaLists, name.str()) {
+			closable = closable && g.count(v)
+		} else if slices.Contains(schemaMaps, name.str()) {
+			for _, sub := range v.members() {
+				closable = closable && g.count(sub)
+			}
+		}
+	}
+	return closable
 }
 
 // writeClosedSchema appends a schema for Claude's structured output: its objects allow no further properties, and the
@@ -58,6 +110,9 @@ func (r *request) writeClosedSchema(w *writer, schema value, field string) {
 		case slices.Contains(claudeRefuses, keyword) && (keyword != "minItems" || v.count() > 1):
 			about = append(about, escaped(" ("+keyword+": "+string(v.raw())+")")...)
 			r.drop(field + "." + keyword)
+		case keyword == "oneOf": // as Anthropic's SDK rewrites it
+			w.put(`"anyOf":`)
+			r.writeClosedSchema(w, v, field)
 		case slices.Contains(schemaLists, keyword):
 			w.put(`%:`, name)
 			r.writeClosedSchema(w, v, field)
@@ -73,9 +128,6 @@ func (r *request) writeClosedSchema(w *writer, schema value, field string) {
 		}
 	}
 	if describesObject(schema) && schema.get("additionalProperties").raw() == nil {
-		if !schema.get("properties").isObject() {
-			r.refuse(field, "has an object without properties, which this model could only leave empty; list its properties")
-		}
 		w.put(`"additionalProperties":false`)
 	}
 	w.optionalText("description", about)
@@ -155,15 +207,6 @@ func (f outputFormat) schemaName() text {
 		return text("response")
 	}
 	return f.name
-}
-
-// needsSchema refuses JSON mode, for a provider that can guarantee JSON only with a schema. It reports whether there is one.
-func (r *request) needsSchema() bool {
-	if r.format.field != "" && !r.format.schema.set() {
-		r.refuse(r.format.field, "asks for json_object, which this model cannot guarantee; use json_schema")
-	}
-	r.dropFormatDescription()
-	return r.format.schema.set()
 }
 
 func (r *request) dropFormatDescription() {

@@ -66,6 +66,23 @@ func (r *request) addFunction(namespace string, f, schema value) {
 	r.tools = append(r.tools, tool{toolName: name, about: f.get("description").text(), schema: schema, strict: f.get("strict").isTrue()})
 }
 
+// addTool reads a tool of one of OpenAI's APIs, in the shape of any of the three. Cursor's agent mixes them:
+// https://github.com/BerriAI/litellm/pull/34029
+func (r *request) addTool(namespace string, t value) {
+	switch kind := t.get("type").str(); {
+	case kind == "function" || t.get("input_schema").set() && (kind == "" || kind == "custom"):
+		f := t.get("function").or(t)
+		r.addFunction(namespace, f, f.get("parameters").or(f.get("input_schema")))
+		r.dropOthers(t, "tools", "type", "function", "name", "description", "parameters", "input_schema", "strict", "cache_control")
+		r.marked(t)
+	case kind == "custom":
+		c := t.get("custom").or(t)
+		r.addCustomTool(namespace, c, c.get("format", "grammar").or(c.get("format")))
+	default:
+		r.addHostedTool(t)
+	}
+}
+
 // addCustomTool reads one of OpenAI's tools that take free text. No provider can be held to its grammar, so the model
 // is only told of it.
 func (r *request) addCustomTool(namespace string, t, grammar value) {
@@ -98,9 +115,9 @@ func (r *request) readOpenAIChoice(v, named value) {
 	case "auto":
 	case "none":
 		r.choice.mode = chooseNone
-	case "required":
+	case "required", "any":
 		r.choice.mode = chooseAny
-	case "function", "custom":
+	case "function", "custom", "tool":
 		r.choice = toolChoice{mode: chooseNamed, toolName: toolName{named.get("namespace").str(), named.get("name").str(), mode == "custom"}}
 	default:
 		r.refuse("tool_choice", "can be translated only as auto, none, required or one function")
@@ -115,6 +132,9 @@ func (r *request) nameTools() {
 	for _, t := range declared {
 		before := len(r.toolNames)
 		if t.name = r.providerName(t.toolName); len(r.toolNames) > before { // a repeated tool counts once
+			if r.target.lacks(quirkRootUnions) {
+				r.mergeRootUnions(&t)
+			}
 			r.tools = append(r.tools, t)
 		}
 	}
@@ -123,8 +143,6 @@ func (r *request) nameTools() {
 	case !r.choice.forced():
 	case r.choice.mode == chooseNamed && i < 0, len(r.tools) == 0:
 		r.refuse("tool_choice", "requires a tool that is not among the functions in tools")
-	case r.target.lacks("supports_forced_tool_use"):
-		r.refuse("tool_choice", "forces a tool, which this model does not allow; use auto, or structured output")
 	case i >= 0:
 		r.choice.name = r.tools[i].name
 	}
@@ -186,17 +204,19 @@ func (r *request) newCallIDs(calls int) callIDs {
 	return callIDs{r, make(map[string]bool, calls)}
 }
 
-func (c callIDs) next(own string) string {
-	const mistralLen = 9 // of letters and digits; Mistral takes no other id
-	c.r.callIDs[own] = true
-	mistral := c.r.To == Chat && c.r.target.is("stral")
-	id, fits := own, codecs[c.r.To].provider.fitsCallID(own)
-	if mistral {
-		fits = len(id) == mistralLen && isPlain(id, mistralLen) && !strings.ContainsAny(id, "_-")
+func (c callIDs) next(call *toolCall) string {
+	const shortLen = 9 // of letters and digits
+	c.r.callIDs[call.id] = true
+	id, fits, form := call.id, codecs[c.r.To].provider.fitsCallID(call.id), c.r.target.quirk(quirkCallIDs)
+	switch form {
+	case "function_index": // the model sees its earlier ids and imitates them, so they must have its own form
+		id, fits = "functions."+call.name+":"+strconv.Itoa(len(c.used)), true
+	case "nine_characters":
+		fits = len(id) == shortLen && isPlain(id, shortLen) && !strings.ContainsAny(id, "_-")
 	}
 	for ; !fits || c.used[id]; fits = true {
-		if id = digest(id, strconv.Itoa(len(c.used))); mistral {
-			id = id[:mistralLen]
+		if id = digest(id, strconv.Itoa(len(c.used))); form == "nine_characters" {
+			id = id[:shortLen]
 		} else {
 			id = "call_" + id
 		}
@@ -228,6 +248,12 @@ func (r *request) quotedArguments(c *toolCall) text {
 		return c.quoted
 	}
 	return escaped(r.arguments(c))
+}
+
+func (r *request) checkResult(blocks []block) {
+	if slices.ContainsFunc(blocks, func(b block) bool { return b.kind != textBlock && b.kind != mediaBlock }) {
+		r.refuse(r.history, "has a tool result with a block that is no text, image or document")
+	}
 }
 
 // text returns the texts of a result, for a provider that has no flag for a failure.

@@ -63,24 +63,18 @@ type Target struct {
 	Provider string
 	OpenAI   bool // it is OpenAI or Azure, and no server that is only compatible
 	Vertex   bool
+	Bedrock  bool
+	Host     string // of the provider's base URL
 
-	MaxOutput int64           // tokens; 0: not known
-	Features  map[string]bool // by the price map's keys; one that is missing is not known
+	MaxOutput int64             // tokens; 0: not known
+	Features  map[string]bool   // by the price map's keys; one that is missing is not known
+	Quirks    map[string]string // of the provider's settings
+
+	// ClientRefers: unless store is false, the client sends earlier output back by reference. See references.go.
+	ClientRefers bool
+
+	rows []*quirkRow
 }
-
-func (t *Target) is(family string) bool { return strings.Contains(t.Family, family) }
-
-// lacks reports whether the price book denies a feature.
-func (t *Target) lacks(feature string) bool {
-	has, known := t.Features[feature]
-	return known && !has
-}
-
-// unlisted reports whether the price book says nothing about the model.
-func (t *Target) unlisted() bool { return t.MaxOutput == 0 && len(t.Features) == 0 }
-
-// mayReason is true for a model that is not listed, because dropping the effort would hide a setting that may work.
-func (t *Target) mayReason() bool { return t.Features["supports_reasoning"] || t.unlisted() }
 
 // Error says why a request cannot be translated.
 type Error struct {
@@ -104,6 +98,12 @@ type Call struct {
 	toolNames     map[string]toolName // by the provider's name
 	callIDs       map[string]bool     // of the history
 	embedding     *embedding
+
+	stops         [][]byte // that the gateway applies
+	wantsBareJSON bool     // the model has only been asked for JSON
+	byReference   bool     // ids carry their items
+
+	overflowMessage, normalEnding string // the provider's quirks, in lower case
 }
 
 // documents has indexes for requests. An agent's is too large to leave to the garbage collector.
@@ -125,12 +125,14 @@ func Request(from API, body []byte, counts bool, to Target) (*Call, []byte, erro
 	if err != nil {
 		return nil, nil, &Error{"", "The request cannot be translated: " + err.Error() + "."}
 	}
+	to.findRows()
 	r := &request{Call: &Call{From: from, To: to.API, model: to.Model, issuer: issuerOf(&to), counts: counts}, target: &to}
+	r.overflowMessage, r.normalEnding = strings.ToLower(to.quirk(quirkOverflow)), strings.ToLower(to.quirk(quirkNormalEnding))
 	w := writer{make([]byte, 0, len(body)+len(body)/16+512)}
 	if from == Embeddings {
 		r.translateEmbeddings(&w, root)
 	} else if codecs[from].client.readRequest(r, root); r.err == nil {
-		if r.prepare(); r.endsWithAssistant() && to.lacks("supports_assistant_prefill") && to.API != Chat && to.API != Responses {
+		if r.prepare(); r.endsWithAssistant() && to.lacks(quirkPrefill) && to.API != Chat && to.API != Responses {
 			r.refusePrefill()
 		}
 		if r.err == nil { // writers rely on the order that prepare promises

@@ -62,7 +62,8 @@ func clearedOfProvider(old, next client.Provider) (flags []string) {
 		}
 	}
 	slices.Sort(flags)
-	return slices.Concat(flags, clearedPairs("--alias", old.Aliases, next.Aliases), clearedPairs("--price-as", old.PriceAs, next.PriceAs))
+	return slices.Concat(flags, clearedPairs("--alias", old.Aliases, next.Aliases), clearedPairs("--price-as", old.PriceAs, next.PriceAs),
+		clearedPairs("--quirk", old.Quirks, next.Quirks))
 }
 
 func clearedPairs(flag string, old, next map[string]string) (flags []string) {

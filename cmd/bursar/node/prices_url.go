@@ -93,6 +93,9 @@ func (p priceRefresh) refresh(ctx context.Context, propose proposer) error {
 	if err != nil {
 		return err
 	}
+	if p.machine.Version() < fsm.Version6 {
+		price.DropLaterFacts(m.Entries)
+	}
 	if p.machine.Version() < fsm.Version5 {
 		price.DropFacts(m.Entries)
 	}

@@ -31,6 +31,8 @@ func (r *Request) readChat() {
 		for _, part := range Items(m, "content") {
 			if Text(part, "type") == "text" {
 				r.text(role, Text(part, "text"))
+			} else if Text(part, "type") == "thinking" && r.is("stral") {
+				r.thought(role, Text(part, "thinking.0.text"))
 			} else {
 				r.media(role, cmp.Or(Dig(part, "image_url.url"), Dig(part, "file.file_data")))
 			}

@@ -5,7 +5,7 @@
 //
 //	provider.go  the server             request.go  the rules that all APIs share
 //	answer.go    responses and streams  apis.go     each API's requests and rules
-//	json.go      decoded JSON
+//	json.go      decoded JSON           vendors.go  the rules of single vendors and models
 package mock
 
 // The APIs, by the names that package translate has for them.

@@ -58,7 +58,7 @@ func (p *Provider) ServeHTTP(w http.ResponseWriter, q *http.Request) {
 		return
 	}
 	w.Header().Set("Content-Type", "application/json")
-	r, err := Read(name, body)
+	r, err := Read(name, q.URL.Path, body)
 	if err == nil {
 		err = r.checkReasoning(p.overflowed.Load())
 	}

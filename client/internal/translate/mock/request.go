@@ -19,6 +19,7 @@ type Request struct {
 	Items []Item // in order, the system prompt first
 
 	api    string
+	model  string // with its place
 	callID *regexp.Regexp
 	body   object
 	open   []Item // calls without a result
@@ -63,7 +64,7 @@ var (
 	plainName = regexp.MustCompile(`^[\w-]{1,64}$`)
 
 	apis = map[string]api{
-		Chat: {openAIFields + "messages stream_options max_tokens max_completion_tokens stop response_format reasoning_effort verbosity frequency_penalty presence_penalty",
+		Chat: {openAIFields + "messages stream_options max_tokens max_completion_tokens stop response_format reasoning_effort verbosity frequency_penalty presence_penalty thinking",
 			regexp.MustCompile(`^.{1,40}$`), (*Request).readChat},
 		Responses: {openAIFields + "input max_output_tokens reasoning text include store", regexp.MustCompile(`^.{1,64}$`), (*Request).readResponses},
 		Messages:  {"model stream messages system max_tokens tools tool_choice thinking output_config temperature top_p top_k stop_sequences", plainName, (*Request).readMessages},
@@ -72,10 +73,11 @@ var (
 	}
 )
 
-// Read reads a request of an API. The error says why the real API would respond with 400.
-func Read(name string, body []byte) (*Request, error) {
+// Read reads a request of an API. The error says why the real API would respond with 400. place has the model's name
+// where the body has none, as a URL does.
+func Read(name, place string, body []byte) (*Request, error) {
 	a, known := apis[name]
-	r := &Request{api: name, callID: a.callID, ids: map[string]bool{}}
+	r := &Request{api: name, ids: map[string]bool{}}
 	d := json.NewDecoder(bytes.NewReader(body))
 	d.UseNumber()
 	if err := d.Decode(&r.body); err != nil || !known {
@@ -84,9 +86,22 @@ func Read(name string, body []byte) (*Request, error) {
 	for field := range r.body {
 		r.need(slices.Contains(strings.Fields(a.fields), field), "the field %s is not known", field)
 	}
+	r.model = place + " " + Text(r.body, "model")
+	r.callID = r.callIDForm(a.callID)
 	a.read(r)
+	r.checkVendor()
 	r.need(len(r.open) == 0, "a tool call has no result")
 	return r, errors.Join(r.faults...)
+}
+
+// WantsJSON reports whether the request has a format for its output, or asks for JSON in its system prompt.
+func (r *Request) WantsJSON() bool {
+	for _, path := range []string{"response_format", "text.format", "output_config.format", "generationConfig.responseMimeType", "outputConfig"} {
+		if Dig(r.body, path) != nil {
+			return true
+		}
+	}
+	return slices.ContainsFunc(r.Items, func(item Item) bool { return item.Role == "system" && strings.Contains(item.Text, "JSON") })
 }
 
 func (r *Request) need(holds bool, format string, args ...any) {

@@ -7,7 +7,7 @@ import type { Provider } from "../api/providers";
 import { useAccount, useChange } from "../api/queries";
 import { ConnectionTest } from "./ConnectionTest";
 import { useCredential } from "./ProviderCredential";
-import { useProviderOptions } from "./ProviderOptions";
+import { incomplete, pair, useProviderOptions } from "./ProviderOptions";
 import { Failure } from "./Say";
 import { flags, quote, Same } from "./Same";
 
@@ -53,6 +53,7 @@ function Fields({ of: p, preset, close }: { of?: Provider; preset: string; close
   const [aliasesOnly, setAliasesOnly] = useState(!!p?.aliases_only);
   const [translate, setTranslate] = useState(!!p?.translate);
   const [apis, setAPIs] = useState(p?.apis?.join(",") ?? (start.chatOnly ? "chat" : ""));
+  const [quirks, setQuirks] = useState(Object.entries(p?.quirks ?? {}).map(([name, value]) => `${name} = ${value}`));
   const [priority, setPriority] = useState<number | string>(Number(p?.priority ?? 0));
   const [weight, setWeight] = useState<number | string>(p?.weight ? Number(p.weight) : "");
   const [timeout, setFirstByteTimeout] = useState<number | string>(p?.first_byte_timeout_ms ? Number(p.first_byte_timeout_ms) : "");
@@ -63,22 +64,24 @@ function Fields({ of: p, preset, close }: { of?: Provider; preset: string; close
 
   const pairs = aliases.map(aliasOf);
   const isAlias = ([name, real]: [string, string?]) => !!name && (aliasesOnly ? real !== undefined : !!real); // an empty model refuses the name
+  const quirkPairs = translate ? quirks.map((text) => pair(text, "=")) : [];
   const body: Schemas["Provider"] = {
     kind, base_url: url.trim() || undefined, project: place.project.trim() || undefined, region: place.region.trim() || undefined, credential: credential.value,
     models: aliasesOnly ? [] : models, aliases: Object.fromEntries(pairs.filter(isAlias)) as Record<string, string>, aliases_only: aliasesOnly || undefined,
     priority: Number(priority) || 0, weight: Number(weight) || undefined, on_hangup: finish, first_byte_timeout_ms: Number(timeout) || undefined,
-    translate: translate || undefined, apis: apis ? apis.split(",") : undefined, ...options.body,
+    translate: translate || undefined, apis: apis ? apis.split(",") : undefined, quirks: quirkPairs.length ? Object.fromEntries(quirkPairs) : undefined, ...options.body,
   };
   const save = useChange((_: void, a) => take(own ? api.PUT("/v1/accounts/{account}/providers/{id}", { params: { path: { account: a, id } }, body }) : api.PUT("/v1/providers/{id}", { params: { path: { id } }, body })), close);
   const cli = `provider set ${quote(id || "ID")}${flags({
     kind, account: own && account, "base-url": body.base_url, project: body.project, region: body.region, "credential-file": credential.value && "-", models: body.models?.join(","), "aliases-only": aliasesOnly, translate, apis,
+    quirk: quirkPairs.map((q) => q.join("=")),
     alias: Object.entries(body.aliases ?? {}).map((a) => a.join("=")), weight: Number(weight), "first-byte-timeout-ms": Number(timeout), "on-hangup": (finish !== "cancel" || isCloud(kind)) && finish,
   })}${body.priority ? ` --priority=${Number(body.priority)}` : ""}${options.cli}`;
 
   const asked = (["project", "region"] as const).flatMap((name) => { const field = places[kind]?.[name]; return field ? [{ name, ...field }] : []; });
   const located = kind === "demo" || !!body.base_url || (isCloud(kind) && asked.every((f) => !f.required || body[f.name]));
   const badAlias = !pairs.every(isAlias);
-  const ready = !!id && located && credential.valid && options.valid && !badAlias && (!aliasesOnly || pairs.length > 0);
+  const ready = !!id && located && credential.valid && options.valid && !badAlias && !incomplete(quirkPairs) && (!aliasesOnly || pairs.length > 0);
   return (
     <form onSubmit={(e) => { e.preventDefault(); save.mutate(); }}>
       <Stack gap="sm">
@@ -103,6 +106,11 @@ function Fields({ of: p, preset, close }: { of?: Provider; preset: string; close
         {kind !== "demo" && (
           <Checkbox label="Translate for clients of other APIs" checked={translate} onChange={(e) => setTranslate(e.currentTarget.checked)}
             description="OpenAI’s and Anthropic’s SDKs, Codex and Claude Code can then all call its models" />
+        )}
+        {translate && (
+          <TagsInput label="Quirks" description="What this server needs of a translated call, if Bursar does not know its models" splitChars={[]}
+            placeholder={quirks.length ? "" : "family = kimi-k2, or supports_user_after_tool = false"} value={quirks} onChange={setQuirks}
+            error={incomplete(quirkPairs) && "Write the quirk, =, and its value"} />
         )}
         {(kind === "openai" || kind === "azure") && (
           <Select label="APIs that it speaks" value={apis} allowDeselect={false} onChange={(v) => setAPIs(v ?? "")} data={apiChoices(apis)} />

@@ -6,12 +6,12 @@ import type { Provider } from "../api/providers";
 import { flags } from "./Same";
 
 /** Splits "name: value" at the first separator. Without one, the value is empty. */
-function pair(text: string, separator: string): [string, string] {
+export function pair(text: string, separator: string): [string, string] {
   const [name = "", ...rest] = text.split(separator);
   return [name.trim(), rest.join(separator).trim()];
 }
 
-const incomplete = (pairs: [string, string][]) => pairs.some(([name, value]) => !name || !value);
+export const incomplete = (pairs: [string, string][]) => pairs.some(([name, value]) => !name || !value);
 
 /** The fields, and what they add to the request and to the command. Header values are secret, so neither `shown` nor `cli` has them.
  * `usualPrefix` applies while the prefix is left empty. */
