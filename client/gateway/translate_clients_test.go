@@ -57,9 +57,12 @@ func newStrictRig(t *testing.T, answer func(*mock.Request) (mock.Answer, error))
 	for i := range all {
 		all[i].Translate, all[i].Credential, all[i].Models = true, companyKey, []string{strictModels[all[i].ID]}
 	}
+	all[0].Models = append(all[0].Models, mistralModel)
 	r.open(t.TempDir(), all)
 	return r
 }
+
+const mistralModel = "devstral-small"
 
 const knownToClaudeCode, knownToCodex = "claude-opus-5", "gpt-5.5"
 

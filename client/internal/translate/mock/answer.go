@@ -10,6 +10,8 @@ type Answer struct {
 	Thought, Signature, Text string
 	Calls                    []Call
 	Cut                      bool // by the output limit
+
+	thinksInParts bool // as Mistral does
 }
 
 // Call is a tool call. Its arguments need not be valid JSON.
@@ -59,7 +61,11 @@ type emitter func(name string, v object)
 func (a Answer) inChat(split func(string) []string, emit emitter) object {
 	delta := func(d object) { emit("", object{"model": "m", "choices": list{object{"delta": d}}}) }
 	for _, piece := range split(a.Thought) {
-		delta(object{"reasoning_content": piece})
+		if a.thinksInParts {
+			delta(object{"content": list{thinkingPart(piece)}})
+		} else {
+			delta(object{"reasoning_content": piece})
+		}
 	}
 	for _, piece := range split(a.Text) {
 		delta(object{"content": piece})
@@ -82,7 +88,15 @@ func (a Answer) inChat(split func(string) []string, emit emitter) object {
 	stop := a.stop("stop", "tool_calls", "length")
 	usage := object{"prompt_tokens": FreshTokens + CachedTokens, "completion_tokens": OutputTokens, "prompt_tokens_details": object{"cached_tokens": CachedTokens}}
 	emit("", object{"model": "m", "choices": list{object{"delta": object{}, "finish_reason": stop}}, "usage": usage})
-	return object{"model": "m", "usage": usage, "choices": list{object{"finish_reason": stop, "message": object{"content": a.Text, "reasoning_content": a.Thought, "tool_calls": calls}}}}
+	message := object{"content": a.Text, "reasoning_content": a.Thought, "tool_calls": calls}
+	if a.thinksInParts {
+		message = object{"content": list{thinkingPart(a.Thought), object{"type": "text", "text": a.Text}}, "tool_calls": calls}
+	}
+	return object{"model": "m", "usage": usage, "choices": list{object{"finish_reason": stop, "message": message}}}
+}
+
+func thinkingPart(thought string) object {
+	return object{"type": "thinking", "thinking": list{object{"type": "text", "text": thought}}}
 }
 
 // reasoningID is the id of every reasoning item, to which its content is bound.

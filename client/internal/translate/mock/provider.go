@@ -75,7 +75,7 @@ func (p *Provider) ServeHTTP(w http.ResponseWriter, q *http.Request) {
 	}
 	if len(a.Calls) > 0 {
 		a.Signature = r.signature(len(r.Items))
-		a.Thought = a.Signature
+		a.Thought, a.thinksInParts = a.Signature, r.is("stral")
 	}
 	p.Billed.Add(1)
 	if whole, events := a.Respond(name, Halves); r.body["stream"] == true || strings.Contains(q.URL.Path, "stream") {

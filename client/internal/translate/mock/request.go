@@ -94,6 +94,9 @@ func Read(name, place string, body []byte) (*Request, error) {
 	return r, errors.Join(r.faults...)
 }
 
+// JSON returns the request's body on one line.
+func (r *Request) JSON() string { return encode(r.body) }
+
 // WantsJSON reports whether the request has a format for its output, or asks for JSON in its system prompt.
 func (r *Request) WantsJSON() bool {
 	for _, path := range []string{"response_format", "text.format", "output_config.format", "generationConfig.responseMimeType", "outputConfig"} {
