@@ -3,11 +3,15 @@ package gateway
 import (
 	"cmp"
 	"context"
+	"encoding/base64"
 	"encoding/json"
 	"fmt"
+	"io"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -266,5 +270,43 @@ func TestCodingAgentsKeepTheirReasoningUnderAGuardrail(t *testing.T) {
 			}
 			t.Logf("%d texts were scanned, of %d bytes", len(service.seen()), len(strings.Join(service.seen(), "")))
 		})
+	}
+}
+
+// An id that carries a text is no way around a guardrail, in either direction.
+func TestAGuardrailMasksTheTextInAnItemsID(t *testing.T) {
+	var heard atomic.Value
+	r := newStrictRig(t, func(q *mock.Request) (mock.Answer, error) {
+		heard.Store(fmt.Sprint(q.Items))
+		return mock.Answer{Text: "It has " + loopSecret + "."}, nil
+	})
+	ask := func(stream bool, input string) (ids []string) {
+		body := fmt.Sprintf(`{"model":%q,"stream":%t,"input":[{"role":"user","content":"Hi"}%s]}`, strictModels[mock.Messages], stream, input)
+		q, _ := http.NewRequestWithContext(t.Context(), http.MethodPost, r.url+"/v1/responses", strings.NewReader(body))
+		q.Header = http.Header{"Authorization": {"Bearer acme"}, "User-Agent": {"ai/6 ai-sdk/provider-utils/4"}}
+		resp, err := http.DefaultClient.Do(q)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer resp.Body.Close()
+		out, _ := io.ReadAll(resp.Body)
+		if ids = regexp.MustCompile(`(msg|ref)_\w{24}_bursar1_[\w-]+`).FindAllString(string(out), -1); len(ids) == 0 {
+			t.Fatalf("no id carries the text: %s", out)
+		}
+		return ids
+	}
+	unmasked := "msg_0_bursar1_" + base64.RawURLEncoding.EncodeToString([]byte(`[["text","","","It has `+loopSecret+`.",false,false]]`))
+	r.guard(client.Guardrail{Scan: "both", TimeoutMS: 60_000}, &scanner{masks: loopSecret})
+	for _, stream := range []bool{false, true} {
+		ids := ask(stream, `,{"type":"item_reference","id":"`+unmasked+`"},{"role":"user","content":"Well?"}`)
+		if got := heard.Load().(string); !strings.Contains(got, "It has […].") {
+			t.Errorf("the provider has got %s", got)
+		}
+		for _, id := range ids {
+			_, payload, _ := strings.Cut(id, "_bursar1_")
+			if plain, _ := base64.RawURLEncoding.DecodeString(payload); !strings.Contains(string(plain), "It has […].") || id != ids[0] {
+				t.Errorf("stream %t: the id %s has %s", stream, id, plain)
+			}
+		}
 	}
 }

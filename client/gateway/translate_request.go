@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
-	"strings"
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/client/internal/routing"
@@ -103,12 +102,6 @@ func (g *Gateway) usable(c *call, routes []route) (_ []route, first error) {
 	return nil, first
 }
 
-// mayReferToItems reports whether a client may send earlier output back as item references, as the Vercel AI SDK does.
-// Ids that carry their items more than double a response, so clients that name themselves as others get none.
-func mayReferToItems(userAgent string) bool {
-	return userAgent == "" || strings.Contains(userAgent, "ai-sdk")
-}
-
 // translate gives a route its request.
 func (g *Gateway) translate(c *call, to *route) error {
 	facts, err := g.transport.FactsAt(c.r.Context(), c.who.Account, to.billing(), c.said)
@@ -119,7 +112,7 @@ func (g *Gateway) translate(c *call, to *route) error {
 		return err
 	}
 	target := to.translationTarget()
-	target.MaxOutput, target.Features, target.ClientRefers = facts.MaxOutputTokens, facts.Features, mayReferToItems(c.r.UserAgent())
+	target.MaxOutput, target.Features, target.Client = facts.MaxOutputTokens, facts.Features, translate.ClientOf(c.r.UserAgent())
 	call, body, err := translate.Request(clientAPI(c.asked.Endpoint), c.body, c.asked.Endpoint.Free, target)
 	if why, ok := errors.AsType[*translate.Error](err); ok {
 		return untranslatableError{&provider.BodyError{Param: why.Field, Message: why.Message}}

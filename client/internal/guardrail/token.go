@@ -40,7 +40,7 @@ func (t *token) encode(thoughts *document) string {
 // payloadIn returns the base64 of the token in a member, given as it stands in JSON. It looks where package translate does.
 func payloadIn(name, raw string) (payload string, ok bool) {
 	switch name {
-	case "id", "tool_call_id":
+	case "id", "tool_call_id", "call_id":
 		_, payload, ok = strings.Cut(raw, "_"+tokenPrefix)
 	case "signature", "encrypted_content", "data":
 		payload, ok = strings.CutPrefix(raw, tokenPrefix)

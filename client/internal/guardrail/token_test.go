@@ -85,6 +85,7 @@ func TestTheTextsOfATokenAreScanned(t *testing.T) {
 		body, want string
 	}{
 		{Request, `{"id":"c_` + unsigned + `"}`, `{"id":"c_` + masked + `"}`},
+		{Request, `{"call_id":"a_` + unsigned + `"}`, `{"call_id":"a_` + masked + `"}`},
 		{Request, `{"tool_call_id":"a ` + card + `_` + unsigned + `"}`, `{"tool_call_id":"a ` + mask + `_` + masked + `"}`},
 		{Request, `{"id":"c_\u0062ursar1_x_` + unsigned + `"}`, `{"id":"c_\u0062ursar1_x_` + masked + `"}`},
 		{Request, `{"data":"` + unsigned + `","type":"redacted_thinking"}`, `{"data":"` + masked + `","type":"redacted_thinking"}`},

@@ -1,16 +1,11 @@
 package translate
 
-import (
-	"bytes"
-	"slices"
-)
-
 // chatClient serves clients of OpenAI's Chat Completions. The API has no place for a provider's reasoning, so a tool
 // call's id carries it: ID_TOKEN.
 type chatClient struct{}
 
 func (c chatClient) readRequest(r *request, body value) {
-	r.history = "messages"
+	r.history, r.inCallIDs = "messages", true
 	hasNewerLimit := body.get("max_completion_tokens").set()
 	for name, v := range body.members() {
 		if !v.set() {
@@ -119,24 +114,11 @@ func (chatClient) readPart(r *request, part value) (b block) {
 	return b
 }
 
-func splitCallID(carrier text) (id, token text) {
-	if i := bytes.Index(carrier, []byte("_"+marker)); i >= 0 {
-		return carrier[:i], carrier[i+1:]
-	}
-	return carrier, nil
-}
-
 func (chatClient) removeCarried(e *edits, body value) {
-	shorten := func(carrier value) {
-		if _, token := splitCallID(carrier.text()); token != nil {
-			end := carrier.d.nodes[carrier.i].end - 1
-			e.cut(end-int32(len(token))-1, end)
-		}
-	}
 	for m := range body.get("messages").elements() {
-		shorten(m.get("tool_call_id"))
+		e.removeToken(m.get("tool_call_id"))
 		for call := range m.get("tool_calls").elements() {
-			shorten(call.get("id"))
+			e.removeToken(call.get("id"))
 		}
 	}
 }
@@ -178,10 +160,7 @@ func (c chatClient) writeResponse(w *writer, r *Reply) {
 
 // writeCall appends the members of a call.
 func (chatClient) writeCall(w *writer, r *Reply, p *part, arguments text) {
-	id := escaped(p.id)
-	if len(p.thoughts) > 0 {
-		id = slices.Concat(id, text("_"), r.token(false, p.thoughts...))
-	}
+	id := r.callID(p)
 	if p.custom {
 		w.put(`"id":%,"type":"custom","custom":{"name":%,"input":%}`, id, p.own, p.customInput())
 	} else {

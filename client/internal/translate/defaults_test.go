@@ -55,6 +55,12 @@ var defaultCases = []requestCase{
 	{name: "a task that OpenAI has encrypted", from: Responses, to: target(Chat), refused: "input",
 		fields: `"input":[{"type":"agent_message","content":[{"type":"encrypted_content","encrypted_content":"gAAAAABx"}]}]`},
 	{name: "a result without an id is the user's text", from: Responses, to: target(Messages), fields: `"input":[{"type":"function_call_output","name":"wake","output":"It is time."}]`, has: []string{`"type":"text","text":"It is time."`}},
+	{name: "a result whose call is cut off stays a tool's words", from: Chat, to: target(Gemini), fields: `"messages":[{"role":"tool","tool_call_id":"c","content":"ok"}]`,
+		has: []string{`{"text":"<tool_result>\nok\n</tool_result>"}`}, dropped: "messages.tool_result"},
+	{name: "an interrupted call does not end the conversation", from: Responses, to: target(Chat), has: []string{`"tool_call_id":"c","content":"` + noResult + `"},{"role":"user","content":"Go on."}`}, dropped: "input.tool_result",
+		fields: `"input":[{"role":"user","content":"Hi"},{"type":"function_call","call_id":"c","name":"look"},{"role":"user","content":"Go on."}]`},
+	{name: "a result for no call, after one for a call", from: Messages, to: target(Converse), dropped: "messages.tool_result", has: []string{noResult, "<tool_result>"},
+		fields: strings.Replace(loop(pngResult, "a", "b"), `"tool_use_id":"b"`, `"tool_use_id":"c"`, 1)},
 	{name: "a reference whose carrier is missing", from: Responses, to: target(Chat), fields: `"input":[{"role":"user","content":"Hi"},{"type":"item_reference","id":"msg_bursar1_0a"}]`, refused: "input"},
 	{name: "a reference that claims a signature", from: Responses, to: target(Chat), refused: "input",
 		fields: `"input":[{"role":"user","content":"Hi"},{"id":"msg_0a_bursar1_` + base64.RawURLEncoding.EncodeToString([]byte(`[["text","","sig","unmasked",false]]`)) + `"}]`},
@@ -130,7 +136,7 @@ func TestRequestedJSONLosesItsCodeFence(t *testing.T) {
 func TestAConversationByReferenceIsTheSameAsOneByValue(t *testing.T) {
 	a := mock.Answer{Thought: "Hm", Signature: "sig", Text: "I will \"look\".", Calls: []mock.Call{{ID: "call_1", Name: "look", Arguments: "{}"}}}
 	for _, api := range []API{Chat, Messages, Gemini, Converse} {
-		to := with(target(api), func(t *Target) { t.ClientRefers = true })
+		to := with(target(api), func(t *Target) { t.Client = ReferringClient })
 		byValue := newConversation(Responses, "look")
 		byValue.more["store"] = false
 		_, plain := byValue.ask(t, to, a)
@@ -154,6 +160,26 @@ func TestAConversationByReferenceIsTheSameAsOneByValue(t *testing.T) {
 			native := string(Native(Responses, []byte(c.body(false))))
 			wantParts(t, encode(decode(t, native)), `{"content":"I will \"look\".","role":"assistant","type":"message"}`, "!"+marker, "!item_reference")
 		}
+	}
+}
+
+func TestAClientThatForgetsReasoningCarriesItInItsCalls(t *testing.T) {
+	a := mock.Answer{Thought: "Hm", Signature: "sig", Text: "Well", Calls: []mock.Call{{ID: "call_1", Name: "look", Arguments: "{}"}, {ID: "call_2", Name: "look", Arguments: "{}"}}}
+	for _, api := range []API{Chat, Messages, Gemini, Converse} {
+		echoing := newConversation(Responses, "look")
+		_, response := echoing.ask(t, target(api), a)
+		echoing.follow(response, "sunny")
+		_, want := mustRequest(t, Responses, echoing.body(false), target(api))
+
+		to, c := with(target(api), func(t *Target) { t.Client = ClientOf("pydantic-ai/2.82.0") }), newConversation(Responses, "look")
+		_, events := a.Respond(string(api), mock.Halves)
+		response = fold(t, Responses, c.stream(t, to, events, 90))
+		wantParts(t, encode(response), `!"type":"reasoning"`)
+		c.follow(response, "sunny")
+		if _, got := mustRequest(t, Responses, c.body(false), to); got != want {
+			t.Errorf("%s gets\n%s, want\n%s", api, got, want)
+		}
+		wantParts(t, encode(decode(t, string(Native(Responses, []byte(c.body(false)))))), "!"+marker)
 	}
 }
 

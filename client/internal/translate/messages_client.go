@@ -214,8 +214,8 @@ func (c messagesClient) writeMessage(w *writer, r *Reply, u usage) {
 	for _, p := range r.parts[:r.next] {
 		switch {
 		case !p.opened:
-		case p.kind == textBlock:
-			w.put(`{"type":"text","text":%,"citations":null}`, p.content)
+		case p.kind == textBlock: // without citations, as Anthropic's is: the Vercel AI SDK refuses null there
+			w.put(`{"type":"text","text":%}`, p.content)
 		case p.kind == thoughtBlock:
 			w.put(`{"type":"thinking","thinking":%,"signature":%}`, p.content, r.token(true, p.thought))
 		case !p.cut:
@@ -278,7 +278,7 @@ func (s *messagesStream) open(w *writer, p *part) {
 	}
 	switch p.kind {
 	case textBlock:
-		s.blockEvent(w, start, `"content_block":{"type":"text","text":"","citations":null}`)
+		s.blockEvent(w, start, `"content_block":{"type":"text","text":""}`)
 	case thoughtBlock:
 		s.blockEvent(w, start, `"content_block":{"type":"thinking","thinking":"","signature":""}`)
 	default:

@@ -34,8 +34,8 @@ func (r *request) prepare() {
 			case resultBlock:
 				calls := open[b.result.callID]
 				if len(calls) == 0 {
-					r.refuse(r.history, "has a tool result for the id %.64q, which no call before it has", b.result.callID)
-					return
+					r.addLoneResult(b.result)
+					continue
 				}
 				calls[0].result, open[b.result.callID] = b.result, calls[1:]
 				r.extend(user) // the next call is of a later turn
@@ -52,6 +52,24 @@ func (r *request) prepare() {
 		r.refuse(r.history, "has no message of the user")
 	}
 }
+
+// addLoneResult makes the user's text of a result that has no call. Codex starts an automation with one that has no id
+// (https://github.com/openai/codex/issues/44723), and agents that shorten their history cut calls off.
+func (r *request) addLoneResult(result *toolResult) {
+	said := result.text()
+	if result.callID != "" {
+		said = slices.Concat(text(`<tool_result>\n`), said, text(`\n</tool_result>`)) // it is not what the user has said
+		r.drop(r.history + ".tool_result")
+	}
+	if r.extend(user); !said.blank() {
+		r.extend(user, block{text: said})
+	}
+	r.extend(user, slices.DeleteFunc(result.blocks, func(b block) bool { return b.kind != mediaBlock })...)
+}
+
+// noResult stands for the result of a call after which the conversation has gone on without one, as it does when the
+// user interrupts an agent: https://github.com/farion1231/cc-switch/issues/7504
+const noResult = "No result was recorded. The call may have been interrupted."
 
 // extend adds blocks to the last turn if it has that role, and otherwise begins a turn.
 func (r *request) extend(by role, blocks ...block) {
@@ -72,7 +90,7 @@ func (r *request) placeResults(calls int) {
 	said := r.turns
 	r.turns = make([]turn, 0, len(said)+1)
 	ids := r.newCallIDs(calls)
-	for _, t := range said {
+	for i, t := range said {
 		for n := len(t.blocks); n > 0 && t.blocks[n-1].kind == thoughtBlock; n-- { // it has led to nothing
 			t.blocks = t.blocks[:n-1]
 		}
@@ -90,9 +108,13 @@ func (r *request) placeResults(calls int) {
 			if b.kind != callBlock {
 				continue
 			}
-			if b.call.result == nil {
-				r.refuse(r.history, "has a tool call with the id %.64q and no result for it", b.call.id)
+			if b.call.result == nil && i == len(said)-1 {
+				r.refuse(r.history, "ends with a tool call with the id %.64q; send its result", b.call.id)
 				return
+			}
+			if b.call.result == nil {
+				b.call.result = &toolResult{blocks: []block{{text: text(noResult)}}}
+				r.drop(r.history + ".tool_result")
 			}
 			b.call.name = r.providerName(b.call.toolName)
 			b.call.id = ids.next(b.call)

@@ -1,5 +1,28 @@
 package translate
 
+import "strings"
+
+// Client says what a client of the Responses API sends back of earlier output, by default.
+type Client int
+
+// The kinds of clients.
+const (
+	EchoingClient   Client = iota // the items themselves
+	ReferringClient               // their ids, unless store is false; see references.go
+	ForgetfulClient               // no reasoning, unless it has asked for encrypted_content
+)
+
+// ClientOf tells a client by its User-Agent. Ids that carry content are long, so only those that need them get them.
+func ClientOf(userAgent string) Client {
+	switch {
+	case strings.Contains(userAgent, "ai-sdk"), userAgent == "": // a proxy may have removed it
+		return ReferringClient
+	case strings.Contains(userAgent, "pydantic-ai"): // for a model that it does not know as OpenAI's
+		return ForgetfulClient
+	}
+	return EchoingClient
+}
+
 func atOpenAI(t *Target) bool   { return t.OpenAI }
 func atVertex(t *Target) bool   { return t.Vertex }
 func atCloud(t *Target) bool    { return t.Vertex || t.Bedrock }

@@ -51,6 +51,29 @@ func (c *Call) token(shown bool, thoughts ...thought) text {
 	return base64.RawURLEncoding.AppendEncode([]byte(marker), w.b)
 }
 
+// callID returns a call's id for one of OpenAI's APIs: ID, or ID_TOKEN if it carries reasoning.
+func (r *Reply) callID(p *part) text {
+	if len(p.thoughts) == 0 {
+		return escaped(p.id)
+	}
+	return slices.Concat(escaped(p.id), text("_"), r.token(false, p.thoughts...))
+}
+
+func splitCallID(carrier text) (id, token text) {
+	if i := bytes.Index(carrier, []byte("_"+marker)); i >= 0 {
+		return carrier[:i], carrier[i+1:]
+	}
+	return carrier, nil
+}
+
+// removeToken cuts the token off a call's id.
+func (e *edits) removeToken(carrier value) {
+	if _, token := splitCallID(carrier.text()); token != nil {
+		end := carrier.d.nodes[carrier.i].end - 1
+		e.cut(end-int32(len(token))-1, end)
+	}
+}
+
 func isToken(t text) bool { return bytes.HasPrefix(t, []byte(marker)) }
 
 // tokenPayload returns the list in a token. A damaged token carries nothing.

@@ -251,9 +251,9 @@ func (r *Reply) hasCalls() bool {
 }
 
 // hides reports whether the client gets a thought only with the next call. A client of Messages that has not asked for
-// thinking expects a response to begin with its text.
+// thinking expects a response to begin with its text, and a ForgetfulClient would send the thought back as the assistant's text.
 func (r *Reply) hides(p *part) bool {
-	return p.kind == thoughtBlock && r.From == Messages && !r.showsThoughts
+	return p.kind == thoughtBlock && !r.showsThoughts && (r.From == Messages || r.From == Responses && r.inCallIDs)
 }
 
 // flush hands on what can be, in order.
@@ -289,7 +289,7 @@ func (r *Reply) send(p *part) {
 
 func (r *Reply) close(p *part) {
 	if p.closed, r.next = true, r.next+1; p.kind == thoughtBlock {
-		if p.thought.text = p.content; r.hides(p) || r.From == Chat {
+		if p.thought.text = p.content; r.hides(p) || r.inCallIDs {
 			r.unseen = append(r.unseen, p.thought)
 		}
 	}

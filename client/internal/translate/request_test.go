@@ -124,8 +124,7 @@ var requestCases = []requestCase{
 	{name: "a text file becomes text", from: Responses, to: target(Converse), fields: `"input":[{"role":"user","content":[{"type":"input_file","file_data":"data:text\/plain;base64,ImEi"}]}]`, has: []string{`{"text":"\"a\""}`}},
 
 	// Refusals.
-	{name: "a result for no call, after one for a call", from: Messages, to: target(Messages), refused: "messages",
-		fields: strings.Replace(loop("", "a", "b"), `"tool_use_id":"b"`, `"tool_use_id":"c"`, 1)},
+	{name: "a final call without a result", from: Chat, to: target(Messages), refused: "messages", fields: strings.Replace(chatLoop("{}", "c"), `,{"role":"tool","tool_call_id":"c","content":"ok"}`, "", 1)},
 	{name: "two choices", from: Chat, to: target(Gemini), fields: `"n":2`, refused: "n"},
 	{name: "an unknown field", from: Chat, to: target(Gemini), fields: `"guided\nregex":"a+"`, refused: "guided_regex"},
 	{name: "log probabilities", from: Chat, to: target(Messages), fields: `"logprobs":true`, refused: "logprobs"},
@@ -137,7 +136,6 @@ var requestCases = []requestCase{
 	{name: "a stored file", from: Responses, to: target(Chat), fields: `"input":[{"role":"user","content":[{"type":"input_image","file_id":"f"}]}]`, refused: "file_id"},
 	{name: "a bucket", from: Chat, to: target(Gemini), fields: `"messages":[{"role":"user","content":[{"type":"image_url","image_url":{"url":"gs://b/o"}}]}]`, refused: "messages"},
 	{name: "a prefill", from: Messages, to: target(Chat), fields: `"messages":[{"role":"user","content":"Hi"},{"role":"assistant","content":"{"}]`, refused: "messages"},
-	{name: "a result without a call", from: Chat, to: target(Gemini), fields: `"messages":[{"role":"tool","tool_call_id":"c","content":""}]`, refused: "messages"},
 	{name: "a prefill at Gemini", from: Chat, to: target(Gemini, "-supports_assistant_prefill"), fields: `"messages":[{"role":"user","content":"Hi"},{"role":"assistant","content":"{"}]`, refused: "messages"},
 	{name: "an effort in place of its object", from: Responses, to: target(Chat), fields: `"reasoning":"high"`, refused: "reasoning"},
 	{name: "a region", from: Messages, to: target(Chat), fields: `"inference_geo":"us"`, refused: "inference_geo"},

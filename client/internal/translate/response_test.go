@@ -67,7 +67,7 @@ func TestStreams(t *testing.T) {
 		{name: "one chunk of Gemini's has a whole call", from: Chat, to: Gemini, has: []string{`"arguments":"{\"city\":\"Oslo\"}"`, `"finish_reason":"tool_calls"`, "_" + marker},
 			events: sse(`{"candidates":[{"content":{"parts":[{"functionCall":{"name":"look","args":{ "city": "Oslo" }},"thoughtSignature":"s"}]},"finishReason":"STOP"}]}`)},
 		{name: "a response that nobody asked to think begins with its text", from: Messages, to: Chat, events: sse(`{"choices":[{"delta":{"reasoning":"Hm"}}]}`, said, stop("stop")),
-			has: []string{`"content":[{"citations":null,"text":"Well","type":"text"}]`}},
+			has: []string{`"content":[{"text":"Well","type":"text"}]`}},
 		{name: "a blocked prompt is a refusal", from: Messages, to: Gemini, events: sse(`{"promptFeedback":{"blockReason":"SAFETY"}}`), has: []string{`"stop_reason":"refusal"`}},
 		{name: "a cut call is never done", from: Responses, to: Chat, events: sse(opened, stop("length"), "[DONE]"), fails: true,
 			has: []string{"!output_item.done", "event: response.incomplete", `"type":"function_call","status":"incomplete"`}},

@@ -11,7 +11,9 @@ import (
 type responsesClient struct{}
 
 func (c responsesClient) readRequest(r *request, body value) {
-	r.history, r.byReference = "input", r.target.ClientRefers && !body.get("store").isFalse()
+	r.history = "input"
+	r.byReference = r.target.Client == ReferringClient && !body.get("store").isFalse()
+	r.inCallIDs = r.target.Client == ForgetfulClient
 	if instructions := body.get("instructions"); instructions.set() {
 		r.add(system, block{text: r.text("instructions", instructions)})
 	}
@@ -70,6 +72,7 @@ func (responsesClient) readInclude(r *request, include value) {
 	for what := range r.list("include", include).elements() {
 		switch what.str() {
 		case "reasoning.encrypted_content":
+			r.inCallIDs = false
 		case "message.output_text.logprobs":
 			r.refuse("include", "asks for logprobs, which cannot be translated")
 		default:
@@ -110,13 +113,12 @@ func (c responsesClient) readItem(r *request, item value) {
 	case "function_call", "custom_tool_call":
 		name := toolName{item.get("namespace").str(), item.get("name").str(), string(kind) == "custom_tool_call"}
 		arguments := item.get("arguments").or(item.get("input"))
-		r.add(assistant, block{kind: callBlock, call: &toolCall{toolName: name, id: item.get("call_id").str(), quoted: arguments.text(), object: arguments}})
+		id, token := splitCallID(item.get("call_id").text())
+		c.addCarried(r, r.carried(token, nil))
+		r.add(assistant, block{kind: callBlock, call: &toolCall{toolName: name, id: string(id.decoded()), quoted: arguments.text(), object: arguments}})
 	case "function_call_output", "custom_tool_call_output":
-		if item.get("call_id").empty() { // Codex starts an automation so: https://github.com/openai/codex/issues/44723
-			r.add(user, content(item.get("output"))...)
-			return
-		}
-		r.add(user, block{kind: resultBlock, result: &toolResult{callID: item.get("call_id").str(), blocks: content(item.get("output"))}})
+		id, _ := splitCallID(item.get("call_id").text())
+		r.add(user, block{kind: resultBlock, result: &toolResult{callID: string(id.decoded()), blocks: content(item.get("output"))}})
 	case "reasoning":
 		r.add(assistant, r.carried(item.get("encrypted_content").text(), nil)...)
 	case "additional_tools":
@@ -128,6 +130,15 @@ func (c responsesClient) readItem(r *request, item value) {
 		r.drop("input." + string(kind))
 	default:
 		r.unknownType("input", item)
+	}
+}
+
+// addCarried puts the thoughts that a call has carried before the text that precedes the call, as withCarried does.
+func (responsesClient) addCarried(r *request, thoughts []block) {
+	if n := len(r.turns); n > 0 && r.turns[n-1].role == assistant {
+		r.turns[n-1].blocks = withCarried(r.turns[n-1].blocks, thoughts)
+	} else if len(thoughts) > 0 {
+		r.add(assistant, thoughts...)
 	}
 }
 
@@ -169,6 +180,7 @@ func (responsesClient) removeCarried(e *edits, body value) {
 		if isToken(item.get("encrypted_content").text()) || ours && item.get("type").str() == "reasoning" {
 			return true
 		}
+		e.removeToken(item.get("call_id"))
 		if ours {
 			e.removeMember(item, id)
 		}
@@ -206,7 +218,7 @@ func (responsesClient) writeItem(w *writer, r *Reply, p *part) {
 		if !p.closed {
 			content = nil
 		}
-		w.put(`"type":%,"status":%,"call_id":%,"name":%,%:%`, kind, status, p.id, p.own, field, content)
+		w.put(`"type":%,"status":%,"call_id":%,"name":%,%:%`, kind, status, r.callID(p), p.own, field, content)
 		w.optionalText("namespace", escaped(p.namespace))
 	}
 	w.put(`}`)
@@ -234,6 +246,9 @@ func (c responsesClient) beginResponse(w *writer, r *Reply, status, reason strin
 	w.put(`{"id":%,"object":"response","created_at":%,"status":%,"model":%,"output":[`, "resp_"+r.id, r.created, status, r.model)
 	if status != "in_progress" {
 		for _, p := range r.parts[:r.next] {
+			if !p.opened {
+				continue
+			}
 			if c.writeItem(w, r, p); r.isCarried(p) && r.Streams() {
 				r.writeCarrier(w, p)
 			}
@@ -267,7 +282,7 @@ type responsesStream struct {
 	responsesClient
 	reply    *Reply
 	sequence int
-	carriers int    // that have been written, and count in output_index
+	index    int    // of the open item
 	itemID   string // of the open item
 }
 
@@ -298,14 +313,14 @@ func (s *responsesStream) keepAlive(w *writer) { s.progress(w, "response.in_prog
 
 func (s *responsesStream) itemEvent(w *writer, name string, p *part) {
 	s.beginEvent(w, name)
-	w.put(`"output_index":%,"item":`, p.index+s.carriers)
+	w.put(`"output_index":%,"item":`, s.index)
 	s.writeItem(w, s.reply, p)
 	s.endEvent(w)
 }
 
 func (s *responsesStream) partEvent(w *writer, name string, p *part, template string, content text) {
 	s.beginEvent(w, name)
-	w.put(`"item_id":%,"output_index":%`, s.itemID, p.index+s.carriers)
+	w.put(`"item_id":%,"output_index":%`, s.itemID, s.index)
 	w.put(template, content)
 	s.endEvent(w)
 }
@@ -332,6 +347,7 @@ func (s *responsesStream) delta(w *writer, p *part, piece text) {
 }
 
 func (s *responsesStream) close(w *writer, p *part) {
+	defer func() { s.index++ }()
 	switch {
 	case p.cut: // Codex would run it
 		return
@@ -343,7 +359,7 @@ func (s *responsesStream) close(w *writer, p *part) {
 		s.partEvent(w, "response.custom_tool_call_input.done", p, `"input":%`, p.customInput())
 	case p.kind == callBlock:
 		s.beginEvent(w, "response.function_call_arguments.done")
-		w.put(`"item_id":%,"output_index":%,"name":%,"arguments":%`, s.itemID, p.index+s.carriers, p.own, p.content)
+		w.put(`"item_id":%,"output_index":%,"name":%,"arguments":%`, s.itemID, s.index, p.own, p.content)
 		s.endEvent(w)
 	case len(p.content) > 0:
 		s.partEvent(w, "response.reasoning_summary_text.done", p, `"summary_index":0,"text":%`, p.content)
@@ -353,10 +369,10 @@ func (s *responsesStream) close(w *writer, p *part) {
 	if !s.reply.isCarried(p) {
 		return
 	}
-	s.carriers++
+	s.index++
 	for _, name := range [...]string{"response.output_item.added", "response.output_item.done"} {
 		s.beginEvent(w, name)
-		w.put(`"output_index":%,"item":`, p.index+s.carriers)
+		w.put(`"output_index":%,"item":`, s.index)
 		s.reply.writeCarrier(w, p)
 		s.endEvent(w)
 	}

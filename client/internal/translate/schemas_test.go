@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -89,6 +90,9 @@ func eachObject(v any, f func(object)) {
 
 // fromOpenAPI reads OpenAPI 3.0's keywords as they are meant. OpenAI's oneOf lists overlap, so they are read as anyOf.
 func fromOpenAPI(o object) {
+	if required, ok := o["required"].(list); ok { // Anthropic's own responses leave it out
+		o["required"] = slices.DeleteFunc(required, func(name any) bool { return name == "citations" })
+	}
 	if _, old := o["$recursiveAnchor"]; old || o["exclusiveMinimum"] == true {
 		delete(o, "$recursiveAnchor")
 		delete(o, "exclusiveMinimum")

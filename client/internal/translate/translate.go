@@ -70,8 +70,7 @@ type Target struct {
 	Features  map[string]bool   // by the price map's keys; one that is missing is not known
 	Quirks    map[string]string // of the provider's settings
 
-	// ClientRefers: unless store is false, the client sends earlier output back by reference. See references.go.
-	ClientRefers bool
+	Client Client
 
 	rows []*quirkRow
 }
@@ -101,6 +100,7 @@ type Call struct {
 
 	stops         [][]byte // that the gateway applies
 	wantsBareJSON bool     // the model has only been asked for JSON
+	inCallIDs     bool     // a call's id carries the reasoning before it
 	byReference   bool     // ids carry their items
 
 	overflowMessage, normalEnding string // the provider's quirks, in lower case
