@@ -69,9 +69,9 @@ func TestNewLeaderCountsSilenceFromItsElection(t *testing.T) {
 		// The leader goes on hearing the node to be cut off until both are gone at once,
 		// so its successor has never heard that node, which is fresh.
 		old := r.leader()
+		began := time.Now() // before the crash, which may take the rig longer than the election takes
 		r.isolate(cut)
 		old.crash()
-		began := time.Now()
 		asked.mustPut("acme", "x")
 		if took := time.Since(began); took < fsm.DefaultMaxStaleness {
 			t.Errorf("the new leader answered after %v, while the node cut off could be fresh", took)

@@ -25,9 +25,9 @@ const (
 
 // historyWait is the state of hasHistory, which only watchMembership calls.
 type historyWait struct {
-	survey *survey
-	until  time.Time // it is used
-	said   repeated
+	lacks map[string]int // by node: the segments that it waits for
+	until time.Time      // these counts are used
+	said  repeated
 }
 
 // hasHistory reports whether a node has the segments that a voter must have.
@@ -38,19 +38,27 @@ func (l *leadership) hasHistory(name string) bool {
 		if err != nil {
 			return false // watchSegments reports the error
 		}
-		w.survey = l.n.takeSurvey(l.ctx, listed, false)
-		w.until = time.Now().Add(max(voteSurveyRest, time.Since(began)))
-	}
-	lacks := 0
-	for _, s := range w.survey.segments {
-		if w.survey.census.BlocksVote(name, s) {
-			lacks++
+		s := l.n.takeSurvey(l.ctx, listed, false)
+		w.lacks, w.until = map[string]int{}, time.Now().Add(max(voteSurveyRest, time.Since(began)))
+		for _, member := range l.n.members() {
+			w.lacks[member] = s.blocking(member)
 		}
 	}
+	lacks, surveyed := w.lacks[name]
 	if lacks > 0 && w.said.say() {
 		l.n.log.Info("a node gets its vote once it or the archive has all ledger segments", "peer", name, "missing", lacks)
 	}
-	return lacks == 0
+	return surveyed && lacks == 0
+}
+
+// blocking counts the segments that keep a node from voting.
+func (s *survey) blocking(name string) (segments int) {
+	for _, x := range s.segments {
+		if s.census.BlocksVote(name, x) {
+			segments++
+		}
+	}
+	return segments
 }
 
 // historyStays refuses a removal that the sealed history is not ready for, unless the request accepts a loss. It returns

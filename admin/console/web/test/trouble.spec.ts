@@ -1,4 +1,4 @@
-import { expect, test } from "./console";
+import { expect, signIn, test } from "./console";
 
 // All tests share one cluster, so its state is played here. The node's side is tested in Go.
 test("a dead node and a lost quorum show on every page, and a reload still reads", async ({ open, page }) => {
@@ -18,4 +18,33 @@ test("a dead node and a lost quorum show on every page, and a reload still reads
 
   await page.getByRole("button", { name: "Switch to dark" }).click(); // it breaches no policy of the page
   await expect(page.locator("html")).toHaveAttribute("data-mantine-color-scheme", "dark");
+});
+
+test("segments that are short of copies show, and a removal that loses lines needs a second step", async ({ page }) => {
+  let segments: object | undefined;
+  await page.route((u) => u.pathname === "/v1/cluster", async (route) => route.fulfill({ json: { ...(await (await route.fetch()).json()), segments } }));
+  const removals: string[] = [];
+  await page.route((u) => u.pathname.endsWith("/remove"), (route) => {
+    const { search } = new URL(route.request().url());
+    removals.push(search);
+    return route.fulfill(search ? { json: {} } : { status: 409, json: { status: 409, code: "conflict", detail: "no verified copy is left of lines 1 to 200", numbers: { segments_lost: 1 } } });
+  });
+  await signIn(page, "/acme/cluster");
+  const tile = page.getByRole("region", { name: "Short of copies" });
+  await expect(tile).toContainText("Unknown");
+  segments = { total: 412, short: 2, unavailable: 1, checked_at: null };
+  await page.reload();
+  await expect(tile).toContainText("2 of 412");
+  await expect(tile).toContainText("1 without any copy");
+  await expect(tile).toContainText("Last full check unknown");
+
+  await page.getByRole("button", { name: /^Actions for/ }).first().click();
+  await page.getByRole("menuitem", { name: "Remove" }).click();
+  const dialog = page.getByRole("dialog");
+  await dialog.getByRole("button", { name: "Remove", exact: true }).click();
+  await expect(dialog).toContainText("lines 1 to 200");
+  await dialog.getByRole("checkbox").check();
+  await dialog.getByRole("button", { name: "Remove", exact: true }).click();
+  await expect(dialog).toBeHidden();
+  expect(removals).toEqual(["", "?accept_loss=true"]);
 });
