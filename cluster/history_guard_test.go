@@ -152,7 +152,11 @@ func TestNodesKeepTheirCopiesOfWhatIsDamagedInTheArchive(t *testing.T) {
 			r.restartWith(func(s *Sealing) { s.After = time.Hour }) // so that only an eviction reads the archive
 			shared.locked.Store(locked)
 			shared.flipBit(f)
-			r.restartWith(func(s *Sealing) { s.CacheBytes = 1 })
+			for _, p := range r.peers { // all at once, so that none is warned by another
+				p.close()
+				p.config.Sealing.CacheBytes = 1
+			}
+			r.startAll()
 			time.Sleep(time.Minute)
 			r.awaitCopies(0, 0)
 			for _, p := range r.peers {
