@@ -72,15 +72,14 @@ func (g *Governed) SendForGateway(base http.RoundTripper, out *http.Request, mod
 		resp.Header.Set(HeaderEvent, g.event.ID)
 		g.lock()
 		defer g.unlock()
-		g.stop(meter.ProviderFailed)
-		g.lost()
+		g.finish(meter.Unanswered)
 		return resp, nil
 	}
 	if billed && g.billsError(resp) {
 		resp.Header.Set(HeaderEvent, g.event.ID)
 		g.lock()
 		defer g.unlock()
-		g.stop(meter.ProviderFailed)
+		g.stop(meter.PromptRefused)
 		g.book(&provider.Answer{Ended: true, Uncertain: []string{markBilledError}})
 		return resp, nil
 	}
@@ -174,13 +173,23 @@ func (g *Governed) failed(ctx context.Context, err error) error {
 		if g.stop(meter.ProviderFailed); g.stopped != nil { // the caller tries no other provider, and takes the call for ended
 			g.Release()
 		}
-	case ctx.Err() != nil: // the provider was told to stop, so it bills what it had made by then
-		g.finish(meter.ClientLeft)
+	case errors.Is(err, bodies.ErrFull), errors.Is(err, bodies.ErrTooLarge):
+		g.finish(meter.TooLarge)
 	default:
-		g.stop(meter.ProviderFailed)
-		g.lost()
+		g.finish(brokenOff(ctx, meter.ConnectionLost))
 	}
 	return g.whyStopped(err)
+}
+
+// brokenOff returns why the response to a request with that context has not come to its end.
+func brokenOff(ctx context.Context, byProvider meter.Ending) meter.Ending {
+	switch cause := context.Cause(ctx); {
+	case cause == nil:
+		return byProvider
+	case errors.Is(cause, meter.ErrUnanswered):
+		return meter.Unanswered
+	}
+	return meter.ClientLeft
 }
 
 func (g *Governed) whyStopped(err error) error {
@@ -198,7 +207,7 @@ func (g *Governed) receive(ctx context.Context, resp *http.Response) error {
 		stream = provider.NewStream(g.request)
 	}
 	if stream != nil {
-		events := newGovernedStream(g, stream, resp.Body)
+		events := newGovernedStream(ctx, g, stream, resp.Body)
 		if resp.Body, resp.ContentLength = events, -1; !g.request.Endpoint.Media() && !g.meter.Unstoppable() { // no limit ends those
 			resp.Body = g.memory.ReadAhead(events)
 		}
@@ -220,6 +229,9 @@ func (g *Governed) receive(ctx context.Context, resp *http.Response) error {
 	a := provider.ReadAnswer(g.request, whole)
 	a.ReadHeader(g.request, resp.Header.Get)
 	if err != nil && !a.Told {
+		g.lock()
+		a.Ended, g.answer = false, a // what has come of it is charged
+		g.unlock()
 		return g.failed(ctx, err)
 	}
 	if a.Failed {

@@ -91,17 +91,6 @@ func (g *Governed) tell(e Event) {
 	}
 }
 
-// lost records a call of which nothing came back, though the provider may be making all of it.
-func (g *Governed) lost() {
-	if g.followSpare(); !g.end() {
-		return
-	}
-	e := g.event
-	e.Usage, e.Basis, e.Uncertain = g.meter.Reserved.Usage(), BasisHeld, append(g.marks(), markEstimated)
-	g.t.journal().Settle(e)
-	g.cacheDecided(missPause)
-}
-
 // bill returns the event of a response: its reported usage or an estimate, and all that decides its price.
 func (g *Governed) bill(a *provider.Answer) Event {
 	e, parts := g.event, a.Parts(g.request)
@@ -113,6 +102,9 @@ func (g *Governed) bill(a *provider.Answer) Event {
 	if !g.meter.Guess.Reported(a) {
 		charge = g.meter.Charge(a)
 		e.Basis, parts[0].Usage = BasisCounted, charge.Tokens
+		if charge.AsReserved {
+			e.Basis = BasisHeld
+		}
 		if !g.request.Endpoint.Media() || g.meter.Guess.InTokens() {
 			e.mark(markEstimated)
 		}
@@ -134,9 +126,7 @@ func (g *Governed) bill(a *provider.Answer) Event {
 	if a.CostStated {
 		e.CostStated, e.Usage["usd"] = true, a.Cost
 	}
-	if charge.Unseen {
-		e.Usage = g.meter.WithUnseen(a, e.Usage)
-	}
+	charge.WithFees(e.Usage)
 	if charge.Runs && outputOf(g.parts) >= outputOf(e.Parts) {
 		e.Parts = slices.Clone(g.parts)
 	}

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"context"
 	"errors"
 	"io"
 	"sync"
@@ -36,13 +37,15 @@ type governedStream struct {
 	last   []byte        // the error that ends the stream; Google's JavaScript SDK sees it only in a piece of its own
 	err    error
 	closed atomic.Bool
+	ending func() meter.Ending // of a stream that has broken off
 
 	withholding bool              // see stream_failover.go
 	pending     <-chan readResult // a read that withhold has left under way
 }
 
-func newGovernedStream(g *Governed, stream *provider.Stream, from io.ReadCloser) *governedStream {
+func newGovernedStream(ctx context.Context, g *Governed, stream *provider.Stream, from io.ReadCloser) *governedStream {
 	s := &governedStream{g: g, from: from, stream: stream}
+	s.ending = func() meter.Ending { return brokenOff(ctx, meter.ProviderFailed) }
 	g.lock()
 	defer g.unlock()
 	g.answer = &s.stream.Answer
@@ -150,20 +153,10 @@ func (s *governedStream) fill(more []byte, err error) {
 		g.fail(breakCause(err))
 	}
 	if s.err = err; err != nil {
+		ending := s.ending() // before Close ends the context
 		s.from.Close()
-		g.finish(s.ending())
+		g.finish(ending)
 	}
-}
-
-// ending returns how the stream has ended, unless Bursar has stopped it.
-func (s *governedStream) ending() meter.Ending {
-	switch {
-	case s.stream.Ended && !s.stream.Failed:
-		return meter.Completed
-	case s.g.Failure() == FailureCanceled:
-		return meter.ClientLeft
-	}
-	return meter.ProviderFailed
 }
 
 // coverEvent counts the memory of the event that is incomplete, and of those that the reader has yet to take.
@@ -190,12 +183,16 @@ func (s *governedStream) refusal() []byte {
 // made until now.
 func (s *governedStream) Close() error {
 	s.closed.Store(true)
+	ending := s.ending()
+	if ending != meter.Unanswered {
+		ending = meter.ClientLeft
+	}
 	err := s.from.Close()
 	s.g.lock()
 	defer s.g.unlock()
 	if s.g.answer != nil && !s.stream.Ended {
 		s.g.fail(FailureCanceled)
 	}
-	s.g.finish(s.ending())
+	s.g.finish(ending)
 	return err
 }

@@ -36,8 +36,14 @@ func (g *Governed) start() {
 	defer g.unlock()
 	g.progress = progress{answer: new(provider.Answer)}
 	g.meter.Start(g.decision.Remaining, time.Now())
+	if g.reservesMoreThanProbable() {
+		g.journalProgress(time.Now())
+	}
 	g.scheduleTick()
 }
+
+// reservesMoreThanProbable reports whether a crash must not be charged the reservation, which the journal has at first.
+func (g *Governed) reservesMoreThanProbable() bool { return !g.meter.Full() && g.meter.Unstoppable() }
 
 // stop ends the following, and returns what has come of the response; nil if it had ended before. The call has ended
 // as otherwise says, unless Bursar has stopped it.
@@ -95,7 +101,7 @@ func (g *Governed) observe() {
 	}
 	g.followSpare()
 	g.meter.Observe(a, now)
-	hasNews := g.meter.Begun() || g.meter.Hidden() > g.event.Usage["output_tokens"]
+	hasNews := g.meter.Begun() || g.reservesMoreThanProbable() || g.meter.Hidden() > g.event.Usage["output_tokens"]
 	if hasNews && now.Sub(g.noted) > noteEvery {
 		g.journalProgress(now)
 	}
@@ -111,7 +117,6 @@ func (g *Governed) observe() {
 	}
 	g.backlog.waitedSince(now)
 	g.followSpare()
-	g.meter.Covered(err == nil, outOfReach(err) || time.Since(now) > meter.TickEvery)
 	if err != nil {
 		switch g.meter.WithoutGrowth() {
 		case meter.Cut:

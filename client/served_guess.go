@@ -19,7 +19,8 @@ import (
 const quotePatience = 2 * time.Second
 
 // guessServed completes the main part of a response that has reported no usage. Of the models and tiers that have served
-// such calls, it takes the most expensive, and prefers those that the budget lists which has ended the call.
+// such calls, it takes the latest. If the worst case counts, or a budget has ended the call, it takes the most expensive, and
+// prefers those that this budget lists.
 func (g *Governed) guessServed(a *provider.Answer, main provider.Part) provider.Part {
 	var candidates []provider.Part
 	for _, m := range g.knownServed() {
@@ -42,6 +43,9 @@ func (g *Governed) guessServed(a *provider.Answer, main provider.Part) provider.
 	}
 	if len(candidates) == 0 {
 		return main
+	}
+	if !g.meter.Full() && !errors.Is(g.stopped, ErrDenied) {
+		return candidates[0]
 	}
 	return g.mostExpensive(candidates)
 }

@@ -169,12 +169,12 @@ func TestAHungProviderIsWaitedForBrieflyOnceTheClientHasLeft(t *testing.T) {
 	}
 }
 
-func TestUnderFullHoldsOrWithFinishACallThatIsGivenUpIsChargedWhatMayBeBilledUnseen(t *testing.T) {
+func TestOnlyUnderFullHoldsACallThatIsGivenUpIsChargedWhatMayBeBilledUnseen(t *testing.T) {
 	const call = `{"model":"m","max_tokens":50000,"messages":[{"role":"user","content":[{"type":"text","text":"Hello","cache_control":{"type":"ephemeral"}}]}]}`
 	for _, c := range []struct {
 		onHangup        string
 		full, allOutput bool
-	}{{OnHangupDrain, false, false}, {OnHangupDrain, true, true}, {OnHangupFinish, false, true}, {OnHangupFinish, true, true}} {
+	}{{OnHangupDrain, false, false}, {OnHangupDrain, true, true}, {OnHangupFinish, false, false}, {OnHangupFinish, true, true}} {
 		inVirtualTime(t, func(t *testing.T, on network) {
 			r, _ := withSpare(t, on, func(_ http.ResponseWriter, q *http.Request, _ string) { lasts(q, 24*time.Hour) }, func(p *Provider) { p.OnHangup = c.onHangup })
 			r.node.with(func() { r.node.full = c.full })

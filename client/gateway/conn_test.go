@@ -57,7 +57,7 @@ func TestStaleConnectionIsRetriedUnlessTheRequestWasRead(t *testing.T) {
 	}{
 		{"it closes with the request unread", func(c *net.TCPConn, _ func()) { arrives(c) }, 200, client.BasisTold, 1, 2},
 		{"it shuts down first", func(c *net.TCPConn, _ func()) { arrives(c); c.CloseWrite() }, 200, client.BasisTold, 0, 2},
-		{"it reads the request and fails", func(_ *net.TCPConn, read func()) { read() }, 502, client.BasisHeld, 1, 2},
+		{"it reads the request and fails", func(_ *net.TCPConn, read func()) { read() }, 502, client.BasisCounted, 1, 2},
 		{"it reads the request and aborts", func(c *net.TCPConn, read func()) { read(); c.SetLinger(0) }, 200, client.BasisTold, 1, 3},
 	} {
 		r := newRig(t, 0, demo.Options{}, nil)

@@ -289,18 +289,21 @@ func TestNextGatewayFinishesWhatACrashLeft(t *testing.T) {
 	})
 }
 
-func TestAShutdownChargesTheReservedOutputOfAStreamThatItsProviderFinishes(t *testing.T) {
+// usualAtFirst is the output that an account's calls are taken to have until one has reported its usage.
+const usualAtFirst = 256
+
+func TestAShutdownChargesTheUsualOutputOfAStreamThatItsProviderFinishes(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, on network) {
 		r := newRigOn(t, on, dollar, demo.Options{}, func(p *Provider) { p.OnHangup = OnHangupFinish })
 		time.AfterFunc(time.Second, r.gateway.transport.Interrupt)
 		r.post(chatPath, `{"max_tokens":500,`+chat("out=400 rate=100")[1:])
-		if e := r.node.lines(t, 1)[0]; e.Basis != client.BasisCounted || e.Usage["output_tokens"] != 500 {
+		if e := r.node.lines(t, 1)[0]; e.Basis != client.BasisCounted || e.Usage["output_tokens"] != usualAtFirst {
 			t.Errorf("%+v", e)
 		}
 	})
 }
 
-func TestACrashChargesTheReservedOutputOfAStreamThatItsProviderFinishes(t *testing.T) {
+func TestACrashChargesTheUsualOutputOfAStreamThatItsProviderFinishes(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, on network) {
 		r := newRigOn(t, on, dollar, demo.Options{}, func(p *Provider) { p.OnHangup = OnHangupFinish })
 		dir, crashed := r.gateway.opts.Dir, t.TempDir()
@@ -313,7 +316,7 @@ func TestACrashChargesTheReservedOutputOfAStreamThatItsProviderFinishes(t *testi
 		r.node.lines(t, 1)
 		r.node = newNode(t, on, 0)
 		r.open(crashed, r.gateway.opts.Providers)
-		if e := r.node.lines(t, 1)[0]; e.Basis != client.BasisCounted || e.Usage["output_tokens"] != 500 {
+		if e := r.node.lines(t, 1)[0]; e.Basis != client.BasisCounted || e.Usage["output_tokens"] != usualAtFirst {
 			t.Errorf("%+v", e)
 		}
 	})

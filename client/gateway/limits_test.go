@@ -202,7 +202,7 @@ func TestAResponseInOnePieceThatCannotBeStoppedReservesItsOutputLimit(t *testing
 	})
 }
 
-func TestATimeoutInFrontOfAProviderThatFinishesIsChargedTheReservation(t *testing.T) {
+func TestATimeoutInFrontOfAProviderThatFinishesIsChargedTheUsualOutput(t *testing.T) {
 	for _, c := range []struct {
 		status   int
 		onHangup string
@@ -212,7 +212,7 @@ func TestATimeoutInFrontOfAProviderThatFinishesIsChargedTheReservation(t *testin
 			r, _ := withSpare(t, on, failsWith(c.status, "Timeout"), func(p *Provider) { p.OnHangup = c.onHangup })
 			var want []int64
 			if c.charged {
-				want = []int64{20_000}
+				want = []int64{usualAtFirst}
 			}
 			status, _, body := r.post(messagesPath, messageCall)
 			var got []int64

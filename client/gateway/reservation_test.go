@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -92,8 +93,13 @@ func TestACallThatEndsEarlyIsChargedAsTheModelThatServes(t *testing.T) {
 	}
 	for _, c := range []struct {
 		name, named, want string
-		crash             bool
-	}{{"a disconnect before any output", "", "pro", false}, {"a crash before any output", "", "pro", true}, {"a crash in the stream", "opus", "opus", true}} {
+		crash, full       bool
+	}{
+		{"a disconnect before any output", "", "", false, false}, // the model that served last, which is the requested one
+		{"the same under full holds", "", "pro", false, true},
+		{"a crash before any output", "", "pro", true, false},
+		{"a crash in the stream", "opus", "opus", true, false},
+	} {
 		inVirtualTime(t, func(t *testing.T, on network) {
 			r := newScripted(t, on, 100*dollar, says(chatReply, "pro", ""))
 			r.post(chatPath, `{"model":"m",`+hello+`}`)
@@ -103,6 +109,7 @@ func TestACallThatEndsEarlyIsChargedAsTheModelThatServes(t *testing.T) {
 			r.post(chatPath, `{"model":"m",`+hello+`}`)
 			before := r.node.lines(t, 2)
 			r.follow(chunks(c.named))
+			r.node.with(func() { r.node.full = c.full })
 			ctx, hangUp := context.WithCancel(t.Context())
 			defer hangUp()
 			q, _ := http.NewRequestWithContext(ctx, http.MethodPost, r.url+chatPath, strings.NewReader(`{"model":"m","stream":true,"reasoning_effort":"high",`+hello+`}`))
@@ -119,7 +126,7 @@ func TestACallThatEndsEarlyIsChargedAsTheModelThatServes(t *testing.T) {
 				hangUp()
 			}
 			for _, e := range r.node.lines(t, 3) {
-				if e.ID != before[0].ID && e.ID != before[1].ID && (e.ServedModel != c.want || !slices.Contains(e.PriceAs, c.want) || e.Basis == client.BasisTold) {
+				if e.ID != before[0].ID && e.ID != before[1].ID && (e.ServedModel != c.want || !slices.Contains(e.PriceAs, cmp.Or(c.want, "m")) || e.Basis == client.BasisTold) {
 					t.Errorf("%s: %+v, want an estimate for %s", c.name, e, c.want)
 				}
 			}
@@ -299,13 +306,13 @@ func TestAStreamWhoseNodeHasCrashedIsReservedAnewAndChargedThere(t *testing.T) {
 	})
 }
 
-func TestReasoningThatALimitEndsIsChargedWithItsMargin(t *testing.T) {
+func TestReasoningThatALimitEndsIsChargedAtTheModelsPace(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, on network) {
 		var took atomic.Int64
 		r := newScripted(t, on, 2000*perToken, func(_ http.ResponseWriter, q *http.Request, _ string) { took.Store(lasts(q, time.Hour).Milliseconds()) })
 		r.post(chatPath, reasoningCall)
 		charged := r.node.lines(t, 1)[0].Usage["output_tokens"]
-		if synctest.Wait(); charged < took.Load()*124/1000 || charged > 2000 {
+		if synctest.Wait(); charged < took.Load()/10 || charged > took.Load()/10+10 {
 			t.Errorf("%d tokens are charged for %d ms", charged, took.Load())
 		}
 	})

@@ -37,7 +37,7 @@ func TestInterimUsageIsNotTheBillOfAStreamThatItsProviderFinishes(t *testing.T) 
 		r.node.with(func() { r.node.policy.Priced = true })
 		time.AfterFunc(time.Second, r.gateway.transport.Interrupt)
 		r.post(chatPath, `{"max_tokens":500,`+streamCall[1:])
-		if e := r.node.lines(t, 1)[0]; e.Basis != client.BasisCounted || e.Usage["output_tokens"] != 500 || e.Usage["usd"] != 100+499*perToken || !slices.Contains(e.Uncertain, "response.cut") {
+		if e := r.node.lines(t, 1)[0]; e.Basis != client.BasisCounted || e.Usage["output_tokens"] != usualAtFirst || e.Usage["usd"] != 100+(usualAtFirst-1)*perToken || !slices.Contains(e.Uncertain, "response.cut") {
 			t.Errorf("%+v", e)
 		}
 	})

@@ -2,14 +2,17 @@ package gateway
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"net/http"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/bursar-dev/bursar/client/internal/meter"
 )
 
-// How long a provider may be silent. Hidden reasoning is charged by the clock, so a provider that hangs spends
+// How long a provider may be silent. Hidden reasoning is reserved by the clock, so a provider that hangs takes from
 // a budget for as long as it is waited for.
 const (
 	maxCall            = 2 * time.Hour
@@ -48,13 +51,23 @@ const (
 	silentAfterLeaving
 )
 
+// errUnanswered ends a request like any cancellation, and tells its meter why.
+var errUnanswered = fmt.Errorf("%w: %w", context.Canceled, meter.ErrUnanswered)
+
+func (e expiry) cause() error {
+	if e == noFirstByte || e == silentAfterLeaving {
+		return errUnanswered
+	}
+	return context.Canceled
+}
+
 // watchdog is the transport of one attempt. It ends the request when the provider is silent for too long. It is
 // safe for concurrent use.
 //
 // Invariant: the timer runs while pending is set, and pending is what its end means.
 type watchdog struct {
 	base         http.RoundTripper
-	cancel       context.CancelFunc
+	cancel       context.CancelCauseFunc
 	afterLeaving time.Duration
 	idle         atomic.Bool // the response has begun and the client is there, so bytes need no attention
 
@@ -69,7 +82,9 @@ type watchdog struct {
 
 // newWatchdog returns the context of a request that outlives its client's, and the watchdog that ends it.
 func newWatchdog(client context.Context, base http.RoundTripper, firstByte, afterLeaving time.Duration) (context.Context, *watchdog) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(client), maxCall)
+	ctx, stop := context.WithTimeout(context.WithoutCancel(client), maxCall)
+	ctx, end := context.WithCancelCause(ctx)
+	cancel := func(cause error) { end(cause); stop() }
 	w := &watchdog{base: base, cancel: cancel, afterLeaving: afterLeaving, firstByte: time.Now().Add(firstByte), pending: noFirstByte}
 	w.timer = time.AfterFunc(firstByte, w.expire)
 	return ctx, w
@@ -148,7 +163,7 @@ func (w *watchdog) end(why expiry) {
 	if !w.stopped {
 		w.stopped, w.expired, w.pending = true, why, notExpired
 		w.timer.Stop()
-		w.cancel()
+		w.cancel(why.cause())
 	}
 }
 

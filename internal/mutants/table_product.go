@@ -228,10 +228,10 @@ var productBugs = []bug{
 		in:     "internal/producttest",
 	},
 	{
-		name:   "product: a call that a provider finishes unseen is charged by time",
-		breaks: "the rest of its reservation is spent twice",
+		name:   "product: a call that a provider finishes unseen is charged what was seen",
+		breaks: "the ledger lacks its output",
 		file:   "client/internal/meter/charge.go",
-		old:    " || c.Mode == Probable && c.Hangup == Finishes",
+		old:    "used = c.atLeastUsual(used)",
 		new:    "",
 		test:   "TestScripts",
 		in:     "internal/producttest",

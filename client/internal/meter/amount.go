@@ -94,6 +94,12 @@ func (m *Amount) Usage() Usage {
 	if m.media != nil {
 		return m.media
 	}
+	all := m.tokens().Amounts()
+	maps.Copy(all, m.fees)
+	return all
+}
+
+func (m *Amount) tokens() provider.Usage {
 	u := provider.Usage{Input: m.input, Cached: m.cached, InputAudio: m.sound, Output: m.output, OutputImage: m.images, InputImages: m.embedded}
 	if m.video {
 		u.OutputImage, u.OutputVideo = 0, m.images
@@ -112,9 +118,7 @@ func (m *Amount) Usage() Usage {
 	} else if m.writesFor == time.Hour {
 		u.CacheCreation1h = u.CacheCreation
 	}
-	all := u.Amounts()
-	maps.Copy(all, m.fees)
-	return all
+	return u
 }
 
 // ignoresLimit reports whether an estimate of the output is further beyond its limit than an estimate can be wrong.

@@ -12,6 +12,7 @@ type Mode int
 const (
 	Probable  Mode = iota // its probable cost, which grows with the response
 	WorstCase             // the most that it can cost: full holds, and every request of a batch
+	Strict                // the same, with an output limit that the budgets can pay
 	FailOpen              // nothing: no node has decided, and the gateway's own allowance has the worst case
 )
 

@@ -2,9 +2,7 @@ package meter
 
 import (
 	"cmp"
-	"maps"
-	"regexp"
-	"strings"
+	"errors"
 	"time"
 
 	"github.com/bursar-dev/bursar/client/provider"
@@ -19,17 +17,33 @@ const (
 	ClientLeft                    // the gateway has disconnected, because the client has
 	BudgetRefused                 // a budget has refused a growth
 	NoDecision                    // no node has decided on a growth
-	ProviderFailed                // the provider has sent an error, or broken the connection
-	GatewayStopping               // this process ends
+	GatewayStopping               // this process ends, or crashes
+	ProviderFailed                // the provider has sent an error, or has broken a stream off
+	ConnectionLost                // the connection has broken before a stream began, or within a response in one piece
+	Unanswered                    // the gateway or a proxy has given up on a silent provider
+	TooLarge                      // the gateway has no room for a response in one piece
+	PromptRefused                 // the provider has refused the prompt, and bills it
 )
+
+// ErrUnanswered is the cause of a request's context that has ended because its provider was silent.
+var ErrUnanswered = errors.New("the provider has been silent for too long")
 
 // Stop ends the following of a call.
 func (c *Call) Stop(a *provider.Answer, ending Ending, now time.Time) {
+	switch {
+	case ending == PromptRefused:
+	case a.Failed:
+		ending = ProviderFailed
+	case a.Ended: // whatever was to stop it has come too late
+		ending = Completed
+	}
 	c.ending = ending
 	c.sample(a, now)
-	// A provider that hangs is likelier than reasoning, and that must not use up a budget.
-	endedByPeer := ending == Completed || ending == ClientLeft || ending == ProviderFailed
-	if s := &c.silence; s.paused() && endedByPeer && !c.Full() && !a.Thinking && !a.Finished {
+
+	// In a pause of the text, a provider that hangs is likelier than reasoning. But a pause that has lasted until
+	// Bursar ended the call must count, or the next such call could spend the same money.
+	stoppedByBursar := ending == BudgetRefused || ending == NoDecision || ending == GatewayStopping
+	if s := &c.silence; s.paused() && !stoppedByBursar && !c.Full() && !a.Thinking && !a.Finished {
 		s.add(-s.pause)
 	}
 }
@@ -37,170 +51,156 @@ func (c *Call) Stop(a *provider.Answer, ending Ending, now time.Time) {
 // Charge is what a call is charged that has not reported its usage.
 type Charge struct {
 	Tokens provider.Usage
-	// Unseen: it is raised to what is reserved and may be billed unseen.
-	Unseen bool
-	// Runs: further models are charged as they are reserved.
-	Runs bool
+	Fees   Usage // uses of hosted tools, at least
+	Runs   bool  // further models are charged as they are reserved, at least
+	// AsReserved: it is the reservation, and no estimate.
+	AsReserved bool
 }
 
-// Charge returns the estimate for a call that has stopped.
-func (c *Call) Charge(a *provider.Answer) Charge {
-	charge := Charge{Tokens: c.counted(a, a.Counted(c.Count))}
-	if a.Failed || a.Ended {
-		return charge
+// Charge returns what a call is charged that has stopped without its final usage.
+func (c *Call) Charge(a *provider.Answer) Charge { return c.charge(a, a.Counted(c.Count), c.ending) }
+
+// charge is the table of docs/reservations-and-charges.md. text is the tokens that have shown.
+func (c *Call) charge(a *provider.Answer, text int64, ending Ending) Charge {
+	if c.Full() && ending != PromptRefused {
+		return c.worstCase(a, text, ending)
 	}
-	charge.Unseen = c.ending == GatewayStopping || c.Mode == WorstCase || c.Mode == Probable && c.Hangup == Finishes
-	charge.Runs = charge.Unseen && (c.outlivesConnection() || !c.Request.Stream || c.Full() && len(a.Extra) > 0)
-	return charge
+
+	// Silence stands for tokens at the model's pace, unless it is likelier that the provider has made none.
+	var hidden int64
+	goesOn := c.Hangup != Cancels || c.Request.Background
+	switch ending {
+	case PromptRefused:
+		goesOn = false
+	case Completed: // without a sign of reasoning, it may just have been slow
+		hidden, goesOn = c.hiddenIf(c.silence.sure || a.Broken), false
+	case ProviderFailed: // it bills what it has sent
+		hidden, goesOn = c.hiddenIf(c.expectsHiddenOutput()), false
+	case ConnectionLost: // a part of the response shows that it had finished
+		hidden, goesOn = c.hiddenIf(c.expectsHiddenOutput()), goesOn && text == 0
+	case Unanswered: // it hangs, or makes a response that nobody will see
+		hidden, goesOn = c.hiddenIf(a.Thinking), true
+	case TooLarge: // it has made all of it
+		hidden, goesOn = c.hiddenIf(true), true
+	case BudgetRefused:
+		hidden = c.hiddenUntilRefusal(text)
+	case ClientLeft, NoDecision, GatewayStopping:
+		hidden = c.hiddenIf(true)
+	}
+	used := c.seen(a, text, hidden)
+	if goesOn {
+		used = c.atLeastUsual(used)
+	}
+	return Charge{Tokens: used}
+}
+
+// worstCase is charge for a call that has reserved the most that it can cost. If such a call were charged only what
+// had come, the rest of its reservation could be spent twice.
+func (c *Call) worstCase(a *provider.Answer, text int64, ending Ending) Charge {
+	slowButComplete := ending == Completed && !c.silence.sure && !a.Broken
+	used := c.seen(a, text, c.hiddenIf(!slowButComplete))
+	switch {
+	case c.Mode == Strict && c.Budgeted, ending == ConnectionLost, ending == TooLarge:
+		if a.Usage.Input == 0 {
+			used.Input, used.Cached, used.InputAudio = c.Reserved.input, c.Reserved.cached, c.Reserved.sound
+		}
+		return Charge{Tokens: c.withCacheWrite(a, c.withAllOutput(used)), Fees: c.Reserved.fees, Runs: true, AsReserved: true}
+	case a.Failed || a.Ended, c.Mode == FailOpen && ending != GatewayStopping:
+		return Charge{Tokens: used}
+	case c.Hangup != Cancels:
+		return Charge{Tokens: c.withCacheWrite(a, c.withAllOutput(used)), Fees: c.Reserved.fees, Runs: true}
+	case !c.Request.Stream: // nothing has shown which tools ran
+		return Charge{Tokens: c.withCacheWrite(a, used), Fees: c.Reserved.fees, Runs: true}
+	}
+	return Charge{Tokens: c.withCacheWrite(a, used), Runs: len(a.Extra) > 0}
 }
 
 // IfCrashed returns what a running call's own model is charged if this process ends now.
 func (c *Call) IfCrashed(a *provider.Answer) Usage {
-	soFar := a.Usage.Amounts()
-	if !c.Guess.Reported(a) {
-		soFar = c.counted(a, a.Made()).Amounts()
+	if c.Guess.Reported(a) {
+		return a.Usage.Amounts()
 	}
-	if a.Final || a.Ended {
-		return soFar
+	ending := GatewayStopping
+	if a.Ended && !a.Pending {
+		ending = Completed
 	}
-	return c.WithUnseen(a, soFar)
+	charge := c.charge(a, a.Made(), ending)
+	return charge.WithFees(charge.Tokens.Amounts())
 }
 
-// outlivesConnection reports whether the provider goes on after a disconnect.
-func (c *Call) outlivesConnection() bool { return c.Hangup != Cancels }
+// WithFees raises usage to the charge's fees, in place.
+func (c *Charge) WithFees(used Usage) Usage {
+	for name, uses := range c.Fees {
+		used[name] = max(used[name], uses)
+	}
+	return used
+}
 
 // MayGoOn reports whether the provider may be continuing a stream that has ended here.
 func (c *Call) MayGoOn(a *provider.Answer) bool {
-	return c.outlivesConnection() && c.Request.Stream && !(a.Told && a.Final) && !a.Ended && !a.Failed
+	return c.Hangup != Cancels && c.Request.Stream && !(a.Told && a.Final) && !a.Ended && !a.Failed
 }
 
-// ofOpenAI matches the models whose tokens Call.Count counts exactly.
-var ofOpenAI = regexp.MustCompile(`(^|/)(gpt-|chatgpt-|o\d)`)
-
-// counted returns what a response has used that has not reported it, with so many tokens of text. The input
-// is an estimate unless it was reported, and so is silent reasoning.
-func (c *Call) counted(a *provider.Answer, text int64) provider.Usage {
-	if c.Request.Endpoint.Media() && !a.Failed {
-		return c.Request.MediaUsage(c.Guess.InTokens(), a) // what was begun is billed
+func (c *Call) hiddenIf(counts bool) int64 {
+	if !counts {
+		return 0
 	}
-	u := a.Usage
-	if u.Input == 0 {
-		u.Input, u.Cached = c.Known.inputOf(c.Request, c.Guess.inputRatio/inputReserve)
-	}
-	text = c.billedText(a, text)
-	hidden, rejected := c.unseenOutput(a, text)
-	if text += rejected; a.Current { // the provider's own counts are better than ours
-		text = u.Output - u.Reasoning
-	}
-	if a.Progress > 0 {
-		hidden = c.hiddenByInterimUsage(a, text, hidden)
-	}
-	u.Reasoning = c.withinLimit(text, hidden)
-	u.Output = max(u.Output, text+u.Reasoning)
-	if !c.Reserved.reasons && !c.silence.sure { // it was reserved as text, and nothing says that it is none
-		u.Reasoning = a.Usage.Reasoning
-	}
-	if a.ShownReasoning > 0 && (!a.Current || a.Usage.Reasoning == 0) { // text has it
-		u.Reasoning += min(text, text*a.ShownReasoning/a.Made())
-	}
-	if u.OutputImage+u.OutputVideo == 0 && !a.Current {
-		u.OutputImage, u.OutputVideo = a.Images()*c.Request.ImageTokens(), a.Videos()*c.Request.VideoTokens()
-		u.Output = max(u.Output, u.OutputImage+u.OutputVideo+u.Reasoning)
-	}
-	if u.OutputAudio == 0 && c.Request.Speaks() {
-		u.OutputAudio = u.Output - u.Reasoning - u.OutputImage - u.OutputVideo
-	}
-	return u
+	return c.hiddenTokens(c.pace())
 }
 
-// billedText returns what the model probably counts for so many tokens of text.
-func (c *Call) billedText(a *provider.Answer, text int64) int64 {
-	if c.Guess.textRatio > 1 && !ofOpenAI.MatchString(cmp.Or(a.Model, c.Model)) {
-		text = max(text, c.shown(a))
+// hiddenUntilRefusal counts all of a silence that has used up a budget, because that was no latency.
+func (c *Call) hiddenUntilRefusal(text int64) int64 {
+	all := int64((c.silence.took+NoticeTime).Seconds()*c.pace()) - c.silence.shown
+	if !c.silence.open {
+		all = 0
 	}
-	if limit := c.trustedLimit(); limit > 0 && !ignoresLimit(text, limit) {
-		text = min(text, limit)
-	}
-	return text
+	return max(c.hiddenTokens(c.pace()), c.withinReservation(text, all))
 }
 
-// unseenOutput estimates the tokens besides the text: hidden reasoning, and the rejected part of a prediction.
-func (c *Call) unseenOutput(a *provider.Answer, text int64) (hidden, rejected int64) {
-	if c.silence.sure || !a.Ended || a.Broken { // a response that is complete may just have been slow
-		hidden = c.hiddenTokens(c.pace())
-	}
-	if c.ending == BudgetRefused { // the limit holds only if nobody else can spend the margin
-		hidden = c.hiddenTokens(c.pace() * paceReserve)
-	}
-	if text > 0 {
-		hidden = max(hidden, c.usualReasoning())
-	}
-	if text > 0 && !a.Current { // nothing shows how much of a prediction was accepted
-		rejected = c.withinLimit(text, c.predicted())
-	}
-	if c.Budgeted { // a guess must not take a budget past its limit
-		rejected = min(rejected, max(0, c.Reserved.output-text))
-		hidden = min(hidden, max(0, c.Reserved.output-text-rejected))
-	}
-	if c.uncovered { // the provider has not stopped where the reservation did
-		hidden = max(hidden, c.hiddenTokens(c.pace()))
-	}
-	return hidden, rejected
-}
-
-// hiddenByInterimUsage corrects an estimate of hidden tokens by what the stream has reported on its way.
-func (c *Call) hiddenByInterimUsage(a *provider.Answer, text, hidden int64) int64 {
-	reported := a.Usage.Reasoning + c.unreported(a)
-	switch {
-	case !a.Current:
-		return max(hidden, reported-a.ShownReasoning)
-	case a.Usage.Reasoning == 0 && c.ending == BudgetRefused: // its count may be of a summary alone
-		return max(reported, min(hidden, c.Reserved.output-text))
-	}
-	return reported
-}
-
-// unreported estimates the hidden tokens since a stream's latest interim usage, within the bounds of counted.
-func (c *Call) unreported(a *provider.Answer) int64 {
-	pace := c.pace()
-	if c.ending == BudgetRefused {
-		pace *= paceReserve
-	}
-	tokens := c.silence.sinceReport(pace)
-	if c.Budgeted && !c.uncovered {
-		tokens = min(tokens, max(0, c.Reserved.output-a.Usage.Output))
-	}
-	return tokens
-}
-
-// usualReasoning returns the hidden tokens of the account's usual call, as far as this one had time for them
-// before its first output.
-func (c *Call) usualReasoning() int64 {
-	return min(c.Guess.reasoning*c.Request.Choices, int64(c.silence.beforeOutput.Seconds()*c.pace()*paceReserve))
-}
-
-// WithUnseen raises the usage of an unfinished call to what is reserved and may be billed unseen: the output if the
-// provider goes on, the uses of hosted tools then or if no stream shows them, and a cache write that is not reported.
-func (c *Call) WithUnseen(a *provider.Answer, used Usage) Usage {
-	if c.Request.Stream && !c.outlivesConnection() && c.Reserved.writesFor == 0 {
+// atLeastUsual raises the output to that of the account's median call.
+func (c *Call) atLeastUsual(used provider.Usage) provider.Usage {
+	if c.Request.Endpoint.Media() || c.Request.Endpoint.InputOnly() {
 		return used
 	}
-	held := c.Reserved.Usage()
-	isOutput := func(name string, _ int64) bool {
-		return strings.HasPrefix(name, "output_") || name == "reasoning_tokens"
+	usual := cmp.Or(c.Guess.half, firstOutput) * c.Request.Choices
+	more := c.withinLimit(used.Output, c.withinReservation(used.Output, usual-used.Output))
+	if more <= 0 {
+		return used
 	}
-	allOutput := c.outlivesConnection() && held["output_tokens"] >= used["output_tokens"]
-	if allOutput {
-		maps.DeleteFunc(used, isOutput) // the kinds of output must add up
+	used.Output += more
+	if c.Request.Speaks() {
+		used.OutputAudio += more
+	} else {
+		used.Reasoning += min(more, max(0, c.Guess.reasoning*c.Request.Choices-used.Reasoning))
 	}
-	for name, amount := range held {
-		isTool := !strings.HasSuffix(name, "tokens")
-		if allOutput && isOutput(name, amount) || isTool && (c.outlivesConnection() || !c.Request.Stream) {
-			used[name] = max(used[name], amount)
-		}
-		if strings.HasPrefix(name, "cache_creation_") && a.Usage.Input == 0 {
-			used[name] = min(amount, used["input_tokens"]-used["cached_tokens"])
-		}
+	return used
+}
+
+// withinReservation bounds tokens that are only guessed, besides so many others. A guess must not take a budget past its limit.
+func (c *Call) withinReservation(others, guessed int64) int64 {
+	if !c.Budgeted {
+		return guessed
+	}
+	return min(guessed, max(0, c.Reserved.output-others))
+}
+
+// withAllOutput replaces the output by what is reserved, unless more has come.
+func (c *Call) withAllOutput(used provider.Usage) provider.Usage {
+	all := c.Reserved
+	if all.limit > 0 { // more may be left of the reservation for another provider
+		all.output, all.images = min(all.output, all.limit), min(all.images, all.limit)
+	}
+	if r := all.tokens(); all.media == nil && r.Output >= used.Output {
+		used.Output, used.Reasoning, used.OutputAudio, used.OutputImage, used.OutputVideo = r.Output, r.Reasoning, r.OutputAudio, r.OutputImage, r.OutputVideo
+	}
+	return used
+}
+
+// withCacheWrite charges the cache write that is reserved, unless the provider has reported the input.
+func (c *Call) withCacheWrite(a *provider.Answer, used provider.Usage) provider.Usage {
+	if a.Usage.Input == 0 {
+		r, fresh := c.Reserved.tokens(), used.Input-used.Cached
+		used.CacheCreation, used.CacheCreation1h, used.CacheCreation12h = min(r.CacheCreation, fresh), min(r.CacheCreation1h, fresh), min(r.CacheCreation12h, fresh)
 	}
 	return used
 }

@@ -21,5 +21,6 @@
 //	steps.go      their sizes
 //	silence.go    the time in which a model may make tokens that do not show
 //	charge.go     how a call ends, and what it is charged
+//	seen.go       what has come of a response without usage
 //	history.go, learn.go    what an account's earlier calls teach
 package meter

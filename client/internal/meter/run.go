@@ -19,9 +19,6 @@ type run struct {
 	output        int64   // tokens that may have been made before the next Observe
 	rate          float64 // tokens a second
 	lessReasoning bool    // the reserved output was refused as reasoning
-
-	uncovered bool // it has gone on while its reservation could not grow, in an outage or a pause
-	unseen    int64
 }
 
 // Start begins to follow a request that goes out now. remaining is what its admission has left of the budgets.
@@ -42,7 +39,6 @@ func (c *Call) Hidden() int64 { return c.hidden }
 // Observe takes in what has come of the response until now.
 func (c *Call) Observe(a *provider.Answer, now time.Time) {
 	a.Recount(c.Count)
-	c.uncovered = c.uncovered || c.silence.open && now.Sub(c.silence.at) > pausedAfter
 	c.sample(a, now)
 	c.liftLimit(a)
 
@@ -61,13 +57,7 @@ func (c *Call) Observe(a *provider.Answer, now time.Time) {
 	} else if !c.silence.open && c.mayResumeReasoning(a) {
 		hidden += int64(pace * usualLatency.Seconds()) // until a pause is noticed
 	}
-	c.unseen = shown + hidden
 	c.output = max(shown+c.withinLimit(shown, hidden+c.predicted()), a.Usage.Output)
-}
-
-// Covered says how the growths of the latest Observe have ended.
-func (c *Call) Covered(granted, undecided bool) {
-	c.uncovered = undecided || c.uncovered && (!granted || c.unseen > c.Reserved.output)
 }
 
 // shown returns the tokens that the model counts for the text that has come. A learned ratio is no sign that the

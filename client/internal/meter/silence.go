@@ -10,7 +10,6 @@ import (
 // the end, and a response in one piece shows nothing before. For those the clock stands in.
 const (
 	TickEvery    = 250 * time.Millisecond // how often a silent call is observed
-	pausedAfter  = 8 * TickEvery          // without a sample: this process was paused
 	usualLatency = time.Second            // of silence that is not taken for reasoning, unless that is expected
 	paceReserve  = 1.25                   // a model may reason a quarter faster than it did
 )

@@ -49,6 +49,7 @@ var (
 	hangupNames = map[string]Hangup{"": Cancels, "drain": Drains, "finish": Finishes}
 	endingNames = map[string]Ending{
 		"completed": Completed, "client-left": ClientLeft, "no-decision": NoDecision, "provider-failed": ProviderFailed, "gateway-stopping": GatewayStopping,
+		"connection-lost": ConnectionLost, "unanswered": Unanswered, "too-large": TooLarge, "prompt-refused": PromptRefused,
 	}
 )
 
@@ -178,11 +179,7 @@ func (p *player) end(ending Ending) {
 		return
 	}
 	charge := p.call.Charge(a)
-	used := charge.Tokens.Amounts()
-	if charge.Unseen {
-		used = p.call.WithUnseen(a, used)
-	}
-	p.say("is charged %s", words(used))
+	p.say("is charged %s", words(charge.Tokens.Amounts()))
 }
 
 // words writes tokens as "1100 input, 256 output".
