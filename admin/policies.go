@@ -221,7 +221,7 @@ func wirePolicy(p *access.Policy) client.Policy {
 		IPs:        client.IPLists{Allow: orNone(p.IPs.Allow), Block: orNone(p.IPs.Block)},
 		Members:    client.MemberLists{Allow: orNone(p.Members.Allow), Deny: orNone(p.Members.Block)},
 		RateLimits: []client.RateLimit{}, Budgets: []client.Budget{}, ConfineObjects: p.ConfineObjects, WaitForApprovalMS: p.WaitForApproval,
-		CreatedAt: momentOrNull(p.CreatedAt), UpdatedAt: momentOrNull(p.UpdatedAt), Guardrails: p.Guardrails,
+		CreatedAt: momentOrNull(p.CreatedAt), UpdatedAt: momentOrNull(p.UpdatedAt), Guardrails: p.Guardrails, Strict: p.Strict,
 	}
 	if p.Tools != nil {
 		x.Tools = &client.ToolLists{Allow: orNone(p.Tools.Allow), Block: orNone(p.Tools.Block)}
@@ -259,7 +259,7 @@ func domainPolicy(account, id string, x *client.Policy) (*access.Policy, error) 
 		AllowUnpriced: x.AllowUnpriced, RefuseUnpriced: x.RefuseUnpriced, RefuseUnpricedTools: x.RefuseUnpricedTools, ForbidChildKeys: x.ForbidChildKeys,
 		Models: access.Lists{Allow: x.Models.Allow, Block: x.Models.Block}, IPs: access.Lists{Allow: x.IPs.Allow, Block: x.IPs.Block},
 		Members: access.Lists{Allow: x.Members.Allow, Block: x.Members.Deny}, Budgets: domainBudgets(x.Budgets), ConfineObjects: x.ConfineObjects,
-		WaitForApproval: x.WaitForApprovalMS, Guardrails: x.Guardrails,
+		WaitForApproval: x.WaitForApprovalMS, Guardrails: x.Guardrails, Strict: x.Strict,
 	}
 	if t := x.Tools; t != nil && len(t.Allow)+len(t.Block) > 0 {
 		p.Tools = &access.Lists{Allow: t.Allow, Block: t.Block}

@@ -46,8 +46,13 @@ func (g *Governed) admit(ctx context.Context) (_ *Governed, err error) {
 	if err == nil && g.meter.Budgeted && g.meter.LacksCostlyReasoning() {
 		err = g.holdAsReasoning(ctx)
 	}
-	if err == nil && g.decision.Holds == HoldsFull && !g.meter.Full() {
-		err = g.holdFull(ctx)
+	if err == nil && !g.meter.Full() {
+		switch modeOf(g.decision) {
+		case meter.Strict:
+			err = g.holdStrictly(ctx, nil)
+		case meter.WorstCase:
+			err = g.holdFull(ctx)
+		}
 	}
 	if err != nil {
 		g.Release()
@@ -69,8 +74,8 @@ func (g *Governed) judgeOthers(ctx context.Context) error {
 	if d == nil {
 		d, err = g.judge(ctx)
 	}
-	if err == nil && d.Holds == HoldsFull {
-		g.meter.Mode = meter.WorstCase
+	if err == nil {
+		g.meter.Mode = modeOf(d)
 	}
 	return err
 }
@@ -138,7 +143,7 @@ func (g *Governed) judgeModel(ctx context.Context, model string) (*CheckResponse
 // have waited into another period, and this machine's clock may still show the period before.
 func (g *Governed) reserve(ctx context.Context) error {
 	id := cmp.Or(g.event.ID, NewEventID())
-	reservation, err := g.firstGranted(ctx, id, g.meter.Offers())
+	reservation, err := g.firstGranted(ctx, id)
 	if err != nil {
 		g.cacheDecided(0)
 		if g.event.ID == "" && g.orphaned.Load() { // an admitted call keeps its id, because it may yet be rerouted
@@ -150,6 +155,9 @@ func (g *Governed) reserve(ctx context.Context) error {
 	g.event.Reservation, g.meter.Budgeted = reservation.ID(), reservation.ID() != ""
 	g.event = g.held(id)
 	g.keepAlive(reservation.ID())
+	if g.meter.Mode == meter.Strict {
+		return g.raiseLimit(ctx)
+	}
 	return nil
 }
 
@@ -162,11 +170,14 @@ func grantedAt(r *Reservation) time.Time {
 
 // firstGranted asks for one offer after another while a budget refuses, and leaves the last in the meter. An offer waits
 // for what other calls have reserved, unless the cached price may help at once.
-func (g *Governed) firstGranted(ctx context.Context, event string, offers []meter.Offer) (reservation *Reservation, err error) {
+func (g *Governed) firstGranted(ctx context.Context, event string) (reservation *Reservation, err error) {
+	if g.meter.Mode == meter.Strict {
+		return g.grantStrictly(ctx, event)
+	}
 	var refusal *CheckResponse
 	onCache, reserving := false, g.reserving(ctx, func() Event { return g.held(event) })
 	g.parts = g.wanted().parts
-	for i, o := range offers {
+	for i, o := range g.meter.Offers() {
 		if i == 1 && o.CountsOnCache {
 			onCache = g.cacheMayHelp(refusal) && g.countOnCache(ctx, refusal.DeniedBy)
 		}
@@ -176,12 +187,16 @@ func (g *Governed) firstGranted(ctx context.Context, event string, offers []mete
 		g.meter.Reserved = o.Amount
 		c := g.check(g.reserved())
 		c.OnExpiry = &OnExpiry{EventID: event} // if this machine is lost, what is held counts
-		reservation, err = g.t.reserve(reserving, g.tenant(), c, func(d *CheckResponse) bool { return onlyHeld(d) && (i > 0 || !g.cacheMayHelp(d)) })
+		reservation, err = g.t.reserve(reserving, g.tenant(), c, func(d *CheckResponse) bool {
+			return onlyHeld(d) && !d.Strict && (i > 0 || !g.cacheMayHelp(d))
+		})
 		denied, ok := errors.AsType[*DeniedError](err)
 		if !ok || kindOf(denied.Decision.Code) != provider.NoBudget {
 			break
 		}
-		refusal = denied.Decision
+		if refusal = denied.Decision; refusal.Strict {
+			return g.grantStrictly(ctx, event)
+		}
 	}
 	return reservation, err
 }
@@ -226,7 +241,7 @@ func (g *Governed) reserveAgain(ctx context.Context) error {
 	if err := g.settles.Release(ctx); err != nil {
 		return err
 	}
-	g.event.Reservation = ""
+	g.event.Reservation, g.meter.Budgeted = "", false
 	return g.reserve(ctx)
 }
 
@@ -272,14 +287,18 @@ func (g *Governed) RerouteWith(ctx context.Context, r *provider.Request, to Rout
 	if g.meter.Mode == meter.FailOpen {
 		return ErrUnavailable // nobody knows what it costs there
 	}
-	before, from, metered, parts, unstoppable := g.request, g.route, g.meter, g.parts, g.meter.Unstoppable()
+	before, from, unstoppable := g.request, g.route, g.meter.Unstoppable()
+	reservation, metered, parts := g.reservation, g.meter, g.parts
 	edited := r != before && to.Provider == from.Provider && to.Model == from.Model // as by a guardrail; only texts differ
 	otherModels := r != before && !edited && len(r.Others)+len(before.Others) > 0   // the requests differ in the models that they name
 	defer func() {
 		if err != nil {
 			g.request = before
 			g.take(from)
-			g.meter.Guess, g.meter.Reserved, g.parts = metered.Guess, metered.Reserved, parts
+			g.meter.Guess = metered.Guess
+			if g.reservation == reservation && g.meter.Budgeted { // otherwise it was replaced or released
+				g.meter, g.parts = metered, parts
+			}
 		}
 	}()
 	g.request = r
@@ -303,6 +322,8 @@ func (g *Governed) RerouteWith(ctx context.Context, r *provider.Request, to Rout
 	want := g.wanted()
 	if edited && g.event.Reservation == "" { // a second check would count against rate limits
 		return nil
+	} else if edited && g.meter.Mode == meter.Strict {
+		return g.holdStrictly(ctx, nil)
 	} else if edited && !g.meter.Reserved.OnCache() {
 		return g.cover(ctx, want.Amount, nil)
 	}
@@ -318,6 +339,8 @@ func (g *Governed) RerouteWith(ctx context.Context, r *provider.Request, to Rout
 		return nil
 	case g.servedByOthers() && !edited, otherModels: // a reservation cannot take on alternatives
 		return g.reserveAgain(ctx)
+	case g.meter.Mode == meter.Strict:
+		return g.holdStrictly(ctx, new(g.requested()))
 	}
 	if err = g.cover(ctx, g.meter.Wanted(), new(g.requested())); err == nil {
 		g.cacheDecided(0) // the whole input is held now

@@ -65,6 +65,10 @@ func (g *Governed) SendForGateway(base http.RoundTripper, out *http.Request, mod
 	resp.Body = &body{resp.Body, resp.Body, hangUp}
 	resp.Header.Del(HeaderEvent) // a provider's own must not pass for ours
 	resp.Header.Del(HeaderCost)
+	resp.Header.Del(HeaderOutputLimit)
+	if limit := g.OutputLimit(); limit > 0 {
+		resp.Header.Set(HeaderOutputLimit, strconv.FormatInt(limit, 10))
+	}
 	if w := warnings(g.decision); w != "" {
 		resp.Header.Set(HeaderWarnings, w)
 	}
@@ -141,6 +145,9 @@ func readAhead(resp *http.Response, size int) *bufio.Reader {
 // gets the request again without them.
 func (g *Governed) exchange(base http.RoundTripper, out *http.Request, model string) (*http.Response, error) {
 	r := g.request
+	if limit := g.OutputLimit(); limit > 0 {
+		r = r.Limited(limit, g.route.LimitField)
+	}
 	if !r.HideUsage {
 		return g.deliver(base, out, r.Body(model))
 	}

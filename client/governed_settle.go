@@ -1,7 +1,9 @@
 package client
 
 import (
+	"maps"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/bursar-dev/bursar/client/internal/meter"
@@ -68,7 +70,7 @@ func (g *Governed) book(a *provider.Answer) *Event {
 	}
 	e := g.bill(a)
 	g.learnServed(a)
-	g.meter.LearnLimit(a, meter.StatedLimit(g.request))
+	g.meter.LearnLimit(a, g.meter.SentLimit())
 	if a.Told && a.Usage.Reasoning > 0 {
 		g.meter.LearnReasoning(false)
 	}
@@ -145,7 +147,26 @@ func (g *Governed) bill(a *provider.Answer) Event {
 	if id := answerID(a); id != "" {
 		e.Metadata = g.with(map[string]string{"answer": id})
 	}
+	if limit := g.OutputLimit(); limit > 0 && a.Usage.Output >= g.meter.SentLimit() {
+		e.note(metadataLimitReached, strconv.FormatInt(limit, 10))
+	}
 	return e
+}
+
+// note adds to the event's metadata, which it may share with its call. It adds nothing to metadata that is nearly
+// full: the ledger would refuse the event.
+func (e *Event) note(name, value string) {
+	const maxPairs, maxBytes = 31, 4<<10 - 64 // a journal may add one pair
+	size := len(name) + len(value)
+	for name, value := range e.Metadata {
+		size += len(name) + len(value)
+	}
+	if len(e.Metadata) >= maxPairs || size > maxBytes {
+		return
+	}
+	noted := make(map[string]string, len(e.Metadata)+1)
+	maps.Copy(noted, e.Metadata)
+	noted[name], e.Metadata = value, noted
 }
 
 // mark adds a reason why the event's cost may be wrong.

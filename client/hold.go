@@ -41,14 +41,12 @@ const noWaitingPlace = "Too many of the account's requests are already waiting f
 
 // reserve holds what the call needs. After a refusal that waits accepts, it tries again for a while.
 func (t *Transport) reserve(ctx context.Context, account string, c CheckRequest, waits func(*CheckResponse) bool) (*Reservation, error) {
-	until := time.Now().Add(holdWait)
+	return t.reserveUntil(ctx, time.Now().Add(holdWait), account, c, waits)
+}
+
+func (t *Transport) reserveUntil(ctx context.Context, until time.Time, account string, c CheckRequest, waits func(*CheckResponse) bool) (*Reservation, error) {
 	for try := 0; ; try++ {
-		r, err := t.Client.Reserve(ctx, c, aiHoldTTL)
-		if RefusesNewFields(err) {
-			if c, err = olderCheck(c); err == nil {
-				r, err = t.Client.Reserve(ctx, c, aiHoldTTL)
-			}
-		}
+		r, err := t.reserveAfterEnded(ctx, c)
 		denied, ok := errors.AsType[*DeniedError](err)
 		if !ok || !waits(denied.Decision) || time.Now().After(until) {
 			return r, err
@@ -62,6 +60,36 @@ func (t *Transport) reserve(ctx context.Context, account string, c CheckRequest,
 		}
 		if !sleep(ctx, backoff(holdPoll, time.Second, try)) {
 			return r, err
+		}
+	}
+}
+
+// A response reaches its caller before its settlement frees its place under a concurrency limit. So a caller who makes
+// one call after another would be refused for a call that has ended.
+const settleWait = 2 * time.Second // for the settlements that this process has under way
+
+// endedElsewhere are the pauses for a settlement of another gateway, or for one whose stream has yet to close.
+var endedElsewhere = [...]time.Duration{0, 10 * time.Millisecond, 30 * time.Millisecond, 60 * time.Millisecond}
+
+// reserveAfterEnded reserves, and takes a refusal by a concurrency limit only once the calls that have ended are settled.
+func (t *Transport) reserveAfterEnded(ctx context.Context, c CheckRequest) (*Reservation, error) {
+	for try := 0; ; try++ {
+		r, err := t.Client.Reserve(ctx, c, aiHoldTTL)
+		if RefusesNewFields(err) {
+			if c, err = olderCheck(c); err == nil {
+				r, err = t.Client.Reserve(ctx, c, aiHoldTTL)
+			}
+		}
+		denied, ok := errors.AsType[*DeniedError](err)
+		if !ok || !denied.Decision.ConcurrencyLimited || try == len(endedElsewhere) || !sleep(ctx, endedElsewhere[try]) {
+			return r, err
+		}
+		if j, ok := t.journal().(interface{ Flush(context.Context) error }); ok {
+			settled, cancel := context.WithTimeout(ctx, settleWait)
+			late := j.Flush(settled) != nil && settled.Err() != nil
+			if cancel(); late {
+				return r, err
+			}
 		}
 	}
 }

@@ -23,6 +23,8 @@ type Route struct {
 	Finishes bool
 	// Drains: it may do so. A stream is still held step by step, and ended at a hard limit.
 	Drains bool
+	// LimitField is the provider's name for a chat's output limit, for one that a strict policy adds. Empty: the model's name decides.
+	LimitField string `json:"-"`
 
 	PriceAs     map[string]string // the price book's entry for a model
 	PricePrefix string            // PREFIX/MODEL is looked up before MODEL

@@ -131,7 +131,11 @@ func (t *Transport) RoundTrip(req *http.Request) (*http.Response, error) {
 	}
 	host := req.URL.Hostname()
 	r.CostInDollars = provider.StatesDollars(host)
-	call, err := t.AdmitTo(req.Context(), r, who, Route{Provider: req.URL.Host, Model: r.Model, PriceFactor: who.PriceFactor, Region: cmp.Or(who.Region, RegionOf(host))})
+	to := Route{Provider: req.URL.Host, Model: r.Model, PriceFactor: who.PriceFactor, Region: cmp.Or(who.Region, RegionOf(host))}
+	if strings.HasSuffix("."+host, ".api.openai.com") {
+		to.LimitField = "max_completion_tokens"
+	}
+	call, err := t.AdmitTo(req.Context(), r, who, to)
 	if err != nil {
 		return Refused(req, e.Dialect, err), nil
 	}
@@ -203,6 +207,14 @@ func (inMemory) Begin(Event) error              { return nil }
 func (inMemory) Progress(string, Usage, string) {}
 func (inMemory) Drop(string)                    {}
 
+// Flush waits for the calls that have ended.
+func (j inMemory) Flush(ctx context.Context) error {
+	if j.Recorder == nil {
+		return nil
+	}
+	return j.Recorder.Flush(ctx)
+}
+
 func (j inMemory) Settle(e Event) {
 	if j.Recorder == nil {
 		return // closed before its first call
@@ -220,6 +232,8 @@ const (
 	HeaderResetsAt = "Bursar-Resets-At" // when the budget that refused a call resets, in RFC 3339
 	HeaderFallback = "Bursar-Fallback"  // the model that a gateway has called in place of the requested one
 	HeaderWarnings = "Bursar-Warnings"  // soft limits that are exceeded
+
+	HeaderOutputLimit = "Bursar-Output-Limit" // the output limit that a strict policy has lowered or added
 
 	HeaderTranslated = "Bursar-Translated" // the provider's API, if a gateway has translated the call
 	HeaderDropped    = "Bursar-Dropped"    // the fields of a translated request that were left out or limited

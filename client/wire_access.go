@@ -64,6 +64,7 @@ type Policy struct {
 	Budgets    []Budget    `json:"budgets" required:"false" nullable:"false" doc:"given to each key or entity that the policy is bound to, and deleted with the binding"`
 	Fallbacks  []Fallback  `json:"fallbacks,omitempty" doc:"models that gateways try when a budget for some models refuses a call; the first match decides"`
 	Holds      string      `json:"holds,omitempty" enum:"full" doc:"full: AI calls reserve their maximum cost (max_tokens); default: their usual cost"`
+	Strict     bool        `json:"strict,omitempty" doc:"the provider enforces hard limits: gateways reserve each call's whole output limit, lower it to what the budgets can pay, and refuse what has no price"`
 	Default    bool        `json:"default" required:"false" doc:"it counts for the whole account, after all others; an account has one"`
 	ReadOnly   bool        `json:"read_only,omitempty" readOnly:"true" doc:"in a list: the caller may not change it"`
 	Warnings   []string    `json:"warnings,omitempty" readOnly:"true" doc:"warnings, such as a rule that can never match or that blocks every call"`

@@ -98,6 +98,9 @@ type CheckResponse struct {
 	AllowUnpriced       bool `json:"allow_unpriced,omitempty"`        // a policy allows calls without a price under a hard dollar budget
 	RefuseUnpricedTools bool `json:"refuse_unpriced_tools,omitempty"` // a policy refuses requests that offer a hosted tool without a price
 
+	Strict             bool `json:"strict,omitempty"`              // a strict policy applies: reserve the whole output limit, and lower it to what the budgets can pay
+	ConcurrencyLimited bool `json:"concurrency_limited,omitempty"` // the rate limit that has refused is a concurrency limit
+
 	Derived map[string]int `json:"derived,omitempty"` // the decimals of each capability that is derived from cost and has a budget for the call
 
 	Guardrails         []string    `json:"guardrails,omitempty"`          // ids of those that the call's policies name, in the policies' order

@@ -132,6 +132,9 @@ type Decision struct {
 	Priced          bool `msgpack:",omitempty"` // of an allowed call: a quote of it would be complete
 	CostlyReasoning bool `msgpack:",omitempty"` // of an allowed call: its output would cost more as reasoning
 
+	Strict             bool `msgpack:",omitempty"` // a strict policy applies; also of a refusal
+	ConcurrencyLimited bool `msgpack:",omitempty"` // the rate limit that has refused is a concurrency limit
+
 	// What policies want of a gateway where a price is missing.
 	AllowUnpriced       bool `msgpack:",omitempty"`
 	RefuseUnpricedTools bool `msgpack:",omitempty"`

@@ -89,6 +89,7 @@ func (e *Enforcer) answerCall(ctx context.Context, c *Call, d *Decision, sc *scr
 		} else if by >= 0 {
 			return e.limitedBefore(ctx, c, d, sc, by, at)
 		}
+		sc.noteStrict(d)
 	}
 	if c.asksOnlyLists() {
 		d.Allowed, d.Code = true, CodeOK

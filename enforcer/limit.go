@@ -83,7 +83,7 @@ func (e *Enforcer) limited(d *Decision, c *rate.Claim, by claimed, wait int64) {
 	p, l := by.bound.rules, by.limiter
 	d.Code, d.RetryAfter, d.Policy, d.BoundTo, d.Detail = CodeRateLimited, wait, p.ID, by.bound.to, l.reached(c)
 	if l.rule == nil {
-		d.RetryAfter = concurrentRetry
+		d.RetryAfter, d.ConcurrencyLimited = concurrentRetry, true
 	}
 }
 

@@ -396,3 +396,13 @@ func TestOnlyARecordWithANewFormTakesTheNewVersion(t *testing.T) {
 		}
 	}
 }
+
+func TestNoOtherPolicyLoosensAStrictOne(t *testing.T) {
+	n := pricedNode(t, fsm.Version6)
+	n.policies(map[string][]string{"lenient": {"alice"}, "capped": {"team"}},
+		access.Policy{ID: "lenient", AllowUnpriced: true}, access.Policy{ID: "capped", Strict: true})
+	a := n.checkOf(`"model":"small"`)
+	if a.json["strict"] != true || a.json["holds"] != "full" || a.json["refuse_unpriced_tools"] != true || a.json["allow_unpriced"] != nil {
+		t.Error(a.text)
+	}
+}

@@ -71,7 +71,7 @@ func (e *Enforcer) costBudget(sc *scratch, book *price.Book, p *CallPart, now in
 // refuseUnpriced lets the first policy that refuses calls without a price decide, unless another allows them.
 func (e *Enforcer) refuseUnpriced(c *Call, d *Decision, sc *scratch, p *CallPart, cost price.Cost) bool {
 	for _, b := range sc.bound {
-		if !b.rules.RefuseUnpriced || d.AllowUnpriced {
+		if refuses := b.rules.RefuseUnpriced || b.rules.Strict; !refuses || d.AllowUnpriced {
 			continue
 		}
 		why := fmt.Sprintf("the model %q has no price%s, so a hard budget cannot count the call. "+
@@ -96,4 +96,14 @@ func missingPrice(p *CallPart, cost price.Cost) string {
 		return fmt.Sprintf(" at the speed %q", p.Conditions.Speed)
 	}
 	return " for " + cost.NoUsage.String()
+}
+
+// noteStrict adds to a decision all that a strict policy implies. No other policy loosens it.
+func (sc *scratch) noteStrict(d *Decision) {
+	for _, b := range sc.bound {
+		if b.rules.Strict && !b.rules.Observe {
+			d.Strict, d.FullHold, d.RefuseUnpricedTools, d.AllowUnpriced = true, true, true, false
+			return
+		}
+	}
 }

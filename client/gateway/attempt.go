@@ -84,7 +84,8 @@ func (g *Gateway) attempt(c *call, to route, spare bool) *providerAttempt {
 func (a *providerAttempt) send(ctx context.Context, c *call, to route, spare bool) (*http.Response, error) {
 	h := hop{to.incoming(c.r), to, c.request}
 	out, err := h.outgoing(ctx)
-	if err == nil && !c.copied && (c.request.HideUsage || c.request.Rewrite != nil || to.model != c.said) {
+	edited := c.request.HideUsage || c.request.Rewrite != nil || to.model != c.said || c.governed.OutputLimit() > 0
+	if err == nil && edited && !c.copied {
 		err = c.memory.Grow(c.bodyBytes)
 		c.copied = err == nil
 	}

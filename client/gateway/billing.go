@@ -24,12 +24,15 @@ const (
 // billing returns how the provider names and bills the model.
 func (r route) billing() client.Route {
 	to := client.Route{
-		Provider: r.scope() + "/" + r.ID, Own: r.Own, Model: r.model, Alias: r.alias,
+		Provider: r.scope() + "/" + r.ID, Own: r.Own, Model: r.model, Alias: r.alias, LimitField: r.Quirks["output_limit_field"],
 		Finishes: r.Hangup() == OnHangupFinish, Drains: r.Hangup() == OnHangupDrain,
 		PriceAs: r.PriceAs, PricePrefix: cmp.Or(r.PricePrefix, r.ID), PriceFactor: r.PriceFactor,
 	}
 	if r.PricePrefix == "" && r.ID == r.Kind { // the kind knows where its name stands
 		to.PricePrefix = ""
+	}
+	if to.LimitField == "" && r.isOpenAI() {
+		to.LimitField = "max_completion_tokens"
 	}
 	r.kind().price(r, &to)
 	return to

@@ -79,7 +79,7 @@ func TestAResponseThatDoesNotFitNamesTheCause(t *testing.T) {
 			})
 			r.gateway.bodies.Bytes = 4 << 20
 			status, h, body := r.post(chatPath, callOfSize(0))
-			if e := r.node.lines(t, 1)[0]; status != c.status || !strings.Contains(body, c.want) || h.Get("X-Should-Retry") != c.retry || e.Usage["output_tokens"] != usualAtFirst || len(e.Uncertain) == 0 {
+			if e := r.node.lines(t, 1)[0]; status != c.status || !strings.Contains(body, c.want) || h.Get("X-Should-Retry") != c.retry || e.Usage["output_tokens"] < usualAtFirst || len(e.Uncertain) == 0 {
 				t.Errorf("a response of %s bytes gives %d %s, and %+v", c.length, status, body, e)
 			}
 		})

@@ -34,6 +34,7 @@ type node struct {
 	unpriced string // a model without a price
 	dollars  bool   // a hard budget in dollars applies
 	quotes   int    // that were asked for
+	strict   bool   // and has output limits lowered
 	full     bool   // a policy wants whole answers held
 
 	prices         map[string]price               // not nil: the budget is one of dollars; see node_prices_test.go
@@ -94,7 +95,7 @@ func (n *node) take(id string, amount int64) *client.CheckResponse {
 
 func (n *node) check(c client.CheckRequest) *client.CheckResponse {
 	d := n.decide(c)
-	if d.Allowed && n.full {
+	if d.Strict = n.strict; d.Allowed && (n.full || n.strict) {
 		d.Holds = client.HoldsFull
 	}
 	d.ToolLists = n.policy.ToolLists

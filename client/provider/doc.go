@@ -8,6 +8,7 @@
 //     nothing around them: the model, where an alias is used, and
 //     stream_options.include_usage, which a chat stream needs to tell its usage.
 //     Only Request.Rewrite changes more, for a cloud that wants the same format in another envelope.
+//     Request.Limited also changes the output limit, for a strict policy.
 //   - What was asked for on the client's behalf is taken out of the answer again.
 //   - A body that names something twice, or twice but for case, is refused: parsers
 //     differ in which of the two they read, so the call that is judged would not be the call that is made.
@@ -34,7 +35,7 @@
 //
 // Requests: endpoint.go (paths) · request.go (parameters) · tools.go (tools and other models) · prompt.go (prefixes,
 // cache lifetimes) · estimate.go · estimate_steps.go (tokens of a text) · form.go (uploads) · media.go (images and audio) · body.go (what is sent) ·
-// tool_limit.go (how often hosted tools may run) · litellm.go (LiteLLM's names for a customer).
+// output_limit.go (lowering it) · tool_limit.go (how often hosted tools may run) · litellm.go (LiteLLM's names for a customer).
 //
 // Responses: answer.go (whole) · stream.go, stream_usage.go, reasoning.go, event.go, chunk_pattern.go (streamed) · fields.go (the tables of usage) · report.go (one usage
 // object) · iterations.go (Anthropic's list) · hosted.go (tools that ran) · bill.go (all of them together) ·

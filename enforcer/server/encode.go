@@ -182,6 +182,9 @@ func (w *encoder) decision(d *enforcer.Decision, explain bool) {
 		}
 		w.end(false)
 	}
+	if d.Strict {
+		w.boolField("strict", true)
+	}
 	if d.Allowed {
 		w.granted(d)
 	} else {
@@ -251,6 +254,9 @@ func (w *encoder) granted(d *enforcer.Decision) {
 func (w *encoder) refused(d *enforcer.Decision) {
 	if d.RetryAfter > 0 {
 		w.intField("retry_after_ms", d.RetryAfter)
+	}
+	if d.ConcurrencyLimited {
+		w.boolField("concurrency_limited", true)
 	}
 	if d.Policy != "" {
 		w.stringField("policy", d.Policy)

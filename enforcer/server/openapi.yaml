@@ -490,6 +490,8 @@ components:
         request_url: {type: string, description: Where the key's owner can request a raise.}
         fallback: {type: string, description: A model that a policy names to try instead.}
         holds: {type: string, enum: [full], description: A policy asks you to reserve the whole output limit.}
+        strict: {type: boolean, description: "A strict policy applies: reserve the whole output limit, and lower it to what the budgets can pay. A refusal has it, too."}
+        concurrency_limited: {type: boolean, description: The rate limit that has refused is a concurrency limit.}
         costly_reasoning: {type: boolean, description: 'If allowed, the output would cost more as reasoning. If the model may reason, reserve `reasoning_tokens`, too.'}
         priced: {type: boolean, description: 'If allowed, the price book has a price for all of the call''s usage.'}
         allow_unpriced: {type: boolean, description: A policy allows calls without a price under a hard dollar limit.}

@@ -68,6 +68,7 @@ type policyDocument struct {
 	Budgets    []budgetDocument `json:"budgets"`
 	Default    bool             `json:"default"`
 	Holds      string           `json:"holds,omitempty"`
+	Strict     bool             `json:"strict,omitempty"`
 	Fallbacks  []Fallback       `json:"fallbacks,omitempty"`
 
 	AllowUnpriced       bool `json:"allow_unpriced,omitempty"`
@@ -110,7 +111,7 @@ func (p *Policy) document() any {
 		ID: p.ID, Name: p.Name, Mode: "enforce", Models: p.Models.document(), IPs: p.IPs.document(), Members: p.Members.document(),
 		RateLimits: []limitDocument{}, Concurrent: p.Concurrent, Budgets: []budgetDocument{}, Default: p.Default, Fallbacks: p.Fallbacks,
 		AllowUnpriced: p.AllowUnpriced, RefuseUnpriced: p.RefuseUnpriced, RefuseUnpricedTools: p.RefuseUnpricedTools, ForbidChildKeys: p.ForbidChildKeys,
-		ConfineObjects: p.ConfineObjects, WaitForApproval: p.WaitForApproval, Guardrails: p.Guardrails,
+		ConfineObjects: p.ConfineObjects, WaitForApproval: p.WaitForApproval, Guardrails: p.Guardrails, Strict: p.Strict,
 	}
 	if p.Tools != nil {
 		d.Tools = new(p.Tools.document())

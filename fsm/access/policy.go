@@ -17,6 +17,7 @@ type Policy struct {
 	Default bool   `msgpack:"default,omitempty"` // it applies to the whole account, after all others
 
 	FullHold bool `msgpack:"full_hold,omitempty"` // gateways hold all that an answer in one piece may take
+	Strict   bool `msgpack:"strict,omitempty"`    // they also lower output limits, and nothing passes without a price; from cluster version 6 on
 
 	AllowUnpriced       bool `msgpack:"allow_unpriced,omitempty"`  // gateways pass calls without a price under a hard dollar budget
 	RefuseUnpriced      bool `msgpack:"refuse_unpriced,omitempty"` // nodes refuse them for every caller; from cluster version 5 on

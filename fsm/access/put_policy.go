@@ -29,6 +29,9 @@ func (PutPolicy) kind() kind { return kindPutPolicy }
 
 // Needs implements fsm.Versioned.
 func (c PutPolicy) Needs() fsm.Version {
+	if c.Policy.Strict {
+		return fsm.Version6
+	}
 	if c.Policy.RefuseUnpriced || c.Policy.ConfineObjects || c.Policy.WaitForApproval != 0 || c.Policy.Tools != nil || len(c.Policy.Guardrails) > 0 {
 		return fsm.Version5
 	}
@@ -109,6 +112,9 @@ func checkPolicy(p *Policy, v fsm.ModuleView) *fsm.Error {
 	}
 	if p.RefuseUnpriced && p.AllowUnpriced {
 		f.Add("refuse_unpriced", "contradicts allow_unpriced; set one of them")
+	}
+	if p.Strict && p.AllowUnpriced {
+		f.Add("strict", "contradicts allow_unpriced; set one of them")
 	}
 	if len(p.RateLimits) > MaxRateLimits {
 		f.Add("rate_limits", "has %d items; list at most %d", len(p.RateLimits), MaxRateLimits)

@@ -202,6 +202,9 @@ func (t *tenant) putPolicy(s step) {
 	if t.fullHolds = s.has("full_holds"); t.fullHolds {
 		body["holds"] = "full"
 	}
+	if t.strict = s.has("strict"); t.strict {
+		body["strict"], t.fullHolds = true, true
+	}
 	if s.has("wait") {
 		body["wait_for_approval_ms"], t.waits = s.duration("wait", 0).Milliseconds(), true
 	}

@@ -17,6 +17,10 @@ import (
 const (
 	// mostPromptTokens bounds what a gateway estimates for a prompt, with its margin.
 	mostPromptTokens = 12
+	// templateTokens is what a strict call reserves besides.
+	templateTokens = 64
+	// usualTokens is the least that a gateway takes for the usual output of the model finisher.
+	usualTokens = 256
 	// decisionTime bounds the time from a gateway's last check to its effect, on a healthy cluster.
 	decisionTime = 100 * time.Millisecond
 )
@@ -32,6 +36,7 @@ type chat struct {
 	style    string      // of the provider's stream
 	reasons  bool        // its output is billed as reasoning
 	full     bool        // a policy has its worst case reserved
+	strict   bool        // and is charged that, unless its usage is reported
 	span     oracle.Span // as its caller saw it
 	response *httptest.ResponseRecorder
 }
@@ -76,7 +81,7 @@ func (t *tenant) chat(s step) {
 		if t.guarded {
 			c.finding = findings[s.text("finding", "")]
 		}
-		c.full = t.fullHolds
+		c.full, c.strict = t.fullHolds, t.strict
 		c.style = c.streamStyle()
 		c.reasons = s.args[2] == thinker && (!s.has("stream") || c.style == "summary" || c.style == "unasked")
 		c.prompt = t.provider.expect(&order{takes: s.duration("takes", 0), fails: s.has("fails"), word: c.finding.word, style: c.style, reasons: c.reasons})
@@ -109,6 +114,9 @@ func (c *chat) streamStyle() string {
 // most returns the most that the call can reserve.
 func (c *chat) most() oracle.Usage {
 	most := oracle.Usage{Requests: 1, Input: mostPromptTokens, Output: c.step.number("stream", c.step.number("output", answerTokens))}
+	if c.strict {
+		most.Input += templateTokens
+	}
 	if c.step.args[2] == thinker {
 		most.Reasoning = most.Output
 	}
@@ -187,14 +195,20 @@ func (c *chat) bill() {
 		if books.style == "unasked" { // its first second is taken for latency
 			bill.Least.Output = max(0, bill.Least.Output-chunkTokens*int64(time.Second/chunkTime))
 		}
+		if c.strict {
+			bill.Most = c.most()
+		}
 		bill.Least.Reasoning = min(bill.Least.Reasoning, bill.Least.Output)
 	}
 	if books.model == finisher && books.finishesUnseen() { // so its input is estimated
-		bill.Least.Input, bill.Most.Input = 1, mostPromptTokens
+		bill.Least.Input, bill.Most.Input = 1, c.most().Input
 	}
 	if c.gateway.crashedIn(c.span) && books.arrived != 0 { // it is charged what the journal has, or else its reservation
 		const forgotten = chunkTokens * int64(time.Second/chunkTime+1)
 		bill = oracle.Bill{Least: oracle.Usage{Requests: 1, Input: 1, Output: min(bill.Least.Output, books.output-forgotten)}, Most: c.most(), Optional: books.output == 0}
+	}
+	if unseen := books.finishesUnseen() || c.gateway.crashedIn(c.span); books.model == finisher && unseen && !c.full {
+		bill.Least.Output = min(bill.Least.Output, usualTokens)
 	}
 	if books.output > 0 || bill.Optional {
 		c.Bills[c.Name] = bill
@@ -247,6 +261,9 @@ func (c *chat) complete(lines []ledgerLine) {
 		c.Orphan = &oracle.Hold{Span: oracle.Span{From: c.span.From, To: t.faults.DoneBy(c.span.To + time.Minute)}, Total: c.most()}
 	}
 	c.Holds = []oracle.Hold{{Span: oracle.Span{From: c.Admitted.From, To: c.Settled.To}, Total: c.most()}}
+	if c.strict { // it had a smaller reservation before it waited
+		c.Holds = append([]oracle.Hold{{Span: oracle.Span{From: c.span.From, To: c.span.From + decisionTime}, Total: c.most()}}, c.Holds...)
+	}
 	if c.step.has("stream") && strings.Contains(c.refusal(), "udget") {
 		t.addRefusal(oracle.Refusal{Span: oracle.Span{From: c.Admitted.From, To: c.span.To}, Call: c.Call, Wanted: c.most()})
 	}
@@ -301,7 +318,7 @@ func (c *chat) notSent() {
 	}
 	// A policy's full hold follows a smaller one, which is released if the full one is refused.
 	c.Holds = []oracle.Hold{{Span: oracle.Span{From: c.span.From, To: c.Settled.To}, Total: c.most()}}
-	if !c.step.has("stream") && c.finding.mark == "" { // a request is scanned while it has its reservation
+	if !c.step.has("stream") && c.finding.mark == "" && !c.strict { // a request is scanned while it has its reservation
 		c.Holds = nil
 	}
 }

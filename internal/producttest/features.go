@@ -224,6 +224,7 @@ var features = []feature{
 	{name: "costly reasoning", percent: 20, setUp: func(g *generator) { g.models = append(g.models, thinker, thinker) }, verbs: []string{"chat"}, vary: sometimes(60, "effort", "none", "none", "high")},
 	{name: "fallbacks", percent: 20, setUp: func(g *generator) { g.add(newStep("policy").set("fallback", "")) }, verbs: budgetVerbs, vary: sometimes(50, "model", "large")},
 	{name: "full holds", percent: 15, setUp: func(g *generator) { g.add(newStep("policy").set("full_holds", "")) }, verbs: []string{"policy"}, vary: sometimes(100, "full_holds", "")},
+	{name: "strict policies", percent: 15, setUp: func(g *generator) { g.add(newStep("policy").set("strict", "")) }, verbs: []string{"policy"}, vary: sometimes(100, "strict", "")},
 	{name: "waiting for approval", percent: 20, verbs: []string{"policy"}, vary: sometimes(100, "wait", "5s", "40s"), weight: 2,
 		setUp: func(g *generator) { g.add(newStep("policy").set("wait", "40s")) },
 		act: func(g *generator) {

@@ -25,6 +25,28 @@ type gatewayProcess struct {
 	requests atomic.Int64  // to nodes, in progress
 	crashed  atomic.Int64  // when, as an oracle.Time; 0: it runs
 	down     time.Duration // how long it stayed down then
+	resumes  atomic.Int64  // when its pause ends, in Unix nanoseconds
+}
+
+// awake waits while the gateway is paused. It then sends and receives nothing, but its timers run.
+func (g *gatewayProcess) awake() { time.Sleep(time.Until(time.Unix(0, g.resumes.Load()))) }
+
+// pausingConn is a gateway's connection to the provider.
+type pausingConn struct {
+	net.Conn
+	g *gatewayProcess
+}
+
+// Read implements net.Conn.
+func (c pausingConn) Read(p []byte) (int, error) {
+	defer c.g.awake()
+	return c.Conn.Read(p)
+}
+
+// Write implements net.Conn.
+func (c pausingConn) Write(p []byte) (int, error) {
+	c.g.awake()
+	return c.Conn.Write(p)
 }
 
 var errCrashed = &net.OpError{Op: "dial", Net: "tcp", Err: syscall.ENETDOWN}
@@ -38,7 +60,7 @@ func (r *run) startGateway(name string, after *gatewayProcess) {
 		time.Sleep(after.down)
 	}
 	c := newClient(func(request *http.Request) (*http.Response, error) {
-		if g.crashed.Load() != 0 {
+		if g.awake(); g.crashed.Load() != 0 {
 			return nil, errCrashed
 		}
 		g.requests.Add(1)
@@ -53,7 +75,11 @@ func (r *run) startGateway(name string, after *gatewayProcess) {
 		if g.crashed.Load() != 0 {
 			return nil, errCrashed
 		}
-		return r.network.Host(name).Dial(ctx, addr)
+		conn, err := r.network.Host(name).Dial(ctx, addr)
+		if err != nil {
+			return nil, err
+		}
+		return pausingConn{conn, g}, nil
 	}}
 	aliases := map[string]string{"fast": "small"}
 	g.Gateway = must(gateway.New(gateway.Options{Client: c, Dir: g.dir, Transport: out, Logger: r.logger().With("gateway", name), Providers: services{gateway.Fixed{

@@ -47,7 +47,8 @@ type order struct {
 	word  string // that it says; empty: " the"
 	style string // of a stream; see piece
 
-	reasons bool // its output is billed as reasoning
+	reasons    bool // its output is billed as reasoning
+	relentless bool // see reasonToTheLimit
 
 	arrived  oracle.Time // 0: never
 	requests int
@@ -139,6 +140,10 @@ func (p *provider) serveChat(w http.ResponseWriter, r *http.Request, q providerR
 		}
 		return
 	}
+	if o.relentless {
+		p.reasonToTheLimit(w, prompt, q)
+		return
+	}
 	if time.Sleep(o.takes); o.fails {
 		w.WriteHeader(http.StatusInternalServerError)
 		fmt.Fprint(w, `{"error":{"message":"The server had an error.","type":"server_error"}}`)
@@ -181,6 +186,22 @@ func (p *provider) serveChat(w http.ResponseWriter, r *http.Request, q providerR
 	send(`"choices":[{"index":0,"delta":{},"finish_reason":"length"}]`)
 	send(`"choices":[],` + usage())
 	fmt.Fprint(w, "data: [DONE]\n\n")
+}
+
+// reasonToTheLimit reasons in silence up to the output limit, and bills that whatever happens to the connection.
+func (p *provider) reasonToTheLimit(w http.ResponseWriter, prompt string, q providerRequest) {
+	if q.MaxTokens == 0 {
+		p.run.fail(oracle.Overspend, "the provider got %s without an output limit", prompt)
+	}
+	time.Sleep(p.books(prompt, func(o *order) { o.output += q.MaxTokens }).takes)
+	end := fmt.Sprintf(`{"model":%q,"choices":[{"index":0,%q:{"role":"assistant"},"finish_reason":"length"}],`+
+		`"usage":{"prompt_tokens":%d,"completion_tokens":%d,"completion_tokens_details":{"reasoning_tokens":%[4]d}}}`,
+		q.Model, map[bool]string{false: "message", true: "delta"}[q.Stream], promptTokens, q.MaxTokens)
+	if q.Stream {
+		w.Header().Set("Content-Type", "text/event-stream")
+		end = "data: " + end + "\n\ndata: [DONE]\n\n"
+	}
+	fmt.Fprint(w, end)
 }
 
 // piece returns the events for a piece of a stream's output. The styles are:

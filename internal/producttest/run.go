@@ -58,9 +58,7 @@ type run struct {
 
 // Run plays a script and judges it. It has to be called in a testing/synctest bubble of its own.
 func Run(script Script) Result {
-	r := &run{midnight: time.Now(), network: memnet.New(), nodes: map[string]*atomic.Pointer[node]{}, gateways: map[string]*gatewayProcess{}, tenants: map[string]*tenant{}}
-	r.checks = map[string][]sentCheck{}
-	time.Sleep(startTime)
+	r := newRun()
 	if r.start() {
 		for _, s := range script {
 			r.note("%v", s)
@@ -78,6 +76,13 @@ func Run(script Script) Result {
 	}
 	oracle.Sort(result.Violations)
 	return result
+}
+
+func newRun() *run {
+	r := &run{midnight: time.Now(), network: memnet.New(), nodes: map[string]*atomic.Pointer[node]{}, gateways: map[string]*gatewayProcess{}, tenants: map[string]*tenant{}}
+	r.checks = map[string][]sentCheck{}
+	time.Sleep(startTime)
+	return r
 }
 
 func (r *run) start() bool {

@@ -37,6 +37,7 @@ type tenant struct {
 	waits        bool             // or has ever had calls wait for approval
 	guarded      bool             // its policy names the guardrail
 	fullHolds    bool             // its policy has the worst case reserved
+	strict       bool             // and output limits lowered
 	reservations []*reservation
 	chats        []*chat
 	toolCalls    []toolCall

@@ -29,7 +29,7 @@ var verbs = map[string]verb{
 	"key":       {"NAME ENTITY", "", (*tenant).createKey},
 	"child":     {"NAME KEY METRIC LIMIT", "every model", (*tenant).createChild},
 	"revoke":    {"CHILD", "", (*tenant).revokeChild},
-	"policy":    {"", "fallback full_holds wait guardrail", (*tenant).putPolicy},
+	"policy":    {"", "fallback full_holds strict wait guardrail", (*tenant).putPolicy},
 	"decide":    {"", "deny as", acting((*tenant).decide)},
 
 	// roles.go and names.go

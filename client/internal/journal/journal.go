@@ -201,6 +201,9 @@ func (j *Journal) Settle(event client.Event) {
 	}
 }
 
+// Flush waits until the ledger has the calls that are settled now, except those of accounts with a backlog.
+func (j *Journal) Flush(ctx context.Context) error { return j.recorder.Flush(ctx) }
+
 // Drop implements client.Journal. The next process must not charge the call, so the line is written at once.
 func (j *Journal) Drop(id string) {
 	j.end(id)

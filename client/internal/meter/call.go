@@ -45,6 +45,7 @@ type Call struct {
 	// Budgeted: a budget applies, so the call has a reservation.
 	Budgeted bool
 
+	limit outputLimit // of a strict call
 	run
 }
 

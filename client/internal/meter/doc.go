@@ -17,6 +17,7 @@
 //	amount.go     what is reserved
 //	plan.go       the first reservation
 //	limit.go      output limits that a provider may pass
+//	strict.go     the output limit that a strict call can pay for
 //	run.go        the growths of a running call
 //	steps.go      their sizes
 //	silence.go    the time in which a model may make tokens that do not show

@@ -20,6 +20,14 @@ func (c *Call) trustedLimit() int64 {
 	if c.Guess.passesLimit {
 		return 0
 	}
+	return c.SentLimit()
+}
+
+// SentLimit returns the output limit that the provider gets, of all choices together; 0: there is none.
+func (c *Call) SentLimit() int64 {
+	if c.limit.sent > 0 {
+		return c.limit.sent * c.Request.Choices
+	}
 	return StatedLimit(c.Request)
 }
 
@@ -44,7 +52,8 @@ func (c *Call) liftLimit(a *provider.Answer) {
 	if !c.silence.open || c.Reserved.limit == 0 {
 		return
 	}
-	reasonsAtLimit := a.Thinking && c.shown(a)+minNotice >= c.Reserved.limit
+	// A strict call may have a low limit, and reaching that in its reasoning is no sign.
+	reasonsAtLimit := c.Mode != Strict && a.Thinking && c.shown(a)+minNotice >= c.Reserved.limit
 	if reasonsAtLimit || c.MayPassLimit(c.Model) || c.MayPassLimit(a.Model) {
 		c.Guess.passesLimit, c.Reserved.limit = true, 0
 	}

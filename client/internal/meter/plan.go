@@ -13,6 +13,10 @@ const (
 	MaxTokens  = 1 << 32 // of one such run
 )
 
+// templateTokens covers what a model's chat template adds, such as a default system prompt. That is far more than a
+// tenth of a short prompt.
+const templateTokens = 64
+
 // Offer is a reservation that a call can start with.
 type Offer struct {
 	Amount
@@ -43,7 +47,7 @@ func (c *Call) tokens(all bool) Amount {
 	switch {
 	case r.Endpoint.InputOnly():
 	case all && m.limit == 0:
-		m.output = r.Limit + usualLimit*r.Choices + c.predicted()
+		m.output = c.SentLimit() + usualLimit*r.Choices + c.predicted()
 	case all:
 		m.output = m.limit
 	case r.Stream:
@@ -61,8 +65,9 @@ func (c *Call) tokens(all bool) Amount {
 	m.output = max(m.output, m.images)
 
 	expected := r.Reasoning == provider.ReasoningOn || g.reasoned
-	costsMost := all && g.costlyReasoning // a model may reason although the request turns that off
-	m.reasons = m.onlyText() && (expected || costsMost)
+	costsMost := all && g.costlyReasoning                     // a model may reason although the request turns that off
+	mayBeCounted := c.Mode == Strict && r.MayReasonSilently() // by a budget of reasoning tokens
+	m.reasons = m.onlyText() && (expected || costsMost || mayBeCounted)
 	if m.limit > 0 {
 		m.output, m.images = min(m.output, m.limit), min(m.images, m.limit)
 	}
@@ -71,7 +76,11 @@ func (c *Call) tokens(all bool) Amount {
 
 // input returns the input tokens that the call reserves.
 func (c *Call) input() int64 {
-	return int64(float64(c.Request.Input+c.Request.Past) * c.Guess.inputRatio)
+	tokens := int64(float64(c.Request.Input+c.Request.Past) * c.Guess.inputRatio)
+	if c.Mode == Strict && !c.Request.Endpoint.InputOnly() {
+		tokens += templateTokens
+	}
+	return tokens
 }
 
 // predicted returns the output tokens that the call is billed if the model rejects all of its prediction.

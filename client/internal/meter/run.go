@@ -14,6 +14,8 @@ type run struct {
 	steps   growthSteps
 	ending  Ending
 
+	inputRefused bool // more input than was estimated could not be reserved
+
 	// Of the latest Observe.
 	hidden        int64   // tokens that may have been made unseen
 	output        int64   // tokens that may have been made before the next Observe
@@ -85,7 +87,7 @@ type Growth struct {
 	Add  Usage
 	// Urgent: the call cannot go on without it. Otherwise it can be asked for while the stream runs.
 	Urgent bool
-	// Large: it is more than the call needs now, so a smaller one follows a refusal.
+	// Large: it is more than the call needs now, so a smaller one or none follows a refusal.
 	Large bool
 
 	tokens int64          // of output
@@ -98,8 +100,9 @@ func (c *Call) Needs(a *provider.Answer, pending bool) Growth {
 	if m.media != nil {
 		return Growth{}
 	}
-	if grown := m.union(Amount{input: a.Usage.Input, cached: a.Usage.Cached}); a.Usage.Input > 0 && grown.input != m.input {
-		return Growth{Kind: Input, Add: Beyond(grown.Usage(), m.Usage()), Urgent: true, input: a.Usage}
+	if grown := m.union(Amount{input: a.Usage.Input, cached: a.Usage.Cached}); grown.input > m.input && !c.inputRefused {
+		// A strict call goes on without it: if it were cut, it would be charged this input and all of its output.
+		return Growth{Kind: Input, Add: Beyond(grown.Usage(), m.Usage()), Urgent: true, Large: c.Mode == Strict, input: a.Usage}
 	}
 	if !c.Budgeted {
 		return Growth{}
@@ -160,9 +163,12 @@ func (m *Amount) With(g Growth) Amount {
 
 // Refused has Needs return a smaller growth in place of a Large one.
 func (c *Call) Refused(g Growth) {
-	if g.Kind == Reasoning {
+	switch g.Kind {
+	case Input:
+		c.inputRefused = true
+	case Reasoning:
 		c.lessReasoning = true
-	} else {
+	default:
 		c.steps.refused()
 	}
 }

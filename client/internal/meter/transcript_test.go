@@ -45,7 +45,7 @@ func TestTranscripts(t *testing.T) {
 }
 
 var (
-	modeNames   = map[string]Mode{"": Probable, "full-holds": WorstCase}
+	modeNames   = map[string]Mode{"": Probable, "full-holds": WorstCase, "strict": Strict}
 	hangupNames = map[string]Hangup{"": Cancels, "drain": Drains, "finish": Finishes}
 	endingNames = map[string]Ending{
 		"completed": Completed, "client-left": ClientLeft, "no-decision": NoDecision, "provider-failed": ProviderFailed, "gateway-stopping": GatewayStopping,

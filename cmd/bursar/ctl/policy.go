@@ -88,6 +88,7 @@ type policySetCmd struct {
 	Fallback    []string `help:"A model for the gateway to try when a budget for some models refuses a call, such as 'claude-opus-*=claude-sonnet-5'; repeatable." placeholder:"FROM=TO"`
 	Concurrent  int64    `help:"Concurrency limit: the most open reservations." placeholder:"N"`
 	Observe     bool     `help:"Refuse nothing, and list what would have been refused."`
+	Strict      bool     `help:"Have the provider enforce hard limits: the gateway reserves each call's whole output limit, lowers it to what the budgets can pay, and refuses what has no price."`
 	FullHolds   bool     `help:"Reserve the maximum cost of AI calls, streams included: the whole output limit and all input at the uncached price, instead of their usual cost."`
 	Default     bool     `help:"Make it the account's default policy, which applies to every call after all other policies. The whole account shares its budgets; for a budget each, see bursar default."`
 
@@ -115,7 +116,7 @@ func (c *policySetCmd) Run(ctx context.Context, k *kong.Context) error {
 			IPs: client.IPLists{Allow: c.AllowIP, Block: c.BlockIP}, Members: client.MemberLists{Allow: c.AllowMember, Deny: c.DenyMember},
 			AllowUnpriced: c.AllowUnpriced, RefuseUnpriced: c.RefuseUnpriced, RefuseUnpricedTools: c.RefuseUnpricedTools, ForbidChildKeys: c.ForbidChildKeys,
 			ConfineObjects: c.ConfineObjects, WaitForApprovalMS: c.WaitForApproval.Milliseconds(),
-			Tools: toolLists(c.AllowTool, c.BlockTool), Guardrails: c.Guardrail,
+			Tools: toolLists(c.AllowTool, c.BlockTool), Guardrails: c.Guardrail, Strict: c.Strict,
 		}
 		if c.Observe {
 			p.Mode = "observe"

@@ -242,6 +242,9 @@ func (r *recorder) fillObjects() {
 	for _, kind := range []string{"", "item", "container", "file", "conversation"} {
 		objects.Items = append(objects.Items, client.StoredResponse{ID: "made-" + kind, Kind: kind, Account: "north", Provider: "reseller", Scope: "all", Unsettled: kind == ""})
 	}
+	if strings.Contains(r.help("policy", "set"), "--strict") {
+		r.run("policy", "set", "north", "capped", "--strict")
+	}
 	if strings.Contains(r.help("policy", "set"), "--confine-objects") {
 		r.run("policy", "set", "north", "private", "--confine-objects")
 		key := r.field(r.run("key", "create", "north", "ann", "uploads", "-o", "json"), "id")

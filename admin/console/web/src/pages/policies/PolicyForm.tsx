@@ -13,6 +13,7 @@ import { flags, quote, Same } from "../../parts/Same";
 import { Failure } from "../../parts/Say";
 import { complete, Fallbacks } from "./Fallbacks";
 import { GuardrailField } from "./Guardrails";
+import { STRICT } from "../../parts/Strict";
 import type { Policy, Rate } from "./rules";
 
 export function PolicyForm({ of: was, bindings, close }: { of?: Policy; bindings?: Schemas["Bindings"]; close: () => void }) {
@@ -58,6 +59,7 @@ export function PolicyForm({ of: was, bindings, close }: { of?: Policy; bindings
           <Fallbacks value={p.fallbacks} onChange={(fallbacks) => change({ fallbacks })} />
           {whole && box("Default policy", "Applies to every call in the account, after all other policies.", p.default, (on) => ({ default: on }))}
           {p.default && list.budgets.length > 0 && <OnePot />}
+          {box("Strict limits", STRICT, p.strict, (on) => ({ strict: on || undefined }))}
           <SimpleGrid cols={{ base: 1, sm: 2 }} verticalSpacing="sm">
             {box("Forbid child keys", "Keys cannot create keys for sub-agents.", p.forbid_child_keys, (on) => ({ forbid_child_keys: on || undefined }))}
             {box("Keep stored objects private", "Only the project that made a file, batch or stored response can use it.", p.confine_objects, (on) => ({ confine_objects: on || undefined }))}
@@ -128,7 +130,7 @@ function command(account: string, id: string, p: Policy): string | undefined {
   return `policy set ${quote(account)} ${quote(id)}${flags({
     name: p.name, "allow-model": p.models?.allow, "block-model": p.models?.block, "allow-tool": p.tools?.allow, "block-tool": p.tools?.block, "allow-ip": p.ips?.allow, "block-ip": p.ips?.block, "allow-member": p.members?.allow, "deny-member": p.members?.deny,
     rate: p.rate_limits?.map((r) => `${r.capability}=${typed(r.capability, r.limit)}/${r.every}${r.burst ? `,${typed(r.capability, r.burst)}` : ""}`), budget,
-    concurrent: p.concurrent, observe: p.mode === "observe", "full-holds": !!p.holds, default: p.default, "forbid-child-keys": p.forbid_child_keys, "confine-objects": p.confine_objects,
+    concurrent: p.concurrent, observe: p.mode === "observe", strict: p.strict, "full-holds": !!p.holds, default: p.default, "forbid-child-keys": p.forbid_child_keys, "confine-objects": p.confine_objects,
     guardrail: p.guardrails, "wait-for-approval": p.wait_for_approval_ms && `${p.wait_for_approval_ms / 1000}s`,
     fallback: p.fallbacks?.map((f) => `${f.from}=${f.to}`), "allow-unpriced": p.allow_unpriced, "refuse-unpriced": p.refuse_unpriced, "refuse-unpriced-tools": p.refuse_unpriced_tools,
   })}`;

@@ -20,7 +20,7 @@ export const rules = (p: Policy): string[] => [
   ...(p.rate_limits ?? []).map((r) => `Rate limit: ${limitText({ ...r, cadence: r.every })}${r.per ? ` per ${r.per}` : ""}`),
   p.concurrent ? `Concurrency: ${p.concurrent}` : "",
   ...(p.budgets ?? []).map((b) => `${p.default ? "Account-wide budget" : "Budget"}: ${limitText(b)}`),
-  p.holds ? "Reserves the maximum cost" : "", p.forbid_child_keys ? "No child keys" : "", p.confine_objects ? "Stored objects are private to their project" : "",
+  p.strict ? "Strict limits" : "", p.holds ? "Reserves the maximum cost" : "", p.forbid_child_keys ? "No child keys" : "", p.confine_objects ? "Stored objects are private to their project" : "",
   ...(p.fallbacks ?? []).map((f) => `${f.from} falls back to ${f.to}`),
   p.wait_for_approval_ms ? `Refused calls wait ${Math.round(p.wait_for_approval_ms / 6_000) / 10} min for approval` : "",
   p.refuse_unpriced ? "Refuses models without a price" : "",

@@ -5,6 +5,7 @@ import { exact, parseAmount } from "../../api/amount";
 import { api, take } from "../../api/client";
 import { useAccount, useChange } from "../../api/queries";
 import { Failure } from "../../parts/Say";
+import { makeStrict, StrictBox } from "../../parts/Strict";
 import { StepForm } from "./Frame";
 
 export function BudgetStep({ next }: { next: () => void }) {
@@ -12,9 +13,13 @@ export function BudgetStep({ next }: { next: () => void }) {
   const [every, setEvery] = useState<"day" | "week" | "month">("day");
   const { zone } = useAccount();
   const limit = parseAmount("usd", amount);
-  const save = useChange((_: void, account) => take(api.PUT("/v1/accounts/{account}/defaults/{id}", {
-    params: { path: { account, id: "everybody" } }, body: { subject: "member", budgets: [{ capability: "usd", limit: limit as unknown as number, cadence: { every, timezone: zone }, alert_thresholds: [80] }] },
-  })), next);
+  const [strict, setStrict] = useState(false);
+  const save = useChange(async (_: void, account) => {
+    await take(api.PUT("/v1/accounts/{account}/defaults/{id}", {
+      params: { path: { account, id: "everybody" } }, body: { subject: "member", budgets: [{ capability: "usd", limit: limit as unknown as number, cadence: { every, timezone: zone }, alert_thresholds: [80] }] },
+    }));
+    if (strict) await makeStrict(account, account);
+  }, next);
   return (
     <StepForm title="Set a budget" about="Each member gets this budget across all of their own keys, including people who join later. They are warned at 80%, and calls beyond it are refused until it resets." submit={() => { if (limit) save.mutate(); }}
       actions={<>
@@ -25,6 +30,7 @@ export function BudgetStep({ next }: { next: () => void }) {
         <TextInput label="Amount per person" leftSection="$" inputMode="decimal" autoFocus value={amount} error={!limit && "Enter an amount above 0, such as 20"} onChange={(e) => setAmount(e.currentTarget.value)} />
         <NativeSelect label="Resets" value={every} onChange={(e) => setEvery(e.currentTarget.value as typeof every)} data={[{ value: "day", label: "Daily" }, { value: "week", label: "Weekly" }, { value: "month", label: "Monthly" }]} />
       </Group>
+      <StrictBox checked={strict} onChange={setStrict} />
       <Failure error={save.error} />
     </StepForm>
   );

@@ -1,0 +1,24 @@
+// The offer of a strict policy beside a budget.
+import { Checkbox } from "@mantine/core";
+import { api, take } from "../api/client";
+
+export const STRICT = "The gateway lowers each call's output limit to what its budgets can pay, so the provider itself stops at a hard limit.";
+
+export const StrictBox = ({ checked, onChange }: { checked: boolean; onChange: (on: boolean) => void }) =>
+  <Checkbox label="Strict limits" description={STRICT} checked={checked} onChange={(e) => onChange(e.currentTarget.checked)} />;
+
+/** Each entity gets a policy of its own, because the same people must be able to change both. */
+const strictPolicyOf = (entity: string) => `strict-${entity}`.slice(0, 128);
+
+/** Binds a strict policy to an entity or a key. One that exists keeps its other rules and bindings. */
+export async function makeStrict(account: string, entity: string) {
+  const params = { path: { account, id: strictPolicyOf(entity) } };
+  const found = await api.GET("/v1/accounts/{account}/policies/{id}", { params });
+  const old = found.response.status === 404 ? undefined : await take(Promise.resolve(found));
+  if (!old?.strict) await take(api.PUT("/v1/accounts/{account}/policies/{id}", { params, body: { name: "Strict limits", ...old, strict: true } }));
+  const bound = old && await take(api.GET("/v1/accounts/{account}/policies/{id}/bindings", { params }));
+  const body = { keys: [...(bound?.keys ?? [])], entities: [...(bound?.entities ?? [])] };
+  const list = entity.startsWith("key_") ? body.keys : body.entities;
+  if (!list.includes(entity)) list.push(entity);
+  await take(api.PUT("/v1/accounts/{account}/policies/{id}/bindings", { params, body }));
+}

@@ -1,0 +1,154 @@
+package gateway
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/bursar-dev/bursar/client"
+)
+
+// limited is a rig under a strict policy, whose provider makes a share of each output limit.
+type limited struct {
+	*scripted
+	mu     sync.Mutex
+	limits []int64 // that the provider got
+}
+
+func newLimited(t *testing.T, on network, tokens int64, percent int64, takes time.Duration, change ...func(*Provider)) *limited {
+	r := new(limited)
+	r.scripted = newScripted(t, on, tokens*perToken, func(w http.ResponseWriter, q *http.Request, body string) {
+		var asked struct {
+			Old int64 `json:"max_tokens"`
+			New int64 `json:"max_completion_tokens"`
+		}
+		if err := json.Unmarshal([]byte(body), &asked); err != nil {
+			t.Error(err)
+		}
+		limit := max(asked.Old, asked.New)
+		r.mu.Lock()
+		r.limits = append(r.limits, limit)
+		r.mu.Unlock()
+		lasts(q, takes)
+		if made := limit * percent / 100; q.URL.Path == messagesPath {
+			fmt.Fprintf(w, `{"id":"msg_1","type":"message","content":[{"type":"text","text":"Hi"}],"stop_reason":"max_tokens","usage":{"input_tokens":10,"output_tokens":%d}}`, made)
+		} else {
+			fmt.Fprintf(w, `{"id":"c","choices":[{"message":{"content":"Hi"},"finish_reason":"length"}],"usage":{"prompt_tokens":10,"completion_tokens":%d}}`, made)
+		}
+	}, change...)
+	r.node.with(func() { r.node.strict = true })
+	return r
+}
+
+func TestAStrictCallGetsTheOutputLimitThatItsBudgetCanPay(t *testing.T) {
+	const input = 10 // in output tokens, at most
+	for _, c := range []struct {
+		name, path, fields string
+		budget, want       int64
+		header             bool
+	}{
+		{"a limit that fits", chatPath, `"max_tokens":64000,`, 100_000, 64_000, false},
+		{"a fair part", chatPath, `"max_tokens":64000,`, 18_000, 17_192, true},
+		{"the rest of the money", chatPath, `"max_completion_tokens":64000,`, 5000, 5000, true},
+		{"less than a call usually reserves", messagesPath, `"max_tokens":64000,`, 100, 100, true},
+		{"the model's maximum", chatPath, ``, 100_000, 64_000, true},
+		{"two choices", chatPath, `"max_tokens":64000,"n":2,`, 5000, 2500, true},
+		{"less than the budget for thinking", messagesPath, `"max_tokens":64000,"thinking":{"type":"enabled","budget_tokens":6000},`, 5000, 0, false},
+		{"less than any response", chatPath, `"max_tokens":64000,`, 10, 0, false},
+	} {
+		inVirtualTime(t, func(t *testing.T, on network) {
+			r := newLimited(t, on, c.budget, 100, 0)
+			status, h, body := r.post(c.path, `{"model":"m",`+c.fields+hello+`}`)
+			if c.want == 0 {
+				if status != 429 || len(r.limits) > 0 {
+					t.Errorf("%s: %d %s; the provider got %v", c.name, status, body, r.limits)
+				}
+				return
+			}
+			if status != 200 || r.limits[0] > c.want || r.limits[0] < c.want-2*input {
+				t.Fatalf("%s: %d %s; the provider got %v, want %d", c.name, status, body, r.limits, c.want)
+			}
+			want := ""
+			if c.header {
+				want = strconv.FormatInt(r.limits[0], 10)
+			}
+			e := r.node.lines(t, 1)[0]
+			if reached := e.Metadata["output_limit_reached"]; h.Get(client.HeaderOutputLimit) != want || reached != want && c.name != "two choices" {
+				t.Errorf("%s: the header is %q and the line has %v, want %q", c.name, h.Get(client.HeaderOutputLimit), e.Metadata, want)
+			}
+		})
+	}
+}
+
+func TestParallelStrictCallsThatAskForMuchAndUseLittleAllSucceed(t *testing.T) {
+	const calls, budget = 8, 200_000 // $5 at $25 a million
+	inVirtualTime(t, func(t *testing.T, on network) {
+		r := newLimited(t, on, budget, 1, 20*time.Second)
+		var running sync.WaitGroup
+		for range calls {
+			running.Go(func() {
+				if status, _, body := r.post(chatPath, `{"model":"m","max_tokens":64000,`+hello+`}`); status != 200 {
+					t.Errorf("%d %s", status, body)
+				}
+			})
+		}
+		running.Wait()
+		for _, limit := range r.limits {
+			if limit < 16_384 || r.node.peak() > budget*perToken {
+				t.Errorf("the limits are %v, and the peak is %d tokens", r.limits, r.node.peak()/perToken)
+			}
+		}
+	})
+}
+
+func TestATranslatedStrictCallIsLimitedAtItsProvider(t *testing.T) {
+	for _, fields := range []string{``, `"max_tokens":64000,`} {
+		inVirtualTime(t, func(t *testing.T, on network) {
+			r := newLimited(t, on, 3000, 100, 0, func(p *Provider) {
+				if p.Translate = p.Kind == KindAnthropic; !p.Translate {
+					p.Models = []string{"other"}
+				}
+			})
+			status, h, body := r.post(chatPath, `{"model":"m",`+fields+hello+`}`)
+			if status != 200 || h.Get(client.HeaderTranslated) == "" || r.limits[0] > 3000 || h.Get(client.HeaderOutputLimit) != fmt.Sprint(r.limits[0]) || !strings.Contains(body, `"length"`) {
+				t.Errorf("%d %v %s; the provider got %v", status, h, body, r.limits)
+			}
+		})
+	}
+}
+
+func TestAStrictCallThatFailsOverIsLimitedAgain(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, on network) {
+		r, _ := withSpare(t, on, failsWith(529, "Overloaded"), nil)
+		r.node.with(func() { r.node.strict, r.node.limit = true, 3000*perToken })
+		status, h, body := r.post(messagesPath, messageCall)
+		if limit, _ := strconv.Atoi(h.Get(client.HeaderOutputLimit)); status != 200 || limit < 2900 || limit > 3000 || len(r.node.lines(t, 1)) != 1 {
+			t.Errorf("%d %v %s", status, h, body)
+		}
+	})
+}
+
+func TestAStrictStreamThatReasonsUpToItsLimitIsEndedByItsProvider(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, on network) {
+		r := newLimited(t, on, 500, 0, 0)
+		r.follow(func(w http.ResponseWriter, q *http.Request, body string) {
+			var asked struct {
+				Limit int `json:"max_tokens"`
+			}
+			json.Unmarshal([]byte(body), &asked)
+			for range asked.Limit {
+				send(w, `{"choices":[{"delta":{"reasoning_content":" the"}}]}`)
+				lasts(q, 20*time.Millisecond)
+			}
+			send(w, fmt.Sprintf(`{"choices":[{"delta":{},"finish_reason":"length"}],"usage":{"prompt_tokens":10,"completion_tokens":%d}}`, asked.Limit), "[DONE]")
+		})
+		if _, _, body := r.post(chatPath, streamCall); !strings.Contains(body, `"length"`) || r.node.lines(t, 1)[0].Basis != client.BasisTold {
+			t.Errorf("it ends with %s", body[max(0, len(body)-300):])
+		}
+	})
+}

@@ -1,0 +1,169 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/bursar-dev/bursar/client/internal/meter"
+	"github.com/bursar-dev/bursar/client/provider"
+)
+
+// This file asks the cluster for the output limit of a strict call, by the rules of package meter.
+//
+// Invariants:
+//   - The limit that a call is sent with is reserved in full.
+//   - A call that waits has no reservation, or calls that each had a part would wait for each other.
+//
+// Rate limits count checks and not growths. So the limit is added to the call's first reservation if it can be.
+const (
+	// strictWait is how long a call waits for others to end. It outlasts the reservations of a gateway that has died.
+	strictWait = 2 * aiHoldTTL
+	// unknownModelLimit is added to a request without a limit, if the price book does not have the model's maximum.
+	unknownModelLimit = 16_384
+	maxRaises         = 4 // tries for a fair part: each may meet another budget
+	maxDescents       = 64
+
+	// metadataLimitReached marks the line of a response that has reached a limit which the gateway has set.
+	metadataLimitReached = "output_limit_reached"
+)
+
+// OutputLimit returns the output limit of each choice that a strict policy has lowered or added; 0: the request's own
+// applies.
+func (g *Governed) OutputLimit() int64 { return g.meter.ChangedLimit() }
+
+// modeOf returns what a decision's policies want reserved.
+func modeOf(d *CheckResponse) meter.Mode {
+	switch {
+	case d.Strict:
+		return meter.Strict
+	case d.Holds == HoldsFull:
+		return meter.WorstCase
+	}
+	return meter.Probable
+}
+
+// askLimit makes the call a strict one that wants its request's output limit, or else its model's maximum.
+func (g *Governed) askLimit(ctx context.Context) error {
+	r := g.request
+	g.meter.Mode = meter.Strict
+	if stated := meter.StatedLimit(r); stated > 0 && !r.Endpoint.Media() && !r.Endpoint.InputOnly() {
+		g.meter.AskLimit(stated/r.Choices, r.LimitAdded)
+		if g.meter.AskedLimit() > meter.MaxTokens { // no budget could be asked for it
+			g.meter.AskLimit(meter.MaxTokens, true)
+		}
+		return nil
+	}
+	facts, _ := g.t.FactsAt(ctx, g.asked.Account, g.route, g.said) // a token that is not a gateway's gets none
+	limit, err := r.LimitToAdd(cmp.Or(facts.MaxOutputTokens, unknownModelLimit))
+	if g.meter.AskLimit(limit, true); limit > 0 && g.mayBeServedBy(g.meter.MayPassLimit) {
+		g.meter.DistrustLimit()
+	}
+	return err
+}
+
+// holdStrictly has the call's reservation cover an output limit. as, if given, prices it from now on.
+func (g *Governed) holdStrictly(ctx context.Context, as *Part) error {
+	if err := g.askLimit(ctx); err != nil {
+		return err
+	}
+	if g.meter.Reserved.OnCache() {
+		return g.reserveAgain(ctx)
+	}
+	err := g.cover(ctx, g.meter.Wanted(), as)
+	if !lacksMoney(err) && !lacksLease(err) {
+		return err
+	}
+	if fair := g.meter.FairLimit(g.request.LeastLimit()); fair < g.meter.AskedLimit() {
+		g.meter.SetLimit(fair)
+		if err = g.cover(ctx, g.meter.Wanted(), as); err == nil {
+			return g.raiseLimit(ctx)
+		}
+	}
+	if !lacksMoney(err) {
+		return err
+	}
+	return g.reserveAgain(ctx)
+}
+
+// raiseLimit adds to a lowered limit a fair part of what the budgets have free.
+func (g *Governed) raiseLimit(ctx context.Context) error {
+	from, to := g.meter.UseReserved(), g.meter.AskedLimit()
+	for try := 0; try < maxRaises && to > from; try++ {
+		g.meter.SetLimit(to)
+		err := g.cover(ctx, g.meter.Wanted(), nil)
+		if err == nil {
+			return nil
+		}
+		g.meter.SetLimit(from)
+		switch {
+		case lacksMoney(err):
+			to = meter.FairPart(from, to, refusalOf(err))
+		case errors.Is(err, ErrUnavailable): // the call can go out with what it has
+			return nil
+		default:
+			return err
+		}
+	}
+	return nil
+}
+
+// grantStrictly reserves the fair limit of a call that has no reservation, or all that is left if the money is spent.
+func (g *Governed) grantStrictly(ctx context.Context, event string) (*Reservation, error) {
+	if err := g.askLimit(ctx); err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithCancel(g.reserving(ctx, func() Event { return g.held(event) }))
+	defer cancel()
+	defer context.AfterFunc(g.t.interrupted.context(), cancel)()
+
+	descent := meter.Descent{Least: min(g.request.LeastLimit(), g.meter.AskedLimit())}
+	limit, until := g.meter.FairLimit(descent.Least), time.Now().Add(strictWait)
+	for try := 0; ; try++ {
+		g.meter.SetLimit(limit)
+		wanted := g.wanted()
+		g.meter.Reserved, g.parts = wanted.Amount, wanted.parts
+		c := g.check(wanted)
+		c.OnExpiry = &OnExpiry{EventID: event}
+		reservation, err := g.t.reserveUntil(ctx, until, g.tenant(), c, onlyHeld)
+		if !lacksMoney(err) {
+			return reservation, err
+		}
+		denied, _ := errors.AsType[*DeniedError](err)
+		if onlyHeld(denied.Decision) || try == maxDescents || try == 0 && g.hasBetterWay(ctx, denied.Decision) {
+			return nil, err
+		}
+		if limit = descent.Below(limit, refusalOf(err)); limit == 0 {
+			return nil, err
+		}
+	}
+}
+
+// hasBetterWay reports whether a call whose money is spent can get a whole response from a fallback model, or after
+// an approval. The gateway tries those when it gets the refusal.
+func (g *Governed) hasBetterWay(ctx context.Context, refusal *CheckResponse) bool {
+	if g.asked.KeyID == "" { // no gateway's call
+		return false
+	}
+	if refusal.Fallback != "" {
+		return true
+	}
+	state, err := g.t.Client.AwaitedApproval(ctx, ApprovalQuery{Account: g.asked.Account, Key: g.asked.KeyID, Refusal: *refusal.DeniedBy})
+	return err == nil && state.WaitMS > 0 && (state.State == "" || state.State == "pending")
+}
+
+// lacksMoney reports whether a budget has refused, with its numbers.
+func lacksMoney(err error) bool {
+	denied, ok := errors.AsType[*DeniedError](err)
+	return ok && kindOf(denied.Decision.Code) == provider.NoBudget && denied.Decision.DeniedBy != nil
+}
+
+// refusalOf returns the numbers of an error for which lacksMoney holds.
+func refusalOf(err error) meter.Refusal {
+	denied, _ := errors.AsType[*DeniedError](err)
+	by := denied.Decision.DeniedBy
+	budget := fmt.Sprint(by.Entity, by.Subject, by.Capability, by.Models)
+	return meter.Refusal{Budget: budget, Limit: by.Limit, Used: by.Used, Reserved: by.Reserved, Requested: by.Requested}
+}
