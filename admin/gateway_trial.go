@@ -11,7 +11,6 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
-	"github.com/bursar-dev/bursar/internal/jsonbound"
 )
 
 // Bounds of a test call.
@@ -109,7 +108,9 @@ func textOfReply(body []byte) string {
 		Choices []struct{ Message struct{ Content string } }
 		Content []struct{ Text string }
 	}
-	_ = jsonbound.Unmarshal(body, &r, maxTrialValues) // whatever could be read is used
+	if bytes.Count(body, []byte(",")) <= maxTrialValues {
+		_ = json.Unmarshal(body, &r) // whatever could be read is used
+	}
 	text := r.Error.Message
 	for _, c := range r.Choices {
 		text = cmp.Or(text, c.Message.Content)

@@ -1,6 +1,7 @@
 package bill
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"errors"
@@ -8,8 +9,6 @@ import (
 	"math/big"
 	"strings"
 	"time"
-
-	"github.com/bursar-dev/bursar/internal/jsonbound"
 )
 
 const reportDay = 24 * time.Hour
@@ -79,7 +78,10 @@ func eachBucket[B any](data []byte, f func(*B) error) (next string, err error) {
 		HasMore *bool  `json:"has_more"`
 		Next    string `json:"next_page"`
 	}
-	if jsonbound.Unmarshal(data, &page, maxReportValues) != nil || page.Data == nil || page.HasMore == nil || *page.HasMore && page.Next == "" {
+	if bytes.Count(data, []byte(",")) > maxReportValues { // each empty result would take 64 bytes
+		return "", errNoReport
+	}
+	if json.Unmarshal(data, &page) != nil || page.Data == nil || page.HasMore == nil || *page.HasMore && page.Next == "" {
 		return "", errNoReport
 	}
 	for i := range page.Data {

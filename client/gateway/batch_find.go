@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/client/internal/jsonbound"
 	"github.com/bursar-dev/bursar/client/provider"
-	"github.com/bursar-dev/bursar/internal/jsonbound"
 )
 
 // If the response to a submission is lost, the provider may run and bill a batch whose id nobody knows. So the

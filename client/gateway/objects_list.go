@@ -15,8 +15,8 @@ import (
 	"sync/atomic"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/client/internal/jsonbound"
 	"github.com/bursar-dev/bursar/client/provider"
-	"github.com/bursar-dev/bursar/internal/jsonbound"
 )
 
 // A provider's own list has the files of every account, and so have its cursors. So a list is made from the

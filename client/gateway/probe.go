@@ -18,8 +18,8 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/client/gateway/credential"
 	"github.com/bursar-dev/bursar/client/gateway/demo"
+	"github.com/bursar-dev/bursar/client/internal/jsonbound"
 	"github.com/bursar-dev/bursar/client/outbound"
-	"github.com/bursar-dev/bursar/internal/jsonbound"
 )
 
 // Bounds of a connection test.

@@ -10,8 +10,6 @@ import (
 	"slices"
 
 	"github.com/go-jose/go-jose/v4"
-
-	"github.com/bursar-dev/bursar/internal/jsonbound"
 )
 
 var encoding = base64.RawURLEncoding
@@ -33,7 +31,7 @@ func ParseKeys(text []byte) (keys KeySet, err error) {
 		Keys []json.RawMessage `json:"keys"`
 	}
 	const maxValues = 20_000 // a key has about ten
-	if jsonbound.Unmarshal(text, &set, maxValues) != nil {
+	if bytes.Count(text, []byte(",")) > maxValues || json.Unmarshal(text, &set) != nil {
 		return nil, errors.New(`is not a key set, which has the form {"keys":[…]}`)
 	}
 	for _, raw := range set.Keys {

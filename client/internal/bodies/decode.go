@@ -3,7 +3,7 @@ package bodies
 import (
 	"encoding/json"
 
-	"github.com/bursar-dev/bursar/internal/jsonbound"
+	"github.com/bursar-dev/bursar/client/internal/jsonbound"
 )
 
 // What decoding allocates at most, for valid UTF-8.
