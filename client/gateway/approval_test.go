@@ -16,7 +16,8 @@ import (
 
 // approver answers for a rig's node whether calls wait: for nine minutes, or until approve.
 type approver struct {
-	node *node
+	node        *node
+	tokensUntil time.Time // when trusted tokens expire
 
 	mu       sync.Mutex
 	approved bool
@@ -25,7 +26,7 @@ type approver struct {
 
 // waitForApproval starts the rig's gateway again, at a node with an approver.
 func (r *rig) waitForApproval(providers Providers) *approver {
-	a := &approver{node: r.node}
+	a := &approver{node: r.node, tokensUntil: time.Now().Add(time.Minute)}
 	r.stop()
 	r.node.url = r.on.serve(r.T, a)
 	r.open(r.TempDir(), providers)
@@ -33,6 +34,15 @@ func (r *rig) waitForApproval(providers Providers) *approver {
 }
 
 func (a *approver) ServeHTTP(w http.ResponseWriter, q *http.Request) {
+	if q.URL.Path == "/v1/gateway/token" {
+		id := client.TokenIdentity{Code: client.CodeOK, Account: "acme", Key: "key_acme", ExpiresAt: a.tokensUntil}
+		if !time.Now().Before(a.tokensUntil) {
+			id = client.TokenIdentity{Code: client.CodeKeyExpired}
+		}
+		w.Header().Set("Content-Type", "application/json")
+		json.NewEncoder(w).Encode(id)
+		return
+	}
 	if q.URL.Path != "/v1/gateway/approval" {
 		a.node.serve(w, q)
 		return
@@ -188,6 +198,17 @@ func TestAStreamThatIsCutOffRequestsMore(t *testing.T) {
 		time.Sleep(time.Second)
 		if asked := a.queries(); len(asked) != 1 || asked[0].Key != "key_acme" || asked[0].Refusal.Requested <= 2000 {
 			t.Errorf("the node was asked %+v; the stream ends with %s", asked, body[max(0, len(body)-300):])
+		}
+	})
+}
+
+func TestAWaitEndsWhenItsTokenExpires(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, on network) {
+		r := newRigOn(t, on, 1, demo.Options{}, nil)
+		a := r.waitForApproval(r.gateway.opts.Providers)
+		status, _, body := r.post("/v1/chat/completions", chat("out=5"), "Authorization", "Bearer eyJ9.e30.c2ln")
+		if late := time.Since(a.tokensUntil); status != http.StatusUnauthorized || late.Abs() > 2*approvalPoll {
+			t.Errorf("%v after the expiry: %d %s", late, status, body)
 		}
 	})
 }

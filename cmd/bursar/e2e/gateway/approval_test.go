@@ -82,3 +82,32 @@ func TestCallsOnTwoGatewaysWaitForOneApproval(t *testing.T) {
 		t.Errorf("%+v, %v", all.Items, err)
 	}
 }
+
+func TestACallThatAPoolsRestRefusesRequestsMoreOfThePool(t *testing.T) {
+	t.Parallel()
+	e2e.NotShort(t)
+	g := startTwoGateways(t)
+	const chat, body = "/v1/chat/completions", `{"model":"m","max_tokens":5,"messages":[{"role":"user","content":"x"}]}`
+	g.Put(0, "/v1/entity-types", client.EntityTypes{EntityTypes: []client.EntityType{{ID: "team"}}})
+	g.Put(0, "/v1/accounts/acme/entities", json.RawMessage(`{"entities":[{"id":"app","type":"team"}]}`))
+	for _, budget := range []string{`"entity":"acme","limit":10,"guarantee_allocations":true`, `"entity":"app","limit":9,"mode":"allocated"`} {
+		g.Put(0, "/v1/accounts/acme/assignments", json.RawMessage(`{"assignments":[{"capability":"requests","cadence":"never",`+budget+`}]}`))
+	}
+	g.post("acme", g.addr+chat, body, http.StatusOK)
+	g.post("acme", g.addr+chat, body, http.StatusTooManyRequests)
+	g.MustBursar(0, "policy", "set", "acme", "ask", "--default", "--wait-for-approval", "5m")
+
+	status := make(chan int, 1)
+	go func() { status <- g.send("acme", chat, body) }()
+	var all client.List[client.Request]
+	e2e.Eventually(t, e2e.ReadyWithin, func() error {
+		if err := g.Call(http.MethodGet, "http://"+g.Nodes[0].Admin+"/v1/accounts/acme/requests", nil, &all); err != nil || len(all.Items) != 1 {
+			return fmt.Errorf("want one request: %+v, %v", all.Items, err)
+		}
+		return nil
+	})
+	g.MustBursar(0, "request", "approve", "acme", all.Items[0].ID)
+	if got := <-status; got != http.StatusOK {
+		t.Errorf("after the approval of %+v: status %d", all.Items[0], got)
+	}
+}
