@@ -37,9 +37,11 @@ var irregularActions = map[string]string{
 	"rotate-keyset":           "keyset.put",
 	"sign-out":                "session.delete",
 	"sign-out-member":         "member.sign_out",
+	"write-off-segment":       "ledger.write_off",
 	"test-account-provider":   "provider.test",
 
 	"delete-account-cost-report": "cost_report.delete",
 	"put-account-cost-report":    "cost_report.put",
+	"write-off-cluster-segment":  "ledger.write_off",
 	"run-account-cost-report":    "cost_report.run",
 }

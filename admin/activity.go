@@ -98,7 +98,7 @@ func seesActivity(ctx context.Context, v *fsm.View, m *people.Member) bool {
 func (a *api) recentCalls(ctx context.Context, account, member string, own bool) ([]client.RecentCall, error) {
 	calls := []client.RecentCall{}
 	for after, reads := uint64(0), 0; len(calls) < activityItems && reads < activityReads && (reads == 0 || after != 0); reads++ {
-		lines, next, err := a.machine.ListLedger(account, fsm.LedgerFilter{Member: member}, after, activityItems-len(calls))
+		lines, next, err := a.machine.ListLedger(account, fsm.LedgerFilter{Member: member, SkipWrittenOff: true}, after, activityItems-len(calls))
 		if err != nil {
 			return nil, err
 		}

@@ -80,7 +80,7 @@ func (a *api) repeated(account string, x *client.Adjustment) bool {
 
 // correction converts an adjustment for the state machine.
 func (a *api) correction(account string, x *client.Adjustment) (fsm.Correction, error) {
-	c := fsm.Correction{ID: x.ID, Event: x.EventID, Kind: x.Kind, Reason: x.Reason}
+	c := fsm.Correction{ID: x.ID, Event: x.EventID, Seq: x.EventSeq, Kind: x.Kind, Reason: x.Reason}
 	if x.Kind != fsm.KindReprice {
 		if x.PriceVersion != 0 {
 			return c, invalidField("price_version", "is allowed only with reprice")
@@ -94,7 +94,7 @@ func (a *api) correction(account string, x *client.Adjustment) (fsm.Correction, 
 	if len(x.Usage) > 0 {
 		return c, invalidField("usage", "is not allowed with reprice, which computes usd")
 	}
-	r, err := a.machine.Reprice(account, x.EventID, x.PriceVersion)
+	r, err := a.machine.RepriceLine(account, x.EventID, x.EventSeq, x.PriceVersion)
 	if err != nil {
 		return c, err
 	}
@@ -107,7 +107,7 @@ func (a *api) correction(account string, x *client.Adjustment) (fsm.Correction, 
 // adjusted answers with what the event counts as. In a dry run, that includes the correction.
 func (a *api) adjusted(account string, x *client.Adjustment, c fsm.Correction) (*answer[client.Adjustment], error) {
 	out := &answer[client.Adjustment]{Index: a.applied(), Body: *x}
-	_, counts, void, err := a.machine.CorrectedEvent(account, x.EventID)
+	_, counts, void, err := a.machine.CorrectedLine(account, x.EventID, x.EventSeq)
 	if err != nil {
 		return nil, err
 	}
@@ -180,7 +180,7 @@ func (a *api) repriceEvents(ctx context.Context, in *repriceInput) (*answer[clie
 		if lines[i].Kind != fsm.KindUsage {
 			continue
 		}
-		r, err := a.machine.Reprice(in.Account, lines[i].Event.ID, q.PriceVersion)
+		r, err := a.repriceLine(ctx, &lines[i], q.PriceVersion)
 		if err != nil {
 			return nil, err
 		}
@@ -198,6 +198,22 @@ func (a *api) repriceEvents(ctx context.Context, in *repriceInput) (*answer[clie
 	}
 	out.Index = a.applied()
 	return out, nil
+}
+
+// repriceLine names the line, because its ID may have been used again. Below cluster version 6 a correction cannot, so
+// there only a line that the ID does not lead to is named, and the cluster then asks for the upgrade.
+func (a *api) repriceLine(ctx context.Context, l *fsm.Line, version uint64) (*fsm.Repricing, error) {
+	e, seq := &l.Event, l.Seq
+	if a.machine.Version() < fsm.Version6 {
+		byID, err := a.machine.EventLine(ctx, e.Account, e.ID)
+		if err != nil {
+			return nil, err
+		}
+		if byID == seq {
+			seq = 0
+		}
+	}
+	return a.machine.RepriceLine(e.Account, e.ID, seq, version)
 }
 
 // repriceDefault is how many lines one call looks at by default.

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"errors"
 	"io"
 	"net/http"
 	"slices"
@@ -11,6 +12,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/segment"
 )
 
 // maxBackups is how many backups a node sends at once. Each keeps a copy of the state on its disk
@@ -30,7 +32,7 @@ func (a *api) backupRoutes() {
 			return a.backup(ctx, a.machine.WriteBackupState)
 		})
 	download(a, route{method: http.MethodGet, path: "/v1/cluster/backup/segment", id: "backup-segment", tag: "cluster",
-		summary: "Download one segment that a backup lists; needs a backup or root token", reach: ofAll, backs: true}, a.backupSegment)
+		summary: "Download one segment that a backup lists; 409 if it is lost; needs a backup or root token", reach: ofAll, backs: true}, a.backupSegment)
 	a.backupStatusRoutes()
 }
 
@@ -61,7 +63,9 @@ func (a *api) backupSegment(ctx context.Context, in *backupSegmentInput) (*strea
 		return nil, notFound("no segment ends with line %d; retention may have dropped it", in.Through)
 	}
 	files, f := a.machine.SegmentFiles(), &found[0].File
-	if err := files.Fetch(ctx, f); err != nil { // while there can still be a status
+	if err := files.Check(ctx, f); errors.Is(err, segment.ErrLost) { // while there can still be a status
+		return nil, &fsm.Error{Code: fsm.CodeConflict, Message: "segment " + f.Name() + " is lost: no sound copy exists"}
+	} else if err != nil {
 		return nil, err
 	}
 	return &stream{func(w http.ResponseWriter, r *http.Request) {

@@ -280,6 +280,7 @@ func (a *api) wireKey(k *access.Key) (client.Key, error) {
 	if k.Parent != "" { // which is in no line's chain
 		lines = fsm.LedgerFilter{Key: k.ID}
 	}
+	lines.SkipWrittenOff = true
 	last, next, err := a.machine.ListLedger(k.Account, lines, 0, 1)
 	for reads := 1; err == nil && len(last) == 0 && next != 0 && reads < maxLedgerReads; reads++ {
 		last, next, err = a.machine.ListLedger(k.Account, lines, next, 1)

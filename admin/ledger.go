@@ -35,6 +35,7 @@ func (a *api) ledgerRoutes() {
 	}
 	register(a, &rt, op, a.listLedger)
 	a.segmentRoutes()
+	a.writeOffRoutes()
 }
 
 type listLedgerInput struct {
@@ -64,6 +65,7 @@ func (in *listLedgerInput) filter() (fsm.LedgerFilter, error) {
 	f := fsm.LedgerFilter{
 		Entity: in.Entity, Model: in.Model, Key: in.Key, Member: in.Member, Subject: in.Subject, Capability: in.Capability, EventID: in.EventID,
 		Unattributed: in.Unattributed, Unpriced: in.Unpriced, Uncertain: in.Uncertain, Basis: in.Basis, OldestFirst: in.Order == "asc",
+		SkipWrittenOff: true,
 	}
 	if err := fsm.CheckSubjectFilter(in.Subject); err != nil {
 		return f, err
@@ -97,8 +99,9 @@ func (a *api) listLedger(ctx context.Context, in *listLedgerInput) (*stream, err
 		return nil, err
 	}
 	var names lineNames
+	var writtenOff []fsm.WriteOff
 	index, err := a.view(func(v *fsm.View) error {
-		names = lineNames{members: membersOf(v)}
+		names, writtenOff = lineNames{members: membersOf(v)}, v.WriteOffs(in.Account, &filter)
 		return mustHaveAccount(v, in.Account)
 	})
 	if err != nil {
@@ -108,7 +111,8 @@ func (a *api) listLedger(ctx context.Context, in *listLedgerInput) (*stream, err
 		if err := a.exported(ctx, "ledger.export", in.Account, contentType); err != nil {
 			return nil, err
 		}
-		return a.streamLedger(in, filter, after, names, contentType, index)
+		export, err := a.streamLedger(in, filter, after, names, contentType, index)
+		return statingWriteOffs(export, writtenOff), err
 	}
 	list := client.List[client.LedgerLine]{Items: []client.LedgerLine{}}
 	for range maxLedgerReads {
@@ -126,11 +130,11 @@ func (a *api) listLedger(ctx context.Context, in *listLedgerInput) (*stream, err
 		}
 	}
 	list.Next = orNull(seqCursor(after))
-	return &stream{func(w http.ResponseWriter, r *http.Request) {
+	return statingWriteOffs(&stream{func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", typeJSON)
 		w.Header().Set(headerIndex, strconv.FormatUint(index, 10))
 		json.NewEncoder(w).Encode(list) // fails only if the caller has gone
-	}}, nil
+	}}, writtenOff), nil
 }
 
 // streamType returns the first content type in an Accept header that a ledger stream can have, or

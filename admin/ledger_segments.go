@@ -40,7 +40,7 @@ func (a *api) listSegments(_ context.Context, in *listSegmentsInput) (*answer[cl
 		s := &segments[i]
 		list.Items = append(list.Items, client.LedgerSegment{
 			From: s.File.From, Through: s.File.Through, Bytes: s.File.Bytes, Hash: hex.EncodeToString(s.File.Hash[:]), Archived: s.Archive != "" && s.Archive == mark,
-			Name: s.File.Name(), LastLineHash: hex.EncodeToString(s.LastHash[:]), FirstAt: moment(s.FirstAt), LastAt: moment(s.LastAt),
+			Name: s.File.Name(), LastLineHash: hex.EncodeToString(s.LastHash[:]), FirstAt: moment(s.FirstAt), LastAt: moment(s.LastAt), WrittenOff: s.WrittenOff,
 		})
 	}
 	return &answer[client.List[client.LedgerSegment]]{Index: index, Body: list}, err

@@ -366,7 +366,7 @@ func wireLayout(y fsm.StatementLayout) client.StatementLayout {
 func (a *api) wireStatementHead(s *fsm.StatementHead) client.StatementHead {
 	w := client.StatementHead{
 		ID: orNull(s.ID), Account: s.Account, Entity: orNull(s.Entity), Final: s.FinalizedAt != 0, From: moment(s.From), To: moment(s.To), Timezone: s.Timezone, Layout: wireLayout(s.Layout),
-		Previous: orNull(s.Previous), AfterSeq: s.After, ThroughSeq: s.Through, Chained: !s.Loose,
+		Previous: orNull(s.Previous), AfterSeq: s.After, ThroughSeq: s.Through, Chained: !s.Loose, WrittenOff: wireWriteOffs(s.WrittenOff),
 		Lines:  client.StatementLines{Count: s.Lines.Count, Late: s.Lines.Late, Hash: hex.EncodeToString(s.Lines.Hash[:])},
 		Totals: make([]client.StatementTotal, len(s.Totals)), FinalizedAt: momentOrNull(s.FinalizedAt), Index: s.Index,
 		Invoice: client.Invoice{

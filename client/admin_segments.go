@@ -21,6 +21,7 @@ type LedgerSegment struct {
 	LastLineHash string    `json:"last_line_hash" doc:"the hash of its last line, in hex"`
 	FirstAt      time.Time `json:"first_at" doc:"the earliest time of its events"`
 	LastAt       time.Time `json:"last_at" doc:"the latest time of its events"`
+	WrittenOff   bool      `json:"written_off,omitempty" doc:"the file is lost for good"`
 }
 
 // LedgerSegments lists the files that hold an account's sealed ledger lines, oldest first.
@@ -35,6 +36,7 @@ func (a *Admin) BackupState(ctx context.Context, w io.Writer) (index uint64, err
 }
 
 // BackupSegment returns the file of an account's segment that ends with a line. Compare its hash, and close it.
+// The error is ErrConflict if no sound copy exists.
 func (a *Admin) BackupSegment(ctx context.Context, account string, through uint64) (io.ReadCloser, error) {
 	q := url.Values{"through": {strconv.FormatUint(through, 10)}}
 	setText(q, "ledger", account)

@@ -277,6 +277,7 @@ type LedgerCharge struct {
 type Adjustment struct {
 	ID           string           `json:"id" required:"false" maxLength:"128" doc:"idempotency key: the same id takes effect once; default: a generated one"`
 	EventID      string           `json:"event_id" minLength:"1"`
+	EventSeq     uint64           `json:"event_seq,omitempty" doc:"the event's ledger line, if its id was used twice"`
 	Kind         string           `json:"kind" enum:"void,adjust,reprice" doc:"void: cancel the event; adjust: use the given amounts; reprice: recompute usd from the price book"`
 	Usage        map[string]int64 `json:"usage,omitempty" doc:"with adjust: the corrected amounts; other capabilities, derived ones included, are unchanged"`
 	PriceVersion uint64           `json:"price_version,omitempty" doc:"with reprice: the version of the price book; if omitted: the one that is effective at the event's time"`

@@ -18,6 +18,8 @@ type StatementHead struct {
 	ThroughSeq uint64  `json:"through_seq" doc:"seq of the last ledger line that was looked at; lines after it are in a later statement"`
 	Chained    bool    `json:"chained" doc:"it continues the account's statements, or begins them; false: a preview of just the lines of its range"`
 
+	WrittenOff []WriteOff `json:"written_off,omitempty" doc:"lost lines that may belong to the statement, and that its amounts lack"`
+
 	Lines  StatementLines   `json:"lines"`
 	Totals []StatementTotal `json:"totals" nullable:"false" doc:"by capability"`
 

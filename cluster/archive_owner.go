@@ -95,19 +95,27 @@ func (a *archiver) adopt() error {
 	if err := a.mayAdopt(); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(a.ctx, archiveListWait)
+	return writeArchiveMarker(a.ctx, a.archive, a.n.clusterID())
+}
+
+func writeArchiveMarker(ctx context.Context, a Archive, cluster string) error {
+	ctx, cancel := context.WithTimeout(ctx, archiveListWait)
 	defer cancel()
-	return a.archive.Put(ctx, archiveMarker, func(w io.Writer) error {
-		_, err := io.WriteString(w, archiveMarkerText+a.n.clusterID()+"\n")
+	return a.Put(ctx, archiveMarker, func(w io.Writer) error {
+		_, err := io.WriteString(w, archiveMarkerText+cluster+"\n")
 		return err
 	})
 }
 
 // archiveOwner returns the cluster that the marker names.
 func (n *Node) archiveOwner(ctx context.Context) (cluster string, marked bool, err error) {
+	return readArchiveMarker(ctx, n.cfg.Sealing.Archive)
+}
+
+func readArchiveMarker(ctx context.Context, a Archive) (cluster string, marked bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, archiveListWait)
 	defer cancel()
-	r, err := n.cfg.Sealing.Archive.Get(ctx, archiveMarker)
+	r, err := a.Get(ctx, archiveMarker)
 	if errors.Is(err, fs.ErrNotExist) {
 		return "", false, nil
 	} else if err != nil {

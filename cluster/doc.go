@@ -44,6 +44,7 @@
 //
 //	discover.go   finding other nodes                    gossip.go     memberlist
 //	bootstrap.go  forming a cluster, once                join.go, remove.go, promote.go, transfer.go
+//	restore_archive.go    the archive of a restored cluster
 //	restore.go    a cluster from a backup                salvage.go    a backup from the disks that are left
 //	reused_name.go  a new node with the name of a removed one
 //	checksum.go   replicas compared                      status.go

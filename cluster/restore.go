@@ -34,15 +34,20 @@ type Restored struct {
 // node.json says which node and cluster the directory belongs to. It is written last. If a restore
 // is cut short, the next start refuses the directory, because its state has no log.
 func Restore(c Config, m *fsm.Machine, r io.Reader, inDoubt fsm.InDoubt) (*Restored, error) {
-	c = c.withDefaults()
-	cluster, err := newClusterID()
-	if err != nil {
-		return nil, err
-	}
 	if index, _ := m.Applied(); index != 0 {
 		return nil, fmt.Errorf("%s holds a state already: restore into an empty directory", c.DataDir)
 	}
 	if err := m.InstallBackup(r); err != nil {
+		return nil, err
+	}
+	return RestoreState(c, m, inDoubt)
+}
+
+// RestoreState is Restore for a state machine into which the caller has installed a backup's state. It needs no segment.
+func RestoreState(c Config, m *fsm.Machine, inDoubt fsm.InDoubt) (*Restored, error) {
+	c = c.withDefaults()
+	cluster, err := newClusterID()
+	if err != nil {
 		return nil, err
 	}
 	out := &Restored{Cluster: cluster, From: readNodes(m).settings.ClusterID}

@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/segment"
 )
 
 // Salvaged is what Salvage has found in a data directory.
@@ -21,6 +22,9 @@ type Salvaged struct {
 	Log     uint64 // last index of raft's log
 	Index   uint64 // of the backup
 	Events  int    // recorded by this node and, according to this directory, not settled
+
+	// Unsettled has the events that the backup lacks, as account/ID: a lost segment may have them already.
+	Unsettled []string
 }
 
 // salvageBatch is how many log entries are applied at once.
@@ -52,11 +56,13 @@ func Salvage(c Config, m, scratch *fsm.Machine, events []fsm.Event, w io.Writer)
 	if out.Cluster = readNodes(scratch).settings.ClusterID; out.Cluster == "" {
 		return nil, fmt.Errorf("%s holds no cluster's state: it never joined one", c.DataDir)
 	}
-	if _, err := scratch.NextRecalls(context.Background()); err != nil { // of the log's events, which the outboxes have too
+	if _, err := scratch.NextRecalls(context.Background()); err != nil && !errors.Is(err, segment.ErrLost) { // of the log's events, which the outboxes have too
 		return nil, err
 	}
 	for i := range events {
-		if err := settleSalvaged(scratch, c.Name, events[i:i+1]); err != nil {
+		if err := settleSalvaged(scratch, c.Name, events[i:i+1]); errors.Is(err, segment.ErrLost) {
+			out.Unsettled = append(out.Unsettled, events[i].Account+"/"+events[i].ID)
+		} else if err != nil {
 			return nil, fmt.Errorf("event %q of account %q: %w", events[i].ID, events[i].Account, err)
 		}
 	}

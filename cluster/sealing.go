@@ -47,10 +47,6 @@ const (
 )
 
 const (
-	// An account with fewer unsealed lines than quietLines waits quietFactor times as long, so that it gets a
-	// file a day and not one an hour. That is left out if Sealing.After is below its default.
-	quietLines  = 4096
-	quietFactor = 24
 	// segmentsPerTurn lets other accounts have their turn while one has a long backlog.
 	segmentsPerTurn = 16
 	// backlogLines are sealed whatever their age, so that the state of a busy account stays small.
@@ -138,8 +134,8 @@ func (s *sealer) due(x fsm.LedgerExtent) (bool, error) {
 		return true, nil
 	}
 	age := s.n.cfg.Sealing.After
-	if age >= DefaultSealAfter && x.Last-x.Sealed < quietLines {
-		age = max(age, quietFactor*DefaultSealAfter)
+	if lines := x.Last - x.Sealed; age >= DefaultSealAfter && lines < fsm.QuietLines { // a shorter setting is for trying it out
+		age = max(age, time.Duration(fsm.SegmentSpan(lines))*time.Millisecond)
 	}
 	settled, ok, err := s.n.machine.OldestUnsealed(x)
 	return ok && fsm.HasAge(settled, s.n.cfg.Wall(time.Now()), age.Milliseconds()), err

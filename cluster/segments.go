@@ -4,8 +4,11 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io"
+	"io/fs"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
@@ -18,6 +21,8 @@ import (
 const (
 	segmentChunkBytes = 1 << 20
 	segmentChunkWait  = 10 * time.Second
+	// noCopy begins the answer of a node that lacks a file, in every release.
+	noCopy = "it has no "
 )
 
 type readSegmentRequest struct {
@@ -34,7 +39,12 @@ func (n *Node) segmentSource(ctx context.Context, f *segment.File, receive func(
 	var live, dead []segment.Source
 	for _, name := range n.members() {
 		source := func(ctx context.Context, f *segment.File, receive func(io.Reader) error) error {
-			return receive(&peerFile{ctx: ctx, n: n, from: name, request: readSegmentRequest{File: *f}})
+			err := receive(&peerFile{ctx: ctx, n: n, from: name, request: readSegmentRequest{File: *f}})
+			// A dead node may never return, so backups do not wait for it. A write-off does.
+			if err != nil && (n.isDead(name) || strings.Contains(err.Error(), noCopy)) {
+				return fmt.Errorf("%w: %w", fs.ErrNotExist, err)
+			}
+			return err
 		}
 		switch {
 		case name == n.cfg.Name:
@@ -94,7 +104,7 @@ func (p *peerFile) Read(b []byte) (int, error) {
 // or it would go on offering a damaged copy.
 func (n *Node) readSegment(r *readSegmentRequest) ([]byte, error) {
 	if r.Offset < 0 || r.Offset >= r.File.Bytes || r.Offset == 0 && n.hashLocalCopy(&r.File) != nil {
-		return nil, errors.New("it has no sound copy")
+		return nil, errors.New(noCopy + "sound copy")
 	}
 	b := make([]byte, min(segmentChunkBytes, r.File.Bytes-r.Offset))
 	if read, err := n.machine.SegmentFiles().ReadAt(&r.File, b, r.Offset); read < len(b) {

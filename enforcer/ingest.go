@@ -264,7 +264,7 @@ func refusal(ev *fsm.Event, outcome fsm.EventOutcome) (code, detail string) {
 	case fsm.IDConflict:
 		return RejectConflict, fmt.Sprintf("id %s was already used for a different event", ev.ID)
 	case fsm.TooOld:
-		return RejectTime, "at is in a period that retention has dropped: the event may already have been charged"
+		return RejectTime, "at is in a period that retention has dropped, or whose ledger lines are lost: the event may already have been charged"
 	case fsm.Dropped:
 		return RejectNoAccount, fmt.Sprintf("account %s does not exist", ev.Account)
 	}
@@ -290,7 +290,9 @@ func (e *Enforcer) record(ctx context.Context, items []*IngestItem, admitted *ad
 	}
 	batch, began := &shipBatch{stored: make(chan struct{}), admission: admitted}, time.Now()
 	recs, err := e.claim(items, batch)
+	var outage error
 	if err == nil {
+		outage = e.unclaimSealed(recs)
 		err = e.storeClaimed(recs)
 	}
 	if err != nil {
@@ -299,11 +301,11 @@ func (e *Enforcer) record(ctx context.Context, items []*IngestItem, admitted *ad
 				e.ship.unclaim(r.sh, 0)
 			}
 		}
-		batch.err = err
 	}
+	batch.err = cmp.Or(err, outage)
 	close(batch.stored)
-	if err != nil {
-		return err
+	if batch.err != nil {
+		return batch.err
 	}
 	// An event that another call has claimed is acknowledged only once that call has it on disk.
 	for _, r := range recs {
@@ -349,7 +351,7 @@ func (e *Enforcer) claim(items []*IngestItem, batch *shipBatch) (recs []recordin
 			e.ship.unclaim(mine, outcome)
 		}
 	}
-	return recs, e.unclaimSealed(recs)
+	return recs, nil
 }
 
 // storeClaimed makes the claimed events pending, and then durable.

@@ -1,30 +1,44 @@
 package enforcer
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/segment"
 )
 
 // sealedWait bounds the search for old events, which may have to fetch segments.
 const sealedWait = 10 * time.Second
 
 // unclaimSealed looks up the claimed events that are so old that their ids may have left the replica. The log would find
-// them too (fsm/event_ids.go), but only after this node has called them new and charged them. Errors: ErrUnavailable.
-func (e *Enforcer) unclaimSealed(recs []recording) error {
+// them too (fsm/event_ids.go), but only after this node has called them new and charged them.
+//
+// An event that cannot be looked up holds up no other. It is rejected if its segment is lost, because sending it again
+// would not help. In an outage it is given back, and the error, an ErrUnavailable, has the caller send it again.
+func (e *Enforcer) unclaimSealed(recs []recording) (outage error) {
 	var old map[string][]*shipment // by account
+	var closed []*shipment
 	e.m.View(func(v *fsm.View) {
 		for _, r := range recs {
-			if r.mine && !r.sh.done && v.MayHaveForgotten(r.sh.ev) {
+			switch ev := r.sh.ev; {
+			case !r.mine || r.sh.done || !v.MayHaveForgotten(ev):
+			case v.Closed(ev.Account, ev.At):
+				closed = append(closed, r.sh)
+			default:
 				if old == nil {
 					old = map[string][]*shipment{}
 				}
-				old[r.sh.ev.Account] = append(old[r.sh.ev.Account], r.sh)
+				old[ev.Account] = append(old[ev.Account], r.sh)
 			}
 		}
 	})
+	for _, sh := range closed {
+		e.ship.unclaim(sh, fsm.TooOld)
+	}
 	if old == nil {
 		return nil
 	}
@@ -35,13 +49,17 @@ func (e *Enforcer) unclaimSealed(recs []recording) error {
 		for i, sh := range shipments {
 			events[i] = *sh.ev
 		}
-		found, err := e.m.Recall(ctx, account, events)
-		if err != nil {
+		found, unknown := e.m.Recall(ctx, account, events)
+		if err := cmp.Or(unknown...); err != nil {
 			e.log.Warn("old events cannot be looked up", "account", account, "err", err)
-			return fmt.Errorf("%w: the sealed lines of an old event's time cannot be read", ErrUnavailable)
 		}
 		for i, x := range found.Items {
 			switch {
+			case errors.Is(unknown[i], segment.ErrLost):
+				e.ship.unclaim(shipments[i], fsm.TooOld)
+			case unknown[i] != nil:
+				e.ship.unclaim(shipments[i], 0)
+				outage = fmt.Errorf("%w: the sealed lines of an old event's time cannot be read", ErrUnavailable)
 			case x.Seq == 0:
 			case x.Hash == events[i].Hash:
 				e.ship.unclaim(shipments[i], fsm.Duplicate)
@@ -50,5 +68,5 @@ func (e *Enforcer) unclaimSealed(recs []recording) error {
 			}
 		}
 	}
-	return nil
+	return outage
 }

@@ -40,7 +40,7 @@ func (e *Enforcer) resolveCall(sc *scratch, ev *fsm.Event, call *Call, admitted 
 		admitted = ev.At
 	}
 	if ev.At < ev.ReceivedAt-minRetention && e.timeClosed(ev) {
-		return &RequestError{Field: fieldAt, Message: "is in a period that retention has dropped: the event may already have been charged"}
+		return &RequestError{Field: fieldAt, Message: "is in a period that retention has dropped, or whose ledger lines are lost: the event may already have been charged"}
 	}
 	if len(ev.Entities) > fsm.MaxCallEntities {
 		return &RequestError{Field: "entities", Message: "names too many entities"}

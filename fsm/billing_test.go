@@ -221,7 +221,7 @@ func TestPartsAlwaysAddUp(t *testing.T) {
 				}
 				version := rapid.Uint64Range(1, 2).Draw(rt, "version")
 				d.reprice(id, version)
-				e, _ := d.m.correctedEvent("acme", id)
+				e, _ := d.m.correctedEvent("acme", id, 0)
 				for _, p := range e.parts {
 					if tokens := amountOf(p.Usage, CapInputTokens); amountOf(p.Usage, CapUSD) != tokens*rates[p.Model]*int64(version) {
 						rt.Fatalf("by version %d: %+v", version, p)
@@ -232,7 +232,7 @@ func TestPartsAlwaysAddUp(t *testing.T) {
 				d.must(correct(Correction{ID: "void" + id, Event: id, Kind: KindVoid}))
 				continue
 			}
-			e, _ := d.m.correctedEvent("acme", id)
+			e, _ := d.m.correctedEvent("acme", id, 0)
 			want.add(e.line.Event.Model, 1, []Quantity{{CapRequests, e.usage[CapRequests]}})
 			for _, p := range e.parts {
 				if want.add(p.Model, 0, p.Usage); slices.ContainsFunc(p.Usage, func(q Quantity) bool { return q.Amount < 0 }) {

@@ -47,6 +47,9 @@ type Correction struct {
 	Reason  string     `msgpack:"reason,omitempty"`
 
 	Parts []RepricedPart `msgpack:"parts,omitempty"` // with KindReprice of a call with parts: one for each
+
+	// Seq is the event's line, which tells apart two events that have used one ID. 0: the ID alone decides.
+	Seq uint64 `msgpack:"seq,omitempty"`
 }
 
 func (Correct) kind() kind { return kindCorrect }
@@ -104,17 +107,20 @@ func (t *txn) checkCorrections(c *Correct) ([]correction, *Error) {
 	var f faults
 	f.size("items", len(c.Items))
 	f.repeats("items", len(c.Items), func(i int) string { return c.Items[i].ID })
-	events := map[string]int{}
+	events := map[string][]int{}
 	for i := range c.Items {
 		x, at := &c.Items[i], item("items", i)
 		if x.ID == "" || len(x.ID) > MaxIDBytes {
 			f.add(below(at, "id"), "must have 1 to %d bytes", MaxIDBytes)
 		}
 		f.check(below(at, "reason"), nameFault(x.Reason))
-		if first, ok := events[x.Event]; ok {
-			f.add(below(at, "event_id"), "is %q, as in %s; correct each event once at a time", x.Event, item("items", first))
+		for _, other := range slices.Backward(events[x.Event]) {
+			if seq := c.Items[other].Seq; seq == x.Seq || min(seq, x.Seq) == 0 {
+				f.add(below(at, "event_id"), "is %q, as in %s; correct each event once at a time", x.Event, item("items", other))
+				break
+			}
 		}
-		events[x.Event] = i
+		events[x.Event] = append(events[x.Event], i)
 		t.checkAmounts(&f, at, x)
 	}
 	if err := f.err(); err != nil {
@@ -178,7 +184,7 @@ func (t *txn) checkCorrection(lines lineSource, account string, c *Correction) (
 	} else if ok {
 		return nil, nil
 	}
-	if x.event, err = correctedEventOf(lines, account, c.Event); err != nil {
+	if x.event, err = correctedEventOf(lines, account, c.Event, c.Seq); err != nil {
 		return nil, rejection(err)
 	}
 	switch e := x.event; {
@@ -216,15 +222,21 @@ type reader interface {
 	scan(lower, upper []byte, reverse bool, f func(key, value []byte) (bool, error)) error
 }
 
-// correctedEventOf reads an event with its corrections. It returns nil if there is no such event.
-func correctedEventOf(r lineSource, account, id string) (*correctedEvent, error) {
-	seq, err := r.eventLine(id)
+// correctedEventOf reads an event with its corrections. It returns nil if there is no such event. seq is as in a Correction.
+func correctedEventOf(r lineSource, account, id string, seq uint64) (_ *correctedEvent, err error) {
+	named := seq != 0
+	if !named {
+		seq, err = r.eventLine(id)
+	}
 	e, ok := &correctedEvent{usage: map[string]int64{}, amounts: map[BudgetKey]int64{}}, false
 	if err == nil && seq != 0 {
 		ok, err = r.line(seq, &e.line)
 	}
 	if err != nil || !ok {
 		return nil, err
+	}
+	if named && (e.line.Kind != KindUsage || e.line.Event.ID != id) {
+		return nil, nil
 	}
 	e.count(&e.line)
 	lower, upper := prefixRange(correctionPrefix(account, e.line.Seq))
@@ -388,16 +400,21 @@ func (m *Machine) Correction(account, id string) (line Line, err error) {
 // CorrectedEvent returns an event's line and what the event counts as with its corrections,
 // ascending by capability; or ErrNotFound.
 func (m *Machine) CorrectedEvent(account, id string) (line Line, counts []Quantity, void bool, err error) {
-	e, err := m.correctedEvent(account, id)
+	return m.CorrectedLine(account, id, 0)
+}
+
+// CorrectedLine is CorrectedEvent for the event of a line; see Correction.Seq.
+func (m *Machine) CorrectedLine(account, id string, seq uint64) (line Line, counts []Quantity, void bool, err error) {
+	e, err := m.correctedEvent(account, id, seq)
 	if err != nil {
 		return Line{}, nil, false, err
 	}
 	return e.line, e.Counts(), e.void, nil
 }
 
-func (m *Machine) correctedEvent(account, id string) (e *correctedEvent, err error) {
+func (m *Machine) correctedEvent(account, id string, seq uint64) (e *correctedEvent, err error) {
 	err = m.readHistory(context.Background(), account, func(h *history) (err error) {
-		e, err = correctedEventOf(h, account, id)
+		e, err = correctedEventOf(h, account, id, seq)
 		return err
 	})
 	if err == nil && e == nil {

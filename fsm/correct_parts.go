@@ -13,6 +13,9 @@ type RepricedPart struct {
 
 // Needs implements Versioned.
 func (c Correct) Needs() Version {
+	if slices.ContainsFunc(c.Items, func(x Correction) bool { return x.Seq != 0 }) {
+		return Version6
+	}
 	if c.Replacement != nil {
 		return Version5
 	}

@@ -68,6 +68,7 @@
 //	event_ids.go              old events count once, although their IDs have left the state
 //	seal_rows.go, row_reader.go             moving old sums and audit entries into files, and reading them there
 //	prune.go                  deleting past budgets and rows that have expired
+//	write_off.go              segments that are lost for good
 //	subtotal.go               the sums that a segment has of its lines
 //	history.go, history_sealed.go           reading lines, sealed or not
 //	history_command.go        sealed lines for commands that need them
@@ -91,5 +92,5 @@
 //	load*.go, hot_reader.go, line_reader.go reading it
 //	format.go, legacy.go      formats that are too new; what the first release wrote
 //	snapshot.go, install.go   copies of it
-//	backup.go                 a copy with the segments
+//	backup*.go                a copy with the segments
 package fsm

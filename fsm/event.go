@@ -66,7 +66,7 @@ const (
 	Duplicate                          // the same event had been charged before
 	IDConflict                         // the id was used before with another body
 	Dropped                            // its account is gone
-	TooOld                             // retention has closed its time, so it may have been charged before
+	TooOld                             // retention or a write-off has closed its time, so it may have been charged before
 )
 
 // Line is an event as the ledger keeps it. Each event is one line, and each correction of it

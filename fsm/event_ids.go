@@ -79,7 +79,7 @@ func (k *ledgerMark) mayHaveForgotten(e *Event) bool {
 // awaitsRecall reports whether an event must be passed over until the segments have been searched for it.
 func (t *txn) awaitsRecall(e *Event) bool {
 	tn := t.s.accounts[e.Account]
-	if tn == nil || !tn.mark.mayHaveForgotten(e) || tn.closed(e.At) || e.ID == "" || len(e.ID) > MaxIDBytes {
+	if tn == nil || !tn.mark.mayHaveForgotten(e) || tn.refusesNew(e.At) || e.ID == "" || len(e.ID) > MaxIDBytes {
 		return false
 	}
 	var row dedup
@@ -168,7 +168,7 @@ func (m *Machine) NextForget(ctx context.Context, account string, now, windowMS 
 		if err != nil || c.Through <= c.After {
 			return err
 		}
-		err = h.each(&LedgerFilter{}, c.After, c.Through, func(l *Line) error {
+		err = h.each(&LedgerFilter{SkipWrittenOff: true}, c.After, c.Through, func(l *Line) error {
 			if l.Kind == KindUsage && !keepsID(&l.Event) {
 				c.IDs, c.LastAt = append(c.IDs, l.Event.ID), max(c.LastAt, l.Event.At)
 			}
@@ -213,8 +213,15 @@ func (m *Machine) NextRecalls(ctx context.Context) (due []RecallEvents, err erro
 		byAccount[name.account] = append(byAccount[name.account], e)
 	}
 	for account, events := range byAccount {
-		c, failed := m.Recall(ctx, account, events)
-		if err = errors.Join(err, failed); failed == nil {
+		c, unknown := m.Recall(ctx, account, events)
+		all := c.Items
+		c.Items = nil
+		for i, x := range all {
+			if unknown[i] == nil {
+				c.Items = append(c.Items, x)
+			}
+		}
+		if err = errors.Join(err, cmp.Or(unknown...)); len(c.Items) > 0 {
 			due = append(due, c)
 		}
 	}
@@ -222,9 +229,10 @@ func (m *Machine) NextRecalls(ctx context.Context) (due []RecallEvents, err erro
 }
 
 // Recall looks for the IDs of an account's events among the sealed lines of about their times. The result has an
-// item for each event, in order.
-func (m *Machine) Recall(ctx context.Context, account string, events []Event) (RecallEvents, error) {
-	s := idSearch{span: noTimes}
+// item for each event, in order. An item means nothing if unknown has an error in its place: a segment that may have
+// the event cannot be read.
+func (m *Machine) Recall(ctx context.Context, account string, events []Event) (_ RecallEvents, unknown []error) {
+	s := idSearch{span: noTimes, unknown: make([]error, len(events))}
 	for i := range events {
 		e := &events[i]
 		span := timeSpan{satSub(e.At, recallMarginMS), satAdd(e.At, recallMarginMS)}
@@ -238,17 +246,24 @@ func (m *Machine) Recall(ctx context.Context, account string, events []Event) (R
 	err := m.readHistory(ctx, account, func(h *history) error {
 		c.Through = h.mark.Evicted
 		return eachSegment(h, account, h.mark.Dropped+1, func(x *Segment) (bool, error) {
-			return x.File.Through < c.Through, cmp.Or(s.segment(h, x), ctx.Err())
+			s.segment(h, x)
+			return x.File.Through < c.Through, ctx.Err()
 		})
 	})
-	return c, err
+	for i := range s.found {
+		if s.unknown[i] = cmp.Or(s.unknown[i], err); s.found[i].Seq != 0 {
+			s.unknown[i] = nil
+		}
+	}
+	return c, s.unknown
 }
 
 // idSearch looks for many IDs at once, so that each segment's filters are read once.
 type idSearch struct {
-	span   timeSpan // of all that are wanted
-	wanted []wantedID
-	found  []RecalledEvent
+	span    timeSpan // of all that are wanted
+	wanted  []wantedID
+	found   []RecalledEvent
+	unknown []error
 }
 
 type wantedID struct {
@@ -258,17 +273,24 @@ type wantedID struct {
 
 func (s timeSpan) overlaps(first, last int64) bool { return first <= s.Last && last >= s.First }
 
-func (s *idSearch) segment(h *history, x *Segment) error {
-	if !s.span.overlaps(x.FirstAt, x.LastAt) || !slices.ContainsFunc(s.wanted, func(w wantedID) bool { return w.span.overlaps(x.FirstAt, x.LastAt) }) {
-		return nil
+// segment searches one segment. A written-off one has no ID that the state lacks, or its time is closed.
+func (s *idSearch) segment(h *history, x *Segment) {
+	mayHave := func(w wantedID) bool { return w.span.overlaps(x.FirstAt, x.LastAt) }
+	if x.WrittenOff || !s.span.overlaps(x.FirstAt, x.LastAt) || !slices.ContainsFunc(s.wanted, mayHave) {
+		return
 	}
 	groups, err := h.files.Groups(h.ctx, &x.File)
-	if err != nil {
-		return err
+	var filters []segment.Filter
+	if err == nil {
+		filters, err = h.files.Events(h.ctx, &x.File)
 	}
-	filters, err := h.files.Events(h.ctx, &x.File)
 	if err != nil {
-		return err
+		for i, w := range s.wanted {
+			if mayHave(w) {
+				s.unknown[i] = err
+			}
+		}
+		return
 	}
 	for number, g := range groups {
 		for i, w := range s.wanted {
@@ -280,12 +302,12 @@ func (s *idSearch) segment(h *history, x *Segment) error {
 			if from > through {
 				continue
 			}
-			if _, err := newSealedScan(h, &f, from, through, s.found[i].take).group(&x.File, number, g); err != nil {
-				return err
+			if err == nil { // the file is asked for once
+				_, err = newSealedScan(h, &f, from, through, s.found[i].take).group(&x.File, number, g)
 			}
+			s.unknown[i] = cmp.Or(err, s.unknown[i])
 		}
 	}
-	return nil
 }
 
 // take notes a line that has the event's ID, unless it is a correction. It is the visit of a sealedScan.
@@ -305,7 +327,7 @@ func (h *history) eventLine(id string) (uint64, error) {
 	}
 	var found RecalledEvent
 	find := func(from, through uint64) error {
-		return newSealedScan(h, &LedgerFilter{EventID: id}, max(h.mark.Dropped, from)+1, min(h.mark.Forgotten, through), found.take).run()
+		return newSealedScan(h, &LedgerFilter{EventID: id, SkipWrittenOff: true}, max(h.mark.Dropped, from)+1, min(h.mark.Forgotten, through), found.take).run()
 	}
 	// A repricing asks for one event after another, so the last one that was found is a good guess.
 	near := h.lastFound.Load()

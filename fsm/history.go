@@ -130,6 +130,9 @@ func (h *history) each(f *LedgerFilter, after, through uint64, visit func(*Line)
 		if beyond = l.Seq > through; beyond {
 			return errEnough
 		}
+		if f.SkipWrittenOff && h.mark.isWrittenOff(l.Seq) { // the last few may still be in the store, and would count only until they leave
+			return nil
+		}
 		return visit(l)
 	}}
 	for err = cmp.Or(q.open(), h.ctx.Err()); err == nil; err = h.ctx.Err() {
@@ -153,7 +156,7 @@ func (h *history) walk(f *LedgerFilter, after, through uint64, whole func(*Segme
 			return false, nil
 		}
 		taken := !f.touches(s.FirstAt, s.LastAt)
-		if !taken && s.File.From > after {
+		if !taken && s.File.From > after && !s.WrittenOff {
 			taken, err = whole(s)
 		}
 		if err == nil && !taken {

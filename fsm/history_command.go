@@ -48,7 +48,7 @@ func (m *Machine) WithHistory(ctx context.Context, body Body) (_ Body, err error
 	case Correct:
 		c.History, err = m.collect(ctx, c.Account, func(r *lineRecorder) error {
 			for i := range c.Items[:min(len(c.Items), MaxBulk)] {
-				if _, err := correctedEventOf(r, c.Account, c.Items[i].Event); err != nil {
+				if _, err := correctedEventOf(r, c.Account, c.Items[i].Event, c.Items[i].Seq); err != nil {
 					return err
 				}
 			}

@@ -78,6 +78,12 @@ func (s *sealedScan) segment(x *Segment) (more bool, err error) {
 	if !s.f.touches(x.FirstAt, x.LastAt) {
 		return true, nil
 	}
+	if x.WrittenOff && s.f.SkipWrittenOff {
+		return true, nil
+	}
+	if x.WrittenOff {
+		return false, writeOffOf(x).refusal()
+	}
 	if s.pauses(file.From, file.Through) {
 		return false, nil
 	}

@@ -5,6 +5,7 @@ import "slices"
 // Repricing is what an event would cost by a version of the price book.
 type Repricing struct {
 	Event    string
+	Seq      uint64         // as it was asked for
 	From, To int64          // the present and the new usd, nano-dollars
 	Pricing  *Pricing       // how To was computed
 	Parts    []RepricedPart // of a call with parts: one for each
@@ -19,12 +20,17 @@ type Repricing struct {
 // nothing; propose the Correction for that. Errors: *Error with CodeNotFound for an unknown event or
 // version.
 func (m *Machine) Reprice(account, event string, version uint64) (*Repricing, error) {
-	was, err := m.correctedEvent(account, event)
+	return m.RepriceLine(account, event, 0, version)
+}
+
+// RepriceLine is Reprice for the event of a line; see Correction.Seq.
+func (m *Machine) RepriceLine(account, event string, seq, version uint64) (*Repricing, error) {
+	was, err := m.correctedEvent(account, event, seq)
 	if err != nil {
 		return nil, err
 	}
 	e := was.line.Event
-	r := &Repricing{Event: event, From: was.usage[CapUSD], To: was.usage[CapUSD], Why: was.whyNotRepriced()}
+	r := &Repricing{Event: event, Seq: seq, From: was.usage[CapUSD], To: was.usage[CapUSD], Why: was.whyNotRepriced()}
 	if r.Why != "" {
 		return r, nil
 	}
@@ -110,6 +116,6 @@ func (m *Machine) pricerAt(at int64, version uint64) (*Pricer, error) {
 // Correction returns the correction that gives the event the computed cost.
 func (r *Repricing) Correction(id, reason string) Correction {
 	return Correction{
-		ID: id, Event: r.Event, Kind: KindReprice, Usage: []Quantity{{CapUSD, r.To}}, Pricing: r.Pricing, Parts: r.Parts, Reason: reason,
+		ID: id, Event: r.Event, Seq: r.Seq, Kind: KindReprice, Usage: []Quantity{{CapUSD, r.To}}, Pricing: r.Pricing, Parts: r.Parts, Reason: reason,
 	}
 }

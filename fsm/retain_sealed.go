@@ -20,6 +20,9 @@ type SealedDrop struct {
 
 // Needs implements Versioned.
 func (c DropLines) Needs() Version {
+	if !endsBlock(c.Through) {
+		return Version6
+	}
 	if c.Sealed != nil {
 		return Version5
 	}
@@ -28,7 +31,7 @@ func (c DropLines) Needs() Version {
 
 func (t *txn) dropSealed(tn *tenant, d *retiring, c *DropLines) *Error {
 	s := c.Sealed
-	if s == nil || s.After != tn.mark.Dropped || c.Through > min(d.limit, tn.mark.Evicted) || s.LastSettled > d.cutoff || s.LastAt >= d.before {
+	if s == nil || s.After != tn.mark.Dropped || c.Through > min(d.limit, tn.mark.Evicted) || !d.isDue(s.LastSettled, s.LastAt) {
 		return conflict("lines up to %d of account %q may not be dropped yet", c.Through, tn.ID)
 	}
 	for _, id := range s.Events {
@@ -51,8 +54,8 @@ func (t *txn) dropSealed(tn *tenant, d *retiring, c *DropLines) *Error {
 // errEnough ends a walk over lines early.
 var errEnough = errors.New("enough lines were read")
 
-// nextSealedDrop is NextDrop for the sealed lines up to through.
-func (m *Machine) nextSealedDrop(d *retiring, through uint64) (due *DropLines, err error) {
+// nextSealedDrop is NextDrop for the sealed lines up to through. It ends before a segment that it cannot read.
+func (m *Machine) nextSealedDrop(d *retiring, through uint64, mayEnd func(seq uint64) bool) (due *DropLines, err error) {
 	err = m.readHistory(context.Background(), d.account, func(h *history) error {
 		young := false
 		err := eachSegment(h, d.account, d.mark.Dropped+1, func(s *Segment) (bool, error) { young = s.FirstSettled > d.cutoff; return false, nil })
@@ -61,7 +64,7 @@ func (m *Machine) nextSealedDrop(d *retiring, through uint64) (due *DropLines, e
 		}
 		s := SealedDrop{After: d.mark.Dropped, LastAt: period.MinTime}
 		return h.each(&LedgerFilter{}, s.After, through, func(l *Line) error {
-			if l.Settled > d.cutoff || l.Event.At >= d.before {
+			if !d.isDue(l.Settled, l.Event.At) {
 				return errEnough
 			}
 			s.Hash, s.LastAt, s.LastSettled = l.Hash, max(s.LastAt, l.Event.At), max(s.LastSettled, l.Settled)
@@ -70,14 +73,50 @@ func (m *Machine) nextSealedDrop(d *retiring, through uint64) (due *DropLines, e
 			} else {
 				s.Corrections = append(s.Corrections, l.Correction)
 			}
-			if l.Seq&(blockLines-1) == 0 {
+			if mayEnd(l.Seq) {
 				due = &DropLines{Account: d.account, Through: l.Seq, Sealed: new(s)}
 			}
 			return nil
 		})
 	})
-	if err != nil && !errors.Is(err, errEnough) {
+	if due == nil && !errors.Is(err, errEnough) {
 		return nil, err
 	}
 	return due, nil
+}
+
+// nextUnreadDrop is NextDrop for a first segment whose file cannot be read. Its entry in the list tells whether all its
+// lines are due, and the state has the IDs that must go with them.
+func (m *Machine) nextUnreadDrop(d *retiring, s *Segment) (*DropLines, error) {
+	if s.File.Through > d.limit || !d.isDue(s.LastSettled, s.LastAt) {
+		return nil, nil
+	}
+	drop := &SealedDrop{After: d.mark.Dropped, LastAt: s.LastAt, LastSettled: s.LastSettled}
+	through := min(s.File.Through, d.mark.Evicted, (drop.After+maxDropLines)&^(blockLines-1))
+	if through == s.File.Through { // the hashes before are unknown, and unused: the rest is due at once
+		drop.Hash = s.LastHash
+	}
+	var err error
+	if drop.Events, err = m.idsOfLines(accountPrefix(tableEvent, d.account), drop.After, through); err != nil {
+		return nil, err
+	}
+	if drop.Corrections, err = m.idsOfLines(accountPrefix(tableCorrectionID, d.account), drop.After, through); err != nil {
+		return nil, err
+	}
+	return &DropLines{Account: d.account, Through: through, Sealed: drop}, nil
+}
+
+// idsOfLines returns the IDs below a prefix that lead to the lines in (after, through]. The rows of events and of
+// corrections have one form.
+func (m *Machine) idsOfLines(prefix []byte, after, through uint64) (ids []string, err error) {
+	lower, upper := prefixRange(prefix)
+	err = m.scan(lower, upper, false, func(key, value []byte) (bool, error) {
+		var row dedup
+		err := decodeValue(value, &row)
+		if row.Seq > after && row.Seq <= through {
+			ids = append(ids, string(key[len(prefix):]))
+		}
+		return true, err
+	})
+	return ids, err
 }

@@ -33,6 +33,8 @@ type Segment struct {
 	Archive      string       `msgpack:"r,omitempty"` // the ArchiveMark of an archive that has the file
 
 	Digests []StatementDigest `msgpack:"d,omitempty"`
+
+	WrittenOff bool `msgpack:"w,omitempty"` // its file is lost for good; see write_off.go
 }
 
 // ArchiveMark says where a cluster has put a file. A restored cluster has another ID, so it checks every file again.
@@ -240,7 +242,8 @@ func eachSegment(r reader, account string, from uint64, f func(*Segment) (bool, 
 }
 
 // PruneSegments deletes the files of an account that the list does not have and can never have: those of
-// dropped lines, and those that lost to another segment of the same lines. It returns the list.
+// dropped lines, and those that lost to another segment of the same lines. It returns the list, without the
+// segments that are written off.
 func (m *Machine) PruneSegments(account string) (listed []Segment, err error) {
 	var decided uint64
 	var files []segment.File
@@ -252,7 +255,9 @@ func (m *Machine) PruneSegments(account string) (listed []Segment, err error) {
 		}
 	})
 	err = eachSegment(m, account, 0, func(s *Segment) (bool, error) {
-		listed, files = append(listed, *s), append(files, s.File)
+		if files = append(files, s.File); !s.WrittenOff {
+			listed = append(listed, *s)
+		}
 		return true, nil
 	})
 	if err != nil {

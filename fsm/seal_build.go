@@ -15,8 +15,16 @@ import (
 const (
 	MaxSegmentLines = 1 << 18
 	maxSegmentBytes = 128 << 20 // of stored lines, before compression
-	maxSegmentSpan  = dayMS     // between its first and its last line, so that retention can soon delete its file
 )
+
+// QuietLines is how many lines are worth a file of their own at any time.
+const QuietLines = 4096
+
+// SegmentSpan returns how long lines are gathered for one segment, in milliseconds: 4,096 days divided by their number,
+// and 1 to 30 days. So a small account gets few files, the state has few of its lines, and retention can soon delete a file.
+func SegmentSpan(lines uint64) int64 {
+	return min(max(QuietLines*dayMS/int64(max(lines, 1)), dayMS), MinRetentionDays*dayMS)
+}
 
 // OldestUnsealed returns when the account's first unsealed line was settled. ok is false if there is none.
 func (m *Machine) OldestUnsealed(x LedgerExtent) (settled int64, ok bool, err error) {
@@ -93,7 +101,7 @@ func (b *segmentBuilder) write() (err error) {
 	var packed packedLine
 	err = h.scan(ledgerKey(h.account, h.mark.unsealedAfter()+1), ledgerKey(h.account, math.MaxUint64), false, func(_, value []byte) (bool, error) {
 		l, err := packed.decode(value)
-		if err != nil || b.lines > 0 && l.Settled-b.segment.FirstSettled > maxSegmentSpan {
+		if err != nil || b.lines > 0 && l.Settled-b.segment.FirstSettled > SegmentSpan(uint64(b.lines)) {
 			return false, err
 		}
 		b.stored.Write(value)

@@ -619,8 +619,7 @@ func TestALostSegmentIsNamedAndThenRepaired(t *testing.T) {
 		d.open()
 		_, pages := allPages(d.m, LedgerFilter{}, MaxPage)
 		_, statement := DraftStatement(t.Context(), d.m, "acme", byEntity)
-		_, backup := d.m.WriteBackup(t.Context(), io.Discard)
-		for _, err := range []error{pages, statement, backup} {
+		for _, err := range []error{pages, statement} {
 			if lost, ok := errors.AsType[*segment.UnavailableError](err); !ok || lost.File != *file {
 				t.Errorf("%s: %v", name, err)
 			}

@@ -67,6 +67,9 @@ type StatementHead struct {
 	Loose    bool   `msgpack:"o,omitempty"` // a draft outside the chain: only the lines of its range
 	Entity   string `msgpack:"-"`           // of a draft: only lines that are charged to it; empty: all
 
+	// WrittenOff has the lines that may belong to the statement, and that it lacks because they were lost.
+	WrittenOff []WriteOff `msgpack:"wo,omitempty"`
+
 	Lines  StatementLines   `msgpack:"l"`
 	Totals []StatementTotal `msgpack:"n"` // ascending by capability
 

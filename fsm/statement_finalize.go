@@ -219,6 +219,8 @@ type statementDocument struct {
 	Number  string           `json:"number"`
 	Totals  map[string]int64 `json:"totals"`
 	Payable *Payable         `json:"payable,omitempty"`
+
+	WrittenOff []writeOffDocument `json:"written_off,omitempty"`
 }
 
 func (s *StatementHead) document() any {
@@ -229,6 +231,9 @@ func (s *StatementHead) document() any {
 	}
 	for i := range s.Totals {
 		d.Totals[s.Totals[i].Capability] = s.Totals[i].Total()
+	}
+	for _, w := range s.WrittenOff {
+		d.WrittenOff = append(d.WrittenOff, writeOffDocument{From: w.From, Through: w.Through})
 	}
 	return d
 }

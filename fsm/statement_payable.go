@@ -61,6 +61,9 @@ func (c PutInvoice) Needs() Version {
 
 // Needs implements Versioned.
 func (c FinalizeStatement) Needs() Version {
+	if len(c.Head.WrittenOff) > 0 {
+		return Version6
+	}
 	if c.Head.Payable != nil || c.Head.Layout.GroupBy != "" {
 		return Version3
 	}

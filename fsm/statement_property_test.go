@@ -314,7 +314,7 @@ func (b *accountant) checkRetired(lines []Line) {
 	if err := d.open(b.d.m); err != nil {
 		b.t.Fatal(err)
 	}
-	going, err := d.read(b.d.m, d.limit)
+	going, err := d.read(b.d.m, d.limit, endsBlock)
 	if want := stated &^ (blockLines - 1); err != nil || len(going) != want || d.limit != last.Through || d.before != last.To {
 		b.t.Fatalf("retention may take %d lines, those up to %d of events before %s, %v; want %d, as statement %s has %d", len(going), d.limit, timestamp(d.before), err, want, last.ID, stated)
 	}

@@ -37,6 +37,8 @@ type DoubtSum struct {
 // the blocks of the ledger that have such events.
 func (m *Machine) AddDoubts(d *Doubts, account string, from int64) error {
 	for _, f := range []LedgerFilter{{Uncertain: true, From: from}, {Unpriced: true, From: from}} {
+		f.SkipWrittenOff = true
+		m.View(func(v *View) { d.Truncated = d.Truncated || len(v.WriteOffs(account, &f)) > 0 })
 		for after := uint64(0); ; {
 			if d.read >= maxDoubtfulLines {
 				d.Truncated = true

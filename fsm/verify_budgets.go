@@ -208,10 +208,10 @@ func (c *budgetCheck) compare() error {
 
 // unsureBudgets returns the latest start of a period that dropped lines may have charged.
 func (v *verifier) unsureBudgets() int64 {
-	if v.mark.Dropped == 0 {
+	if v.mark.Dropped == 0 && len(v.mark.WriteOffs) == 0 {
 		return math.MinInt64
 	}
-	return v.mark.DroppedLast
+	return v.unsure
 }
 
 // one compares one budget.

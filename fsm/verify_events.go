@@ -47,7 +47,7 @@ func (h *historyCheck) correction(seq uint64, l *Line) error {
 	case err != nil || !ok:
 		bad(fmt.Sprintf("the row that leads from line %d to its correction", l.Corrects), "a row", "none")
 	}
-	if !v.records(l.Corrects, l.Event.ID) {
+	if !v.mark.isLost(l.Corrects) && !v.records(l.Corrects, l.Event.ID) {
 		bad("the line that is corrected", fmt.Sprintf("line %d of event %q", l.Corrects, l.Event.ID), "another or none")
 	}
 	return nil
@@ -59,6 +59,9 @@ func (h *historyCheck) links() error {
 	lower, upper := correctionPrefix(v.account, v.mark.Dropped+1), correctionPrefix(v.account, ^uint64(0))
 	return v.scan(lower, upper, false, func(key, _ []byte) (bool, error) {
 		by, of := binary.BigEndian.Uint64(key[len(key)-8:]), binary.BigEndian.Uint64(key[len(key)-16:])
+		if v.mark.isLost(by) {
+			return true, v.step()
+		}
 		var l Line
 		ok, err := v.line(by, &l)
 		if isStore(err) {

@@ -12,6 +12,9 @@ import (
 func (v *verifier) segments() (whole bool, err error) {
 	whole = true
 	err = eachSegment(v, v.account, 0, func(s *Segment) (bool, error) {
+		if s.WrittenOff {
+			return true, nil
+		}
 		err := v.files.Check(v.ctx, &s.File)
 		if lost, ok := errors.AsType[*segment.UnavailableError](err); ok {
 			v.segmentFault(lost)

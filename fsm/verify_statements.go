@@ -38,7 +38,8 @@ func (v *verifier) statements() error {
 		if err := v.recorded(s); err != nil {
 			return false, err
 		}
-		if v.o.Recompute == nil || v.mark.Dropped > 0 && (before == nil || s.Lines.First != 0 && s.Lines.First <= v.mark.Dropped) {
+		dropped := v.mark.Dropped > 0 && (before == nil || s.Lines.First != 0 && s.Lines.First <= v.mark.Dropped)
+		if v.o.Recompute == nil || dropped || len(v.mark.writeOffsOf(&s.StatementHead)) > 0 {
 			v.out.UncheckedStatements++
 			return true, nil
 		}

@@ -15,7 +15,7 @@ import (
 )
 
 // csvHeader has the names of the columns. Several months can be put below one another. section is
-// opening, usage, adjustment, total or closing. amount is in units, and smallest in the smallest
+// opening, usage, adjustment, total, closing or written_off. amount is in units, and smallest in the smallest
 // unit.
 var csvHeader = []string{
 	"account", "statement", "from", "to", "section", "kind", "period", "entity", "name", "model", "reason",
@@ -53,6 +53,9 @@ func CSV(w io.Writer, s *client.Statement, in *time.Location) error {
 	}
 	for _, t := range s.Totals {
 		c.row("closing", csvKey{}, t.Capability, t.Closing, "", "")
+	}
+	for _, note := range writtenOff(s) {
+		c.row("written_off", csvKey{reason: note}, s.Invoice.Capability, 0, "", "")
 	}
 	c.payable()
 	c.csv.Flush()

@@ -83,6 +83,9 @@ func (days Days) FOCUS(w io.Writer, s *client.Statement, in *time.Location) erro
 		}
 		f.markup(r, a.Charge)
 	}
+	for _, note := range writtenOff(s) {
+		f.write(focusRow{category: "Adjustment", description: note})
+	}
 	if x := s.Invoice.Payable; x != nil {
 		if rest := x.Net - s.Invoice.Total - x.Markup; rest != 0 {
 			f.write(focusRow{category: "Adjustment", description: "Rounding", cost: rest})

@@ -77,6 +77,7 @@ func newInvoice(s *client.Statement, in *time.Location) *invoice {
 		fmt.Sprintf("Account %s, statement %s, ledger lines: %s", s.Account, text(s.ID, "preview"), whole(int64(s.Lines.Count))),
 		"SHA-256 of their hashes: " + s.Lines.Hash,
 	}
+	out.Reference = append(out.Reference, writtenOff(s)...)
 	return out
 }
 

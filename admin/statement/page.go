@@ -171,6 +171,9 @@ func (p *printer) proof() []fact {
 	if s.Lines.Late > 0 {
 		facts = append(facts, fact{"Of them, settled after the period", strconv.FormatUint(s.Lines.Late, 10)})
 	}
+	for _, note := range writtenOff(s) {
+		facts = append(facts, fact{"Written off", note})
+	}
 	if s.FinalizedAt != nil {
 		facts = append(facts, fact{"Finalized", s.FinalizedAt.In(p.in).Format(time.RFC3339)})
 	}

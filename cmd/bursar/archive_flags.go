@@ -41,6 +41,7 @@ type sealingFlags struct {
 	archiveFlags
 	ArchiveCacheMB int64  `name:"archive-cache-mb" help:"Disk for this node's copies of archived segments, in MiB." default:"4096"`
 	ClickHouseURL  string `name:"clickhouse-url" help:"ClickHouse's HTTP interface, for usage queries that read very many archived lines. It needs its own access to --archive. Default: such queries are refused." placeholder:"URL"`
+	ClickHouseRole string `name:"clickhouse-role-arn" help:"IAM role that ClickHouse assumes to read --archive. ClickHouse Cloud needs one." placeholder:"ARN"`
 }
 
 func (f *sealingFlags) sealing() (cluster.Sealing, error) {
@@ -67,6 +68,9 @@ func (f *sealingFlags) validateSealing() error {
 
 // engine returns nil without --clickhouse-url.
 func (f *sealingFlags) engine(store cluster.Archive) (usagereport.Engine, error) {
+	if f.ClickHouseURL == "" && f.ClickHouseRole != "" {
+		return nil, errors.New("--clickhouse-role-arn needs --clickhouse-url")
+	}
 	if f.ClickHouseURL == "" {
 		return nil, nil
 	}
@@ -80,6 +84,11 @@ func (f *sealingFlags) engine(store cluster.Archive) (usagereport.Engine, error)
 	engine, err := clickhouse.New(f.ClickHouseURL, store.Location(""), files)
 	if err != nil {
 		return nil, fmt.Errorf("--clickhouse-url: %w", err)
+	}
+	if f.ClickHouseRole != "" {
+		if err := engine.AssumeRole(f.ClickHouseRole); err != nil {
+			return nil, fmt.Errorf("--clickhouse-role-arn: %w", err)
+		}
 	}
 	return engine, nil
 }

@@ -38,6 +38,8 @@ type backupReport struct {
 	File  string `json:"file,omitempty"`
 	Index uint64 `json:"index"`
 	Bytes int64  `json:"bytes"`
+
+	Missing []string `json:"missing_segments,omitempty"`
 }
 
 // Run takes the backup.
@@ -69,7 +71,7 @@ func (c *backupCmd) toFile(ctx context.Context, s *ctl.Conn, status io.Writer) (
 	r := &backupReport{File: c.File}
 	err := ctl.WriteWhole(c.File, func(f *os.File) error {
 		info, err := copyBackup(ctx, s, f, status)
-		r.Index, r.Bytes = info.Index, info.Bytes
+		r.Index, r.Bytes, r.Missing = info.Index, info.Bytes, segment.Names(info.Lost)
 		return err
 	})
 	return r, err
@@ -78,7 +80,34 @@ func (c *backupCmd) toFile(ctx context.Context, s *ctl.Conn, status io.Writer) (
 // copyBackup streams a backup into w and checks it on the way. It returns an error unless the
 // backup is whole.
 func copyBackup(ctx context.Context, s *ctl.Conn, w, status io.Writer) (fsm.BackupInfo, error) {
-	return copyChecked(ctx, s.Backup, fsm.CheckBackup, w, status)
+	info, err := copyChecked(ctx, s.Backup, fsm.CheckBackup, w, status)
+	if err == nil {
+		warnMissing(status, "the cluster has lost, and the backup lacks,", info.Lost, lostAdvice)
+	}
+	return info, err
+}
+
+const lostAdvice = "Recover each from another backup with bursar restore --segments-only, or write it off with bursar ledger write-off."
+
+// warnMissing names every missing segment.
+func warnMissing(w io.Writer, what string, missing []segment.File, advice string) {
+	if len(missing) == 0 {
+		return
+	}
+	fmt.Fprintf(w, "Warning: %s these segments:\n", what)
+	for i := range missing {
+		fmt.Fprintf(w, "  %s (%s)\n", missing[i].Name(), missing[i].Content())
+	}
+	fmt.Fprintln(w, advice)
+}
+
+// downloadSegment is archive.Job.Segment.
+func downloadSegment(ctx context.Context, s *ctl.Conn, account string, through uint64) (io.ReadCloser, error) {
+	r, err := s.BackupSegment(ctx, account, through)
+	if errors.Is(err, client.ErrConflict) {
+		return nil, segment.ErrLost
+	}
+	return r, err
 }
 
 // copyState is copyBackup without the segments that it returns.

@@ -93,7 +93,9 @@ func (c *backupsRunCmd) Run(ctx context.Context, k *kong.Context, root *cli) (er
 	return c.With(k, func(s *ctl.Conn) error {
 		job.Report = s.ReportBackup
 		job.Take = func(ctx context.Context, w io.Writer) ([]segment.File, error) { return copyState(ctx, s, w) }
-		job.Segment = s.BackupSegment
+		job.Segment = func(ctx context.Context, account string, through uint64) (io.ReadCloser, error) {
+			return downloadSegment(ctx, s, account, through)
+		}
 		if c.Every != 0 {
 			job.Every(ctx, c.Every)
 			return nil

@@ -1,6 +1,8 @@
 package main
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,6 +21,7 @@ import (
 	"github.com/bursar-dev/bursar/cmd/bursar/node"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/modules"
+	"github.com/bursar-dev/bursar/fsm/segment"
 )
 
 // restoreCmd is `bursar restore`.
@@ -30,6 +33,12 @@ type restoreCmd struct {
 	Check   bool   `env:"-" help:"Only verify the backup."`
 
 	BackupKeyFile string `help:"Private key of an encrypted backup, from 'bursar backups keygen'." placeholder:"FILE" type:"path"`
+
+	Archive      string   `env:"-" help:"Put the ledger's segments into this archive, s3://BUCKET/PREFIX or file:///DIR, and not into --data-dir. Sound files that it has are kept. The node can start as soon as the state is restored." placeholder:"URL"`
+	SetAside     bool     `env:"-" help:"With the old cluster's --archive: rename the segments that were sealed after the backup to NAME.after-backup."`
+	AllowMissing bool     `env:"-" help:"Succeed even if segments are damaged or missing in the backup. They are named, and count as lost."`
+	SegmentsOnly bool     `env:"-" help:"Only copy segments into --archive, to finish an interrupted restore or to recover lost files. The cluster may be running."`
+	Segment      []string `env:"-" help:"With --segments-only: only the segment with this name; repeatable." placeholder:"NAME"`
 	archive.S3Options
 }
 
@@ -38,8 +47,8 @@ func (*restoreCmd) Help() string {
 	return `Creates a new cluster from a backup. It has a new ID, and refuses the old cluster's nodes.
 
  1. Stop what is left of the old cluster: otherwise both would spend the same budgets.
- 2. bursar restore --node-id node-1 --data-dir DIR FILE
- 3. Start node-1 with that directory and its usual command line, but with a new --archive location.
+ 2. bursar restore --node-id node-1 --data-dir DIR [--archive URL] FILE
+ 3. Start node-1 with that directory and its usual command line. Its --archive is that of step 2, or a new one.
  4. Start the other nodes with empty data directories: they join it.
 
 The backup's tokens stay valid. Events are deduplicated by ID, so you can safely resend
@@ -48,7 +57,14 @@ everything that was sent since the backup.`
 
 // Validate implements kong's hook.
 func (c *restoreCmd) Validate() error {
-	if c.Check {
+	switch {
+	case c.Check && (c.Archive != "" || c.SegmentsOnly):
+		return errors.New("--check reads the backup alone: leave out --archive and --segments-only")
+	case (c.SegmentsOnly || c.SetAside) && c.Archive == "":
+		return errors.New("--archive is missing: --segments-only and --set-aside work on an archive")
+	case len(c.Segment) > 0 && !c.SegmentsOnly:
+		return errors.New("--segment needs --segments-only")
+	case c.Check || c.SegmentsOnly:
 		return nil
 	}
 	var errs []error
@@ -64,89 +80,216 @@ func (c *restoreCmd) Validate() error {
 // fates are the values of --in-doubt.
 var fates = map[string]fsm.InDoubt{"wait": fsm.DoubtWaits, "free": fsm.DoubtFreed, "charge": fsm.DoubtCharged}
 
+// restoring is one run of the command.
+type restoring struct {
+	*restoreCmd
+	name    string // of the backup
+	open    func() (io.ReadCloser, error)
+	shared  segment.Source  // nil: the segments follow the state
+	archive cluster.Archive // nil: the segments go into the data directory
+
+	out, warnings io.Writer
+	shown         *ctl.Progress
+	log           *slog.Logger
+}
+
 // Run restores.
-func (c *restoreCmd) Run(ctx context.Context, k *kong.Context, root *cli) error {
-	name, open, err := c.source(ctx)
+func (c *restoreCmd) Run(ctx context.Context, k *kong.Context, root *cli) (err error) {
+	r := &restoring{restoreCmd: c, out: k.Stdout, warnings: k.Stderr, shown: ctl.NewProgress(k.Stderr), log: node.NewLogger(k.Stderr, node.LogLevel(root.LogLevel, slog.LevelWarn))}
+	defer r.shown.Done()
+	if r.archive, err = (&archiveFlags{c.Archive, c.S3Options}).openArchive(); err != nil {
+		return ctl.UsageError{Err: err}
+	}
+	if err := r.find(ctx); err != nil {
+		return err
+	}
+	switch {
+	case c.Check:
+		return r.read(ctx, "checking", r.reportCheck)
+	case c.SegmentsOnly:
+		return r.read(ctx, "reading", r.copySegmentsOnly)
+	case r.archive != nil: // reading all history first would keep the cluster down for hours
+		return r.read(ctx, "restoring", r.restoreWithArchive)
+	case c.File != ctl.ToStdio && !c.AllowMissing:
+		if err := r.read(ctx, "checking", func(ctx context.Context, b *fsm.BackupReader) error { _, err := r.check(ctx, b); return err }); err != nil {
+			return err
+		}
+	}
+	return r.read(ctx, "restoring", r.restoreToDisk)
+}
+
+// find determines which backup is meant, and what opens it. Only standard input cannot be opened twice.
+func (r *restoring) find(ctx context.Context) error {
+	if r.File == ctl.ToStdio {
+		r.name, r.open = r.File, func() (io.ReadCloser, error) {
+			in, err := archive.Decrypt(os.Stdin, r.BackupKeyFile)
+			if err != nil {
+				return nil, fmt.Errorf("%s: %w", r.File, err)
+			}
+			return io.NopCloser(in), nil
+		}
+		return nil
+	}
+	store, file, err := archive.Find(ctx, r.File, r.S3Options)
 	if err != nil {
 		return err
 	}
-	shown := ctl.NewProgress(k.Stderr)
-	defer shown.Done()
-	read := func(what string, use func(io.Reader) error) error {
-		in, err := open()
-		if err != nil {
-			return err
-		}
-		defer in.Close()
-		return use(io.TeeReader(in, &ctl.Transferred{Shown: shown, What: what}))
-	}
-	if c.Check || c.File != ctl.ToStdio {
-		var info fsm.BackupInfo
-		err := read("checking", func(in io.Reader) (err error) {
-			if info, err = fsm.CheckBackup(in); err != nil {
-				return fmt.Errorf("%s is not a complete backup: %w", name, err)
-			}
-			return nil
-		})
-		if err != nil {
-			return err
-		}
-		if c.Check {
-			shown.Done()
-			_, err := fmt.Fprintf(k.Stdout, "%s: a complete backup as of index %d, %s\n", name, info.Index, ctl.SizeText(info.Bytes))
-			return err
-		}
-	}
-	return read("restoring", func(in io.Reader) error {
-		made, err := c.restore(in, node.NewLogger(k.Stderr, node.LogLevel(root.LogLevel, slog.LevelWarn)))
-		if err != nil {
-			return err
-		}
-		if shown.Done(); name != c.File {
-			fmt.Fprintf(k.Stdout, "Restored %s.\n", name)
-		}
-		return c.report(k.Stdout, made)
-	})
+	r.name, r.open = store.Location(file), func() (io.ReadCloser, error) { return archive.Read(ctx, store, file, r.BackupKeyFile) }
+	r.shared, err = archive.SharedSegments(ctx, store, file, r.BackupKeyFile)
+	return err
 }
 
-// source returns which backup is meant, and what opens it. Only standard input cannot be opened twice.
-func (c *restoreCmd) source(ctx context.Context) (name string, open func() (io.ReadCloser, error), err error) {
-	if c.File == ctl.ToStdio {
-		return c.File, func() (io.ReadCloser, error) {
-			in, err := archive.Decrypt(os.Stdin, c.BackupKeyFile)
-			if err != nil {
-				return nil, fmt.Errorf("%s: %w", c.File, err)
-			}
-			return io.NopCloser(in), nil
-		}, nil
-	}
-	store, file, err := archive.Find(ctx, c.File, c.S3Options)
+func (r *restoring) read(ctx context.Context, what string, use func(context.Context, *fsm.BackupReader) error) error {
+	in, err := r.open()
 	if err != nil {
-		return "", nil, err
+		return err
 	}
-	return store.Location(file), func() (io.ReadCloser, error) { return archive.Read(ctx, store, file, c.BackupKeyFile) }, nil
+	defer in.Close()
+	b, err := fsm.OpenBackup(io.TeeReader(in, &ctl.Transferred{Shown: r.shown, What: what}))
+	if err != nil {
+		return err
+	}
+	defer b.Close()
+	return use(ctx, b)
 }
 
-// restore fills the data directory, or leaves it as empty as it was.
-func (c *restoreCmd) restore(in io.Reader, log *slog.Logger) (_ *cluster.Restored, err error) {
-	lock, err := node.LockDataDir(c.DataDir)
+func (r *restoring) check(ctx context.Context, b *fsm.BackupReader) (done *segmentOutcome, err error) {
+	if err = b.CheckState(); err == nil {
+		done, err = r.eachSegment(ctx, b, nil, nil)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%s is not a complete backup: %w", r.name, err)
+	}
+	return done, nil
+}
+
+func (r *restoring) reportCheck(ctx context.Context, b *fsm.BackupReader) error {
+	done, err := r.check(ctx, b)
+	if err != nil {
+		return err
+	}
+	r.shown.Done()
+	verdict := "a complete backup"
+	if len(done.missing) > 0 {
+		verdict = "a backup without " + segment.Describe(done.missing) + ","
+	}
+	_, err = fmt.Fprintf(r.out, "%s: %s as of index %d, %s\n", r.name, verdict, b.Index, ctl.SizeText(b.Bytes+done.sharedBytes))
+	r.warn(done)
+	return err
+}
+
+func (r *restoring) restoreToDisk(ctx context.Context, b *fsm.BackupReader) error {
+	var done *segmentOutcome
+	made, err := r.fill(func(m *fsm.Machine) (_ *cluster.Restored, err error) {
+		if err = b.InstallState(m); err == nil {
+			done, err = r.eachSegment(ctx, b, nil, func(_ context.Context, f *segment.File, content []byte) error {
+				return m.SegmentFiles().Receive(f, bytes.NewReader(content))
+			})
+		}
+		if err != nil {
+			return nil, err
+		}
+		return r.newCluster(m)
+	})
+	if err != nil {
+		return err
+	}
+	err = r.report(made)
+	r.warn(done)
+	return err
+}
+
+// restoreWithArchive lets go of the data directory before it copies the first segment.
+func (r *restoring) restoreWithArchive(ctx context.Context, b *fsm.BackupReader) error {
+	var later []string
+	made, err := r.fill(func(m *fsm.Machine) (made *cluster.Restored, err error) {
+		if err = b.InstallState(m); err == nil {
+			made, err = r.newCluster(m)
+		}
+		if err == nil {
+			later, err = cluster.AdoptArchive(ctx, r.archive, m, made, b.Segments, r.SetAside)
+		}
+		return made, err
+	})
+	if errors.As(err, new(*cluster.LaterSegmentsError)) {
+		return fmt.Errorf("%w. If the old cluster is gone, add --set-aside; otherwise give --archive a new location", err)
+	}
+	if err == nil {
+		err = r.report(made)
+	}
+	if err != nil {
+		return err
+	}
+	if len(later) > 0 {
+		fmt.Fprintf(r.out, "%d segments from after the backup now end in %s. They have events that the new cluster lacks.\n", len(later), cluster.SetAsideSuffix)
+	}
+	fmt.Fprintf(r.out, "The nodes can start now, with --archive %s. This command goes on with %d segments.\n", r.Archive, len(b.Segments))
+	if err := r.fillArchive(ctx, b); err != nil {
+		return fmt.Errorf("the state is restored, and the nodes can run, but the archive is not complete; go on with --segments-only: %w", err)
+	}
+	return nil
+}
+
+func (r *restoring) copySegmentsOnly(ctx context.Context, b *fsm.BackupReader) error {
+	if err := b.CheckState(); err != nil {
+		return fmt.Errorf("%s is not a complete backup: %w", r.name, err)
+	}
+	listed := segment.Names(b.Segments)
+	for _, name := range r.Segment {
+		if !slices.Contains(listed, name) {
+			return fmt.Errorf("--segment %s: %s does not list it; choose a backup from after it was sealed", name, r.name)
+		}
+	}
+	return r.fillArchive(ctx, b)
+}
+
+func (r *restoring) fillArchive(ctx context.Context, b *fsm.BackupReader) error {
+	done, err := r.eachSegment(ctx, b, func(ctx context.Context, f *segment.File) (bool, error) {
+		if len(r.Segment) > 0 && !slices.Contains(r.Segment, f.Name()) {
+			return true, nil
+		}
+		return cluster.ArchiveHas(ctx, r.archive, f)
+	}, func(ctx context.Context, f *segment.File, content []byte) error {
+		return cluster.ArchiveSegment(ctx, r.archive, f, content)
+	})
+	if err != nil {
+		return err
+	}
+	r.shown.Done()
+	asked := cmp.Or(len(r.Segment), len(b.Segments))
+	_, err = fmt.Fprintf(r.out, "%s has %d of %d segments; %d were copied from the backup.\n", r.Archive, asked-len(done.missing), asked, done.read)
+	r.warn(done)
+	return err
+}
+
+func (r *restoring) warn(done *segmentOutcome) {
+	warnMissing(r.warnings, "the backup lacks", done.missing, lostAdvice)
+}
+
+func (r *restoring) newCluster(m *fsm.Machine) (*cluster.Restored, error) {
+	return cluster.RestoreState(cluster.Config{Name: r.NodeID, DataDir: r.DataDir, Logger: r.log}, m, fates[r.InDoubt])
+}
+
+// fill fills the data directory, or leaves it as empty as it was.
+func (r *restoring) fill(restore func(*fsm.Machine) (*cluster.Restored, error)) (_ *cluster.Restored, err error) {
+	lock, err := node.LockDataDir(r.DataDir)
 	if err != nil {
 		return nil, err
 	}
 	defer lock.Close()
-	if err := c.mustBeEmpty(); err != nil {
+	if err := r.mustBeEmpty(); err != nil {
 		return nil, err
 	}
 	defer func() {
 		if err != nil {
-			err = errors.Join(err, c.empty())
+			err = errors.Join(err, r.empty())
 		}
 	}()
-	m, err := fsm.Open(filepath.Join(c.DataDir, node.StateDir), fsm.Options{Logger: log, Modules: modules.All()})
+	m, err := fsm.Open(filepath.Join(r.DataDir, node.StateDir), fsm.Options{Logger: r.log, Modules: modules.All()})
 	if err != nil {
 		return nil, err
 	}
-	made, err := cluster.Restore(cluster.Config{Name: c.NodeID, DataDir: c.DataDir, Logger: log}, m, in, fates[c.InDoubt])
+	made, err := restore(m)
 	if err = errors.Join(err, m.Close()); err != nil {
 		return nil, err
 	}
@@ -183,11 +326,14 @@ func (c *restoreCmd) names() ([]string, error) {
 	return slices.DeleteFunc(names, func(name string) bool { return name == node.LockFile }), nil
 }
 
-func (c *restoreCmd) report(w io.Writer, made *cluster.Restored) error {
-	_, err := fmt.Fprintf(w, "%s is %s of the new cluster %s, with what %s had at index %d.\nStart it, then start the other nodes with empty data directories.\n",
-		c.DataDir, c.NodeID, made.Cluster, made.From, made.Index)
+func (r *restoring) report(made *cluster.Restored) error {
+	if r.shown.Done(); r.name != r.File {
+		fmt.Fprintf(r.out, "Restored %s.\n", r.name)
+	}
+	_, err := fmt.Fprintf(r.out, "%s is %s of the new cluster %s, with what %s had at index %d.\nStart it, then start the other nodes with empty data directories.\n",
+		r.DataDir, r.NodeID, made.Cluster, made.From, made.Index)
 	if err == nil && !made.DoubtUntil.IsZero() {
-		_, err = fmt.Fprintf(w, "The old nodes' leases are in doubt until %s; to decide earlier: bursar cluster forfeit NODE --free or --charge.\n",
+		_, err = fmt.Fprintf(r.out, "The old nodes' leases are in doubt until %s; to decide earlier: bursar cluster forfeit NODE --free or --charge.\n",
 			made.DoubtUntil.UTC().Format(time.RFC3339))
 	}
 	return err

@@ -35,7 +35,8 @@ func (*salvageCmd) Help() string {
 and cannot elect a leader. If a majority can be brought back, do that instead: nothing is lost then.
 
 The backup comes from the directory with the longest log, plus the events that the others had accepted
-and not yet shipped. Sealed ledger lines come from any of the directories, or from --archive. The directories are not changed. A write acknowledged with "quorum" is in the log
+and not yet shipped. Sealed ledger lines come from any of the directories, or from --archive, and the command names
+those that it cannot find. With a large archive, leave --archive out here and give it to bursar restore. The directories are not changed. A write acknowledged with "quorum" is in the log
 of a majority: if all nodes of that majority are lost, the latest writes may be lost too.
 
 First stop every node of the old cluster, including unreachable ones, then:
@@ -120,45 +121,59 @@ func (c *salvageCmd) Run(k *kong.Context, root *cli) (err error) {
 	} else if store != nil {
 		sources = append(sources, cluster.ArchiveSource(store))
 	}
-	out, err := c.write(best, events, segment.FirstOf(sources...), shown, log)
-	if _, lost := errors.AsType[*segment.UnavailableError](err); lost {
-		return fmt.Errorf("%w; give the directories of more nodes, or the cluster's --archive", err)
-	}
+	out, lost, err := c.write(best, events, segment.FirstOf(sources...), shown, log)
 	if err != nil {
 		return err
 	}
 	shown.Done()
 	_, err = fmt.Fprintf(k.Stdout, "%s: cluster %s as of index %d, from %s; it includes %d events that were not shipped yet\n",
-		c.File, out.Cluster, out.Log, best.dir, out.Events)
+		c.File, out.Cluster, out.Log, best.dir, out.Events-len(out.Unsettled))
+	warnMissing(k.Stderr, "the backup lacks", lost, "Give the directories of more nodes, or restore with the cluster's --archive if that has them.")
+	for _, event := range out.Unsettled {
+		fmt.Fprintf(k.Stderr, "Warning: the backup lacks the event %q, which a missing segment may have; send it again after the restore.\n", event)
+	}
 	return err
 }
 
 // write builds the backup beside the file and renames it. So the file is whole, or does not exist.
-func (c *salvageCmd) write(from *salvageable, events []fsm.Event, segments segment.Source, shown *ctl.Progress, log *slog.Logger) (out *cluster.Salvaged, err error) {
+func (c *salvageCmd) write(from *salvageable, events []fsm.Event, segments segment.Source, shown *ctl.Progress, log *slog.Logger) (out *cluster.Salvaged, lost []segment.File, err error) {
 	dir := filepath.Dir(c.File)
 	work, err := os.MkdirTemp(dir, "."+filepath.Base(c.File)+"-*") // mode 0700
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(work)) }()
 	scratch, err := fsm.Open(filepath.Join(work, node.StateDir), fsm.Options{Logger: log, Modules: modules.All()})
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	defer func() { err = errors.Join(err, scratch.Close()) }()
 	scratch.SegmentFiles().SetSource(segments)
 	path := filepath.Join(work, "backup")
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_WRONLY|os.O_EXCL, node.ModePrivate)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	w := io.MultiWriter(f, &ctl.Transferred{Shown: shown, What: "writing"})
 	out, err = cluster.Salvage(cluster.Config{DataDir: from.dir, Logger: log}, from.machine, scratch, events, w)
 	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
-		return nil, err
+		return nil, nil, err
+	}
+	info, err := checkFile(path)
+	if err != nil {
+		return nil, nil, err
 	}
 	if err := os.Rename(path, c.File); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	return out, durable.SyncDir(vfs.Default, dir)
+	return out, info.Lost, durable.SyncDir(vfs.Default, dir)
+}
+
+func checkFile(path string) (fsm.BackupInfo, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return fsm.BackupInfo{}, err
+	}
+	defer f.Close()
+	return fsm.CheckBackup(f)
 }

@@ -74,6 +74,7 @@ func (d *draft) draft(q *fsm.StatementQuery) (*fsm.Statement, error) {
 			head.Payable = payableTerms(&settings, c.Decimals)
 		}
 	})
+	head.WrittenOff = d.ledger.WriteOffsOf(&head)
 	key, _ := head.Layout.GroupBy.Metadata()
 	sum := newStatementSum(head, d.under(head.Layout), presentCenters(d.m, d.account, key))
 	if err := sum.read(d.ledger); err != nil {
@@ -179,14 +180,14 @@ func (s *StatementSum) read(ledger *fsm.Ledger) error {
 	head := &s.head
 	whole := func(x *fsm.Segment) (bool, error) { return s.addSegment(ledger, x) }
 	add := func(l *fsm.Line) error { return cmp.Or(s.Add(l), s.err()) }
-	inRange := fsm.LedgerFilter{From: head.From, To: head.To, Entity: head.Entity}
+	inRange := fsm.LedgerFilter{From: head.From, To: head.To, Entity: head.Entity, SkipWrittenOff: true}
 	if head.Loose {
 		return ledger.Walk(&inRange, 0, head.Through, whole, add)
 	}
 	if err := ledger.Walk(&inRange, 0, head.After, whole, add); err != nil {
 		return err
 	}
-	return ledger.Walk(&fsm.LedgerFilter{To: head.To}, head.After, head.Through, whole, add)
+	return ledger.Walk(&fsm.LedgerFilter{To: head.To, SkipWrittenOff: true}, head.After, head.Through, whole, add)
 }
 
 // addNames adds what the lines do not have: units of capabilities and names of entities.

@@ -159,7 +159,10 @@ func (d *Dir) repair(ctx context.Context, f *File) error {
 		d.cache.forget(f.Hash)
 	}
 	source := d.source.Load()
-	if source == nil || d.readOnly {
+	if source == nil && !d.readOnly {
+		source = new(FirstOf())
+	}
+	if d.readOnly {
 		return &UnavailableError{*f, fault}
 	}
 	if err := (*source)(ctx, f, func(r io.Reader) error { return d.Receive(f, r) }); err != nil {

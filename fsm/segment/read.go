@@ -116,6 +116,15 @@ func (d *Dir) Index(ctx context.Context, f *File) (index []byte, err error) {
 	return index, err
 }
 
+// IndexIn returns the content of File.Index, given that of a segment whose hash was checked.
+func IndexIn(content []byte) ([]byte, error) {
+	p, err := parquet.OpenFile(bytes.NewReader(content), int64(len(content)), parquet.SkipPageIndex(true), parquet.SkipBloomFilters(true))
+	if err != nil {
+		return nil, err
+	}
+	return indexOf(p)
+}
+
 func indexOf(p *parquet.File) ([]byte, error) {
 	text, ok := p.Lookup(indexKey)
 	if !ok {

@@ -5,24 +5,36 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 )
 
 // A Source offers copies of a file from elsewhere. It calls receive with each until that returns nil, and
 // returns an error if none was sound.
 type Source func(ctx context.Context, f *File, receive func(io.Reader) error) error
 
+// ErrLost is wrapped by the error of a file of which every source is known to have no sound copy. It is not if a source
+// has failed to answer: that is an outage.
+var ErrLost = errors.New("no other copy is sound")
+
+// IsAbsent reports whether an error of reading a copy proves that there is no sound one.
+func IsAbsent(err error) bool {
+	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, ErrDamaged) || errors.Is(err, ErrLost)
+}
+
 // FirstOf returns a Source that tries sources in turn.
 func FirstOf(sources ...Source) Source {
 	return func(ctx context.Context, f *File, receive func(io.Reader) error) error {
-		failures := errors.New("no other copy is sound")
+		verdict, failures := ErrLost, ""
 		for _, source := range sources {
 			err := source(ctx, f, receive)
 			if err == nil {
 				return nil
 			}
-			failures = fmt.Errorf("%w; %v", failures, err)
+			if failures += "; " + err.Error(); !IsAbsent(err) {
+				verdict = errors.New("no other copy can be read")
+			}
 		}
-		return failures
+		return fmt.Errorf("%w%s", verdict, failures)
 	}
 }
 

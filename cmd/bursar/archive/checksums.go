@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -19,11 +20,14 @@ import (
 //
 //	bursar-20260301T120000.000Z-k3q7.checksums   a line for each file: name, bytes, SHA-256, time of the last check
 //
+// A segment that the cluster had lost has the line "NAME lost".
+//
 // The invariant: a backup relies on a shared file only if the file has a record and matches it. Any other file is
 // copied again, under the same name, which repairs the older backups too. So a lost record costs a copy, and no more.
 
 const (
 	checksumsSuffix = ".checksums"
+	lostSuffix      = " lost"
 	checksumsHeader = "bursar-checksums 1"
 
 	// minRereadBytes are read again by every backup, so a small store is checked whole each time.
@@ -49,6 +53,7 @@ type sharedFile struct {
 	listed bool
 	bytes  int64     // as listed
 	sum    *checksum // nil: the store has no copy that can be relied on
+	lost   bool      // nor has the cluster
 }
 
 // inspect finds out which of a folder's files can be relied on. It compares all sizes, and the content of those
@@ -184,10 +189,24 @@ func (j *Job) writeChecksums(ctx context.Context, backup string, files []sharedF
 		for _, f := range files {
 			if f.sum != nil {
 				fmt.Fprintf(out, "%s %d %x %d\n", f.name, f.sum.bytes, f.sum.hash, f.sum.checked)
+			} else if f.lost {
+				fmt.Fprintln(out, f.name+lostSuffix)
 			}
 		}
 		return out.Flush()
 	})
+}
+
+// lostBefore returns the names, without their folder, of the segments that the cluster had lost when a backup was taken.
+func lostBefore(ctx context.Context, s Store, backup string) map[string]bool {
+	lost := map[string]bool{}
+	_ = eachLine(ctx, s, checksumsOf(backup), func(line string) error { // without the record, they count as damage
+		if name, ok := strings.CutSuffix(line, lostSuffix); ok {
+			lost[path.Base(name)] = true
+		}
+		return nil
+	})
+	return lost
 }
 
 // eachLine calls visit with the lines of a text file. A file that does not exist has none.

@@ -15,6 +15,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/segment"
 )
 
@@ -114,7 +115,7 @@ func TestABackupGoesOnWithoutALostSegmentAndNamesIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newSharingRig(t)
 		must(r.take())
-		r.refused[2] = ErrSegmentLost
+		r.refused[2] = segment.ErrLost
 		if b := must(r.take()); len(b.Missing) != 0 {
 			t.Errorf("the store has a sound copy, and the backup lacks %v", b.Missing)
 		}
@@ -124,6 +125,10 @@ func TestABackupGoesOnWithoutALostSegmentAndNamesIt(t *testing.T) {
 			b, name := must(r.take()), r.segments[1].Name()
 			if !slices.Equal(b.Missing, []string{name}) || len(r.reports) != 2 || !strings.Contains(r.reports[1].Error, name) {
 				t.Errorf("the backup lacks %v, and reports %+v", b.Missing, r.reports)
+			}
+			source := must(SharedSegments(t.Context(), r.Store, b.Name, r.keyFile))
+			if err := source(t.Context(), &r.segments[1], nil); !errors.Is(err, fsm.ErrLostBeforeBackup) {
+				t.Errorf("a restore is told: %v", err)
 			}
 		}
 		if _, err := os.Stat(last); err != nil {

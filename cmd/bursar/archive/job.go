@@ -33,7 +33,7 @@ type Job struct {
 	RereadPercent int
 	// Take writes a backup without the segments that it returns, and fails unless it is whole.
 	Take func(ctx context.Context, w io.Writer) ([]segment.File, error)
-	// Segment returns the file of an account's segment that ends with a line. Its error may wrap ErrSegmentLost.
+	// Segment returns the file of an account's segment that ends with a line. Its error may wrap segment.ErrLost.
 	Segment func(ctx context.Context, account string, through uint64) (io.ReadCloser, error)
 	// Report tells the cluster the outcome.
 	Report func(ctx context.Context, r client.BackupReport) error

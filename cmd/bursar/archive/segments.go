@@ -49,9 +49,6 @@ func (j *Job) segmentFolder() string {
 	return fmt.Sprintf("segments-%x/", hash[:4])
 }
 
-// ErrSegmentLost is wrapped by the error of Job.Segment if no sound copy of the segment exists.
-var ErrSegmentLost = errors.New("no sound copy exists")
-
 // storeSegments stores a backup's list, and those of its segments of which the store has no sound copy. missing are
 // the segments that the cluster has lost too.
 func (j *Job) storeSegments(ctx context.Context, backup string, segments []segment.File) (missing []segment.File, err error) {
@@ -79,8 +76,8 @@ func (j *Job) storeSegments(ctx context.Context, backup string, segments []segme
 		if files[i].sum != nil {
 			continue
 		}
-		if files[i].sum, err = j.storeSegment(ctx, files[i].name, &segments[i]); errors.Is(err, ErrSegmentLost) {
-			missing, err = append(missing, segments[i]), nil
+		if files[i].sum, err = j.storeSegment(ctx, files[i].name, &segments[i]); errors.Is(err, segment.ErrLost) {
+			missing, files[i].lost, err = append(missing, segments[i]), true, nil
 		} else if err != nil {
 			err = fmt.Errorf("segment %s: %w", segments[i].Name(), err)
 			break
@@ -159,72 +156,78 @@ func (j *Job) pruneSegments(ctx context.Context, deleted []Backup, missing []seg
 	return nil
 }
 
-// Read returns the content of a backup in a store, with its segments. keyFile may be empty. Damage is an error of the reader.
-func Read(ctx context.Context, s Store, backup, keyFile string) (io.ReadCloser, error) {
-	p := &parts{ctx: ctx, store: s, keyFile: keyFile}
-	if _, scheduled := timeOf(backup); scheduled {
-		var err error
-		if p.left, err = readList(ctx, s, listOf(backup)); err != nil {
-			return nil, err
-		}
-	}
-	if err := p.open(backup); err != nil {
-		return nil, errors.Join(err, p.Close())
-	}
-	return p, nil
-}
-
-// parts reads the files of a backup one after the other.
-type parts struct {
-	ctx     context.Context // of the one restore that it serves
-	store   Store
-	keyFile string
-	left    []string
-
-	name   string // of the present file
-	stored io.ReadCloser
-	plain  io.Reader
-	err    error // of opening it
-}
-
-func (p *parts) open(name string) error {
-	_ = p.Close() // it was only read
-	stored, err := p.store.Get(p.ctx, name)
+// Read returns the decrypted content of a file in a store. keyFile may be empty. Damage is an error of the reader.
+func Read(ctx context.Context, s Store, name, keyFile string) (io.ReadCloser, error) {
+	stored, err := s.Get(ctx, name)
 	if err != nil {
+		return nil, err
+	}
+	plain, err := Decrypt(stored, keyFile)
+	if err != nil {
+		return nil, errors.Join(fmt.Errorf("%s: %w", s.Location(name), err), stored.Close())
+	}
+	return struct {
+		io.Reader
+		io.Closer
+	}{plain, stored}, nil
+}
+
+// SharedSegments returns the source of a scheduled backup's segments, which is safe for concurrent use. It is nil for
+// any other backup, which has its segments in its own file.
+func SharedSegments(ctx context.Context, s Store, backup, keyFile string) (segment.Source, error) {
+	if _, scheduled := timeOf(backup); !scheduled {
+		return nil, nil
+	}
+	folders, err := foldersOf(ctx, s, backup)
+	var sources []segment.Source
+	for _, folder := range folders {
+		sources = append(sources, func(ctx context.Context, f *segment.File, receive func(io.Reader) error) error {
+			r, err := Read(ctx, s, folder+sharedName(f), keyFile)
+			if err != nil {
+				return err
+			}
+			defer r.Close()
+			if err := fsm.DecompressSegment(r, receive); err != nil {
+				return fmt.Errorf("%s: %w", s.Location(folder+sharedName(f)), err)
+			}
+			return nil
+		})
+	}
+	lost := lostBefore(ctx, s, backup)
+	return func(ctx context.Context, f *segment.File, receive func(io.Reader) error) error {
+		err := segment.FirstOf(sources...)(ctx, f, receive) // a later backup may have copied a lost one
+		if err != nil && lost[sharedName(f)] {
+			return fsm.ErrLostBeforeBackup
+		}
+		return err
+	}, err
+}
+
+var errFound = errors.New("found")
+
+// foldersOf returns the folder that a backup's list names. If that list is lost, it returns those of all lists.
+func foldersOf(ctx context.Context, s Store, backup string) (folders []string, err error) {
+	note := func(list string) error {
+		err := eachLine(ctx, s, list, func(line string) error {
+			if !segmentForm.MatchString(line) {
+				return nil
+			}
+			if folder, _ := path.Split(line); !slices.Contains(folders, folder) {
+				folders = append(folders, folder)
+			}
+			return errFound
+		})
+		if errors.Is(err, errFound) || errors.Is(err, bufio.ErrTooLong) {
+			return nil
+		}
 		return err
 	}
-	p.name, p.stored = name, stored
-	if p.plain, err = Decrypt(stored, p.keyFile); err != nil {
-		return fmt.Errorf("%s: %w", p.store.Location(name), err)
+	if err := note(listOf(backup)); err != nil || len(folders) > 0 {
+		return folders, err
 	}
-	return nil
-}
-
-// Read implements io.Reader.
-func (p *parts) Read(b []byte) (n int, err error) {
-	if p.err != nil {
-		return 0, p.err
+	all, err := List(ctx, s)
+	for _, other := range all {
+		err = cmp.Or(err, note(listOf(other.Name)))
 	}
-	for n, err = p.plain.Read(b); err == io.EOF && len(p.left) > 0; n, err = p.plain.Read(b) {
-		if n > 0 {
-			return n, nil
-		}
-		if p.err = p.open(p.left[0]); p.err != nil {
-			return 0, p.err
-		}
-		p.left = p.left[1:]
-	}
-	if err != nil && err != io.EOF && segmentForm.MatchString(p.name) {
-		err = fmt.Errorf("%s: %w", p.store.Location(p.name), err)
-	}
-	return n, err
-}
-
-// Close implements io.Closer.
-func (p *parts) Close() error {
-	if p.stored == nil {
-		return nil
-	}
-	defer func() { p.stored = nil }()
-	return p.stored.Close()
+	return folders, err
 }

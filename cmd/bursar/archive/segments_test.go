@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"bytes"
 	"context"
 	"crypto/sha256"
 	"fmt"
@@ -44,8 +45,14 @@ func TestBackupsShareTheirSegments(t *testing.T) {
 		read := func(b Backup) (string, error) {
 			in := must(Read(t.Context(), r.Store, b.Name, r.keyFile))
 			defer in.Close()
-			compressed, err := io.ReadAll(in)
-			return string(must(decoder.DecodeAll(compressed, nil))), err
+			content := bytes.NewBuffer(must(decoder.DecodeAll(must(io.ReadAll(in)), nil)))
+			source := must(SharedSegments(t.Context(), r.Store, b.Name, r.keyFile))
+			for _, f := range r.segments {
+				if err := source(t.Context(), &f, func(r io.Reader) error { return f.Copy(content, r) }); err != nil {
+					return "", err
+				}
+			}
+			return content.String(), nil
 		}
 		want := func(b Backup, content string, copies int, fetches ...uint64) {
 			t.Helper()
@@ -56,7 +63,16 @@ func TestBackupsShareTheirSegments(t *testing.T) {
 		}
 		want(must(take(1, 2)), "state,segment 1,segment 2", 2, 1, 2)
 		want(must(take(2, 3)), "state,segment 2,segment 3", 3, 3) // the first backup still needs segment 1
-		want(must(take(2, 3)), "state,segment 2,segment 3", 2)
+		latest := must(take(2, 3))
+		want(latest, "state,segment 2,segment 3", 2)
+		list := filepath.Join(store, listOf(latest.Name))
+		if err := os.Rename(list, list+".away"); err != nil {
+			t.Fatal(err)
+		}
+		want(latest, "state,segment 2,segment 3", 2) // the other backup's list names the folder
+		if err := os.Rename(list+".away", list); err != nil {
+			t.Fatal(err)
+		}
 
 		served = ",damaged %d"
 		if _, err := take(3, 4); err == nil || len(must(List(t.Context(), r.Store))) != 2 {

@@ -3,7 +3,7 @@
 // It is not for: deciding which queries go there, or grouping and paging their sums (package report).
 //
 // Invariants:
-//   - The text of a query is one of two constants. Every value travels as a query parameter.
+//   - The text of a query is one of three constants. Every value travels as a query parameter.
 //   - A result counts only if ClickHouse has seen exactly as many lines as the files have. So a file that it
 //     cannot find is an error, and never a smaller sum.
 //

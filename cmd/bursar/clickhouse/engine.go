@@ -8,6 +8,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -29,6 +30,7 @@ type Engine struct {
 	archive string // as the nodes name it
 	files   string // as ClickHouse does, with a slash at the end
 	query   string
+	role    string
 	http    *http.Client
 }
 
@@ -48,6 +50,21 @@ func New(server, archive, files string) (*Engine, error) {
 	}
 	e.http = &http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 	return e, nil
+}
+
+var roleForm = regexp.MustCompile(`^arn:[a-z-]+:iam::\d{12}:role/[\w+=,.@/-]{1,576}$`)
+
+// AssumeRole has ClickHouse read the bucket with an IAM role, as ClickHouse Cloud must
+// (https://clickhouse.com/docs/reference/functions/table-functions/s3). Call it before the first query.
+func (e *Engine) AssumeRole(arn string) error {
+	if e.query == fromDirectory {
+		return errors.New("a role needs an archive in a bucket")
+	}
+	if !roleForm.MatchString(arn) {
+		return errors.New("give a role's ARN, as arn:aws:iam::111122223333:role/ledger-reader")
+	}
+	e.query, e.role = fromBucketAsRole, arn
+	return nil
 }
 
 // Archive implements report.Engine.
@@ -100,6 +117,9 @@ func (e *Engine) post(ctx context.Context, parameters map[string]string) (io.Rea
 	u, query := *e.server, e.server.Query()
 	for name, value := range parameters {
 		query.Set("param_"+name, escaper.Replace(value))
+	}
+	if e.role != "" {
+		query.Set("param_role", e.role)
 	}
 	u.RawQuery = query.Encode()
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, u.String(), strings.NewReader(e.query))

@@ -228,3 +228,20 @@ func TestAWrongResponseIsAnErrorWithoutThePassword(t *testing.T) {
 		}
 	}
 }
+
+func TestARoleTravelsAsAParameter(t *testing.T) {
+	const role = "arn:aws:iam::111122223333:role/ledger-reader"
+	var asked string
+	server := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		asked = r.URL.Query().Get("param_role") + " " + string(must(io.ReadAll(r.Body)))
+	}))
+	defer server.Close()
+	e := must(New(server.URL, "s3://b/", server.URL+"/b"))
+	if e.AssumeRole("x'); DROP") == nil || must(New(server.URL, "/mnt", "/mnt")).AssumeRole(role) == nil || e.AssumeRole(role) != nil {
+		t.Fatal("a wrong role is taken, or the right one is not")
+	}
+	_ = e.Subtotals(t.Context(), &report.Request{Account: "acme", Files: []segment.File{{Account: "acme", From: 1, Through: 1}}}, nil)
+	if asked != role+" "+fromBucketAsRole {
+		t.Errorf("the request is %s", asked)
+	}
+}

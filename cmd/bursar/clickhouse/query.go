@@ -18,8 +18,9 @@ import (
 // The query has a row for each group of shares (fsm.ShareFunc). Lines that fail the filter are only counted.
 // Hours are grouped by quarters, on which the hours of every time zone begin.
 const (
-	fromDirectory = selectSums + `file({files:String}, 'Parquet')` + groupSums
-	fromBucket    = selectSums + `s3({files:String}, 'Parquet')` + groupSums
+	fromDirectory    = selectSums + `file({files:String}, 'Parquet')` + groupSums
+	fromBucket       = selectSums + `s3({files:String}, 'Parquet')` + groupSums
+	fromBucketAsRole = selectSums + `s3({files:String}, 'Parquet', extra_credentials(role_arn = {role:String}))` + groupSums
 
 	selectSums = `SELECT wanted, countIf(place = 1) AS lines, min(ms) AS first, max(ms) AS last,
   group_chain, group_member, group_subject, if(wanted, share.1, '') AS group_model, if(wanted, mapKeys(share.3), []) AS capabilities,

@@ -49,6 +49,7 @@ func (c *correctionFlags) adjust(ctx context.Context, s *Conn, account string, x
 type ledgerVoidCmd struct {
 	Account string `arg:"" help:"ID of the account."`
 	Event   string `arg:"" help:"ID of the event."`
+	Seq     uint64 `help:"The event's ledger line, if its ID was used twice." env:"-" placeholder:"N"`
 	ID      string `help:"Idempotency key: a correction with the same ID takes effect only once." placeholder:"ID"`
 	correctionFlags
 }
@@ -56,13 +57,14 @@ type ledgerVoidCmd struct {
 // Run implements kong's command.
 func (c *ledgerVoidCmd) Run(ctx context.Context, k *kong.Context) error {
 	return c.With(k, func(s *Conn) error {
-		return c.adjust(ctx, s, c.Account, client.Adjustment{ID: c.ID, EventID: c.Event, Kind: "void"})
+		return c.adjust(ctx, s, c.Account, client.Adjustment{ID: c.ID, EventID: c.Event, EventSeq: c.Seq, Kind: "void"})
 	})
 }
 
 type ledgerAdjustCmd struct {
 	Account string            `arg:"" help:"ID of the account."`
 	Event   string            `arg:"" help:"ID of the event."`
+	Seq     uint64            `help:"The event's ledger line, if its ID was used twice." env:"-" placeholder:"N"`
 	Usage   map[string]string `short:"u" mapsep:"," required:"" help:"Corrected amounts, such as tokens=1200 or usd=0.25; other capabilities are unchanged." placeholder:"CAPABILITY=AMOUNT"`
 	ID      string            `help:"Idempotency key: a correction with the same ID takes effect only once." placeholder:"ID"`
 	correctionFlags
@@ -71,7 +73,7 @@ type ledgerAdjustCmd struct {
 // Run implements kong's command.
 func (c *ledgerAdjustCmd) Run(ctx context.Context, k *kong.Context) error {
 	return c.With(k, func(s *Conn) error {
-		x := client.Adjustment{ID: c.ID, EventID: c.Event, Kind: "adjust", Usage: map[string]int64{}}
+		x := client.Adjustment{ID: c.ID, EventID: c.Event, EventSeq: c.Seq, Kind: "adjust", Usage: map[string]int64{}}
 		for _, id := range slices.Sorted(maps.Keys(c.Usage)) {
 			capability, err := s.capability(ctx, id)
 			if err != nil {

@@ -22,6 +22,7 @@ type ledgerCmd struct {
 	Adjust       ledgerAdjustCmd       `cmd:"" help:"Change an event's amounts with a correcting ledger line."`
 	Reprice      ledgerRepriceCmd      `cmd:"" help:"Reprice events with correcting ledger lines."`
 	Segments     ledgerSegmentsCmd     `cmd:"" help:"List the files that hold an account's sealed lines."`
+	WriteOff     ledgerWriteOffCmd     `cmd:"" help:"Accept that a segment is lost for good."`
 	SQL          LedgerSQLCmd          `cmd:"" name:"sql" help:"Print views of the ledger's archive for ClickHouse and DuckDB."`
 	Verify       LedgerVerifyCmd       `cmd:"" help:"Recompute balances, totals, statements and hashes from the ledger, and report differences."`
 }
@@ -131,6 +132,7 @@ func (c *ledgerListCmd) Run(ctx context.Context, k *kong.Context) error {
 			Entity: c.Entity, Key: keyID(c.Key), Model: c.Model, Capability: c.Capability, EventID: c.EventID,
 			Member: c.Member, Subject: string(c.Subject), From: c.From.Time, To: c.To.Time, Unattributed: c.Unattributed, Unpriced: c.Unpriced, Uncertain: c.Uncertain, Basis: c.Basis, OldestFirst: c.OldestFirst,
 		}
+		noteWriteOffs(ctx, s, k.Stderr, c.Account, f)
 		switch c.Output {
 		case outputCSV:
 			return s.ExportLedger(ctx, c.Account, f, client.CSV, s.Out)

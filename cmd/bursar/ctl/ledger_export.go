@@ -64,6 +64,7 @@ func (c *ledgerExportCmd) Run(ctx context.Context, k *kong.Context) error {
 		if err != nil {
 			return err
 		}
+		noteWriteOffs(ctx, s, k.Stderr, c.Account, c.filter())
 		if s.Format == OutputJSON {
 			return WriteJSON(s.Out, r)
 		}

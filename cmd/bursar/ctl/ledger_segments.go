@@ -36,7 +36,12 @@ func (c *ledgerSegmentsCmd) Run(ctx context.Context, k *kong.Context) error {
 			{title: "LATEST EVENT", cell: func(x client.LedgerSegment) string { return x.LastAt.Format(time.RFC3339) }},
 			{title: "SIZE", number: true, cell: func(x client.LedgerSegment) string { return SizeText(x.Bytes) }},
 			{title: "ARCHIVED", cell: func(x client.LedgerSegment) string { return yes(x.Archived) }},
-			{title: "FILE", cell: func(x client.LedgerSegment) string { return x.Name }},
+			{title: "FILE", cell: func(x client.LedgerSegment) string {
+				if x.WrittenOff {
+					return x.Name + " (written off)"
+				}
+				return x.Name
+			}},
 		}, all)
 	})
 }

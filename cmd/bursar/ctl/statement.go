@@ -152,7 +152,7 @@ func printStatement(w io.Writer, s *client.Statement) error {
 	if err := printPayable(w, s); err != nil {
 		return err
 	}
-	_, err := fmt.Fprintf(w, "\n%d ledger lines, read up to line %d, SHA-256 of their hashes %s\n", s.Lines.Count, s.ThroughSeq, s.Lines.Hash)
+	_, err := fmt.Fprintf(w, "\n%d ledger lines, read up to line %d, SHA-256 of their hashes %s\n%s", s.Lines.Count, s.ThroughSeq, s.Lines.Hash, writeOffNotes(s.WrittenOff))
 	return err
 }
 

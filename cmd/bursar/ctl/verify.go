@@ -166,6 +166,7 @@ func (v *Verification) report(found *client.LedgerVerification) error {
 		v.all = append(v.all, found)
 		return nil
 	}
+	fmt.Fprint(v.Out, writeOffNotes(found.WrittenOff))
 	if found.Valid {
 		_, err := fmt.Fprintf(v.Out, "%s: sound as of index %d: %d lines, %d event ids, %d index rows, %d budgets, %d sums, %d statements%s\n",
 			visible(found.Account), found.Index, found.Lines, found.Checked.Events, found.Checked.IndexRows, found.Checked.Budgets, found.Checked.Sums, found.Checked.Statements, unchecked(found))
@@ -187,6 +188,9 @@ func unchecked(v *client.LedgerVerification) string {
 	why := "lines without a hash"
 	if v.DroppedThrough > 0 {
 		why = fmt.Sprintf("lines up to %d, which retention has dropped", v.DroppedThrough)
+	}
+	if len(v.WrittenOff) > 0 {
+		why = "lines that were dropped or written off"
 	}
 	return fmt.Sprintf("; not checked, because they need %s: %d budgets, %d sums, %d statements", why, u.Budgets, u.Sums, u.Statements)
 }

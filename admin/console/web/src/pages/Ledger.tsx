@@ -22,12 +22,14 @@ import { PlacePicker } from "../parts/PlacePicker";
 import { RangePicker, useSpan } from "../parts/RangePicker";
 import { Failure } from "../parts/Say";
 import { SubjectFilter } from "../parts/SubjectFilter";
+import { WrittenOffBetween } from "../parts/WrittenOff";
 
 const kinds: Record<string, string> = { uncertain: "Uncertain cost", unpriced: "Without a price", unattributed: "Unattributed" };
 
 export function Ledger() {
   const { query, set } = useAddress();
   const { id: account, zone } = useAccount();
+  const me = useMe();
   const span = useSpan("30d");
   const entity = useScope("ledger:read");
   const filter = useMemo((): LineFilter => (query.event ? { event_id: query.event, entity } : {
@@ -62,6 +64,7 @@ export function Ledger() {
         <Export account={account} filter={filter} />
       </Head>
       {(["key", "member", "subject", "capability"] as const).map((name) => query[name] && <div key={name} className="chips"><Button size="compact-xs" variant="light" onClick={() => set({ [name]: undefined })}><span>Only {name} <Name id={query[name]} /> ×</span></Button></div>)}
+      <WrittenOffBetween from={span.from} to={span.to} enabled={me.holds("ledger:read")} />
       <div className={open ? "split open" : "split"}>
         <Grid label="Calls" rows={lines} error={error} columns={columns} id={(l) => String(l.seq)} more={more}
           selected={(l) => l.seq === open?.seq} onSelect={(l) => set({ line: l ? String(l.seq) : undefined }, { replace: !!query.line })}

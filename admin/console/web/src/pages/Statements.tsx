@@ -15,6 +15,7 @@ import { Failure, Waiting } from "../parts/Say";
 import { flags, quote, Same } from "../parts/Same";
 import { GroupPicker, groupName, Subtotals } from "../parts/StatementGroups";
 import { useTypes } from "../parts/useTypes";
+import { WrittenOff } from "../parts/WrittenOff";
 import { Invoice } from "./settings/Invoice";
 
 type Statement = Schemas["Statement"];
@@ -116,6 +117,7 @@ function Sheet({ of: s, month }: { of: Statement; month: string }) {
           <tfoot><tr><th scope="row" colSpan={2}>Total cost</th><td className="roomy" colSpan={2} /><td><To plain page="ledger" q={{ range }}><Amount capability={money} value={total?.total ?? 0} /></To></td></tr></tfoot>
         </table>
       </div>
+      <WrittenOff ranges={s.written_off} />
       <Text size="xs" c="dimmed" mt="sm">
         {Number(s.lines.count).toLocaleString("en")} ledger lines, up to line {String(s.lines.last_seq ?? 0)}. Days begin at midnight in {s.timezone}. {s.final ? " It never changes: late events go into the next statement as adjustments." : " It changes with every call until it is finalized."}
       </Text>

@@ -1,0 +1,128 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"path"
+	"strings"
+
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/segment"
+)
+
+// A restore puts the history straight into the new cluster's archive, so no disk has to hold it. The cluster may run
+// meanwhile. The restore marks nothing as archived: the leader does that as it reads each file.
+//
+// The hazard: the archive of the backed-up cluster may have segments from after the backup. The new cluster gives their
+// line numbers to other events, and they are the only copy of theirs. So they are renamed, and never deleted.
+
+// SetAsideSuffix ends the name of such a segment. SQL over *.parquet does not see it.
+const SetAsideSuffix = ".after-backup"
+
+// LaterSegmentsError says that an archive has segments which a backup does not list.
+type LaterSegmentsError struct {
+	Location string
+	Names    []string
+}
+
+func (e *LaterSegmentsError) Error() string {
+	return fmt.Sprintf("%s has %d segments that the backup does not list, such as %s", e.Location, len(e.Names), e.Names[0])
+}
+
+// AdoptArchive makes an archive that of a restored cluster, whose state m has. It must be new, or that of the cluster
+// which was backed up. listed are the backup's segments. Unless setAside is true, later segments are a *LaterSegmentsError.
+// It returns their former names.
+func AdoptArchive(ctx context.Context, a Archive, m *fsm.Machine, made *Restored, listed []segment.File, setAside bool) (later []string, err error) {
+	owner, marked, err := readArchiveMarker(ctx, a)
+	if err != nil {
+		return nil, err
+	}
+	if marked && owner != made.From {
+		return nil, fmt.Errorf("%s is the archive of the cluster %.64q, and the backup is of %q: give --archive a location of its own, or delete %s if that cluster no longer exists",
+			a.Location(""), owner, made.From, archiveMarker)
+	}
+	if later, err = laterSegments(ctx, a, m, listed); err != nil {
+		return nil, err
+	}
+	if len(later) > 0 && !setAside {
+		return nil, &LaterSegmentsError{a.Location(""), later}
+	}
+	for _, name := range later {
+		if err := renameArchived(ctx, a, name, name+SetAsideSuffix); err != nil {
+			return nil, err
+		}
+	}
+	return later, writeArchiveMarker(ctx, a, made.Cluster)
+}
+
+func laterSegments(ctx context.Context, a Archive, m *fsm.Machine, listed []segment.File) (later []string, err error) {
+	known, dropped := map[string]bool{}, map[string]uint64{}
+	for i := range listed {
+		known[listed[i].Name()] = true
+	}
+	m.View(func(v *fsm.View) {
+		for _, x := range v.Ledgers() {
+			dropped[segment.Folder(x.Account)+"/"] = x.Dropped
+		}
+	})
+	err = a.Files(ctx, "", func(name string, _ int64) {
+		folder, base := path.Split(name)
+		if _, through, ok := segment.Range(base); ok && !known[name] && strings.HasSuffix(base, segment.Suffix) && through > dropped[folder] {
+			later = append(later, name)
+		}
+	})
+	if errors.Is(err, fs.ErrNotExist) {
+		err = fmt.Errorf("create or mount the archive first: %w", err)
+	}
+	return later, err
+}
+
+func renameArchived(ctx context.Context, a Archive, from, to string) error {
+	ctx, cancel := context.WithTimeout(ctx, archiveFileWait)
+	defer cancel()
+	r, err := a.Get(ctx, from)
+	if err != nil {
+		return err
+	}
+	err = a.Put(ctx, to, func(w io.Writer) error { _, err := io.Copy(w, r); return err })
+	if _ = r.Close(); err != nil { // it was only read
+		return err
+	}
+	return a.Delete(ctx, from)
+}
+
+// ArchiveHas reports whether an archive has a sound copy of a file. It reads the copy.
+func ArchiveHas(ctx context.Context, a Archive, f *segment.File) (bool, error) {
+	err := ArchiveSource(a)(ctx, f, func(r io.Reader) error { return f.Copy(io.Discard, r) })
+	if segment.IsAbsent(err) {
+		return false, nil
+	}
+	return err == nil, err
+}
+
+// ArchiveSegment uploads a segment, whose hash was checked. Its index goes first, or the leader would download the
+// segment to make one.
+func ArchiveSegment(ctx context.Context, a Archive, f *segment.File, content []byte) error {
+	ctx, cancel := context.WithTimeout(ctx, archiveFileWait)
+	defer cancel()
+	put := func(f *segment.File, content []byte) error {
+		return a.Put(ctx, f.Name(), func(w io.Writer) error { _, err := w.Write(content); return err })
+	}
+	if f.Index() != nil {
+		index, err := segment.IndexIn(content)
+		there := false
+		if err == nil {
+			there, err = ArchiveHas(ctx, a, f.Index())
+		}
+		if err == nil && !there {
+			err = put(f.Index(), index)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return put(f, content)
+}

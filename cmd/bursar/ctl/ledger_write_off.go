@@ -1,0 +1,77 @@
+package ctl
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"path"
+	"strings"
+	"time"
+
+	"github.com/alecthomas/kong"
+
+	"github.com/bursar-dev/bursar/client"
+)
+
+// rowsFolder has the files that belong to no account.
+const rowsFolder = "state.rows"
+
+type ledgerWriteOffCmd struct {
+	Segment string `arg:"" help:"Name of the lost segment, as 'bursar ledger segments' lists it."`
+	Reason  string `required:"" env:"-" help:"How it was lost, for the audit trail." placeholder:"TEXT"`
+	Account string `env:"-" help:"ID of its account. Default: the segment's folder." placeholder:"ID"`
+	Yes     bool   `short:"y" env:"-" help:"Do not ask for confirmation."`
+	AdminFlags
+}
+
+// Help implements kong's HelpProvider.
+func (*ledgerWriteOffCmd) Help() string {
+	return `First try to recover the file from a backup, with bursar restore --segments-only. A write-off cannot be undone.
+Statements that are not finalized then lack the segment's lines, and say so. Balances and usage sums keep them.
+It needs an owner's permissions, and is refused while a sound copy exists or a node is down.`
+}
+
+// Run implements kong's command.
+func (c *ledgerWriteOffCmd) Run(ctx context.Context, k *kong.Context) error {
+	account := cmp.Or(c.Account, path.Dir(c.Segment))
+	if path.Dir(c.Segment) == rowsFolder {
+		account = ""
+	} else if account == "." {
+		return UsageError{fmt.Errorf("%s has no folder: give the whole name, as 'bursar ledger segments' lists it", visible(c.Segment))}
+	}
+	if err := confirm(k, c.Yes, fmt.Sprintf("Write off %s? This cannot be undone.", visible(c.Segment))); err != nil {
+		return err
+	}
+	return c.With(k, func(s *Conn) error {
+		request := client.WriteOffRequest{Segment: c.Segment, Reason: c.Reason}
+		if err := s.WriteOffSegment(ctx, account, request); err != nil {
+			return err
+		}
+		if s.Format == OutputJSON {
+			return WriteJSON(s.Out, request)
+		}
+		_, err := fmt.Fprintf(s.Out, "%s is written off.\n", visible(c.Segment))
+		return err
+	})
+}
+
+// writeOffNotes returns a line for each write-off.
+func writeOffNotes(all []client.WriteOff) string {
+	var notes strings.Builder
+	for _, w := range all {
+		fmt.Fprintf(&notes, "Ledger lines %d to %d, of events from %s to %s, were lost and written off, and are not included.\n",
+			w.FromSeq, w.ThroughSeq, w.FirstAt.UTC().Format(time.RFC3339), w.LastAt.UTC().Format(time.RFC3339))
+	}
+	return notes.String()
+}
+
+// noteWriteOffs states the write-offs in a filter's time.
+func noteWriteOffs(ctx context.Context, s *Conn, w io.Writer, account string, f client.LedgerFilter) {
+	all, _ := s.WriteOffs(ctx, account) // an older node has none, and a caller may be allowed only a part of the account
+	for i, x := range all {
+		if !x.LastAt.Before(f.From) && (f.To.IsZero() || x.FirstAt.Before(f.To)) {
+			fmt.Fprint(w, writeOffNotes(all[i:i+1]))
+		}
+	}
+}

@@ -1,0 +1,89 @@
+package ledger
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/cmd/bursar/e2e"
+	"github.com/bursar-dev/bursar/cmd/bursar/node"
+)
+
+func TestALostSegmentStaysLocalAndIsWrittenOff(t *testing.T) {
+	e2e.NotShort(t)
+	t.Parallel()
+	archive := t.TempDir()
+	c := e2e.StartCluster(t, 1, func(n *e2e.Node) {
+		n.ExtraArgs = []string{"--seal-after", "2s", "--id-window", "2s", "--archive", "file://" + archive}
+	})
+	c.MakeTeam("team", 1000)
+	at := time.Now().Add(-time.Hour)
+	event := func(i int, at time.Time) client.Event {
+		return client.Event{ID: fmt.Sprint("evt-", i), Account: e2e.Account, Entities: []string{"team"}, At: at, Usage: client.Usage{"requests": 1}}
+	}
+	send := func(events ...client.Event) (answer client.IngestResponse) {
+		c.Decided(0, "/v1/ingest", map[string]any{"events": events}, &answer)
+		return answer
+	}
+	var events []client.Event
+	for i := range 130 {
+		events = append(events, event(i, at))
+	}
+	send(events...)
+	lost := awaitArchived(c, 130)[0].Name
+	e2e.Eventually(t, time.Minute, func() error {
+		var found client.LedgerVerification
+		if err := json.Unmarshal([]byte(c.MustBursar(0, "ledger", "verify", e2e.Account, "-o", "json")), &found); err != nil || found.Checked.Events > 64 {
+			return fmt.Errorf("the state has %d event IDs: %v", found.Checked.Events, err)
+		}
+		return nil
+	})
+	says := func(code int, text string, args ...string) {
+		t.Helper()
+		if stdout, stderr, got := c.Bursar(0, args...); got != code || !strings.Contains(stdout+stderr, text) {
+			t.Errorf("%v exits with %d, want %d and %q:\n%s%s", args, got, code, text, stdout, stderr)
+		}
+	}
+	writeOff := []string{"ledger", "write-off", lost, "--reason", "the bucket was emptied", "--yes"}
+	says(e2e.ExitFailed, "a sound copy exists", writeOff...)
+
+	c.StopAll()
+	for _, dir := range []string{archive, filepath.Join(c.Nodes[0].Dir, node.StateDir, "segments")} {
+		if err := os.Remove(filepath.Join(dir, lost)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	c.Start(0)
+	c.WaitReady(0)
+	oneOfEach := func(fresh int) {
+		t.Helper()
+		if got := send(events[0], event(fresh, time.Now())); got.Accepted != 1 || len(got.Rejected) != 1 || got.Rejected[0].Index != 0 {
+			t.Errorf("an event of the lost segment and a new one: %+v", got)
+		}
+	}
+	oneOfEach(200)
+	store, key := t.TempDir(), filepath.Join(t.TempDir(), "key")
+	public, _, _ := c.Bursar(0, "backups", "keygen", key)
+	says(e2e.ExitDone, lost, "backups", "run", "--to", store, "--encrypt-to", strings.TrimSpace(public))
+	says(e2e.ExitDone, lost, "restore", "--check", "--backup-key-file", key, store)
+	says(e2e.ExitDone, lost, "backup", filepath.Join(t.TempDir(), "backup"))
+
+	says(e2e.ExitDone, "is written off", writeOff...)
+	oneOfEach(201)
+	c.Settles("team", 132, time.Minute)
+	month := at.UTC().Format("2006-01")
+	for _, args := range [][]string{
+		{"ledger", "list", e2e.Account}, {"ledger", "verify", e2e.Account}, {"ledger", "segments", e2e.Account},
+		{"statement", "preview", e2e.Account, month},
+		{"statement", "preview", e2e.Account, month, "--format", "csv"},
+		{"statement", "preview", e2e.Account, month, "--format", "html"},
+		{"statement", "preview", e2e.Account, month, "--format", "focus"},
+	} {
+		says(e2e.ExitDone, "written off", args...)
+	}
+}

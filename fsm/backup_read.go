@@ -1,0 +1,186 @@
+package fsm
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/klauspost/compress/zstd"
+
+	"github.com/bursar-dev/bursar/fsm/segment"
+)
+
+// ErrLostBeforeBackup is the error of a segment that a backup lacks by no fault of its own.
+var ErrLostBeforeBackup = errors.New("the cluster had lost it when the backup was taken")
+
+// BackupInfo describes a backup.
+type BackupInfo struct {
+	Index    uint64 // up to which its state was applied
+	Pairs    uint64 // keys with their values; CheckState counts them
+	Segments []segment.File
+	Lost     []segment.File // those of them that the cluster had lost when the backup was taken
+	Bytes    int64          // as it is stored
+}
+
+// BackupReader reads a backup in order: CheckState or InstallState, Next for each of Segments, and End. Its errors wrap
+// ErrSnapshot, or say that this program does not read the format, or come from the stream.
+type BackupReader struct {
+	BackupInfo
+	r       *bufio.Reader
+	decoder *zstd.Decoder // nil: the backup is not compressed
+}
+
+// OpenBackup begins to read a backup. Close the reader.
+func OpenBackup(stored io.Reader) (b *BackupReader, err error) {
+	b = &BackupReader{}
+	source := &readFailure{r: io.TeeReader(stored, (*byteCount)(&b.Bytes))}
+	b.r = bufio.NewReader(source)
+	if begins, _ := b.r.Peek(len(zstdMagic)); bytes.Equal(begins, zstdMagic) {
+		if b.decoder, err = zstd.NewReader(b.r, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(maxBackupWindow)); err != nil {
+			return nil, err
+		}
+		b.r = bufio.NewReader(&readFailure{r: decompressed{b.decoder, source}})
+	}
+	return b, nil
+}
+
+// Close frees the reader's memory.
+func (b *BackupReader) Close() {
+	if b.decoder != nil {
+		b.decoder.Close()
+	}
+}
+
+// CheckState reads the state, and reports whether it is whole.
+func (b *BackupReader) CheckState() error {
+	h, err := readSnapshot(b.r, func(key, value []byte) error {
+		b.Pairs++
+		return (*segmentList)(&b.Segments).note(key, value)
+	})
+	b.Index = h.Index
+	return err
+}
+
+// InstallState is InstallSnapshot for the state.
+func (b *BackupReader) InstallState(m *Machine) error {
+	if err := m.InstallSnapshot(b.r); err != nil {
+		return err
+	}
+	b.Index, _ = m.Applied()
+	lower, upper := tableRange(tableSegment)
+	return m.scan(lower, upper, false, func(key, value []byte) (bool, error) { return true, (*segmentList)(&b.Segments).note(key, value) })
+}
+
+// Next is the segment.Source of the next file. The error is ErrLostBeforeBackup if the backup says that the file was lost.
+// What receive leaves unread is passed over.
+func (b *BackupReader) Next(_ context.Context, f *segment.File, receive func(io.Reader) error) error {
+	if begins, _ := b.r.Peek(len(lostMarker)); string(begins) == lostMarker {
+		b.Lost = append(b.Lost, *f)
+		_, _ = b.r.Discard(len(lostMarker)) // they are buffered
+		return ErrLostBeforeBackup
+	}
+	file := io.LimitReader(b.r, f.Bytes)
+	err := receive(file)
+	_, _ = io.Copy(io.Discard, file) // the next read repeats an error
+	return err
+}
+
+// End reports whether the backup ends here. Bytes after its end are damage, too.
+func (b *BackupReader) End() error {
+	switch _, err := b.r.ReadByte(); {
+	case err == nil:
+		return badSnapshot("it goes on after its end")
+	case errors.Is(err, ErrSnapshot):
+		return badSnapshot("its last bytes are missing or wrong, or it goes on after its end")
+	case !errors.Is(err, io.EOF):
+		return fmt.Errorf("read snapshot: %w", err)
+	}
+	return nil
+}
+
+// DecompressSegment reverses CompressSegment, and calls receive with the result.
+func DecompressSegment(stored io.Reader, receive func(io.Reader) error) error {
+	b, err := OpenBackup(stored)
+	if err != nil {
+		return err
+	}
+	defer b.Close()
+	return receive(b.r)
+}
+
+// CheckBackup reads a backup to its end and reports whether it is whole. Its errors are those of a BackupReader.
+func CheckBackup(r io.Reader) (BackupInfo, error) {
+	return readBackup(r, (*BackupReader).CheckState, func(f *segment.File, r io.Reader) error { return f.Copy(io.Discard, r) })
+}
+
+// CheckBackupState is CheckBackup for what WriteBackupState has written.
+func CheckBackupState(r io.Reader) (BackupInfo, error) {
+	return readBackup(r, (*BackupReader).CheckState, nil)
+}
+
+// InstallBackup is InstallSnapshot for a backup. After an error the machine may lack segments, and must not be used.
+func (m *Machine) InstallBackup(r io.Reader) error {
+	_, err := readBackup(r, func(b *BackupReader) error { return b.InstallState(m) }, m.segments.Receive)
+	return err
+}
+
+// readBackup reads a whole backup. file is nil if it has the state alone.
+func readBackup(stored io.Reader, state func(*BackupReader) error, file func(*segment.File, io.Reader) error) (BackupInfo, error) {
+	b, err := OpenBackup(stored)
+	if err != nil {
+		return BackupInfo{}, err
+	}
+	defer b.Close()
+	err = state(b)
+	for i := 0; err == nil && file != nil && i < len(b.Segments); i++ {
+		f := &b.Segments[i]
+		switch err = b.Next(context.Background(), f, func(r io.Reader) error { return file(f, r) }); {
+		case errors.Is(err, ErrLostBeforeBackup):
+			err = nil
+		case errors.Is(err, segment.ErrDamaged):
+			err = badSnapshot("segment %s: %v", f.Name(), err)
+		case err != nil:
+			err = fmt.Errorf("segment %s: %w", f.Name(), err)
+		}
+	}
+	if err == nil {
+		err = b.End()
+	}
+	return b.BackupInfo, err
+}
+
+// readFailure remembers the first error of a reader other than its end, and repeats it.
+type readFailure struct {
+	r   io.Reader
+	err error
+}
+
+func (f *readFailure) Read(b []byte) (n int, err error) {
+	if f.err != nil {
+		return 0, f.err
+	}
+	if n, err = f.r.Read(b); err != io.EOF {
+		f.err = err
+	}
+	return n, err
+}
+
+// decompressed tells damage of a compressed stream from a failure to read it.
+type decompressed struct {
+	r      io.Reader
+	source *readFailure
+}
+
+func (d decompressed) Read(b []byte) (int, error) {
+	switch n, err := d.r.Read(b); {
+	case err == nil || err == io.EOF || d.source.err != nil:
+		return n, err
+	case errors.Is(err, io.ErrUnexpectedEOF):
+		return n, badSnapshot("it ends early")
+	default:
+		return n, badSnapshot("it cannot be decompressed: %v", err)
+	}
+}
