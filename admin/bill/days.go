@@ -140,12 +140,19 @@ func (o *dateOrder) learn(date string) {
 	}
 }
 
-// usualOrder decides whether a provider's own order, month first, may settle dates that could be read either way. The
-// provider writes slashes. Other separators, or one "day" in several "months", show that a spreadsheet has rewritten the dates.
+// usualOrder decides whether a provider's own order, month first, may settle dates that could be read either way. The provider
+// writes slashes. Other separators, or dates that lie closer together when read day first, show that a spreadsheet has rewritten them.
 type usualOrder struct {
-	first, second             string // of the first date
-	firstVaries, secondVaries bool
-	applied                   string // the first date that it has settled
+	monthFirst, dayFirst dateSpan
+	applied              string // the first date that it has settled
+}
+
+// dateSpan has the earliest and the latest of some dates, in days of years whose months all have 31.
+type dateSpan struct{ first, last int }
+
+func (s *dateSpan) add(year, month, day int) {
+	n := (year*12+month)*31 + day
+	s.first, s.last = min(cmp.Or(s.first, n), n), max(s.last, n)
 }
 
 func (u *usualOrder) learn(date string) {
@@ -153,13 +160,14 @@ func (u *usualOrder) learn(date string) {
 		return
 	}
 	if parts := yearLast.FindStringSubmatch(date); parts != nil {
-		u.first, u.second = cmp.Or(u.first, parts[1]), cmp.Or(u.second, parts[3])
-		u.firstVaries, u.secondVaries = u.firstVaries || parts[1] != u.first, u.secondVaries || parts[3] != u.second
+		number := func(i int) int { n, _ := strconv.Atoi(parts[i]); return n } // they are a few digits
+		u.monthFirst.add(number(4), number(1), number(3))
+		u.dayFirst.add(number(4), number(3), number(1))
 	}
 }
 
 func (u *usualOrder) settles(separator string) bool {
-	looksDayFirst := u.firstVaries && !u.secondVaries
+	looksDayFirst := u.dayFirst.last-u.dayFirst.first < u.monthFirst.last-u.monthFirst.first
 	return separator == "/" && !looksDayFirst
 }
 

@@ -84,9 +84,6 @@ func cost(name string) []Column { return []Column{{Capability: Cost, Name: name}
 
 // detect returns the known format of a file with these columns.
 func detect(h *header) (*Mapping, error) {
-	if pivotOf(h) != nil {
-		return costExplorer, nil
-	}
 	names := []string{costExplorer.Format}
 	for _, m := range formats {
 		others := m.only != nil && (len(h.names) != len(m.only) || slices.ContainsFunc(m.only, func(name string) bool { return h.index(name) < 0 }))
@@ -94,6 +91,9 @@ func detect(h *header) (*Mapping, error) {
 			return found, nil
 		}
 		names = append(names, m.Format)
+	}
+	if pivotOf(h) != nil {
+		return costExplorer, nil
 	}
 	slices.Sort(names)
 	names = slices.DeleteFunc(slices.Compact(names), func(name string) bool { return name == "columns" })

@@ -94,15 +94,16 @@ func TestWhatIsAmbiguousIsSettledByTheFileOrAFlag(t *testing.T) {
 
 func TestAzuresOrderOfDatesHoldsOnlyForDatesAsAzureWritesThem(t *testing.T) {
 	for dates, want := range map[string]string{
-		"11/02/2026 11/03/2026": "2026-11-02",
-		"11/05/2026 12/03/2026": "2026-11-05",
-		"02.11.2026":            "2026-11-02",
-		"2.11.2026 3.12.2026":   "2026-11-02",
-		"02-11-2026":            "use --date-format",
-		"02-11-2026 13-11-2026": "2026-11-02",
-		"11-02-2026 11-13-2026": "2026-11-02",
-		"02/11/2026 03/11/2026": "use --date-format",
-		"02/11/2026 13/11/2026": "2026-11-02",
+		"11/02/2026 11/03/2026":            "2026-11-02",
+		"11/05/2026 12/03/2026":            "2026-11-05",
+		"02.11.2026":                       "2026-11-02",
+		"2.11.2026 3.12.2026":              "2026-11-02",
+		"02-11-2026":                       "use --date-format",
+		"02-11-2026 13-11-2026":            "2026-11-02",
+		"11-02-2026 11-13-2026":            "2026-11-02",
+		"02/11/2026 03/11/2026":            "use --date-format",
+		"02/11/2026 03/11/2026 05/12/2026": "use --date-format",
+		"02/11/2026 13/11/2026":            "2026-11-02",
 	} {
 		if got := understood("UsageDate,CostUSD\n"+strings.ReplaceAll(dates, " ", ",1\n")+",1\n", options()); !strings.Contains(got, want) {
 			t.Errorf("%s: %s, want %s", dates, got, want)
@@ -118,6 +119,7 @@ func TestCostExplorerHasAColumnForEachService(t *testing.T) {
 			"skipped totals: line 2|skipped services other than AI: line 3 (2.00 USD)",
 		h + "2026-03-02,,,,1,1\nService,Bedrock($),Total costs($)\n2026-03-03,2,2\n":  "2026-03-02 Bedrock usd=1|2026-03-03 Bedrock usd=2|skipped repeated headers",
 		"Usage type;USE1-NovaPro-input-tokens ($);Total cost ($)\n2.3.2026;1,5;1,5\n": "2026-03-02 USE1-NovaPro-input-tokens usd=1.5",
+		",Total costs($),Notes,Bedrock($),Service\n,3,ok,2,2026-03-02\n":              "2026-03-02 Bedrock usd=2",
 		"Region,us-east-1($),eu-west-1($),Total costs($)\n2026-03-02,1,2,3\n":         "aws-cost-explorer|2026-03-02  usd=3",
 		h + "2026-02-01,,,,1,1\n2026-03-01,,,,1,1\n":                                  "each of its rows is a month",
 		h + "2026-03-01,,,,1,1\n":   "if it stands for a month",

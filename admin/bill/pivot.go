@@ -19,7 +19,8 @@ import (
 // pivot is the header of such a table.
 type pivot struct {
 	*header
-	total int // the column of each row's sum
+	date, total int   // the columns of each row's date and sum
+	groups      []int // the columns of the other costs
 }
 
 var (
@@ -28,46 +29,60 @@ var (
 	modelDimensions = []string{"service", "usagetype"}
 )
 
-// pivotOf returns the pivot table that a header begins, or nil.
+func isPivotCost(name string) bool { return strings.HasSuffix(name, "($)") }
+
+// pivotOf returns the pivot table that a header begins, or nil. The column of dates is named after the grouping.
 func pivotOf(h *header) *pivot {
-	total := slices.IndexFunc(h.names, pivotTotal.MatchString)
-	if total < 1 || slices.ContainsFunc(h.names[1:], func(name string) bool { return !strings.HasSuffix(name, "($)") }) {
+	p := &pivot{header: h, total: slices.IndexFunc(h.names, pivotTotal.MatchString)}
+	if p.date = slices.IndexFunc(h.folded, func(name string) bool { return slices.Contains(modelDimensions, name) }); p.date < 0 {
+		p.date = slices.IndexFunc(h.names, func(name string) bool { return name != "" && !isPivotCost(name) })
+	}
+	for i, name := range h.names {
+		if i != p.total && isPivotCost(name) {
+			p.groups = append(p.groups, i)
+		}
+	}
+	if p.total < 0 || p.date < 0 {
 		return nil
 	}
-	return &pivot{h, total}
+	return p
 }
 
 func (p *pivot) namesModels() bool {
-	return len(p.names) > 2 && slices.Contains(modelDimensions, p.folded[0])
+	return len(p.groups) > 0 && slices.Contains(modelDimensions, p.folded[p.date])
 }
 
 // flat returns the header and the mapping of the records that cells returns.
 func (p *pivot) flat() (*header, *Mapping) {
 	m := &Mapping{Format: costExplorer.Format, Date: "Date", Amounts: cost("Cost")}
-	h := newHeader([]string{m.Date, p.names[0], "Cost"}, p.line, p.comma)
+	grouping := p.names[p.date]
+	h := newHeader([]string{m.Date, grouping, "Cost"}, p.line, p.comma)
 	if p.namesModels() {
-		m.Model, m.services = p.names[0], []string{p.names[0]}
+		m.Model, m.services = grouping, []string{grouping}
 	}
 	return h, m
 }
 
-// sum returns a row's total as a record.
-func (p *pivot) sum(row []string) []string {
-	if p.total >= len(row) {
-		return []string{row[0], "", ""}
+// record returns one cell of a row as a record.
+func (p *pivot) record(row []string, name string, column int) []string {
+	cell := func(i int) string {
+		if i >= len(row) {
+			return ""
+		}
+		return row[i]
 	}
-	return []string{row[0], "", row[p.total]}
+	return []string{cell(p.date), name, cell(column)}
 }
 
 // cells returns a record for each cost of a row. It returns the row's total if the columns name no models, or are empty.
 func (p *pivot) cells(row []string) (records [][]string) {
-	for i := 1; p.namesModels() && i < min(len(row), len(p.names)); i++ {
-		if i != p.total && strings.TrimSpace(row[i]) != "" {
-			records = append(records, []string{row[0], strings.TrimSpace(strings.TrimSuffix(p.names[i], "($)")), row[i]})
+	for _, i := range p.groups {
+		if p.namesModels() && i < len(row) && strings.TrimSpace(row[i]) != "" {
+			records = append(records, p.record(row, strings.TrimSpace(strings.TrimSuffix(p.names[i], "($)")), i))
 		}
 	}
 	if records == nil {
-		return [][]string{p.sum(row)}
+		return [][]string{p.record(row, "", p.total)}
 	}
 	return records
 }
@@ -76,11 +91,11 @@ func (p *pivot) cells(row []string) (records [][]string) {
 func (r *reader) notPivotData() string {
 	row := r.rec
 	defer func() { r.rec = row }()
-	if next := pivotOf(newHeader(row, r.line, r.h.comma)); next != nil && next.folded[0] == r.pivot.folded[0] {
+	if next := pivotOf(newHeader(row, r.line, r.h.comma)); next != nil && next.folded[next.date] == r.pivot.folded[r.pivot.date] {
 		r.pivot = next
 		return skipHeader
 	}
-	r.rec = r.pivot.sum(row)
+	r.rec = r.pivot.record(row, "", r.pivot.total)
 	return r.notData()
 }
 
