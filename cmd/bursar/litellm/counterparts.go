@@ -159,8 +159,8 @@ func (p *planner) adaptFoundry(x *client.Provider, d *deployment) {
 	if err != nil || address.Host == "" { // the provider's own check reports it
 		return
 	}
-	isResource := slices.ContainsFunc(foundryHosts, func(end string) bool { return strings.HasSuffix(address.Hostname(), end) })
-	if isResource {
+	d.atResource = slices.ContainsFunc(foundryHosts, func(end string) bool { return strings.HasSuffix(address.Hostname(), end) })
+	if d.atResource {
 		x.Kind, x.BaseURL = gateway.KindAzure, address.Scheme+"://"+address.Host
 	} else if d.isClaude() {
 		x.Kind = gateway.KindAzure

@@ -28,6 +28,7 @@ type deployment struct {
 	blocked, forTeam bool
 
 	toResponses, toChat bool // LiteLLM bridges calls of the other API to this one
+	atResource          bool // of azure_ai: its address is a resource of Azure, which has both APIs
 }
 
 // param returns one of the deployment's litellm_params, or of its credential's values.

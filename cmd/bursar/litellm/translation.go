@@ -66,7 +66,7 @@ func (d *deployment) dialect() string {
 func (d *deployment) apis(model string) []string {
 	only := responsesOnly[d.provider]
 	byName := only != nil && (only.MatchString(model) || only.MatchString(strings.TrimPrefix(d.baseModel, d.provider+"/")))
-	hasResponses := slices.Contains(withResponses, d.provider)
+	hasResponses := slices.Contains(withResponses, d.provider) || d.atResource
 	switch {
 	case d.dialect() != gateway.KindOpenAI:
 		return nil
@@ -89,6 +89,8 @@ func (p *planner) setTranslation(x *client.Provider, d *deployment, r route, gro
 		x.Translate = !slices.ContainsFunc(group, func(o *deployment) bool { return o.dialect() == gateway.KindOpenAI })
 	case d.provider == "perplexity" && slices.Contains(x.APIs, gateway.APIResponses):
 		x.BaseURL = strings.TrimSuffix(x.BaseURL, "/v1") + "/v1" // its Chat Completions have no version in their path
+	case d.provider == "perplexity":
+		p.note(d.where, "calls of the Responses API are translated to Chat Completions; LiteLLM sends them to Perplexity's /v1/responses")
 	}
 	takesAll := d.dialect() == gateway.KindOpenAI && x.APIs == nil
 	differs := func(o *deployment) bool {

@@ -29,7 +29,7 @@ func TestADeploymentGetsTheAddressAndAPIsThatLiteLLMUses(t *testing.T) {
 		{params: "nvidia_nim/meta/llama", want: "https://integrate.api.nvidia.com/v1 k [chat] meta/llama"},
 		{params: "novita/llama, api_base: 'https://h/v3/chat/completions'", want: "openai https://h/v3 k [chat]"},
 		{params: "azure_ai/llama, api_base: 'https://m.eastus.models.ai.azure.com'", want: "openai https://m.eastus.models.ai.azure.com k [chat]"},
-		{params: "azure_ai/llama, " + foundry, want: "azure https://r.services.ai.azure.com k [chat]"},
+		{params: "azure_ai/llama, " + foundry, want: "azure https://r.services.ai.azure.com k []"},
 		{params: "azure_ai/claude-opus-4-5, api_base: 'https://h/anthropic/v1/messages'", want: "azure https://h k []"},
 		{params: "azure_ai/llama, api_key: ~, " + foundry + ", " + principal, want: entra},
 		{params: "azure/prod, api_key: ~, api_base: 'https://h', " + principal, want: entra},

@@ -1,6 +1,7 @@
 package litellm
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"flag"
@@ -39,9 +40,14 @@ var samples = []struct {
 	tolerance float64
 }{{16, 0.4}, {120, 0.2}, {1500, 0.11}}
 
-// serveDestination is every provider. Its response has the request's server, credential and model, and says if the API is Anthropic's.
+// serveDestination is every provider. Its response has the request's server, credential and model, and says if the API is not Chat
+// Completions. It is also the MCP servers, and a guardrail whose reason for a block has its parameters.
 func serveDestination(w http.ResponseWriter, r *http.Request) {
-	var in struct{ Model string }
+	var in struct {
+		Model  string
+		Texts  []string
+		Params object `json:"additional_provider_specific_params"`
+	}
 	if err := json.NewDecoder(r.Body).Decode(&in); err != nil {
 		http.Error(w, err.Error(), http.StatusBadRequest)
 		return
@@ -55,20 +61,31 @@ func serveDestination(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "application/json")
 	const usage = `"usage":{"input_tokens":1,"output_tokens":1,"total_tokens":2}`
 	switch filepath.Base(path) {
+	case "litellm_basic_guardrail_api":
+		verdict := object{"action": "NONE"}
+		if params, _ := json.Marshal(in.Params); slices.Contains(in.Texts, forbiddenText) {
+			verdict = object{"action": "BLOCKED", "blocked_reason": "scanned with " + strings.ReplaceAll(strings.Replace(string(params), "null", "{}", 1), `"`, "^") + "."}
+		}
+		_ = json.NewEncoder(w).Encode(verdict) // the caller notices a failure
+	case "mcp":
+		fmt.Fprintf(w, `{"jsonrpc":"2.0","id":1,"result":{"content":[{"type":"text","text":"to %s"}]}}`, server)
 	case "messages":
 		fmt.Fprintf(w, `{"id":"m","type":"message","role":"assistant","model":%q,"content":[{"type":"text","text":%q}],"stop_reason":"end_turn",%s}`, in.Model, to+viaAnthropic, usage)
 	case "responses":
 		fmt.Fprintf(w, `{"id":"r","object":"response","created_at":1,"status":"completed","model":%q,"output":[{"type":"message","id":"m","role":"assistant",`+
-			`"status":"completed","content":[{"type":"output_text","text":%q,"annotations":[]}]}],%s}`, in.Model, to, usage)
+			`"status":"completed","content":[{"type":"output_text","text":%q,"annotations":[]}]}],%s}`, in.Model, to+viaResponses, usage)
 	default:
 		fmt.Fprintf(w, `{"id":"c","object":"chat.completion","created":1,"model":%q,"choices":[{"index":0,"finish_reason":"stop",`+
 			`"message":{"role":"assistant","content":%q}}],"usage":{"prompt_tokens":1,"completion_tokens":1,"total_tokens":2}}`, in.Model, to)
 	}
 }
 
-const viaAnthropic = " (Anthropic's API)"
+const viaAnthropic, viaResponses = " (Anthropic's API)", " (Responses)"
 
-var destinationText = regexp.MustCompile(`"(to [^"]*)"`)
+var (
+	destinationText = regexp.MustCompile(`"(to [^"]*)"`)
+	blockedText     = regexp.MustCompile(`scanned with \S*}\.`)
+)
 
 // outcome is what becomes of a call.
 type outcome struct {
@@ -143,6 +160,7 @@ func (c *comparison) importFiles(t *testing.T, account, dir string, x *installat
 	for name, value := range x.env {
 		cmd.Env = append(cmd.Env, name+"="+value)
 	}
+	entries := map[string]string{}
 	for _, name := range slices.Sorted(maps.Keys(x.files)) {
 		marshal := yaml.Marshal
 		if strings.HasSuffix(name, ".json") {
@@ -152,7 +170,15 @@ func (c *comparison) importFiles(t *testing.T, account, dir string, x *installat
 		if err = cmp.Or(err, os.WriteFile(filepath.Join(dir, name), text, node.ModePrivate)); err != nil {
 			t.Fatal(err)
 		}
-		cmd.Args = append(cmd.Args, name)
+		if x.inConfigMap && strings.HasSuffix(name, ".yaml") {
+			entries[name] = string(text)
+		} else {
+			cmd.Args = append(cmd.Args, name)
+		}
+	}
+	if x.inConfigMap {
+		manifest, _ := yaml.Marshal(object{"apiVersion": "v1", "kind": "ConfigMap", "data": entries}) // it has only strings
+		cmd.Args, cmd.Stdin = append(cmd.Args, "-"), bytes.NewReader(manifest)
 	}
 	var report struct{ Notes []importer.Remark }
 	if out, err := cmd.CombinedOutput(); err != nil || json.Unmarshal(out, &report) != nil {
@@ -163,7 +189,16 @@ func (c *comparison) importFiles(t *testing.T, account, dir string, x *installat
 
 func (c *comparison) askBursar(t *testing.T, x call, draws int) outcome {
 	t.Helper()
-	request := object{"model": x.Model, "max_tokens": 5, "messages": []any{object{"role": "user", "content": "hi"}}}
+	prompt := "hi"
+	if x.Forbidden {
+		prompt = forbiddenText
+	}
+	path, request := "/v1/chat/completions", object{"model": x.Model, "max_tokens": 50, "messages": []any{object{"role": "user", "content": prompt}}}
+	if x.Responses {
+		path, request = "/v1/responses", object{"model": x.Model, "max_output_tokens": 50, "input": prompt}
+	} else if x.Tool != "" {
+		path, request = "/mcp/"+x.Model, object{"jsonrpc": "2.0", "id": 1, "method": "tools/call", "params": object{"name": x.Tool}}
+	}
 	maps.Copy(request, x.Body)
 	body, _ := json.Marshal(request) // it has only strings and integers
 	headers := []string{"Authorization", "Bearer " + secretOf(x.Key.Name)}
@@ -175,7 +210,7 @@ func (c *comparison) askBursar(t *testing.T, x call, draws int) outcome {
 		var status int
 		var text []byte
 		e2e.Eventually(t, e2e.ReadyWithin, func() error { // a busy machine may not decide in time
-			response, err := post(t, "http://"+c.gateway+"/v1/chat/completions", string(body), headers...)
+			response, err := post(t, "http://"+c.gateway+path, string(body), headers...)
 			if err != nil {
 				return err
 			}
@@ -216,10 +251,18 @@ func (c *comparison) judge(t *testing.T, x *installation, notes []importer.Remar
 			how = "reported: a deployment is left out"
 			continue
 		}
+		if inChat, ok := strings.CutSuffix(to, viaResponses); ok && noted(k.Model, "^calls of the Responses API are translated") {
+			delete(shares, to)
+			shares[inChat], how = share, "reported: it is translated"
+		}
 		served += share
 	}
 	got = c.askBursar(t, k, min(draws, max(len(shares)-1, 0)*draws+3))
-	switch {
+	switch blockedBy := blockedText.FindString(want.Refusal); {
+	case got.code == client.CodeGuardrailBlocked && blockedBy != blockedText.FindString(got.Refusal):
+		return "the guardrail blocks another call, or gets other parameters", got, false
+	case got.code == client.CodeGuardrailBlocked:
+		return "blocked by both", got, true
 	case len(shares) == 0 && len(got.Shares) == 0:
 		return "refused by both; " + how, got, true
 	case got.Refusal == "":

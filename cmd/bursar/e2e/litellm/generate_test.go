@@ -18,12 +18,15 @@ type installation struct {
 	calls   []call
 	written []string // the deployments' own models
 	unknown []string // invented settings, which the report must name
+
+	inConfigMap bool // the import gets the YAML files as Kubernetes has them
 }
 
 type virtualKey struct {
 	Name       string   `json:"-"`
 	Models     []string `json:"models"`
 	TeamModels []string `json:"team_models"` // nil: it has no team
+	Permission object   `json:"object_permission"`
 }
 
 type call struct {
@@ -31,11 +34,16 @@ type call struct {
 	Key     virtualKey        `json:"key"`
 	Headers map[string]string `json:"headers"`
 	Body    object            `json:"body"`
+
+	Responses bool   `json:"responses"` // in that API, not in Chat Completions
+	Forbidden bool   `json:"forbidden"` // its text is one that the guardrail blocks
+	Tool      string `json:"tool"`      // it calls this tool of the MCP server that Model names
 }
 
 const (
 	blockedCustomer = "blocked"
-	leftOutServer   = "left-out" // of the deployments whose provider has no counterpart
+	modeResponses   = "openai/house-reasoner" // gets that mode in its model_info
+	leftOutServer   = "left-out"              // of the deployments whose provider has no counterpart
 )
 
 // The pools are small, so that names, models and servers meet.
@@ -46,14 +54,15 @@ var (
 		{"gpt-*", "azure/gpt-*"}, {"gpt-4o*", "openai/gpt-4o"}, {"team/*", "hosted_vllm/*"}, {"team/a*", "openai/a*"}, {"anthropic/*", "anthropic/*"},
 	}
 	models = []string{
-		"openai/gpt-4o", "openai/gpt-4o", "azure/gpt-4o", "gpt-4o-mini", "hosted_vllm/llama", "openai/responses/gpt-5", "azure/o_series/o3",
-		"azure/responses/gpt-5", "groq/meta/llama", "mistral/small", "deepseek/chat", "fireworks_ai/llama", "together_ai/llama", "xai/grok",
+		"openai/gpt-4o", "openai/gpt-4o", "azure/gpt-4o", "gpt-4o-mini", "hosted_vllm/llama", "azure/o_series/o3", "nvidia_nim/meta/llama",
+		"perplexity/sonar", "deepinfra/llama", "sambanova/llama", "azure_ai/llama", "groq/meta/llama", "mistral/small", "deepseek/chat", "fireworks_ai/llama", "together_ai/llama", "xai/grok",
 		"cerebras/llama", "openrouter/openai/gpt-4o", "litellm_proxy/gpt-4o", "lm_studio/llama",
 	}
-	servers      = []string{"eu", "us", "inhouse"}
-	aliasNames   = []string{"fast", "smart", "gpt-4o", "team/alias"}
-	otherNames   = []string{"gpt-4.1", "gpt-unknown", "o3", "openai/gpt-4.1", "openai/o3", "groq/other", "team/ab", "team/b", "anthropic/claude-opus-4-5", "claude-opus-4-5", "llama"}
-	accessGroups = []string{"beta", "staff"}
+	responsesModels = []string{"openai/responses/gpt-5", "azure/responses/gpt-5", "openai/gpt-5-pro", "o3-pro", "azure/gpt-5.1-codex", modeResponses}
+	servers         = []string{"eu", "us", "inhouse"}
+	aliasNames      = []string{"fast", "smart", "gpt-4o", "team/alias"}
+	otherNames      = []string{"gpt-4.1", "gpt-unknown", "o3", "openai/gpt-4.1", "openai/o3", "groq/other", "team/ab", "team/b", "anthropic/claude-opus-4-5", "claude-opus-4-5", "llama", "gpt-5-pro"}
+	accessGroups    = []string{"beta", "staff"}
 	// addressVariables has a provider's variables for its address, then for its key.
 	addressVariables = map[string][2][]string{
 		"openai": {{"OPENAI_BASE_URL", "OPENAI_API_BASE"}, {"OPENAI_API_KEY"}}, "anthropic": {{"ANTHROPIC_BASE_URL", "ANTHROPIC_API_BASE"}, {"ANTHROPIC_API_KEY"}},
@@ -63,6 +72,9 @@ var (
 		"together_ai": {{"TOGETHER_AI_API_BASE"}, {"TOGETHERAI_API_KEY", "TOGETHER_API_KEY"}}, "xai": {{"XAI_API_BASE"}, {"XAI_API_KEY"}},
 		"cerebras": {{"CEREBRAS_API_BASE"}, {"CEREBRAS_API_KEY"}}, "openrouter": {{"OPENROUTER_API_BASE"}, {"OPENROUTER_API_KEY"}},
 		"litellm_proxy": {{"LITELLM_PROXY_API_BASE"}, {"LITELLM_PROXY_API_KEY"}}, "lm_studio": {{"LM_STUDIO_API_BASE"}, {"LM_STUDIO_API_KEY"}},
+		"nvidia_nim": {{"NVIDIA_NIM_API_BASE"}, {"NVIDIA_NIM_API_KEY"}}, "perplexity": {{"PERPLEXITY_API_BASE"}, {"PERPLEXITY_API_KEY", "PERPLEXITYAI_API_KEY"}},
+		"deepinfra": {{"DEEPINFRA_API_BASE"}, {"DEEPINFRA_API_KEY"}}, "sambanova": {{"SAMBANOVA_API_BASE"}, {"SAMBANOVA_API_KEY"}},
+		"azure_ai": {{"AZURE_AI_API_BASE"}, {"AZURE_AI_API_KEY"}},
 	}
 )
 
@@ -73,6 +85,8 @@ type generator struct {
 	deployments []any
 	names       []string // that the configuration has, without patterns
 	variables   map[string]string
+	mcpNames    []string // by which a permission may name an MCP server
+	mcpIDs      []string
 }
 
 func pick[T any](g *generator, from []T) T { return from[g.IntN(len(from))] }
@@ -96,16 +110,29 @@ func generate(seed uint64, mock string) installation {
 		g.group(name, "")
 		g.names = append(g.names, name)
 	}
+	for _, name := range singleNames {
+		params := object{}
+		model := pick(g, pick(g, [][]string{models, models, responsesModels}))
+		if slices.Contains(models, model) && g.oneIn(6) {
+			params["use_chat_completions_api"] = true
+		}
+		g.deploy(name, model, params, object{})
+	}
 	used := map[string]bool{}
 	for _, p := range some(g, patterns, 3) {
 		if !used[p[0]] {
 			used[p[0]] = true
 			g.group(p[0], p[1])
+			if p[0] == "openai/*" {
+				g.names = append(g.names, "openai/o3-pro")
+			}
 		}
 	}
 	g.Shuffle(len(g.deployments), func(i, j int) { g.deployments[i], g.deployments[j] = g.deployments[j], g.deployments[i] })
 	g.configure()
+	g.addServices()
 	g.export(seed)
+	g.inConfigMap = g.oneIn(3)
 	return g.installation
 }
 
@@ -124,15 +151,16 @@ func (g *generator) group(name, model string) {
 	if model == "" && g.oneIn(8) {
 		model = "anthropic/claude-sonnet-4-5"
 	}
+	pool := pick(g, [][]string{models, models, models, responsesModels})
 	plain, metric := g.oneIn(3), pick(g, []string{"weight", "weight", "rpm", "tpm"})
 	for range pick(g, []int{1, 1, 1, 2, 2, 3}) {
 		params, info, own := object{}, object{}, model
 		if own == "" {
-			own = pick(g, models)
+			own = pick(g, pool)
 		}
 		switch {
 		case plain && g.oneIn(3) && !strings.HasPrefix(own, "anthropic/"):
-			own = "nvidia_nim/llama"
+			own = "empower/llama"
 		case plain && g.oneIn(5):
 			info["blocked"] = true
 		case plain && g.oneIn(5):
@@ -183,6 +211,12 @@ func (g *generator) deploy(name, model string, params, info object) {
 	}
 	if provider == "hosted_vllm" && bare == "llama" && g.oneIn(3) {
 		model, params["custom_llm_provider"] = bare, provider
+	}
+	if model == modeResponses {
+		info["mode"] = g.indirect("responses")
+	}
+	if g.oneIn(5) {
+		params["guardrails"] = []string{guardrailName}
 	}
 	params["model"], g.written = g.indirect(model), append(g.written, model)
 	if name == "base" {
@@ -256,6 +290,10 @@ func (g *generator) export(seed uint64) {
 			k.TeamModels, row["team_id"] = some(g, grants, 3), k.Name
 			teams = append(teams, object{"team_id": k.Name, "models": k.TeamModels, "team_memberships": []any{}})
 		}
+		if i == 1 {
+			k.Permission = g.permission()
+			row["object_permission"] = k.Permission
+		}
 		row["models"] = k.Models
 		keys, rows = append(keys, k), append(rows, row)
 	}
@@ -265,15 +303,20 @@ func (g *generator) export(seed uint64) {
 	names := slices.Compact(slices.Sorted(slices.Values(slices.Concat(g.names, some(g, otherNames, 5), some(g, g.written, 1)))))
 	for _, name := range slices.DeleteFunc(names, func(name string) bool { return strings.Contains(name, "*") }) {
 		for _, k := range []virtualKey{keys[0], keys[1+g.IntN(2)]} {
-			g.calls = append(g.calls, call{name, k, map[string]string{}, object{}})
+			g.calls = append(g.calls, newCall(name, k))
 		}
 	}
 	g.calls = append(g.calls, g.customerCall(keys[0]))
+	g.addServiceCalls(keys[:2])
+}
+
+func newCall(model string, k virtualKey) call {
+	return call{Model: model, Key: k, Headers: map[string]string{}, Body: object{}}
 }
 
 // customerCall names customers in several of LiteLLM's ways at once, so that their order matters.
 func (g *generator) customerCall(k virtualKey) call {
-	c := call{"base", k, map[string]string{}, object{}}
+	c := newCall("base", k)
 	for _, way := range some(g, []string{"x-litellm-customer-id", "x-litellm-end-user-id", "user", "safety_identifier", "metadata", "litellm_metadata"}, 3) {
 		switch id := pick(g, []string{blockedCustomer, " " + blockedCustomer, "other", ""}); way {
 		case "user", "safety_identifier":
