@@ -15,6 +15,7 @@
 //	one handler           one file for each resource; see below
 //	wire.go, page.go, stream.go      types of the wire; pages and streams of lists
 //	null.go               no null in a response but where the document allows one
+//	secret_responses.go   the responses that always have a secret, for the document
 //	problem.go            every error
 //	wording.go            the state machine's refusals, in the words that users know
 //	refused.go            refused writes, on their way to the audit trail

@@ -52,6 +52,15 @@ func strayNulls(registry huma.Registry, s *huma.Schema, v any, at string) (found
 	if s.Ref != "" {
 		return strayNulls(registry, registry.SchemaFromRef(s.Ref), v, at)
 	}
+	if len(s.AllOf) > 0 { // see responseSchema
+		object, _ := v.(map[string]any)
+		for _, name := range s.Required {
+			if object[name] == nil {
+				found = append(found, at+"."+name)
+			}
+		}
+		return append(found, strayNulls(registry, s.AllOf[0], v, at)...)
+	}
 	if len(s.OneOf) > 0 {
 		for _, form := range s.OneOf {
 			if found = strayNulls(registry, form, v, at); found == nil {

@@ -210,7 +210,7 @@ func (a *api) bindOutput(op *huma.Operation, t reflect.Type) *outputs {
 	for _, f := range reflect.VisibleFields(t) {
 		if f.Name == "Body" {
 			if out.body, status = f.Index, http.StatusOK; a.withResponses {
-				ok.Content = map[string]*huma.MediaType{typeJSON: {Schema: huma.SchemaFromField(schemas, f, t.Name()+"Body")}}
+				ok.Content = map[string]*huma.MediaType{typeJSON: {Schema: responseSchema(op.OperationID, huma.SchemaFromField(schemas, f, t.Name()+"Body"))}}
 			}
 			continue
 		}

@@ -76,7 +76,7 @@ func pythonProblems(codes []string) string {
 func typescriptProblems(codes []string) string {
 	var classes, table strings.Builder
 	for _, code := range codes {
-		fmt.Fprintf(&classes, "\n/** An error response with the code %s. */\nexport class %s extends ProblemError {}\n", code, errorClass(code))
+		fmt.Fprintf(&classes, "\n/** An error response with the code %s. */\nexport class %s extends ProblemError {\n  override name = %[2]q;\n}\n", code, errorClass(code))
 		fmt.Fprintf(&table, "  [%q, %s],\n", code, errorClass(code))
 	}
 	return fmt.Sprintf("// %s\n\nimport { ProblemError } from \"./errors.js\";\n%s\n"+

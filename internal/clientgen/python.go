@@ -5,6 +5,8 @@ import (
 	"strings"
 )
 
+// pythonTypes has no having. A TypedDict that requires a key cannot be assigned to one in which it is NotRequired, so programs would
+// stop type-checking; and mypy lets them read such a key.
 func pythonTypes() *language {
 	return &language{
 		scalars: map[string]string{"string": "str", "integer": "int", "number": "float", "boolean": "bool", "null": "None"},

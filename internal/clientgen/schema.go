@@ -17,6 +17,7 @@ type schema struct {
 	Enum       []any              `json:"enum"`
 	Examples   []any              `json:"examples"`
 	OneOf      []*schema          `json:"oneOf"`
+	AllOf      []*schema          `json:"allOf"` // one named type, of which Required has more properties
 	Items      *schema            `json:"items"`
 	Properties map[string]*schema `json:"properties"`
 	Additional *schema            `json:"additionalProperties"`
@@ -60,6 +61,7 @@ type language struct {
 	list, dict string
 	ref        func(name string) string
 	object     func(name string, s *schema) string
+	having     func(named string, required []string) string // nil: the named type stands for it
 }
 
 func (l *language) spell(name string, s *schema) string {
@@ -68,6 +70,10 @@ func (l *language) spell(name string, s *schema) string {
 		return l.unknown
 	case s.Ref != "":
 		return l.ref(path.Base(s.Ref))
+	case len(s.AllOf) == 1 && l.having != nil:
+		return l.having(l.spell(name, s.AllOf[0]), s.Required)
+	case len(s.AllOf) == 1:
+		return l.spell(name, s.AllOf[0])
 	}
 	var union []string
 	for _, one := range s.OneOf {

@@ -21,6 +21,9 @@ func typescriptTypes(prefix string) *language {
 		scalars: map[string]string{"string": "string", "integer": prefix + "Integer", "number": "number", "boolean": "boolean", "null": "null"},
 		unknown: "unknown", literal: "%s", list: "Array<%s>", dict: "Record<string, %s>",
 		ref: func(name string) string { return prefix + name },
+		having: func(named string, required []string) string {
+			return fmt.Sprintf(`%s & Required<Pick<%[1]s, "%s">>`, named, strings.Join(required, `" | "`))
+		},
 	}
 	l.object = func(_ string, s *schema) string {
 		var fields strings.Builder

@@ -14,7 +14,7 @@ type schema struct {
 	Type                 any    // a name, or a list of names
 	Enum                 []any
 	Items                *schema
-	OneOf                []*schema
+	OneOf, AllOf         []*schema
 	Properties           map[string]*schema
 	AdditionalProperties json.RawMessage // false, or a map's values
 	Required             []string
@@ -114,13 +114,13 @@ func (d *openAPI) value(thing, direction, name string, v *schema) {
 		for _, typ := range names {
 			d.to.add(thing, name+"="+typ)
 		}
-	case name != "":
+	case name != "" && v.AllOf == nil:
 		d.to.add(thing, name)
 	}
 	for _, choice := range v.Enum {
 		d.to.add(thing, fmt.Sprintf("%s=%q", name, fmt.Sprint(choice)))
 	}
-	for _, form := range v.OneOf {
+	for _, form := range slices.Concat(v.OneOf, v.AllOf) {
 		d.value(thing, direction, name, form)
 	}
 	if v.Items != nil {

@@ -26,7 +26,7 @@ type schema struct {
 	Items, AdditionalProperties     *schema
 	Properties                      map[string]*schema
 	Required                        []string
-	OneOf, AnyOf                    []*schema
+	OneOf, AnyOf, AllOf             []*schema
 }
 
 // UnmarshalJSON reads true and false as a schema that says nothing.
@@ -75,6 +75,9 @@ func (d *document) typeOf(s *schema) string {
 			return "page of " + d.typeOf(items)
 		}
 		return link(name, named.heading(name))
+	}
+	if len(s.AllOf) == 1 { // a named type, with more required properties
+		return d.typeOf(s.AllOf[0]) + ", always with `" + strings.Join(s.Required, "` and `") + "`"
 	}
 	var all []string
 	for _, t := range s.Type {

@@ -415,3 +415,17 @@ def test_close_returns_what_it_could_not_send_and_shows_no_secret(caplog):
 def test_bad_options_are_named(name, value):
     with pytest.raises((ValueError, TypeError), match=f"^{name}"):
         bursar.Client(**{"endpoints": ENDPOINTS, "token": "t", name: value})
+
+
+def test_a_settled_reservation_says_what_it_has_cost():
+    def quote(seen):
+        return httpx.Response(200, json={"usd": 42, "priced": seen.body["model"] == "m"})
+
+    cluster = Cluster(lambda seen: quote(seen) if seen.verb == "quote" else None)
+    with cluster.client() as client:
+        for model, usage, want in [("other", {"tokens": 7}, None), ("m", {"usd": 5}, 5), ("m", {"tokens": 7}, 42)]:
+            reservation = client.reserve(**CALL, model=model, service_tier="flex")
+            assert reservation.cost() is None
+            reservation.settle(usage)
+            assert reservation.cost() == want
+    assert cluster.seen[-1].body == {"model": "m", "service_tier": "flex", "usage": {"tokens": 7}}

@@ -610,6 +610,7 @@ export type Guardrail = {
   "id"?: string;
   "mode"?: "enforce" | "redact" | "observe";
   "params"?: Record<string, unknown>;
+  "providers"?: Array<string> | null;
   "region"?: string;
   "scan"?: "requests" | "responses" | "both";
   "timeout_ms"?: Integer;

@@ -56,17 +56,17 @@ export class Operations extends ControlPlane {
   }
 
   /** Create a short-lived token with which your own page shows one entity's budgets to that customer's admins. */
-  createEmbed(account: string, body: c.Embed): Promise<c.Embed> {
+  createEmbed(account: string, body: c.Embed): Promise<c.Embed & Required<Pick<c.Embed, "token">>> {
     return this._json({ method: "POST", path: "/v1/accounts/{account}/embeds", ids: { "account": account }, body, once: true });
   }
 
   /** Create an API key, with budgets of its own in the same write; its secret is returned only once. */
-  createKey(account: string, body: c.Key): Promise<c.Key> {
+  createKey(account: string, body: c.Key): Promise<c.Key & Required<Pick<c.Key, "id" | "secret">>> {
     return this._json({ method: "POST", path: "/v1/accounts/{account}/keys", ids: { "account": account }, body, once: true });
   }
 
   /** Create a personal token; its secret is returned only once. */
-  createMyToken(body: c.PersonalToken): Promise<c.PersonalToken> {
+  createMyToken(body: c.PersonalToken): Promise<c.PersonalToken & Required<Pick<c.PersonalToken, "id" | "token">>> {
     return this._json({ method: "POST", path: "/v1/me/tokens", body, once: true });
   }
 
@@ -81,7 +81,7 @@ export class Operations extends ControlPlane {
   }
 
   /** Create an access token with at most the caller's permissions; its secret is returned only once. */
-  createToken(body: c.Token): Promise<c.Token> {
+  createToken(body: c.Token): Promise<c.Token & Required<Pick<c.Token, "id" | "token">>> {
     return this._json({ method: "POST", path: "/v1/tokens", body, once: true });
   }
 
@@ -1281,12 +1281,12 @@ export class Operations extends ControlPlane {
   }
 
   /** Rotate the directory's token; the previous one is revoked when the call returns. */
-  rotateDirectory(account: string): Promise<c.Directory> {
+  rotateDirectory(account: string): Promise<c.Directory & Required<Pick<c.Directory, "token">>> {
     return this._json({ method: "POST", path: "/v1/accounts/{account}/scim/rotate", ids: { "account": account }, once: true });
   }
 
   /** Rotate a key's secret; previous secrets stay valid for the overlap, and never longer than the key. */
-  rotateKey(account: string, id: string, body: c.Rotation): Promise<c.Key> {
+  rotateKey(account: string, id: string, body: c.Rotation): Promise<c.Key & Required<Pick<c.Key, "id" | "secret">>> {
     return this._json({ method: "POST", path: "/v1/accounts/{account}/keys/{id}/rotate", ids: { "account": account, "id": id }, body, once: true });
   }
 

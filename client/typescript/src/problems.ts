@@ -3,40 +3,64 @@
 import { ProblemError } from "./errors.js";
 
 /** An error response with the code bad_credentials. */
-export class BadCredentialsError extends ProblemError {}
+export class BadCredentialsError extends ProblemError {
+  override name = "BadCredentialsError";
+}
 
 /** An error response with the code conflict. */
-export class ConflictError extends ProblemError {}
+export class ConflictError extends ProblemError {
+  override name = "ConflictError";
+}
 
 /** An error response with the code forbidden. */
-export class ForbiddenError extends ProblemError {}
+export class ForbiddenError extends ProblemError {
+  override name = "ForbiddenError";
+}
 
 /** An error response with the code invalid_request. */
-export class InvalidRequestError extends ProblemError {}
+export class InvalidRequestError extends ProblemError {
+  override name = "InvalidRequestError";
+}
 
 /** An error response with the code method_not_allowed. */
-export class MethodNotAllowedError extends ProblemError {}
+export class MethodNotAllowedError extends ProblemError {
+  override name = "MethodNotAllowedError";
+}
 
 /** An error response with the code not_found. */
-export class NotFoundError extends ProblemError {}
+export class NotFoundError extends ProblemError {
+  override name = "NotFoundError";
+}
 
 /** An error response with the code overloaded. */
-export class OverloadedError extends ProblemError {}
+export class OverloadedError extends ProblemError {
+  override name = "OverloadedError";
+}
 
 /** An error response with the code reservation_expired. */
-export class ReservationExpiredError extends ProblemError {}
+export class ReservationExpiredError extends ProblemError {
+  override name = "ReservationExpiredError";
+}
 
 /** An error response with the code reservation_unknown. */
-export class ReservationUnknownError extends ProblemError {}
+export class ReservationUnknownError extends ProblemError {
+  override name = "ReservationUnknownError";
+}
 
 /** An error response with the code second_factor_required. */
-export class SecondFactorRequiredError extends ProblemError {}
+export class SecondFactorRequiredError extends ProblemError {
+  override name = "SecondFactorRequiredError";
+}
 
 /** An error response with the code too_large. */
-export class TooLargeError extends ProblemError {}
+export class TooLargeError extends ProblemError {
+  override name = "TooLargeError";
+}
 
 /** An error response with the code unauthorized. */
-export class UnauthorizedError extends ProblemError {}
+export class UnauthorizedError extends ProblemError {
+  override name = "UnauthorizedError";
+}
 
 export const problemClasses: ReadonlyMap<string, typeof ProblemError> = new Map([
   ["bad_credentials", BadCredentialsError],

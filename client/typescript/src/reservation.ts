@@ -115,6 +115,7 @@ export class Reservation {
   #providerFields?: Fields;
   #event?: string;
   #reported?: Reported;
+  #priced?: Pricing & Pick<UsageEvent, "usage" | "parts">; // what decides the cost of the last report
   #charged?: Reported; // when the client ended the reservation early
   #earlyEvents = 0;
   #detached = false;
@@ -162,6 +163,7 @@ export class Reservation {
       ? remainder({ ...event, id: `${this.eventID}-${this.#earlyEvents}` }, this.#charged)
       : stringifyJSON({ ...event, id: this.eventID, reservation: this.#id || undefined });
     this.#reported = { usage: { ...reading.usage }, parts: details.parts?.length ?? 0 };
+    this.#priced = pick(event, [...pricingFields, "usage", "parts"]);
     if (!this.#detached) this.#core.track(this.#open);
   }
 
@@ -195,6 +197,20 @@ export class Reservation {
   async settle(usage: Usage | ProviderUsage | null | undefined, details?: EventDetails): Promise<void> {
     this.report(usage, details);
     await this.close();
+  }
+
+  /** Returns the last report's cost in nano-dollars at the current prices, or undefined if it has no price. */
+  async cost(): Promise<number | bigint | undefined> {
+    const priced = this.#priced;
+    if (priced?.usage.usd !== undefined) return priced.usage.usd;
+    if (!priced?.model && !priced?.parts?.length) return undefined;
+    const quote = await this.#core.nodes.post<{ usd: number | bigint; priced: boolean }>({
+      path: "/v1/quote",
+      body: stringifyJSON(priced),
+      fits: (response) => "usd" in response,
+      timeoutMs: this.#core.options.timeoutMs,
+    });
+    return quote.priced ? quote.usd : undefined;
   }
 
   /** Settles what was reported, or releases the reservation if nothing was. Later calls only wait for the first. */

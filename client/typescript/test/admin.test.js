@@ -38,7 +38,7 @@ test("ids and parameters are encoded, and an id cannot lead to another route", a
 test("an error has the class of its code", async () => {
   for (const [code, errorClass] of [["not_found", NotFoundError], ["newer", ProblemError]]) {
     const error = await setUp(problem(404, code)).admin.getAccount("acme").catch((error) => error);
-    assert.deepEqual([error.constructor, error.code], [errorClass, code]);
+    assert.deepEqual([error.constructor, error.name, error.code], [errorClass, errorClass.name, code]);
   }
 });
 

@@ -264,3 +264,15 @@ test("JSON keeps every integer and every string", () => {
     assert.deepEqual(parseJSON(stringifyJSON(value)), value);
   }
 });
+
+test("a settled reservation says what it has cost", async () => {
+  const { client, seen } = setUp(({ verb, body }) => (verb === "quote" ? Response.json({ usd: 42, priced: body.model === "m" }) : undefined));
+  for (const [model, usage, want] of [["other", { tokens: 7 }, undefined], ["m", { usd: 5 }, 5], ["m", { tokens: 7 }, 42]]) {
+    const reservation = await client.reserve({ ...call, model, service_tier: "flex" });
+    assert.equal(await reservation.cost(), undefined);
+    await reservation.settle(usage);
+    assert.equal(await reservation.cost(), want);
+  }
+  assert.deepEqual(seen.at(-1).body, { model: "m", service_tier: "flex", usage: { tokens: 7 } });
+  await client.close();
+});

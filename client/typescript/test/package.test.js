@@ -31,10 +31,14 @@ const client = `new Client({
 })`;
 
 const program = `
-import { Client, DeniedError } from "@bursar-dev/client";
+import { type Admin, Client, DeniedError } from "@bursar-dev/client";
 import type { Key } from "@bursar-dev/client/control";
 // @ts-expect-error: the code is misspelled
 export const isSpent = (error: DeniedError, key: Key) => error.code === "budget_exausted" && key.id;
+export async function secrets(admin: Admin): Promise<[string, string, string, Key]> {
+  const key = await admin.createKey("shop", { entity: "shop" });
+  return [key.id, key.secret, (await admin.createToken({ name: "ci", role: "service" })).token, await admin.putKey("shop", key.id, key)];
+}
 void (async () => {
   await using client = ${client};
   await using reservation = await client.reserve({});

@@ -35,6 +35,8 @@ from .errors import (
 from .problems import *  # noqa: F403
 from .wire import CheckRequest, Decision, Event, EventDetails, IngestResponse, Part, ProviderUsage, Rejection, Usage
 
+__version__ = "0.4.0"
+
 __all__ = [
     "Admin",
     "AsyncAdmin",

@@ -107,6 +107,7 @@ class Hold:
         self._reported: tuple[Usage, int] = ({}, 0)  # the usage of the last report, and the number of its parts
         self._charged: tuple[Usage, int] | None = None  # the same, when the client ended the hold early
         self._early_events = 0
+        self._priced: dict[str, Any] = {}  # what decides the cost of the last report
         self._swept = self._detached = False
         self.ended = False  # by its caller
         self.id_read = False  # the program may have given the id to another process
@@ -135,6 +136,7 @@ class Hold:
             else:
                 self._event = _remainder({**event, "id": f"{self.event_id}-{self._early_events}"}, *self._charged)
             self._reported = amounts, len(details.get("parts", []))
+            self._priced = deepcopy(_pick(event, (*PRICING, "usage", "parts")))
             untracked, self._swept = self._swept, False
         if untracked and not self._detached:
             self._core.track(self)
@@ -142,6 +144,15 @@ class Hold:
     def settle(self, usage: Usage | ProviderUsage | None, details: EventDetails) -> Steps[None]:
         self.report(usage, details)
         return self.end()
+
+    def cost(self) -> Steps[int | None]:
+        priced = self._priced
+        if "usd" in priced.get("usage", {}):
+            return int(priced["usage"]["usd"])
+        if not priced.get("model") and not priced.get("parts"):
+            return None
+        found = yield from self._core.nodes.post("/v1/quote", encode(priced), lambda r: "usd" in r, self._core.timeout)
+        return int(found["usd"]) if found.get("priced") else None
 
     def end(self) -> Steps[None]:
         """Settles what was reported, or releases the hold if nothing was."""

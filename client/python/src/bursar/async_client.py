@@ -128,6 +128,10 @@ class AsyncReservation(_hold.BaseReservation):
         self.report(usage, **details)
         await self.close()
 
+    async def cost(self) -> int | None:
+        """Returns the last report's cost in nano-dollars at the current prices, or None if it has no price."""
+        return await self._client._run(self._hold.cost())
+
     async def close(self) -> None:
         """Settles what was reported, or releases the reservation if nothing was. Later calls do nothing."""
         task = self._client._end(self._hold)

@@ -146,6 +146,10 @@ class Reservation(_hold.BaseReservation):
         """Charges usage and frees the rest. If no node responds, the recorder takes the event over."""
         self._run(self._hold.settle(usage, details))
 
+    def cost(self) -> int | None:
+        """Returns the last report's cost in nano-dollars at the current prices, or None if it has no price."""
+        return self._run(self._hold.cost())
+
     def close(self) -> None:
         """Settles what was reported, or releases the reservation if nothing was. Later calls do nothing."""
         self._run(self._hold.end())

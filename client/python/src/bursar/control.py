@@ -804,6 +804,7 @@ Guardrail = TypedDict("Guardrail", {
     "id": NotRequired[str],
     "mode": NotRequired[Literal["enforce", "redact", "observe"]],
     "params": NotRequired[dict[str, Any]],
+    "providers": NotRequired[list[str] | None],
     "region": NotRequired[str],
     "scan": NotRequired[Literal["requests", "responses", "both"]],
     "timeout_ms": NotRequired[int],
