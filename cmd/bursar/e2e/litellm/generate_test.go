@@ -202,7 +202,7 @@ func (g *generator) deploy(name, model string, params, info object) {
 		}
 	case g.oneIn(10):
 		params["litellm_credential_name"] = "shared"
-	case provider == "openai" && g.oneIn(10):
+	case provider == "openai" && g.oneIn(10) && !slices.Contains(singleNames, name): // LiteLLM ignores base_url in a call of Responses
 		params["base_url"], params["api_key"] = g.mock+"/"+server, "key-"+server
 	case provider == "azure" && !strings.Contains(bare, "/") && g.oneIn(5):
 		params["api_base"], params["api_key"] = g.mock+"/"+server+"/openai/deployments/named", "key-"+server

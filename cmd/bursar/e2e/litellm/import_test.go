@@ -1,6 +1,7 @@
 package litellm
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"maps"
@@ -10,6 +11,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -186,4 +188,43 @@ func endUser(id string) (s client.Subjects) {
 		s = client.Subjects{"end_user": id}
 	}
 	return s
+}
+
+func TestARepeatedImportOpensNothingToTheKeysOfTheFirst(t *testing.T) {
+	t.Parallel()
+	masterKey := filepath.Join(t.TempDir(), "master")
+	if err := os.WriteFile(masterKey, vault.NewMasterKey(), node.ModePrivate); err != nil {
+		t.Fatal(err)
+	}
+	c := e2e.StartCluster(t, 1, func(n *e2e.Node) { n.ExtraArgs = append(n.ExtraArgs, "--master-key-file", masterKey) })
+	admin := adminOf(t, c)
+	run := func(guarded, more string) (report string, code int) {
+		const service = `guardrail: generic_guardrail_api, mode: pre_call, api_base: "https://scan.example.com"`
+		sections := "guardrails:\n  - {guardrail_name: all, litellm_params: {" + service + ", default_on: true}}\n  - {guardrail_name: cards, litellm_params: {" + service + "}}\n"
+		files := exported(t, "https://models.example.com/v1", "litellm_settings:", sections+more+"litellm_settings:", "model: "+guarded+"\n", "model: "+guarded+"\n      guardrails: [cards]\n")
+		out, bad, code := c.Bursar(0, append([]string{"import", "litellm", "acme"}, files...)...)
+		return out + bad, code
+	}
+	if report, code := run("none", ""); code != e2e.ExitDone {
+		t.Fatal(report)
+	}
+	report, code := run("openai/gpt-4o-mini", "mcp_servers: {wiki: {url: 'https://wiki.example.com/mcp'}}\n")
+	servers, err := client.Collect(admin.MCPServers(t.Context(), "acme"))
+	if err != nil || code != e2e.ExitDone || len(servers) > 0 || !strings.Contains(report, "the new MCP servers are left out") {
+		t.Fatalf("%d servers that no key was granted, %v:\n%s", len(servers), err, report)
+	}
+	bound := false
+	for p, err := range admin.Policies(t.Context(), "acme") {
+		bindings, bindingsErr := admin.Bindings(t.Context(), "acme", p.ID)
+		if err = cmp.Or(err, bindingsErr); err != nil {
+			t.Fatal(err)
+		}
+		bound = bound || slices.Contains(p.Guardrails, "cards.models") && slices.Contains(bindings.Entities, "acme")
+	}
+	if !bound {
+		t.Error("the model's new guardrail is not bound to the account")
+	}
+	if report, code = run("openai/gpt-4o", ""); code != exitUsage || !strings.Contains(report, "calls would pass unscanned") {
+		t.Errorf("a guardrail that exists for other providers: exit code %d\n%s", code, report)
+	}
 }
