@@ -27,7 +27,7 @@ const (
 	grantRefresh = "refresh_token"
 	grantJWT     = "urn:ietf:params:oauth:grant-type:jwt-bearer"
 
-	maxOAuthBody = 16 << 10 // bytes
+	maxOAuthBody = 26 << 10 // bytes; it may have a trusted token
 )
 
 func isOAuth(path string) bool {
@@ -104,7 +104,7 @@ func readOAuthParams(w http.ResponseWriter, r *http.Request) (params url.Values,
 		params, err = url.ParseQuery(text)
 	}
 	if err != nil {
-		return nil, &oauthError{http.StatusBadRequest, "invalid_request", "the body must be a form or a JSON object of at most 16 KiB"}
+		return nil, &oauthError{http.StatusBadRequest, "invalid_request", "the body must be a form or a JSON object of at most 26 KiB"}
 	}
 	for name, value := range object {
 		if text, ok := value.(string); ok {

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"crypto/subtle"
@@ -22,6 +23,7 @@ import (
 	"github.com/bursar-dev/bursar/client/outbound"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/internal/jwt"
 )
 
 // Signing in by an identity provider takes two addresses that a browser is sent to. So they answer with
@@ -33,10 +35,9 @@ const (
 
 // Bounds of calls to identity providers.
 const (
-	maxIssuerAnswer = 1 << 20 // bytes
-	maxIssuers      = 100     // remembered
-	issuerTTL       = 10 * time.Minute
-	maxGroups       = 5_000 // of a person
+	maxIssuers = 100 // remembered
+	issuerTTL  = 10 * time.Minute
+	maxGroups  = 5_000 // of a person
 )
 
 func (a *api) oidcRoutes(mux *http.ServeMux) {
@@ -227,19 +228,23 @@ func (a *api) outsideContext(ctx context.Context) context.Context {
 	return oidc.ClientContext(ctx, c)
 }
 
-// boundedAnswers cuts answers off after maxIssuerAnswer, because the libraries read them whole.
+// boundedAnswers refuses a response beyond the bounds of jwt.ReadDocument, because the libraries decode it whole.
 type boundedAnswers struct{ http.RoundTripper }
 
 // RoundTrip implements http.RoundTripper.
 func (t boundedAnswers) RoundTrip(r *http.Request) (*http.Response, error) {
 	resp, err := t.RoundTripper.RoundTrip(r)
-	if err == nil {
-		resp.Body = struct {
-			io.Reader
-			io.Closer
-		}{io.LimitReader(resp.Body, maxIssuerAnswer), resp.Body}
+	if err != nil {
+		return nil, err
 	}
-	return resp, err
+	defer resp.Body.Close()
+	text, err := jwt.ReadDocument(resp.Body)
+	if err != nil {
+		return nil, err
+	}
+	bounded := *resp
+	bounded.Body = io.NopCloser(bytes.NewReader(text))
+	return &bounded, nil
 }
 
 func (a *api) finishOIDC(ctx context.Context, b *browser) (string, error) {

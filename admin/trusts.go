@@ -79,6 +79,10 @@ func (a *api) putTrust(ctx context.Context, in *putTrustInput) (*answer[client.T
 	if err != nil {
 		return nil, err
 	}
+	// The command checks this, too, but only once the cluster has been upgraded.
+	if a.machine.View(func(v *fsm.View) { x.CheckOwner(&f, trust.Of(v).Trust(x.Account, x.ID)) }); f.Err() != nil {
+		return nil, f.Err()
+	}
 	if err := a.propose(ctx, trust.Body(trust.Command{Put: x})); err != nil {
 		return nil, err
 	}
@@ -135,6 +139,9 @@ func wireTrust(v *fsm.View, x *trust.Trust) client.Trust {
 	out := client.Trust{
 		ID: x.ID, Issuer: x.Issuer, Audience: x.Audience, Claims: trust.Map(x.Claims), Key: x.Key, MemberClaim: x.MemberClaim, Entity: x.Entity,
 		Subjects: trust.Map(x.Subjects), CreatedAt: momentOrNull(x.CreatedAt), UpdatedAt: momentOrNull(x.UpdatedAt),
+	}
+	if why := x.Unsafe(); why != "" {
+		out.Unsafe = "claims " + why
 	}
 	set := x.JWKS
 	if len(set) > 0 {

@@ -13,7 +13,7 @@ import (
 type Trust struct {
 	ID          string            `json:"id,omitempty" readOnly:"true"`
 	Issuer      string            `json:"issuer" doc:"the claim iss, exactly"`
-	Audience    string            `json:"audience" doc:"a value of the claim aud. Only one account can have an issuer with an audience"`
+	Audience    string            `json:"audience" doc:"a value of the claim aud, or the client_id of a token without aud. Only one account can have an issuer with an audience"`
 	Claims      map[string]string `json:"claims,omitempty" doc:"patterns that must all match, by claim; * stands for any text, and a dot leads into an object"`
 	Key         string            `json:"key,omitempty" doc:"id of the key that a token acts as"`
 	MemberClaim string            `json:"member_claim,omitempty" doc:"the claim with the email of the member that a token acts as"`
@@ -21,6 +21,7 @@ type Trust struct {
 	Subjects    map[string]string `json:"subjects,omitempty" doc:"the claim that sets each subject; headers cannot override it"`
 	JWKS        *KeySet           `json:"jwks,omitempty" doc:"the issuer's public keys. Default: those that its discovery document names"`
 	SigningKeys []string          `json:"signing_keys" required:"false" nullable:"false" readOnly:"true" doc:"ids of the keys that verify tokens now; empty: none could be fetched yet"`
+	Unsafe      string            `json:"unsafe,omitempty" readOnly:"true" doc:"only on a trust from before cluster version 6 that accepts tokens which strangers can get: why, and the fix"`
 	CreatedAt   *time.Time        `json:"created_at,omitempty" readOnly:"true"`
 	UpdatedAt   *time.Time        `json:"updated_at,omitempty" readOnly:"true"`
 }
@@ -52,7 +53,12 @@ func (a *Admin) DeleteTrust(ctx context.Context, account, id string) error {
 	return a.remove(ctx, trustsPath(account)+"/"+url.PathEscape(id))
 }
 
-// MaxTokenBytes bounds a trusted token.
+// MaxTrustedTokenBytes bounds a trusted token. One of Entra ID with its 200 groups has about half of that.
+const MaxTrustedTokenBytes = 24_000
+
+// MaxTokenBytes is the size of a trusted token that every release accepts.
+//
+// Deprecated: use MaxTrustedTokenBytes.
 const MaxTokenBytes = 10_000
 
 // TokenIdentity says as whom a trusted token acts, or why it is refused.

@@ -33,13 +33,15 @@ const (
 
 	EventKeyOwnerLeft = "key.owner_left" // since Version5
 	EventSpike        = "spend.spike"    // since Version5
+
+	EventTrustUnsafe = "trust.unsafe" // since Version6
 )
 
 // AlertEvents has every event that an alert can have.
 var AlertEvents = []string{
 	EventThreshold, EventExhausted, EventSoftExceeded, EventPace, EventRequestMade, EventApproved, EventDenied,
 	EventKeyCreated, EventKeyRevoked, EventKeyExposed, EventMemberInvited, EventMemberLocked, EventStatement, EventProvider,
-	EventBackupFailed, EventReconciliationDiffers, EventReconciliationFailed, EventKeyOwnerLeft, EventSpike,
+	EventBackupFailed, EventReconciliationDiffers, EventReconciliationFailed, EventKeyOwnerLeft, EventSpike, EventTrustUnsafe,
 }
 
 // MatchEvent reports whether an event is the named one, or one of a group, as budget.* and *.

@@ -86,6 +86,8 @@ func sentence(a *client.Alert, n Names) string {
 		return fmt.Sprintf("%s: the API key %s was found in a request to a model. The gateway masked it, but it is probably in a transcript on disk: rotate it.", n.Entity, a.Target)
 	case fsm.EventKeyOwnerLeft:
 		return fmt.Sprintf("%s has API keys that still work although their owners have left. The console's Keys page marks them: revoke them, or hand them over.", n.Entity)
+	case fsm.EventTrustUnsafe:
+		return fmt.Sprintf("%s: the trust %s accepts tokens that strangers can get, so they can spend. Give it a claim that names your organization, under Settings, Trusted tokens.", n.Entity, a.Target)
 	case fsm.EventBackupFailed:
 		return "A backup of the cluster failed. To see why, run: bursar backups status"
 	case fsm.EventReconciliationDiffers:

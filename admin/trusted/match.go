@@ -29,6 +29,9 @@ func (v *Verifier) candidates(claims jwt.Claims, within string) (found []*trust.
 	for _, a := range claims.Texts("aud") {
 		audiences[a] = true
 	}
+	if _, has := claims["aud"]; !has { // Cognito's access tokens name only the client that they were issued to
+		audiences[claims.Text("client_id")] = true
+	}
 	for _, x := range all {
 		switch {
 		case within != "" && x.Account != within:

@@ -91,8 +91,8 @@ func (v *Verifier) Identify(ctx context.Context, token []byte, within string) (*
 }
 
 func (v *Verifier) identify(ctx context.Context, text, within string) (*client.TokenIdentity, error) {
-	if len(text) > client.MaxTokenBytes {
-		return nil, refuse(fmt.Sprintf("it has more than %d bytes", client.MaxTokenBytes))
+	if len(text) > client.MaxTrustedTokenBytes {
+		return nil, refuse(fmt.Sprintf("it has more than %d bytes", client.MaxTrustedTokenBytes))
 	}
 	token, wrong := jwt.Parse(text)
 	if token == nil {

@@ -43,13 +43,15 @@ type rig struct {
 	refused map[string][]string // details by account
 }
 
-func newRig(t *testing.T) *rig {
+func newRig(t *testing.T) *rig { return newRigAt(t, fsm.LatestVersion) }
+
+func newRigAt(t *testing.T, version fsm.Version) *rig {
 	r := &rig{t: t, issuer: testissuer.New(t), fs: vfs.NewMem(), refused: map[string][]string{}}
 	r.now.Store(1795341600000)
 	r.issuer.Now = r.clock
 	r.start()
 	t.Cleanup(r.stop)
-	r.must(fsm.Init{ClusterID: "c", Shares: fsm.DefaultShares, MaxStalenessMS: 10_000, Version: fsm.LatestVersion}, fsm.PutEntityTypes{Items: []fsm.EntityType{{ID: "project"}}})
+	r.must(fsm.Init{ClusterID: "c", Shares: fsm.DefaultShares, MaxStalenessMS: 10_000, Version: version}, fsm.PutEntityTypes{Items: []fsm.EntityType{{ID: "project"}}})
 	for i, account := range []string{"acme", "globex"} {
 		r.must(fsm.PutAccount{ID: account, Name: account}, fsm.PutEntities{Account: account, Items: []fsm.Entity{{ID: "search", Type: "project"}}},
 			access.Body(access.MakeKey{Key: access.Key{ID: "key_ci", Account: account, Entity: "search", Name: "ci", Secrets: []access.Secret{{Digest: [32]byte{byte(i + 1)}}}}}))
@@ -188,7 +190,7 @@ func TestATokenActsAsItsKeyOnlyIfEverythingMatches(t *testing.T) {
 	r.refuses(token("exp", "9999999999"), "no expiry")
 	r.refuses(token("nbf", r.clock().Add(time.Hour).Unix()), "not valid before")
 	r.refuses("eyJhbGciOiJub25lIn0."+strings.Split(token("x", nil), ".")[1]+".", "not signed with RSA")
-	r.refuses(token("padding", strings.Repeat("x", client.MaxTokenBytes)), "")
+	r.refuses(token("padding", strings.Repeat("x", client.MaxTrustedTokenBytes)), "")
 	if id := r.refuses(token("sub", "repo:acme-evil/app"), `"repo:acme/*"`); strings.Contains(id.Detail, "repo:") {
 		t.Errorf("the bearer learns of the trust: %s", id.Detail)
 	}
@@ -468,4 +470,45 @@ func TestAKnownTokenIsForgottenWithItsMembersRole(t *testing.T) {
 		t.Error("the token is still known")
 	}
 	r.refuses(token, "no role with key:own")
+}
+
+func TestAnUnsafeTrustOutlastsTheUpgradeAndRaisesAnAlert(t *testing.T) {
+	r := newRigAt(t, fsm.Version5)
+	const github = "https://token.actions.githubusercontent.com"
+	fromGitHub := func(id, sub string) fsm.Body {
+		return r.put(func(x *trust.Trust) {
+			x.ID, x.Issuer, x.Claims, x.JWKS = id, github, []trust.Pair{{Name: "sub", Value: sub}}, r.issuer.JWKS()
+		})
+	}
+	r.must(fromGitHub("open", "repo:acme*"), fromGitHub("sound", "repo:acme/*"), fsm.Upgrade{To: fsm.Version6})
+	alerts, _, err := r.m.ListAlerts("acme", fsm.AlertFilter{Event: fsm.EventTrustUnsafe}, 0, 10)
+	if err != nil || len(alerts) != 1 || alerts[0].Target != "open" {
+		t.Errorf("the alerts are %+v, %v", alerts, err)
+	}
+	r.accepts(r.issuer.Token(claims{"iss": github, "sub": "repo:acme@1/app@2:ref:refs/heads/main"}))
+	r.must(fromGitHub("open", "repo:acme*"))
+	for _, b := range []fsm.Body{fromGitHub("open", "repo:acm*"), fromGitHub("another", "repo:acme*"), fromGitHub("sound", "repo:acme*")} {
+		if err := r.apply(b); err == nil || !strings.Contains(err.Error(), "repository_owner_id") {
+			t.Errorf("a new unsafe trust: %v", err)
+		}
+	}
+	r.must(fromGitHub("open", "repo:acme@1/*"))
+}
+
+func TestATokenWithoutAnAudienceIsForItsClient(t *testing.T) {
+	r := newRig(t)
+	r.must(r.put(func(*trust.Trust) {}))
+	r.accepts(r.issuer.Token(claims{"aud": nil, "client_id": "bursar"}))
+	r.refuses(r.issuer.Token(claims{"aud": nil, "client_id": "another"}), "another audience")
+	r.refuses(r.issuer.Token(claims{"aud": "another", "client_id": "bursar"}), "another audience")
+}
+
+func TestATokenMayHaveAllTheGroupsThatEntraIncludes(t *testing.T) {
+	r := newRig(t)
+	r.must(r.put(func(*trust.Trust) {}))
+	groups := make([]string, 200)
+	for i := range groups {
+		groups[i] = fmt.Sprintf("%08d-0000-4000-8000-000000000000", i)
+	}
+	r.accepts(r.issuer.Token(claims{"groups": groups}))
 }

@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	maxHolderBody    = 16 << 10
-	maxHolderText    = 1 << 10 // of a target and a user agent
+	maxHolderBody    = 26 << 10 // it may have a trusted token to exchange
+	maxHolderText    = 1 << 10  // of a target and a user agent
 	holderBodyWithin = 10 * time.Second
 )
 
@@ -34,7 +34,7 @@ func (g *Gateway) holder(w http.ResponseWriter, r *http.Request) {
 		target = oauthTarget(r)
 	}
 	out, err := g.opts.Client.ForHolder(r.Context(), client.HolderRequest{
-		Key: key[:min(len(key), client.MaxTokenBytes+1)], IP: addressOf(r), Agent: cut(r.UserAgent()), Method: r.Method, Target: cut(target), Body: body,
+		Key: key[:min(len(key), client.MaxTrustedTokenBytes+1)], IP: addressOf(r), Agent: cut(r.UserAgent()), Method: r.Method, Target: cut(target), Body: body,
 	})
 	switch {
 	case errors.Is(err, client.ErrNotFound):

@@ -84,7 +84,7 @@ func (g *Gateway) identityOfToken(ctx context.Context, token string, remembered 
 		ctx, cancel = context.WithTimeout(ctx, time.Second)
 		defer cancel()
 	}
-	id, err := g.opts.Client.IdentifyToken(ctx, token[:min(len(token), client.MaxTokenBytes+1)])
+	id, err := g.opts.Client.IdentifyToken(ctx, token[:min(len(token), client.MaxTrustedTokenBytes+1)])
 	switch {
 	case errors.Is(err, client.ErrNotFound): // a node that predates trusts
 		id.Code = client.CodeKeyUnknown

@@ -13,7 +13,7 @@ import (
 const pathToken = "/v1/gateway/token"
 
 // maxCredentialBytes bounds the key of a check, which may be a trusted token with the id of its key.
-const maxCredentialBytes = client.MaxTokenBytes + 64
+const maxCredentialBytes = client.MaxTrustedTokenBytes + 64
 
 // cutToken splits the key of a check into a trusted token and the id of the key that it acts as.
 func cutToken(credential []byte) (token, key []byte, ok bool) {

@@ -28,7 +28,7 @@ func (c Command) Needs() fsm.Version {
 	if c.Put != nil && c.Put.Concerned || c.Report != nil && c.Report.Alert.Event == fsm.EventSpike {
 		return fsm.Version5
 	}
-	if c.Put != nil && slices.ContainsFunc(c.Put.Events, sinceVersion3) {
+	if c.Put != nil && slices.ContainsFunc(c.Put.Events, func(pattern string) bool { return firstVersionOf(pattern) == fsm.Version3 }) {
 		return fsm.Version3
 	}
 	return fsm.Version1

@@ -85,7 +85,7 @@ func (c *Channel) check(f *fsm.Faults, v fsm.ModuleView) {
 		f.Add("events", "has %d items; give 1 to %d", len(c.Events), MaxEvents)
 	}
 	for _, pattern := range c.Events {
-		if !fsm.ValidEventPattern(pattern) || sinceVersion3(pattern) && v.Version() < fsm.Version3 || sinceVersion5(pattern) && v.Version() < fsm.Version5 {
+		if !fsm.ValidEventPattern(pattern) || v.Version() < firstVersionOf(pattern) {
 			f.Add("events", "has %q, which no alert has; use events such as %s, groups such as budget.*, or *", pattern, fsm.EventThreshold)
 		}
 	}
@@ -142,12 +142,15 @@ func (s *State) rotate(v fsm.ModuleView, r *Rotate) (fsm.Plan, *fsm.Error) {
 	return fsm.Plan{Do: func(t *fsm.Txn) { l.store(t, &c, "channel.rotate", l.channel) }}, nil
 }
 
-// sinceVersion3 reports whether a pattern matches only events that earlier cluster versions lack.
-func sinceVersion3(pattern string) bool {
-	return pattern == fsm.EventKeyExposed || strings.HasPrefix(pattern, "backup.") || strings.HasPrefix(pattern, "reconciliation.")
-}
-
-// sinceVersion5 is sinceVersion3 for cluster version 5.
-func sinceVersion5(pattern string) bool {
-	return pattern == fsm.EventKeyOwnerLeft || strings.HasPrefix(pattern, "spend.")
+// firstVersionOf returns the first cluster version with an event that a pattern matches.
+func firstVersionOf(pattern string) fsm.Version {
+	switch {
+	case pattern == fsm.EventKeyExposed || strings.HasPrefix(pattern, "backup.") || strings.HasPrefix(pattern, "reconciliation."):
+		return fsm.Version3
+	case pattern == fsm.EventKeyOwnerLeft || strings.HasPrefix(pattern, "spend."):
+		return fsm.Version5
+	case strings.HasPrefix(pattern, "trust."):
+		return fsm.Version6
+	}
+	return fsm.Version1
 }

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
-	"reflect"
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm"
@@ -54,7 +53,11 @@ func (s *State) put(v fsm.ModuleView, x *Trust) (p fsm.Plan, err *fsm.Error) {
 		return p, rejection(fsm.CodeNotFound, "no account %q", x.Account)
 	}
 	var f fsm.Faults
-	x.CheckForm(&f)
+	old := s.Trust(x.Account, x.ID)
+	x.checkForm(&f, v.Version())
+	if v.Version() >= fsm.Version6 {
+		x.CheckOwner(&f, old)
+	}
 	x.checkTarget(&f, v)
 	if len(x.JWKS) > 0 && !json.Valid(x.JWKS) {
 		f.Add("jwks", "is not JSON")
@@ -65,11 +68,10 @@ func (s *State) put(v fsm.ModuleView, x *Trust) (p fsm.Plan, err *fsm.Error) {
 	if slices.ContainsFunc(s.byIssuer[x.Issuer], func(o *Trust) bool { return o.Audience == x.Audience && o.Account != x.Account }) {
 		return p, rejection(fsm.CodeConflict, "this issuer and audience are taken, and a token must lead to one account; have the tokens issued for another audience, such as %q", "bursar:"+x.Account)
 	}
-	old := s.Trust(x.Account, x.ID)
 	if old == nil && len(s.byAccount[x.Account]) >= MaxTrusts {
 		return p, rejection(fsm.CodeConflict, "account %q has %d trusts, which is the limit; delete one, or let a pattern cover several", x.Account, MaxTrusts)
 	}
-	if old != nil && reflect.DeepEqual(old.document(), x.document()) {
+	if x.sameAs(old) {
 		return p, nil
 	}
 	x.CreatedAt, x.UpdatedAt = v.Now(), v.Now()

@@ -10,6 +10,7 @@
 // Files:
 //
 //	trust.go     a trust, and what makes one valid
+//	owner.go     claims that fix whose tokens of a public issuer pass
 //	state.go     the module and its rows
 //	command.go   commands
 package trust

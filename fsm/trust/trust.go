@@ -60,11 +60,13 @@ func Map(pairs []Pair) map[string]string {
 	return m
 }
 
-// publicIssuers sign tokens for anybody who has an account with them, with any audience that they ask for.
+// publicIssuers are those for which any claim was enough before cluster version 6. owner.go has the rule since.
 var publicIssuers = []string{"https://token.actions.githubusercontent.com", "https://gitlab.com", "https://accounts.google.com", "https://agent.buildkite.com", "https://app.terraform.io"}
 
 // CheckForm adds what is wrong with a trust whatever the state is.
-func (x *Trust) CheckForm(f *fsm.Faults) {
+func (x *Trust) CheckForm(f *fsm.Faults) { x.checkForm(f, fsm.LatestVersion) }
+
+func (x *Trust) checkForm(f *fsm.Faults, version fsm.Version) {
 	f.ID("id", x.ID)
 	required := func(field, text, fix string) {
 		if f.Text(field, text, MaxTextBytes); text == "" {
@@ -97,7 +99,7 @@ func (x *Trust) CheckForm(f *fsm.Faults) {
 		f.Add("key", "or member_claim says as whom a token acts; give exactly one of them")
 	case x.Key != "" && x.Entity != "":
 		f.Add("entity", "goes with member_claim; a key has its own entity")
-	case x.Key != "" && !x.narrowed() && slices.Contains(publicIssuers, x.Issuer):
+	case version < fsm.Version6 && x.Key != "" && !x.narrowed() && slices.Contains(publicIssuers, x.Issuer):
 		f.Add("claims", `must say whose tokens pass, such as {"sub":"repo:acme/*"}, because anybody can get a token from %s`, x.Issuer)
 	}
 	if len(x.JWKS) > MaxKeySetBytes {

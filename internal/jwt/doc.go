@@ -2,7 +2,8 @@
 // does the cryptography. Only signatures with a public key are accepted, and nothing in a token chooses where
 // its key comes from.
 //
-//	token.go   a token and its claims
-//	keys.go    key sets, and verification
-//	fetch.go   OpenID Connect discovery
+//	token.go      a token and its claims
+//	keys.go       key sets, and verification
+//	fetch.go      OpenID Connect discovery
+//	document.go   the bounds of an issuer's responses
 package jwt

@@ -5,13 +5,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"net/url"
 	"strings"
 )
-
-const maxDocumentBytes = 1 << 20
 
 // Fetcher fetches the keys that issuers publish. A tenant has chosen each address, so its clients must judge
 // where they connect, and follow no redirects.
@@ -77,9 +74,5 @@ func (f Fetcher) get(ctx context.Context, address string) ([]byte, error) {
 	if resp.StatusCode != http.StatusOK {
 		return nil, fmt.Errorf("the response has status %d", resp.StatusCode)
 	}
-	text, err := io.ReadAll(io.LimitReader(resp.Body, maxDocumentBytes+1))
-	if err == nil && len(text) > maxDocumentBytes {
-		err = fmt.Errorf("the response has more than %d bytes", maxDocumentBytes)
-	}
-	return text, err
+	return ReadDocument(resp.Body)
 }

@@ -64,7 +64,7 @@ and amounts are decimals:
       keys:
         - {name: ci, entity: team-a, policies: [careful]}
       trusts:
-        - {id: github, issuer: "https://token.actions.githubusercontent.com", audience: bursar, claims: {sub: "repo:acme/*"}, key: team-a/ci}
+        - {id: github, issuer: "https://token.actions.githubusercontent.com", audience: bursar, claims: {repository_owner_id: "123456"}, key: team-a/ci}
 
 The whole file is checked before anything is written: amounts, periods, ids, references and variables.
 A key is identified by its entity and its name. A new key's secret is printed once.

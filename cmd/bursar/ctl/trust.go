@@ -55,7 +55,7 @@ type trustSetCmd struct {
 	trustRef
 	Issuer      string            `required:"" env:"-" help:"The claim iss, exactly." placeholder:"URL"`
 	Audience    string            `required:"" env:"-" help:"A value of the claim aud." placeholder:"TEXT"`
-	Claim       map[string]string `env:"-" mapsep:"none" help:"A claim that must match, such as sub=repo:acme/*; repeatable." placeholder:"NAME=PATTERN"`
+	Claim       map[string]string `env:"-" mapsep:"none" help:"A claim that must match, such as repository_owner_id=123456; repeatable." placeholder:"NAME=PATTERN"`
 	Key         string            `env:"-" xor:"target" required:"" help:"ID of the key that a token acts as." placeholder:"key_…"`
 	MemberClaim string            `env:"-" xor:"target" required:"" help:"The claim with the email of the member that a token acts as." placeholder:"NAME"`
 	Entity      string            `env:"-" help:"With --member-claim: where all members spend. Default: where each holds their role." placeholder:"ID"`
@@ -103,7 +103,15 @@ func putTrust(ctx context.Context, s *Conn, account string, t client.Trust) (cli
 	if err == nil && t.CreatedAt != nil && len(t.SigningKeys) == 0 {
 		fmt.Fprintf(s.warnings, "bursar: warning: trust %s: the nodes could not fetch the issuer's keys. They retry with each token; bursar refusals then shows why they fail.\n", visible(t.ID))
 	}
-	return t, err
+	return warnIfUnsafe(s, t), err
+}
+
+// warnIfUnsafe prints why strangers can use a trust, if they can, and returns it.
+func warnIfUnsafe(s *Conn, t client.Trust) client.Trust {
+	if t.Unsafe != "" {
+		fmt.Fprintf(s.warnings, "bursar: warning: trust %s is unsafe: %s\n", visible(t.ID), visible(t.Unsafe))
+	}
+	return t
 }
 
 type trustListCmd struct {
@@ -112,7 +120,15 @@ type trustListCmd struct {
 }
 
 func (c *trustListCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error { return table(s, trustColumns).all(s.Trusts(ctx, c.Account)) })
+	return c.With(k, func(s *Conn) error {
+		return table(s, trustColumns).all(func(yield func(client.Trust, error) bool) {
+			for t, err := range s.Trusts(ctx, c.Account) {
+				if !yield(warnIfUnsafe(s, t), err) {
+					return
+				}
+			}
+		})
+	})
 }
 
 type trustGetCmd struct {
@@ -121,7 +137,10 @@ type trustGetCmd struct {
 }
 
 func (c *trustGetCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error { return table(s, trustColumns).one(s.Trust(ctx, c.Account, c.ID)) })
+	return c.With(k, func(s *Conn) error {
+		t, err := s.Trust(ctx, c.Account, c.ID)
+		return table(s, trustColumns).one(warnIfUnsafe(s, t), err)
+	})
 }
 
 type trustDeleteCmd struct {
@@ -161,12 +180,25 @@ func (t *trustSpec) wire() (x client.Trust, err error) {
 func (c *fileCheck) trust(ctx context.Context, where string, a *accountSpec, t *trustSpec) {
 	x := trust.Trust{ID: t.ID, Issuer: t.Issuer, Audience: t.Audience, Claims: trust.Pairs(t.Claims), Key: t.Key, MemberClaim: t.MemberClaim, Entity: t.Entity, Subjects: trust.Pairs(t.Subjects)}
 	c.fields(where, func(f *fsm.Faults) { x.CheckForm(f) })
+	if x.Unsafe() != "" && !c.mayBeStored(ctx, a.ID, t) {
+		c.fields(where, func(f *fsm.Faults) { x.CheckOwner(f, nil) })
+	}
 	_, err := t.wire()
 	c.add(where, err)
 	if !slices.ContainsFunc(a.Keys, func(k keySpec) bool { return k.Entity+"/"+k.Name == t.Key }) {
 		_, err = keyNamed(ctx, c.Conn, a.ID, t.Key)
 		c.addUsage(where, err)
 	}
+}
+
+// mayBeStored reports whether the cluster may have a trust as a file has it. The write compares its key and signing keys.
+func (c *fileCheck) mayBeStored(ctx context.Context, account string, t *trustSpec) bool {
+	stored, err := c.Conn.Trust(ctx, account, t.ID)
+	if err != nil {
+		return !errors.Is(err, client.ErrNotFound)
+	}
+	sameTokens := stored.Issuer == t.Issuer && stored.Audience == t.Audience && maps.Equal(stored.Claims, t.Claims)
+	return sameTokens && stored.MemberClaim == t.MemberClaim && stored.Entity == t.Entity && maps.Equal(stored.Subjects, t.Subjects)
 }
 
 // keyNamed returns the id of the key ENTITY/NAME. An id, or nothing, is returned as it is.

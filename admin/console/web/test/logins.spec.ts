@@ -47,10 +47,13 @@ test("an owner trusts an issuer, and finds why its token was refused", async ({ 
   const pair = await crypto.subtle.generateKey({ name: "ECDSA", namedCurve: "P-256" }, true, ["sign"]);
   const page = await open(`/${account}/settings?show=trusts`), dialog = page.getByRole("dialog");
   await page.getByRole("button", { name: "New trust" }).click();
-  await dialog.getByLabel("Name").fill("pods");
+  await dialog.getByText("Kubernetes", { exact: true }).click();
+  await dialog.getByRole("textbox", { name: "Name", exact: true }).fill("pods");
   await dialog.getByLabel("Audience").fill(account);
   await dialog.getByLabel("Issuer").fill(issuer);
-  await dialog.getByPlaceholder("sub=repo:acme/*").fill("sub=system:serviceaccount:search:*");
+  await dialog.getByLabel("Namespace").fill("search*");
+  await expect(dialog.getByText("Give one whole namespace")).toBeVisible();
+  await dialog.getByLabel("Namespace").fill("search");
   await dialog.getByRole("combobox", { name: "Key", exact: true }).click();
   await page.getByRole("option", { name: "pods (search)" }).click();
   await dialog.getByLabel("Public keys").fill(JSON.stringify({ keys: [await crypto.subtle.exportKey("jwk", pair.publicKey)] }));

@@ -14,7 +14,7 @@ import { Head } from "../parts/Card";
 import { Curve } from "../parts/Curve";
 import { Grid, type Column } from "../parts/Grid";
 import { Name } from "../parts/Name";
-import { Available, lacks, usePoolOf } from "../parts/Pool";
+import { allocatable, Available, lacks, usePoolOf } from "../parts/Pool";
 import { quote, Same } from "../parts/Same";
 import { Failure } from "../parts/Say";
 
@@ -115,7 +115,7 @@ function RequestPanel({ of: r, close }: { of: Request; close: () => void }) {
       <Failure error={approve.error ?? deny.error ?? withdraw.error ?? raise.error} />
       {review?.may_decide && (
         <>
-          {pool && <Available pool={pool} most={BigInt(pool.unallocated!)} asked={amount} />}
+          {pool && <Available pool={pool} most={allocatable(pool)} asked={amount} />}
           <Group align="end" gap={8}>
             <TextInput size="xs" label="Amount" value={text} onChange={(e) => setText(e.currentTarget.value)} leftSection={capability === "usd" ? "$" : undefined} inputMode="decimal" error={!amount || tooMuch} flex={1} />
             <Button loading={approve.isPending} disabled={!amount || tooMuch || lacks(pool, amount)} onClick={() => approve.mutate(undefined)}>Approve</Button>

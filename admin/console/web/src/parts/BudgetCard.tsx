@@ -17,7 +17,7 @@ import { Boundary } from "./Boundary";
 import { Confirm, Held } from "./Confirm";
 import { SameBudget } from "./SameBudget";
 import { forecast } from "./forecast";
-import { Available, Guarantee, lacks, usePoolOf } from "./Pool";
+import { allocatable, Available, Guarantee, lacks, usePoolOf } from "./Pool";
 import { RaiseForm, Raises } from "./RaiseForm";
 import { Failure } from "./Say";
 import { quote } from "./Same";
@@ -109,7 +109,7 @@ export function LimitForm({ budget: b, needs, close }: { budget: Balance; needs?
   const [text, setText] = useState(typed(b.capability, (needs && suggestions[0]) || now));
   const limit = parseAmount(b.capability, text);
   const pool = usePoolOf(b);
-  const most = pool && BigInt(pool.unallocated!) + now;
+  const most = pool && allocatable(pool) + now;
   const save = useChange(async (to: bigint, account) => {
     const path = { account, id: b.assignment };
     const { data } = await api.GET("/v1/accounts/{account}/assignments/{id}", { params: { path } });

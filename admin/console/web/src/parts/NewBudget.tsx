@@ -10,7 +10,7 @@ import { place } from "../place";
 import { blank, BudgetFields, budgetOf, thresholdsOf, type Draft } from "./BudgetFields";
 import { EntityField } from "./EntityField";
 import { Name } from "./Name";
-import { Available, measures, useBudgetAbove, usePools } from "./Pool";
+import { allocatable, Available, measures, useBudgetAbove, usePools } from "./Pool";
 import { flags, quote, Same } from "./Same";
 import { Failure } from "./Say";
 import { WhatIf } from "./WhatIf";
@@ -29,7 +29,8 @@ export function NewBudget({ entity: given, close }: { entity?: string; close: ()
   const limit = parseAmount(draft.capability, draft.text);
   const { pools, own } = usePools(entity);
   const [pool, had] = [pools, own].map((all) => all.find((b) => measures(b, draft.capability, draft.every, draft.models)));
-  const most = pool && BigInt(pool.unallocated!) + BigInt(had?.limit ?? 0);
+  // A new allocation that counts its usage so far takes that usage off the rest.
+  const most = pool && (wanted && !had ? BigInt(pool.unallocated!) : allocatable(pool)) + BigInt(had?.limit ?? 0);
   const top = !!place.root && entity === place.root;
   const refused = top || (most !== undefined && limit !== undefined && limit > most);
   const above = useBudgetAbove(entity, draft.capability, draft.every, draft.models);
@@ -50,7 +51,7 @@ export function NewBudget({ entity: given, close }: { entity?: string; close: ()
           <BudgetFields value={draft} onChange={setDraft} autoFocus={!!given} />
           {pool && <Available pool={pool} most={most!} asked={limit} />}
           {above && <Checkbox label={<>Allocate it from the budget of <Name id={above.entity} /></>} checked={allocating} onChange={(e) => setAllocating(e.currentTarget.checked)}
-            description={`${show(above.capability, above.unallocated ?? above.limit!)} is unallocated.${above.guarantee_allocations ? " Other calls cannot use an allocation up." : ""}`} />}
+            description={`${show(above.capability, above.unallocated ?? above.limit!)} is unallocated.${above.guarantee_allocations ? ` ${show(above.capability, allocatable(above))} of that is unspent. Other calls cannot use an allocation up.` : ""}`} />}
           <Checkbox label="Count usage so far this period" checked={wanted} onChange={(e) => setBackfill(e.currentTarget.checked)} />
           {entity && limit !== undefined && !draft.soft && draft.every !== "never" && <WhatIf of={{ entity, capability: draft.capability, cadence: budget.cadence, models: budget.models, limit }} />}
           <Failure error={create.error} />

@@ -24,8 +24,15 @@ export function usePoolOf(b: Balance | undefined) {
   return usePools(b?.entity).pools.find((p) => b && !b.subject && !b.scope.length && measures(p, b.capability, periodOf(b.cadence), b.models));
 }
 
+/** What a pool can still give. Under a guarantee, that leaves out what calls without an allocation have spent. */
+export function allocatable(pool: Balance) {
+  const unallocated = BigInt(pool.unallocated ?? pool.limit ?? 0);
+  const unspent = pool.guarantee_allocations ? unallocated + BigInt(pool.carried ?? 0) - BigInt(pool.unallocated_used ?? 0) : unallocated;
+  return unspent < 0n ? 0n : unspent < unallocated ? unspent : unallocated;
+}
+
 /** Whether a pool has less left to allocate than an amount. */
-export const lacks = (pool: Balance | undefined, amount: bigint | undefined) => !!pool && amount !== undefined && amount > BigInt(pool.unallocated!);
+export const lacks = (pool: Balance | undefined, amount: bigint | undefined) => !!pool && amount !== undefined && amount > allocatable(pool);
 
 export function Available({ pool, most, asked }: { pool: Balance; most: bigint; asked?: bigint }) {
   const over = asked !== undefined && asked > most;
@@ -60,9 +67,10 @@ export function Guarantee({ pool: b }: { pool: Balance }) {
   );
 }
 
-/** The nearest budget above an entity that a new one could be allocated from. An embedded view has no choice. */
+/** The nearest budget above an entity from which the reader could allocate a new one. An embedded view has no choice. */
 export function useBudgetAbove(entity: string, capability: string, every: string, models: string[]) {
   const chain = useChain(place.root ? undefined : entity).data?.items ?? [];
   const nearest = chain.slice(0, -1).reverse().flatMap((k) => k.budgets).find((b) => measures(b, capability, every, models) && !b.default && !b.policy);
-  return nearest?.limit == null ? undefined : nearest;
+  const may = useMayBelow("assignment:write", nearest?.entity ?? entity);
+  return nearest?.limit == null || !may ? undefined : nearest;
 }

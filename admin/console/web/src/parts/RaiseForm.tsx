@@ -6,7 +6,7 @@ import { api, take } from "../api/client";
 import { useAccount, useAsk, useChange, type Balance } from "../api/queries";
 import { fromNow, moment } from "../api/time";
 import { quantity } from "../api/words";
-import { Available, lacks } from "./Pool";
+import { allocatable, Available, lacks } from "./Pool";
 import { flags, quote, Same } from "./Same";
 import { Failure } from "./Say";
 
@@ -26,7 +26,7 @@ export function RaiseForm({ budget: b, give, needs, pool, close }: { budget: Rai
   const { id: account } = useAccount();
   const limit = BigInt(b.limit ?? 0);
   const proposals = proposalsFor(b, needs && needs > limit ? needs - limit : 0n).filter((p) => !lacks(pool, p));
-  const [text, setText] = useState(typed(b.capability, proposals[0] ?? BigInt(pool?.unallocated ?? 0)));
+  const [text, setText] = useState(typed(b.capability, proposals[0] ?? (pool ? allocatable(pool) : 0n)));
   const [hours, setHours] = useState(b.resets_at ? "" : "24");
   const [opened] = useState(Date.now);
   const [reason, setReason] = useState("");
@@ -54,7 +54,7 @@ export function RaiseForm({ budget: b, give, needs, pool, close }: { budget: Rai
       <Group gap={6} mt={6}>{proposals.map((p) => <Button key={p.toString()} variant="default" size="compact-xs" onClick={() => setText(typed(b.capability, p))}>+ {show(b.capability, p)}</Button>)}</Group>
       <TextInput mt={8} label="Reason" placeholder="Launch week" maxLength={1000} value={reason} onChange={(e) => setReason(e.currentTarget.value)} />
       {!!amount && b.limit != null && <Text size="sm" mt={8} role="status">The limit would be {show(b.capability, limit + amount)} {lasts}.</Text>}
-      {pool && <Available pool={pool} most={BigInt(pool.unallocated!)} asked={amount} />}
+      {pool && <Available pool={pool} most={allocatable(pool)} asked={amount} />}
       <Failure error={change.error} />
       <Group gap={8} mt={10}><Button type="submit" loading={change.isPending} disabled={!amount || lacks(pool, amount)}>{give ? "Raise" : "Send request"}</Button>{close && <Button variant="default" onClick={close}>Cancel</Button>}</Group>
       {give

@@ -1,9 +1,10 @@
 // Issuers whose tokens the gateway accepts in place of API keys.
-import { Badge, Button, Group, JsonInput, Modal, SegmentedControl, Select, Stack, TagsInput, Text, TextInput } from "@mantine/core";
+import { Alert, Badge, Button, Group, JsonInput, Modal, SegmentedControl, Select, Stack, TagsInput, Text, TextInput } from "@mantine/core";
 import { useState } from "react";
 import { api, take, type Schemas } from "../../api/client";
 import { useMe } from "../../api/me";
 import { useAccount, useAsk, useChange } from "../../api/queries";
+import { trustPresets } from "../../api/trusts";
 import { Card } from "../../parts/Card";
 import { Confirm } from "../../parts/Confirm";
 import { EntityField } from "../../parts/EntityField";
@@ -34,7 +35,7 @@ export function Trusts() {
           <thead><tr><th scope="col">Name</th><th scope="col" className="text">Issuer</th><th scope="col" className="text">Tokens</th><th scope="col" className="text">Act as</th><th scope="col"><span className="unseen">Actions</span></th></tr></thead>
           <tbody>{data.items.map((t) => (
             <tr key={t.id}>
-              <th scope="row">{t.id} {!t.signing_keys?.length && <Badge size="xs" variant="light" color="orange">issuer not reached</Badge>}</th>
+              <th scope="row">{t.id} {t.unsafe && <Badge size="xs" variant="light" color="red" title={t.unsafe}>strangers can spend</Badge>} {!t.signing_keys?.length && <Badge size="xs" variant="light" color="orange">issuer not reached</Badge>}</th>
               <td className="text dim">{t.issuer}</td>
               <td className="text">{[`aud=${t.audience}`, ...texts(t.claims)].join(", ")}</td>
               <td className="text">{t.key ? <Name id={t.key} /> : `The member in ${t.member_claim}`}</td>
@@ -81,24 +82,40 @@ function TrustForm({ of: t, taken, close }: { of?: Trust; taken: (string | undef
   const [entity, setEntity] = useState(t?.entity ?? "");
   const [subjects, setSubjects] = useState(texts(t?.subjects));
   const [pasted, setPasted] = useState(t?.jwks ? JSON.stringify(t.jwks) : "");
+  const [source, setSource] = useState("other");
+  const [owner, setOwner] = useState("");
+  const preset = trustPresets[source], ownerWrong = !!preset && !preset.owner.form.test(owner.trim());
+  const allClaims = preset && !ownerWrong ? [...claims, preset.claim(owner.trim())] : claims; // last, so that no other claim replaces it
+  function choose(next: string) {
+    const chosen = trustPresets[next];
+    if (!id || id === source) setID(chosen ? next : "");
+    setSource(next);
+    setOwner("");
+    setIssuer(chosen?.issuer ?? "");
+    setAudience(chosen ? `bursar:${account}` : "");
+    setSubjects(chosen ? [chosen.subject] : []);
+  }
   const keys = useAsk(["keys to trust"], (a) => take(api.GET("/v1/accounts/{account}/keys", { params: { path: { account: a }, query: { limit: 1000 } } })), { refetchInterval: false });
   const choices = keys.data?.items.filter((k) => !k.parent && !k.sign_in && k.status !== "revoked").map((k) => ({ value: k.id!, label: `${k.name} (${k.entity})` })) ?? [];
   const jwks = keySet(pasted), exists = !t && taken.includes(id);
   const target = asMember ? { member_claim: memberClaim, entity: entity || undefined } : { key: key ?? undefined };
-  const body: Trust = { issuer: issuer.trim(), audience: audience.trim(), claims: pairs(claims), ...target, subjects: pairs(subjects), jwks: jwks ?? undefined };
+  const body: Trust = { issuer: issuer.trim(), audience: audience.trim(), claims: pairs(allClaims), ...target, subjects: pairs(subjects), jwks: jwks ?? undefined };
   const save = useChange((_: void, a) => take(api.PUT("/v1/accounts/{account}/trusts/{id}", { params: { path: { account: a, id } }, body })), close);
-  const complete = id && !exists && body.issuer && body.audience && (asMember ? memberClaim : key) && [...claims, ...subjects].every(isPair) && jwks !== null;
-  const cli = `trust set ${quote(account)} ${quote(id || "ID")}${flags({ issuer: body.issuer || "URL", audience: body.audience || "TEXT", claim: claims, key: body.key, "member-claim": body.member_claim, entity: body.entity, subject: subjects, "jwks-file": jwks && "jwks.json" })}`;
+  const complete = id && !exists && !ownerWrong && body.issuer && body.audience && (asMember ? memberClaim : key) && [...claims, ...subjects].every(isPair) && jwks !== null;
+  const cli = `trust set ${quote(account)} ${quote(id || "ID")}${flags({ issuer: body.issuer || "URL", audience: body.audience || "TEXT", claim: allClaims, key: body.key, "member-claim": body.member_claim, entity: body.entity, subject: subjects, "jwks-file": jwks && "jwks.json" })}`;
   return (
     <Modal opened onClose={close} title={t ? `Edit “${t.id}”` : "New trust"} size="lg" closeButtonProps={{ "aria-label": "Close" }}>
       <form onSubmit={(e) => { e.preventDefault(); save.mutate(); }}>
         <Stack gap="sm">
+          {t?.unsafe && <Alert color="red" title="Strangers can spend through this trust">Its {t.unsafe}.</Alert>}
+          {!t && <SegmentedControl aria-label="Tokens come from" value={source} onChange={choose} data={[...Object.entries(trustPresets).map(([value, { label }]) => ({ value, label })), { value: "other", label: "Other" }]} />}
           <Group grow align="start">
-            {!t && <TextInput label="Name" placeholder="github" value={id} onChange={(e) => setID(e.currentTarget.value)} error={exists && "There is a trust with this name"} required data-autofocus />}
+            {!t && <TextInput label="Name" placeholder="ci" value={id} onChange={(e) => setID(e.currentTarget.value)} error={exists && "There is a trust with this name"} required data-autofocus />}
             <TextInput label="Audience" placeholder="bursar" value={audience} onChange={(e) => setAudience(e.currentTarget.value)} required />
           </Group>
-          <TextInput label="Issuer" placeholder="https://token.actions.githubusercontent.com" value={issuer} onChange={(e) => setIssuer(e.currentTarget.value)} required />
-          <TagsInput label="Claims that must match" description="A * stands for any text." placeholder={claims.length ? "" : "sub=repo:acme/*"} value={claims} onChange={setClaims} splitChars={[]} error={!claims.every(isPair) && "Write a claim, = and a pattern"} />
+          {preset && <TextInput label={preset.owner.label} description={preset.owner.help} placeholder={preset.owner.example} value={owner} onChange={(e) => setOwner(e.currentTarget.value)} error={!!owner && ownerWrong && preset.owner.fix} required />}
+          <TextInput label="Issuer" description={preset?.issuerHelp} placeholder="https://acme.okta.com" value={issuer} onChange={(e) => setIssuer(e.currentTarget.value)} required />
+          <TagsInput label={preset ? "Further claims that must match" : "Claims that must match"} description="A * stands for any text." placeholder={claims.length ? "" : preset?.further ?? "groups=ci"} value={claims} onChange={setClaims} splitChars={[]} error={!claims.every(isPair) && "Write a claim, = and a pattern"} />
           <SegmentedControl aria-label="A token acts as" value={asMember ? "member" : "key"} onChange={(v) => setAsMember(v === "member")} data={[{ value: "key", label: "Acts as a key" }, { value: "member", label: "Acts as a member" }]} />
           {asMember ? (
             <Group grow align="start">

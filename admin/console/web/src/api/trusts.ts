@@ -1,0 +1,44 @@
+// Safe trusts for common issuers. Each asks for the one value that says whose tokens pass.
+
+export interface TrustPreset {
+  label: string;
+  issuer: string;
+  issuerHelp?: string;
+  /** The value that fixes the owner. Its form has no room for a star. */
+  owner: { label: string; help: string; example: string; form: RegExp; fix: string };
+  claim: (owner: string) => string;
+  /** An example of a claim that narrows the trust further. */
+  further: string;
+  subject: string;
+}
+
+const number = { example: "123456", form: /^\d+$/, fix: "Give the number, not the name" };
+
+export const trustPresets: Record<string, TrustPreset> = {
+  github: {
+    label: "GitHub Actions",
+    issuer: "https://token.actions.githubusercontent.com",
+    owner: { ...number, label: "Organization ID", help: "Only its workflows pass. To find it, run: gh api orgs/YOUR_ORG --jq .id" },
+    claim: (id) => `repository_owner_id=${id}`,
+    further: "ref=refs/heads/main",
+    subject: "job=run_id",
+  },
+  gitlab: {
+    label: "GitLab CI",
+    issuer: "https://gitlab.com",
+    issuerHelp: "For a self-managed GitLab, its URL.",
+    owner: { ...number, label: "Group ID", help: "Only the projects directly in this group pass. A job has it in CI_PROJECT_NAMESPACE_ID." },
+    claim: (id) => `namespace_id=${id}`,
+    further: "ref_protected=true",
+    subject: "job=pipeline_id",
+  },
+  kubernetes: {
+    label: "Kubernetes",
+    issuer: "https://kubernetes.default.svc.cluster.local",
+    issuerHelp: "To find yours, run: kubectl get --raw /.well-known/openid-configuration",
+    owner: { label: "Namespace", help: "Only its service accounts pass.", example: "search", form: /^[a-z0-9-]+$/, fix: "Give one whole namespace, without *" },
+    claim: (namespace) => `sub=system:serviceaccount:${namespace}:*`,
+    further: "kubernetes.io.serviceaccount.name=agent",
+    subject: "service=kubernetes.io.serviceaccount.name",
+  },
+};

@@ -1,0 +1,127 @@
+package trust
+
+import (
+	"fmt"
+	"maps"
+	"reflect"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/bursar-dev/bursar/fsm"
+)
+
+// The hazard: a public issuer signs tokens for anybody who has an account there, with any audience. Most claims,
+// such as a branch or a repository's own name, are the bearer's choice. So a trust in such an issuer must fix the
+// owner: one of its patterns must match only what a single organization or person can get.
+//
+// Applying an entry depends on these tables, so a change of them needs a new cluster version.
+
+// publicIssuer says how the tokens of a public issuer name their owner.
+type publicIssuer struct {
+	owners  map[string]*regexp.Regexp // by claim: the patterns that fix the owner
+	example string                    // of claims that do, as JSON
+}
+
+// The forms of patterns that fix an owner. A name must be whole before the first star: acme* also matches acme-other.
+var (
+	exact        = regexp.MustCompile(`^[^*]+$`)
+	pathOfOwner  = regexp.MustCompile(`^[^*/]+(/|$)`)
+	organization = regexp.MustCompile(`^organization:[^*:]+(:|$)`)
+	// A repository since July 2026 has the subject repo:acme@123/app@456:…. An organization can also choose other leading claims.
+	gitHubSubject = regexp.MustCompile(`^((repo|repository):[^*/@:]+[/@]|(repository_owner|repository_owner_id|repository_id):[^*:]+(:|$))`)
+	// A person who signs in has a number.
+	gitLabSubject = regexp.MustCompile(`^(project_path:[^*/:]+/|project_id:\d+(:|$)|\d+$)`)
+	// One address, or all of one domain; see sharedDomain.
+	addressOfOwner = regexp.MustCompile(`^([^*]+|.*@[^*@]+)$`)
+)
+
+// sharedDomain matches patterns for many addresses of a domain in which Google gives addresses to anybody.
+var sharedDomain = regexp.MustCompile(`(?i)\*.*@(gmail\.com|googlemail\.com|([^.]+|gcp-sa-[^.]+\.iam)\.gserviceaccount\.com)$`)
+
+var google = publicIssuer{
+	example: `{"email":"ci@my-project.iam.gserviceaccount.com"}`,
+	owners: map[string]*regexp.Regexp{
+		"sub": exact, "hd": exact, "email": addressOfOwner, "google.compute_engine.project_id": exact, "google.compute_engine.project_number": exact,
+	},
+}
+
+// ownerClaims has the public issuers. GitHub's job_workflow_ref and actor are missing on purpose: anybody's workflow can
+// call a public workflow, and can be triggered by another person.
+var ownerClaims = map[string]publicIssuer{
+	"https://token.actions.githubusercontent.com": {
+		example: `{"repository_owner_id":"123456"}`,
+		owners: map[string]*regexp.Regexp{
+			"repository_owner_id": exact, "repository_owner": exact, "repository_id": exact, "enterprise_id": exact, "enterprise": exact,
+			"repository": pathOfOwner, "workflow_ref": pathOfOwner, "sub": gitHubSubject,
+		},
+	},
+	"https://gitlab.com": {
+		example: `{"namespace_id":"123456"}`,
+		owners: map[string]*regexp.Regexp{
+			"namespace_id": exact, "project_id": exact, "job_namespace_id": exact, "job_project_id": exact,
+			"namespace_path": pathOfOwner, "project_path": pathOfOwner, "job_namespace_path": pathOfOwner, "job_project_path": pathOfOwner,
+			"groups_direct": pathOfOwner, "email": addressOfOwner, "sub": gitLabSubject,
+		},
+	},
+	"https://accounts.google.com": google,
+	"accounts.google.com":         google,
+	"https://agent.buildkite.com": {
+		example: `{"organization_slug":"acme"}`,
+		owners:  map[string]*regexp.Regexp{"organization_id": exact, "organization_slug": exact, "pipeline_id": exact, "cluster_id": exact, "sub": organization},
+	},
+	"https://app.terraform.io": {
+		example: `{"terraform_organization_name":"acme"}`,
+		owners: map[string]*regexp.Regexp{
+			"terraform_organization_id": exact, "terraform_organization_name": exact, "terraform_project_id": exact, "terraform_workspace_id": exact,
+			"terraform_full_workspace": organization, "sub": organization,
+		},
+	},
+}
+
+// Unsafe says why strangers can get tokens that a trust accepts, and how to change that. It returns "" if they cannot.
+// The text continues the name of the field claims.
+func (x *Trust) Unsafe() string {
+	issuer, public := ownerClaims[x.Issuer]
+	fixesOwner := func(c Pair) bool {
+		form := issuer.owners[c.Name]
+		return form != nil && form.MatchString(c.Value) && !sharedDomain.MatchString(c.Value)
+	}
+	namesItsBearer := x.MemberClaim == "email" && issuer.owners["email"] != nil // a stranger's token names no member
+	if !public || namesItsBearer || slices.ContainsFunc(x.Claims, fixesOwner) {
+		return ""
+	}
+	return fmt.Sprintf("must say whose tokens pass, such as %s, because anybody can get a token from %s. Give the owner's whole name or id, before any *, in one of: %s",
+		issuer.example, x.Issuer, strings.Join(slices.Sorted(maps.Keys(issuer.owners)), ", "))
+}
+
+// CheckOwner refuses an unsafe trust, unless it is stored just so. A configuration that has one can then still be
+// applied. stored may be nil.
+func (x *Trust) CheckOwner(f *fsm.Faults, stored *Trust) {
+	if why := x.Unsafe(); why != "" && !x.sameAs(stored) {
+		f.Add("claims", "%s", why)
+	}
+}
+
+func (x *Trust) sameAs(other *Trust) bool { return reflect.DeepEqual(x.document(), other.document()) }
+
+// Upgraded implements fsm.UpgradeListener. Jobs may depend on an unsafe trust from before cluster version 6, so it
+// keeps working, and raises an alert.
+func (s *State) Upgraded(t *fsm.Txn, v fsm.ModuleView, from fsm.Version) {
+	if from >= fsm.Version6 || v.Version() < fsm.Version6 {
+		return
+	}
+	for _, account := range slices.Sorted(maps.Keys(s.byAccount)) {
+		for _, x := range s.byAccount[account] {
+			if x.Unsafe() != "" {
+				t.Alert(fsm.Alert{Event: fsm.EventTrustUnsafe, Account: account, Target: x.ID}, unsafeDetails{x.Issuer, Map(x.Claims)})
+			}
+		}
+	}
+}
+
+// unsafeDetails are the details of the alert trust.unsafe.
+type unsafeDetails struct {
+	Issuer string            `json:"issuer"`
+	Claims map[string]string `json:"claims"`
+}
