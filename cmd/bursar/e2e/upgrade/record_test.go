@@ -485,6 +485,25 @@ func (r *recorder) fillTrusts(north string) {
 		r.T.Fatal(err)
 	}
 	r.post(admin+"/v1/oauth/token", map[string]any{"grant_type": "urn:ietf:params:oauth:grant-type:device_code", "device_code": device["device_code"]})
+	r.fillKeysOfTokens()
+}
+
+// fillKeysOfTokens leaves a sign-in key that a trust has placed, and a child key that a token has made. The child is in
+// no recorded list; see fillChildKeys.
+func (r *recorder) fillKeysOfTokens() {
+	issuer := testissuer.New(r.T)
+	keys := r.input("issuer-keys", string(issuer.JWKS()))
+	holder := func(claims testissuer.Claims, method, path string) {
+		var out client.HolderResponse
+		if r.Decided(r.via, "/v1/gateway/holder", client.HolderRequest{Key: issuer.Token(claims), Method: method, Target: client.HolderPrefix + path}, &out); out.Status != http.StatusOK {
+			r.T.Fatalf("%d %s", out.Status, out.Body)
+		}
+	}
+	r.run("trust", "set", "north", "placing", "--issuer", issuer.URL, "--audience", "members", "--member-claim", "email", "--entity", "ann", "--jwks-file", keys)
+	holder(testissuer.Claims{"aud": "members", "email": "lou@north.test"}, http.MethodGet, "balance")
+	key := r.field(r.run("key", "create", spareAccount, spareAccount, "jobs", "-o", "json"), "id")
+	r.run("trust", "set", spareAccount, "jobs", "--issuer", issuer.URL, "--audience", "jobs", "--key", key, "--jwks-file", keys)
+	holder(testissuer.Claims{"aud": "jobs"}, http.MethodPost, "keys")
 }
 
 // fillServices leaves MCP servers, a guardrail, and a policy that names both.
