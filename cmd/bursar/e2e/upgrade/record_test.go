@@ -133,6 +133,9 @@ func (r *recorder) fill() {
 	r.run("ledger", "void", "north", "e-2", "--reason", "a test")
 	r.run("prices", "import", r.input("2.json", `{"m":{"input_cost_per_token":3e-6,"output_cost_per_token":1e-5}}`))
 	r.run("ledger", "reprice", "north", "--event", "e-3", "--version", "2")
+	if r.has("ledger", "write-off") { // from then on, a repricing by model names each line
+		r.run("ledger", "reprice", "north", "--model", "m", "--version", "2", "--to", month+"-03T00:00:00Z")
+	}
 	r.run("entity", "move", "north", "bob", "lab")
 	r.run("entity", "archive", "north", "gone")
 	r.run("statement", "settings", "north", r.input("invoice.yaml", "{seller: {name: Example Ltd}, numbers: {prefix: N-, digits: 4, next: 7}, close_lag_hours: 0,"+
