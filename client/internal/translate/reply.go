@@ -303,6 +303,9 @@ func (r *Reply) finish() {
 	if r.stop == notStopped {
 		r.malformed("it ends before the model has stopped")
 	}
+	if r.ended {
+		return
+	}
 	if r.endPart(); r.stoppedBy != nil { // what the model went on to do does not count
 		r.parts, r.stop = r.shownParts(), stopEnd
 	}

@@ -98,7 +98,9 @@ func (m *merger) add(schema value) (required map[string]bool) {
 	for _, keyword := range unionKeywords {
 		requiredBy, branches := map[string]int{}, 0
 		for branch := range schema.get(keyword).elements() {
-			branches++
+			if branches++; m.branches > maxBranches {
+				break
+			}
 			for name := range m.add(branch) {
 				requiredBy[name]++
 			}
