@@ -140,6 +140,10 @@ func TestAStoppedNodeWithTheLastSoundCopyIsRemovedOnlyByAnOverride(t *testing.T)
 		}
 		r.add("n4", 0, []string{leader.addr}).start()
 		r.settle(3) // a lost segment keeps no node from voting
+		if _, err := leader.node.Propose(r.within(30*time.Second), tester, fsm.WriteOffSegment{File: *f, Reason: "lost"}); err != nil {
+			t.Fatal(err)
+		}
+		r.eventually(time.Minute, "a written-off segment is not short of copies", func() bool { return other.node.Status().Segments.Copies.Short == 0 })
 	})
 }
 

@@ -172,6 +172,8 @@ type inventory struct {
 	Mark     string      `msgpack:"k,omitempty"` // of the archive that the following fields are about
 	Refuted  []copies.ID `msgpack:"r,omitempty"`
 	Compared int64       `msgpack:"p,omitempty"`
+
+	unhashed bool // see inventoryOfOldNode
 }
 
 func (n *Node) inventory(r *inventoryRequest) *inventory {

@@ -113,7 +113,7 @@ func (n *Node) readSegment(r *readSegmentRequest) ([]byte, error) {
 	return b, nil
 }
 
-// listSegments returns all segments, the newest first, and deletes the files of others.
+// listSegments returns all segments that are not written off, the newest first, and deletes the files of others.
 func (n *Node) listSegments() (all []fsm.Segment, err error) {
 	for _, x := range n.ledgers() {
 		if x.Sealed == 0 {
@@ -135,10 +135,10 @@ func (n *Node) ledgers() (all []fsm.LedgerExtent) {
 	return all
 }
 
-// listedNow returns a file's present entry in the list, or nil if it has none.
+// listedNow returns a file's present entry in the list, or nil if it has none or is written off.
 func (n *Node) listedNow(f *segment.File) *fsm.Segment {
 	page, _, err := n.machine.ListSegments(f.Account, f.Through-1, 1)
-	if err != nil || len(page) == 0 || page[0].File != *f {
+	if err != nil || len(page) == 0 || page[0].File != *f || page[0].WrittenOff {
 		return nil
 	}
 	return &page[0]

@@ -129,8 +129,9 @@ func (n *Node) takeSurvey(ctx context.Context, listed []fsm.Segment, rehash bool
 			allChecked = false
 		default:
 			if node.Answer = copies.Complete; !told.Complete {
-				node.Answer, allChecked = copies.Partial, false
+				node.Answer = copies.Partial
 			}
+			allChecked = allChecked && told.Complete && !told.unhashed
 			for _, id := range told.Sound {
 				node.Sound[id] = true
 			}
@@ -225,7 +226,7 @@ func (n *Node) inventoryOfOldNode(ctx context.Context, name string, listed []fsm
 	if n.rpc.Call(ctx, n.target(name), methodCountMissing, indexRequest{index}, &missing) != nil {
 		return nil
 	}
-	out, mark := &inventory{Complete: missing == 0}, n.archiveMark()
+	out, mark := &inventory{Complete: missing == 0, unhashed: true}, n.archiveMark()
 	for i := range listed {
 		if marked := mark != "" && listed[i].Archive == mark; out.Complete && !marked {
 			out.Sound = append(out.Sound, idOf(&listed[i].File))
