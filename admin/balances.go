@@ -25,6 +25,9 @@ func (a *api) balanceRoutes() {
 	handle(a, route{method: http.MethodGet, path: "/v1/accounts/{account}/balances", id: "list-balances", tag: "budgets",
 		summary: "List budgets' balances: used, leased and in_doubt are exact at the response's index; reserved and available are at most a second old",
 		reach:   ofAccount, needs: "assignment:read", at: "query.entity", parts: true}, a.listBalances)
+	handle(a, route{method: http.MethodGet, path: "/v1/accounts/{account}/assignments/{id}/overspend", id: "get-overspend", tag: "budgets",
+		summary: "Show by how much calls exceeded their reservations and the budget's limit in this period, by cause",
+		reach:   ofAccount, needs: "ledger:read", at: "path.id"}, a.getOverspend)
 }
 
 type listBalancesInput struct {

@@ -54,6 +54,7 @@ var contract = []string{
 	"PUT /v1/accounts/{account}/assignments/{id}/guarantee",
 	"POST /v1/accounts/{account}/assignments/{id}/raises",
 	"GET /v1/accounts/{account}/assignments/{id}/raises",
+	"GET /v1/accounts/{account}/assignments/{id}/overspend",
 	"DELETE /v1/accounts/{account}/assignments/{id}/raises/{raise}",
 	"POST /v1/accounts/{account}/requests",
 	"GET /v1/accounts/{account}/requests",

@@ -64,6 +64,7 @@ var roleMatrix = []roleCase{
 	{"DELETE", "/v1/accounts/acme/assignments/{assignment}", "", 403, 403, 204, 204, 403, 403, 204, 404},
 	{"POST", "/v1/accounts/acme/assignments/{assignment}/raises", `{"amount":1}`, 403, 403, 200, 200, 403, 403, 200, 404},
 	{"GET", "/v1/accounts/acme/assignments/{assignment}/raises", "", 403, 200, 200, 200, 403, 200, 200, 404},
+	{"GET", "/v1/accounts/acme/assignments/{assignment}/overspend", "", 403, 200, 200, 200, 403, 200, 200, 404},
 	{"DELETE", "/v1/accounts/acme/assignments/{assignment}/raises/{raise}", "", 403, 403, 204, 204, 403, 403, 204, 404},
 	{"POST", "/v1/accounts/acme/requests", `{"refusal":{"entity":"bob","type":"user","capability":"usd","scope":[],"cadence":"year","limit":5,"used":5,"reserved":0,"requested":1,"resets_at":null}}`, 403, 403, 200, 200, 403, 403, 200, 404},
 	{"GET", "/v1/accounts/acme/requests", "", 403, 200, 200, 200, 403, 200, 200, 404},

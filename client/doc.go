@@ -135,6 +135,7 @@ package client
 //	admission.go             asking for the first reservation of such a call
 //	served*.go, prefixes.go                 what an account's earlier calls teach: served models, cached prompts
 //	model_facts.go                          what a model can do, for translation between APIs
+//	overrun.go                              by how much it has exceeded its reservation
 //	strict.go                               the output limit that a strict policy lets it have
 //	hold.go, grow.go, tools.go              waiting for a reservation, and growing it as package internal/meter says
 //	renewal.go                                          renewing its reservations, and replacing one whose node stays down

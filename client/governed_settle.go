@@ -69,6 +69,7 @@ func (g *Governed) book(a *provider.Answer) *Event {
 		return nil
 	}
 	e := g.bill(a)
+	g.noteOverrun(&e)
 	g.learnServed(a)
 	g.meter.LearnLimit(a, g.meter.SentLimit())
 	if a.Told && a.Usage.Reasoning > 0 {

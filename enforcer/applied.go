@@ -96,8 +96,9 @@ func (b *batch) collect(c *fsm.Changes) {
 			b.changed(row, c.Index)
 		}
 	}
+	beyond := beyondLimits(c)
 	for i := range c.Events {
-		b.event(&c.Events[i])
+		b.event(&c.Events[i], beyond)
 	}
 	for _, text := range c.Ended {
 		if id, ok := hold.ParseID([]byte(text)); ok {
@@ -194,12 +195,15 @@ func (b *batch) endSeen(end *returning, index uint64) {
 
 // event notes what an event does: its pending charges are settled, and the reservation that it has ended is
 // over, whatever its charges say.
-func (b *batch) event(ev *fsm.EventApplied) {
+func (b *batch) event(ev *fsm.EventApplied, beyond map[*fsm.Charge]int64) {
 	e := b.e
 	var used []rate.Claim // of rate limits
 	if own := e.ship.applied(ev); own != nil {
 		if ev.Outcome == fsm.Settled {
 			used = e.limitsUsed(own.ev)
+		}
+		if beyond != nil {
+			e.overspend.add(own.ev, ev.Charges, beyond)
 		}
 		for i := range own.pending {
 			b.at(own.pending[i].s.key).Settle(&own.pending[i].Pending)

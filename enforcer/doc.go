@@ -59,6 +59,7 @@
 //
 // # Leases between nodes
 //
+//	overspend.go              what events are charged beyond hard limits
 //	applied.go                what the log has done, and how slots follow
 //	agent.go, want.go         what the node asks for and gives back
 //	holds.go                  what all nodes have set aside of a budget

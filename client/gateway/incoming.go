@@ -97,7 +97,7 @@ func metadata(r *http.Request) (map[string]string, error) {
 		if !ok || name == "" {
 			return nil, badBody("%s: %q is not name=value.", headerMetadata, pair)
 		}
-		if name == "answer" || name == metadataThread { // it says who may read a stored response
+		if name == "answer" || name == metadataThread || name == client.MetadataOverrun { // who may read a stored response, and what the gateway measures
 			return nil, badBody("%s: the name %s is reserved. Choose another.", headerMetadata, name)
 		}
 		m[name] = value

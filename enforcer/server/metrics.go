@@ -41,6 +41,7 @@ var (
 	descExpired    = describe("reservations_expired_total", "Reservations that expired.")
 	descLapsed     = describe("reservations_lapsed_total", "Reservations that expired unsettled, and whose reserved amounts were recorded (on_expiry).")
 	descGrown      = describe("reservations_grown_total", "Times that a reservation's amount was increased.")
+	descOverspent  = describe("overspent_total", "What events recorded here were charged beyond hard limits, summed over budgets, in the capability's smallest unit, by cause: input, output, tools, price, unreserved or other.", "capability", "cause")
 	descUncertain  = describe("ingest_uncertain_total", "Events recorded here whose cost may be wrong: something in their usage or their price is not understood.")
 	descUnpriced   = describe("ingest_unpriced_total", "Events recorded here whose model, or some of whose usage, has no price.")
 	descUnattr     = describe("ingest_unattributed_total", "Unattributed events recorded here: none of their entities exists, so they are charged to the account's root.")
@@ -155,7 +156,7 @@ func (m *metrics) Describe(out chan<- *prometheus.Desc) {
 	for _, c := range m.all {
 		c.Describe(out)
 	}
-	for _, d := range []*prometheus.Desc{descSlow, descLocal, descAsks, descReleases, descExpired, descGrown, descLapsed, descUnpriced, descUncertain, descUnattr,
+	for _, d := range []*prometheus.Desc{descSlow, descLocal, descAsks, descReleases, descExpired, descGrown, descLapsed, descOverspent, descUnpriced, descUncertain, descUnattr,
 		descObserved, descBudgets, descLive, descOutbox, descOutboxSize, descOutboxAge, descOutboxMay, descRefused,
 		descWrites, descRecords, descErrors, descReady} {
 		out <- d
@@ -186,6 +187,9 @@ func (m *metrics) Collect(out chan<- prometheus.Metric) {
 	counter(descUncertain, stats.Uncertain.Load())
 	counter(descUnattr, stats.Unattributed.Load())
 	counter(descObserved, stats.Observed.Load())
+	for of, amount := range m.e.Overspent() {
+		out <- prometheus.MustNewConstMetric(descOverspent, prometheus.CounterValue, amount, of.Capability, of.Cause)
+	}
 	f := m.e.Figures()
 	for state, n := range f.Budgets {
 		out <- prometheus.MustNewConstMetric(descBudgets, prometheus.GaugeValue, float64(n), state)

@@ -47,8 +47,9 @@ type order struct {
 	word  string // that it says; empty: " the"
 	style string // of a stream; see piece
 
-	reasons    bool // its output is billed as reasoning
-	relentless bool // see reasonToTheLimit
+	reasons     bool  // its output is billed as reasoning
+	relentless  bool  // see reasonToTheLimit
+	beyondLimit int64 // tokens that a relentless one makes besides
 
 	arrived  oracle.Time // 0: never
 	requests int
@@ -193,6 +194,7 @@ func (p *provider) reasonToTheLimit(w http.ResponseWriter, prompt string, q prov
 	if q.MaxTokens == 0 {
 		p.run.fail(oracle.Overspend, "the provider got %s without an output limit", prompt)
 	}
+	q.MaxTokens += p.books(prompt, nil).beyondLimit
 	time.Sleep(p.books(prompt, func(o *order) { o.output += q.MaxTokens }).takes)
 	end := fmt.Sprintf(`{"model":%q,"choices":[{"index":0,%q:{"role":"assistant"},"finish_reason":"length"}],`+
 		`"usage":{"prompt_tokens":%d,"completion_tokens":%d,"completion_tokens_details":{"reasoning_tokens":%[4]d}}}`,

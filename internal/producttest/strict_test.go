@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -15,6 +17,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/internal/producttest/oracle"
 )
 
@@ -158,5 +161,33 @@ func TestAConcurrencyLimitRefusesNoSequentialCaller(t *testing.T) {
 			t.Errorf("a second call beside a running one gets %d %s", w.Code, w.Body)
 		}
 		a.calls.Wait()
+	})
+}
+
+func TestOverspendIsMeasuredWithItsCause(t *testing.T) {
+	within(t, "key k1 kim\nbudget web usd 3000000", func(a *tenant) { // 150 output tokens
+		a.ask(context.Background(), a.gateways["g1"], clientAPIs["chat"], &order{relentless: true, beyondLimit: 100}, object{"max_tokens": 100})
+		time.Sleep(time.Second)
+		a.record(must(Parse("record r1 kim usd=500"))[0])
+		time.Sleep(time.Second)
+		var got client.Overspend
+		a.insist(http.MethodGet, a.path("/assignments/"+list[balance](a, "/balances")[0].Assignment+"/overspend"), nil, &got)
+		var ledger struct{ Items []ledgerLine }
+		a.insist(http.MethodGet, a.path("/ledger?order=asc"), nil, &ledger)
+		overrun, _ := client.OverrunOf(ledger.Items[0].Metadata)
+		passed := a.provider.billed() - 3_000_000
+		want := []client.OverspendCause{{Cause: "output", Calls: 1, Overrun: overrun.USD, Passed: passed}, {Cause: "unreserved", Calls: 1, Passed: 500}}
+		if overrun.USD < 1_900_000 || overrun.USD > 2_000_000 || got.Passed != passed+500 || !got.Complete || !slices.Equal(got.Causes, want) {
+			t.Errorf("%+v, want %+v", got, want)
+		}
+		counted := map[enforcer.Overspent]float64{}
+		for _, n := range a.nodes {
+			for of, amount := range n.Load().enforcer.Overspent() {
+				counted[of] += amount
+			}
+		}
+		if !maps.Equal(counted, map[enforcer.Overspent]float64{{Capability: "usd", Cause: "output"}: float64(passed), {Capability: "usd", Cause: "unreserved"}: 500}) {
+			t.Errorf("the nodes count %v", counted)
+		}
 	})
 }

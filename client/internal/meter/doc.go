@@ -23,5 +23,6 @@
 //	silence.go    the time in which a model may make tokens that do not show
 //	charge.go     how a call ends, and what it is charged
 //	seen.go       what has come of a response without usage
+//	overrun.go    why a call has used more than it had reserved
 //	history.go, learn.go    what an account's earlier calls teach
 package meter

@@ -17,6 +17,8 @@ type assignmentCmd struct {
 	List   assignmentListCmd   `cmd:"" help:"List an account's budgets."`
 	Get    assignmentGetCmd    `cmd:"" help:"Show a budget."`
 	Delete assignmentDeleteCmd `cmd:"" help:"Delete a budget. The ledger is kept."`
+
+	Overspend overspendCmd `cmd:"" help:"Show by how much calls exceeded their reservations and the limit in this period, by cause."`
 }
 
 // assignmentRow is an assignment, with the capability that says how to write its amounts.

@@ -13,6 +13,7 @@ import { Name } from "./Name";
 import { allocatable, Available, measures, useBudgetAbove, usePools } from "./Pool";
 import { flags, quote, Same } from "./Same";
 import { Failure } from "./Say";
+import { makeStrict, StrictBox } from "./Strict";
 import { WhatIf } from "./WhatIf";
 
 export function NewBudget({ entity: given, close }: { entity?: string; close: () => void }) {
@@ -39,7 +40,12 @@ export function NewBudget({ entity: given, close }: { entity?: string; close: ()
   const budget = { ...budgetOf(draft, zone), entity, backfill: wanted, ...allocation };
   const { timezone, anchor } = (typeof budget.cadence === "string" ? {} : budget.cadence) as { timezone?: string; anchor?: string };
   const body = { assignments: [budget] };
-  const create = useChange((_: void, account) => take(api.PUT("/v1/accounts/{account}/assignments", { params: { path: { account } }, body })), () => set({ new: undefined, entity }, { replace: true }));
+  const [strict, setStrict] = useState(false);
+  const offersStrict = useMay("policy:write", entity || undefined) && !draft.soft && !place.root;
+  const create = useChange(async (_: void, account) => {
+    await take(api.PUT("/v1/accounts/{account}/assignments", { params: { path: { account } }, body }));
+    if (strict && offersStrict) await makeStrict(account, entity);
+  }, () => set({ new: undefined, entity }, { replace: true }));
   const cli = `budget set ${quote(account)} ${quote(entity || "ENTITY")} ${quote(draft.capability)} ${limit === undefined ? "LIMIT" : typed(draft.capability, limit)}${flags({
     every: draft.every, timezone: timezone !== "UTC" && timezone, anchor, mode: allocation?.mode, models: draft.models.join(), soft: draft.soft, backfill: budget.backfill, "alert-thresholds": budget.alert_thresholds?.join(),
   })}`;
@@ -53,6 +59,7 @@ export function NewBudget({ entity: given, close }: { entity?: string; close: ()
           {above && <Checkbox label={<>Allocate it from the budget of <Name id={above.entity} /></>} checked={allocating} onChange={(e) => setAllocating(e.currentTarget.checked)}
             description={`${show(above.capability, above.unallocated ?? above.limit!)} is unallocated.${above.guarantee_allocations ? ` ${show(above.capability, allocatable(above))} of that is unspent. Other calls cannot use an allocation up.` : ""}`} />}
           <Checkbox label="Count usage so far this period" checked={wanted} onChange={(e) => setBackfill(e.currentTarget.checked)} />
+          {offersStrict && <StrictBox checked={strict} onChange={setStrict} />}
           {entity && limit !== undefined && !draft.soft && draft.every !== "never" && <WhatIf of={{ entity, capability: draft.capability, cadence: budget.cadence, models: budget.models, limit }} />}
           <Failure error={create.error} />
           <Group justify="end"><Button variant="default" onClick={close}>Cancel</Button><Button type="submit" loading={create.isPending} disabled={!entity || limit === undefined || refused || !thresholdsOf(draft)}>Create</Button></Group>

@@ -1,0 +1,38 @@
+// By how much a budget's calls have exceeded their reservations, and by how much its limit was passed.
+import { show } from "../api/amount";
+import { api, take, type Schemas } from "../api/client";
+import { useMay } from "../api/me";
+import { useAsk, type Balance } from "../api/queries";
+import { place } from "../place";
+
+const CAUSES: Record<Schemas["OverspendCause"]["cause"], string> = {
+  input: "More input than estimated",
+  output: "More output than reserved",
+  tools: "Hosted tools",
+  price: "A higher price than expected",
+  unreserved: "Usage without a reservation",
+  other: "A lowered limit, or another call",
+};
+
+export function Overspend({ budget: b }: { budget: Balance }) {
+  const passed = b.limit != null && BigInt(b.used) > BigInt(b.limit);
+  const enabled = useMay("ledger:read", b.entity) && !place.root && b.enforcement === "hard" && b.limit != null && Number(b.used) > 0;
+  // It reads ledger lines, so it is not asked for as often as a balance.
+  const { data } = useAsk(["overspend", b.assignment, passed], (account) => take(api.GET("/v1/accounts/{account}/assignments/{id}/overspend", { params: { path: { account, id: b.assignment } } })),
+    { enabled, refetchInterval: 60_000, staleTime: 60_000 });
+  if (!enabled || !data?.causes.length) return null;
+  return (
+    <dl className="parts" aria-label="Overspend">
+      <div><dt>Over the limit{data.complete ? null : <small>Causes are from the latest calls</small>}</dt><dd>{show(b.capability, data.passed)}</dd></div>
+      {data.causes.map((c) => (
+        <div key={c.cause}>
+          <dt>
+            {CAUSES[c.cause]}
+            {Number(c.calls) > 0 && <small>{Number(c.calls) === 1 ? "1 call" : `${c.calls} calls`}{Number(c.overrun) > 0 && `, ${show(b.capability, c.overrun)} beyond what was reserved`}</small>}
+          </dt>
+          <dd>{show(b.capability, c.passed)}</dd>
+        </div>
+      ))}
+    </dl>
+  );
+}

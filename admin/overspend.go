@@ -1,0 +1,93 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/bursar-dev/bursar/client"
+	"github.com/bursar-dev/bursar/enforcer"
+	"github.com/bursar-dev/bursar/fsm"
+)
+
+// A budget's overspend is read from the latest of its ledger lines.
+const (
+	overspendPage  = 1_000
+	overspendPages = 20
+)
+
+func (a *api) getOverspend(ctx context.Context, in *assignmentInput) (*answer[client.Overspend], error) {
+	x, err := a.assignment(in.Account, in.ID)
+	if err != nil {
+		return nil, err
+	}
+	index, rows, _ := a.budgetRows([]fsm.Assignment{x})
+	if len(rows) == 0 {
+		return nil, notFound("no budget %q in account %q", in.ID, in.Account)
+	}
+	row := &rows[0]
+	sum := overspendSum{Overspend: client.Overspend{Capability: x.Capability, PeriodStart: time.UnixMilli(row.start).UTC(), Causes: []client.OverspendCause{}}}
+	if !row.budget.Unlimited {
+		sum.Passed = max(0, row.budget.Used-row.budget.Limit)
+	}
+	sum.unexplained = sum.Passed
+	filter, key := fsm.LedgerFilter{Entity: x.Entity, From: row.start}, fsm.BudgetKey{Assignment: x.Num, Start: row.start}
+	for page, after := 0, uint64(0); page < overspendPages && !sum.Complete && ctx.Err() == nil; page++ {
+		var lines []fsm.Line
+		if lines, after, err = a.machine.ListLedger(in.Account, filter, after, overspendPage); err != nil {
+			return nil, err
+		}
+		for i := range lines {
+			if lines[i].Index <= index {
+				sum.add(&lines[i], key)
+			}
+		}
+		sum.Complete = after == 0
+	}
+	if sum.unexplained > 0 {
+		sum.of(enforcer.OverspentOtherwise).Passed += sum.unexplained
+	}
+	slices.SortStableFunc(sum.Causes, func(x, y client.OverspendCause) int {
+		return cmp.Or(cmp.Compare(y.Passed, x.Passed), cmp.Compare(y.Overrun, x.Overrun))
+	})
+	return &answer[client.Overspend]{Index: index, Body: sum.Overspend}, nil
+}
+
+type overspendSum struct {
+	client.Overspend
+	unexplained int64 // of Passed
+}
+
+// add takes in the lines of a budget, newest first. Those that came last have passed its limit.
+func (s *overspendSum) add(l *fsm.Line, budget fsm.BudgetKey) {
+	i := slices.IndexFunc(l.Event.Charges, func(c fsm.Charge) bool { return c.Budget == budget })
+	if i < 0 || l.Kind != fsm.KindUsage {
+		return
+	}
+	charged, passed := l.Event.Charges[i].Amount, int64(0)
+	if l.Overage {
+		passed = min(charged, s.unexplained)
+	}
+	overrun, exceeded := client.OverrunOf(l.Event.Metadata)
+	if passed == 0 && !exceeded {
+		return
+	}
+	cause := s.of(enforcer.OverspendCause(&l.Event))
+	cause.Calls, cause.Passed, s.unexplained = cause.Calls+1, cause.Passed+passed, s.unexplained-passed
+	switch {
+	case !exceeded:
+	case s.Capability == fsm.CapUSD:
+		cause.Overrun += min(charged, overrun.USD)
+	case s.Capability == fsm.CapTokens:
+		cause.Overrun += min(charged, overrun.Tokens)
+	}
+}
+
+func (s *overspendSum) of(cause string) *client.OverspendCause {
+	i := slices.IndexFunc(s.Causes, func(c client.OverspendCause) bool { return c.Cause == cause })
+	if i < 0 {
+		i, s.Causes = len(s.Causes), append(s.Causes, client.OverspendCause{Cause: cause})
+	}
+	return &s.Causes[i]
+}
