@@ -287,7 +287,7 @@ func (g *Governed) RerouteWith(ctx context.Context, r *provider.Request, to Rout
 	if g.meter.Mode == meter.FailOpen {
 		return ErrUnavailable // nobody knows what it costs there
 	}
-	before, from, unstoppable := g.request, g.route, g.meter.Unstoppable()
+	before, from := g.request, g.route
 	reservation, metered, parts := g.reservation, g.meter, g.parts
 	edited := r != before && to.Provider == from.Provider && to.Model == from.Model // as by a guardrail; only texts differ
 	otherModels := r != before && !edited && len(r.Others)+len(before.Others) > 0   // the requests differ in the models that they name
@@ -344,8 +344,8 @@ func (g *Governed) RerouteWith(ctx context.Context, r *provider.Request, to Rout
 	}
 	if err = g.cover(ctx, g.meter.Wanted(), new(g.requested())); err == nil {
 		g.cacheDecided(0) // the whole input is held now
-	} else if denied, ok := errors.AsType[*DeniedError](err); ok && g.meter.Unstoppable() && !unstoppable && onlyHeld(denied.Decision) {
-		return g.reserveAgain(ctx) // as in holdFull: calls that each have a part of the output limit would refuse each other
+	} else if denied, ok := errors.AsType[*DeniedError](err); ok && onlyHeld(denied.Decision) {
+		return g.reserveAgain(ctx) // as in holdFull: calls that each have a part of what they need would refuse each other
 	}
 	return err
 }

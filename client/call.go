@@ -137,6 +137,7 @@ func (c *caller) do(ctx context.Context, r *request) error {
 	var tried attempts
 	lost := 0
 	var last failure
+	unsent := false // the last try
 	try := 0
 	for try < c.maxTries {
 		e, rest, fresh := c.pool.pick(tried, r.ingests)
@@ -144,7 +145,8 @@ func (c *caller) do(ctx context.Context, r *request) error {
 			c.pause(ctx, deadline, rest, true, try) // every node has asked for a pause; if there is no time for it, do not wait
 		}
 		if try > 0 {
-			if !c.pause(ctx, deadline, rest, fresh, try) || !c.budget.spend() {
+			addsLoad := !unsent || !fresh // a try at a dead node has cost the cluster nothing
+			if !c.pause(ctx, deadline, rest, fresh, try) || addsLoad && !c.budget.spend() {
 				c.pool.abandoned(e)
 				break
 			}
@@ -164,6 +166,7 @@ func (c *caller) do(ctx context.Context, r *request) error {
 			}
 			return f.err
 		}
+		unsent = f.unsent
 		if f.turned || !lacksLeader(last.err) && !lacksLease(last.err) { // these say more than a dead node's silence
 			last = *f
 		}

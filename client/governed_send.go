@@ -235,7 +235,7 @@ func (g *Governed) receive(ctx context.Context, resp *http.Response) error {
 	whole, err := g.memory.ReadAll(resp.Body, resp.ContentLength, maxWholeAnswer)
 	a := provider.ReadAnswer(g.request, whole)
 	a.ReadHeader(g.request, resp.Header.Get)
-	if err != nil && !a.Told {
+	if err != nil && !a.HasFinalUsage() {
 		g.lock()
 		a.Ended, g.answer = false, a // what has come of it is charged
 		g.unlock()

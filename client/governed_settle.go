@@ -34,7 +34,7 @@ func (g *Governed) finish(otherwise meter.Ending) *Event {
 	case a.Unbilled():
 		g.unbilled()
 		return nil
-	case !a.Told && answerID(a) != "" && g.again != nil:
+	case !a.HasFinalUsage() && answerID(a) != "" && g.again != nil:
 		g.t.journal().Progress(g.event.ID, g.meter.IfCrashed(a), a.ID)
 		g.forget() // that may take hours
 		go g.settleLater(a, g.await(a.ID))

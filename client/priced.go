@@ -38,6 +38,9 @@ func (g *Governed) affordable(ctx context.Context, h hold, priced bool) (err err
 	if g.decision.Degraded {
 		return nil // the client's options let calls pass while Bursar is away
 	}
+	if inBatch := g.meter.Mode == meter.WorstCase; g.decision.Strict && !inBatch { // a batch cannot be edited
+		g.request.LimitTools(addedToolCalls)
+	}
 	q := Quote{Priced: true, CostlyReasoning: g.decision.CostlyReasoning}
 	if !priced {
 		if q, err = g.quoteHold(ctx, h); errors.Is(err, ErrNotFound) {

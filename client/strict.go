@@ -23,8 +23,10 @@ const (
 	strictWait = 2 * aiHoldTTL
 	// unknownModelLimit is added to a request without a limit, if the price book does not have the model's maximum.
 	unknownModelLimit = 16_384
-	maxRaises         = 4 // tries for a fair part: each may meet another budget
-	maxDescents       = 64
+	// addedToolCalls is the limit of hosted tools for a request that has none, as Codex's with its web search.
+	addedToolCalls = 10
+	maxRaises      = 4 // tries for a fair part: each may meet another budget
+	maxDescents    = 64
 
 	// metadataLimitReached marks the line of a response that has reached a limit which the gateway has set.
 	metadataLimitReached = "output_limit_reached"
@@ -49,6 +51,7 @@ func modeOf(d *CheckResponse) meter.Mode {
 func (g *Governed) askLimit(ctx context.Context) error {
 	r := g.request
 	g.meter.Mode = meter.Strict
+	r.LimitTools(addedToolCalls)
 	if stated := meter.StatedLimit(r); stated > 0 && !r.Endpoint.Media() && !r.Endpoint.InputOnly() {
 		g.meter.AskLimit(stated/r.Choices, r.LimitAdded)
 		if g.meter.AskedLimit() > meter.MaxTokens { // no budget could be asked for it

@@ -3,9 +3,11 @@ package client
 import (
 	"encoding/json"
 	"io"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -41,6 +43,33 @@ func TestAnAccountWithoutAWaitingPlaceIsToldSoAndAnotherStillWaits(t *testing.T)
 			if time.Since(began) >= holdWait != waits || strings.Contains(string(body), noWaitingPlace) == waits || (resp.Header.Get("X-Should-Retry") == "false") != waits {
 				t.Errorf("%s gets %v %s after %v", account, resp.Header, body, time.Since(began))
 			}
+		}
+	})
+}
+
+// oneNodeDown refuses connections to the host down.
+type oneNodeDown struct{}
+
+func (oneNodeDown) RoundTrip(r *http.Request) (*http.Response, error) {
+	if r.URL.Host == "down" {
+		return nil, &net.OpError{Op: "dial", Net: "tcp", Err: syscall.ECONNREFUSED}
+	}
+	return reservedByOthers{}.RoundTrip(r)
+}
+
+func TestATryAtADeadNodeUsesUpNoRetry(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for range 20 { // the first endpoint is drawn at random
+			c, err := New(Options{Endpoints: []string{"http://down", "http://up"}, Token: "bt_test", HTTPClient: &http.Client{Transport: oneNodeDown{}}})
+			if err != nil {
+				t.Fatal(err)
+			}
+			for c.caller.budget.spend() {
+			}
+			if _, err := c.Check(t.Context(), CheckRequest{Account: "acme"}); err != nil {
+				t.Error(err)
+			}
+			c.Close()
 		}
 	})
 }

@@ -152,3 +152,26 @@ func TestAStrictStreamThatReasonsUpToItsLimitIsEndedByItsProvider(t *testing.T) 
 		}
 	})
 }
+
+func TestAStrictCallGetsALimitForItsHostedTools(t *testing.T) {
+	for fields, want := range map[string]int64{``: 10, `"max_tool_calls":3,`: 3} {
+		inVirtualTime(t, func(t *testing.T, on network) {
+			r := newLimited(t, on, 100_000, 0, 0)
+			r.node.with(func() { r.node.policy.Priced, r.node.policy.AllowUnpriced = true, true })
+			var sent struct {
+				Uses int64 `json:"max_tool_calls"`
+			}
+			r.follow(func(w http.ResponseWriter, q *http.Request, body string) {
+				json.Unmarshal([]byte(body), &sent)
+				says("%s", completed)(w, q, body)
+			})
+			status, _, body := r.post("/v1/responses", `{"model":"m",`+fields+`"input":"Hi","tools":[{"type":"web_search"}]}`)
+			e := r.node.lines(t, 1)[0]
+			r.node.with(func() {
+				if reserved := r.node.checks[e.Reservation].Usage["search_queries"]; status != 200 || sent.Uses != want || reserved != want {
+					t.Errorf("%d %s; %d uses are sent and %d reserved, want %d", status, body, sent.Uses, reserved, want)
+				}
+			})
+		})
+	}
+}

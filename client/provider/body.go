@@ -40,6 +40,9 @@ func (r *Request) RejectsStreamOptions(status int, body []byte) bool {
 
 func (r *Request) edited(model string, askForUsage bool) []byte {
 	body := r.patched(model, askForUsage)
+	if r.toolLimits.added {
+		body = withLimit(body, []string{"max_tool_calls"}, r.toolLimits.all, true)
+	}
 	if r.Rewrite != nil {
 		return r.Rewrite(body)
 	}

@@ -8,7 +8,7 @@
 //     nothing around them: the model, where an alias is used, and
 //     stream_options.include_usage, which a chat stream needs to tell its usage.
 //     Only Request.Rewrite changes more, for a cloud that wants the same format in another envelope.
-//     Request.Limited also changes the output limit, for a strict policy.
+//     For a strict policy, Request.Limited also changes the output limit, and Request.LimitTools adds one for tools.
 //   - What was asked for on the client's behalf is taken out of the answer again.
 //   - A body that names something twice, or twice but for case, is refused: parsers
 //     differ in which of the two they read, so the call that is judged would not be the call that is made.

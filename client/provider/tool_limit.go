@@ -1,11 +1,14 @@
 package provider
 
+import "slices"
+
 // maxToolLimit keeps sums of limits from overflowing.
 const maxToolLimit = 1 << 30
 
 // toolLimits has the bounds that a request sets on the uses of hosted tools.
 type toolLimits struct {
 	all    int64            // max_tool_calls of the Responses API; 0: none
+	added  bool             // the gateway has set all; see LimitTools
 	byType map[string]int64 // the sum of max_uses; 0: a tool of that type has none
 }
 
@@ -37,4 +40,13 @@ func (r *Request) ToolLimit(toolType string) int64 {
 		return 1
 	}
 	return r.toolLimits.byType[toolType]
+}
+
+// LimitTools gives a request of the Responses API that many uses of hosted tools, if it offers one with a fee and
+// sets no limit. Its Body then has max_tool_calls.
+func (r *Request) LimitTools(uses int64) {
+	hasFee := slices.ContainsFunc(r.Tools, func(t Tool) bool { return t.Usage != "" })
+	if r.Endpoint.kind == responses && r.Endpoint.Path != compactPath && hasFee && r.toolLimits.all <= 0 {
+		r.toolLimits.all, r.toolLimits.added = uses, true
+	}
 }

@@ -138,7 +138,7 @@ func (c *Charge) WithFees(used Usage) Usage {
 
 // MayGoOn reports whether the provider may be continuing a stream that has ended here.
 func (c *Call) MayGoOn(a *provider.Answer) bool {
-	return c.Hangup != Cancels && c.Request.Stream && !(a.Told && a.Final) && !a.Ended && !a.Failed
+	return c.Hangup != Cancels && c.Request.Stream && !a.HasFinalUsage() && !a.Ended && !a.Failed
 }
 
 func (c *Call) hiddenIf(counts bool) int64 {
