@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"net/http/httptrace"
 	"strings"
 	"syscall"
 	"testing"
@@ -52,6 +53,7 @@ type oneNodeDown struct{}
 
 func (oneNodeDown) RoundTrip(r *http.Request) (*http.Response, error) {
 	if r.URL.Host == "down" {
+		httptrace.ContextClientTrace(r.Context()).GetConn("down:80")
 		return nil, &net.OpError{Op: "dial", Net: "tcp", Err: syscall.ECONNREFUSED}
 	}
 	return reservedByOthers{}.RoundTrip(r)

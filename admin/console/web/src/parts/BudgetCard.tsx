@@ -17,6 +17,7 @@ import { Boundary } from "./Boundary";
 import { Confirm, Held } from "./Confirm";
 import { SameBudget } from "./SameBudget";
 import { forecast } from "./forecast";
+import { Overspend } from "./Overspend";
 import { allocatable, Available, Guarantee, lacks, usePoolOf } from "./Pool";
 import { RaiseForm, Raises } from "./RaiseForm";
 import { Failure } from "./Say";
@@ -71,6 +72,7 @@ function BudgetDetails({ budget: b }: { budget: Balance }) {
         </dd></div>
       </dl>
       {b.entity !== place.root && <Guarantee pool={b} />}
+      <Overspend budget={b} />
       <Raises budget={b} may={may} />
       {b.resets_at && <Text size="xs" c="dimmed">Resets {fromNow(b.resets_at)}, {moment(b.resets_at, zone)}</Text>}
       {editing && may && <LimitForm budget={b} close={() => setEditing(false)} />}
