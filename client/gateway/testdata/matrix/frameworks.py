@@ -1,6 +1,6 @@
 """Agent frameworks with their default settings: a tool loop and structured output, streamed and not.
 
-The arguments are a client's name and the models. Prints one line for each run: the model, the run's name, and its answer.
+The arguments are a client's name and the models. Prints a line for each run: its model, its name and its answer.
 """
 import asyncio
 import sys
