@@ -23,9 +23,9 @@ func (a *api) writeOffRoutes() {
 	handle(a, route{method: http.MethodGet, path: path, id: "list-write-offs", tag: "ledger",
 		summary: "The account's lost ledger lines that were written off, oldest first", reach: ofAccount, needs: "ledger:read"}, a.listWriteOffs)
 	handle(a, route{method: http.MethodPost, path: path, id: "write-off-segment", tag: "ledger",
-		summary: "Accept for good that a segment is lost; needs an owner's permissions", reach: ofAccount, needs: "ledger:write"}, a.writeOffSegment)
+		summary: "Accept that a segment is permanently lost; needs an owner's permissions", reach: ofAccount, needs: "ledger:write"}, a.writeOffSegment)
 	handle(a, route{method: http.MethodPost, path: "/v1/cluster/write-offs", id: "write-off-cluster-segment", tag: "cluster",
-		summary: "Accept for good that a file of old sums or audit entries is lost", reach: ofAll},
+		summary: "Accept that a file of old sums or audit entries is permanently lost", reach: ofAll},
 		func(ctx context.Context, in *struct{ Body client.WriteOffRequest }) (*done, error) {
 			return a.writeOff(ctx, segment.Rows, &in.Body)
 		})

@@ -21,7 +21,7 @@ type LedgerSegment struct {
 	LastLineHash string    `json:"last_line_hash" doc:"the hash of its last line, in hex"`
 	FirstAt      time.Time `json:"first_at" doc:"the earliest time of its events"`
 	LastAt       time.Time `json:"last_at" doc:"the latest time of its events"`
-	WrittenOff   bool      `json:"written_off,omitempty" doc:"the file is lost for good"`
+	WrittenOff   bool      `json:"written_off,omitempty" doc:"the file is permanently lost"`
 }
 
 // LedgerSegments lists the files that hold an account's sealed ledger lines, oldest first.

@@ -26,7 +26,7 @@ func (a *Admin) WriteOffs(ctx context.Context, account string) ([]WriteOff, erro
 	return list.Items, err
 }
 
-// WriteOffSegment accepts for good that a segment is lost. It takes an owner's permissions, and fails with ErrConflict
+// WriteOffSegment accepts that a segment is permanently lost. It takes an owner's permissions, and fails with ErrConflict
 // if a sound copy exists. Account "" is for a file of old sums or audit entries, which takes an operator of the cluster.
 func (a *Admin) WriteOffSegment(ctx context.Context, account string, r WriteOffRequest) error {
 	path := "/v1/cluster/write-offs"

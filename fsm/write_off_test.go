@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/bursar-dev/bursar/fsm/segment"
@@ -191,6 +192,37 @@ func TestRetentionDropsLostSegmentsAndTheTail(t *testing.T) {
 		if _, err := d.m.BuildSegment(t.Context(), "acme"); err != nil {
 			t.Error(err)
 		}
+	}
+}
+
+// Lines from before version 5 have index rows, which the dropped and the remaining lines of a block share.
+func TestADropWithinABlockKeepsTheRestOfItIndexed(t *testing.T) {
+	for _, version := range []Version{Version4, Version5} {
+		d := &desk{t: t, fs: vfs.NewMem(), now: testNow}
+		d.open()
+		d.must(Init{ClusterID: "test", Shares: DefaultShares, MaxStalenessMS: DefaultMaxStaleness.Milliseconds(), Version: version})
+		d.must(PutAccount{ID: "acme"})
+		record := func(from, to int) {
+			for i := from; i < to; i++ {
+				d.must(settle(1, Event{Account: "acme", ID: fmt.Sprint("evt-", i), Node: 1, At: d.now, ReceivedAt: d.now, Chain: []string{"acme"}, Model: fmt.Sprint("m", i/4)}))
+			}
+		}
+		record(0, 20)
+		d.now += 70 * dayMS
+		d.must(SetRetention{"acme", Retention{Days: 30}})
+		d.finalizeAll(t)
+		drop := DropLines{Account: "acme", Through: 10}
+		d.refuse(CodeConflict, drop)
+		d.must(Upgrade{To: Version6})
+		d.must(drop)
+		for _, last := range []int{20, 80} { // while the block is open, and once it is complete
+			record(20, last)
+			if lines, _, err := d.m.ListLedger("acme", LedgerFilter{Model: "m2"}, 0, 10); err != nil || len(lines) != 2 {
+				t.Errorf("from version %d: %d lines of a model are left, want 2: %v", version, len(lines), err)
+			}
+			sound(t, d.m)
+		}
+		d.close()
 	}
 }
 

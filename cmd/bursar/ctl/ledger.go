@@ -22,7 +22,7 @@ type ledgerCmd struct {
 	Adjust       ledgerAdjustCmd       `cmd:"" help:"Change an event's amounts with a correcting ledger line."`
 	Reprice      ledgerRepriceCmd      `cmd:"" help:"Reprice events with correcting ledger lines."`
 	Segments     ledgerSegmentsCmd     `cmd:"" help:"List the files that hold an account's sealed lines."`
-	WriteOff     ledgerWriteOffCmd     `cmd:"" help:"Accept that a segment is lost for good."`
+	WriteOff     ledgerWriteOffCmd     `cmd:"" help:"Accept that a segment is permanently lost."`
 	SQL          LedgerSQLCmd          `cmd:"" name:"sql" help:"Print views of the ledger's archive for ClickHouse and DuckDB."`
 	Verify       LedgerVerifyCmd       `cmd:"" help:"Recompute balances, totals, statements and hashes from the ledger, and report differences."`
 }
