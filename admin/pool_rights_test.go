@@ -2,6 +2,7 @@ package admin
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -124,4 +125,25 @@ func TestATokenManagesOnlyTheChildKeysThatItHasMade(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestAnAllocationIsNotGivenBackUnderItsRunningCalls(t *testing.T) {
+	w := newWalk(t)
+	lead := w.holderOf(people.ProjectAdmin, "search")
+	w.must("PUT", allBudgets, `{"assignments":[{"entity":"eng","capability":"usd","limit":100,"cadence":"never","guarantee_allocations":true},
+		{"entity":"alice","capability":"usd","limit":40,"cadence":"never","mode":"allocated"}]}`)
+	alice := w.assignment("alice", "usd")
+	start, _ := alice.Cadence.Period(now())
+	w.apply(fsm.Reconcile{Parts: []fsm.Part{{Node: 1, Boot: 1, Holds: []fsm.Hold{{
+		Reservation: "batch", Account: "acme", Expires: now() + time.Hour.Milliseconds(),
+		Amounts: []fsm.HoldAmount{{Budget: fsm.BudgetKey{Assignment: alice.Num, Start: start}, Total: 20}},
+	}}}}})
+	lowered := func(limit int) string {
+		return strings.Replace(dollarsOf("alice", limit, "allocated"), "month", "never", 1)
+	}
+	wantStatus(t, "deleting", w.call(lead, "DELETE", allBudgets+"/"+alice.ID, ""), 403)
+	wantStatus(t, "archiving", w.call(lead, "POST", "/v1/accounts/acme/entities/alice/archive", ""), 403)
+	wantStatus(t, "less than is reserved", w.call(lead, "PUT", allBudgets, lowered(19)), 403)
+	wantStatus(t, "what is reserved", w.call(lead, "PUT", allBudgets, lowered(20)), 200)
+	w.must("DELETE", allBudgets+"/"+alice.ID, "")
 }

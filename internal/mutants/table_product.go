@@ -80,7 +80,7 @@ var productBugs = []bug{
 		file:   "fsm/allocated_giving.go",
 		old:    "requested > available {",
 		new:    "requested > available && false {",
-		test:   "TestScripts/spent-money",
+		test:   "TestScripts",
 		in:     "internal/producttest",
 	},
 	{
@@ -89,7 +89,7 @@ var productBugs = []bug{
 		file:   "fsm/allocated_giving.go",
 		old:    "d.gives(next) && !d.mayDivide(next.pool)",
 		new:    "d.gives(next) && false",
-		test:   "TestScripts/roles-stay",
+		test:   "TestScripts",
 		in:     "internal/producttest",
 	},
 	{
@@ -98,7 +98,7 @@ var productBugs = []bug{
 		file:   "enforcer/named.go",
 		old:    "if key == nil || n == 0 {",
 		new:    "if key == nil || n >= 0 {",
-		test:   "TestScripts/named-",
+		test:   "TestScripts",
 		in:     "internal/producttest",
 	},
 	{
