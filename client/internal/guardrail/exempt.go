@@ -3,6 +3,7 @@ package guardrail
 import (
 	"bytes"
 	"encoding/base64"
+	"slices"
 	"strings"
 	"unicode/utf8"
 )
@@ -58,6 +59,15 @@ func isSetting(parent, name, value string) bool {
 		}
 	}
 	return settings[name]
+}
+
+const encryptedContent = "encrypted_content"
+
+// isAgentMessage reports whether a string is what one of Codex's agents tells another. Whatever its name, it is plain
+// text unless OpenAI has encrypted it, and translation hands it to the model. Too many kinds may hide the one that counts.
+func isAgentMessage(name string, kinds []string, value string) bool {
+	isPart := slices.Contains(kinds, encryptedContent) || len(kinds) == maxKinds
+	return name == encryptedContent && isPart && !strings.HasPrefix(value, "gAAAA")
 }
 
 func isProse(value string) bool {

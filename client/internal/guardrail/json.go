@@ -191,6 +191,7 @@ func (w *walker) object(p place) {
 	var role string
 	var hasMessage bool
 	var byKind []field // strings whose meaning depends on the type
+	var sealed field   // the last encrypted_content, of which the same is true
 	first, firstReasoning, signed := len(w.fields), len(w.reasoning), false
 	for w.at++; w.next() != '}'; {
 		key := w.string()
@@ -202,6 +203,13 @@ func (w *walker) object(p place) {
 			f := w.string()
 			f.head = m.name
 			byKind = append(byKind, f)
+			continue
+		}
+		if !m.free && !m.skipped && m.name == encryptedContent && w.body[start] == '"' {
+			if sealed.text != nil {
+				w.addString(sealed, m)
+			}
+			sealed = w.string()
 			continue
 		}
 		w.value(m)
@@ -224,6 +232,9 @@ func (w *walker) object(p place) {
 	w.at++
 	for _, f := range byKind {
 		w.addByKind(f, kinds, p.member(f.head, '"'))
+	}
+	if sealed.text != nil {
+		w.addByKind(sealed, kinds, p.member(encryptedContent, '"'))
 	}
 	for i := first; i < len(w.fields) && instructionRoles[role]; i++ {
 		w.fields[i].instruction = true
@@ -252,7 +263,7 @@ func (w *walker) isProviders(start int) bool {
 
 func (w *walker) addByKind(f field, kinds []string, p place) {
 	switch {
-	case w.readToken(&f, p), slices.Contains(kinds, "text"): // or Anthropic's plain document
+	case w.readToken(&f, p), slices.Contains(kinds, "text"), isAgentMessage(p.name, kinds, f.was): // or Anthropic's plain document
 		w.add(f, p)
 		return
 	case slices.Contains(kinds, "redacted_thinking"):

@@ -106,3 +106,20 @@ func TestTheTextsOfATokenAreScanned(t *testing.T) {
 		t.Errorf("a token with a banned text: %v", err)
 	}
 }
+
+func TestAMessageBetweenAgentsIsScanned(t *testing.T) {
+	const value = `"encrypted_content":"to:` + banned + `"`
+	for part, scanned := range map[string]bool{
+		`"type":"encrypted_content",` + value:                                    true,
+		value + `,"type":"encrypted_content"`:                                    true,
+		`"encrypted_content":"a","type":"encrypted_content",` + value:            true,
+		strings.Repeat(`"type":"a",`, 9) + value + `,"type":"encrypted_content"`: true,
+		`"type":"encrypted_content","encrypted_content":"gAAAA` + banned + `"`:   false,
+		`"type":"reasoning",` + value:                                            false,
+	} {
+		_, err := newScreen(new(service)).Body(t.Context(), Request, "", []byte(`{"input":[{"type":"agent_message","content":[{`+part+`}]}]}`))
+		if (codeOf(err) == client.CodeGuardrailBlocked) != scanned {
+			t.Errorf("%s: %v", part, err)
+		}
+	}
+}

@@ -147,7 +147,7 @@ func (responsesClient) readPart(r *request, part value) (b block) {
 	case "input_text", "output_text", "text":
 		b.text = r.text(r.history, part.get("text"))
 	case "encrypted_content": // of an agent_message. Only OpenAI's models encrypt it: https://github.com/openai/codex/issues/37822
-		if b.text = r.text(r.history, part.get("encrypted_content")); bytes.HasPrefix(b.text, []byte("gAAAA")) {
+		if b.text = r.text(r.history, part.get("encrypted_content")); bytes.HasPrefix(b.text.decoded(), []byte("gAAAA")) {
 			r.refuse(r.history, "has a message between agents that OpenAI has encrypted; run an agent and its subagents at the same provider")
 		}
 	case "refusal":
