@@ -24,7 +24,7 @@ import (
 //
 // Invariants:
 //   - A server reads a message only if a check has allowed it, and a tool call once at most.
-//   - A tool call is charged unless the server certainly has not completed it.
+//   - A tool call is charged unless the server certainly has not completed it, or the gateway cannot hold its response.
 //   - The gateway keeps nothing of a message that has been answered.
 
 const (
@@ -293,7 +293,8 @@ const (
 	toolInputRequired toolResult = "input_required"
 	toolRejected      toolResult = "rejected" // by a JSON-RPC error or an HTTP status
 	toolNotSent       toolResult = "not_sent"
-	toolUnknown       toolResult = "unknown" // the server may have completed it
+	toolDiscarded     toolResult = "discarded" // the gateway cannot hold the response
+	toolUnknown       toolResult = "unknown"   // the server may have completed it
 )
 
 var toolResults = map[mcp.Reply]toolResult{

@@ -145,7 +145,11 @@ func (y *mcpRelay) failure(err error) error {
 	if err == nil {
 		return nil
 	}
-	charged := y.end(toolUnknown)
+	result := toolUnknown
+	if cannotHold := errors.Is(err, bodies.ErrTooLarge) || errors.Is(err, bodies.ErrFull); cannotHold {
+		result = toolDiscarded // without the gateway, the client would have got it
+	}
+	charged := y.end(result)
 	if y.ctx.Err() != nil {
 		err = context.Cause(y.ctx)
 	}
@@ -255,11 +259,11 @@ func (y *mcpRelay) relay(resp *http.Response) error {
 
 // pass ends the tool call by a message of the server, and returns the message as the client gets it.
 func (y *mcpRelay) pass(message []byte, reply mcp.Reply, status int) ([]byte, error) {
-	if reply.Ends() {
-		y.end(toolResults[reply])
-	}
 	if err := y.copies.Resize(2 * int64(len(message))); err != nil { // each edit makes a copy of the one before
 		return nil, err
+	}
+	if reply.Ends() {
+		y.end(toolResults[reply])
 	}
 	if y.message.MayGetTools() {
 		message = mcp.FilterTools(message, y.server.ID, y.decision.ToolLists)
@@ -346,7 +350,7 @@ func (y *mcpRelay) relayEvents(status int, events *mcp.Events) {
 
 // passEvent gives an event the data that the client gets.
 func (y *mcpRelay) passEvent(e *mcp.Event, status int) (mcp.Reply, error) {
-	sent := e.Data
+	sent := y.message.Unwrap(e.Data)
 	reply, err := y.message.ReplyIn(sent)
 	if err != nil { // such as a heartbeat. Clients read on, and the result may follow
 		e.Data, e.HasData = nil, false

@@ -142,7 +142,13 @@ func TestAToolCallIsSentOnceAndChargedUnlessItCertainlyFailed(t *testing.T) {
 		"silence":             {streaming(true), false, 504, "silent", uncertain},
 		"silence in stream":   {streaming(true, progress), false, 200, "silent", uncertain},
 		"broken connection":   {func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }, false, 502, "broke off", uncertain},
-		"oversized response":  {func(w http.ResponseWriter, _ *http.Request) { w.Header().Set("Content-Length", "99999999") }, false, 502, "over 32 MiB", uncertain},
+		"oversized response":  {func(w http.ResponseWriter, _ *http.Request) { w.Header().Set("Content-Length", "99999999") }, false, 502, "over 32 MiB", free},
+		"not a number":        {replying(200, `{"id":7,"result":{"a":[NaN,-Infinity,-1],"b":"\"NaN"}}`), false, 200, `{"a":[null,null,-1],"b":"\"NaN"}`, charged},
+		"list in an event":    {streaming(true, "["+progress+`,{"id":7,"result":{"a":Infinity}}]`), false, 200, `{"a":null}`, charged},
+		"no blank line": {func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("Content-Type", eventStream)
+			io.WriteString(w, "data: "+toolAnswer)
+		}, false, 200, toolAnswer + "\n\n", charged},
 		"compressed": {func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set("Content-Encoding", "gzip")
 			z := gzip.NewWriter(w)

@@ -46,7 +46,7 @@ type Events struct {
 }
 
 // Next returns the next event. Errors: io.EOF, bodies.ErrTooLarge, bodies.ErrFull, and the reader's. An event that
-// the stream's end cuts short is dropped, as clients drop it.
+// the stream's end cuts short is dropped, unless it has a whole message: the SDK for Go delivers that.
 func (s *Events) Next() (e Event, err error) {
 	if cap(s.buf) > firstBuffer && len(s.buf) < firstBuffer {
 		s.buf = slices.Clone(s.buf)
@@ -54,6 +54,9 @@ func (s *Events) Next() (e Event, err error) {
 	}
 	for size := 0; ; {
 		line, err := s.line(size)
+		if err == io.EOF && e.IsMessage() && isObject(e.Data) {
+			return e, nil
+		}
 		if err != nil {
 			return Event{}, err
 		}
@@ -96,6 +99,10 @@ func (s *Events) line(before int) ([]byte, error) {
 		switch searched = len(s.buf); {
 		case before+searched > s.Limit:
 			return nil, bodies.ErrTooLarge
+		case s.err == io.EOF && bytes.HasPrefix(s.buf, []byte("data:")):
+			line := s.buf
+			s.buf = nil
+			return line, nil
 		case s.err != nil:
 			return nil, s.err
 		case searched == cap(s.buf):

@@ -31,10 +31,10 @@ var ErrMalformed = errors.New("it is not a JSON-RPC message")
 // repeats a name.
 const maxResultMembers = 1000
 
-// Unwrap returns the message in a response that is no stream. As in the SDK for TypeScript, a byte order mark may
-// precede it, and it may be in a list, of which only the request's reply is kept.
+// Unwrap returns the message in a response or an event. As in the SDK for TypeScript, a byte order mark may precede
+// it, and it may be in a list, of which only the request's reply is kept.
 func (r *Request) Unwrap(body []byte) []byte {
-	body = bytes.TrimPrefix(body, []byte("\ufeff"))
+	body = withFiniteNumbers(bytes.TrimPrefix(body, []byte("\ufeff")))
 	if !bytes.HasPrefix(bytes.TrimLeft(body, spaces), []byte("[")) || !json.Valid(body) {
 		return body
 	}
@@ -44,6 +44,33 @@ func (r *Request) Unwrap(body []byte) []byte {
 		}
 	}
 	return body
+}
+
+// withFiniteNumbers writes null for NaN and Infinity, as JavaScript does. They are not JSON, but Python's json module
+// writes them, and the SDK for Python reads them.
+func withFiniteNumbers(body []byte) []byte {
+	var out []byte
+	from, quoted := 0, false
+	for i := 0; i < len(body); i++ {
+		switch c := body[i]; {
+		case c == '"':
+			quoted = !quoted
+		case c == '\\':
+			i++
+		case !quoted && (c == 'N' || c == 'I' || c == '-'):
+			for _, word := range [...]string{"NaN", "Infinity", "-Infinity"} {
+				if bytes.HasPrefix(body[i:], []byte(word)) {
+					out, from = append(append(out, body[from:i]...), "null"...), i+len(word)
+					i = from - 1
+					break
+				}
+			}
+		}
+	}
+	if out == nil {
+		return body
+	}
+	return append(out, body[from:]...)
 }
 
 // ReplyIn reads a message of the server. Errors: ErrMalformed.
