@@ -192,3 +192,13 @@ func (r *Reply) judgeCall(p *part) {
 	}
 	p.ready = len(p.content)
 }
+
+// hidesItsCut reports whether a call is cut, and yet has arguments that a client can read. Frameworks run such a call,
+// whatever the stop reason.
+func (p *part) hidesItsCut() bool {
+	if !p.cut {
+		return false
+	}
+	_, whole := p.arguments()
+	return whole || p.custom || p.content.blank()
+}

@@ -44,7 +44,7 @@ func (r *Reply) readEnding(reason value) {
 		r.stop = max(r.stop, stop)
 	case word != "" && word == r.normalEnding:
 		r.stop = max(r.stop, stopEnd)
-	case word != "finish_reason_unspecified": // Gemini's word for none
+	case word != "finish_reason_unspecified" && word != "null": // Gemini's and DashScope's words for none
 		r.malformed("the model stopped with " + label(reason))
 	}
 }

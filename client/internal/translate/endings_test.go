@@ -157,6 +157,10 @@ func TestOverflowsAreKnownByEachServersWords(t *testing.T) {
 		"Input length 300000 exceeds the maximum allowed input length of 262112 tokens":           true,
 		"Input tokens exceed the configured limit of 272000 tokens.":                              true,
 		"The number of tokens to keep from the initial prompt is greater than the context length": true,
+		"The decoder prompt (length 9001) is longer than the maximum model length of 8192":        true,
+		"Prompt has 256,468 tokens, but the configured context size is 256,000 tokens":            true,
+		"However, the model's context length is only 4096 tokens":                                 true,
+		"tokens in request more than max tokens allowed":                                          true,
 		"Range of max_tokens should be [1, 8192]":                                                 false,
 		"The number of images exceeds the limit of 5":                                             false,
 		"Invalid 'user': string too long.":                                                        false,
@@ -173,4 +177,32 @@ func TestOverflowsAreKnownByEachServersWords(t *testing.T) {
 
 func wrapped(raw any) object {
 	return object{"error": object{"message": "Provider returned error", "code": 400, "metadata": object{"raw": raw}}}
+}
+
+func TestTooManyTokensAreAnOverflowOnlyInABadRequest(t *testing.T) {
+	v, _ := parse([]byte(`{"message":"Too many tokens."}`))
+	for status, want := range map[int]bool{400: true, 429: false, 503: false} {
+		if f := new(Call).failureOf(status, v, nil); f.overflow != want {
+			t.Errorf("%d: %+v", status, f)
+		}
+	}
+}
+
+func TestTheWordNullIsNoEnding(t *testing.T) {
+	events := sse(`{"choices":[{"delta":{"content":"Well"},"finish_reason":"null"}]}`, `{"choices":[{"delta":{},"finish_reason":"length"}]}`)
+	if got := str(fold(t, Messages, newConversation(Messages).stream(t, target(Chat), events, 50)), "stop_reason"); got != "max_tokens" {
+		t.Errorf("the stop reason is %q", got)
+	}
+}
+
+func TestACutCallThatLooksWholeIsLeftOut(t *testing.T) {
+	eachPair(t, func(t *testing.T, from, to API) {
+		if to == Chat || to == Responses {
+			return // their arguments are text, which shows the cut
+		}
+		whole, _ := endedWith(to, "max_tokens")
+		call, _ := mustRequest(t, from, newConversation(from, "look").body(false), target(to))
+		_, _, out := call.Reply("id", 1, 0).Whole(200, []byte(whole))
+		wantParts(t, string(out), map[API]string{Chat: `"length"`, Responses: `"max_output_tokens"`, Messages: `"max_tokens"`}[from], "!look", `!"tool_calls"`)
+	})
 }

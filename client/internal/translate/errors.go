@@ -40,18 +40,24 @@ var overflowWords = regexp.MustCompile(`(?i)` + strings.Join([]string{
 	`(prompt|input)( is)? too long`,                 // Anthropic, Bedrock, Ollama
 	`maximum (context|prompt|input) (length|limit)`, // OpenAI, vLLM, Mistral, xAI
 	`exceed(s|ed)? (the )?(available |model's |model |max |maximum )?context (window|size|limit|length)`,
-	`(longer|greater) than the (model's )?context length`, // SGLang, LM Studio
-	`(input|prompt) token count.{0,40}exceeds`,            // Gemini, GitHub Copilot
-	`input tokens exceed the configured limit`,            // OpenAI
-	`too many input tokens`,                               // Bedrock
-	`exceeded model token limit`,                          // Kimi
-	`reduce the length of the messages`,                   // Groq
-	`range of input length should be`,                     // DashScope
-	`context window exceeds limit`,                        // MiniMax
-	`current length is \d+ while limit is`,                // Cerebras
-	`tokens \+ .max_new_tokens. must be`,                  // TGI, Together
+	`(longer|greater) than the (model's |maximum )?(context|model) length`, // SGLang, LM Studio, vLLM
+	`context (length|size) is only \d|context length of only \d`,           // vLLM, LM Studio
+	`but the configured context size is`,                                   // DS4
+	`tokens in request more than max tokens allowed|number of input tokens exceeds`,
+	`(input|prompt) token count.{0,40}exceeds`, // Gemini, GitHub Copilot
+	`input tokens exceed the configured limit`, // OpenAI
+	`too many input tokens`,                // Bedrock
+	`exceeded model token limit`,           // Kimi
+	`reduce the length of the messages`,    // Groq
+	`range of input length should be`,      // DashScope
+	`context window exceeds limit`,         // MiniMax
+	`current length is \d+ while limit is`, // Cerebras
+	`tokens \+ .max_new_tokens. must be`,   // TGI, Together
 	`(prompt|input)( length)?( \(?[\d,]+( tokens)?\)?)? exceeds (the )?max(imum)?( allowed)?( input| model)? length`,
 }, "|"))
+
+// vagueOverflowWords mean an overflow only with the status 400, because rate limits are worded alike.
+var vagueOverflowWords = regexp.MustCompile(`(?i)too many tokens|token limit exceeded`)
 
 // statusWords give an error within a stream its status, by a part of its type or code in lower case.
 var statusWords = []struct {
@@ -96,7 +102,8 @@ func (c *Call) failureOf(status int, v value, body []byte) failure {
 	}
 	said := names + " " + f.message
 	hasOwnWords := c.overflowMessage != "" && strings.Contains(strings.ToLower(said), c.overflowMessage)
-	if hasOwnWords || f.status != http.StatusTooManyRequests && overflowWords.MatchString(said) {
+	hasVagueWords := f.status == http.StatusBadRequest && vagueOverflowWords.MatchString(said)
+	if hasOwnWords || hasVagueWords || f.status != http.StatusTooManyRequests && overflowWords.MatchString(said) {
 		f.status, f.code, f.overflow = http.StatusBadRequest, codeOverflow, true
 	}
 	f.message = cmp.Or(f.message, "The provider responded with status "+strconv.Itoa(f.status)+".")

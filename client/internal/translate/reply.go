@@ -310,7 +310,7 @@ func (r *Reply) finish() {
 		r.parts, r.stop = r.shownParts(), stopEnd
 	}
 	if r.stop == stopRefused {
-		r.withdrawCalls()
+		r.withdrawCalls(func(*part) bool { return true })
 	}
 	for _, p := range r.parts[r.next:] { // all before any, so that no call of a failed response is run
 		if p.kind == callBlock && !r.ended {
@@ -320,6 +320,7 @@ func (r *Reply) finish() {
 	if r.ended {
 		return
 	}
+	r.withdrawCalls((*part).hidesItsCut)
 	for _, p := range r.parts[r.next:] {
 		r.send(p)
 		r.close(p)
@@ -336,9 +337,9 @@ func (r *Reply) finish() {
 	r.ended = true
 }
 
-// withdrawCalls takes out the calls of which the client has seen nothing.
-func (r *Reply) withdrawCalls() {
-	r.parts = slices.DeleteFunc(r.parts, func(p *part) bool { return p.kind == callBlock && !(p.opened && r.Streams()) })
+// withdrawCalls takes out those unwanted calls of which the client has seen nothing.
+func (r *Reply) withdrawCalls(unwanted func(*part) bool) {
+	r.parts = slices.DeleteFunc(r.parts, func(p *part) bool { return p.kind == callBlock && !(p.opened && r.Streams()) && unwanted(p) })
 	for i, p := range r.parts {
 		p.index = i
 	}
