@@ -198,11 +198,22 @@ func (g *Gateway) giveUp(c *call, last *providerAttempt, why error) {
 // respond answers a call. It returns the rest of a successful response, so that a stream does not wait below the
 // frames that refer to the request.
 func (g *Gateway) respond(w http.ResponseWriter, r *http.Request, e *provider.Endpoint) *passing {
-	a, err := g.serveCall(&call{received: received{w: w, r: r}}, e)
+	c := &call{received: received{w: w, r: r}}
+	a, err := g.serveCall(c, e)
+	if refused, ok := errors.AsType[untranslatableError](err); ok && refused.batch > 0 {
+		a, err = nil, g.embedInParts(c, e, refused.batch)
+	}
 	if err != nil {
 		g.deny(w, r, e.Dialect, err)
+	}
+	if err != nil || a == nil {
 		return nil
 	}
+	return g.respondWith(w, r, e, a)
+}
+
+// respondWith is respond once a call has had its last attempt.
+func (g *Gateway) respondWith(w http.ResponseWriter, r *http.Request, e *provider.Endpoint, a *providerAttempt) *passing {
 	g.translateResponse(a)
 	if a.screenResponse(w, r, e); a.response != nil && a.Succeeded() {
 		return g.beginPassing(w, a)

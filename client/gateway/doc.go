@@ -45,7 +45,8 @@
 //
 // A provider with Translate also takes calls of APIs that it does not speak (translate_routes.go). Step 3 then makes the
 // provider's own request (translate_request.go), which steps 4 to 6 treat like any other. Only the metered response is
-// put into the client's API (translate_response.go). The codecs are in package client/internal/translate.
+// put into the client's API (translate_response.go). A batch of embeddings may become several calls
+// (translate_batch.go). The codecs are in package client/internal/translate.
 //
 // # MCP servers
 //

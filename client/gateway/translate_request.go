@@ -16,7 +16,10 @@ import (
 // that a client of the provider's own API has sent. The response is translated only after it has been metered.
 
 // untranslatableError refuses a request that no provider of its model can honor.
-type untranslatableError struct{ *provider.BodyError }
+type untranslatableError struct {
+	*provider.BodyError
+	batch int // as translate.Error.Batch
+}
 
 func (e untranslatableError) Unwrap() error { return e.BodyError }
 
@@ -115,7 +118,7 @@ func (g *Gateway) translate(c *call, to *route) error {
 	target.MaxOutput, target.Features, target.Client = facts.MaxOutputTokens, facts.Features, translate.ClientOf(c.r.UserAgent())
 	call, body, err := translate.Request(clientAPI(c.asked.Endpoint), c.body, c.asked.Endpoint.Free, target)
 	if why, ok := errors.AsType[*translate.Error](err); ok {
-		return untranslatableError{&provider.BodyError{Param: why.Field, Message: why.Message}}
+		return untranslatableError{&provider.BodyError{Param: why.Field, Message: why.Message}, why.Batch}
 	}
 	if err := c.memory.Grow(max(0, int64(len(body))-2*c.bodyBytes)); err != nil {
 		return err

@@ -323,6 +323,44 @@ func TestEmbeddingsAtGoogleAndBedrockAreBilled(t *testing.T) {
 	}
 }
 
+func TestALargeBatchOfEmbeddingsIsBilledPartByPart(t *testing.T) {
+	for _, tc := range []struct{ texts, refusedFrom, status, lines, billed int }{{250, 999, 200, 3, 250}, {250, 200, 400, 2, 200}, {3201, 0, 400, 0, 0}} {
+		inVirtualTime(t, func(t *testing.T, on network) {
+			r := newCloudRig(t, on, 1000, func(string) Fixed {
+				return translating(on.serve(t, http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
+					var asked struct {
+						Requests []struct {
+							Content struct{ Parts []struct{ Text string } }
+						}
+					}
+					_ = json.NewDecoder(q.Body).Decode(&asked) // then there are no vectors
+					var vectors []string
+					for _, one := range asked.Requests {
+						if text := one.Content.Parts[0].Text; len(asked.Requests) > 100 || text == fmt.Sprint(tc.refusedFrom) {
+							w.WriteHeader(http.StatusBadRequest)
+							return
+						}
+						vectors = append(vectors, `{"values":[`+one.Content.Parts[0].Text+`]}`)
+					}
+					fmt.Fprintf(w, `{"embeddings":[%s],"usageMetadata":{"promptTokenCount":%d}}`, strings.Join(vectors, ","), len(vectors))
+				})))
+			})
+			var texts, want []string
+			for i := range tc.texts {
+				texts, want = append(texts, fmt.Sprintf(`"%d"`, i)), append(want, fmt.Sprintf(`{"object":"embedding","index":%d,"embedding":[%[1]d]}`, i))
+			}
+			status, _, body := r.post("/v1/embeddings", `{"model":"gemini-embedding-9","input":[`+strings.Join(texts, ",")+`]}`)
+			if status != tc.status || status == 200 && !strings.Contains(body, strings.Join(want, ",")+`],"usage":{"prompt_tokens":250,`) {
+				t.Fatalf("%+v: %d %.300s", tc, status, body)
+			}
+			lines := r.node.lines(t, tc.lines)
+			if got := booked(lines); len(lines) != tc.lines || int(got.input) != tc.billed {
+				t.Errorf("%+v: the ledger has %+v in %d lines", tc, got, len(lines))
+			}
+		})
+	}
+}
+
 func TestEveryClientListsTheModelsOfProvidersThatTranslate(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T, on network) {
 		r := newCloudRig(t, on, 0, translating)

@@ -25,7 +25,7 @@
 // What servers and models need: quirks.go · quirks_known.go.
 //
 // What the gateway does in the provider's place: stops.go · instruct.go (JSON, forced tools) · unions.go ·
-// references.go · litellm.go (fields for the proxy).
+// references.go · litellm.go (fields for the proxy) · batches.go (of embeddings).
 //
 // Codecs: chat_client.go, chat_provider.go · responses_client.go, responses_provider.go · messages_client.go,
 // messages_provider.go · gemini.go · converse.go · embeddings.go.

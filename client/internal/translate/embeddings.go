@@ -39,8 +39,12 @@ func (r *request) translateEmbeddings(w *writer, body value) {
 	if form == "titan" || form == "nova" || form == "embed_content" {
 		most = 1
 	}
-	if len(inputs) > most { // one call is one request to the provider, with one line in the ledger
-		r.refuse("input", "has %d texts, and this model takes %d in a request; lower the client's batch size (in LangChain, chunk_size)", len(inputs), most)
+	if len(inputs) > most && r.err == nil { // one call is one request to the provider, with one line in the ledger
+		r.refuse("input", "has %d texts, and this model takes %d in a request, of which the gateway makes at most %d; lower the client's batch size (in LangChain, chunk_size)",
+			len(inputs), most, maxBatchParts)
+		if len(inputs) <= most*maxBatchParts {
+			r.err.Batch = most
+		}
 	}
 	if r.To == Invoke {
 		r.writeBedrockEmbeddings(w, inputs, body.get("dimensions"))

@@ -186,3 +186,12 @@ func TestAShortenedEmbeddingHasTheLengthOne(t *testing.T) {
 	_, _, out := call.Reply("id", 1, 3).Whole(200, []byte(`{"embedding":{"values":[0.3,-0.4]}}`))
 	wantParts(t, string(out), `"embedding":[0.6,-0.8]`)
 }
+
+func TestABatchHasTheVectorsOfOneModel(t *testing.T) {
+	var b Batch
+	for i, model := range []string{"a", "a", "b"} {
+		if err := b.Add([]byte(`{"model":"` + model + `","data":[{"index":0,"embedding":[1]}]}`)); (err != nil) != (model == "b") {
+			t.Errorf("part %d: %v", i, err)
+		}
+	}
+}

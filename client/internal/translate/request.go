@@ -15,7 +15,7 @@ import (
 type request struct {
 	*Call
 	target *Target
-	err    error // the first
+	err    *Error // the first
 
 	scratch document // for the arguments of one call at a time
 
@@ -103,7 +103,7 @@ type outputFormat struct {
 // refuse ends the translation. why goes on after the field's name.
 func (r *request) refuse(field, why string, args ...any) {
 	if r.err == nil {
-		r.err = &Error{field, fmt.Sprintf("%s %s. The model %s is called by translation to the %s API.", field, fmt.Sprintf(why, args...), r.model, r.To)}
+		r.err = &Error{Field: field, Message: fmt.Sprintf("%s %s. The model %s is called by translation to the %s API.", field, fmt.Sprintf(why, args...), r.model, r.To)}
 	}
 }
 

@@ -79,6 +79,7 @@ type Target struct {
 type Error struct {
 	Field   string // of the client's request; empty: the body as a whole
 	Message string
+	Batch   int // if not 0, the request is for embeddings, and the model takes it in parts of so many texts
 }
 
 func (e *Error) Error() string { return e.Message }
@@ -123,7 +124,7 @@ func Request(from API, body []byte, counts bool, to Target) (*Call, []byte, erro
 	defer d.release()
 	root, err := d.parse(body)
 	if err != nil {
-		return nil, nil, &Error{"", "The request cannot be translated: " + err.Error() + "."}
+		return nil, nil, &Error{Message: "The request cannot be translated: " + err.Error() + "."}
 	}
 	to.findRows()
 	r := &request{Call: &Call{From: from, To: to.API, model: to.Model, issuer: issuerOf(&to), counts: counts}, target: &to}

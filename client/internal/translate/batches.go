@@ -1,0 +1,64 @@
+package translate
+
+import (
+	"errors"
+	"iter"
+	"slices"
+)
+
+// maxBatchParts bounds the calls that one request for embeddings becomes. They are made one after the other.
+const maxBatchParts = 32
+
+// SplitBatch yields a request for embeddings as several, with at most size texts each.
+func SplitBatch(body []byte, size int) iter.Seq[[]byte] {
+	return func(yield func([]byte) bool) {
+		root, _ := parse(body) // Request has read it
+		input := root.get("input")
+		for texts := range slices.Chunk(slices.Collect(input.elements()), size) {
+			var w writer
+			w.put(`[`)
+			for _, one := range texts {
+				w.put(`%`, one)
+			}
+			w.put(`]`)
+			var e edits
+			if e.replace(input, w.b); !yield(e.apply(body)) {
+				return
+			}
+		}
+	}
+}
+
+// Batch joins the responses to the parts of a request for embeddings.
+type Batch struct {
+	w               writer
+	model           string
+	vectors, tokens int64
+}
+
+// Add appends the response to the next part.
+func (b *Batch) Add(response []byte) error {
+	v, _ := parse(response) // then it has no data
+	switch model := v.get("model").str(); {
+	case v.get("data").empty():
+		return errors.New("a part has no embeddings")
+	case b.vectors == 0:
+		b.model = model
+		b.w.put(`{"object":"list","model":%,"data":[`, model)
+	case model != b.model: // after a failover or a fallback
+		return errors.New("its parts were embedded by different models, whose vectors cannot be compared")
+	}
+	before := b.vectors
+	for item := range v.get("data").elements() {
+		b.w.put(`{"object":"embedding","index":%,"embedding":%}`, before+item.get("index").count(), item.get("embedding"))
+		b.vectors++
+	}
+	b.tokens += v.get("usage", "prompt_tokens").count()
+	return nil
+}
+
+// End returns the response to the whole request.
+func (b *Batch) End() []byte {
+	b.w.put(`],"usage":{"prompt_tokens":%,"total_tokens":%}}`, b.tokens, b.tokens)
+	return b.w.b
+}
