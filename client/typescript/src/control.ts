@@ -45,6 +45,7 @@ export type Adjustment = {
   "counts_as"?: Record<string, Integer>;
   "dry_run"?: boolean;
   "event_id": string;
+  "event_seq"?: Integer;
   "id"?: string;
   "kind": "void" | "adjust" | "reprice";
   "price_version"?: Integer;
@@ -314,6 +315,7 @@ export type CheckResponse = {
   "bound_to"?: string;
   "chain"?: Array<ChainRow> | null;
   "code": DecisionCode;
+  "concurrency_limited"?: boolean;
   "costly_reasoning"?: boolean;
   "denied_by"?: Denial;
   "derived"?: Record<string, Integer>;
@@ -333,6 +335,7 @@ export type CheckResponse = {
   "request_url"?: string;
   "reservation"?: string;
   "retry_after_ms"?: Integer;
+  "strict"?: boolean;
   "tool_lists"?: Array<ToolLists> | null;
   "warnings"?: Array<Warning> | null;
 };
@@ -345,6 +348,7 @@ export type Cluster = {
   "leader": string | null;
   "members": Array<ClusterNode>;
   "node": string;
+  "segments"?: SegmentCopies;
   "state": string;
   "term": Integer;
 };
@@ -908,6 +912,7 @@ export type LedgerSegment = {
   "last_line_hash": string;
   "name": string;
   "through": Integer;
+  "written_off"?: boolean;
 };
 
 export type LedgerVerification = {
@@ -924,6 +929,7 @@ export type LedgerVerification = {
   "lines": Integer;
   "unchecked": VerifiedRows;
   "valid": boolean;
+  "written_off"?: Array<WriteOff> | null;
 };
 
 export type LeftKey = {
@@ -1158,6 +1164,11 @@ export type ListUsageSum = {
   "next": string | null;
 };
 
+export type ListWriteOff = {
+  "items": Array<WriteOff>;
+  "next": string | null;
+};
+
 export type Login = {
   "account": string;
   "agent": string;
@@ -1298,6 +1309,21 @@ export type OneTimeCode = {
   "code": string;
 };
 
+export type Overspend = {
+  "capability": string;
+  "causes": Array<OverspendCause>;
+  "complete": boolean;
+  "passed": Integer;
+  "period_start": string;
+};
+
+export type OverspendCause = {
+  "calls": Integer;
+  "cause": "input" | "output" | "tools" | "price" | "unreserved" | "other";
+  "overrun": Integer;
+  "passed": Integer;
+};
+
 export type Owner = {
   "email": string;
   "id": string;
@@ -1383,6 +1409,7 @@ export type Policy = {
   "read_only"?: boolean;
   "refuse_unpriced"?: boolean;
   "refuse_unpriced_tools"?: boolean;
+  "strict"?: boolean;
   "tools"?: ToolLists;
   "unbound"?: boolean;
   "updated_at"?: string;
@@ -1476,6 +1503,7 @@ export type Provider = {
   "price_prefix"?: string;
   "priority"?: Integer;
   "project"?: string;
+  "quirks"?: Record<string, string>;
   "region"?: string;
   "translate"?: boolean;
   "updated_at"?: string;
@@ -1730,6 +1758,13 @@ export type RowCharge = {
   "percent": string;
 };
 
+export type SegmentCopies = {
+  "checked_at": string | null;
+  "short": Integer;
+  "total": Integer;
+  "unavailable": Integer;
+};
+
 export type Session = {
   "agent": string;
   "created_at": string;
@@ -1827,6 +1862,7 @@ export type Statement = {
   "to": string;
   "totals": Array<StatementTotal>;
   "usage": Array<StatementUsage>;
+  "written_off"?: Array<WriteOff> | null;
 };
 
 export type StatementAdjustment = {
@@ -1861,6 +1897,7 @@ export type StatementHead = {
   "timezone": string;
   "to": string;
   "totals": Array<StatementTotal>;
+  "written_off"?: Array<WriteOff> | null;
 };
 
 export type StatementLayout = {
@@ -2040,6 +2077,7 @@ export type Trust = {
   "member_claim"?: string;
   "signing_keys"?: Array<string>;
   "subjects"?: Record<string, string>;
+  "unsafe"?: string;
   "updated_at"?: string;
 };
 
@@ -2114,3 +2152,15 @@ export type Warning = {
 };
 
 export type WarningCode = "model_unpriced" | "soft_limit_exceeded";
+
+export type WriteOff = {
+  "first_at": string;
+  "from_seq": Integer;
+  "last_at": string;
+  "through_seq": Integer;
+};
+
+export type WriteOffRequest = {
+  "reason": string;
+  "segment": string;
+};

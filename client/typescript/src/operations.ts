@@ -230,7 +230,7 @@ export class Operations extends ControlPlane {
     return this._download({ method: "POST", path: "/v1/cluster/backup/state", accept, once: true });
   }
 
-  /** Streams the response as a file. Download one segment that a backup lists; needs a backup or root token. */
+  /** Streams the response as a file. Download one segment that a backup lists; 409 if it is lost; needs a backup or root token. */
   downloadBackupSegment(query: { "consistency"?: "linearizable" | "stale"; "ledger"?: string; "through": c.Integer }, accept: "application/octet-stream" = "application/octet-stream"): AsyncGenerator<Uint8Array, void> {
     return this._download({ method: "GET", path: "/v1/cluster/backup/segment", query, accept });
   }
@@ -463,6 +463,11 @@ export class Operations extends ControlPlane {
   /** This document. */
   getOpenapi(): Promise<unknown> {
     return this._json({ method: "GET", path: "/openapi.json" });
+  }
+
+  /** Show by how much calls exceeded their reservations and the budget's limit in this period, by cause. */
+  getOverspend(account: string, id: string, query?: { "consistency"?: "linearizable" | "stale" }): Promise<c.Overspend> {
+    return this._json({ method: "GET", path: "/v1/accounts/{account}/assignments/{id}/overspend", ids: { "account": account, "id": id }, query });
   }
 
   /** Get a policy. */
@@ -800,6 +805,11 @@ export class Operations extends ControlPlane {
     return this._iterate({ method: "GET", path: "/v1/accounts/{account}/trusts", ids: { "account": account }, query });
   }
 
+  /** Iterates over the items of all pages. The account's lost ledger lines that were written off, oldest first. */
+  iterWriteOffs(account: string, query?: { "consistency"?: "linearizable" | "stale" }): AsyncGenerator<c.WriteOff, void> {
+    return this._iterate({ method: "GET", path: "/v1/accounts/{account}/ledger/write-offs", ids: { "account": account }, query });
+  }
+
   /** An account's own audit trail, newest first; streams as /v1/audit does. */
   listAccountAudit(account: string, query?: { "consistency"?: "linearizable" | "stale"; "action"?: string; "actor"?: string; "target"?: string; "outcome"?: "ok" | "refused"; "from"?: string | Date; "to"?: string | Date; "order"?: "asc" | "desc"; "limit"?: c.Integer; "after"?: string }): Promise<c.ListAuditEntry> {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/audit", ids: { "account": account }, query });
@@ -1045,6 +1055,11 @@ export class Operations extends ControlPlane {
     return this._json({ method: "GET", path: "/v1/accounts/{account}/trusts", ids: { "account": account }, query });
   }
 
+  /** The account's lost ledger lines that were written off, oldest first. */
+  listWriteOffs(account: string, query?: { "consistency"?: "linearizable" | "stale" }): Promise<c.ListWriteOff> {
+    return this._json({ method: "GET", path: "/v1/accounts/{account}/ledger/write-offs", ids: { "account": account }, query });
+  }
+
   /** Find the keys of secrets by their SHA-256, in all accounts. */
   lookUpKeys(body: c.KeyLookup, query?: { "consistency"?: "linearizable" | "stale" }): Promise<c.ListKeyMatch> {
     return this._json({ method: "POST", path: "/v1/keys/lookup", body, query });
@@ -1231,8 +1246,8 @@ export class Operations extends ControlPlane {
   }
 
   /** Remove a node; its leases stay in doubt until they are forfeited. */
-  removeNode(id: string): Promise<c.Cluster> {
-    return this._json({ method: "POST", path: "/v1/cluster/nodes/{id}/remove", ids: { "id": id }, once: true });
+  removeNode(id: string, query?: { "accept_loss"?: boolean }): Promise<c.Cluster> {
+    return this._json({ method: "POST", path: "/v1/cluster/nodes/{id}/remove", ids: { "id": id }, query, once: true });
   }
 
   /** Retry a finished delivery under the same id. */
@@ -1413,5 +1428,15 @@ export class Operations extends ControlPlane {
   /** Withdraw your own request. */
   withdrawRequest(account: string, id: string): Promise<c.Request> {
     return this._json({ method: "POST", path: "/v1/accounts/{account}/requests/{id}/withdraw", ids: { "account": account, "id": id }, once: true });
+  }
+
+  /** Accept that a file of old sums or audit entries is permanently lost. */
+  writeOffClusterSegment(body: c.WriteOffRequest): Promise<void> {
+    return this._send({ method: "POST", path: "/v1/cluster/write-offs", body, once: true });
+  }
+
+  /** Accept that a segment is permanently lost; needs an owner's permissions. */
+  writeOffSegment(account: string, body: c.WriteOffRequest): Promise<void> {
+    return this._send({ method: "POST", path: "/v1/accounts/{account}/ledger/write-offs", ids: { "account": account }, body, once: true });
   }
 }

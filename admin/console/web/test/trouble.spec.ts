@@ -21,8 +21,8 @@ test("a dead node and a lost quorum show on every page, and a reload still reads
 });
 
 test("segments that are short of copies show, and a removal that loses lines needs a second step", async ({ page }) => {
-  let segments: object | undefined;
-  await page.route((u) => u.pathname === "/v1/cluster", async (route) => route.fulfill({ json: { ...(await (await route.fetch()).json()), segments } }));
+  const shown: { segments?: object } = {};
+  await page.route((u) => u.pathname === "/v1/cluster", async (route) => route.fulfill({ json: { ...((await (await route.fetch()).json()) as object), segments: shown.segments } }));
   const removals: string[] = [];
   await page.route((u) => u.pathname.endsWith("/remove"), (route) => {
     const { search } = new URL(route.request().url());
@@ -32,7 +32,7 @@ test("segments that are short of copies show, and a removal that loses lines nee
   await signIn(page, "/acme/cluster");
   const tile = page.getByRole("region", { name: "Short of copies" });
   await expect(tile).toContainText("Unknown");
-  segments = { total: 412, short: 2, unavailable: 1, checked_at: null };
+  shown.segments = { total: 412, short: 2, unavailable: 1, checked_at: null };
   await page.reload();
   await expect(tile).toContainText("2 of 412");
   await expect(tile).toContainText("1 without any copy");

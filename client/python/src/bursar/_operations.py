@@ -194,7 +194,7 @@ class Operations(ControlPlane):
         return self._download(Operation("POST", "/v1/cluster/backup/state", accept=accept, repeatable=False))
 
     def download_backup_segment(self, *, consistency: Literal["linearizable", "stale"] | None = None, ledger: str | None = None, through: int, accept: Literal["application/octet-stream"] = "application/octet-stream") -> Iterator[bytes]:
-        """Streams the response as a file. Download one segment that a backup lists; needs a backup or root token."""
+        """Streams the response as a file. Download one segment that a backup lists; 409 if it is lost; needs a backup or root token."""
         return self._download(Operation("GET", "/v1/cluster/backup/segment", query={"consistency": consistency, "ledger": ledger, "through": through}, accept=accept))
 
     def download_ledger(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, key: str | None = None, model: str | None = None, member: str | None = None, subject: str | None = None, capability: str | None = None, event_id: str | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, unattributed: bool | None = None, unpriced: bool | None = None, uncertain: bool | None = None, basis: Literal["told", "counted", "held"] | None = None, order: Literal["asc", "desc"] | None = None, after: str | None = None, spreadsheet: bool | None = None, accept: Literal["application/x-ndjson", "text/csv"] = "application/x-ndjson") -> Iterator[bytes]:
@@ -380,6 +380,10 @@ class Operations(ControlPlane):
     def get_openapi(self) -> Any:
         """This document."""
         return self._json(Operation("GET", "/openapi.json"))
+
+    def get_overspend(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.Overspend:
+        """Show by how much calls exceeded their reservations and the budget's limit in this period, by cause."""
+        return self._json(Operation("GET", "/v1/accounts/{account}/assignments/{id}/overspend", ids={"account": account, "id": id}, query={"consistency": consistency}))
 
     def get_policy(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.Policy:
         """Get a policy."""
@@ -649,6 +653,10 @@ class Operations(ControlPlane):
         """Iterates over the items of all pages. List the issuers whose tokens an account accepts in place of API keys."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/trusts", ids={"account": account}, query={"consistency": consistency}))
 
+    def iter_write_offs(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> Iterator[c.WriteOff]:
+        """Iterates over the items of all pages. The account's lost ledger lines that were written off, oldest first."""
+        return self._iterate(Operation("GET", "/v1/accounts/{account}/ledger/write-offs", ids={"account": account}, query={"consistency": consistency}))
+
     def list_account_audit(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, action: str | None = None, actor: str | None = None, target: str | None = None, outcome: Literal["ok", "refused"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListAuditEntry:
         """An account's own audit trail, newest first; streams as /v1/audit does."""
         return self._json(Operation("GET", "/v1/accounts/{account}/audit", ids={"account": account}, query={"consistency": consistency, "action": action, "actor": actor, "target": target, "outcome": outcome, "from": from_, "to": to, "order": order, "limit": limit, "after": after}))
@@ -845,6 +853,10 @@ class Operations(ControlPlane):
         """List the issuers whose tokens an account accepts in place of API keys."""
         return self._json(Operation("GET", "/v1/accounts/{account}/trusts", ids={"account": account}, query={"consistency": consistency}))
 
+    def list_write_offs(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListWriteOff:
+        """The account's lost ledger lines that were written off, oldest first."""
+        return self._json(Operation("GET", "/v1/accounts/{account}/ledger/write-offs", ids={"account": account}, query={"consistency": consistency}))
+
     def look_up_keys(self, body: c.KeyLookup, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListKeyMatch:
         """Find the keys of secrets by their SHA-256, in all accounts."""
         return self._json(Operation("POST", "/v1/keys/lookup", query={"consistency": consistency}, body=body))
@@ -993,9 +1005,9 @@ class Operations(ControlPlane):
         """Remove a member and all their access, their own API keys included, on every node when the call returns."""
         self._send(Operation("DELETE", "/v1/accounts/{account}/members/{id}", ids={"account": account, "id": id}))
 
-    def remove_node(self, id: str) -> c.Cluster:
+    def remove_node(self, id: str, *, accept_loss: bool | None = None) -> c.Cluster:
         """Remove a node; its leases stay in doubt until they are forfeited."""
-        return self._json(Operation("POST", "/v1/cluster/nodes/{id}/remove", ids={"id": id}, repeatable=False))
+        return self._json(Operation("POST", "/v1/cluster/nodes/{id}/remove", ids={"id": id}, query={"accept_loss": accept_loss}, repeatable=False))
 
     def replay_delivery(self, account: str, id: str, delivery: str) -> c.Delivery:
         """Retry a finished delivery under the same id."""
@@ -1140,6 +1152,14 @@ class Operations(ControlPlane):
     def withdraw_request(self, account: str, id: str) -> c.Request:
         """Withdraw your own request."""
         return self._json(Operation("POST", "/v1/accounts/{account}/requests/{id}/withdraw", ids={"account": account, "id": id}, repeatable=False))
+
+    def write_off_cluster_segment(self, body: c.WriteOffRequest) -> None:
+        """Accept that a file of old sums or audit entries is permanently lost."""
+        self._send(Operation("POST", "/v1/cluster/write-offs", body=body, repeatable=False))
+
+    def write_off_segment(self, account: str, body: c.WriteOffRequest) -> None:
+        """Accept that a segment is permanently lost; needs an owner's permissions."""
+        self._send(Operation("POST", "/v1/accounts/{account}/ledger/write-offs", ids={"account": account}, body=body, repeatable=False))
 
 
 class AsyncOperations(AsyncControlPlane):
@@ -1324,7 +1344,7 @@ class AsyncOperations(AsyncControlPlane):
         return self._download(Operation("POST", "/v1/cluster/backup/state", accept=accept, repeatable=False))
 
     def download_backup_segment(self, *, consistency: Literal["linearizable", "stale"] | None = None, ledger: str | None = None, through: int, accept: Literal["application/octet-stream"] = "application/octet-stream") -> AsyncIterator[bytes]:
-        """Streams the response as a file. Download one segment that a backup lists; needs a backup or root token."""
+        """Streams the response as a file. Download one segment that a backup lists; 409 if it is lost; needs a backup or root token."""
         return self._download(Operation("GET", "/v1/cluster/backup/segment", query={"consistency": consistency, "ledger": ledger, "through": through}, accept=accept))
 
     def download_ledger(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, entity: str | None = None, key: str | None = None, model: str | None = None, member: str | None = None, subject: str | None = None, capability: str | None = None, event_id: str | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, unattributed: bool | None = None, unpriced: bool | None = None, uncertain: bool | None = None, basis: Literal["told", "counted", "held"] | None = None, order: Literal["asc", "desc"] | None = None, after: str | None = None, spreadsheet: bool | None = None, accept: Literal["application/x-ndjson", "text/csv"] = "application/x-ndjson") -> AsyncIterator[bytes]:
@@ -1510,6 +1530,10 @@ class AsyncOperations(AsyncControlPlane):
     async def get_openapi(self) -> Any:
         """This document."""
         return await self._json(Operation("GET", "/openapi.json"))
+
+    async def get_overspend(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.Overspend:
+        """Show by how much calls exceeded their reservations and the budget's limit in this period, by cause."""
+        return await self._json(Operation("GET", "/v1/accounts/{account}/assignments/{id}/overspend", ids={"account": account, "id": id}, query={"consistency": consistency}))
 
     async def get_policy(self, account: str, id: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.Policy:
         """Get a policy."""
@@ -1779,6 +1803,10 @@ class AsyncOperations(AsyncControlPlane):
         """Iterates over the items of all pages. List the issuers whose tokens an account accepts in place of API keys."""
         return self._iterate(Operation("GET", "/v1/accounts/{account}/trusts", ids={"account": account}, query={"consistency": consistency}))
 
+    def iter_write_offs(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> AsyncIterator[c.WriteOff]:
+        """Iterates over the items of all pages. The account's lost ledger lines that were written off, oldest first."""
+        return self._iterate(Operation("GET", "/v1/accounts/{account}/ledger/write-offs", ids={"account": account}, query={"consistency": consistency}))
+
     async def list_account_audit(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None, action: str | None = None, actor: str | None = None, target: str | None = None, outcome: Literal["ok", "refused"] | None = None, from_: str | datetime | None = None, to: str | datetime | None = None, order: Literal["asc", "desc"] | None = None, limit: int | None = None, after: str | None = None) -> c.ListAuditEntry:
         """An account's own audit trail, newest first; streams as /v1/audit does."""
         return await self._json(Operation("GET", "/v1/accounts/{account}/audit", ids={"account": account}, query={"consistency": consistency, "action": action, "actor": actor, "target": target, "outcome": outcome, "from": from_, "to": to, "order": order, "limit": limit, "after": after}))
@@ -1975,6 +2003,10 @@ class AsyncOperations(AsyncControlPlane):
         """List the issuers whose tokens an account accepts in place of API keys."""
         return await self._json(Operation("GET", "/v1/accounts/{account}/trusts", ids={"account": account}, query={"consistency": consistency}))
 
+    async def list_write_offs(self, account: str, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListWriteOff:
+        """The account's lost ledger lines that were written off, oldest first."""
+        return await self._json(Operation("GET", "/v1/accounts/{account}/ledger/write-offs", ids={"account": account}, query={"consistency": consistency}))
+
     async def look_up_keys(self, body: c.KeyLookup, *, consistency: Literal["linearizable", "stale"] | None = None) -> c.ListKeyMatch:
         """Find the keys of secrets by their SHA-256, in all accounts."""
         return await self._json(Operation("POST", "/v1/keys/lookup", query={"consistency": consistency}, body=body))
@@ -2123,9 +2155,9 @@ class AsyncOperations(AsyncControlPlane):
         """Remove a member and all their access, their own API keys included, on every node when the call returns."""
         await self._send(Operation("DELETE", "/v1/accounts/{account}/members/{id}", ids={"account": account, "id": id}))
 
-    async def remove_node(self, id: str) -> c.Cluster:
+    async def remove_node(self, id: str, *, accept_loss: bool | None = None) -> c.Cluster:
         """Remove a node; its leases stay in doubt until they are forfeited."""
-        return await self._json(Operation("POST", "/v1/cluster/nodes/{id}/remove", ids={"id": id}, repeatable=False))
+        return await self._json(Operation("POST", "/v1/cluster/nodes/{id}/remove", ids={"id": id}, query={"accept_loss": accept_loss}, repeatable=False))
 
     async def replay_delivery(self, account: str, id: str, delivery: str) -> c.Delivery:
         """Retry a finished delivery under the same id."""
@@ -2270,3 +2302,11 @@ class AsyncOperations(AsyncControlPlane):
     async def withdraw_request(self, account: str, id: str) -> c.Request:
         """Withdraw your own request."""
         return await self._json(Operation("POST", "/v1/accounts/{account}/requests/{id}/withdraw", ids={"account": account, "id": id}, repeatable=False))
+
+    async def write_off_cluster_segment(self, body: c.WriteOffRequest) -> None:
+        """Accept that a file of old sums or audit entries is permanently lost."""
+        await self._send(Operation("POST", "/v1/cluster/write-offs", body=body, repeatable=False))
+
+    async def write_off_segment(self, account: str, body: c.WriteOffRequest) -> None:
+        """Accept that a segment is permanently lost; needs an owner's permissions."""
+        await self._send(Operation("POST", "/v1/accounts/{account}/ledger/write-offs", ids={"account": account}, body=body, repeatable=False))

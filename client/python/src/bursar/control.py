@@ -218,6 +218,7 @@ Adjustment = TypedDict("Adjustment", {
     "counts_as": NotRequired[dict[str, int]],
     "dry_run": NotRequired[bool],
     "event_id": str,
+    "event_seq": NotRequired[int],
     "id": NotRequired[str],
     "kind": Literal["void", "adjust", "reprice"],
     "price_version": NotRequired[int],
@@ -501,6 +502,7 @@ CheckResponse = TypedDict("CheckResponse", {
     "bound_to": NotRequired[str],
     "chain": NotRequired[list[ChainRow] | None],
     "code": DecisionCode,
+    "concurrency_limited": NotRequired[bool],
     "costly_reasoning": NotRequired[bool],
     "denied_by": NotRequired[Denial],
     "derived": NotRequired[dict[str, int]],
@@ -520,6 +522,7 @@ CheckResponse = TypedDict("CheckResponse", {
     "request_url": NotRequired[str],
     "reservation": NotRequired[str],
     "retry_after_ms": NotRequired[int],
+    "strict": NotRequired[bool],
     "tool_lists": NotRequired[list[ToolLists] | None],
     "warnings": NotRequired[list[Warning] | None],
 })
@@ -538,6 +541,13 @@ ClusterNode = TypedDict("ClusterNode", {
     "voter": bool,
 })
 
+SegmentCopies = TypedDict("SegmentCopies", {
+    "checked_at": str | None,
+    "short": int,
+    "total": int,
+    "unavailable": int,
+})
+
 Cluster = TypedDict("Cluster", {
     "applied": int,
     "cluster_version": int,
@@ -546,6 +556,7 @@ Cluster = TypedDict("Cluster", {
     "leader": str | None,
     "members": list[ClusterNode],
     "node": str,
+    "segments": NotRequired[SegmentCopies],
     "state": str,
     "term": int,
 })
@@ -1101,6 +1112,7 @@ LedgerSegment = TypedDict("LedgerSegment", {
     "last_line_hash": str,
     "name": str,
     "through": int,
+    "written_off": NotRequired[bool],
 })
 
 VerifiedRows = TypedDict("VerifiedRows", {
@@ -1109,6 +1121,13 @@ VerifiedRows = TypedDict("VerifiedRows", {
     "index_rows": int,
     "statements": int,
     "sums": int,
+})
+
+WriteOff = TypedDict("WriteOff", {
+    "first_at": str,
+    "from_seq": int,
+    "last_at": str,
+    "through_seq": int,
 })
 
 LedgerVerification = TypedDict("LedgerVerification", {
@@ -1125,6 +1144,7 @@ LedgerVerification = TypedDict("LedgerVerification", {
     "lines": int,
     "unchecked": VerifiedRows,
     "valid": bool,
+    "written_off": NotRequired[list[WriteOff] | None],
 })
 
 ListAccount = TypedDict("ListAccount", {
@@ -1384,6 +1404,7 @@ Policy = TypedDict("Policy", {
     "read_only": NotRequired[bool],
     "refuse_unpriced": NotRequired[bool],
     "refuse_unpriced_tools": NotRequired[bool],
+    "strict": NotRequired[bool],
     "tools": NotRequired[ToolLists],
     "unbound": NotRequired[bool],
     "updated_at": NotRequired[str],
@@ -1416,6 +1437,7 @@ Provider = TypedDict("Provider", {
     "price_prefix": NotRequired[str],
     "priority": NotRequired[int],
     "project": NotRequired[str],
+    "quirks": NotRequired[dict[str, str]],
     "region": NotRequired[str],
     "translate": NotRequired[bool],
     "updated_at": NotRequired[str],
@@ -1589,6 +1611,7 @@ StatementHead = TypedDict("StatementHead", {
     "timezone": str,
     "to": str,
     "totals": list[StatementTotal],
+    "written_off": NotRequired[list[WriteOff] | None],
 })
 
 ListStatementHead = TypedDict("ListStatementHead", {
@@ -1678,6 +1701,7 @@ Trust = TypedDict("Trust", {
     "member_claim": NotRequired[str],
     "signing_keys": NotRequired[list[str]],
     "subjects": NotRequired[dict[str, str]],
+    "unsafe": NotRequired[str],
     "updated_at": NotRequired[str],
 })
 
@@ -1695,6 +1719,11 @@ UsageSum = TypedDict("UsageSum", {
 
 ListUsageSum = TypedDict("ListUsageSum", {
     "items": list[UsageSum],
+    "next": str | None,
+})
+
+ListWriteOff = TypedDict("ListWriteOff", {
+    "items": list[WriteOff],
     "next": str | None,
 })
 
@@ -1764,6 +1793,21 @@ NewPassword = TypedDict("NewPassword", {
 
 OneTimeCode = TypedDict("OneTimeCode", {
     "code": str,
+})
+
+OverspendCause = TypedDict("OverspendCause", {
+    "calls": int,
+    "cause": Literal["input", "output", "tools", "price", "unreserved", "other"],
+    "overrun": int,
+    "passed": int,
+})
+
+Overspend = TypedDict("Overspend", {
+    "capability": str,
+    "causes": list[OverspendCause],
+    "complete": bool,
+    "passed": int,
+    "period_start": str,
 })
 
 PasswordReset = TypedDict("PasswordReset", {
@@ -2043,6 +2087,7 @@ Statement = TypedDict("Statement", {
     "to": str,
     "totals": list[StatementTotal],
     "usage": list[StatementUsage],
+    "written_off": NotRequired[list[WriteOff] | None],
 })
 
 StoredPrices = TypedDict("StoredPrices", {
@@ -2115,4 +2160,9 @@ VerifyProgress = TypedDict("VerifyProgress", {
 VerifyReport = TypedDict("VerifyReport", {
     "progress": NotRequired[VerifyProgress],
     "result": NotRequired[LedgerVerification],
+})
+
+WriteOffRequest = TypedDict("WriteOffRequest", {
+    "reason": str,
+    "segment": str,
 })

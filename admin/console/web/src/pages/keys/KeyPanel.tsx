@@ -110,7 +110,7 @@ function Rotate({ of: k, close }: { of: Key; close: () => void }) {
   const rotate = useChange((_: void, a) => take(api.POST("/v1/accounts/{account}/keys/{id}/rotate", { params: { path: { account: a, id: k.id! } }, body })));
   return (
     <Modal opened onClose={close} title={`Rotate “${k.name}”`} size={rotate.data ? "xl" : "md"} closeOnClickOutside={!rotate.data} closeOnEscape={!rotate.data} closeButtonProps={{ "aria-label": "Close" }}>
-      {rotate.data ? <Secret secret={rotate.data.secret!} close={close} /> : (
+      {rotate.data ? <Secret secret={rotate.data.secret} close={close} /> : (
         <form onSubmit={(e) => { e.preventDefault(); rotate.mutate(); }}>
           <Stack gap="sm">
             <Text size="sm">The key gets a new secret, and keeps its budgets and spend. Its child keys stop working.</Text>

@@ -15,7 +15,7 @@ export function KeyStep({ again, next }: { again: boolean; next: (secret: string
     const { items } = await take(api.GET("/v1/accounts/{account}/entities/{id}/children", { params: { path: { account, id: account } } }));
     const entity = items.some((e) => e.id === firstProject) ? firstProject : account;
     return take(api.POST("/v1/accounts/{account}/keys", { params: { path: { account } }, body: { name: name.trim(), entity, own: !!me.member } }));
-  }, (key) => next(key.secret!));
+  }, (key) => next(key.secret));
   const about = again ? "A key’s secret is shown only once, so the test call needs another key. You can revoke unused ones on the Keys page."
     : `Use it in place of the provider’s key.${me.member ? " It is your own, so its calls count against your budget." : ""}`;
   return (
