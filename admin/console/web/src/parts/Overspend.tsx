@@ -23,12 +23,12 @@ export function Overspend({ budget: b }: { budget: Balance }) {
   if (!enabled || !data?.causes.length) return null;
   return (
     <dl className="parts" aria-label="Overspend">
-      <div><dt>Over the limit{data.complete ? null : <small>Causes are from the latest calls</small>}</dt><dd>{show(b.capability, data.passed)}</dd></div>
+      <div><dt>Over the limit{data.complete ? null : <small> Causes are from the latest calls</small>}</dt><dd>{show(b.capability, data.passed)}</dd></div>
       {data.causes.map((c) => (
         <div key={c.cause}>
-          <dt>
+          <dt style={{ paddingLeft: 14, display: "block" }}>
             {CAUSES[c.cause]}
-            {Number(c.calls) > 0 && <small>{Number(c.calls) === 1 ? "1 call" : `${c.calls} calls`}{Number(c.overrun) > 0 && `, ${show(b.capability, c.overrun)} beyond what was reserved`}</small>}
+            {Number(c.calls) > 0 && <small style={{ display: "block" }}>{Number(c.calls) === 1 ? "1 call" : `${c.calls} calls`}{Number(c.overrun) > 0 && `, ${show(b.capability, c.overrun)} beyond what was reserved`}</small>}
           </dt>
           <dd>{show(b.capability, c.passed)}</dd>
         </div>
