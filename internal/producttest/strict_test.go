@@ -73,14 +73,14 @@ func (t *tenant) spendAll(seed uint64, faults bool) {
 		agents.Go(func() {
 			random := rand.New(rand.NewPCG(seed, agent))
 			api := clientAPIs[[]string{"chat", "responses", "messages"}[agent%3]]
-			for range 100 {
+			for call := range 100 {
 				body := object{"stream": random.IntN(3) > 0}
 				if limit := []int{0, 4000, 32_000}[random.IntN(3)]; limit > 0 || api.limit == "max_tokens" && agent%3 > 0 {
 					body[api.limit] = cmp.Or(limit, 64_000)
 				}
 				patience := time.Hour
-				if faults && random.IntN(5) == 0 {
-					patience = time.Second
+				if faults && call%3 == 0 && agent < 6 { // it leaves a stream, so that no usage is reported
+					body["stream"], patience = true, 300*time.Millisecond
 				}
 				ctx, leave := context.WithTimeout(context.Background(), patience)
 				takes := time.Duration(1200+random.IntN(800)) * time.Millisecond
@@ -119,7 +119,7 @@ func TestAProviderThatReasonsUpToItsLimitCannotPassAStrictBudget(t *testing.T) {
 				a.spendAll(uint64(seed), faults)
 				billed, used := a.provider.billed(), list[balance](a, "/balances")[0].Used
 				t.Logf("the provider bills %s and the ledger has %s, of %s", client.Dollars(billed), client.Dollars(used), client.Dollars(limit))
-				if billed > used || used > limit || !faults && (billed != used || billed < limit/100*99) {
+				if billed > used || used > limit || !faults && (billed != used || billed < limit/1000*999) {
 					t.Fail()
 				}
 			})
