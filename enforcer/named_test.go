@@ -65,3 +65,28 @@ func TestANamedEntityLoosensOnlyBelowTheKey(t *testing.T) {
 		}
 	}
 }
+
+func TestNamingAnotherKeyLoosensNothing(t *testing.T) {
+	n := newSoloNode(t)
+	n.commit(makeKey("acme", "team", "key_plain", 1))
+	n.commit(makeKey("acme", "team", "key_lab", 2))
+	pool, part := lifetimeTokens(100)[0], lifetimeTokens(90)[0]
+	pool.ID, pool.Entity, pool.Guarantee = "asg_pool", "team", true
+	part.ID, part.Entity, part.Mode = "asg_part", "key_lab", fsm.Allocated
+	n.commit(fsm.PutAssignments{Account: "acme", Items: []fsm.AssignmentPut{{Assignment: pool}, {Assignment: part}}})
+	n.policies(map[string][]string{"lab": {"key_lab"}}, access.Policy{ID: "lab", AllowUnpriced: true})
+	plain, _ := testSecret(1)
+	lab, _ := testSecret(2)
+	for who, loosens := range map[string]bool{
+		`"key":"` + plain + `","entities":["key_lab"]`:    false,
+		`"key":"` + lab + `","entities":["key_plain"]`:    true,
+		`"key":"` + lab + `","entities":["key_lab"]`:      true,
+		`"account":"acme","entities":["alice","key_lab"]`: true,
+	} {
+		small, large := n.post("/v1/check", `{`+who+`,"usage":{"tokens":10}}`), n.post("/v1/check", `{`+who+`,"usage":{"tokens":11}}`)
+		got := []bool{large.code() == "ok", small.json["allow_unpriced"] == true}
+		if small.code() != "ok" || slices.Contains(got, !loosens) {
+			t.Errorf("%s: beyond the rest, unpriced: %v, want all %t; within the rest: %s", who, got, loosens, small.text)
+		}
+	}
+}
