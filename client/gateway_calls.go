@@ -6,6 +6,10 @@ import "context"
 type GatewaySettings struct {
 	Subjects       bool `json:"subjects"`        // every node takes subjects
 	DetectSubjects bool `json:"detect_subjects"` // see Account.DetectSubjects
+
+	// The account has budgets for these subjects, so they are detected beside Bursar-Subjects, too.
+	LimitsEndUsers bool `json:"limits_end_users,omitempty"`
+	LimitsSessions bool `json:"limits_sessions,omitempty"`
 }
 
 // GatewaySettings returns the settings of an account. A node that is too old to have any answers ErrNotFound.

@@ -209,6 +209,27 @@ func (v *View) SubjectNames(account, entity string) (names []string) {
 	return slices.Compact(names)
 }
 
+// LimitsSubject reports whether values of a subject have budgets anywhere in an account, or get them.
+func (v *View) LimitsSubject(account, name string) bool {
+	tn := v.s.accounts[account]
+	if tn == nil {
+		return false
+	}
+	for _, defaults := range tn.defaults.under {
+		for _, d := range defaults {
+			if d.Subject == name {
+				return true
+			}
+		}
+	}
+	for _, names := range tn.poolNames {
+		if slices.Contains(names, name) {
+			return true
+		}
+	}
+	return false
+}
+
 // Value is what the state knows of a subject's value at an entity.
 type Value struct {
 	Known    bool  // it has assignments

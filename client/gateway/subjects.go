@@ -45,7 +45,28 @@ func (g *Gateway) subjectsOf(r *http.Request, request *provider.Request, account
 	if err != nil || !settings.Subjects || detected && !settings.DetectSubjects {
 		return nil, err
 	}
+	if !detected && settings.DetectSubjects {
+		return withLimitedSubjects(subjects, r, request, settings)
+	}
 	return subjects, nil
+}
+
+// withLimitedSubjects adds to a header's subjects the detected ones that have budgets. Otherwise any label in the
+// header would take a call past the budget of its end user or session.
+func withLimitedSubjects(stated client.Subjects, r *http.Request, request *provider.Request, settings client.GatewaySettings) (client.Subjects, error) {
+	if !settings.LimitsEndUsers && !settings.LimitsSessions {
+		return stated, nil
+	}
+	for name, value := range detectSubjects(r, request) {
+		limited := name == client.SubjectEndUser && settings.LimitsEndUsers || name == client.SubjectSession && settings.LimitsSessions
+		if limited && stated[name] == "" {
+			stated[name] = value
+		}
+	}
+	if len(stated) > client.MaxSubjects {
+		return nil, badBody("%s and the request's end user and session are more than %d subjects together. Send fewer.", headerSubjects, client.MaxSubjects)
+	}
+	return stated, nil
 }
 
 // statedSubjects reads headerSubjects. It applies the ledger's limits before the call is made.

@@ -110,3 +110,29 @@ func FuzzStatedSubjects(f *testing.F) {
 		}
 	})
 }
+
+func TestALabelTakesNoCallPastTheBudgetOfItsEndUser(t *testing.T) {
+	r := newRig(t, 0, demo.Options{}, nil)
+	r.node.set(func(n *node) {
+		n.settings = &client.GatewaySettings{Subjects: true, DetectSubjects: true, LimitsEndUsers: true}
+	})
+	post := func(header string) (int, http.Header, string) {
+		return r.post("/v1/chat/completions", `{"model":"m","user":"u-1",`+ask+`}`, "Session-Id", "s", headerSubjects, header)
+	}
+	for i, c := range []struct {
+		header string
+		want   client.Subjects
+	}{{"task=1", client.Subjects{"task": "1", "end_user": "u-1"}}, {"end_user=u-2", client.Subjects{"end_user": "u-2"}}} {
+		_, h, _ := post(c.header)
+		if got := r.lineOf(h, i+1).Subjects; !cmp.Equal(got, c.want) {
+			t.Errorf("%s: recorded with %v, want %v", c.header, got, c.want)
+		}
+	}
+	var full []string
+	for i := range client.MaxSubjects {
+		full = append(full, strings.Repeat("a", i+1)+"=1")
+	}
+	if status, _, body := post(strings.Join(full, ",")); status != http.StatusBadRequest {
+		t.Errorf("a header that leaves no room for the end user: %d %s", status, body)
+	}
+}

@@ -19,7 +19,10 @@ const (
 func (s *server) settings(r *request) *problem {
 	return s.query(r, func(v *fsm.View, q client.GatewayQuery) any {
 		kept := v.Version() >= fsm.Version3
-		return client.GatewaySettings{Subjects: kept, DetectSubjects: kept && !gateway.Of(v).Settings(q.Account).NoDetection}
+		return client.GatewaySettings{
+			Subjects: kept, DetectSubjects: kept && !gateway.Of(v).Settings(q.Account).NoDetection,
+			LimitsEndUsers: v.LimitsSubject(q.Account, client.SubjectEndUser), LimitsSessions: v.LimitsSubject(q.Account, client.SubjectSession),
+		}
 	})
 }
 

@@ -106,7 +106,7 @@ func (c *accountSignInCmd) Run(ctx context.Context, k *kong.Context) error {
 
 type accountSetCmd struct {
 	Account        string `arg:"" help:"ID of the account."`
-	DetectSubjects *bool  `negatable:"" env:"-" help:"Take end_user from request bodies and session from the headers of coding agents, unless a request has Bursar-Subjects. On for a new account."`
+	DetectSubjects *bool  `negatable:"" env:"-" help:"Take end_user from request bodies and session from the headers of coding agents, but beside Bursar-Subjects only if they have budgets. On for a new account."`
 	AdminFlags
 }
 
