@@ -69,6 +69,9 @@ func (v *Verifier) match(ctx context.Context, token *jwt.Token, trusts []*trust.
 		return signed[at], nil
 	}
 	c := mismatch(signed[0], claims)
+	if unverifiedEmail(signed[0], c, claims) {
+		return nil, refuse("its email is not verified", signed[0]).about(claims, "")
+	}
 	return nil, refuse(noMatch, signed[0]).about(claims, "its claim %s is %.200q, which does not match %q", c.Name, claims.Texts(c.Name), c.Value)
 }
 
@@ -122,11 +125,18 @@ func (v *Verifier) checkTimes(claims jwt.Claims) *refusal {
 // mismatch returns the first condition of a trust that the claims do not meet, or nil.
 func mismatch(x *trust.Trust, claims jwt.Claims) *trust.Pair {
 	for i, c := range x.Claims {
-		if !slices.ContainsFunc(claims.Texts(c.Name), func(value string) bool { return modelname.MatchCase(c.Value, value) }) {
+		matches := slices.ContainsFunc(claims.Texts(c.Name), func(value string) bool { return modelname.MatchCase(c.Value, value) })
+		if !matches || unverifiedEmail(x, &c, claims) {
 			return &x.Claims[i]
 		}
 	}
 	return nil
+}
+
+// unverifiedEmail reports whether a condition is about an email that may be another's. At a public issuer, anybody
+// can give any address until it is verified.
+func unverifiedEmail(x *trust.Trust, c *trust.Pair, claims jwt.Claims) bool {
+	return c.Name == "email" && x.HasPublicIssuer() && claims.Text("email_verified") == "false"
 }
 
 // missing refuses a token that lacks a claim.

@@ -47,7 +47,12 @@ var google = publicIssuer{
 }
 
 // ownerClaims has the public issuers. GitHub's job_workflow_ref and actor are missing on purpose: anybody's workflow can
-// call a public workflow, and can be triggered by another person.
+// call a public workflow, and can be triggered by another person. The claims are from:
+//
+//	https://docs.github.com/en/actions/reference/security/oidc
+//	https://buildkite.com/docs/agent/cli/reference/oidc
+//	https://developers.google.com/identity/openid-connect/openid-connect
+//	https://cloud.google.com/compute/docs/instances/verifying-instance-identity
 var ownerClaims = map[string]publicIssuer{
 	"https://token.actions.githubusercontent.com": {
 		example: `{"repository_owner_id":"123456"}`,
@@ -77,6 +82,12 @@ var ownerClaims = map[string]publicIssuer{
 			"terraform_full_workspace": organization, "sub": organization,
 		},
 	},
+}
+
+// HasPublicIssuer reports whether anybody can get a token from the trust's issuer.
+func (x *Trust) HasPublicIssuer() bool {
+	_, public := ownerClaims[x.Issuer]
+	return public
 }
 
 // Unsafe says why strangers can get tokens that a trust accepts, and how to change that. It returns "" if they cannot.
