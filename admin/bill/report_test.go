@@ -17,10 +17,11 @@ func TestAReportThatCouldBeMisreadIsRefused(t *testing.T) {
 		{`false`, `true`, "not a cost report"},
 		{`"has_more"`, `"more"`, "not a cost report"},
 		{`"data"`, `"error"`, "not a cost report"},
+		{`"data"`, `"padding":[` + strings.Repeat("0,", maxReportValues) + `0],"data"`, "not a cost report"},
 	} {
 		s := Sheet{Days: options().Days}
 		if _, err := s.OpenAIPage([]byte(strings.Replace(reportPage, c[0], c[1], 1))); err == nil || !strings.Contains(err.Error(), c[2]) {
-			t.Errorf("%s for %s: %v, want %q", c[1], c[0], err, c[2])
+			t.Errorf("%.40s for %s: %v, want %q", c[1], c[0], err, c[2])
 		}
 	}
 }

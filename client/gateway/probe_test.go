@@ -140,3 +140,12 @@ func FuzzModelIDs(f *testing.F) {
 		}
 	})
 }
+
+func TestAListOfModelsIsBoundedBeforeItIsDecoded(t *testing.T) {
+	for values, want := range map[int]bool{10: true, maxListValues: false} {
+		list := `{"object":"list","data":[{"id":"small","padding":[` + strings.Repeat("0,", values) + `0]}]}`
+		if _, ok := modelIDs([]byte(list)); ok != want {
+			t.Errorf("a list with %d values is read: %t", values, ok)
+		}
+	}
+}

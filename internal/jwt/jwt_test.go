@@ -86,6 +86,7 @@ func TestKeySetsKeepOnlyPublicKeysForSignatures(t *testing.T) {
 	}
 	for name, text := range map[string][]byte{
 		"a private key": set(private), "a secret": set(private.Public(), jose.JSONWebKey{Key: []byte("0123456789abcdef0123456789abcdef")}), "no key": set(), "no JSON": []byte("<html>"),
+		"too many values": set(private.Public(), make([]int, 20_000)),
 	} {
 		if _, err := ParseKeys(text); err == nil {
 			t.Errorf("%s is accepted", name)

@@ -180,6 +180,7 @@ func TestFailureSaysWhyWithoutASecret(t *testing.T) {
 		{302, "", "the token service responded with 302"},
 		{200, `{"error":"invalid_client","error_description":"invented-secret is wrong"}`, errNoToken.Reason},
 		{200, `{"access_token":"invented-secret\r\nX: y"}`, errNoToken.Reason},
+		{200, `{"access_token":"a","padding":[` + strings.Repeat("0,", maxValues) + `0]}`, errNoToken.Reason},
 		{200, `{"access_token":"a","expires_in":-1}`, "the token service gave a token that has expired"},
 		{200, `<html>invented-secret`, "no token could be obtained"},
 	} {

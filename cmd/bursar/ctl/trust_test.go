@@ -1,0 +1,61 @@
+package ctl
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"github.com/bursar-dev/bursar/client"
+)
+
+const gitHubIssuer = "https://token.actions.githubusercontent.com"
+
+// withUnsafeTrust has the trust old, which any repository's main branch passes.
+func withUnsafeTrust(t *testing.T, warnings *strings.Builder) *Conn {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path != "/v1/accounts/acme/trusts/old" {
+			w.Header().Set("Content-Type", "application/problem+json")
+			w.WriteHeader(http.StatusNotFound)
+			fmt.Fprint(w, `{"status":404,"code":"not_found"}`)
+			return
+		}
+		w.Header().Set("Content-Type", "application/json")
+		fmt.Fprintf(w, `{"id":"old","issuer":%q,"audience":"a","claims":{"ref":"refs/heads/main"},"key":"key_1","unsafe":"claims leave the owner open"}`, gitHubIssuer)
+	}))
+	t.Cleanup(server.Close)
+	a, err := client.NewAdmin([]string{server.URL}, "bt_test")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(a.Close)
+	return &Conn{Admin: a, warnings: warnings}
+}
+
+func TestWritingAnUnsafeTrustAgainWarns(t *testing.T) {
+	var warnings strings.Builder
+	_, err := putTrust(t.Context(), withUnsafeTrust(t, &warnings), "acme", client.Trust{ID: "old"})
+	if want := "bursar: warning: trust old is unsafe: claims leave the owner open\n"; err != nil || warnings.String() != want {
+		t.Errorf("%v, and the warnings %q; want %q", err, warnings.String(), want)
+	}
+}
+
+func TestAFileMayHaveAnUnsafeTrustOnlyAsItIsStored(t *testing.T) {
+	s := withUnsafeTrust(t, new(strings.Builder))
+	for _, c := range []struct {
+		id, claim, pattern string
+		refused            bool
+	}{
+		{"old", "ref", "refs/heads/main", false},
+		{"old", "ref", "refs/heads/*", true},
+		{"new", "ref", "refs/heads/main", true},
+		{"new", "repository_owner_id", "123", false},
+	} {
+		check := &fileCheck{Conn: s}
+		check.trust(t.Context(), "trust", &accountSpec{ID: "acme"}, &trustSpec{ID: c.id, Issuer: gitHubIssuer, Audience: "a", Key: "key_1", Claims: map[string]string{c.claim: c.pattern}})
+		if got := fmt.Sprint(check.problems); strings.Contains(got, "whose tokens pass") != c.refused {
+			t.Errorf("%+v: %s", c, got)
+		}
+	}
+}
