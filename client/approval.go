@@ -27,6 +27,24 @@ func (c *Client) AwaitedApproval(ctx context.Context, q ApprovalQuery) (out Appr
 	return out, err
 }
 
+// CancellationQuery is about a tool call that may be waiting for approval at any gateway. It is for gateways.
+type CancellationQuery struct {
+	Account string `json:"account"`
+	Key     string `json:"key"`              // the id of the call's API key
+	Call    string `json:"call"`             // tells the call from the key's others
+	Cancel  bool   `json:"cancel,omitempty"` // its client cancels it now; false: this only asks
+	AgeMS   int64  `json:"age_ms,omitempty"` // since the call arrived; an earlier cancellation does not count
+}
+
+// Cancellation records that a tool call is cancelled, or asks whether it is. A node of 0.4.0 answers ErrNotFound.
+func (c *Client) Cancellation(ctx context.Context, q CancellationQuery) (cancelled bool, err error) {
+	var out struct {
+		Cancelled bool `json:"cancelled"`
+	}
+	err = c.forGateway(ctx, "cancellation", q, &out)
+	return out.Cancelled, err
+}
+
 // StoppedBy returns the budget that has cut the call off, or nil. Call it once the response has ended.
 func (g *Governed) StoppedBy() *Denial {
 	if g.Failure() != string(CodeBudgetExhausted) {

@@ -25,7 +25,7 @@ const (
 
 	maxModelWait = 30 * time.Minute // the most that a policy can say
 	// maxToolWait leaves a tool half of the minute after which MCP's SDKs give up. They keep the request open, and
-	// their cancellation may reach another gateway.
+	// their cancellation may be lost.
 	maxToolWait = 30 * time.Second
 )
 

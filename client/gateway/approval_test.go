@@ -22,6 +22,8 @@ type approver struct {
 	mu       sync.Mutex
 	approved bool
 	asked    []client.ApprovalQuery
+
+	cancelled []string // the calls that any gateway has reported
 }
 
 // waitForApproval starts the rig's gateway again, at a node with an approver.
@@ -43,6 +45,10 @@ func (a *approver) ServeHTTP(w http.ResponseWriter, q *http.Request) {
 		json.NewEncoder(w).Encode(id)
 		return
 	}
+	if q.URL.Path == "/v1/gateway/cancellation" {
+		a.cancellation(w, q)
+		return
+	}
 	if q.URL.Path != "/v1/gateway/approval" {
 		a.node.serve(w, q)
 		return
@@ -54,6 +60,18 @@ func (a *approver) ServeHTTP(w http.ResponseWriter, q *http.Request) {
 	a.asked = append(a.asked, query)
 	w.Header().Set("Content-Type", "application/json")
 	json.NewEncoder(w).Encode(client.ApprovalState{WaitMS: 540_000, CheckAgain: a.approved, Request: "req_1", State: "pending"})
+}
+
+func (a *approver) cancellation(w http.ResponseWriter, q *http.Request) {
+	var query client.CancellationQuery
+	json.NewDecoder(q.Body).Decode(&query)
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if query.Cancel {
+		a.cancelled = append(a.cancelled, query.Key+query.Call)
+	}
+	w.Header().Set("Content-Type", "application/json")
+	json.NewEncoder(w).Encode(map[string]bool{"cancelled": slices.Contains(a.cancelled, query.Key+query.Call)})
 }
 
 func (a *approver) queries() []client.ApprovalQuery {
@@ -158,10 +176,32 @@ func TestOnlyItsOwnCancellationEndsAWaitingToolCall(t *testing.T) {
 				r.send(`{"jsonrpc":"2.0","method":"notifications/cancelled","params":{"requestId":`+c.requestID+`}}`, "Authorization", "Bearer "+c.key)
 				a.approve(func() {})
 			})
+			began := time.Now()
 			_, _, body := r.send(toolCall)
+			if endsAtOnce := time.Since(began) < 3*time.Second; endsAtOnce != (c.runs == 0) {
+				r.Errorf("%+v: the call ends after %v", c, time.Since(began))
+			}
 			lines := r.ledger()
 			if len(r.toolCalls()) != c.runs || len(lines) != c.runs || strings.Contains(body, "was cancelled") != (c.runs == 0) || len(r.gateway.unsent.byID) > 0 {
 				r.Errorf("%+v: %d calls, %d lines: %s", c, len(r.toolCalls()), len(lines), body)
+			}
+		})
+	}
+}
+
+func TestAWaitingToolCallThatIsCancelledAtAnotherGatewayDoesNotRun(t *testing.T) {
+	for requestID, runs := range map[string]int{"7": 0, "8": 1} {
+		waitingTools(t, func(r *mcpRig, a *approver, _ *changing) {
+			time.AfterFunc(2500*time.Millisecond, func() {
+				r.gateway.unsent.mu.Lock()
+				clear(r.gateway.unsent.byID) // another gateway does not know the call
+				r.gateway.unsent.mu.Unlock()
+				r.send(`{"jsonrpc":"2.0","method":"notifications/cancelled","params":{"requestId":` + requestID + `}}`)
+				a.approve(func() {})
+			})
+			_, _, body := r.send(toolCall)
+			if lines := r.ledger(); len(r.toolCalls()) != runs || len(lines) != runs || strings.Contains(body, "was cancelled") != (runs == 0) {
+				r.Errorf("request %s is cancelled: %d calls, %d lines: %s", requestID, len(r.toolCalls()), len(lines), body)
 			}
 		})
 	}

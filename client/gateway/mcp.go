@@ -84,6 +84,9 @@ func (x *mcpExchange) prepare() error {
 	defer func() { x.g.unsent.remove(x.unsent) }()
 	err := x.g.withApproval(&x.call, maxToolWait, x.try)
 	if err == nil {
+		err = x.cancelledElsewhere()
+	}
+	if err == nil {
 		x.g.unsent.remove(x.unsent) // from here on, a cancellation is for the server
 		err = x.givenUp()
 	}

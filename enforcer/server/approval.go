@@ -57,10 +57,7 @@ func approvalState(v *fsm.View, q *client.ApprovalQuery, now int64) (out client.
 	if key == nil {
 		return out, nil
 	}
-	var wait int64
-	for p := range access.Of(v).Enforced(v, q.Account, key.ID) {
-		wait = max(wait, p.WaitForApproval)
-	}
+	wait := longestWait(v, key)
 	if wait == 0 || !raisable(v, key, &q.Refusal) {
 		return out, nil
 	}
@@ -98,6 +95,14 @@ func approvalState(v *fsm.View, q *client.ApprovalQuery, now int64) (out client.
 		ID: requests.IDPrefix + ulid.Make().String(), Account: q.Account, Number: a.Num, Limit: v.LimitOf(a), Until: end,
 		Amount: amountToRequest(refuser, &b, q.Refusal.Requested), By: by, ByType: "key", KeyOwner: key.Member,
 	}
+}
+
+// longestWait returns how many milliseconds a key's policies let its calls wait for approval.
+func longestWait(v *fsm.View, key *access.Key) (wait int64) {
+	for p := range access.Of(v).Enforced(v, key.Account, key.ID) {
+		wait = max(wait, p.WaitForApproval)
+	}
+	return wait
 }
 
 // raisable reports whether a key's calls may request more of the budget that refused one. Nobody decides about an

@@ -16,6 +16,7 @@
 //	gateway_calls.go          an account's settings for gateways, and the refusals that they report
 //	facts.go                  what the price book says about a model, for gateways that translate
 //	approval.go               calls that wait for a request for more
+//	cancellation.go           waiting tool calls that are cancelled at another gateway
 //	gateway_reports.go        other stored objects, exposed keys, and how providers fare
 //	encode*.go, problem.go    answers and errors
 //	openapi.go                the OpenAPI document, from openapi.yaml

@@ -309,6 +309,8 @@ func (s *server) route(ctx *fasthttp.RequestCtx) *problem {
 		return s.post(ctx, account, at, (*server).objects)
 	case pathApproval:
 		return s.post(ctx, account, at, (*server).approval)
+	case pathCancellation:
+		return s.post(ctx, account, at, (*server).cancellation)
 	case pathExposed:
 		return s.post(ctx, account, at, (*server).exposed)
 	case pathProviderHealth:

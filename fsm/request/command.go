@@ -12,10 +12,15 @@ type Command struct {
 	Make   *Request `msgpack:"m,omitempty"`
 	Decide *Decide  `msgpack:"d,omitempty"`
 	File   *Request `msgpack:"f,omitempty"` // Make for waiting calls; see waiting.go
+
+	Cancel *Cancellation `msgpack:"c,omitempty"` // of a tool call that may be waiting; see cancelled.go
 }
 
 // Needs implements fsm.Versioned.
 func (c Command) Needs() fsm.Version {
+	if c.Cancel != nil {
+		return fsm.Version6
+	}
 	if c.File != nil {
 		return fsm.Version5
 	}
@@ -50,6 +55,8 @@ func (s *State) Plan(v fsm.ModuleView, command []byte) (fsm.Plan, *fsm.Error) {
 		return s.file(v, c.File)
 	case c.Decide != nil:
 		return s.decide(v, c.Decide)
+	case c.Cancel != nil:
+		return s.cancel(v, c.Cancel), nil
 	}
 	return fsm.Plan{}, &fsm.Error{Code: fsm.CodeCorrupt, Message: "the command is empty"}
 }

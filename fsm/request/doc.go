@@ -17,6 +17,7 @@
 //	request.go    what a request is
 //	command.go    what changes one
 //	waiting.go    the one that refused calls file, or wait for
+//	cancelled.go  waiting tool calls that their clients have given up
 //	approvers.go  who may decide one
 //	state.go      what there is
 package request

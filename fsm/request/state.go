@@ -17,6 +17,8 @@ const MaxRequests = 10_000
 type State struct {
 	accounts map[string]map[string]*Request // by account and id
 	budgets  map[uint64]map[string]*Request // the same, by assignment and id
+
+	cancelled cancellations
 }
 
 // New returns the module before its first command.

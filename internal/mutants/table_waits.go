@@ -21,6 +21,15 @@ var waitBugs = []bug{
 		in:     "client/gateway",
 	},
 	{
+		name:   "waits: a cancellation stays at its gateway",
+		breaks: "a tool call that was cancelled at another gateway runs, and is charged",
+		file:   "client/gateway/mcp_cancel.go",
+		old:    "q.Cancel = true",
+		new:    "q.Cancel = false",
+		test:   "TestAWaitingToolCallThatIsCancelledAtAnotherGatewayDoesNotRun",
+		in:     "client/gateway",
+	},
+	{
 		name:   "waits: a tool call waits as long as a model call",
 		breaks: "it runs after its client's timeout",
 		file:   "client/gateway/mcp.go",
