@@ -24,14 +24,17 @@ func (r Reach) Covers(s Setup, entity string) bool {
 // Loosens reports whether an entity that a caller names may loosen the caller's limits: the caller has no key, or
 // the entity is below that of the key.
 func (s Setup) Loosens(caller, named string) bool {
-	isKey := func(name string) bool { return s.Entities[name].Type == "key" || s.Entities[name].Type == "child" }
-	if !isKey(caller) {
+	if !s.isKey(caller) {
 		return true
 	}
-	for isKey(caller) {
+	for s.isKey(caller) {
 		caller = s.Entities[caller].Parent
 	}
 	return slices.Contains(s.Chain(named), caller)
+}
+
+func (s Setup) isKey(name string) bool {
+	return s.Entities[name].Type == "key" || s.Entities[name].Type == "child"
 }
 
 // poolOf returns the budget that b is allocated from.
@@ -51,6 +54,9 @@ func (s Setup) poolOf(b Budget) (pool Budget, ok bool) {
 func (s Setup) keptFrom(c *Call, b Budget) bool {
 	if pool, ok := s.poolOf(b); !ok || !s.Written[pool].Guarantee {
 		return false
+	}
+	if s.isKey(c.Entities[0]) && s.isKey(b.Entity) { // a key's allocation is for its own holder
+		return !slices.Contains(s.Chain(c.Entities[0]), b.Entity)
 	}
 	return !slices.ContainsFunc(c.Entities, func(named string) bool {
 		return s.Loosens(c.Entities[0], named) && slices.Contains(s.Chain(named), b.Entity)
