@@ -53,7 +53,9 @@ type oneNodeDown struct{}
 
 func (oneNodeDown) RoundTrip(r *http.Request) (*http.Response, error) {
 	if r.URL.Host == "down" {
-		httptrace.ContextClientTrace(r.Context()).GetConn("down:80")
+		if trace := httptrace.ContextClientTrace(r.Context()); trace != nil { // a probe has none
+			trace.GetConn("down:80")
+		}
 		return nil, &net.OpError{Op: "dial", Net: "tcp", Err: syscall.ECONNREFUSED}
 	}
 	return reservedByOthers{}.RoundTrip(r)
