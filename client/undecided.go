@@ -5,17 +5,18 @@ import (
 	"strings"
 )
 
-// Every 503 has the same code, so only its words say why a node could not decide. They survive forwarding between
-// nodes, and a test of package enforcer keeps them as they are.
+// A 503's reason says why a node could not decide. Nodes of 0.4.0 send none, so there its words decide.
 
 // lacksLeader reports whether a node could not decide because it hears no leader.
-func lacksLeader(err error) bool { return nodeSays(err, "this node has had no leader") }
+func lacksLeader(err error) bool { return nodeSays(err, "no_leader", "this node has had no leader") }
 
 // lacksLease reports whether a node with a leader could not get what is left of a budget.
-func lacksLease(err error) bool { return wasSlow(err) || nodeSays(err, "is with a node that is down") }
+func lacksLease(err error) bool {
+	return wasSlow(err) || nodeSays(err, "lease_unreachable", "is with a node that is down")
+}
 
 // wasSlow reports whether a node has waited in vain for the others, which may only be busy.
-func wasSlow(err error) bool { return nodeSays(err, "did not decide within wait_ms") }
+func wasSlow(err error) bool { return nodeSays(err, "timeout", "did not decide within wait_ms") }
 
 // askedOneSilentNode reports whether a request has ended at a node that did not answer, without a try at another. That
 // happens once retries are used up, as in an election, and says nothing about the other nodes.
@@ -25,7 +26,7 @@ func askedOneSilentNode(err error) bool {
 	return ok && unavailable.Tries == 1 && !answered
 }
 
-func nodeSays(err error, words string) bool {
+func nodeSays(err error, reason, words string) bool {
 	p, ok := errors.AsType[*Problem](err)
-	return ok && strings.Contains(p.Detail, words)
+	return ok && (p.Reason == reason || p.Reason == "" && strings.Contains(p.Detail, words))
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -36,7 +37,7 @@ const (
 // NoLeader is in the error of a check whose node's leader is silent.
 const NoLeader = "this node has had no leader"
 
-// Reasons why a check was not decided. Gateways tell them apart by their words; see client/undecided.go.
+// Reasons why a check was not decided. Their words must stay: gateways of 0.4.0 know only those.
 var (
 	errUndecided  = fmt.Errorf("%w: the cluster did not decide within wait_ms; retry", ErrUnavailable)
 	errLeaderless = fmt.Errorf("%w: %s for %v, and cannot check the budget; retry on another node", ErrUnavailable, NoLeader, leaderSilence)
@@ -44,6 +45,21 @@ var (
 	errInDoubt    = fmt.Errorf("%w: what is left of a budget is with a node that is down, which may have spent it; retry later", ErrUnavailable)
 	errUpgrading  = fmt.Errorf("%w: until every node is upgraded, another node decides the rest of this budget; retry on another node", ErrUnavailable)
 )
+
+// UnavailableReason returns the code of why a call was not decided, or nothing if callers need not tell it from others.
+func UnavailableReason(err error) string {
+	// Of another node's error, only the text arrives.
+	is := func(reason error) bool { return strings.Contains(err.Error(), reason.Error()) }
+	switch {
+	case is(errLeaderless):
+		return "no_leader"
+	case is(errUndecided):
+		return "timeout"
+	case is(errInDoubt):
+		return "lease_unreachable"
+	}
+	return ""
+}
 
 // wait returns how long the call may wait.
 func (e *Enforcer) wait(c *Call) time.Duration {

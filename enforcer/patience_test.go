@@ -2,6 +2,7 @@ package enforcer
 
 import (
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -139,6 +140,15 @@ func TestAMissingLeaseIsReportedInTheWordsThatGatewaysKnow(t *testing.T) {
 	for err, words := range map[error]string{errUndecided: "did not decide within wait_ms", errInDoubt: "is with a node that is down"} {
 		if !strings.Contains(err.Error(), words) {
 			t.Errorf("%q lacks %q", err, words)
+		}
+	}
+}
+
+func TestAnUndecidedCallHasAReasonAlsoFromAnotherNode(t *testing.T) {
+	for err, want := range map[error]string{errLeaderless: "no_leader", errUndecided: "timeout", errInDoubt: "lease_unreachable", errCrowded: ""} {
+		forwarded := fmt.Errorf("%w: node n2: %s", ErrUnavailable, err.Error())
+		if own, other := UnavailableReason(err), UnavailableReason(forwarded); own != want || other != want {
+			t.Errorf("%v has the reasons %q and %q, want %q", err, own, other, want)
 		}
 	}
 }

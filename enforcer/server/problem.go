@@ -17,6 +17,7 @@ type problem struct {
 	status int
 	code   string
 	detail string
+	reason string // of codeUnavailable; see enforcer.UnavailableReason
 	fields []fsm.FieldError
 }
 
@@ -95,7 +96,9 @@ func problemOf(err error, field string) *problem {
 	case errors.Is(err, enforcer.ErrOverloaded):
 		return newProblem(codeOverloaded, "this node is overloaded: retry, or use another node")
 	case errors.Is(err, enforcer.ErrUnavailable):
-		return newProblem(codeUnavailable, err.Error())
+		p = newProblem(codeUnavailable, err.Error())
+		p.reason = enforcer.UnavailableReason(err)
+		return p
 	default:
 		return newProblem(codeInternal, "an unexpected error; the node's log has it")
 	}
@@ -119,6 +122,9 @@ func (p *problem) write(ctx *fasthttp.RequestCtx) {
 	w.intField("status", int64(p.status))
 	w.stringField("code", p.code)
 	w.stringField("detail", p.detail)
+	if p.reason != "" {
+		w.stringField("reason", p.reason)
+	}
 	if len(p.fields) > 0 {
 		w.key("errors")
 		w.begin(false)
