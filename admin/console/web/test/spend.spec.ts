@@ -41,6 +41,9 @@ test("a limit is changed in place, and a second browser sees it", async ({ open,
   await dialog.getByLabel("Limit", { exact: true }).fill("12.50");
   await dialog.getByText("CLI equivalent").click();
   await expect(dialog.getByText("bursar budget set acme translator usd 12.5 --every month")).toBeVisible();
+  await dialog.getByLabel("Strict limits").check();
+  await expect(dialog.getByText("--strict && bursar policy bind acme strict-translator translator")).toBeVisible();
+  await dialog.getByLabel("Strict limits").uncheck();
   await dialog.getByRole("button", { name: "Create" }).click();
   const details = page.getByRole("complementary");
   await expect(details.getByText("$12.50").first()).toBeVisible();

@@ -13,7 +13,7 @@ import { Name } from "./Name";
 import { allocatable, Available, measures, useBudgetAbove, usePools } from "./Pool";
 import { flags, quote, Same } from "./Same";
 import { Failure } from "./Say";
-import { makeStrict, StrictBox } from "./Strict";
+import { makeStrict, StrictBox, strictCommands } from "./Strict";
 import { WhatIf } from "./WhatIf";
 
 export function NewBudget({ entity: given, close }: { entity?: string; close: () => void }) {
@@ -46,6 +46,7 @@ export function NewBudget({ entity: given, close }: { entity?: string; close: ()
     await take(api.PUT("/v1/accounts/{account}/assignments", { params: { path: { account } }, body }));
     if (strict && offersStrict) await makeStrict(account, entity);
   }, () => set({ new: undefined, entity }, { replace: true }));
+  const more = strict && offersStrict ? strictCommands(account, entity || "ENTITY") : undefined;
   const cli = `budget set ${quote(account)} ${quote(entity || "ENTITY")} ${quote(draft.capability)} ${limit === undefined ? "LIMIT" : typed(draft.capability, limit)}${flags({
     every: draft.every, timezone: timezone !== "UTC" && timezone, anchor, mode: allocation?.mode, models: draft.models.join(), soft: draft.soft, backfill: budget.backfill, "alert-thresholds": budget.alert_thresholds?.join(),
   })}`;
@@ -67,7 +68,7 @@ export function NewBudget({ entity: given, close }: { entity?: string; close: ()
             Everything below the entity shares this budget, and budgets above it apply too.
             {!place.root && <> To give each member, key or team its own, use a <To page="budgets" q={{ view: "defaults" }}>default budget</To>.</>}
           </Text>
-          <Same cli={cli} call={{ method: "PUT", path: `/v1/accounts/${account}/assignments`, body }} />
+          <Same cli={cli + (more?.cli ?? "")} further={more?.calls} call={{ method: "PUT", path: `/v1/accounts/${account}/assignments`, body }} />
         </Stack>
       </form>
     </Modal>

@@ -6,7 +6,7 @@ import { toJSON } from "../api/amount";
 import { useMe } from "../api/me";
 import { place } from "../place";
 
-type Call = { method: string; path: string; body?: unknown; data?: boolean };
+export type Call = { method: string; path: string; body?: unknown; data?: boolean };
 
 /** A word as a shell takes it. */
 export const quote = (word: string) => (/^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replace(/'/g, `'\\''`)}'`);
@@ -22,11 +22,11 @@ const curl = ({ method, path, body, data }: Call, dataPlane = "http://DATA_PLANE
   `curl -s ${method === "GET" ? "" : `-X ${method} `}${quote((data ? dataPlane : node) + path)} -H "Authorization: Bearer $BURSAR_TOKEN"${body === undefined ? "" : ` -d ${quote(toJSON(body))}`}`;
 
 /** The same as a form does, for a shell: as a command of bursar, and as the call of the API. It starts collapsed, unless it is all that a page has to offer. */
-export function Same({ cli, call, title = "CLI equivalent", open }: { cli?: string; call: Call; title?: string; open?: boolean }) {
+export function Same({ cli, call, further = [], title = "CLI equivalent", open }: { cli?: string; call: Call; further?: Call[]; title?: string; open?: boolean }) {
   const { dataPlane } = useMe();
   const [as, setAs] = useState("bursar");
   if (place.root) return null; // a customer has no shell
-  const text = cli && as === "bursar" ? `bursar ${cli}` : curl(call, dataPlane);
+  const text = cli && as === "bursar" ? `bursar ${cli}` : [call, ...further].map((one) => curl(one, dataPlane)).join(" && ");
   return (
     <details className="same" open={open}>
       <summary>{title}</summary>

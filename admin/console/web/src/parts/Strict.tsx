@@ -1,6 +1,7 @@
 // The offer of a strict policy beside a budget.
 import { Checkbox } from "@mantine/core";
 import { api, take } from "../api/client";
+import { quote, type Call } from "./Same";
 
 export const STRICT = "The gateway lowers each call's output limit to what its budgets can pay, so the provider itself stops at a hard limit.";
 
@@ -9,6 +10,19 @@ export const StrictBox = ({ checked, onChange }: { checked: boolean; onChange: (
 
 /** Each entity gets a policy of its own, because the same people must be able to change both. */
 const strictPolicyOf = (entity: string) => `strict-${entity}`.slice(0, 128);
+
+/** What makeStrict does for an entity that has no such policy yet, for a shell. cli continues a command. */
+export function strictCommands(account: string, entity: string): { cli: string; calls: Call[] } {
+  const id = strictPolicyOf(entity);
+  const [policy, path, isKey] = [`${quote(account)} ${quote(id)}`, `/v1/accounts/${account}/policies/${id}`, entity.startsWith("key_")];
+  return {
+    cli: ` && bursar policy set ${policy} --name 'Strict limits' --strict && bursar policy bind ${policy} ${isKey ? "--key " : ""}${quote(entity)}`,
+    calls: [
+      { method: "PUT", path, body: { name: "Strict limits", strict: true } },
+      { method: "PUT", path: `${path}/bindings`, body: { keys: isKey ? [entity] : [], entities: isKey ? [] : [entity] } },
+    ],
+  };
+}
 
 /** Binds a strict policy to an entity or a key. One that exists keeps its other rules and bindings. */
 export async function makeStrict(account: string, entity: string) {
