@@ -185,9 +185,7 @@ func (g *Governed) firstGranted(ctx context.Context, event string) (reservation 
 			continue
 		}
 		g.meter.Reserved = o.Amount
-		c := g.check(g.reserved())
-		c.OnExpiry = &OnExpiry{EventID: event} // if this machine is lost, what is held counts
-		reservation, err = g.t.reserve(reserving, g.tenant(), c, func(d *CheckResponse) bool {
+		reservation, err = g.t.reserve(reserving, g.tenant(), g.checkToReserve(event), func(d *CheckResponse) bool {
 			return onlyHeld(d) && !d.Strict && (i > 0 || !g.cacheMayHelp(d))
 		})
 		denied, ok := errors.AsType[*DeniedError](err)
@@ -199,6 +197,16 @@ func (g *Governed) firstGranted(ctx context.Context, event string) (reservation 
 		}
 	}
 	return reservation, err
+}
+
+// checkToReserve returns the check that asks for what the meter has as reserved.
+func (g *Governed) checkToReserve(event string) CheckRequest {
+	c := g.check(g.reserved())
+	c.OnExpiry = &OnExpiry{EventID: event} // if this machine is lost, what is held counts
+
+	// A strict call gives its first reservation back in order to wait. Every node that has strict policies knows the field.
+	c.Repeated = g.event.ID != "" && g.decision.Strict
+	return c
 }
 
 // held returns the event that charges what is held.

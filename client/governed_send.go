@@ -55,7 +55,7 @@ func (g *Governed) SendForGateway(base http.RoundTripper, out *http.Request, mod
 		g.start()
 	}
 	g.heedInterrupt(ctx, hangUp)
-	resp, err := g.exchange(base, out, model)
+	resp, err := g.exchangeWithinContext(base, out, model)
 	if err != nil {
 		defer hangUp()
 		err = g.failed(ctx, err)

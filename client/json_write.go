@@ -95,6 +95,7 @@ func (w *jsonWriter) check(c *CheckRequest) {
 		w.key("wait_ms").int(*c.WaitMS)
 	}
 	w.flag("explain", c.Explain)
+	w.flag("repeated", c.Repeated)
 	if c.OnExpiry != nil {
 		w.key("on_expiry")
 		w.b = append(w.b, '{')

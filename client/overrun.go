@@ -9,7 +9,7 @@ import (
 )
 
 // MetadataOverrun is the name of the metadata by which a gateway marks a call that has cost more than it had reserved.
-const MetadataOverrun = "bursar_overrun"
+const MetadataOverrun = "bursar.overrun"
 
 // Overrun is by how much a call has exceeded its reservation.
 type Overrun struct {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"time"
 
 	"github.com/bursar-dev/bursar/client/internal/meter"
@@ -17,7 +18,8 @@ import (
 //   - The limit that a call is sent with is reserved in full.
 //   - A call that waits has no reservation, or calls that each had a part would wait for each other.
 //
-// Rate limits count checks and not growths. So the limit is added to the call's first reservation if it can be.
+// Rate limits should count a call's usual output. So the limit is added to its first reservation if it can be, and a
+// check that replaces that reservation is marked as repeated.
 const (
 	// strictWait is how long a call waits for others to end. It outlasts the reservations of a gateway that has died.
 	strictWait = 2 * aiHoldTTL
@@ -27,9 +29,10 @@ const (
 	addedToolCalls = 10
 	maxRaises      = 4 // tries for a fair part: each may meet another budget
 	maxDescents    = 64
+	maxResends     = 4 // of a call whose provider rejects an added limit
 
 	// metadataLimitReached marks the line of a response that has reached a limit which the gateway has set.
-	metadataLimitReached = "output_limit_reached"
+	metadataLimitReached = "bursar.output_limit_reached"
 )
 
 // OutputLimit returns the output limit of each choice that a strict policy has lowered or added; 0: the request's own
@@ -128,9 +131,7 @@ func (g *Governed) grantStrictly(ctx context.Context, event string) (*Reservatio
 		g.meter.SetLimit(limit)
 		wanted := g.wanted()
 		g.meter.Reserved, g.parts = wanted.Amount, wanted.parts
-		c := g.check(wanted)
-		c.OnExpiry = &OnExpiry{EventID: event}
-		reservation, err := g.t.reserveUntil(ctx, until, g.tenant(), c, onlyHeld)
+		reservation, err := g.t.reserveUntil(ctx, until, g.tenant(), g.checkToReserve(event), onlyHeld)
 		if !lacksMoney(err) {
 			return reservation, err
 		}
@@ -155,6 +156,28 @@ func (g *Governed) hasBetterWay(ctx context.Context, refusal *CheckResponse) boo
 	}
 	state, err := g.t.Client.AwaitedApproval(ctx, ApprovalQuery{Account: g.asked.Account, Key: g.asked.KeyID, Refusal: *refusal.DeniedBy})
 	return err == nil && state.WaitMS > 0 && (state.State == "" || state.State == "pending")
+}
+
+// exchangeWithinContext is exchange, with a lower limit while the provider rejects one that the client has not asked for.
+// For many models, the price book's maximum is the context window, which the prompt shares.
+func (g *Governed) exchangeWithinContext(base http.RoundTripper, out *http.Request, model string) (*http.Response, error) {
+	for try := 0; ; try++ {
+		resp, err := g.exchange(base, out, model)
+		if err != nil || resp.StatusCode/100 != 4 || !g.meter.AddedLimit() || try == maxResends {
+			return resp, err
+		}
+		why, _ := readAhead(resp, maxErrorPeek).Peek(maxErrorPeek) // what has come is enough
+		if !provider.RejectsLimit(resp.StatusCode, why, g.OutputLimit()) {
+			return resp, nil
+		}
+		g.lock()
+		lowered := g.meter.MakeRoomForPrompt(g.request.LeastLimit(), try == 0)
+		g.unlock()
+		if !lowered {
+			return resp, nil
+		}
+		resp.Body.Close()
+	}
 }
 
 // lacksMoney reports whether a budget has refused, with its numbers.

@@ -52,6 +52,8 @@ type CheckRequest struct {
 	ReserveTTLMS int64    `json:"reserve_ttl_ms,omitempty"` // 0: decide without holding the amounts; else 1,000 to 172,800,000
 	WaitMS       *int64   `json:"wait_ms,omitempty"`        // how long the decision may take where it needs another node, 0 to 10,000; nil: 1,000
 	Explain      bool     `json:"explain,omitempty"`        // answer with Chain
+	// Repeated says that an earlier check has allowed the call, so rate limits do not count it again. Nodes of 0.4.0 refuse it.
+	Repeated bool `json:"repeated,omitempty"`
 	// OnExpiry has the usage recorded if the reservation expires because its caller is lost.
 	OnExpiry *OnExpiry `json:"on_expiry,omitempty"`
 

@@ -28,6 +28,7 @@ type Call struct {
 	ReserveTTL int64 // milliseconds; 0: decide without reserving
 	Wait       int64 // how many milliseconds the decision may take where it needs another node; 0: Config.CheckWait; NoWait: none
 	Explain    bool
+	Repeated   bool   // rate limits have counted the call at an earlier check
 	OnExpiry   []byte // id of the event to record with the held amounts if the reservation expires; empty: none
 
 	// TokenKey is the id of the key of Account that Key acts as, if Key is a trusted token that has been verified.

@@ -89,6 +89,8 @@ func (e *Enforcer) countLimits(c *Call, sc *scratch) error {
 				continue // a check that reserves nothing has no end, so it does not count as a running call
 			case l.rule == nil:
 				claim.Amount, claim.Life = 1, c.ReserveTTL
+			case c.Repeated:
+				continue // its event still counts what it uses
 			case l.request:
 				claim.Amount = 1
 				if u := sc.find(l.unit); u >= 0 {

@@ -17,7 +17,7 @@ const (
 
 // OverspendCause returns why an event may have passed a limit. A gateway says so in the metadata; see client.Overrun.
 func OverspendCause(e *fsm.Event) string {
-	switch cause, _, _ := strings.Cut(e.Metadata["bursar_overrun"], " "); {
+	switch cause, _, _ := strings.Cut(e.Metadata["bursar.overrun"], " "); {
 	case cause == "input", cause == "output", cause == "tools", cause == "price":
 		return cause
 	case e.Reservation == "":

@@ -97,11 +97,12 @@ func metadata(r *http.Request) (map[string]string, error) {
 		if !ok || name == "" {
 			return nil, badBody("%s: %q is not name=value.", headerMetadata, pair)
 		}
-		if name == "answer" || name == metadataThread || name == client.MetadataOverrun { // who may read a stored response, and what the gateway measures
+		if name == "answer" || name == metadataThread { // who may read a stored response
 			return nil, badBody("%s: the name %s is reserved. Choose another.", headerMetadata, name)
 		}
 		m[name] = value
 	}
+	delete(m, client.MetadataOverrun) // only the gateway measures that
 	return m, nil
 }
 

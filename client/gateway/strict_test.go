@@ -78,7 +78,7 @@ func TestAStrictCallGetsTheOutputLimitThatItsBudgetCanPay(t *testing.T) {
 				want = strconv.FormatInt(r.limits[0], 10)
 			}
 			e := r.node.lines(t, 1)[0]
-			if reached := e.Metadata["output_limit_reached"]; h.Get(client.HeaderOutputLimit) != want || reached != want && c.name != "two choices" {
+			if reached := e.Metadata["bursar.output_limit_reached"]; h.Get(client.HeaderOutputLimit) != want || reached != want && c.name != "two choices" {
 				t.Errorf("%s: the header is %q and the line has %v, want %q", c.name, h.Get(client.HeaderOutputLimit), e.Metadata, want)
 			}
 		})
@@ -173,5 +173,52 @@ func TestAStrictCallGetsALimitForItsHostedTools(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+func TestAnAddedLimitLeavesRoomForThePrompt(t *testing.T) {
+	const prompt = 10
+	for _, c := range []struct {
+		name, fields  string
+		window        int64
+		status, sends int
+	}{
+		{"the model's maximum is its context window", ``, 64_000, 200, 2},
+		{"the server has a smaller window", ``, 20_000, 200, 4},
+		{"no limit fits", ``, 5, 400, 5},
+		{"the client's own limit", `"max_tokens":64000,`, 64_000, 400, 1},
+	} {
+		inVirtualTime(t, func(t *testing.T, on network) {
+			r := newLimited(t, on, 100_000, 0, 0)
+			r.follow(func(w http.ResponseWriter, _ *http.Request, body string) {
+				var asked struct {
+					Limit int64 `json:"max_tokens"`
+				}
+				json.Unmarshal([]byte(body), &asked)
+				if r.limits = append(r.limits, asked.Limit); prompt+asked.Limit > c.window {
+					w.WriteHeader(http.StatusBadRequest)
+					fmt.Fprintf(w, `{"error":{"message":"The context is too short for %d in the completion."}}`, asked.Limit)
+					return
+				}
+				fmt.Fprint(w, `{"id":"c","choices":[{"message":{"content":"Hi"},"finish_reason":"stop"}]}`)
+			})
+			status, h, body := r.post(chatPath, `{"model":"m",`+c.fields+hello+`}`)
+			if status != c.status || len(r.limits) != c.sends {
+				t.Fatalf("%s: %d %s; the provider got %v", c.name, status, body, r.limits)
+			}
+			if last := r.limits[c.sends-1]; status == 200 {
+				if charged := r.node.lines(t, 1)[0].Usage["output_tokens"]; h.Get(client.HeaderOutputLimit) != fmt.Sprint(last) || charged != last {
+					t.Errorf("%s: the provider got %v, the client %v, and %d tokens are charged", c.name, r.limits, h, charged)
+				}
+			}
+		})
+	}
+}
+
+func TestACallerCannotClaimAnOverrunAndIsNotRefusedForTrying(t *testing.T) {
+	r, _ := http.NewRequest(http.MethodPost, chatPath, nil)
+	r.Header.Set(headerMetadata, "bursar_overrun=mine,"+client.MetadataOverrun+"=input usd=1 tokens=1")
+	if m, err := metadata(r); err != nil || len(m) != 1 || m["bursar_overrun"] != "mine" {
+		t.Error(m, err)
 	}
 }

@@ -1,6 +1,7 @@
 package provider
 
 import (
+	"bytes"
 	"regexp"
 	"slices"
 	"strconv"
@@ -33,6 +34,14 @@ func (r *Request) LimitToAdd(most int64) (int64, error) {
 		return completionsLimit, nil
 	}
 	return most, nil
+}
+
+// RejectsLimit reports whether an error response may be about the output limit: it has its number or its name. vLLM's has
+// both, as in "'max_tokens' or 'max_completion_tokens' is too large: 131072. This model's maximum context length is …".
+func RejectsLimit(status int, body []byte, limit int64) bool {
+	const badRequest, unprocessable = 400, 422
+	names := func(word string) bool { return bytes.Contains(body, []byte(word)) }
+	return (status == badRequest || status == unprocessable) && (names(strconv.FormatInt(limit, 10)) || names(limitOfChats) || names(limitOfOpenAIChat))
 }
 
 // LeastLimit returns the lowest output limit that the provider takes. It must be above the budget for thinking, which

@@ -392,6 +392,7 @@ components:
           default: ${defaultWait}
           description: How long the decision may take when it needs another node, which happens near a limit. After that the response is a 503.
         explain: {type: boolean, default: false, description: 'Add `chain` to the response, with every matching budget.'}
+        repeated: {type: boolean, default: false, description: 'An earlier check has allowed this call, and you have released its reservation. Rate limits do not count the call again; concurrency limits and budgets do.'}
         parts: &parts
           type: array
           maxItems: ${parts}
@@ -775,6 +776,7 @@ components:
         status: {type: integer, description: The HTTP status.}
         code: {$ref: '#/components/schemas/ErrorCode'}
         detail: {type: string, description: 'What is wrong, for people.'}
+        reason: {type: string, description: 'With some `unavailable`: `no_leader` if the node hears no leader, `timeout` if the cluster did not decide within `wait_ms`, or `lease_unreachable` if the rest of a budget is with a node that is down. More may be added.'}
         errors: {type: array, maxItems: ${problems}, items: {$ref: '#/components/schemas/FieldError'}, description: 'With `invalid_request`, the wrong fields.'}
 
     FieldError:

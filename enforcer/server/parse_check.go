@@ -30,6 +30,7 @@ const (
 	checkSubjects
 	checkAlias
 	checkTool
+	checkRepeated
 )
 
 func checkField(name []byte) fieldSet {
@@ -58,6 +59,8 @@ func checkField(name []byte) fieldSet {
 		return checkReserve
 	case "explain":
 		return checkExplain
+	case "repeated":
+		return checkRepeated
 	case "service_tier":
 		return checkTier
 	case "wait_ms":
@@ -159,6 +162,12 @@ func (p *requestParser) callField(c *enforcer.Call, bit fieldSet, f value) {
 			return
 		}
 		c.Explain = f.bool()
+	case checkRepeated:
+		if f.kind() != kindBool {
+			p.problem("repeated", "must be true or false")
+			return
+		}
+		c.Repeated = f.bool()
 	default:
 		p.condition(&c.Conditions, bit, f)
 	}

@@ -237,6 +237,15 @@ var productBugs = []bug{
 		in:     "internal/producttest",
 	},
 	{
+		name:   "product: rate limits count a strict call's second check",
+		breaks: "a call within its rate limit is refused",
+		file:   "enforcer/limiter.go",
+		old:    "case c.Repeated:",
+		new:    "case false:",
+		test:   "TestRateLimitsCountAStrictCallOnceAndWithItsUsualOutput",
+		in:     "internal/producttest",
+	},
+	{
 		name:   "product: a strict call is sent with its own output limit",
 		breaks: "the provider bills more than was reserved",
 		file:   "client/governed_send.go",

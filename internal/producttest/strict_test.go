@@ -191,3 +191,23 @@ func TestOverspendIsMeasuredWithItsCause(t *testing.T) {
 		}
 	})
 }
+
+func TestRateLimitsCountAStrictCallOnceAndWithItsUsualOutput(t *testing.T) {
+	within(t, "key k1 kim\nbudget web usd 100000000", func(a *tenant) { // 5,000 tokens
+		a.insist(http.MethodPut, a.path("/policies/p"), object{"default": true, "strict": true, "rate_limits": []object{
+			{"capability": "requests", "limit": 2, "every": "day"}, {"capability": "tokens", "limit": 3000, "every": "day"},
+		}}, nil)
+		for i, c := range []struct {
+			limit   int
+			lowered bool
+			code    client.Code
+		}{{100, false, ""}, {64_000, true, ""}, {100, false, client.CodeRateLimited}} {
+			w := a.ask(context.Background(), a.gateways["g1"], clientAPIs["chat"], new(order), object{"max_tokens": c.limit})
+			lowered, code := w.Header().Get(client.HeaderOutputLimit) != "", client.Code(w.Header().Get("Bursar-Code"))
+			if lowered != c.lowered || code != c.code || (w.Code == http.StatusOK) != (c.code == "") {
+				t.Errorf("call %d: %d %v %.200s", i, w.Code, w.Header(), w.Body)
+			}
+			time.Sleep(time.Second)
+		}
+	})
+}

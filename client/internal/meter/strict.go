@@ -37,6 +37,24 @@ func (c *Call) ChangedLimit() int64 {
 	return c.limit.sent
 }
 
+// AddedLimit reports whether the call is sent with a limit although its client has set none.
+func (c *Call) AddedLimit() bool { return c.limit.added && c.ChangedLimit() > 0 }
+
+// MakeRoomForPrompt lowers a limit that the provider has rejected: at first by the prompt, and then by half. It reports
+// false if that would be below the least that the provider takes.
+func (c *Call) MakeRoomForPrompt(least int64, first bool) bool {
+	lower := c.limit.sent / 2
+	if first {
+		lower = max(lower, c.limit.sent-c.input())
+	}
+	if lower < least {
+		return false
+	}
+	c.limit.sent = lower
+	c.Reserved.limit = c.trustedLimit() // a call without usage is charged no more
+	return true
+}
+
 // FairLimit returns the limit below which the call goes only if the money is spent. least is the provider's.
 func (c *Call) FairLimit(least int64) int64 { return min(c.limit.asked, max(fairLimit, least)) }
 
@@ -60,7 +78,7 @@ type Refusal struct {
 }
 
 // FairPart returns the limit to ask for after a growth from one limit to another was refused. It takes half of what
-// is free, or more while that leaves as much as is reserved now: a call that runs alone gets nearly all.
+// is free, or more while that leaves as much as is reserved now: a call that runs alone leaves no more than it has.
 //
 // With $3 free, $0.50 reserved and $25 a million tokens, a call at 16,384 tokens gets 100,000 more.
 func FairPart(from, to int64, r Refusal) int64 {
