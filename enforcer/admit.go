@@ -61,7 +61,7 @@ func (s *shipper) overloaded(now time.Time, share float64) error {
 	case waiting >= maxOutboxEvents || s.bytes >= maxOutboxBytes:
 		s.refusedFull.Add(1)
 		return errOutboxFull
-	case !s.intake.allowed(now, waiting, share):
+	case !s.intake.allowed(now, waiting-s.parking.count, share):
 		s.refusedBacklog.Add(1)
 		return errBacklog
 	}
@@ -74,7 +74,7 @@ func (s *shipper) observe(now time.Time) {
 	if s.oldest != nil {
 		oldest = s.oldest.taken
 	}
-	s.intake.observe(now, s.leaderAtHand(now), len(s.events)+s.entering, oldest)
+	s.intake.observe(now, s.leaderAtHand(now), len(s.events)+s.entering-s.parking.count, oldest)
 }
 
 // leaderAtHand reports whether waiting events can be settled: the boot has begun, and a leader
@@ -119,6 +119,15 @@ func (s *shipper) link(sh *shipment) {
 // unlink takes a shipment out of the backlog. s.mu is held.
 func (s *shipper) unlink(sh *shipment) {
 	delete(s.events, sh.key)
+	if sh.parked {
+		s.parking.count--
+	} else {
+		s.unlist(sh)
+	}
+}
+
+// unlist takes a shipment out of the list of waiting events. s.mu is held.
+func (s *shipper) unlist(sh *shipment) {
 	if sh.older != nil {
 		sh.older.newer = sh.newer
 	} else {

@@ -54,6 +54,7 @@
 //	charge.go, early.go       what that is drawn on; events on a node that is not up to date
 //	outbox.go                 accepted events on disk; recorded.go reads them on a stopped node
 //	ship.go, ship_run.go      from the outbox to the log
+//	ship_park.go              old events that wait for a segment
 //	rejected.go               the latest events that were rejected
 //	providers.go              errors and latency of providers, as gateways report them
 //

@@ -3,12 +3,10 @@ package enforcer
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
-	"github.com/bursar-dev/bursar/fsm/segment"
 )
 
 // sealedWait bounds the search for old events, which may have to fetch segments.
@@ -17,8 +15,8 @@ const sealedWait = 10 * time.Second
 // unclaimSealed looks up the claimed events that are so old that their ids may have left the replica. The log would find
 // them too (fsm/event_ids.go), but only after this node has called them new and charged them.
 //
-// An event that cannot be looked up holds up no other. It is rejected if its segment is lost, because sending it again
-// would not help. In an outage it is given back, and the error, an ErrUnavailable, has the caller send it again.
+// An event that cannot be looked up holds up no other. It is accepted and parked (ship_park.go), because its segment may
+// come back. If it cannot be parked it is given back, and the error, an ErrUnavailable, has the caller send it again.
 func (e *Enforcer) unclaimSealed(recs []recording) (outage error) {
 	var old map[string][]*shipment // by account
 	var closed []*shipment
@@ -55,11 +53,11 @@ func (e *Enforcer) unclaimSealed(recs []recording) (outage error) {
 		}
 		for i, x := range found.Items {
 			switch {
-			case errors.Is(unknown[i], segment.ErrLost):
-				e.ship.unclaim(shipments[i], fsm.TooOld)
 			case unknown[i] != nil:
-				e.ship.unclaim(shipments[i], 0)
-				outage = fmt.Errorf("%w: the sealed lines of an old event's time cannot be read", ErrUnavailable)
+				if !e.ship.tryPark(shipments[i]) {
+					e.ship.unclaim(shipments[i], 0)
+					outage = fmt.Errorf("%w: the sealed lines of an old event's time cannot be read", ErrUnavailable)
+				}
 			case x.Seq == 0:
 			case x.Hash == events[i].Hash:
 				e.ship.unclaim(shipments[i], fsm.Duplicate)

@@ -52,6 +52,7 @@ type shipper struct {
 	flight   []sending     // by time of sending
 	settled  []*shipment   // seen applied, not yet announced; see complete
 	late     []*shipment   // acknowledged, and refused perhaps for an event on expiry; see superseded.go
+	parking  parking       // old events that the log cannot decide yet; see ship_park.go
 	garbage  []outboxEntry // to remove from the outbox
 	idle     chan struct{} // closed while there are no events
 
@@ -82,6 +83,8 @@ type shipment struct {
 	pending []pendingCharge // what the slots count for it
 
 	sends     int
+	passes    int       // how often a leader has committed it, and the replica has not shown it
+	parked    bool      // see ship_park.go
 	sentAt    time.Time // zero: not sent since it was queued
 	committed uint64    // log index at which a leader has committed it; 0: unknown
 	restored  bool      // an earlier process accepted it
@@ -256,13 +259,13 @@ func (s *shipper) store(shipments []*shipment) error {
 	return nil
 }
 
-// watch returns a channel that is closed once all shipments are done.
+// watch returns a channel that is closed once all shipments are done, except those that are parked.
 func (s *shipper) watch(shipments []*shipment) <-chan struct{} {
 	w := &ackWaiter{done: make(chan struct{})}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, sh := range shipments {
-		if !sh.announced {
+		if !sh.announced && !sh.parked {
 			w.left++
 			sh.waiters = append(sh.waiters, w)
 		}
@@ -330,7 +333,9 @@ func (s *shipper) announceSettled(now time.Time) (unheard []*shipment) {
 		if s.refused != nil && (sh.acknowledged || sh.restored) && sh.outcome != fsm.Settled && sh.outcome != fsm.Duplicate && !sh.late {
 			unheard = append(unheard, sh)
 		}
-		s.intake.waited(now, sh.taken)
+		if !sh.parked {
+			s.intake.waited(now, sh.taken)
+		}
 		s.announce(sh)
 	}
 	s.intake.done(now, len(s.settled))

@@ -151,13 +151,13 @@ func (s *shipper) requeue(now time.Time, index uint64) {
 				f.sh.sentAt = now
 				s.flight = append(s.flight, sending{f.sh, now})
 			} else {
-				f.sh.sentAt = time.Time{}
-				s.queue = append(s.queue, f.sh)
+				s.sendAgain(f.sh)
 			}
 		}
 		n++
 	}
 	s.flight = dropFront(s.flight, n)
+	s.resendParked(now)
 }
 
 // dropFront removes the first n elements.

@@ -3,6 +3,7 @@ package ledger
 import (
 	"encoding/json"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
@@ -53,20 +54,30 @@ func TestALostSegmentStaysLocalAndIsWrittenOff(t *testing.T) {
 	says(e2e.ExitFailed, "a sound copy exists", writeOff...)
 
 	c.StopAll()
-	for _, dir := range []string{archive, filepath.Join(c.Nodes[0].Dir, node.StateDir, "segments")} {
-		if err := os.Remove(filepath.Join(dir, lost)); err != nil {
-			t.Fatal(err)
-		}
+	content, err := os.ReadFile(filepath.Join(archive, lost))
+	if err != nil {
+		t.Fatal(err)
 	}
-	c.Start(0)
-	c.WaitReady(0)
-	oneOfEach := func(fresh int) {
-		t.Helper()
-		if got := send(events[0], event(fresh, time.Now())); got.Accepted != 1 || len(got.Rejected) != 1 || got.Rejected[0].Index != 0 {
-			t.Errorf("an event of the lost segment and a new one: %+v", got)
-		}
+	indexes, _ := fs.Glob(os.DirFS(archive), e2e.Account+"/*.index") // one would tell that an ID is new
+	loseSegment(t, c, archive, append(indexes, lost)...)
+	// While the file is away, as during a restore, its events and a new one of their time are kept. They count once when it is back.
+	now := time.Now()
+	if got := send(events[0], event(198, at), event(199, now)); got.Accepted != 3 || len(got.Rejected) != 0 {
+		t.Errorf("two old events and a new one: %+v", got)
 	}
-	oneOfEach(200)
+	e2e.Eventually(t, time.Minute, func() error {
+		if got := send(event(199, now)); got.Duplicates != 1 || got.Durability != client.DurabilityQuorum {
+			return fmt.Errorf("the new event waits for the old ones: %+v", got)
+		}
+		return nil
+	})
+	if err := os.WriteFile(filepath.Join(archive, lost), content, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	c.Settles("team", 132, time.Minute)
+
+	c.StopAll()
+	loseSegment(t, c, archive, lost)
 	store, key := t.TempDir(), filepath.Join(t.TempDir(), "key")
 	public, _, _ := c.Bursar(0, "backups", "keygen", key)
 	says(e2e.ExitDone, lost, "backups", "run", "--to", store, "--encrypt-to", strings.TrimSpace(public))
@@ -74,8 +85,10 @@ func TestALostSegmentStaysLocalAndIsWrittenOff(t *testing.T) {
 	says(e2e.ExitDone, lost, "backup", filepath.Join(t.TempDir(), "backup"))
 
 	says(e2e.ExitDone, "is written off", writeOff...)
-	oneOfEach(201)
-	c.Settles("team", 132, time.Minute)
+	if got := send(events[1], event(201, time.Now())); got.Accepted != 1 || len(got.Rejected) != 1 || got.Rejected[0].Index != 0 {
+		t.Errorf("an event of the written-off segment and a new one: %+v", got)
+	}
+	c.Settles("team", 133, time.Minute)
 	month := at.UTC().Format("2006-01")
 	for _, args := range [][]string{
 		{"ledger", "list", e2e.Account}, {"ledger", "verify", e2e.Account}, {"ledger", "segments", e2e.Account},
@@ -86,4 +99,18 @@ func TestALostSegmentStaysLocalAndIsWrittenOff(t *testing.T) {
 	} {
 		says(e2e.ExitDone, "written off", args...)
 	}
+}
+
+// loseSegment deletes both copies of a segment's files, and starts the stopped node.
+func loseSegment(t *testing.T, c *e2e.Cluster, archive string, names ...string) {
+	t.Helper()
+	for _, dir := range []string{archive, filepath.Join(c.Nodes[0].Dir, node.StateDir, "segments")} {
+		for _, name := range names {
+			if err := os.Remove(filepath.Join(dir, name)); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	c.Start(0)
+	c.WaitReady(0)
 }
