@@ -2,9 +2,10 @@ package cluster
 
 import (
 	"cmp"
+	"context"
+	"errors"
+	"io/fs"
 	"slices"
-	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/bursar-dev/bursar/cluster/internal/copies"
@@ -14,81 +15,89 @@ import (
 
 // The hazard: a node's copy may be the last sound one, whatever the list says and whatever names and sizes the archive
 // shows. So a node reads the archive's copy to its end, and checks its hash, right before it deletes its own.
+//
+// A reader fetches faster than rounds trim. So a fetch first evicts as much as it brings, and the cache exceeds its size
+// only by files that are being read or just were, or that the archive cannot be shown to have.
 
 const (
-	// sparedFetches is how many of the latest fetches are not evicted for one round: their readers are at work on them.
-	sparedFetches = 4
-	// maxEvictionMisses bounds the files of one round that turn out not to be in the archive.
+	// maxEvictionMisses bounds the files of one trim that turn out not to be in the archive.
 	maxEvictionMisses = 16
+	// evictionWait is how long a fetch waits for evictions. If the archive is that slow, another node may have the file.
+	evictionWait = 5 * time.Second
 )
 
-// cacheState is the size of a node's cache, and its latest additions.
-type cacheState struct {
-	bytes atomic.Int64 // at the latest round, and what was fetched since
-
-	mu     sync.Mutex
-	latest [sparedFetches]fetch
-}
-
-type fetch struct {
-	id copies.ID
-	at time.Time
-}
-
-func (c *cacheState) fetching(f *segment.File) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if !f.IsIndex {
-		copy(c.latest[1:], c.latest[:])
-		c.latest[0] = fetch{idOf(f), time.Now()}
+// reserveCache evicts files so that one more fits. Call done once the fetch has ended.
+func (n *Node) reserveCache(ctx context.Context, f *segment.File) (done func(fetched bool)) {
+	if n.cfg.Sealing.Archive == nil {
+		return func(bool) {}
+	}
+	cache := &n.segments.cache
+	cache.expect(f)
+	if cache.mayEvictNow() {
+		ctx, cancel := context.WithTimeout(ctx, evictionWait)
+		defer cancel()
+		if _, answered := n.shrinkCache(ctx, time.Now().Add(evictionWait), 0); !answered {
+			cache.postponeEvictions(n.cfg.Sealing.poll())
+		}
+	}
+	return func(fetched bool) {
+		if cache.arrived(f, fetched); cache.size() > n.cfg.Sealing.CacheBytes {
+			n.wakeSegments()
+		}
 	}
 }
 
-func (c *cacheState) fetchedWithin(f *segment.File, d time.Duration) bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return slices.ContainsFunc(c.latest[:], func(x fetch) bool { return x.id == idOf(f) && time.Since(x.at) < d })
-}
-
-// noteCacheGrowth starts a round when a fetch has filled the cache, so that a long export does not fill the disk.
-func (n *Node) noteCacheGrowth(f *segment.File) {
-	if n.cfg.Sealing.Archive != nil && n.segments.cache.bytes.Add(f.Bytes) > n.cfg.Sealing.CacheBytes {
-		n.wakeSegments()
-	}
-}
-
-// trimCache deletes the least recently read of this node's segments while they take too much disk, as far as the archive
-// has them. listed has the newest first. It reports whether it has run out of time.
+// trimCache counts this node's files, and evicts while they take too much disk. listed has the newest first. It reports
+// whether it has run out of time.
 func (r *repairer) trimCache(listed []fsm.Segment) (left bool) {
-	cache, limit := &r.segments.cache, r.cfg.Sealing.CacheBytes
-	candidates, bytes := r.evictionOrder(listed)
-	cache.bytes.Store(bytes + r.trimIndexes(listed))
-	if cache.bytes.Load() <= limit || len(candidates) == 0 || !r.confirmArchive(r.ctx) {
-		return false
+	// A long reader takes one row group after the other, so a round spares the latest fetches.
+	spare, began := r.cfg.Sealing.poll(), time.Now()
+	order, keptBytes := r.evictionOrder(listed)
+	r.segments.cache.recount(order, r.trimIndexes(listed), keptBytes, began.Add(-spare))
+	left, _ = r.shrinkCache(r.ctx, r.stepEnd(), spare)
+	return left
+}
+
+// shrinkCache deletes the least recently read of this node's segments while they take too much disk, as far as the archive
+// has them. It spares those that are being read, or were fetched within spare. left says that it has stopped at end,
+// and answered is false if the archive has failed.
+func (n *Node) shrinkCache(ctx context.Context, end time.Time, spare time.Duration) (left, answered bool) {
+	cache, files, limit := &n.segments.cache, n.machine.SegmentFiles(), n.cfg.Sealing.CacheBytes
+	for _, index := range cache.takeIndexes(limit / 2) {
+		_ = files.Evict(&index.file) // the next round tries again
 	}
-	end, misses := r.stepEnd(), 0
-	for _, f := range candidates {
-		if cache.bytes.Load() <= limit || misses == maxEvictionMisses {
-			return false
+	spared := func(c *cachedFile) bool { return time.Since(c.fetched) < spare || files.InUse(&c.file) }
+	for confirmed, misses := false, 0; misses < maxEvictionMisses; {
+		if !time.Now().Before(end) {
+			return true, true
 		}
-		if !r.inTime(end) {
-			return true
+		f := cache.takeSegment(limit, spared)
+		if f == nil {
+			break
 		}
-		evicted, err := r.evict(f)
-		if err != nil {
-			r.log.Warn("the cache of ledger segments stays over its size", "error", err)
-			return false
+		if !files.Has(f) {
+			continue
 		}
-		if !evicted {
+		if confirmed = confirmed || n.confirmArchive(ctx); !confirmed {
+			cache.keep(f)
+			return false, false
+		}
+		switch evicted, err := n.evict(ctx, f); {
+		case err != nil:
+			cache.keep(f)
+			n.log.Warn("the cache of ledger segments stays over its size", "error", err)
+			return false, false
+		case !evicted:
+			cache.keep(f)
 			misses++
 		}
 	}
-	return false
+	return false, true
 }
 
-// evictionOrder returns the files that this node may try to evict, and the size of all that it has. Marked files come
-// first. The archive may have the others too, as after a restore.
-func (r *repairer) evictionOrder(listed []fsm.Segment) (order []*segment.File, bytes int64) {
+// evictionOrder returns the files that this node may try to evict, and the size of its others. Marked files come
+// first. The archive may have the unmarked ones too, as after a restore.
+func (r *repairer) evictionOrder(listed []fsm.Segment) (order []*segment.File, keptBytes int64) {
 	files, mark := r.machine.SegmentFiles(), r.archiveMark()
 	var marked, unmarked []*segment.File
 	lastUse := map[*segment.File]uint64{}
@@ -97,9 +106,10 @@ func (r *repairer) evictionOrder(listed []fsm.Segment) (order []*segment.File, b
 		if !files.Has(f) {
 			continue
 		}
-		bytes, lastUse[f] = bytes+f.Bytes, files.LastUse(f)
+		lastUse[f] = files.LastUse(f)
 		switch {
 		case r.segments.holdings.isRefuted(f):
+			keptBytes += f.Bytes
 		case listed[i].Archive == mark:
 			marked = append(marked, f)
 		default:
@@ -109,41 +119,42 @@ func (r *repairer) evictionOrder(listed []fsm.Segment) (order []*segment.File, b
 	byUse := func(a, b *segment.File) int { return cmp.Compare(lastUse[a], lastUse[b]) }
 	slices.SortStableFunc(marked, byUse)
 	slices.SortStableFunc(unmarked, byUse)
-	order = slices.DeleteFunc(append(marked, unmarked...), func(f *segment.File) bool {
-		return r.segments.cache.fetchedWithin(f, r.cfg.Sealing.poll())
-	})
-	return order, bytes
+	return append(marked, unmarked...), keptBytes
 }
 
-// evict deletes this node's copy of a segment if the archive has a sound one.
-func (r *repairer) evict(f *segment.File) (evicted bool, err error) {
+// evict deletes this node's copy of a segment if the archive has a sound one, and no reader has come meanwhile.
+func (n *Node) evict(ctx context.Context, f *segment.File) (evicted bool, err error) {
 	s := copies.Segment{ID: idOf(f), Bytes: f.Bytes, Archive: copies.Verified}
-	if err := r.hashArchiveCopy(r.ctx, f); isFault(err) {
+	if err := n.hashArchiveCopy(ctx, f); isFault(err) {
 		s.Archive = copies.NotArchived
 	} else if err != nil {
 		return false, err
 	}
-	if !s.Evictable() {
+	files := n.machine.SegmentFiles()
+	if !s.Evictable() || files.InUse(f) {
 		return false, nil
 	}
-	r.segments.holdings.forget(f)
-	r.segments.cache.bytes.Add(-f.Bytes)
-	return true, r.machine.SegmentFiles().Evict(f)
+	n.segments.holdings.forget(f)
+	if err := files.Evict(f); !errors.Is(err, fs.ErrNotExist) {
+		return true, err
+	}
+	return true, nil
 }
 
-// trimIndexes keeps the newest indexes in up to half of the cache, and returns their size. Reports read indexes far more
-// often than lines. An index is no copy that counts: its segment contains it.
-func (r *repairer) trimIndexes(listed []fsm.Segment) (bytes int64) {
-	files := r.machine.SegmentFiles()
+// trimIndexes keeps the newest indexes in up to half of the cache, and returns them, the oldest first. Reports read indexes
+// far more often than lines. An index is no copy that counts: its segment contains it.
+func (r *repairer) trimIndexes(listed []fsm.Segment) (kept []*segment.File) {
+	files, bytes := r.machine.SegmentFiles(), int64(0)
 	for i := range listed {
 		switch index := listed[i].File.Index(); {
 		case index == nil || !files.Has(index):
 		case listed[i].Archive == "" && files.Has(&listed[i].File): // not part of the cache yet
 		case bytes+index.Bytes <= r.cfg.Sealing.CacheBytes/2:
-			bytes += index.Bytes
+			kept, bytes = append(kept, index), bytes+index.Bytes
 		default:
 			_ = files.Evict(index) // the next round tries again
 		}
 	}
-	return bytes
+	slices.Reverse(kept)
+	return kept
 }

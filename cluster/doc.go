@@ -38,6 +38,7 @@
 //	segments.go   files read from other nodes            archive.go    uploads to the archive, by the leader
 //	holdings.go   the copies that this node has verified  survey.go    the copies of all nodes, and the status
 //	repair.go     each node's files, checked and fetched  cache.go     eviction of archived files
+//	cache_state.go  what the cache holds, in the order of eviction
 //	history_guard.go  votes and removals that wait for copies
 //	archive_owner.go  which cluster an archive belongs to
 //	archive_check.go  the archive compared with the list, and reread

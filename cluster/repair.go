@@ -164,7 +164,7 @@ func (r *repairer) recheckArchive(listed []fsm.Segment) {
 // fetchShort fetches the segments that this node should have, and reports whether it got any. It goes on where it has
 // stopped, so that files which cannot be had do not hold up the others.
 func (r *repairer) fetchShort(s *survey) (fetched bool) {
-	cacheFree := r.cfg.Sealing.CacheBytes - r.segments.cache.bytes.Load()
+	cacheFree := r.cfg.Sealing.CacheBytes - r.segments.cache.size()
 	var failure error
 	end := r.stepEnd()
 	for ; r.fetchFrom < len(s.segments) && r.inTime(end); r.fetchFrom++ {

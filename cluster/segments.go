@@ -60,11 +60,14 @@ func (n *Node) segmentSource(ctx context.Context, f *segment.File, receive func(
 		live = append(live, n.readArchive)
 	}
 	n.noteLocalCopy(f, segment.ErrDamaged) // or missing: the directory asks for no file that it has
-	n.segments.cache.fetching(f)
+	done := n.reserveCache(ctx, f)
 	err := segment.FirstOf(append(live, dead...)...)(ctx, f, receive)
-	if err == nil {
+	done(err == nil)
+	switch {
+	case err == nil:
 		n.noteLocalCopy(f, nil)
-		n.noteCacheGrowth(f)
+	case errors.Is(err, segment.ErrLost) && n.cfg.Sealing.Archive != nil && !n.confirmArchive(ctx):
+		return fmt.Errorf("%w; %w", err, segment.ErrArchiveAbsent) // an empty mount point lacks every file
 	}
 	return err
 }

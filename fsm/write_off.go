@@ -162,12 +162,14 @@ func (m *Machine) SegmentNamed(account, name string) (*Segment, error) {
 	return s, err
 }
 
-// ConfirmLost returns nil if no sound copy of a segment exists. Errors: a conflict if there is one, and a
+// ConfirmLost returns nil if no sound copy of a segment exists. Errors: a conflict if there is one or the archive is absent, and a
 // *segment.UnavailableError if a source does not answer.
 func (m *Machine) ConfirmLost(ctx context.Context, f *segment.File) error {
 	switch err := m.segments.Check(ctx, f); {
 	case err == nil:
 		return conflict("segment %s is not lost: a sound copy exists", f.Name())
+	case errors.Is(err, segment.ErrArchiveAbsent):
+		return conflict("segment %s may not be lost: %v; bring it back, or give --archive a new location if it is gone", f.Name(), segment.ErrArchiveAbsent)
 	case !errors.Is(err, segment.ErrLost):
 		return err
 	}

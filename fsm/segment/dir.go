@@ -41,6 +41,7 @@ type Dir struct {
 	mu    sync.Mutex
 	sound map[string]soundFile // by path
 	uses  uint64
+	inUse map[string]int // readers, by path
 }
 
 // soundFile records that a file has had its hash.
@@ -61,7 +62,7 @@ func Open(fs vfs.FS, dir string, log *slog.Logger) (*Dir, error) {
 
 // OpenReadOnly is Open for a reader that changes nothing in dir.
 func OpenReadOnly(fs vfs.FS, dir string, log *slog.Logger) *Dir {
-	return &Dir{fs: fs, dir: dir, log: log, readOnly: true, sound: map[string]soundFile{}}
+	return &Dir{fs: fs, dir: dir, log: log, readOnly: true, sound: map[string]soundFile{}, inUse: map[string]int{}}
 }
 
 // SetSource says where missing and damaged files come from.
@@ -78,6 +79,7 @@ func (d *Dir) Has(f *File) bool {
 
 // Fetch returns once the directory durably has a sound copy of a file.
 func (d *Dir) Fetch(ctx context.Context, f *File) error {
+	defer d.use(f)()
 	if err := d.ensure(ctx, f, false); err != nil {
 		return err
 	}
@@ -220,6 +222,28 @@ func (d *Dir) LastUse(f *File) uint64 {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.sound[d.path(f)].lastUse
+}
+
+// InUse reports whether a file is being read, or fetched for a reader.
+func (d *Dir) InUse(f *File) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.inUse[d.path(f)] > 0
+}
+
+// use makes InUse true until release is called.
+func (d *Dir) use(f *File) (release func()) {
+	path := d.path(f)
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.inUse[path]++
+	return func() {
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		if d.inUse[path]--; d.inUse[path] == 0 {
+			delete(d.inUse, path)
+		}
+	}
 }
 
 // Evict deletes a file that can be fetched again. A segment's index stays.

@@ -190,6 +190,7 @@ func (c *column) read(p *parquet.File, group int, name string) error {
 
 // read calls use with the file's footer. After an error it checks and repairs the file, and calls use once more.
 func (d *Dir) read(ctx context.Context, f *File, use func(*parquet.File) error) (err error) {
+	defer d.use(f)()
 	for _, distrust := range []bool{false, true} {
 		if err := d.ensure(ctx, f, distrust); err != nil {
 			return err
@@ -237,6 +238,7 @@ func (d *Dir) Export(ctx context.Context, f *File, w io.Writer) error {
 
 // openChecked opens a file that it has just hashed. An open file stays readable if the cache evicts it.
 func (d *Dir) openChecked(ctx context.Context, f *File) (file vfs.File, err error) {
+	defer d.use(f)()
 	for range 2 { // it may have been evicted in between
 		if err := d.Check(ctx, f); err != nil {
 			return nil, err

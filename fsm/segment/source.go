@@ -16,6 +16,9 @@ type Source func(ctx context.Context, f *File, receive func(io.Reader) error) er
 // has failed to answer: that is an outage.
 var ErrLost = errors.New("no other copy is sound")
 
+// ErrArchiveAbsent is wrapped beside ErrLost if what was searched as the archive is not known to be the cluster's.
+var ErrArchiveAbsent = errors.New("the archive is not mounted, was emptied, or is another cluster's")
+
 // IsAbsent reports whether an error of reading a copy proves that there is no sound one.
 func IsAbsent(err error) bool {
 	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, ErrDamaged) || errors.Is(err, ErrLost)

@@ -35,6 +35,22 @@ var copyBugs = []bug{
 		test:   "TestNodesKeepTheirCopiesOfWhatIsDamagedInTheArchive",
 	},
 	{
+		name:   "copies: a fetch leaves evictions to the rounds",
+		breaks: "a long reader fills a disk that was sized for the cache",
+		file:   "cluster/cache.go",
+		old:    "if cache.mayEvictNow() {",
+		new:    "if false {",
+		test:   "TestReadersDoNotGrowTheCacheBeyondItsSize",
+	},
+	{
+		name:   "copies: parked events count as a backlog",
+		breaks: "a missing segment makes a node refuse new events",
+		file:   "enforcer/admit.go",
+		old:    "waiting-s.parking.count, share",
+		new:    "waiting, share",
+		test:   "TestParkedEventsAreKeptAndHoldUpNoOther",
+	},
+	{
 		name:   "copies: the marker is written before every upload",
 		breaks: "sealing stalls at a store that limits writes to one name",
 		file:   "cluster/archive_owner.go",
