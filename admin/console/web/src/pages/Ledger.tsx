@@ -22,7 +22,7 @@ import { PlacePicker } from "../parts/PlacePicker";
 import { RangePicker, useSpan } from "../parts/RangePicker";
 import { Failure } from "../parts/Say";
 import { SubjectFilter } from "../parts/SubjectFilter";
-import { WrittenOffBetween } from "../parts/WrittenOff";
+import { WriteOffOffer, WrittenOffBetween } from "../parts/WrittenOff";
 
 const kinds: Record<string, string> = { uncertain: "Uncertain cost", unpriced: "Without a price", unattributed: "Unattributed" };
 
@@ -65,6 +65,7 @@ export function Ledger() {
       </Head>
       {(["key", "member", "subject", "capability"] as const).map((name) => query[name] && <div key={name} className="chips"><Button size="compact-xs" variant="light" onClick={() => set({ [name]: undefined })}><span>Only {name} <Name id={query[name]} /> ×</span></Button></div>)}
       <WrittenOffBetween from={span.from} to={span.to} enabled={me.holds("ledger:read")} />
+      <WriteOffOffer error={error} />
       <div className={open ? "split open" : "split"}>
         <Grid label="Calls" rows={lines} error={error} columns={columns} id={(l) => String(l.seq)} more={more}
           selected={(l) => l.seq === open?.seq} onSelect={(l) => set({ line: l ? String(l.seq) : undefined }, { replace: !!query.line })}

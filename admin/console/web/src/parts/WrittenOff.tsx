@@ -1,8 +1,12 @@
-// Says which lost ledger lines a page lacks.
-import { Alert } from "@mantine/core";
-import { api, take, type Schemas } from "../api/client";
-import { useAccount, useAsk } from "../api/queries";
+// Says which lost ledger lines a page lacks, and writes a lost segment off.
+import { Alert, Button, TextInput } from "@mantine/core";
+import { useState } from "react";
+import { api, take, type Problem, type Schemas } from "../api/client";
+import { useMe } from "../api/me";
+import { useAccount, useAsk, useChange } from "../api/queries";
 import { moment } from "../api/time";
+import { Confirm } from "./Confirm";
+import { flags, lastArgument } from "./Same";
 
 export function WrittenOff({ ranges }: { ranges?: Schemas["WriteOff"][] | null }) {
   const { zone } = useAccount();
@@ -22,4 +26,36 @@ export function WrittenOff({ ranges }: { ranges?: Schemas["WriteOff"][] | null }
 export function WrittenOffBetween({ from, to, enabled }: { from: Date; to?: Date; enabled: boolean }) {
   const { data } = useAsk(["write-offs"], (account) => take(api.GET("/v1/accounts/{account}/ledger/write-offs", { params: { path: { account } } })), { enabled, refetchInterval: false });
   return <WrittenOff ranges={data?.items.filter((w) => new Date(w.last_at) >= from && (!to || new Date(w.first_at) < to))} />;
+}
+
+/** Offers to write off the segment for which a request has failed. The node refuses that unless the segment is lost. */
+export function WriteOffOffer({ error }: { error?: Problem | null }) {
+  const me = useMe();
+  const [chosen, choose] = useState<string>();
+  const segment = error?.status === 503 ? /segment (\S+\.parquet)/.exec(error.detail)?.[1] : undefined;
+  return (
+    <>
+      {segment && me.holds("ledger:write") && <div className="chips"><Button size="compact-xs" variant="light" color="red" onClick={() => choose(segment)}>Write off the missing segment…</Button></div>}
+      {chosen && <WriteOffForm segment={chosen} close={() => choose(undefined)} />}
+    </>
+  );
+}
+
+function WriteOffForm({ segment, close }: { segment: string; close: () => void }) {
+  const { id: account } = useAccount();
+  const [reason, setReason] = useState("");
+  const body = { segment, reason: reason.trim() };
+  const change = useChange<void, unknown>(() => take(api.POST("/v1/accounts/{account}/ledger/write-offs", { params: { path: { account } }, body })));
+  const same = { cli: `ledger write-off${flags({ account, reason: body.reason })} ${lastArgument(segment)}`, call: { method: "POST", path: `/v1/accounts/${encodeURIComponent(account)}/ledger/write-offs`, body } };
+  return (
+    <Confirm title="Write off a lost segment" action="Write off" disabled={!body.reason} close={close} change={change} same={same}>
+      <code style={{ overflowWrap: "anywhere" }}>{segment}</code>
+      <ul className="says">
+        <li><b>This cannot be undone.</b> First have an operator try to recover the file from a backup, and let a running restore finish.</li>
+        <li>Statements that are not finalized will lack its lines, and say so. Balances and usage sums keep them.</li>
+        <li>It needs an owner’s permissions, and is refused while a copy exists.</li>
+      </ul>
+      <TextInput mt="sm" label="How it was lost" description="For the audit trail" required value={reason} onChange={(e) => setReason(e.currentTarget.value)} />
+    </Confirm>
+  );
 }
