@@ -143,6 +143,11 @@ func (l *LockedBuffer) String() string {
 // that ends says that something hangs, and must not say that it is slow.
 const slowdown = 4
 
+// Within returns a context for work that takes less than within on a quiet machine. It ends only if the work hangs.
+func Within(t *testing.T, within time.Duration) (context.Context, context.CancelFunc) {
+	return context.WithTimeout(t.Context(), within*slowdown)
+}
+
 // Eventually calls f until it returns nil, and fails the test with its last error if that takes many times longer
 // than within, which is ample on a quiet machine.
 func Eventually(t *testing.T, within time.Duration, f func() error) {

@@ -30,7 +30,7 @@ func TestKilledNodesLoseAndDoubleNothing(t *testing.T) {
 	l := &e2e.Load{C: c, Team: team, Limit: limit}
 	l.Pick = l.AnyNode
 
-	finishing, giveUp := context.WithTimeout(t.Context(), trouble+2*time.Minute)
+	finishing, giveUp := e2e.Within(t, trouble+time.Minute)
 	defer giveUp()
 	kills := 0
 	l.During(finishing, e2e.Callers{Number: clients, Most: limit / 2, TTL: ttl, Pause: 20 * time.Millisecond}, func(context.Context) {

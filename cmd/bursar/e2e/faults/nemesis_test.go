@@ -205,7 +205,7 @@ func TestNothingIsLostOrOverspentWhateverGoesWrong(t *testing.T) {
 	l := &e2e.Load{C: c, Team: team, Limit: limit}
 	l.Pick = l.AnyNode
 
-	finishing, giveUp := context.WithTimeout(t.Context(), trouble+2*time.Minute)
+	finishing, giveUp := e2e.Within(t, trouble+time.Minute)
 	defer giveUp()
 	began, seen := time.Now(), func() int64 { return 0 }
 	l.During(finishing, e2e.Callers{Number: clients, Most: most, TTL: ttl, Pause: 40*time.Millisecond + trouble/500}, func(calling context.Context) {

@@ -1,7 +1,6 @@
 package limits
 
 import (
-	"context"
 	"fmt"
 	"testing"
 	"time"
@@ -36,7 +35,7 @@ func TestHardLimitAdmitsExactlyTheLimit(t *testing.T) {
 				c.In(t).MakeTeam(team, limit)
 				l := &e2e.Load{C: c.In(t), Team: team, Limit: limit}
 				l.Pick = traffic.pick(l)
-				ctx, cancel := context.WithTimeout(t.Context(), time.Minute+time.Duration(limit)*5*time.Millisecond)
+				ctx, cancel := e2e.Within(t, time.Minute+time.Duration(limit)*5*time.Millisecond)
 				defer cancel()
 				began := time.Now()
 				l.Spend(ctx, clients, traffic.releasing)
