@@ -215,6 +215,8 @@ var features = []feature{
 		act: func(g *generator) {
 			s := newStep("compare", g.key(), pick(g, anyNames...)).set("node", g.node())
 			sometimes(50, "model", "large")(g, s)
+			sometimes(50, "member", oracle.Subjects["member"]...)(g, s)
+			sometimes(50, "end_user", oracle.Subjects["end_user"]...)(g, s)
 			g.add(s)
 		}},
 

@@ -22,8 +22,8 @@ func (t *tenant) bindLenient(s step) {
 	t.insist(http.MethodPut, t.path("/policies/lenient/bindings"), object{"entities": []string{t.id(s.args[0])}}, nil)
 }
 
-// compare checks a call of a key with and without a further entity, and reserves nothing. An entity outside the key's
-// subtree must not let the call pass. Other calls go on meanwhile, so only a difference that repeats counts.
+// compare checks a call of a key with and without further names, and reserves nothing. A member, a subject or an entity
+// outside the key's subtree must not let the call pass. Other calls go on meanwhile, so only a difference that repeats counts.
 func (t *tenant) compare(s step) {
 	key, named := s.args[0], s.args[1]
 	if !t.exists(key) || t.Setup().Loosens(key, named) {
@@ -34,16 +34,19 @@ func (t *tenant) compare(s step) {
 	}, "balancer")
 	defer c.Close()
 	usage := oracle.Usage{Requests: 1, Input: promptTokens, Output: s.number("output", answerTokens)}
-	check := func(entities ...string) (*client.CheckResponse, error) {
-		return c.Check(context.Background(), client.CheckRequest{Key: t.keys[key].Secret, Entities: entities, Model: s.text("model", unpricedModel), Usage: wireUsage(usage)})
+	plain := client.CheckRequest{Key: t.keys[key].Secret, Model: s.text("model", unpricedModel), Usage: wireUsage(usage)}
+	naming := plain
+	naming.Entities, naming.Member = []string{t.id(named)}, s.text("member", "")
+	if s.has("end_user") {
+		naming.Subjects = client.Subjects{"end_user": s.text("end_user", "")}
 	}
 	const repeats = 3
 	for range repeats {
-		alone, err := check()
+		alone, err := c.Check(context.Background(), plain)
 		if err != nil {
 			return
 		}
-		with, err := check(t.id(named))
+		with, err := c.Check(context.Background(), naming)
 		if err != nil {
 			return
 		}
@@ -52,5 +55,5 @@ func (t *tenant) compare(s step) {
 			return
 		}
 	}
-	t.fail(oracle.Overreach, "a call of %s in account %s passes only because it names %s", key, t.name, named)
+	t.fail(oracle.Overreach, "a call of %s in account %s passes only because of what it names: %s", key, t.name, s)
 }

@@ -35,7 +35,7 @@ var verbs = map[string]verb{
 	// roles.go and names.go
 	"trespass": {"ENTITY", "as", acting((*tenant).trespass)},
 	"lenient":  {"ENTITY|KEY", "", (*tenant).bindLenient},
-	"compare":  {"KEY ENTITY", "model output node", (*tenant).compare},
+	"compare":  {"KEY ENTITY", "model output member end_user node", (*tenant).compare},
 
 	// direct.go
 	"reserve": {"NAME ENTITY|KEY", callerOptions + usageOptions + "model ttl on_expiry node", (*tenant).reserve},
