@@ -1472,6 +1472,7 @@ export type Problem = {
   "errors"?: Array<FieldError> | null;
   "missing"?: string;
   "numbers"?: Record<string, Integer>;
+  "reason"?: string;
   "status": Integer;
   "title": string;
   "type": string;

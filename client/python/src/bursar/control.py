@@ -1862,6 +1862,7 @@ Problem = TypedDict("Problem", {
     "errors": NotRequired[list[FieldError] | None],
     "missing": NotRequired[str],
     "numbers": NotRequired[dict[str, int]],
+    "reason": NotRequired[str],
     "status": int,
     "title": str,
     "type": str,
