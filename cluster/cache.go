@@ -135,10 +135,10 @@ func (n *Node) evict(ctx context.Context, f *segment.File) (evicted bool, err er
 		return false, nil
 	}
 	n.segments.holdings.forget(f)
-	if err := files.Evict(f); !errors.Is(err, fs.ErrNotExist) {
-		return true, err
+	if evicted, err = files.EvictUnused(f); errors.Is(err, fs.ErrNotExist) {
+		err = nil
 	}
-	return true, nil
+	return evicted, err
 }
 
 // trimIndexes keeps the newest indexes in up to half of the cache, and returns them, the oldest first. Reports read indexes

@@ -95,6 +95,7 @@ func (d *Dir) ensure(ctx context.Context, f *File, distrust bool) error {
 	}
 	for {
 		done := d.checking.DoChan(d.path(f), func() (any, error) {
+			defer d.use(f)() // it goes on when its caller has given up
 			err := d.repair(ctx, f)
 			return ctx.Err() != nil, err
 		})
@@ -248,6 +249,18 @@ func (d *Dir) use(f *File) (release func()) {
 
 // Evict deletes a file that can be fetched again. A segment's index stays.
 func (d *Dir) Evict(f *File) error { return d.remove(d.path(f)) }
+
+// EvictUnused is Evict unless the file is in use. No reader can come between the look and the deletion.
+func (d *Dir) EvictUnused(f *File) (evicted bool, err error) {
+	path := d.path(f)
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.inUse[path] > 0 {
+		return false, nil
+	}
+	delete(d.sound, path)
+	return true, d.fs.Remove(path)
+}
 
 func (d *Dir) remove(path string) error {
 	d.mu.Lock()
