@@ -104,9 +104,19 @@ func (c *Call) amount(metric string, u Usage) int64 {
 
 // concerns returns a test of whether b counts the call, in the tree of a version.
 func (c *Call) concerns(b Budget) func(version) bool {
+	return func(v version) bool { return c.matches(b)(v) && c.mayUse(b)(v) }
+}
+
+// mayUse returns a test of whether b is not guaranteed to others. Unlike the chain, that is judged again for the event.
+func (c *Call) mayUse(b Budget) func(version) bool {
+	return func(v version) bool { return !v.keptFrom(c, b) }
+}
+
+// matches is concerns without regard to guarantees.
+func (c *Call) matches(b Budget) func(version) bool {
 	return func(v version) bool {
 		chain := v.Chain(c.Entities...)
-		return slices.Contains(chain, b.Entity) && !v.keptFrom(c, b) &&
+		return slices.Contains(chain, b.Entity) &&
 			(b.Scope == "" || slices.Contains(chain, b.Scope)) &&
 			(b.Subject == "" || b.Subject == c.AddedSubject || slices.Contains(c.Subjects, b.Subject)) &&
 			(b.Model == "" || slices.Contains(c.Names, b.Model))

@@ -118,7 +118,7 @@ func (j *judge) checkCharges(c *Call, l Line) {
 func (j *judge) checkOneTree(c *Call, l Line) {
 	charged := slices.Collect(maps.Keys(l.Charges))
 	if !j.sometimes(c.chainSpan(), func(v version) bool {
-		return !slices.ContainsFunc(charged, func(b Budget) bool { return !c.concerns(b)(v) })
+		return !slices.ContainsFunc(charged, func(b Budget) bool { return !c.matches(b)(v) })
 	}) {
 		j.report(WrongCharge, "%s is charged to %v, which were never all above it", l.Bill, charged)
 	}
@@ -133,7 +133,7 @@ func (j *judge) add(p budgetPeriod, c *Call, more charge) {
 }
 
 func (j *judge) mayCharge(c *Call, b Budget) bool {
-	return j.sometimes(c.chainSpan(), c.concerns(b)) && j.sometimes(c.life(), func(v version) bool { return v.has(b) })
+	return j.sometimes(c.chainSpan(), c.matches(b)) && j.sometimes(c.life(), c.mayUse(b)) && j.sometimes(c.life(), func(v version) bool { return v.has(b) })
 }
 
 // mustCharge is true if the budget has existed from the call's last grant to its event.
@@ -145,7 +145,7 @@ func (j *judge) mustCharge(c *Call, b Budget) bool {
 	if n := len(c.Grants); n > 0 {
 		exists.From = c.Grants[n-1].From
 	}
-	return j.always(c.chainSpan(), c.concerns(b)) && j.always(exists, func(v version) bool { return v.surelyHas(b) })
+	return j.always(c.chainSpan(), c.concerns(b)) && j.always(c.life(), c.mayUse(b)) && j.always(exists, func(v version) bool { return v.surelyHas(b) })
 }
 
 // used returns the sum of the charges to p.
