@@ -43,6 +43,7 @@ export interface CheckRequest extends Caller, Pricing {
   usage?: Usage;
   alias?: string;
   tool?: string;
+  repeated?: boolean;
   ip?: string;
   wait_ms?: number;
   explain?: boolean;

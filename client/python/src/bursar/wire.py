@@ -51,6 +51,7 @@ class CheckRequest(Caller, Pricing, total=False):
     usage: Usage
     alias: str
     tool: str
+    repeated: bool
     ip: str
     wait_ms: int
     explain: bool
