@@ -68,6 +68,8 @@ func Run(script Script) Result {
 		r.finish()
 	}
 	r.stop()
+	r.mu.Lock() // a node logs refused writes from a goroutine that outlives it
+	defer r.mu.Unlock()
 	result := Result{Violations: r.violations, Log: r.log.String(), Totals: Totals{Faults: len(r.faults)}}
 	for _, t := range r.tenants {
 		result.Totals.Calls += len(t.Calls)
