@@ -357,7 +357,7 @@ func (r *loadRun) watch(start time.Time) (stop func() []Second) {
 			case now := <-tick.C:
 				s := take(now)
 				if r.Progress != nil {
-					r.Progress(Progress{Elapsed: now.Sub(start), All: r.WarmUp + r.Duration, WarmingUp: now.Before(r.begin), Last: s})
+					r.Progress(Progress{Elapsed: now.Sub(start), All: r.WarmUp + r.Duration, WarmingUp: s.At <= 0, Last: s})
 				}
 			}
 		}

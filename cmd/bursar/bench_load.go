@@ -136,12 +136,11 @@ func (c *benchLoadCmd) measure(ctx context.Context, l *bench.Load) (rep *bench.L
 
 // liveLine is what a terminal shows of a load under way.
 func liveLine(p bench.Progress) string {
-	phase := ""
-	if p.WarmingUp {
-		phase = "warming up, "
+	if p.WarmingUp { // those calls are not counted
+		return fmt.Sprintf("warming up, %s of %s", p.Elapsed.Round(time.Second), p.All)
 	}
 	ms := func(us int64) float64 { return float64(us) / 1000 }
-	return fmt.Sprintf("%s%s of %s: %d calls/s, p50 %.2f ms, p99 %.2f ms, %d errors", phase,
+	return fmt.Sprintf("%s of %s: %d calls/s, p50 %.2f ms, p99 %.2f ms, %d errors",
 		p.Elapsed.Round(time.Second), p.All, p.Last.Count, ms(p.Last.P50), ms(p.Last.P99), p.Last.Errors)
 }
 
