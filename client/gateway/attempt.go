@@ -97,7 +97,7 @@ func (a *providerAttempt) send(ctx context.Context, c *call, to route, spare boo
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", client.ErrNothingDone, err)
 	}
-	c.governed.Note(map[string]string{metadataProvider: to.ID, metadataScope: to.scope()})
+	c.governed.Note(map[string]string{metadataProvider: to.ID, metadataScope: cmp.Or(to.billScope, to.scope())})
 	c.noteGuardrails()
 	c.request.CostInDollars = provider.StatesDollars(out.URL.Hostname(), to.ID, to.PricePrefix)
 	resp, err := c.governed.SendForGateway(a.watchdog, out, to.model, spare, a.memory)

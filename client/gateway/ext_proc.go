@@ -7,6 +7,7 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -21,7 +22,8 @@ import (
 // of serveCall, with one route, whose transport is Envoy.
 //
 // Whoever runs Envoy says what a provider has responded, so it needs a service token for the caller's account. Its
-// provider counts as that account's own: nothing that it says gives access to objects at a shared one.
+// provider counts as that account's own: nothing that it says gives access to objects at a shared one, or changes what the gateway
+// expects of one. Only the ledger line names the provider as it is, because the call is on that one's bill.
 
 // metadataProviderID is the gRPC metadata that names the provider whose prices and on_hangup apply.
 const metadataProviderID = "Bursar-Provider"
@@ -72,7 +74,7 @@ func (e *envoyCall) serve() (err error) {
 		relay(w, w.Response(e.ctx))
 		return nil
 	}
-	r, endpoint := e.r, cmp.Or(provider.Match(e.r.URL.EscapedPath()), provider.Find(e.r.URL.EscapedPath()))
+	r, endpoint := e.r, endpointBelowPrefix(e.r.URL.EscapedPath())
 	dialect := dialectOf(r)
 	if endpoint != nil {
 		dialect, e.model = endpoint.Dialect, endpoint.Model
@@ -104,12 +106,38 @@ func (e *envoyCall) serve() (err error) {
 	return nil
 }
 
-// pass lets a request through that costs nothing, if its key is still good.
+// A prefix is for Envoy's routes, as in /openai/v1/responses. Envoy forwards the whole path, so nothing in the prefix may
+// look like another call to the provider, or end the path early once it is decoded.
+var (
+	plainPrefix = regexp.MustCompile(`^(/[A-Za-z0-9_-][A-Za-z0-9_.-]*)*$`)
+	apiVersion  = regexp.MustCompile(`(?i)/v[0-9]`)
+)
+
+// endpointBelowPrefix returns the one call that a path names, or nil.
+func endpointBelowPrefix(path string) *provider.Endpoint {
+	if e := provider.Match(path); e != nil {
+		return e
+	}
+	e := provider.Find(path)
+	if e == nil {
+		return nil
+	}
+	if prefix := strings.TrimSuffix(path, e.Path); !plainPrefix.MatchString(prefix) || apiVersion.MatchString(prefix) {
+		return nil
+	}
+	return e
+}
+
+// callsNothing is the tool of a check that asks about the caller alone: no model, budget or rate can refuse it, and so
+// hide that its key or its address is refused.
+const callsNothing = "envoy/"
+
+// pass lets a request through that costs nothing, if the caller's key and policies allow that.
 func (e *envoyCall) pass(who client.CheckRequest, dialect provider.Dialect) error {
 	ctx := e.r.Context()
-	who.Usage, who.Explain = client.Usage{"requests": 0}, true
+	who.Usage, who.Tool = client.Usage{"requests": 0}, callsNothing
 	d, err := e.g.opts.Client.Check(ctx, who)
-	if err == nil && refusesCaller(d) {
+	if err == nil && !d.Allowed {
 		err = &client.DeniedError{Decision: d}
 	}
 	if n, _ := e.r.Body.Read(make([]byte, 1)); err == nil && n > 0 {
@@ -124,11 +152,6 @@ func (e *envoyCall) pass(who client.CheckRequest, dialect provider.Dialect) erro
 		relay(e.stream, resp)
 	}
 	return err
-}
-
-// refusesCaller reports whether a decision is about the key or its address, and not about a model or a budget.
-func refusesCaller(d *client.CheckResponse) bool {
-	return strings.HasPrefix(string(d.Code), "key_") || strings.HasPrefix(string(d.Code), "account_") || d.Code == client.CodeIPBlocked
 }
 
 // forward has Envoy send the request without the caller's key and Bursar's headers. The response must be readable, too.
@@ -180,7 +203,9 @@ func (e *envoyCall) routes(c *call) ([]route, error) {
 			request.Past = before.Tokens
 		}
 	}
-	return []route{{Provider: p, model: p.plainName(request.Model), endpoint: request.Endpoint, request: request, external: true}}, nil
+	to := route{Provider: p, model: p.plainName(request.Model), endpoint: request.Endpoint, request: request, external: true, billScope: p.scope()}
+	p.Own = true
+	return []route{to}, nil
 }
 
 // provider returns the provider that Envoy names, without its secrets, or else one that stands for the API's maker.
@@ -191,7 +216,7 @@ func (e *envoyCall) provider(account string, endpoint *provider.Endpoint) (*Prov
 	}
 	for _, p := range e.g.opts.Providers.Providers(account) {
 		if p.ID == e.providerID {
-			p.Credential, p.Headers, p.Own = "", nil, true
+			p.Credential, p.Headers = "", nil
 			return &p, nil
 		}
 	}

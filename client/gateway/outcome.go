@@ -115,6 +115,9 @@ func (g *Gateway) noteStored(e client.Event, answer string, used client.Usage, u
 		ID: answer, Account: e.Account, Provider: e.Metadata[metadataProvider], Scope: e.Metadata[metadataScope],
 		Model: e.Model, Tokens: used["input_tokens"] + used["output_tokens"], Unsettled: unsettled, Key: e.Key,
 	}
+	if e.Metadata[metadataTransport] == transportExtProc { // Envoy's operator could name another account's response
+		r.Scope = ownScope
+	}
 	thread := e.Metadata[metadataThread]
 	if strings.HasPrefix(answer, "resp_") || answer != "" && thread != "" {
 		g.responses.made(r)

@@ -169,6 +169,8 @@ type route struct {
 	match    closeness
 	external bool // a proxy sends the call, and may send it anywhere; the provider has only its prices and on_hangup
 
+	billScope string // of the ledger line, if that is not the provider's
+
 	request *provider.Request // that the provider gets; nil: it has not been translated yet
 	dropped []string          // the fields that a native request has lost
 	// Of a translated call:

@@ -177,6 +177,9 @@ func TestEnvoyKeepsAHardBudget(t *testing.T) {
 		t.Errorf("the client gets usage that it has not asked for: %s", body)
 	}
 	r.expectReported(resp)
+	if line, _ := r.lineOf(resp); line.Metadata["provider"] != "company" || line.Metadata["provider_scope"] != "all" {
+		t.Errorf("the line is not on the bill of the cluster's provider: %v", line.Metadata)
+	}
 
 	large := chatWith(strings.Repeat("word ", 600_000)+"[[demo ttft=500ms]]", false)
 	resp = r.open(http.MethodPost, chats, key, large)
@@ -207,9 +210,18 @@ func TestEnvoyKeepsAHardBudget(t *testing.T) {
 	r.expect(r.open(http.MethodPost, url+"/v1/fine_tuning/jobs", key, "{}"), 404, "cannot price it")
 	r.expect(r.open(http.MethodDelete, url+"/v1/files/file-1", key, ""), 404, "cannot price it")
 	r.expect(r.open(http.MethodPost, url+"/v1/responses", key, `{"model":"m","input":"x","background":true}`), 400, "background")
+	for _, prefix := range []string{"/v1/chat/completions", "/v1/chat/completions%3F", "/v1/chat/completions;"} {
+		r.expect(r.open(http.MethodPost, url+prefix+"/v1/moderations", key, chatWith("x", false)), 404, "cannot price it")
+	}
 	if r.requests.Load() != sent {
 		t.Error("a refused request has reached the provider")
 	}
+	r.expect(r.open(http.MethodGet, url+"/v1/models", key, ""), 200, `{"data":[]}`)
+	r.expect(r.open(http.MethodGet, url+"/v1/models", r.keyWith("usd=0/never"), ""), 200, `{"data":[]}`)
+	r.MustBursar(0, "policy", "set", "acme", "lists", "--default", "--allow-model", "m", "--block-ip", "127.0.0.0/8")
+	r.expect(r.open(http.MethodGet, url+"/v1/models", key, ""), 403, "127.0.0.1 is blocked")
+	r.MustBursar(0, "policy", "delete", "acme", "lists", "--yes")
+	r.MustBursar(0, "policy", "set", "acme", "models", "--default", "--allow-model", "m")
 	r.expect(r.open(http.MethodGet, url+"/v1/models", key, ""), 200, `{"data":[]}`)
 	lines := len(r.lines())
 	r.expect(r.open(http.MethodPost, chats, key, chatWith("[[demo status=429]]", true)), 429, `"error"`)
