@@ -60,13 +60,13 @@ func run(args []string) int {
 	defer stop()
 	context.AfterFunc(ctx, stop)
 
-	var c cli
-	parser, err := newParser(ctx, &c)
-	if err != nil {
-		return report(err, exitFailed)
-	}
 	if len(args) == 1 && args[0] == "--version" {
 		args = []string{"version"}
+	}
+	var c cli
+	parser, err := parserFor(ctx, &c, args)
+	if err != nil {
+		return report(err, exitFailed)
 	}
 	kctx, err := parser.Parse(ctl.WithDefaultAccount(parser.Model.Node, args))
 	if err != nil {
@@ -80,17 +80,6 @@ func run(args []string) int {
 		return report(err, exitFailed)
 	}
 	return exitDone
-}
-
-func newParser(ctx context.Context, c *cli) (*kong.Kong, error) {
-	return kong.New(c, ctl.Vars(), ctl.Durations(),
-		kong.Name("bursar"),
-		kong.Description("Checks each AI call against budgets before it is made, and records what it cost."),
-		kong.UsageOnError(),
-		kong.ConfigureHelp(kong.HelpOptions{Compact: true, NoExpandSubcommands: true}),
-		kong.DefaultEnvars("BURSAR"),
-		kong.BindTo(ctx, (*context.Context)(nil)),
-	)
 }
 
 // helpCmd is `bursar help COMMAND`.

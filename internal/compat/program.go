@@ -40,7 +40,7 @@ func describeProgram(ctx context.Context, s surface, dir string, log io.Writer) 
 	if err != nil {
 		return err
 	}
-	printer := exec.CommandContext(ctx, program, "version")
+	printer := exec.CommandContext(ctx, program, "help") // its parser has all commands
 	printer.Env = []string{"PRINT_COMMANDS=1"}
 	commands, err := printer.CombinedOutput()
 	if err != nil {

@@ -1,0 +1,55 @@
+package main
+
+import (
+	"context"
+	"os"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/alecthomas/kong"
+
+	"github.com/bursar-dev/bursar/cmd/bursar/ctl"
+)
+
+// newParser returns the parser of all commands.
+func newParser(ctx context.Context, c *cli, more ...kong.Option) (*kong.Kong, error) {
+	return kong.New(c, append(more, ctl.Vars(), ctl.Durations(),
+		kong.Name("bursar"),
+		kong.Description("Checks each AI call against budgets before it is made, and records what it cost."),
+		kong.UsageOnError(),
+		kong.ConfigureHelp(kong.HelpOptions{Compact: true, NoExpandSubcommands: true}),
+		kong.DefaultEnvars("BURSAR"),
+		kong.BindTo(ctx, (*context.Context)(nil)),
+	)...)
+}
+
+// parserFor returns a parser for one command line. To build all commands takes longer than most of them run,
+// so it has only the one that the line begins with, if that is enough.
+func parserFor(ctx context.Context, c *cli, args []string) (*kong.Kong, error) {
+	if len(args) > 0 && !readsOtherCommands(args) {
+		if k, err := newParser(ctx, c, withoutCommandsBut(args[0])); err == nil && childCommand(k.Model.Node, args[0]) != nil {
+			return k, nil
+		}
+	}
+	return newParser(ctx, c)
+}
+
+// readsOtherCommands reports whether a line is for help or completion, or has a file of flags, which may be any command's.
+func readsOtherCommands(args []string) bool {
+	namesFile := func(arg string) bool { return strings.HasPrefix(arg, "--config") }
+	return args[0] == "help" || args[0] == "__complete" || os.Getenv("BURSAR_CONFIG") != "" || slices.ContainsFunc(args, namesFile)
+}
+
+// withoutCommandsBut leaves out the commands at the top level that cannot have this name.
+func withoutCommandsBut(name string) kong.Option {
+	var others []string
+	for _, f := range reflect.VisibleFields(reflect.TypeFor[cli]()) {
+		_, isCommand := f.Tag.Lookup("cmd")
+		isNamed := strings.EqualFold(f.Name, strings.ReplaceAll(name, "-", "")) || f.Tag.Get("name") == name
+		if isCommand && !isNamed {
+			others = append(others, f.Name)
+		}
+	}
+	return kong.IgnoreFields(`^cli\.(` + strings.Join(others, "|") + `)$`)
+}
