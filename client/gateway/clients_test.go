@@ -16,6 +16,9 @@ import (
 // The companies' own clients are governed once they have the gateway's URL and a key, and the ledger has what they were told.
 // BURSAR_PYTHON is a Python that has their packages, and BURSAR_NODE_DIR a folder with node_modules.
 func TestRealClients(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs other programs")
+	}
 	script := func(name string) string {
 		path, err := filepath.Abs(filepath.Join("testdata", "clients", name))
 		if err != nil {

@@ -19,6 +19,9 @@ import (
 // The clouds' own SDKs call through the gateway, and botocore checks the gateway's signatures. The script
 // asserts what each SDK shows its user; this test compares the ledger with the books.
 func TestCloudsOwnClients(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs other programs")
+	}
 	python := cmp.Or(os.Getenv("BURSAR_PYTHON"), "python3")
 	const installed = "import importlib.util as u; assert all(map(u.find_spec, ['boto3', 'anthropic', 'openai', 'google.genai']))"
 	if os.Getenv("BURSAR_REQUIRE_TOOLS") == "" && exec.Command(python, "-c", installed).Run() != nil {

@@ -285,7 +285,11 @@ func TestAClientThatDoesNotReadIsStoppedAtItsLimit(t *testing.T) {
 // Whatever a client sends and whenever it leaves, the ledger equals the provider's books, and nothing stays reserved. Only a
 // call that the provider has begun without a reservation can pass the limit.
 func TestGeneratedSessions(t *testing.T) {
-	for seed := range uint64(60) {
+	seeds := uint64(60)
+	if testing.Short() {
+		seeds = 15
+	}
+	for seed := range seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			random := rand.New(rand.NewPCG(seed, 0))
 			limit := 400 + random.Int64N(4000)

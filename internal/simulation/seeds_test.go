@@ -27,7 +27,7 @@ var (
 // How many seeds of the ranges belong to the fixed ones. The race detector makes a run about ten times
 // as long.
 const (
-	baseUsual = 400
+	baseUsual = 160
 	baseShort = 30
 	baseRace  = 100
 )

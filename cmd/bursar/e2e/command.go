@@ -2,7 +2,6 @@ package e2e
 
 import (
 	"bytes"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -12,14 +11,10 @@ import (
 
 const CommandWithin = 30 * time.Second // for a command to be done
 
-// fewCollections is in the environment of commands, which spend a third of their short lives collecting garbage.
-// Nodes and gateways run as they do for users.
-const fewCollections = "GOGC=400"
-
 // Command runs the program with the cluster's root token and returns its exit code and what it printed on either output.
 func (c *Cluster) Command(args ...string) (code int, output string) {
 	c.T.Helper()
-	p := Launch(c.T, filepath.Join(c.T.TempDir(), "log"), []string{"BURSAR_TOKEN=" + c.Token, fewCollections}, args...)
+	p := Launch(c.T, filepath.Join(c.T.TempDir(), "log"), []string{"BURSAR_TOKEN=" + c.Token}, args...)
 	code = p.Wait(CommandWithin)
 	return code, p.Stdout.String() + p.Logged()
 }
@@ -38,7 +33,7 @@ func (c *Cluster) Must(args ...string) string {
 func (c *Cluster) Bursar(i int, args ...string) (stdout, stderr string, code int) {
 	c.T.Helper()
 	cmd := exec.Command(Program(c.T), args...)
-	cmd.Env = []string{"HOME=" + c.Dir, "PATH=" + os.Getenv("PATH"), "BURSAR_ADMIN=http://" + c.Nodes[i].Admin, "BURSAR_TOKEN=" + c.Token, fewCollections}
+	cmd.Env = append(environment(c.Dir), "BURSAR_ADMIN=http://"+c.Nodes[i].Admin, "BURSAR_TOKEN="+c.Token)
 	var out, bad bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &bad
 	if err := cmd.Run(); cmd.ProcessState == nil {

@@ -3,6 +3,7 @@
 //
 //	program.go             building the program once for all packages; Main, Long, NotShort, NotInstalled
 //	process*.go, ports.go  one run of the program; ports that no other test gets
+//	roots.go               the environment of such a run
 //	datadir.go             where nodes keep their state
 //	cluster.go             nodes that are started, killed and asked
 //	command.go, dev.go     commands against a cluster; `bursar dev`

@@ -41,7 +41,7 @@ func LaunchProgram(t *testing.T, program, log string, env []string, args ...stri
 	}
 	p := &Process{t: t, Stdout: &LockedBuffer{}, log: log, exited: make(chan struct{})}
 	p.Cmd = exec.Command(program, args...)
-	p.Cmd.Env = append([]string{"HOME=" + t.TempDir(), "PATH=" + os.Getenv("PATH")}, env...)
+	p.Cmd.Env = append(environment(t.TempDir()), env...)
 	p.Cmd.Stdout = p.Stdout
 	p.Cmd.Stderr = stderr
 	p.Cmd.SysProcAttr = DieWithParent()

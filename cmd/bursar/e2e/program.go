@@ -32,7 +32,10 @@ var programDir string
 // Main is the TestMain of every package that uses this one.
 func Main(m *testing.M) {
 	var err error
-	if programDir, err = os.MkdirTemp("", "bursar-e2e-"); err != nil {
+	if programDir, err = os.MkdirTemp("", "bursar-e2e-"); err == nil {
+		err = writeRoots()
+	}
+	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
@@ -43,7 +46,7 @@ func Main(m *testing.M) {
 
 // testsPerProcessor bounds how many tests of a package, and so how many clusters, run side by side.
 // They mostly wait for elections and leases, so Go's default of one leaves the processors idle.
-const testsPerProcessor = 2
+const testsPerProcessor = 3
 
 // Long reports whether the long variants of the process tests are wanted: BURSAR_LONG=1.
 func Long() bool { return os.Getenv("BURSAR_LONG") != "" }

@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -195,7 +196,10 @@ func judgeDamage(part string, got, want content, err error) string {
 
 var errPanic = errors.New("panic")
 
-func same(a, b content) bool { return gocmp.Equal(a, b, cmpopts.EquateEmpty()) }
+// same asks reflect first, which is a hundred times as fast but tells nil from empty.
+func same(a, b content) bool {
+	return reflect.DeepEqual(a, b) || gocmp.Equal(a, b, cmpopts.EquateEmpty())
+}
 
 // isPrefix reports whether got is what want was at an earlier index.
 func isPrefix(got, want content) bool {
