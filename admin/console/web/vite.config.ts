@@ -9,12 +9,12 @@ import { defineConfig, type Plugin } from "vite";
 const source = /^(src|public)\/(?!api\/schema\.d\.ts$)|^[^/]+\.(html|json|ts|cjs)$/;
 const stamp: Plugin = {
   name: "stamp",
-  writeBundle() {
+  writeBundle({ dir }) {
     const sum = createHash("sha256");
     const files = ["", "src", "public"].flatMap((folder) =>
       readdirSync(folder || ".", { recursive: folder !== "", withFileTypes: true }).filter((f) => f.isFile()).map((f) => join(f.parentPath, f.name)));
     for (const f of files.filter((f) => source.test(f)).sort()) sum.update(`${f}\0`).update(readFileSync(f)).update("\0");
-    writeFileSync("../dist/built-from", `${sum.digest("hex")}\n`);
+    writeFileSync(join(dir!, "built-from"), `${sum.digest("hex")}\n`);
   },
 };
 
