@@ -150,9 +150,12 @@ func (c *Comparison) measure(ctx context.Context, t *contender, workers []loadWo
 		return Measurement{}, err
 	}
 	q, elapsed := latency.Quantiles(), time.Since(start)
-	m := Measurement{Latency: q, Errors: failed.Load(), PerSecond: float64(q.Count) / elapsed.Seconds(), Generator: usage.stop(Lateness{}, 0).CPU}
+	m := Measurement{Latency: q, Errors: failed.Load(), PerSecond: float64(q.Count-failed.Load()) / elapsed.Seconds(), Generator: usage.stop(Lateness{}, 0).CPU}
 	if t.record {
 		m.PerSecond *= float64(c.Batch)
+	}
+	if m.Errors > 0 {
+		m.LastError = (*example.Load()).Error()
 	}
 	if m.Errors > 0 && m.Errors == q.Count { // a machine that stands still makes no call at all
 		return m, errors.Join(errors.New("no call succeeded"), *example.Load())

@@ -38,7 +38,8 @@ type Contender struct {
 // Measurement is one contender in one round.
 type Measurement struct {
 	PerSecond float64   `json:"per_second"` // decisions, or events
-	Errors    int64     `json:"errors"`
+	Errors    int64     `json:"errors"`     // calls that PerSecond does not count
+	LastError string    `json:"last_error,omitempty"`
 	Latency   Quantiles `json:"latency"`
 	Generator float64   `json:"generator_cpu"` // processors that the load generator used
 }
@@ -125,6 +126,11 @@ func (r *CompareReport) writeGroup(w io.Writer, records bool) error {
 		}
 		fmt.Fprintf(tw, "%s\t%.0f\t%s\t%s\t%d\t%.2f\t\n", c.Name, c.median(perSecond), millis(int64(c.median(p50))), millis(int64(c.median(p99))), errors,
 			c.median(func(m *Measurement) float64 { return m.Generator }))
+	}
+	for _, c := range append(slices.Clone(mine), others...) {
+		if i := slices.IndexFunc(c.Measured, func(m Measurement) bool { return m.Errors > 0 }); i >= 0 {
+			fmt.Fprintf(tw, "an error of %s: %s\n", c.Name, c.Measured[i].LastError)
+		}
 	}
 	fmt.Fprintln(tw)
 	for _, b := range mine {

@@ -37,11 +37,12 @@ func TestComparisonNamesRatiosAndWhatIsMissing(t *testing.T) {
 			{Name: "Bursar ingest", Bursar: true, Records: true, Measured: measured(500, 500)}, {Name: "PG", Records: true, Measured: measured(50, 50)},
 		},
 	}
+	r.Contenders[3].Measured[1].Errors, r.Contenders[3].Measured[1].LastError = 7, "answered 429"
 	var b bytes.Buffer
 	if err := r.WriteText(&b); err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"0.85", "(0.80–0.90)", "10.00", "(3.00–4.00)", "NOT MEASURED: Redis: get it", "events in batches of 100"} {
+	for _, want := range []string{"0.85", "(0.80–0.90)", "10.00", "(3.00–4.00)", "NOT MEASURED: Redis: get it", "events in batches of 100", "an error of Bursar ingest: answered 429"} {
 		if !strings.Contains(b.String(), want) {
 			t.Errorf("no %q in\n%s", want, b.String())
 		}
