@@ -109,7 +109,7 @@ func (e *envoyCall) serve() (err error) {
 // A prefix is for Envoy's routes, as in /openai/v1/responses. Envoy forwards the whole path, so nothing in the prefix may
 // look like another call to the provider, or end the path early once it is decoded.
 var (
-	plainPrefix = regexp.MustCompile(`^(/[A-Za-z0-9_-][A-Za-z0-9_.-]*)*$`)
+	plainPrefix = regexp.MustCompile(`^(/[A-Za-z0-9_-][A-Za-z0-9_.-]*){1,8}$`)
 	apiVersion  = regexp.MustCompile(`(?i)/v[0-9]`)
 )
 
@@ -122,10 +122,24 @@ func endpointBelowPrefix(path string) *provider.Endpoint {
 	if e == nil {
 		return nil
 	}
-	if prefix := strings.TrimSuffix(path, e.Path); !plainPrefix.MatchString(prefix) || apiVersion.MatchString(prefix) {
+	if prefix := strings.TrimSuffix(path, e.Path); !plainPrefix.MatchString(prefix) || namesACall(prefix) {
 		return nil
 	}
 	return e
+}
+
+// namesACall reports whether some of a prefix is an API's version, or a call's path. Many servers take that without its version.
+func namesACall(prefix string) bool {
+	segments := strings.Split(strings.ToLower(prefix), "/")[1:]
+	for from := range segments {
+		for to := from; to < len(segments); to++ {
+			part := "/" + strings.Join(segments[from:to+1], "/")
+			if provider.Match(part) != nil || provider.Match("/v1"+part) != nil {
+				return true
+			}
+		}
+	}
+	return apiVersion.MatchString(prefix)
 }
 
 // callsNothing is the tool of a check that asks about the caller alone: no model, budget or rate can refuse it, and so
