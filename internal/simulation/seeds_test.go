@@ -28,6 +28,7 @@ var (
 // as long.
 const (
 	baseUsual = 160
+	baseLong  = 400 // with BURSAR_LONG
 	baseShort = 30
 	baseRace  = 100
 )
@@ -46,6 +47,9 @@ const (
 // last range has every kind of scenario.
 func fixed() (all []uint64) {
 	base := baseUsual
+	if os.Getenv("BURSAR_LONG") != "" {
+		base = baseLong
+	}
 	switch {
 	case testing.Short():
 		base = baseShort
