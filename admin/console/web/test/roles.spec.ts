@@ -54,6 +54,11 @@ async function expectNoError(page: Page, settled: () => Promise<void>, faults: s
 const rowsOf = (page: Page) => page.locator("#main .row[data-index]");
 const namesOf = (buttons: Locator) => buttons.evaluateAll((all) => all.map((b) => b.getAttribute("aria-label") ?? b.textContent));
 
+/** Finds a button and clicks it in one step: between two, a refresh may take buttons away. */
+const press = (buttons: Locator, name: string) => buttons.evaluateAll((all, name) => {
+  all.find((b) => (b.getAttribute("aria-label") ?? b.textContent) === name)?.dispatchEvent(new MouseEvent("click", { bubbles: true, cancelable: true }));
+}, name);
+
 /** Buttons that change nothing. */
 const reads = /^(Time:|Export|PDF|CSV|FOCUS|Choose a file|Check again|Verify|Replay|Show up to|Filter by)/;
 
@@ -193,10 +198,9 @@ for (const [role, { at, menu }] of Object.entries(roles).slice(3)) {
       const start = page.url();
       for (const name of [...new Set(await names())].filter((n) => n && !reads.test(n) && !dismisses.test(n)).sort((a, b) => Number(final.test(a)) - Number(final.test(b)))) {
         if (page.url() !== start) await goTo(page, start).then(settled);
-        const i = (await names()).indexOf(name);
-        if (i < 0) continue;
+        if (!(await names()).includes(name)) continue;
         if (name.startsWith("More for")) await chooseFirst(within.getByRole("button", { name, exact: true }).first()); // the items of a menu need the same permission
-        else await buttons.nth(i).dispatchEvent("click");
+        else await press(buttons, name);
         await follow(name);
       }
     };
