@@ -15,10 +15,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/alecthomas/kong"
-
 	"github.com/bursar-dev/bursar/client/gateway"
-	"github.com/bursar-dev/bursar/cmd/bursar/ctl"
 	"github.com/bursar-dev/bursar/cmd/bursar/doctor"
 	"github.com/bursar-dev/bursar/cmd/bursar/node"
 	"github.com/bursar-dev/bursar/internal/input"
@@ -88,7 +85,7 @@ func commandsIn(path string) (commands []string, err error) {
 // parse returns nil if the command would refuse its flags.
 func (s settingsCheck) parse(command string) *cli {
 	var c cli
-	parser, err := kong.New(&c, ctl.Vars(), kong.DefaultEnvars("BURSAR"))
+	parser, err := newParser(context.Background(), &c) // no command is run
 	if err == nil {
 		_, err = parser.Parse([]string{command, "--config", s.path})
 	}

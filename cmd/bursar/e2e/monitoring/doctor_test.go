@@ -76,6 +76,7 @@ func TestDoctorChecksSettings(t *testing.T) {
 		"one node, by --config": {"", []string{"--config", stranger.settings(0)}, []string{"warn redundancy"}},
 		"of two clusters":       {"", []string{in.settings(1), stranger.settings(0)}, []string{"fail nodes", "warn redundancy"}},
 		"no such file":          {"", []string{filepath.Join(in.dir, "none.yaml")}, []string{"fail settings"}},
+		"a duration in days":    {"BURSAR_ID_WINDOW=2d", one, nil},
 		"a bad flag":            {"BURSAR_PUBLIC_URL=bursar", one, []string{"fail settings"}},
 		"a short first token":   {"BURSAR_FIRST_BACKUP_TOKEN=short", one, []string{"fail token"}},
 		"expiring certificate":  {"", []string{in.settings(2)}, []string{"fail certificates"}},
