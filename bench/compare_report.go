@@ -119,7 +119,8 @@ func (r *CompareReport) writeGroup(w io.Writer, records bool) error {
 	}
 	tw := tabwriter.NewWriter(w, 0, 0, 2, ' ', tabwriter.AlignRight)
 	fmt.Fprint(tw, "median of the rounds\tper second\tp50 ms\tp99 ms\terrors\tgenerator's processors\t\n")
-	for _, c := range append(slices.Clone(mine), others...) {
+	all := slices.Concat(mine, others)
+	for _, c := range all {
 		errors := int64(0)
 		for _, m := range c.Measured {
 			errors += m.Errors
@@ -127,7 +128,7 @@ func (r *CompareReport) writeGroup(w io.Writer, records bool) error {
 		fmt.Fprintf(tw, "%s\t%.0f\t%s\t%s\t%d\t%.2f\t\n", c.Name, c.median(perSecond), millis(int64(c.median(p50))), millis(int64(c.median(p99))), errors,
 			c.median(func(m *Measurement) float64 { return m.Generator }))
 	}
-	for _, c := range append(slices.Clone(mine), others...) {
+	for _, c := range all {
 		if i := slices.IndexFunc(c.Measured, func(m Measurement) bool { return m.Errors > 0 }); i >= 0 {
 			fmt.Fprintf(tw, "an error of %s: %s\n", c.Name, c.Measured[i].LastError)
 		}

@@ -196,7 +196,7 @@ func judgeDamage(part string, got, want content, err error) string {
 
 var errPanic = errors.New("panic")
 
-// same asks reflect first, which is a hundred times as fast but tells nil from empty.
+// same asks reflect first, which is much faster but tells nil from empty.
 func same(a, b content) bool {
 	return reflect.DeepEqual(a, b) || gocmp.Equal(a, b, cmpopts.EquateEmpty())
 }
