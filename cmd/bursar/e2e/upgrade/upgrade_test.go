@@ -21,14 +21,28 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 )
 
-// releasedProgram returns the binary of 9cba5b3f, which has cluster version 5. .ci/run builds it.
-func releasedProgram(t *testing.T) string {
+// eachReleasedProgram runs f with each binary that BURSAR_RELEASED_BIN lists. .ci/run builds them.
+func eachReleasedProgram(t *testing.T, f func(t *testing.T, released string)) {
 	t.Helper()
-	program := os.Getenv("BURSAR_RELEASED_BIN")
-	if program == "" {
-		e2e.NotInstalled(t, "set BURSAR_RELEASED_BIN to the binary of 9cba5b3f")
+	e2e.NotShort(t)
+	programs := filepath.SplitList(os.Getenv("BURSAR_RELEASED_BIN"))
+	if len(programs) == 0 {
+		e2e.NotInstalled(t, "set BURSAR_RELEASED_BIN to the binaries of releases, listed as in PATH")
 	}
-	return program
+	for _, program := range programs {
+		t.Run(filepath.Base(filepath.Dir(program)), func(t *testing.T) {
+			t.Parallel()
+			f(t, program)
+		})
+	}
+}
+
+// clusterVersion returns the cluster version that the first node has.
+func clusterVersion(c *e2e.Cluster) fsm.Version {
+	c.T.Helper()
+	var status client.Cluster
+	e2e.Eventually(c.T, e2e.ReadyWithin, func() error { return c.Get(0, "/v1/cluster", &status) })
+	return fsm.Version(status.Version)
 }
 
 // caller is an application that uses the SDK: reserve, work, commit. A call may be tried twice and no more.
@@ -198,9 +212,13 @@ func TestRollingRestartFailsNoCall(t *testing.T) {
 
 func TestRollingUpgradeFromTheReleaseFailsNoCall(t *testing.T) {
 	t.Parallel()
-	e2e.NotShort(t)
-	released := releasedProgram(t)
+	eachReleasedProgram(t, rollingUpgradeFailsNoCall)
+}
+
+func rollingUpgradeFailsNoCall(t *testing.T, released string) {
+	var releasedVersion fsm.Version
 	c := underLoad(t, released, func(c *e2e.Cluster, progress func()) {
+		releasedVersion = clusterVersion(c)
 		c.Put(0, "/v1/accounts/"+spareAccount, client.Account{Name: "Spare"})
 		c.Put(0, "/v1/prices", json.RawMessage(`{"a":{"input_cost_per_token":1e-6}}`))
 		c.MustBursar(0, "budget", "set", spareAccount, spareAccount, "usd", "10", "--every", "never")
@@ -225,9 +243,10 @@ func TestRollingUpgradeFromTheReleaseFailsNoCall(t *testing.T) {
 		c.Nodes = c.Nodes[:3]
 		replaceNode(c, 1)
 		progress()
-		awaitVersion(c, 0, fsm.Version5)
-		if said := c.MustBursar(0, "cluster", "status"); !strings.Contains(said, "upgraded or removed: node-3.") {
-			t.Errorf("the status does not name the node that is left:\n%s", said)
+		awaitVersion(c, 0, releasedVersion)
+		said := c.MustBursar(0, "cluster", "status")
+		if named := strings.Contains(said, "upgraded or removed: node-3."); named != (releasedVersion < fsm.LatestVersion) {
+			t.Errorf("the status must name the node that is left if, and only if, it holds up the cluster version:\n%s", said)
 		}
 		backup := filepath.Join(t.TempDir(), "backup")
 		c.MustBursar(0, "backup", backup)
@@ -247,8 +266,12 @@ func TestRollingUpgradeFromTheReleaseFailsNoCall(t *testing.T) {
 	late := c.AddNode()
 	late.Program, late.Dir = released, t.TempDir()
 	c.Start(3)
-	refused(t, late, "start the version of Bursar that the other nodes run")
-	c.Nodes = c.Nodes[:3]
+	if releasedVersion < fsm.LatestVersion {
+		refused(t, late, "start the version of Bursar that the other nodes run")
+		c.Nodes = c.Nodes[:3]
+	} else {
+		c.WaitReady(3)
+	}
 	replicasAgree(c)
 }
 
@@ -287,9 +310,13 @@ func settleLongCalls(c *e2e.Cluster, calls []client.IngestRequest) {
 
 func TestTheReleaseRefusesADirectoryThatThisProgramHasOpened(t *testing.T) {
 	t.Parallel()
-	e2e.NotShort(t)
-	released := releasedProgram(t)
+	eachReleasedProgram(t, releaseRefusesANewerDirectory)
+}
+
+// A release that has this program's cluster version has its formats, too, and so opens the directory.
+func releaseRefusesANewerDirectory(t *testing.T, released string) {
 	c := e2e.StartCluster(t, 1, func(n *e2e.Node) { n.Program = released })
+	releasedVersion := clusterVersion(c)
 	c.MakeTeam(rollingTeam, 10)
 	c.Nodes[0].Kill()
 	right := *c.Nodes[0]
@@ -306,7 +333,12 @@ func TestTheReleaseRefusesADirectoryThatThisProgramHasOpened(t *testing.T) {
 	c.Nodes[0].Kill()
 	c.Nodes[0].Program = released
 	c.Start(0)
-	refused(t, c.Nodes[0], "start that version or a later one")
+	if releasedVersion < fsm.LatestVersion {
+		refused(t, c.Nodes[0], "start that version or a later one")
+	} else {
+		c.WaitReady(0)
+		c.Nodes[0].Kill()
+	}
 	c.Nodes[0].Program = ""
 	c.Start(0)
 	c.WaitReady(0)
