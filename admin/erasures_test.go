@@ -16,7 +16,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/notice"
 	"github.com/bursar-dev/bursar/fsm/people"
-	"github.com/bursar-dev/bursar/internal/filesearch"
+	"github.com/bursar-dev/bursar/internal/test/filesearch"
 )
 
 const (

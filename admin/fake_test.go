@@ -22,7 +22,7 @@ import (
 	"github.com/bursar-dev/bursar/cluster/guess"
 	"github.com/bursar-dev/bursar/enforcer"
 	"github.com/bursar-dev/bursar/fsm"
-	"github.com/bursar-dev/bursar/internal/testclock"
+	"github.com/bursar-dev/bursar/internal/test/testclock"
 )
 
 // fakeCluster is a cluster of one node without raft: a command is encoded,

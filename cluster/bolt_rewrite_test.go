@@ -9,7 +9,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
 
-	"github.com/bursar-dev/bursar/internal/filesearch"
+	"github.com/bursar-dev/bursar/internal/test/filesearch"
 )
 
 // largeEntries returns entries of which three fill a step of a copy.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/bursar-dev/bursar/internal/memnet"
+	"github.com/bursar-dev/bursar/internal/test/memnet"
 )
 
 // memStream carries raft's traffic in virtual time.

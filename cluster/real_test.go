@@ -13,7 +13,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/bursar-dev/bursar/fsm"
-	"github.com/bursar-dev/bursar/internal/testca"
+	"github.com/bursar-dev/bursar/internal/test/testca"
 )
 
 // freePorts returns addresses on loopback that were free a moment ago.

@@ -17,7 +17,7 @@ import (
 
 	"github.com/bursar-dev/bursar/cluster/duty"
 	"github.com/bursar-dev/bursar/fsm"
-	"github.com/bursar-dev/bursar/internal/memnet"
+	"github.com/bursar-dev/bursar/internal/test/memnet"
 )
 
 // rig is a cluster of real nodes, with real raft and real state machines, over a

@@ -21,7 +21,7 @@ import (
 	"github.com/bursar-dev/bursar/enforcer/rate"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/modules"
-	"github.com/bursar-dev/bursar/internal/testclock"
+	"github.com/bursar-dev/bursar/internal/test/testclock"
 )
 
 // soloPeers is a cluster of one node: what it is given is applied at once.

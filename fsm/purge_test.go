@@ -16,7 +16,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/bursar-dev/bursar/fsm/segment"
-	"github.com/bursar-dev/bursar/internal/filesearch"
+	"github.com/bursar-dev/bursar/internal/test/filesearch"
 )
 
 func TestEveryTableHasARuleForPurging(t *testing.T) {

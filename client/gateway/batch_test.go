@@ -20,7 +20,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/client/gateway/demo"
-	"github.com/bursar-dev/bursar/internal/batchmock"
+	"github.com/bursar-dev/bursar/internal/test/batchmock"
 )
 
 const (

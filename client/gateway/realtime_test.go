@@ -14,7 +14,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/client/internal/socket"
-	"github.com/bursar-dev/bursar/internal/socketmock"
+	"github.com/bursar-dev/bursar/internal/test/socketmock"
 )
 
 const voicePath = "/v1/realtime?model=voice"

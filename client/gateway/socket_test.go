@@ -16,7 +16,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/client/internal/socket"
-	"github.com/bursar-dev/bursar/internal/socketmock"
+	"github.com/bursar-dev/bursar/internal/test/socketmock"
 )
 
 // socketRig is a rig whose provider serves both kinds of sockets.

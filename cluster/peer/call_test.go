@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/enforcer"
-	"github.com/bursar-dev/bursar/internal/memnet"
+	"github.com/bursar-dev/bursar/internal/test/memnet"
 )
 
 // link is a request client and server over an in-memory network.

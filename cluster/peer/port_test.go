@@ -12,8 +12,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/bursar-dev/bursar/internal/memnet"
-	"github.com/bursar-dev/bursar/internal/testca"
+	"github.com/bursar-dev/bursar/internal/test/memnet"
+	"github.com/bursar-dev/bursar/internal/test/testca"
 )
 
 // port is a peer port without a node behind it.

@@ -13,7 +13,7 @@ import (
 
 	"github.com/bursar-dev/bursar/admin"
 	"github.com/bursar-dev/bursar/enforcer/server"
-	"github.com/bursar-dev/bursar/internal/reference"
+	"github.com/bursar-dev/bursar/internal/tools/reference"
 )
 
 var writeReference = flag.Bool("write-reference", false, "write the pages of docs/reference")
@@ -66,7 +66,7 @@ func TestReferenceNamesEveryVariable(t *testing.T) {
 		for _, m := range variable.FindAllStringSubmatch(string(source), -1) {
 			ofFlag := strings.ToLower(strings.ReplaceAll(m[1], "_", "-"))
 			if !strings.Contains(pages, "`BURSAR_"+m[1]+"`") && !strings.Contains(pages, "--"+ofFlag+"=") {
-				t.Errorf("%s reads %s: add it to internal/reference/settings.go", name, m[0])
+				t.Errorf("%s reads %s: add it to internal/tools/reference/settings.go", name, m[0])
 			}
 		}
 	}

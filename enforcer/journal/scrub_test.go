@@ -6,7 +6,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/bursar-dev/bursar/internal/filesearch"
+	"github.com/bursar-dev/bursar/internal/test/filesearch"
 )
 
 func TestAScrubDropsWhatHasEndedAndKeepsWhatStands(t *testing.T) {

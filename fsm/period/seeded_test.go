@@ -1,3 +1,3 @@
 package period
 
-import _ "github.com/bursar-dev/bursar/internal/seeded"
+import _ "github.com/bursar-dev/bursar/internal/test/seeded"

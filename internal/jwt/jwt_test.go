@@ -15,7 +15,7 @@ import (
 
 	"github.com/go-jose/go-jose/v4"
 
-	"github.com/bursar-dev/bursar/internal/testissuer"
+	"github.com/bursar-dev/bursar/internal/test/testissuer"
 )
 
 func verify(keys KeySet, text string) error {

@@ -20,7 +20,7 @@ import (
 	"github.com/minio/minio-go/v7"
 
 	"github.com/bursar-dev/bursar/cmd/bursar/e2e"
-	"github.com/bursar-dev/bursar/internal/s3mock"
+	"github.com/bursar-dev/bursar/internal/test/s3mock"
 )
 
 // setEnv leaves only the given variables of Amazon's in the environment, so that no test finds a real role.

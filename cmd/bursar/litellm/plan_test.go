@@ -14,7 +14,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm"
-	_ "github.com/bursar-dev/bursar/internal/seeded"
+	_ "github.com/bursar-dev/bursar/internal/test/seeded"
 )
 
 var options = Options{Account: "acme", Now: time.Date(2026, 12, 26, 12, 0, 0, 0, time.UTC), Getenv: func(name string) string {

@@ -17,12 +17,12 @@ import (
 func TestTheControlPlanesTypesAreNotStale(t *testing.T) {
 	t.Parallel()
 	e2e.NotShort(t)
-	sources(t, ".", "client/python/src", "client/typescript/src", "internal/clientgen")
+	sources(t, ".", "client/python/src", "client/typescript/src", "internal/tools/clientgen")
 	document, err := exec.Command(e2e.Program(t), "openapi").Output()
 	if err != nil {
 		t.Fatal(err)
 	}
-	check := exec.Command("go", "run", "./internal/clientgen", "-check")
+	check := exec.Command("go", "run", "./internal/tools/clientgen", "-check")
 	check.Dir, check.Stdin = root, bytes.NewReader(document)
 	if text, err := check.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, text)

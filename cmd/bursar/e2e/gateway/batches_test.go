@@ -16,7 +16,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cmd/bursar/e2e"
-	"github.com/bursar-dev/bursar/internal/batchmock"
+	"github.com/bursar-dev/bursar/internal/test/batchmock"
 )
 
 // What a result costs at the batch price, in nano-dollars.

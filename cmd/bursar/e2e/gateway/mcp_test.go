@@ -12,7 +12,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cmd/bursar/e2e"
-	"github.com/bursar-dev/bursar/internal/testissuer"
+	"github.com/bursar-dev/bursar/internal/test/testissuer"
 )
 
 const toolServerKey = "tool-server-key"

@@ -17,7 +17,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cmd/bursar/e2e"
-	"github.com/bursar-dev/bursar/internal/socketmock"
+	"github.com/bursar-dev/bursar/internal/test/socketmock"
 )
 
 // socketRig is two gateways whose provider, which only the cluster knows, serves WebSockets.

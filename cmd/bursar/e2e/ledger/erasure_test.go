@@ -16,7 +16,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cmd/bursar/e2e"
-	"github.com/bursar-dev/bursar/internal/filesearch"
+	"github.com/bursar-dev/bursar/internal/test/filesearch"
 	"github.com/bursar-dev/bursar/internal/vault"
 )
 

@@ -16,7 +16,7 @@ import (
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cmd/bursar/e2e"
 	"github.com/bursar-dev/bursar/cmd/bursar/node"
-	"github.com/bursar-dev/bursar/internal/s3mock"
+	"github.com/bursar-dev/bursar/internal/test/s3mock"
 )
 
 // awaitArchived waits until the archive has all of so many lines, and returns the segments.

@@ -16,7 +16,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cmd/bursar/e2e"
-	"github.com/bursar-dev/bursar/internal/testclock"
+	"github.com/bursar-dev/bursar/internal/test/testclock"
 )
 
 // A month is used, previewed, finalized and corrected on three real nodes; every node writes the same bytes in

@@ -23,7 +23,7 @@ import (
 	"github.com/bursar-dev/bursar/cmd/bursar/ctl"
 	"github.com/bursar-dev/bursar/cmd/bursar/e2e"
 	"github.com/bursar-dev/bursar/fsm/people"
-	"github.com/bursar-dev/bursar/internal/testclock"
+	"github.com/bursar-dev/bursar/internal/test/testclock"
 )
 
 // demoBudgets is how many budgets the demo account has: 13 of its own, and by default one for each of

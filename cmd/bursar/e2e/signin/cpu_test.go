@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/internal/testissuer"
+	"github.com/bursar-dev/bursar/internal/test/testissuer"
 )
 
 var cpuRounds = flag.Int("rounds", 0, "compare the CPU time of calls with a token and with a key, in this many rounds")

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/internal/testissuer"
+	"github.com/bursar-dev/bursar/internal/test/testissuer"
 )
 
 const configuration = `

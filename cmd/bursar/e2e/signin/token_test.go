@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/bursar-dev/bursar/client"
-	"github.com/bursar-dev/bursar/internal/testissuer"
+	"github.com/bursar-dev/bursar/internal/test/testissuer"
 )
 
 func requests(limit int64) []client.Budget {

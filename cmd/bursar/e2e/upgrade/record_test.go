@@ -17,7 +17,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/cmd/bursar/e2e"
-	"github.com/bursar-dev/bursar/internal/testissuer"
+	"github.com/bursar-dev/bursar/internal/test/testissuer"
 )
 
 // Each release records what its own binary writes, in testdata/released:

@@ -1,0 +1,46 @@
+package main
+
+var erasureBugs = []bug{
+	{
+		name:   "erasure: the budgets of an erased name stay",
+		breaks: "the name stays in the state",
+		file:   "fsm/erase.go",
+		old:    "t.t.deleteAssignment(tn, r)",
+		new:    "_ = r",
+		test:   "TestScripts",
+		in:     "internal/test/producttest",
+	},
+	{
+		name:   "erasure: a new pseudonym is not cached until its tail is written",
+		breaks: "one name gets two pseudonyms, and replicas differ",
+		file:   "fsm/pseudonym.go",
+		old:    "	c.byKey[string(c.key)] = pseudonym\n",
+		new:    "",
+		test:   "TestPseudonymsDependOnTheLogAlone",
+	},
+	{
+		name:   "erasure: a caller's ~17 is stored as it is",
+		breaks: "a caller's usage counts for somebody else",
+		file:   "fsm/pseudonym.go",
+		old:    "!tn.Pseudonyms.covers(subject) && pseudonymNumber(value) == 0",
+		new:    "!tn.Pseudonyms.covers(subject)",
+		test:   "TestPseudonymsDependOnTheLogAlone",
+	},
+	{
+		name:   "erasure: a correction looks for the budgets of a pseudonym",
+		breaks: "an end user's budget misses usage",
+		file:   "fsm/correct.go",
+		old:    "t.names(tn).Reveal(event)",
+		new:    "t.names(tn).Reveal(new(Event))",
+		test:   "TestACorrectionChargesTheBudgetOfTheNameBehindAPseudonym",
+	},
+	{
+		name:   "erasure: the sums of both forms of a name count under each",
+		breaks: "a report counts usage twice",
+		file:   "fsm/report/names.go",
+		old:    "&& twin < at.Value {",
+		new:    "&& twin == at.Value {",
+		test:   "TestReportsAndFiltersAreTheSameWithPseudonyms",
+		in:     "admin",
+	},
+}
