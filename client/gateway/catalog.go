@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/bursar-dev/bursar/client/internal/jsonbound"
 	"github.com/bursar-dev/bursar/client/provider"
 )
 
@@ -139,7 +140,7 @@ func (g *Gateway) fetchModels(r *http.Request, p *Provider, account string) ([]s
 	defer memory.Release()
 	body, err := memory.ReadAll(resp.Body, resp.ContentLength, maxCatalog)
 	if err == nil {
-		err = memory.Decode(body, &page, maxListValues)
+		err = jsonbound.UnmarshalWithin(memory, body, &page, maxListValues)
 	}
 	if err != nil {
 		return nil, err

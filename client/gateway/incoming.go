@@ -9,6 +9,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/client/internal/bodies"
+	"github.com/bursar-dev/bursar/client/internal/decompress"
 	"github.com/bursar-dev/bursar/client/provider"
 )
 
@@ -62,13 +63,13 @@ func badBody(format string, a ...any) error {
 // that is too large it returns what fits, with the error.
 func readBody(r *http.Request, declared int64, limit int, memory *bodies.Lease) ([]byte, error) {
 	encoding := strings.ToLower(r.Header.Get("Content-Encoding"))
-	decoder := bodies.Decoders[encoding]
+	decoder := decompress.Decoders[encoding]
 	if decoder == nil && encoding != "" && encoding != "identity" {
 		return nil, badBody("Content-Encoding %q is not supported. Use gzip, zstd or no encoding.", encoding)
 	}
 	body, err := memory.ReadAll(r.Body, declared, int64(limit))
 	if err == nil && decoder != nil {
-		body, err = memory.Decompress(decoder, body, int64(limit))
+		body, err = decompress.Body(memory, decoder, body, int64(limit))
 	}
 	switch {
 	case errors.Is(err, bodies.ErrTooLarge):

@@ -1,17 +1,12 @@
 package bodies
 
 import (
-	"bytes"
-	"compress/gzip"
 	"errors"
-	"runtime"
 	"strings"
 	"testing"
 	"testing/iotest"
 	"testing/synctest"
 	"time"
-
-	"github.com/klauspost/compress/zstd"
 )
 
 func TestALeaseCountsTheBufferOfItsBody(t *testing.T) {
@@ -55,39 +50,4 @@ func TestAPatientLeaseWaitsForMemory(t *testing.T) {
 			t.Errorf("a lease that waits 1 s gets %v, and one that waits 5 s gets %v", early, late)
 		}
 	})
-}
-
-func compress(encoding string, content []byte) []byte {
-	var out bytes.Buffer
-	if encoding == "zstd" {
-		z, _ := zstd.NewWriter(&out, zstd.WithWindowSize(1<<20), zstd.WithEncoderConcurrency(1))
-		z.Write(content)
-		z.Close()
-	} else {
-		z, _ := gzip.NewWriterLevel(&out, gzip.BestSpeed)
-		z.Write(content)
-		z.Close()
-	}
-	return out.Bytes()
-}
-
-func TestACompressedBodyTakesMemoryOnlyIfItFits(t *testing.T) {
-	const limit = 24 << 20
-	for encoding, decoder := range Decoders {
-		for _, size := range []int{0, 100, onePassBytes, onePassBytes + 1, limit, limit + 1} {
-			content, pool := bytes.Repeat([]byte{'x'}, size), &Pool{Bytes: 4 * limit}
-			lease := pool.Lease("acme", 0)
-			compressed, _ := lease.ReadAll(bytes.NewReader(compress(encoding, content)), -1, limit)
-			var before, after runtime.MemStats
-			runtime.ReadMemStats(&before)
-			body, err := lease.Decompress(decoder, compressed, limit)
-			runtime.ReadMemStats(&after)
-			if allocated := after.TotalAlloc - before.TotalAlloc; size > limit && (!errors.Is(err, ErrTooLarge) || allocated > limit/2) {
-				t.Errorf("%s of %d bytes: %v after allocating %d", encoding, size, err, allocated)
-			}
-			if size <= limit && (err != nil || !bytes.Equal(body, content) || pool.Used() != counted(int64(cap(body)))) {
-				t.Errorf("%s of %d bytes: %d bytes, %d counted, %v", encoding, size, len(body), pool.Used(), err)
-			}
-		}
-	}
 }

@@ -94,7 +94,8 @@ func (l *Lease) Grow(bytes int64) error {
 	return l.Resize(l.bytes + bytes)
 }
 
-func (l *Lease) shrink(bytes int64) { _ = l.Grow(-bytes) } // giving back does not fail
+// Shrink gives bytes of the lease back.
+func (l *Lease) Shrink(bytes int64) { _ = l.Grow(-bytes) } // giving back does not fail
 
 // Release gives all of the lease back.
 func (l *Lease) Release() { _ = l.Resize(0) } // as above

@@ -38,7 +38,7 @@ func (l *Lease) moved(body []byte, capacity int64) ([]byte, error) {
 	if err := l.Grow(capacity); err != nil {
 		return body, err
 	}
-	defer l.shrink(int64(cap(body)))
+	defer l.Shrink(int64(cap(body)))
 	var into *Buffer
 	if l != nil {
 		into, l.next = l.next, nil

@@ -14,6 +14,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/bursar-dev/bursar/client/internal/bodies"
+	"github.com/bursar-dev/bursar/client/internal/jsonbound"
 )
 
 // responseError is a response of a service that is no verdict. It quotes nothing of it.
@@ -73,7 +74,7 @@ func decode(memory *bodies.Lease, whole []byte, response any) error {
 	if !utf8.Valid(whole) { // each such byte would take three
 		return errMalformed
 	}
-	err := memory.Decode(whole, response, maxVerdictValues)
+	err := jsonbound.UnmarshalWithin(memory, whole, response, maxVerdictValues)
 	if err == nil || errors.Is(err, bodies.ErrTooLarge) || errors.Is(err, bodies.ErrFull) {
 		return err
 	}

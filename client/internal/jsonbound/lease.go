@@ -1,9 +1,9 @@
-package bodies
+package jsonbound
 
 import (
 	"encoding/json"
 
-	"github.com/bursar-dev/bursar/client/internal/jsonbound"
+	"github.com/bursar-dev/bursar/client/internal/bodies"
 )
 
 // What decoding allocates at most, for valid UTF-8.
@@ -12,12 +12,12 @@ const (
 	valueBytes   = 256 // of a value: a small map, or its place in a slice that grows
 )
 
-// Decode is json.Unmarshal for a body with at most maxValues values. The lease first grows by what that can allocate.
-// Errors: ErrTooLarge, ErrFull, json.Unmarshal's.
-func (l *Lease) Decode(body []byte, v any, maxValues int) error {
-	values := jsonbound.Values(body)
+// UnmarshalWithin is json.Unmarshal for a body with at most maxValues values. l first grows by what that can allocate.
+// Errors: bodies.ErrTooLarge, bodies.ErrFull, json.Unmarshal's.
+func UnmarshalWithin(l *bodies.Lease, body []byte, v any, maxValues int) error {
+	values := Values(body)
 	if values > maxValues {
-		return ErrTooLarge
+		return bodies.ErrTooLarge
 	}
 	if err := l.Grow(decodeCopies*int64(len(body)) + valueBytes*int64(values)); err != nil {
 		return err

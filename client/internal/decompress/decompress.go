@@ -1,4 +1,4 @@
-package bodies
+package decompress
 
 import (
 	"bytes"
@@ -7,6 +7,8 @@ import (
 	"io"
 
 	"github.com/klauspost/compress/zstd"
+
+	"github.com/bursar-dev/bursar/client/internal/bodies"
 )
 
 const (
@@ -31,31 +33,31 @@ var Decoders = map[string]Decoder{
 	},
 }
 
-// Decompress replaces a compressed body that ReadAll has returned by its content. A body that is too large takes
-// no memory for its content. Errors: ErrFull, ErrTooLarge, the decoder's.
-func (l *Lease) Decompress(open Decoder, compressed []byte, limit int64) (body []byte, err error) {
-	defer l.shrink(int64(cap(compressed)))
+// Body replaces a compressed body that l.ReadAll has returned by its content. A body that is too large takes
+// no memory for its content. Errors: bodies.ErrFull, bodies.ErrTooLarge, the decoder's.
+func Body(l *bodies.Lease, open Decoder, compressed []byte, limit int64) (body []byte, err error) {
+	defer l.Shrink(int64(cap(compressed)))
 	var frame zstd.Header
 	if frame.Decode(compressed) == nil {
 		window := int64(min(max(frame.WindowSize, frame.FrameContentSize), maxZstdWindow))
 		if err := l.Grow(window); err != nil {
 			return nil, err
 		}
-		defer l.shrink(window)
+		defer l.Shrink(window)
 	}
-	body, size, err := l.decode(open, compressed, -1, limit)
+	body, size, err := content(l, open, compressed, -1, limit)
 	if err == nil && size > int64(len(body)) && size <= limit {
-		l.shrink(int64(cap(body)))
-		body, _, err = l.decode(open, compressed, size, limit)
+		l.Shrink(int64(cap(body)))
+		body, _, err = content(l, open, compressed, size, limit)
 	}
 	if errors.Is(err, zstd.ErrDecoderSizeExceeded) || size > limit {
-		return nil, ErrTooLarge
+		return nil, bodies.ErrTooLarge
 	}
 	return body, err
 }
 
-// decode returns the content and its size, or limit+1. Unless that is known, it keeps only the first onePassBytes.
-func (l *Lease) decode(open Decoder, compressed []byte, known, limit int64) (body []byte, size int64, err error) {
+// content returns the content and its size, or limit+1. Unless that is known, it keeps only the first onePassBytes.
+func content(l *bodies.Lease, open Decoder, compressed []byte, known, limit int64) (body []byte, size int64, err error) {
 	from, err := open(compressed, limit)
 	if err != nil {
 		return nil, 0, err
