@@ -13,13 +13,13 @@ import (
 
 // Admit asks whether the call may be made, and holds what it will probably take; with holdAll, for a
 // provider that bills an answer that nobody reads, all that it can take. Errors: *DeniedError,
-// *Problem, ErrUnavailable; Refused makes an answer of them.
+// *Problem, ErrUnavailable; Refused makes an answer of them. It is for the gateway alone.
 func (t *Transport) Admit(ctx context.Context, r *provider.Request, who CheckRequest, holdAll bool) (*Governed, error) {
 	return t.newGoverned(r, who, Route{Model: r.Model, Finishes: holdAll, PriceFactor: who.PriceFactor, Region: who.Region}).admit(ctx)
 }
 
 // AdmitTo is Admit for a call that goes to one of several providers. It holds what the call takes there;
-// Reroute moves it to another. It sets r.Model to the provider's name for the model.
+// Reroute moves it to another. It sets r.Model to the provider's name for the model. It is for the gateway alone.
 func (t *Transport) AdmitTo(ctx context.Context, r *provider.Request, who CheckRequest, to Route) (*Governed, error) {
 	return t.admitOrStandIn(ctx, t.newGoverned(r, who, to))
 }
@@ -289,6 +289,7 @@ func (g *Governed) cover(ctx context.Context, want meter.Amount, as *Part) (err 
 }
 
 // As asks whether the call may be made with another model, too, and makes it one of that model. Errors: as Admit.
+// It is for the gateway alone.
 func (g *Governed) As(ctx context.Context, model string) error {
 	if model == g.route.Model {
 		return nil
@@ -300,12 +301,13 @@ func (g *Governed) As(ctx context.Context, model string) error {
 
 // Reroute asks whether a call that has cost nothing so far may go to another provider, and holds what it
 // takes there. After an error the call must be rerouted again or released. Errors: as Admit.
+// It is for the gateway alone.
 func (g *Governed) Reroute(ctx context.Context, to Route) error {
 	return g.RerouteWith(ctx, g.request, to)
 }
 
 // RerouteWith is Reroute for a provider that gets another request, such as a translation. The call keeps its
-// reservation, and so its place in the budgets and the rate limits.
+// reservation, and so its place in the budgets and the rate limits. It is for the gateway alone.
 func (g *Governed) RerouteWith(ctx context.Context, r *provider.Request, to Route) (err error) {
 	if g.meter.Mode == meter.FailOpen {
 		return ErrUnavailable // nobody knows what it costs there

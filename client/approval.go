@@ -5,7 +5,7 @@ import (
 	"errors"
 )
 
-// ApprovalQuery asks whether a call that a budget has refused is to wait. It is for gateways.
+// ApprovalQuery asks whether a call that a budget has refused is to wait. It is for the gateway alone.
 type ApprovalQuery struct {
 	Account string `json:"account"`
 	Key     string `json:"key"` // the id of the call's API key
@@ -13,7 +13,7 @@ type ApprovalQuery struct {
 	Model   string `json:"model,omitempty"` // of the call, for those who decide
 }
 
-// ApprovalState answers an ApprovalQuery.
+// ApprovalState answers an ApprovalQuery. It is for the gateway alone.
 type ApprovalState struct {
 	WaitMS     int64  `json:"wait_ms,omitempty"`     // how long the call may wait in all; 0: it is refused
 	CheckAgain bool   `json:"check_again,omitempty"` // the refusal is out of date, as after an approval
@@ -23,6 +23,7 @@ type ApprovalState struct {
 }
 
 // AwaitedApproval files a request for more on behalf of a refused call, unless there is one, and returns at once.
+// It is for the gateway alone.
 func (c *Client) AwaitedApproval(ctx context.Context, q ApprovalQuery) (out ApprovalState, err error) {
 	err = c.forGateway(ctx, "approval", q, &out)
 	if q.Model != "" && errors.Is(err, ErrInvalidRequest) { // a node of release 0.4.0 refuses the field
@@ -32,7 +33,7 @@ func (c *Client) AwaitedApproval(ctx context.Context, q ApprovalQuery) (out Appr
 	return out, err
 }
 
-// CancellationQuery is about a tool call that may be waiting for approval at any gateway. It is for gateways.
+// CancellationQuery is about a tool call that may be waiting for approval at any gateway. It is for the gateway alone.
 type CancellationQuery struct {
 	Account string `json:"account"`
 	Key     string `json:"key"`              // the id of the call's API key
@@ -42,6 +43,7 @@ type CancellationQuery struct {
 }
 
 // Cancellation records that a tool call is cancelled, or asks whether it is. A node of 0.4.0 answers ErrNotFound.
+// It is for the gateway alone.
 func (c *Client) Cancellation(ctx context.Context, q CancellationQuery) (cancelled bool, err error) {
 	var out struct {
 		Cancelled bool `json:"cancelled"`
@@ -51,6 +53,7 @@ func (c *Client) Cancellation(ctx context.Context, q CancellationQuery) (cancell
 }
 
 // StoppedBy returns the budget that has cut the call off, or nil. Call it once the response has ended.
+// It is for the gateway alone.
 func (g *Governed) StoppedBy() *Denial {
 	if g.Failure() != string(CodeBudgetExhausted) {
 		return nil

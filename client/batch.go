@@ -17,7 +17,7 @@ import (
 const maxBatchKinds = 1_000
 
 // Batch is what a gateway must know to charge the results of a provider's batch. It has no content and no
-// secret, and is stored as JSON. Applications do not need it.
+// secret, and is stored as JSON. It is for the gateway alone.
 type Batch struct {
 	ID       string                  `json:"id"`
 	Caller   CheckRequest            `json:"caller"` // with the key's id
@@ -50,13 +50,13 @@ func digestOf(customID string) string {
 	return hex.EncodeToString(sum[:12])
 }
 
-// Has reports whether the batch has a request with that custom_id.
+// Has reports whether the batch has a request with that custom_id. It is for the gateway alone.
 func (b *Batch) Has(customID string) bool {
 	_, ok := b.Requests[digestOf(customID)]
 	return ok
 }
 
-// BatchDraft is a batch before it is reserved. It is not safe for concurrent use.
+// BatchDraft is a batch before it is reserved. It is not safe for concurrent use. It is for the gateway alone.
 type BatchDraft struct {
 	Batch
 
@@ -67,7 +67,7 @@ type BatchDraft struct {
 	needsOf map[string]int
 }
 
-// NewBatch begins a batch. who.KeyID must be set if who.Key is.
+// NewBatch begins a batch. who.KeyID must be set if who.Key is. It is for the gateway alone.
 func (t *Transport) NewBatch(who CheckRequest) *BatchDraft {
 	caller := CheckRequest{Account: who.Account, Entities: who.Entities, Key: who.KeyID, Member: who.Member}
 	return &BatchDraft{
@@ -78,6 +78,7 @@ func (t *Transport) NewBatch(who CheckRequest) *BatchDraft {
 
 // Add has the policies judge a request, and adds the most that it can use to what the batch needs. All requests
 // go to one provider. It sets r.Model to the provider's name for the model. Errors: as Transport.Admit.
+// It is for the gateway alone.
 func (d *BatchDraft) Add(ctx context.Context, r provider.BatchRequest, to Route, subjects Subjects) error {
 	who := d.who
 	who.Subjects = subjects
@@ -165,7 +166,7 @@ func (d *BatchDraft) need(g *Governed) int {
 	return own
 }
 
-// BatchCharge is the event of one result.
+// BatchCharge is the event of one result. It is for the gateway alone.
 type BatchCharge struct {
 	Event Event `json:"event"`
 	Hold  int   `json:"hold"` // the index of the hold that covers it
@@ -175,7 +176,7 @@ type BatchCharge struct {
 }
 
 // ChargeFor returns the event of a result, if it is billed. holds are the batch's. It is a part of its hold, so it is charged
-// to the budgets and the period that have room for it, and does not end the hold.
+// to the budgets and the period that have room for it, and does not end the hold. It is for the gateway alone.
 func (t *Transport) ChargeFor(b *Batch, holds []BatchHold, result provider.BatchResult, metadata map[string]string) (c BatchCharge, billed bool) {
 	if result.Response == nil {
 		return c, false

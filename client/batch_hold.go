@@ -15,7 +15,7 @@ import (
 // batch's cost, it would hold that for two days and then charge it. So a hold begins with one request for a short
 // time, and grows to the batch's cost only after its id is stored.
 const (
-	// BatchTTL is how long a batch's holds last after each extension.
+	// BatchTTL is how long a batch's holds last after each extension. It is for the gateway alone.
 	BatchTTL = 48 * time.Hour
 
 	batchOpenTTL  = 2 * time.Minute
@@ -24,6 +24,7 @@ const (
 )
 
 // BatchHold is one of the reservations of a batch: that for one model and one set of subjects.
+// It is for the gateway alone.
 type BatchHold struct {
 	Reservation string    `json:"reservation"`
 	EventID     string    `json:"event_id"` // under which a node charges all of it if it expires
@@ -96,6 +97,7 @@ func (n *batchNeed) price(ctx context.Context, t *Transport) error {
 
 // Reserve holds the whole cost of the batch for BatchTTL. It calls store with the holds before they have that cost.
 // After an error the caller releases the holds that are returned. Errors: as Transport.Admit, and store's.
+// It is for the gateway alone.
 func (d *BatchDraft) Reserve(ctx context.Context, store func([]BatchHold) error) (holds []BatchHold, err error) {
 	sizes := 0
 	for _, n := range d.needs {

@@ -14,6 +14,7 @@ const markBatchTotal = "batch.usage"
 // ChargesForTotal returns the events of a batch whose results are gone, from the total that the provider still
 // reports. The total is divided among as many requests as have succeeded, by their estimated input: as one event it
 // would have the price of a long context, and belong to one end user. The same arguments give the same events.
+// It is for the gateway alone.
 func (t *Transport) ChargesForTotal(b *Batch, holds []BatchHold, state provider.BatchState, metadata map[string]string) []BatchCharge {
 	digests := slices.Sorted(maps.Keys(b.Requests))
 	digests = digests[:min(int64(len(digests)), max(state.Succeeded, 1))]

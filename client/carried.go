@@ -9,7 +9,7 @@ import (
 // What package gateway needs for calls that a WebSocket or a proxy carries.
 
 // Unreserved returns a call that its provider has begun although nothing is reserved for it. No budget is asked: it
-// can only be sent, so that its cost is recorded.
+// can only be sent, so that its cost is recorded. It is for the gateway alone.
 func (t *Transport) Unreserved(r *provider.Request, who CheckRequest, to Route) *Governed {
 	g := t.newGoverned(r, who, to)
 	g.decision = &CheckResponse{Allowed: true, Code: CodeOK}
@@ -19,10 +19,10 @@ func (t *Transport) Unreserved(r *provider.Request, who CheckRequest, to Route) 
 }
 
 // BeforeCut has makeWay called when a budget refuses what the running call cannot go on without. If that reports that it has
-// freed something, the budget is asked again. It must be set before the call is sent.
+// freed something, the budget is asked again. It must be set before the call is sent. It is for the gateway alone.
 func (g *Governed) BeforeCut(makeWay func() bool) { g.makeWay = makeWay }
 
-// ReleaseNow is Release, and waits until the budgets have the reservation back.
+// ReleaseNow is Release, and waits until the budgets have the reservation back. It is for the gateway alone.
 func (g *Governed) ReleaseNow() {
 	if g.drop() {
 		g.releaseReservation()
@@ -30,6 +30,7 @@ func (g *Governed) ReleaseNow() {
 }
 
 // Stopped returns why Bursar has ended the call at its provider, or nil. Refused makes a response of it.
+// It is for the gateway alone.
 func (g *Governed) Stopped() error {
 	g.lock()
 	defer g.unlock()
@@ -37,7 +38,7 @@ func (g *Governed) Stopped() error {
 }
 
 // VerifyToken returns nil if another token than the client's own may check and record calls of an account. Errors: a
-// *Problem with the status 401 or 403, ErrUnavailable.
+// *Problem with the status 401 or 403, ErrUnavailable. It is for the gateway alone.
 func (c *Client) VerifyToken(ctx context.Context, token, account string) error {
 	r := &request{path: "/v1/check", token: token, safety: repeatable, tryTimeout: c.opts.TryTimeout, timeout: c.opts.Timeout}
 	return c.post(ctx, r, &CheckRequest{Account: account, Entities: []string{account}, Usage: Usage{"requests": 0}, Explain: true})

@@ -26,7 +26,7 @@ const (
 	markResent = "request.resent"
 )
 
-// ErrNothingDone: the call never left, so another provider may be tried.
+// ErrNothingDone: the call never left, so another provider may be tried. It is for the gateway alone.
 var ErrNothingDone = errors.New("the provider was not reached")
 
 type nothingDoneError struct{ error }

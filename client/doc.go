@@ -106,6 +106,12 @@
 // ErrOutcomeUnknown if something may have happened. When the context ends, its error is returned. No
 // error contains a token.
 //
+// # Names for the gateway
+//
+// Package gateway is built on this package, and some names are exported only for it: the steps of a
+// Transport's call, batches, tool calls, and what a gateway asks of a node. Their comments end with
+// "It is for the gateway alone." They stay compatible like all others, but an application needs none of them.
+//
 // # Related packages
 //
 // Package gateway has Transport as a server, package provider reads the providers' APIs, and package

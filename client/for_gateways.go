@@ -11,13 +11,14 @@ import (
 
 // These calls of the data plane are for gateways. Applications do not need them. They are always JSON.
 
-// GatewayQuery names what a gateway asks about.
+// GatewayQuery names what a gateway asks about. It is for the gateway alone.
 type GatewayQuery struct {
 	Account string   `json:"account"`
 	IDs     []string `json:"ids,omitempty"` // at most 100
 }
 
 // GatewaySetup has the providers and sinks of an account. Only the master key opens their secrets.
+// It is for the gateway alone.
 type GatewaySetup struct {
 	Providers []SealedProvider `json:"providers"` // the account's own, then the cluster's
 	Sinks     []SealedSink     `json:"sinks"`
@@ -28,7 +29,7 @@ type GatewaySetup struct {
 	Guardrails []SealedGuardrail `json:"guardrails,omitempty"`
 }
 
-// SealedProvider is a provider with its credential and headers encrypted.
+// SealedProvider is a provider with its credential and headers encrypted. It is for the gateway alone.
 type SealedProvider struct {
 	Provider
 	Account       string `json:"account,omitempty"` // empty: of the whole cluster
@@ -36,13 +37,14 @@ type SealedProvider struct {
 	SealedHeaders []byte `json:"sealed_headers,omitempty"`
 }
 
-// SealedSink is a sink with its headers encrypted.
+// SealedSink is a sink with its headers encrypted. It is for the gateway alone.
 type SealedSink struct {
 	Sink
 	Sealed []byte `json:"sealed,omitempty"`
 }
 
 // StoredResponse says which account made a response or another object, and which provider stores it.
+// It is for the gateway alone.
 type StoredResponse struct {
 	ID       string `json:"id"`
 	Account  string `json:"account"`
@@ -60,6 +62,7 @@ type StoredResponse struct {
 }
 
 // ObjectQuery asks for an account's stored objects: those with some ids, or without IDs a page of one kind.
+// It is for the gateway alone.
 type ObjectQuery struct {
 	Account     string   `json:"account"`
 	IDs         []string `json:"ids,omitempty"` // at most 100
@@ -69,7 +72,7 @@ type ObjectQuery struct {
 	Key         string   `json:"key,omitempty"` // the id of the API key that asks; policies may hide other projects' objects from it
 }
 
-// StoredObjects answers an ObjectQuery.
+// StoredObjects answers an ObjectQuery. It is for the gateway alone.
 type StoredObjects struct {
 	Items   []StoredResponse `json:"items"`
 	Foreign []string         `json:"foreign,omitempty"` // ids that another account has at a provider of the cluster
@@ -77,7 +80,7 @@ type StoredObjects struct {
 	Hidden  []string         `json:"hidden,omitempty"`  // ids of the account's objects that a policy hides from the key
 }
 
-// Objects looks stored objects up, as far as the answering node knows them.
+// Objects looks stored objects up, as far as the answering node knows them. It is for the gateway alone.
 func (c *Client) Objects(ctx context.Context, q ObjectQuery) (out StoredObjects, err error) {
 	if err = c.forGateway(ctx, "objects", q, &out); q.Key != "" && refusesKey(err) {
 		q.Key = ""
@@ -92,12 +95,13 @@ func refusesKey(err error) bool {
 }
 
 // GatewaySetup returns the providers and sinks of an account. It needs a token for all accounts.
+// It is for the gateway alone.
 func (c *Client) GatewaySetup(ctx context.Context, account string) (out GatewaySetup, err error) {
 	err = c.forGateway(ctx, "setup", GatewayQuery{Account: account}, &out)
 	return out, err
 }
 
-// Chain returns ids and all entities above them. Each stands before what is above it.
+// Chain returns ids and all entities above them. Each stands before what is above it. It is for the gateway alone.
 func (c *Client) Chain(ctx context.Context, account string, ids []string) ([]string, error) {
 	var out List[string]
 	err := c.forGateway(ctx, "chain", GatewayQuery{account, ids}, &out)
@@ -105,6 +109,7 @@ func (c *Client) Chain(ctx context.Context, account string, ids []string) ([]str
 }
 
 // PutResponses tells the cluster of 1 to 100 responses, whose fields have at most 256 bytes each.
+// It is for the gateway alone.
 func (c *Client) PutResponses(ctx context.Context, all []StoredResponse) error {
 	err := c.forGateway(ctx, "put-responses", List[StoredResponse]{Items: all}, &struct{}{})
 	if !refusesKey(err) {
@@ -118,6 +123,7 @@ func (c *Client) PutResponses(ctx context.Context, all []StoredResponse) error {
 }
 
 // Responses returns those of the responses that the account has made, as far as the answering node knows.
+// It is for the gateway alone.
 func (c *Client) Responses(ctx context.Context, account string, ids ...string) ([]StoredResponse, error) {
 	var out List[StoredResponse]
 	err := c.forGateway(ctx, "responses", GatewayQuery{account, ids}, &out)
@@ -125,6 +131,7 @@ func (c *Client) Responses(ctx context.Context, account string, ids ...string) (
 }
 
 // ReportFailing raises the alert provider.failing, unless a gateway has done so a short while ago.
+// It is for the gateway alone.
 func (c *Client) ReportFailing(ctx context.Context, account, provider string) error {
 	return c.forGateway(ctx, "failing", GatewayQuery{account, []string{provider}}, &struct{}{})
 }

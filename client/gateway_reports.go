@@ -10,18 +10,19 @@ import (
 	"time"
 )
 
-// ExposedKey names an API key that a gateway has found in the body of a request.
+// ExposedKey names an API key that a gateway has found in the body of a request. It is for the gateway alone.
 type ExposedKey struct {
 	Digest string `json:"digest"` // SHA-256 of its secret, in hex
 }
 
 // ReportExposed raises the alert key.exposed, once for each secret that is still valid. Any other digest is
-// ignored without an error.
+// ignored without an error. It is for the gateway alone.
 func (c *Client) ReportExposed(ctx context.Context, digest [sha256.Size]byte) error {
 	return c.forGateway(ctx, "exposed", ExposedKey{hex.EncodeToString(digest[:])}, &struct{}{})
 }
 
 // ProviderReport is how an account's requests to one provider have gone since a gateway's last report.
+// It is for the gateway alone.
 type ProviderReport struct {
 	Account     string    `json:"account"`
 	Provider    string    `json:"provider"`
@@ -38,6 +39,7 @@ type ProviderReport struct {
 }
 
 // ReportProviders gives the answering node 1 to 100 reports. It needs a token for all accounts.
+// It is for the gateway alone.
 func (c *Client) ReportProviders(ctx context.Context, all []ProviderReport) error {
 	return c.forGateway(ctx, "provider-health", List[ProviderReport]{Items: all}, &struct{}{})
 }

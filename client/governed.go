@@ -158,6 +158,7 @@ func (g *Governed) end() bool {
 }
 
 // Release gives the hold back, of a call that cost nothing. It does nothing once the call has ended.
+// It is for the gateway alone.
 func (g *Governed) Release() {
 	if g.drop() {
 		go g.releaseReservation()

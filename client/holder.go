@@ -62,7 +62,7 @@ func (a *Admin) Home(ctx context.Context, account string) (Home, error) {
 	return get[Home](ctx, a, accountPath(account)+"/me")
 }
 
-// HolderRequest is a request below HolderPrefix, as a gateway hands it to a node.
+// HolderRequest is a request below HolderPrefix, as a gateway hands it to a node. It is for the gateway alone.
 type HolderRequest struct {
 	Key    string `json:"key"`
 	IP     string `json:"ip,omitempty"`
@@ -72,14 +72,14 @@ type HolderRequest struct {
 	Body   []byte `json:"body,omitempty"`
 }
 
-// HolderResponse is what the gateway responds.
+// HolderResponse is what the gateway responds. It is for the gateway alone.
 type HolderResponse struct {
 	Status int         `json:"status"`
 	Header http.Header `json:"header,omitempty"`
 	Body   []byte      `json:"body,omitempty"`
 }
 
-// ForHolder has a node serve a request of a key's holder. It is for gateways.
+// ForHolder has a node serve a request of a key's holder. It is for the gateway alone.
 func (c *Client) ForHolder(ctx context.Context, in HolderRequest) (out HolderResponse, err error) {
 	body, err := json.Marshal(in)
 	if err != nil {

@@ -13,7 +13,8 @@ type ModelFacts struct {
 	Features        map[string]bool `json:"features,omitempty"` // by the price map's keys, such as supports_reasoning
 }
 
-// ModelFacts returns the facts of a model that the price book may have under any of at most 100 names. It is for gateways.
+// ModelFacts returns the facts of a model that the price book may have under any of at most 100 names.
+// It is for the gateway alone.
 func (c *Client) ModelFacts(ctx context.Context, account string, names ...string) (out ModelFacts, err error) {
 	err = c.forGateway(ctx, "facts", GatewayQuery{account, names}, &out)
 	return out, err
@@ -30,7 +31,7 @@ type knownFacts struct {
 }
 
 // FactsAt returns the facts of a route's model, which the client has called said. They are up to a minute old, and
-// older while no node answers. The caller must not change them.
+// older while no node answers. The caller must not change them. It is for the gateway alone.
 func (t *Transport) FactsAt(ctx context.Context, account string, to Route, said string) (ModelFacts, error) {
 	names := to.priceNames("", to.Model, said)
 	key := strings.Join(names, "\x00")

@@ -41,6 +41,7 @@ func (r *readOnce) WriteTo(w io.Writer) (int64, error) {
 }
 
 // Forget lets go of the request's body, once Send has returned the response that is passed on. The call cannot be sent again.
+// It is for the gateway alone.
 func (g *Governed) Forget() {
 	g.lock()
 	defer g.unlock()

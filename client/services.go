@@ -46,7 +46,7 @@ type Guardrail struct {
 	UpdatedAt        *time.Time        `json:"updated_at,omitempty" readOnly:"true"`
 }
 
-// SealedMCPServer is an MCP server with its credential and headers encrypted.
+// SealedMCPServer is an MCP server with its credential and headers encrypted. It is for the gateway alone.
 type SealedMCPServer struct {
 	MCPServer
 	Account       string `json:"account,omitempty"` // empty: of the whole cluster
@@ -55,7 +55,7 @@ type SealedMCPServer struct {
 	SessionKey    []byte `json:"session_key"` // binds its sessions to API keys
 }
 
-// SealedGuardrail is a guardrail with its credential and headers encrypted.
+// SealedGuardrail is a guardrail with its credential and headers encrypted. It is for the gateway alone.
 type SealedGuardrail struct {
 	Guardrail
 	Sealed        []byte `json:"sealed,omitempty"`

@@ -33,7 +33,7 @@ func blamesRequest(response []byte) bool {
 }
 
 // RequestWasRejected reports whether the error of a call whose Failure is FailureProvider blames the request, and
-// not the provider. It is safe for concurrent use.
+// not the provider. It is safe for concurrent use. It is for the gateway alone.
 func (g *Governed) RequestWasRejected() bool { return g.rejected.Load() }
 
 // failInResponse notes an error within a response with success.

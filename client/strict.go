@@ -36,7 +36,7 @@ const (
 )
 
 // OutputLimit returns the output limit of each choice that a strict policy has lowered or added; 0: the request's own
-// applies.
+// applies. It is for the gateway alone.
 func (g *Governed) OutputLimit() int64 { return g.meter.ChangedLimit() }
 
 // modeOf returns what a decision's policies want reserved.

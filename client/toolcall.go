@@ -19,12 +19,12 @@ const toolPrefix = "mcp/"
 // markUnpricedTool says that a tool has no price, so that its line has no cost.
 const markUnpricedTool = "price.tool"
 
-// ToolCall is one call of an MCP tool between its reservation and its event. It is for gateways. Like a Governed, it
-// ends once: by Charge or by Release.
+// ToolCall is one call of an MCP tool between its reservation and its event. Like a Governed, it
+// ends once: by Charge or by Release. It is for the gateway alone.
 type ToolCall struct{ g *Governed }
 
 // AdmitTool asks whether who may call a tool, given as SERVER/TOOL, and reserves its price in nano-dollars; nil: it
-// has none. Errors: as Admit.
+// has none. Errors: as Admit. It is for the gateway alone.
 func (t *Transport) AdmitTool(ctx context.Context, who CheckRequest, tool string, price *int64, metadata map[string]string) (ToolCall, error) {
 	id := NewEventID()
 	who.Tool, who.Model, who.Usage = tool, toolPrefix+tool, Usage{"requests": 1, "usd": *cmp.Or(price, new(int64))}
@@ -77,17 +77,18 @@ func (d *CheckResponse) hasHardCostBudget() bool {
 	})
 }
 
-// Decision returns the decision that admitted the call.
+// Decision returns the decision that admitted the call. It is for the gateway alone.
 func (c ToolCall) Decision() *CheckResponse { return c.g.decision }
 
-// Event returns the event that charges the call.
+// Event returns the event that charges the call. It is for the gateway alone.
 func (c ToolCall) Event() Event { return c.g.event }
 
 // Note adds to the metadata of the call's line. It must not be called once the call has ended.
+// It is for the gateway alone.
 func (c ToolCall) Note(pairs map[string]string) { c.g.Note(pairs) }
 
 // Send writes the call to the journal, so that a crash charges it, and sends out with a body. A server reads it once
-// at most. The error matches ErrNothingDone if none has.
+// at most. The error matches ErrNothingDone if none has. It is for the gateway alone.
 func (c ToolCall) Send(base http.RoundTripper, out *http.Request, body []byte) (*http.Response, error) {
 	if err := c.g.t.journal().Begin(c.g.event); err != nil {
 		return nil, &nothingDoneError{err}
@@ -96,7 +97,7 @@ func (c ToolCall) Send(base http.RoundTripper, out *http.Request, body []byte) (
 }
 
 // Charge records the call at its price. With a doubt, the server has not said how the call ended, and the line is
-// uncertain for that reason. It does nothing once the call has ended.
+// uncertain for that reason. It does nothing once the call has ended. It is for the gateway alone.
 func (c ToolCall) Charge(doubt string) {
 	if !c.g.end() {
 		return
@@ -109,6 +110,7 @@ func (c ToolCall) Charge(doubt string) {
 }
 
 // Release gives back the reservation of a call that cost nothing. It does nothing once the call has ended.
+// It is for the gateway alone.
 func (c ToolCall) Release() { c.g.Release() }
 
 // judgeHostedMCP asks the policies about a request that has the provider call MCP servers, which no gateway sees.

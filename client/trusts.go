@@ -61,7 +61,7 @@ const MaxTrustedTokenBytes = 24_000
 // Deprecated: use MaxTrustedTokenBytes.
 const MaxTokenBytes = 10_000
 
-// TokenIdentity says as whom a trusted token acts, or why it is refused.
+// TokenIdentity says as whom a trusted token acts, or why it is refused. It is for the gateway alone.
 type TokenIdentity struct {
 	Code   Code   `json:"code"`             // CodeOK, or the refusal
 	Detail string `json:"detail,omitempty"` // of a refusal, for the token's bearer
@@ -76,9 +76,9 @@ type TokenIdentity struct {
 // identifyTryTimeout leaves a node the time to fetch an issuer's new keys.
 const identifyTryTimeout = 5 * time.Second
 
-// IdentifyToken has a node verify a trusted token. It is for gateways. A check then presents the token, "~"
+// IdentifyToken has a node verify a trusted token. A check then presents the token, "~"
 // and the identity's Key as its key, together with the identity's Subjects. It is refused if the token no
-// longer acts that way, so an event never names another key than its check did.
+// longer acts that way, so an event never names another key than its check did. It is for the gateway alone.
 func (c *Client) IdentifyToken(ctx context.Context, token string) (out TokenIdentity, err error) {
 	body, _ := json.Marshal(map[string]string{"token": token}) // strings do not fail
 	err = c.caller.do(ctx, &request{

@@ -63,6 +63,7 @@ func (t *Transport) rest(e Event, estimate *Event) (Event, error) {
 // Watch returns the body of a provider's answer to GET /v1/responses/{id}, for the account that made the
 // response. If the response's usage is not in the ledger yet and passes through the returned body, the call
 // is settled with it; if the call was recorded by an estimate, what that lacks is recorded.
+// It is for the gateway alone.
 func (t *Transport) Watch(account, id string, from io.ReadCloser) io.ReadCloser {
 	w, ok := t.late.awaited.get(account, id)
 	if !ok {
