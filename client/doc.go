@@ -119,55 +119,36 @@
 package client
 
 // The files of this package. This comment follows the package clause, so that it is not in the users' documentation.
+// A file has the API's JSON for its subject, which the servers share, and the methods that send it.
 //
-//	wire*.go                 the API's JSON, shared with the servers
-//	client.go, quote.go      Client: Check, Checks, Ingest, Quote
-//	subjects.go              end users, sessions and tags of a call
-//	gateway_calls.go         an account's settings for gateways, and the refusals that they report
-//	for_gateways.go          what gateways ask the data plane
-//	carried.go               calls on WebSockets and through a proxy
-//	activity.go              what one member has spent
-//	approval.go              whether a refused call waits for a request for more
-//	gateway_reports.go       exposed keys, and providers' errors and latency
-//	cost_reports.go          daily reconciliation with providers' cost reports
-//	summaries.go             lists of customers with their spend and balance
-//	plans.go                 an entity's policies, replaced in one step
-//	cadence.go               periods as commands write them
-//	holder.go                Holder: a key's balance and child keys, at a gateway
-//	imported_keys.go         keys whose secrets another gateway issued
-//	reservation.go           Reserve, Commit, Release, Extend, and more room for a hold
-//	sdk_usage.go             a commit from the usage object of a provider's SDK
-//	lost_check.go, open_reservations.go    releases for which no caller waits; what Close ends
-//	unpriced_log.go          the log of models without a price
-//	recorder.go, recorder_send.go    Recorder
-//	amount.go                                 amounts as people read them
-//	transport.go, governed*.go, refused*.go   Transport, and one call of it from check to event
-//	admission.go             asking for the first reservation of such a call
-//	served*.go, prefixes.go                 what an account's earlier calls teach: served models, cached prompts
-//	model_facts.go                          what a model can do, for translation between APIs
-//	overrun.go                              by how much it has exceeded its reservation
-//	strict.go                               the output limit that a strict policy lets it have
-//	hold.go, grow.go, tools.go              waiting for a reservation, and growing it as package internal/meter says
-//	ample.go                                            reserving ahead and settling later, while no limit is near
-//	renewal.go                                          renewing its reservations, and replacing one whose node stays down
-//	undecided.go                                        why a node could not decide
-//	spare.go, interrupt.go, standby.go, readiness.go    such a call when a node restarts, its process stops, or no node answers
-//	batch.go, batch_hold.go, batch_total.go  a provider's batch at a gateway: its holds, and the events of its results
-//	route.go, price_names.go               its provider, and the names that price it
-//	priced.go, quote_queue.go              calls without a price, and its cost header
-//	deliver.go, later.go, watch.go, void.go, older.go    stale connections, stored responses, lost checks, older nodes
-//	stream_failover.go, backlog.go                       a stream that fails before any output, or ends after a wait for the cluster
-//	payload.go                                           letting go of a prompt while its response streams
-//	admin*.go, prices.go, statement.go, rejected.go, unattributed.go, uncertain.go        Admin: the control plane
-//	erasure.go               erasing a person
-//	setup.go                 the first owner of a cluster; tests of providers and of the gateway
-//	signin.go, password_reset.go    Admin as a person who signs in
-//	service_health.go        connection tests and health of MCP servers and guardrails
-//	services.go, toolcall.go MCP servers and guardrails; the reservation of a tool call
-//	trusts.go, logins.go     tokens of other issuers; programs that are logged in as a person
-//	defaults.go, backup.go   default budgets; reports of scheduled backups
-//	ledger_chain.go, audit_chain.go, legacy_chain.go, checkpoint.go    the hashes of the ledger and the audit trail, and signed checkpoints
-//	call.go, stream.go       one call: tries, retries, and what an answer means
-//	endpoint.go, local.go    the choice of an endpoint; a node in the same process
-//	json_write.go, json_read.go    the JSON of every call, without reflection
-//	problem.go, codec.go, options.go, id.go, memo.go
+//	client*.go       Client and its Options
+//	check*.go        checks, decisions and quotes
+//	event.go         events, their parts, and ingests
+//	reservation*.go  Reserve, Commit, Release, Extend; releases for which no caller waits
+//	recorder*.go     Recorder
+//	holder.go        Holder: a key's balance and child keys, at a gateway
+//	errors.go        Problem and the other errors
+//	amount.go        amounts as people read them
+//	admin*.go        Admin: the control plane, by resource
+//	hash_*.go        the hash chains of the ledger and the audit trail, and signed checkpoints
+//	call*.go         one call to the cluster: the choice of an endpoint, tries, and what a response means
+//	codec*.go        JSON without reflection, and msgpack
+//	gateway*.go      what only a gateway needs: its questions to nodes, batches, tool calls, WebSockets
+//	transport*.go    Transport, and Governed: one call to a provider, from its check to its event
+//
+// A governed call passes through these, in this order:
+//
+//	transport_route.go, transport_price*.go   its provider, the names that price it, and its quote
+//	transport_admission.go                    its check and first reservation, or else transport_refusal.go
+//	transport_send*.go, transport_stream*.go  its request and response
+//	transport_reserve*.go                     its reservation, which grows and is renewed while it runs
+//	transport_settle.go                       its event
+//
+// Parts of these subjects: admin_clock.go, admin_credits.go, admin_deletions.go, admin_directory.go, admin_gateway.go,
+// admin_names.go, admin_notices.go, admin_overspend.go, admin_people.go, admin_raises.go, admin_requests.go,
+// admin_retention.go, admin_verify.go, admin_write_offs.go, backup.go, batch_total.go, erasure.go, gateway_calls.go,
+// gateway_reports.go, governed_journal.go, governed_trace.go, id.go, imported_keys.go, interrupt.go, legacy_chain.go,
+// overrun.go, password_reset.go, payload.go, plans.go, prices.go, refused_budget.go, refused_credits.go, rejected.go,
+// service_health.go, statement.go, subjects.go, summaries.go, tools.go, uncertain.go, wire_audit.go, wire_bill.go,
+// wire_family.go, wire_holder.go, wire_names.go, wire_payable.go, wire_raises.go, wire_retention.go, wire_signin.go,
+// wire_top.go.

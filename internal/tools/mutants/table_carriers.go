@@ -23,7 +23,7 @@ var carrierBugs = []bug{
 	{
 		name:   "realtime: a canceled response is estimated",
 		breaks: "the ledger differs from the usage that the provider reports",
-		file:   "client/governed_stream.go",
+		file:   "client/transport_stream.go",
 		old:    "(g.backlog.reading || awaitsUsage) &&",
 		new:    "g.backlog.reading &&",
 		test:   "TestAResponseIsCanceledAtTheLimitAndCharged",

@@ -14,7 +14,7 @@ var productBugs = []bug{
 	{
 		name:   "product: a gateway learns no served model",
 		breaks: "a model's budget refuses no call to a deployment",
-		file:   "client/served.go",
+		file:   "client/transport_served_model.go",
 		old:    "g.t.served.add(g.tenant(), key, m)",
 		new:    "_, _ = key, m",
 		test:   "TestScripts",
@@ -59,7 +59,7 @@ var productBugs = []bug{
 	{
 		name:   "product: a batch's results name no reservation",
 		breaks: "a move charges budgets on which nothing was reserved",
-		file:   "client/batch.go",
+		file:   "client/gateway_batch.go",
 		old:    "id + \"/part\"",
 		new:    "id[:0]",
 		test:   "TestScripts",
@@ -104,7 +104,7 @@ var productBugs = []bug{
 	{
 		name:   "product: a tool call reserves no dollars",
 		breaks: "calls that run at once pass a hard budget",
-		file:   "client/toolcall.go",
+		file:   "client/gateway_tool_call.go",
 		old:    "who.OnExpiry = &OnExpiry{EventID: id}",
 		new:    "who.OnExpiry, who.Usage = &OnExpiry{EventID: id}, Usage{\"requests\": 1, \"usd\": 0}",
 		test:   "TestScripts",
@@ -122,7 +122,7 @@ var productBugs = []bug{
 	{
 		name:   "product: a reservation whose node stays down is left to expire",
 		breaks: "the ledger has a call's reservation in place of its usage",
-		file:   "client/spare.go",
+		file:   "client/transport_reserve_spare.go",
 		old:    "go g.t.void(cancel)",
 		new:    "_ = cancel",
 		test:   "TestScripts",
@@ -149,7 +149,7 @@ var productBugs = []bug{
 	{
 		name:   "product: a lost check is forgotten once its retry is answered",
 		breaks: "a call that cost nothing is charged",
-		file:   "client/void.go",
+		file:   "client/transport_reserve_void.go",
 		old:    "g.orphaned.Store(true)",
 		new:    "",
 		test:   "TestScripts",
@@ -203,7 +203,7 @@ var productBugs = []bug{
 	{
 		name:   "product: a stream does not wait for an election",
 		breaks: "it leaves the budgets that it was admitted to",
-		file:   "client/spare.go",
+		file:   "client/transport_reserve_spare.go",
 		old:    "for (lacksLeader(err) || wasSlow(err) || askedOneSilentNode(err)) &&",
 		new:    "for false &&",
 		test:   "TestScripts",
@@ -212,7 +212,7 @@ var productBugs = []bug{
 	{
 		name:   "product: calls that fail over refuse each other",
 		breaks: "a call that fits is refused",
-		file:   "client/admission.go",
+		file:   "client/transport_admission.go",
 		old:    "; ok && onlyHeld(denied.Decision) {",
 		new:    "; ok && false && onlyHeld(denied.Decision) {",
 		test:   "TestACallThatFailsOverToAProviderThatFinishesWaitsForItsOutputLimit",
@@ -221,7 +221,7 @@ var productBugs = []bug{
 	{
 		name:   "product: a dead leader is taken for a stream's own node",
 		breaks: "the stream leaves the budgets that it was admitted to",
-		file:   "client/spare.go",
+		file:   "client/transport_reserve_spare.go",
 		old:    " || askedOneSilentNode(err)",
 		new:    "",
 		test:   "TestScripts",
@@ -248,7 +248,7 @@ var productBugs = []bug{
 	{
 		name:   "product: a strict call is sent with its own output limit",
 		breaks: "the provider bills more than was reserved",
-		file:   "client/governed_send.go",
+		file:   "client/transport_send.go",
 		old:    "r = r.Limited(limit, g.route.LimitField)",
 		new:    "",
 		test:   "TestAProviderThatReasonsUpToItsLimitCannotPassAStrictBudget",
@@ -266,7 +266,7 @@ var productBugs = []bug{
 	{
 		name:   "product: a strict call is refused in place of getting a low limit",
 		breaks: "the end of a budget is never spent",
-		file:   "client/strict.go",
+		file:   "client/transport_reserve_strict.go",
 		old:    "limit == 0 {",
 		new:    "true {",
 		test:   "TestAProviderThatReasonsUpToItsLimitCannotPassAStrictBudget",
@@ -292,7 +292,7 @@ var productBugs = []bug{
 	{
 		name:   "product: a proxy's timeout is free at a provider that finishes",
 		breaks: "the ledger lacks a call that is billed",
-		file:   "client/governed_send.go",
+		file:   "client/transport_send.go",
 		old:    "g.route.Finishes && gaveUpWaiting(",
 		new:    "false && gaveUpWaiting(",
 		test:   "TestScripts",

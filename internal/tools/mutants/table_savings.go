@@ -57,7 +57,7 @@ var savingBugs = []bug{
 	{
 		name:   "savings: a stream fails over with its reservation ahead",
 		breaks: "a dearer provider's budget refuses it for output that it will not use",
-		file:   "client/admission.go",
+		file:   "client/transport_admission.go",
 		old:    "case g.meter.Ahead && !edited:",
 		new:    "case false:",
 		test:   "TestAStreamThatHasReservedAheadFailsOverLikeAnyOther",
@@ -66,7 +66,7 @@ var savingBugs = []bug{
 	{
 		name:   "savings: a stream waits until the log has taken its reservation ahead back",
 		breaks: "without a leader, a call is refused that a lease can grant",
-		file:   "client/ample.go",
+		file:   "client/transport_reserve_ample.go",
 		old:    "if !g.meter.Ahead {",
 		new:    "if g.counted = g.meter.Ahead; true {",
 		test:   "TestAStreamGivesItsReservationAheadBackWithoutALeader",
@@ -75,7 +75,7 @@ var savingBugs = []bug{
 	{
 		name:   "savings: a stream stays ahead near a limit",
 		breaks: "what it will not use refuses other calls",
-		file:   "client/ample.go",
+		file:   "client/transport_reserve_ample.go",
 		old:    "return !g.meter.Ahead || !g.meter.Budgeted",
 		new:    "return true",
 		test:   "TestAStreamReservesAheadOnlyWhileItsBudgetsAreAmple",

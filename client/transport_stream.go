@@ -39,7 +39,7 @@ type governedStream struct {
 	closed atomic.Bool
 	ending func() meter.Ending // of a stream that has broken off
 
-	withholding bool              // see stream_failover.go
+	withholding bool              // see transport_stream_failover.go
 	pending     <-chan readResult // a read that withhold has left under way
 }
 

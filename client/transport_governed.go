@@ -36,7 +36,7 @@ type Governed struct {
 	said     string // the model as the client named it
 	route    Route
 	main     Part         // see requested
-	served   []Part       // see served.go
+	served   []Part       // see transport_served_model.go
 	usual    servedModel  // see usualServed
 	asked    CheckRequest // who calls
 	decision *CheckResponse
@@ -71,12 +71,12 @@ type Governed struct {
 	mu      sync.Mutex
 	ended   bool
 	renew   *time.Timer
-	spares  []*Reservation // see spare.go
+	spares  []*Reservation // see transport_reserve_spare.go
 	settles *Reservation   // the one that its event names; changing it takes the turn, too
 	decided func()         // lets the next call count on a cache; nil: this one does not
 
-	missedRenewals atomic.Int64 // in a row; see renewal.go
-	orphaned       atomic.Bool  // a reservation that it cannot release may name its event; see void.go
+	missedRenewals atomic.Int64 // in a row; see transport_reserve_renewal.go
+	orphaned       atomic.Bool  // a reservation that it cannot release may name its event; see transport_reserve_void.go
 }
 
 func (t *Transport) newGoverned(r *provider.Request, who CheckRequest, to Route) *Governed {
