@@ -5,29 +5,25 @@ import (
 	"iter"
 	"net/http"
 	"net/url"
+	"time"
 )
 
-// PutEntityTypes creates or changes entity types and returns them as stored.
-func (a *Admin) PutEntityTypes(ctx context.Context, types []EntityType) ([]EntityType, error) {
-	out, err := write[EntityTypes](ctx, a, http.MethodPut, "/v1/entity-types", repeatable, EntityTypes{EntityTypes: types})
-	return out.EntityTypes, err
-}
+// Account is a tenant.
+type Account struct {
+	ID       string      `json:"id,omitempty" readOnly:"true"`
+	Name     string      `json:"name" required:"false" minLength:"1" doc:"required for a new account"`
+	Timezone string      `json:"timezone,omitempty" doc:"IANA name of the time zone that usage is summed in; UTC unless given; fixed once there are ledger lines"`
+	SignIn   *SignInRule `json:"sign_in,omitempty" doc:"sign-in requirement; absent: none"`
 
-// EntityTypes lists the cluster's entity types by id.
-func (a *Admin) EntityTypes(ctx context.Context) iter.Seq2[EntityType, error] {
-	return pages[EntityType](ctx, a, "/v1/entity-types", nil)
-}
+	DetectSubjects *bool `json:"detect_subjects,omitempty" doc:"false: gateways take no end_user from request bodies and no session from the headers of coding agents. Absent in a response: true; if omitted, it stays"`
 
-// PutCapabilities creates or changes capabilities and returns them as stored.
-// Unit and decimals of an existing one cannot change.
-func (a *Admin) PutCapabilities(ctx context.Context, caps []Capability) ([]Capability, error) {
-	out, err := write[Capabilities](ctx, a, http.MethodPut, "/v1/capabilities", repeatable, Capabilities{Capabilities: caps})
-	return out.Capabilities, err
-}
+	Pseudonymize *[]string `json:"pseudonymize,omitempty" doc:"subjects whose values get pseudonyms in new ledger lines, sums, alerts and audit entries, so that a person can be erased, such as member and end_user; if omitted, they stay"`
 
-// Capabilities lists the capabilities by id, built-in ones included.
-func (a *Admin) Capabilities(ctx context.Context) iter.Seq2[Capability, error] {
-	return pages[Capability](ctx, a, "/v1/capabilities", nil)
+	EmbedOrigins *[]string  `json:"embed_origins,omitempty" doc:"sites whose pages may frame the account's embedded view, such as https://app.example; if omitted, they stay"`
+	PurgeAt      *time.Time `json:"purge_at,omitempty" readOnly:"true" doc:"set if the account is deleted: until then it can be undeleted"`
+	Frozen       bool       `json:"frozen" required:"false" readOnly:"true"`
+	CreatedAt    *time.Time `json:"created_at,omitempty" readOnly:"true"`
+	UpdatedAt    *time.Time `json:"updated_at,omitempty" readOnly:"true"`
 }
 
 // PutAccount creates an account, or changes the name of one and, if it is set, the time zone.
@@ -56,100 +52,133 @@ func (a *Admin) UnfreezeAccount(ctx context.Context, id string) (Account, error)
 	return write[Account](ctx, a, http.MethodPost, accountPath(id)+"/unfreeze", repeatable, nil)
 }
 
-// PutEntities creates entities, or changes their names and metadata, and returns them as stored.
-// Their order does not matter. Use MoveEntity to change the parent of an existing entity.
-func (a *Admin) PutEntities(ctx context.Context, account string, entities []Entity) ([]Entity, error) {
-	out, err := write[Entities](ctx, a, http.MethodPut, accountPath(account)+"/entities", repeatable, Entities{Entities: entities})
-	return out.Entities, err
+// Deletion is the closing of an account. It outlives the account, whose ID cannot be used again.
+type Deletion struct {
+	Account   string     `json:"account"`
+	Status    string     `json:"status" enum:"scheduled,purging,scrubbing,purged" doc:"scheduled: it can be undeleted; purging: its rows are being deleted; scrubbing: some nodes or the archive still have bytes of it"`
+	DeletedAt time.Time  `json:"deleted_at"`
+	PurgeAt   time.Time  `json:"purge_at" doc:"when the purge begins"`
+	PurgedAt  *time.Time `json:"purged_at" doc:"when its last row was deleted"`
+
+	PendingNodes   []string `json:"pending_nodes" doc:"while scrubbing: the nodes that have not finished"`
+	PendingArchive bool     `json:"pending_archive" doc:"while scrubbing: the archive still has files of it"`
 }
 
-// Entities lists an account's entities by id, the root and archived ones included.
-func (a *Admin) Entities(ctx context.Context, account string) iter.Seq2[Entity, error] {
-	return pages[Entity](ctx, a, accountPath(account)+"/entities", nil)
+// Scrub says which nodes have removed the bytes of erased and purged data from their disks.
+type Scrub struct {
+	RequestedIndex uint64      `json:"requested_index" doc:"log index of the latest erasure or purge; 0: there was none"`
+	RequestedAt    *time.Time  `json:"requested_at"`
+	Nodes          []NodeScrub `json:"nodes" doc:"without removed nodes, whose disks the cluster cannot reach"`
 }
 
-// Entity returns one entity.
-func (a *Admin) Entity(ctx context.Context, account, id string) (Entity, error) {
-	return get[Entity](ctx, a, entityPath(account, id))
+// NodeScrub is one node of a Scrub.
+type NodeScrub struct {
+	ID           string     `json:"id"`
+	Pending      bool       `json:"pending" doc:"its disk may still have bytes of deleted data"`
+	ThroughIndex uint64     `json:"through_index" doc:"its disk has nothing of what was deleted up to this log index"`
+	FinishedAt   *time.Time `json:"finished_at" doc:"of its latest scrub"`
 }
 
-// MoveEntity puts an entity with its subtree under another parent. What was charged stays where it
-// was.
-func (a *Admin) MoveEntity(ctx context.Context, account, id, parent string) (Entity, error) {
-	return write[Entity](ctx, a, http.MethodPost, entityPath(account, id)+"/move", repeatable, MoveEntity{Parent: parent})
+// DeleteAccount schedules the purge of a frozen account for Account.PurgeAt. With purgeNow there is no grace
+// period, which is refused for an account that is more than a day old.
+func (a *Admin) DeleteAccount(ctx context.Context, id string, purgeNow bool) (Account, error) {
+	path := accountPath(id)
+	if purgeNow {
+		path += "?purge_now=true"
+	}
+	return write[Account](ctx, a, http.MethodDelete, path, repeatable, nil)
 }
 
-// ArchiveEntity archives an entity with its subtree, until UnarchiveEntity is called. Their checks
-// are refused.
-func (a *Admin) ArchiveEntity(ctx context.Context, account, id string) (Entity, error) {
-	return write[Entity](ctx, a, http.MethodPost, entityPath(account, id)+"/archive", repeatable, nil)
+// UndeleteAccount cancels a deletion whose purge has not begun. The account stays frozen.
+func (a *Admin) UndeleteAccount(ctx context.Context, id string) (Account, error) {
+	return write[Account](ctx, a, http.MethodPost, accountPath(id)+"/undelete", repeatable, nil)
 }
 
-// UnarchiveEntity ends ArchiveEntity.
-func (a *Admin) UnarchiveEntity(ctx context.Context, account, id string) (Entity, error) {
-	return write[Entity](ctx, a, http.MethodPost, entityPath(account, id)+"/unarchive", repeatable, nil)
+// Deletion returns how far the closing of an account has come.
+func (a *Admin) Deletion(ctx context.Context, account string) (Deletion, error) {
+	return get[Deletion](ctx, a, "/v1/deletions/"+url.PathEscape(account))
 }
 
-// PutAssignments creates or changes assignments and returns them as stored. Two assignments are the
-// same if their entity, subject, capability, scope, models and cadence are.
-func (a *Admin) PutAssignments(ctx context.Context, account string, assignments []Assignment) ([]Assignment, error) {
-	out, err := write[Assignments](ctx, a, http.MethodPut, accountPath(account)+"/assignments", repeatable, Assignments{Assignments: assignments})
-	return out.Assignments, err
+// Deletions lists the accounts that are deleted or purged, by id.
+func (a *Admin) Deletions(ctx context.Context) iter.Seq2[Deletion, error] {
+	return pages[Deletion](ctx, a, "/v1/deletions", nil)
 }
 
-// Assignments lists an account's assignments. Empty filters match all.
-func (a *Admin) Assignments(ctx context.Context, account string, f AssignmentFilter) iter.Seq2[Assignment, error] {
-	return pages[Assignment](ctx, a, accountPath(account)+"/assignments", f.query())
+// Scrub returns which nodes have removed the bytes of erased and purged data from their disks.
+func (a *Admin) Scrub(ctx context.Context) (Scrub, error) {
+	return get[Scrub](ctx, a, "/v1/cluster/scrub")
 }
 
-// Assignment returns one assignment by id.
-func (a *Admin) Assignment(ctx context.Context, account, id string) (Assignment, error) {
-	return get[Assignment](ctx, a, accountPath(account)+"/assignments/"+url.PathEscape(id))
+// Summary is one row of a list of customers: an account, or an entity of one, with its spend and its balance in one
+// capability.
+type Summary struct {
+	ID          string   `json:"id"`
+	Name        string   `json:"name"`
+	Type        string   `json:"type" doc:"its entity type"`
+	Frozen      bool     `json:"frozen,omitempty" doc:"its account is frozen"`
+	Capability  string   `json:"capability"`
+	Spend       *int64   `json:"spend" doc:"used in this month of the account's time zone, with all below it; null: the caller may not read it"`
+	Balance     *int64   `json:"balance" doc:"what remains of budget or of its credit grants, before reservations; negative: overage or an overdraft; null: no limit"`
+	Utilization *float64 `json:"utilization" doc:"the used part of budget or of its live credit grants, such as 0.8; null: no limit"`
+	Budget      *Balance `json:"budget,omitempty" doc:"its own budget with the least remaining, a hard one before a soft one, and without scope or models"`
+	Policies    []string `json:"policies" nullable:"false" doc:"the policies that are bound to it, if the caller may read them"`
 }
 
-// DeleteAssignment removes an assignment and its budgets. The ledger keeps what was charged.
-func (a *Admin) DeleteAssignment(ctx context.Context, account, id string) error {
-	return a.remove(ctx, accountPath(account)+"/assignments/"+url.PathEscape(id))
+// SummaryFilter selects and orders summaries. Zero fields have the API's defaults.
+type SummaryFilter struct {
+	Search     string // part of an id or a name, in any case
+	Capability string // default: usd
+	SortBy     string // id, name, spend, balance or utilization
+	Order      string // asc or desc
+
+	// For EntitySummaries only.
+	EntityType string // empty: the entities directly below Subtree, without keys
+	Subtree    string // empty: the account
 }
 
-// SetGuarantee turns an assignment's GuaranteeAllocations on or off, and changes nothing else.
-func (a *Admin) SetGuarantee(ctx context.Context, account, id string, on bool) (Assignment, error) {
-	return write[Assignment](ctx, a, http.MethodPut, accountPath(account)+"/assignments/"+url.PathEscape(id)+"/guarantee", repeatable, Guarantee{GuaranteeAllocations: on})
-}
-
-// CreateToken makes an access token. Only this answer has the secret, in Token.
-func (a *Admin) CreateToken(ctx context.Context, t Token) (Token, error) {
-	return write[Token](ctx, a, http.MethodPost, "/v1/tokens", once, t)
-}
-
-// Tokens lists access tokens by id, without their secrets.
-func (a *Admin) Tokens(ctx context.Context) iter.Seq2[Token, error] {
-	return pages[Token](ctx, a, "/v1/tokens", nil)
-}
-
-// DeleteToken revokes a token. When it returns, every node refuses the token.
-func (a *Admin) DeleteToken(ctx context.Context, id string) error {
-	return a.remove(ctx, "/v1/tokens/"+url.PathEscape(id))
-}
-
-// AssignmentFilter narrows Assignments and Balances. Empty fields match all.
-type AssignmentFilter struct {
-	Entity     string
-	Capability string
-
-	Subject string // one value, such as end_user:u-17
-}
-
-func (f AssignmentFilter) query() url.Values {
+func (f SummaryFilter) query() url.Values {
 	q := url.Values{}
-	setText(q, "entity", f.Entity)
+	setText(q, "search", f.Search)
 	setText(q, "capability", f.Capability)
-	setText(q, "subject", f.Subject)
+	setText(q, "sort_by", f.SortBy)
+	setText(q, "order", f.Order)
+	setText(q, "entity_type", f.EntityType)
+	setText(q, "subtree", f.Subtree)
 	return q
 }
 
-func accountPath(account string) string { return "/v1/accounts/" + url.PathEscape(account) }
+// AccountSummaries lists the accounts that the caller may see, with spend, balance and utilization.
+func (a *Admin) AccountSummaries(ctx context.Context, f SummaryFilter) iter.Seq2[Summary, error] {
+	return pages[Summary](ctx, a, "/v1/account-summaries", f.query())
+}
 
-func entityPath(account, id string) string {
-	return accountPath(account) + "/entities/" + url.PathEscape(id)
+// EntitySummaries is AccountSummaries for a vendor whose customers are entities of one account.
+func (a *Admin) EntitySummaries(ctx context.Context, account string, f SummaryFilter) iter.Seq2[Summary, error] {
+	return pages[Summary](ctx, a, accountPath(account)+"/entity-summaries", f.query())
+}
+
+// NamesQuery is the body of POST …/names.
+type NamesQuery struct {
+	IDs []string `json:"ids" nullable:"false" maxItems:"500" doc:"of entities, keys, budgets, members, persons and access tokens, or emails of members"`
+}
+
+// Name is what people call something that the ledger, a refusal or the audit trail has by id.
+type Name struct {
+	ID         string    `json:"id" doc:"as it was asked for"`
+	Kind       string    `json:"kind" enum:"entity,key,budget,member,token"`
+	Name       string    `json:"name" doc:"of a budget: that of its entity. Never empty"`
+	Owner      string    `json:"owner,omitempty" doc:"of a member's own key or login: the member's name, or else their email. A child key that has ended has the name and owner of the key at its top"`
+	Email      string    `json:"email,omitempty" doc:"of a member"`
+	Entity     string    `json:"entity,omitempty" doc:"that has the budget"`
+	Capability string    `json:"capability,omitempty" doc:"of a budget"`
+	Every      string    `json:"every,omitempty" doc:"the period of a budget, such as day or 5h"`
+	Models     *[]string `json:"models,omitempty" doc:"the only models that a budget counts"`
+	Subject    string    `json:"subject,omitempty" doc:"the name of the subject of which one value has the budget, such as end_user"`
+}
+
+// Names returns the names of at most 500 ids. It leaves out those that do not exist, and those that the
+// caller may not see.
+func (a *Admin) Names(ctx context.Context, account string, ids ...string) ([]Name, error) {
+	out, err := write[List[Name]](ctx, a, http.MethodPost, accountPath(account)+"/names", repeatable, NamesQuery{IDs: append([]string{}, ids...)})
+	return out.Items, err
 }

@@ -1,9 +1,30 @@
 package client
 
 import (
+	"encoding/json"
 	"strconv"
 	"strings"
+	"time"
 )
+
+// Cadence says when a budget starts anew. On the wire it is an object, or a plain string for a
+// cadence in UTC.
+type Cadence struct {
+	Every    string     `json:"every" enum:"minute,hour,day,week,month,quarter,year,never"`
+	Count    int        `json:"count,omitempty" minimum:"1" maximum:"1000" doc:"a period is so many of every, such as 5 hours; default 1"`
+	Timezone string     `json:"timezone,omitempty" doc:"IANA name; default UTC"`
+	Anchor   *time.Time `json:"anchor,omitempty" doc:"a moment at which a period starts; default: calendar boundaries"`
+}
+
+// UnmarshalJSON accepts the object and the bare string.
+func (c *Cadence) UnmarshalJSON(data []byte) error {
+	if len(data) > 0 && data[0] == '"' {
+		*c = Cadence{}
+		return json.Unmarshal(data, &c.Every)
+	}
+	type object Cadence
+	return json.Unmarshal(data, (*object)(c))
+}
 
 // periodSuffixes are the units of periods as they follow a count.
 var periodSuffixes = map[string]string{"minute": "m", "hour": "h", "day": "d", "week": "w", "month": "mo", "quarter": "q", "year": "y"}

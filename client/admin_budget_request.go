@@ -1,6 +1,13 @@
 package client
 
-import "time"
+import (
+	"context"
+	"iter"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+)
 
 // Request asks for more of a budget until a time. To make one, name the assignment, or copy the
 // denied_by of a refused call to Refusal.
@@ -73,4 +80,81 @@ type Embed struct {
 	ExpiresAt   *time.Time `json:"expires_at,omitempty" readOnly:"true"`
 
 	Capabilities []string `json:"capabilities,omitempty" maxItems:"32" doc:"the only ones that the page shows; if omitted, all, but usd only with ledger:read"`
+}
+
+func requestPath(account, id string) string {
+	return accountPath(account) + "/requests/" + url.PathEscape(id)
+}
+
+// RequestMore asks for more of a budget. The Admin's token may be an API key (bk_…), which asks for its
+// own budgets and for those above it.
+func (a *Admin) RequestMore(ctx context.Context, account string, r Request) (Request, error) {
+	return write[Request](ctx, a, http.MethodPost, accountPath(account)+"/requests", once, r)
+}
+
+// Requests lists the requests that the caller may see, oldest first. state selects those in one state;
+// "": all.
+func (a *Admin) Requests(ctx context.Context, account, state string) iter.Seq2[Request, error] {
+	q := url.Values{}
+	setText(q, "state", state)
+	return pages[Request](ctx, a, accountPath(account)+"/requests", q)
+}
+
+// ApproveRequest makes the raise that was asked for, or another amount or end.
+func (a *Admin) ApproveRequest(ctx context.Context, account, id string, as Approval) (Request, error) {
+	return write[Request](ctx, a, http.MethodPost, requestPath(account, id)+"/approve", once, as)
+}
+
+// DenyRequest denies a request.
+func (a *Admin) DenyRequest(ctx context.Context, account, id, reason string) (Request, error) {
+	return write[Request](ctx, a, http.MethodPost, requestPath(account, id)+"/deny", once, Denied{Reason: reason})
+}
+
+// WithdrawRequest takes back a request of one's own.
+func (a *Admin) WithdrawRequest(ctx context.Context, account, id string) (Request, error) {
+	return write[Request](ctx, a, http.MethodPost, requestPath(account, id)+"/withdraw", once, nil)
+}
+
+// Embed makes a short-lived token with which a page shows, and may change, one subtree of an account.
+func (a *Admin) Embed(ctx context.Context, account string, e Embed) (Embed, error) {
+	return write[Embed](ctx, a, http.MethodPost, accountPath(account)+"/embeds", once, e)
+}
+
+// Raise is an amount on top of an assignment's limit until a time. A negative amount tightens the
+// limit.
+type Raise struct {
+	ID        string     `json:"id,omitempty" doc:"choose one to make the request safe to repeat: the same again changes nothing until 90 days after the raise's end, and another amount, end or reason is a conflict. One that begins with rse_ is ignored"`
+	Amount    int64      `json:"amount" minimum:"-1000000000000000000" maximum:"1000000000000000000" doc:"added to the limit, in the capability's smallest unit; negative: it lowers the limit"`
+	Until     *time.Time `json:"until,omitempty" required:"false" doc:"when it ends; if omitted, when the budget resets"`
+	Reason    string     `json:"reason,omitempty" maxLength:"1000"`
+	Request   string     `json:"request,omitempty" readOnly:"true" doc:"the approved request that created it"`
+	CreatedAt *time.Time `json:"created_at,omitempty" readOnly:"true"`
+}
+
+func raisesPath(account, assignment string) string {
+	return accountPath(account) + "/assignments/" + url.PathEscape(assignment) + "/raises"
+}
+
+// Raise puts an amount on top of an assignment's limit for a while. When it returns, every node can
+// spend it. With an ID of your own it is safe to repeat. Without one, it is not retried if its answer
+// is lost, because a second raise would count as well.
+//
+// A raise is not for selling credits: its end takes its whole amount off the limit, whatever was
+// spent. Use a credit grant.
+func (a *Admin) Raise(ctx context.Context, account, assignment string, r Raise) (Raise, error) {
+	retry := once
+	if r.ID != "" && !strings.HasPrefix(r.ID, "rse_") {
+		retry = repeatable
+	}
+	return write[Raise](ctx, a, http.MethodPost, raisesPath(account, assignment), retry, r)
+}
+
+// Raises lists the raises that an assignment has now, oldest first.
+func (a *Admin) Raises(ctx context.Context, account, assignment string) iter.Seq2[Raise, error] {
+	return pages[Raise](ctx, a, raisesPath(account, assignment), nil)
+}
+
+// EndRaise ends a raise before its time.
+func (a *Admin) EndRaise(ctx context.Context, account, assignment, id string) error {
+	return a.remove(ctx, raisesPath(account, assignment)+"/"+url.PathEscape(id))
 }

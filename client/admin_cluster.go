@@ -2,9 +2,92 @@ package client
 
 import (
 	"context"
+	"encoding/json"
+	"fmt"
+	"io"
 	"net/http"
 	"net/url"
+	"strconv"
+	"time"
 )
+
+// Cluster is the answer of GET /v1/cluster.
+type Cluster struct {
+	ID      string        `json:"id"`
+	Node    string        `json:"node"`
+	Leader  *string       `json:"leader"`
+	State   string        `json:"state"`
+	Term    uint64        `json:"term"`
+	Commit  uint64        `json:"commit"`
+	Applied uint64        `json:"applied"`
+	Members []ClusterNode `json:"members" nullable:"false"`
+	Version int           `json:"cluster_version" doc:"the formats and features in use; it rises once every node has a higher one"`
+
+	Segments *SegmentCopies `json:"segments,omitempty" doc:"how well the files of sealed ledger lines are kept; absent while that is unknown"`
+}
+
+// SegmentCopies says how well a Cluster keeps its segments, the files of sealed ledger lines.
+type SegmentCopies struct {
+	Total       int        `json:"total"`
+	Short       int        `json:"short" doc:"segments with a verified copy neither in the archive nor on a majority of the voters"`
+	Unavailable int        `json:"unavailable" doc:"those of them of which neither the archive nor a running node has a sound copy"`
+	CheckedAt   *time.Time `json:"checked_at" doc:"since then, every running node has hashed all its copies, and the archive was compared with the list; null: unknown"`
+}
+
+// ClusterNode is one node of a Cluster.
+type ClusterNode struct {
+	ID        string           `json:"id"`
+	Address   string           `json:"address"`
+	Voter     bool             `json:"voter"`
+	Leader    bool             `json:"leader"`
+	Status    string           `json:"status" enum:"live,dead,drained,removed"`
+	Boot      uint64           `json:"session" doc:"number of its boot: grows with every start of the node"`
+	Applied   uint64           `json:"applied"`
+	LastHeard *time.Time       `json:"last_heard"`
+	InDoubt   map[string]int64 `json:"in_doubt" nullable:"false" doc:"amounts leased to a dead or removed node, by capability"`
+	Version   *int             `json:"cluster_version" doc:"the highest that the node's program has; null: it has not said"`
+
+	ClockOffsetMS *int64 `json:"clock_offset_ms,omitempty" doc:"how far its clock is ahead of the responding node's; absent: unknown, or it is that node"`
+
+	// Session is a copy of Boot, made when the node is read from JSON.
+	//
+	// Deprecated: Use Boot.
+	Session uint64 `json:"-"`
+}
+
+// UnmarshalJSON implements json.Unmarshaler. Two fields cannot share a name on the wire, so it fills Session.
+func (n *ClusterNode) UnmarshalJSON(data []byte) error {
+	type fields ClusterNode
+	err := json.Unmarshal(data, (*fields)(n))
+	n.Session = n.Boot
+	return err
+}
+
+// ForfeitNode is the body of POST /v1/cluster/nodes/{id}/forfeit.
+type ForfeitNode struct {
+	Charge bool `json:"charge" doc:"true counts the lost node's leases as used, since they may have been spent; false releases them, if they are known to be unspent"`
+}
+
+// TransferLeadership is the body of POST /v1/cluster/transfer-leadership.
+type TransferLeadership struct {
+	To string `json:"to,omitempty" doc:"node id; empty: the most suitable"`
+}
+
+// The statuses of Health.
+const (
+	Healthy     = "ok"
+	Degraded    = "degraded"    // a node is down, and the others go on
+	Unavailable = "unavailable" // the node has no leader, or may not decide calls
+)
+
+// Health is the state of the cluster as one node sees it.
+type Health struct {
+	Status string `json:"status" enum:"ok,degraded,unavailable"`
+	Nodes  int    `json:"nodes" doc:"voters of the cluster"`
+	Live   int    `json:"live" doc:"those of them that are live"`
+	Leader bool   `json:"leader" doc:"the node knows a leader; without one, nothing can be changed"`
+	Ready  bool   `json:"ready" doc:"the node can serve checks, as in /readyz"`
+}
 
 // Setup makes a cluster's first account and its owner. It works once, while no account has an owner.
 type Setup struct {
@@ -24,59 +107,102 @@ func (x Setup) Complete(ctx context.Context, endpoints []string, options ...Admi
 	return enter(ctx, endpoints, "/v1/setup", x, options)
 }
 
-// ProviderTrial is the request of a connection test.
-type ProviderTrial struct {
-	Provider *Provider `json:"provider,omitempty" doc:"settings to test without saving them; the stored credential and headers are used as a PUT would keep them. If omitted: the stored provider"`
+// ResetTime is the body of POST /v1/cluster/reset-time.
+type ResetTime struct {
+	Now time.Time `json:"now" doc:"the caller's clock; the request is refused if the node's differs by more than a minute"`
 }
 
-// ProviderTest is the result of a connection test, which asks a provider for its models.
-type ProviderTest struct {
-	OK        bool     `json:"ok"`
-	Cause     string   `json:"cause,omitempty" enum:"dns,refused,unreachable,private_address,tls,timeout,unauthorized,wrong_path,not_an_api,provider_error" doc:"why the test failed"`
-	Message   string   `json:"message" doc:"what happened and what to do; never text from the provider"`
-	Status    int      `json:"status,omitempty" doc:"of the provider's response, if there was one"`
-	Models    []string `json:"models" nullable:"false" doc:"the first 500 that the provider lists"`
-	LatencyMS int64    `json:"latency_ms"`
+// ResetTime sets the cluster's time back to the clocks of its nodes, after a wrong clock has moved it
+// ahead. now is the right time, as the caller knows it. It returns ErrConflict if the time is not ahead.
+func (a *Admin) ResetTime(ctx context.Context, now time.Time) error {
+	return a.send(ctx, http.MethodPost, "/v1/cluster/reset-time", once, ResetTime{Now: now}, nil)
 }
 
-// The causes of a failed ProviderTest.
-const (
-	CauseDNS            = "dns"
-	CauseRefused        = "refused"
-	CauseUnreachable    = "unreachable"
-	CausePrivateAddress = "private_address"
-	CauseTLS            = "tls"
-	CauseTimeout        = "timeout"
-	CauseUnauthorized   = "unauthorized"
-	CauseWrongPath      = "wrong_path"
-	CauseNotAnAPI       = "not_an_api"
-	CauseProviderError  = "provider_error"
-)
-
-// TestProvider has a node connect to a provider of an account; account "": of the whole cluster. With
-// unsaved, it tests these settings in place of the stored ones. A failed test is a result and no error.
-func (a *Admin) TestProvider(ctx context.Context, account, id string, unsaved *Provider) (ProviderTest, error) {
-	return write[ProviderTest](ctx, a, http.MethodPost, providersPath(account)+"/"+url.PathEscape(id)+"/test", repeatable, ProviderTrial{unsaved})
+// BackupReport is the body of POST /v1/cluster/backup/report.
+type BackupReport struct {
+	Location string `json:"location" minLength:"1" doc:"where the backup is stored, or was to be"`
+	Bytes    int64  `json:"bytes,omitempty" minimum:"0"`
+	Error    string `json:"error,omitempty" doc:"why it failed; omitted on success"`
 }
 
-// GatewayTrial is the request of a test call.
-type GatewayTrial struct {
-	Key   string `json:"key" doc:"the secret of an API key of the account"`
-	Model string `json:"model" minLength:"1" maxLength:"256"`
-	API   string `json:"api,omitempty" enum:"openai,anthropic" doc:"which API the call uses. Default: openai"`
+// BackupStatus sums up the reports of scheduled backups.
+type BackupStatus struct {
+	LastSuccessAt *time.Time `json:"last_success_at" doc:"null: never"`
+	Location      string     `json:"location" doc:"of the last good backup"`
+	Bytes         int64      `json:"bytes" doc:"of the last good backup"`
+	LastFailureAt *time.Time `json:"last_failure_at" doc:"null: never"`
+	Error         string     `json:"error" doc:"of the latest attempt; empty: it succeeded"`
+	Failures      int64      `json:"failures" doc:"total number of failures"`
 }
 
-// GatewayTest is how the gateway responded to a test call.
-type GatewayTest struct {
-	OK      bool   `json:"ok"`
-	Status  int    `json:"status"`
-	Code    string `json:"code,omitempty" doc:"why Bursar refused the call, such as model_unpriced"`
-	Text    string `json:"text" doc:"the model's reply, or the error's message"`
-	Event   string `json:"event,omitempty" doc:"id of the call's ledger line"`
-	CostUSD string `json:"cost_usd,omitempty" doc:"in dollars, as a decimal"`
+// ReportBackup tells the cluster how a backup has gone, for its metrics and alerts. It takes a token with
+// the role backup or root.
+func (a *Admin) ReportBackup(ctx context.Context, r BackupReport) error {
+	return a.send(ctx, http.MethodPost, "/v1/cluster/backup/report", once, r, nil)
 }
 
-// TestGateway sends one short prompt through the gateway. It is a real call: checked, billed and recorded.
-func (a *Admin) TestGateway(ctx context.Context, account string, t GatewayTrial) (GatewayTest, error) {
-	return write[GatewayTest](ctx, a, http.MethodPost, accountPath(account)+"/gateway/test", once, t)
+// BackupStatus returns when a backup last succeeded, and last failed.
+func (a *Admin) BackupStatus(ctx context.Context) (BackupStatus, error) {
+	return get[BackupStatus](ctx, a, "/v1/cluster/backup")
+}
+
+// Cluster returns the cluster as the answering node sees it.
+func (a *Admin) Cluster(ctx context.Context) (Cluster, error) {
+	return get[Cluster](ctx, a, "/v1/cluster")
+}
+
+// RemoveNode removes a node from the cluster. What it had leased stays in doubt until ForfeitNode
+// is called. The removal is refused while sealed ledger lines need the node's copies.
+func (a *Admin) RemoveNode(ctx context.Context, node string) error {
+	return a.send(ctx, http.MethodPost, nodePath(node)+"/remove", once, nil, nil)
+}
+
+// RemoveNodeAcceptingLoss is RemoveNode, even if the node may have the last copies of sealed ledger
+// lines. The refusal of RemoveNode names those lines.
+func (a *Admin) RemoveNodeAcceptingLoss(ctx context.Context, node string) error {
+	return a.send(ctx, http.MethodPost, nodePath(node)+"/remove?accept_loss=true", once, nil, nil)
+}
+
+// ForfeitNode gives up what a lost node had leased. With charge it counts as used, because it may
+// have been spent. Otherwise it is free, because it is known not to have been.
+func (a *Admin) ForfeitNode(ctx context.Context, node string, charge bool) error {
+	return a.send(ctx, http.MethodPost, nodePath(node)+"/forfeit", once, ForfeitNode{Charge: charge}, nil)
+}
+
+// Backup writes a copy of everything into w, for `bursar restore`. The copy has every write that
+// was acknowledged before the call. index is a log index that it has reached. Backup needs a root
+// token. Only ctx bounds it.
+//
+// An error after the first byte leaves w with a part. A copy that was cut off lacks its end, so
+// check a copy before you keep it, as `bursar backup` does.
+func (a *Admin) Backup(ctx context.Context, w io.Writer) (index uint64, err error) {
+	return a.backup(ctx, "/v1/cluster/backup", w)
+}
+
+func (a *Admin) backup(ctx context.Context, path string, w io.Writer) (index uint64, err error) {
+	resp, err := a.caller.stream(ctx, &request{method: http.MethodPost, path: path, accept: "application/octet-stream"})
+	if err != nil {
+		return 0, err
+	}
+	defer resp.Body.Close()
+	if _, err := io.Copy(w, resp.Body); err != nil {
+		return 0, fmt.Errorf("%s: %w", path, err)
+	}
+	index, err = strconv.ParseUint(resp.Header.Get("Bursar-Index"), 10, 64)
+	if err != nil {
+		return 0, fmt.Errorf("%s: the response has no Bursar-Index", path)
+	}
+	return index, nil
+}
+
+// TransferLeadership hands leadership to the named node, or to the most suitable if empty.
+func (a *Admin) TransferLeadership(ctx context.Context, to string) error {
+	return a.send(ctx, http.MethodPost, "/v1/cluster/transfer-leadership", once, TransferLeadership{To: to}, nil)
+}
+
+func nodePath(node string) string { return "/v1/cluster/nodes/" + url.PathEscape(node) }
+
+// Health returns the state of the cluster as one node sees it. It needs no leader.
+func (a *Admin) Health(ctx context.Context) (Health, error) {
+	return get[Health](ctx, a, "/v1/cluster/health")
 }

@@ -3,9 +3,71 @@ package client
 import (
 	"context"
 	"iter"
+	"net/http"
 	"net/url"
 	"strconv"
+	"strings"
+	"time"
 )
+
+// EntityType is a kind of node in the tree.
+type EntityType struct {
+	ID      string   `json:"id"`
+	Name    string   `json:"name" required:"false"`
+	Parents []string `json:"parents" required:"false" nullable:"false" doc:"allowed parent types; empty: any"`
+}
+
+// EntityTypes is the body of PUT /v1/entity-types and its answer.
+type EntityTypes struct {
+	EntityTypes []EntityType `json:"entity_types" nullable:"false" minItems:"1" maxItems:"1000"`
+}
+
+// Entity is a node of an account's tree.
+type Entity struct {
+	ID        string            `json:"id"`
+	Type      string            `json:"type"`
+	Parent    *string           `json:"parent" required:"false" doc:"default: the account's root; null for the root itself"`
+	Name      string            `json:"name" required:"false"`
+	Metadata  map[string]string `json:"metadata" required:"false"`
+	Archived  bool              `json:"archived" required:"false" readOnly:"true"`
+	CreatedAt *time.Time        `json:"created_at,omitempty" readOnly:"true"`
+	UpdatedAt *time.Time        `json:"updated_at,omitempty" readOnly:"true"`
+}
+
+// Entities is the body of PUT …/entities and its answer.
+type Entities struct {
+	Entities []Entity `json:"entities" nullable:"false" minItems:"1" maxItems:"1000"`
+}
+
+// TreeRow is one (entity, assignment) of GET …/tree.
+type TreeRow struct {
+	ID        string     `json:"id"`
+	Type      string     `json:"type"`
+	Parent    *string    `json:"parent"`
+	Name      string     `json:"name"`
+	Depth     int        `json:"depth"`
+	CreatedAt *time.Time `json:"created_at,omitempty"`
+	Balance
+	Utilization *float64 `json:"utilization" doc:"used / limit, or the used part of its live credit grants, for display; null: unlimited"`
+}
+
+// MoveEntity is the body of POST …/entities/{id}/move.
+type MoveEntity struct {
+	Parent string `json:"parent" minLength:"1" doc:"the new parent"`
+}
+
+// TreeFilter narrows and orders Tree. Zero fields match all.
+type TreeFilter struct {
+	EntityTypes    []string
+	Capabilities   []string
+	Search         string // in ids and names
+	Subtree        string // an entity, with everything below it
+	Depth          *int   // levels below the subtree's root; nil: all
+	MinUtilization string // a ratio in decimal notation: "0.8"
+	Scope          string // "all", "unscoped" or "scoped"
+	SortBy         string // "utilization", "used", "limit", "id" or "created_at"
+	Order          string // "asc" or "desc"
+}
 
 // Children lists the children of an entity, archived ones included.
 func (a *Admin) Children(ctx context.Context, account, id string) iter.Seq2[Kin, error] {
@@ -26,4 +88,95 @@ func (a *Admin) Search(ctx context.Context, account, text string, limit int) ([]
 	q := url.Values{"text": {text}, "limit": {strconv.Itoa(limit)}}
 	err := a.send(ctx, "GET", accountPath(account)+"/search"+a.query(q), repeatable, nil, &out)
 	return out.Items, err
+}
+
+// Kin is an entity with its budgets and how much hangs below it, as …/children and …/chain list them.
+type Kin struct {
+	ID        string     `json:"id"`
+	Type      string     `json:"type"`
+	Parent    *string    `json:"parent"`
+	Name      string     `json:"name"`
+	Archived  bool       `json:"archived"`
+	Depth     int        `json:"depth" doc:"of the account's root: 1"`
+	Children  int        `json:"children" doc:"entities directly below it, archived ones included"`
+	CreatedAt *time.Time `json:"created_at,omitempty"`
+
+	ThisMonth map[string]int64 `json:"this_month" nullable:"false" doc:"what it and everything below it have used since the month began in the account's time zone, with or without a budget"`
+
+	Budgets []Balance `json:"budgets" nullable:"false" doc:"the balance of each of its budgets; empty: it has no budget of its own"`
+}
+
+// Found is one answer of a search.
+type Found struct {
+	Kind string   `json:"kind" enum:"entity,key,event" doc:"what id names"`
+	ID   string   `json:"id"`
+	Type string   `json:"type" doc:"of an entity"`
+	Name string   `json:"name"`
+	Path []string `json:"path" nullable:"false" doc:"ids of the entities above it, the account's root first"`
+}
+
+// PutEntityTypes creates or changes entity types and returns them as stored.
+func (a *Admin) PutEntityTypes(ctx context.Context, types []EntityType) ([]EntityType, error) {
+	out, err := write[EntityTypes](ctx, a, http.MethodPut, "/v1/entity-types", repeatable, EntityTypes{EntityTypes: types})
+	return out.EntityTypes, err
+}
+
+// EntityTypes lists the cluster's entity types by id.
+func (a *Admin) EntityTypes(ctx context.Context) iter.Seq2[EntityType, error] {
+	return pages[EntityType](ctx, a, "/v1/entity-types", nil)
+}
+
+// PutEntities creates entities, or changes their names and metadata, and returns them as stored.
+// Their order does not matter. Use MoveEntity to change the parent of an existing entity.
+func (a *Admin) PutEntities(ctx context.Context, account string, entities []Entity) ([]Entity, error) {
+	out, err := write[Entities](ctx, a, http.MethodPut, accountPath(account)+"/entities", repeatable, Entities{Entities: entities})
+	return out.Entities, err
+}
+
+// Entities lists an account's entities by id, the root and archived ones included.
+func (a *Admin) Entities(ctx context.Context, account string) iter.Seq2[Entity, error] {
+	return pages[Entity](ctx, a, accountPath(account)+"/entities", nil)
+}
+
+// Entity returns one entity.
+func (a *Admin) Entity(ctx context.Context, account, id string) (Entity, error) {
+	return get[Entity](ctx, a, entityPath(account, id))
+}
+
+// MoveEntity puts an entity with its subtree under another parent. What was charged stays where it
+// was.
+func (a *Admin) MoveEntity(ctx context.Context, account, id, parent string) (Entity, error) {
+	return write[Entity](ctx, a, http.MethodPost, entityPath(account, id)+"/move", repeatable, MoveEntity{Parent: parent})
+}
+
+// ArchiveEntity archives an entity with its subtree, until UnarchiveEntity is called. Their checks
+// are refused.
+func (a *Admin) ArchiveEntity(ctx context.Context, account, id string) (Entity, error) {
+	return write[Entity](ctx, a, http.MethodPost, entityPath(account, id)+"/archive", repeatable, nil)
+}
+
+// UnarchiveEntity ends ArchiveEntity.
+func (a *Admin) UnarchiveEntity(ctx context.Context, account, id string) (Entity, error) {
+	return write[Entity](ctx, a, http.MethodPost, entityPath(account, id)+"/unarchive", repeatable, nil)
+}
+
+func entityPath(account, id string) string {
+	return accountPath(account) + "/entities/" + url.PathEscape(id)
+}
+
+// Tree lists pairs of entity and assignment.
+func (a *Admin) Tree(ctx context.Context, account string, f TreeFilter) iter.Seq2[TreeRow, error] {
+	q := url.Values{}
+	setText(q, "entity_types", strings.Join(f.EntityTypes, ","))
+	setText(q, "capabilities", strings.Join(f.Capabilities, ","))
+	setText(q, "search", f.Search)
+	setText(q, "subtree", f.Subtree)
+	if f.Depth != nil {
+		q.Set("depth", strconv.Itoa(*f.Depth))
+	}
+	setText(q, "min_utilization", f.MinUtilization)
+	setText(q, "scope", f.Scope)
+	setText(q, "sort_by", f.SortBy)
+	setText(q, "order", f.Order)
+	return pages[TreeRow](ctx, a, accountPath(account)+"/tree", q)
 }

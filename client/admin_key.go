@@ -5,9 +5,43 @@ import (
 	"iter"
 	"net/http"
 	"net/url"
-	"strconv"
 	"time"
 )
+
+// Key is an API key of an account: what a person, an agent or a job shows to be let through.
+// Key.Secret is present once, in the answer that made it or gave it another. A key is an entity of
+// type "key" below Entity: its id may be named wherever an entity may.
+type Key struct {
+	ID         string     `json:"id,omitempty" readOnly:"true"`
+	Name       string     `json:"name" required:"false"`
+	Entity     string     `json:"entity" required:"false" doc:"the entity that the key is charged to; never changes"`
+	Member     *string    `json:"member" required:"false" readOnly:"true" doc:"the member who owns the key; null: a shared key"`
+	Policies   []string   `json:"policies" required:"false" nullable:"false" doc:"bound to the key itself"`
+	ExpiresAt  *time.Time `json:"expires_at" required:"false" doc:"null: never"`
+	Budgets    []Budget   `json:"budgets" required:"false" nullable:"false" doc:"of the key itself, besides those of its entity"`
+	Secret     string     `json:"secret,omitempty" readOnly:"true" doc:"returned only once"`
+	Hint       string     `json:"hint,omitempty" readOnly:"true" doc:"the first and last characters of the secret, to identify it"`
+	Status     string     `json:"status,omitempty" enum:"active,disabled,expired,revoked" readOnly:"true"`
+	LastUsedAt *time.Time `json:"last_used_at" required:"false" readOnly:"true" doc:"time of the latest event in the ledger; null: none"`
+	RotatedAt  *time.Time `json:"rotated_at" required:"false" readOnly:"true"`
+	OldUntil   *time.Time `json:"old_secrets_until" required:"false" readOnly:"true" doc:"when the last rotated secret expires; null: none is valid"`
+	CreatedAt  *time.Time `json:"created_at,omitempty" readOnly:"true"`
+	UpdatedAt  *time.Time `json:"updated_at,omitempty" readOnly:"true"`
+
+	Own    bool   `json:"own,omitempty" writeOnly:"true" doc:"make it the caller's personal key, whose calls count toward the caller's budgets; always true with only key:own"`
+	Owner  *Owner `json:"owner,omitempty" readOnly:"true" doc:"member, by name and email"`
+	Parent string `json:"parent,omitempty" readOnly:"true" doc:"of a child key: the key that made it"`
+
+	SignIn    bool `json:"sign_in,omitempty" readOnly:"true" doc:"its member's logins and trusted tokens spend through it; it has no secret"`
+	Misplaced bool `json:"misplaced,omitempty" readOnly:"true" doc:"its owner could not make it for this entity, which may be a colleague's; it still works"`
+
+	OwnerStatus string `json:"owner_status,omitempty" enum:"suspended,removed" readOnly:"true" doc:"how its owner has left, which disables the key; if status is active, they left before cluster version 5"`
+}
+
+// Rotation is the body of POST …/keys/{id}/rotate.
+type Rotation struct {
+	OverlapMS int64 `json:"overlap_ms" required:"false" minimum:"0" maximum:"7776000000" doc:"how long previous secrets stay valid, in milliseconds; 0: no overlap"`
+}
 
 func keyPath(account, id string) string {
 	return accountPath(account) + "/keys/" + url.PathEscape(id)
@@ -64,78 +98,40 @@ func (a *Admin) RevokeKey(ctx context.Context, account, id string) error {
 	return a.remove(ctx, keyPath(account, id))
 }
 
-func policyPath(account, id string) string {
-	return accountPath(account) + "/policies/" + url.PathEscape(id)
+// KeyImport is an API key whose secret another gateway has issued.
+type KeyImport struct {
+	Account   string     `json:"account" minLength:"1"`
+	SHA256    string     `json:"sha256" pattern:"^[0-9a-f]{64}$" doc:"of the whole secret, which is sk- and 13 to 253 printable ASCII characters"`
+	EndsWith  string     `json:"ends_with,omitempty" pattern:"^[!-~]{0,4}$" doc:"the secret's last 4 characters, for its hint"`
+	Name      string     `json:"name" minLength:"1"`
+	Entity    string     `json:"entity" minLength:"1"`
+	Policies  []string   `json:"policies,omitempty"`
+	Budgets   []Budget   `json:"budgets,omitempty"`
+	ExpiresAt *time.Time `json:"expires_at,omitempty"`
+	Disabled  bool       `json:"disabled,omitempty" doc:"the key is refused until it is enabled"`
 }
 
-// PutPolicy creates the policy p.ID or replaces it. Its bindings stay. The answer may have Warnings.
-func (a *Admin) PutPolicy(ctx context.Context, account string, p Policy) (Policy, error) {
-	return write[Policy](ctx, a, http.MethodPut, policyPath(account, p.ID), repeatable, p)
+// KeyLookup asks which keys have, or had, some secrets.
+type KeyLookup struct {
+	SHA256 []string `json:"sha256" minItems:"1" maxItems:"1000" nullable:"false" doc:"of each whole secret, in hex"`
 }
 
-// Policies lists an account's policies by id.
-func (a *Admin) Policies(ctx context.Context, account string) iter.Seq2[Policy, error] {
-	return pages[Policy](ctx, a, accountPath(account)+"/policies", nil)
+// KeyMatch names the key of a secret.
+type KeyMatch struct {
+	SHA256  string `json:"sha256"`
+	Account string `json:"account"`
+	Key     string `json:"key"`
 }
 
-// Policy returns a policy.
-func (a *Admin) Policy(ctx context.Context, account, id string) (Policy, error) {
-	return get[Policy](ctx, a, policyPath(account, id))
+// ImportKey creates an API key from the digest of its secret. It needs a token for all accounts. If
+// the response is lost, LookUpKeys tells whether the key was created.
+func (a *Admin) ImportKey(ctx context.Context, k KeyImport) (Key, error) {
+	return write[Key](ctx, a, http.MethodPost, "/v1/keys/import", once, k)
 }
 
-// DeletePolicy deletes a policy with its bindings and the budgets that it brought.
-func (a *Admin) DeletePolicy(ctx context.Context, account, id string) error {
-	return a.remove(ctx, policyPath(account, id))
-}
-
-// BindPolicy replaces all that a policy is bound to.
-func (a *Admin) BindPolicy(ctx context.Context, account, id string, b Bindings) (Bindings, error) {
-	return write[Bindings](ctx, a, http.MethodPut, policyPath(account, id)+"/bindings", repeatable, b)
-}
-
-// Bindings returns what a policy is bound to.
-func (a *Admin) Bindings(ctx context.Context, account, id string) (Bindings, error) {
-	return get[Bindings](ctx, a, policyPath(account, id)+"/bindings")
-}
-
-// EffectivePolicies returns what counts for the calls of a key or, if key is empty, of an entity.
-func (a *Admin) EffectivePolicies(ctx context.Context, account, key, entity string) (Effective, error) {
-	q := url.Values{}
-	setText(q, "key", key)
-	setText(q, "entity", entity)
-	return find[Effective](ctx, a, accountPath(account)+"/policies/effective", q)
-}
-
-// Refusals returns the latest refused checks of all live nodes, newest first.
-func (a *Admin) Refusals(ctx context.Context, account string, f RefusalFilter) ([]RefusedCheck, error) {
-	q := url.Values{}
-	setText(q, "entity", f.Entity)
-	setText(q, "key", f.Key)
-	setText(q, "code", f.Code)
-	if f.Limit > 0 {
-		q.Set("limit", strconv.Itoa(f.Limit))
-	}
-	list, err := find[List[RefusedCheck]](ctx, a, accountPath(account)+"/refusals", q)
-	return list.Items, err
-}
-
-// Ask says whether a call would pass now, and which budgets it would meet. It holds nothing, and no
-// rate limit counts it.
-func (a *Admin) Ask(ctx context.Context, account string, t Trial) (CheckResponse, error) {
-	return write[CheckResponse](ctx, a, http.MethodPost, accountPath(account)+"/check", repeatable, t)
-}
-
-// Reconcile compares a provider's bill with the ledger. Nothing changes.
-func (a *Admin) Reconcile(ctx context.Context, account string, b Bill) (Reconciliation, error) {
-	return write[Reconciliation](ctx, a, http.MethodPost, accountPath(account)+"/reconciliations", repeatable, b)
-}
-
-// Simulate replays the ledger's calls against budgets and policies that are only proposed. Nothing changes.
-func (a *Admin) Simulate(ctx context.Context, account string, s Simulation) (Simulated, error) {
-	return write[Simulated](ctx, a, http.MethodPost, accountPath(account)+"/simulations", repeatable, s)
-}
-
-// Explain says whether somebody may do something, and which of place and role decides it. Nothing changes.
-func (a *Admin) Explain(ctx context.Context, account string, q Question) (Explanation, error) {
-	return write[Explanation](ctx, a, http.MethodPost, accountPath(account)+"/explain", repeatable, q)
+// LookUpKeys returns the keys of 1 to 1,000 secrets, given by their SHA-256 in hex. It leaves out
+// unknown ones, and needs a token for all accounts.
+func (a *Admin) LookUpKeys(ctx context.Context, digests []string) ([]KeyMatch, error) {
+	found, err := write[List[KeyMatch]](ctx, a, http.MethodPost, "/v1/keys/lookup", repeatable, KeyLookup{SHA256: digests})
+	return found.Items, err
 }

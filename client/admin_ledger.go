@@ -7,46 +7,146 @@ import (
 	"fmt"
 	"io"
 	"iter"
+	"maps"
 	"net/http"
 	"net/url"
-	"strconv"
-	"strings"
 	"time"
 )
 
-// Balances lists the present balance of each assignment of an account.
-func (a *Admin) Balances(ctx context.Context, account string, f AssignmentFilter) iter.Seq2[Balance, error] {
-	return pages[Balance](ctx, a, accountPath(account)+"/balances", f.query())
+// LedgerLine is one event as the ledger keeps it.
+type LedgerLine struct {
+	Seq          uint64            `json:"seq"`
+	EventID      string            `json:"event_id"`
+	Kind         string            `json:"kind"`
+	Account      string            `json:"account"`
+	Entities     []string          `json:"entities" nullable:"false"`
+	Chain        []string          `json:"chain" nullable:"false"`
+	Key          *string           `json:"key"`
+	Member       *string           `json:"member"`
+	Model        *string           `json:"model"`
+	Usage        map[string]int64  `json:"usage"`
+	PriceVersion *int64            `json:"price_version"` // of the price book, if usd was derived from it
+	PriceModel   *string           `json:"price_model"`   // name under which that price map has Model
+	PriceTerms   []PriceTerm       `json:"price_terms" nullable:"false"`
+	ServiceTier  string            `json:"service_tier"` // of the model: "standard", "batch", "flex" or "priority"
+	Basis        string            `json:"basis"`        // how the amounts are known: BasisTold, BasisCounted or BasisHeld
+	Unpriced     bool              `json:"unpriced"`     // the model, or a part of the usage, has no price
+	At           time.Time         `json:"at"`
+	ReceivedAt   time.Time         `json:"received_at"`
+	SettledAt    time.Time         `json:"settled_at"`
+	Node         string            `json:"node"`
+	NodeNumber   int               `json:"node_number"` // Hash covers this number instead of the name
+	Index        uint64            `json:"index"`
+	Reservation  *string           `json:"reservation"`
+	Overage      bool              `json:"overage"`
+	Late         bool              `json:"late"`
+	Unattributed bool              `json:"unattributed"`
+	Metadata     map[string]string `json:"metadata"`
+	Corrects     *uint64           `json:"corrects"`   // in a void, adjust or reprice: seq of the event's line; Usage is then a difference
+	Correction   *string           `json:"correction"` // the id of the adjustment
+	Reason       string            `json:"reason"`
+	Charges      []LedgerCharge    `json:"charges" nullable:"false"`
+	BodyHash     string            `json:"body_hash"` // of the event as it was sent: SHA-256, hex
+	Hash         *string           `json:"hash"`      // chains the line to the one before it: SHA-256, hex; see ChainHash
+
+	// Most lines have none of these.
+	Conditions
+	PriceSource    string        `json:"price_source,omitempty"`    // layer of the price book that has PriceModel: "builtin", "imported" or "override"
+	PriceRevision  uint64        `json:"price_revision,omitempty"`  // of the built-in prices and the overrides
+	RequestedModel string        `json:"requested_model,omitempty"` // if the provider served another one, which is Model
+	Parts          []LedgerPart  `json:"parts,omitempty"`           // Usage includes theirs; they have the price terms
+	CostStated     bool          `json:"cost_stated,omitempty"`     // usd is what the provider said
+	Uncertain      []string      `json:"uncertain,omitempty"`       // why usd may be wrong
+	ProviderUsage  ProviderUsage `json:"provider_usage,omitempty"`  // of an uncertain line
+	Subjects       Subjects      `json:"subjects,omitempty"`
+
+	Names map[string]string `json:"names,omitempty" doc:"the names behind pseudonyms in member and subjects, unless they were erased; the hash does not cover them"`
 }
 
-// TreeFilter narrows and orders Tree. Zero fields match all.
-type TreeFilter struct {
-	EntityTypes    []string
-	Capabilities   []string
-	Search         string // in ids and names
-	Subtree        string // an entity, with everything below it
-	Depth          *int   // levels below the subtree's root; nil: all
-	MinUtilization string // a ratio in decimal notation: "0.8"
-	Scope          string // "all", "unscoped" or "scoped"
-	SortBy         string // "utilization", "used", "limit", "id" or "created_at"
-	Order          string // "asc" or "desc"
+// LedgerCharge is what a line has charged one budget.
+type LedgerCharge struct {
+	Assignment       *string   `json:"assignment"` // id; nil: the assignment has been deleted
+	AssignmentNumber uint64    `json:"assignment_number"`
+	PeriodStart      time.Time `json:"period_start"`
+	Amount           int64     `json:"amount"`
+	Drawn            int64     `json:"drawn"`    // the part of Amount that had been set aside
+	DrawnOn          int       `json:"drawn_on"` // number of the node that had set it aside; 0: none, or the log
 }
 
-// Tree lists pairs of entity and assignment.
-func (a *Admin) Tree(ctx context.Context, account string, f TreeFilter) iter.Seq2[TreeRow, error] {
-	q := url.Values{}
-	setText(q, "entity_types", strings.Join(f.EntityTypes, ","))
-	setText(q, "capabilities", strings.Join(f.Capabilities, ","))
-	setText(q, "search", f.Search)
-	setText(q, "subtree", f.Subtree)
-	if f.Depth != nil {
-		q.Set("depth", strconv.Itoa(*f.Depth))
+// Adjustment corrects what one event counts as.
+type Adjustment struct {
+	ID           string           `json:"id" required:"false" maxLength:"128" doc:"idempotency key: the same id takes effect once; default: a generated one"`
+	EventID      string           `json:"event_id" minLength:"1"`
+	EventSeq     uint64           `json:"event_seq,omitempty" doc:"the event's ledger line, if its id was used twice"`
+	Kind         string           `json:"kind" enum:"void,adjust,reprice" doc:"void: cancel the event; adjust: use the given amounts; reprice: recompute usd from the price book"`
+	Usage        map[string]int64 `json:"usage,omitempty" doc:"with adjust: the corrected amounts; other capabilities, derived ones included, are unchanged"`
+	PriceVersion uint64           `json:"price_version,omitempty" doc:"with reprice: the version of the price book; if omitted: the one that is effective at the event's time"`
+	Reason       string           `json:"reason" required:"false"`
+	DryRun       bool             `json:"dry_run" required:"false" doc:"show the result without changing anything"`
+	Seq          *uint64          `json:"seq" required:"false" readOnly:"true" doc:"of the line in the ledger; null in a dry run, or if nothing changes"`
+	CountsAs     map[string]int64 `json:"counts_as" required:"false" readOnly:"true" doc:"the event's amounts after the correction"`
+}
+
+// Repricing selects the events whose price is computed again.
+type Repricing struct {
+	Model        string     `json:"model" minLength:"1"`
+	From         *time.Time `json:"from,omitempty" doc:"only events at or after this time"`
+	To           *time.Time `json:"to,omitempty" doc:"only events before this time"`
+	PriceVersion uint64     `json:"price_version,omitempty" doc:"if omitted: the one that is effective at each event's time"`
+	Reason       string     `json:"reason" required:"false"`
+	DryRun       bool       `json:"dry_run" required:"false" doc:"only show the differences"`
+	Limit        int        `json:"limit,omitempty" minimum:"1" maximum:"1000" doc:"lines to look at; 500 if omitted"`
+	After        string     `json:"after,omitempty" doc:"the next cursor of the previous page"`
+}
+
+// Repriced is one page of a Repricing.
+type Repriced struct {
+	Items  []RepricedEvent `json:"items" nullable:"false" doc:"events whose cost differs"`
+	Looked int             `json:"looked" doc:"events that were looked at"`
+	DryRun bool            `json:"dry_run"`
+	Next   *string         `json:"next"`
+}
+
+// RepricedEvent is an event whose cost differs, in nano-dollars.
+type RepricedEvent struct {
+	EventID string `json:"event_id"`
+	From    int64  `json:"from"`
+	To      int64  `json:"to"`
+}
+
+// LedgerPart is a part of a call in its ledger line. In a line that corrects another, Usage has
+// differences.
+type LedgerPart struct {
+	Model       string `json:"model"`
+	ServiceTier string `json:"service_tier"`
+	Conditions
+	Usage        map[string]int64 `json:"usage" nullable:"false"`
+	PriceVersion *int64           `json:"price_version"`
+	PriceModel   *string          `json:"price_model"`
+	PriceSource  string           `json:"price_source,omitempty"`
+	PriceTerms   []PriceTerm      `json:"price_terms" nullable:"false"`
+	Unpriced     bool             `json:"unpriced"`
+}
+
+// UsageByModel divides a line's usage among its models. What belongs to no part counts under the
+// line's model, or under "" if it has none.
+func (l *LedgerLine) UsageByModel() map[string]Usage {
+	own := ""
+	if l.Model != nil {
+		own = *l.Model
 	}
-	setText(q, "min_utilization", f.MinUtilization)
-	setText(q, "scope", f.Scope)
-	setText(q, "sort_by", f.SortBy)
-	setText(q, "order", f.Order)
-	return pages[TreeRow](ctx, a, accountPath(account)+"/tree", q)
+	all := map[string]Usage{own: {}}
+	maps.Copy(all[own], l.Usage)
+	for _, p := range l.Parts {
+		if all[p.Model] == nil {
+			all[p.Model] = Usage{}
+		}
+		for capability, n := range p.Usage {
+			all[p.Model][capability] += n
+			all[own][capability] -= n
+		}
+	}
+	return all
 }
 
 // LedgerFilter narrows Ledger and ExportLedger. Zero fields match all. From is inclusive, To
@@ -97,39 +197,6 @@ func (f LedgerFilter) query() url.Values {
 // Ledger lists an account's ledger lines, newest first unless OldestFirst.
 func (a *Admin) Ledger(ctx context.Context, account string, f LedgerFilter) iter.Seq2[LedgerLine, error] {
 	return pages[LedgerLine](ctx, a, accountPath(account)+"/ledger", f.query())
-}
-
-// UsageFilter selects what Usage sums. Zero fields match all.
-type UsageFilter struct {
-	Bucket     string    // minute, hour, day (if empty) or month, in the account's time zone
-	GroupBy    []string  // one of entity, entity_type, key, member, subject:NAME and metadata:KEY; model; capability
-	From, To   time.Time // start of the buckets; To is exclusive
-	Entity     string    // the entity; grouped by entity, also everything below it
-	EntityType string
-	Member     string
-	Model      string
-	Capability string
-	Subject    string // as "end_user:u-17"
-}
-
-func (f UsageFilter) query() url.Values {
-	q := url.Values{}
-	setText(q, "bucket", f.Bucket)
-	setText(q, "group_by", strings.Join(f.GroupBy, ","))
-	setTime(q, "from", f.From)
-	setTime(q, "to", f.To)
-	setText(q, "entity", f.Entity)
-	setText(q, "entity_type", f.EntityType)
-	setText(q, "member", f.Member)
-	setText(q, "subject", f.Subject)
-	setText(q, "model", f.Model)
-	setText(q, "capability", f.Capability)
-	return q
-}
-
-// Usage lists sums of an account's ledger lines by bucket, and by group within it.
-func (a *Admin) Usage(ctx context.Context, account string, f UsageFilter) iter.Seq2[UsageSum, error] {
-	return pages[UsageSum](ctx, a, accountPath(account)+"/usage", f.query())
 }
 
 // Adjust corrects what an event counts as, by a new line in the ledger. If x has no id, it gets
@@ -185,73 +252,5 @@ func (a *Admin) StreamLedger(ctx context.Context, account string, f LedgerFilter
 				return
 			}
 		}
-	}
-}
-
-// Cluster returns the cluster as the answering node sees it.
-func (a *Admin) Cluster(ctx context.Context) (Cluster, error) {
-	return get[Cluster](ctx, a, "/v1/cluster")
-}
-
-// RemoveNode removes a node from the cluster. What it had leased stays in doubt until ForfeitNode
-// is called. The removal is refused while sealed ledger lines need the node's copies.
-func (a *Admin) RemoveNode(ctx context.Context, node string) error {
-	return a.send(ctx, http.MethodPost, nodePath(node)+"/remove", once, nil, nil)
-}
-
-// RemoveNodeAcceptingLoss is RemoveNode, even if the node may have the last copies of sealed ledger
-// lines. The refusal of RemoveNode names those lines.
-func (a *Admin) RemoveNodeAcceptingLoss(ctx context.Context, node string) error {
-	return a.send(ctx, http.MethodPost, nodePath(node)+"/remove?accept_loss=true", once, nil, nil)
-}
-
-// ForfeitNode gives up what a lost node had leased. With charge it counts as used, because it may
-// have been spent. Otherwise it is free, because it is known not to have been.
-func (a *Admin) ForfeitNode(ctx context.Context, node string, charge bool) error {
-	return a.send(ctx, http.MethodPost, nodePath(node)+"/forfeit", once, ForfeitNode{Charge: charge}, nil)
-}
-
-// Backup writes a copy of everything into w, for `bursar restore`. The copy has every write that
-// was acknowledged before the call. index is a log index that it has reached. Backup needs a root
-// token. Only ctx bounds it.
-//
-// An error after the first byte leaves w with a part. A copy that was cut off lacks its end, so
-// check a copy before you keep it, as `bursar backup` does.
-func (a *Admin) Backup(ctx context.Context, w io.Writer) (index uint64, err error) {
-	return a.backup(ctx, "/v1/cluster/backup", w)
-}
-
-func (a *Admin) backup(ctx context.Context, path string, w io.Writer) (index uint64, err error) {
-	resp, err := a.caller.stream(ctx, &request{method: http.MethodPost, path: path, accept: "application/octet-stream"})
-	if err != nil {
-		return 0, err
-	}
-	defer resp.Body.Close()
-	if _, err := io.Copy(w, resp.Body); err != nil {
-		return 0, fmt.Errorf("%s: %w", path, err)
-	}
-	index, err = strconv.ParseUint(resp.Header.Get("Bursar-Index"), 10, 64)
-	if err != nil {
-		return 0, fmt.Errorf("%s: the response has no Bursar-Index", path)
-	}
-	return index, nil
-}
-
-// TransferLeadership hands leadership to the named node, or to the most suitable if empty.
-func (a *Admin) TransferLeadership(ctx context.Context, to string) error {
-	return a.send(ctx, http.MethodPost, "/v1/cluster/transfer-leadership", once, TransferLeadership{To: to}, nil)
-}
-
-func nodePath(node string) string { return "/v1/cluster/nodes/" + url.PathEscape(node) }
-
-func setText(q url.Values, name, v string) {
-	if v != "" {
-		q.Set(name, v)
-	}
-}
-
-func setTime(q url.Values, name string, t time.Time) {
-	if !t.IsZero() {
-		q.Set(name, t.UTC().Format(time.RFC3339Nano))
 	}
 }

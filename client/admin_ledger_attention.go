@@ -7,6 +7,7 @@ import (
 	"math/bits"
 	"net/url"
 	"slices"
+	"strconv"
 	"time"
 )
 
@@ -84,4 +85,85 @@ func addUsage(sum, more map[string]int64) error {
 		sum[id] = int64(total)
 	}
 	return nil
+}
+
+// RejectedEvents is what the nodes know of an account's rejected events. Each node keeps the latest
+// ones in memory and forgets them when it stops. The sender of an event was told, too.
+type RejectedEvents struct {
+	Items []RejectedEvent  `json:"items" nullable:"false" doc:"the latest of each node, newest first"`
+	Next  *string          `json:"next" nullable:"true" doc:"always null: nodes keep a few"`
+	Codes map[string]int64 `json:"codes" nullable:"false" doc:"how many were rejected by each code, kept or not, since the nodes began to count"`
+	Nodes []RejectingNode  `json:"nodes" nullable:"false" doc:"the live nodes"`
+}
+
+// RejectedEvent is a rejected event, without its amounts and metadata.
+type RejectedEvent struct {
+	At      time.Time `json:"at"`
+	Node    string    `json:"node"`
+	Account string    `json:"account" doc:"as it was sent; empty if none was"`
+	EventID string    `json:"event_id" doc:"as it was sent, cut short if it was too long to be an id"`
+	Code    string    `json:"code"`
+	Detail  string    `json:"detail"`
+	Token   string    `json:"token" doc:"id of the token that sent it"`
+}
+
+// RejectingNode says how far back one node's part of RejectedEvents goes.
+type RejectingNode struct {
+	Node  string     `json:"node"`
+	Since *time.Time `json:"since" doc:"since when it counts; null: it did not respond, and its events are missing"`
+}
+
+// RejectedFilter narrows Rejected. Zero fields match all.
+type RejectedFilter struct {
+	Code  string
+	Limit int // at most 1,000; 0: 100
+}
+
+// Rejected returns the latest events of an account that the nodes have rejected. Account "" is for
+// events that name no existing account, and needs a token for all accounts.
+func (a *Admin) Rejected(ctx context.Context, account string, f RejectedFilter) (RejectedEvents, error) {
+	path := "/v1/rejected"
+	if account != "" {
+		path = accountPath(account) + "/rejected"
+	}
+	q := url.Values{}
+	setText(q, "code", f.Code)
+	if f.Limit > 0 {
+		q.Set("limit", strconv.Itoa(f.Limit))
+	}
+	var out RejectedEvents
+	err := a.send(ctx, "GET", path+a.query(q), repeatable, nil, &out)
+	return out, err
+}
+
+// Uncertain sums up the recent events whose cost needs a look. Events that have been corrected are left out.
+type Uncertain struct {
+	From           time.Time      `json:"from"`
+	Events         int64          `json:"events" doc:"number of uncertain events, each counted once"`
+	USD            int64          `json:"usd" doc:"their total cost, in nano-dollars"`
+	Reasons        []UncertainSum `json:"reasons" nullable:"false" doc:"by the line's model and the reason, most events first"`
+	UnpricedModels []UncertainSum `json:"unpriced_models" nullable:"false" doc:"models that lacked a price for some or all usage, most events first"`
+	Truncated      bool           `json:"truncated" doc:"there is more: only the newest 5,000 lines are read, and a list has at most 100 rows"`
+}
+
+// UncertainSum is one row of Uncertain.
+type UncertainSum struct {
+	Model   string    `json:"model"`
+	Reason  string    `json:"reason,omitempty"`
+	Events  int64     `json:"events"`
+	USD     int64     `json:"usd" doc:"total cost of these events, in nano-dollars"`
+	LastAt  time.Time `json:"last_at"`
+	Account string    `json:"account" doc:"of the latest event"`
+}
+
+// Uncertain sums up an account's uncertain and unpriced events, or those of all accounts if account is
+// empty. A zero from stands for 7 days ago.
+func (a *Admin) Uncertain(ctx context.Context, account string, from time.Time) (out Uncertain, err error) {
+	path, q := "/v1", url.Values{}
+	if account != "" {
+		path = accountPath(account)
+	}
+	setTime(q, "from", from)
+	err = a.send(ctx, "GET", path+"/uncertain"+a.query(q), repeatable, nil, &out)
+	return out, err
 }

@@ -1,6 +1,12 @@
 package client
 
-import "time"
+import (
+	"context"
+	"iter"
+	"net/http"
+	"net/url"
+	"time"
+)
 
 // Me is who asks: an access token, or a person with his accounts.
 type Me struct {
@@ -69,4 +75,132 @@ type MemberRoles struct {
 type Invitation struct {
 	Link      string    `json:"link,omitempty"`
 	ExpiresAt time.Time `json:"expires_at"`
+}
+
+// Me says who the caller is and what he may do in each of his accounts.
+func (a *Admin) Me(ctx context.Context) (Me, error) { return get[Me](ctx, a, "/v1/me") }
+
+func rolePath(account, id string) string {
+	return accountPath(account) + "/roles/" + url.PathEscape(id)
+}
+
+// Roles lists an account's roles: the built-in ones, then its own.
+func (a *Admin) Roles(ctx context.Context, account string) iter.Seq2[Role, error] {
+	return pages[Role](ctx, a, accountPath(account)+"/roles", nil)
+}
+
+// PutRole makes the role r.ID or changes it. It can allow only what the caller may do himself.
+func (a *Admin) PutRole(ctx context.Context, account string, r Role) (Role, error) {
+	return write[Role](ctx, a, http.MethodPut, rolePath(account, r.ID), repeatable, r)
+}
+
+// DeleteRole deletes a role that nobody holds.
+func (a *Admin) DeleteRole(ctx context.Context, account, id string) error {
+	return a.remove(ctx, rolePath(account, id))
+}
+
+func memberPath(account, id string) string {
+	return accountPath(account) + "/members/" + url.PathEscape(id)
+}
+
+// InviteMember invites the person with m.Email and gives him m.Roles. If he is a member already, he gets
+// the roles besides those he has. The answer has the invitation's link only if no mail can be sent.
+func (a *Admin) InviteMember(ctx context.Context, account string, m Member) (Member, error) {
+	return write[Member](ctx, a, http.MethodPost, accountPath(account)+"/members", once, m)
+}
+
+// Members lists an account's members by id.
+func (a *Admin) Members(ctx context.Context, account string) iter.Seq2[Member, error] {
+	return pages[Member](ctx, a, accountPath(account)+"/members", nil)
+}
+
+// Member returns a member.
+func (a *Admin) Member(ctx context.Context, account, id string) (Member, error) {
+	return get[Member](ctx, a, memberPath(account, id))
+}
+
+// PutMemberRoles replaces a member's roles, as far as the caller may see them. When it returns, every node
+// refuses what was taken away.
+func (a *Admin) PutMemberRoles(ctx context.Context, account, id string, roles []HeldRole) (Member, error) {
+	if roles == nil {
+		roles = []HeldRole{}
+	}
+	return write[Member](ctx, a, http.MethodPut, memberPath(account, id)+"/roles", repeatable, MemberRoles{Roles: roles})
+}
+
+// SuspendMember shuts a member out of the account, until ResumeMember is called. When it returns, every
+// node refuses him.
+func (a *Admin) SuspendMember(ctx context.Context, account, id string) (Member, error) {
+	return write[Member](ctx, a, http.MethodPost, memberPath(account, id)+"/suspend", repeatable, nil)
+}
+
+// ResumeMember ends SuspendMember. The member has to sign in anew.
+func (a *Admin) ResumeMember(ctx context.Context, account, id string) (Member, error) {
+	return write[Member](ctx, a, http.MethodPost, memberPath(account, id)+"/resume", repeatable, nil)
+}
+
+// SignOutMember ends a member's sessions and personal tokens for the account, on every node.
+func (a *Admin) SignOutMember(ctx context.Context, account, id string) (Member, error) {
+	return write[Member](ctx, a, http.MethodPost, memberPath(account, id)+"/sign-out", repeatable, nil)
+}
+
+// RemoveMember takes everything from a member, on every node.
+func (a *Admin) RemoveMember(ctx context.Context, account, id string) error {
+	return a.remove(ctx, memberPath(account, id))
+}
+
+// ErasureRequest names the person to erase from an account.
+type ErasureRequest struct {
+	Subject string `json:"subject" minLength:"3" maxLength:"289" doc:"such as end_user:u-17 or member:ada@example.com"`
+	DryRun  bool   `json:"dry_run,omitempty" doc:"true: only report what would be removed and what would remain"`
+}
+
+// Erasure says what an erasure has removed, or would remove, and what remains.
+type Erasure struct {
+	ID           string           `json:"id,omitempty" doc:"the target of its audit entry; absent in a dry run"`
+	DryRun       bool             `json:"dry_run"`
+	Pseudonym    *string          `json:"pseudonym" doc:"under which the person's usage stays in the ledger, such as ~17; null: they had none"`
+	Removed      map[string]int64 `json:"removed" doc:"how many things of each kind are deleted or lose the name, such as budgets and keys"`
+	ClearLines   int64            `json:"clear_lines" doc:"events that were recorded with the name itself, without a pseudonym; their lines and sums keep it"`
+	ClearEntries int64            `json:"clear_audit_entries" doc:"audit entries that were written with the name itself; they keep it"`
+	Remaining    []string         `json:"remaining" nullable:"false" doc:"what has the name afterwards, or may have it, in words"`
+}
+
+// Erase removes a person's name from an account, on every node. Amounts and hashes stay. It cannot be undone, and
+// only an owner may do it. It fails with a conflict while the member is not removed, or has reservations or credits.
+func (a *Admin) Erase(ctx context.Context, account string, r ErasureRequest) (Erasure, error) {
+	return write[Erasure](ctx, a, http.MethodPost, accountPath(account)+"/erasures", repeatable, r)
+}
+
+// InvitationQuery is the body of POST /v1/invitations/inspect.
+type InvitationQuery struct {
+	Token string `json:"token" minLength:"1" maxLength:"128" doc:"the secret in the link"`
+}
+
+// InvitationDetails says what accepting an invitation, or a link to reset a password, would do.
+type InvitationDetails struct {
+	Email     string        `json:"email"`
+	Name      string        `json:"name" doc:"may be empty"`
+	Account   string        `json:"account,omitempty" doc:"its name; absent: the link resets a password"`
+	InvitedBy string        `json:"invited_by,omitempty" doc:"name or email of the member who invited; absent: an access token did"`
+	Roles     []InvitedRole `json:"roles" nullable:"false"`
+	SignsIn   bool          `json:"signs_in" doc:"the person has signed in before, and accepts with that password"`
+	ExpiresAt time.Time     `json:"expires_at"`
+}
+
+// InvitedRole is a role that an invitation gives, in words.
+type InvitedRole struct {
+	Role   string `json:"role" doc:"its name"`
+	Entity string `json:"entity" doc:"its name"`
+}
+
+// Inspect says what an invitation is for, without accepting it.
+func (q InvitationQuery) Inspect(ctx context.Context, endpoints []string, options ...AdminOption) (InvitationDetails, error) {
+	a, err := NewAdmin(endpoints, "none", options...)
+	if err != nil {
+		return InvitationDetails{}, err
+	}
+	defer a.Close()
+	a.caller.token = ""
+	return write[InvitationDetails](ctx, a, http.MethodPost, "/v1/invitations/inspect", repeatable, q)
 }

@@ -1,56 +1,13 @@
 package client
 
-import "time"
-
-// Key is an API key of an account: what a person, an agent or a job shows to be let through.
-// Key.Secret is present once, in the answer that made it or gave it another. A key is an entity of
-// type "key" below Entity: its id may be named wherever an entity may.
-type Key struct {
-	ID         string     `json:"id,omitempty" readOnly:"true"`
-	Name       string     `json:"name" required:"false"`
-	Entity     string     `json:"entity" required:"false" doc:"the entity that the key is charged to; never changes"`
-	Member     *string    `json:"member" required:"false" readOnly:"true" doc:"the member who owns the key; null: a shared key"`
-	Policies   []string   `json:"policies" required:"false" nullable:"false" doc:"bound to the key itself"`
-	ExpiresAt  *time.Time `json:"expires_at" required:"false" doc:"null: never"`
-	Budgets    []Budget   `json:"budgets" required:"false" nullable:"false" doc:"of the key itself, besides those of its entity"`
-	Secret     string     `json:"secret,omitempty" readOnly:"true" doc:"returned only once"`
-	Hint       string     `json:"hint,omitempty" readOnly:"true" doc:"the first and last characters of the secret, to identify it"`
-	Status     string     `json:"status,omitempty" enum:"active,disabled,expired,revoked" readOnly:"true"`
-	LastUsedAt *time.Time `json:"last_used_at" required:"false" readOnly:"true" doc:"time of the latest event in the ledger; null: none"`
-	RotatedAt  *time.Time `json:"rotated_at" required:"false" readOnly:"true"`
-	OldUntil   *time.Time `json:"old_secrets_until" required:"false" readOnly:"true" doc:"when the last rotated secret expires; null: none is valid"`
-	CreatedAt  *time.Time `json:"created_at,omitempty" readOnly:"true"`
-	UpdatedAt  *time.Time `json:"updated_at,omitempty" readOnly:"true"`
-
-	Own    bool   `json:"own,omitempty" writeOnly:"true" doc:"make it the caller's personal key, whose calls count toward the caller's budgets; always true with only key:own"`
-	Owner  *Owner `json:"owner,omitempty" readOnly:"true" doc:"member, by name and email"`
-	Parent string `json:"parent,omitempty" readOnly:"true" doc:"of a child key: the key that made it"`
-
-	SignIn    bool `json:"sign_in,omitempty" readOnly:"true" doc:"its member's logins and trusted tokens spend through it; it has no secret"`
-	Misplaced bool `json:"misplaced,omitempty" readOnly:"true" doc:"its owner could not make it for this entity, which may be a colleague's; it still works"`
-
-	OwnerStatus string `json:"owner_status,omitempty" enum:"suspended,removed" readOnly:"true" doc:"how its owner has left, which disables the key; if status is active, they left before cluster version 5"`
-}
-
-// Budget is an Assignment without its entity, which is where it stands. Limit nil is unlimited but metered.
-type Budget struct {
-	Assignment      string  `json:"assignment,omitempty" readOnly:"true" doc:"id of the budget"`
-	Capability      string  `json:"capability"`
-	Limit           *int64  `json:"limit" minimum:"0" maximum:"1000000000000000000" doc:"in the capability's smallest unit; null: unlimited but metered"`
-	Cadence         Cadence `json:"cadence"`
-	Enforcement     string  `json:"enforcement,omitempty" enum:"hard,soft" doc:"default hard"`
-	AlertThresholds []int   `json:"alert_thresholds" required:"false" nullable:"false" doc:"percent"`
-
-	Models  []string `json:"models,omitempty" doc:"names and patterns such as claude-opus-*; only these models count against it"`
-	Default string   `json:"default,omitempty" doc:"the default that it comes from; sent back with other terms, it becomes an exception"`
-
-	LowBalance int64 `json:"low_balance,omitempty" minimum:"0" maximum:"1000000000000000000" doc:"with credit grants: the alert credit.low is raised when this much or less remains"`
-}
-
-// Rotation is the body of POST …/keys/{id}/rotate.
-type Rotation struct {
-	OverlapMS int64 `json:"overlap_ms" required:"false" minimum:"0" maximum:"7776000000" doc:"how long previous secrets stay valid, in milliseconds; 0: no overlap"`
-}
+import (
+	"context"
+	"iter"
+	"net/http"
+	"net/url"
+	"strconv"
+	"time"
+)
 
 // Policy is a set of rules. All parts are optional. Each policy that a call meets is asked by
 // itself, and the first that refuses decides.
@@ -281,4 +238,95 @@ type HeldRole struct {
 	Role   string `json:"role"`
 	Entity string `json:"entity"`
 	Source string `json:"source,omitempty" readOnly:"true" doc:"what manages the role: oidc:<provider> or scim; absent: granted manually"`
+}
+
+// EntityPolicies are the policies that are bound to one entity, without those of the entities above it.
+type EntityPolicies struct {
+	Policies []string `json:"policies" nullable:"false" maxItems:"16" doc:"ids of policies; empty: none"`
+}
+
+func entityPoliciesPath(account, entity string) string {
+	return accountPath(account) + "/entities/" + url.PathEscape(entity) + "/policies"
+}
+
+// PutEntityPolicies replaces an entity's policies in one step, as when a customer changes plans. A budget that the old
+// and the new policies have with the same capability, cadence and models keeps its id and its usage.
+func (a *Admin) PutEntityPolicies(ctx context.Context, account, entity string, policies []string) (EntityPolicies, error) {
+	return write[EntityPolicies](ctx, a, http.MethodPut, entityPoliciesPath(account, entity), repeatable, EntityPolicies{Policies: append([]string{}, policies...)})
+}
+
+// EntityPolicies returns the policies that are bound to an entity.
+func (a *Admin) EntityPolicies(ctx context.Context, account, entity string) (EntityPolicies, error) {
+	return get[EntityPolicies](ctx, a, entityPoliciesPath(account, entity))
+}
+
+func policyPath(account, id string) string {
+	return accountPath(account) + "/policies/" + url.PathEscape(id)
+}
+
+// PutPolicy creates the policy p.ID or replaces it. Its bindings stay. The answer may have Warnings.
+func (a *Admin) PutPolicy(ctx context.Context, account string, p Policy) (Policy, error) {
+	return write[Policy](ctx, a, http.MethodPut, policyPath(account, p.ID), repeatable, p)
+}
+
+// Policies lists an account's policies by id.
+func (a *Admin) Policies(ctx context.Context, account string) iter.Seq2[Policy, error] {
+	return pages[Policy](ctx, a, accountPath(account)+"/policies", nil)
+}
+
+// Policy returns a policy.
+func (a *Admin) Policy(ctx context.Context, account, id string) (Policy, error) {
+	return get[Policy](ctx, a, policyPath(account, id))
+}
+
+// DeletePolicy deletes a policy with its bindings and the budgets that it brought.
+func (a *Admin) DeletePolicy(ctx context.Context, account, id string) error {
+	return a.remove(ctx, policyPath(account, id))
+}
+
+// BindPolicy replaces all that a policy is bound to.
+func (a *Admin) BindPolicy(ctx context.Context, account, id string, b Bindings) (Bindings, error) {
+	return write[Bindings](ctx, a, http.MethodPut, policyPath(account, id)+"/bindings", repeatable, b)
+}
+
+// Bindings returns what a policy is bound to.
+func (a *Admin) Bindings(ctx context.Context, account, id string) (Bindings, error) {
+	return get[Bindings](ctx, a, policyPath(account, id)+"/bindings")
+}
+
+// EffectivePolicies returns what counts for the calls of a key or, if key is empty, of an entity.
+func (a *Admin) EffectivePolicies(ctx context.Context, account, key, entity string) (Effective, error) {
+	q := url.Values{}
+	setText(q, "key", key)
+	setText(q, "entity", entity)
+	return find[Effective](ctx, a, accountPath(account)+"/policies/effective", q)
+}
+
+// Refusals returns the latest refused checks of all live nodes, newest first.
+func (a *Admin) Refusals(ctx context.Context, account string, f RefusalFilter) ([]RefusedCheck, error) {
+	q := url.Values{}
+	setText(q, "entity", f.Entity)
+	setText(q, "key", f.Key)
+	setText(q, "code", f.Code)
+	if f.Limit > 0 {
+		q.Set("limit", strconv.Itoa(f.Limit))
+	}
+	list, err := find[List[RefusedCheck]](ctx, a, accountPath(account)+"/refusals", q)
+	return list.Items, err
+}
+
+// Ask says whether a call would pass now, and which budgets it would meet. It holds nothing, and no
+// rate limit counts it.
+func (a *Admin) Ask(ctx context.Context, account string, t Trial) (CheckResponse, error) {
+	return write[CheckResponse](ctx, a, http.MethodPost, accountPath(account)+"/check", repeatable, t)
+}
+
+// Simulate replays the ledger's calls against budgets and policies that are only proposed. Nothing changes.
+func (a *Admin) Simulate(ctx context.Context, account string, s Simulation) (Simulated, error) {
+	return write[Simulated](ctx, a, http.MethodPost, accountPath(account)+"/simulations", repeatable, s)
+}
+
+// Explain says whether somebody may do something, and which of place and role decides it. Nothing changes.
+func (a *Admin) Explain(ctx context.Context, account string, q Question) (Explanation, error) {
+	return write[Explanation](ctx, a, http.MethodPost, accountPath(account)+"/explain", repeatable, q)
 }

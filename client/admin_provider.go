@@ -1,6 +1,13 @@
 package client
 
-import "time"
+import (
+	"context"
+	"iter"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+)
 
 // Provider is an AI company that gateways may call, or a server that speaks like one. Credential and
 // Headers are only ever sent: no answer has them.
@@ -44,4 +51,119 @@ type Sink struct {
 	Privacy     *bool             `json:"privacy" required:"false" doc:"true, the default: prompts and responses are not exported"`
 	CreatedAt   *time.Time        `json:"created_at,omitempty" readOnly:"true"`
 	UpdatedAt   *time.Time        `json:"updated_at,omitempty" readOnly:"true"`
+}
+
+// providersPath returns where the providers of an account are; account "": those of the whole cluster.
+func providersPath(account string) string {
+	if account == "" {
+		return "/v1/providers"
+	}
+	return accountPath(account) + "/providers"
+}
+
+// PutProvider makes or replaces the provider p.ID of an account; account "": of the whole cluster.
+func (a *Admin) PutProvider(ctx context.Context, account string, p Provider) (Provider, error) {
+	return write[Provider](ctx, a, http.MethodPut, providersPath(account)+"/"+url.PathEscape(p.ID), repeatable, p)
+}
+
+// Providers lists the providers of an account by id; account "": those of the whole cluster.
+func (a *Admin) Providers(ctx context.Context, account string) iter.Seq2[Provider, error] {
+	return pages[Provider](ctx, a, providersPath(account), url.Values{})
+}
+
+// DeleteProvider deletes a provider. Calls that are under way end as they would have.
+func (a *Admin) DeleteProvider(ctx context.Context, account, id string) error {
+	return a.remove(ctx, providersPath(account)+"/"+url.PathEscape(id))
+}
+
+// PutSink makes or replaces the sink s.ID of an account.
+func (a *Admin) PutSink(ctx context.Context, account string, s Sink) (Sink, error) {
+	return write[Sink](ctx, a, http.MethodPut, accountPath(account)+"/sinks/"+url.PathEscape(s.ID), repeatable, s)
+}
+
+// Sinks lists the sinks of an account by id.
+func (a *Admin) Sinks(ctx context.Context, account string) iter.Seq2[Sink, error] {
+	return pages[Sink](ctx, a, accountPath(account)+"/sinks", url.Values{})
+}
+
+// DeleteSink deletes a sink.
+func (a *Admin) DeleteSink(ctx context.Context, account, id string) error {
+	return a.remove(ctx, accountPath(account)+"/sinks/"+url.PathEscape(id))
+}
+
+// ProviderTrial is the request of a connection test.
+type ProviderTrial struct {
+	Provider *Provider `json:"provider,omitempty" doc:"settings to test without saving them; the stored credential and headers are used as a PUT would keep them. If omitted: the stored provider"`
+}
+
+// ProviderTest is the result of a connection test, which asks a provider for its models.
+type ProviderTest struct {
+	OK        bool     `json:"ok"`
+	Cause     string   `json:"cause,omitempty" enum:"dns,refused,unreachable,private_address,tls,timeout,unauthorized,wrong_path,not_an_api,provider_error" doc:"why the test failed"`
+	Message   string   `json:"message" doc:"what happened and what to do; never text from the provider"`
+	Status    int      `json:"status,omitempty" doc:"of the provider's response, if there was one"`
+	Models    []string `json:"models" nullable:"false" doc:"the first 500 that the provider lists"`
+	LatencyMS int64    `json:"latency_ms"`
+}
+
+// The causes of a failed ProviderTest.
+const (
+	CauseDNS            = "dns"
+	CauseRefused        = "refused"
+	CauseUnreachable    = "unreachable"
+	CausePrivateAddress = "private_address"
+	CauseTLS            = "tls"
+	CauseTimeout        = "timeout"
+	CauseUnauthorized   = "unauthorized"
+	CauseWrongPath      = "wrong_path"
+	CauseNotAnAPI       = "not_an_api"
+	CauseProviderError  = "provider_error"
+)
+
+// TestProvider has a node connect to a provider of an account; account "": of the whole cluster. With
+// unsaved, it tests these settings in place of the stored ones. A failed test is a result and no error.
+func (a *Admin) TestProvider(ctx context.Context, account, id string, unsaved *Provider) (ProviderTest, error) {
+	return write[ProviderTest](ctx, a, http.MethodPost, providersPath(account)+"/"+url.PathEscape(id)+"/test", repeatable, ProviderTrial{unsaved})
+}
+
+// GatewayTrial is the request of a test call.
+type GatewayTrial struct {
+	Key   string `json:"key" doc:"the secret of an API key of the account"`
+	Model string `json:"model" minLength:"1" maxLength:"256"`
+	API   string `json:"api,omitempty" enum:"openai,anthropic" doc:"which API the call uses. Default: openai"`
+}
+
+// GatewayTest is how the gateway responded to a test call.
+type GatewayTest struct {
+	OK      bool   `json:"ok"`
+	Status  int    `json:"status"`
+	Code    string `json:"code,omitempty" doc:"why Bursar refused the call, such as model_unpriced"`
+	Text    string `json:"text" doc:"the model's reply, or the error's message"`
+	Event   string `json:"event,omitempty" doc:"id of the call's ledger line"`
+	CostUSD string `json:"cost_usd,omitempty" doc:"in dollars, as a decimal"`
+}
+
+// TestGateway sends one short prompt through the gateway. It is a real call: checked, billed and recorded.
+func (a *Admin) TestGateway(ctx context.Context, account string, t GatewayTrial) (GatewayTest, error) {
+	return write[GatewayTest](ctx, a, http.MethodPost, accountPath(account)+"/gateway/test", once, t)
+}
+
+// ProviderHealth is how requests to a provider have gone in the last hour, at all gateways.
+type ProviderHealth struct {
+	Provider     string     `json:"provider"`
+	Own          bool       `json:"own" doc:"the provider is the account's own, not the cluster's"`
+	Status       string     `json:"status" enum:"ok,failing,paused" doc:"failing: the last request failed. paused: for at least one model, gateways try the other providers first"`
+	Requests     int64      `json:"requests"`
+	Errors       int64      `json:"errors" doc:"no response, or status 401, 402, 403, 429 or 5xx"`
+	LatencyP50MS int64      `json:"latency_p50_ms" doc:"median time to the start of a response, to within a tenth; 0: there was none"`
+	LatencyP95MS int64      `json:"latency_p95_ms"`
+	LastError    string     `json:"last_error,omitempty" doc:"its cause"`
+	LastErrorAt  *time.Time `json:"last_error_at,omitempty"`
+	PausedUntil  *time.Time `json:"paused_until,omitempty"`
+}
+
+// ProviderHealth lists the providers that an account's requests went to in the last hour; account "": the
+// cluster's providers, with the requests of all accounts.
+func (a *Admin) ProviderHealth(ctx context.Context, account string) iter.Seq2[ProviderHealth, error] {
+	return pages[ProviderHealth](ctx, a, strings.TrimSuffix(providersPath(account), "s")+"-health", url.Values{})
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"iter"
 	"net/url"
+	"strings"
 	"time"
 )
 
@@ -85,4 +86,73 @@ type RequestSpend struct {
 // RequestSpend returns what the holder of a request's budget has spent. It is for those who may decide the request.
 func (a *Admin) RequestSpend(ctx context.Context, account, id string) (RequestSpend, error) {
 	return get[RequestSpend](ctx, a, accountPath(account)+"/requests/"+url.PathEscape(id)+"/spend")
+}
+
+// Top is who or what used most in a span of time, and the rest summed: Items and Rest add up to Total,
+// unless groups contain one another.
+type Top struct {
+	Items  []TopItem   `json:"items" nullable:"false" doc:"highest first"`
+	Rest   TopItem     `json:"rest" doc:"what no item accounts for; nothing where groups contain one another and pass the total"`
+	Groups int         `json:"groups" doc:"how many there are, the items included"`
+	Total  TopItem     `json:"total"`
+	Series []TopBucket `json:"series" nullable:"false" doc:"with bucket: the capability over time; buckets without usage are left out"`
+	Next   *string     `json:"next" nullable:"true" doc:"always null: there is one page"`
+}
+
+// TopItem is a group with its sums.
+type TopItem struct {
+	ID     *string          `json:"id" doc:"of the entity or key, the entity type, the member, the model or the value of the subject; null: events that name none, or several groups"`
+	Name   string           `json:"name" doc:"of an entity, if it has one"`
+	Owner  string           `json:"owner,omitempty" doc:"of a member's own key or login: the member's name, or else their email"`
+	Usage  map[string]int64 `json:"usage"`
+	Events int64            `json:"events"`
+}
+
+// TopBucket is what the items of a Top used of the capability in a minute, hour, day or month.
+type TopBucket struct {
+	Bucket  time.Time `json:"bucket"`
+	Amounts []int64   `json:"amounts" nullable:"false" doc:"one for each item, in their order"`
+	Rest    int64     `json:"rest"`
+	Total   int64     `json:"total"`
+}
+
+// UsageSum is the sum of the ledger lines of one group in one bucket of time.
+type UsageSum struct {
+	Group  map[string]*string `json:"group" doc:"a value for each dimension of group_by; model is null of events that name none"`
+	Bucket time.Time          `json:"bucket" doc:"when the minute, hour, day or month begins"`
+	Usage  map[string]int64   `json:"usage"`
+	Events int64              `json:"events"`
+}
+
+// UsageFilter selects what Usage sums. Zero fields match all.
+type UsageFilter struct {
+	Bucket     string    // minute, hour, day (if empty) or month, in the account's time zone
+	GroupBy    []string  // one of entity, entity_type, key, member, subject:NAME and metadata:KEY; model; capability
+	From, To   time.Time // start of the buckets; To is exclusive
+	Entity     string    // the entity; grouped by entity, also everything below it
+	EntityType string
+	Member     string
+	Model      string
+	Capability string
+	Subject    string // as "end_user:u-17"
+}
+
+func (f UsageFilter) query() url.Values {
+	q := url.Values{}
+	setText(q, "bucket", f.Bucket)
+	setText(q, "group_by", strings.Join(f.GroupBy, ","))
+	setTime(q, "from", f.From)
+	setTime(q, "to", f.To)
+	setText(q, "entity", f.Entity)
+	setText(q, "entity_type", f.EntityType)
+	setText(q, "member", f.Member)
+	setText(q, "subject", f.Subject)
+	setText(q, "model", f.Model)
+	setText(q, "capability", f.Capability)
+	return q
+}
+
+// Usage lists sums of an account's ledger lines by bucket, and by group within it.
+func (a *Admin) Usage(ctx context.Context, account string, f UsageFilter) iter.Seq2[UsageSum, error] {
+	return pages[UsageSum](ctx, a, accountPath(account)+"/usage", f.query())
 }

@@ -2,7 +2,7 @@ package client
 
 import "time"
 
-// This file holds the data plane's wire types, as the contract shapes them.
+// This file and event.go hold the data plane's wire types, as the contract shapes them.
 // Amounts are integers in the capability's smallest unit.
 
 // Usage is an amount per capability, in the capability's smallest unit.
@@ -185,78 +185,20 @@ type ChecksRequest struct {
 	Checks []CheckRequest `json:"checks"`
 }
 
-// Event is what a call used. (Account, ID) makes it exactly-once.
-type Event struct {
-	ID          string            `json:"id"`
-	Account     string            `json:"account,omitempty"`
-	Entities    []string          `json:"entities,omitempty"`
-	Key         string            `json:"key,omitempty"`
-	Usage       Usage             `json:"usage"`
-	Model       string            `json:"model,omitempty"`
-	ServiceTier string            `json:"service_tier,omitempty"` // of the model: "batch", "flex" or "priority"; empty: standard
-	Basis       string            `json:"basis,omitempty"`        // how Usage is known: BasisTold, BasisCounted or BasisHeld; empty: told
-	Member      string            `json:"member,omitempty"`
-	Subjects    Subjects          `json:"subjects,omitempty"`
-	At          time.Time         `json:"at,omitempty,omitzero"`
-	Reservation string            `json:"reservation,omitempty"` // that this event settles
-	Metadata    map[string]string `json:"metadata,omitempty"`
+// Subjects name who or what a call is for, with nothing provisioned: an end user, an agent's session,
+// a tag. A name is 1 to 32 characters from a-z, 0-9 and _, and not "member". A value is 1 to 256 bytes
+// of UTF-8 without control characters.
+type Subjects map[string]string
 
-	Conditions
-	// ServedModel is the model that the provider says it ran. It is looked for after PriceAs and before
-	// Model. If its price is used, the call counts under it, unless it is Model with a date.
-	ServedModel   string        `json:"served_model,omitempty"`
-	Parts         []Part        `json:"parts,omitempty"`          // billed on top of Usage
-	CostStated    bool          `json:"cost_stated,omitempty"`    // the usd in Usage is what the provider says the whole call cost
-	Uncertain     []string      `json:"uncertain,omitempty"`      // why the cost may be wrong, as "usage.foo"
-	ProviderUsage ProviderUsage `json:"provider_usage,omitempty"` // kept only in a line that is uncertain
-}
-
-// IngestRequest is the body of POST /v1/ingest: 1 to 1,000 events, at most 1 MiB.
-type IngestRequest struct {
-	Events []Event `json:"events"`
-}
-
-// The durabilities of an IngestResponse.
+// Limits of Subjects.
 const (
-	DurabilityQuorum = "quorum" // on the disks of a majority
-	DurabilityNode   = "node"   // on one node's disk; it will be replicated
+	MaxSubjects          = 8
+	MaxSubjectNameBytes  = 32
+	MaxSubjectValueBytes = 256
 )
 
-// IngestResponse says what became of the events.
-type IngestResponse struct {
-	Accepted   int         `json:"accepted"`
-	Duplicates int         `json:"duplicates"` // had been recorded before; not counted again
-	Rejected   []Rejection `json:"rejected"`
-	Durability string      `json:"durability"`
-}
-
-// Rejection is one event that was not recorded, and never will be as it is.
-type Rejection struct {
-	Index  int    `json:"index"` // in the request
-	ID     string `json:"id"`
-	Code   string `json:"code"`
-	Detail string `json:"detail"`
-}
-
-// ExtendRequest is the body of POST /v1/reservations/{id}/extend.
-type ExtendRequest struct {
-	TTLMS int64 `json:"ttl_ms"`
-	Add   Usage `json:"add,omitempty"`  // what the hold is to grow by
-	Step  int64 `json:"step,omitempty"` // the number of this growth, 1 and up; a repeat of one that was made adds nothing
-	// As is the model, tier and conditions by which the hold is priced from now on; it has no usage. If
-	// what is held costs more that way, the hold grows by the difference. Policies are not asked again.
-	As *Part `json:"as,omitempty"`
-	// Parts replace those of the check, as when a further model runs once more. If they cost more, the hold grows by
-	// the difference. Policies are not asked again.
-	Parts []Part `json:"parts,omitempty"`
-}
-
-// ExtendResponse answers an extend.
-type ExtendResponse struct {
-	ExpiresAt time.Time `json:"expires_at"`
-}
-
-// ReleaseResponse answers a release with the amounts set free.
-type ReleaseResponse struct {
-	Released Usage `json:"released"`
-}
+// The subjects that a gateway finds in requests by itself.
+const (
+	SubjectEndUser = "end_user"
+	SubjectSession = "session"
+)

@@ -143,12 +143,3 @@ package client
 //	transport_send*.go, transport_stream*.go  its request and response
 //	transport_reserve*.go                     its reservation, which grows and is renewed while it runs
 //	transport_settle.go                       its event
-//
-// Parts of these subjects: admin_clock.go, admin_credits.go, admin_deletions.go, admin_directory.go, admin_gateway.go,
-// admin_names.go, admin_notices.go, admin_overspend.go, admin_people.go, admin_raises.go, admin_requests.go,
-// admin_retention.go, admin_verify.go, admin_write_offs.go, backup.go, batch_total.go, erasure.go, gateway_calls.go,
-// gateway_reports.go, governed_journal.go, governed_trace.go, id.go, imported_keys.go, interrupt.go, legacy_chain.go,
-// overrun.go, password_reset.go, payload.go, plans.go, prices.go, refused_budget.go, refused_credits.go, rejected.go,
-// service_health.go, statement.go, subjects.go, summaries.go, tools.go, uncertain.go, wire_audit.go, wire_bill.go,
-// wire_family.go, wire_holder.go, wire_names.go, wire_payable.go, wire_raises.go, wire_retention.go, wire_signin.go,
-// wire_top.go.

@@ -7,6 +7,25 @@ import (
 	"time"
 )
 
+// Problem is an RFC 9457 error.
+type Problem struct {
+	Type    string           `json:"type"`
+	Title   string           `json:"title"`
+	Status  int              `json:"status"`
+	Code    string           `json:"code"`
+	Detail  string           `json:"detail"`
+	Errors  []FieldError     `json:"errors,omitempty"`
+	Numbers map[string]int64 `json:"numbers,omitempty"`
+	Missing string           `json:"missing,omitempty" doc:"of a 503: the flag that this node was started without, such as master-key-file; the request has changed nothing"`
+	Reason  string           `json:"reason,omitempty" doc:"of some 503s of the data plane: no_leader, timeout or lease_unreachable"`
+}
+
+// FieldError names one wrong field of a request.
+type FieldError struct {
+	Field   string `json:"field"`
+	Message string `json:"message"`
+}
+
 // Sentinels for errors.Is. Each matches a *Problem with the same code, however deeply it is
 // wrapped.
 var (

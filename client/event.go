@@ -1,10 +1,67 @@
 package client
 
 import (
+	"crypto/rand"
 	"encoding/json"
 	"maps"
 	"slices"
+	"time"
+
+	"github.com/oklog/ulid/v2"
 )
+
+// Event is what a call used. (Account, ID) makes it exactly-once.
+type Event struct {
+	ID          string            `json:"id"`
+	Account     string            `json:"account,omitempty"`
+	Entities    []string          `json:"entities,omitempty"`
+	Key         string            `json:"key,omitempty"`
+	Usage       Usage             `json:"usage"`
+	Model       string            `json:"model,omitempty"`
+	ServiceTier string            `json:"service_tier,omitempty"` // of the model: "batch", "flex" or "priority"; empty: standard
+	Basis       string            `json:"basis,omitempty"`        // how Usage is known: BasisTold, BasisCounted or BasisHeld; empty: told
+	Member      string            `json:"member,omitempty"`
+	Subjects    Subjects          `json:"subjects,omitempty"`
+	At          time.Time         `json:"at,omitempty,omitzero"`
+	Reservation string            `json:"reservation,omitempty"` // that this event settles
+	Metadata    map[string]string `json:"metadata,omitempty"`
+
+	Conditions
+	// ServedModel is the model that the provider says it ran. It is looked for after PriceAs and before
+	// Model. If its price is used, the call counts under it, unless it is Model with a date.
+	ServedModel   string        `json:"served_model,omitempty"`
+	Parts         []Part        `json:"parts,omitempty"`          // billed on top of Usage
+	CostStated    bool          `json:"cost_stated,omitempty"`    // the usd in Usage is what the provider says the whole call cost
+	Uncertain     []string      `json:"uncertain,omitempty"`      // why the cost may be wrong, as "usage.foo"
+	ProviderUsage ProviderUsage `json:"provider_usage,omitempty"` // kept only in a line that is uncertain
+}
+
+// IngestRequest is the body of POST /v1/ingest: 1 to 1,000 events, at most 1 MiB.
+type IngestRequest struct {
+	Events []Event `json:"events"`
+}
+
+// The durabilities of an IngestResponse.
+const (
+	DurabilityQuorum = "quorum" // on the disks of a majority
+	DurabilityNode   = "node"   // on one node's disk; it will be replicated
+)
+
+// IngestResponse says what became of the events.
+type IngestResponse struct {
+	Accepted   int         `json:"accepted"`
+	Duplicates int         `json:"duplicates"` // had been recorded before; not counted again
+	Rejected   []Rejection `json:"rejected"`
+	Durability string      `json:"durability"`
+}
+
+// Rejection is one event that was not recorded, and never will be as it is.
+type Rejection struct {
+	Index  int    `json:"index"` // in the request
+	ID     string `json:"id"`
+	Code   string `json:"code"`
+	Detail string `json:"detail"`
+}
 
 // Limits of what a check, a quote or an event says about its bill.
 const (
@@ -57,37 +114,10 @@ func (c *Conditions) plain() bool {
 	return c.Speed == "" && c.Region == "" && c.Size == "" && c.Quality == "" && c.PriceFactor == ""
 }
 
-// LedgerPart is a part of a call in its ledger line. In a line that corrects another, Usage has
-// differences.
-type LedgerPart struct {
-	Model       string `json:"model"`
-	ServiceTier string `json:"service_tier"`
-	Conditions
-	Usage        map[string]int64 `json:"usage" nullable:"false"`
-	PriceVersion *int64           `json:"price_version"`
-	PriceModel   *string          `json:"price_model"`
-	PriceSource  string           `json:"price_source,omitempty"`
-	PriceTerms   []PriceTerm      `json:"price_terms" nullable:"false"`
-	Unpriced     bool             `json:"unpriced"`
-}
-
-// UsageByModel divides a line's usage among its models. What belongs to no part counts under the
-// line's model, or under "" if it has none.
-func (l *LedgerLine) UsageByModel() map[string]Usage {
-	own := ""
-	if l.Model != nil {
-		own = *l.Model
-	}
-	all := map[string]Usage{own: {}}
-	maps.Copy(all[own], l.Usage)
-	for _, p := range l.Parts {
-		if all[p.Model] == nil {
-			all[p.Model] = Usage{}
-		}
-		for capability, n := range p.Usage {
-			all[p.Model][capability] += n
-			all[own][capability] -= n
-		}
-	}
-	return all
+// NewEventID returns an id for an Event. It is a ULID: 48 bits of time and 80 random bits. So ids
+// of different processes do not collide, and they sort by time.
+func NewEventID() string {
+	// MustNew panics if the source of randomness fails, which crypto/rand does not, or after the
+	// year 10889.
+	return ulid.MustNew(ulid.Timestamp(time.Now()), rand.Reader).String()
 }

@@ -2,11 +2,14 @@ package client
 
 import (
 	"context"
+	"crypto/sha256"
+	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"net/http"
 	"slices"
 	"strings"
+	"time"
 )
 
 // These calls of the data plane are for gateways. Applications do not need them. They are always JSON.
@@ -146,4 +149,77 @@ func (c *Client) forGateway(ctx context.Context, what string, in, out any) error
 		safety: repeatable, tryTimeout: c.opts.TryTimeout, timeout: c.opts.Timeout,
 		read: func(a *answer) error { return json.Unmarshal(a.body, out) },
 	})
+}
+
+// GatewaySettings say how gateways treat the calls of an account. It is for the gateway alone.
+type GatewaySettings struct {
+	Subjects       bool `json:"subjects"`        // every node takes subjects
+	DetectSubjects bool `json:"detect_subjects"` // see Account.DetectSubjects
+
+	// The account has budgets for these subjects, so they are detected beside Bursar-Subjects, too.
+	LimitsEndUsers bool `json:"limits_end_users,omitempty"`
+	LimitsSessions bool `json:"limits_sessions,omitempty"`
+}
+
+// GatewaySettings returns the settings of an account. A node that is too old to have any answers ErrNotFound.
+// It is for the gateway alone.
+func (c *Client) GatewaySettings(ctx context.Context, account string) (out GatewaySettings, err error) {
+	err = c.forGateway(ctx, "settings", GatewayQuery{Account: account}, &out)
+	return out, err
+}
+
+// CodeNoProvider is the code of a call that a gateway refuses because no provider has its model.
+const CodeNoProvider Code = "no_provider"
+
+// MaxRefusalDetailBytes bounds GatewayRefusal.Detail. It is for the gateway alone.
+const MaxRefusalDetailBytes = 1024
+
+// GatewayRefusal is a call that a gateway has refused by itself. It is for the gateway alone.
+type GatewayRefusal struct {
+	Account string `json:"account"`
+	Key     string `json:"key"`  // its id
+	Code    Code   `json:"code"` // CodeModelUnpriced, CodeNoProvider, or one of a guardrail
+	Model   string `json:"model"`
+	Detail  string `json:"detail"`
+
+	Observed bool `json:"observed,omitempty"` // a guardrail would have refused the call, and only observes
+}
+
+// ReportRefusal adds a refusal to those that Admin.Refusals lists. It is for the gateway alone.
+func (c *Client) ReportRefusal(ctx context.Context, x GatewayRefusal) error {
+	return c.forGateway(ctx, "refused", x, &struct{}{})
+}
+
+// ExposedKey names an API key that a gateway has found in the body of a request. It is for the gateway alone.
+type ExposedKey struct {
+	Digest string `json:"digest"` // SHA-256 of its secret, in hex
+}
+
+// ReportExposed raises the alert key.exposed, once for each secret that is still valid. Any other digest is
+// ignored without an error. It is for the gateway alone.
+func (c *Client) ReportExposed(ctx context.Context, digest [sha256.Size]byte) error {
+	return c.forGateway(ctx, "exposed", ExposedKey{hex.EncodeToString(digest[:])}, &struct{}{})
+}
+
+// ProviderReport is how an account's requests to one provider have gone since a gateway's last report.
+// It is for the gateway alone.
+type ProviderReport struct {
+	Account     string    `json:"account"`
+	Provider    string    `json:"provider"`
+	Own         bool      `json:"own,omitempty"` // the provider is the account's
+	Requests    int64     `json:"requests"`
+	Errors      int64     `json:"errors,omitempty"`
+	LatenciesMS []int64   `json:"latencies_ms,omitempty"` // a sample of those without an error; at most 32
+	Cause       string    `json:"cause,omitempty"`        // of the last error; at most 256 bytes
+	Failing     bool      `json:"failing,omitempty"`      // the last request was an error
+	PausedUntil time.Time `json:"paused_until,omitzero"`
+
+	// Service is ServiceMCPServer or ServiceGuardrail if Provider is the id of one. Nodes of 0.4.0 refuse such a report.
+	Service string `json:"service,omitempty"`
+}
+
+// ReportProviders gives the answering node 1 to 100 reports. It needs a token for all accounts.
+// It is for the gateway alone.
+func (c *Client) ReportProviders(ctx context.Context, all []ProviderReport) error {
+	return c.forGateway(ctx, "provider-health", List[ProviderReport]{Items: all}, &struct{}{})
 }

@@ -274,3 +274,26 @@ func (r *Reservation) growWithRemaining(ctx context.Context, req ExtendRequest) 
 	}
 	return d.Remaining, nil
 }
+
+// ExtendRequest is the body of POST /v1/reservations/{id}/extend.
+type ExtendRequest struct {
+	TTLMS int64 `json:"ttl_ms"`
+	Add   Usage `json:"add,omitempty"`  // what the hold is to grow by
+	Step  int64 `json:"step,omitempty"` // the number of this growth, 1 and up; a repeat of one that was made adds nothing
+	// As is the model, tier and conditions by which the hold is priced from now on; it has no usage. If
+	// what is held costs more that way, the hold grows by the difference. Policies are not asked again.
+	As *Part `json:"as,omitempty"`
+	// Parts replace those of the check, as when a further model runs once more. If they cost more, the hold grows by
+	// the difference. Policies are not asked again.
+	Parts []Part `json:"parts,omitempty"`
+}
+
+// ExtendResponse answers an extend.
+type ExtendResponse struct {
+	ExpiresAt time.Time `json:"expires_at"`
+}
+
+// ReleaseResponse answers a release with the amounts set free.
+type ReleaseResponse struct {
+	Released Usage `json:"released"`
+}

@@ -1,9 +1,13 @@
 package client
 
 import (
+	"bytes"
 	"cmp"
 	"context"
+	"errors"
+	"io"
 	"maps"
+	"net"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -183,4 +187,102 @@ func (g *Governed) releaseReservation() {
 	if g.orphaned.Load() || outOfReach(err) { // a node would charge it, or has
 		g.t.void(g.event)
 	}
+}
+
+// shortPayload is the longest body that is not worth letting go of. net/http sends a bytes.Reader in one write with the header.
+const shortPayload = 2 << 10
+
+// payload is the body of a request to a provider. A transport refers to its request for as long as the response
+// streams, and a coding agent's prompt takes far more memory than the rest of its call.
+type payload struct{ bytes []byte }
+
+func (p *payload) open() (io.ReadCloser, error) {
+	if len(p.bytes) <= shortPayload {
+		return io.NopCloser(bytes.NewReader(p.bytes)), nil
+	}
+	return io.NopCloser(&readOnce{p.bytes}), nil
+}
+
+// readOnce refers to no bytes once it has been read.
+type readOnce struct{ rest []byte }
+
+func (r *readOnce) Read(p []byte) (int, error) {
+	n := copy(p, r.rest)
+	if r.rest = r.rest[n:]; len(r.rest) == 0 {
+		r.rest = nil
+		return n, io.EOF
+	}
+	return n, nil
+}
+
+// WriteTo spares io.Copy its buffer, as when the body is hashed for a signature.
+func (r *readOnce) WriteTo(w io.Writer) (int64, error) {
+	n, err := w.Write(r.rest)
+	if r.rest = r.rest[n:]; len(r.rest) == 0 {
+		r.rest = nil
+	}
+	return int64(n), err
+}
+
+// Forget lets go of the request's body, once Send has returned the response that is passed on. The call cannot be sent again.
+// It is for the gateway alone.
+func (g *Governed) Forget() {
+	g.lock()
+	defer g.unlock()
+	g.forget()
+}
+
+func (g *Governed) forget() {
+	if g.request.Forget(); g.payload != nil {
+		g.payload.bytes = nil
+	}
+}
+
+// Why a call has failed, besides the Code of a refusal.
+const (
+	FailureCanceled    = "canceled"             // the caller disconnected before the end
+	FailureInterrupted = "interrupted"          // the gateway or program stopped
+	FailureTimeout     = "timeout"              // the provider took too long
+	FailureConnection  = "provider_unavailable" // there was no connection, or it broke
+	FailureProvider    = "provider_error"       // a response that began well ended in an error
+)
+
+// Failure returns why a call that was sent got no whole response: the Code of a refusal, or one of the
+// Failure constants. It is empty while the call runs, and for a whole response of any status. It is safe for concurrent use.
+func (g *Governed) Failure() string {
+	if why := g.failure.Load(); why != nil {
+		return *why
+	}
+	return ""
+}
+
+// Trace returns the headers traceparent and tracestate of the request. Call it after Send.
+func (g *Governed) Trace() (parent, state string) { return g.traceParent, g.traceState }
+
+// fail keeps the first cause: later ones follow from it.
+func (g *Governed) fail(why string) { g.failure.CompareAndSwap(nil, &why) }
+
+// stopCause names why Bursar has stopped a call.
+func stopCause(stopped error) string {
+	if denied, ok := errors.AsType[*DeniedError](stopped); ok {
+		return string(denied.Decision.Code)
+	}
+	if errors.Is(stopped, errInterrupted) {
+		return FailureInterrupted
+	}
+	return string(CodeUnavailable)
+}
+
+// breakCause names an error of sending a request or reading its response.
+func breakCause(err error) string {
+	slow, ok := errors.AsType[net.Error](err)
+	switch {
+	case errors.Is(err, ErrStopped):
+		return stopCause(err)
+	case errors.Is(err, context.Canceled):
+		return FailureCanceled
+	case ok && slow.Timeout():
+		return FailureTimeout
+	}
+	return FailureConnection
 }
