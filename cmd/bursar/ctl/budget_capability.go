@@ -2,6 +2,9 @@ package ctl
 
 import (
 	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
 	"strconv"
 	"strings"
 
@@ -9,11 +12,6 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 )
-
-type entityTypeCmd struct {
-	Set  entityTypeSetCmd  `cmd:"" help:"Create or change an entity type."`
-	List entityTypeListCmd `cmd:"" help:"List entity types."`
-}
 
 var entityTypeColumns = []column[client.EntityType]{
 	{title: "TYPE", cell: func(t client.EntityType) string { return t.ID }},
@@ -24,27 +22,6 @@ var entityTypeColumns = []column[client.EntityType]{
 		}
 		return strings.Join(t.Parents, ",")
 	}},
-}
-
-type entityTypeSetCmd struct {
-	Type    string   `arg:"" help:"ID of the entity type."`
-	Name    string   `help:"Display name."`
-	Parents []string `help:"Allowed parent types. Default: any." placeholder:"TYPE"`
-	AdminFlags
-}
-
-func (c *entityTypeSetCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error {
-		return table(s, entityTypeColumns).list(s.PutEntityTypes(ctx, []client.EntityType{{ID: c.Type, Name: c.Name, Parents: c.Parents}}))
-	})
-}
-
-type entityTypeListCmd struct{ AdminFlags }
-
-func (c *entityTypeListCmd) Run(ctx context.Context, k *kong.Context) error {
-	return c.With(k, func(s *Conn) error {
-		return table(s, entityTypeColumns).all(s.EntityTypes(ctx))
-	})
 }
 
 type capabilityCmd struct {
@@ -84,4 +61,60 @@ func (c *capabilityListCmd) Run(ctx context.Context, k *kong.Context) error {
 	return c.With(k, func(s *Conn) error {
 		return table(s, capabilityColumns).all(s.Capabilities(ctx))
 	})
+}
+
+// rateFlags derive a capability from cost.
+type rateFlags struct {
+	PerUSD     string   `name:"per-usd" placeholder:"RATE" xor:"derived" help:"Derive it from cost at this many units per dollar, rounded up."`
+	ModelRate  []string `sep:"none" placeholder:"MODELS=RATE" help:"Another rate for some models, such as 'claude-opus-*=150'. Repeatable; the first match counts."`
+	NotDerived bool     `xor:"derived" help:"Stop deriving it from cost."`
+}
+
+func (f *rateFlags) fromCost() (*client.FromCost, error) {
+	if f.PerUSD == "" && len(f.ModelRate) > 0 {
+		return nil, UsageError{errors.New("--model-rate needs --per-usd, the rate of all other models")}
+	}
+	if f.PerUSD == "" && !f.NotDerived {
+		return nil, nil
+	}
+	from := &client.FromCost{Rate: f.PerUSD}
+	for _, text := range f.ModelRate {
+		models, rate, ok := strings.Cut(text, "=")
+		if !ok {
+			return nil, UsageError{fmt.Errorf("--model-rate is %q; write models and their rate, such as 'claude-opus-*=150'", text)}
+		}
+		from.Exceptions = append(from.Exceptions, client.RateException{Models: strings.Split(models, ","), Rate: rate})
+	}
+	return from, nil
+}
+
+func ratesText(from *client.FromCost) string {
+	if from == nil {
+		return ""
+	}
+	text := from.Rate
+	for _, x := range from.Exceptions {
+		text += " " + strings.Join(x.Models, ",") + "=" + x.Rate
+	}
+	return text
+}
+
+// fromCostSpec is client.FromCost in a file, where a rate may be a bare number.
+type fromCostSpec struct {
+	Rate       json.Number `yaml:"rate" json:"rate"`
+	Exceptions []struct {
+		Models []string    `yaml:"models" json:"models"`
+		Rate   json.Number `yaml:"rate" json:"rate"`
+	} `yaml:"exceptions" json:"exceptions"`
+}
+
+func (s *fromCostSpec) wire() *client.FromCost {
+	if s == nil {
+		return nil
+	}
+	from := &client.FromCost{Rate: s.Rate.String()}
+	for _, x := range s.Exceptions {
+		from.Exceptions = append(from.Exceptions, client.RateException{Models: x.Models, Rate: x.Rate.String()})
+	}
+	return from
 }

@@ -27,8 +27,4 @@
 //	cluster.go     nodes
 //
 // It is not for: running nodes, which package node does.
-//
-// Parts of these subjects: account_delete.go, assignment_guarantee.go, catalog_rates.go, overspend.go, plan.go,
-// provider_health.go, provider_probe.go, rejected.go, reset.go, run_approval.go, unattributed.go, usage_error.go,
-// whole_file.go.
 package ctl

@@ -105,3 +105,29 @@ func (c *entityMoveCmd) Run(ctx context.Context, k *kong.Context) error {
 		return table(s, entityColumns).one(s.MoveEntity(ctx, c.Account, c.Entity, c.Parent))
 	})
 }
+
+type entityTypeCmd struct {
+	Set  entityTypeSetCmd  `cmd:"" help:"Create or change an entity type."`
+	List entityTypeListCmd `cmd:"" help:"List entity types."`
+}
+
+type entityTypeSetCmd struct {
+	Type    string   `arg:"" help:"ID of the entity type."`
+	Name    string   `help:"Display name."`
+	Parents []string `help:"Allowed parent types. Default: any." placeholder:"TYPE"`
+	AdminFlags
+}
+
+func (c *entityTypeSetCmd) Run(ctx context.Context, k *kong.Context) error {
+	return c.With(k, func(s *Conn) error {
+		return table(s, entityTypeColumns).list(s.PutEntityTypes(ctx, []client.EntityType{{ID: c.Type, Name: c.Name, Parents: c.Parents}}))
+	})
+}
+
+type entityTypeListCmd struct{ AdminFlags }
+
+func (c *entityTypeListCmd) Run(ctx context.Context, k *kong.Context) error {
+	return c.With(k, func(s *Conn) error {
+		return table(s, entityTypeColumns).all(s.EntityTypes(ctx))
+	})
+}

@@ -2,6 +2,7 @@ package ctl
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"strconv"
@@ -149,5 +150,82 @@ func (c *ledgerListCmd) Run(ctx context.Context, k *kong.Context) error {
 			return ledgerRow{LedgerLine: l, usage: usage}
 		}
 		return tableOf(s, ledgerColumns, row).list(first(s.Ledger(ctx, c.Account, f), c.Limit))
+	})
+}
+
+// ledgerRejectedCmd lists rejected events, which are in no ledger.
+type ledgerRejectedCmd struct {
+	Account string `arg:"" optional:"" help:"ID of the account. If omitted: events that name an unknown account."`
+	Code    string `help:"Only events rejected with this code." placeholder:"CODE"`
+	Limit   int    `help:"Maximum rows." default:"100" placeholder:"N"`
+	AdminFlags
+}
+
+var rejectedColumns = []column[client.RejectedEvent]{
+	{title: "AT", cell: func(r client.RejectedEvent) string { return r.At.UTC().Format(time.RFC3339) }},
+	{title: "NODE", cell: func(r client.RejectedEvent) string { return r.Node }},
+	{title: "ACCOUNT", cell: func(r client.RejectedEvent) string { return r.Account }},
+	{title: "EVENT", cell: func(r client.RejectedEvent) string { return r.EventID }},
+	{title: "CODE", cell: func(r client.RejectedEvent) string { return r.Code }},
+	{title: "DETAIL", cell: func(r client.RejectedEvent) string { return r.Detail }},
+	{title: "TOKEN", cell: func(r client.RejectedEvent) string { return r.Token }},
+}
+
+// Run implements kong's command.
+func (c *ledgerRejectedCmd) Run(ctx context.Context, k *kong.Context) error {
+	return c.With(k, func(s *Conn) error {
+		all, err := s.Rejected(ctx, c.Account, client.RejectedFilter{Code: c.Code, Limit: c.Limit})
+		if err != nil {
+			return err
+		}
+		if s.Format == OutputJSON {
+			return WriteJSON(s.Out, all)
+		}
+		if err := writeTable(s.Out, rejectedColumns, all.Items); err != nil {
+			return err
+		}
+		fmt.Fprintln(s.Out)
+		for _, code := range slices.Sorted(maps.Keys(all.Codes)) {
+			fmt.Fprintf(s.Out, "%s: %d\n", code, all.Codes[code])
+		}
+		for _, n := range all.Nodes {
+			if n.Since == nil {
+				fmt.Fprintf(s.Out, "%s did not respond: its rejected events are missing.\n", n.Node)
+				continue
+			}
+			fmt.Fprintf(s.Out, "%s counts since %s.\n", n.Node, at(n.Since))
+		}
+		return nil
+	})
+}
+
+// ledgerUnattributedCmd adds up the events of unknown entities.
+type ledgerUnattributedCmd struct {
+	Account string `arg:"" help:"ID of the account."`
+	From    moment `help:"Only events at or after this time." placeholder:"TIME"`
+	To      moment `help:"Only events before this time." placeholder:"TIME"`
+	AdminFlags
+}
+
+// Run implements kong's command.
+func (c *ledgerUnattributedCmd) Run(ctx context.Context, k *kong.Context) error {
+	return c.With(k, func(s *Conn) error {
+		all, err := s.Unattributed(ctx, c.Account, client.UnattributedFilter{From: c.From.Time, To: c.To.Time})
+		if err != nil {
+			return err
+		}
+		if s.Format == OutputJSON {
+			return WriteJSON(s.Out, all)
+		}
+		columns := []column[client.UnattributedSum]{
+			{title: "ENTITY", cell: func(x client.UnattributedSum) string { return text(x.Entity) }},
+			{title: "EVENTS", number: true, cell: func(x client.UnattributedSum) string { return strconv.FormatInt(x.Events, 10) }},
+			{title: "USAGE", cell: func(x client.UnattributedSum) string { return usageText(ctx, s, x.Usage) }},
+		}
+		if err := writeTable(s.Out, columns, all.Items); err != nil {
+			return err
+		}
+		fmt.Fprintf(s.Out, "\n%d events: %s\n", all.Events, usageText(ctx, s, all.Usage))
+		return nil
 	})
 }

@@ -116,3 +116,47 @@ type providerDeleteCmd struct {
 func (c *providerDeleteCmd) Run(ctx context.Context, k *kong.Context) error {
 	return c.With(k, func(s *Conn) error { return s.DeleteProvider(ctx, c.Account, c.ID) })
 }
+
+var providerHealthColumns = []column[client.ProviderHealth]{
+	{title: "PROVIDER", cell: func(h client.ProviderHealth) string { return h.Provider }},
+	{title: "SHARED", cell: func(h client.ProviderHealth) string { return yes(!h.Own) }},
+	{title: "STATUS", cell: func(h client.ProviderHealth) string { return h.Status }},
+	{title: "REQUESTS", number: true, cell: func(h client.ProviderHealth) string { return fmt.Sprint(h.Requests) }},
+	{title: "ERRORS", number: true, cell: func(h client.ProviderHealth) string { return fmt.Sprint(h.Errors) }},
+	{title: "P50 MS", number: true, cell: func(h client.ProviderHealth) string { return fmt.Sprint(h.LatencyP50MS) }},
+	{title: "P95 MS", number: true, cell: func(h client.ProviderHealth) string { return fmt.Sprint(h.LatencyP95MS) }},
+	{title: "LAST ERROR", cell: func(h client.ProviderHealth) string { return h.LastError }},
+}
+
+type providerHealthCmd struct {
+	Account string `help:"This account's requests, to any provider. Default: all accounts' requests to the cluster's providers." placeholder:"ID"`
+	AdminFlags
+}
+
+func (c *providerHealthCmd) Run(ctx context.Context, k *kong.Context) error {
+	return c.With(k, func(s *Conn) error { return table(s, providerHealthColumns).all(s.ProviderHealth(ctx, c.Account)) })
+}
+
+type providerTestCmd struct {
+	ID      string `arg:"" help:"ID of the provider."`
+	Account string `help:"Account that the provider belongs to. Default: the whole cluster." placeholder:"ID"`
+	AdminFlags
+}
+
+var providerTestColumns = []column[client.ProviderTest]{
+	{title: "OK", cell: func(t client.ProviderTest) string { return yes(t.OK) }},
+	{title: "CAUSE", cell: func(t client.ProviderTest) string { return t.Cause }},
+	{title: "MS", number: true, cell: func(t client.ProviderTest) string { return fmt.Sprint(t.LatencyMS) }},
+	{title: "MESSAGE", cell: func(t client.ProviderTest) string { return t.Message }},
+}
+
+// Run prints the result. The exit code tells a script whether the test has passed.
+func (c *providerTestCmd) Run(ctx context.Context, k *kong.Context) error {
+	return c.With(k, func(s *Conn) error {
+		result, err := s.TestProvider(ctx, c.Account, c.ID, nil)
+		if err := table(s, providerTestColumns).one(result, err); err != nil || result.OK {
+			return err
+		}
+		return fmt.Errorf("the connection test of %s failed: %s", c.ID, result.Cause)
+	})
+}
