@@ -13,7 +13,7 @@ import (
 	"github.com/bursar-dev/bursar/internal/pause"
 )
 
-// The leader purges deleted accounts (see fsm/purge.go), and then deletes their files from the archive.
+// The leader purges deleted accounts (see fsm/account_purge.go), and then deletes their files from the archive.
 
 const (
 	purgePoll = time.Second

@@ -14,7 +14,7 @@ import (
 //
 //   - The leader raises the version only after every node has answered that it has the new one.
 //   - That answer stays true: a program has marked its data directory before it listens, and older
-//     programs refuse the directory from then on (fsm/format.go).
+//     programs refuse the directory from then on (fsm/store_format.go).
 //   - A node with another directory has to join, and is refused if its program is too old. The leader
 //     lets no node join between asking and raising.
 

@@ -3,7 +3,7 @@ package enforcer
 import "github.com/bursar-dev/bursar/fsm"
 
 // hasAllocation reports whether one of the call's chains has an allocation from the pool at a level, which the
-// caller may spend. Such a call does not match the pool's rest; see fsm/allocated_rest.go. Of the budgets below a
+// caller may spend. Such a call does not match the pool's rest; see fsm/budget_allocation_guarantee.go. Of the budgets below a
 // pool in one chain, only the highest can be allocated from it.
 func (sc *scratch) hasAllocation(pool *compiled, rest *fsm.Terms) bool {
 	allocated := false

@@ -2,7 +2,7 @@ package fsm
 
 // A pool is an assignment that others are allocated from. By default an allocation is only a ceiling, and
 // calls without one may use up the pool. A pool with Guarantee keeps each allocation for its entity.
-// allocated_rest.go has the mechanism; this file has the rules for writing one.
+// budget_allocation_guarantee.go has the mechanism; this file has the rules for writing one.
 
 // SetGuarantee turns an assignment's Guarantee on or off, and changes nothing else.
 type SetGuarantee struct {

@@ -36,7 +36,7 @@ type Assignment struct {
 	Mode        Mode        `msgpack:"mode"`
 	Thresholds  []int       `msgpack:"thresholds,omitempty"` // alert thresholds in percent, ascending
 	Backfill    bool        `msgpack:"backfill,omitempty"`   // when it was made, it counted what its first period had used before
-	CarryMax    int64       `msgpack:"carry_max,omitempty"`  // what a period carries over to the next at most; see carry.go
+	CarryMax    int64       `msgpack:"carry_max,omitempty"`  // what a period carries over to the next at most; see budget_carry_over.go
 	CarryDebt   bool        `msgpack:"carry_debt,omitempty"` // what was used beyond the limit is taken off the next period
 	Raises      []Raise     `msgpack:"raises,omitempty"`     // oldest first; those that have ended are gone
 	Policy      string      `msgpack:"policy,omitempty"`     // the policy that it belongs to, part of its identity; empty: none
@@ -44,7 +44,7 @@ type Assignment struct {
 	Subject     string      `msgpack:"subject,omitempty"`     // it is for this value of a subject in calls of the entity; see Spender
 	Default     string      `msgpack:"default,omitempty"`     // the default that it follows; empty: it is the spender's own
 	Guarantee   bool        `msgpack:"guarantee,omitempty"`   // what is allocated from it is kept for those allocations
-	RestOf      uint64      `msgpack:"rest_of,omitempty"`     // it is the unallocated rest of the assignment with this number; see allocated_rest.go
+	RestOf      uint64      `msgpack:"rest_of,omitempty"`     // it is the unallocated rest of the assignment with this number; see budget_allocation_guarantee.go
 	LowBalance  int64       `msgpack:"low_balance,omitempty"` // credits at which credit.low is raised; 0: it is not
 	// BirthFrom is a time. Nodes are born with slices of each period that starts after it, without
 	// a log entry. It is the time of creation. It moves forward when a change gives the assignment

@@ -85,7 +85,7 @@ const (
 )
 
 // audit appends an entry to the trail. account is empty for something that belongs to the whole
-// cluster. from and to are documents (see document.go). If from is nil, the target is new; if to is
+// cluster. from and to are documents (see audit_document.go). If from is nil, the target is new; if to is
 // nil, it is gone.
 //
 // Call it after the change itself, once the command cannot be rejected any more.

@@ -26,7 +26,7 @@ type Lease struct {
 }
 
 // Budget is the replicated account of one period of one assignment. A budget that no log entry has
-// touched is not stored; View.Budget derives it (see birth.go).
+// touched is not stored; View.Budget derives it (see budget_new_period.go).
 //
 //	free = Limit − Used − Held − Σ Leases     negative after a limit cut or an overage
 //	INV1   Used + Held + Σ Leases ≤ max(Limit, its value before the entry, plus what the entry overdrew)
@@ -38,14 +38,14 @@ type Budget struct {
 	Raised    int64     `msgpack:"r,omitempty"` // sum of the raises that count in the period
 	Carried   int64     `msgpack:"o,omitempty"` // from the period before; negative: a debt
 	Allowed   int64     `msgpack:"a,omitempty"` // what was used within the limit when its raises changed: no debt
-	Open      bool      `msgpack:"p,omitempty"` // Carried is still to be fixed; see carry.go
+	Open      bool      `msgpack:"p,omitempty"` // Carried is still to be fixed; see budget_carry_over.go
 	Unlimited bool      `msgpack:"u,omitempty"`
 	Leased    bool      `msgpack:"x,omitempty"` // copy of Assignment.Leased
 	Used      int64     `msgpack:"d"`
 	Forfeited int64     `msgpack:"w,omitempty"` // the part of Used that no ledger line charged: leases of lost nodes that were counted as spent
 	Leases    []Lease   `msgpack:"e,omitempty"` // ascending by node, without zeros
 	Avg       int64     `msgpack:"v,omitempty"` // running mean of the charges, weight 1/16
-	Held      int64     `msgpack:"z,omitempty"` // by rows; see holds.go
+	Held      int64     `msgpack:"z,omitempty"` // by rows; see reservation.go
 	TightAt   int64     `msgpack:"y,omitempty"` // the log's time when it was last found short of room; 0: it is not tight
 	Holder    NodeNum   `msgpack:"h,omitempty"` // these three are from before Version4; see lease_holder.go
 	Gen       uint32    `msgpack:"g,omitempty"`
@@ -53,7 +53,7 @@ type Budget struct {
 	Heard     *Heard    `msgpack:"t,omitempty"` // what people were told; nil: nothing to remember
 
 	// From Version5 on.
-	CarriedOut int64     `msgpack:"n,omitempty"` // into the next period, so no row may hold it here; see carry.go
+	CarriedOut int64     `msgpack:"n,omitempty"` // into the next period, so no row may hold it here; see budget_carry_over.go
 	Awaited    []NodeNum `msgpack:"i,omitempty"` // nodes whose holds are not known yet; see made_hard.go
 	Round      uint32    `msgpack:"j,omitempty"` // tells their answers from those to an earlier change
 	Asked      bool      `msgpack:"q,omitempty"` // a node was granted more than its birth slice, so there were calls

@@ -2,7 +2,7 @@ package fsm
 
 import "github.com/bursar-dev/bursar/fsm/price"
 
-// The content of a line (see chain.go) goes on with these fields if the line has any of them. So the
+// The content of a line (see ledger_hash.go) goes on with these fields if the line has any of them. So the
 // hash of every other line is what it has always been.
 //
 //	text    requested_model

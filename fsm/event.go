@@ -85,10 +85,10 @@ type Line struct {
 	Correction string `msgpack:"correction,omitempty"` // the correction's id
 	Reason     string `msgpack:"reason,omitempty"`
 
-	// Hash chains the line to the one before it; see chain.go.
+	// Hash chains the line to the one before it; see ledger_hash.go.
 	Hash [32]byte `msgpack:"hash"`
 }
 
 // KindUsage is the kind of a line that records an event. The kinds that correct one are in
-// correct.go.
+// ledger_correction.go.
 const KindUsage = "usage"

@@ -11,7 +11,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/segment"
 )
 
-// rowReader reads the store together with the rows that have left it (seal_rows.go).
+// rowReader reads the store together with the rows that have left it (ledger_seal_rows.go).
 type rowReader struct {
 	ctx   context.Context // of the one call that the reader serves
 	r     pebble.Reader   // a snapshot

@@ -26,7 +26,7 @@ var coreBugs = []bug{
 	{
 		name:   "clock: a reset of the time leaves old budgets on disk",
 		breaks: "INV9: the present period begins anew, and what was used is spent again",
-		file:   "fsm/reset_time.go",
+		file:   "fsm/machine_reset_time.go",
 		old:    "\t\tt.loadRecent(r)\n",
 		new:    "",
 		test:   "TestAResetOfTheTimeKeepsWhatWasSpentAndAppliesWhatWasMissed",
@@ -42,7 +42,7 @@ var coreBugs = []bug{
 	{
 		name:   "fence: a release of an older boot counts",
 		breaks: "a message that a crash left behind takes from the lease that the new boot gives out",
-		file:   "fsm/reconcile.go",
+		file:   "fsm/lease_reconcile.go",
 		old:    "present := n != nil && p.Boot == n.Boot",
 		new:    "present := n != nil",
 		test:   "TestReleaseOfAnOlderBootIsVoid",
@@ -50,7 +50,7 @@ var coreBugs = []bug{
 	{
 		name:   "fence: a release counts as often as it arrives",
 		breaks: "R3: a release that is sent again frees twice",
-		file:   "fsm/reconcile.go",
+		file:   "fsm/lease_reconcile.go",
 		old:    "if fresh {\n\t\t\tchanged = true",
 		new:    "if fresh || known {\n\t\t\tchanged = true",
 		test:   "TestRetriedPartCountsOnce",
@@ -122,7 +122,7 @@ var coreBugs = []bug{
 	{
 		name:   "limit: a cut counts from the next period",
 		breaks: "the excess of a cut is held back at once, not some time",
-		file:   "fsm/limit.go",
+		file:   "fsm/budget_change.go",
 		old:    "b.setLimit(b.ownLimit(a.Limit, a.CarryDebt), r)\n}",
 		new:    "b.setLimit(max(b.Limit, b.ownLimit(a.Limit, a.CarryDebt)), r)\n}",
 		test:   "TestACutBelowWhatIsCommittedConsolidatesTheBudget",
@@ -130,7 +130,7 @@ var coreBugs = []bug{
 	{
 		name:   "limit: births follow the new limit at once",
 		breaks: "a node that has not applied the change gives out more than the log gives it",
-		file:   "fsm/limit.go",
+		file:   "fsm/budget_change.go",
 		old:    "t.materializeAhead(t.s.records.get(old.Num))",
 		new:    "",
 		test:   "TestLimitChangeMaterializesWhatNodesMayAlreadyGiveOut",
@@ -226,7 +226,7 @@ var coreBugs = []bug{
 	{
 		name:   "raises: what an ended raise had allowed is a debt",
 		breaks: "the next period pays for what was approved",
-		file:   "fsm/carry.go",
+		file:   "fsm/budget_carry_over.go",
 		old:    "max(allowed, b.Allowed)",
 		new:    "allowed",
 		test:   "TestWhatARaiseHasAllowedIsNoDebt",
@@ -604,7 +604,7 @@ var coreBugs = []bug{
 	{
 		name:   "raise: it counts in the period that begins where it ends",
 		breaks: "INV3: a node that has not seen the end gives out slices that the log does not give it",
-		file:   "fsm/raise.go",
+		file:   "fsm/budget_raise.go",
 		old:    "if start < raises[i].Until {",
 		new:    "if start <= raises[i].Until {",
 		test:   "TestAPeriodThatBeginsWhereARaiseEndsIsBornWithoutIt",
@@ -612,7 +612,7 @@ var coreBugs = []bug{
 	{
 		name:   "raise: its end counts from the next period",
 		breaks: "an end is a cut of the limit: the excess is held back at once",
-		file:   "fsm/raise.go",
+		file:   "fsm/budget_raise.go",
 		old:    "t.changeRaises(r, kept, end.until)",
 		new:    "t.changeRaises(r, kept, Forever-1)",
 		test:   "TestTheEndOfARaiseIsALimitCut",
@@ -620,7 +620,7 @@ var coreBugs = []bug{
 	{
 		name:   "raise: births follow its early end at once",
 		breaks: "a node that has not applied the end gives out more than the log gives it",
-		file:   "fsm/raise.go",
+		file:   "fsm/budget_raise.go",
 		old:    "t.s.sprout(r)\n\tt.materializeAhead(r)",
 		new:    "t.s.sprout(r)",
 		test:   "TestARaiseThatIsEndedEarlyStoresWhatNodesMayGiveOut",
@@ -628,7 +628,7 @@ var coreBugs = []bug{
 	{
 		name:   "carry over: decided by the node whose clock is ahead",
 		breaks: "INV4: what others still spend of the old period is spent again in the new one",
-		file:   "fsm/carry.go",
+		file:   "fsm/budget_carry_over.go",
 		old:    "if !b.Open || b.Key.Start > t.s.now {",
 		new:    "if !b.Open {",
 		test:   "TestNothingIsCarriedOverBeforeThePeriodHasBegunByTheLog",
@@ -636,7 +636,7 @@ var coreBugs = []bug{
 	{
 		name:   "carry over: births do not reckon with a debt",
 		breaks: "INV4: nodes begin the period with slices of a limit that the debt has taken away",
-		file:   "fsm/carry.go",
+		file:   "fsm/budget_carry_over.go",
 		old:    "if b.Open && debt {",
 		new:    "if false {",
 		test:   "TestWhatIsLeftOfAPeriodIsOnTopOfTheNext",
@@ -713,7 +713,7 @@ var coreBugs = []bug{
 	{
 		name:   "dedup: an event is settled as often as it comes",
 		breaks: "a retry charges twice",
-		file:   "fsm/settle.go",
+		file:   "fsm/event_settle.go",
 		old:    "if outcome := t.knownAs(e); outcome != 0 {",
 		new:    "if outcome := t.knownAs(e); outcome == IDConflict {",
 		test:   "TestEventIsChargedOnceHoweverOftenItComes",
@@ -721,7 +721,7 @@ var coreBugs = []bug{
 	{
 		name:   "dedup: a new filter misses the ids in the tail",
 		breaks: "an event counts twice",
-		file:   "fsm/id_filter.go",
+		file:   "fsm/event_id_filter.go",
 		old:    "next.add(xxhash.Sum64(key))",
 		new:    "_ = key",
 		test:   "TestTheFilterHasEveryIDWheneverItWasMade",
@@ -729,7 +729,7 @@ var coreBugs = []bug{
 	{
 		name:   "dedup: a new filter misses the ids that come during its pass",
 		breaks: "an event counts twice",
-		file:   "fsm/id_filter.go",
+		file:   "fsm/event_id_filter.go",
 		old:    "f.next.add(hash)",
 		new:    "",
 		test:   "TestTheFilterHasEveryIDWheneverItWasMade",
@@ -737,7 +737,7 @@ var coreBugs = []bug{
 	{
 		name:   "dedup: a pass skips an id between two chunks",
 		breaks: "an event counts twice",
-		file:   "fsm/id_filter.go",
+		file:   "fsm/event_id_filter.go",
 		old:    "lower = bytes.Clone(key)",
 		new:    "lower = append(bytes.Clone(key), 0)",
 		test:   "TestTheFilterHasEveryIDWheneverItWasMade",
@@ -745,7 +745,7 @@ var coreBugs = []bug{
 	{
 		name:   "dedup: a pass that has failed counts",
 		breaks: "an event counts twice",
-		file:   "fsm/id_filter.go",
+		file:   "fsm/event_id_filter.go",
 		old:    "f.due = filterRetry; err == nil {",
 		new:    "f.due = filterRetry; m != nil {",
 		test:   "TestAPassThatFailsLeavesNoFilter",
@@ -753,7 +753,7 @@ var coreBugs = []bug{
 	{
 		name:   "dedup: a command counts as often as it is proposed",
 		breaks: "an unknown outcome is proposed again under its id and takes effect twice",
-		file:   "fsm/apply.go",
+		file:   "fsm/machine_apply.go",
 		old:    "if r := s.memory.byID[cmd.ID]; r != nil {",
 		new:    "if r := s.memory.byID[cmd.ID]; r != nil && false {",
 		test:   "TestRepeatedCommandTakesEffectOnceAndAnswersAlike",
@@ -777,7 +777,7 @@ var coreBugs = []bug{
 	{
 		name:   "overage: forgotten",
 		breaks: "usage past a limit is recorded and marked",
-		file:   "fsm/settle.go",
+		file:   "fsm/event_settle.go",
 		old:    "line.Overage = line.Overage || b.over()",
 		new:    "",
 		test:   "TestLineFlags",
@@ -793,7 +793,7 @@ var coreBugs = []bug{
 	{
 		name:   "order: asks before releases",
 		breaks: "within a part what is given back is free for what is asked",
-		file:   "fsm/reconcile.go",
+		file:   "fsm/lease_reconcile.go",
 		old:    "\tpresent := n != nil && p.Boot == n.Boot\n\tif present {\n\t\tt.applyReleases(n, p)\n\t}\n",
 		new:    "\tpresent := n != nil && p.Boot == n.Boot\n\tdefer func() {\n\t\tif present {\n\t\t\tt.applyReleases(n, p)\n\t\t}\n\t}()\n",
 		test:   "TestMachineFollowsTheLeaseRules",
@@ -834,7 +834,7 @@ var coreBugs = []bug{
 	{
 		name:   "tail: an id that it has is new",
 		breaks: "an event counts twice",
-		file:   "fsm/tail.go",
+		file:   "fsm/store_write_buffer.go",
 		old:    "if d, ok := t.events[name]; ok {",
 		new:    "if d, ok := t.events[name]; ok && t.indexed {",
 		test:   "TestReadersSeeWhatTheStoreDoesNotHaveYet",
@@ -842,7 +842,7 @@ var coreBugs = []bug{
 	{
 		name:   "tail: memory forgets a budget that it has",
 		breaks: "the store is given two of one budget, and keeps the older",
-		file:   "fsm/txn.go",
+		file:   "fsm/machine_txn.go",
 		old:    "\t\tt.s.noteTight(c.b)\n",
 		new:    "\t\tt.s.noteTight(c.b)\n\t\tt.s.rest(c.b)\n",
 		test:   "TestABudgetThatIsAsItWasBornStaysUntilItIsWritten",
@@ -866,7 +866,7 @@ var coreBugs = []bug{
 	{
 		name:   "store: a failed log is taken for a good one",
 		breaks: "a node goes on with a store that will not be there after a crash",
-		file:   "fsm/failure.go",
+		file:   "fsm/store_failure.go",
 		old:    "func (f *failure) logFailed(err error) { f.set(fmt.Errorf(\"the store's log: %w\", err)) }",
 		new:    "func (f *failure) logFailed(error) {}",
 		test:   "TestAFailedLogIsAnErrorOfApply",
@@ -883,7 +883,7 @@ var coreBugs = []bug{
 	{
 		name:   "clocks: a limit ends with the period of the leader's clock",
 		breaks: "a node whose clock is behind decides by the old limit",
-		file:   "fsm/birth.go",
+		file:   "fsm/budget_new_period.go",
 		old:    "if b.end > t.s.now-clockSlack {",
 		new:    "if b.end > t.s.now {",
 		test:   "TestALimitCoversThePeriodThatANodeWithASlowClockIsStillIn",
@@ -891,7 +891,7 @@ var coreBugs = []bug{
 	{
 		name:   "drain: what is held of a period that was hard is given up",
 		breaks: "R4: a lease shrinks below what live reservations hold",
-		file:   "fsm/reconcile.go",
+		file:   "fsm/lease_reconcile.go",
 		old:    "if !r.leased() && !r.has(k.Start) && t.load(r, k) == nil {",
 		new:    "if !r.leased() {",
 		test:   "TestDrainedNodeKeepsWhatItHoldsOfAPeriodThatEndedBeforeItsBudgetBecameSoft",
@@ -1006,7 +1006,7 @@ var coreBugs = []bug{
 	{
 		name:   "module: a rejected command leaves an entity behind",
 		breaks: "a key whose budget was refused is in the tree of some replicas until they restart",
-		file:   "fsm/module.go",
+		file:   "fsm/command_module.go",
 		old:    "p.tn.removeEntity(id)",
 		new:    "_ = id",
 		test:   "TestARejectedCommandChangesNothing",
@@ -1031,7 +1031,7 @@ var coreBugs = []bug{
 	{
 		name:   "rights: what was judged before a change of rights takes effect after it",
 		breaks: "a member who is suspended while his request is under way still changes something",
-		file:   "fsm/apply.go",
+		file:   "fsm/machine_apply.go",
 		old:    "judge.ActorBasis(a.ID) != a.Basis",
 		new:    "judge.ActorBasis(a.ID) == 0",
 		test:   "TestNothingTakesEffectAfterTheRightToItIsGone",
@@ -1088,7 +1088,7 @@ var coreBugs = []bug{
 	{
 		name:   "alerts: a correction arms a threshold again",
 		breaks: "people hear twice of a threshold that a correction took used below",
-		file:   "fsm/tell.go",
+		file:   "fsm/alert_budget.go",
 		old:    "b.peak, b.quiet, b.Heard = max(b.peak, b.Used), n.quiet, n.told",
 		new:    "b.peak, b.quiet, b.Heard = b.Used, n.quiet, n.told",
 		test:   "TestEachThresholdIsToldOnce",
@@ -1096,7 +1096,7 @@ var coreBugs = []bug{
 	{
 		name:   "alerts: what was told is forgotten in a restart",
 		breaks: "a node that has restarted tells again, and differs from the other replicas",
-		file:   "fsm/tell.go",
+		file:   "fsm/alert_budget.go",
 		old:    "highest = b.Heard.Peak",
 		new:    "highest = 0",
 		test:   "TestReplicasTellTheSameAfterARestart",
@@ -1164,7 +1164,7 @@ var coreBugs = []bug{
 	{
 		name:   "upgrade: an entry of an unknown version is skipped",
 		breaks: "a node comes up without what a newer program has committed",
-		file:   "fsm/apply.go",
+		file:   "fsm/machine_apply.go",
 		old:    "if err := unreadable(e); err != nil {",
 		new:    "if err := unreadable(e); false {",
 		test:   "TestAnEntryOfAnUnknownFormatStopsTheMachineAndIsNotSkipped",

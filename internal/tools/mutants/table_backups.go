@@ -29,7 +29,7 @@ var backupBugs = []bug{
 	{
 		name:   "backup: a write-off leaves its time open",
 		breaks: "an event of a lost segment counts again",
-		file:   "fsm/write_off.go",
+		file:   "fsm/ledger_write_off.go",
 		old:    "; someForgotten {",
 		new:    "; someForgotten && false {",
 		test:   "TestAWriteOffIsStatedAndChargesNothingTwice",

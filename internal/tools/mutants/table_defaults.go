@@ -21,7 +21,7 @@ var defaultBugs = []bug{
 	{
 		name:   "defaults: a change does not reach compiled levels",
 		breaks: "INV5: known spenders keep the old limit",
-		file:   "fsm/default.go",
+		file:   "fsm/budget_default.go",
 		old:    "	t.changes.account(tn.ID)\n",
 		new:    "",
 		test:   "TestAChangedDefaultAppliesToTheNextCall",
@@ -46,7 +46,7 @@ var defaultBugs = []bug{
 	{
 		name:   "defaults: a value is forgotten in a period in which it has spent",
 		breaks: "it spends its limit twice",
-		file:   "fsm/subject_value.go",
+		file:   "fsm/budget_subject.go",
 		old:    "if b.Used > 0 &&",
 		new:    "if false &&",
 		test:   "TestAValueIsKeptWhileItsSpendOrItsExceptionCounts",

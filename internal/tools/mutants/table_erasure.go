@@ -4,7 +4,7 @@ var erasureBugs = []bug{
 	{
 		name:   "erasure: the budgets of an erased name stay",
 		breaks: "the name stays in the state",
-		file:   "fsm/erase.go",
+		file:   "fsm/privacy_erase.go",
 		old:    "t.t.deleteAssignment(tn, r)",
 		new:    "_ = r",
 		test:   "TestScripts",
@@ -13,7 +13,7 @@ var erasureBugs = []bug{
 	{
 		name:   "erasure: a new pseudonym is not cached until its tail is written",
 		breaks: "one name gets two pseudonyms, and replicas differ",
-		file:   "fsm/pseudonym.go",
+		file:   "fsm/privacy_pseudonym.go",
 		old:    "	c.byKey[string(c.key)] = pseudonym\n",
 		new:    "",
 		test:   "TestPseudonymsDependOnTheLogAlone",
@@ -21,7 +21,7 @@ var erasureBugs = []bug{
 	{
 		name:   "erasure: a caller's ~17 is stored as it is",
 		breaks: "a caller's usage counts for somebody else",
-		file:   "fsm/pseudonym.go",
+		file:   "fsm/privacy_pseudonym.go",
 		old:    "!tn.Pseudonyms.covers(subject) && pseudonymNumber(value) == 0",
 		new:    "!tn.Pseudonyms.covers(subject)",
 		test:   "TestPseudonymsDependOnTheLogAlone",
@@ -29,7 +29,7 @@ var erasureBugs = []bug{
 	{
 		name:   "erasure: a correction looks for the budgets of a pseudonym",
 		breaks: "an end user's budget misses usage",
-		file:   "fsm/correct.go",
+		file:   "fsm/ledger_correction.go",
 		old:    "t.names(tn).Reveal(event)",
 		new:    "t.names(tn).Reveal(new(Event))",
 		test:   "TestACorrectionChargesTheBudgetOfTheNameBehindAPseudonym",

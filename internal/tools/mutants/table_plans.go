@@ -13,7 +13,7 @@ var planBugs = []bug{
 	{
 		name:   "plans: a call is decided while its entity is behind its plan",
 		breaks: "INV5: a cut of a plan with many customers does not count",
-		file:   "fsm/follow.go",
+		file:   "fsm/budget_default_apply.go",
 		old:    " || len(v.s.policySteps(tn, sp)) > 0)",
 		new:    ")",
 		test:   "TestAPlanOfVeryManyEntitiesAppliesToTheNextCall",

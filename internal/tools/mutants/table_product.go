@@ -41,7 +41,7 @@ var productBugs = []bug{
 	{
 		name:   "product: held room is carried over",
 		breaks: "the same room is spent in two periods",
-		file:   "fsm/carry.go",
+		file:   "fsm/budget_carry_over.go",
 		old:    "p.held = b.Held",
 		new:    "p.held = 0",
 		test:   "TestScripts",
@@ -50,7 +50,7 @@ var productBugs = []bug{
 	{
 		name:   "product: a forfeit takes running calls",
 		breaks: "a call counts twice",
-		file:   "fsm/forfeit.go",
+		file:   "fsm/lease_forfeit.go",
 		old:    "\tif old {\n",
 		new:    "\tif true {\n",
 		test:   "TestScripts",
@@ -77,7 +77,7 @@ var productBugs = []bug{
 	{
 		name:   "product: spent money is allocated",
 		breaks: "a spent rest is spent again, from another team's guarantee",
-		file:   "fsm/allocated_giving.go",
+		file:   "fsm/budget_allocation_check.go",
 		old:    "requested > available {",
 		new:    "requested > available && false {",
 		test:   "TestScripts",
@@ -86,7 +86,7 @@ var productBugs = []bug{
 	{
 		name:   "product: who writes a budget may allocate it from any pool",
 		breaks: "a project's admin takes the account's rest",
-		file:   "fsm/allocated_giving.go",
+		file:   "fsm/budget_allocation_check.go",
 		old:    "d.gives(next) && !d.mayDivide(next.pool)",
 		new:    "d.gives(next) && false",
 		test:   "TestScripts",
@@ -284,7 +284,7 @@ var productBugs = []bug{
 	{
 		name:   "product: a forfeit leaves a pool's rest as it is",
 		breaks: "a sibling uses up a guaranteed allocation",
-		file:   "fsm/forfeit.go",
+		file:   "fsm/lease_forfeit.go",
 		old:    "r != nil && b.Used > before",
 		new:    "r != nil && b.Used < before",
 		test:   "TestWhatAPoolLosesByAForfeitComesOutOfItsRest",
@@ -339,7 +339,7 @@ var productBugs = []bug{
 	{
 		name:   "credits: an event does not renew its budget first",
 		breaks: "this month's usage is paid by last month's allowance",
-		file:   "fsm/credit_time.go",
+		file:   "fsm/credit_renewal.go",
 		old:    "c != nil && min(c.Due, c.Month.End) <= t.s.now",
 		new:    "c != nil && min(c.Due, c.Month.End) <= t.s.now && t.cmd.Body.kind() != kindReconcile",
 		test:   "TestABudgetThatIsNeededRenewsBeforeItsTurn",

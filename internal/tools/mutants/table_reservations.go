@@ -29,7 +29,7 @@ var reservationBugs = []bug{
 	{
 		name:   "reservation: what it holds is carried over",
 		breaks: "the same room is spent in two periods",
-		file:   "fsm/carry.go",
+		file:   "fsm/budget_carry_over.go",
 		old:    "p.held = b.Held",
 		new:    "p.held = 0",
 		test:   "TestWhatIsHeldIsNotCarriedOver",
@@ -38,7 +38,7 @@ var reservationBugs = []bug{
 	{
 		name:   "reservation: a forfeit takes its row",
 		breaks: "a call counts twice",
-		file:   "fsm/forfeit.go",
+		file:   "fsm/lease_forfeit.go",
 		old:    "\tif old {\n",
 		new:    "\tif true {\n",
 		test:   "TestAForfeitCountsNoCallTwice",
@@ -47,7 +47,7 @@ var reservationBugs = []bug{
 	{
 		name:   "N13: an expiry ends a row that was extended",
 		breaks: "a running call loses its room",
-		file:   "fsm/holds.go",
+		file:   "fsm/reservation.go",
 		old:    "row.Expires > r.Expired:",
 		new:    "false:",
 		test:   "TestAnOriginThatIsCutOffDoesNotEndARowThatWasExtendedElsewhere",
@@ -64,7 +64,7 @@ var reservationBugs = []bug{
 	{
 		name:   "N14: a budget that is made hard waits for nobody",
 		breaks: "what nodes hold is given out again",
-		file:   "fsm/limit.go",
+		file:   "fsm/budget_change.go",
 		old:    "b.awaitHolds(uint32(t.index), t.roster)",
 		new:    "b.tighten(t.roster)",
 		test:   "TestABudgetThatIsMadeHardWaitsForWhatNodesHold",

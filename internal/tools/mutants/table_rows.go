@@ -1,11 +1,11 @@
 package main
 
-// rowBugs each remove a guard of fsm/holds.go.
+// rowBugs each remove a guard of fsm/reservation.go.
 var rowBugs = []bug{
 	{
 		name:   "row: own below zero",
 		breaks: "a lease grows out of nothing",
-		file:   "fsm/holds.go",
+		file:   "fsm/reservation.go",
 		old:    "a.Own < 0 || ",
 		new:    "",
 		test:   "TestMalformedHoldIsVoid",
@@ -13,7 +13,7 @@ var rowBugs = []bug{
 	{
 		name:   "row: own above the total",
 		breaks: "a hold escapes the check of the free pool",
-		file:   "fsm/holds.go",
+		file:   "fsm/reservation.go",
 		old:    "a.Own > a.Total || ",
 		new:    "",
 		test:   "TestMalformedHoldIsVoid",
@@ -21,7 +21,7 @@ var rowBugs = []bug{
 	{
 		name:   "row: a budget twice",
 		breaks: "it is checked once and taken twice",
-		file:   "fsm/holds.go",
+		file:   "fsm/reservation.go",
 		old:    "Compare(a.Budget) >= 0",
 		new:    "Compare(a.Budget) > 0",
 		test:   "TestMalformedHoldIsVoid",
@@ -29,7 +29,7 @@ var rowBugs = []bug{
 	{
 		name:   "row: no id",
 		breaks: "a row that nothing can end",
-		file:   "fsm/holds.go",
+		file:   "fsm/reservation.go",
 		old:    "h.Reservation != \"\" && ",
 		new:    "",
 		test:   "TestMalformedHoldIsVoid",
@@ -37,7 +37,7 @@ var rowBugs = []bug{
 	{
 		name:   "row: an id of any length",
 		breaks: "the state is not bounded",
-		file:   "fsm/holds.go",
+		file:   "fsm/reservation.go",
 		old:    "len(h.Reservation) <= MaxIDBytes && ",
 		new:    "",
 		test:   "TestMalformedHoldIsVoid",
@@ -45,7 +45,7 @@ var rowBugs = []bug{
 	{
 		name:   "row: any number of budgets",
 		breaks: "the state is not bounded",
-		file:   "fsm/holds.go",
+		file:   "fsm/reservation.go",
 		old:    " && len(h.Amounts) <= MaxHoldBudgets",
 		new:    "",
 		test:   "TestMalformedHoldIsVoid",
@@ -53,7 +53,7 @@ var rowBugs = []bug{
 	{
 		name:   "row: a hold before the upgrade",
 		breaks: "older programs cannot apply it",
-		file:   "fsm/holds.go",
+		file:   "fsm/reservation.go",
 		old:    "case !t.roster.Rows || !h.sound()",
 		new:    "case !h.sound()",
 		test:   "TestThereAreNoRowsBeforeVersion4",
@@ -61,7 +61,7 @@ var rowBugs = []bug{
 	{
 		name:   "row: a hold of no account",
 		breaks: "a row that belongs to nobody",
-		file:   "fsm/holds.go",
+		file:   "fsm/reservation.go",
 		old:    "t.s.liveAccount(h.Account) == nil || ",
 		new:    "",
 		test:   "TestMalformedHoldIsVoid",
@@ -69,7 +69,7 @@ var rowBugs = []bug{
 	{
 		name:   "row: another node grows it",
 		breaks: "its origin no longer ends it",
-		file:   "fsm/holds.go",
+		file:   "fsm/reservation.go",
 		old:    " || row.Node != n && (row.Caller == \"\" || h.Caller == \"\"):",
 		new:    ":",
 		test:   "TestOnlyItsNodeGrowsOrEndsARow",
@@ -77,7 +77,7 @@ var rowBugs = []bug{
 	{
 		name:   "row: another account grows it",
 		breaks: "its event no longer ends it",
-		file:   "fsm/holds.go",
+		file:   "fsm/reservation.go",
 		old:    "case row.Account != h.Account || ",
 		new:    "case ",
 		test:   "TestAnAccountReachesNoRowAndNoBudgetOfAnother",
@@ -85,7 +85,7 @@ var rowBugs = []bug{
 	{
 		name:   "row: a late hold makes it again",
 		breaks: "INV7: room stays held after its end",
-		file:   "fsm/holds.go",
+		file:   "fsm/reservation.go",
 		old:    "return HoldOver, t.hasEnded(h.Account, h.Reservation)",
 		new:    "return HoldOver, false",
 		test:   "TestMarkerVoidsALateHold",
@@ -93,7 +93,7 @@ var rowBugs = []bug{
 	{
 		name:   "row: a short hold takes its room",
 		breaks: "INV1: more is held than the limit",
-		file:   "fsm/holds.go",
+		file:   "fsm/reservation.go",
 		old:    "if answer.Hold != HoldDone {",
 		new:    "if answer.Hold == HoldVoid {",
 		test:   "TestHoldTakesOfAllItsBudgetsOrOfNone",
@@ -101,7 +101,7 @@ var rowBugs = []bug{
 	{
 		name:   "row: an older hold shortens it",
 		breaks: "it ends while its caller works",
-		file:   "fsm/holds.go",
+		file:   "fsm/reservation.go",
 		old:    "max(row.Expires, h.Expires)",
 		new:    "h.Expires",
 		test:   "TestHoldsMayBeRepeatedAndOvertaken",
@@ -109,7 +109,7 @@ var rowBugs = []bug{
 	{
 		name:   "row: an older hold shrinks it",
 		breaks: "it is smaller than its caller was told",
-		file:   "fsm/holds.go",
+		file:   "fsm/reservation.go",
 		old:    " || x.more <= 0 {",
 		new:    " {",
 		test:   "TestHoldsMayBeRepeatedAndOvertaken",
@@ -117,7 +117,7 @@ var rowBugs = []bug{
 	{
 		name:   "row: it changes in place",
 		breaks: "readers see it change",
-		file:   "fsm/holds.go",
+		file:   "fsm/reservation.go",
 		old:    "h.Expires), slices.Clone(row.Holds)",
 		new:    "h.Expires), row.Holds",
 		test:   "TestARowThatWasHandedOutNeverChanges",
@@ -125,7 +125,7 @@ var rowBugs = []bug{
 	{
 		name:   "row: it is not stored",
 		breaks: "a restart frees its room",
-		file:   "fsm/holds.go",
+		file:   "fsm/reservation.go",
 		old:    "\tt.put(heldKey(row.ID), row)\n",
 		new:    "",
 		test:   "TestRowsAndMarkersAreInSnapshotsAndSurviveReopening",
@@ -133,7 +133,7 @@ var rowBugs = []bug{
 	{
 		name:   "row: it holds a budget of another account",
 		breaks: "one tenant blocks another",
-		file:   "fsm/holds.go",
+		file:   "fsm/reservation.go",
 		old:    "r.account() != h.Account || ",
 		new:    "",
 		test:   "TestAnAccountReachesNoRowAndNoBudgetOfAnother",
@@ -141,7 +141,7 @@ var rowBugs = []bug{
 	{
 		name:   "row: own leaves the lease again",
 		breaks: "a growth takes room that others hold",
-		file:   "fsm/holds.go",
+		file:   "fsm/reservation.go",
 		old:    "\t\t\ta.Own = 0\n",
 		new:    "",
 		test:   "TestOwnLeavesTheLeaseOnce",
@@ -149,7 +149,7 @@ var rowBugs = []bug{
 	{
 		name:   "row: a period far ahead",
 		breaks: "a wrong clock makes budgets of any time",
-		file:   "fsm/holds.go",
+		file:   "fsm/reservation.go",
 		old:    "if a.Own == 0 && a.Budget.Start >",
 		new:    "if false && a.Budget.Start >",
 		test:   "TestHoldInAPeriodFarAheadIsShortUnlessItIsOwn",
@@ -157,7 +157,7 @@ var rowBugs = []bug{
 	{
 		name:   "row: own is refused in a period far ahead",
 		breaks: "a reservation cannot move",
-		file:   "fsm/holds.go",
+		file:   "fsm/reservation.go",
 		old:    "if a.Own == 0 && a.Budget.Start >",
 		new:    "if a.Budget.Start >",
 		test:   "TestHoldInAPeriodFarAheadIsShortUnlessItIsOwn",
@@ -165,7 +165,7 @@ var rowBugs = []bug{
 	{
 		name:   "row: a period that does not exist is skipped",
 		breaks: "the caller believes in room that nothing holds",
-		file:   "fsm/holds.go",
+		file:   "fsm/reservation.go",
 		old:    "x.b == nil {\n\t\t\treturn nil, Grant{}",
 		new:    "x.b == nil {\n\t\t\tcontinue",
 		test:   "TestMalformedHoldIsVoid",
@@ -173,7 +173,7 @@ var rowBugs = []bug{
 	{
 		name:   "row: own is not bounded by the lease",
 		breaks: "a lease falls below zero",
-		file:   "fsm/holds.go",
+		file:   "fsm/reservation.go",
 		old:    "min(a.Own, x.b.LeaseOf(n))",
 		new:    "a.Own",
 		test:   "TestOwnBeyondTheLeaseCountsAgainstWhatIsFree",
@@ -181,7 +181,7 @@ var rowBugs = []bug{
 	{
 		name:   "row: a soft budget refuses",
 		breaks: "a false refusal",
-		file:   "fsm/holds.go",
+		file:   "fsm/reservation.go",
 		old:    "if x.b.Leased && x.more > a.Own",
 		new:    "if x.more > a.Own",
 		test:   "TestBudgetThatBecomesHardKnowsWhatRowsHold",
@@ -189,7 +189,7 @@ var rowBugs = []bug{
 	{
 		name:   "row: own is refused",
 		breaks: "a reservation cannot move after its limit was cut",
-		file:   "fsm/holds.go",
+		file:   "fsm/reservation.go",
 		old:    " && x.more > a.Own",
 		new:    "",
 		test:   "TestOwnIsNeverRefusedButWhatExceedsItIs",
@@ -197,7 +197,7 @@ var rowBugs = []bug{
 	{
 		name:   "row: one more than is free",
 		breaks: "INV1: more is held than the limit",
-		file:   "fsm/holds.go",
+		file:   "fsm/reservation.go",
 		old:    "<= x.b.Free() &&",
 		new:    "<= x.b.Free()+1 &&",
 		test:   "TestHoldTakesWhatIsFreeAndNoMore",
@@ -205,7 +205,7 @@ var rowBugs = []bug{
 	{
 		name:   "row: a short budget does not become tight",
 		breaks: "its leases never come back",
-		file:   "fsm/holds.go",
+		file:   "fsm/reservation.go",
 		old:    "\t\t\tx.b.tighten(t.roster)\n",
 		new:    "",
 		test:   "TestHoldTakesWhatIsFreeAndNoMore",
@@ -213,7 +213,7 @@ var rowBugs = []bug{
 	{
 		name:   "row: own stays on the lease",
 		breaks: "it counts twice",
-		file:   "fsm/holds.go",
+		file:   "fsm/reservation.go",
 		old:    "\tx.b.addLease(n, -x.fromLease)\n",
 		new:    "",
 		test:   "TestOwnLeavesTheLeaseOnce",
@@ -221,7 +221,7 @@ var rowBugs = []bug{
 	{
 		name:   "row: an overcommitted budget does not become tight",
 		breaks: "every node holds back the excess for ever",
-		file:   "fsm/holds.go",
+		file:   "fsm/reservation.go",
 		old:    "x.b.tightenIfOver(t.roster)",
 		new:    "",
 		test:   "TestBudgetThatBecomesHardKnowsWhatRowsHold",
@@ -229,7 +229,7 @@ var rowBugs = []bug{
 	{
 		name:   "row: an end before the upgrade",
 		breaks: "older programs write other bytes",
-		file:   "fsm/holds.go",
+		file:   "fsm/reservation.go",
 		old:    "!t.roster.Rows || len(r.Ends)",
 		new:    "len(r.Ends)",
 		test:   "TestThereAreNoRowsBeforeVersion4",
@@ -237,7 +237,7 @@ var rowBugs = []bug{
 	{
 		name:   "row: another node ends it",
 		breaks: "a caller works under room that is given out again",
-		file:   "fsm/holds.go",
+		file:   "fsm/reservation.go",
 		old:    "case row != nil && row.Node != n && (t.s",
 		new:    "case row != nil && n == 0 && (t.s",
 		test:   "TestOnlyItsNodeGrowsOrEndsARow",
@@ -245,7 +245,7 @@ var rowBugs = []bug{
 	{
 		name:   "row: an end leaves no marker",
 		breaks: "INV7: a late hold makes the row again",
-		file:   "fsm/holds.go",
+		file:   "fsm/reservation.go",
 		old:    "\tt.markEnded(account, id)\n",
 		new:    "",
 		test:   "TestMarkerVoidsALateHold",
@@ -253,7 +253,7 @@ var rowBugs = []bug{
 	{
 		name:   "row: another account ends it",
 		breaks: "one tenant frees what another holds",
-		file:   "fsm/holds.go",
+		file:   "fsm/reservation.go",
 		old:    "row == nil || row.Account != account",
 		new:    "row == nil",
 		test:   "TestAnAccountReachesNoRowAndNoBudgetOfAnother",
@@ -261,7 +261,7 @@ var rowBugs = []bug{
 	{
 		name:   "row: an end frees nothing",
 		breaks: "INV6: the room is lost",
-		file:   "fsm/holds.go",
+		file:   "fsm/reservation.go",
 		old:    "b.Held = max(0, b.Held-amount)",
 		new:    "_ = amount",
 		test:   "TestEndFreesTheRowOnce",
@@ -269,7 +269,7 @@ var rowBugs = []bug{
 	{
 		name:   "row: an end is not stored",
 		breaks: "a restart brings the row back",
-		file:   "fsm/holds.go",
+		file:   "fsm/reservation.go",
 		old:    "\tt.del(heldKey(id))\n",
 		new:    "",
 		test:   "TestRowsAndMarkersAreInSnapshotsAndSurviveReopening",
@@ -277,7 +277,7 @@ var rowBugs = []bug{
 	{
 		name:   "row: a lost node's are not charged",
 		breaks: "what its callers have spent is spent again",
-		file:   "fsm/holds.go",
+		file:   "fsm/reservation.go",
 		old:    "\t\tif charge {",
 		new:    "\t\tif false {",
 		test:   "TestForfeitEndsTheRowsOfTheLostNode",
@@ -285,7 +285,7 @@ var rowBugs = []bug{
 	{
 		name:   "row: those of a member are orphans",
 		breaks: "a row ends while its event waits in an outbox",
-		file:   "fsm/holds.go",
+		file:   "fsm/reservation.go",
 		old:    " && removed != 0 && now",
 		new:    " && now",
 		test:   "TestRowOfARemovedNodeEndsAfterItsExpiryAndTheRemoval",
@@ -293,7 +293,7 @@ var rowBugs = []bug{
 	{
 		name:   "row: orphans end before they expire",
 		breaks: "a caller works under room that is given out again",
-		file:   "fsm/holds.go",
+		file:   "fsm/reservation.go",
 		old:    "max(row.Expires, removed)",
 		new:    "removed",
 		test:   "TestRowOfARemovedNodeEndsAfterItsExpiryAndTheRemoval",
@@ -301,7 +301,7 @@ var rowBugs = []bug{
 	{
 		name:   "row: orphans end at the removal",
 		breaks: "an event on its way finds the room given out again",
-		file:   "fsm/holds.go",
+		file:   "fsm/reservation.go",
 		old:    "max(row.Expires, removed)",
 		new:    "row.Expires",
 		test:   "TestRowOfARemovedNodeEndsAfterItsExpiryAndTheRemoval",
@@ -309,7 +309,7 @@ var rowBugs = []bug{
 	{
 		name:   "row: an end with an id of any length",
 		breaks: "the state is not bounded",
-		file:   "fsm/holds.go",
+		file:   "fsm/reservation.go",
 		old:    " || len(r.Ends) > MaxIDBytes",
 		new:    "",
 		test:   "TestEndFreesTheRowOnce",
@@ -317,7 +317,7 @@ var rowBugs = []bug{
 	{
 		name:   "row: a hold of a budget that is deleted",
 		breaks: "the replica crashes",
-		file:   "fsm/holds.go",
+		file:   "fsm/reservation.go",
 		old:    "if r == nil || r.account()",
 		new:    "if r.account()",
 		test:   "TestRowOutlivesABudgetThatIsDeleted",
@@ -325,7 +325,7 @@ var rowBugs = []bug{
 	{
 		name:   "row: an end frees a budget that is deleted",
 		breaks: "the replica crashes",
-		file:   "fsm/holds.go",
+		file:   "fsm/reservation.go",
 		old:    "h.Budget.Assignment); r != nil {",
 		new:    "h.Budget.Assignment); true {",
 		test:   "TestRowOutlivesABudgetThatIsDeleted",
@@ -333,7 +333,7 @@ var rowBugs = []bug{
 	{
 		name:   "row: a lost node's are charged to soft budgets",
 		breaks: "usage that nobody reported counts where nothing is at stake",
-		file:   "fsm/holds.go",
+		file:   "fsm/reservation.go",
 		old:    "if b.Leased { // also",
 		new:    "if true { // also",
 		test:   "TestForfeitEndsTheRowsOfTheLostNode",
@@ -341,7 +341,7 @@ var rowBugs = []bug{
 	{
 		name:   "row: a lost node's are freed in periods that are over",
 		breaks: "a reservation that grows there spends their room again",
-		file:   "fsm/holds.go",
+		file:   "fsm/reservation.go",
 		old:    "if b.Leased { // also",
 		new:    "if b.Leased && b.end > t.s.now { // also",
 		test:   "TestAForfeitedRowIsChargedInAPeriodThatHasEnded",

@@ -30,7 +30,7 @@ var shortcutBugs = []bug{
 	{
 		name:   "shortcut: an unwritten event counts after a restart",
 		breaks: "the new boot has given out the lease that it draws on",
-		file:   "fsm/reconcile.go",
+		file:   "fsm/lease_reconcile.go",
 		old:    "p.Fenced && (n == nil || p.Boot != n.Boot)",
 		new:    "p.Fenced && n == nil",
 		test:   "TestAnUnwrittenEventDoesNotDrawOnTheLeaseOfALaterBoot",

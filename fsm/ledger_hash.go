@@ -64,7 +64,7 @@ type ledgerMark struct {
 	Retention Retention `msgpack:"r"`
 	Exported  uint64    `msgpack:"e,omitempty"` // lines up to this one were acknowledged as exported
 
-	Sealed  uint64 `msgpack:"s,omitempty"` // lines up to this one are in segments; see seal.go
+	Sealed  uint64 `msgpack:"s,omitempty"` // lines up to this one are in segments; see ledger_seal.go
 	Evicted uint64 `msgpack:"v,omitempty"` // lines up to this one have left the store
 
 	Filtered uint64 `msgpack:"f,omitempty"` // the first line whose block has a filter; 0: none. See ledger_filter.go
@@ -72,9 +72,9 @@ type ledgerMark struct {
 	Forgotten   uint64 `msgpack:"g,omitempty"` // the IDs of events up to this line may have left the store; see event_ids.go
 	ForgottenAt int64  `msgpack:"t,omitempty"` // the latest time of such an event, Unix milliseconds
 
-	PrunedBefore int64 `msgpack:"p,omitempty"` // budgets of periods before this time may be gone; see prune.go
+	PrunedBefore int64 `msgpack:"p,omitempty"` // budgets of periods before this time may be gone; see store_prune.go
 
-	WriteOffs []WriteOff `msgpack:"w,omitempty"` // ascending, and no two adjacent; see write_off.go
+	WriteOffs []WriteOff `msgpack:"w,omitempty"` // ascending, and no two adjacent; see ledger_write_off.go
 	Closed    []timeSpan `msgpack:"x,omitempty"` // the times of written-off events whose IDs had left the store; "c" is legacyMark's
 }
 

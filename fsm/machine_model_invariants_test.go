@@ -1,6 +1,6 @@
 package fsm
 
-// This file says what the rules of model_test.go must never break, whatever the
+// This file says what the rules of machine_model_test.go must never break, whatever the
 // order of commands. The driver compares a Machine's budgets before and after every
 // command; how the commands work plays no part in it.
 //

@@ -20,7 +20,7 @@ import (
 )
 
 func TestEveryTableHasARuleForPurging(t *testing.T) {
-	file, err := parser.ParseFile(gotoken.NewFileSet(), "tables.go", nil, 0)
+	file, err := parser.ParseFile(gotoken.NewFileSet(), "store_tables.go", nil, 0)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -10,13 +10,13 @@ import (
 // with a NUL. So "a" sorts before "ab", and the range of one account is exact. An event id and a
 // reservation id may have any byte, so they come last.
 //
-//	0x01 name                       meta: "format" (bare number), "applied" (see appliedMark), "counters", "version" (see legacy.go)
+//	0x01 name                       meta: "format" (bare number), "applied" (see appliedMark), "counters", "version" (see store_legacy.go)
 //	's'                             settings
 //	'n' node u16                    node
 //	'X'                             the latest request for a scrub, and each node's progress (see scrub.go)
 //	'f' node u16                    releases seen of the node's present boot
 //	'a' account                     account
-//	'T' account                     its deletion, and in the end its tombstone (see delete_account.go)
+//	'T' account                     its deletion, and in the end its tombstone (see account_delete.go)
 //	'e' account NUL entity          entity
 //	'y' type                        entity type
 //	'c' capability                  capability (built-in ones are not stored)
@@ -36,11 +36,11 @@ import (
 //	'u' seq u64                     audit entry
 //	'U' account NUL seq u64         number of the audit entry that is this one of the account's own
 //	'l' account NUL seq u64         ledger line
-//	'h' account                     ledger mark: where the chain of its lines begins (see chain.go), how long they are kept and how far they are gone (see retain.go)
-//	'G' account NUL seq u64         segment that ends with this line (see seal.go); without an account: file of rows
-//	'H' 'f' last key, number u64    file of rows, by the last key that it has (see seal_rows.go)
+//	'h' account                     ledger mark: where the chain of its lines begins (see ledger_hash.go), how long they are kept and how far they are gone (see ledger_retention.go)
+//	'G' account NUL seq u64         segment that ends with this line (see ledger_seal.go); without an account: file of rows
+//	'H' 'f' last key, number u64    file of rows, by the last key that it has (see ledger_seal_rows.go)
 //	'H' 't' account                 the latest sealed entry of the account's audit trail
-//	'H' 'x' time u64, key           row that is deleted at this time: nothing (see prune.go)
+//	'H' 'x' time u64, key           row that is deleted at this time: nothing (see store_prune.go)
 //	'd' account NUL dimension u8, value, NUL, block u64   block of the ledger that has a line with the value: nothing (see ledger_index.go)
 //	'F' account NUL block u64       filter of a block of the ledger: hashes u32 (see ledger_filter.go)
 //	'z' account NUL level u8, stride u64   times of the lines of a stride of the ledger
@@ -50,17 +50,17 @@ import (
 //	'q' slot u16                    command memory: a ring of the latest outcomes
 //	'x' account NUL seq u64, seq u64   the second of these ledger lines corrects the first
 //	'k' account NUL correction-id   correction: its hash and ledger sequence
-//	'w' account NUL bucket u8, dimension u8, start i64, value, NUL 0x01, model   rollup (see rollup.go)
+//	'w' account NUL bucket u8, dimension u8, start i64, value, NUL 0x01, model   rollup (see ledger_rollup.go)
 //	'm' account NUL from i64         head of the statement of the month that begins then
 //	'o' account NUL from i64         rows of that statement
 //	'p' account                     invoice settings
 //	'A' account NUL seq u64         alert
-//	'~' account NUL subject:value   number of the pseudonym of a name (see pseudonym.go)
+//	'~' account NUL subject:value   number of the pseudonym of a name (see privacy_pseudonym.go)
 //	'N' account NUL number u64      the name of that pseudonym, as subject:value
 //	'E' account                     the highest number of a pseudonym
 //	'M' module u8, key              row of a module
 //
-// Values are a version byte and msgpack, except where noted. Each table has a rule in purge_rules.go.
+// Values are a version byte and msgpack, except where noted. Each table has a rule in account_purge_rules.go.
 const (
 	tableMeta         = 0x01
 	tableSettings     = 's'

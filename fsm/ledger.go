@@ -117,7 +117,7 @@ func (l *Ledger) LinesOf(s *Segment, f *LedgerFilter, visit ShareFunc) error {
 // SumDimension is what the stored sums are kept by.
 type SumDimension byte
 
-// The dimensions; see rollup.go.
+// The dimensions; see ledger_rollup.go.
 const (
 	SumByEntity  SumDimension = dimEntity
 	SumByType    SumDimension = dimType

@@ -7,7 +7,7 @@ import (
 )
 
 // Default gives budgets to each entity of a type below Under, or to each value of a subject in calls that
-// pass through Under. It is never changed in place. follow.go says how they get them.
+// pass through Under. It is never changed in place. budget_default_apply.go says how they get them.
 type Default struct {
 	Account   string       `msgpack:"account"`
 	ID        string       `msgpack:"id"`

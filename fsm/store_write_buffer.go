@@ -26,7 +26,7 @@ import (
 type tail struct {
 	db      *pebble.DB
 	batch   *pebble.Batch // nil: the tail is empty
-	copy    *pebble.DB    // gets every commit too; nil: the store is not being rewritten (rewrite.go)
+	copy    *pebble.DB    // gets every commit too; nil: the store is not being rewritten (store_scrub.go)
 	indexed bool          // batch is indexed: reads see it, and it has everything but budgets and sums
 
 	rows *pebble.Batch // rows of stored budgets that stay seeds; batch is written after them; nil: none

@@ -17,7 +17,7 @@ import (
 // raise ends exactly where the period begins.
 //
 // The beginning and the end of a raise are changes of a limit: what nodes may already give out by
-// the old limit is stored first (see limit.go). The end is decided by the log's time, in the first
+// the old limit is stored first (see budget_change.go). The end is decided by the log's time, in the first
 // entry that carries that time or a later one. If no other entry comes, the leader proposes a Tick.
 
 // Raise is one raise of an assignment.

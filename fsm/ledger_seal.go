@@ -20,7 +20,7 @@ import (
 // Evicted is the end of a block, and never the last line. So the store always has what the next line is
 // chained and indexed from.
 //
-// Applying never reads a segment. A command that needs sealed lines carries them (history_command.go).
+// Applying never reads a segment. A command that needs sealed lines carries them (ledger_history_command.go).
 
 // Segment is an entry of the replicated list of segments.
 type Segment struct {
@@ -34,7 +34,7 @@ type Segment struct {
 
 	Digests []StatementDigest `msgpack:"d,omitempty"`
 
-	WrittenOff bool `msgpack:"w,omitempty"` // its file is lost for good; see write_off.go
+	WrittenOff bool `msgpack:"w,omitempty"` // its file is lost for good; see ledger_write_off.go
 }
 
 // ArchiveMark says where a cluster has put a file. A restored cluster has another ID, so it checks every file again.

@@ -12,8 +12,8 @@ import (
 // Maps, no store, no encoding, no cache: everything is found by looking at all of it.
 //
 // A command of this file is obeyed by every replica at its place in the log. The
-// promises that it has to keep are in model_invariants_test.go and are checked after
-// every command; property_test.go draws the commands and holds a Machine to the
+// promises that it has to keep are in machine_model_invariants_test.go and are checked after
+// every command; machine_property_test.go draws the commands and holds a Machine to the
 // model. Package fsm/spec explores the lease protocol together with what nodes do.
 
 // model is the replicated state.
@@ -28,9 +28,9 @@ type model struct {
 	events      map[string]bool            // ids that were settled
 	released    map[modelRelease]bool      // releases that were applied
 	version4    bool                       // reservations may be rows, and a budget that runs low is tight instead of having a holder
-	rows        map[string]*modelRow       // see model_rows_test.go
+	rows        map[string]*modelRow       // see machine_model_rows_test.go
 	ended       map[string]int64           // when a reservation last ended
-	did         map[BudgetKey]*deed        // by the command under way; see model_invariants_test.go
+	did         map[BudgetKey]*deed        // by the command under way; see machine_model_invariants_test.go
 }
 
 // modelNode is a member, or was one until removed (0: it is one).
@@ -134,7 +134,7 @@ type modelBudget struct {
 	gen     uint32            // counts changes of holder
 	acks    map[NodeNum]bool  // nodes that gave up what they had in this gen
 
-	highest int64          // used has been this high; see model_alerts_test.go
+	highest int64          // used has been this high; see machine_model_alerts_test.go
 	told    map[int64]bool // limits at which people heard that it is exhausted
 	paced   bool           // they heard of its pace
 }

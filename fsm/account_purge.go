@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// A purge deletes all that the state has of an account. It follows a list of rules (purge_rules.go, then each
+// A purge deletes all that the state has of an account. It follows a list of rules (account_purge_rules.go, then each
 // module's), a bounded part in each entry. The account's Deletion says where the next entry goes on, so any leader can.
 //
 // Invariants:

@@ -25,7 +25,7 @@ type txn struct {
 	changedPools map[uint64]bool // by number; see recountRests
 
 	clockBefore int64 // the log's clock before this entry
-	legacy      bool  // the first release wrote the entry; see legacy.go
+	legacy      bool  // the first release wrote the entry; see store_legacy.go
 	unaudited   bool  // the audit trail takes no entry for now; see applyErase
 }
 

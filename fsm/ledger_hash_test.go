@@ -107,7 +107,7 @@ func fullLine() Line {
 	}
 }
 
-// A hash computed by hand from the form that chain.go documents; it never changes.
+// A hash computed by hand from the form that ledger_hash.go documents; it never changes.
 func TestChainHashIsThatOfTheDocumentedForm(t *testing.T) {
 	l := fullLine()
 	const want = "3bc13c98fa3e3cd97e8d2c6d2007590e2bb763a991183ed880d60bf764f2c319"

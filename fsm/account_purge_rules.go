@@ -9,7 +9,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm/segment"
 )
 
-// coreRules has a rule for each table of tables.go; a test fails if one has none. Their order is that of the purge.
+// coreRules has a rule for each table of store_tables.go; a test fails if one has none. Their order is that of the purge.
 func coreRules() []PurgeRule {
 	rows := func(key ...byte) string { return string(key) }
 	return []PurgeRule{

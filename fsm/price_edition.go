@@ -12,8 +12,8 @@ import (
 )
 
 // The price book has three layers: overrides, imported prices and the built-in catalog. Imports are
-// numbered as versions (prices.go). Changes of the other two layers are numbered as revisions
-// (prices_revision.go), so that they neither copy the imported map nor shift its numbers. A ledger
+// numbered as versions (price.go). Changes of the other two layers are numbered as revisions
+// (price_revision.go), so that they neither copy the imported map nor shift its numbers. A ledger
 // line names one of each; with its time they say exactly which prices it was priced by.
 
 // PriceEdition says what the price book has during a time.

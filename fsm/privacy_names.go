@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// Names translates between one account's names and what its history stores; see pseudonym.go. A pseudonym whose
+// Names translates between one account's names and what its history stores; see privacy_pseudonym.go. A pseudonym whose
 // name was erased stays as it is. Names is for one request and one goroutine, and must not be used inside a View.
 type Names struct {
 	account string

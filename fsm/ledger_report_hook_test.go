@@ -2,7 +2,7 @@ package fsm
 
 import "context"
 
-// NewUsageSource is set by report_test.go to package report, which the tests of this package cannot import.
+// NewUsageSource is set by ledger_report_test.go to package report, which the tests of this package cannot import.
 // With stored, the source has only the stored sums.
 var NewUsageSource func(m *Machine, q UsageQuery, stored bool) func(UsageQuery) ([]UsageRow, string, error)
 

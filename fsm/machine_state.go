@@ -45,7 +45,7 @@ type state struct {
 	auditHash [32]byte
 	trails    map[string]trailEnd // by account; one that is missing is read from the store
 
-	sealedRows uint64 // how many rows have left the store; see seal_rows.go
+	sealedRows uint64 // how many rows have left the store; see ledger_seal_rows.go
 
 	memory memory
 
@@ -78,14 +78,14 @@ type scratch struct {
 // tenant is an account with its tree.
 type tenant struct {
 	Account
-	purging   bool // see delete_account.go
+	purging   bool // see account_delete.go
 	entities  map[string]*treeNode
 	order     byID // all entities, by id
 	names     runFilters
 	orphans   []*treeNode        // entities whose parent comes later in the same command; empty between entries
 	carved    carved             // the allocated assignments
-	given     map[meter]*given   // sums over these since the last change of the tree; see allocated_sum.go
-	rests     map[uint64]*record // by the number of their pool; see allocated_rest.go
+	given     map[meter]*given   // sums over these since the last change of the tree; see budget_allocation_sum.go
+	rests     map[uint64]*record // by the number of their pool; see budget_allocation_guarantee.go
 	moves     uint64             // number of moves since the state was loaded; see Machine.Rows
 	defaults  defaults
 	pools     pools

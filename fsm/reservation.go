@@ -12,7 +12,7 @@ import (
 //
 //	INV6  A budget's Held is the sum of what the rows hold of it. It grows only out of Free, or out of the
 //	      lease that covered the amount before.
-//	INV7  A reservation that has ended never gets a row again: every end leaves a marker (ended.go).
+//	INV7  A reservation that has ended never gets a row again: every end leaves a marker (reservation_ended.go).
 //	INV8  A complete row changes only by a Hold that was computed from the row as it is. So of two nodes that
 //	      grow it at once, one has to start again, and no growth is lost.
 

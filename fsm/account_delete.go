@@ -10,7 +10,7 @@ import (
 // An account is closed in stages. Only the first can be undone.
 //
 //	scheduled   DeleteAccount: it stays frozen and whole, and its events are still recorded
-//	purging     the first PurgeAccount: no command, event or view finds it any more; its rows go (purge.go)
+//	purging     the first PurgeAccount: no command, event or view finds it any more; its rows go (account_purge.go)
 //	purged      the last PurgeAccount: a tombstone is left, which keeps the id from being used again
 
 // The bounds and the default of the time in which a deletion can be undone.

@@ -20,7 +20,7 @@ const (
 )
 
 // formats has the numbers that each version writes to disk. A number is never used twice: log
-// formats 2, 3 and 5 belong to the first release (legacy.go).
+// formats 2, 3 and 5 belong to the first release (store_legacy.go).
 var formats = [LatestVersion + 1]struct {
 	log   byte   // second byte of an entry
 	store uint32 // of a state directory and a backup
