@@ -120,7 +120,7 @@ func (e *Enforcer) knownAs(ev *fsm.Event) (fsm.EventOutcome, error) {
 }
 
 // mayIngest returns why this node can take no event, or nil. A node without a leader takes events,
-// even before its boot has begun: see early.go.
+// even before its boot has begun: see ingest_early.go.
 func (e *Enforcer) mayIngest() error {
 	if e.removed.Load() {
 		return errRemoved
@@ -287,7 +287,7 @@ type recording struct {
 
 // record accepts events on this node. Each id is claimed and looked up in the ledger, the event is
 // charged against this node's room, and all are written to the outbox together, unless the log has them
-// before the answer (unwritten.go). Errors: ErrUnavailable.
+// before the answer (outbox_bypass.go). Errors: ErrUnavailable.
 func (e *Enforcer) record(ctx context.Context, items []*IngestItem, admitted *admission, quorum bool) error {
 	if len(items) == 0 {
 		return nil

@@ -41,7 +41,7 @@ type reservation struct {
 	fixed    bool   // it is from before Version4, and held by another node than made it. It never changes
 	outgrown bool   // its row has more than the journal knew, so caller may be too small a base for a growth
 	closed   bool   // the log has ended it; see awaitsOwn
-	lapsed   bool   // its time has come, and its event (on_expiry) is to settle it; see lapse.go
+	lapsed   bool   // its time has come, and its event (on_expiry) is to settle it; see reservation_expiry_event.go
 	changing bool   // a request is changing the reservation's end or holds; there is one at a time
 }
 

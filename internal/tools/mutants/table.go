@@ -34,7 +34,7 @@ var coreBugs = []bug{
 	{
 		name:   "barrier: admit before the boot is applied",
 		breaks: "N6: a release of the boot before may still take what the new boot gives out",
-		file:   "enforcer/applied.go",
+		file:   "enforcer/lease_applied.go",
 		old:    "if e.roster.Load().self.Boot != e.boot.Load() {",
 		new:    "if false {",
 		test:   "TestNothingIsDecidedBeforeTheBootIsApplied",
@@ -58,7 +58,7 @@ var coreBugs = []bug{
 	{
 		name:   "journal: answer before the write",
 		breaks: "a reservation that was answered is gone after a crash, and what it held is granted again",
-		file:   "enforcer/reserve.go",
+		file:   "enforcer/reservation_create.go",
 		old:    "if err := e.journal.Reserve(rec); err != nil {",
 		new:    "if err := e.journal.Reserve(rec); err != nil && false {",
 		test:   "TestAReservationIsAnsweredOnlyOnceItIsInTheJournal",
@@ -66,7 +66,7 @@ var coreBugs = []bug{
 	{
 		name:   "grow: answered and not written",
 		breaks: "N1: after a crash a call has less than it was told, and the rest is given out again",
-		file:   "enforcer/grow.go",
+		file:   "enforcer/reservation_extend.go",
 		old:    "if err := e.journal.Grow(&rec); err != nil {",
 		new:    "if err := error(nil); err != nil {",
 		test:   "TestWhatAHoldHasGrownByOutlivesTheProcess",
@@ -74,7 +74,7 @@ var coreBugs = []bug{
 	{
 		name:   "grow: a step counts as often as it comes",
 		breaks: "a repeat after a lost answer holds twice as much",
-		file:   "enforcer/grow.go",
+		file:   "enforcer/reservation_extend.go",
 		old:    "(req.Step == 0 || req.Step > g.was.Step)",
 		new:    "true",
 		test:   "TestAHoldGrowsAsFarAsThereIsRoom",
@@ -154,7 +154,7 @@ var coreBugs = []bug{
 	{
 		name:   "fresh: a leader is heard, so all is known",
 		breaks: "after a partition the leader answers before the missed entries come",
-		file:   "enforcer/fresh.go",
+		file:   "enforcer/node_freshness.go",
 		old:    "	if applied >= commit {",
 		new:    "	if true {",
 		test:   "TestANodeThatHearsTheLeaderAndIsBehindIsStale",
@@ -170,7 +170,7 @@ var coreBugs = []bug{
 	{
 		name:   "fresh: an answer has no age",
 		breaks: "a deposed leader vouches for entries that it does not know",
-		file:   "enforcer/agent.go",
+		file:   "enforcer/lease_agent.go",
 		old:    "sent.Add(-reply.Age)",
 		new:    "sent",
 		test:   "TestAnAnswerIsAsOldAsItsLeadersProof",
@@ -186,7 +186,7 @@ var coreBugs = []bug{
 	{
 		name:   "over: the watermark passes by the clock",
 		breaks: "N8: a reservation that a crash made the node forget may have been settled elsewhere",
-		file:   "enforcer/resume.go",
+		file:   "enforcer/node_resume.go",
 		old:    "min(now, e.c.Wall(e.fresh.moment())) >= from",
 		new:    "now >= from",
 		test:   "TestWhatWasForgottenIsRoomOnlyOnceTheLogUpToTheWatermarkIsSeen",
@@ -194,7 +194,7 @@ var coreBugs = []bug{
 	{
 		name:   "seeds: an ask that was granted nothing is forgotten",
 		breaks: "a small budget whose first calls are long makes 3,000 log entries a second",
-		file:   "enforcer/agent.go",
+		file:   "enforcer/lease_agent.go",
 		old:    "s.barren >= s.Index(),",
 		new:    "false,",
 		test:   "TestAnAskThatBringsNothingIsNotRepeated",
@@ -218,7 +218,7 @@ var coreBugs = []bug{
 	{
 		name:   "seeds: an open budget is asked again at once",
 		breaks: "a call of a period that has not begun by the log's time makes 5,000 log entries a second",
-		file:   "enforcer/want.go",
+		file:   "enforcer/lease_demand.go",
 		old:    "if n.open && n.barren && n.urgent {",
 		new:    "if false {",
 		test:   "TestAsksAreForWhatWaitsAndForWhatIsLow",
@@ -234,7 +234,7 @@ var coreBugs = []bug{
 	{
 		name:   "seeds: an ask that was granted nothing is repeated at once",
 		breaks: "a small budget whose first calls are long makes 3,000 log entries a second",
-		file:   "enforcer/want.go",
+		file:   "enforcer/lease_demand.go",
 		old:    "|| want == 0 || n.barren {",
 		new:    "|| want == 0 {",
 		test:   "TestAsksAreForWhatWaitsAndForWhatIsLow",
@@ -290,7 +290,7 @@ var coreBugs = []bug{
 	{
 		name:   "early: an event is not resolved again",
 		breaks: "N10: an event charges nothing to a budget that its node had missed",
-		file:   "enforcer/early.go",
+		file:   "enforcer/ingest_early.go",
 		old:    "if err == nil {",
 		new:    "if false {",
 		test:   "TestAnEventChargesABudgetThatItsNodeHadMissed",
@@ -298,7 +298,7 @@ var coreBugs = []bug{
 	{
 		name:   "early: a node that is cut off trusts its replica",
 		breaks: "N10: an event charges nothing to a budget that its node had missed",
-		file:   "enforcer/early.go",
+		file:   "enforcer/ingest_early.go",
 		old:    "e.begun.Load() && !e.stale(time.Now())",
 		new:    "e.begun.Load() && !time.Now().IsZero()",
 		test:   "TestAnEarlyEventGetsTheEntityAndThePriceThatItsNodeHadMissed",
@@ -306,7 +306,7 @@ var coreBugs = []bug{
 	{
 		name:   "early: a node stands in for an origin without catching up",
 		breaks: "N10: an event charges nothing to a budget that its node had missed",
-		file:   "enforcer/early.go",
+		file:   "enforcer/ingest_early.go",
 		old:    "!s.catchUpTo(ctx, counted);",
 		new:    "counted.IsZero();",
 		test:   "TestAnEventChargesABudgetThatItsNodeHadMissed",
@@ -314,7 +314,7 @@ var coreBugs = []bug{
 	{
 		name:   "early: catch up at one try or not at all",
 		breaks: "a node that lags keeps events until their reservations have expired",
-		file:   "enforcer/fresh.go",
+		file:   "enforcer/node_freshness.go",
 		old:    "\tif e.fresh.moment().After(moment) {\n\t\treturn true\n\t}\n\task, cancel := context.WithTimeout(ctx, askAgain)\n\tdefer cancel()\n\tasked := time.Now()\n\tindex, err := e.peers.Committed(ask)\n\tif err != nil || e.m.WaitApplied(ctx, index) != nil {\n\t\treturn e.fresh.moment().After(moment)",
 		new:    "\tasked := time.Now()\n\tindex, err := e.peers.Committed(ctx)\n\tif err != nil || e.m.WaitApplied(ctx, index) != nil {\n\t\treturn false",
 		test:   "TestANodeThatAlwaysLagsSendsItsEarlyEvents",
@@ -346,7 +346,7 @@ var coreBugs = []bug{
 	{
 		name:   "release: answered, and forgotten in a restart",
 		breaks: "a call that was given up without a leader is charged after a restart",
-		file:   "enforcer/release.go",
+		file:   "enforcer/reservation_release.go",
 		old:    "if over != nil {",
 		new:    "if over != nil && false {",
 		test:   "TestAReleaseOutlivesARestart",
@@ -354,7 +354,7 @@ var coreBugs = []bug{
 	{
 		name:   "ask: again at once, by the same old replica",
 		breaks: "a node whose disk hangs fills the log",
-		file:   "enforcer/want.go",
+		file:   "enforcer/lease_demand.go",
 		old:    "if n.unmet && n.urgent {",
 		new:    "if false {",
 		test:   "TestAsksAreForWhatWaitsAndForWhatIsLow",
@@ -522,7 +522,7 @@ var coreBugs = []bug{
 	{
 		name:   "crash: a reservation ends when the journal says",
 		breaks: "N8: the crash took its extension, and it ends while its caller works",
-		file:   "enforcer/resume.go",
+		file:   "enforcer/node_resume.go",
 		old:    "if restored.Rebooted && rec.Expires",
 		new:    "if false && rec.Expires",
 		test:   "TestWhatACrashTookFromALeaseStaysUntilTheWatermark",
@@ -530,7 +530,7 @@ var coreBugs = []bug{
 	{
 		name:   "crash: a reservation is extended past the watermark",
 		breaks: "N8: it lives on without the growth that the crash took",
-		file:   "enforcer/grow.go",
+		file:   "enforcer/reservation_extend.go",
 		old:    "r.fixed || !r.logged && !e.mayGive(e.now())",
 		new:    "r.fixed",
 		test:   "TestNothingIsExtendedPastTheWatermarkOfACrash",
@@ -538,7 +538,7 @@ var coreBugs = []bug{
 	{
 		name:   "crash: an event is known by its id alone",
 		breaks: "an event under a used id is acknowledged, and not recorded",
-		file:   "enforcer/ship.go",
+		file:   "enforcer/outbox_ship.go",
 		old:    "sh.ev.Hash != ev.Hash",
 		new:    "false",
 		test:   "TestAnEarlierEventUnderItsIDDoesNotSettleAnother",
@@ -546,7 +546,7 @@ var coreBugs = []bug{
 	{
 		name:   "ingest: a restored event whose id is taken is dropped in silence",
 		breaks: "an acknowledged event is neither in the ledger nor among the rejected ones",
-		file:   "enforcer/ship.go",
+		file:   "enforcer/outbox_ship.go",
 		old:    "if outcome == fsm.IDConflict {",
 		new:    "if false {",
 		test:   "TestARestoredEventWhoseIDIsTakenIsToldOf",
@@ -554,7 +554,7 @@ var coreBugs = []bug{
 	{
 		name:   "ingest: a start does not list what the ledger refuses",
 		breaks: "without a leader, an acknowledged event leaves the outbox and nobody is told",
-		file:   "enforcer/boot.go",
+		file:   "enforcer/node_boot.go",
 		old:    "e.ship.complete()",
 		new:    "",
 		test:   "TestAStartListsAnEventWhoseIDIsTakenAsRejected",
@@ -570,7 +570,7 @@ var coreBugs = []bug{
 	{
 		name:   "ingest: of two restored events the earlier is sent",
 		breaks: "an acknowledged event is lost",
-		file:   "enforcer/ship.go",
+		file:   "enforcer/outbox_ship.go",
 		old:    "i != last[key]",
 		new:    "s.events[key] != nil || i > last[key]",
 		test:   "TestOfTwoRestoredEventsWithOneIDTheLaterIsSent",
@@ -586,7 +586,7 @@ var coreBugs = []bug{
 	{
 		name:   "drain: give back what a crash has made the node forget",
 		breaks: "room that callers still hold is granted again",
-		file:   "enforcer/drain.go",
+		file:   "enforcer/node_drain.go",
 		old:    "if !e.mayGive(e.now()) {",
 		new:    "if false {",
 		test:   "TestANodeThatHasForgottenItsHoldsKeepsItsLeasesAtAStop",
@@ -644,7 +644,7 @@ var coreBugs = []bug{
 	{
 		name:   "limit: a cut finds fault with holds of a period that is over",
 		breaks: "a node takes itself out of service although its books are right",
-		file:   "enforcer/applied.go",
+		file:   "enforcer/lease_applied.go",
 		old:    "!e.mayGive(now) || s.end <= now {",
 		new:    "!e.mayGive(now) {",
 		test:   "TestALimitCutLeavesHoldsOfAPeriodThatHasEnded",
@@ -663,7 +663,7 @@ var coreBugs = []bug{
 	{
 		name:   "proof: refuse before all have given up",
 		breaks: "N2: room on other nodes is refused",
-		file:   "enforcer/judge.go",
+		file:   "enforcer/check_proof.go",
 		old:    "case a > s.Most():",
 		new:    "case a > s.Most() || tight && a > s.FreePool():",
 		test:   "TestARefusalNeedsAProof",
@@ -671,7 +671,7 @@ var coreBugs = []bug{
 	{
 		name:   "proof: refuse when the time is up",
 		breaks: "no answer in time is unavailable, never budget_exhausted",
-		file:   "enforcer/decide.go",
+		file:   "enforcer/check_decide.go",
 		old:    "err = e.await(ctx, sc, t, w, via, until)",
 		new:    "if err = e.await(ctx, sc, t, w, via, until); err != nil {\n\t\t\t\te.deny(c, d, sc, t, p, refused, now)\n\t\t\t\treturn nil\n\t\t\t}",
 		test:   "TestACheckWaitsAsLongAsItsCallerSays",
@@ -679,7 +679,7 @@ var coreBugs = []bug{
 	{
 		name:   "proof: by hearsay without a leader",
 		breaks: "N2: without a leader a node does not know which rows have ended",
-		file:   "enforcer/judge.go",
+		file:   "enforcer/check_proof.go",
 		old:    "p.recent = a <= b.Left()",
 		new:    "p.recent = false",
 		test:   "TestANodeWithoutALeaderRefusesNothingByHearsay",
@@ -703,7 +703,7 @@ var coreBugs = []bug{
 	{
 		name:   "room: answered as free before it is",
 		breaks: "N5: a caller that was told of room is refused it",
-		file:   "enforcer/release.go",
+		file:   "enforcer/reservation_release.go",
 		old:    "if !waits {",
 		new:    "if !waits || true {",
 		test:   "TestAReleaseIsAnsweredOnlyOnceItIsApplied",
@@ -850,7 +850,7 @@ var coreBugs = []bug{
 	{
 		name:   "level: what was the present form of a level is not marked when it goes",
 		breaks: "calls of those below go on by old rules",
-		file:   "enforcer/plan.go",
+		file:   "enforcer/check_levels.go",
 		old:    "		at.stale.Store(true)\n",
 		new:    "",
 		test:   "TestAChangeAboveHoldsForTheNextCall",
@@ -858,7 +858,7 @@ var coreBugs = []bug{
 	{
 		name:   "lookup: an entry is there before its value",
 		breaks: "a capability is taken for another one",
-		file:   "enforcer/lookup.go",
+		file:   "enforcer/check_lookup.go",
 		old:    "	if set != nil {\n		set(&en.value)\n	}\n	fillPlace(places, maphash.String(l.seed, key), en)\n",
 		new:    "	fillPlace(places, maphash.String(l.seed, key), en)\n	if set != nil {\n		set(&en.value)\n	}\n",
 		test:   "TestAnEntryIsFoundOnlyOnceItHasItsValue",
@@ -948,7 +948,7 @@ var coreBugs = []bug{
 	{
 		name:   "permits: one leaks with each call",
 		breaks: "a key is locked out by calls that are over",
-		file:   "enforcer/tie.go",
+		file:   "enforcer/ratelimit_reservation.go",
 		old:    "	rate.Return([]rate.Claim{{Pool: t.Pool, Amount: t.Amount}})\n",
 		new:    "",
 		test:   "TestAPermitComesBackHoweverItsCallEnds",
@@ -956,7 +956,7 @@ var coreBugs = []bug{
 	{
 		name:   "permits: a caller hears that a call is over before the leader does",
 		breaks: "the next call, on another node, is refused for one that is no more",
-		file:   "enforcer/tie.go",
+		file:   "enforcer/ratelimit_reservation.go",
 		old:    "		if told >= gave {",
 		new:    "		if told >= gave || true {",
 		test:   "TestAPermitComesBackHoweverItsCallEnds",
@@ -964,7 +964,7 @@ var coreBugs = []bug{
 	{
 		name:   "permits: a crash of the process forgets them",
 		breaks: "more calls run at once than may",
-		file:   "enforcer/resume.go",
+		file:   "enforcer/node_resume.go",
 		old:    "\t\te.rates.restoreTies(rec.Ties, rec.Expires)\n",
 		new:    "",
 		test:   "TestAPermitSurvivesTheProcessThatGaveItOut",
@@ -972,7 +972,7 @@ var coreBugs = []bug{
 	{
 		name:   "queue: the last room is taken, and those behind are not told",
 		breaks: "they wait until their time is up, and hear that the cluster cannot know",
-		file:   "enforcer/queue.go",
+		file:   "enforcer/check_queue.go",
 		old:    "	s := w.told\n	if s == nil {",
 		new:    "	s := w.told\n	if s == nil || true {",
 		test:   "TestRoomThatTheOldestLeavesIsOfferedToTheNext",
@@ -980,7 +980,7 @@ var coreBugs = []bug{
 	{
 		name:   "patience: a check that waited is decided by what held when it came",
 		breaks: "a caller gets in after its account was frozen, or its key revoked, everywhere",
-		file:   "enforcer/decide.go",
+		file:   "enforcer/check_decide.go",
 		old:    "if sc.outdated(e, ap) || via",
 		new:    "if via",
 		test:   "TestACheckThatWaitedIsDecidedByWhatHoldsThen",
@@ -1080,7 +1080,7 @@ var coreBugs = []bug{
 	{
 		name:   "policy: the account's default counts only where nothing else is bound",
 		breaks: "whoever binds a policy to his key gets rid of the floor",
-		file:   "enforcer/guard.go",
+		file:   "enforcer/check_policy.go",
 		old:    "if floor != nil {\n\t\tsc.bound = append(sc.bound, floor)",
 		new:    "if floor != nil && len(sc.bound) == 0 {\n\t\tsc.bound = append(sc.bound, floor)",
 		test:   "TestPoliciesAreAskedInTurn",
@@ -1112,7 +1112,7 @@ var coreBugs = []bug{
 	{
 		name:   "policy: observing takes what enforcing would",
 		breaks: "a policy that only observes takes nothing: calls are refused from the moment that it is enforced",
-		file:   "enforcer/limiter.go",
+		file:   "enforcer/ratelimit.go",
 		old:    "binding = rate.KeyOf(p.Account, p.ID, to, \"observed\")",
 		new:    "binding = rate.KeyOf(p.Account, p.ID, to)",
 		test:   "TestAnObservingPolicyRefusesNothingAndSaysWhatItWouldHave",
@@ -1130,7 +1130,7 @@ var coreBugs = []bug{
 	{
 		name:   "parts: policies see the first model only",
 		breaks: "a blocked model runs as an advisor or a fallback",
-		file:   "enforcer/guard.go",
+		file:   "enforcer/check_policy.go",
 		old:    "n < c.others(); n++ {",
 		new:    "n < 0; n++ {",
 		test:   "TestPoliciesJudgeEveryModelOfACall",
@@ -1138,7 +1138,7 @@ var coreBugs = []bug{
 	{
 		name:   "parts: a reservation leaves them out",
 		breaks: "a second model spends what nobody has set aside",
-		file:   "enforcer/cost.go",
+		file:   "enforcer/price_check.go",
 		old:    "sum.nano = satAdd(sum.nano, nano)",
 		new:    "sum.nano = max(sum.nano, nano)",
 		test:   "TestAReservationCoversTheDearestModelAndThePartsOnTop",
@@ -1154,7 +1154,7 @@ var coreBugs = []bug{
 	{
 		name:   "parts: written at cluster version 1",
 		breaks: "a node of the release before cannot apply the entry",
-		file:   "enforcer/pricing.go",
+		file:   "enforcer/price.go",
 		old:    "if p.old() && (",
 		new:    "if false && (",
 		test:   "TestAtVersion1ACallKeepsItsDollarsInTheOldForm",

@@ -5,7 +5,7 @@ var defaultBugs = []bug{
 	{
 		name:   "defaults: a call is decided while its entity is behind",
 		breaks: "INV5: a newcomer has no budget, and a cut of the default does not count",
-		file:   "enforcer/plan.go",
+		file:   "enforcer/check_levels.go",
 		old:    "		at.ready = behind\n",
 		new:    "		at.ready = 0\n",
 		test:   "TestAFirstCallTakesOneEntry",
@@ -13,7 +13,7 @@ var defaultBugs = []bug{
 	{
 		name:   "defaults: a call is decided before the slots have the new limit",
 		breaks: "INV5: a call passes by the old limit after the cut was answered",
-		file:   "enforcer/plan.go",
+		file:   "enforcer/check_levels.go",
 		old:    "at.ready = v.Index()",
 		new:    "at.ready = 0",
 		test:   "TestACutOfADefaultCountsBeforeTheSlotsShowIt",
@@ -30,7 +30,7 @@ var defaultBugs = []bug{
 	{
 		name:   "defaults: an early event does not wait for its subject's budget",
 		breaks: "the event charges nothing to the subject, which can spend that again",
-		file:   "enforcer/early.go",
+		file:   "enforcer/ingest_early.go",
 		old:    "if err == nil && len(behind) > 0 {",
 		new:    "if err == nil && len(behind) > fsm.MaxSpenders {",
 		test:   "TestAnEventIsAFirstCallAlsoWithoutALeader",
@@ -38,7 +38,7 @@ var defaultBugs = []bug{
 	{
 		name:   "defaults: an idle value is forgotten under a reservation",
 		breaks: "its next call gets a whole budget beside the one that is held",
-		file:   "enforcer/values.go",
+		file:   "enforcer/check_subjects.go",
 		old:    "case value.IdleFrom <= now || v.Behind(ap.id, sp):",
 		new:    "case v.Behind(ap.id, sp):",
 		test:   "TestACallKeepsAnIdleValue",

@@ -22,7 +22,7 @@ var planBugs = []bug{
 	{
 		name:   "plans: a call is decided before the slots have the plan's new limit",
 		breaks: "INV5: a call passes by the old limit after the cut was answered",
-		file:   "enforcer/plan.go",
+		file:   "enforcer/check_levels.go",
 		old:    "p != nil && p.Deferred",
 		new:    "false",
 		test:   "TestAPlanOfVeryManyEntitiesAppliesToTheNextCall",

@@ -5,7 +5,7 @@ var productBugs = []bug{
 	{
 		name:   "product: a call that waits is charged at its arrival",
 		breaks: "the next period's limit is never reached",
-		file:   "enforcer/resolve.go",
+		file:   "enforcer/ingest_resolve.go",
 		old:    "Cadence.Period(admitted)",
 		new:    "Cadence.Period(admitted - 10_000)",
 		test:   "TestScripts",
@@ -32,7 +32,7 @@ var productBugs = []bug{
 	{
 		name:   "product: a growth holds only what it adds",
 		breaks: "a reservation of credits grows past its limit",
-		file:   "enforcer/held.go",
+		file:   "enforcer/reservation_cost.go",
 		old:    "c.Usage = sumUsage(held.Usage, req.Add)",
 		new:    "c.Usage = sumUsage(nil, req.Add)",
 		test:   "TestScripts",
@@ -68,7 +68,7 @@ var productBugs = []bug{
 	{
 		name:   "product: no call matches a pool's rest",
 		breaks: "a sibling uses up a guaranteed allocation",
-		file:   "enforcer/match.go",
+		file:   "enforcer/check_match.go",
 		old:    "it.rest && sc.hasAllocation(at, it.terms)",
 		new:    "it.rest",
 		test:   "TestScripts",
@@ -131,7 +131,7 @@ var productBugs = []bug{
 	{
 		name:   "product: a node that is cut off records an event on expiry",
 		breaks: "a reservation that was cancelled takes its call's id",
-		file:   "enforcer/boot.go",
+		file:   "enforcer/node_boot.go",
 		old:    "e.lapseOwn(ctx, ids)",
 		new:    "e.lapse(ctx, ids)",
 		test:   "TestANodeThatIsCutOffChargesNoReservationThatAnotherHasSettled",
@@ -140,7 +140,7 @@ var productBugs = []bug{
 	{
 		name:   "product: an event adds the key of a spare reservation again",
 		breaks: "a caller who has moved is charged to both parents",
-		file:   "enforcer/resolve.go",
+		file:   "enforcer/ingest_resolve.go",
 		old:    " || c.chain.names(ev.Key)",
 		new:    "",
 		test:   "TestScripts",
@@ -239,7 +239,7 @@ var productBugs = []bug{
 	{
 		name:   "product: rate limits count a strict call's second check",
 		breaks: "a call within its rate limit is refused",
-		file:   "enforcer/limiter.go",
+		file:   "enforcer/ratelimit.go",
 		old:    "case c.Repeated:",
 		new:    "case false:",
 		test:   "TestRateLimitsCountAStrictCallOnceAndWithItsUsualOutput",
@@ -303,7 +303,7 @@ var productBugs = []bug{
 	{
 		name:   "credits: a lease outlives the expiry of its credits",
 		breaks: "expired credits are spent until the log gets to them",
-		file:   "enforcer/credits.go",
+		file:   "enforcer/check_credits.go",
 		old:    "t.slot.CreditsExpired(now) && t.amount > 0",
 		new:    "t.slot.CreditsExpired(now) && t.amount < 0",
 		test:   "TestExpiredCreditsAreNotSpentFromALease",
@@ -321,7 +321,7 @@ var productBugs = []bug{
 	{
 		name:   "credits: a node refuses while a renewal is due",
 		breaks: "a customer is blocked at the start of the month",
-		file:   "enforcer/credits.go",
+		file:   "enforcer/check_credits.go",
 		old:    "t.amount > 0 && b.Credits.DueBy(now)",
 		new:    "t.amount > 0 && t.slot.CreditsExpired(now)",
 		test:   "TestNoCallIsRefusedBecauseARenewalIsLate",

@@ -5,7 +5,7 @@ var reservationBugs = []bug{
 	{
 		name:   "reservation: its event charges the period of its own time",
 		breaks: "a limit is passed at a period's end",
-		file:   "enforcer/resolve.go",
+		file:   "enforcer/ingest_resolve.go",
 		old:    "Cadence.Period(admitted)",
 		new:    "Cadence.Period(ev.ReceivedAt + 0*admitted)",
 		test:   "TestAnEventChargesThePeriodOfItsReservation",
@@ -13,7 +13,7 @@ var reservationBugs = []bug{
 	{
 		name:   "reservation: it keeps no chain",
 		breaks: "a move charges budgets on which nothing was reserved",
-		file:   "enforcer/reserve.go",
+		file:   "enforcer/reservation_create.go",
 		old:    "c.chain = sc.pinChain()",
 		new:    "c.chain = nil",
 		test:   "TestAGrowthAndAnEventKeepTheChainOfTheirReservation",
@@ -21,7 +21,7 @@ var reservationBugs = []bug{
 	{
 		name:   "reservation: a growth forgets what the call has used",
 		breaks: "credits are not held",
-		file:   "enforcer/held.go",
+		file:   "enforcer/reservation_cost.go",
 		old:    "c.Usage = sumUsage(held.Usage, req.Add)",
 		new:    "c.Usage = sumUsage(nil, req.Add)",
 		test:   "TestAGrowthHoldsTheWholeCallHoweverItsAmountsAreNamed",
@@ -56,7 +56,7 @@ var reservationBugs = []bug{
 	{
 		name:   "N13: a row that comes after its end never expires",
 		breaks: "an event on expiry is lost",
-		file:   "enforcer/applied.go",
+		file:   "enforcer/lease_applied.go",
 		old:    "r.over == nil && r.expires <= end.release.Expired {",
 		new:    "r.over == nil && row == nil {",
 		test:   "TestAnEventOnExpiryIsRecordedIfItsRowComesAfterItsEnd",

@@ -5,7 +5,7 @@ var ruleBugs = []bug{
 	{
 		name:   "N1: a long reservation stays on the lease",
 		breaks: "after a power loss no call passes until it has expired",
-		file:   "enforcer/decide.go",
+		file:   "enforcer/check_decide.go",
 		old:    " || c.ReserveTTL > maxLocalTTL && e.roster.Load().Rows",
 		new:    "",
 		test:   "TestCallsPassSoonAfterAllMachinesLostPower",
@@ -13,7 +13,7 @@ var ruleBugs = []bug{
 	{
 		name:   "N1: a tight budget grants on its lease",
 		breaks: "the lease does not go back, and other nodes wait for it",
-		file:   "enforcer/decide.go",
+		file:   "enforcer/check_decide.go",
 		old:    "(kind == room.Tight || kind == room.Leased &&",
 		new:    "(kind <= room.Tight &&",
 		test:   "TestATightBudgetGrantsNothingOnItsLease",
@@ -37,7 +37,7 @@ var ruleBugs = []bug{
 	{
 		name:   "N2: a node refuses before it has caught up",
 		breaks: "room that was answered as free is refused",
-		file:   "enforcer/decide.go",
+		file:   "enforcer/check_decide.go",
 		old:    "case p.recent && !caughtUp:",
 		new:    "case p.recent && !caughtUp && false:",
 		test:   "TestRoomThatWasAnsweredAsFreeIsNotRefused",
@@ -54,7 +54,7 @@ var ruleBugs = []bug{
 	{
 		name:   "N2: a repeated growth is judged without its row",
 		breaks: "it is refused because of its own room",
-		file:   "enforcer/decide.go",
+		file:   "enforcer/check_decide.go",
 		old:    "if first && via == viaLog &&",
 		new:    "if first && false &&",
 		test:   "TestAGrowthThatIsRepeatedIsNotRefusedForItsOwnRoom",
@@ -62,7 +62,7 @@ var ruleBugs = []bug{
 	{
 		name:   "N3: short counts from any copy",
 		breaks: "a call is refused although the log has granted it",
-		file:   "enforcer/logged.go",
+		file:   "enforcer/reservation_replicated.go",
 		old:    "if g.Hold != fsm.HoldShort || h.n == h.copies {",
 		new:    "if true {",
 		test:   "TestShortFromAnEarlierCopyDoesNotCount",
@@ -70,7 +70,7 @@ var ruleBugs = []bug{
 	{
 		name:   "N3: a hold is sent once",
 		breaks: "one lost message is a 503",
-		file:   "enforcer/logged.go",
+		file:   "enforcer/reservation_replicated.go",
 		old:    "if h.answer.Load() == nil {\n\t\th.copies++",
 		new:    "if h.copies == 0 {\n\t\th.copies++",
 		test:   "TestAHoldWithoutAnAnswerIsRepeatedUnderItsID",
@@ -78,7 +78,7 @@ var ruleBugs = []bug{
 	{
 		name:   "N3: a call that does not wait has no time for its hold",
 		breaks: "a small budget never admits it",
-		file:   "enforcer/patience.go",
+		file:   "enforcer/check_timeout.go",
 		old:    "return max(e.wait(c), leastTrip)",
 		new:    "return e.wait(c)",
 		test:   "TestACallThatDoesNotWaitGetsAllOfASmallBudget",
@@ -86,7 +86,7 @@ var ruleBugs = []bug{
 	{
 		name:   "N3: a row is granted by an old configuration",
 		breaks: "a caller gets in after its account was frozen",
-		file:   "enforcer/logged.go",
+		file:   "enforcer/reservation_replicated.go",
 		old:    "if err == nil && sc.outdated(e, ap) {",
 		new:    "if false {",
 		test:   "TestARowIsNotGrantedUnderAConfigurationThatHasChanged",
@@ -94,7 +94,7 @@ var ruleBugs = []bug{
 	{
 		name:   "N4: reservations stay on a tight lease",
 		breaks: "the end of a budget is neither granted nor refused",
-		file:   "enforcer/logged.go",
+		file:   "enforcer/reservation_replicated.go",
 		old:    "s.Kind() == room.Tight && s.Held() > 0",
 		new:    "s.Kind() == room.Tight && false",
 		test:   "TestATightBudgetMovesItsReservationsIntoRows",
@@ -102,7 +102,7 @@ var ruleBugs = []bug{
 	{
 		name:   "N4: a tight lease is kept",
 		breaks: "the rest of a budget is out of reach",
-		file:   "enforcer/want.go",
+		file:   "enforcer/lease_demand.go",
 		old:    "return max(0, n.avail+n.excess)",
 		new:    "return 0",
 		test:   "TestATightBudgetMovesItsReservationsIntoRows",
@@ -110,7 +110,7 @@ var ruleBugs = []bug{
 	{
 		name:   "N4: a reservation changes on the lease while it moves",
 		breaks: "its row is smaller or shorter than its caller was told",
-		file:   "enforcer/logged.go",
+		file:   "enforcer/reservation_replicated.go",
 		old:    "r.sent, r.movedAt, bytes = true, wall,",
 		new:    "r.movedAt, bytes = wall,",
 		test:   "TestAMoveRacesWithWhatItsCallerDoes",
@@ -118,7 +118,7 @@ var ruleBugs = []bug{
 	{
 		name:   "N4: a move says nothing of the lease",
 		breaks: "the reservation counts twice",
-		file:   "enforcer/logged.go",
+		file:   "enforcer/reservation_replicated.go",
 		old:    ", Own: x.leased.Amount()",
 		new:    "",
 		test:   "TestAMoveNeedsNothingFree",
@@ -126,7 +126,7 @@ var ruleBugs = []bug{
 	{
 		name:   "N4: a row stays on the lease, too",
 		breaks: "the node holds room that its lease no longer has",
-		file:   "enforcer/applied.go",
+		file:   "enforcer/lease_applied.go",
 		old:    "r.logged = true\n\t\t\tb.free(r)",
 		new:    "r.logged = true",
 		test:   "TestAMoveRacesWithWhatItsCallerDoes",
@@ -134,7 +134,7 @@ var ruleBugs = []bug{
 	{
 		name:   "N5: the log is not waited for",
 		breaks: "a release is answered while the node still holds its room",
-		file:   "enforcer/release.go",
+		file:   "enforcer/reservation_release.go",
 		old:    "case <-ctx.Done():\n\t\t\treturn errNotEnded",
 		new:    "case <-ctx.Done():\n\t\t\treturn nil",
 		test:   "TestAReleaseIsAnsweredOnlyOnceItIsApplied",
@@ -142,7 +142,7 @@ var ruleBugs = []bug{
 	{
 		name:   "N5: a release frees its room at once",
 		breaks: "another node may have accepted an event for all of it",
-		file:   "enforcer/release.go",
+		file:   "enforcer/reservation_release.go",
 		old:    "\t\te.agent.end(e.endOf(r.id, r.account))\n",
 		new:    "\t\te.agent.end(e.endOf(r.id, r.account))\n\t\tfor i := range r.holds {\n\t\t\tif s := e.lockSlot(r.holds[i].Budget); s != nil {\n\t\t\t\ts.Credit(r.holds[i].Amount, s.Index()+1)\n\t\t\t\ts.mu.Unlock()\n\t\t\t}\n\t\t}\n",
 		test:   "TestWhatIsReleasedIsRoomOnlyOnceTheLogUpToThenIsSeen",
@@ -150,7 +150,7 @@ var ruleBugs = []bug{
 	{
 		name:   "N5: an end does not name its row",
 		breaks: "the row stays for ever",
-		file:   "enforcer/release.go",
+		file:   "enforcer/reservation_release.go",
 		old:    "end.release.Ends, end.release.Account = id.String(), account",
 		new:    "_ = account",
 		test:   "TestAReleaseIsAnsweredOnlyOnceItIsApplied",
@@ -158,7 +158,7 @@ var ruleBugs = []bug{
 	{
 		name:   "N6: a restart forgets what is held on the lease",
 		breaks: "it is given out again",
-		file:   "enforcer/resume.go",
+		file:   "enforcer/node_resume.go",
 		old:    "h.leased = s.Restore(h.Amount)",
 		new:    "",
 		test:   "TestAStopKeepsWhatAnEarlierBootHasReserved",
@@ -166,7 +166,7 @@ var ruleBugs = []bug{
 	{
 		name:   "N6: a restart does not look up markers",
 		breaks: "what has ended holds its room again",
-		file:   "enforcer/resume.go",
+		file:   "enforcer/node_resume.go",
 		old:    "case r.logged || ended[r.id]:",
 		new:    "case r.logged || ended[r.id] && false:",
 		test:   "TestANodeLearnsWhatHappenedWhileItWasAway",
@@ -174,7 +174,7 @@ var ruleBugs = []bug{
 	{
 		name:   "N6: a restart does not look up rows",
 		breaks: "a reservation that has moved counts twice",
-		file:   "enforcer/resume.go",
+		file:   "enforcer/node_resume.go",
 		old:    "case row != nil:",
 		new:    "case row != nil && r.logged:",
 		test:   "TestAMoveThatTheNodeHasNotSeenCountsOnce",
@@ -182,7 +182,7 @@ var ruleBugs = []bug{
 	{
 		name:   "N6: a snapshot hides an end",
 		breaks: "room stays held until the reservation expires",
-		file:   "enforcer/resume.go",
+		file:   "enforcer/node_resume.go",
 		old:    "if ended[r.id] &&",
 		new:    "if ended[r.id] && false &&",
 		test:   "TestANodeLearnsWhatHappenedWhileItWasAway",
@@ -190,7 +190,7 @@ var ruleBugs = []bug{
 	{
 		name:   "N6: a snapshot hides a row",
 		breaks: "a reservation that has moved counts twice",
-		file:   "enforcer/resume.go",
+		file:   "enforcer/node_resume.go",
 		old:    "b.made(row)",
 		new:    "_ = row",
 		test:   "TestAMoveThatTheNodeHasNotSeenCountsOnce",
@@ -198,7 +198,7 @@ var ruleBugs = []bug{
 	{
 		name:   "N7: a row that lands late stays",
 		breaks: "its room is lost",
-		file:   "enforcer/applied.go",
+		file:   "enforcer/lease_applied.go",
 		old:    "if ok && !known {",
 		new:    "if ok && !known && false {",
 		test:   "TestARowThatNoCallerWasToldOfIsEnded",
@@ -206,7 +206,7 @@ var ruleBugs = []bug{
 	{
 		name:   "N7: a row stays when its caller gives up",
 		breaks: "its room is lost",
-		file:   "enforcer/logged.go",
+		file:   "enforcer/reservation_replicated.go",
 		old:    "if index != 0 || e.row(id) != nil {",
 		new:    "if index != 0 {",
 		test:   "TestARowThatNoCallerWasToldOfIsEnded",
@@ -214,7 +214,7 @@ var ruleBugs = []bug{
 	{
 		name:   "N7: a restart keeps rows that nobody was told of",
 		breaks: "their room is lost until they expire",
-		file:   "enforcer/resume.go",
+		file:   "enforcer/node_resume.go",
 		old:    "case ok && !e.forgot:",
 		new:    "case false:",
 		test:   "TestARowThatNoCallerWasToldOfIsEnded",
@@ -222,7 +222,7 @@ var ruleBugs = []bug{
 	{
 		name:   "N7: a crash of the machine ends unknown rows",
 		breaks: "a caller works under room that is given out again",
-		file:   "enforcer/resume.go",
+		file:   "enforcer/node_resume.go",
 		old:    "case ok && !e.forgot:",
 		new:    "case ok:",
 		test:   "TestARowWhoseRecordACrashTookStaysUntilItExpires",
@@ -230,7 +230,7 @@ var ruleBugs = []bug{
 	{
 		name:   "N7: rows are not copied to the journal",
 		breaks: "the next restart ends them",
-		file:   "enforcer/resume.go",
+		file:   "enforcer/node_resume.go",
 		old:    "err := e.journal.Reserve(&rec); err != nil",
 		new:    "err := error(nil); err != nil",
 		test:   "TestARowWhoseRecordACrashTookStaysUntilItExpires",
@@ -238,7 +238,7 @@ var ruleBugs = []bug{
 	{
 		name:   "N7: a row ends when the journal says",
 		breaks: "the crash took its extension, and its room is given out again",
-		file:   "enforcer/resume.go",
+		file:   "enforcer/node_resume.go",
 		old:    "\tr.follow(sh, row, 0)\n",
 		new:    "",
 		test:   "TestARowKeepsTheExtensionThatACrashTook",
@@ -246,7 +246,7 @@ var ruleBugs = []bug{
 	{
 		name:   "N7: a row grows from what the journal says",
 		breaks: "it is smaller than its caller was told",
-		file:   "enforcer/resume.go",
+		file:   "enforcer/node_resume.go",
 		old:    "h.Amount < k.Amount {",
 		new:    "h.Amount < 0 {",
 		test:   "TestARowKeepsTheGrowthThatACrashTook",
@@ -254,7 +254,7 @@ var ruleBugs = []bug{
 	{
 		name:   "N8: a lease goes back before the watermark",
 		breaks: "a forgotten reservation's room is given out again",
-		file:   "enforcer/agent.go",
+		file:   "enforcer/lease_agent.go",
 		old:    " || !a.e.mayGive(a.e.c.Wall(now)) {",
 		new:    " {",
 		test:   "TestWhatACrashTookFromALeaseStaysUntilTheWatermark",
@@ -270,7 +270,7 @@ var ruleBugs = []bug{
 	{
 		name:   "N9: an open budget refuses",
 		breaks: "a call is refused that the carry-over has room for",
-		file:   "enforcer/judge.go",
+		file:   "enforcer/check_proof.go",
 		old:    "case b.Open: //",
 		new:    "case false: //",
 		test:   "TestARefusalNeedsAProof",
@@ -278,7 +278,7 @@ var ruleBugs = []bug{
 	{
 		name:   "N10: a stand-in charges by what it knows",
 		breaks: "a budget that it has missed stays uncharged",
-		file:   "enforcer/early.go",
+		file:   "enforcer/ingest_early.go",
 		old:    "id.Node != e.c.Node {\n\t\treturn ok",
 		new:    "id.Node != e.c.Node {\n\t\treturn false",
 		test:   "TestAnEventChargesABudgetThatItsNodeHadMissed",
@@ -286,7 +286,7 @@ var ruleBugs = []bug{
 	{
 		name:   "N11: a node wants any share of the rest",
 		breaks: "one node takes a small budget whole",
-		file:   "enforcer/want.go",
+		file:   "enforcer/lease_demand.go",
 		old:    "min(satMul(n.rate, horizon), n.left/(2*n.shares))",
 		new:    "satMul(n.rate, horizon)",
 		test:   "TestAsksAreForWhatWaitsAndForWhatIsLow",
@@ -294,7 +294,7 @@ var ruleBugs = []bug{
 	{
 		name:   "N11: a tight budget is never asked again",
 		breaks: "calls go through the log for the rest of the period",
-		file:   "enforcer/want.go",
+		file:   "enforcer/lease_demand.go",
 		old:    "(!n.eases || n.waiting > 0)",
 		new:    "true",
 		test:   "TestABudgetWithRoomAgainGoesBackToLeases",
@@ -302,7 +302,7 @@ var ruleBugs = []bug{
 	{
 		name:   "N12: a release is sent, and still spent",
 		breaks: "the room is on a lease and in the free pool",
-		file:   "enforcer/agent.go",
+		file:   "enforcer/lease_agent.go",
 		old:    "got := s.GiveUp(n.release());",
 		new:    "got := n.release();",
 		test:   "TestWhatIsGivenBackIsOffTheBooksBeforeItIsSent",

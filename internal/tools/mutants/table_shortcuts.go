@@ -22,7 +22,7 @@ var shortcutBugs = []bug{
 	{
 		name:   "shortcut: a copy does not write the unwritten original",
 		breaks: "an event that was acknowledged as a duplicate is lost with the process",
-		file:   "enforcer/unwritten.go",
+		file:   "enforcer/outbox_bypass.go",
 		old:    "b != last && b != nil",
 		new:    "r.mine && b != last && b != nil",
 		test:   "TestAnUnwrittenEventIsWrittenBeforeANodeAloneAcknowledgesIt",
@@ -39,7 +39,7 @@ var shortcutBugs = []bug{
 	{
 		name:   "shortcut: parts are fenced during an upgrade",
 		breaks: "older replicas reject the entry that newer ones apply",
-		file:   "enforcer/unwritten.go",
+		file:   "enforcer/outbox_bypass.go",
 		old:    "e.roster.Load().fences && ",
 		new:    "",
 		test:   "TestOnlyAnEventThatAQuorumAcknowledgesSkipsTheOutbox",
@@ -55,7 +55,7 @@ var shortcutBugs = []bug{
 	{
 		name:   "shortcut: the expiry of a permit is gathered",
 		breaks: "a call is refused for one that is over",
-		file:   "enforcer/expiry.go",
+		file:   "enforcer/reservation_expiry.go",
 		old:    "wanted = wanted || len(r.ties) > 0",
 		new:    "wanted = wanted || len(r.ties) < 0",
 		test:   "TestAnExpiredPermitIsNotGathered",
@@ -63,7 +63,7 @@ var shortcutBugs = []bug{
 	{
 		name:   "shortcut: the index gives out a slot that was dropped",
 		breaks: "the log's changes miss the budget's new slot",
-		file:   "enforcer/book.go",
+		file:   "enforcer/lease.go",
 		old:    "s.key == key && !s.Closed()",
 		new:    "s.key == key",
 		test:   "TestTheIndexOfSlotsAgreesWithAMap",
@@ -71,7 +71,7 @@ var shortcutBugs = []bug{
 	{
 		name:   "shortcut: the tick passes over a slot that runs low",
 		breaks: "the lease does not last through an election",
-		file:   "enforcer/agent.go",
+		file:   "enforcer/lease_agent.go",
 		old:    "s.Avail()/(ampleFactor*horizon) > s.rate",
 		new:    "s.Avail() > s.rate",
 		test:   "TestASlotThatTheTickPassesOverWouldAskForNothing",

@@ -51,7 +51,7 @@ type IngestItem struct {
 	Digest [32]byte // of the key's secret
 	Timed  bool     // the sender gave a time
 
-	early bool // the replica that resolved it may lack some of its budgets; see early.go
+	early bool // the replica that resolved it may lack some of its budgets; see ingest_early.go
 	busy  bool // see EventResult.Busy
 }
 

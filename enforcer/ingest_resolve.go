@@ -7,7 +7,7 @@ import (
 )
 
 // resolve fills in what an event charges: Chain, Unattributed, derived usage, Pricing, and the Budget
-// and Amount of its Charges. Its reservation decides (inherit.go), and without one the tree as it stands. Errors: ErrAccountNotFound,
+// and Amount of its Charges. Its reservation decides (ingest_inherit.go), and without one the tree as it stands. Errors: ErrAccountNotFound,
 // *RequestError, ErrUnavailable. If it returns spenders, their defaults have to be applied, and the
 // event has to be resolved again.
 func (e *Enforcer) resolve(ev *fsm.Event) (behind []fsm.Spender, err error) {

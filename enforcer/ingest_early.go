@@ -25,7 +25,7 @@ import (
 // reservation that it settles keeps all its holds and no longer expires.
 //
 // Once the node has caught up, the event is resolved and drawn as if it had arrived then
-// (charge.go), and stored with its draws. Only after that is it sent for the first time. So the log
+// (ingest_charge.go), and stored with its draws. Only after that is it sent for the first time. So the log
 // and the outbox never disagree about an event's draws, not even after another restart.
 //
 //	undrawn ───caught up───▶ drawn ──durable──▶ queued

@@ -13,7 +13,7 @@ import (
 	"github.com/bursar-dev/bursar/internal/pause"
 )
 
-// agent runs the node's half of the lease protocol: it sends what want.go decides. It looks at
+// agent runs the node's half of the lease protocol: it sends what lease_demand.go decides. It looks at
 // every slot in use on each tick, and at once at a slot that it is told to attend to. Everything
 // that one look decides goes into one part.
 type agent struct {
@@ -274,7 +274,7 @@ func (s *slot) quiet(now time.Time) bool {
 		s.queue.len() == 0 && !(s.Kind() == room.Tight && s.Held() > 0)
 }
 
-// numbers gathers the numbers that want.go decides on. wall is the node's clock at now. mu is held.
+// numbers gathers the numbers that lease_demand.go decides on. wall is the node's clock at now. mu is held.
 func (s *slot) numbers(r *roster, now time.Time, wall int64, urgent bool) numbers {
 	b := s.Budget()
 	n := numbers{

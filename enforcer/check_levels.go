@@ -40,7 +40,7 @@ type compiled struct {
 	id          string
 	kind        string // the entity's type
 	parent      string
-	ready       uint64 // the index that the slots must have reached, or behind; see defaults.go
+	ready       uint64 // the index that the slots must have reached, or behind; see check_defaults.go
 	pools       []*pool
 	idleFrom    int64                    // of a subject's value; see fsm.Value
 	up          *level                   // nil: this is the root

@@ -17,8 +17,8 @@ import (
 // shipper carries accepted events from this node's disk into the log. An event passes these states:
 //
 //	claimed   its id is taken; it is being resolved and written to the outbox
-//	undrawn   durable here, waiting for the node to catch up; see early.go
-//	queued    durable here or unwritten (see unwritten.go), not sent, or not delivered
+//	undrawn   durable here, waiting for the node to catch up; see ingest_early.go
+//	queued    durable here or unwritten (see outbox_bypass.go), not sent, or not delivered
 //	sent      handed to a leader; the outcome is unknown until it is seen applied
 //	done      seen applied here; soon gone from the outbox
 //
@@ -51,7 +51,7 @@ type shipper struct {
 	queue    []*shipment   // to send, oldest first
 	flight   []sending     // by time of sending
 	settled  []*shipment   // seen applied, not yet announced; see complete
-	late     []*shipment   // acknowledged, and refused perhaps for an event on expiry; see superseded.go
+	late     []*shipment   // acknowledged, and refused perhaps for an event on expiry; see ingest_late.go
 	parking  parking       // old events that the log cannot decide yet; see ship_park.go
 	garbage  []outboxEntry // to remove from the outbox
 	idle     chan struct{} // closed while there are no events
