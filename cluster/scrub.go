@@ -14,7 +14,7 @@ import (
 	"github.com/bursar-dev/bursar/internal/pause"
 )
 
-// A scrub removes the bytes of deleted data from this node's disk (see fsm/scrub.go). It is a list of steps, each of
+// A scrub removes the bytes of deleted data from this node's disk (see fsm/store_scrub.go). It is a list of steps, each of
 // which rewrites or deletes some files, and is safe to cut off and to repeat. The node reports to the log only after the
 // last. So after a crash it begins again, and nothing but the replicated state says what is left to do.
 

@@ -15,7 +15,7 @@ import (
 )
 
 // The journal and the outbox keep the bytes of reservations that have ended and of events that are settled. A scrub
-// (see fsm/scrub.go) removes those. What is still live is never dropped: the scrub waits for it.
+// (see fsm/store_scrub.go) removes those. What is still live is never dropped: the scrub waits for it.
 
 const (
 	outboxScrubPoll = shipTick

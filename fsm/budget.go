@@ -3,7 +3,82 @@ package fsm
 import (
 	"cmp"
 	"math"
+	"slices"
+
+	"github.com/bursar-dev/bursar/fsm/period"
 )
+
+// Enforcement says what an assignment does at its limit.
+type Enforcement string
+
+// The enforcements.
+const (
+	Hard Enforcement = "hard" // blocks at the limit
+	Soft Enforcement = "soft" // grants past it and marks the overage
+)
+
+// Mode says where an assignment's limit comes from.
+type Mode string
+
+// The modes.
+const (
+	Cap       Mode = "cap"       // an independent gate
+	Allocated Mode = "allocated" // carved out of the nearest ancestor's assignment of the same capability, scope and cadence
+)
+
+// Assignment gives an entity a budget for each period. Its identity is (account, entity, subject,
+// capability, scope, models, cadence, policy). A PUT with the same identity keeps ID and Num.
+type Assignment struct {
+	ID          string      `msgpack:"id"`  // "asg_" and a ULID
+	Num         uint64      `msgpack:"num"` // given by the state machine and never reused; identifies budgets
+	Account     string      `msgpack:"account"`
+	Entity      string      `msgpack:"entity"`
+	Capability  string      `msgpack:"capability"`
+	Scope       []string    `msgpack:"scope,omitempty"` // sorted, without repeats
+	Cadence     Cadence     `msgpack:"cadence"`
+	Limit       int64       `msgpack:"limit"` // as written, without Raises; meaningless when Unlimited
+	Unlimited   bool        `msgpack:"unlimited,omitempty"`
+	Enforcement Enforcement `msgpack:"enforcement"`
+	Mode        Mode        `msgpack:"mode"`
+	Thresholds  []int       `msgpack:"thresholds,omitempty"` // alert thresholds in percent, ascending
+	Backfill    bool        `msgpack:"backfill,omitempty"`   // when it was made, it counted what its first period had used before
+	CarryMax    int64       `msgpack:"carry_max,omitempty"`  // what a period carries over to the next at most; see budget_carry_over.go
+	CarryDebt   bool        `msgpack:"carry_debt,omitempty"` // what was used beyond the limit is taken off the next period
+	Raises      []Raise     `msgpack:"raises,omitempty"`     // oldest first; those that have ended are gone
+	Policy      string      `msgpack:"policy,omitempty"`     // the policy that it belongs to, part of its identity; empty: none
+	Models      Models      `msgpack:"models,omitempty"`
+	Subject     string      `msgpack:"subject,omitempty"`     // it is for this value of a subject in calls of the entity; see Spender
+	Default     string      `msgpack:"default,omitempty"`     // the default that it follows; empty: it is the spender's own
+	Guarantee   bool        `msgpack:"guarantee,omitempty"`   // what is allocated from it is kept for those allocations
+	RestOf      uint64      `msgpack:"rest_of,omitempty"`     // it is the unallocated rest of the assignment with this number; see budget_allocation_guarantee.go
+	LowBalance  int64       `msgpack:"low_balance,omitempty"` // credits at which credit.low is raised; 0: it is not
+	// BirthFrom is a time. Nodes are born with slices of each period that starts after it, without
+	// a log entry. It is the time of creation. It moves forward when a change gives the assignment
+	// leases that it did not have before (soft to hard, unlimited to limited).
+	BirthFrom int64 `msgpack:"birth_from"`
+	CreatedAt int64 `msgpack:"created_at"`
+	UpdatedAt int64 `msgpack:"updated_at"`
+}
+
+// Carries reports whether a period carries anything over to the next.
+func (a *Assignment) Carries() bool { return a.CarryMax > 0 || a.CarryDebt }
+
+func (a *Assignment) carriesAs(b *Assignment) bool {
+	return a.CarryMax == b.CarryMax && a.CarryDebt == b.CarryDebt
+}
+
+// Leased reports whether the assignment's budgets are handed out as leases. Only hard limits are.
+// The others never refuse a call, so they need no proof of room.
+func (a *Assignment) Leased() bool { return a.Enforcement == Hard && !a.Unlimited }
+
+// Spender returns whose assignment it is.
+func (a *Assignment) Spender() Spender { return Spender{a.Entity, a.Subject} }
+
+// limitsAs reports whether a has the terms of b that a default can give.
+func (a *Assignment) limitsAs(b *Assignment) bool {
+	return a.Limit == b.Limit && a.Unlimited == b.Unlimited && a.Enforcement == b.Enforcement && slices.Equal(a.Thresholds, b.Thresholds) &&
+		a.LowBalance == b.LowBalance
+}
 
 // NodeNum is the number of a node. It is given at admission and never reused. Zero is no node.
 type NodeNum uint16
@@ -54,7 +129,7 @@ type Budget struct {
 
 	// From Version5 on.
 	CarriedOut int64     `msgpack:"n,omitempty"` // into the next period, so no row may hold it here; see budget_carry_over.go
-	Awaited    []NodeNum `msgpack:"i,omitempty"` // nodes whose holds are not known yet; see made_hard.go
+	Awaited    []NodeNum `msgpack:"i,omitempty"` // nodes whose holds are not known yet; see budget_change.go
 	Round      uint32    `msgpack:"j,omitempty"` // tells their answers from those to an earlier change
 	Asked      bool      `msgpack:"q,omitempty"` // a node was granted more than its birth slice, so there were calls
 
@@ -126,4 +201,46 @@ func satSub(a, b int64) int64 {
 		return math.MinInt64
 	}
 	return s
+}
+
+// Cadence says when a budget starts anew.
+type Cadence = period.Cadence
+
+// Every is the length of a cadence's periods.
+type Every = period.Every
+
+// The cadences.
+const (
+	EveryMinute  = period.EveryMinute
+	EveryHour    = period.EveryHour
+	EveryDay     = period.EveryDay
+	EveryWeek    = period.EveryWeek
+	EveryMonth   = period.EveryMonth
+	EveryQuarter = period.EveryQuarter
+	EveryYear    = period.EveryYear
+	EveryNever   = period.EveryNever
+)
+
+// The lengths of an hour and a day, in milliseconds.
+const (
+	hourMS = period.HourMS
+	dayMS  = period.DayMS
+)
+
+// Forever is the end of a period that never ends.
+const Forever = period.Forever
+
+// ValidateCadence returns an *Error if a cadence cannot be computed. It names the fields below
+// prefix.
+func ValidateCadence(prefix string, c Cadence) error {
+	var f faults
+	f.cadence(prefix, c)
+	if err := f.err(); err != nil {
+		return err
+	}
+	return nil
+}
+
+func (f *faults) cadence(prefix string, c Cadence) {
+	c.Check(func(field, format string, args ...any) { f.add(below(prefix, field), format, args...) })
 }

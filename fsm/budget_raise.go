@@ -3,6 +3,7 @@ package fsm
 import (
 	"cmp"
 	"container/heap"
+	"crypto/sha256"
 	"slices"
 )
 
@@ -79,7 +80,7 @@ type RaiseLimit struct {
 	Assignment string `msgpack:"assignment"`
 	Raise      Raise  `msgpack:"raise"`
 
-	// From Version6 on; see raise_once.go.
+	// From Version6 on; see budget_raise.go.
 	Once       bool `msgpack:"once,omitempty"`        // the caller has chosen the id
 	UntilReset bool `msgpack:"until_reset,omitempty"` // and has named no end, so a repetition may have a later one
 }
@@ -315,3 +316,107 @@ func (q *raiseEnds) Pop() any {
 
 // expect notes when a raise ends.
 func (q *raiseEnds) expect(r *record, g Raise) { heap.Push(q, raiseEnd{g.Until, r.num, g.ID}) }
+
+// A raise whose id the caller has chosen is made once. A row outside memory remembers it, also after it has ended, so
+// a request that is repeated late adds nothing.
+
+// raiseMemoryMS is how long after its end a raise is remembered.
+const raiseMemoryMS = 90 * dayMS
+
+// RaiseReceipt is what is remembered of a raise.
+type RaiseReceipt struct {
+	Amount    int64    `msgpack:"a"`
+	Until     int64    `msgpack:"u"`
+	Reason    [32]byte `msgpack:"r"` // its SHA-256, so that no text outlives the raise
+	CreatedAt int64    `msgpack:"c"`
+}
+
+// Needs implements Versioned.
+func (c RaiseLimit) Needs() Version {
+	if c.Once {
+		return Version6
+	}
+	return Version1
+}
+
+func raiseReceiptKey(account, assignment, raise string) []byte {
+	return append(accountPrefix(tableRaiseReceipt, account), assignment+"\x00"+raise...)
+}
+
+// raiseOnce makes a raise, unless its assignment has had one with its id.
+func (t *txn) raiseOnce(c RaiseLimit) *Error {
+	g, key := &c.Raise, raiseReceiptKey(c.Account, c.Assignment, c.Raise.ID)
+	asked := RaiseReceipt{Amount: g.Amount, Until: g.Until, Reason: sha256.Sum256([]byte(g.Reason)), CreatedAt: t.s.now}
+	var made RaiseReceipt
+	if repeated, _ := t.get(key, &made); repeated { // an error fails the whole Apply call
+		sameEnd := c.UntilReset || made.Until == asked.Until
+		if sameEnd && made.Amount == asked.Amount && made.Reason == asked.Reason {
+			return nil
+		}
+		err := conflict("raise %q was made at %s with another amount, end or reason; repeat that request, or choose another id", g.ID, timestamp(made.CreatedAt))
+		err.Numbers = map[string]int64{"amount": made.Amount, "until_ms": made.Until}
+		return err
+	}
+	write, err := t.checkRaise(&c)
+	if err != nil {
+		return err
+	}
+	write()
+	t.put(key, &asked)
+	t.set(expiryKey(g.Until+raiseMemoryMS, key), nil)
+	return nil
+}
+
+// RaiseReceipt returns what is remembered of a raise whose id the caller has chosen. ok is false if there is nothing.
+func (m *Machine) RaiseReceipt(account, assignment, raise string) (r RaiseReceipt, ok bool, err error) {
+	ok, err = m.get(raiseReceiptKey(account, assignment, raise), &r)
+	return r, ok, err
+}
+
+// Waiting calls request a little at a time, so approvals would soon fill a budget's MaxRaises places. From Version6
+// on, two approved raises then become one. The later one keeps its id, and takes the amount and the end of the earlier.
+
+// mergeApproved returns raises with one place fewer, and the raise that is gone. The last raise is new. ok is false if
+// no two can be merged.
+func mergeApproved(raises []Raise) (merged []Raise, gone Raise, ok bool) {
+	from, into := endingTogether(raises)
+	if from < 0 {
+		from, into = endingNearest(raises), len(raises)-1
+	}
+	if from < 0 {
+		return nil, gone, false
+	}
+	merged, gone = slices.Clone(raises), raises[from]
+	merged[into].Amount, merged[into].Until = merged[into].Amount+gone.Amount, gone.Until
+	return slices.Delete(merged, from, from+1), gone, true
+}
+
+// mergeable reports whether two raises can become one. Approvals only add, and direct raises stay as they were made.
+func mergeable(a, b *Raise) bool {
+	return a.Request != "" && b.Request != "" && a.Amount+b.Amount <= MaxAmount
+}
+
+// endingTogether returns the oldest two mergeable raises with the same end, or −1.
+func endingTogether(raises []Raise) (earlier, later int) {
+	for later := range raises {
+		for earlier := range later {
+			if raises[earlier].Until == raises[later].Until && mergeable(&raises[earlier], &raises[later]) {
+				return earlier, later
+			}
+		}
+	}
+	return -1, -1
+}
+
+// endingNearest returns the mergeable raise that ends last before the new one, or −1. Requests for a budget that never
+// resets all have different ends. The new amount then ends early; nothing lasts longer than was approved.
+func endingNearest(raises []Raise) (nearest int) {
+	nearest, last := -1, &raises[len(raises)-1]
+	for i := range raises {
+		g := &raises[i]
+		if g.Until < last.Until && mergeable(g, last) && (nearest < 0 || g.Until > raises[nearest].Until) {
+			nearest = i
+		}
+	}
+	return nearest
+}

@@ -1,6 +1,10 @@
 package fsm
 
-import "github.com/bursar-dev/bursar/fsm/price"
+import (
+	"slices"
+
+	"github.com/bursar-dev/bursar/fsm/price"
+)
 
 // Quantity is an amount of one capability.
 type Quantity struct {
@@ -92,3 +96,89 @@ type Line struct {
 // KindUsage is the kind of a line that records an event. The kinds that correct one are in
 // ledger_correction.go.
 const KindUsage = "usage"
+
+// Basis says how the amounts of an event are known.
+type Basis uint8
+
+// The bases. Their numbers stand in ledger lines and are never reused.
+const (
+	Told    Basis = iota // by whoever made the bill; an event that does not say is told
+	Counted              // from what came of the answer
+	Held                 // not at all: they are what was held
+
+	bases
+)
+
+var basisNames = [bases]string{"told", "counted", "held"}
+
+// String returns the basis' name: "told", "counted" or "held".
+func (b Basis) String() string {
+	if b < bases {
+		return basisNames[b]
+	}
+	return ""
+}
+
+// BasisOf returns the basis of a name.
+func BasisOf(name string) (b Basis, ok bool) {
+	for b := range bases {
+		if basisNames[b] == name {
+			return b, true
+		}
+	}
+	return 0, false
+}
+
+// Sums by model count each part of a call under its own model, and the call itself once, under the
+// model of its line.
+
+// EachShare calls f with what a line adds under each of its models, as events without parts. events is
+// the line's effect on the number of events. The first share has all of that, and every capability of
+// the line, so that sums over all models count the call once for each capability, too.
+func (e *Event) EachShare(events int64, f func(share *Event, events int64)) {
+	if len(e.Parts()) == 0 {
+		f(e, events)
+		return
+	}
+	shares := []Event{*e}
+	for _, p := range e.Parts() {
+		i := slices.IndexFunc(shares, func(s Event) bool { return s.Model == p.Model })
+		if i == 0 || len(p.Usage) == 0 {
+			continue
+		}
+		if i < 0 {
+			i, shares = len(shares), append(shares, *e)
+			shares[i].Model, shares[i].Usage = p.Model, nil
+		}
+		for _, q := range p.Usage {
+			shares[i].Usage = plus(shares[i].Usage, q.Capability, q.Amount)
+			shares[0].Usage = plus(shares[0].Usage, q.Capability, -q.Amount)
+		}
+	}
+	for i := range shares {
+		shares[i].Billing = nil
+		f(&shares[i], events)
+		events = 0
+	}
+}
+
+// usesModel reports whether a model is the line's or that of one of its parts.
+func usesModel(model, ofLine string, parts []CallPart) bool {
+	for i := range parts {
+		if parts[i].Model == model {
+			return true
+		}
+	}
+	return ofLine == model
+}
+
+// CostByModel calls f with each model's share of the event's usd, as usage by model counts it.
+func (e *Event) CostByModel(f func(model string, nanoUSD int64)) {
+	e.EachShare(0, func(share *Event, _ int64) {
+		for _, q := range share.Usage {
+			if q.Capability == "usd" {
+				f(share.Model, q.Amount)
+			}
+		}
+	})
+}

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"math"
 	"slices"
+
+	"github.com/bursar-dev/bursar/fsm/price"
 )
 
 // The lines of an account's ledger are chained: the hash of each line covers the line and the hash
@@ -45,7 +47,7 @@ import (
 //	list    charges: number assignment_number, number period_start in Unix milliseconds, number amount, number drawn, number drawn_on
 //	number  corrects
 //	text    correction, reason
-//	        and, only in a line that has any of them, the fields of chain_billing.go
+//	        and, only in a line that has any of them, the fields of ledger_hash.go
 //	        and, only in a line that has subjects:
 //	number  -1, which no text has as its length
 //	list    subjects, ascending by name: text name, text value
@@ -67,7 +69,7 @@ type ledgerMark struct {
 	Sealed  uint64 `msgpack:"s,omitempty"` // lines up to this one are in segments; see ledger_seal.go
 	Evicted uint64 `msgpack:"v,omitempty"` // lines up to this one have left the store
 
-	Filtered uint64 `msgpack:"f,omitempty"` // the first line whose block has a filter; 0: none. See ledger_filter.go
+	Filtered uint64 `msgpack:"f,omitempty"` // the first line whose block has a filter; 0: none. See ledger_index.go
 
 	Forgotten   uint64 `msgpack:"g,omitempty"` // the IDs of events up to this line may have left the store; see event_ids.go
 	ForgottenAt int64  `msgpack:"t,omitempty"` // the latest time of such an event, Unix milliseconds
@@ -246,4 +248,61 @@ func appendFlag(b []byte, f bool) []byte {
 		return appendNumber(b, 1)
 	}
 	return appendNumber(b, 0)
+}
+
+// The content of a line (see ledger_hash.go) goes on with these fields if the line has any of them. So the
+// hash of every other line is what it has always been.
+//
+//	text    requested_model
+//	text    speed, region, size, quality, price_factor
+//	flag    cost_stated
+//	list    uncertain: text
+//	list    provider_usage, ascending by name: text name, text number
+//	list    parts: text model, service_tier, speed, region, size, quality, price_factor, list usage,
+//	               number price_version, text price_model, list price_terms, flag unpriced
+//
+// price_as, price_source and price_revision only say where the terms were found, and are left out.
+
+func appendBilling(b []byte, x *Billing) []byte {
+	if x.plain() {
+		return b
+	}
+	b = appendText(b, x.Requested)
+	b = appendConditions(b, &x.Conditions)
+	b = appendFlag(b, x.Stated)
+	b = appendTexts(b, x.Uncertain)
+	b = appendNumber(b, uint64(len(x.Reported)))
+	for _, n := range x.Reported {
+		b = appendText(appendText(b, n.Name), n.Value)
+	}
+	b = appendNumber(b, uint64(len(x.Parts)))
+	for i := range x.Parts {
+		p := &x.Parts[i]
+		b = appendText(appendText(b, p.Model), p.Tier.String())
+		b = appendPricing(appendUsage(appendConditions(b, &p.Conditions), p.Usage), p.Pricing)
+	}
+	return b
+}
+
+func appendConditions(b []byte, c *Conditions) []byte {
+	for _, s := range [...]string{c.Speed, c.Region, c.Size, c.Quality, c.FactorText()} {
+		b = appendText(b, s)
+	}
+	return b
+}
+
+// FactorText returns the factor in plain decimal notation, or "" if there is none.
+func (c *Conditions) FactorText() string {
+	if c.Factor == (price.Decimal{}) {
+		return ""
+	}
+	return c.Factor.String()
+}
+
+func appendUsage(b []byte, usage []Quantity) []byte {
+	b = appendNumber(b, uint64(len(usage)))
+	for i := range usage {
+		b = appendNumber(appendText(b, usage[i].Capability), uint64(usage[i].Amount))
+	}
+	return b
 }

@@ -1,5 +1,7 @@
 package fsm
 
+import "slices"
+
 // Settings are what holds for the whole cluster. Init sets them.
 type Settings struct {
 	ClusterID      string  `msgpack:"c"`
@@ -40,4 +42,186 @@ func (n *Node) BornWith(start, maxStalenessMS int64) bool {
 		return false
 	}
 	return n.RemovedAt == 0 || start <= n.RemovedAt+maxStalenessMS
+}
+
+const (
+	maxShares       = 1_000          // that Init accepts
+	maxStalenessMax = int64(600_000) // milliseconds, that Init accepts
+)
+
+// applyInit creates the settings. Two nodes may both propose it, and the first one counts.
+func (t *txn) applyInit(c Init) *Error {
+	if t.s.settings != nil {
+		return nil
+	}
+	switch {
+	case c.ClusterID == "" || len(c.ClusterID) > MaxIDBytes:
+		return invalid("cluster_id", "must have 1 to %d bytes", MaxIDBytes)
+	case c.Shares < 1 || c.Shares > maxShares:
+		return invalid("shares", "must be 1 to %d", maxShares)
+	case c.MaxStalenessMS < 1 || c.MaxStalenessMS > maxStalenessMax:
+		return invalid("max_staleness", "must be 1 to %d milliseconds", maxStalenessMax)
+	case c.Version > LatestVersion:
+		return invalid("version", "must be at most %d", LatestVersion)
+	}
+	t.putSettings(&Settings{ClusterID: c.ClusterID, Shares: c.Shares, MaxStalenessMS: c.MaxStalenessMS, Version: c.Version})
+	return nil
+}
+
+// applyAdmitNode adds a node to the cluster. A node with a known name keeps its number, and may
+// have a new address.
+func (t *txn) applyAdmitNode(c AdmitNode) *Error {
+	switch {
+	case c.Name == "" || len(c.Name) > MaxIDBytes:
+		return invalid("name", "must have 1 to %d bytes", MaxIDBytes)
+	case len(c.Addr) > MaxNameBytes:
+		return invalid("addr", "must have at most %d bytes", MaxNameBytes)
+	case t.s.settings == nil:
+		return conflict("the cluster is not initialised")
+	}
+	if n := t.s.nodeNamed(c.Name); n != nil {
+		if n.Addr != c.Addr {
+			n = t.change(n)
+			n.Addr = c.Addr
+			t.putNode(n)
+		}
+		return nil
+	}
+	if err := t.roomForNode(); err != nil {
+		return err
+	}
+	n := &Node{Num: NodeNum(len(t.s.nodes) + 1), Name: c.Name, Addr: c.Addr, AdmittedAt: t.s.now}
+	t.s.nodes = append(t.s.nodes, n)
+	t.s.seen = append(t.s.seen, releases{})
+	t.putNode(n)
+	t.audit(actionNodeAdmit, "", n.Name, nil, n.document())
+	return nil
+}
+
+// roomForNode refuses a node whose birth slice could be one too many, because there are exactly
+// 2·Shares slices of ⌊limit/2·Shares⌋. Every node that is born with some period is in the cluster
+// at the last admission before that period, or was removed less than the staleness bound earlier.
+// So it is enough for every period to count those nodes here.
+func (t *txn) roomForNode() *Error {
+	var count int64
+	for _, n := range t.s.nodes {
+		if n.RemovedAt == 0 || n.RemovedAt+t.s.settings.MaxStalenessMS >= t.s.now {
+			count++
+		}
+	}
+	if limit := 2 * t.s.settings.Shares; count >= limit {
+		return &Error{
+			Code:    CodeConflict,
+			Message: "the cluster has as many nodes as it has shares for: remove one first, and wait for the staleness bound",
+			Numbers: map[string]int64{"nodes": count, "limit": limit},
+		}
+	}
+	if len(t.s.nodes) >= 1<<16-1 {
+		return conflict("every node number has been used")
+	}
+	return nil
+}
+
+// applyRemoveNode removes a node. What it has leased stays in doubt. It keeps its births in periods
+// that begin before it must have stopped deciding.
+func (t *txn) applyRemoveNode(c RemoveNode) *Error {
+	n := t.s.nodeNamed(c.Name)
+	if n == nil {
+		return notFound("no node %q is a member", c.Name)
+	}
+	from := n.document()
+	n = t.change(n)
+	n.RemovedAt = max(1, t.s.now) // 0 would mean that it was not removed
+	t.putNode(n)
+	t.passOn(n.Num)
+	to := n.document()
+	to.SegmentsLost = c.SegmentsLost
+	t.audit(actionNodeRemove, "", n.Name, from, to)
+	return nil
+}
+
+// applyBootNode starts a boot. Releases, holds and asks of earlier boots are void from then on.
+func (t *txn) applyBootNode(c BootNode) *Error {
+	n, err := t.liveNode(c.Node)
+	if err != nil || c.Boot <= n.Boot {
+		return err
+	}
+	n = t.change(n)
+	n.Boot = c.Boot
+	if n.Drained {
+		n.Drained = false
+		n.AdmittedAt = t.s.now // it has given up everything that it was born with so far
+	}
+	t.putNode(n)
+	return nil
+}
+
+// applyDeadNode marks a node that the leader no longer hears. Its leases and rows stay:
+// nobody takes a lease away.
+func (t *txn) applyDeadNode(c DeadNode) *Error {
+	n, err := t.liveNode(c.Node)
+	if err != nil || n.Dead {
+		return err
+	}
+	n = t.change(n)
+	n.Dead = true
+	t.putNode(n)
+	t.passOn(n.Num)
+	return nil
+}
+
+// applyRecoverNode ends DeadNode. The node comes back with its leases.
+func (t *txn) applyRecoverNode(c RecoverNode) *Error {
+	n, err := t.liveNode(c.Node)
+	if err != nil {
+		return err
+	}
+	if c.Boot != n.Boot {
+		return t.otherBoot(n, c.Boot)
+	}
+	if !n.Dead {
+		return nil
+	}
+	n = t.change(n)
+	n.Dead = false
+	t.putNode(n)
+	t.unack(n.Num)
+	return nil
+}
+
+// materializeBirths stores the budgets of which the nodes have birth slices and which no entry has
+// touched, for the periods that contain the time at.
+func (t *txn) materializeBirths(nodes []NodeNum, at int64) {
+	for r := range t.s.records.all() {
+		start, _ := r.terms.Cadence.Period(at)
+		if !r.leased() || r.has(start) {
+			continue
+		}
+		b := t.s.derive(r, start)
+		if slices.ContainsFunc(nodes, func(n NodeNum) bool { return b.LeaseOf(n) > 0 }) {
+			t.materialize(r, start)
+		}
+	}
+}
+
+// liveNode returns the node with the number, unless it was removed.
+func (t *txn) liveNode(num NodeNum) (*Node, *Error) {
+	n := t.s.node(num)
+	if n == nil || n.RemovedAt != 0 {
+		return nil, notFound("node %d is not a member", num)
+	}
+	return n, nil
+}
+
+// change replaces n by a copy and returns the copy, because views may still use the old one.
+func (t *txn) change(n *Node) *Node {
+	c := *n
+	t.s.nodes[n.Num-1] = &c
+	return &c
+}
+
+func (t *txn) putNode(n *Node) {
+	t.put(nodeKey(n.Num), n)
+	t.changes.c.Nodes = true
+	t.roster = t.s.proposerRoster(t.cmd.Leader)
 }

@@ -13,7 +13,7 @@ import (
 //	0x01 name                       meta: "format" (bare number), "applied" (see appliedMark), "counters", "version" (see store_legacy.go)
 //	's'                             settings
 //	'n' node u16                    node
-//	'X'                             the latest request for a scrub, and each node's progress (see scrub.go)
+//	'X'                             the latest request for a scrub, and each node's progress (see store_scrub.go)
 //	'f' node u16                    releases seen of the node's present boot
 //	'a' account                     account
 //	'T' account                     its deletion, and in the end its tombstone (see account_delete.go)
@@ -22,7 +22,7 @@ import (
 //	'c' capability                  capability (built-in ones are not stored)
 //	'i' num u64                     assignment
 //	'j' account NUL assignment-id   assignment number, so that an account's list is a range
-//	'P' account NUL assignment-id NUL raise-id   receipt of a raise whose id the caller has chosen (see raise_once.go)
+//	'P' account NUL assignment-id NUL raise-id   receipt of a raise whose id the caller has chosen (see budget_raise.go)
 //	'b' num u64, start i64          budget: one period of assignment num
 //	'g' account NUL assignment-id   credits of a budget, with its live grants (see credit_read.go)
 //	'C' account NUL assignment-id NUL 'g' seq u64   credit grant; 'i' grant-id: its seq; 'm' seq u64: movements of a past month
@@ -42,7 +42,7 @@ import (
 //	'H' 't' account                 the latest sealed entry of the account's audit trail
 //	'H' 'x' time u64, key           row that is deleted at this time: nothing (see store_prune.go)
 //	'd' account NUL dimension u8, value, NUL, block u64   block of the ledger that has a line with the value: nothing (see ledger_index.go)
-//	'F' account NUL block u64       filter of a block of the ledger: hashes u32 (see ledger_filter.go)
+//	'F' account NUL block u64       filter of a block of the ledger: hashes u32 (see ledger_index.go)
 //	'z' account NUL level u8, stride u64   times of the lines of a stride of the ledger
 //	'v' account NUL event-id        event dedup: body hash and ledger sequence
 //	'r' hour u32, account/reservation  reservation that ended in that hour: the time

@@ -106,7 +106,7 @@ var coreBugs = []bug{
 	{
 		name:   "births: more nodes than shares",
 		breaks: "2·S slices are all there are",
-		file:   "fsm/nodes.go",
+		file:   "fsm/node.go",
 		old:    "if limit := 2 * t.s.settings.Shares; count >= limit {",
 		new:    "if limit := 20 * t.s.settings.Shares; count >= limit {",
 		test:   "TestSlicesNeverExceedTheLimit",
@@ -114,7 +114,7 @@ var coreBugs = []bug{
 	{
 		name:   "lease timeout: a dead node's lease is free",
 		breaks: "R4: the node may be alive behind a partition and spend what others are given",
-		file:   "fsm/nodes.go",
+		file:   "fsm/node.go",
 		old:    "n.Dead = true\n\tt.putNode(n)",
 		new:    "n.Dead = true\n\tt.putNode(n)\n\tfor _, b := range t.recentBudgets(func(b *cachedBudget) bool { return b.LeaseOf(n.Num) > 0 }) {\n\t\tb.addLease(n.Num, -b.LeaseOf(n.Num))\n\t\tt.touch(&b.Budget)\n\t}",
 		test:   "TestDeadHolderPassesItsBudgetsOnAndKeepsItsLease",
@@ -695,7 +695,7 @@ var coreBugs = []bug{
 	{
 		name:   "recovered: a returning node still counts as given up",
 		breaks: "before Version4, programs disagree on the state",
-		file:   "fsm/nodes.go",
+		file:   "fsm/node.go",
 		old:    "t.unack(n.Num)",
 		new:    "",
 		test:   "TestMachineFollowsTheLeaseRules",
@@ -1146,7 +1146,7 @@ var coreBugs = []bug{
 	{
 		name:   "parts: each counts as a request",
 		breaks: "sums over all models count a call twice",
-		file:   "fsm/shares.go",
+		file:   "fsm/event.go",
 		old:    "\t\tevents = 0\n",
 		new:    "",
 		test:   "TestEachPartCountsUnderItsModelThroughCorrections",

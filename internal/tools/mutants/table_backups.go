@@ -21,7 +21,7 @@ var backupBugs = []bug{
 	{
 		name:   "backup: a lost segment fails it",
 		breaks: "backups and salvage fail for good",
-		file:   "fsm/backup.go",
+		file:   "fsm/store_backup.go",
 		old:    "errors.Is(err, segment.ErrLost) {",
 		new:    "errors.Is(err, io.EOF) {",
 		test:   "TestABackupGoesOnWithoutALostSegmentButNotThroughAnOutage",

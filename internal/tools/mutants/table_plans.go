@@ -38,7 +38,7 @@ var planBugs = []bug{
 	{
 		name:   "plans: a raise with an id is forgotten",
 		breaks: "a request that is repeated raises twice",
-		file:   "fsm/raise_once.go",
+		file:   "fsm/budget_raise.go",
 		old:    "	t.put(key, &asked)\n",
 		new:    "",
 		test:   "TestARaiseWithAnIDIsMadeOnce",
