@@ -135,7 +135,7 @@ type Decision struct {
 
 	Strict             bool `msgpack:",omitempty"` // a strict policy applies; also of a refusal
 	ConcurrencyLimited bool `msgpack:",omitempty"` // the rate limit that has refused is a concurrency limit
-	Ample              bool `msgpack:",omitempty"` // of an allowed call with OnExpiry: no limit is near; see ample.go
+	Ample              bool `msgpack:",omitempty"` // of an allowed call with OnExpiry: no limit is near; see check_decision.go
 
 	// What policies want of a gateway where a price is missing.
 	AllowUnpriced       bool `msgpack:",omitempty"`

@@ -1,8 +1,11 @@
 package enforcer
 
 import (
+	"net/url"
+
 	"github.com/bursar-dev/bursar/enforcer/room"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/access"
 )
 
 // Reset empties a decision for reuse, keeping its memory.
@@ -161,4 +164,91 @@ func (t *target) assignment(e *Enforcer) (a *fsm.Assignment) {
 	}
 	t.item.shown.Store(a)
 	return a
+}
+
+// advise adds to a budget's refusal what its caller needs to go on: the name of the budget's entity, where
+// to request more, and a model to try instead. Every decision learns of its derived capabilities.
+func (e *Enforcer) advise(c *Call, d *Decision, sc *scratch) {
+	e.noteDerived(d, sc)
+	a := d.Denied.Assignment
+	if a == nil {
+		return
+	}
+	// A member requests no more for an end user, a session or a child key.
+	ofMember := a.Subject == "" || a.Spender().SubjectName() == fsm.SubjectMember
+	e.m.View(func(v *fsm.View) {
+		if en := v.Entity(a.Account, a.Entity); en != nil {
+			d.DeniedName = en.Name
+			ofMember = ofMember && access.Of(v).Key(a.Account, en.Parent) == nil
+		}
+	})
+	if e.c.ConsoleURL != "" && len(sc.owner()) > 0 && a.ID != "" && ofMember {
+		d.RequestURL = e.c.ConsoleURL + "#/" + url.PathEscape(a.Account) + "/home?budget=" + url.QueryEscape(a.ConfiguredID())
+	}
+	if len(a.Models) > 0 {
+		d.Fallback = e.fallback(c, sc)
+	}
+}
+
+// fallback returns the model that the first policy with a fallback for the call's model names, or "".
+func (e *Enforcer) fallback(c *Call, sc *scratch) string {
+	if len(c.Model) == 0 || e.facts(c, c.Model, sc, e.now()) != nil {
+		return ""
+	}
+	for _, b := range sc.bound {
+		if to := b.rules.compiled().Fallback(&sc.facts); to != "" && sc.loosens(b) {
+			return to
+		}
+	}
+	return ""
+}
+
+// ListRefusal adds a call that a gateway has refused by itself to this node's refusals. It returns false if
+// the account has no such key.
+func (e *Enforcer) ListRefusal(account string, x Refusal) (ok bool) {
+	e.m.View(func(v *fsm.View) {
+		if key := access.Of(v).Key(account, x.Key); key != nil {
+			x.Entities, ok = []string{key.Entity}, true
+		}
+	})
+	if x.At = e.now(); ok {
+		e.refusals.add(account, x)
+	}
+	return ok
+}
+
+// A gateway saves work while a call's budgets are ample: it reserves more than the call probably needs, so that a stream
+// need not grow, and lets its settlement wait for others. Both keep an amount reserved that nobody uses, which must
+// refuse nobody.
+const (
+	// ampleCalls is how many more calls of the same size a budget must have left.
+	ampleCalls = 1_000
+	// ampleTurns is how many times all that is reserved of a budget must be left. Running calls use about what they have
+	// reserved, so the budget outlasts this call many times, however many run beside it.
+	ampleTurns = 10
+)
+
+// ample reports whether nothing that applies to an allowed call is near its limit. A rate limit always is, unless it
+// counts requests, which a reservation neither adds to nor gives back.
+func (sc *scratch) ample() bool {
+	for _, b := range sc.bound {
+		for i := range b.limits {
+			if !b.limits[i].request {
+				return false
+			}
+		}
+	}
+	for i := range sc.targets {
+		t := &sc.targets[i]
+		if t.slot.Kind() == room.Unlimited {
+			continue
+		}
+		limit, _, used := t.slot.Shown()
+		left := t.slot.Remaining()
+		reserved := satSub(satSub(limit, used), left)
+		if left/ampleCalls < max(t.amount, 1) || left/ampleTurns < reserved {
+			return false
+		}
+	}
+	return true
 }

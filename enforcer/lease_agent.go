@@ -32,7 +32,7 @@ type agent struct {
 	newLeader bool // the leader has changed: releases not seen applied go out with the next part
 	stopped   bool // nothing more is asked for or given back
 
-	expired      []hold.ID // gathered; see expiry_gather.go
+	expired      []hold.ID // gathered; see reservation_expiry.go
 	expiredSince time.Time
 
 	moveAll atomic.Bool // every reservation is to become a row

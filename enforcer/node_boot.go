@@ -2,11 +2,19 @@ package enforcer
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
+	"hash/crc32"
+	"io"
+	iofs "io/fs"
+	"log/slog"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/bursar-dev/bursar/enforcer/journal"
 	"github.com/bursar-dev/bursar/fsm"
@@ -220,4 +228,83 @@ func (e *Enforcer) Close() error {
 		err = errors.Join(err, e.journal.Close())
 	}
 	return err
+}
+
+// The boot file holds the number of this node's latest boot, which is how often it has started: 8
+// bytes and their CRC-32C, little endian. It is durable before the boot is proposed.
+const (
+	bootName  = "boot"
+	bootBytes = 12
+
+	legacyBootName = "session" // in the first release
+)
+
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+
+// errBootDamaged says that the boot file is not what was written.
+var errBootDamaged = errors.New("the boot file is damaged; restore it or remove it if this node was never in a cluster")
+
+// readBoot returns the latest boot, 0 if there was none.
+func readBoot(fs vfs.FS, dir string) (uint64, error) {
+	path := fs.PathJoin(dir, bootName)
+	f, err := fs.Open(path)
+	if errors.Is(err, iofs.ErrNotExist) {
+		path = fs.PathJoin(dir, legacyBootName)
+		f, err = fs.Open(path)
+	}
+	if errors.Is(err, iofs.ErrNotExist) {
+		return 0, nil
+	}
+	if err != nil {
+		return 0, err
+	}
+	defer f.Close()
+	data, err := io.ReadAll(io.LimitReader(f, bootBytes+1))
+	if err != nil {
+		return 0, err
+	}
+	if len(data) != bootBytes || binary.LittleEndian.Uint32(data[8:]) != crc32.Checksum(data[:8], castagnoli) {
+		return 0, fmt.Errorf("%w: %s", errBootDamaged, path)
+	}
+	return binary.LittleEndian.Uint64(data), nil
+}
+
+// writeBoot makes a boot durable.
+func writeBoot(fs vfs.FS, dir string, boot uint64) error {
+	var data [bootBytes]byte
+	binary.LittleEndian.PutUint64(data[:], boot)
+	binary.LittleEndian.PutUint32(data[8:], crc32.Checksum(data[:8], castagnoli))
+	return durable.WriteFile(fs, fs.PathJoin(dir, bootName), data[:])
+}
+
+// Directories below Config.DataDir.
+const (
+	journalDir = "journal"
+	outboxDir  = "outbox"
+)
+
+// CheckDir reads the reservations and the outbox in the data directory of a stopped node, without
+// changing it. Its error wraps fsm.ErrFormat. Other trouble is left to Open, which can say more.
+func CheckDir(fs vfs.FS, dataDir string, log *slog.Logger) error {
+	for _, err := range []error{
+		journal.CheckDir(fs, fs.PathJoin(dataDir, journalDir)),
+		checkOutbox(fs, fs.PathJoin(dataDir, outboxDir), log),
+	} {
+		if errors.Is(err, fsm.ErrFormat) {
+			return err
+		}
+	}
+	return nil
+}
+
+func checkOutbox(fs vfs.FS, dir string, log *slog.Logger) error {
+	db, err := pebble.Open(dir, &pebble.Options{FS: fs, ReadOnly: true, MemTableSize: outboxMemTableBytes, Logger: pebbleLog{log, dir}})
+	if err != nil {
+		return err
+	}
+	defer db.Close()
+	if _, err := (&outbox{db: db}).load(); err != nil {
+		return fmt.Errorf("%s: %w", dir, err)
+	}
+	return nil
 }

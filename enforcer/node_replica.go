@@ -1,12 +1,58 @@
 package enforcer
 
 import (
+	"context"
 	"crypto/sha256"
 	"crypto/subtle"
 	"sync"
+	"time"
 
 	"github.com/bursar-dev/bursar/fsm"
 )
+
+// View reads this node's replica. It may be stale unless the node is Ready.
+func (e *Enforcer) View(read func(*fsm.View)) { e.m.View(read) }
+
+// Index is the log index of the state that this node decides on.
+func (e *Enforcer) Index() uint64 { return e.applied.Load() }
+
+// Propose commits a command in this node's name. An *fsm.Error says that it was rejected. After any
+// other error its outcome is not known.
+func (e *Enforcer) Propose(ctx context.Context, body fsm.Body) error {
+	propose := e.propose.Load()
+	if propose == nil {
+		return ErrUnavailable
+	}
+	ctx, cancel := context.WithTimeout(ctx, proposeWait)
+	defer cancel()
+	return (*propose)(ctx, body)
+}
+
+// Figures describe a node at one moment, for its metrics.
+type Figures struct {
+	Budgets      map[string]int // by state
+	Reservations int64          // that are live
+
+	OutboxEvents  int // accepted, and not settled yet
+	OutboxAllowed int // how many of them there may be
+	OutboxBytes   int64
+	OutboxAge     time.Duration // of the oldest
+
+	RefusedBacklog, RefusedFull uint64 // ingests, by the bound that they met
+
+	JournalWrites, JournalRecords, JournalErrors uint64
+}
+
+// Figures looks at every budget of this node, so it is not for the path of a call.
+func (e *Enforcer) Figures() Figures {
+	waiting := e.ship.depth()
+	return Figures{
+		Budgets: e.book.states(), Reservations: e.table.count.Load(),
+		OutboxEvents: waiting.events, OutboxAllowed: waiting.allowance, OutboxBytes: waiting.bytes, OutboxAge: waiting.age,
+		RefusedBacklog: e.ship.refusedBacklog.Load(), RefusedFull: e.ship.refusedFull.Load(),
+		JournalWrites: e.journal.Writes.Load(), JournalRecords: e.journal.Records.Load(), JournalErrors: e.journal.Errs.Load(),
+	}
+}
 
 // Token returns the token with a secret, expired or not.
 func (e *Enforcer) Token(secret []byte) (fsm.Token, bool) {

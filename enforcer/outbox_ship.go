@@ -52,7 +52,7 @@ type shipper struct {
 	flight   []sending     // by time of sending
 	settled  []*shipment   // seen applied, not yet announced; see complete
 	late     []*shipment   // acknowledged, and refused perhaps for an event on expiry; see ingest_late.go
-	parking  parking       // old events that the log cannot decide yet; see ship_park.go
+	parking  parking       // old events that the log cannot decide yet; see outbox_ship_run.go
 	garbage  []outboxEntry // to remove from the outbox
 	idle     chan struct{} // closed while there are no events
 
@@ -84,7 +84,7 @@ type shipment struct {
 
 	sends     int
 	passes    int       // how often a leader has committed it, and the replica has not shown it
-	parked    bool      // see ship_park.go
+	parked    bool      // see outbox_ship_run.go
 	sentAt    time.Time // zero: not sent since it was queued
 	committed uint64    // log index at which a leader has committed it; 0: unknown
 	restored  bool      // an earlier process accepted it

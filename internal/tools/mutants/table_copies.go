@@ -45,7 +45,7 @@ var copyBugs = []bug{
 	{
 		name:   "copies: parked events count as a backlog",
 		breaks: "a missing segment makes a node refuse new events",
-		file:   "enforcer/admit.go",
+		file:   "enforcer/ingest_backpressure.go",
 		old:    "waiting-s.parking.count, share",
 		new:    "waiting, share",
 		test:   "TestParkedEventsAreKeptAndHoldUpNoOther",

@@ -95,7 +95,7 @@ var productBugs = []bug{
 	{
 		name:   "product: every named entity loosens",
 		breaks: "a header spends another team's guarantee, and calls models without a price",
-		file:   "enforcer/named.go",
+		file:   "enforcer/check_owner.go",
 		old:    "if key == nil || n == 0 {",
 		new:    "if key == nil || n >= 0 {",
 		test:   "TestScripts",
@@ -275,7 +275,7 @@ var productBugs = []bug{
 	{
 		name:   "product: a concurrency limit counts calls that have ended",
 		breaks: "a sequential caller is refused",
-		file:   "enforcer/limit.go",
+		file:   "enforcer/ratelimit.go",
 		old:    "concurrentRetry, true",
 		new:    "concurrentRetry, false",
 		test:   "TestAConcurrencyLimitRefusesNoSequentialCaller",

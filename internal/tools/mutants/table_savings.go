@@ -30,7 +30,7 @@ var savingBugs = []bug{
 	{
 		name:   "savings: settlements wait under rate limits",
 		breaks: "a sequential caller at another gateway is refused",
-		file:   "enforcer/ample.go",
+		file:   "enforcer/check_decision.go",
 		old:    "if !b.limits[i].request {",
 		new:    "if !b.limits[i].request && false {",
 		test:   "TestSettlementsWaitOnlyAtABusyGatewayAndFarFromAnyLimit",
@@ -39,7 +39,7 @@ var savingBugs = []bug{
 	{
 		name:   "savings: settlements wait near a limit",
 		breaks: "a caller at another node is refused for calls that have ended",
-		file:   "enforcer/ample.go",
+		file:   "enforcer/check_decision.go",
 		old:    "left/ampleCalls < max(t.amount, 1) ||",
 		new:    "",
 		test:   "TestSettlementsWaitOnlyAtABusyGatewayAndFarFromAnyLimit",

@@ -47,7 +47,7 @@ var shortcutBugs = []bug{
 	{
 		name:   "shortcut: expiries are gathered while a call needs their room",
 		breaks: "the call waits, or is told to retry",
-		file:   "enforcer/expiry_gather.go",
+		file:   "enforcer/reservation_expiry.go",
 		old:    "if entryAnyway || roomWanted || ",
 		new:    "if entryAnyway && roomWanted && false || ",
 		test:   "TestNoCallWaitsForGatheredExpiries",
