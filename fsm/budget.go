@@ -8,6 +8,9 @@ import (
 	"github.com/bursar-dev/bursar/fsm/period"
 )
 
+// What users call a budget is an Assignment, which has the fields that they set. A Budget is one period
+// of an Assignment, with what has been used and leased in it.
+
 // Enforcement says what an assignment does at its limit.
 type Enforcement string
 

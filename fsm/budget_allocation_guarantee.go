@@ -8,7 +8,7 @@ import (
 
 // A pool is an assignment that others are allocated from. By default an allocation is only a ceiling, and
 // calls without one may use up the pool. A pool with Guarantee keeps each allocation for its entity.
-// budget_allocation_guarantee.go has the mechanism; this file has the rules for writing one.
+// The rules for writing one come first, and then the mechanism.
 
 // SetGuarantee turns an assignment's Guarantee on or off, and changes nothing else.
 type SetGuarantee struct {

@@ -80,7 +80,7 @@ type RaiseLimit struct {
 	Assignment string `msgpack:"assignment"`
 	Raise      Raise  `msgpack:"raise"`
 
-	// From Version6 on; see budget_raise.go.
+	// From Version6 on; see RaiseReceipt.
 	Once       bool `msgpack:"once,omitempty"`        // the caller has chosen the id
 	UntilReset bool `msgpack:"until_reset,omitempty"` // and has named no end, so a repetition may have a later one
 }

@@ -6,26 +6,6 @@ import (
 	"github.com/bursar-dev/bursar/fsm/price"
 )
 
-// Account is a tenant. Its id is also the id of its root entity.
-type Account struct {
-	ID        string `msgpack:"id"`
-	Name      string `msgpack:"name"`
-	Frozen    bool   `msgpack:"frozen,omitempty"`
-	Timezone  string `msgpack:"timezone,omitempty"` // in which its usage is summed; an IANA name, empty is UTC
-	CreatedAt int64  `msgpack:"created_at"`         // Unix milliseconds, like every time in this package
-	UpdatedAt int64  `msgpack:"updated_at"`
-
-	Pseudonyms *Pseudonyms `msgpack:"pseudonyms,omitempty"` // nil: it has never had any; from Version6 on
-}
-
-// Zone returns the name of the account's time zone.
-func (a *Account) Zone() string {
-	if a.Timezone == "" {
-		return "UTC"
-	}
-	return a.Timezone
-}
-
 // EntityType is a kind of node in the tree, defined once for the cluster.
 type EntityType struct {
 	ID      string   `msgpack:"id"`

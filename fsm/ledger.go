@@ -235,7 +235,7 @@ func (it *SumIterator) Close() error { return it.rows.close() }
 // GroupFault says what is wrong with a dimension by metadata or by a subject, or returns "".
 func (d Dimension) GroupFault() string { return groupFault(d) }
 
-// This is the vocabulary of usage queries. Package report answers them.
+// The types below are the vocabulary of usage queries. Package report answers them.
 
 // Dimension is what usage can be grouped by.
 type Dimension string

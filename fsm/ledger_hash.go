@@ -47,7 +47,7 @@ import (
 //	list    charges: number assignment_number, number period_start in Unix milliseconds, number amount, number drawn, number drawn_on
 //	number  corrects
 //	text    correction, reason
-//	        and, only in a line that has any of them, the fields of ledger_hash.go
+//	        and, only in a line that has any of them, the fields of appendBilling
 //	        and, only in a line that has subjects:
 //	number  -1, which no text has as its length
 //	list    subjects, ascending by name: text name, text value
@@ -250,7 +250,7 @@ func appendFlag(b []byte, f bool) []byte {
 	return appendNumber(b, 0)
 }
 
-// The content of a line (see ledger_hash.go) goes on with these fields if the line has any of them. So the
+// The content of a line (see above) goes on with these fields if the line has any of them. So the
 // hash of every other line is what it has always been.
 //
 //	text    requested_model

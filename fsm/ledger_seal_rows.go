@@ -222,7 +222,7 @@ func (c *SealRows) describe(pairs []segment.Pair) error {
 	return nil
 }
 
-// rowReader reads the store together with the rows that have left it (ledger_seal_rows.go).
+// rowReader reads the store together with the rows that have left it.
 type rowReader struct {
 	ctx   context.Context // of the one call that the reader serves
 	r     pebble.Reader   // a snapshot

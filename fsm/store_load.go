@@ -45,7 +45,7 @@ func (s *state) loadAppliedMark(r pebble.Reader) error {
 }
 
 // loadState reads the hot state of a store. Several goroutines read the largest tables
-// (store_load.go, store_load_budgets.go).
+// (see below, and store_load_budgets.go).
 func loadState(st *store) (*state, error) {
 	s := newState()
 	l := loader{s: s, st: st}
