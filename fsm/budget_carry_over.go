@@ -56,9 +56,9 @@ func carryOver(left, most int64, debt bool) int64 {
 	return min(left, most)
 }
 
-// left returns what the budget has left without its raises, which end with their time. It is negative
+// leftWithoutRaises returns what the budget has left without its raises, which end with their time. It is negative
 // if more was used than the limit allowed with them, those that have ended included.
-func (b *Budget) left() int64 {
+func (b *Budget) leftWithoutRaises() int64 {
 	allowed, own := b.Limit, satSub(b.Limit, b.Raised)
 	if b.Used > allowed {
 		return min(0, satSub(max(allowed, b.Allowed), b.Used))
@@ -105,7 +105,7 @@ func (s *state) carriedInto(r *record, start int64, db pebble.Reader) (carried i
 			p.held = satAdd(p.held, s.unaccounted(&b))
 		}
 		if ok && !b.Open {
-			passOn(p, b.left())
+			passOn(p, b.leftWithoutRaises())
 			break
 		}
 		if !debt && p.used == 0 && p.held == 0 && limit >= most {
