@@ -6,6 +6,7 @@ import (
 	"github.com/bursar-dev/bursar/enforcer/room"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/access"
+	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
 // Reset empties a decision for reuse, keeping its memory.
@@ -102,7 +103,7 @@ func (e *Enforcer) deny(c *Call, d *Decision, sc *scratch, t *target, p proof, v
 	}
 	row := t.row(e)
 	row.Limit, row.Used, row.Remaining, row.Allowed = p.limit, p.used, p.room, false
-	row.Reserved = max(0, satSub(satSub(p.limit, p.used), p.room))
+	row.Reserved = max(0, saturate.Sub(saturate.Sub(p.limit, p.used), p.room))
 	if row.Credits = CreditBalanceOf(fsm.Budget{Used: p.used, Credits: p.credits}, now); row.Credits != nil && row.Credits.Renewing > 0 {
 		d.RetryAfter = max(1, row.Credits.RenewsAt-e.now())
 	}
@@ -245,7 +246,7 @@ func (sc *scratch) ample() bool {
 		}
 		limit, _, used := t.slot.Shown()
 		left := t.slot.Remaining()
-		reserved := satSub(satSub(limit, used), left)
+		reserved := saturate.Sub(saturate.Sub(limit, used), left)
 		if left/ampleCalls < max(t.amount, 1) || left/ampleTurns < reserved {
 			return false
 		}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/price"
+	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
 // A capability that is derived from cost is held like usd: the most that the call's model or one of its
@@ -68,7 +69,7 @@ func (e *Enforcer) derivedOf(c *Call, of *fsm.Capability) (sum int64, known bool
 		var ok bool
 		amount, ok, err = e.partDerives(prices.book, &p, of)
 		if known = known || ok; n > len(c.Alternatives) {
-			sum = satAdd(sum, amount)
+			sum = saturate.Add(sum, amount)
 		} else {
 			sum = max(sum, amount)
 		}

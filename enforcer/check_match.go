@@ -11,6 +11,7 @@ import (
 	"github.com/bursar-dev/bursar/enforcer/room"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/price"
+	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
 // target is one matching assignment of a call with the amount it charges.
@@ -119,7 +120,7 @@ func (sc *scratch) deriveTokens() error {
 		case unitTokens:
 			return nil
 		case unitInput, unitOutput:
-			sum, derive = satAdd(sum, sc.usage[i].amount), true
+			sum, derive = saturate.Add(sum, sc.usage[i].amount), true
 		}
 	}
 	if sum > fsm.MaxAmount {

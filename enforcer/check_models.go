@@ -7,6 +7,7 @@ import (
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/price"
 	"github.com/bursar-dev/bursar/internal/modelname"
+	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
 // A budget for some models counts only what a call uses of them. A check holds what the most expensive of
@@ -54,7 +55,7 @@ func (sc *scratch) shareOfCall(e *Enforcer, book *price.Book, it *planItem, c *C
 			return 0, false, err
 		}
 		if listed = listed || ok; n > len(c.Alternatives) {
-			amount = satAdd(amount, uses)
+			amount = saturate.Add(amount, uses)
 		} else {
 			amount = max(amount, uses)
 		}
@@ -93,7 +94,7 @@ func (e *Enforcer) partUses(book *price.Book, p *CallPart, it *planItem, admitte
 		case string(u.Capability) == it.terms.Capability:
 			return u.Amount, true, nil
 		case it.unit == unitTokens && (string(u.Capability) == fsm.CapInputTokens || string(u.Capability) == fsm.CapOutputTokens):
-			amount, ok = satAdd(amount, u.Amount), true
+			amount, ok = saturate.Add(amount, u.Amount), true
 		}
 	}
 	if it.unit != unitUSD {

@@ -3,6 +3,7 @@ package enforcer
 import (
 	"github.com/bursar-dev/bursar/enforcer/room"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
 // route is where a call gets its room.
@@ -71,7 +72,7 @@ func (s *slot) judge(a int64, via route) (verdict, proof) {
 func (s *slot) pool(via route) int64 {
 	switch {
 	case via == viaNothing:
-		return satAdd(s.FreePool(), s.Avail())
+		return saturate.Add(s.FreePool(), s.Avail())
 	case via == viaLog:
 		return s.FreePool()
 	case s.Kind() == room.Tight:

@@ -5,6 +5,8 @@ import (
 	"math"
 	"slices"
 	"time"
+
+	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
 // A check that finds no room, where room may still come, waits in the queue of the budget that is
@@ -64,7 +66,7 @@ func (q *waitQueue) join(w *waiter) bool {
 		i--
 	}
 	q.waiters = slices.Insert(q.waiters, i, w)
-	q.sum = satAdd(q.sum, w.need)
+	q.sum = saturate.Add(q.sum, w.need)
 	return true
 }
 
@@ -80,7 +82,7 @@ func (q *waitQueue) leave(w *waiter) {
 	}
 	q.sum = 0
 	for _, w := range q.waiters {
-		q.sum = satAdd(q.sum, w.need)
+		q.sum = saturate.Add(q.sum, w.need)
 	}
 }
 

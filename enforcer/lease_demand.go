@@ -1,6 +1,10 @@
 package enforcer
 
-import "time"
+import (
+	"time"
+
+	"github.com/bursar-dev/bursar/internal/saturate"
+)
 
 // This file decides what a node asks for and what it gives back (rules N4 and N11). Its
 // functions are pure: they depend only on a slot's numbers.
@@ -43,7 +47,7 @@ type numbers struct {
 //
 //	rate 50/s, left 10,000, S = 5: min(200, 1,000) = 200
 func (n *numbers) target() int64 {
-	return max(0, min(satMul(n.rate, horizon), n.left/(2*n.shares)))
+	return max(0, min(saturate.Mul(n.rate, horizon), n.left/(2*n.shares)))
 }
 
 // ask returns the ask to send now, if there is one. A waiting check makes the node ask at once.
@@ -68,7 +72,7 @@ func (n *numbers) ask() (needMin, needSum, want int64, ok bool) {
 		if n.unmet && n.urgent {
 			return 0, 0, 0, false // the replica is behind; its next change asks again, or the tick
 		}
-		return needMin, max(needMin, satSub(n.waitSum, n.avail)), want, true
+		return needMin, max(needMin, saturate.Sub(n.waitSum, n.avail)), want, true
 	}
 	if n.ended || n.free <= 0 || want == 0 || n.barren {
 		return 0, 0, 0, false
@@ -95,8 +99,8 @@ func (n *numbers) release() int64 {
 	case n.ended || n.waiting > 0:
 		return 0
 	}
-	half, spare := max(0, n.left)/(2*n.shares), satSub(n.avail, n.needed)
-	if spare <= satAdd(2*half, satMul(8, n.avg)) {
+	half, spare := max(0, n.left)/(2*n.shares), saturate.Sub(n.avail, n.needed)
+	if spare <= saturate.Add(2*half, saturate.Mul(8, n.avg)) {
 		return 0
 	}
 	return spare - half
@@ -104,6 +108,6 @@ func (n *numbers) release() int64 {
 
 // smooth folds what was admitted during one tick into the rate per second, with weight 0.4.
 func smooth(rate, admitted int64) int64 {
-	perSecond := satMul(admitted, int64(time.Second/tick))
+	perSecond := saturate.Mul(admitted, int64(time.Second/tick))
 	return rate/10*6 + rate%10*6/10 + perSecond/10*4 + perSecond%10*4/10
 }

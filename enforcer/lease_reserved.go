@@ -8,6 +8,7 @@ import (
 
 	"github.com/bursar-dev/bursar/enforcer/room"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
 // maxHoldsBudgets bounds the budgets of one HoldsRequest.
@@ -34,7 +35,7 @@ func (e *Enforcer) ClusterReserved(ctx context.Context, budgets []fsm.BudgetKey)
 	reserved = make([]int64, len(budgets))
 	for i, b := range budgets {
 		e.m.View(func(v *fsm.View) { reserved[i] = v.Held(b) })
-		reserved[i] = satAdd(reserved[i], e.Reserved(b))
+		reserved[i] = saturate.Add(reserved[i], e.Reserved(b))
 	}
 	var (
 		mu   sync.Mutex
@@ -53,7 +54,7 @@ func (e *Enforcer) ClusterReserved(ctx context.Context, budgets []fsm.BudgetKey)
 				return
 			}
 			for i, h := range holds {
-				reserved[i] = satAdd(reserved[i], h)
+				reserved[i] = saturate.Add(reserved[i], h)
 			}
 		})
 	}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/price"
+	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
 // A check costs what the most expensive of its model and its alternatives costs, and its parts on top.
@@ -75,7 +76,7 @@ func (e *Enforcer) costOf(c *Call, each func(CallPart, price.Cost)) (sum callCos
 			}
 		}
 		if n > len(c.Alternatives) {
-			sum.nano = satAdd(sum.nano, nano)
+			sum.nano = saturate.Add(sum.nano, nano)
 		} else if nano > sum.nano {
 			sum.nano, sum.dearest = nano, n
 		}
@@ -152,7 +153,7 @@ func (e *Enforcer) addParts(c *Call, sc *scratch) error {
 		}
 		for _, u := range part.usage {
 			if at := sc.find(u.unit); at >= 0 {
-				u.amount = satAdd(u.amount, sc.usage[at].amount)
+				u.amount = saturate.Add(u.amount, sc.usage[at].amount)
 			}
 			if u.amount > fsm.MaxAmount {
 				return &RequestError{Field: "parts", Message: fmt.Sprintf("must add up to at most %d of each capability", fsm.MaxAmount)}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
 // What a reservation holds is priced under the conditions of its check for as long as it lives: when it
@@ -77,7 +78,7 @@ func (e *Enforcer) derivedAmount(c *Call, capability string) (int64, error) {
 	case fsm.CapTokens:
 		input, _ := givenOf(c.Usage, fsm.CapInputTokens)
 		output, _ := givenOf(c.Usage, fsm.CapOutputTokens)
-		return satAdd(input, output), nil
+		return saturate.Add(input, output), nil
 	case fsm.CapUSD:
 		cost, err := e.costOf(c, nil)
 		return cost.nano, err
@@ -97,7 +98,7 @@ func sumUsage(us []Usage, more []fsm.Quantity) []Usage {
 		u := Usage{Capability: []byte(q.Capability), Amount: q.Amount}
 		at, found := slices.BinarySearchFunc(sum, u, CompareUsage)
 		if found {
-			sum[at].Amount = satAdd(sum[at].Amount, q.Amount)
+			sum[at].Amount = saturate.Add(sum[at].Amount, q.Amount)
 		} else {
 			sum = slices.Insert(sum, at, u)
 		}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/bursar-dev/bursar/enforcer/hold"
 	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
 // A reservation on leases expires by its origin's clock. A complete row expires only if the log agrees, because any
@@ -120,7 +121,7 @@ func (e *Enforcer) noteExpiredHolds(rows []*fsm.Reservation) {
 	held := map[fsm.BudgetKey]int64{}
 	for _, row := range rows {
 		for _, h := range row.Holds {
-			held[h.Budget] = satAdd(held[h.Budget], h.Amount)
+			held[h.Budget] = saturate.Add(held[h.Budget], h.Amount)
 		}
 	}
 	e.expiredHolds.Store(&held)
@@ -131,7 +132,7 @@ func (e *Enforcer) refusedByExpired(targets []target, via route) bool {
 	held := e.expiredHolds.Load()
 	return held != nil && !slices.ContainsFunc(targets, func(t target) bool {
 		v, p := t.slot.judgeNow(t.amount, via)
-		return v == tooLarge || v == refused && t.amount > satAdd(p.unheld, (*held)[t.slot.key])
+		return v == tooLarge || v == refused && t.amount > saturate.Add(p.unheld, (*held)[t.slot.key])
 	})
 }
 

@@ -4,6 +4,8 @@ import (
 	"math/bits"
 	"slices"
 	"strings"
+
+	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
 // This file decides which alerts there are about a budget.
@@ -146,7 +148,7 @@ func (b *Budget) news(terms *Terms, peak, end, now int64) news {
 		}
 		at := max(b.Limit, 1)
 		if !b.Leased { // soft; a period that is over stays what it was when the terms change
-			at = satAdd(b.Limit, 1)
+			at = saturate.Add(b.Limit, 1)
 		}
 		switch {
 		case slices.Contains(told.Limits, b.Limit):
@@ -202,7 +204,7 @@ func (n *news) pace(b *Budget, used bool, end, now int64) {
 // threshold. It is at least 1, because nothing is reached by an unused budget.
 func thresholdAmount(limit int64, percent int) int64 {
 	whole, rest := limit/100, limit%100
-	return max(1, satAdd(satMul(whole, int64(percent)), (rest*int64(percent)+99)/100))
+	return max(1, saturate.Add(saturate.Mul(whole, int64(percent)), (rest*int64(percent)+99)/100))
 }
 
 // NoteRefusal says that a budget has refused a call. Usage usually stops just short of a hard limit, so this is
@@ -218,7 +220,7 @@ func (NoteRefusal) kind() kind { return kindNoteRefusal }
 func (NoteRefusal) Needs() Version { return Version5 }
 
 func (t *txn) applyNoteRefusal(c NoteRefusal) *Error {
-	if c.Budget.Start > satAdd(t.s.now, MaxFuture.Milliseconds()) {
+	if c.Budget.Start > saturate.Add(t.s.now, MaxFuture.Milliseconds()) {
 		return nil
 	}
 	b := t.leasedBudget(c.Budget)

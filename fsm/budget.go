@@ -2,10 +2,10 @@ package fsm
 
 import (
 	"cmp"
-	"math"
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
 // What users call a budget is an Assignment, which has the fields that they set. A Budget is one period
@@ -154,16 +154,16 @@ func (b *Budget) LeaseOf(n NodeNum) int64 {
 func (b *Budget) LeaseSum() int64 {
 	var s int64
 	for _, l := range b.Leases {
-		s = satAdd(s, l.Amount)
+		s = saturate.Add(s, l.Amount)
 	}
 	return s
 }
 
 // Free returns Limit − Used − Held − Σ Leases. It is negative after a limit cut or an overage.
-func (b *Budget) Free() int64 { return satSub(b.Unheld(), b.LeaseSum()) }
+func (b *Budget) Free() int64 { return saturate.Sub(b.Unheld(), b.LeaseSum()) }
 
 // Unheld returns Limit − Used − Held: what is free or on a lease.
-func (b *Budget) Unheld() int64 { return satSub(b.Left(), b.Held) }
+func (b *Budget) Unheld() int64 { return saturate.Sub(b.Left(), b.Held) }
 
 // Tight reports whether nodes have to give their leases back, so that the log decides every call.
 func (b *Budget) Tight() bool { return b.TightAt != 0 || b.Holder != 0 }
@@ -172,38 +172,14 @@ func (b *Budget) Tight() bool { return b.TightAt != 0 || b.Holder != 0 }
 func (b *Budget) Excess() int64 { return max(0, -b.Free()) }
 
 // Left returns Limit − Used: what is left to spend, on whichever lease.
-func (b *Budget) Left() int64 { return satSub(b.Limit, b.Used) }
+func (b *Budget) Left() int64 { return saturate.Sub(b.Limit, b.Used) }
 
 // over reports whether more was used than the limit allows. Nothing is while the limit is still open.
 func (b *Budget) over() bool { return !b.Unlimited && !b.Open && b.Used > b.Limit }
 
 // forfeit counts an amount as used that no ledger line charges.
 func (b *Budget) forfeit(amount int64) {
-	b.Used, b.Forfeited = satAdd(b.Used, amount), satAdd(b.Forfeited, amount)
-}
-
-// satAdd and satSub stop at the ends of int64 instead of wrapping. So an absurd sum can only make a
-// budget look fuller.
-func satAdd(a, b int64) int64 {
-	s := a + b
-	if a > 0 && b > 0 && s < 0 {
-		return math.MaxInt64
-	}
-	if a < 0 && b < 0 && s >= 0 {
-		return math.MinInt64
-	}
-	return s
-}
-
-func satSub(a, b int64) int64 {
-	s := a - b
-	if a >= 0 && b < 0 && s < 0 {
-		return math.MaxInt64
-	}
-	if a < 0 && b > 0 && s >= 0 {
-		return math.MinInt64
-	}
-	return s
+	b.Used, b.Forfeited = saturate.Add(b.Used, amount), saturate.Add(b.Forfeited, amount)
 }
 
 // Cadence says when a budget starts anew.

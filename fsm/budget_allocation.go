@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
 // An allocated assignment is carved out of its parent: the assignment with the same capability,
@@ -163,11 +165,11 @@ func (p prospect) sharesAt(meters map[meter]bool, at int64, ends map[int64]bool)
 			}
 			note(a)
 			if p.put[a.Num] != nil || p.asking[a.Entity] {
-				s.requested = satAdd(s.requested, a.limitAt(at))
+				s.requested = saturate.Add(s.requested, a.limitAt(at))
 			} else {
-				s.others = satAdd(s.others, a.limitAt(at))
+				s.others = saturate.Add(s.others, a.limitAt(at))
 			}
-			g.sums[parent.Num] = satAdd(g.sums[parent.Num], a.Limit)
+			g.sums[parent.Num] = saturate.Add(g.sums[parent.Num], a.Limit)
 			g.carve(p.tn, a.Entity)
 		}
 		if raised {
@@ -185,7 +187,7 @@ func (p prospect) sharesAt(meters map[meter]bool, at int64, ends map[int64]bool)
 		return nil, softAllocation(soft, p.carvedFrom(soft))
 	}
 	for _, num := range slices.Sorted(maps.Keys(shares)) {
-		if s := shares[num]; satAdd(s.others, s.requested) > s.limit {
+		if s := shares[num]; saturate.Add(s.others, s.requested) > s.limit {
 			return nil, s.overcommitted(p.tn, p.s.now)
 		}
 	}
@@ -277,10 +279,10 @@ func (s *share) overcommitted(tn *tenant, now int64) *Error {
 		}
 		err := conflict("%q has allocated %d of its %d %s to entities below it; its limit cannot fall to %d before theirs do: lower or delete theirs first",
 			p.Entity, s.others, was, p.Capability, s.limit)
-		err.Numbers = map[string]int64{"limit": was, "allocated": s.others, "requested": s.limit, "available": satSub(was, s.others)}
+		err.Numbers = map[string]int64{"limit": was, "allocated": s.others, "requested": s.limit, "available": saturate.Sub(was, s.others)}
 		return err
 	}
-	available := satSub(s.limit, s.others)
+	available := saturate.Sub(s.limit, s.others)
 	err := conflict("%q has %d of its %d %s left to allocate (%d are allocated) and %d are asked for: ask for less, lower what others below it have, or raise its limit",
 		p.Entity, available, s.limit, p.Capability, s.others, s.requested)
 	err.Numbers = map[string]int64{"limit": s.limit, "allocated": s.others, "requested": s.requested, "available": available}
@@ -292,7 +294,7 @@ func (v *View) Unallocated(a *Assignment, at int64) (left, given int64) {
 	p := prospect{s: v.s, tn: v.s.accounts[a.Account]}
 	for _, child := range p.tn.carved[a.meter()] {
 		if from := p.carvedFrom(child); from != nil && from.Num == a.Num && !p.tn.entities[child.Entity].Archived {
-			given = satAdd(given, child.limitAt(at))
+			given = saturate.Add(given, child.limitAt(at))
 		}
 	}
 	return max(0, a.limitAt(at)-given), given

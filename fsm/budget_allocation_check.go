@@ -3,6 +3,8 @@ package fsm
 import (
 	"maps"
 	"slices"
+
+	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
 // The hazard: limits can add up although the money is gone. With a pool of 10, of which 6 are guaranteed, a rest
@@ -170,12 +172,12 @@ func (d redivision) checkUnspent(backfilled map[uint64]int64) *Error {
 			pools[next.pool.Num] = next.pool
 		}
 	}
-	left := func(a *Assignment) int64 { return satSub(d.t.leftUnder(a), backfilled[a.Num]) }
+	left := func(a *Assignment) int64 { return saturate.Sub(d.t.leftUnder(a), backfilled[a.Num]) }
 	keptBy := func(all map[uint64]placement) map[uint64]int64 {
 		kept := map[uint64]int64{}
 		for _, p := range all {
 			if pools[p.pool.Num] != nil {
-				kept[p.pool.Num] = satAdd(kept[p.pool.Num], max(0, left(p.allocation)))
+				kept[p.pool.Num] = saturate.Add(kept[p.pool.Num], max(0, left(p.allocation)))
 			}
 		}
 		return kept
@@ -183,9 +185,9 @@ func (d redivision) checkUnspent(backfilled map[uint64]int64) *Error {
 	before, after := keptBy(d.before), keptBy(d.after)
 	for _, num := range slices.Sorted(maps.Keys(pools)) {
 		pool := pools[num]
-		requested, available := after[num]-before[num], satSub(left(pool), before[num])
+		requested, available := after[num]-before[num], saturate.Sub(left(pool), before[num])
 		if rest := d.would.tn.rests[num]; rest != nil {
-			available = satSub(available, d.t.presentBudget(d.t.s.assignment(rest)).Held)
+			available = saturate.Sub(available, d.t.presentBudget(d.t.s.assignment(rest)).Held)
 		}
 		if available = max(0, available); requested > available {
 			err := conflict("%q has %d of %s that are neither spent, reserved nor guaranteed in this period, and %d are asked for: ask for less, raise its limit, or wait until it resets",
@@ -200,7 +202,7 @@ func (d redivision) checkUnspent(backfilled map[uint64]int64) *Error {
 // leftUnder returns what an assignment would have left in the present period under the terms a. It is negative after an overage.
 func (t *txn) leftUnder(a *Assignment) int64 {
 	b := t.presentBudget(a)
-	return satSub(ceiling(a.Limit, raisedIn(a.Raises, t.s.now), b.Carried), b.Used)
+	return saturate.Sub(ceiling(a.Limit, raisedIn(a.Raises, t.s.now), b.Carried), b.Used)
 }
 
 // presentBudget returns an assignment's budget in the present period, and stores nothing. It is zero for a new assignment.

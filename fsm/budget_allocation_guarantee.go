@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
 // A pool is an assignment that others are allocated from. By default an allocation is only a ceiling, and
@@ -295,7 +297,7 @@ func (t *txn) chargeRests(tn *tenant, charges []Charge, correction bool) {
 		}
 		key := BudgetKey{Assignment: rest.num, Start: start}
 		if i := slices.IndexFunc(owed, func(c Charge) bool { return c.Budget == key }); i >= 0 {
-			owed[i].Amount = satAdd(owed[i].Amount, amount)
+			owed[i].Amount = saturate.Add(owed[i].Amount, amount)
 		} else {
 			owed = append(owed, Charge{Budget: key, Amount: amount})
 		}
@@ -306,7 +308,7 @@ func (t *txn) chargeRests(tn *tenant, charges []Charge, correction bool) {
 		add(r.terms.RestOf, c.Budget.Start, -c.Amount)
 		if pool := tn.poolOf(r); pool != nil {
 			b := t.s.cached(c.Budget)
-			add(pool.num, c.Budget.Start, min(satSub(b.Used, c.Amount), b.Limit)-min(b.Used, b.Limit))
+			add(pool.num, c.Budget.Start, min(saturate.Sub(b.Used, c.Amount), b.Limit)-min(b.Used, b.Limit))
 		}
 	}
 	for _, c := range owed {

@@ -1,6 +1,10 @@
 package fsm
 
-import "math"
+import (
+	"math"
+
+	"github.com/bursar-dev/bursar/internal/saturate"
+)
 
 // To check what a meter's parents have given out means looking at all its allocated assignments.
 // Loading thousands of them would take time that grows with the square. So the sums of a check that
@@ -93,7 +97,7 @@ func (p prospect) fits(changes []assignmentChange) (_ map[meter]*givenChange, ok
 			c = &givenChange{sums: map[uint64]int64{}}
 			all[m] = c
 		}
-		more := satAdd(c.sums[parent.Num], next.Limit)
+		more := saturate.Add(c.sums[parent.Num], next.Limit)
 		if more == math.MaxInt64 {
 			return nil, false // beyond any limit
 		}
@@ -111,7 +115,7 @@ func (p prospect) fits(changes []assignmentChange) (_ map[meter]*givenChange, ok
 		if c := all[m]; c != nil {
 			more = c.sums[num]
 		}
-		if satAdd(p.tn.given[m].sums[num], more) > parent.Limit {
+		if saturate.Add(p.tn.given[m].sums[num], more) > parent.Limit {
 			return nil, false
 		}
 	}

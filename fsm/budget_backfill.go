@@ -3,6 +3,8 @@ package fsm
 import (
 	"slices"
 	"time"
+
+	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
 // backfillSlack is how much earlier than its own time a line can have been settled, by the log's
@@ -49,7 +51,7 @@ func (p *assignmentPut) backfill() (map[int]int64, *Error) {
 		if err := line.read(value); err != nil {
 			return false, err
 		}
-		if line.settled < satSub(oldest, backfillSlack) {
+		if line.settled < saturate.Sub(oldest, backfillSlack) {
 			return false, nil
 		}
 		lines++
@@ -74,7 +76,7 @@ func (l *lineReader) add(target backfillTarget, used map[int]int64) {
 	}
 	for _, q := range l.usage {
 		if q.Capability == target.capability {
-			used[target.change] = satAdd(used[target.change], q.Amount)
+			used[target.change] = saturate.Add(used[target.change], q.Amount)
 		}
 	}
 }
@@ -155,7 +157,7 @@ func (r *lineRecorder) sumBackfills(sums []BackfillSum) (err error) {
 		err := r.eachTotal(&f, r.into.Through, func(l *Line, _ int64) error {
 			for _, id := range l.Event.Chain {
 				for _, s := range entities[id] {
-					s.Amount = satAdd(s.Amount, amountOf(l.Event.Usage, s.Capability))
+					s.Amount = saturate.Add(s.Amount, amountOf(l.Event.Usage, s.Capability))
 				}
 			}
 			return nil

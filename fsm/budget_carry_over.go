@@ -4,6 +4,8 @@ import (
 	"slices"
 
 	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
 // An assignment may carry over what a period has left: it is on top of the next period's limit, up to a
@@ -38,7 +40,7 @@ func (b *Budget) ownLimit(limit int64, debt bool) int64 {
 	if b.Open && debt {
 		return 0
 	}
-	return ceiling(satAdd(limit, b.Credits.net()), b.Raised, b.Carried)
+	return ceiling(saturate.Add(limit, b.Credits.net()), b.Raised, b.Carried)
 }
 
 // begins reports whether what is carried into r's period that starts at start is still to be fixed. A
@@ -59,11 +61,11 @@ func carryOver(left, most int64, debt bool) int64 {
 // leftWithoutRaises returns what the budget has left without its raises, which end with their time. It is negative
 // if more was used than the limit allowed with them, those that have ended included.
 func (b *Budget) leftWithoutRaises() int64 {
-	allowed, own := b.Limit, satSub(b.Limit, b.Raised)
+	allowed, own := b.Limit, saturate.Sub(b.Limit, b.Raised)
 	if b.Used > allowed {
-		return min(0, satSub(max(allowed, b.Allowed), b.Used))
+		return min(0, saturate.Sub(max(allowed, b.Allowed), b.Used))
 	}
-	return max(0, satSub(min(allowed, own), b.Used))
+	return max(0, saturate.Sub(min(allowed, own), b.Used))
 }
 
 // carry is an amount that a stored budget passes on.
@@ -102,7 +104,7 @@ func (s *state) carriedInto(r *record, start int64, db pebble.Reader) (carried i
 		p := period{start: start, used: b.Used, stored: ok}
 		if s.version() >= Version5 {
 			p.held = b.Held
-			p.held = satAdd(p.held, s.unaccounted(&b))
+			p.held = saturate.Add(p.held, s.unaccounted(&b))
 		}
 		if ok && !b.Open {
 			passOn(p, b.leftWithoutRaises())
@@ -115,7 +117,7 @@ func (s *state) carriedInto(r *record, start int64, db pebble.Reader) (carried i
 		open = append(open, p)
 	}
 	for _, p := range slices.Backward(open) {
-		passOn(p, satSub(satAdd(limit, carried), p.used))
+		passOn(p, saturate.Sub(saturate.Add(limit, carried), p.used))
 	}
 	return carried, through, nil
 }
@@ -125,7 +127,7 @@ func (s *state) carriedInto(r *record, start int64, db pebble.Reader) (carried i
 func (s *state) unaccounted(b *Budget) (sum int64) {
 	for _, n := range s.nodes {
 		if n.Dead || n.RemovedAt != 0 || slices.Contains(b.Awaited, n.Num) {
-			sum = satAdd(sum, b.LeaseOf(n.Num))
+			sum = saturate.Add(sum, b.LeaseOf(n.Num))
 		}
 	}
 	return sum
@@ -181,7 +183,7 @@ func (t *txn) nextFixed(r *record, b *cachedBudget) *cachedBudget {
 
 // carriedAway returns how much of an amount the budget has only if the next period gives it back.
 func (b *Budget) carriedAway(amount int64) int64 {
-	return min(b.CarriedOut, max(0, satSub(amount, satSub(b.Unheld(), b.CarriedOut))))
+	return min(b.CarriedOut, max(0, saturate.Sub(amount, saturate.Sub(b.Unheld(), b.CarriedOut))))
 }
 
 // canCarryBack reports whether a row may hold an amount more, as far as the carry-over is concerned.

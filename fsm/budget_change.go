@@ -1,6 +1,10 @@
 package fsm
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/bursar-dev/bursar/internal/saturate"
+)
 
 // This file applies new and changed assignments to budgets. A node may derive a budget from the old
 // terms until it has applied the entry, and that must stay true. So whatever the old terms promised
@@ -39,7 +43,7 @@ func (t *txn) changeAssignment(tn *tenant, old, next *Assignment) {
 	if budgets {
 		t.materializeAhead(t.s.records.get(old.Num))
 		if next.Leased() && !old.Leased() {
-			next.BirthFrom = satAdd(t.s.now, t.s.maxStaleness())
+			next.BirthFrom = saturate.Add(t.s.now, t.s.maxStaleness())
 		}
 	}
 	r := t.storeAssignment(next)
@@ -126,7 +130,7 @@ func (b *Budget) reported(n NodeNum, round uint32, r Roster) {
 	if len(b.Awaited) > 0 {
 		return
 	}
-	if b.Awaited, b.Round = nil, 0; b.MayEase(r.Shares, satAdd(b.TightAt, tightRest)) {
+	if b.Awaited, b.Round = nil, 0; b.MayEase(r.Shares, saturate.Add(b.TightAt, tightRest)) {
 		b.TightAt = 0
 	}
 }

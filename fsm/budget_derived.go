@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
 // A capability can be derived from cost: each model of a call uses its usd times a rate, rounded up to the
@@ -197,7 +199,7 @@ func (e *Event) Derive(c *Capability) (amount int64, ok bool) {
 			}
 		}
 		rest -= amountOf(p.Usage, CapUSD)
-		amount, ok = satAdd(amount, amountOf(p.Usage, c.ID)), ok || has(p.Usage, c.ID)
+		amount, ok = saturate.Add(amount, amountOf(p.Usage, c.ID)), ok || has(p.Usage, c.ID)
 	}
 	if len(parts) > 0 {
 		b := *e.Billing
@@ -207,7 +209,7 @@ func (e *Event) Derive(c *Capability) (amount int64, ok bool) {
 	}
 	if _, derived := was.at(-1); derived || !has(e.Usage, c.ID) {
 		rate := rateOf(&own)
-		rates[0], amount, ok = rate.String(), satAdd(amount, rate.Of(rest, c.Decimals)), ok || has(e.Usage, CapUSD)
+		rates[0], amount, ok = rate.String(), saturate.Add(amount, rate.Of(rest, c.Decimals)), ok || has(e.Usage, CapUSD)
 	} else if len(parts) == 0 {
 		return amountOf(e.Usage, c.ID), true
 	}
@@ -248,11 +250,11 @@ func (t *txn) followCost(x *correction) {
 		for i := range x.parts {
 			was, by := e.parts[i].Usage, amountOf(x.parts[i].Usage, CapUSD)
 			if d := moved(i, amountOf(was, CapUSD), by, amountOf(was, id)); d != 0 {
-				x.parts[i].Usage, sum = plus(x.parts[i].Usage, id, d), satAdd(sum, d)
+				x.parts[i].Usage, sum = plus(x.parts[i].Usage, id, d), saturate.Add(sum, d)
 			}
 			rest -= by
 		}
-		if sum = satAdd(sum, moved(-1, e.unparted(CapUSD), rest, e.unparted(id))); sum != 0 {
+		if sum = saturate.Add(sum, moved(-1, e.unparted(CapUSD), rest, e.unparted(id))); sum != 0 {
 			x.delta = plus(x.delta, id, sum)
 		}
 	}

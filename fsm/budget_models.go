@@ -6,6 +6,7 @@ import (
 	"unicode"
 
 	"github.com/bursar-dev/bursar/internal/modelname"
+	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
 // Limits of the models of one budget.
@@ -89,11 +90,11 @@ func (e *Event) Share(capability string, listed func(model string, c *Conditions
 	for _, p := range e.Parts() {
 		amount := amountOf(p.Usage, capability)
 		if rest -= amount; listed(p.Model, &p.Conditions) {
-			sum = satAdd(sum, amount)
+			sum = saturate.Add(sum, amount)
 		}
 	}
 	if listed(own.Model, &own.Conditions) {
-		sum = satAdd(sum, rest)
+		sum = saturate.Add(sum, rest)
 	}
 	return sum
 }

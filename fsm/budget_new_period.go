@@ -2,6 +2,8 @@ package fsm
 
 import (
 	"slices"
+
+	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
 // This file decides what a budget is before an entry has touched it, and stores that at the first
@@ -97,7 +99,7 @@ const clockSlack = 5_000
 // and the staleness bound from now. Until then a node may act on what it derives from the present
 // assignment. So a change of the assignment must find that in the store.
 func (t *txn) materializeAhead(r *record) {
-	horizon := satAdd(t.s.now, t.s.maxStaleness())
+	horizon := saturate.Add(t.s.now, t.s.maxStaleness())
 	for at := max(0, t.s.now-clockSlack); at <= horizon; {
 		start, end := r.terms.Cadence.Period(at)
 		t.materialize(r, start)

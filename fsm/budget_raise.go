@@ -5,6 +5,8 @@ import (
 	"container/heap"
 	"crypto/sha256"
 	"slices"
+
+	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
 // A raise is an amount on top of an assignment's limit for a while.
@@ -45,14 +47,14 @@ const (
 //
 //	ceiling(1000, 500, 0) = 1500   ceiling(1000, −1200, 0) = 0   ceiling(1000, 0, −300) = 700
 func ceiling(limit, raised, carried int64) int64 {
-	return max(0, min(MaxAmount, satAdd(satAdd(limit, raised), carried)))
+	return max(0, min(MaxAmount, saturate.Add(saturate.Add(limit, raised), carried)))
 }
 
 // raisedIn returns the sum of the raises that count in a period that begins at start.
 func raisedIn(raises []Raise, start int64) (sum int64) {
 	for i := range raises {
 		if start < raises[i].Until {
-			sum = satAdd(sum, raises[i].Amount)
+			sum = saturate.Add(sum, raises[i].Amount)
 		}
 	}
 	return sum
@@ -148,7 +150,7 @@ func (t *txn) checkRaise(c *RaiseLimit) (write func(), err *Error) {
 			return nil, conflict("the assignment has %d raises, and more are not possible at a time: end one first, or change the limit itself", MaxRaises)
 		}
 	}
-	if sum := satAdd(a.Limit, raisedIn(next.Raises, t.s.now)); sum < 0 || sum > MaxAmount {
+	if sum := saturate.Add(a.Limit, raisedIn(next.Raises, t.s.now)); sum < 0 || sum > MaxAmount {
 		e := invalid("amount", "is %d, but the limit is %d now; the two together must be 0 to %d", g.Amount, a.limitAt(t.s.now), MaxAmount)
 		e.Numbers = map[string]int64{"limit": a.limitAt(t.s.now), "requested": g.Amount}
 		return nil, e
@@ -240,7 +242,7 @@ func (t *txn) changeRaises(r *record, raises []Raise, over int64) {
 		if t.s.cached(b.Key).end > over {
 			b.Allowed = max(b.Allowed, min(b.Used, b.Limit))
 			// Only what changes now: a period that is over keeps the raises that ended with it.
-			b.Raised = satAdd(b.Raised, satSub(raisedIn(raises, b.Key.Start), raisedIn(was, b.Key.Start)))
+			b.Raised = saturate.Add(b.Raised, saturate.Sub(raisedIn(raises, b.Key.Start), raisedIn(was, b.Key.Start)))
 			b.adopt(next, t.roster)
 			t.touch(b)
 		}

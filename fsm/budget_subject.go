@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 	"sync"
+
+	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
 // A value of a subject exists while it has assignments. One that is idle is forgotten.
@@ -127,7 +129,7 @@ const idleGrace = hourMS
 // nothing in a period that goes on, and is in no row. held is heldAssignments, which reads every row.
 func (tn *tenant) forgettable(sp Spender, now int64, held func() map[uint64]bool) bool {
 	v := tn.value(sp)
-	if v == nil || now < satAdd(tn.idleFrom(sp, v), msPerDay) {
+	if v == nil || now < saturate.Add(tn.idleFrom(sp, v), msPerDay) {
 		return false
 	}
 	for r := v.first; r != nil; r = r.next {

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm/period"
+	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
 // A credit grant is an amount that a budget which never resets may spend once. The budget stays one number,
@@ -167,8 +168,8 @@ func (c *Credits) DueBy(at int64) bool { return c != nil && c.Due <= at }
 
 // CreditBalance returns the credits that remain, and what was used beyond all grants. At least one is 0.
 func (b *Budget) CreditBalance() (remaining, overdraft int64) {
-	balance := satSub(b.Credits.net(), b.Used)
-	return max(0, balance), max(0, satSub(0, balance))
+	balance := saturate.Sub(b.Credits.net(), b.Used)
+	return max(0, balance), max(0, saturate.Sub(0, balance))
 }
 
 // WithCreditsAt returns the budget as an entry at a time would find it, with all usage drawn from its grants.

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"container/heap"
 	"slices"
+
+	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
 // Grants renew and expire by the log's time. A hundred thousand may fall due in the same millisecond, and no
@@ -119,7 +121,7 @@ func (t *txn) creditAlert(r *record, b *cachedBudget, event string, details cred
 
 // tellLowCredits reports a balance that has fallen to the budget's LowBalance, once after each grant or renewal.
 func (t *txn) tellLowCredits(b *cachedBudget) {
-	r, balance := t.s.records.get(b.Key.Assignment), satSub(b.Credits.Net, b.Used)
+	r, balance := t.s.records.get(b.Key.Assignment), saturate.Sub(b.Credits.Net, b.Used)
 	if r == nil || r.terms.LowBalance == 0 || balance > r.terms.LowBalance || balance >= b.Credits.LowBelow {
 		return
 	}

@@ -5,6 +5,8 @@ import (
 	"cmp"
 	"math"
 	"slices"
+
+	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
 // Standing is where an entity stands with one capability. The root entity stands for its account.
@@ -25,10 +27,10 @@ func (r *TreeRow) Gauge() (used, of int64) {
 		return b.Used, b.Limit
 	}
 	for i := range b.Credits.Grants {
-		of = satAdd(of, b.Credits.Grants[i].Amount)
+		of = saturate.Add(of, b.Credits.Grants[i].Amount)
 	}
 	remaining, overdraft := b.CreditBalance()
-	return satAdd(of-remaining, overdraft), of
+	return saturate.Add(of-remaining, overdraft), of
 }
 
 // AccountIDs returns the ids of the accounts that keep selects, ascending. keep runs with the state locked.
@@ -89,7 +91,7 @@ func runsOutBefore(a, b *TreeRow) bool {
 	if a.Assignment.Enforcement != b.Assignment.Enforcement {
 		return a.Assignment.Enforcement == Hard
 	}
-	return satSub(a.Budget.Limit, a.Budget.Used) < satSub(b.Budget.Limit, b.Budget.Used)
+	return saturate.Sub(a.Budget.Limit, a.Budget.Used) < saturate.Sub(b.Budget.Limit, b.Budget.Used)
 }
 
 // AddSpend sets the Spend of standings from the ledger's monthly sums. It is fastest if they ascend by id.

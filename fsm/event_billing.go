@@ -8,6 +8,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm/price"
 	"github.com/bursar-dev/bursar/internal/modelname"
+	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
 // One call may be billed for several models and tools. It stays one event and one line, whose Usage is
@@ -246,7 +247,7 @@ func plus(qs []Quantity, capability string, amount int64) []Quantity {
 		return slices.Concat(qs[:i], []Quantity{{capability, amount}}, qs[i:])
 	}
 	qs = slices.Clone(qs)
-	qs[i].Amount = satAdd(qs[i].Amount, amount)
+	qs[i].Amount = saturate.Add(qs[i].Amount, amount)
 	return qs
 }
 

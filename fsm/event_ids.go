@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/bursar-dev/bursar/fsm/segment"
+	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
 // The state has the IDs of recent events. Older IDs leave it (ForgetEvents), and are found in the segments.
@@ -71,7 +72,7 @@ func keepsID(e *Event) bool { return e.Untimed() || e.Basis == Held }
 func (k *ledgerMark) mayHaveForgotten(e *Event) bool {
 	at := e.At
 	if e.Basis == Held { // it has its reservation's time, and the caller's own event may have another
-		at = satSub(at, recallMarginMS)
+		at = saturate.Sub(at, recallMarginMS)
 	}
 	return k.Forgotten > k.Dropped && at <= k.ForgottenAt
 }
@@ -235,9 +236,9 @@ func (m *Machine) Recall(ctx context.Context, account string, events []Event) (_
 	s := idSearch{span: noTimes, unknown: make([]error, len(events))}
 	for i := range events {
 		e := &events[i]
-		span := timeSpan{satSub(e.At, recallMarginMS), satAdd(e.At, recallMarginMS)}
+		span := timeSpan{saturate.Sub(e.At, recallMarginMS), saturate.Add(e.At, recallMarginMS)}
 		if e.Basis == Held {
-			span.Last = satAdd(span.Last, MaxReserveTTL.Milliseconds())
+			span.Last = saturate.Add(span.Last, MaxReserveTTL.Milliseconds())
 		}
 		s.span, s.wanted = s.span.with(span), append(s.wanted, wantedID{segment.Key([]byte(e.ID)), span})
 		s.found = append(s.found, RecalledEvent{ID: e.ID, Hash: storedBodyHash(e.Hash)})

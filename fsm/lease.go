@@ -1,6 +1,10 @@
 package fsm
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/bursar-dev/bursar/internal/saturate"
+)
 
 // This file is the replicated half of the lease protocol: pure functions from a budget, and what
 // the log knows of the nodes, to the budget's next state. The other half, what a node asks for and
@@ -37,13 +41,13 @@ func Birth(limit, shares int64) int64 {
 // compared with Left, which only falls within a period, and never with the free pool, whose size
 // oscillates. Credits that are spent do not count, or a budget would end up tight for good.
 func (b *Budget) threshold(shares int64) int64 {
-	return max((b.Limit-b.Credits.drawn())/128, satMul(2*shares, b.Avg))
+	return max((b.Limit-b.Credits.drawn())/128, saturate.Mul(2*shares, b.Avg))
 }
 
 // settle charges the budget and changes Leases in place. Used grows by the whole amount, and the
 // lease that it was drawn on shrinks by the drawn part.
 func (b *Budget) settle(l Charge, r Roster) {
-	b.Used = satAdd(b.Used, l.Amount)
+	b.Used = saturate.Add(b.Used, l.Amount)
 	if !b.Leased {
 		return
 	}
@@ -71,7 +75,7 @@ func (b *Budget) tightenIfOver(r Roster) {
 
 // MayEase reports whether an ask at a time ends the tight state: twice the threshold is free again.
 func (b *Budget) MayEase(shares, now int64) bool {
-	return b.Free() > 0 && b.Free() >= satMul(2, b.threshold(shares)) && now-b.TightAt >= tightRest
+	return b.Free() > 0 && b.Free() >= saturate.Mul(2, b.threshold(shares)) && now-b.TightAt >= tightRest
 }
 
 // meanLine folds a into the running mean of charges, with weight 1/16. The first charge sets it. It
@@ -108,10 +112,10 @@ func (b *Budget) ask(n NodeNum, needMin, needSum, want int64, r Roster) (grant i
 	}
 	switch {
 	case b.Holder == n && !r.Rows:
-		grant = max(needSum, free/2, satMul(4, b.Avg))
+		grant = max(needSum, free/2, saturate.Mul(4, b.Avg))
 	case !b.Tight():
 		want = max(want, b.Unheld()/(16*r.Shares))
-		grant = max(needSum, min(want, max(satMul(8, b.Avg), free/(2*r.Shares))))
+		grant = max(needSum, min(want, max(saturate.Mul(8, b.Avg), free/(2*r.Shares))))
 	}
 	grant = max(0, min(grant, free))
 	if grant < needMin {
@@ -143,7 +147,7 @@ func (b *Budget) InDoubt(live []NodeNum, self NodeNum) int64 {
 	var s int64
 	for _, l := range b.Leases {
 		if l.Node != self && !slices.Contains(live, l.Node) {
-			s = satAdd(s, l.Amount)
+			s = saturate.Add(s, l.Amount)
 		}
 	}
 	return s
@@ -181,15 +185,4 @@ func (b *Budget) drawLease(n NodeNum, drawn int64) {
 		}
 		return
 	}
-}
-
-// satMul multiplies integers that are not negative. It stops at the end of int64.
-func satMul(a, b int64) int64 {
-	if a == 0 || b == 0 {
-		return 0
-	}
-	if p := a * b; p/b == a && p > 0 {
-		return p
-	}
-	return 1<<63 - 1
 }

@@ -3,6 +3,8 @@ package fsm
 import (
 	"maps"
 	"slices"
+
+	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
 // applyForfeit gives up the leases that the lost nodes with a name have in periods that have not ended. A node
@@ -41,7 +43,7 @@ func (t *txn) materializeLastBirths(nodes []NodeNum) {
 	const shortestPeriod = 60_000
 	for _, num := range nodes {
 		removed := t.s.node(num).RemovedAt
-		for at := satAdd(removed, t.s.maxStaleness()); removed != 0 && at > t.s.now; at -= shortestPeriod {
+		for at := saturate.Add(removed, t.s.maxStaleness()); removed != 0 && at > t.s.now; at -= shortestPeriod {
 			t.materializeBirths([]NodeNum{num}, at)
 		}
 	}

@@ -1,6 +1,10 @@
 package fsm
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/bursar-dev/bursar/internal/saturate"
+)
 
 // Before Version4, one node was the holder of a budget that ran low: it had the rest on its lease, and the
 // others acknowledged that they had given theirs up. Entries of those versions still have to write the same
@@ -35,7 +39,7 @@ func (b *Budget) consolidate(h NodeNum, r Roster) {
 		}
 	}
 	free := b.Free()
-	b.addLease(h, max(0, min(free, max(free/2, satMul(4, b.Avg)))))
+	b.addLease(h, max(0, min(free, max(free/2, saturate.Mul(4, b.Avg)))))
 }
 
 // acked reports whether n is among Acks.
@@ -60,7 +64,7 @@ func (t *txn) unack(n NodeNum) {
 // applyExit ends a consolidation when the holder asks for it and twice the threshold is left.
 func (t *txn) applyExit(n NodeNum, x Exit) {
 	b := t.leasedBudget(x.Budget)
-	if b == nil || b.Holder != n || b.Gen != x.Gen || b.Left() < satMul(2, b.threshold(t.roster.Shares)) {
+	if b == nil || b.Holder != n || b.Gen != x.Gen || b.Left() < saturate.Mul(2, b.threshold(t.roster.Shares)) {
 		return
 	}
 	b.Holder, b.Acks = 0, nil

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"github.com/bursar-dev/bursar/internal/invariants"
+	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
 // With the build tag "invariants", this file asserts the rules that the promises rest on, for every
@@ -32,7 +33,7 @@ func (t *txn) note(b *cachedBudget) {
 	}
 	o := &obligation{
 		used:      b.Used,
-		committed: satSub(b.Limit, b.Free()),
+		committed: saturate.Sub(b.Limit, b.Free()),
 		leases:    map[NodeNum]int64{},
 		gone:      map[NodeNum]int64{},
 	}
@@ -47,8 +48,8 @@ func (t *txn) noteDrawn(b *cachedBudget, n NodeNum, amount, drawn int64) {
 	if invariants.Enabled {
 		o := t.before[b.Key]
 		o.gone[n] += drawn
-		o.charged = satAdd(o.charged, amount)
-		o.overdrawn = satAdd(o.overdrawn, amount-drawn)
+		o.charged = saturate.Add(o.charged, amount)
+		o.overdrawn = saturate.Add(o.overdrawn, amount-drawn)
 	}
 }
 
@@ -65,7 +66,7 @@ func (t *txn) noteHeld(b *cachedBudget, n NodeNum, own, fromLease int64) {
 	if invariants.Enabled {
 		o := t.before[b.Key]
 		o.gone[n] += fromLease
-		o.overdrawn = satAdd(o.overdrawn, own-fromLease)
+		o.overdrawn = saturate.Add(o.overdrawn, own-fromLease)
 	}
 }
 
@@ -89,11 +90,11 @@ func (t *txn) checkInvariants() {
 		if b == nil || !b.Leased {
 			continue
 		}
-		bound := satAdd(max(b.Limit, o.committed), o.overdrawn)
-		committed := satSub(b.Limit, b.Free())
+		bound := saturate.Add(max(b.Limit, o.committed), o.overdrawn)
+		committed := saturate.Sub(b.Limit, b.Free())
 		invariants.Check(committed <= bound, "INV1: entry %d, budget %+v: used+held+leases %d > %d (limit %d, before %d, overdrawn %d)",
 			t.index, k, committed, bound, b.Limit, o.committed, o.overdrawn)
-		invariants.Check(b.Used >= satAdd(o.used, o.charged), "R2: entry %d, budget %+v: used %d, was %d, charged %d",
+		invariants.Check(b.Used >= saturate.Add(o.used, o.charged), "R2: entry %d, budget %+v: used %d, was %d, charged %d",
 			t.index, k, b.Used, o.used, o.charged)
 		for n, was := range o.leases {
 			invariants.Check(b.LeaseOf(n) >= was-o.gone[n], "R4: entry %d, budget %+v, node %d: lease %d, was %d, of which %d rightly gone",

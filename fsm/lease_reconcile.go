@@ -3,6 +3,8 @@ package fsm
 import (
 	"cmp"
 	"slices"
+
+	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
 // applyReconcile applies what many nodes have sent within a few milliseconds. It is never rejected
@@ -93,7 +95,7 @@ func (t *txn) applyRelease(n NodeNum, r Release) {
 }
 
 func (t *txn) applyAsk(n NodeNum, a Ask) (amount int64, short bool) {
-	if a.Budget.Start > satAdd(t.s.now, MaxFuture.Milliseconds()) {
+	if a.Budget.Start > saturate.Add(t.s.now, MaxFuture.Milliseconds()) {
 		return 0, false // no call can be in that period yet
 	}
 	b := t.leasedBudget(a.Budget)

@@ -7,6 +7,8 @@ import (
 	"encoding/binary"
 	"maps"
 	"slices"
+
+	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
 // A correction changes what an event counts as. It is a ledger line of its own with the
@@ -261,7 +263,7 @@ func correctedEventOf(r lineSource, account, id string, seq uint64) (_ *correcte
 func (e *correctedEvent) count(l *Line) {
 	e.countParts(l)
 	for _, q := range l.Event.Usage {
-		e.usage[q.Capability] = satAdd(e.usage[q.Capability], q.Amount)
+		e.usage[q.Capability] = saturate.Add(e.usage[q.Capability], q.Amount)
 	}
 	for _, charge := range l.Event.Charges {
 		e.amounts[charge.Budget] += charge.Amount
@@ -366,7 +368,7 @@ func (t *txn) charge(tn *tenant, key BudgetKey, amount int64) *cachedBudget {
 	if b.Leased {
 		t.noteDrawn(b, 0, amount, min(amount, 0)) // lowering used frees no more than the amount
 	}
-	b.Used = max(0, satAdd(b.Used, amount))
+	b.Used = max(0, saturate.Add(b.Used, amount))
 	b.tightenIfOver(t.roster)
 	t.touch(&b.Budget)
 	return b

@@ -1,6 +1,10 @@
 package fsm
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/bursar-dev/bursar/internal/saturate"
+)
 
 // The line that corrects a call with parts has the same parts in the same order, each with its
 // differences. So sums by model stay right, and no part ever counts for less than nothing.
@@ -72,7 +76,7 @@ func (x *correction) divide() *Error {
 		if p.USD < 0 || p.USD > MaxAmount {
 			return invalid("parts", "has a cost of %d; a part costs 0 to %d", p.USD, MaxAmount)
 		}
-		sum, x.parts[i].Pricing = satAdd(sum, p.USD), p.Pricing
+		sum, x.parts[i].Pricing = saturate.Add(sum, p.USD), p.Pricing
 		if d := p.USD - amountOf(e.parts[i].Usage, CapUSD); d != 0 {
 			x.parts[i].Usage, x.moved = []Quantity{{CapUSD, d}}, true
 		}

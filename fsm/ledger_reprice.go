@@ -1,6 +1,10 @@
 package fsm
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/bursar-dev/bursar/internal/saturate"
+)
 
 // Repricing is what an event would cost by a version of the price book.
 type Repricing struct {
@@ -82,7 +86,7 @@ func (r *Repricing) take(was *correctedEvent, now *Event) (found bool) {
 		if p.Pricing != nil && p.Pricing.Model != "" {
 			part, found = RepricedPart{USD: amountOf(p.Usage, CapUSD), Pricing: p.Pricing}, true
 		}
-		r.To, r.Changes = satAdd(r.To, part.USD-before), r.Changes || part.USD != before
+		r.To, r.Changes = saturate.Add(r.To, part.USD-before), r.Changes || part.USD != before
 		r.Parts = append(r.Parts, part)
 	}
 	return found

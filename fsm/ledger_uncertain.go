@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+
+	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
 // maxDoubtfulLines bounds the lines that one Doubts reads, over all its accounts.
@@ -75,7 +77,7 @@ func (m *Machine) addDoubt(d *Doubts, l *Line, uncertain bool) error {
 		return err
 	}
 	if uncertain {
-		d.Events, d.USD = d.Events+1, satAdd(d.USD, amountOf(e.Usage, CapUSD))
+		d.Events, d.USD = d.Events+1, saturate.Add(d.USD, amountOf(e.Usage, CapUSD))
 		for _, reason := range e.Billing.Uncertain {
 			countDoubt(&d.reasons, Doubt{e.Model, reason}, e)
 		}
@@ -103,7 +105,7 @@ func countDoubt(sums *map[Doubt]*DoubtSum, k Doubt, e *Event) {
 		s = &DoubtSum{Doubt: k}
 		(*sums)[k] = s
 	}
-	s.Events, s.USD = s.Events+1, satAdd(s.USD, amountOf(e.Usage, CapUSD))
+	s.Events, s.USD = s.Events+1, saturate.Add(s.USD, amountOf(e.Usage, CapUSD))
 	if e.At >= s.LastAt {
 		s.LastAt, s.Account = e.At, e.Account
 	}

@@ -1,6 +1,10 @@
 package fsm
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/bursar-dev/bursar/internal/saturate"
+)
 
 // A node that stops gives back its birth slice of every recent budget. Most budgets are unused, and
 // with a million entities there are millions of them. They stay seeds, without that node. Their
@@ -34,7 +38,7 @@ func (t *txn) applyDrainNode(c DrainNode) *Error {
 	keep := make(map[BudgetKey]int64, len(c.Keep))
 	for _, k := range c.Keep {
 		if b := t.leasedBudget(k.Budget); b != nil { // this stores a birth slice before births end
-			keep[b.Key] = satAdd(keep[b.Key], max(0, k.Amount))
+			keep[b.Key] = saturate.Add(keep[b.Key], max(0, k.Amount))
 		}
 	}
 	n = t.change(n)

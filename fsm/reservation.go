@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
 // A reservation that its node's leases do not cover is a row of the state, from Version4 on. What the rows
@@ -190,7 +192,7 @@ func (t *txn) planHold(n NodeNum, h *Hold, row *Reservation) (takings []taking, 
 		if row != nil {
 			a.Own = 0
 		}
-		if a.Own == 0 && a.Budget.Start > satAdd(t.s.now, MaxFuture.Milliseconds()) {
+		if a.Own == 0 && a.Budget.Start > saturate.Add(t.s.now, MaxFuture.Milliseconds()) {
 			return nil, Grant{Budget: a.Budget, Hold: HoldShort} // no call can be in that period yet
 		}
 		if x.b = t.budget(r, a.Budget); x.b == nil {
@@ -219,7 +221,7 @@ func (t *txn) take(n NodeNum, row *Reservation, x taking) {
 	t.carryBack(x.b, x.more)
 	t.noteHeld(x.b, n, x.own, x.fromLease)
 	x.b.addLease(n, -x.fromLease)
-	x.b.Held = satAdd(x.b.Held, x.more)
+	x.b.Held = saturate.Add(x.b.Held, x.more)
 	x.b.tightenIfOver(t.roster) // what was held while the budget was soft had no lease
 	t.touchCached(x.b)
 	if i, found := row.place(x.b.Key); found {
@@ -297,7 +299,7 @@ func (t *txn) endRows(match func(*Reservation) bool, charge bool) {
 // orphaned reports whether an incomplete row is over at a time although nobody is left to say so.
 func (s *state) orphaned(row *Reservation, now int64) bool {
 	removed := s.node(row.Node).RemovedAt
-	return row.Caller == "" && removed != 0 && now >= satAdd(max(row.Expires, removed), orphanRest.Milliseconds())
+	return row.Caller == "" && removed != 0 && now >= saturate.Add(max(row.Expires, removed), orphanRest.Milliseconds())
 }
 
 // HasOrphans reports whether a Tick at a time would end rows of removed nodes.

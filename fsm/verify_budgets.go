@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/bursar-dev/bursar/fsm/segment"
+	"github.com/bursar-dev/bursar/internal/saturate"
 )
 
 func isStore(err error) bool {
@@ -137,7 +138,7 @@ func (c *budgetCheck) line(l *Line) error {
 			continue
 		}
 		b := c.budget(charge.Budget)
-		b.used = satAdd(b.used, charge.Amount)
+		b.used = saturate.Add(b.used, charge.Amount)
 		if l.Kind != KindUsage && b.used < 0 {
 			b.used, b.clamped = 0, true
 		}
@@ -168,7 +169,7 @@ func (c *budgetCheck) count(l *Line) {
 			for _, q := range e.Usage {
 				if q.Capability == a.Capability {
 					b := c.budget(BudgetKey{a.Num, a.start})
-					b.used = satAdd(b.used, q.Amount)
+					b.used = saturate.Add(b.used, q.Amount)
 				}
 			}
 		}
@@ -221,7 +222,7 @@ func (c *budgetCheck) one(a *checkedAssignment, b *Budget) error {
 	if x := c.used[b.Key]; x != nil {
 		want = *x
 	}
-	used := satAdd(want.used, b.Forfeited)
+	used := saturate.Add(want.used, b.Forfeited)
 	if b.Key.Start <= v.unsureBudgets() || b.Key.Start < a.pruned || want.clamped && b.Forfeited != 0 {
 		v.out.UncheckedBudgets++
 		return nil

@@ -1139,7 +1139,7 @@ var coreBugs = []bug{
 		name:   "parts: a reservation leaves them out",
 		breaks: "a second model spends what nobody has set aside",
 		file:   "enforcer/price_check.go",
-		old:    "sum.nano = satAdd(sum.nano, nano)",
+		old:    "sum.nano = saturate.Add(sum.nano, nano)",
 		new:    "sum.nano = max(sum.nano, nano)",
 		test:   "TestAReservationCoversTheDearestModelAndThePartsOnTop",
 	},

@@ -287,8 +287,8 @@ var ruleBugs = []bug{
 		name:   "N11: a node wants any share of the rest",
 		breaks: "one node takes a small budget whole",
 		file:   "enforcer/lease_demand.go",
-		old:    "min(satMul(n.rate, horizon), n.left/(2*n.shares))",
-		new:    "satMul(n.rate, horizon)",
+		old:    "min(saturate.Mul(n.rate, horizon), n.left/(2*n.shares))",
+		new:    "saturate.Mul(n.rate, horizon)",
 		test:   "TestAsksAreForWhatWaitsAndForWhatIsLow",
 	},
 	{
