@@ -168,9 +168,6 @@ func (b *Budget) Unheld() int64 { return saturate.Sub(b.Left(), b.Held) }
 // Tight reports whether nodes have to give their leases back, so that the log decides every call.
 func (b *Budget) Tight() bool { return b.TightAt != 0 || b.Holder != 0 }
 
-// Excess returns max(0, −Free()), which every node holds back of its own lease.
-func (b *Budget) Excess() int64 { return max(0, -b.Free()) }
-
 // Left returns Limit − Used: what is left to spend, on whichever lease.
 func (b *Budget) Left() int64 { return saturate.Sub(b.Limit, b.Used) }
 

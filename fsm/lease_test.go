@@ -127,6 +127,9 @@ func TestExitNeedsTwiceTheThreshold(t *testing.T) {
 	}
 }
 
+// Excess returns max(0, −Free()), which every node holds back of its own lease.
+func (b *Budget) Excess() int64 { return max(0, -b.Free()) }
+
 func TestOverdraftConsolidatesAndHoldsBackTheExcess(t *testing.T) {
 	b := Budget{Limit: 300, Leased: true, Leases: []Lease{{1, 100}, {2, 100}, {3, 100}}}
 	b.settle(Charge{Amount: 50, Drawn: 20, On: 2}, threeLive)

@@ -56,10 +56,6 @@ func (t *txn) requestScrub() {
 	t.put(keyScrubs, &t.s.scrubs)
 }
 
-// RequestScrub has every node remove from its disk the bytes of all that this entry and earlier ones deleted or
-// overwrote. Only a command that needs Version6 may call it.
-func (x *Txn) RequestScrub() { x.t.requestScrub() }
-
 func (t *txn) applyNodeScrub(c NodeScrub) *Error {
 	switch {
 	case t.s.node(c.Node) == nil:
