@@ -94,7 +94,8 @@ func (w *spread) set(p *Policy, entity string) {
 	}
 }
 
-// equal reports whether an entity that has a needs no b.
+// equal reports whether two budgets agree in the terms that a policy sets. If so, the entity keeps the
+// budget that it has.
 func equal(a, b *fsm.Assignment) bool {
 	return a.Capability == b.Capability && a.Cadence == b.Cadence && a.Limit == b.Limit && a.Unlimited == b.Unlimited &&
 		a.Enforcement == b.Enforcement && a.Mode == b.Mode && slices.Equal(a.Thresholds, b.Thresholds) && slices.Equal(a.Models, b.Models)
