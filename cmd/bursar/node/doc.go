@@ -1,7 +1,9 @@
 // Package node runs one node of a cluster: it opens the data directory, the ports and the disks'
 // watchdog, brings state machine, cluster and enforcer up in their order, and takes them down again.
 //
-//	node.go                            the order of starting and stopping
+//	node.go                            Node, its configuration, and how it fails
+//	node_start.go node_stop.go         the order of starting and of stopping
+//	node_parts.go                      how cluster, enforcer and control plane are configured
 //	datadir.go disk.go                 the data directory, its lock, and room on its disk
 //	listen.go tls.go edge.go           ports, certificates, and the client behind a proxy
 //	outside.go                         the addresses that the console shows

@@ -1,0 +1,238 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"net/http"
+	"path/filepath"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/bursar-dev/bursar/admin"
+	"github.com/bursar-dev/bursar/cluster"
+	"github.com/bursar-dev/bursar/enforcer/server"
+	"github.com/bursar-dev/bursar/fsm"
+	"github.com/bursar-dev/bursar/fsm/modules"
+	"github.com/bursar-dev/bursar/internal/pause"
+)
+
+// Start opens the node and returns once it listens. To join the cluster may take longer (see
+// Ready). Its errors say what to do. ctx bounds only the start.
+func (n *Node) Start(ctx context.Context) error {
+	err := n.start(ctx)
+	if err != nil {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), abortTimeout)
+		defer cancel()
+		n.Close(ctx)
+	}
+	return err
+}
+
+func (n *Node) start(ctx context.Context) (err error) {
+	if n.lock, err = LockDataDir(n.C.DataDir); err != nil {
+		return err
+	}
+	if err := roomToStart(n.C.DataDir); err != nil {
+		return err
+	}
+	if err := checkFormats(n.C.DataDir, n.log); err != nil {
+		return err
+	}
+	if err := n.openPorts(); err != nil {
+		return err
+	}
+	err = whileLoading(func() (err error) {
+		n.Machine, err = fsm.Open(filepath.Join(n.C.DataDir, StateDir), fsm.Options{Logger: n.log, Observer: &n.observer, Modules: modules.All(), KeepFormat: true})
+		return err
+	})
+	if err != nil {
+		return fmt.Errorf("opening the state in --data-dir %s: %w", n.C.DataDir, err)
+	}
+	n.catalog = newBuiltinPrices(n.Machine, !n.C.NoBuiltinPrices, n.log)
+	n.Vault = admin.NewVault(n.Machine, n.C.MasterKey)
+	if err := n.Vault.Check(); err != nil {
+		return fmt.Errorf("--master-key-file: %w", err)
+	}
+	if err := cluster.CheckOwner(n.C.DataDir, n.C.Name); err != nil {
+		return err
+	}
+	if err := n.Machine.Claim(); err != nil { // only now, so that a wrong flag does not lock the older binary out
+		return fmt.Errorf("marking the state in --data-dir %s: %w", n.C.DataDir, err)
+	}
+	if num := n.numberInReplica(); num != 0 {
+		if err := n.openEnforcer(num); err != nil {
+			return err
+		}
+	}
+	config, err := n.clusterConfig()
+	if err != nil {
+		return err
+	}
+	n.cluster, err = cluster.Open(ctx, config, n.Machine)
+	if err != nil {
+		return err
+	}
+	n.peers.Bind(n.cluster)
+	running, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	n.cancel = cancel
+	n.serveStarting()
+	n.goRun(running, boundGarbage)
+	n.goRun(running, n.watchClock)
+	n.goRun(running, n.join)
+	n.goRun(running, n.watchCluster)
+	n.goRun(running, newDiskWatch(n.C.DataDir, n.lowDisk, n.log).run)
+	n.goRun(running, n.ensureRootToken)
+	n.goRun(running, n.countSegments)
+	n.goRun(running, n.offerSetup)
+	return nil
+}
+
+// openPorts opens the ports of both planes. It also tries whether those of the cluster can be
+// opened, so that an error names the flag.
+func (n *Node) openPorts() (err error) {
+	if n.httpPort, err = Listen("--http-addr", n.C.HTTPAddr); err != nil {
+		return err
+	}
+	if n.adminPort, err = Listen("--admin-addr", n.C.AdminAddr); err != nil {
+		return err
+	}
+	if n.C.Gateway.Addr != "" {
+		if n.gatewayPort, err = Listen("--gateway-addr", n.C.Gateway.Addr); err != nil {
+			return err
+		}
+	}
+	for _, p := range []struct{ flag, addr string }{{"--peer-addr", n.C.PeerAddr}, {"--gossip-addr", n.C.GossipAddr}} {
+		l, err := Listen(p.flag, p.addr)
+		if err != nil {
+			return err
+		}
+		l.Close()
+	}
+	return nil
+}
+
+// serveStarting answers probes on both planes until join takes over.
+func (n *Node) serveStarting() {
+	n.answering.set(n.gate.startingHandler())
+	n.admin = admin.NewServer(n.C.Edge.handler(&n.answering))
+	n.admin.ErrorLog = QuietLog(n.log)
+	n.serve("--admin-addr", func() error { return n.admin.Serve(n.C.Edge.Listener(n.adminPort)) })
+	n.starting = admin.NewServer(n.gate.startingHandler())
+	n.starting.ErrorLog = n.admin.ErrorLog
+}
+
+// join waits until the cluster has the node, opens the enforcer and runs its boot.
+func (n *Node) join(ctx context.Context) error {
+	var turns sync.WaitGroup
+	for _, port := range []*net.TCPListener{n.httpPort, n.gatewayPort} {
+		if port != nil {
+			first := newTurn(port)
+			turns.Go(func() { n.starting.Serve(n.C.Edge.secure(first, onlyHTTP1)) })
+		}
+	}
+
+	err := n.becomeMember(ctx)
+	n.endStarting(&turns)
+	if err != nil {
+		return err
+	}
+	e := n.enforcer.Load()
+	n.cluster.Serve(e)
+	// Heartbeats begin first: on a busy machine the control plane takes longer to build than a node may be silent.
+	n.goRun(ctx, n.runEnforcer)
+	tokens := n.newVerifier(e)
+	n.answering.set(n.whileClockAgrees(n.controlPlane(e, tokens)))
+	if err := n.Vault.Check(); err != nil { // of a node that has just joined
+		return fmt.Errorf("--master-key-file: %w", err)
+	}
+	holders := admin.Holders(admin.Config{Cluster: n.cluster, Machine: n.Machine, Reserved: e.ClusterReserved, Outside: n.outside(), Tokens: tokens, Ready: n.Ready, NodeName: n.C.Name, Logger: n.log})
+	n.data = server.New(e, n.log, n.registry, server.WithHolders(holders), server.WithTokens(tokens), server.OnExposed(admin.MailExposed(n.Machine, n.C.Outside, n.log)))
+	n.data.Handler = n.gate.guard(n.data.Handler)
+	n.gate.set(causeStarting, nil)
+	n.serve("--http-addr", func() error { return n.data.Serve(n.C.Edge.dataListener(newTurn(n.httpPort))) })
+	return n.openGateway()
+}
+
+// runEnforcer waits for a clock that can be trusted: a wrong one would expire the reservations of the last boot.
+func (n *Node) runEnforcer(ctx context.Context) error {
+	select {
+	case <-n.clockGood:
+		return n.enforcer.Load().Run(ctx, n.propose)
+	case <-ctx.Done():
+		return nil
+	}
+}
+
+// becomeMember waits until the cluster has the node and sees to its enforcer.
+func (n *Node) becomeMember(ctx context.Context) error {
+	num, err := n.cluster.Admitted(ctx)
+	switch {
+	case err != nil:
+		return err
+	case n.enforcer.Load() == nil:
+		return n.openEnforcer(num)
+	case num != n.num:
+		return fmt.Errorf("the cluster knows this node as number %d, its own state as %d: start it again", num, n.num)
+	}
+	return nil
+}
+
+// numberInReplica returns this node's number according to its disk, or 0.
+func (n *Node) numberInReplica() (num fsm.NodeNum) {
+	n.Machine.View(func(v *fsm.View) {
+		for _, node := range v.Nodes() {
+			if node.Name == n.C.Name && node.RemovedAt == 0 {
+				num = node.Num
+			}
+		}
+	})
+	return num
+}
+
+// endStarting ends the starting server's turns on the ports of the data plane and the gateway.
+func (n *Node) endStarting(turns *sync.WaitGroup) {
+	ctx, cancel := context.WithTimeout(context.Background(), takeoverTimeout)
+	defer cancel()
+	if err := n.starting.Shutdown(ctx); err != nil {
+		n.starting.Close()
+	}
+	turns.Wait()
+}
+
+// ensureRootToken keeps /readyz red until the cluster has a root token.
+func (n *Node) ensureRootToken(ctx context.Context) error {
+	r := &rootToken{given: n.C.RootToken, others: n.C.FirstTokens, dir: n.C.DataDir, machine: n.Machine, cluster: n.cluster, log: n.log}
+	r.first = func(ctx context.Context) error { // so that a new cluster has prices when it is ready
+		_, err := n.catalog.ensure(ctx, n.propose)
+		return err
+	}
+	if err := r.ensure(ctx); err != nil {
+		return fmt.Errorf("looking for a root token: %w", err)
+	}
+	n.gate.set(causeToken, nil)
+	return nil
+}
+
+// countSegments keeps /readyz red until the node's metrics say how much of the history it lacks. It does not wait for
+// the history itself, which no decision needs.
+func (n *Node) countSegments(ctx context.Context) error {
+	for n.cluster.CountSegments(ctx) != nil {
+		if !pause.For(ctx, time.Second) {
+			return nil
+		}
+	}
+	n.gate.set(causeSegments, nil)
+	return nil
+}
+
+// swapHandler serves the handler that was set last.
+type swapHandler struct{ present atomic.Pointer[http.Handler] }
+
+func (s *swapHandler) set(h http.Handler) { s.present.Store(&h) }
+
+// ServeHTTP implements http.Handler.
+func (s *swapHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	(*s.present.Load()).ServeHTTP(w, r)
+}

@@ -1,0 +1,149 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"time"
+)
+
+// Leave takes a failed node out of service at once, and waits for nothing. A hung disk may hold the
+// process, and with it the open ports, long after it was killed.
+func (n *Node) Leave() {
+	n.gate.set(causeStopping, &obstacle{errFailed, refuseAll})
+	n.httpPort.Close()
+	n.adminPort.Close()
+}
+
+// Drain takes the node out of service while the cluster still runs. Calls are refused, and the enforcer
+// ships its outbox and gives its leases back. StopCalls comes before it.
+func (n *Node) Drain(ctx context.Context) error {
+	n.gate.set(causeStopping, &obstacle{errStopping, refuseAll})
+	e := n.enforcer.Load()
+	if e == nil || n.clock.good.Load() == nil {
+		return nil // the enforcer has never run
+	}
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	go n.watchLeaderless(ctx, cancel)
+	if err := e.Drain(ctx); err != nil {
+		return fmt.Errorf("some events or leases could not be handed over; they are kept for the next start: %w", errors.Join(err, context.Cause(ctx)))
+	}
+	return nil
+}
+
+// watchLeaderless ends a drain if there is no leader to hand over to. That happens to the last
+// nodes when a whole cluster is stopped.
+func (n *Node) watchLeaderless(ctx context.Context, giveUp context.CancelCauseFunc) {
+	began := time.Now()
+	ticker := time.NewTicker(drainLeaderless / 10)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-ticker.C:
+		}
+		heard := n.peers.HeardLeader()
+		if heard.Before(began) {
+			heard = began
+		}
+		if time.Since(heard) > drainLeaderless {
+			giveUp(fmt.Errorf("no leader for %v", drainLeaderless))
+			return
+		}
+	}
+}
+
+// Close hands leadership over and closes everything. It may be called on a node that did not start.
+// It stops waiting shortly after ctx ends, because a hung disk must not keep a process alive.
+func (n *Node) Close(ctx context.Context) error {
+	closed := make(chan error, 1)
+	go func() { closed <- n.closeAll(ctx) }()
+	select {
+	case err := <-closed:
+		return err
+	case <-ctx.Done():
+	}
+	select {
+	case err := <-closed:
+		return err
+	case <-time.After(closeGrace):
+		return fmt.Errorf("the node did not stop in time: %w", ctx.Err())
+	}
+}
+
+func (n *Node) closeAll(ctx context.Context) error {
+	n.gate.set(causeStopping, &obstacle{errStopping, refuseAll})
+	if n.cancel != nil {
+		n.cancel()
+		n.work.Wait()
+	}
+	var errs []error
+	if n.data != nil {
+		errs = append(errs, n.endData(ctx))
+	}
+	if n.admin != nil {
+		errs = append(errs, n.endAdmin(ctx))
+	}
+	if n.cluster != nil {
+		errs = append(errs, n.cluster.Close(ctx))
+	}
+	if e := n.enforcer.Load(); e != nil {
+		errs = append(errs, e.Close())
+	}
+	if n.Machine != nil {
+		errs = append(errs, n.Machine.Close())
+	}
+	for _, port := range []*net.TCPListener{n.httpPort, n.adminPort, n.gatewayPort} {
+		if port != nil {
+			port.Close() // the server that had it may have closed it already
+		}
+	}
+	if n.lock != nil {
+		errs = append(errs, n.lock.Close())
+	}
+	return errors.Join(errs...)
+}
+
+// endData gives the connections to the data plane a part of the time that ctx has left. One that its
+// client has opened in reserve and never used counts as busy for five seconds. What is left then is
+// cut off when the process ends; the gate has refused its requests since before.
+func (n *Node) endData(ctx context.Context) error {
+	patience, cancel := shareOf(ctx)
+	defer cancel()
+	err := n.data.ShutdownWithContext(patience)
+	if n.local != nil {
+		err = cmp.Or(err, n.local.Wait(patience))
+	}
+	if errors.Is(err, context.DeadlineExceeded) {
+		n.log.Warn("connections to the data plane are cut off: the node is stopping")
+		return nil
+	}
+	return err
+}
+
+// endAdmin gives the requests to the control plane a part of the time that ctx has left. Longer
+// ones (a verification, a draft of a statement, an answer that nobody reads) are cut off, so that
+// there is time to hand leadership over.
+func (n *Node) endAdmin(ctx context.Context) error {
+	patience, cancel := shareOf(ctx)
+	defer cancel()
+	err := n.admin.Shutdown(patience)
+	if !errors.Is(err, context.DeadlineExceeded) {
+		return err
+	}
+	n.log.Warn("requests to the control plane are cut off: the node is stopping")
+	return n.admin.Close() // this ends the contexts of its requests
+}
+
+// shareOf returns a context with one requestShare-th of the time that ctx has left.
+func shareOf(ctx context.Context) (context.Context, context.CancelFunc) {
+	deadline, ok := ctx.Deadline()
+	if !ok {
+		return context.WithCancel(ctx)
+	}
+	return context.WithTimeout(ctx, time.Until(deadline)/requestShare)
+}
