@@ -15,6 +15,7 @@ import (
 
 	"github.com/bursar-dev/bursar/client"
 	"github.com/bursar-dev/bursar/fsm/segment"
+	"github.com/bursar-dev/bursar/internal/pause"
 )
 
 const (
@@ -158,7 +159,7 @@ func (j *Job) Every(ctx context.Context, interval time.Duration) {
 		wait = time.Until(all[i].TakenAt.Add(interval))
 	}
 	j.Log.Info("backups are scheduled", "to", j.Store.Location(""), "every", interval, "first_in", max(wait, 0).Round(time.Second))
-	for sleep(ctx, wait) {
+	for pause.For(ctx, wait) && ctx.Err() == nil {
 		began := time.Now()
 		b, err := j.Once(ctx)
 		if wait = min(interval, retryAfter); b.Name != "" {
@@ -169,15 +170,6 @@ func (j *Job) Every(ctx context.Context, interval time.Duration) {
 			j.Log.Error("backup failed", "err", err, "next_in", wait.Round(time.Second))
 		}
 	}
-}
-
-// sleep reports whether the time has passed before ctx has ended.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
-	return ctx.Err() == nil
 }
 
 type counter struct {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/price/catalog"
+	"github.com/bursar-dev/bursar/internal/pause"
 )
 
 // catalogPoll is how often a leader looks whether the cluster can take the catalog yet.
@@ -61,18 +62,8 @@ func (b *builtinPrices) Run(ctx context.Context, propose proposer) {
 			b.log.Warn("the built-in prices are not in place yet", "error", err)
 			wait *= 20
 		}
-		if !sleep(ctx, wait) {
+		if !pause.For(ctx, wait) {
 			return
 		}
-	}
-}
-
-// sleep waits, and reports whether ctx still lasts.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
 	}
 }

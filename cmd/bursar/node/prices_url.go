@@ -14,6 +14,7 @@ import (
 
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/price"
+	"github.com/bursar-dev/bursar/internal/pause"
 )
 
 // Bounds of refreshing prices.
@@ -58,7 +59,7 @@ func (p priceRefresh) Run(ctx context.Context, propose proposer) {
 		if !p.once(ctx, propose) {
 			wait = refreshRetry
 		}
-		if !sleep(ctx, wait) {
+		if !pause.For(ctx, wait) {
 			return
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/bursar-dev/bursar/admin"
 	"github.com/bursar-dev/bursar/fsm"
 	"github.com/bursar-dev/bursar/fsm/people"
+	"github.com/bursar-dev/bursar/internal/pause"
 )
 
 // How long a node waits before it looks again whether it can offer a setup link, and after a failed offer.
@@ -25,7 +26,7 @@ func (n *Node) offerSetup(ctx context.Context) error {
 	if n.C.SetupLink == nil {
 		return nil
 	}
-	for wait := setupPoll; sleep(ctx, wait); {
+	for wait := setupPoll; pause.For(ctx, wait); {
 		owned, possible := false, false
 		n.Machine.View(func(v *fsm.View) {
 			owned, possible = people.Of(v).HasOwner(), v.Version() >= people.OfferSetup{}.Needs()
