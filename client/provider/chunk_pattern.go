@@ -1,6 +1,10 @@
 package provider
 
-import "bytes"
+import (
+	"bytes"
+
+	"github.com/bursar-dev/bursar/client/internal/jsonstring"
+)
 
 // Nearly every event of a chat stream repeats the one before it, except for its text and for the random padding that
 // OpenAI adds. Comparing the rest takes a fraction of the time that parsing it does.
@@ -41,7 +45,7 @@ func cutHole(d, before []byte) (inside, rest []byte, ok bool) {
 	if !bytes.HasPrefix(d, before) {
 		return nil, nil, false
 	}
-	end := stringEnd(d, len(before))
+	end := jsonstring.End(d, len(before))
 	if end < 0 {
 		return nil, nil, false
 	}

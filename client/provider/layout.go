@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"hash/maphash"
 	"slices"
+
+	"github.com/bursar-dev/bursar/client/internal/jsonstring"
 )
 
 // Nearly all of an agent's request is long strings. The pass that validates the body reads each of them once, and
@@ -46,7 +48,7 @@ func (l *layout) validText(b []byte, i int) (end int) {
 	tokens := int64(-1)
 	if b[plain] == '"' {
 		end = plain + 1
-	} else if end = stringEnd(b, i); end-i < longString || plain-i > longString {
+	} else if end = jsonstring.End(b, i); end-i < longString || plain-i > longString {
 		end = validString(b, plain-1) // it skips the first byte, as a quote
 	} else if quarters, last := jsonSteps.runLanes(b[i+1 : end-1]); last>>8 < states {
 		tokens = wholeTokens(quarters)
@@ -80,7 +82,7 @@ func (c *textCursor) stringEnd(part []byte, i int) (end int, known longText) {
 	if len(c.ahead) > 0 && c.ahead[0].start == c.offset+i {
 		return c.ahead[0].end - c.offset, c.ahead[0]
 	}
-	return stringEnd(part, i), longText{tokens: -1}
+	return jsonstring.End(part, i), longText{tokens: -1}
 }
 
 // eachParameter is eachField for the body.

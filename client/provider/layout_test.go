@@ -6,6 +6,8 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+
+	"github.com/bursar-dev/bursar/client/internal/jsonstring"
 )
 
 // agreesWithPlainWalks holds all that a layout has to what the functions without one find.
@@ -17,7 +19,7 @@ func agreesWithPlainWalks(t *testing.T, b []byte) {
 		return
 	}
 	for _, s := range l.texts {
-		if s.end != stringEnd(b, s.start) || s.tokens >= 0 && s.tokens != Estimate(b[s.start+1:s.end-1]) {
+		if s.end != jsonstring.End(b, s.start) || s.tokens >= 0 && s.tokens != Estimate(b[s.start+1:s.end-1]) {
 			t.Fatalf("%q has the text %+v", b, s)
 		}
 	}

@@ -5,6 +5,8 @@ import (
 	"net/url"
 	"strings"
 	"unicode"
+
+	"github.com/bursar-dev/bursar/client/internal/jsonstring"
 )
 
 // A provider stores objects under its credential, and any request with that credential can name them.
@@ -231,7 +233,7 @@ func (w *referenceWalk) object(i int, at where) int {
 	var files []int // in w.found: the object's own file_id
 	kinds, hasRole := 0, false
 	for i = space(w.b, i+1); i < len(w.b) && w.b[i] != '}'; {
-		end := stringEnd(w.b, i)
+		end := jsonstring.End(w.b, i)
 		if end < 0 {
 			return -1
 		}

@@ -2,11 +2,11 @@ package provider
 
 import (
 	"bytes"
-	"encoding/binary"
 	"encoding/json"
 	"errors"
-	"math/bits"
 	"unicode/utf8"
+
+	"github.com/bursar-dev/bursar/client/internal/jsonstring"
 )
 
 // These functions walk over JSON without copying it. They take any bytes without a panic, and read
@@ -23,7 +23,7 @@ func members(b []byte, f func(name, value []byte) bool) error {
 		return errJSON
 	}
 	for i = space(b, i+1); i < len(b) && b[i] != '}'; {
-		end := stringEnd(b, i)
+		end := jsonstring.End(b, i)
 		if end < 0 {
 			return errJSON
 		}
@@ -93,43 +93,6 @@ func space(b []byte, i int) int {
 	return i
 }
 
-// stringEnd returns the index after the string that begins at i, or -1.
-func stringEnd(b []byte, i int) int {
-	if i >= len(b) || b[i] != '"' {
-		return -1
-	}
-	for i++; ; {
-		if n := quoteAmong16(b[i:]); n >= 0 {
-			i += n + 1
-		} else if n = bytes.IndexByte(b[i:], '"'); n >= 0 {
-			i += n + 1
-		} else {
-			return -1
-		}
-		escapes := 0
-		for k := i - 2; b[k] == '\\'; k-- { // ends at the opening quote at the latest
-			escapes++
-		}
-		if escapes%2 == 0 {
-			return i
-		}
-	}
-}
-
-// quoteAmong16 returns the index of the first quote if it is among the first 16 of at least as many bytes, or else -1.
-// Names and the pieces of a stream are mostly that short, and a call of bytes.IndexByte takes longer.
-func quoteAmong16(b []byte) int {
-	if len(b) >= 16 {
-		for at := 0; at < 16; at += 8 {
-			w := binary.LittleEndian.Uint64(b[at:]) ^ '"'*ones
-			if found := (w - ones) &^ w & tops; found != 0 {
-				return at + bits.TrailingZeros64(found)>>3
-			}
-		}
-	}
-	return -1
-}
-
 // valueEnd returns the index after the value that begins at i, or -1.
 func valueEnd(b []byte, i int) int {
 	if i >= len(b) {
@@ -137,7 +100,7 @@ func valueEnd(b []byte, i int) int {
 	}
 	switch b[i] {
 	case '"':
-		return stringEnd(b, i)
+		return jsonstring.End(b, i)
 	case '{', '[':
 		return nestedEnd(b, i)
 	}
@@ -166,7 +129,7 @@ func nestedEnd(b []byte, i int) int {
 	for i < len(b) {
 		switch b[i] {
 		case '"':
-			if i = stringEnd(b, i); i < 0 {
+			if i = jsonstring.End(b, i); i < 0 {
 				return -1
 			}
 			continue
@@ -210,7 +173,7 @@ func eachString(b []byte, f func(name, s []byte)) (others int64) {
 			}
 			continue
 		}
-		end := stringEnd(b, i)
+		end := jsonstring.End(b, i)
 		if end < 0 {
 			return others
 		}

@@ -6,6 +6,8 @@ import (
 	"iter"
 	"slices"
 	"unicode/utf8"
+
+	"github.com/bursar-dev/bursar/client/internal/jsonstring"
 )
 
 // Except isObject, these functions take JSON that json.Valid has accepted. What they return is part of it.
@@ -14,20 +16,6 @@ const spaces = " \t\r\n"
 
 // isObject reports whether b is one JSON object.
 func isObject(b []byte) bool { return json.Valid(b) && bytes.TrimLeft(b, spaces)[0] == '{' }
-
-// stringEnd returns the index after the string that begins at i.
-func stringEnd(b []byte, i int) int {
-	for {
-		i += 1 + bytes.IndexByte(b[i+1:], '"')
-		escapes := 0
-		for b[i-1-escapes] == '\\' { // the opening quote ends it
-			escapes++
-		}
-		if escapes%2 == 0 {
-			return i + 1
-		}
-	}
-}
 
 // items yields the members of an object, each as its name and its value, or the elements of an array with a nil name.
 // Of any other value it yields nothing.
@@ -41,7 +29,7 @@ func items(b []byte) iter.Seq2[[]byte, []byte] {
 		for i, start, depth := 1, 1, 0; ; i++ {
 			switch c := b[i]; {
 			case c == '"':
-				i = stringEnd(b, i) - 1
+				i = jsonstring.End(b, i) - 1
 			case c == '{' || c == '[':
 				depth++
 			case depth > 0 && (c == '}' || c == ']'):
@@ -83,7 +71,7 @@ func checkNames(b []byte) *Error {
 	for i, last := 0, []byte(nil); i < len(b); i++ {
 		switch b[i] {
 		case '"':
-			end := stringEnd(b, i)
+			end := jsonstring.End(b, i)
 			i, last = end-1, b[i:end]
 		case ':':
 			if names = append(names, text(last)); len(names) > maxOpenNames {

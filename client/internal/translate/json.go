@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"unicode/utf16"
 	"unicode/utf8"
+
+	"github.com/bursar-dev/bursar/client/internal/jsonstring"
 )
 
 // A body is indexed in one pass and never decoded. Its strings, schemas and numbers are copied as they came, so a
@@ -86,9 +88,9 @@ func (d *document) value(i, depth int) (end int) {
 	case c != '"':
 		end = scalarEnd(d.b, i)
 	case d.trusted:
-		end = trustedStringEnd(d.b, i)
+		end = jsonstring.End(d.b, i)
 	default:
-		end = stringEnd(d.b, i)
+		end = validStringEnd(d.b, i)
 	}
 	d.nodes[n].end, d.nodes[n].next = int32(end), int32(len(d.nodes))
 	return end
@@ -127,24 +129,9 @@ func (d *document) contents(i, depth int) int {
 	}
 }
 
-func trustedStringEnd(b []byte, i int) int {
-	for i++; ; {
-		n := bytes.IndexByte(b[i:], '"')
-		if n < 0 {
-			return -1
-		}
-		i += n + 1
-		k := i - 2
-		for b[k] == '\\' { // ends at the opening quote at the latest
-			k--
-		}
-		if (i-k)%2 == 0 {
-			return i
-		}
-	}
-}
-
-func stringEnd(b []byte, i int) int {
+// validStringEnd is jsonstring.End for a string that has not been validated. It returns -1 if the string has a control
+// character or a malformed escape.
+func validStringEnd(b []byte, i int) int {
 	for i++; i < len(b); i++ {
 		switch c := b[i]; {
 		case c == '"':

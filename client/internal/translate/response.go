@@ -103,7 +103,7 @@ func (e *eventReader) repeatedText(event []byte) (text, bool) {
 	if len(e.pattern) == 0 || !bytes.HasPrefix(event, e.pattern[:e.hole+1]) {
 		return nil, false
 	}
-	end := stringEnd(event, e.hole)
+	end := validStringEnd(event, e.hole)
 	if end < 0 || !bytes.Equal(event[end:], e.pattern[e.hole+1:]) {
 		return nil, false
 	}
