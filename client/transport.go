@@ -65,7 +65,7 @@ type Transport struct {
 	history     meter.History
 	served      servedModels
 	prefixes    memo[prefixKey, meter.Prefix]
-	gambles     gambles
+	cacheBets   cacheBets
 	facts       memo[string, knownFacts]
 	strict      memo[string, bool]       // servers that reject stream_options, by address and model
 	ample       memo[ampleKey, struct{}] // callers whose last stream had ample budgets

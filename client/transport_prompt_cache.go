@@ -90,7 +90,7 @@ func (g *Governed) cacheMayHelp(d *CheckResponse) bool {
 
 // countOnCache waits until no other call counts on a cache at that budget. It reports false if that takes too long.
 func (g *Governed) countOnCache(ctx context.Context, by *Denial) bool {
-	leave := g.t.gambles.enter(ctx, [2]string{g.asked.Account, by.Entity})
+	leave := g.t.cacheBets.enter(ctx, [2]string{g.asked.Account, by.Entity})
 	if leave == nil {
 		return false
 	}
@@ -115,20 +115,21 @@ func (g *Governed) cacheDecided(pause time.Duration) {
 	}
 }
 
-// gambles has the budgets at which a call counts on a cache. It has an entry for each such call under way.
-type gambles struct {
+// cacheBets lists the budgets on which a call was admitted at the cached price.
+// It has an entry for each such call under way.
+type cacheBets struct {
 	mu   sync.Mutex
 	open map[[2]string]chan struct{} // by account and entity; closed when the call leaves
 }
 
 // enter waits until no other call is at that budget. It returns nil if that takes too long.
-func (gs *gambles) enter(ctx context.Context, at [2]string) (leave func()) {
+func (b *cacheBets) enter(ctx context.Context, at [2]string) (leave func()) {
 	ctx, cancel := context.WithTimeout(ctx, holdWait)
 	defer cancel()
 	for {
-		other := gs.tryEnter(at)
+		other := b.tryEnter(at)
 		if other == nil {
-			return func() { gs.leave(at) }
+			return func() { b.leave(at) }
 		}
 		select {
 		case <-other:
@@ -139,21 +140,21 @@ func (gs *gambles) enter(ctx context.Context, at [2]string) (leave func()) {
 }
 
 // tryEnter returns nil if the caller has entered, and otherwise what to wait for.
-func (gs *gambles) tryEnter(at [2]string) (other chan struct{}) {
-	gs.mu.Lock()
-	defer gs.mu.Unlock()
-	if gs.open == nil {
-		gs.open = map[[2]string]chan struct{}{}
+func (b *cacheBets) tryEnter(at [2]string) (other chan struct{}) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.open == nil {
+		b.open = map[[2]string]chan struct{}{}
 	}
-	if other = gs.open[at]; other == nil {
-		gs.open[at] = make(chan struct{})
+	if other = b.open[at]; other == nil {
+		b.open[at] = make(chan struct{})
 	}
 	return other
 }
 
-func (gs *gambles) leave(at [2]string) {
-	gs.mu.Lock()
-	defer gs.mu.Unlock()
-	close(gs.open[at])
-	delete(gs.open, at)
+func (b *cacheBets) leave(at [2]string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	close(b.open[at])
+	delete(b.open, at)
 }

@@ -164,7 +164,7 @@ func (g *Governed) makeRoom(a *provider.Answer) error {
 		switch {
 		case answer.err == nil:
 			g.meter.Granted(answer.Growth, answer.remaining)
-		case answer.Large && smallerMayFit:
+		case answer.Optional && smallerMayFit:
 			g.meter.Refused(answer.Growth)
 			g.grown = time.Time{}
 		case need.Urgent && errors.Is(answer.err, ErrDenied) && g.makeWay != nil && g.makeWay():

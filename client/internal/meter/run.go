@@ -85,10 +85,10 @@ const (
 type Growth struct {
 	Kind Kind
 	Add  Usage
-	// Urgent: the call cannot go on without it. Otherwise it can be asked for while the stream runs.
+	// Urgent: the call cannot go on before it is decided. Otherwise it can be asked for while the stream runs.
 	Urgent bool
-	// Large: it is more than the call needs now, so a smaller one or none follows a refusal.
-	Large bool
+	// Optional: a refusal does not end the call. A smaller growth follows it, or none.
+	Optional bool
 
 	tokens int64          // of output
 	input  provider.Usage // as reported
@@ -102,7 +102,7 @@ func (c *Call) Needs(a *provider.Answer, pending bool) Growth {
 	}
 	if grown := m.union(Amount{input: a.Usage.Input, cached: a.Usage.Cached}); grown.input > m.input && !c.inputRefused {
 		// A strict call goes on without it: if it were cut, it would be charged this input and all of its output.
-		return Growth{Kind: Input, Add: Beyond(grown.Usage(), m.Usage()), Urgent: true, Large: c.Mode == Strict, input: a.Usage}
+		return Growth{Kind: Input, Add: Beyond(grown.Usage(), m.Usage()), Urgent: true, Optional: c.Mode == Strict, input: a.Usage}
 	}
 	if !c.Budgeted {
 		return Growth{}
@@ -118,7 +118,7 @@ func (c *Call) Needs(a *provider.Answer, pending bool) Growth {
 	if add == 0 {
 		return Growth{}
 	}
-	g := Growth{Kind: Output, Add: Usage{"output_tokens": add}, Urgent: !inTime, Large: c.steps.size > 0, tokens: add}
+	g := Growth{Kind: Output, Add: Usage{"output_tokens": add}, Urgent: !inTime, Optional: c.steps.size > 0, tokens: add}
 	if m.audio {
 		g.Add["output_audio_tokens"] = add
 	} else if m.reasons {
@@ -134,7 +134,7 @@ func (c *Call) reasoningGrowth() Growth {
 		tokens = least
 	}
 	mayBeCut := c.Hangup != Finishes
-	return Growth{Kind: Reasoning, Add: Usage{"reasoning_tokens": tokens}, Urgent: true, Large: least < tokens && mayBeCut, tokens: tokens}
+	return Growth{Kind: Reasoning, Add: Usage{"reasoning_tokens": tokens}, Urgent: true, Optional: least < tokens && mayBeCut, tokens: tokens}
 }
 
 // Granted adds a growth to the reservation. remaining is what the budgets have left, if the node has said so.
@@ -161,7 +161,7 @@ func (m *Amount) With(g Growth) Amount {
 	return u
 }
 
-// Refused has Needs return a smaller growth in place of a Large one.
+// Refused has Needs return a smaller growth in place of an Optional one.
 func (c *Call) Refused(g Growth) {
 	switch g.Kind {
 	case Input:

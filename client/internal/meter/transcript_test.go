@@ -158,7 +158,7 @@ func (p *player) observe() {
 		case p.call.Reserved.output+g.Add["output_tokens"] <= p.budget:
 			p.call.Granted(g, nil)
 			p.say("grows to %s", words(p.call.Reserved.Usage()))
-		case g.Large:
+		case g.Optional:
 			p.call.Refused(g)
 		case g.Urgent && p.call.WithoutGrowth() == Cut:
 			p.say("is cut at the budget's limit")
