@@ -6,7 +6,7 @@
 //	go run ./internal/tools/mutants -list            what there is
 //
 // The tree is never changed: a planted bug is compiled from an overlay. It exits with 1
-// if a bug survives, cannot be planted any more, or does not compile.
+// if a bug survives, cannot be planted any more, does not compile, or makes its test hang.
 //
 // main.go plants and runs them. table*.go hold the bugs. A developer who changes a line that one of them changes is told by
 // TestEveryBugCanBePlanted, and moves it along.

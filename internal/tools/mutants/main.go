@@ -47,7 +47,7 @@ func main() {
 		verdict := "caught"
 		switch {
 		case err != nil:
-			verdict = "NOT PLANTED: " + err.Error()
+			verdict = "NOT SHOWN: " + err.Error()
 		case !found:
 			verdict = "SURVIVED"
 		default:
@@ -100,7 +100,7 @@ func (b *bug) mutate(root string) ([]byte, error) {
 	return []byte(strings.Replace(string(data), b.old, b.new, 1)), nil
 }
 
-// testTimeout bounds one test; one that hangs has noticed, too.
+// testTimeout bounds one test.
 const testTimeout = 3 * time.Minute
 
 // plant runs the bug's test with the bug in place and reports whether it failed.
@@ -141,6 +141,10 @@ func (b *bug) runTest(ctx context.Context, root string, flags ...string) (failed
 	return judge(string(out), err)
 }
 
+// errHangs is the result of a test that has not ended. It shows nothing: the machine may have been busy, and
+// the test does not say which rule was broken.
+var errHangs = errors.New("its test hangs, and only a failed assertion counts")
+
 // judge reads what go test has said.
 func judge(out string, err error) (found bool, _ error) {
 	switch {
@@ -148,6 +152,8 @@ func judge(out string, err error) (found bool, _ error) {
 		return false, fmt.Errorf("it does not compile:\n%s", out)
 	case strings.Contains(out, "no tests to run"):
 		return false, errors.New("its test does not exist")
+	case strings.Contains(out, "panic: test timed out"), strings.Contains(out, "all goroutines in bubble are blocked"): // the second is in virtual time
+		return false, errHangs
 	case strings.Contains(out, "--- FAIL"), strings.Contains(out, "panic: "):
 		return true, nil
 	case err != nil:

@@ -95,6 +95,8 @@ func TestWhatGoTestSaysIsUnderstood(t *testing.T) {
 	}{
 		{"a test that fails", "--- FAIL: TestX (0.00s)\nFAIL\n", failed, true, true},
 		{"a test that panics", "panic: nil map\n", failed, true, true},
+		{"a test that times out", "panic: test timed out after 3m0s\n\trunning tests:\n", failed, false, false},
+		{"a test that hangs in virtual time", "--- FAIL: TestX (0.00s)\npanic: deadlock: all goroutines in bubble are blocked\n", failed, false, false},
 		{"a test that passes", "ok  \tpkg\t0.1s\n", nil, false, true},
 		{"no such test", "ok  \tpkg\t0.1s [no tests to run]\n", nil, false, false},
 		{"it does not compile", "x.go:1: no\nFAIL\tpkg [build failed]\n", failed, false, false},
